@@ -5,6 +5,7 @@ import (
 	nethttp "net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/grove-coordination/grove/adapters/http"
 	"github.com/grove-coordination/grove/core"
@@ -76,7 +77,7 @@ func TestRequire(t *testing.T) {
 
 // TestManyCallers: one address cannot take all sessions, and requests with one login share a session.
 func TestManyCallers(t *testing.T) {
-	host := open(t, core.Config{})
+	host := open(t, core.Config{MinTimeout: time.Hour, MaxTimeout: time.Hour}) // no session is closed as idle
 	a := serve(t, host, http.Config{})
 	for i := range 60 {
 		a.as(fmt.Sprint("u", i), "x").ask("GET", "/v1/whoami", "", nil)
