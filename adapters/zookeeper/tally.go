@@ -15,6 +15,8 @@ type tally struct {
 	replies        int64
 	took           time.Duration // all of them together
 	least, most    time.Duration
+	reads          int64 // replies to requests that write nothing
+	readsTook      time.Duration
 }
 
 func (t *tally) reply(took time.Duration) {
@@ -35,6 +37,8 @@ func (t *tally) add(other *tally) {
 	t.sent += other.sent
 	t.replies += other.replies
 	t.took += other.took
+	t.reads += other.reads
+	t.readsTook += other.readsTook
 	t.most = max(t.most, other.most)
 }
 
@@ -121,6 +125,7 @@ func (s *connStats) left(messages []sdk.Message) (out delays) {
 			}
 		}
 	}
+	batch.reads, batch.readsTook = int64(out.reads.requests), out.reads.together
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.waiting -= batch.replies

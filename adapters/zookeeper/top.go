@@ -34,6 +34,11 @@ type TopClient struct {
 	Received int64   `json:"received"` // bytes, as for Sent
 	Sent     int64   `json:"sent"`
 	Latency  float64 `json:"latency_ms"` // mean
+
+	Reads        int64   `json:"reads"` // replies, as for Writes
+	Writes       int64   `json:"writes"`
+	ReadLatency  float64 `json:"read_latency_ms"`
+	WriteLatency float64 `json:"write_latency_ms"`
 }
 
 // TopPath is a node that clients read or write, whether it exists or not.
@@ -108,10 +113,19 @@ func (u *usage) since(earlier usage) TopClient {
 		Address: u.conn.socket.RemoteAddr().String(), Session: u.session, Requests: max(0, u.tally.received-earlier.tally.received),
 		Received: u.received - earlier.received, Sent: u.sent - earlier.sent,
 	}
-	if replies := u.tally.replies - earlier.tally.replies; replies > 0 {
-		client.Latency = float64((u.tally.took - earlier.tally.took).Microseconds()) / float64(replies) / 1000
-	}
+	replies, took := u.tally.replies-earlier.tally.replies, u.tally.took-earlier.tally.took
+	reads, readsTook := u.tally.reads-earlier.tally.reads, u.tally.readsTook-earlier.tally.readsTook
+	client.Reads, client.Writes = max(0, reads), max(0, replies-reads)
+	client.Latency = meanMillis(took, replies)
+	client.ReadLatency, client.WriteLatency = meanMillis(readsTook, reads), meanMillis(took-readsTook, replies-reads)
 	return client
+}
+
+func meanMillis(together time.Duration, replies int64) float64 {
+	if replies <= 0 || together < 0 {
+		return 0
+	}
+	return float64(together.Microseconds()) / float64(replies) / 1000
 }
 
 // pathCounts counts requests by path.

@@ -2,6 +2,7 @@ package zookeeper_test
 
 import (
 	"context"
+	"math"
 	"strings"
 	"testing"
 	"time"
@@ -48,6 +49,11 @@ func TestTop(t *testing.T) {
 	if !strings.HasPrefix(client.Address, "127.0.0.1:") || client.Session != c.session.SessionID || client.Requests > 40 || client.Received < 1000 ||
 		client.Sent == 0 || client.Latency <= 0 {
 		t.Errorf("clients: %+v", top.Clients)
+	}
+	parts := client.ReadLatency*float64(client.Reads) + client.WriteLatency*float64(client.Writes)
+	if client.Reads == 0 || client.Reads > 20 || client.Writes > 20 || client.ReadLatency <= 0 || client.WriteLatency <= 0 ||
+		math.Abs(parts-client.Latency*float64(client.Reads+client.Writes)) > 0.01 {
+		t.Errorf("the latencies of reads and writes do not add up: %+v", client)
 	}
 	if top := count(false); top.Paths != nil {
 		t.Errorf("paths without permission: %+v", top.Paths)

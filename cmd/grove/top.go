@@ -131,7 +131,8 @@ func (c *console) showTop(top *zookeeper.Top, o *topOptions) error {
 }
 
 func (c *console) writeTop(top *zookeeper.Top, rows int) error {
-	each := func(n int64) string { return fmt.Sprintf("%.4g", float64(n)/top.Seconds) }
+	each := func(n int64) string { return topRate(float64(n) / top.Seconds) }
+	kilo := func(n int64) string { return topRate(float64(n) / 1000 / top.Seconds) }
 	var all zookeeper.TopClient
 	for _, client := range top.Clients {
 		all.Requests += client.Requests
@@ -139,9 +140,10 @@ func (c *console) writeTop(top *zookeeper.Top, rows int) error {
 		all.Sent += client.Sent
 	}
 	fmt.Fprintf(c.out, "%s  active clients: %d, requests a second: %s\n\n", time.Now().Format(time.TimeOnly), len(top.Clients), each(all.Requests))
-	err := c.table("REQUESTS/S\tIN KB/S\tOUT KB/S\tLATENCY\tSESSION\tCLIENT", func(row func(...any)) {
+	err := c.table("REQUESTS/S\tIN KB/S\tOUT KB/S\tLATENCY\tREAD\tWRITE\tSESSION\tCLIENT", func(row func(...any)) {
 		for _, client := range top.Clients[:min(rows, len(top.Clients))] {
-			row(each(client.Requests), each(client.Received/1000), each(client.Sent/1000), fmt.Sprintf("%.2fms", client.Latency),
+			row(each(client.Requests), kilo(client.Received), kilo(client.Sent), fmt.Sprintf("%.2fms", client.Latency),
+				topLatency(client.ReadLatency, client.Reads), topLatency(client.WriteLatency, client.Writes),
 				fmt.Sprintf("%#x", client.Session), client.Address)
 		}
 	})
@@ -158,6 +160,21 @@ func (c *console) writeTop(top *zookeeper.Top, rows int) error {
 			row(each(path.Reads), each(path.Writes), onOneLine(path.Path))
 		}
 	})
+}
+
+// topRate formats a rate without an exponent, and with a decimal only if it is small.
+func topRate(rate float64) string {
+	if rate >= 1000 {
+		return fmt.Sprintf("%.0f", rate)
+	}
+	return strings.TrimSuffix(fmt.Sprintf("%.1f", rate), ".0")
+}
+
+func topLatency(millis float64, replies int64) string {
+	if replies == 0 {
+		return "-"
+	}
+	return fmt.Sprintf("%.2fms", millis)
 }
 
 // onOneLine is a path that cannot control the terminal: a client chooses the names of its nodes.
