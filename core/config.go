@@ -41,7 +41,7 @@ type Config struct {
 	// Nil: not called.
 	Audit func(*Audited)
 
-	SlowWrite time.Duration // a client's write that takes longer is logged; 0: none is
+	SlowWrite time.Duration // a client's write or read that takes longer is logged; 0: none is
 
 	// Link serves a connection that the frontends of another member have opened with Node.Link, until it ends. Nil: it is
 	// closed.

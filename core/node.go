@@ -83,8 +83,9 @@ type Node struct {
 	running         atomic.Pointer[running]   // the steady clock; nil at feature level 1
 	aheadNoted      atomic.Pointer[time.Time] // when the log had it last that a client has seen newer data; nil: never
 	counts          counts
-	stopwatch       *session.Stopwatch // of the writes of clients; nil: they are not timed. The state guards what it says of entries
-	slow            slowLog
+	stopwatch       *session.Stopwatch // nil: requests are not timed. The state guards what it says of entries
+	slowWrites      slowLog
+	slowReads       slowLog
 
 	waitMu  sync.Mutex        // guards the three below
 	askers  map[string]*asker // of the other members

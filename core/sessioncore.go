@@ -19,6 +19,9 @@ type sessionCore struct{ *Node }
 // RLock implements session.State.
 func (n sessionCore) RLock() { n.mu.RLock() }
 
+// TryRLock implements session.State.
+func (n sessionCore) TryRLock() bool { return n.mu.TryRLock() }
+
 // RUnlock implements session.State.
 func (n sessionCore) RUnlock() { n.mu.RUnlock() }
 

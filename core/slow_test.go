@@ -28,10 +28,26 @@ func TestSlowWritesAreLogged(t *testing.T) {
 	if len(out.lines) >= most {
 		t.Errorf("%d more lines", len(out.lines))
 	}
-	silent := n.slow.silent
-	n.slow.last = time.Now().Add(time.Hour) // no line is due
-	n.logSlow(&session.Slow{})
-	if n.slow.silent != silent+1 {
+	silent := n.slowWrites.silent
+	n.slowWrites.last = time.Now().Add(time.Hour) // no line is due
+	n.logSlow(&session.Slow{Kind: sdk.OpSync})
+	if n.slowWrites.silent != silent+1 {
 		t.Error("a write without a line is not counted")
+	}
+}
+
+// TestSlowReadsAreLogged: a slow read has a line even right after that of a slow write.
+func TestSlowReadsAreLogged(t *testing.T) {
+	out := &logLines{"slow read", make(chan string, 10)}
+	n := openNode(t, Config{ID: "n1", SlowWrite: time.Nanosecond, Logger: slog.New(slog.NewTextHandler(out, nil))})
+	c := openClient(t, n, sdk.Login{Identities: []sdk.Identity{{Scheme: "ip", ID: "192.0.2.7"}}})
+	c.must(sdk.Op{Kind: sdk.OpSync, Path: "/"})
+	c.must(sdk.Op{Kind: sdk.OpGetChildren, Path: "/zookeeper"})
+	if len(out.lines) != 1 {
+		t.Fatalf("%d lines", len(out.lines))
+	}
+	want := regexp.MustCompile(`path=/zookeeper request=getChildren took=\S+ queue=0s catch_up=\S+ read=\S+ reply=\S+ client=192.0.2.7\n`)
+	if line := <-out.lines; !want.MatchString(line) {
+		t.Errorf("logged %s", line)
 	}
 }

@@ -206,7 +206,7 @@ var settings = []setting{
 		into(func(c *Config) *string { return &c.Log.Format }, oneOf("text", "json"))},
 	{"log.audit", "", "file with a line for every write of a client of this server; empty: none",
 		into(func(c *Config) *string { return &c.Log.Audit }, text)},
-	{"log.slow", "500ms", "a client's write that takes longer is logged, with where the time went; 0s: none is",
+	{"log.slow", "500ms", "a client's request that takes longer is logged, with where the time went; 0s: none is",
 		into(func(c *Config) *time.Duration { return &c.Log.Slow }, durationOrZero)},
 }
 

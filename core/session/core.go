@@ -28,6 +28,8 @@ type State interface {
 	// calls it.
 	RLock()
 	RUnlock()
+	// TryRLock is RLock if that need not wait, and otherwise returns false.
+	TryRLock() bool
 	// CatchUp applies what the node knows to be committed. If wait is set, it first waits for a moment for the commit of
 	// what the node has received. The caller holds no lock.
 	CatchUp(wait bool)

@@ -2,6 +2,7 @@ package session
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -40,10 +41,15 @@ func (s *Served) Applied(seq uint64, reply sdk.Message) {
 // holds the state and mu.
 func (s *Served) answerFront() {
 	defer signal(s.room)
+	var now time.Duration // one reading of the clock for all reads
+	if s.waiting.count(asked) > 0 {
+		now = s.stamp()
+	}
 	for p := s.waiting.front(); p != nil; p = s.waiting.front() {
 		switch p.state {
 		case asked:
 			s.answerRead(p.cookie, p.kind, p.op, p.who)
+			s.timeQueuedRead(p, now)
 		case decided:
 			if plantedReplySent(p) {
 				break

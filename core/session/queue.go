@@ -37,7 +37,7 @@ type pending struct {
 	reply  *sdk.Message // when decided
 	weight int          // about how many bytes it holds, or its answer will
 
-	came, sent time.Duration // of a write, by Elapsed, if writes are timed: when it was submitted, and given to the log
+	came, sent time.Duration // by Elapsed, if requests are timed: when it was submitted, and a write given to the log
 }
 
 // queue holds the pending operations of a session, oldest first. Pointers into it are good until the next push.

@@ -15,22 +15,33 @@ const shortestWrite = 500 * time.Microsecond
 
 // mayKnowMore reports whether the client can know of a write that is newer than its last read. A client that reads again
 // and again does not, and need not wait for what is being written.
-func (s *Served) mayKnowMore() bool { return Elapsed()-time.Duration(s.readAt.Load()) > shortestWrite }
+func (s *Served) mayKnowMore(now time.Duration) bool {
+	return now-time.Duration(s.readAt.Load()) > shortestWrite
+}
 
 // submitRead answers at once when nothing of the session waits, else it queues.
 func (s *Served) submitRead(ctx context.Context, cookie uint64, op *sdk.Op) error {
+	var clock readClock
+	if costly(op.Kind) {
+		clock.start()
+	}
 	switch op.Kind {
 	case sdk.OpGetChildren, sdk.OpGetChildren2:
 		s.core.Prepare(s.Identities(), op)
+		clock.prepared = Elapsed()
 	case sdk.OpSetWatches, sdk.OpSetWatches2:
-		return s.submitWatches(ctx, cookie, op)
+		return s.submitWatches(ctx, cookie, op, &clock)
 	}
-	if op.Kind != sdk.OpPing && s.idle() {
-		s.core.CatchUp(s.mayKnowMore())
-		s.readAt.Store(int64(Elapsed()))
+	idle := op.Kind != sdk.OpPing && s.idle()
+	if idle {
+		clock.start()
+		s.core.CatchUp(s.mayKnowMore(clock.prepared))
 	}
-	s.core.RLock()
+	s.lockState(&clock)
 	defer s.core.RUnlock()
+	if idle {
+		s.readAt.Store(int64(clock.locked))
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.err != nil {
@@ -40,6 +51,7 @@ func (s *Served) submitRead(ctx context.Context, cookie uint64, op *sdk.Op) erro
 	s.pinged = s.pinged || op.Kind == sdk.OpPing
 	if s.waiting.empty() {
 		s.answerRead(cookie, op.Kind, op, s.who)
+		s.timeRead(&clock, cookie, op)
 		if !s.frontendPolls {
 			s.wakeFrontend()
 		}
@@ -58,7 +70,8 @@ func (s *Served) submitRead(ctx context.Context, cookie uint64, op *sdk.Op) erro
 	}
 	data, names := s.core.Weigh(op)
 	weight := opBytes + len(op.Path) + len(op.Data) + data + nameBytes*names
-	s.waiting.push(pending{cookie: cookie, kind: kind, state: asked, op: cloneRead(op), who: s.who, weight: weight})
+	clock.start()
+	s.waiting.push(pending{cookie: cookie, kind: kind, state: asked, op: cloneRead(op), who: s.who, weight: weight, came: clock.came})
 	if kind == sdk.OpPing {
 		time.AfterFunc(s.info.Timeout/6, s.answerPings)
 	}
@@ -124,7 +137,7 @@ func (s *Served) answerRead(cookie uint64, kind sdk.OpKind, op *sdk.Op, who []sd
 }
 
 // submitWatches is submitRead for the watches of a client that comes back. Nothing of the session waits.
-func (s *Served) submitWatches(ctx context.Context, cookie uint64, op *sdk.Op) error {
+func (s *Served) submitWatches(ctx context.Context, cookie uint64, op *sdk.Op, clock *readClock) error {
 	who := s.Identities()
 	s.waitsForNode.Store(true)
 	catchUp := s.core.ResumeWatches(ctx, s, who, cloneWatches(cmp.Or(op.Watches, &sdk.Watches{})))
@@ -132,7 +145,8 @@ func (s *Served) submitWatches(ctx context.Context, cookie uint64, op *sdk.Op) e
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	s.core.RLock()
+	clock.prepared = Elapsed()
+	s.lockState(clock)
 	defer s.core.RUnlock()
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -146,6 +160,7 @@ func (s *Served) submitWatches(ctx context.Context, cookie uint64, op *sdk.Op) e
 		s.outbox.spared++
 	})
 	s.put(sdk.Message{Cookie: cookie, Kind: op.Kind, Zxid: s.core.Zxid()})
+	s.timeRead(clock, cookie, op)
 	if !s.frontendPolls {
 		s.wakeFrontend()
 	}

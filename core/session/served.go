@@ -41,7 +41,7 @@ type Served struct {
 	heard        atomic.Bool  // something was submitted since Heard was last asked
 	waitsForNode atomic.Bool  // Submit waits for this node, and not for the client: Heard counts that as heard
 	full         atomic.Bool  // it watches more than it may
-	stopwatch    *Stopwatch   // nil: writes are not timed
+	stopwatch    *Stopwatch   // nil: requests are not timed
 	readAt       atomic.Int64 // by Elapsed, the last read that found nothing waiting
 
 	wake chan struct{} // signalled: the outbox has something; closed by end, with mu held
@@ -60,7 +60,7 @@ type Served struct {
 	confirmed     int64   // see Confirm; 0 for nothing
 	watchesSet    int64   // zxid at which the client has last set watches again
 	pinged        bool    // a ping has come
-	slow          []*Slow // writes that took long, whose replies are in the outbox
+	slow          []*Slow // requests that took long, whose replies are in the outbox
 
 	life context.Context    // see lifetime; nil while nobody has asked for it
 	over context.CancelFunc // ends life

@@ -9,17 +9,17 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// Stopwatch finds writes that take long. All sessions of a node can share one.
+// Stopwatch finds requests that take long. All sessions of a node can share one.
 type Stopwatch struct {
-	Limit  time.Duration // a write is slow from then on
-	Report func(*Slow)   // called without a lock, for each slow write
+	Limit  time.Duration // a request is slow from then on
+	Report func(*Slow)   // called without a lock, for each slow request
 
 	// Of the entry of the log that is being applied. The caller holds the state to change them.
 	Index   uint64
 	Arrived time.Duration // by Elapsed
 }
 
-// Slow is a write that took long, and where the time went.
+// Slow is a request that took long, and where the time went.
 type Slow struct {
 	Session int64
 	Who     []sdk.Identity
@@ -27,9 +27,11 @@ type Slow struct {
 	Path    string // the first one of a multi
 	Index   uint64 // of its entry in the log; 0: it was not applied while its client was there
 
-	Queue time.Duration // until it was given to the log: validators, earlier writes of the session, a full log
+	Queue time.Duration // behind earlier writes of the session; of a write also for validators and a full log
 	Log   time.Duration // until it was committed, and came back to this node
 	Apply time.Duration // until it was applied, with all that came in the same entry
+	State time.Duration // of a read: until the node had applied what was committed
+	Read  time.Duration // of a read: for making the reply
 	Reply time.Duration // until the frontend took the reply
 	Given bool          // it has taken it
 
@@ -38,17 +40,17 @@ type Slow struct {
 }
 
 // Total is the time from the request to the reply.
-func (w *Slow) Total() time.Duration { return w.Queue + w.Log + w.Apply + w.Reply }
+func (w *Slow) Total() time.Duration { return w.Queue + w.Log + w.Apply + w.State + w.Read + w.Reply }
 
 var start = time.Now()
 
 // Elapsed is a clock that nobody can set.
 func Elapsed() time.Duration { return time.Since(start) }
 
-// Time has the writes of the session timed. It is called before the first one.
+// Time has the requests of the session timed. It is called before the first one.
 func (s *Served) Time(by *Stopwatch) { s.stopwatch = by }
 
-// stamp is the time now, if writes are timed.
+// stamp is the time now, if requests are timed.
 func (s *Served) stamp() time.Duration {
 	if s.stopwatch == nil {
 		return 0
@@ -83,7 +85,7 @@ func (s *Served) slowWrite(p *pending) *Slow {
 	return w
 }
 
-// timeTaken returns the slow writes whose replies are among the messages that the frontend has taken. The caller holds mu.
+// timeTaken returns the slow requests whose replies are among the messages that the frontend has taken. The caller holds mu.
 func (s *Served) timeTaken(taken []sdk.Message) (done []*Slow) {
 	if len(s.slow) == 0 {
 		return nil
@@ -100,7 +102,7 @@ func (s *Served) timeTaken(taken []sdk.Message) (done []*Slow) {
 	return done
 }
 
-// timeEnd reports the slow writes whose replies nobody takes any more, and the first write that is not applied, if it has
+// timeEnd reports the slow requests whose replies nobody takes any more, and the first write that is not applied, if it has
 // waited long: a client that gives up may be the only sign of it. The caller holds mu.
 func (s *Served) timeEnd() {
 	if s.stopwatch == nil {
@@ -130,7 +132,7 @@ func (s *Served) timeEnd() {
 	}
 }
 
-// report passes slow writes on. The caller holds no lock.
+// report passes slow requests on. The caller holds no lock.
 func (s *Served) report(list []*Slow) {
 	for _, w := range list {
 		s.stopwatch.Report(w)

@@ -1,6 +1,7 @@
 package session_test
 
 import (
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -50,4 +51,60 @@ func TestSlowWrites(t *testing.T) {
 			}
 		}
 	})
+}
+
+// slowNode takes its time for each step of a read.
+type slowNode struct {
+	*fakeNode
+	catchUp, lock, prepare, read time.Duration
+}
+
+func (n *slowNode) CatchUp(bool)                    { time.Sleep(n.catchUp) }
+func (n *slowNode) TryRLock() bool                  { return n.lock == 0 }
+func (n *slowNode) RLock()                          { time.Sleep(n.lock) }
+func (n *slowNode) Prepare([]sdk.Identity, *sdk.Op) { time.Sleep(n.prepare) }
+
+func (n *slowNode) Read(*session.Served, []sdk.Identity, *sdk.Op) (sdk.Result, sdk.Code) {
+	time.Sleep(n.read)
+	return sdk.Result{}, sdk.OK
+}
+
+// TestSlowReads: a read that takes long is reported with its path and its parts, whatever it has waited for.
+func TestSlowReads(t *testing.T) {
+	const long = 2 * time.Second
+	type parts struct{ queue, state, read time.Duration }
+	for what, test := range map[string]struct {
+		node     slowNode
+		requests []sdk.OpKind
+		want     []parts
+	}{
+		"quick":          {slowNode{lock: time.Millisecond}, []sdk.OpKind{sdk.OpGetData}, nil},
+		"catching up":    {slowNode{catchUp: long}, []sdk.OpKind{sdk.OpGetData}, []parts{{state: long}}},
+		"pipelined":      {slowNode{lock: long}, []sdk.OpKind{sdk.OpPing, sdk.OpExists}, []parts{{state: long}}},
+		"long list":      {slowNode{prepare: long, read: long}, []sdk.OpKind{sdk.OpGetChildren}, []parts{{read: 2 * long}}},
+		"behind a write": {slowNode{}, []sdk.OpKind{sdk.OpSetData, sdk.OpGetData}, []parts{{queue: long}}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			node := &test.node
+			node.fakeNode = newFakeNode()
+			node.served = session.NewServed(node, sdk.SessionInfo{ID: 7, Timeout: time.Minute}, 0, 1, session.DefaultWindow, nil)
+			var got []parts
+			node.served.Time(&session.Stopwatch{Limit: time.Second, Report: func(r *session.Slow) {
+				if !r.Kind.Writes() && r.Path == "/a" {
+					got = append(got, parts{r.Queue, r.State, r.Read})
+				}
+			}})
+			for i, kind := range test.requests {
+				if err := node.served.Submit(t.Context(), uint64(i), &sdk.Op{Kind: kind, Path: "/a"}); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if time.Sleep(long); len(node.log) > 0 {
+				node.apply(t)
+			}
+			if node.poll(); !slices.Equal(got, test.want) {
+				t.Errorf("%s: got %+v, want %+v", what, got, test.want)
+			}
+		})
+	}
 }

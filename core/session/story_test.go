@@ -226,6 +226,7 @@ func describe(m sdk.Message) string {
 	return strings.TrimSpace(fmt.Sprintf("%d: ok zxid=%d %s", m.Cookie, m.Zxid, m.Result.Data)) + "\n"
 }
 
+func (n *fakeNode) TryRLock() bool        { return false }
 func (n *fakeNode) RLock()                {}
 func (n *fakeNode) RUnlock()              {}
 func (n *fakeNode) Zxid() int64           { return n.zxid }
