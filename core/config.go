@@ -33,6 +33,8 @@ type Config struct {
 	Clients  string           // host:port where clients find this node, for /zookeeper/config; "": none there
 	Serves   string           // host:port where this node listens for clients, told to those who ask for the members' state
 
+	LeaveTime time.Duration // how long a member that this node removes as the leader still serves its sessions; default 0
+
 	OnShortage func(error) // called once when only a restart of the process helps, see replica.Config; nil: not called
 
 	Timings Timings

@@ -25,8 +25,12 @@ func (n machine) Members(standing []cluster.Member) {
 	for i, s := range standing {
 		members[i] = sdk.Member{ID: s.ID, Addr: s.Addr, Observer: s.Observer}
 	}
+	was := n.isMember()
 	if !n.roster.Enrol(members) {
 		return
+	}
+	if was && !n.isMember() {
+		n.wasRemoved.Store(true)
 	}
 	if n.level >= 2 {
 		n.continueAbove(0) // this may be the first change after a restore, and comes before the term of the next leader
@@ -101,10 +105,15 @@ func (n *Node) announce() {
 	_ = n.log.Propose(txn.Append(nil, &t)) // if it is lost, the next tick tries again
 }
 
+// isMember reports whether the member list has this node. The caller holds the state.
+func (n *Node) isMember() bool {
+	return slices.ContainsFunc(n.roster.Members(), func(m sdk.Member) bool { return m.ID == n.cfg.ID })
+}
+
 func (n *Node) unannounced() bool {
 	n.mu.RLock()
 	defer n.mu.RUnlock()
-	if !slices.ContainsFunc(n.roster.Members(), func(m sdk.Member) bool { return m.ID == n.cfg.ID }) {
+	if !n.isMember() {
 		return false
 	}
 	announced, ok := n.roster.Announced(n.cfg.ID)

@@ -32,6 +32,7 @@ type log interface {
 	AddObserver(ctx context.Context, m cluster.Member, after uint64) (now uint64, err error)
 	Promote(ctx context.Context, id string, after uint64) (now uint64, err error)
 	Remove(ctx context.Context, id string, after uint64) (now uint64, err error)
+	HandOver(ctx context.Context) error
 	Report(data []byte) bool
 	Levels(ctx context.Context) map[string]uint64
 	Survey(ctx context.Context, within time.Duration) []membership.State
@@ -78,6 +79,7 @@ type Node struct {
 	hadLeader       atomic.Bool               // since it was opened
 	leaderlessSince atomic.Pointer[time.Time] // when this node lost its leader, or was opened
 	keptSession     atomic.Int64              // session that does not end with the leader; 0: none. See reconfig_leave.go
+	wasRemoved      atomic.Bool               // a change of the members has removed this node; it may have been added since
 	serving         atomic.Pointer[error]     // nil while serving, else why not
 	servingChanged  change                    // the node has begun or ceased to serve
 	running         atomic.Pointer[running]   // the steady clock; nil at feature level 1
@@ -129,7 +131,7 @@ func Open(cfg Config) (*Node, error) {
 	opened, err := replica.Open(replica.Config{
 		ID: cfg.ID, Listen: cfg.Peer, Listener: cfg.PeerListener, Dir: cfg.Dir, TLS: cfg.PeerTLS,
 		Members: cfg.Members, Join: cfg.Join, Observer: cfg.Observer, GiveUp: cfg.GiveUp, Level: FeatureLevel, Serves: cfg.Serves,
-		LowSpace:          cfg.MinFree,
+		LowSpace: cfg.MinFree, LeaveTime: cfg.LeaveTime,
 		SnapshotThreshold: cfg.SnapshotEntries, SnapshotInterval: cfg.SnapshotInterval, TrailingLogs: cfg.SnapshotTrailing,
 		SegmentSize: cfg.SegmentSize, Disk: cfg.Disk, Now: cfg.Now, Stamp: n.stampEntry, Answer: n.answerAsked, Link: cfg.Link, Clients: n.tellClients,
 		OnShortage: cfg.OnShortage, OnSync: cfg.Timings.Sync, OnSnapshot: cfg.Timings.Snapshot,

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/grove-coordination/grove/core/replica/membership"
 	"github.com/grove-coordination/grove/core/session"
 	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
@@ -40,6 +41,9 @@ func (n *Node) tryOpen(ctx context.Context, login sdk.Login) (sdk.Session, error
 			return n.openReader(login, err)
 		}
 		return nil, err
+	}
+	if n.isRemoved() {
+		return nil, fmt.Errorf("%w: %w", sdk.ErrNotServing, membership.ErrRemoved)
 	}
 	if err := n.refusesClients(); err != nil {
 		if login.ReadOnly {

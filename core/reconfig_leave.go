@@ -17,6 +17,9 @@ import (
 //
 // If the node remains a member, it releases the session before it proposes the record of the reconfiguration. From then on
 // the session ends with the leader, like any other.
+//
+// A removed follower opens no more sessions, and serves those that it has for Config.LeaveTime: the leader that has removed
+// it sends it the log for so long. A leader that removes itself for its own client therefore hands over first.
 
 // Limits of the time for which a node keeps such a session. The events for which it waits may never happen.
 const (
@@ -52,6 +55,9 @@ func (r *reconfiguration) removeMembers(ctx context.Context) error {
 		if id == r.leader || id == r.node.cfg.ID {
 			r.node.keptSession.Store(r.session)
 		}
+		if id == r.leader && id == r.node.cfg.ID {
+			r.handOver(ctx)
+		}
 		if err := r.step(r.node.log.Remove(ctx, id, r.after)); err != nil {
 			r.node.releaseSession(r.session)
 			return err
@@ -60,13 +66,32 @@ func (r *reconfiguration) removeMembers(ctx context.Context) error {
 	return nil
 }
 
+// handOver lets another voter lead, unless the removal of this node will be refused. If that fails, this node removes itself
+// as the leader.
+func (r *reconfiguration) handOver(ctx context.Context) {
+	if n := r.node; n.cfg.LeaveTime > 0 && r.haveMajority(ctx) && n.log.HandOver(ctx) == nil {
+		r.awaitNextLeader(ctx)
+		n.keptSession.Store(r.session) // noteLeader has released it
+	}
+}
+
+// isRemoved reports whether this node was a member, and is none now.
+func (n *Node) isRemoved() bool {
+	if !n.wasRemoved.Load() {
+		return false
+	}
+	n.mu.RLock()
+	defer n.mu.RUnlock()
+	return !n.isMember()
+}
+
 // awaitNextLeader waits until a later leader than the removed one leads. It may lead already.
 func (r *reconfiguration) awaitNextLeader(ctx context.Context) {
 	until(ctx, nextLeaderTime, func() bool { return r.node.leaderTerm.Load() > r.term })
 }
 
 // finishRemoval ends a reconfiguration that has removed the leader or this node. If this node remains a member, it waits for
-// the next leader, and the log carries the record of the reconfiguration like any other. A removed node has no log that
+// the next leader, and the log carries the record of the reconfiguration like any other. A removed node may have no log that
 // commits the record, so it answers the client itself.
 func (r *reconfiguration) finishRemoval(ctx context.Context) session.Verdict {
 	n := r.node
@@ -81,7 +106,10 @@ func (r *reconfiguration) finishRemoval(ctx context.Context) session.Verdict {
 	}
 	n.mu.RLock()
 	defer n.mu.RUnlock()
-	return session.Verdict{Last: &sdk.Message{Zxid: n.zxid, Result: n.membersNow()}}
+	return session.Verdict{Last: &sdk.Message{Zxid: n.zxid, Result: n.membersNow()}, Stays: func() bool {
+		n.keptSession.Store(0) // from now on the session ends with the leader
+		return n.notServing() == nil
+	}}
 }
 
 // releaseSession stops keeping a session, and ends it if this node does not serve.

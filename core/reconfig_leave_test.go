@@ -131,3 +131,51 @@ func partFrom(t *testing.T, h *hustings) {
 		t.Error("it is kept when the leader is lost much later")
 	}
 }
+
+// removeOwnServer has a client remove the one of three nodes that serves it: the leader for rank 0, otherwise a follower.
+func removeOwnServer(t *testing.T, rank int, leaveTime time.Duration) (removed *Node, c *client, line string) {
+	listeners, list := members(t, "n1", "n2", "n3")
+	var nodes []*Node
+	for i, m := range list {
+		nodes = append(nodes, openQuiet(t, Config{
+			ID: m.ID, Dir: t.TempDir(), Members: list, PeerListener: listeners[i], Super: []sdk.Identity{boss}, LeaveTime: leaveTime,
+		}))
+	}
+	for _, n := range nodes {
+		awaitServing(t, n)
+	}
+	slices.SortFunc(nodes, func(a, b *Node) int { return int(b.leadsTerm.Load()) - int(a.leadsTerm.Load()) })
+	removed = nodes[rank]
+	c = openClient(t, removed, sdk.Login{}).asBoss()
+	if m := c.reconfig("", removed.cfg.ID, -1); m.Code != sdk.OK {
+		t.Fatal(m.Code)
+	}
+	return removed, c, "server." + removed.cfg.ID + "=" + removed.cfg.PeerListener.Addr().String() + ":participant"
+}
+
+// A removed node opens no session. Its clients continue to write, and can add it again.
+func TestRemovedNodeServesItsSessions(t *testing.T) {
+	for rank, role := range []string{"leader", "follower"} {
+		t.Run(role, func(t *testing.T) {
+			n, c, line := removeOwnServer(t, rank, time.Hour)
+			c.must(sdk.Op{Kind: sdk.OpCreate, Path: "/after", ACL: sdk.OpenACL()})
+			if _, err := n.Open(within(t), sdk.Login{}); !errors.Is(err, sdk.ErrNotServing) {
+				t.Errorf("a new session: %v", err)
+			}
+			if s, _ := n.Status(t.Context()); s.Serving || !strings.Contains(s.Why, "was removed") {
+				t.Errorf("serving: %v, because %q", s.Serving, s.Why)
+			}
+			if m := c.reconfig(line, "", -1); m.Code != sdk.OK {
+				t.Fatalf("added again: %v", m.Code)
+			}
+			openClient(t, n, sdk.Login{}).must(sdk.Op{Kind: sdk.OpGetData, Path: "/after"})
+		})
+	}
+}
+
+func TestRemovedNodeEndsItsSessionsAfterLeaveTime(t *testing.T) {
+	n, _, _ := removeOwnServer(t, 1, 50*time.Millisecond)
+	await(t, "the sessions have ended", func() bool {
+		return n.notServing() != nil && !slices.ContainsFunc(n.servedHere(), func(s *session.Served) bool { return !s.Ended() })
+	})
+}

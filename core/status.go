@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/grove-coordination/grove/core/replica"
+	"github.com/grove-coordination/grove/core/replica/membership"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -65,6 +66,8 @@ func (n *Node) Status(context.Context) (sdk.Status, error) {
 		status.Why = log.Halted.Error()
 	case log.NoLeader != nil:
 		status.Why = log.NoLeader.Error()
+	case n.isRemoved():
+		status.Why = membership.ErrRemoved.Error()
 	case err != nil:
 		status.Why = err.Error()
 	default:

@@ -3,8 +3,8 @@
     compare.py SUITE REPORT LEAST
     compare.py SUITE REPORT unexpected
 
-Ends with status 1 when a test failed that is not on the list, when one on the list did not fail (but for those whose reason
-begins with "sometimes:"), or when fewer than LEAST tests passed. So the list can only shrink, and a suite that did not run is noticed. Of a test that ran again the last
+Ends with status 1 when a test failed that is not on the list, when one on the list did not fail, or when fewer than
+LEAST tests passed. So the list can only shrink, and a suite that did not run is noticed. Of a test that ran again the last
 outcome counts. The second form prints the tests that failed and are not on the list.
 """
 import collections
@@ -40,8 +40,6 @@ for test in sorted(outcomes["failed"]):
         print(f"FAILED {suite}: {test}")
         wrong = True
 for test in sorted(known.keys() - outcomes["failed"]):
-    if known[test].startswith("sometimes:"):
-        continue
     print(f"FAILED {suite}: {test} does not fail: strike it off the list")
     wrong = True
 for test in sorted(outcomes["skipped"]):

@@ -158,7 +158,7 @@ func nodeConfig(c Config, l *listeners, among *tls.Config, engine sdk.Engine, lo
 		Super: c.Super, Digest: c.Digest, LoginRequired: loginRequired(c),
 		MinTimeout: c.Session.MinTimeout, MaxTimeout: c.Session.MaxTimeout, Sweep: c.Sweep,
 		MaxUnanswered: c.Session.MaxUnanswered, MaxWatches: c.Session.MaxWatches,
-		MinFree: uint64(c.MinFree), SlowWrite: c.Log.Slow,
+		MinFree: uint64(c.MinFree), SlowWrite: c.Log.Slow, LeaveTime: leaveTime,
 		SnapshotEntries: c.Snapshot.Entries, SnapshotInterval: c.Snapshot.Interval,
 		Feed:   feed.Limits{Bytes: c.Feed.MaxBytes, Age: c.Feed.MaxAge},
 		Engine: engine, Logger: log,
@@ -271,3 +271,6 @@ func newRegistry(node *core.Node) *prometheus.Registry {
 	registry.MustRegister(nodeMetrics{node})
 	return registry
 }
+
+// leaveTime is how long the clients of a removed member have to move to another one.
+const leaveTime = 10 * time.Second

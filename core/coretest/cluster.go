@@ -107,7 +107,7 @@ func (c *Cluster) start(s *seat) error {
 	}
 	cfg := core.Config{
 		ID: s.ID, Dir: s.dir, Members: c.founders, PeerListener: s.listener, Super: []sdk.Identity{Boss},
-		SegmentSize: segment, Disk: s.disk, Now: s.now,
+		SegmentSize: segment, Disk: s.disk, Now: s.now, LeaveTime: 2 * time.Second,
 		Logger: slog.New(ear{c.heard, s.ID}),
 	}
 	if s.join != nil {

@@ -67,6 +67,7 @@ type Config struct {
 	ElectionTimeout  time.Duration // until a candidate tries again; default 500ms
 	LeaseTimeout     time.Duration // without replies of a majority until a leader steps down; default 450ms
 	CommitTimeout    time.Duration // until an idle follower learns of a commit whose notice was lost; default 10ms
+	LeaveTime        time.Duration // for which a removed member still follows the leader; default 0
 
 	SnapshotThreshold uint64        // entries since the last snapshot that make another one due; default 8192
 	SnapshotInterval  time.Duration // how often raft checks that; default 10s

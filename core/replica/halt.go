@@ -98,7 +98,7 @@ func (l *Log) leaveLeadership(cause error) {
 		return
 	}
 	s.left = time.Now()
-	if err := l.handOver(s.ctx); err != nil {
+	if err := l.HandOver(s.ctx); err != nil {
 		l.raftlog.WarnSometimes("halted leader", "this node serves no clients, and no other node has taken the leadership", "error", err)
 		time.AfterFunc(retryTransfer, s.recheck)
 	}

@@ -127,9 +127,11 @@ func (l *Log) updateRoute() {
 		s.route = l.port.Forward(l.cfg.ID, now.addr, now.term, s.nextPause(), s.recheck)
 	case s.route != nil && !s.announced && s.route.Ready():
 		l.startFollowing()
-	case s.route != nil && s.info.isSelf && !slices.Equal(s.members, l.servers()):
-		l.startTransport(s.info.term)
-		l.proposer.Load().closeStreams(l.isOtherMember)
+	case s.route != nil && s.info.isSelf:
+		if !slices.Equal(s.members, l.servers()) {
+			l.startTransport(s.info.term)
+		}
+		l.proposer.Load().closeStreams(l.mayForward)
 	}
 }
 

@@ -106,7 +106,7 @@ func (l *Log) open() (err error) {
 	l.fsm.halt.changed = l.haltChanged
 	l.members = membership.New(membership.Config{
 		Self: self, Members: l.cfg.Members, Join: l.cfg.Join, Observer: l.cfg.Observer, GiveUp: l.cfg.GiveUp,
-		Level: l.cfg.Level, Serves: l.cfg.Serves,
+		Level: l.cfg.Level, Serves: l.cfg.Serves, LeaveTime: l.cfg.LeaveTime,
 		Port: l.port, Transport: l.transport, Store: l.store, Logger: l.raftlog, RaftEnds: l.raftEnds,
 		IsLeader:       func() bool { return l.proposer.Load() != nil },
 		HasLeader:      func() bool { return l.route.Load() != nil || l.fsm.halt.err() != nil }, // a halted node needs no other reason
@@ -163,7 +163,7 @@ func (l *Log) close(transferLeadership bool) error {
 			l.notifyMembers(context.Background(), peer.RequestStops)
 		}
 		if transferLeadership && len(l.servers()) > 1 && l.raft.State() == raft.Leader {
-			if err := l.handOver(context.Background()); err != nil {
+			if err := l.HandOver(context.Background()); err != nil {
 				l.logger.Info("no other node has taken the leadership", "error", err)
 			}
 		}

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -40,7 +41,7 @@ func (l *Log) Status() Status {
 		FreeBytes: l.space.Free(), LowSpace: l.space.Low(), DiskError: l.store.Err(), Halted: l.fsm.halt.err(), NoLeader: l.members.NoLeaderReason(),
 	}
 	if p := l.proposer.Load(); p != nil {
-		s.Followers = p.followers()
+		s.Followers = slices.DeleteFunc(p.followers(), func(id string) bool { return !l.isOtherMember(id) })
 	}
 	if s.DiskError != nil {
 		s.Role, s.Leader = "shutdown", "" // raft may still report its last state

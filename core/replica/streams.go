@@ -20,13 +20,16 @@ type registeredStream struct {
 // node does not lead in the term that the follower expects.
 func (l *Log) serveFollower(s *peer.FollowerStream) {
 	p := l.proposer.Load()
-	if p == nil || p.term != s.Term || !l.isOtherMember(s.From) {
+	if p == nil || p.term != s.Term || !l.mayForward(s.From) {
 		l.logger.Debug("refused the stream of a follower", "follower", s.From, "term", s.Term)
 		return
 	}
 	err := p.serve(s, func(data []byte) { l.machine.Report(s.From, data) })
 	l.logger.Debug("the stream of a follower ended", "follower", s.From, "term", s.Term, "error", err)
 }
+
+// mayForward reports whether the leader accepts the stream of a node.
+func (l *Log) mayForward(id string) bool { return l.isOtherMember(id) || l.members.IsLeaving(id) }
 
 func (l *Log) isOtherMember(id string) bool {
 	return id != l.cfg.ID && slices.ContainsFunc(l.servers(), func(s raft.Server) bool { return s.ID == raft.ServerID(id) })

@@ -19,8 +19,8 @@ const answerTime = 300 * time.Millisecond
 
 var errNoSuccessor = errors.New("no other voter answers and applies entries")
 
-// handOver transfers the leadership to a voter that answers and has the log. If it does not take it, the next one gets it.
-func (l *Log) handOver(ctx context.Context) error {
+// HandOver transfers the leadership to a voter that answers and has the log. If it does not take it, the next one gets it.
+func (l *Log) HandOver(ctx context.Context) error {
 	err := errNoSuccessor
 	for _, m := range l.members.Successors(ctx, answerTime) {
 		to := m.Server()

@@ -81,4 +81,5 @@ type Verdict struct {
 	Refusal *sdk.Rejection // nil: the write is admitted
 	Answer  *sdk.Message   // instead of an admission: the answer to a request that writes nothing
 	Last    *sdk.Message   // instead of an admission: the answer after which this node stops serving the session
+	Stays   func() bool    // with Last, optional: whether the session continues all the same. It takes no lock
 }

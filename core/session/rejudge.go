@@ -127,7 +127,9 @@ func (s *Served) actOnVerdict(record []byte, op *sdk.Op, verdict *Verdict, befor
 		s.decide(p, *verdict.Answer)
 	case verdict.Last != nil:
 		s.decide(p, *verdict.Last)
-		s.end(errNotMember)
+		if verdict.Stays == nil || !verdict.Stays() {
+			s.end(errNotMember)
+		}
 	case p.rests && p.stale >= maxStale:
 		s.decide(p, sdk.Message{Code: sdk.CodeOperationTimeout})
 	default:

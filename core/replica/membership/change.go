@@ -44,7 +44,8 @@ func (n *Node) GiveVote(ctx context.Context, m cluster.Member, after uint64) (in
 }
 
 // Remove removes a member. The last voter cannot be removed, and no voter when the others have no working majority
-// (ErrNoMajority). A leader that is removed steps down. The removed node runs until it is closed, and has no leader.
+// (ErrNoMajority). A leader that is removed steps down. The removed node runs until it is closed, and has no leader
+// after Config.LeaveTime.
 func (n *Node) Remove(ctx context.Context, id string, after uint64) (index uint64, err error) {
 	return n.AskLeader(ctx, peer.Request{Kind: peer.RequestRemove, After: after, Member: cluster.Member{ID: id}})
 }
@@ -254,13 +255,20 @@ func (n *Node) remove(ctx context.Context, m cluster.Member, after uint64) error
 		successors = n.Successors(ctx, peer.QuickReply)
 	}
 	term := n.raft.CurrentTerm()
+	left := n.markLeaving(m)
 	removed := n.raft.RemoveServer(raft.ServerID(m.ID), after, changeTimeout)
 	if err := n.await(removed); err != nil {
+		left()
 		return fmt.Errorf("remove %v: %w", m, err)
 	}
 	n.log.Info("member removed", "member", m)
 	if m.ID != n.Self.ID {
-		n.notices.Go(func() { n.notifyRemoved(term, m, removed.Index()) })
+		n.notices.Go(func() {
+			defer left()
+			if n.notifyRemoved(term, m, removed.Index()) {
+				n.replicateToLeaving(term, m, removed.Index())
+			}
+		})
 	} else if len(successors) > 0 {
 		n.notices.Go(func() { n.electNow(term, successors[0]) })
 	}
@@ -277,11 +285,12 @@ func (n *Node) electNow(term uint64, successor cluster.Member) {
 
 // notifyRemoved tells a removed member that its removal is committed; raft sends it nothing any more. The entry itself may
 // still be on its way to it, so the notice is repeated for a second. A member that does not answer gets no second notice.
-func (n *Node) notifyRemoved(term uint64, m cluster.Member, index uint64) {
+func (n *Node) notifyRemoved(term uint64, m cluster.Member, index uint64) (knows bool) {
 	for range removalNotices {
-		taken, err := n.Transport.NotifyCommit(term, m.Server(), index)
+		taken, err := n.Transport.SendCommitted(term, m.Server(), index, nil)
 		if taken || err != nil || !peer.Sleep(n.ctx, removalTime/removalNotices) {
-			return
+			return taken && err == nil
 		}
 	}
+	return false
 }

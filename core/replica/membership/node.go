@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -24,6 +25,8 @@ type Config struct {
 	GiveUp   <-chan struct{}  // with Join: when it is closed, Begin stops trying; nil: never
 	Level    uint64           // feature level of this node, see Levels
 	Serves   string           // address where this node listens for clients, for Survey; "": none
+
+	LeaveTime time.Duration // how long a removed member still follows the leader, see leaving.go
 
 	Port      *peer.Port
 	Transport *peer.Transport
@@ -50,11 +53,12 @@ type Node struct {
 	change  chan struct{} // of capacity one: held on the leader while a change runs
 
 	noLeader atomic.Pointer[error] // why this node has no leader, as far as it knows; see NoLeaderReason
+	leaving  sync.Map              // by id, the *cluster.Member of those for which IsLeaving is true
 
 	ctx     context.Context // ends with Stop
 	stop    context.CancelFunc
 	running sync.WaitGroup // becomeMember and watchMembership
-	notices sync.WaitGroup // notifyRemoved, which may wait for a member that does not answer
+	notices sync.WaitGroup // notifyRemoved and replicateToLeaving, which may wait for a member that does not answer
 }
 
 // New makes a node that does nothing yet. First comes Begin, then raft is started, then Start is called.

@@ -218,16 +218,6 @@ func (n *commitNotifier) repeat(ctx context.Context, sent error) (works bool) {
 	return false
 }
 
-// NotifyCommit tells one member, as the leader of a term, that an entry of that term is committed. taken is false when the
-// member does not have the entry yet. This is not a commit notice: raft itself answers, when it knows of the commit.
-func (t *Transport) NotifyCommit(term uint64, to raft.Server, index uint64) (taken bool, err error) {
-	req := t.appendHeader(term)
-	req.PrevLogEntry, req.PrevLogTerm, req.LeaderCommitIndex = index, term, index
-	var resp raft.AppendEntriesResponse
-	err = t.NetworkTransport.AppendEntries(to.ID, to.Address, &req, &resp)
-	return resp.Success, err
-}
-
 func (t *Transport) notice(term uint64, to raft.ServerID, index uint64) *raft.AppendEntriesRequest {
 	req := t.appendHeader(term)
 	req.PrevLogEntry, req.PrevLogTerm, req.LeaderCommitIndex = index, term, index
