@@ -8,10 +8,12 @@ import (
 
 // A module may fail on the data of one client and judge that of all others. So a failure concerns only its own write. After
 // maxFaults failures in a row the module may be one that fails whatever it gets: it is quarantined until it judges a write.
-// Meanwhile it runs for one write after the other, so that failures take a tenth of a processor.
+// Meanwhile the sessions on whose writes it has failed take turns, so that their failures take a tenth of a processor. Other
+// sessions do not wait: clients that repeat bad writes must not lock them out.
 const (
 	maxFaults   = 16
-	restFactor  = 10 // times what the last failure took, from the beginning of one write to the next
+	maxSuspects = 4096 // with so many, all sessions take turns
+	restFactor  = 10   // times what the last failure took, from the beginning of one write to the next
 	longestRest = 500 * time.Millisecond
 	turnWait    = 2 * time.Second // for a write whose turn comes later, on_error decides at once
 )
@@ -24,13 +26,15 @@ type breaker struct {
 	rest   time.Duration // from one write to the next
 	last   string        // fault, ever
 	times  int           // that it was quarantined
+
+	suspects map[int64]bool // sessions of the faults
 }
 
 // turn says how long a write waits until the module may run for it. The error says that this would take too long.
-func (b *breaker) turn(now time.Time) (wait time.Duration, err error) {
+func (b *breaker) turn(session int64, now time.Time) (wait time.Duration, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.faults < maxFaults {
+	if b.faults < maxFaults || !b.suspects[session] && len(b.suspects) < maxSuspects {
 		return 0, nil
 	}
 	if wait = max(b.next.Sub(now), 0); wait > turnWait {
@@ -42,9 +46,15 @@ func (b *breaker) turn(now time.Time) (wait time.Duration, err error) {
 
 // failed counts a failure that took so long, and reports whether to log that the module is quarantined for it: the 1st, 2nd,
 // 4th, 8th … time, as a client that goes on sending bad data between the writes of others quarantines it again and again.
-func (b *breaker) failed(took time.Duration, err error) (quarantined bool) {
+func (b *breaker) failed(session int64, took time.Duration, err error) (quarantined bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	if b.suspects == nil {
+		b.suspects = make(map[int64]bool)
+	}
+	if len(b.suspects) < maxSuspects {
+		b.suspects[session] = true
+	}
 	b.last = err.Error()
 	b.rest = min(restFactor*took, longestRest)
 	if b.faults++; b.faults != maxFaults {
@@ -61,7 +71,7 @@ func (b *breaker) did() (released bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	released = b.faults >= maxFaults && b.logged()
-	b.faults, b.next = 0, time.Time{}
+	b.faults, b.next, b.suspects = 0, time.Time{}, nil
 	return released
 }
 

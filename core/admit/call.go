@@ -41,7 +41,7 @@ func (d *Door) call(ctx context.Context, rule *active, write sdk.Write, op *sdk.
 	if err := rule.await(ctx, patience); err != nil {
 		return nil, err
 	}
-	wait, err := rule.breaker.turn(time.Now())
+	wait, err := rule.breaker.turn(write.Session, time.Now())
 	if err == nil && wait > 0 {
 		err = pause(ctx, wait)
 	}
@@ -57,7 +57,7 @@ func (d *Door) call(ctx context.Context, rule *active, write sdk.Write, op *sdk.
 			d.cfg.Logger.Info("validator is no longer quarantined", "validator", rule.Name)
 		}
 	case ctx.Err() == nil:
-		if rule.breaker.failed(time.Since(began), err) {
+		if rule.breaker.failed(write.Session, time.Since(began), err) {
 			d.cfg.Logger.Error("validator is quarantined", "validator", rule.Name, "on_error", rule.OnError, "error", err)
 		}
 	}

@@ -56,7 +56,7 @@
 // After 16 failures in a row, with no verdict between them, the module is quarantined on this node until it judges a write
 // or the rule changes. In a quarantine it runs for one write after the other, with pauses that leave it a tenth of a
 // processor. The first write that it can judge ends the quarantine. A write waits up to two seconds for its turn. If the
-// turn comes later, on_error decides at once.
+// turn comes later, on_error decides at once. Only the sessions on whose writes the module has failed take turns.
 //
 // # Writes that are never judged
 //

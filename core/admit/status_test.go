@@ -1,6 +1,7 @@
 package admit_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -185,5 +186,29 @@ func TestHistograms(t *testing.T) {
 		if fuels := status.Fuels.Counts; slices.Max(fuels) != 0 {
 			t.Errorf("fuel of a validator that has none: %v", fuels)
 		}
+	})
+}
+
+// While many clients repeat a write on which the module fails, another one is judged at once.
+func TestRepeatedBadWritesLockNobodyOut(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, _, _ := clumsy(t, "")
+		ctx, stop := context.WithCancel(t.Context())
+		var writers sync.WaitGroup
+		for session := range int64(50) {
+			writers.Go(func() {
+				for ctx.Err() == nil {
+					w.door.Judge(ctx, session, nil, set("/config/a", "bad"))
+					time.Sleep(time.Millisecond)
+				}
+			})
+		}
+		time.Sleep(3 * time.Second)
+		began := time.Now()
+		if v := w.door.Judge(ctx, 99, nil, set("/config/a", "good")); v.Refusal != nil || time.Since(began) > 10*time.Millisecond {
+			t.Errorf("after %v: %v", time.Since(began), v.Refusal)
+		}
+		stop()
+		writers.Wait()
 	})
 }
