@@ -1,6 +1,6 @@
 """Uses the web page of a server as people do, and makes pictures of it.
 
-browse.py GROVE FOLDER PICTURES: the server's program, a folder for its data, and one for the pictures
+browse.py GROVE FOLDER PICTURES: the server's program, a folder for its data that has typed.wasm, and one for the pictures
 """
 
 import base64
@@ -58,8 +58,12 @@ def server(grove: str, folder: pathlib.Path) -> Iterator[str]:
 class Api:
     """The same server without a browser."""
 
-    def __init__(self, url: str) -> None:
-        self.url = url
+    def __init__(self, url: str, grove: str) -> None:
+        self.url, self.grove = url, grove
+
+    def command(self, *arguments: str) -> list[str]:
+        """A command line of grove for this server."""
+        return [self.grove, "--server", self.send("GET", "members")["members"][0]["clients"], *arguments]
 
     def send(self, method: str, path: str, body: object = None, login: str = "") -> Any:
         headers = {"Content-Type": "application/json"}
@@ -274,11 +278,57 @@ def knows_users(page: Page, api: Api) -> None:
     page.picture("sessions")
     page.open("/locked")
     page.sees(".node > .buttons", "Edit")
-    views = {"members": "leader", "validators": "There are none", "locks": "0 locks", "watches": "Of the clients"}
-    for view, text in (views | {"figures": "writes a second"}).items():
+    for view, text in {"members": "leader", "validators": "There are none", "figures": "writes a second"}.items():
         page.open(view)
         page.sees(".list", text)
         page.picture(view)
+
+
+@contextmanager
+def contender(api: Api, user: str) -> Iterator[None]:
+    """Runs a client that waits for the lock /job, and holds it."""
+    with subprocess.Popen(api.command("--auth", f"{user}:secret", "lock", "/job", "--", "cat"), stdin=subprocess.PIPE) as process:
+        try:
+            yield
+        finally:
+            process.terminate()
+
+
+def shows_locks(page: Page, api: Api) -> None:
+    """The page names the holder of a lock, and the watch of the client that waits. Super can end the holder's session."""
+    api.create("/job")
+    holder = "tbody td:nth-child(2)"
+    with contender(api, "ann"):
+        wait(lambda: api.send("GET", "children?path=/job")["children"], "ann holds the lock")
+        with contender(api, "bob"):
+            wait(lambda: len(api.send("GET", "children?path=/job")["children"]) == 2, "bob waits")
+            wait(lambda: api.send("GET", "watches")["total"], "a client watches the lock")
+            page.open("locks")
+            page.sees(holder, "digest:ann")
+            page.sees("table", "1 client")
+            page.picture("locks")
+            page.open("watches")
+            page.sees("table", "/job/")
+            page.picture("watches")
+            page.open("sessions")
+            page.sees(holder, "digest:ann")
+            page.click("End", "tbody")
+            page.click("End the session", "dialog")
+            wait(lambda: len(api.send("GET", "children?path=/job")["children"]) == 1, "ann loses the lock")
+            page.open("locks")
+            page.sees("table", "held by")
+            page.sees(holder, "digest:bob")
+
+
+def shows_denials(page: Page, api: Api) -> None:
+    """The page lists a validator, and the write that it has refused."""
+    module = str(pathlib.Path(sys.argv[2]) / "typed.wasm")
+    subprocess.run(api.command("validator", "install", "json", "--module", module, "--path", "/typed"), check=True)
+    assert subprocess.run(api.command("create", "/typed", "{"), check=False).returncode == 1
+    page.open("validators")
+    page.sees("table", "json")
+    page.sees(".list", "must be well-formed JSON")
+    page.picture("validators")
 
 
 def fits(page: Page, _: Api) -> None:
@@ -301,15 +351,16 @@ def fits(page: Page, _: Api) -> None:
 def main() -> None:
     grove, folder, pictures = sys.argv[1], pathlib.Path(sys.argv[2]), pathlib.Path(sys.argv[3])
     with server(grove, folder) as url:
-        api = Api(url)
+        api = Api(url, grove)
         fill(api)
         page = Page(url, folder, pictures)
         try:
-            for check in browses, edits, goes_back, follows, makes_and_deletes, knows_users, fits:
+            for check in browses, edits, goes_back, follows, makes_and_deletes, knows_users, shows_locks, shows_denials, fits:
                 began = time.monotonic()
                 check(page, api)
                 print(f"ok console: {check.__name__}, {time.monotonic() - began:.1f} s", flush=True)
             faults = [entry for entry in page.browser.get_log("browser") if entry["source"] != "network"]
+            faults = [entry for entry in faults if not entry["message"].startswith("chrome://")]  # the browser's start page
             assert not faults, f"the browser complains: {faults}"
         except BaseException:
             page.picture("failed")

@@ -122,7 +122,11 @@ func (c *call) number(name string, initial, least, most int64) (int64, error) {
 	if !c.query.Has(name) {
 		return initial, nil
 	}
-	n, err := strconv.ParseInt(c.query.Get(name), 10, 64)
+	digits, base := c.query.Get(name), 10
+	if rest, ok := strings.CutPrefix(digits, "0x"); ok { // as the commands and the logs print a zxid
+		digits, base = rest, 16
+	}
+	n, err := strconv.ParseInt(digits, base, 64)
 	if err != nil || n < least || n > most {
 		return 0, bad("%s: %q is not a number from %d to %d", name, c.query.Get(name), least, most)
 	}

@@ -46,8 +46,9 @@ export async function sessions(caller, reload) {
  * it. Elections and queues look the same.
  */
 export async function locks() {
-  const lines = new Map();
-  for (const session of await everySession()) {
+  const lines = new Map(), all = await everySession();
+  const unlisted = all.reduce((sum, session) => sum + session.ephemeral_count - session.ephemerals.length, 0);
+  for (const session of all) {
     for (const path of session.ephemerals) {
       const number = /\d{10}$/.exec(path);
       if (!number) continue;
@@ -64,6 +65,8 @@ export async function locks() {
   });
   return [element("h1", {}, count(rows.length, "lock")),
     none("These are nodes below which clients have numbered ephemeral nodes: locks, elections and queues. The client with the lowest number is first."),
+    unlisted === 0 ? null : element("p", { class: "warning" },
+      `This list leaves out ${count(unlisted, "ephemeral node")}, which you may not see or whose session has very many. A lock may be missing, or have another holder.`),
     rows.length === 0 ? null : table(["lock", "held by", "session opened", "waiting"], rows)];
 }
 
@@ -71,7 +74,7 @@ export async function locks() {
 export async function watches() {
   const { total, watches: all } = await api.get("watches");
   const paths = Map.groupBy(all, (watch) => `${watch.path}\n${watch.type}`);
-  return [element("h1", {}, total === 1 ? "1 watch" : `${total.toLocaleString("en")} watches`), none("Of the clients of this server."),
+  return [element("h1", {}, total === 1 ? "1 watch" : `${total.toLocaleString("en")} watches`), none("These are the watches of the clients of this server. Each member has its own."),
     all.length < total ? none(`Shown are ${all.length.toLocaleString("en")}. The others are many, or belong to nodes that you may not see.`) : null,
     all.length === 0 ? null : table(["node", "tells of", "sessions"], [...paths.values()].map((same) => [element("a", { href: link(same[0].path) }, same[0].path),
       { data: "the node", children: "its children", persistent: "the node and its children, always", recursive: "everything below, always" }[same[0].type],
@@ -84,7 +87,7 @@ export async function members() {
   const state = (member) => {
     if (member.problem) return element("span", { class: "error" }, member.problem);
     if (member.waits) return "waits for its vote";
-    return member.behind > 0 ? element("span", { class: "warning" }, `${member.behind} log entries behind`) : element("span", { class: "good" }, "well");
+    return member.behind > 0 ? element("span", { class: "warning" }, `${member.behind} log entries behind`) : element("span", { class: "good" }, "up to date");
   };
   return [element("h1", {}, count(all.length, "member")), table(["member", "role", "state", "clients connect to", "members connect to"],
     all.map((member) => [element("strong", {}, member.id), member.leader ? "leader" : member.observer ? "observer" : "follower", state(member), member.clients ?? "–", member.peer]))];
