@@ -46,7 +46,9 @@ func (c *console) backupRestore() *cobra.Command {
 			}
 			info, err := os.Stat(args[0])
 			if err == nil && !info.IsDir() && until == "" {
-				err = offline.Restore(args[0], dir, node, all)
+				if err = offline.Restore(args[0], dir, node, all); err == nil {
+					fmt.Fprintf(c.errs, "%s is the data folder of node %s of a new cluster; no running server was changed\n", dir, node)
+				}
 				return c.damaged(args[0], err)
 			}
 			reached, err := offline.RestoreAt(args[0], moment, dir, node, all)

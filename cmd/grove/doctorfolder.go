@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"errors"
 	"io/fs"
 	"log/slog"
 	"os"
@@ -14,7 +15,15 @@ import (
 
 // checkFolder checks the data folder of a stopped server.
 func checkFolder(found *findings, dir string) {
+	if _, err := os.Stat(dir); err != nil {
+		found.fail("data", "check the path", "%w", err)
+		return
+	}
 	report, err := offline.Inspect(dir)
+	if errors.Is(err, offline.ErrHeld) { // its temporary files are in use, and no leftovers
+		found.fail("data", "run 'grove doctor' without --data", "a running server uses %s", dir)
+		return
+	}
 	if err := cmp.Or(err, report.Whole()); err != nil {
 		found.fail("data", "grove manual troubleshooting", "%w", err)
 	} else {

@@ -132,12 +132,16 @@ func (c *console) showMembers(shown []memberShown) error {
 	if c.json {
 		return c.printJSON(shown)
 	}
+	width := 0 // the table does not align a column across lines that end before it
+	for _, m := range shown {
+		width = max(width, len(m.Clients))
+	}
 	table := tabwriter.NewWriter(c.out, 0, 0, 3, ' ', 0)
 	fmt.Fprintln(table, "ID\tROLE\tPEERS\tCLIENTS")
 	for _, m := range shown {
 		line := []string{m.ID, m.Role, m.Peer, m.Clients}
 		if state := m.state(); state != "" {
-			line[3] = cmp.Or(m.Clients, "-") // so that the state is always the fifth column
+			line[3] = fmt.Sprintf("%-*s", width, cmp.Or(m.Clients, "-")) // so that the state is always the fifth column
 			line = append(line, state)
 		}
 		fmt.Fprintln(table, strings.Join(line, "\t"))

@@ -37,6 +37,9 @@ func create(name string, p point) (saved Saved, err error) {
 func writeNew(name string, write func(io.Writer) error) (size int64, err error) {
 	removeAbandoned(name)
 	f, err := os.CreateTemp(filepath.Dir(name), filepath.Base(name)+".*"+partial)
+	if failed, ok := errors.AsType[*os.PathError](err); ok { // the user does not know the temporary name
+		failed.Op, failed.Path = "create a file in", filepath.Dir(name)
+	}
 	if err != nil {
 		return 0, err
 	}

@@ -75,7 +75,7 @@ func hold(dir string, flags int) (io.Closer, error) {
 	lock, err := disk.Lock(dir, flags)
 	switch {
 	case errors.Is(err, disk.ErrLocked):
-		return nil, fmt.Errorf("%s is held by a server that runs: stop it first", dir)
+		return nil, fmt.Errorf("%s %w", dir, ErrHeld)
 	case errors.Is(err, os.ErrNotExist):
 		return nil, fmt.Errorf("%s is no data folder of a server: there is no LOCK in it", dir)
 	case err != nil:
@@ -156,3 +156,6 @@ func (f *folder) whole() error {
 
 // Close lets go of the folder.
 func (f *folder) Close() error { return errors.Join(f.Folder.Close(), f.lock.Close()) }
+
+// ErrHeld says that a server uses the data folder.
+var ErrHeld = errors.New("is held by a server that runs: stop it first")
