@@ -1,11 +1,13 @@
-// Command benchmark runs Grove, Apache ZooKeeper and etcd on this machine, puts the same loads on them in turn, and prints a
-// table. Start it with ./run, which builds and installs what it needs. The page "benchmarks" of the manual describes the
+// Command benchmark runs Grove, Apache ZooKeeper and etcd on this machine, puts the same loads on them in turn, and prints
+// tables. Start it with ./run, which builds and installs what it needs. The page "benchmarks" of the manual describes the
 // measurements.
 //
 //	main.go      flags, and the order of the parts
 //	plan.go      the loads, and the goals for them
 //	phase.go     runs one part of the plan on all systems, round by round
-//	table.go     turns the numbers of several rounds into a table
+//	table.go     turns the numbers of several rounds into tables
+//	goal.go      compares them with the goals
+//	processor.go measures the processor time of servers under load
 //	machine.go   describes the machine
 //	disk.go      measures the disk beside the servers
 //	cluster.go   server processes: started, killed, and inspected in /proc

@@ -73,7 +73,7 @@ func pump(ctx context.Context, clients []*clientv3.Client, l load) (measured, er
 		}
 		return nil
 	})
-	return summary(slices.Concat(times...), time.Since(start)), err
+	return summary(slices.Concat(times...), start), err
 }
 
 func ask(ctx context.Context, c *clientv3.Client, what string) (err error) {
@@ -85,12 +85,13 @@ func ask(ctx context.Context, c *clientv3.Client, what string) (err error) {
 	return err
 }
 
-func summary(times []time.Duration, took time.Duration) measured {
+func summary(times []time.Duration, start time.Time) measured {
+	took := time.Since(start)
 	if len(times) == 0 {
 		return measured{}
 	}
 	slices.Sort(times)
-	return measured{float64(len(times)) / took.Seconds(), times[len(times)/2], times[len(times)*99/100]}
+	return measured{float64(len(times)) / took.Seconds(), times[len(times)/2], times[len(times)*99/100], start, took}
 }
 
 // fanOut has as many watchers as sessions wait for one key, and writes it so many times.
@@ -125,5 +126,5 @@ func fanOut(ctx context.Context, clients []*clientv3.Client, l load) (measured, 
 		}
 		times = append(times, got...)
 	}
-	return summary(times, time.Since(start)), nil
+	return summary(times, start), nil
 }

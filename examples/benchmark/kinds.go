@@ -10,8 +10,8 @@ import (
 )
 
 // groves, zookeepers and etcds are the three kinds. Each is started as it comes, with these changes: no limit of
-// connections from one address, ports on loopback, and what one has that the others have not (Grove's NATS server) off.
-// All of them sync every write to the disk before they acknowledge it, which is their default.
+// connections from one address, ports on loopback, and what one has that the others have not (Grove's NATS server and
+// console) off. All of them sync every write to the disk before they acknowledge it, which is their default.
 
 func groves(program string) kind {
 	return kind{name: "grove", speaks: jute{program}, rivals: []string{os.Args[0], rivalsCommand, "grove"},
@@ -23,13 +23,13 @@ func groves(program string) kind {
 			}
 			return exec.Command(program, "serve", fmt.Sprint("--node.id=n", s.number), "--data.dir="+filepath.Join(s.dir, "data"),
 				"--cluster.members="+strings.Join(members, ","), "--listen.peer="+s.peer, "--listen.zookeeper="+s.client,
-				"--listen.admin="+s.second, "--nats.enabled=false", "--zookeeper.max_per_address=0"), nil
+				"--listen.admin="+s.second, "--listen.http=off", "--nats.enabled=false", "--zookeeper.max_per_address=0"), nil
 		}}
 }
 
-// zookeepers is the Debian package, as `zkServer.sh start-foreground` would start it, with the garbage collector and the
-// heap that Java chooses.
-func zookeepers(grove, classes string) kind {
+// zookeepers starts the server of the class path jars, with the garbage collector and the heap that Java chooses. classes
+// is the class path of Rivals.java.
+func zookeepers(grove, jars, classes string) kind {
 	var rivals []string
 	if classes != "" {
 		rivals = []string{"java", "-Dorg.slf4j.simpleLogger.defaultLogLevel=off", "-cp", classes, "Rivals"}
@@ -37,13 +37,12 @@ func zookeepers(grove, classes string) kind {
 	return kind{name: "zookeeper", speaks: jute{grove}, rivals: rivals,
 		version: func() string {
 			java, _, _ := strings.Cut(output("java", "--version"), "\n")
-			return output("dpkg-query", "-W", "-f", "${Version}", "zookeeper") + ", " + java
+			return output("java", "-cp", jars, "org.apache.zookeeper.version.VersionInfoMain") + ", " + java
 		},
 		command: func(s *server, all []*server) (*exec.Cmd, error) {
 			file, err := zooCfg(s, all)
 			return exec.Command("java", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-Dzookeeper.jmx.log4j.disable=true",
-				"-cp", "/usr/share/java/zookeeper.jar:/usr/share/java/slf4j-simple.jar",
-				"org.apache.zookeeper.server.quorum.QuorumPeerMain", file), err
+				"-cp", jars, "org.apache.zookeeper.server.quorum.QuorumPeerMain", file), err
 		}}
 }
 

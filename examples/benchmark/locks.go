@@ -16,7 +16,7 @@ import (
 // package concurrency on etcd. Each runs in processes of its own, see rivals.go and Rivals.java, which take the same
 // arguments: SERVERS, and "handover COUNT" or "lead".
 
-func ofLocks() []task { return []task{handOver(200), succession()} }
+func ofLocks(s sizes) []task { return []task{warmUp(s), handOver(200), succession()} }
 
 // rival is a process that locks or leads.
 func (c *cluster) rival(ctx context.Context, args ...string) (*exec.Cmd, *bufio.Scanner, error) {
@@ -37,7 +37,7 @@ func (c *cluster) rival(ctx context.Context, args ...string) (*exec.Cmd, *bufio.
 
 // handOver has two clients pass a lock to each other, and sees how long it takes from the release until the other has it.
 func handOver(count int) task {
-	return task{name: "a lock passes from one client to the next", measure: func(ctx context.Context, c *cluster) (map[string]float64, error) {
+	return task{table: locksOfThree, name: "a lock passes from one client to the next", measure: func(ctx context.Context, c *cluster) (map[string]float64, error) {
 		cmd, lines, err := c.rival(ctx, "handover", strconv.Itoa(count))
 		if err != nil {
 			return nil, err
@@ -60,7 +60,7 @@ func handOver(count int) task {
 
 // succession kills the process that leads, and sees when the other one does. Its session has a time-out of 4 s.
 func succession() task {
-	return task{name: "kill -9 of a program that leads until another leads", measure: func(ctx context.Context, c *cluster) (map[string]float64, error) {
+	return task{table: locksOfThree, name: "`kill -9` of a program that leads until another leads", measure: func(ctx context.Context, c *cluster) (map[string]float64, error) {
 		ctx, cancel := context.WithTimeout(ctx, patience)
 		defer cancel()
 		first, firstLines, err := c.rival(ctx, "lead")

@@ -17,7 +17,7 @@ func describe(w io.Writer, b *bench) error {
 	for _, k := range b.kinds {
 		fmt.Fprintf(w, "* %s: %s\n", k.name, k.version())
 	}
-	_, err := fmt.Fprintf(w, "\n%d rounds, steady loads of %v each; median (least..greatest).\n\n", b.sizes.rounds, b.sizes.duration)
+	_, err := fmt.Fprintf(w, "\n%d rounds, steady loads of %v each; median (least..greatest).\n", b.sizes.rounds, b.sizes.duration)
 	return err
 }
 

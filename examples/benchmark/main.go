@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -22,7 +23,7 @@ func main() {
 		err = run(ctx, os.Args[1:], os.Stdout)
 	}
 	stop()
-	if err != nil {
+	if err != nil && !errors.Is(err, flag.ErrHelp) {
 		fmt.Fprintln(os.Stderr, "benchmark:", err)
 		os.Exit(1)
 	}
@@ -31,21 +32,30 @@ func main() {
 // rivalsCommand makes this program one of those that lock and lead, see rivals.go.
 const rivalsCommand = "rivals"
 
+// allParts are the names that --parts accepts.
+const allParts = "one,three,locks,full"
+
 // run does all there is to do, and prints what was measured even when not all could be.
 func run(ctx context.Context, args []string, out io.Writer) error {
 	flags := flag.NewFlagSet("benchmark", flag.ContinueOnError)
 	grove := flags.String("grove", "grove", "the program, as a server and as a load generator")
 	etcd := flags.String("etcd", "etcd", "the program")
+	zookeeper := flags.String("zookeeper", "/usr/share/java/zookeeper.jar:/usr/share/java/slf4j-simple.jar", "the class path of the server")
 	systems := flags.String("systems", "grove,zookeeper,etcd", "what to measure")
 	dir := flags.String("dir", "", "on the disk to be measured: the servers' data goes to a new folder there, removed at the end; default here")
 	short := flags.Bool("quick", false, "one short round of everything, with fewer nodes and sessions")
 	rounds := flags.Int("rounds", 0, "of each; default 3")
 	duration := flags.Duration("duration", 0, "of a steady load; default 3s")
 	nodes := flags.Int("nodes", 0, "that a server is filled with; default a million")
-	parts := flags.String("parts", "one,three,locks,full", "what to do: one server, three, locks on three, and one that is full")
+	parts := flags.String("parts", allParts, "what to do: one server, three, locks on three, and one that is full")
 	curator := flags.String("curator", "", "the class path of Rivals.java, for locks with Curator")
 	if err := flags.Parse(args); err != nil {
 		return err
+	}
+	for part := range strings.SplitSeq(*parts, ",") {
+		if !slices.Contains(strings.Split(allParts, ","), part) {
+			return fmt.Errorf("--parts: %q is none of %s", part, allParts)
+		}
 	}
 	b := &bench{dir: *dir, sizes: whole}
 	if *short {
@@ -53,7 +63,7 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	}
 	b.sizes.take(sizes{rounds: *rounds, duration: *duration, nodes: *nodes})
 	for _, name := range strings.Split(*systems, ",") {
-		all := map[string]kind{"grove": groves(*grove), "zookeeper": zookeepers(*grove, *curator), "etcd": etcds(*etcd)}
+		all := map[string]kind{"grove": groves(*grove), "zookeeper": zookeepers(*grove, *zookeeper, *curator), "etcd": etcds(*etcd)}
 		k, ok := all[name]
 		if !ok {
 			return fmt.Errorf("%q is none of grove, zookeeper, etcd", name)
@@ -95,8 +105,8 @@ func (b *bench) run(ctx context.Context, parts []string, out io.Writer) (err err
 	}{
 		{"one", func() ([]*outcome, error) { return b.phase(ctx, 1, ofOne(b.sizes)) }},
 		{"three", func() ([]*outcome, error) { return b.phase(ctx, 3, ofThree(b.sizes)) }},
-		{"locks", func() ([]*outcome, error) { return b.phase(ctx, 3, ofLocks()) }},
-		{"full", func() ([]*outcome, error) { return b.filled(ctx, []task{fill(b.sizes.nodes), restart()}) }},
+		{"locks", func() ([]*outcome, error) { return b.phase(ctx, 3, ofLocks(b.sizes)) }},
+		{"full", func() ([]*outcome, error) { return b.filled(ctx, []task{fill(b.sizes.nodes), restart(b.sizes.nodes)}) }},
 	} {
 		if err == nil && slices.Contains(parts, part.name) {
 			var of []*outcome

@@ -9,14 +9,13 @@ import (
 // outcome is what a task gave: for each kind of server and metric one number a round.
 type outcome struct {
 	task    task
-	servers int
 	numbers map[string]map[string][]float64
 
 	failures map[string]int // rounds in which a kind of server failed, which give no numbers
 }
 
-func newOutcome(t task, servers int) *outcome {
-	return &outcome{task: t, servers: servers, numbers: make(map[string]map[string][]float64), failures: make(map[string]int)}
+func newOutcome(t task) *outcome {
+	return &outcome{task: t, numbers: make(map[string]map[string][]float64), failures: make(map[string]int)}
 }
 
 func (o *outcome) add(kind string, numbers map[string]float64) {
@@ -64,7 +63,7 @@ func (b *bench) phase(ctx context.Context, size int, tasks []task) (outcomes []*
 
 // do does a task round by round. A round that fails counts as such, and the next is tried.
 func (b *bench) do(ctx context.Context, t task, clusters []*cluster) (*outcome, error) {
-	o := newOutcome(t, len(clusters[0].servers))
+	o := newOutcome(t)
 	rounds := b.sizes.rounds
 	if t.once {
 		rounds = 1
@@ -76,11 +75,11 @@ func (b *bench) do(ctx context.Context, t task, clusters []*cluster) (*outcome, 
 				return o, ctx.Err()
 			}
 			if err != nil {
-				fmt.Fprintf(os.Stderr, "%s, round %d: %s: %v\n", t.name, round+1, c.name, err)
+				fmt.Fprintf(os.Stderr, "%s, round %d: %s: %v\n", t.title(), round+1, c.name, err)
 				o.failures[c.name]++
 				continue
 			}
-			fmt.Fprintf(os.Stderr, "%s, round %d: %s %v\n", t.name, round+1, c.name, numbers)
+			fmt.Fprintf(os.Stderr, "%s, round %d: %s %v\n", t.title(), round+1, c.name, numbers)
 			o.add(c.name, numbers)
 		}
 	}

@@ -19,6 +19,8 @@ type load struct {
 type measured struct {
 	rate     float64 // operations a second
 	p50, p99 time.Duration
+	start    time.Time // of the load itself, without its preparation
+	took     time.Duration
 }
 
 // protocol is what generates load. The servers are host:port. All methods may be called at any time, one at a time.

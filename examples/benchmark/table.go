@@ -34,7 +34,7 @@ func (s spread) String() string {
 
 // digits writes three digits that count, with commas between thousands.
 func digits(v float64) string {
-	if math.Abs(v) < 1000 {
+	if math.Abs(v) < 999.5 {
 		return fmt.Sprintf("%.3g", v)
 	}
 	text := fmt.Sprintf("%.0f", v)
@@ -56,63 +56,48 @@ func (o *outcome) ratios(a, b, metric string) spread {
 	return spreadOf(ratios)
 }
 
-// met reports whether Grove reaches a goal, by the medians. known is false when there is nothing to compare with.
-func (o *outcome) met(g goal) (met, known bool) {
-	have, against := spreadOf(o.numbers["grove"][g.metric]).median, g.atMost
-	if g.times != 0 {
-		have, against = o.ratios("grove", "zookeeper", g.metric).median, g.times
-	}
-	if math.IsNaN(have) {
-		return false, false
-	}
-	if moreIsBetter(g.metric) {
-		return have >= against, true
-	}
-	return have <= against, true
-}
-
-// goalFor is what the last column says of a metric.
-func (o *outcome) goalFor(metric string) string {
-	var words []string
-	for _, g := range o.task.goals {
-		if g.metric != metric {
+// rows are the lines of an outcome in its table. Only the first names the load.
+func (o *outcome) rows() string {
+	var text strings.Builder
+	name := o.task.name
+	for _, metric := range []string{rate, perProcessor, p50, disk, inSyncs, p99, wait, bytes, busy} {
+		grove, zookeeper, etcd := o.numbers["grove"][metric], o.numbers["zookeeper"][metric], o.numbers["etcd"][metric]
+		if len(grove)+len(zookeeper)+len(etcd) == 0 {
 			continue
 		}
-		text := digits(g.times) + "×"
-		if g.times == 0 {
-			text = "at most " + digits(g.atMost)
-		}
-		switch met, known := o.met(g); {
-		case !known:
-		case met:
-			text += ", met"
-		default:
-			text += ", **missed**"
-		}
-		words = append(words, text)
+		fmt.Fprintf(&text, "| %s | %s | %v | %v | %v | %v | %v |\n", name, metric, spreadOf(grove), spreadOf(zookeeper), spreadOf(etcd),
+			o.ratios("grove", "zookeeper", metric), o.ratios("grove", "etcd", metric))
+		name = ""
 	}
-	return strings.Join(words, "; ")
+	return text.String()
 }
 
-// print writes the outcomes as a table in Markdown.
-func print(w io.Writer, outcomes []*outcome) error {
-	var text strings.Builder
-	text.WriteString("| servers | what | number | Grove | ZooKeeper | etcd | Grove : ZooKeeper | Grove : etcd | goal |\n")
-	text.WriteString("|---|---|---|---|---|---|---|---|---|\n")
-	for _, o := range outcomes {
-		for _, metric := range []string{rate, p50, disk, inSyncs, p99, wait, bytes, busy} {
-			if o.numbers["grove"][metric] == nil {
-				continue
-			}
-			fmt.Fprintf(&text, "| %d | %s | %s | %v | %v | %v | %v | %v | %s |\n", o.servers, o.task.name, metric,
-				spreadOf(o.numbers["grove"][metric]), spreadOf(o.numbers["zookeeper"][metric]), spreadOf(o.numbers["etcd"][metric]),
-				o.ratios("grove", "zookeeper", metric), o.ratios("grove", "etcd", metric), o.goalFor(metric))
-		}
+// table is a section in Markdown; "" without rows.
+func table(heading, columns, rows string) string {
+	if rows == "" {
+		return ""
 	}
+	return fmt.Sprintf("\n## %s\n\n| %s |\n|%s\n%s", heading, columns, strings.Repeat("---|", strings.Count(columns, "|")+1), rows)
+}
+
+// print writes the outcomes as the tables of the manual.
+func print(w io.Writer, outcomes []*outcome) error {
+	var text, goals strings.Builder
+	for _, heading := range []string{readsOfOne, writesOfOne, writesOfThree, sessionsOfOne, locksOfThree, failOver, memory} {
+		var rows strings.Builder
+		for _, o := range outcomes {
+			if o.task.table == heading {
+				rows.WriteString(o.rows())
+				goals.WriteString(o.goalRows())
+			}
+		}
+		text.WriteString(table(heading, "load | measured | Grove | ZooKeeper | etcd | Grove : ZooKeeper | Grove : etcd", rows.String()))
+	}
+	text.WriteString(table("Goals", "load | measured | goal | Grove | reached", goals.String()))
 	for _, o := range outcomes {
 		for _, kind := range slices.Sorted(maps.Keys(o.failures)) {
 			if n := o.failures[kind]; n > 0 {
-				fmt.Fprintf(&text, "\n%s, %d servers: %s failed in %d rounds.\n", o.task.name, o.servers, kind, n)
+				fmt.Fprintf(&text, "\n%s: %s failed in %d rounds.\n", o.task.title(), kind, n)
 			}
 		}
 	}

@@ -5,11 +5,12 @@ import (
 	"math"
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestSpread(t *testing.T) {
 	for want, numbers := range map[string][]float64{
-		"–": nil, "7": {7}, "2 (1..3)": {3, 1, 2}, "2.5 (1..4)": {4, 1, 3, 2}, "1,234,567": {1234567}, "0.0123": {0.01234},
+		"–": nil, "7": {7}, "2 (1..3)": {3, 1, 2}, "2.5 (1..4)": {4, 1, 3, 2}, "1,234,567": {1234567}, "1,000": {999.7}, "0.0123": {0.01234},
 	} {
 		if got := spreadOf(numbers).String(); got != want {
 			t.Errorf("%v is %q, want %q", numbers, got, want)
@@ -19,7 +20,7 @@ func TestSpread(t *testing.T) {
 
 // A ratio is that of numbers of one round, and a goal is reached or missed by the median of the ratios.
 func TestGoals(t *testing.T) {
-	o := newOutcome(task{}, 1)
+	o := newOutcome(task{})
 	for round := range 3 {
 		o.add("grove", map[string]float64{rate: float64(100 * (round + 1)), p99: 2, bytes: 100})
 		o.add("zookeeper", map[string]float64{rate: 10, p99: 4, bytes: 900})
@@ -30,41 +31,61 @@ func TestGoals(t *testing.T) {
 	if s := o.ratios("grove", "etcd", rate); !math.IsNaN(s.median) {
 		t.Errorf("ratios to nothing: %v", s)
 	}
-	for _, test := range []struct {
-		goal goal
-		met  bool
-	}{
-		{goal{rate, 20, 0}, true}, {goal{rate, 21, 0}, false},
-		{goal{p99, 0.5, 0}, true}, {goal{p99, 0.4, 0}, false},
-		{goal{bytes, 0, 100}, true}, {goal{bytes, 0, 99}, false},
+	o.add("etcd", map[string]float64{p99: 1})
+	for g, want := range map[goal]bool{
+		{rate, 20, "zookeeper"}: true, {rate, 21, "zookeeper"}: false,
+		{p99, 0.5, "zookeeper"}: true, {p99, 0.4, "zookeeper"}: false,
+		{p99, 2, "etcd"}: true, {p99, 0.9, "etcd"}: false,
+		{bytes, 100, ""}: true, {bytes, 99, ""}: false,
 	} {
-		if met, known := o.met(test.goal); met != test.met || !known {
-			t.Errorf("%+v: met %v, known %v", test.goal, met, known)
+		if have, met := o.reached(g); met != want {
+			t.Errorf("%s %v: %v, met %v", g.metric, g, have, met)
 		}
 	}
-	if _, known := o.met(goal{wait, 0, 1}); known {
-		t.Error("a goal for what was not measured is reached or missed")
-	}
-	o.task = task{name: "writes", goals: []goal{{rate, 21, 0}, {bytes, 0, 100}}}
+	o.task = task{table: writesOfOne, name: "64 × 1", goals: []goal{{rate, 21, "zookeeper"}, {wait, 1, ""}, {bytes, 100, ""}}}
 	o.failures["zookeeper"] = 2
 	var text strings.Builder
 	if err := print(&text, []*outcome{o}); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{
-		"| 1 | writes | a second | 200 (100..300) | 10 | – | 20 (10..30) | – | 21×, **missed** |\n",
-		"| 1 | writes | MB resident | 100 | 900 | – | 0.111 | – | at most 100, met |\n",
-		"\nwrites, 1 servers: zookeeper failed in 2 rounds.\n",
-	} {
-		if !strings.Contains(text.String(), want) {
-			t.Errorf("no line %q in\n%s", want, text.String())
-		}
+	const want = `
+## Writes, one server
+
+| load | measured | Grove | ZooKeeper | etcd | Grove : ZooKeeper | Grove : etcd |
+|---|---|---|---|---|---|---|
+| 64 × 1 | per second | 200 (100..300) | 10 | – | 20 (10..30) | – |
+|  | p99, ms | 2 | 4 | 1 | 0.5 | 2 |
+|  | memory, MB | 100 | 900 | – | 0.111 | – |
+
+## Goals
+
+| load | measured | goal | Grove | reached |
+|---|---|---|---|---|
+| Writes, one server: 64 × 1 | per second | at least 21 × ZooKeeper | 20 | **no** |
+| Writes, one server: 64 × 1 | memory, MB | at most 100 | 100 | yes |
+
+Writes, one server: 64 × 1: zookeeper failed in 2 rounds.
+`
+	if text.String() != want {
+		t.Errorf("printed %s\nwant %s", text.String(), want)
+	}
+}
+
+// The processor time before and after a load does not count.
+func TestPerProcessorSecond(t *testing.T) {
+	at := func(second int64) time.Time { return time.Unix(second, 0) }
+	u := usage{{at(0), 0}, {at(10), 9 * time.Second}, {at(18), 11 * time.Second}, {at(30), 20 * time.Second}}
+	if got := u.rates(measured{rate: 100, start: at(12), took: 4 * time.Second})[perProcessor]; got != 400 {
+		t.Errorf("400 operations in one second of processor time give %v", got)
+	}
+	if got, ok := u.rates(measured{rate: 100, start: at(31), took: time.Second})[perProcessor]; ok {
+		t.Errorf("a load without samples gives %v", got)
 	}
 }
 
 func TestReported(t *testing.T) {
-	m, err := reported([]byte(`{"per_second":1000.5,"latency_us":{"p50":1500,"p99":2500},"errors":{}}`))
-	if err != nil || m.rate != 1000.5 || millis(m.p50) != 1.5 || millis(m.p99) != 2.5 {
+	m, err := reported([]byte(`{"per_second":1000.5,"started":"1970-01-01T00:00:07Z","seconds":2,"latency_us":{"p50":1500,"p99":2500},"errors":{}}`))
+	if err != nil || m.rate != 1000.5 || millis(m.p50) != 1.5 || millis(m.p99) != 2.5 || m.start.Unix() != 7 || m.took != 2*time.Second {
 		t.Errorf("%+v, %v", m, err)
 	}
 	if _, err := reported([]byte(`{"per_second":1,"errors":{"connection lost":3}}`)); err == nil {

@@ -9,18 +9,21 @@ import (
 // connect opens sessions, sees what they cost while they are idle, and ends them.
 func connect(sessions int) task {
 	const idle = 5 * time.Second
-	return task{name: fmt.Sprintf("%d sessions connecting, then idle for %v", sessions, idle), goals: []goal{{rate, 10, 0}},
+	return task{table: sessionsOfOne, name: digits(float64(sessions)) + " sessions connect, then idle", goals: []goal{{rate, 5, "zookeeper"}},
 		measure: func(ctx context.Context, c *cluster) (map[string]float64, error) {
-			s, start := c.servers[0], time.Now()
-			open, err := c.speaks.hold(ctx, []string{s.client}, sessions)
+			s := c.servers[0]
+			var open held
+			numbers, err := c.timed(sessions, func() (err error) {
+				open, err = c.speaks.hold(ctx, []string{s.client}, sessions)
+				return err
+			})
 			if open != nil {
 				defer open.end()
 			}
 			if err != nil {
 				return nil, err
 			}
-			took := time.Since(start)
-			return idling(ctx, s, open, idle, map[string]float64{rate: float64(sessions) / took.Seconds()})
+			return idling(ctx, s, open, idle, numbers)
 		}}
 }
 
@@ -43,34 +46,40 @@ func idling(ctx context.Context, s *server, open held, idle time.Duration, numbe
 	return numbers, err
 }
 
+// fullGoals are the goals for a server with so many nodes.
+var fullGoals = map[int]struct{ megabytes, restartMillis float64 }{1_000_000: {300, 3000}, 10_000_000: {2000, 5000}}
+
 // fill makes a great many nodes, and lets the server rest for a moment before it looks at what they take.
 func fill(nodes int) task {
 	const rest = 5 * time.Second
-	goals := []goal{{rate, 5, 0}}
-	if nodes == whole.nodes {
-		goals = append(goals, goal{bytes, 0, 400})
+	goals := []goal{{rate, 5, "zookeeper"}}
+	if aim, ok := fullGoals[nodes]; ok {
+		goals = append(goals, goal{bytes, aim.megabytes, ""})
 	}
-	return task{name: fmt.Sprintf("%d nodes of 100 bytes made, and what the server takes then", nodes), once: true,
-		goals: goals,
+	return task{table: memory, name: fmt.Sprintf("create %s nodes of 100 bytes", digits(float64(nodes))), once: true, goals: goals,
 		measure: func(ctx context.Context, c *cluster) (map[string]float64, error) {
-			start := time.Now()
-			if err := c.speaks.fill(ctx, c.servers[0].client, nodes); err != nil {
+			numbers, err := c.timed(nodes, func() error { return c.speaks.fill(ctx, c.servers[0].client, nodes) })
+			if err != nil {
 				return nil, err
 			}
-			took := time.Since(start)
 			select {
 			case <-time.After(rest):
 			case <-ctx.Done():
 				return nil, ctx.Err()
 			}
 			resident, err := c.servers[0].resident()
-			return map[string]float64{rate: float64(nodes) / took.Seconds(), bytes: resident / 1e6}, err
+			numbers[bytes] = resident / 1e6
+			return numbers, err
 		}}
 }
 
 // restart kills a full server and starts it again.
-func restart() task {
-	return task{name: "kill -9 and restart with them, until the first read", goals: []goal{{wait, 0, 3000}},
+func restart(nodes int) task {
+	var goals []goal
+	if aim, ok := fullGoals[nodes]; ok {
+		goals = append(goals, goal{wait, aim.restartMillis, ""})
+	}
+	return task{table: memory, name: "`kill -9` and restart with them, until the first read", goals: goals,
 		measure: func(ctx context.Context, c *cluster) (map[string]float64, error) {
 			s := c.servers[0]
 			s.kill()
@@ -85,7 +94,7 @@ func restart() task {
 
 // failover kills the leader, and has a client who knows the others write as soon as anybody takes it.
 func failover() task {
-	return task{name: "kill -9 of the leader until the next acknowledged write", goals: []goal{{wait, 0, 1500}},
+	return task{table: failOver, name: "`kill -9` of the leader until the next acknowledged write", goals: []goal{{wait, 1500, ""}},
 		measure: func(ctx context.Context, c *cluster) (map[string]float64, error) {
 			servers, err := c.addresses(ctx)
 			if err != nil {

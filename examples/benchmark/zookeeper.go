@@ -45,6 +45,8 @@ func reported(out []byte) (measured, error) {
 	var report struct {
 		PerSecond float64                    `json:"per_second"`
 		Latency   struct{ P50, P99 float64 } `json:"latency_us"`
+		Started   time.Time
+		Seconds   float64
 		Errors    map[string]int64
 	}
 	if err := json.Unmarshal(out, &report); err != nil {
@@ -54,7 +56,8 @@ func reported(out []byte) (measured, error) {
 		return measured{}, fmt.Errorf("operations failed: %v", report.Errors)
 	}
 	micros := func(v float64) time.Duration { return time.Duration(v * float64(time.Microsecond)) }
-	return measured{report.PerSecond, micros(report.Latency.P50), micros(report.Latency.P99)}, nil
+	return measured{rate: report.PerSecond, p50: micros(report.Latency.P50), p99: micros(report.Latency.P99),
+		start: report.Started, took: micros(report.Seconds * 1e6)}, nil
 }
 
 // fill has eight sessions make nodes, a thousand below each parent, 256 on their way at a time.

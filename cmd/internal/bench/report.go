@@ -16,6 +16,7 @@ type Report struct {
 	Depth      int              `json:"depth"`
 	Size       int              `json:"size"`
 	Keys       int              `json:"keys"`
+	Started    time.Time        `json:"started"` // when the load began, after the nodes were created and the sessions opened
 	Seconds    float64          `json:"seconds"`
 	Operations uint64           `json:"operations"`
 	PerSecond  float64          `json:"per_second"`
@@ -33,7 +34,7 @@ type Latency struct {
 	Max  float64 `json:"max"`
 }
 
-func (r *run) report(took time.Duration) *Report {
+func (r *run) report(start time.Time, took time.Duration) *Report {
 	var times histogram
 	errors := map[string]int64{}
 	for _, w := range r.workers {
@@ -45,7 +46,7 @@ func (r *run) report(took time.Duration) *Report {
 	c := r.config
 	return &Report{
 		Load: c.Load, Servers: c.Servers, Sessions: c.Sessions, Depth: c.Depth, Size: c.Size, Keys: r.field.keys(),
-		Seconds: took.Seconds(), Operations: times.n, PerSecond: float64(times.n) / took.Seconds(),
+		Started: start, Seconds: took.Seconds(), Operations: times.n, PerSecond: float64(times.n) / took.Seconds(),
 		Latency: Latency{
 			Mean: micros(times.mean()), P50: micros(times.quantile(0.5)), P90: micros(times.quantile(0.9)),
 			P99: micros(times.quantile(0.99)), P999: micros(times.quantile(0.999)), Max: micros(times.most),

@@ -70,7 +70,7 @@ func (r *run) measure(ctx context.Context) (*Report, error) {
 	start := time.Now()
 	r.load(ctx)
 	took := time.Since(start)
-	return r.report(took), r.lost(ctx, took)
+	return r.report(start, took), r.lost(ctx, took)
 }
 
 // lost is nil unless the run ended before its time because every session broke.
