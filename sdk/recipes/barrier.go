@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
@@ -76,11 +77,19 @@ type DoubleBarrier struct {
 // readyName is the child that tells that enough have been there.
 const readyName = "ready"
 
+// memberName is a part of the node name of every member that uses this package.
+const memberName = "member-"
+
 // Enter waits until enough programs are there.
 func (b *DoubleBarrier) Enter(ctx context.Context) (*Hold, error) {
-	node, stat, err := createIn(ctx, b.Client, b.Path, "member-", b.Data, b.ACL)
-	if err == nil {
-		if err = b.gather(ctx); err != nil {
+	// The watch comes first: kazoo deletes the ready node when it leaves, possibly right after this program has entered.
+	_, open, opened, err := b.Client.ExistsW(ctx, b.ready().Path)
+	if err != nil {
+		return nil, fmt.Errorf("enter %s: %w", b.Path, err)
+	}
+	node, stat, err := createIn(ctx, b.Client, b.Path, memberName, b.Data, b.ACL)
+	if err == nil && !open {
+		if err = b.gather(ctx, stat.Czxid, opened); err != nil {
 			abandon(b.Client, node)
 		}
 	}
@@ -90,28 +99,30 @@ func (b *DoubleBarrier) Enter(ctx context.Context) (*Hold, error) {
 	return newHold(ctx, b.Client, node, stat.Czxid), nil
 }
 
-// gather waits until somebody has found enough programs. The watch on the ready node also tells of one that was there
-// only for a moment: with kazoo the first who leaves deletes it.
-func (b *DoubleBarrier) gather(ctx context.Context) error {
-	ready := Barrier{Client: b.Client, Path: sdk.JoinPath(b.Path, readyName)}
+func (b *DoubleBarrier) ready() *Barrier {
+	return &Barrier{Client: b.Client, Path: sdk.JoinPath(b.Path, readyName)}
+}
+
+// gather waits until the watch on the ready node fires, or creates that node. entered is the zxid of this program's node.
+func (b *DoubleBarrier) gather(ctx context.Context, entered int64, opened *client.Watch) error {
 	for {
-		_, there, isReady, err := b.Client.ExistsW(ctx, ready.Path)
-		if err != nil || there {
+		children, _, changed, err := b.Client.ChildrenW(ctx, b.Path)
+		if err != nil || slices.Contains(children, readyName) {
 			return err
 		}
-		children, _, changed, err := b.Client.ChildrenW(ctx, b.Path)
+		opens, err := b.opens(ctx, children, entered)
 		if err != nil {
 			return err
 		}
-		if len(children) >= b.Count {
-			return ready.Set(ctx)
+		if opens {
+			return b.ready().Set(ctx)
 		}
 		select {
-		case _, ok := <-isReady.Event():
+		case _, ok := <-opened.Event():
 			if ok {
 				return nil
 			}
-			return fired(ctx, b.Client, isReady)
+			return fired(ctx, b.Client, opened)
 		case _, ok := <-changed.Event():
 			if !ok {
 				return fired(ctx, b.Client, changed)
@@ -120,6 +131,29 @@ func (b *DoubleBarrier) gather(ctx context.Context) error {
 			return ctx.Err()
 		}
 	}
+}
+
+// opens reports whether this program creates the ready node. It leaves that to a client of kazoo or Curator that has entered
+// after it: such a client counts the children once, and never returns if the others have left by then.
+func (b *DoubleBarrier) opens(ctx context.Context, children []string, entered int64) (bool, error) {
+	if len(children) < b.Count {
+		return false, nil
+	}
+	for _, name := range children {
+		if strings.Contains(name, memberName) {
+			continue
+		}
+		stat, there, err := b.Client.Exists(ctx, sdk.JoinPath(b.Path, name))
+		if err != nil || !there || stat.Czxid > entered {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+// isKazooMember reports whether a name has the 32 hexadecimal digits that kazoo gives to a member.
+func isKazooMember(name string) bool {
+	return len(name) == 32 && strings.Trim(name, "0123456789abcdef") == ""
 }
 
 // Leave releases the hold of Enter, and waits until all have left.
@@ -136,7 +170,13 @@ func (b *DoubleBarrier) Leave(ctx context.Context, hold *Hold) error {
 			return fmt.Errorf("leave %s: %w", b.Path, err)
 		}
 		if !slices.ContainsFunc(children, func(name string) bool { return name != readyName }) {
-			return (&Barrier{Client: b.Client, Path: sdk.JoinPath(b.Path, readyName)}).Lift(ctx)
+			return b.ready().Lift(ctx)
+		}
+		// kazoo takes the ready node for a member, and relies on each member that leaves to delete it.
+		if slices.Contains(children, readyName) && slices.ContainsFunc(children, isKazooMember) {
+			if err := b.ready().Lift(ctx); err != nil {
+				return fmt.Errorf("leave %s: %w", b.Path, err)
+			}
 		}
 		if err := fired(ctx, b.Client, w); err != nil {
 			return fmt.Errorf("leave %s: %w", b.Path, err)

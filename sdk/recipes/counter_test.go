@@ -103,6 +103,46 @@ func TestDoubleBarrier(t *testing.T) {
 	})
 }
 
+// Both members pass, whichever request or reply of one of them is lost, and no node stays.
+func TestDoubleBarrierSurvivesAFaultAtEveryStep(t *testing.T) {
+	for _, fault := range []clienttest.Fault{clienttest.LoseRequest, clienttest.LoseReply} {
+		for _, victim := range []string{"a", "b"} {
+			for step, reached := int32(1), true; reached; step++ {
+				live(t, func(t *testing.T, s *clienttest.Server) {
+					ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+					defer cancel()
+					var requests atomic.Int32
+					s.Intercept(victim, func(kind sdk.OpKind) clienttest.Fault {
+						if kind != sdk.OpPing && requests.Add(1) == step {
+							return fault
+						}
+						return clienttest.NoFault
+					})
+					var all sync.WaitGroup
+					for i, host := range []string{"a", "b"} {
+						b := recipes.DoubleBarrier{Client: open(t, s, host), Path: "/b", Count: 2}
+						all.Go(func() {
+							wait(time.Duration(i) * time.Second)
+							hold, err := b.Enter(ctx)
+							if err == nil {
+								err = b.Leave(ctx, hold)
+							}
+							if err != nil {
+								t.Errorf("fault %d at request %d of %s: %s: %v", fault, step, victim, host, err)
+							}
+						})
+					}
+					all.Wait()
+					reached = requests.Load() >= step
+					if left, _, _ := open(t, s, "c").Children(ctx, "/b"); len(left) > 0 {
+						t.Errorf("fault %d at request %d of %s: %v stay", fault, step, victim, left)
+					}
+				})
+			}
+		}
+	}
+}
+
 func TestCounter(t *testing.T) {
 	for _, layout := range []recipes.Layout{recipes.Curator, recipes.Kazoo} {
 		live(t, func(t *testing.T, s *clienttest.Server) {

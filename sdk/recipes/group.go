@@ -15,7 +15,7 @@ import (
 // time-out after it has died. The hold of a member ends when others may not see it any more. Each name is there once.
 //
 // The nodes are those of Curator's GroupMember. The members of a Party of kazoo are in the list too, by the names of
-// their nodes.
+// their nodes. A Party lists the data of those members whose names contain "__party__".
 type Group struct {
 	Client *client.Client
 	Path   string    // the node that has a child for each member; made when missing

@@ -77,6 +77,7 @@ func decodeInstance(data []byte) (Instance, error) {
 	if json.Unmarshal(j.Payload, &i.Metadata) != nil {
 		i.Metadata = nil
 	}
+	delete(i.Metadata, "@class") // Curator adds the Java type of the payload
 	return i, nil
 }
 
