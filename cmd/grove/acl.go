@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -111,7 +110,7 @@ func (c *console) setACLCommand() *cobra.Command {
 		},
 		RunE: c.act(func(ctx context.Context, k *client.Client, args []string) error {
 			if recursive {
-				return c.setACLs(ctx, k, args[0], acl)
+				return setACLs(ctx, k, args[0], acl)
 			}
 			stat, err := k.SetACL(ctx, args[0], acl, version)
 			if err != nil {
@@ -122,20 +121,14 @@ func (c *console) setACLCommand() *cobra.Command {
 	}
 	statFlag(cmd, &withStat)
 	cmd.Flags().Int32VarP(&version, "version", "v", sdk.AnyVersion, "do it only if the ACL of the node has this version (aclVersion); -1: any version")
-	cmd.Flags().BoolVarP(&recursive, "recursive", "R", false, "change all nodes below it too, one after the other")
+	cmd.Flags().BoolVarP(&recursive, "recursive", "R", false, "change all nodes below it too, children first and not in one transaction")
 	return cmd
 }
 
 // setACLs replaces the ACLs of a node and of all below it.
-func (c *console) setACLs(ctx context.Context, k *client.Client, root string, acl []sdk.ACL) error {
-	paths, err := c.subtree(ctx, k, root)
-	if err != nil {
+func setACLs(ctx context.Context, k *client.Client, root string, acl []sdk.ACL) error {
+	return changeTree(ctx, k, root, func(ctx context.Context, path string) error {
+		_, err := k.SetACL(ctx, path, acl, sdk.AnyVersion)
 		return err
-	}
-	for _, path := range slices.Backward(paths) { // children first: the new ACL of a parent may hide them
-		if _, err := k.SetACL(ctx, path, acl, sdk.AnyVersion); err != nil && (path == root || !errors.Is(err, sdk.CodeNoNode)) {
-			return err
-		}
-	}
-	return nil
+	})
 }

@@ -33,6 +33,7 @@ func (c *console) electCommand() *cobra.Command {
 			}
 			return nil
 		},
+		PreRunE: checkPath,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 1 {
 				return c.printLeader(cmd, args)

@@ -1,7 +1,9 @@
 package main
 
 import (
+	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/json"
@@ -35,7 +37,8 @@ func (c *console) exportCommand() *cobra.Command {
 		Use:   "export PATH",
 		Short: "Print a node and all below it as YAML or JSON, for 'grove import'",
 		Long: "Print a node and all below it as YAML, or with --json as JSON: paths, data, and the ACLs of nodes that are not open to everybody.\n" +
-			"Ephemeral nodes are left out, and so are /, /grove and /zookeeper when PATH is /.\n\n" +
+			"Ephemeral nodes are left out, and so are /, /grove and /zookeeper when PATH is /. Containers and nodes with a TTL are\n" +
+			"printed as ordinary nodes, because the protocol does not tell them apart.\n\n" +
 			"The nodes are read one after the other, while other clients may write. 'grove backup' saves a state of one moment.",
 		Example: "  grove export /config >config.yaml",
 		Args:    takes(1, 1),
@@ -56,19 +59,15 @@ func (c *console) exportCommand() *cobra.Command {
 
 // export reads a subtree.
 func (c *console) export(ctx context.Context, k *client.Client, root string, withoutACL bool) ([]exported, error) {
-	paths, err := c.subtree(ctx, k, root)
+	paths, err := subtree(ctx, k, root, sdk.GroveRoot, sdk.ZooKeeperRoot)
 	if err != nil {
 		return nil, err
 	}
 	if root == "/" {
-		paths = slices.DeleteFunc(paths, func(path string) bool {
-			return path == "/" || sdk.Below(path, sdk.GroveRoot) || sdk.Below(path, sdk.ZooKeeperRoot)
-		})
+		paths = paths[1:]
 	}
-	defer hold(ctx)()
-	from := nodeSource{k, c.timeout}
-	nodes, err := each(paths, func(path string) (*exported, error) {
-		data, stat, err := from.Get(ctx, path)
+	nodes, err := each(ctx, paths, func(ctx context.Context, path string) (*exported, error) {
+		data, stat, err := k.Get(ctx, path)
 		if errors.Is(err, sdk.CodeNoNode) && path != root || stat.EphemeralOwner != 0 {
 			return nil, nil
 		}
@@ -78,7 +77,7 @@ func (c *console) export(ctx context.Context, k *client.Client, root string, wit
 		n := &exported{Path: path}
 		n.setData(data)
 		if !withoutACL {
-			n.ACL, err = exportedACL(ctx, from, path)
+			n.ACL, err = exportedACL(ctx, k, path)
 		}
 		return n, err
 	})
@@ -95,8 +94,8 @@ func (c *console) export(ctx context.Context, k *client.Client, root string, wit
 }
 
 // exportedACL is nil for a node that is open to everybody.
-func exportedACL(ctx context.Context, from nodeSource, path string) ([]string, error) {
-	acl, _, err := from.GetACL(ctx, path)
+func exportedACL(ctx context.Context, k *client.Client, path string) ([]string, error) {
+	acl, _, err := k.GetACL(ctx, path)
 	if errors.Is(err, sdk.CodeNoNode) || slices.Equal(acl, sdk.OpenACL()) {
 		return nil, nil
 	}
@@ -152,10 +151,16 @@ func writeYAMLNodes(out io.Writer, nodes []exported) error {
 			nodes[i].Binary = base64.StdEncoding.EncodeToString(n.Base64)
 		}
 	}
-	enc := yaml.NewEncoder(out)
-	enc.SetIndent(2)
-	if err := enc.Encode(nodes); err != nil {
-		return err
+	buffered := bufio.NewWriter(out)
+	if len(nodes) == 0 {
+		fmt.Fprintln(buffered, "[]")
 	}
-	return enc.Close()
+	for some := range slices.Chunk(nodes, 100) { // an encoder keeps kilobytes for each node until it is closed
+		enc := yaml.NewEncoder(buffered)
+		enc.SetIndent(2)
+		if err := cmp.Or(enc.Encode(some), enc.Close()); err != nil {
+			return err
+		}
+	}
+	return buffered.Flush()
 }

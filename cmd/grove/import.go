@@ -20,6 +20,9 @@ import (
 // importBytes is how much an import writes in one transaction. A server accepts 1 MiB by default.
 const importBytes = 512 << 10
 
+// maxImport is the size of the largest file. The command checks all of it in memory before it writes.
+const maxImport = 1 << 30
+
 // nodeCost is what a node takes in a request, besides its path, data and ACL.
 const nodeCost = 100
 
@@ -39,11 +42,11 @@ func (c *console) importCommand() *cobra.Command {
 			"If one of the nodes exists, nothing is written, unless --overwrite is given. It replaces the data of the nodes that exist, and\n" +
 			"their ACLs if the file has them. Nodes that are not in the file stay as they are.\n\n" +
 			"Up to 512 KiB are written in one transaction. A larger file takes several, parents first, and the error of a later one says how\n" +
-			"many nodes are written. Log in as a user who may create nodes below each of the parents.",
+			"many nodes are written. Log in as a user who may create nodes below each of the parents. A file has at most 1 GiB.",
 		Example: "  grove export /config >config.yaml\n  grove --server 10.0.0.2:2181 import config.yaml",
 		Args:    takes(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			text, err := c.readData(cmd.Context(), args[0])
+			text, err := c.readInput(cmd.Context(), args[0], maxImport, "the file is longer than 1 GiB; export and import its subtrees one by one")
 			if err != nil {
 				return fail(fmt.Errorf("import: %w", err))
 			}
@@ -124,7 +127,8 @@ func (n *exported) node() (node newNode, err error) {
 
 // importNodes writes nodes, which are sorted, in as few transactions as possible.
 func (c *console) importNodes(ctx context.Context, k *client.Client, nodes []newNode, overwrite bool) error {
-	there, err := each(nodes, func(n newNode) (bool, error) {
+	defer hold(ctx)()
+	there, err := each(ctx, nodes, func(ctx context.Context, n newNode) (bool, error) {
 		_, there, err := k.Exists(ctx, n.path)
 		return there, err
 	})
@@ -143,7 +147,11 @@ func (c *console) importNodes(ctx context.Context, k *client.Client, nodes []new
 		if len(ops) == 0 {
 			return nil
 		}
-		if _, err := k.Multi(ctx, ops...); err != nil {
+		err := inTime(ctx, func(ctx context.Context) error {
+			_, err := k.Multi(ctx, ops...)
+			return err
+		})
+		if err != nil {
 			return fmt.Errorf("import: %d of %d nodes are written: %w", done, len(nodes), err)
 		}
 		done += len(ops)
@@ -162,14 +170,16 @@ func (c *console) importNodes(ctx context.Context, k *client.Client, nodes []new
 	if err := write(); err != nil {
 		return err
 	}
+	var withACL []newNode
 	for i, n := range nodes {
 		if there[i] && n.acl != nil {
-			if _, err := k.SetACL(ctx, n.path, n.acl, sdk.AnyVersion); err != nil {
-				return err
-			}
+			withACL = append(withACL, n)
 		}
 	}
-	return nil
+	_, err = each(ctx, withACL, func(ctx context.Context, n newNode) (sdk.Stat, error) {
+		return k.SetACL(ctx, n.path, n.acl, sdk.AnyVersion)
+	})
+	return err
 }
 
 // importParents creates the parents that are neither there nor in the file.
@@ -182,10 +192,12 @@ func importParents(ctx context.Context, k *client.Client, nodes []newNode) error
 			continue
 		}
 		known[parent] = true
-		_, there, err := k.Exists(ctx, parent)
-		if err == nil && !there {
-			err = createParent(ctx, k, parent)
-		}
+		err := inTime(ctx, func(ctx context.Context) error {
+			if _, there, err := k.Exists(ctx, parent); err != nil || there {
+				return err
+			}
+			return createParent(ctx, k, parent)
+		})
 		if err != nil {
 			return err
 		}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"runtime"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -42,6 +43,7 @@ func (c *console) lockCommand() *cobra.Command {
 			}
 			return nil
 		},
+		PreRunE: checkPath,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			patience := time.Duration(-1)
 			if cmd.Flags().Changed("wait") {
@@ -119,8 +121,11 @@ func (c *console) runChild(ctx context.Context, grace time.Duration, command []s
 	run.Stdin, run.Stdout, run.Stderr = c.in, c.out, c.errs
 	run.Env = append(os.Environ(), variables...)
 	run.WaitDelay = grace
-	endWithChildren(run, grace)
+	finish := endWithChildren(run, grace)
+	runtime.LockOSThread() // Linux signals the command when the thread ends that has started it
 	err := run.Run()
+	runtime.UnlockOSThread()
+	finish()
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 		return &failed{err: fmt.Errorf("%s: %w", command[0], err), status: exitStatus(exit)}
 	}

@@ -3,8 +3,10 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -12,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/recipes"
 )
@@ -26,6 +29,7 @@ func (c *console) membersCommand() *cobra.Command {
 			"changes with a +, and each that leaves with a -, until interrupted.",
 		Example: "  grove members /services/web",
 		Args:    takes(1, 1),
+		PreRunE: checkPath,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if follow {
 				err := c.followMembers(cmd.Context(), args[0])
@@ -35,7 +39,7 @@ func (c *console) membersCommand() *cobra.Command {
 				return err
 			}
 			return c.act(func(ctx context.Context, k *client.Client, args []string) error {
-				members, err := (&recipes.Group{Client: k, Path: args[0]}).Members(ctx)
+				members, err := groupMembers(ctx, k, args[0])
 				if err != nil {
 					return err
 				}
@@ -50,6 +54,24 @@ func (c *console) membersCommand() *cobra.Command {
 	}
 	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "go on and print who joins and leaves")
 	return cmd
+}
+
+// groupMembers returns what Group.Members does, with many requests in flight, for as long as the server answers.
+func groupMembers(ctx context.Context, k *client.Client, path string) ([]recipes.Member, error) {
+	names, _, err := k.Children(ctx, path)
+	if err != nil && !errors.Is(err, sdk.CodeNoNode) {
+		return nil, err
+	}
+	defer hold(ctx)()
+	slices.Sort(names)
+	members, err := each(ctx, names, func(ctx context.Context, name string) (recipes.Member, error) {
+		data, stat, err := k.Get(ctx, sdk.JoinPath(path, name))
+		if errors.Is(err, sdk.CodeNoNode) { // left meanwhile
+			return recipes.Member{}, nil
+		}
+		return recipes.Member{Name: name, Data: data, Token: stat.Czxid}, err
+	})
+	return slices.DeleteFunc(members, func(m recipes.Member) bool { return m.Name == "" }), err
 }
 
 func (c *console) followMembers(ctx context.Context, path string) error {

@@ -52,8 +52,14 @@ func (c *console) fileFlag(cmd *cobra.Command, required bool) *nodeData {
 	return d
 }
 
-// readData reads a file, or standard input until it ends or the command is interrupted.
+// readData reads the data of one node.
 func (c *console) readData(ctx context.Context, name string) ([]byte, error) {
+	return c.readInput(ctx, name, zookeeper.MaxFrameLimit, "the data is longer than 8 MiB, the most that a server can accept")
+}
+
+// readInput reads a file, or standard input until it ends or the command is interrupted. tooLong is the error for more
+// than limit bytes.
+func (c *console) readInput(ctx context.Context, name string, limit int64, tooLong string) ([]byte, error) {
 	from := c.in
 	if name != "-" {
 		file, err := os.Open(name)
@@ -61,6 +67,9 @@ func (c *console) readData(ctx context.Context, name string) ([]byte, error) {
 			return nil, err
 		}
 		defer file.Close()
+		if info, err := file.Stat(); err == nil && info.Size() > limit {
+			return nil, errors.New(tooLong)
+		}
 		from = file
 	}
 	type result struct {
@@ -69,15 +78,15 @@ func (c *console) readData(ctx context.Context, name string) ([]byte, error) {
 	}
 	done := make(chan result, 1)
 	go func() {
-		data, err := io.ReadAll(io.LimitReader(from, zookeeper.MaxFrameLimit+1))
+		data, err := io.ReadAll(io.LimitReader(from, limit+1))
 		done <- result{data, err}
 	}()
 	select {
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	case r := <-done:
-		if r.err == nil && len(r.data) > zookeeper.MaxFrameLimit {
-			r.err = errors.New("the data is longer than 8 MiB, the most that a server can accept")
+		if r.err == nil && int64(len(r.data)) > limit {
+			r.err = errors.New(tooLong)
 		}
 		return r.data, r.err
 	}

@@ -103,7 +103,7 @@ func (c *console) deleteCommand() *cobra.Command {
 		}),
 	}
 	versionFlag(cmd, &version)
-	cmd.Flags().BoolVarP(&recursive, "recursive", "r", false, "delete everything below the node too, one node after the other")
+	cmd.Flags().BoolVarP(&recursive, "recursive", "r", false, "delete everything below the node too, children first and not in one transaction")
 	return cmd
 }
 
@@ -127,26 +127,6 @@ func versionFlag(cmd *cobra.Command, version *int32) {
 	cmd.Flags().Int32VarP(version, "version", "v", sdk.AnyVersion, "do it only if the data of the node has this version; -1: any version")
 }
 
-// deleteTree deletes a node and everything below it, children first. Other clients may create and delete nodes there at the
-// same time. Only a missing path is an error.
-func deleteTree(ctx context.Context, k *client.Client, path string) error {
-	for {
-		names, _, err := k.Children(ctx, path)
-		if err != nil {
-			return err
-		}
-		for _, name := range names {
-			err := deleteTree(ctx, k, sdk.JoinPath(path, name))
-			if err != nil && !errors.Is(err, sdk.CodeNoNode) {
-				return err
-			}
-		}
-		if err := k.Delete(ctx, path, sdk.AnyVersion); !errors.Is(err, sdk.CodeNotEmpty) {
-			return err
-		}
-	}
-}
-
 func (c *console) lsCommand() *cobra.Command {
 	var recursive, withStat bool
 	cmd := &cobra.Command{
@@ -156,7 +136,7 @@ func (c *console) lsCommand() *cobra.Command {
 		Args:  takes(1, 1),
 		RunE: c.act(func(ctx context.Context, k *client.Client, args []string) error {
 			if recursive {
-				paths, err := c.subtree(ctx, k, args[0])
+				paths, err := subtree(ctx, k, args[0])
 				if err != nil {
 					return err
 				}

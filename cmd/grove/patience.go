@@ -11,15 +11,16 @@ import (
 )
 
 // patience is the context of a command. It ends when the time of --timeout is over. That time does not pass while the
-// command waits for a compiler, or lets a module judge: see hold.
+// command waits for a compiler, lets a module judge, or works through a subtree: see hold.
 type patience struct {
 	context.Context // of the program
 	timeout         time.Duration
 	timer           *time.Timer
 	done            chan struct{}
 
-	mu  sync.Mutex // guards err
-	err error      // set before done is closed
+	mu    sync.Mutex // guards err and holds
+	holds int        // the timer stands still while there are any
+	err   error      // set before done is closed
 }
 
 type patienceKey struct{}
@@ -63,14 +64,33 @@ func (p *patience) Value(key any) any {
 	return p.Context.Value(key)
 }
 
-// hold stops the time of a command until release is called. Then the command has all of it again.
+// hold stops the time of a command until release is called. Then the command has all of it again. Holds may be nested.
 func hold(ctx context.Context) (release func()) {
 	p, ok := ctx.Value(patienceKey{}).(*patience)
 	if !ok {
 		return func() {}
 	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.holds++
 	p.timer.Stop()
-	return func() { p.timer.Reset(p.timeout) }
+	return sync.OnceFunc(func() {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		if p.holds--; p.holds == 0 {
+			p.timer.Reset(p.timeout)
+		}
+	})
+}
+
+// inTime gives one step of a long command the whole time of --timeout. The caller holds the time of the command.
+func inTime(ctx context.Context, step func(ctx context.Context) error) error {
+	if p, ok := ctx.Value(patienceKey{}).(*patience); ok {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, p.timeout)
+		defer cancel()
+	}
+	return step(ctx)
 }
 
 // compileTime is how long a command waits until a server has compiled a module. The server gives up before.

@@ -7,6 +7,7 @@ import (
 	"net"
 	"os/exec"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -71,6 +72,9 @@ func (r *registration) read(path, address string) error {
 	r.instance.Address = host
 	if r.instance.ID == "" {
 		r.instance.ID = address
+	}
+	if id := r.instance.ID; strings.Contains(id, "/") || sdk.ValidatePath("/"+id) != nil {
+		return fmt.Errorf("register: %q cannot be the name of a node; choose another --id, such as web-1", id)
 	}
 	if r.check != "" {
 		r.registry.Check = func(ctx context.Context) error { return exec.CommandContext(ctx, "sh", "-c", r.check).Run() }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 )
 
@@ -55,7 +56,7 @@ func newRoot(c *console) *cobra.Command {
 	}
 	flags := root.PersistentFlags()
 	c.connectionFlags(flags)
-	flags.DurationVar(&c.timeout, "timeout", 10*time.Second, "give up after this time; the time in which a module is compiled does not count")
+	flags.DurationVar(&c.timeout, "timeout", 10*time.Second, "give up after this time, or in a subtree after this time without an answer; the time in which a module is compiled does not count")
 	flags.BoolVar(&c.json, "json", false, "print JSON")
 	root.AddCommand(
 		c.serveCommand(),
@@ -92,6 +93,15 @@ func takes(least, most int) cobra.PositionalArgs {
 		}
 		return nil
 	}
+}
+
+// checkPath refuses a first argument that is no path. A server answers that such a node does not exist, and a command
+// would wait for it or report an empty group.
+func checkPath(cmd *cobra.Command, args []string) error {
+	if err := sdk.ValidatePath(args[0]); err != nil {
+		return fmt.Errorf("%s: %w", cmd.Name(), err)
+	}
+	return nil
 }
 
 // group is a command that only holds others.

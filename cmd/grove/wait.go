@@ -24,6 +24,7 @@ func (c *console) waitCommand() *cobra.Command {
 			"The exit status is 0 when that is so, and 75 if it was not so within the time of --for, or if no server has answered.",
 		Example: "  grove wait /ready --for 1m && start-clients",
 		Args:    takes(1, 1),
+		PreRunE: checkPath,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var wanted []byte
 			if cmd.Flags().Changed("data") {
@@ -46,7 +47,7 @@ func (c *console) waitCommand() *cobra.Command {
 	}
 	cmd.Flags().BoolVar(&deleted, "deleted", false, "wait until the node does not exist")
 	cmd.Flags().StringVar(&data, "data", "", "wait until the node has this `TEXT`")
-	cmd.Flags().DurationVar(&limit, "for", 0, "wait at most so long; without this flag as long as it takes")
+	cmd.Flags().DurationVar(&limit, "for", 0, "wait at most so long; with 0s or without this flag as long as it takes")
 	cmd.MarkFlagsMutuallyExclusive("deleted", "data")
 	return cmd
 }
