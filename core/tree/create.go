@@ -83,9 +83,9 @@ func (w *write) make(parent number, path string, op *sdk.Op, acl []sdk.ACL) numb
 		owner = t.owners.acquire(w.who.Session)
 	}
 	_, name := sdk.SplitPath(path)
-	at := t.make(parent, name, op.Data, t.acls.acquire(acl), owner)
+	at := t.make(parent, name, op.Data, revision{}, t.acls.acquire(acl), owner)
 	n := t.nodes.at(at)
-	n.czxid, n.mzxid, n.ctime, n.mtime = w.at.Zxid, w.at.Zxid, w.at.Time, w.at.Time
+	n.czxid, n.ctime = w.at.Zxid, w.at.Time
 	family := t.household(t.nodes.at(parent))
 	w.note(undo{kind: sdk.Created, path: path, node: at, pzxid: family.pzxid})
 	t.link(at, path, false)

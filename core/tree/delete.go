@@ -25,7 +25,7 @@ func (w *write) delete(op *sdk.Op) sdk.Code {
 		return sdk.CodeNoNode
 	}
 	switch n := w.tree.nodes.at(at); {
-	case !matches(op.Version, n.version):
+	case !matches(op.Version, w.tree.revision(n).version):
 		return sdk.CodeBadVersion
 	case w.tree.children(n) > 0:
 		return sdk.CodeNotEmpty
@@ -45,7 +45,8 @@ func (w *write) remove(path string, at number) {
 		t.limbo = append(t.limbo, at)
 	}
 	family.pzxid = w.at.Zxid
-	w.tell(sdk.Change{Kind: sdk.Deleted, Path: path, Version: n.version}, n, t.held(n))
+	last := t.held(n)
+	w.tell(sdk.Change{Kind: sdk.Deleted, Path: path, Version: last.Number}, n, last)
 }
 
 // reserved reports whether the node belongs to the tree itself and can never be deleted.

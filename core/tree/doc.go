@@ -21,11 +21,12 @@
 //
 // # Memory
 //
-// A million nodes must need little memory and almost no work in a garbage collection. So a node is 72 bytes without a
+// A million nodes must need little memory and almost no work in a garbage collection. So a node is 48 bytes without a
 // pointer. Nodes lie in pages and have numbers (node.go, pages.go). Names and data lie in blocks of 64 KiB, which are only
-// appended to, and are emptied when a third is waste (records.go). A node is found by the number of its parent and its name,
-// in one hash table that grows in small steps (index.go). Properties that few nodes have (children, an owner, a lease, a
-// special ACL) are stored separately. The benchmark Memory measures what a node takes.
+// appended to, and are emptied when a third is waste (records.go). The versions and the stamp of the last write lie beside
+// the data (revision.go). A node is found by the number of its parent and its name, in one hash table that grows in small
+// steps (index.go). Properties that few nodes have (children, an owner, a lease, a special ACL) are stored separately. The
+// benchmark Memory measures what a node takes.
 //
 // The number of a deleted node is not used again while an image may need the node (tree.go). Images share layers with the
 // nodes that were written since (layer.go), so a write costs the same however many images exist.

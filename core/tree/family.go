@@ -8,6 +8,7 @@ import "sync/atomic"
 type family struct {
 	first     number // of the children, the latest first
 	children  int64
+	listed    int64 // bytes of their names in a reply, each with its length
 	nodes     int64 // below, at any depth
 	bytes     int64 // of data, in all of those
 	creations int64 // of children, ever
@@ -78,6 +79,7 @@ func (t *Tree) adopt(at number, back bool) {
 	}
 	f.children++
 	name := t.name(n)
+	f.listed += 4 + int64(len(name))
 	f.changed(name, false)
 	t.index.add(t.index.hash(n.parent, name), at)
 }
@@ -96,6 +98,7 @@ func (t *Tree) disinherit(at number) {
 	}
 	f.children--
 	name := t.name(n)
+	f.listed -= 4 + int64(len(name))
 	f.changed(name, true)
 	t.index.drop(t.index.hash(n.parent, name), at)
 }

@@ -22,6 +22,7 @@ func (t *Tree) Plant(f *Foreign) bool {
 	if len(acl) == 0 {
 		acl = sdk.OpenACL() // ZooKeeper takes an empty list for that
 	}
+	rev := revision{f.Stat.Mzxid - f.Stat.Czxid, f.Stat.Mtime - f.Stat.Ctime, f.Stat.Version, f.Stat.Aversion}
 	at := t.find(f.Path)
 	if at == 0 {
 		above, name := sdk.SplitPath(f.Path)
@@ -29,13 +30,13 @@ func (t *Tree) Plant(f *Foreign) bool {
 		if parent == 0 {
 			return false
 		}
-		at = t.make(parent, name, f.Data, t.acls.acquire(acl), t.owners.acquire(f.Stat.EphemeralOwner))
+		at = t.make(parent, name, f.Data, rev, t.acls.acquire(acl), t.owners.acquire(f.Stat.EphemeralOwner))
 		t.link(at, f.Path, false)
 		if f.TTL > 0 || f.Container {
 			t.leases.give(at, lease{ttl: f.TTL}, false)
 		}
 	} else {
-		t.setData(at, f.Data)
+		t.setData(at, f.Data, rev)
 		t.setList(t.nodes.at(at), acl)
 	}
 	t.stamp(at, &f.Stat)
@@ -48,11 +49,10 @@ func (t *Tree) Plant(f *Foreign) bool {
 	return true
 }
 
-// stamp gives a node the numbers of another one.
+// stamp gives a node the numbers of another one, except its revision.
 func (t *Tree) stamp(at number, s *sdk.Stat) {
 	n := t.nodes.at(at)
-	n.czxid, n.mzxid, n.ctime, n.mtime = s.Czxid, s.Mzxid, s.Ctime, s.Mtime
-	n.version, n.aversion = s.Version, s.Aversion
+	n.czxid, n.ctime = s.Czxid, s.Ctime
 	if created := int64(uint32(s.Cversion)); n.family != 0 || created != 0 || s.Pzxid != s.Czxid {
 		f := t.household(n)
 		f.creations, f.pzxid = created, s.Pzxid
@@ -174,14 +174,13 @@ func (w *write) fell(at number) {
 
 func (w *write) followSetData(op *sdk.Op) {
 	t, at := w.tree, w.existing(op.Path)
-	if at == 0 || t.nodes.at(at).mzxid > w.at.Zxid {
+	if at == 0 || t.held(t.nodes.at(at)).Zxid > w.at.Zxid {
 		return
 	}
 	n := t.nodes.at(at)
 	old := t.held(n)
-	t.setData(at, op.Data)
-	n.version, n.mzxid, n.mtime = op.Version, w.at.Zxid, w.at.Time
-	w.tell(sdk.Change{Kind: sdk.Changed, Path: op.Path, Data: t.data(n), Version: n.version}, n, old)
+	t.setData(at, op.Data, t.revision(n).written(n, w.at, op.Version))
+	w.tell(sdk.Change{Kind: sdk.Changed, Path: op.Path, Data: t.data(n), Version: op.Version}, n, old)
 }
 
 func (w *write) followSetACL(op *sdk.Op) {
@@ -196,6 +195,8 @@ func (w *write) followSetACL(op *sdk.Op) {
 		acl = sdk.OpenACL()
 	}
 	t.setList(n, acl)
-	n.aversion = op.Version
-	w.tell(sdk.Change{Kind: sdk.ACLChanged, Path: op.Path, Version: n.aversion}, n, t.held(n))
+	rev := t.revision(n)
+	rev.aversion = op.Version
+	t.revise(at, rev)
+	w.tell(sdk.Change{Kind: sdk.ACLChanged, Path: op.Path, Version: op.Version}, n, t.held(n))
 }

@@ -53,7 +53,7 @@ func (i *Image) Save(w io.Writer, lock Locker) error {
 // has reports whether a node that was not there later than the image was there then.
 func (i *Image) has(at number) bool {
 	for l := i.layer; l != nil; l = l.next {
-		if born, ok := l.born[at]; ok {
+		if born := l.born.of(at); born != 0 {
 			return born < i.capture
 		}
 	}

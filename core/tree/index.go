@@ -82,8 +82,10 @@ func (x *index) split(s *segment, hash uint32) {
 		x.double()
 	}
 	s.depth++
-	low, high := &segment{depth: s.depth}, &segment{depth: s.depth}
-	for _, e := range &s.slots {
+	entries := s.slots
+	*s = segment{depth: s.depth}
+	low, high := s, &segment{depth: s.depth}
+	for _, e := range &entries {
 		switch {
 		case e.node == 0:
 		case e.hash<<(s.depth-1)>>31 == 0:

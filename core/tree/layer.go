@@ -24,7 +24,7 @@ type layer struct {
 	first  int64  // the capture it begins with
 	next   *layer // the newer one
 	old    map[number]*version
-	born   map[number]int64 // nodes that were not there at this capture yet
+	born   births           // nodes that were not there at this capture yet
 	gone   map[number][]run // nodes that left, by the one they were below, in the order in which they did
 	leases map[number]lease // of those that left
 }
@@ -50,7 +50,7 @@ func (l *layers) capture() (*layer, int64) {
 	l.live = append(l.live, l.captures)
 	if l.newest == nil || !l.newest.empty() && l.count < maxLayers {
 		fresh := &layer{
-			first: l.captures, old: map[number]*version{}, born: map[number]int64{},
+			first: l.captures, old: map[number]*version{},
 			gone: map[number][]run{}, leases: map[number]lease{},
 		}
 		if l.newest == nil {
@@ -64,7 +64,7 @@ func (l *layers) capture() (*layer, int64) {
 	return l.newest, l.captures
 }
 
-func (l *layer) empty() bool { return len(l.old) == 0 && len(l.born) == 0 }
+func (l *layer) empty() bool { return len(l.old) == 0 && len(l.born.spans) == 0 }
 
 // release lets go of the image of a capture, and of the layers that no other needs. Nothing is moved.
 func (l *layers) release(capture int64) {
@@ -109,7 +109,7 @@ func (l *layer) known(at number, last *version) int64 {
 	if last != nil {
 		return last.capture
 	}
-	return l.born[at]
+	return l.born.of(at)
 }
 
 // before is the newest capture that a version does not tell of; 0 when there may be none: images of an earlier layer that
@@ -131,7 +131,7 @@ func (l *layers) arriving(t *Tree, at number, back bool) {
 	if back {
 		l.newest.recall(parent, at)
 	} else {
-		l.newest.born[at] = l.captures
+		l.newest.born.add(at, l.captures)
 	}
 }
 
@@ -142,7 +142,7 @@ func (l *layers) leaving(t *Tree, at number) {
 	}
 	parent := t.nodes.at(at).parent
 	l.touch(t, parent)
-	if l.latest() <= l.newest.born[at] {
+	if l.latest() <= l.newest.born.of(at) {
 		return
 	}
 	l.newest.dismiss(parent, at, l.captures)

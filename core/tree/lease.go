@@ -76,7 +76,8 @@ func (t *Tree) ended(l lease, n *node, now int64) bool {
 	if l.ttl == 0 {
 		return t.creations(n) > 0
 	}
-	return now-t.calendar.Steady(n.mzxid, n.mtime) > l.ttl
+	written := t.held(n)
+	return now-t.calendar.Steady(written.Zxid, written.Time) > l.ttl
 }
 
 // SetCalendar has the tree measure times to live with a calendar, which the caller may change like the tree.

@@ -45,8 +45,8 @@ func Load(r io.Reader) (*Tree, error) {
 func (t *Tree) fillReserved() {
 	for _, path := range reservedPaths {
 		at := t.find(path)
-		if n := t.nodes.at(at); n.mzxid == 0 && t.data(n) == nil {
-			t.write(at, n, t.name(n), []byte{})
+		if n := t.nodes.at(at); t.held(n).Zxid == 0 && t.data(n) == nil {
+			t.write(at, n, t.name(n), []byte{}, t.revision(n))
 		}
 	}
 }
@@ -87,7 +87,11 @@ type level struct {
 
 // entry is a node as it stands in the snapshot. Its name and its data are only lent.
 type entry struct {
-	node
+	czxid, mzxid      int64
+	ctime, mtime      int64
+	version, aversion int32
+
+	acl       number
 	name      string
 	children  uint64
 	data      []byte
@@ -138,11 +142,11 @@ func (d *decoder) child() {
 // make takes a node into the tree, but for its place there.
 func (d *decoder) make(parent number, r *entry) number {
 	t := d.tree
-	at := t.make(parent, r.name, r.data, r.acl, t.owners.acquire(r.session))
+	rev := revision{r.mzxid - r.czxid, r.mtime - r.ctime, r.version, r.aversion}
+	at := t.make(parent, r.name, r.data, rev, r.acl, t.owners.acquire(r.session))
 	t.acls.hold(r.acl)
 	n := t.nodes.at(at)
-	n.czxid, n.mzxid, n.ctime, n.mtime = r.czxid, r.mzxid, r.ctime, r.mtime
-	n.version, n.aversion = r.version, r.aversion
+	n.czxid, n.ctime = r.czxid, r.ctime
 	if r.creations != 0 || r.pzxid != r.czxid {
 		f := t.household(n)
 		f.creations, f.pzxid = r.creations, r.pzxid

@@ -13,7 +13,7 @@ func (w *write) multi(ops []sdk.Op) (sdk.Result, sdk.Code) {
 			return sdk.Result{}, sdk.CodeMarshallingError
 		}
 	}
-	w.keep = true
+	w.keep, w.journal, w.effects = true, make([]undo, 0, len(ops)), slices.Grow(w.effects, len(ops))
 	results := make([]sdk.OpResult, len(ops))
 	for i := range ops {
 		result, code := w.apply(&ops[i])
@@ -58,7 +58,7 @@ type undo struct {
 	pzxid  int64  // created, deleted: of the parent before
 	lease  lease  // deleted: if it was leased
 	leased bool
-	before node // changed
+	before revision // changed
 	data   []byte
 }
 
@@ -96,8 +96,7 @@ func (w *write) rollBack() {
 			}
 			t.household(t.nodes.at(n.parent)).pzxid = u.pzxid
 		case sdk.Changed:
-			t.setData(u.node, u.data)
-			n.version, n.mzxid, n.mtime = u.before.version, u.before.mzxid, u.before.mtime
+			t.setData(u.node, u.data, u.before)
 		}
 	}
 	t.bury(len(w.journal))

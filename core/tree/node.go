@@ -3,26 +3,27 @@ package tree
 import "github.com/grove-coordination/grove/sdk"
 
 // node is one znode, all but what is of variable size and what few nodes have. There may be millions: it holds no
-// pointer, so that the collector need not look at it. Mind the size: 72 bytes.
+// pointer, so that the collector need not look at it. Mind the size: 48 bytes.
 type node struct {
-	czxid    int64
-	mzxid    int64
-	ctime    int64
-	mtime    int64
-	version  int32
-	aversion int32
-	acl      number // in aclTable
-	parent   number // of the root: itself
-	prev     number // among the children of its parent
-	next     number
-	family   number // 0 if it never had a child
-	owner    number // of an ephemeral: in ownerTable, else 0
-	record   address
+	czxid  int64
+	ctime  int64
+	acl    number // in aclTable
+	parent number // of the root: itself
+	prev   number // among the children of its parent
+	next   number
+	family number // 0 if it never had a child
+	owner  number // of an ephemeral: in ownerTable, else 0
+	record address
 }
 
 // view is a node together with what stands elsewhere, as it is at one moment. It may be kept.
 type view struct {
-	node
+	czxid     int64
+	mzxid     int64
+	ctime     int64
+	mtime     int64
+	version   int32
+	aversion  int32
 	name      string
 	data      []byte
 	acl       *aclList
@@ -33,10 +34,13 @@ type view struct {
 }
 
 // view gathers what there is of a node.
-func (t *Tree) view(at number) view {
+func (t *Tree) view(at number) (v view) {
 	n := t.nodes.at(at)
-	v := view{node: *n, acl: t.acls.at(n.acl), owner: t.owners.session(n.owner), pzxid: n.czxid}
-	v.name, v.data = t.records.at(n.record)
+	name, encoded, data := t.records.at(n.record)
+	r := parseRevision(encoded)
+	v.czxid, v.mzxid, v.ctime, v.mtime = n.czxid, n.czxid+r.zxids, n.ctime, n.ctime+r.millis
+	v.version, v.aversion, v.name, v.data = r.version, r.aversion, name, data
+	v.acl, v.owner, v.pzxid = t.acls.at(n.acl), t.owners.session(n.owner), n.czxid
 	if n.family != 0 {
 		f := t.families.at(n.family)
 		v.creations, v.pzxid, v.children = f.creations, f.pzxid, f.children
@@ -72,13 +76,15 @@ func (t *Tree) entries(n *node) []sdk.ACL { return t.acls.at(n.acl).entries }
 
 // data is that of a node, shared.
 func (t *Tree) data(n *node) []byte {
-	_, data := t.records.at(n.record)
+	_, _, data := t.records.at(n.record)
 	return data
 }
 
 // held is the version of its data that a node holds.
 func (t *Tree) held(n *node) Version {
-	return Version{Stamp: Stamp{Zxid: n.mzxid, Time: n.mtime}, Number: n.version, Data: t.data(n)}
+	_, encoded, data := t.records.at(n.record)
+	r := parseRevision(encoded)
+	return Version{Stamp: r.stamp(n), Number: r.version, Data: data}
 }
 
 // name is that of a node, shared.

@@ -8,7 +8,7 @@ const longList = 4096
 // Ready reports whether a read of the children at path takes little time: there are not many, or their names are at hand.
 func (t *Tree) Ready(path string) bool {
 	f := t.crowd(t.find(path))
-	if f == nil {
+	if f == nil || f.listed > maxListed { // such a read is refused
 		return true
 	}
 	held := f.sorted.Load()

@@ -209,6 +209,6 @@ func (t *Tree) govern(governed string) {
 func (t *Tree) report(governed string) {
 	if at := t.find(quotaPath + governed + "/" + statsName); at != 0 {
 		nodes, bytes := t.Extent(governed)
-		t.setData(at, fmt.Appendf(nil, "count=%d,bytes=%d", nodes, bytes))
+		t.setData(at, fmt.Appendf(nil, "count=%d,bytes=%d", nodes, bytes), t.revision(t.nodes.at(at)))
 	}
 }

@@ -56,6 +56,9 @@ func sizeOf(r *sdk.Result) int {
 	return size
 }
 
+// maxListed bounds a list of children, in bytes. The length of a reply, with its header and a stat, has 31 bits.
+const maxListed = math.MaxInt32 - 128
+
 // read is Read of one op.
 func (t *Tree) read(who []sdk.Identity, op *sdk.Op) (sdk.Result, sdk.Code) {
 	perm := readPerm(op.Kind)
@@ -71,6 +74,10 @@ func (t *Tree) read(who []sdk.Identity, op *sdk.Op) (sdk.Result, sdk.Code) {
 	}
 	if !Permits(t.entries(t.nodes.at(at)), who, perm) {
 		return sdk.Result{}, sdk.CodeNoAuth
+	}
+	if f := t.nodes.at(at).family; f != 0 && (op.Kind == sdk.OpGetChildren || op.Kind == sdk.OpGetChildren2) &&
+		t.families.at(f).listed > maxListed {
+		return sdk.Result{}, sdk.CodeMarshallingError
 	}
 	return t.answer(at, who, op.Kind), sdk.OK
 }

@@ -11,6 +11,7 @@ import (
 //
 //	node   4 bytes, little-endian: whose it is
 //	name   its length as uvarint, then its bytes
+//	stat   the length of the revision as one byte, then the revision (revision.go)
 //	data   uvarint 0 for nil, else length + 1; then its bytes
 //
 // A record of more than ownBlock bytes has a block to itself.
@@ -36,13 +37,16 @@ const (
 type address struct{ block, offset uint32 }
 
 // add writes a record.
-func (r *records) add(of number, name string, data []byte) address {
-	var room [4 + 2*binary.MaxVarintLen64]byte
+func (r *records) add(of number, name string, data []byte, rev revision) address {
+	var room [4 + 2*binary.MaxVarintLen64 + 1 + maxRevision]byte
 	head := binary.LittleEndian.AppendUint32(room[:0], uint32(of))
 	head = binary.AppendUvarint(head, uint64(len(name)))
-	middle := append(room[len(head):len(head)], 0)
-	if data != nil {
-		middle = binary.AppendUvarint(middle[:0], uint64(len(data))+1)
+	middle := rev.append(room[len(head) : len(head)+1])
+	middle[0] = byte(len(middle) - 1)
+	if data == nil {
+		middle = append(middle, 0)
+	} else {
+		middle = binary.AppendUvarint(middle, uint64(len(data))+1)
 	}
 	a := r.room(&r.fresh, len(head)+len(name)+len(middle)+len(data))
 	b := &r.blocks[a.block].bytes
@@ -83,10 +87,10 @@ func (r *records) make(size int) uint32 {
 	return uint32(len(r.blocks) - 1)
 }
 
-// at is what the record says. Neither is ever written over.
-func (r *records) at(a address) (name string, data []byte) {
-	_, name, data, _ = parseRecord(r.blocks[a.block].bytes[a.offset:])
-	return name, data
+// at is what the record says. None of it is ever written over.
+func (r *records) at(a address) (name string, rev, data []byte) {
+	name, rev, data, _ = parseRecord(r.blocks[a.block].bytes[a.offset:])
+	return name, rev, data
 }
 
 // name is the name in a record.
@@ -97,22 +101,33 @@ func (r *records) name(a address) string {
 
 // parseName reads the name that b begins with, and says where it ends.
 func parseName(b []byte) (name string, end int) {
-	length, n := binary.Uvarint(b)
+	length, n := uvarintAt(b, 0)
 	end = n + int(length)
 	return lent(b[n:end]), end
 }
 
 // parseRecord reads the record that b begins with.
-func parseRecord(b []byte) (of number, name string, data []byte, size int) {
-	of = number(binary.LittleEndian.Uint32(b))
-	name, size = parseName(b[4:])
-	size += 4
-	length, n := binary.Uvarint(b[size:])
-	if size += n; length > 0 {
+func parseRecord(b []byte) (name string, rev, data []byte, size int) {
+	length, at := uvarintAt(b, 4)
+	name = lent(b[at : at+int(length)])
+	at += len(name) + 1
+	rev = b[at : at+int(b[at-1])]
+	if length, size = uvarintAt(b, at+len(rev)); length > 0 {
 		end := size + int(length-1)
 		data, size = b[size:end:end], end
 	}
-	return of, name, data, size
+	return name, rev, data, size
+}
+
+// uvarintAt reads a number that the tree itself has written, and says where it ends.
+func uvarintAt(b []byte, at int) (v uint64, end int) {
+	for shift := uint(0); ; shift += 7 {
+		c := b[at]
+		v |= uint64(c&0x7f) << (shift & 63)
+		if at++; c < 0x80 {
+			return v, at
+		}
+	}
 }
 
 // lent is b as a string that is good until b changes.
@@ -140,19 +155,19 @@ func (r *records) drop(i uint32) {
 
 // add writes the record of a node, which has none meanwhile. The block that is full with it may have died while it was
 // open: nobody looks at it again when nothing else dies there.
-func (t *Tree) add(at number, name string, data []byte) address {
+func (t *Tree) add(at number, name string, data []byte, rev revision) address {
 	open := t.records.fresh
-	a := t.records.add(at, name, data)
+	a := t.records.add(at, name, data, rev)
 	t.tidy(open)
 	return a
 }
 
 // write gives a node another record.
-func (t *Tree) write(at number, n *node, name string, data []byte) {
+func (t *Tree) write(at number, n *node, name string, data []byte, rev revision) {
 	old := n.record
 	n.record = address{}
 	t.discard(old)
-	n.record = t.add(at, name, data)
+	n.record = t.add(at, name, data, rev)
 }
 
 // discard counts a record dead.
@@ -174,7 +189,8 @@ func (t *Tree) evacuate(block uint32) {
 	open := t.records.moved
 	bytes := t.records.blocks[block].bytes
 	for at := 0; at < len(bytes); {
-		of, _, _, size := parseRecord(bytes[at:])
+		of := number(binary.LittleEndian.Uint32(bytes[at:]))
+		_, _, _, size := parseRecord(bytes[at:])
 		if n := t.nodes.at(of); n.record == (address{block, uint32(at)}) {
 			n.record = t.records.move(bytes[at : at+size])
 		}

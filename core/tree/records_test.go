@@ -13,7 +13,7 @@ import (
 
 // TestNodesHoldNoPointer keeps the collector from having to look at each of a million nodes.
 func TestNodesHoldNoPointer(t *testing.T) {
-	if size := unsafe.Sizeof(node{}); size > 72 {
+	if size := unsafe.Sizeof(node{}); size > 48 {
 		t.Errorf("a node takes %d bytes", size)
 	}
 	for _, of := range []reflect.Type{reflect.TypeFor[node](), reflect.TypeFor[slot]()} {

@@ -9,19 +9,20 @@ func (w *write) setData(op *sdk.Op) (sdk.Result, sdk.Code) {
 		return sdk.Result{}, code
 	}
 	t, n := w.tree, w.tree.nodes.at(at)
-	old := t.held(n)
+	_, encoded, data := t.records.at(n.record)
+	rev := parseRevision(encoded)
+	old := Version{Stamp: rev.stamp(n), Number: rev.version, Data: data}
 	if !w.affords(op.Path, amount{0, int64(len(op.Data) - len(old.Data))}) {
 		return sdk.Result{}, sdk.CodeQuotaExceeded
 	}
-	if !matches(op.Version, n.version) {
+	if !matches(op.Version, rev.version) {
 		return sdk.Result{}, sdk.CodeBadVersion
 	}
-	w.note(undo{kind: sdk.Changed, node: at, before: *n, data: old.Data})
-	t.setData(at, op.Data)
-	n.version = next(n.version)
-	n.mzxid, n.mtime = w.at.Zxid, w.at.Time
-	w.tell(sdk.Change{Kind: sdk.Changed, Path: op.Path, Data: t.data(n), Version: n.version}, n, old)
-	return sdk.Result{Stat: t.stat(at)}, sdk.OK
+	w.note(undo{kind: sdk.Changed, node: at, before: rev, data: old.Data})
+	t.setData(at, op.Data, rev.written(n, w.at, next(rev.version)))
+	v := t.view(at)
+	w.tell(sdk.Change{Kind: sdk.Changed, Path: op.Path, Data: v.data, Version: v.version}, n, old)
+	return sdk.Result{Stat: v.stat()}, sdk.OK
 }
 
 // Unversion gives a node the data version -1, which ZooKeeper's /zookeeper/config always has. effects are those of the write
@@ -31,8 +32,9 @@ func (t *Tree) Unversion(path string, effects []Effect) {
 	if at == 0 {
 		return
 	}
-	t.layers.touch(t, at)
-	t.nodes.at(at).version = sdk.AnyVersion
+	rev := t.revision(t.nodes.at(at))
+	rev.version = sdk.AnyVersion
+	t.revise(at, rev)
 	for i := range effects {
 		if effects[i].Path == path {
 			effects[i].Change.Version = sdk.AnyVersion
@@ -54,22 +56,21 @@ func (w *write) setACL(op *sdk.Op) (sdk.Result, sdk.Code) {
 		return sdk.Result{}, code
 	}
 	t, n := w.tree, w.tree.nodes.at(at)
-	if !matches(op.Version, n.aversion) {
+	rev := t.revision(n)
+	if !matches(op.Version, rev.aversion) {
 		return sdk.Result{}, sdk.CodeBadVersion
 	}
-	t.layers.touch(t, at)
-	old := n.acl
-	n.acl = t.acls.acquire(acl)
-	t.acls.release(old)
-	n.aversion = next(n.aversion)
-	w.tell(sdk.Change{Kind: sdk.ACLChanged, Path: op.Path, Version: n.aversion}, n, t.held(n))
+	rev.aversion = next(rev.aversion)
+	t.revise(at, rev)
+	t.setList(n, acl)
+	w.tell(sdk.Change{Kind: sdk.ACLChanged, Path: op.Path, Version: rev.aversion}, n, t.held(n))
 	return sdk.Result{Stat: t.stat(at)}, sdk.OK
 }
 
 // check compares the version of a node and changes nothing.
 func (w *write) check(op *sdk.Op) sdk.Code {
 	at, code := w.target(op.Path, sdk.PermRead)
-	if code == sdk.OK && !matches(op.Version, w.tree.nodes.at(at).version) {
+	if code == sdk.OK && !matches(op.Version, w.tree.revision(w.tree.nodes.at(at)).version) {
 		return sdk.CodeBadVersion
 	}
 	return code

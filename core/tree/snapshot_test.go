@@ -271,19 +271,21 @@ func TestHashSeesEverything(t *testing.T) {
 	fresh := New().Hash()
 	family := func(tree *Tree, n *node) *family { return tree.families.at(n.family) }
 	changes := map[string]func(*Tree, *node){
-		"data":     func(tree *Tree, _ *node) { tree.setData(tree.root, []byte("data")) },
-		"null":     func(tree *Tree, _ *node) { tree.setData(tree.root, other(tree.data(tree.nodes.at(tree.root)))) },
+		"data": func(tree *Tree, _ *node) { tree.setData(tree.root, []byte("data"), revision{}) },
+		"null": func(tree *Tree, _ *node) {
+			tree.setData(tree.root, other(tree.data(tree.nodes.at(tree.root))), revision{})
+		},
 		"children": func(tree *Tree, _ *node) { tree.unlink(tree.find(configPath), configPath) },
-		"czxid":    func(_ *Tree, n *node) { n.czxid++ },
-		"mzxid":    func(_ *Tree, n *node) { n.mzxid++ },
+		"czxid":    func(tree *Tree, n *node) { n.czxid++; tree.revise(tree.root, revision{zxids: -1}) },
+		"mzxid":    func(tree *Tree, _ *node) { tree.revise(tree.root, revision{zxids: 1}) },
 		"pzxid":    func(tree *Tree, n *node) { family(tree, n).pzxid++ },
-		"ctime":    func(_ *Tree, n *node) { n.ctime++ },
-		"mtime":    func(_ *Tree, n *node) { n.mtime++ },
+		"ctime":    func(tree *Tree, n *node) { n.ctime++; tree.revise(tree.root, revision{millis: -1}) },
+		"mtime":    func(tree *Tree, _ *node) { tree.revise(tree.root, revision{millis: 1}) },
 		"lease":    func(tree *Tree, _ *node) { tree.leases.give(tree.root, lease{}, false) },
 		"owner":    func(tree *Tree, n *node) { n.owner = tree.owners.acquire(1) },
 		"counter":  func(tree *Tree, n *node) { family(tree, n).creations++ },
-		"version":  func(_ *Tree, n *node) { n.version++ },
-		"aversion": func(_ *Tree, n *node) { n.aversion++ },
+		"version":  func(tree *Tree, _ *node) { tree.revise(tree.root, revision{version: 1}) },
+		"aversion": func(tree *Tree, _ *node) { tree.revise(tree.root, revision{aversion: 1}) },
 		"acl":      func(tree *Tree, n *node) { n.acl = tree.acls.acquire([]sdk.ACL{{Identity: sdk.Anyone}}) },
 	}
 	for name, change := range changes {

@@ -70,7 +70,7 @@ func New() *Tree {
 	t.born(0, rootPath, "", sdk.OpenACL())
 	system := t.born(t.root, systemPath, "zookeeper", sdk.OpenACL())
 	readable := []sdk.ACL{{Perms: sdk.PermRead, Identity: sdk.Anyone}}
-	t.nodes.at(t.born(system, configPath, "config", readable)).aversion = -1
+	t.revise(t.born(system, configPath, "config", readable), revision{aversion: -1})
 	t.born(system, quotaPath, "quota", sdk.OpenACL())
 	return t
 }
@@ -85,7 +85,7 @@ func empty() *Tree {
 
 // born makes one of the nodes that every tree has.
 func (t *Tree) born(parent number, path, name string, acl []sdk.ACL) number {
-	at := t.make(parent, name, []byte{}, t.acls.acquire(acl), 0)
+	at := t.make(parent, name, []byte{}, revision{}, t.acls.acquire(acl), 0)
 	if parent == 0 {
 		t.enthrone(at)
 	} else {
@@ -95,9 +95,9 @@ func (t *Tree) born(parent number, path, name string, acl []sdk.ACL) number {
 }
 
 // make is a node that is not linked yet. Of the ACL and the owner, it takes over what was acquired.
-func (t *Tree) make(parent number, name string, data []byte, acl, owner number) number {
+func (t *Tree) make(parent number, name string, data []byte, rev revision, acl, owner number) number {
 	at := t.nodes.put()
-	*t.nodes.at(at) = node{parent: parent, acl: acl, owner: owner, record: t.add(at, name, data)}
+	*t.nodes.at(at) = node{parent: parent, acl: acl, owner: owner, record: t.add(at, name, data, rev)}
 	return at
 }
 
@@ -160,13 +160,13 @@ func (t *Tree) unlink(at number, path string) {
 	}
 }
 
-// setData gives the node other data, which is copied. What else changes with it must change after it.
-func (t *Tree) setData(at number, data []byte) {
+// setData gives the node other data, which is copied, and another revision.
+func (t *Tree) setData(at number, data []byte, rev revision) {
 	t.layers.touch(t, at)
 	n := t.nodes.at(at)
-	name, old := t.records.at(n.record)
+	name, _, old := t.records.at(n.record)
 	t.grow(n, 0, int64(len(data))-int64(len(old)))
-	t.write(at, n, name, data)
+	t.write(at, n, name, data, rev)
 }
 
 // buryAtOnce is how many nodes in limbo a write lets go of besides twice what it sends there: a write that comes after the

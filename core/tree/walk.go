@@ -6,6 +6,7 @@ type walk struct {
 	image *Image
 	open  []dir  // nodes whose children are to come, each below the one before it
 	path  []byte // of the innermost of them, "" for the root
+	spare []kid  // the memory of a finished dir, for the next one
 }
 
 // dir is what is still to come of the children of a node.
@@ -15,6 +16,7 @@ type dir struct {
 	left   leavers
 	listed bool  // all of them are gathered
 	fresh  []kid // gathered in this stretch of the lock
+	first  []kid // the memory of the first stretch
 	runs   runs  // gathered before
 	kids   []kid // in order: those that come next
 	room   []kid // where they are put together when there are many
@@ -30,7 +32,11 @@ func (w *walk) enter(at number, v *view) {
 	if v.children == 0 {
 		return
 	}
-	d := dir{left: w.image.left(at), path: len(w.path), fresh: make([]kid, 0, min(v.children, gatherOne))}
+	d := dir{left: w.image.left(at), path: len(w.path)}
+	if size := int(min(v.children, gatherOne)); cap(w.spare) < size {
+		w.spare = make([]kid, 0, size)
+	}
+	d.fresh, d.first, w.spare = w.spare, w.spare, nil
 	if family := w.image.tree.nodes.at(at).family; family != 0 {
 		d.next = w.image.tree.families.at(family).first
 	}
@@ -57,6 +63,9 @@ func (w *walk) next() (at number, name string, ok bool) {
 		case len(d.fresh) > 0:
 			d.sort()
 		default:
+			if cap(d.first) > cap(w.spare) {
+				w.spare = d.first
+			}
 			w.open = w.open[:len(w.open)-1]
 		}
 	}
