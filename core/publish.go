@@ -1,12 +1,17 @@
 package core
 
 import (
+	"slices"
+
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/core/watch"
 	"github.com/grove-coordination/grove/sdk"
 )
+
+// keptEffects is the largest buffer that Apply uses again. The end of a session can have a million effects.
+const keptEffects = 1 << 16
 
 // publish enters what a transaction did into history, and tells it: to those who watch, to the feed, and to the door when
 // rules have changed. The effects, which stand in the buffer of Apply, are gone then.
@@ -15,13 +20,17 @@ func (n *Node) publish(by tree.Actor, effects []tree.Effect) {
 		return
 	}
 	effects = n.history.Record(n.tree, n.stamp(), by, effects)
-	n.effects = effects
+	if cap(effects) <= keptEffects {
+		n.effects = effects
+	} else {
+		n.effects = nil
+	}
 	n.tell(n.state.time, by.Session, effects)
 }
 
 // tell is publish for effects that history does not have to record; time is when they came about.
 func (n *Node) tell(time, session int64, effects []tree.Effect) {
-	changes := make([]sdk.Change, 0, len(effects))
+	changes := slices.Grow(make([]sdk.Change, 0, 1), len(effects)) // a single change stays on the stack
 	rules, modules := false, false
 	for i := range effects {
 		e := &effects[i]

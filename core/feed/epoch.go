@@ -24,8 +24,8 @@ func (w *Window) BeginEpoch(last, begin int64) {
 	}
 	forgotten := w.epochs[0].begin
 	w.epochs = append([]epoch(nil), w.epochs[1:]...) // a clone may share the old ones
-	for w.kept.count > 0 && w.kept.at(0).Zxid <= forgotten {
-		w.bytes -= cost(w.kept.pop())
+	for w.kept.count > 0 && w.kept.head(0).zxid <= forgotten {
+		w.dropOldest()
 	}
 	w.floor = max(w.floor, forgotten)
 }

@@ -18,7 +18,7 @@ type Limits struct {
 // Default is 64 MiB and one hour.
 func Default() Limits { return Limits{Bytes: 64 << 20, Age: time.Hour} }
 
-// What a transaction and a change cost beside their paths and data. About what they take in memory, but fixed:
+// What a transaction and a change cost beside their paths and data. At least what they take in memory, and fixed:
 // the numbers decide what is trimmed and must be the same on all nodes.
 const (
 	transactionCost = 64
@@ -35,7 +35,7 @@ func cost(t sdk.Transaction) int64 {
 }
 
 // exceeded reports whether a window of that many bytes, from oldest to newest, is too large.
-func (l Limits) exceeded(bytes int64, times *tree.Calendar, oldest, newest sdk.Transaction) bool {
-	age := times.Steady(newest.Zxid, newest.Time) - times.Steady(oldest.Zxid, oldest.Time)
+func (l Limits) exceeded(bytes int64, times *tree.Calendar, oldest, newest *head) bool {
+	age := times.Steady(newest.zxid, newest.time) - times.Steady(oldest.zxid, oldest.time)
 	return l.Bytes > 0 && bytes > l.Bytes || l.Age > 0 && age > l.Age.Milliseconds()
 }

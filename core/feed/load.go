@@ -85,6 +85,7 @@ func (d *decoder) transaction(w *Window) {
 		Zxid:    int64(binary.BigEndian.Uint64(b)),
 		Time:    int64(binary.BigEndian.Uint64(b[8:])),
 		Session: int64(binary.BigEndian.Uint64(b[16:])),
+		Changes: make([]sdk.Change, 0, 1),
 	}
 	changes := binary.BigEndian.Uint32(b[24:])
 	if d.err == nil && t.Zxid <= w.Last() {

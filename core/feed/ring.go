@@ -13,42 +13,44 @@ type ring struct {
 	count  int
 }
 
-// chunkSize is how many transactions stand in a chunk.
-const chunkSize = 128
-
-// chunk is a run of transactions. What has been written to a chunk that a clone shares stays as it is.
-type chunk struct {
-	slots  [chunkSize]sdk.Transaction
-	shared bool
+// place is where the i-th oldest transaction is.
+func (r *ring) place(i int) (*chunk, int) {
+	i += r.first
+	return r.chunks[i/chunkSize], i % chunkSize
 }
 
-// at is the i-th oldest transaction.
-func (r *ring) at(i int) *sdk.Transaction {
-	i += r.first
-	return &r.chunks[i/chunkSize].slots[i%chunkSize]
+// head is that of the i-th oldest transaction.
+func (r *ring) head(i int) *head {
+	c, i := r.place(i)
+	return &c.heads[i]
+}
+
+// at is the i-th oldest transaction. Its change may be in the first element of room.
+func (r *ring) at(i int, room []sdk.Change) sdk.Transaction {
+	c, i := r.place(i)
+	return c.get(i, room)
 }
 
 func (r *ring) push(t sdk.Transaction) {
-	if r.first+r.count == len(r.chunks)*chunkSize {
-		r.chunks = append(r.chunks, new(chunk))
+	if n := len(r.chunks); r.first+r.count == n*chunkSize {
+		r.chunks = append(r.chunks, &chunk{heads: new([chunkSize]head)})
+		if n > 0 { // the next paths are probably about as long as the last ones
+			r.chunks[n].paths = slices.Grow([]byte(nil), len(r.chunks[n-1].paths)*17/16)
+		}
 	}
+	c, i := r.place(r.count)
+	c.put(i, t)
 	r.count++
-	*r.at(r.count - 1) = t
 }
 
 // pop takes the oldest out and lets go of what it refers to, at the latest with its chunk.
-func (r *ring) pop() sdk.Transaction {
-	oldest := r.at(0)
-	t := *oldest
-	if !r.chunks[0].shared {
-		*oldest = sdk.Transaction{}
-	}
+func (r *ring) pop() {
+	r.chunks[0].forget(r.first)
 	r.count--
 	if r.first++; r.first == chunkSize {
 		r.chunks[0] = nil
 		r.chunks, r.first = r.chunks[1:], 0
 	}
-	return t
 }
 
 // clone is the ring as it is now. It copies a pointer for each chunk, and the last chunk, which both may append to.
@@ -60,19 +62,16 @@ func (r *ring) clone() ring {
 			shared.shared = true
 			continue
 		}
-		own := *shared
-		c.chunks[i] = &own
+		c.chunks[i] = shared.copy()
 	}
 	return c
 }
 
 // copyTo copies transactions from the i-th oldest on and returns how many there were, or had room.
-func (r *ring) copyTo(dst []sdk.Transaction, i int) (n int) {
-	for n < len(dst) && i+n < r.count {
-		at := r.first + i + n
-		c := r.chunks[at/chunkSize]
-		end := min(chunkSize, at%chunkSize+r.count-i-n)
-		n += copy(dst[n:], c.slots[at%chunkSize:end])
+func (r *ring) copyTo(dst []sdk.Transaction, i int) int {
+	room := make([]sdk.Change, min(len(dst), r.count-i))
+	for n := range room {
+		dst[n] = r.at(i+n, room[n:])
 	}
-	return n
+	return len(room)
 }

@@ -32,8 +32,10 @@ const flushAt = 64 << 10
 func (w *Window) Save(out io.Writer) error {
 	var sum uint32
 	buf := appendHeader(nil, w)
+	var room [1]sdk.Change
 	for i := range w.kept.count {
-		buf = appendTransaction(buf, w.kept.at(i), w.marked)
+		t := w.kept.at(i, room[:])
+		buf = appendTransaction(buf, &t, w.marked)
 		if len(buf) < flushAt {
 			continue
 		}

@@ -27,19 +27,24 @@ func New(l Limits) *Window { return &Window{limits: l} }
 func NewAfter(l Limits, floor int64) *Window { return &Window{limits: l, floor: floor, marked: true} }
 
 // Append adds the newest transaction, whose zxid must be greater than Last, and lets go of the oldest until the
-// limits hold. The newest is always kept, however large: the window is never empty again. It belongs to the window
-// from then on, with all it refers to, and must not be changed.
+// limits hold. The newest is always kept, however large: the window is never empty again. The window copies the list of
+// changes and shares their data, which must not be changed.
 func (w *Window) Append(t sdk.Transaction) {
 	if t.Zxid <= w.Last() {
 		panic(fmt.Sprintf("feed: transaction %#x appended after %#x", t.Zxid, w.Last()))
 	}
 	w.kept.push(t)
 	w.bytes += cost(t)
-	for w.kept.count > 1 && w.limits.exceeded(w.bytes, w.times, *w.kept.at(0), t) {
-		oldest := w.kept.pop()
-		w.bytes -= cost(oldest)
-		w.floor = oldest.Zxid
+	for w.kept.count > 1 && w.limits.exceeded(w.bytes, w.times, w.kept.head(0), w.kept.head(w.kept.count-1)) {
+		w.floor = w.kept.head(0).zxid
+		w.dropOldest()
 	}
+}
+
+func (w *Window) dropOldest() {
+	var room [1]sdk.Change
+	w.bytes -= cost(w.kept.at(0, room[:]))
+	w.kept.pop()
 }
 
 // After fills dst with the transactions after zxid, oldest first, and returns how many; 0 when nothing is newer.
@@ -50,7 +55,7 @@ func (w *Window) After(zxid int64, dst []sdk.Transaction) (int, error) {
 	if err := w.check(zxid); err != nil {
 		return 0, err
 	}
-	next := sort.Search(w.kept.count, func(i int) bool { return w.kept.at(i).Zxid > zxid })
+	next := sort.Search(w.kept.count, func(i int) bool { return w.kept.head(i).zxid > zxid })
 	return w.kept.copyTo(dst, next), nil
 }
 
@@ -59,10 +64,12 @@ func (w *Window) SetCalendar(c *tree.Calendar) { w.times = c }
 
 // Mark sets the mark of each private change. No clone and no follower may have seen the window yet.
 func (w *Window) Mark(private func(zxid int64, c *sdk.Change) bool) {
+	var room [1]sdk.Change
 	for i := range w.kept.count {
-		t := w.kept.at(i)
+		t := w.kept.at(i, room[:])
 		for j := range t.Changes {
 			t.Changes[j].Private = private(t.Zxid, &t.Changes[j])
+			w.kept.head(i).private = t.Changes[j].Private // of a packed change, t has only a copy
 		}
 	}
 }
@@ -75,7 +82,7 @@ func (w *Window) Last() int64 {
 	if w.kept.count == 0 {
 		return w.floor
 	}
-	return w.kept.at(w.kept.count - 1).Zxid
+	return w.kept.head(w.kept.count - 1).zxid
 }
 
 // Clone is the window as it is now, for a snapshot that is saved while this one goes on. It copies a pointer for each 128

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"reflect"
 	"runtime"
+	"strings"
 	"testing"
 	"time"
 	"weak"
@@ -228,13 +229,13 @@ func TestTrimmedIsCollected(t *testing.T) {
 	runtime.KeepAlive(w)
 }
 
-func TestAfterAllocatesNothing(t *testing.T) {
+func TestAfterAllocatesOnce(t *testing.T) {
 	w := feed.New(feed.Default())
 	for zxid := int64(1); zxid <= 1000; zxid++ {
 		w.Append(plain(zxid, 1))
 	}
 	dst := make([]sdk.Transaction, 64)
-	if made := testing.AllocsPerRun(100, func() { _, _ = w.After(500, dst) }); made != 0 {
+	if made := testing.AllocsPerRun(100, func() { _, _ = w.After(500, dst) }); made > 1 {
 		t.Errorf("%v allocations", made)
 	}
 }
@@ -266,5 +267,42 @@ func BenchmarkAfter(b *testing.B) {
 	dst := make([]sdk.Transaction, 16)
 	for i := 0; b.Loop(); i++ {
 		_, _ = w.After(int64(i*7919%100_000), dst)
+	}
+}
+
+// A transaction of one change takes no object of its own.
+func TestAppendAllocatesForChunksOnly(t *testing.T) {
+	w := feed.New(feed.Limits{Bytes: 1 << 16})
+	made := testing.AllocsPerRun(3, func() {
+		for range 1280 {
+			w.Append(sdk.Transaction{Zxid: w.Last() + 1, Changes: []sdk.Change{{Kind: sdk.Deleted, Path: "/a"}}})
+		}
+	})
+	if made > 80 {
+		t.Errorf("%v allocations for 1,280 transactions", made)
+	}
+}
+
+// A window and its clone return what each was given, with paths on both sides of the length that a chunk packs.
+func TestPathsOfEveryLength(t *testing.T) {
+	for _, length := range []int{0, 3, 511, 512, 70_000} {
+		windows, want := []*feed.Window{feed.New(feed.Limits{})}, make([][]sdk.Transaction, 2)
+		for zxid := int64(1); zxid < 300; zxid++ {
+			if zxid == 200 {
+				windows, want[1] = append(windows, windows[0].Clone()), append(want[1], want[0]...)
+			}
+			for i, w := range windows {
+				next := plain(zxid, i)
+				c := &next.Changes[0]
+				c.Path, c.Owner, c.Private = strings.Repeat(string(rune('a'+i)), length), -zxid, i == 0
+				w.Append(next)
+				want[i] = append(want[i], next)
+			}
+		}
+		for i, w := range windows {
+			if !reflect.DeepEqual(contents(t, w), want[i]) {
+				t.Errorf("paths of %d bytes: window %d returns other transactions", length, i)
+			}
+		}
 	}
 }
