@@ -10,8 +10,10 @@ import (
 // characters, and "**" for any number of components, none included: "/config/**" matches "/config",
 // "/config/a" and "/config/a/b".
 type Glob struct {
-	text  string
-	parts []string
+	text    string
+	parts   []string
+	literal string // the longest piece without "*" and "/": a path that lacks it cannot fit
+	stem    string // literal without the digits at its end, which the number of a sequential node may supply
 }
 
 // The bounds of a pattern, which bound what matching it costs.
@@ -45,7 +47,15 @@ func ParseGlob(text string) (Glob, error) {
 			return Glob{}, badPattern(text, "** must be a component of its own")
 		}
 	}
-	return Glob{text: text, parts: parts}, nil
+	literal := ""
+	for _, part := range parts {
+		for _, piece := range strings.Split(part, "*") {
+			if len(piece) >= len(literal) {
+				literal = piece
+			}
+		}
+	}
+	return Glob{text: text, parts: parts, literal: literal, stem: strings.TrimRight(literal, "0123456789")}, nil
 }
 
 func badPattern(text, why string) error {
@@ -57,12 +67,15 @@ func (g Glob) String() string { return g.text }
 
 // Match reports whether the whole path fits the pattern.
 func (g Glob) Match(path string) bool {
-	return matchParts(g.parts, strings.TrimPrefix(path, "/"))
+	return strings.Contains(path, g.literal) && matchParts(g.parts, strings.TrimPrefix(path, "/"))
 }
 
 // MatchNumbered reports whether path, with a number of ten digits or more behind it, can fit the pattern: whether a
 // sequential create of path may make a node that does.
 func (g Glob) MatchNumbered(path string) bool {
+	if len(path) <= maxPattern && !strings.Contains(path, g.stem) {
+		return false
+	}
 	return matchParts(g.parts, strings.TrimPrefix(path, "/")+number)
 }
 
@@ -128,13 +141,15 @@ func matchNumbered(pattern, prefix string) bool {
 	if len(prefix) > maxPattern {
 		return strings.Contains(pattern, "*")
 	}
-	at := make([]bool, len(pattern)+1)
+	var room [maxPattern + 1]bool
+	at := room[:len(pattern)+1]
 	at[0] = true
 	for i := range len(prefix) {
-		at = step(pattern, at, func(c byte) bool { return c == prefix[i] })
+		if !step(pattern, at, prefix[i], prefix[i]) {
+			return false
+		}
 	}
-	for digits := 1; digits <= maxDigits; digits++ {
-		at = step(pattern, at, func(c byte) bool { return '0' <= c && c <= '9' })
+	for digits := 1; digits <= maxDigits && step(pattern, at, '0', '9'); digits++ {
 		if digits >= minDigits && closed(pattern, at)[len(pattern)] {
 			return true
 		}
@@ -142,19 +157,21 @@ func matchNumbered(pattern, prefix string) bool {
 	return false
 }
 
-// step uses one character that the pattern's literal must fit.
-func step(pattern string, at []bool, fits func(byte) bool) []bool {
-	next := make([]bool, len(at))
-	for i, here := range closed(pattern, at) {
-		switch {
-		case !here || i == len(pattern):
-		case pattern[i] == '*':
-			next[i] = true
-		case fits(pattern[i]):
-			next[i+1] = true
+// step advances at by one character between low and high, and reports whether a way to match is left.
+func step(pattern string, at []bool, low, high byte) (left bool) {
+	closed(pattern, at)[len(pattern)] = false
+	for i := len(pattern) - 1; i >= 0; i-- {
+		switch c := pattern[i]; {
+		case !at[i]:
+		case c == '*':
+			left = true
+		case low <= c && c <= high:
+			at[i], at[i+1], left = false, true, true
+		default:
+			at[i] = false
 		}
 	}
-	return next
+	return left
 }
 
 // closed adds what is reached by letting a "*" stand for nothing more.

@@ -64,6 +64,16 @@ func (d *Door) checkRules(ctx context.Context, set *ruleset, session int64, who 
 	}
 	var all []txn.Guard
 	rules := anyMakesRule(op.Ops)
+	for i, count := 0, len(set.rules); rules && i < len(op.Ops); i++ { // before any module is compiled
+		switch sub := &op.Ops[i]; {
+		case sub.Kind == sdk.OpDelete && parent(sub.Path) == RulesRoot:
+			count--
+		case makesRule(sub) && sub.Kind != sdk.OpSetData:
+			if count++; count > maxRules {
+				return nil, d.refuse(session, who, sub, i, fmt.Errorf("this transaction would make more than %d rules, which is the limit", maxRules))
+			}
+		}
+	}
 	for i := range op.Ops {
 		if rules && strings.HasPrefix(op.Ops[i].Path, ModuleRoot+"/") {
 			return nil, d.refuse(session, who, &op.Ops[i], i, errors.New("a transaction cannot change both a module and a rule: use two transactions"))

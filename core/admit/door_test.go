@@ -522,3 +522,22 @@ func TestOrder(t *testing.T) {
 		t.Errorf("asked %s", got)
 	}
 }
+
+func TestMultiCannotExceedTheLimitOfRules(t *testing.T) {
+	w := newWorld()
+	defer w.door.Close()
+	text := rule(w.stage("no-bad"), "")
+	for i := range 62 {
+		if refusal := w.install(fmt.Sprint("r", i), text); refusal != nil {
+			t.Fatal(refusal)
+		}
+	}
+	multi := &sdk.Op{Kind: sdk.OpMulti}
+	for i := range 3 {
+		multi.Ops = append(multi.Ops, sdk.Op{Kind: sdk.OpCreate, Path: fmt.Sprint(admit.RulesRoot, "/more", i), Data: []byte(text)})
+		_, refusal := w.judge(multi)
+		if (refusal != nil) != (i == 2) || refusal != nil && !strings.Contains(refusal.Reason, "64 rules") {
+			t.Errorf("%d rules: refusal %v", 63+i, refusal)
+		}
+	}
+}

@@ -118,8 +118,12 @@ func (r *active) collect(op *sdk.Op, write *sdk.Write, at []int) []int {
 	}
 	for i := range op.Ops {
 		if r.judges(&op.Ops[i]) {
-			write.Ops, at = append(write.Ops, writeOp(&op.Ops[i])), append(at, i)
+			at = append(at, i)
 		}
+	}
+	write.Ops = make([]sdk.WriteOp, len(at))
+	for i, place := range at {
+		write.Ops[i] = writeOp(&op.Ops[place])
 	}
 	return at
 }

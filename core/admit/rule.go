@@ -148,11 +148,13 @@ func (r *Rule) matches(op *sdk.Op) bool {
 	if !ok || r.Mode == Off || (len(r.Kinds) > 0 && !slices.Contains(r.Kinds, kind)) {
 		return false
 	}
-	match := sdk.Glob.Match
-	if op.Mode.Sequential() {
-		match = sdk.Glob.MatchNumbered
+	sequential := op.Mode.Sequential()
+	for i := range r.globs {
+		if sequential && r.globs[i].MatchNumbered(op.Path) || !sequential && r.globs[i].Match(op.Path) {
+			return true
+		}
 	}
-	return slices.ContainsFunc(r.globs, func(g sdk.Glob) bool { return match(g, op.Path) })
+	return false
 }
 
 // touches reports whether the rule judges a write or, of a multi, one of its operations.

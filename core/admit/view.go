@@ -71,42 +71,56 @@ func (v *view) keep(guard txn.Guard) bool {
 
 // show gives the write what the rule lets its module see. at says where in op the operations of the write stand.
 func (v *view) show(reads Reads, write *sdk.Write, op *sdk.Op, at []int) {
-	for i, place := range at {
-		var before []sdk.Op
-		if write.Multi {
-			before = op.Ops[:place]
-		}
-		old := v.old(before, &write.Ops[i])
-		write.Ops[i].Old = &old
+	if write.Multi {
+		v.showMulti(write.Ops, op.Ops, at)
+	} else if write.Ops[0].Old = new(sdk.Node); !op.Mode.Sequential() { // a sequential create meets no node
+		*write.Ops[0].Old = v.Get(op.Path)
 	}
 	if reads == ReadsTree {
 		write.Tree = v
 	}
 }
 
-// old is the node that an operation meets, after those before it in its multi.
-func (v *view) old(before []sdk.Op, op *sdk.WriteOp) sdk.Node {
-	if op.Mode.Sequential() {
-		return sdk.Node{} // its name is a new one, and its parent's counter no business of anybody's
-	}
-	node := v.Get(op.Path)
-	for i := range before {
-		switch {
-		case before[i].Mode.Sequential():
-			if mayMake(before[i].Path, op.Path) {
-				v.err = errors.New("a sequential create in this transaction may create the node that a later operation writes: use two transactions")
+// showMulti gives each operation that is judged the node that it meets after the operations before it. It reads each node
+// once, and goes through the multi once.
+func (v *view) showMulti(judged []sdk.WriteOp, all []sdk.Op, at []int) {
+	nodes := make(map[string]sdk.Node)
+	for i := range judged {
+		if _, read := nodes[judged[i].Path]; !read && !judged[i].Mode.Sequential() {
+			if nodes[judged[i].Path] = v.Get(judged[i].Path); v.err != nil {
+				return
 			}
-		case before[i].Path == op.Path:
-			node = after(node, &before[i])
 		}
 	}
-	return node
+	old := make([]sdk.Node, len(judged))
+	unknown := make(map[string]bool) // paths that a sequential create may have made
+	for place, i := 0, 0; i < len(judged); place++ {
+		op := &all[place]
+		if place == at[i] {
+			if judged[i].Old = &old[i]; !op.Mode.Sequential() {
+				if old[i] = nodes[op.Path]; unknown[op.Path] {
+					v.err = errors.New("a sequential create in this transaction may create the node that a later operation writes: use two transactions")
+					return
+				}
+			}
+			i++
+		}
+		if op.Mode.Sequential() {
+			for _, read := range v.guards { // at most maxReads
+				if mayMake(op.Path, read.Path) {
+					unknown[read.Path] = true
+				}
+			}
+		} else if node, read := nodes[op.Path]; read {
+			nodes[op.Path] = after(node, op)
+		}
+	}
 }
 
-// mayMake reports whether a sequential create of one path can make the other.
+// mayMake reports whether a sequential create of one path can make the other. The counter has 10 to 19 digits.
 func mayMake(sequential, path string) bool {
 	digits, ok := strings.CutPrefix(path, sequential)
-	return ok && len(digits) >= 10 && strings.Trim(digits, "0123456789") == ""
+	return ok && len(digits) >= 10 && len(digits) <= 19 && strings.Trim(digits, "0123456789") == ""
 }
 
 // after is what an operation makes of the node it meets. One that fails fails the multi, and then nothing was met.
