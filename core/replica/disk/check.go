@@ -99,7 +99,7 @@ func (c *checker) read(info types.SegmentInfo) (last fileBatch, entries int, err
 		return last, 0, fmt.Errorf("log: %w", err)
 	}
 	defer f.Close()
-	c.buf.Grow(int(info.SizeLimit) + bytes.MinRead)
+	c.buf.Grow(int(info.SizeLimit+info.SizeLimit/16) + bytes.MinRead) // the last batch and the index of a full file exceed its size
 	if _, err := c.buf.ReadFrom(io.NewSectionReader(f, 0, math.MaxInt64)); err != nil {
 		return last, 0, fmt.Errorf("log: read %s: %w", c.path(info), err)
 	}
