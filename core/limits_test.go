@@ -3,6 +3,7 @@ package core
 import (
 	"context"
 	"errors"
+	"fmt"
 	"testing"
 
 	"github.com/grove-coordination/grove/core/session"
@@ -25,7 +26,7 @@ func TestLimitsOfASession(t *testing.T) {
 	if got, err := greedy.Next(t.Context(), make([]sdk.Message, 9)); got != 2 || err != nil {
 		t.Fatalf("%d answers, %v", got, err)
 	}
-	for _, path := range []string{"/b", "/b", "/c"} {
+	for _, path := range []string{"/b", "/b", "/c", "/c"} { // a watch that it has already does not count, also at the limit
 		greedy.ask(*watched(path))
 	}
 	if m, err := greedy.try(*watched("/d")); !errors.Is(err, sdk.ErrOverwhelmed) {
@@ -47,5 +48,33 @@ func TestLimitsThatAreNone(t *testing.T) {
 			t.Errorf("%+v is taken", cfg)
 			_ = node.Close()
 		}
+	}
+}
+
+// A connection with many watches leaves none behind, while writes fire them. What its client has read is sorted once for
+// all requests that set the watches again.
+func TestManyWatchesOfAClosedConnection(t *testing.T) {
+	n := openNode(t, Config{ID: "n1"})
+	c, seen := watchingApp(t, n)
+	var path string
+	for i := range 20 * dropAtOnce {
+		path = fmt.Sprint("/app/", i)
+		c.must(sdk.Op{Kind: sdk.OpAddWatch, Type: sdk.WatchPersistent, Path: path})
+	}
+	writer, left := openClient(t, n, sdk.Login{}), make(chan struct{})
+	go func() {
+		defer close(left)
+		c.leave(seen)
+	}()
+	writer.must(create(path, ""))
+	<-left
+	c.backAt(n, seen)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if got := n.watch.Len(); got != 1 {
+		t.Errorf("%d watches, want the one that was set again", got)
+	}
+	if told := n.parted[c.Info().ID].told; told != told.Sorted() {
+		t.Error("the next request would sort the watches again")
 	}
 }

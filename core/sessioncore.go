@@ -35,9 +35,6 @@ func (n sessionCore) Leave(s *session.Served) {
 	n.watchMu.Lock()
 	defer n.watchMu.Unlock()
 	n.notePart(s, upTo, all)
-	id := watch.ID(s.Watch())
-	n.watch.Drop(id)
-	delete(n.byID, id)
 	delete(n.readers, s)
 	if id := s.Info().ID; n.served[id] == s {
 		delete(n.served, id)
@@ -45,6 +42,7 @@ func (n sessionCore) Leave(s *session.Served) {
 			n.clients[id] = who
 		}
 	}
+	n.dropWatches(watch.ID(s.Watch()))
 }
 
 // Prepare implements session.Reader. It collects and sorts a long list of children, so that Read does not have to while it

@@ -70,11 +70,14 @@ func (n *Node) readBefore(ctx context.Context, s *session.Served) parted {
 		return p
 	}
 	elsewhere := n.askRead(ctx, id)
+	unsorted, sorted := p.told, p.told.Sorted()
 	n.mu.RLock()
 	defer n.mu.RUnlock()
 	n.watchMu.Lock()
 	defer n.watchMu.Unlock()
-	p = n.parted[id]
+	if p = n.parted[id]; p.told == unsorted {
+		p.told = sorted
+	}
 	p.read, p.asked, p.at = p.newer(elsewhere), connection, time.Now()
 	if n.sessions.Get(id) != nil {
 		n.parted[id] = p

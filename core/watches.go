@@ -27,10 +27,27 @@ func (n *Node) addWatch(s *session.Served, kind watch.Kind, path string) {
 	id := watch.ID(s.Watch())
 	if n.state.watch.Watching(id) >= n.cfg.MaxWatches || n.state.watch.Weight(id)+len(path) > maxWatchWeight ||
 		n.state.watch.TotalWeight()+len(path) > maxTotalWeight {
-		s.WatchesTooMuch()
+		if !n.state.watch.Holds(id, kind, path) {
+			s.WatchesTooMuch()
+		}
 		return
 	}
 	n.state.watch.Add(id, kind, path)
+}
+
+// dropAtOnce is how many watches of a closed connection are dropped while writes wait.
+const dropAtOnce = 512
+
+// dropWatches forgets a connection and its watches. The caller holds the state as a reader, and watchMu. If there are many
+// watches, dropWatches releases both in between.
+func (n *Node) dropWatches(id watch.ID) {
+	for n.watch.DropSome(id, dropAtOnce) {
+		n.watchMu.Unlock()
+		n.mu.RUnlock()
+		n.mu.RLock()
+		n.watchMu.Lock()
+	}
+	delete(n.byID, id)
 }
 
 func (n *Node) addLasting(s *session.Served, op *sdk.Op) sdk.Code {

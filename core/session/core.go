@@ -35,7 +35,8 @@ type State interface {
 	CatchUp(wait bool)
 	// Zxid is the last one applied. The caller holds the state.
 	Zxid() int64
-	// Leave forgets a session that is not served any more, and its watches. The caller holds the state.
+	// Leave forgets a session that is not served any more, and its watches. The caller holds the state as a reader.
+	// Leave releases it in between if the session has many watches.
 	Leave(s *Served)
 }
 

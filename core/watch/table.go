@@ -54,8 +54,9 @@ type watcher struct {
 	id      ID
 	watches list
 	count   int
-	weight  int    // bytes of the paths it watches
-	told    uint64 // the last event it was told, so that none is told twice
+	ofKind  [kinds]uint32 // how many of them are of each kind
+	weight  int           // bytes of the paths it watches
+	told    uint64        // the last event it was told, so that none is told twice
 }
 
 // pair names a watch by the numbers of its place and its watcher.
@@ -106,16 +107,25 @@ func (t *Table) Add(id ID, kind Kind, path string) {
 	who := t.watchers.at(at.who)
 	t.link(&who.watches, ofWatcher, i)
 	who.count++
+	who.ofKind[kind-1]++
 	who.weight += len(path)
 }
 
 // Drop forgets id and all its watches; nobody is told.
-func (t *Table) Drop(id ID) {
-	for who := t.byID[id]; who != 0; who = t.byID[id] {
+func (t *Table) Drop(id ID) { t.DropSome(id, t.Watching(id)) }
+
+// DropSome forgets the oldest watches of id, at most limit of them, and reports whether id has more.
+func (t *Table) DropSome(id ID, limit int) (more bool) {
+	who, count := t.byID[id], t.Watching(id)
+	for range min(limit, count) {
 		t.forget(t.watchers.at(who).watches.first)
 	}
 	t.release()
+	return count > limit
 }
+
+// Holds reports whether id has a watch, so that Add would change nothing.
+func (t *Table) Holds(id ID, kind Kind, path string) bool { return t.find(id, kind, path) != 0 }
 
 // placeOf finds or makes the place of a path.
 func (t *Table) placeOf(kind Kind, path string) uint32 {
@@ -171,6 +181,7 @@ func (t *Table) forget(i uint32) {
 	delete(t.held, at)
 	t.watches.drop(i)
 	who.count--
+	who.ofKind[place.kind-1]--
 	who.weight -= len(place.path)
 	if place.watches.first == 0 {
 		delete(t.byPath[place.kind-1], place.path)

@@ -365,3 +365,15 @@ func TestSkipWhatWasRead(t *testing.T) {
 		}
 	}
 }
+
+func TestDropSomeStopsAtItsLimit(t *testing.T) {
+	table := watch.New()
+	for i := range 20 {
+		table.Add(watch.ID(1+i%2), watch.Data, fmt.Sprint("/", i/2))
+	}
+	for _, left := range []int{6, 2, 0, 0} {
+		if more := table.DropSome(1, 4); more != (left > 0) || table.Watching(1) != left || table.Watching(2) != 10 {
+			t.Errorf("more is %t with %d and %d watches, want %d and 10", more, table.Watching(1), table.Watching(2), left)
+		}
+	}
+}

@@ -1,6 +1,9 @@
 package watch
 
-import "hash/fnv"
+import (
+	"hash/fnv"
+	"slices"
+)
 
 // Told says up to which zxid a client has read the events of its lasting watches, from connections that have ended. It
 // knows two of them: a client whose second connection broke before it had set all watches again has read the events of the
@@ -13,6 +16,7 @@ type Told struct {
 type toldWatches struct {
 	persistent, recursive []string
 	upTo                  int64
+	sorted                bool
 }
 
 // Stays lists the paths of the watches of id that stay. The strings belong to the table and never change.
@@ -21,7 +25,10 @@ func (t *Table) Stays(id ID) (persistent, recursive []string) {
 	if who == 0 {
 		return nil, nil
 	}
-	for i := t.watchers.at(who).watches.first; i != 0; i = t.watches.at(i).near[ofWatcher].next {
+	w := t.watchers.at(who)
+	p, r := int(w.ofKind[Persistent-1]), int(w.ofKind[Recursive-1])
+	persistent, recursive = slices.Grow(persistent, p), slices.Grow(recursive, r)
+	for i := w.watches.first; len(persistent)+len(recursive) < p+r; i = t.watches.at(i).near[ofWatcher].next {
 		switch place := t.places.at(t.watches.at(i).place); place.kind {
 		case Persistent:
 			persistent = append(persistent, place.path)
@@ -38,12 +45,27 @@ func (t Told) With(persistent, recursive []string, upTo int64) Told {
 	if len(persistent)+len(recursive) == 0 {
 		return t
 	}
-	return Told{last: &toldWatches{persistent, recursive, upTo}, before: t.last}
+	return Told{last: &toldWatches{persistent: persistent, recursive: recursive, upTo: upTo}, before: t.last}
+}
+
+// Sorted returns the same knowledge in the form that Skip searches. A client sets a million watches again in a hundred
+// requests: a caller that keeps the result pays for the whole list once, and not for each request.
+func (t Told) Sorted() Told { return Told{t.last.inOrder(), t.before.inOrder()} }
+
+func (w *toldWatches) inOrder() *toldWatches {
+	if w == nil || w.sorted {
+		return w
+	}
+	own := &toldWatches{slices.Clone(w.persistent), slices.Clone(w.recursive), w.upTo, true}
+	slices.Sort(own.persistent)
+	slices.Sort(own.recursive)
+	return own
 }
 
 // Skip has Missed leave out the events that the client has read. It returns the zxid after which there can be others, at
 // least since.
 func (l *Lasting) Skip(told Told, since int64) int64 {
+	told = told.Sorted()
 	for _, w := range []*toldWatches{told.before, told.last} {
 		if w != nil {
 			raise(l.persistent, w.persistent, w.upTo)
@@ -61,10 +83,10 @@ func (l *Lasting) Skip(told Told, since int64) int64 {
 	return max(since, first)
 }
 
-// raise notes for those of the paths that are watched up to which zxid their events were read.
+// raise notes for those of the sorted paths that are watched up to which zxid their events were read.
 func raise(watches map[string]int64, paths []string, upTo int64) {
-	for _, path := range paths {
-		if old, ok := watches[path]; ok && old < upTo {
+	for path, old := range watches {
+		if _, ok := slices.BinarySearch(paths, path); ok && old < upTo {
 			watches[path] = upTo
 		}
 	}
