@@ -287,7 +287,8 @@ def knows_users(page: Page, api: Api) -> None:
 @contextmanager
 def contender(api: Api, user: str) -> Iterator[None]:
     """Runs a client that waits for the lock /job, and holds it."""
-    with subprocess.Popen(api.command("--auth", f"{user}:secret", "lock", "/job", "--", "cat"), stdin=subprocess.PIPE) as process:
+    command = api.command("--auth", f"{user}:secret", "lock", "/job", "--", "cat")
+    with subprocess.Popen(command, stdin=subprocess.PIPE) as process:
         try:
             yield
         finally:
@@ -354,8 +355,9 @@ def main() -> None:
         api = Api(url, grove)
         fill(api)
         page = Page(url, folder, pictures)
+        checks = browses, edits, goes_back, follows, makes_and_deletes, knows_users, shows_locks, shows_denials, fits
         try:
-            for check in browses, edits, goes_back, follows, makes_and_deletes, knows_users, shows_locks, shows_denials, fits:
+            for check in checks:
                 began = time.monotonic()
                 check(page, api)
                 print(f"ok console: {check.__name__}, {time.monotonic() - began:.1f} s", flush=True)

@@ -3,6 +3,7 @@ package offline
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/hex"
@@ -69,7 +70,7 @@ func write(w io.Writer, p point) error {
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(writeFrames(z, p), z.Close()); err != nil {
+	if err := cmp.Or(writeFrames(z, p), z.Close()); err != nil { // Close repeats the error of a write
 		return err
 	}
 	_, err = w.Write(sum.Sum(nil))

@@ -22,7 +22,7 @@ func (t *translation) node() error {
 	}
 	data, ok := t.take("dataDir")
 	if !ok || data.value == "" {
-		return fmt.Errorf("%s: dataDir is missing", t.name)
+		return fmt.Errorf("%s: dataDir is missing; keys are case-sensitive", t.name)
 	}
 	t.set("data.dir", filepath.Join(data.value, "grove"), "dataDir")
 	t.note(data, "data.dir is the folder grove in it; 'grove snapshot restore --zookeeper' copies the data there")
