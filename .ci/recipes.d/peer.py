@@ -1,4 +1,4 @@
-"""Uses kazoo's recipes for sdk/recipes/peers_test.go: reads "VERB PATH [ARGUMENT]" in each line, and prints one line for it."""
+"""Uses kazoo's recipes for sdk/recipes/peers_test.go: reads "VERB PATH [ARGUMENT]" in each line, and prints the answer."""
 
 import sys
 
