@@ -3,6 +3,7 @@ package tree
 import (
 	"encoding/binary"
 	"io"
+	"math/bits"
 
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -63,6 +64,20 @@ func (d *decoder) entries() []sdk.ACL {
 }
 
 func (d *decoder) uvarint() uint64 {
+	if b := d.left; len(b) > 8 { // zxids and times have six to eight bytes, which are decoded together
+		if b[0] < 0x80 {
+			d.left = b[1:]
+			return uint64(b[0])
+		}
+		v := binary.LittleEndian.Uint64(b)
+		if ends := ^v & 0x8080808080808080; ends != 0 {
+			d.left = b[bits.TrailingZeros64(ends)/8+1:]
+			v &= ends ^ (ends - 1)
+			v = v&0x007f007f007f007f | v&0x7f007f007f007f00>>1
+			v = v&0x00003fff00003fff | v&0x3fff00003fff0000>>2
+			return v&0x000000000fffffff | v&0x0fffffff00000000>>4
+		}
+	}
 	if v, n := binary.Uvarint(d.left); n > 0 {
 		d.left = d.left[n:]
 		return v

@@ -1,6 +1,7 @@
 package tree
 
 import (
+	"encoding/binary"
 	"fmt"
 	"io"
 	"math"
@@ -92,6 +93,18 @@ func TestListLongerThanAFrameIsRefused(t *testing.T) {
 		for kind, want := range map[sdk.OpKind]sdk.Code{sdk.OpGetChildren: step.want, sdk.OpGetChildren2: step.want, sdk.OpExists: sdk.OK} {
 			if _, code := tree.Read(nil, &sdk.Op{Kind: kind, Path: "/"}); code != want {
 				t.Errorf("%v after %v %s: %v, want %v", kind, step.op.Kind, step.op.Path, code, want)
+			}
+		}
+	}
+}
+
+func TestDecoderReadsNumbersOfEveryLength(t *testing.T) {
+	for shift := range 65 {
+		for _, want := range []uint64{math.MaxUint64 >> shift, 1 << shift, 0x9e3779b97f4a7c15 >> shift} {
+			const rest = "\xff\x01\xff\x7f\xff\xff\xff\xff\x01"
+			d := decoder{chunkReader: &chunkReader{left: append(binary.AppendUvarint(nil, want), rest...)}}
+			if got := d.uvarint(); got != want || string(d.left) != rest {
+				t.Errorf("%#x is read as %#x, and %d bytes are left", want, got, len(d.left))
 			}
 		}
 	}
