@@ -40,7 +40,13 @@ func DecompressSnapshot(r io.Reader) (io.ReadCloser, error) {
 	if version := head[len(snapshotMagic)]; version != snapshotVersion {
 		return nil, fmt.Errorf("%w: version %d", errSnapshotFormat, version)
 	}
-	z, err := zstd.NewReader(r, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(maxWindow))
+	// Goroutines of zstd decompress a file ahead of the caller, who builds the tree. Close ends them and waits for their last
+	// read, so they do not read from a connection.
+	blocks := 1
+	if openedFile(r) != nil {
+		blocks = 8
+	}
+	z, err := zstd.NewReader(r, zstd.WithDecoderConcurrency(blocks), zstd.WithDecoderLowmem(blocks == 1), zstd.WithDecoderMaxWindow(maxWindow))
 	if err != nil {
 		return nil, err
 	}

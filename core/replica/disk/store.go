@@ -138,7 +138,9 @@ func (s *Store) Close() error {
 func (s *Store) Err() error { return s.failure.err() }
 
 // Snapshots is the snapshot store for raft.
-func (s *Store) Snapshots() raft.SnapshotStore { return snapshotStore{s.snapshots} }
+func (s *Store) Snapshots() raft.SnapshotStore {
+	return snapshotStore{syncingStore{s.snapshots, s.cfg.Dir}}
+}
 
 // StoreLog implements raft.LogStore.
 func (s *Store) StoreLog(entry *raft.Log) error { return s.StoreLogs([]*raft.Log{entry}) }

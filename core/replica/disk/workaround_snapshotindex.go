@@ -31,11 +31,17 @@ type snapshotReader struct {
 // MembersIndex is the index of the entry with the member list of a snapshot that [Store.Snapshots] opened; 0 for any other
 // reader.
 func MembersIndex(snapshot io.ReadCloser) uint64 {
-	if w, ok := snapshot.(raft.ReadCloserWrapper); ok { // raft counts what is read
-		snapshot = w.WrappedReadCloser()
-	}
-	if s, ok := snapshot.(*snapshotReader); ok {
+	if s := openedFile(snapshot); s != nil {
 		return s.membersIndex
 	}
 	return 0
+}
+
+// openedFile is the snapshot that [Store.Snapshots] opened; nil for any other reader.
+func openedFile(snapshot io.Reader) *snapshotReader {
+	if w, ok := snapshot.(raft.ReadCloserWrapper); ok { // raft counts what is read
+		snapshot = w.WrappedReadCloser()
+	}
+	s, _ := snapshot.(*snapshotReader)
+	return s
 }
