@@ -186,6 +186,7 @@ func (c *conn) read(memory *memory) error {
 	for {
 		frame, err := c.frames.Next()
 		if err != nil {
+			c.refuseLongReply(err)
 			return err
 		}
 		h, body, err := wire.DecodeReplyHeader(frame)
@@ -195,6 +196,25 @@ func (c *conn) read(memory *memory) error {
 		if err != nil {
 			return err
 		}
+	}
+}
+
+// longReply is the error for a reply of that many bytes.
+type longReply int32
+
+func (n longReply) Unwrap() error { return sdk.CodeMarshallingError }
+func (n longReply) Error() string {
+	return fmt.Sprintf("the reply has %d bytes, and this client accepts at most %d", int32(n), replyLimit)
+}
+
+// refuseLongReply fails a read whose reply exceeds the limit. After a connection loss the client would send it again, and
+// lose each connection in the same way.
+func (c *conn) refuseLongReply(err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if long, ok := errors.AsType[*wire.FrameError](err); ok && long.Length > 0 && len(c.calls) > 0 && !c.calls[0].kind.Writes() {
+		c.calls[0].finish(longReply(long.Length))
+		c.calls = c.calls[1:]
 	}
 }
 
