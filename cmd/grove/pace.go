@@ -14,17 +14,21 @@ const paceTime = 100 * time.Millisecond
 // paceCollector keeps the heap's headroom to what collections cost, until ctx ends: with a tree in which there is next to
 // nothing to look through, doubling the heap between collections would buy nothing. GOGC in the environment has the last
 // word. See "Why does the server set its own GC percent?" in manual/design.md.
-func paceCollector(ctx context.Context) {
+func paceCollector(ctx context.Context, spare *spareMemory) {
 	if os.Getenv("GOGC") != "" {
 		return
 	}
 	tick := time.NewTicker(paceTime)
 	defer tick.Stop()
+	second := time.After(time.Second)
 	sample := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/heap:bytes"}}
 	for percent := uint64(100); ; {
 		select {
 		case <-ctx.Done():
 			return
+		case <-second:
+			spare.look()
+			second = time.After(time.Second)
 		case <-tick.C:
 			metrics.Read(sample)
 			next := headroom(sample[0].Value.Uint64(), sample[1].Value.Uint64())

@@ -12,3 +12,22 @@ func TestHeadroom(t *testing.T) {
 		}
 	}
 }
+
+// Memory is returned once after a burst or a snapshot, and only when the server is quiet.
+func TestSpareMemory(t *testing.T) {
+	var s spareMemory
+	for i, second := range []struct {
+		mebibytes     uint64
+		snapshot, due bool
+	}{
+		{0, false, false}, {20, false, false}, {0, false, false}, {200, false, false}, {10, false, false}, {1, false, true},
+		{1, false, false}, {10, true, false}, {1, false, true}, {0, false, false},
+	} {
+		if second.snapshot {
+			s.snapshot.Store(true)
+		}
+		if got := s.due(second.mebibytes << 20); got != second.due {
+			t.Errorf("second %d: due is %t", i, got)
+		}
+	}
+}

@@ -50,7 +50,8 @@ func runServe(ctx context.Context, config Config, out, errs io.Writer) error {
 
 	pacing, unpaced := context.WithCancel(ctx)
 	defer unpaced()
-	go paceCollector(pacing)
+	spare := new(spareMemory)
+	go paceCollector(pacing, spare)
 
 	if err := disk.ReserveDescriptors(); err != nil {
 		log.Warn("no file descriptors are kept for the log", "error", err)
@@ -88,7 +89,11 @@ func runServe(ctx context.Context, config Config, out, errs io.Writer) error {
 	ctx, exit := context.WithCancelCause(ctx)
 	defer exit(nil)
 	times := newTimings()
-	conf.Timings = core.Timings{Sync: times.sync.Observe, Snapshot: times.snapshot.Observe, Election: times.election.Observe}
+	conf.Timings = core.Timings{Sync: times.sync.Observe, Election: times.election.Observe}
+	conf.Timings.Snapshot = func(took time.Duration) {
+		times.snapshot.Observe(took)
+		spare.snapshot.Store(true)
+	}
 	if config.Log.Audit != "" {
 		writes, err := audit.Open(config.Log.Audit, log)
 		if err != nil {

@@ -1,0 +1,45 @@
+package main
+
+import (
+	"runtime/debug"
+	"runtime/metrics"
+	"sync/atomic"
+)
+
+// What the server allocates in a second tells how busy it is.
+const (
+	busyBytes  = 16 << 20
+	quietBytes = 4 << 20
+)
+
+// spareMemory returns the heap's headroom to the operating system when a burst of work is over. Go would keep it, because it
+// expects the heap to grow to its goal again. Under a steady load spareMemory does nothing between snapshots.
+type spareMemory struct {
+	snapshot atomic.Bool // a snapshot has ended, so the old state that it kept is garbage
+	total    uint64      // bytes that were allocated until the last look
+	burst    uint64      // bytes that were allocated in busy seconds since memory was last returned
+}
+
+// look is called once a second. Returning memory occupies a processor without interruption, and setting the GC percent would
+// stop all goroutines until that is over. So one goroutine does both.
+func (s *spareMemory) look() {
+	sample := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}}
+	metrics.Read(sample)
+	before := s.total
+	if s.total = sample[0].Value.Uint64(); s.due(s.total - before) {
+		debug.FreeOSMemory()
+	}
+}
+
+// due takes the bytes that were allocated in the last second, and reports whether memory should be returned now. A burst
+// must be large enough to have caused several collections, so that one more adds little.
+func (s *spareMemory) due(allocated uint64) bool {
+	if allocated >= busyBytes {
+		s.burst += allocated
+	}
+	if allocated > quietBytes || !s.snapshot.Swap(false) && s.burst < 8*busyBytes {
+		return false
+	}
+	s.burst = 0
+	return true
+}
