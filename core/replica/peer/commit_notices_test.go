@@ -1,10 +1,8 @@
 package peer
 
 import (
-	"context"
-	"errors"
+	"fmt"
 	"slices"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -39,171 +37,59 @@ func TestFollowerAppliesACommittedEntryAtOnce(t *testing.T) {
 	})
 }
 
-// notices plays the member to which commits are announced. It replies to each notice after a millisecond.
-type notices struct {
-	connects int
-	sent     []uint64
-	reply    func(sent int) (taken bool, err error)
+// noticeLog is a sender that notes which member is told of which commit.
+type noticeLog struct {
+	to   raft.ServerID
+	told *[]string
 }
 
-func (n *notices) Send(index uint64) error {
-	n.sent = append(n.sent, index)
-	return nil
+func (n noticeLog) send(req *raft.AppendEntriesRequest) {
+	*n.told = append(*n.told, fmt.Sprint(n.to, " ", req.LeaderCommitIndex))
 }
 
-func (n *notices) Reply(context.Context) (bool, error) {
-	time.Sleep(time.Millisecond)
-	return n.reply(len(n.sent))
+// announcer is the leader of term 2, with connections to n2 and n3.
+func announcer() (leader *Transport, told *[]string) {
+	leader, told = new(Transport), new([]string)
+	e := &earlyAppends{term: 2}
+	for _, id := range []raft.ServerID{"n2", "n3"} {
+		f := newEarlyFollower(id, raft.AppendEntriesRequest{Term: 2})
+		f.use(noticeLog{id, told})
+		e.followers = append(e.followers, f)
+	}
+	leader.appends.Store(e)
+	return leader, told
 }
 
-func (n *notices) Close() error { return nil }
-
-// start starts the goroutine that announces commits of term 1 to the member.
-func (n *notices) start(t *testing.T) *commitNotices {
-	ctx, cancel := context.WithCancel(t.Context())
-	var running sync.WaitGroup
-	t.Cleanup(func() { cancel(); running.Wait() })
-	c := startCommitNotices(ctx, &running, 1, members("n2").Servers, 1, func(raft.Server) (noticeStream, error) {
-		n.connects++
-		return n, nil
-	})
-	synctest.Wait()
-	return c
-}
-
-// A client has the reply to its write when the leader has applied it. The notice is sent before that.
-func TestNoticeIsSentBeforeTheEntryIsApplied(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n := notices{reply: func(int) (bool, error) { return true, nil }}
-		c := n.start(t)
-		for i := range uint64(3) {
-			c.announce(i+1, "")
-			if len(n.sent) != int(i+1) {
-				t.Errorf("notices of the entries %d when announce returns for %d", n.sent, i+1)
-			}
-			wait(time.Second)
-		}
-	})
-}
-
-// While the notice of entry 1 is on its way, the entries 2 to 100 are committed. One more notice tells of all of them.
-func TestOneNoticeTellsOfAllCommits(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n := notices{reply: func(int) (bool, error) { return true, nil }}
-		c := n.start(t)
-		c.announce(1, "")
-		synctest.Wait()
-		for i := range uint64(99) {
-			c.announce(i+2, "")
-		}
-		wait(time.Second)
-		if want := []uint64{1, 100}; !slices.Equal(n.sent, want) {
-			t.Errorf("notices of the entries %d, want %d", n.sent, want)
-		}
-	})
-}
-
-// The member does not have the entry yet when the first two notices arrive, and takes the third. Another entry it does not
-// get for an hour: after five notices the leader leaves it to raft.
-func TestNoticeIsRepeatedForAWhile(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n := notices{reply: func(sent int) (bool, error) { return sent == 3, nil }}
-		c := n.start(t)
-		c.announce(5, "")
-		wait(time.Second)
-		c.announce(6, "")
-		wait(time.Hour)
-		if want := []uint64{5, 5, 5, 6, 6, 6, 6, 6}; !slices.Equal(n.sent, want) {
-			t.Errorf("notices of the entries %d, want %d", n.sent, want)
-		}
-	})
-}
-
-// The member cannot be reached, while an entry is committed every millisecond for a second. The leader tries ten times and
-// no more.
-func TestUnreachableMemberGetsFewNotices(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n := notices{reply: func(int) (bool, error) { return false, errors.New("connection refused") }}
-		c := n.start(t)
-		for i := range uint64(1000) {
-			c.announce(i, "")
-			wait(time.Millisecond)
-		}
-		if len(n.sent) != 10 || n.connects != 10 {
-			t.Errorf("%d notices and %d connections in a second, want 10 of each", len(n.sent), n.connects)
-		}
-	})
+func wantTold(t *testing.T, told *[]string, want ...string) {
+	t.Helper()
+	if !slices.Equal(*told, want) {
+		t.Errorf("notices %q, want %q", *told, want)
+	}
 }
 
 // The leader of term 2 applies an entry of term 1, and then one of term 2. It announces only the second: raft's commit rule
 // counts entries of the leader's own term.
 func TestCommitOfAnEarlierTermIsNotAnnounced(t *testing.T) {
-	var transport Transport
-	transport.AnnounceCommit(2, 4, "") // the node does not lead yet, and nothing happens
-	n := new(commitNotifier)
-	n.waits.Store(true)
-	transport.commits.Store(&commitNotices{term: 2, ids: []string{"n2"}, members: []commitNotifiers{{n}}})
-	transport.AnnounceCommit(1, 5, "")
-	if got := n.newest.Load(); got != 0 {
-		t.Errorf("entry %d was announced, want none", got)
-	}
-	transport.AnnounceCommit(2, 6, "")
-	if got := n.newest.Load(); got != 6 {
-		t.Errorf("entry %d was announced, want 6", got)
-	}
+	leader, told := announcer()
+	leader.AnnounceCommit(1, 5, "")
+	leader.AnnounceCommit(2, 6, "")
+	wantTold(t, told, "n2 6", "n3 6")
 }
 
 // A client of n2 waits for the entry, and can ask n3 right after its reply. So n3 is told first.
 func TestMemberOfTheWaitingClientIsToldLast(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var told []raft.ServerID
-		ctx, cancel := context.WithCancel(t.Context())
-		var running sync.WaitGroup
-		c := startCommitNotices(ctx, &running, 1, members("n2", "n3").Servers, 1, func(to raft.Server) (noticeStream, error) {
-			return &toldStream{notices{reply: func(int) (bool, error) { return true, nil }}, func() { told = append(told, to.ID) }}, nil
-		})
-		synctest.Wait()
-		c.announce(1, "n2")
-		if want := []raft.ServerID{"n3", "n2"}; !slices.Equal(told, want) {
-			t.Errorf("told %q, want %q", told, want)
-		}
-		cancel()
-		running.Wait()
-	})
+	leader, told := announcer()
+	leader.AnnounceCommit(2, 6, "n2")
+	wantTold(t, told, "n3 6", "n2 6")
 }
 
-// toldStream says when a notice is sent.
-type toldStream struct {
-	notices
-	told func()
-}
-
-func (s *toldStream) Send(index uint64) error {
-	s.told()
-	return s.notices.Send(index)
-}
-
-// An entry is committed before the member has replied to the notice of the one before. The second connection has the notice.
-func TestNoticeDoesNotWaitForAReply(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var mu sync.Mutex // guards streams
-		var streams []*notices
-		ctx, cancel := context.WithCancel(t.Context())
-		var running sync.WaitGroup
-		c := startCommitNotices(ctx, &running, 1, members("n2").Servers, 2, func(raft.Server) (noticeStream, error) {
-			n := &notices{reply: func(int) (bool, error) { return true, nil }}
-			mu.Lock()
-			defer mu.Unlock()
-			streams = append(streams, n)
-			return n, nil
-		})
-		synctest.Wait()
-		c.announce(1, "")
-		c.announce(2, "")
-		cancel()
-		running.Wait()
-		if got := [2][]uint64{streams[0].sent, streams[1].sent}; len(got[0]) == 0 || len(got[1]) == 0 || got[0][0]+got[1][0] != 3 {
-			t.Errorf("sent %d on the two connections, want one notice on each at first", got)
-		}
-	})
+// Two entries are committed while the leader has no connection to n2. The next connection begins with the newer commit.
+func TestNewConnectionBeginsWithTheNewestCommit(t *testing.T) {
+	leader, told := announcer()
+	n2 := leader.appends.Load().follower("n2")
+	n2.use(nil)
+	leader.AnnounceCommit(2, 6, "")
+	leader.AnnounceCommit(2, 7, "")
+	n2.use(noticeLog{"n2", told})
+	wantTold(t, told, "n3 6", "n3 7", "n2 7")
 }

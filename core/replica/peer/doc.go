@@ -1,7 +1,8 @@
-// Package peer is the port between the nodes of a cluster. One listener takes six kinds of connections, told apart by
+// Package peer is the port between the nodes of a cluster. One listener takes seven kinds of connections, told apart by
 // their first byte:
 //
 //   - raft's own messages ([Transport], with hashicorp/raft's NetworkTransport);
+//   - append streams: the leader sends new entries and commit notices to a follower (append_stream_*.go);
 //   - forwarding streams: a follower sends the records that its clients propose to the leader ([Forwarder],
 //     [FollowerStream]);
 //   - requests, one question and one answer each: join, change the members, report progress ([Port.Ask]);
@@ -9,15 +10,16 @@
 //   - links, which the frontends of two nodes use as they like ([Port.Link]);
 //   - lists of a node's clients, for people ([Port.Clients]).
 //
-// A connection of raft, a forwarding stream and a link begin with the id of the cluster. A node closes those of another
+// All connections but those of requests begin with the id of the cluster. A node closes those of another
 // cluster before raft or a handler reads a message. A request has the id too, and its handler decides about it.
 //
 // Nodes of different releases run in one cluster during a rolling upgrade, so the bytes of the protocol must not change;
 // tests compare them with those of an earlier release.
 //
-// Every write on several nodes goes through two additions to raft. The leader sends an entry to the voters while it writes
+// Every write on several nodes goes through two additions to raft. The leader sends an entry to the others while it writes
 // the entry itself (early_append.go, early_append_pipeline.go), and announces a commit at once (commit_notices.go). The
-// follower notes both before raft reads them (received.go).
+// follower notes both before raft reads them (received.go). Both travel on the append stream, or to a member of an earlier
+// release on raft's connections.
 //
 // Each file named workaround_* makes up for one shortcoming of raft. It says what goes wrong without it, and when it can be
 // deleted.
@@ -26,7 +28,7 @@
 //
 // A Port has one goroutine that accepts, and one for each connection until the connection is handed to raft or ends. A
 // Forwarder has two. A Transport has one that passes messages on to raft, which ends with the port. While this node
-// leads, the Transport has one for each other member to announce commits, and one for each voter to send entries early.
+// leads, the Transport has two for the append stream to each other member, and that member has two as well.
 // Port.Close, Forwarder.Close and Transport.StopLeading end them.
 //
 // # Security

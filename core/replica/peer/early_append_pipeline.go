@@ -28,7 +28,7 @@ func (t *Transport) AppendEntries(
 
 func (t *Transport) noteReply(id raft.ServerID, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) {
 	if f := t.appends.Load().followerOf(id, req); f != nil && resp.Success {
-		f.matched(endOf(req.Entries))
+		f.replied(ack{end: endOf(req.Entries), success: true})
 	}
 }
 
@@ -147,7 +147,7 @@ func (f *earlyFollower) waitFor(r *earlyReply) bool {
 	for len(f.waiting) >= maxWaiting {
 		f.changed.Wait()
 	}
-	if f.ended || endOf(r.req.Entries).index > f.sent.index {
+	if f.out == nil || endOf(r.req.Entries).index > f.sent().index {
 		return false
 	}
 	f.waiting = append(f.waiting, r)
@@ -164,7 +164,7 @@ func (f *earlyFollower) answerRaft(term uint64) {
 		switch {
 		case end.index <= f.has.index:
 			*r.resp = raft.AppendEntriesResponse{RPCHeader: r.req.RPCHeader, Term: r.req.Term, LastLog: f.has.index, Success: true}
-		case end.index <= f.sent.index:
+		case end.index <= f.sent().index:
 			still = append(still, r)
 			continue
 		default:

@@ -12,8 +12,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-
-	"github.com/grove-coordination/grove/core/replica/simnet"
 )
 
 // Every disk needs 10 ms for a write. A client waits 10 ms for its entry, because the leader and the follower write at the
@@ -43,28 +41,6 @@ func TestLeaderAndFollowerWriteAtTheSameTime(t *testing.T) {
 		leader.transport.StopLeading()
 		if took := measure(); took != 2*writeTime {
 			t.Errorf("without early appends a client waited %v, want %v", took, 2*writeTime)
-		}
-	})
-}
-
-// A cluster has two voters and an observer. The leader sends entries early to the other voter, and not to the observer, for
-// which no client waits.
-func TestOnlyVotersGetEntriesEarly(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		transport := NewTransport(newNetwork(t).start(t, "n1", nil, Handlers{}), "n1", simnet.Addr("n1"))
-		var early []raft.ServerID
-		transport.WrapAppend = func(to raft.ServerID, send Append) Append {
-			early = append(early, to)
-			return send
-		}
-		transport.Lead(1, members("n1", "n2", "-n3").Servers)
-		transport.StopLeading()
-		if !slices.Equal(early, []raft.ServerID{"n2"}) {
-			t.Errorf("%q get entries early, want only n2", early)
-		}
-		transport.Wait()
-		if err := transport.Close(); err != nil {
-			t.Error(err)
 		}
 	})
 }
@@ -104,7 +80,7 @@ func startEarlyTest(t *testing.T) *earlyTest {
 	e.pipeline = newPipeline(e.transport, "n2", e.inner)
 	ctx, stop := context.WithCancel(t.Context())
 	e.stop = stop
-	followers := map[raft.ServerID]Append{"n2": func(req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	pass := func(req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 		e.messages <- req
 		reply := <-e.replies
 		if reply == nil {
@@ -112,9 +88,13 @@ func startEarlyTest(t *testing.T) *earlyTest {
 		}
 		*resp = *reply
 		return nil
-	}}
-	commitIndex := func() uint64 { return 4 }
-	e.transport.appends.Store(startEarlyAppends(ctx, &e.transport.running, raft.AppendEntriesRequest{Term: 1}, commitIndex, followers))
+	}
+	f, out := newEarlyFollower("n2", raft.AppendEntriesRequest{Term: 1}), newRelay()
+	f.use(out)
+	f.commit = 4
+	context.AfterFunc(ctx, func() { f.use(nil) })
+	e.transport.running.Go(func() { out.run(ctx, pass, f.replied) })
+	e.transport.appends.Store(&earlyAppends{term: 1, followers: []*earlyFollower{f}})
 	e.followerHas(5)
 	t.Cleanup(func() {
 		stop()
@@ -226,6 +206,8 @@ func TestNothingIsSentEarlyBehindALostMessage(t *testing.T) {
 		e.transport.BeforeAppend(entries(7, 7))
 		e.replies <- nil
 		e.wantRaftGets(t, raftReply{6, false, 0})
+		e.wantSentEarly(t, 7, 7) // it was on its way already, and the follower refuses it
+		e.replies <- &raft.AppendEntriesResponse{Term: 1}
 		e.transport.BeforeAppend(entries(8, 8))
 		e.followerHas(7)
 		e.transport.BeforeAppend(entries(9, 9))
@@ -283,13 +265,13 @@ func TestOnlyOwnEntriesAreSentEarly(t *testing.T) {
 	})
 }
 
-// The follower does not reply to a message, while the leader writes more entries. 64 entries, or 4 MiB, wait for the
-// follower, and are sent in messages of at most 2 MiB. Later entries do not wait: raft sends them.
+// The follower does not reply to a message, while the leader writes more entries. 64 entries, or 4 MiB, are on their way
+// to the follower, in messages of at most 2 MiB. Raft sends the later entries.
 func TestSlowFollowerIsLeftToRaft(t *testing.T) {
 	for name, c := range map[string]struct {
 		size int
 		want []uint64 // the last entry of each message that waits
-	}{"entries": {0, []uint64{6 + 64}}, "bytes": {1 << 20, []uint64{6 + 2, 6 + 4}}} {
+	}{"entries": {0, []uint64{5 + 64}}, "bytes": {1 << 20, []uint64{6 + 2, 5 + 4}}} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				e := startEarlyTest(t)
@@ -421,4 +403,17 @@ func writeUntilLeaderIsLost(t *testing.T, leader *server, round int) (confirmed 
 	}
 	clients.Wait()
 	return confirmed
+}
+
+// The follower has the entries up to 5, and restarts without its data. The leader connects again, and does not tell raft that
+// the follower has them.
+func TestFollowerOnANewConnectionMayHaveLostItsLog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := startEarlyTest(t)
+		e.transport.appends.Load().follower("n2").use(newRelay())
+		e.raftSends(t, 4, 5)
+		if e.wantRaftGets(t); !slices.Equal(e.inner.sent, []uint64{5}) {
+			t.Errorf("raft has sent messages up to %d, want one up to 5", e.inner.sent)
+		}
+	})
 }

@@ -19,6 +19,7 @@ const (
 	kindSnapshot = 0xA4
 	kindLink     = 0xA5 // the first release refuses it, and the next one
 	kindClients  = 0xA6
+	kindAppends  = 0xA7 // only to a member that takes it, see takesStreams
 
 	firstByteOfTLS = 0x16 // RFC 8446, 5.1
 )
@@ -47,7 +48,7 @@ func (p *Port) readGreeting(conn net.Conn) (kind byte, err error) {
 		return head[0], err
 	}
 	switch head[0] {
-	case kindRaft, kindForward, kindSnapshot, kindLink, kindClients:
+	case kindRaft, kindForward, kindSnapshot, kindLink, kindClients, kindAppends:
 	case firstByteOfTLS:
 		return 0, errWantsTLS
 	default:

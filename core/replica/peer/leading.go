@@ -2,39 +2,83 @@ package peer
 
 import (
 	"context"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
 
-// Append sends one AppendEntries message to a follower and waits for the reply.
-type Append func(*raft.AppendEntriesRequest, *raft.AppendEntriesResponse) error
-
-// Lead starts what the leader of a term sends besides raft's own messages: early appends to the voters, and commit notices
-// to all other members. It is called again when the members have changed.
+// Lead starts what the leader of a term sends to the other members besides raft's own messages: early appends and commit
+// notices. It is called again when the members have changed.
 func (t *Transport) Lead(term uint64, members []raft.Server) {
 	t.stop()
 	ctx, cancel := context.WithCancel(context.Background())
 	t.stop = cancel
-	var others []raft.Server
-	voters := make(map[raft.ServerID]Append)
+	e := &earlyAppends{term: term}
 	for _, m := range members {
 		if m.ID == t.self {
 			continue
 		}
-		others = append(others, m)
-		if m.Suffrage == raft.Voter { // no client waits for an observer
-			voters[m.ID] = t.appendTo(m)
-		}
+		f := newEarlyFollower(m.ID, t.appendHeader(term))
+		e.followers = append(e.followers, f)
+		context.AfterFunc(ctx, func() { f.use(nil) }) // at once, although a message to an earlier release may be on its way
+		t.running.Go(func() {
+			for t.connect(ctx, m, f); Sleep(ctx, afterError); {
+				t.connect(ctx, m, f)
+			}
+		})
 	}
-	t.commits.Store(startCommitNotices(ctx, &t.running, term, others, noticeStreams, func(to raft.Server) (noticeStream, error) {
-		return t.connectNotices(term, to)
-	}))
-	t.appends.Store(startEarlyAppends(ctx, &t.running, t.appendHeader(term), t.announced.Load, voters))
+	t.appends.Store(e)
+}
+
+// afterError is how long the leader waits before it connects to a member again. Raft's own messages continue meanwhile.
+const afterError = 100 * time.Millisecond
+
+// connect sends early appends and commit notices to a member, until the connection breaks or ctx ends.
+func (t *Transport) connect(ctx context.Context, to raft.Server, f *earlyFollower) {
+	defer f.use(nil)
+	streams, err := t.takesStreams(f.header.Term, to)
+	if err != nil {
+		return
+	}
+	if !streams {
+		t.relayTo(ctx, to, f)
+		return
+	}
+	conn, err := t.port.dial(ctx, kindAppends, string(to.Address), greetTimeout)
+	if err != nil {
+		return
+	}
+	s := newAppendStream(conn)
+	s.write(appendText(appendHello(nil, string(t.self), f.header.Term), string(t.LocalAddr())))
+	f.use(s)
+	s.run(ctx, f.replied)
+}
+
+// takesStreams asks a member whether it knows append streams: an earlier release would log one as a stranger's connection.
+// The question is a commit notice that announces nothing.
+func (t *Transport) takesStreams(term uint64, to raft.Server) (bool, error) {
+	var resp raft.AppendEntriesResponse
+	err := t.NetworkTransport.AppendEntries(to.ID, to.Address, MarkNotice(commitMessage(t.appendHeader(term), 0)), &resp)
+	return string(resp.Addr) == streamsMark, err
+}
+
+// relayTo sends to a member of an earlier release on raft's own connections, until a message fails or ctx ends.
+func (t *Transport) relayTo(ctx context.Context, to raft.Server, f *earlyFollower) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	r := newRelay()
+	f.use(r)
+	r.run(ctx, t.wrap(to.ID, func(req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+		err := t.NetworkTransport.AppendEntries(to.ID, to.Address, req, resp)
+		if err != nil {
+			cancel() // the member may come back with a later release
+		}
+		return err
+	}), f.replied)
 }
 
 // StopLeading ends what Lead has started. Goroutines that wait for the reply to a message end when it comes; see Wait.
 func (t *Transport) StopLeading() {
-	t.commits.Store(nil)
 	t.appends.Store(nil)
 	t.stop()
 	t.stop = func() {}
@@ -43,13 +87,10 @@ func (t *Transport) StopLeading() {
 // Wait returns when all goroutines of Lead have ended. The port must be closed.
 func (t *Transport) Wait() { t.running.Wait() }
 
-// appendTo sends to a follower without the detour through the early appends.
-func (t *Transport) appendTo(to raft.Server) Append {
-	send := func(req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-		return t.NetworkTransport.AppendEntries(to.ID, to.Address, req, resp)
-	}
+// wrap applies WrapAppend.
+func (t *Transport) wrap(to raft.ServerID, send Append) Append {
 	if t.WrapAppend != nil {
-		return t.WrapAppend(to.ID, send)
+		return t.WrapAppend(to, send)
 	}
 	return send
 }
@@ -62,10 +103,11 @@ func (t *Transport) ElectNow(term uint64, to raft.Server) error {
 
 // appendHeader is an AppendEntries message of this node as the leader of a term, without entries.
 func (t *Transport) appendHeader(term uint64) raft.AppendEntriesRequest {
+	return leaderHeader(string(t.self), string(t.LocalAddr()), term)
+}
+
+func leaderHeader(id, addr string, term uint64) raft.AppendEntriesRequest {
 	return raft.AppendEntriesRequest{
-		RPCHeader: raft.RPCHeader{
-			ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(t.self), Addr: t.EncodePeer(t.self, t.LocalAddr()),
-		},
-		Term: term,
+		RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(id), Addr: []byte(addr)}, Term: term,
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/grove-coordination/grove/core/replica/cluster"
@@ -39,8 +40,9 @@ type Port struct {
 	logger   *raftlog.Logger
 	cluster  cluster.ID // set by SetCluster
 
-	raftConns   chan net.Conn // accepted connections of raft
-	raftAllowed chan struct{} // closed by AllowRaft
+	transport   atomic.Pointer[Transport] // serves append streams; set by NewTransport
+	raftConns   chan net.Conn             // accepted connections of raft
+	raftAllowed chan struct{}             // closed by AllowRaft
 
 	ctx    context.Context // ends with Close
 	cancel context.CancelFunc

@@ -95,10 +95,7 @@ func (r *Received) Note(req *raft.AppendEntriesRequest) {
 	r.pending.Store(r.newest > r.commit)
 	if len(r.entries) > 0 && r.entries[0].Index <= r.commit {
 		r.ready.Store(min(r.commit, r.newest))
-		select {
-		case r.Changed <- struct{}{}:
-		default:
-		}
+		signal(r.Changed)
 	}
 }
 
@@ -191,13 +188,19 @@ func (t *Transport) passOn(closed <-chan struct{}) {
 	}
 }
 
-// answerNotice answers a commit notice at once, so that the leader can send the next one while raft still writes an entry.
+// answerNotice answers a commit notice on one of raft's connections. It comes from a leader of an earlier release, which waits
+// for the reply before it sends the next one, or from takesStreams.
+//
 // Raft gets a copy, unless so much waits for it that it learns of the commit soon anyway, or the notice has entries: raft
 // would write those of each notice separately, and fall behind. They follow together in the next early message.
 func (t *Transport) answerNotice(notice raft.RPC, req *raft.AppendEntriesRequest) {
-	notice.Respond(&raft.AppendEntriesResponse{Term: req.Term, Success: t.Received.has(req)}, nil)
-	if len(req.Entries) == 0 && len(t.messages) < maxMessages/2 { // only this goroutine sends to it
-		t.messages <- raft.RPC{Command: req, RespChan: make(chan raft.RPCResponse, 1)}
+	header := raft.RPCHeader{Addr: []byte(streamsMark)}
+	notice.Respond(&raft.AppendEntriesResponse{RPCHeader: header, Term: req.Term, Success: t.Received.has(req)}, nil)
+	if len(req.Entries) == 0 && req.LeaderCommitIndex > 0 && len(t.messages) < maxMessages/2 {
+		select {
+		case t.messages <- raft.RPC{Command: req, RespChan: make(chan raft.RPCResponse, 1)}:
+		default:
+		}
 	}
 }
 

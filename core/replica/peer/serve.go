@@ -21,6 +21,8 @@ func (p *Port) serve(raw *portConn) {
 		_ = raw.Close()
 	case kind == kindForward:
 		p.serveForward(conn)
+	case kind == kindAppends:
+		p.serveAppends(conn)
 	case kind == kindRequest:
 		p.serveRequest(conn)
 	case kind == kindSnapshot:

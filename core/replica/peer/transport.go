@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"context"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -23,20 +24,19 @@ const rpcTimeout = 10 * time.Second
 type Transport struct {
 	*raft.NetworkTransport
 	self raft.ServerID
+	port *Port
+
+	ctx    context.Context // ends with Close, or with the port
+	cancel context.CancelFunc
 
 	// Set by Lead and StopLeading; nil while this node does not lead.
 	appends atomic.Pointer[earlyAppends]
-	commits atomic.Pointer[commitNotices]
-	stop    func() // ends their goroutines; only for Lead and StopLeading, which one goroutine calls
+	stop    func() // ends its goroutines; only for Lead and StopLeading, which one goroutine calls
 	running sync.WaitGroup
 
 	// Received is what the leader has sent to this node.
 	Received Received
 	messages chan raft.RPC // for raft, see Consumer
-
-	// announced is the index of the newest commit notice. Early appends name it, and not raft's newer commit index, by which
-	// one follower could answer its client before the others have got the notice.
-	announced atomic.Uint64
 
 	// WrapAppend may change what becomes of the entries that are sent early, for tests; nil: nothing.
 	WrapAppend func(to raft.ServerID, send Append) Append
@@ -44,13 +44,21 @@ type Transport struct {
 
 // NewTransport makes the transport of a node. addr is the address by which the other nodes know it.
 func NewTransport(p *Port, self, addr string) *Transport {
-	t := &Transport{self: raft.ServerID(self), stop: func() {}, NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
+	t := &Transport{self: raft.ServerID(self), port: p, stop: func() {}, NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream: &raftStreams{p, addr}, MaxPool: 4, Timeout: rpcTimeout, Logger: p.logger.Named("transport"),
 	})}
 	t.Received.Changed = make(chan struct{}, 1)
 	t.messages = make(chan raft.RPC, maxMessages)
 	go t.passOn(p.ctx.Done())
+	t.ctx, t.cancel = context.WithCancel(p.ctx)
+	p.transport.Store(t)
 	return t
+}
+
+// Close implements raft.WithClose. It ends the append streams to this node too.
+func (t *Transport) Close() error {
+	t.cancel()
+	return t.NetworkTransport.Close()
 }
 
 // raftStreams gives raft its connections. Its address is the one by which the other nodes know this node, and not the one on

@@ -1,0 +1,93 @@
+package peer
+
+import (
+	"encoding/binary"
+	"errors"
+	"io"
+	"slices"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/grove-coordination/grove/core/replica/batch"
+	"github.com/grove-coordination/grove/core/replica/disk"
+)
+
+// An append stream carries the early appends and commit notices of one term to one follower. Numbers have 8 bytes unless
+// stated otherwise, and are big endian. The leader sends:
+//
+//	hello     as on a forwarding stream, with the leader's id; length of the leader's address, 1 byte; the address
+//	messages  index and term of the entry before; commit index; length of the entries, 4 bytes; the entries, as
+//	          disk.AppendFramed writes them. A message without entries is a commit notice
+//
+// The follower does not reply to notices, and may reply to several other messages at once:
+//
+//	ack       index and term of the last entry; the follower's term; 1 byte: 1 when the entries are on its disk, else 0
+const (
+	messageHead = 3*8 + 4
+	ackSize     = 3*8 + 1
+)
+
+// maxStreamed is the length of the entries of one message at most. The leader leaves entries with more than
+// batch.MaxRecord bytes of data to raft.
+const maxStreamed = batch.MaxRecord + 1<<20
+
+var errMessage = errors.New("append stream: damaged message")
+
+func appendNumbers(dst []byte, numbers ...uint64) []byte {
+	for _, n := range numbers {
+		dst = binary.BigEndian.AppendUint64(dst, n)
+	}
+	return dst
+}
+
+// number is the i-th number in b.
+func number(b []byte, i int) uint64 { return binary.BigEndian.Uint64(b[8*i:]) }
+
+func appendMessage(dst []byte, req *raft.AppendEntriesRequest) []byte {
+	dst = append(appendNumbers(dst, req.PrevLogEntry, req.PrevLogTerm, req.LeaderCommitIndex), 0, 0, 0, 0)
+	start := len(dst)
+	for _, e := range req.Entries {
+		dst = disk.AppendFramed(dst, disk.Stored{Index: e.Index, Term: e.Term, Kind: disk.Kind(e.Type), At: e.AppendedAt, Data: e.Data})
+	}
+	binary.BigEndian.PutUint32(dst[start-4:], uint32(len(dst)-start))
+	return dst
+}
+
+// readMessage reads the next message of the leader that the header names.
+func readMessage(from *frameReader, header raft.AppendEntriesRequest) (*raft.AppendEntriesRequest, error) {
+	if err := from.fill(messageHead); err != nil {
+		return nil, err
+	}
+	req := &header
+	req.PrevLogEntry, req.PrevLogTerm, req.LeaderCommitIndex = number(from.buf, 0), number(from.buf, 1), number(from.buf, 2)
+	length := binary.BigEndian.Uint32(from.buf[messageHead-4:])
+	if length > maxStreamed {
+		return nil, errMessage
+	}
+	if err := from.fill(int(length)); err != nil {
+		return nil, err
+	}
+	for data := slices.Clone(from.buf); len(data) > 0; {
+		e, rest, err := disk.DecodeFramed(data)
+		if err != nil || e.Term != req.Term || e.Index != req.PrevLogEntry+1+uint64(len(req.Entries)) {
+			return nil, errMessage
+		}
+		req.Entries = append(req.Entries, &raft.Log{Index: e.Index, Term: e.Term, Type: raft.LogType(e.Kind), AppendedAt: e.At, Data: e.Data})
+		data = rest
+	}
+	return req, nil
+}
+
+func appendAck(dst []byte, a ack) []byte {
+	dst = appendNumbers(dst, a.end.index, a.end.term, a.term)
+	if a.success {
+		return append(dst, 1)
+	}
+	return append(dst, 0)
+}
+
+func readAck(from io.Reader) (ack, error) {
+	b := make([]byte, ackSize)
+	_, err := io.ReadFull(from, b)
+	return ack{position{number(b, 0), number(b, 1)}, b[ackSize-1] == 1, number(b, 2)}, err
+}
