@@ -17,6 +17,8 @@ type fanOut struct {
 	written atomic.Int64 // when, nanoseconds since start
 	start   time.Time
 	armed   chan bool // from each watcher once a round: it has its watch, or it has ended; room for one of each
+
+	counting sync.Mutex // guards the first worker's histogram
 }
 
 // fanOut has every worker watch what one session more writes.
@@ -90,6 +92,14 @@ func (f *fanOut) watch(w *worker) error {
 		if _, err := w.line.hear(); err != nil {
 			return err
 		}
-		w.times.add(time.Since(f.start) - time.Duration(f.written.Load()))
+		f.count(time.Since(f.start) - time.Duration(f.written.Load()))
 	}
+}
+
+// count adds the time of an event to the first worker's histogram. With a histogram for each of thousands of watchers, the
+// measurement would include the page faults of hundreds of megabytes.
+func (f *fanOut) count(took time.Duration) {
+	f.counting.Lock()
+	defer f.counting.Unlock()
+	f.run.workers[0].times.add(took)
 }
