@@ -82,6 +82,14 @@ type Poller interface {
 	Wake() <-chan struct{}
 }
 
+// Notifier is a Poller for which no goroutine has to wait, so that a few goroutines can serve many sessions.
+type Notifier interface {
+	Poller
+	// Notify has the session call f whenever the channel of Wake has got a token or was closed, and at once if that has
+	// happened already. The session calls f with locks held: f must neither wait nor call the session.
+	Notify(f func())
+}
+
 // Confirmer is a Session that remembers which events its client has read. When the client comes back, it is told only what
 // it has missed. A frontend that cannot know what its client has read does not call it, and events may come twice.
 type Confirmer interface {

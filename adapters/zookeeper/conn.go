@@ -45,7 +45,7 @@ func newConn(s *Server, socket net.Conn) *conn {
 		source:  source{socket: socket, count: &stats.bytesIn},
 		gate:    newGate(&s.cfg, s.users, from),
 		out: outlet{
-			socket: socket, timeout: s.cfg.WriteTimeout, metrics: &s.cfg.Metrics, stats: stats,
+			socket: socket, atOnce: withoutWaiting(socket), timeout: s.cfg.WriteTimeout, metrics: &s.cfg.Metrics, stats: stats,
 			logins: make(chan sdk.Code, 1), gone: make(chan struct{}),
 		},
 		stats: stats,
@@ -67,10 +67,11 @@ func (c *conn) serve(ctx context.Context, host sdk.Host) error {
 		session.Close()
 	})
 	c.stats.open(session.Info())
-	c.out.open(session)
 	var written error
 	var writer sync.WaitGroup
-	writer.Go(func() {
+	writer.Add(1)
+	c.out.open(session, &c.server.writers, func() {
+		defer writer.Done()
 		written = c.out.run(ctx, session)
 		if c.part(partTime) {
 			close(c.out.gone)
@@ -81,6 +82,7 @@ func (c *conn) serve(ctx context.Context, host sdk.Host) error {
 		letGo()
 	})
 	err = c.read(ctx, session)
+	c.out.startWriter()
 	c.readLast(ctx, err)
 	letGo()
 	writer.Wait()

@@ -4,13 +4,16 @@
 // It decodes requests, submits them to the session, and writes the replies and events that the session returns. Nodes,
 // watches, permissions and the order of operations belong to the host. The records of the protocol are in sdk/wire.
 //
-// # Two goroutines for each connection
+// # The reader and the writer of a connection
 //
 // The reader does the handshake. Then it decodes and submits all requests that one read of the socket has returned. It
 // takes the replies that the session has ready by then and writes them itself, so a read request needs no other
 // goroutine. The writer waits for messages that other goroutines put into the session's outbox, which are events and
 // replies to writes, and writes them. Both goroutines write through the connection's outlet. Its lock makes taking
 // messages from the session and writing them one step, so the socket has the order of the session.
+//
+// A connection without TLS starts its writer only when it is busy, when its client reads slowly, or when it ends. Until then
+// goroutines that all connections share do the writer's work (sharedwriters.go).
 //
 // If the session does not implement sdk.Poller, the writer alone receives messages, through Next.
 //

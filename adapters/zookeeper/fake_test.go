@@ -43,7 +43,7 @@ func (h *fakeHost) Open(_ context.Context, login sdk.Login) (sdk.Session, error)
 	case login.SessionID != 0:
 		return nil, sdk.ErrNoSession
 	}
-	s := &fakeSession{host: h, timeout: login.Timeout, watched: map[string]bool{}, wake: make(chan struct{}, 1)}
+	s := &fakeSession{host: h, timeout: login.Timeout, watched: map[string]bool{}, wake: make(chan struct{}, 1), notify: func() {}}
 	h.sessions[s] = true
 	if h.plain {
 		return struct{ sdk.Session }{s}, nil
@@ -87,9 +87,10 @@ type fakeSession struct {
 	outbox  []sdk.Message
 	watched map[string]bool
 	ended   bool
+	notify  func()
 }
 
-var _ sdk.Poller = (*fakeSession)(nil)
+var _ sdk.Notifier = (*fakeSession)(nil)
 
 func (s *fakeSession) Info() sdk.SessionInfo {
 	return sdk.SessionInfo{ID: 0x51, Password: [sdk.PasswordLen]byte{1, 2, 3}, Timeout: s.timeout, ReadOnly: s.host.readOnly}
@@ -191,6 +192,7 @@ func (s *fakeSession) rouse() {
 	}
 	select {
 	case s.wake <- struct{}{}:
+		s.notify()
 	default:
 	}
 }
@@ -199,10 +201,19 @@ func (s *fakeSession) end() {
 	if !s.ended {
 		s.ended = true
 		close(s.wake)
+		s.notify()
 	}
 }
 
 func (s *fakeSession) Wake() <-chan struct{} { return s.wake }
+
+func (s *fakeSession) Notify(f func()) {
+	s.host.mu.Lock()
+	defer s.host.mu.Unlock()
+	if s.notify = f; s.ended || len(s.wake) > 0 {
+		f()
+	}
+}
 
 func (s *fakeSession) Poll(dst []sdk.Message) int {
 	s.host.mu.Lock()

@@ -26,12 +26,16 @@ var (
 // outlet is the way from a session to its client, used by the reader and the writer of the connection.
 type outlet struct {
 	socket  net.Conn
+	atOnce  func([]byte) int // writes to the socket without waiting; nil if that is not possible
 	timeout time.Duration
 	metrics *Metrics
 	stats   *connStats
 
 	poller sdk.Poller      // nil for a session that is none
 	wake   <-chan struct{} // of the poller
+
+	writer    func()      // the goroutine that startWriter starts
+	hasWriter atomic.Bool // it was started
 
 	logins chan sdk.Code // of capacity one: outcomes of logins, for the reader that waits for each
 	gone   chan struct{} // closed when the writer has ended
@@ -44,10 +48,28 @@ type outlet struct {
 	closed atomic.Bool  // one end has closed the connection: nothing more is written
 }
 
-// open is called before anything is submitted.
-func (o *outlet) open(session sdk.Session) {
+// open is called before anything is submitted. It leaves the outlet to the shared writers, or starts its own writer.
+func (o *outlet) open(session sdk.Session, shared *sharedWriters, writer func()) {
+	o.writer = writer
 	if o.poller, _ = session.(sdk.Poller); o.poller != nil {
 		o.wake = o.poller.Wake()
+	}
+	notifier, ok := session.(sdk.Notifier)
+	if !ok || o.atOnce == nil {
+		o.startWriter()
+		return
+	}
+	notifier.Notify(func() {
+		if !o.hasWriter.Load() {
+			shared.add(o)
+		}
+	})
+}
+
+// startWriter starts the connection's own writer, unless it was started before. conn.serve waits for its end.
+func (o *outlet) startWriter() {
+	if !o.hasWriter.Swap(true) {
+		go o.writer()
 	}
 }
 
@@ -56,7 +78,7 @@ func (o *outlet) run(ctx context.Context, session sdk.Session) error {
 	if o.poller == nil {
 		return o.receive(ctx, session)
 	}
-	for range o.wake {
+	for open := true; open; _, open = <-o.wake { // a shared writer may have taken the first token
 		if err := o.writeReplies(); err != nil && !errors.Is(err, errParting) { // then the reader ends the session soon
 			return err
 		}
@@ -74,7 +96,7 @@ func (o *outlet) receive(ctx context.Context, session sdk.Session) error {
 	defer b.release()
 	for {
 		n, ended := session.Next(ctx, b.messages[:])
-		if err := o.write(b, n); err != nil {
+		if err := o.write(b, n, o.flush); err != nil {
 			return err
 		}
 		if err := o.flush(b); err != nil {
@@ -104,7 +126,7 @@ func (o *outlet) writeReplies() error {
 	defer b.release()
 	for n := len(b.messages); n == len(b.messages) && o.ended == nil && !o.closed.Load(); {
 		n = o.poller.Poll(b.messages[:])
-		o.ended = o.write(b, n)
+		o.ended = o.write(b, n, o.flush)
 	}
 	if o.ended == nil {
 		o.ended = o.flush(b)
@@ -112,8 +134,8 @@ func (o *outlet) writeReplies() error {
 	return o.ended
 }
 
-// write encodes the first n messages and forgets them; what fills a batch, and the last reply, it sends.
-func (o *outlet) write(b *batch, n int) error {
+// write encodes the first n messages and forgets them; it calls flush for a full batch, and for the last reply.
+func (o *outlet) write(b *batch, n int, flush func(*batch) error) error {
 	defer clear(b.messages[:n])
 	if n == 0 {
 		return nil
@@ -134,7 +156,7 @@ func (o *outlet) write(b *batch, n int) error {
 		if !last && len(b.out) < fullBatch {
 			continue
 		}
-		if err := o.flush(b); err != nil {
+		if err := flush(b); err != nil {
 			return err
 		}
 		if last {
@@ -164,6 +186,9 @@ func (o *outlet) flush(b *batch) error {
 
 // send is one write to the socket. A client that does not take it in time is given up.
 func (o *outlet) send(frames []byte) error {
+	if frames = o.sendNow(frames); len(frames) == 0 {
+		return nil
+	}
 	if err := o.socket.SetWriteDeadline(time.Now().Add(o.timeout)); err != nil {
 		return err
 	}
@@ -176,6 +201,16 @@ func (o *outlet) send(frames []byte) error {
 		return fmt.Errorf("%w: %w", errSlow, err)
 	}
 	return err
+}
+
+// sendNow writes what the socket takes without waiting, which needs no timer, and returns the rest.
+func (o *outlet) sendNow(frames []byte) (rest []byte) {
+	if o.atOnce == nil || len(frames) == 0 || o.closed.Load() {
+		return frames
+	}
+	n := o.atOnce(frames)
+	o.stats.bytesOut.Add(int64(n))
+	return frames[n:]
 }
 
 // fullBatch is how many bytes are written at once without looking for more.

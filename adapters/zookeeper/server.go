@@ -32,6 +32,7 @@ type Server struct {
 	words map[string]bool // four-letter words that are answered
 	users *sasl.Server
 
+	writers    sharedWriters
 	complaints complaints
 	trouble    trouble
 	counting   counting
@@ -80,6 +81,7 @@ func (s *Server) Serve(ctx context.Context, host sdk.Host) error {
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
+	s.writers.start(ctx, &running)
 	running.Go(func() {
 		<-ctx.Done()
 		s.hangUp(listener)

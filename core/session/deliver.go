@@ -58,6 +58,15 @@ func (s *Served) Wake() <-chan struct{} {
 	return s.wake
 }
 
+// Notify implements sdk.Notifier.
+func (s *Served) Notify(f func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.notify = f; s.err != nil || len(s.wake) > 0 {
+		f()
+	}
+}
+
 // Poll implements sdk.Poller.
 func (s *Served) Poll(dst []sdk.Message) int {
 	n, _ := s.take(dst)

@@ -37,6 +37,7 @@ func (s *Served) end(why error) {
 		s.over()
 	}
 	close(s.wake)
+	s.notify()
 	signal(s.room)
 }
 

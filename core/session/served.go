@@ -24,11 +24,11 @@ const (
 
 var (
 	_ sdk.Session   = (*Served)(nil)
-	_ sdk.Poller    = (*Served)(nil)
+	_ sdk.Notifier  = (*Served)(nil)
 	_ sdk.Confirmer = (*Served)(nil)
 )
 
-// Served is one session as this node serves it, in one epoch. It implements sdk.Session, sdk.Poller and
+// Served is one session as this node serves it, in one epoch. It implements sdk.Session, sdk.Notifier and
 // sdk.Confirmer.
 type Served struct {
 	core  Core
@@ -53,6 +53,7 @@ type Served struct {
 	unanswered    int // submitted and not yet taken out of the outbox
 	outbox        outbox
 	frontendPolls bool    // the frontend polls after each Submit, so nobody has to wake it for what Submit itself answers
+	notify        func()  // see Notify
 	judging       bool    // a goroutine judges the waiting writes anew
 	nextSeq       uint64  // Seq of the next write that Apply will accept
 	err           error   // why it has ended
@@ -71,7 +72,7 @@ type Served struct {
 func NewServed(core Core, info sdk.SessionInfo, epoch uint32, watch uint64, window int, who []sdk.Identity) *Served {
 	return &Served{
 		core: core, info: info, epoch: epoch, watch: watch, since: time.Now(), window: window, who: who,
-		wake: make(chan struct{}, 1), room: make(chan struct{}, 1),
+		wake: make(chan struct{}, 1), room: make(chan struct{}, 1), notify: func() {},
 	}
 }
 
@@ -162,15 +163,17 @@ func (s *Served) look(op *sdk.Op) (error, bool) {
 
 // wakeFrontend signals that the outbox has messages. The caller holds mu.
 func (s *Served) wakeFrontend() {
-	if s.err == nil {
-		signal(s.wake)
+	if s.err == nil && signal(s.wake) {
+		s.notify()
 	}
 }
 
-// signal leaves a mark on a channel of capacity one.
-func signal(c chan struct{}) {
+// signal leaves a mark on a channel of capacity one, unless it has one.
+func signal(c chan struct{}) (left bool) {
 	select {
 	case c <- struct{}{}:
+		return true
 	default:
+		return false
 	}
 }
