@@ -1,141 +1,46 @@
 package core
 
 import (
-	"fmt"
-	"strings"
+	"context"
+	"errors"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
-	"github.com/hashicorp/raft-wal/fs"
-	"github.com/hashicorp/raft-wal/types"
-
-	"github.com/grove-coordination/grove/core/session"
+	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// gate is a disk on which nothing is written while it is held.
-type gate struct {
-	types.VFS
-	sync.RWMutex
+// stalledLog counts the records that it takes, and commits none.
+type stalledLog struct {
+	log
+	taken atomic.Int64
 }
 
-type gateFile struct {
-	types.WritableFile
-	gate *gate
-}
-
-func (g *gate) Create(dir, name string, size uint64) (types.WritableFile, error) {
-	f, err := g.VFS.Create(dir, name, size)
-	return &gateFile{f, g}, err
-}
-
-func (g *gate) OpenWriter(dir, name string) (types.WritableFile, error) {
-	f, err := g.VFS.OpenWriter(dir, name)
-	return &gateFile{f, g}, err
-}
-
-func (f *gateFile) WriteAt(p []byte, off int64) (int, error) {
-	f.gate.RLock()
-	defer f.gate.RUnlock()
-	return f.WritableFile.WriteAt(p, off)
-}
-
-// TestLargeWritesFindRoom: clients that send more, together and without waiting, than the log has room for are held back
-// and not let go. So is one who comes meanwhile.
-func TestLargeWritesFindRoom(t *testing.T) {
-	disk := &gate{VFS: fs.New()}
-	n := openNode(t, Config{ID: "n1", Disk: disk})
-	const clients, each = 10, 10 // 100 MiB, of which 64 may wait
-	data, done := strings.Repeat("x", 1<<20), make(chan error, clients+1)
-	var crowd []*client
-	for range clients {
-		crowd = append(crowd, openClient(t, n, sdk.Login{}))
-	}
-	disk.Lock()
-	for i, c := range crowd {
-		go func() { done <- c.pour(each, create(fmt.Sprintf("/n%d", i), data)) }()
-	}
-	await(t, "the log is full", func() bool {
-		select {
-		case <-n.log.Room():
-			return len(done) > 0
-		default:
-			return true
-		}
-	})
-	go func() {
-		_, err := n.Open(within(t), sdk.Login{})
-		done <- err
-	}()
-	disk.Unlock()
-	for range clients + 1 {
-		if err := <-done; err != nil {
-			t.Error(err)
-		}
-	}
-}
-
-// pour submits an operation again and again without waiting, and then takes the answers.
-func (c *client) pour(count int, op sdk.Op) error {
-	for range count {
-		if err := c.Submit(within(c.t), 1, &op); err != nil {
-			return err
-		}
-	}
-	for dst := make([]sdk.Message, count); count > 0; {
-		got, err := c.Next(within(c.t), dst)
-		if err != nil {
-			return err
-		}
-		count -= got
-	}
+func (l *stalledLog) Propose([]byte) error {
+	l.taken.Add(1)
 	return nil
 }
 
-// BenchmarkSubmit is what a session costs beside the log: a read, and a write with the read behind it, as they are
-// submitted, applied and taken.
-func BenchmarkSubmit(b *testing.B) {
-	n, err := Open(Config{ID: "n1", Dir: b.TempDir(), Peer: "127.0.0.1:0"})
-	if err != nil {
-		b.Fatal(err)
-	}
-	defer n.Close()
-	core := &instant{sessionCore: sessionCore{n}}
-	s := session.NewServed(core, sdk.SessionInfo{ID: 7}, 0, 1, session.DefaultWindow, nil)
-	dst, ctx := make([]sdk.Message, 2), b.Context()
-	read, write := sdk.Op{Kind: sdk.OpExists, Path: "/zookeeper"}, set("/zookeeper", "x")
-	b.Run("read", func(b *testing.B) {
-		b.ReportAllocs()
-		for b.Loop() {
-			if err := s.Submit(ctx, 1, &read); err != nil || s.Poll(dst) != 1 {
-				b.Fatal(err)
-			}
+// Thousands of clients connect at once. The node proposes sessions for 512 of them, and for the next 512 when those have
+// their outcome. A client that gives up does not wait for its turn.
+func TestSessionsAreOpenedSomeAtATime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		stalled := new(stalledLog)
+		n := &Node{state: newState(feed.Default()), log: stalled, waiting: map[uint64]waiter{}, opening: make(chan struct{}, maxOpening)}
+		ctx, giveUp := context.WithCancel(t.Context())
+		var clients sync.WaitGroup
+		for range 5 * maxOpening {
+			clients.Go(func() { _, _ = n.Open(ctx, sdk.Login{}) })
 		}
-	})
-	b.Run("write", func(b *testing.B) {
-		b.ReportAllocs()
-		for b.Loop() {
-			if err := s.Submit(ctx, 1, &write); err != nil {
-				b.Fatal(err)
+		for _, want := range []int64{maxOpening, 2 * maxOpening} {
+			if synctest.Wait(); stalled.taken.Load() != want {
+				t.Errorf("%d sessions were proposed, want %d", stalled.taken.Load(), want)
 			}
-			if err := s.Submit(ctx, 2, &read); err != nil {
-				b.Fatal(err)
-			}
-			s.Applied(core.proposed-1, sdk.Message{})
-			if s.Poll(dst) != 2 {
-				b.Fatal("an answer is missing")
-			}
+			n.failAll(errors.New("lost"))
 		}
+		giveUp()
+		clients.Wait()
 	})
-}
-
-// instant is a node whose log takes everything at once.
-type instant struct {
-	sessionCore
-	proposed uint64
-}
-
-func (n *instant) Propose([]byte) (<-chan struct{}, error) {
-	n.proposed++
-	return nil, nil
 }

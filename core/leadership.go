@@ -58,11 +58,12 @@ func (n machine) Follow(leader string, term uint64) {
 	n.noteLeaderless()
 	n.refuse(errNoLeader)
 	n.failAll(fmt.Errorf("%w: %w", sdk.ErrNotServing, errNoLeader))
-	for _, s := range n.servedHere() {
+	why := fmt.Errorf("%w: %w", sdk.ErrSessionClosed, errNoLeader)
+	n.endEach(func(s *session.Served) {
 		if s.Info().ID != n.keptSession.Load() {
-			s.End(fmt.Errorf("%w: %w", sdk.ErrSessionClosed, errNoLeader))
+			s.End(why)
 		}
-	}
+	})
 }
 
 // noteLeader notes that this node has a leader in a term. No session has to be kept without a leader any more.
@@ -95,9 +96,7 @@ var errNoLeader = errors.New("the cluster has no leader")
 func (n machine) Lost(err error) {
 	err = fmt.Errorf("%w: %w", sdk.ErrSessionClosed, err)
 	n.failAll(fmt.Errorf("%w: %w: %w", sdk.ErrNotServing, errNoLeader, err))
-	for _, s := range n.servedHere() {
-		s.EndWaiting(err)
-	}
+	n.endEach(func(s *session.Served) { s.EndWaiting(err) })
 }
 
 // endAll ends the service of every session on this node.

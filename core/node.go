@@ -89,6 +89,8 @@ type Node struct {
 	slowWrites      slowLog
 	slowReads       slowLog
 
+	opening chan struct{} // has a token for each session that is being opened, see crowd.go
+
 	waitMu  sync.Mutex        // guards the three below
 	askers  map[string]*asker // of the other members
 	waiting map[uint64]waiter
@@ -122,6 +124,7 @@ func Open(cfg Config) (*Node, error) {
 		cfg: cfg, dir: dir, state: newState(cfg.Feed), tracker: session.NewTracker(),
 		askers: make(map[string]*asker), waiting: make(map[uint64]waiter), request: uint64(time.Now().UnixNano()),
 		nudged: make(chan struct{}, 1), founded: make(chan struct{}, 1), migrated: make(mark, 1),
+		opening: make(chan struct{}, maxOpening),
 	}
 	n.ctx, n.stop = context.WithCancel(context.Background())
 	n.stopwatch = n.newStopwatch()

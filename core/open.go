@@ -26,6 +26,10 @@ type waiter struct {
 
 // Open implements sdk.Host. During an election it waits for the next leader.
 func (n *Node) Open(ctx context.Context, login sdk.Login) (sdk.Session, error) {
+	if err := n.awaitTurn(ctx); err != nil {
+		return nil, err
+	}
+	defer n.endTurn()
 	login.Identities = session.Recognized(sessionCore{n}, login.Identities)
 	for {
 		s, err := n.tryOpen(ctx, login)

@@ -7,8 +7,8 @@ import (
 	"syscall"
 )
 
-// withoutWaiting returns a function that writes as much as the socket takes at once; nil unless it is plain TCP. The function
-// leaves errors to the next Write of the socket. One goroutine may call it at a time.
+// withoutWaiting returns a function that writes as much as the socket takes at once; nil unless it is plain TCP. The
+// function leaves errors to the next Write of the socket. One goroutine may call it at a time.
 func withoutWaiting(socket net.Conn) func([]byte) (written int) {
 	tcp, ok := socket.(*net.TCPConn)
 	if !ok {

@@ -97,8 +97,8 @@ func (o *outlet) writeNow() bool {
 	return o.ended == nil && n < len(b.messages)
 }
 
-// takeToken empties the session's channel, so that its next message queues the outlet again. It is false when the session has
-// ended.
+// takeToken empties the session's channel, so that its next message queues the outlet again. It is false when the session
+// has ended.
 func (o *outlet) takeToken() (open bool) {
 	select {
 	case _, open = <-o.wake:
@@ -108,8 +108,8 @@ func (o *outlet) takeToken() (open bool) {
 	}
 }
 
-// finish sends the rest of a batch. It takes over the lock from writeNow, so nothing overtakes the rest, and the connection's
-// writer, which needs the lock, ends after it.
+// finish sends the rest of a batch. It takes over the lock from writeNow, so nothing overtakes the rest, and the
+// connection's writer, which needs the lock, ends after it.
 func (o *outlet) finish(b *batch, rest []byte) {
 	defer o.mu.Unlock()
 	defer b.release()

@@ -12,7 +12,8 @@ const DefaultFrameLimit = 0xfffff
 
 const (
 	lengthSize = 4
-	smallRead  = 4 << 10  // what an idle connection holds
+	firstRead  = 512      // what a connection holds that has only had short frames
+	smallRead  = 4 << 10  // what it holds after a long one
 	largeRead  = 64 << 10 // what a busy one may keep; longer frames get room for themselves only
 )
 
@@ -111,7 +112,9 @@ func (r *Reader) makeRoom(n int) {
 	have := r.end - r.start
 	size := len(r.buf)
 	switch {
-	case size == 0, have == 0 && size > largeRead:
+	case size == 0:
+		size = firstRead
+	case have == 0 && size > largeRead:
 		size = smallRead
 	case r.end == size && size < max(largeRead, n):
 		size = min(2*size, max(largeRead, n))

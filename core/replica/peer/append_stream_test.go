@@ -14,8 +14,8 @@ import (
 	"github.com/grove-coordination/grove/core/replica/simnet"
 )
 
-// The append stream of the leader n1 in term 1: entry 6 with the data "abc", its ack, and the notice of its commit. Members of
-// different releases exchange these bytes, so they must never change.
+// The append stream of the leader n1 in term 1: entry 6 with the data "abc", its ack, and the notice of its commit. Members
+// of different releases exchange these bytes, so they must never change.
 const (
 	zeros        = "\x00\x00\x00\x00\x00\x00\x00"
 	streamHello  = "\xA7" + zeros + "\x07" + "\x01" + zeros + "\x01" + "\x02n1" + "\x07n1:2888"

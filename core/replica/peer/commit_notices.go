@@ -13,8 +13,8 @@ import "github.com/hashicorp/raft"
 // everything up to i is committed". That is true when the leader sends it, and raft's rules make it safe: raft ignores it in
 // a newer term, or without entry i. As in raft's own commit rule, i is always an entry of the leader's term.
 //
-// The notice follows the entry on the append stream, and needs no reply. A follower that is behind remembers the commit until
-// raft has sent the entry (received.go).
+// The notice follows the entry on the append stream, and needs no reply. A follower that is behind remembers the commit
+// until raft has sent the entry (received.go).
 
 // noticeMark is the content of the field Leader of a notice, and earlyMark that of an early append. Raft does not read it,
 // because the header has the address of the leader. A member of the first release treats both like any other message.

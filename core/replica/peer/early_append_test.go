@@ -405,8 +405,8 @@ func writeUntilLeaderIsLost(t *testing.T, leader *server, round int) (confirmed 
 	return confirmed
 }
 
-// The follower has the entries up to 5, and restarts without its data. The leader connects again, and does not tell raft that
-// the follower has them.
+// The follower has the entries up to 5, and restarts without its data. The leader connects again, and does not tell raft
+// that the follower has them.
 func TestFollowerOnANewConnectionMayHaveLostItsLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := startEarlyTest(t)

@@ -188,8 +188,8 @@ func (t *Transport) passOn(closed <-chan struct{}) {
 	}
 }
 
-// answerNotice answers a commit notice on one of raft's connections. It comes from a leader of an earlier release, which waits
-// for the reply before it sends the next one, or from takesStreams.
+// answerNotice answers a commit notice on one of raft's connections. It comes from a leader of an earlier release, which
+// waits for the reply before it sends the next one, or from takesStreams.
 //
 // Raft gets a copy, unless so much waits for it that it learns of the commit soon anyway, or the notice has entries: raft
 // would write those of each notice separately, and fall behind. They follow together in the next early message.

@@ -1,0 +1,40 @@
+package core
+
+import (
+	"cmp"
+	"context"
+	"runtime"
+
+	"github.com/grove-coordination/grove/core/session"
+)
+
+// When the leader dies, every client loses its connection and resumes its session. Go has no priorities: if a node woke the
+// goroutines of tens of thousands of clients at once, raft's heartbeats would wait behind them for longer than their
+// time-out. The next election would then close all connections again, and so on. So a node ends and opens sessions some at
+// a time.
+
+const (
+	maxOpening  = 512 // sessions that wait for a leader or for the log; further ones wait for their turn
+	endTogether = 32  // sessions that are ended before their frontends get to close the connections
+)
+
+// awaitTurn waits until fewer than maxOpening sessions are being opened. Without an error, the caller must call endTurn.
+func (n *Node) awaitTurn(ctx context.Context) error {
+	select {
+	case n.opening <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return cmp.Or(n.notServing(), ctx.Err())
+	}
+}
+
+func (n *Node) endTurn() { <-n.opening }
+
+// endEach calls end for every session that this node serves, and lets other goroutines run in between.
+func (n *Node) endEach(end func(*session.Served)) {
+	for i, s := range n.servedHere() {
+		if end(s); (i+1)%endTogether == 0 {
+			runtime.Gosched()
+		}
+	}
+}
