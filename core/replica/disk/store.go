@@ -139,7 +139,7 @@ func (s *Store) Err() error { return s.failure.err() }
 
 // Snapshots is the snapshot store for raft.
 func (s *Store) Snapshots() raft.SnapshotStore {
-	return snapshotStore{syncingStore{s.snapshots, s.cfg.Dir}}
+	return snapshotStore{syncingStore{s.snapshots, s.cfg.Dir, s.deletes}}
 }
 
 // StoreLog implements raft.LogStore.

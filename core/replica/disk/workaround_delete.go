@@ -2,6 +2,7 @@ package disk
 
 import (
 	"log/slog"
+	"path/filepath"
 	"sync"
 
 	"github.com/hashicorp/raft-wal/types"
@@ -27,6 +28,7 @@ func (b *backgroundDelete) Delete(dir, name string) error {
 	b.running.Go(func() {
 		b.oneFile.Lock()
 		defer b.oneFile.Unlock()
+		defer release(holdLarge(filepath.Join(dir, name)))
 		if err := b.VFS.Delete(dir, name); err != nil {
 			b.logger.Warn("an obsolete log file was not deleted; the next start deletes it", "file", name, "error", err)
 		}

@@ -9,10 +9,10 @@ import (
 )
 
 // Workaround: raft syncs a snapshot file once, at its end. The disk then writes hundreds of megabytes in one piece, and a
-// sync of the log waits behind them.
+// sync of the log waits behind them. It waits again when raft deletes the oldest snapshot in one piece.
 //
 // Without it writes of clients stall at the end of each large snapshot. No issue of hashicorp/raft is known. Delete this
-// file when raft's store syncs while it writes.
+// file when raft's store does both in steps.
 
 // syncEvery is how many bytes of a snapshot are written between two syncs.
 const syncEvery = 1 << 20
@@ -20,7 +20,8 @@ const syncEvery = 1 << 20
 // syncingStore is a snapshot store whose files are synced while they grow.
 type syncingStore struct {
 	raft.SnapshotStore
-	dir string // the data folder
+	dir     string // the data folder
+	deletes *backgroundDelete
 }
 
 // Create implements raft.SnapshotStore.
@@ -31,11 +32,12 @@ func (s syncingStore) Create(
 	if err != nil {
 		return nil, err
 	}
-	return &syncingSink{SnapshotSink: sink, name: filepath.Join(s.dir, snapshotDir, sink.ID()+".tmp", "state.bin")}, nil
+	return &syncingSink{SnapshotSink: sink, store: s, name: filepath.Join(s.dir, snapshotDir, sink.ID()+".tmp", "state.bin")}, nil
 }
 
 type syncingSink struct {
 	raft.SnapshotSink
+	store    syncingStore
 	name     string // of the file that raft writes
 	unsynced int    // bytes
 }
@@ -52,4 +54,30 @@ func (s *syncingSink) Write(p []byte) (int, error) {
 	}
 	s.unsynced = 0
 	return n, errors.Join(file.Sync(), file.Close())
+}
+
+// Close implements io.Closer. Raft deletes old snapshots here. Their space is freed in the background, and Store.Close waits
+// for that.
+func (s *syncingSink) Close() error {
+	dir := filepath.Join(s.store.dir, snapshotDir)
+	var held []*os.File
+	old, _ := s.store.List() // raft logs the error
+	for _, meta := range old {
+		if file := holdLarge(filepath.Join(dir, meta.ID, "state.bin")); file != nil {
+			held = append(held, file)
+		}
+	}
+	err := s.SnapshotSink.Close()
+	for _, file := range held {
+		s.store.deletes.running.Go(func() {
+			s.store.deletes.oneFile.Lock()
+			defer s.store.deletes.oneFile.Unlock()
+			if SyncDir(dir) == nil {
+				release(file)
+			} else {
+				_ = file.Close() // nothing was written
+			}
+		})
+	}
+	return err
 }
