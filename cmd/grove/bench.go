@@ -49,6 +49,7 @@ func (c *console) measureCommand() *cobra.Command {
 	flags.IntVar(&config.Size, "size", 100, "bytes of data in a node")
 	flags.IntVar(&config.Keys, "keys", 1000, "nodes to read and write")
 	flags.IntVar(&config.Writes, "writes", 10, "percentage of writes in the load mixed")
+	flags.BoolVar(&config.Lockstep, "lockstep", false, "in the load watch, set the watches again only when all sessions have the event")
 	flags.DurationVar(&config.Duration, "duration", 10*time.Second, "time to measure")
 	flags.Int64Var(&config.Count, "count", 0, "end after this number of operations; 0: when the time is over")
 	return cmd

@@ -110,7 +110,8 @@ func ofOne(s sizes) []task {
 		steady(writesOfOne, "64 clients × 1", l("set", 64, 1), ""),
 		steady(writesOfOne, "64 clients × 16", l("set", 64, 16), "", goal{rate, 4, "zookeeper"}, goal{p99, 0.25, "zookeeper"}),
 		steady(writesOfOne, "1,024 clients × 1", l("set", 1024, 1), ""),
-		watched(s.watchers),
+		watched(s.watchers, true),
+		watched(s.watchers, false),
 	}
 }
 
@@ -132,8 +133,14 @@ func ofThree(s sizes) []task {
 	}
 }
 
-func watched(watchers int) task {
-	t := steady(sessionsOfOne, fmt.Sprintf("one event for %s watchers", digits(float64(watchers))), load{what: "watch", sessions: watchers, count: 5}, "",
+// watched measures how long an event takes. A watch of etcd stays. One of ZooKeeper's protocol must be set again: in
+// lockstep that happens after the measurement, and otherwise while the other watchers still wait for the event.
+func watched(watchers int, lockstep bool) task {
+	name := fmt.Sprintf("one event for %s watchers", digits(float64(watchers)))
+	if !lockstep {
+		name += " that read again at once"
+	}
+	t := steady(sessionsOfOne, name, load{what: "watch", sessions: watchers, count: 5, lockstep: lockstep}, "",
 		goal{p99, 0.4, "zookeeper"}, goal{p99, 0.9, "etcd"})
 	measure := t.measure
 	t.measure = func(ctx context.Context, c *cluster) (map[string]float64, error) {

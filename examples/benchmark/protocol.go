@@ -11,7 +11,8 @@ type load struct {
 	sessions int
 	depth    int // requests that each keeps unanswered
 	duration time.Duration
-	count    int // of writes that are watched, with watch, which has no duration
+	count    int  // of writes that are watched, with watch, which has no duration
+	lockstep bool // see watched
 }
 
 // measured is what came of it. Times are of one operation, from the request to its answer; with watch of one event, since

@@ -28,6 +28,9 @@ func (j jute) put(ctx context.Context, servers []string, l load) (measured, erro
 		fmt.Sprint("--sessions=", l.sessions), fmt.Sprint("--depth=", max(l.depth, 1))}
 	if l.what == "watch" {
 		args = append(args, fmt.Sprint("--count=", l.count), "--duration=1m")
+		if l.lockstep {
+			args = append(args, "--lockstep")
+		}
 	} else {
 		args = append(args, fmt.Sprint("--duration=", l.duration))
 	}

@@ -289,3 +289,11 @@ func TestReport(t *testing.T) {
 		t.Errorf("%s, %v", text, err)
 	}
 }
+
+// Three watchers wait for each other after every event. Each gets all of the ten writes.
+func TestWatchInLockstep(t *testing.T) {
+	config := Config{Servers: []string{server(t)}, Load: "watch", Lockstep: true, Sessions: 3, Depth: 1, Keys: 1, Duration: time.Minute, Count: 10}
+	if report, err := Run(t.Context(), config); err != nil || report.Operations != 30 || len(report.Errors) > 0 {
+		t.Errorf("report %+v, error %v; want 30 events", report, err)
+	}
+}

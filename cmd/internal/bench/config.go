@@ -21,6 +21,7 @@ type Config struct {
 	Size     int           // bytes of a value
 	Keys     int           // nodes that get, set and mixed use
 	Writes   int           // of a hundred operations of mixed
+	Lockstep bool          // the watchers of watch set their watches again only when all have the event
 	Duration time.Duration // how long, unless Count comes first
 	Count    int64         // how many operations; 0 for no bound
 }

@@ -16,14 +16,16 @@ type fanOut struct {
 	watched string
 	written atomic.Int64 // when, nanoseconds since start
 	start   time.Time
-	armed   chan bool // from each watcher once a round: it has its watch, or it has ended; room for one of each
+	armed   chan bool     // from each watcher: it has its watch, in lockstep its event, or it has ended; room for one of each
+	again   chan struct{} // in lockstep, to each watcher: all have the event. Closed at the end
 
 	counting sync.Mutex // guards the first worker's histogram
 }
 
 // fanOut has every worker watch what one session more writes.
 func (r *run) fanOut(ctx context.Context) {
-	f := &fanOut{run: r, watched: r.field.key(0), start: time.Now(), armed: make(chan bool, 2*len(r.workers))}
+	f := &fanOut{run: r, watched: r.field.key(0), start: time.Now(), armed: make(chan bool, 3*len(r.workers)),
+		again: make(chan struct{}, len(r.workers))}
 	writer, err := dial(ctx, r.workers[0].server, r.config.TLS)
 	if err != nil {
 		r.unwritten(err)
@@ -41,6 +43,7 @@ func (r *run) fanOut(ctx context.Context) {
 	}
 	err = f.write(writer)
 	r.over.Store(true)
+	close(f.again)
 	for _, w := range r.workers {
 		w.line.nc.Close() // they wait for events that nobody makes any more
 	}
@@ -61,11 +64,7 @@ func (r *run) unwritten(err error) {
 func (f *fanOut) write(l *line) error {
 	op := &sdk.Op{Kind: sdk.OpSetData, Path: f.watched, Data: f.run.field.value, Version: sdk.AnyVersion}
 	for watchers := len(f.run.workers); ; {
-		for waited := watchers; waited > 0; waited-- {
-			if !<-f.armed {
-				watchers--
-			}
-		}
+		watchers = f.await(watchers)
 		if watchers == 0 || !f.run.more() {
 			return nil
 		}
@@ -73,7 +72,23 @@ func (f *fanOut) write(l *line) error {
 		if _, err := l.do(op); err != nil {
 			return err
 		}
+		if f.run.config.Lockstep {
+			watchers = f.await(watchers)
+			for range watchers {
+				f.again <- struct{}{}
+			}
+		}
 	}
+}
+
+// await waits for a word from each watcher, and returns how many are left.
+func (f *fanOut) await(watchers int) (left int) {
+	for range watchers {
+		if <-f.armed {
+			left++
+		}
+	}
+	return left
 }
 
 // watch sets a watch and waits for its event, again and again. It returns the error that ends this: at the end of the run,
@@ -93,6 +108,10 @@ func (f *fanOut) watch(w *worker) error {
 			return err
 		}
 		f.count(time.Since(f.start) - time.Duration(f.written.Load()))
+		if f.run.config.Lockstep {
+			f.armed <- true
+			<-f.again
+		}
 	}
 }
 
