@@ -240,6 +240,7 @@ func listenAll(ctx context.Context, addresses Listen, log *slog.Logger) (*listen
 			continue
 		}
 		var config net.ListenConfig
+		config.SetMultipathTCP(false) // with Go's default, the kernel sets up MPTCP for every connection and drops it again
 		listener, err := config.Listen(ctx, "tcp", door.address)
 		if door.address == defaultHTTP && errors.Is(err, syscall.EADDRINUSE) {
 			log.Warn("the console and the HTTP API are off, because their port is in use: set listen.http to another address, or to off", "address", defaultHTTP)
