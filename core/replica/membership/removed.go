@@ -40,7 +40,7 @@ func (n *Node) askAboutSelf(waited bool) {
 		n.log.Debug("no leader answers whether this node is a member", "reply", reply.Text, "error", err)
 	case reply.Value == 0:
 		n.setNoLeaderReason(ErrRemoved)
-	case waited:
+	case waited && time.Since(n.raft.LastContact()) > leaderlessTime: // else this node is only busy, as with closing connections
 		n.setNoLeaderReason(fmt.Errorf("the leader cannot reach this node at %s, its address in the member list; this node's address is %s. "+
 			"Can the other nodes connect to it, with the same TLS setting?", reply.Text, n.Self.Addr))
 	}
