@@ -60,21 +60,6 @@ func (f *fsm) catchUp(wait bool) {
 func (f *fsm) applyEarly() {
 	f.halt.mu.Lock()
 	defer f.halt.mu.Unlock()
-	f.applyCommitted()
-}
-
-// applyNow is peer.Transport.ApplyNow.
-func (f *fsm) applyNow(index uint64) bool {
-	if !f.halt.mu.TryLock() {
-		return false
-	}
-	defer f.halt.mu.Unlock()
-	f.applyCommitted()
-	return f.halt.covered >= index
-}
-
-// applyCommitted applies the committed entries that this node has received. halt.mu is held.
-func (f *fsm) applyCommitted() {
 	defer f.early.seen.Store(f.early.received.Ready()) // of now, but only afterwards: until then reads wait for mu
 	if !f.early.follows || f.early.waits || f.halt.err() != nil || f.early.diskErr() != nil {
 		return

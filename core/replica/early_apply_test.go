@@ -211,22 +211,3 @@ func TestReadWaitsForTheCommitNotice(t *testing.T) {
 		}
 	})
 }
-
-// The goroutine that has read a commit notice applies the entry itself. It leaves the notice to raft when the node is busy,
-// and when the entry changes the members.
-func TestApplyNowSaysWhetherRaftNeedsTheNotice(t *testing.T) {
-	f, m, _ := follower()
-	commit := func(e *raft.Log) bool {
-		f.early.received.Note(peer.MarkNotice(&raft.AppendEntriesRequest{Term: 1, LeaderCommitIndex: e.Index, Entries: []*raft.Log{e}}))
-		return f.applyNow(e.Index)
-	}
-	f.ApplyBatch([]*raft.Log{entry(1, "a")})
-	f.halt.mu.Lock()
-	busy := commit(entry(2, "b"))
-	f.halt.mu.Unlock()
-	idle, members := commit(entry(3, "c")), commit(&raft.Log{Index: 4, Term: 1, Type: raft.LogConfiguration})
-	if busy || !idle || members {
-		t.Errorf("applied when busy: %v, when idle: %v, new members: %v", busy, idle, members)
-	}
-	expectRecords(t, m, "a", "b", "c")
-}

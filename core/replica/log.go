@@ -103,7 +103,6 @@ func (l *Log) open() (err error) {
 	l.transport.WrapAppend = l.cfg.wrapAppend
 	l.fsm = &fsm{machine: l.machine, logger: l.logger, transport: l.transport, size: newLogSize(l.cfg.SnapshotBytes), onSnapshot: l.cfg.OnSnapshot}
 	l.fsm.early = earlyApply{received: &l.transport.Received, diskErr: l.store.Err, caughtUp: make(chan struct{}, 1)}
-	l.transport.ApplyNow = l.fsm.applyNow
 	l.fsm.halt.changed = l.haltChanged
 	l.members = membership.New(membership.Config{
 		Self: self, Members: l.cfg.Members, Join: l.cfg.Join, Observer: l.cfg.Observer, GiveUp: l.cfg.GiveUp,

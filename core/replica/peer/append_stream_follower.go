@@ -32,10 +32,6 @@ func (p *Port) serveAppends(conn net.Conn) {
 	}
 }
 
-// maxAppliedAtOnce is how many bytes of entries the goroutine that has read a commit notice applies itself. Waking another
-// thread would take longer. It leaves more to another goroutine, and reads the next entries meanwhile.
-const maxAppliedAtOnce = 2 << 10
-
 // receive reads a leader's messages until the connection breaks or the transport is closed. A second goroutine gives them to
 // raft and writes the acks, so Received learns of entries and commits while raft writes to the disk.
 func (t *Transport) receive(conn net.Conn, header raft.AppendEntriesRequest) error {
@@ -57,14 +53,7 @@ func (t *Transport) receive(conn net.Conn, header raft.AppendEntriesRequest) err
 		if err != nil {
 			return err
 		}
-		ready, bytes := t.Received.note(req)
-		idle := len(req.Entries) == 0 && from.r.Buffered() == 0 && bytes <= maxAppliedAtOnce
-		if ready && idle && t.ApplyNow(req.LeaderCommitIndex) {
-			continue // raft learns of the commit from the next message
-		}
-		if ready {
-			signal(t.Received.Changed)
-		}
+		t.Received.Note(req)
 		toRaft.send(req)
 	}
 }

@@ -76,17 +76,10 @@ const (
 
 // Note takes what a message of a leader says. It does not wait.
 func (r *Received) Note(req *raft.AppendEntriesRequest) {
-	if ready, _ := r.note(req); ready {
-		signal(r.Changed)
-	}
-}
-
-// note is Note without the signal. It reports whether a committed entry is here, and the size of all entries.
-func (r *Received) note(req *raft.AppendEntriesRequest) (ready bool, bytes int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if req.Term < r.term {
-		return false, 0
+		return
 	}
 	if req.Term > r.term {
 		r.drop()
@@ -102,9 +95,8 @@ func (r *Received) note(req *raft.AppendEntriesRequest) (ready bool, bytes int) 
 	r.pending.Store(r.newest > r.commit)
 	if len(r.entries) > 0 && r.entries[0].Index <= r.commit {
 		r.ready.Store(min(r.commit, r.newest))
-		ready = true
+		signal(r.Changed)
 	}
-	return ready, r.bytes
 }
 
 // add keeps an entry that is new. The leader sends most entries twice: early, and then through raft.

@@ -38,10 +38,6 @@ type Transport struct {
 	Received Received
 	messages chan raft.RPC // for raft, see Consumer
 
-	// ApplyNow applies what Received has, unless the node is busy, and reports whether the node has applied everything up to
-	// the index. It is set before the port starts.
-	ApplyNow func(index uint64) bool
-
 	// WrapAppend may change what becomes of the entries that are sent early, for tests; nil: nothing.
 	WrapAppend func(to raft.ServerID, send Append) Append
 }
@@ -52,7 +48,6 @@ func NewTransport(p *Port, self, addr string) *Transport {
 		Stream: &raftStreams{p, addr}, MaxPool: 4, Timeout: rpcTimeout, Logger: p.logger.Named("transport"),
 	})}
 	t.Received.Changed = make(chan struct{}, 1)
-	t.ApplyNow = func(uint64) bool { return false }
 	t.messages = make(chan raft.RPC, maxMessages)
 	go t.passOn(p.ctx.Done())
 	t.ctx, t.cancel = context.WithCancel(p.ctx)
