@@ -61,9 +61,12 @@ func (s *syncingSink) Write(p []byte) (int, error) {
 func (s *syncingSink) Close() error {
 	dir := filepath.Join(s.store.dir, snapshotDir)
 	var held []*os.File
-	old, _ := s.store.List() // raft logs the error
-	for _, meta := range old {
-		if file := holdLarge(filepath.Join(dir, meta.ID, "state.bin")); file != nil {
+	old, _ := os.ReadDir(dir) // raft's List would warn about the snapshot that is being written
+	for _, folder := range old {
+		if filepath.Ext(folder.Name()) == ".tmp" {
+			continue
+		}
+		if file := holdLarge(filepath.Join(dir, folder.Name(), "state.bin")); file != nil {
 			held = append(held, file)
 		}
 	}
