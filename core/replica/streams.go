@@ -94,12 +94,12 @@ func (p *proposer) followers() []string {
 	return slices.Sorted(maps.Keys(p.streams))
 }
 
-// closeStreams closes the streams of nodes that are not members any more.
-func (p *proposer) closeStreams(isMember func(id string) bool) {
+// closeStreams closes the streams of nodes whose proposals the leader no longer accepts.
+func (p *proposer) closeStreams(mayForward func(id string) bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for id, s := range p.streams {
-		if !isMember(id) {
+		if !mayForward(id) {
 			s.Close()
 		}
 	}

@@ -82,7 +82,7 @@ func (s *Served) take(dst []sdk.Message) (int, error) {
 	return n, err
 }
 
-// takeTimed is take, and returns the slow writes among what was taken.
+// takeTimed is take, and returns the slow requests among what was taken.
 func (s *Served) takeTimed(dst []sdk.Message) (int, []*Slow, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

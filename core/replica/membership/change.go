@@ -283,13 +283,16 @@ func (n *Node) electNow(term uint64, successor cluster.Member) {
 	}
 }
 
-// notifyRemoved tells a removed member that its removal is committed; raft sends it nothing any more. The entry itself may
-// still be on its way to it, so the notice is repeated for a second. A member that does not answer gets no second notice.
+// notifyRemoved tells a removed member that its removal is committed; raft sends it nothing any more. For a second, the
+// leader sends it the entries that it lacks. A member that does not answer gets no second notice.
 func (n *Node) notifyRemoved(term uint64, m cluster.Member, index uint64) (knows bool) {
 	for range removalNotices {
-		taken, err := n.Transport.SendCommitted(term, m.Server(), index, nil)
-		if taken || err != nil || !peer.Sleep(n.ctx, removalTime/removalNotices) {
-			return taken && err == nil
+		taken, last, err := n.Transport.SendBehind(term, m.Server(), &raft.Log{Index: index, Term: term}, nil)
+		if taken || err != nil {
+			return err == nil
+		}
+		if !n.sendMissing(term, m, last) && !peer.Sleep(n.ctx, removalTime/removalNotices) {
+			return false
 		}
 	}
 	return false

@@ -58,6 +58,17 @@ func (n *Node) replicateToLeaving(term uint64, m cluster.Member, index uint64) {
 	}
 }
 
+// sendMissing sends a removed member one message with the committed entries behind its last one.
+func (n *Node) sendMissing(term uint64, m cluster.Member, last uint64) (taken bool) {
+	var before raft.Log
+	entries, err := n.committedAfter(last)
+	if err != nil || len(entries) == 0 || n.Store.GetLog(last, &before) != nil || n.raft.CurrentTerm() != term {
+		return false
+	}
+	taken, _, err = n.Transport.SendBehind(term, m.Server(), &before, entries)
+	return taken && err == nil
+}
+
 // committedAfter reads the entries of one message.
 func (n *Node) committedAfter(index uint64) (entries []*raft.Log, err error) {
 	last := min(n.raft.CommitIndex(), index+leavingEntries)

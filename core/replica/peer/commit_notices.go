@@ -57,24 +57,28 @@ func commitMessage(header raft.AppendEntriesRequest, index uint64) *raft.AppendE
 // wait for them. The member whose client waits for the entry, if any, is told last: the client may ask another one right
 // after its reply.
 func (t *Transport) AnnounceCommit(term, index uint64, last string) {
-	e := t.appends.Load()
-	if e == nil || e.term != term {
+	t.announced.Store(&position{index, term})
+	t.appends.Load().announce(position{index, term}, last)
+}
+
+func (e *earlyAppends) announce(entry position, last string) {
+	if e == nil || e.term != entry.term {
 		return
 	}
 	for _, f := range e.followers {
 		if string(f.id) != last {
-			f.announce(index)
+			f.announce(entry.index)
 		}
 	}
 	if f := e.follower(raft.ServerID(last)); f != nil {
-		f.announce(index)
+		f.announce(entry.index)
 	}
 }
 
 func (f *earlyFollower) announce(index uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.commit = index
+	f.commit = max(f.commit, index)
 	f.sendNotice()
 }
 

@@ -16,12 +16,12 @@ import (
 // 578). A client would wait for two disks, one after the other: one fdatasync longer. Delete this file and
 // early_append_pipeline.go when raft writes and sends at the same time.
 //
-// The early message is an ordinary AppendEntries message. That is safe (Ongaro's thesis, 10.2.1)
-// because it counts itself towards the majority only when its own write is durable. If the write fails, the leader stops,
-// and the entries on the followers are like the last entries of any leader that failed. Raft's own message with the same
-// entries, which follows, is not sent again: the pipeline answers it with the follower's reply to the early one. The reply
-// says that the follower's log equals the leader's up to there, which stays true for the whole term unless the follower
-// loses its data, and with it the connection.
+// The early message is an ordinary AppendEntries message. That is safe (Ongaro's thesis, 10.2.1) because the leader counts
+// itself towards the majority only when its own write is durable. If the write fails, the leader stops, and the entries on
+// the followers are like the last entries of any leader that failed. Raft's own message with the same entries, which
+// follows, is not sent again: the pipeline answers it with the follower's reply to the early one. The reply says that the
+// follower's log equals the leader's up to there, which stays true for the whole term unless the follower loses its data,
+// and with it the connection.
 //
 // Only a follower that has all earlier entries gets entries early. When an early message is refused or lost, raft gets that
 // as the reply to its own message and sends the missing entries its own way; afterwards early appends start again.
@@ -139,8 +139,8 @@ func (f *earlyFollower) offer(entries []*raft.Log) {
 	}
 }
 
-// replied takes the follower's reply to an early message, or its consent to one of raft's. After a refusal nothing is sent
-// early until raft has brought the follower up to the end of the log.
+// replied takes the follower's reply to an early message, or a successful reply to one of raft's messages. After a refusal
+// nothing is sent early until raft has brought the follower up to the end of the log.
 func (f *earlyFollower) replied(a ack) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

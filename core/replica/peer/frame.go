@@ -41,14 +41,14 @@ func appendHello(dst []byte, from string, term uint64) []byte {
 func readHello(conn net.Conn) (*FollowerStream, error) {
 	var head [9]byte
 	if _, err := io.ReadFull(conn, head[:]); err != nil {
-		return nil, fmt.Errorf("forwarding stream: hello: %w", err)
+		return nil, fmt.Errorf("hello of a stream: %w", err)
 	}
 	if head[0] != helloVersion {
 		return nil, fmt.Errorf("forwarding stream has version %d, which this release does not know", head[0])
 	}
 	from, err := readText(conn)
 	if err != nil {
-		return nil, fmt.Errorf("forwarding stream: hello: %w", err)
+		return nil, fmt.Errorf("hello of a stream: %w", err)
 	}
 	return &FollowerStream{From: from, Term: binary.BigEndian.Uint64(head[1:]), conn: conn}, nil
 }

@@ -28,6 +28,9 @@ func (t *Transport) Lead(term uint64, members []raft.Server) {
 		})
 	}
 	t.appends.Store(e)
+	if last := t.announced.Load(); last != nil { // its notice may have ended with the streams before
+		e.announce(*last, "")
+	}
 }
 
 // afterError is how long the leader waits before it connects to a member again. Raft's own messages continue meanwhile.
@@ -55,7 +58,8 @@ func (t *Transport) connect(ctx context.Context, to raft.Server, f *earlyFollowe
 }
 
 // takesStreams asks a member whether it knows append streams: an earlier release would log one as a stranger's connection.
-// The question is a commit notice that announces nothing.
+// The question is a commit notice that announces nothing. It names a term for the entry before, or raft would take it for a
+// heartbeat and answer it itself.
 func (t *Transport) takesStreams(term uint64, to raft.Server) (bool, error) {
 	var resp raft.AppendEntriesResponse
 	err := t.NetworkTransport.AppendEntries(to.ID, to.Address, MarkNotice(commitMessage(t.appendHeader(term), 0)), &resp)

@@ -153,6 +153,9 @@ type portConn struct {
 }
 
 func (p *Port) track(conn net.Conn) *portConn {
+	if _, isSocket := conn.(*net.TCPConn); isSocket {
+		conn = newPolledConn(conn)
+	}
 	c := &portConn{conn, p}
 	p.mu.Lock()
 	defer p.mu.Unlock()

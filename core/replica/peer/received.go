@@ -99,7 +99,7 @@ func (r *Received) Note(req *raft.AppendEntriesRequest) {
 	}
 }
 
-// add keeps an entry that is new. The leader sends most entries twice: early, and then through raft.
+// add keeps an entry that is new. The leader may send an entry twice: early, and then through raft.
 func (r *Received) add(entry *raft.Log) {
 	if n := len(r.entries); n > 0 {
 		switch last := r.entries[n-1].Index; {

@@ -88,7 +88,7 @@ func TestNothingIsPendingThatRaftHasPassedOn(t *testing.T) {
 
 // A member that was removed gets one message about it, and no more entries. So raft itself must answer: it may not have
 // written the entry yet.
-func TestRaftAnswersSendCommitted(t *testing.T) {
+func TestRaftAnswersNotifyCommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNetwork(t)
 		leader := NewTransport(n.start(t, "n1", nil, Handlers{}), "n1", simnet.Addr("n1"))
@@ -98,7 +98,7 @@ func TestRaftAnswersSendCommitted(t *testing.T) {
 			rpc := <-removed.Consumer()
 			rpc.Respond(&raft.AppendEntriesResponse{Term: 1}, nil)
 		}()
-		if taken, err := leader.SendCommitted(1, members("n2").Servers[0], 5, nil); taken || err != nil {
+		if taken, err := leader.NotifyCommit(1, members("n2").Servers[0], 5); taken || err != nil {
 			t.Errorf("taken %v, %v, and raft does not have the entry", taken, err)
 		}
 		for _, transport := range []*Transport{leader, removed} {

@@ -18,9 +18,9 @@ type ack struct {
 	term    uint64 // of the follower; 0 when the message or its reply was lost
 }
 
-// relay passes the early appends and commit notices of one leader to the raft of a follower, one message at a time. It joins
-// the messages that arrive meanwhile, so a follower with a slow disk writes many entries at once. The leader limits how many
-// entries can wait here (maxEarlyEntries).
+// relay passes the early appends and commit notices of one leader to the raft of a follower, one message at a time. It
+// joins the messages that arrive meanwhile, so a follower with a slow disk writes many entries at once. The leader sends no
+// more while many entries are unacknowledged (maxEarlyEntries).
 type relay struct {
 	filled chan struct{} // of capacity one: the queue has grown
 
