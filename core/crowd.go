@@ -14,7 +14,7 @@ import (
 // a time.
 
 const (
-	maxOpening  = 512 // sessions that wait for a leader or for the log; further ones wait for their turn
+	maxOpening  = 128 // sessions that wait for a leader or for the log; further ones wait for their turn
 	endTogether = 32  // sessions that are ended before their frontends get to close the connections
 )
 

@@ -23,7 +23,7 @@ func (l *stalledLog) Propose([]byte) error {
 	return nil
 }
 
-// Thousands of clients connect at once. The node proposes sessions for 512 of them, and for the next 512 when those have
+// Thousands of clients connect at once. The node proposes sessions for 128 of them, and for the next 128 when those have
 // their outcome. A client that gives up does not wait for its turn.
 func TestSessionsAreOpenedSomeAtATime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

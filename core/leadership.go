@@ -63,6 +63,7 @@ func (n machine) Follow(leader string, term uint64) {
 		if s.Info().ID != n.keptSession.Load() {
 			s.End(why)
 		}
+		n.noteLeaderless() // the log tells of the next leader only after this call, so returning clients wait from its end
 	})
 }
 

@@ -82,6 +82,7 @@ func (c *conn) serve(ctx context.Context, host sdk.Host) error {
 		letGo()
 	})
 	err = c.read(ctx, session)
+	c.server.paceClose()
 	c.out.startWriter()
 	c.readLast(ctx, err)
 	letGo()

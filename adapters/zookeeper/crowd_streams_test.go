@@ -27,7 +27,7 @@ type streams struct {
 
 // newStreams starts a goroutine that ends with the socket.
 func newStreams(socket net.Conn) *streams {
-	s := &streams{Conn: socket, accepted: make(chan net.Conn), ended: make(chan struct{}), open: map[uint32]*stream{}}
+	s := &streams{Conn: socket, accepted: make(chan net.Conn, 1<<18), ended: make(chan struct{}), open: map[uint32]*stream{}}
 	go func() {
 		for in := bufio.NewReader(socket); s.receive(in) == nil; {
 		}

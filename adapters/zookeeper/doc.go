@@ -12,7 +12,7 @@
 // replies to writes, and writes them. Both goroutines write through the connection's outlet. Its lock makes taking
 // messages from the session and writing them one step, so the socket has the order of the session.
 //
-// A connection without TLS starts its writer only when it is busy, when its client reads slowly, or when it ends. Until then
+// A connection starts its writer only when it is busy, when its client reads slowly, or when it ends. Until then
 // goroutines that all connections share do the writer's work (sharedwriters.go).
 //
 // If the session does not implement sdk.Poller, the writer alone receives messages, through Next.

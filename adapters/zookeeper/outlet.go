@@ -55,7 +55,7 @@ func (o *outlet) open(session sdk.Session, shared *sharedWriters, writer func())
 		o.wake = o.poller.Wake()
 	}
 	notifier, ok := session.(sdk.Notifier)
-	if !ok || o.atOnce == nil {
+	if !ok {
 		o.startWriter()
 		return
 	}

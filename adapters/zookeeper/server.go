@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper/sasl"
@@ -33,6 +34,8 @@ type Server struct {
 	users *sasl.Server
 
 	writers    sharedWriters
+	opening    atomic.Int64  // clients that wait for their sessions
+	closing    chan struct{} // see paceClose
 	complaints complaints
 	trouble    trouble
 	counting   counting
@@ -51,6 +54,7 @@ func New(cfg Config) *Server {
 	cfg = cfg.withDefaults()
 	return &Server{
 		cfg: cfg, log: cfg.Logger.With("room", "adapters/zookeeper"), words: allowed(&cfg), users: sasl.NewServer(cfg.Users),
+		closing: make(chan struct{}, closeTogether),
 	}
 }
 
@@ -116,7 +120,7 @@ func (s *Server) listen(ctx context.Context) (net.Listener, error) {
 // passes, and must not take the server down.
 func (s *Server) accept(ctx context.Context, listener net.Listener, serve func(net.Conn)) error {
 	wait := firstAcceptWait
-	for {
+	for accepted := 1; ; accepted++ {
 		socket, err := listener.Accept()
 		switch {
 		case ctx.Err() != nil:
@@ -133,6 +137,7 @@ func (s *Server) accept(ctx context.Context, listener net.Listener, serve func(n
 		default:
 			wait = firstAcceptWait
 			serve(socket)
+			s.paceAccept(ctx, accepted)
 		}
 	}
 }

@@ -1,9 +1,12 @@
 package zookeeper
 
 import (
+	"cmp"
 	"context"
 	"runtime"
 	"sync"
+
+	"github.com/grove-coordination/grove/sdk"
 )
 
 // Most connections have little to write, and their sockets take it at once. A few goroutines of the server write for all of
@@ -48,12 +51,19 @@ func (w *sharedWriters) add(o *outlet) {
 func (w *sharedWriters) run() {
 	var outlets [16]*outlet
 	for n := w.take(outlets[:]); n > 0; n = w.take(outlets[:]) {
+		started := 0
 		for _, o := range outlets[:n] {
-			if !o.writeNow() {
-				o.startWriter()
+			if o.atOnce != nil && o.mu.TryLock() {
+				o.writeShared()
+			} else {
+				started++
+				go o.writeLater()
 			}
 		}
 		clear(outlets[:n])
+		if started > len(outlets)/2 {
+			runtime.Gosched() // or thousands of goroutines would be ready to run, and raft's would wait behind them
+		}
 	}
 }
 
@@ -75,26 +85,51 @@ func (w *sharedWriters) take(dst []*outlet) int {
 	return n
 }
 
-// writeNow is writeReplies for a shared writer. It is false when the connection needs its own writer: the outlet is in use,
-// the session has many messages or has ended, or the socket has not taken everything.
-func (o *outlet) writeNow() bool {
-	if !o.mu.TryLock() {
-		return false
-	}
+// writeLater is writeShared for an outlet that is in use, or on which every write may wait, as with TLS. Only one such
+// goroutine waits for the lock, because the session's token is not taken yet. It ends after the write that it waits for,
+// which has a time limit.
+func (o *outlet) writeLater() {
+	o.mu.Lock()
+	o.writeShared()
+}
+
+// writeShared is writeReplies for a shared writer. The caller has locked mu, and writeShared unlocks it. It starts the
+// connection's own writer when the session has much to say or has ended, or the socket does not take everything.
+func (o *outlet) writeShared() {
 	if o.hasWriter.Load() || o.ended != nil || o.closed.Load() || !o.takeToken() {
+		o.startWriter()
 		o.mu.Unlock()
-		return false
+		return
 	}
 	b := batches.Get().(*batch)
 	n := o.poller.Poll(b.messages[:])
-	o.ended = o.write(b, n, func(*batch) error { return nil })
-	if rest := o.sendNow(b.out); len(rest) > 0 {
-		go o.finish(b, rest)
-		return false
+	if n == len(b.messages) || large(b.messages[:n]) {
+		go o.finish(b, func() error { return cmp.Or(o.write(b, n, o.flush), o.flush(b)) })
+		return
 	}
-	defer o.mu.Unlock()
-	defer b.release()
-	return o.ended == nil && n < len(b.messages)
+	last := o.write(b, n, func(*batch) error { return nil })
+	if o.atOnce == nil { // this goroutine is that of writeLater, which may wait
+		last = cmp.Or(o.flush(b), last)
+	} else if rest := o.sendNow(b.out); len(rest) > 0 {
+		go o.finish(b, func() error { return cmp.Or(o.send(rest), last) })
+		return
+	}
+	if o.ended = last; last != nil {
+		o.startWriter()
+	}
+	b.release()
+	o.mu.Unlock()
+}
+
+// large reports whether messages probably fill a batch.
+func large(messages []sdk.Message) bool {
+	const name, result = 32, 1 << 10 // estimated bytes
+	bytes := 0
+	for i := range messages {
+		r := &messages[i].Result
+		bytes += len(r.Data) + name*len(r.Children) + result*len(r.Multi)
+	}
+	return bytes > fullBatch
 }
 
 // takeToken empties the session's channel, so that its next message queues the outlet again. It is false when the session
@@ -108,12 +143,11 @@ func (o *outlet) takeToken() (open bool) {
 	}
 }
 
-// finish sends the rest of a batch. It takes over the lock from writeNow, so nothing overtakes the rest, and the
-// connection's writer, which needs the lock, ends after it.
-func (o *outlet) finish(b *batch, rest []byte) {
+// finish sends the rest of a batch, and starts the connection's own writer. It takes over the lock from writeShared, so
+// nothing overtakes the rest.
+func (o *outlet) finish(b *batch, rest func() error) {
 	defer o.mu.Unlock()
 	defer b.release()
-	if err := o.send(rest); err != nil {
-		o.ended = err
-	}
+	o.ended = rest()
+	o.startWriter()
 }

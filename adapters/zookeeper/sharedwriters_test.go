@@ -5,6 +5,7 @@ package zookeeper_test
 import (
 	"bytes"
 	"runtime"
+	"strings"
 	"testing"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
@@ -65,4 +66,21 @@ func frames(ops ...sdk.Op) (b []byte) {
 		b, _ = wire.AppendRequest(b, int32(i+1), &ops[i]) // fails only for unknown kinds
 	}
 	return b
+}
+
+// A client reads none of its events, until its socket is full and takes only a part of one. Then it gets all of them whole.
+func TestEventsSurviveAFullSocket(t *testing.T) {
+	const writes = 200
+	address := serving(t, core.Config{}, zookeeper.Config{})
+	writer, watcher := connected(t, address), connected(t, address)
+	path := writer.create("/"+strings.Repeat("p", 50_000), 0)
+	watcher.must(sdk.OK, sdk.Op{Kind: sdk.OpAddWatch, Type: sdk.WatchRecursive, Path: path})
+	for range writes {
+		writer.set(path, "")
+	}
+	for i := range writes {
+		if watcher.hear() != path {
+			t.Fatalf("event %d has another path", i)
+		}
+	}
 }
