@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 )
 
-// What the server allocates in a second tells how busy it is.
+// The bytes that the server allocates in a second tell how busy it is.
 const (
 	busyBytes  = 16 << 20
 	quietBytes = 4 << 20

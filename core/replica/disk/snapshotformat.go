@@ -40,7 +40,7 @@ func DecompressSnapshot(r io.Reader) (io.ReadCloser, error) {
 	if version := head[len(snapshotMagic)]; version != snapshotVersion {
 		return nil, fmt.Errorf("%w: version %d", errSnapshotFormat, version)
 	}
-	// Goroutines of zstd decompress a file ahead of the caller, who builds the tree. Close ends them and waits for their last
+	// Goroutines of zstd decompress a file ahead of the caller, which builds the tree. Close ends them and waits for their last
 	// read, so they do not read from a connection.
 	blocks := 1
 	if openedFile(r) != nil {
