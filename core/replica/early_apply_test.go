@@ -212,25 +212,22 @@ func TestReadWaitsForTheCommitNotice(t *testing.T) {
 	})
 }
 
-// n3 is removed while its slow disk still writes an earlier entry, and the leader ends the stream to it. The leader resends
-// the entries that waited, so n3 learns of its removal.
-func TestRemovedNodeWithASlowDiskLearnsOfIt(t *testing.T) {
-	inBubble(t, 3, func(c *Config) { c.Disk = disktest.New() }, func(t *testing.T, c *testNodes) {
+// n3 is removed while its slow disk lags 300 entries behind. Raft sends it one last message, which has 64. The leader sends
+// the rest itself, so n3 learns of its removal.
+func TestRemovedNodeThatLagsLearnsOfIt(t *testing.T) {
+	inBubble(t, 3, func(c *Config) { c.Disk, c.SegmentSize, c.SnapshotThreshold = disktest.New(), 1<<20, 1000 }, func(t *testing.T, c *testNodes) {
 		leader, n3 := c.nodes[0], c.nodes[2]
 		c.makeLeader(leader)
-		for range 2 {
-			leader.propose(t, "before")
-			c.settle()
-		}
-		n3.cfg.Disk.(*disktest.Disk).Slow(200 * time.Millisecond)
-		for range 5 {
+		c.settle()
+		n3.cfg.Disk.(*disktest.Disk).Slow(400 * time.Millisecond)
+		for range 300 {
 			leader.propose(t, "meanwhile")
 			pass(time.Millisecond)
 		}
 		if _, err := leader.log.Remove(soon(t), "n3", 0); err != nil {
 			t.Fatal(err)
 		}
-		pass(2 * time.Second)
+		pass(5 * time.Second)
 		if lists := n3.lists(); strings.Contains(lists[len(lists)-1], "n3") {
 			t.Errorf("n3 has the member lists %q", lists)
 		}
