@@ -128,8 +128,11 @@ func TestLeaderGivesUpAStreamWithoutAcks(t *testing.T) {
 			s.send(commitMessage(raft.AppendEntriesRequest{Term: 1}, 6+i))
 			synctest.Wait()
 		}
-		if waited := time.Since(start); waited != 0 || len(s.queue) > 100*messageHead {
-			t.Errorf("the leader waited %v and keeps %d bytes", waited, len(s.queue))
+		s.mu.Lock()
+		queued := len(s.queue)
+		s.mu.Unlock()
+		if waited := time.Since(start); waited != 0 || queued > 100*messageHead {
+			t.Errorf("the leader waited %v and keeps %d bytes", waited, queued)
 		}
 		if <-acks; since(start) != rpcTimeout {
 			t.Errorf("the stream ended after %v, want %v", since(start), rpcTimeout)
