@@ -125,6 +125,7 @@ func (c *conn) answerBatch(ctx context.Context, batch int, clock uint64, next se
 	if err := c.out.writeReplies(); err != nil {
 		return err
 	}
+	c.server.writers.help()
 	switch next {
 	case awaitReply:
 		return c.awaitLogin(ctx)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"runtime"
 	"sync"
+	"sync/atomic"
 
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -13,8 +14,15 @@ import (
 // them. That saves a stack for each connection, and an event for ten thousand clients does not wake ten thousand goroutines.
 // A shared writer never waits for a client: where it would have to, the connection starts a writer of its own and keeps it.
 
+const (
+	writeTogether = 16  // outlets in one turn of a writer
+	longQueue     = 256 // outlets in the queue above which readers help
+)
+
 // sharedWriters are these goroutines, and the outlets that have something to write.
 type sharedWriters struct {
+	long atomic.Bool // the queue had more than longQueue outlets after the last take
+
 	mu      sync.Mutex // guards all below
 	filled  sync.Cond  // the queue is not empty, or the writers are to end
 	queue   []*outlet
@@ -49,29 +57,43 @@ func (w *sharedWriters) add(o *outlet) {
 }
 
 func (w *sharedWriters) run() {
-	var outlets [16]*outlet
-	for n := w.take(outlets[:]); n > 0; n = w.take(outlets[:]) {
-		started := 0
-		for _, o := range outlets[:n] {
-			if o.atOnce != nil && o.mu.TryLock() {
-				o.writeShared()
-			} else {
-				started++
-				go o.writeLater()
-			}
-		}
-		clear(outlets[:n])
-		if started > len(outlets)/2 {
-			runtime.Gosched() // or thousands of goroutines would be ready to run, and raft's would wait behind them
-		}
+	var outlets [writeTogether]*outlet
+	for n := w.take(outlets[:], true); n > 0; n = w.take(outlets[:], true) {
+		writeAll(outlets[:n])
 	}
 }
 
-// take waits for outlets and moves the oldest to dst; none when the writer is to end.
-func (w *sharedWriters) take(dst []*outlet) int {
+// help has a reader do a writer's turn while the queue is long. Clients that read a node again after its event would
+// otherwise take the processors from the few writers, and delay the event for the other clients.
+func (w *sharedWriters) help() {
+	if w.long.Load() {
+		var outlets [writeTogether]*outlet
+		writeAll(outlets[:w.take(outlets[:], false)])
+	}
+}
+
+// writeAll writes what the sessions of the outlets have ready, and clears the list. It waits for no client.
+func writeAll(outlets []*outlet) {
+	started := 0
+	for _, o := range outlets {
+		if o.atOnce != nil && o.mu.TryLock() {
+			o.writeShared()
+		} else {
+			started++
+			go o.writeLater()
+		}
+	}
+	clear(outlets)
+	if started > writeTogether/2 {
+		runtime.Gosched() // or thousands of goroutines would be ready to run, and raft's would wait behind them
+	}
+}
+
+// take moves the oldest outlets to dst. With wait it returns none only when the writer is to end.
+func (w *sharedWriters) take(dst []*outlet, wait bool) int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for len(w.queue) == 0 && !w.stopped {
+	for wait && len(w.queue) == 0 && !w.stopped {
 		w.filled.Wait()
 	}
 	n := copy(dst, w.queue)
@@ -82,6 +104,7 @@ func (w *sharedWriters) take(dst []*outlet) int {
 		w.queue = w.queue[n:]
 		w.filled.Signal()
 	}
+	w.long.Store(len(w.queue) > longQueue)
 	return n
 }
 
