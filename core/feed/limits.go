@@ -18,7 +18,7 @@ type Limits struct {
 // Default is 64 MiB and one hour.
 func Default() Limits { return Limits{Bytes: 64 << 20, Age: time.Hour} }
 
-// What a transaction and a change cost beside their paths and data. At least what they take in memory, and fixed:
+// The bytes counted for a transaction and a change beside paths and data. They cover the memory used, and are fixed:
 // the numbers decide what is trimmed and must be the same on all nodes.
 const (
 	transactionCost = 64
