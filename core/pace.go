@@ -12,11 +12,16 @@ import (
 // milliseconds. One goroutine uses it.
 type pace struct {
 	sync.Locker
+	behind func() int64 // how many writes were applied since the work began
 	rested time.Time
 }
 
 // stint is how long work goes on before it rests, and how long it rests.
 const stint = time.Millisecond
+
+// farBehind is the number of writes after which the work rests no more. So many small writes make the next snapshot due,
+// and a restart would have to apply all of them again.
+const farBehind = 1 << 18
 
 // Lock implements tree.Locker.
 func (p *pace) Lock() {
@@ -25,7 +30,7 @@ func (p *pace) Lock() {
 }
 
 func (p *pace) rest() {
-	if time.Since(p.rested) >= stint {
+	if time.Since(p.rested) >= stint && p.behind() < farBehind {
 		time.Sleep(stint)
 		p.rested = time.Now()
 	}

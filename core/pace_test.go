@@ -13,8 +13,9 @@ import (
 func TestPaceRests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var state sync.RWMutex
+		writes := int64(farBehind - 1)
 		work := func(stretch time.Duration) time.Duration {
-			p, start := &pace{Locker: state.RLocker()}, time.Now()
+			p, start := &pace{Locker: state.RLocker(), behind: func() int64 { return writes }}, time.Now()
 			w := paced{io.Discard, p}
 			for range 1000 {
 				p.Lock()
@@ -33,6 +34,10 @@ func TestPaceRests(t *testing.T) {
 		}
 		if took := work(0); took != stint {
 			t.Errorf("no work took %v", took)
+		}
+		writes++
+		if took := work(stint / 2); took != 1000*stint/2 {
+			t.Errorf("half a second of work that is far behind the writes took %v", took)
 		}
 	})
 }

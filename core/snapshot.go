@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core/feed"
+	"github.com/grove-coordination/grove/core/internal/prefault"
 	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/core/roster"
 	"github.com/grove-coordination/grove/core/session"
@@ -89,7 +90,9 @@ func (n *Node) capture() (*image, error) {
 
 // WriteTo implements replica.Snapshot. It holds the state for one short stretch after the other, as a reader.
 func (i *image) WriteTo(w io.Writer) (int64, error) {
-	pace := &pace{Locker: i.node.mu.RLocker()}
+	writes := &i.node.counts.writes
+	before := writes.Load()
+	pace := &pace{Locker: i.node.mu.RLocker(), behind: func() int64 { return writes.Load() - before }}
 	out := &summed{to: paced{w, pace}}
 	_, err := out.Write(i.head)
 	err = errors.Join(err, i.tree.Save(out, pace))
@@ -140,7 +143,7 @@ func (n machine) Restore(r io.Reader) error {
 // readSnapshot reads a state as it comes: the bytes are never there all at once. What it has made of damaged ones is
 // dropped in the end, when the checksum does not match.
 func readSnapshot(from io.Reader, limits feed.Limits) (*state, error) {
-	in := &summing{from: bufio.NewReaderSize(from, 1<<20)}
+	in := &summing{from: bufio.NewReader(from)} // the large chunks of the tree bypass a small buffer
 	s, err := readHead(in)
 	if err != nil {
 		return nil, err
@@ -209,7 +212,7 @@ func (s *summing) end() error {
 }
 
 func (s *state) load(r io.Reader, limits feed.Limits) (err error) {
-	if s.tree, err = tree.Load(r); err != nil {
+	if s.tree, err = tree.LoadWith(r, prefault.New().Allocate); err != nil {
 		return err
 	}
 	if s.sessions, err = session.LoadTable(r); err != nil {

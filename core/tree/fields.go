@@ -8,30 +8,51 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
+// nodeNumbers is how many numbers follow the ACL of a node.
+const nodeNumbers = 10
+
 // entry reads one node as encoder.node writes it.
-func (d *decoder) entry() (r entry) {
-	d.name = d.append(d.name[:0], d.uvarint())
-	r.name = lent(d.name)
-	r.children = d.uvarint()
-	r.data = d.data()
-	r.acl = d.acl()
-	for _, v := range [...]*int64{&r.czxid, &r.mzxid, &r.pzxid, &r.ctime, &r.mtime, &r.session, &r.creations} {
-		*v = d.varint()
+func (d *decoder) entry(r *entry) {
+	if !d.headInPlace(r) {
+		d.name = d.append(d.name[:0], d.uvarint())
+		r.name = lent(d.name)
+		r.children = d.uvarint()
+		r.data = d.data()
+		r.acl = d.acl()
 	}
-	r.version, r.aversion = d.int32(), d.int32()
-	r.lease = d.lease()
+	var v [nodeNumbers]uint64
+	if d.version < 2 {
+		d.uvarints(v[:nodeNumbers-1]) // no lease
+	} else {
+		d.uvarints(v[:])
+	}
+	r.czxid, r.mzxid, r.pzxid, r.ctime, r.mtime = signed(v[0]), signed(v[1]), signed(v[2]), signed(v[3]), signed(v[4])
+	r.session, r.creations, r.version, r.aversion = signed(v[5]), signed(v[6]), d.int32(v[7]), d.int32(v[8])
+	r.lease = int64(v[9])
 	if r.creations < 0 {
 		d.fail("node %q has the negative counter %d", r.name, r.creations)
 	}
-	return r
 }
 
-// lease reads what it is in the snapshot: 0 for none, 1 for a container, else time to live + 1.
-func (d *decoder) lease() int64 {
-	if d.version < 2 {
-		return 0
+// headInPlace reads the most common node up to its ACL, without copying: a leaf with a short name, data and a known ACL,
+// which ends in this chunk. Of any other node it reads nothing, and returns false.
+func (d *decoder) headInPlace(r *entry) bool {
+	const shortName, numbers = 0x80, nodeNumbers * binary.MaxVarintLen64
+	b := d.left
+	if len(b) <= shortName || b[0] >= shortName || b[1+b[0]] != 0 {
+		return false
 	}
-	return int64(d.uvarint())
+	name, b := b[1:1+b[0]], b[2+b[0]:]
+	size, n := binary.Uvarint(b) // of the data, plus one
+	if n <= 0 || size == 0 || size > maxChunk || n+int(size)+numbers >= len(b) {
+		return false
+	}
+	end := n + int(size) - 1
+	if acl := int(b[end]); acl == 0 || acl >= 0x80 || acl > len(d.lists) {
+		return false
+	}
+	r.name, r.children, r.data, r.acl, d.left = lent(name), 0, b[n:end], d.lists[b[end]-1], b[end+1:]
+	return true
 }
 
 // acl reads the number of a list, or a new list.
@@ -54,7 +75,7 @@ func (d *decoder) acl() number {
 func (d *decoder) entries() []sdk.ACL {
 	var entries []sdk.ACL
 	for n := d.uvarint(); n > 0 && d.err == nil; n-- {
-		perms := sdk.Perm(d.int32())
+		perms := sdk.Perm(d.int32(d.uvarint()))
 		entries = append(entries, sdk.ACL{Perms: perms, Identity: sdk.Identity{Scheme: d.string(), ID: d.string()}})
 	}
 	if len(entries) == 0 {
@@ -63,21 +84,33 @@ func (d *decoder) entries() []sdk.ACL {
 	return entries
 }
 
-func (d *decoder) uvarint() uint64 {
-	if b := d.left; len(b) > 8 { // zxids and times have six to eight bytes, which are decoded together
-		if b[0] < 0x80 {
-			d.left = b[1:]
-			return uint64(b[0])
+// uvarints reads a number for each place of dst.
+func (d *decoder) uvarints(dst []uint64) {
+	b, at := d.left, 0
+	for i := range dst {
+		if at+8 <= len(b) {
+			v := binary.LittleEndian.Uint64(b[at:])
+			if v&0x80 == 0 {
+				dst[i], at = v&0x7f, at+1
+				continue
+			}
+			if ends := ^v & 0x8080808080808080; ends != 0 { // zxids and times have six to eight bytes, which are decoded together
+				at += bits.TrailingZeros64(ends)/8 + 1
+				v &= ends ^ (ends - 1)
+				v = v&0x007f007f007f007f | v&0x7f007f007f007f00>>1
+				v = v&0x00003fff00003fff | v&0x3fff00003fff0000>>2
+				dst[i] = v&0x000000000fffffff | v&0x0fffffff00000000>>4
+				continue
+			}
 		}
-		v := binary.LittleEndian.Uint64(b)
-		if ends := ^v & 0x8080808080808080; ends != 0 {
-			d.left = b[bits.TrailingZeros64(ends)/8+1:]
-			v &= ends ^ (ends - 1)
-			v = v&0x007f007f007f007f | v&0x7f007f007f007f00>>1
-			v = v&0x00003fff00003fff | v&0x3fff00003fff0000>>2
-			return v&0x000000000fffffff | v&0x0fffffff00000000>>4
-		}
+		d.left = b[at:]
+		dst[i] = d.uvarint()
+		b, at = d.left, 0
 	}
+	d.left = b[at:]
+}
+
+func (d *decoder) uvarint() uint64 {
 	if v, n := binary.Uvarint(d.left); n > 0 {
 		d.left = d.left[n:]
 		return v
@@ -89,13 +122,12 @@ func (d *decoder) uvarint() uint64 {
 	return v
 }
 
-func (d *decoder) varint() int64 {
-	u := d.uvarint()
-	return int64(u>>1) ^ -int64(u&1)
-}
+// signed is the varint that was read as an uvarint.
+func signed(u uint64) int64 { return int64(u>>1) ^ -int64(u&1) }
 
-func (d *decoder) int32() int32 {
-	v := d.varint()
+// int32 is signed for a number that must fit into 32 bits.
+func (d *decoder) int32(u uint64) int32 {
+	v := signed(u)
 	if v != int64(int32(v)) {
 		d.fail("the number %d has more than 32 bits", v)
 	}

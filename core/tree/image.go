@@ -30,6 +30,9 @@ func (t *Tree) Capture() *Image {
 	return i
 }
 
+// Captured reports whether the tree has an image that is not released.
+func (t *Tree) Captured() bool { return t.layers.oldest != nil }
+
 // still is an image for as long as nobody writes.
 func (t *Tree) still() *Image { return &Image{tree: t, count: t.count, ahead: encodeAhead} }
 

@@ -10,7 +10,7 @@ type index struct {
 	seed     maphash.Seed
 	segments []*segment // by the highest bits of the hash; a shallow segment stands here several times
 	depth    uint8      // bits that choose a segment
-	later    []slot     // entries that settle is to add; nil when they are added at once
+	later    *backlog   // entries that settle is to add; nil when they are added at once
 }
 
 // segment is an open table: an entry stands at the place its hash gives it, or as soon as possible after it.
@@ -56,7 +56,7 @@ func (x *index) find(hash uint32, is func(number) bool) number {
 // add enters a node that is not there yet.
 func (x *index) add(hash uint32, n number) {
 	if x.later != nil {
-		x.later = append(x.later, slot{hash, n})
+		x.later.add(slot{hash, n})
 		return
 	}
 	s := x.segment(hash)
@@ -99,44 +99,6 @@ func (x *index) split(s *segment, hash uint32) {
 	for i := range span {
 		x.segments[first+i], x.segments[first+span+i] = low, high
 	}
-}
-
-// hold keeps entries back, where nothing is found, until settle adds all of them: that goes segment by segment, and takes a
-// fraction of the time that a million entries take which come in no order.
-func (x *index) hold() { x.later = []slot{} }
-
-// settle adds what was held back to an index that was empty then.
-func (x *index) settle() {
-	later := x.later
-	x.later = nil
-	for len(later) > segmentRoom*5/6<<x.depth && x.depth < maxDepth {
-		x.depth++
-	}
-	x.segments = make([]*segment, 1<<x.depth)
-	for i := range x.segments {
-		x.segments[i] = &segment{depth: x.depth}
-	}
-	for _, e := range x.grouped(later) {
-		x.add(e.hash, e.node)
-	}
-}
-
-// grouped is a copy of the entries with those of one segment together.
-func (x *index) grouped(entries []slot) []slot {
-	starts := make([]int, len(x.segments)+1)
-	for _, e := range entries {
-		starts[uint64(e.hash)<<x.depth>>32+1]++
-	}
-	for i := range x.segments {
-		starts[i+1] += starts[i]
-	}
-	grouped := make([]slot, len(entries))
-	for _, e := range entries {
-		at := &starts[uint64(e.hash)<<x.depth>>32]
-		grouped[*at] = e
-		*at++
-	}
-	return grouped
 }
 
 // maxDepth is enough for a thousand million nodes: only hashes that do not spread go beyond.

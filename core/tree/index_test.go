@@ -74,7 +74,7 @@ func checkSegments(t *testing.T, x *index, want int) {
 func TestSettledIndexIsAsGood(t *testing.T) {
 	for _, count := range []int{0, 1, segmentRoom, segmentRoom + 1, 20_000} {
 		r, x, hashes := rand.New(rand.NewPCG(3, 3)), newIndex(), []uint32{0}
-		x.hold()
+		x.hold(nil)
 		for n := range count {
 			hashes = append(hashes, randomHash(r))
 			x.add(hashes[n+1], number(n+1))

@@ -10,13 +10,17 @@ import (
 
 // Load reads a tree that Save wrote, and nothing of r that comes after it. What is not such a tree is an error that wraps
 // ErrCorrupt; an error of r is wrapped as it is. It allocates in proportion to what it has read.
-func Load(r io.Reader) (*Tree, error) {
+func Load(r io.Reader) (*Tree, error) { return LoadWith(r, nil) }
+
+// LoadWith is Load, and takes most of the tree's memory from an allocator. The tree does not keep the allocator.
+func LoadWith(r io.Reader, memory Allocator) (*Tree, error) {
 	d := decoder{chunkReader: newChunkReader(r), tree: empty(), scratch: []byte{}}
 	if d.version = d.uvarint(); d.err == nil && (d.version < 1 || d.version > snapshotVersion) {
 		d.fail("version %d is not known", d.version)
 	}
 	nodes := d.uvarint()
-	d.tree.index.hold()
+	d.tree.nodes.memory, d.tree.records.memory = memory, memory
+	d.tree.index.hold(memory)
 	d.root()
 	for len(d.open) > 0 && d.err == nil {
 		d.child()
@@ -28,6 +32,7 @@ func Load(r io.Reader) (*Tree, error) {
 		return nil, err
 	}
 	d.tree.index.settle()
+	d.tree.nodes.memory, d.tree.records.memory = nil, nil
 	if d.reserved(); d.err != nil {
 		return nil, d.err
 	}
@@ -102,7 +107,8 @@ type entry struct {
 }
 
 func (d *decoder) root() {
-	r := d.entry()
+	var r entry
+	d.entry(&r)
 	if d.err == nil && (r.name != "" || r.session != 0 || r.lease != 0) {
 		d.fail("the root has the name %q, the session %#x and the TTL %d", r.name, r.session, r.lease)
 	}
@@ -116,7 +122,8 @@ func (d *decoder) root() {
 
 // child reads the next child of the innermost open node.
 func (d *decoder) child() {
-	r := d.entry()
+	var r entry
+	d.entry(&r)
 	above := &d.open[len(d.open)-1]
 	d.path = append(append(d.path[:above.path], '/'), r.name...)
 	d.check(above, &r)
@@ -158,7 +165,7 @@ func (d *decoder) make(parent number, r *entry) number {
 func (d *decoder) check(above *level, r *entry) {
 	switch {
 	case d.err != nil:
-	case strings.Contains(r.name, "/") || sdk.ValidatePath(lent(d.path[above.path:])) != nil:
+	case !plainName(r.name) && (strings.Contains(r.name, "/") || sdk.ValidatePath(lent(d.path[above.path:])) != nil):
 		d.fail("the name %q in the path %q is not valid", r.name, d.path)
 	case r.name <= lent(above.last):
 		d.fail("the node %q comes after %q", r.name, above.last)
@@ -171,6 +178,16 @@ func (d *decoder) check(above *level, r *entry) {
 	case r.lease == 1 && r.session != 0:
 		d.fail("the ephemeral node %q is a container", d.path)
 	}
+}
+
+// plainName is a quick test that most valid names pass, and no others.
+func plainName(name string) bool {
+	for i := range len(name) {
+		if c := name[i]; c < ' ' || c > '~' || c == '/' {
+			return false
+		}
+	}
+	return name != "" && name[0] != '.'
 }
 
 // maxPath bounds the path of a node: no op that fits the log has a longer one.

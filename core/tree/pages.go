@@ -14,6 +14,8 @@ type pages[T any] struct {
 	held []*[pageItems]T
 	next number   // the first that was never used
 	free []number // that are gone
+
+	memory Allocator // nil unless a tree is being loaded
 }
 
 // at is the item with that number.
@@ -30,7 +32,7 @@ func (p *pages[T]) put() number {
 		panic("tree: there are too many nodes")
 	}
 	if p.next%pageItems == 0 {
-		p.held = append(p.held, new([pageItems]T))
+		p.held = append(p.held, allocate[[pageItems]T](p.memory))
 		p.next = max(p.next, 1)
 	}
 	p.next++

@@ -20,6 +20,8 @@ type records struct {
 	free   []uint32 // numbers of blocks that are gone
 	fresh  uint32   // the block that writes append to
 	moved  uint32   // the block that moves append to: what was moved once will stay, and what is fresh is held by others too
+
+	memory Allocator // nil unless a tree is being loaded
 }
 
 // block is a piece of memory, and how much of it nobody has any more.
@@ -65,16 +67,17 @@ func (r *records) move(record []byte) address {
 // room finds or makes a block with room for so many bytes: the open one, or the next, or one of that size.
 func (r *records) room(open *uint32, size int) address {
 	if size > ownBlock {
-		return address{block: r.make(size)}
+		return address{block: r.keep(make([]byte, 0, size))}
 	}
 	if *open == 0 || len(r.blocks[*open].bytes)+size > blockSize {
-		*open = r.make(blockSize)
+		*open = r.keep(allocate[[blockSize]byte](r.memory)[:0])
 	}
 	return address{*open, uint32(len(r.blocks[*open].bytes))}
 }
 
-func (r *records) make(size int) uint32 {
-	b := block{bytes: make([]byte, 0, size)}
+// keep makes a block of empty memory, and returns its number.
+func (r *records) keep(memory []byte) uint32 {
+	b := block{bytes: memory}
 	if last := len(r.free) - 1; last >= 0 {
 		i := r.free[last]
 		r.free, r.blocks[i] = r.free[:last], b

@@ -46,7 +46,8 @@ func DecompressSnapshot(r io.Reader) (io.ReadCloser, error) {
 	if openedFile(r) != nil {
 		blocks = 8
 	}
-	z, err := zstd.NewReader(r, zstd.WithDecoderConcurrency(blocks), zstd.WithDecoderLowmem(blocks == 1), zstd.WithDecoderMaxWindow(maxWindow))
+	z, err := zstd.NewReader(r, zstd.WithDecoderConcurrency(blocks), zstd.WithDecoderLowmem(blocks == 1), zstd.WithDecoderMaxWindow(maxWindow),
+		zstd.IgnoreChecksum(blocks > 1)) // raft has checked the file
 	if err != nil {
 		return nil, err
 	}
