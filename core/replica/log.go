@@ -138,6 +138,7 @@ func (l *Log) open() (err error) {
 // another one. If wait is set, a follower that has received entries which are not committed waits for that, at most 10 ms.
 // The caller holds no lock that the machine needs.
 func (l *Log) CatchUp(wait bool) {
+	l.transport.NoteClient()
 	l.fsm.catchUp(wait && l.route.Load() != nil && l.proposer.Load() == nil)
 }
 

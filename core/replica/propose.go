@@ -56,6 +56,7 @@ func (l *Log) Propose(record []byte) error {
 	if r == nil {
 		return ErrNoLeader
 	}
+	l.transport.NoteClient()
 	return (*r).Propose(record)
 }
 

@@ -43,6 +43,7 @@ func (t *Transport) receive(conn net.Conn, header raft.AppendEntriesRequest) err
 	toRaft := newRelay()
 	passing.Go(func() {
 		toRaft.run(ctx, t.wrap(t.self, t.appendHere), func(a ack) {
+			a.idle = !t.hasClients.Swap(false)
 			if _, err := conn.Write(appendAck(make([]byte, 0, ackSize), a)); err != nil {
 				cancel()
 			}

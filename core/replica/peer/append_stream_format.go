@@ -21,10 +21,15 @@ import (
 //
 // The follower does not reply to notices, and may reply to several other messages at once:
 //
-//	ack       index and term of the last entry; the follower's term; 1 byte: 1 when the entries are on its disk, else 0
+//	ack       index and term of the last entry; the follower's term; 1 byte of flags: ackStored, ackIdle
 const (
 	messageHead = 3*8 + 4
 	ackSize     = 3*8 + 1
+)
+
+const (
+	ackStored = 1 // the entries are on the follower's disk
+	ackIdle   = 2 // see ack.idle
 )
 
 // maxStreamed is the length of the entries of one message at most. The leader leaves entries with more than
@@ -79,15 +84,19 @@ func readMessage(from *frameReader, header raft.AppendEntriesRequest) (*raft.App
 }
 
 func appendAck(dst []byte, a ack) []byte {
-	dst = appendNumbers(dst, a.end.index, a.end.term, a.term)
+	var flags byte
 	if a.success {
-		return append(dst, 1)
+		flags |= ackStored
 	}
-	return append(dst, 0)
+	if a.idle {
+		flags |= ackIdle
+	}
+	return append(appendNumbers(dst, a.end.index, a.end.term, a.term), flags)
 }
 
 func readAck(from io.Reader) (ack, error) {
 	b := make([]byte, ackSize)
 	_, err := io.ReadFull(from, b)
-	return ack{position{number(b, 0), number(b, 1)}, b[ackSize-1] == 1, number(b, 2)}, err
+	flags := b[ackSize-1]
+	return ack{position{number(b, 0), number(b, 1)}, flags&ackStored != 0, number(b, 2), flags&ackIdle != 0}, err
 }

@@ -72,10 +72,11 @@ func TestFollowerJoinsWhatArrivesWhileItWrites(t *testing.T) {
 		if got := follower.Received.Committed(5); len(got) != 1 || string(got[0].Data) != "abc" {
 			t.Errorf("the follower can apply %+v, want entry 6", got)
 		}
+		follower.NoteClient() // the next ack says so, and the one after it is that of an idle follower
 		written()
 		wantRead(t, conn, streamAck)
 		accept(t, follower.Consumer(), 6, 7, 8)()
-		wantRead(t, conn, string(appendAck(nil, ack{position{8, 1}, true, 1})))
+		wantRead(t, conn, zeros+"\x08"+zeros+"\x01"+zeros+"\x01"+"\x03")
 		_ = follower.Close()
 		wantClosed(t, conn, 0)
 	})
@@ -106,8 +107,12 @@ func TestBytesOfTheLeadersAppendStream(t *testing.T) {
 		s.send(earlyMessage(6, []byte("abc")))
 		wantRead(t, follower, streamAppend)
 		mustWrite(t, follower, streamAck)
-		if got, want := <-acks, (ack{position{6, 1}, true, 1}); got != want {
+		if got, want := <-acks, (ack{end: position{6, 1}, success: true, term: 1}); got != want {
 			t.Errorf("ack %+v, want %+v", got, want)
+		}
+		mustWrite(t, follower, streamAck[:ackSize-1]+"\x02")
+		if got := <-acks; got.success || !got.idle {
+			t.Errorf("ack %+v, want the refusal of an idle follower", got)
 		}
 		wait(time.Hour)
 		s.send(commitMessage(raft.AppendEntriesRequest{Term: 1}, 6))

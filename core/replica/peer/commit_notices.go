@@ -3,7 +3,7 @@ package peer
 import "github.com/hashicorp/raft"
 
 // Every entry of a leader with followers goes through this file: as soon as the entry is committed, the leader tells the
-// other members.
+// other members. deferred_notices.go has the exception.
 //
 // Raft alone tells followers that an entry is committed with the next entry that it sends, or after one to two commit
 // timeouts (hashicorp/raft, issue 28). A client of a follower would wait that long for each write. Delete this file when
@@ -67,23 +67,26 @@ func (e *earlyAppends) announce(entry position, last string) {
 	}
 	for _, f := range e.followers {
 		if string(f.id) != last {
-			f.announce(entry.index)
+			f.announce(entry.index, false)
 		}
 	}
 	if f := e.follower(raft.ServerID(last)); f != nil {
-		f.announce(entry.index)
+		f.announce(entry.index, true)
 	}
 }
 
-func (f *earlyFollower) announce(index uint64) {
+func (f *earlyFollower) announce(index uint64, clientWaits bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.commit = max(f.commit, index)
-	f.sendNotice()
+	if clientWaits || !f.deferNotice() {
+		f.sendNotice()
+	}
 }
 
 // sendNotice sends the newest commit, if there is a connection. The caller holds mu.
 func (f *earlyFollower) sendNotice() {
+	f.series.owed = false
 	if f.out != nil && f.commit > 0 {
 		f.out.send(MarkNotice(commitMessage(f.header, f.commit)))
 	}

@@ -59,6 +59,7 @@ type earlyFollower struct {
 	// commit is the index of the newest commit notice. Early appends name it, and not raft's newer commit index, by which this
 	// follower could answer its client before the others have got the notice.
 	commit uint64
+	series series
 }
 
 func newEarlyFollower(id raft.ServerID, header raft.AppendEntriesRequest) *earlyFollower {
@@ -111,6 +112,7 @@ func (f *earlyFollower) use(out sender) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.out, f.has, f.unacked = out, position{}, nil
+	f.series.length = 0
 	f.answerRaft(0)
 	f.sendNotice()
 }
@@ -135,6 +137,7 @@ func (f *earlyFollower) offer(entries []*raft.Log) {
 		req := f.header
 		req.PrevLogEntry, req.PrevLogTerm, req.Entries, req.LeaderCommitIndex = before.index, before.term, entries, f.commit
 		f.unacked = append(f.unacked, entries...)
+		f.series.sentEntry()
 		f.out.send(&req)
 	}
 }
@@ -144,6 +147,9 @@ func (f *earlyFollower) offer(entries []*raft.Log) {
 func (f *earlyFollower) replied(a ack) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	if !a.idle {
+		f.endSeries()
+	}
 	switch {
 	case a.end.index <= f.has.index: // another message has overtaken this one
 	case a.success:

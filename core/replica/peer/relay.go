@@ -16,6 +16,7 @@ type ack struct {
 	end     position
 	success bool
 	term    uint64 // of the follower; 0 when the message or its reply was lost
+	idle    bool   // no client of the follower has read or written since its last ack
 }
 
 // relay passes the early appends and commit notices of one leader to the raft of a follower, one message at a time. It
@@ -91,7 +92,7 @@ func (r *relay) run(ctx context.Context, pass Append, replied func(ack)) {
 			resp = raft.AppendEntriesResponse{}
 		}
 		if len(req.Entries) > 0 {
-			replied(ack{endOf(req.Entries), resp.Success, resp.Term})
+			replied(ack{end: endOf(req.Entries), success: resp.Success, term: resp.Term})
 		}
 	}
 }
