@@ -35,6 +35,7 @@ func (n machine) Apply(batch []replica.Entry) error {
 	defer n.mu.Unlock()
 	for _, e := range entries {
 		n.timeEntry(e.index, arrived)
+		n.activity.count(e.txns)
 		n.advance(e.time, e.steady)
 		for i := range e.txns {
 			n.enterTerm(e.term)

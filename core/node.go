@@ -85,6 +85,7 @@ type Node struct {
 	running         atomic.Pointer[running]   // the steady clock; nil at feature level 1
 	aheadNoted      atomic.Pointer[time.Time] // when the log had it last that a client has seen newer data; nil: never
 	counts          counts
+	activity        activity
 	stopwatch       *session.Stopwatch // nil: requests are not timed. The state guards what it says of entries
 	slowWrites      slowLog
 	slowReads       slowLog

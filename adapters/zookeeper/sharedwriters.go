@@ -19,6 +19,9 @@ const (
 	longQueue     = 256 // outlets in the queue above which readers help
 )
 
+// processors is their number at the start of the program, which may use fewer for a while.
+var processors = runtime.GOMAXPROCS(0)
+
 // sharedWriters are these goroutines, and the outlets that have something to write.
 type sharedWriters struct {
 	long atomic.Bool // the queue had more than longQueue outlets after the last take
@@ -38,7 +41,7 @@ func (w *sharedWriters) start(ctx context.Context, running *sync.WaitGroup) {
 		w.stopped = true
 		w.filled.Broadcast()
 	})
-	for range runtime.GOMAXPROCS(0) {
+	for range processors {
 		running.Go(w.run)
 	}
 }

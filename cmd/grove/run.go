@@ -108,6 +108,7 @@ func runServe(ctx context.Context, config Config, out, errs io.Writer) error {
 		return err
 	}
 	defer closing(log, "node", node)
+	go fitThreads(pacing, node.Activity, useOneThread)
 	if relay != nil {
 		relay.Start(node.Link, natsMayCluster(node))
 		defer closing(log, "relay of the NATS servers", relay) // before the node, which waits for its connections
