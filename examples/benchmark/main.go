@@ -17,9 +17,13 @@ import (
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	var err error
-	if len(os.Args) > 1 && os.Args[1] == rivalsCommand {
+	switch {
+	case len(os.Args) > 1 && os.Args[1] == rivalsCommand:
 		err = compete(ctx, os.Args[2:])
-	} else {
+	case len(os.Args) > 2 && os.Args[1] == floorName:
+		stop() // so that a signal ends it
+		err = serveFloor(os.Args[2], os.Args[3:])
+	default:
 		err = run(ctx, os.Args[1:], os.Stdout)
 	}
 	stop()
@@ -41,7 +45,7 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	grove := flags.String("grove", "grove", "the program, as a server and as a load generator")
 	etcd := flags.String("etcd", "etcd", "the program")
 	zookeeper := flags.String("zookeeper", "/usr/share/java/zookeeper.jar:/usr/share/java/slf4j-simple.jar", "the class path of the server")
-	systems := flags.String("systems", "grove,zookeeper,etcd", "what to measure")
+	systems := flags.String("systems", "grove,zookeeper,floor,etcd", "what to measure")
 	dir := flags.String("dir", "", "on the disk to be measured: the servers' data goes to a new folder there, removed at the end; default here")
 	short := flags.Bool("quick", false, "one short round of everything, with fewer nodes and sessions")
 	rounds := flags.Int("rounds", 0, "of each; default 3")
@@ -63,10 +67,12 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	}
 	b.sizes.take(sizes{rounds: *rounds, duration: *duration, nodes: *nodes})
 	for _, name := range strings.Split(*systems, ",") {
-		all := map[string]kind{"grove": groves(*grove), "zookeeper": zookeepers(*grove, *zookeeper, *curator), "etcd": etcds(*etcd)}
+		all := map[string]kind{
+			"grove": groves(*grove), "zookeeper": zookeepers(*grove, *zookeeper, *curator), "etcd": etcds(*etcd), floorName: floors(*grove),
+		}
 		k, ok := all[name]
 		if !ok {
-			return fmt.Errorf("%q is none of grove, zookeeper, etcd", name)
+			return fmt.Errorf("%q is none of grove, zookeeper, floor, etcd", name)
 		}
 		b.kinds = append(b.kinds, k)
 	}

@@ -70,6 +70,9 @@ func (b *bench) do(ctx context.Context, t task, clusters []*cluster) (*outcome, 
 	}
 	for round := range rounds {
 		for _, c := range clusters {
+			if c.name == floorName && !t.floor {
+				continue
+			}
 			numbers, err := t.measure(ctx, c)
 			if ctx.Err() != nil {
 				return o, ctx.Err()

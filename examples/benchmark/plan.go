@@ -36,8 +36,15 @@ type task struct {
 	table   string
 	name    string
 	once    bool // one round only, for it takes long
+	floor   bool // the floor is measured too
 	goals   []goal
 	measure func(ctx context.Context, c *cluster) (map[string]float64, error)
+}
+
+// withFloor has a task measured on the floor too, see floor.go.
+func withFloor(t task) task {
+	t.floor = true
+	return t
 }
 
 // title names a task outside of its table.
@@ -102,16 +109,16 @@ func ofOne(s sizes) []task {
 		return load{what: what, sessions: sessions, depth: depth, duration: s.duration}
 	}
 	return []task{
-		connect(s.sessions), // first, because it measures memory
+		withFloor(connect(s.sessions)), // first, because it measures memory
 		warmUp(s),
 		steady(readsOfOne, "8 sessions × 32 in flight", l("get", 8, 32), "", goal{rate, 10, "zookeeper"}),
-		steady(readsOfOne, "64 sessions × 1", l("get", 64, 1), ""),
-		besideDisk(steady(writesOfOne, "1 client × 1", l("set", 1, 1), "", goal{rate, 1.5, "zookeeper"})),
+		withFloor(steady(readsOfOne, "64 sessions × 1", l("get", 64, 1), "")),
+		withFloor(besideDisk(steady(writesOfOne, "1 client × 1", l("set", 1, 1), "", goal{rate, 1.5, "zookeeper"}))),
 		steady(writesOfOne, "64 clients × 1", l("set", 64, 1), ""),
 		steady(writesOfOne, "64 clients × 16", l("set", 64, 16), "", goal{rate, 4, "zookeeper"}, goal{p99, 0.25, "zookeeper"}),
 		steady(writesOfOne, "1,024 clients × 1", l("set", 1024, 1), ""),
-		watched(s.watchers, true),
-		watched(s.watchers, false),
+		withFloor(watched(s.watchers, true)),
+		withFloor(watched(s.watchers, false)),
 	}
 }
 
@@ -121,7 +128,7 @@ func ofThree(s sizes) []task {
 	}
 	return []task{
 		warmUp(s),
-		steady(writesOfThree, "1 client × 1, at the leader", l("set", 1, 1), "leader", goal{rate, 1.5, "zookeeper"}),
+		withFloor(steady(writesOfThree, "1 client × 1, at the leader", l("set", 1, 1), "leader", goal{rate, 1.5, "zookeeper"})),
 		steady(writesOfThree, "1 client × 1, at a follower", l("set", 1, 1), "follower", goal{rate, 1.5, "zookeeper"}),
 		steady(writesOfThree, "64 clients × 1", l("set", 64, 1), ""),
 		steady(writesOfThree, "64 clients × 1, at a follower", l("set", 64, 1), "follower"),

@@ -72,6 +72,17 @@ func (o *outcome) rows() string {
 	return text.String()
 }
 
+// floorRow is the line of an outcome in the table of the floor; "" if the floor was not measured.
+func (o *outcome) floorRow() string {
+	for _, metric := range []string{rate, p99} {
+		if numbers := o.numbers[floorName][metric]; len(numbers) > 0 {
+			return fmt.Sprintf("| %s | %s | %v | %v | %v |\n", o.task.title(), metric, spreadOf(numbers),
+				o.ratios(floorName, "zookeeper", metric), o.ratios("grove", floorName, metric))
+		}
+	}
+	return ""
+}
+
 // table is a section in Markdown; "" without rows.
 func table(heading, columns, rows string) string {
 	if rows == "" {
@@ -82,17 +93,19 @@ func table(heading, columns, rows string) string {
 
 // print writes the outcomes as the tables of the manual.
 func print(w io.Writer, outcomes []*outcome) error {
-	var text, goals strings.Builder
+	var text, goals, floor strings.Builder
 	for _, heading := range []string{readsOfOne, writesOfOne, writesOfThree, sessionsOfOne, locksOfThree, failOver, memory} {
 		var rows strings.Builder
 		for _, o := range outcomes {
 			if o.task.table == heading {
 				rows.WriteString(o.rows())
 				goals.WriteString(o.goalRows())
+				floor.WriteString(o.floorRow())
 			}
 		}
 		text.WriteString(table(heading, "load | measured | Grove | ZooKeeper | etcd | Grove : ZooKeeper | Grove : etcd", rows.String()))
 	}
+	text.WriteString(table("The floor", "load | measured | floor | floor : ZooKeeper | Grove : floor", floor.String()))
 	text.WriteString(table("Goals", "load | measured | goal | Grove | reached", goals.String()))
 	for _, o := range outcomes {
 		for _, kind := range slices.Sorted(maps.Keys(o.failures)) {

@@ -30,9 +30,12 @@ func nodes(s *server, n int) {
 			s.err = errors.New("no snapshot was seen during a gigabyte of writes")
 		}
 	}
+	began := time.Now()
 	s.step("write a snapshot", n, s.awaitSnapshot)
+	took := time.Since(began)
 	s.restart("kill -9, restart from the snapshot", n)
 	s.step("rest", n, rest)
+	s.diskAlone(took)
 }
 
 // fill has eight sessions create nodes of 100 bytes, a thousand below each parent.

@@ -127,7 +127,7 @@ func (c *session) probe(done <-chan struct{}, worst *time.Duration) error {
 		select {
 		case <-done:
 			return nil
-		case <-time.After(5 * time.Millisecond):
+		case <-time.After(probePause):
 		}
 	}
 }
