@@ -107,8 +107,11 @@ func (c *console) restoreSubtree(ctx context.Context, name string, until offline
 	if err != nil {
 		return c.damaged(name, err)
 	}
+	ctx, cancel := newPatience(ctx, c.timeout)
+	defer cancel()
 	return fail(c.withClient(ctx, func(k *client.Client) error {
-		plan, err := backup.PlanSubtree(ctx, k, state, flags.path, flags.remove)
+		defer hold(ctx)() // each read gets the time of --timeout. A write may have to wait for a compiler
+		plan, err := backup.PlanSubtree(ctx, nodeSource{k, c.timeout}, state, flags.path, flags.remove)
 		if err != nil {
 			return err
 		}

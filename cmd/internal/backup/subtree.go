@@ -43,9 +43,16 @@ type Plan struct {
 	Newer      []string `json:"newer,omitempty"`      // nodes that the backup does not have, and that stay
 }
 
+// Nodes reads the nodes of a running cluster, as a client.Client does.
+type Nodes interface {
+	Get(ctx context.Context, path string) ([]byte, sdk.Stat, error)
+	GetACL(ctx context.Context, path string) ([]sdk.ACL, sdk.Stat, error)
+	Children(ctx context.Context, path string) ([]string, sdk.Stat, error)
+}
+
 // PlanSubtree compares the nodes below a path with those of a backup. With remove, nodes that the backup does not have are
 // deleted.
-func PlanSubtree(ctx context.Context, k *client.Client, state *core.Detached, root string, remove bool) (*Plan, error) {
+func PlanSubtree(ctx context.Context, k Nodes, state *core.Detached, root string, remove bool) (*Plan, error) {
 	if err := sdk.ValidatePath(root); err != nil {
 		return nil, err
 	}
@@ -74,7 +81,7 @@ func PlanSubtree(ctx context.Context, k *client.Client, state *core.Detached, ro
 }
 
 // compare adds what changes a node into that of the backup.
-func (p *Plan) compare(ctx context.Context, k *client.Client, n *txn.ForeignNode, above bool) error {
+func (p *Plan) compare(ctx context.Context, k Nodes, n *txn.ForeignNode, above bool) error {
 	if n.Stat.EphemeralOwner != 0 && n.TTL == 0 && !n.Container {
 		p.Ephemerals = append(p.Ephemerals, n.Path)
 		return nil
@@ -107,7 +114,7 @@ func (p *Plan) compare(ctx context.Context, k *client.Client, n *txn.ForeignNode
 }
 
 // others finds the nodes that the backup does not have. Children are deleted before their parents.
-func (p *Plan) others(ctx context.Context, k *client.Client, path string, known map[string]bool, remove bool) error {
+func (p *Plan) others(ctx context.Context, k Nodes, path string, known map[string]bool, remove bool) error {
 	children, stat, err := k.Children(ctx, path)
 	if errors.Is(err, sdk.CodeNoNode) {
 		return nil
