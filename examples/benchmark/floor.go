@@ -16,7 +16,8 @@ import (
 // elections, and its answers are fixed. It appends writes and new sessions to a file, and calls fdatasync once for all that
 // have arrived together. The first server of three also sends them to the others, and waits for one of them.
 //
-// So its numbers show what the kernel, the disk and the load generator allow on this machine.
+// So its numbers show what the kernel, the disk and the load generator allow on this machine. With many clients it is
+// no strict bound, because a server can use several threads.
 
 // floorName is the name of its kind, and the command that makes this program the floor.
 const floorName = "floor"
@@ -25,8 +26,9 @@ func floors(grove string) kind {
 	return kind{name: floorName, speaks: jute{grove},
 		version: func() string { return "a server that makes only the necessary system calls" },
 		command: func(s *server, all []*server) (*exec.Cmd, error) {
-			args := []string{floorName, s.client}
+			args := []string{floorName, "follower", s.client}
 			if s == all[0] {
+				args[1] = "leader"
 				for _, other := range all[1:] {
 					args = append(args, other.client)
 				}
@@ -37,6 +39,7 @@ func floors(grove string) kind {
 }
 
 type floor struct {
+	role     string // for the answer to srvr
 	poller   int
 	clients  map[int]*floorClient // by descriptor
 	watchers []*floorClient
@@ -51,8 +54,8 @@ type floorClient struct {
 }
 
 // serveFloor serves clients at an address until the process is killed.
-func serveFloor(address string, followers []string) (err error) {
-	f := &floor{clients: make(map[int]*floorClient)}
+func serveFloor(role, address string, followers []string) (err error) {
+	f := &floor{role: role, clients: make(map[int]*floorClient)}
 	if f.log, err = openFloorLog(followers); err != nil {
 		return err
 	}
@@ -117,7 +120,7 @@ func (f *floor) accept(listener int) error {
 func (f *floor) read(c *floorClient, buffer []byte) {
 	n, _ := syscall.Read(c.socket, buffer)
 	if n > 0 && !c.greeted && string(buffer[:n]) == "srvr" {
-		_, _ = syscall.Write(c.socket, []byte("Mode: leader\n")) // the benchmark asks the first server first
+		_, _ = syscall.Write(c.socket, []byte("Mode: "+f.role+"\n"))
 		n = 0
 	}
 	if n <= 0 {

@@ -29,7 +29,7 @@ func openFloorLog(followers []string) (l *floorLog, err error) {
 		return nil, fmt.Errorf("make the log: %w", err)
 	}
 	l.poller, err = syscall.EpollCreate1(0)
-	err = errors.Join(err, syscall.Fallocate(l.file, 0, 0, 4*diskFile))
+	err = errors.Join(err, syscall.Fallocate(l.file, 0, 0, diskFile))
 	for _, address := range followers {
 		err = errors.Join(err, l.connect(address))
 	}
@@ -37,9 +37,13 @@ func openFloorLog(followers []string) (l *floorLog, err error) {
 }
 
 func (l *floorLog) connect(address string) error {
+	err := until(context.Background(), address+" answers", func(ctx context.Context) bool { return jute{}.read(ctx, address) == nil })
+	if err != nil {
+		return err
+	}
 	socket, at, err := floorSocket(address)
 	if err == nil {
-		err = until(context.Background(), address+" listens", func(context.Context) bool { return syscall.Connect(socket, at) == nil })
+		err = syscall.Connect(socket, at)
 	}
 	if err == nil {
 		_, err = syscall.Write(socket, wire.AppendConnectRequest(nil, new(wire.ConnectRequest)))

@@ -20,9 +20,9 @@ func main() {
 	switch {
 	case len(os.Args) > 1 && os.Args[1] == rivalsCommand:
 		err = compete(ctx, os.Args[2:])
-	case len(os.Args) > 2 && os.Args[1] == floorName:
+	case len(os.Args) > 3 && os.Args[1] == floorName:
 		stop() // so that a signal ends it
-		err = serveFloor(os.Args[2], os.Args[3:])
+		err = serveFloor(os.Args[2], os.Args[3], os.Args[4:])
 	default:
 		err = run(ctx, os.Args[1:], os.Stdout)
 	}
