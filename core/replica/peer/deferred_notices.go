@@ -6,8 +6,8 @@ import "time"
 // between would double the messages that wake a follower. So in such a series the leader defers the notice to a follower
 // whose clients are idle, and sends it only if no entry follows.
 //
-// A client that begins to read at this follower waits for the commit, as always (Received.Await). The follower's next ack
-// then ends the series.
+// The first read of a client at this follower waits for the commit (Received.Await), and the follower's next ack ends the
+// series. A client that only watches counts as idle, and gets its events up to noticeDelay later.
 
 const (
 	longSeries  = 16               // entries, after which the leader expects another one
@@ -63,5 +63,17 @@ func (f *earlyFollower) afterPause() {
 func (f *earlyFollower) endSeries() {
 	if f.series.length = 0; f.series.owed {
 		f.sendNotice()
+	}
+}
+
+// endSeries sends all deferred notices, before the leader closes its streams.
+func (e *earlyAppends) endSeries() {
+	if e == nil {
+		return
+	}
+	for _, f := range e.followers {
+		f.mu.Lock()
+		f.endSeries()
+		f.mu.Unlock()
 	}
 }

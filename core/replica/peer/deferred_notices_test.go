@@ -100,3 +100,12 @@ func TestCommitsWithoutEarlyAppendsAreAnnounced(t *testing.T) {
 		s.want(t, "notice 101")
 	})
 }
+
+func TestLeaderThatStepsDownSendsTheDeferredNotice(t *testing.T) {
+	afterHundred(t, 0, func(t *testing.T, s *seriesTest) {
+		leader := &Transport{stop: func() { s.use(nil) }}
+		leader.appends.Store(&earlyAppends{term: 1, followers: []*earlyFollower{s.earlyFollower}})
+		leader.StopLeading()
+		s.want(t, "notice 100")
+	})
+}

@@ -83,7 +83,7 @@ func (t *Transport) relayTo(ctx context.Context, to raft.Server, f *earlyFollowe
 
 // StopLeading ends what Lead has started. Goroutines that wait for the reply to a message end when it comes; see Wait.
 func (t *Transport) StopLeading() {
-	t.appends.Store(nil)
+	t.appends.Swap(nil).endSeries()
 	t.stop()
 	t.stop = func() {}
 }
