@@ -244,7 +244,7 @@ func TestReadsAreFreshInASeriesOfWrites(t *testing.T) {
 		for i := range 50 {
 			c.nodes[1].log.CatchUp(false)
 			c.nodes[0].propose(t, "x")
-			pass(900 * time.Microsecond) // enough for six messages
+			pass(900 * time.Microsecond)      // enough for six messages
 			if i >= 10 && applied(1) != i+1 { // the leader's first entries may not be sent early
 				t.Fatalf("n2 has %d of %d writes", applied(1), i+1)
 			}
