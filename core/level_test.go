@@ -104,7 +104,6 @@ func TestEphemeralLeasesNeedLevelTwo(t *testing.T) {
 // What a newer release has written is refused by name, and changes nothing.
 func TestNewerRecordsAreRefused(t *testing.T) {
 	n := openNode(t, Config{ID: "n1"})
-	before := n.lastZxid()
 	open := txn.Append(nil, &txn.Txn{Kind: txn.Open, Password: make([]byte, sdk.PasswordLen)})
 	unknown := bytes.Clone(open)
 	unknown[1] = 200
@@ -115,7 +114,7 @@ func TestNewerRecordsAreRefused(t *testing.T) {
 			t.Errorf("a record of a newer %s: %v", name, err)
 		}
 	}
-	if n.lastZxid() != before {
+	if status, _ := n.Status(t.Context()); status.Sessions != 0 { // the zxid may grow: a new node writes records itself
 		t.Error("the records before it were applied")
 	}
 }
