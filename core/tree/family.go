@@ -69,6 +69,11 @@ func (t *Tree) adopt(at number, back bool) {
 	if !back {
 		n.prev, n.next = 0, f.first
 	}
+	t.enlist(f, at, n, t.name(n))
+}
+
+// enlist puts a node between the siblings that it points to, and into the index.
+func (t *Tree) enlist(f *family, at number, n *node, name string) {
 	if n.prev == 0 {
 		f.first = at
 	} else {
@@ -78,7 +83,6 @@ func (t *Tree) adopt(at number, back bool) {
 		t.nodes.at(n.next).prev = at
 	}
 	f.children++
-	name := t.name(n)
 	f.listed += 4 + int64(len(name))
 	f.changed(name, false)
 	t.index.add(t.index.hash(n.parent, name), at)

@@ -3,7 +3,6 @@ package tree
 import (
 	"encoding/binary"
 	"io"
-	"math/bits"
 
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -13,13 +12,11 @@ const nodeNumbers = 10
 
 // entry reads one node as encoder.node writes it.
 func (d *decoder) entry(r *entry) {
-	if !d.headInPlace(r) {
-		d.name = d.append(d.name[:0], d.uvarint())
-		r.name = lent(d.name)
-		r.children = d.uvarint()
-		r.data = d.data()
-		r.acl = d.acl()
-	}
+	d.name = d.append(d.name[:0], d.uvarint())
+	r.name = lent(d.name)
+	r.children = d.uvarint()
+	r.data = d.data()
+	r.acl = d.acl()
 	var v [nodeNumbers]uint64
 	if d.version < 2 {
 		d.uvarints(v[:nodeNumbers-1]) // no lease
@@ -32,27 +29,6 @@ func (d *decoder) entry(r *entry) {
 	if r.creations < 0 {
 		d.fail("node %q has the negative counter %d", r.name, r.creations)
 	}
-}
-
-// headInPlace reads the most common node up to its ACL, without copying: a leaf with a short name, data and a known ACL,
-// which ends in this chunk. Of any other node it reads nothing, and returns false.
-func (d *decoder) headInPlace(r *entry) bool {
-	const shortName, numbers = 0x80, nodeNumbers * binary.MaxVarintLen64
-	b := d.left
-	if len(b) <= shortName || b[0] >= shortName || b[1+b[0]] != 0 {
-		return false
-	}
-	name, b := b[1:1+b[0]], b[2+b[0]:]
-	size, n := binary.Uvarint(b) // of the data, plus one
-	if n <= 0 || size == 0 || size > maxChunk || n+int(size)+numbers >= len(b) {
-		return false
-	}
-	end := n + int(size) - 1
-	if acl := int(b[end]); acl == 0 || acl >= 0x80 || acl > len(d.lists) {
-		return false
-	}
-	r.name, r.children, r.data, r.acl, d.left = lent(name), 0, b[n:end], d.lists[b[end]-1], b[end+1:]
-	return true
 }
 
 // acl reads the number of a list, or a new list.
@@ -89,17 +65,8 @@ func (d *decoder) uvarints(dst []uint64) {
 	b, at := d.left, 0
 	for i := range dst {
 		if at+8 <= len(b) {
-			v := binary.LittleEndian.Uint64(b[at:])
-			if v&0x80 == 0 {
-				dst[i], at = v&0x7f, at+1
-				continue
-			}
-			if ends := ^v & 0x8080808080808080; ends != 0 { // zxids and times have six to eight bytes, which are decoded together
-				at += bits.TrailingZeros64(ends)/8 + 1
-				v &= ends ^ (ends - 1)
-				v = v&0x007f007f007f007f | v&0x7f007f007f007f00>>1
-				v = v&0x00003fff00003fff | v&0x3fff00003fff0000>>2
-				dst[i] = v&0x000000000fffffff | v&0x0fffffff00000000>>4
+			if word, end := shortVarint(b, at); word>>63 == 0 {
+				dst[i], at = uvarintOf(word), end
 				continue
 			}
 		}

@@ -23,6 +23,7 @@ func LoadWith(r io.Reader, memory Allocator) (*Tree, error) {
 	d.tree.index.hold(memory)
 	d.root()
 	for len(d.open) > 0 && d.err == nil {
+		d.leaves()
 		d.child()
 	}
 	if d.err == nil && nodes != uint64(d.tree.count) {

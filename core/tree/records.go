@@ -2,6 +2,7 @@ package tree
 
 import (
 	"encoding/binary"
+	"math/bits"
 	"unsafe"
 )
 
@@ -40,21 +41,20 @@ type address struct{ block, offset uint32 }
 
 // add writes a record.
 func (r *records) add(of number, name string, data []byte, rev revision) address {
-	var room [4 + 2*binary.MaxVarintLen64 + 1 + maxRevision]byte
-	head := binary.LittleEndian.AppendUint32(room[:0], uint32(of))
-	head = binary.AppendUvarint(head, uint64(len(name)))
-	middle := rev.append(room[len(head) : len(head)+1])
-	middle[0] = byte(len(middle) - 1)
-	if data == nil {
-		middle = append(middle, 0)
-	} else {
-		middle = binary.AppendUvarint(middle, uint64(len(data))+1)
+	var room [maxRevision]byte
+	stat, length := rev.append(room[:0]), uint64(0)
+	if data != nil {
+		length = uint64(len(data)) + 1
 	}
-	a := r.room(&r.fresh, len(head)+len(name)+len(middle)+len(data))
-	b := &r.blocks[a.block].bytes
-	*b = append(append(append(append(*b, head...), name...), middle...), data...)
+	a := r.room(&r.fresh, 4+uvarintSize(uint64(len(name)))+len(name)+1+len(stat)+uvarintSize(length)+len(data))
+	b := binary.LittleEndian.AppendUint32(r.blocks[a.block].bytes, uint32(of))
+	b = append(appendString(b, name), byte(len(stat)))
+	b = binary.AppendUvarint(append(b, stat...), length)
+	r.blocks[a.block].bytes = append(b, data...)
 	return a
 }
+
+func uvarintSize(v uint64) int { return (bits.Len64(v|1) + 6) / 7 }
 
 // move writes a record again that lies in a block that is to go.
 func (r *records) move(record []byte) address {

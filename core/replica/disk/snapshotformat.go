@@ -40,16 +40,14 @@ func DecompressSnapshot(r io.Reader) (io.ReadCloser, error) {
 	if version := head[len(snapshotMagic)]; version != snapshotVersion {
 		return nil, fmt.Errorf("%w: version %d", errSnapshotFormat, version)
 	}
-	// Goroutines of zstd decompress a file ahead of the caller, which builds the tree. Close ends them and waits for their last
-	// read, so they do not read from a connection.
-	blocks := 1
-	if openedFile(r) != nil {
-		blocks = 8
-	}
-	z, err := zstd.NewReader(r, zstd.WithDecoderConcurrency(blocks), zstd.WithDecoderLowmem(blocks == 1), zstd.WithDecoderMaxWindow(maxWindow),
-		zstd.IgnoreChecksum(blocks > 1)) // raft has checked the file
+	file := openedFile(r) != nil
+	z, err := zstd.NewReader(r, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(!file), zstd.WithDecoderMaxWindow(maxWindow),
+		zstd.IgnoreChecksum(file)) // raft has checked the file
 	if err != nil {
 		return nil, err
+	}
+	if file { // Close waits for the last read, which could take long with a connection
+		return newReadAhead(z.IOReadCloser()), nil
 	}
 	return z.IOReadCloser(), nil
 }
