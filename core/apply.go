@@ -2,7 +2,7 @@ package core
 
 import (
 	"fmt"
-	"strings"
+	"slices"
 	"time"
 
 	"github.com/grove-coordination/grove/core/replica"
@@ -15,37 +15,20 @@ import (
 // Apply implements replica.Machine: it decodes a batch, then takes the state once for all of it. A batch with a record that
 // cannot be read is not applied.
 func (n machine) Apply(batch []replica.Entry) error {
-	type entry struct {
-		index, term uint64
-		time        int64
-		steady      int64
-		txns        []txn.Txn
-	}
-	entries := make([]entry, 0, len(batch))
-	for _, e := range batch {
-		txns, err := decode(e)
-		if err != nil {
-			return err
-		}
-		txns, steady := takeStamp(txns)
-		entries = append(entries, entry{e.Index, e.Term, e.Time, steady, txns})
+	defer n.decoder.release()
+	txns, err := n.decoder.decode(batch)
+	if err != nil {
+		return err
 	}
 	arrived := session.Elapsed()
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	for _, e := range entries {
-		n.timeEntry(e.index, arrived)
-		n.activity.count(e.txns)
-		n.advance(e.time, e.steady)
-		for i := range e.txns {
-			n.enterTerm(e.term)
-			if err := n.applyTxn(e.index, &e.txns[i]); err != nil {
-				return err
-			}
+	for _, e := range batch {
+		n.timeEntry(e.Index, arrived)
+		if err := n.applyEntry(&e, txns[:len(e.Records)]); err != nil {
+			return err
 		}
-		if len(e.txns) > 0 {
-			n.enterTerm(e.term) // the last record may have raised the level
-		}
+		txns = txns[len(e.Records):]
 	}
 	n.noteSteady()
 	n.tracker.Heard(n.wrote, time.Now())
@@ -54,38 +37,31 @@ func (n machine) Apply(batch []replica.Entry) error {
 	return nil
 }
 
-// decode reads the records of an entry. A record that cannot be read was written by a newer version: the checksums of the
-// log are right.
-func decode(e replica.Entry) ([]txn.Txn, error) {
-	txns := make([]txn.Txn, len(e.Records))
-	for i, record := range e.Records {
-		t, err := txn.Decode(record)
-		if err != nil {
-			return nil, fmt.Errorf("record %d of entry %d of the log cannot be read: %w: %w", i+1, e.Index, err, replica.ErrNewerVersion)
+// prefetchTogether is for how many records the tree's index is loaded at a time.
+const prefetchTogether = 32
+
+// applyEntry applies the decoded records of an entry.
+func (n *Node) applyEntry(e *replica.Entry, txns []txn.Txn) error {
+	txns, steady := takeStamp(txns)
+	n.activity.count(txns)
+	n.advance(e.Time, steady)
+	for group := range slices.Chunk(txns, prefetchTogether) {
+		var paths [prefetchTogether]string
+		for i := range group {
+			paths[i] = group[i].Op.Path
 		}
-		if t.Level > FeatureLevel {
-			return nil, fmt.Errorf("the feature level of the cluster is %d, and this version has %d: %w", t.Level, FeatureLevel, replica.ErrNewerVersion)
-		}
-		own(&t.Op)
-		if t.Foreign != nil {
-			for _, followed := range t.Foreign.Followed {
-				for i := range followed.Ops {
-					own(&followed.Ops[i])
-				}
+		n.tree.Prefetch(paths[:len(group)])
+		for i := range group {
+			n.enterTerm(e.Term)
+			if err := n.applyTxn(e.Index, &group[i]); err != nil {
+				return err
 			}
 		}
-		txns[i] = t
 	}
-	return txns, nil
-}
-
-// own gives an operation a copy of its path, which the feed keeps, so that a small change does not keep the whole entry
-// it came in. The tree copies the data itself.
-func own(op *sdk.Op) {
-	op.Path = strings.Clone(op.Path)
-	for i := range op.Ops {
-		own(&op.Ops[i])
+	if len(txns) > 0 {
+		n.enterTerm(e.Term) // the last record may have raised the level
 	}
+	return nil
 }
 
 // applyTxn applies a record of the entry with an index. An error means that the state of this node is wrong.

@@ -78,12 +78,14 @@ func (r *BackupReply) encode() []byte {
 	return bytes.Join([][]byte{line, r.Data}, []byte("\n"))
 }
 
-func backupIn(op *sdk.Op) (r BackupRequest, ok bool) {
+func backupIn(op *sdk.Op) (BackupRequest, bool) {
 	if op.Kind != sdk.OpReconfig || op.Members == nil {
-		return r, false
+		return BackupRequest{}, false
 	}
+	var r BackupRequest // allocated here, and not for every write
 	text, ok := strings.CutPrefix(op.Members.Members, backupPrefix)
-	return r, ok && json.Unmarshal([]byte(text), &r) == nil
+	ok = ok && json.Unmarshal([]byte(text), &r) == nil
+	return r, ok
 }
 
 func (n *Node) answerBackup(ctx context.Context, id int64, who []sdk.Identity, r BackupRequest) session.Verdict {

@@ -54,12 +54,14 @@ func (p phase) String() string {
 }
 
 // migrationIn is the step of a migration that an operation asks for.
-func migrationIn(op *sdk.Op) (r MigrationRequest, ok bool) {
+func migrationIn(op *sdk.Op) (MigrationRequest, bool) {
 	if op.Kind != sdk.OpReconfig || op.Members == nil {
-		return r, false
+		return MigrationRequest{}, false
 	}
+	var r MigrationRequest // allocated here, and not for every write
 	text, ok := strings.CutPrefix(op.Members.Members, migrationPrefix)
-	return r, ok && json.Unmarshal([]byte(text), &r) == nil
+	ok = ok && json.Unmarshal([]byte(text), &r) == nil
+	return r, ok
 }
 
 // stepTime is how long a step may take to be applied on this node.

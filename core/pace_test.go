@@ -1,6 +1,7 @@
 package core
 
 import (
+	"bytes"
 	"io"
 	"sync"
 	"testing"
@@ -15,15 +16,15 @@ func TestPaceRests(t *testing.T) {
 		var state sync.RWMutex
 		writes := int64(farBehind - 1)
 		work := func(stretch time.Duration) time.Duration {
-			p, start := &pace{Locker: state.RLocker(), behind: func() int64 { return writes }}, time.Now()
-			w := paced{io.Discard, p}
+			p, start := &pace{state: state.RLocker(), out: io.Discard, behind: func() int64 { return writes }}, time.Now()
 			for range 1000 {
 				p.Lock()
 				time.Sleep(stretch)
 				p.Unlock()
-				state.Lock() // it is nobody's while the work rests
-				state.Unlock()
-				if _, err := w.Write(nil); err != nil {
+				if writes < farBehind && !isFree(&state) {
+					t.Fatal("the work keeps the lock while it rests")
+				}
+				if _, err := p.Write(nil); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -38,6 +39,42 @@ func TestPaceRests(t *testing.T) {
 		writes++
 		if took := work(stint / 2); took != 1000*stint/2 {
 			t.Errorf("half a second of work that is far behind the writes took %v", took)
+		}
+	})
+}
+
+func isFree(state *sync.RWMutex) bool {
+	free := state.TryLock()
+	if free {
+		state.Unlock()
+	}
+	return free
+}
+
+// A snapshot that is far behind keeps the lock until it has collected enough, and writes only without the lock.
+func TestPaceCollectsOutputWhileItKeepsTheLock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var state sync.RWMutex
+		var got, want bytes.Buffer
+		p := &pace{state: state.RLocker(), out: &got, behind: func() int64 { return farBehind }}
+		for i := range 10 {
+			p.Lock()
+			p.Unlock()
+			before := got.Len()
+			if _, err := io.MultiWriter(p, &want).Write(bytes.Repeat([]byte{byte(i)}, maxCollected/4)); err != nil {
+				t.Fatal(err)
+			}
+			if due, wrote, free := i%5 == 4, got.Len() > before, isFree(&state); wrote != due || free != due {
+				t.Fatalf("stretch %d: written %v, lock free %v, want %v for both", i, wrote, free, due)
+			}
+		}
+		if !bytes.Equal(got.Bytes(), want.Bytes()) {
+			t.Error("the output differs from the input")
+		}
+		p.Lock()
+		<-time.After(stint) // of synctest's clock
+		if p.Unlock(); !isFree(&state) {
+			t.Error("the snapshot keeps the lock for longer than a stint")
 		}
 	})
 }

@@ -92,10 +92,11 @@ func (n *Node) capture() (*image, error) {
 func (i *image) WriteTo(w io.Writer) (int64, error) {
 	writes := &i.node.counts.writes
 	before := writes.Load()
-	pace := &pace{Locker: i.node.mu.RLocker(), behind: func() int64 { return writes.Load() - before }}
-	out := &summed{to: paced{w, pace}}
+	pace := &pace{state: i.node.mu.RLocker(), out: w, behind: func() int64 { return writes.Load() - before }}
+	out := &summed{to: pace}
 	_, err := out.Write(i.head)
 	err = errors.Join(err, i.tree.Save(out, pace))
+	pace.release()
 	_, more := out.Write(i.sessions.Bytes())
 	err = errors.Join(err, more)
 	if i.feed != nil {

@@ -121,19 +121,19 @@ func TestBytesMakeASnapshot(t *testing.T) {
 func TestLogSize(t *testing.T) {
 	s := newLogSize(100)
 	for range 5 {
-		s.add(30)
+		s.add(1, 30)
 	}
 	if got := <-s.due; got != 4 {
 		t.Errorf("due after %d entries, want 4", got)
 	}
 	for range 100 {
-		s.add(30)
+		s.add(1, 30)
 	}
 	if len(s.due) != 0 {
 		t.Error("due again before a snapshot was captured")
 	}
 	s.reset()
-	s.add(100)
+	s.add(1, 100)
 	if len(s.due) != 1 {
 		t.Error("not due after the log has grown again")
 	}

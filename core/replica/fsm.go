@@ -43,7 +43,8 @@ type fsm struct {
 }
 
 // ApplyBatch implements raft.BatchingFSM. The machine gets everything that raft has committed in one call of Apply, or in
-// several when the members change in between: raft tells a BatchingFSM of a new member list only by its entry.
+// several when there are many records, or the members change in between: raft tells a BatchingFSM of a new member list only
+// by its entry.
 func (f *fsm) ApplyBatch(logs []*raft.Log) []any {
 	f.halt.mu.Lock()
 	defer f.halt.mu.Unlock()
@@ -61,6 +62,10 @@ func (f *fsm) ApplyBatch(logs []*raft.Log) []any {
 	return f.results[:len(logs)]
 }
 
+// manyRecords is the number of records after which the machine gets no further entry in the same call. So decoded records
+// stay in the processor's cache, and reads get their turn while a node catches up.
+const manyRecords = 256
+
 // applyAll applies committed entries, unless the node is halted. halt.mu is held.
 func (f *fsm) applyAll(logs []*raft.Log) {
 	for _, entry := range logs {
@@ -70,7 +75,7 @@ func (f *fsm) applyAll(logs []*raft.Log) {
 		if entry.Index <= f.halt.covered {
 			continue
 		}
-		f.size.add(len(entry.Data))
+		f.size.add(entry.Index, len(entry.Data))
 		e, err := f.unpack(entry)
 		if err != nil {
 			if f.apply() {
@@ -83,6 +88,9 @@ func (f *fsm) applyAll(logs []*raft.Log) {
 		if entry.Type == raft.LogConfiguration && f.apply() {
 			f.machine.Members(cluster.Members(raft.DecodeConfiguration(entry.Data)))
 			f.membersIndex.Store(entry.Index)
+		}
+		if len(f.records) >= manyRecords {
+			f.apply()
 		}
 	}
 	f.apply()

@@ -104,6 +104,9 @@ func (l *Log) open() (err error) {
 	l.fsm = &fsm{machine: l.machine, logger: l.logger, transport: l.transport, size: newLogSize(l.cfg.SnapshotBytes), onSnapshot: l.cfg.OnSnapshot}
 	l.fsm.early = earlyApply{received: &l.transport.Received, diskErr: l.store.Err, caughtUp: make(chan struct{}, 1)}
 	l.fsm.halt.changed = l.haltChanged
+	if l.fsm.size.replayed, err = l.store.LastIndex(); err != nil {
+		return err
+	}
 	l.members = membership.New(membership.Config{
 		Self: self, Members: l.cfg.Members, Join: l.cfg.Join, Observer: l.cfg.Observer, GiveUp: l.cfg.GiveUp,
 		Level: l.cfg.Level, Serves: l.cfg.Serves, LeaveTime: l.cfg.LeaveTime,

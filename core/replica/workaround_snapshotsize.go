@@ -15,6 +15,10 @@ type logSize struct {
 	entries      uint64
 	due          chan uint64 // gets the number of entries when they have limit bytes, once for each snapshot. Of capacity one
 	reported     bool
+
+	// replayed is the last index of the log when the node started. No snapshot is due before it, because that would delay the
+	// start and be outdated at once.
+	replayed uint64
 }
 
 func newLogSize(limit int) logSize { return logSize{limit: limit, due: make(chan uint64, 1)} }
@@ -22,9 +26,11 @@ func newLogSize(limit int) logSize { return logSize{limit: limit, due: make(chan
 // reset is called when a snapshot was captured or restored.
 func (s *logSize) reset() { s.bytes, s.entries, s.reported = 0, 0, false }
 
-func (s *logSize) add(bytes int) {
-	s.bytes, s.entries = s.bytes+bytes, s.entries+1
-	if s.bytes < s.limit || s.reported {
+func (s *logSize) add(index uint64, bytes int) {
+	if s.bytes < s.limit {
+		s.bytes, s.entries = s.bytes+bytes, s.entries+1
+	}
+	if s.bytes < s.limit || s.reported || index < s.replayed {
 		return
 	}
 	s.reported = true

@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"bytes"
 	"fmt"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -18,20 +19,38 @@ const (
 // for as long as anything of the Txn is held; what is kept for long should be cloned, since it holds all of b. It
 // allocates no more than in proportion to len(b). Empty lists come back as nil, data as nil or empty as it was.
 // Errors wrap ErrFormat or ErrVersion.
-func Decode(b []byte) (Txn, error) {
-	r := reader{left: b}
-	if v := r.byte(); r.err == nil && v != version {
-		return Txn{}, fmt.Errorf("%w: %d", ErrVersion, v)
+func Decode(b []byte) (t Txn, err error) {
+	if err := t.decode(&reader{left: b}); err != nil {
+		return Txn{}, err
 	}
-	t := Txn{Kind: Kind(r.byte()), Origin: r.string()}
-	t.read(&r)
+	return t, nil
+}
+
+// Decoder reads a series of records with few allocations. Its zero value is ready, and one goroutine may use it at a time.
+type Decoder struct {
+	reader     reader
+	identities lastList[sdk.Identity]
+	acl        lastList[sdk.ACL]
+}
+
+// Decode reads a record into t as the function Decode does; after an error, t is of no use. The identities and ACLs of t
+// may be shared with earlier and later records. So neither they nor b may ever be changed.
+func (d *Decoder) Decode(b []byte, t *Txn) error {
+	d.reader, *t = reader{left: b, identities: &d.identities, acl: &d.acl}, Txn{}
+	return t.decode(&d.reader)
+}
+
+// decode reads a whole record into a Txn that is zero.
+func (t *Txn) decode(r *reader) error {
+	if v := r.byte(); r.err == nil && v != version {
+		return fmt.Errorf("%w: %d", ErrVersion, v)
+	}
+	t.Kind, t.Origin = Kind(r.byte()), r.string()
+	t.read(r)
 	if len(r.left) != 0 {
 		r.fail("it has %d bytes more than it needs", len(r.left))
 	}
-	if r.err != nil {
-		return Txn{}, r.err
-	}
-	return t, nil
+	return r.err
 }
 
 func (t *Txn) read(r *reader) {
@@ -92,7 +111,7 @@ func (t *Txn) readSession(r *reader) {
 func (t *Txn) readWrite(r *reader) {
 	t.Seq = r.uvarint()
 	t.Rules = r.varint()
-	t.Identities = readList(r, minIdentity, readIdentity)
+	t.Identities = r.identities.read(r, minIdentity, readIdentity)
 	t.Guards = readList(r, minGuard, readGuard)
 	t.Op = readOp(r)
 	if r.err == nil && !Carries(&t.Op) {
@@ -109,6 +128,26 @@ func readList[T any](r *reader, size int, read func(*reader) T) []T {
 	list := make([]T, 0, n)
 	for len(list) < n && r.err == nil {
 		list = append(list, read(r))
+	}
+	return list
+}
+
+// lastList is the list of a type that a Decoder has read last. Most records repeat the last identities and ACL.
+type lastList[T any] struct {
+	encoded []byte
+	list    []T
+}
+
+// read is readList, but returns the last list if the next one is equal. A nil lastList remembers nothing.
+func (l *lastList[T]) read(r *reader, size int, read func(*reader) T) []T {
+	from := r.left
+	if l != nil && len(l.encoded) > 0 && bytes.HasPrefix(from, l.encoded) {
+		r.left = from[len(l.encoded):]
+		return l.list
+	}
+	list := readList(r, size, read)
+	if l != nil && r.err == nil {
+		l.encoded, l.list = from[:len(from)-len(r.left)], list
 	}
 	return list
 }
@@ -146,7 +185,7 @@ func readOp(r *reader) sdk.Op {
 		op.Data = r.data()
 	}
 	if has&hasACL != 0 {
-		op.ACL = readList(r, minACL, readACL)
+		op.ACL = r.acl.read(r, minACL, readACL)
 	}
 	if has&hasMode != 0 {
 		op.Mode = sdk.CreateMode(r.int32())

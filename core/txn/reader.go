@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"math"
 	"unsafe"
+
+	"github.com/grove-coordination/grove/sdk"
 )
 
 // Errors of Decode.
@@ -21,6 +23,9 @@ var (
 type reader struct {
 	left []byte
 	err  error
+
+	identities *lastList[sdk.Identity] // nil without a Decoder
+	acl        *lastList[sdk.ACL]      // likewise
 }
 
 func (r *reader) fail(format string, args ...any) {
