@@ -15,8 +15,9 @@ import (
 // Apply implements replica.Machine: it decodes a batch, then takes the state once for all of it. A batch with a record that
 // cannot be read is not applied.
 func (n machine) Apply(batch []replica.Entry) error {
-	defer n.decoder.release()
-	txns, err := n.decoder.decode(batch)
+	decoder := batchDecoders.Get().(*batchDecoder)
+	defer decoder.release()
+	txns, err := decoder.decode(batch)
 	if err != nil {
 		return err
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/core/txn"
@@ -18,6 +19,8 @@ type batchDecoder struct {
 	decoder txn.Decoder
 	txns    []txn.Txn
 }
+
+var batchDecoders = sync.Pool{New: func() any { return new(batchDecoder) }}
 
 // decode returns the records of all entries, which are valid until release. A record that cannot be read was written by a
 // newer version: the checksums of the log are right.
@@ -39,13 +42,14 @@ func (d *batchDecoder) decode(batch []replica.Entry) ([]txn.Txn, error) {
 	return d.txns, nil
 }
 
-// release drops the records, so that the buffer keeps no entry in memory.
+// release drops the records, so that the buffer keeps no entry in memory, and returns the decoder to its pool.
 func (d *batchDecoder) release() {
 	d.decoder = txn.Decoder{}
 	clear(d.txns)
 	if d.txns = d.txns[:0]; cap(d.txns) > keptTxns {
 		d.txns = nil
 	}
+	batchDecoders.Put(d)
 }
 
 func ownPaths(t *txn.Txn) {

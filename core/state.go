@@ -59,7 +59,6 @@ type state struct {
 
 	effects []tree.Effect // reused by Apply, empty between transactions
 	wrote   []int64       // likewise: on the leader, the sessions whose writes a batch applied
-	decoder batchDecoder  // Apply uses it without the lock
 }
 
 func newState(limits feed.Limits) state {
