@@ -14,8 +14,9 @@ var _ hclog.Logger = (*Logger)(nil)
 
 // harmless are warnings of hashicorp/raft that need no action. The leader may announce a commit before the follower has the
 // entry; a new leader finds out what each follower has; a single node starts with an election; a removed node reports that
-// itself.
+// itself; a member that stops may hang up before it has a response, and any other member reports its failed request.
 var harmless = map[string]bool{
+	"failed to flush response":                            true,
 	"failed to get previous log":                          true,
 	"appendEntries rejected, sending older logs":          true,
 	"heartbeat timeout reached, starting election":        true,

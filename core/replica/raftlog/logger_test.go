@@ -18,6 +18,7 @@ func TestOnlyWarningsThatMatterAreShown(t *testing.T) {
 	named.Error("failed to contact", "peer", "n2", "err", "EOF")
 	named.Error("failed to contact", "peer", "n2")
 	l.Named("raft").Warn("failed to get previous log")
+	l.Named("transport").Error("failed to flush response", "error", "broken pipe")
 	l.Silence()
 	l.Named("raft").Warn("connection closed")
 	l.WarnSometimes("disk", "the disk is full")
