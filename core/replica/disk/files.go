@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"errors"
 	"path/filepath"
 	"sync/atomic"
 	"time"
@@ -44,22 +45,31 @@ func (f *files) wrap(to types.WritableFile, dir, name string) types.WritableFile
 	if to == nil {
 		return nil
 	}
-	return &file{WritableFile: to, name: filepath.Join(dir, name), failure: f.failure, onSync: f.onSync}
+	name = filepath.Join(dir, name)
+	return &file{WritableFile: to, name: name, failure: f.failure, onSync: f.onSync, direct: newDirectWriter(to, name)}
 }
 
-// file is one file of the log.
+// file is one file of the log. raft-wal calls Sync after every WriteAt.
 type file struct {
 	types.WritableFile
 	name      string
 	failure   *failure
 	onSync    func(time.Duration)
 	dirSynced bool // the first Sync also syncs the folder, so that the file's name is durable
+	direct    directWriter
+	durable   bool // the last write was direct, and needs no sync
 }
 
 // WriteAt implements types.WritableFile.
 func (f *file) WriteAt(p []byte, off int64) (n int, err error) {
 	err = f.failure.do("write "+f.name, func() error {
-		n, err = f.WritableFile.WriteAt(p, off)
+		began := time.Now()
+		if f.durable, err = f.direct.tryAppend(p, off); f.durable {
+			n = len(p)
+			f.onSync(time.Since(began))
+		} else if err == nil {
+			n, err = f.WritableFile.WriteAt(p, off)
+		}
 		return err
 	})
 	return n, err
@@ -67,6 +77,9 @@ func (f *file) WriteAt(p []byte, off int64) (n int, err error) {
 
 // Sync implements types.WritableFile. raft-wal holds its lock.
 func (f *file) Sync() error {
+	if f.durable {
+		return f.failure.err()
+	}
 	defer func(began time.Time) { f.onSync(time.Since(began)) }(time.Now())
 	return f.failure.do("sync "+f.name, func() error {
 		if f.dirSynced {
@@ -77,6 +90,9 @@ func (f *file) Sync() error {
 		return err
 	})
 }
+
+// Close implements types.WritableFile.
+func (f *file) Close() error { return errors.Join(f.direct.stop(), f.WritableFile.Close()) }
 
 // metaStore is the file in which raft-wal keeps the list of the log's files, and raft its term and vote.
 type metaStore struct {

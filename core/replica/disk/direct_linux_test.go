@@ -1,0 +1,89 @@
+package disk
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/hashicorp/raft"
+	"github.com/hashicorp/raft-wal/fs"
+	"golang.org/x/sys/unix"
+)
+
+// directFolder makes a folder whose log files get direct writes, or skips the test.
+func directFolder(t *testing.T) string {
+	t.Helper()
+	dir := t.TempDir()
+	var system unix.Statfs_t
+	if err := unix.Statfs(dir, &system); err != nil {
+		t.Fatal(err)
+	}
+	if system.Type != unix.EXT4_SUPER_MAGIC && system.Type != unix.XFS_SUPER_MAGIC {
+		t.Skip("the folder for temporary files is not on ext4 or XFS")
+	}
+	return dir
+}
+
+func TestDirectWritesAreSyncedAndGoToTheOpenFile(t *testing.T) {
+	dir := directFolder(t)
+	name := filepath.Join(dir, "log")
+	log, err := fs.New().Create(dir, "log", 1<<20)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer log.Close()
+	w := newDirectWriter(log, name)
+	if w.size != 1<<20 || !w.begin(0, 0) {
+		t.Fatal("the file gets no direct writes")
+	}
+	const want = unix.O_DIRECT | unix.O_DSYNC
+	if flags, err := unix.FcntlInt(w.file.(*os.File).Fd(), unix.F_GETFL, 0); err != nil || flags&want != want {
+		t.Errorf("the descriptor has the flags %#o, want %#o among them; error %v", flags, want, err)
+	}
+	for _, err := range []error{w.stop(), os.Remove(name), os.WriteFile(name, nil, 0o600)} {
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	if w.begin(0, 0) {
+		t.Error("direct writes go to another file of the same name")
+	}
+}
+
+// A reader keeps bringing the end of the log into the page cache, while direct and buffered appends take turns.
+func TestReadsSeeDirectWrites(t *testing.T) {
+	cfg := Config{Dir: directFolder(t), SegmentSize: 256 << 10}
+	s := mustOpen(t, cfg)
+	mustStore(t, s, 1, 1)
+	var done atomic.Bool
+	var reader sync.WaitGroup
+	stop := func() { done.Store(true); reader.Wait() }
+	defer stop()
+	reader.Go(func() {
+		for !done.Load() {
+			var got raft.Log
+			last, _ := s.WAL.LastIndex()
+			if err := s.WAL.GetLog(last, &got); err != nil || !bytes.Equal(got.Data, entries(last, last)[0].Data) {
+				t.Errorf("entry %d: %q, %v", last, got.Data, err)
+				return
+			}
+		}
+	})
+	last := uint64(1)
+	for range 20 {
+		mustStore(t, s, last+1, last+200)
+		last += 200
+		for range 3 * smallInARow {
+			last++
+			mustStore(t, s, last, last)
+		}
+	}
+	stop()
+	if err := s.Close(); err != nil {
+		t.Fatal(err)
+	}
+	checkEntries(t, mustOpen(t, cfg), 1, last)
+}
