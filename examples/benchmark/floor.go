@@ -13,7 +13,7 @@ import (
 )
 
 // The floor is a server that makes only the system calls that a load needs. It has one thread, no tree, no sessions and no
-// elections, and its answers are fixed. It appends writes and new sessions to a file, and calls fdatasync once for all that
+// elections, and its answers are fixed. It appends writes and new sessions to a file, and syncs it once for all that
 // have arrived together. The first server of three also sends them to the others, and waits for one of them.
 //
 // So its numbers show what the kernel, the disk and the load generator allow on this machine. With many clients it is

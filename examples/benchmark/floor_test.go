@@ -1,6 +1,7 @@
 package main
 
 import (
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -38,13 +39,16 @@ func TestFloorStoresWritesAndTellsWatchers(t *testing.T) {
 	must(c.speaks.write(t.Context(), c.servers[0].client))
 	copies := 0
 	for _, s := range c.servers {
-		log, err := os.Open(filepath.Join(s.dir, "wal"))
-		must(err)
-		defer log.Close()
-		head := make([]byte, 1<<16)
-		_, err = log.Read(head)
-		must(err)
-		copies += strings.Count(string(head), string(value))
+		for _, name := range []string{"wal", "blocks"} {
+			log, err := os.Open(filepath.Join(s.dir, name))
+			if err != nil {
+				continue // no direct writes here
+			}
+			defer log.Close()
+			head, err := io.ReadAll(io.LimitReader(log, 1<<16))
+			must(err)
+			copies += strings.Count(string(head), string(value))
+		}
 	}
 	if copies < 2 {
 		t.Errorf("%d logs have the write", copies)

@@ -14,6 +14,7 @@ import (
 // floorLog makes the writes of the floor durable. It is a client of the followers, and sends them each batch as one write.
 type floorLog struct {
 	file    int
+	small   *floorBlocks // nil where the file system has no direct writes
 	batch   []byte
 	request []byte
 	poller  int
@@ -24,7 +25,7 @@ var floorAck = wire.AppendReply(nil, 1, &sdk.Message{Kind: sdk.OpSetData})
 
 // openFloorLog makes a file in the current folder, and waits until the followers answer.
 func openFloorLog(followers []string) (l *floorLog, err error) {
-	l = &floorLog{owed: make(map[int]int)}
+	l = &floorLog{owed: make(map[int]int), small: openFloorBlocks()}
 	if l.file, err = syscall.Open("wal", syscall.O_CREAT|syscall.O_WRONLY, 0o600); err != nil {
 		return nil, fmt.Errorf("make the log: %w", err)
 	}
@@ -75,11 +76,18 @@ func (l *floorLog) commit() (err error) {
 		}
 		l.owed[socket] += len(floorAck)
 	}
-	_, err = syscall.Write(l.file, l.request)
-	if err = errors.Join(err, syscall.Fdatasync(l.file)); err != nil || len(l.owed) == 0 {
+	if err = l.write(l.request); err != nil || len(l.owed) == 0 {
 		return err
 	}
 	return l.awaitAck()
+}
+
+func (l *floorLog) write(p []byte) error {
+	if l.small != nil && len(p) <= floorBlock {
+		return l.small.write(p)
+	}
+	_, err := syscall.Write(l.file, p)
+	return errors.Join(err, syscall.Fdatasync(l.file))
 }
 
 // awaitAck waits until one follower has answered everything.
