@@ -51,6 +51,7 @@ func (n *Node) beginBackup(session int64) (reply BackupReply, err error) {
 		return reply, err
 	}
 	i := captured.(*image) // which machine.Snapshot makes
+	i.forRaft = false
 	from, to := io.Pipe()
 	b.writing.Go(func() {
 		err := writeBackup(to, i)

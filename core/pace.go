@@ -17,6 +17,7 @@ type pace struct {
 	state  sync.Locker
 	out    io.Writer
 	behind func() int64 // how many writes were applied since the snapshot began
+	keeps  bool         // it may keep the lock; false for a backup or a digest, which shorten no restart
 
 	rested    time.Time
 	taken     time.Time // when it got the lock; zero while it does not hold it
@@ -41,7 +42,7 @@ func (p *pace) Lock() {
 
 // Unlock implements tree.Locker. It may keep the lock, so the last stretch must be followed by release.
 func (p *pace) Unlock() {
-	if p.behind() < farBehind || time.Since(p.taken) >= stint {
+	if !p.keeps || p.behind() < farBehind || time.Since(p.taken) >= stint {
 		p.release()
 	}
 }

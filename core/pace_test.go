@@ -16,7 +16,7 @@ func TestPaceRests(t *testing.T) {
 		var state sync.RWMutex
 		writes := int64(farBehind - 1)
 		work := func(stretch time.Duration) time.Duration {
-			p, start := &pace{state: state.RLocker(), out: io.Discard, behind: func() int64 { return writes }}, time.Now()
+			p, start := &pace{state: state.RLocker(), out: io.Discard, keeps: true, behind: func() int64 { return writes }}, time.Now()
 			for range 1000 {
 				p.Lock()
 				time.Sleep(stretch)
@@ -56,7 +56,7 @@ func TestPaceCollectsOutputWhileItKeepsTheLock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var state sync.RWMutex
 		var got, want bytes.Buffer
-		p := &pace{state: state.RLocker(), out: &got, behind: func() int64 { return farBehind }}
+		p := &pace{state: state.RLocker(), out: &got, keeps: true, behind: func() int64 { return farBehind }}
 		for i := range 10 {
 			p.Lock()
 			p.Unlock()
@@ -75,6 +75,17 @@ func TestPaceCollectsOutputWhileItKeepsTheLock(t *testing.T) {
 		<-time.After(stint) // of synctest's clock
 		if p.Unlock(); !isFree(&state) {
 			t.Error("the snapshot keeps the lock for longer than a stint")
+		}
+	})
+}
+
+func TestBackupThatIsFarBehindDoesNotKeepTheLock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var state sync.RWMutex
+		p := &pace{state: state.RLocker(), behind: func() int64 { return farBehind }}
+		p.Lock()
+		if p.Unlock(); !isFree(&state) {
+			t.Error("the lock is held after the stretch")
 		}
 	})
 }

@@ -45,6 +45,7 @@ type image struct {
 	tree     *tree.Image
 	sessions bytes.Buffer // and the members, and the migration
 	feed     *feed.Window // nil: left out
+	forRaft  bool         // not a backup or a digest
 
 	zxid, time, nodes, size int64 // size is that of all paths and data
 }
@@ -57,7 +58,7 @@ func (n machine) Snapshot() (replica.Snapshot, error) {
 	if err != nil {
 		return nil, err
 	}
-	i.feed = n.feed.Clone()
+	i.feed, i.forRaft = n.feed.Clone(), true
 	return i, nil
 }
 
@@ -92,7 +93,7 @@ func (n *Node) capture() (*image, error) {
 func (i *image) WriteTo(w io.Writer) (int64, error) {
 	writes := &i.node.counts.writes
 	before := writes.Load()
-	pace := &pace{state: i.node.mu.RLocker(), out: w, behind: func() int64 { return writes.Load() - before }}
+	pace := &pace{state: i.node.mu.RLocker(), out: w, keeps: i.forRaft, behind: func() int64 { return writes.Load() - before }}
 	out := &summed{to: pace}
 	_, err := out.Write(i.head)
 	err = errors.Join(err, i.tree.Save(out, pace))

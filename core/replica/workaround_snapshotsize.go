@@ -16,8 +16,8 @@ type logSize struct {
 	due          chan uint64 // gets the number of entries when they have limit bytes, once for each snapshot. Of capacity one
 	reported     bool
 
-	// replayed is the last index of the log when the node started. No snapshot is due before it, because that would delay the
-	// start and be outdated at once.
+	// replayed is the last index of the log when the node started. Before it the bytes make no snapshot due, which would
+	// delay the start and be outdated at once.
 	replayed uint64
 }
 

@@ -23,7 +23,7 @@ type dir struct {
 }
 
 const (
-	manyKids  = 256  // so many are not sorted while the lock is held
+	manyKids  = 256  // more are sorted between two stretches of the lock
 	gatherOne = 1024 // so many are gathered in one stretch of the lock
 )
 
