@@ -128,26 +128,29 @@ func (c *Cluster) Digest(ctx context.Context, i int) (string, error) {
 	return hex.EncodeToString(hash.Sum(nil)), nil
 }
 
-// Quiet waits until no session of clients holds an ephemeral node, as far as any node knows.
+// Quiet waits until all nodes have applied the same transactions, and no session of clients holds an ephemeral node. A node
+// serves before it has caught up, and ends its sessions if it then gets a snapshot.
 func (c *Cluster) Quiet(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	for {
 		var left int64
+		zxids := map[int64][]string{}
 		for _, i := range c.Running() {
 			s, err := c.Node(i).Status(ctx)
 			if err != nil {
 				return err
 			}
 			left += s.Ephemerals
+			zxids[s.Zxid] = append(zxids[s.Zxid], s.NodeID)
 		}
-		if left == 0 {
+		if left == 0 && len(zxids) <= 1 {
 			return nil
 		}
 		select {
 		case <-time.After(100 * time.Millisecond):
 		case <-ctx.Done():
-			return fmt.Errorf("%d ephemeral nodes do not go", left)
+			return fmt.Errorf("the cluster does not come to rest: %d ephemeral nodes are left; nodes by last zxid: %v", left, zxids)
 		}
 	}
 }
