@@ -63,6 +63,37 @@ func TestFollowerCatchesUpOverASlowLine(t *testing.T) {
 	}
 }
 
+// A follower that was down for seconds or minutes has what it missed two seconds of virtual time after its return.
+func TestFollowerCatchesUpSoonAfterItsReturn(t *testing.T) {
+	for name, snapshot := range map[string]bool{"from the log": false, "from a snapshot": true} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, 3, func(c *Config) { c.TrailingLogs = 1 }, func(t *testing.T, c *testNodes) {
+				leader, followers := c.leader()
+				away := followers[0]
+				for _, down := range []time.Duration{6 * time.Second, 25 * time.Second, 3 * time.Minute} {
+					c.kill(away)
+					for range 3 {
+						leader.propose(t, "missed")
+						pass(time.Millisecond)
+					}
+					if snapshot {
+						if err := leader.log.Snapshot(); err != nil {
+							t.Fatal(err)
+						}
+					}
+					pass(down)
+					c.start(away)
+					pass(2 * time.Second)
+					if got, want := len(away.state()), len(leader.state()); got != want {
+						t.Errorf("after %v down, the follower has %d of %d records", down, got, want)
+					}
+					c.settle()
+				}
+			})
+		})
+	}
+}
+
 // A follower was sent two entries by a leader that died. The others have other entries in their place, and the leader has a
 // snapshot that ends exactly there. The follower drops its entries and catches up.
 func TestFollowerWithOtherEntriesWhereTheSnapshotEnds(t *testing.T) {

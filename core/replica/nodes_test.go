@@ -135,7 +135,7 @@ func (c *testNodes) running() (list []*testNode) {
 
 // settle waits until elections, retries and messages are over.
 func (c *testNodes) settle() {
-	time.Sleep(15 * time.Second) // raft pauses up to ten seconds before it tries a follower again that was down
+	time.Sleep(15 * time.Second) // raft pauses up to ten seconds after messages to a follower have failed
 	synctest.Wait()
 }
 

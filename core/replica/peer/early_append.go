@@ -30,6 +30,7 @@ import (
 type earlyAppends struct {
 	term      uint64
 	followers []*earlyFollower
+	stopped   <-chan struct{} // closed by StopLeading, and by the next call of Lead
 }
 
 // Limits of what a follower has not acknowledged. A follower that is slower is left to raft.
@@ -48,6 +49,7 @@ type sender interface {
 type earlyFollower struct {
 	id     raft.ServerID
 	header raft.AppendEntriesRequest // without entries
+	outage outage
 
 	mu      sync.Mutex    // guards all below
 	changed sync.Cond     // waiting has shrunk
@@ -90,7 +92,15 @@ func (t *Transport) BeforeAppend(entries []*raft.Log) {
 
 // followerOf gives the follower to which raft sends a message with entries; nil when nothing was sent to it early.
 func (e *earlyAppends) followerOf(id raft.ServerID, req *raft.AppendEntriesRequest) *earlyFollower {
-	if e == nil || e.term != req.Term || len(req.Entries) == 0 {
+	if len(req.Entries) == 0 {
+		return nil
+	}
+	return e.followerIn(req.Term, id)
+}
+
+// followerIn is nil unless this node leads in the term and another member has the id.
+func (e *earlyAppends) followerIn(term uint64, id raft.ServerID) *earlyFollower {
+	if e == nil || e.term != term {
 		return nil
 	}
 	return e.follower(id)

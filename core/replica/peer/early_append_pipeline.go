@@ -14,13 +14,18 @@ var (
 
 // This file answers raft's own AppendEntries messages when their entries were sent early, see early_append.go.
 
-// AppendEntries implements raft.Transport. Raft calls it for a follower that is behind.
+// AppendEntries implements raft.Transport. Raft calls it for heartbeats, and for a follower that is behind.
 func (t *Transport) AppendEntries(
 	id raft.ServerID, to raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
 ) error {
 	limitMessage(req)
 	err := t.NetworkTransport.AppendEntries(id, to, req, resp)
-	if err == nil {
+	switch {
+	case isHeartbeat(req):
+		t.noteHeartbeat(req.Term, id, err)
+	case err != nil:
+		t.awaitFollower(t.ctx, req.Term, id)
+	default:
 		t.noteReply(id, req, resp)
 	}
 	return err

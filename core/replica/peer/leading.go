@@ -13,7 +13,7 @@ func (t *Transport) Lead(term uint64, members []raft.Server) {
 	t.stop()
 	ctx, cancel := context.WithCancel(context.Background())
 	t.stop = cancel
-	e := &earlyAppends{term: term}
+	e := &earlyAppends{term: term, stopped: ctx.Done()}
 	for _, m := range members {
 		if m.ID == t.self {
 			continue

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"context"
 	"fmt"
 	"io"
 
@@ -26,6 +27,9 @@ func (t *Transport) InstallSnapshot(
 	var has raft.AppendEntriesResponse
 	switch err := t.NetworkTransport.AppendEntries(id, to, &question, &has); {
 	case err != nil:
+		ctx, cancel := context.WithTimeout(t.ctx, maxSnapshotWait)
+		defer cancel()
+		t.awaitFollower(ctx, req.Term, id)
 		return err
 	case has.Success || has.Term > req.Term:
 		*resp = raft.InstallSnapshotResponse{RPCHeader: has.RPCHeader, Term: has.Term, Success: has.Success}
