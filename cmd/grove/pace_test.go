@@ -26,8 +26,19 @@ func TestSpareMemory(t *testing.T) {
 		if second.snapshot {
 			s.snapshot.Store(true)
 		}
-		if got := s.due(second.mebibytes << 20); got != second.due {
+		if got := s.due(second.mebibytes<<20, false); got != second.due {
 			t.Errorf("second %d: due is %t", i, got)
 		}
+	}
+}
+
+// A burst ends while a snapshot is being written. The server returns the memory when the snapshot has ended too.
+func TestSpareMemoryWaitsForASnapshot(t *testing.T) {
+	var s spareMemory
+	if s.due(200<<20, true) || s.due(0, true) {
+		t.Error("memory is due beside the snapshot")
+	}
+	if !s.due(0, false) {
+		t.Error("memory is not due after the snapshot")
 	}
 }

@@ -108,6 +108,7 @@ func runServe(ctx context.Context, config Config, out, errs io.Writer) error {
 		return err
 	}
 	defer closing(log, "node", node)
+	spare.node.Store(node)
 	go fitThreads(pacing, node.Activity, useOneThread)
 	if relay != nil {
 		relay.Start(node.Link, natsMayCluster(node))
