@@ -8,9 +8,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Workaround: raft's leader doubles its pause after each message with entries that fails, up to ten seconds, and does not end
-// the pause when the follower answers a heartbeat again. So the transport returns such a failure only when the follower is
-// back. Raft then has counted few failures, and its pause is short.
+// Workaround: raft's leader doubles its pause after each message with entries that fails, up to ten seconds, and does not
+// end the pause when the follower answers a heartbeat again. So the transport returns such a failure only when the follower
+// is back. Raft then has counted few failures, and its pause is short.
 //
 // Without it a follower that was down gets no entries for up to ten seconds: its clients wait, and it does not count towards
 // the majority. No issue of hashicorp/raft is known. Delete this file when a heartbeat's reply ends raft's pause.
