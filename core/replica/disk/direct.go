@@ -13,6 +13,10 @@ const (
 	// smallInARow is the number of small appends after which direct writes begin. The first buffered write after a direct one
 	// has to read its block from the disk, so the two must not alternate.
 	smallInARow = 32
+
+	// zeroAhead is the length of a direct write that reaches a block which was never written. The file system must then also
+	// sync its record of the written blocks. With zeros behind the append, it does so once for all these blocks.
+	zeroAhead = 32 * blockSize
 )
 
 // blockFile takes whole, aligned blocks. They are durable when WriteAt returns.
@@ -31,7 +35,8 @@ type directWriter struct {
 	end    int64     // of the previous append
 	small  int       // the small appends in a row
 	file   blockFile // nil while writes are buffered
-	blocks []byte    // two blocks; while file is open, they begin with the block in which end lies
+	zeroed int64     // direct writes have written the blocks up to here
+	blocks []byte    // zeroAhead bytes; while file is open, they begin with the block in which end lies
 }
 
 // tryAppend must see every write to the file, and the earlier ones must be synced. If it returns false without an error,
@@ -50,6 +55,10 @@ func (w *directWriter) tryAppend(p []byte, off int64) (durable bool, err error) 
 	if w.file == nil && !w.begin(start, used) {
 		return false, w.stop()
 	}
+	if start+int64(length) > w.zeroed {
+		length = int(min(zeroAhead, (w.size-start)/blockSize*blockSize))
+		w.zeroed = start + int64(length)
+	}
 	used += copy(w.blocks[used:], p)
 	clear(w.blocks[used:length])
 	_, err = w.file.WriteAt(w.blocks[:length], start)
@@ -66,8 +75,8 @@ func (w *directWriter) tryAppend(p []byte, off int64) (durable bool, err error) 
 // begin reads the used part of the last block and opens the file. It fails if no descriptor is free, for example.
 func (w *directWriter) begin(start int64, used int) bool {
 	if w.blocks == nil {
-		room := make([]byte, 3*blockSize)
-		w.blocks = room[-uintptr(unsafe.Pointer(&room[0]))%blockSize:][:2*blockSize]
+		room := make([]byte, zeroAhead+blockSize)
+		w.blocks = room[-uintptr(unsafe.Pointer(&room[0]))%blockSize:][:zeroAhead]
 	}
 	if _, err := w.content.ReadAt(w.blocks[:used], start); err != nil {
 		return false

@@ -15,6 +15,7 @@ type memoryFile struct {
 	data                []byte
 	syncs, direct, open int
 	openErr, directErr  error
+	reached, fresh      int // the end of the direct writes so far, and how many of them went beyond it
 }
 
 func (m *memoryFile) ReadAt(p []byte, off int64) (int, error)  { return copy(p, m.data[off:]), nil }
@@ -33,6 +34,9 @@ func (m memoryBlocks) WriteAt(p []byte, off int64) (int, error) {
 	}
 	if m.direct++; m.directErr != nil {
 		return 0, m.directErr
+	}
+	if end := int(off) + len(p); end > m.reached {
+		m.reached, m.fresh = end, m.fresh+1
 	}
 	return copy(m.data[off:][:len(p)], p), nil
 }
@@ -88,6 +92,16 @@ func TestEveryAppendIsDirectOrSynced(t *testing.T) {
 	}
 	if a.direct < appends/2 || a.direct+a.syncs != appends || a.observed != appends {
 		t.Errorf("%d appends: %d direct, %d synced, %d reported", appends, a.direct, a.syncs, a.observed)
+	}
+}
+
+// The file ends within the third stretch of zeros, and not at the end of a block.
+func TestFewDirectWritesReachUnwrittenBlocks(t *testing.T) {
+	const size = 2*zeroAhead + 3*blockSize + 100
+	a := newAppender(size)
+	a.add(t, size/100, 100)
+	if a.fresh != 3 || a.reached != size-100 {
+		t.Errorf("%d direct writes reached unwritten blocks, up to byte %d of %d; want 3", a.fresh, a.reached, size)
 	}
 }
 
