@@ -28,8 +28,8 @@ type earlyApply struct {
 	received *peer.Received // what the leader has sent; nil in tests
 	diskErr  func() error   // why this node takes no part any more, or nil
 	seen     atomic.Uint64  // of received.Ready, when the fsm looked last, and has applied what it found
-	applying atomic.Bool    // raft has passed on entries that are not applied yet
-	follows  bool           // the state has exactly the entries up to max(halt.last, halt.covered)
+	applying atomic.Bool    // the fsm has committed entries that are not applied yet
+	follows  bool           // the state has exactly the entries up to halt.newest
 	waits    bool           // a snapshot is due: raft must catch up first, because it gives the snapshot its own index
 	caughtUp chan struct{}  // of capacity one: raft has caught up, and the snapshot can be taken
 }
@@ -61,13 +61,21 @@ func (f *fsm) applyEarly() {
 	f.halt.mu.Lock()
 	defer f.halt.mu.Unlock()
 	defer f.early.seen.Store(f.early.received.Ready()) // of now, but only afterwards: until then reads wait for mu
-	if !f.early.follows || f.early.waits || f.halt.err() != nil || f.early.diskErr() != nil {
+	if !f.mayApplyEarly() {
 		return
 	}
-	entries := commands(f.early.received.Committed(max(f.halt.last, f.halt.covered)))
-	if len(entries) == 0 {
-		return
+	if entries := commands(f.early.received.Committed(f.halt.newest())); len(entries) > 0 {
+		f.applyAhead(entries)
 	}
+}
+
+// mayApplyEarly reports whether the state may get ahead of raft. halt.mu is held.
+func (f *fsm) mayApplyEarly() bool {
+	return f.early.follows && !f.early.waits && f.halt.err() == nil && f.early.diskErr() == nil
+}
+
+// applyAhead applies committed entries that raft has not passed on yet. halt.mu is held.
+func (f *fsm) applyAhead(entries []*raft.Log) {
 	if f.applyAll(entries); f.halt.err() == nil {
 		f.halt.covered = entries[len(entries)-1].Index
 	}

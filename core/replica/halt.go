@@ -27,7 +27,7 @@ var (
 type halt struct {
 	mu      sync.Mutex // held while the machine changes or is captured
 	last    uint64     // index of the last entry that raft has passed on
-	covered uint64     // the state has the entries up to this index, even if raft has not passed them on: see repair.go and early_apply.go
+	covered uint64     // the state has the entries up to this index, even if raft has not passed them on: see repair.go and early_*.go
 	newer   error      // ErrNewerVersion of a snapshot, even if an older snapshot could be restored; for startRaft
 
 	reason  atomic.Pointer[error] // nil: the node applies entries. Changed only while mu is held
@@ -41,6 +41,9 @@ func (h *halt) err() error {
 	}
 	return nil
 }
+
+// newest is the index of the last entry that the state has. The caller holds mu.
+func (h *halt) newest() uint64 { return max(h.last, h.covered) }
 
 // set halts the node, or ends that with nil.
 func (h *halt) set(reason error) {

@@ -89,7 +89,7 @@ func (l *Log) open() (err error) {
 	l.store, err = disk.Open(disk.Config{
 		Dir: l.cfg.Dir, SegmentSize: l.cfg.SegmentSize, SnapshotRetain: l.cfg.SnapshotRetain, Logger: l.raftlog,
 		OnFailure: l.leader.recheck, OnSync: l.cfg.OnSync, FileSystem: l.cfg.Disk, MetaStore: l.cfg.metaStore,
-		BeforeAppend: func(entries []*raft.Log) { l.transport.BeforeAppend(entries) },
+		BeforeAppend: func(entries []*raft.Log) { l.transport.BeforeAppend(entries) }, AfterAppend: l.commitEarly,
 	})
 	if err != nil {
 		return err

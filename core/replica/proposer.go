@@ -220,6 +220,13 @@ func (f *inFlight) mayGrow() bool {
 	return f.committed == f.submitted && f.submitted-f.applied < maxInFlight
 }
 
+// hasQueued reports whether records wait for the next entry.
+func (p *proposer) hasQueued() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.queue.Size() > 0
+}
+
 // lastFollower is the follower that has sent the newest record, or "".
 func (p *proposer) lastFollower() string {
 	if p == nil {

@@ -34,6 +34,7 @@ type Config struct {
 
 	OnFailure    func()              // called once, after the first write that failed
 	BeforeAppend func([]*raft.Log)   // sees entries before they are written, unless the disk has failed; nil: none
+	AfterAppend  func([]*raft.Log)   // sees entries when they are durable; nil: none
 	OnSync       func(time.Duration) // called after each sync of a log file with the time that it took; nil: not called
 	FileSystem   FileSystem          // for the files of the log; nil: the operating system's
 	MetaStore    types.MetaStore     // for tests: in place of raft-wal's bolt database
@@ -71,6 +72,9 @@ func Open(cfg Config) (*Store, error) {
 	}
 	if cfg.BeforeAppend == nil {
 		cfg.BeforeAppend = func([]*raft.Log) {}
+	}
+	if cfg.AfterAppend == nil {
+		cfg.AfterAppend = func([]*raft.Log) {}
 	}
 	if cfg.MetaStore == nil {
 		cfg.MetaStore = new(metadb.BoltMetaDB)
@@ -147,7 +151,7 @@ func (s *Store) StoreLog(entry *raft.Log) error { return s.StoreLogs([]*raft.Log
 
 // StoreLogs implements raft.LogStore.
 func (s *Store) StoreLogs(entries []*raft.Log) error {
-	return s.failure.do("append to the log", func() error {
+	err := s.failure.do("append to the log", func() error {
 		s.cfg.BeforeAppend(entries)
 		began := time.Now()
 		if err := s.WAL.StoreLogs(entries); err != nil {
@@ -160,6 +164,10 @@ func (s *Store) StoreLogs(entries []*raft.Log) error {
 		s.cache.add(entries)
 		return nil
 	})
+	if err == nil {
+		s.cfg.AfterAppend(entries)
+	}
+	return err
 }
 
 // GetLog implements raft.LogStore.

@@ -78,7 +78,10 @@ func (e *earlyAppends) announce(entry position, last string) {
 func (f *earlyFollower) announce(index uint64, clientWaits bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.commit = max(f.commit, index)
+	if index <= f.commit { // the leader has announced it before raft's commit
+		return
+	}
+	f.commit = index
 	if clientWaits || !f.deferNotice() {
 		f.sendNotice()
 	}

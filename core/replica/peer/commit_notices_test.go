@@ -93,3 +93,11 @@ func TestNewConnectionBeginsWithTheNewestCommit(t *testing.T) {
 	n2.use(noticeLog{"n2", told})
 	wantTold(t, told, "n3 6", "n3 7", "n2 7")
 }
+
+// The only voter announces an entry when it has written it, and again when raft commits it.
+func TestCommitIsAnnouncedOnce(t *testing.T) {
+	leader, told := announcer()
+	leader.AnnounceCommit(2, 7, "")
+	leader.AnnounceCommit(2, 7, "")
+	wantTold(t, told, "n2 7", "n3 7")
+}

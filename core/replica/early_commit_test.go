@@ -1,0 +1,86 @@
+package replica
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/grove-coordination/grove/core/replica/disk/disktest"
+)
+
+// noteEarly collects the first letters of the records that a node applies before its raft has committed them.
+func noteEarly(n *testNode) (early func() string) {
+	var letters []byte
+	commitIndex := n.log.raft.CommitIndex
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.onApply = func(e Entry) {
+		if len(e.Records) > 0 && e.Index > commitIndex() {
+			letters = append(letters, e.Records[0][0])
+		}
+	}
+	return func() string { return read(n.testMachine, func() string { return string(letters) }) }
+}
+
+// proposeInTurn proposes each record when the cluster has finished with the one before.
+func (n *testNode) proposeInTurn(t *testing.T, records ...string) {
+	t.Helper()
+	for _, record := range records {
+		n.propose(t, record)
+		pass(50 * time.Millisecond)
+	}
+}
+
+// The first entry of a term follows raft's own entries, and a large one would delay the next, so raft commits these two.
+func TestOnlyVoterAppliesSmallEntriesEarlyAndOnce(t *testing.T) {
+	inBubble(t, 1, nil, func(t *testing.T, c *testNodes) {
+		n := c.nodes[0]
+		early := noteEarly(n)
+		records := []string{"a", "b", strings.Repeat("c", maxEarlyCommit), "d"}
+		n.proposeInTurn(t, records...)
+		if early() != "bd" || !slices.Equal(c.same(), records) {
+			t.Errorf("the node has %d of 4 records, and applied %q early, want b and d", len(n.state()), early())
+		}
+	})
+}
+
+func TestOnlyVoterAppliesNothingThatIsNotOnItsDisk(t *testing.T) {
+	disk := disktest.New()
+	inBubble(t, 1, func(c *Config) { c.Disk = disk }, func(t *testing.T, c *testNodes) {
+		n := c.nodes[0]
+		n.proposeInTurn(t, "a")
+		disk.Slow(time.Second)
+		if n.proposeInTurn(t, "b"); !slices.Equal(n.state(), []string{"a"}) {
+			t.Errorf("during the sync the node has %q", n.state())
+		}
+		c.settle()
+		disk.Fail(disktest.Sync)
+		n.propose(t, "c")
+		if c.settle(); !slices.Equal(n.state(), []string{"a", "b"}) {
+			t.Errorf("after a failed sync the node has %q", n.state())
+		}
+	})
+}
+
+// An observer counts for no majority. When it gets a vote, the leader's own disk is no longer enough.
+func TestSecondVoterEndsEarlyCommits(t *testing.T) {
+	inBubble(t, 1, nil, func(t *testing.T, c *testNodes) {
+		leader := c.nodes[0]
+		c.joinObserver("n2", leader)
+		leader.proposeInTurn(t, "a")
+		early := noteEarly(leader)
+		leader.proposeInTurn(t, "b")
+		if _, err := leader.log.Promote(soon(t), "n2", 0); err != nil {
+			t.Fatal(err)
+		}
+		leader.proposeInTurn(t, "c")
+		if got := c.same(); early() != "b" || !slices.Equal(got, []string{"a", "b", "c"}) {
+			t.Errorf("the nodes have %q, and the leader applied %q early, want b", got, early())
+		}
+		c.net.Cut("n1", "n2")
+		if leader.proposeInTurn(t, "d"); slices.Contains(leader.state(), "d") {
+			t.Error("the leader applied an entry that only one of two voters has")
+		}
+	})
+}
