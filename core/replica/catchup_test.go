@@ -4,6 +4,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -73,7 +74,7 @@ func TestFollowerCatchesUpSoonAfterItsReturn(t *testing.T) {
 				for _, down := range []time.Duration{6 * time.Second, 25 * time.Second, 3 * time.Minute} {
 					c.kill(away)
 					for range 3 {
-						leader.propose(t, "missed")
+						leader.propose(t, strings.Repeat("x", leader.cfg.SegmentSize)) // raft-wal drops whole files
 						pass(time.Millisecond)
 					}
 					if snapshot {
@@ -87,11 +88,44 @@ func TestFollowerCatchesUpSoonAfterItsReturn(t *testing.T) {
 					if got, want := len(away.state()), len(leader.state()); got != want {
 						t.Errorf("after %v down, the follower has %d of %d records", down, got, want)
 					}
+					if restored := read(away.testMachine, func() int { return away.restored }); snapshot && restored == 0 {
+						t.Errorf("after %v down, the follower got no snapshot", down)
+					}
 					c.settle()
 				}
 			})
 		})
 	}
+}
+
+// A follower dies while it copies a snapshot, and stays down until raft's pauses are at their longest.
+func TestFollowerThatDiedDuringASnapshotCatchesUpSoon(t *testing.T) {
+	inBubble(t, 1, func(c *Config) { c.TrailingLogs = 1 }, func(t *testing.T, c *testNodes) {
+		leader, _ := c.leader()
+		away := c.joinObserver("n2", leader)
+		c.kill(away)
+		record := make([]byte, 300<<10)
+		for seed := range byte(3) {
+			_, _ = rand.NewChaCha8([32]byte{seed}).Read(record) // snapshots are compressed
+			leader.proposeInTurn(t, string(record))
+		}
+		if err := leader.log.Snapshot(); err != nil {
+			t.Fatal(err)
+		}
+		c.net.Limit("n2", 128<<10)
+		c.start(away)
+		pass(3 * time.Second)
+		if got := len(away.state()); got > 0 {
+			t.Fatalf("the follower has %d records before the snapshot can have arrived", got)
+		}
+		c.kill(away)
+		c.net.Limit("n2", 100<<20)
+		pass(11 * time.Minute)
+		c.start(away)
+		if pass(3 * time.Second); len(away.state()) != 3 {
+			t.Errorf("the follower has %d of 3 records", len(away.state()))
+		}
+	})
 }
 
 // A follower was sent two entries by a leader that died. The others have other entries in their place, and the leader has a

@@ -15,7 +15,9 @@ import (
 // Without it a follower that was down gets no entries for up to ten seconds: its clients wait, and it does not count towards
 // the majority. No issue of hashicorp/raft is known. Delete this file when a heartbeat's reply ends raft's pause.
 
-// maxSnapshotWait limits the wait after a snapshot could not be sent, because raft keeps the snapshot's file open meanwhile.
+// maxSnapshotWait limits the wait after a snapshot could not be sent, because raft keeps the snapshot's file open
+// meanwhile. Raft then counts a failure. So after an outage of many minutes, a follower can still return during one of
+// raft's long pauses.
 const maxSnapshotWait = time.Minute
 
 // outage tracks whether the heartbeats to a follower fail.
@@ -56,19 +58,21 @@ func (t *Transport) noteHeartbeat(term uint64, id raft.ServerID, err error) {
 	}
 }
 
-// awaitFollower waits while the heartbeats to a follower fail. It also returns when ctx ends, when the members change, and
-// when this node stops leading in the term.
-func (t *Transport) awaitFollower(ctx context.Context, term uint64, id raft.ServerID) {
+// awaitFollower waits while the heartbeats to a follower fail, and reports whether the follower has returned. It gives up
+// when ctx ends, when the members change, and when this node stops leading in the term.
+func (t *Transport) awaitFollower(ctx context.Context, term uint64, id raft.ServerID) (returned bool) {
 	e := t.appends.Load()
 	f := e.followerIn(term, id)
 	if f == nil {
-		return
+		return false
 	}
 	if back := f.outage.end(); back != nil {
 		select {
 		case <-back:
+			return true
 		case <-e.stopped:
 		case <-ctx.Done():
 		}
 	}
+	return false
 }

@@ -29,7 +29,9 @@ func (t *Transport) InstallSnapshot(
 	case err != nil:
 		ctx, cancel := context.WithTimeout(t.ctx, maxSnapshotWait)
 		defer cancel()
-		t.awaitFollower(ctx, req.Term, id)
+		if t.awaitFollower(ctx, req.Term, id) {
+			return t.InstallSnapshot(id, to, req, resp, data) // an error would begin one of raft's pauses
+		}
 		return err
 	case has.Success || has.Term > req.Term:
 		*resp = raft.InstallSnapshotResponse{RPCHeader: has.RPCHeader, Term: has.Term, Success: has.Success}
