@@ -155,6 +155,23 @@ func TestSnapshotWaitsForRaft(t *testing.T) {
 	expectRecords(t, m, "a", "b", "c")
 }
 
+// Raft passes on one more entry before it takes the delayed snapshot. That makes no second snapshot due.
+func TestDelayedSnapshotIsTakenOnce(t *testing.T) {
+	f, _, send := follower()
+	a, b, c := entry(1, "a"), entry(2, "b"), entry(3, "c")
+	f.ApplyBatch([]*raft.Log{a})
+	send(2, b)
+	if _, err := f.Snapshot(); !errors.Is(err, raft.ErrNothingNewToSnapshot) {
+		t.Fatalf("a snapshot of a state that is ahead of raft: %v", err)
+	}
+	f.ApplyBatch([]*raft.Log{b})
+	<-f.early.caughtUp
+	f.ApplyBatch([]*raft.Log{c})
+	if _, err := f.Snapshot(); err != nil || len(f.early.caughtUp) > 0 {
+		t.Errorf("%d more snapshots are due; error %v", len(f.early.caughtUp), err)
+	}
+}
+
 // A read waits for the entries that another goroutine applies early.
 func TestReadWaitsForEntriesThatAreAppliedEarly(t *testing.T) {
 	f, m, send := follower()

@@ -7,16 +7,16 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// In a cluster with one voter, an entry is committed when it is on the leader's disk. So raft's main goroutine applies a small
-// entry right after the write. Raft commits it some hand-overs later, while the reply travels to the client, and the fsm then
-// skips it.
+// In a cluster with one voter, an entry is committed when it is on the leader's disk. So raft's main goroutine applies a
+// small entry right after the write. Raft commits it some hand-overs later, while the reply travels to the client, and the
+// fsm then skips it.
 
 // maxEarlyCommit is the size of the largest entry that the leader applies early. While it applies a larger one, raft should
 // already write the next.
 const maxEarlyCommit = 4 << 10
 
-// commitEarly is called by raft's main goroutine when entries are on this node's disk, so raft's state and members cannot
-// change meanwhile. It leaves an entry to raft while more records wait, because the proposer submits them after raft's commit.
+// commitEarly is called by raft's main goroutine when entries are on this node's disk, so the members cannot change
+// meanwhile. It leaves an entry to raft while more records wait, because applying it here would delay their write.
 func (l *Log) commitEarly(entries []*raft.Log) {
 	entry, p := entries[0], l.proposer.Load()
 	if p == nil || entry.Type != raft.LogCommand || len(entry.Data) > maxEarlyCommit || p.hasQueued() || !l.isOnlyVoter() {
@@ -34,8 +34,8 @@ func (l *Log) isOnlyVoter() bool {
 	})
 }
 
-// applyCommitted announces and applies a committed entry of this leader, if it is the next one and the fsm is idle. origin is
-// the member whose client waits for the entry, or "".
+// applyCommitted announces and applies a committed entry of this leader, if it is the next one and the fsm is idle. origin
+// is the member whose client waits for the entry, or "".
 func (f *fsm) applyCommitted(entry *raft.Log, origin string) bool {
 	if !f.halt.mu.TryLock() {
 		return false

@@ -63,6 +63,21 @@ func TestOnlyVoterAppliesNothingThatIsNotOnItsDisk(t *testing.T) {
 	})
 }
 
+// The record c arrives while the disk writes b. The node leaves b to raft, which writes c while it applies b.
+func TestWaitingRecordIsNotDelayedByAnEarlyCommit(t *testing.T) {
+	disk := disktest.New()
+	inBubble(t, 1, func(c *Config) { c.Disk = disk }, func(t *testing.T, c *testNodes) {
+		n := c.nodes[0]
+		n.proposeInTurn(t, "a")
+		early := noteEarly(n)
+		disk.Slow(200 * time.Millisecond)
+		n.proposeInTurn(t, "b", "c")
+		if got := c.same(); early() != "c" || !slices.Equal(got, []string{"a", "b", "c"}) {
+			t.Errorf("the node has %q, and applied %q early, want c", got, early())
+		}
+	})
+}
+
 // An observer counts for no majority. When it gets a vote, the leader's own disk is no longer enough.
 func TestSecondVoterEndsEarlyCommits(t *testing.T) {
 	inBubble(t, 1, nil, func(t *testing.T, c *testNodes) {

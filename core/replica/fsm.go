@@ -22,8 +22,8 @@ var (
 )
 
 // fsm is the Machine as raft sees it. One goroutine of raft calls it, except that NewRaft restores a snapshot before that
-// goroutine starts, and that a snapshot is written at the same time. On a follower another goroutine applies entries early
-// (early_apply.go).
+// goroutine starts, and that a snapshot is written at the same time. Other goroutines apply entries early: on a follower
+// (early_apply.go), and on the only voter (early_commit.go).
 type fsm struct {
 	machine      Machine
 	logger       *slog.Logger
@@ -145,6 +145,10 @@ func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
 		return nil, err
 	}
 	f.early.waits = false
+	select {
+	case <-f.early.caughtUp: // or the same snapshot would be due again
+	default:
+	}
 	s, err := f.machine.Snapshot()
 	if err != nil {
 		return nil, fmt.Errorf("capture a snapshot: %w", err)

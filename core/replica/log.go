@@ -145,7 +145,8 @@ func (l *Log) CatchUp(wait bool) {
 	l.fsm.catchUp(wait && l.route.Load() != nil && l.proposer.Load() == nil)
 }
 
-// Snapshot writes a snapshot and deletes the log behind it. Without new entries it does nothing.
+// Snapshot writes a snapshot and deletes the log behind it. Without new entries it does nothing. If the machine has
+// applied entries early, it returns at once, and the snapshot is written when raft has caught up.
 func (l *Log) Snapshot() error {
 	if err := l.raft.Snapshot().Error(); err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
 		return fmt.Errorf("snapshot: %w", err)

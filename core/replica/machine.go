@@ -14,6 +14,8 @@ type Entry = batch.Entry
 //
 // One goroutine at a time calls Apply, Members, Snapshot and Restore. One other calls Lead, Follow and Lost, in the order in
 // which things happen. All but Restore may be called before Open has returned. None may call Log.Close.
+//
+// Raft's main goroutine may call Apply. So neither Apply nor the holder of a lock that it needs may wait for raft.
 type Machine interface {
 	// Apply gets committed entries in order, the same on every node. Its result may depend only on the entries and the state.
 	// The slices belong to the caller again when it returns. The bytes of a record may be kept and not changed; one record that
@@ -25,16 +27,16 @@ type Machine interface {
 	Apply(entries []Entry) error
 
 	// Members gets the member list, sorted by id, as of the entry that Apply got last. Every node gets it at the same place
-	// among the entries. It is called once for each entry that changes the members, the first of a cluster included, and not for
-	// entries that a snapshot covers. The slice belongs to the machine.
+	// among the entries. It is called once for each entry that changes the members, the first of a cluster included, and not
+	// for entries that a snapshot covers. The slice belongs to the machine.
 	Members(members []cluster.Member)
 
 	// Lead says that this node leads in a term, has applied everything committed before it, and that Propose works. Follow ends
 	// it.
 	Lead(term uint64)
 
-	// Follow says that this node does not lead. With a leader, the stream to it is open and Propose works. With "", no leader is
-	// known or reachable, and Propose returns ErrNoLeader.
+	// Follow says that this node does not lead. With a leader, the stream to it is open and Propose works. With "", no leader
+	// is known or reachable, and Propose returns ErrNoLeader.
 	Follow(leader string, term uint64)
 
 	// Lost says that records that were proposed on this node and are not applied yet may be lost: some, all or none of them.

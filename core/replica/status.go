@@ -8,7 +8,7 @@ import (
 	"github.com/grove-coordination/grove/core/replica/cluster"
 )
 
-// Status is the state of a log at one moment.
+// Status is the state of a log at one moment. The indexes are raft's: the machine may have applied later entries early.
 type Status struct {
 	ID           string
 	Cluster      string // the same on all nodes of a cluster, and on no node of another

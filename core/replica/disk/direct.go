@@ -14,8 +14,8 @@ const (
 	// has to read its block from the disk, so the two must not alternate.
 	smallInARow = 32
 
-	// zeroAhead is the length of a direct write that reaches a block which was never written. The file system must then also
-	// sync its record of the written blocks. With zeros behind the append, it does so once for all these blocks.
+	// zeroAhead is the length of a direct write that reaches a block which was never written. The first write to a block
+	// also syncs the file system's metadata. With zeros behind the append, that happens once for all these blocks.
 	zeroAhead = 32 * blockSize
 )
 

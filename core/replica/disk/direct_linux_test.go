@@ -2,11 +2,13 @@ package disk
 
 import (
 	"bytes"
+	"errors"
 	"os"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft"
 	"github.com/hashicorp/raft-wal/fs"
@@ -50,6 +52,24 @@ func TestDirectWritesAreSyncedAndGoToTheOpenFile(t *testing.T) {
 	}
 	if w.begin(0, 0) {
 		t.Error("direct writes go to another file of the same name")
+	}
+}
+
+func TestSmallAppendsToALogFileAreDirect(t *testing.T) {
+	vfs := &files{VFS: fs.New(), failure: &failure{onFirst: func() {}}, onSync: func(time.Duration) {}}
+	log, err := vfs.Create(directFolder(t), "log", 1<<20)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer log.Close()
+	for i := range int64(smallInARow + 1) {
+		_, err := log.WriteAt(make([]byte, 100), 100*i)
+		if err = errors.Join(err, log.Sync()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if !log.(*file).durable {
+		t.Error("the last append went through the page cache")
 	}
 }
 

@@ -14,7 +14,7 @@ var _ hclog.Logger = (*Logger)(nil)
 
 // harmless are warnings of hashicorp/raft that need no action. The leader may announce a commit before the follower has the
 // entry; a new leader finds out what each follower has; a single node starts with an election; a removed node reports that
-// itself; a member that stops may hang up before it has a response, and any other member reports its failed request.
+// itself; a member that stops may hang up before it has a response, and one that keeps running logs the failure itself.
 var harmless = map[string]bool{
 	"failed to flush response":                            true,
 	"failed to get previous log":                          true,
