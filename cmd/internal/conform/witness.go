@@ -201,6 +201,9 @@ func (f *seenFeed) Next(ctx context.Context, dst []sdk.Transaction) (int, error)
 	ctx, done := f.seen.bounded(ctx)
 	defer done()
 	n, err := f.seen.feed.Next(ctx, dst)
+	if f.seen.cut.Err() != nil { // ctx ends a moment later, and a change may have come first
+		return 0, context.Cause(f.seen.cut)
+	}
 	if n > 0 {
 		w := f.seen.witness
 		w.mu.Lock()
