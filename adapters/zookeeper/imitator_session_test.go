@@ -62,8 +62,8 @@ func TestImitator09LastZxidSeen(t *testing.T) {
 	seen := c.must(sdk.OK, sdk.Op{Kind: sdk.OpCreate, Path: "/a", ACL: sdk.OpenACL()}).Zxid
 	resumed(t, address, &c.session, seen)
 	for _, session := range []int64{0, c.session.SessionID} {
-		ahead := dial(t, address)
-		ahead.write(wire.AppendConnectRequest(nil, &wire.ConnectRequest{LastZxidSeen: seen + 1000, SessionID: session, Password: c.session.Password[:]}))
+		ahead := dial(t, address) // far ahead: the zxid of a new node can still jump to its clock
+		ahead.write(wire.AppendConnectRequest(nil, &wire.ConnectRequest{LastZxidSeen: seen + 1<<40, SessionID: session, Password: c.session.Password[:]}))
 		ahead.expectClosed()
 	}
 }
