@@ -99,3 +99,79 @@ func TestSecondVoterEndsEarlyCommits(t *testing.T) {
 		}
 	})
 }
+
+// withoutAcks starts a cluster whose leader n1 has the slowest disk, and writes the record b at the node that prepare
+// returns. While the leader writes it, the test cuts what all followers send to the leader, and then continues the story.
+func withoutAcks(t *testing.T, voters int, prepare func(*testNodes) *testNode, story func(*testing.T, *testNodes, *testNode)) {
+	inBubble(t, voters, func(c *Config) { c.Disk = disktest.New() }, func(t *testing.T, c *testNodes) {
+		c.makeLeader(c.nodes[0])
+		origin := prepare(c)
+		origin.proposeInTurn(t, "a", "a")
+		for _, n := range c.nodes {
+			n.cfg.Disk.(*disktest.Disk).Slow(2 * time.Millisecond)
+		}
+		c.nodes[0].cfg.Disk.(*disktest.Disk).Slow(5 * time.Millisecond)
+		origin.propose(t, "b")
+		pass(time.Millisecond)
+		for _, n := range c.nodes[1:] {
+			c.net.CutOneWay(n.cfg.ID, "n1")
+		}
+		story(t, c, origin)
+		c.net.Heal()
+	})
+}
+
+func secondNode(c *testNodes) *testNode { return c.nodes[1] }
+
+func (n *testNode) has(record string) bool {
+	return read(n.testMachine, func() bool { return slices.Contains(n.records, record) })
+}
+
+// The follower answers its client when the leader's write has ended, although the leader has no ack. The client may then ask
+// another node, so reads there wait for the commit.
+func TestFollowerOfThreeDoesNotWaitForItsAckToArrive(t *testing.T) {
+	withoutAcks(t, 3, secondNode, func(t *testing.T, c *testNodes, origin *testNode) {
+		if pass(3 * time.Millisecond); origin.has("b") {
+			t.Error("the follower has applied an entry that the leader still writes")
+		}
+		if pass(2 * time.Millisecond); !origin.has("b") || c.nodes[0].has("b") {
+			t.Errorf("the follower has the record: %v; the leader: %v; want only the follower", origin.has("b"), c.nodes[0].has("b"))
+		}
+		time.AfterFunc(time.Millisecond, c.net.Heal)
+		if c.nodes[0].log.CatchUp(true); !c.nodes[0].has("b") {
+			t.Error("a read at the leader misses the write")
+		}
+	})
+}
+
+// The leader dies without having committed the entry that a follower has applied. The next leader commits it.
+func TestEntryThatAFollowerHasCommittedOutlivesTheLeader(t *testing.T) {
+	cutThird := func(c *testNodes) *testNode {
+		c.net.Cut("n1", "n3")
+		return c.nodes[1]
+	}
+	withoutAcks(t, 3, cutThird, func(t *testing.T, c *testNodes, origin *testNode) {
+		if pass(10 * time.Millisecond); !origin.has("b") {
+			t.Fatal("the follower has not applied the record")
+		}
+		c.kill(c.nodes[0])
+		c.kill(origin)
+		c.net.Heal()
+		c.start(c.nodes[0])
+		c.settle()
+		if got := c.same(); !slices.Equal(got, []string{"a", "a", "b"}) {
+			t.Errorf("the old leader and the third node have %q", got)
+		}
+	})
+}
+
+func TestFollowerWaitsForTheLeaderIfTheTwoAreNoMajority(t *testing.T) {
+	observer := func(c *testNodes) *testNode { return c.joinObserver("n4", c.nodes[0]) }
+	for voters, origin := range map[int]func(*testNodes) *testNode{2: observer, 4: secondNode} {
+		withoutAcks(t, voters, origin, func(t *testing.T, _ *testNodes, origin *testNode) {
+			if pass(20 * time.Millisecond); origin.has("b") {
+				t.Errorf("%s has applied an entry without a majority of %d voters", origin.cfg.ID, voters)
+			}
+		})
+	}
+}

@@ -89,7 +89,7 @@ func (l *Log) open() (err error) {
 	l.store, err = disk.Open(disk.Config{
 		Dir: l.cfg.Dir, SegmentSize: l.cfg.SegmentSize, SnapshotRetain: l.cfg.SnapshotRetain, Logger: l.raftlog,
 		OnFailure: l.leader.recheck, OnSync: l.cfg.OnSync, FileSystem: l.cfg.Disk, MetaStore: l.cfg.metaStore,
-		BeforeAppend: func(entries []*raft.Log) { l.transport.BeforeAppend(entries) }, AfterAppend: l.commitEarly,
+		BeforeAppend: func(entries []*raft.Log) { l.transport.BeforeAppend(entries) }, AfterAppend: l.afterAppend,
 	})
 	if err != nil {
 		return err
@@ -138,11 +138,11 @@ func (l *Log) open() (err error) {
 }
 
 // CatchUp applies what this node knows to be committed. A read after it is as fresh as this node can make it without asking
-// another one. If wait is set, a follower that has received entries which are not committed waits for that, at most 10 ms.
+// another one. If wait is set, it first waits at most 10 ms for the commit of entries that another node may have applied.
 // The caller holds no lock that the machine needs.
 func (l *Log) CatchUp(wait bool) {
 	l.transport.NoteClient()
-	l.fsm.catchUp(wait && l.route.Load() != nil && l.proposer.Load() == nil)
+	l.fsm.catchUp(wait && l.route.Load() != nil)
 }
 
 // Snapshot writes a snapshot and deletes the log behind it. Without new entries it does nothing. If the machine has

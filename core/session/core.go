@@ -31,7 +31,7 @@ type State interface {
 	// TryRLock is RLock if that need not wait, and otherwise returns false.
 	TryRLock() bool
 	// CatchUp applies what the node knows to be committed. If wait is set, it first waits for a moment for the commit of
-	// what the node has received. The caller holds no lock.
+	// what another node may have applied. The caller holds no lock.
 	CatchUp(wait bool)
 	// Zxid is the last one applied. The caller holds the state.
 	Zxid() int64
@@ -44,8 +44,8 @@ type State interface {
 type Reader interface {
 	// Prepare does the slow part of a read of children before Read. It may take a while; the caller holds no lock.
 	Prepare(who []sdk.Identity, op *sdk.Op)
-	// Weigh says how many bytes of data, and how many names, the answer to a read would have at the moment. The caller holds the
-	// state.
+	// Weigh says how many bytes of data, and how many names, the answer to a read would have at the moment. The caller holds
+	// the state.
 	Weigh(op *sdk.Op) (data, names int)
 	// Read answers a read of the tree, multiRead and getEphemerals included, and sets the watch that it asks for. The caller
 	// holds the state.

@@ -17,19 +17,26 @@ import (
 //
 //	hello     as on a forwarding stream, with the leader's id; length of the leader's address, 1 byte; the address
 //	messages  index and term of the entry before; commit index; length of the entries, 4 bytes; the entries, as
-//	          disk.AppendFramed writes them. A message without entries is a commit notice
+//	          disk.AppendFramed writes them. A message without entries is a commit notice. The two highest bits
+//	          of the length are flags: flagDeferred, flagStored
 //
 // The follower does not reply to notices, and may reply to several other messages at once:
 //
-//	ack       index and term of the last entry; the follower's term; 1 byte of flags: ackStored, ackIdle
+//	ack       index and term of the last entry; the follower's term; 1 byte of flags: ackStored, ackIdle, ackExtended
 const (
 	messageHead = 3*8 + 4
 	ackSize     = 3*8 + 1
 )
 
 const (
-	ackStored = 1 // the entries are on the follower's disk
-	ackIdle   = 2 // see ack.idle
+	ackStored   = 1 // the entries are on the follower's disk
+	ackIdle     = 2 // see ack.idle
+	ackExtended = 4 // the follower knows the flags of a message; the leader sets none before it has read this
+)
+
+const (
+	flagDeferred = 1 << 31 // the follower may defer the write, see deferred_writes.go
+	flagStored   = 1 << 30 // the message has no entries and is a stored notice, see stored_notices.go
 )
 
 // maxStreamed is the length of the entries of one message at most. The leader leaves entries with more than
@@ -54,7 +61,13 @@ func appendMessage(dst []byte, req *raft.AppendEntriesRequest) []byte {
 	for _, e := range req.Entries {
 		dst = disk.AppendFramed(dst, disk.Stored{Index: e.Index, Term: e.Term, Kind: disk.Kind(e.Type), At: e.AppendedAt, Data: e.Data})
 	}
-	binary.BigEndian.PutUint32(dst[start-4:], uint32(len(dst)-start))
+	length := uint32(len(dst) - start)
+	if isDeferred(req) {
+		length |= flagDeferred
+	} else if isStored(req) {
+		length |= flagStored
+	}
+	binary.BigEndian.PutUint32(dst[start-4:], length)
 	return dst
 }
 
@@ -66,6 +79,13 @@ func readMessage(from *frameReader, header raft.AppendEntriesRequest) (*raft.App
 	req := &header
 	req.PrevLogEntry, req.PrevLogTerm, req.LeaderCommitIndex = number(from.buf, 0), number(from.buf, 1), number(from.buf, 2)
 	length := binary.BigEndian.Uint32(from.buf[messageHead-4:])
+	if length == flagStored {
+		return markStored(req), nil
+	}
+	if length > flagDeferred {
+		length -= flagDeferred
+		markDeferred(req)
+	}
 	if length > maxStreamed {
 		return nil, errMessage
 	}
@@ -91,6 +111,9 @@ func appendAck(dst []byte, a ack) []byte {
 	if a.idle {
 		flags |= ackIdle
 	}
+	if a.extended {
+		flags |= ackExtended
+	}
 	return append(appendNumbers(dst, a.end.index, a.end.term, a.term), flags)
 }
 
@@ -98,5 +121,8 @@ func readAck(from io.Reader) (ack, error) {
 	b := make([]byte, ackSize)
 	_, err := io.ReadFull(from, b)
 	flags := b[ackSize-1]
-	return ack{position{number(b, 0), number(b, 1)}, flags&ackStored != 0, number(b, 2), flags&ackIdle != 0}, err
+	return ack{
+		end: position{number(b, 0), number(b, 1)}, term: number(b, 2),
+		success: flags&ackStored != 0, idle: flags&ackIdle != 0, extended: flags&ackExtended != 0,
+	}, err
 }

@@ -46,7 +46,8 @@ func newAppendStream(conn net.Conn) *appendStream {
 func (s *appendStream) send(req *raft.AppendEntriesRequest) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.notice && len(req.Entries) == 0 {
+	notice := len(req.Entries) == 0 && !isStored(req)
+	if s.notice && notice {
 		s.queue = appendMessage(s.queue[:len(s.queue)-messageHead], req) // the newer notice replaces the one that waits
 		return
 	}
@@ -59,7 +60,7 @@ func (s *appendStream) send(req *raft.AppendEntriesRequest) {
 		}
 	}
 	if s.writing || s.sent-s.acked > sendBuffer {
-		s.writing, s.notice = true, len(req.Entries) == 0
+		s.writing, s.notice = true, notice
 		signal(s.filled)
 		return
 	}

@@ -23,6 +23,10 @@ const (
 	streamAppend = zeros + "\x05" + zeros + "\x01" + zeros + "\x04" + "\x00\x00\x00\x20" + streamEntry
 	streamAck    = zeros + "\x06" + zeros + "\x01" + zeros + "\x01" + "\x01"
 	streamNotice = zeros + "\x06" + zeros + "\x01" + zeros + "\x06" + "\x00\x00\x00\x00"
+
+	// The leader sends these only after an ack with the flag 4: entry 6 with a deferred write, and its stored notice.
+	streamDeferred = zeros + "\x05" + zeros + "\x01" + zeros + "\x04" + "\x80\x00\x00\x20" + streamEntry
+	streamStored   = zeros + "\x06" + zeros + "\x01" + zeros + "\x04" + "\x40\x00\x00\x00"
 )
 
 // earlyMessage has one entry of term 1.
@@ -74,9 +78,9 @@ func TestFollowerJoinsWhatArrivesWhileItWrites(t *testing.T) {
 		}
 		follower.NoteClient() // the next ack says so, and the one after it is that of an idle follower
 		written()
-		wantRead(t, conn, streamAck)
+		wantRead(t, conn, streamAck[:ackSize-1]+"\x05")
 		accept(t, follower.Consumer(), 6, 7, 8)()
-		wantRead(t, conn, zeros+"\x08"+zeros+"\x01"+zeros+"\x01"+"\x03")
+		wantRead(t, conn, zeros+"\x08"+zeros+"\x01"+zeros+"\x01"+"\x07")
 		_ = follower.Close()
 		wantClosed(t, conn, 0)
 	})
@@ -114,9 +118,17 @@ func TestBytesOfTheLeadersAppendStream(t *testing.T) {
 		if got := <-acks; got.success || !got.idle {
 			t.Errorf("ack %+v, want the refusal of an idle follower", got)
 		}
+		mustWrite(t, follower, streamAck[:ackSize-1]+"\x05")
+		if got := <-acks; !got.success || !got.extended {
+			t.Errorf("ack %+v, want the success of a follower that knows the flags", got)
+		}
+		s.send(markStored(&raft.AppendEntriesRequest{PrevLogEntry: 6, PrevLogTerm: 1, LeaderCommitIndex: 4}))
+		wantRead(t, follower, streamStored)
 		wait(time.Hour)
 		s.send(commitMessage(raft.AppendEntriesRequest{Term: 1}, 6))
 		wantRead(t, follower, streamNotice)
+		s.send(markDeferred(earlyMessage(6, []byte("abc"))))
+		wantRead(t, follower, streamDeferred)
 	})
 }
 
@@ -169,6 +181,8 @@ func TestMemberWithoutAppendStreams(t *testing.T) {
 func FuzzAppendStream(f *testing.F) {
 	f.Add([]byte(streamAppend))
 	f.Add([]byte(streamNotice))
+	f.Add([]byte(streamDeferred))
+	f.Add([]byte(streamStored))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		req, err := readMessage(&frameReader{r: bufio.NewReader(bytes.NewReader(data))}, raft.AppendEntriesRequest{Term: 1})
 		if err == nil && !bytes.HasPrefix(data, appendMessage(nil, req)) {

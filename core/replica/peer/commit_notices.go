@@ -3,7 +3,7 @@ package peer
 import "github.com/hashicorp/raft"
 
 // Every entry of a leader with followers goes through this file: as soon as the entry is committed, the leader tells the
-// other members. deferred_notices.go has the exception.
+// other members. deferred_notices.go and stored_notices.go have the exceptions.
 //
 // Raft alone tells followers that an entry is committed with the next entry that it sends, or after one to two commit
 // timeouts (hashicorp/raft, issue 28). A client of a follower would wait that long for each write. Delete this file when
@@ -36,7 +36,7 @@ func isNotice(req *raft.AppendEntriesRequest) bool {
 // isAnnounced reports whether the leader has announced the commit index of a message to all members. That of raft's own
 // messages can be newer.
 func isAnnounced(req *raft.AppendEntriesRequest) bool {
-	return isNotice(req) || string(req.Leader) == earlyMark //lint:ignore SA1019 see MarkNotice
+	return isNotice(req) || isDeferred(req) || string(req.Leader) == earlyMark //lint:ignore SA1019 see MarkNotice
 }
 
 // streamsMark is the content of the field Addr in the reply to a notice, if the member takes append streams.
@@ -65,6 +65,7 @@ func (e *earlyAppends) announce(entry position, last string) {
 	if e == nil || e.term != entry.term {
 		return
 	}
+	e.trial.committed(entry.index)
 	for _, f := range e.followers {
 		if string(f.id) != last {
 			f.announce(entry.index, false)
@@ -81,8 +82,10 @@ func (f *earlyFollower) announce(index uint64, clientWaits bool) {
 	if index <= f.commit { // the leader has announced it before raft's commit
 		return
 	}
-	f.commit = index
-	if clientWaits || !f.deferNotice() {
+	f.commit, f.deferral.late = index, f.has.index < index
+	if f.knowsCommit(index) {
+		f.owe()
+	} else if clientWaits || !f.deferNotice() {
 		f.sendNotice()
 	}
 }
@@ -90,6 +93,7 @@ func (f *earlyFollower) announce(index uint64, clientWaits bool) {
 // sendNotice sends the newest commit, if there is a connection. The caller holds mu.
 func (f *earlyFollower) sendNotice() {
 	f.series.owed = false
+	f.deferral.end()
 	if f.out != nil && f.commit > 0 {
 		f.out.send(MarkNotice(commitMessage(f.header, f.commit)))
 	}

@@ -43,12 +43,18 @@ func (f *earlyFollower) deferNotice() bool {
 	if s.committed = time.Now(); s.length < longSeries || s.owed { // owed: the last entry was not sent early
 		return false
 	}
-	if s.owed = true; s.timer == nil {
+	f.owe()
+	return true
+}
+
+// owe leaves the notice of a new commit to the next entry, or to the timer. The caller holds mu.
+func (f *earlyFollower) owe() {
+	s := &f.series
+	if s.owed, s.committed = true, time.Now(); s.timer == nil {
 		s.timer = time.AfterFunc(noticeDelay, f.afterPause)
 	} else {
 		s.timer.Reset(noticeDelay)
 	}
-	return true
 }
 
 func (f *earlyFollower) afterPause() {

@@ -20,6 +20,10 @@ func (s *seriesTest) send(req *raft.AppendEntriesRequest) {
 	kind := "entry with commit"
 	if isNotice(req) {
 		kind = "notice"
+	} else if isDeferred(req) {
+		kind = "deferred entry with commit"
+	} else if isStored(req) {
+		kind = "stored notice with commit"
 	}
 	s.got = append(s.got, fmt.Sprint(kind, " ", req.LeaderCommitIndex))
 }
@@ -28,7 +32,7 @@ func (s *seriesTest) send(req *raft.AppendEntriesRequest) {
 func (s *seriesTest) write(idle bool, origin string) {
 	s.index++
 	end := position{s.index, 1}
-	s.offer([]*raft.Log{{Index: s.index, Term: 1}})
+	s.offer([]*raft.Log{{Index: s.index, Term: 1}}, false)
 	s.replied(ack{end: end, success: true, idle: idle})
 	(&earlyAppends{term: 1, followers: []*earlyFollower{s.earlyFollower}}).announce(end, origin)
 }

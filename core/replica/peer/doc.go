@@ -21,6 +21,10 @@
 // follower notes both before raft reads them (received.go). Both travel on the append stream, or to a member of an earlier
 // release on raft's connections.
 //
+// Two shortcuts build on the append stream. A follower whose client waits can tell by itself that an entry is committed
+// (stored_notices.go), and a follower that the majority does not need can write several entries together
+// (deferred_writes.go).
+//
 // Each file named workaround_* makes up for one shortcoming of raft. It says what goes wrong without it, and when it can be
 // deleted.
 //

@@ -3,6 +3,7 @@ package peer
 import (
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -31,6 +32,7 @@ type earlyAppends struct {
 	term      uint64
 	followers []*earlyFollower
 	stopped   <-chan struct{} // closed by StopLeading, and by the next call of Lead
+	trial     trial
 }
 
 // Limits of what a follower has not acknowledged. A follower that is slower is left to raft.
@@ -58,10 +60,14 @@ type earlyFollower struct {
 	unacked []*raft.Log   // the entries behind has that are on their way
 	waiting []*earlyReply // raft's own messages that wait for the reply to an early one
 
+	extended bool   // an ack on this connection has said that the follower knows deferred writes and stored notices
+	stored   uint64 // the entry of the last stored notice
+
 	// commit is the index of the newest commit notice. Early appends name it, and not raft's newer commit index, by which this
 	// follower could answer its client before the others have got the notice.
-	commit uint64
-	series series
+	commit   uint64
+	series   series
+	deferral deferral
 }
 
 func newEarlyFollower(id raft.ServerID, header raft.AppendEntriesRequest) *earlyFollower {
@@ -85,17 +91,13 @@ func (t *Transport) BeforeAppend(entries []*raft.Log) {
 	if e == nil || entries[0].Term != e.term {
 		return
 	}
+	sent, deferring, timed := time.Now(), e.trial.defers(), false
 	for _, f := range e.followers {
-		f.offer(entries)
+		timed = f.offer(entries, deferring) || timed
 	}
-}
-
-// followerOf gives the follower to which raft sends a message with entries; nil when nothing was sent to it early.
-func (e *earlyAppends) followerOf(id raft.ServerID, req *raft.AppendEntriesRequest) *earlyFollower {
-	if len(req.Entries) == 0 {
-		return nil
+	if timed {
+		e.trial.start(endOf(entries).index, sent)
 	}
-	return e.followerIn(req.Term, id)
 }
 
 // followerIn is nil unless this node leads in the term and another member has the id.
@@ -122,7 +124,7 @@ func (f *earlyFollower) use(out sender) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.out, f.has, f.unacked = out, position{}, nil
-	f.series.length = 0
+	f.series.length, f.deferral, f.extended, f.stored = 0, deferral{}, false, 0
 	f.answerRaft(0)
 	f.sendNotice()
 }
@@ -135,21 +137,27 @@ func (f *earlyFollower) sent() position {
 	return endOf(f.unacked)
 }
 
-// offer sends entries if they follow on what the follower has or will have.
-func (f *earlyFollower) offer(entries []*raft.Log) {
+// offer sends entries if they follow on what the follower has or will have. It reports whether the follower could defer
+// their write, whether or not the leader is deferring writes now.
+func (f *earlyFollower) offer(entries []*raft.Log, deferring bool) (couldDefer bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	before := f.sent()
+	before, size := f.sent(), dataSize(entries)
 	switch {
 	case f.out == nil, before.index == 0, entries[0].Index != before.index+1:
-	case len(f.unacked) >= maxEarlyEntries, dataSize(f.unacked) >= maxEarlyBytes, dataSize(entries) > batch.MaxRecord:
+	case len(f.unacked) >= maxEarlyEntries, dataSize(f.unacked) >= maxEarlyBytes, size > batch.MaxRecord:
 	default:
 		req := f.header
 		req.PrevLogEntry, req.PrevLogTerm, req.Entries, req.LeaderCommitIndex = before.index, before.term, entries, f.commit
 		f.unacked = append(f.unacked, entries...)
+		couldDefer = f.mayDefer(size)
+		if f.deferWrite(couldDefer && deferring, len(entries), size) {
+			markDeferred(&req)
+		}
 		f.series.sentEntry()
 		f.out.send(&req)
 	}
+	return couldDefer
 }
 
 // replied takes the follower's reply to an early message, or a successful reply to one of raft's messages. After a refusal
@@ -157,6 +165,7 @@ func (f *earlyFollower) offer(entries []*raft.Log) {
 func (f *earlyFollower) replied(a ack) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	f.extended = f.extended || a.extended
 	if !a.idle {
 		f.endSeries()
 	}

@@ -32,7 +32,7 @@ func (t *Transport) AppendEntries(
 }
 
 func (t *Transport) noteReply(id raft.ServerID, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) {
-	if f := t.appends.Load().followerOf(id, req); f != nil && resp.Success {
+	if f := t.appends.Load().followerIn(req.Term, id); f != nil && len(req.Entries) > 0 && resp.Success {
 		f.replied(ack{end: endOf(req.Entries), success: true})
 	}
 }
@@ -74,7 +74,7 @@ func (p *pipeline) AppendEntries(req *raft.AppendEntriesRequest, resp *raft.Appe
 		return nil, raft.ErrPipelineShutdown
 	default:
 	}
-	if f := p.transport.appends.Load().followerOf(p.id, req); f != nil {
+	if f := p.transport.appends.Load().followerIn(req.Term, p.id); f != nil {
 		if r := (&earlyReply{req: req, resp: resp, start: time.Now(), pipeline: p}); f.waitFor(r) {
 			return r, nil
 		}
@@ -129,6 +129,14 @@ type earlyReply struct {
 	pipeline *pipeline
 }
 
+// last is the index of the entry up to which a follower that accepts the message has the leader's log.
+func (r *earlyReply) last() uint64 {
+	if len(r.req.Entries) == 0 {
+		return r.req.PrevLogEntry
+	}
+	return endOf(r.req.Entries).index
+}
+
 // Error implements raft.Future.
 func (*earlyReply) Error() error { return nil }
 
@@ -146,13 +154,19 @@ const maxWaiting = raft.DefaultMaxRPCsInFlight
 
 // waitFor makes one of raft's messages wait for the reply to the early one. It is false when the entries were not sent
 // early, or the early message was lost.
+//
+// A message without entries waits too while the entry before it is unacknowledged. On raft's connection it could overtake
+// that entry, and the follower would refuse it.
 func (f *earlyFollower) waitFor(r *earlyReply) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	if len(r.req.Entries) == 0 && r.last() <= f.has.index {
+		return false
+	}
 	for len(f.waiting) >= maxWaiting {
 		f.changed.Wait()
 	}
-	if f.out == nil || endOf(r.req.Entries).index > f.sent().index {
+	if f.out == nil || r.last() > f.sent().index {
 		return false
 	}
 	f.waiting = append(f.waiting, r)
@@ -165,11 +179,10 @@ func (f *earlyFollower) waitFor(r *earlyReply) bool {
 func (f *earlyFollower) answerRaft(term uint64) {
 	still := f.waiting[:0]
 	for _, r := range f.waiting {
-		end := endOf(r.req.Entries)
 		switch {
-		case end.index <= f.has.index:
+		case r.last() <= f.has.index:
 			*r.resp = raft.AppendEntriesResponse{RPCHeader: r.req.RPCHeader, Term: r.req.Term, LastLog: f.has.index, Success: true}
-		case end.index <= f.sent().index:
+		case r.last() <= f.sent().index:
 			still = append(still, r)
 			continue
 		default:

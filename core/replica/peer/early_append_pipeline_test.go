@@ -61,3 +61,25 @@ func TestPipelineClosesWhenRaftReadsNoReplies(t *testing.T) {
 		}
 	})
 }
+
+// Raft sends a message without entries that follows entry 6, which the follower has not acknowledged yet. It waits for that
+// ack. The next one is really sent.
+func TestEmptyMessageOfRaftDoesNotOvertakeAnEntry(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := startEarlyTest(t)
+		sendEmpty := func(wantSent int) {
+			t.Helper()
+			_, err := e.pipeline.AppendEntries(&raft.AppendEntriesRequest{Term: 1, PrevLogEntry: 6}, new(raft.AppendEntriesResponse))
+			if err != nil || len(e.inner.sent) != wantSent {
+				t.Errorf("%d messages were really sent, want %d; error %v", len(e.inner.sent), wantSent, err)
+			}
+		}
+		e.transport.BeforeAppend(entries(6, 6))
+		e.wantSentEarly(t, 6, 6)
+		sendEmpty(0)
+		e.wantRaftGets(t)
+		e.replies <- &raft.AppendEntriesResponse{Term: 1, Success: true}
+		e.wantRaftGets(t, raftReply{6, true, 1})
+		sendEmpty(1)
+	})
+}

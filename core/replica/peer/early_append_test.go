@@ -66,7 +66,7 @@ type innerPipeline struct {
 var _ raft.AppendPipeline = (*innerPipeline)(nil)
 
 func (p *innerPipeline) AppendEntries(req *raft.AppendEntriesRequest, _ *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
-	p.sent = append(p.sent, endOf(req.Entries).index)
+	p.sent = append(p.sent, (&earlyReply{req: req}).last())
 	return nil, nil
 }
 func (p *innerPipeline) Consumer() <-chan raft.AppendFuture { return nil }
@@ -158,7 +158,7 @@ func (e *earlyTest) wantRaftGets(t *testing.T, want ...raftReply) {
 	var got []raftReply
 	for len(e.pipeline.Consumer()) > 0 {
 		f := <-e.pipeline.Consumer()
-		got = append(got, raftReply{endOf(f.Request().Entries).index, f.Response().Success, f.Response().Term})
+		got = append(got, raftReply{(&earlyReply{req: f.Request()}).last(), f.Response().Success, f.Response().Term})
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("raft has got the replies %+v, want %+v", got, want)

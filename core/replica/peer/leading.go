@@ -13,6 +13,7 @@ func (t *Transport) Lead(term uint64, members []raft.Server) {
 	t.stop()
 	ctx, cancel := context.WithCancel(context.Background())
 	t.stop = cancel
+	t.Received.expect(term, 0) // nothing of an earlier leader is pending any more
 	e := &earlyAppends{term: term, stopped: ctx.Done()}
 	for _, m := range members {
 		if m.ID == t.self {

@@ -42,6 +42,7 @@ var (
 type store struct {
 	*raft.InmemStore
 	writeTime    time.Duration
+	write        func() // takes further time; may be nil
 	beforeAppend func([]*raft.Log)
 }
 
@@ -51,7 +52,9 @@ func (s *store) StoreLog(entry *raft.Log) error { return s.StoreLogs([]*raft.Log
 
 func (s *store) StoreLogs(entries []*raft.Log) error {
 	s.beforeAppend(entries)
-	time.Sleep(s.writeTime)
+	if time.Sleep(s.writeTime); s.write != nil {
+		s.write()
+	}
 	return s.InmemStore.StoreLogs(entries)
 }
 

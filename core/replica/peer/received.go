@@ -14,11 +14,16 @@ import (
 //
 // A leader never changes its log, and what it calls committed stays committed. So it does not matter in which order its
 // messages arrive, or whether this node has accepted them.
+//
+// A follower also learns of a commit from a stored notice and its own write, and the leader notes here that it has sent one;
+// see stored_notices.go.
 type Received struct {
 	mu      sync.Mutex
 	term    uint64
 	commit  uint64      // index of the newest entry that the leader has called committed
 	newest  uint64      // index of the newest entry that the leader has sent
+	stored  uint64      // of the entry in the leader's last stored notice
+	written uint64      // of the newest entry from the append stream that is on this node's disk
 	entries []*raft.Log // one after the other
 	bytes   int
 	ready   atomic.Uint64
@@ -78,12 +83,8 @@ const (
 func (r *Received) Note(req *raft.AppendEntriesRequest) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if req.Term < r.term {
+	if !r.enter(req.Term) {
 		return
-	}
-	if req.Term > r.term {
-		r.drop()
-		r.term, r.commit, r.newest = req.Term, 0, 0
 	}
 	for _, entry := range req.Entries {
 		r.add(entry)
@@ -92,6 +93,24 @@ func (r *Received) Note(req *raft.AppendEntriesRequest) {
 	if isAnnounced(req) {
 		r.learn(req.LeaderCommitIndex)
 	}
+	if isStored(req) {
+		r.stored = req.PrevLogEntry
+		r.learn(min(r.written, r.stored))
+	}
+	r.publish()
+}
+
+// enter forgets the messages of earlier terms. It is false if a later term is known. The caller holds mu.
+func (r *Received) enter(term uint64) bool {
+	if term > r.term {
+		r.drop()
+		r.term, r.commit, r.newest, r.stored, r.written = term, 0, 0, 0, 0
+	}
+	return term == r.term
+}
+
+// publish sets what Pending and Ready return, and signals Changed. The caller holds mu.
+func (r *Received) publish() {
 	r.pending.Store(r.newest > r.commit)
 	if len(r.entries) > 0 && r.entries[0].Index <= r.commit {
 		r.ready.Store(min(r.commit, r.newest))

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -13,21 +14,27 @@ type Append func(*raft.AppendEntriesRequest, *raft.AppendEntriesResponse) error
 
 // ack is a follower's reply to all early appends up to an entry.
 type ack struct {
-	end     position
-	success bool
-	term    uint64 // of the follower; 0 when the message or its reply was lost
-	idle    bool   // no client of the follower has read or written since its last ack
+	end      position
+	success  bool
+	term     uint64 // of the follower; 0 when the message or its reply was lost
+	idle     bool   // no client of the follower has read or written since its last ack
+	extended bool   // see ackExtended
 }
 
 // relay passes the early appends and commit notices of one leader to the raft of a follower, one message at a time. It
 // joins the messages that arrive meanwhile, so a follower with a slow disk writes many entries at once. The leader sends no
-// more while many entries are unacknowledged (maxEarlyEntries).
+// more while many entries are unacknowledged (maxEarlyEntries). Deferred messages wait for later ones, see
+// deferred_writes.go.
 type relay struct {
 	filled chan struct{} // of capacity one: the queue has grown
 
 	mu    sync.Mutex // guards all below
 	queue []*raft.AppendEntriesRequest
 	bytes int // of the entries in the last message of the queue
+
+	deferred bool        // the queue waits for a message that is not deferred, or for the timer
+	finished bool        // no message follows
+	timer    *time.Timer // nil until a write is deferred
 }
 
 func newRelay() *relay { return &relay{filled: make(chan struct{}, 1)} }
@@ -36,11 +43,38 @@ func newRelay() *relay { return &relay{filled: make(chan struct{}, 1)} }
 func (r *relay) send(req *raft.AppendEntriesRequest) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	deferred := isDeferred(req) && (r.deferred || len(r.queue) == 0) // no message waits that the leader needs
 	if !r.join(req) {
 		req.Entries = slices.Clip(req.Entries) // the leader gives the same list to every follower
 		r.queue, r.bytes = append(r.queue, req), dataSize(req.Entries)
 	}
+	switch {
+	case !deferred:
+		r.release()
+	case r.timer == nil:
+		r.deferred, r.timer = true, time.AfterFunc(writeDelay, r.writeNow)
+	case !r.deferred:
+		r.deferred = true
+		r.timer.Reset(writeDelay)
+	}
+}
+
+// release lets run take the queue. The caller holds mu.
+func (r *relay) release() {
+	if r.deferred {
+		r.deferred = false
+		r.timer.Stop()
+	}
 	signal(r.filled)
+}
+
+// writeNow ends a deferral.
+func (r *relay) writeNow() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.deferred {
+		r.release()
+	}
 }
 
 // join makes one message of req and the last one in the queue, if it can. The caller holds mu.
@@ -64,22 +98,33 @@ func (r *relay) join(req *raft.AppendEntriesRequest) bool {
 	return true
 }
 
-// take removes the oldest message; nil when there is none.
-func (r *relay) take() *raft.AppendEntriesRequest {
+// finish makes run pass on what waits, and then return.
+func (r *relay) finish() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if len(r.queue) == 0 {
-		return nil
-	}
-	req := r.queue[0]
-	r.queue = slices.Delete(r.queue, 0, 1)
-	return req
+	r.finished = true
+	r.release()
 }
 
-// run passes messages on until ctx ends, and reports the reply to each one that has entries.
+// take removes the oldest message; nil when there is none, or its write is deferred.
+func (r *relay) take() (req *raft.AppendEntriesRequest, finished bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(r.queue) == 0 || r.deferred {
+		return nil, r.finished
+	}
+	req = r.queue[0]
+	r.queue = slices.Delete(r.queue, 0, 1)
+	return req, false
+}
+
+// run passes messages on until ctx ends or the relay is finished, and reports the reply to each one that has entries.
 func (r *relay) run(ctx context.Context, pass Append, replied func(ack)) {
 	for ctx.Err() == nil {
-		req := r.take()
+		req, finished := r.take()
+		if finished {
+			return
+		}
 		if req == nil {
 			select {
 			case <-r.filled:

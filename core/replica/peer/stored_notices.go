@@ -1,0 +1,69 @@
+package peer
+
+import "github.com/hashicorp/raft"
+
+// With two or three voters, the leader and one follower are a majority. So when the leader has written an entry for which a
+// client of a follower waits, it sends that follower a stored notice. As soon as the follower has written the entry too, it
+// knows that the entry is committed, and answers its client. That saves the round trip of the ack and the commit notice.
+//
+// This is raft's commit rule, applied by the follower: an entry of the leader's term is on the disks of a majority, and both
+// have written it in that term.
+
+// storedMark is the content of the field Leader of a stored notice; see noticeMark. Raft never gets such a message.
+const storedMark = "stored notice"
+
+func markStored(req *raft.AppendEntriesRequest) *raft.AppendEntriesRequest {
+	req.Leader = []byte(storedMark) //lint:ignore SA1019 see MarkNotice
+	return req
+}
+
+func isStored(req *raft.AppendEntriesRequest) bool {
+	return string(req.Leader) == storedMark //lint:ignore SA1019 see MarkNotice
+}
+
+// AnnounceStored tells a follower that an entry is on this node's disk, if this node leads in the entry's term and has sent
+// the entry early. The two must be a majority of the voters. Until the commit, Received.Pending is true on this node,
+// because the follower's client can know of the entry first.
+func (t *Transport) AnnounceStored(entry *raft.Log, to string) {
+	f := t.appends.Load().followerIn(entry.Term, raft.ServerID(to))
+	if f == nil {
+		return
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.out == nil || !f.extended || f.sent().index != entry.Index {
+		return
+	}
+	t.Received.expect(entry.Term, entry.Index)
+	req := f.header
+	req.PrevLogEntry, req.PrevLogTerm, req.LeaderCommitIndex = entry.Index, entry.Term, f.commit
+	f.stored = entry.Index
+	f.deferral.end()
+	f.out.send(markStored(&req))
+}
+
+// knowsCommit reports whether the follower can tell by itself that an entry is committed. The caller holds mu.
+func (f *earlyFollower) knowsCommit(index uint64) bool { return min(f.stored, f.has.index) >= index }
+
+// expect notes that this node leads in a term, and that followers may learn of the commit of an entry before it does.
+func (r *Received) expect(term, index uint64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.enter(term) {
+		r.newest = max(r.newest, index)
+		r.pending.Store(r.newest > r.commit)
+	}
+}
+
+// noteWritten notes that this node has written the log of the leader of a term up to an index, in that term.
+func (r *Received) noteWritten(term, index uint64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if term != r.term {
+		return
+	}
+	if r.written = max(r.written, index); min(r.written, r.stored) > r.commit {
+		r.learn(min(r.written, r.stored))
+		r.publish()
+	}
+}
