@@ -39,7 +39,15 @@ func (l *Log) electSooner(lost leaderInfo) {
 		return
 	}
 	l.running.Go(func() {
-		if peer.Sleep(l.leader.ctx, l.cfg.HeartbeatTimeout+time.Duration(place)*candidateStep) && l.currentLeader() == lost {
+		silence := l.cfg.HeartbeatTimeout + time.Duration(place)*candidateStep
+		if !peer.Sleep(l.leader.ctx, silence) {
+			return
+		}
+		// Raft counts the end of its last disk write as contact with the leader, and that can be after the stream broke.
+		if rest := silence - time.Since(l.raft.LastContact()); rest > 0 && !peer.Sleep(l.leader.ctx, rest) {
+			return
+		}
+		if l.currentLeader() == lost {
 			l.checkHeartbeat()
 		}
 	})

@@ -1,0 +1,35 @@
+package replica
+
+import (
+	"testing"
+	"time"
+
+	"github.com/grove-coordination/grove/core/replica/disk/disktest"
+)
+
+// The leader dies while the followers write its last entry. Raft takes the end of that write for the last contact. A new
+// leader is elected one heartbeat timeout later all the same, and not at raft's next random check.
+func TestLeaderThatDiesDuringAWriteIsReplacedSoon(t *testing.T) {
+	late := 0
+	for range 8 {
+		inBubble(t, 3, func(c *Config) { c.Disk = disktest.New() }, func(t *testing.T, c *testNodes) {
+			leader, followers := c.nodes[0], c.nodes[1:]
+			c.makeLeader(leader)
+			leader.proposeInTurn(t, "a", "a")
+			for _, n := range followers {
+				n.cfg.Disk.(*disktest.Disk).Slow(5 * time.Millisecond)
+			}
+			leader.propose(t, "b")
+			pass(time.Millisecond)
+			leader.log.endRaft() // or closing the log would wait for the commit
+			c.kill(leader)
+			pass(followers[0].log.cfg.HeartbeatTimeout + 4*candidateStep)
+			if followers[0].log.Status().Role != "leader" && followers[1].log.Status().Role != "leader" {
+				late++
+			}
+		})
+	}
+	if late > 2 { // raft's own checks can split a vote
+		t.Errorf("%d of 8 clusters had no leader in time", late)
+	}
+}
