@@ -87,7 +87,8 @@ func (n *Node) begun(term uint64) bool {
 const aheadEvery = 10 * time.Second
 
 // noteAhead logs that a client is refused because it has seen newer data than this node has. A follower may only be behind.
-// A leader has everything, so the client comes from another cluster, or from before a restore at feature level 1.
+// A leader has everything unless it has just lost contact with its followers. So the client probably comes from another
+// cluster, or from before a restore at feature level 1.
 func (n *Node) noteAhead(login *sdk.Login) {
 	term := n.leadsTerm.Load()
 	if term != 0 && !n.begun(term) {
@@ -99,7 +100,7 @@ func (n *Node) noteAhead(login *sdk.Login) {
 	}
 	level, text := slog.LevelInfo, "a client is refused, because it has seen newer data than this server has"
 	if term != 0 {
-		level, text = slog.LevelWarn, text+": it comes from another cluster, or from before a restore. Restart the client"
+		level, text = slog.LevelWarn, text+": it probably comes from another cluster, or from before a restore. Restart the client"
 	}
 	n.cfg.Logger.Log(context.Background(), level, text, "room", "core", "session", fmt.Sprintf("%#x", login.SessionID),
 		"client_zxid", fmt.Sprintf("%#x", login.LastZxid), "zxid", fmt.Sprintf("%#x", n.lastZxid()))

@@ -49,9 +49,25 @@ func (f *follower) follow(ctx context.Context, e end, open func(last uint64, fai
 	return pipe.stored, err
 }
 
+// leaderLag is more than the time by which a leader may learn of a commit later than a follower.
+const leaderLag = 250 * time.Millisecond
+
 // checkHistory does not go on with a stream that is ahead of the tree: it was filled from another tree, or from this
-// one before it was set back, and what comes next would be missing in it. Only a leader knows that it has everything.
+// one before it was set back, and what comes next would be missing in it. Only a leader knows that it has everything,
+// once leaderLag has passed.
 func checkHistory(ctx context.Context, host sdk.Host, at place) error {
+	if compareHistory(ctx, host, at) == nil {
+		return nil
+	}
+	select {
+	case <-time.After(leaderLag):
+		return compareHistory(ctx, host, at)
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func compareHistory(ctx context.Context, host sdk.Host, at place) error {
 	status, err := host.Status(ctx)
 	if err != nil {
 		return fmt.Errorf("status: %w", err)

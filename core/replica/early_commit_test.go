@@ -144,7 +144,8 @@ func TestFollowerOfThreeDoesNotWaitForItsAckToArrive(t *testing.T) {
 	})
 }
 
-// The leader dies without having committed the entry that a follower has applied. The next leader commits it.
+// The leader dies without having committed the entry that a follower has applied. The third node lacks the entry, and only
+// that follower can lead next.
 func TestEntryThatAFollowerHasCommittedOutlivesTheLeader(t *testing.T) {
 	cutThird := func(c *testNodes) *testNode {
 		c.net.Cut("n1", "n3")
@@ -155,12 +156,24 @@ func TestEntryThatAFollowerHasCommittedOutlivesTheLeader(t *testing.T) {
 			t.Fatal("the follower has not applied the record")
 		}
 		c.kill(c.nodes[0])
-		c.kill(origin)
 		c.net.Heal()
-		c.start(c.nodes[0])
 		c.settle()
 		if got := c.same(); !slices.Equal(got, []string{"a", "a", "b"}) {
-			t.Errorf("the old leader and the third node have %q", got)
+			t.Errorf("the follower and the third node have %q", got)
+		}
+	})
+}
+
+// The follower has written the entry, but the leader's write fails. One disk is no majority.
+func TestFollowerAppliesNothingThatTheLeaderFailedToWrite(t *testing.T) {
+	inBubble(t, 2, func(c *Config) { c.Disk = disktest.New() }, func(t *testing.T, c *testNodes) {
+		leader, origin := c.nodes[0], c.nodes[1]
+		c.makeLeader(leader)
+		origin.proposeInTurn(t, "a", "a")
+		before := origin.log.raft.LastIndex()
+		leader.cfg.Disk.(*disktest.Disk).Fail(disktest.Sync)
+		if origin.proposeInTurn(t, "b"); origin.has("b") || origin.log.raft.LastIndex() != before+1 {
+			t.Errorf("the follower has written %d entries, want 1; applied: %v", origin.log.raft.LastIndex()-before, origin.has("b"))
 		}
 	})
 }

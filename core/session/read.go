@@ -9,8 +9,8 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// shortestWrite is less than the time in which a client can write through another server, or hear of a write there: it takes
-// a write to a disk, and two round trips.
+// shortestWrite is about the least time in which a client can write through another server, or hear of a write there: it
+// takes a write to a disk, and two round trips.
 const shortestWrite = 500 * time.Microsecond
 
 // mayKnowMore reports whether the client can know of a write that is newer than its last read. A client that reads again

@@ -45,7 +45,7 @@ func (t *Transport) receive(conn net.Conn, header raft.AppendEntriesRequest) err
 		toRaft.run(ctx, t.wrap(t.self, t.appendHere), func(a ack) {
 			a.idle, a.extended = !t.hasClients.Swap(false), true
 			if _, err := conn.Write(appendAck(make([]byte, 0, ackSize), a)); err != nil {
-				cancel()
+				abort(conn)
 			}
 			if a.success { // after the ack, which should reach the leader before a client that this node answers
 				t.Received.noteWritten(a.term, a.end.index)
@@ -55,6 +55,7 @@ func (t *Transport) receive(conn net.Conn, header raft.AppendEntriesRequest) err
 	for from := (&frameReader{r: bufio.NewReaderSize(conn, 64<<10)}); ; {
 		req, err := readMessage(from, header)
 		if err != nil {
+			abort(conn)
 			toRaft.finish() // in the election that may follow, this node's log should be as long as the others
 			passing.Wait()
 			return err

@@ -55,7 +55,7 @@ func commitMessage(header raft.AppendEntriesRequest, index uint64) *raft.AppendE
 
 // AnnounceCommit tells the other members that an entry of a term is committed, if this node leads in that term. It does not
 // wait for them. The member whose client waits for the entry, if any, is told last: the client may ask another one right
-// after its reply.
+// after its reply. After a stored notice, that member may know of the commit already.
 func (t *Transport) AnnounceCommit(term, index uint64, last string) {
 	t.announced.Store(&position{index, term})
 	t.appends.Load().announce(position{index, term}, last)

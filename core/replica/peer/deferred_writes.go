@@ -21,7 +21,7 @@ const (
 	// writeDelay is how long a follower defers a write if the leader has fallen silent.
 	writeDelay = 20 * time.Millisecond
 
-	// These keep the unacknowledged messages within sendBuffer, and the follower's write within a block.
+	// With the small entry that ends a deferral, the messages still fit into sendBuffer, and the follower's write into a block.
 	maxDeferredEntries = 5
 	maxDeferredBytes   = 2 << 10
 )
@@ -49,7 +49,7 @@ type deferral struct {
 
 // mayDefer reports whether the follower could defer the write of entries of a size. The caller holds mu.
 func (f *earlyFollower) mayDefer(size int) bool {
-	return f.extended && f.series.owed && size <= maxDeferredBytes/2
+	return f.extended && f.series.owed && f.deferral.late && size <= maxDeferredBytes/2
 }
 
 // deferWrite reports whether the follower defers the write of the next message. If not, it also writes all that it has held
@@ -57,7 +57,7 @@ func (f *earlyFollower) mayDefer(size int) bool {
 func (f *earlyFollower) deferWrite(wanted bool, entries, size int) bool {
 	d := &f.deferral
 	d.entries, d.bytes = d.entries+entries, d.bytes+size
-	if !wanted || !d.late || d.entries > maxDeferredEntries || d.bytes > maxDeferredBytes {
+	if !wanted || d.entries > maxDeferredEntries || d.bytes > maxDeferredBytes {
 		d.end()
 		return false
 	}

@@ -157,15 +157,20 @@ func TestWritesAreDeferredOnASharedDisk(t *testing.T) {
 				t.Errorf("%d disks wrote %d times, want %d to %d", c.disks, writes.Load(), c.least, c.most)
 			}
 			prompt, other := followers[0], followers[1]
-			if prompt.lastIndex() < other.lastIndex() {
-				prompt, other = other, prompt
+			for i := 0; other.lastIndex()+3 > prompt.lastIndex(); i++ { // until a follower has deferred several writes
+				if leader.apply(t, "x"); i == count {
+					t.Fatalf("%d disks: no write is deferred", c.disks)
+				}
+				if prompt.lastIndex() < other.lastIndex() {
+					prompt, other = other, prompt
+				}
 			}
 			n.Cut(leader.id, prompt.id)
 			if slowest := write(); slowest > overdue+5*writeTime {
 				t.Errorf("%d disks: a write took %v after a follower was cut off", c.disks, slowest)
 			}
-			if wait(time.Second); len(other.texts()) != 2+3*count {
-				t.Errorf("%d disks: the other follower has %d of %d entries", c.disks, len(other.texts()), 2+3*count)
+			if wait(time.Second); len(other.texts()) != len(leader.texts()) {
+				t.Errorf("%d disks: the other follower has %d of %d entries", c.disks, len(other.texts()), len(leader.texts()))
 			}
 		})
 	}

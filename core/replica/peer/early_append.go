@@ -64,7 +64,7 @@ type earlyFollower struct {
 	stored   uint64 // the entry of the last stored notice
 
 	// commit is the index of the newest commit notice. Early appends name it, and not raft's newer commit index, by which this
-	// follower could answer its client before the others have got the notice.
+	// follower could answer its client before the others have got the notice. Only a stored notice lets it do that.
 	commit   uint64
 	series   series
 	deferral deferral

@@ -20,8 +20,8 @@ import (
 type Received struct {
 	mu      sync.Mutex
 	term    uint64
-	commit  uint64      // index of the newest entry that the leader has called committed
-	newest  uint64      // index of the newest entry that the leader has sent
+	commit  uint64      // index of the newest entry that is known to be committed
+	newest  uint64      // index of the newest entry that the leader has sent; on the leader, that of its last stored notice
 	stored  uint64      // of the entry in the leader's last stored notice
 	written uint64      // of the newest entry from the append stream that is on this node's disk
 	entries []*raft.Log // one after the other
@@ -35,11 +35,11 @@ type Received struct {
 // Ready is the index of the newest entry that this node has received and that is committed. It may have been applied.
 func (r *Received) Ready() uint64 { return r.ready.Load() }
 
-// Pending reports whether this node has received an entry that it does not know to be committed. It is false after Await has
-// waited in vain, until the leader sends something.
+// Pending reports whether another node may know of a commit that this one does not: this node has received the entry, or
+// has sent a stored notice for it. It is false after Await has waited in vain, until the next such message.
 func (r *Received) Pending() bool { return r.pending.Load() }
 
-// Await waits until this node knows that all entries are committed that it has received before the call, or until the limit.
+// Await waits until this node knows of the commit of all entries that were pending at the call, or until the limit.
 func (r *Received) Await(limit time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
