@@ -10,6 +10,7 @@ from pathlib import Path
 
 PATIENCE = 120  # seconds, for a busy machine
 SUPER = "digest:super:lK75jTNcA+U9vtVEw5vB51mj/w4="  # super:secret
+GIVEN_PORTS: set[int] = set()  # by free_ports; their servers may not listen yet
 
 
 def free_ports(count: int) -> list[int]:
@@ -17,6 +18,9 @@ def free_ports(count: int) -> list[int]:
     ports: list[int] = []
     while len(ports) < count:
         port = random.randrange(20000, 32000)
+        if port in GIVEN_PORTS:
+            continue
+        GIVEN_PORTS.add(port)
         try:
             socket.create_server(("127.0.0.1", port)).close()
         except OSError:
