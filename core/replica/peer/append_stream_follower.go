@@ -60,7 +60,7 @@ func (t *Transport) receive(conn net.Conn, header raft.AppendEntriesRequest) err
 			passing.Wait()
 			return err
 		}
-		if t.Received.Note(req); isStored(req) {
+		if t.Received.Note(req); hasMark(req, storedMark) {
 			toRaft.writeNow()
 		} else {
 			toRaft.send(req)

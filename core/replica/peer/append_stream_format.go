@@ -62,9 +62,9 @@ func appendMessage(dst []byte, req *raft.AppendEntriesRequest) []byte {
 		dst = disk.AppendFramed(dst, disk.Stored{Index: e.Index, Term: e.Term, Kind: disk.Kind(e.Type), At: e.AppendedAt, Data: e.Data})
 	}
 	length := uint32(len(dst) - start)
-	if isDeferred(req) {
+	if hasMark(req, deferredMark) {
 		length |= flagDeferred
-	} else if isStored(req) {
+	} else if hasMark(req, storedMark) {
 		length |= flagStored
 	}
 	binary.BigEndian.PutUint32(dst[start-4:], length)
@@ -80,11 +80,11 @@ func readMessage(from *frameReader, header raft.AppendEntriesRequest) (*raft.App
 	req.PrevLogEntry, req.PrevLogTerm, req.LeaderCommitIndex = number(from.buf, 0), number(from.buf, 1), number(from.buf, 2)
 	length := binary.BigEndian.Uint32(from.buf[messageHead-4:])
 	if length == flagStored {
-		return markStored(req), nil
+		return mark(req, storedMark), nil
 	}
 	if length > flagDeferred {
 		length -= flagDeferred
-		markDeferred(req)
+		mark(req, deferredMark)
 	}
 	if length > maxStreamed {
 		return nil, errMessage

@@ -46,7 +46,7 @@ func newAppendStream(conn net.Conn) *appendStream {
 func (s *appendStream) send(req *raft.AppendEntriesRequest) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	notice := len(req.Entries) == 0 && !isStored(req)
+	notice := len(req.Entries) == 0 && !hasMark(req, storedMark)
 	if s.notice && notice {
 		s.queue = appendMessage(s.queue[:len(s.queue)-messageHead], req) // the newer notice replaces the one that waits
 		return

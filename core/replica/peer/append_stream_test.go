@@ -122,12 +122,12 @@ func TestBytesOfTheLeadersAppendStream(t *testing.T) {
 		if got := <-acks; !got.success || !got.extended {
 			t.Errorf("ack %+v, want the success of a follower that knows the flags", got)
 		}
-		s.send(markStored(&raft.AppendEntriesRequest{PrevLogEntry: 6, PrevLogTerm: 1, LeaderCommitIndex: 4}))
+		s.send(mark(&raft.AppendEntriesRequest{PrevLogEntry: 6, PrevLogTerm: 1, LeaderCommitIndex: 4}, storedMark))
 		wantRead(t, follower, streamStored)
 		wait(time.Hour)
 		s.send(commitMessage(raft.AppendEntriesRequest{Term: 1}, 6))
 		wantRead(t, follower, streamNotice)
-		s.send(markDeferred(earlyMessage(6, []byte("abc"))))
+		s.send(mark(earlyMessage(6, []byte("abc")), deferredMark))
 		wantRead(t, follower, streamDeferred)
 	})
 }

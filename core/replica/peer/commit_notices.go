@@ -23,28 +23,34 @@ const (
 	earlyMark  = "early append"
 )
 
-// MarkNotice makes a message a commit notice.
-func MarkNotice(req *raft.AppendEntriesRequest) *raft.AppendEntriesRequest {
-	req.Leader = []byte(noticeMark) //lint:ignore SA1019 because it is deprecated, raft does not read it
+// mark notes in a message what kind it is.
+func mark(req *raft.AppendEntriesRequest, kind string) *raft.AppendEntriesRequest {
+	req.Leader = []byte(kind) //lint:ignore SA1019 because it is deprecated, raft does not read it
 	return req
 }
 
-func isNotice(req *raft.AppendEntriesRequest) bool {
-	return string(req.Leader) == noticeMark //lint:ignore SA1019 see MarkNotice
+func hasMark(req *raft.AppendEntriesRequest, kind string) bool {
+	return string(req.Leader) == kind //lint:ignore SA1019 see mark
 }
+
+// MarkNotice makes a message a commit notice.
+func MarkNotice(req *raft.AppendEntriesRequest) *raft.AppendEntriesRequest {
+	return mark(req, noticeMark)
+}
+
+func isNotice(req *raft.AppendEntriesRequest) bool { return hasMark(req, noticeMark) }
 
 // isAnnounced reports whether the leader has announced the commit index of a message to all members. That of raft's own
 // messages can be newer.
 func isAnnounced(req *raft.AppendEntriesRequest) bool {
-	return isNotice(req) || isDeferred(req) || string(req.Leader) == earlyMark //lint:ignore SA1019 see MarkNotice
+	return isNotice(req) || hasMark(req, deferredMark) || hasMark(req, earlyMark)
 }
 
 // streamsMark is the content of the field Addr in the reply to a notice, if the member takes append streams.
 const streamsMark = "append streams"
 
 func markEarly(header raft.AppendEntriesRequest) raft.AppendEntriesRequest {
-	header.Leader = []byte(earlyMark) //lint:ignore SA1019 see MarkNotice
-	return header
+	return *mark(&header, earlyMark)
 }
 
 // commitMessage says that an entry of the leader's term is committed.

@@ -20,9 +20,9 @@ func (s *seriesTest) send(req *raft.AppendEntriesRequest) {
 	kind := "entry with commit"
 	if isNotice(req) {
 		kind = "notice"
-	} else if isDeferred(req) {
+	} else if hasMark(req, deferredMark) {
 		kind = "deferred entry with commit"
-	} else if isStored(req) {
+	} else if hasMark(req, storedMark) {
 		kind = "stored notice with commit"
 	}
 	s.got = append(s.got, fmt.Sprint(kind, " ", req.LeaderCommitIndex))

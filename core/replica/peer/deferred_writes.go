@@ -1,10 +1,6 @@
 package peer
 
-import (
-	"time"
-
-	"github.com/hashicorp/raft"
-)
+import "time"
 
 // A commit needs only a majority. So in a series of small entries (deferred_notices.go), the leader may tell a follower
 // whose ack came too late for the last commit to defer its disk write. That follower still gets and applies every entry at
@@ -28,15 +24,6 @@ const (
 
 // deferredMark is the content of the field Leader of an early append whose write the follower may defer; see noticeMark.
 const deferredMark = "deferred append"
-
-func markDeferred(req *raft.AppendEntriesRequest) *raft.AppendEntriesRequest {
-	req.Leader = []byte(deferredMark) //lint:ignore SA1019 see MarkNotice
-	return req
-}
-
-func isDeferred(req *raft.AppendEntriesRequest) bool {
-	return string(req.Leader) == deferredMark //lint:ignore SA1019 see MarkNotice
-}
 
 // deferral is what the leader knows about the deferred writes of one follower. earlyFollower.mu guards it.
 type deferral struct {

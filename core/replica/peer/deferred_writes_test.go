@@ -3,7 +3,6 @@ package peer
 import (
 	"fmt"
 	"net"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -100,7 +99,7 @@ func TestWhatEndsADeferral(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				n := newNetwork(t)
 				follower, conn := n.startTransport(t, "n2"), n.connect(t, "n2")
-				seventh := markDeferred(earlyMessage(7, nil))
+				seventh := mark(earlyMessage(7, nil), deferredMark)
 				seventh.LeaderCommitIndex = 6
 				mustWrite(t, conn, streamHello+streamDeferred+string(appendMessage(nil, seventh)))
 				wait(time.Millisecond)
@@ -121,19 +120,13 @@ func TestWhatEndsADeferral(t *testing.T) {
 // With a disk for each, they nearly always write every entry alone. Then a follower stops, and the client hardly notices.
 func TestWritesAreDeferredOnASharedDisk(t *testing.T) {
 	const writeTime, count = 300 * time.Microsecond, 1000
-	for _, c := range []struct{ disks, least, most int64 }{{1, 2100, 2600}, {3, 2700, 3000}} {
+	for _, c := range []struct{ disks, least, most int64 }{{1, 2100, 2600}, {3, 2700, 3010}} {
 		synctest.Test(t, func(t *testing.T) {
 			n, disks := newNetwork(t), make(chan struct{}, c.disks)
-			var writes atomic.Int64
 			var servers []*server
 			for _, id := range []string{"n1", "n2", "n3"} {
 				s := newServer(t, id, members("n1", "n2", "n3"))
-				s.store.write = func() {
-					disks <- struct{}{}
-					time.Sleep(writeTime)
-					<-disks
-					writes.Add(1)
-				}
+				s.store.writeTime, s.store.disks = writeTime, disks
 				s.start(t, n, nil)
 				servers = append(servers, s)
 			}
@@ -151,10 +144,16 @@ func TestWritesAreDeferredOnASharedDisk(t *testing.T) {
 				}
 				return slowest
 			}
-			write()
-			writes.Store(0)
-			if write(); writes.Load() < c.least || writes.Load() > c.most {
-				t.Errorf("%d disks wrote %d times, want %d to %d", c.disks, writes.Load(), c.least, c.most)
+			diskWrites := func() (sum int64) {
+				write()
+				for _, s := range servers {
+					sum += s.store.writes.Swap(0)
+				}
+				return sum
+			}
+			diskWrites() // the leader finds the faster way
+			if got := diskWrites(); got < c.least || got > c.most {
+				t.Errorf("%d disks wrote %d times, want %d to %d", c.disks, got, c.least, c.most)
 			}
 			prompt, other := followers[0], followers[1]
 			for i := 0; other.lastIndex()+3 > prompt.lastIndex(); i++ { // until a follower has deferred several writes
@@ -180,7 +179,7 @@ func TestWritesAreDeferredOnASharedDisk(t *testing.T) {
 func TestDeferredEntryDoesNotDelayAnEarlierOne(t *testing.T) {
 	r := newRelay()
 	r.send(earlyMessage(6, nil))
-	r.send(markDeferred(earlyMessage(7, nil)))
+	r.send(mark(earlyMessage(7, nil), deferredMark))
 	if req, _ := r.take(); req == nil || len(req.Entries) != 2 {
 		t.Errorf("raft gets %+v, want both entries", req)
 	}

@@ -30,7 +30,7 @@ type trial struct {
 func (t *trial) defers() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.lead > 0 != t.opposite
+	return (t.lead > 0) != t.opposite
 }
 
 // start times an entry whose write a follower could defer.

@@ -152,7 +152,7 @@ func (f *earlyFollower) offer(entries []*raft.Log, deferring bool) (couldDefer b
 		f.unacked = append(f.unacked, entries...)
 		couldDefer = f.mayDefer(size)
 		if f.deferWrite(couldDefer && deferring, len(entries), size) {
-			markDeferred(&req)
+			mark(&req, deferredMark)
 		}
 		f.series.sentEntry()
 		f.out.send(&req)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -42,7 +43,8 @@ var (
 type store struct {
 	*raft.InmemStore
 	writeTime    time.Duration
-	write        func() // takes further time; may be nil
+	disks        chan struct{} // stores that share it can write as many at a time as its capacity; nil: no limit
+	writes       atomic.Int64
 	beforeAppend func([]*raft.Log)
 }
 
@@ -52,9 +54,12 @@ func (s *store) StoreLog(entry *raft.Log) error { return s.StoreLogs([]*raft.Log
 
 func (s *store) StoreLogs(entries []*raft.Log) error {
 	s.beforeAppend(entries)
-	if time.Sleep(s.writeTime); s.write != nil {
-		s.write()
+	if s.disks != nil {
+		s.disks <- struct{}{}
+		defer func() { <-s.disks }()
 	}
+	s.writes.Add(1)
+	time.Sleep(s.writeTime)
 	return s.InmemStore.StoreLogs(entries)
 }
 

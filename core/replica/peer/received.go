@@ -93,7 +93,7 @@ func (r *Received) Note(req *raft.AppendEntriesRequest) {
 	if isAnnounced(req) {
 		r.learn(req.LeaderCommitIndex)
 	}
-	if isStored(req) {
+	if hasMark(req, storedMark) {
 		r.stored = req.PrevLogEntry
 		r.learn(min(r.written, r.stored))
 	}

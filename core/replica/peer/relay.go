@@ -43,7 +43,7 @@ func newRelay() *relay { return &relay{filled: make(chan struct{}, 1)} }
 func (r *relay) send(req *raft.AppendEntriesRequest) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	deferred := isDeferred(req) && (r.deferred || len(r.queue) == 0) // no message waits that the leader needs
+	deferred := hasMark(req, deferredMark) && (r.deferred || len(r.queue) == 0) // no message waits that the leader needs
 	if !r.join(req) {
 		req.Entries = slices.Clip(req.Entries) // the leader gives the same list to every follower
 		r.queue, r.bytes = append(r.queue, req), dataSize(req.Entries)

@@ -12,15 +12,6 @@ import "github.com/hashicorp/raft"
 // storedMark is the content of the field Leader of a stored notice; see noticeMark. Raft never gets such a message.
 const storedMark = "stored notice"
 
-func markStored(req *raft.AppendEntriesRequest) *raft.AppendEntriesRequest {
-	req.Leader = []byte(storedMark) //lint:ignore SA1019 see MarkNotice
-	return req
-}
-
-func isStored(req *raft.AppendEntriesRequest) bool {
-	return string(req.Leader) == storedMark //lint:ignore SA1019 see MarkNotice
-}
-
 // AnnounceStored tells a follower that an entry is on this node's disk, if this node leads in the entry's term and has sent
 // the entry early. The two must be a majority of the voters. Until the commit, Received.Pending is true on this node,
 // because the follower's client can know of the entry first.
@@ -39,7 +30,7 @@ func (t *Transport) AnnounceStored(entry *raft.Log, to string) {
 	req.PrevLogEntry, req.PrevLogTerm, req.LeaderCommitIndex = entry.Index, entry.Term, f.commit
 	f.stored = entry.Index
 	f.deferral.end()
-	f.out.send(markStored(&req))
+	f.out.send(mark(&req, storedMark))
 }
 
 // knowsCommit reports whether the follower can tell by itself that an entry is committed. The caller holds mu.

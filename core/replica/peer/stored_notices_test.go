@@ -47,7 +47,7 @@ func TestFollowerCommitsWhatBothHaveStored(t *testing.T) {
 // for it.
 func TestStoredEntriesOfDifferentTermsAreNoMajority(t *testing.T) {
 	stored := func(r *Received, term uint64) {
-		r.Note(markStored(&raft.AppendEntriesRequest{Term: term, PrevLogEntry: 6}))
+		r.Note(mark(&raft.AppendEntriesRequest{Term: term, PrevLogEntry: 6}, storedMark))
 	}
 	written := func(r *Received, term uint64) { r.noteWritten(term, 6) }
 	for i, steps := range [][2]func(*Received, uint64){{stored, written}, {written, stored}} {
@@ -111,7 +111,7 @@ func TestStoredNoticeThatWaitsIsKept(t *testing.T) {
 	s.writing = true
 	notice := commitMessage(raft.AppendEntriesRequest{Term: 1}, 6)
 	s.send(notice)
-	s.send(markStored(&raft.AppendEntriesRequest{PrevLogEntry: 6, PrevLogTerm: 1, LeaderCommitIndex: 4}))
+	s.send(mark(&raft.AppendEntriesRequest{PrevLogEntry: 6, PrevLogTerm: 1, LeaderCommitIndex: 4}, storedMark))
 	s.send(notice)
 	s.send(notice)
 	if got, want := string(s.queue), streamNotice+streamStored+streamNotice; got != want {
