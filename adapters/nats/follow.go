@@ -49,7 +49,7 @@ func (f *follower) follow(ctx context.Context, e end, open func(last uint64, fai
 	return pipe.stored, err
 }
 
-// leaderLag is more than the time by which a leader may learn of a commit later than a follower.
+// leaderLag is how much later than a follower a leader learns of a commit at most, unless its network stalls.
 const leaderLag = 250 * time.Millisecond
 
 // checkHistory does not go on with a stream that is ahead of the tree: it was filled from another tree, or from this

@@ -14,8 +14,8 @@ import (
 // With two or three voters, an entry is committed when it is on the disks of the leader and one follower. The follower whose
 // client waits finds that out by itself, see peer/stored_notices.go.
 
-// maxEarlyCommit is the size of the largest entry that the leader applies early. While it applies a larger one, raft should
-// already write the next.
+// maxEarlyCommit is the size of the largest entry that is committed early in either way. While a larger one is applied, raft
+// should already write the next.
 const maxEarlyCommit = 4 << 10
 
 // afterAppend is called by raft's main goroutine when entries are on this node's disk, so the members cannot change

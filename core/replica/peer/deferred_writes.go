@@ -6,8 +6,8 @@ import "time"
 // whose ack came too late for the last commit to defer its disk write. That follower still gets and applies every entry at
 // once, but writes and acknowledges several together. As ever, it acknowledges only what is on its disk.
 //
-// Commits get faster where members share a disk or processors. Elsewhere they get slower, because the leader can no longer
-// take the first of two acks. The leader measures which is the case (deferred_writes_trial.go).
+// Commits get faster where members share a disk or processors. Elsewhere they can get slower, because the leader can no
+// longer take the first of two acks. The leader measures which is the case (deferred_writes_trial.go).
 
 const (
 	// overdue is how long the leader waits for a commit before it asks for the deferred writes. A commit loses that much when
