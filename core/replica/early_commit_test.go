@@ -79,7 +79,7 @@ func TestWaitingRecordIsNotDelayedByAnEarlyCommit(t *testing.T) {
 }
 
 // An observer counts for no majority. When it gets a vote, the leader's own disk is no longer enough.
-func TestSecondVoterEndsEarlyCommits(t *testing.T) {
+func TestLeaderNeedsTheAckOfANewVoter(t *testing.T) {
 	inBubble(t, 1, nil, func(t *testing.T, c *testNodes) {
 		leader := c.nodes[0]
 		c.joinObserver("n2", leader)
@@ -90,12 +90,65 @@ func TestSecondVoterEndsEarlyCommits(t *testing.T) {
 			t.Fatal(err)
 		}
 		leader.proposeInTurn(t, "c")
-		if got := c.same(); early() != "b" || !slices.Equal(got, []string{"a", "b", "c"}) {
-			t.Errorf("the nodes have %q, and the leader applied %q early, want b", got, early())
+		if got := c.same(); !strings.HasPrefix(early(), "b") || !slices.Equal(got, []string{"a", "b", "c"}) {
+			t.Errorf("the nodes have %q, and the leader applied %q early, want b first", got, early())
 		}
 		c.net.Cut("n1", "n2")
 		if leader.proposeInTurn(t, "d"); slices.Contains(leader.state(), "d") {
 			t.Error("the leader applied an entry that only one of two voters has")
+		}
+	})
+}
+
+// slowDisks starts a cluster with the leader n1, and writes the record b there. Each disk then takes so many milliseconds.
+func slowDisks(t *testing.T, milliseconds []time.Duration, story func(t *testing.T, leader *testNode, early func() string)) {
+	inBubble(t, len(milliseconds), func(c *Config) { c.Disk = disktest.New() }, func(t *testing.T, c *testNodes) {
+		leader := c.nodes[0]
+		c.makeLeader(leader)
+		leader.proposeInTurn(t, "a", "a")
+		for i, n := range c.nodes {
+			n.cfg.Disk.(*disktest.Disk).Slow(milliseconds[i] * time.Millisecond)
+		}
+		early := noteEarly(leader)
+		leader.propose(t, "b")
+		story(t, leader, early)
+		if got := c.same(); !slices.Equal(got, []string{"a", "a", "b"}) {
+			t.Errorf("the nodes have %q", got)
+		}
+	})
+}
+
+// In each cluster a majority, and the leader among it, has the entry after 6 ms.
+func TestLeaderAppliesAnEntryWhenAMajorityHasIt(t *testing.T) {
+	for _, disks := range [][]time.Duration{{2, 6, 9}, {6, 2, 9}, {6, 2, 2}, {2, 2, 6, 9}, {2, 9, 6, 9, 2}} {
+		slowDisks(t, disks, func(t *testing.T, leader *testNode, _ func() string) {
+			if pass(5 * time.Millisecond); leader.has("b") {
+				t.Errorf("disks %d: the leader has applied the entry too early", disks)
+			}
+			if pass(2 * time.Millisecond); !leader.has("b") {
+				t.Errorf("disks %d: the leader has not applied the entry", disks)
+			}
+		})
+	}
+}
+
+// The leader's own write ends last. Raft's main goroutine applies the entry before it tells raft of that write.
+func TestLeaderOfThreeDoesNotWaitForRaftsCommit(t *testing.T) {
+	slowDisks(t, []time.Duration{6, 2, 9}, func(t *testing.T, _ *testNode, early func() string) {
+		if pass(7 * time.Millisecond); early() != "b" {
+			t.Errorf("the leader has applied %q early, want b", early())
+		}
+	})
+}
+
+// An ack arrives last. Raft cannot commit the entry then, because the test keeps its main goroutine busy with another write.
+func TestReaderOfAnAckDoesNotWaitForRaftsCommit(t *testing.T) {
+	slowDisks(t, []time.Duration{2, 6, 9}, func(t *testing.T, leader *testNode, early func() string) {
+		pass(3 * time.Millisecond)
+		leader.cfg.Disk.(*disktest.Disk).Slow(20 * time.Millisecond)
+		leader.log.raft.Barrier(0)
+		if pass(4 * time.Millisecond); early() != "b" {
+			t.Errorf("the leader has applied %q early, want b", early())
 		}
 	})
 }

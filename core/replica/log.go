@@ -42,8 +42,9 @@ type Log struct {
 	raft      *raft.Raft
 	space     space
 
-	route    atomic.Pointer[route]    // where proposals go; nil: no leader. Set by keepRoute
-	proposer atomic.Pointer[proposer] // accepts streams of followers; between Machine.Lead and Follow. Set by keepRoute
+	route    atomic.Pointer[route]       // where proposals go; nil: no leader. Set by keepRoute
+	proposer atomic.Pointer[proposer]    // accepts streams of followers; between Machine.Lead and Follow. Set by keepRoute
+	stored   atomic.Pointer[storedEntry] // the last entry, while it may be committed early. Set by raft's main goroutine
 	leader   leaderState
 	repairs  chan struct{} // of capacity one: repairState has to replace the state
 
@@ -101,6 +102,7 @@ func (l *Log) open() (err error) {
 	self := l.cfg.self(l.port.Addr())
 	l.transport = peer.NewTransport(l.port, self.ID, self.Addr)
 	l.transport.WrapAppend = l.cfg.wrapAppend
+	l.transport.AfterAck = func() { l.commitEarly() }
 	l.fsm = &fsm{machine: l.machine, logger: l.logger, transport: l.transport, size: newLogSize(l.cfg.SnapshotBytes), onSnapshot: l.cfg.OnSnapshot}
 	l.fsm.early = earlyApply{received: &l.transport.Received, diskErr: l.store.Err, caughtUp: make(chan struct{}, 1)}
 	l.fsm.halt.changed = l.haltChanged

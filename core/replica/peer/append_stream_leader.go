@@ -13,6 +13,8 @@ import (
 // The goroutine that has a message writes it to the connection itself: another goroutine would often run only after the
 // leader's disk write has begun, or after the client has got its reply. That write must not wait for a follower that has
 // gone. So it is made only while all that the follower has not acknowledged fits into the kernel's send buffer.
+//
+// No commit waits for a deferred append. So the goroutine that writes gets it, and the leader's disk write begins sooner.
 const (
 	sendBuffer      = 16 << 10 // the least that a connection has; on Linux 64 KiB do not fit when TLS splits them
 	messageOverhead = 2 << 10  // more than the kernel needs for a message besides its bytes
@@ -59,7 +61,7 @@ func (s *appendStream) send(req *raft.AppendEntriesRequest) {
 			s.expectAck(int64(len(s.queue)))
 		}
 	}
-	if s.writing || s.sent-s.acked > sendBuffer {
+	if s.writing || s.sent-s.acked > sendBuffer || hasMark(req, deferredMark) {
 		s.writing, s.notice = true, notice
 		signal(s.filled)
 		return

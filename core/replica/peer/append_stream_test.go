@@ -190,3 +190,30 @@ func FuzzAppendStream(f *testing.F) {
 		}
 	})
 }
+
+// The sender leaves a deferred append to the goroutine that writes, which starts late. The next message keeps its turn.
+func TestSenderDoesNotWriteADeferredAppend(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		leader, follower := net.Pipe() // a write would wait for the follower until its deadline
+		s, start := newAppendStream(leader), time.Now()
+		s.send(mark(earlyMessage(6, []byte("abc")), deferredMark))
+		if s.send(commitMessage(raft.AppendEntriesRequest{Term: 1}, 6)); time.Since(start) != 0 {
+			t.Fatal("the sender has waited for the follower")
+		}
+		go s.run(t.Context(), func(ack) {})
+		wantRead(t, follower, streamDeferred+streamNotice)
+	})
+}
+
+// An ack for entry 6 of term 2 says nothing about an entry 6 that this node has made in term 1.
+func TestOnlyAcksOfAnEntrysTermCount(t *testing.T) {
+	follower, leader := newEarlyFollower("n2", raft.AppendEntriesRequest{Term: 2}), new(Transport)
+	leader.appends.Store(&earlyAppends{term: 2, followers: []*earlyFollower{follower}})
+	follower.replied(ack{end: position{6, 2}, success: true})
+	follower.replied(ack{end: position{7, 2}})
+	for entry, want := range map[position][]string{{5, 2}: {"n2"}, {6, 2}: {"n2"}, {7, 2}: nil, {6, 1}: nil} {
+		if got := leader.Acknowledged(&raft.Log{Index: entry.index, Term: entry.term}); !slices.Equal(got, want) {
+			t.Errorf("entry %d is acknowledged by %q, want %q", entry, got, want)
+		}
+	}
+}

@@ -55,7 +55,10 @@ func (t *Transport) connect(ctx context.Context, to raft.Server, f *earlyFollowe
 	s := newAppendStream(conn)
 	s.write(appendText(appendHello(nil, string(t.self), f.header.Term), string(t.LocalAddr())))
 	f.use(s)
-	s.run(ctx, f.replied)
+	s.run(ctx, func(a ack) {
+		f.replied(a)
+		t.AfterAck()
+	})
 }
 
 // takesStreams asks a member whether it knows append streams: an earlier release would log one as a stranger's connection.

@@ -41,6 +41,10 @@ type Transport struct {
 	Received Received
 	messages chan raft.RPC // for raft, see Consumer
 
+	// AfterAck is called on the leader when it has noted an ack from an append stream. It reads no other ack of that follower
+	// meanwhile. It is set before Lead is called.
+	AfterAck func()
+
 	// WrapAppend may change what becomes of the entries that are sent early, for tests; nil: nothing.
 	WrapAppend func(to raft.ServerID, send Append) Append
 }
@@ -50,6 +54,7 @@ func NewTransport(p *Port, self, addr string) *Transport {
 	t := &Transport{self: raft.ServerID(self), port: p, stop: func() {}, NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream: &raftStreams{p, addr}, MaxPool: 4, Timeout: rpcTimeout, Logger: p.logger.Named("transport"),
 	})}
+	t.AfterAck = func() {}
 	t.Received.Changed = make(chan struct{}, 1)
 	t.messages = make(chan raft.RPC, maxMessages)
 	go t.passOn(p.ctx.Done())
