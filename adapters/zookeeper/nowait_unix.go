@@ -4,7 +4,8 @@ package zookeeper
 
 import (
 	"net"
-	"syscall"
+
+	"github.com/grove-coordination/grove/sdk/onethread"
 )
 
 // withoutWaiting returns a function that writes as much as the socket takes at once; nil unless it is plain TCP. The
@@ -20,11 +21,11 @@ func withoutWaiting(socket net.Conn) func([]byte) (written int) {
 	}
 	var data []byte
 	var n int
-	write := func(fd uintptr) { n, _ = syscall.Write(int(fd), data) }
+	write := func(fd uintptr) { n = onethread.WriteOnce(fd, data) }
 	return func(b []byte) int {
 		data, n = b, 0
 		_ = raw.Control(write) // fails when the socket is closed
 		data = nil
-		return max(n, 0)
+		return n
 	}
 }

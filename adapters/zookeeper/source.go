@@ -5,6 +5,7 @@ import (
 	"net"
 	"sync/atomic"
 
+	"github.com/grove-coordination/grove/sdk/onethread"
 	"github.com/grove-coordination/grove/sdk/wire"
 )
 
@@ -26,7 +27,7 @@ func (s *source) Read(p []byte) (int, error) {
 	if s.err != nil {
 		return 0, s.err
 	}
-	n, err := s.socket.Read(p)
+	n, err := onethread.Read(s.socket, p)
 	s.count.Add(int64(n))
 	if s.have < len(s.head) {
 		s.look(p[:n])

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"os"
-	"runtime"
 	"time"
 
 	"github.com/grove-coordination/grove/core"
@@ -37,13 +36,5 @@ func fitThreads(ctx context.Context, activity func() core.Activity, useOne func(
 			useOne(one)
 		}
 		before = now
-	}
-}
-
-func useOneThread(one bool) {
-	if one {
-		runtime.GOMAXPROCS(1)
-	} else {
-		runtime.SetDefaultGOMAXPROCS()
 	}
 }

@@ -35,7 +35,7 @@ var impure = []string{
 
 // rules are the import rules of the house, the narrow ones before the wide ones.
 var rules = []rule{
-	{rooms: []string{"sdk", "sdk/textfile"}},
+	{rooms: []string{"sdk", "sdk/textfile", "sdk/onethread"}},
 	{rooms: []string{"sdk/pemfile"}, ours: []string{"sdk/textfile"}},
 	{rooms: []string{"sdk/wire", "sdk/abi", "sdk/digest"}, ours: []string{"sdk"}},
 	{rooms: []string{"sdk/guest/..."}, ours: []string{"sdk", "sdk/abi", "sdk/guest/..."}},
@@ -46,7 +46,7 @@ var rules = []rule{
 	{rooms: []string{"sdk/sdktest"}, ours: []string{"sdk"}, others: everything},
 
 	{rooms: []string{"core/tree", "core/txn", "core/watch"}, ours: []string{"sdk"}, never: impure},
-	{rooms: []string{"core/replica/..."}, ours: []string{"core/replica/..."}, others: everything},
+	{rooms: []string{"core/replica/..."}, ours: []string{"sdk/onethread", "core/replica/..."}, others: everything},
 	{rooms: []string{"core/..."}, ours: []string{"sdk", "sdk/digest", "core/..."}, others: everything},
 
 	{rooms: []string{"wasm/wasmtest"}, ours: []string{"sdk/...", "wasm/..."}, others: everything},

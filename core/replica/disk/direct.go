@@ -75,8 +75,7 @@ func (w *directWriter) tryAppend(p []byte, off int64) (durable bool, err error) 
 // begin reads the used part of the last block and opens the file. It fails if no descriptor is free, for example.
 func (w *directWriter) begin(start int64, used int) bool {
 	if w.blocks == nil {
-		room := make([]byte, zeroAhead+blockSize)
-		w.blocks = room[-uintptr(unsafe.Pointer(&room[0]))%blockSize:][:zeroAhead]
+		w.blocks = aligned(make([]byte, zeroAhead+blockSize))[:zeroAhead]
 	}
 	if _, err := w.content.ReadAt(w.blocks[:used], start); err != nil {
 		return false
@@ -88,6 +87,9 @@ func (w *directWriter) begin(start int64, used int) bool {
 	w.file = file
 	return true
 }
+
+// aligned is the part of room that begins at the first address which direct writes accept.
+func aligned(room []byte) []byte { return room[-uintptr(unsafe.Pointer(&room[0]))%blockSize:] }
 
 // stop returns to buffered writes.
 func (w *directWriter) stop() error {

@@ -35,5 +35,5 @@ func openDirect(name string, want os.FileInfo) (blockFile, error) {
 		_ = file.Close() // nothing was written
 		return nil, os.ErrNotExist
 	}
-	return file, nil
+	return asyncFile{file, writeShared}, nil
 }

@@ -1,0 +1,11 @@
+//go:build unix && (!linux || race)
+
+package onethread
+
+import "syscall"
+
+// WriteOnce writes as much as a non-blocking socket takes at once, and returns that number of bytes. It reports no errors.
+func WriteOnce(fd uintptr, p []byte) (written int) {
+	written, _ = syscall.Write(int(fd), p)
+	return max(written, 0)
+}
