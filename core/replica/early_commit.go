@@ -41,7 +41,7 @@ func (l *Log) afterAppend(entries []*raft.Log) {
 	}
 }
 
-// commitEarly applies the stored entry if a majority has it, and reports whether it has done so.
+// commitEarly applies the stored entry if a majority has written it, and reports whether it has done so.
 func (l *Log) commitEarly() bool {
 	s := l.stored.Load()
 	if s == nil || !areMajority(s.members, append(l.transport.Acknowledged(s.entry), l.cfg.ID)...) {

@@ -153,6 +153,25 @@ func TestReaderOfAnAckDoesNotWaitForRaftsCommit(t *testing.T) {
 	})
 }
 
+// The leader is ahead of its raft when it is asked for a snapshot. It sends one that has the entry.
+func TestSnapshotForARepairWaitsForRaftsCommit(t *testing.T) {
+	slowDisks(t, []time.Duration{2, 6, 9}, func(t *testing.T, leader *testNode, _ func() string) {
+		pass(3 * time.Millisecond)
+		index := leader.log.raft.LastIndex()
+		leader.cfg.Disk.(*disktest.Disk).Slow(20 * time.Millisecond)
+		leader.log.raft.Barrier(0)
+		pass(4 * time.Millisecond)
+		meta, content, err := leader.log.port.FetchSnapshot(soon(t), leader.log.port.Addr())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer content.Close()
+		if meta.Index < index {
+			t.Errorf("the snapshot ends with entry %d, want at least %d", meta.Index, index)
+		}
+	})
+}
+
 // withoutAcks starts a cluster whose leader n1 has the slowest disk, and writes the record b at the node that prepare
 // returns. While the leader writes it, the test cuts what all followers send to the leader, and then continues the story.
 func withoutAcks(t *testing.T, voters int, prepare func(*testNodes) *testNode, story func(*testing.T, *testNodes, *testNode)) {

@@ -44,7 +44,7 @@ type Log struct {
 
 	route    atomic.Pointer[route]       // where proposals go; nil: no leader. Set by keepRoute
 	proposer atomic.Pointer[proposer]    // accepts streams of followers; between Machine.Lead and Follow. Set by keepRoute
-	stored   atomic.Pointer[storedEntry] // the last entry, while it may be committed early. Set by raft's main goroutine
+	stored   atomic.Pointer[storedEntry] // the last entry, while it may be committed early: from afterAppend to commitEarly
 	leader   leaderState
 	repairs  chan struct{} // of capacity one: repairState has to replace the state
 

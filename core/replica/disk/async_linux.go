@@ -37,6 +37,7 @@ func (f asyncFile) WriteAt(p []byte, off int64) (int, error) {
 }
 
 // sharedQueue is made at its first use and ends with the process, because the kernel takes many milliseconds to remove one.
+// If it cannot be made, direct writes block until the next start.
 var sharedQueue = sync.OnceValue(newWriteQueue)
 
 func writeShared(file *os.File, p []byte, off int64) (int, error) {

@@ -191,18 +191,34 @@ func FuzzAppendStream(f *testing.F) {
 	})
 }
 
-// The sender leaves a deferred append to the goroutine that writes, which starts late. The next message keeps its turn.
-func TestSenderDoesNotWriteADeferredAppend(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		leader, follower := net.Pipe() // a write would wait for the follower until its deadline
-		s, start := newAppendStream(leader), time.Now()
-		s.send(mark(earlyMessage(6, []byte("abc")), deferredMark))
-		if s.send(commitMessage(raft.AppendEntriesRequest{Term: 1}, 6)); time.Since(start) != 0 {
-			t.Fatal("the sender has waited for the follower")
-		}
-		go s.run(t.Context(), func(ack) {})
-		wantRead(t, follower, streamDeferred+streamNotice)
-	})
+// writtenConn keeps what is written to it.
+type writtenConn struct {
+	net.Conn
+	written string
+}
+
+func (c *writtenConn) Write(p []byte) (int, error) {
+	c.written += string(p)
+	return len(p), nil
+}
+
+// The goroutine of writeQueue does not run, as during a disk write that blocks the only thread. The follower gets the
+// deferred append all the same, before the leader can answer its client.
+func TestDeferredAppendIsWrittenByTheCommitAtTheLatest(t *testing.T) {
+	for seriesLength, want := range map[int]string{0: streamDeferred + streamNotice, longSeries: streamDeferred} {
+		synctest.Test(t, func(t *testing.T) {
+			pipe, _ := net.Pipe()
+			conn, follower := &writtenConn{Conn: pipe}, newEarlyFollower("n2", raft.AppendEntriesRequest{Term: 1})
+			follower.use(newAppendStream(conn))
+			follower.series.length = seriesLength
+			if follower.out.send(mark(earlyMessage(6, []byte("abc")), deferredMark)); conn.written != "" {
+				t.Error("the sender has written the deferred append before its disk write")
+			}
+			if follower.announce(6, false); conn.written != want {
+				t.Errorf("at the commit the follower has got %q, want %q", conn.written, want)
+			}
+		})
+	}
 }
 
 // An ack for entry 6 of term 2 says nothing about an entry 6 that this node has made in term 1.

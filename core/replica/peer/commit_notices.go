@@ -94,6 +94,9 @@ func (f *earlyFollower) announce(index uint64, clientWaits bool) {
 	} else if clientWaits || !f.deferNotice() {
 		f.sendNotice()
 	}
+	if stream, ok := f.out.(*appendStream); ok {
+		stream.flush() // a read at the follower waits for the commit only if the follower has the entry
+	}
 }
 
 // sendNotice sends the newest commit, if there is a connection. The caller holds mu.

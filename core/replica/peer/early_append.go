@@ -100,8 +100,8 @@ func (t *Transport) BeforeAppend(entries []*raft.Log) {
 	}
 }
 
-// Acknowledged returns the ids of the members that have acknowledged an entry in its term. It is empty unless this node
-// leads in that term.
+// Acknowledged returns the ids of the members that have acknowledged an entry in its term. It is empty unless Lead
+// was called for that term, and StopLeading was not.
 func (t *Transport) Acknowledged(entry *raft.Log) (ids []string) {
 	e := t.appends.Load()
 	if e == nil || e.term != entry.Term {
