@@ -91,6 +91,7 @@ func (l *Log) open() (err error) {
 		Dir: l.cfg.Dir, SegmentSize: l.cfg.SegmentSize, SnapshotRetain: l.cfg.SnapshotRetain, Logger: l.raftlog,
 		OnFailure: l.leader.recheck, OnSync: l.cfg.OnSync, FileSystem: l.cfg.Disk, MetaStore: l.cfg.metaStore,
 		BeforeAppend: func(entries []*raft.Log) { l.transport.BeforeAppend(entries) }, AfterAppend: l.afterAppend,
+		HasPeers: func() bool { return l.route.Load() != nil && len(l.servers()) > 1 }, // without a route, raft may not exist yet
 	})
 	if err != nil {
 		return err

@@ -16,17 +16,20 @@ import (
 // While the server uses one thread, a write that blocks would stop all goroutines until Go's runtime has noticed it and
 // woken a second thread. So a direct write then uses Linux's asynchronous I/O, and its goroutine waits as for a socket. The
 // file is opened with O_DSYNC, so the kernel reports the write as complete only when it is durable.
+//
+// A server without peers has nothing to do meanwhile. Its writes block, which takes the kernel a little less time.
 
 // asyncFile is a blockFile whose WriteAt does not block the only thread. Where the kernel refuses that, it blocks.
 type asyncFile struct {
 	*os.File
+	hasPeers   func() bool                                // see Config
 	writeAsync func(*os.File, []byte, int64) (int, error) // see writeQueue.write
 }
 
 // WriteAt implements io.WriterAt.
 func (f asyncFile) WriteAt(p []byte, off int64) (int, error) {
 	var n int
-	if onethread.InUse() {
+	if onethread.InUse() && f.hasPeers != nil && f.hasPeers() {
 		var err error
 		if n, err = f.writeAsync(f.File, p, off); err != nil {
 			return 0, &os.PathError{Op: "write", Path: f.Name(), Err: err}

@@ -29,6 +29,8 @@ func useOneThread(t *testing.T) {
 	})
 }
 
+func yes() bool { return true }
+
 // openAsync opens an empty file for direct writes, and returns two aligned blocks that are filled with x.
 func openAsync(t *testing.T, access int) (asyncFile, []byte) {
 	t.Helper()
@@ -37,7 +39,7 @@ func openAsync(t *testing.T, access int) (asyncFile, []byte) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = file.Close() })
-	return asyncFile{file, writeShared}, aligned(bytes.Repeat([]byte("x"), 3*blockSize))[:2*blockSize]
+	return asyncFile{file, yes, writeShared}, aligned(bytes.Repeat([]byte("x"), 3*blockSize))[:2*blockSize]
 }
 
 // wantWritten writes blocks behind the first block of the file, and checks the file.
@@ -56,12 +58,14 @@ func TestRequestAndEventHaveTheKernelsSizes(t *testing.T) {
 	}
 }
 
-func TestWritesAreAsynchronousOnlyOnOneThread(t *testing.T) {
+func TestWritesAreAsynchronousOnlyOnOneThreadAndWithPeers(t *testing.T) {
 	f, blocks := openAsync(t, os.O_WRONLY)
 	f.writeAsync = nil
 	wantWritten(t, f, blocks[:blockSize])
 	useOneThread(t)
-	f.writeAsync, sharedQueue().event = writeShared, ioEvent{}
+	f.hasPeers = func() bool { return false }
+	wantWritten(t, f, blocks[:blockSize])
+	f.hasPeers, f.writeAsync, sharedQueue().event = yes, writeShared, ioEvent{}
 	if wantWritten(t, f, blocks); sharedQueue().event.result != int64(len(blocks)) {
 		t.Errorf("the write has returned with the completion %+v", sharedQueue().event)
 	}
@@ -126,7 +130,7 @@ func TestShortAsynchronousWriteIsCompleted(t *testing.T) {
 func TestLogWithAsynchronousWritesOpensAgain(t *testing.T) {
 	useOneThread(t)
 	const last = 10 * smallInARow
-	cfg := Config{Dir: directFolder(t), SegmentSize: 256 << 10}
+	cfg := Config{Dir: directFolder(t), SegmentSize: 256 << 10, HasPeers: yes}
 	s := mustOpen(t, cfg)
 	sharedQueue().event = ioEvent{}
 	for index := uint64(1); index <= last; index++ {

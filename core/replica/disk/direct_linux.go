@@ -9,7 +9,7 @@ import (
 
 // newDirectWriter returns the direct writer of an open log file. It is turned off except on ext4 and XFS: the log is read
 // through the page cache, and these two drop the cached pages after a direct write.
-func newDirectWriter(file io.ReaderAt, name string) directWriter {
+func newDirectWriter(file io.ReaderAt, name string, hasPeers func() bool) directWriter {
 	opened, ok := file.(interface{ Stat() (os.FileInfo, error) })
 	if !ok {
 		return directWriter{}
@@ -22,11 +22,11 @@ func newDirectWriter(file io.ReaderAt, name string) directWriter {
 	if system.Type != unix.EXT4_SUPER_MAGIC && system.Type != unix.XFS_SUPER_MAGIC {
 		return directWriter{}
 	}
-	return directWriter{content: file, size: info.Size(), open: func() (blockFile, error) { return openDirect(name, info) }}
+	return directWriter{content: file, size: info.Size(), open: func() (blockFile, error) { return openDirect(name, info, hasPeers) }}
 }
 
 // openDirect opens a file a second time. It fails if the name now belongs to another file.
-func openDirect(name string, want os.FileInfo) (blockFile, error) {
+func openDirect(name string, want os.FileInfo, hasPeers func() bool) (blockFile, error) {
 	file, err := os.OpenFile(name, os.O_WRONLY|unix.O_DIRECT|unix.O_DSYNC, 0)
 	if err != nil {
 		return nil, err
@@ -35,5 +35,5 @@ func openDirect(name string, want os.FileInfo) (blockFile, error) {
 		_ = file.Close() // nothing was written
 		return nil, os.ErrNotExist
 	}
-	return asyncFile{file, writeShared}, nil
+	return asyncFile{file, hasPeers, writeShared}, nil
 }

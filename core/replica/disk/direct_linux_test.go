@@ -37,7 +37,7 @@ func TestDirectWritesAreSyncedAndGoToTheOpenFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer log.Close()
-	w := newDirectWriter(log, name)
+	w := newDirectWriter(log, name, nil)
 	if w.size != 1<<20 || !w.begin(0, 0) {
 		t.Fatal("the file gets no direct writes")
 	}

@@ -22,8 +22,9 @@ type FileSystem = types.VFS
 // to make the next file.
 type files struct {
 	types.VFS
-	failure *failure
-	onSync  func(time.Duration)
+	failure  *failure
+	onSync   func(time.Duration)
+	hasPeers func() bool
 }
 
 // Create implements types.VFS.
@@ -46,7 +47,7 @@ func (f *files) wrap(to types.WritableFile, dir, name string) types.WritableFile
 		return nil
 	}
 	name = filepath.Join(dir, name)
-	return &file{WritableFile: to, name: name, failure: f.failure, onSync: f.onSync, direct: newDirectWriter(to, name)}
+	return &file{WritableFile: to, name: name, failure: f.failure, onSync: f.onSync, direct: newDirectWriter(to, name, f.hasPeers)}
 }
 
 // file is one file of the log. raft-wal calls Sync after every WriteAt.
