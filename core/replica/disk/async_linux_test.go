@@ -18,8 +18,11 @@ import (
 
 // useOneThread lasts until the end of the test, which must not be parallel.
 func useOneThread(t *testing.T) {
-	if sharedQueue() == nil {
+	if _, _, errno := unix.Syscall(unix.SYS_IO_SETUP, 0, 0, 0); errno == unix.ENOSYS || errno == unix.EPERM {
 		t.Skip("the kernel refuses asynchronous I/O")
+	}
+	if sharedQueue() == nil {
+		t.Fatal("the kernel has asynchronous I/O, but no queue was made; is fs.aio-max-nr reached?")
 	}
 	before := runtime.GOMAXPROCS(0)
 	onethread.Use(true)

@@ -6,7 +6,7 @@
 //   - After the first write or sync that fails, the [Store] writes nothing more, see failure.go.
 //   - A lack of file descriptors or memory is no such failure until it has lasted, see shortage.go. [ReserveDescriptors]
 //     keeps some descriptors for the log.
-//   - Small appends bypass the page cache, see direct.go. On one thread they are asynchronous, see async_linux.go.
+//   - Small appends bypass the page cache, see direct.go. In a cluster they can be asynchronous, see async_linux.go.
 //   - [OpenFolder] reads the folder of a stopped node, and [Create] makes one from a backup.
 //   - [Space] watches the free space of the disk.
 //

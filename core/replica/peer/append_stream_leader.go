@@ -15,7 +15,7 @@ import (
 // gone. So it is made only while all that the follower has not acknowledged fits into the kernel's send buffer.
 //
 // A deferred append is not urgent. It is left to writeQueue, so that the leader's disk write begins sooner. If writeQueue
-// has not taken it by the next message or the commit, the goroutine that has these writes it.
+// has not taken it yet, the next call of send or flush writes it.
 const (
 	sendBuffer      = 16 << 10 // the least that a connection has; on Linux 64 KiB do not fit when TLS splits them
 	messageOverhead = 2 << 10  // more than the kernel needs for a message besides its bytes
