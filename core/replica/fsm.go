@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/grove-coordination/grove/core/internal/probe"
 	"github.com/grove-coordination/grove/core/replica/batch"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/disk"
@@ -35,6 +36,7 @@ type fsm struct {
 	halt         halt
 	early        earlyApply
 	onSnapshot   func(time.Duration) // see Config
+	probe        probe.Probe         // nil, except in the simulation
 
 	// lent to the machine for one call of Apply, then reused
 	entries []Entry
@@ -74,6 +76,9 @@ func (f *fsm) applyAll(logs []*raft.Log) {
 		}
 		if entry.Index <= f.halt.covered {
 			continue
+		}
+		if f.probe != nil {
+			f.probe.Applied(entry)
 		}
 		f.size.add(entry.Index, len(entry.Data))
 		e, err := f.unpack(entry)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/grove-coordination/grove/core/internal/probe"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/disk"
 	"github.com/grove-coordination/grove/core/replica/membership"
@@ -106,6 +107,7 @@ func (l *Log) open() (err error) {
 	l.transport.AfterAck = func() { l.commitEarly() }
 	l.fsm = &fsm{machine: l.machine, logger: l.logger, transport: l.transport, size: newLogSize(l.cfg.SnapshotBytes), onSnapshot: l.cfg.OnSnapshot}
 	l.fsm.early = earlyApply{received: &l.transport.Received, diskErr: l.store.Err, caughtUp: make(chan struct{}, 1)}
+	l.fsm.probe = probe.Of(l.cfg.Disk)
 	l.fsm.halt.changed = l.haltChanged
 	if l.fsm.size.replayed, err = l.store.LastIndex(); err != nil {
 		return err

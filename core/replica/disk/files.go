@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft-wal/types"
+
+	"github.com/grove-coordination/grove/core/internal/probe"
 )
 
 var (
@@ -47,7 +49,11 @@ func (f *files) wrap(to types.WritableFile, dir, name string) types.WritableFile
 		return nil
 	}
 	name = filepath.Join(dir, name)
-	return &file{WritableFile: to, name: name, failure: f.failure, onSync: f.onSync, direct: newDirectWriter(to, name, f.hasPeers)}
+	wrapped := &file{WritableFile: to, name: name, failure: f.failure, onSync: f.onSync, direct: newDirectWriter(to, name, f.hasPeers)}
+	if simulated, ok := to.(probe.DirectFile); ok {
+		wrapped.direct = simulatedDirectWriter(to, simulated)
+	}
+	return wrapped
 }
 
 // file is one file of the log. raft-wal calls Sync after every WriteAt.

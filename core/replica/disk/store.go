@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/raft-wal/segment"
 	"github.com/hashicorp/raft-wal/types"
 
+	"github.com/grove-coordination/grove/core/internal/probe"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/raftlog"
 )
@@ -46,6 +47,7 @@ type Config struct {
 type Store struct {
 	*wal.WAL
 	cfg       Config
+	probe     probe.Probe // nil, except on a simulated disk
 	meta      *metaStore
 	failure   *failure
 	deletes   *backgroundDelete
@@ -80,8 +82,11 @@ func Open(cfg Config) (*Store, error) {
 	if cfg.MetaStore == nil {
 		cfg.MetaStore = new(metadb.BoltMetaDB)
 	}
-	s := &Store{cfg: cfg, failure: &failure{onFirst: cfg.OnFailure}}
+	s := &Store{cfg: cfg, failure: &failure{onFirst: cfg.OnFailure}, probe: probe.Of(cfg.FileSystem)}
 	s.meta = &metaStore{MetaStore: cfg.MetaStore, failure: s.failure}
+	if s.probe != nil {
+		s.meta.MetaStore = s.probe.WrapMeta(cfg.MetaStore)
+	}
 	if err := removeUnfinishedSnapshots(cfg.Dir); err != nil {
 		return nil, err
 	}
@@ -97,6 +102,9 @@ func Open(cfg Config) (*Store, error) {
 	}
 	if err := errors.Join(s.readVote(), s.dropLogBehindSnapshot()); err != nil {
 		return nil, errors.Join(err, s.Close())
+	}
+	if s.probe != nil {
+		s.probe.Opened(s)
 	}
 	return s, nil
 }
@@ -155,7 +163,7 @@ func (s *Store) StoreLogs(entries []*raft.Log) error {
 	err := s.failure.do("append to the log", func() error {
 		s.cfg.BeforeAppend(entries)
 		began := time.Now()
-		if err := s.WAL.StoreLogs(entries); err != nil {
+		if err := s.walAppend(entries); err != nil {
 			return err
 		}
 		if err := s.noteFilled(entries[len(entries)-1].Index); err != nil {

@@ -44,6 +44,6 @@ func (s *Store) DeleteRange(from, to uint64) error {
 		if err != nil {
 			return err
 		}
-		return s.WAL.DeleteRange(from, to)
+		return s.walDelete(from, to)
 	})
 }

@@ -60,7 +60,7 @@ func (c *connection) carry(in, out net.Conn, way direction) {
 		}
 	})
 	for part := range sent {
-		if !c.network.pass(c.ended, way, len(part)) {
+		if !c.network.pass(c.ended, direction{c.near.name, c.far.name}, way, len(part)) {
 			return
 		}
 		if _, err := out.Write(part); err != nil {

@@ -1,6 +1,7 @@
 package simnet
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -62,12 +63,13 @@ func (a address) String() string { return string(a) }
 func (l *Listener) DialContext(ctx context.Context, _, to string) (net.Conn, error) {
 	to, _, _ = net.SplitHostPort(to)
 	l.network.mu.Lock()
+	to = cmp.Or(l.network.redirects[to], to)
 	there := l.network.listeners[to]
 	l.network.mu.Unlock()
 	if there == nil {
 		return nil, fmt.Errorf("dial %s: no node has this name", to)
 	}
-	if !l.network.pass(ctx.Done(), direction{l.name, to}, 0) {
+	if !l.network.pass(ctx.Done(), direction{l.name, to}, direction{l.name, to}, 0) {
 		return nil, ctx.Err()
 	}
 	near, a := net.Pipe()

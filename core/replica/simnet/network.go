@@ -13,6 +13,9 @@ type Network struct {
 	mu        sync.Mutex // guards all below
 	listeners map[string]*Listener
 	cuts      map[direction]bool
+	dialCuts  map[direction]bool // from the node that dials
+	paused    map[string]bool
+	redirects map[string]string           // from the host of an address to the node that answers there
 	slow      map[string]time.Duration    // largest extra delay of everything that goes to a node
 	late      map[direction]time.Duration // largest extra delay in one direction
 	links     map[string]*link            // to nodes with a limited bandwidth
@@ -37,6 +40,7 @@ func New(seed uint64) *Network {
 	return &Network{
 		listeners: make(map[string]*Listener), cuts: make(map[direction]bool), slow: make(map[string]time.Duration),
 		late: make(map[direction]time.Duration), links: make(map[string]*link), conns: make(map[*connection]struct{}),
+		dialCuts: make(map[direction]bool), paused: make(map[string]bool), redirects: make(map[string]string),
 		changed: make(chan struct{}), rand: rand.New(rand.NewPCG(seed, 1)),
 	}
 }
@@ -56,6 +60,21 @@ func (n *Network) CutOneWay(from, to string) {
 	n.change(func() { n.cuts[direction{from, to}] = true })
 }
 
+// CutDialed stops both directions of the connections that one node dials to another, as a firewall does. The connections
+// that the other node dials still work.
+func (n *Network) CutDialed(from, to string) {
+	n.change(func() { n.dialCuts[direction{from, to}] = true })
+}
+
+// Pause stops everything from and to a node.
+func (n *Network) Pause(name string) { n.change(func() { n.paused[name] = true }) }
+
+// Resume ends the pause of a node.
+func (n *Network) Resume(name string) { n.change(func() { delete(n.paused, name) }) }
+
+// Redirect makes the address of a node lead to another node. Open connections stay as they are.
+func (n *Network) Redirect(name, to string) { n.change(func() { n.redirects[name] = to }) }
+
 // Slow delays everything that goes to a node by up to a time.
 func (n *Network) Slow(name string, most time.Duration) { n.change(func() { n.slow[name] = most }) }
 
@@ -69,9 +88,17 @@ func (n *Network) Limit(name string, bytesPerSecond int) {
 	n.change(func() { n.links[name] = &link{rate: bytesPerSecond} })
 }
 
-// Heal ends all cuts, delays and limits.
+// Heal ends all cuts, pauses, redirections, delays and limits.
 func (n *Network) Heal() {
-	n.change(func() { clear(n.cuts); clear(n.slow); clear(n.late); clear(n.links) })
+	n.change(func() {
+		clear(n.cuts)
+		clear(n.dialCuts)
+		clear(n.paused)
+		clear(n.redirects)
+		clear(n.slow)
+		clear(n.late)
+		clear(n.links)
+	})
 }
 
 // Wait returns when all connections have ended.
@@ -85,10 +112,11 @@ func (n *Network) change(f func()) {
 	n.changed = make(chan struct{})
 }
 
-// pass waits until bytes have gone in a direction; false when done is closed first.
-func (n *Network) pass(done <-chan struct{}, way direction, bytes int) bool {
+// pass waits until bytes have gone one way on a connection that was dialed in a direction. It returns false when done is
+// closed first.
+func (n *Network) pass(done <-chan struct{}, dialed, way direction, bytes int) bool {
 	for {
-		cut, changed, delay := n.look(way, bytes)
+		cut, changed, delay := n.look(dialed, way, bytes)
 		if !cut {
 			time.Sleep(delay)
 			return true
@@ -101,11 +129,12 @@ func (n *Network) pass(done <-chan struct{}, way direction, bytes int) bool {
 	}
 }
 
-func (n *Network) look(way direction, bytes int) (cut bool, changed <-chan struct{}, delay time.Duration) {
+func (n *Network) look(dialed, way direction, bytes int) (cut bool, changed <-chan struct{}, delay time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	delay = 50*time.Microsecond + time.Duration(n.rand.Int64N(int64(100*time.Microsecond+n.slow[way.to]+n.late[way])))
-	if l := n.links[way.to]; l != nil && !n.cuts[way] {
+	cut = n.cuts[way] || n.dialCuts[dialed] || n.paused[way.from] || n.paused[way.to]
+	if l := n.links[way.to]; l != nil && !cut {
 		now := time.Now()
 		if l.free.Before(now) {
 			l.free = now
@@ -113,5 +142,5 @@ func (n *Network) look(way direction, bytes int) (cut bool, changed <-chan struc
 		l.free = l.free.Add(time.Duration(bytes) * time.Second / time.Duration(l.rate))
 		delay += l.free.Sub(now)
 	}
-	return n.cuts[way], n.changed, delay
+	return cut, n.changed, delay
 }
