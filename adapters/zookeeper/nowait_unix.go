@@ -4,8 +4,7 @@ package zookeeper
 
 import (
 	"net"
-
-	"github.com/grove-coordination/grove/sdk/onethread"
+	"syscall"
 )
 
 // withoutWaiting returns a function that writes as much as the socket takes at once; nil unless it is plain TCP. The
@@ -21,11 +20,11 @@ func withoutWaiting(socket net.Conn) func([]byte) (written int) {
 	}
 	var data []byte
 	var n int
-	write := func(fd uintptr) { n = onethread.WriteOnce(fd, data) }
+	write := func(fd uintptr) { n, _ = syscall.Write(int(fd), data) }
 	return func(b []byte) int {
 		data, n = b, 0
 		_ = raw.Control(write) // fails when the socket is closed
 		data = nil
-		return n
+		return max(n, 0)
 	}
 }

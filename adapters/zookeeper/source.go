@@ -5,7 +5,6 @@ import (
 	"net"
 	"sync/atomic"
 
-	"github.com/grove-coordination/grove/sdk/onethread"
 	"github.com/grove-coordination/grove/sdk/wire"
 )
 
@@ -27,7 +26,7 @@ func (s *source) Read(p []byte) (int, error) {
 	if s.err != nil {
 		return 0, s.err
 	}
-	n, err := onethread.Read(s.socket, p)
+	n, err := s.socket.Read(p)
 	s.count.Add(int64(n))
 	if s.have < len(s.head) {
 		s.look(p[:n])

@@ -28,7 +28,6 @@ import (
 	"github.com/grove-coordination/grove/core/replica/disk"
 	"github.com/grove-coordination/grove/plugins"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/onethread"
 	"github.com/grove-coordination/grove/wasm"
 )
 
@@ -110,7 +109,6 @@ func runServe(ctx context.Context, config Config, out, errs io.Writer) error {
 	}
 	defer closing(log, "node", node)
 	spare.node.Store(node)
-	go fitThreads(pacing, node.Activity, onethread.Use)
 	if relay != nil {
 		relay.Start(node.Link, natsMayCluster(node))
 		defer closing(log, "relay of the NATS servers", relay) // before the node, which waits for its connections

@@ -21,8 +21,7 @@
 //  4. When a majority has written it, raft commits the entry. The leader applies it, and tells the followers that it is
 //     committed (peer/commit_notices.go).
 //  5. The [fsm] of every node unpacks the records and calls Machine.Apply. Only there is the outcome of a record known. A
-//     follower does that while it still writes the entry to its own disk (early_apply.go). The leader does it for a small
-//     entry as soon as a majority has written it, before raft commits it (early_commit.go).
+//     follower does that while it still writes the entry to its own disk (early_apply.go).
 //
 // # Order and loss
 //

@@ -29,7 +29,6 @@ type earlyApply struct {
 	diskErr  func() error   // why this node takes no part any more, or nil
 	seen     atomic.Uint64  // of received.Ready, when the fsm looked last, and has applied what it found
 	applying atomic.Bool    // the fsm has committed entries that are not applied yet
-	pauses   atomic.Int32   // calls of snapshotAsLeader that have not returned
 	follows  bool           // the state has exactly the entries up to halt.newest
 	waits    bool           // a snapshot is due: raft must catch up first, because it gives the snapshot its own index
 	caughtUp chan struct{}  // of capacity one: raft has caught up, and the snapshot can be taken
@@ -72,7 +71,7 @@ func (f *fsm) applyEarly() {
 
 // mayApplyEarly reports whether the state may get ahead of raft. halt.mu is held.
 func (f *fsm) mayApplyEarly() bool {
-	return f.early.follows && !f.early.waits && f.early.pauses.Load() == 0 && f.halt.err() == nil && f.early.diskErr() == nil
+	return f.early.follows && !f.early.waits && f.halt.err() == nil && f.early.diskErr() == nil
 }
 
 // applyAhead applies committed entries that raft has not passed on yet. halt.mu is held.

@@ -23,8 +23,8 @@ var (
 )
 
 // fsm is the Machine as raft sees it. One goroutine of raft calls it, except that NewRaft restores a snapshot before that
-// goroutine starts, and that a snapshot is written at the same time. Other goroutines apply entries early: on a follower
-// (early_apply.go), and on the leader (early_commit.go).
+// goroutine starts, and that a snapshot is written at the same time. On a follower, other goroutines apply entries early
+// (early_apply.go).
 type fsm struct {
 	machine      Machine
 	logger       *slog.Logger

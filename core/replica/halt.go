@@ -27,7 +27,7 @@ var (
 type halt struct {
 	mu      sync.Mutex // held while the machine changes or is captured
 	last    uint64     // index of the last entry that raft has passed on
-	covered uint64     // the state has the entries up to this index, even if raft has not passed them on: see repair.go and early_*.go
+	covered uint64     // the state has the entries up to this index, even if raft has not passed them on: see repair.go and early_apply.go
 	newer   error      // ErrNewerVersion of a snapshot, even if an older snapshot could be restored; for startRaft
 
 	reason  atomic.Pointer[error] // nil: the node applies entries. Changed only while mu is held

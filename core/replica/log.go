@@ -43,9 +43,8 @@ type Log struct {
 	raft      *raft.Raft
 	space     space
 
-	route    atomic.Pointer[route]       // where proposals go; nil: no leader. Set by keepRoute
-	proposer atomic.Pointer[proposer]    // accepts streams of followers; between Machine.Lead and Follow. Set by keepRoute
-	stored   atomic.Pointer[storedEntry] // the last entry, while it may be committed early: from afterAppend to commitEarly
+	route    atomic.Pointer[route]    // where proposals go; nil: no leader. Set by keepRoute
+	proposer atomic.Pointer[proposer] // accepts streams of followers; between Machine.Lead and Follow. Set by keepRoute
 	leader   leaderState
 	repairs  chan struct{} // of capacity one: repairState has to replace the state
 
@@ -92,7 +91,6 @@ func (l *Log) open() (err error) {
 		Dir: l.cfg.Dir, SegmentSize: l.cfg.SegmentSize, SnapshotRetain: l.cfg.SnapshotRetain, Logger: l.raftlog,
 		OnFailure: l.leader.recheck, OnSync: l.cfg.OnSync, FileSystem: l.cfg.Disk, MetaStore: l.cfg.metaStore,
 		BeforeAppend: func(entries []*raft.Log) { l.transport.BeforeAppend(entries) }, AfterAppend: l.afterAppend,
-		HasPeers: func() bool { return l.route.Load() != nil && len(l.servers()) > 1 }, // without a route, raft may not exist yet
 	})
 	if err != nil {
 		return err
@@ -104,7 +102,6 @@ func (l *Log) open() (err error) {
 	self := l.cfg.self(l.port.Addr())
 	l.transport = peer.NewTransport(l.port, self.ID, self.Addr)
 	l.transport.WrapAppend = l.cfg.wrapAppend
-	l.transport.AfterAck = func() { l.commitEarly() }
 	l.fsm = &fsm{machine: l.machine, logger: l.logger, transport: l.transport, size: newLogSize(l.cfg.SnapshotBytes), onSnapshot: l.cfg.OnSnapshot}
 	l.fsm.early = earlyApply{received: &l.transport.Received, diskErr: l.store.Err, caughtUp: make(chan struct{}, 1)}
 	l.fsm.probe = probe.Of(l.cfg.Disk)
@@ -135,6 +132,7 @@ func (l *Log) open() (err error) {
 	if err := l.members.CheckConfiguration(cluster.Members(l.raft.GetConfiguration().Configuration())); err != nil {
 		return err
 	}
+	l.transport.SetTerm(l.raft.CurrentTerm)
 	l.members.Start(l.raft)
 	l.port.Start()
 	l.observeRaft()

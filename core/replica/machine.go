@@ -15,7 +15,7 @@ type Entry = batch.Entry
 // One goroutine at a time calls Apply, Members, Snapshot and Restore. One other calls Lead, Follow and Lost, in the order in
 // which things happen. All but Restore may be called before Open has returned. None may call Log.Close.
 //
-// Raft's main goroutine may call Apply. So neither Apply nor the holder of a lock that it needs may wait for raft.
+// Raft waits for Apply. So neither Apply nor the holder of a lock that it needs may wait for raft.
 type Machine interface {
 	// Apply gets committed entries in order, the same on every node. Its result may depend only on the entries and the state.
 	// The slices belong to the caller again when it returns. The bytes of a record may be kept and not changed; one record that

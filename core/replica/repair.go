@@ -113,7 +113,7 @@ func (l *Log) sendSnapshot(to *peer.SnapshotRequest) error {
 	if l.proposer.Load() == nil {
 		return peer.ErrNoLeader
 	}
-	if err := l.snapshotAsLeader(); err != nil {
+	if err := l.Snapshot(); err != nil {
 		return err
 	}
 	list, err := l.store.Snapshots().List()
@@ -126,23 +126,4 @@ func (l *Log) sendSnapshot(to *peer.SnapshotRequest) error {
 	}
 	defer content.Close()
 	return to.Send(meta, content)
-}
-
-// snapshotAsLeader is Snapshot, but always writes the snapshot before it returns. It pauses early commits, so that raft
-// catches up with the fsm.
-func (l *Log) snapshotAsLeader() error {
-	l.fsm.early.pauses.Add(1)
-	defer l.fsm.early.pauses.Add(-1)
-	for l.fsm.isAheadOfRaft() {
-		if l.proposer.Load() == nil || !peer.Sleep(l.leader.ctx, time.Millisecond) {
-			return peer.ErrNoLeader
-		}
-	}
-	return l.Snapshot()
-}
-
-func (f *fsm) isAheadOfRaft() bool {
-	f.halt.mu.Lock()
-	defer f.halt.mu.Unlock()
-	return f.halt.last < f.halt.covered
 }

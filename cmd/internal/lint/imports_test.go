@@ -46,7 +46,7 @@ var rules = []rule{
 	{rooms: []string{"sdk/sdktest"}, ours: []string{"sdk"}, others: everything},
 
 	{rooms: []string{"core/tree", "core/txn", "core/watch"}, ours: []string{"sdk"}, never: impure},
-	{rooms: []string{"core/replica/..."}, ours: []string{"sdk/onethread", "core/internal/planted", "core/internal/probe", "core/replica/..."}, others: everything},
+	{rooms: []string{"core/replica/..."}, ours: []string{"core/internal/planted", "core/internal/probe", "core/replica/..."}, others: everything},
 	{rooms: []string{"core/..."}, ours: []string{"sdk", "sdk/digest", "core/..."}, others: everything},
 
 	{rooms: []string{"wasm/wasmtest"}, ours: []string{"sdk/...", "wasm/..."}, others: everything},

@@ -9,7 +9,7 @@ import (
 
 // newDirectWriter returns the direct writer of an open log file. It is turned off except on ext4 and XFS: the log is read
 // through the page cache, and these two drop the cached pages after a direct write.
-func newDirectWriter(file io.ReaderAt, name string, hasPeers func() bool) directWriter {
+func newDirectWriter(file io.ReaderAt, name string) directWriter {
 	opened, ok := file.(interface{ Stat() (os.FileInfo, error) })
 	if !ok {
 		return directWriter{}
@@ -22,11 +22,11 @@ func newDirectWriter(file io.ReaderAt, name string, hasPeers func() bool) direct
 	if system.Type != unix.EXT4_SUPER_MAGIC && system.Type != unix.XFS_SUPER_MAGIC {
 		return directWriter{}
 	}
-	return directWriter{content: file, size: info.Size(), open: func() (blockFile, error) { return openDirect(name, info, hasPeers) }}
+	return directWriter{content: file, size: info.Size(), open: func() (blockFile, error) { return openDirect(name, info) }}
 }
 
 // openDirect opens a file a second time. It fails if the name now belongs to another file.
-func openDirect(name string, want os.FileInfo, hasPeers func() bool) (blockFile, error) {
+func openDirect(name string, want os.FileInfo) (blockFile, error) {
 	file, err := os.OpenFile(name, os.O_WRONLY|unix.O_DIRECT|unix.O_DSYNC, 0)
 	if err != nil {
 		return nil, err
@@ -35,5 +35,5 @@ func openDirect(name string, want os.FileInfo, hasPeers func() bool) (blockFile,
 		_ = file.Close() // nothing was written
 		return nil, os.ErrNotExist
 	}
-	return asyncFile{file, hasPeers, writeShared}, nil
+	return file, nil
 }

@@ -37,12 +37,12 @@ func TestDirectWritesAreSyncedAndGoToTheOpenFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer log.Close()
-	w := newDirectWriter(log, name, nil)
+	w := newDirectWriter(log, name)
 	if w.size != 1<<20 || !w.begin(0, 0) {
 		t.Fatal("the file gets no direct writes")
 	}
 	const want = unix.O_DIRECT | unix.O_DSYNC
-	if flags, err := unix.FcntlInt(w.file.(asyncFile).Fd(), unix.F_GETFL, 0); err != nil || flags&want != want {
+	if flags, err := unix.FcntlInt(w.file.(*os.File).Fd(), unix.F_GETFL, 0); err != nil || flags&want != want {
 		t.Errorf("the descriptor has the flags %#o, want %#o among them; error %v", flags, want, err)
 	}
 	for _, err := range []error{w.stop(), os.Remove(name), os.WriteFile(name, nil, 0o600)} {

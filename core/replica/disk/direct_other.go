@@ -5,4 +5,4 @@ package disk
 import "io"
 
 // newDirectWriter returns a writer that is turned off: only Linux gets direct writes.
-func newDirectWriter(io.ReaderAt, string, func() bool) directWriter { return directWriter{} }
+func newDirectWriter(io.ReaderAt, string) directWriter { return directWriter{} }

@@ -24,9 +24,8 @@ type FileSystem = types.VFS
 // to make the next file.
 type files struct {
 	types.VFS
-	failure  *failure
-	onSync   func(time.Duration)
-	hasPeers func() bool
+	failure *failure
+	onSync  func(time.Duration)
 }
 
 // Create implements types.VFS.
@@ -49,7 +48,7 @@ func (f *files) wrap(to types.WritableFile, dir, name string) types.WritableFile
 		return nil
 	}
 	name = filepath.Join(dir, name)
-	wrapped := &file{WritableFile: to, name: name, failure: f.failure, onSync: f.onSync, direct: newDirectWriter(to, name, f.hasPeers)}
+	wrapped := &file{WritableFile: to, name: name, failure: f.failure, onSync: f.onSync, direct: newDirectWriter(to, name)}
 	if simulated, ok := to.(probe.DirectFile); ok {
 		wrapped.direct = simulatedDirectWriter(to, simulated)
 	}

@@ -37,9 +37,11 @@ type Config struct {
 	BeforeAppend func([]*raft.Log)   // sees entries before they are written, unless the disk has failed; nil: none
 	AfterAppend  func([]*raft.Log)   // sees entries when they are durable; nil: none
 	OnSync       func(time.Duration) // called after each sync of a log file with the time that it took; nil: not called
-	HasPeers     func() bool         // the cluster has other members, see async_linux.go; nil: it has none
 	FileSystem   FileSystem          // for the files of the log; nil: the operating system's
 	MetaStore    types.MetaStore     // for tests: in place of raft-wal's bolt database
+
+	// Deprecated: the store does not call HasPeers.
+	HasPeers func() bool
 }
 
 // Store is what raft keeps on disk. After the first failed write it refuses every other, so whatever raft then tells other
@@ -113,7 +115,7 @@ func logDir(dir string) string { return filepath.Join(dir, "wal") }
 
 // openLog checks the log and hands it to raft-wal.
 func (s *Store) openLog(dir string) error {
-	vfs := &files{s.cfg.FileSystem, s.failure, s.cfg.OnSync, s.cfg.HasPeers}
+	vfs := &files{s.cfg.FileSystem, s.failure, s.cfg.OnSync}
 	if vfs.VFS == nil {
 		vfs.VFS = fs.New()
 	}

@@ -60,9 +60,7 @@ func (t *Transport) receive(conn net.Conn, header raft.AppendEntriesRequest) err
 			passing.Wait()
 			return err
 		}
-		if t.Received.Note(req); hasMark(req, storedMark) {
-			toRaft.writeNow()
-		} else {
+		if t.Received.Note(req); !hasMark(req, storedMark) {
 			toRaft.send(req)
 		}
 	}
@@ -70,6 +68,7 @@ func (t *Transport) receive(conn net.Conn, header raft.AppendEntriesRequest) err
 
 // appendHere is the Append for the raft of this node.
 func (t *Transport) appendHere(req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	limitCommit(req)
 	replies := make(chan raft.RPCResponse, 1)
 	select {
 	case t.messages <- raft.RPC{Command: req, RespChan: replies}:

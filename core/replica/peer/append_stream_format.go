@@ -35,7 +35,7 @@ const (
 )
 
 const (
-	flagDeferred = 1 << 31 // the follower may defer the write, see deferred_writes.go
+	flagDeferred = 1 << 31 // a leader of release 0.2.0 allows a later write; the follower writes at once all the same
 	flagStored   = 1 << 30 // the message has no entries and is a stored notice, see stored_notices.go
 )
 
@@ -62,9 +62,7 @@ func appendMessage(dst []byte, req *raft.AppendEntriesRequest) []byte {
 		dst = disk.AppendFramed(dst, disk.Stored{Index: e.Index, Term: e.Term, Kind: disk.Kind(e.Type), At: e.AppendedAt, Data: e.Data})
 	}
 	length := uint32(len(dst) - start)
-	if hasMark(req, deferredMark) {
-		length |= flagDeferred
-	} else if hasMark(req, storedMark) {
+	if hasMark(req, storedMark) {
 		length |= flagStored
 	}
 	binary.BigEndian.PutUint32(dst[start-4:], length)
@@ -84,7 +82,6 @@ func readMessage(from *frameReader, header raft.AppendEntriesRequest) (*raft.App
 	}
 	if length > flagDeferred {
 		length -= flagDeferred
-		mark(req, deferredMark)
 	}
 	if length > maxStreamed {
 		return nil, errMessage

@@ -13,9 +13,6 @@ import (
 // The goroutine that has a message writes it to the connection itself: another goroutine would often run only after the
 // leader's disk write has begun, or after the client has got its reply. That write must not wait for a follower that has
 // gone. So it is made only while all that the follower has not acknowledged fits into the kernel's send buffer.
-//
-// A deferred append is not urgent. It is left to writeQueue, so that the leader's disk write begins sooner. If writeQueue
-// has not taken it yet, the next call of send or flush writes it.
 const (
 	sendBuffer      = 16 << 10 // the least that a connection has; on Linux 64 KiB do not fit when TLS splits them
 	messageOverhead = 2 << 10  // more than the kernel needs for a message besides its bytes
@@ -67,22 +64,8 @@ func (s *appendStream) send(req *raft.AppendEntriesRequest) {
 		signal(s.filled)
 		return
 	}
-	if hasMark(req, deferredMark) {
-		signal(s.filled)
-		return
-	}
 	s.write(s.queue)
 	s.queue = s.queue[:0]
-}
-
-// flush writes a deferred append that writeQueue has not taken yet.
-func (s *appendStream) flush() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if !s.writing && len(s.queue) > 0 {
-		s.write(s.queue)
-		s.queue = s.queue[:0]
-	}
 }
 
 // dueAfter is when a follower behind the slowest line must have read and acknowledged a number of bytes.

@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"net"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -24,7 +25,7 @@ const (
 	streamAck    = zeros + "\x06" + zeros + "\x01" + zeros + "\x01" + "\x01"
 	streamNotice = zeros + "\x06" + zeros + "\x01" + zeros + "\x06" + "\x00\x00\x00\x00"
 
-	// The leader sends these only after an ack with the flag 4: entry 6 with a deferred write, and its stored notice.
+	// A leader sends these only after an ack with the flag 4: entry 6 with the flag of release 0.2.0, and its stored notice.
 	streamDeferred = zeros + "\x05" + zeros + "\x01" + zeros + "\x04" + "\x80\x00\x00\x20" + streamEntry
 	streamStored   = zeros + "\x06" + zeros + "\x01" + zeros + "\x04" + "\x40\x00\x00\x00"
 )
@@ -127,8 +128,6 @@ func TestBytesOfTheLeadersAppendStream(t *testing.T) {
 		wait(time.Hour)
 		s.send(commitMessage(raft.AppendEntriesRequest{Term: 1}, 6))
 		wantRead(t, follower, streamNotice)
-		s.send(mark(earlyMessage(6, []byte("abc")), deferredMark))
-		wantRead(t, follower, streamDeferred)
 	})
 }
 
@@ -185,39 +184,20 @@ func FuzzAppendStream(f *testing.F) {
 	f.Add([]byte(streamStored))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		req, err := readMessage(&frameReader{r: bufio.NewReader(bytes.NewReader(data))}, raft.AppendEntriesRequest{Term: 1})
+		if err == nil {
+			data = slices.Clone(data)
+			data[messageHead-4] &^= flagDeferred >> 24 // the follower ignores this flag
+		}
 		if err == nil && !bytes.HasPrefix(data, appendMessage(nil, req)) {
 			t.Errorf("%q was read as %+v", data, req)
 		}
 	})
 }
 
-// writtenConn keeps what is written to it.
-type writtenConn struct {
-	net.Conn
-	written string
-}
-
-func (c *writtenConn) Write(p []byte) (int, error) {
-	c.written += string(p)
-	return len(p), nil
-}
-
-// The goroutine of writeQueue does not run, as during a disk write that blocks the only thread. The follower gets the
-// deferred append all the same, before the leader can answer its client.
-func TestDeferredAppendIsWrittenByTheCommitAtTheLatest(t *testing.T) {
-	for seriesLength, want := range map[int]string{0: streamDeferred + streamNotice, longSeries: streamDeferred} {
-		synctest.Test(t, func(t *testing.T) {
-			pipe, _ := net.Pipe()
-			conn, follower := &writtenConn{Conn: pipe}, newEarlyFollower("n2", raft.AppendEntriesRequest{Term: 1})
-			follower.use(newAppendStream(conn))
-			follower.series.length = seriesLength
-			if follower.out.send(mark(earlyMessage(6, []byte("abc")), deferredMark)); conn.written != "" {
-				t.Error("the sender has written the deferred append before its disk write")
-			}
-			if follower.announce(6, false); conn.written != want {
-				t.Errorf("at the commit the follower has got %q, want %q", conn.written, want)
-			}
-		})
+func TestFollowerReadsADeferredAppendAsAnOrdinaryOne(t *testing.T) {
+	req, err := readMessage(&frameReader{r: bufio.NewReader(strings.NewReader(streamDeferred))}, markEarly(raft.AppendEntriesRequest{Term: 1}))
+	if err != nil || string(appendMessage(nil, req)) != streamAppend || !isAnnounced(req) {
+		t.Errorf("the follower has read %+v: %v", req, err)
 	}
 }
 

@@ -43,7 +43,7 @@ func isNotice(req *raft.AppendEntriesRequest) bool { return hasMark(req, noticeM
 // isAnnounced reports whether the leader has announced the commit index of a message to all members. That of raft's own
 // messages can be newer.
 func isAnnounced(req *raft.AppendEntriesRequest) bool {
-	return isNotice(req) || hasMark(req, deferredMark) || hasMark(req, earlyMark)
+	return isNotice(req) || hasMark(req, earlyMark)
 }
 
 // streamsMark is the content of the field Addr in the reply to a notice, if the member takes append streams.
@@ -71,7 +71,6 @@ func (e *earlyAppends) announce(entry position, last string) {
 	if e == nil || e.term != entry.term {
 		return
 	}
-	e.trial.committed(entry.index)
 	for _, f := range e.followers {
 		if string(f.id) != last {
 			f.announce(entry.index, false)
@@ -85,24 +84,20 @@ func (e *earlyAppends) announce(entry position, last string) {
 func (f *earlyFollower) announce(index uint64, clientWaits bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if index <= f.commit { // the leader has announced it before raft's commit
+	if index <= f.commit {
 		return
 	}
-	f.commit, f.deferral.late = index, f.has.index < index
+	f.commit = index
 	if f.knowsCommit(index) {
 		f.owe()
 	} else if clientWaits || !f.deferNotice() {
 		f.sendNotice()
-	}
-	if stream, ok := f.out.(*appendStream); ok {
-		stream.flush() // a read at the follower waits for the commit only if the follower has the entry
 	}
 }
 
 // sendNotice sends the newest commit, if there is a connection. The caller holds mu.
 func (f *earlyFollower) sendNotice() {
 	f.series.owed = false
-	f.deferral.end()
 	if f.out != nil && f.commit > 0 {
 		f.out.send(MarkNotice(commitMessage(f.header, f.commit)))
 	}

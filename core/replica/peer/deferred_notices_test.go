@@ -20,8 +20,6 @@ func (s *seriesTest) send(req *raft.AppendEntriesRequest) {
 	kind := "entry with commit"
 	if isNotice(req) {
 		kind = "notice"
-	} else if hasMark(req, deferredMark) {
-		kind = "deferred entry with commit"
 	} else if hasMark(req, storedMark) {
 		kind = "stored notice with commit"
 	}
@@ -32,7 +30,7 @@ func (s *seriesTest) send(req *raft.AppendEntriesRequest) {
 func (s *seriesTest) write(idle bool, origin string) {
 	s.index++
 	end := position{s.index, 1}
-	s.offer([]*raft.Log{{Index: s.index, Term: 1}}, false)
+	s.offer([]*raft.Log{{Index: s.index, Term: 1}})
 	s.replied(ack{end: end, success: true, idle: idle})
 	(&earlyAppends{term: 1, followers: []*earlyFollower{s.earlyFollower}}).announce(end, origin)
 }

@@ -22,8 +22,7 @@
 // release on raft's connections.
 //
 // Two shortcuts build on the append stream. A follower whose client waits can tell by itself that an entry is committed
-// (stored_notices.go), and a follower that the majority does not need can write several entries together
-// (deferred_writes.go).
+// (stored_notices.go), and in a series of writes the next entry replaces the commit notice (deferred_notices.go).
 //
 // Each file named workaround_* makes up for one shortcoming of raft. It says what goes wrong without it, and when it can be
 // deleted.

@@ -3,10 +3,10 @@ package peer
 import (
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/hashicorp/raft"
 
+	"github.com/grove-coordination/grove/core/internal/planted"
 	"github.com/grove-coordination/grove/core/replica/batch"
 )
 
@@ -24,6 +24,9 @@ import (
 // follower's log equals the leader's up to there, which stays true for the whole term unless the follower loses its data,
 // and with it the connection.
 //
+// A member list is never sent early, because it takes effect as soon as it is written. A follower that has its own removal
+// does not campaign, and gives no vote to a leader that has lost that entry: two voters would elect nobody any more.
+//
 // Only a follower that has all earlier entries gets entries early. When an early message is refused or lost, raft gets that
 // as the reply to its own message and sends the missing entries its own way; afterwards early appends start again.
 
@@ -32,7 +35,6 @@ type earlyAppends struct {
 	term      uint64
 	followers []*earlyFollower
 	stopped   <-chan struct{} // closed by StopLeading, and by the next call of Lead
-	trial     trial
 }
 
 // Limits of what a follower has not acknowledged. A follower that is slower is left to raft.
@@ -60,14 +62,13 @@ type earlyFollower struct {
 	unacked []*raft.Log   // the entries behind has that are on their way
 	waiting []*earlyReply // raft's own messages that wait for the reply to an early one
 
-	extended bool   // an ack on this connection has said that the follower knows deferred writes and stored notices
+	extended bool   // an ack on this connection has said that the follower knows stored notices
 	stored   uint64 // the entry of the last stored notice
 
 	// commit is the index of the newest commit notice. Early appends name it, and not raft's newer commit index, by which this
 	// follower could answer its client before the others have got the notice. Only a stored notice lets it do that.
-	commit   uint64
-	series   series
-	deferral deferral
+	commit uint64
+	series series
 }
 
 func newEarlyFollower(id raft.ServerID, header raft.AppendEntriesRequest) *earlyFollower {
@@ -91,17 +92,20 @@ func (t *Transport) BeforeAppend(entries []*raft.Log) {
 	if e == nil || entries[0].Term != e.term {
 		return
 	}
-	sent, deferring, timed := time.Now(), e.trial.defers(), false
-	for _, f := range e.followers {
-		timed = f.offer(entries, deferring) || timed
+	if slices.ContainsFunc(entries, isMemberList) && !planted.Is("early-member-list") {
+		return
 	}
-	if timed {
-		e.trial.start(endOf(entries).index, sent)
+	for _, f := range e.followers {
+		f.offer(entries)
 	}
 }
 
+func isMemberList(entry *raft.Log) bool { return entry.Type == raft.LogConfiguration }
+
 // Acknowledged returns the ids of the members that have acknowledged an entry in its term. It is empty unless Lead
 // was called for that term, and StopLeading was not.
+//
+// Deprecated: only raft counts the acks.
 func (t *Transport) Acknowledged(entry *raft.Log) (ids []string) {
 	e := t.appends.Load()
 	if e == nil || e.term != entry.Term {
@@ -141,7 +145,7 @@ func (f *earlyFollower) use(out sender) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.out, f.has, f.unacked = out, position{}, nil
-	f.series.length, f.deferral, f.extended, f.stored = 0, deferral{}, false, 0
+	f.series.length, f.extended, f.stored = 0, false, 0
 	f.answerRaft(0)
 	f.sendNotice()
 }
@@ -154,9 +158,8 @@ func (f *earlyFollower) sent() position {
 	return endOf(f.unacked)
 }
 
-// offer sends entries if they follow on what the follower has or will have. It reports whether the follower could defer
-// their write, whether or not the leader is deferring writes now.
-func (f *earlyFollower) offer(entries []*raft.Log, deferring bool) (couldDefer bool) {
+// offer sends entries if they follow on what the follower has or will have.
+func (f *earlyFollower) offer(entries []*raft.Log) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	before, size := f.sent(), dataSize(entries)
@@ -167,14 +170,9 @@ func (f *earlyFollower) offer(entries []*raft.Log, deferring bool) (couldDefer b
 		req := f.header
 		req.PrevLogEntry, req.PrevLogTerm, req.Entries, req.LeaderCommitIndex = before.index, before.term, entries, f.commit
 		f.unacked = append(f.unacked, entries...)
-		couldDefer = f.mayDefer(size)
-		if f.deferWrite(couldDefer && deferring, len(entries), size) {
-			mark(&req, deferredMark)
-		}
 		f.series.sentEntry()
 		f.out.send(&req)
 	}
-	return couldDefer
 }
 
 // replied takes the follower's reply to an early message, or a successful reply to one of raft's messages. After a refusal

@@ -19,6 +19,7 @@ func (t *Transport) AppendEntries(
 	id raft.ServerID, to raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
 ) error {
 	limitMessage(req)
+	limitCommit(req)
 	err := t.NetworkTransport.AppendEntries(id, to, req, resp)
 	switch {
 	case isHeartbeat(req):
@@ -80,6 +81,7 @@ func (p *pipeline) AppendEntries(req *raft.AppendEntriesRequest, resp *raft.Appe
 		}
 	}
 	limitMessage(req)
+	limitCommit(req)
 	return p.AppendPipeline.AppendEntries(req, resp)
 }
 

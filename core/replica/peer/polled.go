@@ -6,8 +6,6 @@ import (
 	"os"
 	"sync"
 	"time"
-
-	"github.com/grove-coordination/grove/sdk/onethread"
 )
 
 // pollEvery is how long a read waits for Go's network poller before it looks at the socket itself. The poller reports
@@ -32,15 +30,12 @@ func newPolledConn(conn net.Conn) *polledConn {
 // Read implements net.Conn.
 func (c *polledConn) Read(p []byte) (int, error) {
 	for {
-		n, err := onethread.Read(c.Conn, p)
+		n, err := c.Conn.Read(p)
 		if n > 0 || !errors.Is(err, os.ErrDeadlineExceeded) || !c.renew() {
 			return n, err
 		}
 	}
 }
-
-// Write implements net.Conn.
-func (c *polledConn) Write(p []byte) (int, error) { return onethread.Write(c.Conn, p) }
 
 // renew sets the time of the next look. It is false when the user's deadline has passed.
 func (c *polledConn) renew() bool {

@@ -195,6 +195,7 @@ func (t *Transport) passOn(closed <-chan struct{}) {
 					t.answerNotice(message, req)
 					continue
 				}
+				limitCommit(req)
 			}
 			select {
 			case t.messages <- message:
@@ -215,11 +216,9 @@ func (t *Transport) passOn(closed <-chan struct{}) {
 func (t *Transport) answerNotice(notice raft.RPC, req *raft.AppendEntriesRequest) {
 	header := raft.RPCHeader{Addr: []byte(streamsMark)}
 	notice.Respond(&raft.AppendEntriesResponse{RPCHeader: header, Term: req.Term, Success: t.Received.has(req)}, nil)
-	if len(req.Entries) == 0 && req.LeaderCommitIndex > 0 && len(t.messages) < maxMessages/2 {
-		select {
-		case t.messages <- raft.RPC{Command: req, RespChan: make(chan raft.RPCResponse, 1)}:
-		default:
-		}
+	if len(req.Entries) == 0 && req.LeaderCommitIndex > 0 {
+		limitCommit(req)
+		t.copyToRaft(req)
 	}
 }
 

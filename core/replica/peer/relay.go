@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -23,18 +22,14 @@ type ack struct {
 
 // relay passes the early appends and commit notices of one leader to the raft of a follower, one message at a time. It
 // joins the messages that arrive meanwhile, so a follower with a slow disk writes many entries at once. The leader sends no
-// more while many entries are unacknowledged (maxEarlyEntries). Deferred messages wait for later ones, see
-// deferred_writes.go.
+// more while many entries are unacknowledged (maxEarlyEntries).
 type relay struct {
 	filled chan struct{} // of capacity one: the queue has grown
 
-	mu    sync.Mutex // guards all below
-	queue []*raft.AppendEntriesRequest
-	bytes int // of the entries in the last message of the queue
-
-	deferred bool        // the queue waits for a message that is not deferred, or for the timer
-	finished bool        // no message follows
-	timer    *time.Timer // nil until a write is deferred
+	mu       sync.Mutex // guards all below
+	queue    []*raft.AppendEntriesRequest
+	bytes    int  // of the entries in the last message of the queue
+	finished bool // no message follows
 }
 
 func newRelay() *relay { return &relay{filled: make(chan struct{}, 1)} }
@@ -43,38 +38,11 @@ func newRelay() *relay { return &relay{filled: make(chan struct{}, 1)} }
 func (r *relay) send(req *raft.AppendEntriesRequest) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	deferred := hasMark(req, deferredMark) && (r.deferred || len(r.queue) == 0) // no message waits that the leader needs
 	if !r.join(req) {
 		req.Entries = slices.Clip(req.Entries) // the leader gives the same list to every follower
 		r.queue, r.bytes = append(r.queue, req), dataSize(req.Entries)
 	}
-	switch {
-	case !deferred:
-		r.release()
-	case r.timer == nil:
-		r.deferred, r.timer = true, time.AfterFunc(writeDelay, r.writeNow)
-	case !r.deferred:
-		r.deferred = true
-		r.timer.Reset(writeDelay)
-	}
-}
-
-// release lets run take the queue. The caller holds mu.
-func (r *relay) release() {
-	if r.deferred {
-		r.deferred = false
-		r.timer.Stop()
-	}
 	signal(r.filled)
-}
-
-// writeNow ends a deferral.
-func (r *relay) writeNow() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.deferred {
-		r.release()
-	}
 }
 
 // join makes one message of req and the last one in the queue, if it can. The caller holds mu.
@@ -103,14 +71,14 @@ func (r *relay) finish() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.finished = true
-	r.release()
+	signal(r.filled)
 }
 
-// take removes the oldest message; nil when there is none, or its write is deferred.
+// take removes the oldest message; nil when there is none.
 func (r *relay) take() (req *raft.AppendEntriesRequest, finished bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if len(r.queue) == 0 || r.deferred {
+	if len(r.queue) == 0 {
 		return nil, r.finished
 	}
 	req = r.queue[0]

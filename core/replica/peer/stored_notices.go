@@ -29,7 +29,6 @@ func (t *Transport) AnnounceStored(entry *raft.Log, to string) {
 	req := f.header
 	req.PrevLogEntry, req.PrevLogTerm, req.LeaderCommitIndex = entry.Index, entry.Term, f.commit
 	f.stored = entry.Index
-	f.deferral.end()
 	f.out.send(mark(&req, storedMark))
 }
 

@@ -34,8 +34,9 @@ type Transport struct {
 	stop    func() // ends its goroutines; only for Lead and StopLeading, which one goroutine calls
 	running sync.WaitGroup
 
-	announced  atomic.Pointer[position] // the entry of the last call of AnnounceCommit
-	hasClients atomic.Bool              // NoteClient was called since the last ack
+	term       atomic.Pointer[func() uint64] // see SetTerm
+	announced  atomic.Pointer[position]      // the entry of the last call of AnnounceCommit
+	hasClients atomic.Bool                   // NoteClient was called since the last ack
 
 	// Received is what the leader has sent to this node.
 	Received Received

@@ -2,26 +2,11 @@ package replica
 
 import (
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/grove-coordination/grove/core/replica/disk/disktest"
 )
-
-// noteEarly collects the first letters of the records that a node applies before its raft has committed them.
-func noteEarly(n *testNode) (early func() string) {
-	var letters []byte
-	commitIndex := n.log.raft.CommitIndex
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.onApply = func(e Entry) {
-		if len(e.Records) > 0 && e.Index > commitIndex() {
-			letters = append(letters, e.Records[0][0])
-		}
-	}
-	return func() string { return read(n.testMachine, func() string { return string(letters) }) }
-}
 
 // proposeInTurn proposes each record when the cluster has finished with the one before.
 func (n *testNode) proposeInTurn(t *testing.T, records ...string) {
@@ -30,19 +15,6 @@ func (n *testNode) proposeInTurn(t *testing.T, records ...string) {
 		n.propose(t, record)
 		pass(50 * time.Millisecond)
 	}
-}
-
-// The first entry of a term follows raft's own entries, and a large one would delay the next, so raft commits these two.
-func TestOnlyVoterAppliesSmallEntriesEarlyAndOnce(t *testing.T) {
-	inBubble(t, 1, nil, func(t *testing.T, c *testNodes) {
-		n := c.nodes[0]
-		early := noteEarly(n)
-		records := []string{"a", "b", strings.Repeat("c", maxEarlyCommit), "d"}
-		n.proposeInTurn(t, records...)
-		if early() != "bd" || !slices.Equal(c.same(), records) {
-			t.Errorf("the node has %d of 4 records, and applied %q early, want b and d", len(n.state()), early())
-		}
-	})
 }
 
 func TestOnlyVoterAppliesNothingThatIsNotOnItsDisk(t *testing.T) {
@@ -63,35 +35,19 @@ func TestOnlyVoterAppliesNothingThatIsNotOnItsDisk(t *testing.T) {
 	})
 }
 
-// The record c arrives while the disk writes b. The node leaves b to raft, which writes c while it applies b.
-func TestWaitingRecordIsNotDelayedByAnEarlyCommit(t *testing.T) {
-	disk := disktest.New()
-	inBubble(t, 1, func(c *Config) { c.Disk = disk }, func(t *testing.T, c *testNodes) {
-		n := c.nodes[0]
-		n.proposeInTurn(t, "a")
-		early := noteEarly(n)
-		disk.Slow(200 * time.Millisecond)
-		n.proposeInTurn(t, "b", "c")
-		if got := c.same(); early() != "c" || !slices.Equal(got, []string{"a", "b", "c"}) {
-			t.Errorf("the node has %q, and applied %q early, want c", got, early())
-		}
-	})
-}
-
 // An observer counts for no majority. When it gets a vote, the leader's own disk is no longer enough.
 func TestLeaderNeedsTheAckOfANewVoter(t *testing.T) {
 	inBubble(t, 1, nil, func(t *testing.T, c *testNodes) {
 		leader := c.nodes[0]
 		c.joinObserver("n2", leader)
 		leader.proposeInTurn(t, "a")
-		early := noteEarly(leader)
 		leader.proposeInTurn(t, "b")
 		if _, err := leader.log.Promote(soon(t), "n2", 0); err != nil {
 			t.Fatal(err)
 		}
 		leader.proposeInTurn(t, "c")
-		if got := c.same(); !strings.HasPrefix(early(), "b") || !slices.Equal(got, []string{"a", "b", "c"}) {
-			t.Errorf("the nodes have %q, and the leader applied %q early, want b first", got, early())
+		if got := c.same(); !slices.Equal(got, []string{"a", "b", "c"}) {
+			t.Errorf("the nodes have %q", got)
 		}
 		c.net.Cut("n1", "n2")
 		if leader.proposeInTurn(t, "d"); slices.Contains(leader.state(), "d") {
@@ -101,7 +57,7 @@ func TestLeaderNeedsTheAckOfANewVoter(t *testing.T) {
 }
 
 // slowDisks starts a cluster with the leader n1, and writes the record b there. Each disk then takes so many milliseconds.
-func slowDisks(t *testing.T, milliseconds []time.Duration, story func(t *testing.T, leader *testNode, early func() string)) {
+func slowDisks(t *testing.T, milliseconds []time.Duration, story func(t *testing.T, leader *testNode)) {
 	inBubble(t, len(milliseconds), func(c *Config) { c.Disk = disktest.New() }, func(t *testing.T, c *testNodes) {
 		leader := c.nodes[0]
 		c.makeLeader(leader)
@@ -109,9 +65,8 @@ func slowDisks(t *testing.T, milliseconds []time.Duration, story func(t *testing
 		for i, n := range c.nodes {
 			n.cfg.Disk.(*disktest.Disk).Slow(milliseconds[i] * time.Millisecond)
 		}
-		early := noteEarly(leader)
 		leader.propose(t, "b")
-		story(t, leader, early)
+		story(t, leader)
 		if got := c.same(); !slices.Equal(got, []string{"a", "a", "b"}) {
 			t.Errorf("the nodes have %q", got)
 		}
@@ -121,7 +76,7 @@ func slowDisks(t *testing.T, milliseconds []time.Duration, story func(t *testing
 // In each cluster a majority, and the leader among it, has the entry after 6 ms.
 func TestLeaderAppliesAnEntryWhenAMajorityHasIt(t *testing.T) {
 	for _, disks := range [][]time.Duration{{2, 6, 9}, {6, 2, 9}, {6, 2, 2}, {2, 2, 6, 9}, {2, 9, 6, 9, 2}} {
-		slowDisks(t, disks, func(t *testing.T, leader *testNode, _ func() string) {
+		slowDisks(t, disks, func(t *testing.T, leader *testNode) {
 			if pass(5 * time.Millisecond); leader.has("b") {
 				t.Errorf("disks %d: the leader has applied the entry too early", disks)
 			}
@@ -130,46 +85,6 @@ func TestLeaderAppliesAnEntryWhenAMajorityHasIt(t *testing.T) {
 			}
 		})
 	}
-}
-
-// The leader's own write ends last. Raft's main goroutine applies the entry before it tells raft of that write.
-func TestLeaderOfThreeDoesNotWaitForRaftsCommit(t *testing.T) {
-	slowDisks(t, []time.Duration{6, 2, 9}, func(t *testing.T, _ *testNode, early func() string) {
-		if pass(7 * time.Millisecond); early() != "b" {
-			t.Errorf("the leader has applied %q early, want b", early())
-		}
-	})
-}
-
-// An ack arrives last. Raft cannot commit the entry then, because the test keeps its main goroutine busy with another write.
-func TestReaderOfAnAckDoesNotWaitForRaftsCommit(t *testing.T) {
-	slowDisks(t, []time.Duration{2, 6, 9}, func(t *testing.T, leader *testNode, early func() string) {
-		pass(3 * time.Millisecond)
-		leader.cfg.Disk.(*disktest.Disk).Slow(20 * time.Millisecond)
-		leader.log.raft.Barrier(0)
-		if pass(4 * time.Millisecond); early() != "b" {
-			t.Errorf("the leader has applied %q early, want b", early())
-		}
-	})
-}
-
-// The leader is ahead of its raft when it is asked for a snapshot. It sends one that has the entry.
-func TestSnapshotForARepairWaitsForRaftsCommit(t *testing.T) {
-	slowDisks(t, []time.Duration{2, 6, 9}, func(t *testing.T, leader *testNode, _ func() string) {
-		pass(3 * time.Millisecond)
-		index := leader.log.raft.LastIndex()
-		leader.cfg.Disk.(*disktest.Disk).Slow(20 * time.Millisecond)
-		leader.log.raft.Barrier(0)
-		pass(4 * time.Millisecond)
-		meta, content, err := leader.log.port.FetchSnapshot(soon(t), leader.log.port.Addr())
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer content.Close()
-		if meta.Index < index {
-			t.Errorf("the snapshot ends with entry %d, want at least %d", meta.Index, index)
-		}
-	})
 }
 
 // withoutAcks starts a cluster whose leader n1 has the slowest disk, and writes the record b at the node that prepare

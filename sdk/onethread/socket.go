@@ -1,11 +1,13 @@
-//go:build !linux || race
-
 package onethread
 
 import "net"
 
-// Read is conn.Read.
+// Read calls conn.Read.
+//
+// Deprecated: use conn.Read.
 func Read(conn net.Conn, p []byte) (int, error) { return conn.Read(p) }
 
-// Write is conn.Write.
+// Write calls conn.Write.
+//
+// Deprecated: use conn.Write.
 func Write(conn net.Conn, p []byte) (int, error) { return conn.Write(p) }

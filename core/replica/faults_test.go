@@ -1,0 +1,149 @@
+package replica
+
+import (
+	"encoding/binary"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/raft"
+	"github.com/hashicorp/raft-wal/metadb"
+	"github.com/hashicorp/raft-wal/types"
+
+	"github.com/grove-coordination/grove/core/replica/disk/disktest"
+	"github.com/grove-coordination/grove/core/replica/simnet"
+)
+
+func withDisks(c *Config) { c.Disk = disktest.New() }
+
+func (n *testNode) disk() *disktest.Disk { return n.cfg.Disk.(*disktest.Disk) }
+
+// slowTerms is the file with the term and the vote on a slow disk. It makes one write at a time, as bolt does.
+type slowTerms struct {
+	types.MetaStore
+	writer  chan struct{}
+	delay   atomic.Int64                 // of each write
+	onWrite atomic.Pointer[func(uint64)] // called when the write of a term begins
+}
+
+func newSlowTerms(delay time.Duration) *slowTerms {
+	m := &slowTerms{MetaStore: new(metadb.BoltMetaDB), writer: make(chan struct{}, 1)}
+	m.delay.Store(int64(delay))
+	return m
+}
+
+func (m *slowTerms) SetStable(key, value []byte) error {
+	m.writer <- struct{}{}
+	defer func() { <-m.writer }()
+	if f := m.onWrite.Load(); f != nil && string(key) == "CurrentTerm" {
+		(*f)(binary.LittleEndian.Uint64(value))
+	}
+	time.Sleep(time.Duration(m.delay.Load()))
+	return m.MetaStore.SetStable(key, value)
+}
+
+// A member that has missed the election of term 11 gets that leader's heartbeat while it stores term 12 for a candidate.
+func TestHeartbeatDoesNotSetTheTermBack(t *testing.T) {
+	inBubble(t, 3, func(c *Config) { c.metaStore = newSlowTerms(10 * time.Millisecond) }, func(t *testing.T, c *testNodes) {
+		sender, others := c.leader()
+		late := others[0]
+		to := raft.ServerAddress(simnet.Addr(late.cfg.ID))
+		header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(sender.cfg.ID), Addr: []byte(simnet.Addr(sender.cfg.ID))}
+		var stored []uint64
+		onWrite := func(term uint64) {
+			if stored = append(stored, term); len(stored) == 1 {
+				go sender.log.transport.AppendEntries(raft.ServerID(late.cfg.ID), to,
+					&raft.AppendEntriesRequest{RPCHeader: header, Term: 11}, new(raft.AppendEntriesResponse))
+			}
+		}
+		late.cfg.metaStore.(*slowTerms).onWrite.Store(&onWrite)
+		vote := &raft.RequestVoteRequest{RPCHeader: header, Term: 12, LastLogIndex: 99, LastLogTerm: 11, LeadershipTransfer: true}
+		if err := sender.log.transport.RequestVote(raft.ServerID(late.cfg.ID), to, vote, new(raft.RequestVoteResponse)); err != nil {
+			t.Fatal(err)
+		}
+		if pass(50 * time.Millisecond); !slices.IsSorted(stored) || late.log.raft.CurrentTerm() != 12 {
+			t.Errorf("the member has stored the terms %d, and is in term %d", stored, late.log.raft.CurrentTerm())
+		}
+		c.settle()
+	})
+}
+
+// The old leader has an entry that no other member has. The first write of the next leader is slow, so its raft sends a
+// message without entries that has a newer commit index.
+func TestFollowerCommitsOnlyWhatTheLeaderHasCompared(t *testing.T) {
+	for _, slow := range []time.Duration{30 * time.Millisecond, 100 * time.Millisecond, 200 * time.Millisecond, 500 * time.Millisecond} {
+		for _, back := range []time.Duration{slow * 9 / 10, slow, slow * 11 / 10, slow * 13 / 10} {
+			inBubble(t, 3, withDisks, func(t *testing.T, c *testNodes) {
+				old, others := c.leader()
+				old.proposeInTurn(t, "a")
+				for _, n := range others {
+					c.net.Cut(old.cfg.ID, n.cfg.ID)
+					n.disk().Slow(slow)
+				}
+				old.proposeInTurn(t, "never committed")
+				c.kill(old)
+				c.net.Heal()
+				for others[0].log.Status().Role != "leader" && others[1].log.Status().Role != "leader" {
+					pass(time.Millisecond)
+				}
+				for _, n := range others {
+					n.disk().Slow(0)
+				}
+				pass(back)
+				c.start(old)
+				if c.settle(); old.has("never committed") != others[0].has("never committed") {
+					t.Errorf("the old leader has returned %v after an election with a first write of %v:\n%s", back, slow, c.describe())
+				}
+			})
+		}
+	}
+}
+
+// A leader of an earlier release does not lower the commit index of its messages, so the follower does.
+func TestFollowerCommitsNothingBehindAMessage(t *testing.T) {
+	inBubble(t, 3, nil, func(t *testing.T, c *testNodes) {
+		old, others := c.leader()
+		old.proposeInTurn(t, "a")
+		common, term := old.log.raft.LastIndex(), old.log.raft.CurrentTerm()
+		for _, n := range others {
+			c.net.Cut(old.cfg.ID, n.cfg.ID)
+		}
+		old.proposeInTurn(t, "never committed")
+		c.kill(old)
+		c.settle()
+		next, rest := c.leader()
+		c.kill(rest[0])
+		c.settle() // next leads no more, and sends only what the test sends
+		c.net.Heal()
+		c.start(old)
+		req := &raft.AppendEntriesRequest{
+			RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(next.cfg.ID), Addr: []byte(simnet.Addr(next.cfg.ID))},
+			Term:      next.log.raft.CurrentTerm(), PrevLogEntry: common, PrevLogTerm: term, LeaderCommitIndex: common + 1,
+		}
+		var resp raft.AppendEntriesResponse
+		err := next.log.transport.NetworkTransport.AppendEntries(raft.ServerID(old.cfg.ID), raft.ServerAddress(simnet.Addr(old.cfg.ID)), req, &resp)
+		if pass(time.Millisecond); err != nil || !resp.Success || !slices.Equal(old.state(), []string{"a"}) {
+			t.Errorf("the old leader has %q after the reply %+v: %v", old.state(), resp, err)
+		}
+	})
+}
+
+// The leader of two voters removes the other one, and loses power before that entry is on its own disk.
+func TestTwoVotersElectAfterAPowerCutInARemoval(t *testing.T) {
+	inBubble(t, 2, withDisks, func(t *testing.T, c *testNodes) {
+		leader, others := c.leader()
+		leader.proposeInTurn(t, "a", "b")
+		leader.disk().Fail(disktest.Sync)
+		if _, err := leader.log.Remove(soon(t), others[0].cfg.ID, 0); err == nil {
+			t.Fatal("the leader has removed a member without its disk")
+		}
+		pass(10 * time.Millisecond)
+		c.kill(leader)
+		leader.disk().PowerCut(0)
+		c.start(leader)
+		if c.settle(); leader.log.route.Load() == nil {
+			t.Errorf("both members run:\n%s", c.describe())
+		}
+	})
+}

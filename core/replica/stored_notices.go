@@ -1,0 +1,39 @@
+package replica
+
+import (
+	"slices"
+
+	"github.com/hashicorp/raft"
+)
+
+// maxStoredNotice is the size of the largest entry for which the leader sends a stored notice. Beside the write of a larger
+// one, the saved round trip does not count.
+const maxStoredNotice = 4 << 10
+
+// afterAppend sends a stored notice to the follower whose client waits for an entry, if the two are a majority; see
+// peer/stored_notices.go. It sends none while more records wait, because that would delay their write.
+//
+// Raft's main goroutine calls it when entries are on this node's disk, so the members cannot change meanwhile.
+func (l *Log) afterAppend(entries []*raft.Log) {
+	entry, p := entries[0], l.proposer.Load()
+	if p == nil || entry.Type != raft.LogCommand || len(entry.Data) > maxStoredNotice || p.hasQueued() || l.raft.State() != raft.Leader {
+		return
+	}
+	if origin := p.lastFollower(); origin != "" && areMajority(l.servers(), l.cfg.ID, origin) {
+		l.transport.AnnounceStored(entry, origin)
+	}
+}
+
+// areMajority reports whether more than half of the voters have one of the ids.
+func areMajority(members []raft.Server, ids ...string) bool {
+	voters, named := 0, 0
+	for _, m := range members {
+		if m.Suffrage != raft.Voter {
+			continue
+		}
+		if voters++; slices.Contains(ids, string(m.ID)) {
+			named++
+		}
+	}
+	return 2*named > voters
+}
