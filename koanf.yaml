@@ -15,6 +15,12 @@ data:
   # observer that has less does so only for its own clients. A node warns below twice this size. At least 80MiB.
   min_free: 512MiB
 
+memory:
+  # Memory for the server and its frontends, at least 64MiB. The limit of its cgroup, GOMEMLIMIT and the memory of the machine
+  # count too, and the smallest wins; empty: only those. When the data fills its share of the limit on a voting member, the whole
+  # cluster accepts only deletes. off: this server has no limit.
+  limit: ""
+
 listen:
   # Address for ZooKeeper clients. Empty: none. Here and below, port 0 means any free port.
   zookeeper: 127.0.0.1:2181

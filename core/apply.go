@@ -32,6 +32,7 @@ func (n machine) Apply(batch []replica.Entry) error {
 		txns = txns[len(e.Records):]
 	}
 	n.noteSteady()
+	n.memory.applied(batch, n.tree)
 	n.tracker.Heard(n.wrote, time.Now())
 	n.wrote = n.wrote[:0]
 	n.wakeFeedReaders()

@@ -18,12 +18,14 @@ import (
 //	   watches, and the sum of these watches (see read)
 //	2  from a node that stops: for each session its id, such a zxid, and the sum; the answer is empty
 //	3  nothing; the answer is a LinkStatus in JSON, of the leader only
+//	4  the capacity.Report of the node that asks, then its id; the answer is the report of the node that is asked
 //
 // A node that does not know a kind answers with nothing.
 const (
-	askRead  = 1
-	tellRead = 2
-	askLink  = 3
+	askRead   = 1
+	tellRead  = 2
+	askLink   = 3
+	askMemory = 4
 
 	mostAsked = cluster.MaxText / 16
 	mostTold  = (cluster.MaxText - 1) / 24
@@ -164,6 +166,8 @@ func (n *Node) answerAsked(ctx context.Context, question string) string {
 			answer = appendRead(answer, p.read)
 		}
 		return string(answer)
+	case askMemory:
+		return n.memory.answer(rest)
 	case askLink:
 		return n.linkText()
 	case tellRead:

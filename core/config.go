@@ -71,6 +71,7 @@ type Config struct {
 
 	SnapshotEntries  uint64        // log entries that make a snapshot due; default replica's
 	SnapshotInterval time.Duration // how often that is looked at; default replica's
+	SnapshotBytes    int           // bytes of log that make a snapshot due at once; default replica's
 	SnapshotTrailing uint64        // log entries kept behind a snapshot, for nodes a little behind; default replica's
 	SegmentSize      int           // bytes of a file of the log, which is allocated whole; default replica's
 
@@ -78,6 +79,10 @@ type Config struct {
 	Now  func() time.Time // the wall clock, by which transactions are stamped; default time.Now. Sessions are timed by what was heard
 
 	MinFree uint64 // bytes of free disk space below which only deletes are taken; default 512 MiB
+
+	// Memory returns for how much data the node has memory, when its data takes so many bytes now. The node calls it several
+	// times a second, and takes only deletes while its data exceeds the capacity of itself or of a voter. Nil: no limit.
+	Memory func(data int64) MemoryBudget
 
 	MaxData  int      // bytes of data that a client can read or write, for the report of a migration; 0: no limit
 	Ensemble Ensemble // connects with a ZooKeeper ensemble for a migration; nil: there can be none

@@ -96,6 +96,7 @@ var errNoLeader = errors.New("the cluster has no leader")
 // next, which ends the other sessions.
 func (n machine) Lost(err error) {
 	err = fmt.Errorf("%w: %w", sdk.ErrSessionClosed, err)
+	n.memory.window.Clear()
 	n.failAll(fmt.Errorf("%w: %w: %w", sdk.ErrNotServing, errNoLeader, err))
 	n.endEach(func(s *session.Served) { s.EndWaiting(err) })
 }

@@ -185,25 +185,25 @@ func (c *copier) step(step txn.Step, zxid int64) error {
 // propose puts the record into the log as soon as there is room.
 func (c *copier) propose(kind txn.Kind) error {
 	n := c.node
-	if kind != txn.Migrate && n.log.LowSpace() {
-		return errNoSpace
+	if err := n.stopsFollowing(); kind != txn.Migrate && err != nil {
+		return err
 	}
 	c.record.Place = c.place
 	c.buf = txn.Append(c.buf[:0], &txn.Txn{Kind: kind, Origin: n.cfg.ID, Foreign: &c.record})
 	for {
-		err := n.log.ProposeIn(c.term, c.buf)
+		room, err := n.memory.propose(n.log, c.buf, c.term)
 		switch {
-		case err == nil:
+		case err == nil && room == nil:
 			c.place++
 			n.proposed = proposed{c.term, c.place}
 			return nil
 		case errors.Is(err, replica.ErrTooLarge):
 			return fmt.Errorf("%s: %w: it has %d bytes, and the limit is %d", c.subject(), err, len(c.buf), replica.MaxRecord)
-		case !errors.Is(err, replica.ErrBusy):
+		case err != nil:
 			return err
 		}
 		select {
-		case <-n.log.Room():
+		case <-room:
 		case <-n.ctx.Done():
 			return n.ctx.Err()
 		}

@@ -141,15 +141,13 @@ const (
 	lastRetry  = time.Second
 )
 
-var errNoSpace = errors.New("a member has little disk space: the cluster follows the ensemble again when there is more")
-
 // observe connects to the ensemble again and again until retrying ends. A connection lasts until reading ends.
 func (n *Node) observe(retrying, reading context.Context, a attachment) {
 	for wait := firstRetry; retrying.Err() == nil; wait = min(2*wait, lastRetry) {
 		c := &copier{node: n, term: a.term}
 		err := c.resume(reading)
-		if n.log.LowSpace() {
-			err = errNoSpace
+		if short := n.stopsFollowing(); short != nil {
+			err = short
 		}
 		if err == nil {
 			err = errors.Join(n.cfg.Ensemble.Observe(reading, a.from, c.from, c), c.flush())

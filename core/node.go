@@ -62,10 +62,11 @@ type (
 
 // Node is one member of a Grove cluster. It implements sdk.Host.
 type Node struct {
-	cfg  Config
-	dir  *dataDir
-	door *admit.Door
-	log  log // set once, before the node serves
+	cfg    Config
+	dir    *dataDir
+	door   *admit.Door
+	memory memoryGuard
+	log    log // set once, before the node serves
 
 	state
 	watchMu sync.Mutex // guards watch, byID, served, readers and eager of the state among holders of its read lock
@@ -129,13 +130,14 @@ func Open(cfg Config) (*Node, error) {
 	}
 	n.ctx, n.stop = context.WithCancel(context.Background())
 	n.stopwatch = n.newStopwatch()
+	n.memory.open(n)
 	n.noteLeaderless()
 	n.refuse(errors.New("it is starting, and the cluster has no leader yet"))
 	n.door = admit.New(admit.Config{Engine: cfg.Engine, Nodes: nodes{n}, Logger: cfg.Logger.With("room", "admit")})
 	opened, err := replica.Open(replica.Config{
 		ID: cfg.ID, Listen: cfg.Peer, Listener: cfg.PeerListener, Dir: cfg.Dir, TLS: cfg.PeerTLS,
 		Members: cfg.Members, Join: cfg.Join, Observer: cfg.Observer, GiveUp: cfg.GiveUp, Level: FeatureLevel, Serves: cfg.Serves,
-		LowSpace: cfg.MinFree, LeaveTime: cfg.LeaveTime,
+		LowSpace: cfg.MinFree, OtherShortage: n.memory.stopsOlder, SnapshotBytes: cfg.SnapshotBytes, LeaveTime: cfg.LeaveTime,
 		SnapshotThreshold: cfg.SnapshotEntries, SnapshotInterval: cfg.SnapshotInterval, TrailingLogs: cfg.SnapshotTrailing,
 		SegmentSize: cfg.SegmentSize, Disk: cfg.Disk, Now: cfg.Now, Stamp: n.stampEntry, Answer: n.answerAsked, Link: cfg.Link, Clients: n.tellClients,
 		OnShortage: cfg.OnShortage, OnSync: cfg.Timings.Sync, OnSnapshot: cfg.Timings.Snapshot,
@@ -157,6 +159,7 @@ func (n *Node) start(l log) {
 	n.keeping.Go(n.raiseNewCluster)
 	n.keeping.Go(n.migrate)
 	n.keeping.Go(n.giveVotes)
+	n.memory.start()
 }
 
 // Close ends every session's service here and closes the log; on a leader, leadership is handed over first.

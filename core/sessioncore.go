@@ -2,10 +2,8 @@ package core
 
 import (
 	"context"
-	"errors"
 	"slices"
 
-	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/core/session"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/core/watch"
@@ -146,9 +144,7 @@ func (n sessionCore) Judge(ctx context.Context, id int64, who []sdk.Identity, op
 	if op.Kind == sdk.OpReconfig {
 		return n.reconfigure(ctx, id, who, op)
 	}
-	if n.log.LowSpace() && grows(op) {
-		refusal := &sdk.Rejection{Op: -1, Code: sdk.CodeSystemError, Reason: "little disk space: the cluster accepts only deletes until there is more"}
-		n.auditRefusal(id, who, op, refusal)
+	if refusal := n.Shortage(id, who, op); refusal != nil {
 		return session.Verdict{Refusal: refusal}
 	}
 	v := n.door.Judge(ctx, id, who, op)
@@ -158,10 +154,7 @@ func (n sessionCore) Judge(ctx context.Context, id int64, who []sdk.Identity, op
 
 // Propose implements session.Writer.
 func (n sessionCore) Propose(record []byte) (room <-chan struct{}, err error) {
-	if err = n.log.Propose(record); errors.Is(err, replica.ErrBusy) {
-		return n.log.Room(), nil
-	}
-	return nil, err
+	return n.memory.propose(n.log, record, 0)
 }
 
 // Go implements session.Core.
@@ -173,7 +166,7 @@ func (n sessionCore) Super(identity sdk.Identity) bool { return slices.Contains(
 // Digest implements session.Core.
 func (n sessionCore) Digest(credential []byte) sdk.Identity { return n.cfg.Digest.Identity(credential) }
 
-// grows reports whether a write needs more disk space for good. Deletes do not: they are what an operator does about it.
+// grows reports whether a write needs more disk space or memory for good. Deletes do not: they end a shortage.
 func grows(op *sdk.Op) bool {
 	switch op.Kind {
 	case sdk.OpDelete, sdk.OpSync, sdk.OpCloseSession, sdk.OpCheck:

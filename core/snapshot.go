@@ -261,6 +261,7 @@ func (n *Node) replace(s *state, why error) {
 	clear(n.parted)
 	clear(n.clients)
 	n.updateRules()
+	n.memory.applied(nil, n.tree)
 	n.noteSteady()
 	n.eager = true
 	n.wakeFeedReaders()

@@ -73,7 +73,7 @@ func (n *Node) Status(context.Context) (sdk.Status, error) {
 	default:
 		status.Serving = true
 	}
-	status.Warnings = n.spaceWarning(log)
+	status.Warnings = n.shortageWarnings(log)
 	n.mu.RLock()
 	defer n.mu.RUnlock()
 	n.watchMu.Lock()

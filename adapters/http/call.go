@@ -68,8 +68,14 @@ func (c *call) do(op sdk.Op) (m sdk.Message, err error) {
 	return m, err
 }
 
-// refused is the reason why a validator has refused a write, if that is why it failed.
+// refused returns why a write failed, if a validator has refused it, or the server for lack of disk space or memory.
 func (c *call) refused(s *caller, code sdk.Code, since int64) error {
+	if code == sdk.CodeSystemError {
+		if status, err := c.host.Status(c.ctx); err == nil && status.Shortage() != "" {
+			o := outcomes[code]
+			return &failure{o.status, o.name, code.Error() + ": " + status.Shortage()}
+		}
+	}
 	if code != sdk.CodeBadArguments && code != sdk.CodeNoAuth {
 		return nil
 	}

@@ -130,10 +130,23 @@ func (r *requests) serve(m micro.Request, kind sdk.OpKind, say func(request, *sd
 	case err != nil:
 		refuse(m, sdk.CodeConnectionLoss, err.Error())
 	case reply.Code != sdk.OK:
-		refuse(m, reply.Code, reply.Code.Error())
+		refuse(m, reply.Code, r.explain(reply.Code))
 	default:
 		respond(m, say(q, &reply.Result))
 	}
+}
+
+// explain returns the text of an error, with the reason if the server lacks disk space or memory.
+func (r *requests) explain(code sdk.Code) string {
+	if code != sdk.CodeSystemError {
+		return code.Error()
+	}
+	ctx, cancel := context.WithTimeout(r.ctx, requestTimeout)
+	defer cancel()
+	if status, err := r.host.Status(ctx); err == nil && status.Shortage() != "" {
+		return code.Error() + ": " + status.Shortage()
+	}
+	return code.Error()
 }
 
 // refuse answers with ZooKeeper's number of the error and its text, in the headers that NATS has for it and in the body.

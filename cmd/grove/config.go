@@ -10,17 +10,19 @@ import (
 
 // Config is everything that can be set about a server, checked. The keys it comes from stand in [settings].
 type Config struct {
-	NodeID   string
-	DataDir  string
-	MinFree  int64 // bytes of free disk space below which only deletes are taken
-	Listen   Listen
-	Members  []Member // of the cluster, this node among them; none: a cluster of one
-	Cluster  Cluster
-	Super    []sdk.Identity // who may do everything
-	Digest   digest.Algorithm
-	Session  SessionLimits
-	Snapshot Snapshot
-	Feed     FeedLimits
+	NodeID  string
+	DataDir string
+	MinFree int64 // bytes of free disk space below which only deletes are taken
+	// MemoryLimit is the memory of the server and its frontends in bytes, or memoryAuto, or memoryOff.
+	MemoryLimit int64
+	Listen      Listen
+	Members     []Member // of the cluster, this node among them; none: a cluster of one
+	Cluster     Cluster
+	Super       []sdk.Identity // who may do everything
+	Digest      digest.Algorithm
+	Session     SessionLimits
+	Snapshot    Snapshot
+	Feed        FeedLimits
 	// Frontends are the plugin processes of third parties, in the order they are started.
 	Frontends []Frontend
 	NATS      NATS

@@ -63,10 +63,10 @@ func TestDoctorLooks(t *testing.T) {
 	var found findings
 	checkLooks(&found, []look{
 		{id: "n1", ahead: -2 * time.Second, files: 0.9},
-		{id: "n2", ahead: time.Second, warnings: []string{"little space"}, rules: []admit.RuleStatus{{Name: "ok"}, {Name: "bad", Quarantined: 1, LastFault: "trap"}}},
+		{id: "n2", ahead: time.Second, warnings: []string{"little space", "little memory: much data"}, rules: []admit.RuleStatus{{Name: "ok"}, {Name: "bad", Quarantined: 1, LastFault: "trap"}}},
 		{id: "n3", why: errors.New("refused")},
 	})
-	expect(t, found, "warning files n1 has 90 % of its files open", "warning disk n2: little space",
+	expect(t, found, "warning files n1 has 90 % of its files open", "warning disk n2: little space", "warning memory n2: little memory: much data",
 		"problem validators n2: the validator bad is quarantined: trap", "warning admin n3 does not tell more: refused",
 		"warning clocks the clock of n2 is 3s ahead of that of n1")
 	if found.status() != exitProblem || found[:2].status() != exitWarning || (findings{}).status() != exitOK {

@@ -199,6 +199,10 @@ func checkLooks(found *findings, looks []look) {
 			most = l
 		}
 		for _, warning := range l.warnings {
+			if strings.HasPrefix(warning, "little memory") {
+				found.warn("memory", "delete nodes or raise the limit, see 'grove manual limits'", "%s: %s", l.id, warning)
+				continue
+			}
 			found.warn("disk", "free space, or see 'grove manual limits'", "%s: %s", l.id, warning)
 		}
 		if l.files > manyFiles {
@@ -214,6 +218,7 @@ func checkLooks(found *findings, looks []look) {
 	}
 	found.otherwise("clocks", "the clocks agree")
 	found.otherwise("disk", "there is room on the disks")
+	found.otherwise("memory", "there is memory for more data")
 	found.otherwise("files", "there is room for more connections")
 	found.otherwise("validators", "no validator fails")
 }

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"runtime/debug"
+
 	"github.com/spf13/cobra"
 
 	"github.com/grove-coordination/grove/adapters/nats"
@@ -12,12 +14,24 @@ func (c *console) frontendCommand() *cobra.Command {
 	return group(
 		&cobra.Command{Use: "frontend", Short: "Write a frontend for another protocol, and check it"},
 		c.newFrontendCommand(), c.conformCommand(),
-		&cobra.Command{
-			Use:    "nats",
-			Short:  "Publish every change to NATS; a server starts this command itself",
-			Args:   takes(0, 0),
-			Hidden: true,
-			Run:    func(*cobra.Command, []string) { plugin.Serve(nats.New()) }, // which ends the process
-		},
+		natsFrontendCommand(),
 	)
+}
+
+func natsFrontendCommand() *cobra.Command {
+	var memory int64
+	cmd := &cobra.Command{
+		Use:    "nats",
+		Short:  "Publish every change to NATS; a server starts this command itself",
+		Args:   takes(0, 0),
+		Hidden: true,
+		Run: func(*cobra.Command, []string) {
+			if memory > 0 {
+				debug.SetMemoryLimit(memory)
+			}
+			plugin.Serve(nats.New()) // which ends the process
+		},
+	}
+	cmd.Flags().Int64Var(&memory, "memory", 0, "collect garbage to stay below so many `BYTES`")
+	return cmd
 }

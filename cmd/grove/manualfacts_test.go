@@ -88,6 +88,9 @@ func metricNames(t *testing.T) (names []string) {
 	for _, summary := range []prometheus.Collector{times.sync, times.snapshot, times.election} {
 		summary.Describe(described)
 	}
+	for _, gauge := range memoryMetrics(nil, nil) {
+		gauge.Describe(described)
+	}
 	plugins.New(nil, nil).Describe(described)
 	close(described)
 	for desc := range described {

@@ -6,6 +6,8 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 	"time"
+
+	"github.com/grove-coordination/grove/cmd/internal/memlimit"
 )
 
 // paceTime is how often it is looked whether the headroom of the heap still fits.
@@ -13,13 +15,15 @@ const paceTime = 100 * time.Millisecond
 
 // paceCollector keeps the heap's headroom to what collections cost, until ctx ends: with a tree in which there is next to
 // nothing to look through, doubling the heap between collections would buy nothing. GOGC in the environment has the last
-// word. See "Why does the server set its own GC percent?" in manual/design.md.
-func paceCollector(ctx context.Context, spare *spareMemory) {
-	if os.Getenv("GOGC") != "" {
-		return
-	}
+// word. See "Why does the server set its own GC percent?" in manual/design.md. It also has the memory measured, which sets
+// Go's memory limit. Near that limit Go collects earlier than the headroom says.
+func paceCollector(ctx context.Context, spare *spareMemory, memory *memlimit.Watcher) {
+	paces := os.Getenv("GOGC") == ""
 	tick := time.NewTicker(paceTime)
 	defer tick.Stop()
+	if !paces {
+		tick.Stop()
+	}
 	second := time.After(time.Second)
 	sample := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/heap:bytes"}}
 	for percent := uint64(100); ; {
@@ -27,7 +31,9 @@ func paceCollector(ctx context.Context, spare *spareMemory) {
 		case <-ctx.Done():
 			return
 		case <-second:
-			spare.look()
+			if memory.Measure(); paces {
+				spare.look()
+			}
 			second = time.After(time.Second)
 		case <-tick.C:
 			metrics.Read(sample)

@@ -51,7 +51,8 @@ func runServe(ctx context.Context, config Config, out, errs io.Writer) error {
 	pacing, unpaced := context.WithCancel(ctx)
 	defer unpaced()
 	spare := new(spareMemory)
-	go paceCollector(pacing, spare)
+	memory := watchMemory(config, log)
+	go paceCollector(pacing, spare, memory)
 
 	if err := disk.ReserveDescriptors(); err != nil {
 		log.Warn("no file descriptors are kept for the log", "error", err)
@@ -78,6 +79,7 @@ func runServe(ctx context.Context, config Config, out, errs io.Writer) error {
 	}
 	conf := nodeConfig(config, listeners, among, engine, log)
 	conf.GiveUp = ctx.Done()
+	fitNode(&conf, memory)
 	relay, err := natsRelay(config.NATS)
 	if err != nil {
 		return err
@@ -117,11 +119,13 @@ func runServe(ctx context.Context, config Config, out, errs io.Writer) error {
 	// The frontends: two in this process, the others in processes of their own.
 	registry := newRegistry(node)
 	registry.MustRegister(times.sync, times.snapshot, times.election)
+	registry.MustRegister(memoryMetrics(node, memory)...)
 	supervisor := plugins.New(log, registry)
 	specs, err := pluginSpecs(config, relay)
 	if err != nil {
 		return err
 	}
+	fitNATS(config, specs, memory)
 	instance := rand.Text()
 	clients, commands, err := clientFrontends(config, listeners, instance, registry, log)
 	if err != nil {

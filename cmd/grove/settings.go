@@ -26,6 +26,8 @@ var settings = []setting{
 		into(func(c *Config) *string { return &c.DataDir }, dataFolder)},
 	{"data.min_free", "512MiB", "least free disk space: with less, the cluster accepts only deletes",
 		into(func(c *Config) *int64 { return &c.MinFree }, leastFree)},
+	{"memory.limit", "", "memory for the server and its frontends; empty: that of its cgroup or machine; off: no limit",
+		into(func(c *Config) *int64 { return &c.MemoryLimit }, memoryLimit)},
 
 	{"listen.zookeeper", "127.0.0.1:2181", "address for ZooKeeper clients; off: only listen.zookeeper_tls",
 		into(func(c *Config) *string { return &c.Listen.ZooKeeper }, orOff(address))},

@@ -45,6 +45,10 @@ type Config struct {
 	// its log. A restart of the process ends that. It must not wait for Close. Nil: nothing is called.
 	OnShortage func(error)
 
+	// OtherShortage reports whether the node tells the leader that its disk has little space, although it has enough. Members
+	// of releases that know no other shortage then accept only deletes. Nil: never.
+	OtherShortage func() bool
+
 	// OnSync and OnSnapshot are called with the time that a sync of the log took, or the writing of a snapshot. Nil: not
 	// called.
 	OnSync, OnSnapshot func(time.Duration)

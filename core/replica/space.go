@@ -49,7 +49,7 @@ func (l *Log) reportSpace() {
 	ctx, cancel := context.WithTimeout(l.leader.ctx, reportTimeout)
 	defer cancel()
 	kind := peer.RequestSpaceOK
-	if l.space.Low() {
+	if l.space.Low() || l.cfg.OtherShortage != nil && l.cfg.OtherShortage() {
 		kind = peer.RequestSpaceLow
 	}
 	if low, err := l.members.AskLeader(ctx, peer.Request{Kind: kind, Member: cluster.Member{ID: l.cfg.ID}}); err == nil {

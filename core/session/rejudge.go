@@ -90,6 +90,7 @@ func (s *Served) rejudgeOne(life context.Context, record []byte, who []sdk.Ident
 		if len(verdict.Guards) > 0 {
 			return
 		}
+		s.checkShortage(&verdict, who, &t.Op)
 	}
 }
 

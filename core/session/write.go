@@ -29,6 +29,7 @@ func (s *Served) submitWrite(ctx context.Context, cookie uint64, op *sdk.Op) err
 		if err != nil {
 			return err
 		}
+		s.checkShortage(&verdict, write.who, op)
 	}
 }
 

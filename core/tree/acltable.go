@@ -20,6 +20,7 @@ type aclTable struct {
 	free   []number   // that no list has
 	byText map[string]number
 	key    []byte // of the list that was looked up last, to be written over
+	bytes  int64  // footprint of all lists
 }
 
 func newACLTable() aclTable {
@@ -55,6 +56,7 @@ func (t *aclTable) add(entries []sdk.ACL, key string) number {
 		t.lists = append(t.lists, list)
 	}
 	t.byText[key] = n
+	t.bytes += list.footprint()
 	return n
 }
 
@@ -66,6 +68,7 @@ func (t *aclTable) release(n number) {
 	list := t.lists[n]
 	if list.uses--; list.uses == 0 {
 		delete(t.byText, list.key)
+		t.bytes -= list.footprint()
 		t.lists[n], t.free = nil, append(t.free, n)
 	}
 }

@@ -84,6 +84,7 @@ func (t *Tree) enlist(f *family, at number, n *node, name string) {
 	}
 	f.children++
 	f.listed += 4 + int64(len(name))
+	t.nameBytes += int64(len(name))
 	f.changed(name, false)
 	t.index.add(t.index.hash(n.parent, name), at)
 }
@@ -103,6 +104,7 @@ func (t *Tree) disinherit(at number) {
 	f.children--
 	name := t.name(n)
 	f.listed -= 4 + int64(len(name))
+	t.nameBytes -= int64(len(name))
 	f.changed(name, true)
 	t.index.drop(t.index.hash(n.parent, name), at)
 }

@@ -51,7 +51,8 @@ type Tree struct {
 	layers   layers   // what images need
 	limbo    []number // nodes that are unlinked for good and not let go of yet: an image may want them
 
-	prefetched int // has no meaning; it keeps the compiler from dropping the loads of Prefetch
+	nameBytes  int64 // of the names of all nodes
+	prefetched int   // has no meaning; it keeps the compiler from dropping the loads of Prefetch
 }
 
 // The nodes every tree is born with; they cannot be deleted.

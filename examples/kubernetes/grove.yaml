@@ -105,8 +105,6 @@ spec:
             - name: GROVE_NODE__ID
               valueFrom:
                 fieldRef: {fieldPath: metadata.name}
-            # Below limits.memory, so that the server collects garbage before it is killed.
-            - {name: GOMEMLIMIT, value: 1800MiB}
           ports:
             - {name: client, containerPort: 2181}
             - {name: client-tls, containerPort: 2281}

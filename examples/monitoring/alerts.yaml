@@ -57,6 +57,19 @@ groups:
         annotations:
           summary: "Writes through {{ $labels.instance }} take more than 100 ms"
           action: "Look at the syncs of the log (fsynctime), at validators ('grove validator status') and at the processor time"
+      - alert: GroveLittleMemory
+        expr: grove_memory_data_bytes / (grove_memory_capacity_bytes > 0) >= 0.8 unless grove_memory_full == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The data of {{ $labels.instance }} takes more than 80 % of the memory that it may take"
+          action: "Delete nodes, or give more memory to the member that 'grove doctor' names"
+      - alert: GroveMemoryFull
+        expr: grove_memory_full == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} accepts only deletes, for lack of memory"
+          action: "Delete nodes, or give more memory to the member that 'grove doctor' names"
       - alert: GroveClientsRefused
         expr: rate(connection_rejected[5m]) > 0
         for: 5m

@@ -25,6 +25,33 @@ tests:
       - {eval_time: 15m, alertname: GroveNotServing}
       - {eval_time: 15m, alertname: GroveMemberMissing}
       - {eval_time: 15m, alertname: GroveSlowDisk}
+  - name: the data grows until it fills the memory of a, while b has no limit
+    interval: 1m
+    input_series:
+      - {series: 'grove_memory_data_bytes{job="grove", instance="a:9180"}', values: 50x9 90x9 100x9}
+      - {series: 'grove_memory_capacity_bytes{job="grove", instance="a:9180"}', values: 100x29}
+      - {series: 'grove_memory_full{job="grove", instance="a:9180"}', values: 0x19 1x9}
+      - {series: 'grove_memory_data_bytes{job="grove", instance="b:9180"}', values: 100x29}
+      - {series: 'grove_memory_capacity_bytes{job="grove", instance="b:9180"}', values: 0x29}
+      - {series: 'grove_memory_full{job="grove", instance="b:9180"}', values: 0x29}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: GroveLittleMemory}
+      - eval_time: 19m
+        alertname: GroveLittleMemory
+        exp_alerts:
+          - exp_labels: {severity: warning, job: grove, instance: "a:9180"}
+            exp_annotations:
+              summary: "The data of a:9180 takes more than 80 % of the memory that it may take"
+              action: "Delete nodes, or give more memory to the member that 'grove doctor' names"
+      - {eval_time: 19m, alertname: GroveMemoryFull}
+      - {eval_time: 21m, alertname: GroveLittleMemory}
+      - eval_time: 21m
+        alertname: GroveMemoryFull
+        exp_alerts:
+          - exp_labels: {severity: critical, job: grove, instance: "a:9180"}
+            exp_annotations:
+              summary: "a:9180 accepts only deletes, for lack of memory"
+              action: "Delete nodes, or give more memory to the member that 'grove doctor' names"
   - name: a member is missing, and the disk of the leader is slow
     interval: 30s
     input_series:

@@ -1,0 +1,232 @@
+package core
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/grove-coordination/grove/core/internal/capacity"
+	"github.com/grove-coordination/grove/core/replica"
+	"github.com/grove-coordination/grove/core/tree"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// MemoryBudget says for how much data a node has memory. All sizes are bytes. The zero value means that it has no limit.
+type MemoryBudget struct {
+	Limit    int64 // of the node's memory
+	Capacity int64 // of data, for which the node has room now
+	Steady   int64 // the same, while nothing else takes more memory than was planned
+}
+
+// MemoryUse compares the data of a node with the memory of the cluster. All sizes are bytes.
+type MemoryUse struct {
+	Data     int64 // that the tree takes
+	Capacity int64 // the smallest of this node and of all voters; 0: none has a limit
+	Full     bool  // the node refuses writes that add data
+}
+
+// MemoryUse returns how much memory the data takes, and may take.
+func (n *Node) MemoryUse() MemoryUse {
+	s := n.memory.gate.State()
+	return MemoryUse{Data: s.Data, Capacity: s.Capacity, Full: s.Level == capacity.Full}
+}
+
+const (
+	memoryTick      = 250 * time.Millisecond
+	exchangeEvery   = capacity.Fresh / 3 // with a member that answers
+	exchangeRetry   = time.Second        // with one that does not
+	reclaimTogether = 1024               // deleted nodes that are freed while the state is held once
+)
+
+// memoryGuard keeps the data of a node within the memory of the cluster. See "Why does a node refuse writes before its
+// memory is full?" in the manual's design.md. The zero value admits everything.
+type memoryGuard struct {
+	node   *Node
+	gate   capacity.Gate
+	window capacity.Window
+	own    atomic.Pointer[capacity.Report] // set by open
+	older  atomic.Bool                     // a member runs a release that knows no memory limits
+
+	logged capacity.Level // the goroutine of watch owns it
+}
+
+// open prepares the guard before the node loads its data.
+func (g *memoryGuard) open(n *Node) {
+	g.node, g.gate.Self = n, n.cfg.ID
+	g.own.Store(new(capacity.Report))
+	g.readBudget()
+}
+
+// start starts the goroutines of the guard, which end with the node's context. A node without Config.Memory has none: it
+// only takes the reports that other members send.
+func (g *memoryGuard) start() {
+	if n := g.node; n.cfg.Memory != nil {
+		n.keeping.Go(func() { g.everyTick(g.watch) })
+		exchanges := make(map[string]*exchange)
+		n.keeping.Go(func() { g.everyTick(func() { g.exchangeAll(exchanges) }) })
+	}
+}
+
+func (g *memoryGuard) everyTick(do func()) {
+	tick := time.NewTicker(memoryTick)
+	defer tick.Stop()
+	for {
+		do()
+		select {
+		case <-g.node.ctx.Done():
+			return
+		case <-tick.C:
+		}
+	}
+}
+
+// readBudget asks the node's owner for the budget.
+func (g *memoryGuard) readBudget() {
+	cfg := &g.node.cfg
+	if cfg.Memory == nil {
+		return
+	}
+	b := cfg.Memory(g.gate.State().Data)
+	own := capacity.Report{Limit: b.Limit, Now: b.Capacity, Steady: b.Steady}
+	g.own.Store(&own)
+	g.gate.SetReport(cfg.ID, own, time.Now())
+	g.window.Fit(g.gate.State().Limit)
+}
+
+// watch brings the gate up to date, frees what was deleted during a snapshot, and logs a change of the level.
+func (g *memoryGuard) watch() {
+	n := g.node
+	n.mu.RLock()
+	members, reclaimable := slices.Clone(n.roster.Members()), n.tree.Reclaimable()
+	n.mu.RUnlock()
+	for reclaimable && n.ctx.Err() == nil {
+		n.mu.Lock()
+		n.tree.Reclaim(reclaimTogether)
+		reclaimable = n.tree.Reclaimable()
+		g.gate.SetData(n.tree.Footprint())
+		n.mu.Unlock()
+	}
+	g.gate.SetMembers(members, time.Now())
+	g.readBudget()
+	g.window.Expire(time.Now())
+	g.logLevel(g.gate.State())
+}
+
+func (g *memoryGuard) logLevel(s capacity.State) {
+	if s.Level == g.logged {
+		return
+	}
+	level, message := slog.LevelInfo, "enough memory again"
+	switch {
+	case s.Level == capacity.Full:
+		level, message = slog.LevelError, "little memory: "+sdk.OnlyDeletes
+	case s.Level == capacity.Low && g.logged == capacity.Full:
+		level, message = slog.LevelWarn, "the cluster accepts writes again, but has little memory left"
+	case s.Level == capacity.Low:
+		level, message = slog.LevelWarn, "little memory: when the data reaches the capacity, the cluster accepts only deletes"
+	}
+	g.logged = s.Level
+	g.node.cfg.Logger.Log(context.Background(), level, message,
+		"room", "core", "data", s.Data, "capacity", s.Capacity, "member", s.Member, "limit", s.Limit)
+}
+
+// exchange is the last exchange of reports with one member.
+type exchange struct {
+	told  capacity.Report
+	next  time.Time
+	older bool // the member runs a release that does not know the question
+}
+
+// exchangeAll exchanges reports with each other member for which that is due, and waits for the answers.
+func (g *memoryGuard) exchangeAll(exchanges map[string]*exchange) {
+	own, others := *g.own.Load(), g.node.others()
+	var asking sync.WaitGroup
+	for _, member := range others {
+		if exchanges[member] == nil {
+			exchanges[member] = new(exchange)
+		}
+		if e := exchanges[member]; own.Differs(e.told) || !time.Now().Before(e.next) {
+			asking.Go(func() { g.exchange(member, own, e) })
+		}
+	}
+	asking.Wait()
+	older := false
+	for member, e := range exchanges {
+		if !slices.Contains(others, member) {
+			delete(exchanges, member)
+		} else if e.older {
+			older = true
+		}
+	}
+	g.older.Store(older)
+}
+
+func (g *memoryGuard) exchange(member string, own capacity.Report, e *exchange) {
+	n := g.node
+	question := append(own.Append([]byte{askMemory}), n.cfg.ID...)
+	answer, err := n.log.Ask(n.ctx, member, string(question), askTime)
+	if err != nil {
+		*e = exchange{told: own, next: time.Now().Add(exchangeRetry)}
+		return
+	}
+	report, _, known := capacity.Parse([]byte(answer))
+	*e = exchange{told: own, next: time.Now().Add(exchangeEvery), older: !known}
+	g.gate.SetReport(member, report, time.Now())
+}
+
+// answer takes the report of another member, and returns that of this node.
+func (g *memoryGuard) answer(question []byte) string {
+	if report, member, ok := capacity.Parse(question); ok && string(member) != g.node.cfg.ID {
+		g.gate.SetReport(string(member), report, time.Now())
+	}
+	return string(g.own.Load().Append(nil))
+}
+
+// stopsOlder reports whether members of an earlier release must be told that a disk is full. That is the only way to make
+// them refuse the writes of their clients.
+func (g *memoryGuard) stopsOlder() bool { return g.older.Load() && g.gate.Full() }
+
+// applied takes note of a batch that the node has applied to its tree. The caller holds the state.
+func (g *memoryGuard) applied(batch []replica.Entry, to *tree.Tree) {
+	if g.gate.SetData(to.Footprint()); g.gate.Full() {
+		g.window.Dismiss()
+	}
+	for i := range batch {
+		g.window.Leave(batch[i].Records...)
+	}
+}
+
+// propose passes a record to the log unless the window or the log is full. Then it returns a channel that is closed when the
+// caller should try again. With a term other than 0, the record enters the log only in that term.
+func (g *memoryGuard) propose(l log, record []byte, term uint64) (room <-chan struct{}, err error) {
+	if room := g.window.Enter(record); room != nil {
+		return room, nil
+	}
+	if term == 0 {
+		err = l.Propose(record)
+	} else {
+		err = l.ProposeIn(term, record)
+	}
+	if err != nil {
+		g.window.Leave(record)
+	}
+	if errors.Is(err, replica.ErrBusy) {
+		return l.Room(), nil
+	}
+	return nil, err
+}
+
+// refusal returns why the node refuses writes that add data, or "" if it has memory for them.
+func (g *memoryGuard) refusal() string {
+	if !g.gate.Full() {
+		return ""
+	}
+	if s := g.gate.State(); s.Level == capacity.Full {
+		return s.Warning()
+	}
+	return ""
+}

@@ -1,0 +1,33 @@
+package tree
+
+import "unsafe"
+
+// The bytes that the tree needs for a part of it, beside names and data. A test compares them with the heap.
+const (
+	nodeBytes      = 72 // the node, the head of its record, and its place in the index
+	familyBytes    = int64(unsafe.Sizeof(family{}))
+	leaseBytes     = 40
+	ephemeralBytes = 16
+	listBytes      = 128 // an ACL without its entries
+)
+
+// Footprint estimates the bytes of memory that the tree needs. It leaves out what only images keep, and the waste in blocks.
+// So it falls with every delete, and is about the same on all members and after a restart. It takes constant time.
+func (t *Tree) Footprint() int64 {
+	_, data := t.extent(t.nodes.at(t.root))
+	families := int64(t.families.next) - int64(len(t.families.free))
+	return data + t.nameBytes + t.acls.bytes + nodeBytes*t.count + familyBytes*families +
+		leaseBytes*int64(len(t.leases.byNode)) + ephemeralBytes*t.EphemeralCount()
+}
+
+// footprint returns the bytes of a list: its entries, and their text once in them and once in the key.
+func (l *aclList) footprint() int64 {
+	return listBytes + int64(len(l.entries))*int64(unsafe.Sizeof(l.entries[0])) + 2*int64(len(l.key))
+}
+
+// Reclaimable reports whether Reclaim would free something. It only reads.
+func (t *Tree) Reclaimable() bool { return len(t.limbo) > 0 && !t.Captured() }
+
+// Reclaim frees at most limit nodes that were deleted while an image existed. Later writes do that too, but there may be
+// none. Reclaim needs the tree alone, and changes nothing that a reader can see.
+func (t *Tree) Reclaim(limit int) { t.bury(limit) }
