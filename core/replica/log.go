@@ -133,6 +133,7 @@ func (l *Log) open() (err error) {
 		return err
 	}
 	l.transport.SetTerm(l.raft.CurrentTerm)
+	l.transport.Attach(l.raft, l.store)
 	l.members.Start(l.raft)
 	l.port.Start()
 	l.observeRaft()

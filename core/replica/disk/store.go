@@ -55,6 +55,8 @@ type Store struct {
 	deletes   *backgroundDelete
 	snapshots raft.SnapshotStore
 	cache     cache
+	dropped   droppedEntries
+	order     snapshotOrder
 	appends   appends
 	marked    cluster.ID    // that cluster.id names: the log has held entries of this cluster; 0: there is no such file
 	filled    uint64        // the log file that keyFilled names. Only StoreLogs, which raft calls from one goroutine, uses it
@@ -154,7 +156,7 @@ func (s *Store) Err() error { return s.failure.err() }
 
 // Snapshots is the snapshot store for raft.
 func (s *Store) Snapshots() raft.SnapshotStore {
-	return snapshotStore{syncingStore{s.snapshots, s.cfg.Dir, s.deletes}}
+	return snapshotStore{syncingStore{s.snapshots, s.cfg.Dir, s.deletes, &s.order}}
 }
 
 // StoreLog implements raft.LogStore.
@@ -164,6 +166,7 @@ func (s *Store) StoreLog(entry *raft.Log) error { return s.StoreLogs([]*raft.Log
 func (s *Store) StoreLogs(entries []*raft.Log) error {
 	err := s.failure.do("append to the log", func() error {
 		s.cfg.BeforeAppend(entries)
+		s.dropped.clear()
 		began := time.Now()
 		if err := s.walAppend(entries); err != nil {
 			return err
@@ -183,7 +186,7 @@ func (s *Store) StoreLogs(entries []*raft.Log) error {
 
 // GetLog implements raft.LogStore.
 func (s *Store) GetLog(index uint64, entry *raft.Log) error {
-	if s.cache.get(index, entry) {
+	if s.cache.get(index, entry) || s.dropped.get(index, entry) {
 		return nil
 	}
 	return s.WAL.GetLog(index, entry)

@@ -3,6 +3,8 @@ package disk
 import (
 	"errors"
 	"fmt"
+
+	"github.com/hashicorp/raft"
 )
 
 // Workaround: after a crash the log can end before the newest snapshot does: the node was killed while it installed a
@@ -12,14 +14,20 @@ import (
 // Without it such a node fails at its first append. No issue of hashicorp/raft or raft-wal is known. Delete this file when
 // raft or raft-wal drops such a log itself.
 
-// dropLogBehindSnapshot deletes all entries of a log that ends before the newest snapshot. Each of them is either in the
-// snapshot or was never committed.
+// dropLogBehindSnapshot deletes all entries of a log that ends before the newest snapshot, or has an entry of another term
+// where that snapshot ends. Each of them is either in the snapshot or was never committed.
 func (s *Store) dropLogBehindSnapshot() error {
 	list, err := s.snapshots.List()
 	last, lastErr := s.LastIndex()
 	first, firstErr := s.FirstIndex()
-	if err = errors.Join(err, lastErr, firstErr); err != nil || len(list) == 0 || last == 0 || last >= list[0].Index {
+	if err = errors.Join(err, lastErr, firstErr); err != nil || len(list) == 0 || last == 0 || first > list[0].Index {
 		return err
+	}
+	if last >= list[0].Index {
+		var entry raft.Log
+		if err := s.GetLog(list[0].Index, &entry); err != nil || entry.Term == list[0].Term {
+			return err
+		}
 	}
 	_, r, err := s.snapshots.Open(list[0].ID) // compares the checksum
 	if err != nil {

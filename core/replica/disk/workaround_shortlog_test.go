@@ -41,3 +41,25 @@ func TestLogThatEndsBeforeADamagedSnapshotIsRefused(t *testing.T) {
 		t.Errorf("error %v, want ErrDamaged with advice", err)
 	}
 }
+
+// The node was killed at the same point, and its log is longer than the snapshot, but has entries of another term. It drops
+// the log too.
+func TestLogThatDiffersFromTheSnapshotIsDroppedAtTheStart(t *testing.T) {
+	cfg := Config{Dir: t.TempDir()}
+	s := mustOpen(t, cfg)
+	list := entries(1, 8)
+	for _, e := range list[3:] {
+		e.Term = 2
+	}
+	if err := s.StoreLogs(list); err != nil {
+		t.Fatal(err)
+	}
+	mustSnapshot(t, s, 5, "state 5")
+	if err := s.Close(); err != nil {
+		t.Fatal(err)
+	}
+	s = mustOpen(t, cfg)
+	checkEmpty(t, s)
+	mustStore(t, s, 6, 6)
+	checkEntries(t, s, 6, 6)
+}

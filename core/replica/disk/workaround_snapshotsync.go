@@ -22,6 +22,7 @@ type syncingStore struct {
 	raft.SnapshotStore
 	dir     string // the data folder
 	deletes *backgroundDelete
+	order   *snapshotOrder
 }
 
 // Create implements raft.SnapshotStore.
@@ -32,7 +33,8 @@ func (s syncingStore) Create(
 	if err != nil {
 		return nil, err
 	}
-	return &syncingSink{SnapshotSink: sink, store: s, name: filepath.Join(s.dir, snapshotDir, sink.ID()+".tmp", "state.bin")}, nil
+	name := filepath.Join(s.dir, snapshotDir, sink.ID()+".tmp", "state.bin")
+	return &syncingSink{SnapshotSink: s.order.track(sink, index), store: s, name: name}, nil
 }
 
 type syncingSink struct {

@@ -18,6 +18,10 @@ var (
 func (t *Transport) AppendEntries(
 	id raft.ServerID, to raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
 ) error {
+	if term := t.laterTerm(req.Term); term > 0 && !isHeartbeat(req) {
+		*resp = raft.AppendEntriesResponse{Term: term} // ends raft's goroutine
+		return nil
+	}
 	limitMessage(req)
 	limitCommit(req)
 	err := t.NetworkTransport.AppendEntries(id, to, req, resp)
@@ -74,6 +78,9 @@ func (p *pipeline) AppendEntries(req *raft.AppendEntriesRequest, resp *raft.Appe
 	case <-p.closed:
 		return nil, raft.ErrPipelineShutdown
 	default:
+	}
+	if p.transport.laterTerm(req.Term) > 0 {
+		return nil, raft.ErrPipelineShutdown
 	}
 	if f := p.transport.appends.Load().followerIn(req.Term, p.id); f != nil {
 		if r := (&earlyReply{req: req, resp: resp, start: time.Now(), pipeline: p}); f.waitFor(r) {

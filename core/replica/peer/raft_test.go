@@ -46,6 +46,14 @@ type store struct {
 	disks        chan struct{} // stores that share it can write as many at a time as its capacity; nil: no limit
 	writes       atomic.Int64
 	beforeAppend func([]*raft.Log)
+	beforeRead   atomic.Pointer[func(index uint64)] // nil: nothing
+}
+
+func (s *store) GetLog(index uint64, entry *raft.Log) error {
+	if before := s.beforeRead.Load(); before != nil {
+		(*before)(index)
+	}
+	return s.InmemStore.GetLog(index, entry)
 }
 
 func (s *store) IsMonotonic() bool { return true }
@@ -112,6 +120,7 @@ func (s *server) start(t *testing.T, n *network, tune func(*raft.Config, *Transp
 	if s.raft, err = raft.NewRaft(conf, s, s.store, s.store, s.snapshots, s.transport); err != nil {
 		t.Fatal(err)
 	}
+	s.transport.Attach(s.raft, s.store)
 	s.following.Go(func() {
 		for leads := range s.leads {
 			if leads {

@@ -197,6 +197,9 @@ func (t *Transport) passOn(closed <-chan struct{}) {
 				}
 				limitCommit(req)
 			}
+			if !t.screen(&message) {
+				continue
+			}
 			select {
 			case t.messages <- message:
 			case <-closed:

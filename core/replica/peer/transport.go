@@ -46,6 +46,9 @@ type Transport struct {
 	// meanwhile. It is set before Lead is called.
 	AfterAck func()
 
+	local    atomic.Pointer[local] // set by Attach
+	preVotes chan uint64           // of capacity one: the term of a request for a pre-vote, see workaround_removed.go
+
 	// WrapAppend may change what becomes of the entries that are sent early, for tests; nil: nothing.
 	WrapAppend func(to raft.ServerID, send Append) Append
 }
@@ -58,6 +61,7 @@ func NewTransport(p *Port, self, addr string) *Transport {
 	t.AfterAck = func() {}
 	t.Received.Changed = make(chan struct{}, 1)
 	t.messages = make(chan raft.RPC, maxMessages)
+	t.preVotes = make(chan uint64, 1)
 	go t.passOn(p.ctx.Done())
 	t.ctx, t.cancel = context.WithCancel(p.ctx)
 	p.transport.Store(t)

@@ -17,7 +17,8 @@ import (
 
 // InstallSnapshot implements raft.Transport. It first asks the follower, with an AppendEntries message without entries,
 // whether it has the last entry of the snapshot. If so, the follower needs nothing of the snapshot. A follower whose log
-// ends behind the snapshot and that does not have this entry gets no snapshot either: a later one will fit.
+// ends behind the snapshot and that does not have this entry gets no snapshot either, unless it reports that the end
+// of its log was never committed (workaround_conflict.go).
 func (t *Transport) InstallSnapshot(
 	id raft.ServerID, to raft.ServerAddress, req *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader,
 ) error {

@@ -85,8 +85,8 @@ func installSnapshot(t *testing.T, from, to *server, lastTerm uint64) (raft.Inst
 	return resp, err
 }
 
-// The log of a follower is longer than the snapshot, but has an entry of another term where the snapshot ends. The follower
-// does not get the snapshot: it would lose its whole log.
+// The log of a follower of an earlier release is longer than the snapshot, but has an entry of another term where the
+// snapshot ends. The follower does not get the snapshot: it would lose its whole log.
 func TestFollowerWithALongerLogGetsNoSnapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		leader, followers := startThree(t)
@@ -97,6 +97,7 @@ func TestFollowerWithALongerLogGetsNoSnapshot(t *testing.T) {
 		leader.apply(t, "b")
 		wait(time.Second)
 		had := followers[0].lastIndex()
+		followers[0].transport.local.Store(nil) // an earlier release passes every message to raft
 		resp, err := installSnapshot(t, leader, followers[0], leader.raft.CurrentTerm()+1)
 		if err == nil || !strings.Contains(err.Error(), "more than the snapshot") {
 			t.Errorf("response %+v, %v, want an error that compares the log with the snapshot", resp, err)
