@@ -17,6 +17,7 @@ func describe(w io.Writer, b *bench) error {
 	for _, k := range b.kinds {
 		fmt.Fprintf(w, "* %s: %s\n", k.name, k.version())
 	}
+	fmt.Fprint(w, "\nGrove runs with NATS and HTTP turned off; by default both are on.\n")
 	_, err := fmt.Fprintf(w, "\n%d rounds, steady loads of %v each; median (least..greatest).\n", b.sizes.rounds, b.sizes.duration)
 	return err
 }

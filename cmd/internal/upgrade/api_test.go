@@ -1,35 +1,77 @@
 package upgrade
 
 import (
+	"os"
+	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
 
-const apidiff = "golang.org/x/exp/cmd/apidiff@v0.0.0-20261211212107-2c960c75c82f"
+const (
+	module  = "github.com/grove-coordination/grove"
+	apidiff = "golang.org/x/exp/cmd/apidiff@v0.0.0-20261211212107-2c960c75c82f"
+)
 
-// Every package below sdk has all functions and types of the release, and a program that uses them still compiles.
+// Every package that another module can import has all exported names of the release, and a program that uses them still
+// compiles. The test builds no program, so it is quick when it runs alone.
 func TestPackages(t *testing.T) {
 	t.Parallel()
-	release, today := programs(t)
-	dir := t.TempDir()
-	run(t, dir, "env", "GOBIN="+dir, "go", "install", apidiff)
-	packages := strings.Fields(run(t, release.source, "go", "list", "./sdk/..."))
-	if len(packages) < 10 {
-		t.Errorf("the release has only the packages %v", packages)
+	release, today := sources(t)
+	tool := t.TempDir()
+	run(t, tool, "env", "GOBIN="+tool, "go", "install", apidiff)
+	tool = filepath.Join(tool, "apidiff")
+
+	commands := strings.Fields(run(t, release, "go", "list", "-f", `{{if eq .Name "main"}}{{.ImportPath}}{{end}}`, "./..."))
+	changes := slices.DeleteFunc(incompatible(t, []string{tool, "-m"}, module, release, today),
+		func(change string) bool { return inOneOf(commands, change) })
+	forWasm := []string{"GOOS=wasip1", "GOARCH=wasm", tool}
+	changes = append(changes, incompatible(t, forWasm, module+"/sdk/guest", release, today)...)
+
+	var accepted []string
+	if *older {
+		accepted = changedInLaterReleases(t)
 	}
-	compare := func(name string, environment ...string) {
-		before := filepath.Join(dir, "before")
-		run(t, release.source, "env", append(environment, filepath.Join(dir, "apidiff"), "-w", before, name)...)
-		changes := run(t, today.source, "env", append(environment, filepath.Join(dir, "apidiff"), "-incompatible", before, name)...)
-		if changes != "" {
-			t.Errorf("%s: incompatible changes:\n%s", name, changes)
+	for _, change := range changes {
+		if !slices.Contains(accepted, change) {
+			t.Error("incompatible change:", change)
 		}
 	}
-	for _, name := range packages {
-		compare(name)
-		if strings.HasSuffix(name, "/sdk/guest") {
-			compare(name, "GOOS=wasip1", "GOARCH=wasm")
-		}
+}
+
+// incompatible runs apidiff on a package or module in two folders, and returns a line for each incompatible change.
+func incompatible(t *testing.T, command []string, name, release, today string) (changes []string) {
+	t.Helper()
+	before := filepath.Join(t.TempDir(), "before")
+	run(t, release, "env", append(slices.Clone(command), "-w", before, name)...)
+	compare := exec.CommandContext(t.Context(), "env", append(slices.Clone(command), "-incompatible", before, name)...)
+	var notes strings.Builder // apidiff names the internal packages that it ignores
+	compare.Dir, compare.Stderr = today, &notes
+	out, err := compare.Output()
+	if err != nil {
+		t.Fatalf("apidiff %s: %v\n%s", name, err, notes.String())
 	}
+	for line := range strings.Lines(string(out)) {
+		changes = append(changes, strings.TrimSpace(strings.TrimPrefix(line, "- ")))
+	}
+	return changes
+}
+
+// inOneOf reports whether a line of apidiff is about one of the packages.
+func inOneOf(packages []string, change string) bool {
+	subject, _, _ := strings.Cut(change, ": ")
+	return slices.ContainsFunc(packages, func(name string) bool {
+		return subject == "package "+name || strings.HasPrefix(subject, "."+strings.TrimPrefix(name, module)+".")
+	})
+}
+
+// changedInLaterReleases returns the incompatible changes that a release has already made, and that nobody can take back.
+func changedInLaterReleases(t *testing.T) []string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join("testdata", "released_api_changes.txt"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return strings.Split(string(text), "\n")
 }

@@ -70,8 +70,8 @@ func TestMixedCluster(t *testing.T) {
 	}
 	guest.settings = append(guest.settings, "--cluster.join="+voters[0].peer()+","+voters[1].peer())
 	guest.start(today)
-	module := filepath.Join(release.source, "sdk", "guest", "testdata", "probe.c.wasm") // small, as four servers compile it
-	c := openSessions(t, guest, release, today, module)
+	validator := filepath.Join(release.source, "sdk", "guest", "testdata", "probe.c.wasm") // small, as four servers compile it
+	c := openSessions(t, guest, release, today, validator)
 	led := make(map[*version]bool)
 	for tries := 0; len(led) < 2 && tries < 5; tries++ { // an election on a busy machine can keep a version from leading
 		leader := leaderOf(t, voters)

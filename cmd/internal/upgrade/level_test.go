@@ -58,10 +58,10 @@ func (c *clients) confirm(nodes []*server, follower *server) {
 
 // The operator confirms the upgrade of a server, so the release cannot read all of its data any more. It names the reason
 // and changes nothing: this version continues with all data. The first time the new record is in the log, the second time
-// the snapshots have the new format too.
+// the snapshots have the new format too. The test runs with every release that has a lower feature level.
 func TestConfirmedUpgrade(t *testing.T) {
 	t.Parallel()
-	release, today := adjacentPrograms(t)
+	release, today := programs(t)
 	s := newServer(t, "n1", "--nats.enabled=false", "--snapshot.entries=20", "--snapshot.interval=1s")
 	s.start(release)
 	s.awaitSnapshots()

@@ -107,7 +107,7 @@ func testValidators(t *testing.T, today *version, source, tests string) {
 func TestSources(t *testing.T) {
 	t.Parallel()
 	release, today := programs(t)
-	const grove, programs = "github.com/grove-coordination/grove", "example.com/programs"
+	const grove, programs = module, "example.com/programs"
 	dir := t.TempDir()
 	for _, part := range []struct {
 		from *version

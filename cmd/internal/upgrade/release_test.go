@@ -15,6 +15,8 @@ var (
 	older           = flag.Bool("older", false, "there are later releases: do not go back to this one, and run no cluster with it")
 )
 
+var sourceOfToday = filepath.Join("..", "..", "..")
+
 // version is the source of Grove at one commit, and the programs that were built from it.
 type version struct {
 	name   string // for messages
@@ -58,9 +60,9 @@ var versions = sync.OnceValues(func() (both [2]*version, err error) {
 		return both, err
 	}
 	release := &version{name: "the release", source: source, bin: filepath.Join(source, "bin")}
-	today := &version{
-		name: "this version", source: filepath.Join("..", "..", ".."), bin: built,
-		flags: []string{"--cluster.compare=100ms"}, // what is new must not disturb members that run the release
+	today := &version{name: "this version", source: sourceOfToday, bin: built, flags: []string{"--cluster.compare=100ms"}}
+	if !*older { // 0.1.0 does not compare the data of members
+		release.flags = today.flags
 	}
 	return [2]*version{release, today}, errors.Join(
 		release.build(nil, "", "./cmd/grove", "./examples/frontend-lines", "./examples/frontend-redis", "./examples/nats-worker"),
@@ -77,12 +79,19 @@ func adjacentPrograms(t *testing.T) (release, today *version) {
 	return programs(t)
 }
 
-// programs gives both versions.
-func programs(t *testing.T) (release, today *version) {
+// sources returns the folders of both versions. It skips the test when no release is named.
+func sources(t *testing.T) (release, today string) {
 	t.Helper()
 	if *sourceOfRelease == "" {
 		t.Skip("needs the flag -release, see .ci/upgrade")
 	}
+	return *sourceOfRelease, sourceOfToday
+}
+
+// programs gives both versions.
+func programs(t *testing.T) (release, today *version) {
+	t.Helper()
+	sources(t)
 	both, err := versions()
 	if err != nil {
 		t.Fatal("build: ", err)
