@@ -17,7 +17,7 @@ def free_ports(count: int) -> list[int]:
     """Ports that nobody uses, and that the system gives to no client while their server is down."""
     ports: list[int] = []
     while len(ports) < count:
-        port = random.randrange(20000, 32000)
+        port = random.randrange(17000, 20000)  # see .ci/ports
         if port in GIVEN_PORTS:
             continue
         GIVEN_PORTS.add(port)

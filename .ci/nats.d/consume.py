@@ -19,11 +19,8 @@ PATIENCE = 90.0  # seconds, for everything
 
 def free_ports(count: int) -> list[int]:
     """Ports that were free a moment ago."""
-    held = [socket.create_server(("127.0.0.1", 0)) for _ in range(count)]
-    ports = [s.getsockname()[1] for s in held]
-    for s in held:
-        s.close()
-    return ports
+    program = pathlib.Path(__file__).resolve().parent.parent / "ports"
+    return [int(port) for port in subprocess.check_output([program, str(count)]).split()]
 
 
 class Node:

@@ -1,9 +1,11 @@
-"""Makes of what `go test -json` says one line for each test: an outcome (passed, failed, skipped) and its name."""
+"""Reads the output of `go test -json`, and prints a line for each test: its outcome (see compare.py) and its name."""
+
 import json
 import sys
 
-outcomes = {"pass": "passed", "fail": "failed", "skip": "skipped"}
-running = set()
+import timeouts
+
+running: dict[str, str] = {}  # the output of each test so far
 for line in sys.stdin:
     try:
         event = json.loads(line)
@@ -13,9 +15,11 @@ for line in sys.stdin:
     if not test:
         continue
     if action == "run":
-        running.add(test)
-    elif action in outcomes:
-        running.discard(test)
-        print(outcomes[action], test)
+        running[test] = ""
+    elif action == "output" and test in running:
+        running[test] += event["Output"]
+    elif action in ("pass", "skip", "fail"):
+        output = running.pop(test, "")
+        print({"pass": "passed", "skip": "skipped"}.get(action) or timeouts.of_go(output), test)
 for test in sorted(running):  # the run was cut short
     print("failed", test)

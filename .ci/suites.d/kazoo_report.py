@@ -1,10 +1,11 @@
 """For pytest: gives each of its worker processes ports of its own, and writes one line for each test of kazoo's.
 
-The lines go to the file named in SUITE_REPORT: an outcome (passed, failed, skipped) and the name of the test.
+The lines go to the file named in SUITE_REPORT: an outcome (see compare.py) and the name of the test.
 """
 import os
 
 import pytest
+import timeouts
 
 PORTS_PER_WORKER = 50
 worker = os.environ.get("PYTEST_XDIST_WORKER")
@@ -17,7 +18,11 @@ if worker:
 def pytest_runtest_logreport(report):
     if worker or not (report.when == "call" or report.failed or report.skipped):
         return
-    tell(report.outcome, report.nodeid)
+    outcome = report.outcome
+    if report.failed and hasattr(report.longrepr, "reprcrash"):
+        output = report.longreprtext + "".join(text for _, text in report.sections)
+        outcome = timeouts.of_pytest(report.longrepr.reprcrash.message, output)
+    tell(outcome, report.nodeid)
 
 
 @pytest.hookimpl(trylast=True)
