@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/grove-coordination/grove/core/replica/batch"
+	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/disk"
 	"github.com/grove-coordination/grove/core/replica/peer"
 )
@@ -124,7 +125,7 @@ func (l *Log) updateRoute() {
 		l.startLeading(now)
 	case s.route == nil && now.id != "":
 		s.info = now
-		s.route = l.port.Forward(l.cfg.ID, now.addr, now.term, s.nextPause(), s.recheck)
+		s.route = l.port.ForwardTo(l.cfg.ID, cluster.Member{ID: now.id, Addr: now.addr}, now.term, s.nextPause(), s.recheck)
 	case s.route != nil && !s.announced && s.route.Ready():
 		l.startFollowing()
 	case s.route != nil && s.info.isSelf:

@@ -100,7 +100,7 @@ func TestVoterMoves(t *testing.T) {
 		n, other := followers[0], followers[1]
 		for host, want := range map[string]string{
 			"new":        "does not run at new:2888: start it there first",
-			other.cfg.ID: "this node is " + other.cfg.ID + ", and not " + n.cfg.ID,
+			other.cfg.ID: "leads to " + other.cfg.ID + ", and not to " + n.cfg.ID,
 		} {
 			_, err := other.log.AddObserver(soon(t), memberAt(n.cfg.ID, host), 0)
 			if !errors.Is(err, membership.ErrRefused) || !strings.Contains(err.Error(), want) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/peer"
 )
 
@@ -45,7 +46,7 @@ func (l *Log) copyState() error {
 	if id == "" || string(id) == l.cfg.ID {
 		return peer.ErrNoLeader
 	}
-	meta, content, err := l.port.FetchSnapshot(l.leader.ctx, string(addr))
+	meta, content, err := l.port.SnapshotOf(l.leader.ctx, cluster.Member{ID: string(id), Addr: string(addr)})
 	if err != nil {
 		return err
 	}

@@ -6,8 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/hashicorp/raft"
-
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/peer"
 )
@@ -24,13 +22,13 @@ func (l *Log) notifyMembers(ctx context.Context, kind peer.RequestKind) {
 	defer cancel()
 	request := peer.Request{Kind: kind, Cluster: l.members.Cluster(), Member: cluster.Member{ID: l.cfg.ID}}
 	var telling sync.WaitGroup
-	for _, s := range l.servers() {
-		if s.ID == raft.ServerID(l.cfg.ID) {
+	for _, m := range l.members.Members() {
+		if m.ID == l.cfg.ID {
 			continue
 		}
 		telling.Go(func() {
-			if _, err := l.port.Ask(ctx, string(s.Address), request, noticeTimeout); err != nil {
-				l.logger.Debug("a member was not told that this node stops or has started", "member", s.ID, "error", err)
+			if _, err := l.port.AskMember(ctx, m, request, noticeTimeout); err != nil {
+				l.logger.Debug("a member was not told that this node stops or has started", "member", m.ID, "error", err)
 			}
 		})
 	}

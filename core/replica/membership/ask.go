@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"slices"
 	"time"
 
 	"github.com/grove-coordination/grove/core/replica/cluster"
@@ -13,43 +12,42 @@ import (
 
 // Ask puts a question to the state machine of another member. Question and answer have at most cluster.MaxText bytes.
 func (n *Node) Ask(ctx context.Context, id, question string, within time.Duration) (answer string, err error) {
-	addr, err := n.addressOf(id)
+	m, err := n.member(id)
 	if err != nil {
 		return "", err
 	}
 	request := peer.Request{Kind: peer.RequestAsk, Cluster: n.cluster, Member: cluster.Member{ID: id, Addr: question}}
-	reply, err := n.Port.Ask(ctx, addr, request, within)
+	reply, err := n.Port.AskMember(ctx, m, request, within)
 	if err == nil {
 		err = errOf(reply)
 	}
 	return reply.Text, err
 }
 
-// Link opens a connection for the frontends of this node to those of another member; see peer.Port.Link.
+// Link opens a connection for the frontends of this node to those of another member; see peer.Port.LinkTo.
 func (n *Node) Link(ctx context.Context, id string) (net.Conn, error) {
-	addr, err := n.addressOf(id)
+	m, err := n.member(id)
 	if err != nil {
 		return nil, err
 	}
-	return n.Port.Link(ctx, addr)
+	return n.Port.LinkTo(ctx, m)
 }
 
-// Clients asks another member who its clients are; see peer.Port.Clients.
+// Clients asks another member who its clients are; see peer.Port.ClientsOf.
 func (n *Node) Clients(ctx context.Context, id string) ([]byte, error) {
-	addr, err := n.addressOf(id)
+	m, err := n.member(id)
 	if err != nil {
 		return nil, err
 	}
-	return n.Port.Clients(ctx, addr)
+	return n.Port.ClientsOf(ctx, m)
 }
 
-func (n *Node) addressOf(id string) (string, error) {
-	members := n.Members()
-	i := slices.IndexFunc(members, func(m cluster.Member) bool { return m.ID == id })
-	if i < 0 {
-		return "", fmt.Errorf("%s is not a member", id)
+func (n *Node) member(id string) (cluster.Member, error) {
+	m, isMember := n.find(id)
+	if !isMember {
+		return m, fmt.Errorf("%s is not a member", id)
 	}
-	return members[i].Addr, nil
+	return m, nil
 }
 
 // answerQuestion has the state machine answer.

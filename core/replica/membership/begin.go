@@ -68,7 +68,7 @@ func (n *Node) join(hasLog bool) error {
 	request := peer.Request{Kind: peer.RequestJoin, Cluster: n.cluster, Member: n.Self}
 	var reasons error // of the last attempt that the end of ctx did not cut short
 	for warned := (time.Time{}); ; {
-		reply, err := n.askAny(ctx, n.Join, request)
+		reply, err := n.askAny(ctx, n.joinTargets(), request)
 		if reasons == nil || ctx.Err() == nil {
 			reasons = err
 		}
@@ -93,11 +93,19 @@ func (n *Node) join(hasLog bool) error {
 	}
 }
 
-// askAny asks one address after the other until one leads to an answer. The error has the reason for every address.
-func (n *Node) askAny(ctx context.Context, addrs []string, r peer.Request) (peer.Reply, error) {
+// joinTargets lists the nodes of Config.Join. Their ids are not known.
+func (n *Node) joinTargets() (nodes []cluster.Member) {
+	for _, addr := range n.Join {
+		nodes = append(nodes, cluster.Member{Addr: addr})
+	}
+	return nodes
+}
+
+// askAny asks one node after the other until one leads to an answer. The error has the reason for every node.
+func (n *Node) askAny(ctx context.Context, nodes []cluster.Member, r peer.Request) (peer.Reply, error) {
 	var all error
-	for _, addr := range addrs {
-		reply, err := n.askAt(ctx, addr, r)
+	for _, m := range nodes {
+		reply, err := n.askAt(ctx, m, r)
 		if err == nil {
 			return reply, nil
 		}
@@ -113,14 +121,14 @@ func (n *Node) askAny(ctx context.Context, addrs []string, r peer.Request) (peer
 	return peer.Reply{}, all
 }
 
-// askAt asks the node at an address, and the leader if that node names one.
-func (n *Node) askAt(ctx context.Context, addr string, r peer.Request) (peer.Reply, error) {
-	reply, err := n.Port.Ask(ctx, addr, r, peer.QuickReply)
+// askAt asks a node, and the leader if that node names one.
+func (n *Node) askAt(ctx context.Context, m cluster.Member, r peer.Request) (peer.Reply, error) {
+	reply, err := n.Port.AskMember(ctx, m, r, peer.QuickReply)
 	if err == nil && reply.Kind == peer.NotLeader && reply.Text != "" {
 		reply, err = n.Port.Ask(ctx, reply.Text, r, peer.QuickReply)
 	}
 	if err == nil && reply.Kind == peer.NotLeader {
-		return reply, fmt.Errorf("%s: %w", addr, peer.ErrNoLeader)
+		return reply, fmt.Errorf("%s: %w", m.Addr, peer.ErrNoLeader)
 	}
 	return reply, err
 }

@@ -107,7 +107,7 @@ func (n *Node) askForData() (sum survey) {
 
 func (n *Node) askOneForData(ctx context.Context, m cluster.Member) survey {
 	request := peer.Request{Kind: peer.RequestHasData, Cluster: n.cluster, Member: cluster.Member{ID: m.ID}}
-	reply, err := n.Port.Ask(ctx, m.Addr, request, peer.QuickReply)
+	reply, err := n.Port.AskAt(ctx, m, request, peer.QuickReply)
 	if err == nil {
 		err = errOfMember(reply)
 	}

@@ -66,7 +66,7 @@ func (n *Node) AskLeader(ctx context.Context, r peer.Request) (value uint64, err
 		if reply.Kind != peer.NotLeader || reply.Text == "" {
 			break
 		}
-		if reply, err = n.Port.Ask(ctx, reply.Text, r, peer.LeaderReply); err != nil {
+		if reply, err = n.Port.AskMember(ctx, n.leaderAt(reply.Text), r, peer.LeaderReply); err != nil {
 			return 0, fmt.Errorf("%w: %w", peer.ErrNoLeader, err)
 		}
 	}
@@ -109,6 +109,15 @@ func (n *Node) redirect() peer.Reply {
 		return peer.Reply{Kind: peer.NotLeader, Text: string(addr)}
 	}
 	return peer.Reply{Kind: peer.NotLeader}
+}
+
+// leaderAt is the leader that a redirect names by its address. It has no id unless this node knows the same leader. That does
+// no harm: any other node only redirects the request again.
+func (n *Node) leaderAt(addr string) cluster.Member {
+	if known, id := n.raft.LeaderWithID(); string(known) == addr {
+		return cluster.Member{ID: string(id), Addr: addr}
+	}
+	return cluster.Member{Addr: addr}
 }
 
 // refuseOtherNode refuses a request that is meant for a node with another id; "" means any node.

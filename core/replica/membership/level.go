@@ -20,7 +20,7 @@ func (n *Node) Levels(ctx context.Context) map[string]uint64 {
 			level := n.Config.Level
 			if m.ID != n.Self.ID {
 				request := peer.Request{Kind: peer.RequestLevel, Cluster: n.cluster, Member: m}
-				switch reply, err := n.Port.Ask(ctx, m.Addr, request, peer.QuickReply); {
+				switch reply, err := n.Port.AskMember(ctx, m, request, peer.QuickReply); {
 				case err != nil:
 					level = 0
 				case reply.Kind == peer.Done:

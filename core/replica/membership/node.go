@@ -52,6 +52,8 @@ type Node struct {
 	cluster cluster.ID    // set by Begin
 	change  chan struct{} // of capacity one: held on the leader while a change runs
 
+	directory directory
+
 	noLeader atomic.Pointer[error] // why this node has no leader, as far as it knows; see NoLeaderReason
 	leaving  sync.Map              // by id, the *cluster.Member of those for which IsLeaving is true
 
@@ -64,6 +66,7 @@ type Node struct {
 // New makes a node that does nothing yet. First comes Begin, then raft is started, then Start is called.
 func New(cfg Config) *Node {
 	n := &Node{Config: cfg, log: cfg.Logger.Logger, change: make(chan struct{}, 1)}
+	n.directory.members = n.Members
 	n.ctx, n.stop = context.WithCancel(context.Background())
 	return n
 }
@@ -75,6 +78,7 @@ func (n *Node) Cluster() cluster.ID { return n.cluster }
 // while there is no leader, whether this node is still a member.
 func (n *Node) Start(r *raft.Raft) {
 	n.raft = r
+	n.Port.SetDirectory(&n.directory)
 	n.running.Go(n.becomeMember)
 	n.running.Go(n.watchMembership)
 }

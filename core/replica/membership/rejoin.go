@@ -17,7 +17,7 @@ import (
 // rejoin asks the leader to take this node back, and then for its vote.
 func (n *Node) rejoin() error {
 	request := peer.Request{Kind: peer.RequestRejoin, Cluster: n.cluster, Member: n.Self}
-	reply, err := n.askAny(n.ctx, n.otherAddrs(), request)
+	reply, err := n.askAny(n.ctx, n.otherNodes(), request)
 	if err == nil {
 		err = explainOtherCluster(errOf(reply))
 	}

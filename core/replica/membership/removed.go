@@ -32,7 +32,7 @@ func (n *Node) watchMembership() {
 // gets some seconds before the node reports that it is not reached.
 func (n *Node) askAboutSelf(waited bool) {
 	request := peer.Request{Kind: peer.RequestIsMember, Cluster: n.cluster, Member: cluster.Member{ID: n.Self.ID}}
-	reply, err := n.askAny(n.ctx, n.otherAddrs(), request)
+	reply, err := n.askAny(n.ctx, n.otherNodes(), request)
 	switch refused := errOf(reply); {
 	case err == nil && errors.Is(refused, ErrOtherCluster):
 		n.setNoLeaderReason(fmt.Errorf("%w. %s", refused, sameMembersHint))
@@ -52,19 +52,19 @@ func (n *Node) setNoLeaderReason(why error) {
 	}
 }
 
-// otherAddrs are the addresses of nodes that may know the leader.
-func (n *Node) otherAddrs() []string {
-	addrs := append([]string(nil), n.Join...)
+// otherNodes lists the nodes that may know the leader.
+func (n *Node) otherNodes() []cluster.Member {
+	nodes := n.joinTargets()
 	members := n.Members()
 	if !n.Port.RaftAllowed() { // the log is empty
 		members = n.Config.Members
 	}
 	for _, m := range members {
 		if m.ID != n.Self.ID {
-			addrs = append(addrs, m.Addr)
+			nodes = append(nodes, m)
 		}
 	}
-	return addrs
+	return nodes
 }
 
 // answerIsMember tells, on the leader, whether a node is a member, and at which address.

@@ -93,7 +93,7 @@ func (n *Node) askMember(ctx context.Context, m cluster.Member, kind peer.Reques
 	if m.ID == n.Self.ID {
 		return n.Answer(ctx, request), nil
 	}
-	return n.Port.Ask(ctx, m.Addr, request, peer.QuickReply)
+	return n.Port.AskMember(ctx, m, request, peer.QuickReply)
 }
 
 // haltedMark begins the text of a reply to peer.RequestState when the text says why the node applies nothing. No address

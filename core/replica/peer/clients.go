@@ -5,15 +5,24 @@ import (
 	"io"
 	"net"
 	"time"
+
+	"github.com/grove-coordination/grove/core/replica/cluster"
 )
 
 // mostClients is the longest list of clients that a node reads, in bytes.
 const mostClients = 64 << 20
 
-// Clients asks the node at an address who its clients are. The answer is in the words of the state machine. A node of an
-// earlier release closes the connection without an answer.
+// Clients asks whichever node answers at an address who its clients are.
+//
+// Deprecated: Use ClientsOf, which checks who answers.
 func (p *Port) Clients(ctx context.Context, addr string) ([]byte, error) {
-	conn, err := p.dial(ctx, kindClients, addr, greetTimeout)
+	return p.ClientsOf(ctx, cluster.Member{Addr: addr})
+}
+
+// ClientsOf asks a member who its clients are. The answer is in the words of the state machine. A member of the first release
+// closes the connection without an answer.
+func (p *Port) ClientsOf(ctx context.Context, m cluster.Member) ([]byte, error) {
+	conn, err := p.dial(ctx, kindClients, m, greetTimeout)
 	if err != nil {
 		return nil, err
 	}

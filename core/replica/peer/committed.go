@@ -16,6 +16,6 @@ func (t *Transport) SendBehind(term uint64, to raft.Server, before *raft.Log, en
 	req.PrevLogEntry, req.PrevLogTerm, req.Entries = before.Index, before.Term, entries
 	req.LeaderCommitIndex = before.Index + uint64(len(entries))
 	var resp raft.AppendEntriesResponse
-	err = t.NetworkTransport.AppendEntries(to.ID, to.Address, &req, &resp)
+	err = t.named.AppendEntries(to.ID, to.Address, &req, &resp)
 	return resp.Success, resp.LastLog, err
 }

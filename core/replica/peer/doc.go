@@ -5,13 +5,14 @@
 //   - append streams: the leader sends new entries and commit notices to a follower (append_stream_*.go);
 //   - forwarding streams: a follower sends the records that its clients propose to the leader ([Forwarder],
 //     [FollowerStream]);
-//   - requests, one question and one answer each: join, change the members, report progress ([Port.Ask]);
-//   - snapshots of the leader for a node whose state is wrong ([Port.FetchSnapshot]);
-//   - links, which the frontends of two nodes use as they like ([Port.Link]);
-//   - lists of a node's clients, for people ([Port.Clients]).
+//   - requests, one question and one answer each: join, change the members, report progress ([Port.AskMember]);
+//   - snapshots of the leader for a node whose state is wrong ([Port.SnapshotOf]);
+//   - links, which the frontends of two nodes use as they like ([Port.LinkTo]);
+//   - lists of a node's clients, for people ([Port.ClientsOf]).
 //
-// All connections but those of requests begin with the id of the cluster. A node closes those of another
-// cluster before raft or a handler reads a message. A request has the id too, and its handler decides about it.
+// A connection between members names the cluster, its sender and its receiver. A node refuses one that is meant for another
+// cluster or another member before raft or a handler reads a message (naming.go). Members of earlier releases name only the
+// cluster (unnamed.go).
 //
 // Nodes of different releases run in one cluster during a rolling upgrade, so the bytes of the protocol must not change;
 // tests compare them with those of an earlier release.

@@ -24,7 +24,7 @@ func (t *Transport) AppendEntries(
 	}
 	limitMessage(req)
 	limitCommit(req)
-	err := t.NetworkTransport.AppendEntries(id, to, req, resp)
+	err := t.named.AppendEntries(id, to, req, resp)
 	switch {
 	case isHeartbeat(req):
 		t.noteHeartbeat(req.Term, id, err)
@@ -44,7 +44,7 @@ func (t *Transport) noteReply(id raft.ServerID, req *raft.AppendEntriesRequest, 
 
 // AppendEntriesPipeline implements raft.Transport. Raft calls it for a follower that has nearly everything.
 func (t *Transport) AppendEntriesPipeline(id raft.ServerID, to raft.ServerAddress) (raft.AppendPipeline, error) {
-	inner, err := t.NetworkTransport.AppendEntriesPipeline(id, to)
+	inner, err := t.named.AppendEntriesPipeline(id, to)
 	if err != nil {
 		return nil, err
 	}

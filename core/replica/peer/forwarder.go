@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core/replica/batch"
+	"github.com/grove-coordination/grove/core/replica/cluster"
 )
 
 // Errors of a proposal. The record was not taken, and no other record is lost because of it.
@@ -48,12 +49,19 @@ const (
 	MaxPause = 250 * time.Millisecond
 )
 
-// Forward starts a Forwarder to the leader of a term at an address, after a pause. self is the id of this node. changed is
-// called when the stream is ready, when it breaks, and when an attempt to connect has failed.
-func (p *Port) Forward(self, addr string, term uint64, pause time.Duration, changed func()) *Forwarder {
+// ForwardTo starts a Forwarder to the leader of a term, after a pause. self is the id of this node. changed is called when the
+// stream is ready, when it breaks, and when an attempt to connect has failed.
+func (p *Port) ForwardTo(self string, leader cluster.Member, term uint64, pause time.Duration, changed func()) *Forwarder {
 	return newForwarder(self, term, pause, changed, func(ctx context.Context) (net.Conn, error) {
-		return p.dial(ctx, kindForward, addr, greetTimeout)
+		return p.dial(ctx, kindForward, leader, greetTimeout)
 	})
+}
+
+// Forward starts a Forwarder to whichever node answers at an address.
+//
+// Deprecated: Use ForwardTo, which checks who answers.
+func (p *Port) Forward(self, addr string, term uint64, pause time.Duration, changed func()) *Forwarder {
+	return p.ForwardTo(self, cluster.Member{Addr: addr}, term, pause, changed)
 }
 
 func newForwarder(self string, term uint64, pause time.Duration, changed func(), connect func(context.Context) (net.Conn, error)) *Forwarder {

@@ -11,7 +11,8 @@ import (
 )
 
 // The first byte of a connection says what it is for. None of them is a letter or begins TLS, so a program that connects to
-// the wrong port is noticed. Except for requests, the 8 bytes of the cluster's id follow, big endian.
+// the wrong port is noticed. Except for requests, the 8 bytes of the cluster's id follow, big endian. A connection that
+// names its receiver begins as a request, and has its kind in there: see naming.go.
 const (
 	kindRaft     = 0xA1
 	kindForward  = 0xA2
@@ -33,7 +34,10 @@ var (
 	errOtherCluster = errors.New("it belongs to another cluster")
 )
 
-// greeting is the beginning of a connection.
+// isKind reports whether this release knows a kind of connection.
+func isKind(kind byte) bool { return kind >= kindRaft && kind <= kindAppends }
+
+// greeting is the beginning of a connection without names.
 func greeting(kind byte, id cluster.ID) []byte {
 	if kind == kindRequest {
 		return []byte{kind}
@@ -47,11 +51,10 @@ func (p *Port) readGreeting(conn net.Conn) (kind byte, err error) {
 	if _, err := io.ReadFull(conn, head[:1]); err != nil || head[0] == kindRequest {
 		return head[0], err
 	}
-	switch head[0] {
-	case kindRaft, kindForward, kindSnapshot, kindLink, kindClients, kindAppends:
-	case firstByteOfTLS:
+	switch {
+	case head[0] == firstByteOfTLS:
 		return 0, errWantsTLS
-	default:
+	case !isKind(head[0]):
 		return 0, errNotGrove
 	}
 	if _, err := io.ReadFull(conn, head[1:]); err != nil {

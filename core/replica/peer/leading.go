@@ -2,9 +2,12 @@ package peer
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/grove-coordination/grove/core/replica/cluster"
 )
 
 // Lead starts what the leader of a term sends to the other members besides raft's own messages: early appends and commit
@@ -48,7 +51,10 @@ func (t *Transport) connect(ctx context.Context, to raft.Server, f *earlyFollowe
 		t.relayTo(ctx, to, f)
 		return
 	}
-	conn, err := t.port.dial(ctx, kindAppends, string(to.Address), greetTimeout)
+	conn, err := t.port.dial(ctx, kindAppends, cluster.Member{ID: string(to.ID), Addr: string(to.Address)}, greetTimeout)
+	if errors.Is(err, errUnnamed) {
+		t.relayTo(ctx, to, f)
+	}
 	if err != nil {
 		return
 	}
@@ -66,7 +72,7 @@ func (t *Transport) connect(ctx context.Context, to raft.Server, f *earlyFollowe
 // heartbeat and answer it itself.
 func (t *Transport) takesStreams(term uint64, to raft.Server) (bool, error) {
 	var resp raft.AppendEntriesResponse
-	err := t.NetworkTransport.AppendEntries(to.ID, to.Address, MarkNotice(commitMessage(t.appendHeader(term), 0)), &resp)
+	err := t.named.AppendEntries(to.ID, to.Address, MarkNotice(commitMessage(t.appendHeader(term), 0)), &resp)
 	return string(resp.Addr) == streamsMark, err
 }
 
@@ -77,7 +83,7 @@ func (t *Transport) relayTo(ctx context.Context, to raft.Server, f *earlyFollowe
 	r := newRelay()
 	f.use(r)
 	r.run(ctx, t.wrap(to.ID, func(req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-		err := t.NetworkTransport.AppendEntries(to.ID, to.Address, req, resp)
+		err := t.named.AppendEntries(to.ID, to.Address, req, resp)
 		if err != nil {
 			cancel() // the member may come back with a later release
 		}
@@ -106,7 +112,7 @@ func (t *Transport) wrap(to raft.ServerID, send Append) Append {
 // ElectNow has a voter begin an election at once, as at the end of a transfer of leadership.
 func (t *Transport) ElectNow(term uint64, to raft.Server) error {
 	request := raft.TimeoutNowRequest{RPCHeader: t.appendHeader(term).RPCHeader}
-	return t.NetworkTransport.TimeoutNow(to.ID, to.Address, &request, new(raft.TimeoutNowResponse))
+	return t.named.TimeoutNow(to.ID, to.Address, &request, new(raft.TimeoutNowResponse))
 }
 
 // appendHeader is an AppendEntries message of this node as the leader of a term, without entries.

@@ -1,10 +1,8 @@
 package peer
 
 import (
-	"cmp"
 	"context"
 	"crypto/tls"
-	"fmt"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -41,6 +39,7 @@ type Port struct {
 	cluster  cluster.ID // set by SetCluster
 
 	transport   atomic.Pointer[Transport] // serves append streams; set by NewTransport
+	directory   atomic.Pointer[Directory] // set by SetDirectory
 	raftConns   chan net.Conn             // accepted connections of raft
 	raftAllowed chan struct{}             // closed by AllowRaft
 
@@ -102,48 +101,6 @@ func (p *Port) accept() {
 			return
 		}
 	}
-}
-
-// dial opens a connection of a kind to another node.
-func (p *Port) dial(ctx context.Context, kind byte, addr string, timeout time.Duration) (net.Conn, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, timeout, errNoReply)
-	defer cancel()
-	defer context.AfterFunc(p.ctx, cancel)()
-	dialed, err := p.dialer.DialContext(ctx, "tcp", addr)
-	if err != nil {
-		return nil, err
-	}
-	raw := p.track(dialed)
-	conn, err := p.greet(ctx, raw, kind, addr)
-	if err != nil {
-		_ = raw.Close()
-		return nil, fmt.Errorf("peer %s: %w", addr, err)
-	}
-	return conn, nil
-}
-
-// greet does the TLS handshake, if there is TLS, and sends the first bytes.
-func (p *Port) greet(ctx context.Context, raw *portConn, kind byte, addr string) (net.Conn, error) {
-	conn := net.Conn(raw)
-	if p.tls != nil {
-		secure := tls.Client(raw, p.tlsFor(addr))
-		if err := secure.HandshakeContext(ctx); err != nil {
-			return nil, cmp.Or(context.Cause(ctx), err)
-		}
-		conn = secure
-	}
-	_, err := conn.Write(greeting(kind, p.cluster))
-	return conn, err
-}
-
-// tlsFor is the TLS configuration that expects the certificate of the node at addr.
-func (p *Port) tlsFor(addr string) *tls.Config {
-	if p.tls.ServerName != "" || p.tls.InsecureSkipVerify {
-		return p.tls
-	}
-	config := p.tls.Clone()
-	config.ServerName, _, _ = net.SplitHostPort(addr) // it was dialed, so it can be split
-	return config
 }
 
 // portConn is a connection that the port closes when it is closed.

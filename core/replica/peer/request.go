@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"syscall"
 	"time"
 
@@ -80,11 +81,32 @@ var (
 	errHungUp  = errors.New("it closed the connection: is this the peer port of a Grove node, and do both nodes have the same TLS setting?")
 )
 
-// Ask sends a request to the node at an address and waits for the reply.
+// Ask sends a request to whichever node answers at an address, and waits for the reply. It is for a caller that does not know
+// the id of that node, such as a node that joins.
 func (p *Port) Ask(ctx context.Context, addr string, r Request, within time.Duration) (reply Reply, err error) {
+	return p.AskAt(ctx, cluster.Member{Addr: addr}, r, within)
+}
+
+// AskMember sends a request to a member, at any of its addresses (see Directory), and waits for the reply.
+func (p *Port) AskMember(ctx context.Context, to cluster.Member, r Request, within time.Duration) (Reply, error) {
+	return ask(ctx, p.dial, to, r, within)
+}
+
+// AskAt is AskMember for the address of to and no other.
+func (p *Port) AskAt(ctx context.Context, to cluster.Member, r Request, within time.Duration) (Reply, error) {
+	return ask(ctx, p.dialAt, to, r, within)
+}
+
+// dialFunc is Port.dial or Port.dialAt.
+type dialFunc func(ctx context.Context, kind byte, to cluster.Member, timeout time.Duration) (net.Conn, error)
+
+func ask(ctx context.Context, dial dialFunc, to cluster.Member, r Request, within time.Duration) (reply Reply, err error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, within, errNoReply)
 	defer cancel()
-	conn, err := p.dial(ctx, kindRequest, addr, greetTimeout)
+	conn, err := dial(ctx, kindRequest, to, greetTimeout)
+	if refusal, ok := errors.AsType[*refusalError](err); ok {
+		return refusal.reply, nil
+	}
 	if err != nil {
 		return reply, explainHangUp(err)
 	}
@@ -94,7 +116,7 @@ func (p *Port) Ask(ctx context.Context, addr string, r Request, within time.Dura
 		reply, err = readReply(conn)
 	}
 	if err != nil {
-		return reply, fmt.Errorf("ask %s: %w", addr, cmp.Or(context.Cause(ctx), explainHangUp(err)))
+		return reply, fmt.Errorf("ask %s: %w", to.Addr, cmp.Or(context.Cause(ctx), explainHangUp(err)))
 	}
 	return reply, nil
 }

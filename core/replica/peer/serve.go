@@ -19,17 +19,46 @@ func (p *Port) serve(raw *portConn) {
 	case err != nil:
 		p.warnUnknown(conn, err)
 		_ = raw.Close()
-	case kind == kindForward:
-		p.serveForward(conn)
-	case kind == kindAppends:
-		p.serveAppends(conn)
+	case (kind == kindRaft || kind == kindAppends) && p.mayBeForAnother(conn):
+		_ = raw.Close()
 	case kind == kindRequest:
+		p.serveRequestOrNames(conn)
+	default:
+		p.handOver(conn, kind)
+	}
+}
+
+// serveRequestOrNames serves a connection that begins with a request, which may be the greeting of a named connection.
+func (p *Port) serveRequestOrNames(conn net.Conn) {
+	r, err := readRequest(conn)
+	switch {
+	case err != nil:
+		p.warnUnknown(conn, err)
+	case !hasNames(r):
+		p.answer(conn, r)
+	default:
+		if kind, ok := p.acceptNames(conn, r); ok {
+			p.handOver(conn, kind)
+			return
+		}
+	}
+	_ = conn.Close()
+}
+
+// handOver gives a connection whose greeting was accepted to the code that serves its kind.
+func (p *Port) handOver(conn net.Conn, kind byte) {
+	switch kind {
+	case kindForward:
+		p.serveForward(conn)
+	case kindAppends:
+		p.serveAppends(conn)
+	case kindRequest:
 		p.serveRequest(conn)
-	case kind == kindSnapshot:
+	case kindSnapshot:
 		p.serveSnapshot(conn)
-	case kind == kindLink:
+	case kindLink:
 		p.serveLink(conn)
-	case kind == kindClients:
+	case kindClients:
 		p.serveClients(conn)
 	default:
 		p.giveToRaft(conn)
@@ -65,6 +94,11 @@ func (p *Port) serveRequest(conn net.Conn) {
 		p.warnUnknown(conn, err)
 		return
 	}
+	p.answer(conn, r)
+}
+
+// answer has the handler answer a request, and sends the reply.
+func (p *Port) answer(conn net.Conn, r Request) {
 	if r.Cluster != 0 && r.Cluster != p.cluster {
 		p.warnOtherCluster(conn, r.Cluster)
 	}

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/grove-coordination/grove/core/replica/cluster"
 )
 
 // A node whose state is wrong asks the leader for a snapshot, on a separate connection. A node that does not lead closes the
@@ -23,10 +25,17 @@ const maxSnapshotMeta = 1 << 20
 
 var errNoSnapshot = errors.New("it sent no snapshot: it does not lead, or cannot write one")
 
-// FetchSnapshot asks the leader at an address for a snapshot. The leader writes it first, which takes as long as its data
-// needs. The reader ends with the port.
+// FetchSnapshot asks whichever node answers at an address for a snapshot.
+//
+// Deprecated: Use SnapshotOf, which checks who answers.
 func (p *Port) FetchSnapshot(ctx context.Context, addr string) (*raft.SnapshotMeta, io.ReadCloser, error) {
-	conn, err := p.dial(ctx, kindSnapshot, addr, greetTimeout)
+	return p.SnapshotOf(ctx, cluster.Member{Addr: addr})
+}
+
+// SnapshotOf asks the leader for a snapshot. The leader writes it first, which takes as long as its data needs. The reader
+// ends with the port.
+func (p *Port) SnapshotOf(ctx context.Context, leader cluster.Member) (*raft.SnapshotMeta, io.ReadCloser, error) {
+	conn, err := p.dial(ctx, kindSnapshot, leader, greetTimeout)
 	if err != nil {
 		return nil, nil, explainHangUp(err)
 	}
@@ -34,7 +43,7 @@ func (p *Port) FetchSnapshot(ctx context.Context, addr string) (*raft.SnapshotMe
 	meta, err := readSnapshotMeta(conn)
 	if err != nil {
 		stop()
-		return nil, nil, errors.Join(fmt.Errorf("ask %s for a snapshot: %w", addr, err), conn.Close())
+		return nil, nil, errors.Join(fmt.Errorf("ask %s for a snapshot: %w", leader.Addr, err), conn.Close())
 	}
 	return meta, conn, nil
 }

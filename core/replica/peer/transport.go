@@ -23,8 +23,9 @@ const rpcTimeout = 10 * time.Second
 // raft does, and announces commits.
 type Transport struct {
 	*raft.NetworkTransport
-	self raft.ServerID
-	port *Port
+	self  raft.ServerID
+	port  *Port
+	named namedTransport // sends every message
 
 	ctx    context.Context // ends with Close, or with the port
 	cancel context.CancelFunc
@@ -58,6 +59,7 @@ func NewTransport(p *Port, self, addr string) *Transport {
 	t := &Transport{self: raft.ServerID(self), port: p, stop: func() {}, NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream: &raftStreams{p, addr}, MaxPool: 4, Timeout: rpcTimeout, Logger: p.logger.Named("transport"),
 	})}
+	t.named = namedTransport{t.NetworkTransport}
 	t.AfterAck = func() {}
 	t.Received.Changed = make(chan struct{}, 1)
 	t.messages = make(chan raft.RPC, maxMessages)
@@ -91,9 +93,9 @@ func (r *raftStreams) Accept() (net.Conn, error) {
 	}
 }
 
-// Dial implements raft.StreamLayer.
+// Dial implements raft.StreamLayer. The address has the id of the receiver too, see namedTransport.
 func (r *raftStreams) Dial(addr raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
-	conn, err := r.port.dial(r.port.ctx, kindRaft, string(addr), timeout)
+	conn, err := r.port.dial(r.port.ctx, kindRaft, splitID(addr), timeout)
 	if err != nil {
 		return nil, err
 	}

@@ -26,7 +26,7 @@ func (t *Transport) InstallSnapshot(
 		RPCHeader: req.RPCHeader, Term: req.Term, PrevLogEntry: req.LastLogIndex, PrevLogTerm: req.LastLogTerm,
 	}
 	var has raft.AppendEntriesResponse
-	switch err := t.NetworkTransport.AppendEntries(id, to, &question, &has); {
+	switch err := t.named.AppendEntries(id, to, &question, &has); {
 	case err != nil:
 		ctx, cancel := context.WithTimeout(t.ctx, maxSnapshotWait)
 		defer cancel()
@@ -40,5 +40,5 @@ func (t *Transport) InstallSnapshot(
 	case has.LastLog > req.LastLogIndex:
 		return fmt.Errorf("%s has %d entries, more than the snapshot with %d", id, has.LastLog, req.LastLogIndex)
 	}
-	return t.NetworkTransport.InstallSnapshot(id, to, req, resp, data)
+	return t.named.InstallSnapshot(id, to, req, resp, data)
 }

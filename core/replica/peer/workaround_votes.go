@@ -14,7 +14,7 @@ import "github.com/hashicorp/raft"
 func (t *Transport) RequestVote(id raft.ServerID, to raft.ServerAddress, req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
 	anonymous := *req
 	anonymous.ID = nil
-	return t.NetworkTransport.RequestVote(id, to, &anonymous, resp)
+	return t.named.RequestVote(id, to, &anonymous, resp)
 }
 
 // RequestPreVote implements raft.WithPreVote. A pre-vote must carry the id of a voter. When the other server refuses, it is
@@ -22,11 +22,11 @@ func (t *Transport) RequestVote(id raft.ServerID, to raft.ServerAddress, req *ra
 func (t *Transport) RequestPreVote(
 	id raft.ServerID, to raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse,
 ) error {
-	if err := t.NetworkTransport.RequestPreVote(id, to, req, resp); err != nil || resp.Granted || resp.Term > req.Term {
+	if err := t.named.RequestPreVote(id, to, req, resp); err != nil || resp.Granted || resp.Term > req.Term {
 		return err
 	}
 	again := *req
 	again.ID = []byte(id)
 	*resp = raft.RequestPreVoteResponse{}
-	return t.NetworkTransport.RequestPreVote(id, to, &again, resp)
+	return t.named.RequestPreVote(id, to, &again, resp)
 }

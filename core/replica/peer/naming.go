@@ -1,0 +1,123 @@
+package peer
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/grove-coordination/grove/core/replica/cluster"
+)
+
+// An address does not identify a member: the address of a dead member can lead to a live one, and a leader would count the
+// replies of that one twice. So a connection between members begins with a greeting that names its sender and its receiver,
+// and the sender waits until the receiver has accepted it.
+//
+// The greeting has the form of a request, which every release answers without a warning:
+//
+//	request  RequestHasData; After is namingMark plus the kind of the connection; the id is that of the receiver, and the
+//	         address is the id of the sender
+//	reply    Done with the value namingMark: the connection continues as one of that kind. Refused: the text says why
+//
+// A member of an earlier release checks the id as well. If it has that id, it replies with another value and closes the
+// connection; see unnamed.go for what follows.
+const (
+	namingMark = 0x6E616D6564000000 // "named"
+	kindBits   = 0xFF
+)
+
+// wrongMemberError says that an address leads to another member than the one for which a connection was meant.
+type wrongMemberError struct {
+	meant   cluster.Member
+	reached string
+}
+
+func (e *wrongMemberError) Error() string {
+	return fmt.Sprintf("the address %s leads to %s, and not to %s", e.meant.Addr, e.reached, e.meant.ID)
+}
+
+// refusalError is the refusal of a greeting for another reason, as by a node of another cluster.
+type refusalError struct{ reply Reply }
+
+func (e *refusalError) Error() string { return "it refused the connection: " + e.reply.Text }
+
+// wrongMemberText matches the refusal of a greeting that names another member. The first release leaves out the word node.
+var wrongMemberText = regexp.MustCompile(`^this (?:node )?is (.*?), and not `)
+
+// otherClusterText begins the refusal of a node of another cluster in every release.
+const otherClusterText = "this is cluster "
+
+// errUnnamed means that the right member has answered, and that its release has no named connections.
+var errUnnamed = errors.New("the member has an earlier release")
+
+// self is the id of this node; "" before it has a transport.
+func (p *Port) self() string {
+	if t := p.transport.Load(); t != nil {
+		return string(t.self)
+	}
+	return ""
+}
+
+// sendNames sends the greeting of a named connection, and returns nil when the receiver has accepted it.
+func (p *Port) sendNames(conn net.Conn, kind byte, to cluster.Member) error {
+	names := Request{Kind: RequestHasData, Cluster: p.cluster, After: namingMark | uint64(kind), Member: cluster.Member{ID: to.ID, Addr: p.self()}}
+	if _, err := conn.Write(appendRequest(greeting(kindRequest, 0), names)); err != nil {
+		return err
+	}
+	reply, err := readReply(conn)
+	switch {
+	case err != nil:
+		return err
+	case reply.Kind == Done && reply.Value == namingMark:
+		return nil
+	case reply.Kind == Done:
+		return errUnnamed
+	}
+	if found := wrongMemberText.FindStringSubmatch(reply.Text); found != nil && !strings.HasPrefix(reply.Text, otherClusterText) {
+		return &wrongMemberError{meant: to, reached: found[1]}
+	}
+	return &refusalError{reply}
+}
+
+// hasNames reports whether a request is the greeting of a named connection.
+func hasNames(r Request) bool { return r.Kind == RequestHasData && r.After&^kindBits == namingMark }
+
+// acceptNames answers the greeting of a named connection. It returns the kind of the connection, and whether it has accepted it.
+func (p *Port) acceptNames(conn net.Conn, names Request) (kind byte, ok bool) {
+	kind = byte(names.After & kindBits)
+	refusal := p.checkNames(conn, kind, names)
+	reply := Reply{Kind: Done, Value: namingMark}
+	if refusal != "" {
+		reply = Reply{Kind: Refused, Text: refusal}
+	}
+	_, err := conn.Write(appendReply(nil, reply))
+	return kind, refusal == "" && err == nil && conn.SetDeadline(time.Now().Add(greetTimeout)) == nil
+}
+
+// checkNames logs and returns the reason why this node refuses a named connection; "" if it accepts it.
+func (p *Port) checkNames(conn net.Conn, kind byte, names Request) (refusal string) {
+	sender, receiver := names.Member.Addr, names.Member.ID
+	switch self := p.self(); {
+	case names.Cluster != p.cluster && (kind != kindRequest || names.Cluster != 0):
+		p.warnOtherCluster(conn, names.Cluster)
+		return fmt.Sprintf(otherClusterText+"%v, and not %v", p.cluster, names.Cluster)
+	case self != "" && receiver != self:
+		p.logger.WarnSometimes("meant for another", "a connection for another member was refused: its address leads to this node",
+			"meant_for", receiver, "sender", sender, "from", conn.RemoteAddr())
+		return fmt.Sprintf("this node is %s, and not %s", self, receiver)
+	case !isKind(kind):
+		p.warnUnknown(conn, errNotGrove)
+		return "this release does not know the kind of connection"
+	}
+	return ""
+}
+
+// warnWrongMember logs the error of a connection if it has reached another member than it was meant for.
+func (p *Port) warnWrongMember(err error) {
+	if wrong, ok := errors.AsType[*wrongMemberError](err); ok {
+		p.logger.WarnSometimes("wrong member "+wrong.meant.ID, "the address of a member leads to another member",
+			"member", wrong.meant.ID, "address", wrong.meant.Addr, "reached", wrong.reached)
+	}
+}

@@ -1,0 +1,116 @@
+package peer
+
+import (
+	"context"
+	"errors"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/go-msgpack/v2/codec"
+	"github.com/hashicorp/raft"
+
+	"github.com/grove-coordination/grove/core/internal/planted"
+	"github.com/grove-coordination/grove/core/replica/cluster"
+)
+
+// Members of the releases 6535163 and 8c7f204 neither send nor accept named connections. This file has what protects a
+// cluster with such members.
+
+// connectUnnamed opens a connection to a member of an earlier release, which has just answered a greeting at its address. The
+// second connection may still reach another member. That matters where replies count for a majority: so this node asks on
+// each of raft's connections who is there, and opens no append stream, on which it could not ask.
+func (p *Port) connectUnnamed(ctx context.Context, kind byte, to cluster.Member) (net.Conn, error) {
+	if kind == kindAppends {
+		return nil, errUnnamed
+	}
+	return p.connect(ctx, to.Addr, func(conn net.Conn) error {
+		if err := p.sendKind(conn, kind); err != nil || kind != kindRaft {
+			return err
+		}
+		reached, err := askRaftForID(conn)
+		if err == nil && reached != to.ID {
+			return &wrongMemberError{meant: to, reached: reached}
+		}
+		return err
+	})
+}
+
+// rpcAppendEntries is the first byte of an AppendEntries message of raft.NetworkTransport.
+const rpcAppendEntries = 0
+
+// askRaftForID returns the id of the raft server at the other end of a connection. It sends an empty message of term 0, which
+// changes nothing there. The reply has the id in its header.
+func askRaftForID(conn net.Conn) (string, error) {
+	var question []byte
+	empty := raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}}
+	if err := codec.NewEncoderBytes(&question, new(codec.MsgpackHandle)).Encode(&empty); err != nil {
+		return "", err
+	}
+	if _, err := conn.Write(append([]byte{rpcAppendEntries}, question...)); err != nil {
+		return "", err
+	}
+	var failure string
+	var reply raft.AppendEntriesResponse
+	decoder := codec.NewDecoder(conn, new(codec.MsgpackHandle))
+	if err := decoder.Decode(&failure); err != nil {
+		return "", err
+	}
+	if failure != "" {
+		return "", errors.New(failure)
+	}
+	err := decoder.Decode(&reply)
+	return string(reply.ID), err
+}
+
+// selfCheckTimeout is how long a node waits for a connection to the address of another member that may lead back to itself.
+const selfCheckTimeout = 100 * time.Millisecond
+
+// mayBeForAnother reports whether a connection of raft without names may be meant for another voter, because the address of
+// that voter leads to this node. It logs that. The sender would count the replies of this node for the other one.
+func (p *Port) mayBeForAnother(conn net.Conn) bool {
+	ctx, cancel := context.WithTimeout(p.ctx, selfCheckTimeout)
+	defer cancel()
+	voters := p.votersToCheck()
+	leadsHere := make([]bool, len(voters))
+	var checking sync.WaitGroup
+	for i, m := range voters {
+		checking.Go(func() { leadsHere[i] = p.leadsHere(ctx, m) })
+	}
+	checking.Wait()
+	i := slices.Index(leadsHere, true)
+	if i >= 0 {
+		p.logger.WarnSometimes("unnamed", "a connection of an earlier release was refused: the address of another member leads to this node",
+			"member", voters[i].ID, "address", voters[i].Addr, "from", conn.RemoteAddr())
+	}
+	return i >= 0
+}
+
+// votersToCheck lists the voters for which this node must not be counted. For one of at most three voters there are none: this
+// node and the sender are a majority anyway.
+func (p *Port) votersToCheck() []cluster.Member {
+	d := p.directory.Load()
+	if d == nil || planted.Is("unnamed-connections") {
+		return nil
+	}
+	voters := slices.DeleteFunc((*d).Members(), func(m cluster.Member) bool { return m.Observer })
+	self := slices.IndexFunc(voters, func(m cluster.Member) bool { return m.ID == p.self() })
+	switch {
+	case self < 0:
+		return voters
+	case len(voters) <= 3:
+		return nil
+	}
+	return slices.Delete(voters, self, self+1)
+}
+
+// leadsHere reports whether the address of another member leads to this node.
+func (p *Port) leadsHere(ctx context.Context, m cluster.Member) bool {
+	conn, err := p.connect(ctx, m.Addr, func(conn net.Conn) error { return p.sendNames(conn, kindRequest, m) })
+	if err == nil {
+		_ = conn.Close()
+	}
+	wrong, ok := errors.AsType[*wrongMemberError](err)
+	return ok && wrong.reached == p.self()
+}
