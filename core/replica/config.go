@@ -28,7 +28,7 @@ type Config struct {
 
 	// Members are the voters of a new cluster, this node among them, the same list on every node; empty: a cluster of one. Once
 	// the node has a log, the members in the log count. Members must then be empty, or the list with which the cluster began, or
-	// the members in the log.
+	// that of the last start, or name the members in the log. A list that has changed gives the members new addresses.
 	Members []cluster.Member
 
 	// Join are peer ports of members of an existing cluster, which add this node. Members is then empty, or this node alone with

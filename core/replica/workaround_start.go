@@ -25,7 +25,7 @@ func (l *Log) startRaft(conf *raft.Config) (r *raft.Raft, err error) {
 			err = l.fsm.halt.newer
 		}
 	}()
-	r, err = raft.NewRaft(conf, l.fsm, l.store, l.store, l.store.Snapshots(), l.transport)
+	r, err = raft.NewRaft(conf, l.fsm, l.store, singleVotes{l.store}, l.store.Snapshots(), l.transport)
 	if err != nil && strings.Contains(err.Error(), "existing snapshots") {
 		err = fmt.Errorf("%w: no snapshot can be read. %s", disk.ErrDamaged, disk.RecoveryAdvice)
 	}

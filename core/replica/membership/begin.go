@@ -138,28 +138,43 @@ const sameMembersHint = "cluster.members must be the same, to the letter, on eve
 	"right list, when its data folder is deleted"
 
 // CheckConfiguration compares cluster.members with the members in the log. Nodes of the same names that believe in different
-// clusters would overwrite each other's logs. The configuration may still list the members with which the cluster began; the
-// address of a single node does not matter.
+// clusters would overwrite each other's logs. The configuration may still have the list with which the cluster began, or that
+// of the last start. If it has other addresses for the members, CheckConfiguration notes them for Start; see addresses.go.
 func (n *Node) CheckConfiguration(inLog []cluster.Member) error {
 	restoredFrom, err := n.Store.RestoredFrom()
 	if err != nil {
 		return err
 	}
-	return checkConfiguration(n.Config.Members, inLog, len(n.Join) > 0, n.cluster, restoredFrom)
+	last, _, err := n.Store.MemberList()
+	if err != nil {
+		return err
+	}
+	if err := checkConfiguration(n.Config.Members, inLog, len(n.Join) > 0, n.cluster, restoredFrom, last); err != nil {
+		return err
+	}
+	return n.planAddresses(inLog, []cluster.ID{n.cluster, restoredFrom})
 }
 
-func checkConfiguration(configured, inLog []cluster.Member, joined bool, begunAs ...cluster.ID) error {
-	sameMember := func(a, b cluster.Member) bool { return a.ID == b.ID && a.Addr == b.Addr }
+func checkConfiguration(configured, inLog []cluster.Member, joined bool, knownLists ...cluster.ID) error {
 	configured = slices.SortedFunc(slices.Values(configured), cluster.ByID)
 	switch {
 	case len(configured) == 0, joined:
-	case slices.EqualFunc(configured, inLog, sameMember):
-	case len(configured) > 1 && slices.Contains(begunAs, cluster.NewID(configured)):
+	case len(configured) > 1 && (namesMembers(configured, inLog) || slices.Contains(knownLists, cluster.NewID(configured))):
 	case len(configured) == 1 && len(inLog) == 1 && configured[0].ID == inLog[0].ID:
 	default:
 		return fmt.Errorf("the log has the members %v, and cluster.members is %v. %s", inLog, configured, sameMembersHint)
 	}
 	return nil
+}
+
+// namesMembers reports whether a list has the ids of the members in the log, and no others. It may leave out observers. Both
+// lists are sorted.
+func namesMembers(configured, inLog []cluster.Member) bool {
+	needed := slices.DeleteFunc(slices.Clone(inLog), func(m cluster.Member) bool {
+		_, listed := slices.BinarySearchFunc(configured, m, cluster.ByID)
+		return m.Observer && !listed
+	})
+	return slices.EqualFunc(configured, needed, func(a, b cluster.Member) bool { return a.ID == b.ID })
 }
 
 // isOtherCluster reports whether an error means that two nodes believe in different clusters.

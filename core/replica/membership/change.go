@@ -92,12 +92,14 @@ func (n *Node) Answer(ctx context.Context, r peer.Request) peer.Reply {
 		return n.answerState(r.Member.ID)
 	case peer.RequestAsk:
 		return n.answerQuestion(ctx, r.Member)
+	case peer.RequestAddress:
+		return peer.Reply{Kind: peer.Done, Text: n.Self.Addr}
 	}
 	if !n.IsLeader() {
 		return n.redirect()
 	}
 	switch r.Kind {
-	case peer.RequestJoin, peer.RequestAdd, peer.RequestPromote, peer.RequestRemove, peer.RequestRejoin, peer.RequestIsMember:
+	case peer.RequestJoin, peer.RequestAdd, peer.RequestPromote, peer.RequestRemove, peer.RequestRejoin, peer.RequestIsMember, peer.RequestMove:
 		return n.answerAsLeader(ctx, r)
 	}
 	return n.AnswerOther(r)
@@ -192,6 +194,8 @@ func (n *Node) carryOut(ctx context.Context, r peer.Request) error {
 		return fmt.Errorf("%s is not a member", r.Member.ID)
 	case r.Kind == peer.RequestRejoin:
 		return n.takeBack(ctx, m, r)
+	case r.Kind == peer.RequestMove:
+		return n.move(ctx, m, r.Member.Addr)
 	case !m.Observer:
 		return n.confirmMembers()
 	}
@@ -211,6 +215,9 @@ func (n *Node) addJoining(ctx context.Context, m cluster.Member, isMember bool, 
 	if err := n.checkStopped(ctx, m); err != nil {
 		return err
 	}
+	if n.isAddressOfOther(m.ID, r.Member.Addr) {
+		return n.confirmMembers() // the node asks for the address again when it answers there, see settleAddresses
+	}
 	return n.setMember(r.Member, !m.Observer, r.After)
 }
 
@@ -229,8 +236,17 @@ func (n *Node) addOrMove(ctx context.Context, m cluster.Member, isMember bool, r
 // that failed may be in the log, and this node may not lead any more.
 func (n *Node) confirmMembers() error { return n.await(n.raft.Barrier(changeTimeout)) }
 
-// setMember adds a member, or changes its address and role.
+// setMember is writeMember, and logs the change.
 func (n *Node) setMember(m cluster.Member, votes bool, after uint64) error {
+	err := n.writeMember(m, votes, after)
+	if err == nil {
+		n.log.Info("member added", "member", m, "votes", votes)
+	}
+	return err
+}
+
+// writeMember adds a member, or changes its address and role.
+func (n *Node) writeMember(m cluster.Member, votes bool, after uint64) error {
 	if m.ID == "" || len(m.ID) > cluster.MaxText || m.Addr == "" || len(m.Addr) > cluster.MaxText {
 		return fmt.Errorf("member %v: id and address must have 1 to %d bytes", m, cluster.MaxText)
 	}
@@ -242,7 +258,6 @@ func (n *Node) setMember(m cluster.Member, votes bool, after uint64) error {
 		return fmt.Errorf("add %v: %w", m, err)
 	}
 	n.OnChange()
-	n.log.Info("member added", "member", m, "votes", votes)
 	return nil
 }
 

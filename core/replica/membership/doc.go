@@ -7,7 +7,7 @@
 //
 // How a node comes into the cluster depends on its data folder and its configuration ([Node.Begin]):
 //
-//   - With a log, it continues as the member that it was.
+//   - With a log, it continues as the member that it was, perhaps at a new address (addresses.go).
 //   - Without a log and alone, it bootstraps a cluster of one.
 //   - Without a log and with a list of members, it asks all of them whether they have data. If none has, all of them
 //     bootstrap the cluster together. If one has, this node lost its data folder, and the leader takes it back (rejoin.go).

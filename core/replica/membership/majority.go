@@ -110,5 +110,9 @@ func (n *Node) checkStopped(ctx context.Context, m cluster.Member) error {
 			return nil
 		}
 	}
+	return errRunsTwice(m)
+}
+
+func errRunsTwice(m cluster.Member) error {
 	return fmt.Errorf("%s runs at %s: stop it there first. Does the new node have a copy of its data folder?", m.ID, m.Addr)
 }

@@ -53,13 +53,14 @@ type Node struct {
 	change  chan struct{} // of capacity one: held on the leader while a change runs
 
 	directory directory
+	unsettled []cluster.Member // addresses that the log may lack; set by CheckConfiguration, then owned by settleAddresses
 
 	noLeader atomic.Pointer[error] // why this node has no leader, as far as it knows; see NoLeaderReason
 	leaving  sync.Map              // by id, the *cluster.Member of those for which IsLeaving is true
 
 	ctx     context.Context // ends with Stop
 	stop    context.CancelFunc
-	running sync.WaitGroup // becomeMember and watchMembership
+	running sync.WaitGroup // becomeMember, watchMembership and settleAddresses
 	notices sync.WaitGroup // notifyRemoved and replicateToLeaving, which may wait for a member that does not answer
 }
 
@@ -75,12 +76,13 @@ func New(cfg Config) *Node {
 func (n *Node) Cluster() cluster.ID { return n.cluster }
 
 // Start gives the node its raft and starts its goroutines: one brings the node into the cluster and to its vote, one asks,
-// while there is no leader, whether this node is still a member.
+// while there is no leader, whether this node is still a member, and one brings new addresses into the log.
 func (n *Node) Start(r *raft.Raft) {
 	n.raft = r
 	n.Port.SetDirectory(&n.directory)
 	n.running.Go(n.becomeMember)
 	n.running.Go(n.watchMembership)
+	n.running.Go(n.settleAddresses)
 }
 
 // Stop ends the goroutines and waits for them, except for those that tell removed members of their removal.

@@ -42,6 +42,9 @@ const (
 	RequestState    RequestKind = 13 // value: as for RequestProgress; text: where the node serves clients, or ! and why it applies nothing
 	RequestStops    RequestKind = 14 // the sender is stopped on purpose. Releases before it refuse this request and the next
 	RequestStarted  RequestKind = 15 // the sender has started
+
+	RequestMove    RequestKind = 20 // the sender is a member, and runs at this address now. Earlier releases refuse it and the next
+	RequestAddress RequestKind = 21 // text: the address that the node has in its configuration
 )
 
 // Request is a question to another node.

@@ -11,10 +11,18 @@ import "github.com/hashicorp/raft"
 // the id of the candidate, so the id is left out or replaced.
 
 // RequestVote implements raft.Transport. The request has no id, as in older versions of raft's protocol.
+//
+// A voter of an earlier release tells candidates apart by their addresses alone, and two members may have had the same one
+// within a term. So the address has the id of the candidate behind it.
 func (t *Transport) RequestVote(id raft.ServerID, to raft.ServerAddress, req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
 	anonymous := *req
-	anonymous.ID = nil
+	anonymous.ID, anonymous.Addr = nil, []byte(withID(t.self, raft.ServerAddress(req.Addr)))
 	return t.named.RequestVote(id, to, &anonymous, resp)
+}
+
+// DecodePeer implements raft.Transport. It removes the id that RequestVote adds to an address.
+func (t *Transport) DecodePeer(encoded []byte) raft.ServerAddress {
+	return raft.ServerAddress(splitID(raft.ServerAddress(encoded)).Addr)
 }
 
 // RequestPreVote implements raft.WithPreVote. A pre-vote must carry the id of a voter. When the other server refuses, it is

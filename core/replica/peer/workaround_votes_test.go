@@ -60,3 +60,20 @@ func TestVoteDependsOnTheLogAlone(t *testing.T) {
 		}
 	})
 }
+
+// n1 and n3 have swapped their addresses within a term, and both ask n2 for its vote from the same one. n2 has raft's own
+// record of votes, as a member of an earlier release has. Only the first gets the vote.
+func TestVoterTellsCandidatesWithOneAddressApart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNetwork(t)
+		newServer(t, "n2", members("n1", "n2", "n3")).start(t, n, nil)
+		for _, id := range []string{"n1", "n3"} {
+			header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(id), Addr: []byte("swapped:2888")}
+			req, resp := raft.RequestVoteRequest{RPCHeader: header, Term: 5, LastLogIndex: 1, LastLogTerm: 1}, raft.RequestVoteResponse{}
+			err := n.startMember(t, id, Handlers{}).RequestVote("n2", raft.ServerAddress(simnet.Addr("n2")), &req, &resp)
+			if err != nil || resp.Granted != (id == "n1") {
+				t.Errorf("vote for %s: granted %v, %v", id, resp.Granted, err)
+			}
+		}
+	})
+}
