@@ -1,29 +1,27 @@
 package simnet
 
 import (
-	"bytes"
-	"net"
 	"sync"
+	"time"
 )
 
-// connection is one between two nodes.
+// connection is one between two nodes. It has no goroutine: timers move its data, which takes far less processor time.
 type connection struct {
 	network   *Network
-	near, far *Listener
-	ended     chan struct{}
-	end       func()
+	near, far *Listener // near has dialed
+
+	mu    sync.Mutex // guards ended, and the lines and sockets of the connection; taken before Network.mu
+	ended bool
+	lines [2]line // from near, and from far
 }
 
 // connect registers a connection; nil when this node was killed.
-func (l *Listener) connect(there *Listener, closeBoth func()) *connection {
-	c := &connection{network: l.network, near: l, far: there, ended: make(chan struct{})}
-	c.end = sync.OnceFunc(func() {
-		close(c.ended)
-		closeBoth()
-		c.network.mu.Lock()
-		defer c.network.mu.Unlock()
-		delete(c.network.conns, c)
-	})
+func (l *Listener) connect(there *Listener) *connection {
+	c := &connection{network: l.network, near: l, far: there}
+	for i, way := range []direction{{l.name, there.name}, {there.name, l.name}} {
+		c.lines[i].conn, c.lines[i].way = c, way
+		c.lines[i].reading.L, c.lines[i].writing.L = &c.mu, &c.mu
+	}
 	l.network.mu.Lock()
 	defer l.network.mu.Unlock()
 	select {
@@ -31,42 +29,102 @@ func (l *Listener) connect(there *Listener, closeBoth func()) *connection {
 		return nil
 	default:
 		l.network.conns[c] = struct{}{}
+		l.network.running.Add(1)
 		return c
 	}
 }
 
-// buffered is how many writes a connection takes before the other side has read them, as a socket does. A node that writes
-// with a lock held would otherwise keep the lock until then, and the clock of a synctest bubble stands still while another
-// goroutine waits for a lock.
-const buffered = 8
-
-// carry copies bytes in one direction until either side closes.
-func (c *connection) carry(in, out net.Conn, way direction) {
-	defer c.end()
-	sent := make(chan []byte, buffered)
-	c.network.running.Go(func() { // ends with the connection
-		defer close(sent)
-		buf := make([]byte, 64<<10)
-		for {
-			count, err := in.Read(buf)
-			if err != nil {
-				return
-			}
-			select {
-			case sent <- bytes.Clone(buf[:count]):
-			case <-c.ended:
-				return
-			}
-		}
-	})
-	for part := range sent {
-		if !c.network.pass(c.ended, direction{c.near.name, c.far.name}, way, len(part)) {
-			return
-		}
-		if _, err := out.Write(part); err != nil {
-			return
-		}
+// end breaks the connection. The caller holds mu.
+func (c *connection) end() {
+	if c.ended {
+		return
 	}
+	c.ended = true
+	for i := range c.lines {
+		c.lines[i].reading.stop()
+		c.lines[i].writing.stop()
+	}
+	c.network.mu.Lock()
+	defer c.network.mu.Unlock()
+	delete(c.network.conns, c)
+	c.network.running.Done()
+}
+
+// abort breaks the connection.
+func (c *connection) abort() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.end()
+}
+
+// retry moves the data that a cut has held back, if the cut has ended.
+func (c *connection) retry() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.lines[0].advance()
+	c.lines[1].advance()
+}
+
+// A line takes some writes before the other side has read them, as a socket does. A node that writes with a lock held would
+// otherwise keep the lock until then, and the clock of a synctest bubble stands still while another goroutine waits for a lock.
+const (
+	buffered = 10       // parts
+	maxPart  = 64 << 10 // bytes
+)
+
+// line is one direction of a connection. It carries one part at a time. connection.mu guards it.
+type line struct {
+	conn *connection
+	way  direction
+
+	parts   [][]byte    // written and not read yet
+	moving  bool        // the first part is on its way
+	arrived bool        // the first part can be read
+	timer   *time.Timer // ends the way of the first part
+	closed  bool        // the writer has closed its socket
+	busy    bool        // a write has begun, and the next one must wait
+
+	reading, writing waiter
+}
+
+// advance sends the first part on its way, unless the line is cut. It ends the connection behind the last part of a writer
+// that has closed.
+func (l *line) advance() {
+	c := l.conn
+	switch {
+	case c.ended || l.moving || l.arrived:
+	case len(l.parts) > 0:
+		cut, _, delay := c.network.look(c.lines[0].way, l.way, len(l.parts[0]))
+		if cut {
+			return
+		}
+		if l.moving = true; l.timer == nil {
+			l.timer = time.AfterFunc(delay, l.arrive)
+		} else {
+			l.timer.Reset(delay)
+		}
+	case l.closed:
+		c.end()
+	}
+}
+
+// arrive hands the first part to the reader. It ends the connection if the reader has closed its socket.
+func (l *line) arrive() {
+	l.conn.mu.Lock()
+	defer l.conn.mu.Unlock()
+	l.moving, l.arrived = false, true
+	if l.back().closed {
+		l.conn.end()
+	}
+	l.reading.Broadcast()
+}
+
+// back returns the line in the other direction.
+func (l *line) back() *line {
+	if l == &l.conn.lines[0] {
+		return &l.conn.lines[1]
+	}
+	return &l.conn.lines[0]
 }
 
 // Break closes the connections between two nodes. They may connect again at once.
@@ -77,15 +135,9 @@ func (n *Network) Break(a, b string) {
 }
 
 func (n *Network) endConns(which func(*connection) bool) {
-	n.mu.Lock()
-	var list []*connection
-	for c := range n.conns {
+	for _, c := range n.connections() {
 		if which(c) {
-			list = append(list, c)
+			c.abort()
 		}
-	}
-	n.mu.Unlock()
-	for _, c := range list {
-		c.end()
 	}
 }

@@ -1,5 +1,5 @@
 // Package simnet is a network in memory for tests that run several nodes in one process, inside testing/synctest:
 // connections can be slow, stall in one or both directions, break, and lead to the wrong node. Only tests import it.
 //
-// Each connection has two goroutines, which end when either side closes it; Network.Wait waits for all of them.
+// A connection ends when either side has closed it and its data has arrived; Network.Wait waits for all of them.
 package simnet

@@ -69,27 +69,23 @@ func (l *Listener) DialContext(ctx context.Context, _, to string) (net.Conn, err
 	if there == nil {
 		return nil, fmt.Errorf("dial %s: no node has this name", to)
 	}
-	if !l.network.pass(ctx.Done(), direction{l.name, to}, direction{l.name, to}, 0) {
+	if !l.network.reach(ctx.Done(), direction{l.name, to}) {
 		return nil, ctx.Err()
 	}
-	near, a := net.Pipe()
-	b, far := net.Pipe()
-	c := l.connect(there, func() { a.Close(); b.Close() })
+	c := l.connect(there)
 	if c == nil {
 		return nil, fmt.Errorf("dial %s: %s was killed", to, l.name)
 	}
 	select {
-	case there.incoming <- far:
+	case there.incoming <- socket{c, &c.lines[0], &c.lines[1]}:
 	case <-there.closed:
-		c.end()
+		c.abort()
 		return nil, fmt.Errorf("dial %s: refused", to)
 	case <-ctx.Done():
-		c.end()
+		c.abort()
 		return nil, ctx.Err()
 	}
-	l.network.running.Go(func() { c.carry(a, b, direction{l.name, to}) })
-	l.network.running.Go(func() { c.carry(b, a, direction{to, l.name}) })
-	return near, nil
+	return socket{c, &c.lines[1], &c.lines[0]}, nil
 }
 
 // Kill closes the listener and all its connections, as the end of the node's process does. Code of the dead node that still

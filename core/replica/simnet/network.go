@@ -1,7 +1,9 @@
 package simnet
 
 import (
+	"maps"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 )
@@ -23,7 +25,7 @@ type Network struct {
 	changed   chan struct{} // closed when cuts have changed
 	rand      *rand.Rand
 
-	running sync.WaitGroup // the goroutines of the connections
+	running sync.WaitGroup // the connections
 }
 
 // link is the line to a node, which all connections to it share.
@@ -106,17 +108,25 @@ func (n *Network) Wait() { n.running.Wait() }
 
 func (n *Network) change(f func()) {
 	n.mu.Lock()
-	defer n.mu.Unlock()
 	f()
 	close(n.changed)
 	n.changed = make(chan struct{})
+	n.mu.Unlock()
+	for _, c := range n.connections() {
+		c.retry()
+	}
 }
 
-// pass waits until bytes have gone one way on a connection that was dialed in a direction. It returns false when done is
-// closed first.
-func (n *Network) pass(done <-chan struct{}, dialed, way direction, bytes int) bool {
+func (n *Network) connections() []*connection {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return slices.Collect(maps.Keys(n.conns))
+}
+
+// reach waits until a dial has reached the other node. It returns false when done is closed first.
+func (n *Network) reach(done <-chan struct{}, way direction) bool {
 	for {
-		cut, changed, delay := n.look(dialed, way, bytes)
+		cut, changed, delay := n.look(way, way, 0)
 		if !cut {
 			time.Sleep(delay)
 			return true
@@ -129,6 +139,7 @@ func (n *Network) pass(done <-chan struct{}, dialed, way direction, bytes int) b
 	}
 }
 
+// look returns how long bytes take in one way of a connection that was dialed in a direction, unless that way is cut.
 func (n *Network) look(dialed, way direction, bytes int) (cut bool, changed <-chan struct{}, delay time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
