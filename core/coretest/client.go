@@ -98,6 +98,38 @@ func (c *Client) Run(ctx context.Context, seed uint64) {
 	c.hangUp()
 }
 
+// runBursts waits for numbers, and sends that many requests without a pause, until ctx ends.
+func (c *Client) runBursts(ctx context.Context, seed uint64, bursts <-chan int) {
+	c.rand = rand.New(rand.NewPCG(seed, uint64(c.ID)+2))
+	for {
+		select {
+		case requests := <-bursts:
+			c.burst(ctx, requests)
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// burst writes a register in a new session, and in half of the bursts reads it too.
+func (c *Client) burst(ctx context.Context, requests int) {
+	if !c.connect(ctx) {
+		return
+	}
+	path, reads := fmt.Sprintf("/register-%d", c.rand.IntN(registers)), c.rand.IntN(2) == 0
+	for ; requests > 0 && c.session != nil; requests-- {
+		if c.count++; reads && c.rand.IntN(2) == 0 {
+			c.read(ctx, path)
+		} else {
+			c.write(ctx, path)
+		}
+	}
+	if c.session != nil {
+		c.part(ctx)
+	}
+	c.info = sdk.SessionInfo{}
+}
+
 // ask exchanges with a limit of time, and leaves a session that does not answer all.
 func (c *Client) ask(ctx context.Context, ops ...sdk.Op) []sdk.Message {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)

@@ -22,6 +22,10 @@ type Cluster struct {
 	*simnet.Network
 	t        testing.TB
 	heard    *heard
+	ledger   *ledger
+	traps    traps
+	seed     uint64
+	latency  atomic.Int64 // nanoseconds that a write to a healthy disk takes at most
 	dir      string
 	tune     func(*core.Config)
 	founders []cluster.Member
@@ -38,7 +42,8 @@ type Cluster struct {
 type seat struct {
 	cluster.Member
 	dir      string
-	disk     *Disk // nil before it is started first
+	disk     *Disk    // nil before it is started first
+	process  *process // the last one that was started
 	listener *simnet.Listener
 	slip     atomic.Int64 // nanoseconds by which its clock is wrong
 	node     *core.Node   // nil while it does not run
@@ -60,11 +65,12 @@ func member(name string) cluster.Member {
 // Open starts a cluster of size nodes, n1 and so on, whose configurations tune may change. Whoever opened it closes it.
 func Open(t testing.TB, seed uint64, size int, tune ...func(*core.Config)) *Cluster {
 	t.Helper()
-	c := &Cluster{Network: simnet.New(seed), t: t, heard: &heard{said: make(map[string]int), terms: make(Terms)}, dir: folder(t), tune: func(cfg *core.Config) {
+	c := &Cluster{Network: simnet.New(seed), t: t, heard: &heard{said: make(map[string]int)}, ledger: newLedger(), seed: seed, dir: folder(t)}
+	c.tune = func(cfg *core.Config) {
 		for _, change := range tune {
 			change(cfg)
 		}
-	}}
+	}
 	for i := range size {
 		m := member(fmt.Sprintf("n%d", i+1))
 		c.founders = append(c.founders, m)
@@ -102,13 +108,20 @@ func (c *Cluster) Start(i int) {
 
 func (c *Cluster) start(s *seat) error {
 	s.listener = c.Listen(s.ID)
-	if s.disk == nil {
+	first := s.disk == nil
+	if first {
 		s.disk = NewDisk()
+	} else {
+		s.disk = s.disk.after()
 	}
+	p := c.newProcess(s)
 	cfg := core.Config{
 		ID: s.ID, Dir: s.dir, Members: c.founders, PeerListener: s.listener, Super: []sdk.Identity{Boss},
 		SegmentSize: segment, Disk: s.disk, Now: s.now, LeaveTime: 2 * time.Second,
-		Logger: slog.New(ear{c.heard, s.ID}),
+		Logger: slog.New(ear{c.heard, p}),
+	}
+	if len(c.founders) == 1 && !first {
+		cfg.Members = nil // a single server that has got other members refuses a list with itself alone
 	}
 	if s.join != nil {
 		cfg.Members, cfg.Join, cfg.Observer = []cluster.Member{s.Member}, s.join, true
@@ -116,7 +129,7 @@ func (c *Cluster) start(s *seat) error {
 	c.tune(&cfg)
 	n, err := core.Open(cfg)
 	if err == nil {
-		c.put(s, n)
+		c.put(s, n, p)
 	}
 	return err
 }
@@ -131,6 +144,7 @@ func (c *Cluster) Stop(i int) {
 	c.t.Helper()
 	s := c.seat(i)
 	if n := c.take(s); n != nil {
+		c.cure(i) // a node cannot close while its disk hangs
 		if err := n.Close(); err != nil {
 			c.t.Errorf("close %s: %v", s.ID, err)
 		}
@@ -167,10 +181,10 @@ func (c *Cluster) Running() (list []int) {
 	return list
 }
 
-func (c *Cluster) put(s *seat, n *core.Node) {
+func (c *Cluster) put(s *seat, n *core.Node, p *process) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	s.node = n
+	s.node, s.process = n, p
 }
 
 // take leaves no node in a seat, and gives the one that was there.

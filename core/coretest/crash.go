@@ -20,7 +20,6 @@ func (c *Cluster) Crash(i int) {
 	c.t.Helper()
 	if s, n := c.vanish(i); n != nil {
 		c.bury(s, n)
-		s.disk = s.disk.after()
 	}
 }
 
@@ -35,6 +34,7 @@ func (c *Cluster) Forget(i int) bool {
 	if n != nil {
 		left := s.dir
 		s.dir, s.disk, c.Forgot = s.dir+"-", nil, true
+		c.ledger.forget(s.ID)
 		c.discard(n, left)
 	}
 	return c.Forgot
@@ -50,6 +50,12 @@ func (c *Cluster) PowerCut(r *rand.Rand, nodes ...int) {
 	case <-c.seat(nodes[0]).disk.FailIn(r.IntN(8)):
 	case <-time.After(200 * time.Millisecond):
 	}
+	c.cutPower(r, nodes...)
+}
+
+// cutPower takes the power from nodes now.
+func (c *Cluster) cutPower(r *rand.Rand, nodes ...int) {
+	c.t.Helper()
 	for _, i := range nodes {
 		c.seat(i).disk.Fail()
 	}
@@ -72,7 +78,9 @@ func (c *Cluster) vanish(i int) (*seat, *core.Node) {
 	s := c.seat(i)
 	n := c.take(s)
 	if n != nil {
+		s.disk.Fail()
 		s.listener.Kill()
+		c.Resume(s.ID)
 		time.Sleep(time.Millisecond) // on virtual time
 	}
 	return s, n

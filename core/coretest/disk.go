@@ -2,6 +2,7 @@ package coretest
 
 import (
 	"errors"
+	"io"
 	"maps"
 	"math/rand/v2"
 	"os"
@@ -11,11 +12,14 @@ import (
 
 	"github.com/hashicorp/raft-wal/fs"
 	"github.com/hashicorp/raft-wal/types"
+
+	"github.com/grove-coordination/grove/core/internal/probe"
 )
 
 var (
 	_ types.VFS          = (*Disk)(nil)
 	_ types.WritableFile = (*sheet)(nil)
+	_ probe.DirectFile   = (*sheet)(nil)
 )
 
 var errNoPower = errors.New("there is no power")
@@ -24,7 +28,8 @@ var errNoPower = errors.New("there is no power")
 // what they held before, as far as nobody has synced them, and that is what is found when the power was gone.
 type Disk struct {
 	types.VFS
-	lies bool // nothing is ever synced, whatever it says
+	process *process // that runs on the disk; nil outside a cluster
+	lies    bool     // nothing is ever synced, whatever it says
 
 	mu     sync.Mutex         // guards all below
 	before map[string][]patch // of each file that is not synced, in the order of writing
@@ -42,6 +47,21 @@ type patch struct {
 // NewDisk is one with power.
 func NewDisk() *Disk {
 	return &Disk{VFS: fs.New(), before: make(map[string][]patch), fresh: make(map[string]bool), off: make(chan struct{})}
+}
+
+// Probe returns the observer of the node that runs on the disk, or nil. The log of the node calls it.
+func (d *Disk) Probe() probe.Probe {
+	if d.process == nil {
+		return nil
+	}
+	return d.process
+}
+
+// synced reports whether every written byte would survive a power cut.
+func (d *Disk) synced() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return len(d.before) == 0
 }
 
 // after is this disk as the next process finds it when this one was killed: the kernel still has what was not synced.
@@ -95,7 +115,7 @@ func (d *Disk) Create(dir, name string, size uint64) (types.WritableFile, error)
 		return nil, err
 	}
 	d.fresh[name] = true
-	return &sheet{f, d, name}, nil
+	return &sheet{f, d, name, int64(size)}, nil
 }
 
 // OpenWriter implements types.VFS.
@@ -104,7 +124,11 @@ func (d *Disk) OpenWriter(dir, name string) (types.WritableFile, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &sheet{f, d, name}, nil
+	info, err := os.Stat(filepath.Join(dir, name))
+	if err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return &sheet{f, d, name, info.Size()}, nil
 }
 
 // Delete implements types.VFS. It is synced at once, as the system's is.
@@ -124,10 +148,32 @@ type sheet struct {
 	types.WritableFile
 	disk *Disk
 	name string
+	size int64 // when it was opened
 }
 
 // WriteAt implements types.WritableFile.
 func (s *sheet) WriteAt(p []byte, off int64) (int, error) {
+	probe.Count(probe.BufferedWrite)
+	return s.write(p, off)
+}
+
+// Direct implements probe.DirectFile.
+func (s *sheet) Direct() (int64, io.WriterAt) { return s.size, directSheet{s} }
+
+// directSheet writes to a file past the page cache. A power cut during a write tears it like any other.
+type directSheet struct{ file *sheet }
+
+// WriteAt implements io.WriterAt.
+func (d directSheet) WriteAt(p []byte, off int64) (int, error) {
+	probe.Count(probe.DirectWrite)
+	n, err := d.file.write(p, off)
+	if err != nil {
+		return n, err
+	}
+	return n, d.file.Sync()
+}
+
+func (s *sheet) write(p []byte, off int64) (int, error) {
 	s.disk.mu.Lock()
 	defer s.disk.mu.Unlock()
 	if err := s.disk.power(); err != nil {
@@ -144,6 +190,9 @@ func (s *sheet) WriteAt(p []byte, off int64) (int, error) {
 // Sync implements types.WritableFile. The system is not asked: its disk is in no danger.
 func (s *sheet) Sync() error {
 	d := s.disk
+	if d.process != nil {
+		d.process.waitForDisk(logFile)
+	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.left--; d.left == 0 && d.power() == nil {

@@ -8,9 +8,12 @@
 //	Client    sessions that write, read, pipeline, hold ephemeral nodes, move to other nodes, and end or expire
 //	History   the requests and replies of the clients, and the rules that they must follow; laws.go has the rules for nodes
 //
+// Each node reports its writes and the entries that it applies to a ledger (probe.go), which checks the invariants of the
+// replication at once (ledger.go). process.go delays the writes and pauses nodes. faults_test.go lists the faults of a run.
+//
 // The seed decides the faults and the operations, but not which goroutine runs first. So one seed gives many similar runs,
 // and a failure may need several runs to appear again.
 //
-// Each connection has two goroutines, which end when either side closes it. Each client runs on the goroutine of its caller.
-// Each crashed node has one that closes what is left of the node; Close waits for it.
+// Each client runs on the goroutine of its caller. Each crashed node has a goroutine that closes what is left of the node;
+// Close waits for it.
 package coretest

@@ -2,26 +2,25 @@ package coretest
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"strings"
 	"sync"
+
+	"github.com/grove-coordination/grove/core/internal/probe"
 )
 
 var _ slog.Handler = ear{}
 
 // heard is what the nodes of a cluster have logged.
 type heard struct {
-	mu    sync.Mutex // guards all below
-	said  map[string]int
-	terms Terms // who was elected
-	broke error
+	mu   sync.Mutex // guards all below
+	said map[string]int
 }
 
 // ear hears what one of them logs.
 type ear struct {
 	*heard
-	node string
+	process *process
 }
 
 // Said is how often nodes have logged a message, or one that ends with it.
@@ -37,24 +36,23 @@ func (c *Cluster) Said(what string) (times int) {
 }
 
 // Elections says what was wrong with them: two won in one term, or there were none.
-func (c *Cluster) Elections() error {
-	c.heard.mu.Lock()
-	defer c.heard.mu.Unlock()
-	if len(c.heard.terms) == 0 {
-		return errors.New("nobody was elected, or nobody said so")
-	}
-	return c.heard.broke
-}
+func (c *Cluster) Elections() error { return c.ledger.elections() }
 
 // Handle implements slog.Handler.
 func (e ear) Handle(_ context.Context, r slog.Record) error {
+	if strings.HasPrefix(r.Message, "raft: ") { // raft holds no mutex while it logs
+		e.process.awaitResume(nil)
+	}
+	if strings.HasSuffix(r.Message, "Installed remote snapshot") {
+		probe.Count(probe.SnapshotInstall)
+	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.said[r.Message]++
 	if strings.HasSuffix(r.Message, "election won") { // says raft, before it does anything as a leader
 		r.Attrs(func(a slog.Attr) bool {
 			if a.Key == "term" {
-				e.broke = errors.Join(e.broke, e.terms.Note(a.Value.Uint64(), e.node))
+				e.process.ledger.elected(e.process.id, a.Value.Uint64())
 			}
 			return true
 		})

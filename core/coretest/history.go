@@ -117,20 +117,30 @@ var register = porcupine.Model{
 	},
 }
 
+// errNotChecked is the outcome of a check that timed out. The history may be right or wrong.
+var errNotChecked = errors.New("not checked")
+
 // Linearizable checks that there is an order of all calls, each between its start and its end, in which every read gives
 // what was written last.
 func (h *History) Linearizable(patience time.Duration) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	ops := make([]porcupine.Operation, len(h.calls))
-	for i, c := range h.calls {
-		ops[i] = porcupine.Operation{ClientId: c.Client, Input: c, Call: c.Start, Return: c.End}
+	read := make(map[string]bool)
+	for _, c := range h.calls {
+		read[c.Value] = read[c.Value] || !c.Write
+	}
+	var ops []porcupine.Operation
+	for _, c := range h.calls {
+		// A write without a reply whose value nobody has read fits behind all other calls. Each would double the search.
+		if c.End != never || read[c.Value] {
+			ops = append(ops, porcupine.Operation{ClientId: c.Client, Input: c, Call: c.Start, Return: c.End})
+		}
 	}
 	switch porcupine.CheckOperationsTimeout(register, ops, patience) {
 	case porcupine.Illegal:
 		return fmt.Errorf("the history of %d calls is not linearizable", len(ops))
 	case porcupine.Unknown:
-		return fmt.Errorf("whether a history of %d calls is linearizable was not found in %v", len(ops), patience)
+		return fmt.Errorf("%w: the search for an order of %d calls did not end in %v", errNotChecked, len(ops), patience)
 	}
 	return nil
 }

@@ -17,8 +17,10 @@ func (c *Cluster) Join() (int, error) {
 	c.mu.Lock()
 	m := member(fmt.Sprintf("n%d", len(c.seats)+1))
 	s := &seat{Member: m, dir: filepath.Join(c.dir, m.ID), gone: true}
-	for _, f := range c.founders {
-		s.join = append(s.join, f.Addr)
+	for _, other := range c.seats {
+		if !other.gone {
+			s.join = append(s.join, other.Addr)
+		}
 	}
 	c.seats = append(c.seats, s)
 	number := len(c.seats) - 1
@@ -93,11 +95,7 @@ func (c *Cluster) reconfigure(ctx context.Context, change sdk.Reshape, done func
 func (c *Cluster) ask(ctx context.Context, i int, change sdk.Reshape) error {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	n := c.Node(i)
-	if n == nil {
-		return errors.New("it does not run")
-	}
-	s, err := n.Open(ctx, sdk.Login{Identities: []sdk.Identity{Boss}})
+	s, err := c.connect(ctx, i, sdk.Login{Identities: []sdk.Identity{Boss}})
 	if err != nil {
 		return err
 	}

@@ -11,17 +11,13 @@ import (
 
 // connect takes the session up again, or opens one, on any node.
 func (c *Client) connect(ctx context.Context) bool {
-	n := c.Cluster.Node(c.rand.IntN(c.Cluster.Size()))
-	if n == nil {
-		return false
-	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	login := sdk.Login{Timeout: timeout, LastZxid: c.seen, SessionID: c.info.ID}
 	if c.info.ID != 0 {
 		login.Password = c.info.Password[:]
 	}
-	s, err := n.Open(ctx, login)
+	s, err := c.Cluster.connect(ctx, c.rand.IntN(c.Cluster.Size()), login)
 	switch {
 	case errors.Is(err, sdk.ErrNoSession):
 		c.lost()

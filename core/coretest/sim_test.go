@@ -5,18 +5,20 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"reflect"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/feed"
+	"github.com/grove-coordination/grove/core/internal/probe"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -25,7 +27,12 @@ var (
 	first = flag.Uint64("seed", 1, "the first of them")
 )
 
-const clients, faults, checking = 4, 3, 20 * time.Second
+const (
+	clients     = 3 // that pause between their requests
+	busyClients = 2 // that do not
+	lockers     = 1
+	checking    = time.Minute // the timeout of the check for linearizability
+)
 
 // found is what a run gives.
 type found struct {
@@ -34,9 +41,10 @@ type found struct {
 	digests   []string            // likewise
 	changes   int                 // of the members
 	lost      int                 // bytes in power cuts
-	restored  int                 // snapshots that nodes were given
+	locked    int                 // how often a client has got the lock
 	compared  int                 // how often a node has found its data equal to that of the others
-	forgot    bool                // a node has lost all it had
+	forgot    int                 // nodes that have lost all they had
+	played    string              // the faults
 }
 
 // brief has sessions end soon, and snapshots come often, with so little log behind them that whoever was away gets one.
@@ -47,44 +55,74 @@ func brief(cfg *core.Config) {
 	cfg.Compare = time.Second
 }
 
-// run lets clients work on three nodes while things go wrong and others come and go.
+// votersBySeed are the numbers of voters with which runs begin, in turn.
+var votersBySeed = []int{3, 3, 5, 2, 3, 1, 2}
+
+// run lets clients work on a cluster while things go wrong. It fails the test at once when a node breaks an invariant.
 func run(t *testing.T, seed uint64, bug Bug) (f found) {
 	t.Helper()
 	f.History = new(History)
 	synctest.Test(t, func(t *testing.T) {
-		c := Open(t, seed, 3, brief, func(cfg *core.Config) {
+		voters := votersBySeed[seed%uint64(len(votersBySeed))]
+		c := Open(t, seed, voters, brief, func(cfg *core.Config) {
 			if bug != None { // comparisons make a stale read rarer
 				cfg.Compare = -1
 			}
 		})
 		defer c.Close()
-		ctx := t.Context()
-		must(t, c.Serve(ctx), Prepare(ctx, c, clients))
-		working, stop := context.WithCancel(ctx)
-		var running sync.WaitGroup
-		defer running.Wait() // a failure comes before its end
-		defer stop()
-		running.Go(func() { c.Watch(working, f.History) })
-		if seed%2 == 0 {
-			running.Go(func() { f.changes = c.Staff(working, rand.New(rand.NewPCG(seed, 1))) })
+		s := &script{Cluster: c, t: t, rand: rand.New(rand.NewPCG(seed, 0)), voters: c.Running(), staffed: seed%3 == 0, bursts: make(chan int)}
+		began := time.Now()
+		violated := func(err error) { t.Errorf("after %v: %v", time.Since(began), err) }
+		defer func() {
+			if f.played = fmt.Sprintf("%d voters; faults:\n%s", voters, strings.Join(s.played, "\n")); t.Failed() {
+				t.Log(f.played)
+			}
+		}()
+		s.began, s.lock = began, &lock{violated: violated, holders: make(map[int]holder)}
+		c.ledger.report(violated)
+		c.latency.Store(int64(s.between(100*time.Microsecond, time.Millisecond)))
+		must(t, c.Serve(t.Context()), Prepare(t.Context(), c, clients+busyClients))
+		f.work(s, seed, bug)
+		if err := c.Serve(t.Context()); err != nil {
+			t.Fatalf("the cluster has stopped: %v", err)
 		}
-		for id := range clients {
-			client := &Client{ID: id, Cluster: c, History: f.History, Bug: bug}
-			running.Go(func() { client.Run(working, seed) })
-		}
-		disturb(c, rand.New(rand.NewPCG(seed, 0)))
-		stop()
-		running.Wait()
-		must(t, c.Serve(ctx), c.Quiet(ctx))
+		must(t, c.Quiet(t.Context()))
 		f.compare(t, c)
 		f.Broke(c.Elections())
-		f.lost, f.forgot, f.restored = c.Lost, c.Forgot, c.Said("Installed remote snapshot")
+		f.changes += s.changes
+		f.lost, f.forgot, f.locked = c.Lost, len(c.ledger.lost), int(s.lock.taken.Load())
 		f.compared = c.Said("all voting members have the same data")
 		if c.Said("members have different data: 'grove manual cluster' says what to do") > 0 {
 			f.Broke(errors.New("the digests of the data differ"))
 		}
 	})
 	return f
+}
+
+// work runs the clients until the script has ended.
+func (f *found) work(s *script, seed uint64, bug Bug) {
+	ctx, stop := context.WithCancel(s.t.Context())
+	var running sync.WaitGroup
+	defer running.Wait()
+	defer stop()
+	defer s.Heal() // if the script has failed
+	if s.staffed {
+		running.Go(func() { f.changes = s.Staff(ctx, rand.New(rand.NewPCG(seed, 1))) })
+	}
+	for id := range clients + busyClients {
+		client := &Client{ID: id, Cluster: s.Cluster, History: f.History, Bug: bug}
+		if id < clients {
+			running.Go(func() { client.Run(ctx, seed) })
+		} else {
+			running.Go(func() { client.runBursts(ctx, seed, s.bursts) })
+		}
+	}
+	for id := range lockers {
+		l := &locker{id: id, cluster: s.Cluster, lock: s.lock, rand: rand.New(rand.NewPCG(seed, uint64(100+id)))}
+		running.Go(func() { l.run(ctx) })
+	}
+	s.sleep(20*time.Millisecond, 200*time.Millisecond)
+	s.run()
 }
 
 // compare takes from each node what it has.
@@ -125,83 +163,6 @@ func must(t *testing.T, errs ...error) {
 	}
 }
 
-// disturb does what networks and operators do, one thing after the other; in the end all is well. It happens to those
-// who were there from the beginning.
-func disturb(c *Cluster, r *rand.Rand) {
-	for range faults {
-		i := r.IntN(3)
-		for range 1 + r.IntN(2) {
-			trouble(c, r, i, (i+1+r.IntN(2))%3)
-		}
-		time.Sleep(time.Duration(r.Int64N(int64(2 * time.Second))))
-		c.Heal()
-		time.Sleep(time.Duration(r.Int64N(int64(time.Second))))
-	}
-}
-
-// trouble is one thing that happens to a node, and maybe another.
-func trouble(c *Cluster, r *rand.Rand, i, j int) {
-	a, b := c.Name(i), c.Name(j)
-	switch r.IntN(13) {
-	case 0:
-		c.Cut(a, b)
-	case 1:
-		c.Cut(a, c.Name((i+1)%3))
-		c.Cut(a, c.Name((i+2)%3))
-	case 2:
-		c.CutOneWay(a, b)
-	case 3:
-		c.CutOneWay(c.Name((i+1)%3), a)
-		c.CutOneWay(c.Name((i+2)%3), a)
-	case 4:
-		c.Slow(a, 30*time.Millisecond)
-	case 5:
-		c.Delay(a, b, 100*time.Millisecond)
-	case 6:
-		for range 1 + r.IntN(5) {
-			c.Break(a, b)
-			time.Sleep(time.Duration(r.Int64N(int64(20 * time.Millisecond))))
-		}
-	case 7:
-		c.Stop(i)
-		time.Sleep(time.Duration(r.Int64N(int64(time.Second))))
-		c.Start(i)
-	case 8:
-		c.Crash(i)
-		time.Sleep(time.Duration(r.Int64N(int64(time.Second))))
-		c.Start(i)
-	case 9:
-		c.PowerCut(r, i)
-		time.Sleep(time.Duration(r.Int64N(int64(time.Second))))
-		c.Start(i)
-	case 10:
-		c.PowerCut(r, i, (i+1)%3, (i+2)%3)
-		time.Sleep(time.Duration(r.Int64N(int64(time.Second))))
-		for i := range 3 {
-			c.Start(i)
-		}
-	case 11:
-		forget(c, r, i, j)
-	case 12:
-		c.Jump(i, time.Duration(2*r.IntN(2)-1)*24*time.Hour)
-	}
-}
-
-// forget has one node come back with nothing, beside another that may lack what the first has acknowledged; the third, which
-// has it, is cut off.
-func forget(c *Cluster, r *rand.Rand, i, behind int) {
-	a, b, third := c.Name(i), c.Name(behind), c.Name(3-i-behind)
-	c.Cut(b, a)
-	c.Cut(b, third)
-	time.Sleep(time.Duration(r.Int64N(int64(time.Second))))
-	if c.Forget(i) {
-		c.Heal()
-		c.Cut(third, a)
-		c.Cut(third, b)
-		c.Start(i)
-	}
-}
-
 // drain gives all that a node has committed, by when it has done a sync.
 func drain(ctx context.Context, c *Cluster, i int) (all []sdk.Transaction, err error) {
 	s, err := c.Node(i).Open(ctx, sdk.Login{})
@@ -237,11 +198,18 @@ func drain(ctx context.Context, c *Cluster, i int) (all []sdk.Transaction, err e
 // behind a sync reads what is there.
 func TestSimulation(t *testing.T) {
 	usual := debug.SetGCPercent(300) // runs are short, and their heaps are small
-	var changes, restored, lost, forgot, compared atomic.Int64
+	paths := probe.StartCounting()
+	var sum totals
 	t.Cleanup(func() {
 		debug.SetGCPercent(usual)
-		if *seeds >= 50 && (changes.Load() == 0 || restored.Load() == 0 || lost.Load() == 0 || forgot.Load() == 0 || compared.Load() == 0) {
-			t.Error("members never changed, no node got a snapshot, lost bytes in a power cut or lost its folder, or no data was compared: that is no test")
+		for path := range probe.Paths {
+			sum.add(path.String(), int(paths[path].Load()))
+		}
+		for _, name := range slices.Sorted(maps.Keys(sum.counts)) {
+			t.Logf("%s: %d", name, sum.counts[name])
+			if sum.counts[name] == 0 && *seeds >= enoughSeeds {
+				t.Errorf("never happened in %d seeds: %s", *seeds, name)
+			}
 		}
 	})
 	for seed := *first; seed < *first+*seeds; seed++ {
@@ -249,23 +217,38 @@ func TestSimulation(t *testing.T) {
 			t.Parallel()
 			f := run(t, seed, None)
 			if err := f.check(); err != nil {
-				t.Error(err)
+				t.Errorf("%v\n%s", err, f.played)
 			}
 			calls, acknowledged := f.Counts()
-			t.Logf("seed %d: %d calls, %d acknowledged of pipelines, %d transactions, %d changes of members, %d snapshots given, %d bytes lost, %d times equal",
-				seed, calls, acknowledged, len(f.committed[0]), f.changes, f.restored, f.lost, f.compared)
-			changes.Add(int64(f.changes))
-			restored.Add(int64(f.restored))
-			compared.Add(int64(f.compared))
-			lost.Add(int64(f.lost))
-			if f.forgot {
-				forgot.Add(1)
-			}
 			if calls == 0 || acknowledged == 0 { // a short script of faults may leave few
 				t.Error("that is no test")
 			}
+			sum.add("transactions", len(f.committed[0]))
+			sum.add("changes of members", f.changes)
+			sum.add("comparisons of the data", f.compared)
+			sum.add("bytes lost in power cuts", f.lost)
+			sum.add("lost data folders", f.forgot)
+			sum.add("locks taken", f.locked)
 		})
 	}
+}
+
+// enoughSeeds is the number of seeds from which on every path of the replication must have been taken.
+const enoughSeeds = 100
+
+// totals counts events over all seeds.
+type totals struct {
+	mu     sync.Mutex // guards counts
+	counts map[string]int
+}
+
+func (t *totals) add(event string, times int) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.counts == nil {
+		t.counts = make(map[string]int)
+	}
+	t.counts[event] += times
 }
 
 // The checks see what is wrong.
@@ -274,7 +257,8 @@ func TestBugsAreFound(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			for seed := uint64(1); seed <= 100; seed++ {
-				if f := run(t, seed, bug); f.Linearizable(checking) != nil || f.Broken() != nil {
+				f := run(t, seed, bug)
+				if err := f.Linearizable(checking); err != nil && !errors.Is(err, errNotChecked) || f.Broken() != nil {
 					return
 				}
 			}

@@ -303,7 +303,7 @@ func judged(t *testing.T, seed uint64, mode string, kills int) (o *operator, com
 func TestRulesHold(t *testing.T) {
 	for seed := *first; seed < *first+(*seeds+9)/10; seed++ { // one takes as long as ten of the others
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			o, committed := judged(t, seed, "enforce", 2*faults)
+			o, committed := judged(t, seed, "enforce", 2*rounds)
 			for i, all := range committed {
 				if err := cmp.Or(o.inForce(all), refer(all)); err != nil {
 					t.Errorf("n%d: %v", i+1, err)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/grove-coordination/grove/core/internal/probe"
 	"github.com/grove-coordination/grove/core/replica/peer"
 )
 
@@ -65,6 +66,7 @@ func (f *fsm) applyEarly() {
 		return
 	}
 	if entries := commands(f.early.received.Committed(f.halt.newest())); len(entries) > 0 {
+		probe.Count(probe.EarlyApply)
 		f.applyAhead(entries)
 	}
 }

@@ -159,7 +159,11 @@ func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
 		return nil, fmt.Errorf("capture a snapshot: %w", err)
 	}
 	f.size.reset()
-	return &fsmSnapshot{s, f.onSnapshot}, nil
+	captured := &fsmSnapshot{Snapshot: s, onWritten: f.onSnapshot}
+	if f.probe != nil {
+		captured.onNamed = f.probe.Captured()
+	}
+	return captured, nil
 }
 
 // Restore implements raft.FSM.
@@ -185,6 +189,9 @@ func (f *fsm) restore(snapshot io.ReadCloser) error {
 	}
 	defer content.Close()
 	f.applied = Position{}
+	if f.probe != nil {
+		f.probe.Restored()
+	}
 	if err := f.machine.Restore(content); err != nil {
 		return fmt.Errorf("restore a snapshot: %w", err)
 	}
@@ -197,10 +204,14 @@ func (f *fsm) restore(snapshot io.ReadCloser) error {
 type fsmSnapshot struct {
 	Snapshot
 	onWritten func(time.Duration)
+	onNamed   func(id string) // nil, except in the simulation
 }
 
 // Persist implements raft.FSMSnapshot. Raft closes the sink, and cancels it after an error.
 func (s *fsmSnapshot) Persist(sink raft.SnapshotSink) error {
+	if s.onNamed != nil {
+		s.onNamed(sink.ID())
+	}
 	began := time.Now()
 	w, err := disk.CompressSnapshot(sink)
 	if err != nil {

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/grove-coordination/grove/core/internal/planted"
 )
 
 // A node halts when it cannot apply an entry as the other nodes do: a newer release wrote the entry, or the state of this
@@ -63,7 +65,7 @@ func (h *halt) allowsSnapshot() error {
 	if err := h.err(); err != nil {
 		return fmt.Errorf("this node applies nothing: %w", err)
 	}
-	if h.last < h.covered {
+	if h.last < h.covered && !planted.Is("snapshot-ahead") {
 		return raft.ErrNothingNewToSnapshot
 	}
 	return nil

@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/grove-coordination/grove/core/internal/planted"
 )
 
 // maxStoredNotice is the size of the largest entry for which the leader sends a stored notice. Beside the write of a larger
@@ -19,7 +21,7 @@ func (l *Log) afterAppend(entries []*raft.Log) {
 	if p == nil || entry.Type != raft.LogCommand || len(entry.Data) > maxStoredNotice || p.hasQueued() || l.raft.State() != raft.Leader {
 		return
 	}
-	if origin := p.lastFollower(); origin != "" && areMajority(l.servers(), l.cfg.ID, origin) {
+	if origin := p.lastFollower(); origin != "" && (areMajority(l.servers(), l.cfg.ID, origin) || planted.Is("notice-to-anyone")) {
 		l.transport.AnnounceStored(entry, origin)
 	}
 }
@@ -35,5 +37,5 @@ func areMajority(members []raft.Server, ids ...string) bool {
 			named++
 		}
 	}
-	return 2*named > voters
+	return 2*named > voters || planted.Is("half-is-majority") && 2*named == voters
 }

@@ -11,6 +11,10 @@ const (
 	EarlyReply
 	AppendStream
 	CommitNotice
+	DeferredNotice
+	StoredNotice
+	StoredCommit
+	HeartbeatReply
 	EarlyApply
 	CatchUp
 	SnapshotInstall
@@ -26,6 +30,10 @@ var names = [Paths]string{
 	EarlyReply:      "reply to raft from an early append",
 	AppendStream:    "append stream",
 	CommitNotice:    "commit notice",
+	DeferredNotice:  "deferred notice",
+	StoredNotice:    "stored notice",
+	StoredCommit:    "commit by a stored notice",
+	HeartbeatReply:  "reply to a heartbeat beside raft",
 	EarlyApply:      "early apply at a follower",
 	CatchUp:         "raft's own catch-up",
 	SnapshotInstall: "snapshot install",

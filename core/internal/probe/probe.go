@@ -23,6 +23,12 @@ type Probe interface {
 
 	// Applied reports an entry that the node is about to apply.
 	Applied(*raft.Log)
+
+	// Restored reports that the node replaces its state with a snapshot, which may be older than what it has applied early.
+	Restored()
+
+	// Captured reports that the node has captured its state. The node calls the result with the id that raft gives the snapshot.
+	Captured() (named func(id string))
 }
 
 // Of returns the probe of a simulated disk, and nil for any other disk.

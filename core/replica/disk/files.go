@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/raft-wal/types"
 
+	"github.com/grove-coordination/grove/core/internal/planted"
 	"github.com/grove-coordination/grove/core/internal/probe"
 )
 
@@ -83,7 +84,7 @@ func (f *file) WriteAt(p []byte, off int64) (n int, err error) {
 
 // Sync implements types.WritableFile. raft-wal holds its lock.
 func (f *file) Sync() error {
-	if f.durable {
+	if f.durable || planted.Is("log-without-sync") {
 		return f.failure.err()
 	}
 	defer func(began time.Time) { f.onSync(time.Since(began)) }(time.Now())

@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/raft-wal/segment"
 	"github.com/hashicorp/raft-wal/types"
 
+	"github.com/grove-coordination/grove/core/internal/planted"
 	"github.com/grove-coordination/grove/core/internal/probe"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/raftlog"
@@ -167,6 +168,9 @@ func (s *Store) StoreLogs(entries []*raft.Log) error {
 	err := s.failure.do("append to the log", func() error {
 		s.cfg.BeforeAppend(entries)
 		s.dropped.clear()
+		if planted.Is("notice-before-write") {
+			s.cfg.AfterAppend(entries)
+		}
 		began := time.Now()
 		if err := s.walAppend(entries); err != nil {
 			return err

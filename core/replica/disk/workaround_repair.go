@@ -9,6 +9,8 @@ import (
 
 	"github.com/hashicorp/raft-wal/segment"
 	"github.com/hashicorp/raft-wal/types"
+
+	"github.com/grove-coordination/grove/core/internal/planted"
 )
 
 // Workaround: raft-wal does not clean up the end of its last file after a crash.
@@ -48,7 +50,7 @@ func (c *checker) rewriteEnd(name string, last fileBatch) error {
 	data := c.buf.Bytes()
 	unfinished := bytes.TrimRight(data[last.end:], "\x00")
 	clear(unfinished)
-	if last.end+len(unfinished) == 0 {
+	if last.end+len(unfinished) == 0 || planted.Is("start-without-sync") && len(unfinished) == 0 {
 		return nil
 	}
 	f, err := c.vfs.OpenWriter(c.dir, name)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/grove-coordination/grove/core/internal/probe"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/peer"
 )
@@ -54,6 +55,7 @@ func (n *Node) replicateToLeaving(term uint64, m cluster.Member, index uint64) {
 			n.log.Debug("a removed member takes no more entries", "member", m, "error", err)
 			return
 		}
+		probe.Count(probe.LeavingMember)
 		index, sent = index+uint64(len(entries)), time.Now()
 	}
 }

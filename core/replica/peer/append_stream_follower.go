@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/grove-coordination/grove/core/internal/probe"
 )
 
 // serveAppends is the follower's end of an append stream. An append stream is one of raft's connections, see AllowRaft.
@@ -61,6 +63,7 @@ func (t *Transport) receive(conn net.Conn, header raft.AppendEntriesRequest) err
 			return err
 		}
 		if t.Received.Note(req); !hasMark(req, storedMark) {
+			probe.Count(probe.AppendStream)
 			toRaft.send(req)
 		}
 	}

@@ -1,6 +1,10 @@
 package peer
 
-import "github.com/hashicorp/raft"
+import (
+	"github.com/hashicorp/raft"
+
+	"github.com/grove-coordination/grove/core/internal/probe"
+)
 
 // Every entry of a leader with followers goes through this file: as soon as the entry is committed, the leader tells the
 // other members. deferred_notices.go and stored_notices.go have the exceptions.
@@ -99,6 +103,7 @@ func (f *earlyFollower) announce(index uint64, clientWaits bool) {
 func (f *earlyFollower) sendNotice() {
 	f.series.owed = false
 	if f.out != nil && f.commit > 0 {
+		probe.Count(probe.CommitNotice)
 		f.out.send(MarkNotice(commitMessage(f.header, f.commit)))
 	}
 }

@@ -1,6 +1,10 @@
 package peer
 
-import "time"
+import (
+	"time"
+
+	"github.com/grove-coordination/grove/core/internal/probe"
+)
 
 // When a client writes without a pause, the next entry follows each commit at once, and names that commit. A notice in
 // between would double the messages that wake a follower. So in such a series the leader defers the notice to a follower
@@ -43,6 +47,7 @@ func (f *earlyFollower) deferNotice() bool {
 	if s.committed = time.Now(); s.length < longSeries || s.owed { // owed: the last entry was not sent early
 		return false
 	}
+	probe.Count(probe.DeferredNotice)
 	f.owe()
 	return true
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/grove-coordination/grove/core/internal/planted"
+	"github.com/grove-coordination/grove/core/internal/probe"
 	"github.com/grove-coordination/grove/core/replica/batch"
 )
 
@@ -171,6 +172,7 @@ func (f *earlyFollower) offer(entries []*raft.Log) {
 		req.PrevLogEntry, req.PrevLogTerm, req.Entries, req.LeaderCommitIndex = before.index, before.term, entries, f.commit
 		f.unacked = append(f.unacked, entries...)
 		f.series.sentEntry()
+		probe.Count(probe.EarlyAppend)
 		f.out.send(&req)
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/grove-coordination/grove/core/internal/probe"
 )
 
 var (
@@ -38,6 +40,7 @@ func (t *Transport) AppendEntries(
 
 func (t *Transport) noteReply(id raft.ServerID, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) {
 	if f := t.appends.Load().followerIn(req.Term, id); f != nil && len(req.Entries) > 0 && resp.Success {
+		probe.Count(probe.CatchUp)
 		f.replied(ack{end: endOf(req.Entries), success: true})
 	}
 }
@@ -178,6 +181,7 @@ func (f *earlyFollower) waitFor(r *earlyReply) bool {
 	if f.out == nil || r.last() > f.sent().index {
 		return false
 	}
+	probe.Count(probe.EarlyReply)
 	f.waiting = append(f.waiting, r)
 	f.answerRaft(0)
 	return true

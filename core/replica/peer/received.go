@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/grove-coordination/grove/core/internal/planted"
 )
 
 // Received are the entries that the leader of the newest term has sent to this node, and how many of them that leader has
@@ -96,6 +98,9 @@ func (r *Received) Note(req *raft.AppendEntriesRequest) {
 	if hasMark(req, storedMark) {
 		r.stored = req.PrevLogEntry
 		r.learn(min(r.written, r.stored))
+		if planted.Is("notice-without-own-write") {
+			r.learn(r.stored)
+		}
 	}
 	r.publish()
 }
@@ -103,7 +108,9 @@ func (r *Received) Note(req *raft.AppendEntriesRequest) {
 // enter forgets the messages of earlier terms. It is false if a later term is known. The caller holds mu.
 func (r *Received) enter(term uint64) bool {
 	if term > r.term {
-		r.drop()
+		if !planted.Is("keep-old-term") {
+			r.drop()
+		}
 		r.term, r.commit, r.newest, r.stored, r.written = term, 0, 0, 0, 0
 	}
 	return term == r.term

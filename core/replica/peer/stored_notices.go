@@ -1,6 +1,10 @@
 package peer
 
-import "github.com/hashicorp/raft"
+import (
+	"github.com/hashicorp/raft"
+
+	"github.com/grove-coordination/grove/core/internal/probe"
+)
 
 // With two or three voters, the leader and one follower are a majority. So when the leader has written an entry for which a
 // client of a follower waits, it sends that follower a stored notice. As soon as the follower has written the entry too, it
@@ -28,6 +32,7 @@ func (t *Transport) AnnounceStored(entry *raft.Log, to string) {
 	t.Received.expect(entry.Term, entry.Index)
 	req := f.header
 	req.PrevLogEntry, req.PrevLogTerm, req.LeaderCommitIndex = entry.Index, entry.Term, f.commit
+	probe.Count(probe.StoredNotice)
 	f.stored = entry.Index
 	f.out.send(mark(&req, storedMark))
 }
@@ -53,6 +58,7 @@ func (r *Received) noteWritten(term, index uint64) {
 		return
 	}
 	if r.written = max(r.written, index); min(r.written, r.stored) > r.commit {
+		probe.Count(probe.StoredCommit)
 		r.learn(min(r.written, r.stored))
 		r.publish()
 	}

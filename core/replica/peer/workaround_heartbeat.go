@@ -4,6 +4,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/grove-coordination/grove/core/internal/planted"
+	"github.com/grove-coordination/grove/core/internal/probe"
 )
 
 // Workaround: raft handles a heartbeat on the goroutine of its connection, beside its main goroutine, and may store the
@@ -38,6 +39,7 @@ func (t *Transport) answerHeartbeat(heartbeat raft.RPC) {
 		}
 		return
 	}
+	probe.Count(probe.HeartbeatReply)
 	t.copyToRaft(req)
 	heartbeat.Respond(&raft.AppendEntriesResponse{RPCHeader: t.appendHeader(req.Term).RPCHeader, Term: req.Term, Success: true}, nil)
 }

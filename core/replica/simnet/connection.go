@@ -66,7 +66,8 @@ func (c *connection) retry() {
 }
 
 // A line takes some writes before the other side has read them, as a socket does. A node that writes with a lock held would
-// otherwise keep the lock until then, and the clock of a synctest bubble stands still while another goroutine waits for a lock.
+// otherwise keep the lock until then, and the clock of a synctest bubble stands still while another goroutine waits
+// for a lock.
 const (
 	buffered = 10       // parts
 	maxPart  = 64 << 10 // bytes

@@ -1,0 +1,69 @@
+//go:build planted
+
+package coretest
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// plantedSeeds is how many seeds the simulation gets for each bug. It stops at the first find, which mostly comes within twenty.
+const plantedSeeds = 1000
+
+// plantedBugs names the bugs that planted.Is switches on, each with the failure by which the simulation must report it.
+var plantedBugs = []struct{ name, failure string }{
+	{"heartbeat-beside-main", "a term decreases"},
+	{"commit-to-own-end", "applied without a majority|two entries for one index"},
+	{"early-member-list", "the cluster has stopped"},
+	{"half-is-majority", "applied without a majority"},
+	{"notice-to-anyone", "applied without a majority"},
+	{"notice-before-write", "applied without a majority"},
+	{"notice-without-own-write", "applied without a majority"},
+	{"keep-old-term", "applied without a majority|two entries for one index"},
+	{"snapshot-ahead", "a snapshot has the wrong index"},
+	{"log-without-sync", "applied without a majority"},
+	{"start-without-sync", "applied without a majority"},
+}
+
+// The simulation finds each planted bug. A bug is on for a whole process, so the test starts its own program again.
+func TestPlantedBugsAreFound(t *testing.T) {
+	for _, bug := range plantedBugs {
+		t.Run(bug.name, func(t *testing.T) {
+			t.Parallel()
+			line, seeds := simulateUntil(t, bug.name, regexp.MustCompile(bug.failure))
+			if line == "" {
+				t.Fatalf("%d seeds ran, and none failed with %q", seeds, bug.failure)
+			}
+			t.Logf("found after %d seeds: %s", seeds, strings.TrimSpace(line))
+		})
+	}
+}
+
+// simulateUntil runs the simulation with a bug until it prints a failure. It returns that line, or "", and how many seeds began.
+func simulateUntil(t *testing.T, bug string, failure *regexp.Regexp) (line string, seeds int) {
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	cmd := exec.CommandContext(ctx, os.Args[0], "-test.run=^TestSimulation$", "-test.v", "-test.parallel=1", "-test.timeout=10m",
+		fmt.Sprint("-seed=", *first), fmt.Sprint("-seeds=", plantedSeeds))
+	cmd.Env = append(os.Environ(), "GROVE_PLANTED="+bug, folderVariable+"="+folder(t))
+	cmd.Stderr = t.Output()
+	out, err := cmd.StdoutPipe()
+	must(t, err)
+	must(t, cmd.Start())
+	for lines := bufio.NewScanner(out); line == "" && lines.Scan(); {
+		if strings.HasPrefix(lines.Text(), "=== CONT") {
+			seeds++
+		} else if failure.MatchString(lines.Text()) {
+			line = lines.Text()
+		}
+	}
+	stop()
+	_ = cmd.Wait() // it has failed or was killed
+	return line, seeds
+}
