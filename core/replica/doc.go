@@ -10,6 +10,7 @@
 //	replica/batch       the records in one raft entry
 //	replica/cluster     members, and the id of a cluster
 //	replica/raftlog     the log messages of hashicorp/raft
+//	replica/model       no Go code: a model of the commit rules for spin
 //
 // # How a record is written
 //

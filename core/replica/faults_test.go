@@ -138,7 +138,9 @@ func TestTwoVotersElectAfterAPowerCutInARemoval(t *testing.T) {
 		if _, err := leader.log.Remove(soon(t), others[0].cfg.ID, 0); err == nil {
 			t.Fatal("the leader has removed a member without its disk")
 		}
-		pass(10 * time.Millisecond)
+		if pass(10 * time.Millisecond); len(others[0].log.servers()) != 2 {
+			t.Error("the follower has a member list that the leader has not written")
+		}
 		c.kill(leader)
 		leader.disk().PowerCut(0)
 		c.start(leader)
