@@ -147,7 +147,7 @@ snapshot:
 
 feed:
   # How much the change log keeps, and for how long, for its readers (NATS, frontends). A reader that was away for longer
-  # gets an error that tells it what is missing. The same on every node.
+  # gets an error that tells it what is missing. The same on every node. At most a sixteenth of the memory limit is used.
   max_bytes: 64MiB
   max_age: 1h
 

@@ -143,6 +143,7 @@ const (
 
 // observe connects to the ensemble again and again until retrying ends. A connection lasts until reading ends.
 func (n *Node) observe(retrying, reading context.Context, a attachment) {
+	defer n.memory.window.Clear() // the log does not report the loss of a leader's own records
 	for wait := firstRetry; retrying.Err() == nil; wait = min(2*wait, lastRetry) {
 		c := &copier{node: n, term: a.term}
 		err := c.resume(reading)

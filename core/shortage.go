@@ -47,7 +47,7 @@ func (n *Node) stopsFollowing() error {
 // shortageWarnings returns the warnings about the disk and the memory.
 func (n *Node) shortageWarnings(log replica.Status) []string {
 	warnings := n.spaceWarning(log)
-	if n.memory.stopsOlder() && !log.LowSpace { // the report of a full disk stands for the memory
+	if n.memory.stopsOlder() && !log.LowSpace { // this node reports a full disk only to stop older members
 		warnings = nil
 	}
 	if warning := n.memory.gate.State().Warning(); warning != "" {

@@ -262,6 +262,7 @@ func (n *Node) replace(s *state, why error) {
 	clear(n.clients)
 	n.updateRules()
 	n.memory.applied(nil, n.tree)
+	n.memory.window.Clear()
 	n.noteSteady()
 	n.eager = true
 	n.wakeFeedReaders()

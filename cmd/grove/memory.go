@@ -10,6 +10,7 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/memlimit"
 	"github.com/grove-coordination/grove/core"
+	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/plugins"
 )
 
@@ -53,8 +54,12 @@ func fitNode(conf *core.Config, memory *memlimit.Watcher) {
 		conf.Logger.Info("the data has a limit", "capacity", memory.Budget(0).Capacity, "limit", limit, "source", source)
 	}
 	if fitted := memory.FitFeed(conf.Feed.Bytes); fitted < conf.Feed.Bytes {
+		say := conf.Logger.Info
+		if conf.Feed.Bytes != feed.Default().Bytes { // the user has chosen it
+			say = conf.Logger.Warn
+		}
+		say("the change log is shorter than feed.max_bytes, to fit into the memory limit", "bytes", fitted)
 		conf.Feed.Bytes = fitted
-		conf.Logger.Info("the change log is shorter than feed.max_bytes, to fit into the memory limit", "bytes", fitted)
 	}
 }
 

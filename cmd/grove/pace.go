@@ -21,21 +21,27 @@ func paceCollector(ctx context.Context, spare *spareMemory, memory *memlimit.Wat
 	paces := os.Getenv("GOGC") == ""
 	tick := time.NewTicker(paceTime)
 	defer tick.Stop()
-	if !paces {
-		tick.Stop()
-	}
+	loading := time.NewTicker(paceTime / 10) // a snapshot fills the heap within moments
+	defer loading.Stop()
 	second := time.After(time.Second)
 	sample := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/heap:bytes"}}
 	for percent := uint64(100); ; {
 		select {
 		case <-ctx.Done():
 			return
+		case <-loading.C:
+			if memory.CheckHeap(); spare.node.Load() != nil {
+				loading.Stop()
+			}
 		case <-second:
 			if memory.Measure(); paces {
 				spare.look()
 			}
 			second = time.After(time.Second)
 		case <-tick.C:
+			if memory.CheckHeap(); !paces {
+				continue
+			}
 			metrics.Read(sample)
 			next := headroom(sample[0].Value.Uint64(), sample[1].Value.Uint64())
 			if 10*max(next, percent) > 11*min(next, percent) { // more than a tenth apart

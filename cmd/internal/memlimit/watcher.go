@@ -31,6 +31,7 @@ type Watcher struct {
 	goLimit int64  // that was set last
 	cycles  uint64 // of the collector, at the last measurement
 	quiet   int    // measurements since the last collection
+	shrunk  bool   // the data has shrunk since the Watcher last started a collection
 	warned  bool   // that the heap is nearly full
 
 	mu     sync.Mutex // guards all below
@@ -93,17 +94,21 @@ func (w *Watcher) Measure() {
 		s.least, s.nats = smallest(s.least, b.limit), smallest(s.nats, b.natsShare())
 	}
 	live, cycles := w.cfg.Runtime.Heap()
-	s.spare = s.heap/5*4 - live
+	s.spare = nearlyFull(s.heap) - live
 	w.mu.Lock()
 	s.data = w.data
+	w.shrunk = w.shrunk || len(w.recent) > 0 && s.data < w.recent[len(w.recent)-1].data
 	w.recent = append(w.recent[max(len(w.recent)+1-samples, 0):], s)
 	w.mu.Unlock()
 
 	// Below what the data needs, a limit would keep the collector busy and free nothing.
 	w.limitCollector(smallest(max(goLimit, s.data/4*5+2*idleBytes), w.cfg.Runtime.GivenLimit()))
 	w.refresh(s, cycles)
-	w.warn(s, live)
+	w.CheckHeap()
 }
+
+// nearlyFull returns the live bytes from which a heap counts as nearly full.
+func nearlyFull(heap int64) int64 { return heap / 5 * 4 }
 
 // limitCollector sets Go's limit, unless it is nearly that already: setting it stops all goroutines for a moment.
 func (w *Watcher) limitCollector(limit int64) {
@@ -113,25 +118,31 @@ func (w *Watcher) limitCollector(limit int64) {
 	}
 }
 
-// refresh starts a collection when the live heap lowers the capacity, or soon will, and was not measured lately. Only a
-// collection measures it, and an idle server has none for minutes.
+// refresh starts a collection when the live heap was not measured lately, and either is nearly full, or lowers the capacity
+// after deletes. Only a collection measures it, and an idle server has none for minutes.
 func (w *Watcher) refresh(s sample, cycles uint64) {
 	if w.quiet++; cycles != w.cycles {
 		w.cycles, w.quiet = cycles, 0
 	}
-	if w.quiet >= 2 && s.spare < s.heap/8 {
+	if w.quiet >= 2 && (s.spare < s.heap/8 || w.shrunk && s.data+s.spare < s.capacity(s.heap)) {
+		w.shrunk = false
 		w.cfg.Runtime.Collect()
 	}
 }
 
-// warn logs that the heap is nearly full, whatever fills it. It does not wait for more measurements: this may be the last
-// line before the kernel ends a server that loads too much data.
-func (w *Watcher) warn(s sample, live int64) {
-	switch {
-	case s.spare < 0 && !w.warned:
+// CheckHeap logs that the heap is nearly full, whatever fills it. It is cheap, and the goroutine that calls Measure calls it
+// often: this may be the last line before the kernel ends a server that loads too much data.
+func (w *Watcher) CheckHeap() {
+	if w == nil {
+		return
+	}
+	s := w.last()
+	live, _ := w.cfg.Runtime.Heap()
+	switch spare := nearlyFull(s.heap) - live; {
+	case spare < 0 && !w.warned:
 		w.warned = true
 		w.cfg.Logger.Warn("the server uses nearly all of its memory", "used", live, "others", s.others, "limit", s.limit, "source", s.source)
-	case s.spare > s.heap/4:
+	case spare > s.heap/4:
 		w.warned = false
 	}
 }
@@ -170,7 +181,7 @@ func (w *Watcher) NATSLimit() int64 {
 
 // FitFeed returns the size of the change log: the configured one, or less in a small server. The change log keeps data that
 // was overwritten or deleted, and a snapshot keeps an older change log.
-func (w *Watcher) FitFeed(configured int64) int64 { return smallest(configured, w.last().least/8) }
+func (w *Watcher) FitFeed(configured int64) int64 { return smallest(configured, w.last().least/16) }
 
 // SnapshotBytes returns the bytes of log after which a small server writes a snapshot, because a restart reads that log into
 // memory. It returns 0 if the default of 64 MiB fits.

@@ -88,7 +88,7 @@ func TestShares(t *testing.T) {
 		limit                    int64
 		nats                     bool
 		capacity, feed, snapshot int64
-	}{{256, true, 64, 32, 32}, {256, false, 90, 32, 32}, {2048, true, 602, 64, 0}, {2048, false, 806, 64, 0}, {8192, true, 3059, 64, 0}} {
+	}{{256, true, 64, 16, 32}, {256, false, 90, 16, 32}, {2048, true, 602, 64, 0}, {2048, false, 806, 64, 0}, {8192, true, 3059, 64, 0}} {
 		r := new(fakeRuntime)
 		w := New(Config{NATS: test.nats, Root: container(test.limit), Runtime: r, Logger: discard})
 		capacity := (w.Budget(0).Capacity + mib/2) / mib
@@ -157,5 +157,24 @@ func TestFullHeapLowersTheCapacity(t *testing.T) {
 	r.live = 120 * mib
 	if got := measure(w, 3); got != 200 {
 		t.Errorf("capacity %d after the watches are gone", got)
+	}
+}
+
+// After deletes, the last collection still counts the old data as live. That must not lower the capacity.
+func TestDeletedDataDoesNotLowerTheCapacity(t *testing.T) {
+	r := &fakeRuntime{live: 290 * mib}
+	w := New(Config{Root: container(532), Runtime: r, Logger: discard})
+	r.Collect()
+	w.Budget(200 * mib)
+	w.Measure()
+	r.live = 20 * mib
+	w.Budget(0)
+	for range 2 * samples {
+		if w.Measure(); w.Budget(0).Capacity != 200*mib {
+			t.Fatalf("%+v", w.Budget(0))
+		}
+	}
+	if r.cycles != 2 {
+		t.Errorf("the watcher has started %d collections, want one", r.cycles-1)
 	}
 }

@@ -12,7 +12,7 @@ import (
 const (
 	smallRecord = 256                    // bytes below which a record is not counted: sessions bound the number of records
 	recordHead  = 128                    // bytes by which a record is recognized: they hold its session and its number
-	recordLife  = 5 * time.Second        // after which a record that has not come back no longer counts
+	recordLife  = 30 * time.Second       // after which a record that has not come back no longer counts
 	placeLife   = 200 * time.Millisecond // for which a place is kept for a caller that has waited
 )
 
@@ -90,7 +90,7 @@ func (w *Window) Leave(records ...[]byte) {
 	w.admit()
 }
 
-// Expire frees old places. The record may be lost or be part of a loaded snapshot, or its caller is gone.
+// Expire frees old places. Their callers are gone, or their records were lost without notice.
 func (w *Window) Expire(now time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -102,7 +102,7 @@ func (w *Window) Expire(now time.Time) {
 	w.admit()
 }
 
-// Clear frees all places, because the log has lost the records.
+// Clear frees all places, because the records will not come back: they are lost, or part of a loaded snapshot.
 func (w *Window) Clear() { w.Expire(time.Now().Add(recordLife)) }
 
 // Dismiss wakes all callers that wait, and keeps no places for them: most of their writes will be refused.
