@@ -1,13 +1,13 @@
 package core
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/lease"
 	"github.com/grove-coordination/grove/core/session"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -120,18 +120,5 @@ func (n *Node) servedHere() []*session.Served {
 
 // Report implements replica.Machine: on the leader, a node tells which of its sessions were heard of.
 func (n machine) Report(_ string, data []byte) {
-	n.tracker.Heard(decodeHeard(data), time.Now())
-}
-
-// appendHeard and decodeHeard are the form of a report: session ids, 8 bytes each, big-endian.
-func appendHeard(dst []byte, session int64) []byte {
-	return binary.BigEndian.AppendUint64(dst, uint64(session))
-}
-
-func decodeHeard(data []byte) []int64 {
-	sessions := make([]int64, 0, len(data)/8)
-	for ; len(data) >= 8; data = data[8:] {
-		sessions = append(sessions, int64(binary.BigEndian.Uint64(data)))
-	}
-	return sessions
+	n.tracker.Heard(lease.DecodeReport(data), time.Now())
 }

@@ -46,7 +46,7 @@ func (n *Node) dropped(t *txn.Txn) bool {
 	switch t.Kind {
 	case txn.Open, txn.Resume:
 		if t.Origin == n.cfg.ID {
-			n.answer(t.Request, func([]sdk.Identity) opened {
+			n.answer(t.Request, func(waiter) opened {
 				return opened{err: fmt.Errorf("%w: %w", sdk.ErrNotServing, n.following())}
 			})
 		}

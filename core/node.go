@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core/admit"
+	"github.com/grove-coordination/grove/core/internal/lease"
 	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/disk"
@@ -33,7 +34,8 @@ type log interface {
 	Promote(ctx context.Context, id string, after uint64) (now uint64, err error)
 	Remove(ctx context.Context, id string, after uint64) (now uint64, err error)
 	HandOver(ctx context.Context) error
-	Report(data []byte) bool
+	lease.Log
+	Trouble() replica.Trouble
 	Levels(ctx context.Context) map[string]uint64
 	Survey(ctx context.Context, within time.Duration) []membership.State
 	Ask(ctx context.Context, id, question string, within time.Duration) (answer string, err error)
@@ -75,6 +77,7 @@ type Node struct {
 	listing       sync.Mutex // held while a long list of children is prepared; taken before the state
 
 	tracker         *session.Tracker
+	leases          *lease.Keeper             // set with log
 	leadsTerm       atomic.Uint64             // the term in which this node leads, 0 while it does not
 	leaderTerm      atomic.Uint64             // the term of the leader that this node has, which may be itself; 0: none
 	hadLeader       atomic.Bool               // since it was opened
@@ -106,8 +109,8 @@ type Node struct {
 	nudged    chan struct{}      // of capacity one: keepTime has something to announce
 	founded   chan struct{}      // of capacity one: this node leads a new cluster
 	ctx       context.Context    // ends with stop
-	stop      context.CancelFunc // ends keepTime, raiseNewCluster, giveVotes and the digests
-	keeping   sync.WaitGroup     // keepTime, raiseNewCluster and giveVotes
+	stop      context.CancelFunc // ends keepTime, the leases, raiseNewCluster, giveVotes and the digests
+	keeping   sync.WaitGroup     // keepTime, the leases, raiseNewCluster and giveVotes
 	digesting sync.WaitGroup     // the computation of a digest; none begins once the log is closed
 	judging   sync.WaitGroup     // what sessions have judged beside their connections; none begins once all are ended
 }
@@ -154,7 +157,8 @@ func Open(cfg Config) (*Node, error) {
 
 // start gives the node its log and begins to keep time.
 func (n *Node) start(l log) {
-	n.log = l
+	n.log, n.leases = l, lease.NewKeeper(l, n.cfg.Tick)
+	n.keeping.Go(func() { n.leases.Run(n.ctx) })
 	n.keeping.Go(func() { n.keepTime(n.ctx) })
 	n.keeping.Go(n.raiseNewCluster)
 	n.keeping.Go(n.migrate)

@@ -22,6 +22,7 @@ type opened struct {
 type waiter struct {
 	outcome chan opened // of capacity one
 	who     []sdk.Identity
+	since   time.Time // before the request entered the log
 }
 
 // Open implements sdk.Host. During an election it waits for the next leader.
@@ -141,7 +142,7 @@ func (n *Node) propose(ctx context.Context, record []byte) error {
 
 // await numbers a request and prepares for its outcome, of which there is at most one.
 func (n *Node) await(t *txn.Txn, who []sdk.Identity) <-chan opened {
-	w := waiter{outcome: make(chan opened, 1), who: who}
+	w := waiter{outcome: make(chan opened, 1), who: who, since: time.Now()}
 	n.waitMu.Lock()
 	defer n.waitMu.Unlock()
 	n.request++
@@ -170,12 +171,12 @@ func (n *Node) dropRequest(request uint64, outcome <-chan opened) {
 }
 
 // answer gives a request its outcome, which is made only when someone still waits for it.
-func (n *Node) answer(request uint64, outcome func(who []sdk.Identity) opened) {
+func (n *Node) answer(request uint64, outcome func(waiter) opened) {
 	n.waitMu.Lock()
 	defer n.waitMu.Unlock()
 	if w, ok := n.waiting[request]; ok {
 		delete(n.waiting, request)
-		w.outcome <- outcome(w.who)
+		w.outcome <- outcome(w)
 	}
 }
 
@@ -208,19 +209,22 @@ func (n *Node) applyOpen(t *txn.Txn) {
 		n.supersede(id)
 	}
 	if t.Origin == n.cfg.ID {
-		n.answer(t.Request, func(who []sdk.Identity) opened {
+		n.answer(t.Request, func(w waiter) opened {
 			if registered == nil {
 				return opened{err: sdk.ErrNoSession}
 			}
-			return opened{session: n.serveSession(id, registered, who)}
+			s := n.serveSession(id, registered, w.who)
+			s.SetLease(n.leases.Add(s, id, registered.After(), w.since))
+			return opened{session: s}
 		})
 	}
 }
 
-// track has the leader watch over a session from now on.
+// track has the leader watch over a session from now on. The session gets one tick more than its time-out, in which
+// its server closes the connection; see core/internal/lease.
 func (n *Node) track(id int64, registered *session.Registration) {
 	if n.leadsTerm.Load() != 0 && !n.migration.phase.follows() {
-		n.tracker.Track(session.Due{Session: id, Epoch: registered.Epoch}, registered.After(), time.Now())
+		n.tracker.Track(session.Due{Session: id, Epoch: registered.Epoch}, registered.After()+n.cfg.Tick, time.Now())
 	}
 }
 

@@ -54,20 +54,27 @@ func (n *Node) spaceWarning(log replica.Status) []string {
 	return nil
 }
 
+// Trouble returns the state in which this node runs and cannot serve clients; "" if there is none.
+func (n *Node) Trouble() replica.Trouble { return n.log.Trouble() }
+
 // Status implements sdk.Host.
 func (n *Node) Status(context.Context) (sdk.Status, error) {
 	log := n.log.Status()
 	status := sdk.Status{NodeID: n.cfg.ID, Role: sdk.Role(log.Role), Leader: log.Leader, Term: log.Term, Learners: log.Followers}
 	status.LoginRequired = n.cfg.LoginRequired
-	switch err := n.notServing(); {
+	switch err, trouble := n.notServing(), n.log.Trouble(); {
 	case log.DiskError != nil:
 		status.Why = log.DiskError.Error()
 	case log.Halted != nil:
 		status.Why = log.Halted.Error()
+	case trouble != "" && trouble != replica.NoQuorum:
+		status.Why = trouble.Error()
 	case log.NoLeader != nil:
 		status.Why = log.NoLeader.Error()
 	case n.isRemoved():
 		status.Why = membership.ErrRemoved.Error()
+	case err != nil && trouble != "":
+		status.Why = err.Error() + " (no quorum)"
 	case err != nil:
 		status.Why = err.Error()
 	default:

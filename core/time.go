@@ -4,15 +4,14 @@ import (
 	"context"
 	"time"
 
-	"github.com/grove-coordination/grove/core/session"
 	"github.com/grove-coordination/grove/core/txn"
 )
 
 // soonSweep is how often ephemeral nodes with a time to live are looked through.
 const soonSweep = time.Second
 
-// keepTime reports, once a tick, which sessions were heard of here, and on the leader has those ended that were not
-// heard of anywhere for their time-out. When it comes late, because the process or the machine stood still, nobody
+// keepTime has the leader end, once a tick, the sessions that were not heard of anywhere for their
+// time-out. When it comes late, because the process or the machine stood still, nobody
 // could be heard meanwhile, and every deadline is put off by that. Close ends it.
 func (n *Node) keepTime(ctx context.Context) {
 	ticker := time.NewTicker(n.cfg.Tick)
@@ -47,7 +46,6 @@ func (n *Node) keepTime(ctx context.Context) {
 				n.tracker.Shift(late)
 			}
 			last = now
-			n.reportHeard()
 			n.expire()
 			n.confirmPasswords()
 			n.logExpiries()
@@ -57,24 +55,6 @@ func (n *Node) keepTime(ctx context.Context) {
 			n.forgetParted(now)
 			n.endOldHold()
 		}
-	}
-}
-
-// reportHeard tells the leader who was heard of; when it cannot, the next report tells it.
-func (n *Node) reportHeard() {
-	var heard []*session.Served
-	var report []byte
-	for _, s := range n.servedHere() {
-		if s.Heard() {
-			heard = append(heard, s)
-			report = appendHeard(report, s.Info().ID)
-		}
-	}
-	if len(heard) == 0 || n.log.Report(report) {
-		return
-	}
-	for _, s := range heard {
-		s.HearAgain()
 	}
 }
 

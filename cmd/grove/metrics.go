@@ -9,6 +9,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/cmd/internal/timing"
 	"github.com/grove-coordination/grove/core"
+	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -81,6 +82,8 @@ var nodeNumbers = []metric{
 	gauge("grove_learners", "On the leader, the members that follow it; 0 on the others.", func(s sdk.Status, _ core.Counts) float64 { return float64(len(s.Learners)) }),
 }
 
+var troubleMetric = prometheus.NewDesc("grove_trouble", "1 while this state keeps the server from serving clients.", []string{"state"}, nil)
+
 func truth(b bool) float64 {
 	if b {
 		return 1
@@ -93,6 +96,7 @@ func (m nodeMetrics) Describe(out chan<- *prometheus.Desc) {
 	for _, n := range nodeNumbers {
 		out <- n.desc
 	}
+	out <- troubleMetric
 	describeRules(out)
 }
 
@@ -102,6 +106,10 @@ func (m nodeMetrics) Collect(out chan<- prometheus.Metric) {
 	counts := m.node.Counts()
 	for _, n := range nodeNumbers {
 		out <- prometheus.MustNewConstMetric(n.desc, n.kind, n.value(status, counts))
+	}
+	now := m.node.Trouble()
+	for _, t := range replica.Troubles() {
+		out <- prometheus.MustNewConstMetric(troubleMetric, prometheus.GaugeValue, truth(t == now), string(t))
 	}
 	collectRules(m.node.Rules(), out)
 }

@@ -42,6 +42,13 @@
 // After the first write that fails, the node writes nothing more, leaves raft, and reports the error in its [Status]. The
 // other nodes continue without it. It takes part again after a restart.
 //
+// # Trouble
+//
+// A heartbeat does not prove that a node is well. So every node has the leader confirm a report twice a second (reporter.go,
+// confirm.go), and a watchdog looks at the disk, the commits and these confirmations (watchdog.go, diagnosis.go). A node
+// with a [Trouble] drops its route, which makes the machine close the connections of its clients. A leader also falls
+// silent, so that the others elect another one.
+//
 // # Data that cannot be applied
 //
 // A node that cannot read an entry of a newer version, or whose state differs from that of the others, applies nothing more
@@ -51,7 +58,8 @@
 //
 // One follows changes of the leader (leader.go): only it makes and closes routes, and calls Machine.Lead, Follow and
 // Lost. One applies entries early. One takes a snapshot when the log has grown. One replaces a wrong state. One measures
-// the free disk space. Those of the other packages are described there. [Log.Close] ends all of them, except for one
+// the free disk space. One is the watchdog, and one sends reports.
+// Those of the other packages are described there. [Log.Close] ends all of them, except for one
 // that waits for an entry that raft has forgotten after a disk failure (hashicorp/raft, issue 498).
 //
 // Each file named workaround_* makes up for one shortcoming of hashicorp/raft, and says when it can be deleted.

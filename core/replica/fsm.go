@@ -32,6 +32,7 @@ type fsm struct {
 	proposer     atomic.Pointer[proposer] // while this node leads
 	size         logSize
 	membersIndex atomic.Uint64 // of the member list that the machine got last, or had in its snapshot
+	newest       atomic.Uint64 // applied.Index, once the machine has applied it
 	applied      Position      // of the last entry that the machine has got; none after a restore. halt.mu guards it
 	halt         halt
 	early        earlyApply
@@ -108,6 +109,7 @@ func (f *fsm) apply() bool {
 		return f.halt.err() == nil
 	}
 	err := f.machine.Apply(f.entries)
+	f.newest.Store(f.applied.Index)
 	clear(f.entries)
 	clear(f.records)
 	f.entries, f.records = f.entries[:0], f.records[:0]
@@ -192,6 +194,7 @@ func (f *fsm) restore(snapshot io.ReadCloser) error {
 	if f.probe != nil {
 		f.probe.Restored()
 	}
+	f.newest.Store(0)
 	if err := f.machine.Restore(content); err != nil {
 		return fmt.Errorf("restore a snapshot: %w", err)
 	}

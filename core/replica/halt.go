@@ -109,10 +109,13 @@ func (l *Log) leaveLeadership(cause error) {
 	}
 }
 
-// unfit says why this node must not get the leadership, or nil: it has halted, or is being closed.
+// unfit says why this node must not get the leadership, or nil: it has halted, is being closed, or has stopped serving.
 func (l *Log) unfit() error {
 	if l.leader.ctx.Err() != nil {
 		return errClosed
+	}
+	if v := l.watchdog.verdict(); v.stops {
+		return v.trouble
 	}
 	return l.fsm.halt.err()
 }

@@ -37,7 +37,6 @@ type leaderState struct {
 	pause      time.Duration // before the last stream was started
 	known      bool          // the other members were told that this node has started
 	left       time.Time     // when this node, while it was halted, tried to hand over the leadership last
-	silence    *time.Timer   // logs that there is no leader; nil while there was always one
 }
 
 func newLeaderState() leaderState {
@@ -109,7 +108,12 @@ func (l *Log) updateRoute() {
 		l.leaveLeadership(err)
 		return
 	}
-	s, now := &l.leader, l.currentLeader()
+	s, v := &l.leader, l.watchdog.verdict()
+	if v.stops && s.announced {
+		l.stopServing(v.trouble)
+		return
+	}
+	now := l.currentLeader()
 	if s.route != nil {
 		if err := s.route.Err(); err != nil {
 			if !s.info.isSelf {
@@ -121,19 +125,33 @@ func (l *Log) updateRoute() {
 		}
 	}
 	switch {
-	case s.route == nil && now.isSelf:
+	case s.route == nil && now.isSelf && !v.stops:
 		l.startLeading(now)
 	case s.route == nil && now.id != "":
 		s.info = now
-		s.route = l.port.ForwardTo(l.cfg.ID, cluster.Member{ID: now.id, Addr: now.addr}, now.term, s.nextPause(), s.recheck)
+		records := l.port.ForwardTo(l.cfg.ID, cluster.Member{ID: now.id, Addr: now.addr}, now.term, s.nextPause(), s.recheck)
+		s.route = records
+		l.reporter.follow(now, records)
 	case s.route != nil && !s.announced && s.route.Ready():
-		l.startFollowing()
+		if l.reporter.hurry(); !v.stops {
+			l.startFollowing()
+		}
 	case s.route != nil && s.info.isSelf:
 		if !slices.Equal(s.members, l.servers()) {
 			l.startTransport(s.info.term)
 		}
 		l.proposer.Load().closeStreams(l.mayForward)
 	}
+}
+
+// stopServing drops the route of a node in trouble. A leader then waits for the outcome of its last entries, which those of
+// its next proposer must not overtake.
+func (l *Log) stopServing(trouble Trouble) {
+	p, led := l.leader.route.(*proposer)
+	if l.dropRoute(trouble); led {
+		p.awaitEnd(l.leader.ctx.Done())
+	}
+	l.leader.recheck()
 }
 
 // leaveAfterDiskFailure ends raft on this node: its disk does not keep what is written. Raft has acknowledged nothing that
@@ -198,6 +216,7 @@ func (l *Log) startLeading(now leaderInfo) {
 	l.logger.Debug("this node leads", "term", now.term) // the machine logs the change for the operator
 	l.machine.Lead(now.term)
 	l.proposer.Store(p)
+	l.reporter.hurry()
 }
 
 // publish makes a route the one that Propose uses.
@@ -230,11 +249,12 @@ func (l *Log) dropRoute(cause error) {
 	l.proposer.Store(nil)
 	l.fsm.proposer.Store(nil)
 	l.transport.StopLeading()
+	l.reporter.follow(leaderInfo{}, nil)
 	if used := s.route.Close(cause); used {
 		l.machine.Lost(fmt.Errorf("records of term %d may be lost: %w", s.info.term, cause))
 	}
 	if s.announced {
-		l.logNoLeader(s.info.term, cause)
+		l.logger.Debug("this node has no leader", "term", s.info.term, "cause", cause) // the watchdog logs it if it lasts
 		l.machine.Follow("", s.info.term)
 	}
 	s.info, s.route, s.announced = leaderInfo{}, nil, false

@@ -42,6 +42,8 @@ type Log struct {
 	fsm       *fsm
 	raft      *raft.Raft
 	space     space
+	watchdog  watchdog
+	reporter  reporter
 
 	route    atomic.Pointer[route]    // where proposals go; nil: no leader. Set by keepRoute
 	proposer atomic.Pointer[proposer] // accepts streams of followers; between Machine.Lead and Follow. Set by keepRoute
@@ -49,7 +51,7 @@ type Log struct {
 	repairs  chan struct{} // of capacity one: repairState has to replace the state
 
 	tuning    sync.Mutex     // held while raft's settings are read and written back
-	running   sync.WaitGroup // keepRoute, watchSpace, repairState, applyReceived and those of electSooner
+	running   sync.WaitGroup // keepRoute, the watchdog, the reporter, watchSpace, repairState, applyReceived and those of electSooner
 	snapshots sync.WaitGroup // snapshotByBytes, which may be writing a snapshot for a while
 
 	shutdown    sync.Once
@@ -67,10 +69,13 @@ func Open(cfg Config, m Machine) (*Log, error) {
 	}
 	l := &Log{cfg: cfg, machine: m, logger: cfg.Logger, raftlog: raftlog.New(cfg.Logger), leader: newLeaderState(),
 		repairs: make(chan struct{}, 1), raftEnds: make(chan struct{})}
+	l.watchdog.log, l.reporter.log, l.reporter.wanted = l, l, make(chan struct{}, 1)
 	if err := l.open(); err != nil {
 		return nil, errors.Join(err, l.release())
 	}
 	l.running.Go(l.keepRoute)
+	l.running.Go(l.watchdog.run)
+	l.running.Go(l.reporter.run)
 	l.running.Go(l.watchSpace)
 	l.running.Go(l.repairState)
 	l.running.Go(func() { l.fsm.applyReceived(l.leader.ctx.Done()) })
@@ -86,11 +91,11 @@ func (l *Log) open() (err error) {
 			return fmt.Errorf("peer port: %w", err)
 		}
 	}
-	l.port = peer.NewPort(listener, l.cfg.TLS, peer.Handlers{Forward: l.serveFollower, Answer: l.answer, Snapshot: l.serveSnapshot, Link: l.cfg.Link, Clients: l.cfg.Clients}, l.raftlog)
+	l.port = peer.NewPort(listener, l.cfg.TLS, peer.Handlers{Forward: l.serveFollower, Confirm: l.confirmReport, Answer: l.answer, Snapshot: l.serveSnapshot, Link: l.cfg.Link, Clients: l.cfg.Clients}, l.raftlog)
 	l.store, err = disk.Open(disk.Config{
 		Dir: l.cfg.Dir, SegmentSize: l.cfg.SegmentSize, SnapshotRetain: l.cfg.SnapshotRetain, Logger: l.raftlog,
 		OnFailure: l.leader.recheck, OnSync: l.cfg.OnSync, FileSystem: l.cfg.Disk, MetaStore: l.cfg.metaStore,
-		BeforeAppend: func(entries []*raft.Log) { l.transport.BeforeAppend(entries) }, AfterAppend: l.afterAppend,
+		BeforeAppend: l.beforeAppend, AfterAppend: l.afterAppend,
 	})
 	if err != nil {
 		return err
@@ -114,7 +119,7 @@ func (l *Log) open() (err error) {
 		Level: l.cfg.Level, Serves: l.cfg.Serves, LeaveTime: l.cfg.LeaveTime,
 		Port: l.port, Transport: l.transport, Store: l.store, Logger: l.raftlog, RaftEnds: l.raftEnds,
 		IsLeader:       func() bool { return l.proposer.Load() != nil },
-		HasLeader:      func() bool { return l.route.Load() != nil || l.fsm.halt.err() != nil }, // a halted node needs no other reason
+		HasLeader:      func() bool { return l.route.Load() != nil || l.unfit() != nil }, // an unfit node needs no other reason
 		MembersIndex:   l.fsm.membersIndex.Load,
 		OnChange:       l.leader.recheck,
 		AnswerOther:    l.answerSpace,
@@ -132,13 +137,18 @@ func (l *Log) open() (err error) {
 	if err := l.members.CheckConfiguration(cluster.Members(l.raft.GetConfiguration().Configuration())); err != nil {
 		return err
 	}
-	l.transport.SetTerm(l.raft.CurrentTerm)
 	l.transport.Attach(l.raft, l.store)
 	l.members.Start(l.raft)
 	l.port.Start()
 	l.observeRaft()
 	l.electSingleNode()
 	return nil
+}
+
+// beforeAppend is called by raft's main goroutine before it writes entries.
+func (l *Log) beforeAppend(entries []*raft.Log) {
+	l.watchdog.noteAppend(entries)
+	l.transport.BeforeAppend(entries)
 }
 
 // CatchUp applies what this node knows to be committed. A read after it is as fresh as this node can make it without asking

@@ -188,17 +188,25 @@ func (p *proposer) breakOff(cause error) {
 }
 
 // Close implements route. It waits for the outcome of the entries in flight, unless raft was told to shut down: raft may
-// have forgotten an entry then.
+// have forgotten an entry then. It does not wait either if the cause is a Trouble, which can last for ever.
 func (p *proposer) Close(cause error) bool {
 	p.breakOff(cause)
-	select {
-	case <-p.finished:
-	case <-p.ending:
+	if _, isTrouble := cause.(Trouble); !isTrouble {
+		p.awaitEnd(nil)
 	}
 	p.serving.Wait()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.used
+}
+
+// awaitEnd waits for the outcome of the entries of a broken proposer, until raft is told to shut down or giveUp is closed.
+func (p *proposer) awaitEnd(giveUp <-chan struct{}) {
+	select {
+	case <-p.finished:
+	case <-p.ending:
+	case <-giveUp:
+	}
 }
 
 // maxInFlight is how many entries raft may have whose outcome is not known: one that is being applied, and one that is being

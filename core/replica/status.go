@@ -43,6 +43,9 @@ func (l *Log) Status() Status {
 	if p := l.proposer.Load(); p != nil {
 		s.Followers = slices.DeleteFunc(p.followers(), func(id string) bool { return !l.isOtherMember(id) })
 	}
+	if s.Role == "leader" && l.watchdog.verdict().stops {
+		s.Role, s.Leader = "follower", "" // raft steps down only when its disk answers
+	}
 	if s.DiskError != nil {
 		s.Role, s.Leader = "shutdown", "" // raft may still report its last state
 	}

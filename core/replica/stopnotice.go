@@ -2,7 +2,6 @@ package replica
 
 import (
 	"context"
-	"errors"
 	"sync"
 	"time"
 
@@ -37,9 +36,7 @@ func (l *Log) notifyMembers(ctx context.Context, kind peer.RequestKind) {
 
 // hasLeader is called when this node leads or follows.
 func (l *Log) hasLeader() {
-	if l.leader.silence != nil {
-		l.leader.silence.Stop()
-	}
+	l.watchdog.look() // the node has a quorum from now on, and not from the next look
 	l.notifyStarted()
 }
 
@@ -65,20 +62,4 @@ func (l *Log) answerNotice(r peer.Request) peer.Reply {
 		return peer.Reply{Kind: peer.Done}
 	}
 	return peer.Reply{Kind: peer.Refused, Text: "this node does not know the member"}
-}
-
-// noLeaderAfter is how long a node is without a leader before it logs that. An election is usually over by then, and its
-// outcome is the only message about the change.
-const noLeaderAfter = 2 * time.Second
-
-// logNoLeader logs that this node has lost its leader, unless it has one again soon.
-func (l *Log) logNoLeader(term uint64, cause error) {
-	if errors.Is(cause, errClosed) {
-		return
-	}
-	l.leader.silence = time.AfterFunc(noLeaderAfter, func() {
-		if l.leader.ctx.Err() == nil {
-			l.logger.Info("this node has no leader", "term", term, "cause", cause)
-		}
-	})
 }

@@ -32,7 +32,11 @@ func (l *Log) serveFollower(s *peer.FollowerStream) {
 func (l *Log) mayForward(id string) bool { return l.isOtherMember(id) || l.members.IsLeaving(id) }
 
 func (l *Log) isOtherMember(id string) bool {
-	return id != l.cfg.ID && slices.ContainsFunc(l.servers(), func(s raft.Server) bool { return s.ID == raft.ServerID(id) })
+	return id != l.cfg.ID && hasServer(l.servers(), id)
+}
+
+func hasServer(servers []raft.Server, id string) bool {
+	return slices.ContainsFunc(servers, func(s raft.Server) bool { return s.ID == raft.ServerID(id) })
 }
 
 // serve takes records and reports from a follower until the stream breaks.
@@ -92,6 +96,19 @@ func (p *proposer) followers() []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return slices.Sorted(maps.Keys(p.streams))
+}
+
+// bytesFrom returns peer.Confirmation.Forwarded for a follower.
+func (p *proposer) bytesFrom(id string) uint64 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	switch s := p.streams[id]; {
+	case p.forwarded.size >= maxForwarded:
+		return peer.QueueFull
+	case s != nil:
+		return s.BytesRead()
+	}
+	return 0
 }
 
 // closeStreams closes the streams of nodes whose proposals the leader no longer accepts.

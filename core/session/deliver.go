@@ -28,6 +28,7 @@ func (s *Served) put(m sdk.Message) {
 func (s *Served) Tell(event *sdk.Event) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.lease.NoteEvent()
 	s.put(sdk.Message{Zxid: event.Zxid, Event: event})
 	s.wakeFrontend()
 }

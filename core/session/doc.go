@@ -21,6 +21,10 @@
 // room for a write, Submit waits for that too, without holding a lock, and the write keeps its place. While Submit waits for
 // the log or for a write of the session, and not for the client to take its replies, the session counts as heard.
 //
+// # Lease
+//
+// Submit also waits while this node does not know that the session is alive in the cluster; see core/internal/lease.
+//
 // # A lost write stops the later ones
 //
 // Each write has the epoch of its session, which increases with every resumption, and its number within that epoch. Apply

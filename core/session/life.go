@@ -31,6 +31,7 @@ func (s *Served) end(why error) {
 		return
 	}
 	s.err = why
+	s.lease.Release()
 	s.timeEnd()
 	s.waiting = queue{}
 	if s.over != nil {

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/lease"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -41,6 +42,7 @@ type Served struct {
 	heard        atomic.Bool  // something was submitted since Heard was last asked
 	waitsForNode atomic.Bool  // Submit waits for this node, and not for the client: Heard counts that as heard
 	full         atomic.Bool  // it watches more than it may
+	lease        *lease.Lease // nil: the session needs none
 	stopwatch    *Stopwatch   // nil: requests are not timed
 	readAt       atomic.Int64 // by Elapsed, the last read that found nothing waiting
 
@@ -112,6 +114,9 @@ func (s *Served) Submit(ctx context.Context, cookie uint64, op *sdk.Op) error {
 		return err
 	}
 	s.heard.Store(true)
+	if err := s.awaitLease(ctx, op); err != nil {
+		return err
+	}
 	if op.Kind.Writes() {
 		return s.submitWrite(ctx, cookie, op)
 	}

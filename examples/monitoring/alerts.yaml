@@ -23,6 +23,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} runs, and serves no clients"
           action: "Read the reason with 'curl http://{{ $labels.instance }}/readyz'"
+      - alert: GroveTrouble
+        expr: max_over_time(grove_trouble[5m]) == 1 # also a short one, because it has closed the connections of clients
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has stopped serving clients in the last five minutes: {{ $labels.state }}"
+          action: "Read the reason with 'grove doctor', and what to do in 'grove manual troubleshooting'"
       - alert: GroveMemberMissing
         expr: max by (job) (synced_followers) < max by (job) (quorum_size) - 1
         for: 5m

@@ -82,6 +82,20 @@ tests:
             exp_annotations:
               summary: "The disk of a:9180 needs more than 50 ms for each sync of the log"
               action: "Give the data folder a disk of its own, or a faster one. Look for other programs that write to it"
+  - name: a disk hangs for one sample
+    interval: 30s
+    input_series:
+      - {series: 'grove_trouble{job="grove", instance="a:9180", state="disk_hangs"}', values: 0 0 1 0x40}
+      - {series: 'grove_trouble{job="grove", instance="a:9180", state="no_quorum"}', values: 0x40}
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: GroveTrouble
+        exp_alerts:
+          - exp_labels: {severity: critical, job: grove, instance: "a:9180", state: disk_hangs}
+            exp_annotations:
+              summary: "a:9180 has stopped serving clients in the last five minutes: disk_hangs"
+              action: "Read the reason with 'grove doctor', and what to do in 'grove manual troubleshooting'"
+      - {eval_time: 10m, alertname: GroveTrouble}
   - name: no leader
     interval: 30s
     input_series:

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 
 	wal "github.com/hashicorp/raft-wal"
 )
@@ -13,6 +14,8 @@ import (
 // written any more.
 type failure struct {
 	onFirst func() // called once, when the first error is noted
+
+	begun, ended atomic.Uint64 // calls of do
 
 	mu    sync.Mutex // guards first
 	first error
@@ -29,6 +32,8 @@ func (f *failure) do(action string, write func() error) error {
 	if err := f.err(); err != nil {
 		return err
 	}
+	f.begun.Add(1)
+	defer f.ended.Add(1)
 	return f.note(action, write())
 }
 

@@ -155,6 +155,14 @@ func (s *Store) Close() error {
 // Err is the first error of a write; nil while the disk works. After an error the store writes nothing more.
 func (s *Store) Err() error { return s.failure.err() }
 
+// Writes returns a number that grows whenever a write to the log, the term or the vote begins or ends, and whether one is
+// under way. It does not wait for the disk.
+func (s *Store) Writes() (progress uint64, underWay bool) {
+	ended := s.failure.ended.Load()
+	begun := s.failure.begun.Load()
+	return begun + ended, begun > ended
+}
+
 // Snapshots is the snapshot store for raft.
 func (s *Store) Snapshots() raft.SnapshotStore {
 	return snapshotStore{syncingStore{s.snapshots, s.cfg.Dir, s.deletes, &s.order}}

@@ -1,10 +1,11 @@
-// Package peer is the port between the nodes of a cluster. One listener takes seven kinds of connections, told apart by
+// Package peer is the port between the nodes of a cluster. One listener takes eight kinds of connections, told apart by
 // their first byte:
 //
 //   - raft's own messages ([Transport], with hashicorp/raft's NetworkTransport);
 //   - append streams: the leader sends new entries and commit notices to a follower (append_stream_*.go);
 //   - forwarding streams: a follower sends the records that its clients propose to the leader ([Forwarder],
 //     [FollowerStream]);
+//   - report streams: the leader confirms what a follower reports about its clients ([ReportStream]);
 //   - requests, one question and one answer each: join, change the members, report progress ([Port.AskMember]);
 //   - snapshots of the leader for a node whose state is wrong ([Port.SnapshotOf]);
 //   - links, which the frontends of two nodes use as they like ([Port.LinkTo]);
@@ -32,7 +33,8 @@
 //
 // A Port has one goroutine that accepts, and one for each connection until the connection is handed to raft or ends. A
 // Forwarder has two. A Transport has one that passes messages on to raft, which ends with the port. While this node
-// leads, the Transport has two for the append stream to each other member, and that member has two as well.
+// leads, the Transport has two for the append stream to each other member, and that member has two as well. One more for
+// each voter sends the heartbeats of Transport.HeartbeatNow.
 // Port.Close, Forwarder.Close and Transport.StopLeading end them.
 //
 // # Security

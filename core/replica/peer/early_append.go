@@ -56,6 +56,8 @@ type earlyFollower struct {
 	header raft.AppendEntriesRequest // without entries
 	outage outage
 
+	heartbeatWanted chan struct{} // of capacity one, see HeartbeatNow
+
 	mu      sync.Mutex    // guards all below
 	changed sync.Cond     // waiting has shrunk
 	out     sender        // nil without a connection
@@ -73,7 +75,7 @@ type earlyFollower struct {
 }
 
 func newEarlyFollower(id raft.ServerID, header raft.AppendEntriesRequest) *earlyFollower {
-	f := &earlyFollower{id: id, header: markEarly(header)}
+	f := &earlyFollower{id: id, header: markEarly(header), heartbeatWanted: make(chan struct{}, 1)}
 	f.changed.L = &f.mu
 	return f
 }

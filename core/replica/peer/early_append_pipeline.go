@@ -24,12 +24,18 @@ func (t *Transport) AppendEntries(
 		*resp = raft.AppendEntriesResponse{Term: term} // ends raft's goroutine
 		return nil
 	}
+	if t.ownCondition().Silent {
+		return errSilent
+	}
 	limitMessage(req)
 	limitCommit(req)
+	sent := time.Now()
 	err := t.named.AppendEntries(id, to, req, resp)
 	switch {
 	case isHeartbeat(req):
-		t.noteHeartbeat(req.Term, id, err)
+		if t.noteHeartbeat(req.Term, id, err); err == nil {
+			t.Contacts.note(id, sent, req, resp)
+		}
 	case err != nil:
 		t.awaitFollower(t.ctx, req.Term, id)
 	default:
@@ -84,6 +90,9 @@ func (p *pipeline) AppendEntries(req *raft.AppendEntriesRequest, resp *raft.Appe
 	}
 	if p.transport.laterTerm(req.Term) > 0 {
 		return nil, raft.ErrPipelineShutdown
+	}
+	if p.transport.ownCondition().Silent {
+		return nil, errSilent
 	}
 	if f := p.transport.appends.Load().followerIn(req.Term, p.id); f != nil {
 		if r := (&earlyReply{req: req, resp: resp, start: time.Now(), pipeline: p}); f.waitFor(r) {

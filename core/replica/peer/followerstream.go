@@ -2,7 +2,9 @@ package peer
 
 import (
 	"bufio"
+	"io"
 	"net"
+	"sync/atomic"
 	"time"
 )
 
@@ -14,7 +16,24 @@ type FollowerStream struct {
 
 	conn   net.Conn
 	frames frameReader
+	read   atomic.Uint64
 }
+
+// countingReader adds the bytes that it reads to a counter.
+type countingReader struct {
+	from  io.Reader
+	count *atomic.Uint64
+}
+
+// Read implements io.Reader.
+func (r countingReader) Read(p []byte) (int, error) {
+	n, err := r.from.Read(p)
+	r.count.Add(uint64(n))
+	return n, err
+}
+
+// BytesRead returns how many bytes of frames have arrived. Any goroutine may call it.
+func (s *FollowerStream) BytesRead() uint64 { return s.read.Load() }
 
 // NewFollowerStream makes the leader's end of a stream whose connection exists already, for tests.
 func NewFollowerStream(from string, term uint64, conn net.Conn) *FollowerStream {
@@ -26,7 +45,7 @@ func (s *FollowerStream) Accept() error {
 	if _, err := s.conn.Write([]byte{accepted}); err != nil {
 		return err
 	}
-	s.frames.r = bufio.NewReaderSize(s.conn, 64<<10)
+	s.frames.r = bufio.NewReaderSize(countingReader{s.conn, &s.read}, 64<<10)
 	return s.conn.SetDeadline(time.Time{})
 }
 

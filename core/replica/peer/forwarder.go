@@ -31,13 +31,14 @@ type Forwarder struct {
 	connect func(context.Context) (net.Conn, error)
 	changed func()
 
-	mu    sync.Mutex // guards all below
-	ready bool       // the leader has accepted the stream
-	used  bool       // a record was taken
-	cause error      // why the stream broke; set once
-	queue []byte     // frames that wait to be written
-	wake  sync.Cond  // for the goroutine that writes: queue is not empty, or the stream broke
-	room  batch.Room // until queue is empty, or the stream broke
+	mu     sync.Mutex // guards all below
+	ready  bool       // the leader has accepted the stream
+	used   bool       // a record was taken
+	cause  error      // why the stream broke; set once
+	queue  []byte     // frames that wait to be written
+	queued uint64     // bytes that were ever in queue
+	wake   sync.Cond  // for the goroutine that writes: queue is not empty, or the stream broke
+	room   batch.Room // until queue is empty, or the stream broke
 
 	cancel context.CancelFunc
 	done   chan struct{}
@@ -204,9 +205,21 @@ func (f *Forwarder) Report(data []byte) bool {
 }
 
 func (f *Forwarder) enqueue(kind FrameKind, payload []byte) {
+	before := len(f.queue)
 	f.queue = appendFrame(f.queue, kind, payload)
+	f.queued += uint64(len(f.queue) - before)
 	f.wake.Signal()
 }
+
+// Queued returns how many bytes of frames the Forwarder has taken since it began.
+func (f *Forwarder) Queued() uint64 {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.queued
+}
+
+// Break breaks the stream as an error of its connection would. The owner still has to call Close.
+func (f *Forwarder) Break(cause error) { f.breakOff(cause) }
 
 // Room gives a channel that is closed when callers that got ErrBusy should try again.
 func (f *Forwarder) Room() <-chan struct{} {

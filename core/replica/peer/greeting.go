@@ -21,6 +21,7 @@ const (
 	kindLink     = 0xA5 // the first release refuses it, and the next one
 	kindClients  = 0xA6
 	kindAppends  = 0xA7 // only to a member that takes it, see takesStreams
+	kindReports  = 0xA8 // only with names, so never to an earlier release
 
 	firstByteOfTLS = 0x16 // RFC 8446, 5.1
 )
@@ -35,7 +36,7 @@ var (
 )
 
 // isKind reports whether this release knows a kind of connection.
-func isKind(kind byte) bool { return kind >= kindRaft && kind <= kindAppends }
+func isKind(kind byte) bool { return kind >= kindRaft && kind <= kindReports }
 
 // greeting is the beginning of a connection without names.
 func greeting(kind byte, id cluster.ID) []byte {

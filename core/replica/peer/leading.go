@@ -25,6 +25,9 @@ func (t *Transport) Lead(term uint64, members []raft.Server) {
 		f := newEarlyFollower(m.ID, t.appendHeader(term))
 		e.followers = append(e.followers, f)
 		context.AfterFunc(ctx, func() { f.use(nil) }) // at once, although a message to an earlier release may be on its way
+		if m.Suffrage == raft.Voter {
+			t.running.Go(func() { t.sendHeartbeats(ctx, term, m, f.heartbeatWanted) })
+		}
 		t.running.Go(func() {
 			for t.connect(ctx, m, f); Sleep(ctx, afterError); {
 				t.connect(ctx, m, f)

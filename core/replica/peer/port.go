@@ -27,6 +27,9 @@ type Handlers struct {
 	Snapshot func(*SnapshotRequest)                     // sends a snapshot
 	Link     func(net.Conn)                             // serves a link until it ends; nil: links are closed
 	Clients  func() []byte                              // lists the clients of this node; nil: it lists none
+
+	// Confirm confirms the report of a follower, which it may not keep. An error, or nil, closes the report stream.
+	Confirm func(ctx context.Context, from string, term uint64, report []byte) (Confirmation, error)
 }
 
 // Port is a node's connection to the other nodes: a listener, and outgoing connections of the same kinds.

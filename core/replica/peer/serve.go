@@ -54,6 +54,8 @@ func (p *Port) handOver(conn net.Conn, kind byte) {
 		p.serveAppends(conn)
 	case kindRequest:
 		p.serveRequest(conn)
+	case kindReports:
+		p.serveReports(conn)
 	case kindSnapshot:
 		p.serveSnapshot(conn)
 	case kindLink:

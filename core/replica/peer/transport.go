@@ -35,9 +35,13 @@ type Transport struct {
 	stop    func() // ends its goroutines; only for Lead and StopLeading, which one goroutine calls
 	running sync.WaitGroup
 
-	term       atomic.Pointer[func() uint64] // see SetTerm
-	announced  atomic.Pointer[position]      // the entry of the last call of AnnounceCommit
-	hasClients atomic.Bool                   // NoteClient was called since the last ack
+	announced  atomic.Pointer[position] // the entry of the last call of AnnounceCommit
+	hasClients atomic.Bool              // NoteClient was called since the last ack
+
+	condition atomic.Pointer[Condition] // see SetCondition
+
+	// Contacts are the heartbeats of this node that the other members have accepted.
+	Contacts Contacts
 
 	// Received is what the leader has sent to this node.
 	Received Received

@@ -22,7 +22,7 @@ import (
 // second connection may still reach another member. That matters where replies count for a majority: so this node asks on
 // each of raft's connections who is there, and opens no append stream, on which it could not ask.
 func (p *Port) connectUnnamed(ctx context.Context, kind byte, to cluster.Member) (net.Conn, error) {
-	if kind == kindAppends {
+	if kind == kindAppends || kind == kindReports {
 		return nil, errUnnamed
 	}
 	return p.connect(ctx, to.Addr, func(conn net.Conn) error {

@@ -17,9 +17,6 @@ import (
 // its heartbeats are late. So the transport itself replies to a heartbeat of the present term, and gives raft a copy. That
 // reply changes nothing, and it is true: raft has the newer term in memory before it votes in it.
 
-// SetTerm tells the transport how to read raft's present term. Until then every heartbeat waits for raft.
-func (t *Transport) SetTerm(current func() uint64) { t.term.Store(&current) }
-
 // SetHeartbeatHandler implements raft.Transport. It ignores raft's handler.
 func (t *Transport) SetHeartbeatHandler(besideMain func(raft.RPC)) {
 	if planted.Is("heartbeat-beside-main") {
@@ -31,8 +28,13 @@ func (t *Transport) SetHeartbeatHandler(besideMain func(raft.RPC)) {
 
 // answerHeartbeat replies to a heartbeat of the present term, and leaves any other to raft.
 func (t *Transport) answerHeartbeat(heartbeat raft.RPC) {
-	req, current := heartbeat.Command.(*raft.AppendEntriesRequest), t.term.Load()
-	if current == nil || (*current)() != req.Term {
+	req, l := heartbeat.Command.(*raft.AppendEntriesRequest), t.local.Load()
+	condition := t.ownCondition()
+	if condition.DiskHangs {
+		heartbeat.Respond(new(raft.AppendEntriesResponse), errDiskHangs)
+		return
+	}
+	if l == nil || l.CurrentTerm() != req.Term {
 		select {
 		case t.messages <- heartbeat:
 		case <-t.ctx.Done():
@@ -41,7 +43,11 @@ func (t *Transport) answerHeartbeat(heartbeat raft.RPC) {
 	}
 	probe.Count(probe.HeartbeatReply)
 	t.copyToRaft(req)
-	heartbeat.Respond(&raft.AppendEntriesResponse{RPCHeader: t.appendHeader(req.Term).RPCHeader, Term: req.Term, Success: true}, nil)
+	reply := &raft.AppendEntriesResponse{RPCHeader: t.appendHeader(req.Term).RPCHeader, Term: req.Term, Success: true}
+	if condition.CutOff {
+		reply.Addr = []byte(cutOffMark)
+	}
+	heartbeat.Respond(reply, nil)
 }
 
 // copyToRaft gives raft a message that the transport has answered. It drops the message if many others wait for raft.

@@ -30,6 +30,9 @@ func (t *Transport) DecodePeer(encoded []byte) raft.ServerAddress {
 func (t *Transport) RequestPreVote(
 	id raft.ServerID, to raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse,
 ) error {
+	if t.ownCondition().Silent {
+		return errSilent
+	}
 	if err := t.named.RequestPreVote(id, to, req, resp); err != nil || resp.Granted || resp.Term > req.Term {
 		return err
 	}

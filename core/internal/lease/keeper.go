@@ -1,0 +1,174 @@
+package lease
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/grove-coordination/grove/sdk"
+)
+
+var errOver = fmt.Errorf("%w: the leader has not confirmed the session within its timeout", sdk.ErrSessionClosed)
+
+// Log is the replicated log of this server.
+type Log interface {
+	// Confirm gives the leader a report, and returns nil when the leader has read it and has led after the call began.
+	// earlierRelease means that the leader ends sessions a tick sooner.
+	Confirm(ctx context.Context, report []byte) (earlierRelease bool, err error)
+	// IsRecent reports whether this server has applied what the leader had applied a moment ago.
+	IsRecent() bool
+}
+
+// Keeper renews the leases of the sessions on this server.
+type Keeper struct {
+	log       Log
+	tick      time.Duration
+	start     time.Time
+	confirmed atomic.Int64  // when the last confirmed report was sent
+	wanted    chan struct{} // of capacity one: a request waits for a report
+
+	mu       sync.Mutex // guards all below
+	leases   map[*Lease]struct{}
+	urgent   []*Lease      // of the sessions whose requests wait
+	reported chan struct{} // closed and replaced at the end of each report
+}
+
+// NewKeeper returns a keeper that reports once in a tick.
+func NewKeeper(log Log, tick time.Duration) *Keeper {
+	return &Keeper{
+		log: log, tick: tick, start: time.Now(), wanted: make(chan struct{}, 1),
+		leases: make(map[*Lease]struct{}), reported: make(chan struct{}),
+	}
+}
+
+func (k *Keeper) now() time.Duration { return time.Since(k.start) }
+
+// Add returns the lease of a session that the log has opened or resumed. proposed is a time before the request entered the log.
+func (k *Keeper) Add(s Session, id int64, timeout time.Duration, proposed time.Time) *Lease {
+	l := &Lease{keeper: k, session: s, id: id, timeout: timeout}
+	l.renewed.Store(int64(proposed.Sub(k.start)))
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.leases[l] = struct{}{}
+	return l
+}
+
+func (k *Keeper) remove(l *Lease) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	delete(k.leases, l)
+}
+
+func (k *Keeper) all() []*Lease {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return slices.AppendSeq(make([]*Lease, 0, len(k.leases)), maps.Keys(k.leases))
+}
+
+// hurry has a session reported before the next tick, and returns nextReport.
+func (k *Keeper) hurry(l *Lease) <-chan struct{} {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.urgent = append(k.urgent, l)
+	select {
+	case k.wanted <- struct{}{}:
+	default:
+	}
+	return k.reported
+}
+
+// nextReport returns a channel that is closed when a report ends.
+func (k *Keeper) nextReport() <-chan struct{} {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.reported
+}
+
+func (k *Keeper) takeUrgent() (urgent []*Lease) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	urgent, k.urgent = k.urgent, nil
+	return urgent
+}
+
+// Run reports sessions and closes connections until ctx ends.
+func (k *Keeper) Run(ctx context.Context) {
+	var closing sync.WaitGroup
+	defer closing.Wait()
+	closing.Go(func() { k.closeConnections(ctx) })
+	ticker := time.NewTicker(k.tick)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-k.wanted:
+			k.report(ctx, k.takeUrgent())
+		case <-ticker.C:
+			k.report(ctx, slices.DeleteFunc(k.all(), func(l *Lease) bool { return !l.session.Heard() }))
+		}
+	}
+}
+
+// report tells the leader of sessions, and renews their leases. After an error it leaves them to the next tick.
+func (k *Keeper) report(ctx context.Context, leases []*Lease) {
+	report := make([]byte, 0, 8*len(leases))
+	for _, l := range leases {
+		report = binary.BigEndian.AppendUint64(report, uint64(l.id))
+	}
+	sent := k.now()
+	earlierRelease, err := k.log.Confirm(ctx, report)
+	if err != nil {
+		for _, l := range leases {
+			l.session.HearAgain()
+		}
+		return
+	}
+	k.confirmed.Store(int64(sent))
+	if earlierRelease {
+		sent -= k.tick
+	}
+	now := k.now()
+	for _, l := range leases {
+		l.renew(sent, now)
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	close(k.reported)
+	k.reported = make(chan struct{})
+}
+
+// DecodeReport returns the ids of the sessions in a report. Each has 8 bytes, big-endian.
+func DecodeReport(report []byte) []int64 {
+	sessions := make([]int64, 0, len(report)/8)
+	for ; len(report) >= 8; report = report[8:] {
+		sessions = append(sessions, int64(binary.BigEndian.Uint64(report)))
+	}
+	return sessions
+}
+
+// closeConnections closes, once in a tick, the connections whose leases end. It spares a client that has sent and got nothing
+// while the leader confirms reports: that client has given up by itself, and loses its connection when its session expires.
+func (k *Keeper) closeConnections(ctx context.Context) {
+	ticker := time.NewTicker(k.tick)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticker.C:
+		}
+		now := k.now()
+		cutOff := now-time.Duration(k.confirmed.Load()) > k.tick*3/2
+		for _, l := range k.all() {
+			if (cutOff || l.hasEvent.Load()) && l.endsBeforeNextTick(now) {
+				l.session.End(errOver)
+			}
+		}
+	}
+}

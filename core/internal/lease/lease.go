@@ -1,0 +1,84 @@
+package lease
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"github.com/grove-coordination/grove/core/internal/planted"
+)
+
+// Session is a session that this server serves.
+type Session interface {
+	// Heard reports whether the client has sent something since the last call.
+	Heard() bool
+	// HearAgain makes the next call of Heard return true.
+	HearAgain()
+	// End closes the client's connection.
+	End(why error)
+}
+
+// Lease is the lease of one session on one connection. A nil Lease never ends.
+type Lease struct {
+	keeper  *Keeper
+	session Session
+	id      int64
+	timeout time.Duration
+
+	renewed  atomic.Int64 // by the keeper's clock: the leader has heard of the session at this time or later
+	hasEvent atomic.Bool  // the client has got an event since the last renewal
+}
+
+// age returns the time since the last renewal.
+func (l *Lease) age(now time.Duration) time.Duration { return now - time.Duration(l.renewed.Load()) }
+
+// Allows reports whether the server may take a request now. For a ping its data must be recent too.
+func (l *Lease) Allows(isPing bool) bool {
+	if l == nil || planted.Is("pings-without-lease") {
+		return true
+	}
+	k := l.keeper
+	return l.age(k.now()) <= l.timeout/3+k.tick/2 && (!isPing || k.log.IsRecent())
+}
+
+// Await has the session reported at once, and waits until Allows is true or ctx ends.
+func (l *Lease) Await(ctx context.Context, isPing bool) {
+	for next := l.keeper.hurry(l); !l.Allows(isPing); {
+		select {
+		case <-next:
+			next = l.keeper.nextReport()
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// NoteEvent notes that the client gets an event, after which it believes in its session although it may be silent.
+func (l *Lease) NoteEvent() {
+	if l != nil && !l.hasEvent.Load() {
+		l.hasEvent.Store(true)
+	}
+}
+
+// Release makes the keeper forget the lease. The session calls it when it ends on this server.
+func (l *Lease) Release() {
+	if l != nil {
+		l.keeper.remove(l)
+	}
+}
+
+// renew takes the confirmation of a report that was sent at a time. If the confirmation comes too late, the leader may have
+// decided to end the session before it got the report, so renew closes the connection.
+func (l *Lease) renew(sent, now time.Duration) {
+	if l.age(now) > l.timeout+l.keeper.tick/2 && !planted.Is("pings-without-lease") {
+		l.session.End(errOver)
+		return
+	}
+	l.renewed.Store(max(l.renewed.Load(), int64(sent)))
+	l.hasEvent.Store(false)
+}
+
+// endsBeforeNextTick reports whether the lease may be over, or nearly so, when the keeper looks at it again.
+func (l *Lease) endsBeforeNextTick(now time.Duration) bool {
+	return l.age(now) > l.timeout-l.keeper.tick/2 && !planted.Is("pings-without-lease")
+}

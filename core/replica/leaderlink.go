@@ -1,0 +1,108 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/grove-coordination/grove/core/replica/cluster"
+	"github.com/grove-coordination/grove/core/replica/peer"
+)
+
+var errRecordsStuck = errors.New("the leader confirms reports, and gets nothing on the stream of records")
+
+// leaderLink carries the reports of a follower to the leader of one term, for as long as the follower has one route.
+type leaderLink struct {
+	log     *Log
+	leader  cluster.Member
+	term    uint64
+	records *peer.Forwarder
+	ctx     context.Context // ends with close
+	cancel  context.CancelFunc
+
+	turn           chan struct{}      // of capacity one: held during a report, and guards all below
+	stream         *peer.ReportStream // nil before the first report, and after an error
+	earlierRelease bool               // the leader has no report streams
+	forwarded      uint64             // of the last confirmation
+	moved          time.Time          // when the stream of records was last seen to work
+}
+
+func newLeaderLink(l *Log, leader leaderInfo, records *peer.Forwarder) *leaderLink {
+	k := &leaderLink{log: l, leader: cluster.Member{ID: leader.id, Addr: leader.addr}, term: leader.term, records: records}
+	k.ctx, k.cancel = context.WithCancel(context.Background())
+	k.turn = make(chan struct{}, 1)
+	return k
+}
+
+// close ends a report that is under way, and closes the stream.
+func (k *leaderLink) close() {
+	k.cancel()
+	k.turn <- struct{}{}
+	k.closeStream()
+}
+
+func (k *leaderLink) closeStream() {
+	if k.stream != nil {
+		k.stream.Close()
+		k.stream = nil
+	}
+}
+
+// confirm sends a report, and returns the index of an entry that the leader has.
+func (k *leaderLink) confirm(ctx context.Context, report []byte) (index uint64, earlierRelease bool, err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(k.ctx, cancel)()
+	select {
+	case k.turn <- struct{}{}:
+		defer func() { <-k.turn }()
+	case <-ctx.Done():
+		return 0, false, ErrNoLeader
+	}
+	if !k.records.Ready() {
+		return 0, false, ErrNoLeader
+	}
+	if k.stream == nil && !k.earlierRelease {
+		k.stream, err = k.log.port.DialReports(ctx, k.leader, k.term)
+		k.earlierRelease = errors.Is(err, peer.ErrNoReportStreams)
+	}
+	switch {
+	case k.earlierRelease:
+		index, err = k.askEarlierRelease(ctx, report)
+	case err == nil:
+		index, err = k.send(ctx, report)
+	}
+	return index, k.earlierRelease, err
+}
+
+// send sends a report on the stream. It breaks the route if the leader has got no byte of the waiting records for some time.
+func (k *leaderLink) send(ctx context.Context, report []byte) (index uint64, err error) {
+	queued := k.records.Queued()
+	c, err := k.stream.Send(ctx, report)
+	if err != nil {
+		k.closeStream()
+		k.moved = time.Time{}
+		return 0, err
+	}
+	if c.Forwarded >= queued || c.Forwarded != k.forwarded || k.moved.IsZero() {
+		k.forwarded, k.moved = c.Forwarded, time.Now()
+	}
+	if time.Since(k.moved) >= staleTimeout {
+		k.records.Break(errRecordsStuck)
+		return 0, errRecordsStuck
+	}
+	return c.Applied, nil
+}
+
+// askEarlierRelease sends a report on the stream of records, and asks the leader for the end of its log.
+func (k *leaderLink) askEarlierRelease(ctx context.Context, report []byte) (index uint64, err error) {
+	if len(report) > 0 && !k.records.Report(report) {
+		return 0, ErrNoLeader
+	}
+	question := peer.Request{Kind: peer.RequestProgress, Cluster: k.log.members.Cluster(), Member: cluster.Member{ID: k.leader.ID}}
+	reply, err := k.log.port.AskMember(ctx, k.leader, question, peer.QuickReply)
+	if err == nil && reply.Kind != peer.Done {
+		err = errors.New(reply.Text)
+	}
+	return reply.Value, err
+}

@@ -1,0 +1,125 @@
+package replica
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/grove-coordination/grove/core/replica/peer"
+)
+
+// reportInterval is the longest time for which a node asks the leader for no confirmation.
+const reportInterval = 500 * time.Millisecond
+
+// reporter sends the reports of this node to the leader, and learns from the confirmations how recent its data are.
+type reporter struct {
+	log    *Log
+	link   atomic.Pointer[leaderLink] // nil unless this node has a route to another one. Set by keepRoute
+	wanted chan struct{}              // of capacity one: a new route needs a confirmation
+
+	mu        sync.Mutex // guards all below
+	confirmed time.Time  // when the last confirmed report was sent
+	recent    time.Time  // this node has applied what the leader had applied at this time
+	targets   []target   // of later confirmations, oldest first
+}
+
+// target is an entry that the leader had at a time.
+type target struct {
+	at     time.Time
+	index  uint64
+	ofRaft bool // it may be one of raft's own entries, which the state machine never gets
+}
+
+// run sends an empty report when the machine sends none, until the log is closed.
+func (r *reporter) run() {
+	ctx, ticker := r.log.leader.ctx, time.NewTicker(reportInterval)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-r.wanted:
+		case <-ticker.C:
+			if confirmed, _ := r.times(); time.Since(confirmed) < reportInterval-watchInterval {
+				continue
+			}
+		}
+		_, _ = r.confirm(ctx, nil) // the watchdog notices when confirmations fail
+	}
+}
+
+// hurry makes run send a report now.
+func (r *reporter) hurry() {
+	select {
+	case r.wanted <- struct{}{}:
+	default:
+	}
+}
+
+// confirm implements Log.Confirm.
+func (r *reporter) confirm(ctx context.Context, report []byte) (earlierRelease bool, err error) {
+	l, t := r.log, target{at: time.Now()}
+	if p := l.proposer.Load(); p != nil {
+		_, err = l.confirmReport(ctx, l.cfg.ID, p.term, report)
+	} else if link := r.link.Load(); link != nil {
+		t.index, t.ofRaft, err = link.confirm(ctx, report)
+	} else {
+		err = ErrNoLeader
+	}
+	if err == nil {
+		r.note(t)
+	}
+	return t.ofRaft, err
+}
+
+// note takes a confirmation. It forgets the targets that are too old to make the data recent.
+func (r *reporter) note(t target) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if t.at.After(r.confirmed) {
+		r.confirmed = t.at
+	}
+	r.targets = append(r.targets, t)
+	r.passTargets()
+	r.targets = slices.DeleteFunc(r.targets, func(old target) bool { return t.at.Sub(old.at) > staleTimeout })
+}
+
+// passTargets removes the targets that this node has reached. The caller holds mu.
+func (r *reporter) passTargets() {
+	r.targets = slices.DeleteFunc(r.targets, func(t target) bool {
+		applied := r.log.fsm.newest.Load()
+		if applied == 0 || t.ofRaft { // 0: the state is that of a snapshot
+			applied = max(applied, r.log.raft.AppliedIndex())
+		}
+		if applied >= t.index && t.at.After(r.recent) {
+			r.recent = t.at
+		}
+		return applied >= t.index
+	})
+}
+
+// times returns the fields confirmed and recent.
+func (r *reporter) times() (confirmed, recent time.Time) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.passTargets()
+	return r.confirmed, r.recent
+}
+
+func (r *reporter) isRecent() bool {
+	_, recent := r.times()
+	return time.Since(recent) < staleTimeout
+}
+
+// follow makes the reporter use a new route to another node, or none.
+func (r *reporter) follow(leader leaderInfo, records *peer.Forwarder) {
+	var link *leaderLink
+	if records != nil {
+		link = newLeaderLink(r.log, leader, records)
+	}
+	if old := r.link.Swap(link); old != nil {
+		old.close()
+	}
+}

@@ -1,0 +1,50 @@
+package replica
+
+import "time"
+
+// Trouble is a state in which a node runs and cannot serve clients. Its value is a name for metrics; "" means none.
+type Trouble string
+
+// The troubles.
+const (
+	DiskHangs         Trouble = "disk_hangs"
+	CannotCommit      Trouble = "cannot_commit"
+	NotReachable      Trouble = "not_reachable"
+	CannotReachLeader Trouble = "cannot_reach_leader"
+	Behind            Trouble = "behind"
+	NoQuorum          Trouble = "no_quorum"
+)
+
+// Troubles returns all troubles.
+func Troubles() []Trouble {
+	return []Trouble{DiskHangs, CannotCommit, NotReachable, CannotReachLeader, Behind, NoQuorum}
+}
+
+// How long a symptom lasts before it is a trouble.
+const (
+	hangTimeout   = 2 * time.Second // one write to the disk
+	commitTimeout = 4 * time.Second // an entry without a commit, plus its time on the slowest line
+	staleTimeout  = 3 * time.Second // no leader, no confirmation of the leader, or the age of the applied data
+)
+
+// Error returns the trouble as a sentence for operators.
+func (t Trouble) Error() string {
+	switch t {
+	case DiskHangs:
+		return "the disk hangs: a write to the log has taken more than " + hangTimeout.String()
+	case CannotCommit:
+		return "the leader cannot commit: no majority has written its last entry within " + commitTimeout.String()
+	case NotReachable:
+		return "the leader is not reachable: its followers get its heartbeats, and cannot connect to it"
+	case CannotReachLeader:
+		return "the leader cannot be reached: its heartbeats arrive, and it has confirmed no report for " + staleTimeout.String()
+	case Behind:
+		return "the data are old: this server is more than " + staleTimeout.String() + " behind the leader"
+	case NoQuorum:
+		return "no quorum: the cluster has no leader, or this server is cut off from it"
+	}
+	return string(t)
+}
+
+// Trouble returns the trouble of this node; "" if it has none.
+func (l *Log) Trouble() Trouble { return l.watchdog.verdict().trouble }

@@ -1,0 +1,277 @@
+package replica
+
+import (
+	"bytes"
+	"errors"
+	"log/slog"
+	"net"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/grove-coordination/grove/core/replica/disk/disktest"
+	"github.com/grove-coordination/grove/core/replica/peer"
+)
+
+// errorLog collects the lines of level ERROR of one node.
+type errorLog struct {
+	mu    sync.Mutex
+	lines bytes.Buffer
+}
+
+func (e *errorLog) Write(p []byte) (int, error) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.lines.Write(p)
+}
+
+// withErrorLogs runs a story on a cluster with simulated disks. errorsOf returns the states of a node's ERROR lines.
+func withErrorLogs(t *testing.T, size int, story func(t *testing.T, c *testNodes, errorsOf func(*testNode) string)) {
+	logs := make(map[string]*errorLog)
+	tune := func(c *Config) {
+		logs[c.ID] = new(errorLog)
+		c.Disk, c.Logger = disktest.New(), slog.New(slog.NewTextHandler(logs[c.ID], &slog.HandlerOptions{Level: slog.LevelError}))
+	}
+	inBubble(t, size, tune, func(t *testing.T, c *testNodes) {
+		story(t, c, func(n *testNode) string {
+			e := logs[n.cfg.ID]
+			e.mu.Lock()
+			defer e.mu.Unlock()
+			var states []string
+			for line := range strings.Lines(e.lines.String()) {
+				_, rest, _ := strings.Cut(line, "state=")
+				state, _, _ := strings.Cut(rest, " ")
+				states = append(states, state)
+			}
+			return strings.Join(states, " ")
+		})
+	})
+}
+
+func (n *testNode) serves() bool { return n.log.route.Load() != nil }
+
+// wantTrouble checks that a node has a trouble, does not serve, and has logged just that.
+func (n *testNode) wantTrouble(t *testing.T, want Trouble, logged string) {
+	t.Helper()
+	if got := n.log.Trouble(); got != want || n.serves() || logged != string(want) {
+		t.Errorf("%s has the trouble %q, serves: %v, and has logged %q; want %s", n.cfg.ID, string(got), n.serves(), logged, string(want))
+	}
+}
+
+// wantWell checks that all nodes serve without trouble and apply a write.
+func (c *testNodes) wantWell(t *testing.T) {
+	t.Helper()
+	c.settle()
+	for _, n := range c.running() {
+		if _, err := n.log.Confirm(soon(t), nil); err != nil || n.log.Trouble() != "" || !n.log.IsRecent() {
+			t.Fatalf("%s has the trouble %q: %v", n.cfg.ID, string(n.log.Trouble()), err)
+		}
+		n.proposeInTurn(t, "well")
+	}
+	if got := c.same(); got[len(got)-1] != "well" {
+		t.Errorf("the nodes have %q", got)
+	}
+}
+
+func TestOthersWriteWhileTheLeadersDiskHangs(t *testing.T) {
+	withErrorLogs(t, 3, func(t *testing.T, c *testNodes, errorsOf func(*testNode) string) {
+		leader, others := c.leader()
+		leader.disk().Slow(20 * time.Second)
+		leader.propose(t, "a")
+		pass(3 * time.Second)
+		if others[0].proposeInTurn(t, "b"); !others[0].has("b") {
+			t.Errorf("after three seconds:\n%s", c.describe())
+		}
+		leader.wantTrouble(t, DiskHangs, errorsOf(leader))
+		if role := leader.log.Status().Role; role == "leader" || errorsOf(others[0]) != "" {
+			t.Errorf("the old leader has the role %s, and another node has logged %q", role, errorsOf(others[0]))
+		}
+		if state := others[0].log.Survey(soon(t), time.Second)[slices.Index(c.nodes, leader)]; state.Err == nil || state.Err.Error() != DiskHangs.Error() {
+			t.Errorf("the old leader tells the others: %v", state.Err)
+		}
+		leader.disk().Slow(0)
+		c.settle()
+		c.wantWell(t)
+	})
+}
+
+func TestFollowerWhoseDiskHangsStopsServing(t *testing.T) {
+	withErrorLogs(t, 3, func(t *testing.T, c *testNodes, errorsOf func(*testNode) string) {
+		leader, others := c.leader()
+		term := leader.log.Status().Term
+		others[0].disk().Slow(10 * time.Second)
+		leader.propose(t, "a")
+		pass(3 * time.Second)
+		others[0].wantTrouble(t, DiskHangs, errorsOf(others[0]))
+		others[0].disk().Slow(0)
+		if c.wantWell(t); leader.log.Status().Term != term {
+			t.Error("the cluster has had an election")
+		}
+	})
+}
+
+// The followers answer heartbeats with a refusal, so the leader steps down and says that it has no quorum.
+func TestLeaderStepsDownWhenTheDisksOfItsFollowersHang(t *testing.T) {
+	withErrorLogs(t, 3, func(t *testing.T, c *testNodes, errorsOf func(*testNode) string) {
+		leader, others := c.leader()
+		for _, n := range others {
+			n.disk().Slow(10 * time.Second)
+		}
+		leader.propose(t, "a")
+		pass(7 * time.Second)
+		leader.wantTrouble(t, NoQuorum, errorsOf(leader))
+		for _, n := range others {
+			n.disk().Slow(0)
+		}
+		c.wantWell(t)
+	})
+}
+
+// Nobody can take over, so the only voter keeps its clients until it has made no commit for the longer timeout.
+func TestOnlyVoterWhoseDiskHangs(t *testing.T) {
+	withErrorLogs(t, 1, func(t *testing.T, c *testNodes, errorsOf func(*testNode) string) {
+		n := c.nodes[0]
+		n.disk().Slow(10 * time.Second)
+		n.propose(t, "a")
+		if pass(3 * time.Second); !n.serves() || n.log.Trouble() != DiskHangs {
+			t.Errorf("after three seconds the node serves: %v, with the trouble %q", n.serves(), string(n.log.Trouble()))
+		}
+		pass(2 * time.Second)
+		n.wantTrouble(t, DiskHangs, errorsOf(n))
+		n.disk().Slow(0)
+		c.wantWell(t)
+	})
+}
+
+func TestSlowDisksCauseNoElection(t *testing.T) {
+	withErrorLogs(t, 3, func(t *testing.T, c *testNodes, errorsOf func(*testNode) string) {
+		leader, others := c.leader()
+		term := leader.log.Status().Term
+		for _, n := range c.nodes {
+			n.disk().Slow(700 * time.Millisecond)
+		}
+		for range 60 {
+			others[0].propose(t, "a")
+			pass(300 * time.Millisecond)
+		}
+		if got := c.same(); len(got) != 60 || leader.log.Status().Term != term || errorsOf(leader)+errorsOf(others[0]) != "" {
+			t.Errorf("%d of 60 records, and %d elections", len(got), leader.log.Status().Term-term)
+		}
+	})
+}
+
+// The term and the vote take a second each to write, at the candidate and at the voter.
+func TestSlowDisksElectALeader(t *testing.T) {
+	inBubble(t, 3, func(c *Config) { c.metaStore = newSlowTerms(0) }, func(t *testing.T, c *testNodes) {
+		leader, others := c.leader()
+		for _, n := range others {
+			n.cfg.metaStore.(*slowTerms).delay.Store(int64(time.Second))
+		}
+		c.kill(leader)
+		pass(45 * time.Second)
+		c.wantWell(t)
+	})
+}
+
+func TestNodeWithoutAMajoritySaysSoOnce(t *testing.T) {
+	withErrorLogs(t, 3, func(t *testing.T, c *testNodes, errorsOf func(*testNode) string) {
+		leader, others := c.leader()
+		c.kill(others[0])
+		c.kill(others[1])
+		c.settle()
+		leader.wantTrouble(t, NoQuorum, errorsOf(leader))
+		c.start(others[0])
+		c.wantWell(t)
+	})
+}
+
+// A leader that is cut off confirms nothing, although raft takes a moment to notice.
+func TestLeaderWithoutAMajorityConfirmsNothing(t *testing.T) {
+	inBubble(t, 3, nil, func(t *testing.T, c *testNodes) {
+		leader, others := c.leader()
+		c.net.Cut(leader.cfg.ID, others[0].cfg.ID)
+		c.joinObserver("n4", leader)
+		c.net.CutOneWay(leader.cfg.ID, others[1].cfg.ID)
+		pass(time.Millisecond)
+		if _, err := leader.log.Confirm(soon(t), []byte("report")); err == nil {
+			t.Error("the leader has confirmed a report with the reply of an observer")
+		}
+	})
+}
+
+func TestFollowerThatCannotReachTheLeaderStopsServing(t *testing.T) {
+	withErrorLogs(t, 3, func(t *testing.T, c *testNodes, errorsOf func(*testNode) string) {
+		leader, others := c.leader()
+		c.net.CutDialed(others[0].cfg.ID, leader.cfg.ID)
+		if _, err := others[0].log.Confirm(soon(t), nil); err == nil {
+			t.Error("the leader has confirmed a report that it cannot have got")
+		}
+		c.settle()
+		others[0].wantTrouble(t, CannotReachLeader, errorsOf(others[0]))
+		if !leader.serves() || errorsOf(leader) != "" {
+			t.Errorf("the leader has logged %q", errorsOf(leader))
+		}
+		c.net.Heal()
+		c.wantWell(t)
+	})
+}
+
+func TestLeaderThatNobodyCanReachResigns(t *testing.T) {
+	withErrorLogs(t, 3, func(t *testing.T, c *testNodes, errorsOf func(*testNode) string) {
+		leader, others := c.leader()
+		for _, n := range others {
+			c.net.CutDialed(n.cfg.ID, leader.cfg.ID)
+		}
+		pass(5 * time.Second)
+		leader.wantTrouble(t, NotReachable, errorsOf(leader))
+		if others[0].proposeInTurn(t, "a"); !others[1].has("a") {
+			t.Errorf("after five seconds:\n%s", c.describe())
+		}
+		c.net.Heal()
+		c.wantWell(t)
+	})
+}
+
+// The follower gets heartbeats and confirmations, and writes fewer entries than the others commit.
+func TestFollowerThatIsBehindStopsServing(t *testing.T) {
+	withErrorLogs(t, 3, func(t *testing.T, c *testNodes, errorsOf func(*testNode) string) {
+		leader, others := c.leader()
+		slow := others[0]
+		slow.disk().Slow(1500 * time.Millisecond)
+		for range 4000 {
+			leader.propose(t, "a")
+			pass(2 * time.Millisecond)
+		}
+		slow.wantTrouble(t, Behind, errorsOf(slow))
+		if _, err := slow.log.Confirm(soon(t), nil); err != nil || slow.log.IsRecent() {
+			t.Errorf("the data are recent: %v; confirmation: %v", slow.log.IsRecent(), err)
+		}
+		slow.disk().Slow(0)
+		c.wantWell(t)
+	})
+}
+
+// The only stream that is dead is the one for records, as after a firewall has forgotten an idle connection.
+func TestFollowerReplacesADeadStreamOfRecords(t *testing.T) {
+	inBubble(t, 3, nil, func(t *testing.T, c *testNodes) {
+		leader, others := c.leader()
+		p, before := leader.log.proposer.Load(), *others[0].log.route.Load()
+		p.mu.Lock()
+		dead := p.streams[others[0].cfg.ID]
+		p.streams[others[0].cfg.ID] = &registeredStream{FollowerStream: deadStream(), done: dead.done}
+		p.mu.Unlock()
+		others[0].propose(t, "a")
+		if pass(5 * time.Second); !errors.Is(before.Err(), errRecordsStuck) {
+			t.Errorf("the old route has the error %v", before.Err())
+		}
+		c.wantWell(t)
+	})
+}
+
+// deadStream returns a stream on which the leader has read nothing.
+func deadStream() *peer.FollowerStream {
+	near, _ := net.Pipe()
+	return peer.NewFollowerStream("", 0, near)
+}

@@ -1,0 +1,40 @@
+package replica
+
+import (
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// Workaround: raft's election timeout includes four writes that follow each other: the term and the vote of the candidate,
+// and those of a voter. If they take longer than the timeout, every candidate gives up before its votes arrive, and begins
+// the next election. No issue of hashicorp/raft is known.
+//
+// Without this file a cluster with slow disks that has lost its leader elects no other. Delete it when raft lengthens the
+// timeout after a failed election.
+
+// maxDoublings limits the election timeout to 16 times its setting.
+const maxDoublings = 4
+
+// electionBackoff doubles the election timeout with each election that fails after the first. A node that is cut off counts
+// none, because its pre-votes fail and its term stays. The goroutine of the watchdog owns it.
+type electionBackoff struct {
+	log        *Log
+	leaderTerm uint64 // in which the node has known a leader last, or has started
+}
+
+// update sets the timeout that raft reads at the beginning of its next election.
+func (b *electionBackoff) update() {
+	l, now := b.log, b.log.currentLeader()
+	if now.isSelf || now.id != "" {
+		b.leaderTerm = now.term
+	}
+	failed := max(now.term-b.leaderTerm, 1)
+	want := l.cfg.ElectionTimeout * time.Duration(1<<min(failed-1, maxDoublings))
+	if l.raft.ReloadableConfig().ElectionTimeout == want {
+		return
+	}
+	if err := l.tuneRaft(func(r *raft.ReloadableConfig) { r.ElectionTimeout = max(want, r.HeartbeatTimeout) }); err != nil {
+		l.logger.Warn("cannot change raft's timeouts", "error", err)
+	}
+}
