@@ -5,6 +5,8 @@ import (
 	"os"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/grove-coordination/grove/core/internal/planted"
 )
 
 // newDirectWriter returns the direct writer of an open log file. It is turned off except on ext4 and XFS: the log is read
@@ -27,7 +29,11 @@ func newDirectWriter(file io.ReaderAt, name string) directWriter {
 
 // openDirect opens a file a second time. It fails if the name now belongs to another file.
 func openDirect(name string, want os.FileInfo) (blockFile, error) {
-	file, err := os.OpenFile(name, os.O_WRONLY|unix.O_DIRECT|unix.O_DSYNC, 0)
+	flags := os.O_WRONLY | unix.O_DIRECT | unix.O_DSYNC
+	if planted.Is("direct-write-without-sync") {
+		flags &^= unix.O_DSYNC
+	}
+	file, err := os.OpenFile(name, flags, 0)
 	if err != nil {
 		return nil, err
 	}
