@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"os/exec"
 	"path/filepath"
 	"testing"
@@ -60,7 +61,7 @@ func TestEarlyAcknowledgementIsCaught(t *testing.T) {
 			t.Fatal(err)
 		}
 		t.Log(summary.String())
-		if !summary.Good() {
+		if errors.Is(summary.Err(), soak.ErrLost) {
 			return
 		}
 	}

@@ -6,12 +6,15 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 )
@@ -21,7 +24,13 @@ type cluster struct {
 	cfg     *Config
 	net     *network
 	nodes   []*node
+	spare   *node // is a member only during a fault; nil if no fault changes the members
 	members string
+	random  *rand.Rand // for the details of faults
+
+	relay  *relay  // nil if no fault needs it
+	tracer *tracer // of the disk fault that lasts at the moment
+	missed bool    // the present fault had no effect
 
 	mounted  []string // small disks
 	restored func()   // called when all nodes have stopped and older data are about to come back
@@ -34,29 +43,37 @@ type node struct {
 	id                                string
 	index                             int
 	zookeeper, admin, peer, nats, dir string
+	advertised                        string    // its address in the member list: peer, or that of the relay
 	binary                            string    // that it is started with
 	process                           *exec.Cmd // nil while it does not run
+
+	// Of the latest process, for other goroutines.
+	pid      atomic.Int64
+	previous atomic.Bool // it runs the earlier release
+
+	holders atomic.Int32 // how many of the two locks of this node its own clients hold
 }
 
 // startCluster starts all nodes and waits until they serve.
 func startCluster(ctx context.Context, cfg *Config, n *network) (*cluster, error) {
-	c := &cluster{cfg: cfg, net: n}
-	var members []string
-	for i, host := range n.hosts {
-		node := &node{id: fmt.Sprintf("n%d", i+1), index: i, binary: cmp.Or(cfg.Previous, cfg.Binary)}
-		node.dir = filepath.Join(cfg.Dir, node.id)
-		for port, address := range map[string]*string{"2181": &node.zookeeper, "9180": &node.admin, "2888": &node.peer, "4222": &node.nats} {
-			free, err := n.freePort(i)
-			if err != nil {
-				return nil, err
-			}
-			if free != "0" {
-				port = free
-			}
-			*address = net.JoinHostPort(host, port)
+	c := &cluster{cfg: cfg, net: n, random: rand.New(rand.NewPCG(cfg.Seed, 3))}
+	for i := range n.hosts {
+		node, err := c.newNode(i)
+		if err != nil {
+			return nil, err
 		}
-		c.nodes = append(c.nodes, node)
-		members = append(members, node.id+"="+node.peer)
+		if i < cfg.Nodes {
+			c.nodes = append(c.nodes, node)
+		} else {
+			c.spare = node
+		}
+	}
+	if err := c.startRelay(); err != nil {
+		return nil, err
+	}
+	var members []string
+	for _, node := range c.nodes {
+		members = append(members, node.id+"="+node.advertised)
 	}
 	c.members = strings.Join(members, ",")
 	if cfg.NATS {
@@ -69,11 +86,64 @@ func startCluster(ctx context.Context, cfg *Config, n *network) (*cluster, error
 			return c, err
 		}
 	}
-	return c, c.await(ctx)
+	if err := c.await(ctx); err != nil {
+		return c, err
+	}
+	return c, cfg.require(needsStrace, c.checkTracer)
 }
 
-// start starts a stopped node. Its output goes to a file beside its data folder.
-func (c *cluster) start(n *node) error {
+// newNode chooses the program, the folder and the addresses of a node.
+func (c *cluster) newNode(i int) (*node, error) {
+	n := &node{id: fmt.Sprintf("n%d", i+1), index: i, binary: c.cfg.Binary}
+	if c.cfg.Previous != "" && i < cmp.Or(c.cfg.PreviousNodes, c.cfg.Nodes) {
+		n.binary = c.cfg.Previous
+	}
+	n.dir = filepath.Join(c.cfg.Dir, n.id)
+	for port, address := range map[string]*string{"2181": &n.zookeeper, "9180": &n.admin, "2888": &n.peer, "4222": &n.nats} {
+		free, err := c.net.freePort(i)
+		if err != nil {
+			return nil, err
+		}
+		if free != "0" {
+			port = free
+		}
+		*address = net.JoinHostPort(c.net.hosts[i], port)
+	}
+	n.advertised = n.peer
+	return n, nil
+}
+
+// startRelay puts the relay between the nodes, if a fault needs it.
+func (c *cluster) startRelay() (err error) {
+	if !slices.ContainsFunc(c.cfg.asked, needsRelay) {
+		return nil
+	}
+	var ports []string
+	for _, n := range c.all() {
+		ports = append(ports, n.peer)
+	}
+	if c.relay, err = newRelay(c.net.own, ports, c.opener); err != nil {
+		return err
+	}
+	for _, n := range c.all() {
+		n.advertised = c.relay.address(n.index)
+	}
+	return nil
+}
+
+// all returns the nodes and the spare one, by index.
+func (c *cluster) all() []*node {
+	if c.spare == nil {
+		return c.nodes
+	}
+	return append(slices.Clip(c.nodes), c.spare)
+}
+
+// start starts a stopped node as one of the first members.
+func (c *cluster) start(n *node) error { return c.launch(n, "--cluster.members="+c.members) }
+
+// launch starts a stopped node with the flags that name its cluster. Its output goes to a file beside its data folder.
+func (c *cluster) launch(n *node, membership ...string) error {
 	if err := os.MkdirAll(n.dir, 0o700); err != nil {
 		return err
 	}
@@ -83,8 +153,12 @@ func (c *cluster) start(n *node) error {
 	}
 	defer log.Close() // the process has its own
 	args := []string{"serve", "--node.id=" + n.id, "--data.dir=" + n.dir,
-		"--cluster.members=" + c.members, "--listen.zookeeper=" + n.zookeeper, "--listen.admin=" + n.admin, "--listen.peer=" + n.peer,
+		"--listen.zookeeper=" + n.zookeeper, "--listen.admin=" + n.admin, "--listen.peer=" + n.peer,
 		"--zookeeper.max_per_address=0", "--session.min_timeout=1s", "--snapshot.entries=500", "--snapshot.interval=2s"}
+	args = append(args, membership...)
+	if c.spare != nil {
+		args = append(args, "--auth.super="+superHash)
+	}
 	if c.cfg.NATS {
 		args = append(args, "--nats.listen="+n.nats, "--nats.store_dir="+n.store(), "--nats.paths="+eventsPath)
 	} else {
@@ -97,11 +171,13 @@ func (c *cluster) start(n *node) error {
 		n.process = nil
 		return fmt.Errorf("start %s: %w", n.id, err)
 	}
+	n.pid.Store(int64(n.process.Process.Pid))
+	n.previous.Store(n.binary == c.cfg.Previous)
 	return nil
 }
 
 // signal tells a running node something.
-func (n *node) signal(s syscall.Signal) error {
+func (n *node) signal(s os.Signal) error {
 	if n.process == nil {
 		return fmt.Errorf("%s does not run", n.id)
 	}
@@ -127,11 +203,17 @@ func (n *node) end() error {
 
 // close kills whatever runs.
 func (c *cluster) close() {
-	for _, n := range c.nodes {
+	if c.tracer != nil {
+		c.tracer.stop()
+	}
+	for _, n := range c.all() {
 		if n.process != nil {
 			_ = n.signal(signalContinue) // a process that was stopped dies too
 			_ = n.kill()
 		}
+	}
+	if c.relay != nil {
+		c.relay.close()
 	}
 	c.unmountDisks()
 }
@@ -156,7 +238,7 @@ func (c *cluster) await(ctx context.Context) error {
 // leader is the node that says it leads, or any when none does.
 func (c *cluster) leader() *node {
 	for _, n := range c.nodes {
-		if s := n.status(); s.Role == "leader" && s.Serving {
+		if n.status().leads() {
 			return n
 		}
 	}
@@ -178,7 +260,17 @@ func (c *cluster) clients(first int) []string {
 type standing struct {
 	Role    string
 	Serving bool
+	Term    uint64
+	Members []member
 }
+
+// member is an entry of the member list in /status.
+type member struct {
+	ID       string
+	Observer bool
+}
+
+func (s standing) leads() bool { return s.Role == "leader" && s.Serving }
 
 // status asks a node how it is; one that does not answer is the zero standing.
 func (n *node) status() (s standing) {
@@ -189,6 +281,16 @@ func (n *node) status() (s standing) {
 	defer answer.Body.Close()
 	_ = json.NewDecoder(answer.Body).Decode(&s) // what cannot be read is the zero standing
 	return s
+}
+
+// eventually waits until a condition is true, and returns false if that takes longer than limit.
+func eventually(limit time.Duration, condition func() bool) bool {
+	for end := time.Now().Add(limit); !condition(); time.Sleep(20 * time.Millisecond) {
+		if time.Now().After(end) {
+			return false
+		}
+	}
+	return true
 }
 
 // pause waits; false when ctx has ended.

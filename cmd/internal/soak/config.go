@@ -7,6 +7,8 @@ import (
 	"io"
 	"os/exec"
 	"path/filepath"
+	"slices"
+	"strings"
 	"time"
 )
 
@@ -20,6 +22,14 @@ type Config struct {
 	// after the other, and then change between the two whenever a fault restarts them.
 	Previous string
 
+	// PreviousNodes is how many nodes keep the program Previous for the whole run, while the others keep Binary. Then there
+	// is no upgrade and no downgrade.
+	PreviousNodes int
+
+	// Faults names the faults to make in place of kill, stop and pause: "all", or those of FaultNames, each with "@leader",
+	// "@follower" or neither. The run lasts longer than Duration if that is needed to make each of them once.
+	Faults []string
+
 	// NATS has the nodes join their embedded NATS servers. A durable consumer must then see every change of one node.
 	NATS bool
 
@@ -29,10 +39,13 @@ type Config struct {
 	Every    time.Duration // from one fault to the next; default 5s
 	Seed     uint64        // of the faults; the same seed gives the same kinds in the same order
 	Part     bool          // part nodes from each other too, which takes root and network namespaces
+
+	asked []fault // what Faults names; set by Check
 }
 
 // Check refuses settings that a run does not support, and makes paths absolute.
-func (c *Config) Check() error {
+func (c *Config) Check() (err error) {
+	nodes := cmp.Or(c.Nodes, defaultNodes)
 	switch {
 	case c.Nodes < 0 || c.Nodes > 9:
 		return errors.New("--nodes must be from 1 to 9")
@@ -40,12 +53,40 @@ func (c *Config) Check() error {
 		return errors.New("--nats cannot be used with --previous: an earlier release has no common stream")
 	case c.Writers < 0 || c.Writers > 64:
 		return errors.New("--writers must be from 1 to 64")
+	case c.PreviousNodes < 0 || c.PreviousNodes > nodes:
+		return fmt.Errorf("--previous-nodes must be from 0 to %d, the number of nodes", nodes)
+	case c.PreviousNodes > 0 && c.Previous == "":
+		return errors.New("--previous-nodes needs --previous, the program that these nodes run")
+	case c.Every < 0 || c.Every > 0 && c.Every < time.Millisecond:
+		return errors.New("--every must be at least 1ms")
+	}
+	if c.asked, err = choose(c.Faults, nodes); err != nil {
+		return err
 	}
 	return c.resolve()
 }
 
+const defaultNodes = 3
+
+// require runs a check of the machine if a fault that was asked for has a need. The error names these faults.
+func (c *Config) require(need func(fault) bool, check func() error) error {
+	var names []string
+	for _, f := range c.asked {
+		if need(f) && !slices.Contains(names, f.word()) {
+			names = append(names, f.word())
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	if err := check(); err != nil {
+		return fmt.Errorf("this machine cannot make the faults %s: %w", strings.Join(names, ", "), err)
+	}
+	return nil
+}
+
 func (c *Config) applyDefaultsAndValidate() error {
-	c.Nodes = cmp.Or(c.Nodes, 3)
+	c.Nodes = cmp.Or(c.Nodes, defaultNodes)
 	c.Writers = cmp.Or(c.Writers, 4)
 	c.Duration = cmp.Or(c.Duration, time.Minute)
 	c.Every = cmp.Or(c.Every, 5*time.Second)

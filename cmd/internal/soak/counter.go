@@ -14,35 +14,44 @@ import (
 // counter is a node in which one client counts up.
 type counter struct {
 	path   string
-	told   atomic.Int64 // the highest number that was acknowledged
-	backs  atomic.Int64 // how often somebody saw it go back
+	told   atomic.Int64  // the highest number that was acknowledged
+	backs  atomic.Int64  // how often somebody saw it go back
+	undone atomic.Int64  // how often a write showed that acknowledged ones before it were gone
+	era    *atomic.Int64 // how often older data were restored
 	writes atomic.Int64
 	reads  atomic.Int64
 	gap    *writeGap
 }
 
-func newCounter(id int, gap *writeGap) *counter {
-	return &counter{path: fmt.Sprintf("/soak/counter-%d", id), gap: gap}
+func newCounter(id int, gap *writeGap, era *atomic.Int64) *counter {
+	return &counter{path: fmt.Sprintf("/soak/counter-%d", id), gap: gap, era: era}
 }
 
-// count counts up until ctx ends.
+// count counts up without a pause until ctx ends. Each write hides the loss of earlier ones from a reader, so count checks
+// that the version of the node has grown.
 func (c *counter) count(ctx context.Context, servers []string) {
 	link := &link{servers: servers}
 	defer link.close()
+	var version int32 // after the last acknowledged write
+	var of int64      // the era in which that write was sent
 	for next := int64(0); ctx.Err() == nil; {
 		k, err := link.client(ctx)
 		if err != nil {
 			continue
 		}
-		if err := makeNode(ctx, k, c.path); err != nil {
-			link.check(err)
-			continue
-		}
 		next++
+		era := c.era.Load()
 		call, cancel := context.WithTimeout(context.WithoutCancel(ctx), callTime)
-		_, err = k.Set(call, c.path, []byte(strconv.FormatInt(next, 10)), sdk.AnyVersion)
+		stat, err := k.Set(call, c.path, []byte(strconv.FormatInt(next, 10)), sdk.AnyVersion)
 		cancel()
+		if errors.Is(err, sdk.CodeNoNode) { // a new node begins with version 0 again
+			link.check(makeNode(ctx, k, c.path))
+		}
 		if err == nil {
+			if stat.Version <= version && of == c.era.Load() {
+				c.undone.Add(1)
+			}
+			version, of = stat.Version, era
 			c.told.Store(next)
 			c.writes.Add(1)
 			c.gap.acknowledged()

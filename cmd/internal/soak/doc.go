@@ -1,16 +1,21 @@
 // Package soak runs a cluster of real server processes under load, injects faults, and checks whether acknowledged writes
-// are lost or reordered.
+// are lost or reordered, and whether two clients hold a lock at once.
 //
 //	Run        runs cluster, clients and faults for a given time and returns a Summary
 //	cluster    the processes: started, killed, paused, and stopped as an operator would
+//	schedule   the order of the faults
 //	network    a network namespace for each node, so that nodes can be separated while clients still reach them
+//	relay      carries the connections between nodes, to make one-way links and addresses that lead to another member
+//	tracer     delays the disk writes of a node with strace
+//	members    removes and adds members
 //	register   clients that write and read a few nodes at once; porcupine checks that their history is linearizable
 //	counter    clients that increase a counter in their own node, and others that watch it and must never see it decrease
+//	locks      clients that compete for locks; checkHolds looks for overlaps and checks the fencing tokens
 //	restore    restores the cluster from a backup, and empties nodes
 //	fulldisk   fills the disks of the embedded NATS servers
 //	events     a client that changes one node, and a durable NATS consumer that must see every change of it
 //	upgrade    changes the nodes between two releases, and measures how long no write is acknowledged meanwhile
 //
-// Faults come one at a time, and each is repaired before the next, so that a majority is available most of the time. The
-// package looks for lost data; it measures availability only during an upgrade.
+// One goroutine makes the faults, one at a time, and repairs each before the next. Every client has a goroutine, and another
+// one checks the histories of the registers. The package measures how long writes wait, and does not judge that.
 package soak

@@ -4,17 +4,26 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"time"
 )
 
 // fault is something that is done to a node, and undone.
 type fault struct {
-	name string
-	do   func(c *cluster, n *node) error
-	undo func(c *cluster, n *node) error
+	name  string
+	do    func(c *cluster, n *node) error
+	undo  func(c *cluster, n *node) error
+	at    target
+	lasts durations // zero: up to half of Config.Every
+
+	// What the fault needs.
+	nodes                  int
+	strace, relay, members bool
 }
+
+func needsStrace(f fault) bool  { return f.strace }
+func needsRelay(f fault) bool   { return f.relay }
+func needsMembers(f fault) bool { return f.members }
 
 // restart starts a node again, and with the other release if there are two.
 func restart(c *cluster, n *node) error {
@@ -22,45 +31,75 @@ func restart(c *cluster, n *node) error {
 	return c.start(n)
 }
 
+func (c *cluster) suspend(n *node) error { return n.signal(signalStop) }
+func (c *cluster) resume(n *node) error  { return n.signal(signalContinue) }
+
 // faults are those that need nothing of the system.
 var faults = []fault{
-	{"kill -9", func(_ *cluster, n *node) error { return n.kill() }, restart},
-	{"stop", func(_ *cluster, n *node) error { return n.end() }, restart},
-	{"pause",
-		func(_ *cluster, n *node) error { return n.signal(signalStop) },
-		func(_ *cluster, n *node) error { return n.signal(signalContinue) }},
+	{name: "kill -9", do: func(_ *cluster, n *node) error { return n.kill() }, undo: restart},
+	{name: "stop", do: func(_ *cluster, n *node) error { return n.end() }, undo: restart},
+	{name: "pause", do: (*cluster).suspend, undo: (*cluster).resume},
 }
 
 // natsFaults are those of a cluster with NATS. The server starts the process again.
 var natsFaults = []fault{
-	{"kill -9 of NATS", func(_ *cluster, n *node) error { return n.killFrontends() }, func(*cluster, *node) error { return nil }},
+	{name: "kill -9 of NATS", do: func(_ *cluster, n *node) error { return n.killFrontends() }, undo: func(*cluster, *node) error { return nil }},
 }
 
 // partings are those that need a network namespace for each node.
 var partings = []fault{
-	{"separate from all", func(c *cluster, n *node) error { return c.others(n, c.net.part) },
-		func(c *cluster, n *node) error { return c.others(n, c.net.join) }},
-	{"separate from one", func(c *cluster, n *node) error { return c.net.part(n.index, c.next(n)) },
-		func(c *cluster, n *node) error { return c.net.join(n.index, c.next(n)) }},
+	{name: "separate from all", do: func(c *cluster, n *node) error { return c.separate(n, c.others(n)) },
+		undo: func(c *cluster, n *node) error { return c.reunite(n, c.others(n)) }},
+	{name: "separate from one", do: func(c *cluster, n *node) error { return c.separate(n, []int{c.next(n)}) },
+		undo: func(c *cluster, n *node) error { return c.reunite(n, []int{c.next(n)}) }},
 }
 
-// others does something between a node and each of the others.
-func (c *cluster) others(n *node, do func(a, b int) error) (err error) {
-	for _, other := range c.nodes {
-		if other != n {
-			err = errors.Join(err, do(n.index, other.index))
-		}
+// separate cuts the network between a node and others, also the way through the relay if there is one.
+func (c *cluster) separate(n *node, others []int) (err error) {
+	for _, other := range others {
+		err = errors.Join(err, c.net.part(n.index, other))
+	}
+	if c.relay != nil {
+		c.relay.set(linkRules{holds: func(r route, _ int) bool { return r.has(n.index) && slices.ContainsFunc(others, r.has) }})
 	}
 	return err
 }
 
+// reunite undoes separate.
+func (c *cluster) reunite(n *node, others []int) (err error) {
+	for _, other := range others {
+		err = errors.Join(err, c.net.join(n.index, other))
+	}
+	if c.relay != nil {
+		c.relay.set(linkRules{})
+	}
+	return err
+}
+
+// others returns the indexes of all nodes but one.
+func (c *cluster) others(n *node) (indexes []int) {
+	for _, other := range c.nodes {
+		if other != n {
+			indexes = append(indexes, other.index)
+		}
+	}
+	return indexes
+}
+
 func (c *cluster) next(n *node) int { return (n.index + 1) % len(c.nodes) }
 
-// torment does one fault after the other until ctx ends, to any node, every second time to the leader, and leaves the
-// cluster whole. It counts what it does.
-func (c *cluster) torment(ctx context.Context, counts map[string]int) error {
-	random := rand.New(rand.NewPCG(c.cfg.Seed, 1))
+// anyBut returns a random node of the others.
+func (c *cluster) anyBut(n *node) *node {
+	others := c.others(n)
+	return c.nodes[others[c.random.IntN(len(others))]]
+}
+
+// kinds returns the faults of this run.
+func (c *cluster) kinds() []fault {
 	kinds := faults
+	if len(c.cfg.asked) > 0 {
+		kinds = c.cfg.asked
+	}
 	if c.cfg.NATS {
 		kinds = slices.Concat(kinds, natsFaults, restores)
 		if c.mounted != nil {
@@ -68,31 +107,77 @@ func (c *cluster) torment(ctx context.Context, counts map[string]int) error {
 		}
 	}
 	if c.cfg.Part {
-		kinds = append(kinds[:len(kinds):len(kinds)], partings...)
+		kinds = slices.Concat(kinds, partings)
 	}
-	for pause(ctx, c.cfg.Every/2) {
-		kind, node := kinds[random.IntN(len(kinds))], c.nodes[random.IntN(len(c.nodes))]
-		if random.IntN(2) == 0 {
-			node = c.leader()
+	return kinds
+}
+
+// torment makes one fault after the other until the schedule or ctx ends, and leaves the cluster whole. It counts the faults
+// that had an effect.
+func (t *trial) torment(ctx context.Context, until time.Time) error {
+	plan := &schedule{kinds: t.kinds(), asked: t.cfg.asked, until: until, random: t.order, tried: make(map[string]int), made: t.faults}
+	if len(plan.asked) == 0 { // the end of the time cuts the last fault short
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(ctx, until)
+		defer cancel()
+	}
+	for pause(ctx, t.cfg.Every/2) {
+		kind, more := plan.next(time.Now())
+		if !more {
+			break
 		}
-		lasts := time.Duration(random.Int64N(int64(c.cfg.Every) / 2))
-		fmt.Fprintf(c.cfg.Out, "%s  %s: %s for %v\n", time.Now().Format("15:04:05"), node.id, kind.name, lasts.Round(time.Millisecond))
-		counts[kind.name]++
-		if err := c.suffer(ctx, kind, node, lasts); err != nil {
-			return fmt.Errorf("%s: %s: %w", node.id, kind.name, err)
+		n, lasts := t.aim(kind)
+		fmt.Fprintf(t.cfg.Out, "%s  %s: %s for %v\n", time.Now().Format("15:04:05"), n.id, kind.label(), lasts.Round(time.Millisecond))
+		if err := t.suffer(ctx, kind, n, lasts); err != nil {
+			return fmt.Errorf("%s: %s: %w", n.id, kind.label(), err)
 		}
 	}
 	return nil
 }
 
+// aim chooses the node and the duration of a fault.
+func (t *trial) aim(kind fault) (n *node, lasts time.Duration) {
+	n = t.nodes[t.order.IntN(len(t.nodes))]
+	leads := t.order.IntN(2) == 0
+	if kind.at != atAny {
+		eventually(patience, func() bool { return t.leader().status().leads() })
+	}
+	if kind.lasts == pastSessions { // the fault should meet the holders of locks
+		eventually(2*sessionTime, func() bool {
+			return !slices.ContainsFunc(t.nodes, func(n *node) bool { return n.holders.Load() < 2 })
+		})
+	}
+	switch {
+	case kind.at == atFollower:
+		n = t.anyBut(t.leader())
+	case kind.at == atLeader, leads:
+		n = t.leader()
+	}
+	if kind.lasts == (durations{}) {
+		return n, time.Duration(t.order.Int64N(int64(t.cfg.Every) / 2))
+	}
+	return n, kind.lasts.pick(t.order)
+}
+
 // suffer does one fault, undoes it, and waits until all is well again.
-func (c *cluster) suffer(ctx context.Context, kind fault, n *node, lasts time.Duration) error {
-	if err := kind.do(c, n); err != nil {
+func (t *trial) suffer(ctx context.Context, kind fault, n *node, lasts time.Duration) error {
+	atPrevious, previousLeads := n.previous.Load(), t.cfg.PreviousNodes > 0 && t.leader().previous.Load()
+	t.missed = false
+	t.gap.next()
+	if err := kind.do(t.cluster, n); err != nil {
 		return err
 	}
 	pause(ctx, lasts)
-	if err := kind.undo(c, n); err != nil {
+	if err := kind.undo(t.cluster, n); err != nil {
 		return err
 	}
-	return c.await(context.WithoutCancel(ctx))
+	if t.missed {
+		fmt.Fprintf(t.cfg.Out, "%s  %s: %s had no effect, and does not count\n", time.Now().Format("15:04:05"), n.id, kind.label())
+	} else {
+		t.faults[kind.label()]++
+		t.previous.count(atPrevious, previousLeads)
+	}
+	err := t.await(context.WithoutCancel(ctx))
+	t.waits[kind.label()] = max(t.waits[kind.label()], t.gap.next())
+	return err
 }

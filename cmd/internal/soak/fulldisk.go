@@ -13,9 +13,9 @@ import (
 const diskSize = "128m"
 
 // fullDisk fills the disk of an embedded NATS server for a while.
-var fullDisk = fault{"full disk of NATS",
-	func(_ *cluster, n *node) error { return fill(n.filler()) },
-	func(_ *cluster, n *node) error { return os.Remove(n.filler()) }}
+var fullDisk = fault{name: "full disk of NATS",
+	do:   func(_ *cluster, n *node) error { return fill(n.filler()) },
+	undo: func(_ *cluster, n *node) error { return os.Remove(n.filler()) }}
 
 // store is the folder of the embedded NATS server.
 func (n *node) store() string { return n.dir + ".nats" }

@@ -17,12 +17,13 @@ import (
 type network struct {
 	name  string   // of the namespaces, as far as they are the same; "" for loopback without any
 	hosts []string // one for each node
+	own   string   // the address at which the nodes reach this process
 	given []string // ports of freePort
 }
 
 // loopback is a network whose nodes cannot be separated.
 func loopback(nodes int) *network {
-	n := &network{}
+	n := &network{own: "127.0.0.1"}
 	for range nodes {
 		n.hosts = append(n.hosts, "127.0.0.1")
 	}
@@ -35,7 +36,7 @@ func namespaces(nodes int) (n *network, err error) {
 		return nil, errors.New("--partitions needs root, because it creates network namespaces")
 	}
 	id := os.Getpid() % 200
-	n = &network{name: fmt.Sprintf("grv%d", id)}
+	n = &network{name: fmt.Sprintf("grv%d", id), own: fmt.Sprintf("10.213.%d.254", id)}
 	defer func() {
 		if err != nil {
 			n.close()
@@ -44,7 +45,7 @@ func namespaces(nodes int) (n *network, err error) {
 	if err := ip("link add %s type bridge", n.name); err != nil {
 		return nil, err
 	}
-	if err := ip("addr add 10.213.%d.254/24 dev %s", id, n.name); err != nil {
+	if err := ip("addr add %s/24 dev %s", n.own, n.name); err != nil {
 		return nil, err
 	}
 	if err := ip("link set %s up", n.name); err != nil {

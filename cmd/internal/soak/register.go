@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/anishathalye/porcupine"
@@ -17,46 +19,84 @@ import (
 
 // call is one write or read of a register.
 type call struct {
-	era   int
-	key   int
 	write bool
 	value string
 }
 
-// registers are nodes that several clients write and read, and the history of that. A register is left for a new one
-// after some calls: histories stay short enough to be checked.
-type registers struct {
-	began time.Time
-
-	mu      sync.Mutex // guards all below
-	era     int        // how often older data were restored
+// register is a node that several clients write and read, and the history of that. The lock of registers guards it.
+type register struct {
+	path    string
+	era     int64
+	begun   int // calls
+	ended   int
 	history []porcupine.Operation
-	values  int
-	unknown int
 }
 
-const (
-	inUse    = 4   // registers at a time
-	callsFor = 400 // one register
-	perEra   = 1_000_000
-)
+// registers hands out the calls of the clients. After callsFor calls it replaces a register by a new one, and its history is
+// checked while the run continues. So each history is short, and a long run needs no more memory than a short one.
+type registers struct {
+	began    time.Time
+	think    time.Duration  // between two calls of a client
+	era      *atomic.Int64  // how often older data were restored
+	finished chan *register // takes each register after its last call
 
-func registerPath(key int) string { return fmt.Sprintf("/soak/register-%d", key) }
+	mu            sync.Mutex  // guards all below
+	inUse         []*register // nil: not made yet
+	made, values  int
+	writes, reads int64 // that were answered
+	unknown       int
+}
 
-// next chooses a register and a value nobody has written before.
-func (r *registers) next(random *rand.Rand) call {
+const callsFor = 400 // one register
+
+// newRegisters returns the registers for a number of clients. Few clients use one at a time, because the time for its check
+// grows exponentially with their number.
+func newRegisters(clients int, think time.Duration, era *atomic.Int64) *registers {
+	return &registers{began: time.Now(), think: think, era: era, finished: make(chan *register, 64), inUse: make([]*register, max(4, clients/2))}
+}
+
+// next begins a call: it chooses a register and a value nobody has written before.
+func (r *registers) next(random *rand.Rand) (*register, call) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	slot, era := random.IntN(len(r.inUse)), r.era.Load()
+	if old := r.inUse[slot]; old != nil && old.era != era {
+		r.retire(slot)
+	}
+	if r.inUse[slot] == nil {
+		r.inUse[slot] = &register{path: fmt.Sprintf("/soak/register-%d", r.made), era: era}
+		r.made++
+	}
+	reg := r.inUse[slot]
+	if reg.begun++; reg.begun == callsFor {
+		r.retire(slot)
+	}
 	r.values++
-	generation := len(r.history) / (inUse * callsFor)
-	return call{era: r.era, key: r.era*perEra + generation*inUse + random.IntN(inUse), write: random.IntN(2) == 0, value: strconv.Itoa(r.values)}
+	return reg, call{write: random.IntN(2) == 0, value: strconv.Itoa(r.values)}
 }
 
-// restored ends the history of all registers, because older data come back.
-func (r *registers) restored() {
+// retire gives the register of a slot no more calls. The caller holds mu.
+func (r *registers) retire(slot int) {
+	reg := r.inUse[slot]
+	r.inUse[slot] = nil
+	r.handOver(reg)
+}
+
+// handOver passes a register to the check if it is retired and its calls have ended. The caller holds mu.
+func (r *registers) handOver(reg *register) {
+	if reg != nil && reg.begun == reg.ended && !slices.Contains(r.inUse, reg) {
+		r.finished <- reg
+	}
+}
+
+// close passes the last registers to the check. All clients have ended.
+func (r *registers) close() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.era++
+	for slot := range r.inUse {
+		r.retire(slot)
+	}
+	close(r.finished)
 }
 
 // play is one client until ctx ends. It always goes on: what it cannot know it notes as such.
@@ -69,30 +109,28 @@ func (r *registers) play(ctx context.Context, id int, servers []string) {
 		if err != nil {
 			continue
 		}
-		c := r.next(random)
-		if err := makeNode(ctx, k, registerPath(c.key)); err != nil {
-			link.check(err)
-			continue
+		reg, c := r.next(random)
+		if err = makeNode(ctx, k, reg.path); err != nil {
+			r.note(reg, porcupine.Operation{Input: call{}}, err) // like a read without an answer, it says nothing
+		} else {
+			start := time.Since(r.began)
+			err = c.do(ctx, k, reg.path)
+			r.note(reg, porcupine.Operation{ClientId: id, Input: c, Call: int64(start), Return: int64(time.Since(r.began))}, err)
 		}
-		start := time.Since(r.began)
-		err = c.do(ctx, k)
-		r.note(id, c, start, time.Since(r.began), err)
 		link.check(err)
-		pause(ctx, think)
+		if r.think > 0 {
+			pause(ctx, r.think)
+		}
 	}
 }
-
-// think is the pause between the calls of one client: a history has to be checked in the end.
-const think = time.Millisecond
 
 // callTime is what one call may take before its client gives up on it.
 const callTime = 4 * time.Second
 
 // do makes the call. A read is a sync and then a get: without it, it may be of the past, as ZooKeeper's.
-func (c *call) do(ctx context.Context, k *client.Client) error {
+func (c *call) do(ctx context.Context, k *client.Client, path string) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), callTime)
 	defer cancel()
-	path := registerPath(c.key)
 	if c.write {
 		_, err := k.Set(ctx, path, []byte(c.value), sdk.AnyVersion)
 		return err
@@ -119,68 +157,24 @@ func makeNode(ctx context.Context, k *client.Client, path string) error {
 	return err
 }
 
-// note keeps what happened. A write whose outcome is not known may take effect at any time later, or never; a read of
-// which nothing is known says nothing.
-func (r *registers) note(id int, c call, start, end time.Duration, err error) {
+// note ends a call, and keeps what happened. A write whose outcome is not known may take effect at any time later, or
+// never; a read of which nothing is known says nothing.
+func (r *registers) note(reg *register, op porcupine.Operation, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	unknown := err != nil || c.era != r.era
+	reg.ended++
+	defer r.handOver(reg)
+	write, unknown := op.Input.(call).write, err != nil || reg.era != r.era.Load()
 	switch {
-	case unknown && !c.write:
+	case unknown && !write:
 		return
 	case unknown:
 		r.unknown++
-		end = 1 << 62
+		op.Return = never
+	case write:
+		r.writes++
+	default:
+		r.reads++
 	}
-	r.history = append(r.history, porcupine.Operation{ClientId: id, Input: c, Call: int64(start), Output: c.value, Return: int64(end)})
-}
-
-// model is a register: a read gives what was written last.
-var model = porcupine.Model{
-	Init: func() any { return "" },
-	Step: func(state, input, output any) (bool, any) {
-		c := input.(call)
-		if c.write {
-			return true, c.value
-		}
-		return output.(string) == state.(string), state
-	},
-	Equal: func(a, b any) bool { return a == b },
-	DescribeOperation: func(input, output any) string {
-		c := input.(call)
-		if c.write {
-			return fmt.Sprintf("write %s to %s", c.value, registerPath(c.key))
-		}
-		return fmt.Sprintf("read %q from %s", output, registerPath(c.key))
-	},
-}
-
-// verdict is what the check says of the histories of all registers.
-type verdict struct {
-	registers, broken, undecided int
-	example                      string
-}
-
-// checkTime bounds the check of one register's history.
-const checkTime = 20 * time.Second
-
-func (r *registers) check() (v verdict) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	byKey := make(map[int][]porcupine.Operation)
-	for _, op := range r.history {
-		key := op.Input.(call).key
-		byKey[key] = append(byKey[key], op)
-	}
-	v.registers = len(byKey)
-	for key, ops := range byKey {
-		switch porcupine.CheckOperationsTimeout(model, ops, checkTime) {
-		case porcupine.Illegal:
-			v.broken++
-			v.example = registerPath(key)
-		case porcupine.Unknown:
-			v.undecided++
-		}
-	}
-	return v
+	reg.history = append(reg.history, op)
 }

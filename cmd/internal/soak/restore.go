@@ -10,8 +10,8 @@ import (
 
 // restores are the faults that an operator repairs from outside of the cluster.
 var restores = []fault{
-	{"restore of the cluster", (*cluster).save, (*cluster).restore},
-	{"loss of data", (*cluster).lose, func(c *cluster, n *node) error { return c.start(n) }},
+	{name: "restore of the cluster", do: (*cluster).save, undo: (*cluster).restore},
+	{name: "loss of data", do: (*cluster).lose, undo: func(c *cluster, n *node) error { return c.start(n) }},
 }
 
 // save makes a backup of one node, as an operator does: it stops it for that. The others go on.

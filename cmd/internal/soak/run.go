@@ -2,15 +2,28 @@ package soak
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"math/rand/v2"
+	"os/exec"
+	"slices"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
 // Run runs a cluster under load and faults until the time is over or ctx ends, and then checks the data. An error means that
-// the run itself failed. The result of the checks is in the Summary.
+// the run itself failed. The result of the checks is in the Summary. After an error the Summary has the results of the
+// checks that were still possible.
 func Run(ctx context.Context, cfg Config) (Summary, error) {
 	if err := cfg.applyDefaultsAndValidate(); err != nil {
+		return Summary{}, err
+	}
+	if err := cfg.require(needsRelay, checkRelay); err != nil {
+		return Summary{}, err
+	}
+	if err := cfg.require(needsStrace, func() error { _, err := exec.LookPath("strace"); return err }); err != nil {
 		return Summary{}, err
 	}
 	net, err := newNetwork(&cfg)
@@ -29,10 +42,14 @@ func Run(ctx context.Context, cfg Config) (Summary, error) {
 }
 
 func newNetwork(cfg *Config) (*network, error) {
-	if cfg.Part {
-		return namespaces(cfg.Nodes)
+	hosts := cfg.Nodes
+	if slices.ContainsFunc(cfg.asked, needsMembers) {
+		hosts++ // for the spare node
 	}
-	return loopback(cfg.Nodes), nil
+	if cfg.Part {
+		return namespaces(hosts)
+	}
+	return loopback(hosts), nil
 }
 
 // trial is a cluster and the clients that try it.
@@ -40,21 +57,38 @@ type trial struct {
 	*cluster
 	registers *registers
 	counters  []*counter
-	faults    map[string]int
+	locks     *locks
+	events    *events      // nil without NATS
+	era       atomic.Int64 // how often older data were restored
 	gap       writeGap
-	events    *events // nil without NATS
 
-	longestGap time.Duration // while nodes were upgraded and downgraded
+	order      *rand.Rand               // chooses the faults
+	faults     map[string]int           // that were made, by label
+	waits      map[string]time.Duration // the longest time without an acknowledged write, by label
+	previous   *PreviousSummary         // nil unless some nodes keep the earlier release
+	longestGap time.Duration            // while nodes were upgraded and downgraded
 }
 
 func newTrial(c *cluster) *trial {
-	t := &trial{cluster: c, registers: &registers{began: time.Now()}, faults: make(map[string]int)}
-	for i := range c.cfg.Writers {
-		t.counters = append(t.counters, newCounter(i, &t.gap))
+	t := &trial{cluster: c, order: rand.New(rand.NewPCG(c.cfg.Seed, 1)), faults: make(map[string]int), waits: make(map[string]time.Duration)}
+	think := time.Millisecond
+	if len(c.cfg.asked) > 0 {
+		think = 0
 	}
+	t.registers = newRegisters(c.cfg.Writers, think, &t.era)
+	for i := range c.cfg.Writers {
+		t.counters = append(t.counters, newCounter(i, &t.gap, &t.era))
+	}
+	t.locks = &locks{nodes: c.nodes, era: &t.era}
 	t.events = newEvents(c)
+	if c.cfg.PreviousNodes > 0 {
+		t.previous = &PreviousSummary{}
+		for _, n := range c.nodes[:c.cfg.PreviousNodes] {
+			t.previous.Nodes = append(t.previous.Nodes, n.id)
+		}
+	}
 	c.restored = func() {
-		t.registers.restored()
+		t.era.Add(1)
 		for _, counter := range t.counters {
 			counter.told.Store(0)
 		}
@@ -66,12 +100,15 @@ func (t *trial) run(ctx context.Context) (Summary, error) {
 	start := time.Now()
 	loaded, stop := context.WithCancel(ctx)
 	defer stop()
+	checked := make(chan verdict, 1)
+	go func() { checked <- checkRegisters(t.registers.finished, checkTime) }() // registers.close ends it
 	var clients sync.WaitGroup
 	for i, counter := range t.counters {
 		clients.Go(func() { counter.count(loaded, t.clients(i)) })
 		clients.Go(func() { counter.watch(loaded, t.clients(i+1)) })
 		clients.Go(func() { t.registers.play(loaded, i, t.clients(i)) })
 	}
+	t.locks.start(loaded, &clients, t.cfg.Seed)
 	if t.events != nil {
 		consuming, done := context.WithCancel(ctx) // until the data is looked at
 		var consumer sync.WaitGroup
@@ -83,58 +120,77 @@ func (t *trial) run(ctx context.Context) (Summary, error) {
 	err := t.disturb(ctx, start.Add(t.cfg.Duration))
 	stop()
 	clients.Wait()
-	if err != nil {
-		return Summary{}, err
+	t.registers.close()
+	s := t.summarize(time.Since(start), <-checked)
+	if err == nil {
+		err = t.look(context.WithoutCancel(ctx), &s)
 	}
-	return t.look(context.WithoutCancel(ctx), time.Since(start))
+	if err != nil {
+		s.NotChecked = append(s.NotChecked, "the data at the end, because the run has failed")
+	}
+	return s, err
 }
 
 // disturb does to the cluster what its clients must not notice, until the time is over.
 func (t *trial) disturb(ctx context.Context, until time.Time) error {
-	if t.cfg.Previous != "" {
+	if t.cfg.Previous != "" && t.cfg.PreviousNodes == 0 {
 		if err := t.upgradeAndBack(ctx); err != nil {
 			return err
 		}
 	}
-	ctx, cancel := context.WithDeadline(ctx, until)
-	defer cancel()
-	return t.torment(ctx, t.faults)
+	return t.torment(ctx, until)
 }
 
-// look checks the data after all nodes run again and all clients have stopped.
-func (t *trial) look(ctx context.Context, took time.Duration) (Summary, error) {
-	ctx, cancel := context.WithTimeout(ctx, 2*patience)
-	defer cancel()
-	s := Summary{Took: took, Faults: t.faults, Gap: t.longestGap}
-	for i, counter := range t.counters {
-		lost, err := counter.lost(ctx, t.clients(i))
-		if err != nil {
-			return s, fmt.Errorf("%s cannot be read after the test: %w", counter.path, err)
-		}
-		if lost {
+// summarize checks what the clients saw, after they have stopped.
+func (t *trial) summarize(took time.Duration, v verdict) Summary {
+	s := Summary{
+		Took: took, Faults: t.faults, Waits: t.waits, Previous: t.previous, Gap: t.longestGap,
+		Writes: t.registers.writes, Reads: t.registers.reads, Unknown: t.registers.unknown,
+		Registers: v.registers, Broken: v.broken, Undecided: v.undecided, Example: v.example,
+		Locks: checkHolds(t.locks.holds, t.cfg.PreviousNodes < t.cfg.Nodes),
+	}
+	for _, counter := range t.counters {
+		if counter.undone.Load() > 0 {
 			s.Lost++
 		}
 		s.Writes, s.Reads, s.Backwards = s.Writes+counter.writes.Load(), s.Reads+counter.reads.Load(), s.Backwards+counter.backs.Load()
 	}
-	for _, op := range t.registers.history {
-		if op.Input.(call).write {
-			s.Writes++
-		} else {
-			s.Reads++
+	if missing := labelsOf(t.cfg.asked, func(f fault) bool { return t.faults[f.label()] == 0 }); len(missing) > 0 {
+		s.NotChecked = append(s.NotChecked, "faults that were not made: "+strings.Join(missing, ", "))
+	}
+	if s.Writes == 0 {
+		s.NotChecked = append(s.NotChecked, "writes, because none was acknowledged")
+	}
+	if s.Locks.Holds == 0 {
+		s.NotChecked = append(s.NotChecked, "locks, because no client got one")
+	}
+	return s
+}
+
+// look checks the data after all nodes run again and all clients have stopped.
+func (t *trial) look(ctx context.Context, s *Summary) (err error) {
+	limit := 2 * patience
+	if errors.Is(s.Err(), ErrLost) {
+		limit = 2 * callTime // a node whose data differ may never serve again
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	for i, counter := range t.counters {
+		lost, err := counter.lost(ctx, t.clients(i))
+		if err != nil {
+			return fmt.Errorf("%s cannot be read after the test: %w", counter.path, err)
+		}
+		if lost && counter.undone.Load() == 0 { // summarize has counted the others
+			s.Lost++
 		}
 	}
-	s.Unknown = t.registers.unknown
-	s.Writes -= int64(s.Unknown)
-	v := t.registers.check()
-	s.Registers, s.Broken, s.Undecided, s.Example = v.registers, v.broken, v.undecided, v.example
 	if t.events != nil {
-		if err := t.events.finish(ctx, t.clients(0), &s); err != nil {
-			return s, err
+		if err := t.events.finish(ctx, t.clients(0), s); err != nil {
+			return err
 		}
 	}
-	var err error
 	s.Inequality, err = t.differ(ctx)
-	return s, err
+	return err
 }
 
 // differ compares what every node has below /soak, each asked itself.

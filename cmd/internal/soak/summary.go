@@ -2,6 +2,7 @@ package soak
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -29,12 +30,52 @@ type Summary struct {
 	Repeats    int64          // that it saw again
 	Gaps       int64          // that it was told of, after a restore
 	Stream     string         // where the NATS stream does not have each of them once and in order, "" for nowhere
+
+	Locks      LockSummary
+	Waits      map[string]time.Duration // longest time without an acknowledged write, by kind of fault; it is not judged
+	Previous   *PreviousSummary         // nil unless some nodes kept the earlier release
+	NotChecked []string                 // what the run should have checked and has not, beside Undecided
 }
 
-// Good reports whether no write was lost or reordered.
-func (s *Summary) Good() bool {
-	return s.Broken == 0 && s.Lost == 0 && s.Backwards == 0 && s.Inequality == "" && s.Missed == 0 && s.Stream == ""
+// PreviousSummary says how much the nodes took part that kept the earlier release.
+type PreviousSummary struct {
+	Nodes  []string
+	Faults int // made at these nodes
+	Led    int // faults that began while one of them led
 }
+
+// count notes a fault. It does nothing if p is nil.
+func (p *PreviousSummary) count(atOne, oneLeads bool) {
+	if p != nil && atOne {
+		p.Faults++
+	}
+	if p != nil && oneLeads {
+		p.Led++
+	}
+}
+
+// Good reports whether every check was made and has passed.
+func (s *Summary) Good() bool { return s.Err() == nil }
+
+// Err says why the run is not good. It returns ErrNotChecked only if no check has failed.
+func (s *Summary) Err() error {
+	switch {
+	case s.Broken > 0 || s.Lost > 0 || s.Backwards > 0 || s.Inequality != "" || s.Missed > 0 || s.Stream != "":
+		return ErrLost
+	case len(s.Locks.Overlaps) > 0 || len(s.Locks.Unfenced) > 0:
+		return ErrLockHeldTwice
+	case s.Undecided > 0 || len(s.NotChecked) > 0:
+		return ErrNotChecked
+	}
+	return nil
+}
+
+// The errors of Summary.Err.
+var (
+	ErrLost          = errors.New("writes were lost or reordered")
+	ErrLockHeldTwice = errors.New("two clients held a lock at once")
+	ErrNotChecked    = errors.New("not everything was checked")
+)
 
 // String is the summary as text.
 func (s *Summary) String() string {
@@ -48,6 +89,14 @@ func (s *Summary) String() string {
 	fmt.Fprintf(&out, "operations    %d writes acknowledged, %d writes without an answer, %d reads, in %v\n",
 		s.Writes, s.Unknown, s.Reads, s.Took.Round(time.Second))
 	fmt.Fprintf(&out, "faults        %d (%s)\n", total, cmp.Or(strings.Join(kinds, ", "), "none"))
+	if s.Previous != nil {
+		fmt.Fprintf(&out, "previous      %s kept the earlier release, had %d of the faults, and led when %d began\n",
+			strings.Join(s.Previous.Nodes, ", "), s.Previous.Faults, s.Previous.Led)
+	}
+	if len(s.Waits) > 0 {
+		kind := slices.MaxFunc(slices.Sorted(maps.Keys(s.Waits)), func(a, b string) int { return cmp.Compare(s.Waits[a], s.Waits[b]) })
+		fmt.Fprintf(&out, "longest wait  %v without an acknowledged write, during %s\n", s.Waits[kind].Round(time.Millisecond), kind)
+	}
 	if s.Gap > 0 {
 		fmt.Fprintf(&out, "upgrade       %v at most without an acknowledged write, while all nodes were upgraded and downgraded\n", s.Gap.Round(time.Millisecond))
 	}
@@ -61,6 +110,7 @@ func (s *Summary) String() string {
 		fmt.Fprintf(&out, ", %d not linearizable, such as %s", s.Broken, s.Example)
 	}
 	out.WriteByte('\n')
+	s.Locks.print(&out)
 	if s.Events > 0 {
 		fmt.Fprintf(&out, "nats          %d of %d changes missed by a consumer, %d seen again, %d gaps told; %s\n",
 			s.Missed, s.Events, s.Repeats, s.Gaps, cmp.Or(s.Stream, "the stream has each once and in order"))
@@ -68,5 +118,26 @@ func (s *Summary) String() string {
 	if s.Inequality != "" {
 		fmt.Fprintf(&out, "data          %s\n", s.Inequality)
 	}
+	for _, what := range s.NotChecked {
+		fmt.Fprintf(&out, "not checked   %s\n", what)
+	}
 	return out.String()
+}
+
+// print writes the lines of the summary, with the first findings of each kind.
+func (l *LockSummary) print(out *strings.Builder) {
+	examples := func(findings []string) {
+		for _, text := range findings[:min(len(findings), 5)] {
+			fmt.Fprintf(out, "                %s\n", text)
+		}
+	}
+	fmt.Fprintf(out, "locks         %d of %d holders still believed in their lock when another one had it\n",
+		len(l.Overlaps)+len(l.PreviousOverlaps), l.Holds)
+	examples(l.Overlaps)
+	if len(l.PreviousOverlaps) > 0 {
+		fmt.Fprintf(out, "              %d of them were served by the earlier release, and do not fail this test:\n", len(l.PreviousOverlaps))
+		examples(l.PreviousOverlaps)
+	}
+	fmt.Fprintf(out, "fencing       %d of %d holders had a token or a write out of order\n", len(l.Unfenced), l.Holds)
+	examples(l.Unfenced)
 }

@@ -59,8 +59,11 @@ func (c *cluster) change(ctx context.Context, n *node, binary string) error {
 	}
 }
 
-// other is the program with which a fault restarts a node: that of the other release, if there are two.
+// other is the program with which a fault restarts a node: that of the other release, if the nodes change between two.
 func (c *cluster) other(n *node) string {
+	if c.cfg.PreviousNodes > 0 {
+		return n.binary
+	}
 	if c.cfg.Previous != "" && n.binary == c.cfg.Binary {
 		return c.cfg.Previous
 	}

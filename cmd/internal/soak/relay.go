@@ -1,0 +1,173 @@
+package soak
+
+import (
+	"net"
+	"sync"
+)
+
+// route names a connection between two nodes by their indexes.
+type route struct{ opener, acceptor int }
+
+// linkRules say what is wrong with the network between the nodes. The zero value is a healthy network.
+type linkRules struct {
+	// holds reports whether the relay keeps back what sender writes on a connection. The bytes arrive when the rule ends, as
+	// they do when TCP has sent them again.
+	holds func(r route, sender int) bool
+
+	// leads returns the node that opener reaches at the address of another one.
+	leads func(opener, addressed int) int
+}
+
+// relay carries all connections between the nodes: the member list has its addresses in place of the peer ports.
+type relay struct {
+	listeners []net.Listener                        // one for each node
+	ports     []string                              // the peer port of each node
+	opener    func(net.Conn) (node int, found bool) // finds the node that has opened a connection
+	running   sync.WaitGroup                        // close ends these goroutines
+
+	mu      sync.Mutex // guards what follows
+	changed *sync.Cond // tells of new rules and of closed connections
+	rules   linkRules
+	open    map[*relayed]struct{} // nil after close
+}
+
+// relayed is one connection through the relay.
+type relayed struct {
+	route
+	addressed int // the node that the opener wanted to reach
+	near, far net.Conn
+}
+
+// newRelay listens on host, once for each of the peer ports.
+func newRelay(host string, ports []string, opener func(net.Conn) (int, bool)) (*relay, error) {
+	r := &relay{ports: ports, opener: opener, open: make(map[*relayed]struct{})}
+	r.changed = sync.NewCond(&r.mu)
+	for node := range ports {
+		listener, err := net.Listen("tcp", net.JoinHostPort(host, "0"))
+		if err != nil {
+			r.close()
+			return nil, err
+		}
+		r.listeners = append(r.listeners, listener)
+		r.running.Go(func() { r.accept(listener, node) })
+	}
+	return r, nil
+}
+
+// address returns the address at which the other nodes reach a node.
+func (r *relay) address(node int) string { return r.listeners[node].Addr().String() }
+
+// set replaces the rules, and closes the connections whose address now leads to another node.
+func (r *relay) set(rules linkRules) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.rules = rules
+	for c := range r.open {
+		if c.acceptor != r.target(c.opener, c.addressed) {
+			r.drop(c)
+		}
+	}
+	r.changed.Broadcast()
+}
+
+// target returns the node to which an address leads. The caller holds mu.
+func (r *relay) target(opener, addressed int) int {
+	if r.rules.leads == nil {
+		return addressed
+	}
+	return r.rules.leads(opener, addressed)
+}
+
+// drop closes a connection. The caller holds mu.
+func (r *relay) drop(c *relayed) {
+	delete(r.open, c)
+	_, _ = c.near.Close(), c.far.Close() // they may be closed already
+	r.changed.Broadcast()
+}
+
+func (r *relay) accept(listener net.Listener, addressed int) {
+	for {
+		near, err := listener.Accept()
+		if err != nil {
+			return
+		}
+		r.running.Go(func() { r.serve(near, addressed) })
+	}
+}
+
+// serve carries one connection until it ends.
+func (r *relay) serve(near net.Conn, addressed int) {
+	defer near.Close()
+	opener, found := r.opener(near)
+	if !found {
+		return // the opener has closed the connection already
+	}
+	r.mu.Lock()
+	c := &relayed{route: route{opener, r.target(opener, addressed)}, addressed: addressed, near: near}
+	r.mu.Unlock()
+	var err error
+	if c.far, err = net.DialTimeout("tcp", r.ports[c.acceptor], callTime); err != nil {
+		return // the node does not run
+	}
+	defer c.far.Close()
+	if !r.add(c) {
+		return
+	}
+	var back sync.WaitGroup
+	back.Go(func() { r.carry(c, c.acceptor, c.far, c.near) })
+	r.carry(c, c.opener, c.near, c.far)
+	back.Wait()
+}
+
+// add registers a connection, unless the relay was closed or the address has changed while it was made.
+func (r *relay) add(c *relayed) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.open == nil || c.acceptor != r.target(c.opener, c.addressed) {
+		return false
+	}
+	r.open[c] = struct{}{}
+	return true
+}
+
+// carry copies one direction of a connection. The rules keep back the end of the connection as they do its bytes.
+func (r *relay) carry(c *relayed, sender int, from, to net.Conn) {
+	buffer := make([]byte, 32<<10)
+	for {
+		n, err := from.Read(buffer)
+		r.pass(c, sender)
+		if err != nil {
+			break
+		}
+		_, _ = to.Write(buffer[:n]) // if it fails, the other direction reads the end and passes it on
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.drop(c)
+}
+
+// pass waits while the rules keep back what sender writes on an open connection.
+func (r *relay) pass(c *relayed, sender int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for {
+		if _, open := r.open[c]; !open || r.rules.holds == nil || !r.rules.holds(c.route, sender) {
+			return
+		}
+		r.changed.Wait()
+	}
+}
+
+// close ends all connections, and waits for the goroutines of the relay.
+func (r *relay) close() {
+	for _, listener := range r.listeners {
+		_ = listener.Close() // nothing is lost with it
+	}
+	r.mu.Lock()
+	for c := range r.open {
+		r.drop(c)
+	}
+	r.open = nil
+	r.mu.Unlock()
+	r.running.Wait()
+}
