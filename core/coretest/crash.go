@@ -73,6 +73,10 @@ func (c *Cluster) cutPower(r *rand.Rand, nodes ...int) {
 	}
 }
 
+// restTime is how long a node that has vanished runs on before its files are copied. It is an odd time, at which no timer of
+// the node fires: virtual time stands still during the copy, so the node writes nothing then.
+const restTime = time.Millisecond + 137*time.Nanosecond
+
 // vanish takes a node off the network, and lets what it is doing come to a rest.
 func (c *Cluster) vanish(i int) (*seat, *core.Node) {
 	s := c.seat(i)
@@ -81,7 +85,7 @@ func (c *Cluster) vanish(i int) (*seat, *core.Node) {
 		s.disk.Fail()
 		s.listener.Kill()
 		c.Resume(s.ID)
-		time.Sleep(time.Millisecond) // on virtual time
+		time.Sleep(restTime)
 	}
 	return s, n
 }

@@ -3,6 +3,7 @@ package coretest
 import (
 	"context"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -17,10 +18,12 @@ var faults = []fault{
 	{"cut one link one way", 1, 2, false, func(s *script, i int) { s.CutOneWay(s.Name(i), s.other(i)) }},
 	{"drop what it sends", 1, 2, false, func(s *script, i int) { s.separate(s.CutOneWay, i) }},
 	{"drop what it receives", 1, 2, false, func(s *script, i int) { s.separate(reversed(s.CutOneWay), i) }},
+	{"cut what it dials", 1, 2, false, func(s *script, i int) { s.separate(s.CutDialed, i) }},
 	{"cut what others dial to it", 1, 2, false, func(s *script, i int) { s.separate(reversed(s.CutDialed), i) }},
 	{"slow network", 1, 2, false, func(s *script, i int) { s.Slow(s.Name(i), 30*time.Millisecond) }},
 	{"slow link", 1, 2, false, func(s *script, i int) { s.Delay(s.Name(i), s.other(i), 100*time.Millisecond) }},
 	{"break connections", 1, 2, false, (*script).breakConnections},
+	{"wrong address", 1, 2, false, (*script).redirect},
 
 	{"slow log", 2, 1, false, func(s *script, i int) { s.slowDown(i, logFile) }},
 	{"slow term writes", 1, 1, false, func(s *script, i int) { s.slowDown(i, termFile) }},
@@ -39,7 +42,11 @@ var faults = []fault{
 	{"crash during a sync", 3, 1, true, (*script).crashDuringSync},
 	{"late heartbeat", 3, 3, true, (*script).lateHeartbeat},
 	{"old leader returns", 4, 3, true, (*script).oldLeaderReturns},
+	{"one member at two addresses", 10, 5, true, (*script).twoAddresses},
+	{"lock holder cut off", 4, 2, true, (*script).cutOffHolder},
 	{"replace a voter", 6, 1, true, (*script).replaceVoter},
+	{"hung leader", 2, 3, true, (*script).hangLeader},
+	{"stalling disks", 1, 1, true, (*script).stallDisks},
 }
 
 func reversed(cut func(from, to string)) func(to, from string) {
@@ -208,10 +215,12 @@ func (s *script) removeVoter(i int) {
 // changeMembers carries out a change. Mostly the node that begins to write the new member list first loses power then.
 func (s *script) changeMembers(i int, change func(context.Context, int) error) {
 	done := make(chan error, 1)
-	go func() {
+	var changing sync.WaitGroup
+	defer changing.Wait()
+	changing.Go(func() {
 		<-time.After(time.Millisecond) // until the trap is armed
 		done <- s.whole(s.t.Context(), i, change)
-	}()
+	})
 	if s.rand.IntN(4) > 0 {
 		p, release := s.traps.catch(time.Second, func(w diskWrite) bool {
 			return w.file == logFile && w.entries[0].Type == raft.LogConfiguration

@@ -19,8 +19,10 @@ const plantedSeeds = 1000
 // plantedBugs names the bugs that planted.Is switches on, each with the failure by which the simulation must report it.
 var plantedBugs = []struct{ name, failure string }{
 	{"heartbeat-beside-main", "a term decreases"},
+	{"unnamed-connections", "applied without a majority"},
 	{"commit-to-own-end", "applied without a majority|two entries for one index"},
 	{"early-member-list", "the cluster has stopped"},
+	{"pings-without-lease", "a lock is held twice"},
 	{"half-is-majority", "applied without a majority"},
 	{"notice-to-anyone", "applied without a majority"},
 	{"notice-before-write", "applied without a majority"},

@@ -30,7 +30,7 @@ var (
 const (
 	clients     = 3 // that pause between their requests
 	busyClients = 2 // that do not
-	lockers     = 1
+	lockers     = 3
 	checking    = time.Minute // the timeout of the check for linearizability
 )
 
