@@ -76,6 +76,9 @@ func TestSnapshotReplacesEntriesOfAnotherTerm(t *testing.T) {
 				appendOldEntries(t, follower, had.Term, int(leader.log.Status().LastIndex-had.LastIndex)+further)
 				c.start(follower)
 				pass(2 * time.Second)
+				if err := follower.log.Snapshot(); err != nil { // raft does that when the cluster is idle
+					t.Fatal(err)
+				}
 				leader.propose(t, "one")
 				if pass(2 * time.Second); len(follower.state()) != 4 || follower.restores() != 1 {
 					t.Errorf("the follower has %d records from %d snapshots, want 4 and one", len(follower.state()), follower.restores())

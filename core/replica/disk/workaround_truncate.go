@@ -24,7 +24,7 @@ func (s *Store) keepAcknowledged(last uint64) (to uint64, err error) {
 	if len(list) > 0 && list[0].Index < last && s.hasEntry(list[0].Index, list[0].Term) {
 		return list[0].Index - 1, nil
 	}
-	if len(list) > 0 {
+	if len(list) > 0 && list[0].Index < last {
 		s.dropped.set(list[0].Index+1, last)
 	}
 	return last, s.setNumber(keyEmptied, 1)

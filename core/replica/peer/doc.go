@@ -37,6 +37,9 @@
 // each voter sends the heartbeats of Transport.HeartbeatNow.
 // Port.Close, Forwarder.Close and Transport.StopLeading end them.
 //
+// An attached Transport also has one that campaigns for a removed node (workaround_removed.go), and one for each snapshot
+// that raft is receiving. Transport.Close ends them.
+//
 // # Security
 //
 // Without TLS, any program that reaches the port can act as a member: raft has no other protection.
