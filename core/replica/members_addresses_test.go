@@ -127,8 +127,8 @@ func TestGrownClusterWithObserverChangesItsAddresses(t *testing.T) {
 	}
 }
 
-// Three members rotate their addresses, and n3 starts late. The two others serve meanwhile, also after a restart, although the
-// log still has the new address of n2 for n3.
+// Three members rotate their addresses, and n3 starts late. The two others serve meanwhile, also after a restart, although
+// the log still has the new address of n2 for n3.
 func TestMajorityMovesWithoutTheRest(t *testing.T) {
 	inBubble(t, 3, nil, func(t *testing.T, c *testNodes) {
 		c.relocate("n2 n3 n1")

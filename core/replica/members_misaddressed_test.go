@@ -8,8 +8,8 @@ import (
 	"github.com/grove-coordination/grove/core/replica/membership"
 )
 
-// The address of a dead member leads to a follower, or to the leader. Then two more members die. The two of five that are left
-// commit nothing. Until then the leader stays, and names the cause.
+// The address of a dead member leads to a follower, or to the leader. Then two more members die. The two of five that are
+// left commit nothing. Until then the leader stays, and names the cause.
 func TestMemberAtTwoAddressesCountsOnce(t *testing.T) {
 	for _, reached := range []string{"follower", "leader"} {
 		t.Run(reached, func(t *testing.T) {

@@ -2,9 +2,9 @@ package replica
 
 import "github.com/hashicorp/raft"
 
-// Workaround: raft records a vote by the address of the candidate, and grants it again in the same term to whoever asks from
-// that address. After two members have swapped their addresses, both could get the vote, and both could lead in that term. No
-// issue of hashicorp/raft is known.
+// Workaround: raft records a vote by the address of the candidate, and grants it again in the same term to any candidate
+// with that address. After two members have swapped their addresses, both could get the vote, and both could lead in that
+// term. No issue of hashicorp/raft is known.
 //
 // A candidate asks only once in a term, so this node never needs to grant a vote again. Delete this file when raft records
 // the id of the candidate. See also peer/workaround_votes.go, which protects voters of earlier releases.

@@ -19,7 +19,8 @@ func (s *Store) MemberList() (list cluster.ID, pending bool, err error) {
 	return cluster.ID(id), flag != 0, err
 }
 
-// SetMemberList notes what MemberList returns. It writes pending first, so a crash cannot leave a new list that is not pending.
+// SetMemberList notes what MemberList returns. It writes pending first, so a crash cannot leave a new list that is not
+// pending.
 func (s *Store) SetMemberList(list cluster.ID, pending bool) error {
 	var flag uint64
 	if pending {

@@ -13,11 +13,11 @@ import (
 
 // When the addresses of a majority change, the log names addresses at which no leader can be elected. So the operator gives
 // the new ones in Config.Members. A node that starts with another list than last time looks for the members at these
-// addresses first (directory.go), and asks the leader to commit its own (move.go). That lasts, across restarts, until the log
-// has the addresses of the list.
+// addresses first (directory.go), and asks the leader to commit its own (move.go). That lasts, across restarts, until the
+// log has the addresses of the list.
 //
-// A list that has not changed has no effect, so an old configuration does not undo a later move. A node that is alone, or has
-// Config.Join, needs no list: it asks for its own address at every start.
+// A list that has not changed has no effect, so an old configuration does not undo a later move. A node that is alone, or
+// has Config.Join, needs no list: it asks for its own address at every start.
 
 // noList is the id of the member list of a node that has none. The ids of real lists are odd.
 const noList cluster.ID = 2
@@ -28,7 +28,8 @@ const (
 	pauseAfterRefusal   = 10 * time.Second // the leader changes no other member while it checks an address
 )
 
-// planAddresses finds the members whose configured addresses the log may lack. begunAs has the ids of the cluster's first list.
+// planAddresses finds the members whose configured addresses the log may lack. begunAs has the ids of the cluster's first
+// list.
 func (n *Node) planAddresses(inLog []cluster.Member, begunAs []cluster.ID) error {
 	if len(inLog) == 0 {
 		return nil // this node has no data yet
@@ -105,8 +106,8 @@ func (n *Node) settleAddresses() {
 	}
 }
 
-// settleAddress reports whether the leader and this node list a member at its configured address, or the leader does not list
-// it any more. If the member is this node, it asks the leader for the change.
+// settleAddress reports whether the leader and this node list a member at its configured address, or the leader does not
+// list it any more. If the member is this node, it asks the leader for the change.
 func (n *Node) settleAddress(m cluster.Member) (settled bool, err error) {
 	listed, err := n.findAndAskLeader(peer.Request{Kind: peer.RequestIsMember, Member: cluster.Member{ID: m.ID}})
 	if err != nil {

@@ -138,8 +138,9 @@ const sameMembersHint = "cluster.members must be the same, to the letter, on eve
 	"right list, when its data folder is deleted"
 
 // CheckConfiguration compares cluster.members with the members in the log. Nodes of the same names that believe in different
-// clusters would overwrite each other's logs. The configuration may still have the list with which the cluster began, or that
-// of the last start. If it has other addresses for the members, CheckConfiguration notes them for Start; see addresses.go.
+// clusters would overwrite each other's logs. The configuration may still have the list with which the cluster began, or
+// that of the last start. If it has other addresses for the members, CheckConfiguration notes them for Start; see
+// addresses.go.
 func (n *Node) CheckConfiguration(inLog []cluster.Member) error {
 	restoredFrom, err := n.Store.RestoredFrom()
 	if err != nil {

@@ -113,8 +113,8 @@ func (n *Node) redirect() peer.Reply {
 	return peer.Reply{Kind: peer.NotLeader}
 }
 
-// leaderAt is the leader that a redirect names by its address. It has no id unless this node knows the same leader. That does
-// no harm: any other node only redirects the request again.
+// leaderAt is the leader that a redirect names by its address. It has no id unless this node knows the same leader. That
+// does no harm: any other node only redirects the request again.
 func (n *Node) leaderAt(addr string) cluster.Member {
 	if known, id := n.raft.LeaderWithID(); string(known) == addr {
 		return cluster.Member{ID: string(id), Addr: addr}

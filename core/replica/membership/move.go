@@ -14,8 +14,8 @@ import (
 
 // This file is the leader's part of a change of addresses; addresses.go is that of the member.
 //
-// Raft changes one member at a time, and refuses a list that has an address twice. So in a swap the first member gets its new
-// address with a zero before the port, as in 10.0.0.2:02888. Raft takes that for another address, and every release can
+// Raft changes one member at a time, and refuses a list that has an address twice. So in a swap the first member gets its
+// new address with a zero before the port, as in 10.0.0.2:02888. Raft takes that for another address, and every release can
 // connect to it. The leader removes the zero when the other member has moved.
 
 // oldAddressTimeout is how long the leader waits for an answer at the old address of a member.
@@ -40,8 +40,8 @@ func (n *Node) move(ctx context.Context, m cluster.Member, addr string) error {
 	return n.removeZeros()
 }
 
-// checkMoved is nil when the member m runs at addr, and no second node with its id runs at its old address. One node may answer
-// at both.
+// checkMoved is nil when the member m runs at addr, and no second node with its id runs at its old address. One node may
+// answer at both.
 func (n *Node) checkMoved(ctx context.Context, m cluster.Member, addr string) error {
 	if _, err := n.progress(ctx, cluster.Member{ID: m.ID, Addr: addr}); err != nil {
 		return fmt.Errorf("the leader does not reach %s at %s: %w", m.ID, addr, err)

@@ -19,8 +19,8 @@ func (p *Port) Clients(ctx context.Context, addr string) ([]byte, error) {
 	return p.ClientsOf(ctx, cluster.Member{Addr: addr})
 }
 
-// ClientsOf asks a member who its clients are. The answer is in the words of the state machine. A member of the first release
-// closes the connection without an answer.
+// ClientsOf asks a member who its clients are. The answer is in the words of the state machine. A member of the first
+// release closes the connection without an answer.
 func (p *Port) ClientsOf(ctx context.Context, m cluster.Member) ([]byte, error) {
 	conn, err := p.dial(ctx, kindClients, m, greetTimeout)
 	if err != nil {

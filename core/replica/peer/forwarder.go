@@ -50,8 +50,8 @@ const (
 	MaxPause = 250 * time.Millisecond
 )
 
-// ForwardTo starts a Forwarder to the leader of a term, after a pause. self is the id of this node. changed is called when the
-// stream is ready, when it breaks, and when an attempt to connect has failed.
+// ForwardTo starts a Forwarder to the leader of a term, after a pause. self is the id of this node. changed is called when
+// the stream is ready, when it breaks, and when an attempt to connect has failed.
 func (p *Port) ForwardTo(self string, leader cluster.Member, term uint64, pause time.Duration, changed func()) *Forwarder {
 	return newForwarder(self, term, pause, changed, func(ctx context.Context) (net.Conn, error) {
 		return p.dial(ctx, kindForward, leader, greetTimeout)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"syscall"
 	"time"
 
 	"github.com/grove-coordination/grove/core/replica/cluster"
@@ -69,9 +70,10 @@ func (p *Port) readGreeting(conn net.Conn) (kind byte, err error) {
 }
 
 // warnUnknown logs that a connection was closed because it made no sense: a program connected to the wrong port, a node has
-// the wrong certificate, or a node speaks another version of the protocol.
+// the wrong certificate, or a node speaks another version of the protocol. A sender that has given up is no such case.
 func (p *Port) warnUnknown(conn net.Conn, err error) {
-	if errors.Is(err, io.EOF) || errors.Is(err, errOtherCluster) || p.ctx.Err() != nil {
+	gaveUp := errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
+	if gaveUp || errors.Is(err, errOtherCluster) || p.ctx.Err() != nil {
 		return
 	}
 	p.logger.WarnSometimes("unknown peer", "a connection to the peer port was refused", "from", conn.RemoteAddr(), "error", err)

@@ -84,7 +84,8 @@ func (p *Port) sendNames(conn net.Conn, kind byte, to cluster.Member) error {
 // hasNames reports whether a request is the greeting of a named connection.
 func hasNames(r Request) bool { return r.Kind == RequestHasData && r.After&^kindBits == namingMark }
 
-// acceptNames answers the greeting of a named connection. It returns the kind of the connection, and whether it has accepted it.
+// acceptNames answers the greeting of a named connection. It returns the kind of the connection, and whether it has
+// accepted it.
 func (p *Port) acceptNames(conn net.Conn, names Request) (kind byte, ok bool) {
 	kind = byte(names.After & kindBits)
 	refusal := p.checkNames(conn, kind, names)

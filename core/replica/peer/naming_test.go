@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"strings"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -83,8 +84,8 @@ var senders = map[string]func(context.Context, *Transport, cluster.Member) error
 	},
 }
 
-// The address of n3 leads to n2, or to the sender itself. No connection for n3 reaches raft or a handler there. Each end logs
-// the cause once.
+// The address of n3 leads to n2, or to the sender itself. No connection for n3 reaches raft or a handler there. Each end
+// logs the cause once.
 func TestConnectionForAnotherMemberIsRefused(t *testing.T) {
 	for name, send := range senders {
 		for _, reached := range []string{"n2", "n1"} {
@@ -273,6 +274,33 @@ func TestUnnamedConnectionIsRefusedWhileItMayBeForAnother(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The address of n3 leads to n2, on a slow path. n2 accepts a connection without names, and closes it when it has found
+// that out.
+func TestUnnamedConnectionIsClosedAfterASlowCheck(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNetwork(t)
+		n2 := n.startMember(t, "n2", Handlers{})
+		n2.port.SetDirectory(listed{memberAt("n1", "n1"), memberAt("n2", "n2"), memberAt("n3", "n2"), memberAt("n4", "n4")})
+		n.Cut("n2", "n2")
+		time.AfterFunc(time.Second, n.Heal)
+		conn := n.connect(t, "n2")
+		mustWrite(t, conn, string(greeting(kindRaft, thisCluster)))
+		wantClosed(t, conn, time.Second)
+	})
+}
+
+// A sender gives up while the reply to its greeting is on its way, and the kernel resets the connection. That is no warning.
+func TestSenderThatGivesUpIsNotLogged(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNetwork(t)
+		p := n.start(t, "n1", nil, Handlers{})
+		p.warnUnknown(n.connect(t, "n1"), &net.OpError{Op: "read", Err: syscall.ECONNRESET})
+		if n.logged("") != 0 {
+			t.Errorf("log:\n%swant nothing", &n.log)
+		}
+	})
 }
 
 // n2 has several addresses. The port finds it whatever is at the others, and waits only briefly for a silent one.

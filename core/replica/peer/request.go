@@ -84,8 +84,8 @@ var (
 	errHungUp  = errors.New("it closed the connection: is this the peer port of a Grove node, and do both nodes have the same TLS setting?")
 )
 
-// Ask sends a request to whichever node answers at an address, and waits for the reply. It is for a caller that does not know
-// the id of that node, such as a node that joins.
+// Ask sends a request to whichever node answers at an address, and waits for the reply. It is for a caller that does not
+// know the id of that node, such as a node that joins.
 func (p *Port) Ask(ctx context.Context, addr string, r Request, within time.Duration) (reply Reply, err error) {
 	return p.AskAt(ctx, cluster.Member{Addr: addr}, r, within)
 }

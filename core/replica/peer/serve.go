@@ -19,8 +19,7 @@ func (p *Port) serve(raw *portConn) {
 	case err != nil:
 		p.warnUnknown(conn, err)
 		_ = raw.Close()
-	case (kind == kindRaft || kind == kindAppends) && p.mayBeForAnother(conn):
-		_ = raw.Close()
+	case (kind == kindRaft || kind == kindAppends) && p.closeIfForAnother(raw):
 	case kind == kindRequest:
 		p.serveRequestOrNames(conn)
 	default:

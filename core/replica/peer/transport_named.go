@@ -15,7 +15,7 @@ import (
 // address that has the id of the receiver too.
 type namedTransport struct{ inner *raft.NetworkTransport }
 
-// idSeparator stands between an address and an id. No address has it.
+// idSeparator separates an address from an id. No address contains it.
 const idSeparator = " "
 
 // withID adds the id of a member to its address.

@@ -6,6 +6,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-msgpack/v2/codec"
@@ -18,9 +19,9 @@ import (
 // Members of the releases 6535163 and 8c7f204 neither send nor accept named connections. This file has what protects a
 // cluster with such members.
 
-// connectUnnamed opens a connection to a member of an earlier release, which has just answered a greeting at its address. The
-// second connection may still reach another member. That matters where replies count for a majority: so this node asks on
-// each of raft's connections who is there, and opens no append stream, on which it could not ask.
+// connectUnnamed opens a connection to a member of an earlier release, which has just answered a greeting at its address.
+// The second connection may still reach another member. That matters where replies count for a majority: so this node asks
+// on each of raft's connections who is there, and opens no append stream, on which it could not ask.
 func (p *Port) connectUnnamed(ctx context.Context, kind byte, to cluster.Member) (net.Conn, error) {
 	if kind == kindAppends || kind == kindReports {
 		return nil, errUnnamed
@@ -40,8 +41,8 @@ func (p *Port) connectUnnamed(ctx context.Context, kind byte, to cluster.Member)
 // rpcAppendEntries is the first byte of an AppendEntries message of raft.NetworkTransport.
 const rpcAppendEntries = 0
 
-// askRaftForID returns the id of the raft server at the other end of a connection. It sends an empty message of term 0, which
-// changes nothing there. The reply has the id in its header.
+// askRaftForID returns the id of the raft server at the other end of a connection. It sends an empty message of term 0,
+// which changes nothing there. The reply has the id in its header.
 func askRaftForID(conn net.Conn) (string, error) {
 	var question []byte
 	empty := raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}}
@@ -64,31 +65,37 @@ func askRaftForID(conn net.Conn) (string, error) {
 	return string(reply.ID), err
 }
 
-// selfCheckTimeout is how long a node waits for a connection to the address of another member that may lead back to itself.
-const selfCheckTimeout = 100 * time.Millisecond
+// selfCheckWait is how long a connection without names waits for the checks of closeIfForAnother. A member that does not
+// answer must not hold it up, and a connection of this node to itself is fast.
+const selfCheckWait = 100 * time.Millisecond
 
-// mayBeForAnother reports whether a connection of raft without names may be meant for another voter, because the address of
-// that voter leads to this node. It logs that. The sender would count the replies of this node for the other one.
-func (p *Port) mayBeForAnother(conn net.Conn) bool {
-	ctx, cancel := context.WithTimeout(p.ctx, selfCheckTimeout)
-	defer cancel()
-	voters := p.votersToCheck()
-	leadsHere := make([]bool, len(voters))
+// closeIfForAnother closes a connection of raft without names if the address of another voter leads to this node: the sender
+// would count the replies of this node for that voter. It reports whether it has closed the connection. A check that takes
+// longer than selfCheckWait continues, and may close the connection later; it ends after greetTimeout, or with the port.
+func (p *Port) closeIfForAnother(conn net.Conn) bool {
+	var closed atomic.Bool
 	var checking sync.WaitGroup
-	for i, m := range voters {
-		checking.Go(func() { leadsHere[i] = p.leadsHere(ctx, m) })
+	for _, m := range p.votersToCheck() {
+		checking.Go(func() {
+			if p.leadsHere(m) {
+				closed.Store(true)
+				_ = conn.Close()
+				p.logger.WarnSometimes("unnamed", "a connection of an earlier release was refused: the address of another member leads to this node",
+					"member", m.ID, "address", m.Addr, "from", conn.RemoteAddr())
+			}
+		})
 	}
-	checking.Wait()
-	i := slices.Index(leadsHere, true)
-	if i >= 0 {
-		p.logger.WarnSometimes("unnamed", "a connection of an earlier release was refused: the address of another member leads to this node",
-			"member", voters[i].ID, "address", voters[i].Addr, "from", conn.RemoteAddr())
+	checked := make(chan struct{})
+	p.running.Go(func() { checking.Wait(); close(checked) })
+	select {
+	case <-checked:
+	case <-time.After(selfCheckWait):
 	}
-	return i >= 0
+	return closed.Load()
 }
 
-// votersToCheck lists the voters for which this node must not be counted. For one of at most three voters there are none: this
-// node and the sender are a majority anyway.
+// votersToCheck lists the voters for which this node must not be counted. For one of at most three voters there are none:
+// this node and the sender are a majority anyway.
 func (p *Port) votersToCheck() []cluster.Member {
 	d := p.directory.Load()
 	if d == nil || planted.Is("unnamed-connections") {
@@ -106,7 +113,9 @@ func (p *Port) votersToCheck() []cluster.Member {
 }
 
 // leadsHere reports whether the address of another member leads to this node.
-func (p *Port) leadsHere(ctx context.Context, m cluster.Member) bool {
+func (p *Port) leadsHere(m cluster.Member) bool {
+	ctx, cancel := context.WithTimeout(p.ctx, greetTimeout)
+	defer cancel()
 	conn, err := p.connect(ctx, m.Addr, func(conn net.Conn) error { return p.sendNames(conn, kindRequest, m) })
 	if err == nil {
 		_ = conn.Close()
