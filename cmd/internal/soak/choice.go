@@ -49,15 +49,6 @@ var choosable = slices.Concat(faults,
 	atBoth(fault{name: "long-pause", do: (*cluster).suspend, undo: (*cluster).resume, lasts: pastSessions}),
 	diskFaults, linkFaults, memberFaults)
 
-// FaultNames returns the names that Config.Faults accepts, beside "all".
-func FaultNames() []string {
-	var names []string
-	for _, f := range choosable {
-		names = append(names, f.word())
-	}
-	return slices.Compact(names)
-}
-
 // choose returns the faults of the names that a cluster of that size can have. Each name must stand for at least one.
 func choose(names []string, nodes int) ([]fault, error) {
 	var chosen []fault

@@ -156,6 +156,9 @@ func (c *cluster) launch(n *node, membership ...string) error {
 		"--listen.zookeeper=" + n.zookeeper, "--listen.admin=" + n.admin, "--listen.peer=" + n.peer,
 		"--zookeeper.max_per_address=0", "--session.min_timeout=1s", "--snapshot.entries=500", "--snapshot.interval=2s"}
 	args = append(args, membership...)
+	if n.binary == c.cfg.Binary { // release 0.1.0 does not know the flag
+		args = append(args, "--listen.http=off")
+	}
 	if c.spare != nil {
 		args = append(args, "--auth.super="+superHash)
 	}

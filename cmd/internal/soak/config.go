@@ -26,7 +26,7 @@ type Config struct {
 	// is no upgrade and no downgrade.
 	PreviousNodes int
 
-	// Faults names the faults to make in place of kill, stop and pause: "all", or those of FaultNames, each with "@leader",
+	// Faults names the faults to make in place of kill, stop and pause: "all", or names of choosable, each with "@leader",
 	// "@follower" or neither. The run lasts longer than Duration if that is needed to make each of them once.
 	Faults []string
 

@@ -16,7 +16,7 @@ type fault struct {
 	at    target
 	lasts durations // zero: up to half of Config.Every
 
-	// What the fault needs.
+	// The needs of the fault.
 	nodes                  int
 	strace, relay, members bool
 }
@@ -168,16 +168,16 @@ func (t *trial) suffer(ctx context.Context, kind fault, n *node, lasts time.Dura
 		return err
 	}
 	pause(ctx, lasts)
-	if err := kind.undo(t.cluster, n); err != nil {
-		return err
-	}
+	err := kind.undo(t.cluster, n)
 	if t.missed {
 		fmt.Fprintf(t.cfg.Out, "%s  %s: %s had no effect, and does not count\n", time.Now().Format("15:04:05"), n.id, kind.label())
 	} else {
 		t.faults[kind.label()]++
 		t.previous.count(atPrevious, previousLeads)
 	}
-	err := t.await(context.WithoutCancel(ctx))
+	if err == nil {
+		err = t.await(context.WithoutCancel(ctx))
+	}
 	t.waits[kind.label()] = max(t.waits[kind.label()], t.gap.next())
 	return err
 }

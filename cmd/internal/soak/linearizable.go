@@ -51,7 +51,7 @@ func checkRegisters(finished <-chan *register, limit time.Duration) (v verdict) 
 }
 
 // settle returns an equivalent history in which every write returns. Each write without an answer would double the time of
-// the check. No two writes have the same value, so one that nobody has read can be left out, and one that was read has taken
+// the check. No two writes have the same value, so one that no client has read can be left out, and one that was read has taken
 // effect before the first of these reads returned.
 func settle(history []porcupine.Operation) []porcupine.Operation {
 	firstRead := make(map[string]int64)

@@ -12,7 +12,7 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// locks are clients that compete for locks, and the record of who held which. A lock is an ephemeral node, and its czxid is
+// locks are clients that compete for locks, and the record of their holds. A lock is an ephemeral node, and its czxid is
 // the holder's fencing token. Each lock guards one node, which only the holder writes.
 //
 // Every server has two locks. A client of that server holds each of them most of the time, so that a fault of the server

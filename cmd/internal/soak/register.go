@@ -55,7 +55,7 @@ func newRegisters(clients int, think time.Duration, era *atomic.Int64) *register
 	return &registers{began: time.Now(), think: think, era: era, finished: make(chan *register, 64), inUse: make([]*register, max(4, clients/2))}
 }
 
-// next begins a call: it chooses a register and a value nobody has written before.
+// next begins a call: it chooses a register and a value that no client has written before.
 func (r *registers) next(random *rand.Rand) (*register, call) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
