@@ -39,7 +39,7 @@ func (m *slowTerms) SetStable(key, value []byte) error {
 	if f := m.onWrite.Load(); f != nil && string(key) == "CurrentTerm" {
 		(*f)(binary.LittleEndian.Uint64(value))
 	}
-	time.Sleep(time.Duration(m.delay.Load()))
+	time.Sleep(time.Duration(m.delay.Load())) // on the virtual time of testing/synctest
 	return m.MetaStore.SetStable(key, value)
 }
 

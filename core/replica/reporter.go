@@ -108,9 +108,16 @@ func (r *reporter) times() (confirmed, recent time.Time) {
 	return r.confirmed, r.recent
 }
 
+// isRecent implements Log.IsRecent.
 func (r *reporter) isRecent() bool {
 	_, recent := r.times()
 	return time.Since(recent) < staleTimeout
+}
+
+// wasRecent reports whether this node has caught up with a leader since its start.
+func (r *reporter) wasRecent() bool {
+	_, recent := r.times()
+	return !recent.IsZero()
 }
 
 // follow makes the reporter use a new route to another node, or none.

@@ -55,7 +55,7 @@ func (w *watchdog) run() {
 		trouble := w.look()
 		backoff.update()
 		serves := trouble == "" && l.route.Load() != nil
-		switch served = served || serves && l.reporter.isRecent(); {
+		switch served = served || l.reporter.wasRecent(); {
 		case trouble == logged:
 		case serves:
 			l.logger.Info("this server serves clients again", "was", string(logged))

@@ -48,7 +48,7 @@ func NewKeeper(log Log, tick time.Duration) *Keeper {
 
 func (k *Keeper) now() time.Duration { return time.Since(k.start) }
 
-// Add returns the lease of a session that the log has opened or resumed. proposed is a time before the request entered the log.
+// Add returns the lease of a session that the log has opened or resumed. The request entered the log after proposed.
 func (k *Keeper) Add(s Session, id int64, timeout time.Duration, proposed time.Time) *Lease {
 	l := &Lease{keeper: k, session: s, id: id, timeout: timeout}
 	l.renewed.Store(int64(proposed.Sub(k.start)))
@@ -152,8 +152,8 @@ func DecodeReport(report []byte) []int64 {
 	return sessions
 }
 
-// closeConnections closes, once in a tick, the connections whose leases end. It spares a client that has sent and got nothing
-// while the leader confirms reports: that client has given up by itself, and loses its connection when its session expires.
+// closeConnections closes, once in a tick, the connections whose leases end. It spares a client that has sent and got
+// nothing while the leader confirms reports: that client has given up by itself, and loses its connection at the expiry.
 func (k *Keeper) closeConnections(ctx context.Context) {
 	ticker := time.NewTicker(k.tick)
 	defer ticker.Stop()
