@@ -268,6 +268,7 @@ func TestUnnamedConnectionIsRefusedWhileItMayBeForAnother(t *testing.T) {
 				old := n.startMember(t, "n1", Handlers{})
 				heartbeat := old.appendHeader(2)
 				err := old.NetworkTransport.AppendEntries("n2", n2.Server().Address, &heartbeat, new(raft.AppendEntriesResponse))
+				settle()
 				if (err != nil) != c.refused || (n.logged("a connection of an earlier release was refused") == 1) != c.refused {
 					t.Errorf("error %v, want a refusal: %v. Log:\n%s", err, c.refused, &n.log)
 				}
