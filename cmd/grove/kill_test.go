@@ -69,7 +69,7 @@ func newEnsemble(t *testing.T) *ensemble {
 func freeAddress(t *testing.T) string {
 	t.Helper()
 	for range 1000 {
-		address := fmt.Sprintf("127.0.0.1:%d", 4_300+rand.IntN(2_700)) // see .ci/ports
+		address := fmt.Sprintf("127.0.0.1:%d", 4_800+rand.IntN(2_200)) // see .ci/ports
 		if _, taken := given.LoadOrStore(address, true); taken {
 			continue
 		}
