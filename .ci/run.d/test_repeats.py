@@ -108,11 +108,16 @@ class Reports(InFolder):
 
     def test_junit(self) -> None:
         timeout = "java.util.concurrent.TimeoutException: after 60 s"
+        addresses = ("org.opentest4j.AssertionFailedError: expected: <0.0.0.0:1,127.0.0.1:2> but was: <127.0.0.1:2>\n"
+                     "| at org.junit.jupiter.api.Assertions.assertEquals(Assertions.java:1124)\n"
+                     "| at org.apache.curator.framework.imps.TestReconfiguration.")
         for want, caught in [
             ("timeout", timeout),
             ("failed", "org.opentest4j.AssertionFailedError: timed out"),
             ("failed", f"{timeout}\n| Suppressed: java.lang.IllegalStateException"),
             ("failed", "java.lang.InterruptedException"),
+            ("failed", addresses + "assertConfig(TestReconfiguration.java:698)"),
+            ("skipped", addresses + "testAdd(TestReconfiguration.java:372)"),
         ]:
             text = f"| uniqueId: [class:org.TestA]/[method:testB()]\n| caught: {caught}\n| status: [X] FAILED\n"
             with self.subTest(caught):

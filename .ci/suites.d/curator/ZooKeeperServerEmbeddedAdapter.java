@@ -10,15 +10,20 @@ import java.nio.file.Files;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Properties;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
 import org.apache.zookeeper.server.quorum.QuorumPeerConfig;
 
 /** Stands in for the class of curator-test: a server in a process of its own, which the program SUITE_SERVER starts. */
 class ZooKeeperServerEmbeddedAdapter implements ZooKeeperMainFace {
     private static final long PATIENCE = TimeUnit.SECONDS.toNanos(60);
+    private static final Set<ZooKeeperServerEmbeddedAdapter> IN_CLUSTERS = ConcurrentHashMap.newKeySet();
 
     private volatile Process process;
     private volatile int port;
+    private volatile Set<String> members;
 
     @Override
     public void start(QuorumPeerConfigBuilder builder) {
@@ -48,6 +53,8 @@ class ZooKeeperServerEmbeddedAdapter implements ZooKeeperMainFace {
             Runtime.getRuntime().addShutdownHook(new Thread(this::kill));
             if (text.indexOf("server.2=") < 0) {
                 await();
+            } else {
+                awaitCluster(settings);
             }
         } catch (Exception e) {
             throw new FailedServerStartException(e);
@@ -82,6 +89,37 @@ class ZooKeeperServerEmbeddedAdapter implements ZooKeeperMainFace {
             }
         }
         throw new IOException("the server does not serve");
+    }
+
+    /**
+     * Waits, if this is the last server of its cluster to start, until every server knows the client addresses of all. A member of
+     * Grove adds its address to /zookeeper/config when it has found the leader, and the tests read that node at once.
+     */
+    private void awaitCluster(Properties settings) throws Exception {
+        members = settings.stringPropertyNames().stream().filter(key -> key.startsWith("server."))
+            .map(settings::getProperty).collect(Collectors.toSet());
+        IN_CLUSTERS.add(this);
+        List<ZooKeeperServerEmbeddedAdapter> running = IN_CLUSTERS.stream()
+            .filter(other -> other.members.equals(members) && other.process.isAlive()).collect(Collectors.toList());
+        if (running.size() < members.size()) {
+            return;
+        }
+        long end = System.nanoTime() + PATIENCE;
+        for (ZooKeeperServerEmbeddedAdapter server : running) {
+            while (server.knownClientAddresses() < members.size()) {
+                if (System.nanoTime() > end) {
+                    throw new IOException("/zookeeper/config does not have the client addresses of all members");
+                }
+                Thread.sleep(20);
+            }
+        }
+    }
+
+    private long knownClientAddresses() throws IOException {
+        Process get = new ProcessBuilder("grove", "--server", "127.0.0.1:" + port, "get", "/zookeeper/config")
+            .redirectError(ProcessBuilder.Redirect.DISCARD).start();
+        String config = new String(get.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+        return config.lines().filter(line -> line.startsWith("server.") && line.contains(";")).count();
     }
 
     @Override

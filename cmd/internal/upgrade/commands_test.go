@@ -20,6 +20,9 @@ func TestCommandsAndFlags(t *testing.T) {
 		commands++
 		args := slices.Clone(command)
 		for name, value := range flags(before) {
+			if value == "[]" { // an empty map, which a user cannot type
+				value = "key=value"
+			}
 			args = append(args, name+"="+value)
 		}
 		now := today.help(t, args...) // refuses a flag that it does not know, or whose value has another form
@@ -35,7 +38,7 @@ func TestCommandsAndFlags(t *testing.T) {
 }
 
 // Every command line in the manual and the help texts of the release is one that this version accepts. The commands have no
-// network, so most of them fail; but none may fail because it was called wrongly.
+// network, so most of them fail; but none may fail because it was called wrongly, unless the release refuses it too.
 func TestCommandLines(t *testing.T) {
 	t.Parallel()
 	release, today := programs(t)
@@ -47,11 +50,15 @@ func TestCommandLines(t *testing.T) {
 grove() {
 	case " $* " in *" serve "*|*" soak "*|*" trace "*) set -- "$@" --help ;; esac
 	timeout 20 "$GROVE" --timeout=1s "$@" 2>errors >/dev/null </dev/null
-	[ $? != 2 ] || { echo "grove $*"; cat errors; } >&3
+	[ $? = 2 ] || return 0
+	timeout 20 "$RELEASE" --timeout=1s "$@" >/dev/null 2>&1 </dev/null
+	[ $? = 2 ] || { echo "grove $*"; cat errors; } >&3
 }
+command_not_found_handle() { :; } # the user's own programs
+SOURCE=. NOW=2026-01-01T00:00:00Z MEMBERS=n1=127.0.0.1:2888 i=1
 `
 	shell := exec.CommandContext(t.Context(), "unshare", "--map-root-user", "--net", "bash", "-c", "exec 3>&1\n"+wrapper+strings.Join(lines, "\n")+"\nwait\necho done >&3")
-	shell.Dir, shell.Env = t.TempDir(), append(os.Environ(), "GROVE="+today.grove())
+	shell.Dir, shell.Env = t.TempDir(), append(os.Environ(), "GROVE="+today.grove(), "RELEASE="+release.grove())
 	if out, err := shell.CombinedOutput(); err != nil || string(out) != "done\n" {
 		t.Errorf("this version does not accept: %v\n%s", err, out)
 	}
@@ -91,8 +98,8 @@ func (v *version) commands(t *testing.T, command ...string) func(yield func([]st
 	}
 }
 
-// unset is the value of a flag without a default. Texts, numbers and switches accept it.
-const unset = "1"
+// unset is the value of a flag without a default. Texts, numbers, durations and switches accept it.
+const unset = "0"
 
 // flags gives the flags of a help text, the short ones too, with their defaults.
 func flags(help string) map[string]string {
