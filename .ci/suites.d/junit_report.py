@@ -8,7 +8,7 @@ import timeouts
 NAME = re.compile(r"uniqueId: .*\[class:[\w.]*\.(\w+)\].*\[(?:method|test-template):(\w+)\(")
 STATUS = re.compile(r"status: \[(\w+)\]")
 
-# The last line of Curator's tests of reconfiguration compares two lists of addresses in the client, and does not wait for the
+# The last line of Curator's tests of reconfiguration compares two address lists in the client, and does not wait for the
 # thread that updates one of them. The tests have checked the server's answers before. A test that loses this race has no
 # verdict, and counts as skipped.
 CLIENT_RACE = re.compile(

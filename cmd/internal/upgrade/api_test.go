@@ -66,7 +66,7 @@ func inOneOf(packages []string, change string) bool {
 	})
 }
 
-// changedInLaterReleases returns the incompatible changes that a release has already made, and that nobody can take back.
+// changedInLaterReleases returns the incompatible changes that a later release has already made.
 func changedInLaterReleases(t *testing.T) []string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join("testdata", "released_api_changes.txt"))
