@@ -36,7 +36,7 @@ type Client struct {
 	rand    *rand.Rand
 	session sdk.Session // nil while there is no connection
 	info    sdk.SessionInfo
-	heard   time.Time // the last answer of the session
+	heard   time.Time // when the client sent the last request that was answered
 	seen    int64     // the greatest zxid
 	mine    string    // an ephemeral node of the session
 	count   int
@@ -134,11 +134,12 @@ func (c *Client) burst(ctx context.Context, requests int) {
 func (c *Client) ask(ctx context.Context, ops ...sdk.Op) []sdk.Message {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
+	sent := time.Now()
 	answers := exchange(ctx, c.session, ops)
 	if len(answers) < len(ops) {
 		c.hangUp()
 	}
-	c.note(answers)
+	c.note(sent, answers)
 	return answers
 }
 

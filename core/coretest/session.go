@@ -17,6 +17,7 @@ func (c *Client) connect(ctx context.Context) bool {
 	if c.info.ID != 0 {
 		login.Password = c.info.Password[:]
 	}
+	sent := time.Now()
 	s, err := c.Cluster.connect(ctx, c.rand.IntN(c.Cluster.Size()), login)
 	switch {
 	case errors.Is(err, sdk.ErrNoSession):
@@ -28,7 +29,7 @@ func (c *Client) connect(ctx context.Context) bool {
 		c.History.Broke(fmt.Errorf("client %d: session %#x came back as %#x", c.ID, c.info.ID, s.Info().ID))
 	}
 	c.session, c.info = s, s.Info()
-	c.heard = time.Now()
+	c.heard = sent
 	return true
 }
 
@@ -68,9 +69,9 @@ func (c *Client) part(ctx context.Context) {
 }
 
 // note takes down what answers say beside what they answer: a client never goes back in time.
-func (c *Client) note(answers []sdk.Message) {
+func (c *Client) note(sent time.Time, answers []sdk.Message) {
 	for _, a := range answers {
-		c.heard = time.Now()
+		c.heard = sent
 		if a.Code == sdk.OK && a.Zxid < c.seen {
 			c.History.Broke(fmt.Errorf("client %d: zxid %#x after %#x", c.ID, a.Zxid, c.seen))
 		}
