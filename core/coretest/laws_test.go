@@ -54,13 +54,13 @@ func TestReleased(t *testing.T) {
 func TestClientsTell(t *testing.T) {
 	for want, act := range map[string]func(*Client){
 		"": func(c *Client) {
-			c.note([]sdk.Message{{Zxid: 5}, {Zxid: 5}, {Zxid: 6}})
+			c.note(time.Now(), []sdk.Message{{Zxid: 5}, {Zxid: 5}, {Zxid: 6}})
 			c.heard = time.Now().Add(-timeout)
 			c.lost()
 		},
-		"zxid 0x4 after 0x5": func(c *Client) { c.note([]sdk.Message{{Zxid: 5}, {Zxid: 4}}) },
+		"zxid 0x4 after 0x5": func(c *Client) { c.note(time.Now(), []sdk.Message{{Zxid: 5}, {Zxid: 4}}) },
 		"is gone": func(c *Client) {
-			c.note([]sdk.Message{{Zxid: 1}})
+			c.note(time.Now(), []sdk.Message{{Zxid: 1}})
 			c.lost()
 		},
 	} {

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/probe"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -129,6 +130,7 @@ func (k *Keeper) report(ctx context.Context, leases []*Lease) {
 		}
 		return
 	}
+	probe.Count(probe.ConfirmedReport)
 	k.confirmed.Store(int64(sent))
 	if earlierRelease {
 		sent -= k.tick

@@ -15,6 +15,7 @@ const (
 	StoredNotice
 	StoredCommit
 	HeartbeatReply
+	ConfirmedReport
 	EarlyApply
 	CatchUp
 	SnapshotInstall
@@ -34,6 +35,7 @@ var names = [Paths]string{
 	StoredNotice:    "stored notice",
 	StoredCommit:    "commit by a stored notice",
 	HeartbeatReply:  "reply to a heartbeat beside raft",
+	ConfirmedReport: "confirmed report of sessions",
 	EarlyApply:      "early apply at a follower",
 	CatchUp:         "raft's own catch-up",
 	SnapshotInstall: "snapshot install",
