@@ -169,8 +169,9 @@ func (s *script) cutOffHolder(i int) {
 	}
 	i = s.voterNamed(s.lock.server(), i)
 	switch leader := s.leaderOr(i); {
-	case i != leader && s.rand.IntN(4) > 0:
-		s.note("%s cannot dial", s.Name(i))
+	case i != leader && s.rand.IntN(2) == 0:
+		s.note("%s cannot dial, and learns late of the end of a session", s.Name(i))
+		s.Slow(s.Name(i), 200*time.Millisecond)
 		s.separate(s.CutDialed, i)
 	default:
 		s.note("the disk of %s hangs, and it is cut off", s.Name(i))

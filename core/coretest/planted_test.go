@@ -13,7 +13,7 @@ import (
 	"testing"
 )
 
-// plantedSeeds is how many seeds the simulation gets for each bug. It stops at the first find, which mostly comes within twenty.
+// plantedSeeds is how many seeds the simulation gets for each bug. It stops at the first find, which mostly comes within fifty.
 const plantedSeeds = 1000
 
 // plantedBugs names the bugs that planted.Is switches on, each with the failure by which the simulation must report it.
