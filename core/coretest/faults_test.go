@@ -164,19 +164,22 @@ func (s *script) twoAddresses(i int) {
 // cutOffHolder keeps the server of the lock's holder from the others for longer than a session lasts, in one of the ways
 // that the server can overlook.
 func (s *script) cutOffHolder(i int) {
-	for end := time.Now().Add(time.Second); s.lock.server() == "" && time.Now().Before(end); {
+	s.lock.kept.Store(true)
+	defer s.lock.kept.Store(false)
+	for end := time.Now().Add(timeout + time.Second); s.lock.server() == "" && time.Now().Before(end); {
 		s.sleep(0, 100*time.Millisecond)
 	}
 	i = s.voterNamed(s.lock.server(), i)
 	switch leader := s.leaderOr(i); {
-	case i != leader && s.rand.IntN(2) == 0:
+	case i != leader && s.rand.IntN(3) == 0:
 		s.note("%s cannot dial, and learns late of the end of a session", s.Name(i))
 		s.Slow(s.Name(i), 200*time.Millisecond)
 		s.separate(s.CutDialed, i)
 	default:
 		s.note("the disk of %s hangs, and it is cut off", s.Name(i))
+		conn := s.open(i)
 		s.hang(i, logFile, termFile)
-		s.sleep(0, 100*time.Millisecond)
+		s.writeUnnoticed(conn, 10*time.Millisecond)
 		s.separate(s.Cut, i)
 	}
 	s.sleep(timeout+time.Second, 2*timeout)

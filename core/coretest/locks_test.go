@@ -25,6 +25,7 @@ const lockPath = "/lock"
 type lock struct {
 	violated func(error)
 	taken    atomic.Int64
+	kept     atomic.Bool // no holder releases the lock now
 
 	mu      sync.Mutex     // guards holders
 	holders map[int]holder // by client, while its connection is open
@@ -169,7 +170,7 @@ func (l *locker) acquire(ctx context.Context) bool {
 
 // hold pings until the client's work is done, and then returns true. It returns false when the connection is lost.
 func (l *locker) hold(ctx context.Context) (done bool) {
-	for range 2 + l.rand.IntN(12) {
+	for pings := 2 + l.rand.IntN(8); pings > 0 || l.lock.kept.Load(); pings-- {
 		if !l.listen(ctx, pingInterval) {
 			return false
 		}
