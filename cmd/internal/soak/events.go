@@ -172,7 +172,11 @@ func (e *events) compare(ctx context.Context, changes int64) (string, error) {
 		return "", fmt.Errorf("stream of the changes: %w", err)
 	}
 	defer conn.Close()
-	consumer, err := stream.OrderedConsumer(ctx, jetstream.OrderedConsumerConfig{FilterSubjects: eventsSubjects})
+	config := jetstream.OrderedConsumerConfig{FilterSubjects: eventsSubjects}
+	consumer, err := stream.OrderedConsumer(ctx, config)
+	for err != nil && pause(ctx, 100*time.Millisecond) { // or their own leader, which makes consumers
+		consumer, err = stream.OrderedConsumer(ctx, config)
+	}
 	if err != nil {
 		return "", fmt.Errorf("stream of the changes: %w", err)
 	}

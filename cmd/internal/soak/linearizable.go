@@ -51,8 +51,8 @@ func checkRegisters(finished <-chan *register, limit time.Duration) (v verdict) 
 }
 
 // settle returns an equivalent history in which every write returns. Each write without an answer would double the time of
-// the check. No two writes have the same value, so one that no client has read can be left out, and one that was read has taken
-// effect before the first of these reads returned.
+// the check. No two writes have the same value, so one that no client has read can be left out, and one that was
+// read has taken effect before the first of these reads returned.
 func settle(history []porcupine.Operation) []porcupine.Operation {
 	firstRead := make(map[string]int64)
 	for _, op := range history {

@@ -1,6 +1,7 @@
 package soak
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -25,7 +26,10 @@ func (c *cluster) save(n *node) error {
 	if err := c.snapshot("save", "--data", n.dir, c.backup()); err != nil {
 		return err
 	}
-	return c.start(n)
+	if err := c.start(n); err != nil {
+		return err
+	}
+	return c.await(context.Background()) // a process that has just begun does not handle the signal of restore yet
 }
 
 func (c *cluster) backup() string { return filepath.Join(c.cfg.Dir, "backup.grove") }
