@@ -53,7 +53,7 @@ func TestQueriesNameMetrics(t *testing.T) {
 		}
 		found := 0
 		for _, query := range expression.FindAllStringSubmatch(string(text), -1) {
-			bare := regexp.MustCompile(`\{[^}]*\}|\[[^\]]*\]|\bby \([^)]*\)`).ReplaceAllString(query[1], "")
+			bare := regexp.MustCompile(`\{[^}]*\}|\[[^\]]*\]|\bby \([^)]*\)|\w+\(`).ReplaceAllString(query[1], "")
 			for _, name := range regexp.MustCompile(`[a-z]+(_[a-z]+)+|\b(up|uptime|learners|fsynctime|updatelatency|readlatency)\b`).FindAllString(bare, -1) {
 				found++
 				name = strings.TrimSuffix(strings.TrimSuffix(name, "_sum"), "_count")

@@ -16,8 +16,8 @@ type symptoms struct {
 
 	// On the leader:
 	accepting      bool          // it accepts the streams of followers
-	commitStalls   bool          // an entry is not committed, and none was committed since the last look
-	entryTime      time.Duration // that the newest entry needs on the slowest line
+	commitStalls   bool          // an entry is not applied, and none was committed or applied since the last look
+	entryTime      time.Duration // that this entry may take beyond commitTimeout
 	othersCanElect bool          // the other voters that answer heartbeats are a majority
 	outOfReach     bool          // the leader and the voters that can reach it are no majority
 

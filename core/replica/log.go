@@ -51,7 +51,8 @@ type Log struct {
 	repairs  chan struct{} // of capacity one: repairState has to replace the state
 
 	tuning    sync.Mutex     // held while raft's settings are read and written back
-	running   sync.WaitGroup // keepRoute, the watchdog, the reporter, watchSpace, repairState, applyReceived and those of electSooner
+	running   sync.WaitGroup // keepRoute, the reporter, watchSpace, repairState, applyReceived and those of electSooner
+	watching  sync.WaitGroup // the watchdog, which ends with raft: a disk can also hang while the log is being closed
 	snapshots sync.WaitGroup // snapshotByBytes, which may be writing a snapshot for a while
 
 	shutdown    sync.Once
@@ -74,7 +75,7 @@ func Open(cfg Config, m Machine) (*Log, error) {
 		return nil, errors.Join(err, l.release())
 	}
 	l.running.Go(l.keepRoute)
-	l.running.Go(l.watchdog.run)
+	l.watching.Go(l.watchdog.run)
 	l.running.Go(l.reporter.run)
 	l.running.Go(l.watchSpace)
 	l.running.Go(l.repairState)
@@ -125,6 +126,7 @@ func (l *Log) open() (err error) {
 		AnswerOther:    l.answerSpace,
 		AnswerQuestion: l.cfg.Answer,
 		Halted:         l.unfit,
+		DiskHangs:      func() bool { return l.Trouble() == DiskHangs },
 	})
 	conf := l.cfg.raft(l.raftlog.Named("raft"))
 	if err := l.members.Begin(conf); err != nil {
@@ -219,6 +221,7 @@ func (l *Log) release() error {
 		l.transport.CloseStreams()
 	}
 	l.snapshots.Wait()
+	l.watching.Wait()
 	if l.transport != nil {
 		l.transport.Wait()
 	}

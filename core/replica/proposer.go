@@ -235,6 +235,13 @@ func (p *proposer) hasQueued() bool {
 	return p.queue.Size() > 0
 }
 
+// hasInFlight reports whether raft has an entry of this proposer that is not applied yet.
+func (p *proposer) hasInFlight() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.inFlight.submitted > p.inFlight.applied
+}
+
 // lastFollower is the follower that has sent the newest record, or "".
 func (p *proposer) lastFollower() string {
 	if p == nil {

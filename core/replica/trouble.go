@@ -22,9 +22,10 @@ func Troubles() []Trouble {
 
 // How long a symptom lasts before it is a trouble.
 const (
-	hangTimeout   = 2 * time.Second // one write to the disk
-	commitTimeout = 4 * time.Second // an entry without a commit, plus its time on the slowest line
-	staleTimeout  = 3 * time.Second // no leader, no confirmation of the leader, or the age of the applied data
+	hangTimeout   = 2 * time.Second  // one write to the disk
+	commitTimeout = 4 * time.Second  // an entry without a commit, plus its time on the slowest line
+	applyTimeout  = 30 * time.Second // a committed entry that the leader has not applied
+	staleTimeout  = 3 * time.Second  // no leader, no confirmation of the leader, or the age of the applied data
 )
 
 // Error returns the trouble as a sentence for operators.
@@ -33,7 +34,7 @@ func (t Trouble) Error() string {
 	case DiskHangs:
 		return "the disk hangs: a write to the log has taken more than " + hangTimeout.String()
 	case CannotCommit:
-		return "the leader cannot commit: no majority has written its last entry within " + commitTimeout.String()
+		return "the leader cannot commit: no majority writes its last entry, or it does not finish applying it"
 	case NotReachable:
 		return "the leader is not reachable: its followers get its heartbeats, and cannot connect to it"
 	case CannotReachLeader:

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core/replica/disk/disktest"
+	"github.com/grove-coordination/grove/core/replica/membership"
 	"github.com/grove-coordination/grove/core/replica/peer"
 )
 
@@ -274,4 +275,58 @@ func TestFollowerReplacesADeadStreamOfRecords(t *testing.T) {
 func deadStream() *peer.FollowerStream {
 	near, _ := net.Pipe()
 	return peer.NewFollowerStream("", 0, near)
+}
+
+// The member has nearly all of the log, but a list of it and the leader could commit nothing.
+func TestMemberWhoseDiskHangsCountsForNoRemoval(t *testing.T) {
+	inBubble(t, 3, withDisks, func(t *testing.T, c *testNodes) {
+		leader, others := c.leader()
+		others[0].disk().Slow(10 * time.Second)
+		leader.propose(t, "a")
+		pass(3 * time.Second)
+		if _, err := leader.log.Remove(soon(t), others[1].cfg.ID, 0); !errors.Is(err, membership.ErrNoMajority) {
+			t.Errorf("the removal of the healthy follower has ended with %v", err)
+		}
+		others[0].disk().Slow(0)
+		c.wantWell(t)
+	})
+}
+
+// The leader is told to stop right after its disk has begun to hang, as when its volume is detached.
+func TestOthersElectWhileAHungLeaderCloses(t *testing.T) {
+	inBubble(t, 3, withDisks, func(t *testing.T, c *testNodes) {
+		leader, others := c.leader()
+		leader.disk().Slow(20 * time.Second)
+		leader.proposeInTurn(t, "a")
+		var closing sync.WaitGroup
+		defer closing.Wait()
+		closing.Go(func() { _ = leader.log.Close() })
+		pass(4900 * time.Millisecond)
+		if others[0].proposeInTurn(t, "b"); !others[0].has("b") {
+			t.Error("the others do not write after five seconds")
+		}
+		leader.disk().Slow(0)
+	})
+}
+
+// The leader's entries are committed, and its state machine does not return from one of them.
+func TestLeaderThatAppliesNothingResigns(t *testing.T) {
+	withErrorLogs(t, 3, func(t *testing.T, c *testNodes, errorsOf func(*testNode) string) {
+		leader, others := c.leader()
+		free := make(chan struct{})
+		leader.mu.Lock()
+		leader.onApply = func(Entry) {
+			leader.mu.Unlock()
+			defer leader.mu.Lock()
+			<-free
+		}
+		leader.mu.Unlock()
+		leader.propose(t, "a")
+		pass(applyTimeout + 200*time.Millisecond)
+		leader.wantTrouble(t, CannotCommit, errorsOf(leader))
+		close(free) // before it follows, because a goroutine that waits for a mutex stops the virtual time
+		if c.wantWell(t); leader.log.Status().Role == "leader" {
+			t.Errorf("%s has not taken over", others[0].cfg.ID)
+		}
+	})
 }

@@ -30,6 +30,7 @@ type watchdog struct {
 	looked    time.Time
 	writes    uint64 // Store.Writes at the last look
 	commit    uint64 // raft's commit index at the last look
+	applied   uint64 // fsm.newest at the last look
 }
 
 // verdict returns the present verdict on the node.
@@ -47,11 +48,16 @@ func (w *watchdog) noteAppend(entries []*raft.Log) {
 	}
 }
 
-// run looks at the node and logs each trouble once, until the log is closed.
+// run looks at the node and logs each trouble once, until raft is told to shut down.
 func (w *watchdog) run() {
 	l, started, served := w.log, time.Now(), false
 	backoff := electionBackoff{log: l, leaderTerm: l.raft.CurrentTerm()}
-	for logged := Trouble(""); peer.Sleep(l.leader.ctx, watchInterval); {
+	for logged := Trouble(""); ; {
+		select {
+		case <-time.After(watchInterval):
+		case <-l.raftEnds:
+			return
+		}
 		trouble := w.look()
 		backoff.update()
 		serves := trouble == "" && l.route.Load() != nil
@@ -94,16 +100,19 @@ func (w *watchdog) symptoms(now time.Time) symptoms {
 	s.confirmed, s.recent = l.reporter.times()
 
 	writes, underWay := l.store.Writes()
-	commit := l.raft.CommitIndex()
+	commit, applied, p := l.raft.CommitIndex(), l.fsm.newest.Load(), l.proposer.Load()
 	s.diskStalls = underWay && writes == w.writes
-	s.commitStalls = s.leader.isSelf && commit == w.commit && (s.diskStalls || l.raft.LastIndex() > commit)
-	w.writes, w.commit = writes, commit
+	uncommitted := s.leader.isSelf && (s.diskStalls || l.raft.LastIndex() > commit)
+	s.commitStalls = commit == w.commit && applied == w.applied && (uncommitted || p != nil && p.hasInFlight())
+	w.writes, w.commit, w.applied = writes, commit, applied
 	if !s.leader.isSelf {
 		return s
 	}
 
-	s.accepting = l.proposer.Load() != nil
-	s.entryTime = peer.TimeToSend(int(w.entryBytes.Load()))
+	s.accepting, s.entryTime = p != nil, applyTimeout-commitTimeout
+	if uncommitted {
+		s.entryTime = peer.TimeToSend(int(w.entryBytes.Load()))
+	}
 	var answer []string
 	reach := []string{l.cfg.ID}
 	for _, m := range servers {

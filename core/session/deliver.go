@@ -28,7 +28,6 @@ func (s *Served) put(m sdk.Message) {
 func (s *Served) Tell(event *sdk.Event) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.lease.NoteEvent()
 	s.put(sdk.Message{Zxid: event.Zxid, Event: event})
 	s.wakeFrontend()
 }
@@ -91,6 +90,7 @@ func (s *Served) takeTimed(dst []sdk.Message) (int, []*Slow, error) {
 	if n == 0 {
 		return 0, nil, s.err
 	}
+	s.lease.NoteDelivery()
 	s.unanswered -= replies
 	signal(s.room) // for events alone too: Submit may wait for them
 	return n, s.timeTaken(dst[:n]), nil

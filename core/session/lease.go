@@ -8,7 +8,13 @@ import (
 )
 
 // SetLease makes the session take requests only while its lease allows that. The node calls it before the first request.
-func (s *Served) SetLease(l *lease.Lease) { s.lease = l }
+func (s *Served) SetLease(l *lease.Lease) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.lease = l; s.err != nil { // the keeper has ended it already
+		l.Release()
+	}
+}
 
 // awaitLease waits until the lease allows a request, or the session has ended.
 func (s *Served) awaitLease(ctx context.Context, op *sdk.Op) error {

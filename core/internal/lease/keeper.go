@@ -154,7 +154,7 @@ func DecodeReport(report []byte) []int64 {
 	return sessions
 }
 
-// closeConnections closes, once in a tick, the connections whose leases end. It spares a client that has sent and got
+// closeConnections closes, once in a tick, the connections whose leases end. It spares a client that has long got
 // nothing while the leader confirms reports: that client has given up by itself, and loses its connection at the expiry.
 func (k *Keeper) closeConnections(ctx context.Context) {
 	ticker := time.NewTicker(k.tick)
@@ -168,7 +168,7 @@ func (k *Keeper) closeConnections(ctx context.Context) {
 		now := k.now()
 		cutOff := now-time.Duration(k.confirmed.Load()) > k.tick*3/2
 		for _, l := range k.all() {
-			if (cutOff || l.hasEvent.Load()) && l.endsBeforeNextTick(now) {
+			if l.endsBeforeNextTick(now) && (cutOff || !l.covers(time.Duration(l.delivered.Load()))) {
 				l.session.End(errOver)
 			}
 		}

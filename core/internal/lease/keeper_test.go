@@ -145,12 +145,12 @@ func TestPingWaitsForRecentData(t *testing.T) {
 }
 
 // A silent client keeps its connection until the expiry, so that it learns of the expiry when it reconnects. One that gets
-// events still believes in its session.
+// an event or a late reply still believes in its session.
 func TestSilentClient(t *testing.T) {
 	for _, events := range []bool{false, true} {
 		withSession(t, func(t *testing.T, l *leader, c *client) {
-			if events {
-				c.lease.NoteEvent()
+			if c.lease.NoteDelivery(); events {
+				time.AfterFunc(timeout/2, c.lease.NoteDelivery)
 			}
 			if time.Sleep(time.Until(l.expiry()) - tick/4); (c.ctx.Err() != nil) != events {
 				t.Errorf("with events: %v; the connection has the error %v", events, c.ctx.Err())

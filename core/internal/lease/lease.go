@@ -25,12 +25,15 @@ type Lease struct {
 	id      int64
 	timeout time.Duration
 
-	renewed  atomic.Int64 // by the keeper's clock: the leader has heard of the session at this time or later
-	hasEvent atomic.Bool  // the client has got an event since the last renewal
+	renewed   atomic.Int64 // by the keeper's clock: the leader has heard of the session at this time or later
+	delivered atomic.Int64 // by the same clock: the last reply or event left for the client
 }
 
 // age returns the time since the last renewal.
 func (l *Lease) age(now time.Duration) time.Duration { return now - time.Duration(l.renewed.Load()) }
+
+// covers reports whether a client that hears from this server at a time gives up its connection within the lease.
+func (l *Lease) covers(at time.Duration) bool { return l.age(at) <= l.timeout/3+l.keeper.tick/2 }
 
 // Allows reports whether the server may take a request now. For a ping its data must be recent too.
 func (l *Lease) Allows(isPing bool) bool {
@@ -38,7 +41,7 @@ func (l *Lease) Allows(isPing bool) bool {
 		return true
 	}
 	k := l.keeper
-	return l.age(k.now()) <= l.timeout/3+k.tick/2 && (!isPing || k.log.IsRecent())
+	return l.covers(k.now()) && (!isPing || k.log.IsRecent())
 }
 
 // Await has the session reported at once, and waits until Allows is true or ctx ends.
@@ -53,10 +56,10 @@ func (l *Lease) Await(ctx context.Context, isPing bool) {
 	}
 }
 
-// NoteEvent notes that the client gets an event, after which it believes in its session although it may be silent.
-func (l *Lease) NoteEvent() {
-	if l != nil && !l.hasEvent.Load() {
-		l.hasEvent.Store(true)
+// NoteDelivery notes that the client gets a reply or an event, after which it believes in its session for some time.
+func (l *Lease) NoteDelivery() {
+	if l != nil {
+		l.delivered.Store(int64(l.keeper.now()))
 	}
 }
 
@@ -75,7 +78,6 @@ func (l *Lease) renew(sent, now time.Duration) {
 		return
 	}
 	l.renewed.Store(max(l.renewed.Load(), int64(sent)))
-	l.hasEvent.Store(false)
 }
 
 // endsBeforeNextTick reports whether the lease may be over, or nearly so, when the keeper looks at it again.

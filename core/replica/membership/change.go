@@ -138,6 +138,9 @@ func (n *Node) answerProgress(id string) peer.Reply {
 	if err := n.Store.Err(); err != nil {
 		return refusef("its disk has failed: %v", err)
 	}
+	if n.DiskHangs != nil && n.DiskHangs() {
+		return peer.Reply{Kind: peer.Done} // like a member without any entry, it runs and counts for no majority
+	}
 	return peer.Reply{Kind: peer.Done, Value: n.raft.LastIndex()}
 }
 

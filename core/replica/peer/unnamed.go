@@ -30,7 +30,7 @@ func (p *Port) connectUnnamed(ctx context.Context, kind byte, to cluster.Member)
 		if err := p.sendKind(conn, kind); err != nil || kind != kindRaft {
 			return err
 		}
-		reached, err := askRaftForID(conn)
+		reached, err := askRaftForID(conn, p.harmlessMessage())
 		if err == nil && reached != to.ID {
 			return &wrongMemberError{meant: to, reached: reached}
 		}
@@ -41,11 +41,22 @@ func (p *Port) connectUnnamed(ctx context.Context, kind byte, to cluster.Member)
 // rpcAppendEntries is the first byte of an AppendEntries message of raft.NetworkTransport.
 const rpcAppendEntries = 0
 
-// askRaftForID returns the id of the raft server at the other end of a connection. It sends an empty message of term 0,
-// which changes nothing there. The reply has the id in its header.
-func askRaftForID(conn net.Conn) (string, error) {
+// harmlessMessage returns a message that any member may get. A leader uses its heartbeat, whose reply does not wait for the
+// member's disk. Other nodes use an empty message of term 0.
+func (p *Port) harmlessMessage() raft.AppendEntriesRequest {
+	if t := p.transport.Load(); t != nil {
+		if l := t.local.Load(); l != nil {
+			if term := l.CurrentTerm(); l.State() == raft.Leader && l.CurrentTerm() == term {
+				return t.appendHeader(term)
+			}
+		}
+	}
+	return raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}}
+}
+
+// askRaftForID returns the id of the raft server at the other end of a connection, from its reply to a message.
+func askRaftForID(conn net.Conn, empty raft.AppendEntriesRequest) (string, error) {
 	var question []byte
-	empty := raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}}
 	if err := codec.NewEncoderBytes(&question, new(codec.MsgpackHandle)).Encode(&empty); err != nil {
 		return "", err
 	}
