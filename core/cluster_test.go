@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/sdk"
@@ -24,12 +25,24 @@ type testCluster struct {
 
 func openCluster(t *testing.T, engine sdk.Engine) *testCluster {
 	t.Helper()
+	return openClusterWith(t, engine, 0)
+}
+
+// openSteadyCluster opens a cluster that keeps its leader when a busy machine stalls. Its first election takes longer.
+func openSteadyCluster(t *testing.T, engine sdk.Engine) *testCluster {
+	t.Helper()
+	return openClusterWith(t, engine, 3*time.Second)
+}
+
+func openClusterWith(t *testing.T, engine sdk.Engine, leaderTimeout time.Duration) *testCluster {
+	t.Helper()
 	listeners, list := members(t, "n1", "n2", "n3")
 	c := &testCluster{t: t, list: list}
 	for i, m := range list {
 		c.dirs = append(c.dirs, t.TempDir())
 		c.nodes = append(c.nodes, openQuiet(t, Config{
 			ID: m.ID, Dir: c.dirs[i], Members: list, PeerListener: listeners[i], Engine: engine, Super: []sdk.Identity{boss},
+			leaderTimeout: leaderTimeout,
 		}))
 	}
 	for _, n := range c.nodes {

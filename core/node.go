@@ -144,6 +144,7 @@ func Open(cfg Config) (*Node, error) {
 		SnapshotThreshold: cfg.SnapshotEntries, SnapshotInterval: cfg.SnapshotInterval, TrailingLogs: cfg.SnapshotTrailing,
 		SegmentSize: cfg.SegmentSize, Disk: cfg.Disk, Now: cfg.Now, Stamp: n.stampEntry, Answer: n.answerAsked, Link: cfg.Link, Clients: n.tellClients,
 		OnShortage: cfg.OnShortage, OnSync: cfg.Timings.Sync, OnSnapshot: cfg.Timings.Snapshot,
+		HeartbeatTimeout: cfg.leaderTimeout, ElectionTimeout: cfg.leaderTimeout, LeaseTimeout: cfg.leaderTimeout,
 		Logger: cfg.Logger.With("room", "replica"),
 	}, machine{n})
 	if err != nil {

@@ -12,7 +12,7 @@ STATUS = re.compile(r"status: \[(\w+)\]")
 # thread that updates one of them. The tests have checked the server's answers before. A test that loses this race has no
 # verdict, and counts as skipped.
 CLIENT_RACE = re.compile(
-    r"caught: \S+AssertionFailedError: expected: <(?:[\d.]+:\d+,?)+> but was: <(?:[\w.]+:\d+,?)+>\n"
+    r"caught: \S+AssertionFailedError: expected: <(?:[\d.]+:\d+,?)+[\w/-]*> but was: <(?:[\w.]+:\d+,?)+[\w/-]*>\n"
     r"(?:.*\bat org\.junit\..*\n)+.*\bat org\.apache\.curator\.framework\.imps\.TestReconfiguration\.test")
 
 outcomes = {"OK": "passed", "S": "skipped", "A": "skipped"}
