@@ -20,8 +20,11 @@ func TestCommandsAndFlags(t *testing.T) {
 		commands++
 		args := slices.Clone(command)
 		for name, value := range flags(before) {
-			if value == "[]" { // an empty map, which a user cannot type
+			switch {
+			case value == "[]": // an empty map, which a user cannot type
 				value = "key=value"
+			case value == unset && (name == "--ttl" || name == "-t"): // a time to live must be positive
+				value = "1"
 			}
 			args = append(args, name+"="+value)
 		}
