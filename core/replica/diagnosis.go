@@ -36,7 +36,7 @@ type verdict struct {
 // silenceTime is how long a leader that has resigned leaves the election to the others.
 const silenceTime = 3 * time.Second
 
-// diagnosis turns symptoms that last into verdicts. It has no clock of its own.
+// diagnosis turns symptoms that last into verdicts. It reads no clock.
 type diagnosis struct {
 	last verdict
 
@@ -71,7 +71,7 @@ func (d *diagnosis) next(now time.Time, s symptoms) verdict {
 	cannotCommit := now.Sub(d.committed) >= commitTimeout+s.entryTime || d.lasts(CannotCommit, s.commitStalls)
 	switch {
 	case now.Sub(d.diskWorked) >= hangTimeout || d.lasts(DiskHangs, s.diskStalls):
-		// Nobody can take over from the only voter, so it keeps its clients a little longer.
+		// No other node can take over from the only voter, so it keeps its clients a little longer.
 		d.last = verdict{DiskHangs, !s.onlyVoter || cannotCommit, peer.Condition{Silent: !s.onlyVoter, DiskHangs: true}}
 	case now.Sub(d.resigned) < silenceTime && !follows:
 		d.last = verdict{d.why, true, peer.Condition{Silent: true}}

@@ -130,7 +130,7 @@ func TestLeaderStepsDownWhenTheDisksOfItsFollowersHang(t *testing.T) {
 	})
 }
 
-// Nobody can take over, so the only voter keeps its clients until it has made no commit for the longer timeout.
+// No other node can take over, so the only voter keeps its clients until it has made no commit for the longer timeout.
 func TestOnlyVoterWhoseDiskHangs(t *testing.T) {
 	withErrorLogs(t, 1, func(t *testing.T, c *testNodes, errorsOf func(*testNode) string) {
 		n := c.nodes[0]

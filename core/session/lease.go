@@ -26,7 +26,7 @@ func (s *Served) awaitLease(ctx context.Context, op *sdk.Op) error {
 	defer s.waitsForNode.Store(false)
 	s.mu.Lock()
 	wait, cancel := context.WithCancel(s.lifetime())
-	s.wakeFrontend() // replies may be ready that nobody has signalled
+	s.wakeFrontend() // Submit may have made replies without a signal
 	s.mu.Unlock()
 	defer cancel()
 	defer context.AfterFunc(ctx, cancel)()

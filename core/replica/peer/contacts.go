@@ -23,7 +23,7 @@ const cutOffMark = "cut off"
 type Contacts struct {
 	mu      sync.Mutex // guards all below
 	last    map[raft.ServerID]Contact
-	changed chan struct{} // nil while nobody waits
+	changed chan struct{} // nil until Changed is called
 }
 
 // Of returns the last contact with a member.
@@ -78,6 +78,6 @@ func (t *Transport) sendHeartbeats(ctx context.Context, term uint64, to raft.Ser
 		case <-wanted:
 		}
 		heartbeat := t.appendHeader(term)
-		_ = t.AppendEntries(to.ID, to.Address, &heartbeat, new(raft.AppendEntriesResponse)) // raft logs those of its own that fail
+		_ = t.AppendEntries(to.ID, to.Address, &heartbeat, new(raft.AppendEntriesResponse)) // raft logs the failure of its next one
 	}
 }

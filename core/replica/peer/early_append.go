@@ -26,7 +26,7 @@ import (
 // and with it the connection.
 //
 // A member list is never sent early, because it takes effect as soon as it is written. A follower that has its own removal
-// does not campaign, and gives no vote to a leader that has lost that entry: two voters would elect nobody any more.
+// does not campaign, and gives no vote to a leader that has lost that entry: two voters would never elect a leader.
 //
 // Only a follower that has all earlier entries gets entries early. When an early message is refused or lost, raft gets that
 // as the reply to its own message and sends the missing entries its own way; afterwards early appends start again.
