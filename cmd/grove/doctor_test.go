@@ -48,7 +48,7 @@ func TestDoctorMembers(t *testing.T) {
 		{[]zookeeper.MemberReport{leader, {ID: "o", Observer: true, Behind: 5000}}, []string{
 			"warning lag o is 5000 log entries behind", "ok quorum n1 leads, and 1 of 1 voters run", "ok members all members run",
 		}},
-		{[]zookeeper.MemberReport{follower}, []string{"problem quorum the cluster has no leader", "ok members all members run", "ok lag no member is far behind"}},
+		{[]zookeeper.MemberReport{follower}, []string{"problem quorum this server knows no leader", "ok members all members run", "ok lag no member is far behind"}},
 	} {
 		var found findings
 		checkMembers(&found, &zookeeper.ClusterReport{Members: test.members})

@@ -92,9 +92,9 @@ func checkMembers(found *findings, report *zookeeper.ClusterReport) {
 	}
 	switch majority := voters/2 + 1; {
 	case leads == "" && run < majority:
-		found.fail("quorum", "start more members", "only %d of %d voters run, and the cluster needs %d", run, voters, majority)
+		found.fail("quorum", "start or repair the members that are down", "only %d of %d voters run, and the cluster needs %d", run, voters, majority)
 	case leads == "":
-		found.fail("quorum", help, "the cluster has no leader")
+		found.fail("quorum", "grove doctor --server with the address of another member", "this server knows no leader")
 	case voters > 2 && run == majority:
 		found.warn("quorum", help, "only %d of %d voters run, and the cluster needs all of these", run, voters)
 	default:

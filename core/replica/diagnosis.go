@@ -79,6 +79,8 @@ func (d *diagnosis) next(now time.Time, s symptoms) verdict {
 		d.last = d.resign(now, CannotCommit, s.othersCanElect)
 	case s.outOfReach && s.othersCanElect && now.Sub(d.serving) >= staleTimeout:
 		d.last = d.resign(now, NotReachable, true)
+	case d.lasts(NotReachable, leaderless): // the next leader cannot reach it either
+		d.last = verdict{trouble: NotReachable}
 	case now.Sub(d.hadLeader) >= staleTimeout || d.lasts(NoQuorum, leaderless):
 		d.last = verdict{trouble: NoQuorum}
 	case follows && !s.absent:

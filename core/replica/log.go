@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -117,7 +118,7 @@ func (l *Log) open() (err error) {
 	}
 	l.members = membership.New(membership.Config{
 		Self: self, Members: l.cfg.Members, Join: l.cfg.Join, Observer: l.cfg.Observer, GiveUp: l.cfg.GiveUp,
-		Level: l.cfg.Level, Serves: l.cfg.Serves, LeaveTime: l.cfg.LeaveTime,
+		Level: l.cfg.Level, Serves: l.cfg.Serves, AnyPort: strings.HasSuffix(l.cfg.Listen, ":0"), LeaveTime: l.cfg.LeaveTime,
 		Port: l.port, Transport: l.transport, Store: l.store, Logger: l.raftlog, RaftEnds: l.raftEnds,
 		IsLeader:       func() bool { return l.proposer.Load() != nil },
 		HasLeader:      func() bool { return l.route.Load() != nil || l.unfit() != nil }, // an unfit node needs no other reason

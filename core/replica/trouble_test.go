@@ -163,17 +163,27 @@ func TestSlowDisksCauseNoElection(t *testing.T) {
 	})
 }
 
-// The term and the vote take a second each to write, at the candidate and at the voter.
+// Each sync takes half a second, so the term and the vote take a second each, at the candidate and at the voter.
 func TestSlowDisksElectALeader(t *testing.T) {
-	inBubble(t, 3, func(c *Config) { c.metaStore = newSlowTerms(0) }, func(t *testing.T, c *testNodes) {
-		leader, others := c.leader()
-		for _, n := range others {
-			n.cfg.metaStore.(*slowTerms).delay.Store(int64(time.Second))
-		}
-		c.kill(leader)
-		pass(45 * time.Second)
-		c.wantWell(t)
-	})
+	for _, slow := range []int{1, 2} {
+		inBubble(t, 3, func(c *Config) { c.Disk, c.metaStore = disktest.New(), newSlowTerms(0) }, func(t *testing.T, c *testNodes) {
+			leader, others := c.leader()
+			term := leader.log.Status().Term
+			for _, n := range others[:slow] {
+				n.disk().Slow(500 * time.Millisecond)
+				n.cfg.metaStore.(*slowTerms).delay.Store(int64(time.Second))
+			}
+			leader.proposeInTurn(t, "a")
+			pass(time.Second)
+			leader.proposeInTurn(t, "b")
+			pass(time.Second)
+			c.kill(leader)
+			c.settle()
+			if next, _ := c.leader(); next.log.Status().Term > term+uint64(5-2*slow) {
+				t.Errorf("%d slow disks have needed %d elections", slow, next.log.Status().Term-term)
+			}
+		})
+	}
 }
 
 func TestNodeWithoutAMajoritySaysSoOnce(t *testing.T) {
@@ -226,10 +236,11 @@ func TestLeaderThatNobodyCanReachResigns(t *testing.T) {
 			c.net.CutDialed(n.cfg.ID, leader.cfg.ID)
 		}
 		pass(5 * time.Second)
-		leader.wantTrouble(t, NotReachable, errorsOf(leader))
 		if others[0].proposeInTurn(t, "a"); !others[1].has("a") {
 			t.Errorf("after five seconds:\n%s", c.describe())
 		}
+		c.settle()
+		leader.wantTrouble(t, NotReachable, errorsOf(leader))
 		c.net.Heal()
 		c.wantWell(t)
 	})

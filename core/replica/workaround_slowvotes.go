@@ -13,11 +13,14 @@ import (
 // Without this file a cluster with slow disks that has lost its leader elects no other. Delete it when raft lengthens the
 // timeout after a failed election.
 
-// maxDoublings limits the election timeout to 16 times its setting.
-const maxDoublings = 4
+const (
+	maxDoublings     = 4  // the election timeout is at most 16 times its setting
+	writesInElection = 10 // an election takes four writes of two syncs each, and the first write of the leader
+)
 
-// electionBackoff doubles the election timeout with each election that fails after the first. A node that is cut off counts
-// none, because its pre-votes fail and its term stays. The goroutine of the watchdog owns it.
+// electionBackoff fits the election timeout to this node's disk. The disk of a voter may be slower, so each election that
+// fails after the first also makes the timeout four times as long. A node that is cut off counts none, because its pre-votes
+// fail and its term stays. The goroutine of the watchdog owns it.
 type electionBackoff struct {
 	log        *Log
 	leaderTerm uint64 // in which the node has known a leader last, or has started
@@ -30,7 +33,8 @@ func (b *electionBackoff) update() {
 		b.leaderTerm = now.term
 	}
 	failed := max(now.term-b.leaderTerm, 1)
-	want := l.cfg.ElectionTimeout * time.Duration(1<<min(failed-1, maxDoublings))
+	want := l.cfg.ElectionTimeout * time.Duration(1<<min(2*(failed-1), maxDoublings))
+	want = min(max(want, writesInElection*l.store.WriteTime()), l.cfg.ElectionTimeout<<maxDoublings)
 	if l.raft.ReloadableConfig().ElectionTimeout == want {
 		return
 	}

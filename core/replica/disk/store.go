@@ -59,6 +59,7 @@ type Store struct {
 	dropped   droppedEntries
 	order     snapshotOrder
 	appends   appends
+	pace      pace
 	marked    cluster.ID    // that cluster.id names: the log has held entries of this cluster; 0: there is no such file
 	filled    uint64        // the log file that keyFilled names. Only StoreLogs, which raft calls from one goroutine, uses it
 	noVote    atomic.Uint64 // this node votes in no term up to this one, see RefuseVotes
@@ -149,6 +150,7 @@ func (s *Store) openLog(dir string) error {
 // Close closes all files.
 func (s *Store) Close() error {
 	defer s.deletes.wait()
+	s.storeVoteForFirstRelease()
 	return s.WAL.Close()
 }
 
@@ -187,6 +189,7 @@ func (s *Store) StoreLogs(entries []*raft.Log) error {
 			return err
 		}
 		s.appends.add(entries, time.Since(began))
+		s.pace.note(time.Since(began))
 		s.cache.add(entries)
 		return nil
 	})
@@ -209,5 +212,6 @@ func (s *Store) SetUint64(key []byte, value uint64) error {
 	if string(key) == string(keyLastVoteTerm) {
 		return s.setVoteTerm(value)
 	}
+	defer func(began time.Time) { s.pace.note(time.Since(began)) }(time.Now())
 	return hideTermError(key, s.WAL.SetUint64(key, value))
 }

@@ -118,11 +118,13 @@ func TestVoteThatTheFirstReleaseHalfStoredIsNotGranted(t *testing.T) {
 
 // A node goes back to release 6535163, which reads raft's own keys.
 func TestFirstReleaseFindsTheVote(t *testing.T) {
-	s := mustOpen(t, Config{Dir: t.TempDir(), FileSystem: disktest.New()})
-	defer s.Close()
-	if err := voteFor(s, 6, "n2"); err != nil {
+	cfg := Config{Dir: t.TempDir(), FileSystem: disktest.New()}
+	s := mustOpen(t, cfg)
+	if err := errors.Join(voteFor(s, 6, "n2"), s.Close()); err != nil {
 		t.Fatal(err)
 	}
+	s = mustOpen(t, cfg)
+	defer s.Close()
 	term, err := s.WAL.GetUint64([]byte("LastVoteTerm"))
 	candidate, err2 := s.WAL.Get([]byte("LastVoteCand"))
 	if err := errors.Join(err, err2); err != nil || term != 6 || string(candidate) != "n2" {

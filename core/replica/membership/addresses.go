@@ -49,7 +49,7 @@ func (n *Node) planAddresses(inLog []cluster.Member, begunAs []cluster.ID) error
 	case list != noList && pending:
 		n.unsettled = slices.Clone(n.Config.Members)
 		n.directory.prefer(n.Config.Members)
-	case len(n.Join) > 0, len(inLog) == 1 && inLog[0].ID == n.Self.ID && replaces(n.Self.Addr, inLog[0].Addr):
+	case len(n.Join) > 0, len(inLog) == 1 && inLog[0].ID == n.Self.ID && !n.AnyPort && replaces(n.Self.Addr, inLog[0].Addr):
 		n.unsettled = []cluster.Member{n.Self}
 	}
 	return nil

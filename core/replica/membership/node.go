@@ -26,6 +26,9 @@ type Config struct {
 	Level    uint64           // feature level of this node, see Levels
 	Serves   string           // address where this node listens for clients, for Survey; "": none
 
+	// AnyPort says that the system has chosen the port of Self. A single node then keeps the address in its log.
+	AnyPort bool
+
 	LeaveTime time.Duration // how long a removed member still follows the leader, see leaving.go
 
 	Port      *peer.Port
