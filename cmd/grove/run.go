@@ -162,7 +162,7 @@ func nodeConfig(c Config, l *listeners, among *tls.Config, engine sdk.Engine, lo
 		members[i] = cluster.Member{ID: m.ID, Addr: m.Addr}
 	}
 	return core.Config{
-		ID: c.NodeID, Dir: c.DataDir, PeerListener: l.peer, PeerTLS: among, Members: members,
+		ID: c.NodeID, Dir: c.DataDir, Peer: c.Listen.Peer, PeerListener: l.peer, PeerTLS: among, Members: members,
 		Join: c.Cluster.Join, Observer: c.Cluster.Observer, Clients: c.Cluster.Clients, Serves: l.clients(),
 		FixedMembers: !c.Cluster.Reconfig, ReadOnly: c.Cluster.ReadOnly, Compare: cmp.Or(c.Cluster.Compare, -1),
 		Super: c.Super, Digest: c.Digest, LoginRequired: loginRequired(c),

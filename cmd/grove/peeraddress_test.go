@@ -1,0 +1,23 @@
+package main
+
+import (
+	"os/exec"
+	"strings"
+	"testing"
+)
+
+// Servers that join later would otherwise look for it at the old address.
+func TestSingleServerListsItsNewPeerAddress(t *testing.T) {
+	t.Parallel()
+	s := &server{id: "n1", zookeeper: freeAddress(t), admin: freeAddress(t), peer: freeAddress(t), log: &logBuffer{}}
+	e := &ensemble{t: t, dir: t.TempDir(), servers: []*server{s}}
+	t.Cleanup(e.stop)
+	e.start(s)
+	e.kill(e.leader())
+	s.peer = freeAddress(t)
+	e.start(s)
+	eventually(t, "the member list has the new address", func() bool {
+		list, err := exec.Command("grove", "member", "list", "--server", s.zookeeper).Output()
+		return err == nil && strings.Contains(string(list), s.peer)
+	})
+}
