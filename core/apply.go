@@ -130,6 +130,7 @@ func (n *Node) applyWrite(t *txn.Txn) {
 	}
 	reply := n.perform(t)
 	if served != nil {
+		n.memory.beforeReply(n.tree)
 		n.auditWrite(t, &reply)
 		served.Applied(t.Seq, reply)
 		if t.Op.Kind == sdk.OpCloseSession {

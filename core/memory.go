@@ -200,6 +200,14 @@ func (g *memoryGuard) applied(batch []replica.Entry, to *tree.Tree) {
 	}
 }
 
+// beforeReply opens the gate if a write has made room, because its client may write again before the batch is applied. The
+// caller holds the state.
+func (g *memoryGuard) beforeReply(to *tree.Tree) {
+	if g.gate.Full() {
+		g.gate.SetData(to.Footprint())
+	}
+}
+
 // propose passes a record to the log unless the window or the log is full. Then it returns a channel that is closed when the
 // caller should try again. With a term other than 0, the record enters the log only in that term.
 func (g *memoryGuard) propose(l log, record []byte, term uint64) (room <-chan struct{}, err error) {

@@ -80,9 +80,9 @@ func (n *Node) Status(context.Context) (sdk.Status, error) {
 	default:
 		status.Serving = true
 	}
-	status.Warnings = n.shortageWarnings(log)
 	n.mu.RLock()
 	defer n.mu.RUnlock()
+	status.Warnings = n.shortageWarnings(log)
 	n.watchMu.Lock()
 	defer n.watchMu.Unlock()
 	if why := n.following(); why != nil && status.Serving {
