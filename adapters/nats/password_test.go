@@ -1,8 +1,8 @@
 package nats_test
 
 import (
-	"net"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/nats-io/nats-server/v2/server"
@@ -10,11 +10,19 @@ import (
 	"github.com/grove-coordination/grove/core/feed"
 )
 
+// passwordCheck accepts the user grove with the password secret once it is switched on. A reload of the options would do the
+// same, but in nats-server it has a data race with a client that connects.
+type passwordCheck struct{ atomic.Bool }
+
+func (p *passwordCheck) Check(c server.ClientAuthentication) bool {
+	return p.Load() && c.GetOpts().Username == "grove" && c.GetOpts().Password == "secret"
+}
+
 // A password that is wrong is told, and tried again until somebody has put it right.
 func TestWrongPassword(t *testing.T) {
 	node := openNode(t, feed.Limits{})
-	var options *server.Options
-	ns := startServer(t, func(o *server.Options) { o.Username, o.Password, options = "grove", "other", o })
+	accepts := new(passwordCheck)
+	ns := startServer(t, func(o *server.Options) { o.CustomClientAuthentication = accepts })
 	a := start(t, node, grants, map[string]any{"url": strings.Replace(ns.ClientURL(), "//", "//grove:secret@", 1)})
 	defer a.stop()
 	await(t, "it is told why", func() bool {
@@ -22,11 +30,7 @@ func TestWrongPassword(t *testing.T) {
 		return err != nil && strings.Contains(err.Error(), "Authorization Violation")
 	})
 	await(t, "it has tried often", func() bool { return tried(t, ns) > 5 })
-	right := options.Clone()
-	right.Port, right.Password = ns.Addr().(*net.TCPAddr).Port, "secret"
-	if err := ns.ReloadOptions(right); err != nil {
-		t.Fatal(err)
-	}
+	accepts.Store(true)
 	await(t, "it publishes", a.publishes)
 }
 

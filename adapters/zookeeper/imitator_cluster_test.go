@@ -57,20 +57,24 @@ func TestImitator11OneClock(t *testing.T) {
 // When the leader goes, no session ends for it: each gets a whole time-out again from the new one, though nobody was
 // heard of meanwhile.
 func TestImitator12NoExpiryAtAFailover(t *testing.T) {
-	e := newEnsemble(t, core.Config{MinTimeout: time.Second, MaxTimeout: 3 * time.Second})
+	e := newEnsemble(t, core.Config{MinTimeout: 4 * time.Second, MaxTimeout: 8 * time.Second})
 	leader := e.leader()
 	other := (leader + 1) % 3
-	bystander := connected(t, e.addresses[other])
+	passHalfATimeout := func() { // until a silent session with the shortest time-out has expired
+		c := dial(t, e.addresses[other])
+		c.shake(&wire.ConnectRequest{TimeoutMillis: 1})
+		c.drain()
+	}
 	var sessions []wire.ConnectResponse
 	for range 20 {
 		c := connected(t, e.addresses[other])
 		c.create("/e", sdk.ModeEphemeralSequential)
 		sessions = append(sessions, c.session)
 	}
-	for began := time.Now(); time.Since(began) < 2400*time.Millisecond; { // most of a time-out
-		bystander.events()
-	}
+	passHalfATimeout()
 	e.stops[leader]()
+	e.comeBack(other, &sessions[0]) // the next leader serves
+	passHalfATimeout()
 	for _, session := range sessions {
 		if got := e.comeBack(other, &session); got.SessionID != session.SessionID {
 			t.Fatalf("session %#x is gone", session.SessionID)

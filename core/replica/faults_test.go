@@ -50,9 +50,9 @@ func TestHeartbeatDoesNotSetTheTermBack(t *testing.T) {
 		late := others[0]
 		to := raft.ServerAddress(simnet.Addr(late.cfg.ID))
 		header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(sender.cfg.ID), Addr: []byte(simnet.Addr(sender.cfg.ID))}
-		var stored []uint64
+		written := make(chan uint64, 100)
 		onWrite := func(term uint64) {
-			if stored = append(stored, term); len(stored) == 1 {
+			if written <- term; term == 12 {
 				go sender.log.transport.AppendEntries(raft.ServerID(late.cfg.ID), to,
 					&raft.AppendEntriesRequest{RPCHeader: header, Term: 11}, new(raft.AppendEntriesResponse))
 			}
@@ -62,7 +62,12 @@ func TestHeartbeatDoesNotSetTheTermBack(t *testing.T) {
 		if err := sender.log.transport.RequestVote(raft.ServerID(late.cfg.ID), to, vote, new(raft.RequestVoteResponse)); err != nil {
 			t.Fatal(err)
 		}
-		if pass(50 * time.Millisecond); !slices.IsSorted(stored) || late.log.raft.CurrentTerm() != 12 {
+		pass(50 * time.Millisecond)
+		var stored []uint64
+		for len(written) > 0 {
+			stored = append(stored, <-written)
+		}
+		if !slices.IsSorted(stored) || late.log.raft.CurrentTerm() != 12 {
 			t.Errorf("the member has stored the terms %d, and is in term %d", stored, late.log.raft.CurrentTerm())
 		}
 		c.settle()
@@ -72,7 +77,11 @@ func TestHeartbeatDoesNotSetTheTermBack(t *testing.T) {
 // The old leader has an entry that no other member has. The first write of the next leader is slow, so its raft sends a
 // message without entries that has a newer commit index.
 func TestFollowerCommitsOnlyWhatTheLeaderHasCompared(t *testing.T) {
-	for _, slow := range []time.Duration{30 * time.Millisecond, 100 * time.Millisecond, 200 * time.Millisecond, 500 * time.Millisecond} {
+	writes := []time.Duration{500 * time.Millisecond, 200 * time.Millisecond, 100 * time.Millisecond, 30 * time.Millisecond}
+	if testing.Short() {
+		writes = writes[:1]
+	}
+	for _, slow := range writes {
 		for _, back := range []time.Duration{slow * 9 / 10, slow, slow * 11 / 10, slow * 13 / 10} {
 			inBubble(t, 3, withDisks, func(t *testing.T, c *testNodes) {
 				old, others := c.leader()

@@ -72,7 +72,11 @@ func (c *testNodes) wantSettled() {
 // All members stop, and start at other addresses with a list of these. They keep their data, and the log gets the addresses.
 // Then they go back to the first addresses and the first list.
 func TestMembersChangeTheirAddressesAtOnce(t *testing.T) {
-	for _, hosts := range []string{"a", "a b", "n2 n1", "a b c", "n2 n1 n3", "n2 n3 n1", "n2 a n1", "n2 n3 n4 n5 n1", "n2 n1 n4 n3 a"} {
+	changes := []string{"a", "n2 n3 n1", "a b", "n2 n1", "a b c", "n2 n1 n3", "n2 a n1", "n2 n3 n4 n5 n1", "n2 n1 n4 n3 a"}
+	if testing.Short() {
+		changes = changes[:2]
+	}
+	for _, hosts := range changes {
 		t.Run(hosts, func(t *testing.T) {
 			size := len(strings.Fields(hosts))
 			inBubble(t, size, nil, func(t *testing.T, c *testNodes) {
