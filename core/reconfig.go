@@ -49,7 +49,7 @@ func (r *reconfiguration) carryOut(ctx context.Context) error {
 		err = r.checkRemovals(ctx)
 	}
 	if err != nil {
-		return errors.Join(err, r.undo(context.WithoutCancel(ctx)))
+		return errors.Join(err, r.undo(ctx))
 	}
 	return r.removeMembers(ctx)
 }

@@ -16,10 +16,20 @@ const (
 	newerMembersTime = time.Second // within which this node learns of a member list that the leader has
 )
 
-// undo removes the members that this reconfiguration has added.
+// undo removes the members that this reconfiguration has added, also after its client has gone, which ends ctx.
+//
+// An invited member is the exception. The client may repeat its request at another node, which finds the member in the list
+// and answers without changing the list. A late removal would take back what that node has acknowledged.
 func (r *reconfiguration) undo(ctx context.Context) error {
 	for _, m := range r.added {
-		if err := r.undoOne(ctx, m); err != nil {
+		within := ctx
+		if !slices.Contains(r.plan.Invite, m.ID) {
+			within = context.WithoutCancel(ctx)
+		}
+		if within.Err() != nil {
+			continue
+		}
+		if err := r.undoOne(within, m); err != nil {
 			return err
 		}
 	}

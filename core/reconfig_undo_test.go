@@ -106,6 +106,25 @@ func TestNewcomerIsTakenOutAgain(t *testing.T) {
 	}
 }
 
+// The reply to the admission is lost, and so is the client, which may have repeated its request elsewhere.
+func TestInvitedMemberStaysWhenTheClientHasGone(t *testing.T) {
+	for gone, left := range map[bool]string{false: "", true: "n4"} {
+		c := &council{index: 1, lost: true}
+		c.node = &Node{cfg: Config{ID: "n1", JoinTime: 1}, state: newState(feed.Default()), log: c}
+		r := &reconfiguration{node: c.node, after: c.index, plan: roster.Plan{
+			Add: []sdk.Member{{ID: "n4", Addr: "h4:1"}}, Promote: []string{"n4"}, Invite: []string{"n4"},
+		}}
+		ctx, cancel := context.WithCancel(t.Context())
+		if gone {
+			cancel()
+		}
+		if err := r.carryOut(ctx); err == nil || c.ids() != left {
+			t.Errorf("the client has gone: %v; %q are left after the error %v", gone, c.ids(), err)
+		}
+		cancel()
+	}
+}
+
 func (c *council) set(list []cluster.Member) {
 	for _, s := range list {
 		_, _ = c.change(0, s.ID, s)
