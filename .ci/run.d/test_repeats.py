@@ -133,6 +133,9 @@ def test_wrong(): assert "Failed: Timeout >1.0s" == ""
 def test_wrong_then_hangs():
     try: assert 1 == 2
     finally: time.sleep(600)
+def _request_queuing_common(ev_connected):
+    assert ev_connected.is_set()
+def test_slow_restart(): _request_queuing_common(__import__("threading").Event())
 """)
         report = self.folder / "report"
         done = subprocess.run([sys.executable, "-B", "-m", "pytest", "-p", "kazoo_report", "--timeout=2", "--tb=short"],
@@ -140,4 +143,5 @@ def test_wrong_then_hangs():
                               cwd=self.folder, capture_output=True, text=True, check=False)
         self.assertTrue(report.exists(), done)
         self.assertEqual(report.read_text().replace("test_demo.py::test_", "").splitlines(),
-                         ["timeout hangs", "timeout no_connection", "failed wrong", "failed wrong_then_hangs"])
+                         ["timeout hangs", "timeout no_connection", "failed wrong", "failed wrong_then_hangs",
+                          "timeout slow_restart"])

@@ -8,6 +8,10 @@ WORSE = re.compile(r"DATA RACE|\bpanic:|fatal error:|AssertionError|AssertionFai
 # The messages of pytest-timeout, and kazoo's exceptions for a connection or a result that does not come.
 PYTHON_TIMEOUT = re.compile(r"Failed: Timeout >[\d.]+s|(\w+\.)*(KazooTimeoutError|OperationTimeoutError)\b")
 
+# Kazoo's tests of request queuing wait five seconds for a restart, and then assert that the wait has not timed out.
+RESTART_TIMEOUT = re.compile(
+    r"in _request_queuing_common\n +assert ev_connected\.is_set\(\)\nE +(AssertionError: )?assert False")
+
 # What the tests of go-zookeeper say themselves, without the output of servers.
 GO_MESSAGE = re.compile(r"^ *\w+_test\.go:\d+: (?!\[ZK(?:OUT|ERR)\])(.*)$", re.MULTILINE)
 GO_TIMEOUT = re.compile(r"Timeout|\w+ watcher timed out|.*: i/o timeout|.*context deadline exceeded")
@@ -18,7 +22,8 @@ JAVA_TIMEOUT = {"java.util.concurrent.TimeoutException", "java.net.SocketTimeout
 
 def of_pytest(exception: str, output: str) -> str:
     """Returns the outcome of a failed test of pytest, which ended with the exception."""
-    return outcome(bool(PYTHON_TIMEOUT.match(exception)), output)
+    rest, restarts = RESTART_TIMEOUT.subn("", output)
+    return outcome(restarts > 0 or bool(PYTHON_TIMEOUT.match(exception)), rest)
 
 
 def of_go(output: str) -> str:
