@@ -1,7 +1,7 @@
 // Package upgrade tests that this version of Grove works with an earlier release. It has nothing but tests, which need the
 // source of that release:
 //
-//	go test ./cmd/internal/upgrade -release FOLDER
+//	go test ./cmd/internal/checks/upgrade -release FOLDER
 //
 // .ci/upgrade gets the folder from the history of the repository and runs the tests. Without -release they are skipped.
 //

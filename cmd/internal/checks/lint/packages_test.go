@@ -61,7 +61,7 @@ func list(t *testing.T) []pkg {
 // root is the folder of the module.
 func root(t *testing.T) string {
 	t.Helper()
-	dir, err := filepath.Abs("../../..")
+	dir, err := filepath.Abs("../../../..")
 	if err != nil {
 		t.Fatal(err)
 	}

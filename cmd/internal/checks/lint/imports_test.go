@@ -120,7 +120,7 @@ func TestImportRulesRefuse(t *testing.T) {
 		{"core/replica", modulePath + "/core/session"},
 		{"core/replica", koanf + "v2"},
 		{"core", modulePath + "/adapters/zookeeper"},
-		{"core", modulePath + "/cmd/internal/lint"},
+		{"core", modulePath + "/cmd/internal/checks/lint"},
 		{"adapters/nats", modulePath + "/core"},
 		{"adapters/nats", modulePath + "/adapters/admin"},
 		{"wasm", "github.com/hashicorp/raft"},

@@ -1,6 +1,6 @@
 // Sizes measures a real server near its limits, on Linux:
 //
-//	go run ./cmd/internal/sizes -grove bin/grove [-n COUNT] [-random] nodes|children|multi|watches|rules ...
+//	go run ./cmd/internal/checks/sizes -grove bin/grove [-n COUNT] [-random] nodes|children|multi|watches|rules ...
 //
 // It starts a server on loopback for each load, and prints a line for each step: the time, the processor time of the server,
 // the slowest write of another client during the step, and the resident memory after it. All loads but nodes run at a

@@ -15,7 +15,7 @@ var (
 	older           = flag.Bool("older", false, "there are later releases: do not go back to this one, and run no cluster with it")
 )
 
-var sourceOfToday = filepath.Join("..", "..", "..")
+var sourceOfToday = filepath.Join("..", "..", "..", "..")
 
 // version is the source of Grove at one commit, and the programs that were built from it.
 type version struct {
