@@ -102,6 +102,7 @@ func TestHugeFramesCostNothing(t *testing.T) {
 func FuzzCut(f *testing.F) {
 	f.Add([]byte{0, 0, 0, 1, 'a', 0, 0, 0, 0, 0xff, 0xff, 0xff, 0xff, 1}, 3)
 	f.Add([]byte{0, 1}, 1)
+	f.Add(append([]byte{1, 0, 0, 0}, make([]byte, beginning+1)...), 1) // the start of a frame that is too long to keep
 	f.Fuzz(func(t *testing.T, stream []byte, size int) {
 		size = max(1, size%64)
 		var c cutter
@@ -116,8 +117,12 @@ func FuzzCut(f *testing.F) {
 		if !bytes.HasPrefix(stream, again) {
 			t.Errorf("%x cut to %x", stream, again)
 		}
-		if left := len(stream) - len(again); !c.broken && left != len(c.have) {
-			t.Errorf("%d bytes left, %d kept", left, len(c.have))
+		keep := len(stream) - len(again)
+		if c.length > frameLimit {
+			keep = min(keep, lengthSize+beginning)
+		}
+		if !c.broken && keep != len(c.have) {
+			t.Errorf("%d bytes kept, want %d", len(c.have), keep)
 		}
 	})
 }
