@@ -7,6 +7,7 @@ import (
 	"net"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
+	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 )
 
 // adminAddress is the admin port of the server that --server names. The server says where it is, unless --admin does.
@@ -51,7 +52,7 @@ func (c *console) usualAdmin(ctx context.Context, why error) (string, error) {
 // from is the address at which a listener of a server is reached from here. A listener on all interfaces is reached at the
 // host of the server.
 func from(listener, server string) string {
-	if !everywhere(listener) {
+	if !parse.IsWildcard(listener) {
 		return listener
 	}
 	host, _, _ := net.SplitHostPort(server)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/plugins"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -19,7 +20,7 @@ import (
 const settleTime = 5 * time.Second
 
 // announce prints the addresses of the server and a first command to try, once the node serves.
-func announce(ctx context.Context, out io.Writer, c Config, host sdk.Host, l *listeners, supervisor *plugins.Supervisor, processes int) {
+func announce(ctx context.Context, out io.Writer, c config.Config, host sdk.Host, l *listeners, supervisor *plugins.Supervisor, processes int) {
 	fmt.Fprintf(out, "Grove starts node %s with the data folder %s\n", c.NodeID, c.DataDir)
 	if len(c.Members) > 1 {
 		fmt.Fprintf(out, "It waits for the other members: for all if the cluster is new, otherwise for a majority of %s\n", memberList(c.Members))
@@ -61,7 +62,7 @@ func announce(ctx context.Context, out io.Writer, c Config, host sdk.Host, l *li
 	try(out, c, l, states)
 }
 
-func memberList(members []Member) string {
+func memberList(members []config.Member) string {
 	var list []string
 	for _, m := range members {
 		list = append(list, m.ID+"="+m.Addr)
@@ -87,7 +88,7 @@ func starting(states []plugins.State) bool {
 }
 
 // try prints a first command to type. It leaves out an address that is the default of the commands.
-func try(out io.Writer, c Config, l *listeners, states []plugins.State) {
+func try(out io.Writer, c config.Config, l *listeners, states []plugins.State) {
 	server := ""
 	if address := l.clients(); address != defaultServers {
 		server = " --server " + address

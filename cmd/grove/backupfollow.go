@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/grove-coordination/grove/cmd/internal/backup"
+	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 )
 
 // followPause is the time between two questions for changes, when there were none.
@@ -23,7 +24,7 @@ func (c *console) backupFollow() *cobra.Command {
 			"The command continues what an earlier one has begun in the folder. It waits for servers that do not answer. When changes\n" +
 			"are missing, because it did not run for long, and when the changes take more than --max-size, it saves a new base.\n\n" + backupStatuses,
 		PreRunE: func(*cobra.Command, []string) error {
-			bytes, err := size(largest)
+			bytes, err := parse.Size(largest)
 			if err != nil || bytes <= 0 {
 				return fmt.Errorf("--max-size: %q is not a size such as 256MiB", largest)
 			}

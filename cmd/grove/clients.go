@@ -8,23 +8,23 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
-	"github.com/grove-coordination/grove/adapters/zookeeper/kerberos"
+	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/sdk"
 )
 
 // clientFrontends serve ZooKeeper clients: one without TLS and one with TLS, each if it has a listener. instance names the
 // process.
-func clientFrontends(c Config, l *listeners, instance string, registry prometheus.Registerer, log *slog.Logger) ([]sdk.Frontend, zookeeper.AdminServer, error) {
+func clientFrontends(c config.Config, l *listeners, instance string, registry prometheus.Registerer, log *slog.Logger) ([]sdk.Frontend, zookeeper.AdminServer, error) {
 	var commands zookeeper.AdminServer
-	users, err := c.SASL.everyone()
+	users, err := c.SASL.AllUsers()
 	if err != nil {
 		return nil, commands, err
 	}
-	keys, err := kerberosKeys(c.Kerberos)
+	keys, err := c.KerberosKeys()
 	if err != nil {
 		return nil, commands, err
 	}
-	config := zookeeper.Config{
+	cfg := zookeeper.Config{
 		Listener:       l.zookeeper,
 		MaxConnections: c.ZooKeeper.MaxConnections, MaxPerAddress: c.ZooKeeper.MaxPerAddress,
 		FrameLimit: c.ZooKeeper.MaxFrame, CutOversized: c.ZooKeeper.CutOversized,
@@ -39,50 +39,36 @@ func clientFrontends(c Config, l *listeners, instance string, registry prometheu
 	}
 	var frontends []sdk.Frontend
 	if l.zookeeper != nil {
-		commands.Plain = zookeeper.New(config)
+		commands.Plain = zookeeper.New(cfg)
 		frontends = append(frontends, commands.Plain)
 	}
 	if l.tls == nil {
 		return frontends, commands, nil
 	}
-	if config.TLS, err = clientTLS(c.TLS, log); err != nil {
+	if cfg.TLS, err = clientTLS(c.TLS, log); err != nil {
 		return nil, commands, err
 	}
-	config.Listener = l.tls
-	commands.Secure = zookeeper.New(config)
+	cfg.Listener = l.tls
+	commands.Secure = zookeeper.New(cfg)
 	return append(frontends, commands.Secure), commands, nil
 }
 
-// kerberosKeys are those for clients that log in by Kerberos; nil without a keytab.
-func kerberosKeys(c kerberos.Config) (*kerberos.Server, error) {
-	if c.Keytab == "" {
-		return nil, nil
-	}
-	return kerberos.New(c)
-}
-
-// loginRequired reports whether no ZooKeeper client can read anything before it has logged in.
-func loginRequired(c Config) bool {
-	open := c.Listen.ZooKeeper != "" || c.Listen.ZooKeeperTLS != "" && c.TLS.ClientAuth != "need"
-	return len(c.ZooKeeper.Require) > 0 || !open
-}
-
 // clientTLS is how the TLS door proves itself, and what it asks of clients.
-func clientTLS(c TLS, log *slog.Logger) (*tls.Config, error) {
+func clientTLS(c config.TLS, log *slog.Logger) (*tls.Config, error) {
 	certificate, err := zookeeper.CertificateFiles(c.Certificate, c.Key, log)
 	if err != nil {
 		return nil, fmt.Errorf("tls.certificate, tls.key: %w", err)
 	}
-	config := &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: certificate}
+	cfg := &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: certificate}
 	if c.ClientAuth == "none" {
-		return config, nil
+		return cfg, nil
 	}
-	if config.ClientCAs, err = authorities("tls.client_ca", c.ClientCA); err != nil {
+	if cfg.ClientCAs, err = authorities("tls.client_ca", c.ClientCA); err != nil {
 		return nil, err
 	}
-	config.ClientAuth = tls.VerifyClientCertIfGiven
+	cfg.ClientAuth = tls.VerifyClientCertIfGiven
 	if c.ClientAuth == "need" {
-		config.ClientAuth = tls.RequireAndVerifyClientCert
+		cfg.ClientAuth = tls.RequireAndVerifyClientCert
 	}
-	return config, nil
+	return cfg, nil
 }

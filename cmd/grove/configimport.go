@@ -6,10 +6,9 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/knadh/koanf/providers/confmap"
-	"github.com/knadh/koanf/v2"
 	"github.com/spf13/cobra"
 
+	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/zoocfg"
 )
 
@@ -100,15 +99,7 @@ func accepted(translation *zoocfg.Translation) error {
 			values[s.Key] = items
 		}
 	}
-	l := loader{all: koanf.New("."), origin: map[string]string{}}
-	if err := l.readDefaults(); err != nil {
-		return err
-	}
-	err := l.layer(confmap.Provider(values, "."), func(key string) string { return translation.Source + ": " + from[key] })
-	if err == nil {
-		_, err = l.config()
-	}
-	return err
+	return config.Check(values, func(key string) string { return translation.Source + ": " + from[key] })
 }
 
 // writeNew writes a file that does not exist yet. Only its owner can read it, because it may contain passwords.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper/sasl"
+	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/zoocfg"
 )
 
@@ -55,9 +56,9 @@ func TestImportedConfigurationLoads(t *testing.T) {
 		place(t, dir, name, text)
 	}
 	got := imported(t, filepath.Join(dir, "zoo.cfg"))
-	want := defaults()
+	want := config.Default()
 	want.NodeID, want.DataDir = "2", filepath.Join(dir, "data", "grove")
-	want.Listen = Listen{ZooKeeper: ":2181", ZooKeeperTLS: ":2281", HTTP: defaultHTTP, Admin: "127.0.0.1:9180", Peer: ":2888"}
+	want.Listen = config.Listen{ZooKeeper: ":2181", ZooKeeperTLS: ":2281", HTTP: config.DefaultHTTP, Admin: "127.0.0.1:9180", Peer: ":2888"}
 	want.Session.MinTimeout, want.Session.MaxTimeout = 5*time.Second, 50*time.Second
 	want.Sweep, want.Snapshot.Entries, want.NATS.Enabled = 30*time.Second, 50000, false
 	for name, pair := range map[string][2]any{
@@ -89,7 +90,7 @@ func place(t *testing.T, dir, name, text string) {
 }
 
 // imported is the configuration of a zoo.cfg of which every line is behind a key, but for what is noted of some.
-func imported(t *testing.T, name string) Config {
+func imported(t *testing.T, name string) config.Config {
 	t.Helper()
 	var properties []string
 	for _, p := range commandLine {
@@ -114,11 +115,11 @@ func imported(t *testing.T, name string) Config {
 			t.Errorf("noted: %s", note)
 		}
 	}
-	config, err := load(sources{file: written(t, string(text))})
+	cfg, err := config.Load(config.Sources{File: written(t, string(text))})
 	if err != nil {
 		t.Fatalf("%v\n%s", err, text)
 	}
-	return config
+	return cfg
 }
 
 // TestAllFilesOrNoneAreWritten: an existing file is kept, and nothing is left beside it.

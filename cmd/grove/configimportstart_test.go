@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 )
@@ -103,14 +104,14 @@ func TestOnlyTLSIsServed(t *testing.T) {
 	if status := run(t.Context(), []string{"config", "import", filepath.Join(dir, "zoo.cfg")}, nil, &out, &errs); status != exitOK {
 		t.Fatal(status, errs.String())
 	}
-	config, err := load(sources{file: written(t, out.String())})
+	cfg, err := config.Load(config.Sources{File: written(t, out.String())})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if config.Listen.ZooKeeper != "" || config.Listen.ZooKeeperTLS != ":2281" || config.TLS.ClientAuth != "need" {
-		t.Errorf("%+v, client_auth %s", config.Listen, config.TLS.ClientAuth)
+	if cfg.Listen.ZooKeeper != "" || cfg.Listen.ZooKeeperTLS != ":2281" || cfg.TLS.ClientAuth != "need" {
+		t.Errorf("%+v, client_auth %s", cfg.Listen, cfg.TLS.ClientAuth)
 	}
-	listeners, err := listenAll(t.Context(), Listen{Admin: "127.0.0.1:0", Peer: "127.0.0.1:0", ZooKeeperTLS: "127.0.0.1:0"}, slog.New(slog.DiscardHandler))
+	listeners, err := listenAll(t.Context(), config.Listen{Admin: "127.0.0.1:0", Peer: "127.0.0.1:0", ZooKeeperTLS: "127.0.0.1:0"}, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}

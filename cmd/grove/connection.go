@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -14,6 +15,8 @@ import (
 	"github.com/spf13/pflag"
 	"go.yaml.in/yaml/v3"
 
+	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/pemfile"
 	"github.com/grove-coordination/grove/sdk/textfile"
@@ -42,37 +45,23 @@ func (c *console) connectionFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&c.profile, "profile", "", "read these flags from a YAML `FILE`; default: grove/profile.yaml in your configuration folder")
 }
 
-// clientFlags are the flags of the commands that connect to a server.
-var clientFlags = []string{"server", "admin", "auth", "sasl", "tls", "tls-ca", "tls-cert", "tls-key", "tls-name", "read-only", "profile", "timeout", "json"}
-
-// clientVariable is the environment variable that has the value of such a flag: GROVE_TLS_CA for --tls-ca. It never has the
-// two underscores that are in the variables of 'grove serve'.
-func clientVariable(flag string) string {
-	return envPrefix + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
-}
-
-// isClientVariable reports whether an environment variable is one of the client commands, which 'grove serve' ignores.
-func isClientVariable(name string) bool {
-	return slices.ContainsFunc(clientFlags, func(flag string) bool { return clientVariable(flag) == name })
-}
-
 // settle gives the flags that were not typed the values of the environment or, where that has none, of the profile.
 func (c *console) settle(flags *pflag.FlagSet) error {
 	defer func() { c.adminGiven = flags.Changed("admin") }()
-	for _, name := range clientFlags {
-		value, _ := text(os.Getenv(clientVariable(name))) // which takes every string
+	for _, name := range config.ClientFlags {
+		value, _ := parse.Text(os.Getenv(config.ClientVariable(name))) // which takes every string
 		if value == "" || flags.Changed(name) {
 			continue
 		}
 		if err := flags.Set(name, value); err != nil {
-			return fmt.Errorf("environment variable %s: %w", clientVariable(name), err)
+			return fmt.Errorf("environment variable %s: %w", config.ClientVariable(name), err)
 		}
 	}
 	file, values, err := readProfile(c.profile)
 	if err != nil {
 		return err
 	}
-	for _, name := range clientFlags {
+	for _, name := range config.ClientFlags {
 		value, ok := values[name]
 		if !ok || flags.Changed(name) {
 			continue
@@ -103,13 +92,13 @@ func readProfile(named string) (file string, values map[string]string, err error
 	}
 	decoder := yaml.NewDecoder(strings.NewReader(text))
 	if err := decoder.Decode(&values); err != nil && !errors.Is(err, io.EOF) {
-		return "", nil, fmt.Errorf("profile %s: %s", file, oneLine(err))
+		return "", nil, fmt.Errorf("profile %s: %s", file, parse.OneLine(err))
 	}
 	if decoder.Decode(new(any)) == nil {
 		return "", nil, fmt.Errorf("profile %s: it has more than one YAML document", file)
 	}
-	for _, name := range sortedKeys(values) {
-		if !slices.Contains(clientFlags, name) || name == "profile" {
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		if !slices.Contains(config.ClientFlags, name) || name == "profile" {
 			return "", nil, fmt.Errorf("profile %s: unknown key %q: the keys are the flags that 'grove --help' lists, such as server", file, name)
 		}
 	}

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper/sasl"
+	"github.com/grove-coordination/grove/cmd/internal/config"
 )
 
 // pair writes a certificate for 127.0.0.1, which is its own authority, and its key.
@@ -43,18 +44,18 @@ func pair(t *testing.T, dir, name string) {
 }
 
 // only runs a server with one client port, and returns when it is up.
-func only(t *testing.T, change func(*Config)) {
+func only(t *testing.T, change func(*config.Config)) {
 	t.Helper()
-	config := defaults()
-	config.DataDir = t.TempDir()
-	config.Listen = Listen{Admin: "127.0.0.1:0", Peer: "127.0.0.1:0"}
-	config.NATS.Enabled = false
-	change(&config)
+	cfg := config.Default()
+	cfg.DataDir = t.TempDir()
+	cfg.Listen = config.Listen{Admin: "127.0.0.1:0", Peer: "127.0.0.1:0"}
+	cfg.NATS.Enabled = false
+	change(&cfg)
 	ctx, cancel := context.WithCancel(t.Context())
 	told, out := io.Pipe()
 	done := make(chan error, 1)
 	go func() {
-		err := runServe(ctx, config, out, io.Discard)
+		err := runServe(ctx, cfg, out, io.Discard)
 		out.CloseWithError(fmt.Errorf("server: %w", io.ErrUnexpectedEOF))
 		done <- err
 	}()
@@ -82,9 +83,9 @@ func TestCommandsSpeakTLS(t *testing.T) {
 	pair(t, dir, "server")
 	pair(t, dir, "alice")
 	file := func(name string) string { return filepath.Join(dir, name) }
-	only(t, func(c *Config) {
+	only(t, func(c *config.Config) {
 		c.Listen.ZooKeeperTLS = address
-		c.TLS = TLS{Certificate: file("server.pem"), Key: file("server.key"), ClientCA: file("alice.pem"), ClientAuth: "need"}
+		c.TLS = config.TLS{Certificate: file("server.pem"), Key: file("server.key"), ClientCA: file("alice.pem"), ClientAuth: "need"}
 		c.SASL.Users = []sasl.User{{Name: "bob", Password: "secret"}}
 	})
 	place(t, dir, "profile.yaml", "server: "+address+"\ntls-ca: server.pem\ntls-cert: alice.pem\ntls-key: alice.key\n")
@@ -171,10 +172,10 @@ func TestSettle(t *testing.T) {
 // TestServeIgnoresClientVariables: a shell has both kinds of variables, and the server does not take one for a key.
 func TestServeIgnoresClientVariables(t *testing.T) {
 	var environ []string
-	for _, flag := range clientFlags {
-		environ = append(environ, clientVariable(flag)+"=x")
+	for _, flag := range config.ClientFlags {
+		environ = append(environ, config.ClientVariable(flag)+"=x")
 	}
-	if _, err := load(sources{file: written(t, "log: {level: info}\n"), environ: environ}); err != nil {
+	if _, err := config.Load(config.Sources{File: written(t, "log: {level: info}\n"), Environ: environ}); err != nil {
 		t.Error(err)
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"text/tabwriter"
 
 	"github.com/spf13/cobra"
+
+	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 )
 
 // The exit statuses of 'grove doctor', beside those of all commands.
@@ -36,7 +38,7 @@ func (f *findings) fail(check, help, format string, args ...any) {
 }
 
 func (f *findings) add(check, state, help, format string, args []any) {
-	*f = append(*f, finding{check, state, oneLine(fmt.Errorf(format, args...)), help})
+	*f = append(*f, finding{check, state, parse.OneLine(fmt.Errorf(format, args...)), help})
 }
 
 // otherwise adds that a check has found nothing, if that is so.

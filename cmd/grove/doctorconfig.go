@@ -6,20 +6,21 @@ import (
 	"os"
 	"time"
 
+	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/sdk/pemfile"
 )
 
 // checkConfig checks the settings of a server, as it would read them here.
 func checkConfig(found *findings, file string) {
-	config, err := load(sources{file: file, environ: os.Environ()})
+	cfg, err := config.Load(config.Sources{File: file, Environ: os.Environ()})
 	if err != nil {
 		found.fail("settings", "grove manual configuration", "%w", err)
 		return
 	}
-	checkEffects(found, &config)
+	checkEffects(found, &cfg)
 	for _, pair := range []struct{ key, certificate, file string }{
-		{"tls.certificate", config.TLS.Certificate, config.TLS.Key},
-		{"tls.peer_certificate", config.TLS.PeerCertificate, config.TLS.PeerKey},
+		{"tls.certificate", cfg.TLS.Certificate, cfg.TLS.Key},
+		{"tls.peer_certificate", cfg.TLS.PeerCertificate, cfg.TLS.PeerKey},
 	} {
 		if pair.certificate != "" {
 			checkCertificate(found, pair.key, pair.certificate, cmp.Or(pair.file, pair.certificate), time.Now())
@@ -30,7 +31,7 @@ func checkConfig(found *findings, file string) {
 }
 
 // checkEffects finds settings that have no effect, because of another one.
-func checkEffects(found *findings, c *Config) {
+func checkEffects(found *findings, c *config.Config) {
 	secured := c.Listen.ZooKeeperTLS+c.Listen.HTTPTLS != ""
 	for _, s := range []struct {
 		useless   bool
@@ -46,10 +47,10 @@ func checkEffects(found *findings, c *Config) {
 			found.warn("settings", s.help, "%s has no effect", s.key)
 		}
 	}
-	if _, err := kerberosKeys(c.Kerberos); err != nil {
+	if _, err := c.KerberosKeys(); err != nil {
 		found.fail("settings", "correct the key, or export the keytab again", "%w", err)
 	}
-	users, err := c.SASL.everyone()
+	users, err := c.SASL.AllUsers()
 	switch {
 	case err != nil:
 		found.fail("settings", "correct the file", "%w", err)

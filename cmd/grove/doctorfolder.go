@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/offline"
 	"github.com/grove-coordination/grove/core/replica/disk"
 )
@@ -29,7 +30,7 @@ func checkFolder(found *findings, dir string) {
 	} else {
 		found.ok("data", "%s is not damaged: %s", dir, report.Summary())
 	}
-	least := uint64(defaults().MinFree)
+	least := uint64(config.Default().MinFree)
 	space := disk.NewSpace(dir, least, slog.New(slog.DiscardHandler))
 	switch err := space.Measure(); {
 	case err != nil:

@@ -10,30 +10,19 @@ import (
 	"github.com/grove-coordination/grove/adapters/http"
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/adapters/zookeeper/sasl"
+	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// defaultHTTP is the default of listen.http. Its digits are the letters G, R, O and V on the keys of a phone.
-const defaultHTTP = "127.0.0.1:4768"
-
-// openHTTP is the address of listen.http. A server whose port for ZooKeeper clients without TLS is off opens the one for
-// HTTP only if an address was chosen for it.
-func (l *Listen) openHTTP() string {
-	if l.HTTP == defaultHTTP && l.ZooKeeper == "" {
-		return ""
-	}
-	return l.HTTP
-}
-
 // httpFrontends serve the HTTP API on the ports that are open.
-func httpFrontends(c Config, l *listeners, node *core.Node, log *slog.Logger) ([]sdk.Frontend, error) {
-	users, err := c.SASL.everyone()
+func httpFrontends(c config.Config, l *listeners, node *core.Node, log *slog.Logger) ([]sdk.Frontend, error) {
+	users, err := c.SASL.AllUsers()
 	if err != nil {
 		return nil, err
 	}
-	config := http.Config{
+	cfg := http.Config{
 		Hosts: hostNames(&c), Require: c.ZooKeeper.Require, MaxData: c.ZooKeeper.MaxFrame, Subject: zookeeper.Subject,
 		Login:         func(user, password string) []sdk.Identity { return saslIdentity(users, user, password) },
 		ShowAddresses: zookeeper.Config{Words: c.ZooKeeper.Words, Require: c.ZooKeeper.Require}.Answers("cons"),
@@ -41,7 +30,7 @@ func httpFrontends(c Config, l *listeners, node *core.Node, log *slog.Logger) ([
 	}
 	var frontends []sdk.Frontend
 	if l.httpTLS != nil {
-		secured := config
+		secured := cfg
 		secured.Listener = l.httpTLS
 		if secured.TLS, err = clientTLS(c.TLS, log); err != nil {
 			return nil, err
@@ -49,11 +38,11 @@ func httpFrontends(c Config, l *listeners, node *core.Node, log *slog.Logger) ([
 		frontends = append(frontends, http.New(secured))
 	}
 	if l.http != nil {
-		config.Listener = l.http
-		if loginRequired(c) && len(config.Require) == 0 { // ZooKeeper clients need a certificate, which nobody can show here
-			config.Require = []string{"x509"}
+		cfg.Listener = l.http
+		if c.LoginRequired() && len(cfg.Require) == 0 { // ZooKeeper clients need a certificate, which nobody can show here
+			cfg.Require = []string{"x509"}
 		}
-		frontends = append(frontends, http.New(config))
+		frontends = append(frontends, http.New(cfg))
 	}
 	return frontends, nil
 }
@@ -80,7 +69,7 @@ func saslIdentity(users []sasl.User, user, password string) []sdk.Identity {
 }
 
 // hostNames are the names by which clients can call this server.
-func hostNames(c *Config) []string {
+func hostNames(c *config.Config) []string {
 	names := slices.Clone(c.HTTP.Hosts)
 	if own, err := os.Hostname(); err == nil {
 		names = append(names, own)

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper/sasl"
+	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -16,12 +17,12 @@ import (
 // TestTakenHTTPPort: another program at the default port does not keep a server from starting. At a port that somebody has
 // chosen, it does.
 func TestTakenHTTPPort(t *testing.T) {
-	if other, err := new(net.ListenConfig).Listen(t.Context(), "tcp", defaultHTTP); err == nil {
+	if other, err := new(net.ListenConfig).Listen(t.Context(), "tcp", config.DefaultHTTP); err == nil {
 		defer other.Close()
 	} // otherwise another program has it already
 	var out bytes.Buffer
 	log := slog.New(slog.NewTextHandler(&out, nil))
-	addresses := Listen{ZooKeeper: "127.0.0.1:0", Peer: "127.0.0.1:0", HTTP: defaultHTTP}
+	addresses := config.Listen{ZooKeeper: "127.0.0.1:0", Peer: "127.0.0.1:0", HTTP: config.DefaultHTTP}
 	l, err := listenAll(t.Context(), addresses, log)
 	if err != nil {
 		t.Fatal(err)
@@ -40,10 +41,10 @@ func TestTakenHTTPPort(t *testing.T) {
 // TestHTTPWithoutPlainClients: a server that ZooKeeper clients reach only with TLS opens no plain port by default.
 func TestHTTPWithoutPlainClients(t *testing.T) {
 	for _, test := range []struct{ zookeeper, http, want string }{
-		{"", defaultHTTP, ""}, {"", ":80", ":80"}, {":2181", defaultHTTP, defaultHTTP}, {":2181", "", ""},
+		{"", config.DefaultHTTP, ""}, {"", ":80", ":80"}, {":2181", config.DefaultHTTP, config.DefaultHTTP}, {":2181", "", ""},
 	} {
-		l := Listen{ZooKeeper: test.zookeeper, HTTP: test.http}
-		if got := l.openHTTP(); got != test.want {
+		l := config.Listen{ZooKeeper: test.zookeeper, HTTP: test.http}
+		if got := l.PlainHTTP(); got != test.want {
 			t.Errorf("%+v: %q", test, got)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"go.yaml.in/yaml/v3"
 
+	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/textfile"
@@ -80,7 +81,7 @@ func readNodes(name string, file []byte) (nodes []newNode, err error) {
 		err = dec.Decode(&list)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%s is no list of nodes as 'grove export' prints it: %s", name, oneLine(err))
+		return nil, fmt.Errorf("%s is no list of nodes as 'grove export' prints it: %s", name, parse.OneLine(err))
 	}
 	for _, n := range list {
 		node, err := n.node()

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 )
@@ -66,7 +67,7 @@ func (c *console) installCommand() *cobra.Command {
 
 // check finds the mistakes that can be found without a server.
 func (in *installation) check() error {
-	_, err := word(in.Name)
+	_, err := parse.Name(in.Name)
 	errs := []error{err}
 	for _, path := range in.Paths {
 		_, err := sdk.ParseGlob(path)
@@ -89,7 +90,7 @@ func (in *installation) check() error {
 }
 
 func flagOneOf(flag, value string, words ...string) error {
-	if _, err := oneOf(words...)(value); err != nil {
+	if _, err := parse.OneOf(words...)(value); err != nil {
 		return fmt.Errorf("--%s: %w", flag, err)
 	}
 	return nil

@@ -4,10 +4,12 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+
+	"github.com/grove-coordination/grove/cmd/internal/config"
 )
 
 // newLogger writes the messages that c asks for to out. It panics on a level that settings does not let through.
-func newLogger(c Log, out io.Writer) *slog.Logger {
+func newLogger(c config.Log, out io.Writer) *slog.Logger {
 	var level slog.Level
 	if err := level.UnmarshalText([]byte(c.Level)); err != nil {
 		panic(fmt.Sprintf("log level %q passed the check", c.Level))

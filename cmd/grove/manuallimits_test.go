@@ -5,21 +5,25 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/spf13/pflag"
+
+	"github.com/grove-coordination/grove/cmd/internal/config"
 )
 
 // TestLimitsHaveTheDefaults: where the table of limits names a key, it has the key's default, too.
 func TestLimitsHaveTheDefaults(t *testing.T) {
 	found := 0
 	for _, row := range limitRows(t) {
-		for _, s := range settings {
-			if s.initial == "true" || s.initial == "false" || !strings.Contains(row[3], "`"+s.key+"`") {
-				continue
+		config.Flags().VisitAll(func(key *pflag.Flag) {
+			if key.DefValue == "true" || key.DefValue == "false" || !strings.Contains(row[3], "`"+key.Name+"`") {
+				return
 			}
 			found++
-			if want := readable(s.initial); !strings.Contains(row[2], want) {
-				t.Errorf("limits.md: the default of %s is %s, and the page says%s", s.key, want, row[2])
+			if want := readable(key.DefValue); !strings.Contains(row[2], want) {
+				t.Errorf("limits.md: the default of %s is %s, and the page says%s", key.Name, want, row[2])
 			}
-		}
+		})
 	}
 	if found < 15 {
 		t.Errorf("only %d keys in limits.md", found)

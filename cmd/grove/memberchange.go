@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 	"github.com/grove-coordination/grove/core/roster"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
@@ -52,10 +53,10 @@ func planned(known *roster.Roster, change memberChange) (memberChange, error) {
 
 // newcomer refuses an ID and an address that no node can have.
 func newcomer(id, addr string) error {
-	if _, err := word(id); err != nil {
+	if _, err := parse.Name(id); err != nil {
 		return fmt.Errorf("member add: %w", err)
 	}
-	if host, port, err := hostPort(addr); err != nil || host == "" || port == 0 {
+	if host, port, err := parse.HostPort(addr); err != nil || host == "" || port == 0 {
 		return fmt.Errorf("member add: %s is not HOST:PORT: give the address at which the members reach the listen.peer of the node", addr)
 	}
 	return nil

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 )
@@ -29,7 +30,7 @@ func (c *console) leader(ctx context.Context, members []sdk.Member) (id string) 
 	for i, m := range members {
 		shared := slices.ContainsFunc(members[i+1:], func(o sdk.Member) bool { return o.Clients == m.Clients }) ||
 			slices.ContainsFunc(members[:i], func(o sdk.Member) bool { return o.Clients == m.Clients })
-		if shared || everywhere(m.Clients) {
+		if shared || parse.IsWildcard(m.Clients) {
 			continue
 		}
 		all.Go(func() {

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"slices"
 	"strconv"
@@ -85,7 +86,7 @@ func (c *console) followMembers(ctx context.Context, path string) error {
 			for _, m := range members {
 				now[m.Name] = m
 			}
-			for _, name := range sortedKeys(there) {
+			for _, name := range slices.Sorted(maps.Keys(there)) {
 				if m, stays := now[name]; !stays || m.Token != there[name].Token {
 					if err := c.printMember("-", there[name]); err != nil {
 						return err

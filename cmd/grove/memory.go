@@ -1,44 +1,23 @@
 package main
 
 import (
-	"errors"
 	"log/slog"
 	"os"
 	"strconv"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/memlimit"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/plugins"
 )
 
-// The values of memory.limit that are no size.
-const (
-	memoryAuto = 0
-	memoryOff  = -1
-)
-
-// memoryLimit reads the value of memory.limit.
-func memoryLimit(value any) (int64, error) {
-	switch s, _ := text(value); { // size reports what is no text
-	case value == nil || value == "":
-		return memoryAuto, nil
-	case s == off || value == false:
-		return memoryOff, nil
-	}
-	n, err := size(value)
-	if err == nil && n < 64<<20 {
-		err = errors.New("must be empty, off, or at least 64MiB")
-	}
-	return n, err
-}
-
 // watchMemory finds the memory limit of the server, and keeps the garbage collector within it. Without a limit it
 // returns nil.
-func watchMemory(c Config, log *slog.Logger) *memlimit.Watcher {
-	if c.MemoryLimit == memoryOff {
+func watchMemory(c config.Config, log *slog.Logger) *memlimit.Watcher {
+	if c.MemoryLimit == config.MemoryOff {
 		return nil
 	}
 	return memlimit.New(memlimit.Config{
@@ -64,7 +43,7 @@ func fitNode(conf *core.Config, memory *memlimit.Watcher) {
 }
 
 // fitNATS tells the NATS process its share of the memory. It is the first of the plugins.
-func fitNATS(c Config, specs []plugins.Spec, memory *memlimit.Watcher) {
+func fitNATS(c config.Config, specs []plugins.Spec, memory *memlimit.Watcher) {
 	if limit := memory.NATSLimit(); c.NATS.Enabled && limit > 0 {
 		specs[0].Args = append(specs[0].Args, "--memory", strconv.FormatInt(limit, 10))
 	}

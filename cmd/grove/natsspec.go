@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/grove-coordination/grove/adapters/nats"
+	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/plugins"
 )
@@ -20,7 +21,7 @@ var natsGrant = []string{
 }
 
 // natsRelay connects the embedded NATS servers of all members; nil if this one is always alone.
-func natsRelay(c NATS) (*nats.Relay, error) {
+func natsRelay(c config.NATS) (*nats.Relay, error) {
 	switch {
 	case !c.Enabled || c.Replicated == "false", c.Replicated == "auto" && (c.URL != "" || !c.JetStream):
 		return nil, nil
@@ -43,7 +44,7 @@ func natsMayCluster(node *core.Node) func() error {
 	}
 }
 
-func natsSpec(c Config, relay *nats.Relay) (plugins.Spec, error) {
+func natsSpec(c config.Config, relay *nats.Relay) (plugins.Spec, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return plugins.Spec{}, fmt.Errorf("nats: %w", err)
@@ -60,7 +61,7 @@ func natsSpec(c Config, relay *nats.Relay) (plugins.Spec, error) {
 	for _, pattern := range c.NATS.Writes {
 		grant = append(grant, "write:"+pattern)
 	}
-	return pluginSpec(Frontend{
+	return pluginSpec(config.Frontend{
 		Name: "nats", Command: self, Args: []string{"frontend", "nats"}, Grant: grant,
 		Config: map[string]any{
 			"url": c.NATS.URL, "listen": c.NATS.Listen, "store_dir": store, "relay": peers, "form": relay != nil && c.NATS.Replicated == "auto", "subject": c.NATS.Subject,

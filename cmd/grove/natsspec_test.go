@@ -7,12 +7,13 @@ import (
 	"testing"
 
 	"github.com/grove-coordination/grove/adapters/nats"
+	"github.com/grove-coordination/grove/cmd/internal/config"
 )
 
 // Every setting of the publisher is a key of the server, and gets its value.
 func TestPublisherSettingsAreKeys(t *testing.T) {
-	config := defaults()
-	spec, err := natsSpec(config, nil)
+	cfg := config.Default()
+	spec, err := natsSpec(cfg, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -29,19 +30,19 @@ func TestPublisherSettingsAreKeys(t *testing.T) {
 		if _, ok := given[name]; !ok {
 			t.Errorf("the publisher does not get %s", name)
 		}
-		if !slices.Contains(elsewhere, name) && !slices.ContainsFunc(settings, func(s setting) bool { return s.key == "nats."+name }) {
+		if !slices.Contains(elsewhere, name) && config.Flags().Lookup("nats."+name) == nil {
 			t.Errorf("there is no key nats.%s", name)
 		}
 	}
 }
 
 func TestPublisherGetsItsSettings(t *testing.T) {
-	config, err := load(parsed(t, "--nats.max_bytes=2GiB", "--nats.replicas=3", "--nats.cluster=paris", "--nats.snapshot=false",
+	cfg, err := config.Load(parsed(t, "--nats.max_bytes=2GiB", "--nats.replicas=3", "--nats.cluster=paris", "--nats.snapshot=false",
 		"--nats.elect=false", "--nats.store_dir=/srv/nats", "--nats.url=nats://nats1:4222", "--data.min_free=1GiB"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	spec, err := natsSpec(config, nil)
+	spec, err := natsSpec(cfg, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -52,4 +53,14 @@ func TestPublisherGetsItsSettings(t *testing.T) {
 	if got.MaxBytes != 2<<30 || got.Replicas != 3 || got.Cluster != "paris" || got.Snapshot || got.Elect || got.StoreDir != "/srv/nats" || got.MinFree != 1<<30 {
 		t.Errorf("%+v", got)
 	}
+}
+
+// parsed is the command line of serve.
+func parsed(t *testing.T, args ...string) config.Sources {
+	t.Helper()
+	flags := config.Flags()
+	if err := flags.Parse(args); err != nil {
+		t.Fatal(err)
+	}
+	return config.Sources{Flags: flags}
 }

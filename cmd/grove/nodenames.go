@@ -4,16 +4,17 @@ import (
 	"log/slog"
 	"strings"
 
+	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/core/roster"
 	"github.com/grove-coordination/grove/sdk"
 )
 
 // warnOfNames logs that Java clients will not be able to read /zookeeper/config, because of the names of the nodes. A node
 // keeps its name, so the operator has to learn this at the first start.
-func warnOfNames(log *slog.Logger, c Config) {
+func warnOfNames(log *slog.Logger, c config.Config) {
 	listed := c.Members
 	if len(listed) == 0 {
-		listed = []Member{{ID: c.NodeID, Addr: c.Listen.Peer}}
+		listed = []config.Member{{ID: c.NodeID, Addr: c.Listen.Peer}}
 	}
 	var names []string
 	var members []sdk.Member

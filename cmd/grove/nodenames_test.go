@@ -5,6 +5,8 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+
+	"github.com/grove-coordination/grove/cmd/internal/config"
 )
 
 // TestNamesThatJavaCannotRead: the warning names the nodes, and is not there for names that are fine.
@@ -12,14 +14,14 @@ func TestNamesThatJavaCannotRead(t *testing.T) {
 	for names, warned := range map[string]bool{
 		"n1": false, "alpha": true, "grove-0 grove-1": false, "n1 beta": true, "a1 b1": true, "7 8": false, "node01 node1": true,
 	} {
-		config := Config{NodeID: strings.Fields(names)[0]}
+		cfg := config.Config{NodeID: strings.Fields(names)[0]}
 		for i, name := range strings.Fields(names) {
 			if strings.Contains(names, " ") {
-				config.Members = append(config.Members, Member{ID: name, Addr: "10.0.0." + string(rune('1'+i)) + ":2888"})
+				cfg.Members = append(cfg.Members, config.Member{ID: name, Addr: "10.0.0." + string(rune('1'+i)) + ":2888"})
 			}
 		}
 		var logged bytes.Buffer
-		warnOfNames(slog.New(slog.NewTextHandler(&logged, nil)), config)
+		warnOfNames(slog.New(slog.NewTextHandler(&logged, nil)), cfg)
 		if got := strings.Contains(logged.String(), names); got != warned || (logged.Len() > 0) != warned {
 			t.Errorf("%s: logged %q", names, &logged)
 		}

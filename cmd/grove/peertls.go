@@ -7,11 +7,12 @@ import (
 	"log/slog"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
+	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/sdk/pemfile"
 )
 
 // peerTLS is how nodes prove themselves to each other, both ways; nil for peers that talk plainly.
-func peerTLS(c TLS, log *slog.Logger) (*tls.Config, error) {
+func peerTLS(c config.TLS, log *slog.Logger) (*tls.Config, error) {
 	if c.PeerCertificate == "" {
 		return nil, nil
 	}

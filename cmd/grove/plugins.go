@@ -5,12 +5,13 @@ import (
 	"fmt"
 
 	"github.com/grove-coordination/grove/adapters/nats"
+	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/plugins"
 )
 
 // pluginSpecs are the plugin processes of a server: NATS, which is this executable again, and those of the configuration.
 // The relay is nil if the embedded NATS server is alone.
-func pluginSpecs(c Config, relay *nats.Relay) ([]plugins.Spec, error) {
+func pluginSpecs(c config.Config, relay *nats.Relay) ([]plugins.Spec, error) {
 	var specs []plugins.Spec
 	if c.NATS.Enabled {
 		spec, err := natsSpec(c, relay)
@@ -32,7 +33,7 @@ func pluginSpecs(c Config, relay *nats.Relay) ([]plugins.Spec, error) {
 	return specs, nil
 }
 
-func pluginSpec(f Frontend) (plugins.Spec, error) {
+func pluginSpec(f config.Frontend) (plugins.Spec, error) {
 	grant, err := plugins.ParseGrant(f.Grant)
 	if err != nil {
 		return plugins.Spec{}, fmt.Errorf("grant: %w", err)

@@ -21,6 +21,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/admin"
 	"github.com/grove-coordination/grove/adapters/zookeeper/learner"
 	"github.com/grove-coordination/grove/cmd/internal/audit"
+	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/migration"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/feed"
@@ -32,17 +33,17 @@ import (
 )
 
 // runServe runs a server with config until ctx ends. It prints the addresses of the server to out, and its log to errs.
-func runServe(ctx context.Context, config Config, out, errs io.Writer) error {
-	log := newLogger(config.Log, errs)
-	warnOfNames(log, config)
-	super, err := superusers(config)
+func runServe(ctx context.Context, cfg config.Config, out, errs io.Writer) error {
+	log := newLogger(cfg.Log, errs)
+	warnOfNames(log, cfg)
+	super, err := cfg.Superusers()
 	if err != nil {
 		return err
 	}
-	config.Super = super
+	cfg.Super = super
 
 	// The ports come first: if one is in use, the server exits before it changes anything.
-	listeners, err := listenAll(ctx, config.Listen, log)
+	listeners, err := listenAll(ctx, cfg.Listen, log)
 	if err != nil {
 		return err
 	}
@@ -51,7 +52,7 @@ func runServe(ctx context.Context, config Config, out, errs io.Writer) error {
 	pacing, unpaced := context.WithCancel(ctx)
 	defer unpaced()
 	spare := new(spareMemory)
-	memory := watchMemory(config, log)
+	memory := watchMemory(cfg, log)
 	go paceCollector(pacing, spare, memory)
 
 	if err := disk.ReserveDescriptors(); err != nil {
@@ -59,13 +60,13 @@ func runServe(ctx context.Context, config Config, out, errs io.Writer) error {
 	}
 
 	// The data folder, which all later parts use.
-	if err := os.MkdirAll(config.DataDir, 0o700); err != nil {
+	if err := os.MkdirAll(cfg.DataDir, 0o700); err != nil {
 		return fmt.Errorf("data.dir: %w", err)
 	}
 
 	// The engine for validators.
 	engine, err := wasm.New(wasm.Config{
-		Logger: log, CacheDir: filepath.Join(config.DataDir, "wasm-cache"),
+		Logger: log, CacheDir: filepath.Join(cfg.DataDir, "wasm-cache"),
 	})
 	if err != nil {
 		return err
@@ -73,14 +74,14 @@ func runServe(ctx context.Context, config Config, out, errs io.Writer) error {
 	defer closing(log, "validator engine", engine)
 
 	// The node: state, log, cluster.
-	among, err := peerTLS(config.TLS, log)
+	among, err := peerTLS(cfg.TLS, log)
 	if err != nil {
 		return err
 	}
-	conf := nodeConfig(config, listeners, among, engine, log)
+	conf := nodeConfig(cfg, listeners, among, engine, log)
 	conf.GiveUp = ctx.Done()
 	fitNode(&conf, memory)
-	relay, err := natsRelay(config.NATS)
+	relay, err := natsRelay(cfg.NATS)
 	if err != nil {
 		return err
 	}
@@ -96,8 +97,8 @@ func runServe(ctx context.Context, config Config, out, errs io.Writer) error {
 		times.snapshot.Observe(took)
 		spare.snapshot.Store(true)
 	}
-	if config.Log.Audit != "" {
-		writes, err := audit.Open(config.Log.Audit, log)
+	if cfg.Log.Audit != "" {
+		writes, err := audit.Open(cfg.Log.Audit, log)
 		if err != nil {
 			return fmt.Errorf("log.audit: %w", err)
 		}
@@ -121,18 +122,18 @@ func runServe(ctx context.Context, config Config, out, errs io.Writer) error {
 	registry.MustRegister(times.sync, times.snapshot, times.election)
 	registry.MustRegister(memoryMetrics(node, memory)...)
 	supervisor := plugins.New(log, registry)
-	specs, err := pluginSpecs(config, relay)
+	specs, err := pluginSpecs(cfg, relay)
 	if err != nil {
 		return err
 	}
-	fitNATS(config, specs, memory)
+	fitNATS(cfg, specs, memory)
 	instance := rand.Text()
-	clients, commands, err := clientFrontends(config, listeners, instance, registry, log)
+	clients, commands, err := clientFrontends(cfg, listeners, instance, registry, log)
 	if err != nil {
 		return err
 	}
 	registry.MustRegister(monitorMetrics{commands, node})
-	web, err := httpFrontends(config, listeners, node, log)
+	web, err := httpFrontends(cfg, listeners, node, log)
 	if err != nil {
 		return err
 	}
@@ -147,16 +148,16 @@ func runServe(ctx context.Context, config Config, out, errs io.Writer) error {
 			Top: func(ctx context.Context, during time.Duration, paths bool) any {
 				return commands.Top(ctx, during, paths)
 			},
-			Super: superDoor(config.Super, config.Digest),
+			Super: superDoor(cfg.Super, cfg.Digest),
 		}))
 	}
 	return serveAll(ctx, node, clients, supervisor, specs, func(ctx context.Context) {
-		announce(ctx, out, config, node, listeners, supervisor, len(specs))
+		announce(ctx, out, cfg, node, listeners, supervisor, len(specs))
 	})
 }
 
 // nodeConfig is what core needs of the configuration.
-func nodeConfig(c Config, l *listeners, among *tls.Config, engine sdk.Engine, log *slog.Logger) core.Config {
+func nodeConfig(c config.Config, l *listeners, among *tls.Config, engine sdk.Engine, log *slog.Logger) core.Config {
 	members := make([]cluster.Member, len(c.Members))
 	for i, m := range c.Members {
 		members[i] = cluster.Member{ID: m.ID, Addr: m.Addr}
@@ -165,14 +166,14 @@ func nodeConfig(c Config, l *listeners, among *tls.Config, engine sdk.Engine, lo
 		ID: c.NodeID, Dir: c.DataDir, Peer: c.Listen.Peer, PeerListener: l.peer, PeerTLS: among, Members: members,
 		Join: c.Cluster.Join, Observer: c.Cluster.Observer, Clients: c.Cluster.Clients, Serves: l.clients(),
 		FixedMembers: !c.Cluster.Reconfig, ReadOnly: c.Cluster.ReadOnly, Compare: cmp.Or(c.Cluster.Compare, -1),
-		Super: c.Super, Digest: c.Digest, LoginRequired: loginRequired(c),
+		Super: c.Super, Digest: c.Digest, LoginRequired: c.LoginRequired(),
 		MinTimeout: c.Session.MinTimeout, MaxTimeout: c.Session.MaxTimeout, Sweep: c.Sweep,
 		MaxUnanswered: c.Session.MaxUnanswered, MaxWatches: c.Session.MaxWatches,
 		MinFree: uint64(c.MinFree), SlowWrite: c.Log.Slow, LeaveTime: leaveTime,
 		SnapshotEntries: c.Snapshot.Entries, SnapshotInterval: c.Snapshot.Interval,
 		Feed:   feed.Limits{Bytes: c.Feed.MaxBytes, Age: c.Feed.MaxAge},
 		Engine: engine, Logger: log,
-		Ensemble: &migration.Ensemble{Ensemble: learner.Ensemble{TLS: among, Login: c.SASL.ensembleLogin}}, MaxData: c.ZooKeeper.MaxFrame,
+		Ensemble: &migration.Ensemble{Ensemble: learner.Ensemble{TLS: among, Login: c.SASL.EnsembleLogin}}, MaxData: c.ZooKeeper.MaxFrame,
 	}
 }
 
@@ -228,7 +229,7 @@ func listens(l net.Listener) string {
 	return l.Addr().String()
 }
 
-func listenAll(ctx context.Context, addresses Listen, log *slog.Logger) (*listeners, error) {
+func listenAll(ctx context.Context, addresses config.Listen, log *slog.Logger) (*listeners, error) {
 	l := &listeners{}
 	for _, door := range []struct {
 		key, address string
@@ -239,16 +240,16 @@ func listenAll(ctx context.Context, addresses Listen, log *slog.Logger) (*listen
 		{"listen.peer", addresses.Peer, &l.peer},
 		{"listen.zookeeper_tls", addresses.ZooKeeperTLS, &l.tls},
 		{"listen.http_tls", addresses.HTTPTLS, &l.httpTLS},
-		{"listen.http", addresses.openHTTP(), &l.http},
+		{"listen.http", addresses.PlainHTTP(), &l.http},
 	} {
 		if door.address == "" {
 			continue
 		}
-		var config net.ListenConfig
-		config.SetMultipathTCP(false) // with Go's default, the kernel sets up MPTCP for every connection and drops it again
-		listener, err := config.Listen(ctx, "tcp", door.address)
-		if door.address == defaultHTTP && errors.Is(err, syscall.EADDRINUSE) {
-			log.Warn("the console and the HTTP API are off, because their port is in use: set listen.http to another address, or to off", "address", defaultHTTP)
+		var cfg net.ListenConfig
+		cfg.SetMultipathTCP(false) // with Go's default, the kernel sets up MPTCP for every connection and drops it again
+		listener, err := cfg.Listen(ctx, "tcp", door.address)
+		if door.address == config.DefaultHTTP && errors.Is(err, syscall.EADDRINUSE) {
+			log.Warn("the console and the HTTP API are off, because their port is in use: set listen.http to another address, or to off", "address", config.DefaultHTTP)
 			continue
 		}
 		if err != nil {

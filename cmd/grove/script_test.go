@@ -19,6 +19,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/digest"
 )
@@ -27,10 +28,10 @@ import (
 // tests run, which is this one under the name grove, keeps those that a test sets.
 func TestMain(m *testing.M) {
 	if name := filepath.Base(os.Args[0]); !strings.HasPrefix(name, "grove") || strings.Contains(name, ".test") {
-		for _, flag := range clientFlags {
-			os.Unsetenv(clientVariable(flag))
+		for _, flag := range config.ClientFlags {
+			os.Unsetenv(config.ClientVariable(flag))
 		}
-		os.Setenv(clientVariable("profile"), os.DevNull)
+		os.Setenv(config.ClientVariable("profile"), os.DevNull)
 	}
 	testscript.Main(m, map[string]func(){"grove": main, "grove-holder": holder})
 }
@@ -73,17 +74,17 @@ var announced = regexp.MustCompile(`(ZooKeeper clients|admin|other nodes) +(?:ht
 
 // startServer runs a server in this process for as long as a story lasts, on free ports.
 func startServer(env *testscript.Env) error {
-	config := defaults()
-	config.DataDir = filepath.Join(env.WorkDir, ".data")
-	config.Listen = Listen{ZooKeeper: "127.0.0.1:0", Admin: "127.0.0.1:0", Peer: "127.0.0.1:0"}
-	config.Log.Audit = auditFile(env.WorkDir)
-	config.NATS.Enabled = false
-	config.Super = []sdk.Identity{digest.Identity([]byte("super:secret"))}
+	cfg := config.Default()
+	cfg.DataDir = filepath.Join(env.WorkDir, ".data")
+	cfg.Listen = config.Listen{ZooKeeper: "127.0.0.1:0", Admin: "127.0.0.1:0", Peer: "127.0.0.1:0"}
+	cfg.Log.Audit = auditFile(env.WorkDir)
+	cfg.NATS.Enabled = false
+	cfg.Super = []sdk.Identity{digest.Identity([]byte("super:secret"))}
 	ctx, cancel := context.WithCancel(context.Background())
 	told, out := io.Pipe()
 	done := make(chan error, 1)
 	go func() {
-		err := runServe(ctx, config, out, io.Discard)
+		err := runServe(ctx, cfg, out, io.Discard)
 		out.CloseWithError(fmt.Errorf("server: %w", io.ErrUnexpectedEOF))
 		done <- err
 	}()

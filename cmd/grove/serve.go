@@ -7,11 +7,13 @@ import (
 	"runtime"
 
 	"github.com/spf13/cobra"
+
+	"github.com/grove-coordination/grove/cmd/internal/config"
 )
 
 func (c *console) serveCommand() *cobra.Command {
 	var file string
-	flags := configFlags()
+	flags := config.Flags()
 	cmd := &cobra.Command{
 		Use:   "serve",
 		Short: "Run a server",
@@ -30,18 +32,18 @@ func (c *console) serveCommand() *cobra.Command {
 			if err := refuseClientFlags(cmd); err != nil {
 				return err
 			}
-			config, err := load(sources{file: file, environ: os.Environ(), flags: flags})
+			cfg, err := config.Load(config.Sources{File: file, Environ: os.Environ(), Flags: flags})
 			if err != nil {
 				return err
 			}
-			return fail(runServe(cmd.Context(), config, c.out, c.errs))
+			return fail(runServe(cmd.Context(), cfg, c.out, c.errs))
 		},
 	}
 	cmd.Flags().SortFlags = false
 	cmd.Flags().StringVar(&file, "config", "", "read settings from this `FILE`")
 	cmd.Flags().AddFlagSet(flags)
 	cmd.SetHelpFunc(func(cmd *cobra.Command, args []string) {
-		for _, name := range clientFlags {
+		for _, name := range config.ClientFlags {
 			cmd.InheritedFlags().Lookup(name).Hidden = true
 		}
 		cmd.Parent().HelpFunc()(cmd, args)
@@ -51,7 +53,7 @@ func (c *console) serveCommand() *cobra.Command {
 
 // refuseClientFlags returns an error for a flag of other commands, which would have no effect here.
 func refuseClientFlags(cmd *cobra.Command) error {
-	for _, name := range clientFlags {
+	for _, name := range config.ClientFlags {
 		if cmd.Flags().Changed(name) {
 			return fmt.Errorf("--%s is a flag of the commands that connect to a server: 'grove serve --help' lists those of serve", name)
 		}

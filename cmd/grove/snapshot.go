@@ -8,6 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 	"github.com/grove-coordination/grove/cmd/internal/migration"
 	"github.com/grove-coordination/grove/cmd/internal/offline"
 	"github.com/grove-coordination/grove/core/replica/cluster"
@@ -43,7 +45,7 @@ const stoppedFolder = "data `FOLDER` of the stopped server"
 
 // dataFlag is the flag for a data folder.
 func dataFlag(cmd *cobra.Command, dir *string, usage string) {
-	cmd.Flags().StringVar(dir, "data", defaults().DataDir, usage)
+	cmd.Flags().StringVar(dir, "data", config.Default().DataDir, usage)
 }
 
 func (c *console) snapshotInspect() *cobra.Command {
@@ -118,16 +120,16 @@ func (c *console) snapshotRestore() *cobra.Command {
 // restoreFlags are the flags for the node of a new cluster.
 func restoreFlags(cmd *cobra.Command, dir, node, list *string) {
 	dataFlag(cmd, dir, "`FOLDER` to restore into, which must be missing or empty")
-	cmd.Flags().StringVar(node, "node", defaults().NodeID, "`NAME` of the node (node.id)")
+	cmd.Flags().StringVar(node, "node", config.Default().NodeID, "`NAME` of the node (node.id)")
 	cmd.Flags().StringVar(list, "members", "", "all members of the new cluster, each `ID=HOST:PORT` with its listen.peer, separated by commas (default: only this node)")
 }
 
 // restored are the members of the new cluster.
 func restored(node, list string) (all []cluster.Member, err error) {
-	if _, err := word(node); err != nil {
+	if _, err := parse.Name(node); err != nil {
 		return nil, fmt.Errorf("restore: --node: %w", err)
 	}
-	named, err := members(list)
+	named, err := config.ParseMembers(list)
 	for _, m := range named {
 		all = append(all, cluster.Member{ID: m.ID, Addr: m.Addr})
 	}
@@ -135,7 +137,7 @@ func restored(node, list string) (all []cluster.Member, err error) {
 	case err != nil:
 		return nil, err
 	case len(all) == 0:
-		return []cluster.Member{{ID: node, Addr: defaults().Listen.Peer}}, nil
+		return []cluster.Member{{ID: node, Addr: config.Default().Listen.Peer}}, nil
 	case !slices.ContainsFunc(all, func(m cluster.Member) bool { return m.ID == node }):
 		return nil, fmt.Errorf("restore: --members does not contain the node of --node, %s", node)
 	}

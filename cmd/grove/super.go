@@ -2,29 +2,10 @@ package main
 
 import (
 	"crypto/subtle"
-	"encoding/base64"
-	"errors"
-	"fmt"
-	"slices"
-	"strings"
 
-	"github.com/grove-coordination/grove/adapters/zookeeper/sasl"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/digest"
 )
-
-// superusers are the identities that may do everything: those of auth.super, and the SASL user "super" if there is one.
-// ZooKeeper's documentation names the superuser so in JAAS files.
-func superusers(c Config) ([]sdk.Identity, error) {
-	users, err := c.SASL.everyone()
-	if err != nil {
-		return nil, err
-	}
-	if slices.ContainsFunc(users, func(u sasl.User) bool { return u.Name == "super" }) {
-		return append(slices.Clip(c.Super), sdk.Identity{Scheme: "sasl", ID: "super"}), nil
-	}
-	return c.Super, nil
-}
 
 // superDoor reports of a user and password whether they prove an identity that may do everything.
 func superDoor(super []sdk.Identity, algorithm digest.Algorithm) func(user, password string) bool {
@@ -38,58 +19,4 @@ func superDoor(super []sdk.Identity, algorithm digest.Algorithm) func(user, pass
 		}
 		return allowed == 1
 	}
-}
-
-// identities is a list of scheme:id. An id with a comma stands in quotes.
-func identities(value any) ([]sdk.Identity, error) {
-	items, err := list(value)
-	if err != nil {
-		return nil, err
-	}
-	var out []sdk.Identity
-	for _, item := range items {
-		scheme, id, _ := strings.Cut(item, ":")
-		scheme, id = strings.TrimSpace(scheme), strings.TrimSpace(id)
-		if id == "" || !slices.Contains([]string{"digest", "x509", "sasl"}, scheme) {
-			return nil, errors.New("must be digest:user:hash, x509:subject or sasl:user") // the value may hold a hash
-		}
-		out = append(out, sdk.Identity{Scheme: scheme, ID: id})
-	}
-	return out, nil
-}
-
-// algorithm is a hash function, by its name in Java.
-func algorithm(value any) (digest.Algorithm, error) {
-	name, err := text(value)
-	if err != nil {
-		return digest.Algorithm{}, err
-	}
-	return digest.ParseAlgorithm(name)
-}
-
-// openssl is what openssl calls a hash function.
-func openssl(algorithm digest.Algorithm) string {
-	name := strings.ToLower(algorithm.String())
-	if !strings.HasPrefix(name, "sha3-") {
-		name = strings.ReplaceAll(name, "sha-", "sha")
-	}
-	return strings.ReplaceAll(name, "/", "-")
-}
-
-// checkHashes finds a digest identity that no password can prove, for example because it has the password and not its hash.
-func checkHashes(super []sdk.Identity, algorithm digest.Algorithm) error {
-	for _, identity := range super {
-		if identity.Scheme == sdk.SchemeDigest && !hashed(identity.ID, algorithm) {
-			return fmt.Errorf("digest:USER:HASH needs the hash that 'printf %%s USER:PASSWORD | openssl dgst -%s -binary | base64'"+
-				" prints, and not the password", openssl(algorithm))
-		}
-	}
-	return nil
-}
-
-// hashed reports whether the id of a digest identity has a hash behind the user, which some password can prove.
-func hashed(id string, algorithm digest.Algorithm) bool {
-	_, hash, _ := strings.Cut(id, ":")
-	sum, err := base64.StdEncoding.Strict().DecodeString(hash)
-	return err == nil && len(sum) == algorithm.Size()
 }

@@ -10,6 +10,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/textfile"
@@ -64,7 +65,7 @@ func readCases(file string) (*cases, error) {
 	}
 	c := &cases{Rule: caseRule{Paths: []string{"/**"}}}
 	if err := c.parse(text); err != nil {
-		return nil, fmt.Errorf("%s: %s", file, oneLine(err))
+		return nil, fmt.Errorf("%s: %s", file, parse.OneLine(err))
 	}
 	if len(c.Cases) == 0 {
 		return nil, fmt.Errorf("%s: the file has no cases", file)
@@ -79,7 +80,7 @@ func readCases(file string) (*cases, error) {
 
 // parse decodes the only document of a text.
 func (c *cases) parse(text string) error {
-	if _, err := oneDocument(text); err != nil {
+	if _, err := parse.YAMLDocument(text); err != nil {
 		return err
 	}
 	decoder := yaml.NewDecoder(strings.NewReader(text))
@@ -113,7 +114,7 @@ func (c *cases) rule(digest string) ([]byte, error) {
 
 // op is the write of a case.
 func (w *caseWrite) op() (*sdk.Op, error) {
-	if _, err := oneOf("admit", "deny", "fail")(w.Expect); err != nil {
+	if _, err := parse.OneOf("admit", "deny", "fail")(w.Expect); err != nil {
 		return nil, fmt.Errorf("expect: %w", err)
 	}
 	if len(w.Multi) == 0 {

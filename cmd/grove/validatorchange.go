@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
@@ -85,7 +86,7 @@ func (c *console) modeCommand() *cobra.Command {
 			if err := takes(2, 2)(cmd, args); err != nil {
 				return err
 			}
-			_, err := oneOf("enforce", "audit", "off")(args[1])
+			_, err := parse.OneOf("enforce", "audit", "off")(args[1])
 			return err
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -39,7 +40,7 @@ const (
 
 // zkCliCommands are the commands of zkCli.sh that do not work here. Each says in one line what to type.
 func zkCliCommands() (commands []*cobra.Command) {
-	for _, name := range sortedKeys(elsewhere) {
+	for _, name := range slices.Sorted(maps.Keys(elsewhere)) {
 		commands = append(commands, &cobra.Command{
 			Use: name, Hidden: true, DisableFlagParsing: true,
 			RunE: func(*cobra.Command, []string) error {

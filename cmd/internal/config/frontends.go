@@ -1,24 +1,26 @@
-package main
+package config
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
+	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 	"github.com/grove-coordination/grove/plugins"
 )
 
 // frontendKeys are the keys of one entry of the frontends list.
 var frontendKeys = map[string]func(f *Frontend, value any) error{
 	"name": func(f *Frontend, value any) (err error) {
-		f.Name, err = word(value)
+		f.Name, err = parse.Name(value)
 		return err
 	},
 	"command": func(f *Frontend, value any) (err error) {
-		f.Command, err = nonEmpty(value)
+		f.Command, err = parse.NonEmpty(value)
 		return err
 	},
 	"args": func(f *Frontend, value any) (err error) {
-		f.Args, err = list(value)
+		f.Args, err = parse.List(value)
 		return err
 	},
 	"config": func(f *Frontend, value any) error {
@@ -30,13 +32,13 @@ var frontendKeys = map[string]func(f *Frontend, value any) error{
 		return nil
 	},
 	"grant": func(f *Frontend, value any) (err error) {
-		if f.Grant, err = list(value); err == nil {
+		if f.Grant, err = parse.List(value); err == nil {
 			_, err = plugins.ParseGrant(f.Grant)
 		}
 		return err
 	},
 	"sha256": func(f *Frontend, value any) (err error) {
-		f.SHA256, err = text(value)
+		f.SHA256, err = parse.Text(value)
 		if err == nil && f.SHA256 != "" && !digestForm.MatchString(f.SHA256) {
 			err = fmt.Errorf("%q is not a checksum of 64 lower-case hexadecimal digits", f.SHA256)
 		}
@@ -50,7 +52,7 @@ var builtin = []string{"zookeeper", "admin", "nats"}
 // frontends takes a YAML list of sections, or the same as text.
 func frontends(value any) ([]Frontend, error) {
 	if _, ok := value.(string); ok {
-		s, _ := text(value) // which takes every string
+		s, _ := parse.Text(value) // which takes every string
 		value = nil
 		if err := decodeSettings(s, &value); err != nil {
 			return nil, fmt.Errorf("not YAML: %w", err)
@@ -80,7 +82,7 @@ func frontend(item any) (Frontend, error) {
 		return Frontend{}, fmt.Errorf("must be a section with keys")
 	}
 	var f Frontend
-	for _, key := range sortedKeys(section) {
+	for _, key := range slices.Sorted(maps.Keys(section)) {
 		set, ok := frontendKeys[key]
 		if !ok {
 			return f, fmt.Errorf("unknown key %s", key)

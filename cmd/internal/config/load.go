@@ -1,11 +1,10 @@
-package main
+package config
 
 import (
 	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
-	"net"
 	"os"
 	"slices"
 	"strings"
@@ -16,6 +15,7 @@ import (
 	"github.com/knadh/koanf/v2"
 	"github.com/spf13/pflag"
 
+	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 	"github.com/grove-coordination/grove/sdk/textfile"
 )
 
@@ -24,20 +24,20 @@ const (
 	envPrefix   = "GROVE_"
 )
 
-// sources says where a configuration is read from. A file that is named must exist. Without a name, koanf.yaml of the
+// Sources says where a configuration is read from. A file that is named must exist. Without a name, koanf.yaml of the
 // working directory is read if it exists.
-type sources struct {
-	file    string
-	environ []string
-	flags   *pflag.FlagSet
+type Sources struct {
+	File    string
+	Environ []string
+	Flags   *pflag.FlagSet
 }
 
-// load reads the configuration: defaults, file, environment, flags, each over the one before. The error is one
+// Load reads the configuration: defaults, file, environment, flags, each over the one before. The error is one
 // line that names the key at fault and where its value came from.
-func load(from sources) (Config, error) {
+func Load(from Sources) (Config, error) {
 	l := loader{all: koanf.New("."), origin: map[string]string{}}
 	err := l.readDefaults()
-	for _, read := range []func(sources) error{l.readFile, l.readEnviron, l.readFlags} {
+	for _, read := range []func(Sources) error{l.readFile, l.readEnviron, l.readFlags} {
 		if err == nil {
 			err = read(from)
 		}
@@ -62,8 +62,8 @@ func (l *loader) readDefaults() error {
 	return l.layer(confmap.Provider(initial, "."), func(string) string { return "default" })
 }
 
-func (l *loader) readFile(from sources) error {
-	name := from.file
+func (l *loader) readFile(from Sources) error {
+	name := from.File
 	if name == "" {
 		name = defaultFile
 		if _, err := os.Stat(name); errors.Is(err, fs.ErrNotExist) {
@@ -80,7 +80,7 @@ func (l *loader) readFile(from sources) error {
 	}
 	var values map[string]any
 	if err := decodeSettings(text, &values); err != nil {
-		return fmt.Errorf("configuration: file %s: %s", name, oneLine(err))
+		return fmt.Errorf("configuration: file %s: %s", name, parse.OneLine(err))
 	}
 	origin := func(string) string { return "file " + name }
 	if key := twice(values, "", map[string]bool{}); key != "" {
@@ -89,11 +89,11 @@ func (l *loader) readFile(from sources) error {
 	return l.layer(confmap.Provider(values, ""), origin)
 }
 
-func (l *loader) readEnviron(from sources) error {
+func (l *loader) readEnviron(from Sources) error {
 	names := map[string]string{}
 	provider := env.Provider("", env.Opt{
 		Prefix:      envPrefix,
-		EnvironFunc: func() []string { return from.environ },
+		EnvironFunc: func() []string { return from.Environ },
 		TransformFunc: func(name, value string) (string, any) {
 			if isServiceLink(name, value) || isClientVariable(name) {
 				return "", nil
@@ -106,22 +106,22 @@ func (l *loader) readEnviron(from sources) error {
 	return l.layer(provider, func(key string) string { return "environment variable " + names[key] })
 }
 
-func (l *loader) readFlags(from sources) error {
-	if from.flags == nil {
+func (l *loader) readFlags(from Sources) error {
+	if from.Flags == nil {
 		return nil
 	}
-	return l.layer(posflag.Provider(from.flags, ".", nil), func(key string) string { return "flag --" + key })
+	return l.layer(posflag.Provider(from.Flags, ".", nil), func(key string) string { return "flag --" + key })
 }
 
 // layer reads one source, which overrides the earlier ones, and refuses unknown keys.
 func (l *loader) layer(provider koanf.Provider, origin func(key string) string) error {
 	k := koanf.New(".")
 	if err := k.Load(provider, nil); err != nil {
-		return fmt.Errorf("configuration: %s: %s", origin(""), oneLine(err))
+		return fmt.Errorf("configuration: %s: %s", origin(""), parse.OneLine(err))
 	}
 	values := k.All()
 	maps.DeleteFunc(values, emptySection)
-	for _, key := range sortedKeys(values) {
+	for _, key := range slices.Sorted(maps.Keys(values)) {
 		if !known(key) {
 			return &keyError{key: key, origin: origin(key), err: unknownKey(key)}
 		}
@@ -185,7 +185,7 @@ func (c *Config) clusterConflict() (key string, err error) {
 	switch {
 	case len(c.Cluster.Join) > 0 && len(c.Members) > 1:
 		return "cluster.join", errors.New("with this key, cluster.members must be empty or name only this node")
-	case len(c.Cluster.Join) > 0 && len(c.Members) == 0 && everywhere(c.Listen.Peer):
+	case len(c.Cluster.Join) > 0 && len(c.Members) == 0 && parse.IsWildcard(c.Listen.Peer):
 		return "cluster.join", fmt.Errorf("other nodes cannot connect to listen.peer %s: set cluster.members to %s=HOST:PORT with an address of this node", c.Listen.Peer, c.NodeID)
 	case c.Cluster.Observer && len(c.Cluster.Join) == 0:
 		return "cluster.observer", errors.New("needs cluster.join")
@@ -193,13 +193,6 @@ func (c *Config) clusterConflict() (key string, err error) {
 		return "tls.peer_certificate", errors.New("set all of tls.peer_certificate, tls.peer_key and tls.peer_ca, or none")
 	}
 	return "", nil
-}
-
-// everywhere reports whether an address means all interfaces. A server can listen on it, but nothing can connect to it.
-func everywhere(address string) bool {
-	host, _, _ := net.SplitHostPort(address)
-	ip := net.ParseIP(host)
-	return host == "" || ip != nil && ip.IsUnspecified()
 }
 
 // keyError says which key is wrong, where its value came from, and why.
@@ -210,17 +203,13 @@ type keyError struct {
 }
 
 func (e *keyError) Error() string {
-	return fmt.Sprintf("configuration: %s (%s): %s", e.key, e.origin, oneLine(e.err))
+	return fmt.Sprintf("configuration: %s (%s): %s", e.key, e.origin, parse.OneLine(e.err))
 }
 
 func (e *keyError) Unwrap() error { return e.err }
 
-func oneLine(err error) string { return strings.Join(strings.Fields(err.Error()), " ") }
-
-func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
-
-// configFlags makes one flag for every key, named like it.
-func configFlags() *pflag.FlagSet {
+// Flags makes one flag for every key, named like it.
+func Flags() *pflag.FlagSet {
 	flags := pflag.NewFlagSet("configuration", pflag.ContinueOnError)
 	flags.SortFlags = false
 	for _, s := range settings {
@@ -230,4 +219,18 @@ func configFlags() *pflag.FlagSet {
 		}
 	}
 	return flags
+}
+
+// Check returns the error that Load would return for a file with these values, which are given by key. origin names the
+// source of a key in that error.
+func Check(values map[string]any, origin func(key string) string) error {
+	l := loader{all: koanf.New("."), origin: map[string]string{}}
+	if err := l.readDefaults(); err != nil {
+		return err
+	}
+	if err := l.layer(confmap.Provider(values, "."), origin); err != nil {
+		return err
+	}
+	_, err := l.config()
+	return err
 }

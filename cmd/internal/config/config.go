@@ -1,4 +1,4 @@
-package main
+package config
 
 import (
 	"time"
@@ -162,4 +162,22 @@ type Log struct {
 	Format string        // text or json
 	Audit  string        // file of the audit log; "" for none
 	Slow   time.Duration // a write that takes longer is logged; 0: none is
+}
+
+// DefaultHTTP is the default of listen.http. Its digits are the letters G, R, O and V on the keys of a phone.
+const DefaultHTTP = "127.0.0.1:4768"
+
+// PlainHTTP is the address of listen.http. A server whose port for ZooKeeper clients without TLS is off opens the one for
+// HTTP only if an address was chosen for it.
+func (l *Listen) PlainHTTP() string {
+	if l.HTTP == DefaultHTTP && l.ZooKeeper == "" {
+		return ""
+	}
+	return l.HTTP
+}
+
+// LoginRequired reports whether no ZooKeeper client can read anything before it has logged in.
+func (c *Config) LoginRequired() bool {
+	open := c.Listen.ZooKeeper != "" || c.Listen.ZooKeeperTLS != "" && c.TLS.ClientAuth != "need"
+	return len(c.ZooKeeper.Require) > 0 || !open
 }

@@ -1,4 +1,4 @@
-package main
+package config
 
 import (
 	"errors"
@@ -7,7 +7,9 @@ import (
 	"strings"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
+	"github.com/grove-coordination/grove/adapters/zookeeper/kerberos"
 	"github.com/grove-coordination/grove/adapters/zookeeper/sasl"
+	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 	"github.com/grove-coordination/grove/sdk/textfile"
 )
 
@@ -21,8 +23,8 @@ type SASL struct {
 	AllowFailed bool // clients continue without an identity after a failed login
 }
 
-// ensembleLogin reads as whom this node logs in at the quorum ports of an ensemble; without a name for none.
-func (s SASL) ensembleLogin() (sasl.User, error) {
+// EnsembleLogin reads as whom this node logs in at the quorum ports of an ensemble; without a name for none.
+func (s SASL) EnsembleLogin() (sasl.User, error) {
 	if s.EnsembleFile == "" {
 		return sasl.User{}, nil
 	}
@@ -37,8 +39,8 @@ func (s SASL) ensembleLogin() (sasl.User, error) {
 	return users[0], nil
 }
 
-// everyone is all who may log in.
-func (s SASL) everyone() ([]sasl.User, error) {
+// AllUsers is all who may log in.
+func (s SASL) AllUsers() ([]sasl.User, error) {
 	if s.UsersFile == "" {
 		return s.Users, nil
 	}
@@ -60,7 +62,7 @@ func (s SASL) everyone() ([]sasl.User, error) {
 
 // saslUsers is a list of name:password. Its errors show none of it.
 func saslUsers(value any) ([]sasl.User, error) {
-	items, err := list(value)
+	items, err := parse.List(value)
 	if err != nil {
 		return nil, err
 	}
@@ -69,7 +71,7 @@ func saslUsers(value any) ([]sasl.User, error) {
 
 // schemes is a list of what a client can prove.
 func schemes(value any) ([]string, error) {
-	items, err := list(value)
+	items, err := parse.List(value)
 	for _, item := range items {
 		if !slices.Contains(zookeeper.Schemes(), item) {
 			return nil, fmt.Errorf("%q is none of %s", item, strings.Join(zookeeper.Schemes(), ", "))
@@ -80,7 +82,7 @@ func schemes(value any) ([]string, error) {
 
 // frameSize is a size that a request may have.
 func frameSize(value any) (int, error) {
-	n, err := size(value)
+	n, err := parse.Size(value)
 	switch {
 	case err != nil:
 		return 0, err
@@ -88,4 +90,12 @@ func frameSize(value any) (int, error) {
 		return 0, errors.New("must be between 1KiB and 8MiB")
 	}
 	return int(n), nil
+}
+
+// KerberosKeys are those for clients that log in by Kerberos; nil without a keytab.
+func (c *Config) KerberosKeys() (*kerberos.Server, error) {
+	if c.Kerberos.Keytab == "" {
+		return nil, nil
+	}
+	return kerberos.New(c.Kerberos)
 }

@@ -1,4 +1,4 @@
-package main
+package config
 
 import (
 	"os"
@@ -18,34 +18,24 @@ import (
 	"github.com/grove-coordination/grove/sdk/digest"
 )
 
-const shipped = "../../koanf.yaml"
-
-// written is a configuration file with this content.
-func written(t *testing.T, content string) string {
-	t.Helper()
-	name := filepath.Join(t.TempDir(), "grove.yaml")
-	if err := os.WriteFile(name, []byte(content), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return name
-}
+const shipped = "../../../koanf.yaml"
 
 // parsed is the command line of serve.
-func parsed(t *testing.T, args ...string) sources {
+func parsed(t *testing.T, args ...string) Sources {
 	t.Helper()
-	flags := configFlags()
+	flags := Flags()
 	if err := flags.Parse(args); err != nil {
 		t.Fatal(err)
 	}
-	return sources{flags: flags}
+	return Sources{Flags: flags}
 }
 
 func TestShippedFileIsTheDefaults(t *testing.T) {
-	got, err := load(sources{file: shipped})
+	got, err := Load(Sources{File: shipped})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if want := defaults(); !reflect.DeepEqual(got, want) {
+	if want := Default(); !reflect.DeepEqual(got, want) {
 		t.Errorf("koanf.yaml says\n%+v, the defaults are\n%+v", got, want)
 	}
 }
@@ -84,12 +74,12 @@ func TestSourcesComeOneOverTheOther(t *testing.T) {
 	name := written(t, "listen:\n  zookeeper: :1\n  admin: :1\n  peer: :1\n")
 	environ := []string{"GROVE_LISTEN__ADMIN=:2", "GROVE_LISTEN__PEER=:2", "HOME=/root"}
 	from := parsed(t, "--listen.peer=:3")
-	from.file, from.environ = name, environ
-	got, err := load(from)
+	from.File, from.Environ = name, environ
+	got, err := Load(from)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if want := (Listen{ZooKeeper: ":1", HTTP: defaultHTTP, Admin: ":2", Peer: ":3"}); got.Listen != want {
+	if want := (Listen{ZooKeeper: ":1", HTTP: DefaultHTTP, Admin: ":2", Peer: ":3"}); got.Listen != want {
 		t.Errorf("listen %+v, want %+v", got.Listen, want)
 	}
 	if got.NodeID != "n1" {
@@ -99,16 +89,16 @@ func TestSourcesComeOneOverTheOther(t *testing.T) {
 
 func TestFileOfTheWorkingDirectory(t *testing.T) {
 	t.Chdir(t.TempDir())
-	if got, err := load(sources{}); err != nil || !reflect.DeepEqual(got, defaults()) {
+	if got, err := Load(Sources{}); err != nil || !reflect.DeepEqual(got, Default()) {
 		t.Errorf("without a file: %+v, %v", got, err)
 	}
 	if err := os.WriteFile(defaultFile, []byte("node: {id: here}"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if got, err := load(sources{}); err != nil || got.NodeID != "here" {
+	if got, err := Load(Sources{}); err != nil || got.NodeID != "here" {
 		t.Errorf("with koanf.yaml: node.id %q, %v", got.NodeID, err)
 	}
-	if got, err := load(sources{file: written(t, "node.id: named")}); err != nil || got.NodeID != "named" {
+	if got, err := Load(Sources{File: written(t, "node.id: named")}); err != nil || got.NodeID != "named" {
 		t.Errorf("with another file: node.id %q, %v", got.NodeID, err)
 	}
 }
@@ -200,12 +190,12 @@ func TestEveryKindOfValue(t *testing.T) {
 			lines = append(lines, key+": '"+value+"'")
 		}
 	}
-	for name, from := range map[string]sources{
+	for name, from := range map[string]Sources{
 		"flags":       parsed(t, args...),
-		"environment": {environ: environ},
-		"file":        {file: written(t, strings.Join(lines, "\n"))},
+		"environment": {Environ: environ},
+		"file":        {File: written(t, strings.Join(lines, "\n"))},
 	} {
-		if got, err := load(from); err != nil || !reflect.DeepEqual(got, want) {
+		if got, err := Load(from); err != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: %v\n%+v, want\n%+v", name, err, got, want)
 		}
 	}
@@ -215,22 +205,22 @@ func TestServiceLinksAreNoSettings(t *testing.T) {
 	t.Chdir(t.TempDir())
 	environ := []string{"GROVE_SERVICE_HOST=10.0.0.1", "GROVE_SERVICE_PORT=2181", "GROVE_SERVICE_PORT_CLIENTS=2181", "GROVE_PORT=tcp://10.0.0.1:2181",
 		"GROVE_PORT_2181_TCP=tcp://10.0.0.1:2181", "GROVE_PORT_2181_TCP_PROTO=tcp", "GROVE_PORT_2181_TCP_PORT=2181", "GROVE_PORT_2181_TCP_ADDR=10.0.0.1"}
-	if got, err := load(sources{environ: environ}); err != nil || !reflect.DeepEqual(got, defaults()) {
+	if got, err := Load(Sources{Environ: environ}); err != nil || !reflect.DeepEqual(got, Default()) {
 		t.Errorf("%+v, %v", got, err)
 	}
 }
 
 func TestABooleanFlagNeedsNoValue(t *testing.T) {
 	from := parsed(t, "--nats.enabled")
-	from.environ = []string{"GROVE_NATS__ENABLED=false"}
-	if got, err := load(from); err != nil || !got.NATS.Enabled {
+	from.Environ = []string{"GROVE_NATS__ENABLED=false"}
+	if got, err := Load(from); err != nil || !got.NATS.Enabled {
 		t.Errorf("%+v, %v", got.NATS, err)
 	}
 }
 
 func TestAnEmptySectionIsNoError(t *testing.T) {
-	got, err := load(sources{file: written(t, "listen:\nnats: {}\ncluster:\n  members:\n")})
-	if err != nil || !reflect.DeepEqual(got, defaults()) {
+	got, err := Load(Sources{File: written(t, "listen:\nnats: {}\ncluster:\n  members:\n")})
+	if err != nil || !reflect.DeepEqual(got, Default()) {
 		t.Errorf("%+v, %v", got, err)
 	}
 }
@@ -238,14 +228,14 @@ func TestAnEmptySectionIsNoError(t *testing.T) {
 func TestErrorsNameKeyAndSource(t *testing.T) {
 	t.Chdir(t.TempDir())
 	tests := []struct {
-		from sources
+		from Sources
 		want string
 	}{
-		{sources{environ: []string{"GROVE_LISTEN__ZOOKEPER=:1"}},
+		{Sources{Environ: []string{"GROVE_LISTEN__ZOOKEPER=:1"}},
 			"listen.zookeper (environment variable GROVE_LISTEN__ZOOKEPER): unknown key"},
-		{sources{environ: []string{"GROVE_LISTEN=:1", "GROVE_LISTEN__ADMIN=:1"}},
+		{Sources{Environ: []string{"GROVE_LISTEN=:1", "GROVE_LISTEN__ADMIN=:1"}},
 			"listen (environment variable GROVE_LISTEN): unknown key"},
-		{sources{environ: []string{"GROVE_LOG__LEVEL=loud"}},
+		{Sources{Environ: []string{"GROVE_LOG__LEVEL=loud"}},
 			`log.level (environment variable GROVE_LOG__LEVEL): "loud" is none of debug, info, warn, error`},
 		{parsed(t, "--log.format", "xml"), `log.format (flag --log.format): "xml" is none of text, json`},
 		{parsed(t, "--node.id", "a/b"), `node.id (flag --node.id): "a/b" is not a name of at most 63 letters, digits, dots, dashes and underscores`},
@@ -299,7 +289,7 @@ func TestErrorsNameKeyAndSource(t *testing.T) {
 			`frontends (flag --frontends): entry 1: sha256: "1" is not a checksum of 64 lower-case hexadecimal digits`},
 	}
 	for _, test := range tests {
-		_, err := load(test.from)
+		_, err := Load(test.from)
 		if err == nil || err.Error() != "configuration: "+test.want {
 			t.Errorf("%v\nwant configuration: %s", err, test.want)
 		}
@@ -318,22 +308,32 @@ func TestErrorsOfTheFile(t *testing.T) {
 	}
 	for _, test := range tests {
 		name := written(t, test.content)
-		_, err := load(sources{file: name})
+		_, err := Load(Sources{File: name})
 		if err == nil || strings.ReplaceAll(err.Error(), name, "F") != "configuration: "+test.want {
 			t.Errorf("%v\nwant configuration: %s", err, test.want)
 		}
 	}
 	missing := filepath.Join(t.TempDir(), "none.yaml")
-	if _, err := load(sources{file: missing}); err == nil || !strings.Contains(err.Error(), missing) {
+	if _, err := Load(Sources{File: missing}); err == nil || !strings.Contains(err.Error(), missing) {
 		t.Errorf("missing file: %v", err)
 	}
 }
 
 func TestEveryKeyHasAFlag(t *testing.T) {
-	flags := configFlags()
+	flags := Flags()
 	for _, s := range settings {
 		if f := flags.Lookup(s.key); f == nil || f.DefValue != s.initial || f.Usage == "" {
 			t.Errorf("flag of %s: %+v", s.key, f)
 		}
 	}
+}
+
+// written is a configuration file with this content.
+func written(t *testing.T, content string) string {
+	t.Helper()
+	name := filepath.Join(t.TempDir(), "grove.yaml")
+	if err := os.WriteFile(name, []byte(content), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return name
 }

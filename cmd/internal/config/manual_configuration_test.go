@@ -1,4 +1,4 @@
-package main
+package config
 
 import (
 	"fmt"
@@ -17,7 +17,7 @@ var settingRow = regexp.MustCompile("(?m)^\\| `([a-z0-9_.]+)` \\| (?:`([^`]+)` )
 // TestManualConfigurationHasEveryKey compares the configuration page of the manual with koanf.yaml: both have the same keys,
 // each with the same default.
 func TestManualConfigurationHasEveryKey(t *testing.T) {
-	text, err := os.ReadFile("manual/configuration.md")
+	text, err := os.ReadFile("../../grove/manual/configuration.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-package main
+package config
 
 import (
 	"os"
@@ -28,17 +28,17 @@ func TestListsAsPeopleTypeThem(t *testing.T) {
 		`'["alice:wonderland","bob:builder"]'` + "\r",
 		"\u00A0alice:wonderland,\u200Bbob:builder",
 	} {
-		for name, from := range map[string]sources{
+		for name, from := range map[string]Sources{
 			"flag":     parsed(t, "--sasl.users="+list),
-			"variable": {environ: []string{"GROVE_SASL__USERS=" + list}},
+			"variable": {Environ: []string{"GROVE_SASL__USERS=" + list}},
 		} {
-			if got, err := load(from); err != nil || !reflect.DeepEqual(got.SASL.Users, aliceAndBob) {
+			if got, err := Load(from); err != nil || !reflect.DeepEqual(got.SASL.Users, aliceAndBob) {
 				t.Errorf("%s %q: %v, %v", name, list, got.SASL.Users, err)
 			}
 		}
 	}
 	for _, list := range []string{"[alice:wonderland, bob: builder]", "\n  - alice: wonderland\n  - 'bob:builder'", "alice:wonderland, bob:builder"} {
-		if got, err := load(sources{file: written(t, "sasl:\n  users: "+list)}); err != nil || !reflect.DeepEqual(got.SASL.Users, aliceAndBob) {
+		if got, err := Load(Sources{File: written(t, "sasl:\n  users: "+list)}); err != nil || !reflect.DeepEqual(got.SASL.Users, aliceAndBob) {
 			t.Errorf("file %q: %v, %v", list, got.SASL.Users, err)
 		}
 	}
@@ -58,14 +58,14 @@ func TestIdentitiesWithCommas(t *testing.T) {
 
 func TestEveryListTakesBrackets(t *testing.T) {
 	t.Chdir(t.TempDir())
-	got, err := load(parsed(t, "--cluster.members=[n1=[::1]:2888, n2=b:2888]", "--zookeeper.require=[digest, sasl]", "--nats.url=[nats://a:4222, tls://b]",
+	got, err := Load(parsed(t, "--cluster.members=[n1=[::1]:2888, n2=b:2888]", "--zookeeper.require=[digest, sasl]", "--nats.url=[nats://a:4222, tls://b]",
 		"--zookeeper.four_letter_words=[*]", "--nats.paths=['/a/**', /b]", "--nats.kinds=created, deleted"))
 	if err != nil || !reflect.DeepEqual(got.Members, []Member{{"n1", "[::1]:2888"}, {"n2", "b:2888"}}) || len(got.ZooKeeper.Require) != 2 ||
 		got.NATS.URL != "nats://a:4222,tls://b" || !reflect.DeepEqual(got.ZooKeeper.Words, []string{"*"}) ||
 		!reflect.DeepEqual(got.NATS.Paths, []string{"/a/**", "/b"}) || !reflect.DeepEqual(got.NATS.Kinds, []string{"created", "deleted"}) {
 		t.Errorf("%+v, %v", got, err)
 	}
-	if got, err := load(parsed(t, "--cluster.join=[::1]:2888,[::2]:2888")); err != nil || len(got.Cluster.Join) != 2 {
+	if got, err := Load(parsed(t, "--cluster.join=[::1]:2888,[::2]:2888")); err != nil || len(got.Cluster.Join) != 2 {
 		t.Errorf("%+v, %v", got.Cluster, err)
 	}
 }
@@ -73,18 +73,18 @@ func TestEveryListTakesBrackets(t *testing.T) {
 func TestScalarsAsWritten(t *testing.T) {
 	for scalar, want := range map[string]string{"1.10": "1.10", "007": "007", "010": "010", "1e3": "1e3", "0x1F": "0x1F", "true": "true",
 		"2024-01-02": "2024-01-02", `"n 1"`: "", "1_000": "1_000", "~": "", "&a n7": "n7"} {
-		got, err := load(sources{file: written(t, "node:\n  id: "+scalar)})
+		got, err := Load(Sources{File: written(t, "node:\n  id: "+scalar)})
 		if got.NodeID != want || (err == nil) != (want != "") {
 			t.Errorf("node.id: %s: %q, %v", scalar, got.NodeID, err)
 		}
 	}
 	for scalar, want := range map[string]uint64{"010": 10, "8_192": 8192, "0x10": 16, "1e3": 1000, "'12'": 12} {
-		got, err := load(sources{file: written(t, "snapshot: {entries: "+scalar+"}")})
+		got, err := Load(Sources{File: written(t, "snapshot: {entries: "+scalar+"}")})
 		if err != nil || got.Snapshot.Entries != want {
 			t.Errorf("snapshot.entries: %s: %d, %v", scalar, got.Snapshot.Entries, err)
 		}
 	}
-	got, err := load(sources{file: written(t, "nats: {enabled: False}\ndata: {min_free: 90 MiB}\n"+
+	got, err := Load(Sources{File: written(t, "nats: {enabled: False}\ndata: {min_free: 90 MiB}\n"+
 		"frontends:\n- {name: 007, command: x, args: [010], config: {port: 8080, word: '010', deep: {on: true}}}")})
 	want := Frontend{Name: "007", Command: "x", Args: []string{"010"},
 		Config: map[string]any{"port": 8080, "word": "010", "deep": map[string]any{"on": true}}}
@@ -98,7 +98,7 @@ func TestConfigurationFilesAsPeopleSaveThem(t *testing.T) {
 		"\uFEFFnode:\r\n  id: n7\r\n", "---\nnode: {id: n7}\n---\n", "\xff\xfen\x00o\x00d\x00e\x00.\x00i\x00d\x00:\x00 \x00n\x007\x00",
 		"{\"node\": {\"id\": \"n7\"}}", "node:\u00A0\n\u00A0 id:\u00A0n7\nsasl: {users: 'bob:a\u00A0b'}\n",
 	} {
-		if got, err := load(sources{file: written(t, content)}); err != nil || got.NodeID != "n7" {
+		if got, err := Load(Sources{File: written(t, content)}); err != nil || got.NodeID != "n7" {
 			t.Errorf("%q: %q, %v", content, got.NodeID, err)
 		}
 	}
@@ -111,7 +111,7 @@ func TestConfigurationFilesAsPeopleSaveThem(t *testing.T) {
 		"# B\xfcro\nnode: {id: n7}\n":   "F:1:4: byte 0xFC is not UTF-8 (Windows-1252 or another encoding): save the file as UTF-8",
 	} {
 		name := written(t, content)
-		if _, err := load(sources{file: name}); err == nil || strings.ReplaceAll(err.Error(), name, "F") != "configuration: "+want {
+		if _, err := Load(Sources{File: name}); err == nil || strings.ReplaceAll(err.Error(), name, "F") != "configuration: "+want {
 			t.Errorf("%q: %v, want %s", content, err, want)
 		}
 	}
@@ -127,7 +127,7 @@ func TestVariablesOfKubernetesServices(t *testing.T) {
 			environ = append(environ, service+"_"+variable)
 		}
 	}
-	if got, err := load(sources{environ: environ}); err != nil || !reflect.DeepEqual(got, defaults()) {
+	if got, err := Load(Sources{Environ: environ}); err != nil || !reflect.DeepEqual(got, Default()) {
 		t.Errorf("%+v, %v", got, err)
 	}
 	for variable, want := range map[string]string{
@@ -135,7 +135,7 @@ func TestVariablesOfKubernetesServices(t *testing.T) {
 		"GROVE_LISTEN_ZOOKEEPER=:2181":  "unknown key: listen.zookeeper is meant, as a variable GROVE_LISTEN__ZOOKEEPER",
 		"GROVE_SESSION__MAX__WATCHES=9": "unknown key: session.max_watches is meant, as a variable GROVE_SESSION__MAX_WATCHES",
 	} {
-		if _, err := load(sources{environ: []string{variable}}); err == nil || !strings.HasSuffix(err.Error(), want) {
+		if _, err := Load(Sources{Environ: []string{variable}}); err == nil || !strings.HasSuffix(err.Error(), want) {
 			t.Errorf("%s: %v, want %s", variable, err, want)
 		}
 	}
@@ -144,20 +144,20 @@ func TestVariablesOfKubernetesServices(t *testing.T) {
 // TestAFolderWithQuotesInItsName has data that an earlier start put there, because a variable had the quotes of an env-file.
 func TestAFolderWithQuotesInItsName(t *testing.T) {
 	t.Chdir(t.TempDir())
-	quoted := sources{environ: []string{`GROVE_DATA__DIR="data"`}}
-	if got, err := load(quoted); err != nil || got.DataDir != "data" {
+	quoted := Sources{Environ: []string{`GROVE_DATA__DIR="data"`}}
+	if got, err := Load(quoted); err != nil || got.DataDir != "data" {
 		t.Errorf("%q, %v", got.DataDir, err)
 	}
 	if err := os.Mkdir(`"data"`, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := load(quoted); err == nil || !strings.Contains(err.Error(), `there is a folder "\"data\"", and none "data": rename it`) {
+	if _, err := Load(quoted); err == nil || !strings.Contains(err.Error(), `there is a folder "\"data\"", and none "data": rename it`) {
 		t.Errorf("%v", err)
 	}
 	if err := os.Rename(`"data"`, filepath.Join(".", "data")); err != nil {
 		t.Fatal(err)
 	}
-	if got, err := load(quoted); err != nil || got.DataDir != "data" {
+	if got, err := Load(quoted); err != nil || got.DataDir != "data" {
 		t.Errorf("%q, %v", got.DataDir, err)
 	}
 }

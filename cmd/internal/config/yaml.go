@@ -1,52 +1,21 @@
-package main
+package config
 
 import (
-	"errors"
-	"fmt"
-	"io"
+	"maps"
 	"regexp"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 )
-
-// oneDocument parses YAML. A second document is an error, unless it is empty.
-func oneDocument(text string) (*yaml.Node, error) {
-	var first *yaml.Node
-	for decoder := yaml.NewDecoder(strings.NewReader(text)); ; {
-		next := &yaml.Node{}
-		err := decoder.Decode(next)
-		switch {
-		case errors.Is(err, io.EOF):
-			return first, nil
-		case err != nil:
-			return nil, adviseTab(text, err)
-		case len(next.Content) == 1 && next.Content[0].ShortTag() == "!!null":
-		case first != nil:
-			return nil, fmt.Errorf("line %d: a second YAML document begins here, and only one is allowed", next.Content[0].Line)
-		default:
-			first = next
-		}
-	}
-}
-
-// adviseTab names the cause of most errors that speak of a token: YAML cannot be indented with tabs.
-func adviseTab(text string, err error) error {
-	number := 0
-	for line := range strings.Lines(text) {
-		number++
-		if strings.HasPrefix(strings.TrimLeft(line, " "), "\t") && strings.TrimSpace(line) != "" {
-			return fmt.Errorf("%w; line %d is indented with a tab, and YAML needs blanks", err, number)
-		}
-	}
-	return err
-}
 
 // decodeSettings decodes YAML with values of the configuration. A scalar is the text as written: 1.10 is not 1.1, nor
 // 007 the number 7. Only what is below a key named config, which belongs to a frontend, has the types of YAML.
 func decodeSettings(text string, into any) error {
 	text = margin.ReplaceAllStringFunc(text, func(blanks string) string { return strings.ReplaceAll(blanks, "\u00A0", " ") })
-	document, err := oneDocument(text)
+	document, err := parse.YAMLDocument(text)
 	if err != nil || document == nil {
 		return err
 	}
@@ -71,7 +40,7 @@ func asWritten(n *yaml.Node) {
 
 // twice is a key that a document has both as a section with a key and with a dot, or "".
 func twice(section map[string]any, above string, seen map[string]bool) string {
-	for _, name := range sortedKeys(section) {
+	for _, name := range slices.Sorted(maps.Keys(section)) {
 		key := above + name
 		if inner, ok := section[name].(map[string]any); ok {
 			if found := twice(inner, key+".", seen); found != "" {

@@ -1,4 +1,4 @@
-package main
+package config
 
 import (
 	"os"
@@ -18,7 +18,7 @@ func TestNodeKeepsItsStoredName(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		c, err := load(sources{file: written(t, "node: {id: "+test.id+"}\ndata: {dir: "+dir+"}\n")})
+		c, err := Load(Sources{File: written(t, "node: {id: "+test.id+"}\ndata: {dir: "+dir+"}\n")})
 		if err != nil || c.NodeID != test.want {
 			t.Errorf("node.id %s, stored %q: %q, %v; want %q", test.id, test.stored, c.NodeID, err, test.want)
 		}

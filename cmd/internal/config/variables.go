@@ -1,4 +1,4 @@
-package main
+package config
 
 import (
 	"errors"
@@ -26,4 +26,18 @@ func unknownKey(key string) error {
 	}
 	meant := settings[i].key
 	return fmt.Errorf("unknown key: %s is meant, as a variable %s%s", meant, envPrefix, strings.ToUpper(strings.ReplaceAll(meant, ".", "__")))
+}
+
+// ClientFlags are the flags of the commands that connect to a server.
+var ClientFlags = []string{"server", "admin", "auth", "sasl", "tls", "tls-ca", "tls-cert", "tls-key", "tls-name", "read-only", "profile", "timeout", "json"}
+
+// ClientVariable is the environment variable that has the value of such a flag: GROVE_TLS_CA for --tls-ca. It never has the
+// two underscores that are in the variables of 'grove serve'.
+func ClientVariable(flag string) string {
+	return envPrefix + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
+}
+
+// isClientVariable reports whether an environment variable is one of the client commands, which 'grove serve' ignores.
+func isClientVariable(name string) bool {
+	return slices.ContainsFunc(ClientFlags, func(flag string) bool { return ClientVariable(flag) == name })
 }

@@ -1,4 +1,4 @@
-package main
+package parse
 
 import (
 	"errors"
@@ -10,13 +10,13 @@ import (
 	"github.com/grove-coordination/grove/sdk/textfile"
 )
 
-// list takes a YAML list, or text: items with commas or newlines between them. As in YAML, the text can have
+// List takes a YAML list, or text: items with commas or newlines between them. As in YAML, the text can have
 // brackets around it, and an item with a comma needs quotes.
-func list(value any) ([]string, error) {
+func List(value any) ([]string, error) {
 	if items, ok := value.([]any); ok {
 		return texts(items)
 	}
-	s, err := text(value)
+	s, err := Text(value)
 	if err != nil {
 		return nil, errors.New("must be a list")
 	}
@@ -40,12 +40,12 @@ func texts(items []any) ([]string, error) {
 	for i, item := range items {
 		if pair, ok := item.(map[string]any); ok && len(pair) == 1 {
 			for name, value := range pair {
-				if s, err := nonEmpty(value); err == nil {
+				if s, err := NonEmpty(value); err == nil {
 					item = name + ":" + s
 				}
 			}
 		}
-		s, err := nonEmpty(item)
+		s, err := NonEmpty(item)
 		if err != nil {
 			return nil, fmt.Errorf("item %d: %w", i+1, err)
 		}

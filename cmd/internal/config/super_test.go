@@ -1,4 +1,4 @@
-package main
+package config
 
 import (
 	"slices"
@@ -27,7 +27,7 @@ func TestTheSASLUserSuperIsASuperuser(t *testing.T) {
 		{SASL{UsersFile: written(t, "super:secret\n")}, []sdk.Identity{root, {Scheme: "sasl", ID: "super"}}},
 		{SASL{Users: users("alice", "Super")}, []sdk.Identity{root}},
 	} {
-		if got, err := superusers(Config{Super: []sdk.Identity{root}, SASL: test.from}); err != nil || !slices.Equal(got, test.want) {
+		if got, err := (&Config{Super: []sdk.Identity{root}, SASL: test.from}).Superusers(); err != nil || !slices.Equal(got, test.want) {
 			t.Errorf("%v: %v, %v; want %v", test.from, got, err, test.want)
 		}
 	}

@@ -1,4 +1,4 @@
-package main
+package config
 
 import (
 	"slices"
@@ -26,7 +26,7 @@ func TestSASLUsers(t *testing.T) {
 		{"twice", SASL{Users: []sasl.User{bob}, UsersFile: written(t, "bob:hush")}, nil, `"bob" is in sasl.users`},
 	} {
 		t.Run(test.what, func(t *testing.T) {
-			got, err := test.from.everyone()
+			got, err := test.from.AllUsers()
 			if !slices.Equal(got, test.want) || (err != nil) != (test.err != "") {
 				t.Fatalf("got %v, %v", got, err)
 			}

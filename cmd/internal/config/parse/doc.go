@@ -1,0 +1,2 @@
+// Package parse converts what a user typed into checked values.
+package parse
