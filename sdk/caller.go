@@ -1,0 +1,258 @@
+package sdk
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+)
+
+// ErrNotSent is in the error of a call that did not reach the session. The call had no effect, so it is safe to repeat, also
+// on another session. The error also wraps the cause, and has its text. After any other error a write may have been applied.
+var ErrNotSent = errors.New("the operation was not sent")
+
+// maxUnreadEvents is how many events a Caller keeps for its user before it gives up the session.
+const maxUnreadEvents = 1 << 16
+
+// A Caller makes synchronous calls on a [Session]: it submits an operation and waits for the reply. It also pings every
+// third of the session's timeout, and keeps the events of watches until they are read. Many goroutines may use it at once.
+//
+// A Caller suits a frontend that answers one request after the other, or that uses a session for its own work. It does not
+// keep the order between events and replies. A frontend that must pass that order on to its client uses the Session itself.
+type Caller struct {
+	session Session
+	ctx     context.Context // ends with the session, and then ends the goroutines; its cause says why
+	stop    context.CancelCauseFunc
+	running sync.WaitGroup // receive, ping and forwardEvents
+	done    chan struct{}  // closed when no more replies can come
+	turn    chan struct{}  // holds a token while a goroutine submits
+	events  chan Event
+	cookie  uint64 // of the last operation; guarded by turn
+
+	mu      sync.Mutex              // guards the fields below
+	pending map[uint64]chan Message // where each reply goes, by cookie; every channel has room for it
+	unread  []Event                 // forwardEvents runs while this is not empty
+}
+
+// NewCaller takes over a session: from now on only the Caller may call its Submit and Next. The Caller's goroutines run
+// until the session ends. Call [Caller.Close] to end it, or Close of the session to leave it for a client that will resume
+// it.
+func NewCaller(session Session) *Caller {
+	c := &Caller{
+		session: session, done: make(chan struct{}), turn: make(chan struct{}, 1), events: make(chan Event),
+		pending: make(map[uint64]chan Message),
+	}
+	c.ctx, c.stop = context.WithCancelCause(context.Background())
+	c.running.Go(c.receive)
+	if interval := session.Info().Timeout / 3; interval > 0 {
+		c.running.Go(func() { c.ping(interval) })
+	}
+	return c
+}
+
+// Info returns the ID, password and timeout of the session.
+func (c *Caller) Info() SessionInfo { return c.session.Info() }
+
+// Do carries out one operation and returns its result. If the server refuses the operation, the error is the [Code] of the
+// reply; the result of a multi then still says which operation failed. Other errors are those of [Caller.Call].
+func (c *Caller) Do(ctx context.Context, op Op) (Result, error) {
+	reply, err := c.Call(ctx, op)
+	if err != nil {
+		return Result{}, err
+	}
+	return reply.Result, reply.Code.Err()
+}
+
+// Call submits one operation and returns its reply, whatever its code. It returns an error only if there is no reply: that
+// of ctx, or that of the session, such as [ErrSessionClosed]. See also [ErrNotSent]. When ctx ends, the session stays
+// usable.
+func (c *Caller) Call(ctx context.Context, op Op) (Message, error) {
+	replies, err := c.CallAll(ctx, op)
+	if err != nil {
+		return Message{}, err
+	}
+	return replies[0], nil
+}
+
+// CallAll submits operations one after the other without waiting, and returns their replies in the same order. They are not
+// a transaction: each succeeds or fails by itself. With an error it returns the replies up to the first that is missing.
+func (c *Caller) CallAll(ctx context.Context, ops ...Op) ([]Message, error) {
+	first, waiting, unsent := c.submit(ctx, ops)
+	if unsent != nil && len(waiting) == 0 {
+		return nil, taggedError{unsent, ErrNotSent}
+	}
+	replies := make([]Message, 0, len(waiting))
+	for i, w := range waiting {
+		reply, err := c.await(ctx, w)
+		if err != nil {
+			for ; i < len(waiting); i++ {
+				c.take(first + uint64(i))
+			}
+			return replies, err
+		}
+		replies = append(replies, reply)
+	}
+	return replies, unsent
+}
+
+// Events returns the channel on which the events of the session's watches arrive, in order. It is never closed: select on
+// [Caller.Done] too. Unread events do not delay replies, but more than 65,536 of them end the Caller with [ErrOverwhelmed].
+// Events that are unread when the session ends are dropped.
+func (c *Caller) Events() <-chan Event { return c.events }
+
+// Done returns a channel that is closed when the session is no longer served here. Its watches are then gone.
+func (c *Caller) Done() <-chan struct{} { return c.done }
+
+// Err returns nil until Done is closed, and then the reason.
+func (c *Caller) Err() error {
+	select {
+	case <-c.done:
+		return context.Cause(c.ctx)
+	default:
+		return nil
+	}
+}
+
+// Close ends the session, which deletes its ephemeral nodes, and waits for the Caller's goroutines. If the server does not
+// confirm that before ctx ends, Close returns an error, and the session expires after its timeout.
+func (c *Caller) Close(ctx context.Context) error {
+	_, err := c.Do(ctx, Op{Kind: OpCloseSession})
+	c.stop(ErrSessionClosed)
+	c.running.Wait()
+	return err
+}
+
+// submit hands operations to the session until one fails. It returns the first cookie, and a channel for each reply to come.
+func (c *Caller) submit(ctx context.Context, ops []Op) (first uint64, waiting []chan Message, err error) {
+	if err := c.Err(); err != nil {
+		return 0, nil, err
+	}
+	select {
+	case c.turn <- struct{}{}:
+		defer func() { <-c.turn }()
+	case <-c.done:
+		return 0, nil, c.Err()
+	case <-ctx.Done():
+		return 0, nil, ctx.Err()
+	}
+	first = c.cookie + 1
+	for i := range ops {
+		c.cookie++
+		reply := make(chan Message, 1)
+		c.mu.Lock()
+		c.pending[c.cookie] = reply
+		c.mu.Unlock()
+		if err := c.session.Submit(ctx, c.cookie, &ops[i]); err != nil {
+			c.take(c.cookie)
+			return first, waiting, err
+		}
+		waiting = append(waiting, reply)
+	}
+	return first, waiting, nil
+}
+
+// await waits for a reply. It prefers a reply that has arrived to an error.
+func (c *Caller) await(ctx context.Context, reply <-chan Message) (Message, error) {
+	var err error
+	select {
+	case m := <-reply:
+		return m, nil
+	case <-ctx.Done():
+		err = ctx.Err()
+	case <-c.done:
+		err = c.Err()
+	}
+	select {
+	case m := <-reply:
+		return m, nil
+	default:
+		return Message{}, err
+	}
+}
+
+// take removes and returns the channel that waits for the reply with a cookie, or nil if its call has given up.
+func (c *Caller) take(cookie uint64) chan Message {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	reply := c.pending[cookie]
+	delete(c.pending, cookie)
+	return reply
+}
+
+// receive passes on replies and events until the session ends, and then releases the session.
+func (c *Caller) receive() {
+	defer close(c.done)
+	defer c.session.Close()
+	messages := make([]Message, 16)
+	for c.ctx.Err() == nil {
+		n, err := c.session.Next(c.ctx, messages)
+		for i := range messages[:n] {
+			if m := &messages[i]; m.Event != nil {
+				c.queueEvent(*m.Event)
+			} else if reply := c.take(m.Cookie); reply != nil {
+				reply <- *m
+			}
+		}
+		clear(messages[:n]) // so that they do not keep data in memory
+		if err != nil {
+			c.stop(err)
+		}
+	}
+}
+
+// ping keeps the session alive until it ends.
+func (c *Caller) ping(interval time.Duration) {
+	ticker := time.NewTicker(interval)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ticker.C:
+		case <-c.ctx.Done():
+			return
+		}
+		if _, err := c.Call(c.ctx, Op{Kind: OpPing}); err != nil {
+			// A session that has ended may have replies left, and receive stops when it has passed them on.
+			if errors.Is(err, ErrNotSent) && !errors.Is(err, ErrSessionClosed) {
+				c.stop(taggedError{errors.Unwrap(err), ErrSessionClosed})
+			}
+			return
+		}
+	}
+}
+
+// queueEvent keeps an event until the user reads it.
+func (c *Caller) queueEvent(event Event) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.unread) == maxUnreadEvents {
+		c.stop(taggedError{ErrOverwhelmed, ErrSessionClosed})
+		return
+	}
+	if c.unread = append(c.unread, event); len(c.unread) == 1 {
+		c.running.Go(func() { c.forwardEvents(event) })
+	}
+}
+
+// forwardEvents offers the unread events to the user, beginning with next, until none is left or the session ends.
+func (c *Caller) forwardEvents(next Event) {
+	for more := true; more; {
+		select {
+		case c.events <- next:
+		case <-c.ctx.Done():
+			return
+		}
+		c.mu.Lock()
+		c.unread = c.unread[1:]
+		if more = len(c.unread) > 0; more {
+			next = c.unread[0]
+		}
+		c.mu.Unlock()
+	}
+}
+
+// taggedError has the text of its cause, and errors.Is finds both the cause and the tag in it.
+type taggedError struct{ cause, tag error }
+
+func (e taggedError) Error() string        { return e.cause.Error() }
+func (e taggedError) Unwrap() error        { return e.cause }
+func (e taggedError) Is(target error) bool { return target == e.tag }
