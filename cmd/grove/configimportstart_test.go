@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"log/slog"
 	"net"
 	"os"
 	"os/exec"
@@ -49,12 +48,15 @@ func TestImportedEnsembleStarts(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	var k *client.Client
-	var err error
-	if !until(ctx, func() bool {
-		k, err = client.Dial(ctx, client.Config{Servers: []string{last}})
-		return err == nil
-	}) {
-		t.Fatal(err)
+	for k == nil {
+		var err error
+		if k, err = client.Dial(ctx, client.Config{Servers: []string{last}}); err != nil {
+			select {
+			case <-ctx.Done():
+				t.Fatal(err)
+			case <-time.After(5 * time.Millisecond):
+			}
+		}
 	}
 	defer k.Close()
 	if _, err := k.Create(ctx, "/through-the-observer", nil, sdk.ModePersistent, nil); err != nil {
@@ -110,14 +112,6 @@ func TestOnlyTLSIsServed(t *testing.T) {
 	}
 	if cfg.Listen.ZooKeeper != "" || cfg.Listen.ZooKeeperTLS != ":2281" || cfg.TLS.ClientAuth != "need" {
 		t.Errorf("%+v, client_auth %s", cfg.Listen, cfg.TLS.ClientAuth)
-	}
-	listeners, err := listenAll(t.Context(), config.Listen{Admin: "127.0.0.1:0", Peer: "127.0.0.1:0", ZooKeeperTLS: "127.0.0.1:0"}, slog.New(slog.DiscardHandler))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer listeners.close()
-	if listeners.zookeeper != nil || listeners.tls == nil {
-		t.Errorf("%+v", listeners)
 	}
 }
 

@@ -159,9 +159,9 @@ func (t *tlsFlags) config() (*tls.Config, error) {
 	}
 	config := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: t.name}
 	if t.ca != "" {
-		pool, err := authorities("--tls-ca", t.ca)
+		pool, err := pemfile.Authorities(t.ca)
 		if err != nil {
-			return nil, err
+			return nil, fmt.Errorf("--tls-ca: %w", err)
 		}
 		config.RootCAs = pool
 	}

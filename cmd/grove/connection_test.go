@@ -20,6 +20,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/zookeeper/sasl"
 	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/cmd/internal/server"
 )
 
 // pair writes a certificate for 127.0.0.1, which is its own authority, and its key.
@@ -55,7 +56,7 @@ func only(t *testing.T, change func(*config.Config)) {
 	told, out := io.Pipe()
 	done := make(chan error, 1)
 	go func() {
-		err := runServe(ctx, cfg, out, io.Discard)
+		err := server.Run(ctx, cfg, server.Options{Out: out, Log: io.Discard, Version: version().Version})
 		out.CloseWithError(fmt.Errorf("server: %w", io.ErrUnexpectedEOF))
 		done <- err
 	}()

@@ -25,11 +25,11 @@ type ensemble struct {
 	t       *testing.T
 	dir     string
 	members string
-	servers []*server
+	servers []*serverProcess
 }
 
-// server is one of them. Its addresses stay the same over restarts.
-type server struct {
+// serverProcess is one of them. Its addresses stay the same over restarts.
+type serverProcess struct {
 	id, zookeeper, admin, peer string
 	process                    *exec.Cmd
 	log                        *logBuffer
@@ -52,7 +52,7 @@ func newEnsemble(t *testing.T) *ensemble {
 	e := &ensemble{t: t, dir: t.TempDir()}
 	var members []string
 	for i := range 3 {
-		s := &server{id: fmt.Sprintf("n%d", i+1), zookeeper: freeAddress(t), admin: freeAddress(t), peer: freeAddress(t), log: &logBuffer{}}
+		s := &serverProcess{id: fmt.Sprintf("n%d", i+1), zookeeper: freeAddress(t), admin: freeAddress(t), peer: freeAddress(t), log: &logBuffer{}}
 		e.servers = append(e.servers, s)
 		members = append(members, s.id+"="+s.peer)
 	}
@@ -84,7 +84,7 @@ func freeAddress(t *testing.T) string {
 
 var given sync.Map // addresses of freeAddress
 
-func (e *ensemble) start(s *server) {
+func (e *ensemble) start(s *serverProcess) {
 	e.t.Helper()
 	s.process = exec.Command("grove", "serve", "--nats.enabled=false",
 		"--node.id="+s.id, "--data.dir="+filepath.Join(e.dir, s.id), "--cluster.members="+e.members,
@@ -97,7 +97,7 @@ func (e *ensemble) start(s *server) {
 }
 
 // kill ends a server as a power cut of the process would.
-func (e *ensemble) kill(s *server) {
+func (e *ensemble) kill(s *serverProcess) {
 	e.t.Helper()
 	if err := s.process.Process.Kill(); err != nil {
 		e.t.Fatal(err)
@@ -119,7 +119,7 @@ func (e *ensemble) stop() {
 }
 
 // status asks a server how it is; one that does not answer is not serving.
-func (s *server) status() (status sdk.Status) {
+func (s *serverProcess) status() (status sdk.Status) {
 	client := http.Client{Timeout: time.Second}
 	answer, err := client.Get("http://" + s.admin + "/status")
 	if err != nil {
@@ -131,9 +131,9 @@ func (s *server) status() (status sdk.Status) {
 }
 
 // leader waits until a server leads and all that run serve.
-func (e *ensemble) leader() *server {
+func (e *ensemble) leader() *serverProcess {
 	e.t.Helper()
-	var leader *server
+	var leader *serverProcess
 	eventually(e.t, "the cluster serves", func() bool {
 		leader = nil
 		for _, s := range e.servers {

@@ -16,6 +16,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/grove-coordination/grove/adapters/zookeeper"
+	"github.com/grove-coordination/grove/cmd/internal/server/metrics"
 	"github.com/grove-coordination/grove/plugins"
 )
 
@@ -72,25 +74,10 @@ func TestQueriesNameMetrics(t *testing.T) {
 // metricNames are the metrics of a server, except those that every Go program has.
 func metricNames(t *testing.T) (names []string) {
 	t.Helper()
-	registry := prometheus.NewRegistry()
-	connectionMetrics(registry)
-	families, err := registry.Gather()
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, family := range families {
-		names = append(names, family.GetName())
-	}
+	all := metrics.New()
+	all.Observe(nil, nil, zookeeper.AdminServer{})
 	described := make(chan *prometheus.Desc, 1000)
-	nodeMetrics{}.Describe(described)
-	monitorMetrics{}.Describe(described)
-	times := newTimings()
-	for _, summary := range []prometheus.Collector{times.sync, times.snapshot, times.election} {
-		summary.Describe(described)
-	}
-	for _, gauge := range memoryMetrics(nil, nil) {
-		gauge.Describe(described)
-	}
+	all.Registry.Describe(described)
 	plugins.New(nil, nil).Describe(described)
 	close(described)
 	for desc := range described {
@@ -98,7 +85,9 @@ func metricNames(t *testing.T) (names []string) {
 		if found == nil {
 			t.Fatalf("no name in %v", desc)
 		}
-		names = append(names, found[1])
+		if name := found[1]; !strings.HasPrefix(name, "go_") && !strings.HasPrefix(name, "process_") {
+			names = append(names, name)
+		}
 	}
 	return names
 }

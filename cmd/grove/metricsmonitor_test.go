@@ -57,11 +57,10 @@ func TestMonitorsOfZooKeeper(t *testing.T) {
 		}
 	}
 	metrics := pageOf(t, "http://"+leader.admin+"/metrics")
-	want := []string{"fsynctime", "election_time", "snapshottime", "readlatency", "updatelatency"}
-	for _, m := range monitored {
-		want = append(want, m.name)
-	}
-	for _, name := range want {
+	for _, name := range metricNames(t) {
+		if strings.HasPrefix(name, "grove_") {
+			continue // ZooKeeper has no such metric
+		}
 		if !regexp.MustCompile(`(?m)^` + name + `[ {]`).MatchString(metrics) {
 			t.Errorf("no metric %s in\n%s", name, metrics)
 		}
@@ -72,7 +71,7 @@ func TestMonitorsOfZooKeeper(t *testing.T) {
 	if links := strings.Count(pageOf(t, "http://"+leader.admin+"/commands"), "<a href"); links < 18 {
 		t.Errorf("%d links to commands", links)
 	}
-	i := slices.IndexFunc(e.servers, func(s *server) bool { return s != leader })
+	i := slices.IndexFunc(e.servers, func(s *serverProcess) bool { return s != leader })
 	if got := compact(t, "http://"+e.servers[i].admin+"/commands/leader"); !strings.Contains(got, `"is_leader":false,"leader_id":"`+leader.id+`"`) {
 		t.Errorf("a follower says %s", got)
 	}

@@ -9,8 +9,8 @@ import (
 // Servers that join later would otherwise look for it at the old address.
 func TestSingleServerListsItsNewPeerAddress(t *testing.T) {
 	t.Parallel()
-	s := &server{id: "n1", zookeeper: freeAddress(t), admin: freeAddress(t), peer: freeAddress(t), log: &logBuffer{}}
-	e := &ensemble{t: t, dir: t.TempDir(), servers: []*server{s}}
+	s := &serverProcess{id: "n1", zookeeper: freeAddress(t), admin: freeAddress(t), peer: freeAddress(t), log: &logBuffer{}}
+	e := &ensemble{t: t, dir: t.TempDir(), servers: []*serverProcess{s}}
 	t.Cleanup(e.stop)
 	e.start(s)
 	e.kill(e.leader())

@@ -14,7 +14,7 @@ import (
 )
 
 // end stops a server as an operator does, and waits until it is gone.
-func (e *ensemble) end(s *server) {
+func (e *ensemble) end(s *serverProcess) {
 	e.t.Helper()
 	if err := s.process.Process.Signal(syscall.SIGTERM); err != nil {
 		e.t.Fatal(err)
@@ -83,7 +83,7 @@ func TestRollingRestart(t *testing.T) {
 	}
 }
 
-func others(servers []*server, one *server) (list []*server) {
+func others(servers []*serverProcess, one *serverProcess) (list []*serverProcess) {
 	for _, s := range servers {
 		if s != one {
 			list = append(list, s)

@@ -117,7 +117,7 @@ func (i *idler) stay(ctx context.Context, nc net.Conn) {
 }
 
 // usage is the resident memory and the processor time of a server.
-func (s *server) usage(t *testing.T) (resident int64, spent time.Duration) {
+func (s *serverProcess) usage(t *testing.T) (resident int64, spent time.Duration) {
 	t.Helper()
 	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", s.process.Process.Pid))
 	if err != nil {

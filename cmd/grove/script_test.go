@@ -20,6 +20,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/cmd/internal/server"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/digest"
 )
@@ -84,7 +85,7 @@ func startServer(env *testscript.Env) error {
 	told, out := io.Pipe()
 	done := make(chan error, 1)
 	go func() {
-		err := runServe(ctx, cfg, out, io.Discard)
+		err := server.Run(ctx, cfg, server.Options{Out: out, Log: io.Discard, Version: version().Version})
 		out.CloseWithError(fmt.Errorf("server: %w", io.ErrUnexpectedEOF))
 		done <- err
 	}()

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/cmd/internal/server"
 )
 
 func (c *console) serveCommand() *cobra.Command {
@@ -36,7 +37,8 @@ func (c *console) serveCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return fail(runServe(cmd.Context(), cfg, c.out, c.errs))
+			build := version()
+			return fail(server.Run(cmd.Context(), cfg, server.Options{Out: c.out, Log: c.errs, Version: build.Version, Built: build.built}))
 		},
 	}
 	cmd.Flags().SortFlags = false

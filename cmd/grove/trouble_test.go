@@ -9,7 +9,7 @@ import (
 )
 
 // page returns the status and the text of a page of the admin port; 0 if the server does not answer.
-func (s *server) page(path string) (status int, text string) {
+func (s *serverProcess) page(path string) (status int, text string) {
 	answer, err := http.Get("http://" + s.admin + path)
 	if err != nil {
 		return 0, ""
@@ -35,7 +35,7 @@ func TestLossOfTheQuorumIsTold(t *testing.T) {
 	if _, _, err := connect(t, last.zookeeper).Exists("/"); err != nil {
 		t.Fatal(err)
 	}
-	var dead *server
+	var dead *serverProcess
 	for _, s := range e.servers {
 		if s != last {
 			dead = s

@@ -1,11 +1,9 @@
-package main
+package server
 
 import (
 	"log/slog"
 	"os"
 	"strconv"
-
-	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/memlimit"
@@ -46,22 +44,5 @@ func fitNode(conf *core.Config, memory *memlimit.Watcher) {
 func fitNATS(c config.Config, specs []plugins.Spec, memory *memlimit.Watcher) {
 	if limit := memory.NATSLimit(); c.NATS.Enabled && limit > 0 {
 		specs[0].Args = append(specs[0].Args, "--memory", strconv.FormatInt(limit, 10))
-	}
-}
-
-// memoryMetrics compare the data of a node with the memory.
-func memoryMetrics(node *core.Node, memory *memlimit.Watcher) []prometheus.Collector {
-	gauge := func(name, help string, value func() float64) prometheus.Collector {
-		return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, value)
-	}
-	return []prometheus.Collector{
-		gauge("grove_memory_limit_bytes", "Memory limit of this server; 0: none.",
-			func() float64 { limit, _ := memory.Limit(); return float64(limit) }),
-		gauge("grove_memory_data_bytes", "Memory that the data takes.",
-			func() float64 { return float64(node.MemoryUse().Data) }),
-		gauge("grove_memory_capacity_bytes", "Memory that the data may take, on this server and on every voter; 0: no limit.",
-			func() float64 { return float64(node.MemoryUse().Capacity) }),
-		gauge("grove_memory_full", "1 while this server accepts only deletes for lack of memory.",
-			func() float64 { return truth(node.MemoryUse().Full) }),
 	}
 }

@@ -1,4 +1,4 @@
-package main
+package server
 
 import (
 	"context"
@@ -90,7 +90,7 @@ func starting(states []plugins.State) bool {
 // try prints a first command to type. It leaves out an address that is the default of the commands.
 func try(out io.Writer, c config.Config, l *listeners, states []plugins.State) {
 	server := ""
-	if address := l.clients(); address != defaultServers {
+	if address := l.clients(); address != config.Default().Listen.ZooKeeper {
 		server = " --server " + address
 	}
 	if l.zookeeper == nil {

@@ -1,4 +1,4 @@
-package main
+package server
 
 import (
 	"bytes"
@@ -70,5 +70,17 @@ func TestSASLIdentity(t *testing.T) {
 		if got := saslIdentity(users, wrong[0], wrong[1]); got != nil {
 			t.Errorf("%v: %v", wrong, got)
 		}
+	}
+}
+
+// A server that serves only TLS opens no plain port for ZooKeeper clients.
+func TestListenWithTLSOnly(t *testing.T) {
+	listeners, err := listenAll(t.Context(), config.Listen{Admin: "127.0.0.1:0", Peer: "127.0.0.1:0", ZooKeeperTLS: "127.0.0.1:0"}, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer listeners.close()
+	if listeners.zookeeper != nil || listeners.tls == nil {
+		t.Errorf("%+v", listeners)
 	}
 }

@@ -1,4 +1,4 @@
-package main
+package metrics
 
 import (
 	"context"
@@ -6,20 +6,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
-	"github.com/grove-coordination/grove/cmd/internal/timing"
 	"github.com/grove-coordination/grove/sdk"
 )
-
-// timings are how long the parts of a node take that an operator can do something about.
-type timings struct{ sync, snapshot, election *timing.Summary }
-
-func newTimings() timings {
-	return timings{
-		sync:     timing.New("fsynctime", "Milliseconds that a sync of the log to the disk took."),
-		snapshot: timing.New("snapshottime", "Milliseconds that writing a snapshot took."),
-		election: timing.New("election_time", "Milliseconds from the loss of a leader, or the start, until this server knew a leader."),
-	}
-}
 
 // monitorMetrics are numbers that the four-letter word mntr has too.
 type monitorMetrics struct {

@@ -1,4 +1,4 @@
-package main
+package server
 
 import (
 	"cmp"
@@ -16,13 +16,12 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"github.com/grove-coordination/grove/adapters/admin"
 	"github.com/grove-coordination/grove/adapters/zookeeper/learner"
 	"github.com/grove-coordination/grove/cmd/internal/audit"
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/migration"
+	"github.com/grove-coordination/grove/cmd/internal/server/metrics"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/core/replica/cluster"
@@ -32,9 +31,17 @@ import (
 	"github.com/grove-coordination/grove/wasm"
 )
 
-// runServe runs a server with config until ctx ends. It prints the addresses of the server to out, and its log to errs.
-func runServe(ctx context.Context, cfg config.Config, out, errs io.Writer) error {
-	log := newLogger(cfg.Log, errs)
+// Options has what a server needs from its program, beside the configuration.
+type Options struct {
+	Out     io.Writer // receives the banner with the server's addresses
+	Log     io.Writer // receives the log
+	Version string    // the program's version, which the four-letter words report
+	Built   time.Time // the time of the program's revision, or zero if it is unknown
+}
+
+// Run runs a server until ctx ends.
+func Run(ctx context.Context, cfg config.Config, opts Options) error {
+	log := newLogger(cfg.Log, opts.Log)
 	warnOfNames(log, cfg)
 	super, err := cfg.Superusers()
 	if err != nil {
@@ -91,10 +98,10 @@ func runServe(ctx context.Context, cfg config.Config, out, errs io.Writer) error
 	}
 	ctx, exit := context.WithCancelCause(ctx)
 	defer exit(nil)
-	times := newTimings()
-	conf.Timings = core.Timings{Sync: times.sync.Observe, Election: times.election.Observe}
+	meters := metrics.New()
+	conf.Timings = meters.Timings
 	conf.Timings.Snapshot = func(took time.Duration) {
-		times.snapshot.Observe(took)
+		meters.Timings.Snapshot(took)
 		spare.snapshot.Store(true)
 	}
 	if cfg.Log.Audit != "" {
@@ -118,21 +125,18 @@ func runServe(ctx context.Context, cfg config.Config, out, errs io.Writer) error
 	}
 
 	// The frontends: two in this process, the others in processes of their own.
-	registry := newRegistry(node)
-	registry.MustRegister(times.sync, times.snapshot, times.election)
-	registry.MustRegister(memoryMetrics(node, memory)...)
-	supervisor := plugins.New(log, registry)
+	supervisor := plugins.New(log, meters.Registry)
 	specs, err := pluginSpecs(cfg, relay)
 	if err != nil {
 		return err
 	}
 	fitNATS(cfg, specs, memory)
 	instance := rand.Text()
-	clients, commands, err := clientFrontends(cfg, listeners, instance, registry, log)
+	clients, commands, err := clientFrontends(cfg, listeners, instance, opts, meters.ZooKeeper, log)
 	if err != nil {
 		return err
 	}
-	registry.MustRegister(monitorMetrics{commands, node})
+	meters.Observe(node, memory, commands)
 	web, err := httpFrontends(cfg, listeners, node, log)
 	if err != nil {
 		return err
@@ -140,7 +144,7 @@ func runServe(ctx context.Context, cfg config.Config, out, errs io.Writer) error
 	clients = append(clients, web...)
 	if listeners.admin != nil {
 		clients = append(clients, admin.New(admin.Config{
-			Listener: listeners.admin, Logger: log, Metrics: registry, Instance: instance,
+			Listener: listeners.admin, Logger: log, Metrics: meters.Registry, Instance: instance,
 			Frontends:  func() any { return supervisor.Status() },
 			Validators: func() any { return node.Rules() },
 			Denials:    node.Denials,
@@ -152,7 +156,7 @@ func runServe(ctx context.Context, cfg config.Config, out, errs io.Writer) error
 		}))
 	}
 	return serveAll(ctx, node, clients, supervisor, specs, func(ctx context.Context) {
-		announce(ctx, out, cfg, node, listeners, supervisor, len(specs))
+		announce(ctx, opts.Out, cfg, node, listeners, supervisor, len(specs))
 	})
 }
 
@@ -274,14 +278,6 @@ func (l *listeners) close() {
 			_ = listener.Close()
 		}
 	}
-}
-
-// newRegistry has the metrics of the process and of the node.
-func newRegistry(node *core.Node) *prometheus.Registry {
-	registry := prometheus.NewRegistry()
-	registry.MustRegister(processMetrics()...)
-	registry.MustRegister(nodeMetrics{node})
-	return registry
 }
 
 // leaveTime is how long the clients of a removed member have to move to another one.

@@ -1,10 +1,9 @@
-package main
+package metrics
 
 import (
 	"context"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/cmd/internal/timing"
@@ -15,12 +14,6 @@ import (
 
 // A metric with the meaning of one of Apache ZooKeeper's has its name, so that dashboards keep working. The names of the
 // others begin with grove_.
-
-func processMetrics() []prometheus.Collector {
-	return []prometheus.Collector{
-		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
-	}
-}
 
 // connectionMetrics are those the ZooKeeper frontends count themselves.
 func connectionMetrics(registry prometheus.Registerer) zookeeper.Metrics {

@@ -1,11 +1,9 @@
-package main
+package server
 
 import (
 	"crypto/tls"
 	"fmt"
 	"log/slog"
-
-	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/cmd/internal/config"
@@ -14,7 +12,7 @@ import (
 
 // clientFrontends serve ZooKeeper clients: one without TLS and one with TLS, each if it has a listener. instance names the
 // process.
-func clientFrontends(c config.Config, l *listeners, instance string, registry prometheus.Registerer, log *slog.Logger) ([]sdk.Frontend, zookeeper.AdminServer, error) {
+func clientFrontends(c config.Config, l *listeners, instance string, opts Options, counters zookeeper.Metrics, log *slog.Logger) ([]sdk.Frontend, zookeeper.AdminServer, error) {
 	var commands zookeeper.AdminServer
 	users, err := c.SASL.AllUsers()
 	if err != nil {
@@ -32,10 +30,10 @@ func clientFrontends(c config.Config, l *listeners, instance string, registry pr
 		Users: users, Kerberos: keys, AllowFailedSASL: c.SASL.AllowFailed, Require: c.ZooKeeper.Require, ReadOnly: c.Cluster.ReadOnly,
 		Words: c.ZooKeeper.Words,
 		About: zookeeper.About{
-			Version: version().Version, Built: version().built, DataDir: c.DataDir, Admin: listens(l.admin), Instance: instance,
+			Version: opts.Version, Built: opts.Built, DataDir: c.DataDir, Admin: listens(l.admin), Instance: instance,
 			MinTimeout: c.Session.MinTimeout, MaxTimeout: c.Session.MaxTimeout,
 		},
-		Logger: log, Metrics: connectionMetrics(registry),
+		Logger: log, Metrics: counters,
 	}
 	var frontends []sdk.Frontend
 	if l.zookeeper != nil {

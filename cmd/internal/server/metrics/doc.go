@@ -1,0 +1,2 @@
+// Package metrics defines the Prometheus metrics of a server.
+package metrics
