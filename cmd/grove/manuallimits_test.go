@@ -16,7 +16,7 @@ func TestLimitsHaveTheDefaults(t *testing.T) {
 	found := 0
 	for _, row := range limitRows(t) {
 		config.Flags().VisitAll(func(key *pflag.Flag) {
-			if key.DefValue == "true" || key.DefValue == "false" || !strings.Contains(row[3], "`"+key.Name+"`") {
+			if key.DefValue == "true" || key.DefValue == "false" || !strings.Contains(row[2], "`"+key.Name+"`") {
 				return
 			}
 			found++
@@ -112,6 +112,18 @@ var fixedLimits = []struct{ text, number, file, source string }{
 	{"time for a joining member", "30 s", "core/config.go", "setDefault(&c.JoinTime, 30*time.Second)"},
 	{"compiled validators", "512 files", "wasm/cache.go", "maxCacheFiles = 512"},
 	{"compiled validators", "512 MiB", "wasm/cache.go", "maxCacheBytes = 512 * mib"},
+	{"time to answer the survey", "400 ms", "core/survey.go", "surveyTime = 400 * time.Millisecond"},
+	{"module", "256 chunks", "core/admit/module.go", "maxChunks = 256"},
+	{"fuel to start", "1,000,000,000", "wasm/config.go", "startFuel = 1_000_000_000"},
+	{"reads for one write", "64,", "core/admit/view.go", "maxReads = 64"},
+	{"reads for one write", "64 KiB", "core/admit/view.go", "maxPaths = 64 << 10"},
+	{"reason of a refusal", "512 bytes", "wasm/config.go", "maxReason = 512"},
+	{"reason of a refusal", "20 lines", "wasm/output.go", "linesPerSecond = 20"},
+	{"bytes of the history", "256 per change", "core/history/ledger.go", "entryCost = 256"},
+	{"packet", "4 MiB", "sdk/plugin/limits.go", "maxPacket = 4 << 20"},
+	{"packet", "64 MiB", "sdk/plugin/limits.go", "maxFrame = 64 << 20"},
+	{"flow-control window to the server", "256 KiB", "sdk/plugin/limits.go", "submitWindow = 256 << 10"},
+	{"flow-control window to the frontend", "4 MiB", "sdk/plugin/limits.go", "maxWindow = 4 << 20"},
 }
 
 // TestLimitsAreThoseOfTheSource: limits without a key are constants. A constant that has changed is wrong here and in
@@ -141,8 +153,8 @@ func limitRows(t *testing.T) (rows [][]string) {
 	t.Helper()
 	p, _ := readPage("limits")
 	for line := range strings.Lines(p.Text) {
-		if cells := strings.Split(line, "|"); len(cells) == 6 {
-			rows = append(rows, cells)
+		if strings.HasPrefix(line, "| ") {
+			rows = append(rows, strings.Split(line, "|"))
 		}
 	}
 	if len(rows) == 0 {
