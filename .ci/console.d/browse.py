@@ -371,4 +371,5 @@ def main() -> None:
             page.browser.quit()
 
 
-main()
+if __name__ == "__main__":
+    main()

@@ -16,8 +16,9 @@ import (
 //go:embed manual/*.md
 var manual embed.FS
 
-// contents is the order in which the pages are listed: running a server, using it, and looking things up.
+// contents is the order in which the pages are listed: getting started, running a server, using it, and looking things up.
 var contents = []string{
+	"tutorial", "concepts", "compare",
 	"install", "configuration", "cluster", "backup", "upgrade", "monitoring", "security",
 	"commands", "zookeeper", "http", "migration", "validators", "frontends", "nats", "history", "recipes",
 	"troubleshooting", "limits", "benchmarks", "design", "contributing",
