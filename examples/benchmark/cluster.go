@@ -2,14 +2,11 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
-	"strings"
 	"time"
 )
 
@@ -20,6 +17,10 @@ type kind struct {
 	version func() string
 	command func(s *server, all []*server) (*exec.Cmd, error) // starts s with what it has in its folder
 	rivals  []string                                          // a program that locks and leads, see locks.go
+	extra   bool                                              // only the tasks that name this kind run on it
+
+	// settle waits until the servers have finished the work that a load has left them. It is nil if loads leave none.
+	settle func(ctx context.Context, all []*server) error
 }
 
 // server is one server. Its addresses stay the same from one process to the next.
@@ -27,6 +28,7 @@ type server struct {
 	number               int // from 1
 	dir                  string
 	client, peer, second string    // host:port; what the second is for depends on the kind
+	http, nats           string    // host:port; only Grove uses them
 	process              *exec.Cmd // nil while it does not run
 }
 
@@ -44,30 +46,43 @@ func startCluster(ctx context.Context, k kind, dir string, size int) (*cluster, 
 		if err := os.MkdirAll(s.dir, 0o700); err != nil {
 			return c, err
 		}
-		for _, address := range []*string{&s.client, &s.peer, &s.second} {
-			free, err := freeAddress()
-			if err != nil {
-				return c, err
-			}
-			*address = free
-		}
 		c.servers = append(c.servers, s)
+	}
+	if err := c.chooseAddresses(); err != nil {
+		return c, err
 	}
 	for _, s := range c.servers {
 		if err := c.start(s); err != nil {
 			return c, err
 		}
 	}
-	return c, c.await(ctx)
+	if err := c.await(ctx); err != nil {
+		return c, err
+	}
+	return c, c.settled(ctx)
 }
 
-// freeAddress is one that nobody listened on a moment ago.
-func freeAddress() (string, error) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return "", err
+// chooseAddresses gives the servers free ports on loopback. It holds each port until it has all, so that no two are equal.
+func (c *cluster) chooseAddresses() error {
+	for _, s := range c.servers {
+		for _, address := range []*string{&s.client, &s.peer, &s.second, &s.http, &s.nats} {
+			l, err := net.Listen("tcp", "127.0.0.1:0")
+			if err != nil {
+				return err
+			}
+			defer l.Close()
+			*address = l.Addr().String()
+		}
 	}
-	return l.Addr().String(), l.Close()
+	return nil
+}
+
+// settled waits until the servers have no work left.
+func (c *cluster) settled(ctx context.Context) error {
+	if c.settle == nil {
+		return nil
+	}
+	return c.settle(ctx, c.servers)
 }
 
 // start runs a server. What it prints goes to a file beside its data.
@@ -168,33 +183,4 @@ func (c *cluster) addresses(ctx context.Context) ([]string, error) {
 		}
 	}
 	return list, nil
-}
-
-// resident is the memory of a process, in bytes.
-func (s *server) resident() (float64, error) {
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", s.process.Process.Pid))
-	for line := range strings.Lines(string(status)) {
-		if rest, ok := strings.CutPrefix(line, "VmRSS:"); ok {
-			kilobytes, err := strconv.ParseFloat(strings.TrimSuffix(strings.TrimSpace(rest), " kB"), 64)
-			return kilobytes * 1024, err
-		}
-	}
-	return 0, errors.Join(errors.New("no VmRSS"), err)
-}
-
-// spent is the processor time of a process.
-func (s *server) spent() (time.Duration, error) {
-	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", s.process.Process.Pid))
-	if err != nil {
-		return 0, err
-	}
-	_, rest, _ := strings.Cut(string(stat), ") ") // behind the name, which may hold anything
-	fields := strings.Fields(rest)
-	if len(fields) < 13 {
-		return 0, fmt.Errorf("/proc stat: %q", stat)
-	}
-	user, err := strconv.Atoi(fields[11])
-	system, failed := strconv.Atoi(fields[12])
-	const tick = 10 * time.Millisecond // Linux tells them in hundredths of a second
-	return time.Duration(user+system) * tick, errors.Join(err, failed)
 }

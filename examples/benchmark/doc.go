@@ -3,14 +3,15 @@
 // measurements.
 //
 //	main.go      flags, and the order of the parts
-//	plan.go      the loads, and the goals for them
+//	plan.go      the loads
 //	phase.go     runs one part of the plan on all systems, round by round
 //	table.go     turns the numbers of several rounds into tables
-//	goal.go      compares them with the goals
+//	publisher.go waits until Grove has published the changes of a load to NATS
+//	process.go   reads the memory and processor time of a server in /proc
 //	processor.go measures the processor time of servers under load
 //	machine.go   describes the machine
 //	disk.go      measures the disk beside the servers
-//	cluster.go   server processes: started, killed, and inspected in /proc
+//	cluster.go   server processes: started and killed
 //	kinds.go     how each of the three systems is started
 //	protocol.go  the interface of a load generator
 //	zookeeper.go, line.go   the one for ZooKeeper's protocol; steady loads are those of `grove bench`

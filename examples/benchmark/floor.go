@@ -23,8 +23,7 @@ import (
 const floorName = "floor"
 
 func floors(grove string) kind {
-	return kind{name: floorName, speaks: jute{grove},
-		version: func() string { return "a server that makes only the necessary system calls" },
+	return kind{name: floorName, speaks: jute{grove}, extra: true,
 		command: func(s *server, all []*server) (*exec.Cmd, error) {
 			args := []string{floorName, "follower", s.client}
 			if s == all[0] {

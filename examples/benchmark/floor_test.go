@@ -60,12 +60,14 @@ func TestFloorStoresWritesAndTellsWatchers(t *testing.T) {
 	}
 }
 
-func TestFloorRowComparesWithBothServers(t *testing.T) {
-	o := newOutcome(task{table: "Writes", name: "one"})
+func TestDetailsCompareTheFloorWithBothServers(t *testing.T) {
+	o := newOutcome(task{table: oneServer, name: "one"})
 	for kind, number := range map[string]float64{"grove": 150, "zookeeper": 100, floorName: 200} {
 		o.add(kind, map[string]float64{rate: number, p99: 1})
 	}
-	if got, want := o.floorRow(), "| Writes: one | per second | 200 | 2 | 0.75 |\n"; got != want {
-		t.Errorf("the row is %q, want %q", got, want)
+	var details strings.Builder
+	printDetails(&details, []*outcome{o})
+	if want := "  per second: floor/ZooKeeper 2.0, Grove/floor 0.75\n"; !strings.HasSuffix(details.String(), want) {
+		t.Errorf("the details are %q, want %q at their end", details.String(), want)
 	}
 }

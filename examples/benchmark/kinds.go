@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"net"
 	"os"
@@ -9,22 +10,48 @@ import (
 	"strings"
 )
 
-// groves, zookeepers and etcds are the three kinds. Each is started as it comes, with these changes: no limit of
-// connections from one address, ports on loopback, and what one has that the others have not (Grove's NATS server and
-// console) off. All of them sync every write to the disk before they acknowledge it, which is their default.
+// Each system starts with its default settings, with these changes: free ports on loopback, no limit of connections from one
+// address, no admin server in ZooKeeper, and a quota of 8 GiB in etcd. By default all of them sync a write to the disk before
+// they acknowledge it.
 
-func groves(program string) kind {
+// withoutNATS names the extra kind that shows what Grove's NATS publisher costs.
+const withoutNATS = "grove-no-nats"
+
+// groves returns Grove as it is shipped, with the HTTP API and the embedded NATS server, and with these further flags.
+func groves(program string, flags ...string) kind {
 	return kind{name: "grove", speaks: jute{program}, rivals: []string{os.Args[0], rivalsCommand, "grove"},
-		version: func() string { return output(program, "version") },
+		version: func() string { return groveVersion(output(program, "version")) },
+		settle:  func(ctx context.Context, all []*server) error { return awaitPublisher(ctx, program, all) },
 		command: func(s *server, all []*server) (*exec.Cmd, error) {
 			var members []string
 			for _, other := range all {
 				members = append(members, fmt.Sprintf("n%d=%s", other.number, other.peer))
 			}
-			return exec.Command(program, "serve", fmt.Sprint("--node.id=n", s.number), "--data.dir="+filepath.Join(s.dir, "data"),
-				"--cluster.members="+strings.Join(members, ","), "--listen.peer="+s.peer, "--listen.zookeeper="+s.client,
-				"--listen.admin="+s.second, "--listen.http=off", "--nats.enabled=false", "--zookeeper.max_per_address=0"), nil
+			args := []string{"serve", fmt.Sprint("--node.id=n", s.number), "--data.dir=" + filepath.Join(s.dir, "data"),
+				"--cluster.members=" + strings.Join(members, ","), "--listen.peer=" + s.peer, "--listen.zookeeper=" + s.client,
+				"--listen.admin=" + s.second, "--listen.http=" + s.http, "--nats.listen=" + s.nats, "--zookeeper.max_per_address=0"}
+			return exec.Command(program, append(args, flags...)...), nil
 		}}
+}
+
+func grovesWithoutNATS(program string) kind {
+	k := groves(program, "--nats.enabled=false")
+	k.name, k.extra, k.settle = withoutNATS, true, nil
+	return k
+}
+
+// groveVersion shortens the output of `grove version`. Only a release has a number.
+func groveVersion(text string) string {
+	words := strings.Fields(text)
+	if len(words) < 3 {
+		return text
+	}
+	name := "Grove"
+	if release := strings.TrimPrefix(words[1], "v"); versionNumber.FindString(release) == release {
+		name += " " + release
+	}
+	_, compiler, _ := strings.Cut(text, " go")
+	return name + " built with Go " + versionIn(compiler)
 }
 
 // zookeepers starts the server of the class path jars, with the garbage collector and the heap that Java chooses. classes
@@ -36,8 +63,8 @@ func zookeepers(grove, jars, classes string) kind {
 	}
 	return kind{name: "zookeeper", speaks: jute{grove}, rivals: rivals,
 		version: func() string {
-			java, _, _ := strings.Cut(output("java", "--version"), "\n")
-			return output("java", "-cp", jars, "org.apache.zookeeper.version.VersionInfoMain") + ", " + java
+			return "ZooKeeper " + versionIn(output("java", "-cp", jars, "org.apache.zookeeper.version.VersionInfoMain")) +
+				" on Java " + versionIn(output("java", "--version"))
 		},
 		command: func(s *server, all []*server) (*exec.Cmd, error) {
 			file, err := zooCfg(s, all)
@@ -70,7 +97,7 @@ func zooCfg(s *server, all []*server) (name string, err error) {
 
 func etcds(program string) kind {
 	return kind{name: "etcd", speaks: newEtcd(), rivals: []string{os.Args[0], rivalsCommand, "etcd"},
-		version: func() string { first, _, _ := strings.Cut(output(program, "--version"), "\n"); return first },
+		version: func() string { return "etcd " + versionIn(output(program, "--version")) },
 		command: func(s *server, all []*server) (*exec.Cmd, error) {
 			var members []string
 			for _, other := range all {

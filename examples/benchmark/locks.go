@@ -16,8 +16,6 @@ import (
 // package concurrency on etcd. Each runs in processes of its own, see rivals.go and Rivals.java, which take the same
 // arguments: SERVERS, and "handover COUNT" or "lead".
 
-func ofLocks(s sizes) []task { return []task{warmUp(s), handOver(200), succession()} }
-
 // rival is a process that locks or leads.
 func (c *cluster) rival(ctx context.Context, args ...string) (*exec.Cmd, *bufio.Scanner, error) {
 	if len(c.rivals) == 0 {
@@ -37,7 +35,7 @@ func (c *cluster) rival(ctx context.Context, args ...string) (*exec.Cmd, *bufio.
 
 // handOver has two clients pass a lock to each other, and sees how long it takes from the release until the other has it.
 func handOver(count int) task {
-	return task{table: locksOfThree, name: "a lock passes from one client to the next", measure: func(ctx context.Context, c *cluster) (map[string]float64, error) {
+	return task{table: waits, name: "lock handover", measure: func(ctx context.Context, c *cluster) (map[string]float64, error) {
 		cmd, lines, err := c.rival(ctx, "handover", strconv.Itoa(count))
 		if err != nil {
 			return nil, err
@@ -54,13 +52,13 @@ func handOver(count int) task {
 			return nil, fmt.Errorf("the lock was passed on %d times, not %d: %w", len(times), count, err)
 		}
 		slices.Sort(times)
-		return map[string]float64{p50: times[count/2], p99: times[count*99/100]}, nil
+		return map[string]float64{p50: times[count/2], p99: times[(count-1)*99/100]}, nil
 	}}
 }
 
 // succession kills the process that leads, and sees when the other one does. Its session has a time-out of 4 s.
 func succession() task {
-	return task{table: locksOfThree, name: "`kill -9` of a program that leads until another leads", measure: func(ctx context.Context, c *cluster) (map[string]float64, error) {
+	return task{table: waits, name: "election of a client", measure: func(ctx context.Context, c *cluster) (map[string]float64, error) {
 		ctx, cancel := context.WithTimeout(ctx, patience)
 		defer cancel()
 		first, firstLines, err := c.rival(ctx, "lead")
@@ -89,7 +87,7 @@ func succession() task {
 		if err := says(nextLines, "leads"); err != nil {
 			return nil, err
 		}
-		return map[string]float64{wait: millis(time.Since(begun))}, nil
+		return map[string]float64{p50: millis(time.Since(begun))}, nil
 	}}
 }
 

@@ -4,25 +4,38 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"regexp"
 	"runtime"
+	"strconv"
 	"strings"
-	"time"
 )
 
-// describe writes down where and when this is, and what is compared.
+// describe writes the machine, the versions of the systems, and the size of the run.
 func describe(w io.Writer, b *bench) error {
-	fmt.Fprintf(w, "%s, %d processors, %s, Linux %s; %s.\n\n",
-		field("/proc/cpuinfo", "model name"), runtime.NumCPU(), field("/proc/meminfo", "MemTotal"),
-		output("uname", "-r"), time.Now().UTC().Format("2006-01-02 15:04 MST"))
+	var versions []string
 	for _, k := range b.kinds {
-		fmt.Fprintf(w, "* %s: %s\n", k.name, k.version())
+		if !k.extra {
+			versions = append(versions, k.version())
+		}
 	}
-	fmt.Fprint(w, "\nGrove runs with NATS and HTTP turned off; by default both are on.\n")
-	_, err := fmt.Fprintf(w, "\n%d rounds, steady loads of %v each; median (least..greatest).\n", b.sizes.rounds, b.sizes.duration)
+	kibibytes, _ := strconv.ParseFloat(strings.TrimSuffix(field("/proc/meminfo", "MemTotal"), " kB"), 64)
+	_, err := fmt.Fprintf(w, "%s, %d processors, %s GB of memory, Linux %s.\n%s. Rounds: %d, with loads of %v.\n",
+		field("/proc/cpuinfo", "model name"), runtime.NumCPU(), digits(kibibytes*1024/1e9), versionIn(output("uname", "-r")),
+		strings.Join(versions, ", "), b.sizes.rounds, b.sizes.duration)
 	return err
 }
 
-// field is the value of a line "name: value" in a file of /proc.
+var versionNumber = regexp.MustCompile(`\d+(\.\d+)+`)
+
+// versionIn returns the first version number in a program's output, or the whole output if it has none.
+func versionIn(text string) string {
+	if number := versionNumber.FindString(text); number != "" {
+		return number
+	}
+	return text
+}
+
+// field returns the value of a line "name: value" in a file of /proc.
 func field(file, name string) string {
 	text, err := os.ReadFile(file)
 	if err != nil {

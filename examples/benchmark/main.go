@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 )
 
 func main() {
@@ -45,11 +46,11 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	grove := flags.String("grove", "grove", "the program, as a server and as a load generator")
 	etcd := flags.String("etcd", "etcd", "the program")
 	zookeeper := flags.String("zookeeper", "/usr/share/java/zookeeper.jar:/usr/share/java/slf4j-simple.jar", "the class path of the server")
-	systems := flags.String("systems", "grove,zookeeper,floor,etcd", "what to measure")
+	systems := flags.String("systems", "grove,"+withoutNATS+",zookeeper,etcd", "what to measure; floor is another one")
 	dir := flags.String("dir", "", "on the disk to be measured: the servers' data goes to a new folder there, removed at the end; default here")
 	short := flags.Bool("quick", false, "one short round of everything, with fewer nodes and sessions")
 	rounds := flags.Int("rounds", 0, "of each; default 3")
-	duration := flags.Duration("duration", 0, "of a steady load; default 3s")
+	duration := flags.Duration("duration", 0, "of a steady load; default 2s")
 	nodes := flags.Int("nodes", 0, "that a server is filled with; default a million")
 	parts := flags.String("parts", allParts, "what to do: one server, three, locks on three, and one that is full")
 	curator := flags.String("curator", "", "the class path of Rivals.java, for locks with Curator")
@@ -61,18 +62,19 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 			return fmt.Errorf("--parts: %q is none of %s", part, allParts)
 		}
 	}
-	b := &bench{dir: *dir, sizes: whole}
+	b := &bench{dir: *dir, sizes: whole, start: time.Now()}
 	if *short {
 		b.sizes = quick
 	}
 	b.sizes.take(sizes{rounds: *rounds, duration: *duration, nodes: *nodes})
 	for _, name := range strings.Split(*systems, ",") {
 		all := map[string]kind{
-			"grove": groves(*grove), "zookeeper": zookeepers(*grove, *zookeeper, *curator), "etcd": etcds(*etcd), floorName: floors(*grove),
+			"grove": groves(*grove), "zookeeper": zookeepers(*grove, *zookeeper, *curator), "etcd": etcds(*etcd),
+			withoutNATS: grovesWithoutNATS(*grove), floorName: floors(*grove),
 		}
 		k, ok := all[name]
 		if !ok {
-			return fmt.Errorf("%q is none of grove, zookeeper, floor, etcd", name)
+			return fmt.Errorf("%q is none of grove, %s, zookeeper, floor, etcd", name, withoutNATS)
 		}
 		b.kinds = append(b.kinds, k)
 	}
@@ -106,21 +108,23 @@ func (b *bench) run(ctx context.Context, parts []string, out io.Writer) (err err
 	}
 	var outcomes []*outcome
 	for _, part := range []struct {
-		name string
-		do   func() ([]*outcome, error)
+		wanted bool
+		do     func() ([]*outcome, error)
 	}{
-		{"one", func() ([]*outcome, error) { return b.phase(ctx, 1, ofOne(b.sizes)) }},
-		{"three", func() ([]*outcome, error) { return b.phase(ctx, 3, ofThree(b.sizes)) }},
-		{"locks", func() ([]*outcome, error) { return b.phase(ctx, 3, ofLocks(b.sizes)) }},
-		{"full", func() ([]*outcome, error) { return b.filled(ctx, []task{fill(b.sizes.nodes), restart(b.sizes.nodes)}) }},
+		{slices.Contains(parts, "one"), func() ([]*outcome, error) { return b.phase(ctx, 1, ofOne(b.sizes)) }},
+		{slices.Contains(parts, "three") || slices.Contains(parts, "locks"),
+			func() ([]*outcome, error) { return b.phase(ctx, 3, ofThree(b.sizes, parts)) }},
+		{slices.Contains(parts, "full"),
+			func() ([]*outcome, error) { return b.filled(ctx, []task{fill(b.sizes.nodes), restart(b.sizes.nodes)}) }},
 	} {
-		if err == nil && slices.Contains(parts, part.name) {
+		if err == nil && part.wanted {
 			var of []*outcome
 			of, err = part.do()
 			outcomes = append(outcomes, of...)
 		}
 	}
-	if failed := print(out, outcomes); err == nil {
+	printDetails(os.Stderr, outcomes)
+	if failed := printTables(out, outcomes); err == nil {
 		err = failed
 	}
 	return err

@@ -1,9 +1,12 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
+	"slices"
+	"time"
 )
 
 // outcome is what a task gave: for each kind of server and metric one number a round.
@@ -32,6 +35,7 @@ type bench struct {
 	dir   string
 	kinds []kind
 	sizes sizes
+	start time.Time
 }
 
 // phase does tasks on fresh servers of all kinds. They all run at the same time, but only one is given work: the order of
@@ -45,6 +49,9 @@ func (b *bench) phase(ctx context.Context, size int, tasks []task) (outcomes []*
 	defer os.RemoveAll(dir)
 	var clusters []*cluster
 	for _, k := range b.kinds {
+		if !needed(k, tasks) {
+			continue
+		}
 		c, err := startCluster(ctx, k, dir, size)
 		defer c.close()
 		if err != nil {
@@ -61,6 +68,11 @@ func (b *bench) phase(ctx context.Context, size int, tasks []task) (outcomes []*
 	return outcomes, nil
 }
 
+// needed reports whether a task other than the warm-up runs on a kind of server.
+func needed(k kind, tasks []task) bool {
+	return slices.ContainsFunc(tasks, func(t task) bool { return t.table.main != "" && t.runsOn(k) })
+}
+
 // do does a task round by round. A round that fails counts as such, and the next is tried.
 func (b *bench) do(ctx context.Context, t task, clusters []*cluster) (*outcome, error) {
 	o := newOutcome(t)
@@ -70,19 +82,28 @@ func (b *bench) do(ctx context.Context, t task, clusters []*cluster) (*outcome, 
 	}
 	for round := range rounds {
 		for _, c := range clusters {
-			if c.name == floorName && !t.floor {
+			if !t.runsOn(c.kind) {
 				continue
 			}
 			numbers, err := t.measure(ctx, c)
 			if ctx.Err() != nil {
 				return o, ctx.Err()
 			}
+			ended := time.Now()
+			if err := c.settled(ctx); err != nil { // the rounds of the other systems would be disturbed
+				return o, err
+			}
+			step := fmt.Sprintf("%4.0f s  %s, round %d: %s", time.Since(b.start).Seconds(), t.title(), round+1, c.name)
 			if err != nil {
-				fmt.Fprintf(os.Stderr, "%s, round %d: %s: %v\n", t.title(), round+1, c.name, err)
+				fmt.Fprintf(os.Stderr, "%s: %v\n", step, err)
 				o.failures[c.name]++
 				continue
 			}
-			fmt.Fprintf(os.Stderr, "%s, round %d: %s %v\n", t.title(), round+1, c.name, numbers)
+			if c.settle != nil {
+				numbers[backlog] = millis(time.Since(ended))
+			}
+			metric := cmp.Or(t.table.main, rate)
+			fmt.Fprintf(os.Stderr, "%s: %s %s\n", step, digits(numbers[metric]), metric)
 			o.add(c.name, numbers)
 		}
 	}
@@ -92,7 +113,7 @@ func (b *bench) do(ctx context.Context, t task, clusters []*cluster) (*outcome, 
 // filled does the tasks of full servers one kind after the other, for all of them together would want much memory.
 func (b *bench) filled(ctx context.Context, tasks []task) (outcomes []*outcome, err error) {
 	for _, k := range b.kinds {
-		one := &bench{dir: b.dir, kinds: []kind{k}, sizes: b.sizes}
+		one := &bench{dir: b.dir, kinds: []kind{k}, sizes: b.sizes, start: b.start}
 		of, err := one.phase(ctx, 1, tasks)
 		if err != nil {
 			return outcomes, err

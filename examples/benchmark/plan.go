@@ -3,73 +3,63 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 )
 
-// sizes are how much is done.
+// sizes say how much work a run does.
 type sizes struct {
 	rounds   int
 	duration time.Duration // of a steady load
+	warmUp   time.Duration // of ZooKeeper
 	nodes    int           // that a server is filled with
 	sessions int           // that connect
 	watchers int
 }
 
 var (
-	whole = sizes{rounds: 3, duration: 3 * time.Second, nodes: 1_000_000, sessions: 10_000, watchers: 10_000}
-	quick = sizes{rounds: 1, duration: time.Second, nodes: 50_000, sessions: 1_000, watchers: 1_000}
+	whole = sizes{rounds: 3, duration: 2 * time.Second, warmUp: 15 * time.Second, nodes: 1_000_000, sessions: 10_000, watchers: 10_000}
+	quick = sizes{rounds: 1, duration: time.Second, warmUp: 5 * time.Second, nodes: 50_000, sessions: 1_000, watchers: 1_000}
 )
 
-// The tables, by their headings on the page "benchmarks" of the manual.
-const (
-	readsOfOne    = "Reads, one server"
-	writesOfOne   = "Writes, one server"
-	writesOfThree = "Writes, three servers"
-	sessionsOfOne = "Sessions and watches, one server"
-	locksOfThree  = "Locks and elections, three servers"
-	failOver      = "Fail-over"
-	memory        = "Memory and garbage collection"
-)
-
-// task is one thing that is measured on every kind of server, round by round, each round giving numbers by metric.
+// task is one load. It runs on every system, round by round, and each round returns a number for each metric.
 type task struct {
-	table   string
+	table   table
 	name    string
-	once    bool // one round only, for it takes long
-	floor   bool // the floor is measured too
-	goals   []goal
+	once    bool     // the task takes long, and runs for one round only
+	extras  []string // the extra kinds on which the task runs too
 	measure func(ctx context.Context, c *cluster) (map[string]float64, error)
 }
 
-// withFloor has a task measured on the floor too, see floor.go.
-func withFloor(t task) task {
-	t.floor = true
+// also returns the task with extra kinds to run on.
+func (t task) also(extras ...string) task {
+	t.extras = extras
 	return t
 }
 
-// title names a task outside of its table.
-func (t task) title() string { return t.table + ": " + t.name }
+// runsOn reports whether the task is measured on a kind of server.
+func (t task) runsOn(k kind) bool { return !k.extra || slices.Contains(t.extras, k.name) }
 
-// The metrics, and which are better when they are more.
+// title names a task outside of its table.
+func (t task) title() string { return t.table.heading + ": " + t.name }
+
+// The metrics.
 const (
 	rate         = "per second"
 	perProcessor = "per processor second" // of all servers together, in user and kernel mode
-	p50          = "p50, ms"
+	p50          = "p50, ms"              // or the time of an event that happens once in a round
 	p99          = "p99, ms"
 	bytes        = "memory, MB"
 	busy         = "% of one processor"
-	wait         = "ms"
+	backlog      = "until NATS has all changes, ms"
 
 	disk    = "the disk alone, p50, ms"
 	inSyncs = "p50, times that of the disk"
 )
 
-func moreIsBetter(metric string) bool { return metric == rate || metric == perProcessor }
-
-// steady is a task that puts a load on a cluster. With follower it asks the servers that do not lead, else with leader
-// that which does, else all of them.
-func steady(table, name string, l load, where string, goals ...goal) task {
-	return task{table: table, name: name, goals: goals, measure: func(ctx context.Context, c *cluster) (map[string]float64, error) {
+// steady returns a task that puts a load on a cluster. where is "leader", "follower", or "" for all servers.
+func steady(in table, name string, l load, where string) task {
+	return task{table: in, name: name, measure: func(ctx context.Context, c *cluster) (map[string]float64, error) {
 		servers, err := c.addresses(ctx)
 		if err != nil {
 			return nil, err
@@ -87,68 +77,78 @@ func steady(table, name string, l load, where string, goals ...goal) task {
 		})
 		numbers := u.rates(m)
 		numbers[p50], numbers[p99] = millis(m.p50), millis(m.p99)
-		if l.sessions*l.depth > 1 {
-			delete(numbers, p50) // it follows from the rate
-		}
 		return numbers, err
 	}}
 }
 
-// warmUp is a load that no table shows. Without it, the first rounds would measure how Java compiles ZooKeeper.
+// warmUp returns a load that no table shows. ZooKeeper gets a longer one, or its first rounds would measure Java's compiler.
 func warmUp(s sizes) task {
-	t := steady("Warm-up", "writes, 16 clients × 4", load{what: "set", sessions: 16, depth: 4, duration: 5 * s.duration}, "")
-	t.once = true
+	t := task{table: table{heading: "Warm-up"}, name: "writes, 16 × 4", once: true, extras: []string{withoutNATS}}
+	t.measure = func(ctx context.Context, c *cluster) (map[string]float64, error) {
+		l := load{what: "set", sessions: 16, depth: 4, duration: s.duration}
+		if c.name == "zookeeper" {
+			l.duration = s.warmUp
+		}
+		return steady(t.table, t.name, l, "").measure(ctx, c)
+	}
 	return t
 }
 
 func millis(d time.Duration) float64 { return float64(d.Nanoseconds()) / 1e6 }
 
-// ofOne is measured on a single server, ofThree on a cluster of three.
+// load returns a steady load of so many sessions, each with depth requests in flight.
+func (s sizes) load(what string, sessions, depth int) load {
+	return load{what: what, sessions: sessions, depth: depth, duration: s.duration}
+}
+
+// ofOne returns the tasks for a single server.
 func ofOne(s sizes) []task {
-	l := func(what string, sessions, depth int) load {
-		return load{what: what, sessions: sessions, depth: depth, duration: s.duration}
-	}
 	return []task{
-		withFloor(connect(s.sessions)), // first, because it measures memory
+		connect(s.sessions, s.duration).also(floorName), // first, because it measures memory
 		warmUp(s),
-		steady(readsOfOne, "8 sessions × 32 in flight", l("get", 8, 32), "", goal{rate, 10, "zookeeper"}),
-		withFloor(steady(readsOfOne, "64 sessions × 1", l("get", 64, 1), "")),
-		withFloor(besideDisk(steady(writesOfOne, "1 client × 1", l("set", 1, 1), "", goal{rate, 1.5, "zookeeper"}))),
-		steady(writesOfOne, "64 clients × 1", l("set", 64, 1), ""),
-		steady(writesOfOne, "64 clients × 16", l("set", 64, 16), "", goal{rate, 4, "zookeeper"}, goal{p99, 0.25, "zookeeper"}),
-		steady(writesOfOne, "1,024 clients × 1", l("set", 1024, 1), ""),
-		withFloor(watched(s.watchers, true)),
-		withFloor(watched(s.watchers, false)),
+		steady(oneServer, "reads, 8 × 32", s.load("get", 8, 32), ""),
+		steady(oneServer, "reads, 64 × 1", s.load("get", 64, 1), "").also(floorName),
+		besideDisk(steady(oneServer, "writes, 1 × 1", s.load("set", 1, 1), "")).also(floorName),
+		steady(oneServer, "writes, 64 × 1", s.load("set", 64, 1), ""),
+		steady(oneServer, "writes, 1,024 × 1", s.load("set", 1024, 1), ""),
+		steady(oneServer, "writes, 64 × 16", s.load("set", 64, 16), ""),
+		watched(s.watchers, true).also(floorName),
+		watched(s.watchers, false).also(floorName),
 	}
 }
 
-func ofThree(s sizes) []task {
-	l := func(what string, sessions, depth int) load {
-		return load{what: what, sessions: sessions, depth: depth, duration: s.duration}
+// ofThree returns the tasks of the parts "three" and "locks", which share a cluster of three servers.
+func ofThree(s sizes, parts []string) []task {
+	loads, locks := slices.Contains(parts, "three"), slices.Contains(parts, "locks")
+	tasks := []task{warmUp(s)}
+	if loads {
+		tasks = append(tasks,
+			steady(threeServers, "writes, 1 × 1, leader", s.load("set", 1, 1), "leader").also(withoutNATS, floorName),
+			steady(threeServers, "writes, 1 × 1, follower", s.load("set", 1, 1), "follower"),
+			steady(threeServers, "writes, 64 × 1", s.load("set", 64, 1), ""),
+			steady(threeServers, "writes, 64 × 1, follower", s.load("set", 64, 1), "follower"),
+			steady(threeServers, "writes, 256 × 1", s.load("set", 256, 1), ""),
+			steady(threeServers, "writes, 1,024 × 1", s.load("set", 1024, 1), ""),
+			steady(threeServers, "writes, 48 × 16", s.load("set", 48, 16), "").also(withoutNATS),
+			steady(threeServers, "90% reads, 24 × 16", s.load("mixed", 24, 16), ""))
 	}
-	return []task{
-		warmUp(s),
-		withFloor(steady(writesOfThree, "1 client × 1, at the leader", l("set", 1, 1), "leader", goal{rate, 1.5, "zookeeper"})),
-		steady(writesOfThree, "1 client × 1, at a follower", l("set", 1, 1), "follower", goal{rate, 1.5, "zookeeper"}),
-		steady(writesOfThree, "64 clients × 1", l("set", 64, 1), ""),
-		steady(writesOfThree, "64 clients × 1, at a follower", l("set", 64, 1), "follower"),
-		steady(writesOfThree, "48 clients × 16", l("set", 48, 16), "", goal{rate, 5, "zookeeper"}),
-		steady(writesOfThree, "256 clients × 1", l("set", 256, 1), "", goal{rate, 5, "zookeeper"}),
-		steady(writesOfThree, "1,024 clients × 1", l("set", 1024, 1), ""),
-		steady(writesOfThree, "90 % reads, 10 % writes, 24 clients × 16", l("mixed", 24, 16), "", goal{rate, 5, "zookeeper"}),
-		failover(),
+	if locks {
+		tasks = append(tasks, handOver(100), succession())
 	}
+	if loads {
+		tasks = append(tasks, failover()) // last, because a restarted ZooKeeper is no longer warm
+	}
+	return tasks
 }
 
 // watched measures how long an event takes. A watch of etcd stays. One of ZooKeeper's protocol must be set again: in
 // lockstep that happens after the measurement, and otherwise while the other watchers still wait for the event.
 func watched(watchers int, lockstep bool) task {
-	name := fmt.Sprintf("one event for %s watchers", digits(float64(watchers)))
+	name := fmt.Sprintf("event for %s watchers", thousands(watchers))
 	if !lockstep {
-		name += " that read again at once"
+		name += " that reread"
 	}
-	t := steady(sessionsOfOne, name, load{what: "watch", sessions: watchers, count: 5, lockstep: lockstep}, "",
-		goal{p99, 0.4, "zookeeper"}, goal{p99, 0.9, "etcd"})
+	t := steady(waits, name, load{what: "watch", sessions: watchers, count: 5, lockstep: lockstep}, "")
 	measure := t.measure
 	t.measure = func(ctx context.Context, c *cluster) (map[string]float64, error) {
 		numbers, err := measure(ctx, c)

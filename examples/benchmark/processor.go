@@ -21,13 +21,14 @@ type usage []sample
 // usageDuring samples the processor time of the servers from before work begins until it has returned. A load generator
 // also opens sessions and creates nodes, and tells only afterwards when the load itself ran.
 func (c *cluster) usageDuring(work func() error) (u usage, err error) {
+	var pids []string
+	for _, s := range c.servers {
+		pids = append(pids, s.processes()...)
+	}
 	take := func() {
-		var sum time.Duration
-		for _, s := range c.servers {
-			spent, failed := s.spent()
-			if sum += spent; err == nil {
-				err = failed
-			}
+		sum, failed := spent(pids)
+		if err == nil {
+			err = failed
 		}
 		u = append(u, sample{time.Now(), sum})
 	}

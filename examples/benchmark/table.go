@@ -6,10 +6,27 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strconv"
 	"strings"
 )
 
-// spread is the median of some numbers, the least and the greatest.
+// table is one table of the page "benchmarks". A cell shows the main metric, and the second one in brackets. The ratios are
+// those of the main metric.
+type table struct {
+	heading      string
+	unit         string // heads the first column
+	main, second string
+}
+
+// The tables.
+var (
+	oneServer    = table{"One server", "per second (p99, ms)", rate, p99}
+	threeServers = table{"Three servers", "per second (p99, ms)", rate, p99}
+	waits        = table{"Waiting times", "median, ms (p99)", p50, p99}
+	memory       = table{"Memory", "per second (MB afterwards)", rate, bytes}
+)
+
+// spread holds the least, the median and the greatest of some numbers. They are NaN if there are no numbers.
 type spread struct{ least, median, most float64 }
 
 func spreadOf(numbers []float64) spread {
@@ -21,30 +38,38 @@ func spreadOf(numbers []float64) spread {
 	return spread{sorted[0], (sorted[(n-1)/2] + sorted[n/2]) / 2, sorted[n-1]}
 }
 
-// String is "12 (11..15)", or "12" when there is nothing between.
+// String returns "12 (11–15)", or "12" if the three are equal after rounding.
 func (s spread) String() string {
-	switch {
-	case math.IsNaN(s.median):
-		return "–"
-	case s.least == s.most:
+	if digits(s.least) == digits(s.most) {
 		return digits(s.median)
 	}
-	return fmt.Sprintf("%s (%s..%s)", digits(s.median), digits(s.least), digits(s.most))
+	return fmt.Sprintf("%s (%s–%s)", digits(s.median), digits(s.least), digits(s.most))
 }
 
-// digits writes three digits that count, with commas between thousands.
+// digits rounds a number to two significant digits: 800,000, 12, 1.0, 0.024. It returns a dash for NaN.
 func digits(v float64) string {
-	if math.Abs(v) < 999.5 {
-		return fmt.Sprintf("%.3g", v)
+	if math.IsNaN(v) {
+		return "–"
 	}
-	text := fmt.Sprintf("%.0f", v)
-	for at := len(text) - 3; at > 0 && text[at-1] != '-'; at -= 3 {
+	scientific := strconv.FormatFloat(v, 'e', 1, 64)
+	rounded, _ := strconv.ParseFloat(scientific, 64)
+	_, power, _ := strings.Cut(scientific, "e")
+	if exponent, _ := strconv.Atoi(power); exponent < 1 {
+		return strconv.FormatFloat(rounded, 'f', 1-exponent, 64)
+	}
+	return thousands(int(rounded))
+}
+
+// thousands writes a number that is not negative with commas between thousands.
+func thousands(n int) string {
+	text := strconv.Itoa(n)
+	for at := len(text) - 3; at > 0; at -= 3 {
 		text = text[:at] + "," + text[at:]
 	}
 	return text
 }
 
-// ratios are those of two kinds, round by round.
+// ratios divides the numbers of kind a by those of kind b, round by round.
 func (o *outcome) ratios(a, b, metric string) spread {
 	of, by := o.numbers[a][metric], o.numbers[b][metric]
 	ratios := make([]float64, 0, len(of))
@@ -56,57 +81,42 @@ func (o *outcome) ratios(a, b, metric string) spread {
 	return spreadOf(ratios)
 }
 
-// rows are the lines of an outcome in its table. Only the first names the load.
+// cell returns the medians of one kind: that of the table's main metric, and that of the second one if it was measured.
+func (o *outcome) cell(kind string) string {
+	text := digits(spreadOf(o.numbers[kind][o.task.table.main]).median)
+	if second := o.numbers[kind][o.task.table.second]; len(second) > 0 {
+		text += " (" + digits(spreadOf(second).median) + ")"
+	}
+	return text
+}
+
+// rows returns the line of an outcome in its table, and a second line if Grove was measured without NATS too.
 func (o *outcome) rows() string {
+	ratios := func(kind string) string {
+		return fmt.Sprintf("%v | %v", o.ratios(kind, "zookeeper", o.task.table.main), o.ratios(kind, "etcd", o.task.table.main))
+	}
+	text := fmt.Sprintf("| %s | %s | %s | %s | %s |\n", o.task.name, o.cell("grove"), o.cell("zookeeper"), o.cell("etcd"), ratios("grove"))
+	if len(o.numbers[withoutNATS]) > 0 {
+		text += fmt.Sprintf("| the same, NATS off | %s | | | %s |\n", o.cell(withoutNATS), ratios(withoutNATS))
+	}
+	return text
+}
+
+// printTables writes the tables of the page "benchmarks", and a line for each load in which a system failed.
+func printTables(w io.Writer, outcomes []*outcome) error {
 	var text strings.Builder
-	name := o.task.name
-	for _, metric := range []string{rate, perProcessor, p50, disk, inSyncs, p99, wait, bytes, busy} {
-		grove, zookeeper, etcd := o.numbers["grove"][metric], o.numbers["zookeeper"][metric], o.numbers["etcd"][metric]
-		if len(grove)+len(zookeeper)+len(etcd) == 0 {
-			continue
-		}
-		fmt.Fprintf(&text, "| %s | %s | %v | %v | %v | %v | %v |\n", name, metric, spreadOf(grove), spreadOf(zookeeper), spreadOf(etcd),
-			o.ratios("grove", "zookeeper", metric), o.ratios("grove", "etcd", metric))
-		name = ""
-	}
-	return text.String()
-}
-
-// floorRow is the line of an outcome in the table of the floor; "" if the floor was not measured.
-func (o *outcome) floorRow() string {
-	for _, metric := range []string{rate, p99} {
-		if numbers := o.numbers[floorName][metric]; len(numbers) > 0 {
-			return fmt.Sprintf("| %s | %s | %v | %v | %v |\n", o.task.title(), metric, spreadOf(numbers),
-				o.ratios(floorName, "zookeeper", metric), o.ratios("grove", floorName, metric))
-		}
-	}
-	return ""
-}
-
-// table is a section in Markdown; "" without rows.
-func table(heading, columns, rows string) string {
-	if rows == "" {
-		return ""
-	}
-	return fmt.Sprintf("\n## %s\n\n| %s |\n|%s\n%s", heading, columns, strings.Repeat("---|", strings.Count(columns, "|")+1), rows)
-}
-
-// print writes the outcomes as the tables of the manual.
-func print(w io.Writer, outcomes []*outcome) error {
-	var text, goals, floor strings.Builder
-	for _, heading := range []string{readsOfOne, writesOfOne, writesOfThree, sessionsOfOne, locksOfThree, failOver, memory} {
+	for _, t := range []table{oneServer, threeServers, waits, memory} {
 		var rows strings.Builder
 		for _, o := range outcomes {
-			if o.task.table == heading {
+			if o.task.table == t {
 				rows.WriteString(o.rows())
-				goals.WriteString(o.goalRows())
-				floor.WriteString(o.floorRow())
 			}
 		}
-		text.WriteString(table(heading, "load | measured | Grove | ZooKeeper | etcd | Grove : ZooKeeper | Grove : etcd", rows.String()))
+		if rows.Len() > 0 {
+			fmt.Fprintf(&text, "\n### %s\n\n| %s | Grove | ZooKeeper | etcd | Grove/ZooKeeper | Grove/etcd |\n|---|---|---|---|---|---|\n%s",
+				t.heading, t.unit, rows.String())
+		}
 	}
-	text.WriteString(table("The floor", "load | measured | floor | floor : ZooKeeper | Grove : floor", floor.String()))
-	text.WriteString(table("Goals", "load | measured | goal | Grove | reached", goals.String()))
 	for _, o := range outcomes {
 		for _, kind := range slices.Sorted(maps.Keys(o.failures)) {
 			if n := o.failures[kind]; n > 0 {
@@ -116,4 +126,19 @@ func print(w io.Writer, outcomes []*outcome) error {
 	}
 	_, err := io.WriteString(w, text.String())
 	return err
+}
+
+// printDetails writes every metric of every kind with its range, also those that the tables leave out.
+func printDetails(w io.Writer, outcomes []*outcome) {
+	for _, o := range outcomes {
+		fmt.Fprintf(w, "\n%s\n", o.task.title())
+		for _, kind := range slices.Sorted(maps.Keys(o.numbers)) {
+			for _, metric := range slices.Sorted(maps.Keys(o.numbers[kind])) {
+				fmt.Fprintf(w, "  %-14s %-31s %v\n", kind, metric, spreadOf(o.numbers[kind][metric]))
+			}
+		}
+		if main := o.task.table.main; len(o.numbers[floorName]) > 0 {
+			fmt.Fprintf(w, "  %s: floor/ZooKeeper %v, Grove/floor %v\n", main, o.ratios(floorName, "zookeeper", main), o.ratios("grove", floorName, main))
+		}
+	}
 }

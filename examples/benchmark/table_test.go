@@ -8,9 +8,10 @@ import (
 	"time"
 )
 
-func TestSpread(t *testing.T) {
+func TestFiguresHaveTwoSignificantDigits(t *testing.T) {
 	for want, numbers := range map[string][]float64{
-		"–": nil, "7": {7}, "2 (1..3)": {3, 1, 2}, "2.5 (1..4)": {4, 1, 3, 2}, "1,234,567": {1234567}, "1,000": {999.7}, "0.0123": {0.01234},
+		"–": nil, "7.0": {7}, "2.0 (1.0–3.0)": {3, 1, 2}, "2.5 (1.0–4.0)": {4, 1, 3, 2}, "1,200,000": {1234567}, "1,000": {999.7},
+		"0.012": {0.01234}, "10": {9.97}, "1.0": {0.997}, "530": {530, 532, 534}, "0.0": {0},
 	} {
 		if got := spreadOf(numbers).String(); got != want {
 			t.Errorf("%v is %q, want %q", numbers, got, want)
@@ -18,56 +19,90 @@ func TestSpread(t *testing.T) {
 	}
 }
 
-// A ratio is that of numbers of one round, and a goal is reached or missed by the median of the ratios.
-func TestGoals(t *testing.T) {
-	o := newOutcome(task{})
-	for round := range 3 {
-		o.add("grove", map[string]float64{rate: float64(100 * (round + 1)), p99: 2, bytes: 100})
-		o.add("zookeeper", map[string]float64{rate: 10, p99: 4, bytes: 900})
+// A ratio compares the numbers of one round. The tables have two metrics and no floor, and they do not hide failed rounds.
+func TestTables(t *testing.T) {
+	writes := newOutcome(task{table: threeServers, name: "writes, 64 × 1"})
+	for _, speed := range []float64{1, 3, 2} {
+		writes.add("grove", map[string]float64{rate: 1234 * speed * speed, p99: 2, perProcessor: 77})
+		writes.add(withoutNATS, map[string]float64{rate: 4000 * speed, p99: 1})
+		writes.add("zookeeper", map[string]float64{rate: 1000 * speed, p99: 4})
+		writes.add(floorName, map[string]float64{rate: 88})
 	}
-	if s := o.ratios("grove", "zookeeper", rate); s != (spread{10, 20, 30}) {
-		t.Errorf("ratios %v", s)
+	if s := writes.ratios("grove", "etcd", rate); !math.IsNaN(s.median) {
+		t.Errorf("ratios to a system that was not measured: %v", s)
 	}
-	if s := o.ratios("grove", "etcd", rate); !math.IsNaN(s.median) {
-		t.Errorf("ratios to nothing: %v", s)
-	}
-	o.add("etcd", map[string]float64{p99: 1})
-	for g, want := range map[goal]bool{
-		{rate, 20, "zookeeper"}: true, {rate, 21, "zookeeper"}: false,
-		{p99, 0.5, "zookeeper"}: true, {p99, 0.4, "zookeeper"}: false,
-		{p99, 2, "etcd"}: true, {p99, 0.9, "etcd"}: false,
-		{bytes, 100, ""}: true, {bytes, 99, ""}: false,
-	} {
-		if have, met := o.reached(g); met != want {
-			t.Errorf("%s %v: %v, met %v", g.metric, g, have, met)
-		}
-	}
-	o.task = task{table: writesOfOne, name: "64 × 1", goals: []goal{{rate, 21, "zookeeper"}, {wait, 1, ""}, {bytes, 100, ""}}}
-	o.failures["zookeeper"] = 2
-	var text strings.Builder
-	if err := print(&text, []*outcome{o}); err != nil {
+	writes.failures["etcd"] = 3
+	failover := newOutcome(task{table: waits, name: "failover"})
+	failover.add("grove", map[string]float64{p50: 532})
+	failover.add("etcd", map[string]float64{p50: 1286})
+	outcomes := []*outcome{failover, newOutcome(warmUp(quick)), writes}
+
+	var tables, details strings.Builder
+	if err := printTables(&tables, outcomes); err != nil {
 		t.Fatal(err)
 	}
 	const want = `
-## Writes, one server
+### Three servers
 
-| load | measured | Grove | ZooKeeper | etcd | Grove : ZooKeeper | Grove : etcd |
-|---|---|---|---|---|---|---|
-| 64 × 1 | per second | 200 (100..300) | 10 | – | 20 (10..30) | – |
-|  | p99, ms | 2 | 4 | 1 | 0.5 | 2 |
-|  | memory, MB | 100 | 900 | – | 0.111 | – |
+| per second (p99, ms) | Grove | ZooKeeper | etcd | Grove/ZooKeeper | Grove/etcd |
+|---|---|---|---|---|---|
+| writes, 64 × 1 | 4,900 (2.0) | 2,000 (4.0) | – | 2.5 (1.2–3.7) | – |
+| the same, NATS off | 8,000 (1.0) | | | 4.0 | – |
 
-## Goals
+### Waiting times
 
-| load | measured | goal | Grove | reached |
-|---|---|---|---|---|
-| Writes, one server: 64 × 1 | per second | at least 21 × ZooKeeper | 20 | **no** |
-| Writes, one server: 64 × 1 | memory, MB | at most 100 | 100 | yes |
+| median, ms (p99) | Grove | ZooKeeper | etcd | Grove/ZooKeeper | Grove/etcd |
+|---|---|---|---|---|---|
+| failover | 530 | – | 1,300 | – | 0.41 |
 
-Writes, one server: 64 × 1: zookeeper failed in 2 rounds.
+Three servers: writes, 64 × 1: etcd failed in 3 rounds.
 `
-	if text.String() != want {
-		t.Errorf("printed %s\nwant %s", text.String(), want)
+	if tables.String() != want {
+		t.Errorf("printed %s\nwant %s", tables.String(), want)
+	}
+	printDetails(&details, outcomes)
+	for _, line := range []string{"grove per processor second 77", "floor per second 88", "zookeeper per second 2,000 (1,000–3,000)"} {
+		if !strings.Contains(strings.Join(strings.Fields(details.String()), " "), line) {
+			t.Errorf("the details lack %q:%s", line, details.String())
+		}
+	}
+}
+
+// The next load starts only when NATS is ready and has every change.
+func TestCaughtUp(t *testing.T) {
+	type all = []publisherStatus
+	idle, standby := publisherStatus{Publishes: true}, publisherStatus{}
+	afterGap := func(messages int64) all { return all{{Publishes: true, Gaps: 1, Messages: messages}} }
+	for name, c := range map[string]struct {
+		now, earlier all
+		members      int
+		want         bool
+	}{
+		"one idle server":                      {all{idle}, nil, 1, true},
+		"three idle servers":                   {all{standby, idle, standby}, nil, 3, true},
+		"the NATS cluster has not formed":      {all{idle}, nil, 3, false},
+		"a member still moves its stream":      {all{idle, standby, {Why: "the publisher is not running"}}, nil, 3, false},
+		"no publisher is elected":              {all{standby, standby, standby}, nil, 3, false},
+		"changes wait":                         {all{{Publishes: true, Lag: 1}}, nil, 1, false},
+		"first answer after a gap":             {afterGap(5), nil, 1, false},
+		"a snapshot is being published":        {afterGap(9), afterGap(5), 1, false},
+		"the snapshot after a gap is complete": {afterGap(9), afterGap(9), 1, true},
+	} {
+		if got := caughtUp(c.now, c.earlier, c.members); got != c.want {
+			t.Errorf("%s: caught up = %v", name, got)
+		}
+	}
+}
+
+func TestGroveVersion(t *testing.T) {
+	for text, want := range map[string]string{
+		"grove v0.2.0 go1.26.8 linux/amd64":                             "Grove 0.2.0 built with Go 1.26.8",
+		"grove (devel) go1.26.8 linux/amd64":                            "Grove built with Go 1.26.8",
+		"grove v0.0.0-20260101000000-0123456789ab go1.26.8 linux/amd64": "Grove built with Go 1.26.8",
+	} {
+		if got := groveVersion(text); got != want {
+			t.Errorf("%q gives %q", text, got)
+		}
 	}
 }
 

@@ -2,14 +2,12 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"time"
 )
 
 // connect opens sessions, sees what they cost while they are idle, and ends them.
-func connect(sessions int) task {
-	const idle = 5 * time.Second
-	return task{table: sessionsOfOne, name: digits(float64(sessions)) + " sessions connect, then idle", goals: []goal{{rate, 5, "zookeeper"}},
+func connect(sessions int, idle time.Duration) task {
+	return task{table: memory, name: "open " + thousands(sessions) + " sessions",
 		measure: func(ctx context.Context, c *cluster) (map[string]float64, error) {
 			s := c.servers[0]
 			var open held
@@ -29,14 +27,15 @@ func connect(sessions int) task {
 
 // idling adds what a server takes that has nothing to do but keep sessions.
 func idling(ctx context.Context, s *server, open held, idle time.Duration, numbers map[string]float64) (map[string]float64, error) {
-	before, err := s.spent()
+	pids := s.processes()
+	before, err := spent(pids)
 	if err != nil {
 		return nil, err
 	}
 	if err := open.stay(ctx, idle); err != nil {
 		return nil, err
 	}
-	after, err := s.spent()
+	after, err := spent(pids)
 	if err != nil {
 		return nil, err
 	}
@@ -46,20 +45,16 @@ func idling(ctx context.Context, s *server, open held, idle time.Duration, numbe
 	return numbers, err
 }
 
-// fullGoals are the goals for a server with so many nodes.
-var fullGoals = map[int]struct{ megabytes, restartMillis float64 }{1_000_000: {300, 3000}, 10_000_000: {2000, 5000}}
-
-// fill makes a great many nodes, and lets the server rest for a moment before it looks at what they take.
+// fill creates many nodes. It reads the server's memory when the server has finished its work and rested for a moment.
 func fill(nodes int) task {
 	const rest = 5 * time.Second
-	goals := []goal{{rate, 5, "zookeeper"}}
-	if aim, ok := fullGoals[nodes]; ok {
-		goals = append(goals, goal{bytes, aim.megabytes, ""})
-	}
-	return task{table: memory, name: fmt.Sprintf("create %s nodes of 100 bytes", digits(float64(nodes))), once: true, goals: goals,
+	return task{table: memory, name: "create " + thousands(nodes) + " nodes", once: true,
 		measure: func(ctx context.Context, c *cluster) (map[string]float64, error) {
 			numbers, err := c.timed(nodes, func() error { return c.speaks.fill(ctx, c.servers[0].client, nodes) })
 			if err != nil {
+				return nil, err
+			}
+			if err := c.settled(ctx); err != nil {
 				return nil, err
 			}
 			select {
@@ -75,11 +70,7 @@ func fill(nodes int) task {
 
 // restart kills a full server and starts it again.
 func restart(nodes int) task {
-	var goals []goal
-	if aim, ok := fullGoals[nodes]; ok {
-		goals = append(goals, goal{wait, aim.restartMillis, ""})
-	}
-	return task{table: memory, name: "`kill -9` and restart with them, until the first read", goals: goals,
+	return task{table: waits, name: "restart with " + thousands(nodes) + " nodes",
 		measure: func(ctx context.Context, c *cluster) (map[string]float64, error) {
 			s := c.servers[0]
 			s.kill()
@@ -88,13 +79,13 @@ func restart(nodes int) task {
 				return nil, err
 			}
 			err := c.answers(ctx, s)
-			return map[string]float64{wait: millis(time.Since(start))}, err
+			return map[string]float64{p50: millis(time.Since(start))}, err
 		}}
 }
 
 // failover kills the leader, and has a client who knows the others write as soon as anybody takes it.
 func failover() task {
-	return task{table: failOver, name: "`kill -9` of the leader until the next acknowledged write", goals: []goal{{wait, 1500, ""}},
+	return task{table: waits, name: "failover",
 		measure: func(ctx context.Context, c *cluster) (map[string]float64, error) {
 			servers, err := c.addresses(ctx)
 			if err != nil {
@@ -113,7 +104,7 @@ func failover() task {
 			if err := c.start(leader); err != nil {
 				return nil, err
 			}
-			return map[string]float64{wait: millis(took)}, c.await(ctx)
+			return map[string]float64{p50: millis(took)}, c.await(ctx)
 		}}
 }
 

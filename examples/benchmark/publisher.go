@@ -1,0 +1,50 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"os/exec"
+)
+
+// Grove's NATS publisher follows the writes, and is still at work when a heavy load ends. The benchmark waits for it, so that
+// this work does not fall into the round of another system.
+
+// publisherStatus is what `grove nats status --json` prints for one server.
+type publisherStatus struct {
+	Publishes bool
+	Why       string // nothing is published
+	Lag       int64  `json:"lag_zxid"`
+	Messages  int64
+	Gaps      int64
+}
+
+// caughtUp reports whether the embedded NATS servers of all members form one cluster, and its publisher has published every
+// change. The lag does not show a snapshot that follows a gap, so after a gap the number of messages must be the same as in
+// the earlier answer.
+func caughtUp(now, earlier []publisherStatus, members int) bool {
+	publishers := 0
+	for i, s := range now {
+		if s.Why != "" || s.Lag > 0 || s.Gaps > 0 && (len(earlier) != len(now) || earlier[i].Messages != s.Messages) {
+			return false
+		}
+		if s.Publishes {
+			publishers++
+		}
+	}
+	return len(now) == members && publishers == 1
+}
+
+// awaitPublisher waits until the publisher of a cluster of Grove has caught up.
+func awaitPublisher(ctx context.Context, program string, servers []*server) error {
+	var earlier []publisherStatus
+	return until(ctx, "NATS has all changes", func(ctx context.Context) bool {
+		var now []publisherStatus
+		out, err := exec.CommandContext(ctx, program, "nats", "status", "--json", "--url=nats://"+servers[0].nats).Output()
+		if err != nil || json.Unmarshal(out, &now) != nil {
+			return false
+		}
+		done := caughtUp(now, earlier, len(servers))
+		earlier = now
+		return done
+	})
+}
