@@ -42,8 +42,8 @@ const (
 	reclaimTogether = 1024               // deleted nodes that are freed while the state is held once
 )
 
-// memoryGuard keeps the data of a node within the memory of the cluster. See "Why does a node refuse writes before its
-// memory is full?" in the manual's design.md. The zero value admits everything.
+// memoryGuard keeps the data of a node within the memory of the cluster. See "Memory limit" in core/DESIGN.md.
+// The zero value admits everything.
 type memoryGuard struct {
 	node   *Node
 	gate   capacity.Gate

@@ -15,7 +15,7 @@ const paceTime = 100 * time.Millisecond
 
 // paceCollector keeps the heap's headroom to what collections cost, until ctx ends: with a tree in which there is next to
 // nothing to look through, doubling the heap between collections would buy nothing. GOGC in the environment has the last
-// word. See "Why does the server set its own GC percent?" in manual/design.md. It also has the memory measured, which sets
+// word. See "The server sets its own GC percent" in core/tree/DESIGN.md. It also has the memory measured, which sets
 // Go's memory limit. Near that limit Go collects earlier than the headroom says.
 func paceCollector(ctx context.Context, spare *spareMemory, memory *memlimit.Watcher) {
 	paces := os.Getenv("GOGC") == ""
