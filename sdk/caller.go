@@ -21,6 +21,7 @@ const maxUnreadEvents = 1 << 16
 // keep the order between events and replies. A frontend that must pass that order on to its client uses the Session itself.
 type Caller struct {
 	session Session
+	release func() error    // closes the session, once
 	ctx     context.Context // ends with the session, and then ends the goroutines; its cause says why
 	stop    context.CancelCauseFunc
 	running sync.WaitGroup // receive, ping and forwardEvents
@@ -40,7 +41,7 @@ type Caller struct {
 func NewCaller(session Session) *Caller {
 	c := &Caller{
 		session: session, done: make(chan struct{}), turn: make(chan struct{}, 1), events: make(chan Event),
-		pending: make(map[uint64]chan Message),
+		pending: make(map[uint64]chan Message), release: sync.OnceValue(session.Close),
 	}
 	c.ctx, c.stop = context.WithCancelCause(context.Background())
 	c.running.Go(c.receive)
@@ -54,7 +55,7 @@ func NewCaller(session Session) *Caller {
 func (c *Caller) Info() SessionInfo { return c.session.Info() }
 
 // Do carries out one operation and returns its result. If the server refuses the operation, the error is the [Code] of the
-// reply; the result of a multi then still says which operation failed. Other errors are those of [Caller.Call].
+// reply. Other errors are those of [Caller.Call]. A multi that fails is no error: its codes are in [Result.Multi].
 func (c *Caller) Do(ctx context.Context, op Op) (Result, error) {
 	reply, err := c.Call(ctx, op)
 	if err != nil {
@@ -118,6 +119,7 @@ func (c *Caller) Err() error {
 func (c *Caller) Close(ctx context.Context) error {
 	_, err := c.Do(ctx, Op{Kind: OpCloseSession})
 	c.stop(ErrSessionClosed)
+	_ = c.release()
 	c.running.Wait()
 	return err
 }
@@ -182,7 +184,7 @@ func (c *Caller) take(cookie uint64) chan Message {
 // receive passes on replies and events until the session ends, and then releases the session.
 func (c *Caller) receive() {
 	defer close(c.done)
-	defer c.session.Close()
+	defer c.release()
 	messages := make([]Message, 16)
 	for c.ctx.Err() == nil {
 		n, err := c.session.Next(c.ctx, messages)

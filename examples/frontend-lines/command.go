@@ -32,7 +32,7 @@ func (c *client) command(ctx context.Context, line string) error {
 }
 
 func (c *client) get(ctx context.Context, path string) error {
-	reply, err := c.call(ctx, &sdk.Op{Kind: sdk.OpGetData, Path: path})
+	reply, err := c.caller.Call(ctx, sdk.Op{Kind: sdk.OpGetData, Path: path})
 	switch {
 	case err != nil:
 		return err
@@ -43,7 +43,7 @@ func (c *client) get(ctx context.Context, path string) error {
 }
 
 func (c *client) del(ctx context.Context, path string) error {
-	reply, err := c.call(ctx, &sdk.Op{Kind: sdk.OpDelete, Path: path, Version: sdk.AnyVersion})
+	reply, err := c.caller.Call(ctx, sdk.Op{Kind: sdk.OpDelete, Path: path, Version: sdk.AnyVersion})
 	if err != nil {
 		return err
 	}
@@ -63,7 +63,7 @@ func (c *client) set(ctx context.Context, path, text string) error {
 		op      sdk.Op
 		another sdk.Code // what to take the next step for
 	}{{change, sdk.CodeNoNode}, {create, sdk.CodeNodeExists}, {change, sdk.OK}} {
-		if reply, err = c.call(ctx, &step.op); err != nil {
+		if reply, err = c.caller.Call(ctx, step.op); err != nil {
 			return err
 		}
 		if reply.Code != step.another {
@@ -104,7 +104,7 @@ func (c *client) watch(ctx context.Context, path string) error {
 // look says what the node is and leaves a watch on it, also when there is no node.
 func (c *client) look(ctx context.Context, path string) (sdk.Code, error) {
 	for {
-		reply, err := c.call(ctx, &sdk.Op{Kind: sdk.OpGetData, Path: path, Watch: true})
+		reply, err := c.caller.Call(ctx, sdk.Op{Kind: sdk.OpGetData, Path: path, Watch: true})
 		switch {
 		case err != nil:
 			return 0, err
@@ -113,7 +113,7 @@ func (c *client) look(ctx context.Context, path string) (sdk.Code, error) {
 		case reply.Code != sdk.CodeNoNode:
 			return reply.Code, nil
 		}
-		reply, err = c.call(ctx, &sdk.Op{Kind: sdk.OpExists, Path: path, Watch: true})
+		reply, err = c.caller.Call(ctx, sdk.Op{Kind: sdk.OpExists, Path: path, Watch: true})
 		switch {
 		case err != nil:
 			return 0, err
@@ -129,22 +129,15 @@ func (c *client) look(ctx context.Context, path string) (sdk.Code, error) {
 func (c *client) event(ctx context.Context) error {
 	for {
 		select {
-		case message, ok := <-c.messages:
-			if !ok {
-				return sdk.ErrSessionClosed
-			}
-			if message.Event != nil {
-				return nil
-			}
+		case <-c.caller.Events():
+			return nil
+		case <-c.caller.Done():
+			return c.caller.Err()
 		case _, ok := <-c.lines:
 			if !ok {
 				return errHungUp
 			}
 			if err := c.say("ERR watching: hang up to end it"); err != nil {
-				return err
-			}
-		case <-c.ping.C:
-			if err := c.keepAlive(ctx); err != nil {
 				return err
 			}
 		case <-ctx.Done():

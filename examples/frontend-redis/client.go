@@ -26,19 +26,16 @@ type request struct {
 	err   error
 }
 
-// client is one connection. Its own goroutine works and answers; one reads the commands, one receives from the
-// session, and one follows the feed once the client has subscribed. All of them end with serve.
+// client is one connection. Its own goroutine works and answers; one reads the commands, and one follows the
+// feed once the client has subscribed. All of them end with serve.
 type client struct {
-	conn    net.Conn
-	out     *bufio.Writer
-	host    sdk.Host
-	session sdk.Session
-	keys    keys
+	conn   net.Conn
+	out    *bufio.Writer
+	host   sdk.Host
+	caller *sdk.Caller // makes the calls on the client's session, and keeps the session alive
+	keys   keys
 
 	requests chan request
-	messages chan sdk.Message // closed when the session has ended
-	ping     *time.Ticker     // an operation in every third of the time-out keeps the session
-	cookie   uint64           // of the last operation
 
 	batch *batch        // between MULTI and EXEC, else nil
 	subs  subscriptions // what the client listens to
@@ -55,15 +52,12 @@ func serve(ctx context.Context, conn net.Conn, host sdk.Host, k keys) {
 		return
 	}
 	c := &client{
-		conn: conn, out: bufio.NewWriter(conn), host: host, session: session, keys: k,
-		requests: make(chan request, 4), messages: make(chan sdk.Message, asked*atOnce),
-		ping: time.NewTicker(session.Info().Timeout / 3),
+		conn: conn, out: bufio.NewWriter(conn), host: host, caller: sdk.NewCaller(session), keys: k,
+		requests: make(chan request, 4),
 	}
-	defer c.ping.Stop()
 	life, stop := context.WithCancel(context.WithoutCancel(ctx)) // ends after the session, which ctx does not
 	defer stop()
 	go c.read(life)
-	go c.receive(life)
 	if err := c.run(ctx); expected(err) || ctx.Err() != nil {
 		slog.Debug("connection ended", "client", conn.RemoteAddr().String(), "error", err)
 	} else {
@@ -82,8 +76,7 @@ func (c *client) end(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, goodbye)
 	defer cancel()
 	c.subs.close()
-	_, _ = c.call(ctx, sdk.Op{Kind: sdk.OpCloseSession})
-	_ = c.session.Close()
+	_ = c.caller.Close(ctx)
 }
 
 // read ends when the connection does, or with ctx.
@@ -95,25 +88,6 @@ func (c *client) read(ctx context.Context) {
 		case c.requests <- request{words, err}:
 		case <-ctx.Done():
 			return
-		}
-		if err != nil {
-			return
-		}
-	}
-}
-
-// receive ends when the session does, or with ctx.
-func (c *client) receive(ctx context.Context) {
-	defer close(c.messages)
-	got := make([]sdk.Message, 16)
-	for {
-		n, err := c.session.Next(ctx, got)
-		for _, message := range got[:n] {
-			select {
-			case c.messages <- message:
-			case <-ctx.Done():
-				return
-			}
 		}
 		if err != nil {
 			return
@@ -135,12 +109,8 @@ func (c *client) run(ctx context.Context) error {
 			err = c.handle(ctx, r)
 		case news := <-c.subs.news:
 			err = c.notify(news)
-		case _, ok := <-c.messages:
-			if !ok {
-				err = sdk.ErrSessionClosed
-			}
-		case <-c.ping.C:
-			_, err = c.call(ctx, sdk.Op{Kind: sdk.OpPing})
+		case <-c.caller.Done():
+			err = c.caller.Err()
 		case <-ctx.Done():
 			err = ctx.Err()
 		}
@@ -160,30 +130,4 @@ func (c *client) say(r reply) error {
 	_ = c.conn.SetWriteDeadline(time.Now().Add(writeTime))
 	_, err := c.out.Write(r)
 	return err
-}
-
-// call submits operations and waits for their answers. There must not be more than fit into messages.
-func (c *client) call(ctx context.Context, ops ...sdk.Op) ([]sdk.Message, error) {
-	first := c.cookie + 1
-	for i := range ops {
-		c.cookie++
-		if err := c.session.Submit(ctx, c.cookie, &ops[i]); err != nil {
-			return nil, err
-		}
-	}
-	replies := make([]sdk.Message, 0, len(ops))
-	for len(replies) < len(ops) {
-		select {
-		case m, ok := <-c.messages:
-			if !ok {
-				return nil, sdk.ErrSessionClosed
-			}
-			if m.Cookie >= first {
-				replies = append(replies, m)
-			}
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		}
-	}
-	return replies, nil
 }

@@ -92,11 +92,11 @@ func (c *client) dispatch(ctx context.Context, name string, words []string) (rep
 	if err != nil {
 		return nil, err
 	}
-	return transact(ctx, c, c.keys, func(t *tx) (reply, error) { return cmd.run(t, words[1:]) })
+	return transact(ctx, c.caller, c.keys, func(t *tx) (reply, error) { return cmd.run(t, words[1:]) })
 }
 
 func (c *client) list(ctx context.Context, pattern string) (reply, error) {
-	found, err := walk(ctx, c, c.keys, pattern)
+	found, err := walk(ctx, c.caller, c.keys, pattern)
 	return bulks(found...), err
 }
 

@@ -38,7 +38,7 @@ func refused(key string, code sdk.Code) error {
 
 // caller asks the tree, and waits for the answers, which come in order.
 type caller interface {
-	call(ctx context.Context, ops ...sdk.Op) ([]sdk.Message, error)
+	CallAll(ctx context.Context, ops ...sdk.Op) ([]sdk.Message, error)
 }
 
 // tx is one command, or all of MULTI … EXEC: it reads nodes when they are asked for, keeps what is to be written, and
@@ -108,7 +108,7 @@ func (t *tx) entry(key string) (*entry, error) {
 	if err != nil {
 		return nil, refusal("ERR " + err.Error())
 	}
-	replies, err := t.tree.call(t.ctx, sdk.Op{Kind: sdk.OpGetData, Path: path}, sdk.Op{Kind: sdk.OpGetACL, Path: path})
+	replies, err := t.tree.CallAll(t.ctx, sdk.Op{Kind: sdk.OpGetData, Path: path}, sdk.Op{Kind: sdk.OpGetACL, Path: path})
 	if err != nil {
 		return nil, err
 	}
@@ -188,7 +188,7 @@ func (t *tx) commit() error {
 	if len(ops) == 1 {
 		op = ops[0]
 	}
-	replies, err := t.tree.call(t.ctx, op)
+	replies, err := t.tree.CallAll(t.ctx, op)
 	if err != nil {
 		return err
 	}
@@ -258,7 +258,7 @@ func (t *tx) parents() error {
 		for path, _ := sdk.SplitPath(e.path); path != "/"; path, _ = sdk.SplitPath(path) {
 			ops = append([]sdk.Op{{Kind: sdk.OpCreate, Path: path, ACL: sdk.OpenACL()}}, ops...)
 		}
-		replies, err := t.tree.call(t.ctx, ops...)
+		replies, err := t.tree.CallAll(t.ctx, ops...)
 		if err != nil {
 			return err
 		}

@@ -26,7 +26,7 @@ func walk(ctx context.Context, tree caller, k keys, pattern string) ([]string, e
 			ops = append(ops, sdk.Op{Kind: sdk.OpGetData, Path: path}, sdk.Op{Kind: sdk.OpGetACL, Path: path},
 				sdk.Op{Kind: sdk.OpGetChildren, Path: path})
 		}
-		replies, err := tree.call(ctx, ops...)
+		replies, err := tree.CallAll(ctx, ops...)
 		if err != nil {
 			return nil, err
 		}

@@ -24,7 +24,7 @@ func (c *client) watch(ctx context.Context, name string, names []string) (reply,
 	case len(c.watched)+len(names) > maxWatched:
 		return nil, refusal("ERR too many keys are watched")
 	}
-	t := newTx(ctx, c, c.keys)
+	t := newTx(ctx, c.caller, c.keys)
 	for _, key := range names {
 		if _, err := t.get(key); err != nil {
 			return nil, err
@@ -55,7 +55,7 @@ var replyNone = reply("*-1\r\n")
 func (c *client) guarded(ctx context.Context, b *batch) (reply, error) {
 	before := slices.Clone(c.watched)
 	c.watched = nil
-	return transact(ctx, c, c.keys, func(t *tx) (reply, error) {
+	return transact(ctx, c.caller, c.keys, func(t *tx) (reply, error) {
 		same, err := before.unchanged(t)
 		if err != nil || !same {
 			return replyNone, err

@@ -117,35 +117,16 @@ func (t *trial) change(ctx context.Context, times, size int) (int64, error) {
 		copy(data, fmt.Sprint(i))
 		ops = append(ops, sdk.Op{Kind: sdk.OpSetData, Path: "/conform", Data: data, Version: sdk.AnyVersion})
 	}
-	return t.submitAll(ctx, session, ops)
-}
-
-func (t *trial) submitAll(ctx context.Context, session sdk.Session, ops []sdk.Op) (last int64, err error) {
-	sent := make(chan error, 1)
-	go func() { // ended by ctx at the latest
-		for i := range ops {
-			if err := session.Submit(ctx, uint64(i), &ops[i]); err != nil {
-				sent <- err
-				return
-			}
-		}
-		sent <- nil
-	}()
-	got := make([]sdk.Message, 64)
-	for answered := 0; answered < len(ops); {
-		n, err := session.Next(ctx, got)
-		for _, m := range got[:n] {
-			if m.Code != sdk.OK && m.Code != sdk.CodeNodeExists {
-				return 0, fmt.Errorf("write a change for the program: %w", m.Code)
-			}
-			last = m.Zxid
-		}
-		answered += n
-		if err != nil {
-			return 0, fmt.Errorf("write a change for the program: %w", err)
+	replies, err := sdk.NewCaller(session).CallAll(ctx, ops...)
+	for _, m := range replies {
+		if m.Code != sdk.OK && m.Code != sdk.CodeNodeExists {
+			return 0, fmt.Errorf("write a change for the program: %w", m.Code)
 		}
 	}
-	return last, <-sent
+	if err != nil {
+		return 0, fmt.Errorf("write a change for the program: %w", err)
+	}
+	return replies[len(replies)-1].Zxid, nil
 }
 
 // takes waits until the program was given everything up to zxid.
