@@ -20,6 +20,7 @@ contents:
   - {src: "${STAGE}/koanf.yaml", dst: /etc/grove/koanf.yaml, type: "config|noreplace", expand: true, file_info: {mode: 0640, group: grove}}
   - {dst: /var/lib/grove, type: dir, file_info: {mode: 0700, owner: grove, group: grove}}
   - {src: koanf.yaml, dst: /usr/share/doc/grove/koanf.yaml, file_info: {mode: 0644}}
+  - {src: .ci/release.d/package/README.md, dst: /usr/share/doc/grove/README.md, file_info: {mode: 0644}}
   - {src: LICENSE, dst: /usr/share/doc/grove/copyright, file_info: {mode: 0644}}
   - {src: "${STAGE}/grove.cdx.json", dst: /usr/share/doc/grove/grove.cdx.json, expand: true, file_info: {mode: 0644}}
 
