@@ -11,8 +11,8 @@ import (
 )
 
 // Each system starts with its default settings, with these changes: free ports on loopback, no limit of connections from one
-// address, no admin server in ZooKeeper, and a quota of 8 GiB in etcd. By default all of them sync a write to the disk before
-// they acknowledge it.
+// address, no admin server in ZooKeeper, and a quota of 8 GiB in etcd. By default all of them sync a write to the disk
+// before they acknowledge it.
 
 // withoutNATS names the extra kind that shows what Grove's NATS publisher costs.
 const withoutNATS = "grove-no-nats"

@@ -50,7 +50,7 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	dir := flags.String("dir", "", "on the disk to be measured: the servers' data goes to a new folder there, removed at the end; default here")
 	short := flags.Bool("quick", false, "one short round of everything, with fewer nodes and sessions")
 	rounds := flags.Int("rounds", 0, "of each; default 3")
-	duration := flags.Duration("duration", 0, "of a steady load; default 2s")
+	duration := flags.Duration("duration", 0, "of a steady load; default 1.5s")
 	nodes := flags.Int("nodes", 0, "that a server is filled with; default a million")
 	parts := flags.String("parts", allParts, "what to do: one server, three, locks on three, and one that is full")
 	curator := flags.String("curator", "", "the class path of Rivals.java, for locks with Curator")

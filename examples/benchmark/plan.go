@@ -18,7 +18,7 @@ type sizes struct {
 }
 
 var (
-	whole = sizes{rounds: 3, duration: 2 * time.Second, warmUp: 15 * time.Second, nodes: 1_000_000, sessions: 10_000, watchers: 10_000}
+	whole = sizes{rounds: 3, duration: 1500 * time.Millisecond, warmUp: 15 * time.Second, nodes: 1_000_000, sessions: 10_000, watchers: 10_000}
 	quick = sizes{rounds: 1, duration: time.Second, warmUp: 5 * time.Second, nodes: 50_000, sessions: 1_000, watchers: 1_000}
 )
 

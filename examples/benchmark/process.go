@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// processes returns the ids of a server's process and of its children. Grove's NATS publisher is such a child, and its memory
-// and processor time count as Grove's.
+// processes returns the ids of a server's process and of its children. Grove's NATS publisher is such a child, and its
+// memory and processor time count as Grove's.
 func (s *server) processes() []string {
 	pids := []string{strconv.Itoa(s.process.Process.Pid)}
 	all, _ := filepath.Glob("/proc/[0-9]*") // the pattern is valid

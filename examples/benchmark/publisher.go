@@ -6,8 +6,8 @@ import (
 	"os/exec"
 )
 
-// Grove's NATS publisher follows the writes, and is still at work when a heavy load ends. The benchmark waits for it, so that
-// this work does not fall into the round of another system.
+// Grove's NATS publisher follows the writes, and is still at work when a heavy load ends. The benchmark waits for it, so
+// that this work does not fall into the round of another system.
 
 // publisherStatus is what `grove nats status --json` prints for one server.
 type publisherStatus struct {
