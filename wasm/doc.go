@@ -1,6 +1,9 @@
 // Package wasm runs validators: it makes an [sdk.Validator] from a WebAssembly module. Limits of fuel, memory and output
 // hold whatever the module does.
 //
+// This package is meant for Grove's own use. Its released names keep working, but programs should use sdk/guest and "grove
+// validator" instead.
+//
 // # Loading
 //
 // An [Engine] compiles modules. Package fuel first adds instructions that count what the module executes, and lowers the

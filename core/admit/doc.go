@@ -1,5 +1,8 @@
-// Package admit decides whether a write is accepted: on the node that receives the write, it runs the validators whose rules
-// match.
+// Package admit decides whether a write is accepted. On the server that receives the write, before the write enters the
+// log, it runs the validators whose rules match.
+//
+// This package is meant for Grove's own use. Its released names keep working, but programs should use "grove validator"
+// instead.
 //
 // A rule is the node /grove/validators/<name> and names its module by digest. A module is stored in chunks below
 // /grove/modules/<sha256>. So any ZooKeeper client can install them, and they are replicated, versioned and protected by

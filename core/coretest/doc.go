@@ -8,6 +8,9 @@
 //	Client    sessions that write, read, pipeline, hold ephemeral nodes, move to other nodes, and end or expire
 //	History   the requests and replies of the clients, and the rules that they must follow; laws.go has the rules for nodes
 //
+// This package is meant for Grove's own use. Its released names keep working, but programs should use sdk/clienttest
+// instead.
+//
 // Each node reports its writes and the entries that it applies to a ledger (probe.go), which checks the invariants of the
 // replication at once (ledger.go). process.go delays the writes and pauses nodes. faults_test.go lists the faults of a run.
 //

@@ -1,5 +1,8 @@
-// Package feed keeps the newest committed transactions in memory, within limits, so that followers can read them in order
-// and without a gap. This is the change log.
+// Package feed keeps the change log: the newest committed transactions, in memory and within limits. Frontends such as the
+// NATS publisher, called followers here, read them in order and without a gap.
+//
+// This package is meant for Grove's own use. Its released names keep working, but programs should use the feed of an
+// sdk.Host instead.
 //
 // The [Window] is part of the replicated state. Every node appends the same transactions in the same order. Which ones are
 // dropped depends only on the transactions and the [Limits]: on their sizes by a fixed measure, and on their own times. So

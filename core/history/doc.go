@@ -1,6 +1,8 @@
 // Package history keeps earlier versions of nodes, in subtrees that have a policy. It stores them as nodes of the tree. So
 // history is replicated and in snapshots, and every ZooKeeper client can read it.
 //
+// This package is meant for Grove's own use. Its released names keep working, but programs should use sdk/history instead.
+//
 // A policy is a node /grove/history/on/NAME, with the text of a [Policy] as data. NAME is the path that the policy is for,
 // escaped by [Name]. If several ancestors of a node have a policy, the nearest one counts. A policy that keeps 0 changes
 // makes an exception from a policy above it. A policy for "/" does not include Grove's own nodes: they need a policy for a

@@ -12,6 +12,8 @@
 //	replica/raftlog     the log messages of hashicorp/raft
 //	replica/model       no Go code: a model of the commit rules for spin
 //
+// This package is meant for Grove's own use. Its released names keep working, but programs should use package core instead.
+//
 // # How a record is written
 //
 //  1. [Log.Propose] takes the record. On the leader it goes to the [proposer]. On a follower it goes to a peer.Forwarder,

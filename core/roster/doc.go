@@ -1,5 +1,7 @@
-// Package roster is the list of the cluster's members as clients see it: the members that the log names, and the address for
-// clients that each member announces.
+// Package roster keeps the list of the cluster's members that clients see: the members that the log names, and the address
+// for clients that each member announces.
+//
+// This package is meant for Grove's own use. Its released names keep working, but programs should use sdk.Status instead.
 //
 // The [Roster] is part of the replicated state. The node /zookeeper/config has its text in the format of ZooKeeper's dynamic
 // configuration, so that ZooKeeper clients find the servers there:

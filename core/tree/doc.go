@@ -1,4 +1,6 @@
-// Package tree is the tree of znodes with their stats, ACLs and owners, and applies writes to it.
+// Package tree stores the nodes in memory, with their data, stats, ACLs and owners. It answers reads and applies writes.
+//
+// This package is meant for Grove's own use. Its released names keep working, but programs should use sdk/client instead.
 //
 // It is pure: it has no goroutine, no clock, no input or output, and no randomness except in hashes, which no caller can
 // see. The zxid and the time of a transaction are arguments. So the same writes in the same order make the same tree and the

@@ -1,13 +1,15 @@
-// Package txn is the record of one transaction in the replicated log: a node proposes it, and every node applies it in the
-// same order.
+// Package txn encodes and decodes the records of the replicated log. A record describes one transaction: one server
+// proposes it, and every server applies it in the same order.
 //
-// A record is a value without behaviour. The package encodes and decodes it, and decides nothing; package core applies it.
-// The package is pure, and any number of goroutines may call its functions.
+// This package is meant for Grove's own use. Its released names keep working, but programs should use "grove log" instead.
+//
+// The package decides nothing about a record and does not apply it. It is pure, and any number of goroutines may call its
+// functions.
 //
 // # Format
 //
-// The kinds from Raise on belong to feature level 2: they are in the log only after a Raise. The release of level 1, commit
-// 6535163, cannot read them.
+// The kinds from Raise on belong to feature level 2: they are in the log only after a Raise. Release 0.1.0, which has level
+// 1, cannot read them.
 //
 // A record has exactly one encoding, so equal records have equal bytes. Old logs must stay readable: version 1 never
 // changes, another layout gets another first byte, and the numbers below are only appended to.

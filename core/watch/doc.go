@@ -1,4 +1,6 @@
-// Package watch is the watch table of one node: it knows which session watches which path.
+// Package watch records which session of a server watches which path, and turns changes of the tree into their events.
+//
+// This package is meant for Grove's own use. Its released names keep working, but programs should use sdk/client instead.
 //
 // It has the kinds of watches that ZooKeeper has. getData and exists leave a [Data] watch, and getChildren leaves a [Child]
 // watch; these are used up by their first event. addWatch leaves a [Persistent] or a [Recursive] watch, which stays.

@@ -1,4 +1,5 @@
-// Package digest knows the identities of ZooKeeper's "digest" scheme: who has said a user and a password.
+// Package digest computes the identities of ZooKeeper's "digest" scheme, in which a client logs in with a user and a
+// password.
 package digest
 
 import "github.com/grove-coordination/grove/sdk"

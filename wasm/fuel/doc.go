@@ -1,6 +1,9 @@
 // Package fuel rewrites a WebAssembly module so that it counts the instructions it executes, and traps when its fuel is used
 // up.
 //
+// This package is meant for Grove's own use. Its released names keep working, but programs should use "grove validator"
+// instead.
+//
 // The engine, wazero, does not count instructions. A module that never returns would block Go's garbage collector, and with
 // it the whole process. So every module is rewritten before it is compiled:
 //

@@ -3,6 +3,8 @@
 //
 //	go test -tags oracle -parallel 4 ./adapters/zookeeper/oracle
 //
+// This package is meant for Grove's own use. Its released names keep working, but programs should use sdk/sdktest instead.
+//
 // The tests start both servers and send the same random requests to both, one step after the other, over several
 // sessions. The steps are single requests, pipelines, broken requests and frames, and sessions that are closed, or
 // resumed with their watches. Everything that arrives on every connection must be the same: the order of replies and events,

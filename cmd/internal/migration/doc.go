@@ -1,3 +1,3 @@
-// Package migration connects a node with a live ZooKeeper ensemble: it puts what package learner receives into the terms of
-// package core.
+// Package migration connects a Grove server to a live ZooKeeper ensemble. It converts the tree, sessions and transactions
+// that package learner receives into the types that package core imports.
 package migration

@@ -1,3 +1,5 @@
-// Package batch is the content of a raft entry: the records that the leader packed into it. One entry, and so one
-// fdatasync, carries as many records as arrive while the entry before it is being written.
+// Package batch packs records into a raft entry, and unpacks them. One entry, and so one fdatasync, carries as many records
+// as arrive while the entry before it is being written.
+//
+// This package is meant for Grove's own use. Its released names keep working, but programs should use "grove log" instead.
 package batch

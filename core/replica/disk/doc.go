@@ -6,9 +6,12 @@
 //   - After the first write or sync that fails, the [Store] writes nothing more, see failure.go.
 //   - A lack of file descriptors or memory is no such failure until it has lasted, see shortage.go. [ReserveDescriptors]
 //     keeps some descriptors for the log.
-//   - Small appends bypass the page cache, see direct.go. In a cluster they can be asynchronous, see async_linux.go.
+//   - Small appends bypass the page cache, see direct.go.
 //   - [OpenFolder] reads the folder of a stopped node, and [Create] makes one from a backup.
 //   - [Space] watches the free space of the disk.
+//
+// This package is meant for Grove's own use. Its released names keep working, but programs should use "grove snapshot" and
+// "grove log" instead.
 //
 // Each file named workaround_* makes up for one shortcoming of hashicorp/raft or raft-wal. It says what goes wrong without
 // it, and when it can be deleted.

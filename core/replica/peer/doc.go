@@ -1,5 +1,5 @@
-// Package peer is the port between the nodes of a cluster. One listener takes eight kinds of connections, told apart by
-// their first byte:
+// Package peer carries all messages between the members of a cluster. One listener takes eight kinds of connections, told
+// apart by their first byte:
 //
 //   - raft's own messages ([Transport], with hashicorp/raft's NetworkTransport);
 //   - append streams: the leader sends new entries and commit notices to a follower (append_stream_*.go);
@@ -10,6 +10,8 @@
 //   - snapshots of the leader for a node whose state is wrong ([Port.SnapshotOf]);
 //   - links, which the frontends of two nodes use as they like ([Port.LinkTo]);
 //   - lists of a node's clients, for people ([Port.ClientsOf]).
+//
+// This package is meant for Grove's own use. Its released names keep working, but programs should use package core instead.
 //
 // A connection between members names the cluster, its sender and its receiver. A node refuses one that is meant for another
 // cluster or another member before raft or a handler reads a message (naming.go). Members of earlier releases name only the

@@ -1,5 +1,8 @@
-// Package python holds the plugin's end of the border in Python: a module for authors to copy, and what it needs to
-// read the messages. Nothing of it runs in this process.
+// Package python embeds the Python library for frontends, and the code that reads its messages. "grove frontend new" copies
+// these files into a new frontend. None of them runs in the Go program.
+//
+// This package is meant for Grove's own use. Its released names keep working, but programs should use "grove frontend new"
+// instead.
 package python
 
 import "embed"
