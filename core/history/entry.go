@@ -1,13 +1,9 @@
 package history
 
 import (
-	"bytes"
-	"encoding/json"
-	"errors"
-	"fmt"
-
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/history"
 )
 
 // Entry is one change of one node. Its data in the tree is a line of JSON, then the data of the changed node as it is.
@@ -20,19 +16,6 @@ type Entry struct {
 	From    string   // the address of the writer; "" when the server itself wrote, or ended a session
 	Session int64    // of the writer; of an ephemeral that ended with its session: that one; else 0
 	Data    []byte   // of a created or changed node; nil and empty are different values
-}
-
-// head is the first line of an entry. Entries are read by later versions: keys are only added, and what is written of those
-// there are stays as it is.
-type head struct {
-	Zxid    int64    `json:"zxid"`
-	Time    int64    `json:"time"`
-	Kind    string   `json:"kind"`
-	Version int32    `json:"version"`
-	Who     []string `json:"who,omitempty"`
-	From    string   `json:"from,omitempty"`
-	Session int64    `json:"session,omitempty"`
-	Null    bool     `json:"null,omitempty"` // created, changed: without data, which is not the same as empty data
 }
 
 // newEntry is what one effect of a transaction leaves.
@@ -64,7 +47,8 @@ func beforeEntry(v *tree.Version) Entry {
 // HasData reports whether the change gave the node data, be it none: then a version of the data begins with it.
 func (e *Entry) HasData() bool { return e.Kind == sdk.Created || e.Kind == sdk.Changed }
 
-// append appends the entry as a node holds it. Its first line is a head.
+// append appends the entry as a node holds it. Later releases read it with sdk/history, so keys are only added, and what is
+// written for the existing keys stays as it is.
 func (e *Entry) append(dst []byte) []byte {
 	dst = appendNumber(dst, `{"zxid":`, e.Zxid)
 	dst = appendNumber(dst, `,"time":`, e.Time)
@@ -96,32 +80,8 @@ func (e *Entry) append(dst []byte) []byte {
 // ParseEntry reads the data of an entry's node. The Data of what it returns shares memory with it. Keys that it does not
 // know are passed over.
 func ParseEntry(data []byte) (Entry, error) {
-	line, rest, found := bytes.Cut(data, []byte("\n"))
-	if !found {
-		return Entry{}, errors.New("history entry: it does not begin with a line of JSON")
-	}
-	var h head
-	if err := json.Unmarshal(line, &h); err != nil {
-		return Entry{}, fmt.Errorf("history entry: %w", err)
-	}
-	e := Entry{
-		Zxid: h.Zxid, Time: h.Time, Kind: kindNamed(h.Kind), Version: h.Version,
-		Who: h.Who, From: h.From, Session: h.Session, Data: rest,
-	}
-	if e.Kind == 0 {
-		return Entry{}, fmt.Errorf("history entry: kind %q is not known", h.Kind)
-	}
-	if h.Null || !e.HasData() {
-		e.Data = nil
-	}
-	return e, nil
-}
-
-func kindNamed(word string) sdk.ChangeKind {
-	for kind := sdk.Created; kind <= sdk.ACLChanged; kind++ {
-		if kind.String() == word {
-			return kind
-		}
-	}
-	return 0
+	c, err := history.ParseChange(data)
+	return Entry{
+		Zxid: c.Zxid, Time: c.Time, Kind: c.Kind, Version: c.Version, Who: c.Who, From: c.From, Session: c.Session, Data: c.Data,
+	}, err
 }

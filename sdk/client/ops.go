@@ -3,6 +3,8 @@ package client
 import (
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -168,4 +170,21 @@ func (c *Client) Multi(ctx context.Context, ops ...sdk.Op) ([]sdk.OpResult, erro
 func (c *Client) Sync(ctx context.Context, path string) error {
 	_, err := c.do(ctx, &sdk.Op{Kind: sdk.OpSync, Path: path}, nil)
 	return err
+}
+
+// Do carries out one read or write that is given as an [sdk.Op], as [sdk.Caller.Do] does in a frontend. So code such as
+// sdk/history works over both. A multi that fails is no error: its codes are in the result. Do refuses watches and
+// operations on the session with [sdk.CodeUnimplemented], because the Client must keep track of those itself.
+func (c *Client) Do(ctx context.Context, op sdk.Op) (sdk.Result, error) {
+	if op.Watch || !slices.Contains(plainKinds, op.Kind) {
+		return sdk.Result{}, fmt.Errorf("%v: Do sends only reads and writes without a watch: %w", op.Kind, sdk.CodeUnimplemented)
+	}
+	m, err := c.do(ctx, &op, nil)
+	return m.Result, err
+}
+
+// plainKinds are the operations that change nothing about the session.
+var plainKinds = []sdk.OpKind{
+	sdk.OpCreate, sdk.OpCreate2, sdk.OpCreateContainer, sdk.OpCreateTTL, sdk.OpDelete, sdk.OpExists, sdk.OpGetData, sdk.OpSetData,
+	sdk.OpGetACL, sdk.OpSetACL, sdk.OpGetChildren, sdk.OpGetChildren2, sdk.OpSync, sdk.OpMulti, sdk.OpWhoAmI,
 }

@@ -30,15 +30,20 @@ export async function history(path, present, restore) {
       fill(shown, element("p", { class: "error" }, error.message));
     }
   };
+  // The server finds data by its version. Versions start at 0 again when a node is created again, and then the number means
+  // the latest change that has it. An earlier change with that number gets no buttons, since they would show other data.
+  const hasData = (change) => change.kind === "created" || change.kind === "changed";
+  const latest = (version) => changes.findIndex((change) => hasData(change) && change.version === version);
   const rows = changes.map((change, i) => {
-    const data = change.kind === "created" || change.kind === "changed";
-    const before = change.kind === "changed" && changes.slice(i + 1).some((other) => other.version === change.version - 1 && other.kind !== "acl");
+    const data = hasData(change);
+    const found = latest(change.version) === i;
+    const before = found && change.kind === "changed" && latest(change.version - 1) > i;
     return [
       ago(change.time), change.kind, data ? String(change.version) : "", change.who.join(" ") || "–", change.from ?? "–", data ? bytes(change.size) : "",
       element("span", { class: "buttons" },
         before && element("button", { type: "button", click: () => compare(change.version - 1, change.version) }, "Changes"),
-        data && present !== undefined && change.version !== present && element("button", { type: "button", click: () => compare(change.version, present) }, "Compare with now"),
-        data && restore && change.version !== present && element("button", { type: "button", click: () => restore(change.version) }, "Restore")),
+        found && present !== undefined && change.version !== present && element("button", { type: "button", click: () => compare(change.version, present) }, "Compare with now"),
+        found && restore && change.version !== present && element("button", { type: "button", click: () => restore(change.version) }, "Restore")),
     ];
   });
   return element("div", {}, table(["when", "what", "version", "who", "from", "size", ""], rows, { class: "history" }), shown);

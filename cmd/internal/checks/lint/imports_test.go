@@ -40,12 +40,14 @@ var rules = []rule{
 	{rooms: []string{"sdk/wire", "sdk/abi", "sdk/digest"}, ours: []string{"sdk"}},
 	{rooms: []string{"sdk/guest/..."}, ours: []string{"sdk", "sdk/abi", "sdk/guest/..."}},
 	{rooms: []string{"sdk/clienttest"}, ours: []string{"sdk/...", "core/...", "adapters/zookeeper"}},
+	{rooms: []string{"sdk/history"}, ours: []string{"sdk"}, others: []string{"github.com/rogpeppe/go-internal/diff"}},
 	{rooms: []string{"sdk/recipes"}, ours: []string{"sdk", "sdk/client"}},
 	{rooms: []string{"sdk/client/..."}, ours: []string{"sdk", "sdk/wire", "sdk/client/..."}},
 	{rooms: []string{"sdk/plugin/..."}, ours: []string{"sdk", "sdk/plugin/..."}, others: everything},
 	{rooms: []string{"sdk/sdktest"}, ours: []string{"sdk"}, others: everything},
 
 	{rooms: []string{"core/tree", "core/txn", "core/watch"}, ours: []string{"sdk"}, never: impure},
+	{rooms: []string{"core/history"}, ours: []string{"sdk", "sdk/history", "core/..."}},
 	{rooms: []string{"core/replica/..."}, ours: []string{"core/internal/planted", "core/internal/probe", "core/replica/..."}, others: everything},
 	{rooms: []string{"core/..."}, ours: []string{"sdk", "sdk/digest", "core/..."}, others: everything},
 

@@ -1,0 +1,38 @@
+package history
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"unicode/utf8"
+
+	"github.com/rogpeppe/go-internal/diff"
+)
+
+// Comparison says how two versions of a node's data differ.
+type Comparison struct {
+	From, To Change
+	Equal    bool   // both have the same bytes; nil data equals empty data
+	Text     bool   // both are UTF-8 without a zero byte
+	Diff     string // the lines that differ, in the unified format; "" if the versions are equal or not both text
+}
+
+// Compare reads two versions of a node, as [Version] does, and compares their data.
+func Compare(ctx context.Context, c Client, path string, from, to int32) (Comparison, error) {
+	a, err := Version(ctx, c, path, from)
+	if err != nil {
+		return Comparison{}, err
+	}
+	b, err := Version(ctx, c, path, to)
+	if err != nil {
+		return Comparison{}, err
+	}
+	result := Comparison{From: a, To: b, Equal: bytes.Equal(a.Data, b.Data), Text: isText(a.Data) && isText(b.Data)}
+	if result.Text {
+		label := func(version int32) string { return fmt.Sprintf("%s version %d", path, version) }
+		result.Diff = string(diff.Diff(label(from), a.Data, label(to), b.Data))
+	}
+	return result, nil
+}
+
+func isText(data []byte) bool { return utf8.Valid(data) && bytes.IndexByte(data, 0) < 0 }

@@ -1,0 +1,144 @@
+package history
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// emptyObject is the data of a parent that a validator refuses without data, as a validator for JSON does.
+const emptyObject = "{}"
+
+// Restored says what [Restore] has done.
+type Restored struct {
+	Stat    sdk.Stat // of the node after the write
+	Created []string // the missing parents from the top down, and then the node; nil if the node existed
+}
+
+// HiddenReaderError means that a deleted node could be read by a user whose password hash the server hides from the client.
+// The client cannot name that user in an ACL, so the restored node would lock the user out. It wraps [sdk.CodeNoAuth].
+type HiddenReaderError struct {
+	Path string
+	User string // a name of the scheme digest
+}
+
+// Error names the user, and says who can restore the node.
+func (e *HiddenReaderError) Error() string {
+	return e.Path + ": the user digest:" + e.User + " could read this node, and only a user of auth.super can give it back"
+}
+
+// Unwrap returns sdk.CodeNoAuth.
+func (e *HiddenReaderError) Unwrap() error { return sdk.CodeNoAuth }
+
+// Restore writes the data of an earlier version, which it finds as [Version] does, to a node as a new version. A node that
+// exists keeps its ACL and its mode. If another client changes, deletes or creates the node meanwhile, Restore leaves it as
+// it is, and the error wraps [sdk.CodeBadVersion], [sdk.CodeNoNode] or [sdk.CodeNodeExists].
+//
+// Restore creates a deleted node again, under the same name. The history keeps neither modes nor ACLs, but it keeps who
+// could read a node. So the new node is persistent. If every client could read the old node, the new one is open. Otherwise
+// the same clients can read it, and the restoring client can do everything; see also [HiddenReaderError].
+//
+// Restore also creates the missing parents. They have no data, or {} if a validator refuses that. Each gets its ACL from
+// its own history by the same rule, and is open if it has no history or the client cannot give it that ACL. Parents that
+// Restore has created stay if a later step fails.
+func Restore(ctx context.Context, c Client, path string, version int32) (Restored, error) {
+	current, err := readCurrent(ctx, c, path)
+	if err != nil {
+		return Restored{}, err
+	}
+	old, err := findVersion(ctx, c, path, version, current)
+	if err != nil {
+		return Restored{}, err
+	}
+	if current != nil {
+		result, err := c.Do(ctx, sdk.Op{Kind: sdk.OpSetData, Path: path, Data: old.Data, Version: current.Version})
+		return Restored{Stat: result.Stat}, err
+	}
+	acl, err := formerACL(ctx, c, path)
+	if err != nil {
+		return Restored{}, err
+	}
+	r := recreator{client: c}
+	err = r.withParents(ctx, path, func() error { return r.create(ctx, path, old.Data, acl) })
+	if err != nil {
+		return Restored{Created: r.done.Created}, err
+	}
+	return r.done, nil
+}
+
+// formerACL returns the ACL for a node that is created again. The readers of a node's history are the node's last readers.
+func formerACL(ctx context.Context, c Client, path string) ([]sdk.ACL, error) {
+	kept, err := c.Do(ctx, sdk.Op{Kind: sdk.OpGetACL, Path: changesPath(path)})
+	if err != nil {
+		return nil, err
+	}
+	if slices.ContainsFunc(kept.ACL, func(a sdk.ACL) bool { return a.Identity == sdk.Anyone && a.Perms&sdk.PermRead != 0 }) {
+		return sdk.OpenACL(), nil
+	}
+	me, err := c.Do(ctx, sdk.Op{Kind: sdk.OpWhoAmI})
+	if err != nil {
+		return nil, err
+	}
+	var names []string
+	for _, identity := range me.Who {
+		if identity.Scheme == sdk.SchemeDigest {
+			names = append(names, identity.ID)
+		}
+	}
+	readers, other := sdk.WithoutHidden(kept.ACL, names...)
+	if other != "" {
+		return nil, &HiddenReaderError{Path: path, User: other}
+	}
+	return append([]sdk.ACL{{Perms: sdk.PermAll, Identity: sdk.Identity{Scheme: "auth"}}}, readers...), nil
+}
+
+// recreator creates a node and its missing parents.
+type recreator struct {
+	client Client
+	done   Restored // the paths of the nodes that it has created, and the Stat of the last
+}
+
+// create creates one persistent node.
+func (r *recreator) create(ctx context.Context, path string, data []byte, acl []sdk.ACL) error {
+	result, err := r.client.Do(ctx, sdk.Op{Kind: sdk.OpCreate2, Path: path, Data: data, ACL: acl})
+	if err == nil {
+		r.done = Restored{Stat: result.Stat, Created: append(r.done.Created, path)}
+	}
+	return err
+}
+
+// withParents calls create, which creates path. If the parent is missing, it creates the parent and calls create again.
+func (r *recreator) withParents(ctx context.Context, path string, create func() error) error {
+	parent, _ := sdk.SplitPath(path)
+	for {
+		if err := create(); !errors.Is(err, sdk.CodeNoNode) || parent == "" || parent == "/" {
+			return err
+		}
+		err := r.withParents(ctx, parent, func() error { return r.createParent(ctx, parent) })
+		if err != nil && !errors.Is(err, sdk.CodeNodeExists) { // another client may be faster
+			return err
+		}
+	}
+}
+
+// createParent creates a node whose data does not matter.
+func (r *recreator) createParent(ctx context.Context, path string) error {
+	acl, err := formerACL(ctx, r.client, path)
+	switch {
+	case errors.Is(err, sdk.CodeNoNode), errors.Is(err, sdk.CodeNoAuth):
+		acl = sdk.OpenACL()
+	case err != nil:
+		return err
+	}
+	err = r.create(ctx, path, nil, acl)
+	if errors.Is(err, sdk.CodeInvalidACL) { // the client has no login for which "auth" could stand
+		acl = sdk.OpenACL()
+		err = r.create(ctx, path, nil, acl)
+	}
+	if errors.Is(err, sdk.CodeBadArguments) {
+		err = r.create(ctx, path, []byte(emptyObject), acl)
+	}
+	return err
+}
