@@ -9,12 +9,12 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// warnOfNames logs that Java clients will not be able to read /zookeeper/config, because of the names of the nodes. A node
-// keeps its name, so the operator has to learn this at the first start.
-func warnOfNames(log *slog.Logger, c config.Config) {
-	listed := c.Members
+// warnAboutNames logs a warning if the members' names will keep Java clients from reading /zookeeper/config. A member cannot
+// change its name later, so the operator must learn this at the first start.
+func warnAboutNames(cfg *config.Config, log *slog.Logger) {
+	listed := cfg.Members
 	if len(listed) == 0 {
-		listed = []config.Member{{ID: c.NodeID, Addr: c.Listen.Peer}}
+		listed = []config.Member{{ID: cfg.NodeID, Addr: cfg.Listen.Peer}}
 	}
 	var names []string
 	var members []sdk.Member

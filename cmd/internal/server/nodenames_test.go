@@ -9,7 +9,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/config"
 )
 
-// TestNamesThatJavaCannotRead: the warning names the nodes, and is not there for names that are fine.
+// The warning lists the members, and appears only for names that Java clients cannot read.
 func TestNamesThatJavaCannotRead(t *testing.T) {
 	for names, warned := range map[string]bool{
 		"n1": false, "alpha": true, "grove-0 grove-1": false, "n1 beta": true, "a1 b1": true, "7 8": false, "node01 node1": true,
@@ -21,7 +21,7 @@ func TestNamesThatJavaCannotRead(t *testing.T) {
 			}
 		}
 		var logged bytes.Buffer
-		warnOfNames(slog.New(slog.NewTextHandler(&logged, nil)), cfg)
+		warnAboutNames(&cfg, slog.New(slog.NewTextHandler(&logged, nil)))
 		if got := strings.Contains(logged.String(), names); got != warned || (logged.Len() > 0) != warned {
 			t.Errorf("%s: logged %q", names, &logged)
 		}

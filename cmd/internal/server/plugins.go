@@ -9,18 +9,18 @@ import (
 	"github.com/grove-coordination/grove/plugins"
 )
 
-// pluginSpecs are the plugin processes of a server: NATS, which is this executable again, and those of the configuration.
-// The relay is nil if the embedded NATS server is alone.
-func pluginSpecs(c config.Config, relay *nats.Relay) ([]plugins.Spec, error) {
+// pluginSpecs describes the plugin processes of a server: the NATS frontend, then the frontends of the configuration.
+// relay and natsMemory are passed on to natsSpec.
+func pluginSpecs(cfg *config.Config, relay *nats.Relay, natsMemory int64) ([]plugins.Spec, error) {
 	var specs []plugins.Spec
-	if c.NATS.Enabled {
-		spec, err := natsSpec(c, relay)
+	if cfg.NATS.Enabled {
+		spec, err := natsSpec(cfg, relay, natsMemory)
 		if err != nil {
 			return nil, err
 		}
 		specs = append(specs, spec)
 	}
-	for _, f := range c.Frontends {
+	for _, f := range cfg.Frontends {
 		spec, err := pluginSpec(f)
 		if err != nil {
 			return nil, fmt.Errorf("frontends: %s: %w", f.Name, err)
@@ -28,11 +28,12 @@ func pluginSpecs(c config.Config, relay *nats.Relay) ([]plugins.Spec, error) {
 		specs = append(specs, spec)
 	}
 	for i := range specs {
-		specs[i].Folder = c.DataDir
+		specs[i].Folder = cfg.DataDir
 	}
 	return specs, nil
 }
 
+// pluginSpec describes the process of one frontend for the supervisor.
 func pluginSpec(f config.Frontend) (plugins.Spec, error) {
 	grant, err := plugins.ParseGrant(f.Grant)
 	if err != nil {

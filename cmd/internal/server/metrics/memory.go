@@ -7,7 +7,7 @@ import (
 	"github.com/grove-coordination/grove/core"
 )
 
-// memoryMetrics compare the data of a node with the memory.
+// memoryMetrics returns the gauges that compare the size of the data with the memory limit.
 func memoryMetrics(node *core.Node, memory *memlimit.Watcher) []prometheus.Collector {
 	gauge := func(name, help string, value func() float64) prometheus.Collector {
 		return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, value)
@@ -20,6 +20,6 @@ func memoryMetrics(node *core.Node, memory *memlimit.Watcher) []prometheus.Colle
 		gauge("grove_memory_capacity_bytes", "Memory that the data may take, on this server and on every voter; 0: no limit.",
 			func() float64 { return float64(node.MemoryUse().Capacity) }),
 		gauge("grove_memory_full", "1 while this server accepts only deletes for lack of memory.",
-			func() float64 { return truth(node.MemoryUse().Full) }),
+			func() float64 { return boolValue(node.MemoryUse().Full) }),
 	}
 }

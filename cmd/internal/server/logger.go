@@ -8,7 +8,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/config"
 )
 
-// newLogger writes the messages that c asks for to out. It panics on a level that settings does not let through.
+// newLogger returns a logger that writes to out. It panics on an invalid level, which package config never returns.
 func newLogger(c config.Log, out io.Writer) *slog.Logger {
 	var level slog.Level
 	if err := level.UnmarshalText([]byte(c.Level)); err != nil {

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/grove-coordination/grove/adapters/nats"
@@ -13,7 +14,7 @@ import (
 // Every setting of the publisher is a key of the server, and gets its value.
 func TestPublisherSettingsAreKeys(t *testing.T) {
 	cfg := config.Default()
-	spec, err := natsSpec(cfg, nil)
+	spec, err := natsSpec(&cfg, nil, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -42,7 +43,7 @@ func TestPublisherGetsItsSettings(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	spec, err := natsSpec(cfg, nil)
+	spec, err := natsSpec(&cfg, nil, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -55,7 +56,7 @@ func TestPublisherGetsItsSettings(t *testing.T) {
 	}
 }
 
-// parsed is the command line of serve.
+// parsed returns the sources of a server that is started with these flags.
 func parsed(t *testing.T, args ...string) config.Sources {
 	t.Helper()
 	flags := config.Flags()
@@ -63,4 +64,17 @@ func parsed(t *testing.T, args ...string) config.Sources {
 		t.Fatal(err)
 	}
 	return config.Sources{Flags: flags}
+}
+
+func TestPublisherGetsItsShareOfTheMemory(t *testing.T) {
+	cfg := config.Default()
+	for memory, want := range map[int64]string{0: "frontend nats", 1 << 20: "frontend nats --memory 1048576"} {
+		specs, err := pluginSpecs(&cfg, nil, memory)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := strings.Join(specs[0].Args, " "); got != want {
+			t.Errorf("arguments %q, want %q", got, want)
+		}
+	}
 }

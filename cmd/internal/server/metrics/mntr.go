@@ -9,14 +9,14 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// monitorMetrics are numbers that the four-letter word mntr has too.
-type monitorMetrics struct {
-	words zookeeper.AdminServer
-	host  sdk.Host
+// mntrCollector exports numbers that the four-letter word mntr reports too.
+type mntrCollector struct {
+	commands zookeeper.AdminServer
+	host     sdk.Host
 }
 
-// monitored are the names that the metrics have in mntr, without the zk_ in front.
-var monitored = []struct {
+// mntrMetrics lists these numbers by their names in mntr, without the prefix zk_.
+var mntrMetrics = []struct {
 	name string
 	kind prometheus.ValueType
 	help string
@@ -42,16 +42,16 @@ var monitored = []struct {
 }
 
 // Describe implements prometheus.Collector.
-func (m monitorMetrics) Describe(out chan<- *prometheus.Desc) {
-	for _, n := range monitored {
+func (m mntrCollector) Describe(out chan<- *prometheus.Desc) {
+	for _, n := range mntrMetrics {
 		out <- prometheus.NewDesc(n.name, n.help, nil, nil)
 	}
 }
 
 // Collect implements prometheus.Collector. While the server does not serve clients, it has none of these numbers.
-func (m monitorMetrics) Collect(out chan<- prometheus.Metric) {
-	numbers := m.words.Numbers(context.Background(), m.host)
-	for _, n := range monitored {
+func (m mntrCollector) Collect(out chan<- prometheus.Metric) {
+	numbers := m.commands.Numbers(context.Background(), m.host)
+	for _, n := range mntrMetrics {
 		if value, ok := numbers[n.name]; ok {
 			out <- prometheus.MustNewConstMetric(prometheus.NewDesc(n.name, n.help, nil, nil), n.kind, value)
 		}

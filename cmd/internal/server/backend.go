@@ -1,0 +1,212 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/grove-coordination/grove/adapters/nats"
+	"github.com/grove-coordination/grove/adapters/zookeeper/learner"
+	"github.com/grove-coordination/grove/cmd/internal/audit"
+	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/cmd/internal/migration"
+	"github.com/grove-coordination/grove/cmd/internal/server/gcpacer"
+	"github.com/grove-coordination/grove/cmd/internal/server/metrics"
+	"github.com/grove-coordination/grove/core"
+	"github.com/grove-coordination/grove/core/feed"
+	"github.com/grove-coordination/grove/core/replica/cluster"
+	"github.com/grove-coordination/grove/core/replica/disk"
+	"github.com/grove-coordination/grove/wasm"
+)
+
+// leaveTime is the time that the clients of a removed member have to move to another member.
+const leaveTime = 10 * time.Second
+
+// backend holds the core and the parts that the core calls: the validator engine, the audit log and the NATS relay.
+type backend struct {
+	node  *core.Node
+	relay *nats.Relay // nil if the embedded NATS server cannot be part of a cluster
+
+	log    *slog.Logger
+	opened []part // in the order in which they were opened
+}
+
+// part is something that the backend must close, with its name for the log.
+type part struct {
+	name   string
+	closer io.Closer
+}
+
+// backendOptions has the parts of a server that exist before its backend.
+type backendOptions struct {
+	ports   *listeners
+	memory  memoryBudget
+	pacer   *gcpacer.Pacer
+	metrics *metrics.Metrics
+	log     *slog.Logger
+	exit    func(cause error) // stops the server
+}
+
+// openBackend opens the data folder and starts the core. A server that joins a cluster waits here until it is admitted
+// or ctx ends. After an error nothing stays open.
+func openBackend(ctx context.Context, cfg *config.Config, opts backendOptions) (_ *backend, err error) {
+	b := &backend{log: opts.log}
+	defer func() {
+		if err != nil {
+			b.close()
+		}
+	}()
+	if err := prepareDataDir(cfg.DataDir, b.log); err != nil {
+		return nil, err
+	}
+
+	conf := coreConfig(cfg, opts.ports, b.log)
+	conf.GiveUp = ctx.Done()
+	conf.OnShortage = func(err error) { opts.exit(fmt.Errorf("exits to be restarted: %w", err)) }
+	conf.Timings = opts.metrics.Timings
+	conf.Timings.Snapshot = func(took time.Duration) {
+		opts.metrics.Timings.Snapshot(took)
+		opts.pacer.SnapshotDone()
+	}
+	if err := b.openEngine(&conf); err != nil {
+		return nil, err
+	}
+	if conf.PeerTLS, err = peerTLS(cfg.TLS, b.log); err != nil {
+		return nil, err
+	}
+	conf.Ensemble = &migration.Ensemble{Ensemble: learner.Ensemble{TLS: conf.PeerTLS, Login: cfg.SASL.EnsembleLogin}}
+	opts.memory.fitCore(&conf)
+	if err := b.openRelay(&conf, cfg.NATS); err != nil {
+		return nil, err
+	}
+	if err := b.openAuditLog(&conf, cfg.Log.Audit); err != nil {
+		return nil, err
+	}
+
+	if b.node, err = core.Open(conf); err != nil {
+		return nil, err
+	}
+	b.closeLater("node", b.node)
+	opts.pacer.Loaded(func() bool { return b.node.Activity().Snapshot })
+	b.startRelay()
+	return b, nil
+}
+
+// prepareDataDir creates the data folder, and reserves file descriptors for the log.
+func prepareDataDir(dir string, log *slog.Logger) error {
+	if err := disk.ReserveDescriptors(); err != nil {
+		log.Warn("no file descriptors are kept for the log", "error", err)
+	}
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return fmt.Errorf("data.dir: %w", err)
+	}
+	return nil
+}
+
+// coreConfig translates the settings that the core takes as they are.
+func coreConfig(cfg *config.Config, ports *listeners, log *slog.Logger) core.Config {
+	members := make([]cluster.Member, len(cfg.Members))
+	for i, m := range cfg.Members {
+		members[i] = cluster.Member{ID: m.ID, Addr: m.Addr}
+	}
+	return core.Config{
+		ID:     cfg.NodeID,
+		Dir:    cfg.DataDir,
+		Logger: log,
+
+		Peer:         cfg.Listen.Peer,
+		PeerListener: ports.peer,
+		Members:      members,
+		Join:         cfg.Cluster.Join,
+		Observer:     cfg.Cluster.Observer,
+		Clients:      cfg.Cluster.Clients,
+		Serves:       ports.clientAddress(),
+		FixedMembers: !cfg.Cluster.Reconfig,
+		ReadOnly:     cfg.Cluster.ReadOnly,
+		Compare:      cmp.Or(cfg.Cluster.Compare, -1), // for the core, -1 means never
+		LeaveTime:    leaveTime,
+
+		Super:         cfg.Super,
+		Digest:        cfg.Digest,
+		LoginRequired: cfg.LoginRequired(),
+
+		MinTimeout:    cfg.Session.MinTimeout,
+		MaxTimeout:    cfg.Session.MaxTimeout,
+		MaxUnanswered: cfg.Session.MaxUnanswered,
+		MaxWatches:    cfg.Session.MaxWatches,
+		MaxData:       cfg.ZooKeeper.MaxFrame,
+
+		MinFree:          uint64(cfg.MinFree),
+		Sweep:            cfg.Sweep,
+		SlowWrite:        cfg.Log.Slow,
+		SnapshotEntries:  cfg.Snapshot.Entries,
+		SnapshotInterval: cfg.Snapshot.Interval,
+		Feed:             feed.Limits{Bytes: cfg.Feed.MaxBytes, Age: cfg.Feed.MaxAge},
+	}
+}
+
+// openEngine gives the core the engine that runs validators.
+func (b *backend) openEngine(conf *core.Config) error {
+	engine, err := wasm.New(wasm.Config{Logger: b.log, CacheDir: filepath.Join(conf.Dir, "wasm-cache")})
+	if err != nil {
+		return err
+	}
+	b.closeLater("validator engine", engine)
+	conf.Engine = engine
+	return nil
+}
+
+// openAuditLog gives the core an audit log in the named file. Without a name it does nothing.
+func (b *backend) openAuditLog(conf *core.Config, file string) error {
+	if file == "" {
+		return nil
+	}
+	auditLog, err := audit.Open(file, b.log)
+	if err != nil {
+		return fmt.Errorf("log.audit: %w", err)
+	}
+	b.closeLater("audit log", auditLog)
+	conf.Audit = auditLog.Add
+	return nil
+}
+
+const relayName = "relay of the NATS servers"
+
+// openRelay lets the core pass the other members' NATS connections to a relay, if the settings need one.
+func (b *backend) openRelay(conf *core.Config, settings config.NATS) (err error) {
+	if b.relay, err = newRelay(settings); err != nil || b.relay == nil {
+		return err
+	}
+	b.closeLater(relayName, b.relay)
+	conf.Link = b.relay.Serve
+	return nil
+}
+
+// startRelay lets the relay connect to the other members through the running core.
+func (b *backend) startRelay() {
+	if b.relay == nil {
+		return
+	}
+	b.relay.Start(b.node.Link, func() error { return checkNATSLevel(b.node) })
+	// The core waits for the relay's connections when it closes, so the relay must close first. Closing it twice is safe.
+	b.closeLater(relayName, b.relay)
+}
+
+func (b *backend) closeLater(name string, closer io.Closer) {
+	b.opened = append(b.opened, part{name, closer})
+}
+
+// close closes the parts in the reverse order of their opening. It logs a failure and continues with the next part.
+func (b *backend) close() {
+	for _, p := range slices.Backward(b.opened) {
+		if err := p.closer.Close(); err != nil {
+			b.log.Error("close failed", "what", p.name, "error", err)
+		}
+	}
+}

@@ -1,0 +1,140 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"slices"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/plugins"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// pluginStartTimeout is the longest time that the banner waits for plugins to start.
+const pluginStartTimeout = 5 * time.Second
+
+// banner prints what a user needs after the start: the server's addresses, and first commands to try. It ignores write
+// errors, because the server works without standard output.
+type banner struct {
+	out          io.Writer
+	ports        *listeners
+	host         sdk.Host
+	pluginStates func() []plugins.State
+	pluginCount  int // the length of pluginStates once the supervisor has begun to start all plugins
+}
+
+// print says at once that the server starts. It prints the rest when the server serves clients, unless ctx ends before.
+func (b *banner) print(ctx context.Context, cfg *config.Config) {
+	fmt.Fprintf(b.out, "Grove starts node %s with the data folder %s\n", cfg.NodeID, cfg.DataDir)
+	if len(cfg.Members) > 1 {
+		fmt.Fprintf(b.out, "It waits for the other members: for all if the cluster is new, otherwise for a majority of %s\n",
+			formatMembers(cfg.Members))
+	}
+	if !poll(ctx, func() bool { status, _ := b.host.Status(ctx); return status.Serving }) {
+		return
+	}
+	states := b.awaitPlugins(ctx)
+	b.printAddresses(states)
+	b.printCommands(cfg.NATS.Subject, states)
+}
+
+// awaitPlugins returns the states of the plugins when none is starting any more, or after pluginStartTimeout.
+func (b *banner) awaitPlugins(ctx context.Context) []plugins.State {
+	ctx, cancel := context.WithTimeout(ctx, pluginStartTimeout)
+	defer cancel()
+	starting := func(p plugins.State) bool { return p.State == plugins.Starting }
+	poll(ctx, func() bool {
+		states := b.pluginStates()
+		return len(states) == b.pluginCount && !slices.ContainsFunc(states, starting)
+	})
+	return b.pluginStates()
+}
+
+// printAddresses prints a table of the open ports and the plugins.
+func (b *banner) printAddresses(states []plugins.State) {
+	table := tabwriter.NewWriter(b.out, 0, 0, 3, ' ', 0)
+	row := func(port net.Listener, format string) {
+		if port != nil {
+			fmt.Fprintf(table, format, port.Addr())
+		}
+	}
+	fmt.Fprintln(table)
+	row(b.ports.zookeeper, "  ZooKeeper clients\t%s\n")
+	row(b.ports.zookeeperTLS, "  ZooKeeper clients, TLS\t%s\n")
+	row(b.ports.admin, "  admin\thttp://%s\t/healthz /readyz /metrics /status\n")
+	row(b.ports.http, "  console, HTTP API\thttp://%s\t/v1/openapi.json\n")
+	row(b.ports.httpTLS, "  console, HTTP API, TLS\thttps://%s\t/v1/openapi.json\n")
+	row(b.ports.peer, "  other nodes\t%s\n")
+	for _, p := range states {
+		fmt.Fprintf(table, "  %s (plugin)\t%s\n", p.Name, describePlugin(p))
+	}
+	_ = table.Flush()
+	fmt.Fprintln(b.out)
+}
+
+// printCommands prints commands that work with this server. They have no --server if it listens on the default address.
+func (b *banner) printCommands(subject string, states []plugins.State) {
+	flags := ""
+	if address := b.ports.clientAddress(); address != config.Default().Listen.ZooKeeper {
+		flags = " --server " + address
+	}
+	if b.ports.zookeeper == nil {
+		flags += " --tls"
+	}
+	fmt.Fprintf(b.out, "Try it:\n  grove%s create -p /path/to/node \"Hello, Zookeeper!\"\n  grove%s get /path/to/node\n", flags, flags)
+	if command := tailCommand(subject, states); command != "" {
+		fmt.Fprintf(b.out, "  %s\n", command)
+	}
+	fmt.Fprintln(b.out, "Ctrl-C stops the server.")
+}
+
+func formatMembers(members []config.Member) string {
+	var list []string
+	for _, m := range members {
+		list = append(list, m.ID+"="+m.Addr)
+	}
+	return strings.Join(list, " ")
+}
+
+// describePlugin returns the address of a running plugin. For another plugin it returns the state and the last error.
+func describePlugin(p plugins.State) string {
+	if p.State == plugins.Running {
+		return p.Where
+	}
+	reason, _, _ := strings.Cut(p.LastError, "\n")
+	return p.State + ": " + reason
+}
+
+// tailCommand returns the command that prints the published changes, or "" if the NATS frontend is not running.
+func tailCommand(subject string, states []plugins.State) string {
+	i := slices.IndexFunc(states, func(p plugins.State) bool { return p.Name == "nats" && p.State == plugins.Running })
+	if i < 0 {
+		return ""
+	}
+	url, _, _ := strings.Cut(states[i].Where, " ") // the rest says which other server publishes
+	if url == nats.DefaultURL {
+		return fmt.Sprintf("grove nats tail '%s.>'", subject)
+	}
+	return fmt.Sprintf("grove nats tail --url %s '%s.>'", url, subject)
+}
+
+// poll calls done until it returns true. It returns false if ctx ends first.
+func poll(ctx context.Context, done func() bool) bool {
+	tick := time.NewTicker(5 * time.Millisecond)
+	defer tick.Stop()
+	for !done() {
+		select {
+		case <-ctx.Done():
+			return false
+		case <-tick.C:
+		}
+	}
+	return true
+}

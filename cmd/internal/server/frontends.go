@@ -1,0 +1,65 @@
+package server
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/grove-coordination/grove/adapters/zookeeper"
+	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/cmd/internal/server/metrics"
+	"github.com/grove-coordination/grove/core"
+	"github.com/grove-coordination/grove/plugins"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// frontends holds the frontends that run in the server's process, one for each open port but the peer port.
+type frontends struct {
+	all      []sdk.Frontend
+	commands zookeeper.AdminServer // answers ZooKeeper's monitoring commands, for the admin port and the metrics
+	instance string                // a random name of this process, by which a client matches the admin port to a client port
+}
+
+// frontendOptions has the parts of a server that the built-in frontends use.
+type frontendOptions struct {
+	node         *core.Node
+	ports        *listeners
+	metrics      *metrics.Metrics
+	log          *slog.Logger
+	pluginStates func() []plugins.State
+	version      string
+	built        time.Time
+}
+
+// newFrontends creates the built-in frontends. They accept no connections until their tasks run.
+func newFrontends(cfg *config.Config, opts frontendOptions) (*frontends, error) {
+	users, err := cfg.SASL.AllUsers()
+	if err != nil {
+		return nil, err
+	}
+	f := &frontends{instance: rand.Text()}
+	if err := f.addZooKeeper(cfg, users, opts); err != nil {
+		return nil, err
+	}
+	if err := f.addHTTP(cfg, users, opts); err != nil {
+		return nil, err
+	}
+	f.addAdmin(cfg, opts)
+	return f, nil
+}
+
+// tasks returns a task for each frontend that serves its clients from host.
+func (f *frontends) tasks(host sdk.Host) []task {
+	var tasks []task
+	for _, frontend := range f.all {
+		tasks = append(tasks, func(ctx context.Context) error {
+			if err := frontend.Serve(ctx, host); err != nil {
+				return fmt.Errorf("%s: %w", frontend.Name(), err)
+			}
+			return nil
+		})
+	}
+	return tasks
+}

@@ -1,0 +1,87 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"syscall"
+
+	"github.com/grove-coordination/grove/cmd/internal/config"
+)
+
+// listeners holds the open ports of a server. Each of them but peer is nil if its port is switched off.
+type listeners struct {
+	zookeeper, zookeeperTLS net.Listener
+	http, httpTLS           net.Listener
+	admin                   net.Listener
+	peer                    net.Listener
+}
+
+// listen opens all ports, or none. The only exception is the default HTTP port: if it is in use, the server
+// starts without it, because the user did not ask for that port.
+func listen(ctx context.Context, addresses config.Listen, log *slog.Logger) (*listeners, error) {
+	var tcp net.ListenConfig
+	tcp.SetMultipathTCP(false) // with Go's default, the kernel sets up MPTCP for every connection and drops it again
+
+	l := &listeners{}
+	for _, port := range []struct {
+		key, address string
+		into         *net.Listener
+	}{
+		{"listen.zookeeper", addresses.ZooKeeper, &l.zookeeper},
+		{"listen.admin", addresses.Admin, &l.admin},
+		{"listen.peer", addresses.Peer, &l.peer},
+		{"listen.zookeeper_tls", addresses.ZooKeeperTLS, &l.zookeeperTLS},
+		{"listen.http_tls", addresses.HTTPTLS, &l.httpTLS},
+		{"listen.http", addresses.PlainHTTP(), &l.http},
+	} {
+		if port.address == "" {
+			continue
+		}
+		listener, err := tcp.Listen(ctx, "tcp", port.address)
+		switch {
+		case err == nil:
+			*port.into = listener
+		case port.address == config.DefaultHTTP && errors.Is(err, syscall.EADDRINUSE):
+			log.Warn("the console and the HTTP API are off, because their port is in use: set listen.http to another address, or to off",
+				"address", config.DefaultHTTP)
+		default:
+			l.close()
+			return nil, listenError(port.key, port.address, err)
+		}
+	}
+	return l, nil
+}
+
+// listenError names the key whose port could not be opened.
+func listenError(key, address string, err error) error {
+	if errors.Is(err, syscall.EADDRINUSE) {
+		return fmt.Errorf("%s: %s is in use; is another server running? Choose another address with --%s", key, address, key)
+	}
+	return fmt.Errorf("%s: %w", key, err)
+}
+
+// close closes all ports. It ignores errors, because the part that serves a port has usually closed it already.
+func (l *listeners) close() {
+	for _, listener := range []net.Listener{l.zookeeper, l.admin, l.peer, l.zookeeperTLS, l.http, l.httpTLS} {
+		if listener != nil {
+			_ = listener.Close()
+		}
+	}
+}
+
+// clientAddress returns the address for ZooKeeper clients: the plain port, or the TLS port if there is no other.
+func (l *listeners) clientAddress() string {
+	return cmp.Or(addressOf(l.zookeeper), addressOf(l.zookeeperTLS))
+}
+
+// addressOf returns the address of a listener, or "" if it is nil.
+func addressOf(l net.Listener) string {
+	if l == nil {
+		return ""
+	}
+	return l.Addr().String()
+}

@@ -1,0 +1,87 @@
+package server
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+
+	"github.com/grove-coordination/grove/adapters/nats"
+	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/core"
+	"github.com/grove-coordination/grove/plugins"
+)
+
+// natsGrant lets the NATS frontend follow the change log, read the tree after a gap, and hold the node that names the
+// member that publishes.
+var natsGrant = []string{
+	"feed", "read", "write:/grove", "write:/grove/frontends", "write:/grove/frontends/nats/**",
+}
+
+// newRelay returns the relay that connects this member's embedded NATS server to those of the other members. It returns
+// nil if the settings rule out such a NATS cluster.
+func newRelay(c config.NATS) (*nats.Relay, error) {
+	switch {
+	case !c.Enabled || c.Replicated == "false", c.Replicated == "auto" && (c.URL != "" || !c.JetStream):
+		return nil, nil
+	case c.URL != "":
+		return nil, errors.New("nats.replicated: cannot be set together with nats.url: the servers there have a cluster of their own")
+	case !c.JetStream:
+		return nil, errors.New("nats.replicated: needs nats.jetstream")
+	}
+	return nats.NewRelay()
+}
+
+// checkNATSLevel returns an error if the feature level is too low for a NATS cluster, whose data a member of an earlier
+// release could not read.
+func checkNATSLevel(node *core.Node) error {
+	if level := node.Level(); level < 2 {
+		return fmt.Errorf("the cluster has feature level %d, and needs 2", level)
+	}
+	return nil
+}
+
+// natsSpec describes the process of the NATS frontend, which is this executable again. relay may be nil. memory is the
+// process's share of the memory limit in bytes, or 0 for no limit.
+func natsSpec(cfg *config.Config, relay *nats.Relay, memory int64) (plugins.Spec, error) {
+	self, err := os.Executable()
+	if err != nil {
+		return plugins.Spec{}, fmt.Errorf("nats: %w", err)
+	}
+	storeDir, err := filepath.Abs(cmp.Or(cfg.NATS.StoreDir, filepath.Join(cfg.DataDir, "nats")))
+	if err != nil {
+		return plugins.Spec{}, fmt.Errorf("nats: %w", err)
+	}
+	args := []string{"frontend", "nats"}
+	if memory > 0 {
+		args = append(args, "--memory", strconv.FormatInt(memory, 10))
+	}
+	grant := slices.Clone(natsGrant)
+	for _, pattern := range cfg.NATS.Writes {
+		grant = append(grant, "write:"+pattern)
+	}
+	settings := natsSettings(&cfg.NATS, relay)
+	settings["store_dir"], settings["min_free"] = storeDir, cfg.MinFree
+	return pluginSpec(config.Frontend{Name: "nats", Command: self, Args: args, Grant: grant, Config: settings})
+}
+
+// natsSettings translates the section nats into the JSON keys of [nats.Settings].
+func natsSettings(c *config.NATS, relay *nats.Relay) map[string]any {
+	relaySetting := ""
+	if relay != nil {
+		relaySetting = relay.Setting()
+	}
+	return map[string]any{
+		"url": c.URL, "listen": c.Listen, "relay": relaySetting, "form": relay != nil && c.Replicated == "auto",
+		"stream": c.Stream, "jetstream": c.JetStream, "max_bytes": c.MaxBytes, "replicas": c.Replicas,
+		"subject": c.Subject, "body": c.Body, "cluster": c.Cluster, "data": c.Data,
+		"paths": c.Paths, "kinds": c.Kinds, "snapshot": c.Snapshot, "elect": c.Elect,
+		"kv": c.KV, "kv_path": c.KVPath,
+		"service": c.Service, "requests": c.Requests,
+		"users": c.Users, "users_file": c.UsersFile, "credentials": c.Credentials, "secret": c.Secret,
+		"tls_ca": c.TLSCA, "tls_cert": c.TLSCert, "tls_key": c.TLSKey,
+	}
+}
