@@ -4,171 +4,56 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper/kerberos"
+	"github.com/grove-coordination/grove/adapters/zookeeper/sasl"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/digest"
 )
 
-// Config is everything that can be set about a server, checked. The keys it comes from stand in [settings].
+// Config holds the checked settings of one server. The table in settings.go maps each key to a field, and has its help text.
 type Config struct {
-	NodeID  string
-	DataDir string
-	MinFree int64 // bytes of free disk space below which only deletes are taken
-	// MemoryLimit is the memory of the server and its frontends in bytes, or memoryAuto, or memoryOff.
-	MemoryLimit int64
-	Listen      Listen
-	Members     []Member // of the cluster, this node among them; none: a cluster of one
-	Cluster     Cluster
-	Super       []sdk.Identity // who may do everything
-	Digest      digest.Algorithm
-	Session     SessionLimits
-	Snapshot    Snapshot
-	Feed        FeedLimits
-	// Frontends are the plugin processes of third parties, in the order they are started.
-	Frontends []Frontend
-	NATS      NATS
+	NodeID      string
+	DataDir     string
+	MinFree     int64         // with fewer bytes of free disk space, the cluster accepts only deletes
+	MemoryLimit int64         // bytes for the server and its frontends, or MemoryAuto, or MemoryOff
+	Sweep       time.Duration // time between two searches for empty containers and expired TTL nodes
+
+	Listen  Listen
+	Members []Member // all members of a new cluster, including this server; empty for a single server
+	Cluster Cluster
+
+	Super    []sdk.Identity // the identities of auth.super; see also Superusers
+	Digest   digest.Algorithm
+	SASL     SASL
+	Kerberos kerberos.Config // without a keytab, no client can log in by Kerberos
+	TLS      TLS
+
+	Session  SessionLimits
+	Snapshot Snapshot
+	Feed     FeedLimits
+	Log      Log
+
 	ZooKeeper ZooKeeper
 	HTTP      HTTP
-	SASL      SASL
-	Kerberos  kerberos.Config // without a keytab: nobody logs in by Kerberos
-	TLS       TLS
-	// Sweep is how often containers and nodes with a time to live are looked through.
-	Sweep time.Duration
-	Log   Log
+	NATS      NATS
+	Frontends []Frontend // third-party plugins, in the order in which the server starts them
 }
 
-// Listen holds the addresses of this node, each host:port; port 0 takes a free one.
+// Listen holds the addresses of the server's ports, each as HOST:PORT. Port 0 selects a free port. An empty address
+// switches a port off; Peer is never empty.
 type Listen struct {
-	ZooKeeper    string // "" for none, as for the next four
+	ZooKeeper    string
 	ZooKeeperTLS string
-	HTTP         string
+	HTTP         string // see PlainHTTP
 	HTTPTLS      string
 	Admin        string
 	Peer         string
 }
 
-// Member is one node of the cluster and the address of its peer port.
-type Member struct {
-	ID   string
-	Addr string
-}
-
-// Cluster says how this node belongs to its cluster.
-type Cluster struct {
-	Join     []string      // peer ports of members of a cluster that lets this node in
-	Observer bool          // with Join: without a vote
-	Clients  string        // where clients find this node; "": where it listens
-	Reconfig bool          // members may be changed at run time
-	ReadOnly bool          // without a quorum, who is content with reading is served
-	Compare  time.Duration // how often the data of all nodes is compared; 0: never
-}
-
-// SessionLimits bound the time-out a client may ask for, and what its session may take.
-type SessionLimits struct {
-	MinTimeout    time.Duration
-	MaxTimeout    time.Duration
-	MaxUnanswered int // requests; then no more are read
-	MaxWatches    int // then it is closed
-}
-
-// Snapshot says when the log is cut short by a snapshot: after so many entries, looked at so often.
-type Snapshot struct {
-	Entries  uint64
-	Interval time.Duration
-}
-
-// FeedLimits bound the change log: what is older or does not fit is forgotten.
-type FeedLimits struct {
-	MaxBytes int64
-	MaxAge   time.Duration
-}
-
-// Frontend is one plugin process: the command that starts it, its settings and what it may do.
-type Frontend struct {
-	Name    string
-	Command string
-	Args    []string
-	Config  map[string]any
-	Grant   []string
-	SHA256  string // of the command's file in lower-case hex, "" for not pinned
-}
-
-// NATS is the section of the first-party NATS frontend.
-type NATS struct {
-	Enabled bool
-	URL     string // "" for an embedded server
-	Listen  string // of the embedded server
-
-	StoreDir   string // of the embedded server; "" for one in DataDir
-	Replicated string // true, false or auto: the embedded servers of all members form one cluster
-
-	Subject string // what every subject begins with
-	Stream  string // JetStream's
-	Cluster string // in message ids
-
-	MaxBytes int64 // of the stream
-	Replicas int   // of the stream
-
-	JetStream bool   // false: nothing is kept for who is not there
-	Body      string // raw, json, cloudevents or cloudevents-binary
-	Data      string // public or all
-
-	Paths, Kinds []string // what is published; none: everything
-	Snapshot     bool     // publish all nodes after a gap
-	Elect        bool     // one server publishes
-	KV           string   // bucket that mirrors KVPath; "" for none
-	KVPath       string
-	Service      string   // prefix of subjects for questions; "" for none
-	Requests     bool     // among them get, list and set
-	Writes       []string // patterns of what set may write
-
-	Users     []string // of the embedded server, each name:password
-	UsersFile string   // with more of them; "" for none
-
-	Credentials, Secret    string // files; "" for none
-	TLSCA, TLSCert, TLSKey string
-}
-
-// ZooKeeper is the section of the frontend for ZooKeeper clients.
-type ZooKeeper struct {
-	Words          []string // four-letter words that are answered; none: zookeeper.DefaultWords
-	MaxConnections int      // 0 for no limit
-	MaxPerAddress  int      // 0 for no limit
-
-	MaxFrame         int  // bytes of a request
-	CutOversized     bool // a longer one ends its connection
-	HandshakeTimeout time.Duration
-	WriteTimeout     time.Duration
-	Require          []string // schemes, one of which clients must prove; none: nothing
-}
-
-// HTTP is the section of the HTTP API.
-type HTTP struct {
-	Hosts []string // names of this server in requests without TLS
-}
-
-// TLS says how listen.zookeeper_tls proves itself, and what it asks of clients; and how nodes do among each other.
-type TLS struct {
-	Certificate string // PEM files, read again when they change
-	Key         string
-	ClientCA    string // "" to ask for no certificate
-	ClientAuth  string // none, want or need
-
-	PeerCertificate, PeerKey, PeerCA string // all "" for peers that talk plainly
-}
-
-// Log says what is logged, and how.
-type Log struct {
-	Level  string        // debug, info, warn or error
-	Format string        // text or json
-	Audit  string        // file of the audit log; "" for none
-	Slow   time.Duration // a write that takes longer is logged; 0: none is
-}
-
-// DefaultHTTP is the default of listen.http. Its digits are the letters G, R, O and V on the keys of a phone.
+// DefaultHTTP is the default of listen.http. The digits of its port spell GROV on the keys of a phone.
 const DefaultHTTP = "127.0.0.1:4768"
 
-// PlainHTTP is the address of listen.http. A server whose port for ZooKeeper clients without TLS is off opens the one for
-// HTTP only if an address was chosen for it.
+// PlainHTTP returns the address for HTTP without TLS, or "" for none. A server without a plain ZooKeeper port opens a plain
+// HTTP port only if the user chose an address for it.
 func (l *Listen) PlainHTTP() string {
 	if l.HTTP == DefaultHTTP && l.ZooKeeper == "" {
 		return ""
@@ -176,8 +61,133 @@ func (l *Listen) PlainHTTP() string {
 	return l.HTTP
 }
 
-// LoginRequired reports whether no ZooKeeper client can read anything before it has logged in.
-func (c *Config) LoginRequired() bool {
-	open := c.Listen.ZooKeeper != "" || c.Listen.ZooKeeperTLS != "" && c.TLS.ClientAuth != "need"
-	return len(c.ZooKeeper.Require) > 0 || !open
+// Member names one member of the cluster and the address of its peer port.
+type Member struct {
+	ID   string
+	Addr string
+}
+
+// Cluster says how the server takes part in its cluster.
+type Cluster struct {
+	Join     []string      // peer addresses of members of the cluster that the server joins
+	Observer bool          // the server joins without a vote
+	Clients  string        // the address that the server advertises to clients; may be empty
+	Reconfig bool          // clients may change the members
+	ReadOnly bool          // without a quorum, the server still serves read-only sessions
+	Compare  time.Duration // time between two comparisons of the members' data; 0 means never
+}
+
+// SASL lists the users who can log in by DIGEST-MD5.
+type SASL struct {
+	Users        []sasl.User
+	UsersFile    string // an optional file with more users, one NAME:PASSWORD on each line; see AllUsers
+	EnsembleFile string // an optional file with the login for a ZooKeeper ensemble that the cluster follows
+	AllowFailed  bool   // clients continue without an identity after a failed login
+}
+
+// TLS names the PEM files for the TLS ports. The server reads its certificates and keys again when they change.
+type TLS struct {
+	// These fields apply to clients.
+	Certificate string
+	Key         string
+	ClientCA    string // the authorities that sign the clients' certificates
+	ClientAuth  string // none, want or need
+
+	// These fields apply to connections between members. If they are empty, the members use no TLS.
+	PeerCertificate, PeerKey, PeerCA string
+}
+
+// SessionLimits bounds the timeout that a client may ask for, and the resources of its session.
+type SessionLimits struct {
+	MinTimeout    time.Duration
+	MaxTimeout    time.Duration
+	MaxUnanswered int // with this many unanswered requests, the server reads no more of them
+	MaxWatches    int // the server disconnects a client that asks for more watches
+}
+
+// Snapshot says when the server writes a snapshot, which lets it shorten the log.
+type Snapshot struct {
+	Entries  uint64        // a snapshot is due after this many log entries
+	Interval time.Duration // time between two checks whether one is due
+}
+
+// FeedLimits bounds the change log. It drops its oldest changes when it exceeds either limit.
+type FeedLimits struct {
+	MaxBytes int64
+	MaxAge   time.Duration
+}
+
+// Log says what the server logs, and how.
+type Log struct {
+	Level  string        // debug, info, warn or error
+	Format string        // text or json
+	Audit  string        // the file of the audit log; empty for no audit log
+	Slow   time.Duration // the server logs a request that takes longer; 0 turns that off
+}
+
+// ZooKeeper configures the frontend for ZooKeeper clients.
+type ZooKeeper struct {
+	Words          []string // the four-letter words that it answers; empty for zookeeper.DefaultWords
+	MaxConnections int      // 0 means no limit
+	MaxPerAddress  int      // 0 means no limit
+
+	MaxFrame         int  // the longest request, in bytes
+	CutOversized     bool // a longer request closes its connection
+	HandshakeTimeout time.Duration
+	WriteTimeout     time.Duration
+	Require          []string // a client must log in with one of these schemes; empty if it need not log in
+}
+
+// HTTP configures the console and the HTTP API.
+type HTTP struct {
+	Hosts []string // more host names that requests without TLS may use for this server
+}
+
+// NATS configures the NATS frontend, which publishes every change.
+type NATS struct {
+	Enabled bool
+	URL     string // external NATS servers; empty for an embedded server
+
+	// These fields apply to the embedded server.
+	Listen     string
+	StoreDir   string   // empty for a folder in DataDir
+	Replicated string   // whether the members' embedded servers form a NATS cluster: true, false or auto
+	Users      []string // each NAME:PASSWORD
+	UsersFile  string   // an optional file with more users
+
+	// These fields describe the stream.
+	JetStream bool // if false, there is no stream, and only connected subscribers get a message
+	Stream    string
+	MaxBytes  int64
+	Replicas  int
+
+	// These fields describe the messages.
+	Subject      string   // the prefix of every subject
+	Cluster      string   // the cluster's name in message IDs
+	Body         string   // raw, json, cloudevents or cloudevents-binary
+	Data         string   // public or all
+	Paths, Kinds []string // filters for the changes to publish; an empty filter passes all
+	Snapshot     bool     // the frontend publishes all nodes after a gap
+	Elect        bool     // only one member publishes
+
+	// These fields configure the key-value mirror and the service for requests.
+	KV       string // the bucket that mirrors KVPath; empty for no mirror
+	KVPath   string
+	Service  string   // the prefix of the service's subjects; empty for no service
+	Requests bool     // the service answers get, list and set, and not only status
+	Writes   []string // patterns of the paths that set may write
+
+	// These fields name optional files.
+	Credentials, Secret    string
+	TLSCA, TLSCert, TLSKey string
+}
+
+// Frontend describes one plugin process: the command that starts it, its settings and its permissions.
+type Frontend struct {
+	Name    string
+	Command string
+	Args    []string
+	Config  map[string]any
+	Grant   []string
+	SHA256  string // the checksum that the command's file must have, in lower-case hex; empty for any
 }

@@ -20,7 +20,7 @@ import (
 
 const shipped = "../../../koanf.yaml"
 
-// parsed is the command line of serve.
+// parsed returns the sources of a server that is started with these flags.
 func parsed(t *testing.T, args ...string) Sources {
 	t.Helper()
 	flags := Flags()
@@ -57,14 +57,14 @@ func TestShippedFileShowsEveryKeyWithAComment(t *testing.T) {
 	var section string
 	var commented bool
 	for line := range strings.Lines(string(text)) {
-		word, isKey := strings.CutSuffix(strings.Fields(line + " .")[0], ":")
+		word, hasColon := strings.CutSuffix(strings.Fields(line + " .")[0], ":")
 		switch {
 		case strings.HasPrefix(strings.TrimSpace(line), "#"):
 			commented = true
-		case isKey && !strings.HasPrefix(line, " "):
+		case hasColon && !strings.HasPrefix(line, " "):
 			section = word
-			commented = commented && known(word)
-		case isKey && known(section+"."+word) && !commented:
+			commented = commented && isKey(word)
+		case hasColon && isKey(section+"."+word) && !commented:
 			t.Errorf("%s.%s has no comment above it", section, word)
 		}
 	}
@@ -328,7 +328,7 @@ func TestEveryKeyHasAFlag(t *testing.T) {
 	}
 }
 
-// written is a configuration file with this content.
+// written writes a configuration file with this content, and returns its name.
 func written(t *testing.T, content string) string {
 	t.Helper()
 	name := filepath.Join(t.TempDir(), "grove.yaml")
@@ -336,4 +336,16 @@ func written(t *testing.T, content string) string {
 		t.Fatal(err)
 	}
 	return name
+}
+
+// A server that ZooKeeper clients reach only with TLS opens no plain port by default.
+func TestHTTPWithoutPlainClients(t *testing.T) {
+	for _, test := range []struct{ zookeeper, http, want string }{
+		{"", DefaultHTTP, ""}, {"", ":80", ":80"}, {":2181", DefaultHTTP, DefaultHTTP}, {":2181", "", ""},
+	} {
+		l := Listen{ZooKeeper: test.zookeeper, HTTP: test.http}
+		if got := l.PlainHTTP(); got != test.want {
+			t.Errorf("%+v: %q", test, got)
+		}
+	}
 }

@@ -1,15 +1,19 @@
 package config
 
 import (
+	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 	"github.com/grove-coordination/grove/plugins"
 )
 
-// frontendKeys are the keys of one entry of the frontends list.
+var sha256Form = regexp.MustCompile(`^[0-9a-f]{64}$`)
+
+// frontendKeys maps each key of an entry in the list frontends to the function that stores its value.
 var frontendKeys = map[string]func(f *Frontend, value any) error{
 	"name": func(f *Frontend, value any) (err error) {
 		f.Name, err = parse.Name(value)
@@ -26,7 +30,7 @@ var frontendKeys = map[string]func(f *Frontend, value any) error{
 	"config": func(f *Frontend, value any) error {
 		config, ok := value.(map[string]any)
 		if !ok && value != nil {
-			return fmt.Errorf("must be a section with keys")
+			return errors.New("must be a section with keys")
 		}
 		f.Config = config
 		return nil
@@ -39,20 +43,20 @@ var frontendKeys = map[string]func(f *Frontend, value any) error{
 	},
 	"sha256": func(f *Frontend, value any) (err error) {
 		f.SHA256, err = parse.Text(value)
-		if err == nil && f.SHA256 != "" && !digestForm.MatchString(f.SHA256) {
+		if err == nil && f.SHA256 != "" && !sha256Form.MatchString(f.SHA256) {
 			err = fmt.Errorf("%q is not a checksum of 64 lower-case hexadecimal digits", f.SHA256)
 		}
 		return err
 	},
 }
 
-// builtin are the names that a plugin process may not take.
-var builtin = []string{"zookeeper", "admin", "nats"}
+// reservedNames lists the built-in frontends, whose names a plugin must not use.
+var reservedNames = []string{"zookeeper", "admin", "nats"}
 
-// frontends takes a YAML list of sections, or the same as text.
-func frontends(value any) ([]Frontend, error) {
+// parseFrontends parses a YAML list of frontends, or a text that contains such a list.
+func parseFrontends(value any) ([]Frontend, error) {
 	if _, ok := value.(string); ok {
-		s, _ := parse.Text(value) // which takes every string
+		s, _ := parse.Text(value) // never fails for a string
 		value = nil
 		if err := decodeSettings(s, &value); err != nil {
 			return nil, fmt.Errorf("not YAML: %w", err)
@@ -60,11 +64,11 @@ func frontends(value any) ([]Frontend, error) {
 	}
 	items, ok := value.([]any)
 	if !ok && value != nil {
-		return nil, fmt.Errorf("must be a list of sections, each with name and command")
+		return nil, errors.New("must be a list of sections, each with name and command")
 	}
 	var out []Frontend
 	for i, item := range items {
-		f, err := frontend(item)
+		f, err := parseFrontend(item)
 		if err == nil && slices.ContainsFunc(out, func(o Frontend) bool { return o.Name == f.Name }) {
 			err = fmt.Errorf("name: two frontends are called %q", f.Name)
 		}
@@ -76,10 +80,11 @@ func frontends(value any) ([]Frontend, error) {
 	return out, nil
 }
 
-func frontend(item any) (Frontend, error) {
+// parseFrontend parses one entry of that list.
+func parseFrontend(item any) (Frontend, error) {
 	section, ok := item.(map[string]any)
 	if !ok {
-		return Frontend{}, fmt.Errorf("must be a section with keys")
+		return Frontend{}, errors.New("must be a section with keys")
 	}
 	var f Frontend
 	for _, key := range slices.Sorted(maps.Keys(section)) {
@@ -93,11 +98,11 @@ func frontend(item any) (Frontend, error) {
 	}
 	switch {
 	case f.Name == "":
-		return f, fmt.Errorf("name is missing")
-	case slices.Contains(builtin, f.Name):
+		return f, errors.New("name is missing")
+	case slices.Contains(reservedNames, f.Name):
 		return f, fmt.Errorf("name: %q is the name of a built-in frontend", f.Name)
 	case f.Command == "":
-		return f, fmt.Errorf("command is missing")
+		return f, errors.New("command is missing")
 	}
 	return f, nil
 }

@@ -24,46 +24,63 @@ const (
 	envPrefix   = "GROVE_"
 )
 
-// Sources says where a configuration is read from. A file that is named must exist. Without a name, koanf.yaml of the
-// working directory is read if it exists.
+// Sources tells Load where to read a configuration.
 type Sources struct {
-	File    string
-	Environ []string
-	Flags   *pflag.FlagSet
+	File    string         // must exist; if it is empty, Load reads ./koanf.yaml if that exists
+	Environ []string       // as os.Environ returns it
+	Flags   *pflag.FlagSet // the result of Flags, after parsing; may be nil
 }
 
-// Load reads the configuration: defaults, file, environment, flags, each over the one before. The error is one
-// line that names the key at fault and where its value came from.
+// Load reads and checks a configuration. Flags override the environment, which overrides the file, which overrides the
+// defaults. An error has one line, which names the wrong key and the source of its value.
 func Load(from Sources) (Config, error) {
-	l := loader{all: koanf.New("."), origin: map[string]string{}}
-	err := l.readDefaults()
-	for _, read := range []func(Sources) error{l.readFile, l.readEnviron, l.readFlags} {
-		if err == nil {
-			err = read(from)
-		}
-	}
+	l, err := newLoader()
 	if err != nil {
+		return Config{}, err
+	}
+	if err := l.readFile(from.File); err != nil {
+		return Config{}, err
+	}
+	if err := l.readEnviron(from.Environ); err != nil {
+		return Config{}, err
+	}
+	if err := l.readFlags(from.Flags); err != nil {
 		return Config{}, err
 	}
 	return l.config()
 }
 
-// loader merges the sources: the value of every key, and the source that it comes from.
-type loader struct {
-	all    *koanf.Koanf
-	origin map[string]string
+// Check returns the error that Load would return for a file with these values, which are given by key. origin names the
+// source of a key in that error.
+func Check(values map[string]any, origin func(key string) string) error {
+	l, err := newLoader()
+	if err != nil {
+		return err
+	}
+	if err := l.merge(confmap.Provider(values, "."), origin); err != nil {
+		return err
+	}
+	_, err = l.config()
+	return err
 }
 
-func (l *loader) readDefaults() error {
+// loader merges the sources, and remembers for each key which source set it.
+type loader struct {
+	values *koanf.Koanf      // the latest value of each key, not yet parsed
+	origin map[string]string // the source of that value, in the words of an error message
+}
+
+// newLoader returns a loader that has the defaults.
+func newLoader() (*loader, error) {
+	l := &loader{values: koanf.New("."), origin: map[string]string{}}
 	initial := make(map[string]any, len(settings))
 	for _, s := range settings {
 		initial[s.key] = s.initial
 	}
-	return l.layer(confmap.Provider(initial, "."), func(string) string { return "default" })
+	return l, l.merge(confmap.Provider(initial, "."), func(string) string { return "default" })
 }
 
-func (l *loader) readFile(from Sources) error {
-	name := from.File
+func (l *loader) readFile(name string) error {
 	if name == "" {
 		name = defaultFile
 		if _, err := os.Stat(name); errors.Is(err, fs.ErrNotExist) {
@@ -83,17 +100,17 @@ func (l *loader) readFile(from Sources) error {
 		return fmt.Errorf("configuration: file %s: %s", name, parse.OneLine(err))
 	}
 	origin := func(string) string { return "file " + name }
-	if key := twice(values, "", map[string]bool{}); key != "" {
+	if key := duplicateKey(values, "", map[string]bool{}); key != "" {
 		return &keyError{key: key, origin: origin(key), err: errors.New("the file has this key twice")}
 	}
-	return l.layer(confmap.Provider(values, ""), origin)
+	return l.merge(confmap.Provider(values, ""), origin)
 }
 
-func (l *loader) readEnviron(from Sources) error {
+func (l *loader) readEnviron(environ []string) error {
 	names := map[string]string{}
 	provider := env.Provider("", env.Opt{
 		Prefix:      envPrefix,
-		EnvironFunc: func() []string { return from.Environ },
+		EnvironFunc: func() []string { return environ },
 		TransformFunc: func(name, value string) (string, any) {
 			if isServiceLink(name, value) || isClientVariable(name) {
 				return "", nil
@@ -103,35 +120,35 @@ func (l *loader) readEnviron(from Sources) error {
 			return key, value
 		},
 	})
-	return l.layer(provider, func(key string) string { return "environment variable " + names[key] })
+	return l.merge(provider, func(key string) string { return "environment variable " + names[key] })
 }
 
-func (l *loader) readFlags(from Sources) error {
-	if from.Flags == nil {
+func (l *loader) readFlags(flags *pflag.FlagSet) error {
+	if flags == nil {
 		return nil
 	}
-	return l.layer(posflag.Provider(from.Flags, ".", nil), func(key string) string { return "flag --" + key })
+	return l.merge(posflag.Provider(flags, ".", nil), func(key string) string { return "flag --" + key })
 }
 
-// layer reads one source, which overrides the earlier ones, and refuses unknown keys.
-func (l *loader) layer(provider koanf.Provider, origin func(key string) string) error {
+// merge adds the values of one source, which override the earlier ones. It refuses unknown keys.
+func (l *loader) merge(provider koanf.Provider, origin func(key string) string) error {
 	k := koanf.New(".")
 	if err := k.Load(provider, nil); err != nil {
 		return fmt.Errorf("configuration: %s: %s", origin(""), parse.OneLine(err))
 	}
 	values := k.All()
-	maps.DeleteFunc(values, emptySection)
+	maps.DeleteFunc(values, isEmptySection)
 	for _, key := range slices.Sorted(maps.Keys(values)) {
-		if !known(key) {
+		if !isKey(key) {
 			return &keyError{key: key, origin: origin(key), err: unknownKey(key)}
 		}
 		l.origin[key] = origin(key)
 	}
-	return l.all.Load(confmap.Provider(values, "."), nil)
+	return l.values.Load(confmap.Provider(values, "."), nil)
 }
 
-// emptySection reports whether key is only the heading of a section without anything in it.
-func emptySection(key string, value any) bool {
+// isEmptySection reports whether key is the heading of a section that has no keys in this source.
+func isEmptySection(key string, value any) bool {
 	section, ok := value.(map[string]any)
 	if value != nil && (!ok || len(section) > 0) {
 		return false
@@ -139,15 +156,11 @@ func emptySection(key string, value any) bool {
 	return slices.ContainsFunc(settings, func(s setting) bool { return strings.HasPrefix(s.key, key+".") })
 }
 
-func known(key string) bool {
-	return slices.ContainsFunc(settings, func(s setting) bool { return s.key == key })
-}
-
-// config turns the values into a Config, each checked for itself and then against the others.
+// config parses each value into its field, and then checks the values against each other.
 func (l *loader) config() (Config, error) {
 	var c Config
 	for _, s := range settings {
-		if err := s.set(&c, l.all.Get(s.key)); err != nil {
+		if err := s.set(&c, l.values.Get(s.key)); err != nil {
 			return Config{}, &keyError{key: s.key, origin: l.origin[s.key], err: err}
 		}
 	}
@@ -156,43 +169,6 @@ func (l *loader) config() (Config, error) {
 		return Config{}, &keyError{key: key, origin: l.origin[key], err: err}
 	}
 	return c, nil
-}
-
-// conflict finds two values that do not go together, and names the key of one.
-func (c *Config) conflict() (key string, err error) {
-	if c.Session.MinTimeout > c.Session.MaxTimeout {
-		return "session.max_timeout", fmt.Errorf("%s is less than session.min_timeout, %s",
-			c.Session.MaxTimeout, c.Session.MinTimeout)
-	}
-	self := func(m Member) bool { return m.ID == c.NodeID }
-	if len(c.Members) > 0 && !slices.ContainsFunc(c.Members, self) {
-		return "cluster.members", fmt.Errorf("node.id %q is not in this list", c.NodeID)
-	}
-	if c.Listen.ZooKeeper == "" && c.Listen.ZooKeeperTLS == "" {
-		return "listen.zookeeper", errors.New("no clients can connect: set this key or listen.zookeeper_tls to an address")
-	}
-	if c.Listen.ZooKeeperTLS+c.Listen.HTTPTLS != "" && c.TLS.ClientAuth != "none" && c.TLS.ClientCA == "" {
-		return "tls.client_auth", errors.New("needs tls.client_ca, the file with the authorities that sign the clients' certificates")
-	}
-	if err := checkHashes(c.Super, c.Digest); err != nil {
-		return "auth.super", err
-	}
-	return c.clusterConflict()
-}
-
-func (c *Config) clusterConflict() (key string, err error) {
-	peer := []string{c.TLS.PeerCertificate, c.TLS.PeerKey, c.TLS.PeerCA}
-	switch {
-	case len(c.Cluster.Join) > 0 && len(c.Members) > 1:
-		return "cluster.join", errors.New("with this key, cluster.members must be empty or name only this node")
-	case len(c.Cluster.Join) > 0 && len(c.Members) == 0 && parse.IsWildcard(c.Listen.Peer):
-		return "cluster.join", fmt.Errorf("other nodes cannot connect to listen.peer %s: set cluster.members to %s=HOST:PORT with an address of this node", c.Listen.Peer, c.NodeID)
-	case c.Cluster.Observer && len(c.Cluster.Join) == 0:
-		return "cluster.observer", errors.New("needs cluster.join")
-	case slices.Contains(peer, "") && strings.Join(peer, "") != "":
-		return "tls.peer_certificate", errors.New("set all of tls.peer_certificate, tls.peer_key and tls.peer_ca, or none")
-	}
-	return "", nil
 }
 
 // keyError says which key is wrong, where its value came from, and why.
@@ -207,30 +183,3 @@ func (e *keyError) Error() string {
 }
 
 func (e *keyError) Unwrap() error { return e.err }
-
-// Flags makes one flag for every key, named like it.
-func Flags() *pflag.FlagSet {
-	flags := pflag.NewFlagSet("configuration", pflag.ContinueOnError)
-	flags.SortFlags = false
-	for _, s := range settings {
-		flags.String(s.key, s.initial, s.usage)
-		if slices.Contains([]string{"true", "false", "auto"}, s.initial) {
-			flags.Lookup(s.key).NoOptDefVal = "true"
-		}
-	}
-	return flags
-}
-
-// Check returns the error that Load would return for a file with these values, which are given by key. origin names the
-// source of a key in that error.
-func Check(values map[string]any, origin func(key string) string) error {
-	l := loader{all: koanf.New("."), origin: map[string]string{}}
-	if err := l.readDefaults(); err != nil {
-		return err
-	}
-	if err := l.layer(confmap.Provider(values, "."), origin); err != nil {
-		return err
-	}
-	_, err := l.config()
-	return err
-}

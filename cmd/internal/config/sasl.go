@@ -1,29 +1,18 @@
 package config
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
-	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/adapters/zookeeper/kerberos"
 	"github.com/grove-coordination/grove/adapters/zookeeper/sasl"
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 	"github.com/grove-coordination/grove/sdk/textfile"
 )
 
-// SASL says who may log in by DIGEST-MD5.
-type SASL struct {
-	Users     []sasl.User
-	UsersFile string // more of them, one name:password a line; "" for none
-
-	EnsembleFile string // name:password of a learner of the ZooKeeper ensemble that the cluster follows; "" for none
-
-	AllowFailed bool // clients continue without an identity after a failed login
-}
-
-// EnsembleLogin reads as whom this node logs in at the quorum ports of an ensemble; without a name for none.
+// EnsembleLogin reads the user with which the server logs in at the quorum ports of a ZooKeeper ensemble. Without a file
+// it returns a user with an empty name.
 func (s SASL) EnsembleLogin() (sasl.User, error) {
 	if s.EnsembleFile == "" {
 		return sasl.User{}, nil
@@ -39,7 +28,7 @@ func (s SASL) EnsembleLogin() (sasl.User, error) {
 	return users[0], nil
 }
 
-// AllUsers is all who may log in.
+// AllUsers returns the users of sasl.users and of sasl.users_file. It reads the file at each call.
 func (s SASL) AllUsers() ([]sasl.User, error) {
 	if s.UsersFile == "" {
 		return s.Users, nil
@@ -60,8 +49,8 @@ func (s SASL) AllUsers() ([]sasl.User, error) {
 	return slices.Concat(s.Users, more), nil
 }
 
-// saslUsers is a list of name:password. Its errors show none of it.
-func saslUsers(value any) ([]sasl.User, error) {
+// parseSASLUsers parses a list of NAME:PASSWORD. Its errors never quote a password.
+func parseSASLUsers(value any) ([]sasl.User, error) {
 	items, err := parse.List(value)
 	if err != nil {
 		return nil, err
@@ -69,30 +58,7 @@ func saslUsers(value any) ([]sasl.User, error) {
 	return sasl.ParseUsers(items)
 }
 
-// schemes is a list of what a client can prove.
-func schemes(value any) ([]string, error) {
-	items, err := parse.List(value)
-	for _, item := range items {
-		if !slices.Contains(zookeeper.Schemes(), item) {
-			return nil, fmt.Errorf("%q is none of %s", item, strings.Join(zookeeper.Schemes(), ", "))
-		}
-	}
-	return items, err
-}
-
-// frameSize is a size that a request may have.
-func frameSize(value any) (int, error) {
-	n, err := parse.Size(value)
-	switch {
-	case err != nil:
-		return 0, err
-	case n < 1<<10 || n > zookeeper.MaxFrameLimit:
-		return 0, errors.New("must be between 1KiB and 8MiB")
-	}
-	return int(n), nil
-}
-
-// KerberosKeys are those for clients that log in by Kerberos; nil without a keytab.
+// KerberosKeys reads the keytab for clients that log in by Kerberos. It returns nil if there is no keytab.
 func (c *Config) KerberosKeys() (*kerberos.Server, error) {
 	if c.Kerberos.Keytab == "" {
 		return nil, nil

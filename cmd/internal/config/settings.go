@@ -1,7 +1,13 @@
 package config
 
 import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
 	"time"
+
+	"github.com/spf13/pflag"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper/sasl"
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
@@ -10,25 +16,24 @@ import (
 	"github.com/grove-coordination/grove/sdk/digest"
 )
 
-// A setting is one key of the configuration: its default, its help text, and the function that puts a value, as text or
-// from YAML, into a Config.
+// A setting defines one key.
 type setting struct {
 	key     string
-	initial string
-	usage   string
-	set     func(c *Config, value any) error
+	initial string                           // the default, as a user would type it
+	usage   string                           // the help text of the flag
+	set     func(c *Config, value any) error // parses a text or a value from YAML, and stores it in c
 }
 
-// settings is the whole configuration, in the order of koanf.yaml and of the help text.
+// settings lists all keys, in the order of koanf.yaml and of the help text.
 var settings = []setting{
 	{"node.id", "n1", "name of this node in its cluster",
 		into(func(c *Config) *string { return &c.NodeID }, parse.Name)},
 	{"data.dir", "./grove-data", "folder for everything that this node keeps",
-		into(func(c *Config) *string { return &c.DataDir }, dataFolder)},
+		into(func(c *Config) *string { return &c.DataDir }, parseDataFolder)},
 	{"data.min_free", "512MiB", "least free disk space: with less, the cluster accepts only deletes",
-		into(func(c *Config) *int64 { return &c.MinFree }, leastFree)},
+		into(func(c *Config) *int64 { return &c.MinFree }, parseMinFree)},
 	{"memory.limit", "", "memory for the server and its frontends; empty: that of its cgroup or machine; off: no limit",
-		into(func(c *Config) *int64 { return &c.MemoryLimit }, memoryLimit)},
+		into(func(c *Config) *int64 { return &c.MemoryLimit }, parseMemoryLimit)},
 
 	{"listen.zookeeper", "127.0.0.1:2181", "address for ZooKeeper clients; off: only listen.zookeeper_tls",
 		into(func(c *Config) *string { return &c.Listen.ZooKeeper }, parse.OrOff(parse.Address))},
@@ -59,9 +64,9 @@ var settings = []setting{
 		into(func(c *Config) *time.Duration { return &c.Cluster.Compare }, parse.DurationOrZero)},
 
 	{"auth.super", "", "identities that may do everything: digest:USER:HASH, x509:SUBJECT or sasl:USER",
-		into(func(c *Config) *[]sdk.Identity { return &c.Super }, identities)},
+		into(func(c *Config) *[]sdk.Identity { return &c.Super }, parseIdentities)},
 	{"auth.digest", "SHA-1", "hash function for passwords in ACLs and in auth.super, as in Java; the same on every node",
-		into(func(c *Config) *digest.Algorithm { return &c.Digest }, algorithm)},
+		into(func(c *Config) *digest.Algorithm { return &c.Digest }, parseAlgorithm)},
 
 	{"session.min_timeout", "4s", "shortest session time-out",
 		into(func(c *Config) *time.Duration { return &c.Session.MinTimeout }, parse.Duration)},
@@ -73,13 +78,13 @@ var settings = []setting{
 		into(func(c *Config) *int { return &c.Session.MaxWatches }, parse.UpTo(1<<30))},
 
 	{"zookeeper.four_letter_words", "", "four-letter words that are answered; *: all; empty: most of those that change nothing",
-		into(func(c *Config) *[]string { return &c.ZooKeeper.Words }, fourLetterWords)},
+		into(func(c *Config) *[]string { return &c.ZooKeeper.Words }, parseFourLetterWords)},
 	{"zookeeper.max_connections", "0", "client connections of this server; 0: no limit",
 		into(func(c *Config) *int { return &c.ZooKeeper.MaxConnections }, parse.Number)},
 	{"zookeeper.max_per_address", "60", "client connections from one address; 0: no limit",
 		into(func(c *Config) *int { return &c.ZooKeeper.MaxPerAddress }, parse.Number)},
 	{"zookeeper.max_frame", "1048575", "longest request, in bytes",
-		into(func(c *Config) *int { return &c.ZooKeeper.MaxFrame }, frameSize)},
+		into(func(c *Config) *int { return &c.ZooKeeper.MaxFrame }, parseFrameSize)},
 	{"zookeeper.cut_oversized", "false", "close the connection on every longer request, as ZooKeeper does",
 		into(func(c *Config) *bool { return &c.ZooKeeper.CutOversized }, parse.Bool)},
 	{"zookeeper.handshake_timeout", "10s", "time for the first message of a client, and again for its session to open",
@@ -87,13 +92,13 @@ var settings = []setting{
 	{"zookeeper.write_timeout", "10s", "time that a client may leave unread what the server sends",
 		into(func(c *Config) *time.Duration { return &c.ZooKeeper.WriteTimeout }, parse.Duration)},
 	{"zookeeper.require", "", "schemes of which a client must prove one first: digest, sasl, x509; empty: none",
-		into(func(c *Config) *[]string { return &c.ZooKeeper.Require }, schemes)},
+		into(func(c *Config) *[]string { return &c.ZooKeeper.Require }, parseSchemes)},
 
 	{"http.hosts", "", "names by which clients of listen.http call this server, beside localhost, addresses and the host name",
 		into(func(c *Config) *[]string { return &c.HTTP.Hosts }, parse.List)},
 
 	{"sasl.users", "", "users who can log in by SASL DIGEST-MD5, each NAME:PASSWORD",
-		into(func(c *Config) *[]sasl.User { return &c.SASL.Users }, saslUsers)},
+		into(func(c *Config) *[]sasl.User { return &c.SASL.Users }, parseSASLUsers)},
 	{"sasl.users_file", "", "file with more of these users, one on each line",
 		into(func(c *Config) *string { return &c.SASL.UsersFile }, parse.Text)},
 	{"sasl.ensemble_file", "", "file with NAME:PASSWORD for the quorum ports of a ZooKeeper ensemble that moves to this cluster",
@@ -141,20 +146,20 @@ var settings = []setting{
 		into(func(c *Config) *time.Duration { return &c.Feed.MaxAge }, parse.Duration)},
 
 	{"frontends", "[]", "programs that serve other protocols: a YAML list with name, command, args, config, grant, sha256",
-		into(func(c *Config) *[]Frontend { return &c.Frontends }, frontends)},
+		into(func(c *Config) *[]Frontend { return &c.Frontends }, parseFrontends)},
 
 	{"nats.enabled", "true", "publish every change to NATS",
 		into(func(c *Config) *bool { return &c.NATS.Enabled }, parse.Bool)},
 	{"nats.url", "", "NATS servers to publish to; empty: an embedded server",
-		into(func(c *Config) *string { return &c.NATS.URL }, natsURL)},
+		into(func(c *Config) *string { return &c.NATS.URL }, parseNATSURL)},
 	{"nats.listen", "127.0.0.1:4222", "address of the embedded NATS server",
 		into(func(c *Config) *string { return &c.NATS.Listen }, parse.Address)},
 	{"nats.store_dir", "", "folder of the embedded NATS server; empty: nats in data.dir",
-		into(func(c *Config) *string { return &c.NATS.StoreDir }, parse.OrEmpty(dataFolder))},
+		into(func(c *Config) *string { return &c.NATS.StoreDir }, parse.OrEmpty(parseDataFolder))},
 	{"nats.replicated", "auto", "the embedded NATS servers of all members form one NATS cluster: true, false, or auto: when three can",
 		into(func(c *Config) *string { return &c.NATS.Replicated }, parse.OneOf("auto", "true", "false"))},
 	{"nats.subject", "grove", "first part of every subject",
-		into(func(c *Config) *string { return &c.NATS.Subject }, subject)},
+		into(func(c *Config) *string { return &c.NATS.Subject }, parseSubject)},
 
 	{"nats.stream", "GROVE", "JetStream stream that keeps the messages",
 		into(func(c *Config) *string { return &c.NATS.Stream }, parse.Name)},
@@ -183,13 +188,13 @@ var settings = []setting{
 	{"nats.kv_path", "/", "node that nats.kv mirrors, with everything below it",
 		into(func(c *Config) *string { return &c.NATS.KVPath }, parse.Text)},
 	{"nats.service", "grove-service", "prefix of the subjects for requests to the publisher; empty: it answers none",
-		into(func(c *Config) *string { return &c.NATS.Service }, parse.OrEmpty(subject))},
+		into(func(c *Config) *string { return &c.NATS.Service }, parse.OrEmpty(parseSubject))},
 	{"nats.requests", "false", "answer requests to read and write nodes, and not only status",
 		into(func(c *Config) *bool { return &c.NATS.Requests }, parse.Bool)},
 	{"nats.writes", "", "patterns of the paths that such requests may write; empty: none",
 		into(func(c *Config) *[]string { return &c.NATS.Writes }, parse.List)},
 	{"nats.users", "", "users of the embedded NATS server, each NAME:PASSWORD; empty, and no nats.users_file: no login",
-		into(func(c *Config) *[]string { return &c.NATS.Users }, natsUsers)},
+		into(func(c *Config) *[]string { return &c.NATS.Users }, parseNATSUsers)},
 	{"nats.users_file", "", "file with more of these users and their permissions, in the format of nats-server",
 		into(func(c *Config) *string { return &c.NATS.UsersFile }, parse.Text)},
 	{"nats.credentials", "", "file with a user's JWT and seed, for nats.url",
@@ -213,18 +218,18 @@ var settings = []setting{
 		into(func(c *Config) *time.Duration { return &c.Log.Slow }, parse.DurationOrZero)},
 }
 
-// into returns a function that reads a value and sets one field.
+// into returns the set function of a setting: it parses a value with read and stores it in one field.
 func into[T any](field func(*Config) *T, read func(any) (T, error)) func(*Config, any) error {
 	return func(c *Config, value any) error {
-		read, err := read(value)
+		parsed, err := read(value)
 		if err == nil {
-			*field(c) = read
+			*field(c) = parsed
 		}
 		return err
 	}
 }
 
-// Default is the configuration in which every key has its default.
+// Default returns the configuration in which every key has its default.
 func Default() Config {
 	var c Config
 	for _, s := range settings {
@@ -233,4 +238,33 @@ func Default() Config {
 		}
 	}
 	return c
+}
+
+// Flags returns a new flag for every key, with the name of the key. A boolean flag needs no value.
+func Flags() *pflag.FlagSet {
+	flags := pflag.NewFlagSet("configuration", pflag.ContinueOnError)
+	flags.SortFlags = false
+	for _, s := range settings {
+		flags.String(s.key, s.initial, s.usage)
+		if slices.Contains([]string{"true", "false", "auto"}, s.initial) {
+			flags.Lookup(s.key).NoOptDefVal = "true"
+		}
+	}
+	return flags
+}
+
+func isKey(key string) bool {
+	return slices.ContainsFunc(settings, func(s setting) bool { return s.key == key })
+}
+
+// unknownKey returns the error for a key that does not exist. If only its separators are wrong, the error names the
+// right key.
+func unknownKey(key string) error {
+	flat := strings.NewReplacer(".", "_", "-", "_").Replace
+	i := slices.IndexFunc(settings, func(s setting) bool { return flat(s.key) == flat(key) })
+	if i < 0 {
+		return errors.New("unknown key")
+	}
+	meant := settings[i].key
+	return fmt.Errorf("unknown key: %s is meant, as a variable %s%s", meant, envPrefix, strings.ToUpper(strings.ReplaceAll(meant, ".", "__")))
 }

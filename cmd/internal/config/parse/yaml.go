@@ -9,7 +9,8 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// YAMLDocument parses YAML. A second document is an error, unless it is empty.
+// YAMLDocument parses the only document of a YAML text, or returns nil if it has none. A second document is an error unless
+// it is empty.
 func YAMLDocument(text string) (*yaml.Node, error) {
 	var first *yaml.Node
 	for decoder := yaml.NewDecoder(strings.NewReader(text)); ; {
@@ -19,7 +20,7 @@ func YAMLDocument(text string) (*yaml.Node, error) {
 		case errors.Is(err, io.EOF):
 			return first, nil
 		case err != nil:
-			return nil, adviseTab(text, err)
+			return nil, explainTabs(text, err)
 		case len(next.Content) == 1 && next.Content[0].ShortTag() == "!!null":
 		case first != nil:
 			return nil, fmt.Errorf("line %d: a second YAML document begins here, and only one is allowed", next.Content[0].Line)
@@ -29,8 +30,8 @@ func YAMLDocument(text string) (*yaml.Node, error) {
 	}
 }
 
-// adviseTab names the cause of most errors that speak of a token: YAML cannot be indented with tabs.
-func adviseTab(text string, err error) error {
+// explainTabs adds a hint to err if a line is indented with a tab. That causes most of the YAML errors that mention a token.
+func explainTabs(text string, err error) error {
 	number := 0
 	for line := range strings.Lines(text) {
 		number++
@@ -40,3 +41,6 @@ func adviseTab(text string, err error) error {
 	}
 	return err
 }
+
+// OneLine returns the message of err on one line. The errors of YAML have several.
+func OneLine(err error) string { return strings.Join(strings.Fields(err.Error()), " ") }

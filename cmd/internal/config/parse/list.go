@@ -10,11 +10,11 @@ import (
 	"github.com/grove-coordination/grove/sdk/textfile"
 )
 
-// List takes a YAML list, or text: items with commas or newlines between them. As in YAML, the text can have
+// List returns the items of a YAML list, or of a text with commas or newlines between them. As in YAML, the text can have
 // brackets around it, and an item with a comma needs quotes.
 func List(value any) ([]string, error) {
 	if items, ok := value.([]any); ok {
-		return texts(items)
+		return yamlItems(items)
 	}
 	s, err := Text(value)
 	if err != nil {
@@ -26,7 +26,7 @@ func List(value any) ([]string, error) {
 	var out []string
 	for s != "" {
 		var item string
-		item, s = firstItem(textfile.Trim(s))
+		item, s = cutItem(textfile.Trim(s))
 		if item != "" {
 			out = append(out, item)
 		}
@@ -34,8 +34,9 @@ func List(value any) ([]string, error) {
 	return out, nil
 }
 
-// texts are the items of a YAML list. YAML makes a section of an item such as "bob: secret", which is bob:secret here.
-func texts(items []any) ([]string, error) {
+// yamlItems returns the items of a YAML list as texts. YAML decodes an item such as "bob: secret" as a map, which yamlItems
+// turns back into bob:secret.
+func yamlItems(items []any) ([]string, error) {
 	var out []string
 	for i, item := range items {
 		if pair, ok := item.(map[string]any); ok && len(pair) == 1 {
@@ -54,8 +55,8 @@ func texts(items []any) ([]string, error) {
 	return out, nil
 }
 
-// firstItem cuts the first item off a list in text.
-func firstItem(s string) (item, rest string) {
+// cutItem splits a list in text form into its first item and the rest.
+func cutItem(s string) (item, rest string) {
 	if end := quoteEnd(s); end > 0 {
 		after := strings.TrimLeft(s[end:], " \t")
 		if after == "" || after[0] == ',' || after[0] == '\n' {
@@ -71,7 +72,7 @@ func firstItem(s string) (item, rest string) {
 	return textfile.Trim(s[:end]), s[end+1:]
 }
 
-// quoteEnd is where a text in quotes ends with which s begins; 0 if it begins with none.
+// quoteEnd returns the length of the quoted text at the start of s, or 0 if there is none.
 func quoteEnd(s string) int {
 	if s == "" || s[0] != '"' && s[0] != '\'' {
 		return 0
@@ -87,8 +88,8 @@ func quoteEnd(s string) int {
 	return 0
 }
 
-// unquoted is s without the quotes around it, if it has one pair and no others.
-func unquoted(s string) string {
+// unquote removes the quotes around s, unless s has more of them or a backslash.
+func unquote(s string) string {
 	if len(s) >= 2 && quoteEnd(s) == len(s) && !strings.Contains(s, "\\") && strings.Count(s, s[:1]) == 2 {
 		return textfile.Trim(s[1 : len(s)-1])
 	}

@@ -13,8 +13,8 @@ import (
 	"github.com/grove-coordination/grove/sdk/digest"
 )
 
-// Superusers are the identities that may do everything: those of auth.super, and the SASL user "super" if there is one.
-// ZooKeeper's documentation names the superuser so in JAAS files.
+// Superusers returns the identities that may do everything: those of auth.super, and the SASL user "super" if there is one.
+// ZooKeeper's documentation gives the superuser that name in JAAS files.
 func (c *Config) Superusers() ([]sdk.Identity, error) {
 	users, err := c.SASL.AllUsers()
 	if err != nil {
@@ -26,8 +26,8 @@ func (c *Config) Superusers() ([]sdk.Identity, error) {
 	return c.Super, nil
 }
 
-// identities is a list of scheme:id. An id with a comma stands in quotes.
-func identities(value any) ([]sdk.Identity, error) {
+// parseIdentities parses a list of SCHEME:ID. An item with a comma needs quotes.
+func parseIdentities(value any) ([]sdk.Identity, error) {
 	items, err := parse.List(value)
 	if err != nil {
 		return nil, err
@@ -44,8 +44,8 @@ func identities(value any) ([]sdk.Identity, error) {
 	return out, nil
 }
 
-// algorithm is a hash function, by its name in Java.
-func algorithm(value any) (digest.Algorithm, error) {
+// parseAlgorithm parses the Java name of a hash function.
+func parseAlgorithm(value any) (digest.Algorithm, error) {
 	name, err := parse.Text(value)
 	if err != nil {
 		return digest.Algorithm{}, err
@@ -53,8 +53,8 @@ func algorithm(value any) (digest.Algorithm, error) {
 	return digest.ParseAlgorithm(name)
 }
 
-// openssl is what openssl calls a hash function.
-func openssl(algorithm digest.Algorithm) string {
+// opensslName returns the name that openssl uses for a hash function.
+func opensslName(algorithm digest.Algorithm) string {
 	name := strings.ToLower(algorithm.String())
 	if !strings.HasPrefix(name, "sha3-") {
 		name = strings.ReplaceAll(name, "sha-", "sha")
@@ -62,20 +62,27 @@ func openssl(algorithm digest.Algorithm) string {
 	return strings.ReplaceAll(name, "/", "-")
 }
 
-// checkHashes finds a digest identity that no password can prove, for example because it has the password and not its hash.
+// checkHashes returns an error for a digest identity that no password can prove. Usually the user has entered the password
+// in place of its hash.
 func checkHashes(super []sdk.Identity, algorithm digest.Algorithm) error {
 	for _, identity := range super {
-		if identity.Scheme == sdk.SchemeDigest && !hashed(identity.ID, algorithm) {
+		if identity.Scheme == sdk.SchemeDigest && !hasHash(identity.ID, algorithm) {
 			return fmt.Errorf("digest:USER:HASH needs the hash that 'printf %%s USER:PASSWORD | openssl dgst -%s -binary | base64'"+
-				" prints, and not the password", openssl(algorithm))
+				" prints, and not the password", opensslName(algorithm))
 		}
 	}
 	return nil
 }
 
-// hashed reports whether the id of a digest identity has a hash behind the user, which some password can prove.
-func hashed(id string, algorithm digest.Algorithm) bool {
+// hasHash reports whether id has the form USER:HASH, with a hash of the right length.
+func hasHash(id string, algorithm digest.Algorithm) bool {
 	_, hash, _ := strings.Cut(id, ":")
 	sum, err := base64.StdEncoding.Strict().DecodeString(hash)
 	return err == nil && len(sum) == algorithm.Size()
+}
+
+// LoginRequired reports whether every ZooKeeper client must log in or present a certificate before it can read anything.
+func (c *Config) LoginRequired() bool {
+	open := c.Listen.ZooKeeper != "" || c.Listen.ZooKeeperTLS != "" && c.TLS.ClientAuth != "need"
+	return len(c.ZooKeeper.Require) > 0 || !open
 }

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// The first release stored the name 8 for a node.id of 010. Its data folder opens without a change of the configuration.
+// Release 0.1.0 stored the name 8 for a node.id of 010. Its data folder opens without a change of the configuration.
 func TestNodeKeepsItsStoredName(t *testing.T) {
 	for _, test := range []struct{ id, stored, want string }{
 		{"010", "8\n", "8"}, {"1.10", "1.1\n", "1.1"}, {"0x10", "16\n", "16"},

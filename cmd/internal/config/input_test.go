@@ -50,7 +50,7 @@ func TestIdentitiesWithCommas(t *testing.T) {
 		`["x509:CN=root,O=ours", sasl:bob]`, `['x509:CN=root,O=ours', sasl:bob]`, `"x509:CN=root,O=ours", sasl:bob`,
 		[]any{map[string]any{"x509": "CN=root,O=ours"}, "sasl: bob"},
 	} {
-		if got, err := identities(value); err != nil || !reflect.DeepEqual(got, want) {
+		if got, err := parseIdentities(value); err != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("%v: %v, %v", value, got, err)
 		}
 	}

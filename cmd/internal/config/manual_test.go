@@ -11,7 +11,7 @@ import (
 	"github.com/knadh/koanf/v2"
 )
 
-// settingRow is a setting in a table of the configuration page: its key and, unless that is empty, its default.
+// settingRow matches a row in a table of the configuration page: a key and, unless it is empty, its default.
 var settingRow = regexp.MustCompile("(?m)^\\| `([a-z0-9_.]+)` \\| (?:`([^`]+)` )?\\| ")
 
 // TestManualConfigurationHasEveryKey compares the configuration page of the manual with koanf.yaml: both have the same keys,

@@ -43,7 +43,7 @@ func TestAPasswordInPlaceOfAHashIsRefused(t *testing.T) {
 		"sasl:admin": false,
 		"x509:CN=a":  false,
 	} {
-		super, err := identities(value)
+		super, err := parseIdentities(value)
 		if err != nil {
 			t.Fatal(err)
 		}

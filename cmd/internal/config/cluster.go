@@ -1,0 +1,58 @@
+package config
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/grove-coordination/grove/cmd/internal/config/parse"
+)
+
+// ParseMembers parses a value of cluster.members: a list of ID=HOST:PORT.
+func ParseMembers(value any) ([]Member, error) {
+	items, err := parse.List(value)
+	if err != nil {
+		return nil, err
+	}
+	var out []Member
+	for _, item := range items {
+		m, err := parseMember(strings.TrimSpace(item))
+		if err != nil {
+			return nil, err
+		}
+		if slices.ContainsFunc(out, func(o Member) bool { return o.ID == m.ID || o.Addr == m.Addr }) {
+			return nil, fmt.Errorf("%q has the ID or the address of another member", item)
+		}
+		out = append(out, m)
+	}
+	return out, nil
+}
+
+func parseMember(item string) (Member, error) {
+	id, addr, _ := strings.Cut(item, "=")
+	_, err := parse.Name(id)
+	host, port, addrErr := parse.HostPort(addr)
+	if cmp.Or(err, addrErr) != nil || host == "" || port == 0 {
+		return Member{}, fmt.Errorf("%q is not ID=HOST:PORT", item)
+	}
+	return Member{ID: id, Addr: addr}, nil
+}
+
+// storedName returns the name under which the server opens its data folder. That is id, with one exception: release 0.1.0
+// read a node.id such as 010 as a number and stored the name "8", and a folder with such a name keeps it.
+func storedName(id, dir string) string {
+	stored, err := os.ReadFile(filepath.Join(dir, "node.id"))
+	if err != nil {
+		return id // the folder is new, or the server reports the error when it opens the folder
+	}
+	var number any
+	if yaml.Unmarshal([]byte(id), &number) == nil && fmt.Sprint(number) == strings.TrimSpace(string(stored)) {
+		return fmt.Sprint(number)
+	}
+	return id
+}

@@ -1,0 +1,48 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/grove-coordination/grove/cmd/internal/config/parse"
+)
+
+// conflict returns an error for the first values that contradict each other, and the key that the user should change.
+func (c *Config) conflict() (key string, err error) {
+	if c.Session.MinTimeout > c.Session.MaxTimeout {
+		return "session.max_timeout", fmt.Errorf("%s is less than session.min_timeout, %s",
+			c.Session.MaxTimeout, c.Session.MinTimeout)
+	}
+	self := func(m Member) bool { return m.ID == c.NodeID }
+	if len(c.Members) > 0 && !slices.ContainsFunc(c.Members, self) {
+		return "cluster.members", fmt.Errorf("node.id %q is not in this list", c.NodeID)
+	}
+	if c.Listen.ZooKeeper == "" && c.Listen.ZooKeeperTLS == "" {
+		return "listen.zookeeper", errors.New("no clients can connect: set this key or listen.zookeeper_tls to an address")
+	}
+	if c.Listen.ZooKeeperTLS+c.Listen.HTTPTLS != "" && c.TLS.ClientAuth != "none" && c.TLS.ClientCA == "" {
+		return "tls.client_auth", errors.New("needs tls.client_ca, the file with the authorities that sign the clients' certificates")
+	}
+	if err := checkHashes(c.Super, c.Digest); err != nil {
+		return "auth.super", err
+	}
+	return c.clusterConflict()
+}
+
+// clusterConflict does the same for the keys that concern the cluster.
+func (c *Config) clusterConflict() (key string, err error) {
+	peer := []string{c.TLS.PeerCertificate, c.TLS.PeerKey, c.TLS.PeerCA}
+	switch {
+	case len(c.Cluster.Join) > 0 && len(c.Members) > 1:
+		return "cluster.join", errors.New("with this key, cluster.members must be empty or name only this node")
+	case len(c.Cluster.Join) > 0 && len(c.Members) == 0 && parse.IsWildcard(c.Listen.Peer):
+		return "cluster.join", fmt.Errorf("other nodes cannot connect to listen.peer %s: set cluster.members to %s=HOST:PORT with an address of this node", c.Listen.Peer, c.NodeID)
+	case c.Cluster.Observer && len(c.Cluster.Join) == 0:
+		return "cluster.observer", errors.New("needs cluster.join")
+	case slices.Contains(peer, "") && strings.Join(peer, "") != "":
+		return "tls.peer_certificate", errors.New("set all of tls.peer_certificate, tls.peer_key and tls.peer_ca, or none")
+	}
+	return "", nil
+}

@@ -1,0 +1,57 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+	"os"
+
+	"github.com/grove-coordination/grove/cmd/internal/config/parse"
+)
+
+// parseDataFolder parses the path of a folder. parse.Text drops surrounding spaces and quotes, but an earlier start may
+// have created a folder with them in its name. That is an error, so that the server does not start without its data.
+func parseDataFolder(value any) (string, error) {
+	s, err := parse.NonEmpty(value)
+	given, _ := value.(string)
+	if err != nil || given == "" || given == s {
+		return s, err
+	}
+	if _, err := os.Stat(s); err == nil {
+		return s, nil
+	}
+	if _, err := os.Stat(given); err == nil {
+		return "", fmt.Errorf("there is a folder %q, and none %q: rename it", given, s)
+	}
+	return s, nil
+}
+
+// parseMinFree parses data.min_free. The size must leave room for the next log file, which is allocated whole.
+func parseMinFree(value any) (int64, error) {
+	const least = 80 << 20
+	n, err := parse.Size(value)
+	if err == nil && n < least {
+		err = errors.New("must be at least 80MiB, because the log needs that for its next file")
+	}
+	return n, err
+}
+
+// These values of Config.MemoryLimit are not sizes.
+const (
+	MemoryAuto = 0  // the server uses the limit of its cgroup or its machine
+	MemoryOff  = -1 // the server has no limit
+)
+
+// parseMemoryLimit parses memory.limit: a size, nothing for MemoryAuto, or "off" for MemoryOff.
+func parseMemoryLimit(value any) (int64, error) {
+	switch s, _ := parse.Text(value); { // parse.Size reports a value that is not a text
+	case value == nil || value == "":
+		return MemoryAuto, nil
+	case s == parse.Off || value == false:
+		return MemoryOff, nil
+	}
+	n, err := parse.Size(value)
+	if err == nil && n < 64<<20 {
+		err = errors.New("must be empty, off, or at least 64MiB")
+	}
+	return n, err
+}
