@@ -12,6 +12,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/cli/clitest"
+	"github.com/grove-coordination/grove/cmd/internal/cli/data"
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
@@ -40,8 +43,8 @@ func TestImportedEnsembleStarts(t *testing.T) {
 			}
 			text += fmt.Sprintf("server.%d=%s:%s:%s:%s\n", i+1, host, peer, elections[i], role)
 		}
-		place(t, dir, "zoo.cfg", text)
-		place(t, dir, "myid", fmt.Sprint(id))
+		clitest.WriteFile(t, dir, "zoo.cfg", text)
+		clitest.WriteFile(t, dir, "myid", fmt.Sprint(id))
 		startImported(t, dir, "-Xmx2g -Dzookeeper.maxCnxns=500")
 	}
 	last := "127.0.0.1:" + clients[3]
@@ -102,11 +105,11 @@ func startImported(t *testing.T, dir, options string) {
 func TestOnlyTLSIsServed(t *testing.T) {
 	var out, errs bytes.Buffer
 	dir := t.TempDir()
-	place(t, dir, "zoo.cfg", "dataDir=DIR\nsecureClientPort=2281\nssl.keyStore.location=server.pem\nssl.trustStore.location=ca.pem\n")
-	if status := run(t.Context(), []string{"config", "import", filepath.Join(dir, "zoo.cfg")}, nil, &out, &errs); status != exitOK {
+	clitest.WriteFile(t, dir, "zoo.cfg", "dataDir=DIR\nsecureClientPort=2281\nssl.keyStore.location=server.pem\nssl.trustStore.location=ca.pem\n")
+	if status := run(t.Context(), []string{"config", "import", filepath.Join(dir, "zoo.cfg")}, nil, &out, &errs); status != cli.ExitOK {
 		t.Fatal(status, errs.String())
 	}
-	cfg, err := config.Load(config.Sources{File: written(t, out.String())})
+	cfg, err := config.Load(config.Sources{File: clitest.TempFile(t, out.String())})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -129,7 +132,7 @@ func TestJavaFlags(t *testing.T) {
 		{[]string{"set", "/a", "-Xmx2g"}, []string{"set", "/a", "-Xmx2g"}},
 		{[]string{"set", "/a", ""}, []string{"set", "/a", ""}},
 	} {
-		if got := withJavaFlags(newRoot(&console{}), c.args); strings.Join(got, "|") != strings.Join(c.want, "|") {
+		if got := data.RewriteJavaFlags(newRoot(cli.NewEnv(nil, nil, nil)), c.args); strings.Join(got, "|") != strings.Join(c.want, "|") {
 			t.Errorf("%q: %q, want %q", c.args, got, c.want)
 		}
 	}

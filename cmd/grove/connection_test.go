@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper/sasl"
+	"github.com/grove-coordination/grove/cmd/internal/cli/clitest"
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/server"
 )
@@ -40,8 +41,8 @@ func pair(t *testing.T, dir, name string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	place(t, dir, name+".pem", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate})))
-	place(t, dir, name+".key", string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: encoded})))
+	clitest.WriteFile(t, dir, name+".pem", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate})))
+	clitest.WriteFile(t, dir, name+".key", string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: encoded})))
 }
 
 // only runs a server with one client port, and returns when it is up.
@@ -89,8 +90,8 @@ func TestCommandsSpeakTLS(t *testing.T) {
 		c.TLS = config.TLS{Certificate: file("server.pem"), Key: file("server.key"), ClientCA: file("alice.pem"), ClientAuth: "need"}
 		c.SASL.Users = []sasl.User{{Name: "bob", Password: "secret"}}
 	})
-	place(t, dir, "profile.yaml", "server: "+address+"\ntls-ca: server.pem\ntls-cert: alice.pem\ntls-key: alice.key\n")
-	place(t, dir, "bob", "bob:secret\n")
+	clitest.WriteFile(t, dir, "profile.yaml", "server: "+address+"\ntls-ca: server.pem\ntls-cert: alice.pem\ntls-key: alice.key\n")
+	clitest.WriteFile(t, dir, "bob", "bob:secret\n")
 
 	works := func(want string, args ...string) {
 		t.Helper()
@@ -131,52 +132,13 @@ func TestCommandsSpeakTLS(t *testing.T) {
 	fails("the server speaks TLS at this port; add --tls", "get", "/a")
 }
 
-// TestSettle: a flag counts more than the environment, which counts more than the profile. An error names the wrong value.
-func TestSettle(t *testing.T) {
-	t.Setenv("GROVE_SERVER", `"b:1"`) // as docker run --env-file leaves it
-	t.Setenv("GROVE_TIMEOUT", "3s")
-	profile := written(t, "server: c:1\nauth: '@login'\ntls-cert: /alice.pem\ntls-ca: ca.pem\ntimeout: 9s\n")
-	settled := func(args ...string) *console {
-		c := new(console)
-		root := newRoot(c)
-		flags := root.PersistentFlags()
-		if err := flags.Parse(args); err != nil {
-			t.Fatal(err)
-		}
-		c.unsettled = c.settle(flags)
-		return c
-	}
-	c := settled("--profile", profile, "--timeout", "1s")
-	folder := filepath.Dir(profile)
-	if c.unsettled != nil || c.servers != "b:1" || c.timeout != time.Second || c.auth != "@"+filepath.Join(folder, "login") ||
-		c.tls.cert != "/alice.pem" || c.tls.ca != filepath.Join(folder, "ca.pem") || c.adminGiven {
-		t.Errorf("got %+v", c)
-	}
-	for text, want := range map[string]string{
-		"sever: a:1\n":                 `unknown key "sever"`,
-		"timeout: now\n":               "timeout: ",
-		"- a\n":                        "profile ",
-		"tls: true\n---\ntls: false\n": "more than one YAML document",
-	} {
-		if text == "timeout: now\n" {
-			t.Setenv("GROVE_TIMEOUT", "")
-		}
-		if c := settled("--profile", written(t, text)); c.unsettled == nil || !strings.Contains(c.unsettled.Error(), want) {
-			t.Errorf("%q: %v", text, c.unsettled)
-		}
-	}
-	if c := settled("--profile", "nowhere.yaml"); !os.IsNotExist(c.unsettled) && !strings.Contains(fmt.Sprint(c.unsettled), "nowhere.yaml") {
-		t.Errorf("a missing profile: %v", c.unsettled)
-	}
-}
-
 // TestServeIgnoresClientVariables: a shell has both kinds of variables, and the server does not take one for a key.
 func TestServeIgnoresClientVariables(t *testing.T) {
 	var environ []string
 	for _, flag := range config.ClientFlags {
 		environ = append(environ, config.ClientVariable(flag)+"=x")
 	}
-	if _, err := config.Load(config.Sources{File: written(t, "log: {level: info}\n"), Environ: environ}); err != nil {
+	if _, err := config.Load(config.Sources{File: clitest.TempFile(t, "log: {level: info}\n"), Environ: environ}); err != nil {
 		t.Error(err)
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"text/tabwriter"
 
 	"github.com/spf13/cobra"
+
+	"github.com/grove-coordination/grove/cmd/internal/cli"
 )
 
 // manual is the documentation, a file for each topic.
@@ -24,40 +26,40 @@ var contents = []string{
 	"troubleshooting", "limits", "benchmarks", "design", "contributing",
 }
 
-func (c *console) manualCommand() *cobra.Command {
+func manualCommand(out *cli.Output) *cobra.Command {
 	return &cobra.Command{
 		Use:       "manual [PAGE]",
 		Short:     "List the pages of the manual, or print one",
 		Long:      "List the pages of the manual, or print one of them as Markdown. The manual describes this version of Grove.",
 		Example:   "  grove manual\n  grove manual backup",
-		Args:      takes(0, 1),
+		Args:      cli.RangeArgs(0, 1),
 		ValidArgs: contents,
 		RunE: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				return fail(c.listPages())
+				return cli.Fail(listPages(out))
 			}
 			p, ok := readPage(strings.TrimSuffix(args[0], ".md"))
 			if !ok {
 				return unknownPage(args[0])
 			}
-			if c.json {
-				return fail(c.printJSON(p))
+			if out.JSON {
+				return cli.Fail(out.PrintJSON(p))
 			}
-			_, err := fmt.Fprint(c.out, p.Text)
-			return fail(err)
+			_, err := fmt.Fprint(out.Stdout, p.Text)
+			return cli.Fail(err)
 		},
 	}
 }
 
-func (c *console) listPages() error {
+func listPages(out *cli.Output) error {
 	pages := listed()
-	if c.json {
+	if out.JSON {
 		for i := range pages {
 			pages[i].Text = ""
 		}
-		return c.printJSON(pages)
+		return out.PrintJSON(pages)
 	}
-	table := tabwriter.NewWriter(c.out, 0, 0, 3, ' ', 0)
+	table := tabwriter.NewWriter(out.Stdout, 0, 0, 3, ' ', 0)
 	for _, p := range pages {
 		fmt.Fprintf(table, "%s\t%s\n", p.Name, p.Summary)
 	}

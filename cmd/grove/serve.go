@@ -8,11 +8,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/server"
 )
 
-func (c *console) serveCommand() *cobra.Command {
+func serveCommand(out *cli.Output) *cobra.Command {
 	var file string
 	flags := config.Flags()
 	cmd := &cobra.Command{
@@ -25,10 +26,10 @@ func (c *console) serveCommand() *cobra.Command {
 			"  3. environment variables: GROVE_LISTEN__ZOOKEEPER is listen.zookeeper (those of the other commands are ignored)\n" +
 			"  4. flags: --listen.zookeeper\n\n" +
 			"'grove manual configuration' explains the settings.",
-		Args: takes(0, 0),
+		Args: cli.RangeArgs(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if runtime.GOOS == "windows" {
-				return fail(errors.New("the server does not run on Windows: run it on Linux, for example in WSL or a container"))
+				return cli.Fail(errors.New("the server does not run on Windows: run it on Linux, for example in WSL or a container"))
 			}
 			if err := refuseClientFlags(cmd); err != nil {
 				return err
@@ -38,7 +39,7 @@ func (c *console) serveCommand() *cobra.Command {
 				return err
 			}
 			build := version()
-			return fail(server.Run(cmd.Context(), cfg, server.Options{Out: c.out, Log: c.errs, Version: build.Version, Built: build.built}))
+			return cli.Fail(server.Run(cmd.Context(), cfg, server.Options{Out: out.Stdout, Log: out.Stderr, Version: build.Version, Built: build.built}))
 		},
 	}
 	cmd.Flags().SortFlags = false

@@ -50,7 +50,7 @@ func TestLossOfTheQuorumIsTold(t *testing.T) {
 		t.Errorf("the metrics lack %q", metric+"1")
 	}
 	doctor := exec.Command("grove", "doctor", "--server", last.zookeeper)
-	if said, _ := doctor.CombinedOutput(); doctor.ProcessState.ExitCode() != exitProblem || !strings.Contains(string(said), "no quorum") {
+	if said, _ := doctor.CombinedOutput(); doctor.ProcessState.ExitCode() != 4 || !strings.Contains(string(said), "no quorum") {
 		t.Errorf("grove doctor ends with %v:\n%s", doctor.ProcessState, said)
 	}
 

@@ -7,20 +7,22 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/grove-coordination/grove/cmd/internal/cli"
 )
 
-func (c *console) versionCommand() *cobra.Command {
+func versionCommand(out *cli.Output) *cobra.Command {
 	return &cobra.Command{
 		Use:   "version",
 		Short: "Print the version of this program",
-		Args:  takes(0, 0),
+		Args:  cli.RangeArgs(0, 0),
 		RunE: func(*cobra.Command, []string) error {
 			build := version()
-			if c.json {
-				return fail(c.printJSON(build))
+			if out.JSON {
+				return cli.Fail(out.PrintJSON(build))
 			}
-			_, err := fmt.Fprintf(c.out, "grove %s %s %s/%s\n", build.Version, build.Go, runtime.GOOS, runtime.GOARCH)
-			return fail(err)
+			_, err := fmt.Fprintf(out.Stdout, "grove %s %s %s/%s\n", build.Version, build.Go, runtime.GOOS, runtime.GOARCH)
+			return cli.Fail(err)
 		},
 	}
 }

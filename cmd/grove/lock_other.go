@@ -1,8 +1,0 @@
-//go:build !linux
-
-package main
-
-import "syscall"
-
-// childAttributes are the defaults: on this system a command runs on when this program is killed.
-func childAttributes() *syscall.SysProcAttr { return &syscall.SysProcAttr{} }

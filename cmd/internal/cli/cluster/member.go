@@ -1,0 +1,77 @@
+package cluster
+
+import (
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/core/roster"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// membersPath is the node that lists the members of the cluster.
+const membersPath = "/zookeeper/config"
+
+func memberCommand(env *cli.Env) *cobra.Command {
+	return cli.Parent(&cobra.Command{
+		Use:   "member",
+		Short: "List, add, promote, remove and upgrade the members of a cluster",
+		Long: "List, add, promote and remove the members of a cluster. Only a user of auth.super can change them: give its name\n" +
+			"and password with --auth.\n\n" +
+			"To add a node, start it with the peer address (listen.peer) of any member:\n" +
+			"  grove serve --node.id ID --cluster.join HOST:PORT\n" +
+			"The node copies the data and then becomes a voting member by itself, or with --cluster.observer an observer.\n\n" +
+			"To move a member to another address, stop it, and start it there with its data folder, its ID and\n" +
+			"--cluster.join. 'grove manual cluster' shows all steps.",
+	}, memberList(env), memberAdd(env), memberPromote(env), memberRemove(env), memberUpgrade(env))
+}
+
+func memberAdd(env *cli.Env) *cobra.Command {
+	var observer bool
+	cmd := &cobra.Command{
+		Use: "add ID HOST:PORT", Short: "Add a node by its peer address (listen.peer)", Args: cli.RangeArgs(2, 2),
+		Long: "Add a node that is running by its peer address (listen.peer), and wait until it has copied the data. A node that\n" +
+			"starts with --cluster.join does not need this command.",
+		PreRunE: func(_ *cobra.Command, args []string) error { return newcomer(args[0], args[1]) },
+		RunE: reconfigAction(env, func(known *roster.Roster, args []string) (memberChange, error) {
+			role := ":participant"
+			if observer {
+				role = ":observer"
+			}
+			if m, ok := find(known, args[0]); ok {
+				return memberChange{}, fmt.Errorf("%s is already a member, at %s", m.ID, m.Addr)
+			}
+			return planned(known, memberChange{Reshape: sdk.Reshape{Joining: "server." + args[0] + "=" + args[1] + role}, id: args[0], addr: args[1]})
+		}),
+	}
+	cmd.Flags().BoolVar(&observer, "observer", false, "add the node as an observer, which has no vote")
+	return cmd
+}
+
+func memberPromote(env *cli.Env) *cobra.Command {
+	return &cobra.Command{
+		Use: "promote ID", Short: "Make an observer a voting member, and wait until it has the data", Args: cli.RangeArgs(1, 1),
+		RunE: reconfigAction(env, func(known *roster.Roster, args []string) (memberChange, error) {
+			m, ok := find(known, args[0])
+			if !ok {
+				return memberChange{}, fmt.Errorf("%s is not a member: 'grove member list' shows the members", args[0])
+			}
+			return planned(known, memberChange{Reshape: sdk.Reshape{Joining: "server." + m.ID + "=" + m.Addr + ":participant"}, id: m.ID, addr: m.Addr})
+		}),
+	}
+}
+
+func memberRemove(env *cli.Env) *cobra.Command {
+	return &cobra.Command{
+		Use: "remove ID", Short: "Remove a member from the cluster", Args: cli.RangeArgs(1, 1),
+		Long: "Remove a member from the cluster. Its server keeps running, but serves no clients; its log and /readyz say that\n" +
+			"it is not a member. To add it again, restart it with --cluster.join.",
+		RunE: reconfigAction(env, func(known *roster.Roster, args []string) (memberChange, error) {
+			if _, ok := find(known, args[0]); !ok {
+				return memberChange{}, fmt.Errorf("%s is not a member: 'grove member list' shows the members", args[0])
+			}
+			return planned(known, memberChange{Reshape: sdk.Reshape{Leaving: args[0]}})
+		}),
+	}
+}

@@ -1,0 +1,60 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/grove-coordination/grove/cmd/internal/cli"
+)
+
+func readyCommand(env *cli.Env) *cobra.Command {
+	return &cobra.Command{
+		Use:   "ready",
+		Short: "Tell whether a server serves clients, for health checks of containers",
+		Long: `Prints what the server's admin port says at /readyz: ok, and a line for each member that is down or behind.
+
+The status is 0 while the server serves clients. Otherwise it is 1, and the message is the reason.`,
+		Args: cli.RangeArgs(0, 0),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			ctx, cancel := context.WithTimeout(cmd.Context(), env.Conn.Timeout)
+			defer cancel()
+			address, err := env.Admin.Locate(ctx)
+			if err != nil {
+				return cli.Fail(err)
+			}
+			said, err := readiness(ctx, address)
+			if err != nil {
+				return cli.Fail(err)
+			}
+			if env.Out.JSON {
+				return cli.Fail(env.Out.PrintJSON(map[string]any{"ready": true, "server": said}))
+			}
+			_, err = fmt.Fprintln(env.Out.Stdout, said)
+			return cli.Fail(err)
+		},
+	}
+}
+
+// readiness is what the server says while it serves clients. Otherwise the reason is the error.
+func readiness(ctx context.Context, address string) (string, error) {
+	resp, err := cli.Get(ctx, "http://"+address+"/readyz")
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = resp.Body.Close() }()
+	body, err := io.ReadAll(io.LimitReader(resp.Body, cli.MaxAdminReply))
+	if err != nil {
+		return "", err
+	}
+	said := strings.TrimSpace(string(body))
+	if resp.StatusCode != http.StatusOK {
+		return "", errors.New("the server does not serve clients: " + said)
+	}
+	return said, nil
+}

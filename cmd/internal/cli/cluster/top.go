@@ -1,0 +1,179 @@
+package cluster
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/spf13/cobra"
+
+	"github.com/grove-coordination/grove/adapters/zookeeper"
+	"github.com/grove-coordination/grove/cmd/internal/cli"
+)
+
+// topOptions are the flags of the command top.
+type topOptions struct {
+	once     bool
+	interval time.Duration
+	rows     int
+	sort     string
+}
+
+// topOrders are what clients can be sorted by.
+var topOrders = map[string]func(a, b zookeeper.TopClient) int{
+	"requests": func(a, b zookeeper.TopClient) int { return cmp.Compare(b.Requests, a.Requests) },
+	"bytes":    func(a, b zookeeper.TopClient) int { return cmp.Compare(b.Received+b.Sent, a.Received+a.Sent) },
+	"latency":  func(a, b zookeeper.TopClient) int { return cmp.Compare(b.Latency, a.Latency) },
+}
+
+func topCommand(env *cli.Env) *cobra.Command {
+	var o topOptions
+	cmd := &cobra.Command{
+		Use:   "top",
+		Short: "Show which clients and which paths keep the server busy, until interrupted",
+		Long: "Show which clients of the server at --server send the most requests, and which paths they read and write. The\n" +
+			"list is renewed until you interrupt the command. Only a user of auth.super sees the paths: add --auth.\n\n" +
+			"Requests over HTTP and of other frontends are not counted.",
+		Args: cli.RangeArgs(0, 0),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			switch {
+			case topOrders[o.sort] == nil:
+				return fmt.Errorf("--sort: %q is none of requests, bytes, latency", o.sort)
+			case o.interval < 100*time.Millisecond || o.interval > 20*time.Second:
+				return errors.New("--interval: must be from 100ms to 20s")
+			case o.rows < 1:
+				return errors.New("--rows: must be at least 1")
+			}
+			return cli.Fail(runTop(cmd.Context(), env, &o))
+		},
+	}
+	cmd.Flags().BoolVar(&o.once, "once", false, "print one list and end")
+	cmd.Flags().DurationVar(&o.interval, "interval", 2*time.Second, "count for this time before each list")
+	cmd.Flags().IntVar(&o.rows, "rows", 15, "most clients and most paths in a list")
+	cmd.Flags().StringVar(&o.sort, "sort", "requests", "order of the clients: by requests, bytes or latency")
+	return cmd
+}
+
+func runTop(ctx context.Context, env *cli.Env, o *topOptions) error {
+	address, err := env.Admin.Locate(ctx)
+	if err != nil {
+		return err
+	}
+	for {
+		top, err := fetchTop(ctx, env, address, o.interval)
+		switch {
+		case errors.Is(ctx.Err(), context.Canceled):
+			return nil
+		case err != nil:
+			return err
+		}
+		if err := showTop(env.Out, top, o); err != nil || o.once {
+			return err
+		}
+	}
+}
+
+// fetchTop has the server count for a while.
+func fetchTop(ctx context.Context, env *cli.Env, address string, interval time.Duration) (*zookeeper.Top, error) {
+	ctx, cancel := context.WithTimeout(ctx, env.Conn.Timeout+interval)
+	defer cancel()
+	url := fmt.Sprintf("http://%s/top?seconds=%g", address, interval.Seconds())
+	resp, err := env.Admin.GetWithLogin(ctx, url)
+	if err != nil {
+		return nil, err
+	}
+	defer resp.Body.Close()
+	switch resp.StatusCode {
+	case http.StatusOK:
+		top := new(zookeeper.Top)
+		return top, json.NewDecoder(io.LimitReader(resp.Body, cli.MaxAdminReply)).Decode(top)
+	case http.StatusUnauthorized:
+		return nil, errors.New("only a user of auth.super can see the paths; without --auth the list has only clients")
+	case http.StatusNotFound:
+		return nil, errors.New("the server belongs to an earlier release, which cannot count requests")
+	}
+	return nil, fmt.Errorf("%s: %s", url, resp.Status)
+}
+
+// showTop prints a list. On a terminal it replaces the one before.
+func showTop(out *cli.Output, top *zookeeper.Top, o *topOptions) error {
+	if out.JSON {
+		return out.PrintJSON(top)
+	}
+	slices.SortStableFunc(top.Clients, topOrders[o.sort])
+	var text bytes.Buffer
+	if file, ok := out.Stdout.(*os.File); ok && !o.once && !cli.IsRedirected(file) {
+		text.WriteString("\x1b[H\x1b[J") // to the upper left corner, and clear the rest
+	}
+	if err := writeTop(&cli.Output{Stdout: &text}, top, o.rows); err != nil {
+		return err
+	}
+	_, err := out.Stdout.Write(text.Bytes())
+	return err
+}
+
+func writeTop(out *cli.Output, top *zookeeper.Top, rows int) error {
+	each := func(n int64) string { return topRate(float64(n) / top.Seconds) }
+	kilo := func(n int64) string { return topRate(float64(n) / 1000 / top.Seconds) }
+	var all zookeeper.TopClient
+	for _, client := range top.Clients {
+		all.Requests += client.Requests
+		all.Received += client.Received
+		all.Sent += client.Sent
+	}
+	fmt.Fprintf(out.Stdout, "%s  active clients: %d, requests a second: %s\n\n", time.Now().Format(time.TimeOnly), len(top.Clients), each(all.Requests))
+	err := out.PrintTable("REQUESTS/S\tIN KB/S\tOUT KB/S\tLATENCY\tREAD\tWRITE\tSESSION\tCLIENT", func(row func(...any)) {
+		for _, client := range top.Clients[:min(rows, len(top.Clients))] {
+			row(each(client.Requests), kilo(client.Received), kilo(client.Sent), fmt.Sprintf("%.2fms", client.Latency),
+				topLatency(client.ReadLatency, client.Reads), topLatency(client.WriteLatency, client.Writes),
+				fmt.Sprintf("%#x", client.Session), client.Address)
+		}
+	})
+	if err != nil {
+		return err
+	}
+	if top.Paths == nil {
+		fmt.Fprintln(out.Stdout, "\nTo see paths, add the --auth of a user of auth.super.")
+		return nil
+	}
+	fmt.Fprintln(out.Stdout)
+	return out.PrintTable("READS/S\tWRITES/S\tPATH", func(row func(...any)) {
+		for _, path := range top.Paths[:min(rows, len(top.Paths))] {
+			row(each(path.Reads), each(path.Writes), onOneLine(path.Path))
+		}
+	})
+}
+
+// topRate formats a rate without an exponent, and with a decimal only if it is small.
+func topRate(rate float64) string {
+	if rate >= 1000 {
+		return fmt.Sprintf("%.0f", rate)
+	}
+	return strings.TrimSuffix(fmt.Sprintf("%.1f", rate), ".0")
+}
+
+func topLatency(millis float64, replies int64) string {
+	if replies == 0 {
+		return "-"
+	}
+	return fmt.Sprintf("%.2fms", millis)
+}
+
+// onOneLine is a path that cannot control the terminal: a client chooses the names of its nodes.
+func onOneLine(path string) string {
+	if strings.ContainsFunc(path, func(r rune) bool { return !unicode.IsPrint(r) }) {
+		return strconv.Quote(path)
+	}
+	return path
+}

@@ -1,0 +1,21 @@
+package cluster
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/grove-coordination/grove/adapters/zookeeper"
+	"github.com/grove-coordination/grove/cmd/internal/cli"
+)
+
+// TestTopFigures: large rates have no exponent, small ones are not cut to 0, and reads have their own latency.
+func TestTopFigures(t *testing.T) {
+	var text strings.Builder
+	client := zookeeper.TopClient{Address: "a:1", Session: 1, Requests: 500_000, Received: 800, Latency: 0.25, Reads: 9, ReadLatency: 0.5}
+	if err := writeTop(&cli.Output{Stdout: &text}, &zookeeper.Top{Seconds: 2, Clients: []zookeeper.TopClient{client}}, 1); err != nil {
+		t.Fatal(err)
+	}
+	if got := strings.Join(strings.Fields(text.String()), " "); !strings.Contains(got, "250000 0.4 0 0.25ms 0.50ms - 0x1 a:1") {
+		t.Error(got)
+	}
+}

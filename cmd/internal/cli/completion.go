@@ -1,0 +1,58 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/client"
+)
+
+// completionTimeout limits how long a shell waits for completions.
+const completionTimeout = 2 * time.Second
+
+// CompletePaths lets a shell complete the first argument of the commands that take a path.
+func (e *Env) CompletePaths(commands ...*cobra.Command) {
+	for _, cmd := range commands {
+		if _, after, _ := strings.Cut(cmd.Use, " "); strings.HasPrefix(after, "PATH") {
+			cmd.ValidArgsFunction = e.completePath
+		}
+	}
+}
+
+// completePath returns the paths that begin with the typed text. It returns none if no server answers.
+func (e *Env) completePath(cmd *cobra.Command, args []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
+	const directive = cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveNoSpace
+	if len(args) > 0 {
+		return nil, cobra.ShellCompDirectiveDefault
+	}
+	e.LoadSettings(cmd.Flags())
+	if !strings.HasPrefix(typed, "/") {
+		return []cobra.Completion{"/"}, directive
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), completionTimeout)
+	defer cancel()
+	parent := cmp.Or(typed[:strings.LastIndexByte(typed, '/')], "/")
+	var found []cobra.Completion
+	_ = e.Conn.withSession(ctx, func(c *client.Client) error {
+		names, _, err := c.Children(ctx, parent)
+		for _, name := range names {
+			if path := sdk.JoinPath(parent, name); strings.HasPrefix(path, typed) {
+				found = append(found, path)
+			}
+		}
+		if len(found) == 1 { // also offer to continue with its children
+			if below, _, err := c.Children(ctx, found[0]); err == nil && len(below) > 0 {
+				found = append(found, found[0]+"/")
+			}
+		}
+		return err
+	})
+	slices.Sort(found)
+	return found, directive
+}

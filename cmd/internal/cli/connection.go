@@ -1,0 +1,64 @@
+package cli
+
+import (
+	"context"
+	"crypto/tls"
+	"strings"
+	"time"
+
+	"github.com/grove-coordination/grove/sdk/client"
+)
+
+// Connection holds the settings with which a command connects to the client port of a server.
+type Connection struct {
+	Servers string        // value of --server: addresses, separated by commas
+	Timeout time.Duration // value of --timeout
+
+	auth, sasl  string // each USER:PASSWORD or @FILE; "" means no login
+	tls         tlsFlags
+	readOnly    bool  // the command accepts a server that only reads
+	settingsErr error // why the environment or the profile cannot be used
+}
+
+// ClientConfig returns the configuration of a client. It reads the files with certificates and passwords.
+func (c *Connection) ClientConfig() (config client.Config, err error) {
+	if config.TLS, err = c.TLSConfig(); err != nil {
+		return config, err
+	}
+	config.ReadOnly = c.readOnly
+	for server := range strings.SplitSeq(c.Servers, ",") {
+		config.Servers = append(config.Servers, strings.TrimSpace(server))
+	}
+	for _, login := range []struct{ flag, scheme, value string }{{"--auth", "digest", c.auth}, {"--sasl", "sasl", c.sasl}} {
+		secret, err := ReadSecret(login.flag, login.value)
+		if err != nil {
+			return config, err
+		}
+		if len(secret) > 0 {
+			config.Auth = append(config.Auth, client.Credential{Scheme: login.scheme, Secret: secret})
+		}
+	}
+	return config, nil
+}
+
+// TLSConfig returns the TLS configuration, or nil if the user gave no TLS flag.
+func (c *Connection) TLSConfig() (*tls.Config, error) {
+	if c.settingsErr != nil {
+		return nil, c.settingsErr
+	}
+	return c.tls.config()
+}
+
+// withSession opens a session, calls body, and closes the session. It ignores an error of closing.
+func (c *Connection) withSession(ctx context.Context, body func(*client.Client) error) error {
+	config, err := c.ClientConfig()
+	if err != nil {
+		return err
+	}
+	session, err := client.Dial(ctx, config)
+	if err != nil {
+		return AdviseTLS(err)
+	}
+	defer func() { _ = session.Close() }()
+	return body(session)
+}

@@ -1,0 +1,147 @@
+package data
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/grove-coordination/grove/cmd/internal/backup"
+	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/offline"
+	"github.com/grove-coordination/grove/core/replica/cluster"
+	"github.com/grove-coordination/grove/sdk/client"
+)
+
+func backupRestore(env *cli.Env) *cobra.Command {
+	var dir, node, list, until string
+	var subtree subtreeFlags
+	var all []cluster.Member
+	var moment offline.Moment
+	cmd := &cobra.Command{
+		Use: "restore FILE|FOLDER", Short: "Make the data folder of a new cluster from a backup", Args: cli.RangeArgs(1, 1),
+		Long: "Make the data folder of a new cluster from a backup, from a folder of 'grove backup follow', or from a file that\n" +
+			"'grove snapshot save' wrote. The node that starts with the data folder is a cluster alone.\n\n" +
+			"To restore a cluster, restore the same backup on each member, with the same --members and --until, and start them with\n" +
+			"the same list in cluster.members.\n\n" +
+			"With --path, bring one subtree into the running cluster at --server instead, with ordinary writes: create the nodes that are\n" +
+			"missing, and give the others the data and ACLs that they had.\n\n" + backupStatuses,
+		PreRunE: func(cmd *cobra.Command, _ []string) (err error) {
+			if err := subtree.check(cmd.Flags()); err != nil {
+				return err
+			}
+			if moment, err = parseMoment(until); err != nil {
+				return err
+			}
+			all, err = restored(node, list)
+			return err
+		},
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if subtree.path != "" {
+				return restoreSubtree(cmd.Context(), env, args[0], moment, &subtree)
+			}
+			info, err := os.Stat(args[0])
+			if err == nil && !info.IsDir() && until == "" {
+				if err = offline.Restore(args[0], dir, node, all); err == nil {
+					fmt.Fprintf(env.Out.Stderr, "%s is the data folder of node %s of a new cluster; no running server was changed\n", dir, node)
+				}
+				return explainDamage(args[0], err)
+			}
+			reached, err := offline.RestoreAt(args[0], moment, dir, node, all)
+			if err != nil {
+				return explainDamage(args[0], err)
+			}
+			return cli.Fail(env.Out.Print(fmt.Sprintf("%s has %d nodes, as of %s, zxid %#x", dir, reached.Nodes, reached.Time.Format(time.RFC3339Nano), reached.Zxid), reached))
+		},
+	}
+	restoreFlags(cmd, &dir, &node, &list)
+	cmd.Flags().StringVar(&until, "until", "", "restore the state at `ZXID|TIME`, such as 0x68a72033c9c06 or 2026-01-31T12:00:00Z; default: the newest")
+	cmd.Flags().StringVar(&subtree.path, "path", "", "restore only the node `PATH` and those below it, into the running cluster at --server")
+	cmd.Flags().BoolVar(&subtree.remove, "delete", false, "with --path: delete the nodes below it that the backup does not have")
+	cmd.Flags().BoolVar(&subtree.dry, "dry-run", false, "with --path: print what would change, and change nothing")
+	return cmd
+}
+
+// parseMoment reads a zxid, as a number, or a time.
+func parseMoment(text string) (m offline.Moment, err error) {
+	if text == "" {
+		return m, nil
+	}
+	if m.Zxid, err = strconv.ParseInt(text, 0, 64); err == nil && m.Zxid > 0 {
+		return m, nil
+	}
+	for _, layout := range []string{time.RFC3339Nano, "2006-01-02T15:04:05", "2006-01-02 15:04:05", "2006-01-02T15:04", "2006-01-02 15:04"} {
+		if at, err := time.ParseInLocation(layout, text, time.Local); err == nil {
+			return offline.Moment{Time: at}, nil
+		}
+	}
+	return m, fmt.Errorf("--until: %q is neither a zxid, such as 0x68a72033c9c06, nor a time, such as 2026-01-31T12:00:00Z", text)
+}
+
+// subtreeFlags say how a subtree is restored.
+type subtreeFlags struct {
+	path        string
+	remove, dry bool
+}
+
+// check refuses flags that would have no effect.
+func (s *subtreeFlags) check(flags *pflag.FlagSet) error {
+	if s.path == "" && (s.remove || s.dry) {
+		return errors.New("restore: --delete and --dry-run need --path")
+	}
+	for _, name := range []string{"data", "node", "members"} {
+		if s.path != "" && flags.Changed(name) {
+			return fmt.Errorf("restore: --%s is for a new cluster, and --path for one that runs", name)
+		}
+	}
+	return nil
+}
+
+// restoreSubtree brings a subtree of a backup into a running cluster.
+func restoreSubtree(ctx context.Context, env *cli.Env, name string, until offline.Moment, flags *subtreeFlags) error {
+	state, _, err := offline.StateAt(name, until)
+	if err != nil {
+		return explainDamage(name, err)
+	}
+	ctx, cancel := cli.WithTimeout(ctx, env.Conn.Timeout)
+	defer cancel()
+	return cli.Fail(env.WithClient(ctx, func(k *client.Client) error {
+		defer cli.PauseTimeout(ctx)() // each read gets the time of --timeout. A write may have to wait for a compiler
+		plan, err := backup.PlanSubtree(ctx, cli.NodeReader{Client: k, Timeout: env.Conn.Timeout}, state, flags.path, flags.remove)
+		if err != nil {
+			return err
+		}
+		if !flags.dry {
+			if err := plan.Carry(ctx, k); err != nil {
+				return err
+			}
+		}
+		return showPlan(env.Out, plan, flags.dry)
+	}))
+}
+
+func showPlan(out *cli.Output, plan *backup.Plan, dry bool) error {
+	if out.JSON {
+		return out.PrintJSON(plan)
+	}
+	did := "made"
+	if dry {
+		did = "to make"
+		for _, step := range plan.Steps {
+			fmt.Fprintf(out.Stdout, "%-6s %s\n", step.Do, step.Path)
+		}
+	}
+	if len(plan.Ephemerals) > 0 {
+		fmt.Fprintf(out.Stderr, "%s left out, such as %s: they belong to sessions\n", counted(int64(len(plan.Ephemerals)), "ephemeral node"), plan.Ephemerals[0])
+	}
+	if len(plan.Newer) > 0 {
+		fmt.Fprintf(out.Stderr, "%s not in the backup, such as %s: --delete deletes them\n", counted(int64(len(plan.Newer)), "node"), plan.Newer[0])
+	}
+	_, err := fmt.Fprintf(out.Stdout, "%s %s\n", counted(int64(len(plan.Steps)), "change"), did)
+	return err
+}

@@ -1,0 +1,117 @@
+package data
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/cmd/internal/zoocfg"
+)
+
+func configCommand(out *cli.Output) *cobra.Command {
+	return cli.Parent(&cobra.Command{Use: "config", Short: "Translate a ZooKeeper configuration"}, configImportCommand(out))
+}
+
+func configImportCommand(out *cli.Output) *cobra.Command {
+	var output, id, host string
+	var properties, options []string
+	cmd := &cobra.Command{
+		Use:   "import ZOO.CFG",
+		Short: "Translate a ZooKeeper configuration into one of Grove",
+		Long: "Translate a ZooKeeper configuration into one of Grove. On standard error, the command prints a line with the\n" +
+			"reason for each setting that it leaves out, or that has another meaning in Grove.\n\n" +
+			"The command also reads the file of dynamicConfigFile, and myid in the data folder. Relative paths start from the\n" +
+			"working folder, as for ZooKeeper. The options of SERVER_JVMFLAGS can follow as they are. With --output, the command\n" +
+			"converts key stores of Java to PEM files beside the output.",
+		Example: "  grove config import /etc/zookeeper/zoo.cfg -o grove.yaml $SERVER_JVMFLAGS\n" +
+			"  grove serve --config grove.yaml",
+		Args: cli.RangeArgs(1, 1),
+		RunE: func(_ *cobra.Command, args []string) error {
+			source, err := zoocfg.Read(args[0], append(properties, options...), id)
+			if err != nil {
+				return cli.Fail(err)
+			}
+			source.NameHost(host)
+			if output != "" {
+				source.ConvertStores(strings.TrimSuffix(output, filepath.Ext(output)))
+			}
+			return cli.Fail(importConfig(out, source, output))
+		},
+	}
+	cmd.Flags().StringVarP(&output, "output", "o", "", "write to this `FILE`, which must not exist (default: standard output)")
+	cmd.Flags().StringVar(&id, "id", "", "`NUMBER` of this server in the lines server.NUMBER; replaces the file myid")
+	cmd.Flags().StringVar(&host, "host", "", "`HOST` at which the other servers reach this one; replaces the host in its line server.NUMBER")
+	cmd.Flags().StringArrayVarP(&properties, "define", "D", nil, "Java system property `NAME=VALUE` that ZooKeeper is started with")
+	cmd.Flags().StringArrayVar(&options, javaFlag, nil, "another option of Java")
+	cmd.Flags().Lookup(javaFlag).Hidden = true
+	return cmd
+}
+
+func importConfig(out *cli.Output, source *zoocfg.Source, output string) error {
+	translation, err := source.Translate()
+	if err != nil {
+		return err
+	}
+	if err := accepted(translation); err != nil {
+		return err
+	}
+	text, err := translation.YAML()
+	if err != nil {
+		return err
+	}
+	for _, note := range translation.Notes {
+		fmt.Fprintln(out.Stderr, note)
+	}
+	if output == "" {
+		_, err = out.Stdout.Write(text)
+		return err
+	}
+	return writeAllNew(append([]zoocfg.File{{Name: output, Text: text}}, translation.Files...))
+}
+
+// writeAllNew writes files that do not exist yet: all, or none.
+func writeAllNew(files []zoocfg.File) error {
+	for i, file := range files {
+		if err := writeNew(file.Name, file.Text); err != nil {
+			for _, written := range files[:i] {
+				_ = os.Remove(written.Name)
+			}
+			return err
+		}
+	}
+	return nil
+}
+
+// accepted returns the error with which a server would refuse the translation.
+func accepted(translation *zoocfg.Translation) error {
+	values, from := map[string]any{}, map[string]string{}
+	for _, s := range translation.Settings {
+		values[s.Key], from[s.Key] = s.Value, s.From
+		if texts, ok := s.Value.([]string); ok {
+			items := make([]any, len(texts)) // as a file has them
+			for i, text := range texts {
+				items[i] = text
+			}
+			values[s.Key] = items
+		}
+	}
+	return config.Check(values, func(key string) string { return translation.Source + ": " + from[key] })
+}
+
+// writeNew writes a file that does not exist yet. Only its owner can read it, because it may contain passwords.
+func writeNew(name string, text []byte) error {
+	file, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	if _, err := file.Write(text); err != nil {
+		file.Close()
+		return err
+	}
+	return file.Close()
+}

@@ -1,0 +1,39 @@
+package data
+
+import (
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/offline"
+)
+
+func logCommand(out *cli.Output) *cobra.Command {
+	return cli.Parent(&cobra.Command{
+		Use: "log", Short: "Print the log of a stopped server",
+	}, logDump(out))
+}
+
+func logDump(out *cli.Output) *cobra.Command {
+	var dir string
+	var from, to uint64
+	cmd := &cobra.Command{
+		Use: "dump", Short: "Print the entries of the log: which session changed which node, and when", Args: cli.RangeArgs(0, 0),
+		Long: "Print the entries of the log in the data folder of a stopped server: which session changed which node, and when.\n" +
+			"The data of the nodes is not printed.",
+		PreRunE: func(*cobra.Command, []string) error {
+			if to > 0 && from > to {
+				return fmt.Errorf("log dump: --from %d is greater than --to %d", from, to)
+			}
+			return nil
+		},
+		RunE: func(*cobra.Command, []string) error {
+			return cli.Fail(offline.Dump(out.Stdout, out.Stderr, dir, from, to, out.JSON))
+		},
+	}
+	dataFlag(cmd, &dir, stoppedFolder)
+	cmd.Flags().Uint64Var(&from, "from", 0, "`NUMBER` of the first entry to print")
+	cmd.Flags().Uint64Var(&to, "to", 0, "`NUMBER` of the last entry to print; 0: the last one in the log")
+	return cmd
+}

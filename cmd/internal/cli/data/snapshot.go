@@ -1,0 +1,146 @@
+package data
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/cmd/internal/config/parse"
+	"github.com/grove-coordination/grove/cmd/internal/migration"
+	"github.com/grove-coordination/grove/cmd/internal/offline"
+	"github.com/grove-coordination/grove/core/replica/cluster"
+)
+
+func snapshotCommand(out *cli.Output) *cobra.Command {
+	return cli.Parent(&cobra.Command{
+		Use:   "snapshot",
+		Short: "Save, check and restore the data of a stopped server",
+		Long: "Save the data folder (data.dir) of a stopped server into a file, check such a file, and restore it.\n\n" +
+			"The file has all nodes with their ACLs and history, the validators, the sessions and the log. It does not have the\n" +
+			"configuration and the streams of the embedded NATS server. 'grove manual backup' shows how to back up a cluster.",
+	}, snapshotSave(out), snapshotInspect(out), snapshotVerify(out), snapshotRestore(out), snapshotExport(out))
+}
+
+func snapshotSave(out *cli.Output) *cobra.Command {
+	var dir string
+	cmd := &cobra.Command{
+		Use: "save FILE", Short: "Save the data folder of a stopped server into a new file", Args: cli.RangeArgs(1, 1),
+		RunE: func(_ *cobra.Command, args []string) error {
+			saved, err := offline.Save(dir, args[0])
+			if err != nil {
+				return cli.Fail(err)
+			}
+			return cli.Fail(out.Print(fmt.Sprintf("%s has the data of node %s up to log entry %d, %d bytes", args[0], saved.Node, saved.Last, saved.Bytes), saved))
+		},
+	}
+	dataFlag(cmd, &dir, stoppedFolder)
+	return cmd
+}
+
+const stoppedFolder = "data `FOLDER` of the stopped server"
+
+// dataFlag is the flag for a data folder.
+func dataFlag(cmd *cobra.Command, dir *string, usage string) {
+	cmd.Flags().StringVar(dir, "data", config.Default().DataDir, usage)
+}
+
+func snapshotInspect(out *cli.Output) *cobra.Command {
+	return &cobra.Command{
+		Use: "inspect FILE|FOLDER", Short: "Print what is in a saved file or a data folder, and check it", Args: cli.RangeArgs(1, 1),
+		RunE: func(_ *cobra.Command, args []string) error {
+			report, err := offline.Inspect(args[0])
+			switch {
+			case err != nil:
+				return cli.Fail(err)
+			case out.JSON:
+				err = out.PrintJSON(report)
+			default:
+				err = report.Print(out.Stdout)
+			}
+			return cli.Fail(errors.Join(err, report.Whole()))
+		},
+	}
+}
+
+func snapshotVerify(out *cli.Output) *cobra.Command {
+	return &cobra.Command{
+		Use: "verify FILE|FOLDER", Short: "Check a saved file or a data folder for damage", Args: cli.RangeArgs(1, 1),
+		RunE: func(_ *cobra.Command, args []string) error {
+			report, err := offline.Inspect(args[0])
+			if err := cmp.Or(err, report.Whole()); err != nil {
+				return cli.Fail(err)
+			}
+			return cli.Fail(out.Print(args[0]+" is not damaged: "+report.Summary(), report))
+		},
+	}
+}
+
+func snapshotRestore(out *cli.Output) *cobra.Command {
+	var dir, node, list string
+	var all []cluster.Member
+	var from migration.Source
+	cmd := &cobra.Command{
+		Use: "restore FILE | --zookeeper FOLDER", Short: "Restore a saved file, or the files of a ZooKeeper server, into an empty data folder",
+		Long: "Restore a saved file into an empty data folder. The node that starts with the folder is a new cluster alone.\n\n" +
+			"To restore a cluster, restore the same file on each member, with the same --members, and start them with the\n" +
+			"same list in cluster.members.\n\n" +
+			"With --zookeeper, the data come from a stopped ZooKeeper server: nodes, sessions and quotas. 'grove manual migration'\n" +
+			"shows how to move an ensemble.",
+		Args: func(cmd *cobra.Command, args []string) error {
+			files := 1
+			if from.Data != "" {
+				files = 0
+			}
+			return cli.RangeArgs(files, files)(cmd, args)
+		},
+		PreRunE: func(*cobra.Command, []string) (err error) {
+			if from.Data == "" && from.Logs != "" {
+				return errors.New("restore: --zookeeper-logs needs --zookeeper")
+			}
+			all, err = restored(node, list)
+			return err
+		},
+		RunE: func(_ *cobra.Command, args []string) error {
+			if from.Data != "" {
+				return cli.Fail(restoreZooKeeper(out, from, dir, node, all))
+			}
+			return cli.Fail(offline.Restore(args[0], dir, node, all))
+		},
+	}
+	cmd.Flags().StringVar(&from.Data, "zookeeper", "", "`FOLDER` with the snapshots of a stopped ZooKeeper server (its dataDir)")
+	cmd.Flags().StringVar(&from.Logs, "zookeeper-logs", "", "`FOLDER` with its logs (dataLogDir), if that is another one")
+	restoreFlags(cmd, &dir, &node, &list)
+	return cmd
+}
+
+// restoreFlags are the flags for the node of a new cluster.
+func restoreFlags(cmd *cobra.Command, dir, node, list *string) {
+	dataFlag(cmd, dir, "`FOLDER` to restore into, which must be missing or empty")
+	cmd.Flags().StringVar(node, "node", config.Default().NodeID, "`NAME` of the node (node.id)")
+	cmd.Flags().StringVar(list, "members", "", "all members of the new cluster, each `ID=HOST:PORT` with its listen.peer, separated by commas (default: only this node)")
+}
+
+// restored are the members of the new cluster.
+func restored(node, list string) (all []cluster.Member, err error) {
+	if _, err := parse.Name(node); err != nil {
+		return nil, fmt.Errorf("restore: --node: %w", err)
+	}
+	named, err := config.ParseMembers(list)
+	for _, m := range named {
+		all = append(all, cluster.Member{ID: m.ID, Addr: m.Addr})
+	}
+	switch {
+	case err != nil:
+		return nil, err
+	case len(all) == 0:
+		return []cluster.Member{{ID: node, Addr: config.Default().Listen.Peer}}, nil
+	case !slices.ContainsFunc(all, func(m cluster.Member) bool { return m.ID == node }):
+		return nil, fmt.Errorf("restore: --members does not contain the node of --node, %s", node)
+	}
+	return all, nil
+}

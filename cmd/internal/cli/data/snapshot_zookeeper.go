@@ -1,0 +1,73 @@
+package data
+
+import (
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/migration"
+	"github.com/grove-coordination/grove/core/replica/cluster"
+	"github.com/grove-coordination/grove/sdk/wire"
+)
+
+// restoreZooKeeper makes a data folder of the files of a ZooKeeper server.
+func restoreZooKeeper(out *cli.Output, from migration.Source, dir, node string, all []cluster.Member) error {
+	taken, err := migration.Restore(from, dir, node, all)
+	if err != nil {
+		return err
+	}
+	for _, why := range taken.Damaged {
+		fmt.Fprintf(out.Stderr, "an older snapshot was used, because the newer one is damaged: %s\n", why)
+	}
+	for _, where := range taken.Torn {
+		fmt.Fprintf(out.Stderr, "a log ends with a record that is not complete, which is left out, as ZooKeeper does: %s\n", where)
+	}
+	for _, l := range taken.Left {
+		fmt.Fprintf(out.Stderr, "does not carry over: %s: %d, such as %s\n", l.What, l.Count, l.Paths[0])
+	}
+	return out.Print(fmt.Sprintf("%s has %d nodes and %d sessions of ZooKeeper: those of %s, and %d transactions after it, up to zxid %#x",
+		dir, taken.Nodes, taken.Sessions, taken.Snapshot, taken.Transactions, taken.Zxid), taken)
+}
+
+func snapshotExport(out *cli.Output) *cobra.Command {
+	var dir, target string
+	cmd := &cobra.Command{
+		Use: "export --zookeeper FOLDER [FILE]", Short: "Write the data for a ZooKeeper server", Args: cli.RangeArgs(0, 1),
+		Long: "Write a snapshot with which ZooKeeper 3.8 and later start: all nodes except those below /grove, and the sessions.\n" +
+			"The data come from a stopped server, or from a file that 'grove snapshot save' wrote.",
+		PreRunE: func(*cobra.Command, []string) error {
+			if target == "" {
+				return fmt.Errorf("export: --zookeeper is missing, the folder to write to")
+			}
+			return nil
+		},
+		RunE: func(_ *cobra.Command, args []string) error {
+			if len(args) > 0 {
+				dir = args[0]
+			}
+			return cli.Fail(exportZooKeeper(out, dir, target))
+		},
+	}
+	dataFlag(cmd, &dir, stoppedFolder)
+	cmd.Flags().StringVar(&target, "zookeeper", "", "dataDir of the ZooKeeper server, a `FOLDER` without data")
+	return cmd
+}
+
+// exportZooKeeper writes the data of a folder or a saved file for a ZooKeeper server.
+func exportZooKeeper(out *cli.Output, from, target string) error {
+	g, err := migration.Export(from, target)
+	if err != nil {
+		return err
+	}
+	if g.Left > 0 {
+		fmt.Fprintf(out.Stderr, "%d nodes below /grove are left out: only Grove understands them\n", g.Left)
+	}
+	if g.Strange > 0 {
+		fmt.Fprintf(out.Stderr, "%d sessions have passwords that ZooKeeper does not accept: their clients have to open new sessions\n", g.Strange)
+	}
+	if g.Largest > wire.DefaultFrameLimit {
+		fmt.Fprintf(out.Stderr, "a node has %d bytes of data: start ZooKeeper and its clients with a jute.maxbuffer above that\n", g.Largest)
+	}
+	return out.Print(fmt.Sprintf("%s has %d nodes and %d sessions, up to zxid %#x", g.Snapshot, g.Nodes, g.Sessions, g.Zxid), g)
+}

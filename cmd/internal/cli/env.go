@@ -1,0 +1,44 @@
+package cli
+
+import (
+	"context"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"github.com/grove-coordination/grove/sdk/client"
+)
+
+// Env gives a command its standard streams and its access to the servers.
+type Env struct {
+	Stdin io.Reader
+	Out   *Output
+	Conn  *Connection
+	Admin *AdminClient
+
+	profile string // value of --profile; "" selects the user's default profile
+}
+
+// NewEnv returns an Env with these streams. [Env.AddFlags] and [Env.LoadSettings] fill in its settings.
+func NewEnv(stdin io.Reader, stdout, stderr io.Writer) *Env {
+	conn := new(Connection)
+	return &Env{Stdin: stdin, Out: &Output{Stdout: stdout, Stderr: stderr}, Conn: conn, Admin: &AdminClient{conn: conn}}
+}
+
+// Action returns a cobra RunE function that calls body in a new session, within --timeout. An error of body counts as a
+// failed operation, and gets the validator's reason if a validator refused a write.
+func (e *Env) Action(body func(ctx context.Context, c *client.Client, args []string) error) func(*cobra.Command, []string) error {
+	return func(cmd *cobra.Command, args []string) error {
+		ctx, cancel := WithTimeout(cmd.Context(), e.Conn.Timeout)
+		defer cancel()
+		return Fail(e.WithClient(ctx, func(c *client.Client) error {
+			return e.Admin.ExplainDenial(ctx, c, body(ctx, c, args))
+		}))
+	}
+}
+
+// WithClient opens a session, calls body, and closes the session. If the server was silent or failed, it adds the server's
+// reason to the error.
+func (e *Env) WithClient(ctx context.Context, body func(*client.Client) error) error {
+	return e.Admin.ExplainFailure(ctx, e.Conn.withSession(ctx, body))
+}

@@ -1,0 +1,89 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/grove-coordination/grove/core/admit"
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/client"
+)
+
+// explainTimeout limits the time that a command spends looking for the reason of an error.
+const explainTimeout = 2 * time.Second
+
+// ExplainFailure adds the server's reason to err if the server opened no session, did not answer, or failed. ZooKeeper's
+// protocol has no field for the reason, so ExplainFailure asks for it separately. It uses its own timeout, because that of
+// the command may have expired.
+func (a *AdminClient) ExplainFailure(ctx context.Context, err error) error {
+	silent := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, sdk.CodeConnectionLoss)
+	if !silent && !errors.Is(err, sdk.CodeSystemError) {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), explainTimeout)
+	defer cancel()
+	if silent && !a.Explicit {
+		quick, cancel := context.WithTimeout(ctx, explainTimeout/2)
+		report, _, reportErr := a.conn.ClusterReport(quick)
+		cancel()
+		if reason := NotServingReason(report); reason != "" {
+			return fmt.Errorf("%w; %s", err, reason)
+		}
+		if reportErr == nil {
+			return err
+		}
+	}
+	var status ServerStatus
+	address, locateErr := a.Locate(ctx)
+	known := locateErr == nil && GetJSON(ctx, address, "/status", &status) == nil
+	switch {
+	case known && silent && !status.Serving:
+		return fmt.Errorf("%w; %s says: %s", err, status.Node, status.Why)
+	case known && !silent && len(status.Warnings) > 0:
+		return fmt.Errorf("%w; %s says: %s", err, status.Node, strings.Join(status.Warnings, "; "))
+	case !known && (!silent || errors.Is(err, client.ErrNoSession)):
+		return fmt.Errorf("%w; the server's admin port tells why: name it with --admin HOST:PORT", err)
+	}
+	return err
+}
+
+// ExplainDenial turns the error of a refused write into a [DenialError]. ZooKeeper's protocol has no field for the reason,
+// so ExplainDenial looks for the session of c in the server's list of denials. If it finds none, it returns err unchanged.
+func (a *AdminClient) ExplainDenial(ctx context.Context, c *client.Client, err error) error {
+	code, ok := errors.AsType[sdk.Code](err)
+	if !ok || code != sdk.CodeBadArguments && code != sdk.CodeNoAuth {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, explainTimeout)
+	defer cancel()
+	denials, _ := a.Denials(ctx)
+	for _, d := range slices.Backward(denials) {
+		if d.Session == c.SessionID() {
+			return &DenialError{err: err, code: code, denial: d}
+		}
+	}
+	return err
+}
+
+// DenialError reports a refused write together with the reason.
+type DenialError struct {
+	err    error // its text ends with that of code
+	code   sdk.Code
+	denial sdk.Denial
+}
+
+// Error returns the text of the write's error, with the validator and its reason in place of the error code.
+func (e *DenialError) Error() string {
+	by := "refused by " + e.denial.Validator
+	if e.denial.Path == sdk.JoinPath(admit.RulesRoot, e.denial.Validator) {
+		by = "refused" // the server itself refused a rule
+	}
+	return strings.TrimSuffix(e.err.Error(), e.code.Error()) + by + ": " + e.denial.Reason
+}
+
+// Unwrap returns the error of the write.
+func (e *DenialError) Unwrap() error { return e.err }

@@ -1,0 +1,117 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/client"
+
+	"github.com/spf13/cobra"
+)
+
+// says is an admin address whose status is text.
+func says(t *testing.T, text string) (address string) {
+	t.Helper()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if fmt.Fprint(w, text); r.URL.Path != "/status" {
+			t.Error("asked for", r.URL.Path)
+		}
+	}))
+	t.Cleanup(server.Close)
+	return strings.TrimPrefix(server.URL, "http://")
+}
+
+// mute is a server that takes connections, hears what is asked, and gives no session.
+func mute(t *testing.T) (address string) {
+	t.Helper()
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { ln.Close() })
+	go func() {
+		for nc, err := ln.Accept(); err == nil; nc, err = ln.Accept() {
+			_, _ = nc.Read(make([]byte, 1<<10)) // unread, it would make a reset of the close
+			nc.Close()
+		}
+	}()
+	return ln.Addr().String()
+}
+
+const (
+	leaderless = `{"node": "n1", "serving": false, "why": "server is not serving: the cluster has no leader"}`
+	wellUp     = `{"node": "n1", "serving": true, "warnings": ["only 3 MiB of the disk are free: the cluster accepts only deletes until there is more"]}`
+)
+
+// TestSilenceHasAReason: a command that gets no session prints the reason that the admin port has.
+func TestSilenceHasAReason(t *testing.T) {
+	for _, c := range []struct{ admin, want string }{
+		{says(t, leaderless), ": no session: EOF; n1 says: server is not serving: the cluster has no leader\n"},
+		{says(t, wellUp), ": no session: EOF\n"},
+		{mute(t), ": no session: EOF; the server's admin port tells why: name it with --admin HOST:PORT\n"},
+	} {
+		env := loadEnv(t, "--server", mute(t), "--admin", c.admin, "--timeout", "50ms")
+		cmd := new(cobra.Command)
+		cmd.SetContext(t.Context())
+		err := env.Action(func(context.Context, *client.Client, []string) error { return nil })(cmd, nil)
+		if text := fmt.Sprintln(err); ExitStatus(err) != ExitFailed || !strings.HasPrefix(text, "no answer in time (--timeout); ") || !strings.HasSuffix(text, c.want) {
+			t.Errorf("%d, %s", ExitStatus(err), text)
+		}
+	}
+}
+
+// TestReasons: which errors are explained, and by what.
+func TestReasons(t *testing.T) {
+	for _, c := range []struct {
+		err   error
+		admin string
+		want  string
+	}{
+		{sdk.CodeSystemError, wellUp, "system error; n1 says: only 3 MiB of the disk are free: the cluster accepts only deletes until there is more"},
+		{sdk.CodeSystemError, leaderless, "system error"},
+		{sdk.CodeConnectionLoss, leaderless, "connection loss; n1 says: server is not serving: the cluster has no leader"},
+		{context.Canceled, leaderless, "context canceled"},
+		{sdk.CodeNoNode, wellUp, sdk.CodeNoNode.Error()},
+	} {
+		got := adminClient("a:1", says(t, c.admin)).ExplainFailure(t.Context(), c.err).Error()
+		if got != c.want {
+			t.Errorf("got %s, want %s", got, c.want)
+		}
+	}
+}
+
+// TestIsSameServer: another server's reason is never taken for that of the one at --server, unless the user says so.
+func TestIsSameServer(t *testing.T) {
+	const elsewhere = `{"node": "n1", "members": [{"id": "n1", "clients": "127.0.0.1:2191"}, {"id": "n2", "clients": "127.0.0.1:2192"}]}`
+	for _, c := range []struct {
+		servers, admin, status string
+		want                   bool
+	}{
+		{DefaultServers, defaultAdmin, leaderless, true},
+		{"127.0.0.1:2191", defaultAdmin, leaderless, false},
+		{"127.0.0.1:2191", "127.0.0.1:9191", leaderless, true},
+		{"127.0.0.1:2191", defaultAdmin, elsewhere, true},
+		{"h:1,localhost:2191", defaultAdmin, elsewhere, true},
+		{"127.0.0.1:2192", defaultAdmin, elsewhere, false},
+		{DefaultServers, defaultAdmin, elsewhere, false},
+	} {
+		var s ServerStatus
+		if err := json.Unmarshal([]byte(c.status), &s); err != nil {
+			t.Fatal(err)
+		}
+		if got := adminClient(c.servers, c.admin).isSameServer(&s); got != c.want {
+			t.Errorf("%+v: %v", c, got)
+		}
+	}
+}
+
+func adminClient(servers, admin string) *AdminClient {
+	return &AdminClient{Address: admin, conn: &Connection{Servers: servers}}
+}

@@ -1,0 +1,90 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/grove-coordination/grove/cmd/internal/config"
+)
+
+// TestMain removes the variables and the profile with which the user of this shell connects to servers.
+func TestMain(m *testing.M) {
+	for _, flag := range config.ClientFlags {
+		os.Unsetenv(config.ClientVariable(flag))
+	}
+	os.Setenv(config.ClientVariable("profile"), os.DevNull)
+	m.Run()
+}
+
+// loadEnv returns the Env of a command with these flags.
+func loadEnv(t *testing.T, args ...string) *Env {
+	t.Helper()
+	env, flags := NewEnv(nil, io.Discard, io.Discard), pflag.NewFlagSet("grove", pflag.ContinueOnError)
+	env.AddFlags(flags)
+	if err := flags.Parse(args); err != nil {
+		t.Fatal(err)
+	}
+	env.LoadSettings(flags)
+	return env
+}
+
+// The server ignores the variables of the flags in config.ClientFlags, and a profile may set them, so the list must be
+// complete.
+func TestClientFlagsAreListed(t *testing.T) {
+	flags := pflag.NewFlagSet("grove", pflag.ContinueOnError)
+	NewEnv(nil, nil, nil).AddFlags(flags)
+	var defined []string
+	flags.VisitAll(func(flag *pflag.Flag) { defined = append(defined, flag.Name) })
+	if listed := slices.Sorted(slices.Values(config.ClientFlags)); !slices.Equal(defined, listed) {
+		t.Errorf("the flags are %v, and config.ClientFlags has %v", defined, listed)
+	}
+}
+
+// TestLoadSettings: a flag counts more than the environment, which counts more than the profile. An error names the wrong
+// value.
+func TestLoadSettings(t *testing.T) {
+	t.Setenv("GROVE_SERVER", `"b:1"`) // as docker run --env-file leaves it
+	t.Setenv("GROVE_TIMEOUT", "3s")
+	profile := tempFile(t, "server: c:1\nauth: '@login'\ntls-cert: /alice.pem\ntls-ca: ca.pem\ntimeout: 9s\n")
+	env := loadEnv(t, "--profile", profile, "--timeout", "1s")
+	c := env.Conn
+	folder := filepath.Dir(profile)
+	if c.settingsErr != nil || c.Servers != "b:1" || c.Timeout != time.Second || c.auth != "@"+filepath.Join(folder, "login") ||
+		c.tls.cert != "/alice.pem" || c.tls.ca != filepath.Join(folder, "ca.pem") || env.Admin.Explicit {
+		t.Errorf("got %+v", c)
+	}
+	for text, want := range map[string]string{
+		"sever: a:1\n":                 `unknown key "sever"`,
+		"timeout: now\n":               "timeout: ",
+		"- a\n":                        "profile ",
+		"tls: true\n---\ntls: false\n": "more than one YAML document",
+	} {
+		if text == "timeout: now\n" {
+			t.Setenv("GROVE_TIMEOUT", "")
+		}
+		if c := loadEnv(t, "--profile", tempFile(t, text)).Conn; c.settingsErr == nil || !strings.Contains(c.settingsErr.Error(), want) {
+			t.Errorf("%q: %v", text, c.settingsErr)
+		}
+	}
+	if c := loadEnv(t, "--profile", "nowhere.yaml").Conn; !os.IsNotExist(c.settingsErr) && !strings.Contains(fmt.Sprint(c.settingsErr), "nowhere.yaml") {
+		t.Errorf("a missing profile: %v", c.settingsErr)
+	}
+}
+
+// tempFile writes a temporary file and returns its name.
+func tempFile(t *testing.T, content string) string {
+	t.Helper()
+	name := filepath.Join(t.TempDir(), "grove.yaml")
+	if err := os.WriteFile(name, []byte(content), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return name
+}

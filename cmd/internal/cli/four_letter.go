@@ -1,0 +1,84 @@
+package cli
+
+import (
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"strings"
+
+	"github.com/grove-coordination/grove/adapters/zookeeper"
+	"github.com/grove-coordination/grove/sdk/client"
+)
+
+// maxWordReply limits the bytes that a command reads of the reply to a four-letter word.
+const maxWordReply = 1 << 20
+
+// FourLetterWord sends a four-letter word to a server and returns the reply.
+func FourLetterWord(ctx context.Context, config client.Config, server, word string) (string, error) {
+	conn, err := DialRaw(ctx, config, server)
+	if err != nil {
+		return "", err
+	}
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })() // makes the read below return
+	if _, err := io.WriteString(conn, word); err != nil {
+		return "", err
+	}
+	reply, err := io.ReadAll(io.LimitReader(conn, maxWordReply))
+	if len(reply) > 0 {
+		err = nil // a partial reply is good enough
+	}
+	return string(reply), err
+}
+
+// DialRaw connects to a server, with TLS if config has it, and opens no session.
+func DialRaw(ctx context.Context, config client.Config, server string) (net.Conn, error) {
+	if config.TLS == nil {
+		return new(net.Dialer).DialContext(ctx, "tcp", server)
+	}
+	return (&tls.Dialer{Config: config.TLS}).DialContext(ctx, "tcp", server)
+}
+
+// errNoReport means that a server does not know the four-letter word memb: it runs Grove 0.1.0 or Apache ZooKeeper.
+var errNoReport = errors.New("the server does not say how its cluster is")
+
+// ClusterReport asks the servers of --server in turn for the state of their cluster. It returns the first report and the
+// address of the server that sent it. It needs no session, so it also works without a quorum.
+func (c *Connection) ClusterReport(ctx context.Context) (report *zookeeper.ClusterReport, server string, err error) {
+	config, err := c.ClientConfig()
+	if err != nil {
+		return nil, "", err
+	}
+	for _, server = range config.Servers {
+		if report, err = fetchClusterReport(ctx, config, server); err == nil {
+			return report, server, nil
+		}
+		err = fmt.Errorf("connect to %s: %w", server, err)
+	}
+	return nil, "", err
+}
+
+func fetchClusterReport(ctx context.Context, config client.Config, server string) (*zookeeper.ClusterReport, error) {
+	text, err := FourLetterWord(ctx, config, server, "memb")
+	if err != nil {
+		return nil, err
+	}
+	report := new(zookeeper.ClusterReport)
+	if !strings.HasPrefix(text, "{") || json.Unmarshal([]byte(text), report) != nil {
+		return nil, errNoReport
+	}
+	return report, nil
+}
+
+// NotServingReason returns the name of the report's server and why it serves no clients. It returns "" if the server does
+// serve them, or if report is nil.
+func NotServingReason(report *zookeeper.ClusterReport) string {
+	if report == nil || report.Problem == "" {
+		return ""
+	}
+	return report.Node + " says: " + report.Problem
+}

@@ -1,0 +1,59 @@
+package nats
+
+import (
+	"errors"
+	"fmt"
+	"net/url"
+	"strings"
+
+	"github.com/nats-io/nats.go"
+	"github.com/spf13/pflag"
+
+	"github.com/grove-coordination/grove/cmd/internal/cli"
+)
+
+// natsTarget is the NATS server that a command connects to, and the login for it.
+type natsTarget struct{ url, login string }
+
+func (s *natsTarget) flags(flags *pflag.FlagSet) {
+	flags.StringVar(&s.url, "url", nats.DefaultURL, "`URL` of the NATS server, or of several, separated by commas")
+	flags.StringVar(&s.login, "login", "", "log in to the NATS server as `USER:PASSWORD`; @FILE reads both from a file")
+}
+
+// connectNATS connects to a NATS server. One that needs TLS gets it, with the certificates of --tls-ca, --tls-cert and
+// --tls-key; these flags do no harm if the server has no TLS.
+func connectNATS(conn *cli.Connection, s natsTarget, options ...nats.Option) (*nats.Conn, error) {
+	config, err := conn.TLSConfig()
+	if err != nil {
+		return nil, err
+	}
+	options = append(options, nats.Timeout(conn.Timeout), func(o *nats.Options) error {
+		o.TLSConfig = config
+		return nil
+	})
+	secret, err := cli.ReadSecret("--login", s.login)
+	if err != nil {
+		return nil, err
+	}
+	if name, password, ok := strings.Cut(string(secret), ":"); ok {
+		options = append(options, nats.UserInfo(name, password))
+	} else if len(secret) > 0 {
+		return nil, cli.UsageError(errors.New("--login: it has no colon between USER and PASSWORD"))
+	}
+	nc, err := nats.Connect(s.url, options...)
+	if err != nil {
+		return nil, fmt.Errorf("connect to %s: %w", withoutPasswords(s.url), err)
+	}
+	return nc, nil
+}
+
+// withoutPasswords is a list of URLs that can be shown.
+func withoutPasswords(servers string) string {
+	list := strings.Split(servers, ",")
+	for i, server := range list {
+		if u, err := url.Parse(strings.TrimSpace(server)); err == nil {
+			list[i] = u.Redacted()
+		}
+	}
+	return strings.Join(list, ",")
+}

@@ -1,0 +1,108 @@
+package nats
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"text/tabwriter"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/micro"
+	"github.com/spf13/cobra"
+
+	adapter "github.com/grove-coordination/grove/adapters/nats"
+	"github.com/grove-coordination/grove/cmd/internal/cli"
+)
+
+// statsSubject asks every publisher for its state; lastAnswer is the longest time between two answers.
+const (
+	statsSubject = "$SRV.STATS.grove"
+	lastAnswer   = 300 * time.Millisecond
+)
+
+func natsStatusCommand(env *cli.Env) *cobra.Command {
+	var server natsTarget
+	cmd := &cobra.Command{
+		Use:   "status",
+		Short: "Print the state of Grove's publishers to NATS, and how far they are behind",
+		Long: "Print the state of each Grove server that publishes to this NATS server, or waits to do so. LAG is the distance\n" +
+			"in zxids from the last published change to the last change, and BEHIND the time since that change was made.\n" +
+			"'grove manual nats' explains the other columns.",
+		Args: cli.RangeArgs(0, 0),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return cli.Fail(natsStatus(cmd.Context(), env, server))
+		},
+	}
+	server.flags(cmd.Flags())
+	return cmd
+}
+
+func natsStatus(ctx context.Context, env *cli.Env, server natsTarget) error {
+	conn, err := connectNATS(env.Conn, server, nats.Name("grove nats status"))
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	copies, err := askCopies(ctx, conn, env.Conn.Timeout)
+	switch {
+	case err != nil:
+		return err
+	case len(copies) == 0:
+		return fmt.Errorf("no publisher of Grove answers at %s: check that nats.enabled and nats.service are set on the Grove server", conn.ConnectedUrlRedacted())
+	case env.Out.JSON:
+		return env.Out.PrintJSON(copies)
+	}
+	return printCopies(env.Out, copies)
+}
+
+// askCopies collects the answers of all publishers, sorted by the name of their server.
+func askCopies(ctx context.Context, conn *nats.Conn, wait time.Duration) (copies []adapter.Metrics, err error) {
+	inbox := conn.NewRespInbox()
+	answers, err := conn.SubscribeSync(inbox)
+	if err != nil {
+		return nil, fmt.Errorf("ask the publishers: %w", err)
+	}
+	if err := conn.PublishRequest(statsSubject, inbox, nil); err != nil {
+		return nil, fmt.Errorf("ask the publishers: %w", err)
+	}
+	for ; ; wait = lastAnswer {
+		ctx, cancel := context.WithTimeout(ctx, wait)
+		msg, err := answers.NextMsgWithContext(ctx)
+		cancel()
+		if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, nats.ErrNoResponders) {
+			break
+		}
+		if err != nil {
+			return nil, fmt.Errorf("ask the publishers: %w", err)
+		}
+		if m, ok := metricsOf(msg.Data); ok {
+			copies = append(copies, m)
+		}
+	}
+	slices.SortFunc(copies, func(a, b adapter.Metrics) int { return cmp.Compare(a.Node, b.Node) })
+	return copies, nil
+}
+
+// metricsOf reads an answer. Another program may have a service with the same name, so ok can be false.
+func metricsOf(answer []byte) (m adapter.Metrics, ok bool) {
+	var stats micro.Stats
+	if err := json.Unmarshal(answer, &stats); err != nil {
+		return m, false
+	}
+	i := slices.IndexFunc(stats.Endpoints, func(e *micro.EndpointStats) bool { return e != nil && e.Name == "status" })
+	return m, i >= 0 && json.Unmarshal(stats.Endpoints[i].Data, &m) == nil
+}
+
+func printCopies(out *cli.Output, copies []adapter.Metrics) error {
+	w := tabwriter.NewWriter(out.Stdout, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(w, "NODE\tPUBLISHES\tZXID\tLAG\tBEHIND\tMESSAGES\tGAPS\tSKIPPED\tSTRAYS\tNOTE")
+	for _, m := range copies {
+		fmt.Fprintf(w, "%s\t%t\t%#x\t%d\t%v\t%d\t%d\t%d\t%d\t%s\n", m.Node, m.Publishes, m.Zxid, m.LagZxid,
+			time.Duration(m.LagMillis)*time.Millisecond, m.Messages, m.Gaps, m.Skipped, m.Strays, cmp.Or(m.Why, m.KV, "-"))
+	}
+	return w.Flush()
+}

@@ -1,0 +1,136 @@
+package nats
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+
+	"github.com/nats-io/nats.go"
+	"github.com/spf13/cobra"
+
+	"github.com/grove-coordination/grove/cmd/internal/cli"
+)
+
+func natsTailCommand(env *cli.Env) *cobra.Command {
+	t := &tail{out: env.Out, conn: env.Conn}
+	var from string
+	cmd := &cobra.Command{
+		Use:   "tail [SUBJECT]",
+		Short: "Print the changes that Grove publishes to NATS",
+		Long: "Print the changes that Grove publishes to NATS, one on each line: subject, zxid, path and data. The command runs\n" +
+			"until it is interrupted, or until it has printed -n messages.\n\n" +
+			"SUBJECT selects the changes. The default 'grove.>' selects all, 'grove.*.app.>' those below /app, and\n" +
+			"'grove.deleted.>' all deletions.\n\n" +
+			"Without --from, the command prints only messages that arrive while it is connected. With --from, it reads the\n" +
+			"stream, which also has earlier messages, and misses none when the connection breaks.",
+		Example: "  grove nats tail 'grove.*.app.>'\n  grove nats tail --from all -n 10",
+		Args:    cli.RangeArgs(0, 1),
+		PreRunE: func(*cobra.Command, []string) (err error) {
+			if t.from, err = parseFrom(from); err != nil {
+				return fmt.Errorf("nats tail: --from: %w", err)
+			}
+			if t.count < 0 {
+				return fmt.Errorf("nats tail: -n: %d is negative", t.count)
+			}
+			t.stored = from != ""
+			return nil
+		},
+		RunE: func(cmd *cobra.Command, args []string) error {
+			subject := "grove.>"
+			if len(args) == 1 {
+				subject = args[0]
+			}
+			return cli.Fail(t.run(cmd.Context(), subject))
+		},
+	}
+	flags := cmd.Flags()
+	t.natsTarget.flags(flags)
+	flags.IntVarP(&t.count, "number", "n", 0, "end after this number of messages; 0: never")
+	flags.StringVar(&from, "from", "", "begin with the changes of this `ZXID`, or with all that are in the stream")
+	return cmd
+}
+
+// parseFrom reads a zxid; "" and all are 0.
+func parseFrom(text string) (int64, error) {
+	if text == "" || text == "all" {
+		return 0, nil
+	}
+	zxid, err := strconv.ParseInt(text, 0, 64)
+	if err != nil || zxid < 0 {
+		return 0, fmt.Errorf("%q is neither a zxid, such as 1234 or 0x4d2, nor the word all", text)
+	}
+	return zxid, nil
+}
+
+// tail is one run of the command.
+type tail struct {
+	out  *cli.Output
+	conn *cli.Connection
+	natsTarget
+	count  int   // messages to print; 0: no limit
+	stored bool  // read the stream, and not only messages that arrive
+	from   int64 // first zxid to print of the stream
+}
+
+func (t *tail) run(ctx context.Context, subject string) error {
+	conn, err := connectNATS(t.conn, t.natsTarget, nats.Name("grove nats tail"), nats.MaxReconnects(-1),
+		nats.DisconnectErrHandler(func(_ *nats.Conn, err error) { t.lost(err) }))
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	if t.stored {
+		err = t.stream(ctx, conn, subject)
+	} else {
+		err = t.listen(ctx, conn, subject)
+	}
+	if ctx.Err() != nil {
+		return nil // interrupted: the usual end
+	}
+	return err
+}
+
+// lost prints that the connection is lost. NATS also calls it at the normal end, without an error.
+func (t *tail) lost(err error) {
+	if err != nil {
+		_, _ = fmt.Fprintln(t.out.Stderr, "connection lost, connecting again:", err)
+	}
+}
+
+// listen prints the messages that arrive.
+func (t *tail) listen(ctx context.Context, conn *nats.Conn, subject string) error {
+	subscription, err := conn.SubscribeSync(subject)
+	if err != nil {
+		return fmt.Errorf("subscribe to %s: %w", subject, err)
+	}
+	if err := t.begin(ctx, conn, subject); err != nil {
+		return err
+	}
+	for n := 1; ; n++ {
+		msg, err := subscription.NextMsgWithContext(ctx)
+		if errors.Is(err, nats.ErrSlowConsumer) {
+			return fmt.Errorf("%s: messages were lost because they arrived faster than they were printed; with --from none are lost", subject)
+		}
+		if err != nil {
+			return fmt.Errorf("%s: %w", subject, err)
+		}
+		if err := t.print(msg.Subject, msg.Header, msg.Data); err != nil || n == t.count {
+			return err
+		}
+	}
+}
+
+// begin returns once the server knows of the subscription.
+func (t *tail) begin(ctx context.Context, conn *nats.Conn, subject string) error {
+	ctx, cancel := context.WithTimeout(ctx, t.conn.Timeout)
+	defer cancel()
+	if err := conn.FlushWithContext(ctx); err != nil {
+		return fmt.Errorf("subscribe to %s: %w", subject, err)
+	}
+	if err := conn.LastError(); err != nil { // not permitted
+		return fmt.Errorf("subscribe to %s: %w", subject, err)
+	}
+	_, err := fmt.Fprintln(t.out.Stderr, "listening to", subject, "at", conn.ConnectedUrlRedacted())
+	return err
+}

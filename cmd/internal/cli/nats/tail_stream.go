@@ -1,0 +1,107 @@
+package nats
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"unicode/utf8"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+// stream prints the messages in the stream with the subject, and those that arrive later. The client's consumer connects
+// again after a lost connection.
+func (t *tail) stream(ctx context.Context, conn *nats.Conn, subject string) error {
+	js, err := jetstream.New(conn)
+	if err != nil {
+		return err
+	}
+	messages, err := t.consume(ctx, js, subject)
+	if err != nil {
+		return err
+	}
+	defer messages.Stop()
+	defer context.AfterFunc(ctx, messages.Stop)()
+	for n := 0; ; {
+		msg, err := messages.Next()
+		if err != nil {
+			return fmt.Errorf("%s: %w", subject, err)
+		}
+		if t.before(msg.Headers()) {
+			continue
+		}
+		n++
+		if err := t.print(msg.Subject(), msg.Headers(), msg.Data()); err != nil || n == t.count {
+			return err
+		}
+	}
+}
+
+func (t *tail) consume(ctx context.Context, js jetstream.JetStream, subject string) (jetstream.MessagesContext, error) {
+	ctx, cancel := context.WithTimeout(ctx, t.conn.Timeout)
+	defer cancel()
+	name, err := js.StreamNameBySubject(ctx, subject)
+	if errors.Is(err, jetstream.ErrStreamNotFound) {
+		return nil, fmt.Errorf("no stream has the subject %s; without --from, the command prints messages as they arrive", subject)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("stream of %s: %w", subject, err)
+	}
+	consumer, err := js.OrderedConsumer(ctx, name, jetstream.OrderedConsumerConfig{FilterSubjects: []string{subject}})
+	if err != nil {
+		return nil, fmt.Errorf("stream %s: %w", name, err)
+	}
+	messages, err := consumer.Messages()
+	if err != nil {
+		return nil, fmt.Errorf("stream %s: %w", name, err)
+	}
+	_, err = fmt.Fprintln(t.out.Stderr, "reading", subject, "from stream", name)
+	return messages, err
+}
+
+// before reports whether a message is from an earlier transaction than the first one to print.
+func (t *tail) before(header nats.Header) bool {
+	zxid, err := strconv.ParseInt(header.Get("Grove-Zxid"), 10, 64)
+	return err == nil && zxid < t.from
+}
+
+// print writes one message: the main headers and the body on a line, or everything with --json.
+func (t *tail) print(subject string, header nats.Header, body []byte) error {
+	if t.out.JSON {
+		return t.out.PrintJSON(newEvent(subject, header, body))
+	}
+	line := subject
+	for _, show := range []struct{ word, header string }{
+		{"zxid", "Grove-Zxid"}, {"path", "Grove-Path"}, {"withheld", "Grove-Withheld"}, {"snapshot", "Grove-Snapshot"}, {"from", "Grove-Gap-From"}, {"to", "Grove-Gap-To"},
+	} {
+		if value := header.Get(show.header); value != "" {
+			line += " " + show.word + "=" + value
+		}
+	}
+	_, err := fmt.Fprintf(t.out.Stdout, "%s %q\n", line, body)
+	return err
+}
+
+// event is a message as JSON shows it: "body" when that is text, else "body_base64".
+type event struct {
+	Subject string            `json:"subject"`
+	Headers map[string]string `json:"headers,omitempty"`
+	Body    *string           `json:"body,omitempty"`
+	Base64  []byte            `json:"body_base64,omitempty"`
+}
+
+func newEvent(subject string, header nats.Header, body []byte) event {
+	e := event{Subject: subject, Headers: make(map[string]string, len(header))}
+	for key := range header {
+		e.Headers[key] = header.Get(key)
+	}
+	if !utf8.Valid(body) {
+		e.Base64 = body
+		return e
+	}
+	text := string(body)
+	e.Body = &text
+	return e
+}

@@ -1,0 +1,16 @@
+package nodes
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/grove-coordination/grove/cmd/internal/cli"
+)
+
+// Commands returns the commands that read and write nodes, and the hidden ones for users of zkCli.sh.
+func Commands(env *cli.Env) []*cobra.Command {
+	return append([]*cobra.Command{
+		createCommand(env), getCommand(env), setCommand(env), deleteCommand(env), lsCommand(env), statCommand(env),
+		getACLCommand(env), setACLCommand(env), editCommand(env), exportCommand(env), importCommand(env), watchCommand(env),
+		historyCommand(env), diffCommand(env), rollbackNodeCommand(env), deleteAllCommand(env), syncCommand(env),
+	}, zkCliCommands()...)
+}

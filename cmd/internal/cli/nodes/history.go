@@ -1,0 +1,172 @@
+package nodes
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/history"
+	core "github.com/grove-coordination/grove/core/history"
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/client"
+)
+
+// historyCommand prints the history of a node, and has the commands for the policies that keep it.
+func historyCommand(env *cli.Env) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "history PATH",
+		Short: "Print who changed a node, when, from which address, and how",
+		Long: "Print who changed a node, when, from which address, and how, the oldest change first. Grove keeps changes only for\n" +
+			"nodes below a path for which 'grove history on' was called.\n\n" +
+			"These commands use the history:\n" +
+			"  grove get --version N PATH   print the data of version N\n" +
+			"  grove diff PATH N M          compare two versions\n" +
+			"  grove rollback PATH --to N   restore the data of version N",
+		Args: cli.RangeArgs(1, 1),
+		RunE: env.Action(func(ctx context.Context, k *client.Client, args []string) error {
+			changes, err := history.Changes(ctx, k, args[0])
+			switch {
+			case err != nil:
+				return err
+			case env.Out.JSON:
+				return env.Out.PrintJSON(changes)
+			}
+			return history.PrintChanges(env.Out.Stdout, changes)
+		}),
+	}
+	cmd.AddCommand(historyOnCommand(env), historyOffCommand(env), historyListCommand(env))
+	return cmd
+}
+
+func historyOnCommand(env *cli.Env) *cobra.Command {
+	p := core.NewPolicy(20)
+	var age string
+	cmd := &cobra.Command{
+		Use:   "on PATH",
+		Short: "Keep the changes of a node and of everything below it",
+		Long: "Create or replace the policy that keeps the changes of a node and of everything below it. The\n" +
+			"history has the changes that follow, and the data that a node has before the first of them.\n\n" +
+			"With --auth, only that user and auth.super can change the policy. Without --auth, every client can, and the\n" +
+			"command prints a warning.",
+		Args: cli.RangeArgs(1, 1),
+		PreRunE: func(*cobra.Command, []string) (err error) {
+			if age != "" {
+				p.Age, err = history.ParseAge(age)
+			}
+			if err == nil {
+				err = p.Check()
+			}
+			return err
+		},
+		RunE: env.Action(func(ctx context.Context, k *client.Client, args []string) error {
+			if err := history.On(ctx, k, args[0], p); err != nil {
+				return err
+			}
+			return cli.WarnIfOpen(ctx, env.Out, k, core.PolicyPath(args[0]), core.PoliciesRoot)
+		}),
+	}
+	flags := cmd.Flags()
+	flags.IntVar(&p.Keep, "keep", p.Keep, "changes to keep of each node; 0: none, as an exception from the policy of a path above")
+	flags.StringVar(&age, "age", "", "`TIME` to keep a change, such as 30d or 12h (default: no limit)")
+	flags.IntVar(&p.Entries, "entries", p.Entries, "changes to keep of all nodes together")
+	flags.Int64Var(&p.Bytes, "bytes", p.Bytes, "bytes to keep of all changes together")
+	return cmd
+}
+
+func historyOffCommand(env *cli.Env) *cobra.Command {
+	return &cobra.Command{
+		Use:   "off PATH",
+		Short: "Delete the history of a node and of everything below it, and keep no more changes",
+		Args:  cli.RangeArgs(1, 1),
+		RunE: env.Action(func(ctx context.Context, k *client.Client, args []string) error {
+			return history.Off(ctx, k, args[0])
+		}),
+	}
+}
+
+func historyListCommand(env *cli.Env) *cobra.Command {
+	return &cobra.Command{
+		Use:   "list",
+		Short: "Print all policies: which paths have a history, and its limits",
+		Args:  cli.RangeArgs(0, 0),
+		RunE: env.Action(func(ctx context.Context, k *client.Client, _ []string) error {
+			policies, err := history.List(ctx, k)
+			switch {
+			case err != nil:
+				return err
+			case env.Out.JSON:
+				return env.Out.PrintJSON(append([]history.Policy{}, policies...))
+			}
+			return history.PrintPolicies(env.Out.Stdout, policies)
+		}),
+	}
+}
+
+func diffCommand(env *cli.Env) *cobra.Command {
+	var from, to int32
+	return &cobra.Command{
+		Use:   "diff PATH N M",
+		Short: "Print the difference between two versions of a node's data",
+		Args:  cli.RangeArgs(3, 3),
+		PreRunE: func(_ *cobra.Command, args []string) (err error) {
+			if from, err = nodeVersion(args[1]); err == nil {
+				to, err = nodeVersion(args[2])
+			}
+			return err
+		},
+		RunE: env.Action(func(ctx context.Context, k *client.Client, args []string) error {
+			return history.Diff(ctx, k, env.Out.Stdout, args[0], from, to)
+		}),
+	}
+}
+
+// nodeVersion reads the number of a version of a node's data.
+func nodeVersion(text string) (int32, error) {
+	n, err := strconv.ParseInt(text, 10, 32)
+	if err != nil || n < 0 {
+		return 0, fmt.Errorf("%q is not a version: give a number such as 3", text)
+	}
+	return int32(n), nil
+}
+
+func rollbackNodeCommand(env *cli.Env) *cobra.Command {
+	var to int32
+	cmd := &cobra.Command{
+		Use:   "rollback PATH --to N",
+		Short: "Restore the data of an earlier version of a node",
+		Long: "Write the data of an earlier version to the node again, as a new version. If another client changes the node at\n" +
+			"the same time, the command fails and changes nothing. A deleted node is created again. 'grove history PATH'\n" +
+			"lists the versions.",
+		Args: cli.RangeArgs(1, 1),
+		RunE: env.Action(func(ctx context.Context, k *client.Client, args []string) error {
+			stat, err := history.Rollback(ctx, k, args[0], to)
+			if errors.Is(err, sdk.CodeNoNode) {
+				stat, err = recreate(ctx, env, k, args[0], to)
+			}
+			if err != nil {
+				return err
+			}
+			return env.Out.Print(fmt.Sprintf("%s: restored the data of version %d as version %d", args[0], to, stat.Version), statOf{args[0], statJSON(stat)})
+		}),
+	}
+	cmd.Flags().Int32Var(&to, "to", 0, "version `N` to restore")
+	if err := cmd.MarkFlagRequired("to"); err != nil {
+		panic(err)
+	}
+	return cmd
+}
+
+// oldVersion prints the data that a node had in some version. In JSON, the Stat has only what the history knows: when the
+// data was written, and its length.
+func oldVersion(ctx context.Context, out *cli.Output, k *client.Client, path string, version int32, raw bool) error {
+	old, err := history.Version(ctx, k, path, version)
+	if err != nil {
+		return err
+	}
+	stat := sdk.Stat{Mzxid: old.Zxid, Mtime: old.Time, Version: old.Version, DataLength: int32(len(old.Data))}
+	return printData(out, node{Path: path, Data: old.Data, Stat: stat}, raw)
+}

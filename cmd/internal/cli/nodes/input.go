@@ -1,0 +1,113 @@
+package nodes
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/grove-coordination/grove/adapters/zookeeper"
+	"github.com/grove-coordination/grove/cmd/internal/cli"
+)
+
+// nodeData is what a command stores in a node: the argument DATA, or the bytes of the file that --file names.
+type nodeData struct {
+	file string // "" for DATA, "-" for standard input
+	data []byte // nil for none
+}
+
+// fileFlag adds --file to a command whose second argument is DATA. The data is read before the command connects to the
+// server, so that --timeout does not count the time that it takes.
+func fileFlag(env *cli.Env, cmd *cobra.Command, required bool) *nodeData {
+	d := &nodeData{}
+	cmd.Flags().StringVar(&d.file, "file", "", "take the data from `FILE`, unchanged; -: from standard input")
+	cmd.Args = func(cmd *cobra.Command, args []string) error {
+		least, most := 1, 2
+		if cmd.Flags().Changed("file") {
+			most = 1
+		} else if required {
+			least = 2
+		}
+		if most == 1 && len(args) == 2 {
+			return fmt.Errorf("%s: DATA and --file cannot be used together", cmd.Name())
+		}
+		return cli.RangeArgs(least, most)(cmd, args)
+	}
+	cmd.PreRunE = func(cmd *cobra.Command, args []string) error {
+		if cmd.Flags().Changed("file") {
+			data, err := readData(cmd.Context(), env, d.file)
+			if err != nil {
+				return cli.Fail(fmt.Errorf("%s %s: %w", cmd.Name(), args[0], err))
+			}
+			d.data = data
+		} else if len(args) > 1 {
+			d.data = []byte(args[1])
+			warnOfText(env, args[1])
+		}
+		return nil
+	}
+	return d
+}
+
+// readData reads the data of one node.
+func readData(ctx context.Context, env *cli.Env, name string) ([]byte, error) {
+	return readInput(ctx, env, name, zookeeper.MaxFrameLimit, "the data is longer than 8 MiB, the most that a server can accept")
+}
+
+// readInput reads a file, or standard input until it ends or the command is interrupted. tooLong is the error for more
+// than limit bytes.
+func readInput(ctx context.Context, env *cli.Env, name string, limit int64, tooLong string) ([]byte, error) {
+	from := env.Stdin
+	if name != "-" {
+		file, err := os.Open(name)
+		if err != nil {
+			return nil, err
+		}
+		defer file.Close()
+		if info, err := file.Stat(); err == nil && info.Size() > limit {
+			return nil, errors.New(tooLong)
+		}
+		from = file
+	}
+	type result struct {
+		data []byte
+		err  error
+	}
+	done := make(chan result, 1)
+	go func() {
+		data, err := io.ReadAll(io.LimitReader(from, limit+1))
+		done <- result{data, err}
+	}()
+	select {
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	case r := <-done:
+		if r.err == nil && int64(len(r.data)) > limit {
+			r.err = errors.New(tooLong)
+		}
+		return r.data, r.err
+	}
+}
+
+// warnOfText tells who means a file or standard input, as other programs write it, that DATA is stored as it stands.
+func warnOfText(env *cli.Env, data string) {
+	name, at := strings.CutPrefix(data, "@")
+	switch {
+	case data == "-" && cli.IsRedirected(env.Stdin):
+		name = "-"
+	case at && isFile(name):
+	default:
+		return
+	}
+	fmt.Fprintf(env.Out.Stderr, "warning: the data is the text %q; --file %s reads %s\n", data, name,
+		map[bool]string{true: "standard input", false: "the file"}[name == "-"])
+}
+
+func isFile(name string) bool {
+	info, err := os.Stat(name)
+	return err == nil && info.Mode().IsRegular()
+}

@@ -1,0 +1,186 @@
+package nodes
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/client"
+)
+
+// dashed explains how to write data that looks like a flag.
+const dashed = "If DATA begins with a dash, write -- before it. --file FILE takes the data from a file, --file - from standard input."
+
+func getCommand(env *cli.Env) *cobra.Command {
+	var raw, withStat bool
+	var version int32
+	cmd := &cobra.Command{
+		Use:   "get PATH",
+		Short: "Print the data of a node",
+		Long: "Print the data of a node, and a newline after it. Earlier versions exist only for nodes below a path for which\n" +
+			"'grove history on' was called.",
+		Args: cli.RangeArgs(1, 1),
+		RunE: env.Action(func(ctx context.Context, k *client.Client, args []string) error {
+			if version != sdk.AnyVersion {
+				return oldVersion(ctx, env.Out, k, args[0], version, raw)
+			}
+			data, stat, err := k.Get(ctx, args[0])
+			if err != nil {
+				return err
+			}
+			if err := printData(env.Out, node{Path: args[0], Data: data, Stat: stat}, raw); err != nil || !withStat || env.Out.JSON {
+				return err
+			}
+			return printStat(env.Out.Stdout, stat)
+		}),
+	}
+	statFlag(cmd, &withStat)
+	cmd.Flags().BoolVar(&raw, "raw", false, "print no newline after the data")
+	cmd.Flags().Int32Var(&version, "version", sdk.AnyVersion, "print the data of this version; -1: the current one")
+	return cmd
+}
+
+// printData prints the data of a node, with a newline after it unless raw is set.
+func printData(out *cli.Output, n node, raw bool) error {
+	if out.JSON {
+		return out.PrintJSON(n)
+	}
+	if !raw {
+		n.Data = append(n.Data[:len(n.Data):len(n.Data)], '\n')
+	}
+	_, err := out.Stdout.Write(n.Data)
+	return err
+}
+
+func setCommand(env *cli.Env) *cobra.Command {
+	var withStat bool
+	var version int32
+	var data *nodeData
+	cmd := &cobra.Command{
+		Use:   "set PATH DATA",
+		Short: "Replace the data of a node",
+		Long:  "Replace the data of a node.\n" + dashed,
+		RunE: env.Action(func(ctx context.Context, k *client.Client, args []string) error {
+			stat, err := k.Set(ctx, args[0], data.data, version)
+			if err != nil {
+				return err
+			}
+			return printChanged(env.Out, args[0], stat, withStat)
+		}),
+	}
+	data = fileFlag(env, cmd, true)
+	statFlag(cmd, &withStat)
+	versionFlag(cmd, &version)
+	return cmd
+}
+
+func deleteCommand(env *cli.Env) *cobra.Command {
+	var version int32
+	var recursive bool
+	cmd := &cobra.Command{
+		Use:   "delete PATH",
+		Short: "Delete a node",
+		Args:  cli.RangeArgs(1, 1),
+		PreRunE: func(_ *cobra.Command, args []string) error {
+			if recursive && args[0] == "/" {
+				return errors.New("delete: the root / cannot be deleted; name the nodes below it")
+			}
+			if recursive && version != sdk.AnyVersion {
+				return errors.New("delete: --recursive and --version cannot be used together")
+			}
+			return nil
+		},
+		RunE: env.Action(func(ctx context.Context, k *client.Client, args []string) error {
+			if recursive {
+				return cli.DeleteTree(ctx, k, args[0])
+			}
+			return k.Delete(ctx, args[0], version)
+		}),
+	}
+	versionFlag(cmd, &version)
+	cmd.Flags().BoolVarP(&recursive, "recursive", "r", false, "delete everything below the node too, children first and not in one transaction")
+	return cmd
+}
+
+// statFlag is -s of zkCli.sh.
+func statFlag(cmd *cobra.Command, withStat *bool) {
+	cmd.Flags().BoolVarP(withStat, "stat", "s", false, "print what 'grove stat' prints too")
+}
+
+// printChanged ends a command that has changed a node. It says nothing unless it is asked to.
+func printChanged(out *cli.Output, path string, stat sdk.Stat, withStat bool) error {
+	switch {
+	case out.JSON:
+		return out.PrintJSON(statOf{path, statJSON(stat)})
+	case withStat:
+		return printStat(out.Stdout, stat)
+	}
+	return nil
+}
+
+func versionFlag(cmd *cobra.Command, version *int32) {
+	cmd.Flags().Int32VarP(version, "version", "v", sdk.AnyVersion, "do it only if the data of the node has this version; -1: any version")
+}
+
+func lsCommand(env *cli.Env) *cobra.Command {
+	var recursive, withStat bool
+	cmd := &cobra.Command{
+		Use:   "ls PATH",
+		Short: "Print the names of a node's children, sorted",
+		Long:  "Print the names of a node's children, sorted. With --recursive, print the paths of the node and of all below it.",
+		Args:  cli.RangeArgs(1, 1),
+		RunE: env.Action(func(ctx context.Context, k *client.Client, args []string) error {
+			if recursive {
+				paths, err := cli.ListTree(ctx, k, args[0])
+				if err != nil {
+					return err
+				}
+				return env.Out.PrintList(paths, struct {
+					Path  string   `json:"path"`
+					Paths []string `json:"paths"`
+				}{args[0], paths})
+			}
+			names, stat, err := k.Children(ctx, args[0])
+			if err != nil {
+				return err
+			}
+			slices.Sort(names)
+			err = env.Out.PrintList(names, struct {
+				Path     string   `json:"path"`
+				Children []string `json:"children"`
+			}{args[0], append([]string{}, names...)})
+			if err != nil || !withStat || env.Out.JSON {
+				return err
+			}
+			return printStat(env.Out.Stdout, stat)
+		}),
+	}
+	cmd.Flags().BoolVarP(&recursive, "recursive", "R", false, "print the node and everything below it, as paths")
+	statFlag(cmd, &withStat)
+	return cmd
+}
+
+func statCommand(env *cli.Env) *cobra.Command {
+	return &cobra.Command{
+		Use:   "stat PATH",
+		Short: "Print the versions, times, size and number of children of a node",
+		Args:  cli.RangeArgs(1, 1),
+		RunE: env.Action(func(ctx context.Context, k *client.Client, args []string) error {
+			stat, ok, err := k.Exists(ctx, args[0])
+			switch {
+			case err != nil:
+				return err
+			case !ok:
+				return fmt.Errorf("stat %s: %w", args[0], sdk.CodeNoNode)
+			case env.Out.JSON:
+				return env.Out.PrintJSON(statOf{args[0], statJSON(stat)})
+			}
+			return printStat(env.Out.Stdout, stat)
+		}),
+	}
+}

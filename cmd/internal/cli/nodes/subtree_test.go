@@ -1,0 +1,83 @@
+package nodes
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/client"
+	"github.com/grove-coordination/grove/sdk/clienttest"
+)
+
+// A command may take longer than --timeout for a subtree, as long as the server answers.
+func TestSubtreeOutlastsTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const children, timeout = 4 * cli.MaxInFlight, 2 * cli.MaxInFlight * time.Millisecond
+		server := clienttest.Start(t)
+		k, err := client.Dial(t.Context(), server.Config("a"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer k.Close()
+		deletes := 0
+		server.Intercept("a", func(kind sdk.OpKind) clienttest.Fault {
+			time.Sleep(time.Millisecond)
+			if kind == sdk.OpDelete {
+				if deletes++; deletes == children {
+					return clienttest.LoseReply
+				}
+			}
+			return clienttest.NoFault
+		})
+		command := func(name string, want int, do func(ctx context.Context) (int, error)) {
+			ctx, cancel := cli.WithTimeout(t.Context(), timeout)
+			defer cancel()
+			start := time.Now()
+			if count, err := do(ctx); err != nil || count != want || time.Since(start) <= timeout {
+				t.Fatalf("%s: %d nodes, want %d; after %v: %v", name, count, want, time.Since(start), err)
+			}
+		}
+		var nodes []newNode
+		for i := range children {
+			nodes = append(nodes, newNode{path: fmt.Sprintf("/big/%04d", i)})
+		}
+		command("import", 0, func(ctx context.Context) (int, error) { return 0, importNodes(ctx, k, nodes, false) })
+		command("export", children+1, func(ctx context.Context) (int, error) {
+			all, err := exportTree(ctx, k, "/big", false)
+			var text bytes.Buffer
+			err = errors.Join(err, writeYAMLNodes(&text, all))
+			read, failed := readNodes("file", text.Bytes())
+			return len(read), errors.Join(err, failed)
+		})
+		command("setacl", 0, func(ctx context.Context) (int, error) { return 0, setACLs(ctx, k, "/big", sdk.OpenACL()) })
+		command("delete", 0, func(ctx context.Context) (int, error) { return 0, cli.DeleteTree(ctx, k, "/big") })
+		if _, there, err := k.Exists(t.Context(), "/big"); there || err != nil {
+			t.Errorf("after the delete: exists %v, %v", there, err)
+		}
+	})
+}
+
+// The limit of a file is not that of one node. The files contain zeros, so the command never connects.
+func TestImportLimit(t *testing.T) {
+	for size, want := range map[int64]bool{9 << 20: false, maxImport + 1: true} {
+		file := filepath.Join(t.TempDir(), "nodes")
+		if err := errors.Join(os.WriteFile(file, nil, 0o600), os.Truncate(file, size)); err != nil {
+			t.Fatal(err)
+		}
+		cmd := importCommand(cli.NewEnv(nil, io.Discard, io.Discard))
+		cmd.SetContext(t.Context())
+		if err := cmd.RunE(cmd, []string{file}); err == nil || strings.Contains(err.Error(), "is longer than") != want {
+			t.Errorf("%d bytes: %v", size, err)
+		}
+	}
+}

@@ -1,0 +1,76 @@
+package cli
+
+import (
+	"bufio"
+	"encoding/json"
+	"fmt"
+	"io"
+	"os"
+	"text/tabwriter"
+	"time"
+)
+
+// Output prints the results of a command to Stdout. Warnings and progress go to Stderr.
+type Output struct {
+	Stdout, Stderr io.Writer
+	JSON           bool // value of --json
+}
+
+// PrintJSON prints v as one line of JSON.
+func (o *Output) PrintJSON(v any) error {
+	enc := json.NewEncoder(o.Stdout)
+	enc.SetEscapeHTML(false)
+	return enc.Encode(v)
+}
+
+// Print prints line, or v with --json.
+func (o *Output) Print(line string, v any) error {
+	if o.JSON {
+		return o.PrintJSON(v)
+	}
+	_, err := fmt.Fprintln(o.Stdout, line)
+	return err
+}
+
+// PrintList prints lines, or v with --json.
+func (o *Output) PrintList(lines []string, v any) error {
+	if o.JSON {
+		return o.PrintJSON(v)
+	}
+	w := bufio.NewWriter(o.Stdout)
+	for _, line := range lines {
+		fmt.Fprintln(w, line)
+	}
+	return w.Flush()
+}
+
+// PrintTable prints rows in aligned columns. Tabs separate the column names in heading.
+func (o *Output) PrintTable(heading string, rows func(row func(cells ...any))) error {
+	w := tabwriter.NewWriter(o.Stdout, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(w, heading)
+	rows(func(cells ...any) {
+		for i, cell := range cells {
+			if i > 0 {
+				fmt.Fprint(w, "\t")
+			}
+			fmt.Fprint(w, cell)
+		}
+		fmt.Fprintln(w)
+	})
+	return w.Flush()
+}
+
+// FormatTime formats milliseconds since the Unix epoch as an RFC 3339 time in UTC.
+func FormatTime(millis int64) string {
+	return time.UnixMilli(millis).UTC().Format("2006-01-02T15:04:05.000Z07:00")
+}
+
+// IsRedirected reports whether a standard stream is a file or a pipe, and not a terminal or /dev/null.
+func IsRedirected(stream io.Reader) bool {
+	file, ok := stream.(*os.File)
+	if !ok {
+		return false
+	}
+	info, err := file.Stat()
+	return err == nil && info.Mode()&os.ModeCharDevice == 0
+}

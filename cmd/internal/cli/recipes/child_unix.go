@@ -1,0 +1,47 @@
+//go:build unix
+
+package recipes
+
+import (
+	"os"
+	"os/exec"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// endWithChildren has a command end together with the processes that it has started: by SIGTERM, and after grace by SIGKILL.
+// At a terminal the command stays in the process group of this program, so that it can read what is typed, and its children
+// are left to it. The caller calls finish after the command has ended, because its children may outlive it.
+func endWithChildren(run *exec.Cmd, grace time.Duration) (finish func()) {
+	run.SysProcAttr = childAttributes()
+	if in, ok := run.Stdin.(*os.File); ok {
+		if _, err := unix.IoctlGetInt(int(in.Fd()), unix.TIOCGPGRP); err == nil {
+			run.Cancel = func() error { return run.Process.Signal(syscall.SIGTERM) }
+			return func() {}
+		}
+	}
+	run.SysProcAttr.Setpgid = true
+	var deadline time.Time // set by Cancel, which returns before run.Wait does
+	run.Cancel = func() error {
+		deadline = time.Now().Add(grace)
+		return syscall.Kill(-run.Process.Pid, syscall.SIGTERM)
+	}
+	return func() {
+		for !deadline.IsZero() && syscall.Kill(-run.Process.Pid, 0) == nil {
+			if time.Now().After(deadline) {
+				_ = syscall.Kill(-run.Process.Pid, syscall.SIGKILL)
+				return
+			}
+			time.Sleep(10 * time.Millisecond) // no system call waits for the children of another process
+		}
+	}
+}
+
+func exitStatus(exit *exec.ExitError) int {
+	if status, ok := exit.Sys().(syscall.WaitStatus); ok && status.Signaled() {
+		return exitSignal + int(status.Signal())
+	}
+	return exit.ExitCode()
+}

@@ -1,0 +1,151 @@
+package recipes
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/spf13/cobra"
+
+	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/client"
+	"github.com/grove-coordination/grove/sdk/recipes"
+)
+
+func membersCommand(env *cli.Env) *cobra.Command {
+	var follow bool
+	cmd := &cobra.Command{
+		Use:   "members PATH",
+		Short: "Print the members of a group, or the instances of a service",
+		Long: "Print the members of a group, or the instances of a service that 'grove register' and Curator's service discovery show: in each\n" +
+			"line the name, and the data or the address. With --follow, print the members with a + before them, then each that joins or\n" +
+			"changes with a +, and each that leaves with a -, until interrupted.",
+		Example: "  grove members /services/web",
+		Args:    cli.RangeArgs(1, 1),
+		PreRunE: checkPath,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if follow {
+				err := followMembers(cmd.Context(), env, args[0])
+				if cmd.Context().Err() != nil {
+					return nil // interrupted: the usual end
+				}
+				return err
+			}
+			return env.Action(func(ctx context.Context, k *client.Client, args []string) error {
+				members, err := groupMembers(ctx, k, args[0])
+				if err != nil {
+					return err
+				}
+				for _, m := range members {
+					if err := printMember(env.Out, "", m); err != nil {
+						return err
+					}
+				}
+				return nil
+			})(cmd, args)
+		},
+	}
+	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "go on and print who joins and leaves")
+	return cmd
+}
+
+// groupMembers returns what Group.Members does, with many requests in flight, for as long as the server answers.
+func groupMembers(ctx context.Context, k *client.Client, path string) ([]recipes.Member, error) {
+	names, _, err := k.Children(ctx, path)
+	if err != nil && !errors.Is(err, sdk.CodeNoNode) {
+		return nil, err
+	}
+	defer cli.PauseTimeout(ctx)()
+	slices.Sort(names)
+	members, err := cli.Parallel(ctx, names, func(ctx context.Context, name string) (recipes.Member, error) {
+		data, stat, err := k.Get(ctx, sdk.JoinPath(path, name))
+		if errors.Is(err, sdk.CodeNoNode) { // left meanwhile
+			return recipes.Member{}, nil
+		}
+		return recipes.Member{Name: name, Data: data, Token: stat.Czxid}, err
+	})
+	return slices.DeleteFunc(members, func(m recipes.Member) bool { return m.Name == "" }), err
+}
+
+func followMembers(ctx context.Context, env *cli.Env, path string) error {
+	there := map[string]recipes.Member{} // also over the end of a session
+	return runSessions(ctx, env, func(ctx context.Context, k *client.Client) error {
+		for members, err := range (&recipes.Group{Client: k, Path: path}).Follow(ctx) {
+			if err != nil {
+				return err
+			}
+			now := map[string]recipes.Member{}
+			for _, m := range members {
+				now[m.Name] = m
+			}
+			for _, name := range slices.Sorted(maps.Keys(there)) {
+				if m, stays := now[name]; !stays || m.Token != there[name].Token {
+					if err := printMember(env.Out, "-", there[name]); err != nil {
+						return err
+					}
+					delete(there, name)
+				}
+			}
+			for _, m := range members {
+				if old, known := there[m.Name]; known && string(old.Data) == string(m.Data) {
+					continue
+				}
+				if err := printMember(env.Out, "+", m); err != nil {
+					return err
+				}
+				there[m.Name] = m
+			}
+		}
+		return nil
+	})
+}
+
+// printMember writes a line: a sign if there is one, the name, and the data or the address.
+func printMember(out *cli.Output, sign string, m recipes.Member) error {
+	words := []string{m.Name, shownData(m.Data)}
+	if address := addressIn(m.Data); address != "" {
+		words[1] = address
+	}
+	if sign != "" {
+		words = append([]string{sign}, words...)
+	}
+	return out.Print(strings.TrimRight(strings.Join(words, " "), " "), struct {
+		Change string `json:"change,omitempty"`
+		Name   string `json:"name"`
+		Data   string `json:"data"`
+		Token  int64  `json:"token"`
+	}{map[string]string{"+": "joined", "-": "left"}[sign], m.Name, string(m.Data), m.Token})
+}
+
+// addressIn is the address of a service instance; "" for other data.
+func addressIn(data []byte) string {
+	var instance struct {
+		ID, Address string
+		Port        *int
+	}
+	if json.Unmarshal(data, &instance) != nil || instance.ID == "" || instance.Address == "" {
+		return ""
+	}
+	if instance.Port == nil {
+		return instance.Address
+	}
+	return net.JoinHostPort(instance.Address, strconv.Itoa(*instance.Port))
+}
+
+// shownData is data as a part of a line: as it stands if it is printable text, else in quotes.
+func shownData(data []byte) string {
+	text := string(data)
+	if utf8.ValidString(text) && strings.IndexFunc(text, func(r rune) bool { return !unicode.IsPrint(r) }) < 0 {
+		return text
+	}
+	return fmt.Sprintf("%q", text)
+}

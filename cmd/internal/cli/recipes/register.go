@@ -1,0 +1,113 @@
+package recipes
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os/exec"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/client"
+	"github.com/grove-coordination/grove/sdk/recipes"
+)
+
+// registration is what the arguments of 'grove register' say.
+type registration struct {
+	registry recipes.Registry // without its client
+	instance recipes.Instance
+	check    string // a command
+	grace    time.Duration
+}
+
+func registerCommand(env *cli.Env) *cobra.Command {
+	r := &registration{}
+	cmd := &cobra.Command{
+		Use:   "register PATH HOST:PORT [flags] [-- COMMAND [ARGUMENT...]]",
+		Short: "Show others where a service is, while a command runs or until interrupted",
+		Long: "Show others that an instance of a service is at HOST:PORT. The last part of PATH is the name of the service. 'grove members PATH'\n" +
+			"prints the instances, and Curator's service discovery finds them.\n\n" +
+			"With a command, run it, and show the instance until the command ends. Without one, show it until interrupted. When no server\n" +
+			"answers for a while, the command runs on, and the instance is shown again as soon as possible.\n\n" +
+			"The exit status is that of the command, or 75 if no server has answered at the start, 127 if the command cannot be started, or\n" +
+			"128 and the number of the signal that has ended the command.",
+		Example: "  grove register /services/web 10.0.0.1:8080 --check 'curl -fs localhost:8080/health' -- web-server",
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) < 2 || len(args) > 2 && cmd.ArgsLenAtDash() != 2 {
+				return fmt.Errorf("usage: %s", cmd.UseLine())
+			}
+			return r.read(args[0], args[1])
+		},
+		RunE: func(cmd *cobra.Command, args []string) error { return register(cmd.Context(), env, r, args[2:]) },
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&r.instance.ID, "id", "", "unique name of the instance; default: HOST:PORT")
+	flags.StringToStringVar(&r.instance.Metadata, "meta", nil, "tell others `KEY=VALUE` too")
+	flags.StringVar(&r.check, "check", "", "show the instance only while this `COMMAND` of the shell succeeds; it runs three times in each --ttl")
+	flags.DurationVar(&r.registry.TTL, "ttl", 30*time.Second, "hide the instance when --check has not succeeded for this time")
+	graceFlag(cmd, &r.grace)
+	return cmd
+}
+
+func (r *registration) read(path, address string) error {
+	if err := sdk.ValidatePath(path); err != nil {
+		return fmt.Errorf("register: %w", err)
+	}
+	r.registry.Path, r.instance.Service = sdk.SplitPath(path)
+	if r.instance.Service == "" {
+		return errors.New("register: PATH needs the name of a service, as in /services/web")
+	}
+	host, port, err := net.SplitHostPort(address)
+	if err != nil {
+		return fmt.Errorf("register: %w", err)
+	}
+	if r.instance.Port, err = strconv.Atoi(port); err != nil || host == "" || r.instance.Port < 1 || r.instance.Port > 65535 {
+		return fmt.Errorf("register: %q is not HOST:PORT, such as 10.0.0.1:8080", address)
+	}
+	r.instance.Address = host
+	if r.instance.ID == "" {
+		r.instance.ID = address
+	}
+	if id := r.instance.ID; strings.Contains(id, "/") || sdk.ValidatePath("/"+id) != nil {
+		return fmt.Errorf("register: %q cannot be the name of a node; choose another --id, such as web-1", id)
+	}
+	if r.check != "" {
+		r.registry.Check = func(ctx context.Context) error { return exec.CommandContext(ctx, "sh", "-c", r.check).Run() }
+	}
+	return nil
+}
+
+// register shows the instance until ctx ends, or until the command ends if there is one.
+func register(ctx context.Context, env *cli.Env, r *registration, command []string) error {
+	showing, hide := context.WithCancel(ctx)
+	defer hide()
+	var ended chan error // gets the result of the command; nil while it was not started
+	err := runSessions(showing, env, func(ctx context.Context, k *client.Client) error {
+		if ended == nil && len(command) > 0 {
+			ended = make(chan error, 1)
+			go func() {
+				ended <- runChild(showing, env, r.grace, command)
+				hide()
+			}()
+		}
+		registry := r.registry
+		registry.Client = k
+		return registry.Announce(ctx, r.instance)
+	})
+	if showing.Err() != nil {
+		err = nil // the usual end
+	}
+	if ended == nil {
+		return err
+	}
+	if err != nil {
+		fmt.Fprintln(env.Out.Stderr, "grove: the command runs on, but others do not see the instance:", err)
+	}
+	return <-ended
+}

@@ -1,0 +1,42 @@
+package cli
+
+import (
+	"errors"
+	"strings"
+	"testing"
+)
+
+func TestReadSecret(t *testing.T) {
+	for content, want := range map[string]string{
+		"ops:secret":                    "ops:secret",
+		"\uFEFFops:secret\r\n":          "ops:secret",
+		"\n ops: two words \n":          "ops:two words",
+		"\xff\xfeo\x00:\x00s\x00\n\x00": "o:s",
+		"ops:a:b\n":                     "ops:a:b",
+	} {
+		if got, err := ReadSecret("--auth", "@"+tempFile(t, content)); err != nil || string(got) != want {
+			t.Errorf("%q: %q, %v", content, got, err)
+		}
+	}
+	for content, want := range map[string]string{
+		"":                    ": the file is empty",
+		"\uFEFF\r\n":          ": the file is empty",
+		"secret\n":            ": the file has no USER:PASSWORD",
+		":secret":             ": the file has no USER:PASSWORD",
+		"ops:":                ": the file has no USER:PASSWORD",
+		"ops:secret\nbob:x\n": ": the file has more than one line",
+		"ops:secret\xfc":      ":1:11: byte 0xFC is not UTF-8",
+	} {
+		file := tempFile(t, content)
+		_, err := ReadSecret("--auth", "@"+file)
+		if err == nil || !strings.HasPrefix(err.Error(), "--auth: "+file+want) || strings.Contains(err.Error(), "secret") {
+			t.Errorf("%q: %v, want %q", content, err, want)
+		}
+		if _, failure := errors.AsType[*ExitError](Fail(err)); failure {
+			t.Errorf("%q: the exit status is that of a failed operation", content)
+		}
+	}
+	if got, err := ReadSecret("--auth", " ops: secret "); err != nil || string(got) != " ops: secret " {
+		t.Errorf("a value that was typed is changed: %q, %v", got, err)
+	}
+}

@@ -1,0 +1,74 @@
+package cli
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/grove-coordination/grove/sdk/client"
+	"github.com/grove-coordination/grove/sdk/pemfile"
+)
+
+// tlsFlags holds the values of --tls and of the flags that begin with it.
+type tlsFlags struct {
+	enabled    bool   // each of the other fields implies it
+	ca         string // PEM file; "" selects the system's certificate authorities
+	cert, key  string // PEM files
+	serverName string // expected in the server's certificate; "" selects the host of --server
+}
+
+// config returns the TLS configuration, or nil if no flag is set.
+func (t *tlsFlags) config() (*tls.Config, error) {
+	if *t == (tlsFlags{}) {
+		return nil, nil
+	}
+	config := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: t.serverName}
+	if t.ca != "" {
+		pool, err := pemfile.Authorities(t.ca)
+		if err != nil {
+			return nil, fmt.Errorf("--tls-ca: %w", err)
+		}
+		config.RootCAs = pool
+	}
+	switch {
+	case t.cert == "" && t.key != "":
+		return nil, errors.New("--tls-key needs --tls-cert, the file with your certificate")
+	case t.cert != "":
+		key := t.key
+		if key == "" {
+			key = t.cert
+		}
+		pair, err := pemfile.KeyPair(t.cert, key)
+		if err != nil {
+			return nil, fmt.Errorf("--tls-cert, --tls-key: %w", err)
+		}
+		config.Certificates = []tls.Certificate{pair}
+	}
+	return config, nil
+}
+
+// AdviseTLS extends a connection error that TLS caused with the flag that the user should add or remove.
+func AdviseTLS(err error) error {
+	advice := ""
+	unknown, certificate := new(x509.UnknownAuthorityError), new(tls.CertificateVerificationError)
+	name := new(x509.HostnameError)
+	switch {
+	case errors.Is(err, client.ErrNeedsTLS):
+		advice = "add --tls, or --tls-ca FILE with the authority that signed the server's certificate"
+	case errors.Is(err, client.ErrNoTLS):
+		advice = "leave out --tls and the flags that begin with it, or give the port of listen.zookeeper_tls"
+	case errors.As(err, unknown):
+		advice = "add --tls-ca FILE with the authority that signed the server's certificate"
+	case errors.As(err, name):
+		advice = "add --tls-name with a name that is in the certificate"
+	case errors.As(err, &certificate):
+	case strings.Contains(err.Error(), "tls: certificate required"), strings.Contains(err.Error(), "tls: bad certificate"):
+		advice = "the server needs a certificate that it trusts: add --tls-cert and --tls-key"
+	}
+	if advice == "" {
+		return err
+	}
+	return fmt.Errorf("%w; %s", err, advice)
+}

@@ -1,0 +1,64 @@
+package tools
+
+import (
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	measure "github.com/grove-coordination/grove/cmd/internal/bench"
+	"github.com/grove-coordination/grove/cmd/internal/cli"
+)
+
+func measureCommand(env *cli.Env) *cobra.Command {
+	config := measure.Config{}
+	cmd := &cobra.Command{
+		Use:   "bench " + strings.Join(measure.Loads, "|"),
+		Short: "Measure how fast a server answers",
+		Long: "Measure how many operations one or several servers answer per second, and how long each operation takes.\n" +
+			"The command works with every server that speaks ZooKeeper's protocol.\n\n" +
+			"  get, set, create   read, write or create nodes\n" +
+			"  mixed              read and write nodes\n" +
+			"  watch              one session writes a node that all others watch; an operation is one event\n" +
+			"  connect            open sessions and close them\n" +
+			"  elsewhere          create a node at one server and look for it at the next; it counts the nodes that are missing\n\n" +
+			"The command creates its nodes below /grove-bench-ID, and deletes them at the end. If you interrupt it, it\n" +
+			"prints what it has measured until then.",
+		Example: "  grove bench mixed --sessions 32 --depth 16 --duration 30s\n  grove bench get --server zk1:2181,zk2:2181 --json",
+		Args:    cli.RangeArgs(1, 1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			connection, err := env.Conn.ClientConfig()
+			if err != nil {
+				return cli.Fail(err)
+			}
+			config.Load, config.Servers, config.TLS = args[0], connection.Servers, connection.TLS
+			if err := config.Check(); err != nil {
+				return err
+			}
+			report, err := measure.Run(cmd.Context(), config)
+			if report != nil {
+				err = errors.Join(printReport(env.Out, report), err)
+			}
+			return cli.Fail(err)
+		},
+	}
+	flags := cmd.Flags()
+	flags.SortFlags = false
+	flags.IntVar(&config.Sessions, "sessions", 8, "sessions that are open at the same time")
+	flags.IntVar(&config.Depth, "depth", 1, "requests that each session has in flight")
+	flags.IntVar(&config.Size, "size", 100, "bytes of data in a node")
+	flags.IntVar(&config.Keys, "keys", 1000, "nodes to read and write")
+	flags.IntVar(&config.Writes, "writes", 10, "percentage of writes in the load mixed")
+	flags.BoolVar(&config.Lockstep, "lockstep", false, "in the load watch, set the watches again only when all sessions have the event")
+	flags.DurationVar(&config.Duration, "duration", 10*time.Second, "time to measure")
+	flags.Int64Var(&config.Count, "count", 0, "end after this number of operations; 0: when the time is over")
+	return cmd
+}
+
+func printReport(out *cli.Output, r *measure.Report) error {
+	if out.JSON {
+		return out.PrintJSON(r)
+	}
+	return r.Write(out.Stdout)
+}

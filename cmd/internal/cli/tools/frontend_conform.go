@@ -1,0 +1,71 @@
+package tools
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/conform"
+)
+
+func conformCommand(out *cli.Output) *cobra.Command {
+	var settings, client string
+	cmd := &cobra.Command{
+		Use:   "conform COMMAND [ARGS...]",
+		Short: "Check whether a program works as a frontend",
+		Long: "Start a program together with a temporary Grove server, and check how it behaves: when clients come and go,\n" +
+			"when the server is slow, when the leader changes, when the program is killed, and more.\n\n" +
+			"The command prints one line for each check: ok, FAILED with the reason, or - if the program gives nothing to\n" +
+			"judge. The exit status is 1 if a check has failed. 'grove manual frontends' explains the checks.\n\n" +
+			"--client names a shell command that plays a client of the program, and fails if an answer is wrong. It finds\n" +
+			"the address in GROVE_ADDRESS (host:port) and in GROVE_WHERE (as the program says it). It runs many times, also\n" +
+			"several at the same time.",
+		Args: cli.RangeArgs(1, math.MaxInt),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			subject := conform.Subject{Path: args[0], Args: args[1:], Settings: []byte(settings), Client: shell(client)}
+			if settings != "" && !json.Valid(subject.Settings) {
+				return errors.New("frontend conform: --settings is not JSON")
+			}
+			return cli.Fail(runConform(cmd.Context(), out, subject))
+		},
+	}
+	cmd.Flags().SetInterspersed(false) // arguments after COMMAND belong to it
+	cmd.Flags().StringVar(&settings, "settings", "", "settings of the program, as a `JSON` object")
+	cmd.Flags().StringVar(&client, "client", "", "shell `COMMAND` that plays a client of the program")
+	return cmd
+}
+
+// shell is the command that runs a line in a shell.
+func shell(line string) []string {
+	if line == "" {
+		return nil
+	}
+	return []string{"/bin/sh", "-c", line}
+}
+
+func runConform(ctx context.Context, out *cli.Output, subject conform.Subject) error {
+	good, err := conform.Run(ctx, subject, func(r conform.Result) { _ = showResult(out, r) }) // to a terminal that is gone
+	if err == nil && !good {
+		err = errors.New("a check has failed")
+	}
+	if err != nil {
+		return fmt.Errorf("frontend conform: %w", err)
+	}
+	return nil
+}
+
+func showResult(out *cli.Output, r conform.Result) error {
+	if out.JSON {
+		return out.PrintJSON(r)
+	}
+	line := fmt.Sprintf("%-14s %-6s %6s  %s", r.Check, r.Outcome, r.Took.Round(10*time.Millisecond), r.Reason)
+	_, err := fmt.Fprintln(out.Stdout, strings.TrimRight(line, " "))
+	return err
+}

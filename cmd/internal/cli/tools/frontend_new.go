@@ -1,0 +1,48 @@
+package tools
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"runtime/debug"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/frontendkit"
+)
+
+func newFrontendCommand(out *cli.Output) *cobra.Command {
+	var language, source string
+	cmd := &cobra.Command{
+		Use:   "new NAME",
+		Short: "Create a folder with a small frontend that works, its tests and a README",
+		Args:  cli.RangeArgs(1, 1),
+		RunE: func(_ *cobra.Command, args []string) error {
+			made, err := frontendkit.New(".", args[0], language, frontendkit.Grove{Version: groveVersion(), Source: source})
+			switch {
+			case errors.Is(err, frontendkit.ErrName), errors.Is(err, frontendkit.ErrLanguage):
+				return fmt.Errorf("frontend new: %w", err)
+			case err != nil:
+				return cli.Fail(fmt.Errorf("frontend new %s: %w", args[0], err))
+			}
+			return out.Print(args[0]+string(filepath.Separator), struct {
+				Folder string   `json:"folder"`
+				Files  []string `json:"files"`
+			}{args[0], made})
+		},
+	}
+	cmd.Flags().StringVar(&language, "lang", "go", "programming language: "+strings.Join(frontendkit.Languages, ", "))
+	cmd.Flags().StringVar(&source, "grove", "", "`FOLDER` with Grove's source, for a frontend in Go (default: Go downloads the source)")
+	return cmd
+}
+
+// groveVersion is the version of this program, "" if it was not built from a released one.
+func groveVersion() string {
+	info, ok := debug.ReadBuildInfo()
+	if !ok || !strings.HasPrefix(info.Main.Version, "v") || strings.Contains(info.Main.Version, "+dirty") {
+		return ""
+	}
+	return info.Main.Version
+}

@@ -1,0 +1,101 @@
+package tools
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/soak"
+)
+
+const soakHelp = `Start a cluster of this program on free ports, and clients that read, write and take locks. Kill, stop and pause its
+nodes, one after the other. At the end, print whether an acknowledged write was lost or reordered, and whether two
+clients held a lock at once. The exit status is 1 if so, and also if something was not checked.
+
+--faults chooses other faults: "all" that the number of nodes allows, or some of these. Add @leader or @follower to
+a name with * to make the fault only there. The run lasts until each fault was made once, also beyond --duration.
+
+  kill, stop, pause            as without --faults
+  long-pause *                 pause a node until sessions expire
+  slow-log *, hung-log *       delay the disk writes of a node
+  slow-term *, hung-term *     delay its writes of the term and the vote, and cause an election
+  hung-log-isolated            hang the disk of the leader, and cut it off
+  no-send *, no-receive *      hold back what a node sends to the others, or what they send to it
+  no-connect *, no-accept *    hold back the connections that a node opens, or those that it accepts
+  wrong-address *              lead the address of a node to another member
+  wrong-address-split          do that for the leader alone, and cut it off with a minority (5 nodes or more)
+  remove-member *, add-member  change the members, and change them back
+  kill-in-removal              kill the leader while it removes a member
+
+The faults of disks, links and addresses need Linux. Those of disks and kill-in-removal also need strace, and the
+right to attach it to a process. The command fails at the start if the machine cannot make a fault.
+
+--previous names the program of an earlier release. The cluster then starts with that release. The command upgrades
+and downgrades all nodes, one after the other, and prints the longest time without an acknowledged write. After
+that, each node that restarts changes to the other release. With --previous-nodes, no node changes its release.`
+
+func soakCommand(out *cli.Output) *cobra.Command {
+	config := soak.Config{Out: out.Stderr}
+	cmd := &cobra.Command{
+		Use:   "soak",
+		Short: "Test whether a cluster loses writes or gives a lock twice while its nodes fail",
+		Long:  soakHelp,
+		Args:  cli.RangeArgs(0, 0),
+		RunE: func(cmd *cobra.Command, _ []string) (err error) {
+			if err := config.Check(); err != nil {
+				return err
+			}
+			if config.Binary, err = os.Executable(); err != nil {
+				return cli.Fail(err)
+			}
+			if config.Dir != "" {
+				return cli.Fail(runSoak(out, cmd, config))
+			}
+			if config.Dir, err = os.MkdirTemp("", "grove-soak-*"); err != nil {
+				return cli.Fail(err)
+			}
+			if err = runSoak(out, cmd, config); err == nil {
+				err = os.RemoveAll(config.Dir)
+			}
+			return cli.Fail(err)
+		},
+	}
+	flags := cmd.Flags()
+	flags.DurationVar(&config.Duration, "duration", 10*time.Minute, "time to run")
+	flags.DurationVar(&config.Every, "every", 5*time.Second, "time from one fault to the next")
+	flags.IntVar(&config.Nodes, "nodes", 3, "nodes of the cluster")
+	flags.IntVar(&config.Writers, "writers", 4, "clients of each kind")
+	flags.Uint64Var(&config.Seed, "seed", 1, "`NUMBER` that selects the order of the faults")
+	flags.BoolVar(&config.NATS, "nats", false, "join the embedded NATS servers too, and check that a consumer misses no change")
+	flags.BoolVar(&config.Part, "partitions", false, "also cut the network between nodes; this needs root, and creates network namespaces")
+	flags.StringVar(&config.Previous, "previous", "", "`PROGRAM` of an earlier release, to test a rolling upgrade too")
+	flags.IntVar(&config.PreviousNodes, "previous-nodes", 0, "nodes that run the program of --previous all the time, while the others run this one")
+	flags.StringSliceVar(&config.Faults, "faults", nil, "`NAMES` of the faults to make, with commas between them, or all")
+	flags.StringVar(&config.Dir, "dir", "", "`FOLDER` for data and logs (default: a temporary one, which is deleted if the test succeeds)")
+	return cmd
+}
+
+func runSoak(out *cli.Output, cmd *cobra.Command, config soak.Config) error {
+	summary, failed := soak.Run(cmd.Context(), config)
+	var err error
+	switch {
+	case summary.Took == 0: // the run has not begun
+	case out.JSON:
+		err = out.PrintJSON(summary)
+	default:
+		_, err = fmt.Fprint(out.Stdout, summary.String())
+	}
+	switch found := summary.Err(); {
+	case failed != nil && found != nil && !errors.Is(found, soak.ErrNotChecked):
+		return fmt.Errorf("%w, and %w (data and logs: %s)", found, failed, config.Dir)
+	case failed != nil:
+		return fmt.Errorf("%w (data and logs: %s)", failed, config.Dir)
+	case found != nil:
+		return fmt.Errorf("%w; data and logs are in %s", found, config.Dir)
+	}
+	return err
+}

@@ -1,0 +1,46 @@
+package validator
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/grove-coordination/grove/cmd/internal/cli/clitest"
+)
+
+// TestCasesAsPeopleSaveThem has a byte-order mark, lines of Windows, and marks of documents that hold nothing.
+func TestCasesAsPeopleSaveThem(t *testing.T) {
+	c, err := readCases(clitest.TempFile(t, "\uFEFF---\r\ncases:\r\n- {set: /a, data: 010, expect: admit}\r\n---\r\n"))
+	if err != nil || len(c.Cases) != 1 || *c.Cases[0].Data != "010" {
+		t.Errorf("%+v, %v", c, err)
+	}
+}
+
+func TestBadCases(t *testing.T) {
+	tests := map[string]string{
+		"cases: []": "the file has no cases",
+		"":          "the file has no cases",
+		"cases:\n- {set: /a, expect: admit}\n---\ncases: []": "line 4: a second YAML document",
+		"cases:\n- {set: /a, expect: admit, set: /b}":        `mapping key "set" already defined`,
+		"cases: [{set: /a, data: \"M\xfcnchen\"}]":           "cases.yaml:1:27: byte 0xFC is not UTF-8",
+		"casess: []":            "line 1: field casess not found",
+		"cases: [{create: /a}]": "case 1: expect",
+		"cases: [{name: x, create: /a, expect: yes}]":          "case 1 x: expect",
+		"cases: [{name: x, expect: deny}]":                     "one of create, set, delete and acl",
+		"cases: [{set: /a, create: /a, expect: deny}]":         "one of create, set, delete and acl",
+		"cases: [{set: /a, expect: deny, multi: [{}]}]":        "one operation or a multi, and not both",
+		"cases: [{create: /a, grant: [all], expect: deny}]":    `grant: "all" does not have the form PERMISSIONS SCHEME:ID`,
+		"cases: [{create: /a, grant: [rx joe], expect: deny}]": "grant",
+		"cases: [{expect: deny, multi: [{create: \"\"}]}]":     "one of create",
+	}
+	for text, want := range tests {
+		file := filepath.Join(t.TempDir(), "cases.yaml")
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := readCases(file); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: %v, want %q", text, err, want)
+		}
+	}
+}

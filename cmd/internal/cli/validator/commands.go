@@ -1,0 +1,77 @@
+package validator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/client"
+)
+
+// Commands returns the command validator with its subcommands.
+func Commands(env *cli.Env) []*cobra.Command { return []*cobra.Command{validatorCommand(env)} }
+
+func validatorCommand(env *cli.Env) *cobra.Command {
+	return cli.Parent(
+		&cobra.Command{Use: "validator", Short: "Write, test, install and operate validators, which check the writes of clients"},
+		installCommand(env), upgradeCommand(env), rollbackCommand(env), modeCommand(env), removeCommand(env),
+		listCommand(env), showCommand(env), statusCommand(env), denialsCommand(env),
+		newCommand(env.Out), testCommand(env.Out), benchCommand(env.Out), scanCommand(env), replayCommand(env),
+	)
+}
+
+func listCommand(env *cli.Env) *cobra.Command {
+	return &cobra.Command{
+		Use:   "list",
+		Short: "Print all rules, in the order in which they run",
+		Args:  cli.RangeArgs(0, 0),
+		RunE: env.Action(func(ctx context.Context, k *client.Client, _ []string) error {
+			rules, err := readRules(ctx, k)
+			switch {
+			case err != nil:
+				return err
+			case env.Out.JSON:
+				return env.Out.PrintJSON(append([]rule{}, rules...))
+			}
+			return env.Out.PrintTable("NAME\tMODE\tON ERROR\tPATHS\tKINDS\tMODULE", func(row func(...any)) {
+				for _, r := range rules {
+					r = r.known()
+					row(r.Name, r.Mode, r.OnError, strings.Join(r.Paths, " "), kindsText(r.Kinds), fmt.Sprintf("%.12s", r.Module))
+				}
+			})
+		}),
+	}
+}
+
+func kindsText(kinds []string) string {
+	if len(kinds) == 0 {
+		return "all"
+	}
+	return strings.Join(kinds, " ")
+}
+
+func removeCommand(env *cli.Env) *cobra.Command {
+	return &cobra.Command{
+		Use:   "remove NAME",
+		Short: "Remove a rule, and its modules if no other rule uses them",
+		Args:  cli.RangeArgs(1, 1),
+		RunE: env.Action(func(ctx context.Context, k *client.Client, args []string) error {
+			r, err := readRule(ctx, k, args[0])
+			if err == nil {
+				err = k.Delete(ctx, r.path(), sdk.AnyVersion)
+			}
+			if err == nil {
+				err = errors.Join(unstage(ctx, k, r.Module), unstage(ctx, k, r.Previous))
+			}
+			if err != nil {
+				return fmt.Errorf("validator remove %s: %w", args[0], err)
+			}
+			return nil
+		}),
+	}
+}

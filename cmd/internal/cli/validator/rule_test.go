@@ -1,0 +1,71 @@
+package validator
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/grove-coordination/grove/cmd/internal/cli"
+)
+
+// A change of a rule is a change of what it names, whoever wrote the rest.
+func TestEditsLeaveTheRest(t *testing.T) {
+	for _, test := range []struct {
+		object string
+		edits  edits
+		want   string
+	}{
+		{`{"module":"a","paths":["/x"]}`, edits{"mode": "off"}, `{"mode":"off","module":"a","paths":["/x"]}`},
+		{`{"module":"a","mode":"off"}`, edits{"mode": "audit"}, `{"mode":"audit","module":"a"}`},
+		{`{"module":"a","later":{"b":[1e400, 9007199254740993]}}`, edits{"module": "b", "previous": "a"},
+			`{"later":{"b":[1e400,9007199254740993]},"module":"b","previous":"a"}`},
+		{`{"module":"a"}`, nil, `{"module":"a"}`},
+	} {
+		if got, err := test.edits.in([]byte(test.object)); string(got) != test.want || err != nil {
+			t.Errorf("%v in %s: %s, %v, want %s", test.edits, test.object, got, err, test.want)
+		}
+	}
+	if got, err := (edits{"mode": "off"}).in([]byte(`["module"]`)); err == nil {
+		t.Errorf("a list became %s", got)
+	}
+}
+
+// The time of a command does not pass while a module is compiled, and begins again afterwards.
+func TestCompilingTakesNoTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := cli.WithTimeout(t.Context(), 10*time.Second)
+		defer cancel()
+		time.Sleep(9 * time.Second)
+		compiling, compiled := whileCompiling(ctx)
+		time.Sleep(5 * time.Minute)
+		if compiling.Err() != nil || ctx.Err() != nil {
+			t.Errorf("over while the module compiles: %v, %v", compiling.Err(), ctx.Err())
+		}
+		compiled()
+		time.Sleep(9 * time.Second)
+		if ctx.Err() != nil {
+			t.Errorf("over after %v", ctx.Err())
+		}
+		time.Sleep(2 * time.Second)
+		if err := cli.Fail(ctx.Err()); err == nil || !strings.Contains(err.Error(), "no answer in time (--timeout)") {
+			t.Errorf("%v", err)
+		}
+	})
+}
+
+// A server that stays silent while it should compile does not hold up the command for ever.
+func TestCompilingEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := cli.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		compiling, compiled := whileCompiling(ctx)
+		defer compiled()
+		time.Sleep(compileTimeout + time.Second)
+		if !errors.Is(compiling.Err(), context.DeadlineExceeded) {
+			t.Errorf("%v", compiling.Err())
+		}
+	})
+}

@@ -1,0 +1,181 @@
+package validator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/rehearse"
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/client"
+	"github.com/grove-coordination/grove/wasm"
+)
+
+// trial is a rule that is tried without being installed: a module with the flags of the command, or a rule of the server.
+type trial struct {
+	rule
+	settingsFile string
+}
+
+// flags describe the rule for a module. An installed rule does not need them.
+func (tr *trial) flags(cmd *cobra.Command) {
+	flags := cmd.Flags()
+	flags.SortFlags = false
+	flags.StringArrayVar(&tr.Paths, "path", nil, "for MODULE: check writes to paths that match `GLOB`; can be repeated (default /**)")
+	flags.StringSliceVar(&tr.Kinds, "kind", nil, "for MODULE: check these kinds of writes: create, set, delete, acl (default all)")
+	flags.StringVar((*string)(&tr.Reads), "reads", "none", "for MODULE: what the module sees besides the write: none, old or tree")
+	flags.StringVar(&tr.settingsFile, "settings", "", "for MODULE: `FILE` with settings, which the module gets when it starts")
+	flags.Uint64Var(&tr.Fuel, "fuel", 0, "for MODULE: instructions that a call may execute; 0: the default")
+	flags.Uint64Var(&tr.Memory, "memory", 0, "for MODULE: bytes of memory for the module; 0: the default")
+}
+
+// rehearse loads a module for the time of body: from the file with this name if it exists, or else from the rule. What the
+// module takes is not a part of the command's time.
+func (tr *trial) rehearse(ctx context.Context, k *client.Client, what string, body func(*rehearse.Rehearsal) error) error {
+	r, code, err := tr.find(ctx, k, what)
+	if err != nil {
+		return err
+	}
+	defer cli.PauseTimeout(ctx)()
+	engine, err := wasm.New(wasm.Config{Logger: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		return err
+	}
+	rehearsal, err := rehearse.Open(ctx, engine, r.Rule, code)
+	if err != nil {
+		return errors.Join(err, engine.Close())
+	}
+	err = body(rehearsal)
+	rehearsal.Close()
+	return errors.Join(err, engine.Close())
+}
+
+func (tr *trial) find(ctx context.Context, k *client.Client, what string) (r rule, code []byte, err error) {
+	code, err = os.ReadFile(what)
+	if errors.Is(err, os.ErrNotExist) {
+		return findInstalled(ctx, k, what)
+	}
+	if err != nil {
+		return r, nil, err
+	}
+	if tr.Settings, err = readSettings(tr.settingsFile); err != nil {
+		return r, nil, err
+	}
+	if len(tr.Paths) == 0 {
+		tr.Paths = []string{"/**"}
+	}
+	tr.Module = newModule(code).digest
+	return tr.rule, code, nil
+}
+
+func findInstalled(ctx context.Context, k *client.Client, name string) (rule, []byte, error) {
+	r, err := readRule(ctx, k, name)
+	if errors.Is(err, sdk.CodeNoNode) {
+		return r, nil, errors.New("there is neither a file nor a rule with this name")
+	}
+	if err != nil {
+		return r, nil, err
+	}
+	code, err := readStaged(ctx, k, r.Module)
+	return r, code, err
+}
+
+func scanCommand(env *cli.Env) *cobra.Command {
+	var tr trial
+	cmd := &cobra.Command{
+		Use:   "scan MODULE|RULE [PATH]",
+		Short: "Print the existing nodes that a validator would refuse",
+		Long: "Check every node from PATH down (default /) as if it were created now, and print those that the validator would\n" +
+			"refuse. The validator is a module in a file, or an installed rule. The command changes nothing. The exit status is\n" +
+			"1 if a node would be refused.",
+		Args: cli.RangeArgs(1, 2),
+		RunE: env.Action(func(ctx context.Context, k *client.Client, args []string) error {
+			root := "/"
+			if len(args) == 2 {
+				root = args[1]
+			}
+			var count rehearse.Count
+			err := tr.rehearse(ctx, k, args[0], func(r *rehearse.Rehearsal) (err error) {
+				count, err = r.Scan(ctx, cli.NodeReader{Client: k, Timeout: env.Conn.Timeout}, root, findingPrinter(env.Out))
+				return err
+			})
+			if err != nil {
+				return fmt.Errorf("validator scan %s: %w", args[0], err)
+			}
+			return concludeTrial(env.Out, "nodes", count)
+		}),
+	}
+	tr.flags(cmd)
+	return cmd
+}
+
+func replayCommand(env *cli.Env) *cobra.Command {
+	var tr trial
+	from := int64(-1)
+	cmd := &cobra.Command{
+		Use:   "replay MODULE|RULE",
+		Short: "Print the recent writes that a validator would have refused",
+		Long: "Check the writes in the change log of the server at --admin, and print those that the validator would have refused.\n" +
+			"The validator is a module in a file, or an installed rule. The command changes nothing. The exit status is 1 if a\n" +
+			"write would have been refused. Only a user of auth.super can read the change log: give it with --auth.\n\n" +
+			"The change log does not have the identity of the client, nor the data of a node before its first change in the log.\n" +
+			"If the module asks for such data, the write is counted as undecided.",
+		Args: cli.RangeArgs(1, 1),
+		RunE: env.Action(func(ctx context.Context, k *client.Client, args []string) error {
+			var count rehearse.Count
+			log, err := fetchChangeLog(ctx, env.Admin, from)
+			if err == nil {
+				err = tr.rehearse(ctx, k, args[0], func(r *rehearse.Rehearsal) (err error) {
+					count, err = r.Replay(ctx, cli.NodeReader{Client: k, Timeout: env.Conn.Timeout}, log, findingPrinter(env.Out))
+					return err
+				})
+			}
+			if err != nil {
+				return fmt.Errorf("validator replay %s: %w", args[0], err)
+			}
+			return concludeTrial(env.Out, "writes", count)
+		}),
+	}
+	tr.flags(cmd)
+	cmd.Flags().Int64Var(&from, "from", -1, "check the writes after this `ZXID`; -1: all in the change log")
+	return cmd
+}
+
+// findingPrinter returns a function that prints a finding on one line.
+func findingPrinter(out *cli.Output) func(rehearse.Finding) error {
+	return func(f rehearse.Finding) error {
+		if out.JSON {
+			return out.PrintJSON(f)
+		}
+		words := []string{f.Op, f.Path, oneLineText(f.Reason)}
+		if f.Zxid != 0 {
+			words = append([]string{fmt.Sprintf("%#x", f.Zxid)}, words...)
+		}
+		_, err := fmt.Fprintln(out.Stdout, strings.Join(words, " "))
+		return err
+	}
+}
+
+func oneLineText(text string) string { return strings.Join(strings.Fields(text), " ") }
+
+// concludeTrial prints how many nodes or writes were judged. It returns an error if some would be refused.
+func concludeTrial(out *cli.Output, what string, count rehearse.Count) (err error) {
+	switch {
+	case out.JSON:
+		err = out.PrintJSON(count)
+	case count.Undecided > 0:
+		_, err = fmt.Fprintf(out.Stdout, "%d %s judged, %d of them undecided\n", count.Judged, what, count.Undecided)
+	default:
+		_, err = fmt.Fprintf(out.Stdout, "%d %s judged\n", count.Judged, what)
+	}
+	if err == nil && count.Refused > 0 {
+		err = fmt.Errorf("%d of %d %s would be refused", count.Refused, count.Judged, what)
+	}
+	return err
+}

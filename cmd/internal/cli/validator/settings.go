@@ -1,0 +1,32 @@
+package validator
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"strings"
+
+	"github.com/grove-coordination/grove/core/admit"
+	"github.com/grove-coordination/grove/sdk/textfile"
+)
+
+// readSettings reads a file with settings for a module: as JSON if it is that, else as text. A file named .json must be
+// JSON.
+func readSettings(file string) (json.RawMessage, error) {
+	if file == "" {
+		return nil, nil
+	}
+	text, err := textfile.Read(file)
+	if err != nil {
+		return nil, err
+	}
+	err = admit.CheckJSON([]byte(text))
+	if errors.Is(err, admit.ErrTwice) || err != nil && strings.EqualFold(filepath.Ext(file), ".json") {
+		return nil, fmt.Errorf("%s: %w", file, err)
+	}
+	if err != nil {
+		return json.Marshal(text)
+	}
+	return json.RawMessage(text), nil
+}
