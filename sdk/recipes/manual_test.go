@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// The Go code in the manual is taken from the examples, so that it compiles and runs.
+// The Go code in the manual is taken from the examples, so that it compiles and runs. The whole program is not:
+// .ci/manual builds and runs it.
 func TestManualQuotesExamples(t *testing.T) {
 	page, err := os.ReadFile("../../cmd/grove/manual/recipes.md")
 	must(t, err)
@@ -25,7 +26,7 @@ func TestManualQuotesExamples(t *testing.T) {
 	}
 	for _, block := range blocks {
 		code, _, _ := strings.Cut(block, "```")
-		if !strings.Contains(examples.String(), flat(code)) {
+		if !strings.HasPrefix(code, "package main\n") && !strings.Contains(examples.String(), flat(code)) {
 			t.Errorf("no example has these lines:\n%s", code)
 		}
 	}
