@@ -71,6 +71,29 @@ func TestManualLinks(t *testing.T) {
 	}
 }
 
+// TestManualTables checks that every table has a header, and that no row has more or fewer cells than that header. An empty
+// line within a table makes plain text of the rows below it.
+func TestManualTables(t *testing.T) {
+	cells := func(row string) int { return strings.Count(row, "|") - strings.Count(row, `\|`) - 1 }
+	for _, file := range markdown(t, "../..") {
+		lines := append(prose(t, file), "")
+		columns := 0 // of the current table; 0 outside of tables
+		for i, line := range lines {
+			switch {
+			case !strings.HasPrefix(line, "|"):
+				columns = 0
+			case columns == 0:
+				columns = cells(line)
+				if !strings.HasPrefix(strings.TrimLeft(lines[i+1], "| :"), "---") {
+					t.Errorf("%s: a table without a header begins with %q", file, line)
+				}
+			case cells(line) != columns:
+				t.Errorf("%s: the table has %d columns, and this row has %d: %q", file, columns, cells(line), line)
+			}
+		}
+	}
+}
+
 // markdown lists the Markdown files in a folder and all below it that people write.
 func markdown(t *testing.T, folder string) (files []string) {
 	t.Helper()
