@@ -16,8 +16,8 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// says is an admin address whose status is text.
-func says(t *testing.T, text string) (address string) {
+// statusServer starts an admin port whose page /status has this text.
+func statusServer(t *testing.T, text string) (address string) {
 	t.Helper()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if fmt.Fprint(w, text); r.URL.Path != "/status" {
@@ -28,8 +28,8 @@ func says(t *testing.T, text string) (address string) {
 	return strings.TrimPrefix(server.URL, "http://")
 }
 
-// mute is a server that takes connections, hears what is asked, and gives no session.
-func mute(t *testing.T) (address string) {
+// muteServer starts a server that accepts connections, reads the request, and opens no session.
+func muteServer(t *testing.T) (address string) {
 	t.Helper()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -38,7 +38,7 @@ func mute(t *testing.T) (address string) {
 	t.Cleanup(func() { ln.Close() })
 	go func() {
 		for nc, err := ln.Accept(); err == nil; nc, err = ln.Accept() {
-			_, _ = nc.Read(make([]byte, 1<<10)) // unread, it would make a reset of the close
+			_, _ = nc.Read(make([]byte, 1<<10)) // closing with unread data would reset the connection
 			nc.Close()
 		}
 	}()
@@ -47,17 +47,17 @@ func mute(t *testing.T) (address string) {
 
 const (
 	leaderless = `{"node": "n1", "serving": false, "why": "server is not serving: the cluster has no leader"}`
-	wellUp     = `{"node": "n1", "serving": true, "warnings": ["only 3 MiB of the disk are free: the cluster accepts only deletes until there is more"]}`
+	lowOnDisk  = `{"node": "n1", "serving": true, "warnings": ["only 3 MiB of the disk are free: the cluster accepts only deletes until there is more"]}`
 )
 
 // TestSilenceHasAReason: a command that gets no session prints the reason that the admin port has.
 func TestSilenceHasAReason(t *testing.T) {
 	for _, c := range []struct{ admin, want string }{
-		{says(t, leaderless), ": no session: EOF; n1 says: server is not serving: the cluster has no leader\n"},
-		{says(t, wellUp), ": no session: EOF\n"},
-		{mute(t), ": no session: EOF; the server's admin port tells why: name it with --admin HOST:PORT\n"},
+		{statusServer(t, leaderless), ": no session: EOF; n1 says: server is not serving: the cluster has no leader\n"},
+		{statusServer(t, lowOnDisk), ": no session: EOF\n"},
+		{muteServer(t), ": no session: EOF; the server's admin port tells why: name it with --admin HOST:PORT\n"},
 	} {
-		env := loadEnv(t, "--server", mute(t), "--admin", c.admin, "--timeout", "50ms")
+		env := loadEnv(t, "--server", muteServer(t), "--admin", c.admin, "--timeout", "50ms")
 		cmd := new(cobra.Command)
 		cmd.SetContext(t.Context())
 		err := env.Action(func(context.Context, *client.Client, []string) error { return nil })(cmd, nil)
@@ -67,27 +67,27 @@ func TestSilenceHasAReason(t *testing.T) {
 	}
 }
 
-// TestReasons: which errors are explained, and by what.
-func TestReasons(t *testing.T) {
+// TestExplainFailure checks which errors get a reason, and which reason.
+func TestExplainFailure(t *testing.T) {
 	for _, c := range []struct {
 		err   error
 		admin string
 		want  string
 	}{
-		{sdk.CodeSystemError, wellUp, "system error; n1 says: only 3 MiB of the disk are free: the cluster accepts only deletes until there is more"},
+		{sdk.CodeSystemError, lowOnDisk, "system error; n1 says: only 3 MiB of the disk are free: the cluster accepts only deletes until there is more"},
 		{sdk.CodeSystemError, leaderless, "system error"},
 		{sdk.CodeConnectionLoss, leaderless, "connection loss; n1 says: server is not serving: the cluster has no leader"},
 		{context.Canceled, leaderless, "context canceled"},
-		{sdk.CodeNoNode, wellUp, sdk.CodeNoNode.Error()},
+		{sdk.CodeNoNode, lowOnDisk, sdk.CodeNoNode.Error()},
 	} {
-		got := adminClient("a:1", says(t, c.admin)).ExplainFailure(t.Context(), c.err).Error()
+		got := adminClient("a:1", statusServer(t, c.admin)).ExplainFailure(t.Context(), c.err).Error()
 		if got != c.want {
 			t.Errorf("got %s, want %s", got, c.want)
 		}
 	}
 }
 
-// TestIsSameServer: another server's reason is never taken for that of the one at --server, unless the user says so.
+// TestIsSameServer checks that a command never reports the reason of another server, unless the user names its admin port.
 func TestIsSameServer(t *testing.T) {
 	const elsewhere = `{"node": "n1", "members": [{"id": "n1", "clients": "127.0.0.1:2191"}, {"id": "n2", "clients": "127.0.0.1:2192"}]}`
 	for _, c := range []struct {

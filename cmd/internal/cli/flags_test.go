@@ -48,7 +48,7 @@ func TestClientFlagsAreListed(t *testing.T) {
 	}
 }
 
-// TestLoadSettings: a flag counts more than the environment, which counts more than the profile. An error names the wrong
+// TestLoadSettings checks that a flag overrides the environment, which overrides the profile. An error names the wrong
 // value.
 func TestLoadSettings(t *testing.T) {
 	t.Setenv("GROVE_SERVER", `"b:1"`) // as docker run --env-file leaves it

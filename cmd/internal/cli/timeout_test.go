@@ -11,7 +11,8 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// A context below that of the command ends for the same reason, so that the message is the right one.
+// TestTimeoutEndsChildContexts checks that a child context ends with the same error, so that the user gets the right
+// message.
 func TestTimeoutEndsChildContexts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		program, interrupt := context.WithCancel(t.Context())
@@ -36,7 +37,7 @@ func TestTimeoutEndsChildContexts(t *testing.T) {
 	})
 }
 
-// A lost connection does not end a change that can be made again; everything else does.
+// TestRetry checks that Retry repeats a change after a lost connection, and after no other error.
 func TestRetry(t *testing.T) {
 	for _, test := range []struct {
 		losses, calls int

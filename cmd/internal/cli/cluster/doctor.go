@@ -11,18 +11,18 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 )
 
-// The exit statuses of 'grove doctor', beside those of all commands.
+// 'grove doctor' has these exit statuses besides those of all commands.
 const (
 	exitWarning = 3
 	exitProblem = 4
 )
 
-// finding is the result of a check.
+// finding holds the result of one check.
 type finding struct {
 	Check string `json:"check"`
 	State string `json:"state"` // ok, warning or problem
 	Text  string `json:"text"`
-	Help  string `json:"help,omitempty"` // a command that shows more, or helps
+	Help  string `json:"help,omitempty"` // a command or step that shows more or repairs it
 }
 
 // findings collects results.
@@ -42,8 +42,8 @@ func (f *findings) add(check, state, help, format string, args []any) {
 	*f = append(*f, finding{check, state, parse.OneLine(fmt.Errorf(format, args...)), help})
 }
 
-// otherwise adds that a check has found nothing, if that is so.
-func (f *findings) otherwise(check, format string, args ...any) {
+// okIfNone records a check as passed, unless it already has a finding.
+func (f *findings) okIfNone(check, format string, args ...any) {
 	for i := range *f {
 		if (*f)[i].Check == check {
 			return
@@ -85,7 +85,7 @@ func doctorCommand(env *cli.Env) *cobra.Command {
 			if data != "" {
 				checkFolder(&found, data)
 			}
-			if err := showFindings(env.Out, found); err != nil {
+			if err := printFindings(env.Out, found); err != nil {
 				return cli.Fail(err)
 			}
 			if status := found.status(); status != cli.ExitOK {
@@ -99,7 +99,7 @@ func doctorCommand(env *cli.Env) *cobra.Command {
 	return cmd
 }
 
-func showFindings(out *cli.Output, found findings) error {
+func printFindings(out *cli.Output, found findings) error {
 	if out.JSON {
 		return out.PrintJSON(found)
 	}

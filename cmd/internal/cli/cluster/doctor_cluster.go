@@ -18,19 +18,19 @@ import (
 	"github.com/grove-coordination/grove/core/admit"
 )
 
-// From here on, a check has found something.
+// A value beyond one of these thresholds causes a warning.
 const (
-	muchLag    = 1000            // log entries
-	muchDrift  = 2 * time.Second // between two clocks; they are read with a resolution of one second
-	manyFiles  = 0.8             // of the limit
-	daysToLive = 30              // of a certificate
+	maxLag             = 1000            // log entries
+	maxClockDrift      = 2 * time.Second // between two clocks, which are read with a resolution of one second
+	maxFileUsage       = 0.8             // fraction of the limit of open files
+	minCertificateDays = 30              // until a certificate expires
 )
 
-// checkCluster checks all members of the cluster. An error means that no server says how its cluster is.
+// checkCluster checks all members of the cluster. It returns an error if no server sends a cluster report.
 func checkCluster(ctx context.Context, env *cli.Env, found *findings) error {
-	patience, cancel := context.WithTimeout(ctx, env.Conn.Timeout)
+	timeoutCtx, cancel := context.WithTimeout(ctx, env.Conn.Timeout)
 	defer cancel()
-	report, server, err := env.Conn.ClusterReport(patience)
+	report, server, err := env.Conn.ClusterReport(timeoutCtx)
 	if err != nil {
 		return err
 	}
@@ -41,19 +41,19 @@ func checkCluster(ctx context.Context, env *cli.Env, found *findings) error {
 	}
 	checkMembers(found, report)
 	checkLevel(found, report)
-	run := slices.DeleteFunc(slices.Clone(report.Members), func(m zookeeper.MemberReport) bool { return m.Problem != "" })
-	looks := make([]look, len(run))
-	var all sync.WaitGroup
-	for i := range run {
-		all.Go(func() { looks[i] = probeMember(patience, env, &run[i], report, server) })
+	running := slices.DeleteFunc(slices.Clone(report.Members), func(m zookeeper.MemberReport) bool { return m.Problem != "" })
+	probes := make([]probe, len(running))
+	var wg sync.WaitGroup
+	for i := range running {
+		wg.Go(func() { probes[i] = probeMember(timeoutCtx, env, &running[i], report, server) })
 	}
-	all.Wait()
-	checkLooks(found, looks)
-	return checkServed(patience, env.Conn, found, server)
+	wg.Wait()
+	checkProbes(found, probes)
+	return checkServedCertificates(timeoutCtx, env.Conn, found, server)
 }
 
-// checkServed checks the certificates that a server shows to its clients, if the commands speak TLS.
-func checkServed(ctx context.Context, conn *cli.Connection, found *findings, server string) error {
+// checkServedCertificates checks the certificates that a server presents to its clients. It does nothing without TLS flags.
+func checkServedCertificates(ctx context.Context, conn *cli.Connection, found *findings, server string) error {
 	config, err := conn.ClientConfig()
 	if err != nil || config.TLS == nil {
 		return err
@@ -66,43 +66,43 @@ func checkServed(ctx context.Context, conn *cli.Connection, found *findings, ser
 	for _, certificate := range raw.(*tls.Conn).ConnectionState().PeerCertificates {
 		checkValidity(found, server, certificate, time.Now())
 	}
-	found.otherwise("certificates", "no certificate of %s ends soon", server)
+	found.okIfNone("certificates", "no certificate of %s ends soon", server)
 	return nil
 }
 
-// checkMembers checks whether there is a leader, and how far the cluster is from losing it.
+// checkMembers checks whether the cluster has a leader, and how close it is to losing its quorum.
 func checkMembers(found *findings, report *zookeeper.ClusterReport) {
 	const help = "grove member list"
-	voters, run, leads := 0, 0, ""
+	voters, running, leader := 0, 0, ""
 	for _, m := range report.Members {
 		if m.Leads {
-			leads = m.ID
+			leader = m.ID
 		}
 		if !m.Observer {
 			voters++
 			if m.Problem == "" {
-				run++
+				running++
 			}
 		}
 		switch {
 		case m.Problem != "":
 			found.warn("members", help, "%s is down: %s", m.ID, m.Problem)
-		case m.Behind > muchLag:
+		case m.Behind > maxLag:
 			found.warn("lag", help, "%s is %d log entries behind", m.ID, m.Behind)
 		}
 	}
 	switch majority := voters/2 + 1; {
-	case leads == "" && run < majority:
-		found.fail("quorum", "start or repair the members that are down", "only %d of %d voters run, and the cluster needs %d", run, voters, majority)
-	case leads == "":
+	case leader == "" && running < majority:
+		found.fail("quorum", "start or repair the members that are down", "only %d of %d voters run, and the cluster needs %d", running, voters, majority)
+	case leader == "":
 		found.fail("quorum", "grove doctor --server with the address of another member", "this server knows no leader")
-	case voters > 2 && run == majority:
-		found.warn("quorum", help, "only %d of %d voters run, and the cluster needs all of these", run, voters)
+	case voters > 2 && running == majority:
+		found.warn("quorum", help, "only %d of %d voters run, and the cluster needs all of these", running, voters)
 	default:
-		found.ok("quorum", "%s leads, and %d of %d voters run", leads, run, voters)
+		found.ok("quorum", "%s leads, and %d of %d voters run", leader, running, voters)
 	}
-	found.otherwise("members", "all members run")
-	found.otherwise("lag", "no member is far behind")
+	found.okIfNone("members", "all members run")
+	found.okIfNone("lag", "no member is far behind")
 }
 
 // checkLevel checks whether the operator has confirmed an upgrade.
@@ -120,115 +120,115 @@ func checkLevel(found *findings, report *zookeeper.ClusterReport) {
 	found.ok("level", "feature level %d", report.Level)
 }
 
-// look is what the admin port of a member says.
-type look struct {
-	id       string
-	why      error // it says nothing
-	ahead    time.Duration
-	warnings []string
-	files    float64 // share of the limit that is open
-	rules    []admit.RuleStatus
+// probe holds what the admin port of one member reports.
+type probe struct {
+	id          string
+	err         error // why the admin port could not be read
+	clockOffset time.Duration
+	warnings    []string
+	fileUsage   float64 // open files as a fraction of the limit
+	rules       []admit.RuleStatus
 }
 
-// probeMember asks a member on its admin port. The server that has answered says where its own is, and so does each other
-// one.
-func probeMember(ctx context.Context, env *cli.Env, m *zookeeper.MemberReport, report *zookeeper.ClusterReport, server string) look {
-	l := look{id: m.ID}
+// probeMember reads the admin port of a member. The report has the admin address of the server that sent it. probeMember
+// asks any other member for its own report first.
+func probeMember(ctx context.Context, env *cli.Env, m *zookeeper.MemberReport, report *zookeeper.ClusterReport, server string) probe {
+	p := probe{id: m.ID}
 	address := cli.ReachableAddress(report.Admin, server)
 	if m.ID != report.Node {
 		conn := *env.Conn
 		conn.Servers = m.Clients
 		other, _, err := conn.ClusterReport(ctx)
 		if m.Clients == "" || err != nil || other.Node != m.ID {
-			l.why = fmt.Errorf("%s cannot be asked at %q", m.ID, m.Clients)
-			return l
+			p.err = fmt.Errorf("%s cannot be asked at %q", m.ID, m.Clients)
+			return p
 		}
 		address = cli.ReachableAddress(other.Admin, m.Clients)
 	} else if env.Admin.Explicit {
 		address = env.Admin.Address
 	}
-	if l.why = l.clock(ctx, address); l.why != nil {
-		return l
+	if p.err = p.readMetrics(ctx, address); p.err != nil {
+		return p
 	}
 	var s cli.ServerStatus
-	if l.why = cli.GetJSON(ctx, address, "/status", &s); l.why == nil {
-		l.warnings = s.Warnings
-		l.why = cli.GetJSON(ctx, address, "/validators", &l.rules)
+	if p.err = cli.GetJSON(ctx, address, "/status", &s); p.err == nil {
+		p.warnings = s.Warnings
+		p.err = cli.GetJSON(ctx, address, "/validators", &p.rules)
 	}
-	return l
+	return p
 }
 
 var metricLine = regexp.MustCompile(`(?m)^process_(open|max)_fds (\S+)$`)
 
-// clock compares the clock of a server with that of this machine, and reads how many files it has open.
-func (l *look) clock(ctx context.Context, address string) error {
-	begun := time.Now()
+// readMetrics reads from /metrics how many files the server has open, and from the Date header how far its clock is ahead.
+func (p *probe) readMetrics(ctx context.Context, address string) error {
+	start := time.Now()
 	response, err := cli.Get(ctx, "http://"+address+"/metrics")
 	if err != nil {
 		return err
 	}
 	defer response.Body.Close()
 	if at, err := http.ParseTime(response.Header.Get("Date")); err == nil {
-		l.ahead = at.Add(time.Second / 2).Sub(begun.Add(time.Since(begun) / 2))
+		p.clockOffset = at.Add(time.Second / 2).Sub(start.Add(time.Since(start) / 2))
 	}
 	text, err := io.ReadAll(io.LimitReader(response.Body, cli.MaxAdminReply))
 	numbers := make(map[string]float64)
 	for _, match := range metricLine.FindAllStringSubmatch(string(text), -1) {
-		numbers[match[1]], _ = strconv.ParseFloat(match[2], 64) // 0 is as good as none
+		numbers[match[1]], _ = strconv.ParseFloat(match[2], 64) // an unreadable value counts as missing
 	}
 	if numbers["max"] > 0 {
-		l.files = numbers["open"] / numbers["max"]
+		p.fileUsage = numbers["open"] / numbers["max"]
 	}
 	return err
 }
 
-func checkLooks(found *findings, looks []look) {
-	var least, most *look
-	for i := range looks {
-		l := &looks[i]
-		if l.why != nil {
-			found.warn("admin", "grove doctor --server with the address of this member", "%s does not tell more: %v", l.id, l.why)
+func checkProbes(found *findings, probes []probe) {
+	var least, most *probe
+	for i := range probes {
+		p := &probes[i]
+		if p.err != nil {
+			found.warn("admin", "grove doctor --server with the address of this member", "%s does not tell more: %v", p.id, p.err)
 			continue
 		}
-		if least == nil || l.ahead < least.ahead {
-			least = l
+		if least == nil || p.clockOffset < least.clockOffset {
+			least = p
 		}
-		if most == nil || l.ahead > most.ahead {
-			most = l
+		if most == nil || p.clockOffset > most.clockOffset {
+			most = p
 		}
-		for _, warning := range l.warnings {
+		for _, warning := range p.warnings {
 			if strings.HasPrefix(warning, "little memory") {
-				found.warn("memory", "delete nodes or raise the limit, see 'grove manual limits'", "%s: %s", l.id, warning)
+				found.warn("memory", "delete nodes or raise the limit, see 'grove manual limits'", "%s: %s", p.id, warning)
 				continue
 			}
-			found.warn("disk", "free space, or see 'grove manual limits'", "%s: %s", l.id, warning)
+			found.warn("disk", "free space, or see 'grove manual limits'", "%s: %s", p.id, warning)
 		}
-		if l.files > manyFiles {
-			found.warn("files", "raise the limit of open files (ulimit -n, LimitNOFILE)", "%s has %.0f %% of its files open", l.id, 100*l.files)
+		if p.fileUsage > maxFileUsage {
+			found.warn("files", "raise the limit of open files (ulimit -n, LimitNOFILE)", "%s has %.0f %% of its files open", p.id, 100*p.fileUsage)
 		}
-		checkRules(found, l)
+		checkRules(found, p)
 	}
-	if least != nil && most.ahead-least.ahead > muchDrift {
-		found.warn("clocks", "timedatectl, on both", "the clock of %s is %v ahead of that of %s", most.id, (most.ahead - least.ahead).Round(time.Second), least.id)
+	if least != nil && most.clockOffset-least.clockOffset > maxClockDrift {
+		found.warn("clocks", "timedatectl, on both", "the clock of %s is %v ahead of that of %s", most.id, (most.clockOffset - least.clockOffset).Round(time.Second), least.id)
 	}
 	if least == nil {
 		return
 	}
-	found.otherwise("clocks", "the clocks agree")
-	found.otherwise("disk", "there is room on the disks")
-	found.otherwise("memory", "there is memory for more data")
-	found.otherwise("files", "there is room for more connections")
-	found.otherwise("validators", "no validator fails")
+	found.okIfNone("clocks", "the clocks agree")
+	found.okIfNone("disk", "there is room on the disks")
+	found.okIfNone("memory", "there is memory for more data")
+	found.okIfNone("files", "there is room for more connections")
+	found.okIfNone("validators", "no validator fails")
 }
 
-func checkRules(found *findings, l *look) {
-	for _, rule := range l.rules {
+func checkRules(found *findings, p *probe) {
+	for _, rule := range p.rules {
 		help := "grove validator status " + rule.Name
 		switch {
 		case rule.Quarantined != 0:
-			found.fail("validators", help, "%s: the validator %s is quarantined: %s", l.id, rule.Name, strings.TrimSpace(rule.LastFault))
+			found.fail("validators", help, "%s: the validator %s is quarantined: %s", p.id, rule.Name, strings.TrimSpace(rule.LastFault))
 		case rule.Error != "":
-			found.fail("validators", help, "%s: the validator %s does not run: %s", l.id, rule.Name, rule.Error)
+			found.fail("validators", help, "%s: the validator %s does not run: %s", p.id, rule.Name, rule.Error)
 		}
 	}
 }

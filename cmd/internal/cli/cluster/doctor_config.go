@@ -10,14 +10,14 @@ import (
 	"github.com/grove-coordination/grove/sdk/pemfile"
 )
 
-// checkConfig checks the settings of a server, as it would read them here.
+// checkConfig loads and checks a configuration file as a server on this machine would.
 func checkConfig(found *findings, file string) {
 	cfg, err := config.Load(config.Sources{File: file, Environ: os.Environ()})
 	if err != nil {
 		found.fail("settings", "grove manual configuration", "%w", err)
 		return
 	}
-	checkEffects(found, &cfg)
+	checkIneffective(found, &cfg)
 	for _, pair := range []struct{ key, certificate, file string }{
 		{"tls.certificate", cfg.TLS.Certificate, cfg.TLS.Key},
 		{"tls.peer_certificate", cfg.TLS.PeerCertificate, cfg.TLS.PeerKey},
@@ -26,12 +26,12 @@ func checkConfig(found *findings, file string) {
 			checkCertificate(found, pair.key, pair.certificate, cmp.Or(pair.file, pair.certificate), time.Now())
 		}
 	}
-	found.otherwise("settings", "%s is right", file)
-	found.otherwise("certificates", "no certificate ends soon")
+	found.okIfNone("settings", "%s is right", file)
+	found.okIfNone("certificates", "no certificate ends soon")
 }
 
-// checkEffects finds settings that have no effect, because of another one.
-func checkEffects(found *findings, c *config.Config) {
+// checkIneffective finds settings that have no effect because of another setting.
+func checkIneffective(found *findings, c *config.Config) {
 	secured := c.Listen.ZooKeeperTLS+c.Listen.HTTPTLS != ""
 	for _, s := range []struct {
 		useless   bool
@@ -59,7 +59,7 @@ func checkEffects(found *findings, c *config.Config) {
 	}
 }
 
-// checkCertificate checks how long a certificate of the server is valid.
+// checkCertificate loads a certificate of the server and checks how long its chain remains valid.
 func checkCertificate(found *findings, key, certificate, keyFile string, now time.Time) {
 	pair, err := pemfile.KeyPair(certificate, keyFile)
 	if err != nil {
@@ -76,7 +76,7 @@ func checkCertificate(found *findings, key, certificate, keyFile string, now tim
 	}
 }
 
-// checkValidity checks a certificate that was found somewhere.
+// checkValidity reports a certificate that is not valid now, or expires soon. where names its source.
 func checkValidity(found *findings, where string, c *x509.Certificate, now time.Time) {
 	const help = "renew it; the server reads the new files by itself"
 	switch days := int(c.NotAfter.Sub(now).Hours() / 24); {
@@ -84,7 +84,7 @@ func checkValidity(found *findings, where string, c *x509.Certificate, now time.
 		found.fail("certificates", help, "%s: the certificate of %s has ended on %s", where, c.Subject, c.NotAfter.Format(time.DateOnly))
 	case now.Before(c.NotBefore):
 		found.fail("certificates", "check the clock", "%s: the certificate of %s begins on %s", where, c.Subject, c.NotBefore.Format(time.DateOnly))
-	case days < daysToLive:
+	case days < minCertificateDays:
 		found.warn("certificates", help, "%s: the certificate of %s ends in %d days", where, c.Subject, days)
 	}
 }

@@ -21,7 +21,7 @@ func checkFolder(found *findings, dir string) {
 		return
 	}
 	report, err := offline.Inspect(dir)
-	if errors.Is(err, offline.ErrHeld) { // its temporary files are in use, and no leftovers
+	if errors.Is(err, offline.ErrHeld) { // the server's temporary files are in use and are not leftovers
 		found.fail("data", "run 'grove doctor' without --data", "a running server uses %s", dir)
 		return
 	}
@@ -61,6 +61,6 @@ func checkFiles(found *findings, dir string) {
 		}
 		return nil
 	})
-	found.otherwise("access", "only this user can read the data")
-	found.otherwise("leftovers", "no temporary files are left")
+	found.okIfNone("access", "only this user can read the data")
+	found.okIfNone("leftovers", "no temporary files are left")
 }

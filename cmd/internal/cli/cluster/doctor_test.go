@@ -60,12 +60,12 @@ func TestDoctorMembers(t *testing.T) {
 	expect(t, found, "warning level the cluster has feature level 1, and all members support 2")
 }
 
-func TestDoctorLooks(t *testing.T) {
+func TestDoctorProbes(t *testing.T) {
 	var found findings
-	checkLooks(&found, []look{
-		{id: "n1", ahead: -2 * time.Second, files: 0.9},
-		{id: "n2", ahead: time.Second, warnings: []string{"little space", "little memory: much data"}, rules: []admit.RuleStatus{{Name: "ok"}, {Name: "bad", Quarantined: 1, LastFault: "trap"}}},
-		{id: "n3", why: errors.New("refused")},
+	checkProbes(&found, []probe{
+		{id: "n1", clockOffset: -2 * time.Second, fileUsage: 0.9},
+		{id: "n2", clockOffset: time.Second, warnings: []string{"little space", "little memory: much data"}, rules: []admit.RuleStatus{{Name: "ok"}, {Name: "bad", Quarantined: 1, LastFault: "trap"}}},
+		{id: "n3", err: errors.New("refused")},
 	})
 	expect(t, found, "warning files n1 has 90 % of its files open", "warning disk n2: little space", "warning memory n2: little memory: much data",
 		"problem validators n2: the validator bad is quarantined: trap", "warning admin n3 does not tell more: refused",

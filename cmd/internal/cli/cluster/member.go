@@ -10,7 +10,7 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// membersPath is the node that lists the members of the cluster.
+// membersPath names the node that lists the members of the cluster.
 const membersPath = "/zookeeper/config"
 
 func memberCommand(env *cli.Env) *cobra.Command {
@@ -24,54 +24,54 @@ func memberCommand(env *cli.Env) *cobra.Command {
 			"The node copies the data and then becomes a voting member by itself, or with --cluster.observer an observer.\n\n" +
 			"To move a member to another address, stop it, and start it there with its data folder, its ID and\n" +
 			"--cluster.join. 'grove manual cluster' shows all steps.",
-	}, memberList(env), memberAdd(env), memberPromote(env), memberRemove(env), memberUpgrade(env))
+	}, memberListCommand(env), memberAddCommand(env), memberPromoteCommand(env), memberRemoveCommand(env), memberUpgradeCommand(env))
 }
 
-func memberAdd(env *cli.Env) *cobra.Command {
+func memberAddCommand(env *cli.Env) *cobra.Command {
 	var observer bool
 	cmd := &cobra.Command{
 		Use: "add ID HOST:PORT", Short: "Add a node by its peer address (listen.peer)", Args: cli.RangeArgs(2, 2),
 		Long: "Add a node that is running by its peer address (listen.peer), and wait until it has copied the data. A node that\n" +
 			"starts with --cluster.join does not need this command.",
-		PreRunE: func(_ *cobra.Command, args []string) error { return newcomer(args[0], args[1]) },
+		PreRunE: func(_ *cobra.Command, args []string) error { return checkNewMember(args[0], args[1]) },
 		RunE: reconfigAction(env, func(known *roster.Roster, args []string) (memberChange, error) {
 			role := ":participant"
 			if observer {
 				role = ":observer"
 			}
-			if m, ok := find(known, args[0]); ok {
+			if m, ok := findMember(known, args[0]); ok {
 				return memberChange{}, fmt.Errorf("%s is already a member, at %s", m.ID, m.Addr)
 			}
-			return planned(known, memberChange{Reshape: sdk.Reshape{Joining: "server." + args[0] + "=" + args[1] + role}, id: args[0], addr: args[1]})
+			return checkChange(known, memberChange{Reshape: sdk.Reshape{Joining: "server." + args[0] + "=" + args[1] + role}, id: args[0], addr: args[1]})
 		}),
 	}
 	cmd.Flags().BoolVar(&observer, "observer", false, "add the node as an observer, which has no vote")
 	return cmd
 }
 
-func memberPromote(env *cli.Env) *cobra.Command {
+func memberPromoteCommand(env *cli.Env) *cobra.Command {
 	return &cobra.Command{
 		Use: "promote ID", Short: "Make an observer a voting member, and wait until it has the data", Args: cli.RangeArgs(1, 1),
 		RunE: reconfigAction(env, func(known *roster.Roster, args []string) (memberChange, error) {
-			m, ok := find(known, args[0])
+			m, ok := findMember(known, args[0])
 			if !ok {
 				return memberChange{}, fmt.Errorf("%s is not a member: 'grove member list' shows the members", args[0])
 			}
-			return planned(known, memberChange{Reshape: sdk.Reshape{Joining: "server." + m.ID + "=" + m.Addr + ":participant"}, id: m.ID, addr: m.Addr})
+			return checkChange(known, memberChange{Reshape: sdk.Reshape{Joining: "server." + m.ID + "=" + m.Addr + ":participant"}, id: m.ID, addr: m.Addr})
 		}),
 	}
 }
 
-func memberRemove(env *cli.Env) *cobra.Command {
+func memberRemoveCommand(env *cli.Env) *cobra.Command {
 	return &cobra.Command{
 		Use: "remove ID", Short: "Remove a member from the cluster", Args: cli.RangeArgs(1, 1),
 		Long: "Remove a member from the cluster. Its server keeps running, but serves no clients; its log and /readyz say that\n" +
 			"it is not a member. To add it again, restart it with --cluster.join.",
 		RunE: reconfigAction(env, func(known *roster.Roster, args []string) (memberChange, error) {
-			if _, ok := find(known, args[0]); !ok {
+			if _, ok := findMember(known, args[0]); !ok {
 				return memberChange{}, fmt.Errorf("%s is not a member: 'grove member list' shows the members", args[0])
 			}
-			return planned(known, memberChange{Reshape: sdk.Reshape{Leaving: args[0]}})
+			return checkChange(known, memberChange{Reshape: sdk.Reshape{Leaving: args[0]}})
 		}),
 	}
 }

@@ -16,15 +16,15 @@ import (
 	"github.com/grove-coordination/grove/sdk/client"
 )
 
-// memberChange is a change of the members, and the one that has to catch up for it.
+// memberChange describes a change of the members, and names the member that must catch up for it.
 type memberChange struct {
 	sdk.Reshape
-	id, addr string // "" if no member has to
+	id, addr string // "" if no member must catch up
 }
 
-// readMembers reads who the members are, and the version that a change of them rests on.
-func readMembers(ctx context.Context, k *client.Client) (*roster.Roster, int64, error) {
-	text, stat, err := k.Get(ctx, membersPath)
+// readMembers returns the members, and the version on which a change of them must be based.
+func readMembers(ctx context.Context, c *client.Client) (*roster.Roster, int64, error) {
+	text, stat, err := c.Get(ctx, membersPath)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -37,7 +37,7 @@ func readMembers(ctx context.Context, k *client.Client) (*roster.Roster, int64, 
 	return known, stat.Mzxid, nil
 }
 
-func find(known *roster.Roster, id string) (sdk.Member, bool) {
+func findMember(known *roster.Roster, id string) (sdk.Member, bool) {
 	for _, m := range known.Members() {
 		if m.ID == id {
 			return m, true
@@ -46,14 +46,14 @@ func find(known *roster.Roster, id string) (sdk.Member, bool) {
 	return sdk.Member{}, false
 }
 
-// planned checks a change here, because the server would answer a wrong one only with a number.
-func planned(known *roster.Roster, change memberChange) (memberChange, error) {
+// checkChange validates a change before the command sends it, because the server would refuse it with only an error code.
+func checkChange(known *roster.Roster, change memberChange) (memberChange, error) {
 	_, err := known.Plan(&change.Reshape)
 	return change, err
 }
 
-// newcomer refuses an ID and an address that no node can have.
-func newcomer(id, addr string) error {
+// checkNewMember refuses an ID or an address that no member can have.
+func checkNewMember(id, addr string) error {
 	if _, err := parse.Name(id); err != nil {
 		return fmt.Errorf("member add: %w", err)
 	}
@@ -63,30 +63,30 @@ func newcomer(id, addr string) error {
 	return nil
 }
 
-// memberTime is what a change of the members may take when nothing else is said: a new member has to catch up.
-const memberTime = time.Minute
+// reconfigTimeout replaces the default of --timeout for a change of the members, because a new member must catch up.
+const reconfigTimeout = time.Minute
 
-// memberPause is how long a change of the members may take before it is told what it waits for.
-const memberPause = 2 * time.Second
+// reportWaitAfter sets how long a change may take before the command prints which member it waits for.
+const reportWaitAfter = 2 * time.Second
 
-// reconfigAction makes a command's body of what is to change, and shows the members afterwards.
-func reconfigAction(env *cli.Env, what func(known *roster.Roster, args []string) (memberChange, error)) func(*cobra.Command, []string) error {
+// reconfigAction returns a RunE function that sends the change that plan returns, and then prints the new members.
+func reconfigAction(env *cli.Env, plan func(known *roster.Roster, args []string) (memberChange, error)) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		if !cmd.Flags().Changed("timeout") {
-			env.Conn.Timeout = memberTime
+			env.Conn.Timeout = reconfigTimeout
 		}
-		return env.Action(func(ctx context.Context, k *client.Client, args []string) error {
-			known, version, err := readMembers(ctx, k)
+		return env.Action(func(ctx context.Context, c *client.Client, args []string) error {
+			known, version, err := readMembers(ctx, c)
 			if err != nil {
 				return err
 			}
-			change, err := what(known, args)
+			change, err := plan(known, args)
 			if err != nil {
 				return err
 			}
 			change.Version = version
-			defer change.tell(env.Out.Stderr, memberPause)()
-			text, _, err := k.Reconfig(ctx, change.Reshape)
+			defer change.reportWait(env.Out.Stderr, reportWaitAfter)()
+			text, _, err := c.Reconfig(ctx, change.Reshape)
 			if err != nil {
 				return change.advise(err)
 			}
@@ -94,30 +94,30 @@ func reconfigAction(env *cli.Env, what func(known *roster.Roster, args []string)
 			if err != nil {
 				return err
 			}
-			return showMembers(env.Out, membersOf(ctx, env.Conn, members))
+			return printMembers(env.Out, memberRows(ctx, env.Conn, members))
 		})(cmd, args)
 	}
 }
 
-// tell prints after a while which node the change waits for, unless the returned function is called before. After that
-// function has returned, tell prints nothing.
-func (m *memberChange) tell(w io.Writer, after time.Duration) (enough func()) {
+// reportWait prints, after a delay, which member the change waits for. Calling stop cancels that; nothing is printed after
+// stop has returned.
+func (m *memberChange) reportWait(w io.Writer, after time.Duration) (stop func()) {
 	if m.id == "" {
 		return func() {}
 	}
-	told := make(chan struct{})
+	printed := make(chan struct{})
 	timer := time.AfterFunc(after, func() {
-		defer close(told)
+		defer close(printed)
 		fmt.Fprintf(w, "waiting until %s at %s has copied the data\n", m.id, m.addr)
 	})
 	return func() {
 		if !timer.Stop() {
-			<-told
+			<-printed
 		}
 	}
 }
 
-// advise adds to the error of a change what to do about it.
+// advise adds advice for the user to the error of a change.
 func (m *memberChange) advise(err error) error {
 	late := errors.Is(err, sdk.CodeNewConfigNoQuorum) || errors.Is(err, context.DeadlineExceeded)
 	switch {

@@ -8,7 +8,7 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// TestAdvice: an error of a change of the members ends in what to do about it.
+// TestAdvice checks that the error of a change of the members ends with advice.
 func TestAdvice(t *testing.T) {
 	join, leave := memberChange{id: "n4", addr: "h:1"}, memberChange{}
 	for _, c := range []struct {
@@ -29,24 +29,24 @@ func TestAdvice(t *testing.T) {
 	}
 }
 
-// heard passes everything that is written to it to a reader of the channel.
-type heard chan string
+// chanWriter sends everything that is written to it to the channel.
+type chanWriter chan string
 
 // Write implements io.Writer.
-func (h heard) Write(p []byte) (int, error) {
+func (h chanWriter) Write(p []byte) (int, error) {
 	h <- string(p)
 	return len(p), nil
 }
 
 // TestTellsWhoIsWaitedFor: nothing is printed if the change waits for no node, or is done in time.
-func TestTellsWhoIsWaitedFor(t *testing.T) {
-	said := make(heard)
+func TestReportWait(t *testing.T) {
+	said := make(chanWriter)
 	join, leave := memberChange{id: "n4", addr: "h:1"}, memberChange{}
-	enough := join.tell(said, 0)
+	stop := join.reportWait(said, 0)
 	if got := <-said; got != "waiting until n4 at h:1 has copied the data\n" {
 		t.Errorf("said %q", got)
 	}
-	enough()
-	join.tell(nil, memberTime)()
-	leave.tell(nil, 0)()
+	stop()
+	join.reportWait(nil, reconfigTimeout)()
+	leave.reportWait(nil, 0)()
 }

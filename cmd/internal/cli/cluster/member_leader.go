@@ -13,41 +13,42 @@ import (
 	"github.com/grove-coordination/grove/sdk/client"
 )
 
-// leaderTime is how long the members have to say whether they lead.
-const leaderTime = time.Second
+// findLeaderTimeout limits how long findLeader waits for the members to answer.
+const findLeaderTimeout = time.Second
 
-// findLeader is the member that says of itself that it leads; "" when none says so in time. All are asked at once, where
-// they listen for clients, by the four-letter word srvr; a member alone, which is "standalone", is none. An address that
-// is not that of one member, such as 0.0.0.0 or what several have, each on its own machine, is not asked.
+// findLeader returns the ID of the member that claims to lead, or "" if none does in time. It sends the four-letter word
+// srvr to the client ports of all members at once. A single member answers "standalone" and does not count as a leader.
+// findLeader skips an address that does not identify one member: a wildcard, or one that several members report from
+// different machines.
 func findLeader(ctx context.Context, conn *cli.Connection, members []sdk.Member) (id string) {
 	config, err := conn.ClientConfig()
 	if err != nil {
 		return ""
 	}
-	ctx, cancel := context.WithTimeout(ctx, leaderTime)
+	ctx, cancel := context.WithTimeout(ctx, findLeaderTimeout)
 	defer cancel()
-	said := make(chan string, len(members))
-	var all sync.WaitGroup
+	leaders := make(chan string, len(members))
+	var wg sync.WaitGroup
 	for i, m := range members {
 		shared := slices.ContainsFunc(members[i+1:], func(o sdk.Member) bool { return o.Clients == m.Clients }) ||
 			slices.ContainsFunc(members[:i], func(o sdk.Member) bool { return o.Clients == m.Clients })
 		if shared || parse.IsWildcard(m.Clients) {
 			continue
 		}
-		all.Go(func() {
-			if leads(ctx, config, m.Clients) {
-				said <- m.ID
-				cancel() // the others need not be waited for
+		wg.Go(func() {
+			if isLeader(ctx, config, m.Clients) {
+				leaders <- m.ID
+				cancel() // stop waiting for the others
 			}
 		})
 	}
-	all.Wait()
-	close(said)
-	return <-said
+	wg.Wait()
+	close(leaders)
+	return <-leaders
 }
 
-// leads asks a server whether it leads.
-func leads(ctx context.Context, config client.Config, address string) bool {
+// isLeader asks a server whether it is the leader.
+func isLeader(ctx context.Context, config client.Config, address string) bool {
 	report, err := cli.FourLetterWord(ctx, config, address, "srvr")
 	return err == nil && strings.Contains(report, "\nMode: leader\n")
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// reports is a server that answers a four-letter word, or nothing at all when there is no report.
-func reports(t *testing.T, report string) (address string) {
+// wordServer starts a server that answers every four-letter word with report. If report is empty, it never answers.
+func wordServer(t *testing.T, report string) (address string) {
 	t.Helper()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -29,12 +29,13 @@ func reports(t *testing.T, report string) (address string) {
 	return ln.Addr().String()
 }
 
-// TestLeader: the one that says so, however the others do; an address of several is nobody's word.
+// TestLeader checks that findLeader believes the member that claims to lead, and ignores an address that several members
+// share.
 func TestLeader(t *testing.T) {
-	leads := reports(t, "Grove version: 1\nMode: leader\nNode count: 5\n")
-	follows := reports(t, "Mode: follower\n")
+	leads := wordServer(t, "Grove version: 1\nMode: leader\nNode count: 5\n")
+	follows := wordServer(t, "Mode: follower\n")
 	members := []sdk.Member{
-		{ID: "n1", Clients: follows}, {ID: "n2", Clients: "127.0.0.1:1"}, {ID: "n3", Clients: reports(t, "")}, {ID: "n4"},
+		{ID: "n1", Clients: follows}, {ID: "n2", Clients: "127.0.0.1:1"}, {ID: "n3", Clients: wordServer(t, "")}, {ID: "n4"},
 		{ID: "n5", Clients: leads},
 	}
 	if got := findLeader(t.Context(), new(cli.Connection), members); got != "n5" {

@@ -16,21 +16,21 @@ import (
 	"github.com/grove-coordination/grove/sdk/client"
 )
 
-func memberUpgrade(env *cli.Env) *cobra.Command {
+func memberUpgradeCommand(env *cli.Env) *cobra.Command {
 	return &cobra.Command{
 		Use: "upgrade", Short: "Let the cluster use what the new release adds, after an upgrade", Args: cli.RangeArgs(0, 0),
 		Long: "Raise the feature level of the cluster to the newest that every member supports. Until then the cluster writes only\n" +
 			"what the release before can read, and you can go back to it. Afterwards you cannot.",
-		RunE: env.Action(func(ctx context.Context, k *client.Client, _ []string) error {
+		RunE: env.Action(func(ctx context.Context, c *client.Client, _ []string) error {
 			levels, err := fetchFeatureLevels(ctx, env.Conn)
 			if err != nil {
 				return err
 			}
-			if levels.possible() > levels.Cluster {
-				if _, _, err := k.Reconfig(ctx, sdk.Reshape{Members: fmt.Sprintf("level=%d", levels.possible()), Version: -1}); err != nil {
+			if levels.supportedByAll() > levels.Cluster {
+				if _, _, err := c.Reconfig(ctx, sdk.Reshape{Members: fmt.Sprintf("level=%d", levels.supportedByAll()), Version: -1}); err != nil {
 					return new(memberChange).advise(err)
 				}
-				levels.Cluster = levels.possible()
+				levels.Cluster = levels.supportedByAll()
 			}
 			_, err = fmt.Fprintln(env.Out.Stdout, levels)
 			return err
@@ -38,11 +38,11 @@ func memberUpgrade(env *cli.Env) *cobra.Command {
 	}
 }
 
-// featureLevels are those of a cluster, as a server tells them.
+// featureLevels holds the feature level of a cluster and the levels that its members support.
 type featureLevels struct{ sdk.FeatureLevels }
 
-// possible is the newest level that every member supports; 0 when a member does not answer.
-func (l featureLevels) possible() int {
+// supportedByAll returns the highest level that every member supports, or 0 if a member does not answer.
+func (l featureLevels) supportedByAll() int {
 	least := 0
 	for _, supported := range l.Members {
 		if least == 0 || supported < least {
@@ -55,11 +55,11 @@ func (l featureLevels) possible() int {
 	return least
 }
 
-// String says what the operator can do about the level.
+// String describes the level, and what the operator can do about it.
 func (l featureLevels) String() string {
 	text := fmt.Sprintf("feature level %d", l.Cluster)
-	if l.possible() > l.Cluster {
-		return text + fmt.Sprintf("; every member supports %d: 'grove member upgrade' raises it, and you cannot go back to the older release then", l.possible())
+	if l.supportedByAll() > l.Cluster {
+		return text + fmt.Sprintf("; every member supports %d: 'grove member upgrade' raises it, and you cannot go back to the older release then", l.supportedByAll())
 	}
 	newest := l.Cluster
 	for _, supported := range l.Members {
@@ -85,12 +85,12 @@ func (l featureLevels) String() string {
 	return text
 }
 
-// fetchFeatureLevels asks the servers of --server, one after the other, with the four-letter word conf.
+// fetchFeatureLevels sends the four-letter word conf to the servers of --server in turn, until one reports the levels.
 func fetchFeatureLevels(ctx context.Context, conn *cli.Connection) (levels featureLevels, err error) {
 	err = errors.New("the server does not tell the feature level: it runs the first release, or zookeeper.four_letter_words does not allow conf")
-	config, wrong := conn.ClientConfig()
-	if wrong != nil {
-		return levels, wrong
+	config, configErr := conn.ClientConfig()
+	if configErr != nil {
+		return levels, configErr
 	}
 	for _, address := range config.Servers {
 		report, _ := cli.FourLetterWord(ctx, config, address, "conf")
@@ -101,8 +101,8 @@ func fetchFeatureLevels(ctx context.Context, conn *cli.Connection) (levels featu
 	return levels, err
 }
 
-// levelsOf are the feature levels in a server's answer.
-func levelsOf(report *zookeeper.ClusterReport) featureLevels {
+// levelsFromReport returns the feature levels in a cluster report.
+func levelsFromReport(report *zookeeper.ClusterReport) featureLevels {
 	levels := featureLevels{sdk.FeatureLevels{Cluster: report.Level, Members: make(map[string]int)}}
 	for _, m := range report.Members {
 		levels.Members[m.ID] = m.Level

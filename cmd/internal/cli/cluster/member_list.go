@@ -16,7 +16,7 @@ import (
 	"github.com/grove-coordination/grove/sdk/client"
 )
 
-func memberList(env *cli.Env) *cobra.Command {
+func memberListCommand(env *cli.Env) *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "Print the members of the cluster: which one leads, which are down or behind", Args: cli.RangeArgs(0, 0),
 		Long: "Print the members of the cluster. The last column says which one leads, which ones are down and why, and how many\n" +
@@ -26,30 +26,30 @@ func memberList(env *cli.Env) *cobra.Command {
 			defer cancel()
 			report, _, err := env.Conn.ClusterReport(ctx)
 			if err != nil || len(report.Members) == 0 || report.Members[0].Peer == "" {
-				return env.Action(func(ctx context.Context, k *client.Client, _ []string) error { return listBySession(ctx, env, k) })(cmd, args)
+				return env.Action(func(ctx context.Context, c *client.Client, _ []string) error { return listFromConfigNode(ctx, env, c) })(cmd, args)
 			}
-			shown := make([]memberShown, len(report.Members))
+			rows := make([]memberRow, len(report.Members))
 			for i := range report.Members {
-				shown[i] = memberOf(&report.Members[i])
-				shown[i].Leads = shown[i].Leads && len(shown) > 1 // a member alone leads no others
+				rows[i] = rowFromReport(&report.Members[i])
+				rows[i].Leads = rows[i].Leads && len(rows) > 1 // a single member is not shown as the leader
 			}
-			if err := showMembers(env.Out, shown); err != nil || env.Out.JSON {
+			if err := printMembers(env.Out, rows); err != nil || env.Out.JSON {
 				return cli.Fail(err)
 			}
 			if why := cli.NotServingReason(report); why != "" {
 				fmt.Fprintln(env.Out.Stderr, why)
 			} else if report.Level > 0 {
-				fmt.Fprintln(env.Out.Stderr, levelsOf(report))
+				fmt.Fprintln(env.Out.Stderr, levelsFromReport(report))
 			}
 			return nil
 		},
 	}
 }
 
-// listBySession lists the members in /zookeeper/config, for a server that does not say how its cluster is. Of their states
-// it shows only which one leads.
-func listBySession(ctx context.Context, env *cli.Env, k *client.Client) error {
-	text, _, err := k.Get(ctx, membersPath)
+// listFromConfigNode lists the members in /zookeeper/config, for a server that sends no cluster report. It cannot tell
+// their states, except which one leads.
+func listFromConfigNode(ctx context.Context, env *cli.Env, c *client.Client) error {
+	text, _, err := c.Get(ctx, membersPath)
 	if err != nil {
 		return err
 	}
@@ -57,11 +57,11 @@ func listBySession(ctx context.Context, env *cli.Env, k *client.Client) error {
 	if err != nil {
 		return err
 	}
-	shown, leads := membersOf(ctx, env.Conn, members), findLeader(ctx, env.Conn, members)
-	for i := range shown {
-		shown[i].Leads = shown[i].Leads || shown[i].ID == leads
+	rows, leads := memberRows(ctx, env.Conn, members), findLeader(ctx, env.Conn, members)
+	for i := range rows {
+		rows[i].Leads = rows[i].Leads || rows[i].ID == leads
 	}
-	if err := showMembers(env.Out, shown); err != nil {
+	if err := printMembers(env.Out, rows); err != nil {
 		return err
 	}
 	if levels, err := fetchFeatureLevels(ctx, env.Conn); err == nil && !env.Out.JSON {
@@ -70,49 +70,49 @@ func listBySession(ctx context.Context, env *cli.Env, k *client.Client) error {
 	return nil
 }
 
-// memberShown is a member as --json prints it.
-type memberShown struct {
+// memberRow holds one member as the list prints it, in text or JSON.
+type memberRow struct {
 	ID        string `json:"id"`
 	Role      string `json:"role"`
 	Peer      string `json:"peer"`
 	Clients   string `json:"clients,omitempty"`
 	Leads     bool   `json:"leads,omitempty"`
-	LastIndex uint64 `json:"last_index,omitempty"` // of the member's log
-	Behind    uint64 `json:"behind,omitempty"`     // entries that it lacks
+	LastIndex uint64 `json:"last_index,omitempty"` // last index of the member's log
+	Behind    uint64 `json:"behind,omitempty"`     // number of log entries that it lacks
 	Problem   string `json:"problem,omitempty"`    // why it is down
-	Waits     bool   `json:"waits,omitempty"`      // it is an observer until it has the log, and then a voter
+	Waits     bool   `json:"waits,omitempty"`      // it is an observer that becomes a voter once it has the log
 }
 
-func memberOf(m *zookeeper.MemberReport) memberShown {
-	return memberShown{ID: m.ID, Role: roleOf(m.Observer), Peer: m.Peer, Clients: m.Clients, Leads: m.Leads,
+func rowFromReport(m *zookeeper.MemberReport) memberRow {
+	return memberRow{ID: m.ID, Role: roleName(m.Observer), Peer: m.Peer, Clients: m.Clients, Leads: m.Leads,
 		LastIndex: m.LastIndex, Behind: m.Behind, Problem: m.Problem, Waits: m.Waits}
 }
 
-func roleOf(observer bool) string {
+func roleName(observer bool) string {
 	if observer {
 		return "observer"
 	}
 	return "voter"
 }
 
-// membersOf are members as they are printed. /zookeeper/config has only addresses for clients that are configured, so the
-// server is asked for the others.
-func membersOf(ctx context.Context, conn *cli.Connection, members []sdk.Member) []memberShown {
+// memberRows converts members to rows. /zookeeper/config has a client address only if one is configured, so memberRows
+// takes the others from the cluster report.
+func memberRows(ctx context.Context, conn *cli.Connection, members []sdk.Member) []memberRow {
 	clients := make(map[string]string)
 	if report, _, err := conn.ClusterReport(ctx); err == nil {
 		for _, m := range report.Members {
 			clients[m.ID] = m.Clients
 		}
 	}
-	shown := make([]memberShown, len(members))
+	rows := make([]memberRow, len(members))
 	for i, m := range members {
-		shown[i] = memberShown{ID: m.ID, Role: roleOf(m.Observer), Peer: m.Addr, Clients: cmp.Or(m.Clients, clients[m.ID])}
+		rows[i] = memberRow{ID: m.ID, Role: roleName(m.Observer), Peer: m.Addr, Clients: cmp.Or(m.Clients, clients[m.ID])}
 	}
-	return shown
+	return rows
 }
 
-// state is the last column of the list; "" for a member that follows the leader and has the whole log.
-func (m *memberShown) state() string {
+// state returns the last column of the list, or "" for a follower that has the whole log.
+func (m *memberRow) state() string {
 	switch {
 	case m.Waits && m.Problem != "":
 		return "waits for its vote: " + m.Problem
@@ -128,18 +128,18 @@ func (m *memberShown) state() string {
 	return ""
 }
 
-// showMembers prints the members.
-func showMembers(out *cli.Output, shown []memberShown) error {
+// printMembers prints the members as a table, or as JSON.
+func printMembers(out *cli.Output, rows []memberRow) error {
 	if out.JSON {
-		return out.PrintJSON(shown)
+		return out.PrintJSON(rows)
 	}
 	width := 0 // the table does not align a column across lines that end before it
-	for _, m := range shown {
+	for _, m := range rows {
 		width = max(width, len(m.Clients))
 	}
 	table := tabwriter.NewWriter(out.Stdout, 0, 0, 3, ' ', 0)
 	fmt.Fprintln(table, "ID\tROLE\tPEERS\tCLIENTS")
-	for _, m := range shown {
+	for _, m := range rows {
 		line := []string{m.ID, m.Role, m.Peer, m.Clients}
 		if state := m.state(); state != "" {
 			line[3] = fmt.Sprintf("%-*s", width, cmp.Or(m.Clients, "-")) // so that the state is always the fifth column

@@ -28,21 +28,21 @@ The status is 0 while the server serves clients. Otherwise it is 1, and the mess
 			if err != nil {
 				return cli.Fail(err)
 			}
-			said, err := readiness(ctx, address)
+			reply, err := fetchReadiness(ctx, address)
 			if err != nil {
 				return cli.Fail(err)
 			}
 			if env.Out.JSON {
-				return cli.Fail(env.Out.PrintJSON(map[string]any{"ready": true, "server": said}))
+				return cli.Fail(env.Out.PrintJSON(map[string]any{"ready": true, "server": reply}))
 			}
-			_, err = fmt.Fprintln(env.Out.Stdout, said)
+			_, err = fmt.Fprintln(env.Out.Stdout, reply)
 			return cli.Fail(err)
 		},
 	}
 }
 
-// readiness is what the server says while it serves clients. Otherwise the reason is the error.
-func readiness(ctx context.Context, address string) (string, error) {
+// fetchReadiness returns the text of /readyz if the server serves clients, and otherwise an error with the reason.
+func fetchReadiness(ctx context.Context, address string) (string, error) {
 	resp, err := cli.Get(ctx, "http://"+address+"/readyz")
 	if err != nil {
 		return "", err
@@ -52,9 +52,9 @@ func readiness(ctx context.Context, address string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	said := strings.TrimSpace(string(body))
+	reply := strings.TrimSpace(string(body))
 	if resp.StatusCode != http.StatusOK {
-		return "", errors.New("the server does not serve clients: " + said)
+		return "", errors.New("the server does not serve clients: " + reply)
 	}
-	return said, nil
+	return reply, nil
 }

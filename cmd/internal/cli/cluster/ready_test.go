@@ -15,8 +15,8 @@ func TestReadyTellsWhyAServerDoesNotServe(t *testing.T) {
 	})
 	server := httptest.NewServer(mux)
 	defer server.Close()
-	said, err := readiness(t.Context(), strings.TrimPrefix(server.URL, "http://"))
+	reply, err := fetchReadiness(t.Context(), strings.TrimPrefix(server.URL, "http://"))
 	if err == nil || err.Error() != "the server does not serve clients: no leader" {
-		t.Errorf("got %q, %v", said, err)
+		t.Errorf("got %q, %v", reply, err)
 	}
 }

@@ -22,7 +22,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 )
 
-// topOptions are the flags of the command top.
+// topOptions holds the flags of 'grove top'.
 type topOptions struct {
 	once     bool
 	interval time.Duration
@@ -30,7 +30,7 @@ type topOptions struct {
 	sort     string
 }
 
-// topOrders are what clients can be sorted by.
+// topOrders maps each value of --sort to its order of the clients.
 var topOrders = map[string]func(a, b zookeeper.TopClient) int{
 	"requests": func(a, b zookeeper.TopClient) int { return cmp.Compare(b.Requests, a.Requests) },
 	"bytes":    func(a, b zookeeper.TopClient) int { return cmp.Compare(b.Received+b.Sent, a.Received+a.Sent) },
@@ -78,13 +78,13 @@ func runTop(ctx context.Context, env *cli.Env, o *topOptions) error {
 		case err != nil:
 			return err
 		}
-		if err := showTop(env.Out, top, o); err != nil || o.once {
+		if err := printTop(env.Out, top, o); err != nil || o.once {
 			return err
 		}
 	}
 }
 
-// fetchTop has the server count for a while.
+// fetchTop makes the server count requests for one interval, and returns the result.
 func fetchTop(ctx context.Context, env *cli.Env, address string, interval time.Duration) (*zookeeper.Top, error) {
 	ctx, cancel := context.WithTimeout(ctx, env.Conn.Timeout+interval)
 	defer cancel()
@@ -106,15 +106,15 @@ func fetchTop(ctx context.Context, env *cli.Env, address string, interval time.D
 	return nil, fmt.Errorf("%s: %s", url, resp.Status)
 }
 
-// showTop prints a list. On a terminal it replaces the one before.
-func showTop(out *cli.Output, top *zookeeper.Top, o *topOptions) error {
+// printTop prints one list. On a terminal, it replaces the previous list.
+func printTop(out *cli.Output, top *zookeeper.Top, o *topOptions) error {
 	if out.JSON {
 		return out.PrintJSON(top)
 	}
 	slices.SortStableFunc(top.Clients, topOrders[o.sort])
 	var text bytes.Buffer
 	if file, ok := out.Stdout.(*os.File); ok && !o.once && !cli.IsRedirected(file) {
-		text.WriteString("\x1b[H\x1b[J") // to the upper left corner, and clear the rest
+		text.WriteString("\x1b[H\x1b[J") // move the cursor to the upper left corner and clear the screen
 	}
 	if err := writeTop(&cli.Output{Stdout: &text}, top, o.rows); err != nil {
 		return err
@@ -124,19 +124,19 @@ func showTop(out *cli.Output, top *zookeeper.Top, o *topOptions) error {
 }
 
 func writeTop(out *cli.Output, top *zookeeper.Top, rows int) error {
-	each := func(n int64) string { return topRate(float64(n) / top.Seconds) }
-	kilo := func(n int64) string { return topRate(float64(n) / 1000 / top.Seconds) }
+	perSecond := func(n int64) string { return formatRate(float64(n) / top.Seconds) }
+	kbPerSecond := func(n int64) string { return formatRate(float64(n) / 1000 / top.Seconds) }
 	var all zookeeper.TopClient
 	for _, client := range top.Clients {
 		all.Requests += client.Requests
 		all.Received += client.Received
 		all.Sent += client.Sent
 	}
-	fmt.Fprintf(out.Stdout, "%s  active clients: %d, requests a second: %s\n\n", time.Now().Format(time.TimeOnly), len(top.Clients), each(all.Requests))
+	fmt.Fprintf(out.Stdout, "%s  active clients: %d, requests a second: %s\n\n", time.Now().Format(time.TimeOnly), len(top.Clients), perSecond(all.Requests))
 	err := out.PrintTable("REQUESTS/S\tIN KB/S\tOUT KB/S\tLATENCY\tREAD\tWRITE\tSESSION\tCLIENT", func(row func(...any)) {
 		for _, client := range top.Clients[:min(rows, len(top.Clients))] {
-			row(each(client.Requests), kilo(client.Received), kilo(client.Sent), fmt.Sprintf("%.2fms", client.Latency),
-				topLatency(client.ReadLatency, client.Reads), topLatency(client.WriteLatency, client.Writes),
+			row(perSecond(client.Requests), kbPerSecond(client.Received), kbPerSecond(client.Sent), fmt.Sprintf("%.2fms", client.Latency),
+				formatLatency(client.ReadLatency, client.Reads), formatLatency(client.WriteLatency, client.Writes),
 				fmt.Sprintf("%#x", client.Session), client.Address)
 		}
 	})
@@ -150,28 +150,29 @@ func writeTop(out *cli.Output, top *zookeeper.Top, rows int) error {
 	fmt.Fprintln(out.Stdout)
 	return out.PrintTable("READS/S\tWRITES/S\tPATH", func(row func(...any)) {
 		for _, path := range top.Paths[:min(rows, len(top.Paths))] {
-			row(each(path.Reads), each(path.Writes), onOneLine(path.Path))
+			row(perSecond(path.Reads), perSecond(path.Writes), quoteIfUnprintable(path.Path))
 		}
 	})
 }
 
-// topRate formats a rate without an exponent, and with a decimal only if it is small.
-func topRate(rate float64) string {
+// formatRate formats a rate without an exponent, and with a decimal only if it is small.
+func formatRate(rate float64) string {
 	if rate >= 1000 {
 		return fmt.Sprintf("%.0f", rate)
 	}
 	return strings.TrimSuffix(fmt.Sprintf("%.1f", rate), ".0")
 }
 
-func topLatency(millis float64, replies int64) string {
+func formatLatency(millis float64, replies int64) string {
 	if replies == 0 {
 		return "-"
 	}
 	return fmt.Sprintf("%.2fms", millis)
 }
 
-// onOneLine is a path that cannot control the terminal: a client chooses the names of its nodes.
-func onOneLine(path string) string {
+// quoteIfUnprintable quotes a path that has unprintable characters. Clients choose the names of nodes, and must not
+// control the terminal with them.
+func quoteIfUnprintable(path string) string {
 	if strings.ContainsFunc(path, func(r rune) bool { return !unicode.IsPrint(r) }) {
 		return strconv.Quote(path)
 	}

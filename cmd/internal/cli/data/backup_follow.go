@@ -13,25 +13,25 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 )
 
-// followPause is the time between two questions for changes, when there were none.
+// followPause sets how long 'grove backup follow' waits before it asks again, when there were no changes.
 const followPause = 500 * time.Millisecond
 
-func backupFollow(env *cli.Env, version string) *cobra.Command {
+func backupFollowCommand(env *cli.Env, version string) *cobra.Command {
 	connect := func(ctx context.Context, body func(backup.Server) error) error {
 		return withBackupServer(ctx, env, body)
 	}
 	cfg := backup.Following{Release: version, Connect: connect, Pause: followPause}
-	var largest string
+	var maxSize string
 	cmd := &cobra.Command{
 		Use: "follow FOLDER", Short: "Keep a backup and all changes since, to restore any moment", Args: cli.RangeArgs(1, 1),
 		Long: "Keep a base, which is a backup, and all changes since in a folder, until the command is ended. 'grove backup restore\n" +
 			"--until' brings back any moment from there.\n\n" +
 			"The command continues what an earlier one has begun in the folder. It waits for servers that do not answer. When changes\n" +
-			"are missing, because it did not run for long, and when the changes take more than --max-size, it saves a new base.\n\n" + backupStatuses,
+			"are missing, because it did not run for long, and when the changes take more than --max-size, it saves a new base.\n\n" + exitStatusHelp,
 		PreRunE: func(*cobra.Command, []string) error {
-			bytes, err := parse.Size(largest)
+			bytes, err := parse.Size(maxSize)
 			if err != nil || bytes <= 0 {
-				return fmt.Errorf("--max-size: %q is not a size such as 256MiB", largest)
+				return fmt.Errorf("--max-size: %q is not a size such as 256MiB", maxSize)
 			}
 			cfg.MaxSize = bytes
 			return nil
@@ -42,12 +42,12 @@ func backupFollow(env *cli.Env, version string) *cobra.Command {
 				fmt.Fprintln(env.Out.Stderr, strings.ReplaceAll(fmt.Sprintf(format, values...), "\n", "; "))
 			}
 			if err := backup.Follow(cmd.Context(), cfg); err != nil && cmd.Context().Err() == nil {
-				return backupFailed(err, exitFile)
+				return backupError(err, exitFile)
 			}
 			return nil
 		},
 	}
-	cmd.Flags().StringVar(&largest, "max-size", "256MiB", "save a new base when the changes take more than `SIZE` on disk")
+	cmd.Flags().StringVar(&maxSize, "max-size", "256MiB", "save a new base when the changes take more than `SIZE` on disk")
 	cmd.Flags().IntVar(&cfg.Keep, "keep", 3, "keep at least this `NUMBER` of bases, with the changes behind them")
 	cmd.Flags().DurationVar(&cfg.KeepFor, "keep-for", 0, "keep also what is needed to restore any moment of this last `TIME`, such as 168h")
 	return cmd

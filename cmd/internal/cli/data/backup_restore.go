@@ -18,10 +18,10 @@ import (
 	"github.com/grove-coordination/grove/sdk/client"
 )
 
-func backupRestore(env *cli.Env) *cobra.Command {
+func backupRestoreCommand(env *cli.Env) *cobra.Command {
 	var dir, node, list, until string
 	var subtree subtreeFlags
-	var all []cluster.Member
+	var members []cluster.Member
 	var moment offline.Moment
 	cmd := &cobra.Command{
 		Use: "restore FILE|FOLDER", Short: "Make the data folder of a new cluster from a backup", Args: cli.RangeArgs(1, 1),
@@ -30,7 +30,7 @@ func backupRestore(env *cli.Env) *cobra.Command {
 			"To restore a cluster, restore the same backup on each member, with the same --members and --until, and start them with\n" +
 			"the same list in cluster.members.\n\n" +
 			"With --path, bring one subtree into the running cluster at --server instead, with ordinary writes: create the nodes that are\n" +
-			"missing, and give the others the data and ACLs that they had.\n\n" + backupStatuses,
+			"missing, and give the others the data and ACLs that they had.\n\n" + exitStatusHelp,
 		PreRunE: func(cmd *cobra.Command, _ []string) (err error) {
 			if err := subtree.check(cmd.Flags()); err != nil {
 				return err
@@ -38,7 +38,7 @@ func backupRestore(env *cli.Env) *cobra.Command {
 			if moment, err = parseMoment(until); err != nil {
 				return err
 			}
-			all, err = restored(node, list)
+			members, err = restoredMembers(node, list)
 			return err
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -47,12 +47,12 @@ func backupRestore(env *cli.Env) *cobra.Command {
 			}
 			info, err := os.Stat(args[0])
 			if err == nil && !info.IsDir() && until == "" {
-				if err = offline.Restore(args[0], dir, node, all); err == nil {
+				if err = offline.Restore(args[0], dir, node, members); err == nil {
 					fmt.Fprintf(env.Out.Stderr, "%s is the data folder of node %s of a new cluster; no running server was changed\n", dir, node)
 				}
 				return explainDamage(args[0], err)
 			}
-			reached, err := offline.RestoreAt(args[0], moment, dir, node, all)
+			reached, err := offline.RestoreAt(args[0], moment, dir, node, members)
 			if err != nil {
 				return explainDamage(args[0], err)
 			}
@@ -63,11 +63,11 @@ func backupRestore(env *cli.Env) *cobra.Command {
 	cmd.Flags().StringVar(&until, "until", "", "restore the state at `ZXID|TIME`, such as 0x68a72033c9c06 or 2026-01-31T12:00:00Z; default: the newest")
 	cmd.Flags().StringVar(&subtree.path, "path", "", "restore only the node `PATH` and those below it, into the running cluster at --server")
 	cmd.Flags().BoolVar(&subtree.remove, "delete", false, "with --path: delete the nodes below it that the backup does not have")
-	cmd.Flags().BoolVar(&subtree.dry, "dry-run", false, "with --path: print what would change, and change nothing")
+	cmd.Flags().BoolVar(&subtree.dryRun, "dry-run", false, "with --path: print what would change, and change nothing")
 	return cmd
 }
 
-// parseMoment reads a zxid, as a number, or a time.
+// parseMoment parses the value of --until: a zxid or a time.
 func parseMoment(text string) (m offline.Moment, err error) {
 	if text == "" {
 		return m, nil
@@ -83,15 +83,15 @@ func parseMoment(text string) (m offline.Moment, err error) {
 	return m, fmt.Errorf("--until: %q is neither a zxid, such as 0x68a72033c9c06, nor a time, such as 2026-01-31T12:00:00Z", text)
 }
 
-// subtreeFlags say how a subtree is restored.
+// subtreeFlags holds the flags for restoring one subtree.
 type subtreeFlags struct {
-	path        string
-	remove, dry bool
+	path           string
+	remove, dryRun bool
 }
 
 // check refuses flags that would have no effect.
 func (s *subtreeFlags) check(flags *pflag.FlagSet) error {
-	if s.path == "" && (s.remove || s.dry) {
+	if s.path == "" && (s.remove || s.dryRun) {
 		return errors.New("restore: --delete and --dry-run need --path")
 	}
 	for _, name := range []string{"data", "node", "members"} {
@@ -102,7 +102,7 @@ func (s *subtreeFlags) check(flags *pflag.FlagSet) error {
 	return nil
 }
 
-// restoreSubtree brings a subtree of a backup into a running cluster.
+// restoreSubtree writes a subtree of a backup into a running cluster.
 func restoreSubtree(ctx context.Context, env *cli.Env, name string, until offline.Moment, flags *subtreeFlags) error {
 	state, _, err := offline.StateAt(name, until)
 	if err != nil {
@@ -110,22 +110,22 @@ func restoreSubtree(ctx context.Context, env *cli.Env, name string, until offlin
 	}
 	ctx, cancel := cli.WithTimeout(ctx, env.Conn.Timeout)
 	defer cancel()
-	return cli.Fail(env.WithClient(ctx, func(k *client.Client) error {
-		defer cli.PauseTimeout(ctx)() // each read gets the time of --timeout. A write may have to wait for a compiler
-		plan, err := backup.PlanSubtree(ctx, cli.NodeReader{Client: k, Timeout: env.Conn.Timeout}, state, flags.path, flags.remove)
+	return cli.Fail(env.WithClient(ctx, func(c *client.Client) error {
+		defer cli.PauseTimeout(ctx)() // each read gets the full timeout, and a write may have to wait for a compiler
+		plan, err := backup.PlanSubtree(ctx, cli.NodeReader{Client: c, Timeout: env.Conn.Timeout}, state, flags.path, flags.remove)
 		if err != nil {
 			return err
 		}
-		if !flags.dry {
-			if err := plan.Carry(ctx, k); err != nil {
+		if !flags.dryRun {
+			if err := plan.Carry(ctx, c); err != nil {
 				return err
 			}
 		}
-		return showPlan(env.Out, plan, flags.dry)
+		return printPlan(env.Out, plan, flags.dryRun)
 	}))
 }
 
-func showPlan(out *cli.Output, plan *backup.Plan, dry bool) error {
+func printPlan(out *cli.Output, plan *backup.Plan, dry bool) error {
 	if out.JSON {
 		return out.PrintJSON(plan)
 	}
@@ -137,11 +137,11 @@ func showPlan(out *cli.Output, plan *backup.Plan, dry bool) error {
 		}
 	}
 	if len(plan.Ephemerals) > 0 {
-		fmt.Fprintf(out.Stderr, "%s left out, such as %s: they belong to sessions\n", counted(int64(len(plan.Ephemerals)), "ephemeral node"), plan.Ephemerals[0])
+		fmt.Fprintf(out.Stderr, "%s left out, such as %s: they belong to sessions\n", plural(int64(len(plan.Ephemerals)), "ephemeral node"), plan.Ephemerals[0])
 	}
 	if len(plan.Newer) > 0 {
-		fmt.Fprintf(out.Stderr, "%s not in the backup, such as %s: --delete deletes them\n", counted(int64(len(plan.Newer)), "node"), plan.Newer[0])
+		fmt.Fprintf(out.Stderr, "%s not in the backup, such as %s: --delete deletes them\n", plural(int64(len(plan.Newer)), "node"), plan.Newer[0])
 	}
-	_, err := fmt.Fprintf(out.Stdout, "%s %s\n", counted(int64(len(plan.Steps)), "change"), did)
+	_, err := fmt.Fprintf(out.Stdout, "%s %s\n", plural(int64(len(plan.Steps)), "change"), did)
 	return err
 }

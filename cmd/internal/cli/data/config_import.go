@@ -57,7 +57,7 @@ func importConfig(out *cli.Output, source *zoocfg.Source, output string) error {
 	if err != nil {
 		return err
 	}
-	if err := accepted(translation); err != nil {
+	if err := checkTranslation(translation); err != nil {
 		return err
 	}
 	text, err := translation.YAML()
@@ -71,13 +71,13 @@ func importConfig(out *cli.Output, source *zoocfg.Source, output string) error {
 		_, err = out.Stdout.Write(text)
 		return err
 	}
-	return writeAllNew(append([]zoocfg.File{{Name: output, Text: text}}, translation.Files...))
+	return createFiles(append([]zoocfg.File{{Name: output, Text: text}}, translation.Files...))
 }
 
-// writeAllNew writes files that do not exist yet: all, or none.
-func writeAllNew(files []zoocfg.File) error {
+// createFiles writes files that must not exist yet. If one fails, it removes those that it has written.
+func createFiles(files []zoocfg.File) error {
 	for i, file := range files {
-		if err := writeNew(file.Name, file.Text); err != nil {
+		if err := createFile(file.Name, file.Text); err != nil {
 			for _, written := range files[:i] {
 				_ = os.Remove(written.Name)
 			}
@@ -87,13 +87,13 @@ func writeAllNew(files []zoocfg.File) error {
 	return nil
 }
 
-// accepted returns the error with which a server would refuse the translation.
-func accepted(translation *zoocfg.Translation) error {
+// checkTranslation returns the error with which a server would refuse the translation.
+func checkTranslation(translation *zoocfg.Translation) error {
 	values, from := map[string]any{}, map[string]string{}
 	for _, s := range translation.Settings {
 		values[s.Key], from[s.Key] = s.Value, s.From
 		if texts, ok := s.Value.([]string); ok {
-			items := make([]any, len(texts)) // as a file has them
+			items := make([]any, len(texts)) // the type that a YAML list has
 			for i, text := range texts {
 				items[i] = text
 			}
@@ -103,8 +103,8 @@ func accepted(translation *zoocfg.Translation) error {
 	return config.Check(values, func(key string) string { return translation.Source + ": " + from[key] })
 }
 
-// writeNew writes a file that does not exist yet. Only its owner can read it, because it may contain passwords.
-func writeNew(name string, text []byte) error {
+// createFile writes a file that must not exist yet. Only its owner can read it, because it may contain passwords.
+func createFile(name string, text []byte) error {
 	file, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err

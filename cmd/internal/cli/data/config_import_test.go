@@ -14,8 +14,8 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/zoocfg"
 )
 
-// everything is a zoo.cfg with all that has a key here, but for the properties that count only on Java's command line.
-const everything = `
+// fullZooCfg has every setting that Grove translates, except the properties that only Java's command line can set.
+const fullZooCfg = `
 tickTime=3000
 dataDir=DIR/data
 dynamicConfigFile=DIR/members
@@ -47,16 +47,17 @@ ssl.quorum.trustStore.location=/tls/nodes.pem
 var commandLine = []string{"readonlymode.enabled=true", "jute.maxbuffer=4194304", "znode.container.checkIntervalMs=30000",
 	"java.security.auth.login.config=DIR/jaas"}
 
-// TestImportedConfigurationLoads: what comes out of import is taken by serve, and means what it meant.
+// TestImportedConfigurationLoads checks that a server accepts the translated configuration, and reads the same values from
+// it.
 func TestImportedConfigurationLoads(t *testing.T) {
 	dir := t.TempDir()
 	for name, text := range map[string]string{
-		"zoo.cfg": everything, "data/myid": "2\n", "jaas": `Server { Digest required user_ann="secret"; };`,
+		"zoo.cfg": fullZooCfg, "data/myid": "2\n", "jaas": `Server { Digest required user_ann="secret"; };`,
 		"members": "server.1=zk1:2888:3888;2181\nserver.2=zk2:2888:3888;2181\nserver.3=zk3:2888:3888;2181\n",
 	} {
 		clitest.WriteFile(t, dir, name, text)
 	}
-	got := imported(t, filepath.Join(dir, "zoo.cfg"))
+	got := importAndLoad(t, filepath.Join(dir, "zoo.cfg"))
 	want := config.Default()
 	want.NodeID, want.DataDir = "2", filepath.Join(dir, "data", "grove")
 	want.Listen = config.Listen{ZooKeeper: ":2181", ZooKeeperTLS: ":2281", HTTP: config.DefaultHTTP, Admin: "127.0.0.1:9180", Peer: ":2888"}
@@ -78,8 +79,8 @@ func TestImportedConfigurationLoads(t *testing.T) {
 	}
 }
 
-// imported is the configuration of a zoo.cfg of which every line is behind a key, but for what is noted of some.
-func imported(t *testing.T, name string) config.Config {
+// importAndLoad translates a zoo.cfg and loads the result. It fails the test if the translation has an unexpected note.
+func importAndLoad(t *testing.T, name string) config.Config {
 	t.Helper()
 	var properties []string
 	for _, p := range commandLine {
@@ -116,7 +117,7 @@ func TestAllFilesOrNoneAreWritten(t *testing.T) {
 	dir := t.TempDir()
 	first, second := filepath.Join(dir, "grove.yaml"), filepath.Join(dir, "grove-server.pem")
 	clitest.WriteFile(t, dir, "grove-server.pem", "mine")
-	if err := writeAllNew([]zoocfg.File{{Name: first}, {Name: second, Text: []byte("new")}}); err == nil {
+	if err := createFiles([]zoocfg.File{{Name: first}, {Name: second, Text: []byte("new")}}); err == nil {
 		t.Error("an existing file is no error")
 	}
 	if text, err := os.ReadFile(second); string(text) != "mine" {

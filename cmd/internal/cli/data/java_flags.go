@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// javaFlag is the hidden flag that takes the options of Java which are no system properties.
+// javaFlag names the hidden flag that takes the Java options other than system properties.
 const javaFlag = "java-option"
 
 var (
@@ -16,16 +16,16 @@ var (
 	javaOption = regexp.MustCompile(`^(-X|-(javaagent|agentlib|agentpath|verbose|ea|da|enableassertions|disableassertions|splash):|` +
 		`-(server|client|d32|d64|ea|da|esa|dsa|verbose|enableassertions|disableassertions|enablesystemassertions|disablesystemassertions|showversion)$|` +
 		`--(enable-preview|enable-native-access|illegal-access|finalization|sun-misc-unsafe-memory-access)(=|$))`)
-	// javaPair matches those with a value, which can be the next argument.
+	// javaPair matches the options that take a value, which can be the next argument.
 	javaPair = regexp.MustCompile(`^(-cp|-classpath|--(class-path|module-path|upgrade-module-path|` +
 		`add-modules|add-opens|add-exports|add-reads|patch-module|limit-modules))(=|$)`)
-	// severalOptions matches options in one argument, as in "$SERVER_JVMFLAGS".
+	// severalOptions matches an argument with several options, such as "$SERVER_JVMFLAGS".
 	severalOptions = regexp.MustCompile(`^\s*-[DX]\S*\s+(.*\s)?-[DX]|^\s+-[DX]|^\s*-[DX]\S*\s+$`)
 )
 
-// RewriteJavaFlags returns the arguments of the program, where 'config import' gets the options of Java as values of a
-// flag. It could not read them itself, because -Xmx2g looks like five flags. An empty $SERVER_JVMFLAGS in quotes is
-// dropped.
+// RewriteJavaFlags turns the Java options in the arguments of 'grove config import' into values of a flag, because cobra
+// would read -Xmx2g as five flags. It also drops an empty "$SERVER_JVMFLAGS". It leaves the arguments of other commands
+// unchanged.
 func RewriteJavaFlags(root *cobra.Command, args []string) []string {
 	cmd, _, err := root.Find(args)
 	if err != nil || cmd.Flags().Lookup(javaFlag) == nil {
@@ -52,7 +52,7 @@ func RewriteJavaFlags(root *cobra.Command, args []string) []string {
 	return out
 }
 
-// splitOptions cuts arguments with several options of Java at their blanks.
+// splitOptions splits each argument that contains several Java options at its spaces, and drops empty arguments.
 func splitOptions(args []string) (out []string) {
 	for _, arg := range args {
 		if severalOptions.MatchString(arg) {

@@ -12,10 +12,10 @@ import (
 func logCommand(out *cli.Output) *cobra.Command {
 	return cli.Parent(&cobra.Command{
 		Use: "log", Short: "Print the log of a stopped server",
-	}, logDump(out))
+	}, logDumpCommand(out))
 }
 
-func logDump(out *cli.Output) *cobra.Command {
+func logDumpCommand(out *cli.Output) *cobra.Command {
 	var dir string
 	var from, to uint64
 	cmd := &cobra.Command{
@@ -32,7 +32,7 @@ func logDump(out *cli.Output) *cobra.Command {
 			return cli.Fail(offline.Dump(out.Stdout, out.Stderr, dir, from, to, out.JSON))
 		},
 	}
-	dataFlag(cmd, &dir, stoppedFolder)
+	dataFlag(cmd, &dir, stoppedFolderUsage)
 	cmd.Flags().Uint64Var(&from, "from", 0, "`NUMBER` of the first entry to print")
 	cmd.Flags().Uint64Var(&to, "to", 0, "`NUMBER` of the last entry to print; 0: the last one in the log")
 	return cmd

@@ -24,10 +24,10 @@ func migrateCommand(env *cli.Env) *cobra.Command {
 			"its name and password with --auth.\n\n" +
 			"The cluster copies the data and the sessions of the ensemble, and then every transaction. When you stop the ensemble,\n" +
 			"it takes over, and clients keep their sessions. 'grove manual migration' shows all steps.",
-	}, migrateStart(env), migrateStatus(env), migrateFinish(env), migrateClose(env))
+	}, migrateStartCommand(env), migrateStatusCommand(env), migrateFinishCommand(env), migrateCloseCommand(env))
 }
 
-func migrateStart(env *cli.Env) *cobra.Command {
+func migrateStartCommand(env *cli.Env) *cobra.Command {
 	var from string
 	cmd := &cobra.Command{
 		Use: "start --from HOST:PORT,...", Short: "Follow an ensemble", Args: cli.RangeArgs(0, 0),
@@ -44,7 +44,7 @@ func migrateStart(env *cli.Env) *cobra.Command {
 	return cmd
 }
 
-func migrateStatus(env *cli.Env) *cobra.Command {
+func migrateStatusCommand(env *cli.Env) *cobra.Command {
 	return &cobra.Command{
 		Use: "status", Short: "Print how far the migration is, and what does not carry over", Args: cli.RangeArgs(0, 0),
 		Long: "Print how far the migration is, and what does not carry over. Local sessions of the ensemble are not in the list, because\n" +
@@ -55,7 +55,7 @@ func migrateStatus(env *cli.Env) *cobra.Command {
 	}
 }
 
-func migrateFinish(env *cli.Env) *cobra.Command {
+func migrateFinishCommand(env *cli.Env) *cobra.Command {
 	var force bool
 	var wait time.Duration
 	cmd := &cobra.Command{
@@ -66,10 +66,10 @@ func migrateFinish(env *cli.Env) *cobra.Command {
 			request := core.MigrationRequest{Do: "finish", Force: force}
 			for end := time.Now().Add(wait); ; {
 				err := runMigrationStep(cmd.Context(), env, request)
-				if refused, ok := errors.AsType[*migrationRefused](err); !ok || refused.lasts || time.Now().After(end) {
+				if refused, ok := errors.AsType[*refusedError](err); !ok || refused.permanent || time.Now().After(end) {
 					return err
 				}
-				if !rest(cmd.Context(), finishEvery) {
+				if !sleep(cmd.Context(), migrationRetryPause) {
 					return err
 				}
 			}
@@ -80,7 +80,7 @@ func migrateFinish(env *cli.Env) *cobra.Command {
 	return cmd
 }
 
-func migrateClose(env *cli.Env) *cobra.Command {
+func migrateCloseCommand(env *cli.Env) *cobra.Command {
 	return &cobra.Command{
 		Use: "close", Short: "Give up the way back to the ensemble", Args: cli.RangeArgs(0, 0),
 		Long: "Give up the way back to the ensemble. Until then sessions have the passwords that ZooKeeper would give them, which\n" +
@@ -91,10 +91,11 @@ func migrateClose(env *cli.Env) *cobra.Command {
 	}
 }
 
-// finishEvery is the pause between two attempts to take over.
-const finishEvery = 100 * time.Millisecond
+// migrationRetryPause sets the pause before the command repeats a migration request.
+const migrationRetryPause = 100 * time.Millisecond
 
-func rest(ctx context.Context, d time.Duration) bool {
+// sleep waits for d, and reports false if ctx ends first.
+func sleep(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-time.After(d):
 		return true
@@ -103,22 +104,22 @@ func rest(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// migrationRefused is why the cluster did not do a step.
-type migrationRefused struct {
-	why   string
-	lasts bool // waiting does not help
+// refusedError reports why the cluster refused a step of the migration.
+type refusedError struct {
+	reason    string
+	permanent bool // waiting does not help
 }
 
-func (e *migrationRefused) Error() string { return e.why }
+func (e *refusedError) Error() string { return e.reason }
 
-// runMigrationStep asks for a step, and prints how far the migration is then.
+// runMigrationStep requests a step, and prints the state of the migration after it.
 func runMigrationStep(ctx context.Context, env *cli.Env, request core.MigrationRequest) error {
-	patience, cancel := context.WithTimeout(ctx, env.Conn.Timeout)
+	timeoutCtx, cancel := context.WithTimeout(ctx, env.Conn.Timeout)
 	defer cancel()
-	reply, err := askMigration(patience, env.Conn, request)
-	for request.Do != "status" && interrupted(err) && rest(patience, finishEvery) {
-		// The step has replaced the data to which the session of this command belonged.
-		reply, err = askMigration(patience, env.Conn, core.MigrationRequest{Do: "status"})
+	reply, err := sendMigrationRequest(timeoutCtx, env.Conn, request)
+	for request.Do != "status" && isSessionLost(err) && sleep(timeoutCtx, migrationRetryPause) {
+		// The step replaced the cluster's data, including the session of this command.
+		reply, err = sendMigrationRequest(timeoutCtx, env.Conn, core.MigrationRequest{Do: "status"})
 	}
 	switch {
 	case errors.Is(err, sdk.CodeNoAuth):
@@ -126,7 +127,7 @@ func runMigrationStep(ctx context.Context, env *cli.Env, request core.MigrationR
 	case err != nil:
 		return cli.Fail(err)
 	case reply.Error != "":
-		return cli.Fail(&migrationRefused{reply.Error, reply.Lacks})
+		return cli.Fail(&refusedError{reply.Error, reply.Lacks})
 	case env.Out.JSON:
 		return cli.Fail(env.Out.PrintJSON(reply))
 	}
@@ -134,30 +135,30 @@ func runMigrationStep(ctx context.Context, env *cli.Env, request core.MigrationR
 	return cli.Fail(err)
 }
 
-// interrupted reports whether a session has ended before its answer.
-func interrupted(err error) bool {
+// isSessionLost reports whether the connection or the session ended before the reply.
+func isSessionLost(err error) bool {
 	return errors.Is(err, sdk.CodeConnectionLoss) || errors.Is(err, sdk.CodeSessionExpired)
 }
 
-func askMigration(ctx context.Context, conn *cli.Connection, request core.MigrationRequest) (reply core.MigrationReply, err error) {
+func sendMigrationRequest(ctx context.Context, conn *cli.Connection, request core.MigrationRequest) (reply core.MigrationReply, err error) {
 	config, err := conn.ClientConfig()
 	if err != nil {
 		return reply, err
 	}
 	config.ReadOnly = true
-	k, err := client.Dial(ctx, config)
+	c, err := client.Dial(ctx, config)
 	if err != nil {
 		return reply, cli.AdviseTLS(err)
 	}
-	defer func() { _ = k.Close() }()
-	text, _, err := k.Reconfig(ctx, request.Reshape())
+	defer func() { _ = c.Close() }()
+	text, _, err := c.Reconfig(ctx, request.Reshape())
 	if err != nil {
 		return reply, err
 	}
 	return reply, json.Unmarshal([]byte(text), &reply)
 }
 
-// describeMigration says in lines how far a migration is.
+// describeMigration formats the state of a migration as lines of text.
 func describeMigration(r core.MigrationReply) string {
 	var b strings.Builder
 	line := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
@@ -188,11 +189,11 @@ func describeMigration(r core.MigrationReply) string {
 		default:
 			line("leader of the ensemble: %s", l.Leader)
 			if r.Phase != "copying" {
-				line("behind: %s, %.1f s", counted(lag(l.Latest, r.Zxid), "transaction"), l.Seconds)
+				line("behind: %s, %.1f s", plural(lag(l.Latest, r.Zxid), "transaction"), l.Seconds)
 			}
 		}
 	}
-	line("%s, %s", counted(r.Nodes, "node"), counted(int64(r.Sessions), "session"))
+	line("%s, %s", plural(r.Nodes, "node"), plural(int64(r.Sessions), "session"))
 	for _, left := range r.Left {
 		line("does not carry over: %s: %d", left.What, left.Count)
 		for _, path := range left.Paths {
@@ -202,7 +203,7 @@ func describeMigration(r core.MigrationReply) string {
 	return b.String()
 }
 
-// lag is how many transactions the cluster lacks. In another epoch they are numbered from 1 again.
+// lag returns how many transactions the cluster lacks. Each epoch numbers its transactions from 1.
 func lag(latest, has int64) int64 {
 	if latest>>32 > has>>32 {
 		has = latest &^ (1<<32 - 1)
@@ -210,7 +211,8 @@ func lag(latest, has int64) int64 {
 	return max(0, latest-has)
 }
 
-func counted(n int64, what string) string {
+// plural formats a count with its noun, such as "1 node" or "2 nodes".
+func plural(n int64, what string) string {
 	if n == 1 {
 		return "1 " + what
 	}

@@ -23,10 +23,10 @@ func snapshotCommand(out *cli.Output) *cobra.Command {
 		Long: "Save the data folder (data.dir) of a stopped server into a file, check such a file, and restore it.\n\n" +
 			"The file has all nodes with their ACLs and history, the validators, the sessions and the log. It does not have the\n" +
 			"configuration and the streams of the embedded NATS server. 'grove manual backup' shows how to back up a cluster.",
-	}, snapshotSave(out), snapshotInspect(out), snapshotVerify(out), snapshotRestore(out), snapshotExport(out))
+	}, snapshotSaveCommand(out), snapshotInspectCommand(out), snapshotVerifyCommand(out), snapshotRestoreCommand(out), snapshotExportCommand(out))
 }
 
-func snapshotSave(out *cli.Output) *cobra.Command {
+func snapshotSaveCommand(out *cli.Output) *cobra.Command {
 	var dir string
 	cmd := &cobra.Command{
 		Use: "save FILE", Short: "Save the data folder of a stopped server into a new file", Args: cli.RangeArgs(1, 1),
@@ -38,18 +38,18 @@ func snapshotSave(out *cli.Output) *cobra.Command {
 			return cli.Fail(out.Print(fmt.Sprintf("%s has the data of node %s up to log entry %d, %d bytes", args[0], saved.Node, saved.Last, saved.Bytes), saved))
 		},
 	}
-	dataFlag(cmd, &dir, stoppedFolder)
+	dataFlag(cmd, &dir, stoppedFolderUsage)
 	return cmd
 }
 
-const stoppedFolder = "data `FOLDER` of the stopped server"
+const stoppedFolderUsage = "data `FOLDER` of the stopped server"
 
-// dataFlag is the flag for a data folder.
+// dataFlag defines the flag --data.
 func dataFlag(cmd *cobra.Command, dir *string, usage string) {
 	cmd.Flags().StringVar(dir, "data", config.Default().DataDir, usage)
 }
 
-func snapshotInspect(out *cli.Output) *cobra.Command {
+func snapshotInspectCommand(out *cli.Output) *cobra.Command {
 	return &cobra.Command{
 		Use: "inspect FILE|FOLDER", Short: "Print what is in a saved file or a data folder, and check it", Args: cli.RangeArgs(1, 1),
 		RunE: func(_ *cobra.Command, args []string) error {
@@ -67,7 +67,7 @@ func snapshotInspect(out *cli.Output) *cobra.Command {
 	}
 }
 
-func snapshotVerify(out *cli.Output) *cobra.Command {
+func snapshotVerifyCommand(out *cli.Output) *cobra.Command {
 	return &cobra.Command{
 		Use: "verify FILE|FOLDER", Short: "Check a saved file or a data folder for damage", Args: cli.RangeArgs(1, 1),
 		RunE: func(_ *cobra.Command, args []string) error {
@@ -80,9 +80,9 @@ func snapshotVerify(out *cli.Output) *cobra.Command {
 	}
 }
 
-func snapshotRestore(out *cli.Output) *cobra.Command {
+func snapshotRestoreCommand(out *cli.Output) *cobra.Command {
 	var dir, node, list string
-	var all []cluster.Member
+	var members []cluster.Member
 	var from migration.Source
 	cmd := &cobra.Command{
 		Use: "restore FILE | --zookeeper FOLDER", Short: "Restore a saved file, or the files of a ZooKeeper server, into an empty data folder",
@@ -102,14 +102,14 @@ func snapshotRestore(out *cli.Output) *cobra.Command {
 			if from.Data == "" && from.Logs != "" {
 				return errors.New("restore: --zookeeper-logs needs --zookeeper")
 			}
-			all, err = restored(node, list)
+			members, err = restoredMembers(node, list)
 			return err
 		},
 		RunE: func(_ *cobra.Command, args []string) error {
 			if from.Data != "" {
-				return cli.Fail(restoreZooKeeper(out, from, dir, node, all))
+				return cli.Fail(restoreZooKeeper(out, from, dir, node, members))
 			}
-			return cli.Fail(offline.Restore(args[0], dir, node, all))
+			return cli.Fail(offline.Restore(args[0], dir, node, members))
 		},
 	}
 	cmd.Flags().StringVar(&from.Data, "zookeeper", "", "`FOLDER` with the snapshots of a stopped ZooKeeper server (its dataDir)")
@@ -118,29 +118,29 @@ func snapshotRestore(out *cli.Output) *cobra.Command {
 	return cmd
 }
 
-// restoreFlags are the flags for the node of a new cluster.
+// restoreFlags defines the flags that describe the new cluster and this member of it.
 func restoreFlags(cmd *cobra.Command, dir, node, list *string) {
 	dataFlag(cmd, dir, "`FOLDER` to restore into, which must be missing or empty")
 	cmd.Flags().StringVar(node, "node", config.Default().NodeID, "`NAME` of the node (node.id)")
 	cmd.Flags().StringVar(list, "members", "", "all members of the new cluster, each `ID=HOST:PORT` with its listen.peer, separated by commas (default: only this node)")
 }
 
-// restored are the members of the new cluster.
-func restored(node, list string) (all []cluster.Member, err error) {
+// restoredMembers returns the members of the new cluster, from the values of --node and --members.
+func restoredMembers(node, list string) (members []cluster.Member, err error) {
 	if _, err := parse.Name(node); err != nil {
 		return nil, fmt.Errorf("restore: --node: %w", err)
 	}
 	named, err := config.ParseMembers(list)
 	for _, m := range named {
-		all = append(all, cluster.Member{ID: m.ID, Addr: m.Addr})
+		members = append(members, cluster.Member{ID: m.ID, Addr: m.Addr})
 	}
 	switch {
 	case err != nil:
 		return nil, err
-	case len(all) == 0:
+	case len(members) == 0:
 		return []cluster.Member{{ID: node, Addr: config.Default().Listen.Peer}}, nil
-	case !slices.ContainsFunc(all, func(m cluster.Member) bool { return m.ID == node }):
+	case !slices.ContainsFunc(members, func(m cluster.Member) bool { return m.ID == node }):
 		return nil, fmt.Errorf("restore: --members does not contain the node of --node, %s", node)
 	}
-	return all, nil
+	return members, nil
 }

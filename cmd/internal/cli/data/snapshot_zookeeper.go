@@ -11,26 +11,26 @@ import (
 	"github.com/grove-coordination/grove/sdk/wire"
 )
 
-// restoreZooKeeper makes a data folder of the files of a ZooKeeper server.
-func restoreZooKeeper(out *cli.Output, from migration.Source, dir, node string, all []cluster.Member) error {
-	taken, err := migration.Restore(from, dir, node, all)
+// restoreZooKeeper creates a data folder from the files of a ZooKeeper server.
+func restoreZooKeeper(out *cli.Output, from migration.Source, dir, node string, members []cluster.Member) error {
+	restored, err := migration.Restore(from, dir, node, members)
 	if err != nil {
 		return err
 	}
-	for _, why := range taken.Damaged {
+	for _, why := range restored.Damaged {
 		fmt.Fprintf(out.Stderr, "an older snapshot was used, because the newer one is damaged: %s\n", why)
 	}
-	for _, where := range taken.Torn {
+	for _, where := range restored.Torn {
 		fmt.Fprintf(out.Stderr, "a log ends with a record that is not complete, which is left out, as ZooKeeper does: %s\n", where)
 	}
-	for _, l := range taken.Left {
+	for _, l := range restored.Left {
 		fmt.Fprintf(out.Stderr, "does not carry over: %s: %d, such as %s\n", l.What, l.Count, l.Paths[0])
 	}
 	return out.Print(fmt.Sprintf("%s has %d nodes and %d sessions of ZooKeeper: those of %s, and %d transactions after it, up to zxid %#x",
-		dir, taken.Nodes, taken.Sessions, taken.Snapshot, taken.Transactions, taken.Zxid), taken)
+		dir, restored.Nodes, restored.Sessions, restored.Snapshot, restored.Transactions, restored.Zxid), restored)
 }
 
-func snapshotExport(out *cli.Output) *cobra.Command {
+func snapshotExportCommand(out *cli.Output) *cobra.Command {
 	var dir, target string
 	cmd := &cobra.Command{
 		Use: "export --zookeeper FOLDER [FILE]", Short: "Write the data for a ZooKeeper server", Args: cli.RangeArgs(0, 1),
@@ -49,25 +49,25 @@ func snapshotExport(out *cli.Output) *cobra.Command {
 			return cli.Fail(exportZooKeeper(out, dir, target))
 		},
 	}
-	dataFlag(cmd, &dir, stoppedFolder)
+	dataFlag(cmd, &dir, stoppedFolderUsage)
 	cmd.Flags().StringVar(&target, "zookeeper", "", "dataDir of the ZooKeeper server, a `FOLDER` without data")
 	return cmd
 }
 
-// exportZooKeeper writes the data of a folder or a saved file for a ZooKeeper server.
+// exportZooKeeper converts a data folder or a saved file into a snapshot for a ZooKeeper server.
 func exportZooKeeper(out *cli.Output, from, target string) error {
-	g, err := migration.Export(from, target)
+	exported, err := migration.Export(from, target)
 	if err != nil {
 		return err
 	}
-	if g.Left > 0 {
-		fmt.Fprintf(out.Stderr, "%d nodes below /grove are left out: only Grove understands them\n", g.Left)
+	if exported.Left > 0 {
+		fmt.Fprintf(out.Stderr, "%d nodes below /grove are left out: only Grove understands them\n", exported.Left)
 	}
-	if g.Strange > 0 {
-		fmt.Fprintf(out.Stderr, "%d sessions have passwords that ZooKeeper does not accept: their clients have to open new sessions\n", g.Strange)
+	if exported.Strange > 0 {
+		fmt.Fprintf(out.Stderr, "%d sessions have passwords that ZooKeeper does not accept: their clients have to open new sessions\n", exported.Strange)
 	}
-	if g.Largest > wire.DefaultFrameLimit {
-		fmt.Fprintf(out.Stderr, "a node has %d bytes of data: start ZooKeeper and its clients with a jute.maxbuffer above that\n", g.Largest)
+	if exported.Largest > wire.DefaultFrameLimit {
+		fmt.Fprintf(out.Stderr, "a node has %d bytes of data: start ZooKeeper and its clients with a jute.maxbuffer above that\n", exported.Largest)
 	}
-	return out.Print(fmt.Sprintf("%s has %d nodes and %d sessions, up to zxid %#x", g.Snapshot, g.Nodes, g.Sessions, g.Zxid), g)
+	return out.Print(fmt.Sprintf("%s has %d nodes and %d sessions, up to zxid %#x", exported.Snapshot, exported.Nodes, exported.Sessions, exported.Zxid), exported)
 }

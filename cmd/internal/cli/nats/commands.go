@@ -11,10 +11,10 @@ func Commands(env *cli.Env) []*cobra.Command {
 	return []*cobra.Command{natsCommand(env)}
 }
 
-// natsCommand has the commands for subscribers to the messages of the NATS frontend.
+// natsCommand returns the parent of the commands for subscribers.
 func natsCommand(env *cli.Env) *cobra.Command {
 	return cli.Parent(
 		&cobra.Command{Use: "nats", Short: "Print the changes that Grove publishes to NATS, and the state of the publishers"},
-		natsTailCommand(env), natsStatusCommand(env),
+		tailCommand(env), statusCommand(env),
 	)
 }

@@ -12,17 +12,17 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 )
 
-// natsTarget is the NATS server that a command connects to, and the login for it.
-type natsTarget struct{ url, login string }
+// target holds the URL of the NATS server, and the login for it.
+type target struct{ url, login string }
 
-func (s *natsTarget) flags(flags *pflag.FlagSet) {
+func (s *target) addFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&s.url, "url", nats.DefaultURL, "`URL` of the NATS server, or of several, separated by commas")
 	flags.StringVar(&s.login, "login", "", "log in to the NATS server as `USER:PASSWORD`; @FILE reads both from a file")
 }
 
-// connectNATS connects to a NATS server. One that needs TLS gets it, with the certificates of --tls-ca, --tls-cert and
-// --tls-key; these flags do no harm if the server has no TLS.
-func connectNATS(conn *cli.Connection, s natsTarget, options ...nats.Option) (*nats.Conn, error) {
+// connect connects to a NATS server. If the server requires TLS, it uses the files of --tls-ca, --tls-cert and --tls-key.
+// These flags have no effect on a server without TLS.
+func connect(conn *cli.Connection, s target, options ...nats.Option) (*nats.Conn, error) {
 	config, err := conn.TLSConfig()
 	if err != nil {
 		return nil, err
@@ -42,13 +42,13 @@ func connectNATS(conn *cli.Connection, s natsTarget, options ...nats.Option) (*n
 	}
 	nc, err := nats.Connect(s.url, options...)
 	if err != nil {
-		return nil, fmt.Errorf("connect to %s: %w", withoutPasswords(s.url), err)
+		return nil, fmt.Errorf("connect to %s: %w", redactURLs(s.url), err)
 	}
 	return nc, nil
 }
 
-// withoutPasswords is a list of URLs that can be shown.
-func withoutPasswords(servers string) string {
+// redactURLs hides the passwords in a comma-separated list of URLs.
+func redactURLs(servers string) string {
 	list := strings.Split(servers, ",")
 	for i, server := range list {
 		if u, err := url.Parse(strings.TrimSpace(server)); err == nil {

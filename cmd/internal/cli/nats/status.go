@@ -18,14 +18,14 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 )
 
-// statsSubject asks every publisher for its state; lastAnswer is the longest time between two answers.
+// Every publisher answers a request on statsSubject. The command stops collecting after replyGap without a reply.
 const (
 	statsSubject = "$SRV.STATS.grove"
-	lastAnswer   = 300 * time.Millisecond
+	replyGap     = 300 * time.Millisecond
 )
 
-func natsStatusCommand(env *cli.Env) *cobra.Command {
-	var server natsTarget
+func statusCommand(env *cli.Env) *cobra.Command {
+	var server target
 	cmd := &cobra.Command{
 		Use:   "status",
 		Short: "Print the state of Grove's publishers to NATS, and how far they are behind",
@@ -34,33 +34,33 @@ func natsStatusCommand(env *cli.Env) *cobra.Command {
 			"'grove manual nats' explains the other columns.",
 		Args: cli.RangeArgs(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return cli.Fail(natsStatus(cmd.Context(), env, server))
+			return cli.Fail(printStatus(cmd.Context(), env, server))
 		},
 	}
-	server.flags(cmd.Flags())
+	server.addFlags(cmd.Flags())
 	return cmd
 }
 
-func natsStatus(ctx context.Context, env *cli.Env, server natsTarget) error {
-	conn, err := connectNATS(env.Conn, server, nats.Name("grove nats status"))
+func printStatus(ctx context.Context, env *cli.Env, server target) error {
+	conn, err := connect(env.Conn, server, nats.Name("grove nats status"))
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
-	copies, err := askCopies(ctx, conn, env.Conn.Timeout)
+	publishers, err := fetchPublishers(ctx, conn, env.Conn.Timeout)
 	switch {
 	case err != nil:
 		return err
-	case len(copies) == 0:
+	case len(publishers) == 0:
 		return fmt.Errorf("no publisher of Grove answers at %s: check that nats.enabled and nats.service are set on the Grove server", conn.ConnectedUrlRedacted())
 	case env.Out.JSON:
-		return env.Out.PrintJSON(copies)
+		return env.Out.PrintJSON(publishers)
 	}
-	return printCopies(env.Out, copies)
+	return printPublishers(env.Out, publishers)
 }
 
-// askCopies collects the answers of all publishers, sorted by the name of their server.
-func askCopies(ctx context.Context, conn *nats.Conn, wait time.Duration) (copies []adapter.Metrics, err error) {
+// fetchPublishers asks all publishers for their metrics, and sorts the replies by server.
+func fetchPublishers(ctx context.Context, conn *nats.Conn, wait time.Duration) (publishers []adapter.Metrics, err error) {
 	inbox := conn.NewRespInbox()
 	answers, err := conn.SubscribeSync(inbox)
 	if err != nil {
@@ -69,7 +69,7 @@ func askCopies(ctx context.Context, conn *nats.Conn, wait time.Duration) (copies
 	if err := conn.PublishRequest(statsSubject, inbox, nil); err != nil {
 		return nil, fmt.Errorf("ask the publishers: %w", err)
 	}
-	for ; ; wait = lastAnswer {
+	for ; ; wait = replyGap {
 		ctx, cancel := context.WithTimeout(ctx, wait)
 		msg, err := answers.NextMsgWithContext(ctx)
 		cancel()
@@ -79,16 +79,17 @@ func askCopies(ctx context.Context, conn *nats.Conn, wait time.Duration) (copies
 		if err != nil {
 			return nil, fmt.Errorf("ask the publishers: %w", err)
 		}
-		if m, ok := metricsOf(msg.Data); ok {
-			copies = append(copies, m)
+		if m, ok := parseMetrics(msg.Data); ok {
+			publishers = append(publishers, m)
 		}
 	}
-	slices.SortFunc(copies, func(a, b adapter.Metrics) int { return cmp.Compare(a.Node, b.Node) })
-	return copies, nil
+	slices.SortFunc(publishers, func(a, b adapter.Metrics) int { return cmp.Compare(a.Node, b.Node) })
+	return publishers, nil
 }
 
-// metricsOf reads an answer. Another program may have a service with the same name, so ok can be false.
-func metricsOf(answer []byte) (m adapter.Metrics, ok bool) {
+// parseMetrics decodes a publisher's reply. It reports false for the reply of another program whose service has the same
+// name.
+func parseMetrics(answer []byte) (m adapter.Metrics, ok bool) {
 	var stats micro.Stats
 	if err := json.Unmarshal(answer, &stats); err != nil {
 		return m, false
@@ -97,10 +98,10 @@ func metricsOf(answer []byte) (m adapter.Metrics, ok bool) {
 	return m, i >= 0 && json.Unmarshal(stats.Endpoints[i].Data, &m) == nil
 }
 
-func printCopies(out *cli.Output, copies []adapter.Metrics) error {
+func printPublishers(out *cli.Output, publishers []adapter.Metrics) error {
 	w := tabwriter.NewWriter(out.Stdout, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "NODE\tPUBLISHES\tZXID\tLAG\tBEHIND\tMESSAGES\tGAPS\tSKIPPED\tSTRAYS\tNOTE")
-	for _, m := range copies {
+	for _, m := range publishers {
 		fmt.Fprintf(w, "%s\t%t\t%#x\t%d\t%v\t%d\t%d\t%d\t%d\t%s\n", m.Node, m.Publishes, m.Zxid, m.LagZxid,
 			time.Duration(m.LagMillis)*time.Millisecond, m.Messages, m.Gaps, m.Skipped, m.Strays, cmp.Or(m.Why, m.KV, "-"))
 	}

@@ -18,7 +18,7 @@ func TestNatsStatus(t *testing.T) {
 		var out bytes.Buffer
 		env := cli.NewEnv(nil, &out, &out)
 		env.Conn.Timeout, env.Out.JSON = time.Second, json
-		err := natsStatus(t.Context(), env, natsTarget{url: url})
+		err := printStatus(t.Context(), env, target{url: url})
 		return out.String(), err
 	}
 	if _, err := status(false); err == nil || !strings.Contains(err.Error(), "no publisher of Grove answers at") {

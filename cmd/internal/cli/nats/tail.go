@@ -12,7 +12,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 )
 
-func natsTailCommand(env *cli.Env) *cobra.Command {
+func tailCommand(env *cli.Env) *cobra.Command {
 	t := &tail{out: env.Out, conn: env.Conn}
 	var from string
 	cmd := &cobra.Command{
@@ -33,7 +33,7 @@ func natsTailCommand(env *cli.Env) *cobra.Command {
 			if t.count < 0 {
 				return fmt.Errorf("nats tail: -n: %d is negative", t.count)
 			}
-			t.stored = from != ""
+			t.fromStream = from != ""
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -45,13 +45,13 @@ func natsTailCommand(env *cli.Env) *cobra.Command {
 		},
 	}
 	flags := cmd.Flags()
-	t.natsTarget.flags(flags)
+	t.target.addFlags(flags)
 	flags.IntVarP(&t.count, "number", "n", 0, "end after this number of messages; 0: never")
 	flags.StringVar(&from, "from", "", "begin with the changes of this `ZXID`, or with all that are in the stream")
 	return cmd
 }
 
-// parseFrom reads a zxid; "" and all are 0.
+// parseFrom parses the value of --from: a zxid, or 0 for "" and for all.
 func parseFrom(text string) (int64, error) {
 	if text == "" || text == "all" {
 		return 0, nil
@@ -63,48 +63,48 @@ func parseFrom(text string) (int64, error) {
 	return zxid, nil
 }
 
-// tail is one run of the command.
+// tail holds the settings of one run of 'grove nats tail'.
 type tail struct {
 	out  *cli.Output
 	conn *cli.Connection
-	natsTarget
-	count  int   // messages to print; 0: no limit
-	stored bool  // read the stream, and not only messages that arrive
-	from   int64 // first zxid to print of the stream
+	target
+	count      int   // messages to print; 0: no limit
+	fromStream bool  // --from was given: read the stream, not only new messages
+	from       int64 // first zxid of the stream to print
 }
 
 func (t *tail) run(ctx context.Context, subject string) error {
-	conn, err := connectNATS(t.conn, t.natsTarget, nats.Name("grove nats tail"), nats.MaxReconnects(-1),
-		nats.DisconnectErrHandler(func(_ *nats.Conn, err error) { t.lost(err) }))
+	conn, err := connect(t.conn, t.target, nats.Name("grove nats tail"), nats.MaxReconnects(-1),
+		nats.DisconnectErrHandler(func(_ *nats.Conn, err error) { t.reportDisconnect(err) }))
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
-	if t.stored {
-		err = t.stream(ctx, conn, subject)
+	if t.fromStream {
+		err = t.printStream(ctx, conn, subject)
 	} else {
-		err = t.listen(ctx, conn, subject)
+		err = t.printLive(ctx, conn, subject)
 	}
 	if ctx.Err() != nil {
-		return nil // interrupted: the usual end
+		return nil // an interrupt is the normal end
 	}
 	return err
 }
 
-// lost prints that the connection is lost. NATS also calls it at the normal end, without an error.
-func (t *tail) lost(err error) {
+// reportDisconnect prints that the connection was lost. The NATS client also calls it on a normal close, with a nil error.
+func (t *tail) reportDisconnect(err error) {
 	if err != nil {
 		_, _ = fmt.Fprintln(t.out.Stderr, "connection lost, connecting again:", err)
 	}
 }
 
-// listen prints the messages that arrive.
-func (t *tail) listen(ctx context.Context, conn *nats.Conn, subject string) error {
+// printLive subscribes to the subject and prints messages as they arrive.
+func (t *tail) printLive(ctx context.Context, conn *nats.Conn, subject string) error {
 	subscription, err := conn.SubscribeSync(subject)
 	if err != nil {
 		return fmt.Errorf("subscribe to %s: %w", subject, err)
 	}
-	if err := t.begin(ctx, conn, subject); err != nil {
+	if err := t.confirmSubscription(ctx, conn, subject); err != nil {
 		return err
 	}
 	for n := 1; ; n++ {
@@ -121,14 +121,14 @@ func (t *tail) listen(ctx context.Context, conn *nats.Conn, subject string) erro
 	}
 }
 
-// begin returns once the server knows of the subscription.
-func (t *tail) begin(ctx context.Context, conn *nats.Conn, subject string) error {
+// confirmSubscription waits until the server has accepted the subscription, and prints that the command is listening.
+func (t *tail) confirmSubscription(ctx context.Context, conn *nats.Conn, subject string) error {
 	ctx, cancel := context.WithTimeout(ctx, t.conn.Timeout)
 	defer cancel()
 	if err := conn.FlushWithContext(ctx); err != nil {
 		return fmt.Errorf("subscribe to %s: %w", subject, err)
 	}
-	if err := conn.LastError(); err != nil { // not permitted
+	if err := conn.LastError(); err != nil { // the server refused the subscription
 		return fmt.Errorf("subscribe to %s: %w", subject, err)
 	}
 	_, err := fmt.Fprintln(t.out.Stderr, "listening to", subject, "at", conn.ConnectedUrlRedacted())

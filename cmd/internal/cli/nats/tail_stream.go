@@ -11,14 +11,14 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// stream prints the messages in the stream with the subject, and those that arrive later. The client's consumer connects
-// again after a lost connection.
-func (t *tail) stream(ctx context.Context, conn *nats.Conn, subject string) error {
+// printStream prints the stream's messages with the subject, and then those that arrive later. The ordered consumer
+// resumes after a lost connection.
+func (t *tail) printStream(ctx context.Context, conn *nats.Conn, subject string) error {
 	js, err := jetstream.New(conn)
 	if err != nil {
 		return err
 	}
-	messages, err := t.consume(ctx, js, subject)
+	messages, err := t.openConsumer(ctx, js, subject)
 	if err != nil {
 		return err
 	}
@@ -29,7 +29,7 @@ func (t *tail) stream(ctx context.Context, conn *nats.Conn, subject string) erro
 		if err != nil {
 			return fmt.Errorf("%s: %w", subject, err)
 		}
-		if t.before(msg.Headers()) {
+		if t.isBeforeStart(msg.Headers()) {
 			continue
 		}
 		n++
@@ -39,7 +39,7 @@ func (t *tail) stream(ctx context.Context, conn *nats.Conn, subject string) erro
 	}
 }
 
-func (t *tail) consume(ctx context.Context, js jetstream.JetStream, subject string) (jetstream.MessagesContext, error) {
+func (t *tail) openConsumer(ctx context.Context, js jetstream.JetStream, subject string) (jetstream.MessagesContext, error) {
 	ctx, cancel := context.WithTimeout(ctx, t.conn.Timeout)
 	defer cancel()
 	name, err := js.StreamNameBySubject(ctx, subject)
@@ -61,16 +61,16 @@ func (t *tail) consume(ctx context.Context, js jetstream.JetStream, subject stri
 	return messages, err
 }
 
-// before reports whether a message is from an earlier transaction than the first one to print.
-func (t *tail) before(header nats.Header) bool {
+// isBeforeStart reports whether a message belongs to a transaction before the zxid of --from.
+func (t *tail) isBeforeStart(header nats.Header) bool {
 	zxid, err := strconv.ParseInt(header.Get("Grove-Zxid"), 10, 64)
 	return err == nil && zxid < t.from
 }
 
-// print writes one message: the main headers and the body on a line, or everything with --json.
+// print prints one message: the main headers and the body on one line, or all headers with --json.
 func (t *tail) print(subject string, header nats.Header, body []byte) error {
 	if t.out.JSON {
-		return t.out.PrintJSON(newEvent(subject, header, body))
+		return t.out.PrintJSON(newMessageJSON(subject, header, body))
 	}
 	line := subject
 	for _, show := range []struct{ word, header string }{
@@ -84,16 +84,16 @@ func (t *tail) print(subject string, header nats.Header, body []byte) error {
 	return err
 }
 
-// event is a message as JSON shows it: "body" when that is text, else "body_base64".
-type event struct {
+// messageJSON holds a message as --json prints it, with "body" for text and "body_base64" for other data.
+type messageJSON struct {
 	Subject string            `json:"subject"`
 	Headers map[string]string `json:"headers,omitempty"`
 	Body    *string           `json:"body,omitempty"`
 	Base64  []byte            `json:"body_base64,omitempty"`
 }
 
-func newEvent(subject string, header nats.Header, body []byte) event {
-	e := event{Subject: subject, Headers: make(map[string]string, len(header))}
+func newMessageJSON(subject string, header nats.Header, body []byte) messageJSON {
+	e := messageJSON{Subject: subject, Headers: make(map[string]string, len(header))}
 	for key := range header {
 		e.Headers[key] = header.Get(key)
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/cli/clitest"
 )
 
-// natsServer is a NATS server whose stream has one message for each zxid from 1 to n.
+// natsServer starts a NATS server whose stream has one message for each zxid from 1 to n.
 func natsServer(t *testing.T, n int) (url string, conn *nats.Conn) {
 	t.Helper()
 	ns, err := natsserver.NewServer(&natsserver.Options{
@@ -58,9 +58,9 @@ func change(zxid int) *nats.Msg {
 	return msg
 }
 
-// natsTail runs the command; told gets what it writes to standard error.
-func natsTail(ctx context.Context, told io.Writer, args ...string) (string, error) {
-	return clitest.Run(ctx, Commands, told, append([]string{"nats", "tail"}, args...)...)
+// natsTail runs 'grove nats tail' and returns its standard output.
+func natsTail(ctx context.Context, stderr io.Writer, args ...string) (string, error) {
+	return clitest.Run(ctx, Commands, stderr, append([]string{"nats", "tail"}, args...)...)
 }
 
 func TestNatsTailReadsTheStream(t *testing.T) {
@@ -78,7 +78,7 @@ func TestNatsTailReadsTheStream(t *testing.T) {
 	}
 }
 
-// notify is a writer that calls once something is written.
+// notify calls a function at the first write.
 type notify struct {
 	once sync.Once
 	call func()

@@ -2,5 +2,5 @@ package recipes
 
 import "syscall"
 
-// childAttributes have the kernel send SIGTERM to a command when this program is killed, because its lock then expires.
+// childAttributes makes the kernel send SIGTERM to the child if this program is killed, because its lock then expires.
 func childAttributes() *syscall.SysProcAttr { return &syscall.SysProcAttr{Pdeathsig: syscall.SIGTERM} }

@@ -4,5 +4,5 @@ package recipes
 
 import "syscall"
 
-// childAttributes are the defaults: on this system a command runs on when this program is killed.
+// childAttributes returns the defaults. On this system, the child keeps running if this program is killed.
 func childAttributes() *syscall.SysProcAttr { return &syscall.SysProcAttr{} }

@@ -11,10 +11,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// endWithChildren has a command end together with the processes that it has started: by SIGTERM, and after grace by SIGKILL.
-// At a terminal the command stays in the process group of this program, so that it can read what is typed, and its children
-// are left to it. The caller calls finish after the command has ended, because its children may outlive it.
-func endWithChildren(run *exec.Cmd, grace time.Duration) (finish func()) {
+// configureTermination makes cancelling run end its whole process group: with SIGTERM, and with SIGKILL after grace. On a
+// terminal, the child stays in the process group of this program so that it can read input, and only the child gets the
+// signal. The caller calls finish after the child has exited, because its descendants may outlive it.
+func configureTermination(run *exec.Cmd, grace time.Duration) (finish func()) {
 	run.SysProcAttr = childAttributes()
 	if in, ok := run.Stdin.(*os.File); ok {
 		if _, err := unix.IoctlGetInt(int(in.Fd()), unix.TIOCGPGRP); err == nil {
@@ -39,7 +39,7 @@ func endWithChildren(run *exec.Cmd, grace time.Duration) (finish func()) {
 	}
 }
 
-func exitStatus(exit *exec.ExitError) int {
+func childExitStatus(exit *exec.ExitError) int {
 	if status, ok := exit.Sys().(syscall.WaitStatus); ok && status.Signaled() {
 		return exitSignal + int(status.Signal())
 	}

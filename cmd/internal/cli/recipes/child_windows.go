@@ -5,10 +5,10 @@ import (
 	"time"
 )
 
-// endWithChildren changes nothing: on Windows a command that has lost its lock is ended at once, and its children are not.
-func endWithChildren(run *exec.Cmd, _ time.Duration) (finish func()) {
+// configureTermination keeps the default: Windows kills a child that has lost its lock at once, but not its descendants.
+func configureTermination(run *exec.Cmd, _ time.Duration) (finish func()) {
 	run.SysProcAttr = childAttributes()
 	return func() {}
 }
 
-func exitStatus(exit *exec.ExitError) int { return exit.ExitCode() }
+func childExitStatus(exit *exec.ExitError) int { return exit.ExitCode() }

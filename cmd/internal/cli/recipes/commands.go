@@ -14,8 +14,8 @@ func Commands(env *cli.Env) []*cobra.Command {
 	return []*cobra.Command{lockCommand(env), electCommand(env), registerCommand(env), membersCommand(env), waitCommand(env)}
 }
 
-// checkPath refuses a first argument that is no path. A server answers that such a node does not exist, and a command
-// would wait for it or report an empty group.
+// checkPath refuses a first argument that is not a valid path. A server would answer that the node does not exist, and the
+// command would then wait for it or report an empty group.
 func checkPath(cmd *cobra.Command, args []string) error {
 	if err := sdk.ValidatePath(args[0]); err != nil {
 		return fmt.Errorf("%s: %w", cmd.Name(), err)

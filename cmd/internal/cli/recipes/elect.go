@@ -39,28 +39,28 @@ func electCommand(env *cli.Env) *cobra.Command {
 			if len(args) == 1 {
 				return printLeader(env, cmd, args)
 			}
-			return runSessions(cmd.Context(), env, func(ctx context.Context, k *client.Client) error {
-				return leadWith(ctx, env, &recipes.Election{Client: k, Path: args[0], Data: []byte(name)}, grace, args[1:])
+			return runSessions(cmd.Context(), env, func(ctx context.Context, c *client.Client) error {
+				return runAsLeader(ctx, env, &recipes.Election{Client: c, Path: args[0], Data: []byte(name)}, grace, args[1:])
 			})
 		},
 	}
 	host, _ := os.Hostname()
 	cmd.Flags().StringVar(&name, "name", host, "tell others that this is the name of the candidate")
-	cmd.Flags().Lookup("name").DefValue = "" // the same help text on every machine
+	cmd.Flags().Lookup("name").DefValue = "" // keeps the host name out of the help text
 	graceFlag(cmd, &grace)
 	return cmd
 }
 
 func printLeader(env *cli.Env, cmd *cobra.Command, args []string) error {
-	return env.Action(func(ctx context.Context, k *client.Client, args []string) error {
-		leader, there, err := (&recipes.Election{Client: k, Path: args[0]}).Leader(ctx)
+	return env.Action(func(ctx context.Context, c *client.Client, args []string) error {
+		leader, exists, err := (&recipes.Election{Client: c, Path: args[0]}).Leader(ctx)
 		switch {
 		case err != nil:
 			return err
-		case !there:
+		case !exists:
 			return &cli.ExitError{Err: fmt.Errorf("elect %s: nobody leads", args[0]), Status: exitUnavailable}
 		}
-		return env.Out.Print(shownData(leader.Data), struct {
+		return env.Out.Print(formatData(leader.Data), struct {
 			Leader string `json:"leader"`
 			Node   string `json:"node"`
 			Token  int64  `json:"token"`
@@ -68,16 +68,16 @@ func printLeader(env *cli.Env, cmd *cobra.Command, args []string) error {
 	})(cmd, args)
 }
 
-// leadWith runs a command whenever this program leads, until the command ends by itself or the session is over.
-func leadWith(ctx context.Context, env *cli.Env, election *recipes.Election, grace time.Duration, command []string) error {
+// runAsLeader runs a command whenever this program is the leader, until the command exits by itself or the session ends.
+func runAsLeader(ctx context.Context, env *cli.Env, election *recipes.Election, grace time.Duration, command []string) error {
 	for {
 		hold, err := election.Campaign(ctx)
 		if err != nil {
 			return err
 		}
-		err = runHeld(ctx, env, hold, grace, command)
+		err = runWhileHeld(ctx, env, hold, grace, command)
 		releasing, cancel := context.WithTimeout(context.WithoutCancel(ctx), env.Conn.Timeout)
-		_ = hold.Release(releasing) // what cannot be released ends with the session
+		_ = hold.Release(releasing) // if this fails, the leadership ends with the session
 		cancel()
 		f, ok := errors.AsType[*cli.ExitError](err)
 		if !ok || f.Status != cli.ExitLost || ctx.Err() != nil {

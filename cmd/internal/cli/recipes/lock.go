@@ -16,14 +16,14 @@ import (
 	"github.com/grove-coordination/grove/sdk/recipes"
 )
 
-// The exit statuses of 'grove lock' and of commands like it, besides those of the command that they run.
+// These commands exit with the status of their child process, with cli.ExitLost, or with one of the following.
 const (
-	exitUnavailable = 75  // what the command waits for did not come in time, or no server answered
-	exitNoStart     = 127 // the command cannot be started
-	exitSignal      = 128 // and the number of the signal that has ended the command
+	exitUnavailable = 75  // the awaited event did not happen in time, or no server answered
+	exitCannotStart = 127 // the child process cannot be started
+	exitSignal      = 128 // plus the number of the signal that ended the child process
 )
 
-// tokenVariable tells the command the token of its lock.
+// tokenVariable names the environment variable that gives the child process the fencing token of its lock.
 const tokenVariable = "GROVE_LOCK_TOKEN"
 
 func lockCommand(env *cli.Env) *cobra.Command {
@@ -45,11 +45,11 @@ func lockCommand(env *cli.Env) *cobra.Command {
 		},
 		PreRunE: checkPath,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			patience := time.Duration(-1)
+			limit := time.Duration(-1)
 			if cmd.Flags().Changed("wait") {
-				patience = wait
+				limit = wait
 			}
-			return underLock(cmd.Context(), env, args[0], patience, grace, args[1:])
+			return runWithLock(cmd.Context(), env, args[0], limit, grace, args[1:])
 		},
 	}
 	cmd.Flags().DurationVar(&wait, "wait", 0, "wait at most so long for the lock; 0s: only if it is free; without this flag as long as it takes")
@@ -61,32 +61,32 @@ func graceFlag(cmd *cobra.Command, grace *time.Duration) {
 	cmd.Flags().DurationVar(grace, "grace", 10*time.Second, "time from SIGTERM to SIGKILL for a command that has to end")
 }
 
-// underLock runs a command while it has the lock. A negative wait has no end.
-func underLock(ctx context.Context, env *cli.Env, path string, wait, grace time.Duration, command []string) error {
+// runWithLock acquires the lock, runs a command, and releases the lock. A negative wait means no limit.
+func runWithLock(ctx context.Context, env *cli.Env, path string, wait, grace time.Duration, command []string) error {
 	config, err := env.Conn.ClientConfig()
 	if err != nil {
 		return cli.Fail(err)
 	}
 	connecting, cancel := context.WithTimeout(ctx, env.Conn.Timeout)
 	defer cancel()
-	k, err := client.Dial(connecting, config)
+	c, err := client.Dial(connecting, config)
 	if err != nil {
 		return &cli.ExitError{Err: fmt.Errorf("lock %s: %w", path, env.Admin.ExplainFailure(ctx, cli.AdviseTLS(err))), Status: exitUnavailable}
 	}
-	defer func() { _ = k.Close() }() // a lock that cannot be released ends with the session
+	defer func() { _ = c.Close() }() // closing the session also frees a lock whose release failed
 	host, _ := os.Hostname()
-	hold, err := acquire(ctx, &recipes.Lock{Client: k, Path: path, Data: []byte(host)}, wait)
+	hold, err := acquire(ctx, &recipes.Lock{Client: c, Path: path, Data: []byte(host)}, wait)
 	if err != nil {
 		return &cli.ExitError{Err: err, Status: exitUnavailable}
 	}
-	err = runHeld(ctx, env, hold, grace, command)
+	err = runWhileHeld(ctx, env, hold, grace, command)
 	releasing, cancel := context.WithTimeout(context.WithoutCancel(ctx), env.Conn.Timeout)
 	defer cancel()
 	_ = hold.Release(releasing)
 	return err
 }
 
-// acquire waits for the lock, at most for the time given.
+// acquire waits for the lock for at most wait. It tries once if wait is 0, and waits without a limit if wait is negative.
 func acquire(ctx context.Context, lock *recipes.Lock, wait time.Duration) (*recipes.Hold, error) {
 	if wait == 0 {
 		return lock.Try(ctx)
@@ -103,8 +103,8 @@ func acquire(ctx context.Context, lock *recipes.Lock, wait time.Duration) (*reci
 	return hold, err
 }
 
-// runHeld runs a command until it ends, the lock is lost, or this program is told to end.
-func runHeld(ctx context.Context, env *cli.Env, hold *recipes.Hold, grace time.Duration, command []string) error {
+// runWhileHeld runs a command until it exits, the lock is lost, or ctx ends.
+func runWhileHeld(ctx context.Context, env *cli.Env, hold *recipes.Hold, grace time.Duration, command []string) error {
 	holding, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(hold.Context(), cancel)()
@@ -115,22 +115,22 @@ func runHeld(ctx context.Context, env *cli.Env, hold *recipes.Hold, grace time.D
 	return err
 }
 
-// runChild runs a command until it ends, or until ctx ends. The error has the exit status for this program.
+// runChild runs a command until it exits or ctx ends. The error carries the exit status for this program.
 func runChild(ctx context.Context, env *cli.Env, grace time.Duration, command []string, variables ...string) error {
 	run := exec.CommandContext(ctx, command[0], command[1:]...)
 	run.Stdin, run.Stdout, run.Stderr = env.Stdin, env.Out.Stdout, env.Out.Stderr
 	run.Env = append(os.Environ(), variables...)
 	run.WaitDelay = grace
-	finish := endWithChildren(run, grace)
-	runtime.LockOSThread() // Linux signals the command when the thread ends that has started it
+	finish := configureTermination(run, grace)
+	runtime.LockOSThread() // Linux signals the child when the thread that started it exits
 	err := run.Run()
 	runtime.UnlockOSThread()
 	finish()
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
-		return &cli.ExitError{Err: fmt.Errorf("%s: %w", command[0], err), Status: exitStatus(exit)}
+		return &cli.ExitError{Err: fmt.Errorf("%s: %w", command[0], err), Status: childExitStatus(exit)}
 	}
 	if err != nil && run.Process == nil {
-		return &cli.ExitError{Err: err, Status: exitNoStart}
+		return &cli.ExitError{Err: err, Status: exitCannotStart}
 	}
 	return cli.Fail(err)
 }

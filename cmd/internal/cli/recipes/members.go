@@ -36,12 +36,12 @@ func membersCommand(env *cli.Env) *cobra.Command {
 			if follow {
 				err := followMembers(cmd.Context(), env, args[0])
 				if cmd.Context().Err() != nil {
-					return nil // interrupted: the usual end
+					return nil // an interrupt is the normal end
 				}
 				return err
 			}
-			return env.Action(func(ctx context.Context, k *client.Client, args []string) error {
-				members, err := groupMembers(ctx, k, args[0])
+			return env.Action(func(ctx context.Context, c *client.Client, args []string) error {
+				members, err := listMembers(ctx, c, args[0])
 				if err != nil {
 					return err
 				}
@@ -58,17 +58,18 @@ func membersCommand(env *cli.Env) *cobra.Command {
 	return cmd
 }
 
-// groupMembers returns what Group.Members does, with many requests in flight, for as long as the server answers.
-func groupMembers(ctx context.Context, k *client.Client, path string) ([]recipes.Member, error) {
-	names, _, err := k.Children(ctx, path)
+// listMembers returns the same as Group.Members. It keeps many requests in flight, and continues as long as the server
+// answers.
+func listMembers(ctx context.Context, c *client.Client, path string) ([]recipes.Member, error) {
+	names, _, err := c.Children(ctx, path)
 	if err != nil && !errors.Is(err, sdk.CodeNoNode) {
 		return nil, err
 	}
 	defer cli.PauseTimeout(ctx)()
 	slices.Sort(names)
 	members, err := cli.Parallel(ctx, names, func(ctx context.Context, name string) (recipes.Member, error) {
-		data, stat, err := k.Get(ctx, sdk.JoinPath(path, name))
-		if errors.Is(err, sdk.CodeNoNode) { // left meanwhile
+		data, stat, err := c.Get(ctx, sdk.JoinPath(path, name))
+		if errors.Is(err, sdk.CodeNoNode) { // the member has just left
 			return recipes.Member{}, nil
 		}
 		return recipes.Member{Name: name, Data: data, Token: stat.Czxid}, err
@@ -77,9 +78,9 @@ func groupMembers(ctx context.Context, k *client.Client, path string) ([]recipes
 }
 
 func followMembers(ctx context.Context, env *cli.Env, path string) error {
-	there := map[string]recipes.Member{} // also over the end of a session
-	return runSessions(ctx, env, func(ctx context.Context, k *client.Client) error {
-		for members, err := range (&recipes.Group{Client: k, Path: path}).Follow(ctx) {
+	known := map[string]recipes.Member{} // outlives each session
+	return runSessions(ctx, env, func(ctx context.Context, c *client.Client) error {
+		for members, err := range (&recipes.Group{Client: c, Path: path}).Follow(ctx) {
 			if err != nil {
 				return err
 			}
@@ -87,32 +88,32 @@ func followMembers(ctx context.Context, env *cli.Env, path string) error {
 			for _, m := range members {
 				now[m.Name] = m
 			}
-			for _, name := range slices.Sorted(maps.Keys(there)) {
-				if m, stays := now[name]; !stays || m.Token != there[name].Token {
-					if err := printMember(env.Out, "-", there[name]); err != nil {
+			for _, name := range slices.Sorted(maps.Keys(known)) {
+				if m, stays := now[name]; !stays || m.Token != known[name].Token {
+					if err := printMember(env.Out, "-", known[name]); err != nil {
 						return err
 					}
-					delete(there, name)
+					delete(known, name)
 				}
 			}
 			for _, m := range members {
-				if old, known := there[m.Name]; known && string(old.Data) == string(m.Data) {
+				if old, ok := known[m.Name]; ok && string(old.Data) == string(m.Data) {
 					continue
 				}
 				if err := printMember(env.Out, "+", m); err != nil {
 					return err
 				}
-				there[m.Name] = m
+				known[m.Name] = m
 			}
 		}
 		return nil
 	})
 }
 
-// printMember writes a line: a sign if there is one, the name, and the data or the address.
+// printMember prints one line: the sign if there is one, the name, and the data or the address.
 func printMember(out *cli.Output, sign string, m recipes.Member) error {
-	words := []string{m.Name, shownData(m.Data)}
-	if address := addressIn(m.Data); address != "" {
+	words := []string{m.Name, formatData(m.Data)}
+	if address := instanceAddress(m.Data); address != "" {
 		words[1] = address
 	}
 	if sign != "" {
@@ -126,8 +127,8 @@ func printMember(out *cli.Output, sign string, m recipes.Member) error {
 	}{map[string]string{"+": "joined", "-": "left"}[sign], m.Name, string(m.Data), m.Token})
 }
 
-// addressIn is the address of a service instance; "" for other data.
-func addressIn(data []byte) string {
+// instanceAddress returns the address in the data of a service instance, or "" for other data.
+func instanceAddress(data []byte) string {
 	var instance struct {
 		ID, Address string
 		Port        *int
@@ -141,8 +142,8 @@ func addressIn(data []byte) string {
 	return net.JoinHostPort(instance.Address, strconv.Itoa(*instance.Port))
 }
 
-// shownData is data as a part of a line: as it stands if it is printable text, else in quotes.
-func shownData(data []byte) string {
+// formatData returns printable text unchanged, and quotes other data.
+func formatData(data []byte) string {
 	text := string(data)
 	if utf8.ValidString(text) && strings.IndexFunc(text, func(r rune) bool { return !unicode.IsPrint(r) }) < 0 {
 		return text

@@ -36,7 +36,7 @@ func TestMembersOutlastTimeout(t *testing.T) {
 		ctx, cancel := cli.WithTimeout(t.Context(), timeout)
 		defer cancel()
 		start := time.Now()
-		if members, err := groupMembers(ctx, c, "/big"); err != nil || len(members) != size || time.Since(start) <= timeout {
+		if members, err := listMembers(ctx, c, "/big"); err != nil || len(members) != size || time.Since(start) <= timeout {
 			t.Errorf("%d members, want %d; after %v: %v", len(members), size, time.Since(start), err)
 		}
 	})

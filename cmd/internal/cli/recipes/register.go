@@ -18,11 +18,11 @@ import (
 	"github.com/grove-coordination/grove/sdk/recipes"
 )
 
-// registration is what the arguments of 'grove register' say.
+// registration holds the flags and arguments of 'grove register'.
 type registration struct {
-	registry recipes.Registry // without its client
+	registry recipes.Registry // each session gets a copy with its client
 	instance recipes.Instance
-	check    string // a command
+	check    string // shell command of --check
 	grace    time.Duration
 }
 
@@ -42,7 +42,7 @@ func registerCommand(env *cli.Env) *cobra.Command {
 			if len(args) < 2 || len(args) > 2 && cmd.ArgsLenAtDash() != 2 {
 				return fmt.Errorf("usage: %s", cmd.UseLine())
 			}
-			return r.read(args[0], args[1])
+			return r.parseArgs(args[0], args[1])
 		},
 		RunE: func(cmd *cobra.Command, args []string) error { return register(cmd.Context(), env, r, args[2:]) },
 	}
@@ -55,7 +55,7 @@ func registerCommand(env *cli.Env) *cobra.Command {
 	return cmd
 }
 
-func (r *registration) read(path, address string) error {
+func (r *registration) parseArgs(path, address string) error {
 	if err := sdk.ValidatePath(path); err != nil {
 		return fmt.Errorf("register: %w", err)
 	}
@@ -83,25 +83,25 @@ func (r *registration) read(path, address string) error {
 	return nil
 }
 
-// register shows the instance until ctx ends, or until the command ends if there is one.
+// register keeps the instance registered until ctx ends, or until the command exits if there is one.
 func register(ctx context.Context, env *cli.Env, r *registration, command []string) error {
-	showing, hide := context.WithCancel(ctx)
-	defer hide()
-	var ended chan error // gets the result of the command; nil while it was not started
-	err := runSessions(showing, env, func(ctx context.Context, k *client.Client) error {
+	registered, unregister := context.WithCancel(ctx)
+	defer unregister()
+	var ended chan error // receives the result of the command; nil until it has started
+	err := runSessions(registered, env, func(ctx context.Context, c *client.Client) error {
 		if ended == nil && len(command) > 0 {
 			ended = make(chan error, 1)
 			go func() {
-				ended <- runChild(showing, env, r.grace, command)
-				hide()
+				ended <- runChild(registered, env, r.grace, command)
+				unregister()
 			}()
 		}
 		registry := r.registry
-		registry.Client = k
+		registry.Client = c
 		return registry.Announce(ctx, r.instance)
 	})
-	if showing.Err() != nil {
-		err = nil // the usual end
+	if registered.Err() != nil {
+		err = nil // an interrupt or the exit of the command is the normal end
 	}
 	if ended == nil {
 		return err

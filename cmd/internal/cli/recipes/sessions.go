@@ -7,9 +7,9 @@ import (
 	"github.com/grove-coordination/grove/sdk/client"
 )
 
-// runSessions calls serve in a session, and again in the next one when that has expired. The time of --timeout is for the
-// first session only. The error has status 75 if there was none.
-func runSessions(ctx context.Context, env *cli.Env, serve func(ctx context.Context, k *client.Client) error) error {
+// runSessions calls serve in a session, and again in a new session whenever one expires. --timeout applies only to opening
+// the first session. If that fails, the error has the status exitUnavailable.
+func runSessions(ctx context.Context, env *cli.Env, serve func(ctx context.Context, c *client.Client) error) error {
 	config, err := env.Conn.ClientConfig()
 	if err != nil {
 		return cli.Fail(err)
@@ -17,12 +17,12 @@ func runSessions(ctx context.Context, env *cli.Env, serve func(ctx context.Conte
 	connecting, cancel := cli.WithTimeout(ctx, env.Conn.Timeout)
 	defer cancel()
 	served := false
-	err = client.Run(connecting, config, func(ctx context.Context, k *client.Client) error {
+	err = client.Run(connecting, config, func(ctx context.Context, c *client.Client) error {
 		if !served {
 			served = true
-			cli.PauseTimeout(ctx) // for good
+			cli.PauseTimeout(ctx) // the timeout never resumes
 		}
-		return serve(ctx, k)
+		return serve(ctx, c)
 	})
 	if served || err == nil {
 		return cli.Fail(err)

@@ -37,8 +37,8 @@ func waitCommand(env *cli.Env) *cobra.Command {
 				ctx, cancel = context.WithTimeout(ctx, limit)
 				defer cancel()
 			}
-			err := runSessions(ctx, env, func(ctx context.Context, k *client.Client) error {
-				return await(ctx, k, args[0], !deleted, wanted)
+			err := runSessions(ctx, env, func(ctx context.Context, c *client.Client) error {
+				return waitForNode(ctx, c, args[0], !deleted, wanted)
 			})
 			if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
 				return &cli.ExitError{Err: fmt.Errorf("wait %s: it did not happen within %v (--for)", args[0], limit), Status: exitUnavailable}
@@ -53,18 +53,19 @@ func waitCommand(env *cli.Env) *cobra.Command {
 	return cmd
 }
 
-// await waits until a node is there or not, and has the data, unless that is nil.
-func await(ctx context.Context, k *client.Client, path string, there bool, data []byte) error {
+// waitForNode waits until the node exists or, if exists is false, until it is gone. If data is not nil, the node must also
+// have that data.
+func waitForNode(ctx context.Context, c *client.Client, path string, exists bool, data []byte) error {
 	for {
-		_, found, w, err := k.ExistsW(ctx, path)
+		_, found, w, err := c.ExistsW(ctx, path)
 		if err != nil {
 			return err
 		}
-		if found == there {
+		if found == exists {
 			if data == nil {
 				return nil
 			}
-			now, _, err := k.Get(ctx, path)
+			now, _, err := c.Get(ctx, path)
 			if err == nil && bytes.Equal(now, data) {
 				return nil
 			}

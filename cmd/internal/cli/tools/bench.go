@@ -7,14 +7,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	measure "github.com/grove-coordination/grove/cmd/internal/bench"
+	"github.com/grove-coordination/grove/cmd/internal/bench"
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 )
 
-func measureCommand(env *cli.Env) *cobra.Command {
-	config := measure.Config{}
+func benchCommand(env *cli.Env) *cobra.Command {
+	config := bench.Config{}
 	cmd := &cobra.Command{
-		Use:   "bench " + strings.Join(measure.Loads, "|"),
+		Use:   "bench " + strings.Join(bench.Loads, "|"),
 		Short: "Measure how fast a server answers",
 		Long: "Measure how many operations one or several servers answer per second, and how long each operation takes.\n" +
 			"The command works with every server that speaks ZooKeeper's protocol.\n\n" +
@@ -36,7 +36,7 @@ func measureCommand(env *cli.Env) *cobra.Command {
 			if err := config.Check(); err != nil {
 				return err
 			}
-			report, err := measure.Run(cmd.Context(), config)
+			report, err := bench.Run(cmd.Context(), config)
 			if report != nil {
 				err = errors.Join(printReport(env.Out, report), err)
 			}
@@ -56,7 +56,7 @@ func measureCommand(env *cli.Env) *cobra.Command {
 	return cmd
 }
 
-func printReport(out *cli.Output, r *measure.Report) error {
+func printReport(out *cli.Output, r *bench.Report) error {
 	if out.JSON {
 		return out.PrintJSON(r)
 	}

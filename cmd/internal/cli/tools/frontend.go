@@ -10,16 +10,17 @@ import (
 	"github.com/grove-coordination/grove/sdk/plugin"
 )
 
-// frontendCommand has the commands for authors of frontends, and the hidden one with which the server starts its own.
+// frontendCommand returns the commands for authors of frontends, and the hidden one with which a server starts the NATS
+// frontend.
 func frontendCommand(out *cli.Output) *cobra.Command {
 	return cli.Parent(
 		&cobra.Command{Use: "frontend", Short: "Write a frontend for another protocol, and check it"},
-		newFrontendCommand(out), conformCommand(out),
-		natsFrontendCommand(),
+		frontendNewCommand(out), frontendConformCommand(out),
+		frontendNATSCommand(),
 	)
 }
 
-func natsFrontendCommand() *cobra.Command {
+func frontendNATSCommand() *cobra.Command {
 	var memory int64
 	cmd := &cobra.Command{
 		Use:    "nats",
@@ -30,7 +31,7 @@ func natsFrontendCommand() *cobra.Command {
 			if memory > 0 {
 				debug.SetMemoryLimit(memory)
 			}
-			plugin.Serve(nats.New()) // which ends the process
+			plugin.Serve(nats.New()) // does not return
 		},
 	}
 	cmd.Flags().Int64Var(&memory, "memory", 0, "collect garbage to stay below so many `BYTES`")

@@ -15,7 +15,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/conform"
 )
 
-func conformCommand(out *cli.Output) *cobra.Command {
+func frontendConformCommand(out *cli.Output) *cobra.Command {
 	var settings, client string
 	cmd := &cobra.Command{
 		Use:   "conform COMMAND [ARGS...]",
@@ -29,7 +29,7 @@ func conformCommand(out *cli.Output) *cobra.Command {
 			"several at the same time.",
 		Args: cli.RangeArgs(1, math.MaxInt),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			subject := conform.Subject{Path: args[0], Args: args[1:], Settings: []byte(settings), Client: shell(client)}
+			subject := conform.Subject{Path: args[0], Args: args[1:], Settings: []byte(settings), Client: shellCommand(client)}
 			if settings != "" && !json.Valid(subject.Settings) {
 				return errors.New("frontend conform: --settings is not JSON")
 			}
@@ -42,8 +42,8 @@ func conformCommand(out *cli.Output) *cobra.Command {
 	return cmd
 }
 
-// shell is the command that runs a line in a shell.
-func shell(line string) []string {
+// shellCommand returns the arguments that run line in a shell, or nil for an empty line.
+func shellCommand(line string) []string {
 	if line == "" {
 		return nil
 	}
@@ -51,7 +51,7 @@ func shell(line string) []string {
 }
 
 func runConform(ctx context.Context, out *cli.Output, subject conform.Subject) error {
-	good, err := conform.Run(ctx, subject, func(r conform.Result) { _ = showResult(out, r) }) // to a terminal that is gone
+	good, err := conform.Run(ctx, subject, func(r conform.Result) { _ = printResult(out, r) }) // the checks continue if printing fails
 	if err == nil && !good {
 		err = errors.New("a check has failed")
 	}
@@ -61,7 +61,7 @@ func runConform(ctx context.Context, out *cli.Output, subject conform.Subject) e
 	return nil
 }
 
-func showResult(out *cli.Output, r conform.Result) error {
+func printResult(out *cli.Output, r conform.Result) error {
 	if out.JSON {
 		return out.PrintJSON(r)
 	}

@@ -13,14 +13,14 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/frontendkit"
 )
 
-func newFrontendCommand(out *cli.Output) *cobra.Command {
+func frontendNewCommand(out *cli.Output) *cobra.Command {
 	var language, source string
 	cmd := &cobra.Command{
 		Use:   "new NAME",
 		Short: "Create a folder with a small frontend that works, its tests and a README",
 		Args:  cli.RangeArgs(1, 1),
 		RunE: func(_ *cobra.Command, args []string) error {
-			made, err := frontendkit.New(".", args[0], language, frontendkit.Grove{Version: groveVersion(), Source: source})
+			files, err := frontendkit.New(".", args[0], language, frontendkit.Grove{Version: releaseVersion(), Source: source})
 			switch {
 			case errors.Is(err, frontendkit.ErrName), errors.Is(err, frontendkit.ErrLanguage):
 				return fmt.Errorf("frontend new: %w", err)
@@ -30,7 +30,7 @@ func newFrontendCommand(out *cli.Output) *cobra.Command {
 			return out.Print(args[0]+string(filepath.Separator), struct {
 				Folder string   `json:"folder"`
 				Files  []string `json:"files"`
-			}{args[0], made})
+			}{args[0], files})
 		},
 	}
 	cmd.Flags().StringVar(&language, "lang", "go", "programming language: "+strings.Join(frontendkit.Languages, ", "))
@@ -38,8 +38,8 @@ func newFrontendCommand(out *cli.Output) *cobra.Command {
 	return cmd
 }
 
-// groveVersion is the version of this program, "" if it was not built from a released one.
-func groveVersion() string {
+// releaseVersion returns the module version of this program, or "" if it was not built from a clean, versioned source.
+func releaseVersion() string {
 	info, ok := debug.ReadBuildInfo()
 	if !ok || !strings.HasPrefix(info.Main.Version, "v") || strings.Contains(info.Main.Version, "+dirty") {
 		return ""

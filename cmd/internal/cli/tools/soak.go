@@ -80,7 +80,7 @@ func soakCommand(out *cli.Output) *cobra.Command {
 }
 
 func runSoak(out *cli.Output, cmd *cobra.Command, config soak.Config) error {
-	summary, failed := soak.Run(cmd.Context(), config)
+	summary, runErr := soak.Run(cmd.Context(), config)
 	var err error
 	switch {
 	case summary.Took == 0: // the run has not begun
@@ -89,13 +89,13 @@ func runSoak(out *cli.Output, cmd *cobra.Command, config soak.Config) error {
 	default:
 		_, err = fmt.Fprint(out.Stdout, summary.String())
 	}
-	switch found := summary.Err(); {
-	case failed != nil && found != nil && !errors.Is(found, soak.ErrNotChecked):
-		return fmt.Errorf("%w, and %w (data and logs: %s)", found, failed, config.Dir)
-	case failed != nil:
-		return fmt.Errorf("%w (data and logs: %s)", failed, config.Dir)
-	case found != nil:
-		return fmt.Errorf("%w; data and logs are in %s", found, config.Dir)
+	switch violation := summary.Err(); {
+	case runErr != nil && violation != nil && !errors.Is(violation, soak.ErrNotChecked):
+		return fmt.Errorf("%w, and %w (data and logs: %s)", violation, runErr, config.Dir)
+	case runErr != nil:
+		return fmt.Errorf("%w (data and logs: %s)", runErr, config.Dir)
+	case violation != nil:
+		return fmt.Errorf("%w; data and logs are in %s", violation, config.Dir)
 	}
 	return err
 }

@@ -17,14 +17,14 @@ import (
 	"github.com/grove-coordination/grove/sdk/textfile"
 )
 
-// cases is a file with writes and the expected verdicts of a module.
-type cases struct {
+// caseFile holds a file of test cases: writes, and the verdicts that a module should give.
+type caseFile struct {
 	Rule  caseRule          `yaml:"rule"`
 	Tree  map[string]string `yaml:"tree"` // data by path: the nodes that exist before each case
-	Cases []caseWrite       `yaml:"cases"`
+	Cases []testCase        `yaml:"cases"`
 }
 
-// caseRule is the rule for the module. Without paths it judges every write.
+// caseRule describes the rule under which the module runs. Without paths, it matches every write.
 type caseRule struct {
 	Paths    []string `yaml:"paths"`
 	Kinds    []string `yaml:"kinds"`
@@ -33,18 +33,18 @@ type caseRule struct {
 	Settings any      `yaml:"settings"`
 }
 
-// caseWrite is one write and the expected verdict: admit, deny, or fail if the module itself should fail.
-type caseWrite struct {
+// testCase holds one write and the expected verdict: admit, deny, or fail if the module itself should fail.
+type testCase struct {
 	Name   string `yaml:"name"`
 	caseOp `yaml:",inline"`
 	Multi  []caseOp          `yaml:"multi"`
 	As     []string          `yaml:"as"`   // identities, scheme:id
-	Tree   map[string]string `yaml:"tree"` // nodes beside those of the file
+	Tree   map[string]string `yaml:"tree"` // nodes in addition to those of the file
 	Expect string            `yaml:"expect"`
 	Reason string            `yaml:"reason"` // part of the reason for a refusal
 }
 
-// caseOp is an operation: exactly one of the first four is its path.
+// caseOp describes one operation. Exactly one of the first four fields has its path.
 type caseOp struct {
 	Create     string  `yaml:"create"`
 	Set        string  `yaml:"set"`
@@ -55,16 +55,16 @@ type caseOp struct {
 	Sequential bool    `yaml:"sequential"`
 	Version    *int32  `yaml:"version"`
 
-	Grant []string `yaml:"grant"` // of create and acl: the ACL, each entry as "rwcda scheme:id"
+	Grant []string `yaml:"grant"` // the ACL for create and acl, each entry as "rwcda scheme:id"
 }
 
-// readCases reads a file of cases. An unknown key is an error with its line, and so is a case that says too little.
-func readCases(file string) (*cases, error) {
+// readCases reads a file of test cases. It refuses an unknown key, with its line, and an incomplete case.
+func readCases(file string) (*caseFile, error) {
 	text, err := textfile.Read(file)
 	if err != nil {
 		return nil, err
 	}
-	c := &cases{Rule: caseRule{Paths: []string{"/**"}}}
+	c := &caseFile{Rule: caseRule{Paths: []string{"/**"}}}
 	if err := c.parse(text); err != nil {
 		return nil, fmt.Errorf("%s: %s", file, parse.OneLine(err))
 	}
@@ -73,14 +73,14 @@ func readCases(file string) (*cases, error) {
 	}
 	for i := range c.Cases {
 		if _, err := c.Cases[i].op(); err != nil {
-			return nil, fmt.Errorf("%s: %s: %w", file, title(i, &c.Cases[i]), err)
+			return nil, fmt.Errorf("%s: %s: %w", file, caseTitle(i, &c.Cases[i]), err)
 		}
 	}
 	return c, nil
 }
 
-// parse decodes the only document of a text.
-func (c *cases) parse(text string) error {
+// parse decodes text, which must have at most one YAML document.
+func (c *caseFile) parse(text string) error {
 	if _, err := parse.YAMLDocument(text); err != nil {
 		return err
 	}
@@ -96,8 +96,8 @@ func (c *cases) parse(text string) error {
 	}
 }
 
-// rule is the rule as a node holds it.
-func (c *cases) rule(digest string) ([]byte, error) {
+// rule returns the data of the rule node for the module with this digest.
+func (c *caseFile) rule(digest string) ([]byte, error) {
 	r := admit.Rule{Module: digest, Paths: c.Rule.Paths, Kinds: c.Rule.Kinds, Reads: admit.Reads(c.Rule.Reads), Fuel: c.Rule.Fuel}
 	if r.Reads == "" {
 		r.Reads = admit.ReadsNone
@@ -113,8 +113,8 @@ func (c *cases) rule(digest string) ([]byte, error) {
 	return json.Marshal(r)
 }
 
-// op is the write of a case.
-func (w *caseWrite) op() (*sdk.Op, error) {
+// op returns the write of a test case.
+func (w *testCase) op() (*sdk.Op, error) {
 	if _, err := parse.OneOf("admit", "deny", "fail")(w.Expect); err != nil {
 		return nil, fmt.Errorf("expect: %w", err)
 	}
@@ -154,7 +154,7 @@ func (o *caseOp) op() (*sdk.Op, error) {
 		op.Version = *o.Version
 	}
 	var err error
-	if op.ACL, err = grants(o.Grant); err != nil {
+	if op.ACL, err = parseGrants(o.Grant); err != nil {
 		return nil, err
 	}
 	if o.Ephemeral {
@@ -166,8 +166,8 @@ func (o *caseOp) op() (*sdk.Op, error) {
 	return op, nil
 }
 
-// grants reads the entries of an ACL.
-func grants(entries []string) (acl []sdk.ACL, err error) {
+// parseGrants parses the entries of an ACL.
+func parseGrants(entries []string) (acl []sdk.ACL, err error) {
 	for _, text := range entries {
 		letters, identity, ok := strings.Cut(text, " ")
 		scheme, id, named := strings.Cut(identity, ":")
@@ -185,8 +185,8 @@ func grants(entries []string) (acl []sdk.ACL, err error) {
 	return acl, nil
 }
 
-// The identities of the client.
-func (w *caseWrite) who() (list []sdk.Identity) {
+// identities returns the identities of the client that makes the write.
+func (w *testCase) identities() (list []sdk.Identity) {
 	for _, text := range w.As {
 		scheme, id, _ := strings.Cut(text, ":")
 		list = append(list, sdk.Identity{Scheme: scheme, ID: id})

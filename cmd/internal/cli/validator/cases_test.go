@@ -9,7 +9,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/cli/clitest"
 )
 
-// TestCasesAsPeopleSaveThem has a byte-order mark, lines of Windows, and marks of documents that hold nothing.
+// TestCasesAsPeopleSaveThem reads a file with a byte-order mark, Windows line endings and empty YAML documents.
 func TestCasesAsPeopleSaveThem(t *testing.T) {
 	c, err := readCases(clitest.TempFile(t, "\uFEFF---\r\ncases:\r\n- {set: /a, data: 010, expect: admit}\r\n---\r\n"))
 	if err != nil || len(c.Cases) != 1 || *c.Cases[0].Data != "010" {

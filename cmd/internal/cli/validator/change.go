@@ -24,12 +24,12 @@ func upgradeCommand(env *cli.Env) *cobra.Command {
 		Use:   "upgrade NAME --module FILE",
 		Short: "Replace the module of a rule, and keep the old one for rollback",
 		Args:  cli.RangeArgs(1, 1),
-		RunE: actOnRule(env, func(ctx context.Context, k *client.Client, name string) error {
+		RunE: ruleAction(env, func(ctx context.Context, c *client.Client, name string) error {
 			code, err := os.ReadFile(file)
 			if err != nil {
 				return err
 			}
-			return cli.Retry(ctx, func() error { return upgrade(ctx, k, name, newModule(code)) })
+			return cli.Retry(ctx, func() error { return upgrade(ctx, c, name, newModule(code)) })
 		}),
 	}
 	cmd.Flags().StringVar(&file, "module", "", "`FILE` with the module")
@@ -39,12 +39,13 @@ func upgradeCommand(env *cli.Env) *cobra.Command {
 	return cmd
 }
 
-// upgrade stages the module and puts it into the rule. The module before it is kept, the one before that is not.
-func upgrade(ctx context.Context, k *client.Client, name string, m module) error {
-	if err := m.stage(ctx, k); err != nil {
+// upgrade uploads the module and makes the rule use it. It keeps the replaced module for a rollback, and deletes the one
+// before that.
+func upgrade(ctx context.Context, c *client.Client, name string, m module) error {
+	if err := m.upload(ctx, c); err != nil {
 		return err
 	}
-	before, err := changeRule(ctx, k, name, func(r rule) (edits, error) {
+	before, err := changeRule(ctx, c, name, func(r rule) (edits, error) {
 		if r.Module == m.digest {
 			return nil, nil
 		}
@@ -52,12 +53,12 @@ func upgrade(ctx context.Context, k *client.Client, name string, m module) error
 	})
 	switch {
 	case err == nil:
-		return unstage(ctx, k, before.Previous)
+		return deleteUnusedModule(ctx, c, before.Previous)
 	case errors.Is(err, sdk.CodeBadArguments):
-		_ = unstage(ctx, k, m.digest) // else the leader deletes the module after an hour
-		return sdk.CodeBadArguments   // without the path of the rule, which adds nothing
+		_ = deleteUnusedModule(ctx, c, m.digest) // if this fails, the leader deletes the module after an hour
+		return sdk.CodeBadArguments              // drop the path of the rule, which tells the user nothing
 	case errors.Is(err, sdk.CodeNoNode), errors.Is(err, sdk.CodeBadVersion):
-		return cmp.Or(unstage(ctx, k, m.digest), err)
+		return cmp.Or(deleteUnusedModule(ctx, c, m.digest), err)
 	}
 	return err
 }
@@ -67,8 +68,8 @@ func rollbackCommand(env *cli.Env) *cobra.Command {
 		Use:   "rollback NAME",
 		Short: "Return to the module that a rule had before the last upgrade or rollback",
 		Args:  cli.RangeArgs(1, 1),
-		RunE: actOnRule(env, func(ctx context.Context, k *client.Client, name string) error {
-			_, err := changeRule(ctx, k, name, func(r rule) (edits, error) {
+		RunE: ruleAction(env, func(ctx context.Context, c *client.Client, name string) error {
+			_, err := changeRule(ctx, c, name, func(r rule) (edits, error) {
 				if r.Previous == "" {
 					return nil, errors.New("the rule has no previous module")
 				}
@@ -91,9 +92,9 @@ func modeCommand(env *cli.Env) *cobra.Command {
 			return err
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return actOnRule(env, func(ctx context.Context, k *client.Client, name string) error {
+			return ruleAction(env, func(ctx context.Context, c *client.Client, name string) error {
 				return cli.Retry(ctx, func() error {
-					_, err := changeRule(ctx, k, name, func(rule) (edits, error) { return edits{"mode": args[1]}, nil })
+					_, err := changeRule(ctx, c, name, func(rule) (edits, error) { return edits{"mode": args[1]}, nil })
 					return err
 				})
 			})(cmd, args)
@@ -106,50 +107,50 @@ func showCommand(env *cli.Env) *cobra.Command {
 		Use:   "show NAME",
 		Short: "Print a rule, and its state on the server at --admin",
 		Args:  cli.RangeArgs(1, 1),
-		RunE: actOnRule(env, func(ctx context.Context, k *client.Client, name string) error {
-			r, err := readRule(ctx, k, name)
+		RunE: ruleAction(env, func(ctx context.Context, c *client.Client, name string) error {
+			r, err := readRule(ctx, c, name)
 			if err != nil {
 				return err
 			}
-			status, _ := fetchRules(ctx, env, name) // what cannot be asked is left out
+			status, _ := fetchRules(ctx, env, name) // without the admin port, print only the rule
 			if env.Out.JSON {
-				return env.Out.PrintJSON(shown{r, status})
+				return env.Out.PrintJSON(ruleDetails{r, status})
 			}
-			lines := r.lines()
+			lines := r.fields()
 			for i := range status {
-				lines = append(lines, statusLines(&status[i])...)
+				lines = append(lines, statusFields(&status[i])...)
 			}
-			return printLines(env.Out, lines)
+			return printFields(env.Out, lines)
 		}),
 	}
 }
 
-// shown is a rule, and its state if the server could be asked.
-type shown struct {
+// ruleDetails holds a rule and, if the admin port answered, its status.
+type ruleDetails struct {
 	rule
 	Status []admit.RuleStatus `json:"status,omitempty"`
 }
 
-// lines are the values of a rule, with the server's defaults for those that it leaves out.
-func (r rule) lines() []line {
-	r = r.known()
-	return []line{
+// fields returns the values of a rule for printing, with the server's defaults filled in.
+func (r rule) fields() []field {
+	r = r.withDefaults()
+	return []field{
 		{"name", r.Name}, {"module", r.Module}, {"previous", cmp.Or(r.Previous, "none")},
-		{"paths", strings.Join(r.Paths, " ")}, {"kinds", kindsText(r.Kinds)}, {"mode", r.Mode},
+		{"paths", strings.Join(r.Paths, " ")}, {"kinds", formatKinds(r.Kinds)}, {"mode", r.Mode},
 		{"on error", r.OnError}, {"reads", r.Reads}, {"super", r.Super}, {"order", r.Order},
-		{"limits", fmt.Sprintf("fuel %s, memory %s", orDefault(r.Fuel), orDefault(r.Memory))}, {"settings", settingsText(r.Settings)},
+		{"limits", fmt.Sprintf("fuel %s, memory %s", formatLimit(r.Fuel), formatLimit(r.Memory))}, {"settings", formatSettings(r.Settings)},
 	}
 }
 
-func orDefault(limit uint64) string {
+func formatLimit(limit uint64) string {
 	if limit == 0 {
 		return "default"
 	}
 	return fmt.Sprint(limit)
 }
 
-// settingsText is text as it is, with its lines below each other, and else JSON.
-func settingsText(settings json.RawMessage) string {
+// formatSettings returns settings that are a string as indented text, and other settings as JSON.
+func formatSettings(settings json.RawMessage) string {
 	var text string
 	switch {
 	case len(settings) == 0:
@@ -160,13 +161,14 @@ func settingsText(settings json.RawMessage) string {
 	return strings.ReplaceAll(strings.TrimSpace(text), "\n", "\n"+strings.Repeat(" ", 10))
 }
 
-// actOnRule makes a command's body of a function that works with a rule. Errors name the command and the rule.
-func actOnRule(env *cli.Env, body func(ctx context.Context, k *client.Client, name string) error) func(*cobra.Command, []string) error {
+// ruleAction returns a RunE function that calls body in a session with the name of a rule. Its errors name the command and
+// the rule.
+func ruleAction(env *cli.Env, body func(ctx context.Context, c *client.Client, name string) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		ctx, cancel := cli.WithTimeout(cmd.Context(), env.Conn.Timeout)
 		defer cancel()
-		err := env.WithClient(ctx, func(k *client.Client) error {
-			return explainRule(ctx, env.Admin, k, body(ctx, k, args[0]))
+		err := env.WithClient(ctx, func(c *client.Client) error {
+			return explainRule(ctx, env.Admin, c, body(ctx, c, args[0]))
 		})
 		if err != nil {
 			err = fmt.Errorf("validator %s %s: %w", cmd.Name(), args[0], err)

@@ -10,10 +10,10 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/rehearse"
 )
 
-// logLimit is the largest change log that is read, in bytes.
-const logLimit = 1 << 30
+// maxChangeLog limits the bytes that the command reads of the change log.
+const maxChangeLog = 1 << 30
 
-// fetchChangeLog reads the change log of the server at --admin after a zxid, or all of it if the zxid is negative.
+// fetchChangeLog reads the transactions after a zxid from the server's change log, or all of them if from is negative.
 func fetchChangeLog(ctx context.Context, admin *cli.AdminClient, from int64) ([]rehearse.Transaction, error) {
 	address, err := admin.Locate(ctx)
 	if err != nil {
@@ -34,7 +34,7 @@ func fetchChangeLog(ctx context.Context, admin *cli.AdminClient, from int64) ([]
 	defer resp.Body.Close()
 	switch resp.StatusCode {
 	case http.StatusOK:
-		return rehearse.ReadLog(io.LimitReader(resp.Body, logLimit))
+		return rehearse.ReadLog(io.LimitReader(resp.Body, maxChangeLog))
 	case http.StatusUnauthorized:
 		return nil, fmt.Errorf("%s: only a user of auth.super can read the change log: add --auth USER:PASSWORD", url)
 	case http.StatusGone:

@@ -30,8 +30,8 @@ func listCommand(env *cli.Env) *cobra.Command {
 		Use:   "list",
 		Short: "Print all rules, in the order in which they run",
 		Args:  cli.RangeArgs(0, 0),
-		RunE: env.Action(func(ctx context.Context, k *client.Client, _ []string) error {
-			rules, err := readRules(ctx, k)
+		RunE: env.Action(func(ctx context.Context, c *client.Client, _ []string) error {
+			rules, err := readRules(ctx, c)
 			switch {
 			case err != nil:
 				return err
@@ -40,15 +40,15 @@ func listCommand(env *cli.Env) *cobra.Command {
 			}
 			return env.Out.PrintTable("NAME\tMODE\tON ERROR\tPATHS\tKINDS\tMODULE", func(row func(...any)) {
 				for _, r := range rules {
-					r = r.known()
-					row(r.Name, r.Mode, r.OnError, strings.Join(r.Paths, " "), kindsText(r.Kinds), fmt.Sprintf("%.12s", r.Module))
+					r = r.withDefaults()
+					row(r.Name, r.Mode, r.OnError, strings.Join(r.Paths, " "), formatKinds(r.Kinds), fmt.Sprintf("%.12s", r.Module))
 				}
 			})
 		}),
 	}
 }
 
-func kindsText(kinds []string) string {
+func formatKinds(kinds []string) string {
 	if len(kinds) == 0 {
 		return "all"
 	}
@@ -60,13 +60,13 @@ func removeCommand(env *cli.Env) *cobra.Command {
 		Use:   "remove NAME",
 		Short: "Remove a rule, and its modules if no other rule uses them",
 		Args:  cli.RangeArgs(1, 1),
-		RunE: env.Action(func(ctx context.Context, k *client.Client, args []string) error {
-			r, err := readRule(ctx, k, args[0])
+		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
+			r, err := readRule(ctx, c, args[0])
 			if err == nil {
-				err = k.Delete(ctx, r.path(), sdk.AnyVersion)
+				err = c.Delete(ctx, r.path(), sdk.AnyVersion)
 			}
 			if err == nil {
-				err = errors.Join(unstage(ctx, k, r.Module), unstage(ctx, k, r.Previous))
+				err = errors.Join(deleteUnusedModule(ctx, c, r.Module), deleteUnusedModule(ctx, c, r.Previous))
 			}
 			if err != nil {
 				return fmt.Errorf("validator remove %s: %w", args[0], err)

@@ -37,7 +37,7 @@ func denialsCommand(env *cli.Env) *cobra.Command {
 			}
 			return cli.Fail(env.Out.PrintTable("TIME\tVALIDATOR\tOP\tPATH\tWHO\tREASON", func(row func(...any)) {
 				for _, d := range denials {
-					row(cli.FormatTime(d.Time), d.Validator, d.Op, d.Path, whoText(d.Who), d.Reason)
+					row(cli.FormatTime(d.Time), d.Validator, d.Op, d.Path, formatIdentities(d.Who), d.Reason)
 				}
 			}))
 		},
@@ -46,20 +46,20 @@ func denialsCommand(env *cli.Env) *cobra.Command {
 	return cmd
 }
 
-// latestDenials asks within --timeout.
+// latestDenials fetches the server's denials within --timeout.
 func latestDenials(ctx context.Context, env *cli.Env) ([]sdk.Denial, error) {
 	ctx, cancel := context.WithTimeout(ctx, env.Conn.Timeout)
 	defer cancel()
 	return env.Admin.Denials(ctx)
 }
 
-// followEvery is the time between two requests to the server. The server remembers the last 256 refusals, so more than that
-// between two requests are missed.
-const followEvery = 500 * time.Millisecond
+// pollInterval sets the time between two requests for denials. The server remembers only the last 256, so the command
+// misses some if more happen in one interval.
+const pollInterval = 500 * time.Millisecond
 
-// followDenials prints the refusals that the server remembers and then later ones, until ctx ends or the server fails.
+// followDenials prints the denials that the server remembers and then new ones, until ctx ends or a request fails.
 func followDenials(ctx context.Context, env *cli.Env) error {
-	tick := time.NewTicker(followEvery)
+	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
 	var seen []sdk.Denial
 	for {
@@ -70,7 +70,7 @@ func followDenials(ctx context.Context, env *cli.Env) error {
 		case err != nil:
 			return err
 		}
-		if err := printDenials(env.Out, newer(seen, denials)); err != nil {
+		if err := printDenials(env.Out, newDenials(seen, denials)); err != nil {
 			return err
 		}
 		seen = denials
@@ -82,21 +82,21 @@ func followDenials(ctx context.Context, env *cli.Env) error {
 	}
 }
 
-// newer is what denials has after the last of those that were seen.
-func newer(seen, denials []sdk.Denial) []sdk.Denial {
+// newDenials returns the entries of denials that follow the last one in seen.
+func newDenials(seen, denials []sdk.Denial) []sdk.Denial {
 	if len(seen) == 0 {
 		return denials
 	}
 	for at := range denials {
 		rest := denials[:len(denials)-at]
-		if overlap := min(len(rest), len(seen)); slices.EqualFunc(rest[len(rest)-overlap:], seen[len(seen)-overlap:], sameDenial) {
+		if overlap := min(len(rest), len(seen)); slices.EqualFunc(rest[len(rest)-overlap:], seen[len(seen)-overlap:], equalDenials) {
 			return denials[len(rest):]
 		}
 	}
 	return denials
 }
 
-func sameDenial(a, b sdk.Denial) bool {
+func equalDenials(a, b sdk.Denial) bool {
 	return a.Time == b.Time && a.Validator == b.Validator && a.Path == b.Path && a.Op == b.Op && a.Session == b.Session &&
 		a.Reason == b.Reason && slices.Equal(a.Who, b.Who)
 }
@@ -109,14 +109,14 @@ func printDenials(out *cli.Output, denials []sdk.Denial) error {
 			}
 			continue
 		}
-		if _, err := fmt.Fprintln(out.Stdout, cli.FormatTime(d.Time), d.Validator, d.Op, d.Path, whoText(d.Who), d.Reason); err != nil {
+		if _, err := fmt.Fprintln(out.Stdout, cli.FormatTime(d.Time), d.Validator, d.Op, d.Path, formatIdentities(d.Who), d.Reason); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func whoText(who []sdk.Identity) string {
+func formatIdentities(who []sdk.Identity) string {
 	var words []string
 	for _, id := range who {
 		words = append(words, id.Scheme+":"+id.ID)

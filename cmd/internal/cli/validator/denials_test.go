@@ -30,7 +30,7 @@ func TestNewerDenials(t *testing.T) {
 	}
 	for _, test := range tests {
 		var got strings.Builder
-		for _, d := range newer(list(test.seen), list(test.now)) {
+		for _, d := range newDenials(list(test.seen), list(test.now)) {
 			fmt.Fprint(&got, d.Time)
 		}
 		if got.String() != test.want {
@@ -39,7 +39,7 @@ func TestNewerDenials(t *testing.T) {
 	}
 }
 
-// A server that has one more refusal each time it is asked; the command is interrupted when it was asked three times.
+// TestFollowDenials polls a server that has one more denial each time, and interrupts the command after three answers.
 func TestFollowDenials(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var all []sdk.Denial

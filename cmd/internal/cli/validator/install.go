@@ -14,7 +14,7 @@ import (
 	"github.com/grove-coordination/grove/sdk/client"
 )
 
-// installation is a rule and its files, as the command line names them.
+// installation holds the flags and arguments of 'grove validator install'.
 type installation struct {
 	rule
 	moduleFile   string
@@ -66,7 +66,7 @@ func installCommand(env *cli.Env) *cobra.Command {
 	return cmd
 }
 
-// check finds the mistakes that can be found without a server.
+// check validates the flags that need no server.
 func (in *installation) check() error {
 	_, err := parse.Name(in.Name)
 	errs := []error{err}
@@ -75,13 +75,13 @@ func (in *installation) check() error {
 		errs = append(errs, err)
 	}
 	for _, kind := range in.Kinds {
-		errs = append(errs, flagOneOf("kind", kind, "create", "set", "delete", "acl"))
+		errs = append(errs, checkFlagOneOf("kind", kind, "create", "set", "delete", "acl"))
 	}
 	errs = append(errs,
-		flagOneOf("mode", string(in.Mode), "enforce", "audit", "off"),
-		flagOneOf("on-error", in.OnError, "deny", "allow"),
-		flagOneOf("super", string(in.Super), "judge", "bypass"),
-		flagOneOf("reads", string(in.Reads), "none", "old", "tree"))
+		checkFlagOneOf("mode", string(in.Mode), "enforce", "audit", "off"),
+		checkFlagOneOf("on-error", in.OnError, "deny", "allow"),
+		checkFlagOneOf("super", string(in.Super), "judge", "bypass"),
+		checkFlagOneOf("reads", string(in.Reads), "none", "old", "tree"))
 	for _, err := range errs {
 		if err != nil {
 			return err
@@ -90,7 +90,7 @@ func (in *installation) check() error {
 	return nil
 }
 
-func flagOneOf(flag, value string, words ...string) error {
+func checkFlagOneOf(flag, value string, words ...string) error {
 	if _, err := parse.OneOf(words...)(value); err != nil {
 		return fmt.Errorf("--%s: %w", flag, err)
 	}
@@ -107,17 +107,17 @@ func install(ctx context.Context, env *cli.Env, in installation) error {
 	}
 	m := newModule(code)
 	in.Module = m.digest
-	return env.WithClient(ctx, func(k *client.Client) error {
-		if err := cli.Retry(ctx, func() error { return in.install(ctx, k, m) }); err != nil {
-			return explainRule(ctx, env.Admin, k, err)
+	return env.WithClient(ctx, func(c *client.Client) error {
+		if err := cli.Retry(ctx, func() error { return in.install(ctx, c, m) }); err != nil {
+			return explainRule(ctx, env.Admin, c, err)
 		}
-		return cli.WarnIfOpen(ctx, env.Out, k, in.path(), rulesRoot)
+		return cli.WarnIfOpen(ctx, env.Out, c, in.path(), rulesRoot)
 	})
 }
 
-// explainRule is explain for a rule: if it does not find the reason, it says so.
-func explainRule(ctx context.Context, admin *cli.AdminClient, k *client.Client, err error) error {
-	err = admin.ExplainDenial(ctx, k, err)
+// explainRule adds the reason to the error of a refused rule. If it cannot find the reason, it says why.
+func explainRule(ctx context.Context, admin *cli.AdminClient, c *client.Client, err error) error {
+	err = admin.ExplainDenial(ctx, c, err)
 	if _, explained := errors.AsType[*cli.DenialError](err); errors.Is(err, sdk.CodeBadArguments) && !explained {
 		if _, unknown := admin.Locate(ctx); unknown != nil {
 			return fmt.Errorf("refused: %w; the reason is not known: %w", err, unknown)
@@ -127,23 +127,23 @@ func explainRule(ctx context.Context, admin *cli.AdminClient, k *client.Client, 
 	return err
 }
 
-// install stages the module, writes the rule, and removes the module that this leaves without a rule: the one of the
-// rule before, or the new one when it is refused.
-func (in *installation) install(ctx context.Context, k *client.Client, m module) error {
-	before, err := readRule(ctx, k, in.Name)
+// install uploads the module and writes the rule. It then deletes the modules that no rule uses any more: those of the
+// replaced rule, or the new one if the server refused the rule.
+func (in *installation) install(ctx context.Context, c *client.Client, m module) error {
+	before, err := readRule(ctx, c, in.Name)
 	if err != nil && !errors.Is(err, sdk.CodeNoNode) {
 		return err
 	}
-	if err := m.stage(ctx, k); err != nil {
+	if err := m.upload(ctx, c); err != nil {
 		return err
 	}
-	err = in.write(ctx, k)
+	err = in.write(ctx, c)
 	switch {
 	case errors.Is(err, sdk.CodeBadArguments):
-		_ = unstage(ctx, k, m.digest) // else the leader deletes the module after an hour
-		return sdk.CodeBadArguments   // without the path of the rule, which adds nothing
+		_ = deleteUnusedModule(ctx, c, m.digest) // if this fails, the leader deletes the module after an hour
+		return sdk.CodeBadArguments              // drop the path of the rule, which tells the user nothing
 	case err == nil:
-		return errors.Join(unstage(ctx, k, before.Module), unstage(ctx, k, before.Previous))
+		return errors.Join(deleteUnusedModule(ctx, c, before.Module), deleteUnusedModule(ctx, c, before.Previous))
 	}
 	return err
 }

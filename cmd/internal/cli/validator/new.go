@@ -36,7 +36,7 @@ func newCommand(out *cli.Output) *cobra.Command {
 
 var scaffoldNames = regexp.MustCompile(`^[a-z][a-z0-9-]{0,62}$`)
 
-// checkScaffold checks the arguments of the command.
+// checkScaffold validates the name and the language of a new validator.
 func checkScaffold(name, language string) error {
 	switch {
 	case !scaffoldNames.MatchString(name):
@@ -44,5 +44,5 @@ func checkScaffold(name, language string) error {
 	case name == "grove" || name == "grove-guest":
 		return fmt.Errorf("%q is the name of the library: choose another one", name)
 	}
-	return flagOneOf("lang", language, "go", "rust", "assemblyscript", "c")
+	return checkFlagOneOf("lang", language, "go", "rust", "assemblyscript", "c")
 }

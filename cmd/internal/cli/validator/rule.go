@@ -16,25 +16,25 @@ import (
 	"github.com/grove-coordination/grove/sdk/client"
 )
 
-// Where rules and modules stand in the tree.
+// The tree keeps rules and modules below these nodes.
 const (
 	rulesRoot   = admit.RulesRoot
 	modulesRoot = admit.ModuleRoot
 )
 
-// rule is a rule node with its name, which is not in its data.
+// rule holds the data of a rule node, and the node's name.
 type rule struct {
 	Name string `json:"name,omitempty"`
 	admit.Rule
 }
 
-// needs reports whether the rule names the module, for now or for going back.
-func (r rule) needs(digest string) bool { return digest == r.Module || digest == r.Previous }
+// usesModule reports whether the rule names the module, as its current or its previous one.
+func (r rule) usesModule(digest string) bool { return digest == r.Module || digest == r.Previous }
 
 func (r rule) path() string { return sdk.JoinPath(rulesRoot, r.Name) }
 
-// write puts the rule into force, over one of the same name. A new one is its creator's.
-func (r rule) write(ctx context.Context, k *client.Client) error {
+// write creates the rule, or replaces the one with the same name. A new rule belongs to the user who creates it.
+func (r rule) write(ctx context.Context, c *client.Client) error {
 	path := r.path()
 	r.Name = ""
 	ctx, cancel := whileCompiling(ctx)
@@ -43,25 +43,25 @@ func (r rule) write(ctx context.Context, k *client.Client) error {
 	if err != nil {
 		return err
 	}
-	err = own.Create(ctx, k, path, data)
+	err = own.Create(ctx, c, path, data)
 	if errors.Is(err, sdk.CodeNodeExists) {
-		_, err = k.Set(ctx, path, data, sdk.AnyVersion)
+		_, err = c.Set(ctx, path, data, sdk.AnyVersion)
 	}
 	return err
 }
 
-// known fills in what a rule does not say, as a server does.
-func (r rule) known() rule {
+// withDefaults returns the rule with the server's defaults for the values that it leaves out.
+func (r rule) withDefaults() rule {
 	r.Mode, r.OnError = cmp.Or(r.Mode, admit.Enforce), cmp.Or(r.OnError, "deny")
 	r.Reads, r.Super = cmp.Or(r.Reads, admit.ReadsNone), cmp.Or(r.Super, admit.SuperJudged)
 	return r
 }
 
-// changeRule gives keys of a rule other values, unless somebody else has changed it meanwhile. All others stay as they
-// are, among them those that only a newer server knows.
-func changeRule(ctx context.Context, k *client.Client, name string, change func(rule) (edits, error)) (before rule, err error) {
+// changeRule changes some keys of a rule, and returns the rule as it was. It fails if another client changes the rule at
+// the same time. All other keys keep their values, including those that only a newer server knows.
+func changeRule(ctx context.Context, c *client.Client, name string, change func(rule) (edits, error)) (before rule, err error) {
 	path := rule{Name: name}.path()
-	data, stat, err := k.Get(ctx, path)
+	data, stat, err := c.Get(ctx, path)
 	if err != nil {
 		return before, err
 	}
@@ -72,20 +72,20 @@ func changeRule(ctx context.Context, k *client.Client, name string, change func(
 	if err != nil {
 		return before, err
 	}
-	if data, err = wanted.in(data); err != nil {
+	if data, err = wanted.apply(data); err != nil {
 		return before, fmt.Errorf("rule %s: %w", name, err)
 	}
 	ctx, cancel := whileCompiling(ctx)
 	defer cancel()
-	_, err = k.Set(ctx, path, data, stat.Version)
+	_, err = c.Set(ctx, path, data, stat.Version)
 	return before, err
 }
 
-// edits are texts by the keys of a JSON object that are to have them.
+// edits maps keys of a JSON object to their new values.
 type edits map[string]string
 
-// in is the object with the edits.
-func (e edits) in(object []byte) ([]byte, error) {
+// apply returns the JSON object with the edits applied.
+func (e edits) apply(object []byte) ([]byte, error) {
 	all := map[string]json.RawMessage{}
 	if err := json.Unmarshal(object, &all); err != nil {
 		return nil, err
@@ -100,10 +100,10 @@ func (e edits) in(object []byte) ([]byte, error) {
 	return json.Marshal(all)
 }
 
-// readRule reads a rule that this or another program wrote.
-func readRule(ctx context.Context, k *client.Client, name string) (rule, error) {
+// readRule reads the rule with this name, whichever program wrote it.
+func readRule(ctx context.Context, c *client.Client, name string) (rule, error) {
 	r := rule{Name: name}
-	data, _, err := k.Get(ctx, r.path())
+	data, _, err := c.Get(ctx, r.path())
 	if err != nil {
 		return r, err
 	}
@@ -114,18 +114,18 @@ func readRule(ctx context.Context, k *client.Client, name string) (rule, error) 
 	return r, nil
 }
 
-// readRules reads all rules in the order they run. One that goes meanwhile is left out.
-func readRules(ctx context.Context, k *client.Client) ([]rule, error) {
-	names, _, err := k.Children(ctx, rulesRoot)
+// readRules reads all rules, in the order in which they run. It skips a rule that another client deletes at the same time.
+func readRules(ctx context.Context, c *client.Client) ([]rule, error) {
+	names, _, err := c.Children(ctx, rulesRoot)
 	if errors.Is(err, sdk.CodeNoNode) {
-		return nil, nil // none was ever installed
+		return nil, nil // no rule was ever installed
 	}
 	if err != nil {
 		return nil, err
 	}
 	var rules []rule
 	for _, name := range names {
-		r, err := readRule(ctx, k, name)
+		r, err := readRule(ctx, c, name)
 		switch {
 		case errors.Is(err, sdk.CodeNoNode):
 		case err != nil:

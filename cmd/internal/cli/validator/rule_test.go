@@ -11,7 +11,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 )
 
-// A change of a rule is a change of what it names, whoever wrote the rest.
+// TestEditsLeaveTheRest checks that editing a rule keeps all other keys, including unknown ones.
 func TestEditsLeaveTheRest(t *testing.T) {
 	for _, test := range []struct {
 		object string
@@ -24,11 +24,11 @@ func TestEditsLeaveTheRest(t *testing.T) {
 			`{"later":{"b":[1e400,9007199254740993]},"module":"b","previous":"a"}`},
 		{`{"module":"a"}`, nil, `{"module":"a"}`},
 	} {
-		if got, err := test.edits.in([]byte(test.object)); string(got) != test.want || err != nil {
+		if got, err := test.edits.apply([]byte(test.object)); string(got) != test.want || err != nil {
 			t.Errorf("%v in %s: %s, %v, want %s", test.edits, test.object, got, err, test.want)
 		}
 	}
-	if got, err := (edits{"mode": "off"}).in([]byte(`["module"]`)); err == nil {
+	if got, err := (edits{"mode": "off"}).apply([]byte(`["module"]`)); err == nil {
 		t.Errorf("a list became %s", got)
 	}
 }

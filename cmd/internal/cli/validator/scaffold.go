@@ -10,22 +10,22 @@ import (
 	"github.com/grove-coordination/grove/sdk/guest"
 )
 
-// scaffolds are the beginnings of a validator called greet: a folder for each language, and one for all.
+// scaffolds contains a validator called greet: one folder for each language, and one with the files that all share.
 //
 //go:embed all:scaffold
 var scaffolds embed.FS
 
-// kitFolders are where the scaffold of a language has its kit. The one for Go is fetched.
+// kitFolders maps a language to the folder into which scaffold copies its guest library. Go downloads its own.
 var kitFolders = map[string]string{"rust": "grove-guest", "assemblyscript": ".", "c": "."}
 
-// scaffold writes the files of a new validator into a folder with its name, which must not exist.
+// scaffold writes the files of a new validator into the folder name below dir. That folder must not exist.
 func scaffold(dir, name, language string) error {
 	dir = filepath.Join(dir, name)
 	if err := os.Mkdir(dir, 0o755); err != nil {
 		return err
 	}
 	for _, part := range []string{"all", language} {
-		if err := fillIn(dir, name, "scaffold/"+part); err != nil {
+		if err := copyTemplate(dir, name, "scaffold/"+part); err != nil {
 			return err
 		}
 	}
@@ -35,8 +35,8 @@ func scaffold(dir, name, language string) error {
 	return nil
 }
 
-// fillIn copies a folder of the scaffolds into dir, with the name of the validator in the place of greet.
-func fillIn(dir, name, folder string) error {
+// copyTemplate copies a folder of scaffolds into dir, and replaces greet with the validator's name.
+func copyTemplate(dir, name, folder string) error {
 	named := strings.NewReplacer("greet", name, "Greet", camelCase(name))
 	return fs.WalkDir(scaffolds, folder, func(path string, entry fs.DirEntry, err error) error {
 		into := filepath.Join(dir, named.Replace(strings.TrimPrefix(path, folder)))
@@ -58,7 +58,7 @@ func fillIn(dir, name, folder string) error {
 	})
 }
 
-// camelCase is a name of words between dashes as types are called.
+// camelCase converts a name such as first-word to FirstWord.
 func camelCase(name string) (text string) {
 	for word := range strings.SplitSeq(name, "-") {
 		if word != "" {

@@ -17,14 +17,14 @@ import (
 	"github.com/grove-coordination/grove/wasm"
 )
 
-// trial is a rule that is tried without being installed: a module with the flags of the command, or a rule of the server.
-type trial struct {
+// dryRun holds a rule that scan and replay run locally: a module file with the command's flags, or an installed rule.
+type dryRun struct {
 	rule
 	settingsFile string
 }
 
-// flags describe the rule for a module. An installed rule does not need them.
-func (tr *trial) flags(cmd *cobra.Command) {
+// addFlags defines the flags that describe the rule for a module file. An installed rule does not need them.
+func (tr *dryRun) addFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.SortFlags = false
 	flags.StringArrayVar(&tr.Paths, "path", nil, "for MODULE: check writes to paths that match `GLOB`; can be repeated (default /**)")
@@ -35,10 +35,10 @@ func (tr *trial) flags(cmd *cobra.Command) {
 	flags.Uint64Var(&tr.Memory, "memory", 0, "for MODULE: bytes of memory for the module; 0: the default")
 }
 
-// rehearse loads a module for the time of body: from the file with this name if it exists, or else from the rule. What the
-// module takes is not a part of the command's time.
-func (tr *trial) rehearse(ctx context.Context, k *client.Client, what string, body func(*rehearse.Rehearsal) error) error {
-	r, code, err := tr.find(ctx, k, what)
+// run loads a module and calls body with it. It uses the file with this name if there is one, and otherwise the installed
+// rule. The time that the module takes does not count towards --timeout.
+func (tr *dryRun) run(ctx context.Context, c *client.Client, fileOrRule string, body func(*rehearse.Rehearsal) error) error {
+	r, code, err := tr.load(ctx, c, fileOrRule)
 	if err != nil {
 		return err
 	}
@@ -56,10 +56,10 @@ func (tr *trial) rehearse(ctx context.Context, k *client.Client, what string, bo
 	return errors.Join(err, engine.Close())
 }
 
-func (tr *trial) find(ctx context.Context, k *client.Client, what string) (r rule, code []byte, err error) {
-	code, err = os.ReadFile(what)
+func (tr *dryRun) load(ctx context.Context, c *client.Client, fileOrRule string) (r rule, code []byte, err error) {
+	code, err = os.ReadFile(fileOrRule)
 	if errors.Is(err, os.ErrNotExist) {
-		return findInstalled(ctx, k, what)
+		return loadInstalled(ctx, c, fileOrRule)
 	}
 	if err != nil {
 		return r, nil, err
@@ -74,20 +74,20 @@ func (tr *trial) find(ctx context.Context, k *client.Client, what string) (r rul
 	return tr.rule, code, nil
 }
 
-func findInstalled(ctx context.Context, k *client.Client, name string) (rule, []byte, error) {
-	r, err := readRule(ctx, k, name)
+func loadInstalled(ctx context.Context, c *client.Client, name string) (rule, []byte, error) {
+	r, err := readRule(ctx, c, name)
 	if errors.Is(err, sdk.CodeNoNode) {
 		return r, nil, errors.New("there is neither a file nor a rule with this name")
 	}
 	if err != nil {
 		return r, nil, err
 	}
-	code, err := readStaged(ctx, k, r.Module)
+	code, err := downloadModule(ctx, c, r.Module)
 	return r, code, err
 }
 
 func scanCommand(env *cli.Env) *cobra.Command {
-	var tr trial
+	var tr dryRun
 	cmd := &cobra.Command{
 		Use:   "scan MODULE|RULE [PATH]",
 		Short: "Print the existing nodes that a validator would refuse",
@@ -95,28 +95,28 @@ func scanCommand(env *cli.Env) *cobra.Command {
 			"refuse. The validator is a module in a file, or an installed rule. The command changes nothing. The exit status is\n" +
 			"1 if a node would be refused.",
 		Args: cli.RangeArgs(1, 2),
-		RunE: env.Action(func(ctx context.Context, k *client.Client, args []string) error {
+		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
 			root := "/"
 			if len(args) == 2 {
 				root = args[1]
 			}
 			var count rehearse.Count
-			err := tr.rehearse(ctx, k, args[0], func(r *rehearse.Rehearsal) (err error) {
-				count, err = r.Scan(ctx, cli.NodeReader{Client: k, Timeout: env.Conn.Timeout}, root, findingPrinter(env.Out))
+			err := tr.run(ctx, c, args[0], func(r *rehearse.Rehearsal) (err error) {
+				count, err = r.Scan(ctx, cli.NodeReader{Client: c, Timeout: env.Conn.Timeout}, root, findingPrinter(env.Out))
 				return err
 			})
 			if err != nil {
 				return fmt.Errorf("validator scan %s: %w", args[0], err)
 			}
-			return concludeTrial(env.Out, "nodes", count)
+			return printSummary(env.Out, "nodes", count)
 		}),
 	}
-	tr.flags(cmd)
+	tr.addFlags(cmd)
 	return cmd
 }
 
 func replayCommand(env *cli.Env) *cobra.Command {
-	var tr trial
+	var tr dryRun
 	from := int64(-1)
 	cmd := &cobra.Command{
 		Use:   "replay MODULE|RULE",
@@ -127,22 +127,22 @@ func replayCommand(env *cli.Env) *cobra.Command {
 			"The change log does not have the identity of the client, nor the data of a node before its first change in the log.\n" +
 			"If the module asks for such data, the write is counted as undecided.",
 		Args: cli.RangeArgs(1, 1),
-		RunE: env.Action(func(ctx context.Context, k *client.Client, args []string) error {
+		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
 			var count rehearse.Count
 			log, err := fetchChangeLog(ctx, env.Admin, from)
 			if err == nil {
-				err = tr.rehearse(ctx, k, args[0], func(r *rehearse.Rehearsal) (err error) {
-					count, err = r.Replay(ctx, cli.NodeReader{Client: k, Timeout: env.Conn.Timeout}, log, findingPrinter(env.Out))
+				err = tr.run(ctx, c, args[0], func(r *rehearse.Rehearsal) (err error) {
+					count, err = r.Replay(ctx, cli.NodeReader{Client: c, Timeout: env.Conn.Timeout}, log, findingPrinter(env.Out))
 					return err
 				})
 			}
 			if err != nil {
 				return fmt.Errorf("validator replay %s: %w", args[0], err)
 			}
-			return concludeTrial(env.Out, "writes", count)
+			return printSummary(env.Out, "writes", count)
 		}),
 	}
-	tr.flags(cmd)
+	tr.addFlags(cmd)
 	cmd.Flags().Int64Var(&from, "from", -1, "check the writes after this `ZXID`; -1: all in the change log")
 	return cmd
 }
@@ -153,7 +153,7 @@ func findingPrinter(out *cli.Output) func(rehearse.Finding) error {
 		if out.JSON {
 			return out.PrintJSON(f)
 		}
-		words := []string{f.Op, f.Path, oneLineText(f.Reason)}
+		words := []string{f.Op, f.Path, oneLine(f.Reason)}
 		if f.Zxid != 0 {
 			words = append([]string{fmt.Sprintf("%#x", f.Zxid)}, words...)
 		}
@@ -162,20 +162,20 @@ func findingPrinter(out *cli.Output) func(rehearse.Finding) error {
 	}
 }
 
-func oneLineText(text string) string { return strings.Join(strings.Fields(text), " ") }
+func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
 
-// concludeTrial prints how many nodes or writes were judged. It returns an error if some would be refused.
-func concludeTrial(out *cli.Output, what string, count rehearse.Count) (err error) {
+// printSummary prints how many nodes or writes were judged. It returns an error if the validator would refuse some.
+func printSummary(out *cli.Output, fileOrRule string, count rehearse.Count) (err error) {
 	switch {
 	case out.JSON:
 		err = out.PrintJSON(count)
 	case count.Undecided > 0:
-		_, err = fmt.Fprintf(out.Stdout, "%d %s judged, %d of them undecided\n", count.Judged, what, count.Undecided)
+		_, err = fmt.Fprintf(out.Stdout, "%d %s judged, %d of them undecided\n", count.Judged, fileOrRule, count.Undecided)
 	default:
-		_, err = fmt.Fprintf(out.Stdout, "%d %s judged\n", count.Judged, what)
+		_, err = fmt.Fprintf(out.Stdout, "%d %s judged\n", count.Judged, fileOrRule)
 	}
 	if err == nil && count.Refused > 0 {
-		err = fmt.Errorf("%d of %d %s would be refused", count.Refused, count.Judged, what)
+		err = fmt.Errorf("%d of %d %s would be refused", count.Refused, count.Judged, fileOrRule)
 	}
 	return err
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/grove-coordination/grove/sdk/textfile"
 )
 
-// readSettings reads a file with settings for a module: as JSON if it is that, else as text. A file named .json must be
-// JSON.
+// readSettings reads the settings of a module from a file: as JSON if the file is valid JSON, and otherwise as text. A
+// file named .json must be JSON.
 func readSettings(file string) (json.RawMessage, error) {
 	if file == "" {
 		return nil, nil

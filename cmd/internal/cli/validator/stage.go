@@ -16,10 +16,11 @@ import (
 	"github.com/grove-coordination/grove/sdk/client"
 )
 
-// chunkSize is how much of a module one node holds: a write must fit into one request.
+// chunkSize limits the bytes of a module in one node, because each write must fit into one request.
 const chunkSize = 256 << 10
 
-// module is a validator's program, staged in the tree as a node with its manifest and one child for each chunk.
+// module holds the WebAssembly code of a validator. The tree stores it as a node with a manifest, and one child for each
+// chunk.
 type module struct {
 	digest string
 	code   []byte
@@ -43,13 +44,13 @@ func (m module) manifest() []byte {
 	return data
 }
 
-// stage makes the module's nodes what they have to be, and leaves alone what is right already: staging a module that
-// is whole only reads it, and staging one whose staging was interrupted completes it.
-func (m module) stage(ctx context.Context, k *client.Client) error {
-	if err := put(ctx, k, m.path(), m.manifest()); err != nil {
+// upload writes the nodes of the module that are missing or wrong. So it only reads a complete module, and completes an
+// interrupted upload.
+func (m module) upload(ctx context.Context, c *client.Client) error {
+	if err := putNode(ctx, c, m.path(), m.manifest()); err != nil {
 		return err
 	}
-	names, _, err := k.Children(ctx, m.path())
+	names, _, err := c.Children(ctx, m.path())
 	if err != nil {
 		return err
 	}
@@ -57,64 +58,64 @@ func (m module) stage(ctx context.Context, k *client.Client) error {
 	for chunk := range slices.Chunk(m.code, chunkSize) {
 		name := fmt.Sprintf("%04d", i)
 		names = slices.DeleteFunc(names, func(n string) bool { return n == name })
-		if err := put(ctx, k, sdk.JoinPath(m.path(), name), chunk); err != nil {
+		if err := putNode(ctx, c, sdk.JoinPath(m.path(), name), chunk); err != nil {
 			return err
 		}
 		i++
 	}
 	for _, stray := range names {
-		if err := cli.DeleteTree(ctx, k, sdk.JoinPath(m.path(), stray)); err != nil {
+		if err := cli.DeleteTree(ctx, c, sdk.JoinPath(m.path(), stray)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// put creates a node with this data, or changes the data if it differs. Only the creator can change nodes that put creates,
-// parents included.
-func put(ctx context.Context, k *client.Client, path string, data []byte) error {
-	old, _, err := k.Get(ctx, path)
+// putNode creates a node with this data, or sets the data if it differs. Only the creator can change the nodes that
+// putNode creates, parents included.
+func putNode(ctx context.Context, c *client.Client, path string, data []byte) error {
+	old, _, err := c.Get(ctx, path)
 	switch {
 	case err == nil && bytes.Equal(old, data):
 		return nil
 	case errors.Is(err, sdk.CodeNoNode):
-		err = own.Create(ctx, k, path, data)
+		err = own.Create(ctx, c, path, data)
 	case err == nil:
-		_, err = k.Set(ctx, path, data, sdk.AnyVersion)
+		_, err = c.Set(ctx, path, data, sdk.AnyVersion)
 	}
 	return err
 }
 
-// unstage removes the module, if there is one, unless a rule still names it.
-func unstage(ctx context.Context, k *client.Client, digest string) error {
+// deleteUnusedModule deletes the module with this digest, unless the digest is empty or a rule still names it.
+func deleteUnusedModule(ctx context.Context, c *client.Client, digest string) error {
 	if digest == "" {
 		return nil
 	}
-	rules, err := readRules(ctx, k)
+	rules, err := readRules(ctx, c)
 	if err != nil {
 		return err
 	}
-	if slices.ContainsFunc(rules, func(r rule) bool { return r.needs(digest) }) {
+	if slices.ContainsFunc(rules, func(r rule) bool { return r.usesModule(digest) }) {
 		return nil
 	}
-	err = cli.DeleteTree(ctx, k, sdk.JoinPath(modulesRoot, digest))
+	err = cli.DeleteTree(ctx, c, sdk.JoinPath(modulesRoot, digest))
 	if errors.Is(err, sdk.CodeNoNode) {
 		return nil
 	}
 	return err
 }
 
-// readStaged puts a staged module together again, and makes sure that it is whole.
-func readStaged(ctx context.Context, k *client.Client, digest string) ([]byte, error) {
+// downloadModule reads the chunks of a module, joins them, and checks the digest.
+func downloadModule(ctx context.Context, c *client.Client, digest string) ([]byte, error) {
 	path := sdk.JoinPath(modulesRoot, digest)
-	names, _, err := k.Children(ctx, path)
+	names, _, err := c.Children(ctx, path)
 	if err != nil {
 		return nil, err
 	}
 	slices.Sort(names)
 	var code []byte
 	for _, name := range names {
-		chunk, _, err := k.Get(ctx, sdk.JoinPath(path, name))
+		chunk, _, err := c.Get(ctx, sdk.JoinPath(path, name))
 		if err != nil {
 			return nil, err
 		}

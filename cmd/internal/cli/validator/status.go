@@ -30,18 +30,18 @@ func statusCommand(env *cli.Env) *cobra.Command {
 			case env.Out.JSON:
 				return cli.Fail(env.Out.PrintJSON(rules))
 			case len(args) == 1:
-				return cli.Fail(printLines(env.Out, statusLines(&rules[0])))
+				return cli.Fail(printFields(env.Out, statusFields(&rules[0])))
 			}
 			return cli.Fail(env.Out.PrintTable("NAME\tMODE\tCALLS\tDENIED\tAUDITED\tFAILED\tTIME\tSLOWEST\tFUEL\tMOST\tSTATE", func(row func(...any)) {
 				for _, r := range rules {
-					row(r.Name, r.Mode, r.Calls, r.Denied, r.Audited, r.Failed, rounded(r.Nanos), rounded(r.MaxNanos), r.Fuel, r.MaxFuel, stateText(r))
+					row(r.Name, r.Mode, r.Calls, r.Denied, r.Audited, r.Failed, roundNanos(r.Nanos), roundNanos(r.MaxNanos), r.Fuel, r.MaxFuel, formatState(r))
 				}
 			}))
 		},
 	}
 }
 
-// fetchRules reads the state of all rules, or of the named one, from the server at --admin.
+// fetchRules reads the status of all rules, or of the named one, from the admin port.
 func fetchRules(ctx context.Context, env *cli.Env, name ...string) ([]admit.RuleStatus, error) {
 	ctx, cancel := context.WithTimeout(ctx, env.Conn.Timeout)
 	defer cancel()
@@ -60,14 +60,14 @@ func fetchRules(ctx context.Context, env *cli.Env, name ...string) ([]admit.Rule
 	return rules, nil
 }
 
-// line is one thing to print.
-type line struct {
+// field holds a name and a value that are printed on one line.
+type field struct {
 	name  string
 	value any
 }
 
-// printLines prints a line for each thing.
-func printLines(out *cli.Output, lines []line) error {
+// printFields prints one line for each field.
+func printFields(out *cli.Output, lines []field) error {
 	for _, l := range lines {
 		if _, err := fmt.Fprintf(out.Stdout, "%-9s %v\n", l.name, l.value); err != nil {
 			return err
@@ -76,27 +76,27 @@ func printLines(out *cli.Output, lines []line) error {
 	return nil
 }
 
-// statusLines are all values that a server has about a rule.
-func statusLines(r *admit.RuleStatus) []line {
+// statusFields returns everything that a server reports about a rule.
+func statusFields(r *admit.RuleStatus) []field {
 	var codes []string
 	for _, code := range []sdk.Code{sdk.CodeBadArguments, sdk.CodeNoAuth} {
 		codes = append(codes, fmt.Sprintf("%d %s", r.Codes[code.Error()], code))
 	}
-	return []line{
-		{"state", stateText(*r)}, {"version", fmt.Sprintf("%#x", r.Version)},
+	return []field{
+		{"state", formatState(*r)}, {"version", fmt.Sprintf("%#x", r.Version)},
 		{"calls", r.Calls}, {"denied", fmt.Sprintf("%d (%s)", r.Denied, strings.Join(codes, ", "))},
 		{"audited", r.Audited}, {"failed", r.Failed}, {"bypassed", r.Bypassed},
-		{"time", fmt.Sprintf("%v in all, %v for the slowest call", rounded(r.Nanos), rounded(r.MaxNanos))},
-		{"", classesText(r.Times, func(bound int64) string { return time.Duration(bound).String() })},
+		{"time", fmt.Sprintf("%v in all, %v for the slowest call", roundNanos(r.Nanos), roundNanos(r.MaxNanos))},
+		{"", formatHistogram(r.Times, func(bound int64) string { return time.Duration(bound).String() })},
 		{"fuel", fmt.Sprintf("%d in all, %d at most for a call", r.Fuel, r.MaxFuel)},
-		{"", classesText(r.Fuels, func(bound int64) string { return fmt.Sprint(bound) })},
+		{"", formatHistogram(r.Fuels, func(bound int64) string { return fmt.Sprint(bound) })},
 		{"memory", fmt.Sprintf("%d bytes in %d instances", r.Memory, r.Instances)},
-		{"fault", cmp.Or(r.LastFault, "none")}, {"denial", denialText(r.LastDenial)},
+		{"fault", cmp.Or(r.LastFault, "none")}, {"denial", formatDenial(r.LastDenial)},
 	}
 }
 
-// classesText lists the classes of a histogram that are not empty.
-func classesText(h admit.Histogram, unit func(int64) string) string {
+// formatHistogram lists the buckets of a histogram that are not empty.
+func formatHistogram(h admit.Histogram, unit func(int64) string) string {
 	var words []string
 	for i, count := range h.Counts {
 		switch {
@@ -110,17 +110,17 @@ func classesText(h admit.Histogram, unit func(int64) string) string {
 	return cmp.Or(strings.Join(words, ", "), "none")
 }
 
-func denialText(d *sdk.Denial) string {
+func formatDenial(d *sdk.Denial) string {
 	if d == nil {
 		return "none"
 	}
-	return strings.Join([]string{cli.FormatTime(d.Time), d.Op, d.Path, whoText(d.Who), d.Reason}, " ")
+	return strings.Join([]string{cli.FormatTime(d.Time), d.Op, d.Path, formatIdentities(d.Who), d.Reason}, " ")
 }
 
-func rounded(nanos int64) time.Duration { return time.Duration(nanos).Round(time.Microsecond) }
+func roundNanos(nanos int64) time.Duration { return time.Duration(nanos).Round(time.Microsecond) }
 
-// stateText says whether the module runs, and if not why.
-func stateText(r admit.RuleStatus) string {
+// formatState says whether the module runs and, if it does not, why.
+func formatState(r admit.RuleStatus) string {
 	switch {
 	case r.Quarantined > 0:
 		return "quarantined until it judges a write: " + r.LastFault

@@ -20,7 +20,7 @@ func testCommand(out *cli.Output) *cobra.Command {
 			"expects. 'grove manual validators' explains the file.",
 		Args: cli.RangeArgs(2, 2),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return cli.Fail(tryCases(cmd.Context(), out, args[0], args[1], compareCases))
+			return cli.Fail(withCases(cmd.Context(), out, args[0], args[1], compareCases))
 		},
 	}
 }
@@ -31,59 +31,59 @@ func benchCommand(out *cli.Output) *cobra.Command {
 		Short: "Measure the time and fuel of a module for the writes in a file, without a server",
 		Args:  cli.RangeArgs(2, 2),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return cli.Fail(tryCases(cmd.Context(), out, args[0], args[1], measureCases))
+			return cli.Fail(withCases(cmd.Context(), out, args[0], args[1], measureCases))
 		},
 	}
 }
 
-// tryCases opens a module and a file of cases for do.
-func tryCases(ctx context.Context, out *cli.Output, module, file string, do func(context.Context, *cli.Output, *bench, *cases) error) error {
+// withCases loads a module and a file of test cases, and calls do with them.
+func withCases(ctx context.Context, out *cli.Output, module, file string, do func(context.Context, *cli.Output, *harness, *caseFile) error) error {
 	list, err := readCases(file)
 	if err != nil {
 		return err
 	}
-	b, err := openBench(ctx, module, list)
+	h, err := openHarness(ctx, module, list)
 	if err != nil {
 		return fmt.Errorf("%s: %w", module, err)
 	}
-	defer func() { _ = b.close() }() // frees memory, and the command ends
-	return do(ctx, out, b, list)
+	defer func() { _ = h.close() }() // only frees memory
+	return do(ctx, out, h, list)
 }
 
-// compareCases judges every case and prints those with another verdict than expected.
-func compareCases(ctx context.Context, out *cli.Output, b *bench, list *cases) error {
-	wrong := 0
+// compareCases judges every case, and prints those whose verdict is not the expected one.
+func compareCases(ctx context.Context, out *cli.Output, h *harness, list *caseFile) error {
+	mismatches := 0
 	for i := range list.Cases {
 		w := &list.Cases[i]
-		b.setUp(list.Tree, w.Tree)
-		got, err := b.outcome(ctx, w)
+		h.resetTree(list.Tree, w.Tree)
+		got, err := h.mismatch(ctx, w)
 		switch {
 		case err != nil:
 			return err
 		case got != "":
-			wrong++
-			fmt.Fprintf(out.Stdout, "%s: %s\n", title(i, w), got)
+			mismatches++
+			fmt.Fprintf(out.Stdout, "%s: %s\n", caseTitle(i, w), got)
 		}
 	}
-	if wrong > 0 {
-		return fmt.Errorf("%d of %d cases are not as expected", wrong, len(list.Cases))
+	if mismatches > 0 {
+		return fmt.Errorf("%d of %d cases are not as expected", mismatches, len(list.Cases))
 	}
 	fmt.Fprintf(out.Stdout, "%d cases as expected\n", len(list.Cases))
 	return nil
 }
 
-// title is the number of a case and its name.
-func title(i int, w *caseWrite) string {
+// caseTitle returns the number and the name of a case.
+func caseTitle(i int, w *testCase) string {
 	return strings.TrimSpace(fmt.Sprintf("case %d %s", i+1, w.Name))
 }
 
-// outcome says how a case differs from what it expects, in words, or nothing.
-func (b *bench) outcome(ctx context.Context, w *caseWrite) (string, error) {
+// mismatch judges a case and describes how the verdict differs from the expected one. It returns "" if they agree.
+func (h *harness) mismatch(ctx context.Context, w *testCase) (string, error) {
 	op, err := w.op()
 	if err != nil {
 		return "", err
 	}
-	refusal, fault := b.judge(ctx, w.who(), op)
+	refusal, fault := h.judge(ctx, w.identities(), op)
 	got, reason := "admit", ""
 	switch {
 	case fault != nil:
@@ -94,40 +94,41 @@ func (b *bench) outcome(ctx context.Context, w *caseWrite) (string, error) {
 	if got == w.Expect && strings.Contains(reason, w.Reason) {
 		return "", nil
 	}
-	return "got " + verdictText(got, reason) + ", expected " + verdictText(w.Expect, w.Reason), nil
+	return "got " + formatVerdict(got, reason) + ", expected " + formatVerdict(w.Expect, w.Reason), nil
 }
 
-func verdictText(verdict, reason string) string {
+func formatVerdict(verdict, reason string) string {
 	if reason == "" {
 		return verdict
 	}
 	return fmt.Sprintf("%s %q", verdict, reason)
 }
 
-// measureTime is how long each case is measured.
+// measureTime sets how long each case is measured.
 const measureTime = 300 * time.Millisecond
 
-// measureCases judges every case again and again.
-func measureCases(ctx context.Context, out *cli.Output, b *bench, list *cases) error {
+// measureCases judges every case repeatedly, and prints the average time and fuel.
+func measureCases(ctx context.Context, out *cli.Output, h *harness, list *caseFile) error {
 	return out.PrintTable("CASE\tCALLS\tTIME\tFUEL", func(row func(...any)) {
 		for i := range list.Cases {
 			w := &list.Cases[i]
-			b.setUp(list.Tree, w.Tree)
-			if op, err := w.op(); err == nil { // it was read before
-				calls, took, fuel := b.measure(ctx, w.who(), op)
-				row(title(i, w), calls, took, fuel)
+			h.resetTree(list.Tree, w.Tree)
+			if op, err := w.op(); err == nil { // readCases has already reported errors
+				calls, took, fuel := h.measure(ctx, w.identities(), op)
+				row(caseTitle(i, w), calls, took, fuel)
 			}
 		}
 	})
 }
 
-// measure is what one call takes on average, by the numbers a server shows. A module that fails is not asked again.
-func (b *bench) measure(ctx context.Context, who []sdk.Identity, op *sdk.Op) (calls int64, took time.Duration, fuel uint64) {
-	before := b.door.Rules()[0]
-	for began := time.Now(); time.Since(began) < measureTime && b.door.Rules()[0].Failed == before.Failed; {
-		b.door.Judge(ctx, 1, who, op)
+// measure returns the number of calls and the average time and fuel of one, from the counters that a server would show. It
+// stops when the module fails.
+func (h *harness) measure(ctx context.Context, who []sdk.Identity, op *sdk.Op) (calls int64, took time.Duration, fuel uint64) {
+	before := h.admission.Rules()[0]
+	for start := time.Now(); time.Since(start) < measureTime && h.admission.Rules()[0].Failed == before.Failed; {
+		h.admission.Judge(ctx, 1, who, op)
 	}
-	after := b.door.Rules()[0]
+	after := h.admission.Rules()[0]
 	if calls = after.Calls - before.Calls; calls == 0 {
 		return 0, 0, 0
 	}
