@@ -8,86 +8,72 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/adapters/nats/internal/cluster"
+	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
+	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 )
 
 const reconnectWait = 250 * time.Millisecond
 
 // broker is the NATS server that changes are published to.
 type broker struct {
-	conn    *nats.Conn
-	answers *nats.Conn // on which requests come: who asks says where the reply is published
-	js      jetstream.JetStream
-	address func() string // what people connect to
-	server  *embedded     // nil with url
-	access  access        // to it
-	group   *group        // that it belongs to; nil if it is alone
-	close   func()
+	conn        *nats.Conn
+	serviceConn *nats.Conn          // answers requests; the same as conn on an external server
+	js          jetstream.JetStream // nil on plain NATS
+	signer      message.Signer      // for the stream on this server
+	address     func() string       // returns the address for clients
+	embedded    bool
+	cluster     *cluster.Cluster // nil unless the embedded server is in a NATS cluster
+	close       func()
 }
 
-// connect connects to the server that is named, which may be away at the time; or it starts the embedded one.
-func (f *Frontend) connect(ctx context.Context, host sdk.Host) (*broker, error) {
+// connect connects to the external server, which may be away at the time, or starts the embedded one.
+func (f *Frontend) connect(ctx context.Context, member *cluster.Member) (*broker, error) {
 	if f.settings.URL == "" {
-		group, err := f.findGroup(ctx, host)
-		if err != nil {
-			return nil, err
-		}
-		if f.settings.Relay != "" && (group == nil && !f.settings.Form || group != nil && f.settings.hasOldStreams()) { // before others can create the streams
-			if err := f.insist(ctx, func() error { return f.claim(ctx, host, true) }); err != nil {
-				return nil, err
-			}
-		}
-		return f.embed(group)
+		return f.embed(ctx, member)
 	}
 	conn, err := nats.Connect(f.settings.URL, append(f.options(slog.LevelWarn), f.settings.loginOptions()...)...)
 	if err != nil {
 		return nil, fmt.Errorf("url: %w", err)
 	}
-	return &broker{conn: conn, answers: conn, address: conn.ConnectedUrlRedacted, close: conn.Close}, nil
+	return &broker{conn: conn, serviceConn: conn, address: conn.ConnectedUrlRedacted, close: conn.Close}, nil
 }
 
-// embed starts the embedded server and connects to it twice: as the adapter, which publishes, and as one of those who may
-// not, to answer requests. So no request has its reply published among the changes.
-func (f *Frontend) embed(group *group) (*broker, error) {
-	access, err := newAccess(f.settings)
+// embed starts the embedded server, through the member if there is one, and opens both connections to it.
+func (f *Frontend) embed(ctx context.Context, member *cluster.Member) (_ *broker, err error) {
+	b := &broker{embedded: true}
+	var server *embedded.Server
+	if member != nil {
+		server, b.cluster, err = member.Start(ctx, f.settings.Listen)
+	} else {
+		server, err = embedded.Start(f.settings.embeddedConfig(), f.log, nil)
+	}
 	if err != nil {
 		return nil, err
 	}
-	e, err := startEmbedded(f.settings, func(o *server.Options) error {
-		access.restrict(f.settings)(o)
-		if group == nil {
-			return nil
+	b.close = func() {
+		b.serviceConn.Close() // Close accepts a nil connection
+		b.conn.Close()
+		server.Stop()
+		if b.cluster != nil {
+			b.cluster.Close()
 		}
-		return group.configure(o, f.settings)
-	}, f.log)
+	}
+	if b.conn, err = server.ConnectAsPublisher(f.options(slog.LevelWarn)...); err == nil {
+		b.serviceConn, err = server.ConnectAsService(f.options(slog.LevelDebug)...)
+	}
 	if err != nil {
-		return nil, errors.Join(err, group.close())
+		b.close()
+		return nil, fmt.Errorf("embedded server: %w", err)
 	}
-	if group != nil {
-		group.routes.start()
-	}
-	conn, err := nats.Connect("", append(f.options(slog.LevelWarn), nats.InProcessServer(e), login(access.owner))...)
-	if err != nil {
-		e.stop()
-		return nil, errors.Join(fmt.Errorf("embedded server: %w", err), group.close())
-	}
-	answers, err := nats.Connect("", append(f.options(slog.LevelDebug), nats.InProcessServer(e), login(access.answerer))...)
-	if err != nil {
-		conn.Close()
-		e.stop()
-		return nil, errors.Join(fmt.Errorf("embedded server: %w", err), group.close())
-	}
-	f.settings.Listen = e.Addr().String() // the same when it is restarted
+	f.settings.Listen = server.Addr().String() // a restarted server gets the same port
 	address := "nats://" + f.settings.Listen
+	b.address = func() string { return address }
 	f.log.Info("the embedded NATS server has started", "listen", address, "store", f.settings.StoreDir)
-	return &broker{
-		conn: conn, answers: answers, address: func() string { return address }, server: e, access: access, group: group,
-		close: func() { answers.Close(); conn.Close(); e.stop(); _ = group.close() },
-	}, nil
+	return b, nil
 }
 
 // connected returns a context that ends with the connection, as a server that comes back may have lost its tail: the

@@ -10,11 +10,14 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/grove-coordination/grove/adapters/nats/internal/message"
+	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
 )
 
 // stripping removes headers on the way: the fault that the tests plant to see that they would find it.
 type stripping struct {
-	asyncPublisher
+	publisher.AsyncSender
 	headers []string
 }
 
@@ -23,19 +26,19 @@ func (s stripping) PublishMsgAsync(msg *nats.Msg, options ...jetstream.PublishOp
 	for _, header := range s.headers {
 		delete(kept, header)
 	}
-	return s.asyncPublisher.PublishMsgAsync(&nats.Msg{Subject: msg.Subject, Header: kept, Data: msg.Data}, options...)
+	return s.AsyncSender.PublishMsgAsync(&nats.Msg{Subject: msg.Subject, Header: kept, Data: msg.Data}, options...)
 }
 
 // sleeping holds up the first message until it is woken.
 type sleeping struct {
-	asyncPublisher
+	publisher.AsyncSender
 	asleep, wake chan struct{}
 	once         *sync.Once
 }
 
 func (s sleeping) PublishMsgAsync(msg *nats.Msg, options ...jetstream.PublishOpt) (jetstream.PubAckFuture, error) {
 	s.once.Do(func() { close(s.asleep); <-s.wake })
-	return s.asyncPublisher.PublishMsgAsync(msg, options...)
+	return s.AsyncSender.PublishMsgAsync(msg, options...)
 }
 
 // sleeper runs an adapter that falls asleep with its first message in its hands, lets another publish everything,
@@ -48,7 +51,7 @@ func sleeper(t *testing.T, strip ...string) error {
 	var once, again sync.Once
 	attached := 0
 	zombie := configured(t, map[string]any{"url": server.url()})
-	zombie.plant = func(p asyncPublisher) asyncPublisher {
+	zombie.wrapSender = func(p publisher.AsyncSender) publisher.AsyncSender {
 		if attached++; attached == 2 { // what it woke up with has been answered
 			again.Do(func() { close(tried) })
 		}
@@ -58,7 +61,9 @@ func sleeper(t *testing.T, strip ...string) error {
 	<-asleep
 
 	other := configured(t, map[string]any{"url": server.url()})
-	other.plant = func(p asyncPublisher) asyncPublisher { return stripping{p, []string{headerID, headerLastID}} }
+	other.wrapSender = func(p publisher.AsyncSender) publisher.AsyncSender {
+		return stripping{p, []string{message.HeaderID, jetstream.ExpectedLastMsgIDHeader}}
+	}
 	b := run(t, other, tree)
 	js := server.js()
 	until(t, "the other has published all", func() bool { return stored(js) == uint64(len(tree.wants())) })
@@ -70,13 +75,13 @@ func sleeper(t *testing.T, strip ...string) error {
 }
 
 func TestSleeperRepeatsNothing(t *testing.T) {
-	if err := sleeper(t, headerID, headerLastID); err != nil {
+	if err := sleeper(t, message.HeaderID, jetstream.ExpectedLastMsgIDHeader); err != nil {
 		t.Error(err)
 	}
 }
 
 func TestSleeperIsFoundWithoutTheFence(t *testing.T) {
-	if err := sleeper(t, headerID, headerLastID, headerLast); err == nil {
+	if err := sleeper(t, message.HeaderID, jetstream.ExpectedLastMsgIDHeader, jetstream.ExpectedLastSeqHeader); err == nil {
 		t.Error("the fence was taken away, and nothing was found wrong")
 	}
 }

@@ -1,56 +1,27 @@
 // Package nats publishes every committed change of the tree to NATS: one message for each change, with the subject
 // <prefix>.<kind>.<path> and the new data as its body. Without the address of a NATS server it starts an embedded one.
 //
-// The adapter is an sdk.Frontend. It needs only the feed of the core. With sessions it can also elect one active copy
-// (owner.go) and read the tree after a gap (snapshot.go). It stores nothing itself: the last message of the JetStream stream
-// tells where to continue.
+// The adapter is an [sdk.Frontend]. It needs only the change log. If it may open sessions, it also elects one server to
+// publish, and reads the tree after a gap. This package holds the [Settings], connects to NATS, and starts, retries and
+// restarts the parts. The parts are the packages below internal.
 //
-// # Why the stream has every change once and in order
+// # From a change to a message
 //
-// Let e1, e2, … be the changes in the order of zxid and position in the transaction. The feed returns them from any point,
-// in order, without a gap. The invariant is that the stream holds a prefix e1..ek of them.
+//  1. Package embedded runs the NATS server, unless the settings name an external one. In a Grove cluster, package cluster
+//     joins the members' embedded servers into one NATS cluster, and package relay carries their connections.
+//  2. If several Grove servers share a stream, this package elects one of them with a lock from package treeclient.
+//  3. On that server, package publisher reads the last message of the stream to learn where to continue, and follows the
+//     change log from there. When the core commits a write, the publisher receives its changes.
+//  4. Package message turns each change into a subject, headers and a body, and signs it.
+//  5. Package publisher sends the message, so that the stream stores it only directly after its predecessor. Its package
+//     comment explains why the stream has every change once and in order.
+//  6. The NATS server delivers the message to the subscribers.
 //
-//   - An adapter reads the last message that an adapter has published, which is ek, and the sequence S of the last message
-//     in the stream. It publishes e(k+1) with the expectation that S is still the last sequence. The server appends the
-//     message then, or refuses it.
-//   - Several messages are sent before the first is answered. Message j, counted from 0, expects the last sequence S+j, and
-//     the id of message j-1 as the id of the last message. So when one message is lost, the server refuses all later ones,
-//     even if a message of another program takes its sequence.
-//   - A second adapter, one that was suspended, and one that was killed may still have messages under way. They expect a
-//     sequence that is no longer the last, and are refused.
-//   - When the NATS server loses its latest messages, the stream is still a prefix. The next adapter reads a smaller k.
-//
-// A gap and the snapshot after it are published under the same rule.
-//
-// # Messages of other programs in the stream
-//
-// The adapter accepts a message as its own only if it has a valid seal: an HMAC of the change's position and the message's
-// sequence, which is valid for no other message. It skips all other messages, called strays, whatever their headers say. If
-// other programs do not know the key, a stray cannot move the position forward, so that changes would be left out, or back,
-// so that changes would be repeated. A stray also cannot take the id that the next message expects: on a server where others
-// may publish, ids contain a random salt.
-//
-// Strays cost time. The adapter reads each stray after its last message once, and sends a message again for each stray that
-// arrives between two messages of the adapter. A program that publishes without a pause of at least a round trip can delay
-// the adapter as long as it continues. The stored changes are still correct. In a stream with a size limit, strays displace
-// old messages as changes do.
-//
-// After an error the adapter waits until all messages that it has sent are answered, and reads the last message again. If
-// the feed no longer has the next change, the adapter publishes a message that says so, and continues after the gap: see gap
-// in message.go.
-//
-// # One stream for all members
-//
-// With a relay the embedded servers of a cluster form a group, which is a NATS cluster. Its routes lead through the ports
-// between the members: nats-server connects to a listener of the adapter (routes.go), which connects to the relay in the
-// process of the Grove server (relay.go), and so on backwards at the other member. One adapter publishes, as for a NATS
-// server with an address. By default a server is alone until the others are ready, too (form.go). Then it moves its
-// streams and consumers into the group (adopt.go, consumers.go).
+// Two more parts run beside the publisher. Package kv mirrors a subtree in a key-value bucket. Package service answers
+// status, get, list and set requests. Package jsapi holds the timeouts and error checks that all users of JetStream share.
 //
 // # Goroutines
 //
-// The goroutine of Serve follows the feed and publishes. Another one collects the answers of the NATS server, and ends with
-// the follower. One holds the session of the active copy, one copies a subtree into a bucket, and one keeps the session for
-// requests alive. The NATS client, its services and the embedded server have their own, which end before Serve returns.
-// One forms a group. In a group, one watches the members, one gives the streams their copies, and each route has two.
+// The goroutine of Serve runs the publisher. The mirror, each lock, each session, the NATS client and the embedded server
+// have their own, and so do the checks of that server's health. Serve stops them before it returns.
 package nats

@@ -1,12 +1,16 @@
 package nats
 
-import "github.com/nats-io/nats.go"
+import (
+	"github.com/nats-io/nats.go"
 
-// Sealed is the seal of a message that copies without a secret put under this sequence of a stream.
-func Sealed(stream string, sequence uint64, header nats.Header) string {
-	s, err := Settings{URL: "x", Stream: stream}.sealer()
+	"github.com/grove-coordination/grove/adapters/nats/internal/message"
+)
+
+// Signature returns the signature that a publisher without a secret gives the message with this sequence number in a stream.
+func Signature(stream string, sequence uint64, header nats.Header) string {
+	signer, err := message.SecretSigner(stream, "")
 	if err != nil {
 		panic(err)
 	}
-	return s.seal(sequence, header)
+	return signer.Sign(sequence, header)
 }

@@ -1,12 +1,14 @@
 package nats
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
+	"net"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -17,6 +19,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -163,14 +166,17 @@ func (f *fakeTree) wants() (list []string) {
 // digest is a message as wants lists it.
 func digest(msg jetstream.Msg) string {
 	h := msg.Headers()
-	return fmt.Sprintf("%s %s/%s %s %s %q", h.Get(headerZxid), h.Get(headerIndex), h.Get(headerSize), msg.Subject(), h.Get(headerKind), msg.Data())
+	return fmt.Sprintf("%s %s/%s %s %s %q", h.Get(message.HeaderZxid), h.Get(message.HeaderIndex), h.Get(message.HeaderSize), msg.Subject(), h.Get(message.HeaderKind), msg.Data())
 }
+
+// testPayload is the max_payload of a testServer.
+const testPayload = 8 << 20
 
 // testServer is a NATS server of the test's own, which can be stopped and started at the same address.
 type testServer struct {
 	t        *testing.T
 	settings Settings
-	running  *embedded
+	running  *server.Server
 }
 
 func newServer(t *testing.T) *testServer {
@@ -185,15 +191,27 @@ func newServer(t *testing.T) *testServer {
 
 func (s *testServer) start() {
 	s.t.Helper()
-	var err error
-	if s.running, err = startEmbedded(s.settings, func(*server.Options) error { return nil }, quiet); err != nil {
+	address, err := net.ResolveTCPAddr("tcp", s.settings.Listen)
+	if err != nil {
 		s.t.Fatal(err)
+	}
+	s.running, err = server.NewServer(&server.Options{
+		Host: "127.0.0.1", Port: cmp.Or(address.Port, server.RANDOM_PORT), NoSigs: true, MaxPayload: testPayload,
+		JetStream: true, StoreDir: s.settings.StoreDir, JetStreamMaxStore: 1 << 60,
+	})
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	s.running.Start()
+	if !s.running.ReadyForConnections(10 * time.Second) {
+		s.t.Fatal("the NATS server does not start")
 	}
 }
 
 func (s *testServer) stop() {
 	if s.running != nil {
-		s.running.stop()
+		s.running.Shutdown()
+		s.running.WaitForShutdown()
 		s.running = nil
 	}
 }

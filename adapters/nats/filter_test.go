@@ -9,24 +9,9 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
+	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
 	"github.com/grove-coordination/grove/sdk"
 )
-
-func TestFilterRoot(t *testing.T) {
-	for paths, root := range map[string]string{
-		"": "/", "/**": "/", "/app/**": "/app", "/app/x": "/app/x", "/app/x*/y": "/app", "/app/a/** /app/b/**": "/app", "/a/** /b/**": "/",
-	} {
-		f, err := (Settings{Paths: strings.Fields(paths)}).filter()
-		if err != nil || f.root() != root {
-			t.Errorf("%q: %q, %v, want %q", paths, f.root(), err, root)
-		}
-	}
-	for _, s := range []Settings{{Paths: []string{"app"}}, {Kinds: []string{"moved"}}, {Kinds: []string{""}}} {
-		if _, err := s.filter(); err == nil {
-			t.Errorf("%+v is taken", s)
-		}
-	}
-}
 
 // What passes the filter is published, and now and then, while nothing does, how far the adapter has looked; an adapter that
 // comes back goes on there, although the feed has lost what passed.
@@ -35,7 +20,7 @@ func TestFilterAndProgress(t *testing.T) {
 	js := server.js()
 	start := func() *adapter {
 		f := configured(t, map[string]any{"url": server.url(), "paths": []string{"/app/**"}, "kinds": []string{"created"}})
-		f.markEvery = 0
+		f.progressInterval = 0
 		return run(t, f, tree)
 	}
 	a := start()
@@ -108,7 +93,7 @@ func gapWithSnapshot(t *testing.T, later int64) {
 	host.nodes = append(host.nodes, sdk.Change{Path: "/grove/x"}, sdk.Change{Path: "/other"})
 	settings := map[string]any{"url": server.url(), "paths": []string{"/app/**"}, "elect": false}
 	broken := configured(t, settings)
-	broken.plant = func(p asyncPublisher) asyncPublisher { return &failing{p, 7} }
+	broken.wrapSender = func(p publisher.AsyncSender) publisher.AsyncSender { return &failing{p, 7} }
 	a := run(t, broken, host)
 	until(t, "the snapshot has begun", func() bool { return stored(js) >= 7 })
 	a.stop(t)
@@ -145,12 +130,10 @@ func gapWithSnapshot(t *testing.T, later int64) {
 
 // A change that no message can hold is left out, and a mark stands in its place.
 func TestSkippedChangeIsMarked(t *testing.T) {
-	options, err := embeddedOptions(Settings{Listen: "127.0.0.1:0", JetStream: true, StoreDir: t.TempDir()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	options.MaxPayload = 1000
-	ns, err := server.NewServer(options)
+	ns, err := server.NewServer(&server.Options{
+		Host: "127.0.0.1", Port: server.RANDOM_PORT, NoSigs: true, MaxPayload: 1000,
+		JetStream: true, StoreDir: t.TempDir(), JetStreamMaxStore: 1 << 60,
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

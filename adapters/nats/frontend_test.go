@@ -14,6 +14,10 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
+	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
+	"github.com/grove-coordination/grove/adapters/nats/internal/message"
+	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -89,7 +93,7 @@ func TestEmbeddedServerGoesOnWhereItStopped(t *testing.T) {
 
 // failing publishes so many messages, then no more.
 type failing struct {
-	asyncPublisher
+	publisher.AsyncSender
 	left int
 }
 
@@ -98,7 +102,7 @@ func (f *failing) PublishMsgAsync(msg *nats.Msg, options ...jetstream.PublishOpt
 		return nil, errPlanted
 	}
 	f.left--
-	return f.asyncPublisher.PublishMsgAsync(msg, options...)
+	return f.AsyncSender.PublishMsgAsync(msg, options...)
 }
 
 // A restart at every possible place, inside transactions too, repeats and skips nothing.
@@ -109,7 +113,7 @@ func TestResumeInsideTransaction(t *testing.T) {
 	want := tree.wants()
 	for n := range want {
 		f := configured(t, map[string]any{"url": server.url()})
-		f.plant = func(p asyncPublisher) asyncPublisher { return &failing{p, 1} }
+		f.wrapSender = func(p publisher.AsyncSender) publisher.AsyncSender { return &failing{p, 1} }
 		a := run(t, f, tree)
 		until(t, "one more", func() bool { return stored(js) > uint64(n) })
 		a.stop(t)
@@ -199,7 +203,7 @@ func TestOtherPeoplesStreamIsRefused(t *testing.T) {
 				t.Fatal(err)
 			}
 			err := configured(t, map[string]any{"url": server.url()}).Serve(t.Context(), newTree())
-			if !errors.Is(err, errRefused) || !strings.Contains(err.Error(), test.want) {
+			if !errors.Is(err, jsapi.ErrUnusable) || !strings.Contains(err.Error(), test.want) {
 				t.Errorf("%v, want %q", err, test.want)
 			}
 		})
@@ -229,9 +233,9 @@ func TestLargeDataAndPathAreCut(t *testing.T) {
 	server, tree := newServer(t), newTree()
 	run(t, configured(t, map[string]any{"url": server.url()}), tree)
 	js := server.js()
-	long := "/" + strings.Repeat("€", maxPathHeader)
+	long := "/" + strings.Repeat("€", 16<<10)
 	tree.add(
-		sdk.Change{Kind: sdk.Changed, Path: "/large", Data: make([]byte, embeddedPayload)},
+		sdk.Change{Kind: sdk.Changed, Path: "/large", Data: make([]byte, testPayload)},
 		sdk.Change{Kind: sdk.Changed, Path: long, Data: []byte("x")},
 		sdk.Change{Kind: sdk.Changed, Path: "/a"},
 	)
@@ -245,13 +249,13 @@ func TestLargeDataAndPathAreCut(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := msg.Header.Get(headerCut); got != want.cut {
-			t.Errorf("message %d: %s %q", i+1, headerCut, got)
+		if got := msg.Header.Get(message.HeaderTruncated); got != want.cut {
+			t.Errorf("message %d: %s %q", i+1, message.HeaderTruncated, got)
 		}
-		if got := msg.Header.Get(headerCutPath); got != want.cutPath {
-			t.Errorf("message %d: %s %q", i+1, headerCutPath, got)
+		if got := msg.Header.Get("Grove-Path-Truncated"); got != want.cutPath {
+			t.Errorf("message %d: %s %q", i+1, "Grove-Path-Truncated", got)
 		}
-		if i == 0 && len(msg.Data) < embeddedPayload-1024 {
+		if i == 0 && len(msg.Data) < testPayload-1024 {
 			t.Errorf("cut to %d bytes", len(msg.Data))
 		}
 	}
@@ -264,11 +268,11 @@ func TestEmbeddedServerThatCannotStart(t *testing.T) {
 	}
 	defer listener.Close()
 	held := t.TempDir()
-	holder, err := lockDir(held)
+	holder, err := embedded.Start(embedded.Config{Listen: "127.0.0.1:0", JetStream: true, StoreDir: held, Subject: "grove"}, quiet, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer holder.Close()
+	defer holder.Stop()
 	file := filepath.Join(t.TempDir(), "file")
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
 		t.Fatal(err)
@@ -323,18 +327,6 @@ func TestSettings(t *testing.T) {
 			t.Errorf("%s: %v, want %q", settings, err, want)
 		}
 	}
-}
-
-func FuzzPlace(f *testing.F) {
-	f.Add("1", "0", "1")
-	f.Add("-1", "1", "0")
-	f.Add("9223372036854775807", "x", "")
-	f.Fuzz(func(t *testing.T, zxid, index, size string) {
-		at, err := placeOf(nats.Header{headerZxid: {zxid}, headerIndex: {index}, headerSize: {size}})
-		if err == nil && (at.index < 0 || at.index >= at.size || at.whole() != (at.index == at.size-1)) {
-			t.Errorf("%q %q %q is %+v", zxid, index, size, at)
-		}
-	})
 }
 
 func TestServeEndsWithItsContext(t *testing.T) {

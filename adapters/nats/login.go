@@ -57,30 +57,6 @@ func (s Settings) sign(nonce []byte) ([]byte, error) {
 	return pair.Sign(nonce)
 }
 
-// serverTLS is how the embedded server proves who it is, and what it asks of clients. The files of its certificate are read
-// again for each connection, those of the authorities when the server starts.
-func (s Settings) serverTLS() (*tls.Config, error) {
-	config := &tls.Config{
-		MinVersion: tls.VersionTLS12,
-		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
-			pair, err := pemfile.KeyPair(s.TLSCert, s.TLSKey)
-			return &pair, err
-		},
-	}
-	if _, err := config.GetCertificate(nil); err != nil {
-		return nil, fmt.Errorf("tls_cert, tls_key: %w", err)
-	}
-	if s.TLSCA == "" {
-		return config, nil
-	}
-	authorities, err := pemfile.Authorities(s.TLSCA)
-	if err != nil {
-		return nil, fmt.Errorf("tls_ca: %w", err)
-	}
-	config.ClientCAs, config.ClientAuth = authorities, tls.RequireAndVerifyClientCert
-	return config, nil
-}
-
 // checkLogin finds files that cannot be read before the adapter uses them, and settings that would have no effect.
 func (s Settings) checkLogin() error {
 	switch {
@@ -109,6 +85,5 @@ func (s Settings) checkLogin() error {
 	if s.URL != "" {
 		return nil
 	}
-	_, err := s.logins()
-	return err
+	return s.embeddedConfig().CheckUsers()
 }

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/grove-coordination/grove/adapters/nats/internal/kv"
+	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -50,10 +52,16 @@ type Settings struct {
 	TLSKey      string `json:"tls_key"`     // and its key
 }
 
+// The values of Settings.Data.
+const (
+	dataPublic = "public"
+	dataAll    = "all"
+)
+
 func defaults() Settings {
 	return Settings{
 		Listen: "127.0.0.1:4222", Subject: "grove", Stream: "GROVE", MaxBytes: 1 << 30, Replicas: 1,
-		JetStream: true, Body: bodyRaw, Data: dataPublic, Snapshot: true, Elect: true, Service: "grove-service", KVPath: "/",
+		JetStream: true, Body: message.BodyRaw, Data: dataPublic, Snapshot: true, Elect: true, Service: "grove-service", KVPath: "/",
 	}
 }
 
@@ -72,8 +80,8 @@ func (s Settings) check() error {
 	switch {
 	case s.URL == "" && s.StoreDir == "" && s.JetStream:
 		return errors.New("store_dir: must be set when url is not")
-	case !slices.Contains(bodies, s.Body):
-		return fmt.Errorf("body: %q is none of %s", s.Body, strings.Join(bodies, ", "))
+	case !slices.Contains(message.Bodies, s.Body):
+		return fmt.Errorf("body: %q is none of %s", s.Body, strings.Join(message.Bodies, ", "))
 	case s.Data != dataPublic && s.Data != dataAll:
 		return fmt.Errorf("data: %q is neither %s nor %s", s.Data, dataPublic, dataAll)
 	case s.Stream == "" || strings.ContainsAny(s.Stream, " .*>/\\\t\r\n"):
@@ -117,13 +125,29 @@ func checkPrefix(prefix string) error {
 	return nil
 }
 
+// checkService keeps requests out of the stream, where they would be foreign messages.
+func (s Settings) checkService() error {
+	switch {
+	case s.Service == "" && s.Requests:
+		return fmt.Errorf("requests: service must be set, too")
+	case s.Service == "":
+		return nil
+	case s.Service == s.Subject || strings.HasPrefix(s.Service, s.Subject+"."):
+		return fmt.Errorf("service: %q is a subject of the changes: choose another one", s.Service)
+	}
+	if err := checkPrefix(s.Service); err != nil {
+		return fmt.Errorf("service: %w", err)
+	}
+	return nil
+}
+
 func (s Settings) checkMirror() error {
 	switch {
 	case s.KV == "":
 		return nil
 	case !s.JetStream:
 		return errors.New("kv: needs jetstream")
-	case strings.ContainsFunc(s.KV, func(r rune) bool { return r >= 0x80 || !plainInKey(byte(r)) || r == '=' }):
+	case !kv.ValidBucketName(s.KV):
 		return fmt.Errorf("kv: %q cannot be the name of a bucket", s.KV)
 	}
 	if err := sdk.ValidatePath(s.KVPath); err != nil {

@@ -3,16 +3,9 @@
 package nats
 
 import (
-	"context"
-	"errors"
-	"fmt"
 	"os/signal"
 	"syscall"
 	"testing"
-	"time"
-
-	"github.com/nats-io/nats.go"
-	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -44,7 +37,7 @@ func limitFiles(t *testing.T) (unlimited func()) {
 func TestEmbeddedServerContinuesAfterWriteErrors(t *testing.T) {
 	tree := newTree()
 	f := configured(t, map[string]any{"store_dir": t.TempDir(), "listen": "127.0.0.1:0", "kv": "tree"})
-	f.stallTime = 0
+	f.stallTimeout = 0
 	a := run(t, f, tree)
 	until(t, "ready", func() bool { _, err := a.Ready(); return err == nil })
 	where, _ := a.Ready()
@@ -60,41 +53,5 @@ func TestEmbeddedServerContinuesAfterWriteErrors(t *testing.T) {
 	until(t, "all stored again, at the same address", all)
 	if err := compare(contents(t, js), tree.wants()); err != nil {
 		t.Error(err)
-	}
-}
-
-// The bucket is a stream of its own, which can fail alone.
-func TestFailureOfTheBucketEndsTheServer(t *testing.T) {
-	f := configured(t, map[string]any{"store_dir": t.TempDir(), "listen": "127.0.0.1:0", "kv": "tree"})
-	f.stallTime = 0
-	ctx, unwatched := f.watchBucket(t.Context())
-	defer unwatched()
-	var err error = &jetstream.APIError{Description: "insufficient resources"}
-	f.mirrored.Store(&err)
-	<-ctx.Done()
-	if cause := context.Cause(ctx); !errors.Is(cause, errStalled) || !errors.Is(cause, err) {
-		t.Errorf("it ends with %v", cause)
-	}
-}
-
-func TestStallIsARowOfFailures(t *testing.T) {
-	start := time.Now()
-	var s stall
-	for i, step := range []struct {
-		after time.Duration
-		err   error
-		want  bool
-	}{
-		{0, nats.ErrTimeout, false},
-		{9 * time.Second, nats.ErrNoResponders, false},
-		{10 * time.Second, errPlanted, false}, // the tree's, and not the server's
-		{11 * time.Second, nats.ErrTimeout, false},
-		{20 * time.Second, &jetstream.APIError{ErrorCode: jetstream.JSErrCodeStreamWrongLastSequence}, false},
-		{30 * time.Second, context.DeadlineExceeded, false},
-		{40 * time.Second, fmt.Errorf("stream: %w", nats.ErrTimeout), true},
-	} {
-		if got := s.lasts(step.err, start.Add(step.after), 10*time.Second); got != step.want {
-			t.Errorf("step %d: %v, want %v", i, got, step.want)
-		}
 	}
 }

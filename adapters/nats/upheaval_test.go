@@ -11,6 +11,8 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/grove-coordination/grove/adapters/nats/internal/message"
+	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -48,13 +50,13 @@ func (d *door) pass() {
 
 // paused publishes through a door.
 type paused struct {
-	asyncPublisher
+	publisher.AsyncSender
 	door *door
 }
 
 func (p paused) PublishMsgAsync(msg *nats.Msg, options ...jetstream.PublishOpt) (jetstream.PubAckFuture, error) {
 	p.door.pass()
-	return p.asyncPublisher.PublishMsgAsync(msg, options...)
+	return p.AsyncSender.PublishMsgAsync(msg, options...)
 }
 
 // upheaval is a cluster that is written to, two adapters at two of its nodes that compete for one stream, and everything
@@ -72,7 +74,7 @@ type upheaval struct {
 
 func (u *upheaval) start(i int) {
 	f := configured(u.t, map[string]any{"url": u.server.url(), "elect": false, "service": ""})
-	f.plant = func(p asyncPublisher) asyncPublisher { return paused{stripping{p, u.strip}, &u.doors[i]} }
+	f.wrapSender = func(p publisher.AsyncSender) publisher.AsyncSender { return paused{stripping{p, u.strip}, &u.doors[i]} }
 	u.adapters[i] = run(u.t, f, u.cluster.host(i))
 }
 
@@ -180,7 +182,7 @@ func newUpheaval(t *testing.T, strip ...string) *upheaval {
 // change once, in order, none missing.
 func TestEveryChangeOnceThroughUpheaval(t *testing.T) {
 	t.Parallel()
-	u := newUpheaval(t, headerID, headerLastID)
+	u := newUpheaval(t, message.HeaderID, jetstream.ExpectedLastMsgIDHeader)
 	got, want := u.run(30_000, 30)
 	t.Logf("%d changes, %d messages, %v", len(want), len(got), u.count)
 	if err := compare(got, want); err != nil {
@@ -191,7 +193,7 @@ func TestEveryChangeOnceThroughUpheaval(t *testing.T) {
 // TestUpheavalFindsAMissingFence: the same without what a message expects goes wrong sooner or later, and is seen to.
 func TestUpheavalFindsAMissingFence(t *testing.T) {
 	for range 20 {
-		u := newUpheaval(t, headerID, headerLastID, headerLast)
+		u := newUpheaval(t, message.HeaderID, jetstream.ExpectedLastMsgIDHeader, jetstream.ExpectedLastSeqHeader)
 		got, want := u.run(2_000, 10)
 		err := compare(got, want)
 		t.Logf("%d changes, %d messages: %v", len(want), len(got), err)

@@ -1,0 +1,49 @@
+package cluster
+
+import (
+	"log/slog"
+
+	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// Cluster is the NATS cluster as one of its servers sees it. It lasts for one run of that server.
+type Cluster struct {
+	self   string   // the id of this member
+	others []string // the ids of the other members when the server started
+	server *embedded.Server
+	routes *routes
+	host   sdk.Host
+	log    *slog.Logger
+}
+
+func newCluster(c Config, self string, others []string) *Cluster {
+	return &Cluster{self: self, others: others, routes: newRoutes(self, c.Relay, c.Host, c.Log), host: c.Host, log: c.Log}
+}
+
+// start starts the server and its routes. Advertise says whether the other servers may tell their clients its address.
+func (c *Cluster) start(config embedded.Config, advertise bool) (err error) {
+	c.server, err = embedded.Start(config, c.log, func(o *server.Options) error {
+		o.StoreDir = dirs(config.StoreDir).clustered()
+		err := c.routes.configure(o, c.others)
+		o.Cluster.NoAdvertise = !advertise
+		return err
+	})
+	if err != nil {
+		c.Close()
+		return err
+	}
+	c.routes.start()
+	return nil
+}
+
+// Close ends the routes to the other servers.
+func (c *Cluster) Close() { c.routes.close() }
+
+// hasLeader reports whether the NATS cluster has a leader.
+func (c *Cluster) hasLeader() bool {
+	info, err := c.server.Jsz(nil)
+	return err == nil && info.Meta != nil && info.Meta.Leader != ""
+}

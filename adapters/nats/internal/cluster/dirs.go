@@ -1,0 +1,34 @@
+package cluster
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+
+	"github.com/nats-io/nats-server/v2/server"
+)
+
+// dirs is the folder of an embedded server. Its subfolders record how far the server has come on its way into
+// the NATS cluster.
+type dirs string
+
+// standalone returns the folder of the streams that the server has as a standalone server.
+func (d dirs) standalone() string { return filepath.Join(string(d), server.JetStreamStoreDir) }
+
+// forming returns the folder of the candidate server. See form.go.
+func (d dirs) forming() dirs { return dirs(filepath.Join(string(d), "forming")) }
+
+// clustered returns the folder of the server's data in the NATS cluster.
+func (d dirs) clustered() string { return filepath.Join(string(d), "cluster") }
+
+// hasJoined reports whether the server has ever been in the NATS cluster.
+func (d dirs) hasJoined() bool {
+	_, err := os.Stat(d.clustered())
+	return err == nil
+}
+
+// hasStandaloneStreams reports whether the server has streams that are not in the NATS cluster.
+func (d dirs) hasStandaloneStreams() bool {
+	_, err := os.Stat(d.standalone())
+	return !errors.Is(err, os.ErrNotExist)
+}

@@ -1,0 +1,90 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
+)
+
+const (
+	maxReplicas = 5               // NATS keeps no more replicas of a stream
+	joinDelay   = 3 * time.Second // how long the other servers may take to learn that a server has started
+
+	errCodeNoPeers jetstream.ErrorCode = 10005 // the NATS cluster has fewer servers than the stream needs
+)
+
+// ChooseReplicas calls create to make a stream with a replica on every member. If servers are still missing after joinDelay,
+// it tries fewer replicas, down to a majority. [Cluster.MaintainReplicas] adds the others later.
+func (c *Cluster) ChooseReplicas(ctx context.Context, create func(replicas int) error) (err error) {
+	all := min(len(c.others)+1, maxReplicas)
+	deadline := time.Now().Add(joinDelay)
+	for replicas := all; replicas > all/2; {
+		if err = create(replicas); err == nil {
+			return nil
+		}
+		if problem, ok := errors.AsType[*jetstream.APIError](err); !ok || problem.ErrorCode != errCodeNoPeers {
+			return err
+		}
+		select {
+		case <-time.After(time.Until(deadline)):
+			replicas--
+		case <-time.After(retryDelay):
+		case <-ctx.Done():
+			return errors.Join(err, context.Cause(ctx))
+		}
+	}
+	return err
+}
+
+// MaintainReplicas keeps a replica of each stream on every member, until ctx ends or stop is called.
+func (c *Cluster) MaintainReplicas(ctx context.Context, js jetstream.JetStream) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	done := make(chan struct{})
+	go func() { // ends with ctx
+		defer close(done)
+		tick := time.NewTicker(checkInterval)
+		defer tick.Stop()
+		for {
+			select {
+			case <-tick.C:
+				if err := c.adjustReplicas(ctx, js); err != nil && ctx.Err() == nil {
+					c.log.Debug("a stream does not have its copies yet", "error", err)
+				}
+			case <-ctx.Done():
+				return
+			}
+		}
+	}()
+	return func() { cancel(); <-done }
+}
+
+// adjustReplicas sets the number of replicas of each stream to the number of servers.
+func (c *Cluster) adjustReplicas(ctx context.Context, js jetstream.JetStream) error {
+	ctx, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
+	defer cancel()
+	status, err := c.host.Status(ctx)
+	if err != nil || !status.Serving {
+		return err
+	}
+	want := min(len(status.Members), maxReplicas)
+	if info, err := c.server.Jsz(nil); err == nil && info.Meta != nil && info.Meta.Size > 0 {
+		want = min(want, info.Meta.Size) // some members may have no embedded server
+	}
+	streams := js.ListStreams(ctx)
+	for info := range streams.Info() {
+		if info.Config.Replicas != want {
+			config := info.Config
+			config.Replicas = want
+			if _, err := js.UpdateStream(ctx, config); err != nil {
+				return fmt.Errorf("stream %s: %d copies: %w", config.Name, want, err)
+			}
+			c.log.Info("the members keep copies of the stream", "stream", config.Name, "copies", want)
+		}
+	}
+	return streams.Err()
+}

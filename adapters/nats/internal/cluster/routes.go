@@ -1,0 +1,198 @@
+package cluster
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/subtle"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/url"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
+	"github.com/grove-coordination/grove/adapters/nats/internal/relay"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// routes connects the embedded server to those of the other members, through the relay. For each other member it opens a
+// listener on loopback, which nats-server takes for that member's address. A password proves that a connection comes from a
+// server of the NATS cluster. The sender passes the password through the relay first, so the receiver knows what to expect.
+type routes struct {
+	self     string // the id of this member
+	relay    string // the address and secret of the relay
+	password string // the password that this server presents to the others
+	address  string // where this server accepts routes
+	host     sdk.Host
+	log      *slog.Logger
+
+	ctx     context.Context // ends with close
+	cancel  context.CancelFunc
+	running sync.WaitGroup
+
+	mu        sync.Mutex        // guards the fields below
+	expected  map[string]string // the password of each incoming route, by the address that the server sees
+	listeners []net.Listener
+}
+
+var _ server.Authentication = (*routes)(nil)
+
+func newRoutes(self, relaySetting string, host sdk.Host, log *slog.Logger) *routes {
+	r := &routes{self: self, relay: relaySetting, host: host, password: rand.Text(), log: log, expected: map[string]string{}}
+	r.ctx, r.cancel = context.WithCancel(context.Background())
+	return r
+}
+
+// configure adds the NATS cluster and the routes to the options of a server.
+func (r *routes) configure(o *server.Options, others []string) error {
+	port, err := freePort()
+	if err != nil {
+		return fmt.Errorf("routes: %w", err)
+	}
+	r.address = fmt.Sprintf("127.0.0.1:%d", port)
+	o.ServerName = r.self
+	// A server that hears of this one from a third must not connect directly, because it has its own route through the relay.
+	o.Cluster = server.ClusterOpts{Name: "grove", Host: "127.0.0.1", Port: port, PoolSize: -1, Advertise: embedded.UnreachableAddress}
+	o.Cluster.Compression.Mode = server.CompressionOff
+	o.CustomRouterAuthentication = r
+	// nats-server counts the routes to learn the size of a new cluster, and ignores the one that leads to itself.
+	o.Routes = []*url.URL{r.url(r.address)}
+	for _, member := range others {
+		listener, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			return fmt.Errorf("route to %s: %w", member, err)
+		}
+		r.mu.Lock()
+		r.listeners = append(r.listeners, listener)
+		r.mu.Unlock()
+		r.running.Go(func() { r.forward(listener, member) })
+		o.Routes = append(o.Routes, r.url(listener.Addr().String()))
+	}
+	return nil
+}
+
+func (r *routes) url(address string) *url.URL {
+	return &url.URL{Scheme: "nats-route", Host: address, User: url.UserPassword("grove", r.password)}
+}
+
+// freePort returns a port that no program uses at the moment.
+func freePort() (int, error) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return 0, err
+	}
+	return listener.Addr().(*net.TCPAddr).Port, listener.Close()
+}
+
+// start accepts the routes of other members. The server must be running.
+func (r *routes) start() {
+	r.running.Go(func() {
+		for r.ctx.Err() == nil {
+			conn, err := relay.Accept(r.ctx, r.relay)
+			if err != nil {
+				r.backOff(err)
+				continue
+			}
+			r.running.Go(func() { r.admit(conn) })
+		}
+	})
+}
+
+func (r *routes) close() {
+	r.cancel()
+	r.mu.Lock()
+	for _, l := range r.listeners {
+		_ = l.Close()
+	}
+	r.mu.Unlock()
+	r.running.Wait()
+}
+
+// backOff logs a failure and waits before the next attempt.
+func (r *routes) backOff(why error) {
+	if r.ctx.Err() == nil {
+		r.log.Debug("no route between the embedded NATS servers", "error", why)
+	}
+	select {
+	case <-time.After(retryDelay):
+	case <-r.ctx.Done():
+	}
+}
+
+// forward passes each connection that nats-server opens to a listener on to a member. Nats-server itself retries after a
+// failure.
+func (r *routes) forward(listener net.Listener, member string) {
+	for {
+		conn, err := listener.Accept()
+		if r.ctx.Err() != nil {
+			return
+		}
+		if err != nil {
+			r.backOff(err)
+			continue
+		}
+		r.running.Go(func() {
+			defer conn.Close()
+			other, err := relay.Dial(r.ctx, r.relay, member)
+			if err == nil {
+				_, err = fmt.Fprintln(other, r.self, r.password)
+			}
+			if err != nil {
+				r.backOff(fmt.Errorf("%s: %w", member, err)) // before nats-server tries again
+				return
+			}
+			r.splice(conn, other)
+		})
+	}
+}
+
+// admit connects the route of another member to this server. The first line has that member's id and password.
+func (r *routes) admit(conn net.Conn) {
+	defer conn.Close()
+	_ = conn.SetReadDeadline(time.Now().Add(relay.Timeout)) // fails only when the connection has ended
+	line, err := relay.ReadLine(conn)
+	member, password, _ := strings.Cut(line, " ")
+	if err != nil || !r.isMember(member) || conn.SetReadDeadline(time.Time{}) != nil {
+		return
+	}
+	own, err := net.Dial("tcp", r.address)
+	if err != nil {
+		r.log.Debug("the embedded NATS server accepts no route", "error", err)
+		return
+	}
+	from := own.LocalAddr().String()
+	r.mu.Lock()
+	r.expected[from] = password
+	r.mu.Unlock()
+	r.splice(own, conn)
+	r.mu.Lock()
+	delete(r.expected, from)
+	r.mu.Unlock()
+}
+
+// isMember reports whether a Grove server is a member. One that was removed must not join the NATS cluster again.
+func (r *routes) isMember(id string) bool {
+	status, err := r.host.Status(r.ctx)
+	return err == nil && isMember(status, id)
+}
+
+// Check implements server.Authentication: a route must come through admit, from a nats-server that knows its password.
+func (r *routes) Check(c server.ClientAuthentication) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	password, ok := r.expected[c.RemoteAddress().String()]
+	if !ok {
+		password = r.password // the server's route to itself
+	}
+	return subtle.ConstantTimeCompare([]byte(password), []byte(c.GetOpts().Password)) == 1
+}
+
+// splice copies between two connections until one ends or the routes are closed.
+func (r *routes) splice(a, b net.Conn) {
+	defer context.AfterFunc(r.ctx, func() { _ = a.Close(); _ = b.Close() })()
+	relay.Splice(a, b)
+}

@@ -1,0 +1,67 @@
+package embedded
+
+import (
+	"context"
+	"log/slog"
+
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
+)
+
+const (
+	// minStreamLimit is the smallest size limit that the free space can impose. It holds a few of the largest messages.
+	minStreamLimit = 32 << 20
+
+	// noStoreLimit replaces the server's limit for all streams together. The default is three quarters of the free space,
+	// and the server refuses to create a stream with a higher limit. [Disk.FitStream] limits the stream instead.
+	noStoreLimit = 1 << 60
+)
+
+// Disk says how much disk space the stream of a server may use.
+type Disk struct {
+	Dir      string // the folder of the server
+	MaxBytes int64  // the size limit of the stream on a large disk
+	MinFree  int64  // the bytes that the stream leaves free
+}
+
+// streamLimit returns the size limit for a stream that holds used bytes, on a disk with free bytes. A full stream takes at
+// most half of the space above MinFree, so that the tree still accepts writes. A stream that already holds more keeps its
+// messages, unless MaxBytes is smaller.
+func (d Disk) streamLimit(free, used int64) int64 {
+	const step = 1 << 20 // small changes of the free space leave the limit as it is
+	half := (free + used - d.MinFree) / 2 / step * step
+	return min(d.MaxBytes, max(half, used, minStreamLimit))
+}
+
+// hasSpace reports whether the disk has space for more messages.
+func (d Disk) hasSpace() bool {
+	free, err := freeBytes(d.Dir)
+	return err == nil && free >= minStreamLimit
+}
+
+// FitStream adjusts the size limit of a stream to the free space, and returns the updated stream. If that fails, as it does
+// while the disk is full, the stream keeps its limit.
+func (d Disk) FitStream(ctx context.Context, js jetstream.JetStream, stream jetstream.Stream, log *slog.Logger) jetstream.Stream {
+	ctx, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
+	defer cancel()
+	info := stream.CachedInfo()
+	log = log.With("stream", info.Config.Name)
+	free, err := freeBytes(d.Dir)
+	if err != nil {
+		log.Warn("the free space of store_dir is unknown, and the stream keeps its size limit", "error", err)
+		return stream
+	}
+	config := info.Config
+	config.MaxBytes = d.streamLimit(free, int64(info.State.Bytes))
+	if config.MaxBytes == info.Config.MaxBytes {
+		return stream
+	}
+	updated, err := js.UpdateStream(ctx, config)
+	if err != nil {
+		log.Warn("the stream keeps its size limit", "bytes", info.Config.MaxBytes, "error", err)
+		return stream
+	}
+	log.Info("the size limit of the stream fits the disk and the settings", "bytes", config.MaxBytes)
+	return updated
+}

@@ -1,0 +1,9 @@
+// Package embedded runs a nats-server inside the adapter's process.
+//
+// [Start] starts a [Server] with its users, its TLS and a lock on its folder. Only the adapter may publish changes or alter
+// streams on that server. [Disk] keeps the stream within the free disk space, and [StallDetector] tells when the server has
+// stopped storing messages and needs a restart.
+//
+// The package publishes nothing and knows nothing of the tree or of other members. Package nats starts a standalone server
+// with it. Package cluster starts servers that belong to a NATS cluster.
+package embedded

@@ -1,0 +1,68 @@
+package embedded
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+)
+
+// UnreachableAddress is an address that a server can advertise so that no other server connects to it directly. The system
+// refuses to connect to a broadcast address, so nothing is sent. The log shows these failures only at the level debug.
+const UnreachableAddress = "255.255.255.255:1"
+
+// serverLog passes the log lines of nats-server to slog, and its fatal errors to Start.
+type serverLog struct {
+	log         *slog.Logger
+	fatal       chan<- string
+	lastWarning atomic.Int64 // when the last warning or error was logged, in Unix nanoseconds
+}
+
+var _ server.Logger = (*serverLog)(nil)
+
+func (l *serverLog) write(level slog.Level, format string, v []any) {
+	text := format // without arguments, the server has already formatted the text
+	if len(v) > 0 {
+		text = fmt.Sprintf(format, v...)
+	}
+	if level >= slog.LevelWarn && (harmless(text) || !l.mayWarn(time.Now())) {
+		level = slog.LevelDebug
+	}
+	l.log.Log(context.Background(), level, text)
+}
+
+// harmless reports whether a warning is about something that happens in every healthy NATS cluster of embedded servers.
+func harmless(text string) bool {
+	for _, part := range []string{
+		UnreachableAddress, "Waiting for routing to be established", "Metalayer blocking snapshot", "Health check OK",
+		"resetting first sequence",
+	} {
+		if strings.Contains(text, part) {
+			return true
+		}
+	}
+	return false
+}
+
+// mayWarn allows one warning a second, so that clients cannot flood the log.
+func (l *serverLog) mayWarn(now time.Time) bool {
+	last := l.lastWarning.Load()
+	return now.UnixNano()-last >= int64(time.Second) && l.lastWarning.CompareAndSwap(last, now.UnixNano())
+}
+
+func (l *serverLog) Noticef(format string, v ...any) { l.write(slog.LevelDebug, format, v) }
+func (l *serverLog) Warnf(format string, v ...any)   { l.write(slog.LevelWarn, format, v) }
+func (l *serverLog) Errorf(format string, v ...any)  { l.write(slog.LevelError, format, v) }
+func (l *serverLog) Debugf(format string, v ...any)  { l.write(slog.LevelDebug, format, v) }
+func (l *serverLog) Tracef(format string, v ...any)  { l.write(slog.LevelDebug, format, v) }
+
+func (l *serverLog) Fatalf(format string, v ...any) {
+	select {
+	case l.fatal <- fmt.Sprintf(format, v...):
+	default:
+	}
+}

@@ -1,0 +1,153 @@
+package embedded
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"strconv"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
+)
+
+const (
+	maxPayload   = 8 << 20 // larger than any node that the tree accepts, so that no body is truncated
+	syncInterval = 5 * time.Second
+	startTimeout = 10 * time.Second
+)
+
+// Config describes a server. Errors name its fields by their keys in the adapter's settings.
+type Config struct {
+	Listen    string // host:port; the port 0 picks a free one
+	JetStream bool
+	StoreDir  string // the folder of the streams
+	Subject   string // the prefix of the subjects to which only the adapter may publish
+
+	Users         []string // each is name:password
+	UsersFile     string   // more users and their permissions, in the format of nats-server
+	SystemAccount bool     // enables [Server.ConnectAsSystem]
+
+	TLSCert, TLSKey string // the files of the server's certificate and key; empty for no TLS
+	TLSCA           string // the file of the authorities that sign the clients' certificates; empty if clients need none
+}
+
+// Server is a running nats-server. A message that it has acknowledged survives a kill of the process. After a power cut the
+// messages of the last seconds may be missing, and the publisher sends them again.
+type Server struct {
+	*server.Server
+	access access
+	lock   io.Closer // holds the lock of StoreDir
+}
+
+// Start starts a server and waits until it accepts connections. If adjust is not nil, it may change the options first.
+func Start(c Config, log *slog.Logger, adjust func(*server.Options) error) (*Server, error) {
+	access, err := newAccess(c)
+	if err != nil {
+		return nil, err
+	}
+	options, err := c.options()
+	if err != nil {
+		return nil, err
+	}
+	access.apply(c, options)
+	if adjust != nil {
+		if err := adjust(options); err != nil {
+			return nil, err
+		}
+	}
+	lock := io.Closer(io.NopCloser(nil)) // without JetStream the server stores nothing
+	if c.JetStream {
+		if lock, err = lockDir(c.StoreDir); err != nil {
+			return nil, fmt.Errorf("store_dir: %w", err)
+		}
+	}
+	ns, err := server.NewServer(options)
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("embedded server: %w", err), lock.Close())
+	}
+	fatal := make(chan string, 1)
+	ns.SetLoggerV2(&serverLog{log: log.With("part", "server"), fatal: fatal}, false, false, false)
+	s := &Server{Server: ns, access: access, lock: lock}
+	if err := s.run(fatal); err != nil {
+		s.Stop()
+		return nil, fmt.Errorf("embedded server: %w", err)
+	}
+	return s, nil
+}
+
+// run returns when the server accepts connections or has reported a fatal error. That takes as long as the server needs to
+// scan its streams.
+func (s *Server) run(fatal <-chan string) error {
+	s.Start()
+	select {
+	case text := <-fatal:
+		return errors.New(text)
+	default:
+	}
+	if !s.ReadyForConnections(startTimeout) {
+		return fmt.Errorf("it accepts no connections after %v", startTimeout)
+	}
+	return nil
+}
+
+// Stop shuts the server down and unlocks its folder. When it returns, all stored messages are on disk.
+func (s *Server) Stop() {
+	s.Shutdown()
+	s.WaitForShutdown()
+	_ = s.lock.Close()
+}
+
+// OpenStore gives access to the streams in c.StoreDir. It starts a server that listens on no port and needs no login, and
+// connects to it. The caller must hold the lock of the folder, and must call stop.
+func OpenStore(c Config) (conn *nats.Conn, stop func(), err error) {
+	options, err := c.options()
+	if err != nil {
+		return nil, nil, err
+	}
+	options.ServerName, options.DontListen = "grove-old", true
+	ns, err := server.NewServer(options)
+	if err != nil {
+		return nil, nil, err
+	}
+	shutdown := func() { ns.Shutdown(); ns.WaitForShutdown() }
+	ns.Start()
+	if !ns.ReadyForConnections(startTimeout) {
+		shutdown()
+		return nil, nil, errors.New("the server with the old streams does not start")
+	}
+	if conn, err = nats.Connect("", nats.InProcessServer(ns)); err != nil {
+		shutdown()
+		return nil, nil, err
+	}
+	return conn, func() { conn.Close(); shutdown() }, nil
+}
+
+// options returns the options of nats-server, without users.
+func (c Config) options() (*server.Options, error) {
+	host, text, err := net.SplitHostPort(c.Listen)
+	if err != nil {
+		return nil, fmt.Errorf("listen: %w", err)
+	}
+	port, err := strconv.ParseUint(text, 10, 16)
+	if err != nil {
+		return nil, fmt.Errorf("listen: %q has no port number", c.Listen)
+	}
+	options := &server.Options{
+		ServerName: "grove", Host: host, Port: int(port), NoSigs: true, MaxPayload: maxPayload,
+		JetStream: c.JetStream, StoreDir: c.StoreDir, SyncInterval: syncInterval, DisableJetStreamBanner: true,
+		JetStreamMaxStore: noStoreLimit,
+	}
+	if port == 0 {
+		options.Port = server.RANDOM_PORT
+	}
+	if c.TLSCert != "" {
+		if options.TLSConfig, err = c.tlsConfig(); err != nil {
+			return nil, err
+		}
+		options.TLS, options.TLSVerify = true, c.TLSCA != ""
+	}
+	return options, nil
+}

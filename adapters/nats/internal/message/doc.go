@@ -1,0 +1,9 @@
+// Package message defines the NATS messages that Grove publishes: their subjects, headers and bodies.
+//
+// A [Format] turns a change, a node of a snapshot or a marker (gap, progress, skipped, end of a snapshot) into a message.
+// It leaves out data that subscribers may not read (see [Visibility]) and truncates data that NATS would reject. Each
+// message carries its [Position] in the change log, and a [Signer] signs that position with an HMAC.
+//
+// The package sends nothing and knows no connection. It touches files only to load a signer's key. Package publisher builds
+// and signs messages with it, and packages kv, service and cluster use its header names, positions and visibility.
+package message

@@ -1,0 +1,122 @@
+package message
+
+import (
+	"bytes"
+	"crypto/hmac"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/grove-coordination/grove/sdk/textfile"
+)
+
+const (
+	keyBytes       = 32
+	signatureBytes = 12 // the part of the HMAC that is kept: 16 characters in base64
+	minSecretBytes = 16
+	keyFile        = "seal" // in the folder of the embedded server
+)
+
+// Signer signs messages and verifies their signatures. A signature is an HMAC of the message's position and of its sequence
+// number in the stream, so it is invalid on any other message, and on a copy at the end of the stream. All publishers of
+// one stream use the same key.
+type Signer struct {
+	key      []byte
+	trustAll bool // only Grove can publish to the stream, so Verify also accepts messages that were signed with another key
+}
+
+// Sign returns the signature of the message that has, or will get, the given sequence number.
+func (s Signer) Sign(sequence uint64, header nats.Header) string {
+	mac := hmac.New(sha256.New, s.key)
+	text := strconv.AppendUint(nil, sequence, 10)
+	for _, name := range []string{HeaderZxid, HeaderIndex, HeaderSize, HeaderKind, HeaderSnapshot} {
+		text = append(append(text, 0), header.Get(name)...)
+	}
+	mac.Write(text)
+	return base64.RawURLEncoding.EncodeToString(mac.Sum(nil)[:signatureBytes])
+}
+
+// Verify returns the position of the message with the given sequence number. It returns false if another program has
+// published the message.
+func (s Signer) Verify(sequence uint64, header nats.Header) (at Position, ok bool) {
+	if !s.trustAll && !hmac.Equal([]byte(header.Get(HeaderSignature)), []byte(s.Sign(sequence, header))) {
+		return Position{}, false
+	}
+	at, err := PositionOf(header)
+	return at, err == nil
+}
+
+// SecretSigner returns the signer for a stream on an external server. It derives the key from the stream's name and the
+// secret in the file. If file is "", anyone can compute the key: it then protects against mistakes, but not against attacks.
+func SecretSigner(stream, file string) (Signer, error) {
+	var secret []byte
+	if file != "" {
+		text, err := os.ReadFile(file)
+		if decoded, notText := textfile.Decode(file, text); notText == nil { // a secret may also be random bytes
+			text = []byte(decoded)
+		}
+		if secret = bytes.TrimSpace(text); err == nil && len(secret) < minSecretBytes {
+			err = fmt.Errorf("%s has %d bytes, and must have at least %d", file, len(secret), minSecretBytes)
+		}
+		if err != nil {
+			return Signer{}, fmt.Errorf("secret: %w", err)
+		}
+	}
+	key := sha256.Sum256(fmt.Appendf(nil, "%q %q", stream, secret))
+	return Signer{key: key[:]}, nil
+}
+
+// ClusterSigner returns the signer for a stream in a NATS cluster of embedded servers. It accepts any signature, because
+// these servers let only Grove publish to the stream.
+func ClusterSigner(stream string) Signer {
+	key := sha256.Sum256([]byte(stream))
+	return Signer{key: key[:], trustAll: true}
+}
+
+// StoredSigner returns the signer for a standalone embedded server. It keeps a random key in the server's folder, and
+// creates the key if it is missing. The caller must hold the lock of the folder.
+func StoredSigner(dir string) (Signer, error) {
+	file := filepath.Join(dir, keyFile)
+	key, err := os.ReadFile(file)
+	if errors.Is(err, os.ErrNotExist) {
+		key = make([]byte, keyBytes)
+		_, _ = rand.Read(key) // never fails
+		err = writeAtomically(file, key)
+	}
+	if err == nil && len(key) != keyBytes {
+		err = fmt.Errorf("%s has %d bytes, and must have %d", file, len(key), keyBytes)
+	}
+	if err != nil {
+		return Signer{}, fmt.Errorf("store_dir: key of the seals: %w", err)
+	}
+	return Signer{key: key}, nil
+}
+
+// writeAtomically creates a file that only its owner can read. After a crash the file is complete or missing.
+func writeAtomically(file string, data []byte) error {
+	temp, err := os.CreateTemp(filepath.Dir(file), filepath.Base(file)+"-*")
+	if err != nil {
+		return err
+	}
+	_, err = temp.Write(data)
+	err = errors.Join(err, temp.Sync(), temp.Close())
+	if err == nil {
+		err = os.Rename(temp.Name(), file)
+	}
+	if err != nil {
+		_ = os.Remove(temp.Name())
+		return err
+	}
+	folder, err := os.Open(filepath.Dir(file)) // syncing the folder makes the name durable
+	if err != nil {
+		return err
+	}
+	return errors.Join(folder.Sync(), folder.Close())
+}

@@ -1,0 +1,46 @@
+// Package publisher reads the change log of a Grove server and publishes each change to NATS.
+//
+// A [Publisher] makes one attempt at a time: it finds where to continue, and publishes until something fails. In an attempt,
+// a follower reads the change log through a [Filter], has package message build each message, and passes it to a sink. The
+// sink is a pipeline into a JetStream stream, or a plain NATS connection. If the change log no longer has the next change,
+// the follower publishes a gap and then a snapshot of the tree.
+//
+// The package neither connects to NATS nor retries, and does not decide which server publishes. Package nats does that, and
+// is its only caller. The publisher stores nothing: the last message of the stream says where to continue.
+//
+// # Why the stream has every change once and in order
+//
+// Let e1, e2, … be the changes in the order of zxid and index in the transaction. The change log returns them from any
+// point, in order and without a gap. The invariant is that the stream holds a prefix e1..ek of them.
+//
+//   - A publisher reads the last message that any publisher has stored, which is ek, and the sequence number S of the last
+//     message in the stream. It publishes e(k+1) with the expectation that S is still the last sequence number. The server
+//     appends the message only if that is true.
+//   - The publisher sends several messages before the first is acknowledged. Message j, counted from 0, expects the last
+//     sequence number S+j, and the id of message j-1 as the id of the last message. So when one message is lost, the server
+//     rejects all later ones, even if a message of another program takes its sequence number.
+//   - A second publisher, a suspended one or a killed one may still have messages in flight. They expect a sequence number
+//     that is no longer the last, so the server rejects them.
+//   - When the NATS server loses its latest messages, the stream is still a prefix. The next publisher reads a smaller k.
+//
+// Gaps and snapshots are published under the same rule. After an error the publisher waits until all its messages are
+// answered, so the next attempt reads the true end of the stream.
+//
+// # Foreign messages
+//
+// A foreign message is one that another program has published to the stream. The adapter's status counts them as "strays".
+// The publisher accepts a message as its own only if its signature is valid, and skips all others, whatever their headers
+// say. As long as other programs do not know the key, a foreign message cannot move the position forward, which would lose
+// changes, or back, which would repeat them. Nor can it take the id that the next message expects: on a server where others
+// may publish, ids contain a random salt.
+//
+// Foreign messages cost time. The publisher reads each one that follows its own last message, and resends a message for each
+// one that arrives between two of its own. A program that publishes without ever pausing for a round trip can delay the
+// publisher for as long as it continues. The stored changes are still correct. In a stream with a size limit, foreign
+// messages displace old messages just as changes do.
+//
+// # Goroutines
+//
+// The caller's goroutine reads the change log and publishes. A second one collects the acknowledgements, and ends before the
+// attempt returns.
+package publisher

@@ -1,0 +1,79 @@
+package publisher
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// Filter selects the changes and nodes to publish. The zero Filter selects all.
+type Filter struct {
+	globs []sdk.Glob       // empty for all paths
+	kinds []sdk.ChangeKind // empty for all kinds
+}
+
+// ParseFilter returns the filter for patterns of paths and names of kinds. An empty list selects all.
+func ParseFilter(paths, kinds []string) (f Filter, err error) {
+	for _, pattern := range paths {
+		glob, err := sdk.ParseGlob(pattern)
+		if err != nil {
+			return Filter{}, fmt.Errorf("paths: %w", err)
+		}
+		f.globs = append(f.globs, glob)
+	}
+	for _, word := range kinds {
+		kind := sdk.Created
+		for kind <= sdk.ACLChanged && kind.String() != word {
+			kind++
+		}
+		if kind > sdk.ACLChanged {
+			return Filter{}, fmt.Errorf("kinds: %q is none of created, changed, deleted, acl", word)
+		}
+		f.kinds = append(f.kinds, kind)
+	}
+	return f, nil
+}
+
+// following returns the request for the selected changes after the zxid from.
+func (f *Filter) following(from int64) sdk.Following {
+	want := sdk.Following{From: from, Kinds: f.kinds}
+	for _, glob := range f.globs {
+		want.Paths = append(want.Paths, glob.String())
+	}
+	return want
+}
+
+// includes reports whether a node belongs in a snapshot.
+func (f *Filter) includes(path string) bool {
+	if sdk.Below(path, sdk.GroveRoot) {
+		return false
+	}
+	return len(f.globs) == 0 || slices.ContainsFunc(f.globs, func(g sdk.Glob) bool { return g.Match(path) })
+}
+
+// root returns the root of the smallest subtree that contains all selected nodes.
+func (f *Filter) root() string {
+	if len(f.globs) == 0 {
+		return "/"
+	}
+	root := literalPrefix(f.globs[0].String())
+	for _, glob := range f.globs[1:] {
+		for !sdk.Below(literalPrefix(glob.String()), root) {
+			root, _ = sdk.SplitPath(root)
+		}
+	}
+	return root
+}
+
+// literalPrefix returns the part of a pattern before its first component with a star.
+func literalPrefix(pattern string) string {
+	star := strings.IndexByte(pattern, '*')
+	if star < 0 {
+		return pattern
+	}
+	path, _ := sdk.SplitPath(pattern[:star])
+	return cmp.Or(path, "/")
+}

@@ -1,0 +1,140 @@
+package publisher
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
+	"github.com/grove-coordination/grove/adapters/nats/internal/message"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// transactionBatch is how many transactions the follower reads from the change log at once.
+const transactionBatch = 64
+
+// sink receives the follower's messages: a pipeline into a stream, or a plain NATS connection. One goroutine uses it.
+type sink interface {
+	// publish sends a message after all earlier ones.
+	publish(msg *nats.Msg, at commit) error
+	// checkpoint is called after each batch, with the position that the messages so far have reached.
+	checkpoint(ctx context.Context, at message.Position) error
+}
+
+// follower turns the change log into messages for a sink, for the length of one attempt.
+type follower struct {
+	Config
+	sink     sink
+	counters *counters
+	position message.Position // of the last published message
+	lastSent time.Time
+
+	// refreshLimit returns the current size limit of a message. It is nil if the limit cannot change.
+	refreshLimit func(ctx context.Context, previous int) int
+}
+
+// run publishes the changes after f.position until ctx ends or something fails. It first repeats an unfinished snapshot.
+// If the change log no longer has the next change, it publishes a gap and continues after it.
+func (f *follower) run(ctx context.Context) error {
+	for {
+		if err := f.finishSnapshot(ctx); err != nil {
+			return err
+		}
+		feed, err := f.Host.Follow(ctx, f.Filter.following(f.position.ResumeAfter()))
+		if err == nil {
+			f.Ready()
+			err = errors.Join(f.publishFeed(ctx, feed), feed.Close())
+		}
+		compacted, ok := errors.AsType[*sdk.CompactedError](err)
+		if !ok {
+			return err
+		}
+		if err := f.bridgeGap(ctx, compacted.Floor); err != nil {
+			return err
+		}
+	}
+}
+
+// publishFeed publishes the transactions of a feed until the feed or the sink fails.
+func (f *follower) publishFeed(ctx context.Context, feed sdk.Feed) error {
+	txns := make([]sdk.Transaction, transactionBatch)
+	for {
+		f.counters.waiting.Store(true)
+		n, err := feed.Next(ctx, txns)
+		f.counters.waiting.Store(n == 0)
+		for i := range n {
+			if err := f.publishTransaction(ctx, &txns[i]); err != nil {
+				return err
+			}
+		}
+		if err != nil {
+			return err
+		}
+		if err := f.sink.checkpoint(ctx, f.position); err != nil {
+			return err
+		}
+		clear(txns[:n])
+	}
+}
+
+// publishTransaction publishes those changes of a transaction that the stream does not have yet.
+func (f *follower) publishTransaction(ctx context.Context, txn *sdk.Transaction) error {
+	first := 0
+	switch at := f.position; {
+	case !at.EndsTransaction() && (txn.Zxid != at.Zxid || len(txn.Changes) != at.Size):
+		return fmt.Errorf("%w: it ends within transaction %d of %d changes, and the tree continues with transaction %d of %d changes: "+
+			"the stream has the history of another tree, or was published with other paths or kinds",
+			jsapi.ErrUnusable, at.Zxid, at.Size, txn.Zxid, len(txn.Changes))
+	case !at.EndsTransaction():
+		first = at.Index + 1
+	case txn.Zxid <= at.Zxid:
+		return fmt.Errorf("the change log has zxid %d after zxid %d", txn.Zxid, at.Zxid)
+	}
+	for index := first; index < len(txn.Changes); index++ {
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		if err := f.publishChange(ctx, txn, index); err != nil {
+			return err
+		}
+	}
+	f.position = message.Position{Zxid: txn.Zxid, Index: len(txn.Changes) - 1, Size: len(txn.Changes)}
+	return f.publishProgress(txn)
+}
+
+// publishChange publishes one change. If no message can hold it, it publishes a marker instead, because a message that NATS
+// always rejects would block all later ones.
+func (f *follower) publishChange(ctx context.Context, txn *sdk.Transaction, index int) error {
+	msg := f.build(ctx, func(format message.Format) *nats.Msg { return format.Change(txn, index) })
+	if size, fits := f.Format.Fits(msg); !fits {
+		f.counters.skipped.Add(1)
+		f.Log.Warn("a change is larger than NATS accepts, and is not published: raise max_payload of the NATS server, or max_msg_size of the stream",
+			"zxid", txn.Zxid, "path", txn.Changes[index].Path, "bytes", size, "limit", f.Format.MaxPayload)
+		msg = f.Format.SkippedChange(txn, index, size)
+	}
+	return f.send(msg, txn.Time)
+}
+
+// publishProgress publishes a progress marker if no change has passed the filter for ProgressInterval.
+func (f *follower) publishProgress(txn *sdk.Transaction) error {
+	if len(txn.Changes) > 0 || time.Since(f.lastSent) < f.ProgressInterval {
+		return nil
+	}
+	return f.send(f.Format.Progress(txn.Zxid), txn.Time)
+}
+
+// send passes a message to the sink. Millis is the time of its transaction, or 0.
+func (f *follower) send(msg *nats.Msg, millis int64) error {
+	if isTruncated(msg) {
+		f.counters.truncated.Add(1)
+	}
+	at, err := message.PositionOf(msg.Header)
+	if err != nil {
+		panic(fmt.Sprintf("nats: a message has no position: %v", err))
+	}
+	f.lastSent = time.Now()
+	return f.sink.publish(msg, commit{at.Zxid, millis})
+}

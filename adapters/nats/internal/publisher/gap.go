@@ -1,0 +1,141 @@
+package publisher
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/grove-coordination/grove/adapters/nats/internal/message"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// nodeBatch is how many nodes of a snapshot are read at once. Each may have a megabyte.
+const nodeBatch = 16
+
+// bridgeGap handles a change log that starts after floor, later than the follower's position. It prefers a
+// consistent snapshot from the core. Otherwise it publishes a gap up to floor, and announces a snapshot if
+// finishSnapshot can walk the tree.
+func (f *follower) bridgeGap(ctx context.Context, floor int64) error {
+	if after := f.position.ResumeAfter(); floor <= after {
+		return fmt.Errorf("the change log begins after zxid %d, but does not continue after zxid %d", floor, after)
+	}
+	if done, err := f.tryCoreSnapshot(ctx); done || err != nil {
+		return err
+	}
+	session, err := f.openReader(ctx)
+	if err != nil {
+		return err
+	}
+	if session != nil {
+		defer session.Close(ctx)
+	}
+	return f.publishGap(ctx, floor, session != nil)
+}
+
+// publishGap publishes a gap from the follower's position to zxid.
+func (f *follower) publishGap(ctx context.Context, zxid int64, withSnapshot bool) error {
+	f.counters.gaps.Add(1)
+	f.Log.Warn("changes are missing in the stream: the change log no longer has them", "after", f.position.Zxid, "to", zxid, "snapshot", withSnapshot)
+	if err := f.send(f.Format.Gap(f.position.Zxid, zxid, withSnapshot), 0); err != nil {
+		return err
+	}
+	f.position = message.After(zxid)
+	f.position.InSnapshot = withSnapshot
+	return f.sink.checkpoint(ctx, f.position)
+}
+
+// finishSnapshot publishes the snapshot that a gap has announced, if there is one. If the publisher may no longer read the
+// tree, it publishes only the end marker, which says that all nodes are missing.
+func (f *follower) finishSnapshot(ctx context.Context) error {
+	if !f.position.InSnapshot {
+		return nil
+	}
+	if done, err := f.tryCoreSnapshot(ctx); done || err != nil {
+		return err
+	}
+	session, err := f.openReader(ctx)
+	switch {
+	case err != nil:
+		return err
+	case session == nil:
+		f.position.InSnapshot = false
+		return f.send(f.Format.SnapshotEnd(f.position.Zxid, -1), 0)
+	}
+	defer session.Close(ctx)
+	return f.publishWalk(ctx, session)
+}
+
+// tryCoreSnapshot asks the core for a consistent snapshot, and publishes a gap up to its zxid and then its nodes. The
+// changes that follow neither repeat nor miss anything. Done is false if the core provides no snapshot.
+func (f *follower) tryCoreSnapshot(ctx context.Context) (done bool, err error) {
+	host, ok := f.Host.(sdk.Snapshotter)
+	if !ok || !f.Snapshots {
+		return false, nil
+	}
+	snapshot, err := host.Snapshot(ctx, f.Filter.root())
+	if errors.Is(err, sdk.CodeUnimplemented) || errors.Is(err, sdk.CodeNoAuth) || errors.Is(err, sdk.CodeNoNode) {
+		return false, nil
+	}
+	if err != nil {
+		return false, fmt.Errorf("snapshot: %w", err)
+	}
+	if snapshot.Zxid() < f.position.Zxid {
+		return false, errors.Join(fmt.Errorf("the snapshot ends with zxid %d, and the stream with %d: this server has not caught up yet",
+			snapshot.Zxid(), f.position.Zxid), snapshot.Close())
+	}
+	if !f.position.InSnapshot || snapshot.Zxid() > f.position.Zxid { // otherwise the stream already has this gap
+		err = f.publishGap(ctx, snapshot.Zxid(), true)
+	}
+	if err == nil {
+		err = f.publishSnapshot(ctx, snapshot)
+	}
+	return true, errors.Join(err, snapshot.Close())
+}
+
+// publishSnapshot publishes the nodes of a snapshot from the core, and the end marker.
+func (f *follower) publishSnapshot(ctx context.Context, snapshot sdk.Snapshot) error {
+	nodes := make([]sdk.Change, nodeBatch)
+	for {
+		n, err := snapshot.Next(ctx, nodes)
+		for i := range n {
+			node := &nodes[i]
+			newMessage := func(format message.Format) *nats.Msg { return format.SnapshotNode(snapshot.Zxid(), node) }
+			if err := f.publishNode(ctx, node.Path, newMessage); err != nil {
+				return err
+			}
+		}
+		clear(nodes[:n])
+		switch {
+		case errors.Is(err, io.EOF):
+			return f.endSnapshot(0)
+		case err != nil:
+			return fmt.Errorf("snapshot: %w", err)
+		}
+	}
+}
+
+// publishNode publishes a node of a snapshot if it passes the filter. If no message can hold it, it publishes a
+// marker instead.
+func (f *follower) publishNode(ctx context.Context, path string, newMessage func(message.Format) *nats.Msg) error {
+	if !f.Filter.includes(path) {
+		return nil
+	}
+	msg := f.build(ctx, newMessage)
+	if size, fits := f.Format.Fits(msg); !fits {
+		f.counters.skipped.Add(1)
+		f.Log.Warn("a node is larger than NATS accepts, and is missing in the snapshot: raise max_payload of the NATS server, or max_msg_size of the stream",
+			"path", path, "bytes", size, "limit", f.Format.MaxPayload)
+		msg = f.Format.SkippedNode(f.position.Zxid, size)
+	}
+	return f.send(msg, 0)
+}
+
+// endSnapshot publishes the end marker of a snapshot, with the number of nodes that the publisher could not read.
+func (f *follower) endSnapshot(unreadable int) error {
+	f.counters.snapshots.Add(1)
+	f.position = message.After(f.position.Zxid)
+	return f.send(f.Format.SnapshotEnd(f.position.Zxid, unreadable), 0)
+}

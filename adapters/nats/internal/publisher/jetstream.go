@@ -1,0 +1,100 @@
+package publisher
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
+	"github.com/grove-coordination/grove/adapters/nats/internal/message"
+)
+
+// foreignWarningInterval is the shortest time between two warnings about foreign messages.
+const foreignWarningInterval = time.Minute
+
+// Target is a JetStream stream to publish to.
+type Target struct {
+	Conn   *nats.Conn
+	Sender AsyncSender // the result of NewJetStream for Conn
+	Stream jetstream.Stream
+	Signer message.Signer
+	Shared bool // other programs may publish to the stream
+}
+
+// NewJetStream returns a JetStream client whose limits suit a [Target].
+func NewJetStream(conn *nats.Conn) (jetstream.JetStream, error) {
+	return jetstream.New(conn, jetstream.WithPublishAsyncTimeout(jsapi.PublishTimeout),
+		jetstream.WithPublishAsyncMaxPending(2*windowMessages))
+}
+
+// IsOvertaken reports whether an attempt has ended because another message was stored first. That needs no attention: either
+// another publisher has stored the same change, or the message is foreign and the next attempt skips it.
+func IsOvertaken(err error) bool { return errors.Is(err, errBehind) || jsapi.IsConflict(err) }
+
+// RunStream publishes to a stream until ctx ends or something fails, and returns how many messages were stored. When a
+// foreign message takes the sequence number of one of its own, it finds the end of the stream again and continues there.
+func (p *Publisher) RunStream(ctx context.Context, c Config, t Target) (stored int, err error) {
+	name := t.Stream.CachedInfo().Config.Name
+	reader := tailReader{stream: t.Stream, signer: t.Signer, foundForeign: func(n, last uint64) { p.countForeign(ctx, c, name, n, last) }}
+	end, err := reader.findTail(ctx)
+	for err == nil {
+		f := p.newFollower(c, jsapi.MessageLimit(t.Conn, t.Stream.CachedInfo().Config))
+		f.position = end.position
+		f.refreshLimit = func(ctx context.Context, previous int) int {
+			return jsapi.RefreshMessageLimit(ctx, t.Conn, t.Stream, previous)
+		}
+		if err := checkMessageLimit(f.Format, name); err != nil {
+			return stored, err
+		}
+		n, failure := runPipeline(ctx, f, pipelineConfig{
+			sender: t.Sender, signer: t.Signer, salted: t.Shared, last: end.last,
+			skipForeign: func(last uint64) (uint64, error) { return reader.skipForeign(ctx, last) },
+		})
+		stored += n
+		duplicate := errors.Is(failure, errDuplicateID)
+		if !duplicate && !IsOvertaken(failure) {
+			return stored, failure
+		}
+		t.Shared = t.Shared || duplicate
+		if end, err = reader.findTail(ctx); err == nil && end.foreign == 0 && !duplicate {
+			return stored, failure // another publisher was faster
+		}
+	}
+	return stored, err
+}
+
+// runPipeline runs a follower with a new pipeline as its sink, and returns how many messages were stored. It returns only
+// when all messages are answered, so the next reader finds the true end of the stream.
+func runPipeline(ctx context.Context, f *follower, c pipelineConfig) (stored int, err error) {
+	if err := checkHistory(ctx, f.Host, f.position.Zxid); err != nil {
+		return 0, err
+	}
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	pipe := newPipeline(c, f.counters, fail)
+	f.sink = pipe
+	err = f.run(ctx)
+	pipe.close()
+	if ctx.Err() != nil {
+		err = context.Cause(ctx)
+	}
+	return pipe.stored, err
+}
+
+// countForeign counts and logs n foreign messages at the end of the stream, which has the sequence number last.
+func (p *Publisher) countForeign(ctx context.Context, c Config, stream string, n, last uint64) {
+	added := p.counters.addForeign(n, last)
+	if added == 0 {
+		return
+	}
+	level := slog.LevelDebug
+	if p.lastWarning.IsZero() || time.Since(p.lastWarning) >= foreignWarningInterval {
+		level, p.lastWarning = slog.LevelWarn, time.Now()
+	}
+	c.Log.Log(ctx, level, "other programs publish to the stream, and their messages are ignored: do not let them publish there",
+		"stream", stream, "subjects", c.Format.Prefix+".>", "messages", added, "last", last)
+}

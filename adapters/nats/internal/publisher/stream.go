@@ -1,0 +1,77 @@
+package publisher
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
+)
+
+// StreamSpec describes the stream of changes.
+type StreamSpec struct {
+	Name     string
+	Prefix   string // of its subjects
+	MaxBytes int64
+	Replicas int
+
+	// ChooseReplicas replaces Replicas if it is not nil. It calls create with a number of replicas, perhaps several times.
+	ChooseReplicas func(ctx context.Context, create func(replicas int) error) error
+}
+
+// EnsureStream returns the stream, and creates it if it is missing. It never alters an existing stream, but returns
+// [jsapi.ErrUnusable] if that stream cannot keep the changes.
+func EnsureStream(ctx context.Context, js jetstream.JetStream, s StreamSpec) (jetstream.Stream, error) {
+	ctx, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
+	defer cancel()
+	stream, err := js.Stream(ctx, s.Name)
+	if errors.Is(err, jetstream.ErrStreamNotFound) {
+		create := func(replicas int) (err error) {
+			stream, err = js.CreateStream(ctx, s.config(replicas))
+			return err
+		}
+		if s.ChooseReplicas != nil {
+			err = s.ChooseReplicas(ctx, create)
+		} else {
+			err = create(s.Replicas)
+		}
+	}
+	if err != nil {
+		return nil, fmt.Errorf("stream %s: %w", s.Name, err)
+	}
+	return stream, s.check(stream.CachedInfo().Config)
+}
+
+// config returns the configuration of a new stream. It limits the size and never the age, because the position would be lost
+// with the last message.
+func (s StreamSpec) config(replicas int) jetstream.StreamConfig {
+	return jetstream.StreamConfig{
+		Name:        s.Name,
+		Description: "every change of the Grove tree, in order",
+		Subjects:    []string{s.Prefix + ".>"},
+		Storage:     jetstream.FileStorage,
+		Retention:   jetstream.LimitsPolicy,
+		Discard:     jetstream.DiscardOld,
+		MaxBytes:    s.MaxBytes,
+		Replicas:    replicas,
+		DenyDelete:  true,
+	}
+}
+
+// check returns an error if a stream with this configuration cannot keep the changes.
+func (s StreamSpec) check(config jetstream.StreamConfig) error {
+	switch {
+	case config.Retention != jetstream.LimitsPolicy:
+		return fmt.Errorf("%w: %s has retention %v, which deletes messages that were read", jsapi.ErrUnusable, s.Name, config.Retention)
+	case config.Mirror != nil || len(config.Sources) > 0:
+		return fmt.Errorf("%w: %s is filled from other streams", jsapi.ErrUnusable, s.Name)
+	case !slices.Contains(config.Subjects, s.Prefix+".>"):
+		return fmt.Errorf("%w: %s has subjects %q, not %q", jsapi.ErrUnusable, s.Name, config.Subjects, s.Prefix+".>")
+	case config.NoAck:
+		return fmt.Errorf("%w: %s does not acknowledge messages", jsapi.ErrUnusable, s.Name)
+	}
+	return nil
+}

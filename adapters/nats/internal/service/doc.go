@@ -1,0 +1,9 @@
+// Package service answers requests that arrive over NATS.
+//
+// [Start] registers a NATS service with the endpoint status and, if they are enabled, the endpoints get, list and set.
+// These three read and write the tree through one session without a login, and the host checks each operation against
+// the adapter's grants.
+//
+// The package publishes no changes, and does not compute the status: package nats, its only caller, supplies that. The
+// service runs on every server, also on one that stands by.
+package service

@@ -1,0 +1,57 @@
+package nats
+
+import (
+	"context"
+	"time"
+
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// Metrics is how an adapter is doing, as its service tells it. Counters begin with the process.
+type Metrics struct {
+	Node      string `json:"node"`             // of Grove, that the adapter follows
+	Publishes bool   `json:"publishes"`        // this copy is the active one, and publishes
+	Where     string `json:"where"`            // address of NATS, and which copy publishes when it is another
+	Why       string `json:"why,omitempty"`    // nothing is published
+	Zxid      int64  `json:"zxid"`             // of what this copy published last
+	TreeZxid  int64  `json:"tree_zxid"`        // of the last transaction of the tree
+	LagZxid   int64  `json:"lag_zxid"`         // from Zxid to the newest change there is to publish; 0 when all is published
+	LagMillis int64  `json:"lag_ms"`           // since the time of what was published last; 0 when all is published
+	Messages  int64  `json:"messages"`         // that NATS has taken
+	Gaps      int64  `json:"gaps"`             // that were told
+	Snapshots int64  `json:"snapshots"`        // that were told
+	Skipped   int64  `json:"skipped"`          // changes that no message can hold, which was told
+	Truncated int64  `json:"truncated"`        // messages with a part of the data
+	Strays    int64  `json:"strays"`           // messages of others that it came upon at the end of the stream
+	Unnamed   int64  `json:"kv_unnamed"`       // nodes that no key of the bucket can name
+	KV        string `json:"kv_why,omitempty"` // the bucket is not up to date
+}
+
+// metrics collects the state of the parts. It may be called at any time while the adapter is served.
+func (f *Frontend) metrics(ctx context.Context, host sdk.Host) Metrics {
+	where, why := f.Ready()
+	stats := f.publisher.Stats() // before the status, because the tree moves on
+	m := Metrics{
+		Where: where, Publishes: why == nil && !f.standby.Load(), Zxid: stats.Zxid, Messages: stats.Messages,
+		Gaps: stats.Gaps, Snapshots: stats.Snapshots, Skipped: stats.Skipped + f.mirror.Skipped(), Truncated: stats.Truncated,
+		Strays: stats.Foreign, Unnamed: f.mirror.Unnamed(),
+	}
+	if why != nil {
+		m.Why = why.Error()
+	}
+	if err := f.mirror.Err(); err != nil {
+		m.KV = err.Error()
+	}
+	status, err := host.Status(ctx)
+	if err != nil {
+		return m
+	}
+	m.Node, m.TreeZxid = status.NodeID, status.Zxid
+	if !stats.Idle && !f.standby.Load() {
+		m.LagZxid = max(0, status.Last-m.Zxid)
+	}
+	if m.LagZxid > 0 && stats.Time != 0 {
+		m.LagMillis = max(0, time.Now().UnixMilli()-stats.Time)
+	}
+	return m
+}

@@ -1,6 +1,0 @@
-package nats
-
-import "math"
-
-// freeBytes has no limit on Windows, where Grove has only client commands.
-func freeBytes(string) (int64, error) { return math.MaxInt64 / 4, nil }
