@@ -3,65 +3,21 @@ package zookeeper
 import (
 	"crypto/tls"
 	"log/slog"
-	"os"
-	"sync"
-	"time"
 
-	"github.com/grove-coordination/grove/sdk/pemfile"
+	"github.com/grove-coordination/grove/adapters/zookeeper/internal/certfile"
+	"github.com/grove-coordination/grove/adapters/zookeeper/internal/x500"
 )
 
-// CertificateFiles reads a certificate chain and its key, both PEM, and returns what gives it to each handshake: for
-// tls.Config.GetCertificate. When the files have changed they are read again; as long as that fails, as between the
-// writing of the one and the other, the last good pair goes on, and the log says why. The error is that of the first
-// reading.
+// CertificateFiles reads a certificate chain and its key, both PEM, and returns a function for tls.Config.GetCertificate.
+// The function reads the files again when they have changed. While that fails, as when only one of them was replaced so
+// far, it returns the last good pair and logs the reason. The error is that of the first reading.
 func CertificateFiles(certFile, keyFile string, log *slog.Logger) (func(*tls.ClientHelloInfo) (*tls.Certificate, error), error) {
-	f := &certificateFiles{certFile: certFile, keyFile: keyFile, log: log.With("room", "adapters/zookeeper")}
-	if err := f.refresh(); err != nil {
+	files, err := certfile.Load(certFile, keyFile, log.With("room", "adapters/zookeeper"))
+	if err != nil {
 		return nil, err
 	}
-	return func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return f.current(), nil }, nil
+	return func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return files.Certificate(), nil }, nil
 }
 
-type certificateFiles struct {
-	certFile, keyFile string
-	log               *slog.Logger
-
-	mu   sync.Mutex // guards all below
-	pair *tls.Certificate
-	seen [2]stamp // of the files as they were last read, well or not
-}
-
-// stamp tells one state of a file from another.
-type stamp struct {
-	changed time.Time
-	size    int64
-}
-
-func (f *certificateFiles) current() *tls.Certificate {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if err := f.refresh(); err != nil {
-		f.log.Warn("the TLS certificate cannot be read again: the old one stays in use", "error", err)
-	}
-	return f.pair
-}
-
-// refresh reads the files unless they are as they were. One state is complained about once.
-func (f *certificateFiles) refresh() error {
-	var now [2]stamp
-	for i, name := range []string{f.certFile, f.keyFile} {
-		if info, err := os.Stat(name); err == nil {
-			now[i] = stamp{info.ModTime(), info.Size()}
-		}
-	}
-	if f.pair != nil && now == f.seen {
-		return nil
-	}
-	f.seen = now
-	pair, err := pemfile.KeyPair(f.certFile, f.keyFile)
-	if err != nil {
-		return err
-	}
-	f.pair = &pair
-	return nil
-}
+// Subject returns the name in a client certificate as ACLs of the scheme x509 have it, or "" if the certificate has none.
+func Subject(rawSubject []byte) string { return x500.Name(rawSubject) }

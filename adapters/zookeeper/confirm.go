@@ -97,7 +97,7 @@ func (c *conn) confirm() {
 	if !c.out.told.Load() || c.confirmer == nil {
 		return
 	}
-	if c.ended.Load() && c.out.intact() && c.stats.silent(time.Now()) < c.timeout/3 && closedWithoutReset(c.socket) {
+	if c.ended.Load() && c.out.intact() && c.stats.Idle(time.Now()) < c.timeout/3 && closedWithoutReset(c.socket) {
 		c.confirmer.Confirm(math.MaxInt64)
 	} else if zxid := c.cover.readUpTo.Load(); zxid > 0 {
 		c.confirmer.Confirm(zxid)

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/grove-coordination/grove/adapters/zookeeper/internal/stats"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/wire"
 )
@@ -26,7 +27,7 @@ type conn struct {
 	gate    gate
 	scheme  string // that the credential proves which is on its way to the session; "" for none to be noted
 	out     outlet
-	stats   *connStats
+	stats   *stats.Conn
 	timeout time.Duration // of the session
 	cover   cover
 	ended   atomic.Bool // the reader has read the end of the connection
@@ -36,19 +37,19 @@ type conn struct {
 }
 
 func newConn(s *Server, socket net.Conn) *conn {
-	stats := &connStats{since: time.Now()}
+	counters := stats.NewConn(socket.RemoteAddr())
 	from := address(socket.RemoteAddr())
 	c := &conn{
 		server:  s,
 		socket:  socket,
 		address: from,
-		source:  source{socket: socket, count: &stats.bytesIn},
+		source:  source{socket: socket, count: &counters.BytesIn},
 		gate:    newGate(&s.cfg, s.users, from),
 		out: outlet{
-			socket: socket, atOnce: withoutWaiting(socket), timeout: s.cfg.WriteTimeout, metrics: &s.cfg.Metrics, stats: stats,
+			socket: socket, atOnce: withoutWaiting(socket), timeout: s.cfg.WriteTimeout, metrics: &s.cfg.Metrics, stats: counters,
 			logins: make(chan sdk.Code, 1), gone: make(chan struct{}),
 		},
-		stats: stats,
+		stats: counters,
 	}
 	c.frames = wire.NewReader(&c.source, s.cfg.readLimit())
 	return c
@@ -66,7 +67,7 @@ func (c *conn) serve(ctx context.Context, host sdk.Host) error {
 		c.confirm()
 		session.Close()
 	})
-	c.stats.open(session.Info())
+	c.stats.SetSession(session.Info())
 	var written error
 	var writer sync.WaitGroup
 	writer.Add(1)
@@ -101,7 +102,7 @@ func (c *conn) read(ctx context.Context, session sdk.Session) error {
 			return err
 		}
 		if batch == 1 {
-			clock = c.stats.clock(time.Now())
+			clock = c.stats.Clock(time.Now())
 		}
 		next, err := c.submit(ctx, session, frame, clock, &op)
 		if err != nil {
@@ -120,7 +121,7 @@ func (c *conn) read(ctx context.Context, session sdk.Session) error {
 // answerBatch writes the replies that the session has ready. Then it does what the last request of the batch asks for: it
 // waits for the outcome of a login, or reads no more requests.
 func (c *conn) answerBatch(ctx context.Context, batch int, clock uint64, next sequel) error {
-	c.stats.arrived(batch, clock)
+	c.stats.CountRequests(batch, clock)
 	c.server.cfg.Metrics.Received.Add(float64(batch))
 	if err := c.out.writeReplies(); err != nil {
 		return err

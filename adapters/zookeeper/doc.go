@@ -43,6 +43,13 @@
 // # Four-letter words
 //
 // A client can send a word such as "ruok" in place of the first frame. Read as the length of a frame, the word is far
-// over the limit, which is how the server recognizes it. The reader of the connection answers it, from the host's Status
-// and the numbers that each connection counts. The server adds these numbers up only for the answer.
+// over the limit, which is how the server recognizes it. The reader of the connection gets the answer from
+// internal/monitor, sends it, and closes the connection.
+//
+// # Other packages
+//
+//   - internal/stats counts what connections do, and internal/monitor reports it: four-letter words, AdminServer and Top.
+//   - internal/cookie packs the xid and the arrival time of a request into the number that comes back with the reply.
+//   - internal/certfile reloads the server's certificate, and internal/x500 formats the name in a client's certificate.
+//   - sasl and kerberos check logins.
 package zookeeper

@@ -18,7 +18,7 @@ func (c *conn) identities() []sdk.Identity {
 	if len(chains) == 0 {
 		return who
 	}
-	if name := distinguishedName(chains[0][0].RawSubject); name != "" {
+	if name := Subject(chains[0][0].RawSubject); name != "" {
 		c.gate.prove(schemeX509)
 		who = append(who, sdk.Identity{Scheme: schemeX509, ID: name})
 	}

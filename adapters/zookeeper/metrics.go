@@ -1,6 +1,10 @@
 package zookeeper
 
-import "time"
+import (
+	"time"
+
+	"github.com/grove-coordination/grove/adapters/zookeeper/internal/stats"
+)
 
 // Meter is a number that goes up, or up and down. The gauges and counters of a Prometheus client are Meters. Add may
 // be called by many goroutines at once.
@@ -52,33 +56,15 @@ func (m Metrics) withDefaults() Metrics {
 	return m
 }
 
-// delays are how long the replies took that go out together.
-type delays struct {
-	reads, writes times
-	last          time.Duration
-}
-
-// times is how long several requests took.
-type times struct {
-	requests       int
-	together, last time.Duration
-}
-
-func (t *times) add(took time.Duration) {
-	t.requests++
-	t.together += took
-	t.last = took
-}
-
-func (m *Metrics) observe(d *delays) {
-	if n := &d.reads; n.requests > 0 {
-		m.Reads.Took(n.requests, n.together, n.last)
+func (m *Metrics) observe(b *stats.Batch) {
+	if n := &b.Reads; n.Count > 0 {
+		m.Reads.Took(n.Count, n.Sum, n.Last)
 	}
-	if n := &d.writes; n.requests > 0 {
-		m.Writes.Took(n.requests, n.together, n.last)
+	if n := &b.Writes; n.Count > 0 {
+		m.Writes.Took(n.Count, n.Sum, n.Last)
 	}
-	if d.reads.requests+d.writes.requests > 0 {
-		m.Latency.Observe(d.last.Seconds())
+	if b.Reads.Count+b.Writes.Count > 0 {
+		m.Latency.Observe(b.Last.Seconds())
 	}
 }
 

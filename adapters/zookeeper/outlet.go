@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/grove-coordination/grove/adapters/zookeeper/internal/cookie"
+	"github.com/grove-coordination/grove/adapters/zookeeper/internal/stats"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/wire"
 )
@@ -29,7 +31,7 @@ type outlet struct {
 	atOnce  func([]byte) int // writes to the socket without waiting; nil if that is not possible
 	timeout time.Duration
 	metrics *Metrics
-	stats   *connStats
+	stats   *stats.Conn
 
 	poller sdk.Poller      // nil for a session that is none
 	wake   <-chan struct{} // of the poller
@@ -141,7 +143,7 @@ func (o *outlet) write(b *batch, n int, flush func(*batch) error) error {
 		return nil
 	}
 	o.metrics.Sent.Add(float64(n))
-	took := o.stats.left(b.messages[:n])
+	took := o.stats.CountMessages(b.messages[:n])
 	o.metrics.observe(&took)
 	for i := range b.messages[:n] {
 		last := b.append(&b.messages[i])
@@ -196,7 +198,7 @@ func (o *outlet) send(frames []byte) error {
 		return errParting
 	}
 	n, err := o.socket.Write(frames)
-	o.stats.bytesOut.Add(int64(n))
+	o.stats.BytesOut.Add(int64(n))
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		return fmt.Errorf("%w: %w", errSlow, err)
 	}
@@ -209,7 +211,7 @@ func (o *outlet) sendNow(frames []byte) (rest []byte) {
 		return frames
 	}
 	n := o.atOnce(frames)
-	o.stats.bytesOut.Add(int64(n))
+	o.stats.BytesOut.Add(int64(n))
 	return frames[n:]
 }
 
@@ -238,9 +240,9 @@ func (b *batch) append(m *sdk.Message) (last bool) {
 		b.out = wire.AppendEvent(b.out, m.Event)
 		return false
 	}
-	if m.Cookie&cookieSASL != 0 {
+	if m.Cookie&cookie.SASL != 0 {
 		m.Kind = sdk.OpSASL // what was asked; its failure has a form of its own
 	}
-	b.out = wire.AppendReply(b.out, int32(uint32(m.Cookie)), m)
-	return m.Cookie&cookieLast != 0 || m.Kind == sdk.OpAuth && m.Code != sdk.OK
+	b.out = wire.AppendReply(b.out, cookie.Xid(m.Cookie), m)
+	return m.Cookie&cookie.Last != 0 || m.Kind == sdk.OpAuth && m.Code != sdk.OK
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/grove-coordination/grove/adapters/zookeeper/internal/cookie"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/wire"
 )
@@ -26,15 +27,15 @@ func (c *conn) submit(ctx context.Context, session sdk.Session, frame []byte, cl
 		return hangUp, err
 	}
 	next, flags := c.admit(ctx, h.Kind, len(frame), body, op)
-	c.server.counting.count(op)
+	c.server.stats.Paths.Count(op)
 	if next == hangUp {
-		flags |= cookieLast
+		flags |= cookie.Last
 	}
 	if h.Kind == sdk.OpPing {
 		h.Xid = wire.XidPing
 		c.cover.ping(c.out.pinged.Load(), clock, c.timeout)
 	}
-	return next, session.Submit(ctx, cookie(h.Xid, flags, clock), op)
+	return next, session.Submit(ctx, cookie.New(h.Xid, flags, clock), op)
 }
 
 // admit is decode for a request that may be made by this client and at this length; of any other it makes a refusal.
@@ -46,7 +47,7 @@ func (c *conn) admit(ctx context.Context, kind sdk.OpKind, length int, body []by
 		return hangUp, 0
 	case length > limit:
 		c.server.complain(ctx, c, "request refused", &wire.FrameError{Length: int32(length), Limit: limit})
-		c.server.trouble.large.Add(1)
+		c.server.stats.Oversized.Add(1)
 		refuse(op, sdk.CodeBadArguments)
 		if unheeded(kind) {
 			return hangUp, 0
@@ -98,12 +99,12 @@ const refusalTime = 200 * time.Millisecond
 func (c *conn) logIn(ctx context.Context, op *sdk.Op) (next sequel, flags uint64) {
 	c.scheme = ""
 	if err := c.gate.step(op); err != nil {
-		c.server.trouble.unauthenticated.Add(1)
+		c.server.stats.FailedLogins.Add(1)
 		c.server.complain(ctx, c, "login refused", err)
 	}
 	if op.Kind == sdk.OpError {
 		pause(ctx, refusalTime)
-		return hangUp, cookieSASL
+		return hangUp, cookie.SASL
 	}
 	return awaitReply, 0
 }

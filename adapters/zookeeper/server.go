@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/grove-coordination/grove/adapters/zookeeper/internal/monitor"
+	"github.com/grove-coordination/grove/adapters/zookeeper/internal/stats"
 	"github.com/grove-coordination/grove/adapters/zookeeper/sasl"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -28,34 +30,33 @@ var (
 
 // Server is the ZooKeeper frontend. Make it with New.
 type Server struct {
-	cfg   Config
-	log   *slog.Logger
-	words map[string]bool // four-letter words that are answered
-	users *sasl.Server
+	cfg     Config
+	log     *slog.Logger
+	users   *sasl.Server
+	monitor *monitor.Monitor // answers four-letter words
 
 	writers    sharedWriters
 	opening    atomic.Int64  // clients that wait for their sessions
 	closing    chan struct{} // see paceClose
 	complaints complaints
-	trouble    trouble
-	counting   counting
-	inspecting sync.Mutex // held by the one four-letter word that lists what the host holds
+	stats      stats.Port
 
 	mu        sync.Mutex     // guards all below
 	where     string         // what it listens on; "" for not (any more)
 	since     time.Time      // it listens
 	conns     map[*conn]bool // that are open: false for one that only takes its time to close
 	addresses map[string]int // connections of each
-	gone      tally          // of connections that are closed, since srst
 }
 
 // New makes a Server; nothing listens before Serve.
 func New(cfg Config) *Server {
 	cfg = cfg.withDefaults()
-	return &Server{
-		cfg: cfg, log: cfg.Logger.With("room", "adapters/zookeeper"), words: allowed(&cfg), users: sasl.NewServer(cfg.Users),
+	s := &Server{
+		cfg: cfg, log: cfg.Logger.With("room", "adapters/zookeeper"), users: sasl.NewServer(cfg.Users),
 		closing: make(chan struct{}, closeTogether),
 	}
+	s.monitor = newMonitor(s)
+	return s
 }
 
 // Name is "zookeeper".
@@ -69,12 +70,6 @@ func (s *Server) Ready() (where string, err error) {
 		return "", errors.New("zookeeper: not listening")
 	}
 	return s.where, nil
-}
-
-func (s *Server) startedAt() time.Time {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.since
 }
 
 // Serve implements sdk.Frontend. It is called once.
@@ -196,7 +191,7 @@ func (s *Server) leave(c *conn) {
 		delete(s.addresses, c.address)
 	}
 	delete(s.conns, c)
-	c.stats.sumUp(&s.gone)
+	s.stats.AddClosed(c.stats)
 	s.cfg.Metrics.Connections.Add(-1)
 }
 

@@ -5,34 +5,23 @@ import (
 	"errors"
 	"log/slog"
 	"os"
-	"sync/atomic"
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/wire"
 )
 
-// trouble counts what went wrong since the server was made, for mntr.
-type trouble struct {
-	refused         atomic.Int64 // connections over a limit
-	malformed       atomic.Int64 // connections closed for what nobody can read
-	large           atomic.Int64 // requests over the frame limit that were answered
-	slow            atomic.Int64 // connections closed because the client did not read
-	silent          atomic.Int64 // connections closed because no handshake came
-	unauthenticated atomic.Int64 // steps of logins by SASL that failed
-}
-
 // tell counts and logs why a connection is over.
 func (s *Server) tell(ctx context.Context, c *conn, what string, why error) {
-	count, blame := &s.trouble.malformed, s.cfg.Metrics.Malformed
+	count, blame := &s.stats.Malformed, s.cfg.Metrics.Malformed
 	switch {
 	case errors.Is(why, errTooMany):
-		count, blame = &s.trouble.refused, s.cfg.Metrics.Refused
+		count, blame = &s.stats.Refused, s.cfg.Metrics.Refused
 	case errors.Is(why, errSlow), errors.Is(why, sdk.ErrOverwhelmed):
-		count, blame = &s.trouble.slow, s.cfg.Metrics.Slow
+		count, blame = &s.stats.Slow, s.cfg.Metrics.Slow
 	case isFrameError(why), errors.Is(why, wire.ErrMalformed), errors.Is(why, errClientTLS), errors.Is(why, errClientPlain):
 	case errors.Is(why, os.ErrDeadlineExceeded): // only the handshake has one for reading
-		s.trouble.silent.Add(1)
+		s.stats.NoHandshake.Add(1)
 		fallthrough
 	case errors.Is(why, errHandshakeTLS):
 		s.complain(ctx, c, what, why)

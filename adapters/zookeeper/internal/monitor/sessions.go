@@ -1,23 +1,13 @@
-package zookeeper
+package monitor
 
 import (
-	"context"
 	"maps"
 	"slices"
 
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// inspect fills in what the host can list, for the words that show it. One such word is answered at a time, as a list
-// costs as much as it is long.
-func (r *report) inspect(ctx context.Context, host sdk.Inspector) error {
-	var err error
-	r.sessions, err = host.Sessions(ctx)
-	return err
-}
-
-// dump has the sessions with their time-outs, as a follower of ZooKeeper shows them: when they expire only the leader
-// knows.
+// dump writes the sessions with their timeouts, as a follower of ZooKeeper does. Only the leader knows when they expire.
 func (r *report) dump() {
 	r.line("SessionTracker dump:")
 	r.line("Global Sessions(%d):", len(r.sessions))
@@ -36,7 +26,7 @@ func (r *report) dump() {
 	r.line("Connections dump:")
 	r.line("Connections (%d):", len(r.conns))
 	for _, c := range r.conns {
-		r.line("\tip: /%s sessionId: %#x", c.socket.RemoteAddr(), uint64(c.stats.info().ID))
+		r.line("\tip: /%s sessionId: %#x", c.Remote, uint64(c.State().SessionID))
 	}
 }
 
@@ -68,15 +58,15 @@ func (r *report) wchc() {
 			continue
 		}
 		r.line("%#x", uint64(s.ID))
-		for _, path := range watched(&s) {
+		for _, path := range watchedPaths(&s) {
 			r.line("\t%s", path)
 		}
 	}
 	r.line("")
 }
 
-// watched are the paths that a session watches, in whatever ways, each once.
-func watched(s *sdk.SessionState) []string {
+// watchedPaths returns the paths on which a session has any watch, sorted and each once.
+func watchedPaths(s *sdk.SessionState) []string {
 	paths := make([]string, len(s.Watches))
 	for i, w := range s.Watches {
 		paths[i] = w.Path
@@ -97,36 +87,13 @@ func (r *report) wchp() {
 	r.line("")
 }
 
-// watchers are the watching sessions of each path.
+// watchers returns the sessions that watch each path.
 func (r *report) watchers() map[string][]int64 {
 	watchers := make(map[string][]int64)
 	for _, s := range r.sessions {
-		for _, path := range watched(&s) {
+		for _, path := range watchedPaths(&s) {
 			watchers[path] = append(watchers[path], s.ID)
 		}
 	}
 	return watchers
-}
-
-// members is the part of conf that tells of the cluster. A node alone has none, as with ZooKeeper.
-func (r *report) members() {
-	if len(r.status.Members) < 2 {
-		return
-	}
-	r.line("peerType=%d", map[bool]int{true: 1}[r.status.Role == sdk.RoleObserver])
-	r.line("membership: ")
-	for _, m := range r.status.Members {
-		r.line("server.%s=%s:%s;%s", m.ID, m.Addr, map[bool]string{true: "observer", false: "participant"}[m.Observer], m.Clients)
-	}
-}
-
-// mode is what the node is as ZooKeeper calls it.
-func (r *report) mode() string {
-	switch {
-	case !r.status.Serving:
-		return "read-only"
-	case len(r.status.Members) == 1:
-		return "standalone"
-	}
-	return string(r.status.Role)
 }

@@ -1,11 +1,11 @@
-package zookeeper
+package x500
 
 import (
 	"encoding/hex"
 	"testing"
 )
 
-// javaNames are subjects of certificates, and what OpenJDK 17 makes of them.
+// javaNames maps subjects of certificates to the names that OpenJDK 17 prints for them.
 var javaNames = map[string]string{
 	"3072310b3009060355040613024445310f300d060355040813064265726c696e310e300c060355040713054d69747465310e300c06035504091305576567203131143012060355040a130b47726f76652c20496e632e310c300a060355040b13036f7073310e300c06035504031305616c696365": `CN=alice,OU=ops,O=Grove\, Inc.,STREET=Weg 1,L=Mitte,ST=Berlin,C=DE`,
 	"305d31133011060a0992268993f22c64011916036f726731173015060a0992268993f22c64011916076578616d706c6531133011060a0992268993f22c6401011303626f6231183008060355040b130178300c06035504031305626f622b62":                                           `OU=x+CN=bob\+b,UID=bob,DC=example,DC=org`,
@@ -22,7 +22,7 @@ func TestDistinguishedName(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := distinguishedName(der); got != want {
+		if got := Name(der); got != want {
 			t.Errorf("got  %s\nwant %s", got, want)
 		}
 	}
@@ -30,17 +30,17 @@ func TestDistinguishedName(t *testing.T) {
 
 func TestEscapeName(t *testing.T) {
 	for text, want := range map[string]string{"": "", "a b": "a b", " ": `\ `, "   ": `\ \ \ `, " a ": `\ a\ `} {
-		if got := escapeName(text); got != want {
+		if got := escape(text); got != want {
 			t.Errorf("%q is %q, want %q", text, got, want)
 		}
 	}
 }
 
-// FuzzDistinguishedName takes any bytes: a certificate comes from a stranger, although one that was verified.
+// FuzzDistinguishedName checks that no bytes make Name panic. A client chooses the subject of its certificate.
 func FuzzDistinguishedName(f *testing.F) {
 	for text := range javaNames {
 		der, _ := hex.DecodeString(text)
 		f.Add(der)
 	}
-	f.Fuzz(func(_ *testing.T, der []byte) { distinguishedName(der) })
+	f.Fuzz(func(_ *testing.T, der []byte) { Name(der) })
 }

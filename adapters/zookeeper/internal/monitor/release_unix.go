@@ -1,11 +1,11 @@
 //go:build unix
 
-package zookeeper
+package monitor
 
 import "golang.org/x/sys/unix"
 
-// systemRelease is the release of the kernel, which `uname -r` prints and Java calls os.version; "" if it is unknown.
-func systemRelease() string {
+// kernelRelease returns what `uname -r` prints and Java calls os.version, or "" if the system does not say.
+func kernelRelease() string {
 	var name unix.Utsname
 	if unix.Uname(&name) != nil {
 		return ""

@@ -1,0 +1,127 @@
+package monitor
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/grove-coordination/grove/adapters/zookeeper/internal/stats"
+)
+
+// maxTop is how many clients and how many paths a Top lists.
+const maxTop = 1000
+
+// Top says what the clients of this process did during some seconds.
+type Top struct {
+	Seconds float64     `json:"seconds"`
+	Clients []TopClient `json:"clients"` // those with requests, the busiest first
+	Paths   []TopPath   `json:"paths"`   // null if paths were not counted
+	Others  int64       `json:"others"`  // requests for paths beyond those that could be counted
+}
+
+// TopClient describes a connection.
+type TopClient struct {
+	Address  string  `json:"address"`
+	Session  int64   `json:"session"`
+	Requests int64   `json:"requests"`
+	Received int64   `json:"received"` // Received and Sent count bytes
+	Sent     int64   `json:"sent"`
+	Latency  float64 `json:"latency_ms"` // the mean
+
+	Reads        int64   `json:"reads"` // Reads and Writes count replies
+	Writes       int64   `json:"writes"`
+	ReadLatency  float64 `json:"read_latency_ms"`
+	WriteLatency float64 `json:"write_latency_ms"`
+}
+
+// TopPath describes a path that clients have read or written, whether its node exists or not.
+type TopPath struct {
+	Path   string `json:"path"`
+	Reads  int64  `json:"reads"`
+	Writes int64  `json:"writes"`
+}
+
+// Top compares the counters of all connections before and after a duration, or the end of ctx. With withPaths it also
+// counts the requests for each path meanwhile.
+func (a Admin) Top(ctx context.Context, during time.Duration, withPaths bool) Top {
+	before := a.sample()
+	var paths stats.PathCounter
+	if withPaths {
+		for _, m := range a.monitors() {
+			defer m.counters.Paths.Attach(&paths)()
+		}
+	}
+	began := time.Now()
+	ctx, cancel := context.WithTimeout(ctx, during)
+	defer cancel()
+	<-ctx.Done()
+	top := Top{Seconds: time.Since(began).Seconds(), Clients: []TopClient{}}
+	for c, now := range a.sample() {
+		if client := now.since(before[c]); client.Requests > 0 {
+			client.Address = c.Remote.String()
+			top.Clients = append(top.Clients, client)
+		}
+	}
+	slices.SortFunc(top.Clients, func(a, b TopClient) int {
+		return cmp.Or(cmp.Compare(b.Requests, a.Requests), cmp.Compare(a.Address, b.Address))
+	})
+	top.Clients = top.Clients[:min(len(top.Clients), maxTop)]
+	if withPaths {
+		top.Paths, top.Others = busiestPaths(&paths)
+	}
+	return top
+}
+
+// usage holds what a connection has done up to some moment.
+type usage struct {
+	session           int64
+	totals            stats.Totals
+	bytesIn, bytesOut int64
+}
+
+// sample returns the usage of every open connection.
+func (a Admin) sample() map[*stats.Conn]usage {
+	all := make(map[*stats.Conn]usage)
+	for _, m := range a.monitors() {
+		for _, c := range m.port.Connections() {
+			state := c.State()
+			all[c] = usage{session: state.SessionID, totals: state.Share, bytesIn: c.BytesIn.Load(), bytesOut: c.BytesOut.Load()}
+		}
+	}
+	return all
+}
+
+// since returns what a connection has done after an earlier sample. The counts are never negative, even if srst has reset
+// the totals meanwhile.
+func (u usage) since(earlier usage) TopClient {
+	now, then := &u.totals, &earlier.totals
+	replies, latency := now.Replies-then.Replies, now.Latency-then.Latency
+	reads, readLatency := now.Reads-then.Reads, now.ReadLatency-then.ReadLatency
+	return TopClient{
+		Session: u.session, Requests: max(0, now.Received-then.Received),
+		Received: u.bytesIn - earlier.bytesIn, Sent: u.bytesOut - earlier.bytesOut,
+		Reads: max(0, reads), Writes: max(0, replies-reads), Latency: meanMillis(latency, replies),
+		ReadLatency: meanMillis(readLatency, reads), WriteLatency: meanMillis(latency-readLatency, replies-reads),
+	}
+}
+
+func meanMillis(sum time.Duration, replies int64) float64 {
+	if replies <= 0 || sum < 0 {
+		return 0
+	}
+	return float64(sum.Microseconds()) / float64(replies) / 1000
+}
+
+// busiestPaths returns the paths with the most requests, and the number of requests that the counter had no room for.
+func busiestPaths(counter *stats.PathCounter) (paths []TopPath, others int64) {
+	counts, others := counter.Counts()
+	slices.SortFunc(counts, func(a, b stats.PathCount) int {
+		return cmp.Or(cmp.Compare(b.Reads+b.Writes, a.Reads+a.Writes), cmp.Compare(a.Path, b.Path))
+	})
+	paths = make([]TopPath, min(len(counts), maxTop))
+	for i := range paths {
+		paths[i] = TopPath(counts[i])
+	}
+	return paths, others
+}

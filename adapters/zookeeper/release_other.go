@@ -1,6 +1,0 @@
-//go:build !unix
-
-package zookeeper
-
-// systemRelease is not known here.
-func systemRelease() string { return "" }
