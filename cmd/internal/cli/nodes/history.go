@@ -4,15 +4,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/spf13/cobra"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
-	"github.com/grove-coordination/grove/cmd/internal/history"
+	"github.com/grove-coordination/grove/cmd/internal/historypolicy"
 	core "github.com/grove-coordination/grove/core/history"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
+	"github.com/grove-coordination/grove/sdk/history"
 )
 
 // historyCommand prints the history of a node, and has the commands for the policies that keep it.
@@ -33,9 +35,9 @@ func historyCommand(env *cli.Env) *cobra.Command {
 			case err != nil:
 				return err
 			case env.Out.JSON:
-				return env.Out.PrintJSON(changes)
+				return env.Out.PrintJSON(changesJSON(changes))
 			}
-			return history.PrintChanges(env.Out.Stdout, changes)
+			return printChanges(env.Out.Stdout, changes)
 		}),
 	}
 	cmd.AddCommand(historyOnCommand(env), historyOffCommand(env), historyListCommand(env))
@@ -55,7 +57,7 @@ func historyOnCommand(env *cli.Env) *cobra.Command {
 		Args: cli.RangeArgs(1, 1),
 		PreRunE: func(*cobra.Command, []string) (err error) {
 			if age != "" {
-				p.Age, err = history.ParseAge(age)
+				p.Age, err = historypolicy.ParseAge(age)
 			}
 			if err == nil {
 				err = p.Check()
@@ -63,7 +65,7 @@ func historyOnCommand(env *cli.Env) *cobra.Command {
 			return err
 		},
 		RunE: env.Action(func(ctx context.Context, k *client.Client, args []string) error {
-			if err := history.On(ctx, k, args[0], p); err != nil {
+			if err := historypolicy.On(ctx, k, args[0], p); err != nil {
 				return err
 			}
 			return cli.WarnIfOpen(ctx, env.Out, k, core.PolicyPath(args[0]), core.PoliciesRoot)
@@ -83,7 +85,7 @@ func historyOffCommand(env *cli.Env) *cobra.Command {
 		Short: "Delete the history of a node and of everything below it, and keep no more changes",
 		Args:  cli.RangeArgs(1, 1),
 		RunE: env.Action(func(ctx context.Context, k *client.Client, args []string) error {
-			return history.Off(ctx, k, args[0])
+			return historypolicy.Off(ctx, k, args[0])
 		}),
 	}
 }
@@ -94,14 +96,14 @@ func historyListCommand(env *cli.Env) *cobra.Command {
 		Short: "Print all policies: which paths have a history, and its limits",
 		Args:  cli.RangeArgs(0, 0),
 		RunE: env.Action(func(ctx context.Context, k *client.Client, _ []string) error {
-			policies, err := history.List(ctx, k)
+			policies, err := historypolicy.List(ctx, k)
 			switch {
 			case err != nil:
 				return err
 			case env.Out.JSON:
-				return env.Out.PrintJSON(append([]history.Policy{}, policies...))
+				return env.Out.PrintJSON(append([]historypolicy.Policy{}, policies...))
 			}
-			return history.PrintPolicies(env.Out.Stdout, policies)
+			return historypolicy.PrintPolicies(env.Out.Stdout, policies)
 		}),
 	}
 }
@@ -119,7 +121,11 @@ func diffCommand(env *cli.Env) *cobra.Command {
 			return err
 		},
 		RunE: env.Action(func(ctx context.Context, k *client.Client, args []string) error {
-			return history.Diff(ctx, k, env.Out.Stdout, args[0], from, to)
+			compared, err := history.Compare(ctx, k, args[0], from, to)
+			if err != nil {
+				return err
+			}
+			return printComparison(env.Out.Stdout, args[0], compared)
 		}),
 	}
 }
@@ -143,14 +149,7 @@ func rollbackNodeCommand(env *cli.Env) *cobra.Command {
 			"lists the versions.",
 		Args: cli.RangeArgs(1, 1),
 		RunE: env.Action(func(ctx context.Context, k *client.Client, args []string) error {
-			stat, err := history.Rollback(ctx, k, args[0], to)
-			if errors.Is(err, sdk.CodeNoNode) {
-				stat, err = recreate(ctx, env, k, args[0], to)
-			}
-			if err != nil {
-				return err
-			}
-			return env.Out.Print(fmt.Sprintf("%s: restored the data of version %d as version %d", args[0], to, stat.Version), statOf{args[0], statJSON(stat)})
+			return rollBack(ctx, env.Out, k, args[0], to)
 		}),
 	}
 	cmd.Flags().Int32Var(&to, "to", 0, "version `N` to restore")
@@ -158,6 +157,23 @@ func rollbackNodeCommand(env *cli.Env) *cobra.Command {
 		panic(err)
 	}
 	return cmd
+}
+
+// rollBack restores a version of a node. It warns if it has created a node that every client can change.
+func rollBack(ctx context.Context, out *cli.Output, k *client.Client, path string, to int32) error {
+	restored, err := history.Restore(ctx, k, path, to)
+	if _, ok := errors.AsType[*history.HiddenReaderError](err); ok {
+		return fmt.Errorf("%w: restore it with the --auth of one, or use 'grove get --version' and 'grove create'", err)
+	}
+	if err != nil {
+		return err
+	}
+	slices.Reverse(restored.Created) // the warning names only the first open node, and the restored one matters most
+	if err := cli.WarnIfOpen(ctx, out, k, restored.Created...); err != nil {
+		return err
+	}
+	text := fmt.Sprintf("%s: restored the data of version %d as version %d", path, to, restored.Stat.Version)
+	return out.Print(text, statOf{path, statJSON(restored.Stat)})
 }
 
 // oldVersion prints the data that a node had in some version. In JSON, the Stat has only what the history knows: when the

@@ -1,0 +1,366 @@
+package main
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"reflect"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/cmd/internal/server"
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/client"
+	"github.com/grove-coordination/grove/sdk/digest"
+)
+
+// rollbackCase prepares a subtree, and then a user restores version 0 of a node in it.
+type rollbackCase struct {
+	name    string
+	prepare func(s *subtree)
+	user    string // "" for a client without a login
+	path    string // below the subtree; "/n" if empty
+	reason  string // part of the error; "" if the rollback succeeds
+	nodes   string // the subtree afterwards, as subtree.describe prints it
+}
+
+var (
+	oldData   = []byte(`"old"`)
+	ownerOnly = sdk.ACL{Perms: sdk.PermAll, Identity: sdk.Identity{Scheme: "auth"}}
+	allRead   = sdk.ACL{Perms: sdk.PermRead, Identity: sdk.Anyone}
+	bobReads  = sdk.ACL{Perms: sdk.PermRead, Identity: digest.Identity([]byte("bob:secret"))}
+)
+
+// deletedAs returns a preparation that creates /n in a mode, and deletes it.
+func deletedAs(kind sdk.OpKind, mode sdk.CreateMode, ttl time.Duration) func(*subtree) {
+	return func(s *subtree) {
+		made := s.do(sdk.Op{Kind: kind, Path: "/n", Data: oldData, Mode: mode, TTL: ttl.Milliseconds(), ACL: sdk.OpenACL()})
+		s.delete(strings.TrimPrefix(made.Path, s.root))
+	}
+}
+
+// restoredNode describes an open, persistent node /n with the old data.
+const restoredNode = `/n "old" v0 open`
+
+var rollbackCases = []rollbackCase{
+	{name: "existing", nodes: `/n "old" v2 open`, prepare: func(s *subtree) { s.create("/n", oldData).set("/n") }},
+	{name: "existing ephemeral", nodes: `/n "old" v2 open ephemeral`, prepare: func(s *subtree) {
+		s.do(sdk.Op{Kind: sdk.OpCreate, Path: "/n", Data: oldData, Mode: sdk.ModeEphemeral, ACL: sdk.OpenACL()})
+		s.set("/n")
+	}},
+	{name: "deleted", nodes: restoredNode, prepare: deletedAs(sdk.OpCreate, sdk.ModePersistent, 0)},
+	{name: "ephemeral", nodes: restoredNode, prepare: deletedAs(sdk.OpCreate, sdk.ModeEphemeral, 0)},
+	{name: "container", nodes: restoredNode, prepare: deletedAs(sdk.OpCreateContainer, sdk.ModeContainer, 0)},
+	{name: "TTL", nodes: restoredNode, prepare: deletedAs(sdk.OpCreateTTL, sdk.ModeTTL, time.Hour)},
+	{name: "sequential", path: "/n0000000000", nodes: `/n0000000000 "old" v0 open`,
+		prepare: deletedAs(sdk.OpCreate, sdk.ModePersistentSequential, 0)},
+	{name: "null data", nodes: "/n null v2 open", prepare: func(s *subtree) { s.create("/n", nil).set("/n") }},
+	{name: "empty data", nodes: "/n 0 bytes v0 open", prepare: func(s *subtree) { s.create("/n", []byte{}).delete("/n") }},
+	{name: "large data", nodes: "/n 1048400 bytes v0 open", prepare: func(s *subtree) { s.create("/n", make([]byte, 1048400)).delete("/n") }},
+	{name: "odd name", path: "/a.b %2F 中", nodes: `/a.b %2F 中 "old" v0 open`,
+		prepare: func(s *subtree) { s.create("/a.b %2F 中", oldData).delete("/a.b %2F 中") }},
+	{name: "created again", nodes: `/n "old" v2 open`,
+		prepare: func(s *subtree) { s.create("/n", []byte("first")).delete("/n").create("/n", oldData).set("/n") }},
+	{name: "no history", reason: "there is no history of this node", prepare: func(*subtree) {}},
+	{name: "version no longer kept", reason: "does not have version 0; it has: 1 2 3 4 5", nodes: `/n "new" v5 open`,
+		prepare: func(s *subtree) { s.create("/n", oldData).set("/n").set("/n").set("/n").set("/n").set("/n") }},
+
+	{name: "missing parents", path: "/a/b/n", nodes: `/a null v0 open; /a/b null v0 open; /a/b/n "old" v0 open`,
+		prepare: func(s *subtree) {
+			s.create("/a", oldData).create("/a/b", oldData).create("/a/b/n", oldData).delete("/a/b/n", "/a/b", "/a")
+		}},
+	{name: "private parent", user: "alice", path: "/a/n", nodes: `/a null v0 alice=31; /a/n "old" v0 alice=31`,
+		prepare: func(s *subtree) {
+			s.create("/a", oldData, ownerOnly).create("/a/n", oldData, ownerOnly).delete("/a/n", "/a")
+		}},
+	{name: "parent of another user", user: "bob", path: "/a/n", nodes: `/a null v0 open; /a/n "old" v0 open`,
+		prepare: func(s *subtree) { s.create("/a", oldData, ownerOnly).create("/a/n", oldData).delete("/a/n", "/a") }},
+	{name: "closed parent", path: "/a/b/n", reason: "not authorized", nodes: `/a "old" v0 alice=31 anyone=1`, prepare: func(s *subtree) {
+		s.create("/a", oldData, ownerOnly, allRead).create("/a/b", oldData).create("/a/b/n", oldData).delete("/a/b/n", "/a/b")
+	}},
+	{name: "ephemeral parent", path: "/a/n", reason: sdk.CodeNoChildrenForEphemerals.Error(), nodes: "/a null v0 open ephemeral",
+		prepare: func(s *subtree) {
+			s.create("/a", oldData).create("/a/n", oldData).delete("/a/n", "/a")
+			s.do(sdk.Op{Kind: sdk.OpCreate, Path: "/a", Mode: sdk.ModeEphemeral, ACL: sdk.OpenACL()})
+		}},
+
+	{name: "read-only node", reason: "not authorized", nodes: `/n "new" v1 alice=31 anyone=1`,
+		prepare: func(s *subtree) { s.create("/n", oldData, ownerOnly, allRead).set("/n") }},
+	{name: "private node of another user", user: "bob", reason: "not authorized",
+		prepare: func(s *subtree) { s.create("/n", oldData, ownerOnly).delete("/n") }},
+	{name: "version from before the permission", user: "bob", reason: "does not have version 0; it has: 1", nodes: `/n "new" v1 open`,
+		prepare: func(s *subtree) {
+			s.create("/n", oldData, ownerOnly).do(sdk.Op{Kind: sdk.OpSetACL, Path: "/n", ACL: sdk.OpenACL(), Version: sdk.AnyVersion})
+			s.set("/n")
+		}},
+	{name: "hidden reader", user: "alice", reason: "the user digest:bob could read this node, and only a user of auth.super can give it back",
+		prepare: func(s *subtree) { s.create("/n", oldData, ownerOnly, bobReads).delete("/n") }},
+	{name: "hidden reader and super", user: "super", nodes: `/n "old" v0 super=31 alice=1 bob=1`,
+		prepare: func(s *subtree) { s.create("/n", oldData, ownerOnly, bobReads).delete("/n") }},
+
+	// A validator requires JSON in every node /json and below it.
+	{name: "validator and parent", path: "/json/n", nodes: `/json {} v0 open; /json/n "old" v0 open`,
+		prepare: func(s *subtree) { s.create("/json", oldData).create("/json/n", oldData).delete("/json/n", "/json") }},
+	{name: "validator refuses", path: "/json", reason: "schema: ", nodes: `/json "new" v1 open`,
+		prepare: func(s *subtree) { s.create("/json", []byte("{")).set("/json") }},
+}
+
+// TestRollbackByCommandAndHTTP prepares each case twice, restores one copy with the command and the other over HTTP, and
+// expects the same nodes and the same reason. Before that, both must list the same changes.
+func TestRollbackByCommandAndHTTP(t *testing.T) {
+	modules := buildModules(t, "json-schema")
+	s := startWithHTTP(t)
+	alice, super := s.dial("alice"), s.dial("super")
+	s.mustRun("history", "on", "/t", "--keep", "5")
+	s.mustRun("create", "/t")
+	copies := make([][2]*subtree, len(rollbackCases))
+	for i, c := range rollbackCases {
+		for j := range copies[i] {
+			tree := &subtree{t: t, root: fmt.Sprintf("/t/%02d-%d", i, j), client: alice}
+			c.prepare(tree.create("", nil))
+			copies[i][j] = tree
+		}
+	}
+	schema := filepath.Join(modules, "schema.json")
+	if err := os.WriteFile(schema, []byte(`{"type": ["object", "string"]}`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	s.mustRun("validator", "install", "schema", "--module", filepath.Join(modules, "json-schema.wasm"), "--settings", schema,
+		"--path", "/t/*/json/**")
+
+	for i, c := range rollbackCases {
+		t.Run(c.name, func(t *testing.T) {
+			s := s.in(t)
+			path := c.path
+			if path == "" {
+				path = "/n"
+			}
+			byCommand, byHTTP := copies[i][0].root, copies[i][1].root
+			s.expectSameChanges(c.user, byCommand+path)
+
+			_, commandErr := s.run(c.user, "rollback", byCommand+path, "--to", "0")
+			body, _ := json.Marshal(map[string]any{"path": byHTTP + path, "to": 0})
+			_, httpErr := s.request(c.user, http.MethodPost, "/v1/rollback", body)
+			if (commandErr == nil) != (c.reason == "") || (httpErr == nil) != (c.reason == "") {
+				t.Errorf("command: %v; HTTP: %v; want %q", commandErr, httpErr, c.reason)
+			} else if c.reason != "" {
+				_, rest, found := strings.Cut(strings.ReplaceAll(httpErr.Error(), byHTTP, byCommand), c.reason)
+				if !found || !strings.Contains(commandErr.Error(), c.reason+rest) {
+					t.Errorf("command: %v; HTTP: %v; want %q and the same text after it", commandErr, httpErr, c.reason)
+				}
+			}
+			for _, root := range []string{byCommand, byHTTP} {
+				if got := strings.Join((&subtree{t: t, root: root, client: super}).describe(""), "; "); got != c.nodes {
+					t.Errorf("%s:\n got %s\nwant %s", root, got, c.nodes)
+				}
+			}
+		})
+	}
+}
+
+// subtree reads and writes the nodes below a root. An operation that fails ends the test.
+type subtree struct {
+	t      *testing.T
+	root   string
+	client *client.Client
+}
+
+func (s *subtree) do(op sdk.Op) sdk.Result {
+	s.t.Helper()
+	op.Path = s.root + op.Path
+	result, err := s.client.Do(s.t.Context(), op)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return result
+}
+
+func (s *subtree) create(path string, data []byte, acl ...sdk.ACL) *subtree {
+	if acl == nil {
+		acl = sdk.OpenACL()
+	}
+	s.do(sdk.Op{Kind: sdk.OpCreate, Path: path, Data: data, ACL: acl})
+	return s
+}
+
+func (s *subtree) set(path string) *subtree {
+	s.do(sdk.Op{Kind: sdk.OpSetData, Path: path, Data: []byte(`"new"`), Version: sdk.AnyVersion})
+	return s
+}
+
+func (s *subtree) delete(paths ...string) *subtree {
+	for _, path := range paths {
+		s.do(sdk.Op{Kind: sdk.OpDelete, Path: path, Version: sdk.AnyVersion})
+	}
+	return s
+}
+
+// describe returns a line for each node below parent, with its path, data, version and ACL. The ACL has the sum of the
+// permissions of each user. "ephemeral" marks a node that has any owner.
+func (s *subtree) describe(parent string) (lines []string) {
+	for _, name := range s.do(sdk.Op{Kind: sdk.OpGetChildren2, Path: parent}).Children {
+		path := parent + "/" + name
+		node := s.do(sdk.Op{Kind: sdk.OpGetData, Path: path})
+		data := string(node.Data)
+		if node.Data == nil {
+			data = "null"
+		} else if !json.Valid(node.Data) {
+			data = fmt.Sprint(len(node.Data), " bytes")
+		}
+		line := fmt.Sprintf("%s %s v%d", path, data, node.Stat.Version)
+		var users []string
+		perms := map[string]int{}
+		for _, entry := range s.do(sdk.Op{Kind: sdk.OpGetACL, Path: path}).ACL {
+			user := entry.Shown().ID
+			if perms[user] == 0 {
+				users = append(users, user)
+			}
+			perms[user] |= int(entry.Perms)
+		}
+		for _, user := range users {
+			line += strings.Replace(fmt.Sprintf(" %s=%d", user, perms[user]), "anyone=31", "open", 1)
+		}
+		if node.Stat.EphemeralOwner != 0 {
+			line += " ephemeral"
+		}
+		lines = append(append(lines, line), s.describe(path)...)
+	}
+	return lines
+}
+
+// httpServer is a server in this process with the HTTP API. Every user has the password "secret".
+type httpServer struct {
+	t                      *testing.T
+	zookeeper, admin, http string
+}
+
+var listening = regexp.MustCompile(`(ZooKeeper clients|admin|HTTP API) +(?:http://)?(\S+)`)
+
+func startWithHTTP(t *testing.T) httpServer {
+	cfg := config.Default()
+	cfg.DataDir = t.TempDir()
+	cfg.Listen = config.Listen{ZooKeeper: "127.0.0.1:0", Admin: "127.0.0.1:0", Peer: "127.0.0.1:0", HTTP: "127.0.0.1:0"}
+	cfg.NATS.Enabled = false
+	cfg.Super = []sdk.Identity{digest.Identity([]byte("super:secret"))}
+	ctx, cancel := context.WithCancel(context.Background())
+	printed, out := io.Pipe()
+	done := make(chan error, 1)
+	go func() {
+		err := server.Run(ctx, cfg, server.Options{Out: out, Log: io.Discard})
+		out.Close()
+		done <- err
+	}()
+	t.Cleanup(func() {
+		cancel()
+		if err := <-done; err != nil {
+			t.Error(err)
+		}
+	})
+	addresses := map[string]string{}
+	for lines := bufio.NewScanner(printed); len(addresses) < 3; {
+		if !lines.Scan() {
+			t.Fatal("the server has not printed its addresses")
+		}
+		if m := listening.FindStringSubmatch(lines.Text()); m != nil {
+			addresses[m[1]] = m[2]
+		}
+	}
+	go io.Copy(io.Discard, printed) // until the server ends
+	return httpServer{t, addresses["ZooKeeper clients"], addresses["admin"], addresses["HTTP API"]}
+}
+
+// in returns the same server for a subtest.
+func (s httpServer) in(t *testing.T) httpServer {
+	s.t = t
+	return s
+}
+
+func (s httpServer) dial(user string) *client.Client {
+	login := client.Credential{Scheme: sdk.SchemeDigest, Secret: []byte(user + ":secret")}
+	c, err := client.Dial(s.t.Context(), client.Config{Servers: []string{s.zookeeper}, Auth: []client.Credential{login}})
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	s.t.Cleanup(func() { _ = c.Close() })
+	return c
+}
+
+// run runs the program, and returns what it has printed. The error has its message.
+func (s httpServer) run(user string, args ...string) ([]byte, error) {
+	args = append(args, "--server", s.zookeeper, "--admin", s.admin, "--timeout", "2m")
+	if user != "" {
+		args = append(args, "--auth", user+":secret")
+	}
+	out, err := exec.CommandContext(s.t.Context(), "grove", args...).Output()
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
+		err = errors.New(string(exit.Stderr))
+	}
+	return out, err
+}
+
+func (s httpServer) mustRun(args ...string) {
+	if _, err := s.run("", args...); err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+// request sends a request to the HTTP API, and returns the body of the answer. The error has its message.
+func (s httpServer) request(user, method, path string, body []byte) ([]byte, error) {
+	request, err := http.NewRequestWithContext(s.t.Context(), method, "http://"+s.http+path, bytes.NewReader(body))
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	request.Close = true
+	request.Header.Set("Content-Type", "application/json")
+	if user != "" {
+		request.SetBasicAuth(user, "secret")
+	}
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	defer response.Body.Close()
+	if response.StatusCode == http.StatusOK {
+		return io.ReadAll(response.Body)
+	}
+	var problem struct{ Message string }
+	if err := json.NewDecoder(response.Body).Decode(&problem); err != nil {
+		s.t.Fatal(err)
+	}
+	return nil, errors.New(problem.Message)
+}
+
+// expectSameChanges checks that the command and HTTP list the same changes of a node, or fail for the same reason.
+func (s httpServer) expectSameChanges(user, path string) {
+	printed, commandErr := s.run(user, "history", "--json", path)
+	answered, httpErr := s.request(user, http.MethodGet, "/v1/history?path="+url.QueryEscape(path), nil)
+	if commandErr != nil || httpErr != nil {
+		if commandErr == nil || httpErr == nil || !strings.Contains(commandErr.Error(), httpErr.Error()) {
+			s.t.Errorf("history by command: %v; by HTTP: %v", commandErr, httpErr)
+		}
+		return
+	}
+	var byCommand, byHTTP struct {
+		Changes []struct {
+			Number, Zxid, Version, Size int64
+			Kind, From                  string
+			Who                         []string
+		}
+	}
+	err := errors.Join(json.Unmarshal(printed, &byCommand.Changes), json.Unmarshal(answered, &byHTTP))
+	if err != nil || len(byHTTP.Changes) == 0 || !reflect.DeepEqual(byCommand, byHTTP) {
+		s.t.Errorf("history by command: %s; by HTTP: %s; %v", printed, answered, err)
+	}
+}

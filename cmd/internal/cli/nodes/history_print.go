@@ -1,0 +1,77 @@
+package nodes
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"github.com/grove-coordination/grove/sdk/history"
+)
+
+// printChanges writes changes as a table.
+func printChanges(out io.Writer, changes []history.Change) error {
+	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(w, "NUMBER\tWHEN\tWHO\tFROM\tKIND\tVERSION\tSIZE")
+	for _, c := range changes {
+		size := "-"
+		if c.HasData() {
+			size = strconv.Itoa(len(c.Data))
+		}
+		fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%v\t%d\t%s\n", c.Number, changeTime(c),
+			cmp.Or(strings.Join(c.Who, " "), "-"), cmp.Or(c.From, "-"), c.Kind, c.Version, size)
+	}
+	return w.Flush()
+}
+
+func changeTime(c history.Change) string {
+	return time.UnixMilli(c.Time).UTC().Format("2006-01-02T15:04:05.000Z07:00")
+}
+
+// changeJSON is the form in which --json prints a change. It leaves out the data.
+type changeJSON struct {
+	Number  int      `json:"number"`
+	Zxid    int64    `json:"zxid"`
+	Time    string   `json:"time"`
+	Kind    string   `json:"kind"`
+	Version int32    `json:"version"`
+	Who     []string `json:"who"`
+	From    string   `json:"from,omitempty"`
+	Session int64    `json:"session,omitempty"`
+	Size    int      `json:"size"`
+}
+
+func changesJSON(changes []history.Change) []changeJSON {
+	list := make([]changeJSON, len(changes))
+	for i, c := range changes {
+		list[i] = changeJSON{
+			Number: c.Number, Zxid: c.Zxid, Time: changeTime(c), Kind: c.Kind.String(), Version: c.Version,
+			Who: append([]string{}, c.Who...), From: c.From, Session: c.Session, Size: len(c.Data),
+		}
+	}
+	return list
+}
+
+// printComparison writes how two versions differ: text line by line, and other data in a sentence. It writes nothing if they
+// are equal.
+func printComparison(out io.Writer, path string, c history.Comparison) error {
+	if c.Text || c.Equal {
+		_, err := io.WriteString(out, c.Diff)
+		return err
+	}
+	_, err := fmt.Fprintf(out, "%s: binary data: version %d has %d bytes, version %d has %d, and the first %d are equal\n",
+		path, c.From.Version, len(c.From.Data), c.To.Version, len(c.To.Data), commonPrefixLen(c.From.Data, c.To.Data))
+	return err
+}
+
+// commonPrefixLen returns how many bytes at the start of a and b are equal.
+func commonPrefixLen(a, b []byte) int {
+	n := 0
+	for n < len(a) && n < len(b) && a[n] == b[n] {
+		n++
+	}
+	return n
+}
