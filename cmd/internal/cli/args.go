@@ -24,5 +24,5 @@ func Parent(cmd *cobra.Command, subcommands ...*cobra.Command) *cobra.Command {
 	return cmd
 }
 
-// PermLetters lists the letters that users type for the permissions of an ACL. The letter at index i stands for bit i.
+// PermLetters lists the letters that users type for the permissions of an ACL. The letter at index i sets bit i.
 const PermLetters = "rwcda"

@@ -3,6 +3,6 @@
 // same settings with Grove's keys, and a note for each setting that is left out or has another meaning, with its file, line
 // and reason.
 //
-// The package knows Grove's keys only by name. The command in cmd/grove, where the keys are defined, checks that a server
+// The package knows Grove's keys only by name. The command, in cmd/internal/cli/data, checks that a server
 // accepts the output. The package keeps no state, starts no goroutine and writes no file.
 package zoocfg

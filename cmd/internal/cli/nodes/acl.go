@@ -14,14 +14,14 @@ import (
 	"github.com/grove-coordination/grove/sdk/client"
 )
 
-// aclForm is how an ACL is written, as zkCli.sh takes it.
-const aclForm = "An ACL is SCHEME:ID:PERMISSIONS, or several with commas between them. PERMISSIONS are letters: c create, d delete, r read,\n" +
+// aclHelp explains the syntax of an ACL, which is that of zkCli.sh.
+const aclHelp = "An ACL is SCHEME:ID:PERMISSIONS, or several with commas between them. PERMISSIONS are letters: c create, d delete, r read,\n" +
 	"w write, a change the ACL. Examples: world:anyone:r, x509:CN=alice:cdrwa, and auth::cdrwa for those who you are logged in as."
 
-// aclEntry matches an entry that is complete. An id can have commas and colons, as x509:CN=alice,O=org:r has.
+// aclEntry matches one complete entry. An ID can contain commas and colons, as in x509:CN=alice,O=org:r.
 var aclEntry = regexp.MustCompile(`^([^:]+):(.*):([cdrwa]*)$`)
 
-// parseACL reads what a user has typed.
+// parseACL parses entries of the form SCHEME:ID:PERMISSIONS, separated by commas.
 func parseACL(typed string) (acl []sdk.ACL, err error) {
 	entry := ""
 	for part := range strings.SplitSeq(typed, ",") {
@@ -43,8 +43,8 @@ func parseACL(typed string) (acl []sdk.ACL, err error) {
 	return acl, nil
 }
 
-// printedPerms are the letters of permissions, in the order in which zkCli.sh prints them.
-func printedPerms(perms sdk.Perm) string {
+// formatPerms returns the letters of permissions, in the order in which zkCli.sh prints them.
+func formatPerms(perms sdk.Perm) string {
 	var s strings.Builder
 	for _, letter := range "cdrwa" {
 		if perms>>strings.IndexRune(cli.PermLetters, letter)&1 != 0 {
@@ -54,10 +54,10 @@ func printedPerms(perms sdk.Perm) string {
 	return s.String()
 }
 
-// aclTexts are the entries of an ACL as parseACL reads them.
-func aclTexts(acl []sdk.ACL) (texts []string) {
+// formatACL returns the entries of an ACL in the syntax of parseACL.
+func formatACL(acl []sdk.ACL) (texts []string) {
 	for _, a := range acl {
-		texts = append(texts, a.Scheme+":"+a.ID+":"+printedPerms(a.Perms))
+		texts = append(texts, a.Scheme+":"+a.ID+":"+formatPerms(a.Perms))
 	}
 	return texts
 }
@@ -68,10 +68,10 @@ func getACLCommand(env *cli.Env) *cobra.Command {
 		Use:     "getacl PATH",
 		Aliases: []string{"getAcl"},
 		Short:   "Print who may do what with a node",
-		Long:    "Print the ACL of a node, with one entry in each line.\n\n" + aclForm,
+		Long:    "Print the ACL of a node, with one entry in each line.\n\n" + aclHelp,
 		Args:    cli.RangeArgs(1, 1),
-		RunE: env.Action(func(ctx context.Context, k *client.Client, args []string) error {
-			acl, stat, err := k.GetACL(ctx, args[0])
+		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
+			acl, stat, err := c.GetACL(ctx, args[0])
 			if err != nil {
 				return err
 			}
@@ -80,9 +80,9 @@ func getACLCommand(env *cli.Env) *cobra.Command {
 					Path string   `json:"path"`
 					ACL  []string `json:"acl"`
 					Stat statJSON `json:"stat"`
-				}{args[0], aclTexts(acl), statJSON(stat)})
+				}{args[0], formatACL(acl), statJSON(stat)})
 			}
-			if _, err := fmt.Fprintln(env.Out.Stdout, strings.Join(aclTexts(acl), "\n")); err != nil || !withStat {
+			if _, err := fmt.Fprintln(env.Out.Stdout, strings.Join(formatACL(acl), "\n")); err != nil || !withStat {
 				return err
 			}
 			return printStat(env.Out.Stdout, stat)
@@ -100,7 +100,7 @@ func setACLCommand(env *cli.Env) *cobra.Command {
 		Use:     "setacl PATH ACL",
 		Aliases: []string{"setAcl"},
 		Short:   "Change who may do what with a node",
-		Long:    "Replace the ACL of a node. The nodes below it keep theirs, unless --recursive is given.\n\n" + aclForm,
+		Long:    "Replace the ACL of a node. The nodes below it keep theirs, unless --recursive is given.\n\n" + aclHelp,
 		Args:    cli.RangeArgs(2, 2),
 		PreRunE: func(_ *cobra.Command, args []string) (err error) {
 			if recursive && version != sdk.AnyVersion {
@@ -109,11 +109,11 @@ func setACLCommand(env *cli.Env) *cobra.Command {
 			acl, err = parseACL(args[1])
 			return err
 		},
-		RunE: env.Action(func(ctx context.Context, k *client.Client, args []string) error {
+		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
 			if recursive {
-				return setACLs(ctx, k, args[0], acl)
+				return setACLs(ctx, c, args[0], acl)
 			}
-			stat, err := k.SetACL(ctx, args[0], acl, version)
+			stat, err := c.SetACL(ctx, args[0], acl, version)
 			if err != nil {
 				return err
 			}
@@ -127,9 +127,9 @@ func setACLCommand(env *cli.Env) *cobra.Command {
 }
 
 // setACLs replaces the ACLs of a node and of all below it.
-func setACLs(ctx context.Context, k *client.Client, root string, acl []sdk.ACL) error {
-	return cli.ChangeTree(ctx, k, root, func(ctx context.Context, path string) error {
-		_, err := k.SetACL(ctx, path, acl, sdk.AnyVersion)
+func setACLs(ctx context.Context, c *client.Client, root string, acl []sdk.ACL) error {
+	return cli.ChangeTree(ctx, c, root, func(ctx context.Context, path string) error {
+		_, err := c.SetACL(ctx, path, acl, sdk.AnyVersion)
 		return err
 	})
 }

@@ -14,60 +14,60 @@ import (
 	"github.com/grove-coordination/grove/sdk/client"
 )
 
-// creation is what the flags of 'grove create' say.
-type creation struct {
+// createOptions holds the flags of 'grove create'.
+type createOptions struct {
 	parents, sequential  bool
 	ephemeral, container bool
-	ttl                  lifetime
+	ttl                  ttlFlag
 	aclText              string
 	acl                  []sdk.ACL
 }
 
 func createCommand(env *cli.Env) *cobra.Command {
-	var n creation
+	var opts createOptions
 	var data *nodeData
 	cmd := &cobra.Command{
 		Use:   "create PATH [DATA [ACL]]",
 		Short: "Create a node and print its path",
 		Long: "Create a node and print its path. Without DATA the node has no data, which differs from empty data ('').\n" +
-			dashed + "\n\n" +
+			dataHelp + "\n\n" +
 			"An ephemeral node exists as long as this command runs. The command ends with status 0 when it is interrupted, and with\n" +
-			"status 76 when the node was lost.\n\n" + aclForm,
+			"status 76 when the node was lost.\n\n" + aclHelp,
 		Example: "  grove create --ephemeral /workers/$(hostname) &",
-		RunE: env.Action(func(ctx context.Context, k *client.Client, args []string) error {
-			path, err := n.create(ctx, k, args[0], data.data)
+		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
+			path, err := opts.create(ctx, c, args[0], data.data)
 			if err != nil {
 				return err
 			}
 			err = env.Out.Print(path, struct {
 				Path string `json:"path"`
 			}{path})
-			if err != nil || !n.ephemeral {
+			if err != nil || !opts.ephemeral {
 				return err
 			}
-			return keepNode(ctx, k, path)
+			return holdEphemeral(ctx, c, path)
 		}),
 	}
 	data = fileFlag(env, cmd, false)
-	cmd.Args = aclArgument(cmd.Args, &n.aclText)
+	cmd.Args = aclArgument(cmd.Args, &opts.aclText)
 	read := cmd.PreRunE
 	cmd.PreRunE = func(cmd *cobra.Command, args []string) error {
-		if err := n.check(); err != nil {
+		if err := opts.check(); err != nil {
 			return err
 		}
 		return read(cmd, args)
 	}
 	flags := cmd.Flags()
-	flags.BoolVarP(&n.parents, "parents", "p", false, "create missing parents too, without data, or with {} if a validator asks for data")
-	flags.BoolVarP(&n.sequential, "sequential", "s", false, "append the next sequence number to the name")
-	flags.BoolVarP(&n.ephemeral, "ephemeral", "e", false, "keep the node until this command is interrupted, then delete it")
-	flags.BoolVarP(&n.container, "container", "c", false, "let the server delete the node after its last child")
-	flags.VarP(&n.ttl, "ttl", "t", "let the server delete the node when it has no children and was not written for this `TIME`, such as 30s; a number is in milliseconds")
-	flags.StringVar(&n.aclText, "acl", "", "who may do what with the node; default: everybody everything")
+	flags.BoolVarP(&opts.parents, "parents", "p", false, "create missing parents too, without data, or with {} if a validator asks for data")
+	flags.BoolVarP(&opts.sequential, "sequential", "s", false, "append the next sequence number to the name")
+	flags.BoolVarP(&opts.ephemeral, "ephemeral", "e", false, "keep the node until this command is interrupted, then delete it")
+	flags.BoolVarP(&opts.container, "container", "c", false, "let the server delete the node after its last child")
+	flags.VarP(&opts.ttl, "ttl", "t", "let the server delete the node when it has no children and was not written for this `TIME`, such as 30s; a number is in milliseconds")
+	flags.StringVar(&opts.aclText, "acl", "", "who may do what with the node; default: everybody everything")
 	return cmd
 }
 
-// aclArgument lets a third argument be the ACL, as with zkCli.sh.
+// aclArgument accepts the ACL as a third argument, as zkCli.sh does.
 func aclArgument(others cobra.PositionalArgs, acl *string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if len(args) == 3 && !cmd.Flags().Changed("acl") && !cmd.Flags().Changed("file") {
@@ -78,44 +78,44 @@ func aclArgument(others cobra.PositionalArgs, acl *string) cobra.PositionalArgs 
 	}
 }
 
-func (n *creation) check() (err error) {
-	if n.container && (n.ephemeral || n.sequential || n.ttl != 0) {
+func (opts *createOptions) check() (err error) {
+	if opts.container && (opts.ephemeral || opts.sequential || opts.ttl != 0) {
 		return errors.New("create: --container cannot be used with --ephemeral, --sequential or --ttl")
 	}
-	if n.aclText != "" {
-		n.acl, err = parseACL(n.aclText)
+	if opts.aclText != "" {
+		opts.acl, err = parseACL(opts.aclText)
 	}
 	return err
 }
 
-// create makes the node, and its parents if the flags say so.
-func (n *creation) create(ctx context.Context, k *client.Client, path string, data []byte) (string, error) {
+// create creates the node and, with --parents, its missing parents.
+func (opts *createOptions) create(ctx context.Context, c *client.Client, path string, data []byte) (string, error) {
 	mode := sdk.ModePersistent
 	switch {
-	case n.container:
+	case opts.container:
 		mode = sdk.ModeContainer
-	case n.ephemeral && n.sequential:
+	case opts.ephemeral && opts.sequential:
 		mode = sdk.ModeEphemeralSequential
-	case n.ephemeral:
+	case opts.ephemeral:
 		mode = sdk.ModeEphemeral
-	case n.sequential:
+	case opts.sequential:
 		mode = sdk.ModePersistentSequential
 	}
-	by := mortal{k, path, time.Duration(n.ttl)}
-	if n.parents {
-		return createParents(ctx, by, path, data, mode, n.acl)
+	creator := ttlCreator{c, path, time.Duration(opts.ttl)}
+	if opts.parents {
+		return createWithParents(ctx, creator, path, data, mode, opts.acl)
 	}
-	return by.Create(ctx, path, data, mode, n.acl)
+	return creator.Create(ctx, path, data, mode, opts.acl)
 }
 
-// mortal is a creator that gives one node a time to live, and the others none.
-type mortal struct {
+// ttlCreator creates the node at path with a time to live, and all other nodes without one.
+type ttlCreator struct {
 	*client.Client
 	path string
-	ttl  time.Duration // 0 for none
+	ttl  time.Duration // 0 means no time to live
 }
 
-func (m mortal) Create(ctx context.Context, path string, data []byte, mode sdk.CreateMode, acl []sdk.ACL) (string, error) {
+func (m ttlCreator) Create(ctx context.Context, path string, data []byte, mode sdk.CreateMode, acl []sdk.ACL) (string, error) {
 	if m.ttl == 0 || path != m.path {
 		return m.Client.Create(ctx, path, data, mode, acl)
 	}
@@ -123,37 +123,37 @@ func (m mortal) Create(ctx context.Context, path string, data []byte, mode sdk.C
 	return name, err
 }
 
-// lifetime is the value of --ttl.
-type lifetime time.Duration
+// ttlFlag holds the value of --ttl.
+type ttlFlag time.Duration
 
-func (l *lifetime) Type() string { return "duration" }
+func (l *ttlFlag) Type() string { return "duration" }
 
-func (l *lifetime) String() string {
+func (l *ttlFlag) String() string {
 	if *l == 0 {
 		return ""
 	}
 	return time.Duration(*l).String()
 }
 
-func (l *lifetime) Set(typed string) error {
+func (l *ttlFlag) Set(typed string) error {
 	d, err := time.ParseDuration(typed)
-	if millis, wrong := strconv.ParseInt(typed, 10, 64); wrong == nil {
+	if millis, parseErr := strconv.ParseInt(typed, 10, 64); parseErr == nil {
 		d, err = time.Duration(millis)*time.Millisecond, nil
 	}
 	if err != nil || d < time.Millisecond {
 		return errors.New("write a time such as 30s, or a number of milliseconds")
 	}
-	*l = lifetime(d)
+	*l = ttlFlag(d)
 	return nil
 }
 
-// keepNode waits until the command is interrupted, which is no error, or an ephemeral node of its session is gone. The time
-// of --timeout does not pass.
-func keepNode(ctx context.Context, k *client.Client, path string) error {
+// holdEphemeral pauses the timeout and waits. It returns nil when the command is interrupted, and an error when the
+// ephemeral node is gone.
+func holdEphemeral(ctx context.Context, c *client.Client, path string) error {
 	defer cli.PauseTimeout(ctx)()
 	for {
-		_, there, w, err := k.ExistsW(ctx, path)
-		if err == nil && there {
+		_, exists, w, err := c.ExistsW(ctx, path)
+		if err == nil && exists {
 			select {
 			case <-ctx.Done():
 			case <-w.Event():

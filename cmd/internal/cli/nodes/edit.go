@@ -29,8 +29,8 @@ func editCommand(env *cli.Env) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var data []byte
 			var stat sdk.Stat
-			err := env.Action(func(ctx context.Context, k *client.Client, args []string) (err error) {
-				data, stat, err = k.Get(ctx, args[0])
+			err := env.Action(func(ctx context.Context, c *client.Client, args []string) (err error) {
+				data, stat, err = c.Get(ctx, args[0])
 				return err
 			})(cmd, args)
 			if err != nil {
@@ -42,10 +42,10 @@ func editCommand(env *cli.Env) *cobra.Command {
 			}
 			_, name := sdk.SplitPath(args[0])
 			file := filepath.Join(dir, cmp.Or(name, "root"))
-			edited, err := inEditor(cmd.Context(), env, file, data)
+			edited, err := runEditor(cmd.Context(), env, file, data)
 			if err == nil && !bytes.Equal(edited, data) {
-				err = env.Action(func(ctx context.Context, k *client.Client, args []string) error {
-					_, err := k.Set(ctx, args[0], edited, stat.Version)
+				err = env.Action(func(ctx context.Context, c *client.Client, args []string) error {
+					_, err := c.Set(ctx, args[0], edited, stat.Version)
 					if errors.Is(err, sdk.CodeBadVersion) {
 						err = fmt.Errorf("%w: another client has changed it meanwhile", err)
 					}
@@ -60,8 +60,8 @@ func editCommand(env *cli.Env) *cobra.Command {
 	}
 }
 
-// inEditor lets the user change data in a file.
-func inEditor(ctx context.Context, env *cli.Env, file string, data []byte) ([]byte, error) {
+// runEditor writes data to file, lets the user edit it, and returns the result.
+func runEditor(ctx context.Context, env *cli.Env, file string, data []byte) ([]byte, error) {
 	if err := os.WriteFile(file, data, 0o600); err != nil {
 		return nil, err
 	}

@@ -23,12 +23,12 @@ import (
 	"github.com/grove-coordination/grove/sdk/client"
 )
 
-// exported is a node in a file of the export. A node without data has neither data nor data_base64.
-type exported struct {
+// exportedNode holds one node of an export file. A node without data has neither data nor data_base64.
+type exportedNode struct {
 	Path   string   `json:"path" yaml:"path"`
 	Data   *string  `json:"data,omitempty" yaml:"data,omitempty"`
 	Base64 []byte   `json:"data_base64,omitempty" yaml:"-"`
-	Binary string   `json:"-" yaml:"data_base64,omitempty"` // Base64 as text, because YAML would write a list of numbers
+	Binary string   `json:"-" yaml:"data_base64,omitempty"` // the Base64 field as text, because YAML would write a list of numbers
 	ACL    []string `json:"acl,omitempty" yaml:"acl,omitempty,flow"`
 }
 
@@ -43,8 +43,8 @@ func exportCommand(env *cli.Env) *cobra.Command {
 			"The nodes are read one after the other, while other clients may write. 'grove backup' saves a state of one moment.",
 		Example: "  grove export /config >config.yaml",
 		Args:    cli.RangeArgs(1, 1),
-		RunE: env.Action(func(ctx context.Context, k *client.Client, args []string) error {
-			nodes, err := exportTree(ctx, k, args[0], withoutACL)
+		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
+			nodes, err := exportTree(ctx, c, args[0], withoutACL)
 			if err != nil {
 				return err
 			}
@@ -58,34 +58,34 @@ func exportCommand(env *cli.Env) *cobra.Command {
 	return cmd
 }
 
-// exportTree reads a subtree.
-func exportTree(ctx context.Context, k *client.Client, root string, withoutACL bool) ([]exported, error) {
-	paths, err := cli.ListTree(ctx, k, root, sdk.GroveRoot, sdk.ZooKeeperRoot)
+// exportTree reads a subtree, without its ephemeral nodes.
+func exportTree(ctx context.Context, c *client.Client, root string, withoutACL bool) ([]exportedNode, error) {
+	paths, err := cli.ListTree(ctx, c, root, sdk.GroveRoot, sdk.ZooKeeperRoot)
 	if err != nil {
 		return nil, err
 	}
 	if root == "/" {
 		paths = paths[1:]
 	}
-	nodes, err := cli.Parallel(ctx, paths, func(ctx context.Context, path string) (*exported, error) {
-		data, stat, err := k.Get(ctx, path)
+	nodes, err := cli.Parallel(ctx, paths, func(ctx context.Context, path string) (*exportedNode, error) {
+		data, stat, err := c.Get(ctx, path)
 		if errors.Is(err, sdk.CodeNoNode) && path != root || stat.EphemeralOwner != 0 {
 			return nil, nil
 		}
 		if err != nil {
 			return nil, err
 		}
-		n := &exported{Path: path}
+		n := &exportedNode{Path: path}
 		n.setData(data)
 		if !withoutACL {
-			n.ACL, err = exportedACL(ctx, k, path)
+			n.ACL, err = exportedACL(ctx, c, path)
 		}
 		return n, err
 	})
 	if err != nil {
 		return nil, err
 	}
-	var all []exported
+	var all []exportedNode
 	for _, n := range nodes {
 		if n != nil {
 			all = append(all, *n)
@@ -94,9 +94,9 @@ func exportTree(ctx context.Context, k *client.Client, root string, withoutACL b
 	return all, nil
 }
 
-// exportedACL is nil for a node that is open to everybody.
-func exportedACL(ctx context.Context, k *client.Client, path string) ([]string, error) {
-	acl, _, err := k.GetACL(ctx, path)
+// exportedACL returns the ACL of a node for the export file, or nil if the node is open to everybody.
+func exportedACL(ctx context.Context, c *client.Client, path string) ([]string, error) {
+	acl, _, err := c.GetACL(ctx, path)
 	if errors.Is(err, sdk.CodeNoNode) || slices.Equal(acl, sdk.OpenACL()) {
 		return nil, nil
 	}
@@ -105,10 +105,10 @@ func exportedACL(ctx context.Context, k *client.Client, path string) ([]string, 
 			return nil, fmt.Errorf("the server hides a part of the ACL of %s, because you may not change it; --without-acl leaves out all ACLs", path)
 		}
 	}
-	return aclTexts(acl), err
+	return formatACL(acl), err
 }
 
-func (n *exported) setData(data []byte) {
+func (n *exportedNode) setData(data []byte) {
 	if !isText(data) {
 		n.Base64 = data
 	} else if data != nil {
@@ -117,15 +117,15 @@ func (n *exported) setData(data []byte) {
 	}
 }
 
-// isText reports whether data looks the same after every YAML and JSON reader.
+// isText reports whether every YAML and JSON parser reads data back unchanged from a string.
 func isText(data []byte) bool {
 	return utf8.Valid(data) && bytes.IndexFunc(data, func(r rune) bool {
 		return r != '\n' && r != '\t' && !unicode.IsPrint(r) || r == utf8.RuneError
 	}) < 0
 }
 
-// writeJSONNodes writes a list with one node in each line, so that files can be compared.
-func writeJSONNodes(out io.Writer, nodes []exported) error {
+// writeJSONNodes writes a list with one node on each line, so that users can compare files.
+func writeJSONNodes(out io.Writer, nodes []exportedNode) error {
 	var text bytes.Buffer
 	enc := json.NewEncoder(&text)
 	enc.SetEscapeHTML(false)
@@ -146,7 +146,7 @@ func writeJSONNodes(out io.Writer, nodes []exported) error {
 	return err
 }
 
-func writeYAMLNodes(out io.Writer, nodes []exported) error {
+func writeYAMLNodes(out io.Writer, nodes []exportedNode) error {
 	for i, n := range nodes {
 		if n.Base64 != nil {
 			nodes[i].Binary = base64.StdEncoding.EncodeToString(n.Base64)
@@ -156,10 +156,10 @@ func writeYAMLNodes(out io.Writer, nodes []exported) error {
 	if len(nodes) == 0 {
 		fmt.Fprintln(buffered, "[]")
 	}
-	for some := range slices.Chunk(nodes, 100) { // an encoder keeps kilobytes for each node until it is closed
+	for batch := range slices.Chunk(nodes, 100) { // an encoder keeps kilobytes for each node until it is closed
 		enc := yaml.NewEncoder(buffered)
 		enc.SetIndent(2)
-		if err := cmp.Or(enc.Encode(some), enc.Close()); err != nil {
+		if err := cmp.Or(enc.Encode(batch), enc.Close()); err != nil {
 			return err
 		}
 	}

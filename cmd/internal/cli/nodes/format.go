@@ -10,15 +10,14 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// node is a node with its data as JSON shows it: "data" when that is text, null when there is none, and
-// "data_base64" when it is not text.
-type node struct {
+// nodeJSON holds a node with its data. Its JSON has "data" for text, null for no data, and "data_base64" for other data.
+type nodeJSON struct {
 	Path string
 	Data []byte
 	Stat sdk.Stat
 }
 
-func (n node) MarshalJSON() ([]byte, error) {
+func (n nodeJSON) MarshalJSON() ([]byte, error) {
 	type common struct {
 		Path string   `json:"path"`
 		Stat statJSON `json:"stat"`
@@ -41,13 +40,13 @@ func (n node) MarshalJSON() ([]byte, error) {
 	}{head, text})
 }
 
-// statOf is the Stat of a node as JSON shows it.
-type statOf struct {
+// pathStat holds the path and the Stat of a node for --json.
+type pathStat struct {
 	Path string   `json:"path"`
 	Stat statJSON `json:"stat"`
 }
 
-// statJSON has ZooKeeper's names for the fields of a Stat.
+// statJSON gives the fields of a Stat their ZooKeeper names in JSON.
 type statJSON struct {
 	Czxid          int64 `json:"czxid"`
 	Mzxid          int64 `json:"mzxid"`
@@ -62,7 +61,7 @@ type statJSON struct {
 	Pzxid          int64 `json:"pzxid"`
 }
 
-// printStat writes the fields as zkCli does, but for the times, which are RFC 3339.
+// printStat prints the fields as zkCli.sh does, except that the times are in RFC 3339.
 func printStat(out io.Writer, s sdk.Stat) error {
 	_, err := fmt.Fprintf(out, "cZxid = %#x\nctime = %s\nmZxid = %#x\nmtime = %s\npZxid = %#x\ncversion = %d\n"+
 		"dataVersion = %d\naclVersion = %d\nephemeralOwner = %#x\ndataLength = %d\nnumChildren = %d\n",

@@ -17,7 +17,7 @@ import (
 	"github.com/grove-coordination/grove/sdk/history"
 )
 
-// historyCommand prints the history of a node, and has the commands for the policies that keep it.
+// historyCommand returns the command that prints the history of a node, with the subcommands for history policies.
 func historyCommand(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "history PATH",
@@ -29,8 +29,8 @@ func historyCommand(env *cli.Env) *cobra.Command {
 			"  grove diff PATH N M          compare two versions\n" +
 			"  grove rollback PATH --to N   restore the data of version N",
 		Args: cli.RangeArgs(1, 1),
-		RunE: env.Action(func(ctx context.Context, k *client.Client, args []string) error {
-			changes, err := history.Changes(ctx, k, args[0])
+		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
+			changes, err := history.Changes(ctx, c, args[0])
 			switch {
 			case err != nil:
 				return err
@@ -64,11 +64,11 @@ func historyOnCommand(env *cli.Env) *cobra.Command {
 			}
 			return err
 		},
-		RunE: env.Action(func(ctx context.Context, k *client.Client, args []string) error {
-			if err := historypolicy.On(ctx, k, args[0], p); err != nil {
+		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
+			if err := historypolicy.On(ctx, c, args[0], p); err != nil {
 				return err
 			}
-			return cli.WarnIfOpen(ctx, env.Out, k, core.PolicyPath(args[0]), core.PoliciesRoot)
+			return cli.WarnIfOpen(ctx, env.Out, c, core.PolicyPath(args[0]), core.PoliciesRoot)
 		}),
 	}
 	flags := cmd.Flags()
@@ -84,8 +84,8 @@ func historyOffCommand(env *cli.Env) *cobra.Command {
 		Use:   "off PATH",
 		Short: "Delete the history of a node and of everything below it, and keep no more changes",
 		Args:  cli.RangeArgs(1, 1),
-		RunE: env.Action(func(ctx context.Context, k *client.Client, args []string) error {
-			return historypolicy.Off(ctx, k, args[0])
+		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
+			return historypolicy.Off(ctx, c, args[0])
 		}),
 	}
 }
@@ -95,8 +95,8 @@ func historyListCommand(env *cli.Env) *cobra.Command {
 		Use:   "list",
 		Short: "Print all policies: which paths have a history, and its limits",
 		Args:  cli.RangeArgs(0, 0),
-		RunE: env.Action(func(ctx context.Context, k *client.Client, _ []string) error {
-			policies, err := historypolicy.List(ctx, k)
+		RunE: env.Action(func(ctx context.Context, c *client.Client, _ []string) error {
+			policies, err := historypolicy.List(ctx, c)
 			switch {
 			case err != nil:
 				return err
@@ -115,13 +115,13 @@ func diffCommand(env *cli.Env) *cobra.Command {
 		Short: "Print the difference between two versions of a node's data",
 		Args:  cli.RangeArgs(3, 3),
 		PreRunE: func(_ *cobra.Command, args []string) (err error) {
-			if from, err = nodeVersion(args[1]); err == nil {
-				to, err = nodeVersion(args[2])
+			if from, err = parseVersion(args[1]); err == nil {
+				to, err = parseVersion(args[2])
 			}
 			return err
 		},
-		RunE: env.Action(func(ctx context.Context, k *client.Client, args []string) error {
-			compared, err := history.Compare(ctx, k, args[0], from, to)
+		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
+			compared, err := history.Compare(ctx, c, args[0], from, to)
 			if err != nil {
 				return err
 			}
@@ -130,8 +130,8 @@ func diffCommand(env *cli.Env) *cobra.Command {
 	}
 }
 
-// nodeVersion reads the number of a version of a node's data.
-func nodeVersion(text string) (int32, error) {
+// parseVersion parses the number of a version of a node's data.
+func parseVersion(text string) (int32, error) {
 	n, err := strconv.ParseInt(text, 10, 32)
 	if err != nil || n < 0 {
 		return 0, fmt.Errorf("%q is not a version: give a number such as 3", text)
@@ -139,7 +139,7 @@ func nodeVersion(text string) (int32, error) {
 	return int32(n), nil
 }
 
-func rollbackNodeCommand(env *cli.Env) *cobra.Command {
+func rollbackCommand(env *cli.Env) *cobra.Command {
 	var to int32
 	cmd := &cobra.Command{
 		Use:   "rollback PATH --to N",
@@ -148,8 +148,8 @@ func rollbackNodeCommand(env *cli.Env) *cobra.Command {
 			"the same time, the command fails and changes nothing. A deleted node is created again. 'grove history PATH'\n" +
 			"lists the versions.",
 		Args: cli.RangeArgs(1, 1),
-		RunE: env.Action(func(ctx context.Context, k *client.Client, args []string) error {
-			return rollBack(ctx, env.Out, k, args[0], to)
+		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
+			return rollBack(ctx, env.Out, c, args[0], to)
 		}),
 	}
 	cmd.Flags().Int32Var(&to, "to", 0, "version `N` to restore")
@@ -160,8 +160,8 @@ func rollbackNodeCommand(env *cli.Env) *cobra.Command {
 }
 
 // rollBack restores a version of a node. It warns if it has created a node that every client can change.
-func rollBack(ctx context.Context, out *cli.Output, k *client.Client, path string, to int32) error {
-	restored, err := history.Restore(ctx, k, path, to)
+func rollBack(ctx context.Context, out *cli.Output, c *client.Client, path string, to int32) error {
+	restored, err := history.Restore(ctx, c, path, to)
 	if _, ok := errors.AsType[*history.HiddenReaderError](err); ok {
 		return fmt.Errorf("%w: restore it with the --auth of one, or use 'grove get --version' and 'grove create'", err)
 	}
@@ -169,20 +169,20 @@ func rollBack(ctx context.Context, out *cli.Output, k *client.Client, path strin
 		return err
 	}
 	slices.Reverse(restored.Created) // the warning names only the first open node, and the restored one matters most
-	if err := cli.WarnIfOpen(ctx, out, k, restored.Created...); err != nil {
+	if err := cli.WarnIfOpen(ctx, out, c, restored.Created...); err != nil {
 		return err
 	}
 	text := fmt.Sprintf("%s: restored the data of version %d as version %d", path, to, restored.Stat.Version)
-	return out.Print(text, statOf{path, statJSON(restored.Stat)})
+	return out.Print(text, pathStat{path, statJSON(restored.Stat)})
 }
 
-// oldVersion prints the data that a node had in some version. In JSON, the Stat has only what the history knows: when the
-// data was written, and its length.
-func oldVersion(ctx context.Context, out *cli.Output, k *client.Client, path string, version int32, raw bool) error {
-	old, err := history.Version(ctx, k, path, version)
+// printOldVersion prints the data that a node had in an earlier version. In JSON, the Stat has only what the history
+// records: when the data was written, and its length.
+func printOldVersion(ctx context.Context, out *cli.Output, c *client.Client, path string, version int32, raw bool) error {
+	old, err := history.Version(ctx, c, path, version)
 	if err != nil {
 		return err
 	}
 	stat := sdk.Stat{Mzxid: old.Zxid, Mtime: old.Time, Version: old.Version, DataLength: int32(len(old.Data))}
-	return printData(out, node{Path: path, Data: old.Data, Stat: stat}, raw)
+	return printData(out, nodeJSON{Path: path, Data: old.Data, Stat: stat}, raw)
 }

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"text/tabwriter"
-	"time"
 
+	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/sdk/history"
 )
 
@@ -21,17 +21,13 @@ func printChanges(out io.Writer, changes []history.Change) error {
 		if c.HasData() {
 			size = strconv.Itoa(len(c.Data))
 		}
-		fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%v\t%d\t%s\n", c.Number, changeTime(c),
+		fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%v\t%d\t%s\n", c.Number, cli.FormatTime(c.Time),
 			cmp.Or(strings.Join(c.Who, " "), "-"), cmp.Or(c.From, "-"), c.Kind, c.Version, size)
 	}
 	return w.Flush()
 }
 
-func changeTime(c history.Change) string {
-	return time.UnixMilli(c.Time).UTC().Format("2006-01-02T15:04:05.000Z07:00")
-}
-
-// changeJSON is the form in which --json prints a change. It leaves out the data.
+// changeJSON holds a change as --json prints it, without the data.
 type changeJSON struct {
 	Number  int      `json:"number"`
 	Zxid    int64    `json:"zxid"`
@@ -48,7 +44,7 @@ func changesJSON(changes []history.Change) []changeJSON {
 	list := make([]changeJSON, len(changes))
 	for i, c := range changes {
 		list[i] = changeJSON{
-			Number: c.Number, Zxid: c.Zxid, Time: changeTime(c), Kind: c.Kind.String(), Version: c.Version,
+			Number: c.Number, Zxid: c.Zxid, Time: cli.FormatTime(c.Time), Kind: c.Kind.String(), Version: c.Version,
 			Who: append([]string{}, c.Who...), From: c.From, Session: c.Session, Size: len(c.Data),
 		}
 	}

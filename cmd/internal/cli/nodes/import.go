@@ -19,20 +19,20 @@ import (
 	"github.com/grove-coordination/grove/sdk/textfile"
 )
 
-// importBytes is how much an import writes in one transaction. A server accepts 1 MiB by default.
-const importBytes = 512 << 10
+// maxBatchBytes limits how much an import writes in one transaction. A server accepts 1 MiB by default.
+const maxBatchBytes = 512 << 10
 
-// maxImport is the size of the largest file. The command checks all of it in memory before it writes.
-const maxImport = 1 << 30
+// maxImportFile limits the size of an import file, because the command checks all of it in memory before it writes.
+const maxImportFile = 1 << 30
 
-// nodeCost is what a node takes in a request, besides its path, data and ACL.
-const nodeCost = 100
+// nodeOverhead estimates the bytes that a node takes in a request besides its path and data, and those of an ACL entry.
+const nodeOverhead = 100
 
-// newNode is a node to write.
-type newNode struct {
+// importedNode holds a node that the import writes.
+type importedNode struct {
 	path string
 	data []byte
-	acl  []sdk.ACL // nil for none in the file
+	acl  []sdk.ACL // nil if the file has no ACL for the node
 }
 
 func importCommand(env *cli.Env) *cobra.Command {
@@ -48,16 +48,16 @@ func importCommand(env *cli.Env) *cobra.Command {
 		Example: "  grove export /config >config.yaml\n  grove --server 10.0.0.2:2181 import config.yaml",
 		Args:    cli.RangeArgs(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			text, err := readInput(cmd.Context(), env, args[0], maxImport, "the file is longer than 1 GiB; export and import its subtrees one by one")
+			text, err := readInput(cmd.Context(), env, args[0], maxImportFile, "the file is longer than 1 GiB; export and import its subtrees one by one")
 			if err != nil {
 				return cli.Fail(fmt.Errorf("import: %w", err))
 			}
-			nodes, err := readNodes(args[0], text)
+			nodes, err := parseExport(args[0], text)
 			if err != nil {
 				return cli.Fail(fmt.Errorf("import: %w", err))
 			}
-			return env.Action(func(ctx context.Context, k *client.Client, _ []string) error {
-				return importNodes(ctx, k, nodes, overwrite)
+			return env.Action(func(ctx context.Context, c *client.Client, _ []string) error {
+				return importNodes(ctx, c, nodes, overwrite)
 			})(cmd, args)
 		},
 	}
@@ -65,13 +65,13 @@ func importCommand(env *cli.Env) *cobra.Command {
 	return cmd
 }
 
-// readNodes reads a file of 'grove export', in either form.
-func readNodes(name string, file []byte) (nodes []newNode, err error) {
+// parseExport parses a YAML or JSON file of 'grove export', and sorts its nodes so that parents come first.
+func parseExport(name string, file []byte) (nodes []importedNode, err error) {
 	text, err := textfile.Decode(name, file)
 	if err != nil {
 		return nil, err
 	}
-	var list []exported
+	var list []exportedNode
 	if json.Valid([]byte(text)) {
 		dec := json.NewDecoder(bytes.NewReader([]byte(text)))
 		dec.DisallowUnknownFields()
@@ -85,13 +85,13 @@ func readNodes(name string, file []byte) (nodes []newNode, err error) {
 		return nil, fmt.Errorf("%s is no list of nodes as 'grove export' prints it: %s", name, parse.OneLine(err))
 	}
 	for _, n := range list {
-		node, err := n.node()
+		node, err := n.decode()
 		if err != nil {
 			return nil, fmt.Errorf("%s: node %q: %w", name, n.Path, err)
 		}
 		nodes = append(nodes, node)
 	}
-	slices.SortStableFunc(nodes, func(a, b newNode) int { return cli.ComparePaths(a.path, b.path) })
+	slices.SortStableFunc(nodes, func(a, b importedNode) int { return cli.ComparePaths(a.path, b.path) })
 	for i := 1; i < len(nodes); i++ {
 		if nodes[i].path == nodes[i-1].path {
 			return nil, fmt.Errorf("%s has the node %s twice", name, nodes[i].path)
@@ -100,8 +100,8 @@ func readNodes(name string, file []byte) (nodes []newNode, err error) {
 	return nodes, nil
 }
 
-// node reads what stands in a file.
-func (n *exported) node() (node newNode, err error) {
+// decode validates a node of the file and decodes its data and ACL.
+func (n *exportedNode) decode() (node importedNode, err error) {
 	if err := sdk.ValidatePath(n.Path); err != nil {
 		return node, err
 	}
@@ -128,19 +128,19 @@ func (n *exported) node() (node newNode, err error) {
 }
 
 // importNodes writes nodes, which are sorted, in as few transactions as possible.
-func importNodes(ctx context.Context, k *client.Client, nodes []newNode, overwrite bool) error {
+func importNodes(ctx context.Context, c *client.Client, nodes []importedNode, overwrite bool) error {
 	defer cli.PauseTimeout(ctx)()
-	there, err := cli.Parallel(ctx, nodes, func(ctx context.Context, n newNode) (bool, error) {
-		_, there, err := k.Exists(ctx, n.path)
-		return there, err
+	exists, err := cli.Parallel(ctx, nodes, func(ctx context.Context, n importedNode) (bool, error) {
+		_, exists, err := c.Exists(ctx, n.path)
+		return exists, err
 	})
 	if err != nil {
 		return err
 	}
-	if i := slices.Index(there, true); i >= 0 && !overwrite {
+	if i := slices.Index(exists, true); i >= 0 && !overwrite {
 		return fmt.Errorf("import: %s exists, so nothing is written; --overwrite replaces the data of existing nodes", nodes[i].path)
 	}
-	if err := importParents(ctx, k, nodes); err != nil {
+	if err := importParents(ctx, c, nodes); err != nil {
 		return err
 	}
 	var ops []sdk.Op
@@ -150,7 +150,7 @@ func importNodes(ctx context.Context, k *client.Client, nodes []newNode, overwri
 			return nil
 		}
 		err := cli.RunStep(ctx, func(ctx context.Context) error {
-			_, err := k.Multi(ctx, ops...)
+			_, err := c.Multi(ctx, ops...)
 			return err
 		})
 		if err != nil {
@@ -161,31 +161,31 @@ func importNodes(ctx context.Context, k *client.Client, nodes []newNode, overwri
 		return nil
 	}
 	for i, n := range nodes {
-		cost := len(n.path) + len(n.data) + nodeCost*(1+len(n.acl))
-		if size+cost > importBytes {
+		cost := len(n.path) + len(n.data) + nodeOverhead*(1+len(n.acl))
+		if size+cost > maxBatchBytes {
 			if err := write(); err != nil {
 				return err
 			}
 		}
-		ops, size = append(ops, n.op(there[i])), size+cost
+		ops, size = append(ops, n.op(exists[i])), size+cost
 	}
 	if err := write(); err != nil {
 		return err
 	}
-	var withACL []newNode
+	var withACL []importedNode
 	for i, n := range nodes {
-		if there[i] && n.acl != nil {
+		if exists[i] && n.acl != nil {
 			withACL = append(withACL, n)
 		}
 	}
-	_, err = cli.Parallel(ctx, withACL, func(ctx context.Context, n newNode) (sdk.Stat, error) {
-		return k.SetACL(ctx, n.path, n.acl, sdk.AnyVersion)
+	_, err = cli.Parallel(ctx, withACL, func(ctx context.Context, n importedNode) (sdk.Stat, error) {
+		return c.SetACL(ctx, n.path, n.acl, sdk.AnyVersion)
 	})
 	return err
 }
 
-// importParents creates the parents that are neither there nor in the file.
-func importParents(ctx context.Context, k *client.Client, nodes []newNode) error {
+// importParents creates the parents that neither exist nor are in the file.
+func importParents(ctx context.Context, c *client.Client, nodes []importedNode) error {
 	known := map[string]bool{"": true, "/": true}
 	for _, n := range nodes {
 		known[n.path] = true
@@ -195,10 +195,10 @@ func importParents(ctx context.Context, k *client.Client, nodes []newNode) error
 		}
 		known[parent] = true
 		err := cli.RunStep(ctx, func(ctx context.Context) error {
-			if _, there, err := k.Exists(ctx, parent); err != nil || there {
+			if _, exists, err := c.Exists(ctx, parent); err != nil || exists {
 				return err
 			}
-			return createParent(ctx, k, parent)
+			return createParent(ctx, c, parent)
 		})
 		if err != nil {
 			return err
@@ -207,9 +207,10 @@ func importParents(ctx context.Context, k *client.Client, nodes []newNode) error
 	return nil
 }
 
-// op writes the node. Its ACL cannot be changed in a transaction.
-func (n newNode) op(there bool) sdk.Op {
-	if there {
+// op returns the operation that writes the node. For an existing node it sets only the data, because a transaction cannot
+// change an ACL.
+func (n importedNode) op(exists bool) sdk.Op {
+	if exists {
 		return sdk.Op{Kind: sdk.OpSetData, Path: n.path, Data: n.data, Version: sdk.AnyVersion}
 	}
 	acl := n.acl

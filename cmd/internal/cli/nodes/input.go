@@ -14,14 +14,14 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 )
 
-// nodeData is what a command stores in a node: the argument DATA, or the bytes of the file that --file names.
+// nodeData holds the data that a command stores in a node: the argument DATA, or the content of the file that --file names.
 type nodeData struct {
 	file string // "" for DATA, "-" for standard input
-	data []byte // nil for none
+	data []byte // nil means no data
 }
 
-// fileFlag adds --file to a command whose second argument is DATA. The data is read before the command connects to the
-// server, so that --timeout does not count the time that it takes.
+// fileFlag adds --file to a command whose second argument is DATA. The command reads the data before it connects, so that
+// reading does not count towards --timeout.
 func fileFlag(env *cli.Env, cmd *cobra.Command, required bool) *nodeData {
 	d := &nodeData{}
 	cmd.Flags().StringVar(&d.file, "file", "", "take the data from `FILE`, unchanged; -: from standard input")
@@ -46,7 +46,7 @@ func fileFlag(env *cli.Env, cmd *cobra.Command, required bool) *nodeData {
 			d.data = data
 		} else if len(args) > 1 {
 			d.data = []byte(args[1])
-			warnOfText(env, args[1])
+			warnIfLiteral(env, args[1])
 		}
 		return nil
 	}
@@ -58,8 +58,8 @@ func readData(ctx context.Context, env *cli.Env, name string) ([]byte, error) {
 	return readInput(ctx, env, name, zookeeper.MaxFrameLimit, "the data is longer than 8 MiB, the most that a server can accept")
 }
 
-// readInput reads a file, or standard input until it ends or the command is interrupted. tooLong is the error for more
-// than limit bytes.
+// readInput reads a file, or standard input for the name "-", until it ends or ctx does. For more than limit bytes, it
+// returns an error with the text tooLong.
 func readInput(ctx context.Context, env *cli.Env, name string, limit int64, tooLong string) ([]byte, error) {
 	from := env.Stdin
 	if name != "-" {
@@ -93,8 +93,8 @@ func readInput(ctx context.Context, env *cli.Env, name string, limit int64, tooL
 	}
 }
 
-// warnOfText tells who means a file or standard input, as other programs write it, that DATA is stored as it stands.
-func warnOfText(env *cli.Env, data string) {
+// warnIfLiteral warns that DATA is stored literally, if it looks like the - or @FILE with which other programs read a file.
+func warnIfLiteral(env *cli.Env, data string) {
 	name, at := strings.CutPrefix(data, "@")
 	switch {
 	case data == "-" && cli.IsRedirected(env.Stdin):

@@ -13,8 +13,8 @@ import (
 	"github.com/grove-coordination/grove/sdk/client"
 )
 
-// dashed explains how to write data that looks like a flag.
-const dashed = "If DATA begins with a dash, write -- before it. --file FILE takes the data from a file, --file - from standard input."
+// dataHelp explains how to pass data that looks like a flag.
+const dataHelp = "If DATA begins with a dash, write -- before it. --file FILE takes the data from a file, --file - from standard input."
 
 func getCommand(env *cli.Env) *cobra.Command {
 	var raw, withStat bool
@@ -25,15 +25,15 @@ func getCommand(env *cli.Env) *cobra.Command {
 		Long: "Print the data of a node, and a newline after it. Earlier versions exist only for nodes below a path for which\n" +
 			"'grove history on' was called.",
 		Args: cli.RangeArgs(1, 1),
-		RunE: env.Action(func(ctx context.Context, k *client.Client, args []string) error {
+		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
 			if version != sdk.AnyVersion {
-				return oldVersion(ctx, env.Out, k, args[0], version, raw)
+				return printOldVersion(ctx, env.Out, c, args[0], version, raw)
 			}
-			data, stat, err := k.Get(ctx, args[0])
+			data, stat, err := c.Get(ctx, args[0])
 			if err != nil {
 				return err
 			}
-			if err := printData(env.Out, node{Path: args[0], Data: data, Stat: stat}, raw); err != nil || !withStat || env.Out.JSON {
+			if err := printData(env.Out, nodeJSON{Path: args[0], Data: data, Stat: stat}, raw); err != nil || !withStat || env.Out.JSON {
 				return err
 			}
 			return printStat(env.Out.Stdout, stat)
@@ -46,7 +46,7 @@ func getCommand(env *cli.Env) *cobra.Command {
 }
 
 // printData prints the data of a node, with a newline after it unless raw is set.
-func printData(out *cli.Output, n node, raw bool) error {
+func printData(out *cli.Output, n nodeJSON, raw bool) error {
 	if out.JSON {
 		return out.PrintJSON(n)
 	}
@@ -64,9 +64,9 @@ func setCommand(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "set PATH DATA",
 		Short: "Replace the data of a node",
-		Long:  "Replace the data of a node.\n" + dashed,
-		RunE: env.Action(func(ctx context.Context, k *client.Client, args []string) error {
-			stat, err := k.Set(ctx, args[0], data.data, version)
+		Long:  "Replace the data of a node.\n" + dataHelp,
+		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
+			stat, err := c.Set(ctx, args[0], data.data, version)
 			if err != nil {
 				return err
 			}
@@ -95,11 +95,11 @@ func deleteCommand(env *cli.Env) *cobra.Command {
 			}
 			return nil
 		},
-		RunE: env.Action(func(ctx context.Context, k *client.Client, args []string) error {
+		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
 			if recursive {
-				return cli.DeleteTree(ctx, k, args[0])
+				return cli.DeleteTree(ctx, c, args[0])
 			}
-			return k.Delete(ctx, args[0], version)
+			return c.Delete(ctx, args[0], version)
 		}),
 	}
 	versionFlag(cmd, &version)
@@ -107,16 +107,16 @@ func deleteCommand(env *cli.Env) *cobra.Command {
 	return cmd
 }
 
-// statFlag is -s of zkCli.sh.
+// statFlag defines the flag -s, as zkCli.sh has it.
 func statFlag(cmd *cobra.Command, withStat *bool) {
 	cmd.Flags().BoolVarP(withStat, "stat", "s", false, "print what 'grove stat' prints too")
 }
 
-// printChanged ends a command that has changed a node. It says nothing unless it is asked to.
+// printChanged prints the Stat of a node that a command has changed. It prints nothing without --stat or --json.
 func printChanged(out *cli.Output, path string, stat sdk.Stat, withStat bool) error {
 	switch {
 	case out.JSON:
-		return out.PrintJSON(statOf{path, statJSON(stat)})
+		return out.PrintJSON(pathStat{path, statJSON(stat)})
 	case withStat:
 		return printStat(out.Stdout, stat)
 	}
@@ -134,9 +134,9 @@ func lsCommand(env *cli.Env) *cobra.Command {
 		Short: "Print the names of a node's children, sorted",
 		Long:  "Print the names of a node's children, sorted. With --recursive, print the paths of the node and of all below it.",
 		Args:  cli.RangeArgs(1, 1),
-		RunE: env.Action(func(ctx context.Context, k *client.Client, args []string) error {
+		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
 			if recursive {
-				paths, err := cli.ListTree(ctx, k, args[0])
+				paths, err := cli.ListTree(ctx, c, args[0])
 				if err != nil {
 					return err
 				}
@@ -145,7 +145,7 @@ func lsCommand(env *cli.Env) *cobra.Command {
 					Paths []string `json:"paths"`
 				}{args[0], paths})
 			}
-			names, stat, err := k.Children(ctx, args[0])
+			names, stat, err := c.Children(ctx, args[0])
 			if err != nil {
 				return err
 			}
@@ -170,15 +170,15 @@ func statCommand(env *cli.Env) *cobra.Command {
 		Use:   "stat PATH",
 		Short: "Print the versions, times, size and number of children of a node",
 		Args:  cli.RangeArgs(1, 1),
-		RunE: env.Action(func(ctx context.Context, k *client.Client, args []string) error {
-			stat, ok, err := k.Exists(ctx, args[0])
+		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
+			stat, ok, err := c.Exists(ctx, args[0])
 			switch {
 			case err != nil:
 				return err
 			case !ok:
 				return fmt.Errorf("stat %s: %w", args[0], sdk.CodeNoNode)
 			case env.Out.JSON:
-				return env.Out.PrintJSON(statOf{args[0], statJSON(stat)})
+				return env.Out.PrintJSON(pathStat{args[0], statJSON(stat)})
 			}
 			return printStat(env.Out.Stdout, stat)
 		}),

@@ -9,13 +9,14 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// ruled is a tree with a validator that accepts only these data, and judges a write before its parent is looked for.
-type ruled struct {
+// validatedTree fakes a tree whose validator accepts only certain data. Like a server, it judges a write before it looks
+// for the parent.
+type validatedTree struct {
 	nodes   map[string]string
 	accepts map[string]bool // "" is a node without data
 }
 
-func (r ruled) Create(_ context.Context, path string, data []byte, _ sdk.CreateMode, _ []sdk.ACL) (string, error) {
+func (r validatedTree) Create(_ context.Context, path string, data []byte, _ sdk.CreateMode, _ []sdk.ACL) (string, error) {
 	parent, _ := sdk.SplitPath(path)
 	if _, there := r.nodes[path]; there {
 		return "", sdk.CodeNodeExists
@@ -42,10 +43,10 @@ func TestParentsUnderARule(t *testing.T) {
 		{map[string]bool{"[1]": true}, map[string]string{}, sdk.CodeBadArguments},
 		{map[string]bool{"": true}, map[string]string{}, sdk.CodeBadArguments},
 	} {
-		k := ruled{map[string]string{}, test.accepts}
-		_, err := createParents(t.Context(), k, "/a/b/c", []byte("[1]"), sdk.ModePersistent, nil)
-		if !errors.Is(err, test.err) || !maps.Equal(k.nodes, test.want) {
-			t.Errorf("accepting %v: %v, %v; want %v, %v", test.accepts, k.nodes, err, test.want, test.err)
+		tree := validatedTree{map[string]string{}, test.accepts}
+		_, err := createWithParents(t.Context(), tree, "/a/b/c", []byte("[1]"), sdk.ModePersistent, nil)
+		if !errors.Is(err, test.err) || !maps.Equal(tree.nodes, test.want) {
+			t.Errorf("accepting %v: %v, %v; want %v, %v", test.accepts, tree.nodes, err, test.want, test.err)
 		}
 	}
 }

@@ -47,16 +47,16 @@ func TestSubtreeOutlastsTimeout(t *testing.T) {
 				t.Fatalf("%s: %d nodes, want %d; after %v: %v", name, count, want, time.Since(start), err)
 			}
 		}
-		var nodes []newNode
+		var nodes []importedNode
 		for i := range children {
-			nodes = append(nodes, newNode{path: fmt.Sprintf("/big/%04d", i)})
+			nodes = append(nodes, importedNode{path: fmt.Sprintf("/big/%04d", i)})
 		}
 		command("import", 0, func(ctx context.Context) (int, error) { return 0, importNodes(ctx, k, nodes, false) })
 		command("export", children+1, func(ctx context.Context) (int, error) {
 			all, err := exportTree(ctx, k, "/big", false)
 			var text bytes.Buffer
 			err = errors.Join(err, writeYAMLNodes(&text, all))
-			read, failed := readNodes("file", text.Bytes())
+			read, failed := parseExport("file", text.Bytes())
 			return len(read), errors.Join(err, failed)
 		})
 		command("setacl", 0, func(ctx context.Context) (int, error) { return 0, setACLs(ctx, k, "/big", sdk.OpenACL()) })
@@ -69,7 +69,7 @@ func TestSubtreeOutlastsTimeout(t *testing.T) {
 
 // The limit of a file is not that of one node. The files contain zeros, so the command never connects.
 func TestImportLimit(t *testing.T) {
-	for size, want := range map[int64]bool{9 << 20: false, maxImport + 1: true} {
+	for size, want := range map[int64]bool{9 << 20: false, maxImportFile + 1: true} {
 		file := filepath.Join(t.TempDir(), "nodes")
 		if err := errors.Join(os.WriteFile(file, nil, 0o600), os.Truncate(file, size)); err != nil {
 			t.Fatal(err)

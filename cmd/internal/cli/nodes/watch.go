@@ -22,10 +22,10 @@ func watchCommand(env *cli.Env) *cobra.Command {
 		Args: cli.RangeArgs(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx := cmd.Context()
-			return cli.Fail(env.WithClient(ctx, func(k *client.Client) error {
-				err := (&watcher{out: env.Out, client: k, path: args[0]}).run(ctx)
+			return cli.Fail(env.WithClient(ctx, func(c *client.Client) error {
+				err := (&watcher{out: env.Out, client: c, path: args[0]}).run(ctx)
 				if ctx.Err() != nil {
-					return nil // interrupted: the usual end
+					return nil // an interrupt is the normal end
 				}
 				return err
 			}))
@@ -33,22 +33,22 @@ func watchCommand(env *cli.Env) *cobra.Command {
 	}
 }
 
-// watcher looks at a node, shows what is different, and waits until one of its watches says to look again. So no
-// change is missed between an event and the next watch.
+// watcher prints the changes of a node. It reads the node, prints what differs from the last read, and waits until a watch
+// fires. Comparing states ensures that it misses no change between an event and the next watch.
 type watcher struct {
 	out    *cli.Output
 	client *client.Client
 	path   string
 
-	node     *client.Watch // nil when it has to be set
-	children *client.Watch // likewise; a node that is not there has none
-	seen     sdk.Stat      // zero for a node that is not there
-	deleted  int64         // zxid of the latest deletion, when the event told
+	node     *client.Watch // nil if the watch must be set again
+	children *client.Watch // nil likewise, and while the node does not exist
+	last     sdk.Stat      // zero if the node did not exist
+	deleted  int64         // zxid of the latest deletion, if its event had one
 }
 
 func (w *watcher) run(ctx context.Context) error {
 	var err error
-	if w.seen, err = w.look(ctx); err != nil {
+	if w.last, err = w.read(ctx); err != nil {
 		return err
 	}
 	if _, err := fmt.Fprintln(w.out.Stderr, "watching", w.path); err != nil {
@@ -58,22 +58,22 @@ func (w *watcher) run(ctx context.Context) error {
 		if err := w.wait(ctx); err != nil {
 			return err
 		}
-		now, err := w.look(ctx)
+		now, err := w.read(ctx)
 		if err != nil {
 			return err
 		}
-		for _, e := range w.differences(now) {
+		for _, e := range w.eventsSince(now) {
 			if err := printEvent(w.out, e); err != nil {
 				return err
 			}
 		}
-		w.seen = now
+		w.last = now
 	}
 }
 
-// look reads the Stat and sets the watches that are not set. The watch for children is set first, so that nothing
-// can come between it and the Stat.
-func (w *watcher) look(ctx context.Context) (stat sdk.Stat, err error) {
+// read returns the Stat of the node, and sets the watches that are not set. It sets the watch on the children first, so
+// that it misses no change between that watch and the Stat.
+func (w *watcher) read(ctx context.Context) (stat sdk.Stat, err error) {
 	for {
 		if w.children == nil {
 			_, _, w.children, err = w.client.ChildrenW(ctx, w.path)
@@ -81,13 +81,13 @@ func (w *watcher) look(ctx context.Context) (stat sdk.Stat, err error) {
 				return stat, err
 			}
 		}
-		var there bool
+		var exists bool
 		if w.node == nil {
-			stat, there, w.node, err = w.client.ExistsW(ctx, w.path)
+			stat, exists, w.node, err = w.client.ExistsW(ctx, w.path)
 		} else {
-			stat, there, err = w.client.Exists(ctx, w.path)
+			stat, exists, err = w.client.Exists(ctx, w.path)
 		}
-		if err != nil || !there || w.children != nil {
+		if err != nil || !exists || w.children != nil {
 			return stat, err
 		}
 	}
@@ -118,12 +118,12 @@ func (w *watcher) wait(ctx context.Context) error {
 	return nil
 }
 
-// differences says as events what has become of the node since it was last seen.
-func (w *watcher) differences(now sdk.Stat) (events []sdk.Event) {
+// eventsSince returns the events that lead from the last Stat that the watcher saw to now.
+func (w *watcher) eventsSince(now sdk.Stat) (events []sdk.Event) {
 	add := func(kind sdk.EventKind, zxid int64) {
 		events = append(events, sdk.Event{Kind: kind, Path: w.path, Zxid: zxid})
 	}
-	was := w.seen
+	was := w.last
 	if was.Czxid != now.Czxid {
 		if was.Czxid != 0 {
 			add(sdk.EventDeleted, w.deleted)

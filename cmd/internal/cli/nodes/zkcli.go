@@ -14,63 +14,63 @@ import (
 	"github.com/grove-coordination/grove/sdk/client"
 )
 
-// elsewhere are the commands of zkCli.sh that have another form here, and what to type for them. Those that are not in this
-// list have the same name and flags.
-var elsewhere = map[string]string{
+// zkCliAdvice maps the commands of zkCli.sh that Grove does not have to what the user should type. All other commands have
+// the same name and flags here.
+var zkCliAdvice = map[string]string{
 	"addWatch":             "type 'grove watch PATH', which prints each change of a node",
 	"addauth":              "give the flag --auth USER:PASSWORD to the command that needs the login",
-	"close":                oneSession,
+	"close":                noShellAdvice,
 	"connect":              "give the flag --server HOST:PORT to each command, or set the variable GROVE_SERVER",
-	"delquota":             quotaNodes,
+	"delquota":             quotaAdvice,
 	"getAllChildrenNumber": "type 'grove ls -R PATH | wc -l', which counts the node too",
 	"getEphemerals":        "type 'grove stat PATH', which prints the session that a node belongs to as ephemeralOwner",
-	"listquota":            quotaNodes,
-	"printwatches":         oneSession,
-	"quit":                 oneSession,
+	"listquota":            quotaAdvice,
+	"printwatches":         noShellAdvice,
+	"quit":                 noShellAdvice,
 	"reconfig":             "type 'grove member', which adds, removes and lists the members of a cluster",
-	"redo":                 oneSession,
-	"removewatches":        oneSession,
-	"setquota":             quotaNodes,
+	"redo":                 noShellAdvice,
+	"removewatches":        noShellAdvice,
+	"setquota":             quotaAdvice,
 	"whoami":               "the server knows you by the flags --auth, --sasl and --tls-cert",
 }
 
 const (
-	oneSession = "there is no shell: each command of grove opens a session and closes it"
-	quotaNodes = "a quota is a node below /zookeeper/quota: see 'grove manual zookeeper'"
+	noShellAdvice = "there is no shell: each command of grove opens a session and closes it"
+	quotaAdvice   = "a quota is a node below /zookeeper/quota: see 'grove manual zookeeper'"
 )
 
-// zkCliCommands are the commands of zkCli.sh that do not work here. Each says in one line what to type.
+// zkCliCommands returns a hidden command for each entry of zkCliAdvice. It fails with that advice.
 func zkCliCommands() (commands []*cobra.Command) {
-	for _, name := range slices.Sorted(maps.Keys(elsewhere)) {
+	for _, name := range slices.Sorted(maps.Keys(zkCliAdvice)) {
 		commands = append(commands, &cobra.Command{
 			Use: name, Hidden: true, DisableFlagParsing: true,
 			RunE: func(*cobra.Command, []string) error {
-				return fmt.Errorf("%s is a command of zkCli.sh: %s", name, elsewhere[name])
+				return fmt.Errorf("%s is a command of zkCli.sh: %s", name, zkCliAdvice[name])
 			},
 		})
 	}
 	return commands
 }
 
-// syncCommand is of use as proof that the cluster can commit.
+// syncCommand returns the hidden command sync, with which a user can check that the cluster commits writes.
 func syncCommand(env *cli.Env) *cobra.Command {
 	return &cobra.Command{
 		Use: "sync PATH", Hidden: true, Args: cli.RangeArgs(1, 1),
 		Short: "Wait until the server has applied all writes that were committed before",
-		RunE:  env.Action(func(ctx context.Context, k *client.Client, args []string) error { return k.Sync(ctx, args[0]) }),
+		RunE:  env.Action(func(ctx context.Context, c *client.Client, args []string) error { return c.Sync(ctx, args[0]) }),
 	}
 }
 
-// deleteAllCommand is another name of 'grove delete --recursive'.
+// deleteAllCommand returns deleteall, the name that zkCli.sh has for 'grove delete --recursive'.
 func deleteAllCommand(env *cli.Env) *cobra.Command {
 	cmd := deleteCommand(env)
 	cmd.Use, cmd.Aliases, cmd.Hidden = "deleteall PATH", []string{"rmr"}, true
 	cmd.Flags().IntP("batch", "b", 0, "ignored")
-	_ = cmd.Flags().Set("recursive", "true") // which takes it
+	_ = cmd.Flags().Set("recursive", "true") // cannot fail
 	return cmd
 }
 
-// RewriteZkCliFlags writes -server, as zkCli.sh has it, with two dashes.
+// RewriteZkCliFlags replaces the flag -server of zkCli.sh with --server in the program's arguments.
 func RewriteZkCliFlags(args []string) []string {
 	end := slices.Index(args, "--")
 	if end < 0 {
@@ -83,7 +83,7 @@ func RewriteZkCliFlags(args []string) []string {
 	return slices.Concat(args[:i], []string{"--server"}, args[i+1:])
 }
 
-// ExplainFlagError adds what to type to the error for a flag of zkCli.sh that a command does not have.
+// ExplainFlagError extends the error for the flag -w of zkCli.sh with the command to use instead.
 func ExplainFlagError(cmd *cobra.Command, err error) error {
 	unknown, ok := errors.AsType[*pflag.NotExistError](err)
 	if ok && unknown.GetSpecifiedName() == "w" && slices.Contains([]string{"get", "ls", "stat"}, cmd.Name()) {

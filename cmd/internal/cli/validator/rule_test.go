@@ -56,7 +56,7 @@ func TestCompilingTakesNoTime(t *testing.T) {
 	})
 }
 
-// A server that stays silent while it should compile does not hold up the command for ever.
+// The command gives up if the server never finishes compiling.
 func TestCompilingEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := cli.WithTimeout(t.Context(), time.Second)
