@@ -1,0 +1,59 @@
+package lint
+
+import (
+	"go/parser"
+	"go/token"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// publicAPI lists the packages that other programs are meant to import.
+var publicAPI = []string{
+	"sdk", "sdk/client", "sdk/clienttest", "sdk/digest", "sdk/history", "sdk/recipes", "sdk/wire", // for clients
+	"sdk/abi", "sdk/guest", // for validators
+	"sdk/plugin", "sdk/plugin/pluginpb", "sdk/sdktest", // for frontends
+	"core", "plugins", // the real host in the test of a frontend
+	"adapters/zookeeper", "adapters/zookeeper/kerberos", "adapters/zookeeper/sasl", // ZooKeeper's protocol for any host
+}
+
+// ownUse matches the sentences by which every other importable package warns its readers.
+var ownUse = regexp.MustCompile(`This package is meant for Grove's own use\. Its released names keep working, but programs should use .+ instead\.`)
+
+// A package that another module can import is public on purpose, or says that it is not.
+func TestImportablePackagesArePublicOrSaySo(t *testing.T) {
+	missing := slices.Clone(publicAPI)
+	for _, p := range list(t) {
+		path, _ := room(p.ImportPath)
+		name, comment := packageComment(t, p)
+		if name == "" || name == "main" || slices.Contains(strings.Split(path, "/"), "internal") {
+			continue
+		}
+		missing = slices.DeleteFunc(missing, func(listed string) bool { return listed == path })
+		switch public, warns := slices.Contains(publicAPI, path), ownUse.MatchString(comment); {
+		case public && warns:
+			t.Errorf("%s is listed as public API, but its comment says that it is for Grove's own use", path)
+		case !public && !warns:
+			t.Errorf("%s: make it internal, list it in publicAPI, or put this into its comment: %s", path, ownUse)
+		}
+	}
+	for _, path := range missing {
+		t.Errorf("publicAPI lists %s, which no other module can import", path)
+	}
+}
+
+// packageComment returns the name of a package, and its comment as one line. Both are empty if it has only tests.
+func packageComment(t *testing.T, p pkg) (name, comment string) {
+	t.Helper()
+	var words []string
+	for _, file := range p.GoFiles {
+		f, err := parser.ParseFile(token.NewFileSet(), filepath.Join(p.Dir, file), nil, parser.ParseComments|parser.PackageClauseOnly)
+		if err != nil {
+			t.Fatal(err)
+		}
+		name, words = f.Name.Name, append(words, strings.Fields(f.Doc.Text())...)
+	}
+	return name, strings.Join(words, " ")
+}
