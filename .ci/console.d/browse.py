@@ -233,6 +233,23 @@ def goes_back(page: Page, api: Api) -> None:
     assert "db1" in api.data("/app/config")
 
 
+def restores_deleted(page: Page, api: Api) -> None:
+    """A node that was deleted twice is restored with its parent, and only from the change that its version means now."""
+    api.create("/app/gone")
+    for data in ("first", "second"):
+        api.create("/app/gone/db", data)
+        api.send("DELETE", "node?path=/app/gone/db")
+    api.send("DELETE", "node?path=/app/gone")
+    page.open("/app/gone/db")
+    page.sees(".history", "Restore")
+    assert page.text(".history").count("Restore") == 1, page.text(".history")
+    page.click("Restore", ".history")
+    page.click("Restore", "dialog")
+    page.sees(".data", "second")
+    for path in ("/app/gone/db", "/app/gone"):
+        api.send("DELETE", f"node?path={path}")
+
+
 def follows(page: Page, api: Api) -> None:
     """What others do appears without a click."""
     page.open("/app/config")
@@ -355,7 +372,9 @@ def main() -> None:
         api = Api(url, grove)
         fill(api)
         page = Page(url, folder, pictures)
-        checks = browses, edits, goes_back, follows, makes_and_deletes, knows_users, shows_locks, shows_denials, fits
+        checks = (
+            browses, edits, goes_back, restores_deleted, follows, makes_and_deletes, knows_users, shows_locks, shows_denials, fits,
+        )  # fmt: skip
         try:
             for check in checks:
                 began = time.monotonic()
