@@ -13,7 +13,7 @@ import (
 
 const echoTimeout = 9 * time.Second
 
-// echoSession answers each operation with its path. It holds only four messages, so Submit waits if nobody calls Next.
+// echoSession answers each operation with its path. It holds only four messages, so Submit waits until Next is called.
 // It refuses "/missing", never answers "/slow", and ends instead of accepting "/fatal".
 type echoSession struct {
 	out        chan Message

@@ -13,20 +13,6 @@ import (
 // Protocol is the version of ZooKeeper whose protocol is spoken. Clients and monitors look for it.
 const Protocol = monitor.Protocol
 
-// The reports that other programs decode from JSON.
-type (
-	// ClusterReport is the answer to the four-letter word memb, which ZooKeeper does not have.
-	ClusterReport = monitor.ClusterReport
-	// MemberReport describes a member in a ClusterReport.
-	MemberReport = monitor.MemberReport
-	// Top says what the clients of this process did during some seconds.
-	Top = monitor.Top
-	// TopClient describes a connection in a Top.
-	TopClient = monitor.TopClient
-	// TopPath describes a path in a Top.
-	TopPath = monitor.TopPath
-)
-
 // CheckWords reports whether a list is good for Config.Words: names of four-letter words, or "*" for all that there are.
 func CheckWords(list []string) error { return monitor.CheckWords(list) }
 
@@ -67,7 +53,7 @@ func (a AdminServer) Numbers(ctx context.Context, host sdk.Host) map[string]floa
 // Top counts what clients do for a while, or until ctx ends. Counting paths slows each request a little, so the Servers
 // count them only during a call with withPaths.
 func (a AdminServer) Top(ctx context.Context, during time.Duration, withPaths bool) Top {
-	return a.admin().Top(ctx, during, withPaths)
+	return topOf(a.admin().Top(ctx, during, withPaths))
 }
 
 func (a AdminServer) admin() (admin monitor.Admin) {

@@ -31,8 +31,12 @@ func TestMemb(t *testing.T) {
 	} {
 		address, _ := serve(t, surveyedHost{newFakeHost()}, zookeeper.Config{Words: test.words, About: zookeeper.About{Admin: "127.0.0.1:9180"}})
 		var got zookeeper.ClusterReport
-		if err := json.Unmarshal([]byte(ask(t, address, "memb")), &got); err != nil {
+		text := ask(t, address, "memb")
+		if err := json.Unmarshal([]byte(text), &got); err != nil {
 			t.Fatal(err)
+		}
+		if again, _ := json.Marshal(got); string(again)+"\n" != text {
+			t.Errorf("ClusterReport makes %s of %s", again, text)
 		}
 		if len(got.Members) != 2 || got.Admin != test.admin || got.Members[0].Peer != test.peer || got.Members[0].LastIndex != 7 ||
 			!got.Members[1].Observer || got.Members[1].Problem != "connection refused" {

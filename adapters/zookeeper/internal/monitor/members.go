@@ -13,19 +13,17 @@ import (
 // programs wait for the answer too.
 const levelTimeout = 500 * time.Millisecond
 
-// ClusterReport is the answer to the four-letter word memb, as JSON on one line. ZooKeeper does not have this word. 'grove
-// member list' prints the report, and other commands learn from it where the server has its admin port. The word is always
-// answered, also without a quorum. If conf is not allowed, the report has no addresses.
-type ClusterReport struct {
-	Node     string         `json:"node"`               // the ID of the server that answers
-	Instance string         `json:"instance,omitempty"` // name of its process, which is in /status on the admin port too
-	Admin    string         `json:"admin,omitempty"`    // address where its admin port listens
-	Level    int            `json:"level,omitempty"`    // feature level of the cluster
-	Problem  string         `json:"problem,omitempty"`  // why the server does not serve
-	Members  []MemberReport `json:"members"`            // sorted by ID
+// clusterReport is the answer to memb. Clients decode it as a zookeeper.ClusterReport, which describes the fields.
+type clusterReport struct {
+	Node     string         `json:"node"`
+	Instance string         `json:"instance,omitempty"`
+	Admin    string         `json:"admin,omitempty"`
+	Level    int            `json:"level,omitempty"`
+	Problem  string         `json:"problem,omitempty"`
+	Members  []MemberReport `json:"members"`
 }
 
-// MemberReport describes a member in a ClusterReport.
+// MemberReport describes a member in the answer to memb.
 type MemberReport struct {
 	ID        string `json:"id"`
 	Observer  bool   `json:"observer,omitempty"`
@@ -39,9 +37,9 @@ type MemberReport struct {
 	Waits     bool   `json:"waits,omitempty"` // it waits to become a voter
 }
 
-// memb writes the ClusterReport.
+// memb writes the members of the cluster as one line of JSON. It shows addresses only if conf is allowed too.
 func (r *report) memb() {
-	answer := ClusterReport{Node: r.status.NodeID, Instance: r.cfg.About.Instance, Level: r.levels.Cluster, Problem: r.status.Why, Members: []MemberReport{}}
+	answer := clusterReport{Node: r.status.NodeID, Instance: r.cfg.About.Instance, Level: r.levels.Cluster, Problem: r.status.Why, Members: []MemberReport{}}
 	if r.cfg.Words["conf"] {
 		answer.Admin = r.cfg.About.Admin
 	}

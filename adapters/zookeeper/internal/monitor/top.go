@@ -14,10 +14,10 @@ const maxTop = 1000
 
 // Top says what the clients of this process did during some seconds.
 type Top struct {
-	Seconds float64     `json:"seconds"`
-	Clients []TopClient `json:"clients"` // those with requests, the busiest first
-	Paths   []TopPath   `json:"paths"`   // null if paths were not counted
-	Others  int64       `json:"others"`  // requests for paths beyond those that could be counted
+	Seconds float64
+	Clients []TopClient       // those with requests, the busiest first
+	Paths   []stats.PathCount // the busiest first; nil if paths were not counted
+	Others  int64             // requests for paths beyond those that could be counted
 }
 
 // TopClient describes a connection.
@@ -33,13 +33,6 @@ type TopClient struct {
 	Writes       int64   `json:"writes"`
 	ReadLatency  float64 `json:"read_latency_ms"`
 	WriteLatency float64 `json:"write_latency_ms"`
-}
-
-// TopPath describes a path that clients have read or written, whether its node exists or not.
-type TopPath struct {
-	Path   string `json:"path"`
-	Reads  int64  `json:"reads"`
-	Writes int64  `json:"writes"`
 }
 
 // Top compares the counters of all connections before and after a duration, or the end of ctx. With withPaths it also
@@ -114,14 +107,10 @@ func meanMillis(sum time.Duration, replies int64) float64 {
 }
 
 // busiestPaths returns the paths with the most requests, and the number of requests that the counter had no room for.
-func busiestPaths(counter *stats.PathCounter) (paths []TopPath, others int64) {
-	counts, others := counter.Counts()
+func busiestPaths(counter *stats.PathCounter) (counts []stats.PathCount, others int64) {
+	counts, others = counter.Counts()
 	slices.SortFunc(counts, func(a, b stats.PathCount) int {
 		return cmp.Or(cmp.Compare(b.Reads+b.Writes, a.Reads+a.Writes), cmp.Compare(a.Path, b.Path))
 	})
-	paths = make([]TopPath, min(len(counts), maxTop))
-	for i := range paths {
-		paths[i] = TopPath(counts[i])
-	}
-	return paths, others
+	return counts[:min(len(counts), maxTop)], others
 }

@@ -1,0 +1,54 @@
+package zookeeper
+
+import "github.com/grove-coordination/grove/adapters/zookeeper/internal/monitor"
+
+// The types of this file are not aliases of monitor's, because apidiff reports a type that moves to another package as an
+// incompatible change.
+
+// ClusterReport is the answer to the four-letter word memb, as JSON on one line. ZooKeeper does not have this word. 'grove
+// member list' prints the report, and other commands learn from it where the server has its admin port. The word is always
+// answered, also without a quorum. If conf is not allowed, the report has no addresses.
+type ClusterReport struct {
+	Node     string         `json:"node"`               // the ID of the server that answers
+	Instance string         `json:"instance,omitempty"` // name of its process, which is in /status on the admin port too
+	Admin    string         `json:"admin,omitempty"`    // address where its admin port listens
+	Level    int            `json:"level,omitempty"`    // feature level of the cluster
+	Problem  string         `json:"problem,omitempty"`  // why the server does not serve
+	Members  []MemberReport `json:"members"`            // sorted by ID
+}
+
+// MemberReport describes a member in a ClusterReport.
+type MemberReport monitor.MemberReport
+
+// Top says what the clients of this process did during some seconds.
+type Top struct {
+	Seconds float64     `json:"seconds"`
+	Clients []TopClient `json:"clients"` // those with requests, the busiest first
+	Paths   []TopPath   `json:"paths"`   // null if paths were not counted
+	Others  int64       `json:"others"`  // requests for paths beyond those that could be counted
+}
+
+// TopClient describes a connection in a Top.
+type TopClient monitor.TopClient
+
+// TopPath describes a path that clients have read or written, whether its node exists or not.
+type TopPath struct {
+	Path   string `json:"path"`
+	Reads  int64  `json:"reads"`
+	Writes int64  `json:"writes"`
+}
+
+// topOf converts the monitor's result.
+func topOf(t monitor.Top) Top {
+	top := Top{Seconds: t.Seconds, Clients: make([]TopClient, len(t.Clients)), Others: t.Others}
+	for i, client := range t.Clients {
+		top.Clients[i] = TopClient(client)
+	}
+	if t.Paths != nil {
+		top.Paths = make([]TopPath, len(t.Paths))
+	}
+	for i, path := range t.Paths {
+		top.Paths[i] = TopPath(path)
+	}
+	return top
+}
