@@ -1,6 +1,10 @@
 package core
 
-import "github.com/grove-coordination/grove/core/txn"
+import (
+	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/store"
+	"github.com/grove-coordination/grove/core/txn"
+)
 
 // Activity tells whether a node has had work for more than one processor. The counts begin when the node is opened.
 type Activity struct {
@@ -17,6 +21,7 @@ type activity struct {
 
 // count takes the records of one entry.
 func (a *activity) count(txns []txn.Txn) {
+	txns, _ = fsm.SplitClock(txns)
 	switch {
 	case len(txns) != 1 || txns[0].Kind != txn.Write:
 		a.other += int64(len(txns))
@@ -30,10 +35,8 @@ func (a *activity) count(txns []txn.Txn) {
 
 // Activity tells what this node has done.
 func (n *Node) Activity() Activity {
-	n.mu.RLock()
-	defer n.mu.RUnlock()
-	return Activity{
-		Serial: n.activity.serial, Other: n.activity.other + n.counts.reads.Load() + n.counts.events.Load(),
-		Snapshot: n.tree.Captured(),
-	}
+	c := &n.counts
+	return store.Get(n.store, func(s *fsm.State) Activity {
+		return Activity{Serial: c.activity.serial, Other: c.activity.other + c.reads.Load() + c.events.Load(), Snapshot: s.Tree.Captured()}
+	})
 }

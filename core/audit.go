@@ -1,14 +1,17 @@
 package core
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/grove-coordination/grove/core/internal/control"
+	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// Audited is a write that a client of this node has asked for, and what came of it.
+// Audited is a write or an operator's request that a client of this node has asked for, and what came of it.
 type Audited struct {
 	Session int64
 	Who     []sdk.Identity // what the connection has proved to be, its address included
@@ -17,40 +20,73 @@ type Audited struct {
 	Reason  string         // why it was refused; "" if it was not, or if the code says everything
 
 	Ended []string // instead of Op: the ephemeral nodes that were deleted with the session
+
+	// Operation is set for an operator's request: reconfig, raiseLevel, migrate, backup or endSession. Op then has only the kind
+	// of the operation that carried it, Reply has the server's last zxid, and the request has failed if Reason is set.
+	Operation string
+	Request   string // what exactly the operator asked for
 }
 
-// auditWrite tells of a write that was applied. The caller holds the state.
-func (n *Node) auditWrite(t *txn.Txn, reply *sdk.Message) {
-	if n.cfg.Audit == nil || t.Op.Kind == sdk.OpSync || t.Op.Kind == sdk.OpCloseSession {
-		return
+// auditor reports to Config.Audit, which may be nil.
+type auditor func(*Audited)
+
+// write reports a write that was applied. The controller has already reported a reconfig.
+func (audit auditor) write(t *txn.Txn, reply *sdk.Message) {
+	if audit != nil && isAudited(t.Op.Kind) {
+		audit(&Audited{Session: t.Session, Who: t.Identities, Op: withoutData(&t.Op), Reply: *reply})
 	}
-	n.cfg.Audit(&Audited{Session: t.Session, Who: t.Identities, Op: withoutData(&t.Op), Reply: *reply})
 }
 
-// auditRefusal tells of a write that was refused before it came to the log.
-func (n *Node) auditRefusal(session int64, who []sdk.Identity, op *sdk.Op, refusal *sdk.Rejection) {
-	if n.cfg.Audit == nil || refusal == nil {
+func isAudited(kind sdk.OpKind) bool {
+	return kind.Writes() && kind != sdk.OpSync && kind != sdk.OpCloseSession && kind != sdk.OpReconfig
+}
+
+// refusal reports a write that was refused before it came to the log. It ignores a nil refusal.
+func (audit auditor) refusal(session int64, who []sdk.Identity, op *sdk.Op, refusal *sdk.Rejection) {
+	if audit == nil || refusal == nil || !isAudited(op.Kind) {
 		return
 	}
 	copied := withoutData(op)
-	own(&copied) // op is lent
+	fsm.ClonePaths(&copied) // op is lent
 	ownACL(&copied)
-	n.cfg.Audit(&Audited{Session: session, Who: who, Op: copied, Reply: sdk.Message{Code: refusal.Code}, Reason: refusal.Reason})
+	audit(&Audited{Session: session, Who: who, Op: copied, Reply: sdk.Message{Code: refusal.Code}, Reason: refusal.Reason})
 }
 
-// auditEnd tells of the ephemeral nodes that end with a session that this node serves, or served last. The caller holds the
-// state, and the session is still there.
-func (n *Node) auditEnd(session int64) {
-	if n.cfg.Audit == nil {
+// end reports the ephemeral nodes that end with a session, if this server knows its client. The caller holds the state, and
+// the session is still there.
+func (audit auditor) end(state *fsm.State, session int64, who []sdk.Identity) {
+	if audit == nil || who == nil {
 		return
 	}
-	who := n.clients[session]
-	if served := n.served[session]; served != nil {
-		who = served.Identities()
+	if paths := state.Tree.Ephemerals(session); len(paths) > 0 {
+		audit(&Audited{Session: session, Who: who, Ended: paths, Reply: sdk.Message{Zxid: state.Zxid}})
 	}
-	if paths := n.tree.Ephemerals(session); who != nil && len(paths) > 0 {
-		n.cfg.Audit(&Audited{Session: session, Who: who, Ended: paths, Reply: sdk.Message{Zxid: n.zxid}})
+}
+
+// operator reports an operator's request.
+func (audit auditor) operator(o control.Outcome) {
+	if audit != nil {
+		audit(&Audited{
+			Session: o.By.Session, Who: o.By.Identities, Op: sdk.Op{Kind: o.Carrier}, Reply: sdk.Message{Zxid: o.Zxid, Code: o.Code},
+			Reason: o.Failure, Operation: o.Operation, Request: o.Details,
+		})
 	}
+}
+
+// auditRefusal reports a write or an operator's request that was refused before Judge.
+func (c *sessionCore) auditRefusal(id int64, who []sdk.Identity, op *sdk.Op, refusal *sdk.Rejection) {
+	if op.Kind == sdk.OpReconfig && op.Members != nil {
+		c.control.Refuse(sdk.Operator{Session: id, Identities: who}, control.Decode(op.Members), fmt.Errorf("%w: %s", refusal.Code, refusal.Reason))
+		return
+	}
+	c.audit.refusal(id, who, op, refusal)
+}
+
+var _ sdk.Auditor = (*Node)(nil)
+
+// AuditRefusal implements sdk.Auditor.
+func (n *Node) AuditRefusal(session int64, who []sdk.Identity, op *sdk.Op, refusal sdk.Rejection) {
+	n.sessions.auditRefusal(session, who, op, &refusal)
 }
 
 // ownACL gives an operation a copy of its ACL.

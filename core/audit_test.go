@@ -1,6 +1,7 @@
 package core
 
 import (
+	"fmt"
 	"slices"
 	"sync"
 	"testing"
@@ -37,5 +38,114 @@ func TestAudit(t *testing.T) {
 	}
 	if !slices.Equal(told[2].Ended, []string{"/e"}) {
 		t.Errorf("the session ended with %q", told[2].Ended)
+	}
+}
+
+// auditLog collects the operators' requests that a server audits, as lines.
+type auditLog struct {
+	mu    sync.Mutex // guards lines
+	lines []string
+}
+
+func (l *auditLog) add(a *Audited) {
+	if a.Operation == "" && a.Op.Kind != sdk.OpReconfig {
+		return
+	}
+	who, result := "anybody", "done"
+	if slices.Contains(a.Who, boss) {
+		who = "boss"
+	}
+	if a.Reason != "" {
+		result = fmt.Sprintf("failed %d", a.Reply.Code)
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.lines = append(l.lines, fmt.Sprintf("%s: %s %s: %s", who, a.Operation, a.Request, result))
+}
+
+// expect checks the lines since its last call.
+func (l *auditLog) expect(t *testing.T, want ...string) {
+	t.Helper()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !slices.Equal(l.lines, want) {
+		t.Errorf("audited %q, want %q", l.lines, want)
+	}
+	l.lines = nil
+}
+
+// Every request of an operator leaves exactly one line with the operator's name, whether it is done, refused or fails.
+func TestOperatorsRequestsAreAudited(t *testing.T) {
+	audit := new(auditLog)
+	n := openNode(t, Config{ID: "n1", Super: []sdk.Identity{boss}, Audit: audit.add})
+	awaitLevel(t, n)
+	noAuth := fmt.Sprintf("failed %d", sdk.CodeNoAuth)
+	for _, test := range []struct {
+		request           sdk.Reshape
+		line, boss, other string
+	}{
+		{sdk.Reshape{Joining: "server.n2=h2:1:observer", Version: -1}, "reconfig add server.n2=h2:1:observer", "done", noAuth},
+		{sdk.Reshape{Leaving: "n2", Version: 1}, "reconfig remove n2", "failed -103", "failed -103"},
+		{sdk.Reshape{Members: "backup={", Version: -1}, "reconfig set backup={", "failed -8", "failed -8"},
+		{sdk.Reshape{Members: "level=2", Version: -1}, "raiseLevel 2", "done", noAuth},
+		{MigrationRequest{Do: "status"}.Reshape(), "migrate status", "done", noAuth},
+		{MigrationRequest{Do: "finish", Force: true}.Reshape(), "migrate finish force", "failed 0", noAuth},
+		{BackupRequest{Do: "begin"}.Reshape(), "backup begin", "done", noAuth},
+		{BackupRequest{Do: "read", ID: 1}.Reshape(), "backup read", "failed 0", noAuth},
+	} {
+		other, own := test.request, test.request
+		openClient(t, n, sdk.Login{}).ask(sdk.Op{Kind: sdk.OpReconfig, Members: &other})
+		openClient(t, n, sdk.Login{}).asBoss().ask(sdk.Op{Kind: sdk.OpReconfig, Members: &own})
+		audit.expect(t, "anybody: "+test.line+": "+test.other, "boss: "+test.line+": "+test.boss)
+	}
+
+	id := openClient(t, n, sdk.Login{}).Info().ID
+	for _, who := range [][]sdk.Identity{nil, {boss}, {boss}} {
+		_ = n.EndSessionAs(within(t), sdk.Operator{Identities: who}, id) // the lines show the outcomes
+	}
+	line := fmt.Sprintf("endSession %#x: ", id)
+	audit.expect(t, "anybody: "+line+noAuth, "boss: "+line+"done", fmt.Sprintf("boss: %sfailed %d", line, sdk.CodeSessionExpired))
+
+	want := []OperatorCount{
+		{Operation: "reconfig", Succeeded: 1, Failed: 5}, {Operation: "raiseLevel", Succeeded: 1, Failed: 1},
+		{Operation: "migrate", Succeeded: 1, Failed: 3}, {Operation: "backup", Succeeded: 1, Failed: 3},
+		{Operation: "endSession", Succeeded: 1, Failed: 2},
+	}
+	if got := n.OperatorRequests(); !slices.Equal(got, want) {
+		t.Errorf("counted %+v", got)
+	}
+}
+
+// A backup takes many requests, and following the changes never ends. Each gets one line.
+func TestBackupHasOneAuditLine(t *testing.T) {
+	audit := new(auditLog)
+	n := openNode(t, Config{ID: "n1", Super: []sdk.Identity{boss}, Audit: audit.add})
+	c := openClient(t, n, sdk.Login{}).asBoss()
+	for range 2 {
+		begun := c.askBackup(BackupRequest{Do: "begin"})
+		for !c.askBackup(BackupRequest{Do: "read", ID: begun.ID}).End {
+		}
+		for range 3 {
+			c.askBackup(BackupRequest{Do: "changes", Cluster: begun.Cluster, Index: begun.Index, Term: begun.Term})
+		}
+	}
+	audit.expect(t, "boss: backup begin: done", "boss: backup changes: done", "boss: backup begin: done")
+}
+
+// A read-only session cannot make an operator's request or a write, and the audit log has both refusals.
+func TestRefusalsOfReadOnlySessionsAreAudited(t *testing.T) {
+	var audited []*Audited
+	n := wired(t, Config{Audit: func(a *Audited) { audited = append(audited, a) }}, nil)
+	request := BackupRequest{Do: "begin"}.Reshape()
+	for _, op := range []sdk.Op{{Kind: sdk.OpReconfig, Members: &request}, create("/a", ""), {Kind: sdk.OpCloseSession}} {
+		readOnlyCore{n.sessions}.Judge(t.Context(), 7, []sdk.Identity{boss}, &op)
+	}
+	if len(audited) != 2 || audited[0].Operation != "backup" || audited[1].Op.Path != "/a" {
+		t.Fatalf("audited %+v", audited)
+	}
+	for _, a := range audited {
+		if a.Reply.Code != sdk.CodeNotReadOnly || a.Who[0] != boss {
+			t.Errorf("audited %+v", a)
+		}
 	}
 }

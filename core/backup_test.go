@@ -3,10 +3,10 @@ package core
 import (
 	"bytes"
 	"context"
-	"io"
 	"strings"
 	"testing"
 
+	"github.com/grove-coordination/grove/core/internal/backup"
 	"github.com/grove-coordination/grove/core/replica/disk"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -172,7 +172,7 @@ func TestBackupGaps(t *testing.T) {
 func TestCloseEndsBackups(t *testing.T) {
 	n := openNode(t, Config{ID: "n1"})
 	c := operator(t, n)
-	c.must(create("/a", strings.Repeat("x", backupPart)))
+	c.must(create("/a", strings.Repeat("x", backup.PartSize)))
 	begun := c.askBackup(BackupRequest{Do: "begin"})
 	if begun.Error != "" {
 		t.Fatal(begun.Error)
@@ -180,7 +180,7 @@ func TestCloseEndsBackups(t *testing.T) {
 	if err := n.Close(); err != nil {
 		t.Error(err)
 	}
-	if _, _, err := n.backups.read(within(t), begun.ID); err == nil || err == io.EOF {
-		t.Errorf("read after the end: %v", err)
+	if r := n.backups.Handle(within(t), c.Info().ID, BackupRequest{Do: "read", ID: begun.ID}); r.Error == "" {
+		t.Errorf("read %d bytes after the end", len(r.Data))
 	}
 }

@@ -37,7 +37,7 @@ func (n *Node) Clients(ctx context.Context) map[int64]sdk.ClientState {
 		}
 	}
 	var asking sync.WaitGroup
-	for _, member := range n.others() {
+	for _, member := range n.store.OtherMembers(n.cfg.ID) {
 		asking.Go(func() {
 			var list []clientTold
 			if text, err := n.log.Clients(ctx, member); err == nil && json.Unmarshal(text, &list) == nil {
@@ -45,14 +45,14 @@ func (n *Node) Clients(ctx context.Context) map[int64]sdk.ClientState {
 			}
 		})
 	}
-	add(n.cfg.ID, n.clientsHere())
+	add(n.cfg.ID, n.connections.clientsHere())
 	asking.Wait()
 	return clients
 }
 
 // tellClients is the answer to another member.
-func (n *Node) tellClients() []byte {
-	text, err := json.Marshal(n.clientsHere())
+func (c *connections) tellClients() []byte {
+	text, err := json.Marshal(c.clientsHere())
 	if err != nil {
 		panic(err) // numbers and texts can always be written
 	}
@@ -60,18 +60,15 @@ func (n *Node) tellClients() []byte {
 }
 
 // clientsHere are the clients of this node.
-func (n *Node) clientsHere() []clientTold {
-	n.mu.RLock()
-	defer n.mu.RUnlock()
-	n.watchMu.Lock()
-	defer n.watchMu.Unlock()
-	list := make([]clientTold, 0, len(n.served))
-	for id, served := range n.served {
-		c := clientTold{Session: id, Connected: served.Since().UnixMilli()}
+func (c *connections) clientsHere() []clientTold {
+	all := c.list()
+	list := make([]clientTold, 0, len(all))
+	for _, served := range all {
+		client := clientTold{Session: served.Info().ID, Connected: served.Since().UnixMilli()}
 		for _, identity := range served.Identities() {
-			c.Who = append(c.Who, identity.Shown())
+			client.Who = append(client.Who, identity.Shown())
 		}
-		list = append(list, c)
+		list = append(list, client)
 	}
 	return list
 }

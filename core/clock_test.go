@@ -76,9 +76,9 @@ func TestAgesOverLeaders(t *testing.T) {
 	awaitLevel(t, n)
 	c := openClient(t, n, sdk.Login{})
 	c.must(createTTL("/held", time.Minute))
-	n.mu.RLock()
-	steady := n.steady
-	n.mu.RUnlock()
+	n.sessions.lock.RLock()
+	steady := n.sessions.state.Steady
+	n.sessions.lock.RUnlock()
 	sweep := txn.Append(nil, &txn.Txn{Kind: txn.Sweep, Op: sdk.Op{Path: "/held"}})
 	exists := func() bool { return c.ask(sdk.Op{Kind: sdk.OpExists, Path: "/held"}).Code == sdk.OK }
 	for _, e := range []struct {
@@ -109,9 +109,9 @@ func TestIdleClusterKeepsTime(t *testing.T) {
 	awaitLevel(t, n)
 	openClient(t, n, sdk.Login{}).must(createTTL("/held", time.Hour))
 	steady := func() int64 {
-		n.mu.RLock()
-		defer n.mu.RUnlock()
-		return n.steady
+		n.sessions.lock.RLock()
+		defer n.sessions.lock.RUnlock()
+		return n.sessions.state.Steady
 	}
 	before := steady()
 	await(t, "the log has a later time", func() bool { return steady() >= before+50 })
@@ -121,15 +121,15 @@ func TestIdleClusterKeepsTime(t *testing.T) {
 func TestClockOfTheFirstRelease(t *testing.T) {
 	n := openNode(t, Config{ID: "n1"})
 	awaitLevel(t, n)
-	n.mu.Lock()
-	n.level = 1
-	n.mu.Unlock()
+	n.sessions.lock.Lock()
+	n.sessions.state.Level = 1
+	n.sessions.lock.Unlock()
 	c := openClient(t, n, sdk.Login{})
 	c.must(sdk.Op{Kind: sdk.OpCreate, Path: "/held", Mode: sdk.ModeEphemeral, ACL: sdk.OpenACL()})
 	jump := func(by time.Duration) { // an entry that changes nothing but tells the time
 		record := txn.Append(nil, &txn.Txn{Kind: txn.Sweep, Op: sdk.Op{Path: "/none"}})
 		machine{n}.Apply([]replica.Entry{{Time: time.Now().Add(by).UnixMilli(), Records: [][]byte{record}}})
-		n.expire()
+		n.chores.expirer.expire()
 	}
 	var last int64
 	for i, by := range []time.Duration{24 * time.Hour, -24 * time.Hour, 0} {

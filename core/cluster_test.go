@@ -59,9 +59,9 @@ func (c *testCluster) leader() (leader int, followers []int) {
 		for i, n := range c.nodes {
 			switch {
 			case n == nil:
-			case n.leadsTerm.Load() != 0 && n.notServing() == nil:
+			case n.leadership.ownTerm.Load() != 0 && n.leadership.NotServing() == nil:
 				leader = i
-			case n.notServing() == nil:
+			case n.leadership.NotServing() == nil:
 				followers = append(followers, i)
 			}
 		}

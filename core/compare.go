@@ -6,7 +6,11 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+	"sync"
 
+	"github.com/grove-coordination/grove/core/internal/feature"
+	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/core/txn"
 )
@@ -18,54 +22,55 @@ import (
 //
 // The digest has the tree, the sessions and the members, but not the feed, whose length each node may limit in another way.
 
-// comparison is the last one. It is not replicated: a node that was restarted in between takes no part.
-type comparison struct {
+// comparer holds the last comparison. It is not replicated: a node that was restarted in between takes no part.
+type comparer struct {
+	choreBase
+	ctx       context.Context // ends the computation of a digest
+	digesting sync.WaitGroup  // that computation; none begins once the log is closed
+
+	// The lock of the state guards these.
 	index   uint64            // of the entry that asked for it; 0: none
 	digests map[string]uint64 // by the id of the member
 }
 
 // compare asks for a comparison, on the leader.
-func (n *Node) compare() {
-	term := n.leadsTerm.Load()
-	if term == 0 || !n.mayCompare() {
-		return
+func (c *comparer) compare() {
+	if term := c.leadership.OwnTerm(); term != 0 && c.store.Level().Has(feature.Digests) && len(c.store.Members()) > 1 {
+		_ = c.proposer.TryInTerm(term, txn.Txn{Kind: txn.Compare}) // if it is lost, the next one does
 	}
-	_ = n.log.ProposeIn(term, txn.Append(nil, &txn.Txn{Kind: txn.Compare, Origin: n.cfg.ID})) // if it is lost, the next one does
 }
 
-func (n *Node) mayCompare() bool {
-	n.mu.RLock()
-	defer n.mu.RUnlock()
-	return n.level >= 2 && len(n.roster.Members()) > 1
-}
+// reset forgets the comparison. The caller holds the state.
+func (c *comparer) reset() { c.index, c.digests = 0, nil }
 
-// applyCompare begins a comparison. A node that does not serve yet applies old entries, and computes nothing.
-func (n *Node) applyCompare(index uint64) {
-	if index == n.comparison.index {
+// begin begins a comparison. A node that does not serve yet applies old entries, and computes nothing. The caller holds the
+// state.
+func (c *comparer) begin(index uint64) {
+	if index == c.index {
 		return // a second one in the same entry would compare another state under the same index
 	}
-	n.comparison = comparison{index: index, digests: make(map[string]uint64)}
-	if n.notServing() != nil {
+	c.index, c.digests = index, make(map[string]uint64)
+	if c.leadership.NotServing() != nil {
 		return
 	}
-	image, err := n.capture()
+	image, err := c.store.CaptureForDigest()
 	if err != nil {
-		n.cfg.Logger.Warn("this node takes no part in the comparison of the data", "room", "core", "error", err)
+		c.logger.Warn("this node takes no part in the comparison of the data", "error", err)
 		return
 	}
-	n.digesting.Go(func() { n.tellDigest(index, image) })
+	c.digesting.Go(func() { c.tellDigest(index, image) })
 }
 
 // tellDigest computes the digest of an image and proposes it.
-func (n *Node) tellDigest(index uint64, i *image) {
+func (c *comparer) tellDigest(index uint64, i *store.Snapshot) {
 	defer i.Release()
 	sum := sha256.New()
-	if _, err := i.WriteTo(untilDone{n.ctx, sum}); err != nil {
+	if _, err := i.WriteTo(untilDone{c.ctx, sum}); err != nil {
 		return // the node is being closed
 	}
-	t := txn.Txn{Kind: txn.Digest, Origin: n.cfg.ID, Index: index, Sum: binary.BigEndian.Uint64(sum.Sum(nil))}
-	if err := n.log.Propose(txn.Append(nil, &t)); err != nil {
-		n.cfg.Logger.Debug("the digest of the data was not told", "room", "core", "error", err)
+	t := txn.Txn{Kind: txn.Digest, Index: index, Sum: binary.BigEndian.Uint64(sum.Sum(nil))}
+	if err := c.proposer.try(t); err != nil {
+		c.logger.Debug("the digest of the data was not told", "error", err)
 	}
 }
 
@@ -83,16 +88,15 @@ func (w untilDone) Write(p []byte) (int, error) {
 	return w.Writer.Write(p)
 }
 
-// applyDigest notes the digest of a member. An error means that this node has another one than most voting members.
-func (n *Node) applyDigest(t *txn.Txn) error {
-	c := &n.comparison
+// receive notes the digest of a member. An error means that this node has another one than most voting members.
+func (c *comparer) receive(state *fsm.State, t *txn.Txn) error {
 	if t.Index != c.index {
 		return nil
 	}
 	c.digests[t.Origin] = t.Sum
-	own, known := c.digests[n.cfg.ID]
+	own, known := c.digests[c.id]
 	voters, votes := 0, make(map[uint64]int)
-	for _, m := range n.roster.Members() {
+	for _, m := range state.Roster.Members() {
 		if m.Observer {
 			continue
 		}
@@ -108,9 +112,9 @@ func (n *Node) applyDigest(t *txn.Txn) error {
 	}
 	switch {
 	case len(votes) == 1 && votes[t.Sum] == voters:
-		n.cfg.Logger.Debug("all voting members have the same data", "room", "core", "entry", c.index)
+		c.logger.Debug("all voting members have the same data", "entry", c.index)
 	case len(votes) > 1:
-		n.cfg.Logger.Warn("members have different data: 'grove manual cluster' says what to do", "room", "core", "entry", c.index, "digests", fmt.Sprintf("%x", c.digests))
+		c.logger.Warn("members have different data: 'grove manual cluster' says what to do", "entry", c.index, "digests", fmt.Sprintf("%x", c.digests))
 	}
 	return nil
 }

@@ -23,12 +23,12 @@ func TestNodeWithOtherDataCopiesTheLeader(t *testing.T) {
 			differs = c.nodes[followers[0]]
 		}
 		damage(t, differs)
-		c.nodes[leader].compare()
+		c.nodes[leader].chores.comparer.compare()
 		await(t, who+" has the right data again", func() bool {
-			differs.mu.RLock()
-			defer differs.mu.RUnlock()
-			data, _, _, _ := differs.tree.Get("/a")
-			return string(data) == "right" && differs.notServing() == nil
+			differs.sessions.lock.RLock()
+			defer differs.sessions.lock.RUnlock()
+			data, _, _, _ := differs.sessions.state.Tree.Get("/a")
+			return string(data) == "right" && differs.leadership.NotServing() == nil
 		})
 		c.agree()
 	}
@@ -37,11 +37,11 @@ func TestNodeWithOtherDataCopiesTheLeader(t *testing.T) {
 // damage changes the data of /a on one node.
 func damage(t *testing.T, n *Node) {
 	t.Helper()
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	stat, _ := n.tree.Stat("/a")
+	n.sessions.lock.Lock()
+	defer n.sessions.lock.Unlock()
+	stat, _ := n.sessions.state.Tree.Stat("/a")
 	op := sdk.Op{Kind: sdk.OpSetData, Path: "/a", Data: []byte("wrong"), Version: sdk.AnyVersion}
-	if _, code, _ := n.tree.Write(tree.Stamp{Zxid: stat.Mzxid, Time: stat.Mtime}, tree.Actor{Identities: superuser}, &op, nil); code != sdk.OK {
+	if _, code, _ := n.sessions.state.Tree.Write(tree.Stamp{Zxid: stat.Mzxid, Time: stat.Mtime}, tree.Actor{Identities: []sdk.Identity{sdk.Super}}, &op, nil); code != sdk.OK {
 		t.Fatal(code)
 	}
 }
@@ -54,15 +54,15 @@ func TestNoMajorityOfDigests(t *testing.T) {
 	leader, followers := c.leader()
 	c.stop(followers[0])
 	damage(t, c.nodes[followers[1]])
-	c.nodes[leader].compare()
+	c.nodes[leader].chores.comparer.compare()
 	for _, i := range []int{leader, followers[1]} {
 		n := c.nodes[i]
 		await(t, "the node knows both digests", func() bool {
-			n.mu.RLock()
-			defer n.mu.RUnlock()
-			return len(n.comparison.digests) == 2
+			n.sessions.lock.RLock()
+			defer n.sessions.lock.RUnlock()
+			return len(n.chores.comparer.digests) == 2
 		})
-		if err := n.notServing(); err != nil {
+		if err := n.leadership.NotServing(); err != nil {
 			t.Errorf("%s does not serve: %v", n.cfg.ID, err)
 		}
 	}
@@ -77,9 +77,9 @@ func TestSecondComparisonInAnEntryIsIgnored(t *testing.T) {
 	if err := (machine{n}).Apply([]replica.Entry{{Index: 99, Records: [][]byte{compare, digest, open, compare}}}); err != nil {
 		t.Fatal(err)
 	}
-	n.mu.RLock()
-	defer n.mu.RUnlock()
-	if _, known := n.comparison.digests["n2"]; !known {
+	n.sessions.lock.RLock()
+	defer n.sessions.lock.RUnlock()
+	if _, known := n.chores.comparer.digests["n2"]; !known {
 		t.Error("the second comparison has replaced the first")
 	}
 }

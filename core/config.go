@@ -39,8 +39,8 @@ type Config struct {
 
 	Timings Timings
 
-	// Audit is called with every write of a client of this node, and when ephemeral nodes end with a session. It must not wait.
-	// Nil: not called.
+	// Audit is called with every write and every operator's request of a client of this node, and when ephemeral nodes end
+	// with a session. It must not wait. Nil: not called.
 	Audit func(*Audited)
 
 	SlowWrite time.Duration // a client's write or read that takes longer is logged; 0: none is

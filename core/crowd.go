@@ -19,20 +19,20 @@ const (
 )
 
 // awaitTurn waits until fewer than maxOpening sessions are being opened. Without an error, the caller must call endTurn.
-func (n *Node) awaitTurn(ctx context.Context) error {
+func (o *opener) awaitTurn(ctx context.Context) error {
 	select {
-	case n.opening <- struct{}{}:
+	case o.turns <- struct{}{}:
 		return nil
 	case <-ctx.Done():
-		return cmp.Or(n.notServing(), ctx.Err())
+		return cmp.Or(o.leadership.NotServing(), ctx.Err())
 	}
 }
 
-func (n *Node) endTurn() { <-n.opening }
+func (o *opener) endTurn() { <-o.turns }
 
 // endEach calls end for every session that this node serves, and lets other goroutines run in between.
-func (n *Node) endEach(end func(*session.Served)) {
-	for i, s := range n.servedHere() {
+func (c *connections) endEach(end func(*session.Served)) {
+	for i, s := range c.list() {
 		if end(s); (i+1)%endTogether == 0 {
 			runtime.Gosched()
 		}

@@ -8,7 +8,6 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -28,7 +27,8 @@ func (l *stalledLog) Propose([]byte) error {
 func TestSessionsAreOpenedSomeAtATime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		stalled := new(stalledLog)
-		n := &Node{state: newState(feed.Default()), log: stalled, waiting: map[uint64]waiter{}, opening: make(chan struct{}, maxOpening)}
+		n := wired(t, Config{}, stalled)
+		n.leadership.become(nil)
 		ctx, giveUp := context.WithCancel(t.Context())
 		var clients sync.WaitGroup
 		for range 5 * maxOpening {
@@ -38,7 +38,7 @@ func TestSessionsAreOpenedSomeAtATime(t *testing.T) {
 			if synctest.Wait(); stalled.taken.Load() != want {
 				t.Errorf("%d sessions were proposed, want %d", stalled.taken.Load(), want)
 			}
-			n.failAll(errors.New("lost"))
+			n.opener.pending.failAll(errors.New("lost"))
 		}
 		giveUp()
 		clients.Wait()

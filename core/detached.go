@@ -2,68 +2,79 @@ package core
 
 import (
 	"context"
-	"errors"
 	"io"
-	"log/slog"
+	"time"
 
-	"github.com/grove-coordination/grove/core/admit"
+	"github.com/grove-coordination/grove/core/feed"
+	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/migrate"
+	"github.com/grove-coordination/grove/core/internal/prefault"
 	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/core/replica/cluster"
-	"github.com/grove-coordination/grove/core/session"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// Detached is the replicated state of a cluster in a program that is no member: it reads what a stopped node has stored.
-// It is used by one goroutine at a time.
-type Detached struct{ node *Node }
-
-// NewDetached makes the state that a new cluster has.
-func NewDetached() *Detached {
-	logger := slog.New(slog.DiscardHandler)
-	n := &Node{cfg: Config{Logger: logger}, tracker: session.NewTracker(), door: admit.New(admit.Config{Logger: logger})}
-	n.state = newState(n.cfg.Feed)
-	n.door.Close() // no rule is needed, and none compiled
-	n.refuse(errors.New("it is no member"))
-	return &Detached{n}
+// Detached is the replicated state of a cluster in a program that is no member: it reads what a stopped node has stored. It
+// is the state machine alone, without a server around it. It is used by one goroutine at a time.
+type Detached struct {
+	machine *fsm.Machine
+	decoder *fsm.Decoder
 }
 
+// NewDetached makes the state that a new cluster has.
+func NewDetached() *Detached { return &Detached{fsm.New(feed.Limits{}), new(fsm.Decoder)} }
+
 // Restore replaces the state by that of a snapshot.
-func (d *Detached) Restore(r io.Reader) error { return machine{d.node}.Restore(r) }
+func (d *Detached) Restore(r io.Reader) error {
+	restored, err := fsm.ReadSnapshot(r, feed.Limits{}, prefault.New().Allocate)
+	if err == nil {
+		d.machine.Replace(restored)
+	}
+	return err
+}
 
 // Apply applies an entry of the log. Entries must come in their order.
-func (d *Detached) Apply(e replica.Entry) error { return machine{d.node}.Apply([]replica.Entry{e}) }
+func (d *Detached) Apply(e replica.Entry) error {
+	defer d.decoder.Reset()
+	records, err := d.decoder.Decode([]replica.Entry{e})
+	if err != nil {
+		return err
+	}
+	return d.machine.Apply(&e, records)
+}
 
 // Members applies an entry of the log that says who the members are.
-func (d *Detached) Members(members []cluster.Member) { machine{d.node}.Members(members) }
+func (d *Detached) Members(members []cluster.Member) { d.machine.ApplyMembers(sdkMembers(members)) }
 
 // Zxid is that of the last transaction.
-func (d *Detached) Zxid() int64 { return d.node.zxid }
+func (d *Detached) Zxid() int64 { return d.machine.Zxid }
 
 // Time is that of the last entry of the log, in milliseconds since the Unix epoch; 0 if there was none.
-func (d *Detached) Time() int64 { return d.node.state.time }
+func (d *Detached) Time() int64 { return d.machine.Time }
 
 // Nodes is the number of nodes.
-func (d *Detached) Nodes() int64 { return d.node.tree.Len() }
+func (d *Detached) Nodes() int64 { return d.machine.Tree.Len() }
 
 // Left lists what clients cannot use as they could in a ZooKeeper ensemble, if they can read and write so many bytes
 // of data.
 func (d *Detached) Left(maxData int) []Left {
-	d.node.cfg.MaxData = maxData
-	return d.node.left(context.Background())
+	image := d.machine.Tree.Capture()
+	defer image.Release()
+	return migrate.FindUnusable(context.Background(), image.Walk("/", fsm.NoLock{}), maxData)
 }
 
 // Export calls visit for every node: see tree.Tree.Export.
 func (d *Detached) Export(visit func(*txn.ForeignNode) error) error {
-	return d.node.tree.Export(func(f *tree.Foreign) error { return visit((*txn.ForeignNode)(f)) })
+	return d.machine.Tree.Export(func(f *tree.Foreign) error { return visit((*txn.ForeignNode)(f)) })
 }
 
 // Sessions lists the sessions in ascending order of their ids. Own tells of each whether its password is one that
 // ZooKeeper would not give it.
 func (d *Detached) Sessions() (list []txn.ForeignSession, own []bool) {
-	for _, id := range d.node.sessions.IDs() {
-		registered := d.node.sessions.Get(id)
+	for _, id := range d.machine.Sessions.IDs() {
+		registered := d.machine.Sessions.Get(id)
 		list = append(list, txn.ForeignSession{ID: id, Timeout: registered.Timeout})
 		password := sdk.DerivedPassword(id)
 		own = append(own, !registered.Opens(password[:]))
@@ -73,10 +84,19 @@ func (d *Detached) Sessions() (list []txn.ForeignSession, own []bool) {
 
 // WriteTo writes the state as a snapshot.
 func (d *Detached) WriteTo(w io.Writer) (int64, error) {
-	image, err := machine{d.node}.Snapshot()
+	image, err := d.machine.Capture()
 	if err != nil {
 		return 0, err
 	}
 	defer image.Release()
-	return image.WriteTo(w)
+	return image.Encode(w, fsm.NoLock{})
+}
+
+// SkipHead reads what comes before the tree in a snapshot, and returns the zxid and the time of the state.
+func SkipHead(r io.Reader) (zxid int64, at time.Time, err error) {
+	s, err := fsm.ReadHead(r)
+	if err != nil {
+		return 0, time.Time{}, err
+	}
+	return s.Zxid, time.UnixMilli(s.Time), nil
 }

@@ -45,16 +45,16 @@ func (c *change) signal() {
 
 // awaitLeader waits until this node has a leader, or for readOnlyWait since it had one. It reports whether the session that
 // was refused with err should be opened again.
-func (n *Node) awaitLeader(ctx context.Context, err error) bool {
-	changed := n.servingChanged.wait() // first, so that no change is missed
+func (l *leadership) awaitLeader(ctx context.Context, stopped <-chan struct{}, err error) bool {
+	changed := l.servingChanged.wait() // first, so that no change is missed
 	var within time.Duration
-	switch why := n.serving.Load(); {
+	switch why := l.serving.Load(); {
 	case !errors.Is(err, sdk.ErrNotServing), why == &errStopping:
 		return false
-	case !n.hadLeader.Load(): // it starts: the members of a new cluster have not told yet where clients find them
+	case !l.hadLeader.Load(): // it starts: the members of a new cluster have not told yet where clients find them
 		return false
 	case why != nil:
-		within = readOnlyWait - n.leaderless()
+		within = readOnlyWait - l.leaderless()
 	case errors.Is(err, replica.ErrNoLeader), errors.Is(err, errNoLeader):
 		within = unnoticedTime
 	}
@@ -65,7 +65,7 @@ func (n *Node) awaitLeader(ctx context.Context, err error) bool {
 	defer cancel()
 	select {
 	case <-changed:
-	case <-n.ctx.Done():
+	case <-stopped:
 	case <-ctx.Done():
 	}
 	return true

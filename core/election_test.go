@@ -17,7 +17,7 @@ func TestClientsWaitForTheNextLeader(t *testing.T) {
 	info := old.Info()
 	follower := c.nodes[followers[0]]
 	opened := make(chan error, 1)
-	term := follower.leaderTerm.Load()
+	term := follower.leadership.leaderTerm.Load()
 	c.stop(leader)
 	go func() {
 		s, err := follower.Open(within(t), sdk.Login{SessionID: info.ID, Password: info.Password[:]})
@@ -29,7 +29,7 @@ func TestClientsWaitForTheNextLeader(t *testing.T) {
 	if err := <-opened; err != nil {
 		t.Fatal(err)
 	}
-	if now := follower.leaderTerm.Load(); now == term {
+	if now := follower.leadership.leaderTerm.Load(); now == term {
 		t.Errorf("the leader of term %d is gone, and a session was opened in that term", now)
 	}
 }
@@ -42,25 +42,25 @@ func TestClientsWaitForNothingElse(t *testing.T) {
 	n := c.nodes[followers[0]]
 	c.stop(leader)
 	c.stop(followers[1])
-	await(t, "the majority is lost", func() bool { return n.notServing() != nil })
+	await(t, "the majority is lost", func() bool { return n.leadership.NotServing() != nil })
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, err := n.Open(ctx, sdk.Login{}); !errors.Is(err, sdk.ErrNotServing) {
 		t.Errorf("the client has given up: %v", err)
 	}
-	if _, err := n.Open(within(t), sdk.Login{}); !errors.Is(err, errNoLeader) || n.leaderless() < readOnlyWait {
-		t.Errorf("without a majority: %v after %v", err, n.leaderless())
+	if _, err := n.Open(within(t), sdk.Login{}); !errors.Is(err, errNoLeader) || n.leadership.leaderless() < readOnlyWait {
+		t.Errorf("without a majority: %v after %v", err, n.leadership.leaderless())
 	}
-	n.noteLeaderless()
+	n.leadership.noteLeaderless()
 	refused := make(chan error, 1)
 	go func() {
 		_, err := n.Open(within(t), sdk.Login{})
 		refused <- err
 	}()
 	await(t, "the client waits", func() bool {
-		n.servingChanged.mu.Lock()
-		defer n.servingChanged.mu.Unlock()
-		return n.servingChanged.next != nil
+		n.leadership.servingChanged.mu.Lock()
+		defer n.leadership.servingChanged.mu.Unlock()
+		return n.leadership.servingChanged.next != nil
 	})
 	c.stop(followers[0])
 	if err := <-refused; !errors.Is(err, errStopping) {

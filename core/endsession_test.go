@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -45,8 +44,8 @@ func TestOpenedIsKept(t *testing.T) {
 	}
 	info := c.Info()
 	openClient(t, n, sdk.Login{SessionID: info.ID, Password: info.Password[:]})
-	restored, err := readSnapshot(bytes.NewReader(capture(t, n)), feed.Default())
-	if err != nil || restored.sessions.Get(info.ID).Opened != list[0].Opened.UnixMilli() {
+	restored, err := readSnapshot(bytes.NewReader(capture(t, n)))
+	if err != nil || restored.Sessions.Get(info.ID).Opened != list[0].Opened.UnixMilli() {
 		t.Errorf("%+v, %v", restored, err)
 	}
 }
@@ -68,7 +67,7 @@ func TestClientsAreLocated(t *testing.T) {
 	}
 	_, followers := c.leader()
 	await(t, "a follower knows the session", func() bool {
-		_, known := c.nodes[followers[0]].loginOf(client.Info().ID)
+		_, known := c.nodes[followers[0]].store.Session(client.Info().ID)
 		return known
 	})
 	if err := c.nodes[followers[0]].EndSession(within(t), client.Info().ID); err != nil {

@@ -5,15 +5,71 @@ import (
 	"strings"
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/session"
+	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
 )
+
+// expirer ends, on the leader, the sessions that no server has heard of for their timeout. On every server it logs them.
+type expirer struct {
+	choreBase
+	tick    time.Duration
+	tracker *session.Tracker
+
+	// The lock of the state guards these.
+	writers  []int64 // on the leader, the sessions whose writes the current batch has applied
+	expiries expiries
+}
+
+// track has the leader watch over a session from now on. The session gets one tick more than its time-out, in which
+// its server closes the connection; see core/internal/lease.
+func (e *expirer) track(id int64, registered *session.Registration) {
+	if e.leadership.OwnTerm() != 0 {
+		e.tracker.Track(session.Due{Session: id, Epoch: registered.Epoch}, registered.After()+e.tick, time.Now())
+	}
+}
+
+// trackAll gives every session its full timeout, unless the sessions belong to an ensemble. The caller holds the state.
+func (e *expirer) trackAll(s *fsm.State) {
+	if e.leadership.OwnTerm() != 0 && !s.Migration.Follows() {
+		for _, id := range s.Sessions.IDs() {
+			e.track(id, s.Sessions.Get(id))
+		}
+	}
+}
+
+// wrote notes that a write of a session was applied. The caller holds the state.
+func (e *expirer) wrote(id int64) {
+	if e.leadership.OwnTerm() != 0 {
+		e.writers = append(e.writers, id)
+	}
+}
+
+// batchApplied counts the writes of a batch as signs of life. The caller holds the state.
+func (e *expirer) batchApplied() {
+	e.tracker.Heard(e.writers, time.Now())
+	e.writers = e.writers[:0]
+}
+
+// expire proposes the end of the sessions whose time-out has passed. A proposal that was not taken is tried again at
+// the next tick; one that is lost was lost with the leadership, and the next leader begins anew, with full time-outs: no
+// earlier leader's proposal counts in its term.
+func (e *expirer) expire() {
+	term := e.leadership.OwnTerm()
+	for _, due := range e.tracker.Expired(time.Now()) {
+		err := e.proposer.TryInTerm(term, txn.Txn{Kind: txn.Expire, Session: due.Session, Epoch: due.Epoch})
+		if err != nil && term == e.leadership.OwnTerm() {
+			e.tracker.Track(due, e.tick, time.Now())
+		}
+	}
+}
 
 // maxExpiredLines is how many expired sessions are logged one by one in a tick. The others are counted in one line.
 const maxExpiredLines = 50
 
-// expiries are sessions that have expired and are not logged yet. Apply notes them while it holds the state; keepTime
-// logs them, so that a slow log does not hold up the state.
+// expiries are sessions that have expired and are not logged yet. Apply notes them while it holds the state; the chores
+// log them, so that a slow log does not hold up the state.
 type expiries struct {
 	list []expiry
 	more int // beyond maxExpiredLines
@@ -28,32 +84,26 @@ type expiry struct {
 
 // noteExpiry notes, for the log, that a session has expired. The leader notes every one, another node those that it has
 // served last. The caller holds the state.
-func (n *Node) noteExpiry(id int64, registered *session.Registration) {
-	who := n.clients[id]
-	if served := n.served[id]; served != nil {
-		who = served.Identities()
-	}
+func (e *expirer) noteExpiry(id int64, registered *session.Registration, who []sdk.Identity) {
 	switch {
-	case who == nil && n.leadsTerm.Load() == 0:
-	case len(n.expiries.list) >= maxExpiredLines:
-		n.expiries.more++
+	case who == nil && e.leadership.OwnTerm() == 0:
+	case len(e.expiries.list) >= maxExpiredLines:
+		e.expiries.more++
 	default:
-		n.expiries.list = append(n.expiries.list, expiry{id, registered.After(), who})
+		e.expiries.list = append(e.expiries.list, expiry{id, registered.After(), who})
 	}
 }
 
 // logExpiries logs the sessions that have expired since it was last called.
-func (n *Node) logExpiries() {
-	n.mu.Lock()
-	e := n.expiries
-	n.expiries = expiries{}
-	n.mu.Unlock()
-	for _, x := range e.list {
-		args := []any{"room", "core", "session", fmt.Sprintf("%#x", x.session), "timeout", x.timeout}
-		n.cfg.Logger.Info("session expired", append(args, describe(x.who)...)...)
+func (e *expirer) logExpiries() {
+	var noted expiries
+	e.store.Update(func(*fsm.Machine) { noted, e.expiries = e.expiries, expiries{} })
+	for _, x := range noted.list {
+		args := []any{"session", fmt.Sprintf("%#x", x.session), "timeout", x.timeout}
+		e.logger.Info("session expired", append(args, describe(x.who)...)...)
 	}
-	if e.more > 0 {
-		n.cfg.Logger.Info("more sessions expired", "room", "core", "count", e.more)
+	if noted.more > 0 {
+		e.logger.Info("more sessions expired", "count", noted.more)
 	}
 }
 

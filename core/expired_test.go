@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -54,13 +53,13 @@ func TestExpiryIsLogged(t *testing.T) {
 func TestManyExpiriesAreCounted(t *testing.T) {
 	const crowd = 3 * maxExpiredLines
 	var out strings.Builder
-	n := &Node{cfg: Config{Logger: slog.New(slog.NewTextHandler(&out, nil))}, state: newState(feed.Default())}
-	n.leadsTerm.Store(1)
+	n := wired(t, Config{Logger: slog.New(slog.NewTextHandler(&out, nil))}, nil)
+	n.leadership.ownTerm.Store(1)
 	for id := range int64(crowd) {
-		n.noteExpiry(id, n.sessions.Open(id, nil, 4000))
+		n.chores.expirer.noteExpiry(id, n.sessions.state.Sessions.Open(id, nil, 4000), nil)
 	}
-	n.logExpiries()
-	n.logExpiries()
+	n.chores.expirer.logExpiries()
+	n.chores.expirer.logExpiries()
 	if lines := strings.Count(out.String(), "\n"); lines != maxExpiredLines+1 || !strings.HasSuffix(out.String(), fmt.Sprintf("count=%d\n", crowd-maxExpiredLines)) {
 		t.Errorf("%d lines, the last of %s", lines, out.String())
 	}

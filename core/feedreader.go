@@ -5,14 +5,27 @@ import (
 	"fmt"
 
 	"github.com/grove-coordination/grove/core/feed"
+	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/sdk"
 )
 
 var _ sdk.Feed = (*feedReader)(nil)
 
+// feedReaders holds what all readers of the feed share.
+type feedReaders struct {
+	store *store.Store
+	grown change // a reader begins to wait while it holds the state, so it misses no batch
+}
+
+func newFeedReaders(s *store.Store) *feedReaders { return &feedReaders{store: s} }
+
+// wake wakes the readers that wait for the feed to grow. The caller holds the state.
+func (f *feedReaders) wake() { f.grown.signal() }
+
 // feedReader reads the change feed for one caller of Node.Follow. It has nothing to do with raft's followers.
 type feedReader struct {
-	node   *Node
+	all    *feedReaders
 	filter feed.Filter
 	last   int64 // zxid of the last transaction it has passed
 }
@@ -23,12 +36,11 @@ func (n *Node) Follow(_ context.Context, want sdk.Following) (sdk.Feed, error) {
 	if err != nil {
 		return nil, fmt.Errorf("follow: %w", err)
 	}
-	n.mu.RLock()
-	defer n.mu.RUnlock()
-	if _, err := n.feed.After(want.From, nil); err != nil {
+	n.store.View(func(s *fsm.State) { _, err = s.Feed.After(want.From, nil) })
+	if err != nil {
 		return nil, err
 	}
-	return &feedReader{node: n, filter: filter, last: want.From}, nil
+	return &feedReader{all: n.feeds, filter: filter, last: want.From}, nil
 }
 
 // Next implements sdk.Feed.
@@ -64,31 +76,20 @@ func (r *feedReader) pick(got []sdk.Transaction) int {
 
 // take copies the next transactions of the feed to dst. When there are none, it returns a channel that is closed when the
 // feed has grown.
-func (r *feedReader) take(dst []sdk.Transaction) (int, <-chan struct{}, error) {
-	r.node.mu.RLock()
-	defer r.node.mu.RUnlock()
-	count, err := r.node.feed.After(r.last, dst)
-	if err != nil {
-		return 0, nil, err
-	}
-	if count > 0 {
-		r.node.markPrivate(dst[:count])
-		r.last = dst[count-1].Zxid
-		return count, nil, nil
-	}
-	r.node.watchMu.Lock()
-	defer r.node.watchMu.Unlock()
-	r.node.eager = true
-	return 0, r.node.moved, nil
+func (r *feedReader) take(dst []sdk.Transaction) (count int, grown <-chan struct{}, err error) {
+	r.all.store.View(func(s *fsm.State) {
+		switch count, err = s.Feed.After(r.last, dst); {
+		case err != nil:
+			count = 0
+		case count > 0:
+			s.MarkPrivate(dst[:count])
+			r.last = dst[count-1].Zxid
+		default:
+			grown = r.all.grown.wait()
+		}
+	})
+	return count, grown, err
 }
 
 // Close implements sdk.Feed.
 func (r *feedReader) Close() error { return nil }
-
-// wakeFeedReaders wakes the readers that wait for the feed to grow. The caller holds the state.
-func (n *Node) wakeFeedReaders() {
-	if n.eager {
-		close(n.moved)
-		n.moved, n.eager = make(chan struct{}), false
-	}
-}

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/core/watch"
 	"github.com/grove-coordination/grove/sdk"
@@ -18,18 +20,28 @@ const listed = 1024
 // Sessions implements sdk.Inspector. The list is made in stretches, so that nobody waits for it, and is not of one moment:
 // what was there all the while is in it once.
 func (n *Node) Sessions(ctx context.Context) ([]sdk.SessionState, error) {
-	watches, err := n.watchesBySession(ctx)
+	return inspector{n.store, n.connections}.sessions(ctx)
+}
+
+// inspector lists the sessions with their ephemeral nodes and watches.
+type inspector struct {
+	store       *store.Store
+	connections *connections
+}
+
+func (in inspector) sessions(ctx context.Context) ([]sdk.SessionState, error) {
+	watches, err := in.watchesBySession(ctx)
 	if err != nil {
 		return nil, err
 	}
-	ids := n.sessionIDs()
+	ids := in.sessionIDs()
 	list := make([]sdk.SessionState, 0, len(ids))
 	for _, id := range ids {
-		state, owned := n.sessionState(id)
+		state, owned := in.sessionState(id)
 		if state.ID == 0 {
 			continue // it has ended meanwhile
 		}
-		if state.Ephemerals, err = n.owned(ctx, id, owned); err != nil {
+		if state.Ephemerals, err = in.owned(ctx, id, owned); err != nil {
 			return nil, err
 		}
 		state.Watches = watches[id]
@@ -38,54 +50,50 @@ func (n *Node) Sessions(ctx context.Context) ([]sdk.SessionState, error) {
 	return list, nil
 }
 
-func (n *Node) sessionIDs() []int64 {
-	n.mu.RLock()
-	ids := n.sessions.Keys()
-	n.mu.RUnlock()
+func (in inspector) sessionIDs() []int64 {
+	ids := store.Get(in.store, func(s *fsm.State) []int64 { return s.Sessions.Keys() })
 	slices.Sort(ids)
 	return ids
 }
 
 // sessionState is a session without what it watches and owns; of that, what it owned. Nothing when there is none.
-func (n *Node) sessionState(id int64) (s sdk.SessionState, owned []tree.Owned) {
-	n.mu.RLock()
-	defer n.mu.RUnlock()
-	n.watchMu.Lock()
-	defer n.watchMu.Unlock()
-	registered := n.sessions.Get(id)
-	if registered == nil {
-		return s, nil
-	}
-	s = sdk.SessionState{ID: id, Timeout: registered.After(), Here: n.served[id] != nil}
-	if registered.Opened != 0 {
-		s.Opened = time.UnixMilli(registered.Opened)
-	}
-	return s, n.tree.Owned(id)
+func (in inspector) sessionState(id int64) (s sdk.SessionState, owned []tree.Owned) {
+	c := in.connections
+	c.view(func() {
+		registered := c.state.Sessions.Get(id)
+		if registered == nil {
+			return
+		}
+		s = sdk.SessionState{ID: id, Timeout: registered.After(), Here: c.served[id] != nil}
+		if registered.Opened != 0 {
+			s.Opened = time.UnixMilli(registered.Opened)
+		}
+		owned = c.state.Tree.Owned(id)
+	})
+	return s, owned
 }
 
 // owned are the paths of a session's ephemerals, ascending.
-func (n *Node) owned(ctx context.Context, id int64, nodes []tree.Owned) (paths []string, err error) {
+func (in inspector) owned(ctx context.Context, id int64, nodes []tree.Owned) (paths []string, err error) {
 	for some := range slices.Chunk(nodes, listed) {
 		if err := ctx.Err(); err != nil {
 			return nil, err
 		}
-		n.mu.RLock()
-		paths = n.tree.OwnedPaths(paths, id, some)
-		n.mu.RUnlock()
+		in.store.View(func(s *fsm.State) { paths = s.Tree.OwnedPaths(paths, id, some) })
 	}
 	slices.Sort(paths)
 	return paths, nil
 }
 
 // watchesBySession are the watches of the sessions that this node serves.
-func (n *Node) watchesBySession(ctx context.Context) (map[int64][]sdk.Watched, error) {
+func (in inspector) watchesBySession(ctx context.Context) (map[int64][]sdk.Watched, error) {
 	by := make(map[int64][]sdk.Watched)
 	some := make([]sessionsWatch, 0, listed)
 	for next, more := 0, true; more; more = next != 0 {
 		if err := ctx.Err(); err != nil {
 			return nil, err
 		}
-		some, next = n.someWatches(some[:0], next)
+		some, next = in.someWatches(some[:0], next)
 		for _, w := range some {
 			by[w.session] = append(by[w.session], w.Watched)
 		}
@@ -100,13 +108,12 @@ type sessionsWatch struct {
 }
 
 // someWatches appends what stands in the next places of the watch table.
-func (n *Node) someWatches(dst []sessionsWatch, from int) (some []sessionsWatch, next int) {
-	n.mu.RLock()
-	defer n.mu.RUnlock()
-	n.watchMu.Lock()
-	defer n.watchMu.Unlock()
-	next = n.watch.Some(from, listed, func(id watch.ID, kind watch.Kind, path string) {
-		dst = append(dst, sessionsWatch{n.byID[id].Info().ID, sdk.Watched{Path: path, Type: watchType(kind)}})
+func (in inspector) someWatches(dst []sessionsWatch, from int) (some []sessionsWatch, next int) {
+	c := in.connections
+	c.view(func() {
+		next = c.watch.Some(from, listed, func(id watch.ID, kind watch.Kind, path string) {
+			dst = append(dst, sessionsWatch{c.byID[id].Info().ID, sdk.Watched{Path: path, Type: watchType(kind)}})
+		})
 	})
 	return dst, next
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -47,8 +48,8 @@ func TestListsLetOthersGoOn(t *testing.T) {
 		return sdk.Op{Kind: sdk.OpCreate, Path: fmt.Sprintf("/e%d", i), Mode: sdk.ModeEphemeral, ACL: sdk.OpenACL()}
 	})
 	ctx := &counting{Context: t.Context(), asked: func() {
-		await(t, "the state is let go", n.mu.TryLock)
-		n.mu.Unlock()
+		await(t, "the state is let go", n.sessions.lock.TryLock)
+		n.sessions.lock.Unlock()
 	}}
 	list, err := n.Sessions(ctx)
 	if err != nil || len(list) != 1 || len(list[0].Watches) != 10*listed || len(list[0].Ephemerals) != 3*listed {
@@ -79,10 +80,10 @@ func (c *counting) Err() error {
 
 // watchMuch has a session watch so many paths.
 func watchMuch(n *Node, session int64, count int) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
+	n.sessions.lock.Lock()
+	defer n.sessions.lock.Unlock()
 	for i := range count {
-		n.watch.Add(watch.ID(n.served[session].Watch()), watch.Data, fmt.Sprintf("/app/service-%d/member-%d", i%1000, i))
+		n.connections.watch.Add(watch.ID(n.connections.served[session].Watch()), watch.Data, fmt.Sprintf("/app/service-%d/member-%d", i%1000, i))
 	}
 }
 
@@ -94,9 +95,9 @@ func BenchmarkSessions(b *testing.B) {
 		b.Fatal(err)
 	}
 	defer n.Close()
-	n.mu.Lock()
-	s := n.serveSession(1, n.sessions.Open(1, nil, 0), nil)
-	n.mu.Unlock()
+	n.sessions.lock.Lock()
+	s := n.opener.serve(1, n.sessions.state.Sessions.Open(1, nil, 0), nil)
+	n.sessions.lock.Unlock()
 	watchMuch(n, s.Info().ID, 1_000_000)
 	b.ReportAllocs()
 	stop, waited := make(chan struct{}), make(chan time.Duration)
@@ -108,4 +109,24 @@ func BenchmarkSessions(b *testing.B) {
 	}
 	close(stop)
 	b.ReportMetric(float64((<-waited).Microseconds()), "wait-us")
+}
+
+// wait takes the state alone now and then, and says how long that took.
+func wait(n *Node, stop <-chan struct{}, waited chan<- time.Duration) {
+	var all []time.Duration
+	tick := time.NewTicker(100 * time.Microsecond)
+	defer tick.Stop()
+	for {
+		select {
+		case <-stop:
+			slices.Sort(all)
+			waited <- all[len(all)*99/100]
+			return
+		case <-tick.C:
+			began := time.Now()
+			n.sessions.lock.Lock()
+			all = append(all, time.Since(began))
+			n.sessions.lock.Unlock()
+		}
+	}
 }

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/grove-coordination/grove/core/feed"
+	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/core/txn"
@@ -24,16 +24,16 @@ func TestNewClusterHasTheNewestLevel(t *testing.T) {
 	n := openNode(t, Config{ID: "n1"})
 	awaitLevel(t, n)
 	snapshot := capture(t, n)
-	restored, err := readSnapshot(bytes.NewReader(snapshot), feed.Default())
-	if err != nil || restored.level != FeatureLevel {
-		t.Errorf("the snapshot has level %d, want %d: %v", restored.level, FeatureLevel, err)
+	restored, err := readSnapshot(bytes.NewReader(snapshot))
+	if err != nil || restored.Level != FeatureLevel {
+		t.Errorf("the snapshot has level %d, want %d: %v", restored.Level, FeatureLevel, err)
 	}
 	rest := bytes.NewReader(snapshot)
 	zxid, at, err := SkipHead(rest)
-	if err != nil || zxid != restored.zxid || at.UnixMilli() != restored.time {
+	if err != nil || zxid != restored.Zxid || at.UnixMilli() != restored.Time {
 		t.Errorf("the snapshot begins with zxid %#x and time %v: %v", zxid, at, err)
 	}
-	if nodes, err := tree.Load(rest); err != nil || nodes.Len() != restored.tree.Len() {
+	if nodes, err := tree.Load(rest); err != nil || nodes.Len() != restored.Tree.Len() {
 		t.Errorf("the tree does not follow: %v", err)
 	}
 }
@@ -44,11 +44,11 @@ func TestOperatorRaisesTheLevel(t *testing.T) {
 	super := sdk.Identity{Scheme: "digest", ID: "super:x"}
 	n := openNode(t, Config{ID: "n1", Super: []sdk.Identity{super}})
 	awaitLevel(t, n)
-	n.mu.Lock()
-	n.level = 1 // as after an upgrade
-	n.mu.Unlock()
-	if got := binary.BigEndian.Uint32(capture(t, n)[len(snapshotMagic):]); got != snapshotVersion {
-		t.Errorf("a cluster of level 1 writes snapshots of version %d, want %d", got, snapshotVersion)
+	n.sessions.lock.Lock()
+	n.sessions.state.Level = 1 // as after an upgrade
+	n.sessions.lock.Unlock()
+	if got := binary.BigEndian.Uint32(capture(t, n)[len("GROVESNP"):]); got != 2 {
+		t.Errorf("a cluster of level 1 writes snapshots of version %d, want 2", got)
 	}
 	raise := func(text string, who ...sdk.Identity) sdk.Code {
 		op := sdk.Op{Kind: sdk.OpReconfig, Members: &sdk.Reshape{Members: text, Version: -1}}
@@ -58,7 +58,7 @@ func TestOperatorRaisesTheLevel(t *testing.T) {
 		text  string
 		who   []sdk.Identity
 		want  sdk.Code
-		level uint64
+		level feature.Level
 	}{
 		{"level=2", nil, sdk.CodeNoAuth, 1},
 		{"level=1", []sdk.Identity{super}, sdk.OK, 1},
@@ -68,9 +68,9 @@ func TestOperatorRaisesTheLevel(t *testing.T) {
 		{"level=1", []sdk.Identity{super}, sdk.OK, 2},
 	} {
 		code := raise(c.text, c.who...)
-		n.mu.RLock()
-		level := n.level
-		n.mu.RUnlock()
+		n.sessions.lock.RLock()
+		level := n.sessions.state.Level
+		n.sessions.lock.RUnlock()
 		if code != c.want || level != c.level {
 			t.Errorf("%s: %v and level %d, want %v and %d", c.text, code, level, c.want, c.level)
 		}
@@ -84,18 +84,18 @@ func TestEphemeralLeasesNeedLevelTwo(t *testing.T) {
 	c := openClient(t, n, sdk.Login{})
 	op := sdk.Op{Kind: sdk.OpCreateTTL, Path: "/a", Mode: sdk.ModeEphemeralTTL, TTL: 1000, ACL: sdk.OpenACL()}
 	multi := sdk.Op{Kind: sdk.OpMulti, Ops: []sdk.Op{{Kind: sdk.OpCreate, Path: "/b", ACL: sdk.OpenACL()}, op}}
-	n.mu.Lock()
-	n.level = 1
-	n.mu.Unlock()
+	n.sessions.lock.Lock()
+	n.sessions.state.Level = 1
+	n.sessions.lock.Unlock()
 	if code := c.ask(op).Code; code != sdk.CodeBadArguments {
 		t.Errorf("at level 1: %v", code)
 	}
 	if got := c.ask(multi).Result.Multi; len(got) != 2 || got[1].Code != sdk.CodeBadArguments {
 		t.Errorf("in a multi at level 1: %v", got)
 	}
-	n.mu.Lock()
-	n.level = 2
-	n.mu.Unlock()
+	n.sessions.lock.Lock()
+	n.sessions.state.Level = 2
+	n.sessions.lock.Unlock()
 	if got := c.ask(multi).Result.Multi; len(got) != 2 || got[1].Code != sdk.OK || got[1].Stat.EphemeralOwner != c.Info().ID {
 		t.Errorf("in a multi at level 2: %v", got)
 	}

@@ -51,8 +51,7 @@ func TestLimitsThatAreNone(t *testing.T) {
 	}
 }
 
-// A connection with many watches leaves none behind, while writes fire them. What its client has read is sorted once for
-// all requests that set the watches again.
+// A connection with many watches leaves none behind, while writes fire them.
 func TestManyWatchesOfAClosedConnection(t *testing.T) {
 	n := openNode(t, Config{ID: "n1"})
 	c, seen := watchingApp(t, n)
@@ -69,12 +68,9 @@ func TestManyWatchesOfAClosedConnection(t *testing.T) {
 	writer.must(create(path, ""))
 	<-left
 	c.backAt(n, seen)
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if got := n.watch.Len(); got != 1 {
+	n.sessions.lock.Lock()
+	defer n.sessions.lock.Unlock()
+	if got := n.connections.watch.Len(); got != 1 {
 		t.Errorf("%d watches, want the one that was set again", got)
-	}
-	if told := n.parted[c.Info().ID].told; told != told.Sorted() {
-		t.Error("the next request would sort the watches again")
 	}
 }

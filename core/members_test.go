@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -33,9 +35,9 @@ func TestMembersAreReconfigured(t *testing.T) {
 	first := openNode(t, Config{ID: "n1", Clients: "host1:2181", Super: []sdk.Identity{boss}})
 	c := openClient(t, first, sdk.Login{}).asBoss()
 	await(t, "the node has told where it listens", func() bool {
-		return strings.Contains(string(c.ask(sdk.Op{Kind: sdk.OpGetData, Path: membersPath}).Result.Data), ":participant;host1:2181\n")
+		return strings.Contains(string(c.ask(sdk.Op{Kind: sdk.OpGetData, Path: fsm.MembersPath}).Result.Data), ":participant;host1:2181\n")
 	})
-	if m := c.ask(sdk.Op{Kind: sdk.OpGetData, Path: membersPath, Watch: true}); m.Code != sdk.OK {
+	if m := c.ask(sdk.Op{Kind: sdk.OpGetData, Path: fsm.MembersPath, Watch: true}); m.Code != sdk.OK {
 		t.Fatal(m.Code)
 	}
 
@@ -54,7 +56,7 @@ func TestMembersAreReconfigured(t *testing.T) {
 	if m.Code != sdk.OK || !strings.Contains(string(m.Result.Data), "server.2="+peer(second)) || strings.Contains(string(m.Result.Data), "observer") {
 		t.Fatalf("promoted: %v %s", m.Code, m.Result.Data)
 	}
-	if len(c.events) == 0 || c.events[0].Path != membersPath {
+	if len(c.events) == 0 || c.events[0].Path != fsm.MembersPath {
 		t.Errorf("the watch on the members heard %v", c.events)
 	}
 	if stale := c.reconfig("", "n2", m.Result.Stat.Mzxid-1); stale.Code != sdk.CodeBadVersion {
@@ -74,9 +76,9 @@ func TestMembersAreReconfigured(t *testing.T) {
 func TestAddressForClientsIsWithdrawn(t *testing.T) {
 	dir := t.TempDir()
 	config := func(n *Node) string {
-		n.mu.RLock()
-		defer n.mu.RUnlock()
-		data, _, _, _ := n.tree.Get(membersPath)
+		n.sessions.lock.RLock()
+		defer n.sessions.lock.RUnlock()
+		data, _, _, _ := n.sessions.state.Tree.Get(fsm.MembersPath)
 		return string(data)
 	}
 	first := openNode(t, Config{ID: "n1", Dir: dir, Clients: "127.0.0.1:2181"})
@@ -90,7 +92,7 @@ func TestAddressForClientsIsWithdrawn(t *testing.T) {
 	if m := openClient(t, again, sdk.Login{}).asBoss().reconfig(line+";10.0.0.1:2181", "", -1); !strings.Contains(string(m.Result.Data), ";10.0.0.1:2181\n") {
 		t.Errorf("after a reconfiguration: %v %s", m.Code, m.Result.Data)
 	}
-	await(t, "nothing is left to announce", func() bool { return !again.unannounced() })
+	await(t, "nothing is left to announce", func() bool { return !store.Get(again.store, again.chores.announcer.addressDiffers) })
 }
 
 // What a reconfiguration says of an observer stands there at once, and its own word when it comes up.
@@ -110,7 +112,7 @@ func TestJoiningLineIsKept(t *testing.T) {
 	second := openQuiet(t, Config{ID: "n2", Join: []string{peer(first)}, Observer: true, Clients: "host2:2181", PeerListener: l})
 	awaitServing(t, second)
 	await(t, "the observer's own word counts", func() bool {
-		data := c.ask(sdk.Op{Kind: sdk.OpGetData, Path: membersPath}).Result.Data
+		data := c.ask(sdk.Op{Kind: sdk.OpGetData, Path: fsm.MembersPath}).Result.Data
 		return strings.Contains(string(data), ":observer;host2:2181\n") && !strings.Contains(string(data), ":3888:")
 	})
 	await(t, "both are equal", func() bool { return bytes.Equal(capture(t, first), capture(t, second)) })
@@ -121,10 +123,10 @@ func TestJoiningLineIsKept(t *testing.T) {
 func TestReconfigurationThatChangesNothing(t *testing.T) {
 	n := openNode(t, Config{ID: "n1", Clients: "host1:2181", Super: []sdk.Identity{boss}})
 	awaitLevel(t, n)
-	await(t, "the node has told where it listens", func() bool { return !n.unannounced() })
+	await(t, "the node has told where it listens", func() bool { return !store.Get(n.store, n.chores.announcer.addressDiffers) })
 	c := openClient(t, n, sdk.Login{}).asBoss()
 	for _, version := range []bool{false, true} {
-		before := c.must(sdk.Op{Kind: sdk.OpGetData, Path: membersPath, Watch: true}).Result.Stat
+		before := c.must(sdk.Op{Kind: sdk.OpGetData, Path: fsm.MembersPath, Watch: true}).Result.Stat
 		asked := int64(-1)
 		if version {
 			asked = before.Mzxid
@@ -138,7 +140,7 @@ func TestReconfigurationThatChangesNothing(t *testing.T) {
 		if !strings.HasSuffix(string(m.Result.Data), fmt.Sprintf("\nversion=%x", stat.Mzxid)) {
 			t.Errorf("version %d: the text is %s", asked, m.Result.Data)
 		}
-		if len(c.events) != 1 || c.events[0].Path != membersPath {
+		if len(c.events) != 1 || c.events[0].Path != fsm.MembersPath {
 			t.Errorf("version %d: the watch heard %v", asked, c.events)
 		}
 	}
@@ -183,7 +185,7 @@ func TestReconfigurationIsRefused(t *testing.T) {
 // Members are in snapshots: a node that begins with one knows them.
 func TestSnapshotHoldsMembers(t *testing.T) {
 	n := openNode(t, Config{ID: "n1", Clients: "host1:2181"})
-	await(t, "the node has told where it listens", func() bool { return !n.unannounced() })
+	await(t, "the node has told where it listens", func() bool { return !store.Get(n.store, n.chores.announcer.addressDiffers) })
 	image, err := machine{n}.Snapshot()
 	if err != nil {
 		t.Fatal(err)
@@ -193,9 +195,9 @@ func TestSnapshotHoldsMembers(t *testing.T) {
 		t.Fatal(err)
 	}
 	image.Release()
-	restored, err := readSnapshot(&saved, n.cfg.Feed)
-	if err != nil || restored.roster.Text(1) != n.roster.Text(1) {
-		t.Fatalf("restored %v, %v", restored.roster, err)
+	restored, err := readSnapshot(&saved)
+	if err != nil || restored.Roster.Text(1) != n.sessions.state.Roster.Text(1) {
+		t.Fatalf("restored %v, %v", restored.Roster, err)
 	}
 }
 
@@ -215,15 +217,15 @@ func TestReadOnlyWithoutQuorum(t *testing.T) {
 	if err := nodes[1].Close(); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "the quorum is lost", func() bool { return nodes[0].notServing() != nil })
+	await(t, "the quorum is lost", func() bool { return nodes[0].leadership.NotServing() != nil })
 	if _, err := nodes[0].Open(within(t), sdk.Login{}); err == nil {
 		t.Fatal("a session was opened without a quorum")
 	}
 
-	if _, err := nodes[0].Open(within(t), sdk.Login{ReadOnly: true}); err == nil && nodes[0].leaderless() < readOnlyWait {
+	if _, err := nodes[0].Open(within(t), sdk.Login{ReadOnly: true}); err == nil && nodes[0].leadership.leaderless() < readOnlyWait {
 		t.Error("a session that only reads was opened where the next leader may be a moment away")
 	}
-	await(t, "it is without a leader for long enough", func() bool { return nodes[0].leaderless() >= readOnlyWait })
+	await(t, "it is without a leader for long enough", func() bool { return nodes[0].leadership.leaderless() >= readOnlyWait })
 	info := c.Info()
 	for _, login := range []sdk.Login{{ReadOnly: true}, {ReadOnly: true, SessionID: info.ID, Password: info.Password[:]}} {
 		reader := openClient(t, nodes[0], login)
@@ -278,7 +280,7 @@ func TestReconfigurationIsCompareAndSet(t *testing.T) {
 		awaitServing(t, n)
 	}
 	first, second := openClient(t, nodes[0], sdk.Login{}).asBoss(), openClient(t, nodes[1], sdk.Login{}).asBoss()
-	version := first.ask(sdk.Op{Kind: sdk.OpGetData, Path: membersPath}).Result.Stat.Mzxid
+	version := first.ask(sdk.Op{Kind: sdk.OpGetData, Path: fsm.MembersPath}).Result.Stat.Mzxid
 	answers := make(chan sdk.Code, 2)
 	for _, c := range []*client{first, second} {
 		go func() {
@@ -295,7 +297,7 @@ func TestReconfigurationIsCompareAndSet(t *testing.T) {
 		t.Errorf("two changes of one version: %v", got)
 	}
 
-	leader := slices.IndexFunc(nodes, func(n *Node) bool { return n.leadsTerm.Load() != 0 })
+	leader := slices.IndexFunc(nodes, func(n *Node) bool { return n.leadership.ownTerm.Load() != 0 })
 	gone, other := nodes[(leader+1)%3], nodes[(leader+2)%3]
 	if err := gone.Close(); err != nil {
 		t.Fatal(err)

@@ -2,7 +2,6 @@ package core
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"slices"
 	"sync"
@@ -10,6 +9,9 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core/internal/capacity"
+	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/question"
+	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
@@ -43,41 +45,49 @@ const (
 )
 
 // memoryGuard keeps the data of a node within the memory of the cluster. See "Memory limit" in core/DESIGN.md.
-// The zero value admits everything.
 type memoryGuard struct {
-	node   *Node
+	cfg    *Config
+	peers  question.Transport
+	store  *store.Store
+	logger *slog.Logger
+
 	gate   capacity.Gate
 	window capacity.Window
-	own    atomic.Pointer[capacity.Report] // set by open
+	own    atomic.Pointer[capacity.Report] // never nil
 	older  atomic.Bool                     // a member runs a release that knows no memory limits
 
 	logged capacity.Level // the goroutine of watch owns it
 }
 
-// open prepares the guard before the node loads its data.
-func (g *memoryGuard) open(n *Node) {
-	g.node, g.gate.Self = n, n.cfg.ID
+// newMemoryGuard prepares the guard before the node loads its data.
+func newMemoryGuard(cfg *Config, peers question.Transport, s *store.Store, logger *slog.Logger) *memoryGuard {
+	g := &memoryGuard{cfg: cfg, peers: peers, store: s, logger: logger}
+	g.gate.Self = cfg.ID
 	g.own.Store(new(capacity.Report))
 	g.readBudget()
+	return g
 }
 
-// start starts the goroutines of the guard, which end with the node's context. A node without Config.Memory has none: it
-// only takes the reports that other members send.
-func (g *memoryGuard) start() {
-	if n := g.node; n.cfg.Memory != nil {
-		n.keeping.Go(func() { g.everyTick(g.watch) })
-		exchanges := make(map[string]*exchange)
-		n.keeping.Go(func() { g.everyTick(func() { g.exchangeAll(exchanges) }) })
+// run watches the memory and, on a second goroutine, exchanges reports, until ctx ends. A node without Config.Memory only takes
+// the reports that other members send.
+func (g *memoryGuard) run(ctx context.Context) {
+	if g.cfg.Memory == nil {
+		return
 	}
+	var exchanging sync.WaitGroup
+	exchanges := make(map[string]*exchange)
+	exchanging.Go(func() { everyMemoryTick(ctx, func() { g.exchangeAll(ctx, exchanges) }) })
+	everyMemoryTick(ctx, func() { g.watch(ctx) })
+	exchanging.Wait()
 }
 
-func (g *memoryGuard) everyTick(do func()) {
+func everyMemoryTick(ctx context.Context, do func()) {
 	tick := time.NewTicker(memoryTick)
 	defer tick.Stop()
 	for {
 		do()
 		select {
-		case <-g.node.ctx.Done():
+		case <-ctx.Done():
 			return
 		case <-tick.C:
 		}
@@ -86,7 +96,7 @@ func (g *memoryGuard) everyTick(do func()) {
 
 // readBudget asks the node's owner for the budget.
 func (g *memoryGuard) readBudget() {
-	cfg := &g.node.cfg
+	cfg := g.cfg
 	if cfg.Memory == nil {
 		return
 	}
@@ -98,19 +108,16 @@ func (g *memoryGuard) readBudget() {
 }
 
 // watch brings the gate up to date, frees what was deleted during a snapshot, and logs a change of the level.
-func (g *memoryGuard) watch() {
-	n := g.node
-	n.mu.RLock()
-	members, reclaimable := slices.Clone(n.roster.Members()), n.tree.Reclaimable()
-	n.mu.RUnlock()
-	for reclaimable && n.ctx.Err() == nil {
-		n.mu.Lock()
-		n.tree.Reclaim(reclaimTogether)
-		reclaimable = n.tree.Reclaimable()
-		g.gate.SetData(n.tree.Footprint())
-		n.mu.Unlock()
+func (g *memoryGuard) watch(ctx context.Context) {
+	reclaimable := store.Get(g.store, func(s *fsm.State) bool { return s.Tree.Reclaimable() })
+	for reclaimable && ctx.Err() == nil {
+		g.store.Update(func(m *fsm.Machine) {
+			m.Tree.Reclaim(reclaimTogether)
+			reclaimable = m.Tree.Reclaimable()
+			g.gate.SetData(m.Tree.Footprint())
+		})
 	}
-	g.gate.SetMembers(members, time.Now())
+	g.gate.SetMembers(g.store.Members(), time.Now())
 	g.readBudget()
 	g.window.Expire(time.Now())
 	g.logLevel(g.gate.State())
@@ -130,8 +137,7 @@ func (g *memoryGuard) logLevel(s capacity.State) {
 		level, message = slog.LevelWarn, "little memory: when the data reaches the capacity, the cluster accepts only deletes"
 	}
 	g.logged = s.Level
-	g.node.cfg.Logger.Log(context.Background(), level, message,
-		"room", "core", "data", s.Data, "capacity", s.Capacity, "member", s.Member, "limit", s.Limit)
+	g.logger.Log(context.Background(), level, message, "data", s.Data, "capacity", s.Capacity, "member", s.Member, "limit", s.Limit)
 }
 
 // exchange is the last exchange of reports with one member.
@@ -142,15 +148,15 @@ type exchange struct {
 }
 
 // exchangeAll exchanges reports with each other member for which that is due, and waits for the answers.
-func (g *memoryGuard) exchangeAll(exchanges map[string]*exchange) {
-	own, others := *g.own.Load(), g.node.others()
+func (g *memoryGuard) exchangeAll(ctx context.Context, exchanges map[string]*exchange) {
+	own, others := *g.own.Load(), g.store.OtherMembers(g.cfg.ID)
 	var asking sync.WaitGroup
 	for _, member := range others {
 		if exchanges[member] == nil {
 			exchanges[member] = new(exchange)
 		}
 		if e := exchanges[member]; own.Differs(e.told) || !time.Now().Before(e.next) {
-			asking.Go(func() { g.exchange(member, own, e) })
+			asking.Go(func() { g.exchange(ctx, member, own, e) })
 		}
 	}
 	asking.Wait()
@@ -165,10 +171,8 @@ func (g *memoryGuard) exchangeAll(exchanges map[string]*exchange) {
 	g.older.Store(older)
 }
 
-func (g *memoryGuard) exchange(member string, own capacity.Report, e *exchange) {
-	n := g.node
-	question := append(own.Append([]byte{askMemory}), n.cfg.ID...)
-	answer, err := n.log.Ask(n.ctx, member, string(question), askTime)
+func (g *memoryGuard) exchange(ctx context.Context, member string, own capacity.Report, e *exchange) {
+	answer, err := question.Ask(ctx, g.peers, member, question.Memory, append(own.Append(nil), g.cfg.ID...))
 	if err != nil {
 		*e = exchange{told: own, next: time.Now().Add(exchangeRetry)}
 		return
@@ -178,9 +182,10 @@ func (g *memoryGuard) exchange(member string, own capacity.Report, e *exchange) 
 	g.gate.SetReport(member, report, time.Now())
 }
 
-// answer takes the report of another member, and returns that of this node.
-func (g *memoryGuard) answer(question []byte) string {
-	if report, member, ok := capacity.Parse(question); ok && string(member) != g.node.cfg.ID {
+// answer answers question.Memory. The body has the capacity.Report of another member and its id, and the answer has the
+// report of this node.
+func (g *memoryGuard) answer(body []byte) string {
+	if report, member, ok := capacity.Parse(body); ok && string(member) != g.cfg.ID {
 		g.gate.SetReport(string(member), report, time.Now())
 	}
 	return string(g.own.Load().Append(nil))
@@ -206,26 +211,6 @@ func (g *memoryGuard) beforeReply(to *tree.Tree) {
 	if g.gate.Full() {
 		g.gate.SetData(to.Footprint())
 	}
-}
-
-// propose passes a record to the log unless the window or the log is full. Then it returns a channel that is closed when the
-// caller should try again. With a term other than 0, the record enters the log only in that term.
-func (g *memoryGuard) propose(l log, record []byte, term uint64) (room <-chan struct{}, err error) {
-	if room := g.window.Enter(record); room != nil {
-		return room, nil
-	}
-	if term == 0 {
-		err = l.Propose(record)
-	} else {
-		err = l.ProposeIn(term, record)
-	}
-	if err != nil {
-		g.window.Leave(record)
-	}
-	if errors.Is(err, replica.ErrBusy) {
-		return l.Room(), nil
-	}
-	return nil, err
 }
 
 // refusal returns why the node refuses writes that add data, or "" if it has memory for them.

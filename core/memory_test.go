@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -152,15 +151,14 @@ func (olderMembers) Ask(context.Context, string, string, time.Duration) (string,
 
 // A member of an earlier release has no limit. It is told of a full disk while the memory is full, and only then.
 func TestOlderMemberIsStoppedLikeForTheDisk(t *testing.T) {
-	n := &Node{cfg: Config{ID: "n1", Memory: roomFor(1 << 20)}, state: newState(feed.Default()), log: olderMembers{}, ctx: t.Context()}
-	n.roster.Enrol([]sdk.Member{{ID: "n1"}, {ID: "n2"}})
-	g := &n.memory
-	g.open(n)
+	n := wired(t, Config{Memory: roomFor(1 << 20)}, olderMembers{})
+	n.sessions.state.Roster.Enrol([]sdk.Member{{ID: "n1"}, {ID: "n2"}})
+	g := n.memory
 	g.gate.SetData(2 << 20)
 	if g.stopsOlder() {
 		t.Error("it reports a full disk before it knows of an older member")
 	}
-	if g.exchangeAll(make(map[string]*exchange)); !g.stopsOlder() {
+	if g.exchangeAll(t.Context(), make(map[string]*exchange)); !g.stopsOlder() {
 		t.Error("it reports no full disk")
 	}
 	if g.gate.SetData(0); g.stopsOlder() {

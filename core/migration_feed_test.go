@@ -2,9 +2,12 @@ package core
 
 import (
 	"bytes"
+	"maps"
 	"strings"
 	"testing"
 
+	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/migrate"
 	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -27,28 +30,28 @@ func TestFeedOfAMigration(t *testing.T) {
 	if r := step(t, n, MigrationRequest{Do: "start", From: "zk1:2888"}); r.Error != "" {
 		t.Fatal(r.Error)
 	}
-	await(t, "the cluster follows", func() bool { return n.migrationNow().phase == phaseFollowing })
+	await(t, "the cluster follows", func() bool { return n.store.Migration().Phase == fsm.PhaseFollowing })
 	e.follow(sdk.Op{Kind: sdk.OpCreate, Path: "/opened", Data: []byte("hidden"), ACL: private, Version: -1})
 	e.follow(sdk.Op{Kind: sdk.OpSetACL, Path: "/opened", ACL: sdk.OpenACL(), Version: 1})
 	last := e.follow(sdk.Op{Kind: sdk.OpSetData, Path: "/opened", Data: []byte("shown"), Version: 1})
-	await(t, "the cluster has all transactions", func() bool { return n.lastZxid() == last })
+	await(t, "the cluster has all transactions", func() bool { return n.store.Zxid() == last })
 	if err := (machine{n}).Restore(bytes.NewReader(capture(t, n))); err != nil {
 		t.Fatal(err)
 	}
 	all := make([]sdk.Transaction, 9)
-	n.mu.RLock()
-	count, err := n.feed.After(e.first, all)
-	n.mu.RUnlock()
+	n.sessions.lock.RLock()
+	count, err := n.sessions.state.Feed.After(e.first, all)
+	n.sessions.lock.RUnlock()
 	if err != nil || count != 3 || !all[0].Changes[0].Private || all[2].Changes[0].Private {
 		t.Errorf("after a restart the change log has %+v, %v", all[:count], err)
 	}
 
 	e.create("/last")
-	await(t, "the cluster follows again", func() bool { return nodes{n}.Get("/last").Present })
+	await(t, "the cluster follows again", func() bool { return nodes{n.store}.Get("/last").Present })
 	if r := step(t, n, MigrationRequest{Do: "start", From: "zk1:2888"}); r.Error != "" { // a copy without a restart after it
 		t.Fatal(r.Error)
 	}
-	await(t, "the cluster has another copy", func() bool { return n.migrationNow().phase == phaseFollowing })
+	await(t, "the cluster has another copy", func() bool { return n.store.Migration().Phase == fsm.PhaseFollowing })
 	e.change(func() { e.stopped = true })
 	if r := step(t, n, MigrationRequest{Do: "finish"}); r.Error != "" {
 		t.Fatal(r.Error)
@@ -70,13 +73,13 @@ func TestMigrationLacksWrites(t *testing.T) {
 	if r := step(t, n, MigrationRequest{Do: "start", From: "zk1:2888"}); r.Error != "" {
 		t.Fatal(r.Error)
 	}
-	await(t, "the cluster follows", func() bool { return n.migrationNow().phase == phaseFollowing })
-	lacks := func() bool { return n.linkNow(t.Context()).Lacks != "" }
-	e.change(func() { e.broken = errNoSpace })
+	await(t, "the cluster follows", func() bool { return n.store.Migration().Phase == fsm.PhaseFollowing })
+	lacks := func() bool { return step(t, n, MigrationRequest{Do: "status"}).Link.Lacks != "" }
+	e.change(func() { e.broken = migrate.ErrNoSpace })
 	await(t, "the cluster lacks writes", lacks)
 	e.change(func() { e.broken = nil })
 	await(t, "the cluster has got them", func() bool { return !lacks() })
-	e.change(func() { e.broken = errNoSpace })
+	e.change(func() { e.broken = migrate.ErrNoSpace })
 	await(t, "the cluster lacks writes again", lacks)
 	e.change(func() { e.stopped = true })
 	if r := step(t, n, MigrationRequest{Do: "finish"}); !strings.Contains(r.Error, "lacks writes") || r.Phase != "following" {
@@ -92,28 +95,28 @@ func TestMigrationLacksWrites(t *testing.T) {
 func TestUntoldPassword(t *testing.T) {
 	n := openNode(t, Config{ID: "n1"})
 	awaitLevel(t, n)
-	n.mu.Lock()
-	n.migration.phase = phaseServing
-	n.mu.Unlock()
+	n.sessions.lock.Lock()
+	n.sessions.state.Migration.Phase = fsm.PhaseServing
+	n.sessions.lock.Unlock()
 	c := openClient(t, n, sdk.Login{})
 	c.must(create("/a", ""))
-	n.mu.Lock()
-	n.migration.phase = phaseClosed
-	n.mu.Unlock()
+	n.sessions.lock.Lock()
+	n.sessions.state.Migration.Phase = fsm.PhaseClosed
+	n.sessions.lock.Unlock()
 	info := c.Info()
 	login := sdk.Login{SessionID: info.ID, Password: info.Password[:]}
-	n.replacePassword(&login)
+	n.opener.replacePassword(login.SessionID)
 	opens := func() bool {
-		n.mu.RLock()
-		defer n.mu.RUnlock()
-		return n.sessions.Get(login.SessionID).Opens(n.opens(login.SessionID, login.Password))
+		n.sessions.lock.RLock()
+		defer n.sessions.lock.RUnlock()
+		return n.sessions.state.Sessions.Get(login.SessionID).Opens(n.sessions.state.CurrentPassword(login.SessionID, login.Password))
 	}
 	await(t, "the session has another password", func() bool {
-		n.mu.RLock()
-		defer n.mu.RUnlock()
-		return len(n.migration.renewed) == 1
+		n.sessions.lock.RLock()
+		defer n.sessions.lock.RUnlock()
+		return len(maps.Collect(n.sessions.state.RenewedSessions())) == 1
 	})
-	n.confirmPasswords()
+	n.opener.confirmPasswords()
 	c.must(set("/a", "")) // comes behind the confirmation, if there is one
 	if !opens() {
 		t.Fatal("the client does not get back into its session")

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -171,7 +172,7 @@ func migrating(t *testing.T, e *fakeEnsemble) *testCluster {
 	c := openCluster(t, nil)
 	for _, n := range c.nodes {
 		n.cfg.Ensemble = e
-		await(t, "the cluster has level 2", func() bool { return n.currentLevel() == 2 })
+		await(t, "the cluster has level 2", func() bool { return n.Level() == 2 })
 	}
 	return c
 }
@@ -179,7 +180,7 @@ func migrating(t *testing.T, e *fakeEnsemble) *testCluster {
 // step asks a node for a step as a superuser does.
 func step(t *testing.T, n *Node, r MigrationRequest) (reply MigrationReply) {
 	t.Helper()
-	v := n.answerMigration(within(t), superuser, r)
+	v, _ := n.control.Handle(within(t), sdk.Operator{Identities: []sdk.Identity{sdk.Super}}, r)
 	if v.Last == nil {
 		t.Fatalf("%s: %+v", r.Do, v.Refusal)
 	}
@@ -193,7 +194,7 @@ func (c *testCluster) awaitPhase(want string) {
 	c.t.Helper()
 	for _, n := range c.nodes {
 		if n != nil {
-			await(c.t, n.cfg.ID+" is "+want, func() bool { return n.migrationNow().phase.String() == want })
+			await(c.t, n.cfg.ID+" is "+want, func() bool { return n.store.Migration().Phase.String() == want })
 		}
 	}
 }
@@ -202,7 +203,7 @@ func (c *testCluster) awaitNode(path string) {
 	c.t.Helper()
 	for _, n := range c.nodes {
 		if n != nil {
-			await(c.t, n.cfg.ID+" has "+path, func() bool { return nodes{n}.Get(path).Present })
+			await(c.t, n.cfg.ID+" has "+path, func() bool { return nodes{n.store}.Get(path).Present })
 		}
 	}
 }
@@ -225,7 +226,7 @@ func TestMigration(t *testing.T) {
 	c.agree()
 
 	n := c.nodes[1]
-	if _, err := n.Open(within(t), sdk.Login{Timeout: time.Minute}); !errors.Is(err, errFollows) {
+	if _, err := n.Open(within(t), sdk.Login{Timeout: time.Minute}); !errors.Is(err, fsm.Migration{Phase: fsm.PhaseFollowing}.Refusal()) {
 		t.Errorf("a client was served: %v", err)
 	}
 	reader := openClient(t, n, sdk.Login{ReadOnly: true, LastZxid: e.first})
@@ -306,7 +307,7 @@ func TestMigration(t *testing.T) {
 	}
 	client.must(set("/mine", "now it knows the new one"))
 	await(t, "the old password does not count any more", func() bool {
-		return !n.mayResume(sdk.Login{SessionID: foreignSession, Password: password[:]})
+		return !n.opener.mayResume(sdk.Login{SessionID: foreignSession, Password: password[:]})
 	})
 	openClient(t, n, sdk.Login{SessionID: foreignSession, Password: secret[:]}).must(get("/mine"))
 	c.restart(leader) // it has missed the end of the migration
@@ -417,7 +418,7 @@ func TestMigrationNeedsAnEmptyCluster(t *testing.T) {
 	if r := step(t, c.nodes[0], MigrationRequest{Do: "start", From: "zk1:2888"}); !strings.Contains(r.Error, "1 nodes of its own") {
 		t.Errorf("%+v", r)
 	}
-	v := c.nodes[0].answerMigration(within(t), []sdk.Identity{{Scheme: "ip", ID: "127.0.0.1"}}, MigrationRequest{Do: "status"})
+	v, _ := c.nodes[0].control.Handle(within(t), sdk.Operator{Identities: []sdk.Identity{{Scheme: "ip", ID: "127.0.0.1"}}}, MigrationRequest{Do: "status"})
 	if v.Refusal == nil || v.Refusal.Code != sdk.CodeNoAuth {
 		t.Errorf("a stranger is told how the migration is: %+v", v)
 	}
@@ -426,7 +427,7 @@ func TestMigrationNeedsAnEmptyCluster(t *testing.T) {
 // A cluster whose disk is almost full does not copy an ensemble, and says so.
 func TestMigrationNeedsDiskSpace(t *testing.T) {
 	n := openNode(t, Config{ID: "n1", Ensemble: newFakeEnsemble(1), MinFree: 1 << 60})
-	await(t, "the cluster has level 2", func() bool { return n.currentLevel() == 2 })
+	await(t, "the cluster has level 2", func() bool { return n.Level() == 2 })
 	if r := step(t, n, MigrationRequest{Do: "start", From: "zk1:2888"}); r.Error != "" {
 		t.Fatal(r.Error)
 	}

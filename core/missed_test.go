@@ -5,10 +5,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
-	"time"
 
-	"github.com/grove-coordination/grove/core/feed"
-	"github.com/grove-coordination/grove/core/watch"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -127,7 +124,7 @@ func TestComingBackMissesNothing(t *testing.T) {
 	var want []int64
 	batch := make([]sdk.Transaction, 1)
 	for at := first; at < seen; at = batch[0].Zxid {
-		if count, err := n.feed.After(at, batch); count == 0 {
+		if count, err := n.sessions.state.Feed.After(at, batch); count == 0 {
 			t.Fatal(err)
 		}
 		if batch[0].Changes[0].Path == "/a" && batch[0].Zxid <= seen {
@@ -136,87 +133,5 @@ func TestComingBackMissesNothing(t *testing.T) {
 	}
 	if !slices.Equal(told, want) {
 		t.Errorf("told of %v, and there were %v", told, want)
-	}
-}
-
-// TestLookingEndsWithTheSession: nobody looks through the feed for a client who has gone, and it is not held meanwhile.
-func TestLookingEndsWithTheSession(t *testing.T) {
-	n := openNode(t, Config{ID: "n1"})
-	fill(n, 10*stretch)
-	m := &missed{Node: n, watches: watch.NewLasting(nil, []string{"/"})}
-	asked := 0
-	m.look(func() bool {
-		await(t, "the state is let go", n.mu.TryLock)
-		n.mu.Unlock()
-		asked++
-		return asked > 3
-	})
-	if len(m.events) != 3*stretch {
-		t.Errorf("%d events of %d transactions a look", len(m.events), stretch)
-	}
-}
-
-// fill puts so many transactions into the feed.
-func fill(n *Node, count int) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	for i := range count {
-		n.zxid++
-		n.feed.Append(sdk.Transaction{Zxid: n.zxid, Changes: []sdk.Change{{Kind: sdk.Changed, Path: fmt.Sprintf("/app/service-%d/member", i%1000)}}})
-	}
-}
-
-// BenchmarkCatchUp is one client that comes back to a full feed; wait is how long somebody who needs the state alone had to
-// wait for it, in 99 of 100 cases at most.
-func BenchmarkCatchUp(b *testing.B) {
-	n, err := Open(Config{ID: "n1", Dir: b.TempDir(), Peer: "127.0.0.1:0", Feed: feed.Limits{Bytes: 64 << 20}})
-	if err != nil {
-		b.Fatal(err)
-	}
-	defer n.Close()
-	fill(n, 430_000)
-	thousand := make([]string, 1000)
-	for i := range thousand {
-		thousand[i] = fmt.Sprintf("/elsewhere/%d", i)
-	}
-	for name, lasting := range map[string]*watch.Lasting{
-		"one":       watch.NewLasting([]string{"/app/service-1/member"}, nil),
-		"elsewhere": watch.NewLasting(thousand, thousand),
-		"recursive": watch.NewLasting(nil, []string{"/app"}),
-	} {
-		b.Run(name, func(b *testing.B) {
-			b.ReportAllocs()
-			stop, waited := make(chan struct{}), make(chan time.Duration)
-			go wait(n, stop, waited)
-			for b.Loop() {
-				m := &missed{Node: n, watches: lasting}
-				m.look(func() bool { return false })
-				n.mu.RLock()
-				m.tell(func(*sdk.Event) {})
-				n.mu.RUnlock()
-			}
-			close(stop)
-			b.ReportMetric(float64((<-waited).Microseconds()), "wait-us")
-		})
-	}
-}
-
-// wait takes the state alone now and then, and says how long that took.
-func wait(n *Node, stop <-chan struct{}, waited chan<- time.Duration) {
-	var all []time.Duration
-	tick := time.NewTicker(100 * time.Microsecond)
-	defer tick.Stop()
-	for {
-		select {
-		case <-stop:
-			slices.Sort(all)
-			waited <- all[len(all)*99/100]
-			return
-		case <-tick.C:
-			began := time.Now()
-			n.mu.Lock()
-			all = append(all, time.Since(began))
-			n.mu.Unlock()
-		}
 	}
 }

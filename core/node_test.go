@@ -5,11 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/grove-coordination/grove/core/feed"
+	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/sdktest"
@@ -73,7 +76,7 @@ func await(t *testing.T, what string, come func() bool) {
 
 func awaitServing(t *testing.T, n *Node) {
 	t.Helper()
-	await(t, n.cfg.ID+" serves", func() bool { return n.notServing() == nil })
+	await(t, n.cfg.ID+" serves", func() bool { return n.leadership.NotServing() == nil })
 }
 
 // client is a session that asks one thing at a time.
@@ -330,4 +333,21 @@ func TestSnapshotIsOfOneMoment(t *testing.T) {
 	if !bytes.Equal(got.Bytes(), want) {
 		t.Error("the snapshot holds something of what came after it")
 	}
+}
+
+// wired returns a server whose parts are connected to a log, but do not run.
+func wired(t testing.TB, cfg Config, l log) *Node {
+	t.Helper()
+	cfg.ID, cfg.Dir = "n1", "unused"
+	if err := cfg.applyDefaultsAndValidate(); err != nil {
+		t.Fatal(err)
+	}
+	n := wire(t.Context(), cfg)
+	n.log.log = l
+	t.Cleanup(n.door.Close)
+	return n
+}
+
+func readSnapshot(r io.Reader) (*fsm.State, error) {
+	return fsm.ReadSnapshot(r, feed.Default(), func(size int) []byte { return make([]byte, size) })
 }

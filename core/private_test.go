@@ -21,7 +21,7 @@ func marks(t *testing.T, n *Node, path string) map[string]bool {
 		t.Fatal(err)
 	}
 	found := make(map[string]bool)
-	last := n.lastZxid()
+	last := n.store.Zxid()
 	for dst := make([]sdk.Transaction, 64); ; {
 		count, err := feed.Next(within(t), dst)
 		if err != nil {
@@ -80,9 +80,9 @@ func TestFeedMarksPrivateChanges(t *testing.T) {
 	check("at once", false)
 	restart()
 	check("after a restart", false)
-	n.mu.Lock()
-	n.level, n.feed = 1, firstRelease(t, n.feed)
-	n.mu.Unlock()
+	n.sessions.lock.Lock()
+	n.sessions.state.Level, n.sessions.state.Feed = 1, firstRelease(t, n.sessions.state.Feed)
+	n.sessions.lock.Unlock()
 	restart()
 	check("after a restart at level 1", true)
 }

@@ -7,8 +7,9 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/grove-coordination/grove/core/internal/control"
+	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/session"
-	"github.com/grove-coordination/grove/core/watch"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -16,20 +17,24 @@ import (
 var errServesAgain = fmt.Errorf("%w: the cluster has a leader again", sdk.ErrSessionClosed)
 
 // readOnlyCore is the node for sessions that can only read. It refuses every write.
-type readOnlyCore struct{ sessionCore }
+type readOnlyCore struct{ *sessionCore }
 
 var _ session.Core = readOnlyCore{}
 
 // Judge implements session.Core. It refuses every write except closeSession, which ends a session that only this node knows.
-func (n readOnlyCore) Judge(ctx context.Context, _ int64, who []sdk.Identity, op *sdk.Op) session.Verdict {
-	if request, ok := migrationIn(op); ok {
-		return n.answerMigration(ctx, who, request)
+// Of the operators' requests it accepts those of a migration, during which all sessions are read-only.
+func (n readOnlyCore) Judge(ctx context.Context, id int64, who []sdk.Identity, op *sdk.Op) session.Verdict {
+	refusal := &sdk.Rejection{Op: -1, Code: sdk.CodeNotReadOnly, Reason: "the cluster has no leader, and this session can only read"}
+	switch op.Kind {
+	case sdk.OpCloseSession:
+		refusal.Code = sdk.OK
+	case sdk.OpReconfig:
+		if _, ok := control.Decode(op.Members).(MigrationRequest); ok {
+			return n.sessionCore.Judge(ctx, id, who, op)
+		}
 	}
-	code := sdk.CodeNotReadOnly
-	if op.Kind == sdk.OpCloseSession {
-		code = sdk.OK
-	}
-	return session.Verdict{Refusal: &sdk.Rejection{Op: -1, Code: code, Reason: "the cluster has no leader, and this session can only read"}}
+	n.auditRefusal(id, who, op, refusal)
+	return session.Verdict{Refusal: refusal}
 }
 
 // JudgeLater implements session.Core.
@@ -37,7 +42,7 @@ func (n readOnlyCore) JudgeLater(op *sdk.Op) bool { return op.Kind == sdk.OpReco
 
 // Read implements session.Core. There is nothing to read while the cluster copies the data of an ensemble.
 func (n readOnlyCore) Read(s *session.Served, who []sdk.Identity, op *sdk.Op) (sdk.Result, sdk.Code) {
-	if n.migration.phase == phaseCopying {
+	if n.state.Migration.Phase == fsm.PhaseCopying {
 		return sdk.Result{}, sdk.CodeSystemError
 	}
 	return n.sessionCore.Read(s, who, op)
@@ -45,31 +50,39 @@ func (n readOnlyCore) Read(s *session.Served, who []sdk.Identity, op *sdk.Op) (s
 
 // openReader opens a session that reads what this node last applied, while there is no quorum; why says that there is
 // none. A session the node knows is shown as it is and lives on; any other ends with its connection.
-func (n *Node) openReader(login sdk.Login, why error) (sdk.Session, error) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	switch {
-	case errors.Is(n.notServing(), errStopping):
-		return nil, why
-	case n.notServing() == nil && n.following() == nil: // meanwhile: the client comes again, and gets a session
-		return nil, fmt.Errorf("%w: %w", sdk.ErrNotServing, errServesAgain)
-	case login.LastZxid > n.zxid:
-		return nil, sdk.ErrAhead
+func (o *opener) openReader(login sdk.Login, why error) (s sdk.Session, err error) {
+	o.store.Update(func(m *fsm.Machine) {
+		var info sdk.SessionInfo
+		if info, err = o.readerInfo(&m.State, login, why); err == nil {
+			s = o.connections.add(func(id uint64) *session.Served {
+				return session.NewServed(readOnlyCore{o.sessions}, info, 0, id, o.cfg.MaxUnanswered, login.Identities)
+			})
+		}
+	})
+	return s, err
+}
+
+// readerInfo checks the login of a read-only client, and returns its session. The caller holds the state.
+func (o *opener) readerInfo(state *fsm.State, login sdk.Login, why error) (info sdk.SessionInfo, err error) {
+	switch notServing := o.leadership.NotServing(); {
+	case errors.Is(notServing, errStopping):
+		return info, why
+	case notServing == nil && !state.Migration.Follows(): // meanwhile: the client comes again, and gets a session
+		return info, fmt.Errorf("%w: %w", sdk.ErrNotServing, errServesAgain)
+	case login.LastZxid > state.Zxid:
+		return info, sdk.ErrAhead
 	}
-	info := sdk.SessionInfo{ID: login.SessionID, Timeout: n.agreed(login.Timeout), ReadOnly: true}
-	switch registered := n.sessions.Get(login.SessionID); {
+	info = sdk.SessionInfo{ID: login.SessionID, Timeout: o.agreed(login.Timeout), ReadOnly: true}
+	switch registered := state.Sessions.Get(login.SessionID); {
 	case login.SessionID == 0:
 		info.ID = strangeID()
 		rand.Read(info.Password[:])
-	case registered == nil || !registered.Opens(n.opens(login.SessionID, login.Password)):
-		return nil, sdk.ErrNoSession
+	case registered == nil || !registered.Opens(state.CurrentPassword(login.SessionID, login.Password)):
+		return info, sdk.ErrNoSession
 	default:
 		info.Password = registered.Password
 	}
-	n.lastID++
-	reader := session.NewServed(readOnlyCore{sessionCore{n}}, info, 0, uint64(n.lastID), n.cfg.MaxUnanswered, login.Identities)
-	n.byID[watch.ID(n.lastID)], n.readers[reader] = reader, struct{}{}
-	return reader, nil
+	return info, nil
 }
 
 // strangeID is an id that no session of the cluster ever has: those are zxids, which are positive.

@@ -1,13 +1,10 @@
 package core
 
 import (
-	"bytes"
 	"context"
 	"crypto/sha256"
-	"encoding/binary"
 	"encoding/hex"
 	"fmt"
-	"hash/crc32"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -168,26 +165,4 @@ func inForce(forbidden map[int64]string, zxid int64) string {
 		}
 	}
 	return forbidden[latest]
-}
-
-func FuzzReadSnapshot(f *testing.F) {
-	f.Add([]byte(snapshotMagic))
-	f.Add([]byte{})
-	f.Fuzz(func(t *testing.T, data []byte) {
-		limits := Config{ID: "n1", Dir: "x"}
-		if err := limits.applyDefaultsAndValidate(); err != nil {
-			t.Fatal(err)
-		}
-		_, _ = readSnapshot(bytes.NewReader(data), limits.Feed)
-		if s := sealed(data); len(s) > 0 {
-			_, _ = readSnapshot(bytes.NewReader(s), limits.Feed)
-		}
-	})
-}
-
-// sealed makes arbitrary bytes pass the header and the checksum, so that the rooms' decoders see them.
-func sealed(body []byte) []byte {
-	s := append([]byte(snapshotMagic), 0, 0, 0, snapshotVersion)
-	s = append(append(s, make([]byte, 24)...), body...)
-	return binary.BigEndian.AppendUint32(s, crc32.Checksum(s, castagnoli))
 }

@@ -2,56 +2,76 @@ package core
 
 import (
 	"errors"
+	"fmt"
+	"slices"
 	"strings"
 
+	"github.com/grove-coordination/grove/core/internal/migrate"
 	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// Shortage refuses a write that adds data while disk space or memory is short. A session asks again after its write
-// has waited.
-func (n sessionCore) Shortage(id int64, who []sdk.Identity, op *sdk.Op) *sdk.Rejection {
-	reason := n.shortage()
-	if reason == "" || !grows(op) {
-		return nil
-	}
-	refusal := &sdk.Rejection{Op: -1, Code: sdk.CodeSystemError, Reason: reason}
-	n.auditRefusal(id, who, op, refusal)
-	return refusal
+// shortage tells whether the cluster lacks disk space or memory.
+type shortage struct {
+	log     log
+	memory  *memoryGuard
+	minFree uint64 // Config.MinFree
 }
 
-// shortage returns why the node refuses writes that add data, or "" if it accepts them. The call is cheap.
-func (n *Node) shortage() string {
-	if reason := n.memory.refusal(); reason != "" {
+// reason returns why the node refuses writes that add data, or "" if it accepts them. The call is cheap.
+func (s shortage) reason() string {
+	if reason := s.memory.refusal(); reason != "" {
 		return reason
 	}
-	if n.log.LowSpace() {
+	if s.log.LowSpace() {
 		return "little disk space: " + sdk.OnlyDeletes
 	}
 	return ""
 }
 
-var errNoSpace = errors.New("a member has little disk space: the cluster follows the ensemble again when there is more")
-
 // stopsFollowing returns why the cluster has no room for the writes of a ZooKeeper ensemble, or nil.
-func (n *Node) stopsFollowing() error {
-	if reason := n.memory.refusal(); reason != "" {
+func (s shortage) stopsFollowing() error {
+	if reason := s.memory.refusal(); reason != "" {
 		return errors.New(strings.TrimSuffix(reason, sdk.OnlyDeletes) + "the cluster follows the ensemble again when there is more")
 	}
-	if n.log.LowSpace() {
-		return errNoSpace
+	if s.log.LowSpace() {
+		return migrate.ErrNoSpace
 	}
 	return nil
 }
 
-// shortageWarnings returns the warnings about the disk and the memory.
-func (n *Node) shortageWarnings(log replica.Status) []string {
-	warnings := n.spaceWarning(log)
-	if n.memory.stopsOlder() && !log.LowSpace { // this node reports a full disk only to stop older members
+// warnings returns the warnings about the disk and the memory.
+func (s shortage) warnings(log replica.Status) []string {
+	warnings := s.spaceWarning(log)
+	if s.memory.stopsOlder() && !log.LowSpace { // this node reports a full disk only to stop older members
 		warnings = nil
 	}
-	if warning := n.memory.gate.State().Warning(); warning != "" {
+	if warning := s.memory.gate.State().Warning(); warning != "" {
 		warnings = append(warnings, warning)
 	}
 	return warnings
+}
+
+// grows reports whether a write needs more disk space or memory for good. Deletes do not: they end a shortage.
+func grows(op *sdk.Op) bool {
+	switch op.Kind {
+	case sdk.OpDelete, sdk.OpSync, sdk.OpCloseSession, sdk.OpCheck:
+		return false
+	case sdk.OpMulti:
+		return slices.ContainsFunc(op.Ops, func(sub sdk.Op) bool { return grows(&sub) })
+	}
+	return true
+}
+
+// spaceWarning tells when the disk will be too full, and when it is.
+func (s shortage) spaceWarning(log replica.Status) []string {
+	switch free, least := log.FreeBytes, s.minFree; {
+	case !log.LowSpace && s.log.LowSpace():
+		return []string{"another member has little disk space: the cluster accepts only deletes until there is more"}
+	case log.LowSpace:
+		return []string{fmt.Sprintf("only %d MiB of the disk are free: the cluster accepts only deletes until there is more", free>>20)}
+	case free > 0 && free < 2*least:
+		return []string{fmt.Sprintf("only %d MiB of the disk are free: below %d MiB the cluster accepts only deletes", free>>20, least>>20)}
+	}
+	return nil
 }

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"log/slog"
 	"sync"
 	"time"
 
@@ -17,12 +18,20 @@ type slowLog struct {
 	silent int        // slow requests since then
 }
 
-// newStopwatch has the node log its slow requests; nil if it is not to.
-func (n *Node) newStopwatch() *session.Stopwatch {
-	if n.cfg.SlowWrite <= 0 {
+// slowRequests logs the requests that took long.
+type slowRequests struct {
+	log           log
+	leadership    *leadership
+	logger        *slog.Logger
+	writes, reads slowLog
+}
+
+// newStopwatch returns a stopwatch that logs the requests that take longer than a limit; nil without a limit.
+func newStopwatch(limit time.Duration, l log, leadership *leadership, logger *slog.Logger) *session.Stopwatch {
+	if limit <= 0 {
 		return nil
 	}
-	return &session.Stopwatch{Limit: n.cfg.SlowWrite, Report: n.logSlow}
+	return &session.Stopwatch{Limit: limit, Report: (&slowRequests{log: l, leadership: leadership, logger: logger}).logSlow}
 }
 
 // due reports whether a slow request gets a line, and how many before it have got none.
@@ -39,32 +48,32 @@ func (l *slowLog) due() (more int, ok bool) {
 }
 
 // logSlow says where the time of a request went.
-func (n *Node) logSlow(r *session.Slow) {
-	message, lines := "slow read", &n.slowReads
+func (s *slowRequests) logSlow(r *session.Slow) {
+	message, lines := "slow read", &s.reads
 	if r.Kind.Writes() {
-		message, lines = "slow write", &n.slowWrites
+		message, lines = "slow write", &s.writes
 	}
 	more, ok := lines.due()
 	if !ok {
 		return
 	}
-	args := []any{"room", "core", "path", r.Path, "request", r.Kind, "took", rounded(r.Total()), "queue", rounded(r.Queue)}
-	args = append(append(args, n.slowParts(r)...), "reply", rounded(r.Reply))
+	args := []any{"path", r.Path, "request", r.Kind, "took", rounded(r.Total()), "queue", rounded(r.Queue)}
+	args = append(append(args, s.slowParts(r)...), "reply", rounded(r.Reply))
 	if !r.Given {
 		args = append(args, "answer", "none: the session ended here before")
 	}
 	if more > 0 {
 		args = append(args, "more", more)
 	}
-	n.cfg.Logger.Warn(message, append(args, describe(r.Who)...)...)
+	s.logger.Warn(message, append(args, describe(r.Who)...)...)
 }
 
 // slowParts returns the fields for the time between the queue and the reply.
-func (n *Node) slowParts(r *session.Slow) []any {
+func (s *slowRequests) slowParts(r *session.Slow) []any {
 	if !r.Kind.Writes() {
 		return []any{"catch_up", rounded(r.State), "read", rounded(r.Read)}
 	}
-	if written := n.log.Written(r.Index); written > 0 && n.leadsTerm.Load() != 0 {
+	if written := s.log.Written(r.Index); written > 0 && s.leadership.OwnTerm() != 0 {
 		written = min(written, r.Log)
 		return []any{"log_write", rounded(written), "replication", rounded(r.Log - written), "apply", rounded(r.Apply)}
 	}
@@ -74,8 +83,8 @@ func (n *Node) slowParts(r *session.Slow) []any {
 func rounded(d time.Duration) time.Duration { return d.Round(10 * time.Microsecond) }
 
 // timeEntry notes that an entry of the log is applied, which came at a time. The caller holds the state.
-func (n *Node) timeEntry(index uint64, arrived time.Duration) {
-	if n.stopwatch != nil {
-		n.stopwatch.Index, n.stopwatch.Arrived = index, arrived
+func timeEntry(stopwatch *session.Stopwatch, index uint64, arrived time.Duration) {
+	if stopwatch != nil {
+		stopwatch.Index, stopwatch.Arrived = index, arrived
 	}
 }

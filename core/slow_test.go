@@ -28,10 +28,10 @@ func TestSlowWritesAreLogged(t *testing.T) {
 	if len(out.lines) >= most {
 		t.Errorf("%d more lines", len(out.lines))
 	}
-	silent := n.slowWrites.silent
-	n.slowWrites.last = time.Now().Add(time.Hour) // no line is due
-	n.logSlow(&session.Slow{Kind: sdk.OpSync})
-	if n.slowWrites.silent != silent+1 {
+	var slow slowRequests
+	slow.writes.last = time.Now().Add(time.Hour) // no line is due
+	slow.logSlow(&session.Slow{Kind: sdk.OpSync})
+	if slow.writes.silent != 1 {
 		t.Error("a write without a line is not counted")
 	}
 }

@@ -5,6 +5,9 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core/admit"
+	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/replica"
+	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -45,26 +48,26 @@ func TestModulesWithoutRulesAreSwept(t *testing.T) {
 			t.Fatal(path, m.Code)
 		}
 	}
-	if young := n.unneeded(time.Now().UnixMilli()); len(young) > 0 {
+	if young := n.chores.sweeper.unneeded(time.Now().UnixMilli()); len(young) > 0 {
 		t.Errorf("%v would go at once", young)
 	}
-	old := n.unneeded(now)
+	old := n.chores.sweeper.unneeded(now)
 	if len(old) != 2 || old[0].Op.Path != admit.ModuleRoot+"/"+digest+"/0" {
 		t.Fatalf("%+v would go", old)
 	}
-	n.mu.Lock()
-	n.rules++
-	n.applyDiscard(&old[0])
-	n.mu.Unlock()
+	discard := func(ruleChanges int64, records []txn.Txn) {
+		n.store.Update(func(m *fsm.Machine) {
+			m.Rules += ruleChanges
+			if err := m.Apply(&replica.Entry{Term: m.Term}, records); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	discard(1, old[:1])
 	if m := c.ask(sdk.Op{Kind: sdk.OpExists, Path: old[0].Op.Path}); m.Code != sdk.OK {
 		t.Errorf("it is gone though the rules have changed")
 	}
-	n.mu.Lock()
-	n.rules--
-	for i := range old {
-		n.applyDiscard(&old[i])
-	}
-	n.mu.Unlock()
+	discard(-1, old)
 	if m := c.ask(sdk.Op{Kind: sdk.OpExists, Path: admit.ModuleRoot + "/" + digest}); m.Code != sdk.CodeNoNode {
 		t.Errorf("it is still there: %v", m.Code)
 	}

@@ -4,10 +4,14 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/grove-coordination/grove/core/feed"
+	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -25,40 +29,55 @@ func (n *Node) Snapshot(_ context.Context, path string) (sdk.Snapshot, error) {
 	if err := sdk.ValidatePath(path); err != nil {
 		return nil, fmt.Errorf("snapshot of %q: %w", path, err)
 	}
-	n.mu.Lock()
-	if n.migration.phase == phaseCopying {
-		n.mu.Unlock()
-		return nil, fmt.Errorf("snapshot of %s: %w", path, errCopies)
+	s, err := n.subtrees.capture(path)
+	if err != nil {
+		return nil, fmt.Errorf("snapshot of %s: %w", path, err)
 	}
-	if len(n.shown) >= maxSnapshots {
-		n.mu.Unlock()
-		return nil, fmt.Errorf("snapshot of %s: %d other snapshots are open, which is the limit: try again later", path, maxSnapshots)
-	}
-	s := &subtree{node: n, image: n.tree.Capture(), zxid: n.zxid, until: time.Now().Add(snapshotTime)}
-	n.shown[s] = struct{}{}
-	n.mu.Unlock()
-	s.walk = s.image.Walk(path, n.mu.RLocker())
 	return s, nil
 }
 
-// takeBack ends the snapshots whose time is over.
-func (n *Node) takeBack(now time.Time) {
-	n.mu.RLock()
-	var over []*subtree
-	for s := range n.shown {
-		if now.After(s.until) {
-			over = append(over, s)
+// subtrees holds the snapshots that are open.
+type subtrees struct {
+	store *store.Store
+	open  map[*subtree]struct{} // guarded by the lock of the state
+}
+
+func newSubtrees(s *store.Store) *subtrees {
+	return &subtrees{store: s, open: make(map[*subtree]struct{})}
+}
+
+// capture opens a snapshot of the subtree at a path.
+func (all *subtrees) capture(path string) (s *subtree, err error) {
+	all.store.Update(func(m *fsm.Machine) {
+		switch {
+		case m.Migration.Phase == fsm.PhaseCopying:
+			err = fsm.ErrCopying
+		case len(all.open) >= maxSnapshots:
+			err = fmt.Errorf("%d other snapshots are open, which is the limit: try again later", maxSnapshots)
+		default:
+			s = &subtree{all: all, image: m.Tree.Capture(), zxid: m.Zxid, until: time.Now().Add(snapshotTime)}
+			all.open[s] = struct{}{}
 		}
+	})
+	if err == nil {
+		_, lock := all.store.Shared()
+		s.walk = s.image.Walk(path, lock.RLocker())
 	}
-	n.mu.RUnlock()
-	for _, s := range over {
-		_ = s.Close() // never fails
+	return s, err
+}
+
+// takeBack ends the snapshots whose time is over.
+func (all *subtrees) takeBack(now time.Time) {
+	for _, s := range store.Get(all.store, func(*fsm.State) []*subtree { return slices.Collect(maps.Keys(all.open)) }) {
+		if now.After(s.until) {
+			_ = s.Close() // never fails
+		}
 	}
 }
 
 // subtree is a part of the tree as it was at one zxid.
 type subtree struct {
-	node  *Node
+	all   *subtrees
 	zxid  int64
 	until time.Time
 
@@ -105,7 +124,7 @@ func (s *subtree) keep(nodes []tree.Node, dst []sdk.Change) (kept int) {
 		}
 		dst[kept] = sdk.Change{
 			Kind: sdk.Created, Path: node.Path, Data: node.Data, Version: node.Stat.Version, Owner: node.Stat.EphemeralOwner,
-			Private: isPrivate(node.ACL),
+			Private: fsm.IsPrivate(node.ACL),
 		}
 		kept++
 	}
@@ -118,9 +137,9 @@ func (s *subtree) Close() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.walk = nil
-	s.node.mu.Lock()
-	defer s.node.mu.Unlock()
-	s.image.Release()
-	delete(s.node.shown, s)
+	s.all.store.Update(func(*fsm.Machine) {
+		s.image.Release()
+		delete(s.all.open, s)
+	})
 	return nil
 }

@@ -85,11 +85,11 @@ func TestSnapshotsAreTakenBack(t *testing.T) {
 	if _, err := n.Snapshot(t.Context(), "/"); err == nil {
 		t.Error("there is no end to snapshots")
 	}
-	n.takeBack(time.Now())
+	n.subtrees.takeBack(time.Now())
 	if _, err := open[0].Next(t.Context(), make([]sdk.Change, 1)); err != nil {
 		t.Errorf("taken back before its time: %v", err)
 	}
-	n.takeBack(time.Now().Add(2 * snapshotTime))
+	n.subtrees.takeBack(time.Now().Add(2 * snapshotTime))
 	if _, err := open[0].Next(t.Context(), make([]sdk.Change, 1)); err == nil {
 		t.Error("nobody took it back")
 	}

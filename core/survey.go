@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -17,9 +18,8 @@ const surveyTime = 400 * time.Millisecond
 // MemberStates implements sdk.Surveyor.
 func (n *Node) MemberStates(ctx context.Context) []sdk.MemberState {
 	answers := n.log.Survey(ctx, surveyTime)
-	n.mu.RLock()
-	known, waiting := n.roster.Members(), n.roster.Invited()
-	n.mu.RUnlock()
+	var known, waiting []sdk.Member
+	n.store.View(func(s *fsm.State) { known, waiting = s.Roster.Members(), s.Roster.Invited() })
 	leader := n.log.Status().Leader
 	states := make([]sdk.MemberState, len(answers))
 	for i, a := range answers {

@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/core/txn"
@@ -27,16 +26,16 @@ func (b *book) ProposeIn(_ uint64, record []byte) error {
 	return nil
 }
 
-// sweeper is a leader that nobody drives but the test, with so many nodes whose time has come.
-func sweeper(t testing.TB, due int) (*Node, *book) {
+// newSweeper is a leader that nobody drives but the test, with so many nodes whose time has come.
+func newSweeper(t testing.TB, due int) (*Node, *book) {
 	t.Helper()
 	b := new(book)
-	n := &Node{state: newState(feed.Default()), log: b}
-	n.leadsTerm.Store(7)
+	n := wired(t, Config{}, b)
+	n.leadership.ownTerm.Store(7)
 	for i := range due {
 		op := sdk.Op{Kind: sdk.OpCreateTTL, Path: fmt.Sprintf("/n%05d", i), Mode: sdk.ModeTTL, TTL: 1, ACL: sdk.OpenACL()}
-		n.zxid++
-		if _, code, _ := n.tree.Write(n.stamp(), tree.Actor{}, &op, nil); code != sdk.OK {
+		n.sessions.state.Zxid++
+		if _, code, _ := n.sessions.state.Tree.Write(tree.Stamp{Zxid: n.sessions.state.Zxid, Time: n.sessions.state.Time}, tree.Actor{}, &op, nil); code != sdk.OK {
 			t.Fatal(code)
 		}
 	}
@@ -46,22 +45,17 @@ func sweeper(t testing.TB, due int) (*Node, *book) {
 // apply does what is in the book, at a time.
 func (b *book) apply(t testing.TB, n *Node, at time.Time) {
 	t.Helper()
-	n.state.time = at.UnixMilli()
-	for _, record := range b.records {
-		sweep, err := txn.Decode(record)
-		if err != nil {
-			t.Fatal(err)
-		}
-		_ = n.applyTxn(0, &sweep)
+	if err := (machine{n}).Apply([]replica.Entry{{Time: at.UnixMilli(), Records: b.records}}); err != nil {
+		t.Fatal(err)
 	}
 	b.records = nil
 }
 
 // drive is what keepTime does between two sweeps: it reports how many stretches were looked through.
 func drive(n *Node) (stretches int) {
-	for ; len(n.sweeping.more) > 0; stretches++ {
-		<-n.sweeping.more
-		n.sweepOn(time.Now().UnixMilli())
+	for ; len(n.chores.sweeper.more) > 0; stretches++ {
+		<-n.chores.sweeper.more
+		n.chores.sweeper.sweepOn(time.Now().UnixMilli())
 	}
 	return stretches
 }
@@ -70,17 +64,17 @@ func drive(n *Node) (stretches int) {
 // stretch proposes.
 func TestSweepGoesOnUntilAllAreGone(t *testing.T) {
 	const due = 5*maxSweep + 1
-	n, b := sweeper(t, due)
-	n.sweep()
-	for rounds := 0; n.tree.Len() > 4; rounds++ {
+	n, b := newSweeper(t, due)
+	n.chores.sweeper.sweep()
+	for rounds := 0; n.sessions.state.Tree.Len() > 4; rounds++ {
 		drive(n)
 		if got := len(b.records); got == 0 || got > maxSweep || rounds > due {
-			t.Fatalf("%d are in the log and %d in the tree", got, n.tree.Len())
+			t.Fatalf("%d are in the log and %d in the tree", got, n.sessions.state.Tree.Len())
 		}
-		n.sweep() // one that comes too early
+		n.chores.sweeper.sweep() // one that comes too early
 		b.apply(t, n, time.Now())
 	}
-	if drive(n); n.counts.swept.Load() != due || n.sweeping.term != 0 || len(b.records) > 0 {
+	if drive(n); n.counts.swept.Load() != due || n.chores.sweeper.term != 0 || len(b.records) > 0 {
 		t.Errorf("%d were removed, and %d are in the log", n.counts.swept.Load(), len(b.records))
 	}
 }
@@ -101,15 +95,15 @@ func TestSweepOfARunningNode(t *testing.T) {
 // TestSweepOfWhatIsNotDue looks through all, a stretch at a time.
 func TestSweepOfWhatIsNotDue(t *testing.T) {
 	const leases = 20_000
-	n, b := sweeper(t, leases)
-	n.leadsTerm.Store(7)
-	n.state.time = time.Now().Add(time.Hour).UnixMilli()
+	n, b := newSweeper(t, leases)
+	n.leadership.ownTerm.Store(7)
+	n.sessions.state.Time = time.Now().Add(time.Hour).UnixMilli()
 	for i := range leases {
 		op := sdk.Op{Kind: sdk.OpSetData, Path: fmt.Sprintf("/n%05d", i), Version: sdk.AnyVersion}
-		n.tree.Write(n.stamp(), tree.Actor{}, &op, nil)
+		n.sessions.state.Tree.Write(tree.Stamp{Zxid: n.sessions.state.Zxid, Time: n.sessions.state.Time}, tree.Actor{}, &op, nil)
 	}
-	n.sweep()
-	if stretches := drive(n); stretches < 4 || len(b.records) > 0 || n.sweeping.term != 0 {
+	n.chores.sweeper.sweep()
+	if stretches := drive(n); stretches < 4 || len(b.records) > 0 || n.chores.sweeper.term != 0 {
 		t.Errorf("%d stretches for %d leases, %d are in the log", stretches, leases, len(b.records))
 	}
 }
@@ -117,36 +111,36 @@ func TestSweepOfWhatIsNotDue(t *testing.T) {
 // TestSweepAfterALoss: what the log does not take, or loses with the lead, is found again, and what came before it is not
 // looked through twice before the rest is.
 func TestSweepAfterALoss(t *testing.T) {
-	n, b := sweeper(t, 3*maxSweep)
-	n.sweep()
+	n, b := newSweeper(t, 3*maxSweep)
+	n.chores.sweeper.sweep()
 	b.apply(t, n, time.UnixMilli(0)) // by a clock for which none is due
 	b.full = true
-	if drive(n); n.sweeping.term != 0 {
+	if drive(n); n.chores.sweeper.term != 0 {
 		t.Error("the round goes on though the log takes nothing")
 	}
 	b.full = false
-	n.sweep()
+	n.chores.sweeper.sweep()
 	if first := b.first(t); first != fmt.Sprintf("/n%05d", maxSweep) {
 		t.Errorf("it goes on at %s", first)
 	}
 	b.records = nil // lost, and the lead is had back in the same term
-	n.sweep()
+	n.chores.sweeper.sweep()
 	if drive(n); len(b.records) > 0 {
 		t.Error("what may be on its way is not waited for")
 	}
-	n.sweep()
+	n.chores.sweeper.sweep()
 	for len(b.records) > 0 {
 		b.apply(t, n, time.Now())
 		drive(n)
 	}
-	n.leadsTerm.Store(9)
-	n.sweep()
+	n.leadership.ownTerm.Store(9)
+	n.chores.sweeper.sweep()
 	for len(b.records) > 0 {
 		b.apply(t, n, time.Now())
 		drive(n)
 	}
-	if n.tree.Len() != 4 {
-		t.Errorf("%d nodes are left", n.tree.Len()-4)
+	if n.sessions.state.Tree.Len() != 4 {
+		t.Errorf("%d nodes are left", n.sessions.state.Tree.Len()-4)
 	}
 }
 
@@ -169,9 +163,9 @@ func BenchmarkSweep(b *testing.B) {
 	stretches := 0
 	for b.Loop() {
 		b.StopTimer()
-		n, log := sweeper(b, 100_000)
+		n, log := newSweeper(b, 100_000)
 		b.StartTimer()
-		for n.sweep(); n.tree.Len() > 4; stretches++ {
+		for n.chores.sweeper.sweep(); n.sessions.state.Tree.Len() > 4; stretches++ {
 			start := time.Now()
 			drive(n)
 			looked := time.Now()

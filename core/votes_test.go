@@ -10,7 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/grove-coordination/grove/core/feed"
+	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
@@ -50,7 +51,7 @@ func TestNewVoterComesLater(t *testing.T) {
 	client := c.bossAt(followers[0])
 	n4, n5 := listen(t), listen(t)
 	for id, l := range map[string]net.Listener{"n4": n4, "n5": n5} {
-		client.must(sdk.Op{Kind: sdk.OpAddWatch, Path: membersPath, Type: sdk.WatchPersistent})
+		client.must(sdk.Op{Kind: sdk.OpAddWatch, Path: fsm.MembersPath, Type: sdk.WatchPersistent})
 		client.events = nil
 		m := client.reconfig(newVoter(id, l.Addr().String()), "", -1)
 		if m.Code != sdk.OK || !strings.Contains(string(m.Result.Data), "="+l.Addr().String()+":3888:participant;0.0.0.0:2181") {
@@ -106,11 +107,11 @@ func TestWaitingMemberIsChanged(t *testing.T) {
 		if text := string(m.Result.Data); m.Code != sdk.OK || !strings.Contains(text, step.want) || step.want == "" && strings.Contains(text, "server."+step.leaving[1:]) {
 			t.Errorf("%+v: %v %s", step, m.Code, text)
 		}
-		restored, err := readSnapshot(bytes.NewReader(capture(t, c.nodes[followers[0]])), feed.Default())
+		restored, err := readSnapshot(bytes.NewReader(capture(t, c.nodes[followers[0]])))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if waits := len(restored.roster.Invited()) == 1; waits != strings.Contains(step.want, "participant") {
+		if waits := len(restored.Roster.Invited()) == 1; waits != strings.Contains(step.want, "participant") {
 			t.Errorf("%+v: the snapshot says that a member waits: %v", step, waits)
 		}
 	}
@@ -125,7 +126,7 @@ func TestOtherClusterGetsNoVote(t *testing.T) {
 		t.Fatal(m.Code)
 	}
 	leader, _ := c.leader()
-	c.nodes[leader].giveVotesOnce(within(t))
+	c.nodes[leader].reconfig.GiveVotesOnce(within(t))
 	states := c.nodes[leader].MemberStates(within(t))
 	if got := states[len(states)-1]; !got.Observer || !got.Waits || !strings.Contains(got.Problem, "this node belongs to another cluster") {
 		t.Errorf("n4 is %+v", got)
@@ -140,26 +141,26 @@ func TestHoldEnds(t *testing.T) {
 	n := openNode(t, Config{ID: "n1", Super: []sdk.Identity{boss}})
 	c := openClient(t, n, sdk.Login{}).asBoss()
 	awaitLevel(t, n)
-	for _, timeout := range []time.Duration{time.Millisecond, holdTime} {
-		if err := n.propose(t.Context(), txn.Append(nil, &txn.Txn{Kind: txn.Hold, Origin: "n9", Timeout: timeout.Milliseconds()})); err != nil {
+	for _, timeout := range []time.Duration{time.Millisecond, time.Hour} {
+		if err := n.proposer.Propose(t.Context(), txn.Txn{Kind: txn.Hold, Timeout: timeout.Milliseconds()}); err != nil {
 			t.Fatal(err)
 		}
-		await(t, "the list is held back", n.isHeld)
+		await(t, "the list is held back", func() bool { return isHeld(n) })
 		id := fmt.Sprintf("n%d", timeout)
 		if _, err := n.log.AddObserver(t.Context(), cluster.Member{ID: id, Addr: id + ":1"}, 0); err != nil {
 			t.Fatal(err)
 		}
-		shown := func() bool { return strings.Contains(string(c.must(get(membersPath)).Result.Data), id) }
-		if timeout == holdTime {
+		shown := func() bool { return strings.Contains(string(c.must(get(fsm.MembersPath)).Result.Data), id) }
+		if timeout == time.Hour {
 			if shown() {
 				t.Error("a step is shown before the reconfiguration has ended")
 			}
-			if err := n.propose(t.Context(), txn.Append(nil, &txn.Txn{Kind: txn.Hold, Origin: "n9"})); err != nil {
+			if err := n.proposer.Propose(t.Context(), txn.Txn{Kind: txn.Hold}); err != nil {
 				t.Fatal(err)
 			}
 		}
 		await(t, "the step is shown", shown)
-		await(t, "the hold has ended", func() bool { return !n.isHeld() })
+		await(t, "the hold has ended", func() bool { return !isHeld(n) })
 	}
 }
 
@@ -203,7 +204,7 @@ func TestVotesAreGivenDuringReconfiguration(t *testing.T) {
 	var giving sync.WaitGroup
 	giving.Go(func() {
 		for ctx.Err() == nil {
-			c.nodes[leader].giveVotesOnce(ctx)
+			c.nodes[leader].reconfig.GiveVotesOnce(ctx)
 		}
 	})
 	m := client.reconfig(newVoter("n4", l.Addr().String()), "n5", -1)
@@ -212,4 +213,8 @@ func TestVotesAreGivenDuringReconfiguration(t *testing.T) {
 	if _, votes := votes(t, c.nodes[leader], "n4"); m.Code != sdk.OK || !votes {
 		t.Errorf("%v; n4 votes: %v", m.Code, votes)
 	}
+}
+
+func isHeld(n *Node) bool {
+	return store.Get(n.store, func(s *fsm.State) bool { return s.HeldUntil != 0 })
 }

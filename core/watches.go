@@ -21,41 +21,41 @@ func watchKind(kind sdk.OpKind) watch.Kind {
 	return watch.Data
 }
 
-func (n *Node) addWatch(s *session.Served, kind watch.Kind, path string) {
-	n.watchMu.Lock()
-	defer n.watchMu.Unlock()
+func (c *connections) addWatch(s *session.Served, kind watch.Kind, path string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	id := watch.ID(s.Watch())
-	if n.state.watch.Watching(id) >= n.cfg.MaxWatches || n.state.watch.Weight(id)+len(path) > maxWatchWeight ||
-		n.state.watch.TotalWeight()+len(path) > maxTotalWeight {
-		if !n.state.watch.Holds(id, kind, path) {
+	if c.watch.Watching(id) >= c.maxWatches || c.watch.Weight(id)+len(path) > maxWatchWeight ||
+		c.watch.TotalWeight()+len(path) > maxTotalWeight {
+		if !c.watch.Holds(id, kind, path) {
 			s.WatchesTooMuch()
 		}
 		return
 	}
-	n.state.watch.Add(id, kind, path)
+	c.watch.Add(id, kind, path)
 }
 
 // dropAtOnce is how many watches of a closed connection are dropped while writes wait.
 const dropAtOnce = 512
 
-// dropWatches forgets a connection and its watches. The caller holds the state as a reader, and watchMu. If there are many
+// dropWatches forgets a connection and its watches. The caller holds the state as a reader, and mu. If there are many
 // watches, dropWatches releases both in between.
-func (n *Node) dropWatches(id watch.ID) {
-	for n.watch.DropSome(id, dropAtOnce) {
-		n.watchMu.Unlock()
-		n.mu.RUnlock()
-		n.mu.RLock()
-		n.watchMu.Lock()
+func (c *connections) dropWatches(id watch.ID) {
+	for c.watch.DropSome(id, dropAtOnce) {
+		c.mu.Unlock()
+		c.stateLock.RUnlock()
+		c.stateLock.RLock()
+		c.mu.Lock()
 	}
-	delete(n.byID, id)
+	delete(c.byID, id)
 }
 
-func (n *Node) addLasting(s *session.Served, op *sdk.Op) sdk.Code {
+func (c *connections) addLasting(s *session.Served, op *sdk.Op) sdk.Code {
 	switch op.Type {
 	case sdk.WatchPersistent:
-		n.addWatch(s, watch.Persistent, op.Path)
+		c.addWatch(s, watch.Persistent, op.Path)
 	case sdk.WatchRecursive:
-		n.addWatch(s, watch.Recursive, op.Path)
+		c.addWatch(s, watch.Recursive, op.Path)
 	default:
 		return sdk.CodeMarshallingError
 	}
@@ -64,17 +64,52 @@ func (n *Node) addLasting(s *session.Served, op *sdk.Op) sdk.Code {
 
 // resumeList tells the client of each one-shot watch that would have fired since a zxid, and sets the others again. As any
 // event, those of a node that exists need the permission to read it. The caller holds the state.
-func (n *Node) resumeList(
+func (c *connections) resumeList(
 	s *session.Served, who []sdk.Identity, list watch.List, paths []string, since int64, tell func(*sdk.Event),
 ) {
 	for _, path := range paths {
-		_, acl, stat, ok := n.tree.Get(path)
+		_, acl, stat, ok := c.state.Tree.Get(path)
 		if kind, missed := watch.MissedEvent(list, stat, ok, since); missed {
 			if !ok || tree.Permits(acl, who, sdk.PermRead) {
 				tell(&sdk.Event{Kind: kind, Path: path, Zxid: -1})
 			}
 			continue
 		}
-		n.addWatch(s, list.Kind(), path)
+		c.addWatch(s, list.Kind(), path)
 	}
+}
+
+// changeWatches carries out addWatch, checkWatches and removeWatches. The caller holds the state as a reader.
+func (c *connections) changeWatches(s *session.Served, op *sdk.Op) sdk.Code {
+	if op.Kind == sdk.OpAddWatch {
+		return c.addLasting(s, op)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	act := c.watch.Has
+	if op.Kind == sdk.OpRemoveWatches {
+		act = c.watch.Remove
+	}
+	if !act(watch.ID(s.Watch()), op.Path, op.Type) {
+		return sdk.CodeNoWatcher
+	}
+	return sdk.OK
+}
+
+// fire sends the events of one effect to the sessions that watch and may see it, and counts them. The caller holds the state.
+func (c *connections) fire(e *tree.Effect) (sent int64) {
+	c.watch.Fire(watch.Firing{
+		Kind: e.Kind, Path: e.Path, Zxid: c.state.Zxid,
+		See: func(id watch.ID, parent bool) bool {
+			acl := e.ACL
+			if parent {
+				acl = e.ParentACL
+			}
+			return tree.Permits(acl, c.byID[id].Identities(), sdk.PermRead)
+		},
+	}, func(id watch.ID, event *sdk.Event) {
+		sent++
+		c.byID[id].Tell(event)
+	})
+	return sent
 }

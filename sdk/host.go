@@ -140,6 +140,26 @@ type Ender interface {
 	EndSession(ctx context.Context, id int64) error
 }
 
+// Operator says who makes a request that only operators may make.
+type Operator struct {
+	Session    int64      // of the client that asks; 0 if it has none
+	Identities []Identity // what the client has proved to be, its address included
+}
+
+// OperatorEnder is a Host that ends sessions in the name of an operator. A frontend should prefer it to [Ender], because the
+// host checks the permission and names the operator in its audit log.
+type OperatorEnder interface {
+	// EndSessionAs works like [Ender.EndSession]. The error wraps CodeNoAuth unless the operator is a super user.
+	EndSessionAs(ctx context.Context, by Operator, id int64) error
+}
+
+// Auditor is a Host with an audit log.
+type Auditor interface {
+	// AuditRefusal records that a write or an operator's request was refused before it reached a session. It ignores reads, and
+	// does not wait.
+	AuditRefusal(session int64, who []Identity, op *Op, refusal Rejection)
+}
+
 // Locator is a Host that knows to which members of its cluster the clients are connected.
 type Locator interface {
 	// Clients asks all members for their clients, by the id of the session. It takes a second at most; the clients of a member

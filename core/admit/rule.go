@@ -9,14 +9,15 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/sdk"
 )
 
 // Where rules and modules stand in the tree.
 const (
 	Root       = sdk.GroveRoot
-	RulesRoot  = Root + "/validators"
-	ModuleRoot = Root + "/modules"
+	RulesRoot  = fsm.RulesRoot
+	ModuleRoot = fsm.ModuleRoot
 )
 
 // Mode says what a rule's verdict does.

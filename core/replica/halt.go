@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/grove-coordination/grove/core/internal/planted"
+	"github.com/grove-coordination/grove/core/replica/batch"
 )
 
 // A node halts when it cannot apply an entry as the other nodes do: a newer release wrote the entry, or the state of this
@@ -22,7 +23,7 @@ var (
 	// ErrStateDiffers is returned by Machine.Apply when the state of this node is not that of the other nodes.
 	ErrStateDiffers = errors.New("the data of this node differs from that of the other nodes")
 	// ErrNewerVersion is returned by Machine.Apply and Machine.Restore for data in a format that this release does not know.
-	ErrNewerVersion = errors.New("a newer version of Grove wrote it: start that version with this data folder")
+	ErrNewerVersion = batch.ErrNewerVersion
 )
 
 // halt says whether a node applies entries.

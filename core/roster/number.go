@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/grove-coordination/grove/core/internal/feature"
 )
 
 // numbered is a name that ends with a number: n1, grove-0, 7.
@@ -16,7 +18,7 @@ var numbered = regexp.MustCompile(`[0-9]+$`)
 // number has the last nine digits of the name, because the first release writes it so.
 func (r *Roster) SetLevel(level uint64) bool {
 	before := r.Text(0)
-	r.level = level
+	r.level = feature.Level(level)
 	return r.Text(0) != before
 }
 
@@ -24,7 +26,7 @@ func (r *Roster) SetLevel(level uint64) bool {
 // the last 18 digits.
 func (r *Roster) numberOf(id string) (int64, error) {
 	digits := numbered.FindString(id)
-	if r.level < 2 {
+	if !r.level.Has(feature.NumberedMembers) {
 		return strconv.ParseInt(digits[max(0, len(digits)-9):], 10, 64)
 	}
 	number, err := strconv.ParseInt(digits, 10, 64)

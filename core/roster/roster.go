@@ -6,13 +6,14 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/sdk"
 )
 
 // Roster is the members of a cluster by id. The zero value is empty.
 type Roster struct {
 	members []member
-	level   uint64 // feature level of the cluster, see SetLevel; not saved
+	level   feature.Level // feature level of the cluster, see SetLevel; not saved
 }
 
 // member is a member, and what is known of it beside that.

@@ -124,7 +124,7 @@ func reloaded(t *testing.T, r *Roster) *Roster {
 	}
 	loaded, err := Load(&saved)
 	if err == nil {
-		loaded.SetLevel(r.level)
+		loaded.SetLevel(uint64(r.level))
 	}
 	if err != nil || saved.Len() > 0 || loaded.Text(1) != r.Text(1) {
 		t.Fatalf("loaded %v, %v, %d bytes left; saved %v", loaded, err, saved.Len(), r)

@@ -1,0 +1,85 @@
+package core
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/grove-coordination/grove/core/internal/store"
+)
+
+// chores runs the work that a server does at intervals, all on one goroutine.
+type chores struct {
+	cfg       *Config
+	expirer   *expirer
+	announcer *announcer
+	sweeper   *sweeper
+	comparer  *comparer
+	eachTick  func(now time.Time) // the chores of the other parts
+	nudged    signal              // the server has a new leader, so the announcer need not wait for the tick
+}
+
+// choreBase holds what every chore uses: it reads the state and proposes records, mostly on the leader.
+type choreBase struct {
+	id         string // of this server
+	store      *store.Store
+	leadership *leadership
+	proposer   *proposer
+	logger     *slog.Logger
+}
+
+// signal is a channel of capacity one that wakes a goroutine.
+type signal chan struct{}
+
+// send wakes the goroutine, and does not wait.
+func (s signal) send() {
+	select {
+	case s <- struct{}{}:
+	default:
+	}
+}
+
+// soonSweep is how often ephemeral nodes with a time to live are looked through.
+const soonSweep = time.Second
+
+// run does the chores until ctx ends. If a tick comes late, because the process or the machine stood still, no client could be
+// heard meanwhile, so run moves the deadlines of all sessions by that time.
+func (c *chores) run(ctx context.Context) {
+	ticker := time.NewTicker(c.cfg.Tick)
+	defer ticker.Stop()
+	sweep := time.NewTicker(c.cfg.Sweep)
+	defer sweep.Stop()
+	soon := time.NewTicker(min(c.cfg.Sweep, soonSweep))
+	defer soon.Stop()
+	compare := time.NewTicker(max(c.cfg.Compare, time.Millisecond))
+	defer compare.Stop()
+	if c.cfg.Compare < 0 {
+		compare.Stop()
+	}
+	for last := time.Now(); ; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-c.nudged:
+			c.announcer.announce()
+		case <-sweep.C:
+			c.sweeper.sweep()
+		case <-compare.C:
+			c.comparer.compare()
+		case <-soon.C:
+			c.sweeper.sweepSoon()
+		case <-c.sweeper.more:
+			c.sweeper.sweepOn(c.sweeper.now())
+		case <-ticker.C:
+			now := time.Now()
+			if late := now.Sub(last) - c.cfg.Tick; late > c.cfg.Tick {
+				c.expirer.tracker.Shift(late)
+			}
+			last = now
+			c.expirer.expire()
+			c.expirer.logExpiries()
+			c.announcer.announce()
+			c.eachTick(now)
+		}
+	}
+}

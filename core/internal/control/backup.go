@@ -1,0 +1,69 @@
+package control
+
+import (
+	"encoding/json"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// The steps of a backup.
+const (
+	BackupBegin   = "begin"   // captures the state
+	BackupRead    = "read"    // returns the next part of it
+	BackupEnd     = "end"     // drops the rest
+	BackupChanges = "changes" // returns the log entries after a given one
+)
+
+// BackupRequest asks a server for its data, or for the changes since a backup. Only a super user may ask, because the replies
+// contain the data of all nodes and the passwords of all sessions.
+type BackupRequest struct {
+	Do string `json:"do"`           // begin, read, end or changes
+	ID uint64 `json:"id,omitempty"` // for read and end: the id that begin returned
+
+	Cluster string `json:"cluster,omitempty"` // for changes: the cluster of the backup
+	Index   uint64 `json:"index,omitempty"`   // for changes: the last log entry that the caller has
+	Term    uint64 `json:"term,omitempty"`    // for changes: the term of that entry
+}
+
+// Reshape returns the request in its wire form.
+func (r BackupRequest) Reshape() sdk.Reshape {
+	return sdk.Reshape{Members: backupPrefix + string(encodeJSON(r)), Version: -1}
+}
+
+func (r BackupRequest) describe() (operation, details string) { return opBackup, r.Do }
+
+// BackupReply answers a BackupRequest. On the wire it is one line of JSON, followed by the data.
+type BackupReply struct {
+	Error string `json:"error,omitempty"` // why the request failed
+	Gap   bool   `json:"gap,omitempty"`   // for changes: the log no longer has them, so only a new backup helps
+
+	ID       uint64 `json:"id,omitempty"` // for begin: identifies the backup in read and end
+	Cluster  string `json:"cluster,omitempty"`
+	Node     string `json:"node,omitempty"`  // the id of the server
+	Index    uint64 `json:"index,omitempty"` // for begin: the last log entry that the data contains
+	Term     uint64 `json:"term,omitempty"`  // the term of that entry
+	Zxid     int64  `json:"zxid,omitempty"`  // for begin: the last transaction in the data; for changes: the server's last one
+	Time     int64  `json:"time,omitempty"`  // of that transaction, in milliseconds since the Unix epoch
+	Nodes    int64  `json:"nodes,omitempty"`
+	Estimate int64  `json:"estimate,omitempty"` // the approximate size of the data before compression, in bytes
+
+	End bool `json:"end,omitempty"` // for read: this is the last part
+
+	// Data has the next bytes of the backup, as disk.CompressSnapshot writes them, or changes, as disk.AppendFramed writes them.
+	Data []byte `json:"-"`
+}
+
+// ParseBackupReply decodes the wire form of a reply.
+func ParseBackupReply(text string) (r BackupReply, err error) {
+	line, data, ok := strings.Cut(text, "\n")
+	if !ok {
+		return r, errors.New("the server does not answer with a backup")
+	}
+	r.Data = []byte(data)
+	return r, json.Unmarshal([]byte(line), &r)
+}
+
+func (r *BackupReply) encode() []byte { return slices.Concat(encodeJSON(r), []byte("\n"), r.Data) }

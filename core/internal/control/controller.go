@@ -1,0 +1,138 @@
+package control
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+
+	"github.com/grove-coordination/grove/core/internal/feature"
+	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/store"
+	"github.com/grove-coordination/grove/core/session"
+	"github.com/grove-coordination/grove/core/tree"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// Members changes the members of the cluster. Its errors wrap the sdk.Code for the client.
+type Members interface {
+	// Validate returns why a change would be refused whoever asks, or nil. It changes nothing.
+	Validate(change *sdk.Reshape) error
+	// Change carries out a change for a session.
+	Change(ctx context.Context, session int64, change *sdk.Reshape) (session.Verdict, error)
+}
+
+// Services carry out the requests.
+type Services struct {
+	Members    Members
+	RaiseLevel func(ctx context.Context, level feature.Level) error
+	Migrate    func(ctx context.Context, request MigrationRequest) MigrationReply
+	Backup     func(ctx context.Context, session int64, request BackupRequest) BackupReply
+	EndSession func(ctx context.Context, id int64) error
+}
+
+// Controller handles the operators' requests to one server. Many goroutines may use it at once.
+type Controller struct {
+	store    *store.Store
+	services Services
+	journal  journal
+	logger   *slog.Logger
+}
+
+// New returns a controller. It passes the outcome of each request to audit, which must not wait.
+func New(s *store.Store, services Services, audit func(Outcome), logger *slog.Logger) *Controller {
+	return &Controller{store: s, services: services, journal: journal{audit: audit}, logger: logger}
+}
+
+// Handle carries out a request if the operator may make it. The verdict tells a session how to answer the reconfig operation
+// that carried the request; after an error it is the refusal.
+func (c *Controller) Handle(ctx context.Context, by sdk.Operator, request Request) (session.Verdict, error) {
+	var result result
+	err := c.authorize(by, request)
+	if err == nil {
+		result, err = c.dispatch(ctx, by.Session, request)
+	}
+	if err != nil {
+		return c.Refuse(by, request, err), err
+	}
+	c.journal.record(Outcome{By: by, Zxid: c.store.Zxid(), Failure: result.failure}, request)
+	return result.verdict, nil
+}
+
+// Refuse records that a request was refused, and returns the verdict that says so. The client gets the sdk.Code that why wraps.
+func (c *Controller) Refuse(by sdk.Operator, request Request, why error) session.Verdict {
+	code, ok := errors.AsType[sdk.Code](why)
+	if errors.Is(why, sdk.ErrNoSession) {
+		code = sdk.CodeSessionExpired
+	} else if !ok {
+		code = sdk.CodeSystemError
+	}
+	switch request.(type) {
+	case ChangeMembers, RaiseLevel:
+		c.logger.Warn("reconfiguration refused", "code", code, "reason", why)
+	}
+	c.journal.record(Outcome{By: by, Code: code, Failure: why.Error()}, request)
+	return session.Verdict{Refusal: &sdk.Rejection{Op: -1, Code: code, Reason: why.Error()}}
+}
+
+// Counts returns how many requests of each kind have succeeded and failed.
+func (c *Controller) Counts() []Count { return c.journal.snapshot() }
+
+// authorize returns an error unless the operator may make the request.
+func (c *Controller) authorize(by sdk.Operator, request Request) error {
+	switch request.(type) {
+	case BackupRequest:
+		return needSuper(by, "read a backup")
+	case EndSession:
+		return needSuper(by, "end the sessions of others")
+	}
+	permitted := store.Get(c.store, func(s *fsm.State) bool {
+		_, acl, _, _ := s.Tree.Get(fsm.MembersPath)
+		return tree.Permits(acl, by.Identities, sdk.PermWrite)
+	})
+	if permitted {
+		return nil
+	}
+	if r, ok := request.(ChangeMembers); ok { // ZooKeeper checks the version and the text before the permission
+		if err := c.services.Members.Validate(r.Change); err != nil {
+			return err
+		}
+	}
+	return fmt.Errorf("%w: this needs the permission WRITE on %s", sdk.CodeNoAuth, fsm.MembersPath)
+}
+
+func needSuper(by sdk.Operator, action string) error {
+	if sdk.IsSuper(by.Identities) {
+		return nil
+	}
+	return fmt.Errorf("%w: only a user of auth.super may %s", sdk.CodeNoAuth, action)
+}
+
+// result is what a service made of a request that it did not refuse.
+type result struct {
+	verdict session.Verdict
+	failure string // the error that the reply to a migration or a backup reports
+}
+
+// dispatch passes a request to its service.
+func (c *Controller) dispatch(ctx context.Context, sessionID int64, request Request) (r result, err error) {
+	switch request := request.(type) {
+	case ChangeMembers:
+		r.verdict, err = c.services.Members.Change(ctx, sessionID, request.Change)
+	case RaiseLevel:
+		err = c.services.RaiseLevel(ctx, request.Level)
+	case EndSession:
+		err = c.services.EndSession(ctx, request.ID)
+	case MigrationRequest:
+		reply := c.services.Migrate(ctx, request)
+		r.verdict.Last, r.failure = c.message(encodeJSON(reply)), reply.Error // a step may replace the data, and the session with it
+	case BackupRequest:
+		reply := c.services.Backup(ctx, sessionID, request)
+		r.verdict.Answer, r.failure = c.message(reply.encode()), reply.Error
+	}
+	return r, err
+}
+
+func (c *Controller) message(data []byte) *sdk.Message {
+	return &sdk.Message{Zxid: c.store.Zxid(), Result: sdk.Result{Data: data}}
+}

@@ -1,0 +1,91 @@
+package control
+
+import (
+	"encoding/json"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/grove-coordination/grove/core/internal/feature"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// Request is one of ChangeMembers, RaiseLevel, MigrationRequest, BackupRequest and EndSession.
+type Request interface {
+	// describe returns the operation and the details under which the audit log lists the request.
+	describe() (operation, details string)
+}
+
+// These prefixes mark the other requests in the field Members of a reconfig. Release 0.1.0 refuses such a text as a member
+// that it cannot read.
+const (
+	levelPrefix     = "level="   // a number follows
+	migrationPrefix = "migrate=" // a MigrationRequest follows, in JSON
+	backupPrefix    = "backup="  // a BackupRequest follows, in JSON
+)
+
+// Decode returns the request that a reconfig operation carries. A text that is no other valid request counts as a change of
+// the members, and is refused as one.
+func Decode(change *sdk.Reshape) Request {
+	if text, ok := strings.CutPrefix(change.Members, levelPrefix); ok {
+		if level, err := strconv.ParseUint(text, 10, 64); err == nil {
+			return RaiseLevel{feature.Level(level)}
+		}
+	}
+	if request, ok := decodeJSON[MigrationRequest](change.Members, migrationPrefix); ok {
+		return request
+	}
+	if request, ok := decodeJSON[BackupRequest](change.Members, backupPrefix); ok {
+		return request
+	}
+	return ChangeMembers{change}
+}
+
+func decodeJSON[T Request](text, prefix string) (request T, ok bool) {
+	text, ok = strings.CutPrefix(text, prefix)
+	ok = ok && json.Unmarshal([]byte(text), &request) == nil
+	return request, ok
+}
+
+// encodeJSON returns a request or a reply in JSON.
+func encodeJSON(v any) []byte {
+	text, err := json.Marshal(v)
+	if err != nil {
+		panic(err) // requests and replies have only texts and finite numbers
+	}
+	return text
+}
+
+// The operations in the audit log and the metrics. The first is ZooKeeper's name.
+const (
+	opReconfig   = "reconfig"
+	opRaiseLevel = "raiseLevel"
+	opMigrate    = "migrate"
+	opBackup     = "backup"
+	opEndSession = "endSession"
+)
+
+// ChangeMembers asks to add, change or remove members.
+type ChangeMembers struct{ Change *sdk.Reshape }
+
+func (r ChangeMembers) describe() (operation, details string) {
+	var parts []string
+	for _, part := range [][2]string{{"add ", r.Change.Joining}, {"remove ", r.Change.Leaving}, {"set ", r.Change.Members}} {
+		if part[1] != "" {
+			parts = append(parts, part[0]+part[1])
+		}
+	}
+	return opReconfig, strings.Join(parts, " ")
+}
+
+// RaiseLevel asks to raise the feature level of the cluster.
+type RaiseLevel struct{ Level feature.Level }
+
+func (r RaiseLevel) describe() (operation, details string) { return opRaiseLevel, fmt.Sprint(r.Level) }
+
+// EndSession asks to end a session as if its client had closed it.
+type EndSession struct{ ID int64 }
+
+func (r EndSession) describe() (operation, details string) {
+	return opEndSession, fmt.Sprintf("%#x", uint64(r.ID))
+}

@@ -1,0 +1,40 @@
+// Package feature names what each feature level adds to the log and the snapshot.
+//
+// A cluster writes only what belongs to its own level, so that every member can read it and the operator can go back to the
+// release before. A new cluster starts at the lowest level that its members support. The operator raises the level when
+// every member runs a newer release. The level never goes down.
+package feature
+
+// Level is the feature level of a cluster, or the newest one that a release supports.
+type Level uint64
+
+const (
+	// First is the level of release 0.1.0, at which every cluster starts.
+	First = 1
+	// Newest is the newest level that this release supports. A release that adds a kind of record, or changes the format of
+	// snapshots, needs a new one.
+	Newest = 2
+)
+
+// Feature is a behaviour that all members of a cluster must share. Its value is the level that introduced it.
+type Feature Level
+
+// The features of level 2, which release 0.2.0 introduced.
+const (
+	LevelRecords     Feature = 2 // the log and the snapshot contain the level
+	Digests          Feature = 2 // the members compare digests of their state
+	Epochs           Feature = 2 // zxids jump ahead with each leader's term
+	SteadyClock      Feature = 2 // ages are measured with a clock that never jumps
+	InvitedVoters    Feature = 2 // a new voter that does not run yet gets its vote later
+	AtomicMemberList Feature = 2 // a reconfiguration writes /zookeeper/config once, with version -1, as ZooKeeper does
+	NumberedMembers  Feature = 2 // /zookeeper/config lists the members by number
+	WithdrawnAddress Feature = 2 // a member can withdraw its address for clients
+	EphemeralTTL     Feature = 2 // an ephemeral node can have a time to live
+	SessionOpenTime  Feature = 2 // the session table records when a session was opened
+	PrivateChanges   Feature = 2 // the snapshot records which changes in the feed are private
+	MemberLinks      Feature = 2 // the frontends of two members can connect through the port between the members
+	Migration        Feature = 2 // the cluster can follow a ZooKeeper ensemble
+)
+
+// Has reports whether a cluster at this level uses a feature.
+func (l Level) Has(f Feature) bool { return l >= Level(f) }

@@ -1,0 +1,75 @@
+package fsm
+
+import (
+	"fmt"
+
+	"github.com/grove-coordination/grove/core/feed"
+	"github.com/grove-coordination/grove/core/internal/feature"
+	"github.com/grove-coordination/grove/core/tree"
+	"github.com/grove-coordination/grove/core/txn"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// Importer builds the state of a new cluster from the files of a ZooKeeper server. The result is in PhaseServing, so its
+// sessions keep their passwords.
+type Importer struct {
+	machine    *Machine
+	missingACL map[string]struct{} // the nodes that still need an ACL from a transaction
+	last       tree.Stamp          // of the latest known transaction
+}
+
+// NewImporter prepares a new machine for a copy that contains all transactions up to a zxid, and perhaps parts of later ones.
+func NewImporter(m *Machine, zxid int64) *Importer {
+	m.Level, m.Zxid, m.Migration.Phase = feature.Newest, zxid, PhaseCopying
+	return &Importer{machine: m, missingACL: make(map[string]struct{})}
+}
+
+// AddSession adds a session of the copy.
+func (i *Importer) AddSession(s txn.ForeignSession) { i.machine.adoptSession(s.ID, s.Timeout) }
+
+// AddNode adds a node of the copy, after its parent. If the node has no ACL, a transaction must give it one.
+func (i *Importer) AddNode(node *txn.ForeignNode) error {
+	if err := sdk.ValidatePath(node.Path); err != nil {
+		return fmt.Errorf("a node has the path %.100q: %w", node.Path, err)
+	}
+	if node.ACL == nil {
+		i.missingACL[node.Path] = struct{}{}
+	}
+	if node.Stat.Mzxid > i.last.Zxid {
+		i.last = tree.Stamp{Zxid: node.Stat.Mzxid, Time: node.Stat.Mtime}
+	}
+	if !i.machine.Tree.Plant((*tree.Foreign)(node)) {
+		return fmt.Errorf("the node %s has no parent", node.Path)
+	}
+	return nil
+}
+
+// Apply applies a transaction that follows the copy.
+func (i *Importer) Apply(t *txn.Followed) {
+	i.machine.applyFollowed(t)
+	i.last = tree.Stamp{Zxid: t.Zxid, Time: t.Time}
+	for k := range t.Ops {
+		if op := &t.Ops[k]; op.Kind != sdk.OpSetData {
+			delete(i.missingACL, op.Path)
+		}
+	}
+}
+
+// Finish completes the state; a second call changes nothing. The clocks continue from the last transaction, because every
+// member must get the same snapshot, whenever it runs the import.
+func (i *Importer) Finish() error {
+	m := i.machine
+	for path := range i.missingACL {
+		if _, exists := m.Tree.Stat(path); exists {
+			return fmt.Errorf("the ACL of the node %s is missing", path)
+		}
+	}
+	if m.Migration.Phase != PhaseServing {
+		m.Migration.Phase = PhaseServing
+		m.Time = max(i.last.Time, 1) // at 0 the clock would not run
+		m.Steady = m.Time
+		m.Feed = feed.NewAfter(m.feedLimits, m.Zxid)
+		m.skipEnsembleEpochs()
+	}
+	return nil
+}

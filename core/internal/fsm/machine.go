@@ -1,0 +1,134 @@
+package fsm
+
+import (
+	"slices"
+
+	"github.com/grove-coordination/grove/core/feed"
+	"github.com/grove-coordination/grove/core/history"
+	"github.com/grove-coordination/grove/core/internal/feature"
+	"github.com/grove-coordination/grove/core/internal/sessiontable"
+	"github.com/grove-coordination/grove/core/replica/batch"
+	"github.com/grove-coordination/grove/core/roster"
+	"github.com/grove-coordination/grove/core/tree"
+	"github.com/grove-coordination/grove/core/txn"
+)
+
+// Machine applies log entries to a State. It is not safe for concurrent use.
+type Machine struct {
+	State
+
+	feedLimits feed.Limits
+	history    history.Keeper
+	clients    Clients
+	server     Server
+	effects    []tree.Effect // a buffer that is empty between transactions
+}
+
+// New returns a machine with the state of a new cluster.
+func New(feedLimits feed.Limits) *Machine {
+	m := &Machine{feedLimits: feedLimits, clients: unobserved{}, server: unobserved{}}
+	m.Replace(&State{
+		Tree: tree.New(), Sessions: sessiontable.NewTable(), Roster: new(roster.Roster), Feed: feed.New(feedLimits),
+		Calendar: new(tree.Calendar), Level: feature.First,
+	})
+	return m
+}
+
+// Observe sets who learns what the machine applies.
+func (m *Machine) Observe(clients Clients, server Server) { m.clients, m.server = clients, server }
+
+// Replace makes s the state of the machine, and notifies nobody. The caller must not use s afterwards.
+func (m *Machine) Replace(s *State) {
+	m.State = *s
+	m.lastPrivate = m.Zxid
+	m.Tree.SetCalendar(m.Calendar)
+	m.Feed.SetCalendar(m.Calendar)
+	m.Roster.SetLevel(uint64(m.Level))
+	m.history.Calendar = m.Calendar
+	m.history.Load(m.Tree)
+}
+
+// prefetchBatch is the number of records whose nodes the tree loads into the processor's cache together.
+const prefetchBatch = 32
+
+// Apply applies a log entry, whose records a Decoder has decoded. It returns only errors of Server.Notify.
+func (m *Machine) Apply(entry *batch.Entry, records []txn.Txn) error {
+	records, steady := SplitClock(records)
+	m.advanceClocks(entry.Time, steady)
+	for group := range slices.Chunk(records, prefetchBatch) {
+		var paths [prefetchBatch]string
+		for i := range group {
+			paths[i] = group[i].Op.Path
+		}
+		m.Tree.Prefetch(paths[:len(group)])
+		for i := range group {
+			m.enterTerm(entry.Term)
+			if err := m.applyRecord(entry.Index, &group[i]); err != nil {
+				return err
+			}
+		}
+	}
+	if len(records) > 0 {
+		m.enterTerm(entry.Term) // the last record may have raised the level
+	}
+	return nil
+}
+
+// applyRecord applies one record of the entry with the given index.
+func (m *Machine) applyRecord(index uint64, t *txn.Txn) error {
+	if m.Migration.Follows() && m.dropWhileFollowing(t) {
+		return nil
+	}
+	switch t.Kind {
+	case txn.Open, txn.Resume:
+		m.applyOpen(t)
+	case txn.Expire:
+		m.applyExpire(t)
+	case txn.Renew:
+		m.applyRenew(t)
+	case txn.Write:
+		m.applyWrite(t)
+	case txn.Sweep:
+		m.applySweep(t)
+	case txn.Discard:
+		m.applyDiscard(t)
+	case txn.Announce:
+		m.applyAnnounce(t)
+	case txn.Invite:
+		m.applyInvite(t.Op.Members)
+	case txn.Hold:
+		m.applyHold(t.Timeout)
+	case txn.Raise:
+		m.applyRaise(feature.Level(t.Level))
+	case txn.Continue:
+		if t.Above > m.Zxid {
+			m.beginEpoch(t.Above)
+		}
+	case txn.Migrate, txn.Import, txn.Follow:
+		m.applyMigration(t)
+	case txn.Compare:
+		return m.server.Notify(Notice{Kind: CompareRequested, Index: index})
+	case txn.Digest:
+		return m.server.Notify(Notice{Kind: DigestReceived, Record: t})
+	}
+	return nil
+}
+
+// applyRaise starts a feature level. It rewrites the member list if the new level formats it differently.
+func (m *Machine) applyRaise(level feature.Level) {
+	if level <= m.Level {
+		return
+	}
+	if !m.Level.Has(feature.AtomicMemberList) {
+		m.Tree.Unversion(MembersPath, nil)
+	}
+	m.Level = level
+	if m.Roster.SetLevel(uint64(level)) {
+		m.writeMemberList()
+	}
+}
+
+// notify sends a notice that cannot fail.
+func (m *Machine) notify(kind NoticeKind, record *txn.Txn) {
+	_ = m.server.Notify(Notice{Kind: kind, Record: record})
+}

@@ -1,0 +1,54 @@
+package fsm
+
+import (
+	"slices"
+
+	"github.com/grove-coordination/grove/core/tree"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// The feed has every change. A frontend that passes changes on must not show more than its clients could read in the tree.
+// So a change is marked as private unless everybody could read the node at that time and still can: the owner may have
+// changed the ACL because of the node's earlier data.
+
+// IsPrivate reports whether an ACL keeps anybody from reading.
+func IsPrivate(acl []sdk.ACL) bool { return !tree.Permits(acl, nil, sdk.PermRead) }
+
+// notePrivate marks the change of a private node, and records when a node became private.
+func (s *State) notePrivate(e *tree.Effect) {
+	e.Private = IsPrivate(e.ACL)
+	if e.Kind == sdk.ACLChanged && e.Private {
+		s.lastPrivate = s.Zxid
+	}
+}
+
+// MarkPrivate marks, in transactions from the feed, the changes of nodes that have become private since. It marks copies,
+// because the feed shares its changes with all readers.
+func (s *State) MarkPrivate(transactions []sdk.Transaction) {
+	for i := range transactions {
+		t := &transactions[i]
+		if t.Zxid >= s.lastPrivate {
+			return
+		}
+		copied := false
+		for j := range t.Changes {
+			c := &t.Changes[j]
+			if _, acl, _, ok := s.Tree.Get(c.Path); c.Private || !ok || !IsPrivate(acl) {
+				continue
+			}
+			if !copied {
+				t.Changes, copied = slices.Clone(t.Changes), true
+			}
+			t.Changes[j].Private = true
+		}
+	}
+}
+
+// inferPrivate marks the changes in a feed that was saved without marks. A change is public only if its node is public and
+// has had the same ACL ever since.
+func (s *State) inferPrivate() {
+	s.Feed.Mark(func(zxid int64, c *sdk.Change) bool {
+		_, acl, stat, ok := s.Tree.Get(c.Path)
+		return !ok || stat.Aversion != 0 || stat.Czxid > zxid || IsPrivate(acl)
+	})
+}

@@ -1,0 +1,52 @@
+package fsm
+
+import (
+	"slices"
+
+	"github.com/grove-coordination/grove/core/feed"
+	"github.com/grove-coordination/grove/core/tree"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// maxReusedEffects limits the buffer of effects that the machine keeps. The end of a session can have a million effects.
+const maxReusedEffects = 1 << 16
+
+// publish records the effects of a transaction in the history of their nodes, and then broadcasts them.
+func (m *Machine) publish(by tree.Actor, effects []tree.Effect) {
+	if len(effects) == 0 {
+		return
+	}
+	effects = m.history.Record(m.Tree, m.stamp(), by, effects)
+	if cap(effects) <= maxReusedEffects {
+		m.effects = effects
+	} else {
+		m.effects = nil
+	}
+	m.broadcast(m.Time, by.Session, effects)
+}
+
+// broadcast reports the effects of a transaction to the clients, appends them to the feed, and clears them.
+func (m *Machine) broadcast(time, session int64, effects []tree.Effect) {
+	changes := slices.Grow(make([]sdk.Change, 0, 1), len(effects)) // a single change stays on the stack
+	rulesChanged, modulesChanged := false, false
+	for i := range effects {
+		e := &effects[i]
+		m.notePrivate(e)
+		m.clients.Changed(e)
+		if !feed.Skip(e.Path) {
+			changes = append(changes, e.Change)
+		}
+		rulesChanged = rulesChanged || sdk.Below(e.Path, RulesRoot)
+		modulesChanged = modulesChanged || sdk.Below(e.Path, ModuleRoot)
+	}
+	if len(changes) > 0 {
+		m.Feed.Append(sdk.Transaction{Zxid: m.Zxid, Time: time, Session: session, Changes: changes})
+	}
+	if rulesChanged {
+		m.Rules = m.Zxid
+		m.notify(RulesChanged, nil)
+	} else if modulesChanged {
+		m.notify(ModulesChanged, nil)
+	}
+	clear(effects) // the buffer must not keep data alive
+}

@@ -1,0 +1,103 @@
+package fsm
+
+import (
+	"github.com/grove-coordination/grove/core/internal/feature"
+	"github.com/grove-coordination/grove/core/tree"
+	"github.com/grove-coordination/grove/core/txn"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// applyWrite applies a write if it is the next one of its session and its verdict still holds.
+func (m *Machine) applyWrite(t *txn.Txn) {
+	registration := m.Sessions.Get(t.Session)
+	if registration == nil || registration.Epoch != t.Epoch {
+		return // the session has ended or has moved to another connection, so no client waits for the reply
+	}
+	if t.Seq != registration.NextSeq || m.stale(t) { // a gap in the numbers means that an earlier write is missing
+		m.clients.Skipped(t)
+		return
+	}
+	registration.NextSeq++
+	m.clients.Written(t, m.perform(t))
+}
+
+// stale reports whether the rules, or the nodes that they read, have changed since the validators judged a write.
+func (s *State) stale(t *txn.Txn) bool {
+	switch t.Op.Kind {
+	case sdk.OpSync, sdk.OpCloseSession, sdk.OpReconfig:
+		return false // validators do not judge these
+	}
+	if t.Rules != s.Rules {
+		return true
+	}
+	for i := range t.Guards {
+		if stat, exists := s.Tree.Stat(t.Guards[i].Path); !t.Guards[i].Holds(&stat, exists) {
+			return true
+		}
+	}
+	return false
+}
+
+// perform carries out a write and returns its reply. A write gets a zxid even if it fails. A sync only takes its place in
+// the log.
+func (m *Machine) perform(t *txn.Txn) sdk.Message {
+	switch t.Op.Kind {
+	case sdk.OpSync:
+		return sdk.Message{Zxid: m.Zxid, Result: sdk.Result{Path: t.Op.Path}}
+	case sdk.OpReconfig:
+		return m.finishReconfig(t.Op.Members)
+	}
+	m.Zxid++
+	if !m.Level.Has(feature.EphemeralTTL) {
+		invalidateEphemeralTTL(&t.Op)
+	}
+	if t.Op.Kind == sdk.OpCloseSession {
+		m.endSession(t.Session, false)
+		return sdk.Message{Zxid: m.Zxid}
+	}
+	by := tree.Actor{Session: t.Session, Identities: t.Identities}
+	result, code, effects := m.Tree.Write(m.stamp(), by, &t.Op, m.effects[:0])
+	m.publish(by, effects)
+	return sdk.Message{Zxid: m.Zxid, Code: code, Result: result}
+}
+
+// invalidateEphemeralTTL replaces that mode by an invalid one, so that the tree refuses it as release 0.1.0 does.
+func invalidateEphemeralTTL(op *sdk.Op) {
+	if op.Mode.EphemeralTTL() {
+		op.Mode = -1
+	}
+	for i := range op.Ops {
+		invalidateEphemeralTTL(&op.Ops[i])
+	}
+}
+
+// superuser is the identity with which the machine itself writes.
+var superuser = tree.Actor{Identities: []sdk.Identity{sdk.Super}}
+
+// applySweep deletes a container or a node with a time to live, if it is still due.
+func (m *Machine) applySweep(t *txn.Txn) {
+	at := tree.Stamp{Zxid: m.Zxid + 1, Time: m.Time}
+	effects, swept := m.Tree.Sweep(at, t.Op.Path, m.effects[:0])
+	m.effects = effects
+	if swept {
+		m.Zxid = at.Zxid
+		m.notify(NodeSwept, nil)
+		m.publish(tree.Actor{}, effects)
+	}
+	m.notify(SweepApplied, t)
+}
+
+// applyDiscard deletes a module that no rule named, unless the rules or the module have changed since.
+func (m *Machine) applyDiscard(t *txn.Txn) {
+	if t.Rules != m.Rules || m.stale(t) {
+		return
+	}
+	m.Zxid++
+	op := sdk.Op{Kind: sdk.OpDelete, Path: t.Op.Path, Version: sdk.AnyVersion}
+	_, code, effects := m.Tree.Write(m.stamp(), superuser, &op, m.effects[:0])
+	m.effects = effects
+	if code == sdk.OK { // the delete fails if the node has got a child
+		m.notify(NodeSwept, nil)
+		m.publish(tree.Actor{}, effects)
+	}
+}

@@ -1,0 +1,42 @@
+// Package question numbers the questions that members ask each other outside the log, through the port between the members.
+//
+// A question is one byte for its kind, and a body that the asking package defines. A member answers a kind that it does not
+// know with an empty text. The numbers never change, because members of two releases can run in one cluster.
+package question
+
+import (
+	"context"
+	"time"
+)
+
+// Kind is the first byte of a question.
+type Kind byte
+
+// The kinds of questions.
+const (
+	GetPositions   Kind = 1 // which events the clients of some sessions have read; see package resume
+	StorePositions Kind = 2 // the same information from a member that stops
+	EnsembleLink   Kind = 3 // how the leader is connected to a ZooKeeper ensemble; see package migrate
+	Memory         Kind = 4 // exchanges the capacity.Report of two members
+)
+
+// Timeout limits the wait for one answer.
+const Timeout = 500 * time.Millisecond
+
+// Transport carries a question to a member. replica.Log implements it.
+type Transport interface {
+	Ask(ctx context.Context, member, question string, timeout time.Duration) (answer string, err error)
+}
+
+// Ask asks a member and returns its answer.
+func Ask(ctx context.Context, t Transport, member string, kind Kind, body []byte) (string, error) {
+	return t.Ask(ctx, member, string(append([]byte{byte(kind)}, body...)), Timeout)
+}
+
+// Split returns the kind and the body of a question. The kind of an empty question is 0.
+func Split(question string) (Kind, []byte) {
+	if question == "" {
+		return 0, nil
+	}
+	return Kind(question[0]), []byte(question[1:])
+}

@@ -1,0 +1,219 @@
+package core
+
+import (
+	"fmt"
+	"io"
+	"sync"
+	"time"
+
+	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/lease"
+	"github.com/grove-coordination/grove/core/internal/prefault"
+	"github.com/grove-coordination/grove/core/replica"
+	"github.com/grove-coordination/grove/core/replica/cluster"
+	"github.com/grove-coordination/grove/core/session"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// machine passes the calls of the log to the replicated state, and the notices of the state to the parts of the server.
+type machine struct{ *Node }
+
+var (
+	_ replica.Machine = machine{}
+	_ fsm.Server      = machine{}
+)
+
+var decoders = sync.Pool{New: func() any { return new(fsm.Decoder) }}
+
+// Apply implements replica.Machine: it decodes a batch, then takes the state once for all of it. A batch with a record that
+// cannot be read is not applied.
+func (n machine) Apply(batch []replica.Entry) error {
+	decoder := decoders.Get().(*fsm.Decoder)
+	defer decoders.Put(decoder)
+	defer decoder.Reset()
+	records, err := decoder.Decode(batch)
+	if err != nil {
+		return err
+	}
+	arrived := session.Elapsed()
+	n.store.Update(func(m *fsm.Machine) {
+		for i := range batch {
+			entry, own := &batch[i], records[:len(batch[i].Records)]
+			timeEntry(n.opener.stopwatch, entry.Index, arrived)
+			n.counts.activity.count(own)
+			if err = m.Apply(entry, own); err != nil {
+				return
+			}
+			records = records[len(own):]
+		}
+		n.memory.applied(batch, m.Tree)
+		n.chores.expirer.batchApplied()
+		n.feeds.wake()
+	})
+	return err
+}
+
+// Members implements replica.Machine: from this place in the log on, these are the members.
+func (n machine) Members(members []cluster.Member) {
+	n.store.Update(func(m *fsm.Machine) {
+		was := m.IsMember(n.cfg.ID)
+		if m.ApplyMembers(sdkMembers(members)); was && !m.IsMember(n.cfg.ID) {
+			n.opener.wasRemoved.Store(true)
+		}
+	})
+}
+
+func sdkMembers(members []cluster.Member) []sdk.Member {
+	list := make([]sdk.Member, len(members))
+	for i, m := range members {
+		list[i] = sdk.Member{ID: m.ID, Addr: m.Addr, Observer: m.Observer}
+	}
+	return list
+}
+
+// Snapshot implements replica.Machine.
+func (n machine) Snapshot() (replica.Snapshot, error) {
+	snapshot, err := n.store.Capture()
+	if err != nil {
+		return nil, err
+	}
+	return snapshot, nil
+}
+
+var errRestored = fmt.Errorf("%w: %w: it has replaced its data with a snapshot of the leader", sdk.ErrSessionClosed, sdk.ErrNotServing)
+
+// Restore implements replica.Machine. The state is replaced only when the whole snapshot could be read.
+func (n machine) Restore(r io.Reader) error {
+	restored, err := fsm.ReadSnapshot(r, n.cfg.Feed, prefault.New().Allocate)
+	if err != nil {
+		return err
+	}
+	n.store.Update(func(m *fsm.Machine) {
+		m.Replace(restored)
+		n.stateReplaced(errRestored)
+	})
+	return nil
+}
+
+// stateReplaced resets what the parts know about the old state. It disconnects every client, which then returns with its
+// watches and learns what it has missed. The caller holds the state.
+func (n machine) stateReplaced(why error) {
+	state := n.sessions.state
+	n.connections.reset(why)
+	n.opener.pending.failAll(why)
+	n.resume.Reset()
+	n.chores.comparer.reset()
+	n.migration.Wake()
+	updateRules(n.door, state)
+	n.memory.applied(nil, state.Tree)
+	n.proposer.ForgetPending()
+	n.feeds.wake()
+}
+
+var errTakenOver = fmt.Errorf("%w: the migration is finished, and the cluster serves clients", sdk.ErrSessionClosed)
+
+// Notify implements fsm.Server.
+func (n machine) Notify(notice fsm.Notice) error {
+	switch state := n.sessions.state; notice.Kind {
+	case fsm.RulesChanged:
+		updateRules(n.door, state)
+	case fsm.ModulesChanged:
+		if n.door.Failing() { // a module that was missing may be there now
+			updateRules(n.door, state)
+		}
+	case fsm.SessionExpired:
+		if served := n.connections.served[notice.Record.Session]; served != nil {
+			served.End(fmt.Errorf("%w: it expired, because its client was silent for the time-out", sdk.ErrSessionClosed))
+		}
+	case fsm.NodeSwept:
+		n.counts.swept.Add(1)
+	case fsm.SweepApplied:
+		n.chores.sweeper.applied(notice.Record.Op.Path)
+	case fsm.CompareRequested:
+		n.chores.comparer.begin(notice.Index)
+	case fsm.DigestReceived:
+		return n.chores.comparer.receive(state, notice.Record)
+	case fsm.MigrationAdvanced:
+		n.migration.Wake()
+	case fsm.MigrationCopies:
+		n.stateReplaced(fsm.ErrCopying)
+	case fsm.MigrationFinished:
+		n.chores.expirer.trackAll(state)
+		if n.leadership.NotServing() == nil {
+			n.connections.endReaders(errTakenOver)
+		}
+		n.logger.Info("the migration is finished: clients are served", "nodes", state.Tree.Len(), "sessions", state.Sessions.Len())
+	}
+	return nil
+}
+
+// Lead implements replica.Machine. Every session gets its full time-out afresh: nothing expires because of an
+// election.
+func (n machine) Lead(term uint64) {
+	n.store.Update(func(m *fsm.Machine) {
+		n.chores.expirer.tracker.Reset()
+		n.leadership.ownTerm.Store(term)
+		if m.Zxid == 0 {
+			n.levels.founded.send()
+		}
+		n.chores.expirer.trackAll(&m.State)
+		n.resumeServing(&m.State)
+		n.logger.Info("serving clients as the leader", "term", term, "sessions", m.Sessions.Len())
+	})
+	n.migration.Wake()
+	n.leaderElected(term)
+}
+
+// Follow implements replica.Machine. Without a leader this node has no quorum, so it ends the sessions: their clients look
+// for another server.
+func (n machine) Follow(leader string, term uint64) {
+	n.leadership.ownTerm.Store(0)
+	n.migration.Wake()
+	n.chores.expirer.tracker.Reset()
+	if leader != "" {
+		n.store.Update(func(m *fsm.Machine) { n.resumeServing(&m.State) })
+		n.leaderElected(term)
+		n.logger.Info("serving clients as a follower", "leader", leader, "term", term)
+		return
+	}
+	n.leadership.loseLeader()
+	n.opener.pending.failAll(fmt.Errorf("%w: %w", sdk.ErrNotServing, errNoLeader))
+	why := fmt.Errorf("%w: %w", sdk.ErrSessionClosed, errNoLeader)
+	n.connections.endEach(func(s *session.Served) {
+		if !n.reconfig.Keeps(s.Info().ID) {
+			s.End(why)
+		}
+		n.leadership.noteLeaderless() // the log tells of the next leader only after this call, so returning clients wait from its end
+	})
+}
+
+// resumeServing serves from now on. It disconnects the read-only clients, which return with full sessions. The caller holds
+// the state.
+func (n machine) resumeServing(state *fsm.State) {
+	n.leadership.become(nil)
+	if !state.Migration.Follows() {
+		n.connections.endReaders(errServesAgain)
+	}
+}
+
+// leaderElected tells the parts that the server has a leader in a term, which may be itself.
+func (n machine) leaderElected(term uint64) {
+	n.reconfig.LeaderElected()
+	n.leadership.noteLeader(term)
+	n.chores.nudged.send()
+}
+
+// Lost implements replica.Machine. Writes that this node has proposed, and that are not applied yet, may be lost. Lost ends
+// the sessions that wait for such a write: their clients reconnect and read what became of it. The log calls Follow("")
+// next, which ends the other sessions.
+func (n machine) Lost(err error) {
+	err = fmt.Errorf("%w: %w", sdk.ErrSessionClosed, err)
+	n.proposer.ForgetPending()
+	n.opener.pending.failAll(fmt.Errorf("%w: %w: %w", sdk.ErrNotServing, errNoLeader, err))
+	n.connections.endEach(func(s *session.Served) { s.EndWaiting(err) })
+}
+
+// Report implements replica.Machine: on the leader, a node tells which of its sessions were heard of.
+func (n machine) Report(_ string, data []byte) {
+	n.chores.expirer.tracker.Heard(lease.DecodeReport(data), time.Now())
+}

@@ -1,0 +1,38 @@
+package core
+
+import (
+	"github.com/grove-coordination/grove/core/internal/control"
+	"github.com/grove-coordination/grove/core/internal/migrate"
+)
+
+// The requests of operators, and their replies. A client sends the result of a request's Reshape method as a reconfig.
+type (
+	// BackupRequest asks a server for its data, or for the changes since a backup. Only a super user may ask.
+	BackupRequest = control.BackupRequest
+	// BackupReply answers a BackupRequest; see ParseBackupReply.
+	BackupReply = control.BackupReply
+	// MigrationRequest asks for a step of a migration, or for its status. It needs the permission to change the members.
+	MigrationRequest = control.MigrationRequest
+	// MigrationReply answers a MigrationRequest, in JSON.
+	MigrationReply = control.MigrationReply
+	// LinkStatus describes the connection between the cluster's leader and the ensemble that it follows.
+	LinkStatus = control.LinkStatus
+	// Left lists one kind of node that clients cannot use as they did in the ensemble.
+	Left = control.Left
+	// OperatorCount says how many requests with one operation have succeeded and failed.
+	OperatorCount = control.Count
+)
+
+// The two ends of a migration from ZooKeeper.
+type (
+	// Ensemble connects a server with a ZooKeeper ensemble.
+	Ensemble = migrate.Ensemble
+	// Copier receives what a ZooKeeper ensemble sends.
+	Copier = migrate.Copier
+)
+
+// ParseBackupReply decodes the reply to a BackupRequest.
+func ParseBackupReply(text string) (BackupReply, error) { return control.ParseBackupReply(text) }
+
+// OperatorRequests counts the operators' requests to this server since it started.
+func (n *Node) OperatorRequests() []OperatorCount { return n.control.Counts() }

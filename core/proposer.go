@@ -1,0 +1,80 @@
+package core
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/grove-coordination/grove/core/internal/capacity"
+	"github.com/grove-coordination/grove/core/replica"
+	"github.com/grove-coordination/grove/core/txn"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// proposer puts the records of this server into the log.
+type proposer struct {
+	id     string // the origin of the records
+	log    log
+	window *capacity.Window // limits the memory of records that are proposed and not applied yet
+}
+
+func (p *proposer) encode(record *txn.Txn) []byte {
+	record.Origin = p.id
+	return txn.Append(nil, record)
+}
+
+// Propose puts a record into the log as soon as there is room. It does not wait for the commit.
+func (p *proposer) Propose(ctx context.Context, record txn.Txn) error {
+	err := p.ProposeInTerm(ctx, 0, p.encode(&record))
+	if err != nil && !errors.Is(err, ctx.Err()) {
+		return fmt.Errorf("%w: %w", sdk.ErrNotServing, err)
+	}
+	return err
+}
+
+// ProposeInTerm puts an encoded record into the log as soon as there is room. With a term other than 0, the record counts only
+// in that term of this leader.
+func (p *proposer) ProposeInTerm(ctx context.Context, term uint64, record []byte) error {
+	for {
+		room, err := p.offer(term, record)
+		if room == nil {
+			return err
+		}
+		select {
+		case <-room:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// offer passes a record to the log unless the window or the log is full. Then it returns a channel that is closed when the
+// caller should try again.
+func (p *proposer) offer(term uint64, record []byte) (room <-chan struct{}, err error) {
+	if room := p.window.Enter(record); room != nil {
+		return room, nil
+	}
+	if term == 0 {
+		err = p.log.Propose(record)
+	} else {
+		err = p.log.ProposeIn(term, record)
+	}
+	if err != nil {
+		p.window.Leave(record)
+	}
+	if errors.Is(err, replica.ErrBusy) {
+		return p.log.Room(), nil
+	}
+	return nil, err
+}
+
+// try proposes a small record of the server itself. It bypasses the window, and fails if the log is full.
+func (p *proposer) try(record txn.Txn) error { return p.log.Propose(p.encode(&record)) }
+
+// TryInTerm works like try, for a record that counts only in the given term of this leader.
+func (p *proposer) TryInTerm(term uint64, record txn.Txn) error {
+	return p.log.ProposeIn(term, p.encode(&record))
+}
+
+// ForgetPending empties the window, because the records in it may be lost.
+func (p *proposer) ForgetPending() { p.window.Clear() }

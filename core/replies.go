@@ -1,0 +1,68 @@
+package core
+
+import (
+	"fmt"
+
+	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/session"
+	"github.com/grove-coordination/grove/core/tree"
+	"github.com/grove-coordination/grove/core/txn"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// replies passes the outcomes that Apply decides to the clients of this server. Apply holds the state during each call.
+type replies struct{ *Node }
+
+var _ fsm.Clients = replies{}
+
+// Opened implements fsm.Clients. The server that proposed the record serves the session.
+func (n replies) Opened(t *txn.Txn, id int64, registration *session.Registration) {
+	if registration != nil {
+		n.chores.expirer.track(id, registration)
+		n.connections.supersede(id)
+	}
+	if t.Origin == n.cfg.ID {
+		n.opener.complete(t.Request, id, registration)
+	}
+}
+
+// Changed implements fsm.Clients.
+func (n replies) Changed(effect *tree.Effect) {
+	if sent := n.connections.fire(effect); sent > 0 {
+		n.counts.events.Add(sent)
+	}
+}
+
+// Written implements fsm.Clients.
+func (n replies) Written(t *txn.Txn, reply sdk.Message) {
+	n.store.CountWrite()
+	n.chores.expirer.wrote(t.Session)
+	served := n.connections.writer(t)
+	if served == nil {
+		return
+	}
+	n.memory.beforeReply(n.sessions.state.Tree)
+	n.sessions.audit.write(t, &reply)
+	served.Applied(t.Seq, reply)
+	if t.Op.Kind == sdk.OpCloseSession {
+		served.End(fmt.Errorf("%w: its client closed it", sdk.ErrSessionClosed))
+	}
+}
+
+// Skipped implements fsm.Clients.
+func (n replies) Skipped(t *txn.Txn) {
+	if served := n.connections.writer(t); served != nil {
+		served.NotApplied(t.Seq)
+	}
+}
+
+// Ending implements fsm.Clients.
+func (n replies) Ending(id int64, expired bool) {
+	state, who := n.sessions.state, n.connections.takeOwner(id)
+	if expired {
+		n.counts.expired.Add(1)
+		n.chores.expirer.noteExpiry(id, state.Sessions.Get(id), who)
+	}
+	n.sessions.audit.end(state, id, who)
+	n.chores.expirer.tracker.Forget(id)
+}

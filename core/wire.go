@@ -1,0 +1,84 @@
+package core
+
+import (
+	"context"
+	"time"
+
+	"github.com/grove-coordination/grove/core/admit"
+	"github.com/grove-coordination/grove/core/internal/backup"
+	"github.com/grove-coordination/grove/core/internal/control"
+	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/lease"
+	"github.com/grove-coordination/grove/core/internal/migrate"
+	"github.com/grove-coordination/grove/core/internal/reconfig"
+	"github.com/grove-coordination/grove/core/internal/resume"
+	"github.com/grove-coordination/grove/core/internal/store"
+	"github.com/grove-coordination/grove/core/session"
+)
+
+// wire makes the parts of a server and connects them. It starts no goroutine, and leaves the log unset. ctx ends when the server
+// stops.
+func wire(ctx context.Context, cfg Config) *Node {
+	n := &Node{cfg: cfg, logger: cfg.Logger.With("room", "core"), log: new(lateLog), store: store.New(cfg.Feed)}
+	n.leadership = newLeadership(cfg.Timings.Election)
+	n.memory = newMemoryGuard(&n.cfg, n.log, n.store, n.logger)
+	n.proposer = &proposer{id: cfg.ID, log: n.log, window: &n.memory.window}
+	n.door = admit.New(admit.Config{Engine: cfg.Engine, Nodes: nodes{n.store}, Logger: cfg.Logger.With("room", "admit")})
+	n.connections = newConnections(n.store, cfg.MaxWatches)
+	n.resume = resume.New(ctx, resume.Config{ID: cfg.ID, Peers: n.log, Store: n.store, WithConnection: n.connections.with})
+	n.connections.resume = n.resume
+	n.feeds, n.subtrees = newFeedReaders(n.store), newSubtrees(n.store)
+	space := shortage{log: n.log, memory: n.memory, minFree: cfg.MinFree}
+	n.wireOperators(space)
+
+	state, lock := n.store.Shared()
+	n.sessions = &sessionCore{
+		cfg: &n.cfg, state: state, lock: lock, connections: n.connections, resume: n.resume, door: n.door, control: n.control,
+		proposer: n.proposer, shortage: space, audit: auditor(cfg.Audit), counts: &n.counts,
+	}
+	n.opener = &opener{
+		cfg: &n.cfg, logger: n.logger, store: n.store, leadership: n.leadership, proposer: n.proposer, connections: n.connections,
+		sessions: n.sessions, leases: lease.NewKeeper(n.log, cfg.Tick), turns: make(chan struct{}, maxOpening), stopped: ctx.Done(),
+		stopwatch: newStopwatch(cfg.SlowWrite, n.log, n.leadership, n.logger), pending: newPendingOpens(),
+	}
+	n.wireChores(ctx)
+	n.store.Update(func(m *fsm.Machine) { m.Observe(replies{n}, machine{n}) })
+	return n
+}
+
+// wireOperators makes the services for operators' requests, and the controller in front of them.
+func (n *Node) wireOperators(space shortage) {
+	cfg := &n.cfg
+	n.reconfig = reconfig.New(reconfig.Config{
+		ID: cfg.ID, Disabled: cfg.FixedMembers, JoinTimeout: cfg.JoinTime, HandOver: cfg.LeaveTime > 0, Log: n.log,
+		Proposer: n.proposer, Leadership: n.leadership, Store: n.store, Disconnect: n.connections.end, Logger: n.logger,
+	})
+	n.migration = migrate.New(migrate.Config{
+		ID: cfg.ID, Ensemble: cfg.Ensemble, MaxData: cfg.MaxData, Log: n.log, Proposer: n.proposer, Store: n.store,
+		OwnTerm: n.leadership.OwnTerm, Shortage: space.stopsFollowing, Logger: n.logger,
+	})
+	n.backups = backup.New(backup.Config{ID: cfg.ID, Log: n.log, Store: n.store, Serves: n.connections.serves})
+	n.levels = &levelRaiser{log: n.log, store: n.store, proposer: n.proposer, leadership: n.leadership, founded: make(signal, 1)}
+	n.control = control.New(n.store, control.Services{
+		Members: n.reconfig, RaiseLevel: n.levels.raise, Migrate: n.migration.Handle, Backup: n.backups.Handle,
+		EndSession: func(ctx context.Context, id int64) error { return n.opener.endSession(ctx, id) },
+	}, auditor(cfg.Audit).operator, n.logger)
+}
+
+// wireChores makes the parts that work at intervals.
+func (n *Node) wireChores(ctx context.Context) {
+	shared := choreBase{id: n.cfg.ID, store: n.store, leadership: n.leadership, proposer: n.proposer, logger: n.logger}
+	n.chores = &chores{
+		cfg: &n.cfg, nudged: make(signal, 1),
+		expirer:   &expirer{choreBase: shared, tick: n.cfg.Tick, tracker: session.NewTracker()},
+		announcer: &announcer{choreBase: shared, address: n.cfg.Clients},
+		sweeper:   &sweeper{choreBase: shared, interval: n.cfg.Sweep, more: make(signal, 1)},
+		comparer:  &comparer{choreBase: shared, ctx: ctx},
+		eachTick: func(now time.Time) {
+			n.opener.confirmPasswords()
+			n.subtrees.takeBack(now)
+			n.resume.Prune(now)
+			n.reconfig.EndExpiredHold()
+		},
+	}
+}
