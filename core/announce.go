@@ -19,8 +19,8 @@ func (a *announcer) announce() {
 	a.announceAddress()
 }
 
-// announceTerm begins the epoch of this leader's term even if no client writes. After a restore, clients that have seen newer
-// data cannot connect before that.
+// announceTerm begins the epoch of this leader's term even if no client writes. After a restore, clients that have seen
+// newer data cannot connect before that.
 func (a *announcer) announceTerm() {
 	term := a.leadership.OwnTerm()
 	if term != 0 && !store.Get(a.store, func(s *fsm.State) bool { return s.InTerm(term) }) {

@@ -21,8 +21,8 @@ type Audited struct {
 
 	Ended []string // instead of Op: the ephemeral nodes that were deleted with the session
 
-	// Operation is set for an operator's request: reconfig, raiseLevel, migrate, backup or endSession. Op then has only the kind
-	// of the operation that carried it, Reply has the server's last zxid, and the request has failed if Reason is set.
+	// Operation is set for an operator's request: reconfig, raiseLevel, migrate, backup or endSession. Op then has only the
+	// kind of the operation that carried it, Reply has the server's last zxid, and the request has failed if Reason is set.
 	Operation string
 	Request   string // what exactly the operator asked for
 }
@@ -73,20 +73,13 @@ func (audit auditor) operator(o control.Outcome) {
 	}
 }
 
-// auditRefusal reports a write or an operator's request that was refused before Judge.
-func (c *sessionCore) auditRefusal(id int64, who []sdk.Identity, op *sdk.Op, refusal *sdk.Rejection) {
+// AuditRefusal reports a write or an operator's request that was refused before Judge.
+func (c *sessionCore) AuditRefusal(id int64, who []sdk.Identity, op *sdk.Op, refusal *sdk.Rejection) {
 	if op.Kind == sdk.OpReconfig && op.Members != nil {
 		c.control.Refuse(sdk.Operator{Session: id, Identities: who}, control.Decode(op.Members), fmt.Errorf("%w: %s", refusal.Code, refusal.Reason))
 		return
 	}
 	c.audit.refusal(id, who, op, refusal)
-}
-
-var _ sdk.Auditor = (*Node)(nil)
-
-// AuditRefusal implements sdk.Auditor.
-func (n *Node) AuditRefusal(session int64, who []sdk.Identity, op *sdk.Op, refusal sdk.Rejection) {
-	n.sessions.auditRefusal(session, who, op, &refusal)
 }
 
 // ownACL gives an operation a copy of its ACL.

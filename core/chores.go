@@ -42,8 +42,8 @@ func (s signal) send() {
 // soonSweep is how often ephemeral nodes with a time to live are looked through.
 const soonSweep = time.Second
 
-// run does the chores until ctx ends. If a tick comes late, because the process or the machine stood still, no client could be
-// heard meanwhile, so run moves the deadlines of all sessions by that time.
+// run does the chores until ctx ends. If a tick comes late, because the process or the machine stood still, no client could
+// be heard meanwhile, so run moves the deadlines of all sessions by that time.
 func (c *chores) run(ctx context.Context) {
 	ticker := time.NewTicker(c.cfg.Tick)
 	defer ticker.Stop()

@@ -25,25 +25,23 @@ type testCluster struct {
 
 func openCluster(t *testing.T, engine sdk.Engine) *testCluster {
 	t.Helper()
-	return openClusterWith(t, engine, 0)
+	return openClusterWith(t, Config{Engine: engine})
 }
 
 // openSteadyCluster opens a cluster that keeps its leader when a busy machine stalls. Its first election takes longer.
 func openSteadyCluster(t *testing.T, engine sdk.Engine) *testCluster {
 	t.Helper()
-	return openClusterWith(t, engine, 3*time.Second)
+	return openClusterWith(t, Config{Engine: engine, leaderTimeout: 3 * time.Second})
 }
 
-func openClusterWith(t *testing.T, engine sdk.Engine, leaderTimeout time.Duration) *testCluster {
+func openClusterWith(t *testing.T, cfg Config) *testCluster {
 	t.Helper()
 	listeners, list := members(t, "n1", "n2", "n3")
 	c := &testCluster{t: t, list: list}
 	for i, m := range list {
 		c.dirs = append(c.dirs, t.TempDir())
-		c.nodes = append(c.nodes, openQuiet(t, Config{
-			ID: m.ID, Dir: c.dirs[i], Members: list, PeerListener: listeners[i], Engine: engine, Super: []sdk.Identity{boss},
-			leaderTimeout: leaderTimeout,
-		}))
+		cfg.ID, cfg.Dir, cfg.Members, cfg.PeerListener, cfg.Super = m.ID, c.dirs[i], list, listeners[i], []sdk.Identity{boss}
+		c.nodes = append(c.nodes, openQuiet(t, cfg))
 	}
 	for _, n := range c.nodes {
 		awaitServing(t, n)

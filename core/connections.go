@@ -91,7 +91,8 @@ func (c *connections) writer(t *txn.Txn) *session.Served {
 	return nil
 }
 
-// takeOwner returns the client of a session that ends, or nil if another server has served it last. The caller holds the state.
+// takeOwner returns the client of a session that ends, or nil if another server has served it last. The caller holds the
+// state.
 func (c *connections) takeOwner(id int64) []sdk.Identity {
 	who := c.owners[id]
 	delete(c.owners, id)
@@ -101,7 +102,8 @@ func (c *connections) takeOwner(id int64) []sdk.Identity {
 	return who
 }
 
-// leave forgets a connection that has ended, and records how far its client has read. The caller holds the state as a reader.
+// leave forgets a connection that has ended, and records how far its client has read. The caller holds the state as a
+// reader.
 func (c *connections) leave(s *session.Served) {
 	upTo, all := s.ReadUpTo() // takes the lock of the session, which comes before mu
 	who := s.Identities()     // likewise

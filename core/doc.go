@@ -26,14 +26,14 @@
 // # Order
 //
 // Apply holds the write lock of the state once for a batch of entries. For each transaction, in order, it changes the tree,
-// puts the events into the outboxes of the sessions that watch, appends to the feed, and puts the reply into the outbox of the
-// writer. A read takes the read lock, registers its watch and puts its reply into the outbox before it releases the lock. So a
-// client never sees changed data before the event of a watch that it holds.
+// puts the events into the outboxes of the sessions that watch, appends to the feed, and puts the reply into the outbox of
+// the writer. A read takes the read lock, registers its watch and puts its reply into the outbox before it releases the
+// lock. So a client never sees changed data before the event of a watch that it holds.
 //
 // # Time
 //
-// Nothing that is replicated depends on a local clock: the leader writes the time into each entry. Only the leader decides that
-// a session has expired, by its own clock. It proposes the expiry like a write, and Apply checks it again.
+// Nothing that is replicated depends on a local clock: the leader writes the time into each entry. Only the leader decides
+// that a session has expired, by its own clock. It proposes the expiry like a write, and Apply checks it again.
 //
 // # Locks
 //
@@ -42,7 +42,7 @@
 //
 // # Goroutines
 //
-// Node.start begins the goroutines that run as long as the server. In addition, one at a time computes a digest of the state
-// (compare.go), each open backup has one, and sessions have some that judge writes for them. Close ends all of them and waits.
-// The packages replica, admit and session describe the goroutines that they start.
+// Node.start begins the goroutines that run as long as the server. In addition, one at a time computes a digest of the
+// state (compare.go), each open backup has one, and sessions have some that judge writes for them. Close ends all of them
+// and waits. The packages replica, admit and session describe the goroutines that they start.
 package core

@@ -29,8 +29,8 @@ func (n *Node) EndSessionAs(ctx context.Context, by sdk.Operator, id int64) erro
 // endTries is how often a client can resume its session before the node has closed it.
 const endTries = 10
 
-// endSession resumes a session, which ends the connection of its client, and closes it. So it needs no record of its own, and
-// late writes of the client are refused like those of any earlier connection.
+// endSession resumes a session, which ends the connection of its client, and closes it. So it needs no record of its own,
+// and late writes of the client are refused like those of any earlier connection.
 func (o *opener) endSession(ctx context.Context, id int64) (err error) {
 	for range endTries {
 		registered, known := o.store.Session(id)

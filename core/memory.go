@@ -68,8 +68,8 @@ func newMemoryGuard(cfg *Config, peers question.Transport, s *store.Store, logge
 	return g
 }
 
-// run watches the memory and, on a second goroutine, exchanges reports, until ctx ends. A node without Config.Memory only takes
-// the reports that other members send.
+// run watches the memory and, on a second goroutine, exchanges reports, until ctx ends. A node without Config.Memory only
+// takes the reports that other members send.
 func (g *memoryGuard) run(ctx context.Context) {
 	if g.cfg.Memory == nil {
 		return

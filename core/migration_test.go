@@ -169,9 +169,8 @@ func (e *fakeEnsemble) copy(ctx context.Context, to Copier) error {
 // migrating is a cluster of three nodes that can connect to an ensemble.
 func migrating(t *testing.T, e *fakeEnsemble) *testCluster {
 	t.Helper()
-	c := openCluster(t, nil)
+	c := openClusterWith(t, Config{Ensemble: e})
 	for _, n := range c.nodes {
-		n.cfg.Ensemble = e
 		await(t, "the cluster has level 2", func() bool { return n.Level() == 2 })
 	}
 	return c

@@ -130,8 +130,8 @@ func (o *opener) propose(ctx context.Context, t txn.Txn, who []sdk.Identity) (sd
 	}
 }
 
-// complete gives a request of this server its outcome, and serves the session. The registration is nil if Apply has refused the
-// request. The caller holds the state.
+// complete gives a request of this server its outcome, and serves the session. The registration is nil if Apply has refused
+// the request. The caller holds the state.
 func (o *opener) complete(request uint64, id int64, registered *session.Registration) {
 	o.pending.answer(request, func(w waiter) opened {
 		if why := o.sessions.state.Migration.Refusal(); why != nil {

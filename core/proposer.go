@@ -32,8 +32,8 @@ func (p *proposer) Propose(ctx context.Context, record txn.Txn) error {
 	return err
 }
 
-// ProposeInTerm puts an encoded record into the log as soon as there is room. With a term other than 0, the record counts only
-// in that term of this leader.
+// ProposeInTerm puts an encoded record into the log as soon as there is room. With a term other than 0, the record counts
+// only in that term of this leader.
 func (p *proposer) ProposeInTerm(ctx context.Context, term uint64, record []byte) error {
 	for {
 		room, err := p.offer(term, record)

@@ -33,7 +33,7 @@ func (n readOnlyCore) Judge(ctx context.Context, id int64, who []sdk.Identity, o
 			return n.sessionCore.Judge(ctx, id, who, op)
 		}
 	}
-	n.auditRefusal(id, who, op, refusal)
+	n.AuditRefusal(id, who, op, refusal)
 	return session.Verdict{Refusal: refusal}
 }
 

@@ -56,8 +56,8 @@ func (o *opener) noteAhead(login *sdk.Login) {
 		"client_zxid", fmt.Sprintf("%#x", login.LastZxid), "zxid", fmt.Sprintf("%#x", o.store.Zxid()))
 }
 
-// endReplaced ends the session of a client that has seen a history that was replaced, and reports whether it has seen one. Its
-// locks, watches and caches are worth nothing: the client has to begin again, as after an expiry.
+// endReplaced ends the session of a client that has seen a history that was replaced, and reports whether it has seen one.
+// Its locks, watches and caches are worth nothing: the client has to begin again, as after an expiry.
 func (o *opener) endReplaced(login *sdk.Login) (replaced bool) {
 	o.store.View(func(s *fsm.State) { _, replaced = s.Feed.Replaced(login.LastZxid) })
 	if !replaced {

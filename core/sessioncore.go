@@ -15,8 +15,8 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// sessionCore answers the reads of the sessions that this server serves, and admits their writes. The interfaces in core/session
-// say what each method promises.
+// sessionCore answers the reads of the sessions that this server serves, and admits their writes. The interfaces in
+// core/session say what each method promises.
 type sessionCore struct {
 	cfg         *Config
 	state       *fsm.State
@@ -100,8 +100,8 @@ func (c *sessionCore) Watch(s *session.Served, op *sdk.Op) sdk.Code {
 	return c.connections.changeWatches(s, op)
 }
 
-// ResumeWatches implements session.Watcher. One-shot watches are compared with the state when the client's turn comes. Package
-// resume finds the events that persistent and recursive watches have missed.
+// ResumeWatches implements session.Watcher. One-shot watches are compared with the state when the client's turn comes.
+// Package resume finds the events that persistent and recursive watches have missed.
 func (c *sessionCore) ResumeWatches(ctx context.Context, s *session.Served, who []sdk.Identity, w *sdk.Watches) func(func(*sdk.Event)) {
 	var replay *resume.Replay
 	if len(w.Persistent)+len(w.Recursive) > 0 {
@@ -124,7 +124,8 @@ func (c *sessionCore) JudgeLater(op *sdk.Op) bool {
 	return op.Kind == sdk.OpReconfig || c.door.JudgeLater(op)
 }
 
-// Judge implements session.Writer. A reconfig carries an operator's request, which is decoded here and goes to the controller.
+// Judge implements session.Writer. A reconfig carries an operator's request, which is decoded here and goes to the
+// controller.
 func (c *sessionCore) Judge(ctx context.Context, id int64, who []sdk.Identity, op *sdk.Op) session.Verdict {
 	if op.Kind == sdk.OpReconfig {
 		verdict, _ := c.control.Handle(ctx, sdk.Operator{Session: id, Identities: who}, control.Decode(op.Members)) // it has the error

@@ -96,7 +96,8 @@ func (c *connections) changeWatches(s *session.Served, op *sdk.Op) sdk.Code {
 	return sdk.OK
 }
 
-// fire sends the events of one effect to the sessions that watch and may see it, and counts them. The caller holds the state.
+// fire sends the events of one effect to the sessions that watch and may see it, and counts them. The caller holds the
+// state.
 func (c *connections) fire(e *tree.Effect) (sent int64) {
 	c.watch.Fire(watch.Firing{
 		Kind: e.Kind, Path: e.Path, Zxid: c.state.Zxid,

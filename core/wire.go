@@ -16,8 +16,8 @@ import (
 	"github.com/grove-coordination/grove/core/session"
 )
 
-// wire makes the parts of a server and connects them. It starts no goroutine, and leaves the log unset. ctx ends when the server
-// stops.
+// wire makes the parts of a server and connects them. It starts no goroutine, and leaves the log unset. ctx ends when the
+// server stops.
 func wire(ctx context.Context, cfg Config) *Node {
 	n := &Node{cfg: cfg, logger: cfg.Logger.With("room", "core"), log: new(lateLog), store: store.New(cfg.Feed)}
 	n.leadership = newLeadership(cfg.Timings.Election)

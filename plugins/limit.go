@@ -105,6 +105,9 @@ type limitedSession struct {
 // the answer: so it comes in its turn, after the answers to what was submitted before.
 func (s *limitedSession) Submit(ctx context.Context, cookie uint64, op *sdk.Op) error {
 	if code := s.grant.op(op); code != sdk.OK {
+		if auditor, ok := s.Session.(sdk.Auditor); ok {
+			auditor.AuditRefusal(op, sdk.Rejection{Op: -1, Code: code, Reason: "this is not granted to the plugin"})
+		}
 		op = &sdk.Op{Kind: sdk.OpError, Version: int32(code)}
 	}
 	return s.Session.Submit(ctx, cookie, op)

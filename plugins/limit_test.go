@@ -95,3 +95,29 @@ func TestSnapshotShowsOnlyWhatIsGranted(t *testing.T) {
 		t.Errorf("a core without snapshots: %v", err)
 	}
 }
+
+// auditedSession records the refusals that it is told of, and drops what is submitted.
+type auditedSession struct {
+	sdk.Session
+	refused []sdk.OpKind
+}
+
+func (*auditedSession) Submit(context.Context, uint64, *sdk.Op) error { return nil }
+
+func (s *auditedSession) AuditRefusal(op *sdk.Op, _ sdk.Rejection) {
+	s.refused = append(s.refused, op.Kind)
+}
+
+// The core never sees an operation that the grant refuses, so the plugin's host reports it to the audit log.
+func TestRefusalsOfTheGrantAreAudited(t *testing.T) {
+	audited := new(auditedSession)
+	s := &limitedSession{Session: audited}
+	for _, kind := range []sdk.OpKind{sdk.OpReconfig, sdk.OpPing, sdk.OpSetData} {
+		if err := s.Submit(t.Context(), 1, &sdk.Op{Kind: kind, Path: "/a"}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if want := []sdk.OpKind{sdk.OpReconfig, sdk.OpSetData}; !reflect.DeepEqual(audited.refused, want) {
+		t.Errorf("audited %v, want %v", audited.refused, want)
+	}
+}

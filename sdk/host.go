@@ -101,7 +101,8 @@ type Member struct {
 // Inspector is a Host that can list what it holds, for people who look for what costs or leaks. A list costs as much as
 // it is long.
 type Inspector interface {
-	// Sessions lists the sessions of the cluster, by id. The list is not of one moment; what was there all the while is in it.
+	// Sessions lists the sessions of the cluster, by id. The list is not of one moment; what was there all the while is in
+	// it.
 	Sessions(ctx context.Context) ([]SessionState, error)
 }
 
@@ -135,8 +136,8 @@ type FeatureLevels struct {
 
 // Ender is a Host that can end the sessions of others.
 type Ender interface {
-	// EndSession ends a session as if its client had closed it: its ephemeral nodes are deleted, and the client learns that it
-	// has expired. The error is ErrNoSession if there is none.
+	// EndSession ends a session as if its client had closed it: its ephemeral nodes are deleted, and the client learns that
+	// it has expired. The error is ErrNoSession if there is none.
 	EndSession(ctx context.Context, id int64) error
 }
 
@@ -153,17 +154,10 @@ type OperatorEnder interface {
 	EndSessionAs(ctx context.Context, by Operator, id int64) error
 }
 
-// Auditor is a Host with an audit log.
-type Auditor interface {
-	// AuditRefusal records that a write or an operator's request was refused before it reached a session. It ignores reads, and
-	// does not wait.
-	AuditRefusal(session int64, who []Identity, op *Op, refusal Rejection)
-}
-
 // Locator is a Host that knows to which members of its cluster the clients are connected.
 type Locator interface {
-	// Clients asks all members for their clients, by the id of the session. It takes a second at most; the clients of a member
-	// that does not answer are missing.
+	// Clients asks all members for their clients, by the id of the session. It takes a second at most; the clients of a
+	// member that does not answer are missing.
 	Clients(ctx context.Context) map[int64]ClientState
 }
 

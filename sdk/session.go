@@ -93,7 +93,14 @@ type Notifier interface {
 // Confirmer is a Session that remembers which events its client has read. When the client comes back, it is told only what
 // it has missed. A frontend that cannot know what its client has read does not call it, and events may come twice.
 type Confirmer interface {
-	// Confirm says that the client has read every message up to the last reply with a zxid, or with math.MaxInt64 every message
-	// that Poll and Next have returned. No message is taken afterwards, and Close is called next.
+	// Confirm says that the client has read every message up to the last reply with a zxid, or with math.MaxInt64 every
+	// message that Poll and Next have returned. No message is taken afterwards, and Close is called next.
 	Confirm(zxid int64)
+}
+
+// Auditor is a Session whose host has an audit log.
+type Auditor interface {
+	// AuditRefusal records a write or an operator's request that the frontend has refused itself, with the identities of the
+	// session. It ignores other operations, and does not wait.
+	AuditRefusal(op *Op, refusal Rejection)
 }

@@ -18,10 +18,10 @@ type caller struct {
 	users int  // requests that use it; guarded by callers.mu
 	used  bool // since idle was last asked; likewise
 
-	ready   chan struct{} // closed when the session is open, or has failed to open
-	failed  error         // why it has not opened; read it when ready is closed
-	session *sdk.Caller   // likewise
-	super   bool          // likewise: passes every check
+	ready   chan struct{}  // closed when the session is open, or has failed to open
+	failed  error          // why it has not opened; read it when ready is closed
+	session *sdk.Caller    // likewise
+	who     []sdk.Identity // likewise: as whoAmI shows them
 }
 
 func newCaller(ctx context.Context, l login) *caller {
@@ -77,7 +77,7 @@ func (c *caller) start(host sdk.Host, who []sdk.Identity) error {
 		c.end()
 		return err
 	}
-	c.super = sdk.IsSuper(m.Result.Who)
+	c.who = m.Result.Who
 	return nil
 }
 

@@ -71,7 +71,7 @@ func (c *call) getDenials() (any, error) {
 // isSuper reports whether the caller passes every check.
 func (c *call) isSuper() (super bool, err error) {
 	err = c.as(func(s *caller) error {
-		super = s.super
+		super = sdk.IsSuper(s.who)
 		return nil
 	})
 	return super, err

@@ -2,6 +2,7 @@ package http
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"net/http"
 	"slices"
@@ -118,7 +119,7 @@ type seer struct {
 func (c *call) newSeer() (*seer, error) {
 	s := &seer{call: c, lists: make(map[string]bool)}
 	err := c.as(func(own *caller) error {
-		s.super, s.own = own.super, own.session.Info().ID
+		s.super, s.own = sdk.IsSuper(own.who), own.session.Info().ID
 		return nil
 	})
 	return s, err
@@ -185,20 +186,34 @@ func (c *call) endSession() (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	super, err := c.isSuper()
+	var by sdk.Operator
+	err = c.as(func(s *caller) error {
+		by = sdk.Operator{Session: s.session.Info().ID, Identities: s.who}
+		return nil
+	})
 	if err != nil {
 		return nil, err
 	}
-	ender, ok := c.host.(sdk.Ender)
-	switch {
-	case !super:
+	switch err = endSessionAs(c.ctx, c.host, by, id); {
+	case errors.Is(err, sdk.CodeNoAuth):
 		return nil, &failure{http.StatusForbidden, "NoAuth", "only a user of auth.super can end the sessions of others"}
-	case !ok:
-		return nil, answered(sdk.CodeUnimplemented, "")
-	}
-	err = ender.EndSession(c.ctx, id)
-	if errors.Is(err, sdk.ErrNoSession) {
+	case errors.Is(err, sdk.ErrNoSession):
 		return nil, &failure{http.StatusNotFound, "NoSession", sessionID(id) + ": there is no such session"}
 	}
 	return map[string]any{"id": sessionID(id)}, err
+}
+
+// endSessionAs leaves the permission and the audit log to the host. For a host that cannot do that, it checks the permission
+// itself.
+func endSessionAs(ctx context.Context, host sdk.Host, by sdk.Operator, id int64) error {
+	if ender, ok := host.(sdk.OperatorEnder); ok {
+		return ender.EndSessionAs(ctx, by, id)
+	}
+	if !sdk.IsSuper(by.Identities) {
+		return sdk.CodeNoAuth
+	}
+	if ender, ok := host.(sdk.Ender); ok {
+		return ender.EndSession(ctx, id)
+	}
+	return answered(sdk.CodeUnimplemented, "")
 }

@@ -42,7 +42,12 @@ func locker(t *testing.T, host sdk.Host, path string) sdk.Session {
 }
 
 func TestSessions(t *testing.T) {
-	host := open(t, core.Config{})
+	ended := make(chan *core.Audited, 3)
+	host := open(t, core.Config{Audit: func(a *core.Audited) {
+		if a.Operation == "endSession" {
+			ended <- a
+		}
+	}})
 	a := serve(t, host, http.Config{})
 	super := a.as("super", "admin")
 	s := locker(t, host, "/lock")
@@ -76,6 +81,16 @@ func TestSessions(t *testing.T) {
 		t.Errorf("the client gets %v", err)
 	}
 	super.fails("DELETE", "/v1/sessions?id="+held.ID, "", 404, "NoSession")
+	for _, want := range []sdk.Code{sdk.CodeNoAuth, sdk.OK, sdk.CodeSessionExpired} {
+		if len(ended) == 0 {
+			t.Fatalf("no audit line with the code %v", want)
+		}
+		line := <-ended
+		named := slices.Contains(line.Who, sdk.Identity{Scheme: "digest", ID: "super"})
+		if line.Reply.Code != want || line.Request != held.ID || named == (want == sdk.CodeNoAuth) || line.Who[0].Scheme != "ip" {
+			t.Errorf("audited %+v, want the code %v", line, want)
+		}
+	}
 }
 
 func TestSessionPages(t *testing.T) {

@@ -1,5 +1,5 @@
-// Package audit writes the audit log: a line of JSON for each write of a client of this server. The names of the fields and
-// of the operations are those of Apache ZooKeeper's audit log.
+// Package audit writes the audit log: a line of JSON for each write and each operator's request of a client of this server.
+// Fields and operations that Apache ZooKeeper's audit log also has keep their names.
 package audit
 
 import (
@@ -150,6 +150,7 @@ type line struct {
 	User      string `json:"user,omitempty"`
 	IP        string `json:"ip,omitempty"`
 	Operation string `json:"operation"`
+	Request   string `json:"request,omitempty"` // what exactly an operator asked for
 	Path      string `json:"znode,omitempty"`
 	Type      string `json:"znode_type,omitempty"`
 	ACL       string `json:"acl,omitempty"`
@@ -179,6 +180,9 @@ func appendLines(text []byte, e entry) []byte {
 		common.Zxid = fmt.Sprintf("%#x", uint64(e.Reply.Zxid))
 	}
 	common.User, common.IP = people(e.Who)
+	if e.Operation != "" {
+		return appendLine(text, common.ofOperator(e.Audited))
+	}
 	for _, path := range e.Ended {
 		ended := common
 		ended.Operation, ended.Path, ended.Type, ended.Result = "ephemeralZNodeDeletionOnSessionCloseOrExpire", path, "ephemeral", "success"
@@ -217,6 +221,19 @@ func (l line) of(op *sdk.Op, code sdk.Code, made string) *line {
 	}
 	if code != sdk.OK {
 		l.Result, l.Error = "failure", code.Error()
+	}
+	return &l
+}
+
+// ofOperator returns the line of an operator's request.
+func (l line) ofOperator(a *core.Audited) *line {
+	l.Operation, l.Request, l.Result = a.Operation, a.Request, "success"
+	if a.Reason != "" {
+		l.Result = "failure"
+	}
+	if a.Reply.Code != sdk.OK {
+		l.Error = a.Reply.Code.Error()
+		l.Reason = strings.TrimPrefix(l.Reason, l.Error+": ")
 	}
 	return &l
 }

@@ -73,6 +73,25 @@ func TestTransactions(t *testing.T) {
 	)
 }
 
+// An operator's request fails if it has a reason, with or without a code for the client.
+func TestOperatorsRequests(t *testing.T) {
+	name := filepath.Join(t.TempDir(), "audit.log")
+	l := open1(t, name)
+	l.Add(&core.Audited{Operation: "backup", Request: "begin"})
+	l.Add(&core.Audited{Operation: "migrate", Request: "close", Reason: "there is none"})
+	l.Add(&core.Audited{
+		Operation: "reconfig", Request: "add a\n\"b", Reply: sdk.Message{Code: sdk.CodeNoAuth}, Reason: sdk.CodeNoAuth.Error() + ": no WRITE",
+	})
+	if err := l.Close(); err != nil {
+		t.Fatal(err)
+	}
+	same(t, operationsIn(t, name),
+		`"backup","request":"begin","result":"success"}`,
+		`"migrate","request":"close","result":"failure","reason":"there is none"}`,
+		`"reconfig","request":"add a\n\"b","result":"failure","error":"`+sdk.CodeNoAuth.Error()+`","reason":"no WRITE"}`,
+	)
+}
+
 // alarm is closed by the first message.
 type alarm chan struct{}
 

@@ -38,8 +38,8 @@ func newRelay(c config.NATS) (*nats.Relay, error) {
 // checkNATSLevel returns an error if the feature level is too low for a NATS cluster, whose data a member of an earlier
 // release could not read.
 func checkNATSLevel(node *core.Node) error {
-	if level := node.Level(); level < 2 {
-		return fmt.Errorf("the cluster has feature level %d, and needs 2", level)
+	if level := node.Level(); level < core.LinksLevel {
+		return fmt.Errorf("the cluster has feature level %d, and needs %d", level, core.LinksLevel)
 	}
 	return nil
 }

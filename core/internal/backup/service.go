@@ -1,5 +1,5 @@
-// Package backup is the server's side of a backup: it streams a compressed snapshot of the running server, and afterwards the
-// entries of the log.
+// Package backup is the server's side of a backup: it streams a compressed snapshot of the running server, and afterwards
+// the entries of the log.
 //
 // Package control passes it the requests of operators, after it has checked their permission. The command that sends these
 // requests and stores the replies is in cmd/internal/cli/data, and cmd/internal/backup has the format of the files.

@@ -10,8 +10,8 @@ import (
 	"github.com/grove-coordination/grove/core/replica/disk"
 )
 
-// stream carries a snapshot to its reader. A goroutine compresses the snapshot as fast as the reader takes it. Until then the
-// tree keeps the old version of every node that changes.
+// stream carries a snapshot to its reader. A goroutine compresses the snapshot as fast as the reader takes it. Until then
+// the tree keeps the old version of every node that changes.
 type stream struct {
 	session int64 // of the reader
 	pipe    *io.PipeReader

@@ -17,8 +17,8 @@ const (
 	BackupChanges = "changes" // returns the log entries after a given one
 )
 
-// BackupRequest asks a server for its data, or for the changes since a backup. Only a super user may ask, because the replies
-// contain the data of all nodes and the passwords of all sessions.
+// BackupRequest asks a server for its data, or for the changes since a backup. Only a super user may ask, because the
+// replies contain the data of all nodes and the passwords of all sessions.
 type BackupRequest struct {
 	Do string `json:"do"`           // begin, read, end or changes
 	ID uint64 `json:"id,omitempty"` // for read and end: the id that begin returned
@@ -52,7 +52,8 @@ type BackupReply struct {
 
 	End bool `json:"end,omitempty"` // for read: this is the last part
 
-	// Data has the next bytes of the backup, as disk.CompressSnapshot writes them, or changes, as disk.AppendFramed writes them.
+	// Data has the next bytes of the backup, as disk.CompressSnapshot writes them, or changes, as disk.AppendFramed writes
+	// them.
 	Data []byte `json:"-"`
 }
 

@@ -59,7 +59,8 @@ func (c *Controller) Handle(ctx context.Context, by sdk.Operator, request Reques
 	return result.verdict, nil
 }
 
-// Refuse records that a request was refused, and returns the verdict that says so. The client gets the sdk.Code that why wraps.
+// Refuse records that a request was refused, and returns the verdict that says so. The client gets the sdk.Code that why
+// wraps.
 func (c *Controller) Refuse(by sdk.Operator, request Request, why error) session.Verdict {
 	code, ok := errors.AsType[sdk.Code](why)
 	if errors.Is(why, sdk.ErrNoSession) {

@@ -30,7 +30,8 @@ var operations = [...]string{opReconfig, opRaiseLevel, opMigrate, opBackup, opEn
 const (
 	// maxText limits the details and the failure of an Outcome, in bytes. Anybody can send a request of a megabyte.
 	maxText = 4 << 10
-	// maxTransfers limits the transfers that a journal remembers. It forgets them all beyond that, which costs an extra line each.
+	// maxTransfers limits the transfers that a journal remembers. It forgets them all beyond that, which costs an extra
+	// line each.
 	maxTransfers = 1024
 )
 

@@ -5,9 +5,9 @@ import (
 	"github.com/grove-coordination/grove/core/txn"
 )
 
-// Nodes with a time to live, the feed and the history expire by age. Clients see the leader's wall clock, which may jump, so
-// ages are measured with a steady clock, which never does. Each log entry has both times. Package store keeps the steady clock
-// running between entries.
+// Nodes with a time to live, the feed and the history expire by age. Clients see the leader's wall clock, which may jump,
+// so ages are measured with a steady clock, which never does. Each log entry has both times. Package store keeps the steady
+// clock running between entries.
 
 // clockTolerance is how far the time that clients see may be from the leader's wall clock, in milliseconds.
 const clockTolerance = 100

@@ -144,8 +144,8 @@ func (m *Machine) takeOver() {
 	m.notify(MigrationFinished, nil)
 }
 
-// skippedEpochs is the number of leaders that the ensemble may have had without this cluster's knowledge. Clients may have seen
-// the first zxid of their epochs.
+// skippedEpochs is the number of leaders that the ensemble may have had without this cluster's knowledge. Clients may have
+// seen the first zxid of their epochs.
 const skippedEpochs = 256
 
 // skipEnsembleEpochs moves the zxid above those that clients may have seen at the ensemble.

@@ -12,13 +12,13 @@ import (
 // one. A client that has seen a zxid which the present history lacks has read a replaced history; see feed.Window.Replaced.
 
 const (
-	// clockShift leaves 10 bits below a millisecond. No cluster makes a thousand transactions in each millisecond of a term, so
-	// zxids do not overtake the clock. They fit into the 53 bits of numbers in JSON.
+	// clockShift leaves 10 bits below a millisecond. No cluster makes a thousand transactions in each millisecond of a
+	// term, so zxids do not overtake the clock. They fit into the 53 bits of numbers in JSON.
 	clockShift = 10
 	// maxClockSkew is how much the clocks of two leaders may differ, as a zxid: one minute.
 	maxClockSkew = 60_000 << clockShift
-	// largeStep, 199 days as a zxid, is added as often as needed when zxids are further ahead because a clock was wrong. With a
-	// small step, a cluster that goes back to the same data twice would use the same zxids again.
+	// largeStep, 199 days as a zxid, is added as often as needed when zxids are further ahead because a clock was wrong.
+	// With a small step, a cluster that goes back to the same data twice would use the same zxids again.
 	largeStep = 1 << 44
 	// maxTime limits the clock, in milliseconds.
 	maxTime = 1 << 52
@@ -37,8 +37,9 @@ func epochAfter(zxid, now int64) int64 {
 	return begin
 }
 
-// beginEpoch moves the zxid above all that this cluster can have used, and above seen, which clients may know from elsewhere.
-// The feed reports a gap to a reader with a zxid in between. While the cluster follows an ensemble, beginEpoch does nothing.
+// beginEpoch moves the zxid above all that this cluster can have used, and above seen, which clients may know from
+// elsewhere. The feed reports a gap to a reader with a zxid in between. While the cluster follows an ensemble, beginEpoch
+// does nothing.
 func (s *State) beginEpoch(seen int64) {
 	if s.Migration.Follows() {
 		return

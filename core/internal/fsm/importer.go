@@ -18,7 +18,8 @@ type Importer struct {
 	last       tree.Stamp          // of the latest known transaction
 }
 
-// NewImporter prepares a new machine for a copy that contains all transactions up to a zxid, and perhaps parts of later ones.
+// NewImporter prepares a new machine for a copy that contains all transactions up to a zxid, and perhaps parts of later
+// ones.
 func NewImporter(m *Machine, zxid int64) *Importer {
 	m.Level, m.Zxid, m.Migration.Phase = feature.Newest, zxid, PhaseCopying
 	return &Importer{machine: m, missingACL: make(map[string]struct{})}

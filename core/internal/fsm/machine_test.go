@@ -62,8 +62,8 @@ func create(seq uint64, path string) txn.Txn {
 	return txn.Txn{Kind: txn.Write, Session: 1, Seq: seq, Op: sdk.Op{Kind: sdk.OpCreate, Path: path, Mode: sdk.ModeEphemeral, ACL: sdk.OpenACL()}}
 }
 
-// A client gets the events of a write before its reply. A write behind a missing one is not applied. A session ends before its
-// ephemeral nodes do, and its connection after them.
+// A client gets the events of a write before its reply. A write behind a missing one is not applied. A session ends before
+// its ephemeral nodes do, and its connection after them.
 func TestOrderOfReports(t *testing.T) {
 	m, r := New(feed.Default()), new(recorder)
 	m.Observe(r, r)

@@ -10,9 +10,9 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// Grove changes the members in several steps, and ZooKeeper in one. A client that watches MembersPath expects one event, after
-// which the node has the new members. So a reconfiguration begins with a Hold record. The machine then leaves the node alone
-// until it applies the write that ends the reconfiguration, or until the hold times out.
+// Grove changes the members in several steps, and ZooKeeper in one. A client that watches MembersPath expects one event,
+// after which the node has the new members. So a reconfiguration begins with a Hold record. The machine then leaves the
+// node alone until it applies the write that ends the reconfiguration, or until the hold times out.
 
 // MembersPath is the node in which clients read the member list.
 const MembersPath = "/zookeeper/config"
@@ -45,8 +45,8 @@ func (m *Machine) ApplyMembers(members []sdk.Member) {
 	m.writeMemberList()
 }
 
-// applyAnnounce records where clients reach a member. An empty address withdraws the last one, except in release 0.1.0, which
-// takes it for an address.
+// applyAnnounce records where clients reach a member. An empty address withdraws the last one, except in release 0.1.0,
+// which takes it for an address.
 func (m *Machine) applyAnnounce(t *txn.Txn) {
 	var changed bool
 	if t.Clients == "" && m.Level.Has(feature.WithdrawnAddress) {
@@ -80,7 +80,8 @@ func (m *Machine) applyHold(timeout int64) {
 }
 
 // finishReconfig applies the write that ends a reconfiguration, whose steps are already in the log, and returns the member
-// list. If the reconfiguration has changed nothing, it writes the list all the same, as ZooKeeper does, so that watches fire.
+// list. If the reconfiguration has changed nothing, it writes the list all the same, as ZooKeeper does, so that watches
+// fire.
 func (m *Machine) finishReconfig(change *sdk.Reshape) sdk.Message {
 	m.HeldUntil = 0
 	unwritten := m.MemberList().Stat.Mzxid == change.Version
@@ -90,8 +91,9 @@ func (m *Machine) finishReconfig(change *sdk.Reshape) sdk.Message {
 	return sdk.Message{Zxid: m.Zxid, Result: m.MemberList()}
 }
 
-// writeMemberList writes the members to MembersPath in a transaction of its own, unless a hold is in force. The first members
-// of a cluster take no zxid and cause no event. Nor do any while the cluster follows an ensemble, which owns all zxids.
+// writeMemberList writes the members to MembersPath in a transaction of its own, unless a hold is in force. The first
+// members of a cluster take no zxid and cause no event. Nor do any while the cluster follows an ensemble, which owns all
+// zxids.
 func (m *Machine) writeMemberList() {
 	if m.HeldUntil > m.Steady {
 		return

@@ -7,8 +7,8 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// Clients receives the replies and events for the clients of one server. Apply calls it in the order of the log, and the state
-// is that of the current transaction. An implementation must not change the state, and must not keep the arguments.
+// Clients receives the replies and events for the clients of one server. Apply calls it in the order of the log, and the
+// state is that of the current transaction. An implementation must not change the state, and must not keep the arguments.
 type Clients interface {
 	// Opened reports the outcome of an Open or Resume record. The registration is nil if the record was refused.
 	Opened(record *txn.Txn, id int64, registration *sessiontable.Registration)
@@ -16,7 +16,8 @@ type Clients interface {
 	Changed(effect *tree.Effect)
 	// Written reports the reply to a write, after all its changes.
 	Written(record *txn.Txn, reply sdk.Message)
-	// Skipped reports a write that was not applied, because an earlier write of its session is missing or its verdict is stale.
+	// Skipped reports a write that was not applied, because an earlier write of its session is missing or its verdict is
+	// stale.
 	Skipped(record *txn.Txn)
 	// Ending reports that a session ends. The state still has the session and its ephemeral nodes.
 	Ending(id int64, expired bool)

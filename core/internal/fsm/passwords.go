@@ -42,7 +42,8 @@ func (s *State) CurrentPassword(id int64, sent []byte) []byte {
 	return sent
 }
 
-// RenewedSessions yields the sessions whose derived password is still valid, each with the epoch in which it got a random one.
+// RenewedSessions yields the sessions whose derived password is still valid, each with the epoch in which it got a random
+// one.
 func (s *State) RenewedSessions() iter.Seq2[int64, uint32] { return maps.All(s.Migration.renewed) }
 
 // applyRenew gives a session a random password. A record without a password invalidates the derived one.

@@ -13,7 +13,8 @@ import (
 	"github.com/grove-coordination/grove/core/tree"
 )
 
-// A snapshot has these parts. Integers are big-endian. Version 2 is that of feature level 1, and version 3 that of later levels.
+// A snapshot has these parts. Integers are big-endian. Version 2 is that of feature level 1, and version 3 that of later
+// levels.
 //
 //	bytes   part
 //	8       "GROVESNP"

@@ -9,8 +9,8 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// State holds everything that is replicated. It is the same on all members that have applied the same entries. Other packages
-// read it; only a Machine changes it.
+// State holds everything that is replicated. It is the same on all members that have applied the same entries. Other
+// packages read it; only a Machine changes it.
 type State struct {
 	Tree     *tree.Tree
 	Sessions *sessiontable.Table

@@ -21,8 +21,8 @@ const (
 	resumeTimeout = time.Minute
 )
 
-// copier packs what the ensemble sends on one connection into records, and proposes them. It numbers the records, so that Apply
-// notices when one is lost.
+// copier packs what the ensemble sends on one connection into records, and proposes them. It numbers the records, so that
+// Apply notices when one is lost.
 type copier struct {
 	*Config
 	link     *link

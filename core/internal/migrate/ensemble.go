@@ -8,14 +8,15 @@ import (
 
 // Ensemble connects a server with a ZooKeeper ensemble.
 type Ensemble interface {
-	// Running counts the voting servers that run or may run, and all of them. It takes the text that Copier.Voters got. The error
-	// says why the state of one of them is unknown.
+	// Running counts the voting servers that run or may run, and all of them. It takes the text that Copier.Voters got. The
+	// error says why the state of one of them is unknown.
 	Running(ctx context.Context, voters string) (running, all int, err error)
-	// Observe connects to the ensemble's leader, which is one of the servers, and passes what it sends to a Copier. It returns
-	// when ctx ends, the connection breaks, or the Copier returns an error. zxid is the Copier's last transaction, or 0.
+	// Observe connects to the ensemble's leader, which is one of the servers, and passes what it sends to a Copier. It
+	// returns when ctx ends, the connection breaks, or the Copier returns an error. zxid is the Copier's last transaction,
+	// or 0.
 	Observe(ctx context.Context, servers string, zxid int64, to Copier) error
-	// Leader returns the server that leads the ensemble, or "" if none does, so that the ensemble accepts no writes. The error
-	// says why that is unknown.
+	// Leader returns the server that leads the ensemble, or "" if none does, so that the ensemble accepts no writes. The
+	// error says why that is unknown.
 	Leader(ctx context.Context, servers string) (leader string, err error)
 }
 
@@ -23,7 +24,8 @@ type Ensemble interface {
 type Copier interface {
 	// Leader reports that the ensemble's leader has answered. The zxids of its epoch begin after zxid.
 	Leader(server string, zxid int64) error
-	// Begin starts a copy of the whole ensemble, which contains all transactions up to zxid, and perhaps parts of later ones.
+	// Begin starts a copy of the whole ensemble, which contains all transactions up to zxid, and perhaps parts of later
+	// ones.
 	Begin(zxid int64) error
 	// Session adds a session of the copy.
 	Session(txn.ForeignSession) error

@@ -1,8 +1,8 @@
-// Package migrate moves a live ZooKeeper ensemble to the cluster. The cluster's leader joins the ensemble as an observer, and
-// proposes the ensemble's data and transactions as records of the log, until the operator finishes the migration.
+// Package migrate moves a live ZooKeeper ensemble to the cluster. The cluster's leader joins the ensemble as an observer,
+// and proposes the ensemble's data and transactions as records of the log, until the operator finishes the migration.
 //
-// Package control passes it the operators' steps, after it has checked their permission. Package fsm applies the records, and
-// holds the phase. An [Ensemble] speaks ZooKeeper's quorum protocol; cmd/internal/migration has the implementation.
+// Package control passes it the operators' steps, after it has checked their permission. Package fsm applies the records,
+// and holds the phase. An [Ensemble] speaks ZooKeeper's quorum protocol; cmd/internal/migration has the implementation.
 package migrate
 
 import (

@@ -115,8 +115,8 @@ func (s *Service) checkStopped(ctx context.Context, m fsm.Migration) error {
 	return fmt.Errorf("%d of %d voting servers of the ensemble run, and can elect a leader that accepts writes: stop them first", running, all)
 }
 
-// hasLastWrites reports whether the cluster has everything that the stopped ensemble committed. It waits until the leader has
-// lost its connection and this server has applied the records from it.
+// hasLastWrites reports whether the cluster has everything that the stopped ensemble committed. It waits until the leader
+// has lost its connection and this server has applied the records from it.
 func (s *Service) hasLastWrites(ctx context.Context) (has bool) {
 	poll.Until(ctx, stoppedTimeout, func() bool {
 		link := s.leadersLink(ctx)

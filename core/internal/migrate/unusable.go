@@ -16,8 +16,8 @@ const maxListed = 100
 // knownSchemes lists the schemes of the identities that a client can prove to Grove.
 var knownSchemes = []string{"world", "auth", "digest", "ip", "x509", "sasl", "super"}
 
-// FindUnusable lists the nodes that clients cannot use as they did in the ensemble: those with an unknown scheme in their ACL,
-// and those with more than maxData bytes, unless that is 0.
+// FindUnusable lists the nodes that clients cannot use as they did in the ensemble: those with an unknown scheme in their
+// ACL, and those with more than maxData bytes, unless that is 0.
 func FindUnusable(ctx context.Context, walk *tree.Walk, maxData int) []control.Left {
 	schemes := make(map[string]*control.Left)
 	large := control.Left{What: fmt.Sprintf("nodes with more data than a client can read or write here (%d bytes)", maxData)}

@@ -1,4 +1,5 @@
-// Package poll waits for conditions that nothing signals. It serves the rare steps of operators' requests, not reads or writes.
+// Package poll waits for conditions that nothing signals. It serves the rare steps of operators' requests, not reads or
+// writes.
 package poll
 
 import (

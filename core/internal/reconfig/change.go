@@ -15,8 +15,8 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// change carries out one plan, step by step. Each step is based on the member list that the step before made. The log refuses
-// a step if another server has changed the members in between.
+// change carries out one plan, step by step. Each step is based on the member list that the step before made. The log
+// refuses a step if another server has changed the members in between.
 type change struct {
 	*Config
 	kept *atomic.Int64 // Service.kept
@@ -54,8 +54,8 @@ func (c *change) run(ctx context.Context) (session.Verdict, error) {
 	return session.Verdict{}, nil
 }
 
-// runSteps adds members, then gives votes, and removes members last. If a step before the removals fails, it removes the added
-// members again.
+// runSteps adds members, then gives votes, and removes members last. If a step before the removals fails, it removes the
+// added members again.
 func (c *change) runSteps(ctx context.Context) error {
 	if err := c.checkNewVoters(ctx); err != nil {
 		return err

@@ -12,8 +12,8 @@ import (
 	"github.com/grove-coordination/grove/core/txn"
 )
 
-// A hold keeps the steps of a change out of /zookeeper/config, so that clients see one change, as in ZooKeeper; see package fsm.
-// Other changes wait while a hold is in force. If the server that began the hold dies, the leader ends it.
+// A hold keeps the steps of a change out of /zookeeper/config, so that clients see one change, as in ZooKeeper; see package
+// fsm. Other changes wait while a hold is in force. If the server that began the hold dies, the leader ends it.
 
 // holdTimeout limits a hold.
 const holdTimeout = 10 * time.Second

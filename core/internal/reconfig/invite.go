@@ -17,9 +17,9 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// ZooKeeper accepts a new voter that does not run yet, if a majority of the new voters runs. Grove invites such a member: it
-// adds an observer, and records with txn.Invite that the member is to get a vote. The leader gives the vote when the member has
-// the log; see votes.go. Until then the member counts for no majority, so it cannot hold up a write.
+// ZooKeeper accepts a new voter that does not run yet, if a majority of the new voters runs. Grove invites such a member:
+// it adds an observer, and records with txn.Invite that the member is to get a vote. The leader gives the vote when the
+// member has the log; see votes.go. Until then the member counts for no majority, so it cannot hold up a write.
 //
 // Only a request in ZooKeeper's form, with two ports, invites. The short form is Grove's own. Its users, such as
 // 'grove member add', rely on the new voter having the log when they get the reply.
@@ -27,8 +27,8 @@ import (
 // applyTimeout limits the wait until this server has applied a record of the change. The record may be lost with a leader.
 const applyTimeout = time.Second
 
-// chooseInvited drops the invitations from the plan unless a majority of the new voters runs and has the log. The change then
-// waits for the new voters.
+// chooseInvited drops the invitations from the plan unless a majority of the new voters runs and has the log. The change
+// then waits for the new voters.
 func (c *change) chooseInvited(ctx context.Context) {
 	if len(c.plan.Invite) > 0 && (!c.level.Has(feature.InvitedVoters) || !c.haveMajority(ctx)) {
 		c.plan.Invite = nil

@@ -17,8 +17,8 @@ import (
 // reply. The server therefore keeps this one session until it has answered. That is safe, because the session waits for the
 // reply, and reads and writes nothing before it.
 //
-// If the server remains a member, it releases the session before the session proposes its write. From then on the session ends
-// with the leader, like any other.
+// If the server remains a member, it releases the session before the session proposes its write. From then on the session
+// ends with the leader, like any other.
 //
 // A removed follower opens no more sessions. It serves those that it has while the leader that removed it still sends it the
 // log. A leader that removes itself therefore hands over first.
@@ -37,8 +37,8 @@ func (c *change) removesLeaderOrSelf() bool {
 	return slices.ContainsFunc(c.plan.Remove, func(id string) bool { return id == c.leader || id == c.ID })
 }
 
-// removalOrder returns the members to remove: first the others, then the leader, which carries out the removals, and then this
-// server.
+// removalOrder returns the members to remove: first the others, then the leader, which carries out the removals, and then
+// this server.
 func (c *change) removalOrder() []string {
 	rank := map[string]int{c.leader: 1}
 	rank[c.ID] = 2

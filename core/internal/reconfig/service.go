@@ -71,8 +71,8 @@ type Config struct {
 	Logger     *slog.Logger
 }
 
-// Service changes the members for the clients of one server, one change at a time. The log detects changes that other servers
-// make meanwhile.
+// Service changes the members for the clients of one server, one change at a time. The log detects changes that other
+// servers make meanwhile.
 type Service struct {
 	cfg  Config
 	busy atomic.Bool  // a change is under way
@@ -120,8 +120,8 @@ func (s *Service) Change(ctx context.Context, sessionID int64, request *sdk.Resh
 		}
 		c.session = sessionID
 		verdict, err := c.run(ctx)
-		// A follower may have planned with a list that the leader had already replaced. If the client asked for no particular
-		// version, and nothing has changed yet, that is no reason to refuse.
+		// A follower may have planned with a list that the leader had already replaced. If the client asked for no
+		// particular version, and nothing has changed yet, that is no reason to refuse.
 		outdated := errors.Is(err, membership.ErrChanged) && version == anyVersion && c.steps == 0
 		if !outdated || plans == maxPlans || !c.awaitNewerList(ctx) {
 			return verdict, withCode(err)

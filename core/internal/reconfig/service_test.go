@@ -92,8 +92,8 @@ func (l *fakeLog) Status() replica.Status {
 	return replica.Status{MembersIndex: l.index, Leader: l.leader, Followers: l.followers}
 }
 
-// A new voter that does not copy the log in time is removed again, whatever another server does with other members meanwhile.
-// If that server has changed the new member itself, the member stays.
+// A new voter that does not copy the log in time is removed again, whatever another server does with other members
+// meanwhile. If that server has changed the new member itself, the member stays.
 func TestFailedAddIsUndone(t *testing.T) {
 	n4, n5 := sdk.Member{ID: "n4", Addr: "h4:1", Observer: true}, sdk.Member{ID: "n5", Addr: "h5:1"}
 	promoted, moved := n4, n4

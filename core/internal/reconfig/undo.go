@@ -16,8 +16,8 @@ const undoAttempts = 5
 
 // undo removes the members that the change has added, even if the client has gone, which ends ctx.
 //
-// An invited member is the exception. The client may repeat its request at another server, which finds the member in the list
-// and answers without changing the list. A late removal would take back what that server has acknowledged.
+// An invited member is the exception. The client may repeat its request at another server, which finds the member in the
+// list and answers without changing the list. A late removal would take back what that server has acknowledged.
 func (c *change) undo(ctx context.Context) error {
 	for _, m := range c.added {
 		within := ctx
@@ -34,8 +34,8 @@ func (c *change) undo(ctx context.Context) error {
 	return nil
 }
 
-// undoAdd removes an added member. If another server has changed the list in between, undoAdd waits for the newer list. If the
-// member has a vote or another address there, the other server has taken it over, and undoAdd leaves it alone.
+// undoAdd removes an added member. If another server has changed the list in between, undoAdd waits for the newer list. If
+// the member has a vote or another address there, the other server has taken it over, and undoAdd leaves it alone.
 func (c *change) undoAdd(ctx context.Context, m sdk.Member) (err error) {
 	unchanged := func(now sdk.Member) bool { return now.ID == m.ID && now.Addr == m.Addr && now.Observer }
 	for range undoAttempts {

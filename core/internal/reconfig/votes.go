@@ -14,8 +14,8 @@ import (
 // voteInterval is how often the leader checks whether an invited member can get its vote.
 const voteInterval = 200 * time.Millisecond
 
-// GiveVotes gives a vote to each invited member that has the log, while this server leads and until ctx ends. It pauses during
-// a hold, because that change would fail if the list changed.
+// GiveVotes gives a vote to each invited member that has the log, while this server leads and until ctx ends. It pauses
+// during a hold, because that change would fail if the list changed.
 func (s *Service) GiveVotes(ctx context.Context) {
 	ticker := time.NewTicker(voteInterval)
 	defer ticker.Stop()

@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// MaxEvents limits the events of a replay. Beyond it the client gets only the last event of each kind and path, and of those
-	// the newest.
+	// MaxEvents limits the events of a replay. Beyond it the client gets only the last event of each kind and path, and of
+	// those the newest.
 	MaxEvents = 1 << 14
 
 	// A replay holds the read lock for so many transactions, or for the permissions of so many events, at a time.
@@ -22,8 +22,9 @@ const (
 	permissionBatch  = 256
 )
 
-// Replay holds the events that a client's watches have missed, in order. It has only events of nodes that the client may read
-// now, because the feed does not know who could read them then. If the feed does not reach back far enough, it has the rest.
+// Replay holds the events that a client's watches have missed, in order. It has only events of nodes that the client may
+// read now, because the feed does not know who could read them then. If the feed does not reach back far enough, it has the
+// rest.
 type Replay struct {
 	who     []sdk.Identity
 	watches *watch.Lasting
@@ -34,8 +35,8 @@ type Replay struct {
 	events    []sdk.Event
 }
 
-// Prepare searches the feed for the events that a returning client has missed. That may take a while, and the caller holds no
-// lock. The search stops early when ctx or the connection ends.
+// Prepare searches the feed for the events that a returning client has missed. That may take a while, and the caller holds
+// no lock. The search stops early when ctx or the connection ends.
 func (s *Service) Prepare(ctx context.Context, connection *session.Served, who []sdk.Identity, w *sdk.Watches) *Replay {
 	r := &Replay{who: who, watches: watch.NewLasting(w.Persistent, w.Recursive)}
 	read := s.lookUp(ctx, connection)
@@ -82,7 +83,8 @@ func (r *Replay) Deliver(state *fsm.State, send func(*sdk.Event)) {
 	}
 }
 
-// nextBatch returns the next transactions of the feed. If the feed has dropped them, it continues with the oldest that are left.
+// nextBatch returns the next transactions of the feed. If the feed has dropped them, it continues with the oldest that are
+// left.
 func (r *Replay) nextBatch(state *fsm.State) []sdk.Transaction {
 	r.since = max(r.since, state.Feed.Floor())
 	if begin, replaced := state.Feed.Replaced(r.since); replaced {

@@ -1,9 +1,9 @@
 // Package resume finds the events that a client's persistent and recursive watches missed while it was disconnected, so that
 // the client gets each event once. ZooKeeper loses these events.
 //
-// The events are in the feed, as far back as that reaches. But a client remembers only the zxid of its last reply, and not of
-// its last event. So when a connection ends, the server records the client's read position: up to which zxid it has read the
-// events. When the client returns, its new server asks all members for that position, and searches the feed from there.
+// The events are in the feed, as far back as that reaches. But a client remembers only the zxid of its last reply, and not
+// of its last event. So when a connection ends, the server records the client's read position: up to which zxid it has read
+// the events. When the client returns, its new server asks all members for that position, and searches the feed from there.
 package resume
 
 import (
@@ -28,7 +28,8 @@ type Config struct {
 	Peers question.Transport
 	Store *store.Store
 
-	// WithConnection calls use with a session's connection to this server, or with nil. The connection cannot end during the call.
+	// WithConnection calls use with a session's connection to this server, or with nil. The connection cannot end during
+	// the call.
 	WithConnection func(id int64, use func(*session.Served))
 }
 

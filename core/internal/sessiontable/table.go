@@ -1,5 +1,5 @@
-// Package sessiontable holds the replicated table of sessions: their passwords, timeouts and write numbers. It is part of the
-// state in core/internal/fsm. Package session serves the connections.
+// Package sessiontable holds the replicated table of sessions: their passwords, timeouts and write numbers. It is part of
+// the state in core/internal/fsm. Package session serves the connections.
 package sessiontable
 
 import (

@@ -8,8 +8,8 @@ import (
 )
 
 // The steady clock continues from the last entry. Every server notes by its own monotonic clock when it applied that entry,
-// and the next leader counts on from there. So the clock may be late, by the time that an entry takes to arrive and by the time
-// in which the whole cluster was down. It is never early, whatever the wall clocks say.
+// and the next leader counts on from there. So the clock may be late, by the time that an entry takes to arrive and by the
+// time in which the whole cluster was down. It is never early, whatever the wall clocks say.
 
 // steadyClock pairs a steady time with the local time at which it was applied.
 type steadyClock struct {

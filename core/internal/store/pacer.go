@@ -27,8 +27,8 @@ type pacer struct {
 const (
 	// timeSlice is how long a snapshot works before it rests, how long it rests, and how long it keeps the lock.
 	timeSlice = time.Millisecond
-	// farBehind is the number of writes after which a snapshot hurries. So many small writes make the next snapshot due, and a
-	// restart would have to apply all of them again.
+	// farBehind is the number of writes after which a snapshot hurries. So many small writes make the next snapshot due,
+	// and a restart would have to apply all of them again.
 	farBehind = 1 << 18
 	// maxBuffered is the number of bytes after which a snapshot releases the lock and writes.
 	maxBuffered = 512 << 10

@@ -10,8 +10,8 @@ import (
 type Snapshot struct {
 	*fsm.Image
 
-	// Urgent lets the snapshot keep the lock longer when writes overtake it. That is for snapshots that shorten a restart, and not
-	// for backups or digests.
+	// Urgent lets the snapshot keep the lock longer when writes overtake it. That is for snapshots that shorten a restart,
+	// and not for backups or digests.
 	Urgent bool
 
 	store *Store

@@ -48,6 +48,7 @@ var rules = []rule{
 
 	{rooms: []string{"core/tree", "core/txn", "core/watch"}, ours: []string{"sdk"}, never: impure},
 	{rooms: []string{"core/history"}, ours: []string{"sdk", "sdk/history", "core/..."}},
+	{rooms: []string{"core/internal/fsm"}, ours: replicated, never: impure},
 	{rooms: []string{"core/replica/..."}, ours: []string{"core/internal/planted", "core/internal/probe", "core/replica/..."}, others: everything},
 	{rooms: []string{"core/..."}, ours: []string{"sdk", "sdk/digest", "core/..."}, others: everything},
 
@@ -117,6 +118,10 @@ func TestImportRulesRefuse(t *testing.T) {
 		{"sdk/client", modulePath + "/sdk/plugin"},
 		{"sdk/abi", "github.com/tetratelabs/wazero"},
 		{"core/tree", "time"},
+		{"core/internal/fsm", "time"},
+		{"core/internal/fsm", "sync"},
+		{"core/internal/fsm", modulePath + "/core/session"},
+		{"core/internal/fsm", modulePath + "/core/replica"},
 		{"core/tree", modulePath + "/core/session"},
 		{"core/replica", modulePath + "/core/tree"},
 		{"core/replica", modulePath + "/core/session"},

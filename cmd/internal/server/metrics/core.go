@@ -65,6 +65,9 @@ var coreMetrics = []coreMetric{
 
 var troubleMetric = prometheus.NewDesc("grove_trouble", "1 while this state keeps the server from serving clients.", []string{"state"}, nil)
 
+var operatorMetric = prometheus.NewDesc("grove_operator_requests_total",
+	"Requests of operators to this server, as the audit log lists them.", []string{"operation", "result"}, nil)
+
 func boolValue(b bool) float64 {
 	if b {
 		return 1
@@ -78,6 +81,7 @@ func (m coreCollector) Describe(out chan<- *prometheus.Desc) {
 		out <- n.desc
 	}
 	out <- troubleMetric
+	out <- operatorMetric
 	describeRules(out)
 }
 
@@ -91,6 +95,10 @@ func (m coreCollector) Collect(out chan<- prometheus.Metric) {
 	now := m.node.Trouble()
 	for _, t := range replica.Troubles() {
 		out <- prometheus.MustNewConstMetric(troubleMetric, prometheus.GaugeValue, boolValue(t == now), string(t))
+	}
+	for _, c := range m.node.OperatorRequests() {
+		out <- prometheus.MustNewConstMetric(operatorMetric, prometheus.CounterValue, float64(c.Succeeded), c.Operation, "success")
+		out <- prometheus.MustNewConstMetric(operatorMetric, prometheus.CounterValue, float64(c.Failed), c.Operation, "failure")
 	}
 	collectRules(m.node.Rules(), out)
 }
