@@ -129,6 +129,25 @@ func TestRequire(t *testing.T) {
 	c.must(sdk.CodeNoNode, sdk.Op{Kind: sdk.OpExists, Path: "/a"})
 }
 
+// The frontend refuses these requests itself, and the audit log still has them.
+func TestRequestsWithoutALoginAreAudited(t *testing.T) {
+	audited := make(chan *core.Audited, 2)
+	address := serving(t, core.Config{Audit: func(a *core.Audited) { audited <- a }}, zookeeper.Config{Require: []string{"digest"}})
+	backup := core.BackupRequest{Do: "begin"}.Reshape()
+	for _, op := range []sdk.Op{{Kind: sdk.OpExists, Path: "/"}, {Kind: sdk.OpDelete, Path: "/a"}, {Kind: sdk.OpReconfig, Members: &backup}} {
+		c := connected(t, address)
+		c.ask(7, op)
+		c.answer()
+	}
+	if len(audited) != 2 {
+		t.Fatalf("%d lines, want one for the delete and one for the backup", len(audited))
+	}
+	if deleted, backedUp := <-audited, <-audited; deleted.Op.Path != "/a" || backedUp.Operation != "backup" ||
+		deleted.Reply.Code != sdk.CodeAuthRequired || backedUp.Reply.Code != sdk.CodeAuthRequired {
+		t.Errorf("audited %+v and %+v", deleted, backedUp)
+	}
+}
+
 // TestNothingBehindAFailedLogin: what came in the same breath is not done.
 func TestNothingBehindAFailedLogin(t *testing.T) {
 	address := serving(t, core.Config{}, zookeeper.Config{})

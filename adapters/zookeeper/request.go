@@ -27,6 +27,9 @@ func (c *conn) submit(ctx context.Context, session sdk.Session, frame []byte, cl
 		return hangUp, err
 	}
 	next, flags := c.admit(ctx, h.Kind, len(frame), body, op)
+	if op.Kind == sdk.OpError && h.Kind.Writes() {
+		auditRefusal(session, h.Kind, body, sdk.Code(op.Version))
+	}
 	c.server.stats.Paths.Count(op)
 	if next == hangUp {
 		flags |= cookie.Last
@@ -36,6 +39,18 @@ func (c *conn) submit(ctx context.Context, session sdk.Session, frame []byte, cl
 		c.cover.ping(c.out.pinged.Load(), clock, c.timeout)
 	}
 	return next, session.Submit(ctx, cookie.New(h.Xid, flags, clock), op)
+}
+
+// auditRefusal reports a write or an operator's request that the frontend has refused. If the body cannot be decoded, the
+// audit log gets only the kind.
+func auditRefusal(session sdk.Session, kind sdk.OpKind, body []byte, code sdk.Code) {
+	if auditor, ok := session.(sdk.Auditor); ok {
+		var op sdk.Op
+		if wire.DecodeRequest(kind, body, &op) != nil {
+			op = sdk.Op{Kind: kind}
+		}
+		auditor.AuditRefusal(&op, sdk.Rejection{Op: -1, Code: code})
+	}
 }
 
 // admit is decode for a request that may be made by this client and at this length; of any other it makes a refusal.

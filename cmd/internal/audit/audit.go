@@ -233,7 +233,7 @@ func (l line) ofOperator(a *core.Audited) *line {
 	}
 	if a.Reply.Code != sdk.OK {
 		l.Error = a.Reply.Code.Error()
-		l.Reason = strings.TrimPrefix(l.Reason, l.Error+": ")
+		l.Reason = strings.TrimPrefix(strings.TrimPrefix(l.Reason, l.Error), ": ")
 	}
 	return &l
 }
