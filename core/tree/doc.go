@@ -10,7 +10,7 @@
 //
 // The tree has no lock. Any number of goroutines may read at the same time (Read, Stat, Get, Extent, Children, Ephemerals,
 // EphemeralsBelow, EphemeralCount, Sweepable, SoftQuotaPassed, Ready, Len, DataSize, Hash, Save). Write, EndSession and
-// Sweep need the tree alone. Package core has the lock for that.
+// Sweep need the tree alone. core/internal/store has the lock for that.
 //
 // A caller that cannot stop all writes for as long as Save takes captures an Image. Capture and Release need the tree alone.
 // The caller then saves the image, or walks through it, while writes continue, and holds the lock of core only for short

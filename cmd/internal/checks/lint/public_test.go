@@ -15,7 +15,7 @@ var publicAPI = []string{
 	"sdk", "sdk/client", "sdk/clienttest", "sdk/digest", "sdk/history", "sdk/recipes", "sdk/wire", // for clients
 	"sdk/abi", "sdk/guest", // for validators
 	"sdk/plugin", "sdk/plugin/pluginpb", "sdk/sdktest", // for frontends
-	"core", "plugins", // the real host in the test of a frontend
+	"core", "plugins", // to embed a server, as the test of a frontend does
 	"adapters/zookeeper", "adapters/zookeeper/kerberos", "adapters/zookeeper/sasl", // ZooKeeper's protocol for any host
 }
 
