@@ -373,7 +373,8 @@ def main() -> None:
         fill(api)
         page = Page(url, folder, pictures)
         checks = (
-            browses, edits, goes_back, restores_deleted, follows, makes_and_deletes, knows_users, shows_locks, shows_denials, fits,
+            browses, edits, goes_back, restores_deleted, follows, makes_and_deletes, knows_users,
+            shows_locks, shows_denials, fits,
         )  # fmt: skip
         try:
             for check in checks:
