@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -24,10 +25,11 @@ func TestPackages(t *testing.T) {
 	tool = filepath.Join(tool, "apidiff")
 
 	commands := strings.Fields(run(t, release, "go", "list", "-f", `{{if eq .Name "main"}}{{.ImportPath}}{{end}}`, "./..."))
-	changes := slices.DeleteFunc(incompatible(t, []string{tool, "-m"}, module, release, today),
+	changes := slices.DeleteFunc(incompatible(t, []string{tool, "-m"}, module, module, release, today),
 		func(change string) bool { return inOneOf(commands, change) })
+	changes = followAliases(t, tool, release, today, changes)
 	forWasm := []string{"GOOS=wasip1", "GOARCH=wasm", tool}
-	changes = append(changes, incompatible(t, forWasm, module+"/sdk/guest", release, today)...)
+	changes = append(changes, incompatible(t, forWasm, module+"/sdk/guest", module+"/sdk/guest", release, today)...)
 
 	var accepted []string
 	if *older {
@@ -41,10 +43,10 @@ func TestPackages(t *testing.T) {
 }
 
 // incompatible runs apidiff on a package or module in two folders, and returns a line for each incompatible change.
-func incompatible(t *testing.T, command []string, name, release, today string) (changes []string) {
+func incompatible(t *testing.T, command []string, oldName, name, release, today string) (changes []string) {
 	t.Helper()
 	before := filepath.Join(t.TempDir(), "before")
-	run(t, release, "env", append(slices.Clone(command), "-w", before, name)...)
+	run(t, release, "env", append(slices.Clone(command), "-w", before, oldName)...)
 	compare := exec.CommandContext(t.Context(), "env", append(slices.Clone(command), "-incompatible", before, name)...)
 	var notes strings.Builder // apidiff names the internal packages that it ignores
 	compare.Dir, compare.Stderr = today, &notes
@@ -56,6 +58,41 @@ func incompatible(t *testing.T, command []string, name, release, today string) (
 		changes = append(changes, strings.TrimSpace(strings.TrimPrefix(line, "- ")))
 	}
 	return changes
+}
+
+var (
+	internalPackage = regexp.MustCompile(regexp.QuoteMeta(module) + `/[\w/]*internal/[\w/]+\.`)
+	changedType     = regexp.MustCompile(`: changed from (.+) to (.+)$`)
+	movedType       = regexp.MustCompile(`^\.(/[\w/]+)\.(\w+): changed from \w+ to (\S+)\.\w+$`)
+)
+
+// followAliases replaces apidiff's lines about types that have become aliases. A type that has moved to an internal package
+// and has left an alias is compatible, but apidiff does not look at the new package. So followAliases compares the type
+// there.
+func followAliases(t *testing.T, tool, release, today string, changes []string) (rest []string) {
+	t.Helper()
+	compared := make(map[[2]string][]string) // by the old and the new package
+	for _, change := range changes {
+		if types := changedType.FindStringSubmatch(change); types == nil || types[1] != internalPackage.ReplaceAllString(types[2], "") {
+			rest = append(rest, change)
+			continue
+		}
+		moved := movedType.FindStringSubmatch(change)
+		if moved == nil {
+			continue // it only uses a type that has moved
+		}
+		name, packages := moved[2], [2]string{module + moved[1], moved[3]}
+		if _, done := compared[packages]; !done {
+			compared[packages] = incompatible(t, []string{tool}, packages[0], packages[1], release, today)
+		}
+		about := regexp.MustCompile(`^(\(\*)?` + name + `\b`)
+		for _, line := range compared[packages] {
+			if about.MatchString(line) {
+				rest = append(rest, "."+moved[1]+"."+line)
+			}
+		}
+	}
+	return rest
 }
 
 // inOneOf reports whether a line of apidiff is about one of the packages.
