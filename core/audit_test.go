@@ -1,11 +1,15 @@
 package core
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 
+	"github.com/grove-coordination/grove/core/internal/control"
+	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -148,4 +152,37 @@ func TestRefusalsOfReadOnlySessionsAreAudited(t *testing.T) {
 			t.Errorf("audited %+v", a)
 		}
 	}
+}
+
+// Starting and finishing a migration end the operator's session. The audit log still has that they succeeded.
+func TestMigrationStepsAreAuditedWithTheirOutcome(t *testing.T) {
+	audit := new(auditLog)
+	n := openNode(t, Config{ID: "n1", Super: []sdk.Identity{boss}, Ensemble: newFakeEnsemble(1), Audit: audit.add})
+	awaitLevel(t, n)
+	for i, request := range []MigrationRequest{{Do: "start", From: "zk1:2888"}, {Do: "finish", Force: true}} {
+		change := request.Reshape()
+		_, _ = openClient(t, n, sdk.Login{ReadOnly: true}).asBoss().try(sdk.Op{Kind: sdk.OpReconfig, Members: &change}) // no reply comes
+		await(t, "the step is done", func() bool {
+			audit.mu.Lock()
+			defer audit.mu.Unlock()
+			return len(audit.lines) > i && n.store.Migration().Phase >= fsm.PhaseFollowing
+		})
+	}
+	audit.expect(t, "boss: migrate start zk1:2888: done", "boss: migrate finish force: done")
+}
+
+// forgetfulLog supports every level, and loses every record.
+type forgetfulLog struct{ stalledLog }
+
+func (*forgetfulLog) Levels(context.Context) map[string]uint64 {
+	return map[string]uint64{"n1": FeatureLevel}
+}
+
+func TestLostRaiseIsAuditedAsAFailure(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		audit := new(auditLog)
+		n := wired(t, Config{Audit: audit.add}, new(forgetfulLog))
+		_, _ = n.control.Handle(t.Context(), sdk.Operator{Identities: []sdk.Identity{boss, sdk.Super}}, control.RaiseLevel{Level: 2})
+		audit.expect(t, fmt.Sprintf("boss: raiseLevel 2: failed %d", sdk.CodeSystemError))
+	})
 }

@@ -2,9 +2,12 @@ package core
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"time"
 
 	"github.com/grove-coordination/grove/core/internal/feature"
+	"github.com/grove-coordination/grove/core/internal/poll"
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
@@ -27,10 +30,14 @@ type levelRaiser struct {
 	store      *store.Store
 	proposer   *proposer
 	leadership *leadership
-	founded    signal // this node leads a new cluster
+	running    context.Context // ends when the server stops
+	founded    signal          // this node leads a new cluster
 }
 
-// raise puts the new level into the log when every member supports it.
+// raiseTimeout limits the wait until this server has applied a new level.
+const raiseTimeout = 10 * time.Second
+
+// raise puts the new level into the log when every member supports it, and waits until this server has applied it.
 func (r *levelRaiser) raise(ctx context.Context, level feature.Level) error {
 	if level <= r.store.Level() {
 		return nil // members of the first release could not even read the record
@@ -43,7 +50,14 @@ func (r *levelRaiser) raise(ctx context.Context, level feature.Level) error {
 			return fmt.Errorf("%w: member %s supports feature level %d, and not %d", sdk.CodeBadArguments, id, supported, level)
 		}
 	}
-	return r.proposer.Propose(ctx, txn.Txn{Kind: txn.Raise, Level: uint64(level)})
+	if err := r.proposer.Propose(ctx, txn.Txn{Kind: txn.Raise, Level: uint64(level)}); err != nil {
+		return err
+	}
+	// The audit log needs the outcome, even if the operator has gone.
+	if !poll.Until(r.running, raiseTimeout, func() bool { return r.store.Level() >= level }) {
+		return errors.New("the cluster has not raised the level in time: run 'grove member upgrade' again")
+	}
+	return nil
 }
 
 // raiseNewCluster gives a new cluster the newest level that all its members support. It runs until ctx ends.

@@ -29,7 +29,7 @@ func wire(ctx context.Context, cfg Config) *Node {
 	n.connections.resume = n.resume
 	n.feeds, n.subtrees = newFeedReaders(n.store), newSubtrees(n.store)
 	space := shortage{log: n.log, memory: n.memory, minFree: cfg.MinFree}
-	n.wireOperators(space)
+	n.wireOperators(ctx, space)
 
 	state, lock := n.store.Shared()
 	n.sessions = &sessionCore{
@@ -47,18 +47,20 @@ func wire(ctx context.Context, cfg Config) *Node {
 }
 
 // wireOperators makes the services for operators' requests, and the controller in front of them.
-func (n *Node) wireOperators(space shortage) {
+func (n *Node) wireOperators(ctx context.Context, space shortage) {
 	cfg := &n.cfg
 	n.reconfig = reconfig.New(reconfig.Config{
 		ID: cfg.ID, Disabled: cfg.FixedMembers, JoinTimeout: cfg.JoinTime, HandOver: cfg.LeaveTime > 0, Log: n.log,
 		Proposer: n.proposer, Leadership: n.leadership, Store: n.store, Disconnect: n.connections.end, Logger: n.logger,
 	})
-	n.migration = migrate.New(migrate.Config{
+	n.migration = migrate.New(ctx, migrate.Config{
 		ID: cfg.ID, Ensemble: cfg.Ensemble, MaxData: cfg.MaxData, Log: n.log, Proposer: n.proposer, Store: n.store,
 		OwnTerm: n.leadership.OwnTerm, Shortage: space.stopsFollowing, Logger: n.logger,
 	})
 	n.backups = backup.New(backup.Config{ID: cfg.ID, Log: n.log, Store: n.store, Serves: n.connections.serves})
-	n.levels = &levelRaiser{log: n.log, store: n.store, proposer: n.proposer, leadership: n.leadership, founded: make(signal, 1)}
+	n.levels = &levelRaiser{
+		log: n.log, store: n.store, proposer: n.proposer, leadership: n.leadership, running: ctx, founded: make(signal, 1),
+	}
 	n.control = control.New(n.store, control.Services{
 		Members: n.reconfig, RaiseLevel: n.levels.raise, Migrate: n.migration.Handle, Backup: n.backups.Handle,
 		EndSession: func(ctx context.Context, id int64) error { return n.opener.endSession(ctx, id) },

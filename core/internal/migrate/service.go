@@ -56,12 +56,13 @@ var ErrNoSpace = errors.New("a member has little disk space: the cluster follows
 // Service carries out the steps of a migration on one server. Many goroutines may use it at once.
 type Service struct {
 	cfg      Config
+	running  context.Context // ends when the server stops
 	follower follower
 }
 
-// New returns a service. The caller runs Run, and calls Wake.
-func New(cfg Config) *Service {
-	s := &Service{cfg: cfg}
+// New returns a service for a server that runs until ctx ends. The caller runs Run, and calls Wake.
+func New(ctx context.Context, cfg Config) *Service {
+	s := &Service{cfg: cfg, running: ctx}
 	s.follower.Config, s.follower.wake = &s.cfg, make(chan struct{}, 1)
 	return s
 }

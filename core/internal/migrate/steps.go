@@ -27,7 +27,8 @@ func (s *Service) proposeStep(ctx context.Context, step txn.Foreign, done func(f
 	if err := s.cfg.Proposer.Propose(ctx, txn.Txn{Kind: txn.Migrate, Foreign: &step}); err != nil {
 		return err
 	}
-	if !poll.Until(ctx, stepTimeout, func() bool { return done(s.cfg.Store.Migration()) }) {
+	// Applying a step may end the operator's session, and ctx with it. The audit log still needs the outcome.
+	if !poll.Until(s.running, stepTimeout, func() bool { return done(s.cfg.Store.Migration()) }) {
 		return errors.New("the cluster has not done it in time: check 'grove migrate status'")
 	}
 	return nil

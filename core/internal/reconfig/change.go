@@ -28,7 +28,7 @@ type change struct {
 	version int64 // of the member list for which the plan was made
 
 	basedOn uint64       // the index of the member list on which the next step is based
-	steps   int          // that have succeeded
+	begun   bool         // a step has succeeded, or has begun to wait for a member
 	holds   bool         // the change holds back the member list; see hold.go
 	added   []sdk.Member // the members that the change has added, or may have added
 
@@ -72,7 +72,7 @@ func (c *change) runSteps(ctx context.Context) error {
 func (c *change) advance(index uint64, err error) error {
 	if err == nil {
 		c.basedOn = index
-		c.steps++
+		c.begun = true
 	}
 	return err
 }
@@ -125,6 +125,7 @@ func (c *change) promote(ctx context.Context) error {
 func (c *change) promoteOne(ctx context.Context, id string) error {
 	ctx, cancel := context.WithTimeout(ctx, c.JoinTimeout)
 	defer cancel()
+	c.begun = true
 	err := c.advance(c.Log.Promote(ctx, id, c.basedOn))
 	if err != nil && ctx.Err() != nil {
 		return fmt.Errorf("member %s at %s: %w: %s (%w)", id, c.address(id), errNotCaughtUp, c.diagnose(id), err)

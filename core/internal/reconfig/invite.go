@@ -80,7 +80,7 @@ func (c *change) invite(ctx context.Context) error {
 		if err := c.Proposer.Propose(ctx, txn.Txn{Kind: txn.Invite, Op: sdk.Op{Members: c.request}}); err != nil {
 			return err
 		}
-		c.steps++
+		c.begun = true
 		if poll.Until(ctx, applyTimeout, func() bool { return store.Get(c.Store, c.allInvited) }) {
 			return nil
 		}

@@ -121,8 +121,8 @@ func (s *Service) Change(ctx context.Context, sessionID int64, request *sdk.Resh
 		c.session = sessionID
 		verdict, err := c.run(ctx)
 		// A follower may have planned with a list that the leader had already replaced. If the client asked for no
-		// particular version, and nothing has changed yet, that is no reason to refuse.
-		outdated := errors.Is(err, membership.ErrChanged) && version == anyVersion && c.steps == 0
+		// particular version, and the log has refused the first step at once, that is no reason to refuse the client.
+		outdated := errors.Is(err, membership.ErrChanged) && version == anyVersion && !c.begun
 		if !outdated || plans == maxPlans || !c.awaitNewerList(ctx) {
 			return verdict, withCode(err)
 		}

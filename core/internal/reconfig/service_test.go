@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/core/internal/fsm"
@@ -19,7 +20,7 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// fakeLog holds a member list that another server changes too. No new member ever copies the log.
+// fakeLog holds a member list that another server changes too.
 type fakeLog struct {
 	Log
 	store   *store.Store
@@ -28,6 +29,7 @@ type fakeLog struct {
 
 	beforeAdd     func() // the other server's changes between the plan and the first step
 	duringPromote func() // its changes while a new voter copies the log
+	catchesUp     bool   // the new voter copies the log, so Promote notices a changed list
 	loseReply     bool   // AddObserver succeeds, and reports an error
 
 	leader    string
@@ -76,9 +78,12 @@ func (l *fakeLog) AddObserver(_ context.Context, m cluster.Member, after uint64)
 	return index, err
 }
 
-func (l *fakeLog) Promote(ctx context.Context, _ string, _ uint64) (uint64, error) {
+func (l *fakeLog) Promote(ctx context.Context, _ string, after uint64) (uint64, error) {
 	if l.duringPromote != nil {
 		l.duringPromote()
+	}
+	if l.catchesUp && after != l.index {
+		return 0, membership.ErrChanged
 	}
 	<-ctx.Done()
 	return 0, ctx.Err()
@@ -176,5 +181,24 @@ func TestOutdatedPlanIsRepeated(t *testing.T) {
 		if code, _ := errors.AsType[sdk.Code](err); code != want.code || (err == nil) != (code == sdk.OK) || l.others() != want.members {
 			t.Errorf("version %d: %v, and the members are %q; want %+v", version, err, l.others(), want)
 		}
+	}
+}
+
+// Another operator adds a member while a change waits for its new voter. A second plan of the full list would remove that
+// member.
+func TestChangeThatHasWaitedIsNotRepeated(t *testing.T) {
+	l := &fakeLog{catchesUp: true}
+	s := newService(l)
+	s.cfg.JoinTimeout = time.Minute
+	l.set(sdk.Member{ID: "n4", Addr: "h4:1", Observer: true})
+	l.duringPromote = func() {
+		if strings.Contains(l.others(), "n5") {
+			t.Fatal("the change was planned again")
+		}
+		l.set(sdk.Member{ID: "n5", Addr: "h5:1", Observer: true})
+	}
+	_, err := s.Change(t.Context(), 7, &sdk.Reshape{Members: "server.n1=h1:1,server.n4=h4:1", Version: anyVersion})
+	if !errors.Is(err, sdk.CodeBadVersion) || l.others() != "n4 n5" {
+		t.Errorf("%v, and the members are %q", err, l.others())
 	}
 }
