@@ -5,11 +5,11 @@
 # not start with an unknown key or a bad value.
 
 node:
-  # Name of this node in its cluster. A data folder belongs to one node.
+  # Name of this server in its cluster. A data folder belongs to one server.
   id: n1
 
 data:
-  # Folder for everything that this node keeps: log, snapshots, the streams of the embedded NATS server.
+  # Folder for everything that this server keeps: log, snapshots, the streams of the embedded NATS server.
   dir: ./grove-data
   # Least free space on the disk of data.dir. While a voting member has less, the whole cluster accepts only deletes; an
   # observer that has less does so only for its own clients. A node warns below twice this size. At least 80MiB.
@@ -34,26 +34,26 @@ listen:
   # Address for /healthz, /readyz, /metrics, /status and /validators over HTTP. Anyone who can connect may read these
   # pages. Only /feed needs the password of an identity in auth.super.
   admin: 127.0.0.1:9180
-  # Address for the other nodes of the cluster.
+  # Address for the other members of the cluster.
   peer: 127.0.0.1:2888
 
 cluster:
-  # All nodes of a new cluster, this one included, as id=host:port of their listen.peer. The same list on every node:
+  # All members of a new cluster, this one included, as id=host:port of their listen.peer. The same list on every member:
   # [n1=10.0.0.1:2888, n2=10.0.0.2:2888, n3=10.0.0.3:2888]. Empty: a cluster of one node.
   members: []
   # To join a cluster that exists: listen.peer, host:port, of some of its members. Keep this for as long as the node is a
-  # member: without it, a node that has lost its data folder starts a new cluster. Leave members empty, or put in this node
+  # member: without it, a server that has lost its data folder starts a new cluster. Leave members empty, or put in this server
   # alone, with the address at which the others reach it: [n4=10.0.0.4:2888].
   join: []
   # With join: become an observer, which serves clients and has no vote.
   observer: false
-  # host:port where clients find this node, as shown in /zookeeper/config. Empty: listen.zookeeper.
+  # host:port where clients find this server, as shown in /zookeeper/config. Empty: listen.zookeeper.
   clients: ""
   # Clients that may write /zookeeper/config can add and remove members. By default only those of auth.super may.
   reconfig: true
   # Without a quorum, serve clients that accept read-only sessions (canBeReadOnly in ZooKeeper's clients).
   read_only: false
-  # How often the leader compares the data of all nodes. A node whose data differs from that of the majority stops serving and
+  # How often the leader compares the data of all members. A member whose data differs from that of the majority stops serving and
   # copies the data of the leader. 0s: never.
   compare: 10m
 
@@ -62,7 +62,7 @@ auth:
   # that of user and password: printf %s super:admin | openssl dgst -sha1 -binary | base64. Also x509:SUBJECT, sasl:USER.
   super: []
   # Hash function of the passwords in ACLs of the scheme digest and in super, by its name in Java (ZooKeeper's digestAlg):
-  # MD5, SHA-1, SHA-256, SHA-512, SHA3-256 and others. The same on every node, and as the clients compute it.
+  # MD5, SHA-1, SHA-256, SHA-512, SHA3-256 and others. The same on every member, and as the clients compute it.
   digest: SHA-1
 
 session:
@@ -90,7 +90,7 @@ zookeeper:
   write_timeout: 10s
   # Schemes of which a client must prove one before any request: digest, sasl, x509. Empty: none.
   require: []
-  # Hard quotas have no key here, because all nodes must treat them alike. They are enforced unless the data of the node
+  # Hard quotas have no key here, because all members must treat them alike. They are enforced unless the data of the node
   # /grove/settings/quota is "soft"; then the server only counts the writes that exceed them.
 
 http:
@@ -128,8 +128,8 @@ tls:
   # authorities that sign them. The subject of the certificate becomes an identity of the scheme x509.
   client_auth: none
   client_ca: ""
-  # PEM files with this node's certificate chain and key for connections between nodes, and the authorities that sign the
-  # certificates of all nodes. Set all three or none. Without them these connections are not encrypted, and any program that
+  # PEM files with this server's certificate chain and key for connections between members, and the authorities that sign the
+  # certificates of all members. Set all three or none. Without them these connections are not encrypted, and any program that
   # reaches listen.peer can act as a member.
   peer_certificate: ""
   peer_key: ""
@@ -147,7 +147,7 @@ snapshot:
 
 feed:
   # How much the change log keeps, and for how long, for its readers (NATS, frontends). A reader that was away for longer
-  # gets an error that tells it what is missing. The same on every node. At most a sixteenth of the memory limit is used.
+  # gets an error that tells it what is missing. The same on every member. At most a sixteenth of the memory limit is used.
   max_bytes: 64MiB
   max_age: 1h
 
@@ -170,7 +170,7 @@ nats:
   # Folder of the embedded server. Empty: nats in data.dir.
   store_dir: ""
   # The embedded servers of all members form one NATS cluster with one stream, so that a durable consumer continues at another
-  # member when its node fails. auto: as soon as three members are ready. true: from the start, on every node. false: never.
+  # member when its server fails. auto: as soon as three members are ready. true: from the start, on every member. false: never.
   replicated: auto
   # First part of every subject: <subject>.<created|changed|deleted|acl>.<path, with dots for slashes>
   subject: grove
@@ -206,7 +206,7 @@ nats:
   service: grove-service
   requests: false
   writes: []
-  # For nats.url: file with a secret of at least 16 bytes, the same on every node. The publisher signs its messages with it
+  # For nats.url: file with a secret of at least 16 bytes, the same on every member. The publisher signs its messages with it
   # and recognizes forged ones. Without it, it recognizes only messages that others publish there by mistake.
   secret: ""
   # Users of the embedded server, each as name:password, and a file with more of them and their permissions, in the format of

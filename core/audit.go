@@ -22,8 +22,9 @@ type Audited struct {
 
 	Ended []string // instead of Op: the ephemeral nodes that were deleted with the session
 
-	// Operation is set for an operator's request: reconfig, raiseLevel, migrate, backup or endSession. Op then has only the
-	// kind of the operation that carried it, Reply has the server's last zxid, and the request has failed if Reason is set.
+	// Operation is set for an operator's request: reconfig, raiseLevel, migrate, backup, endSession or join. Op then has
+	// only the kind of the operation that carried it, Reply has the server's last zxid, and the request has failed if
+	// Reason is set.
 	Operation string
 	Request   string // what exactly the operator asked for
 }

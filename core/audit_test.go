@@ -113,7 +113,7 @@ func TestOperatorsRequestsAreAudited(t *testing.T) {
 	want := []OperatorCount{
 		{Operation: "reconfig", Succeeded: 1, Failed: 5}, {Operation: "raiseLevel", Succeeded: 1, Failed: 1},
 		{Operation: "migrate", Succeeded: 1, Failed: 3}, {Operation: "backup", Succeeded: 1, Failed: 3},
-		{Operation: "endSession", Succeeded: 1, Failed: 2},
+		{Operation: "endSession", Succeeded: 1, Failed: 2}, {Operation: "join"},
 	}
 	if got := n.OperatorRequests(); !slices.Equal(got, want) {
 		t.Errorf("counted %+v", got)
@@ -185,4 +185,16 @@ func TestLostRaiseIsAuditedAsAFailure(t *testing.T) {
 		_, _ = n.control.Handle(t.Context(), sdk.Operator{Identities: []sdk.Identity{boss, sdk.Super}}, control.RaiseLevel{Level: 2})
 		audit.expect(t, fmt.Sprintf("boss: raiseLevel 2: failed %d", sdk.CodeSystemError))
 	})
+}
+
+// A server that joins needs no operator's login, but the leader's audit log has it, and has a refused one.
+func TestJoinsAreAudited(t *testing.T) {
+	audit := new(auditLog)
+	leader := openNode(t, Config{ID: "n1", Audit: audit.add})
+	joined := openNode(t, Config{ID: "n2", Join: []string{peer(leader)}, Observer: true})
+	other := listen(t)
+	if _, err := Open(Config{ID: "n1", Dir: t.TempDir(), Join: []string{peer(leader)}, PeerListener: other}); err == nil {
+		t.Fatal("a second n1 has joined")
+	}
+	audit.expect(t, "anybody: join n2="+peer(joined)+": done", "anybody: join n1="+other.Addr().String()+": failed 0")
 }

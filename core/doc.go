@@ -3,13 +3,14 @@
 //
 // # The way of a write
 //
-//	frontend ── Submit ──► session.Served ── Judge ──► admit.Door runs the validators
-//	                            │ Propose (a txn.Txn, encoded)
+//	frontend ── Submit ──► session.Served ── Judge ──► checks for room, then admit.Door runs the validators
+//	                            │ Propose (the session encodes a txn.Txn)
 //	                            ▼
 //	                       replica.Log ──► committed, in the same order on every member
 //	                            │ Apply
 //	                            ▼
-//	                       fsm.Machine changes the tree and the feed, under the lock of store.Store
+//	                       fsm.Machine, under the lock of store.Store: checks the write's number,
+//	                       changes the tree, records the history, appends to the feed
 //	                            │ events, then the reply (replies.go)
 //	                            ▼
 //	                       session.Served ── Next ──► frontend

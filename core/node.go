@@ -109,7 +109,7 @@ func Open(cfg Config) (*Node, error) {
 		SegmentSize: cfg.SegmentSize, Disk: cfg.Disk, Now: cfg.Now, Stamp: n.store.ClockRecord, Answer: n.answer, Link: cfg.Link,
 		Clients: n.connections.tellClients, OnShortage: cfg.OnShortage, OnSync: cfg.Timings.Sync, OnSnapshot: cfg.Timings.Snapshot,
 		HeartbeatTimeout: cfg.leaderTimeout, ElectionTimeout: cfg.leaderTimeout, LeaseTimeout: cfg.leaderTimeout,
-		Logger: cfg.Logger.With("room", "replica"),
+		OnJoin: n.control.Joined, Logger: cfg.Logger.With("room", "replica"),
 	}, machine{n})
 	if err != nil {
 		stop()

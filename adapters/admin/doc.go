@@ -12,9 +12,6 @@
 //	/top?seconds=N        what clients do during this time, as JSON: their requests, and for super the paths
 //	/commands             the commands of the AdminServer of Apache ZooKeeper. /commands/NAME answers one of them as JSON
 //
-// This package is meant for Grove's own use. Its released names keep working, but programs should use the admin port of
-// "grove serve" instead.
-//
 // cmd/grove/manual/monitoring.md describes the pages for operators.
 //
 // The server reads and never changes anything. /feed shows the data of nodes in spite of their ACLs, so it needs an identity
@@ -24,4 +21,6 @@
 // The pages get their content from the functions of [Config] and from [sdk.Host], on the goroutine of the request. Besides
 // the goroutines of net/http there is one, which stops the server when the context of Serve ends. Requests in progress then
 // have two seconds to finish.
+//
+// This package is meant for Grove's own use. It is importable only so that programs for earlier releases keep working.
 package admin

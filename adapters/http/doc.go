@@ -2,11 +2,10 @@
 // that shows them. The file openapi.json describes every address and message, and cmd/grove/manual/http.md explains them to
 // users. The page is in the folder console: plain files, which the browser gets as they are.
 //
-// This package is meant for Grove's own use. Its released names keep working, but programs should use the HTTP API of
-// "grove serve" instead.
-//
 // A caller can do what a ZooKeeper client with the same identities can. It proves them by basic authentication (the schemes
 // digest and sasl) or by a client certificate (x509). Config.Require holds as at the port for ZooKeeper clients.
+//
+// This package is meant for Grove's own use. It is importable only so that programs for earlier releases keep working.
 //
 // # Sessions
 //

@@ -8,6 +8,12 @@ type restoring struct {
 	To   *int32 `json:"to"`
 }
 
+// rolledBack is the answer to a rollback.
+type rolledBack struct {
+	written
+	Open []string `json:"open,omitempty"` // the recreated nodes that every client can change
+}
+
 // rollBack writes the data of an earlier version as a new one. If another client changes the node at the same time, nothing
 // is changed. A deleted node is created again, with its missing parents.
 func (c *call) rollBack() (any, error) {
@@ -29,5 +35,5 @@ func (c *call) rollBack() (any, error) {
 		return nil, historyFailure(err, r.Path)
 	}
 	stat := statOf(&restored.Stat)
-	return &written{Path: r.Path, Zxid: restored.Stat.Mzxid, Stat: &stat}, nil
+	return &rolledBack{written{Path: r.Path, Zxid: restored.Stat.Mzxid, Stat: &stat}, restored.Open}, nil
 }

@@ -1,13 +1,12 @@
 // Package admit decides whether a write is accepted. On the server that receives the write, before the write enters the
 // log, it runs the validators whose rules match.
 //
-// This package is meant for Grove's own use. Its released names keep working, but programs should use "grove validator"
-// instead.
-//
 // A rule is the node /grove/validators/<name> and names its module by digest. A module is stored in chunks below
 // /grove/modules/<sha256>. So any ZooKeeper client can install them, and they are replicated, versioned and protected by
 // ACLs like other nodes. The [Door] of each node learns of every change from Apply and keeps compiled validators for the
 // rules in force.
+//
+// This package is meant for Grove's own use. It is importable only so that programs for earlier releases keep working.
 //
 // # Why a verdict is never out of date
 //

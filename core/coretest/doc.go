@@ -8,9 +8,6 @@
 //	Client    sessions that write, read, pipeline, hold ephemeral nodes, move to other nodes, and end or expire
 //	History   the requests and replies of the clients, and the rules that they must follow; laws.go has the rules for nodes
 //
-// This package is meant for Grove's own use. Its released names keep working, but programs should use sdk/clienttest
-// instead.
-//
 // Each node reports its writes and the entries that it applies to a ledger (probe.go), which checks the invariants of the
 // replication at once (ledger.go). process.go delays the writes and pauses nodes. faults_test.go lists the faults of a run.
 //
@@ -19,4 +16,6 @@
 //
 // Each client runs on the goroutine of its caller. Each crashed node has a goroutine that closes what is left of the node;
 // Close waits for it.
+//
+// This package is meant for Grove's own use. It is importable only so that programs for earlier releases keep working.
 package coretest

@@ -1,22 +1,21 @@
 // Package feed keeps the change log: the newest committed transactions, in memory and within limits. Frontends such as the
-// NATS publisher, called followers here, read them in order and without a gap.
-//
-// This package is meant for Grove's own use. Its released names keep working, but programs should use the feed of an
-// sdk.Host instead.
+// NATS publisher, called readers here, read them in order and without a gap.
 //
 // The [Window] is part of the replicated state. Every node appends the same transactions in the same order. Which ones are
 // dropped depends only on the transactions and the [Limits]: on their sizes by a fixed measure, and on their own times. So
-// all nodes with the same limits keep the same changes, and a follower can move from one node to another at any zxid.
+// all nodes with the same limits keep the same changes, and a reader can move from one node to another at any zxid.
 //
-// A window knows the zxid after which it begins, its floor. A follower that asks for changes before it gets an
-// *sdk.CompactedError. The same happens when a slow follower has not read a transaction before it was dropped. So no change
+// A window knows the zxid after which it begins, its floor. A reader that asks for changes before it gets an
+// *sdk.CompactedError. The same happens when a slow reader has not read a transaction before it was dropped. So no change
 // is missing without an error.
 //
-// A window also knows where the zxids of the cluster continue at a higher number, the epochs. A follower that asks for
+// A window also knows where the zxids of the cluster continue at a higher number, the epochs. A reader that asks for
 // changes after a zxid that was left out there has read it from a history that was replaced, and gets the same error.
 //
 // The package has no goroutine, clock or lock, and no I/O except in Save and Load. Append needs the write lock of the node's
 // state. All other methods only read, and may run concurrently.
+//
+// This package is meant for Grove's own use. It is importable only so that programs for earlier releases keep working.
 //
 // # Format
 //

@@ -1,8 +1,6 @@
 // Package history keeps earlier versions of nodes, in subtrees that have a policy. It stores them as nodes of the tree. So
 // history is replicated and in snapshots, and every ZooKeeper client can read it.
 //
-// This package is meant for Grove's own use. Its released names keep working, but programs should use sdk/history instead.
-//
 // A policy is a node /grove/history/on/NAME, with the text of a [Policy] as data. NAME is the path that the policy is for,
 // escaped by [Name]. If several ancestors of a node have a policy, the nearest one counts. A policy that keeps 0 changes
 // makes an exception from a policy above it. A policy for "/" does not include Grove's own nodes: they need a policy for a
@@ -16,6 +14,8 @@
 // History begins with the first change after the policy was created, and is deleted with the policy. If the node existed
 // before its first recorded change, that change creates two entries, provided that the policy keeps more than one. The first
 // entry has the earlier data, with the transaction and the time that wrote it, but without the writer.
+//
+// This package is meant for Grove's own use. It is importable only so that programs for earlier releases keep working.
 //
 // # Bounds
 //

@@ -26,14 +26,15 @@ type Config struct {
 	Listen string // host:port of the peer port
 	Dir    string // for the log and the snapshots; made when missing. The caller makes sure that only one process uses it
 
-	// Members are the voters of a new cluster, this node among them, the same list on every node; empty: a cluster of one. Once
-	// the node has a log, the members in the log count. Members must then be empty, or the list with which the cluster began, or
-	// that of the last start, or name the members in the log. A list that has changed gives the members new addresses.
+	// Members are the voters of a new cluster, this node among them, the same list on every node; empty: a cluster of one.
+	// Once the node has a log, the members in the log count. Members must then be empty, or the list with which the cluster
+	// began, or that of the last start, or name the members in the log. A list that has changed gives the members new
+	// addresses.
 	Members []cluster.Member
 
-	// Join are peer ports of members of an existing cluster, which add this node. Members is then empty, or this node alone with
-	// its address as the others reach it. A node that was added needs Join no more. Open fails when no member has added the
-	// node within 30 s, or when GiveUp is closed.
+	// Join are peer ports of members of an existing cluster, which add this node. Members is then empty, or this node alone
+	// with its address as the others reach it. A node that was added needs Join no more. Open fails when no member has
+	// added the node within 30 s, or when GiveUp is closed.
 	Join     []string
 	Observer bool            // with Join: without a vote. Otherwise the node gets one when it has copied the log
 	GiveUp   <-chan struct{} // nil: never
@@ -45,16 +46,20 @@ type Config struct {
 	// its log. A restart of the process ends that. It must not wait for Close. Nil: nothing is called.
 	OnShortage func(error)
 
-	// OtherShortage reports whether the node tells the leader that its disk has little space, although it has enough. Members
-	// of releases that know no other shortage then accept only deletes. Nil: never.
+	// OnJoin is called on the leader when a server has asked to join or to move, with the outcome. It must not wait. It may
+	// be nil.
+	OnJoin func(cluster.Member, error)
+
+	// OtherShortage reports whether the node tells the leader that its disk has little space, although it has enough.
+	// Members of releases that know no other shortage then accept only deletes. Nil: never.
 	OtherShortage func() bool
 
 	// OnSync and OnSnapshot are called with the time that a sync of the log took, or the writing of a snapshot. Nil: not
 	// called.
 	OnSync, OnSnapshot func(time.Duration)
 
-	// Answer answers a question of another member, see Log.Ask. It may be called before Open has returned. Nil: the answer is
-	// empty.
+	// Answer answers a question of another member, see Log.Ask. It may be called before Open has returned. Nil: the answer
+	// is empty.
 	Answer func(ctx context.Context, question string) (answer string)
 
 	// Link serves a connection that another member has opened with Log.Link, until it ends. Nil: it is closed.
@@ -88,8 +93,8 @@ type Config struct {
 	// record: nothing is added.
 	Stamp func() []byte
 
-	// Disk replaces the file system for the files of the log, for tests; nil: the operating system's. The term, the vote and the
-	// snapshots are written by the libraries and do not use it.
+	// Disk replaces the file system for the files of the log, for tests; nil: the operating system's. The term, the vote
+	// and the snapshots are written by the libraries and do not use it.
 	Disk disk.FileSystem
 
 	metaStore  types.MetaStore                                      // for tests: replaces the file with the term and the vote

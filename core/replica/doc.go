@@ -12,7 +12,7 @@
 //	replica/raftlog     the log messages of hashicorp/raft
 //	replica/model       no Go code: a model of the commit rules for spin
 //
-// This package is meant for Grove's own use. Its released names keep working, but programs should use package core instead.
+// This package is meant for Grove's own use. It is importable only so that programs for earlier releases keep working.
 //
 // # How a record is written
 //

@@ -119,7 +119,7 @@ func (l *Log) open() (err error) {
 	l.members = membership.New(membership.Config{
 		Self: self, Members: l.cfg.Members, Join: l.cfg.Join, Observer: l.cfg.Observer, GiveUp: l.cfg.GiveUp,
 		Level: l.cfg.Level, Serves: l.cfg.Serves, AnyPort: strings.HasSuffix(l.cfg.Listen, ":0"), LeaveTime: l.cfg.LeaveTime,
-		Port: l.port, Transport: l.transport, Store: l.store, Logger: l.raftlog, RaftEnds: l.raftEnds,
+		Port: l.port, Transport: l.transport, Store: l.store, Logger: l.raftlog, RaftEnds: l.raftEnds, OnJoin: l.cfg.OnJoin,
 		IsLeader:       func() bool { return l.proposer.Load() != nil },
 		HasLeader:      func() bool { return l.route.Load() != nil || l.unfit() != nil }, // an unfit node needs no other reason
 		MembersIndex:   l.fsm.membersIndex.Load,

@@ -1,8 +1,6 @@
 // Package roster keeps the list of the cluster's members that clients see: the members that the log names, and the address
 // for clients that each member announces.
 //
-// This package is meant for Grove's own use. Its released names keep working, but programs should use sdk.Status instead.
-//
 // The [Roster] is part of the replicated state. The node /zookeeper/config has its text in the format of ZooKeeper's dynamic
 // configuration, so that ZooKeeper clients find the servers there:
 //
@@ -31,4 +29,6 @@
 //	         last one belongs to feature level 2
 //
 // [Load] also reads version 1, which has no second port, and in which every address for clients was announced by its member.
+//
+// This package is meant for Grove's own use. It is importable only so that programs for earlier releases keep working.
 package roster

@@ -1,13 +1,13 @@
-// Package session keeps the sessions of clients. It numbers their writes, answers their operations in order, and finds the
-// sessions that have expired. It has three types for three views of one session:
+// Package session keeps the sessions of clients. It numbers, encodes (core/txn) and proposes their writes, answers their
+// operations in order, and finds the sessions that have expired. It has three types for three views of one session:
 //
-//   - [Table] is replicated: the sessions that exist, their passwords, time-outs and epochs, and the number of the next
+//   - [Table], from core/internal/sessiontable, is replicated: the sessions, their passwords, time-outs and epochs, and the number of the next
 //     write of each. It is pure and changes only through Apply.
 //   - [Served] is a session that this node serves: the operations that wait, and the outbox of replies and events. It
 //     implements [sdk.Session].
 //   - [Tracker] belongs to the leader: it notes when each session was last heard of, and finds the ones that have expired.
 //
-// This package is meant for Grove's own use. Its released names keep working, but programs should use sdk.Session instead.
+// This package is meant for Grove's own use. It is importable only so that programs for earlier releases keep working.
 //
 // # Order
 //

@@ -1,10 +1,9 @@
-// Package tree stores the nodes in memory, with their data, stats, ACLs and owners. It answers reads and applies writes.
-//
-// This package is meant for Grove's own use. Its released names keep working, but programs should use sdk/client instead.
+// Package tree stores the nodes in memory, with their data, stats, ACLs and owners. It answers reads and applies writes,
+// and checks the ACLs of both.
 //
 // It is pure: it has no goroutine, no clock, no input or output, and no randomness except in hashes, which no caller can
 // see. The zxid and the time of a transaction are arguments. So the same writes in the same order make the same tree and the
-// same effects on every node, and no result depends on the order of a map. The outcomes are those of ZooKeeper: which of
+// same effects on every server, and no result depends on the order of a map. The outcomes are those of ZooKeeper: which of
 // several errors is returned, how stats and counters change, and that a failed multi changes nothing. Sessions, validators
 // and watches are the business of other packages.
 //
@@ -20,6 +19,8 @@
 // in another place. So a reader may keep them after it has released the lock. The sorted names of a node's children are made
 // when a reader first asks for them, and are shared by all readers until a child is created or deleted. Then they are
 // updated, not made again. For a node with very many children, call Ready and Prepare before the read.
+//
+// This package is meant for Grove's own use. It is importable only so that programs for earlier releases keep working.
 //
 // # Memory
 //

@@ -1,10 +1,10 @@
 // Package txn encodes and decodes the records of the replicated log. A record describes one transaction: one server
 // proposes it, and every server applies it in the same order.
 //
-// This package is meant for Grove's own use. Its released names keep working, but programs should use "grove log" instead.
-//
 // The package decides nothing about a record and does not apply it. It is pure, and any number of goroutines may call its
 // functions.
+//
+// This package is meant for Grove's own use. It is importable only so that programs for earlier releases keep working.
 //
 // # Format
 //

@@ -1,7 +1,5 @@
 // Package watch records which session of a server watches which path, and turns changes of the tree into their events.
 //
-// This package is meant for Grove's own use. Its released names keep working, but programs should use sdk/client instead.
-//
 // It has the kinds of watches that ZooKeeper has. getData and exists leave a [Data] watch, and getChildren leaves a [Child]
 // watch; these are used up by their first event. addWatch leaves a [Persistent] or a [Recursive] watch, which stays.
 // [Table.Fire] turns one change of the tree into events and delivers them to the sessions that watch. [MissedEvent] decides
@@ -17,6 +15,8 @@
 //
 // Watches belong to a connection and are not replicated. Each node knows only the watches of the clients that it serves, and
 // a client that reconnects registers its watches again.
+//
+// This package is meant for Grove's own use. It is importable only so that programs for earlier releases keep working.
 //
 // # Data structures
 //

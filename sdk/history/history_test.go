@@ -183,6 +183,9 @@ func TestRestoredParentsStayPrivate(t *testing.T) {
 			t.Fatalf("%+v, %v", restored, err)
 		}
 		stranger.get("/h")
+		if !slices.Equal(restored.Open, []string{"/h"}) {
+			t.Errorf("the open nodes are %q, want only /h", restored.Open)
+		}
 		for _, path := range restored.Created[1:] {
 			if _, err := stranger.Do(t.Context(), sdk.Op{Kind: sdk.OpGetData, Path: path}); !errors.Is(err, sdk.CodeNoAuth) {
 				t.Errorf("a stranger reads %s: %v", path, err)

@@ -15,6 +15,7 @@ const emptyObject = "{}"
 type Restored struct {
 	Stat    sdk.Stat // of the node after the write
 	Created []string // the missing parents from the top down, and then the node; nil if the node existed
+	Open    []string // those of them that every client can change
 }
 
 // HiddenReaderError means that a deleted node could be read by a user whose password hash the server hides from the client.
@@ -63,7 +64,7 @@ func Restore(ctx context.Context, c Client, path string, version int32) (Restore
 	r := recreator{client: c}
 	err = r.withParents(ctx, path, func() error { return r.create(ctx, path, old.Data, acl) })
 	if err != nil {
-		return Restored{Created: r.done.Created}, err
+		return Restored{Created: r.done.Created, Open: r.done.Open}, err
 	}
 	return r.done, nil
 }
@@ -104,7 +105,10 @@ type recreator struct {
 func (r *recreator) create(ctx context.Context, path string, data []byte, acl []sdk.ACL) error {
 	result, err := r.client.Do(ctx, sdk.Op{Kind: sdk.OpCreate2, Path: path, Data: data, ACL: acl})
 	if err == nil {
-		r.done = Restored{Stat: result.Stat, Created: append(r.done.Created, path)}
+		r.done = Restored{Stat: result.Stat, Created: append(r.done.Created, path), Open: r.done.Open}
+		if slices.Equal(acl, sdk.OpenACL()) {
+			r.done.Open = append(r.done.Open, path)
+		}
 	}
 	return err
 }

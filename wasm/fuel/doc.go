@@ -1,9 +1,6 @@
 // Package fuel rewrites a WebAssembly module so that it counts the instructions it executes, and traps when its fuel is used
 // up.
 //
-// This package is meant for Grove's own use. Its released names keep working, but programs should use "grove validator"
-// instead.
-//
 // The engine, wazero, does not count instructions. A module that never returns would block Go's garbage collector, and with
 // it the whole process. So every module is rewritten before it is compiled:
 //
@@ -18,6 +15,8 @@
 //     run. One of them cannot be interrupted. It takes at most as long as filling the memory once.
 //
 // The count is exact and is part of the program. So it is the same in the compiling and in the interpreting engine.
+//
+// This package is meant for Grove's own use. It is importable only so that programs for earlier releases keep working.
 //
 // # Safety
 //

@@ -3,8 +3,6 @@
 //
 //	go test -tags oracle -parallel 4 ./adapters/zookeeper/oracle
 //
-// This package is meant for Grove's own use. Its released names keep working, but programs should use sdk/sdktest instead.
-//
 // The tests start both servers and send the same random requests to both, one step after the other, over several
 // sessions. The steps are single requests, pipelines, broken requests and frames, and sessions that are closed, or
 // resumed with their watches. Everything that arrives on every connection must be the same: the order of replies and events,
@@ -16,4 +14,6 @@
 //
 // Flags: -ops is the number of steps for each seed, -seeds the number of seeds, -first the first seed, and -v prints the
 // requests. By default 20 seeds run 100,000 steps together. The same seed always gives the same requests.
+//
+// This package is meant for Grove's own use. It is importable only so that programs for earlier releases keep working.
 package oracle

@@ -1,5 +1,6 @@
-// Package backup saves the data of a running cluster: it is behind the commands grove backup. cmd/grove/manual/backup.md
-// describes them for operators.
+// Package backup is the client's side of "grove backup": it fetches a snapshot and the log from a running server.
+// cmd/grove/manual/backup.md describes them for operators.
 //
-// A server answers the requests of core.BackupRequest. The format of the files belongs to the package offline.
+// It sends core.BackupRequest through sdk/client, and core/internal/backup answers. Package offline writes the files, and
+// restores a whole data folder from them. This package restores a subtree, with ordinary writes.
 package backup

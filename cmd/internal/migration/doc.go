@@ -1,3 +1,3 @@
-// Package migration connects a Grove server to a live ZooKeeper ensemble. It converts the tree, sessions and transactions
-// that package learner receives into the types that package core imports.
+// Package migration connects a Grove server to a live ZooKeeper ensemble. It implements core.Ensemble: it converts the
+// tree, sessions and transactions that package learner receives into the records of core/txn.
 package migration

@@ -1,8 +1,9 @@
 // Package backup is the server's side of a backup: it streams a compressed snapshot of the running server, and afterwards
 // the entries of the log.
 //
-// Package control passes it the requests of operators, after it has checked their permission. The command that sends these
-// requests and stores the replies is in cmd/internal/cli/data, and cmd/internal/backup has the format of the files.
+// Package control passes it the requests of operators, after it has checked their permission. The snapshot comes from
+// package store, and the entries from core/replica. On the other end, cmd/internal/backup sends the requests, and
+// cmd/internal/offline writes and restores the files.
 package backup
 
 import (

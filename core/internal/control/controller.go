@@ -9,6 +9,7 @@ import (
 	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/store"
+	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/session"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
@@ -74,6 +75,16 @@ func (c *Controller) Refuse(by sdk.Operator, request Request, why error) session
 	}
 	c.journal.record(Outcome{By: by, Code: code, Failure: why.Error()}, request)
 	return session.Verdict{Refusal: &sdk.Rejection{Op: -1, Code: code, Reason: why.Error()}}
+}
+
+// Joined records that a server has asked to become a member, through the port between the members. No operator is known,
+// and no permission is checked: that port is protected only by its TLS.
+func (c *Controller) Joined(m cluster.Member, err error) {
+	o := Outcome{Zxid: c.store.Zxid()}
+	if err != nil {
+		o = Outcome{Failure: err.Error()}
+	}
+	c.journal.record(o, join(m))
 }
 
 // Counts returns how many requests of each kind have succeeded and failed.

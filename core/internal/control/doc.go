@@ -5,6 +5,6 @@
 // audit log, whether it was carried out or refused. The services (packages reconfig, migrate and backup) do the work, and
 // never see who asked.
 //
-// On the wire all requests but the last travel as a reconfig operation of ZooKeeper's protocol, which every frontend passes
-// on. [Decode] turns that operation into a typed [Request].
+// On the wire all requests except ending a session travel as a reconfig operation of ZooKeeper's protocol, which every
+// frontend passes on. [Decode] turns that operation into a typed [Request].
 package control

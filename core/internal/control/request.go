@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/grove-coordination/grove/core/internal/feature"
+	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -63,6 +64,7 @@ const (
 	opMigrate    = "migrate"
 	opBackup     = "backup"
 	opEndSession = "endSession"
+	opJoin       = "join"
 )
 
 // ChangeMembers asks to add, change or remove members.
@@ -89,3 +91,8 @@ type EndSession struct{ ID int64 }
 func (r EndSession) describe() (operation, details string) {
 	return opEndSession, fmt.Sprintf("%#x", uint64(r.ID))
 }
+
+// join stands in the audit log for a server that has asked the leader to add it.
+type join cluster.Member
+
+func (r join) describe() (operation, details string) { return opJoin, r.ID + "=" + r.Addr }

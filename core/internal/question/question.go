@@ -1,4 +1,5 @@
-// Package question numbers the questions that members ask each other outside the log, through the port between the members.
+// Package question lists the kinds of questions that members ask each other outside the log, through the port between the
+// members.
 //
 // A question is one byte for its kind, and a body that the asking package defines. A member answers a kind that it does not
 // know with an empty text. The numbers never change, because members of two releases can run in one cluster.

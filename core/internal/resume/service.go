@@ -3,7 +3,8 @@
 //
 // The events are in the feed, as far back as that reaches. But a client remembers only the zxid of its last reply, and not
 // of its last event. So when a connection ends, the server records the client's read position: up to which zxid it has read
-// the events. When the client returns, its new server asks all members for that position, and searches the feed from there.
+// the events. When the client returns, its new server asks all members for that position, and searches the feed from there,
+// with the matching rules of core/watch.
 package resume
 
 import (

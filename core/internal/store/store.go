@@ -1,5 +1,5 @@
-// Package store shares the replicated state of a running server between its goroutines. It adds to an fsm.Machine what that
-// must not have: the lock, the running steady clock, and snapshots that are written while entries are applied.
+// Package store shares the replicated state of a running server between its goroutines. It wraps an fsm.Machine with a
+// lock, with the running clock for times to live, and with snapshots that are written while entries are applied.
 //
 // Apply holds the write lock for a batch of entries. Sessions and services read under the read lock.
 package store

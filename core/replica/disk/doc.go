@@ -10,12 +10,11 @@
 //   - [OpenFolder] reads the folder of a stopped node, and [Create] makes one from a backup.
 //   - [Space] watches the free space of the disk.
 //
-// This package is meant for Grove's own use. Its released names keep working, but programs should use "grove snapshot" and
-// "grove log" instead.
-//
 // Each file named workaround_* makes up for one shortcoming of hashicorp/raft or raft-wal. It says what goes wrong without
 // it, and when it can be deleted.
 //
 // Raft's main goroutine appends entries, its snapshot goroutine deletes old ones, and a goroutine of raft-wal makes the next
 // log file. A lock in raft-wal lets one of them write at a time. Any goroutine may read.
+//
+// This package is meant for Grove's own use. It is importable only so that programs for earlier releases keep working.
 package disk

@@ -181,7 +181,11 @@ func (n *Node) carryOut(ctx context.Context, r peer.Request) error {
 	}
 	switch r.Kind {
 	case peer.RequestJoin:
-		return n.addJoining(ctx, m, isMember, r)
+		err := n.addJoining(ctx, m, isMember, r)
+		if restarts := isMember && m.Addr == r.Member.Addr && err == nil; !restarts && n.OnJoin != nil {
+			n.OnJoin(r.Member, err)
+		}
+		return err
 	case peer.RequestAdd:
 		return n.addOrMove(ctx, m, isMember, r)
 	case peer.RequestRemove:

@@ -1,8 +1,5 @@
 // Package membership decides which nodes belong to the cluster and which of them vote.
 //
-// This package is meant for Grove's own use. Its released names keep working, but programs should use "grove member"
-// instead.
-//
 // raft's configuration in the log is the member list. The leader changes it, one change at a time, and any node passes a
 // request for a change on to the leader. A change can name the member list on which it rests, by its index, and is refused
 // when another change came first. The leader refuses to remove a voter when the remaining voters would not be a working
@@ -18,4 +15,6 @@
 //
 // A node that is added is an observer first and gets its vote when it has copied nearly all of the log. Otherwise a majority
 // could need a voter that is still copying, and nothing would be committed meanwhile.
+//
+// This package is meant for Grove's own use. It is importable only so that programs for earlier releases keep working.
 package membership

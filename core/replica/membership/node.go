@@ -31,6 +31,9 @@ type Config struct {
 
 	LeaveTime time.Duration // how long a removed member still follows the leader, see leaving.go
 
+	// OnJoin is called on the leader when a server has asked to join or to move, with the outcome. It may be nil.
+	OnJoin func(cluster.Member, error)
+
 	Port      *peer.Port
 	Transport *peer.Transport
 	Store     *disk.Store

@@ -11,8 +11,6 @@
 //   - links, which the frontends of two nodes use as they like ([Port.LinkTo]);
 //   - lists of a node's clients, for people ([Port.ClientsOf]).
 //
-// This package is meant for Grove's own use. Its released names keep working, but programs should use package core instead.
-//
 // A connection between members names the cluster, its sender and its receiver. A node refuses one that is meant for another
 // cluster or another member before raft or a handler reads a message (naming.go). Members of earlier releases name only the
 // cluster (unnamed.go).
@@ -30,6 +28,8 @@
 //
 // Each file named workaround_* makes up for one shortcoming of raft. It says what goes wrong without it, and when it can be
 // deleted.
+//
+// This package is meant for Grove's own use. It is importable only so that programs for earlier releases keep working.
 //
 // # Goroutines
 //

@@ -1,5 +1,5 @@
 // Package raftlog passes the messages of hashicorp/raft and raft-wal to Grove's log. Both libraries repeat their warnings
 // several times a second while a node is down, and report as information what only a developer needs.
 //
-// This package is meant for Grove's own use. Its released names keep working, but programs should use package core instead.
+// This package is meant for Grove's own use. It is importable only so that programs for earlier releases keep working.
 package raftlog

@@ -20,7 +20,7 @@ var publicAPI = []string{
 }
 
 // ownUse matches the sentences by which every other importable package warns its readers.
-var ownUse = regexp.MustCompile(`This package is meant for Grove's own use\. Its released names keep working, but programs should use .+ instead\.`)
+var ownUse = regexp.MustCompile(`This package is meant for Grove's own use\. It is importable only so that programs for earlier releases keep working\.`)
 
 // A package that another module can import is public on purpose, or says that it is not.
 func TestImportablePackagesArePublicOrSaySo(t *testing.T) {

@@ -19,9 +19,9 @@ func memberCommand(env *cli.Env) *cobra.Command {
 		Short: "List, add, promote, remove and upgrade the members of a cluster",
 		Long: "List, add, promote and remove the members of a cluster. Only a user of auth.super can change them: give its name\n" +
 			"and password with --auth.\n\n" +
-			"To add a node, start it with the peer address (listen.peer) of any member:\n" +
+			"To add a server, start it with the peer address (listen.peer) of any member:\n" +
 			"  grove serve --node.id ID --cluster.join HOST:PORT\n" +
-			"The node copies the data and then becomes a voting member by itself, or with --cluster.observer an observer.\n\n" +
+			"The server copies the data and then becomes a voting member by itself, or with --cluster.observer an observer.\n\n" +
 			"To move a member to another address, stop it, and start it there with its data folder, its ID and\n" +
 			"--cluster.join. 'grove manual cluster' shows all steps.",
 	}, memberListCommand(env), memberAddCommand(env), memberPromoteCommand(env), memberRemoveCommand(env), memberUpgradeCommand(env))
@@ -30,9 +30,10 @@ func memberCommand(env *cli.Env) *cobra.Command {
 func memberAddCommand(env *cli.Env) *cobra.Command {
 	var observer bool
 	cmd := &cobra.Command{
-		Use: "add ID HOST:PORT", Short: "Add a node by its peer address (listen.peer)", Args: cli.RangeArgs(2, 2),
-		Long: "Add a node that is running by its peer address (listen.peer), and wait until it has copied the data. A node that\n" +
-			"starts with --cluster.join does not need this command.",
+		Use: "add ID HOST:PORT", Short: "Add a server by its peer address (listen.peer)", Args: cli.RangeArgs(2, 2),
+		Long: "Add a server by its peer address (listen.peer). The server must run with --cluster.join; without it, it is a cluster\n" +
+			"of its own. The command waits until a voter has copied the data, and does not wait for an observer. A server with\n" +
+			"--cluster.join also adds itself, so you seldom need this command.",
 		PreRunE: func(_ *cobra.Command, args []string) error { return checkNewMember(args[0], args[1]) },
 		RunE: reconfigAction(env, func(known *roster.Roster, args []string) (memberChange, error) {
 			role := ":participant"
@@ -45,7 +46,7 @@ func memberAddCommand(env *cli.Env) *cobra.Command {
 			return checkChange(known, memberChange{Reshape: sdk.Reshape{Joining: "server." + args[0] + "=" + args[1] + role}, id: args[0], addr: args[1]})
 		}),
 	}
-	cmd.Flags().BoolVar(&observer, "observer", false, "add the node as an observer, which has no vote")
+	cmd.Flags().BoolVar(&observer, "observer", false, "add the server as an observer, which has no vote")
 	return cmd
 }
 

@@ -26,7 +26,7 @@ func backupRestoreCommand(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "restore FILE|FOLDER", Short: "Make the data folder of a new cluster from a backup", Args: cli.RangeArgs(1, 1),
 		Long: "Make the data folder of a new cluster from a backup, from a folder of 'grove backup follow', or from a file that\n" +
-			"'grove snapshot save' wrote. The node that starts with the data folder is a cluster alone.\n\n" +
+			"'grove snapshot save' wrote. The server that starts with the data folder is a cluster alone.\n\n" +
 			"To restore a cluster, restore the same backup on each member, with the same --members and --until, and start them with\n" +
 			"the same list in cluster.members.\n\n" +
 			"With --path, bring one subtree into the running cluster at --server instead, with ordinary writes: create the nodes that are\n" +

@@ -86,7 +86,7 @@ func snapshotRestoreCommand(out *cli.Output) *cobra.Command {
 	var from migration.Source
 	cmd := &cobra.Command{
 		Use: "restore FILE | --zookeeper FOLDER", Short: "Restore a saved file, or the files of a ZooKeeper server, into an empty data folder",
-		Long: "Restore a saved file into an empty data folder. The node that starts with the folder is a new cluster alone.\n\n" +
+		Long: "Restore a saved file into an empty data folder. The server that starts with the folder is a new cluster alone.\n\n" +
 			"To restore a cluster, restore the same file on each member, with the same --members, and start them with the\n" +
 			"same list in cluster.members.\n\n" +
 			"With --zookeeper, the data come from a stopped ZooKeeper server: nodes, sessions and quotas. 'grove manual migration'\n" +
@@ -122,7 +122,7 @@ func snapshotRestoreCommand(out *cli.Output) *cobra.Command {
 func restoreFlags(cmd *cobra.Command, dir, node, list *string) {
 	dataFlag(cmd, dir, "`FOLDER` to restore into, which must be missing or empty")
 	cmd.Flags().StringVar(node, "node", config.Default().NodeID, "`NAME` of the node (node.id)")
-	cmd.Flags().StringVar(list, "members", "", "all members of the new cluster, each `ID=HOST:PORT` with its listen.peer, separated by commas (default: only this node)")
+	cmd.Flags().StringVar(list, "members", "", "all members of the new cluster, each `ID=HOST:PORT` with its listen.peer, separated by commas (default: only this server)")
 }
 
 // restoredMembers returns the members of the new cluster, from the values of --node and --members.

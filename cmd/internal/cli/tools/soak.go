@@ -16,7 +16,7 @@ const soakHelp = `Start a cluster of this program on free ports, and clients tha
 nodes, one after the other. At the end, print whether an acknowledged write was lost or reordered, and whether two
 clients held a lock at once. The exit status is 1 if so, and also if something was not checked.
 
---faults chooses other faults: "all" that the number of nodes allows, or some of these. Add @leader or @follower to
+--faults chooses other faults: "all" that the number of servers allows, or some of these. Add @leader or @follower to
 a name with * to make the fault only there. The run lasts until each fault was made once, also beyond --duration.
 
   kill, stop, pause            as without --faults
@@ -42,7 +42,7 @@ func soakCommand(out *cli.Output) *cobra.Command {
 	config := soak.Config{Out: out.Stderr}
 	cmd := &cobra.Command{
 		Use:   "soak",
-		Short: "Test whether a cluster loses writes or gives a lock twice while its nodes fail",
+		Short: "Test whether a cluster loses writes or gives a lock twice while its servers fail",
 		Long:  soakHelp,
 		Args:  cli.RangeArgs(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
@@ -67,13 +67,13 @@ func soakCommand(out *cli.Output) *cobra.Command {
 	flags := cmd.Flags()
 	flags.DurationVar(&config.Duration, "duration", 10*time.Minute, "time to run")
 	flags.DurationVar(&config.Every, "every", 5*time.Second, "time from one fault to the next")
-	flags.IntVar(&config.Nodes, "nodes", 3, "nodes of the cluster")
+	flags.IntVar(&config.Nodes, "nodes", 3, "servers of the cluster")
 	flags.IntVar(&config.Writers, "writers", 4, "clients of each kind")
 	flags.Uint64Var(&config.Seed, "seed", 1, "`NUMBER` that selects the order of the faults")
 	flags.BoolVar(&config.NATS, "nats", false, "join the embedded NATS servers too, and check that a consumer misses no change")
-	flags.BoolVar(&config.Part, "partitions", false, "also cut the network between nodes; this needs root, and creates network namespaces")
+	flags.BoolVar(&config.Part, "partitions", false, "also cut the network between servers; this needs root, and creates network namespaces")
 	flags.StringVar(&config.Previous, "previous", "", "`PROGRAM` of an earlier release, to test a rolling upgrade too")
-	flags.IntVar(&config.PreviousNodes, "previous-nodes", 0, "nodes that run the program of --previous all the time, while the others run this one")
+	flags.IntVar(&config.PreviousNodes, "previous-nodes", 0, "servers that run the program of --previous all the time, while the others run this one")
 	flags.StringSliceVar(&config.Faults, "faults", nil, "`NAMES` of the faults to make, with commas between them, or all")
 	flags.StringVar(&config.Dir, "dir", "", "`FOLDER` for data and logs (default: a temporary one, which is deleted if the test succeeds)")
 	return cmd
