@@ -1,8 +1,8 @@
 // Package session keeps the sessions of clients. It numbers, encodes (core/txn) and proposes their writes, answers their
 // operations in order, and finds the sessions that have expired. It has three types for three views of one session:
 //
-//   - [Table], from core/internal/sessiontable, is replicated: the sessions, their passwords, time-outs and epochs, and the number of the next
-//     write of each. It is pure and changes only through Apply.
+//   - [Table], from core/internal/sessiontable, is replicated: the sessions, their passwords, time-outs and epochs, and the
+//     number of the next write of each. It is pure and changes only through Apply.
 //   - [Served] is a session that this node serves: the operations that wait, and the outbox of replies and events. It
 //     implements [sdk.Session].
 //   - [Tracker] belongs to the leader: it notes when each session was last heard of, and finds the ones that have expired.
