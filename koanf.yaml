@@ -195,6 +195,9 @@ nats:
   kinds: []
   # Publish all nodes after a gap, because changes are missing there.
   snapshot: true
+  # Slow down the published writes when NATS cannot keep up, so that the stream has no gap. NATS that is down or stalls never
+  # slows writes. auto: for the embedded server, and not for nats.url. Or true, or false.
+  backpressure: auto
   # With nats.url: one server publishes, and the others wait.
   elect: true
   # Bucket in the key-value store of NATS that mirrors the node kv_path and everything below it, except names that no key can

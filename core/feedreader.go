@@ -3,8 +3,10 @@ package core
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/grove-coordination/grove/core/feed"
+	"github.com/grove-coordination/grove/core/internal/backpressure"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/sdk"
@@ -28,6 +30,10 @@ type feedReader struct {
 	all    *feedReaders
 	filter feed.Filter
 	last   int64 // zxid of the last transaction it has passed
+
+	linger   time.Duration
+	caughtUp time.Time            // when Next last returned all that there was
+	pressure *backpressure.Reader // nil without sdk.Following.Backpressure
 }
 
 // Follow implements sdk.Host.
@@ -36,18 +42,33 @@ func (n *Node) Follow(_ context.Context, want sdk.Following) (sdk.Feed, error) {
 	if err != nil {
 		return nil, fmt.Errorf("follow: %w", err)
 	}
-	n.store.View(func(s *fsm.State) { _, err = s.Feed.After(want.From, nil) })
+	r := &feedReader{all: n.feeds, filter: filter, last: want.From, linger: want.Linger}
+	if want.Backpressure {
+		r.pressure = n.backpressure.Add(want)
+	}
+	n.store.View(func(s *fsm.State) { _, err = r.read(s.Feed, nil) })
 	if err != nil {
+		_ = r.Close() // never fails
 		return nil, err
 	}
-	return &feedReader{all: n.feeds, filter: filter, last: want.From}, nil
+	return r, nil
 }
 
 // Next implements sdk.Feed.
 func (r *feedReader) Next(ctx context.Context, dst []sdk.Transaction) (int, error) {
+	if rest := r.linger - time.Since(r.caughtUp); rest > 0 {
+		select {
+		case <-time.After(rest):
+		case <-ctx.Done():
+			return 0, ctx.Err()
+		}
+	}
 	for {
 		count, moved, err := r.take(dst)
 		if count > 0 || err != nil {
+			if count < len(dst) {
+				r.caughtUp = time.Now()
+			}
 			return r.pick(dst[:count]), err
 		}
 		select {
@@ -56,6 +77,18 @@ func (r *feedReader) Next(ctx context.Context, dst []sdk.Transaction) (int, erro
 			return 0, ctx.Err()
 		}
 	}
+}
+
+// read copies the next transactions of the feed to dst. The caller holds the state.
+func (r *feedReader) read(log *feed.Window, dst []sdk.Transaction) (int, error) {
+	if r.pressure == nil {
+		return log.After(r.last, dst)
+	}
+	count, err := log.AfterRetained(r.last, dst)
+	if count > 0 {
+		r.pressure.Advance(dst[count-1].Zxid)
+	}
+	return count, err
 }
 
 // pick keeps the transactions that pass the filter, and moves them to the front of got. It always keeps the last one: when
@@ -78,7 +111,7 @@ func (r *feedReader) pick(got []sdk.Transaction) int {
 // feed has grown.
 func (r *feedReader) take(dst []sdk.Transaction) (count int, grown <-chan struct{}, err error) {
 	r.all.store.View(func(s *fsm.State) {
-		switch count, err = s.Feed.After(r.last, dst); {
+		switch count, err = r.read(s.Feed, dst); {
 		case err != nil:
 			count = 0
 		case count > 0:
@@ -92,4 +125,9 @@ func (r *feedReader) take(dst []sdk.Transaction) (count int, grown <-chan struct
 }
 
 // Close implements sdk.Feed.
-func (r *feedReader) Close() error { return nil }
+func (r *feedReader) Close() error {
+	if r.pressure != nil {
+		r.pressure.Close()
+	}
+	return nil
+}

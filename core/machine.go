@@ -37,6 +37,7 @@ func (n machine) Apply(batch []replica.Entry) error {
 	}
 	arrived := session.Elapsed()
 	n.store.Update(func(m *fsm.Machine) {
+		n.backpressure.BeforeBatch(m.Feed)
 		for i := range batch {
 			entry, own := &batch[i], records[:len(batch[i].Records)]
 			timeEntry(n.opener.stopwatch, entry.Index, arrived)
@@ -48,6 +49,7 @@ func (n machine) Apply(batch []replica.Entry) error {
 		}
 		n.memory.applied(batch, m.Tree)
 		n.chores.expirer.batchApplied()
+		n.backpressure.AfterBatch(m.Feed)
 		n.feeds.wake()
 	})
 	return err

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core/admit"
+	"github.com/grove-coordination/grove/core/internal/backpressure"
 	"github.com/grove-coordination/grove/core/internal/backup"
 	"github.com/grove-coordination/grove/core/internal/control"
 	"github.com/grove-coordination/grove/core/internal/fsm"
@@ -68,12 +69,13 @@ type Node struct {
 	counts     counts
 
 	// for clients
-	opener      *opener
-	connections *connections
-	sessions    *sessionCore
-	resume      *resume.Service
-	feeds       *feedReaders
-	subtrees    *subtrees
+	opener       *opener
+	connections  *connections
+	sessions     *sessionCore
+	resume       *resume.Service
+	feeds        *feedReaders
+	backpressure *backpressure.Service
+	subtrees     *subtrees
 
 	// for operators
 	control   *control.Controller
@@ -125,6 +127,7 @@ func Open(cfg Config) (*Node, error) {
 func (n *Node) start(ctx context.Context) {
 	for _, run := range []func(context.Context){
 		n.opener.leases.Run, n.chores.run, n.levels.raiseNewCluster, n.migration.Run, n.reconfig.GiveVotes, n.memory.run,
+		n.backpressure.Run,
 	} {
 		n.background.Go(func() { run(ctx) })
 	}
@@ -157,6 +160,8 @@ func (n *Node) answer(ctx context.Context, text string) string {
 		n.resume.AnswerStore(body)
 	case question.EnsembleLink:
 		return n.migration.AnswerLink()
+	case question.Permit:
+		n.backpressure.Receive(body)
 	case question.Memory:
 		return n.memory.answer(body)
 	}

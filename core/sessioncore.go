@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/grove-coordination/grove/core/admit"
+	"github.com/grove-coordination/grove/core/internal/backpressure"
 	"github.com/grove-coordination/grove/core/internal/control"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/resume"
@@ -18,17 +19,18 @@ import (
 // sessionCore answers the reads of the sessions that this server serves, and admits their writes. The interfaces in
 // core/session say what each method promises.
 type sessionCore struct {
-	cfg         *Config
-	state       *fsm.State
-	lock        *sync.RWMutex // of the state
-	connections *connections
-	resume      *resume.Service
-	door        *admit.Door
-	control     *control.Controller
-	proposer    *proposer
-	shortage    shortage
-	audit       auditor
-	counts      *counts
+	cfg          *Config
+	state        *fsm.State
+	lock         *sync.RWMutex // of the state
+	connections  *connections
+	resume       *resume.Service
+	door         *admit.Door
+	control      *control.Controller
+	proposer     *proposer
+	backpressure *backpressure.Service
+	shortage     shortage
+	audit        auditor
+	counts       *counts
 
 	listing sync.Mutex     // held while a long list of children is prepared; taken before the state
 	judging sync.WaitGroup // what sessions have judged beside their connections; none begins once all are ended
@@ -121,8 +123,12 @@ func (c *sessionCore) ResumeWatches(ctx context.Context, s *session.Served, who 
 
 // JudgeLater implements session.Writer.
 func (c *sessionCore) JudgeLater(op *sdk.Op) bool {
-	return op.Kind == sdk.OpReconfig || c.door.JudgeLater(op)
+	return op.Kind == sdk.OpReconfig || c.door.JudgeLater(op) || c.backpressure.Holds(op)
 }
+
+// Pace waits until a slow reader of the feed has room for a write. JudgeLater has moved the write off its connection, so
+// that pings are still answered.
+func (c *sessionCore) Pace(ctx context.Context, op *sdk.Op) { c.backpressure.Wait(ctx, op) }
 
 // Judge implements session.Writer. A reconfig carries an operator's request, which is decoded here and goes to the
 // controller.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core/admit"
+	"github.com/grove-coordination/grove/core/internal/backpressure"
 	"github.com/grove-coordination/grove/core/internal/backup"
 	"github.com/grove-coordination/grove/core/internal/control"
 	"github.com/grove-coordination/grove/core/internal/fsm"
@@ -27,6 +28,7 @@ func wire(ctx context.Context, cfg Config) *Node {
 	n.connections = newConnections(n.store, cfg.MaxWatches)
 	n.resume = resume.New(ctx, resume.Config{ID: cfg.ID, Peers: n.log, Store: n.store, WithConnection: n.connections.with})
 	n.connections.resume = n.resume
+	n.backpressure = backpressure.New(backpressure.Config{ID: cfg.ID, Peers: n.log, Store: n.store, FeedBytes: cfg.Feed.Bytes})
 	n.feeds, n.subtrees = newFeedReaders(n.store), newSubtrees(n.store)
 	space := shortage{log: n.log, memory: n.memory, minFree: cfg.MinFree}
 	n.wireOperators(ctx, space)
@@ -34,7 +36,7 @@ func wire(ctx context.Context, cfg Config) *Node {
 	state, lock := n.store.Shared()
 	n.sessions = &sessionCore{
 		cfg: &n.cfg, state: state, lock: lock, connections: n.connections, resume: n.resume, door: n.door, control: n.control,
-		proposer: n.proposer, shortage: space, audit: auditor(cfg.Audit), counts: &n.counts,
+		proposer: n.proposer, backpressure: n.backpressure, shortage: space, audit: auditor(cfg.Audit), counts: &n.counts,
 	}
 	n.opener = &opener{
 		cfg: &n.cfg, logger: n.logger, store: n.store, leadership: n.leadership, proposer: n.proposer, connections: n.connections,

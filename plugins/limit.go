@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -17,6 +18,13 @@ func Limit(host sdk.Host, grant Grant) sdk.Host { return &limited{Host: host, gr
 type limited struct {
 	sdk.Host
 	grant Grant
+	pace  feedPace
+}
+
+// feedPace holds the fields of sdk.Following that the operator sets, and not the plugin.
+type feedPace struct {
+	linger       time.Duration
+	backpressure bool
 }
 
 // Open implements sdk.Host.
@@ -36,6 +44,7 @@ func (l *limited) Follow(ctx context.Context, want sdk.Following) (sdk.Feed, err
 	if len(l.grant.feed) == 0 {
 		return nil, fmt.Errorf("feed is not granted to this plugin: %w", sdk.CodeNoAuth)
 	}
+	want.Linger, want.Backpressure = l.pace.linger, l.pace.backpressure
 	feed, err := l.Host.Follow(ctx, want)
 	if err != nil {
 		return nil, err

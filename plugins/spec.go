@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"time"
 
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/plugin"
@@ -20,6 +21,10 @@ type Spec struct {
 	Grant    Grant  // what it may do; the zero value grants sessions that can do nothing
 	SHA256   string // of the executable, in hexadecimal; "" for any
 	Folder   string // for its socket, if the system has no folder for temporary files; "" for none
+
+	// These two apply to all feeds of the plugin; see [sdk.Following].
+	Linger       time.Duration
+	Backpressure bool
 }
 
 // pin is the digest in bytes, nil for none.

@@ -57,7 +57,10 @@ func (s *Supervisor) prepare(specs []Spec) ([]*supervised, error) {
 		if err != nil {
 			return nil, fmt.Errorf("frontend %q: %w", spec.Name, err)
 		}
-		plugins = append(plugins, &supervised{name: spec.Name, grant: spec.Grant, frontend: frontend, log: s.log.With("room", "plugins")})
+		plugins = append(plugins, &supervised{
+			name: spec.Name, grant: spec.Grant, pace: feedPace{spec.Linger, spec.Backpressure}, frontend: frontend,
+			log: s.log.With("room", "plugins"),
+		})
 	}
 	return plugins, nil
 }
@@ -68,7 +71,7 @@ func (s *Supervisor) run(ctx context.Context, host sdk.Host, plugins []*supervis
 	s.mu.Unlock()
 	var running sync.WaitGroup
 	for _, p := range plugins {
-		running.Go(func() { p.keep(ctx, Limit(host, p.grant)) })
+		running.Go(func() { p.keep(ctx, &limited{Host: host, grant: p.grant, pace: p.pace}) })
 	}
 	running.Wait()
 }
@@ -77,6 +80,7 @@ func (s *Supervisor) run(ctx context.Context, host sdk.Host, plugins []*supervis
 type supervised struct {
 	name     string
 	grant    Grant
+	pace     feedPace
 	frontend sdk.Frontend
 	log      *slog.Logger
 

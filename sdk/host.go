@@ -29,6 +29,13 @@ type Following struct {
 	From  int64        // a zxid: what comes after it; 0 for all there ever were
 	Paths []string     // patterns of [ParseGlob], of which one must fit; none: every path
 	Kinds []ChangeKind // none: every kind
+
+	// Linger makes Feed.Next collect changes: after it has returned all that there was, it returns no more for this long. A
+	// change after a pause comes at once. A plugin cannot set it; see plugins.Spec.
+	Linger time.Duration
+	// Backpressure slows down the writes that pass the filter when this reader nears the end of the change log, so that it
+	// misses none. A reader that stalls for a second slows nothing. A plugin cannot set it either.
+	Backpressure bool
 }
 
 // Feed is one follower's place in the change log. It is used by one goroutine at a time.

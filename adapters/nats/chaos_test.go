@@ -17,28 +17,28 @@ import (
 
 // stripping removes headers on the way: the fault that the tests plant to see that they would find it.
 type stripping struct {
-	publisher.AsyncSender
+	publisher.Sender
 	headers []string
 }
 
-func (s stripping) PublishMsgAsync(msg *nats.Msg, options ...jetstream.PublishOpt) (jetstream.PubAckFuture, error) {
+func (s stripping) PublishMsg(msg *nats.Msg) error {
 	kept := maps.Clone(msg.Header)
 	for _, header := range s.headers {
 		delete(kept, header)
 	}
-	return s.AsyncSender.PublishMsgAsync(&nats.Msg{Subject: msg.Subject, Header: kept, Data: msg.Data}, options...)
+	return s.Sender.PublishMsg(&nats.Msg{Subject: msg.Subject, Reply: msg.Reply, Header: kept, Data: msg.Data})
 }
 
 // sleeping holds up the first message until it is woken.
 type sleeping struct {
-	publisher.AsyncSender
+	publisher.Sender
 	asleep, wake chan struct{}
 	once         *sync.Once
 }
 
-func (s sleeping) PublishMsgAsync(msg *nats.Msg, options ...jetstream.PublishOpt) (jetstream.PubAckFuture, error) {
+func (s sleeping) PublishMsg(msg *nats.Msg) error {
 	s.once.Do(func() { close(s.asleep); <-s.wake })
-	return s.AsyncSender.PublishMsgAsync(msg, options...)
+	return s.Sender.PublishMsg(msg)
 }
 
 // sleeper runs an adapter that falls asleep with its first message in its hands, lets another publish everything,
@@ -51,7 +51,7 @@ func sleeper(t *testing.T, strip ...string) error {
 	var once, again sync.Once
 	attached := 0
 	zombie := configured(t, map[string]any{"url": server.url()})
-	zombie.wrapSender = func(p publisher.AsyncSender) publisher.AsyncSender {
+	zombie.wrapSender = func(p publisher.Sender) publisher.Sender {
 		if attached++; attached == 2 { // what it woke up with has been answered
 			again.Do(func() { close(tried) })
 		}
@@ -61,7 +61,7 @@ func sleeper(t *testing.T, strip ...string) error {
 	<-asleep
 
 	other := configured(t, map[string]any{"url": server.url()})
-	other.wrapSender = func(p publisher.AsyncSender) publisher.AsyncSender {
+	other.wrapSender = func(p publisher.Sender) publisher.Sender {
 		return stripping{p, []string{message.HeaderID, jetstream.ExpectedLastMsgIDHeader}}
 	}
 	b := run(t, other, tree)

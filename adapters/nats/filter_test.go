@@ -93,7 +93,7 @@ func gapWithSnapshot(t *testing.T, later int64) {
 	host.nodes = append(host.nodes, sdk.Change{Path: "/grove/x"}, sdk.Change{Path: "/other"})
 	settings := map[string]any{"url": server.url(), "paths": []string{"/app/**"}, "elect": false}
 	broken := configured(t, settings)
-	broken.wrapSender = func(p publisher.AsyncSender) publisher.AsyncSender { return &failing{p, 7} }
+	broken.wrapSender = func(p publisher.Sender) publisher.Sender { return &failing{p, 7} }
 	a := run(t, broken, host)
 	until(t, "the snapshot has begun", func() bool { return stored(js) >= 7 })
 	a.stop(t)

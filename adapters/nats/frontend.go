@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/nats-io/nats.go/jetstream"
+
 	"github.com/grove-coordination/grove/adapters/nats/internal/cluster"
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
@@ -30,7 +32,7 @@ type Frontend struct {
 	// Only tests change these.
 	progressInterval time.Duration
 	stallTimeout     time.Duration
-	wrapSender       func(publisher.AsyncSender) publisher.AsyncSender // injects faults; usually nil
+	wrapSender       func(publisher.Sender) publisher.Sender // injects faults; usually nil
 
 	publisher      publisher.Publisher
 	mirror         kv.Mirror
@@ -140,7 +142,7 @@ func (f *Frontend) serve(ctx context.Context, host sdk.Host, member *cluster.Mem
 		if b.signer, err = f.settings.signer(b.cluster != nil); err != nil {
 			return err
 		}
-		if b.js, err = publisher.NewJetStream(b.conn); err != nil {
+		if b.js, err = jetstream.New(b.conn); err != nil {
 			return err
 		}
 	}

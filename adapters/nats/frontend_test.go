@@ -93,16 +93,16 @@ func TestEmbeddedServerGoesOnWhereItStopped(t *testing.T) {
 
 // failing publishes so many messages, then no more.
 type failing struct {
-	publisher.AsyncSender
+	publisher.Sender
 	left int
 }
 
-func (f *failing) PublishMsgAsync(msg *nats.Msg, options ...jetstream.PublishOpt) (jetstream.PubAckFuture, error) {
+func (f *failing) PublishMsg(msg *nats.Msg) error {
 	if f.left == 0 {
-		return nil, errPlanted
+		return errPlanted
 	}
 	f.left--
-	return f.AsyncSender.PublishMsgAsync(msg, options...)
+	return f.Sender.PublishMsg(msg)
 }
 
 // A restart at every possible place, inside transactions too, repeats and skips nothing.
@@ -113,7 +113,7 @@ func TestResumeInsideTransaction(t *testing.T) {
 	want := tree.wants()
 	for n := range want {
 		f := configured(t, map[string]any{"url": server.url()})
-		f.wrapSender = func(p publisher.AsyncSender) publisher.AsyncSender { return &failing{p, 1} }
+		f.wrapSender = func(p publisher.Sender) publisher.Sender { return &failing{p, 1} }
 		a := run(t, f, tree)
 		until(t, "one more", func() bool { return stored(js) > uint64(n) })
 		a.stop(t)

@@ -75,7 +75,7 @@ func (f *Frontend) publisherConfig(host sdk.Host, b *broker) publisher.Config {
 // openStream returns the stream to publish to, and creates it if it is missing.
 func (f *Frontend) openStream(ctx context.Context, b *broker) (publisher.Target, error) {
 	s := f.settings
-	spec := publisher.StreamSpec{Name: s.Stream, Prefix: s.Subject, MaxBytes: s.MaxBytes, Replicas: s.Replicas}
+	spec := publisher.StreamSpec{Name: s.Stream, Prefix: s.Subject, MaxBytes: s.MaxBytes, Replicas: s.Replicas, Owned: b.embedded}
 	if b.cluster != nil {
 		spec.ChooseReplicas = b.cluster.ChooseReplicas
 	}
@@ -86,7 +86,7 @@ func (f *Frontend) openStream(ctx context.Context, b *broker) (publisher.Target,
 	if b.embedded {
 		stream = s.disk().FitStream(ctx, b.js, stream, f.log)
 	}
-	return publisher.Target{Conn: b.conn, Sender: b.js, Stream: stream, Signer: b.signer, Shared: !b.embedded}, nil
+	return publisher.Target{Conn: b.conn, Sender: b.conn, Stream: stream, Signer: b.signer, Shared: !b.embedded}, nil
 }
 
 // startMirror starts the mirror, if the settings name a bucket. The context that it returns ends when the embedded server

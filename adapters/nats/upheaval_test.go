@@ -50,13 +50,13 @@ func (d *door) pass() {
 
 // paused publishes through a door.
 type paused struct {
-	publisher.AsyncSender
+	publisher.Sender
 	door *door
 }
 
-func (p paused) PublishMsgAsync(msg *nats.Msg, options ...jetstream.PublishOpt) (jetstream.PubAckFuture, error) {
+func (p paused) PublishMsg(msg *nats.Msg) error {
 	p.door.pass()
-	return p.AsyncSender.PublishMsgAsync(msg, options...)
+	return p.Sender.PublishMsg(msg)
 }
 
 // upheaval is a cluster that is written to, two adapters at two of its nodes that compete for one stream, and everything
@@ -74,7 +74,7 @@ type upheaval struct {
 
 func (u *upheaval) start(i int) {
 	f := configured(u.t, map[string]any{"url": u.server.url(), "elect": false, "service": ""})
-	f.wrapSender = func(p publisher.AsyncSender) publisher.AsyncSender { return paused{stripping{p, u.strip}, &u.doors[i]} }
+	f.wrapSender = func(p publisher.Sender) publisher.Sender { return paused{stripping{p, u.strip}, &u.doors[i]} }
 	u.adapters[i] = run(u.t, f, u.cluster.host(i))
 }
 

@@ -27,6 +27,7 @@ type chunk struct {
 type head struct {
 	zxid, time, session int64
 	owner               int64
+	total               int64 // the bytes of this transaction and all that the window has had before
 	version             int32
 	pathEnd             uint16         // in paths; the path begins where the one before ends
 	kind                sdk.ChangeKind // 0: the changes are in lists

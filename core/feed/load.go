@@ -95,8 +95,7 @@ func (d *decoder) transaction(w *Window) {
 		t.Changes = append(t.Changes, d.change())
 	}
 	if d.err == nil {
-		w.kept.push(t)
-		w.bytes += cost(t)
+		w.push(t)
 	}
 }
 

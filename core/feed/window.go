@@ -17,6 +17,9 @@ type Window struct {
 	marked bool    // it belongs to feature level 2, and is saved with epochs and marks of private changes
 	times  *tree.Calendar
 	bytes  int64 // that the transactions take, as Limits.Bytes measures it
+	total  int64 // the same, of all transactions that were ever appended
+
+	overflow overflow
 }
 
 // New returns an empty window: its floor is 0, nothing ever happened before.
@@ -33,17 +36,27 @@ func (w *Window) Append(t sdk.Transaction) {
 	if t.Zxid <= w.Last() {
 		panic(fmt.Sprintf("feed: transaction %#x appended after %#x", t.Zxid, w.Last()))
 	}
-	w.kept.push(t)
-	w.bytes += cost(t)
+	w.push(t)
 	for w.kept.count > 1 && w.limits.exceeded(w.bytes, w.times, w.kept.head(0), w.kept.head(w.kept.count-1)) {
 		w.floor = w.kept.head(0).zxid
 		w.dropOldest()
 	}
 }
 
+// push adds a transaction, and drops none.
+func (w *Window) push(t sdk.Transaction) {
+	size := cost(t)
+	w.bytes += size
+	w.total += size
+	w.kept.push(t)
+	w.kept.head(w.kept.count - 1).total = w.total
+}
+
 func (w *Window) dropOldest() {
 	var room [1]sdk.Change
-	w.bytes -= cost(w.kept.at(0, room[:]))
+	oldest := w.kept.at(0, room[:])
+	w.bytes -= cost(oldest)
+	w.overflow.add(oldest)
 	w.kept.pop()
 }
 
@@ -55,8 +68,12 @@ func (w *Window) After(zxid int64, dst []sdk.Transaction) (int, error) {
 	if err := w.check(zxid); err != nil {
 		return 0, err
 	}
-	next := sort.Search(w.kept.count, func(i int) bool { return w.kept.head(i).zxid > zxid })
-	return w.kept.copyTo(dst, next), nil
+	return w.kept.copyTo(dst, w.indexAfter(zxid)), nil
+}
+
+// indexAfter returns the number of kept transactions up to a zxid.
+func (w *Window) indexAfter(zxid int64) int {
+	return sort.Search(w.kept.count, func(i int) bool { return w.kept.head(i).zxid > zxid })
 }
 
 // SetCalendar has the window measure ages with a calendar.
@@ -89,6 +106,6 @@ func (w *Window) Last() int64 {
 // transactions and shares the rest.
 func (w *Window) Clone() *Window {
 	clone := *w
-	clone.kept = w.kept.clone()
+	clone.kept, clone.overflow = w.kept.clone(), overflow{}
 	return &clone
 }

@@ -94,7 +94,16 @@ func (s *Served) rejudgeOne(life context.Context, record []byte, who []sdk.Ident
 	}
 }
 
+// pacer is a Core that slows down some writes. Its JudgeLater returns true for them.
+type pacer interface {
+	// Pace returns when a write may be judged, or when ctx ends. The caller holds no lock.
+	Pace(ctx context.Context, op *sdk.Op)
+}
+
 func (s *Served) judgeAside(life context.Context, who []sdk.Identity, op *sdk.Op) Verdict {
+	if p, ok := s.core.(pacer); ok {
+		p.Pace(life, op)
+	}
 	ctx, cancel := context.WithTimeout(life, asideTime)
 	defer cancel()
 	return s.core.Judge(ctx, s.info.ID, who, op)

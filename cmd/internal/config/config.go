@@ -168,6 +168,7 @@ type NATS struct {
 	Data         string   // public or all
 	Paths, Kinds []string // filters for the changes to publish; an empty filter passes all
 	Snapshot     bool     // the frontend publishes all nodes after a gap
+	Backpressure string   // auto, true or false
 	Elect        bool     // only one member publishes
 
 	// These fields configure the key-value mirror and the service for requests.

@@ -181,6 +181,8 @@ var settings = []setting{
 		into(func(c *Config) *[]string { return &c.NATS.Kinds }, parse.List)},
 	{"nats.snapshot", "true", "publish all nodes after a gap",
 		into(func(c *Config) *bool { return &c.NATS.Snapshot }, parse.Bool)},
+	{"nats.backpressure", "auto", "slow down writes that NATS cannot keep up with: true, false, or auto: unless nats.url is set",
+		into(func(c *Config) *string { return &c.NATS.Backpressure }, parse.OneOf("auto", "true", "false"))},
 	{"nats.elect", "true", "one server publishes and the others wait, for nats.url",
 		into(func(c *Config) *bool { return &c.NATS.Elect }, parse.Bool)},
 	{"nats.kv", "", "bucket of NATS' key-value store that mirrors nats.kv_path; empty: none",

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/grove-coordination/grove/adapters/nats"
 	"github.com/grove-coordination/grove/cmd/internal/config"
@@ -20,6 +21,10 @@ import (
 var natsGrant = []string{
 	"feed", "read", "write:/grove", "write:/grove/frontends", "write:/grove/frontends/nats/**",
 }
+
+// natsLinger is how long changes collect for the publisher while writes follow each other. Each handover wakes several
+// threads in two processes, which costs ten times as much as a message.
+const natsLinger = 4 * time.Millisecond
 
 // newRelay returns the relay that connects this member's embedded NATS server to those of the other members. It returns
 // nil if the settings rule out such a NATS cluster.
@@ -65,7 +70,10 @@ func natsSpec(cfg *config.Config, relay *nats.Relay, memory int64) (plugins.Spec
 	}
 	settings := natsSettings(&cfg.NATS, relay)
 	settings["store_dir"], settings["min_free"] = storeDir, cfg.MinFree
-	return pluginSpec(config.Frontend{Name: "nats", Command: self, Args: args, Grant: grant, Config: settings})
+	spec, err := pluginSpec(config.Frontend{Name: "nats", Command: self, Args: args, Grant: grant, Config: settings})
+	spec.Linger = natsLinger
+	spec.Backpressure = cfg.NATS.Backpressure == "true" || cfg.NATS.Backpressure == "auto" && cfg.NATS.URL == ""
+	return spec, err
 }
 
 // natsSettings translates the section nats into the JSON keys of [nats.Settings].

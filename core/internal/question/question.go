@@ -19,6 +19,7 @@ const (
 	StorePositions Kind = 2 // the same information from a member that stops
 	EnsembleLink   Kind = 3 // how the leader is connected to a ZooKeeper ensemble; see package migrate
 	Memory         Kind = 4 // exchanges the capacity.Report of two members
+	Permit         Kind = 5 // how much a member may write before it waits for a slow reader of the feed; see package backpressure
 )
 
 // Timeout limits the wait for one answer.

@@ -16,15 +16,14 @@
 //   - A publisher reads the last message that any publisher has stored, which is ek, and the sequence number S of the last
 //     message in the stream. It publishes e(k+1) with the expectation that S is still the last sequence number. The server
 //     appends the message only if that is true.
-//   - The publisher sends several messages before the first is acknowledged. Message j, counted from 0, expects the last
-//     sequence number S+j, and the id of message j-1 as the id of the last message. So when one message is lost, the server
+//   - The publisher sends one batch at a time, and gets one answer for it. Message j of the batch, counted from 0, expects the
+//     last sequence number S+j. It is also linked to message j-1 (appender.go). So when one message is lost, the server
 //     rejects all later ones, even if a message of another program takes its sequence number.
 //   - A second publisher, a suspended one or a killed one may still have messages in flight. They expect a sequence number
 //     that is no longer the last, so the server rejects them.
 //   - When the NATS server loses its latest messages, the stream is still a prefix. The next publisher reads a smaller k.
 //
-// Gaps and snapshots are published under the same rule. After an error the publisher waits until all its messages are
-// answered, so the next attempt reads the true end of the stream.
+// Gaps and snapshots are published under the same rule. After an error the next attempt reads the end of the stream again.
 //
 // # Foreign messages
 //
@@ -41,6 +40,6 @@
 //
 // # Goroutines
 //
-// The caller's goroutine reads the change log and publishes. A second one collects the acknowledgements, and ends before the
+// The caller's goroutine reads the change log and builds the next batch. A second one sends the batches, and ends before the
 // attempt returns.
 package publisher

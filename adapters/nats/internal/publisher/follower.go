@@ -43,6 +43,9 @@ func (f *follower) run(ctx context.Context) error {
 		if err := f.finishSnapshot(ctx); err != nil {
 			return err
 		}
+		if err := f.sink.checkpoint(ctx, f.position); err != nil {
+			return err
+		}
 		feed, err := f.Host.Follow(ctx, f.Filter.following(f.position.ResumeAfter()))
 		if err == nil {
 			f.Ready()

@@ -19,16 +19,10 @@ const foreignWarningInterval = time.Minute
 // Target is a JetStream stream to publish to.
 type Target struct {
 	Conn   *nats.Conn
-	Sender AsyncSender // the result of NewJetStream for Conn
+	Sender Sender // Conn, except in tests
 	Stream jetstream.Stream
 	Signer message.Signer
 	Shared bool // other programs may publish to the stream
-}
-
-// NewJetStream returns a JetStream client whose limits suit a [Target].
-func NewJetStream(conn *nats.Conn) (jetstream.JetStream, error) {
-	return jetstream.New(conn, jetstream.WithPublishAsyncTimeout(jsapi.PublishTimeout),
-		jetstream.WithPublishAsyncMaxPending(2*windowMessages))
 }
 
 // IsOvertaken reports whether an attempt has ended because another message was stored first. That needs no attention: either
@@ -50,10 +44,17 @@ func (p *Publisher) RunStream(ctx context.Context, c Config, t Target) (stored i
 		if err := checkMessageLimit(f.Format, name); err != nil {
 			return stored, err
 		}
-		n, failure := runPipeline(ctx, f, pipelineConfig{
-			sender: t.Sender, signer: t.Signer, salted: t.Shared, last: end.last,
-			skipForeign: func(last uint64) (uint64, error) { return reader.skipForeign(ctx, last) },
-		})
+		var a *appender
+		if a, err = newAppender(t, end.last, func(last uint64) (uint64, error) { return reader.skipForeign(ctx, last) }); err != nil {
+			return stored, err
+		}
+		if a.linkage == unlinked {
+			p.warnUnlinked.Do(func() {
+				c.Log.Warn("the replicated stream takes one message at a time, which is slow: allow fast batches, see 'grove manual nats'", "stream", name)
+			})
+		}
+		n, failure := runPipeline(ctx, f, a)
+		a.close()
 		stored += n
 		duplicate := errors.Is(failure, errDuplicateID)
 		if !duplicate && !IsOvertaken(failure) {
@@ -68,14 +69,14 @@ func (p *Publisher) RunStream(ctx context.Context, c Config, t Target) (stored i
 }
 
 // runPipeline runs a follower with a new pipeline as its sink, and returns how many messages were stored. It returns only
-// when all messages are answered, so the next reader finds the true end of the stream.
-func runPipeline(ctx context.Context, f *follower, c pipelineConfig) (stored int, err error) {
+// when its last batch is answered.
+func runPipeline(ctx context.Context, f *follower, a *appender) (stored int, err error) {
 	if err := checkHistory(ctx, f.Host, f.position.Zxid); err != nil {
 		return 0, err
 	}
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
-	pipe := newPipeline(c, f.counters, fail)
+	pipe := newPipeline(a, f.counters, fail)
 	f.sink = pipe
 	err = f.run(ctx)
 	pipe.close()

@@ -2,6 +2,7 @@ package publisher
 
 import (
 	"log/slog"
+	"sync"
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
@@ -32,6 +33,7 @@ type Publisher struct {
 	counters      counters
 	plainPosition *message.Position // what a plain NATS server has received; nil before the first message
 	lastWarning   time.Time         // when the log last warned of foreign messages
+	warnUnlinked  sync.Once
 }
 
 // StandBy records that another server publishes now. If this one takes over again on plain NATS, it starts with the changes

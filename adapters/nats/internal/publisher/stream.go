@@ -17,20 +17,23 @@ type StreamSpec struct {
 	Prefix   string // of its subjects
 	MaxBytes int64
 	Replicas int
+	Owned    bool // the stream is on an embedded server, so Grove may update it
 
 	// ChooseReplicas replaces Replicas if it is not nil. It calls create with a number of replicas, perhaps several times.
 	ChooseReplicas func(ctx context.Context, create func(replicas int) error) error
 }
 
-// EnsureStream returns the stream, and creates it if it is missing. It never alters an existing stream, but returns
-// [jsapi.ErrUnusable] if that stream cannot keep the changes.
+// EnsureStream returns the stream, and creates it if it is missing. It alters an existing stream only if it is owned, and
+// returns [jsapi.ErrUnusable] if the stream cannot keep the changes.
 func EnsureStream(ctx context.Context, js jetstream.JetStream, s StreamSpec) (jetstream.Stream, error) {
 	ctx, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
 	defer cancel()
 	stream, err := js.Stream(ctx, s.Name)
 	if errors.Is(err, jetstream.ErrStreamNotFound) {
 		create := func(replicas int) (err error) {
-			stream, err = js.CreateStream(ctx, s.config(replicas))
+			config := s.config(replicas)
+			config.AllowBatchPublish = hasFastBatches(js.Conn().ConnectedServerVersion())
+			stream, err = js.CreateStream(ctx, config)
 			return err
 		}
 		if s.ChooseReplicas != nil {
@@ -39,10 +42,24 @@ func EnsureStream(ctx context.Context, js jetstream.JetStream, s StreamSpec) (je
 			err = create(s.Replicas)
 		}
 	}
+	if err == nil && s.Owned && !stream.CachedInfo().Config.AllowBatchPublish {
+		config := stream.CachedInfo().Config
+		config.AllowBatchPublish = true
+		if updated, err := js.UpdateStream(ctx, config); err == nil { // otherwise the stream works as before
+			stream = updated
+		}
+	}
 	if err != nil {
 		return nil, fmt.Errorf("stream %s: %w", s.Name, err)
 	}
 	return stream, s.check(stream.CachedInfo().Config)
+}
+
+// hasFastBatches reports whether a version of nats-server has fast batch publishing. Some older ones refuse the setting.
+func hasFastBatches(version string) bool {
+	var major, minor int
+	_, err := fmt.Sscanf(version, "%d.%d", &major, &minor)
+	return err == nil && (major > 2 || major == 2 && minor >= 14)
 }
 
 // config returns the configuration of a new stream. It limits the size and never the age, because the position would be lost
