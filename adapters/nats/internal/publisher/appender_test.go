@@ -24,8 +24,8 @@ func (r *replacing) PublishMsg(msg *nats.Msg) error {
 	return r.conn.PublishMsg(msg)
 }
 
-// A foreign message takes the sequence number of a lost one. The messages behind it then find the number that they expect, and
-// must still not be stored.
+// A foreign message takes the sequence number of a lost one. The messages behind it then find the number that they expect,
+// and must still not be stored.
 func TestNothingIsStoredAfterALostMessage(t *testing.T) {
 	for name, test := range map[string]struct {
 		config      jetstream.StreamConfig

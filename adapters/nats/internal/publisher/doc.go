@@ -16,8 +16,8 @@
 //   - A publisher reads the last message that any publisher has stored, which is ek, and the sequence number S of the last
 //     message in the stream. It publishes e(k+1) with the expectation that S is still the last sequence number. The server
 //     appends the message only if that is true.
-//   - The publisher sends one batch at a time, and gets one answer for it. Message j of the batch, counted from 0, expects the
-//     last sequence number S+j. It is also linked to message j-1 (appender.go). So when one message is lost, the server
+//   - The publisher sends one batch at a time, and gets one answer for it. Message j of the batch, counted from 0, expects
+//     the last sequence number S+j. It is also linked to message j-1 (appender.go). So when one message is lost, the server
 //     rejects all later ones, even if a message of another program takes its sequence number.
 //   - A second publisher, a suspended one or a killed one may still have messages in flight. They expect a sequence number
 //     that is no longer the last, so the server rejects them.
