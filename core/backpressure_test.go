@@ -108,6 +108,9 @@ func TestOnlyFollowedWritesWait(t *testing.T) {
 	}
 	release()
 	await(t, "the permit has expired", func() bool { return c.ask(get("/app")).Code == sdk.OK })
+	if slowed := n.Counts().Slowed; slowed != 1 {
+		t.Errorf("%d writes count as slowed", slowed)
+	}
 }
 
 // A change after a pause comes at once. Those that follow it come together when the reader has lingered.

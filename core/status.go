@@ -27,13 +27,14 @@ type Counts struct {
 	Served  int64 // sessions served here now
 
 	SoftQuotas int64 // writes beyond a soft limit, or beyond a hard one that is not enforced
+	Slowed     int64 // writes of this server's clients that have waited for a slow reader of the feed
 }
 
 // Counts tells what this node has done.
 func (n *Node) Counts() Counts {
 	counts := Counts{
 		Writes: n.store.Writes(), Reads: n.counts.reads.Load(), Events: n.counts.events.Load(),
-		Expired: n.counts.expired.Load(), Swept: n.counts.swept.Load(),
+		Expired: n.counts.expired.Load(), Swept: n.counts.swept.Load(), Slowed: n.backpressure.Held(),
 	}
 	c := n.connections
 	c.view(func() { counts.Served, counts.SoftQuotas = int64(len(c.served)), c.state.Tree.SoftQuotaPassed() })

@@ -16,6 +16,7 @@ import (
 	"fmt"
 	"math"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/grove-coordination/grove/core/feed"
@@ -45,6 +46,7 @@ type Service struct {
 	cfg  Config
 	gate gate
 	wake chan struct{} // of capacity one: Run has work
+	held atomic.Int64
 
 	mu      sync.Mutex // guards the fields below and those of the readers; taken after the lock of the state
 	readers []*Reader
@@ -113,12 +115,16 @@ func (s *Service) Holds(op *sdk.Op) bool { return s.gate.holding(op) != nil }
 // Wait returns when a write may go on, or when ctx ends.
 func (s *Service) Wait(ctx context.Context, op *sdk.Op) {
 	if opened := s.gate.holding(op); opened != nil {
+		s.held.Add(1)
 		select {
 		case <-opened:
 		case <-ctx.Done():
 		}
 	}
 }
+
+// Held returns how many writes have had to wait.
+func (s *Service) Held() int64 { return s.held.Load() }
 
 // Receive takes the permit of another member, in the body of a question.Permit.
 func (s *Service) Receive(body []byte) {

@@ -49,6 +49,8 @@ var coreMetrics = []coreMetric{
 		func(s sdk.Status, _ core.Counts) float64 { return boolValue(s.Serving) }),
 	counter("grove_writes_total", "Writes that this server applied, whichever server received them.",
 		func(_ sdk.Status, c core.Counts) float64 { return float64(c.Writes) }),
+	counter("grove_writes_slowed_total", "Writes of this server's clients that waited for NATS to catch up.",
+		func(_ sdk.Status, c core.Counts) float64 { return float64(c.Slowed) }),
 	counter("grove_reads_total", "Reads that this server answered.",
 		func(_ sdk.Status, c core.Counts) float64 { return float64(c.Reads) }),
 	counter("grove_events_total", "Watch events for clients of this server.",
