@@ -150,6 +150,8 @@ feed:
   # gets an error that tells it what is missing. The same on every member. At most a sixteenth of the memory limit is used.
   max_bytes: 64MiB
   max_age: 1h
+  # Also keep who wrote each change and the previous data, for frontends that ask for them. nats.details implies it.
+  details: false
 
 # Frontends: programs that the server starts and that serve other protocols. For example:
 #   - name: lines                          # letters, digits, dots, dashes, underscores
@@ -189,6 +191,8 @@ nats:
   # Data that NATS clients can read: public, that of nodes that everybody may read, or all. Of the other nodes they learn only
   # what happened to them.
   data: public
+  # Add the writer to the message of each change, and the previous data for a changed or deleted node. The same on every member.
+  details: false
   # Publish only changes of these paths, as patterns such as /app/**, and of these kinds: created, changed, deleted, acl.
   # Empty: all.
   paths: []

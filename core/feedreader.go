@@ -29,6 +29,7 @@ func (f *feedReaders) wake() { f.grown.signal() }
 type feedReader struct {
 	all    *feedReaders
 	filter feed.Filter
+	plain  bool  // the feed has details, and the reader has not asked for them
 	last   int64 // zxid of the last transaction it has passed
 
 	linger   time.Duration
@@ -42,7 +43,7 @@ func (n *Node) Follow(_ context.Context, want sdk.Following) (sdk.Feed, error) {
 	if err != nil {
 		return nil, fmt.Errorf("follow: %w", err)
 	}
-	r := &feedReader{all: n.feeds, filter: filter, last: want.From, linger: want.Linger}
+	r := &feedReader{all: n.feeds, filter: filter, last: want.From, linger: want.Linger, plain: n.cfg.Feed.Details && !want.Details}
 	if want.Backpressure {
 		r.pressure = n.backpressure.Add(want)
 	}
@@ -94,6 +95,9 @@ func (r *feedReader) read(log *feed.Window, dst []sdk.Transaction) (int, error) 
 // pick keeps the transactions that pass the filter, and moves them to the front of got. It always keeps the last one: when
 // the filter leaves no change of it, its zxid tells the caller how far the reader has come.
 func (r *feedReader) pick(got []sdk.Transaction) int {
+	if r.plain {
+		feed.RemoveDetails(got)
+	}
 	if r.filter.Open() {
 		return len(got)
 	}

@@ -33,8 +33,24 @@ type Change struct {
 	Path    string
 	Data    []byte
 	Version int32
-	Owner   int64 // the session of an ephemeral node, else 0
 	Private bool  // not everybody may read the data: the ACL gives no READ to world:anyone, or gave none when it changed
+	Owner   int64 // the session of an ephemeral node, else 0
+
+	// Previous has the data that a changed or deleted node had before. It is nil if that is unknown; see Following.Details.
+	// Private applies to it too.
+	Previous *Previous
+}
+
+// Previous holds the data that a change has replaced or deleted. It must not be modified.
+type Previous struct {
+	Data []byte // nil and empty are different values
+}
+
+// Writer says who wrote a transaction, as the history of a node does. It is empty if the server itself wrote, or if a
+// session has ended. It must not be modified.
+type Writer struct {
+	Users   []string // each as scheme:id, without a password's hash: "digest:ann", "x509:CN=ben", "super"
+	Address string   // the client's IP address; "" if its frontend gave none
 }
 
 // Transaction is one committed transaction as a follower of the feed sees it: its changes all happened at once,
@@ -44,4 +60,5 @@ type Transaction struct {
 	Time    int64
 	Session int64 // who wrote it, 0 for the server itself
 	Changes []Change
+	Writer  *Writer // nil if it is unknown; see Following.Details
 }

@@ -30,6 +30,10 @@ type Following struct {
 	Paths []string     // patterns of [ParseGlob], of which one must fit; none: every path
 	Kinds []ChangeKind // none: every kind
 
+	// Details asks for Transaction.Writer and Change.Previous. A server knows them only with the key feed.details, and only
+	// for transactions that it has applied itself: not for those that it has loaded from a snapshot.
+	Details bool
+
 	// Linger makes Feed.Next collect changes: after it has returned all that there was, it returns no more for this long. A
 	// change after a pause comes at once. A plugin cannot set it; see plugins.Spec.
 	Linger time.Duration

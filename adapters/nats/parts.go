@@ -67,7 +67,7 @@ func (f *Frontend) publisherConfig(host sdk.Host, b *broker) publisher.Config {
 	s := f.settings
 	return publisher.Config{
 		Host: host, Filter: f.filter, Snapshots: s.Snapshot, ProgressInterval: f.progressInterval, Log: f.log,
-		Format: message.Format{Prefix: s.Subject, Cluster: s.Cluster, Body: s.Body, Visibility: f.visibility},
+		Format: message.Format{Prefix: s.Subject, Cluster: s.Cluster, Body: s.Body, Visibility: f.visibility, Details: s.Details},
 		Ready:  func() { f.standby.Store(false); f.setReady(b.address(), nil) },
 	}
 }

@@ -31,6 +31,7 @@ type Settings struct {
 	JetStream bool     `json:"jetstream"` // false: plain NATS, without a stream
 	Body      string   `json:"body"`      // raw, json, cloudevents or cloudevents-binary
 	Data      string   `json:"data"`      // public: only that of nodes that everybody may read; or all
+	Details   bool     `json:"details"`   // add the writer and the previous data, which the server keeps with feed.details
 	Paths     []string `json:"paths"`     // patterns, of which one must fit; none: every path
 	Kinds     []string `json:"kinds"`     // created, changed, deleted, acl; none: all of them
 	Snapshot  bool     `json:"snapshot"`  // tell the current state after a gap

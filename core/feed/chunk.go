@@ -16,11 +16,12 @@ const (
 // changes and paths of a full window would be most of the work of a garbage collection. What has been written to a chunk
 // that a clone shares stays as it is.
 type chunk struct {
-	lists  *[chunkSize][]sdk.Change // of the transactions that are not packed; nil while there is none
-	paths  []byte                   // of the packed changes, one after the other. It is only appended to
-	data   [chunkSize][]byte        // of the packed changes
-	heads  *[chunkSize]head         // an object without pointers, which the collector does not scan
-	shared bool
+	lists   *[chunkSize][]sdk.Change // of the transactions that are not packed; nil while there is none
+	paths   []byte                   // of the packed changes, one after the other. It is only appended to
+	data    [chunkSize][]byte        // of the packed changes
+	heads   *[chunkSize]head         // an object without pointers, which the collector does not scan
+	details *[chunkSize]details      // nil while no transaction has any
+	shared  bool
 }
 
 // head is the numbers of a transaction and of its packed change.
@@ -37,10 +38,15 @@ type head struct {
 // put stores the transaction that follows the last one. It copies the list of changes.
 func (c *chunk) put(i int, t sdk.Transaction) {
 	h := head{zxid: t.Zxid, time: t.Time, session: t.Session}
+	var known details
+	if t.Writer != nil {
+		known.writer = new(*t.Writer) // keeping a pointer of t would move every caller's list of changes to the heap
+	}
 	if len(t.Changes) == 1 && len(t.Changes[0].Path) <= longPath && t.Changes[0].Kind != 0 {
 		only := &t.Changes[0]
 		h.owner, h.version, h.kind, h.private = only.Owner, only.Version, only.Kind, only.Private
 		c.paths, c.data[i] = append(c.paths, only.Path...), only.Data
+		known.previous = only.Previous
 	} else {
 		if c.lists == nil {
 			c.lists = new([chunkSize][]sdk.Change)
@@ -49,13 +55,23 @@ func (c *chunk) put(i int, t sdk.Transaction) {
 	}
 	h.pathEnd = uint16(len(c.paths))
 	c.heads[i] = h
+	if known != (details{}) {
+		if c.details == nil {
+			c.details = new([chunkSize]details)
+		}
+		c.details[i] = known
+	}
 }
 
 // get returns a transaction. It unpacks a packed change into the first element of room.
 func (c *chunk) get(i int, room []sdk.Change) sdk.Transaction {
 	h := &c.heads[i]
+	var known details
+	if c.details != nil {
+		known = c.details[i]
+	}
 	if h.kind == 0 {
-		return sdk.Transaction{Zxid: h.zxid, Time: h.time, Session: h.session, Changes: c.lists[i]}
+		return sdk.Transaction{Zxid: h.zxid, Time: h.time, Session: h.session, Changes: c.lists[i], Writer: known.writer}
 	}
 	path := c.paths[:h.pathEnd]
 	if i > 0 {
@@ -64,7 +80,8 @@ func (c *chunk) get(i int, room []sdk.Change) sdk.Transaction {
 	only := &room[0]
 	only.Path, only.Data = unsafe.String(unsafe.SliceData(path), len(path)), c.data[i]
 	only.Kind, only.Version, only.Owner, only.Private = h.kind, h.version, h.owner, h.private
-	return sdk.Transaction{Zxid: h.zxid, Time: h.time, Session: h.session, Changes: room[:1:1]}
+	only.Previous = known.previous
+	return sdk.Transaction{Zxid: h.zxid, Time: h.time, Session: h.session, Changes: room[:1:1], Writer: known.writer}
 }
 
 // forget releases the data of a transaction, unless a clone may read it.
@@ -75,6 +92,9 @@ func (c *chunk) forget(i int) {
 	if c.data[i] = nil; c.lists != nil {
 		c.lists[i] = nil
 	}
+	if c.details != nil {
+		c.details[i] = details{}
+	}
 }
 
 // copy returns a chunk with the same transactions. Both can be appended to.
@@ -83,6 +103,9 @@ func (c *chunk) copy() *chunk {
 	own.heads = new(*c.heads)
 	if own.paths = slices.Clip(c.paths); c.lists != nil {
 		own.lists = new(*c.lists)
+	}
+	if c.details != nil {
+		own.details = new(*c.details)
 	}
 	return &own
 }

@@ -12,6 +12,10 @@
 // A window also knows where the zxids of the cluster continue at a higher number, the epochs. A reader that asks for
 // changes after a zxid that was left out there has read it from a history that was replaced, and gets the same error.
 //
+// With [Limits.Details], transactions also have their writer and the previous data of their nodes. These details stay on
+// one server: they are not saved, so the transactions of a loaded window have none, and take fewer bytes. Two servers with
+// details may therefore keep different numbers of transactions.
+//
 // The package has no goroutine, clock or lock, and no I/O except in Save and Load. Append needs the write lock of the node's
 // state. All other methods only read, and may run concurrently.
 //

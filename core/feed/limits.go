@@ -13,6 +13,9 @@ type Limits struct {
 	Bytes int64
 	// Age bounds the time between the oldest transaction and the newest, by their own times, which a calendar corrects.
 	Age time.Duration
+	// Details makes the server give the window the writer of each transaction and the previous data of each change. They count
+	// toward Bytes. Save leaves them out.
+	Details bool
 }
 
 // Default is 64 MiB and one hour.
@@ -27,9 +30,10 @@ const (
 
 // cost is what a transaction adds to the bytes of a window.
 func cost(t sdk.Transaction) int64 {
-	n := int64(transactionCost)
-	for _, c := range t.Changes {
-		n += changeCost + int64(len(c.Path)) + int64(len(c.Data))
+	n := transactionCost + writerCost(t.Writer)
+	for i := range t.Changes {
+		c := &t.Changes[i]
+		n += changeCost + int64(len(c.Path)) + int64(len(c.Data)) + previousCost(c.Previous)
 	}
 	return n
 }

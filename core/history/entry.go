@@ -20,19 +20,26 @@ type Entry struct {
 
 // newEntry is what one effect of a transaction leaves.
 func newEntry(at tree.Stamp, by tree.Actor, c *sdk.Change) Entry {
-	e := Entry{Zxid: at.Zxid, Time: at.Time, Kind: c.Kind, Version: c.Version, Session: by.Session, Data: c.Data}
+	w := Writer(by)
+	return Entry{
+		Zxid: at.Zxid, Time: at.Time, Kind: c.Kind, Version: c.Version, Who: w.Users, From: w.Address, Session: by.Session, Data: c.Data,
+	}
+}
+
+// Writer returns the users and the address by which an entry names a writer. The result may share memory with by.
+func Writer(by tree.Actor) (w sdk.Writer) {
 	for _, id := range by.Identities {
 		switch id = id.Shown(); id.Scheme {
 		case "ip":
-			e.From = id.ID
+			w.Address = id.ID
 		case "world":
 		case sdk.SchemeSuper:
-			e.Who = append(e.Who, id.Scheme)
+			w.Users = append(w.Users, sdk.SchemeSuper)
 		default:
-			e.Who = append(e.Who, id.Scheme+":"+id.ID)
+			w.Users = append(w.Users, id.Scheme+":"+id.ID)
 		}
 	}
-	return e
+	return w
 }
 
 // beforeEntry is what history begins with, of a node that was there before it: who gave it its data is not known.

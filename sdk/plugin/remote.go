@@ -52,7 +52,7 @@ func (r *remote) Open(ctx context.Context, l sdk.Login) (sdk.Session, error) {
 
 // Follow implements sdk.Host.
 func (r *remote) Follow(ctx context.Context, want sdk.Following) (sdk.Feed, error) {
-	follow := &pluginpb.Follow{From: want.From, Window: feedWindow}
+	follow := &pluginpb.Follow{From: want.From, Window: feedWindow, Details: want.Details}
 	for _, path := range want.Paths {
 		follow.Paths = append(follow.Paths, []byte(path))
 	}

@@ -110,6 +110,7 @@ func TestZeroAndEmptyCross(t *testing.T) {
 		across(t, sdk.Op{Kind: sdk.OpMulti, Data: data, Ops: []sdk.Op{{Data: data}}}, opAcross)
 		across(t, sdk.Message{Result: sdk.Result{Data: data, Multi: []sdk.OpResult{{Data: data}}}}, messageAcross)
 		across(t, sdk.Transaction{Changes: []sdk.Change{{Data: data}}}, transactionAcross)
+		across(t, sdk.Transaction{Writer: new(sdk.Writer), Changes: []sdk.Change{{Previous: &sdk.Previous{Data: data}}}}, transactionAcross)
 	}
 }
 

@@ -115,6 +115,7 @@ type Snapshot struct {
 type FeedLimits struct {
 	MaxBytes int64
 	MaxAge   time.Duration
+	Details  bool // the change log also keeps writers and previous data
 }
 
 // Log says what the server logs, and how.
@@ -166,6 +167,7 @@ type NATS struct {
 	Cluster      string   // the cluster's name in message IDs
 	Body         string   // raw, json, cloudevents or cloudevents-binary
 	Data         string   // public or all
+	Details      bool     // messages have the writer and the previous data
 	Paths, Kinds []string // filters for the changes to publish; an empty filter passes all
 	Snapshot     bool     // the frontend publishes all nodes after a gap
 	Backpressure string   // auto, true or false

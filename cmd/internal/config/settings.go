@@ -144,6 +144,8 @@ var settings = []setting{
 		into(func(c *Config) *int64 { return &c.Feed.MaxBytes }, parse.Size)},
 	{"feed.max_age", "1h", "time that the change log keeps a change",
 		into(func(c *Config) *time.Duration { return &c.Feed.MaxAge }, parse.Duration)},
+	{"feed.details", "false", "keep the writer and the previous data in the change log, for frontends; nats.details implies it",
+		into(func(c *Config) *bool { return &c.Feed.Details }, parse.Bool)},
 
 	{"frontends", "[]", "programs that serve other protocols: a YAML list with name, command, args, config, grant, sha256",
 		into(func(c *Config) *[]Frontend { return &c.Frontends }, parseFrontends)},
@@ -175,6 +177,8 @@ var settings = []setting{
 		into(func(c *Config) *string { return &c.NATS.Body }, parse.OneOf("raw", "json", "cloudevents", "cloudevents-binary"))},
 	{"nats.data", "public", "data in messages: public (of nodes that everybody may read) or all",
 		into(func(c *Config) *string { return &c.NATS.Data }, parse.OneOf("public", "all"))},
+	{"nats.details", "false", "add the writer and the previous data of the node to the message of a change",
+		into(func(c *Config) *bool { return &c.NATS.Details }, parse.Bool)},
 	{"nats.paths", "", "patterns of paths whose changes are published; empty: all",
 		into(func(c *Config) *[]string { return &c.NATS.Paths }, parse.List)},
 	{"nats.kinds", "", "kinds of changes that are published: created, changed, deleted, acl; empty: all",

@@ -85,7 +85,7 @@ func natsSettings(c *config.NATS, relay *nats.Relay) map[string]any {
 	return map[string]any{
 		"url": c.URL, "listen": c.Listen, "relay": relaySetting, "form": relay != nil && c.Replicated == "auto",
 		"stream": c.Stream, "jetstream": c.JetStream, "max_bytes": c.MaxBytes, "replicas": c.Replicas,
-		"subject": c.Subject, "body": c.Body, "cluster": c.Cluster, "data": c.Data,
+		"subject": c.Subject, "body": c.Body, "cluster": c.Cluster, "data": c.Data, "details": c.Details,
 		"paths": c.Paths, "kinds": c.Kinds, "snapshot": c.Snapshot, "elect": c.Elect,
 		"kv": c.KV, "kv_path": c.KVPath,
 		"service": c.Service, "requests": c.Requests,

@@ -127,7 +127,7 @@ func (m *Machine) applyFollowed(t *txn.Followed) {
 		m.Sessions.Close(t.Session)
 	}
 	if m.Migration.Phase != PhaseCopying {
-		m.broadcast(t.Time, t.Session, m.effects)
+		m.broadcast(t.Time, t.Session, details{}, m.effects) // the record names no writer, and the copy may be newer
 	}
 }
 

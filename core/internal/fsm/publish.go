@@ -22,11 +22,11 @@ func (m *Machine) publish(by tree.Actor, effects []tree.Effect) {
 	} else {
 		m.effects = nil
 	}
-	m.broadcast(m.Time, by.Session, effects)
+	m.broadcast(m.Time, by.Session, m.newDetails(by), effects)
 }
 
 // broadcast reports the effects of a transaction to the clients, appends them to the feed, and clears them.
-func (m *Machine) broadcast(time, session int64, effects []tree.Effect) {
+func (m *Machine) broadcast(time, session int64, known details, effects []tree.Effect) {
 	changes := slices.Grow(make([]sdk.Change, 0, 1), len(effects)) // a single change stays on the stack
 	rulesChanged, modulesChanged := false, false
 	for i := range effects {
@@ -35,12 +35,15 @@ func (m *Machine) broadcast(time, session int64, effects []tree.Effect) {
 		m.clients.Changed(e)
 		if !feed.Skip(e.Path) {
 			changes = append(changes, e.Change)
+			if known.room > 0 {
+				changes[len(changes)-1].Previous = known.previous(e)
+			}
 		}
 		rulesChanged = rulesChanged || sdk.Below(e.Path, RulesRoot)
 		modulesChanged = modulesChanged || sdk.Below(e.Path, ModuleRoot)
 	}
 	if len(changes) > 0 {
-		m.Feed.Append(sdk.Transaction{Zxid: m.Zxid, Time: time, Session: session, Changes: changes})
+		m.Feed.Append(sdk.Transaction{Zxid: m.Zxid, Time: time, Session: session, Changes: changes, Writer: known.writer})
 	}
 	if rulesChanged {
 		m.Rules = m.Zxid

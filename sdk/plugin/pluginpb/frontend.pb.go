@@ -966,6 +966,7 @@ type Follow struct {
 	Window        uint32                 `protobuf:"varint,2,opt,name=window,proto3" json:"window,omitempty"`      // bytes
 	Paths         [][]byte               `protobuf:"bytes,3,rep,name=paths,proto3" json:"paths,omitempty"`         // patterns, of which one must fit; none: every path
 	Kinds         []uint32               `protobuf:"varint,4,rep,packed,name=kinds,proto3" json:"kinds,omitempty"` // of changes, as in Change.kind; none: every kind
+	Details       bool                   `protobuf:"varint,5,opt,name=details,proto3" json:"details,omitempty"`    // asks for Transaction.writer and Change.previous, which need the key feed.details
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1026,6 +1027,13 @@ func (x *Follow) GetKinds() []uint32 {
 		return x.Kinds
 	}
 	return nil
+}
+
+func (x *Follow) GetDetails() bool {
+	if x != nil {
+		return x.Details
+	}
+	return false
 }
 
 type Followed struct {
@@ -2392,6 +2400,7 @@ type Transaction struct {
 	Time          int64                  `protobuf:"varint,2,opt,name=time,proto3" json:"time,omitempty"`
 	Session       int64                  `protobuf:"varint,3,opt,name=session,proto3" json:"session,omitempty"`
 	Changes       []*Change              `protobuf:"bytes,4,rep,name=changes,proto3" json:"changes,omitempty"`
+	Writer        *Writer                `protobuf:"bytes,5,opt,name=writer,proto3" json:"writer,omitempty"` // absent: unknown, or not asked for
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2454,6 +2463,66 @@ func (x *Transaction) GetChanges() []*Change {
 	return nil
 }
 
+func (x *Transaction) GetWriter() *Writer {
+	if x != nil {
+		return x.Writer
+	}
+	return nil
+}
+
+// Writer is empty if the server itself wrote, or if a session has ended.
+type Writer struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Users         [][]byte               `protobuf:"bytes,1,rep,name=users,proto3" json:"users,omitempty"` // scheme:id, without a password's hash
+	Address       []byte                 `protobuf:"bytes,2,opt,name=address,proto3" json:"address,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Writer) Reset() {
+	*x = Writer{}
+	mi := &file_frontend_proto_msgTypes[35]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Writer) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Writer) ProtoMessage() {}
+
+func (x *Writer) ProtoReflect() protoreflect.Message {
+	mi := &file_frontend_proto_msgTypes[35]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Writer.ProtoReflect.Descriptor instead.
+func (*Writer) Descriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{35}
+}
+
+func (x *Writer) GetUsers() [][]byte {
+	if x != nil {
+		return x.Users
+	}
+	return nil
+}
+
+func (x *Writer) GetAddress() []byte {
+	if x != nil {
+		return x.Address
+	}
+	return nil
+}
+
 type Change struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Kind          int32                  `protobuf:"varint,1,opt,name=kind,proto3" json:"kind,omitempty"`
@@ -2461,14 +2530,15 @@ type Change struct {
 	Data          []byte                 `protobuf:"bytes,3,opt,name=data,proto3,oneof" json:"data,omitempty"` // absent and empty differ
 	Version       int32                  `protobuf:"varint,4,opt,name=version,proto3" json:"version,omitempty"`
 	Owner         int64                  `protobuf:"varint,5,opt,name=owner,proto3" json:"owner,omitempty"`
-	Private       bool                   `protobuf:"varint,6,opt,name=private,proto3" json:"private,omitempty"` // not everybody may read the data: world:anyone has no READ on the node
+	Private       bool                   `protobuf:"varint,6,opt,name=private,proto3" json:"private,omitempty"`  // not everybody may read the data: world:anyone has no READ on the node
+	Previous      *Previous              `protobuf:"bytes,7,opt,name=previous,proto3" json:"previous,omitempty"` // of a changed or deleted node, as private as data; absent: unknown, or not asked for
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Change) Reset() {
 	*x = Change{}
-	mi := &file_frontend_proto_msgTypes[35]
+	mi := &file_frontend_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2480,7 +2550,7 @@ func (x *Change) String() string {
 func (*Change) ProtoMessage() {}
 
 func (x *Change) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[35]
+	mi := &file_frontend_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2493,7 +2563,7 @@ func (x *Change) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Change.ProtoReflect.Descriptor instead.
 func (*Change) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{35}
+	return file_frontend_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Change) GetKind() int32 {
@@ -2538,6 +2608,57 @@ func (x *Change) GetPrivate() bool {
 	return false
 }
 
+func (x *Change) GetPrevious() *Previous {
+	if x != nil {
+		return x.Previous
+	}
+	return nil
+}
+
+type Previous struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Data          []byte                 `protobuf:"bytes,1,opt,name=data,proto3,oneof" json:"data,omitempty"` // absent and empty differ
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Previous) Reset() {
+	*x = Previous{}
+	mi := &file_frontend_proto_msgTypes[37]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Previous) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Previous) ProtoMessage() {}
+
+func (x *Previous) ProtoReflect() protoreflect.Message {
+	mi := &file_frontend_proto_msgTypes[37]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Previous.ProtoReflect.Descriptor instead.
+func (*Previous) Descriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{37}
+}
+
+func (x *Previous) GetData() []byte {
+	if x != nil {
+		return x.Data
+	}
+	return nil
+}
+
 type Status struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	NodeId        string                 `protobuf:"bytes,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
@@ -2565,7 +2686,7 @@ type Status struct {
 
 func (x *Status) Reset() {
 	*x = Status{}
-	mi := &file_frontend_proto_msgTypes[36]
+	mi := &file_frontend_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2577,7 +2698,7 @@ func (x *Status) String() string {
 func (*Status) ProtoMessage() {}
 
 func (x *Status) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[36]
+	mi := &file_frontend_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2590,7 +2711,7 @@ func (x *Status) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Status.ProtoReflect.Descriptor instead.
 func (*Status) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{36}
+	return file_frontend_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Status) GetNodeId() string {
@@ -2738,7 +2859,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_frontend_proto_msgTypes[37]
+	mi := &file_frontend_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2750,7 +2871,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[37]
+	mi := &file_frontend_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2763,7 +2884,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{37}
+	return file_frontend_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Member) GetId() string {
@@ -2853,12 +2974,13 @@ const file_frontend_proto_rawDesc = "" +
 	"\x06cookie\x18\x01 \x01(\x04R\x06cookie\x12%\n" +
 	"\x02op\x18\x02 \x01(\v2\x15.grove.frontend.v1.OpR\x02op\"B\n" +
 	"\bMessages\x126\n" +
-	"\bmessages\x18\x01 \x03(\v2\x1a.grove.frontend.v1.MessageR\bmessages\"`\n" +
+	"\bmessages\x18\x01 \x03(\v2\x1a.grove.frontend.v1.MessageR\bmessages\"z\n" +
 	"\x06Follow\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\x03R\x04from\x12\x16\n" +
 	"\x06window\x18\x02 \x01(\rR\x06window\x12\x14\n" +
 	"\x05paths\x18\x03 \x03(\fR\x05paths\x12\x14\n" +
-	"\x05kinds\x18\x04 \x03(\rR\x05kinds\"\n" +
+	"\x05kinds\x18\x04 \x03(\rR\x05kinds\x12\x18\n" +
+	"\adetails\x18\x05 \x01(\bR\adetails\"\n" +
 	"\n" +
 	"\bFollowed\"R\n" +
 	"\fTransactions\x12B\n" +
@@ -2972,19 +3094,27 @@ const file_frontend_proto_rawDesc = "" +
 	"dataLength\x12!\n" +
 	"\fnum_children\x18\n" +
 	" \x01(\x05R\vnumChildren\x12\x14\n" +
-	"\x05pzxid\x18\v \x01(\x03R\x05pzxid\"\x84\x01\n" +
+	"\x05pzxid\x18\v \x01(\x03R\x05pzxid\"\xb7\x01\n" +
 	"\vTransaction\x12\x12\n" +
 	"\x04zxid\x18\x01 \x01(\x03R\x04zxid\x12\x12\n" +
 	"\x04time\x18\x02 \x01(\x03R\x04time\x12\x18\n" +
 	"\asession\x18\x03 \x01(\x03R\asession\x123\n" +
-	"\achanges\x18\x04 \x03(\v2\x19.grove.frontend.v1.ChangeR\achanges\"\x9c\x01\n" +
+	"\achanges\x18\x04 \x03(\v2\x19.grove.frontend.v1.ChangeR\achanges\x121\n" +
+	"\x06writer\x18\x05 \x01(\v2\x19.grove.frontend.v1.WriterR\x06writer\"8\n" +
+	"\x06Writer\x12\x14\n" +
+	"\x05users\x18\x01 \x03(\fR\x05users\x12\x18\n" +
+	"\aaddress\x18\x02 \x01(\fR\aaddress\"\xd5\x01\n" +
 	"\x06Change\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\x05R\x04kind\x12\x12\n" +
 	"\x04path\x18\x02 \x01(\fR\x04path\x12\x17\n" +
 	"\x04data\x18\x03 \x01(\fH\x00R\x04data\x88\x01\x01\x12\x18\n" +
 	"\aversion\x18\x04 \x01(\x05R\aversion\x12\x14\n" +
 	"\x05owner\x18\x05 \x01(\x03R\x05owner\x12\x18\n" +
-	"\aprivate\x18\x06 \x01(\bR\aprivateB\a\n" +
+	"\aprivate\x18\x06 \x01(\bR\aprivate\x127\n" +
+	"\bprevious\x18\a \x01(\v2\x1b.grove.frontend.v1.PreviousR\bpreviousB\a\n" +
+	"\x05_data\",\n" +
+	"\bPrevious\x12\x17\n" +
+	"\x04data\x18\x01 \x01(\fH\x00R\x04data\x88\x01\x01B\a\n" +
 	"\x05_data\"\x8d\x04\n" +
 	"\x06Status\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x12\n" +
@@ -3033,7 +3163,7 @@ func file_frontend_proto_rawDescGZIP() []byte {
 }
 
 var file_frontend_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_frontend_proto_msgTypes = make([]protoimpl.MessageInfo, 38)
+var file_frontend_proto_msgTypes = make([]protoimpl.MessageInfo, 40)
 var file_frontend_proto_goTypes = []any{
 	(Fault_Kind)(0),          // 0: grove.frontend.v1.Fault.Kind
 	(*DescribeRequest)(nil),  // 1: grove.frontend.v1.DescribeRequest
@@ -3071,9 +3201,11 @@ var file_frontend_proto_goTypes = []any{
 	(*Event)(nil),            // 33: grove.frontend.v1.Event
 	(*Stat)(nil),             // 34: grove.frontend.v1.Stat
 	(*Transaction)(nil),      // 35: grove.frontend.v1.Transaction
-	(*Change)(nil),           // 36: grove.frontend.v1.Change
-	(*Status)(nil),           // 37: grove.frontend.v1.Status
-	(*Member)(nil),           // 38: grove.frontend.v1.Member
+	(*Writer)(nil),           // 36: grove.frontend.v1.Writer
+	(*Change)(nil),           // 37: grove.frontend.v1.Change
+	(*Previous)(nil),         // 38: grove.frontend.v1.Previous
+	(*Status)(nil),           // 39: grove.frontend.v1.Status
+	(*Member)(nil),           // 40: grove.frontend.v1.Member
 }
 var file_frontend_proto_depIdxs = []int32{
 	9,  // 0: grove.frontend.v1.Frame.open:type_name -> grove.frontend.v1.Open
@@ -3087,7 +3219,7 @@ var file_frontend_proto_depIdxs = []int32{
 	12, // 8: grove.frontend.v1.Frame.messages:type_name -> grove.frontend.v1.Messages
 	14, // 9: grove.frontend.v1.Frame.followed:type_name -> grove.frontend.v1.Followed
 	15, // 10: grove.frontend.v1.Frame.transactions:type_name -> grove.frontend.v1.Transactions
-	37, // 11: grove.frontend.v1.Frame.status:type_name -> grove.frontend.v1.Status
+	39, // 11: grove.frontend.v1.Frame.status:type_name -> grove.frontend.v1.Status
 	23, // 12: grove.frontend.v1.Frame.ended:type_name -> grove.frontend.v1.Ended
 	16, // 13: grove.frontend.v1.Frame.snapshot:type_name -> grove.frontend.v1.Snapshot
 	17, // 14: grove.frontend.v1.Frame.snapshotted:type_name -> grove.frontend.v1.Snapshotted
@@ -3096,7 +3228,7 @@ var file_frontend_proto_depIdxs = []int32{
 	28, // 17: grove.frontend.v1.Submit.op:type_name -> grove.frontend.v1.Op
 	30, // 18: grove.frontend.v1.Messages.messages:type_name -> grove.frontend.v1.Message
 	35, // 19: grove.frontend.v1.Transactions.transactions:type_name -> grove.frontend.v1.Transaction
-	36, // 20: grove.frontend.v1.Changes.changes:type_name -> grove.frontend.v1.Change
+	37, // 20: grove.frontend.v1.Changes.changes:type_name -> grove.frontend.v1.Change
 	24, // 21: grove.frontend.v1.Ended.fault:type_name -> grove.frontend.v1.Fault
 	0,  // 22: grove.frontend.v1.Fault.kinds:type_name -> grove.frontend.v1.Fault.Kind
 	25, // 23: grove.frontend.v1.ACL.identity:type_name -> grove.frontend.v1.Identity
@@ -3112,21 +3244,23 @@ var file_frontend_proto_depIdxs = []int32{
 	32, // 33: grove.frontend.v1.Result.multi:type_name -> grove.frontend.v1.OpResult
 	25, // 34: grove.frontend.v1.Result.who:type_name -> grove.frontend.v1.Identity
 	34, // 35: grove.frontend.v1.OpResult.stat:type_name -> grove.frontend.v1.Stat
-	36, // 36: grove.frontend.v1.Transaction.changes:type_name -> grove.frontend.v1.Change
-	38, // 37: grove.frontend.v1.Status.members:type_name -> grove.frontend.v1.Member
-	1,  // 38: grove.frontend.v1.Frontend.Describe:input_type -> grove.frontend.v1.DescribeRequest
-	3,  // 39: grove.frontend.v1.Frontend.Configure:input_type -> grove.frontend.v1.ConfigureRequest
-	7,  // 40: grove.frontend.v1.Frontend.Attach:input_type -> grove.frontend.v1.Packet
-	5,  // 41: grove.frontend.v1.Frontend.Drain:input_type -> grove.frontend.v1.DrainRequest
-	2,  // 42: grove.frontend.v1.Frontend.Describe:output_type -> grove.frontend.v1.DescribeReply
-	4,  // 43: grove.frontend.v1.Frontend.Configure:output_type -> grove.frontend.v1.ConfigureReply
-	7,  // 44: grove.frontend.v1.Frontend.Attach:output_type -> grove.frontend.v1.Packet
-	6,  // 45: grove.frontend.v1.Frontend.Drain:output_type -> grove.frontend.v1.DrainReply
-	42, // [42:46] is the sub-list for method output_type
-	38, // [38:42] is the sub-list for method input_type
-	38, // [38:38] is the sub-list for extension type_name
-	38, // [38:38] is the sub-list for extension extendee
-	0,  // [0:38] is the sub-list for field type_name
+	37, // 36: grove.frontend.v1.Transaction.changes:type_name -> grove.frontend.v1.Change
+	36, // 37: grove.frontend.v1.Transaction.writer:type_name -> grove.frontend.v1.Writer
+	38, // 38: grove.frontend.v1.Change.previous:type_name -> grove.frontend.v1.Previous
+	40, // 39: grove.frontend.v1.Status.members:type_name -> grove.frontend.v1.Member
+	1,  // 40: grove.frontend.v1.Frontend.Describe:input_type -> grove.frontend.v1.DescribeRequest
+	3,  // 41: grove.frontend.v1.Frontend.Configure:input_type -> grove.frontend.v1.ConfigureRequest
+	7,  // 42: grove.frontend.v1.Frontend.Attach:input_type -> grove.frontend.v1.Packet
+	5,  // 43: grove.frontend.v1.Frontend.Drain:input_type -> grove.frontend.v1.DrainRequest
+	2,  // 44: grove.frontend.v1.Frontend.Describe:output_type -> grove.frontend.v1.DescribeReply
+	4,  // 45: grove.frontend.v1.Frontend.Configure:output_type -> grove.frontend.v1.ConfigureReply
+	7,  // 46: grove.frontend.v1.Frontend.Attach:output_type -> grove.frontend.v1.Packet
+	6,  // 47: grove.frontend.v1.Frontend.Drain:output_type -> grove.frontend.v1.DrainReply
+	44, // [44:48] is the sub-list for method output_type
+	40, // [40:44] is the sub-list for method input_type
+	40, // [40:40] is the sub-list for extension type_name
+	40, // [40:40] is the sub-list for extension extendee
+	0,  // [0:40] is the sub-list for field type_name
 }
 
 func init() { file_frontend_proto_init() }
@@ -3156,14 +3290,15 @@ func file_frontend_proto_init() {
 	file_frontend_proto_msgTypes[27].OneofWrappers = []any{}
 	file_frontend_proto_msgTypes[30].OneofWrappers = []any{}
 	file_frontend_proto_msgTypes[31].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[35].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[36].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[37].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_frontend_proto_rawDesc), len(file_frontend_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   38,
+			NumMessages:   40,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -285,11 +285,12 @@ class Host:
             last_zxid=last_zxid, window=WINDOW))
         return Session(self, call, frame.opened, on_event)
 
-    def follow(self, after=0, paths=(), kinds=()):
+    def follow(self, after=0, paths=(), kinds=(), details=False):
         """Gives the committed transactions after a zxid, of those that change one of the paths (patterns) if there are
-        any. One without changes is a progress mark."""
+        any. One without changes is a progress mark. With details, and the key feed.details, a transaction has the field
+        writer and a change the field previous, unless they are unknown."""
         call, _ = self._ask(follow=pb.Follow(
-            **{"from": after}, window=FEED_WINDOW, paths=[p.encode() for p in paths], kinds=kinds))
+            **{"from": after}, window=FEED_WINDOW, paths=[p.encode() for p in paths], kinds=kinds, details=details))
         return Stream(call, "transactions")
 
     def snapshot(self, path):

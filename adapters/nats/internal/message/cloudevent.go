@@ -47,6 +47,7 @@ type cloudEvent struct {
 	Withheld    bool    `json:"grovewithheld,omitempty"`
 	Data        *string `json:"data,omitempty"`
 	Base64      []byte  `json:"data_base64,omitempty"`
+	cloudDetails
 }
 
 // cloudEvent returns the attributes of the CloudEvent for a message. The event has the id of the message, if there is one.
@@ -55,7 +56,7 @@ func (f Format) cloudEvent(msg *nats.Msg, e event) cloudEvent {
 	c := cloudEvent{
 		SpecVersion: cloudVersion, ID: cmp.Or(msg.Header.Get(HeaderID), fmt.Sprintf("%x-%s-%s", e.Zxid, e.Kind, e.Path)),
 		Source: cloudSource + f.Cluster, Type: cloudType + e.Kind, Subject: e.Path,
-		Zxid: strconv.FormatInt(e.Zxid, 10), Version: e.Version, Withheld: e.Withheld,
+		Zxid: strconv.FormatInt(e.Zxid, 10), Version: e.Version, Withheld: e.Withheld, cloudDetails: e.extensions(),
 	}
 	if e.Time != 0 {
 		c.Time = time.UnixMilli(e.Time).UTC().Format("2006-01-02T15:04:05.000Z07:00")
@@ -83,6 +84,8 @@ func (e cloudEvent) setHeaders(msg *nats.Msg, data []byte) {
 	for _, attribute := range []struct{ name, value string }{
 		{"specversion", e.SpecVersion}, {"id", e.ID}, {"source", e.Source}, {"type", e.Type}, {"subject", e.Subject},
 		{"time", e.Time}, {cloudZxid, e.Zxid}, {cloudNodeVersion, strconv.FormatInt(int64(e.Version), 10)},
+		{"grovewriter", e.Writer}, {"groveusers", e.Users}, {"groveaddress", e.Address},
+		{"groveprevious", e.Previous}, {"grovepreviousdata", e.PreviousData},
 	} {
 		if attribute.value != "" {
 			msg.Header.Set(cloudHeader+attribute.name, string(appendEscaped(nil, attribute.value, plainInCloud)))

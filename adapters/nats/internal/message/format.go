@@ -22,16 +22,27 @@ type Format struct {
 	Cluster    string // the name of the Grove cluster, which is part of message ids; may be empty
 	Body       string // one of Bodies
 	Visibility Visibility
-	MaxPayload int // the largest size of headers and body together
+	Details    bool // the message of a change also has the writer and the previous data
+	MaxPayload int  // the largest size of headers and body together
 }
 
 // Change returns the message for one change of a transaction.
 func (f Format) Change(txn *sdk.Transaction, index int) *nats.Msg {
+	if f.Details {
+		return f.changeWithDetails(txn, index)
+	}
+	return f.change(txn, index, details{})
+}
+
+// change returns the message for a change with the given details.
+func (f Format) change(txn *sdk.Transaction, index int, d details) *nats.Msg {
 	c := &txn.Changes[index]
 	msg := f.newMessage(Subject(f.Prefix, c.Kind.String(), c.Path), positionIn(txn, index), c.Kind.String())
 	setPath(msg, c.Path)
 	msg.Header.Set(headerVersion, strconv.FormatInt(int64(c.Version), 10))
 	event, data := eventOf(txn, index), c.Data
+	event.details = d
+	d.setHeaders(msg, f.Body)
 	if hasData := c.Kind == sdk.Created || c.Kind == sdk.Changed; hasData && !f.Visibility.Shows(!c.Private) {
 		data = event.withhold(msg)
 	}

@@ -46,7 +46,9 @@ func (f *follower) run(ctx context.Context) error {
 		if err := f.sink.checkpoint(ctx, f.position); err != nil {
 			return err
 		}
-		feed, err := f.Host.Follow(ctx, f.Filter.following(f.position.ResumeAfter()))
+		want := f.Filter.following(f.position.ResumeAfter())
+		want.Details = f.Format.Details
+		feed, err := f.Host.Follow(ctx, want)
 		if err == nil {
 			f.Ready()
 			err = errors.Join(f.publishFeed(ctx, feed), feed.Close())
