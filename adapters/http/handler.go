@@ -28,7 +28,7 @@ var routes = []route{
 	{http.MethodGet, "/v1/acl", (*call).getACL},
 	{http.MethodPut, "/v1/acl", (*call).setACL},
 	{http.MethodPost, "/v1/multi", (*call).multi},
-	{http.MethodGet, "/v1/watch", (*call).watch},
+	{http.MethodGet, watchPath, (*call).watch},
 	{http.MethodGet, "/v1/history", (*call).getHistory},
 	{http.MethodGet, "/v1/version", (*call).getVersion},
 	{http.MethodGet, "/v1/diff", (*call).getDiff},
@@ -102,7 +102,7 @@ func (c *call) take(route route) (err error) {
 		return err
 	}
 	places := c.requests
-	if route.path == "/v1/watch" {
+	if route.path == watchPath {
 		places = c.watches
 	}
 	select {
@@ -128,6 +128,10 @@ func (c *call) take(route route) (err error) {
 
 // fail answers with an error.
 func (c *call) fail(f *failure) {
+	if f.status >= http.StatusInternalServerError && isEventSource(c.r) {
+		c.askToReconnect(f)
+		return
+	}
 	if f.status == http.StatusUnauthorized && c.r.Header.Get("Sec-Fetch-Mode") == "" { // a page asks for the password itself
 		c.w.Header().Set("WWW-Authenticate", `Basic realm="grove", charset="UTF-8"`)
 	}

@@ -13,6 +13,7 @@ import (
 )
 
 const (
+	watchPath  = "/v1/watch"
 	watchBatch = 64               // transactions that are taken from the host at a time
 	heartbeat  = 15 * time.Second // a watch in which nothing happens sends its place so often
 )

@@ -7,11 +7,13 @@ import (
 	"fmt"
 	nethttp "net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/grove-coordination/grove/adapters/http"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/feed"
+	"github.com/grove-coordination/grove/sdk"
 )
 
 // event is one server-sent event.
@@ -183,4 +185,43 @@ func TestWatchRefuses(t *testing.T) {
 	for _, query := range []string{"pattern=app", "pattern=/grove/**", "since=x", "since=-4", "path=/a", "since=1&since=2"} {
 		a.fails("GET", "/v1/watch?"+query, "", 400, "BadArguments")
 	}
+}
+
+// ailing is a host that fails with an error for as long as it has one.
+type ailing struct {
+	sdk.Host
+	err atomic.Pointer[error]
+}
+
+func (h *ailing) Status(ctx context.Context) (sdk.Status, error) {
+	if err := h.err.Load(); err != nil {
+		return sdk.Status{}, *err
+	}
+	return h.Host.Status(ctx)
+}
+
+// An EventSource gives up after any status but 200. It gets that status during every temporary failure, keeps its place, and
+// continues there. Other clients get the status of the failure, and so does a request that can never succeed.
+func TestEventSourceOutlastsTemporaryFailures(t *testing.T) {
+	host := &ailing{Host: open(t, core.Config{})}
+	a := serve(t, host, http.Config{})
+	last := a.watch("", "").want("ready", "")
+	a.ask("POST", "/v1/node", `{"path":"/meanwhile"}`, nil)
+	browser := a.with("Accept", "text/event-stream").with("Last-Event-ID", last.id)
+	for err, status := range map[error]int{sdk.ErrNotServing: 503, context.DeadlineExceeded: 504, sdk.CodeSystemError: 500} {
+		host.err.Store(&err)
+		got := browser.send("GET", "/v1/watch", "")
+		if got.status != 200 || got.header.Get("Content-Type") != "text/event-stream" ||
+			!strings.HasPrefix(got.text, "retry: 1000\nid: "+last.id+"\nevent: unavailable\ndata: {\"error\":") {
+			t.Errorf("%v: an EventSource gets %+v", err, got)
+		}
+		if got := a.send("GET", "/v1/watch", ""); got.status != status {
+			t.Errorf("%v: another client gets %+v", err, got)
+		}
+	}
+	browser.fails("GET", "/v1/watch?pattern=app", "", 400, "BadArguments")
+	host.err.Store(nil)
+	s := a.watch("", last.id)
+	s.want("ready", "")
+	s.want("change", "created /meanwhile")
 }

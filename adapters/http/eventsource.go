@@ -1,0 +1,34 @@
+package http
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// reconnectDelay is how long an EventSource waits after a temporary failure.
+const reconnectDelay = time.Second
+
+// isEventSource reports whether a request for changes comes from a browser's EventSource, or from a client that acts like one.
+func isEventSource(r *http.Request) bool {
+	return r.URL.Path == watchPath && strings.Contains(strings.Join(r.Header.Values("Accept"), ","), "text/event-stream")
+}
+
+// askToReconnect reports a temporary failure to an EventSource. Such a client gives up after any status but 200, and connects
+// again when a stream ends. So the answer is a stream with one event.
+//
+// The event repeats the client's id, because some clients forget their place after an event without an id.
+func (c *call) askToReconnect(f *failure) {
+	id := ""
+	if last, err := strconv.ParseInt(c.r.Header.Get("Last-Event-ID"), 10, 64); err == nil {
+		id = fmt.Sprintf("id: %d\n", last)
+	}
+	text, _ := json.Marshal(problem{f.name, f.message}) // strings always marshal
+	c.w.Header().Set("Content-Type", "text/event-stream")
+	if _, err := fmt.Fprintf(c.w, "retry: %d\n%sevent: unavailable\ndata: %s\n\n", reconnectDelay.Milliseconds(), id, text); err != nil {
+		c.log.Debug("a client that watches is gone", "error", err)
+	}
+}
