@@ -84,7 +84,9 @@ func (w *lineLog) emit() {
 // parseRecord reads a line as hclog and newHostHandler write it.
 func parseRecord(line []byte) (level slog.Level, text string, attrs []slog.Attr, ok bool) {
 	var fields map[string]any
-	if line[0] != '{' || json.Unmarshal(line, &fields) != nil {
+	decoder := json.NewDecoder(bytes.NewReader(line))
+	decoder.UseNumber() // a float64 would round a zxid, and print it with an exponent
+	if line[0] != '{' || decoder.Decode(&fields) != nil || decoder.InputOffset() != int64(len(line)) {
 		return 0, "", nil, false
 	}
 	text, ok = fields[keyMessage].(string)
@@ -97,9 +99,19 @@ func parseRecord(line []byte) (level slog.Level, text string, attrs []slog.Attr,
 		delete(fields, key)
 	}
 	for key, value := range fields {
-		attrs = append(attrs, slog.Any(key, value))
+		attrs = append(attrs, slog.Any(key, exact(value)))
 	}
 	return level, text, attrs, true
+}
+
+// exact returns a number as an integer if it is one, and any other value as it is. Both keep the plugin's digits.
+func exact(value any) any {
+	if number, ok := value.(json.Number); ok {
+		if n, err := number.Int64(); err == nil {
+			return n
+		}
+	}
+	return value
 }
 
 func levelOf(name string) slog.Level {
