@@ -12,6 +12,7 @@ var (
 	upMetric       = desc("grove_plugin_up", "1 while the plugin serves, else 0.")
 	stateMetric    = desc("grove_plugin_state", "1 for the state that the plugin is in.", "state")
 	restartsMetric = desc("grove_plugin_restarts_total", "How often the plugin was started again.")
+	warningMetric  = desc("grove_plugin_warning", "1 while the plugin warns of a fault, such as a copy of the NATS stream that is behind.")
 )
 
 // usageMetrics are what a plugin process does.
@@ -51,6 +52,7 @@ func (s *Supervisor) Describe(out chan<- *prometheus.Desc) {
 	out <- upMetric
 	out <- stateMetric
 	out <- restartsMetric
+	out <- warningMetric
 	for _, m := range usageMetrics {
 		out <- m.desc
 	}
@@ -72,6 +74,7 @@ func (s *State) collect(out chan<- prometheus.Metric) {
 		out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, append([]string{s.Name}, labels...)...)
 	}
 	gauge(upMetric, s.State == Running)
+	gauge(warningMetric, s.Warning != "")
 	for _, state := range states {
 		gauge(stateMetric, s.State == state, state)
 	}

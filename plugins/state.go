@@ -23,6 +23,7 @@ type State struct {
 	Where     string `json:"where,omitempty"` // while running: where it listens, as it says itself
 	Restarts  int    `json:"restarts"`
 	LastError string `json:"last_error,omitempty"` // what it ended with last, or why it is not ready
+	Warning   string `json:"warning,omitempty"`    // see sdk.Warner
 
 	Usage *plugin.Usage `json:"usage,omitempty"` // nil for a frontend that does not count
 }
@@ -48,6 +49,9 @@ func (p *supervised) state() State {
 	if user, ok := p.frontend.(interface{ Usage() plugin.Usage }); ok {
 		usage := user.Usage()
 		state.Usage = &usage
+	}
+	if warner, ok := p.frontend.(sdk.Warner); ok {
+		state.Warning = warner.Warning()
 	}
 	where, notReady := ready(p.frontend)
 	switch {

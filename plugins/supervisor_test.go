@@ -143,6 +143,8 @@ func (counting) Usage() plugin.Usage {
 	return plugin.Usage{Sessions: 4, Operations: 7, Sent: 9, Lag: 1500 * time.Millisecond}
 }
 
+func (counting) Warning() string { return "a copy is behind" }
+
 func TestMetricsNameOneState(t *testing.T) {
 	registry := prometheus.NewPedanticRegistry()
 	s := New(quiet, registry)
@@ -187,8 +189,8 @@ func TestMetrics(t *testing.T) {
 		}
 	}
 	want := map[string]float64{
-		"grove_plugin_up a": 1, "grove_plugin_restarts_total a": 3,
-		"grove_plugin_up b": 0, "grove_plugin_restarts_total b": 0,
+		"grove_plugin_up a": 1, "grove_plugin_restarts_total a": 3, "grove_plugin_warning a": 1,
+		"grove_plugin_up b": 0, "grove_plugin_restarts_total b": 0, "grove_plugin_warning b": 0,
 		"grove_plugin_sessions a": 4, "grove_plugin_feed_lag_seconds a": 1.5, "grove_plugin_operations_total a": 7,
 		"grove_plugin_feeds a": 0, "grove_plugin_snapshots a": 0, "grove_plugin_messages_total a": 0,
 		"grove_plugin_transactions_total a": 0, "grove_plugin_received_bytes_total a": 0, "grove_plugin_sent_bytes_total a": 9,

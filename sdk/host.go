@@ -234,3 +234,10 @@ type Readier interface {
 	// Ready is nil once the frontend serves; Where is an address to show people, such as "nats://127.0.0.1:4222".
 	Ready() (where string, err error)
 }
+
+// Warner is a Frontend that can report a fault that does not stop it from serving. The server shows the warning in its
+// status and its metrics, and to 'grove doctor'.
+type Warner interface {
+	// Warning returns one line for an operator, or "" if all is well. It may be called at any time, and must not block.
+	Warning() string
+}

@@ -26,6 +26,7 @@ type broker struct {
 	signer      message.Signer      // for the stream on this server
 	address     func() string       // returns the address for clients
 	embedded    bool
+	server      *embedded.Server // nil unless it is embedded
 	cluster     *cluster.Cluster // nil unless the embedded server is in a NATS cluster
 	close       func()
 }
@@ -54,6 +55,7 @@ func (f *Frontend) embed(ctx context.Context, member *cluster.Member) (_ *broker
 	if err != nil {
 		return nil, err
 	}
+	b.server = server
 	b.close = func() {
 		b.serviceConn.Close() // Close accepts a nil connection
 		b.conn.Close()

@@ -21,7 +21,8 @@
 //  6. The NATS server delivers the message to the subscribers.
 //
 // Two more parts run beside the publisher. Package kv mirrors a subtree in a key-value bucket. Package service answers
-// status, get, list and set requests. Package jsapi holds the timeouts and error checks that all users of JetStream share.
+// status, get, list and set requests. Package health checks on every member that changes reach the stream and its
+// copies. Package jsapi holds the timeouts and error checks that all users of JetStream share.
 //
 // # Goroutines
 //

@@ -1,6 +1,9 @@
 package nats
 
 import (
+	"testing"
+	"time"
+
 	"github.com/nats-io/nats.go"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
@@ -13,4 +16,11 @@ func Signature(stream string, sequence uint64, header nats.Header) string {
 		panic(err)
 	}
 	return signer.Sign(sequence, header)
+}
+
+// SetHealthTimeout makes the adapters that a test creates report a fault after this time. The test must not be parallel.
+func SetHealthTimeout(t *testing.T, timeout time.Duration) {
+	before := healthTimeout
+	healthTimeout = timeout
+	t.Cleanup(func() { healthTimeout = before })
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/cluster"
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
+	"github.com/grove-coordination/grove/adapters/nats/internal/health"
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
 	"github.com/grove-coordination/grove/adapters/nats/internal/kv"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
@@ -21,6 +22,9 @@ import (
 )
 
 var errStopped = errors.New("the publisher is not running")
+
+// healthTimeout is how long a fault of the stream lasts until a new adapter reports it. Only tests change it.
+var healthTimeout = health.Timeout
 
 // Frontend is the adapter. It must be configured before it is served.
 type Frontend struct {
@@ -32,10 +36,12 @@ type Frontend struct {
 	// Only tests change these.
 	progressInterval time.Duration
 	stallTimeout     time.Duration
+	healthTimeout    time.Duration
 	wrapSender       func(publisher.Sender) publisher.Sender // injects faults; usually nil
 
 	publisher      publisher.Publisher
 	mirror         kv.Mirror
+	monitor        health.Monitor
 	standby        atomic.Bool // another server publishes
 	warnNoElection sync.Once
 
@@ -54,6 +60,7 @@ var (
 func New() *Frontend {
 	return &Frontend{
 		settings: defaults(), notReady: errStopped, progressInterval: publisher.ProgressInterval, stallTimeout: embedded.StallTimeout,
+		healthTimeout: healthTimeout,
 	}
 }
 
@@ -70,8 +77,16 @@ func (f *Frontend) Configure(settings []byte) (err error) {
 }
 
 // Ready implements sdk.Readier. The address is that of the NATS server; the error says why changes are not being
-// published. A copy that stands by while another publishes is ready.
+// published. A copy that stands by while another publishes is ready, as long as the changes reach the stream.
 func (f *Frontend) Ready() (where string, err error) {
+	if where, err = f.state(); err == nil {
+		err = f.monitor.Report().Stalled
+	}
+	return where, err
+}
+
+// state returns what setReady has recorded.
+func (f *Frontend) state() (where string, notReady error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.where, f.notReady
@@ -86,7 +101,7 @@ func (f *Frontend) setReady(where string, notReady error) {
 // report records why nothing is published. It warns only if the reason is new.
 func (f *Frontend) report(err error) {
 	level := slog.LevelWarn
-	if _, before := f.Ready(); before != nil && before.Error() == err.Error() {
+	if _, before := f.state(); before != nil && before.Error() == err.Error() {
 		level = slog.LevelDebug
 	}
 	f.log.Log(context.Background(), level, "no changes are published to NATS", "error", err)
@@ -150,6 +165,9 @@ func (f *Frontend) serve(ctx context.Context, host sdk.Host, member *cluster.Mem
 		if err := member.MoveStreams(ctx, b.cluster, b.js); err != nil {
 			return err
 		}
+	}
+	if f.settings.JetStream {
+		defer f.startMonitor(ctx, host, b)()
 	}
 	return f.keepPublishing(ctx, host, member, b)
 }

@@ -25,16 +25,19 @@ type Metrics struct {
 	Strays    int64  `json:"strays"`           // messages of others that it came upon at the end of the stream
 	Unnamed   int64  `json:"kv_unnamed"`       // nodes that no key of the bucket can name
 	KV        string `json:"kv_why,omitempty"` // the bucket is not up to date
+
+	Copies string `json:"copies_why,omitempty"` // which copies of the stream are behind
 }
 
 // metrics collects the state of the parts. It may be called at any time while the adapter is served.
 func (f *Frontend) metrics(ctx context.Context, host sdk.Host) Metrics {
 	where, why := f.Ready()
 	stats := f.publisher.Stats() // before the status, because the tree moves on
+	report := f.monitor.Report()
 	m := Metrics{
 		Where: where, Publishes: why == nil && !f.standby.Load(), Zxid: stats.Zxid, Messages: stats.Messages,
 		Gaps: stats.Gaps, Snapshots: stats.Snapshots, Skipped: stats.Skipped + f.mirror.Skipped(), Truncated: stats.Truncated,
-		Strays: stats.Foreign, Unnamed: f.mirror.Unnamed(),
+		Strays: stats.Foreign, Copies: report.Copies, Unnamed: f.mirror.Unnamed(),
 	}
 	if why != nil {
 		m.Why = why.Error()
@@ -47,11 +50,21 @@ func (f *Frontend) metrics(ctx context.Context, host sdk.Host) Metrics {
 		return m
 	}
 	m.Node, m.TreeZxid = status.NodeID, status.Zxid
-	if !stats.Idle && !f.standby.Load() {
-		m.LagZxid = max(0, status.Last-m.Zxid)
+	published, since := m.Zxid, stats.Time
+	switch {
+	case why != nil: // the counters of a publisher that does not run say nothing
+		published = max(published, report.Zxid)
+		if report.Waiting.Zxid != 0 {
+			published, since = min(report.Zxid, report.Waiting.Zxid-1), report.Waiting.Time
+		} else if f.settings.JetStream && report.Zxid != 0 {
+			return m
+		}
+	case stats.Idle || f.standby.Load():
+		return m
 	}
-	if m.LagZxid > 0 && stats.Time != 0 {
-		m.LagMillis = max(0, time.Now().UnixMilli()-stats.Time)
+	m.LagZxid = max(0, status.Last-published)
+	if m.LagZxid > 0 && since != 0 {
+		m.LagMillis = max(0, time.Now().UnixMilli()-since)
 	}
 	return m
 }

@@ -104,6 +104,20 @@ groups:
         annotations:
           summary: "The frontend {{ $labels.plugin }} of {{ $labels.instance }} does not run"
           action: "Read its last error with 'curl http://{{ $labels.instance }}/status'"
+      - alert: GroveNATSNotPublishing
+        expr: max by (job) (grove_plugin_up{plugin="nats"}) == 0 # a member that stands by is up only while changes are published
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "No member publishes changes to NATS"
+          action: "Read the reason with 'grove doctor' or 'grove nats status'"
+      - alert: GroveNATSCopyBehind
+        expr: grove_plugin_warning{plugin="nats"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} finds that a copy of the NATS stream, or the bucket, is behind"
+          action: "Find it with 'grove nats status', and read the log of that server"
       - alert: GroveFrontendLate
         expr: grove_plugin_feed_lag_seconds > 60
         for: 5m

@@ -109,3 +109,27 @@ tests:
             exp_annotations:
               summary: "The cluster has no leader and accepts no writes"
               action: "Start servers until a majority runs: 'grove member list' names those that are down"
+  - name: the publisher of a fails and leaves its copy of the stream behind, and later b publishes nothing either
+    interval: 1m
+    input_series:
+      - {series: 'grove_plugin_up{job="grove", instance="a:9180", plugin="nats"}', values: 1 0x19}
+      - {series: 'grove_plugin_up{job="grove", instance="b:9180", plugin="nats"}', values: 1x9 0x9}
+      - {series: 'grove_plugin_up{job="grove", instance="b:9180", plugin="redis"}', values: 1x19}
+      - {series: 'grove_plugin_warning{job="grove", instance="b:9180", plugin="nats"}', values: 0 1x8 0x9}
+    alert_rule_test:
+      - {eval_time: 3m, alertname: GroveNATSCopyBehind}
+      - {eval_time: 8m, alertname: GroveNATSNotPublishing}
+      - eval_time: 8m
+        alertname: GroveNATSCopyBehind
+        exp_alerts:
+          - exp_labels: {severity: warning, job: grove, instance: "b:9180", plugin: nats}
+            exp_annotations:
+              summary: "b:9180 finds that a copy of the NATS stream, or the bucket, is behind"
+              action: "Find it with 'grove nats status', and read the log of that server"
+      - eval_time: 12m
+        alertname: GroveNATSNotPublishing
+        exp_alerts:
+          - exp_labels: {severity: critical, job: grove}
+            exp_annotations:
+              summary: "No member publishes changes to NATS"
+              action: "Read the reason with 'grove doctor' or 'grove nats status'"

@@ -19,6 +19,7 @@ type border struct {
 
 	serving sync.WaitGroup // one for each id in open
 	held    atomic.Int64   // bytes in the inboxes of all of them
+	warning atomic.Value   // the string that the plugin has sent last
 
 	mu   sync.Mutex // guards what follows
 	open map[uint64]*served
@@ -88,6 +89,7 @@ func (b *border) handle(ctx context.Context, d delivery) error {
 			s.end(sdk.ErrSessionClosed)
 		}
 	case *pluginpb.Frame_Ready:
+		b.warning.Store(body.Ready.GetWarning())
 		b.ready(body.Ready.GetWhere(), body.Ready.GetWhyNot())
 	}
 	return nil

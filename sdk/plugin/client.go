@@ -46,6 +46,7 @@ type Client struct {
 var (
 	_ sdk.Frontend = (*Client)(nil)
 	_ sdk.Readier  = (*Client)(nil)
+	_ sdk.Warner   = (*Client)(nil)
 )
 
 var errNotRunning = errors.New("plugin is not running")
@@ -70,6 +71,17 @@ func (c *Client) Ready() (where string, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.where, c.not
+}
+
+// Warning implements sdk.Warner: it returns the latest warning of the running process.
+func (c *Client) Warning() string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.border == nil {
+		return ""
+	}
+	warning, _ := c.border.warning.Load().(string)
+	return warning
 }
 
 func (c *Client) tell(where string, not error) {

@@ -162,7 +162,10 @@ func tellReady(ctx context.Context, l *link, frontend sdk.Frontend) {
 	var told *pluginpb.Ready
 	for pause := 5 * time.Millisecond; ; pause = min(2*pause, time.Second) {
 		now := readiness(frontend)
-		if told == nil || now.Where != told.Where || now.WhyNot != told.WhyNot {
+		if warner, ok := frontend.(sdk.Warner); ok {
+			now.Warning = clean(warner.Warning())
+		}
+		if told == nil || now.Where != told.Where || now.WhyNot != told.WhyNot || now.Warning != told.Warning {
 			if l.tell(ctx, &pluginpb.Frame{Body: &pluginpb.Frame_Ready{Ready: now}}) != nil {
 				return
 			}

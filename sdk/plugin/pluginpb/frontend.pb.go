@@ -1377,6 +1377,7 @@ type Ready struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Where         string                 `protobuf:"bytes,1,opt,name=where,proto3" json:"where,omitempty"`
 	WhyNot        string                 `protobuf:"bytes,2,opt,name=why_not,json=whyNot,proto3" json:"why_not,omitempty"` // empty when the frontend serves
+	Warning       string                 `protobuf:"bytes,3,opt,name=warning,proto3" json:"warning,omitempty"`             // what an operator should see to although the frontend serves; usually empty
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1421,6 +1422,13 @@ func (x *Ready) GetWhere() string {
 func (x *Ready) GetWhyNot() string {
 	if x != nil {
 		return x.WhyNot
+	}
+	return ""
+}
+
+func (x *Ready) GetWarning() string {
+	if x != nil {
+		return x.Warning
 	}
 	return ""
 }
@@ -2995,10 +3003,11 @@ const file_frontend_proto_rawDesc = "" +
 	"\rStatusRequest\"\a\n" +
 	"\x05Close\"\x1e\n" +
 	"\x06Credit\x12\x14\n" +
-	"\x05bytes\x18\x01 \x01(\rR\x05bytes\"6\n" +
+	"\x05bytes\x18\x01 \x01(\rR\x05bytes\"P\n" +
 	"\x05Ready\x12\x14\n" +
 	"\x05where\x18\x01 \x01(\tR\x05where\x12\x17\n" +
-	"\awhy_not\x18\x02 \x01(\tR\x06whyNot\"7\n" +
+	"\awhy_not\x18\x02 \x01(\tR\x06whyNot\x12\x18\n" +
+	"\awarning\x18\x03 \x01(\tR\awarning\"7\n" +
 	"\x05Ended\x12.\n" +
 	"\x05fault\x18\x01 \x01(\v2\x18.grove.frontend.v1.FaultR\x05fault\"\x83\x02\n" +
 	"\x05Fault\x12\x12\n" +

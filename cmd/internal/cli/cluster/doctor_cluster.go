@@ -128,6 +128,7 @@ type probe struct {
 	warnings    []string
 	fileUsage   float64 // open files as a fraction of the limit
 	rules       []admit.RuleStatus
+	frontends   []cli.FrontendStatus
 }
 
 // probeMember reads the admin port of a member. The report has the admin address of the server that sent it. probeMember
@@ -154,6 +155,7 @@ func probeMember(ctx context.Context, env *cli.Env, m *zookeeper.MemberReport, r
 	if p.err = cli.GetJSON(ctx, address, "/status", &s); p.err == nil {
 		p.warnings = s.Warnings
 		p.err = cli.GetJSON(ctx, address, "/validators", &p.rules)
+		p.frontends = awaitFrontends(ctx, address, s.Frontends)
 	}
 	return p
 }
@@ -207,6 +209,7 @@ func checkProbes(found *findings, probes []probe) {
 			found.warn("files", "raise the limit of open files (ulimit -n, LimitNOFILE)", "%s has %.0f %% of its files open", p.id, 100*p.fileUsage)
 		}
 		checkRules(found, p)
+		checkFrontends(found, p)
 	}
 	if least != nil && most.clockOffset-least.clockOffset > maxClockDrift {
 		found.warn("clocks", "timedatectl, on both", "the clock of %s is %v ahead of that of %s", most.id, (most.clockOffset - least.clockOffset).Round(time.Second), least.id)
@@ -219,6 +222,7 @@ func checkProbes(found *findings, probes []probe) {
 	found.okIfNone("memory", "there is memory for more data")
 	found.okIfNone("files", "there is room for more connections")
 	found.okIfNone("validators", "no validator fails")
+	confirmFrontends(found, probes)
 }
 
 func checkRules(found *findings, p *probe) {

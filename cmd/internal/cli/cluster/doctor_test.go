@@ -11,6 +11,7 @@ import (
 	"math/big"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -103,4 +104,24 @@ func TestDoctorCertificates(t *testing.T) {
 			t.Errorf("after %d days: %q", days, got)
 		}
 	}
+}
+
+func TestDoctorFrontends(t *testing.T) {
+	check := func(members ...[]cli.FrontendStatus) (found findings) {
+		var probes []probe
+		for i, frontends := range members {
+			probes = append(probes, probe{id: "n" + strconv.Itoa(i+1), frontends: frontends})
+			checkFrontends(&found, &probes[i])
+		}
+		confirmFrontends(&found, probes)
+		return found
+	}
+	type list = []cli.FrontendStatus
+	healthy := cli.FrontendStatus{Name: "nats", State: "running", LastError: "it has crashed long ago"}
+	expect(t, check(nil))
+	expect(t, check(list{healthy}, list{healthy}), "ok nats changes are published")
+	expect(t, check(list{{Name: "nats", State: "crash loop", LastError: "the port is taken"}, {Name: "redis", State: "running"}}),
+		"problem nats n1 publishes nothing to NATS (crash loop): the port is taken", "ok frontends all frontends run")
+	expect(t, check(list{healthy, {Name: "redis", State: "waiting", LastError: "killed"}}, list{{Name: "nats", State: "running", Warning: "n3 is behind"}}),
+		"problem frontends n1: the frontend redis does not serve (waiting): killed", "warning nats n2: n3 is behind")
 }

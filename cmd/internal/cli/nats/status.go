@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"text/tabwriter"
 	"time"
 
@@ -31,7 +32,7 @@ func statusCommand(env *cli.Env) *cobra.Command {
 		Short: "Print the state of Grove's publishers to NATS, and how far they are behind",
 		Long: "Print the state of each Grove server that publishes to this NATS server, or waits to do so. LAG is the distance\n" +
 			"in zxids from the last published change to the last change, and BEHIND the time since that change was made.\n" +
-			"'grove manual nats' explains the other columns.",
+			"NOTE says why nothing is published, and which copies of the stream are behind. 'grove manual nats' explains the other columns.",
 		Args: cli.RangeArgs(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return cli.Fail(printStatus(cmd.Context(), env, server))
@@ -103,7 +104,16 @@ func printPublishers(out *cli.Output, publishers []adapter.Metrics) error {
 	fmt.Fprintln(w, "NODE\tPUBLISHES\tZXID\tLAG\tBEHIND\tMESSAGES\tGAPS\tSKIPPED\tSTRAYS\tNOTE")
 	for _, m := range publishers {
 		fmt.Fprintf(w, "%s\t%t\t%#x\t%d\t%v\t%d\t%d\t%d\t%d\t%s\n", m.Node, m.Publishes, m.Zxid, m.LagZxid,
-			time.Duration(m.LagMillis)*time.Millisecond, m.Messages, m.Gaps, m.Skipped, m.Strays, cmp.Or(m.Why, m.KV, "-"))
+			time.Duration(m.LagMillis)*time.Millisecond, m.Messages, m.Gaps, m.Skipped, m.Strays, note(&m))
+	}
+	if !slices.ContainsFunc(publishers, func(m adapter.Metrics) bool { return m.Publishes }) {
+		fmt.Fprintln(w, "Nothing is published: none of the servers that have answered publishes.")
 	}
 	return w.Flush()
+}
+
+// note returns all faults that a server reports, on one line.
+func note(m *adapter.Metrics) string {
+	faults := slices.DeleteFunc([]string{m.Why, m.Copies, m.KV}, func(text string) bool { return text == "" })
+	return cmp.Or(strings.ReplaceAll(strings.Join(faults, "; "), "\n", "; "), "-")
 }

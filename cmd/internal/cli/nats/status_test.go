@@ -51,3 +51,12 @@ func TestNatsStatus(t *testing.T) {
 		t.Errorf("%s, %v", got, err)
 	}
 }
+
+// A member stands by for a publisher that does not answer.
+func TestNatsStatusWithoutPublisher(t *testing.T) {
+	var out bytes.Buffer
+	err := printPublishers(cli.NewEnv(nil, &out, &out).Out, []adapter.Metrics{{Node: "n2", Why: "no\nleader", Copies: "n1 is offline"}})
+	if want := " no; leader; n1 is offline\nNothing is published: "; err != nil || !strings.Contains(out.String(), want) {
+		t.Errorf("%v\n%swant %q", err, &out, want)
+	}
+}

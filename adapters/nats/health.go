@@ -1,0 +1,58 @@
+package nats
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
+	"github.com/grove-coordination/grove/adapters/nats/internal/health"
+	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+var _ sdk.Warner = (*Frontend)(nil)
+
+// Warning implements sdk.Warner. It says which copies of the stream are behind, or why the bucket is.
+func (f *Frontend) Warning() string {
+	bucket := ""
+	if err := f.mirror.Err(); err != nil && !f.standby.Load() {
+		bucket = "the bucket is behind: " + err.Error()
+	}
+	return cmp.Or(f.monitor.Report().Copies, bucket)
+}
+
+// startMonitor starts to check the stream of a broker.
+func (f *Frontend) startMonitor(ctx context.Context, host sdk.Host, b *broker) (stop func()) {
+	source := streamSource{Observer: &publisher.Observer{Host: host, Filter: f.filter, JetStream: b.js, Name: f.settings.Stream, Signer: b.signer}}
+	if b.cluster != nil {
+		source.server = b.server
+	}
+	return f.monitor.Start(ctx, health.Config{Source: source, Timeout: f.healthTimeout, Log: f.log})
+}
+
+// streamSource implements health.Source.
+type streamSource struct {
+	*publisher.Observer
+	server *embedded.Server // nil unless it is part of a NATS cluster
+}
+
+// LocalCopy implements health.Source.
+func (s streamSource) LocalCopy() (last uint64, ok bool) {
+	if s.server == nil {
+		return 0, false
+	}
+	info, err := s.server.Jsz(&server.JSzOptions{Accounts: true, Streams: true})
+	if err != nil {
+		return 0, false
+	}
+	for _, account := range info.AccountDetails {
+		for i := range account.Streams {
+			if stream := &account.Streams[i]; stream.Name == s.Name {
+				return stream.State.LastSeq, true
+			}
+		}
+	}
+	return 0, false
+}
