@@ -18,6 +18,10 @@ type kind struct {
 	command func(s *server, all []*server) (*exec.Cmd, error) // starts s with what it has in its folder
 	rivals  []string                                          // a program that locks and leads, see locks.go
 	extra   bool                                              // only the tasks that name this kind run on it
+	program string                                            // of Grove; "" for the other systems
+
+	// prepare sets up a cluster that has started. It is nil if there is nothing to set up.
+	prepare func(ctx context.Context, s *server) error
 
 	// settle waits until the servers have finished the work that a load has left them. It is nil if loads leave none.
 	settle func(ctx context.Context, all []*server) error
@@ -58,6 +62,11 @@ func startCluster(ctx context.Context, k kind, dir string, size int) (*cluster, 
 	}
 	if err := c.await(ctx); err != nil {
 		return c, err
+	}
+	if c.prepare != nil {
+		if err := c.prepare(ctx, c.servers[0]); err != nil {
+			return c, err
+		}
 	}
 	return c, c.settled(ctx)
 }

@@ -14,12 +14,15 @@ import (
 // address, no admin server in ZooKeeper, and a quota of 8 GiB in etcd. By default all of them sync a write to the disk
 // before they acknowledge it.
 
-// withoutNATS names the extra kind that shows what Grove's NATS publisher costs.
-const withoutNATS = "grove-no-nats"
+// These extra kinds show what Grove's NATS publisher costs, and what a validator costs.
+const (
+	withoutNATS   = "grove-no-nats"
+	withValidator = "grove-validator"
+)
 
 // groves returns Grove as it is shipped, with the HTTP API and the embedded NATS server, and with these further flags.
 func groves(program string, flags ...string) kind {
-	return kind{name: "grove", speaks: jute{program}, rivals: []string{os.Args[0], rivalsCommand, "grove"},
+	return kind{name: "grove", program: program, speaks: jute{program}, rivals: []string{os.Args[0], rivalsCommand, "grove"},
 		version: func() string { return groveVersion(output(program, "version")) },
 		settle:  func(ctx context.Context, all []*server) error { return awaitPublisher(ctx, program, all) },
 		command: func(s *server, all []*server) (*exec.Cmd, error) {
@@ -37,6 +40,30 @@ func groves(program string, flags ...string) kind {
 func grovesWithoutNATS(program string) kind {
 	k := groves(program, "--nats.enabled=false")
 	k.name, k.extra, k.settle = withoutNATS, true, nil
+	return k
+}
+
+// grovesWithValidator returns Grove with a rule that checks the size of all data that the loads write. Module is the file
+// built from examples/validators/size.
+func grovesWithValidator(program, module string) kind {
+	k := groves(program)
+	k.name, k.extra = withValidator, true
+	k.prepare = func(ctx context.Context, s *server) error {
+		settings := filepath.Join(s.dir, "limits.txt")
+		if err := os.WriteFile(settings, []byte("/** 4096\n"), 0o600); err != nil {
+			return err
+		}
+		grove := func(args ...string) ([]byte, error) {
+			return exec.CommandContext(ctx, program, append(args, "--server="+s.client)...).CombinedOutput()
+		}
+		if out, err := grove("validator", "install", "size", "--module="+module, "--path=/grove-bench-*/**", "--settings="+settings); err != nil {
+			return fmt.Errorf("install the validator of --validator: %w: %s", err, out)
+		}
+		if out, err := grove("bench", "set", "--size=5000", "--keys=1", "--count=1"); err == nil {
+			return fmt.Errorf("the validator does not check the writes of the loads: %s", out)
+		}
+		return nil
+	}
 	return k
 }
 

@@ -37,8 +37,11 @@ func main() {
 // rivalsCommand makes this program one of those that lock and lead, see rivals.go.
 const rivalsCommand = "rivals"
 
-// allParts are the names that --parts accepts.
-const allParts = "one,three,locks,full"
+// The names that --parts accepts. The parts "writes" and "events" are rows of the parts "one" and "three".
+const (
+	defaultParts = "one,three,locks,full"
+	allParts     = defaultParts + ",writes,events"
+)
 
 // run does all there is to do, and prints what was measured even when not all could be.
 func run(ctx context.Context, args []string, out io.Writer) error {
@@ -46,13 +49,15 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	grove := flags.String("grove", "grove", "the program, as a server and as a load generator")
 	etcd := flags.String("etcd", "etcd", "the program")
 	zookeeper := flags.String("zookeeper", "/usr/share/java/zookeeper.jar:/usr/share/java/slf4j-simple.jar", "the class path of the server")
-	systems := flags.String("systems", "grove,"+withoutNATS+",zookeeper,etcd", "what to measure; floor is another one")
+	systems := flags.String("systems", "grove,"+withoutNATS+","+withValidator+",zookeeper,etcd", "what to measure; floor is another one")
 	dir := flags.String("dir", "", "on the disk to be measured: the servers' data goes to a new folder there, removed at the end; default here")
 	short := flags.Bool("quick", false, "one short round of everything, with fewer nodes and sessions")
 	rounds := flags.Int("rounds", 0, "of each; default 3")
 	duration := flags.Duration("duration", 0, "of a steady load; default 1.5s")
 	nodes := flags.Int("nodes", 0, "that a server is filled with; default a million")
-	parts := flags.String("parts", allParts, "what to do: one server, three, locks on three, and one that is full")
+	parts := flags.String("parts", defaultParts,
+		"what to do: one server, three, locks on three, and one that is full; or only the writes or events of one and three")
+	validator := flags.String("validator", "size.wasm", "the module built from examples/validators/size")
 	curator := flags.String("curator", "", "the class path of Rivals.java, for locks with Curator")
 	if err := flags.Parse(args); err != nil {
 		return err
@@ -70,11 +75,11 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	for _, name := range strings.Split(*systems, ",") {
 		all := map[string]kind{
 			"grove": groves(*grove), "zookeeper": zookeepers(*grove, *zookeeper, *curator), "etcd": etcds(*etcd),
-			withoutNATS: grovesWithoutNATS(*grove), floorName: floors(*grove),
+			withoutNATS: grovesWithoutNATS(*grove), withValidator: grovesWithValidator(*grove, *validator), floorName: floors(*grove),
 		}
 		k, ok := all[name]
 		if !ok {
-			return fmt.Errorf("%q is none of grove, %s, zookeeper, floor, etcd", name, withoutNATS)
+			return fmt.Errorf("%q is none of grove, %s, %s, zookeeper, floor, etcd", name, withoutNATS, withValidator)
 		}
 		b.kinds = append(b.kinds, k)
 	}
@@ -107,19 +112,16 @@ func (b *bench) run(ctx context.Context, parts []string, out io.Writer) (err err
 		return err
 	}
 	var outcomes []*outcome
-	for _, part := range []struct {
-		wanted bool
-		do     func() ([]*outcome, error)
-	}{
-		{slices.Contains(parts, "one"), func() ([]*outcome, error) { return b.phase(ctx, 1, ofOne(b.sizes)) }},
-		{slices.Contains(parts, "three") || slices.Contains(parts, "locks"),
-			func() ([]*outcome, error) { return b.phase(ctx, 3, ofThree(b.sizes, parts)) }},
-		{slices.Contains(parts, "full"),
-			func() ([]*outcome, error) { return b.filled(ctx, []task{fill(b.sizes.nodes), restart(b.sizes.nodes)}) }},
+	for _, part := range []func() ([]*outcome, error){
+		func() ([]*outcome, error) { return b.phase(ctx, 1, choose(ofOne(b.sizes), "one", parts)) },
+		func() ([]*outcome, error) { return b.phase(ctx, 3, choose(ofThree(b.sizes), "three", parts)) },
+		func() ([]*outcome, error) {
+			return b.filled(ctx, choose([]task{fill(b.sizes.nodes), restart(b.sizes.nodes)}, "full", parts))
+		},
 	} {
-		if err == nil && part.wanted {
+		if err == nil {
 			var of []*outcome
-			of, err = part.do()
+			of, err = part()
 			outcomes = append(outcomes, of...)
 		}
 	}

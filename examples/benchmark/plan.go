@@ -9,17 +9,20 @@ import (
 
 // sizes say how much work a run does.
 type sizes struct {
-	rounds   int
-	duration time.Duration // of a steady load
-	warmUp   time.Duration // of ZooKeeper
-	nodes    int           // that a server is filled with
-	sessions int           // that connect
-	watchers int
+	rounds    int
+	duration  time.Duration // of a steady load
+	sustained time.Duration // of the load that is long enough to overrun the change log
+	warmUp    time.Duration // of ZooKeeper
+	nodes     int           // that a server is filled with
+	sessions  int           // that connect
+	watchers  int
 }
 
 var (
-	whole = sizes{rounds: 3, duration: 1500 * time.Millisecond, warmUp: 15 * time.Second, nodes: 1_000_000, sessions: 10_000, watchers: 10_000}
-	quick = sizes{rounds: 1, duration: time.Second, warmUp: 5 * time.Second, nodes: 50_000, sessions: 1_000, watchers: 1_000}
+	whole = sizes{rounds: 3, duration: 1500 * time.Millisecond, sustained: 15 * time.Second, warmUp: 15 * time.Second,
+		nodes: 1_000_000, sessions: 10_000, watchers: 10_000}
+	quick = sizes{rounds: 1, duration: time.Second, sustained: 2 * time.Second, warmUp: 5 * time.Second,
+		nodes: 50_000, sessions: 1_000, watchers: 1_000}
 )
 
 // task is one load. It runs on every system, round by round, and each round returns a number for each metric.
@@ -28,7 +31,27 @@ type task struct {
 	name    string
 	once    bool     // the task takes long, and runs for one round only
 	extras  []string // the extra kinds on which the task runs too
-	measure func(ctx context.Context, c *cluster) (map[string]float64, error)
+	only    string   // the one kind on which the task runs; "" for all
+	part    string   // "writes", "events" or "locks", if that part selects the task
+	servers int      // the size of the cluster, for the table of events
+	measure measurement
+}
+
+// measurement runs one round of a task on a cluster, and returns a number for each metric.
+type measurement = func(ctx context.Context, c *cluster) (map[string]float64, error)
+
+// choose returns those tasks of a phase that the parts select. The part with the name of the phase selects all but the locks.
+// The warm-up, which no table shows, always stays.
+func choose(tasks []task, phase string, parts []string) []task {
+	return slices.DeleteFunc(tasks, func(t task) bool {
+		return t.table.main != "" && !slices.Contains(parts, t.part) && (t.part == "locks" || !slices.Contains(parts, phase))
+	})
+}
+
+// in returns the task as one that a part selects.
+func (t task) in(part string) task {
+	t.part = part
+	return t
 }
 
 // also returns the task with extra kinds to run on.
@@ -38,7 +61,9 @@ func (t task) also(extras ...string) task {
 }
 
 // runsOn reports whether the task is measured on a kind of server.
-func (t task) runsOn(k kind) bool { return !k.extra || slices.Contains(t.extras, k.name) }
+func (t task) runsOn(k kind) bool {
+	return (t.only == "" || t.only == k.name) && (!k.extra || slices.Contains(t.extras, k.name))
+}
 
 // title names a task outside of its table.
 func (t task) title() string { return t.table.heading + ": " + t.name }
@@ -52,6 +77,9 @@ const (
 	bytes        = "memory, MB"
 	busy         = "% of one processor"
 	backlog      = "until NATS has all changes, ms"
+	gaps         = "gaps"
+	writeRate    = "writes per second"
+	perChange    = "processor time per change, µs"
 
 	disk    = "the disk alone, p50, ms"
 	inSyncs = "p50, times that of the disk"
@@ -83,7 +111,7 @@ func steady(in table, name string, l load, where string) task {
 
 // warmUp returns a load that no table shows. ZooKeeper gets a longer one, or its first rounds would measure Java's compiler.
 func warmUp(s sizes) task {
-	t := task{table: table{heading: "Warm-up"}, name: "writes, 16 × 4", once: true, extras: []string{withoutNATS}}
+	t := task{table: table{heading: "Warm-up"}, name: "writes, 16 × 4", once: true, extras: []string{withoutNATS, withValidator}}
 	t.measure = func(ctx context.Context, c *cluster) (map[string]float64, error) {
 		l := load{what: "set", sessions: 16, depth: 4, duration: s.duration}
 		if c.name == "zookeeper" {
@@ -101,44 +129,51 @@ func (s sizes) load(what string, sessions, depth int) load {
 	return load{what: what, sessions: sessions, depth: depth, duration: s.duration}
 }
 
+// writes returns a task of the part "writes". Where is as for steady.
+func (s sizes) writes(in table, sessions, depth int, where string) task {
+	name := fmt.Sprintf("writes, %s × %d", thousands(sessions), depth)
+	if where != "" {
+		name += ", " + where
+	}
+	return steady(in, name, s.load("set", sessions, depth), where).in("writes")
+}
+
 // ofOne returns the tasks for a single server.
 func ofOne(s sizes) []task {
-	return []task{
+	return append([]task{
 		connect(s.sessions, s.duration).also(floorName), // first, because it measures memory
 		warmUp(s),
 		steady(oneServer, "reads, 8 × 32", s.load("get", 8, 32), ""),
 		steady(oneServer, "reads, 64 × 1", s.load("get", 64, 1), "").also(floorName),
-		besideDisk(steady(oneServer, "writes, 1 × 1", s.load("set", 1, 1), "")).also(floorName),
-		steady(oneServer, "writes, 64 × 1", s.load("set", 64, 1), ""),
-		steady(oneServer, "writes, 1,024 × 1", s.load("set", 1024, 1), ""),
-		steady(oneServer, "writes, 64 × 16", s.load("set", 64, 16), ""),
+		besideDisk(s.writes(oneServer, 1, 1, "")).also(floorName),
+		s.writes(oneServer, 8, 1, ""),
+		s.writes(oneServer, 64, 1, "").also(withValidator),
+		s.writes(oneServer, 256, 1, ""),
+		s.writes(oneServer, 1024, 1, ""),
+		s.writes(oneServer, 64, 16, ""),
 		watched(s.watchers, true).also(floorName),
 		watched(s.watchers, false).also(floorName),
-	}
+	}, eventTasks(s, 1)...)
 }
 
-// ofThree returns the tasks of the parts "three" and "locks", which share a cluster of three servers.
-func ofThree(s sizes, parts []string) []task {
-	loads, locks := slices.Contains(parts, "three"), slices.Contains(parts, "locks")
-	tasks := []task{warmUp(s)}
-	if loads {
-		tasks = append(tasks,
-			steady(threeServers, "writes, 1 × 1, leader", s.load("set", 1, 1), "leader").also(withoutNATS, floorName),
-			steady(threeServers, "writes, 1 × 1, follower", s.load("set", 1, 1), "follower"),
-			steady(threeServers, "writes, 64 × 1", s.load("set", 64, 1), ""),
-			steady(threeServers, "writes, 64 × 1, follower", s.load("set", 64, 1), "follower"),
-			steady(threeServers, "writes, 256 × 1", s.load("set", 256, 1), ""),
-			steady(threeServers, "writes, 1,024 × 1", s.load("set", 1024, 1), ""),
-			steady(threeServers, "writes, 48 × 16", s.load("set", 48, 16), "").also(withoutNATS),
-			steady(threeServers, "90% reads, 24 × 16", s.load("mixed", 24, 16), ""))
-	}
-	if locks {
-		tasks = append(tasks, handOver(100), succession())
-	}
-	if loads {
-		tasks = append(tasks, failover()) // last, because a restarted ZooKeeper is no longer warm
-	}
-	return tasks
+// ofThree returns the tasks for a cluster of three servers.
+func ofThree(s sizes) []task {
+	election := succession().in("locks")
+	election.once = true // it takes a session timeout, and varies little
+	return slices.Concat([]task{
+		warmUp(s),
+		s.writes(threeServers, 1, 1, "leader").also(withoutNATS, floorName),
+		s.writes(threeServers, 1, 1, "follower"),
+		s.writes(threeServers, 8, 1, ""),
+		s.writes(threeServers, 64, 1, ""),
+		s.writes(threeServers, 256, 1, ""),
+		s.writes(threeServers, 48, 16, "").also(withoutNATS),
+		steady(threeServers, "90% reads, 24 × 16", s.load("mixed", 24, 16), ""),
+	}, eventTasks(s, 3), []task{
+		handOver(100).in("locks"),
+		election,
+		failover(), // last, because a restarted ZooKeeper is no longer warm
+	})
 }
 
 // watched measures how long an event takes. A watch of etcd stays. One of ZooKeeper's protocol must be set again: in

@@ -38,13 +38,30 @@ func caughtUp(now, earlier []publisherStatus, members int) bool {
 func awaitPublisher(ctx context.Context, program string, servers []*server) error {
 	var earlier []publisherStatus
 	return until(ctx, "NATS has all changes", func(ctx context.Context) bool {
-		var now []publisherStatus
-		out, err := exec.CommandContext(ctx, program, "nats", "status", "--json", "--url=nats://"+servers[0].nats).Output()
-		if err != nil || json.Unmarshal(out, &now) != nil {
+		now, err := askPublishers(ctx, program, servers[0])
+		if err != nil {
 			return false
 		}
 		done := caughtUp(now, earlier, len(servers))
 		earlier = now
 		return done
 	})
+}
+
+// askPublishers runs `grove nats status` at the NATS server of s.
+func askPublishers(ctx context.Context, program string, s *server) (all []publisherStatus, err error) {
+	out, err := exec.CommandContext(ctx, program, "nats", "status", "--json", "--url=nats://"+s.nats).Output()
+	if err == nil {
+		err = json.Unmarshal(out, &all)
+	}
+	return all, err
+}
+
+// published returns how many messages the servers of a cluster of Grove have published.
+func (c *cluster) published(ctx context.Context) (sum int64, err error) {
+	all, err := askPublishers(ctx, c.program, c.servers[0])
+	for _, s := range all {
+		sum += s.Messages
+	}
+	return sum, err
 }

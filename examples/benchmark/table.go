@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"maps"
@@ -18,12 +19,19 @@ type table struct {
 	main, second string
 }
 
+const eventsHeading = "Events"
+
 // The tables.
 var (
 	oneServer    = table{"One server", "per second (p99, ms)", rate, p99}
 	threeServers = table{"Three servers", "per second (p99, ms)", rate, p99}
 	waits        = table{"Waiting times", "median, ms (p99)", p50, p99}
 	memory       = table{"Memory", "per second (MB afterwards)", rate, bytes}
+
+	// These three share the table "Events", which has a column for each size of cluster.
+	eventRate    = table{heading: eventsHeading, main: rate, second: gaps}
+	eventLatency = table{heading: eventsHeading, main: p50, second: p99}
+	eventCost    = table{heading: eventsHeading, main: perChange}
 )
 
 // spread holds the least, the median and the greatest of some numbers. They are NaN if there are no numbers.
@@ -85,19 +93,47 @@ func (o *outcome) ratios(a, b, metric string) spread {
 func (o *outcome) cell(kind string) string {
 	text := digits(spreadOf(o.numbers[kind][o.task.table.main]).median)
 	if second := o.numbers[kind][o.task.table.second]; len(second) > 0 {
-		text += " (" + digits(spreadOf(second).median) + ")"
+		figure := digits(spreadOf(second).median)
+		if o.task.table.second == gaps {
+			figure = thousands(int(spreadOf(second).most))
+		}
+		text += " (" + figure + ")"
 	}
 	return text
 }
 
-// rows returns the line of an outcome in its table, and a second line if Grove was measured without NATS too.
+// rows returns the line of an outcome in its table, and one more for each variant of Grove that was measured too.
 func (o *outcome) rows() string {
 	ratios := func(kind string) string {
 		return fmt.Sprintf("%v | %v", o.ratios(kind, "zookeeper", o.task.table.main), o.ratios(kind, "etcd", o.task.table.main))
 	}
 	text := fmt.Sprintf("| %s | %s | %s | %s | %s |\n", o.task.name, o.cell("grove"), o.cell("zookeeper"), o.cell("etcd"), ratios("grove"))
-	if len(o.numbers[withoutNATS]) > 0 {
-		text += fmt.Sprintf("| the same, NATS off | %s | | | %s |\n", o.cell(withoutNATS), ratios(withoutNATS))
+	for _, variant := range []struct{ kind, name string }{{withoutNATS, "NATS off"}, {withValidator, "with a validator"}} {
+		if len(o.numbers[variant.kind]) > 0 {
+			text += fmt.Sprintf("| the same, %s | %s | | | %s |\n", variant.name, o.cell(variant.kind), ratios(variant.kind))
+		}
+	}
+	return text
+}
+
+// eventsTable returns the table of what NATS subscribers get, or "" if that was not measured.
+func eventsTable(outcomes []*outcome) string {
+	var names []string
+	cells := map[int]map[string]string{1: {}, 3: {}} // by the number of servers and the name of the row
+	for _, o := range outcomes {
+		if o.task.table.heading == eventsHeading && len(o.numbers) > 0 {
+			cells[o.task.servers][o.task.name] = o.cell("grove")
+			if !slices.Contains(names, o.task.name) {
+				names = append(names, o.task.name)
+			}
+		}
+	}
+	if len(names) == 0 {
+		return ""
+	}
+	text := "\n### " + eventsHeading + "\n\n| Grove and NATS | one server | three servers |\n|---|---|---|\n"
+	for _, name := range names {
+		text += fmt.Sprintf("| %s | %s | %s |\n", name, cmp.Or(cells[1][name], "–"), cmp.Or(cells[3][name], "–"))
 	}
 	return text
 }
@@ -117,6 +153,7 @@ func printTables(w io.Writer, outcomes []*outcome) error {
 				t.heading, t.unit, rows.String())
 		}
 	}
+	text.WriteString(eventsTable(outcomes))
 	for _, o := range outcomes {
 		for _, kind := range slices.Sorted(maps.Keys(o.failures)) {
 			if n := o.failures[kind]; n > 0 {
@@ -134,7 +171,7 @@ func printDetails(w io.Writer, outcomes []*outcome) {
 		fmt.Fprintf(w, "\n%s\n", o.task.title())
 		for _, kind := range slices.Sorted(maps.Keys(o.numbers)) {
 			for _, metric := range slices.Sorted(maps.Keys(o.numbers[kind])) {
-				fmt.Fprintf(w, "  %-14s %-31s %v\n", kind, metric, spreadOf(o.numbers[kind][metric]))
+				fmt.Fprintf(w, "  %-15s %-31s %v\n", kind, metric, spreadOf(o.numbers[kind][metric]))
 			}
 		}
 		if main := o.task.table.main; len(o.numbers[floorName]) > 0 {

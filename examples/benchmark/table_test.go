@@ -138,3 +138,37 @@ func TestBesideDisk(t *testing.T) {
 		t.Errorf("%v, %v", numbers, err)
 	}
 }
+
+// The table of events has a column for each size of cluster, and counts gaps exactly.
+func TestEventsTable(t *testing.T) {
+	one, three := newOutcome(eventTasks(quick, 1)[0]), newOutcome(eventTasks(quick, 3)[0])
+	one.add("grove", map[string]float64{rate: 61_234, gaps: 0})
+	three.add("grove", map[string]float64{rate: 30_000, gaps: 2})
+	lone := newOutcome(eventTasks(quick, 1)[3])
+	lone.add("grove", map[string]float64{perChange: 48.2})
+	const want = "| messages per second (gaps), 48 × 16 | 61,000 (0) | 30,000 (2) |\n| processor time per change, µs, 1 × 1 | 48 | – |\n"
+	if got := eventsTable([]*outcome{one, lone, three}); !strings.HasSuffix(got, "---|\n"+want) {
+		t.Errorf("printed %s\nwant %s", got, want)
+	}
+}
+
+func TestPartsChooseTasks(t *testing.T) {
+	for parts, want := range map[string]int{"one": 0, "locks": 2, "events": 4, "writes,events": 10, "three": 12, defaultParts: 14} {
+		if got := choose(ofThree(quick), "three", strings.Split(parts, ",")); len(got) != 1+want {
+			t.Errorf("--parts %s runs %d tasks on three servers after the warm-up, want %d", parts, len(got)-1, want)
+		}
+	}
+}
+
+// A message that is faster than the acknowledgement counts as 0, and one that is missing fails the round.
+func TestDelays(t *testing.T) {
+	now := time.Now()
+	acknowledged, arrived := []time.Time{now, now, now}, []time.Time{now.Add(9 * time.Millisecond), now.Add(-time.Second), now.Add(-time.Second)}
+	if got, err := delays(acknowledged, arrived); err != nil || got[p50] != 0 || got[p99] != 9 {
+		t.Errorf("%v, %v", got, err)
+	}
+	arrived[1] = time.Time{}
+	if got, err := delays(acknowledged, arrived); err == nil {
+		t.Errorf("a missing message gives %v", got)
+	}
+}
