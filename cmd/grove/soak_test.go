@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"testing"
@@ -66,4 +67,23 @@ func TestEarlyAcknowledgementIsCaught(t *testing.T) {
 		}
 	}
 	t.Error("writes were acknowledged early, and nobody saw it")
+}
+
+// Under a full write load and without faults, durable consumers receive every acknowledged write, and no gap.
+func TestConsumersMissNothingUnderLoad(t *testing.T) {
+	binary, err := exec.LookPath("grove")
+	if err != nil {
+		t.Fatal(err)
+	}
+	config := soak.Config{Binary: binary, Dir: t.TempDir(), Nodes: 1, Duration: 3 * time.Second, Every: time.Hour, Writers: 1, NATS: true, Load: true}
+	if os.Getenv("GROVE_LONG") != "" {
+		config.Nodes, config.Duration = 3, time.Minute
+	}
+	summary, err := soak.Run(t.Context(), config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if t.Log(summary.String()); !summary.Good() || summary.Load.Writes == 0 {
+		t.Error("a consumer has missed a write, the stream has a gap, or nothing was written")
+	}
 }

@@ -76,7 +76,7 @@ func startCluster(ctx context.Context, cfg *Config, n *network) (*cluster, error
 		members = append(members, node.id+"="+node.advertised)
 	}
 	c.members = strings.Join(members, ",")
-	if cfg.NATS {
+	if cfg.NATS && !cfg.Load { // a load needs a larger stream than these disks hold
 		if err := c.mountDisks(); err != nil {
 			fmt.Fprintf(cfg.Out, "the disks of NATS are not filled, because small ones cannot be mounted: %v\n", err)
 		}
@@ -163,7 +163,7 @@ func (c *cluster) launch(n *node, membership ...string) error {
 		args = append(args, "--auth.super="+superHash)
 	}
 	if c.cfg.NATS {
-		args = append(args, "--nats.listen="+n.nats, "--nats.store_dir="+n.store(), "--nats.paths="+eventsPath)
+		args = append(args, "--nats.listen="+n.nats, "--nats.store_dir="+n.store(), "--nats.paths="+eventsPath+","+loadRoot+"/**")
 	} else {
 		args = append(args, "--nats.enabled=false")
 	}

@@ -33,6 +33,9 @@ type Config struct {
 	// NATS has the nodes join their embedded NATS servers. A durable consumer must then see every change of one node.
 	NATS bool
 
+	// Load adds a full write load, of which durable consumers must receive every acknowledged write. It needs NATS.
+	Load bool
+
 	Nodes    int           // default 3
 	Writers  int           // clients of each kind; default 4
 	Duration time.Duration // default 1m
@@ -51,6 +54,8 @@ func (c *Config) Check() (err error) {
 		return errors.New("--nodes must be from 1 to 9")
 	case c.NATS && c.Previous != "":
 		return errors.New("--nats cannot be used with --previous: an earlier release has no common stream")
+	case c.Load && !c.NATS:
+		return errors.New("--load needs --nats: it checks what NATS consumers receive")
 	case c.Writers < 0 || c.Writers > 64:
 		return errors.New("--writers must be from 1 to 64")
 	case c.PreviousNodes < 0 || c.PreviousNodes > nodes:

@@ -25,6 +25,7 @@ var eventsSubjects = []string{"grove.*.soak.events", "grove.gap"}
 // number the changes.
 type events struct {
 	servers string // URLs of the embedded NATS servers
+	loaded  bool   // a load runs beside it
 
 	mu   sync.Mutex // guards what follows
 	seen ordered    // by the consumer
@@ -39,7 +40,7 @@ func newEvents(c *cluster) *events {
 	for _, n := range c.nodes {
 		urls = append(urls, "nats://"+n.nats)
 	}
-	return &events{servers: strings.Join(urls, ",")}
+	return &events{servers: strings.Join(urls, ","), loaded: c.cfg.Load}
 }
 
 // change changes the node until ctx ends.
@@ -69,22 +70,13 @@ func (e *events) consume(ctx context.Context) {
 }
 
 func (e *events) consumeOnce(ctx context.Context) error {
-	conn, stream, err := e.open(ctx)
+	conn, consumer, err := e.openDurable(ctx, jetstream.ConsumerConfig{
+		Durable: "soak", FilterSubjects: eventsSubjects, AckPolicy: jetstream.AckExplicitPolicy, AckWait: 5 * time.Second, MaxAckPending: 1,
+	})
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
-	create, cancel := context.WithTimeout(ctx, callTime)
-	defer cancel()
-	consumer, err := stream.Consumer(create, "soak")
-	if errors.Is(err, jetstream.ErrConsumerNotFound) {
-		consumer, err = stream.CreateConsumer(create, jetstream.ConsumerConfig{
-			Durable: "soak", FilterSubjects: eventsSubjects, AckPolicy: jetstream.AckExplicitPolicy, AckWait: 5 * time.Second, MaxAckPending: 1,
-		})
-	}
-	if err != nil {
-		return err
-	}
 	for ctx.Err() == nil {
 		msg, err := consumer.Next(jetstream.FetchMaxWait(time.Second))
 		if errors.Is(err, nats.ErrTimeout) {
@@ -101,6 +93,25 @@ func (e *events) consumeOnce(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// openDurable connects to one of the servers, and returns a durable consumer. It creates the consumer if it is missing.
+func (e *events) openDurable(ctx context.Context, config jetstream.ConsumerConfig) (*nats.Conn, jetstream.Consumer, error) {
+	conn, stream, err := e.open(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, callTime)
+	defer cancel()
+	consumer, err := stream.Consumer(ctx, config.Durable)
+	if errors.Is(err, jetstream.ErrConsumerNotFound) {
+		consumer, err = stream.CreateConsumer(ctx, config)
+	}
+	if err != nil {
+		conn.Close()
+		return nil, nil, err
+	}
+	return conn, consumer, nil
 }
 
 // open connects to one of the servers.
@@ -186,6 +197,9 @@ func (e *events) compare(ctx context.Context, changes int64) (string, error) {
 	}
 	defer messages.Stop()
 	has := ordered{}
+	if e.loaded && stream.CachedInfo().State.FirstSeq > 1 { // the load has filled the stream, which has dropped the oldest changes
+		has.next = -1
+	}
 	for pending := uint64(1); pending > 0 || has.next < changes; { // a server may lack the last changes for a moment
 		want := has.next
 		msg, err := messages.Next(jetstream.NextMaxWait(10 * time.Second))

@@ -59,6 +59,7 @@ type trial struct {
 	counters  []*counter
 	locks     *locks
 	events    *events      // nil without NATS
+	load      *load        // nil without Config.Load
 	era       atomic.Int64 // how often older data were restored
 	gap       writeGap
 
@@ -81,6 +82,7 @@ func newTrial(c *cluster) *trial {
 	}
 	t.locks = &locks{nodes: c.nodes, era: &t.era}
 	t.events = newEvents(c)
+	t.load = newLoad(c.cfg, t.events)
 	if c.cfg.PreviousNodes > 0 {
 		t.previous = &PreviousSummary{}
 		for _, n := range c.nodes[:c.cfg.PreviousNodes] {
@@ -116,12 +118,25 @@ func (t *trial) run(ctx context.Context) (Summary, error) {
 		defer done()
 		consumer.Go(func() { t.events.consume(consuming) })
 		clients.Go(func() { t.events.change(loaded, t.clients(0)) })
+		if t.load != nil {
+			for share := range loadConsumers {
+				consumer.Go(func() { t.load.consume(consuming, share) })
+			}
+			for session := range loadSessions {
+				clients.Go(func() { t.load.write(loaded, session, t.clients(session)) })
+			}
+		}
 	}
 	err := t.disturb(ctx, start.Add(t.cfg.Duration))
 	stop()
 	clients.Wait()
 	t.registers.close()
 	s := t.summarize(time.Since(start), <-checked)
+	if err == nil && t.load != nil {
+		if s.Load = t.load.finish(); s.Load.Writes == 0 {
+			s.NotChecked = append(s.NotChecked, "the load, because none of its writes was acknowledged")
+		}
+	}
 	if err == nil {
 		err = t.look(context.WithoutCancel(ctx), &s)
 	}

@@ -32,6 +32,7 @@ type Summary struct {
 	Stream     string         // where the NATS stream does not have each of them once and in order, "" for nowhere
 
 	Locks      LockSummary
+	Load       *LoadSummary             `json:",omitempty"` // nil without Config.Load
 	Waits      map[string]time.Duration // longest time without an acknowledged write, by kind of fault; it is not judged
 	Previous   *PreviousSummary         // nil unless some nodes kept the earlier release
 	NotChecked []string                 // what the run should have checked and has not, beside Undecided
@@ -60,10 +61,12 @@ func (s *Summary) Good() bool { return s.Err() == nil }
 // Err says why the run is not good. It returns ErrNotChecked only if no check has failed.
 func (s *Summary) Err() error {
 	switch {
-	case s.Broken > 0 || s.Lost > 0 || s.Backwards > 0 || s.Inequality != "" || s.Missed > 0 || s.Stream != "":
+	case s.Broken > 0 || s.Lost > 0 || s.Backwards > 0 || s.Inequality != "" || s.Missed > 0 || s.Stream != "", s.Load != nil && s.Load.Missed > 0:
 		return ErrLost
 	case len(s.Locks.Overlaps) > 0 || len(s.Locks.Unfenced) > 0:
 		return ErrLockHeldTwice
+	case s.Load != nil && s.Load.Gaps > 0 && len(s.Faults) == 0:
+		return ErrGap
 	case s.Undecided > 0 || len(s.NotChecked) > 0:
 		return ErrNotChecked
 	}
@@ -74,6 +77,7 @@ func (s *Summary) Err() error {
 var (
 	ErrLost          = errors.New("writes were lost or reordered")
 	ErrLockHeldTwice = errors.New("two clients held a lock at once")
+	ErrGap           = errors.New("the NATS stream has a gap although no fault was made")
 	ErrNotChecked    = errors.New("not everything was checked")
 )
 
@@ -114,6 +118,13 @@ func (s *Summary) String() string {
 	if s.Events > 0 {
 		fmt.Fprintf(&out, "nats          %d of %d changes missed by a consumer, %d seen again, %d gaps told; %s\n",
 			s.Missed, s.Events, s.Repeats, s.Gaps, cmp.Or(s.Stream, "the stream has each once and in order"))
+	}
+	if l := s.Load; l != nil {
+		fmt.Fprintf(&out, "load          %d of %d acknowledged writes missed by the consumers, %d gaps told with %d writes in them\n",
+			l.Missed, l.Writes, l.Gaps, l.InGaps)
+		if l.Example != "" {
+			fmt.Fprintf(&out, "                %s\n", l.Example)
+		}
 	}
 	if s.Inequality != "" {
 		fmt.Fprintf(&out, "data          %s\n", s.Inequality)

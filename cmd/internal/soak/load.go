@@ -1,0 +1,154 @@
+package soak
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/client"
+)
+
+const (
+	loadSessions  = 48
+	loadDepth     = 16 // the writes that a session has in flight
+	loadConsumers = 2  // each gets the changes of its share of the sessions
+	loadRoot      = "/soak/load"
+
+	// maxBacklog is how many writes a consumer may be behind until its writers wait. Without this limit a long run would
+	// fill the stream, which then drops messages that no consumer has read.
+	maxBacklog = 250_000
+)
+
+// LoadSummary says what the durable consumers have received of the full write load.
+type LoadSummary struct {
+	Writes  int64  // acknowledged
+	Missed  int64  // of them without their message, and in no gap that the consumer was told of
+	InGaps  int64  // of them in such a gap
+	Gaps    int64  // that a consumer was told of
+	Example string // describes a missed write
+}
+
+// load writes as fast as the cluster allows, while durable NATS consumers must receive every acknowledged write.
+type load struct {
+	events  *events // opens the stream
+	ledgers [loadConsumers]*ledger
+}
+
+// newLoad returns nil unless the configuration asks for a load.
+func newLoad(cfg *Config, e *events) *load {
+	if !cfg.Load {
+		return nil
+	}
+	l := &load{events: e}
+	for i := range l.ledgers {
+		l.ledgers[i] = newLedger()
+	}
+	return l
+}
+
+// write keeps loadDepth writes of one session in flight until ctx ends.
+func (l *load) write(ctx context.Context, session int, servers []string) {
+	link := &link{servers: servers}
+	defer link.close()
+	share := session % loadConsumers
+	for ctx.Err() == nil {
+		k, err := link.client(ctx)
+		if err != nil {
+			continue
+		}
+		errs := make([]error, loadDepth)
+		var writers sync.WaitGroup
+		for i := range errs {
+			writers.Go(func() {
+				errs[i] = writeNode(ctx, k, fmt.Sprintf("%s/%d/%d-%d", loadRoot, share, session, i), l.ledgers[share])
+			})
+		}
+		writers.Wait()
+		link.check(errors.Join(errs...))
+	}
+}
+
+// writeNode changes a node again and again, until ctx or the session ends.
+func writeNode(ctx context.Context, k *client.Client, path string, ledger *ledger) error {
+	data := make([]byte, 100)
+	for ctx.Err() == nil {
+		if ledger.backlog() > maxBacklog {
+			pause(ctx, 100*time.Millisecond)
+			continue
+		}
+		call, cancel := context.WithTimeout(context.WithoutCancel(ctx), callTime)
+		stat, err := k.Set(call, path, data, sdk.AnyVersion)
+		cancel()
+		if err == nil {
+			ledger.acknowledged(stat.Mzxid, write{path, int64(stat.Version)})
+			continue
+		}
+		if errors.Is(err, sdk.CodeNoNode) {
+			err = makeNode(ctx, k, path)
+		}
+		select {
+		case <-k.Done():
+			return err
+		case <-time.After(10 * time.Millisecond):
+		}
+	}
+	return nil
+}
+
+// consume runs the consumer of a share until ctx ends. When its server fails, it continues at another one.
+func (l *load) consume(ctx context.Context, share int) {
+	for ctx.Err() == nil {
+		_ = l.consumeOnce(ctx, share) // the durable consumer keeps its place
+		pause(ctx, 100*time.Millisecond)
+	}
+}
+
+func (l *load) consumeOnce(ctx context.Context, share int) error {
+	conn, consumer, err := l.events.openDurable(ctx, jetstream.ConsumerConfig{
+		Durable: fmt.Sprint("soak-load-", share), FilterSubjects: []string{fmt.Sprintf("grove.changed.soak.load.%d.*", share), "grove.gap"},
+		AckPolicy: jetstream.AckExplicitPolicy, AckWait: 5 * time.Second, MaxAckPending: 10_000,
+	})
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	for ctx.Err() == nil {
+		batch, err := consumer.Fetch(2000, jetstream.FetchMaxWait(time.Second))
+		if err != nil {
+			return err
+		}
+		for msg := range batch.Messages() {
+			l.ledgers[share].see(msg.Headers())
+			_ = msg.Ack() // without it the message comes again
+		}
+		if err := batch.Error(); err != nil && !errors.Is(err, nats.ErrTimeout) {
+			return err
+		}
+	}
+	return nil
+}
+
+// finish waits for as long as the consumers catch up, and returns what they have received. The writers have stopped.
+func (l *load) finish() *LoadSummary {
+	var sum LoadSummary
+	for _, ledger := range l.ledgers {
+		for left := ledger.backlog(); left > 0 && eventually(patience, func() bool { return ledger.backlog() < left }); {
+			left = ledger.backlog()
+		}
+	}
+	for _, ledger := range l.ledgers {
+		s := ledger.summary()
+		sum = LoadSummary{
+			Writes: sum.Writes + s.Writes, Missed: sum.Missed + s.Missed, InGaps: sum.InGaps + s.InGaps, Gaps: max(sum.Gaps, s.Gaps),
+			Example: cmp.Or(sum.Example, s.Example),
+		}
+	}
+	return &sum
+}
