@@ -12,13 +12,13 @@ import (
 // reconnectDelay is how long an EventSource waits after a temporary failure.
 const reconnectDelay = time.Second
 
-// isEventSource reports whether a request for changes comes from a browser's EventSource, or from a client that acts like one.
+// isEventSource reports whether a request for changes comes from a browser's EventSource, or a client like it.
 func isEventSource(r *http.Request) bool {
 	return r.URL.Path == watchPath && strings.Contains(strings.Join(r.Header.Values("Accept"), ","), "text/event-stream")
 }
 
-// askToReconnect reports a temporary failure to an EventSource. Such a client gives up after any status but 200, and connects
-// again when a stream ends. So the answer is a stream with one event.
+// askToReconnect reports a temporary failure to an EventSource. Such a client gives up after any status but 200, and
+// connects again when a stream ends. So the answer is a stream with one event.
 //
 // The event repeats the client's id, because some clients forget their place after an event without an id.
 func (c *call) askToReconnect(f *failure) {
