@@ -197,7 +197,7 @@ nats:
   # Empty: all.
   paths: []
   kinds: []
-  # Publish all nodes after a gap, because changes are missing there.
+  # Publish all nodes after a gap, because changes are missing there. Also answer requests for a snapshot.
   snapshot: true
   # Slow down the published writes when NATS cannot keep up, so that the stream has no gap. NATS that is down or stalls never
   # slows writes. auto: for the embedded server, and not for nats.url. Or true, or false.

@@ -1,6 +1,6 @@
 """Reads all changes of a cluster with a durable consumer, while the node that it is connected to and the leader are killed.
 
-consume.py GROVE FOLDER: the server's program, and a folder for data and logs
+consume.py GROVE FOLDER PORTS: the server's program, a folder for data and logs, and nine free ports
 """
 
 import asyncio
@@ -15,12 +15,6 @@ from nats.js.api import ConsumerConfig  # type: ignore[import-not-found,import-u
 
 CHANGES = 90
 PATIENCE = 90.0  # seconds, for everything
-
-
-def free_ports(count: int) -> list[int]:
-    """Ports that were free a moment ago."""
-    program = pathlib.Path(__file__).resolve().parent.parent / "ports"
-    return [int(port) for port in subprocess.check_output([program, str(count)]).split()]
 
 
 class Node:
@@ -144,10 +138,15 @@ async def consume(nodes: list[Node]) -> None:
     print(f"{CHANGES} changes in order, {repeats} again, at most {longest:.1f} s without one")
 
 
-async def main(grove: str, folder: pathlib.Path) -> None:
-    ports = free_ports(9)
+def start_cluster(grove: str, folder: pathlib.Path, free_ports: str) -> list[Node]:
+    """Start three members on nine ports, which are separated by blanks."""
+    ports = [int(port) for port in free_ports.split()]
     members = ",".join(f"n{i + 1}=127.0.0.1:{ports[3 * i]}" for i in range(3))
-    nodes = [Node(grove, folder, i + 1, members, ports[3 * i : 3 * i + 3]) for i in range(3)]
+    return [Node(grove, folder, i + 1, members, ports[3 * i : 3 * i + 3]) for i in range(3)]
+
+
+async def main(grove: str, folder: pathlib.Path, ports: str) -> None:
+    nodes = start_cluster(grove, folder, ports)
     try:
         async with asyncio.timeout(PATIENCE):
             await joined(nodes)
@@ -160,4 +159,4 @@ async def main(grove: str, folder: pathlib.Path) -> None:
 
 
 if __name__ == "__main__":
-    asyncio.run(main(sys.argv[1], pathlib.Path(sys.argv[2])))
+    asyncio.run(main(sys.argv[1], pathlib.Path(sys.argv[2]), sys.argv[3]))

@@ -20,9 +20,10 @@
 //     comment explains why the stream has every change once and in order.
 //  6. The NATS server delivers the message to the subscribers.
 //
-// Two more parts run beside the publisher. Package kv mirrors a subtree in a key-value bucket. Package service answers
+// More parts run beside the publisher. Package kv mirrors a subtree in a key-value bucket. Package service answers
 // status, get, list and set requests. Package health checks on every member that changes reach the stream and its
-// copies. Package jsapi holds the timeouts and error checks that all users of JetStream share.
+// copies. Package snapshot gives a client a subtree and its place in the stream.
+// Package jsapi holds the timeouts and error checks that all users of JetStream share.
 //
 // # Goroutines
 //

@@ -161,6 +161,11 @@ func (f *Frontend) serve(ctx context.Context, host sdk.Host, member *cluster.Mem
 			return err
 		}
 	}
+	stopSnapshots, err := f.startSnapshots(ctx, host, b)
+	if err != nil {
+		return err
+	}
+	defer stopSnapshots()
 	if b.cluster != nil {
 		if err := member.MoveStreams(ctx, b.cluster, b.js); err != nil {
 			return err

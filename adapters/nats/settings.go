@@ -34,7 +34,7 @@ type Settings struct {
 	Details   bool     `json:"details"`   // add the writer and the previous data, which the server keeps with feed.details
 	Paths     []string `json:"paths"`     // patterns, of which one must fit; none: every path
 	Kinds     []string `json:"kinds"`     // created, changed, deleted, acl; none: all of them
-	Snapshot  bool     `json:"snapshot"`  // tell the current state after a gap
+	Snapshot  bool     `json:"snapshot"`  // publish a snapshot after a gap, and answer requests for one
 	Elect     bool     `json:"elect"`     // with url: one copy publishes, the others wait
 
 	KV     string `json:"kv"`      // bucket of NATS' key-value store that mirrors a subtree; empty: none

@@ -169,7 +169,7 @@ type NATS struct {
 	Data         string   // public or all
 	Details      bool     // messages have the writer and the previous data
 	Paths, Kinds []string // filters for the changes to publish; an empty filter passes all
-	Snapshot     bool     // the frontend publishes all nodes after a gap
+	Snapshot     bool     // the frontend publishes all nodes after a gap, and answers requests for a snapshot
 	Backpressure string   // auto, true or false
 	Elect        bool     // only one member publishes
 

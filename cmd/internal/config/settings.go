@@ -183,7 +183,7 @@ var settings = []setting{
 		into(func(c *Config) *[]string { return &c.NATS.Paths }, parse.List)},
 	{"nats.kinds", "", "kinds of changes that are published: created, changed, deleted, acl; empty: all",
 		into(func(c *Config) *[]string { return &c.NATS.Kinds }, parse.List)},
-	{"nats.snapshot", "true", "publish all nodes after a gap",
+	{"nats.snapshot", "true", "publish all nodes after a gap, and answer requests for a snapshot",
 		into(func(c *Config) *bool { return &c.NATS.Snapshot }, parse.Bool)},
 	{"nats.backpressure", "auto", "slow down writes that NATS cannot keep up with: true, false, or auto: unless nats.url is set",
 		into(func(c *Config) *string { return &c.NATS.Backpressure }, parse.OneOf("auto", "true", "false"))},

@@ -1,6 +1,11 @@
 package message
 
-import "github.com/nats-io/nats.go/jetstream"
+import (
+	"net/url"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+)
 
 // The headers of a message. Numbers are decimal.
 const (
@@ -38,7 +43,14 @@ const (
 const (
 	snapshotFollows = "follows"
 	snapshotNode    = "true"
+	snapshotGone    = "gone" // on the deletion of a node that the snapshot does not name
 	snapshotEnd     = "end"
 )
 
 func plainInHeader(c byte) bool { return c > ' ' && c < 0x7f && c != '%' }
+
+// PathOf returns the path of the node that a message is about. It returns false if the message has no complete path.
+func PathOf(header nats.Header) (path string, ok bool) {
+	path, err := url.PathUnescape(header.Get(HeaderPath))
+	return path, err == nil && path != "" && header.Get(headerPathTruncated) == ""
+}

@@ -44,5 +44,5 @@ func PositionOf(header nats.Header) (Position, error) {
 		return Position{}, fmt.Errorf("header %s %q", HeaderSize, header.Get(HeaderSize))
 	}
 	snapshot := header.Get(HeaderSnapshot)
-	return Position{zxid, index, size, snapshot == snapshotFollows || snapshot == snapshotNode}, nil
+	return Position{zxid, index, size, snapshot == snapshotFollows || snapshot == snapshotNode || snapshot == snapshotGone}, nil
 }

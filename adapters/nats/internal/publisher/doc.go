@@ -3,7 +3,9 @@
 // A [Publisher] makes one attempt at a time: it finds where to continue, and publishes until something fails. In an attempt,
 // a follower reads the change log through a [Filter], has package message build each message, and passes it to a sink. The
 // sink is a pipeline into a JetStream stream, or a plain NATS connection. If the change log no longer has the next change,
-// the follower publishes a gap and then a snapshot of the tree.
+// the follower publishes a gap and then a snapshot of the tree. For subscribers with a filter, it repeats the gap on a
+// subject that each consumer's filter matches, and publishes a deletion for each node that the stream shows and the
+// snapshot lacks.
 //
 // The package neither connects to NATS nor retries, and does not decide which server publishes. Package nats does that, and
 // is its only caller. The publisher stores nothing: the last message of the stream says where to continue.

@@ -46,16 +46,21 @@ func (f *Filter) following(from int64) sdk.Following {
 	return want
 }
 
-// includes reports whether a node belongs in a snapshot.
-func (f *Filter) includes(path string) bool {
+// Includes reports whether a node belongs in a snapshot.
+func (f *Filter) Includes(path string) bool {
 	if sdk.Below(path, sdk.GroveRoot) {
 		return false
 	}
 	return len(f.globs) == 0 || slices.ContainsFunc(f.globs, func(g sdk.Glob) bool { return g.Match(path) })
 }
 
-// root returns the root of the smallest subtree that contains all selected nodes.
-func (f *Filter) root() string {
+// Passes reports whether changes of a kind are published.
+func (f *Filter) Passes(kind sdk.ChangeKind) bool {
+	return len(f.kinds) == 0 || slices.Contains(f.kinds, kind)
+}
+
+// Root returns the root of the smallest subtree that contains all selected nodes.
+func (f *Filter) Root() string {
 	if len(f.globs) == 0 {
 		return "/"
 	}

@@ -10,8 +10,8 @@ func TestFilterRoot(t *testing.T) {
 		"": "/", "/**": "/", "/app/**": "/app", "/app/x": "/app/x", "/app/x*/y": "/app", "/app/a/** /app/b/**": "/app", "/a/** /b/**": "/",
 	} {
 		f, err := ParseFilter(strings.Fields(paths), nil)
-		if err != nil || f.root() != root {
-			t.Errorf("%q: %q, %v, want %q", paths, f.root(), err, root)
+		if err != nil || f.Root() != root {
+			t.Errorf("%q: %q, %v, want %q", paths, f.Root(), err, root)
 		}
 	}
 	for _, s := range []struct{ Paths, Kinds []string }{{Paths: []string{"app"}}, {Kinds: []string{"moved"}}, {Kinds: []string{""}}} {

@@ -34,6 +34,10 @@ type follower struct {
 
 	// refreshLimit returns the current size limit of a message. It is nil if the limit cannot change.
 	refreshLimit func(ctx context.Context, previous int) int
+
+	// readAudience finds out what subscribers with a filter need to hear after a gap. It is nil without a stream.
+	readAudience func(ctx context.Context, withNodes bool) (audience, error)
+	audience     *audience // of the gap that is being published; nil at other times
 }
 
 // run publishes the changes after f.position until ctx ends or something fails. It first repeats an unfinished snapshot.
@@ -46,6 +50,7 @@ func (f *follower) run(ctx context.Context) error {
 		if err := f.sink.checkpoint(ctx, f.position); err != nil {
 			return err
 		}
+		f.audience = nil
 		want := f.Filter.following(f.position.ResumeAfter())
 		want.Details = f.Format.Details
 		feed, err := f.Host.Follow(ctx, want)

@@ -5,9 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
+	"time"
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -22,6 +26,7 @@ func (f *follower) bridgeGap(ctx context.Context, floor int64) error {
 	if after := f.position.ResumeAfter(); floor <= after {
 		return fmt.Errorf("the change log begins after zxid %d, but does not continue after zxid %d", floor, after)
 	}
+	f.findAudience(ctx)
 	if done, err := f.tryCoreSnapshot(ctx); done || err != nil {
 		return err
 	}
@@ -35,11 +40,48 @@ func (f *follower) bridgeGap(ctx context.Context, floor int64) error {
 	return f.publishGap(ctx, floor, session != nil)
 }
 
-// publishGap publishes a gap from the follower's position to zxid.
+// findAudience reads the audience once for each gap. A failure does not stop the follower, because a subscriber can cause
+// one, for example by using up the stream's consumers.
+func (f *follower) findAudience(ctx context.Context) {
+	if f.audience != nil {
+		return
+	}
+	f.audience = &audience{}
+	if f.readAudience == nil {
+		return
+	}
+	err := f.awaitStored(ctx)
+	if err == nil {
+		*f.audience, err = f.readAudience(ctx, f.Snapshots && f.Filter.Passes(sdk.Deleted))
+	}
+	if err != nil && ctx.Err() == nil {
+		f.Log.Warn("subscribers whose filter does not match the gap's subject may not learn of the gap", "error", err)
+	}
+}
+
+// awaitStored waits until the stream has all messages that were sent. If one fails, the sink ends ctx.
+func (f *follower) awaitStored(ctx context.Context) error {
+	if err := f.sink.checkpoint(ctx, f.position); err != nil {
+		return err
+	}
+	for f.counters.acked.Load() < f.counters.sent.Load() {
+		select {
+		case <-time.After(jsapi.MinRetryDelay):
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+	return nil
+}
+
+// publishGap publishes a gap from the follower's position to zxid, and repeats it for the filters of the consumers.
 func (f *follower) publishGap(ctx context.Context, zxid int64, withSnapshot bool) error {
 	f.counters.gaps.Add(1)
 	f.Log.Warn("changes are missing in the stream: the change log no longer has them", "after", f.position.Zxid, "to", zxid, "snapshot", withSnapshot)
 	if err := f.send(f.Format.Gap(f.position.Zxid, zxid, withSnapshot), 0); err != nil {
+		return err
+	}
+	if err := f.repeatGap(f.position.Zxid, zxid, withSnapshot); err != nil {
 		return err
 	}
 	f.position = message.After(zxid)
@@ -47,11 +89,31 @@ func (f *follower) publishGap(ctx context.Context, zxid int64, withSnapshot bool
 	return f.sink.checkpoint(ctx, f.position)
 }
 
+// repeatGap publishes a gap on each subject of the audience, unless this attempt has done so. The copies come before the
+// snapshot's nodes, so a subscriber that receives several of them and starts anew at each loses nothing.
+func (f *follower) repeatGap(from, to int64, withSnapshot bool) error {
+	if f.audience.told == to {
+		return nil
+	}
+	for _, subject := range f.audience.subjects {
+		if err := f.send(f.Format.FilteredGap(subject, from, to, withSnapshot), 0); err != nil {
+			return err
+		}
+	}
+	f.audience.told = to
+	return nil
+}
+
 // finishSnapshot publishes the snapshot that a gap has announced, if there is one. If the publisher may no longer read the
 // tree, it publishes only the end marker, which says that all nodes are missing.
 func (f *follower) finishSnapshot(ctx context.Context) error {
 	if !f.position.InSnapshot {
 		return nil
+	}
+	f.findAudience(ctx)
+	// The attempt that published the gap may have ended before its copies. The start of the gap is no longer known.
+	if err := f.repeatGap(0, f.position.Zxid, true); err != nil {
+		return err
 	}
 	if done, err := f.tryCoreSnapshot(ctx); done || err != nil {
 		return err
@@ -75,7 +137,7 @@ func (f *follower) tryCoreSnapshot(ctx context.Context) (done bool, err error) {
 	if !ok || !f.Snapshots {
 		return false, nil
 	}
-	snapshot, err := host.Snapshot(ctx, f.Filter.root())
+	snapshot, err := host.Snapshot(ctx, f.Filter.Root())
 	if errors.Is(err, sdk.CodeUnimplemented) || errors.Is(err, sdk.CodeNoAuth) || errors.Is(err, sdk.CodeNoNode) {
 		return false, nil
 	}
@@ -120,7 +182,8 @@ func (f *follower) publishSnapshot(ctx context.Context, snapshot sdk.Snapshot) e
 // publishNode publishes a node of a snapshot if it passes the filter. If no message can hold it, it publishes a
 // marker instead.
 func (f *follower) publishNode(ctx context.Context, path string, newMessage func(message.Format) *nats.Msg) error {
-	if !f.Filter.includes(path) {
+	delete(f.audience.nodes, path)
+	if !f.Filter.Includes(path) {
 		return nil
 	}
 	msg := f.build(ctx, newMessage)
@@ -133,8 +196,26 @@ func (f *follower) publishNode(ctx context.Context, path string, newMessage func
 	return f.send(msg, 0)
 }
 
-// endSnapshot publishes the end marker of a snapshot, with the number of nodes that the publisher could not read.
+// publishGone publishes a deletion for each node that the stream shows as existing and the snapshot has not named, children
+// before their parents.
+func (f *follower) publishGone() error {
+	for _, path := range slices.Backward(slices.Sorted(maps.Keys(f.audience.nodes))) {
+		msg := f.Format.GoneNode(f.position.Zxid, path)
+		if _, fits := f.Format.Fits(msg); !fits || !f.Filter.Includes(path) {
+			continue
+		}
+		if err := f.send(msg, 0); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// endSnapshot publishes the deletions and then the end marker, with the number of nodes that the publisher could not read.
 func (f *follower) endSnapshot(unreadable int) error {
+	if err := f.publishGone(); err != nil {
+		return err
+	}
 	f.counters.snapshots.Add(1)
 	f.position = message.After(f.position.Zxid)
 	return f.send(f.Format.SnapshotEnd(f.position.Zxid, unreadable), 0)

@@ -41,6 +41,7 @@ func (p *Publisher) RunStream(ctx context.Context, c Config, t Target) (stored i
 		f.refreshLimit = func(ctx context.Context, previous int) int {
 			return jsapi.RefreshMessageLimit(ctx, t.Conn, t.Stream, previous)
 		}
+		f.readAudience = audienceReader{stream: t.Stream, signer: t.Signer, prefix: c.Format.Prefix}.read
 		if err := checkMessageLimit(f.Format, name); err != nil {
 			return stored, err
 		}

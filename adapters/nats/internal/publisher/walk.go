@@ -36,23 +36,25 @@ func (f *follower) openReader(ctx context.Context) (*treeclient.Session, error) 
 // publishWalk publishes a snapshot that it reads node by node. All reads are later than the end of the gap, so a subscriber
 // that applies the snapshot and then the changes after the gap arrives at the state of the tree.
 func (f *follower) publishWalk(ctx context.Context, session *treeclient.Session) error {
-	w := &walk{session: session, todo: []string{f.Filter.root()}, visit: func(path string, node *sdk.Result) error {
+	w := &walk{session: session, todo: []string{f.Filter.Root()}, visit: func(path string, node *sdk.Result) error {
 		return f.publishNode(ctx, path, func(format message.Format) *nats.Msg { return format.ReadNode(f.position.Zxid, path, node) })
 	}}
+	w.unreadable = map[string]bool{}
 	for len(w.todo) > 0 {
 		if err := w.step(ctx); err != nil {
 			return fmt.Errorf("snapshot: %w", err)
 		}
 	}
-	return f.endSnapshot(w.unreadable)
+	f.audience.forgetBelow(w.unreadable)
+	return f.endSnapshot(len(w.unreadable))
 }
 
 // walk reads a subtree through a session, parents before their children.
 type walk struct {
 	session    *treeclient.Session
 	visit      func(path string, node *sdk.Result) error
-	todo       []string // a stack of the paths that are not read yet
-	unreadable int      // the number of nodes whose ACL forbids the read
+	todo       []string        // a stack of the paths that are not read yet
+	unreadable map[string]bool // the nodes whose ACL forbids the read
 }
 
 // step reads and visits the next batch of nodes.
@@ -68,7 +70,7 @@ func (w *walk) step(ctx context.Context) error {
 	for i, m := range nodes {
 		switch {
 		case m.Code == sdk.CodeNoAuth:
-			w.unreadable++
+			w.unreadable[paths[i]] = true
 			parents = append(parents, paths[i]) // its children may be readable
 			continue
 		case m.Code == sdk.CodeNoNode:

@@ -4,6 +4,6 @@
 // These three read and write the tree through one session without a login, and the host checks each operation against
 // the adapter's grants.
 //
-// The package publishes no changes, and does not compute the status: package nats, its only caller, supplies that. The
-// service runs on every server, also on one that stands by.
+// The package publishes no changes, and does not compute the status: package nats, which starts it, supplies that. The
+// service runs on every server, also on one that stands by. Package snapshot answers the requests for snapshots.
 package service

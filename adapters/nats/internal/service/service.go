@@ -91,6 +91,17 @@ func respond(r micro.Request, reply any) {
 
 // respondError sends ZooKeeper's error code and a text, both in the error headers of NATS and in the body.
 func respondError(r micro.Request, code sdk.Code, text string) {
+	_ = r.Error(strconv.FormatInt(int64(code), 10), text, errorBody(code, text)) // the client may have gone
+}
+
+// ErrorReply returns the reply that the service sends for an error, for an endpoint that has its own subscription.
+func ErrorReply(code sdk.Code, text string) *nats.Msg {
+	return &nats.Msg{Data: errorBody(code, text), Header: nats.Header{
+		micro.ErrorCodeHeader: {strconv.FormatInt(int64(code), 10)}, micro.ErrorHeader: {text},
+	}}
+}
+
+func errorBody(code sdk.Code, text string) []byte {
 	var reply struct {
 		Error struct {
 			Code sdk.Code `json:"code"`
@@ -102,5 +113,5 @@ func respondError(r micro.Request, code sdk.Code, text string) {
 	if err != nil {
 		panic(fmt.Sprintf("nats: cannot write an error as JSON: %v", err))
 	}
-	_ = r.Error(strconv.FormatInt(int64(code), 10), text, body) // the client may have gone
+	return body
 }

@@ -23,7 +23,8 @@ func tailCommand(env *cli.Env) *cobra.Command {
 			"SUBJECT selects the changes. The default 'grove.>' selects all, 'grove.*.app.>' those below /app, and\n" +
 			"'grove.deleted.>' all deletions.\n\n" +
 			"Without --from, the command prints only messages that arrive while it is connected. With --from, it reads the\n" +
-			"stream, which also has earlier messages, and misses none when the connection breaks.",
+			"stream, which also has earlier messages, and misses none when the connection breaks. It then also says\n" +
+			"on standard error when changes are missing: at a gap, and if the stream has dropped the first ones.",
 		Example: "  grove nats tail 'grove.*.app.>'\n  grove nats tail --from all -n 10",
 		Args:    cli.RangeArgs(0, 1),
 		PreRunE: func(*cobra.Command, []string) (err error) {
@@ -71,6 +72,8 @@ type tail struct {
 	count      int   // messages to print; 0: no limit
 	fromStream bool  // --from was given: read the stream, not only new messages
 	from       int64 // first zxid of the stream to print
+
+	gapSubject string // of the gaps, if the command reads them in addition to the selected messages
 }
 
 func (t *tail) run(ctx context.Context, subject string) error {

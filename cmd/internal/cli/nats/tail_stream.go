@@ -29,7 +29,7 @@ func (t *tail) printStream(ctx context.Context, conn *nats.Conn, subject string)
 		if err != nil {
 			return fmt.Errorf("%s: %w", subject, err)
 		}
-		if t.isBeforeStart(msg.Headers()) {
+		if t.isBeforeStart(msg.Headers()) || t.reportGap(msg.Subject(), msg.Headers()) {
 			continue
 		}
 		n++
@@ -49,7 +49,11 @@ func (t *tail) openConsumer(ctx context.Context, js jetstream.JetStream, subject
 	if err != nil {
 		return nil, fmt.Errorf("stream of %s: %w", subject, err)
 	}
-	consumer, err := js.OrderedConsumer(ctx, name, jetstream.OrderedConsumerConfig{FilterSubjects: []string{subject}})
+	consumer, err := t.consumerWithGaps(ctx, js, name, subject)
+	if err != nil { // the user's permissions, or a NATS server before 2.10, may allow only a single filter
+		t.gapSubject = ""
+		consumer, err = js.OrderedConsumer(ctx, name, jetstream.OrderedConsumerConfig{FilterSubjects: []string{subject}})
+	}
 	if err != nil {
 		return nil, fmt.Errorf("stream %s: %w", name, err)
 	}

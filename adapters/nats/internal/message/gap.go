@@ -1,0 +1,70 @@
+package message
+
+import (
+	"strings"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// wildcardToken replaces a wildcard in the subject of a gap for a filter. No escape sequence looks like it.
+const wildcardToken = "%gap"
+
+// GapSubject returns the subject on which a subscriber with the filter receives a gap. It returns false if the filter
+// matches <prefix>.gap anyway, or selects another kind: its subscriber would take the gap for a message of that kind.
+func GapSubject(prefix, filter string) (subject string, ok bool) {
+	tokens, head := strings.Split(filter, "."), strings.Split(prefix+"."+kindGap, ".")
+	if len(tokens) <= len(head) {
+		return "", false
+	}
+	for i, token := range tokens {
+		switch {
+		case i < len(head) && token != "*" && token != head[i]:
+			return "", false
+		case i < len(head):
+			tokens[i] = head[i]
+		case token == "*" || token == ">":
+			tokens[i] = wildcardToken
+		case token == "" || strings.ContainsFunc(token, func(r rune) bool { return r > '~' || r != '%' && !plainInToken(byte(r)) }):
+			return "", false // no change has such a subject, and NATS might reject it
+		}
+	}
+	subject = strings.Join(tokens, ".")
+	return subject, len(subject) <= MaxSubject
+}
+
+// FilteredGap returns a copy of the gap marker with a subject from [GapSubject]. It has no id, because JetStream must not
+// drop it as a duplicate of the marker.
+func (f Format) FilteredGap(subject string, from, to int64, withSnapshot bool) *nats.Msg {
+	msg := f.Gap(from, to, withSnapshot)
+	msg.Subject = subject
+	msg.Header.Del(HeaderID)
+	return msg
+}
+
+// GoneNode returns the deletion of a node that existed before a gap, and that the snapshot at zxid does not name.
+func (f Format) GoneNode(zxid int64, path string) *nats.Msg {
+	kind := sdk.Deleted.String()
+	msg := f.newMessage(Subject(f.Prefix, kind, path), After(zxid), kind)
+	msg.Header.Del(HeaderID)
+	msg.Header.Set(HeaderSnapshot, snapshotGone)
+	msg.Header.Set(headerVersion, "-1")
+	setPath(msg, path)
+	f.setBody(msg, nil, event{Zxid: zxid, Size: 1, Kind: kind, Path: path, Version: sdk.AnyVersion})
+	return msg
+}
+
+// SubtreeFilters returns filters that together match all messages about the subtree at path, and the markers for missing
+// changes. They also match the other nodes whose subjects are too long to spell out the path.
+func SubtreeFilters(prefix, path string) []string {
+	if path == "/" {
+		return []string{prefix + ".>"}
+	}
+	long := prefix + ".*." + longToken + "."
+	filters := []string{prefix + "." + kindGap, prefix + "." + kindSkipped, long + "*"}
+	if root := Subject(prefix, "*", path); !strings.HasPrefix(root, long) {
+		filters = append(filters, root, root+".>")
+	}
+	return filters
+}

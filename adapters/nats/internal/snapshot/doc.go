@@ -1,0 +1,19 @@
+// Package snapshot answers the requests of NATS clients for a snapshot of a subtree.
+//
+// A reply is one page of JSON. It has nodes as they were at one zxid, says where to continue in the stream, and names the
+// subject on which to ask for the next page. That subject leads to the same member. The client asks for each page, so a slow
+// client fills no buffer.
+//
+// The package shows what the messages show, and needs no session. It does not publish to the stream: package publisher
+// publishes the snapshot that follows a gap. Package nats, its only caller, runs it on every member.
+//
+// # Why the client misses nothing
+//
+// The server first reads the end of the stream: the sequence number S, and the zxid P there. It then waits until its member
+// has applied P, and takes the snapshot at a zxid Z >= P. The stream is in zxid order, so every change after Z comes after
+// S. If the stream is behind the member, changes up to Z also come after S, and the client skips them by their zxid.
+//
+// # Goroutines
+//
+// One goroutine answers all requests and owns the open snapshots. The function that [Start] returns ends it.
+package snapshot

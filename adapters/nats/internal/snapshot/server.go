@@ -1,0 +1,183 @@
+package snapshot
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/micro"
+
+	"github.com/grove-coordination/grove/adapters/nats/internal/message"
+	"github.com/grove-coordination/grove/adapters/nats/internal/service"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+const (
+	// maxOpen limits the snapshots that wait for a request for their next page. The core allows eight, so the publisher
+	// and the bucket always get a snapshot.
+	maxOpen = 3
+
+	idleTimeout  = 10 * time.Second // between two pages
+	pageTimeout  = 5 * time.Second  // to read a page from the core
+	maxWaiting   = 256              // requests in each queue; the NATS client drops further ones
+	maxRequest   = 64 << 10         // bytes
+	replyReserve = 64               // bytes for the key and the token of the next page
+)
+
+// Config describes the snapshots that clients may ask for.
+type Config struct {
+	Subject    string // of the requests
+	Prefix     string // of the messages' subjects
+	Host       sdk.Host
+	Root       string                 // of the smallest subtree that has all published nodes
+	Includes   func(path string) bool // reports whether a node is published
+	Visibility message.Visibility
+
+	// StreamEnd returns the last sequence number of the stream named Stream, and the zxid there. It is nil without JetStream.
+	StreamEnd func(ctx context.Context) (sequence uint64, zxid int64, err error)
+	Stream    string
+}
+
+// server answers the requests. Only the goroutine of run uses it.
+type server struct {
+	Config
+	conn    *nats.Conn
+	pages   string             // the start of the subjects of this server's next pages
+	readers map[string]*reader // by the subject of the next page
+}
+
+// Start answers requests on a connection, also after it has reconnected, until stop is called.
+func Start(ctx context.Context, conn *nats.Conn, c Config) (stop func(), err error) {
+	s := &server{Config: c, conn: conn, pages: c.Subject + "." + rand.Text() + ".", readers: map[string]*reader{}}
+	first, next := make(chan *nats.Msg, maxWaiting), make(chan *nats.Msg, maxWaiting)
+	firstPages, err := conn.ChanQueueSubscribe(c.Subject, micro.DefaultQueueGroup, first)
+	if err != nil {
+		return nil, fmt.Errorf("subscribe to %s: %w", c.Subject, err)
+	}
+	nextPages, err := conn.ChanSubscribe(s.pages+"*", next)
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("subscribe to %s*: %w", s.pages, err), firstPages.Unsubscribe())
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		s.run(ctx, first, next)
+	}()
+	return func() {
+		_, _ = firstPages.Unsubscribe(), nextPages.Unsubscribe() // these fail only on a closed connection
+		cancel()
+		<-done
+	}, nil
+}
+
+// run answers one request at a time until ctx ends.
+func (s *server) run(ctx context.Context, first, next <-chan *nats.Msg) {
+	tick := time.NewTicker(time.Second)
+	defer tick.Stop()
+	for {
+		select {
+		case request := <-first:
+			s.begin(ctx, request)
+		case request := <-next:
+			s.resume(ctx, request)
+		case now := <-tick.C:
+			s.expire(now)
+		case <-ctx.Done():
+			s.expire(time.Now().Add(2 * idleTimeout))
+			return
+		}
+	}
+}
+
+// expire closes the snapshots whose clients have not asked for the next page in time.
+func (s *server) expire(now time.Time) {
+	for subject, r := range s.readers {
+		if now.After(r.expires) {
+			_ = r.source.Close() // the client has gone
+			delete(s.readers, subject)
+		}
+	}
+}
+
+// begin takes a snapshot and sends its first page.
+func (s *server) begin(ctx context.Context, request *nats.Msg) {
+	if !s.mayAnswer(request) {
+		return
+	}
+	if len(request.Data) > maxRequest {
+		s.refuse(request, sdk.CodeBadArguments, fmt.Errorf("the request has more than %d bytes", maxRequest))
+		return
+	}
+	path, err := parseRequest(request.Data)
+	if err != nil {
+		s.refuse(request, sdk.CodeBadArguments, err)
+		return
+	}
+	r, err := s.open(ctx, path)
+	if err != nil {
+		code, ok := errors.AsType[sdk.Code](err)
+		if !ok {
+			code = sdk.CodeConnectionLoss
+		}
+		s.refuse(request, code, err)
+		return
+	}
+	s.sendPage(ctx, request, r)
+}
+
+// resume sends the next page of a snapshot. Each subject works once, so a client that has lost a reply cannot skip a page.
+func (s *server) resume(ctx context.Context, request *nats.Msg) {
+	r, ok := s.readers[request.Subject]
+	switch {
+	case !s.mayAnswer(request):
+	case !ok:
+		s.refuse(request, sdk.CodeConnectionLoss,
+			fmt.Errorf("this page was already sent, or not requested within %v: ask for a new snapshot", idleTimeout))
+	default:
+		delete(s.readers, request.Subject)
+		s.sendPage(ctx, request, r)
+	}
+}
+
+// sendPage sends a page, and keeps the snapshot open if it has more. It then pauses for as long as it has worked, so that
+// clients cannot take more than half a processor.
+func (s *server) sendPage(ctx context.Context, request *nats.Msg, r *reader) {
+	started := time.Now()
+	reading, cancel := context.WithTimeout(ctx, pageTimeout)
+	defer cancel()
+	p, err := r.nextPage(reading, int(s.conn.MaxPayload())-len(mustMarshal(r.head))-len(s.pages)-replyReserve)
+	switch {
+	case err != nil || r.done():
+		_ = r.source.Close() // the page is complete, or err says why not
+	case len(s.readers) >= maxOpen:
+		_ = r.source.Close()
+		err = fmt.Errorf("%d other clients are reading snapshots of several pages, which is the limit: ask again", maxOpen)
+	default:
+		p.Next, r.expires = s.pages+rand.Text(), time.Now().Add(idleTimeout)
+		s.readers[p.Next] = r
+	}
+	if err != nil {
+		s.refuse(request, sdk.CodeConnectionLoss, err)
+	} else {
+		_ = request.Respond(mustMarshal(p)) // without a connection, the client's request times out
+	}
+	select {
+	case <-time.After(time.Since(started)):
+	case <-reading.Done():
+	}
+}
+
+// mayAnswer reports whether a request has a reply subject that is neither in the stream nor one of NATS' own. On an external
+// server the reply has the publisher's permissions.
+func (s *server) mayAnswer(request *nats.Msg) bool {
+	return request.Reply != "" && !strings.HasPrefix(request.Reply, "$") && !strings.HasPrefix(request.Reply, s.Prefix+".")
+}
+
+func (s *server) refuse(request *nats.Msg, code sdk.Code, err error) {
+	_ = request.RespondMsg(service.ErrorReply(code, err.Error())) // without a connection, the client's request times out
+}
