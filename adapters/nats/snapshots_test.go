@@ -99,6 +99,7 @@ func TestSnapshotOnRequestContinuesInTheStream(t *testing.T) {
 		w.create(path, want[path])
 	}
 	conn := serving(t, node, startServer(t, nil), map[string]any{})
+	stream(t, conn.ConnectedUrl(), 5) // so the next message is the first one that the client needs
 	first := askPage(t, conn, snapshotSubject, `{"path":"/app"}`)
 	w.do(sdk.Op{Kind: sdk.OpDelete, Path: "/app/2"})
 	w.do(sdk.Op{Kind: sdk.OpSetData, Path: "/apple"})
