@@ -24,3 +24,11 @@ func SetHealthTimeout(t *testing.T, timeout time.Duration) {
 	healthTimeout = timeout
 	t.Cleanup(func() { healthTimeout = before })
 }
+
+// SetProgressInterval makes the adapters that a test creates publish progress markers this often. The test must not be
+// parallel.
+func SetProgressInterval(t *testing.T, interval time.Duration) {
+	before := progressInterval
+	progressInterval = interval
+	t.Cleanup(func() { progressInterval = before })
+}

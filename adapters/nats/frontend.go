@@ -23,8 +23,11 @@ import (
 
 var errStopped = errors.New("the publisher is not running")
 
-// healthTimeout is how long a fault of the stream lasts until a new adapter reports it. Only tests change it.
-var healthTimeout = health.Timeout
+// A new adapter gets these times. Only tests change them.
+var (
+	healthTimeout    = health.Timeout
+	progressInterval = publisher.ProgressInterval
+)
 
 // Frontend is the adapter. It must be configured before it is served.
 type Frontend struct {
@@ -59,7 +62,7 @@ var (
 // New returns an adapter that logs to what is the default logger when it is served.
 func New() *Frontend {
 	return &Frontend{
-		settings: defaults(), notReady: errStopped, progressInterval: publisher.ProgressInterval, stallTimeout: embedded.StallTimeout,
+		settings: defaults(), notReady: errStopped, progressInterval: progressInterval, stallTimeout: embedded.StallTimeout,
 		healthTimeout: healthTimeout,
 	}
 }

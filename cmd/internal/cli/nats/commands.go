@@ -15,6 +15,6 @@ func Commands(env *cli.Env) []*cobra.Command {
 func natsCommand(env *cli.Env) *cobra.Command {
 	return cli.Parent(
 		&cobra.Command{Use: "nats", Short: "Print the changes that Grove publishes to NATS, and the state of the publishers"},
-		tailCommand(env), statusCommand(env),
+		tailCommand(env), statusCommand(env), asyncAPICommand(env),
 	)
 }

@@ -1,0 +1,185 @@
+package nats_test
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+	client "github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+	"github.com/santhosh-tekuri/jsonschema/v6"
+	"go.yaml.in/yaml/v3"
+
+	"github.com/grove-coordination/grove/adapters/nats"
+	"github.com/grove-coordination/grove/adapters/nats/internal/message"
+	"github.com/grove-coordination/grove/core/feed"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// description is an AsyncAPI document whose schemas allow no header and no key that they do not name.
+type description struct {
+	t        *testing.T
+	compiler *jsonschema.Compiler
+	seen     map[string]bool // the channels that had a message
+
+	Channels map[string]struct {
+		Address  string
+		Messages map[string]map[string]string
+	}
+	Components struct{ Messages map[string]map[string]any }
+}
+
+func describe(t *testing.T, s nats.Settings) *description {
+	d := &description{t: t, compiler: jsonschema.NewCompiler(), seen: make(map[string]bool)}
+	var document map[string]any
+	text, err := nats.AsyncAPI(s)
+	if err := errors.Join(err, yaml.Unmarshal(text, d), yaml.Unmarshal(text, &document)); err != nil {
+		t.Fatal(err)
+	}
+	forbidOtherKeys(document["components"].(map[string]any)["schemas"])
+	d.compiler.DefaultDraft(jsonschema.Draft7)
+	if err := d.compiler.AddResource("asyncapi.json", document); err != nil {
+		t.Fatal(err)
+	}
+	return d
+}
+
+func forbidOtherKeys(schema any) {
+	object, _ := schema.(map[string]any)
+	for _, part := range object {
+		forbidOtherKeys(part)
+	}
+	if object["properties"] != nil {
+		object["additionalProperties"] = false
+	}
+}
+
+// channelOf returns the channel whose address matches a subject.
+func (d *description) channelOf(subject string) string {
+	for name, channel := range d.Channels {
+		before, _, hasParameter := strings.Cut(channel.Address, "{")
+		if subject == channel.Address || hasParameter && regexp.MustCompile("^"+regexp.QuoteMeta(before)+".").MatchString(subject) {
+			return name
+		}
+	}
+	d.t.Fatalf("no channel has the subject %s", subject)
+	return ""
+}
+
+// check fails the test unless one of the channel's messages describes the header and the body.
+func (d *description) check(channel string, header client.Header, body []byte) {
+	d.t.Helper()
+	d.seen[channel] = true
+	headers := make(map[string]any)
+	for key := range header {
+		headers[key] = header.Get(key)
+	}
+	problems := []error{errors.New("no message of the channel fits")}
+	for _, reference := range d.Channels[channel].Messages {
+		ref := reference["$ref"]
+		described := d.Components.Messages[strings.TrimPrefix(ref, "#/components/messages/")]
+		var payload any = string(body)
+		var err error
+		if contentType, _ := described["contentType"].(string); strings.HasSuffix(contentType, "json") {
+			payload, err = jsonschema.UnmarshalJSON(bytes.NewReader(body))
+		}
+		err = errors.Join(err, d.compiler.MustCompile("asyncapi.json"+ref+"/payload").Validate(payload))
+		if described["headers"] != nil {
+			err = errors.Join(err, d.compiler.MustCompile("asyncapi.json"+ref+"/headers").Validate(headers))
+		}
+		if err == nil {
+			return
+		}
+		problems = append(problems, err)
+	}
+	d.t.Errorf("%s: %.300v %.200q: %v", channel, header, body, errors.Join(problems...))
+}
+
+// In every body format, a running server sends a message on each channel of the description, and each message fits it.
+func TestAsyncAPIDescribesRealMessages(t *testing.T) {
+	for _, body := range message.Bodies {
+		t.Run(body, func(t *testing.T) {
+			d := describe(t, nats.Settings{Subject: "my.tree", Body: body, Service: "ask", Snapshot: true, Requests: true})
+			conn, messages := publishEveryKind(t, body)
+			for _, msg := range messages {
+				d.check(d.channelOf(msg.Subject), msg.Header, msg.Data)
+			}
+			for _, request := range [][2]string{
+				{"status", ""}, {"snapshot", `{"path":"/app"}`}, {"get", `{"path":"/app/binary"}`}, {"get", `{"path":"/missing"}`},
+				{"list", `{"path":"/app"}`}, {"set", `{"path":"/app/new","data":"x","create":true}`},
+			} {
+				d.check(d.channelOf("ask."+request[0]), nil, []byte(request[1]))
+				reply, err := conn.Request("ask."+request[0], []byte(request[1]), time.Minute)
+				if err != nil || (reply.Header.Get("Nats-Service-Error") != "") != strings.Contains(request[1], "missing") {
+					t.Fatalf("%s: %+v, %v", request, reply, err)
+				}
+				d.check(request[0]+"Reply", reply.Header, reply.Data)
+			}
+			for name := range d.Channels {
+				if !d.seen[name] {
+					t.Errorf("the channel %s had no message", name)
+				}
+			}
+		})
+	}
+}
+
+// publishEveryKind runs an adapter through a gap and every kind of change. It returns a client, and all that was published.
+func publishEveryKind(t *testing.T, body string) (conn *client.Conn, messages []*client.Msg) {
+	node := openNode(t, feed.Limits{Bytes: 64 << 10, Age: time.Hour, Details: true})
+	ns := startServer(t, func(o *server.Options) { o.MaxPayload = 4096 })
+	conn, w := connect(t, ns.ClientURL()), openWriter(t, node)
+	all, err := conn.SubscribeSync("my.tree.>")
+	if err := errors.Join(err, conn.Flush()); err != nil {
+		t.Fatal(err)
+	}
+	collect := func(last string) {
+		for messages = append(messages, heard(t, all)); messages[len(messages)-1].Subject != last; {
+			messages = append(messages, heard(t, all))
+		}
+	}
+	nats.SetProgressInterval(t, time.Nanosecond)
+	run := func() *adapter {
+		return start(t, node, append([]string{"write:/app/**"}, grants...), map[string]any{
+			"url": ns.ClientURL(), "subject": "my.tree", "service": "ask", "body": body, "paths": []string{"/app/**"}, "requests": true, "details": true,
+		})
+	}
+	a := run()
+	w.create("/app", "")
+	w.create("/app/binary", "\xff")
+	w.create("/app/a b", "text")
+	w.create("/app/gone", strings.Repeat("truncated", 1000))
+	w.create("/app/"+strings.Repeat("skipped", 700), "")
+	w.do(sdk.Op{Kind: sdk.OpCreate, Path: "/app/ephemeral", Mode: sdk.ModeEphemeral, ACL: sdk.OpenACL()})
+	for _, path := range []string{"/app/binary", "/app/a b"} {
+		w.do(sdk.Op{Kind: sdk.OpSetData, Path: path, Data: []byte("\xfe"), Version: sdk.AnyVersion})
+	}
+	w.do(sdk.Op{Kind: sdk.OpSetACL, Path: "/app/a b", ACL: []sdk.ACL{{Perms: sdk.PermWrite, Identity: sdk.Anyone}}, Version: sdk.AnyVersion})
+	w.do(sdk.Op{Kind: sdk.OpSetData, Path: "/app/a b", Data: []byte("private"), Version: sdk.AnyVersion})
+	w.do(sdk.Op{Kind: sdk.OpDelete, Path: "/app/" + strings.Repeat("skipped", 700), Version: sdk.AnyVersion})
+	w.do(sdk.Op{Kind: sdk.OpDelete, Path: "/app/a b", Version: sdk.AnyVersion})
+	collect("my.tree.deleted.app.a%20b")
+	w.create("/filtered", "")
+	collect("my.tree.progress")
+	a.stop()
+
+	js, err := jetstream.New(conn)
+	if err == nil {
+		_, err = js.CreateConsumer(t.Context(), "GROVE", jetstream.ConsumerConfig{Durable: "filtered", FilterSubject: "my.tree.*.app.>"})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.do(sdk.Op{Kind: sdk.OpDelete, Path: "/app/gone", Version: sdk.AnyVersion})
+	for i := range 10 {
+		w.create(fmt.Sprint("/filtered/", i), strings.Repeat("x", 30<<10))
+	}
+	t.Cleanup(run().stop)
+	collect("my.tree.snapshot")
+	return conn, messages
+}
