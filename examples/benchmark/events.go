@@ -50,8 +50,8 @@ func delivered(l load) measurement {
 		if err := sub.finish(ctx, c); err != nil {
 			return nil, err
 		}
-		if len(times) == 0 {
-			return nil, errors.New("the subscriber has received no change")
+		if writes := int(m.rate * m.took.Seconds()); len(times) == 0 || sub.gaps == 0 && len(times) < writes-writes/1000 { // the rate is rounded
+			return nil, fmt.Errorf("the subscriber has received %d changes of %d writes, and %d gaps", len(times), writes, sub.gaps)
 		}
 		took := times[len(times)-1].Sub(m.start)
 		return map[string]float64{rate: float64(len(times)) / took.Seconds(), gaps: float64(sub.gaps), writeRate: m.rate}, nil
