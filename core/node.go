@@ -17,6 +17,7 @@ import (
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/lease"
 	"github.com/grove-coordination/grove/core/internal/migrate"
+	"github.com/grove-coordination/grove/core/internal/natsnodes"
 	"github.com/grove-coordination/grove/core/internal/question"
 	"github.com/grove-coordination/grove/core/internal/reconfig"
 	"github.com/grove-coordination/grove/core/internal/resume"
@@ -76,6 +77,7 @@ type Node struct {
 	feeds        *feedReaders
 	backpressure *backpressure.Service
 	subtrees     *subtrees
+	natsNodes    *natsnodes.Service
 
 	// for operators
 	control   *control.Controller
@@ -127,7 +129,7 @@ func Open(cfg Config) (*Node, error) {
 func (n *Node) start(ctx context.Context) {
 	for _, run := range []func(context.Context){
 		n.opener.leases.Run, n.chores.run, n.levels.raiseNewCluster, n.migration.Run, n.reconfig.GiveVotes, n.memory.run,
-		n.backpressure.Run,
+		n.backpressure.Run, n.natsNodes.Run,
 	} {
 		n.background.Go(func() { run(ctx) })
 	}
@@ -162,6 +164,8 @@ func (n *Node) answer(ctx context.Context, text string) string {
 		return n.migration.AnswerLink()
 	case question.Permit:
 		n.backpressure.Receive(body)
+	case question.FrontendIdentities:
+		return natsnodes.Answer
 	case question.Memory:
 		return n.memory.answer(body)
 	}

@@ -29,6 +29,7 @@ type sessionCore struct {
 	proposer     *proposer
 	backpressure *backpressure.Service
 	shortage     shortage
+	systemNode   systemNode
 	audit        auditor
 	counts       *counts
 
@@ -138,6 +139,10 @@ func (c *sessionCore) Judge(ctx context.Context, id int64, who []sdk.Identity, o
 		return verdict
 	}
 	if refusal := c.Shortage(id, who, op); refusal != nil {
+		return session.Verdict{Refusal: refusal}
+	}
+	if refusal := c.systemNode.check(who, op); refusal != nil {
+		c.audit.refusal(id, who, op, refusal)
 		return session.Verdict{Refusal: refusal}
 	}
 	v := c.door.Judge(ctx, id, who, op)

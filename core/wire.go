@@ -11,6 +11,7 @@ import (
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/lease"
 	"github.com/grove-coordination/grove/core/internal/migrate"
+	"github.com/grove-coordination/grove/core/internal/natsnodes"
 	"github.com/grove-coordination/grove/core/internal/reconfig"
 	"github.com/grove-coordination/grove/core/internal/resume"
 	"github.com/grove-coordination/grove/core/internal/store"
@@ -37,12 +38,16 @@ func wire(ctx context.Context, cfg Config) *Node {
 	n.sessions = &sessionCore{
 		cfg: &n.cfg, state: state, lock: lock, connections: n.connections, resume: n.resume, door: n.door, control: n.control,
 		proposer: n.proposer, backpressure: n.backpressure, shortage: space, audit: auditor(cfg.Audit), counts: &n.counts,
+		systemNode: systemNode{n.store},
 	}
 	n.opener = &opener{
 		cfg: &n.cfg, logger: n.logger, store: n.store, leadership: n.leadership, proposer: n.proposer, connections: n.connections,
 		sessions: n.sessions, leases: lease.NewKeeper(n.log, cfg.Tick), turns: make(chan struct{}, maxOpening), stopped: ctx.Done(),
 		stopwatch: newStopwatch(cfg.SlowWrite, n.log, n.leadership, n.logger), pending: newPendingOpens(),
 	}
+	n.natsNodes = natsnodes.New(natsnodes.Config{
+		ID: cfg.ID, Peers: n.log, Store: n.store, Leads: func() bool { return n.leadership.OwnTerm() != 0 }, Open: n.Open, Logger: n.logger,
+	})
 	n.wireChores(ctx)
 	n.store.Update(func(m *fsm.Machine) { m.Observe(replies{n}, machine{n}) })
 	return n

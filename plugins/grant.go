@@ -23,6 +23,7 @@ type Grant struct {
 //	read:/glob     read and watch nodes below paths that match; read alone is read:/**
 //	write:/glob    create, change and delete them; write alone is write:/**
 //	as:scheme:id   say of a client that it is this; as:scheme alone is any of that scheme
+//	as:frontend:NAME  open sessions for its own nodes, below /grove/frontends/NAME
 //	reconfig       ask for other members of the cluster, as far as its clients may
 //
 // Without as a plugin's clients are what everyone is, and what they prove with credentials.

@@ -32,11 +32,16 @@ func (l *limited) Open(ctx context.Context, login sdk.Login) (sdk.Session, error
 	if err := l.grant.login(login); err != nil {
 		return nil, err
 	}
+	for _, id := range login.Identities {
+		if id.Scheme == sdk.SchemeFrontend {
+			return l.openOwn(ctx, login, id)
+		}
+	}
 	session, err := l.Host.Open(ctx, login)
 	if err != nil {
 		return nil, err
 	}
-	return &limitedSession{Session: session, grant: l.grant}, nil
+	return &limitedSession{Session: session, check: l.grant.op}, nil
 }
 
 // Follow implements sdk.Host.
@@ -107,13 +112,13 @@ func (g Grant) changes(all []sdk.Change) []sdk.Change {
 // limitedSession is a session that does only what is granted.
 type limitedSession struct {
 	sdk.Session
-	grant Grant
+	check func(*sdk.Op) sdk.Code // returns OK for an operation that is granted
 }
 
 // Submit implements sdk.Session. In the place of an operation that is not granted goes one that makes the core give
 // the answer: so it comes in its turn, after the answers to what was submitted before.
 func (s *limitedSession) Submit(ctx context.Context, cookie uint64, op *sdk.Op) error {
-	if code := s.grant.op(op); code != sdk.OK {
+	if code := s.check(op); code != sdk.OK {
 		if auditor, ok := s.Session.(sdk.Auditor); ok {
 			auditor.AuditRefusal(op, sdk.Rejection{Op: -1, Code: code, Reason: "this is not granted to the plugin"})
 		}

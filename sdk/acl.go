@@ -45,6 +45,13 @@ const (
 	SchemeDigest = "digest" // a user and the hash of his password: whoever sees it can guess at the password
 )
 
+// SchemeFrontend is the scheme of a frontend's own identity, which no client can have. A session with the identity
+// frontend:NAME reaches only the nodes below FrontendsRoot/NAME, and passes their ACLs.
+const SchemeFrontend = "frontend"
+
+// FrontendsRoot is the parent of the frontends' own nodes.
+const FrontendsRoot = GroveRoot + "/frontends"
+
 // Super is the identity that passes every check. The server itself writes as it.
 var Super = Identity{Scheme: SchemeSuper}
 

@@ -61,12 +61,12 @@ func TestBucketMirrorsSubtree(t *testing.T) {
 			if !shown {
 				node, words = mute{opened}, []string{"feed", "read"}
 			}
-			for _, path := range []string{"/app", "/app/a", "/app/a/b", "/app/c", "/app/no key", "/other"} {
+			for _, path := range []string{"/app", "/app/a", "/app/a/b", "/app/c", "/app/10.0.0.1:8080", "/app/" + strings.Repeat("x", 2001), "/other"} {
 				w.create(path, path)
 			}
 			settings := map[string]any{"url": ns.ClientURL(), "kv": "tree", "kv_path": "/app", "elect": false}
 			a := start(t, node, words, settings)
-			want := map[string]string{"a": "/app/a", "a.b": "/app/a/b", "c": "/app/c"}
+			want := map[string]string{"a": "/app/a", "a.b": "/app/a/b", "c": "/app/c", "10/2E0/2E0/2E1/3A8080": "/app/10.0.0.1:8080"}
 			shows(t, ns.ClientURL(), want)
 			w.do(sdk.Op{Kind: sdk.OpSetData, Path: "/app/a", Data: []byte("new")})
 			w.do(sdk.Op{Kind: sdk.OpDelete, Path: "/app/c"})

@@ -19,7 +19,7 @@ func (s Settings) treeDir() string {
 	servers := strings.Split(s.URL, ",")
 	slices.Sort(servers)
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q %s %s %v", servers, s.Stream, s.Subject, s.JetStream))
-	return sdk.GroveRoot + "/frontends/nats/" + hex.EncodeToString(sum[:8])
+	return sdk.FrontendsRoot + "/nats/" + hex.EncodeToString(sum[:8])
 }
 
 // elect waits until this adapter is the publisher. The context that it returns ends when the adapter loses that role, and

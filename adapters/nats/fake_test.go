@@ -92,7 +92,7 @@ func (f *fakeTree) last() int64 {
 func (f *fakeTree) Status(context.Context) (sdk.Status, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return sdk.Status{Role: f.role, Serving: true, Zxid: f.last(), Floor: f.floor}, nil
+	return sdk.Status{Role: f.role, Serving: true, Zxid: f.last(), Last: max(f.last(), f.floor), Floor: f.floor}, nil
 }
 
 func (f *fakeTree) Follow(_ context.Context, want sdk.Following) (sdk.Feed, error) {

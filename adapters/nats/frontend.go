@@ -13,11 +13,13 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/cluster"
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
+	"github.com/grove-coordination/grove/adapters/nats/internal/eraser"
 	"github.com/grove-coordination/grove/adapters/nats/internal/health"
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
 	"github.com/grove-coordination/grove/adapters/nats/internal/kv"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
+	"github.com/grove-coordination/grove/adapters/nats/internal/treeclient"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -32,9 +34,10 @@ var (
 // Frontend is the adapter. It must be configured before it is served.
 type Frontend struct {
 	settings   Settings
-	filter     publisher.Filter   // set by Configure
-	visibility message.Visibility // set by Serve
-	log        *slog.Logger       // set by Serve
+	filter     publisher.Filter    // set by Configure
+	visibility message.Visibility  // set by Serve
+	log        *slog.Logger        // set by Serve
+	own        *treeclient.OwnHost // for the adapters' own nodes; set by Serve
 
 	// Only tests change these.
 	progressInterval time.Duration
@@ -45,6 +48,7 @@ type Frontend struct {
 	publisher      publisher.Publisher
 	mirror         kv.Mirror
 	monitor        health.Monitor
+	eraser         eraser.Eraser
 	standby        atomic.Bool // another server publishes
 	warnNoElection sync.Once
 
@@ -119,9 +123,11 @@ func (f *Frontend) Serve(ctx context.Context, host sdk.Host) error {
 	if f.visibility, err = f.settings.visibility(ctx, host); err != nil {
 		return nil // ctx has ended
 	}
+	f.own = treeclient.NewOwnHost(ctx, host, f.log)
+	defer f.own.Close()
 	var member *cluster.Member // nil if the embedded server never joins others
 	if f.settings.Relay != "" {
-		member = cluster.NewMember(f.clusterConfig(host))
+		member = cluster.NewMember(f.clusterConfig(f.own))
 		defer member.Close()
 	}
 	for {
@@ -219,7 +225,7 @@ func (f *Frontend) publish(ctx context.Context, host sdk.Host, member *cluster.M
 	defer release()
 	var resign func()
 	if b.cluster != nil { // in a NATS cluster, only the elected server creates the stream and sets its replicas
-		if ctx, resign, err = f.elect(ctx, host, b); err != nil {
+		if ctx, resign, err = f.elect(ctx, f.own, b); err != nil {
 			return 0, err
 		}
 		defer resign()
@@ -235,7 +241,7 @@ func (f *Frontend) publish(ctx context.Context, host sdk.Host, member *cluster.M
 		}
 	}
 	if !b.embedded && f.settings.Elect {
-		if ctx, resign, err = f.elect(ctx, host, b); err != nil {
+		if ctx, resign, err = f.elect(ctx, f.own, b); err != nil {
 			return 0, err
 		}
 		defer resign()
@@ -245,6 +251,11 @@ func (f *Frontend) publish(ctx context.Context, host sdk.Host, member *cluster.M
 	if !f.settings.JetStream {
 		return f.publisher.RunPlain(ctx, f.publisherConfig(host, b), b.conn)
 	}
+	stopEraser, err := f.startEraser(ctx, host, b)
+	if err != nil {
+		return 0, err
+	}
+	defer stopEraser()
 	if f.wrapSender != nil {
 		target.Sender = f.wrapSender(target.Sender)
 	}

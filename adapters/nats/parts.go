@@ -7,6 +7,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/cluster"
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
+	"github.com/grove-coordination/grove/adapters/nats/internal/eraser"
 	"github.com/grove-coordination/grove/adapters/nats/internal/kv"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
@@ -102,8 +103,20 @@ func (f *Frontend) startMirror(ctx context.Context, host sdk.Host, b *broker) (w
 	}
 	stopMirror := f.mirror.Start(ctx, kv.Config{
 		Host: host, Root: s.KVPath, Visibility: f.visibility, Conn: b.conn, JetStream: b.js, Bucket: s.KV, Replicas: s.Replicas, Log: f.log,
+		Owned: b.embedded,
 	})
 	return ctx, func() { stopMirror(); stopWatching() }
+}
+
+// startEraser starts to remove the old values of private nodes, if the stream is the embedded server's and hides their data.
+func (f *Frontend) startEraser(ctx context.Context, host sdk.Host, b *broker) (stop func(), err error) {
+	if !b.embedded || f.visibility == message.ShowAll {
+		return func() {}, nil
+	}
+	return f.eraser.Start(ctx, eraser.Config{
+		Host: host, JetStream: b.js, Stream: f.settings.Stream, Prefix: f.settings.Subject, Log: f.log,
+		Idle: func() bool { return f.publisher.Stats().Idle },
+	})
 }
 
 // startService starts to answer requests, if the settings name a prefix for them.

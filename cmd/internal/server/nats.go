@@ -19,7 +19,23 @@ import (
 // natsGrant lets the NATS frontend follow the change log, read the tree after a gap, and hold the node that names the
 // member that publishes.
 var natsGrant = []string{
-	"feed", "read", "write:/grove", "write:/grove/frontends", "write:/grove/frontends/nats/**",
+	"feed", "read", "write:/grove", "write:/grove/frontends", natsOwnNodes, natsIdentity,
+}
+
+// The grants with which a NATS frontend writes its own nodes, and closes them to clients.
+const (
+	natsOwnNodes = "write:/grove/frontends/nats/**"
+	natsIdentity = "as:frontend:nats"
+)
+
+// withNATSIdentity adds the identity to a configured NATS frontend that may write its own nodes. Without it, the frontend
+// could not write them any more after another NATS frontend has closed them.
+func withNATSIdentity(f config.Frontend) config.Frontend {
+	if len(f.Args) >= 2 && f.Args[0] == "frontend" && f.Args[1] == "nats" &&
+		(slices.Contains(f.Grant, natsOwnNodes) || slices.Contains(f.Grant, "write:/grove/**") || slices.Contains(f.Grant, "write")) {
+		f.Grant = append(slices.Clip(f.Grant), natsIdentity)
+	}
+	return f
 }
 
 // natsLinger is how long changes collect for the publisher while writes follow each other. Each handover wakes several

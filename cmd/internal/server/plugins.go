@@ -21,7 +21,7 @@ func pluginSpecs(cfg *config.Config, relay *nats.Relay, natsMemory int64) ([]plu
 		specs = append(specs, spec)
 	}
 	for _, f := range cfg.Frontends {
-		spec, err := pluginSpec(f)
+		spec, err := pluginSpec(withNATSIdentity(f))
 		if err != nil {
 			return nil, fmt.Errorf("frontends: %s: %w", f.Name, err)
 		}

@@ -15,11 +15,12 @@ type Kind byte
 
 // The kinds of questions.
 const (
-	GetPositions   Kind = 1 // which events the clients of some sessions have read; see package resume
-	StorePositions Kind = 2 // the same information from a member that stops
-	EnsembleLink   Kind = 3 // how the leader is connected to a ZooKeeper ensemble; see package migrate
-	Memory         Kind = 4 // exchanges the capacity.Report of two members
-	Permit         Kind = 5 // how much a member may write before it waits for a slow reader of the feed; see package backpressure
+	GetPositions       Kind = 1 // which events the clients of some sessions have read; see package resume
+	StorePositions     Kind = 2 // the same information from a member that stops
+	EnsembleLink       Kind = 3 // how the leader is connected to a ZooKeeper ensemble; see package migrate
+	Memory             Kind = 4 // exchanges the capacity.Report of two members
+	Permit             Kind = 5 // how much a member may write before it waits for a slow reader of the feed; see package backpressure
+	FrontendIdentities Kind = 6 // whether the member gives its frontends identities; see package natsnodes
 )
 
 // Timeout limits the wait for one answer.

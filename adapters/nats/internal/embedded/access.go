@@ -32,7 +32,7 @@ func newAccess(c Config) (a access, err error) {
 
 // ConnectAsPublisher opens a connection that may publish changes, write to buckets and alter streams.
 func (s *Server) ConnectAsPublisher(options ...nats.Option) (*nats.Conn, error) {
-	return s.connect(s.access.publisher, options)
+	return s.connect(s.access.publisher, append(slices.Clip(options), nats.CustomInboxPrefix(publisherInbox)))
 }
 
 // ConnectAsService opens a connection with the permissions of a client. The adapter answers requests on it, so that a
@@ -61,13 +61,7 @@ func publicKey(pair nkeys.KeyPair) string {
 // apply adds the users to the options. Only the publisher may publish changes, write to buckets and alter streams. The other
 // users may do everything else, unless their own permissions are narrower.
 func (a access) apply(c Config, o *server.Options) {
-	denied := []string{c.Subject, c.Subject + ".>"}
-	if c.JetStream {
-		denied = append(denied, "$KV.>")
-		for _, verb := range []string{"CREATE", "UPDATE", "DELETE", "PURGE", "RESTORE", "MSG.DELETE"} {
-			denied = append(denied, server.JSApiPrefix+".STREAM."+verb+".*")
-		}
-	}
+	denied := deniedToClients(c)
 	o.NoAuthUser = a.clients.anonymous
 	o.Nkeys = []*server.NkeyUser{{Nkey: publicKey(a.publisher)}, {Nkey: publicKey(a.service), Permissions: deny(nil, denied)}}
 	if c.SystemAccount {
@@ -95,18 +89,4 @@ func (a access) addSystemAccount(o *server.Options) {
 	system := server.NewAccount(server.DEFAULT_SYSTEM_ACCOUNT)
 	o.Accounts, o.SystemAccount = []*server.Account{system}, system.Name
 	o.Nkeys = append(o.Nkeys, &server.NkeyUser{Nkey: publicKey(a.system), Account: system})
-}
-
-// deny returns a copy of the permissions that also forbids publishing to the subjects.
-func deny(p *server.Permissions, subjects []string) *server.Permissions {
-	var narrowed server.Permissions
-	if p != nil {
-		narrowed = *p
-	}
-	publish := &server.SubjectPermission{Deny: subjects}
-	if narrowed.Publish != nil {
-		publish = &server.SubjectPermission{Allow: narrowed.Publish.Allow, Deny: slices.Concat(narrowed.Publish.Deny, subjects)}
-	}
-	narrowed.Publish = publish
-	return &narrowed
 }

@@ -3,13 +3,17 @@ package kv
 import (
 	"context"
 	"crypto/sha256"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"strconv"
 	"strings"
 	"sync/atomic"
+	"time"
 
+	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
@@ -41,6 +45,12 @@ type bucket struct {
 	entries map[string]entry // by key, as last read or written
 	skipped *atomic.Int64    // counts the values that were too large
 	log     *slog.Logger
+
+	markers []marker  // the delete markers, oldest first; some have been overwritten since
+	purgeAt time.Time // when to try again to purge markers
+
+	owned   bool   // see Config.Owned
+	checked uint64 // if owned: no unnoticed foreign message has a sequence number up to this one
 }
 
 // entry describes the last message of a key.
@@ -48,7 +58,7 @@ type entry struct {
 	sequence uint64 // 0 if the key has no message
 	zxid     int64
 	exists   bool              // false after a delete marker
-	sum      [sha256.Size]byte // of the value
+	sum      [sha256.Size]byte // of the value; zero if another program has written it
 }
 
 // has reports whether the key has this value.
@@ -56,7 +66,7 @@ func (e entry) has(value []byte) bool { return e.exists && e.sum == sha256.Sum25
 
 // openBucket creates the bucket if it is missing, and reads its entries. It refuses a bucket that other programs write to.
 func openBucket(ctx context.Context, c Config, skipped *atomic.Int64) (*bucket, error) {
-	b := &bucket{name: c.Bucket, conn: c.Conn, js: c.JetStream, entries: map[string]entry{}, skipped: skipped, log: c.Log}
+	b := &bucket{name: c.Bucket, conn: c.Conn, js: c.JetStream, entries: map[string]entry{}, skipped: skipped, log: c.Log, owned: c.Owned}
 	request, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
 	defer cancel()
 	_, err := b.js.KeyValue(request, b.name)
@@ -75,6 +85,10 @@ func openBucket(ctx context.Context, c Config, skipped *atomic.Int64) (*bucket, 
 	if b.limit = jsapi.MessageLimit(b.conn, b.stream.CachedInfo().Config); b.limit < minMessageLimit {
 		return nil, fmt.Errorf("%w: it takes values of %d bytes, and needs to take %d, with the headers of an entry",
 			jsapi.ErrUnusable, b.limit, minMessageLimit)
+	}
+	if b.owned { // clients could delete a consumer, take its messages, or use up the stream's limit of consumers
+		_, err = b.readNew(ctx, math.MaxInt)
+		return b, err
 	}
 	return b, b.load(ctx)
 }
@@ -105,7 +119,9 @@ func (b *bucket) load(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if err := b.remember(msg.Subject(), msg.Headers(), msg.Data(), meta.Sequence.Stream); err != nil {
+		if err := b.remember(&jetstream.RawStreamMsg{
+			Subject: msg.Subject(), Header: msg.Headers(), Data: msg.Data(), Sequence: meta.Sequence.Stream, Time: meta.Timestamp,
+		}); err != nil {
 			return err
 		}
 		pending = meta.NumPending
@@ -114,14 +130,33 @@ func (b *bucket) load(ctx context.Context) error {
 }
 
 // remember records a message as the last entry of its key.
-func (b *bucket) remember(subject string, header nats.Header, value []byte, sequence uint64) error {
-	key := strings.TrimPrefix(subject, b.subject(""))
-	zxid, err := strconv.ParseInt(header.Get(message.HeaderZxid), 10, 64)
-	if err != nil {
+func (b *bucket) remember(msg *jetstream.RawStreamMsg) error {
+	key := strings.TrimPrefix(msg.Subject, b.subject(""))
+	zxid, ok := zxidOf(msg)
+	switch {
+	case ok:
+		b.record(key, entry{msg.Sequence, zxid, msg.Header.Get(headerOperation) == "", sha256.Sum256(msg.Data)}, msg.Time)
+	case b.owned: // any write replaces it
+		b.entries[key] = entry{sequence: msg.Sequence, exists: true}
+	default:
 		return fmt.Errorf("%w: another program has written its entry %s", jsapi.ErrUnusable, key)
 	}
-	b.entries[key] = entry{sequence, zxid, header.Get(headerOperation) == "", sha256.Sum256(value)}
 	return nil
+}
+
+// zxidOf returns the zxid of an entry, or false if no mirror has written it. An answer to a direct get copies the headers of
+// another entry, but also names the stream.
+func zxidOf(msg *jetstream.RawStreamMsg) (int64, bool) {
+	zxid, err := strconv.ParseInt(msg.Header.Get(message.HeaderZxid), 10, 64)
+	return zxid, err == nil && msg.Header.Get(jetstream.StreamHeader) == ""
+}
+
+// record notes the last entry of a key, which was stored at the given time.
+func (b *bucket) record(key string, e entry, stored time.Time) {
+	if !e.exists && b.entries[key].sequence != e.sequence {
+		b.markers = append(b.markers, marker{key: key, sequence: e.sequence, stored: stored})
+	}
+	b.entries[key] = e
 }
 
 func (b *bucket) subject(key string) string { return subjectPrefix + b.name + "." + key }
@@ -166,7 +201,10 @@ func (b *bucket) write(ctx context.Context, key string, msg *nats.Msg, next entr
 		switch {
 		case err == nil:
 			next.sequence = ack.Sequence
-			b.entries[key] = next
+			b.record(key, next, time.Now())
+			if ack.Sequence == b.checked+1 {
+				b.checked++
+			}
 			return nil
 		case !jsapi.IsConflict(err):
 			return fmt.Errorf("key %s: %w", key, err)
@@ -180,19 +218,50 @@ func (b *bucket) write(ctx context.Context, key string, msg *nats.Msg, next entr
 
 // reload reads the last message of a key again.
 func (b *bucket) reload(ctx context.Context, key string) error {
-	ctx, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
-	defer cancel()
-	stream, err := b.js.Stream(ctx, streamPrefix+b.name)
-	if err != nil {
-		return err
-	}
-	msg, err := stream.GetLastMsgForSubject(ctx, b.subject(key))
+	msg, err := b.get(ctx, server.JSApiMsgGetRequest{LastFor: b.subject(key)})
 	switch {
-	case errors.Is(err, jetstream.ErrMsgNotFound):
-		delete(b.entries, key)
-		return nil
 	case err != nil:
 		return fmt.Errorf("key %s: %w", key, err)
+	case msg == nil:
+		delete(b.entries, key)
+		return nil
 	}
-	return b.remember(msg.Subject, msg.Header, msg.Data, msg.Sequence)
+	return b.remember(msg)
+}
+
+// get asks the leader of the bucket for a message, and returns nil if there is none. The JetStream client would use a direct
+// get, which any replica may answer, and which adds headers.
+func (b *bucket) get(ctx context.Context, request server.JSApiMsgGetRequest) (*jetstream.RawStreamMsg, error) {
+	ctx, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
+	defer cancel()
+	body, err := json.Marshal(request)
+	if err != nil {
+		return nil, err
+	}
+	reply, err := b.conn.RequestWithContext(ctx, fmt.Sprintf(server.JSApiMsgGetT, streamPrefix+b.name), body)
+	if err != nil {
+		return nil, err
+	}
+	var answer struct {
+		Error   *jetstream.APIError `json:"error"`
+		Message server.StoredMsg    `json:"message"`
+	}
+	switch err := json.Unmarshal(reply.Data, &answer); {
+	case err != nil:
+		return nil, err
+	case answer.Error != nil && answer.Error.ErrorCode == jetstream.JSErrCodeMessageNotFound:
+		return nil, nil
+	case answer.Error != nil:
+		return nil, answer.Error
+	}
+	m := answer.Message
+	header, _ := nats.DecodeHeadersMsg(m.Header) // a message without valid headers counts as foreign
+	return &jetstream.RawStreamMsg{Subject: m.Subject, Sequence: m.Sequence, Header: header, Data: m.Data, Time: m.Time}, nil
+}
+
+// purge removes the messages of a subject up to a sequence number.
+func (b *bucket) purge(ctx context.Context, subject string, sequence uint64) error {
+	ctx, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
+	defer cancel()
+	return b.stream.Purge(ctx, jetstream.WithPurgeSubject(subject), jetstream.WithPurgeSequence(sequence+1))
 }

@@ -6,5 +6,8 @@
 // Each entry carries the zxid of the state that it shows, and a write succeeds only over the entry that the mirror has last
 // read. So a mirror on another server that lags or was suspended finds a newer entry and leaves it alone.
 //
-// A node has no key if a key cannot have its name, if its data is too large, or if NATS clients may not read its data.
+// A node has no key if the key would be too long, if its data is too large, or if NATS clients may not read its data.
+//
+// Between changes the mirror purges the delete markers that watchers have seen (markers.go). On the embedded server it also
+// overwrites what a client has made JetStream write to the bucket (repair.go).
 package kv

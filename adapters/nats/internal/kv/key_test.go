@@ -1,15 +1,22 @@
 package kv
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 func TestKeyOf(t *testing.T) {
 	for _, test := range []struct{ root, path, key string }{
 		{"/", "/a", "a"}, {"/", "/a/b-c_d=E9", "a.b-c_d=E9"}, {"/app", "/app/x/y", "x.y"},
-		{"/", "/a.b", ""}, {"/", "/a b", ""}, {"/", "/ä", ""}, {"/", "/a/*", ""}, {"/", "/_kv/x", ""}, {"/app", "/app/_kvx", ""},
+		{"/", "/a.b", "a/2Eb"}, {"/", "/a b%", "a/20b/25"}, {"/", "/ä", "/C3/A4"}, {"/", "/a/*", "a./2A"}, {"/", "/_kv/_kv", "/5Fkv._kv"},
+		{"/app", "/app/_kvx", "/5Fkvx"}, {"/", "/" + strings.Repeat(":", 667), ""},
 		{"/", "/", ""}, {"/app", "/app", ""},
 	} {
 		if key, ok := keyOf(test.root, test.path); key != test.key || ok != (test.key != "") {
 			t.Errorf("%s below %s is %q, %t", test.path, test.root, key, ok)
+		}
+		if path, ok := pathOf(test.root, test.key); ok != (test.key != "") || ok && path != test.path {
+			t.Errorf("the key %q below %s has the path %q, %t", test.key, test.root, path, ok)
 		}
 	}
 }

@@ -28,7 +28,8 @@ type Config struct {
 	Conn      *nats.Conn
 	JetStream jetstream.JetStream // on Conn
 	Bucket    string
-	Replicas  int // of a bucket that the mirror creates
+	Replicas  int  // of a bucket that the mirror creates
+	Owned     bool // the bucket is on the embedded server, so an entry of another program is nobody's data
 
 	Log *slog.Logger
 }
@@ -48,7 +49,7 @@ func (m *Mirror) Err() error {
 	return nil
 }
 
-// Unnamed returns the number of nodes whose names no key can have.
+// Unnamed returns the number of nodes whose keys would be too long.
 func (m *Mirror) Unnamed() int64 { return m.unnamed.Load() }
 
 // Skipped returns how often the data of a node was too large for the bucket.

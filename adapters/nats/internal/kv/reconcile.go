@@ -45,7 +45,7 @@ func (u *updater) reconcile(ctx context.Context) error {
 	}
 	u.unnamed.Store(unnamed)
 	if unnamed > 0 {
-		u.log.Warn("some nodes have no key in the bucket: keys cannot have their names", "bucket", u.bucket.name, "nodes", unnamed)
+		u.log.Warn("some nodes have no key in the bucket: their paths are too long", "bucket", u.bucket.name, "nodes", unnamed)
 	}
 	for _, key := range slices.Sorted(maps.Keys(u.bucket.entries)) {
 		if u.bucket.entries[key].exists && !seen[key] {

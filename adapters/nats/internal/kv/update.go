@@ -6,8 +6,11 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/sdk"
@@ -16,14 +19,17 @@ import (
 // transactionBatch is how many transactions the updater reads from the change log at once.
 const transactionBatch = 64
 
+// tidyInterval is how often the updater looks for old delete markers and for foreign entries.
+const tidyInterval = 500 * time.Millisecond
+
 // updater writes the nodes of a subtree, and then their changes, to a bucket. One goroutine uses it.
 type updater struct {
 	host       sdk.Host
 	root       string
 	visibility message.Visibility
 	bucket     *bucket
-	start      int64         // after reconcile, the bucket has all changes up to this zxid
-	unnamed    *atomic.Int64 // the number of nodes whose names no key can have
+	start      int64         // after reconcile, the bucket has all changes up to this zxid; follow advances it
+	unnamed    *atomic.Int64 // the number of nodes whose keys would be too long
 	log        *slog.Logger
 }
 
@@ -38,22 +44,60 @@ func (u *updater) follow(ctx context.Context, started func()) error {
 	return errors.Join(u.applyFeed(ctx, feed), feed.Close())
 }
 
+// applyFeed applies the changes of a feed, and tidies the bucket in between.
 func (u *updater) applyFeed(ctx context.Context, feed sdk.Feed) error {
+	reading, stop := context.WithCancelCause(ctx)
+	batches := make(chan []sdk.Transaction)
+	var reader sync.WaitGroup
+	reader.Go(func() { stop(readFeed(reading, feed, batches)) }) // ends with reading
+	defer reader.Wait()
+	defer stop(nil)
+	tick := time.NewTicker(tidyInterval)
+	defer tick.Stop()
+	for {
+		var err error
+		select {
+		case txns := <-batches:
+			err = u.applyAll(ctx, txns)
+		case now := <-tick.C:
+			u.bucket.purgeMarkers(ctx, now)
+			err = u.repair(ctx)
+		case <-reading.Done():
+			err = context.Cause(reading)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// readFeed sends the transactions of a feed to batches, until the feed fails or ctx ends.
+func readFeed(ctx context.Context, feed sdk.Feed, batches chan<- []sdk.Transaction) error {
 	txns := make([]sdk.Transaction, transactionBatch)
 	for {
 		n, err := feed.Next(ctx, txns)
-		for _, txn := range txns[:n] {
-			for i := range txn.Changes {
-				if err := u.apply(ctx, txn.Zxid, &txn.Changes[i]); err != nil {
-					return err
-				}
-			}
+		select {
+		case batches <- slices.Clone(txns[:n]):
+		case <-ctx.Done():
+			return context.Cause(ctx)
 		}
 		if err != nil {
 			return err
 		}
 		clear(txns[:n])
 	}
+}
+
+func (u *updater) applyAll(ctx context.Context, txns []sdk.Transaction) error {
+	for _, txn := range txns {
+		for i := range txn.Changes {
+			if err := u.apply(ctx, txn.Zxid, &txn.Changes[i]); err != nil {
+				return err
+			}
+		}
+		u.start = txn.Zxid
+	}
+	return nil
 }
 
 // apply writes one change to the bucket.
@@ -79,7 +123,7 @@ func (u *updater) apply(ctx context.Context, zxid int64, c *sdk.Change) error {
 		return u.bucket.put(ctx, key, c.Data, zxid)
 	case c.Kind == sdk.Created:
 		u.unnamed.Add(1)
-		u.log.Debug("a node has no key in the bucket: keys cannot have its name", "bucket", u.bucket.name, "path", c.Path)
+		u.log.Debug("a node has no key in the bucket: its path is too long", "bucket", u.bucket.name, "path", c.Path)
 	case c.Kind == sdk.Deleted:
 		u.unnamed.Store(max(u.unnamed.Load()-1, 0))
 	}

@@ -27,6 +27,11 @@
 //
 // Gaps and snapshots are published under the same rule. After an error the next attempt reads the end of the stream again.
 //
+// # Removed messages
+//
+// An operator or package eraser may purge messages. If they were the last ones, the position goes with them, but the stream
+// still shows their number n. The publisher then skips the next n changes, and publishes a gap for them (removed.go).
+//
 // # Foreign messages
 //
 // A foreign message is one that another program has published to the stream. The adapter's status counts them as "strays".

@@ -78,6 +78,11 @@ func (f *follower) awaitStored(ctx context.Context) error {
 func (f *follower) publishGap(ctx context.Context, zxid int64, withSnapshot bool) error {
 	f.counters.gaps.Add(1)
 	f.Log.Warn("changes are missing in the stream: the change log no longer has them", "after", f.position.Zxid, "to", zxid, "snapshot", withSnapshot)
+	return f.sendGap(ctx, zxid, withSnapshot)
+}
+
+// sendGap sends the message for a gap up to zxid, and continues after it.
+func (f *follower) sendGap(ctx context.Context, zxid int64, withSnapshot bool) error {
 	if err := f.send(f.Format.Gap(f.position.Zxid, zxid, withSnapshot), 0); err != nil {
 		return err
 	}

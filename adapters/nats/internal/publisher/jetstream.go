@@ -54,7 +54,7 @@ func (p *Publisher) RunStream(ctx context.Context, c Config, t Target) (stored i
 				c.Log.Warn("the replicated stream takes one message at a time, which is slow: allow fast batches, see 'grove manual nats'", "stream", name)
 			})
 		}
-		n, failure := runPipeline(ctx, f, a)
+		n, failure := runPipeline(ctx, f, a, end.removed)
 		a.close()
 		stored += n
 		duplicate := errors.Is(failure, errDuplicateID)
@@ -70,8 +70,8 @@ func (p *Publisher) RunStream(ctx context.Context, c Config, t Target) (stored i
 }
 
 // runPipeline runs a follower with a new pipeline as its sink, and returns how many messages were stored. It returns only
-// when its last batch is answered.
-func runPipeline(ctx context.Context, f *follower, a *appender) (stored int, err error) {
+// when its last batch is answered. Removed is the number of messages that were removed from the end of the stream.
+func runPipeline(ctx context.Context, f *follower, a *appender, removed uint64) (stored int, err error) {
 	if err := checkHistory(ctx, f.Host, f.position.Zxid); err != nil {
 		return 0, err
 	}
@@ -79,7 +79,9 @@ func runPipeline(ctx context.Context, f *follower, a *appender) (stored int, err
 	defer fail(nil)
 	pipe := newPipeline(a, f.counters, fail)
 	f.sink = pipe
-	err = f.run(ctx)
+	if err = f.skipRemoved(ctx, removed); err == nil {
+		err = f.run(ctx)
+	}
 	pipe.close()
 	if ctx.Err() != nil {
 		err = context.Cause(ctx)

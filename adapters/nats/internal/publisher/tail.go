@@ -26,6 +26,7 @@ type tail struct {
 	position message.Position // of the last signed message; zero if there is none
 	last     uint64           // the sequence number of the last message, signed or foreign
 	foreign  uint64           // the number of foreign messages after the last signed one
+	removed  uint64           // the number of messages directly after the last signed one that somebody has removed
 }
 
 // tailReader reads the end of a stream, and tells signed messages from foreign ones.
@@ -43,32 +44,65 @@ type slot struct {
 
 // findTail returns the end of the stream. It reads backwards from the last message to the last signed one. If there is none,
 // the position is zero, so the publisher repeats what the change log still has rather than skip it.
+//
+// A stream that has lost messages ends at a lower sequence number. A stream from which messages were removed keeps its last
+// sequence number, and so shows how many are missing. Those that follow a foreign message count as foreign too.
 func (r tailReader) findTail(ctx context.Context) (tail, error) {
 	info, err := jsapi.StreamInfo(ctx, r.stream)
 	if err != nil {
 		return tail{}, err
 	}
-	t, width := tail{last: info.State.LastSeq}, uint64(1)
-search:
-	for high := t.last; info.State.Msgs > 0 && high >= info.State.FirstSeq && high > 0; width = min(8*width, maxRange) {
+	t := tail{last: info.State.LastSeq}
+	high, err := r.lastStored(ctx, info.State)
+	if err != nil {
+		return tail{}, err
+	}
+	t.removed = t.last - high
+	for width := uint64(1); info.State.Msgs > 0 && high >= info.State.FirstSeq && high > 0; width = min(8*width, maxRange) {
 		low := max(info.State.FirstSeq, high-min(high, width)+1)
 		slots, err := r.readRange(ctx, low, high)
 		if err != nil {
 			return tail{}, err
 		}
 		for _, s := range slices.Backward(slots) {
-			if s.signed {
+			switch {
+			case s.signed:
 				t.position = s.position
-				break search
-			}
-			if s.exists {
-				t.foreign++
+				r.foundForeign(t.foreign, t.last)
+				return t, nil
+			case s.exists:
+				t.foreign, t.removed = t.foreign+1, 0
+			default:
+				t.removed++
 			}
 		}
 		high = low - 1
 	}
+	t.removed += high - min(high, max(info.Config.FirstSeq, 1)-1) // those before the first message
 	r.foundForeign(t.foreign, t.last)
 	return t, nil
+}
+
+// lastStored returns the sequence number before the deleted messages that end the stream. That saves reading each of them.
+func (r tailReader) lastStored(ctx context.Context, state jetstream.StreamState) (uint64, error) {
+	last := state.LastSeq
+	if state.Msgs == 0 || state.NumDeleted == 0 {
+		return last, nil
+	}
+	if s, err := r.read(ctx, last); err != nil || s.exists {
+		return last, err
+	}
+	info, err := jsapi.StreamInfo(ctx, r.stream, jetstream.WithDeletedDetails(true))
+	if err != nil {
+		return 0, err
+	}
+	slices.Sort(info.State.Deleted)
+	for _, sequence := range slices.Backward(info.State.Deleted) {
+		if sequence == last {
+			last--
+		}
+	}
+	return last, nil
 }
 
 // skipForeign returns the sequence number of the stream's last message, which was last before. It returns errBehind unless
@@ -165,9 +199,10 @@ func (r tailReader) confirmDeleted(ctx context.Context, low uint64, slots []slot
 	if err != nil {
 		return err
 	}
+	slices.Sort(info.State.Deleted)
 	for i, s := range slots {
 		sequence := low + uint64(i)
-		if !s.exists && sequence >= info.State.FirstSeq && !slices.Contains(info.State.Deleted, sequence) {
+		if _, deleted := slices.BinarySearch(info.State.Deleted, sequence); !s.exists && sequence >= info.State.FirstSeq && !deleted {
 			return fmt.Errorf("message %d of the stream: %w", sequence, jetstream.ErrMsgNotFound)
 		}
 	}

@@ -51,6 +51,8 @@ func (s *Session) acquire(ctx context.Context, path, id string, waiting func(own
 			err = s.CreateParents(ctx, path)
 		case created == sdk.OK && read.Code == sdk.OK:
 			return nil
+		case created == sdk.CodeNodeExists && read.Code == sdk.OK && read.Result.Stat.EphemeralOwner == 0:
+			err = s.deleteSubtree(ctx, path) // no adapter has created it, and it would never go away
 		case created == sdk.CodeNodeExists && read.Code == sdk.OK:
 			if waiting != nil {
 				waiting(string(read.Result.Data))

@@ -15,15 +15,17 @@ const (
 	statusInterval = 250 * time.Millisecond
 )
 
-// Session is a session without a login. It keeps itself alive until Close or Abandon.
+// Session is a session that keeps itself alive until Close or Abandon. It has no login, unless its host is an [OwnHost].
 type Session struct {
 	*sdk.Caller
 	session sdk.Session
 }
 
 // Open opens a session.
-func Open(ctx context.Context, host sdk.Host) (*Session, error) {
-	session, err := host.Open(ctx, sdk.Login{Timeout: sessionTimeout})
+func Open(ctx context.Context, host sdk.Host) (*Session, error) { return open(ctx, host) }
+
+func open(ctx context.Context, host sdk.Host, who ...sdk.Identity) (*Session, error) {
+	session, err := host.Open(ctx, sdk.Login{Timeout: sessionTimeout, Identities: who})
 	if err != nil {
 		return nil, fmt.Errorf("session: %w", err)
 	}
@@ -40,7 +42,7 @@ func (s *Session) Close(ctx context.Context) {
 // Abandon releases the session without waiting for the server. The session then expires.
 func (s *Session) Abandon() { _ = s.session.Close() }
 
-// CreateParents creates the missing ancestors of a path, with the open ACL.
+// CreateParents creates the missing ancestors of a path, with the open ACL unless the host is an [OwnHost].
 func (s *Session) CreateParents(ctx context.Context, path string) error {
 	var ops []sdk.Op
 	for parent, _ := sdk.SplitPath(path); parent != "/"; parent, _ = sdk.SplitPath(parent) {

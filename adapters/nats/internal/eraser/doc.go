@@ -1,0 +1,9 @@
+// Package eraser removes the old values of a node from the embedded server's stream when the node becomes private.
+//
+// An [Eraser] reads the changes of ACLs from the change log once a second. When the publisher has passed such a change, the
+// eraser purges the node's earlier messages that have data. It stores nothing: after a start it reads the whole change log
+// again. If the stream is older than the change log, it also checks every private node of the tree.
+//
+// Package nats runs it beside the publisher, and only for the embedded server. It publishes nothing, and leaves the bucket
+// to package kv.
+package eraser

@@ -1,0 +1,23 @@
+package message
+
+import (
+	"github.com/nats-io/nats.go"
+
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// DataSubjects returns the subjects of the messages that can have data of a node.
+func DataSubjects(prefix, path string) (subjects []string) {
+	for _, kind := range []string{sdk.Created.String(), sdk.Changed.String(), sdk.Deleted.String(), kindSnapshot} {
+		subjects = append(subjects, Subject(prefix, kind, path))
+	}
+	return subjects
+}
+
+// HasData reports whether a message with one of the DataSubjects shows data of its node.
+func HasData(header nats.Header) bool {
+	if header.Get(HeaderKind) == sdk.Deleted.String() {
+		return header.Get(headerPrevious) == stateKnown
+	}
+	return header.Get(headerWithheld) == ""
+}
