@@ -16,7 +16,10 @@ func DataSubjects(prefix, path string) (subjects []string) {
 
 // HasData reports whether a message with one of the DataSubjects shows data of its node.
 func HasData(header nats.Header) bool {
-	if header.Get(HeaderKind) == sdk.Deleted.String() {
+	switch header.Get(HeaderKind) {
+	case kindGap: // a copy for a consumer's filter
+		return false
+	case sdk.Deleted.String():
 		return header.Get(headerPrevious) == stateKnown
 	}
 	return header.Get(headerWithheld) == ""

@@ -36,6 +36,7 @@ func (f *follower) skipRemoved(ctx context.Context, n uint64) error {
 	})
 	switch {
 	case errors.Is(err, sdk.ErrCompacted): // changes may really be missing, and any that the log has may have been removed
+		f.findAudience(ctx)
 		if done, err := f.tryCoreSnapshot(ctx); done || err != nil {
 			return err
 		}
@@ -44,5 +45,6 @@ func (f *follower) skipRemoved(ctx context.Context, n uint64) error {
 		return err
 	}
 	f.Log.Info("the last messages of the stream were removed: a gap stands for them", "after", f.position.Zxid, "to", last)
+	f.findAudience(ctx)
 	return f.sendGap(ctx, last, f.position.InSnapshot)
 }
