@@ -172,15 +172,18 @@ func TestBucketIsRepaired(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for key, request := range map[string]string{
-			"c/2Ed": "$JS.API.INFO", "new": "$JS.API.INFO", "copy": "$JS.API.DIRECT.GET.KV_tree.$KV.tree.a", "*": "$JS.API.INFO",
+		for _, request := range []struct{ subject, key string }{
+			{"$JS.API.INFO", "c/2Ed"}, {"$JS.API.INFO", "new"}, {"$JS.API.DIRECT.GET.KV_tree.$KV.tree.a", "copy"},
 		} {
-			if err := conn.PublishRequest(request, "$KV.tree."+key, nil); err != nil {
+			reply := "$KV.tree." + request.key
+			if err := conn.PublishRequest(request.subject, reply, nil); err != nil {
 				t.Fatal(err)
 			}
+			for heard(t, written).Subject != reply { // the others are repairs
+			}
 		}
-		for range 3 {
-			heard(t, written)
+		if err := conn.PublishRequest("$JS.API.INFO", "$KV.tree.*", nil); err != nil { // must cost no key
+			t.Fatal(err)
 		}
 	}
 	for round := range 2 {
