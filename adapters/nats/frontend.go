@@ -137,6 +137,8 @@ func (f *Frontend) Serve(ctx context.Context, host sdk.Host) error {
 			return nil
 		case errors.Is(err, embedded.ErrStalled):
 			f.log.Warn("the embedded NATS server is restarted, because it does not store messages", "error", err)
+		case cluster.IsRepair(err):
+			f.log.Warn("the embedded NATS server is restarted, and fetches a broken copy from the other members", "reason", err)
 		case cluster.IsJoin(err):
 			f.log.Info("the embedded NATS server joins those of the other members", "reason", err)
 		default:
@@ -179,6 +181,7 @@ func (f *Frontend) serve(ctx context.Context, host sdk.Host, member *cluster.Mem
 		if err := member.MoveStreams(ctx, b.cluster, b.js); err != nil {
 			return err
 		}
+		defer b.cluster.MaintainReplicas(ctx, b.js)()
 	}
 	if f.settings.JetStream {
 		defer f.startMonitor(ctx, host, b)()
@@ -224,7 +227,7 @@ func (f *Frontend) publish(ctx context.Context, host sdk.Host, member *cluster.M
 	}
 	defer release()
 	var resign func()
-	if b.cluster != nil { // in a NATS cluster, only the elected server creates the stream and sets its replicas
+	if b.cluster != nil { // in a NATS cluster, only the elected server creates the stream
 		if ctx, resign, err = f.elect(ctx, f.own, b); err != nil {
 			return 0, err
 		}
@@ -232,7 +235,6 @@ func (f *Frontend) publish(ctx context.Context, host sdk.Host, member *cluster.M
 		if err := member.MayCreateStream(ctx, b.js, f.settings.Stream); err != nil {
 			return 0, err
 		}
-		defer b.cluster.MaintainReplicas(ctx, b.js)()
 	}
 	var target publisher.Target
 	if f.settings.JetStream {

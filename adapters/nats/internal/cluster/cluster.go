@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"context"
 	"log/slog"
 
 	"github.com/nats-io/nats-server/v2/server"
@@ -11,12 +12,13 @@ import (
 
 // Cluster is the NATS cluster as one of its servers sees it. It lasts for one run of that server.
 type Cluster struct {
-	self   string   // the id of this member
-	others []string // the ids of the other members when the server started
-	server *embedded.Server
-	routes *routes
-	host   sdk.Host
-	log    *slog.Logger
+	self      string   // the id of this member
+	others    []string // the ids of the other members when the server started
+	server    *embedded.Server
+	routes    *routes
+	companion companion
+	host      sdk.Host
+	log       *slog.Logger
 }
 
 func newCluster(c Config, self string, others []string) *Cluster {
@@ -35,12 +37,29 @@ func (c *Cluster) start(config embedded.Config, advertise bool) (err error) {
 		c.Close()
 		return err
 	}
-	c.routes.start()
+	c.routes.start(c.server.ClusterAddr().String())
 	return nil
 }
 
 // Close ends the routes to the other servers.
-func (c *Cluster) Close() { c.routes.close() }
+func (c *Cluster) Close() {
+	c.companion.stop()
+	c.routes.close()
+}
+
+// followMembers adapts the NATS cluster to the members.
+func (c *Cluster) followMembers(ctx context.Context, status sdk.Status) error {
+	r, ok := c.roster(status)
+	if !ok {
+		return nil
+	}
+	if !r.last() {
+		c.companion.stop()
+	} else if err := c.companion.start(c.routes.url(c.routes.address)); err != nil {
+		return err
+	}
+	return c.removeFormerMembers(ctx, r, len(status.Members))
+}
 
 // hasLeader reports whether the NATS cluster has a leader.
 func (c *Cluster) hasLeader() bool {

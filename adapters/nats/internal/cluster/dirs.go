@@ -32,3 +32,23 @@ func (d dirs) hasStandaloneStreams() bool {
 	_, err := os.Stat(d.standalone())
 	return !errors.Is(err, os.ErrNotExist)
 }
+
+// removeCopy deletes this server's copy of a consumer, of a stream's messages, or without a stream all its data in the NATS
+// cluster. The raft log goes first, because nats-server would trust a log whose data are gone.
+func (d dirs) removeCopy(group, stream, consumer string) error {
+	root := filepath.Join(d.clustered(), server.JetStreamStoreDir)
+	streamDir := filepath.Join(root, server.DEFAULT_GLOBAL_ACCOUNT, "streams", stream)
+	data := root
+	switch {
+	case consumer != "":
+		data = filepath.Join(streamDir, "obs", consumer)
+	case stream != "":
+		data = filepath.Join(streamDir, "msgs")
+	}
+	if group != "" {
+		if err := os.RemoveAll(filepath.Join(root, server.DEFAULT_SYSTEM_ACCOUNT, "_js_", group)); err != nil {
+			return err
+		}
+	}
+	return os.RemoveAll(data)
+}

@@ -13,11 +13,14 @@
 //   - It moves the streams and durable consumers that it had as a standalone server into the NATS cluster (move.go,
 //     restore.go, consumers.go).
 //   - From then on the [Cluster] gives each stream a replica on every member (replicas.go), and removes the servers of
-//     former members (peers.go).
+//     former members (peers.go). The last server that is left needs a second one to run (companion.go).
+//   - It replaces its own copies if they are broken (repair.go), and lets clients replace the ordered consumers of a server
+//     that is gone (absent.go).
 //
 // # Goroutines
 //
-// [Member.Watch] runs one goroutine, which forms the NATS cluster or watches the members.
+// [Member.Watch] runs one goroutine, which forms the NATS cluster or watches the members, and in the NATS cluster two more,
+// for the copies and the absent servers (upkeep.go).
 // [Cluster.MaintainReplicas] runs one. The routes have one for each other member, one that accepts, and two for
 // each connection. [Cluster.Close] ends those.
 package cluster

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
@@ -46,6 +47,7 @@ type Member struct {
 	dirs     dirs
 	registry registry
 	moveLock *moveLock
+	repairs  repairs // belongs to a goroutine of Watch while that runs
 }
 
 // NewMember returns a member. The caller must close it.
@@ -75,6 +77,9 @@ func (m *Member) Start(ctx context.Context, listen string) (*embedded.Server, *C
 	if !clustered {
 		server, err := embedded.Start(config, m.config.Log, nil)
 		return server, nil, err
+	}
+	if err := m.repairs.run(m.dirs); err != nil {
+		return nil, nil, err
 	}
 	c := newCluster(m.config, self, others)
 	if err := c.start(config, true); err != nil {
@@ -117,34 +122,23 @@ func otherMembers(status sdk.Status) (others []string, ok bool) {
 	return others, ok
 }
 
-// Watch returns a context that ends when the embedded server must restart: to join the NATS cluster (see [IsJoin]), or with
-// [embedded.ErrStalled]. C is the result of Start. The context ctx must outlive the server, because the member takes the
-// lock for moving its streams before the restart.
+// Watch returns a context that ends when the embedded server must restart: to join the NATS cluster (see [IsJoin]), to repair
+// a copy (see [IsRepair]), or with [embedded.ErrStalled]. C is the result of Start. The context ctx must outlive the server,
+// because the member takes the lock for moving its streams before the restart.
 func (m *Member) Watch(ctx context.Context, c *Cluster, stall embedded.StallDetector) (watched context.Context, stop func()) {
 	watched, cancel := context.WithCancelCause(ctx)
+	var running sync.WaitGroup // its goroutines end with watched
 	if c == nil && m.config.Form {
-		done := make(chan struct{})
-		go func() { // ends with watched
-			defer close(done)
-			cancel(m.newFormation().run(watched, ctx))
-		}()
-		return watched, func() { cancel(nil); <-done }
+		running.Go(func() { cancel(m.newFormation().run(watched, ctx)) })
+	} else {
+		running.Go(func() {
+			cancel(everyCheck(watched, func(now time.Time) error { return m.check(watched, c, &stall, now) }))
+		})
 	}
-	go func() { // ends with watched
-		tick := time.NewTicker(checkInterval)
-		defer tick.Stop()
-		for {
-			select {
-			case now := <-tick.C:
-				if err := m.check(watched, c, &stall, now); err != nil {
-					cancel(err)
-				}
-			case <-watched.Done():
-				return
-			}
-		}
-	}()
-	return watched, func() { cancel(nil) }
+	if c != nil {
+		running.Go(func() { cancel(c.upkeep(watched, &m.repairs)) })
+	}
+	return watched, func() { cancel(nil); running.Wait() }
 }
 
 // check removes the servers of former members, and returns why the embedded server must restart, or nil.
@@ -159,7 +153,7 @@ func (m *Member) check(ctx context.Context, c *Cluster, stall *embedded.StallDet
 		}
 		return nil
 	}
-	if err := c.removeFormerMembers(status); err != nil {
+	if err := c.followMembers(ctx, status); err != nil {
 		m.config.Log.Debug("the server of a removed member still counts in the NATS cluster", "error", err)
 	}
 	err = c.server.StoreError()

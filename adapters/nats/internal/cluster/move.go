@@ -53,9 +53,7 @@ func (m *Member) MoveStreams(ctx context.Context, c *Cluster, js jetstream.JetSt
 // MayCreateStream returns an error while a stream is missing in the NATS cluster and another member has yet to
 // move it there.
 func (m *Member) MayCreateStream(ctx context.Context, js jetstream.JetStream, name string) error {
-	request, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
-	defer cancel()
-	if _, err := js.Stream(request, name); !errors.Is(err, jetstream.ErrStreamNotFound) {
+	if err := awaitLeader(ctx, js, name); !errors.Is(err, jetstream.ErrStreamNotFound) {
 		if err != nil {
 			err = fmt.Errorf("stream %s: %w", name, err)
 		}
@@ -64,6 +62,27 @@ func (m *Member) MayCreateStream(ctx context.Context, js jetstream.JetStream, na
 	claimants, err := m.registry.claimants(ctx)
 	if err == nil && len(claimants) > 0 {
 		err = fmt.Errorf("%s has the stream and has not moved it into the cluster yet", strings.Join(claimants, ", "))
+	}
+	return err
+}
+
+// awaitLeader waits for the election of a stream's leader. Nobody ever answers a request that was sent during the election,
+// so the first attempts are short.
+func awaitLeader(ctx context.Context, js jetstream.JetStream, name string) (err error) {
+	for _, timeout := range append(slices.Repeat([]time.Duration{2 * retryDelay}, 10), jsapi.RequestTimeout) {
+		attempt, cancel := context.WithTimeout(ctx, timeout)
+		var stream jetstream.Stream
+		if stream, err = js.Stream(attempt, name); err == nil {
+			if group := stream.CachedInfo().Cluster; group != nil && group.Leader == "" {
+				err = errors.New("it has no leader")
+				<-attempt.Done()
+			}
+		}
+		unanswered := attempt.Err() != nil
+		cancel()
+		if err == nil || !unanswered {
+			break
+		}
 	}
 	return err
 }
@@ -135,9 +154,11 @@ func (m *streamMove) mayStillMove(ctx context.Context, member string) bool {
 func (m *streamMove) awaitReplicas(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, copyTimeout)
 	defer cancel()
-	for {
+	for behind := time.Now(); ; {
 		target, err := m.to.Stream(ctx, m.name)
-		if err == nil && target.CachedInfo().State.LastSeq >= m.last && majorityIsCurrent(target.CachedInfo()) {
+		if err != nil || target.CachedInfo().State.LastSeq < m.last || !majorityIsCurrent(target.CachedInfo()) {
+			behind = time.Now()
+		} else if time.Since(behind) >= checkInterval { // a new replica counts as current until it has asked for the messages
 			return nil
 		}
 		select {

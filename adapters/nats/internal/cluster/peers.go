@@ -1,70 +1,123 @@
 package cluster
 
 import (
-	"encoding/json"
-	"fmt"
+	"context"
+	"crypto/sha256"
+	"maps"
 	"slices"
 
 	"github.com/nats-io/nats-server/v2/server"
 
-	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// removeFormerMembers removes the server of one former member from the NATS cluster, and prefers one that is offline. Every
-// member calls it, because only the leader of the NATS cluster knows the servers.
-func (c *Cluster) removeFormerMembers(status sdk.Status) error {
-	if !status.Serving {
+// metaGroup is the name of the raft group in which the servers agree on their streams and consumers.
+const metaGroup = "_meta_"
+
+// peerID returns the id under which nats-server knows the server of a member in its raft groups. Only ids survive a restart:
+// nats-server learns the name of another server when that one connects.
+func peerID(member string) string {
+	const digits = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
+	sum := sha256.Sum256([]byte(member))
+	id := sum[:8]
+	for i, b := range id {
+		id[i] = digits[int(b)%len(digits)]
+	}
+	return string(id)
+}
+
+// roster compares the servers of the NATS cluster, as this server knows them, with the members.
+type roster struct {
+	leader  string   // the peer id of the NATS cluster's leader; "" if there is none
+	quorum  int      // the votes that a leader needs
+	members []string // the ids of the members whose servers count in the NATS cluster
+	absent  []string // those of them to which this server has no route
+	former  []string // the peer ids of the servers that still count although they belong to no member
+	allUp   bool     // this server has a route to every other member, also to those that do not count yet
+}
+
+// roster returns false if this server is in no position to judge: JetStream is off, or its own member does not serve.
+func (c *Cluster) roster(status sdk.Status) (r roster, ok bool) {
+	meta, ok := c.raftGroups(server.DEFAULT_SYSTEM_ACCOUNT)[metaGroup]
+	routes, err := c.server.Routez(nil)
+	if !ok || err != nil || !status.Serving || !isMember(status, c.self) {
+		return r, false
+	}
+	r = roster{leader: meta.Leader, quorum: meta.QuorumNeeded, allUp: true}
+	peers := maps.Clone(meta.Peers)
+	for _, m := range status.Members {
+		up := m.ID == c.self || slices.ContainsFunc(routes.Routes, func(route *server.RouteInfo) bool { return route.RemoteName == m.ID })
+		r.allUp = r.allUp && up
+		if _, counts := peers[peerID(m.ID)]; counts || m.ID == c.self {
+			delete(peers, peerID(m.ID))
+			r.members = append(r.members, m.ID)
+			if !up {
+				r.absent = append(r.absent, m.ID)
+			}
+		}
+	}
+	// Servers without a route come first, because the votes of the others may be needed to remove them.
+	for _, connected := range []bool{false, true} {
+		for id := range peers {
+			if connected == slices.ContainsFunc(routes.Routes, func(route *server.RouteInfo) bool { return peerID(route.RemoteName) == id }) {
+				r.former = append(r.former, id)
+			}
+		}
+	}
+	return r, true
+}
+
+// last reports whether this server is the only one that is left. A new server also knows no other, but expects their votes.
+func (r roster) last() bool { return len(r.members) == 1 && (len(r.former) > 0 || r.quorum == 1) }
+
+// raftGroups returns this server's state in the raft groups of an account, by their names.
+func (c *Cluster) raftGroups(account string) map[string]server.RaftzGroup {
+	if all := c.server.Raftz(&server.RaftzOptions{AccountFilter: account}); all != nil {
+		return (*all)[account]
+	}
+	return nil
+}
+
+// removeFormerMembers removes the server of one former member from the NATS cluster. That is the job of the leader's member,
+// which has admitted every server and so cannot mistake a new member for a former one. If the leader itself belongs to a
+// former member, the others do it.
+func (c *Cluster) removeFormerMembers(ctx context.Context, r roster, members int) error {
+	switch {
+	case len(r.former) == 0:
+		return nil
+	case r.leader == "":
+		return c.lowerQuorum(ctx, r, members)
+	case r.leader != peerID(c.self) && !slices.Contains(r.former, r.leader):
 		return nil
 	}
-	info, err := c.server.Jsz(nil)
-	if err != nil || info.Meta == nil {
-		return err
-	}
-	if !c.server.JetStreamIsLeader() {
-		return c.lowerQuorum(info.Meta, len(status.Members)/2+1)
-	}
-	former := slices.DeleteFunc(slices.Clone(info.Meta.Replicas), func(peer *server.PeerInfo) bool {
-		return isMember(status, peer.Name)
-	})
-	if len(former) == 0 {
-		return nil
-	}
-	first := max(0, slices.IndexFunc(former, func(peer *server.PeerInfo) bool { return peer.Offline }))
 	var removed server.JSApiMetaServerRemoveResponse
-	return c.systemRequest(server.JSApiRemoveServer, server.JSApiMetaServerRemoveRequest{Peer: former[first].Peer}, &removed, &removed.ApiResponse)
+	return c.systemRequest(ctx, server.JSApiRemoveServer, server.JSApiMetaServerRemoveRequest{Peer: r.former[0]}, &removed, &removed.ApiResponse)
 }
 
 // lowerQuorum lets the NATS cluster elect a leader when it cannot because the servers of former members still count. A
-// majority of the members is safe: the rest cannot form another majority, and former members cannot connect.
-func (c *Cluster) lowerQuorum(meta *server.MetaClusterInfo, majority int) error {
-	if meta.Leader != "" || meta.QuorumNeeded <= majority {
+// majority of the members is safe: the rest cannot form another majority, and former members cannot connect. If this server
+// reaches all members, none of them has a leader, so it need not wait for those that have no vote yet.
+func (c *Cluster) lowerQuorum(ctx context.Context, r roster, members int) error {
+	if r.allUp {
+		members = len(r.members)
+	}
+	majority := members/2 + 1
+	if r.quorum <= majority {
 		return nil
 	}
 	var lowered server.JSApiMetaRescueResponse
-	return c.systemRequest(server.JSApiMetaRescue, server.JSApiMetaRescueRequest{QuorumNeeded: majority}, &lowered, &lowered.ApiResponse)
+	return c.systemRequest(ctx, server.JSApiMetaRescue, server.JSApiMetaRescueRequest{QuorumNeeded: majority}, &lowered, &lowered.ApiResponse)
 }
 
 // systemRequest sends a request in the system account and decodes the reply. Result must point to the ApiResponse in reply.
-func (c *Cluster) systemRequest(subject string, request, reply any, result *server.ApiResponse) error {
+// It waits only until the next check is due, because a server that has just gone never answers.
+func (c *Cluster) systemRequest(ctx context.Context, subject string, request, reply any, result *server.ApiResponse) error {
 	conn, err := c.server.ConnectAsSystem()
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
-	text, err := json.Marshal(request)
-	if err != nil {
-		return err
-	}
-	msg, err := conn.Request(subject, text, jsapi.RequestTimeout)
-	if err != nil {
-		return fmt.Errorf("%s: %w", subject, err)
-	}
-	if err := json.Unmarshal(msg.Data, reply); err != nil {
-		return err
-	}
-	if result.Error != nil {
-		return fmt.Errorf("%s: %w", subject, result.Error)
-	}
-	return nil
+	ctx, cancel := context.WithTimeout(ctx, checkInterval)
+	defer cancel()
+	return requestJSON(ctx, conn, subject, request, reply, result)
 }

@@ -47,38 +47,36 @@ func (c *Cluster) MaintainReplicas(ctx context.Context, js jetstream.JetStream) 
 	done := make(chan struct{})
 	go func() { // ends with ctx
 		defer close(done)
-		tick := time.NewTicker(checkInterval)
-		defer tick.Stop()
-		for {
-			select {
-			case <-tick.C:
-				if err := c.adjustReplicas(ctx, js); err != nil && ctx.Err() == nil {
-					c.log.Debug("a stream does not have its copies yet", "error", err)
-				}
-			case <-ctx.Done():
-				return
+		_ = everyCheck(ctx, func(time.Time) error {
+			if err := c.adjustReplicas(ctx, js); err != nil && ctx.Err() == nil {
+				c.log.Debug("a stream does not have its copies yet", "error", err)
 			}
-		}
+			return nil
+		})
 	}()
 	return func() { cancel(); <-done }
 }
 
-// adjustReplicas sets the number of replicas of each stream to the number of servers.
+// adjustReplicas sets the number of replicas of each stream to the number of servers. Only the leader of the NATS cluster
+// does so, because it alone is sure to know them all.
 func (c *Cluster) adjustReplicas(ctx context.Context, js jetstream.JetStream) error {
 	ctx, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
 	defer cancel()
 	status, err := c.host.Status(ctx)
-	if err != nil || !status.Serving {
+	if err != nil {
 		return err
 	}
-	want := min(len(status.Members), maxReplicas)
-	if info, err := c.server.Jsz(nil); err == nil && info.Meta != nil && info.Meta.Size > 0 {
-		want = min(want, info.Meta.Size) // some members may have no embedded server
+	r, ok := c.roster(status)
+	if !ok || !c.server.JetStreamIsLeader() {
+		return nil
 	}
-	streams := js.ListStreams(ctx)
-	for info := range streams.Info() {
-		if info.Config.Replicas != want {
-			config := info.Config
+	if len(r.former) > 0 { // with fewer replicas, nats-server might keep just those of former members
+		return nil
+	}
+	want := min(len(r.members), maxReplicas) // some members may have no embedded server
+	streams, err := askStreams(ctx, js)
+	for _, stream := range streams {
+		if config := stream.CachedInfo().Config; config.Replicas != want {
 			config.Replicas = want
 			if _, err := js.UpdateStream(ctx, config); err != nil {
 				return fmt.Errorf("stream %s: %d copies: %w", config.Name, want, err)
@@ -86,5 +84,19 @@ func (c *Cluster) adjustReplicas(ctx context.Context, js jetstream.JetStream) er
 			c.log.Info("the members keep copies of the stream", "stream", config.Name, "copies", want)
 		}
 	}
-	return streams.Err()
+	return err
+}
+
+// askStreams returns the streams whose leaders answer, and the errors of the others. It avoids the request that lists them
+// with their state, because that can crash a nats-server that is shutting down.
+func askStreams(ctx context.Context, js jetstream.JetStream) (streams []jetstream.Stream, err error) {
+	names := js.StreamNames(ctx)
+	for name := range names.Name() {
+		if stream, problem := js.Stream(ctx, name); problem != nil {
+			err = errors.Join(err, fmt.Errorf("stream %s: %w", name, problem))
+		} else {
+			streams = append(streams, stream)
+		}
+	}
+	return streams, errors.Join(err, names.Err())
 }

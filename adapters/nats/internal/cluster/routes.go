@@ -19,6 +19,13 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
+// A server closes a route after this many pings without an answer. By default nats-server takes 90 seconds to notice that a
+// machine has gone.
+const (
+	routePingInterval = 2 * time.Second
+	routeMaxPings     = 3
+)
+
 // routes connects the embedded server to those of the other members, through the relay. For each other member it opens a
 // listener on loopback, which nats-server takes for that member's address. A password proves that a connection comes from a
 // server of the NATS cluster. The sender passes the password through the relay first, so the receiver knows what to expect.
@@ -26,9 +33,11 @@ type routes struct {
 	self     string // the id of this member
 	relay    string // the address and secret of the relay
 	password string // the password that this server presents to the others
-	address  string // where this server accepts routes
 	host     sdk.Host
 	log      *slog.Logger
+
+	address string        // where this server accepts routes
+	started chan struct{} // closed when address is set
 
 	ctx     context.Context // ends with close
 	cancel  context.CancelFunc
@@ -43,25 +52,26 @@ var _ server.Authentication = (*routes)(nil)
 
 func newRoutes(self, relaySetting string, host sdk.Host, log *slog.Logger) *routes {
 	r := &routes{self: self, relay: relaySetting, host: host, password: rand.Text(), log: log, expected: map[string]string{}}
+	r.started = make(chan struct{})
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	return r
 }
 
+// clusterOptions returns what all servers of the NATS cluster have in common.
+func clusterOptions() server.ClusterOpts {
+	return server.ClusterOpts{
+		Name: "grove", Host: "127.0.0.1", Port: server.RANDOM_PORT, PoolSize: -1,
+		PingInterval: routePingInterval, MaxPingsOut: routeMaxPings, Compression: server.CompressionOpts{Mode: server.CompressionOff},
+		// A server that hears of this one from a third must not connect directly, because it has its own route through the relay.
+		Advertise: embedded.UnreachableAddress,
+	}
+}
+
 // configure adds the NATS cluster and the routes to the options of a server.
 func (r *routes) configure(o *server.Options, others []string) error {
-	port, err := freePort()
-	if err != nil {
-		return fmt.Errorf("routes: %w", err)
-	}
-	r.address = fmt.Sprintf("127.0.0.1:%d", port)
-	o.ServerName = r.self
-	// A server that hears of this one from a third must not connect directly, because it has its own route through the relay.
-	o.Cluster = server.ClusterOpts{Name: "grove", Host: "127.0.0.1", Port: port, PoolSize: -1, Advertise: embedded.UnreachableAddress}
-	o.Cluster.Compression.Mode = server.CompressionOff
-	o.CustomRouterAuthentication = r
-	// nats-server counts the routes to learn the size of a new cluster, and ignores the one that leads to itself.
-	o.Routes = []*url.URL{r.url(r.address)}
-	for _, member := range others {
+	o.ServerName, o.Cluster, o.CustomRouterAuthentication = r.self, clusterOptions(), r
+	// nats-server counts the routes to learn the size of a new cluster, and gives up the one that leads to itself.
+	for _, member := range append([]string{r.self}, others...) {
 		listener, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {
 			return fmt.Errorf("route to %s: %w", member, err)
@@ -79,17 +89,10 @@ func (r *routes) url(address string) *url.URL {
 	return &url.URL{Scheme: "nats-route", Host: address, User: url.UserPassword("grove", r.password)}
 }
 
-// freePort returns a port that no program uses at the moment.
-func freePort() (int, error) {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return 0, err
-	}
-	return listener.Addr().(*net.TCPAddr).Port, listener.Close()
-}
-
-// start accepts the routes of other members. The server must be running.
-func (r *routes) start() {
+// start accepts the routes of other members. The server must be running, and accept routes at address.
+func (r *routes) start(address string) {
+	r.address = address
+	close(r.started)
 	r.running.Go(func() {
 		for r.ctx.Err() == nil {
 			conn, err := relay.Accept(r.ctx, r.relay)
@@ -137,6 +140,10 @@ func (r *routes) forward(listener net.Listener, member string) {
 		}
 		r.running.Go(func() {
 			defer conn.Close()
+			if member == r.self {
+				r.loopBack(conn)
+				return
+			}
 			other, err := relay.Dial(r.ctx, r.relay, member)
 			if err == nil {
 				_, err = fmt.Fprintln(other, r.self, r.password)
@@ -147,6 +154,17 @@ func (r *routes) forward(listener net.Listener, member string) {
 			}
 			r.splice(conn, other)
 		})
+	}
+}
+
+// loopBack connects the server's route to itself.
+func (r *routes) loopBack(conn net.Conn) {
+	select {
+	case <-r.started:
+		if own, err := net.Dial("tcp", r.address); err == nil { // otherwise nats-server tries again
+			r.splice(conn, own)
+		}
+	case <-r.ctx.Done():
 	}
 }
 
@@ -186,7 +204,7 @@ func (r *routes) Check(c server.ClientAuthentication) bool {
 	defer r.mu.Unlock()
 	password, ok := r.expected[c.RemoteAddress().String()]
 	if !ok {
-		password = r.password // the server's route to itself
+		password = r.password // the server's route to itself, or that of its companion
 	}
 	return subtle.ConstantTimeCompare([]byte(password), []byte(c.GetOpts().Password)) == 1
 }

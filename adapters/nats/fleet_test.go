@@ -1,0 +1,284 @@
+package nats
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/grove-coordination/grove/adapters/nats/internal/treeclient"
+	"github.com/grove-coordination/grove/core"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// fleet runs the adapters of a cluster whose members change. They share one real tree, and the test decides who the members
+// are. Only the test's goroutine calls its methods, except link.
+type fleet struct {
+	t        *testing.T
+	tree     *core.Node
+	dir      string
+	form     bool // the setting form
+	adapters map[string]*adapter
+	written  int // changes
+	taken    int // changes that the durable consumer has acknowledged
+
+	mu      sync.Mutex // guards the fields below
+	members []string
+	relays  map[string]*Relay // of the servers that run
+}
+
+func openFleet(t *testing.T, form bool) *fleet {
+	f := &fleet{t: t, dir: t.TempDir(), form: form, adapters: map[string]*adapter{}, relays: map[string]*Relay{}}
+	peer, err := net.Listen("tcp", "127.0.0.1:0")
+	f.must(err)
+	f.tree, err = core.Open(core.Config{ID: "tree", Dir: filepath.Join(f.dir, "tree"), PeerListener: peer, Logger: quiet})
+	f.must(err)
+	t.Cleanup(func() {
+		for id := range f.adapters {
+			f.kill(id)
+		}
+		_ = f.tree.Close()
+	})
+	until(t, "the tree serves", func() bool {
+		status, err := f.tree.Status(t.Context())
+		return err == nil && status.Serving
+	})
+	return f
+}
+
+func (f *fleet) must(err error) {
+	f.t.Helper()
+	if err != nil {
+		f.t.Fatal(err)
+	}
+}
+
+// fleetHost is the tree as one server of the fleet sees it.
+type fleetHost struct {
+	sdk.Host
+	fleet *fleet
+	id    string
+}
+
+func (h fleetHost) Status(ctx context.Context) (sdk.Status, error) {
+	status, err := h.Host.Status(ctx)
+	h.fleet.mu.Lock()
+	defer h.fleet.mu.Unlock()
+	status.NodeID, status.Members = h.id, nil
+	status.Serving = status.Serving && slices.Contains(h.fleet.members, h.id)
+	for _, id := range h.fleet.members {
+		status.Members = append(status.Members, sdk.Member{ID: id})
+	}
+	return status, err
+}
+
+func (f *fleet) link(_ context.Context, member string) (net.Conn, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	relay := f.relays[member]
+	if relay == nil || !slices.Contains(f.members, member) {
+		return nil, fmt.Errorf("%s is not a running member", member)
+	}
+	near, far := net.Pipe()
+	go relay.Serve(far) // ends with the connection
+	return near, nil
+}
+
+// setMember adds a member to the list, or removes it.
+func (f *fleet) setMember(id string, is bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.members = slices.DeleteFunc(f.members, func(m string) bool { return m == id })
+	if is {
+		f.members = append(f.members, id)
+	}
+}
+
+// start starts a server. All its addresses are new, as those of a member that has moved.
+func (f *fleet) start(id string) {
+	relay, err := NewRelay()
+	f.must(err)
+	relay.Start(f.link, func() error { return nil })
+	f.mu.Lock()
+	f.relays[id] = relay
+	f.mu.Unlock()
+	settings := map[string]any{"relay": relay.Setting(), "form": f.form, "store_dir": filepath.Join(f.dir, id), "listen": "127.0.0.1:0"}
+	f.adapters[id] = run(f.t, configured(f.t, settings), fleetHost{f.tree, f, id})
+}
+
+// cut ends the connections of a server to the others.
+func (f *fleet) cut(id string) {
+	f.mu.Lock()
+	relay := f.relays[id]
+	delete(f.relays, id)
+	f.mu.Unlock()
+	if relay != nil {
+		f.must(relay.Close())
+	}
+}
+
+// stop stops a server, which hands over what it leads.
+func (f *fleet) stop(id string) {
+	f.adapters[id].stop(f.t)
+	delete(f.adapters, id)
+	f.cut(id)
+}
+
+// kill stops a server without a word to the others.
+func (f *fleet) kill(id string) {
+	f.cut(id)
+	f.stop(id)
+}
+
+// connect connects to a server that is ready.
+func (f *fleet) connect(id string) (jetstream.JetStream, error) {
+	where, err := f.adapters[id].Ready()
+	if err != nil {
+		return nil, err
+	}
+	url, _, _ := strings.Cut(where, " ")
+	conn, err := nats.Connect(url, nats.MaxReconnects(-1), nats.ReconnectWait(20*time.Millisecond))
+	if err != nil {
+		return nil, err
+	}
+	return jetstream.New(conn)
+}
+
+// await waits until a question to the first running member has no complaint.
+func (f *fleet) await(ask func(ctx context.Context, js jetstream.JetStream) error) {
+	f.t.Helper()
+	id := f.members[slices.IndexFunc(f.members, func(id string) bool { return f.adapters[id] != nil })]
+	tick := time.NewTicker(200 * time.Millisecond)
+	defer tick.Stop()
+	for deadline := time.Now().Add(2 * time.Minute); ; <-tick.C {
+		for id, a := range f.adapters {
+			if len(a.done) > 0 {
+				f.t.Fatalf("%s has ended", id) // the cleanup says why
+			}
+		}
+		js, err := f.connect(id)
+		if err == nil {
+			ctx, cancel := context.WithTimeout(f.t.Context(), 4*time.Second)
+			err = ask(ctx, js)
+			cancel()
+			js.Conn().Close()
+			if err == nil {
+				return
+			}
+		}
+		if time.Now().After(deadline) {
+			f.t.Fatalf("waited too long at %s: %v", id, err)
+		}
+	}
+}
+
+// write makes five changes, each in a transaction of its own.
+func (f *fleet) write() {
+	session, err := treeclient.Open(f.t.Context(), f.tree)
+	f.must(err)
+	defer session.Close(f.t.Context())
+	for range 5 {
+		_, err := session.Do(f.t.Context(), sdk.Op{Kind: sdk.OpCreate, Path: fmt.Sprintf("/c%03d", f.written), ACL: sdk.OpenACL()})
+		f.must(err)
+		f.written++
+		f.await(func(ctx context.Context, js jetstream.JetStream) error {
+			stream, err := js.Stream(ctx, "GROVE")
+			if err == nil && stream.CachedInfo().State.Msgs != uint64(f.written) {
+				err = fmt.Errorf("the stream has %d of %d changes", stream.CachedInfo().State.Msgs, f.written)
+			}
+			return err
+		})
+	}
+}
+
+// consume lets the durable consumer read all changes. It may get some again, but must miss none.
+func (f *fleet) consume() {
+	f.await(func(ctx context.Context, js jetstream.JetStream) error {
+		consumer, err := js.Consumer(ctx, "GROVE", "mine")
+		if err != nil && f.taken == 0 {
+			consumer, err = js.CreateConsumer(ctx, "GROVE", jetstream.ConsumerConfig{Durable: "mine", MaxAckPending: 1, AckWait: time.Second})
+		}
+		for err == nil && f.taken < f.written {
+			var msg jetstream.Msg
+			if msg, err = consumer.Next(jetstream.FetchMaxWait(time.Second)); err != nil {
+				break
+			}
+			switch want := fmt.Sprintf("grove.created.c%03d", f.taken); {
+			case msg.Subject() > want:
+				f.t.Fatalf("the consumer got %s, want %s", msg.Subject(), want)
+			case msg.Subject() == want:
+				f.taken++
+			}
+			err = msg.DoubleAck(ctx)
+		}
+		return err
+	})
+}
+
+// messageFiles returns the files in which a server keeps the messages of the replicated stream.
+func (f *fleet) messageFiles(id string) []string {
+	files, err := filepath.Glob(filepath.Join(f.dir, id, "cluster/jetstream/*/streams/GROVE/msgs/*.blk"))
+	f.must(err)
+	return files
+}
+
+// verify checks that changes reach the stream and the consumer, that both have a replica on each member and on no other
+// server, and that the replicas of the running members are complete.
+func (f *fleet) verify() {
+	f.write()
+	f.consume()
+	f.await(func(ctx context.Context, js jetstream.JetStream) error {
+		stream, err := js.Stream(ctx, "GROVE")
+		if err != nil {
+			return err
+		}
+		if n := stream.CachedInfo().Config.Replicas; n != len(f.members) {
+			return fmt.Errorf("the stream has %d replicas for %v", n, f.members)
+		}
+		if len(f.members) == 1 {
+			return nil // it may be standalone
+		}
+		consumer, err := stream.Consumer(ctx, "mine")
+		if err != nil {
+			return err
+		}
+		for what, group := range map[string]*jetstream.ClusterInfo{"stream": stream.CachedInfo().Cluster, "consumer": consumer.CachedInfo().Cluster} {
+			if group == nil || len(group.Replicas) != len(f.members)-1 {
+				return fmt.Errorf("the %s is at %+v, the members are %v", what, group, f.members)
+			}
+			for id := range f.adapters {
+				current := slices.ContainsFunc(group.Replicas, func(p *jetstream.PeerInfo) bool { return p.Name == id && p.Current })
+				if slices.Contains(f.members, id) && id != group.Leader && !current {
+					return fmt.Errorf("the %s is not current at %s", what, id)
+				}
+			}
+		}
+		return f.checkFiles()
+	})
+}
+
+// checkFiles returns an error unless every running member has every change in its files.
+func (f *fleet) checkFiles() error {
+	for _, id := range f.members {
+		var held strings.Builder
+		for _, file := range f.messageFiles(id) {
+			data, _ := os.ReadFile(file) // a repair may just have deleted it
+			held.Write(data)
+		}
+		for i := range f.written {
+			if f.adapters[id] != nil && !strings.Contains(held.String(), fmt.Sprintf("grove.created.c%03d", i)) {
+				return fmt.Errorf("%s lacks change %d of %d", id, i, f.written)
+			}
+		}
+	}
+	return nil
+}

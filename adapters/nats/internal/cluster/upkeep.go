@@ -1,0 +1,65 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+// everyCheck calls check at each checkInterval, until it returns an error or ctx ends.
+func everyCheck(ctx context.Context, check func(now time.Time) error) error {
+	tick := time.NewTicker(checkInterval)
+	defer tick.Stop()
+	for {
+		select {
+		case now := <-tick.C:
+			if err := check(now); err != nil {
+				return err
+			}
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+}
+
+// upkeep runs the failover and the inspector of a server, each in a goroutine because either may wait for an answer. It
+// returns when ctx ends, or with the broken copies that it has scheduled in r.
+func (c *Cluster) upkeep(ctx context.Context, r *repairs) error {
+	conn, err := c.server.ConnectAsPublisher(nats.RetryOnFailedConnect(true), nats.MaxReconnects(-1), nats.ReconnectWait(retryDelay))
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	js, err := jetstream.New(conn)
+	if err != nil {
+		return err
+	}
+	f, err := newFailover(c, js)
+	if err != nil {
+		return err
+	}
+	var running sync.WaitGroup
+	defer running.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	running.Go(func() { f.run(ctx) })
+	in := &inspector{cluster: c, js: js}
+	return everyCheck(ctx, func(now time.Time) (reasons error) {
+		in.required = r.requiredChecks(now)
+		broken, err := in.check(ctx)
+		if err != nil {
+			c.log.Debug("the copies of the embedded NATS server are not checked", "error", err)
+		}
+		if len(broken) > 0 {
+			r.schedule(broken, now)
+		}
+		for _, b := range broken {
+			reasons = errors.Join(reasons, b)
+		}
+		return reasons
+	})
+}
