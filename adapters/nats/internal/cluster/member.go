@@ -122,9 +122,9 @@ func otherMembers(status sdk.Status) (others []string, ok bool) {
 	return others, ok
 }
 
-// Watch returns a context that ends when the embedded server must restart: to join the NATS cluster (see [IsJoin]), to repair
-// a copy (see [IsRepair]), or with [embedded.ErrStalled]. C is the result of Start. The context ctx must outlive the server,
-// because the member takes the lock for moving its streams before the restart.
+// Watch returns a context that ends when the embedded server must restart: to join the NATS cluster (see [IsJoin]), to
+// repair a copy (see [IsRepair]), or with [embedded.ErrStalled]. C is the result of Start. The context ctx must outlive the
+// server, because the member takes the lock for moving its streams before the restart.
 func (m *Member) Watch(ctx context.Context, c *Cluster, stall embedded.StallDetector) (watched context.Context, stop func()) {
 	watched, cancel := context.WithCancelCause(ctx)
 	var running sync.WaitGroup // its goroutines end with watched
