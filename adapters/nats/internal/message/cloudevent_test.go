@@ -95,3 +95,15 @@ func TestCloudEventsAreCut(t *testing.T) {
 		}
 	}
 }
+
+// JetStream rejects more than 64 KiB of headers, however large a message may be. The publisher must learn that beforehand.
+func TestHeadersBeyondTheLimitOfJetStreamDoNotFit(t *testing.T) {
+	format := Format{Prefix: "grove", Body: bodyCloudBinary, MaxPayload: 8 << 20}
+	for letters, want := range map[int]bool{4000: true, 9000: false} {
+		msg := format.Change(&sdk.Transaction{Zxid: 1, Changes: []sdk.Change{{Kind: sdk.Deleted, Path: "/" + strings.Repeat("ü", letters)}}}, 0)
+		size, fits := format.Fits(msg)
+		if fits != want || size != msg.Size()-len(msg.Subject)+format.reserved() {
+			t.Errorf("a path of %d letters: fits is %v with %d bytes, and the message has %d", letters, fits, size, msg.Size())
+		}
+	}
+}

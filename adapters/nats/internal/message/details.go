@@ -2,7 +2,6 @@ package message
 
 import (
 	"encoding/base64"
-	"math"
 	"unicode/utf8"
 
 	"github.com/nats-io/nats.go"
@@ -29,9 +28,8 @@ const (
 )
 
 const (
-	maxHeaders        = math.MaxUint16 // JetStream's limit for all headers together
-	maxPreviousHeader = 32 << 10       // bytes of previous data in a header, before base64
-	maxWriter         = 4 << 10        // bytes of the escaped users and address
+	maxPreviousHeader = 32 << 10 // bytes of previous data in a header, before base64
+	maxWriter         = 4 << 10  // bytes of the escaped users and address
 )
 
 // details says who made a change, and which data it replaced. The zero value adds nothing to a message.
@@ -74,10 +72,10 @@ func (f Format) changeWithDetails(txn *sdk.Transaction, index int) *nats.Msg {
 	return f.change(txn, index, d)
 }
 
-// accepts reports whether a stream takes the message, and also its headers.
+// accepts reports whether a stream takes the message.
 func (f Format) accepts(msg *nats.Msg) bool {
-	size, fits := f.Fits(msg)
-	return fits && size-len(msg.Data) <= maxHeaders
+	_, fits := f.Fits(msg)
+	return fits
 }
 
 // writerOf returns the writer of a change. As with the history of a node, only those who may read the node learn it.

@@ -1,7 +1,7 @@
 package message
 
 import (
-	"fmt"
+	"math"
 	"strconv"
 
 	"github.com/nats-io/nats.go"
@@ -10,7 +10,10 @@ import (
 )
 
 const (
-	maxPathHeader = 16 << 10 // JetStream allows 64 KiB for all headers together
+	maxHeaders    = math.MaxUint16 // JetStream's limit for all headers together
+	maxPathHeader = 16 << 10
+
+	usualHeaders = 10 // of a published change
 
 	truncationReserve = 64  // bytes for the headers that are added after the body was truncated
 	publisherReserve  = 240 // bytes for the headers that the publisher adds, without the name of the cluster
@@ -124,10 +127,21 @@ func (f Format) Gap(from, to int64, withSnapshot bool) *nats.Msg {
 	return f.finishMarker(msg, to, kindGap)
 }
 
-// Fits returns the size that the message will have when it is published, and whether that is within MaxPayload.
+// Fits returns the size that the message will have when it is published, and whether a stream takes it.
 func (f Format) Fits(msg *nats.Msg) (size int, fits bool) {
-	size = msg.Size() - len(msg.Subject) + f.reserved()
-	return size, size <= f.MaxPayload
+	headers := headerBytesOf(msg) + len("NATS/1.0\r\n\r\n") + f.reserved()
+	size = headers + len(msg.Data)
+	return size, size <= f.MaxPayload && headers <= maxHeaders
+}
+
+// headerBytesOf returns the size of the lines of a message's headers.
+func headerBytesOf(msg *nats.Msg) (size int) {
+	for key, values := range msg.Header {
+		for _, value := range values {
+			size += len(key) + len(value) + len(": \r\n")
+		}
+	}
+	return size
 }
 
 // reserved returns how many bytes the publisher may add to a message.
@@ -139,8 +153,8 @@ func positionIn(txn *sdk.Transaction, index int) Position {
 
 // newMessage returns a message with the headers that all messages have.
 func (f Format) newMessage(subject string, at Position, kind string) *nats.Msg {
-	msg := nats.NewMsg(subject)
-	id := fmt.Sprintf("%x-%d", at.Zxid, at.Index)
+	msg := &nats.Msg{Subject: subject, Header: make(nats.Header, usualHeaders)}
+	id := strconv.FormatInt(at.Zxid, 16) + "-" + strconv.Itoa(at.Index)
 	if f.Cluster != "" {
 		id = f.Cluster + "-" + id
 	}
@@ -181,12 +195,7 @@ func (f Format) setBody(msg *nats.Msg, data []byte, e event) {
 	case bodyCloudBinary:
 		f.cloudEvent(msg, e).setHeaders(msg, data)
 	}
-	size := truncationReserve + f.reserved()
-	for key, values := range msg.Header {
-		for _, value := range values {
-			size += len(key) + len(value) + len(": \r\n")
-		}
-	}
+	size := headerBytesOf(msg) + truncationReserve + f.reserved()
 	limit, truncated := max(f.MaxPayload-size, 0), false
 	switch f.Body {
 	case bodyJSON:

@@ -8,9 +8,11 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"hash"
 	"os"
 	"path/filepath"
 	"strconv"
+	"sync"
 
 	"github.com/nats-io/nats.go"
 
@@ -28,19 +30,28 @@ const (
 // number in the stream, so it is invalid on any other message, and on a copy at the end of the stream. All publishers of
 // one stream use the same key.
 type Signer struct {
-	key      []byte
-	trustAll bool // only Grove can publish to the stream, so Verify also accepts messages that were signed with another key
+	macs     *sync.Pool // of hash.Hash with the key, because setting one up costs more than a signature
+	trustAll bool       // only Grove can publish to the stream, so Verify also accepts messages that were signed with another key
+}
+
+func newSigner(key []byte) Signer {
+	return Signer{macs: &sync.Pool{New: func() any { return hmac.New(sha256.New, key) }}}
 }
 
 // Sign returns the signature of the message that has, or will get, the given sequence number.
 func (s Signer) Sign(sequence uint64, header nats.Header) string {
-	mac := hmac.New(sha256.New, s.key)
-	text := strconv.AppendUint(nil, sequence, 10)
+	if s.macs == nil { // the zero Signer has the empty key
+		s = newSigner(nil)
+	}
+	mac := s.macs.Get().(hash.Hash)
+	defer s.macs.Put(mac)
+	mac.Reset()
+	text := strconv.AppendUint(make([]byte, 0, 2*sha256.Size), sequence, 10)
 	for _, name := range []string{HeaderZxid, HeaderIndex, HeaderSize, HeaderKind, HeaderSnapshot} {
 		text = append(append(text, 0), header.Get(name)...)
 	}
 	mac.Write(text)
-	return base64.RawURLEncoding.EncodeToString(mac.Sum(nil)[:signatureBytes])
+	return base64.RawURLEncoding.EncodeToString(mac.Sum(text[:0])[:signatureBytes])
 }
 
 // Verify returns the position of the message with the given sequence number. It returns false if another program has
@@ -70,14 +81,16 @@ func SecretSigner(stream, file string) (Signer, error) {
 		}
 	}
 	key := sha256.Sum256(fmt.Appendf(nil, "%q %q", stream, secret))
-	return Signer{key: key[:]}, nil
+	return newSigner(key[:]), nil
 }
 
 // ClusterSigner returns the signer for a stream in a NATS cluster of embedded servers. It accepts any signature, because
 // these servers let only Grove publish to the stream.
 func ClusterSigner(stream string) Signer {
 	key := sha256.Sum256([]byte(stream))
-	return Signer{key: key[:], trustAll: true}
+	s := newSigner(key[:])
+	s.trustAll = true
+	return s
 }
 
 // StoredSigner returns the signer for a standalone embedded server. It keeps a random key in the server's folder, and
@@ -96,7 +109,7 @@ func StoredSigner(dir string) (Signer, error) {
 	if err != nil {
 		return Signer{}, fmt.Errorf("store_dir: key of the seals: %w", err)
 	}
-	return Signer{key: key}, nil
+	return newSigner(key), nil
 }
 
 // writeAtomically creates a file that only its owner can read. After a crash the file is complete or missing.

@@ -53,7 +53,7 @@ func TestSigningKeyIsKept(t *testing.T) {
 
 // FuzzVerify: Verify accepts no signature but the right one, whatever the other headers say.
 func FuzzVerify(f *testing.F) {
-	s := Signer{key: []byte("key")}
+	s := newSigner([]byte("key"))
 	f.Add(uint64(1), "1", "0", "1", "AAAAAAAAAAAAAAAA")
 	f.Add(uint64(2), "1", "0", "1", s.Sign(1, nats.Header{HeaderZxid: {"1"}, HeaderIndex: {"0"}, HeaderSize: {"1"}}))
 	f.Fuzz(func(t *testing.T, sequence uint64, zxid, index, size, signature string) {
