@@ -30,12 +30,13 @@ const (
 // number in the stream, so it is invalid on any other message, and on a copy at the end of the stream. All publishers of
 // one stream use the same key.
 type Signer struct {
+	key      []byte
 	macs     *sync.Pool // of hash.Hash with the key, because setting one up costs more than a signature
 	trustAll bool       // only Grove can publish to the stream, so Verify also accepts messages that were signed with another key
 }
 
 func newSigner(key []byte) Signer {
-	return Signer{macs: &sync.Pool{New: func() any { return hmac.New(sha256.New, key) }}}
+	return Signer{key: key, macs: &sync.Pool{New: func() any { return hmac.New(sha256.New, key) }}}
 }
 
 // Sign returns the signature of the message that has, or will get, the given sequence number.
