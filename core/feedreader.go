@@ -32,8 +32,7 @@ type feedReader struct {
 	plain  bool  // the feed has details, and the reader has not asked for them
 	last   int64 // zxid of the last transaction it has passed
 
-	linger   time.Duration
-	caughtUp time.Time            // when Next last returned all that there was
+	linger   linger
 	pressure *backpressure.Reader // nil without sdk.Following.Backpressure
 }
 
@@ -43,7 +42,7 @@ func (n *Node) Follow(_ context.Context, want sdk.Following) (sdk.Feed, error) {
 	if err != nil {
 		return nil, fmt.Errorf("follow: %w", err)
 	}
-	r := &feedReader{all: n.feeds, filter: filter, last: want.From, linger: want.Linger, plain: n.cfg.Feed.Details && !want.Details}
+	r := &feedReader{all: n.feeds, filter: filter, last: want.From, linger: linger{base: want.Linger}, plain: n.cfg.Feed.Details && !want.Details}
 	if want.Backpressure {
 		r.pressure = n.backpressure.Add(want)
 	}
@@ -57,7 +56,7 @@ func (n *Node) Follow(_ context.Context, want sdk.Following) (sdk.Feed, error) {
 
 // Next implements sdk.Feed.
 func (r *feedReader) Next(ctx context.Context, dst []sdk.Transaction) (int, error) {
-	if rest := r.linger - time.Since(r.caughtUp); rest > 0 {
+	if rest := time.Until(r.linger.until); rest > 0 {
 		select {
 		case <-time.After(rest):
 		case <-ctx.Done():
@@ -67,9 +66,7 @@ func (r *feedReader) Next(ctx context.Context, dst []sdk.Transaction) (int, erro
 	for {
 		count, moved, err := r.take(dst)
 		if count > 0 || err != nil {
-			if count < len(dst) {
-				r.caughtUp = time.Now()
-			}
+			r.linger.record(time.Now(), count, count < len(dst))
 			return r.pick(dst[:count]), err
 		}
 		select {

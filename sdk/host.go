@@ -34,8 +34,9 @@ type Following struct {
 	// for transactions that it has applied itself: not for those that it has loaded from a snapshot.
 	Details bool
 
-	// Linger makes Feed.Next collect changes: after it has returned all that there was, it returns no more for this long. A
-	// change after a pause comes at once. A plugin cannot set it; see plugins.Spec.
+	// Linger makes Feed.Next collect changes: after it has returned all that there was, it returns no more for this long.
+	// Above 1,000 transactions a second the time grows with the rate, up to fourfold. A change after a pause comes at once.
+	// A plugin cannot set it; see plugins.Spec.
 	Linger time.Duration
 	// Backpressure slows down the writes that pass the filter when this reader nears the end of the change log, so that it
 	// misses none. A reader that stalls for a second slows nothing. A plugin cannot set it either.

@@ -18,6 +18,10 @@ const (
 	frameGoal     = 64 << 10  // a frame of several messages or transactions ends when it has reached this
 )
 
+// grpcWindow fixes the size of gRPC's own flow-control windows. Otherwise gRPC measures the connection with a ping after
+// nearly every packet, and each ping wakes both processes again.
+const grpcWindow = 4 << 20
+
 const (
 	startTimeout   = 15 * time.Second // until the handshake; and until the settings are taken
 	attachTimeout  = 30 * time.Second // a plugin without a stream exits

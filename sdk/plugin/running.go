@@ -64,7 +64,7 @@ func clientConfig(p *process, secure *tls.Config, dir string, log *slog.Logger) 
 		SkipHostEnv:      true,
 		StartTimeout:     startTimeout,
 		UnixSocketConfig: &goplugin.UnixSocketConfig{TempDir: dir},
-		GRPCDialOptions:  []grpc.DialOption{limits},
+		GRPCDialOptions:  []grpc.DialOption{limits, grpc.WithStaticStreamWindowSize(grpcWindow), grpc.WithStaticConnWindowSize(grpcWindow)},
 		SyncStdout:       &lineLog{log: log, stream: "stdout", level: slog.LevelInfo},
 		SyncStderr:       &lineLog{log: log, stream: "stderr", level: slog.LevelWarn},
 		Logger:           libraryLog(log),

@@ -34,7 +34,8 @@ func Serve(frontend sdk.Frontend) {
 }
 
 func newGRPCServer(options []grpc.ServerOption) *grpc.Server {
-	return grpc.NewServer(append(options, grpc.MaxRecvMsgSize(maxPacket))...)
+	return grpc.NewServer(append(options,
+		grpc.MaxRecvMsgSize(maxPacket), grpc.StaticStreamWindowSize(grpcWindow), grpc.StaticConnWindowSize(grpcWindow))...)
 }
 
 // exitWhenOver sees to it that the process outlives neither its stream nor its frontend. It is what ends a plugin
