@@ -1,7 +1,6 @@
 package core
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -84,17 +83,10 @@ func TestOnlyFollowedWritesWait(t *testing.T) {
 	n := openNode(t, Config{ID: "n1"})
 	c := openClient(t, n, sdk.Login{})
 	held := openClient(t, n, sdk.Login{Timeout: time.Nanosecond})
-	ctx, release := context.WithCancel(t.Context())
-	var granting sync.WaitGroup
-	defer granting.Wait()
-	defer release()
-	grant := func() { n.backpressure.Receive([]byte(`{"reader":"n9/1","bytes":0,"paths":["/app/**"]}`)) }
-	grant()
-	granting.Go(func() {
-		for tick := time.Tick(time.Millisecond); ctx.Err() == nil; <-tick {
-			grant()
-		}
-	})
+	grant := func(at time.Time) {
+		n.backpressure.Receive([]byte(`{"reader":"n9/1","bytes":0,"paths":["/app/**"]}`), at)
+	}
+	grant(time.Now().Add(time.Hour)) // this permit does not expire by itself
 	write := create("/app", "")
 	if err := held.Submit(within(t), 2, &write); err != nil {
 		t.Fatal(err)
@@ -106,7 +98,7 @@ func TestOnlyFollowedWritesWait(t *testing.T) {
 	if m := c.ask(get("/app")); m.Code != sdk.CodeNoNode {
 		t.Errorf("the write has not waited: %v", m.Code)
 	}
-	release()
+	grant(time.Now())
 	await(t, "the permit has expired", func() bool { return c.ask(get("/app")).Code == sdk.OK })
 	if slowed := n.Counts().Slowed; slowed != 1 {
 		t.Errorf("%d writes count as slowed", slowed)

@@ -163,7 +163,7 @@ func (n *Node) answer(ctx context.Context, text string) string {
 	case question.EnsembleLink:
 		return n.migration.AnswerLink()
 	case question.Permit:
-		n.backpressure.Receive(body)
+		n.backpressure.Receive(body, time.Now())
 	case question.FrontendIdentities:
 		return natsnodes.Answer
 	case question.Memory:

@@ -21,7 +21,7 @@ type limited struct {
 	pace  feedPace
 }
 
-// feedPace holds the fields of sdk.Following that the operator sets, and not the plugin.
+// feedPace holds the fields of sdk.Following that the operator decides on.
 type feedPace struct {
 	linger       time.Duration
 	backpressure bool
@@ -49,7 +49,7 @@ func (l *limited) Follow(ctx context.Context, want sdk.Following) (sdk.Feed, err
 	if len(l.grant.feed) == 0 {
 		return nil, fmt.Errorf("feed is not granted to this plugin: %w", sdk.CodeNoAuth)
 	}
-	want.Linger, want.Backpressure = l.pace.linger, l.pace.backpressure
+	want.Linger, want.Backpressure = l.pace.linger, want.Backpressure && l.pace.backpressure
 	feed, err := l.Host.Follow(ctx, want)
 	if err != nil {
 		return nil, err

@@ -22,7 +22,7 @@ type Spec struct {
 	SHA256   string // of the executable, in hexadecimal; "" for any
 	Folder   string // for its socket, if the system has no folder for temporary files; "" for none
 
-	// These two apply to all feeds of the plugin; see [sdk.Following].
+	// Linger applies to all feeds of the plugin, and Backpressure to those that ask for it; see [sdk.Following].
 	Linger       time.Duration
 	Backpressure bool
 }

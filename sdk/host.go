@@ -39,7 +39,7 @@ type Following struct {
 	// A plugin cannot set it; see plugins.Spec.
 	Linger time.Duration
 	// Backpressure slows down the writes that pass the filter when this reader nears the end of the change log, so that it
-	// misses none. A reader that stalls for a second slows nothing. A plugin cannot set it either.
+	// misses none. A reader that stalls for a second slows nothing. For a plugin, plugins.Spec must allow it.
 	Backpressure bool
 }
 

@@ -1,11 +1,15 @@
 package nats_test
 
 import (
+	"bytes"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/grove-coordination/grove/core/feed"
@@ -72,6 +76,64 @@ func TestPurgedMessagesStayAway(t *testing.T) {
 			holds(t, url, test.want...)
 		})
 	}
+}
+
+// loseMessages leaves a stream as a power cut can: its index names messages that its file lacks, from the first with subject.
+func loseMessages(t *testing.T, dir, subject string) {
+	t.Helper()
+	files, _ := filepath.Glob(filepath.Join(dir, "jetstream/*/streams/GROVE/msgs/1.blk"))
+	if len(files) != 1 {
+		t.Fatalf("files of messages: %v", files)
+	}
+	data, err := os.ReadFile(files[0])
+	if err == nil {
+		const recordHeader = 22
+		err = os.Truncate(files[0], int64(bytes.Index(data, []byte(subject))-recordHeader))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// Lost messages are published again, although the stream looks as if they had been purged. On the operator's own server they
+// may have been, so only the present data returns.
+func TestMessagesBehindTheIndexArePublishedAgain(t *testing.T) {
+	write := func(t *testing.T) (sdk.Host, []string) {
+		node := openNode(t, feed.Limits{})
+		w := openWriter(t, node)
+		w.create("/a", "1")
+		w.create("/b", "2")
+		w.create("/c", "3")
+		w.do(sdk.Op{Kind: sdk.OpSetData, Path: "/b", Data: []byte("4")})
+		return node, []string{"created.a 1", "created.b 2", "created.c 3", "changed.b 4"}
+	}
+	t.Run("embedded", func(t *testing.T) {
+		t.Parallel()
+		node, all := write(t)
+		dir := t.TempDir()
+		a, url := embeddedAdapter(t, node, map[string]any{"store_dir": dir})
+		holds(t, url, all...)
+		a.stop()
+		loseMessages(t, dir, "grove.created.b")
+		a, url = embeddedAdapter(t, node, map[string]any{"store_dir": dir})
+		defer a.stop()
+		holds(t, url, all...)
+	})
+	t.Run("own", func(t *testing.T) {
+		t.Parallel()
+		node, all := write(t)
+		dir := t.TempDir()
+		ns := startServer(t, func(o *server.Options) { o.StoreDir = dir })
+		a := start(t, node, grants, map[string]any{"url": ns.ClientURL(), "data": "all"})
+		holds(t, ns.ClientURL(), all...)
+		a.stop()
+		ns.Shutdown()
+		ns.WaitForShutdown()
+		loseMessages(t, dir, "grove.created.b")
+		url := startServer(t, func(o *server.Options) { o.StoreDir = dir }).ClientURL()
+		defer start(t, node, grants, map[string]any{"url": url, "data": "all"}).stop()
+		holds(t, url, "created.a 1", "created.b", "created.c 3", "changed.b 4")
+	})
 }
 
 // When a node becomes private, its values leave the embedded stream. The messages without data, and other nodes, stay.

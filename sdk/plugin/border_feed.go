@@ -28,7 +28,7 @@ func (b *border) feed(ctx context.Context, s *served, want sdk.Following) error 
 }
 
 func following(f *pluginpb.Follow) sdk.Following {
-	want := sdk.Following{From: f.GetFrom(), Details: f.GetDetails()}
+	want := sdk.Following{From: f.GetFrom(), Details: f.GetDetails(), Backpressure: f.GetBackpressure()}
 	for _, path := range f.GetPaths() {
 		want.Paths = append(want.Paths, string(path))
 	}

@@ -52,7 +52,7 @@ func (r *remote) Open(ctx context.Context, l sdk.Login) (sdk.Session, error) {
 
 // Follow implements sdk.Host.
 func (r *remote) Follow(ctx context.Context, want sdk.Following) (sdk.Feed, error) {
-	follow := &pluginpb.Follow{From: want.From, Window: feedWindow, Details: want.Details}
+	follow := &pluginpb.Follow{From: want.From, Window: feedWindow, Details: want.Details, Backpressure: want.Backpressure}
 	for _, path := range want.Paths {
 		follow.Paths = append(follow.Paths, []byte(path))
 	}

@@ -8,12 +8,14 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/nats"
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/plugins"
+	"github.com/grove-coordination/grove/sdk"
 )
 
 // natsGrant lets the NATS frontend follow the change log, read the tree after a gap, and hold the node that names the
@@ -31,11 +33,17 @@ const (
 // withNATSIdentity adds the identity to a configured NATS frontend that may write its own nodes. Without it, the frontend
 // could not write them any more after another NATS frontend has closed them.
 func withNATSIdentity(f config.Frontend) config.Frontend {
-	if len(f.Args) >= 2 && f.Args[0] == "frontend" && f.Args[1] == "nats" &&
-		(slices.Contains(f.Grant, natsOwnNodes) || slices.Contains(f.Grant, "write:/grove/**") || slices.Contains(f.Grant, "write")) {
+	if len(f.Args) >= 2 && f.Args[0] == "frontend" && f.Args[1] == "nats" && slices.ContainsFunc(f.Grant, writesNATSNodes) {
 		f.Grant = append(slices.Clip(f.Grant), natsIdentity)
 	}
 	return f
+}
+
+// writesNATSNodes reports whether a grant lets a NATS frontend write the node that names its publisher.
+func writesNATSNodes(grant string) bool {
+	pattern, isWrite := strings.CutPrefix(grant, "write:")
+	glob, err := sdk.ParseGlob(pattern)
+	return grant == "write" || isWrite && err == nil && glob.Match(sdk.FrontendsRoot+"/nats/hash/owner")
 }
 
 // natsLinger is how long changes collect for the publisher while writes follow each other. Each handover wakes several

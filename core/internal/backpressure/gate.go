@@ -48,7 +48,7 @@ type gate struct {
 // grant replaces the permit of a reader. Any permit with room releases the writes that wait, even if other members have
 // used the room already. Otherwise the clients of the reader's own server, which gets each permit first, could starve all
 // others.
-func (g *gate) grant(p permit, log *feed.Window, now time.Time) {
+func (g *gate) grant(p permit, log *feed.Window, expires time.Time) {
 	filter, err := feed.NewFilter(sdk.Following{Paths: p.Paths, Kinds: p.Kinds})
 	if err != nil {
 		return // a newer release has sent a pattern that this one cannot read
@@ -63,7 +63,7 @@ func (g *gate) grant(p permit, log *feed.Window, now time.Time) {
 		current = new(grant)
 		g.grants[p.Reader] = current
 	}
-	if current.permit, current.filter, current.expires = p, filter, now.Add(permitLifetime); p.Bytes > 0 {
+	if current.permit, current.filter, current.expires = p, filter, expires; p.Bytes > 0 {
 		current.open()
 	}
 	g.closeUsed(log)

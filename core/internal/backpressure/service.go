@@ -127,10 +127,10 @@ func (s *Service) Wait(ctx context.Context, op *sdk.Op) {
 func (s *Service) Held() int64 { return s.held.Load() }
 
 // Receive takes the permit of another member, in the body of a question.Permit.
-func (s *Service) Receive(body []byte) {
+func (s *Service) Receive(body []byte, arrived time.Time) {
 	var p permit
 	if json.Unmarshal(body, &p) == nil {
-		s.cfg.Store.View(func(state *fsm.State) { s.gate.grant(p, state.Feed, time.Now()) })
+		s.cfg.Store.View(func(state *fsm.State) { s.gate.grant(p, state.Feed, arrived.Add(permitLifetime)) })
 		s.signal()
 	}
 }
@@ -167,7 +167,7 @@ func (s *Service) tick(now time.Time) (permits []permit, busy bool) {
 			p, behind := r.assess(m.Feed, s.threshold(), now)
 			if busy = busy || behind; p != nil {
 				permits = append(permits, *p)
-				s.gate.grant(*p, m.Feed, now)
+				s.gate.grant(*p, m.Feed, now.Add(permitLifetime))
 			}
 		}
 		busy = s.gate.expire(m.Feed, now) || busy

@@ -963,10 +963,11 @@ func (x *Messages) GetMessages() []*Message {
 type Follow struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	From          int64                  `protobuf:"varint,1,opt,name=from,proto3" json:"from,omitempty"`
-	Window        uint32                 `protobuf:"varint,2,opt,name=window,proto3" json:"window,omitempty"`      // bytes
-	Paths         [][]byte               `protobuf:"bytes,3,rep,name=paths,proto3" json:"paths,omitempty"`         // patterns, of which one must fit; none: every path
-	Kinds         []uint32               `protobuf:"varint,4,rep,packed,name=kinds,proto3" json:"kinds,omitempty"` // of changes, as in Change.kind; none: every kind
-	Details       bool                   `protobuf:"varint,5,opt,name=details,proto3" json:"details,omitempty"`    // asks for Transaction.writer and Change.previous, which need the key feed.details
+	Window        uint32                 `protobuf:"varint,2,opt,name=window,proto3" json:"window,omitempty"`             // bytes
+	Paths         [][]byte               `protobuf:"bytes,3,rep,name=paths,proto3" json:"paths,omitempty"`                // patterns, of which one must fit; none: every path
+	Kinds         []uint32               `protobuf:"varint,4,rep,packed,name=kinds,proto3" json:"kinds,omitempty"`        // of changes, as in Change.kind; none: every kind
+	Details       bool                   `protobuf:"varint,5,opt,name=details,proto3" json:"details,omitempty"`           // asks for Transaction.writer and Change.previous, which need the key feed.details
+	Backpressure  bool                   `protobuf:"varint,6,opt,name=backpressure,proto3" json:"backpressure,omitempty"` // asks the core to slow down writes rather than let this feed miss any; the operator must allow it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1032,6 +1033,13 @@ func (x *Follow) GetKinds() []uint32 {
 func (x *Follow) GetDetails() bool {
 	if x != nil {
 		return x.Details
+	}
+	return false
+}
+
+func (x *Follow) GetBackpressure() bool {
+	if x != nil {
+		return x.Backpressure
 	}
 	return false
 }
@@ -2982,13 +2990,14 @@ const file_frontend_proto_rawDesc = "" +
 	"\x06cookie\x18\x01 \x01(\x04R\x06cookie\x12%\n" +
 	"\x02op\x18\x02 \x01(\v2\x15.grove.frontend.v1.OpR\x02op\"B\n" +
 	"\bMessages\x126\n" +
-	"\bmessages\x18\x01 \x03(\v2\x1a.grove.frontend.v1.MessageR\bmessages\"z\n" +
+	"\bmessages\x18\x01 \x03(\v2\x1a.grove.frontend.v1.MessageR\bmessages\"\x9e\x01\n" +
 	"\x06Follow\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\x03R\x04from\x12\x16\n" +
 	"\x06window\x18\x02 \x01(\rR\x06window\x12\x14\n" +
 	"\x05paths\x18\x03 \x03(\fR\x05paths\x12\x14\n" +
 	"\x05kinds\x18\x04 \x03(\rR\x05kinds\x12\x18\n" +
-	"\adetails\x18\x05 \x01(\bR\adetails\"\n" +
+	"\adetails\x18\x05 \x01(\bR\adetails\x12\"\n" +
+	"\fbackpressure\x18\x06 \x01(\bR\fbackpressure\"\n" +
 	"\n" +
 	"\bFollowed\"R\n" +
 	"\fTransactions\x12B\n" +

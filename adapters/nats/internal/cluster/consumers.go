@@ -77,22 +77,14 @@ func leaderless(info *jetstream.ConsumerInfo) bool {
 }
 
 // translateSequence takes the change at a sequence number of the source, and returns its sequence number in the target.
-// If the target does not have that change, it returns the number of the next one.
+// If the target does not have that change, it returns the number of the next one. Either stream may have holes.
 func translateSequence(ctx context.Context, source, target jetstream.Stream, sequence uint64) (uint64, error) {
-	state := source.CachedInfo().State
-	caughtUp := state.Msgs == 0 || sequence > state.LastSeq // the consumer has read everything
-	if caughtUp {
-		sequence = state.LastSeq
+	want, unread, err := positionFrom(ctx, source, sequence)
+	if err == nil && !unread { // the consumer has read everything
+		want, err = lastPosition(ctx, source)
 	}
-	want := message.Position{}
-	if state.Msgs > 0 {
-		msg, err := source.GetMsg(ctx, max(sequence, state.FirstSeq))
-		if err != nil {
-			return 0, err
-		}
-		if want, err = message.PositionOf(msg.Header); err != nil {
-			return 0, err
-		}
+	if err != nil {
+		return 0, err
 	}
 	info, err := target.Info(ctx)
 	if err != nil {
@@ -101,20 +93,52 @@ func translateSequence(ctx context.Context, source, target jetstream.Stream, seq
 	low, high := max(info.State.FirstSeq, 1), info.State.LastSeq+1
 	for low < high { // the messages before low are earlier than the change, those from high on are not
 		middle := low + (high-low)/2
-		msg, err := target.GetMsg(ctx, middle)
-		if err != nil {
-			return 0, err
-		}
-		at, err := message.PositionOf(msg.Header)
+		at, found, err := positionFrom(ctx, target, middle)
 		if err != nil {
 			return 0, err
 		}
 		order := cmp.Or(cmp.Compare(at.Zxid, want.Zxid), cmp.Compare(at.Index, want.Index))
-		if order < 0 || order == 0 && caughtUp {
+		if found && (order < 0 || order == 0 && !unread) {
 			low = middle + 1
 		} else {
 			high = middle
 		}
 	}
 	return low, nil
+}
+
+// positionFrom returns the position of the first message at or after a sequence number. It skips the JetStream answers
+// that clients have had stored, which have none.
+func positionFrom(ctx context.Context, stream jetstream.Stream, sequence uint64) (at message.Position, found bool, err error) {
+	for {
+		msg, err := stream.GetMsg(ctx, sequence, jetstream.WithGetMsgSubject(">"))
+		if errors.Is(err, jetstream.ErrMsgNotFound) {
+			return at, false, nil
+		}
+		if err != nil {
+			return at, false, err
+		}
+		if at, err := message.PositionOf(msg.Header); err == nil {
+			return at, true, nil
+		}
+		sequence = msg.Sequence + 1
+	}
+}
+
+// lastPosition returns the position of a stream's last message that has one, or the zero position.
+func lastPosition(ctx context.Context, stream jetstream.Stream) (last message.Position, err error) {
+	state := stream.CachedInfo().State
+	for low, high := max(state.FirstSeq, 1), state.LastSeq+1; low < high; { // none is at or after high
+		middle := low + (high-low)/2
+		at, found, err := positionFrom(ctx, stream, middle)
+		switch {
+		case err != nil:
+			return last, err
+		case found:
+			last, low = at, middle+1
+		default:
+			high = middle
+		}
+	}
+	return last, nil
 }

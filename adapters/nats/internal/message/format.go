@@ -16,7 +16,7 @@ const (
 	usualHeaders = 10 // of a published change
 
 	truncationReserve = 64  // bytes for the headers that are added after the body was truncated
-	publisherReserve  = 240 // bytes for the headers that the publisher adds, without the name of the cluster
+	publisherReserve  = 256 // bytes for the headers that the publisher adds, without the name of the cluster
 )
 
 // Format builds messages.

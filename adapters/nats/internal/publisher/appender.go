@@ -71,7 +71,7 @@ type appender struct {
 func newAppender(t Target, last uint64, skipForeign func(uint64) (uint64, error)) (*appender, error) {
 	a := &appender{
 		sender: t.Sender, inbox: t.Conn.NewInbox(), linkage: linkageOf(t.Stream.CachedInfo().Config), signer: t.Signer,
-		salt: rand.Text()[:saltLength], salted: t.Shared, last: last, skipForeign: skipForeign, timeout: jsapi.PublishTimeout,
+		salt: rand.Text()[:saltLength] + serverMark(t), salted: t.Shared, last: last, skipForeign: skipForeign, timeout: jsapi.PublishTimeout,
 	}
 	var err error
 	if a.answers, err = t.Conn.SubscribeSync(a.inbox + ".>"); err != nil {
@@ -114,7 +114,7 @@ func (a *appender) stamp(header nats.Header, predecessor uint64) {
 	header.Set(jetstream.ExpectedLastSeqHeader, strconv.FormatUint(predecessor, 10))
 	switch id := header.Get(message.HeaderID); {
 	case id == "":
-		header.Set(message.HeaderID, a.salt+"-"+strconv.FormatUint(predecessor+1, 10))
+		header.Set(message.HeaderID, strconv.FormatUint(predecessor+1, 10)+"-"+a.salt)
 	case a.salted:
 		header.Set(message.HeaderID, id+"-"+a.salt)
 	}

@@ -31,6 +31,7 @@ type follower struct {
 	counters *counters
 	position message.Position // of the last published message
 	lastSent time.Time
+	doubt    doubt
 
 	// refreshLimit returns the current size limit of a message. It is nil if the limit cannot change.
 	refreshLimit func(ctx context.Context, previous int) int
@@ -52,7 +53,7 @@ func (f *follower) run(ctx context.Context) error {
 		}
 		f.audience = nil
 		want := f.Filter.following(f.position.ResumeAfter())
-		want.Details = f.Format.Details
+		want.Details, want.Backpressure = f.Format.Details, true
 		feed, err := f.Host.Follow(ctx, want)
 		if err == nil {
 			f.Ready()
@@ -102,6 +103,10 @@ func (f *follower) publishTransaction(ctx context.Context, txn *sdk.Transaction)
 		first = at.Index + 1
 	case txn.Zxid <= at.Zxid:
 		return fmt.Errorf("the change log has zxid %d after zxid %d", txn.Zxid, at.Zxid)
+	}
+	if visibility := f.Format.Visibility; txn.Zxid <= f.doubt.until {
+		defer func() { f.Format.Visibility = visibility }()
+		txn, f.Format.Visibility = f.doubt.redact(*txn, visibility)
 	}
 	for index := first; index < len(txn.Changes); index++ {
 		if ctx.Err() != nil {

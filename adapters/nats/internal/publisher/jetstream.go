@@ -35,6 +35,7 @@ func (p *Publisher) RunStream(ctx context.Context, c Config, t Target) (stored i
 	name := t.Stream.CachedInfo().Config.Name
 	reader := tailReader{stream: t.Stream, signer: t.Signer, foundForeign: func(n, last uint64) { p.countForeign(ctx, c, name, n, last) }}
 	end, err := reader.findTail(ctx)
+	original := t // the loop may set t.Shared
 	for err == nil {
 		f := p.newFollower(c, jsapi.MessageLimit(t.Conn, t.Stream.CachedInfo().Config))
 		f.position = end.position
@@ -54,7 +55,7 @@ func (p *Publisher) RunStream(ctx context.Context, c Config, t Target) (stored i
 				c.Log.Warn("the replicated stream takes one message at a time, which is slow: allow fast batches, see 'grove manual nats'", "stream", name)
 			})
 		}
-		n, failure := runPipeline(ctx, f, a, end.removed)
+		n, failure := runPipeline(ctx, f, a, removalAt(end, original, c.Filter))
 		a.close()
 		stored += n
 		duplicate := errors.Is(failure, errDuplicateID)
@@ -70,8 +71,8 @@ func (p *Publisher) RunStream(ctx context.Context, c Config, t Target) (stored i
 }
 
 // runPipeline runs a follower with a new pipeline as its sink, and returns how many messages were stored. It returns only
-// when its last batch is answered. Removed is the number of messages that were removed from the end of the stream.
-func runPipeline(ctx context.Context, f *follower, a *appender, removed uint64) (stored int, err error) {
+// when its last batch is answered.
+func runPipeline(ctx context.Context, f *follower, a *appender, removed removal) (stored int, err error) {
 	if err := checkHistory(ctx, f.Host, f.position.Zxid); err != nil {
 		return 0, err
 	}
@@ -79,7 +80,7 @@ func runPipeline(ctx context.Context, f *follower, a *appender, removed uint64) 
 	defer fail(nil)
 	pipe := newPipeline(a, f.counters, fail)
 	f.sink = pipe
-	if err = f.skipRemoved(ctx, removed); err == nil {
+	if err = f.handleRemoval(ctx, removed); err == nil {
 		err = f.run(ctx)
 	}
 	pipe.close()

@@ -24,6 +24,7 @@ var errBehind = errors.New("another server publishes to the stream, too")
 // tail describes the end of a stream.
 type tail struct {
 	position message.Position // of the last signed message; zero if there is none
+	id       string           // of that message
 	last     uint64           // the sequence number of the last message, signed or foreign
 	foreign  uint64           // the number of foreign messages after the last signed one
 	removed  uint64           // the number of messages directly after the last signed one that somebody has removed
@@ -40,13 +41,14 @@ type tailReader struct {
 type slot struct {
 	exists, signed bool
 	position       message.Position // of a signed message
+	id             string
 }
 
 // findTail returns the end of the stream. It reads backwards from the last message to the last signed one. If there is none,
 // the position is zero, so the publisher repeats what the change log still has rather than skip it.
 //
-// A stream that has lost messages ends at a lower sequence number. A stream from which messages were removed keeps its last
-// sequence number, and so shows how many are missing. Those that follow a foreign message count as foreign too.
+// A stream that has lost messages usually ends at a lower sequence number. A stream from which messages were removed keeps
+// its last sequence number, and so shows how many are missing. Those that follow a foreign message count as foreign too.
 func (r tailReader) findTail(ctx context.Context) (tail, error) {
 	info, err := jsapi.StreamInfo(ctx, r.stream)
 	if err != nil {
@@ -67,7 +69,7 @@ func (r tailReader) findTail(ctx context.Context) (tail, error) {
 		for _, s := range slices.Backward(slots) {
 			switch {
 			case s.signed:
-				t.position = s.position
+				t.position, t.id = s.position, s.id
 				r.foundForeign(t.foreign, t.last)
 				return t, nil
 			case s.exists:
@@ -187,7 +189,7 @@ func (r tailReader) read(ctx context.Context, sequence uint64) (slot, error) {
 		return slot{}, fmt.Errorf("message %d of the stream: %w", sequence, err)
 	}
 	position, signed := r.signer.Verify(sequence, msg.Header)
-	return slot{exists: true, signed: signed, position: position}, nil
+	return slot{exists: true, signed: signed, position: position, id: msg.Header.Get(message.HeaderID)}, nil
 }
 
 // confirmDeleted checks that the messages that were not found are deleted, and not just missing at a replica that is behind.
