@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"log/slog"
+	"slices"
 
 	"github.com/nats-io/nats-server/v2/server"
 
@@ -53,6 +54,8 @@ func (c *Cluster) followMembers(ctx context.Context, status sdk.Status) error {
 	if !ok {
 		return nil
 	}
+	// A removed server that still runs finds no leader, and answers every request to JetStream with that error.
+	c.routes.drop(func(id string) bool { return !isMember(status, id) && !slices.Contains(r.former, peerID(id)) })
 	if !r.last() {
 		c.companion.stop()
 	} else if err := c.companion.start(c.routes.url(c.routes.address)); err != nil {

@@ -46,13 +46,14 @@ type routes struct {
 	mu        sync.Mutex        // guards the fields below
 	expected  map[string]string // the password of each incoming route, by the address that the server sees
 	listeners []net.Listener
+	open      map[net.Conn]string // the member at the other end of each route
 }
 
 var _ server.Authentication = (*routes)(nil)
 
 func newRoutes(self, relaySetting string, host sdk.Host, log *slog.Logger) *routes {
 	r := &routes{self: self, relay: relaySetting, host: host, password: rand.Text(), log: log, expected: map[string]string{}}
-	r.started = make(chan struct{})
+	r.started, r.open = make(chan struct{}), map[net.Conn]string{}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	return r
 }
@@ -144,6 +145,10 @@ func (r *routes) forward(listener net.Listener, member string) {
 				r.loopBack(conn)
 				return
 			}
+			if !r.isMember(member) {
+				r.backOff(fmt.Errorf("%s is not a member", member))
+				return
+			}
 			other, err := relay.Dial(r.ctx, r.relay, member)
 			if err == nil {
 				_, err = fmt.Fprintln(other, r.self, r.password)
@@ -152,7 +157,7 @@ func (r *routes) forward(listener net.Listener, member string) {
 				r.backOff(fmt.Errorf("%s: %w", member, err)) // before nats-server tries again
 				return
 			}
-			r.splice(conn, other)
+			r.splice(conn, other, member)
 		})
 	}
 }
@@ -162,7 +167,7 @@ func (r *routes) loopBack(conn net.Conn) {
 	select {
 	case <-r.started:
 		if own, err := net.Dial("tcp", r.address); err == nil { // otherwise nats-server tries again
-			r.splice(conn, own)
+			r.splice(conn, own, r.self)
 		}
 	case <-r.ctx.Done():
 	}
@@ -186,7 +191,7 @@ func (r *routes) admit(conn net.Conn) {
 	r.mu.Lock()
 	r.expected[from] = password
 	r.mu.Unlock()
-	r.splice(own, conn)
+	r.splice(own, conn, member)
 	r.mu.Lock()
 	delete(r.expected, from)
 	r.mu.Unlock()
@@ -209,8 +214,25 @@ func (r *routes) Check(c server.ClientAuthentication) bool {
 	return subtle.ConstantTimeCompare([]byte(password), []byte(c.GetOpts().Password)) == 1
 }
 
-// splice copies between two connections until one ends or the routes are closed.
-func (r *routes) splice(a, b net.Conn) {
+// splice copies between the two connections of a route to a member, until one ends or the routes are closed.
+func (r *routes) splice(a, b net.Conn, member string) {
 	defer context.AfterFunc(r.ctx, func() { _ = a.Close(); _ = b.Close() })()
+	r.mu.Lock()
+	r.open[a] = member
+	r.mu.Unlock()
 	relay.Splice(a, b)
+	r.mu.Lock()
+	delete(r.open, a)
+	r.mu.Unlock()
+}
+
+// drop closes the routes to the members for which gone returns true.
+func (r *routes) drop(gone func(member string) bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for conn, member := range r.open {
+		if gone(member) {
+			_ = conn.Close()
+		}
+	}
 }
