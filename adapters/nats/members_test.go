@@ -107,7 +107,7 @@ func TestStreamSurvivesChangesOfMembers(t *testing.T) {
 	defer running.Wait()
 	slots := make(chan struct{}, 5) // the stories mostly wait for elections, so more of them run at once than there are cores
 	for _, s := range stories() {
-		if !s.short && !long {
+		if !s.short && !long || testing.Short() && s.name != "power cut" {
 			continue
 		}
 		running.Go(func() {

@@ -166,7 +166,7 @@ func TestFollowersLearnOfCommitsAtOnce(t *testing.T) {
 // Entries that are sent early get lost, arrive twice, or arrive after newer ones, and leaders die meanwhile. All nodes apply
 // the same, and nothing that was applied is taken back.
 func TestEarlyEntriesOnABadNetwork(t *testing.T) {
-	tune := func(c *Config) { c.wrapAppend = badNetwork(uint64(c.ID[1])) }
+	tune := func(c *Config) { c.wrapAppend, c.CommitTimeout = badNetwork(uint64(c.ID[1])), 10*time.Millisecond }
 	inBubble(t, 3, tune, func(t *testing.T, c *testNodes) {
 		var kept []string
 		for round := range 3 {

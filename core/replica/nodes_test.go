@@ -60,6 +60,9 @@ func startNodes(t testing.TB, size int, tune func(*Config)) *testNodes {
 // add makes a node that does not run yet.
 func (c *testNodes) add(id string) *testNode {
 	n := &testNode{cfg: Config{ID: id, Dir: filepath.Join(c.t.TempDir(), id), Logger: slog.New(slog.DiscardHandler), SegmentSize: 16 << 10}}
+	if testing.Short() { // the messages of an idle leader take most of the time, which the race detector multiplies
+		n.cfg.CommitTimeout = 200 * time.Millisecond
+	}
 	if c.tune != nil {
 		c.tune(&n.cfg)
 	}

@@ -248,6 +248,9 @@ func TestLeaderThatNobodyCanReachResigns(t *testing.T) {
 
 // The follower gets heartbeats and confirmations, and writes fewer entries than the others commit.
 func TestFollowerThatIsBehindStopsServing(t *testing.T) {
+	if testing.Short() {
+		t.Skip("needs the default CommitTimeout")
+	}
 	withErrorLogs(t, 3, func(t *testing.T, c *testNodes, errorsOf func(*testNode) string) {
 		leader, others := c.leader()
 		slow := others[0]
