@@ -26,10 +26,10 @@ type grant struct {
 	permit
 	filter  feed.Filter
 	expires time.Time
-	opened  chan struct{} // nil until the permit is used up; closed when the waiting writes may go on
+	opened  chan struct{} // nil until the permit is used up; closed when the waiting writes may continue
 }
 
-// open lets the waiting writes go on.
+// open lets the waiting writes continue.
 func (g *grant) open() {
 	if g.opened != nil {
 		close(g.opened)
@@ -102,7 +102,7 @@ func (g *gate) closeUsed(log *feed.Window) {
 	g.closed.Store(closed)
 }
 
-// holding returns nil if a write may go on, and otherwise a channel that is closed when it may.
+// holding returns nil if a write may continue, and otherwise a channel that is closed when it may.
 func (g *gate) holding(op *sdk.Op) <-chan struct{} {
 	if !g.closed.Load() {
 		return nil

@@ -112,7 +112,7 @@ func (s *Service) signal() {
 // Holds reports whether a write has to wait. The call is cheap while no write does.
 func (s *Service) Holds(op *sdk.Op) bool { return s.gate.holding(op) != nil }
 
-// Wait returns when a write may go on, or when ctx ends.
+// Wait returns when a write may continue, or when ctx ends.
 func (s *Service) Wait(ctx context.Context, op *sdk.Op) {
 	if opened := s.gate.holding(op); opened != nil {
 		s.held.Add(1)

@@ -9,7 +9,7 @@ import (
 
 // companion gives the last server of a NATS cluster a route. Nats-server does not run its raft groups before it has one, so
 // that server would never store a message again after a restart. The companion is a second server in the same process.
-// It has no JetStream, and so no vote, and nobody knows its passwords. One goroutine at a time uses it.
+// It has no JetStream, and so no vote, and no client knows its passwords. One goroutine at a time uses it.
 type companion struct {
 	server *server.Server // nil while it does not run
 }

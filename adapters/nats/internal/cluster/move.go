@@ -66,7 +66,7 @@ func (m *Member) MayCreateStream(ctx context.Context, js jetstream.JetStream, na
 	return err
 }
 
-// awaitLeader waits for the election of a stream's leader. Nobody ever answers a request that was sent during the election,
+// awaitLeader waits for the election of a stream's leader. No server answers a request that was sent during the election,
 // so the first attempts are short.
 func awaitLeader(ctx context.Context, js jetstream.JetStream, name string) (err error) {
 	for _, timeout := range append(slices.Repeat([]time.Duration{2 * retryDelay}, 10), jsapi.RequestTimeout) {

@@ -17,7 +17,7 @@ type stream struct {
 	prefix string
 }
 
-// stored describes a message. The zero value stands for none.
+// stored describes a message. The zero value means none.
 type stored struct {
 	sequence uint64
 	zxid     int64 // 0 for a foreign message

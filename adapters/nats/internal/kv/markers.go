@@ -30,7 +30,7 @@ type marker struct {
 	stored   time.Time
 }
 
-// purgeMarkers purges the delete markers that are due. It pauses after half of tidyInterval, so that changes go on. A
+// purgeMarkers purges the delete markers that are due. It pauses after half of tidyInterval, so that changes continue. A
 // failure leaves the values correct, so it is only logged.
 func (b *bucket) purgeMarkers(ctx context.Context, now time.Time) {
 	if now.Before(b.purgeAt) {

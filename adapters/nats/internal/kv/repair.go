@@ -10,7 +10,7 @@ import (
 // Clients of the embedded server may not publish to the bucket. But nats-server does not check the reply subject of a
 // request or the deliver subject of a consumer, so a client can have JetStream's own messages stored there.
 
-// repairBatch is how many messages repair reads at most, so that changes go on.
+// repairBatch is how many messages repair reads at most, so that changes continue.
 const repairBatch = 1024
 
 // repair replaces the foreign entries that have arrived since its last call with the state of the tree.

@@ -9,8 +9,8 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// doubt covers changes whose messages were either lost or purged. The follower publishes them again, so that nobody misses
-// one, but only with data that the node still has. The zero value covers nothing.
+// doubt covers changes whose messages were either lost or purged. The follower publishes them again, so that no subscriber
+// misses one, but only with data that the node still has. The zero value covers nothing.
 type doubt struct {
 	until   int64            // the zxid of the last covered change
 	written map[string]int64 // by path: the zxid of the present data of a node that exists

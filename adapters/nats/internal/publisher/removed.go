@@ -12,7 +12,7 @@ import (
 )
 
 // removal describes the messages that are missing at the end of a stream whose last sequence number still counts them.
-// Either somebody has purged them, or a power cut has left nats-server an index that is newer than its messages.
+// Either an operator has purged them, or a power cut has left nats-server an index that is newer than its messages.
 type removal struct {
 	count  uint64
 	purged bool // certainly; otherwise they may have been lost
@@ -42,7 +42,7 @@ func serverMark(t Target) string {
 }
 
 // handleRemoval keeps the follower from publishing removed data again. The removed messages held at most the next r.count
-// changes. If they were purged, a gap stands for these changes; no snapshot follows, because that would bring back the data
+// changes. If they were purged, a gap replaces these changes; no snapshot follows, because that would bring back the data
 // of the nodes that still exist. Otherwise the follower repeats them under a doubt.
 func (f *follower) handleRemoval(ctx context.Context, r removal) error {
 	if r.count == 0 {
@@ -71,7 +71,7 @@ func (f *follower) handleRemoval(ctx context.Context, r removal) error {
 		f.doubt, err = readDoubt(ctx, f.Host, f.position.ResumeAfter(), last, status.Last)
 		return err
 	}
-	f.Log.Info("the last messages of the stream were purged: a gap stands for them", "after", f.position.Zxid, "to", last)
+	f.Log.Info("the last messages of the stream were purged: a gap replaces them", "after", f.position.Zxid, "to", last)
 	f.findAudience(ctx)
 	return f.sendGap(ctx, last, f.position.InSnapshot)
 }

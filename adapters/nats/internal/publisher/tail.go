@@ -27,7 +27,7 @@ type tail struct {
 	id       string           // of that message
 	last     uint64           // the sequence number of the last message, signed or foreign
 	foreign  uint64           // the number of foreign messages after the last signed one
-	removed  uint64           // the number of messages directly after the last signed one that somebody has removed
+	removed  uint64           // the number of messages directly after the last signed one that were purged or lost
 }
 
 // tailReader reads the end of a stream, and tells signed messages from foreign ones.
