@@ -78,7 +78,8 @@ func TestPurgedMessagesStayAway(t *testing.T) {
 	}
 }
 
-// loseMessages leaves a stream as a power cut can: its index names messages that its file lacks, from the first with subject.
+// loseMessages leaves a stream as a power cut can: its index names messages that its file lacks, from the first with
+// subject.
 func loseMessages(t *testing.T, dir, subject string) {
 	t.Helper()
 	files, _ := filepath.Glob(filepath.Join(dir, "jetstream/*/streams/GROVE/msgs/1.blk"))

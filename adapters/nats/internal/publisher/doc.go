@@ -30,8 +30,8 @@
 // # Removed messages
 //
 // An operator or package eraser may purge messages. If they were the last ones, the position goes with them, but the stream
-// still shows their number n. The publisher then skips the next n changes, and publishes a gap for them (removed.go). A power
-// cut can leave the same picture. If the publisher cannot rule that out, it repeats the changes without outdated data
+// still shows their number n. The publisher then skips the next n changes, and publishes a gap for them (removed.go). A
+// power cut can leave the same picture. If the publisher cannot rule that out, it repeats the changes without outdated data
 // (doubt.go).
 //
 // # Foreign messages
