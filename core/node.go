@@ -44,6 +44,7 @@ type log interface {
 	Survey(ctx context.Context, within time.Duration) []membership.State
 	Link(ctx context.Context, id string) (net.Conn, error)
 	Clients(ctx context.Context, id string) ([]byte, error)
+	Denials(ctx context.Context, id string) ([]byte, error)
 	LowSpace() bool
 	Written(index uint64) time.Duration
 	Close() error
@@ -113,7 +114,8 @@ func Open(cfg Config) (*Node, error) {
 		SegmentSize: cfg.SegmentSize, Disk: cfg.Disk, Now: cfg.Now, Stamp: n.store.ClockRecord, Answer: n.answer, Link: cfg.Link,
 		Clients: n.connections.tellClients, OnShortage: cfg.OnShortage, OnSync: cfg.Timings.Sync, OnSnapshot: cfg.Timings.Snapshot,
 		HeartbeatTimeout: cfg.leaderTimeout, ElectionTimeout: cfg.leaderTimeout, LeaseTimeout: cfg.leaderTimeout,
-		OnJoin: n.control.Joined, Logger: cfg.Logger.With("room", "replica"),
+		Denials: func() []byte { return encodeDenials(n.door) },
+		OnJoin:  n.control.Joined, Logger: cfg.Logger.With("room", "replica"),
 	}, machine{n})
 	if err != nil {
 		stop()

@@ -8,6 +8,7 @@ import (
 	"fmt"
 
 	"github.com/grove-coordination/grove/core/internal/control"
+	"github.com/grove-coordination/grove/core/internal/footprint"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/session"
 	"github.com/grove-coordination/grove/sdk"
@@ -35,6 +36,11 @@ func (n readOnlyCore) Judge(ctx context.Context, id int64, who []sdk.Identity, o
 	}
 	n.AuditRefusal(id, who, op, refusal)
 	return session.Verdict{Refusal: refusal}
+}
+
+// JudgeEagerly hides that of sessionCore, which would admit writes.
+func (n readOnlyCore) JudgeEagerly(ctx context.Context, id int64, who []sdk.Identity, op *sdk.Op, _ footprint.Pending) session.Verdict {
+	return n.Judge(ctx, id, who, op)
 }
 
 // JudgeLater implements session.Core.

@@ -37,6 +37,7 @@ func (n replies) Changed(effect *tree.Effect) {
 func (n replies) Written(t *txn.Txn, reply sdk.Message) {
 	n.store.CountWrite()
 	n.chores.expirer.wrote(t.Session)
+	n.sessions.contention.Done(t.Session)
 	served := n.connections.writer(t)
 	if served == nil {
 		return
@@ -51,7 +52,11 @@ func (n replies) Written(t *txn.Txn, reply sdk.Message) {
 
 // Skipped implements fsm.Clients.
 func (n replies) Skipped(t *txn.Txn) {
-	if served := n.connections.writer(t); served != nil {
+	served := n.connections.writer(t)
+	if changed := n.sessions.state.BrokenGuards(t); len(changed) > 0 {
+		n.sessions.contention.Skipped(t.Session, served != nil, changed)
+	}
+	if served != nil {
 		served.NotApplied(t.Seq)
 	}
 }

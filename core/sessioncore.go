@@ -7,7 +7,9 @@ import (
 
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/core/internal/backpressure"
+	"github.com/grove-coordination/grove/core/internal/contention"
 	"github.com/grove-coordination/grove/core/internal/control"
+	"github.com/grove-coordination/grove/core/internal/footprint"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/resume"
 	"github.com/grove-coordination/grove/core/session"
@@ -28,6 +30,7 @@ type sessionCore struct {
 	control      *control.Controller
 	proposer     *proposer
 	backpressure *backpressure.Service
+	contention   *contention.Queue
 	shortage     shortage
 	systemNode   systemNode
 	audit        auditor
@@ -52,7 +55,10 @@ func (c *sessionCore) RUnlock() { c.lock.RUnlock() }
 func (c *sessionCore) Zxid() int64 { return c.state.Zxid }
 
 // Leave implements session.State.
-func (c *sessionCore) Leave(s *session.Served) { c.connections.leave(s) }
+func (c *sessionCore) Leave(s *session.Served) {
+	c.contention.Done(s.Info().ID)
+	c.connections.leave(s)
+}
 
 // Prepare implements session.Reader. It collects and sorts a long list of children, so that Read does not have to while it
 // holds the state.
@@ -124,16 +130,24 @@ func (c *sessionCore) ResumeWatches(ctx context.Context, s *session.Served, who 
 
 // JudgeLater implements session.Writer.
 func (c *sessionCore) JudgeLater(op *sdk.Op) bool {
-	return op.Kind == sdk.OpReconfig || c.door.JudgeLater(op) || c.backpressure.Holds(op)
+	return op.Kind == sdk.OpReconfig || c.door.Slow(op) || c.backpressure.Holds(op) || c.contention.Holds(op)
 }
 
-// Pace waits until a slow reader of the feed has room for a write. JudgeLater has moved the write off its connection, so
-// that pings are still answered.
-func (c *sessionCore) Pace(ctx context.Context, op *sdk.Op) { c.backpressure.Wait(ctx, op) }
+// Pace waits until a slow reader of the feed has room for a write, and until the write has its turn at a contended node.
+// JudgeLater has moved the write off its connection, so that pings are still answered.
+func (c *sessionCore) Pace(ctx context.Context, id int64, op *sdk.Op) {
+	c.backpressure.Wait(ctx, op)
+	c.contention.Wait(ctx, id, op)
+}
 
-// Judge implements session.Writer. A reconfig carries an operator's request, which is decoded here and goes to the
-// controller.
+// Judge implements session.Writer.
 func (c *sessionCore) Judge(ctx context.Context, id int64, who []sdk.Identity, op *sdk.Op) session.Verdict {
+	return c.JudgeEagerly(ctx, id, who, op, nil)
+}
+
+// JudgeEagerly judges a write beside the pending writes of its session. A reconfig carries an operator's request, which is
+// decoded here and goes to the controller.
+func (c *sessionCore) JudgeEagerly(ctx context.Context, id int64, who []sdk.Identity, op *sdk.Op, pending footprint.Pending) session.Verdict {
 	if op.Kind == sdk.OpReconfig {
 		verdict, _ := c.control.Handle(ctx, sdk.Operator{Session: id, Identities: who}, control.Decode(op.Members)) // it has the error
 		return verdict
@@ -145,9 +159,12 @@ func (c *sessionCore) Judge(ctx context.Context, id int64, who []sdk.Identity, o
 		c.audit.refusal(id, who, op, refusal)
 		return session.Verdict{Refusal: refusal}
 	}
-	v := c.door.Judge(ctx, id, who, op)
+	v := c.door.JudgeEagerly(ctx, id, who, op, pending)
 	c.audit.refusal(id, who, op, v.Refusal)
-	return session.Verdict{Rules: v.Rules, Guards: v.Guards, Refusal: v.Refusal}
+	if v.Refusal != nil || len(v.Guards) == 0 && !v.Early {
+		c.contention.Done(id)
+	}
+	return session.Verdict{Rules: v.Rules, Guards: v.Guards, Refusal: v.Refusal, Early: v.Early}
 }
 
 // Shortage refuses a write that adds data while disk space or memory is short. A session asks again after its write

@@ -14,7 +14,7 @@ import (
 type systemNode struct{ store *store.Store }
 
 // check refuses a write that the ACL of /zookeeper allows to everybody, if the ACL of the root does not allow it to the
-// writer.
+// writer. It also refuses every write to the authors of the rules.
 func (n systemNode) check(who []sdk.Identity, op *sdk.Op) *sdk.Rejection {
 	if op.Kind != sdk.OpMulti {
 		return n.checkOne(who, op, -1)
@@ -30,6 +30,9 @@ func (n systemNode) check(who []sdk.Identity, op *sdk.Op) *sdk.Rejection {
 func (n systemNode) checkOne(who []sdk.Identity, op *sdk.Op, index int) *sdk.Rejection {
 	if !strings.HasPrefix(op.Path, sdk.ZooKeeperRoot) {
 		return nil
+	}
+	if op.Kind != sdk.OpCheck && op.Kind != sdk.OpSync && sdk.Below(op.Path, fsm.AuthorsRoot) {
+		return &sdk.Rejection{Op: index, Code: sdk.CodeNoAuth}
 	}
 	parent, _ := sdk.SplitPath(op.Path)
 	decides, perm := parent, sdk.PermCreate // the node whose ACL decides

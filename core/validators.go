@@ -8,7 +8,7 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-var _ admit.Nodes = nodes{}
+var _ admit.Cluster = nodes{}
 
 // nodes shows the tree to core/admit.
 type nodes struct{ store *store.Store }
@@ -47,17 +47,29 @@ func (n nodes) Allowed(who []sdk.Identity, op *sdk.Op) sdk.Code {
 	})
 }
 
+// GetWithACL implements admit.Cluster.
+func (n nodes) GetWithACL(path string) (node sdk.Node, acl []sdk.ACL) {
+	n.store.View(func(s *fsm.State) { node.Data, acl, node.Stat, node.Present = s.Tree.Get(path) })
+	return node, acl
+}
+
+// FeatureLevel implements admit.Cluster.
+func (n nodes) FeatureLevel() int { return int(n.store.Level()) }
+
 // updateRules gives core/admit the rules as they are in a state. The caller holds the state.
 func updateRules(door *admit.Door, s *fsm.State) {
 	rules := make(map[string][]byte)
 	for _, name := range s.Tree.Children(admit.RulesRoot) {
 		rules[name], _, _, _ = s.Tree.Get(sdk.JoinPath(admit.RulesRoot, name))
 	}
-	door.Update(s.Rules, rules)
+	door.UpdateWithAuthors(s.Rules, rules, s.Author)
 }
 
 // Denials lists the last writes that validators refused on this node, oldest first.
 func (n *Node) Denials() []sdk.Denial { return n.door.Denials() }
+
+// RulesFor is Rules without the reasons that a client with these identities may not see.
+func (n *Node) RulesFor(who []sdk.Identity) []admit.RuleStatus { return n.door.RulesFor(who) }
 
 // Rules lists the rules in force and how they do on this node.
 func (n *Node) Rules() []admit.RuleStatus { return n.door.Rules() }

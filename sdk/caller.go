@@ -55,11 +55,15 @@ func NewCaller(session Session) *Caller {
 func (c *Caller) Info() SessionInfo { return c.session.Info() }
 
 // Do carries out one operation and returns its result. If the server refuses the operation, the error is the [Code] of the
-// reply. Other errors are those of [Caller.Call]. A multi that fails is no error: its codes are in [Result.Multi].
+// reply, or a [Refusal] that wraps it. Other errors are those of [Caller.Call]. A multi that fails is no error: its codes
+// are in [Result.Multi].
 func (c *Caller) Do(ctx context.Context, op Op) (Result, error) {
 	reply, err := c.Call(ctx, op)
 	if err != nil {
 		return Result{}, err
+	}
+	if reply.Code != OK && reply.Result.Refusal != nil {
+		return reply.Result, reply.Result.Refusal
 	}
 	return reply.Result, reply.Code.Err()
 }

@@ -23,6 +23,8 @@ type Result struct {
 	Count    int32      // getAllChildrenNumber: nodes below
 	Who      []Identity // whoAmI
 	Multi    []OpResult // multi, multiRead: one for each operation
+
+	Refusal *Refusal // a write that a validator refused, also a multi: why. It is set although the code is not OK
 }
 
 // OpResult is the outcome of one operation of a multi or a multiRead, in which each stands for itself. In a multi that

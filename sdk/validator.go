@@ -58,6 +58,8 @@ type Rejection struct {
 	Op     int  // which operation of the write
 	Code   Code // what ZooKeeper clients get: CodeBadArguments or CodeNoAuth
 	Reason string
+
+	Validator string // the name of the rule; the server sets it
 }
 
 // Error is the reason.
@@ -79,6 +81,12 @@ type Engine interface {
 	Load(ctx context.Context, module Module) (Validator, error)
 }
 
+// ClusterDenials holds the denials of all members of a cluster.
+type ClusterDenials struct {
+	Denials []Denial          `json:"denials"`           // the newest last
+	Missing map[string]string `json:"missing,omitempty"` // for each member whose denials are missing, the cause
+}
+
 // Denial is one refused write, kept for people to read.
 type Denial struct {
 	Time      int64      `json:"time"` // milliseconds since the Unix epoch
@@ -88,4 +96,5 @@ type Denial struct {
 	Session   int64      `json:"session"`
 	Who       []Identity `json:"who"`
 	Reason    string     `json:"reason"`
+	Member    string     `json:"member,omitempty"` // the server that judged the write, in a list for the whole cluster
 }

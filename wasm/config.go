@@ -14,13 +14,14 @@ type Config struct {
 	Logger   *slog.Logger // nil: slog.Default()
 	CacheDir string       // keeps compiled code between starts; "" for none
 
-	Fuel      uint64 // of one call, when the module does not say: 10 million
-	MaxFuel   uint64 // the most a module may say: 100 million
-	Memory    uint64 // bytes of one instance, when the module does not say: 16 MiB
-	MaxMemory uint64 // the most a module may say: 64 MiB
-	MaxModule int    // bytes of a module's code: 8 MiB
-	MaxAnswer uint32 // bytes of a verdict: 4 KiB
-	Instances int    // of each module: GOMAXPROCS
+	Fuel        uint64 // of one call, when the module does not say: 10 million
+	FuelPerByte uint64 // added to Fuel for each byte of the request: 5,000; none if Fuel is set
+	MaxFuel     uint64 // the most a module may say, and the most that a call gets: 10 billion
+	Memory      uint64 // bytes of one instance, when the module does not say: 128 MiB, or MaxMemory if that is less
+	MaxMemory   uint64 // the most a module may say: 256 MiB
+	MaxModule   int    // bytes of a module's code: 8 MiB
+	MaxAnswer   uint32 // bytes of a verdict: 4 KiB
+	Instances   int    // of each module: GOMAXPROCS
 
 	// Interpreter runs modules without compiling them to machine code: slower by 25 to 50 times, with the same fuel.
 	Interpreter bool
@@ -32,8 +33,9 @@ const (
 
 	startFuel   = 1_000_000_000 // for what a module does before its first write: start, _initialize, settings
 	maxSettings = mib
-	maxCalls    = 100_000 // of one instance
-	maxReason   = 512     // bytes
+	maxCalls    = 100_000  // of one instance
+	maxIdle     = 32 * mib // bytes of memory that an instance may keep of what its calls have added
+	maxReason   = 512      // bytes
 
 	callRemainders = runtime.GOARCH == "arm64" // see fuel/remainder.go
 )
@@ -42,10 +44,13 @@ func (c Config) withDefaults() Config {
 	if c.Logger == nil {
 		c.Logger = slog.Default()
 	}
+	if c.Fuel == 0 {
+		c.FuelPerByte = cmp.Or(c.FuelPerByte, 5000)
+	}
 	c.Fuel = cmp.Or(c.Fuel, 10_000_000)
-	c.MaxFuel = cmp.Or(c.MaxFuel, 100_000_000)
-	c.Memory = cmp.Or(c.Memory, 16*mib)
-	c.MaxMemory = cmp.Or(c.MaxMemory, 64*mib)
+	c.MaxFuel = cmp.Or(c.MaxFuel, 10_000_000_000)
+	c.MaxMemory = cmp.Or(c.MaxMemory, 256*mib)
+	c.Memory = cmp.Or(c.Memory, min(128*mib, c.MaxMemory))
 	c.MaxModule = cmp.Or(c.MaxModule, 8*mib)
 	c.MaxAnswer = cmp.Or(c.MaxAnswer, 4<<10)
 	c.Instances = cmp.Or(c.Instances, runtime.GOMAXPROCS(0))
@@ -71,9 +76,18 @@ func (c Config) validate() error {
 
 // limits are those of one module.
 type limits struct {
-	fuel   uint64
-	pages  uint32
-	answer uint32
+	fuel             uint64
+	perByte, maxFuel uint64
+	pages            uint32
+	answer           uint32
+}
+
+// fuelFor returns the fuel of a call with a request of this size.
+func (l *limits) fuelFor(size int) uint64 {
+	if l.perByte > 0 && uint64(size) > (l.maxFuel-l.fuel)/l.perByte {
+		return l.maxFuel
+	}
+	return l.fuel + l.perByte*uint64(size)
 }
 
 // limitsOf takes the module's own where it has them, and refuses what is beyond the maximum.
@@ -89,5 +103,9 @@ func (c Config) limitsOf(module *sdk.Module) (limits, error) {
 	case memory > c.MaxMemory:
 		return limits{}, fmt.Errorf("its memory has %d bytes, more than the limit of %d", memory, c.MaxMemory)
 	}
-	return limits{fuel: fuel, pages: uint32(memory / pageSize), answer: c.MaxAnswer}, nil
+	l := limits{fuel: fuel, maxFuel: c.MaxFuel, pages: uint32(memory / pageSize), answer: c.MaxAnswer}
+	if module.Fuel == 0 {
+		l.perByte = c.FuelPerByte
+	}
+	return l, nil
 }

@@ -2,6 +2,7 @@ package wasm
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"io"
 	"log/slog"
@@ -42,6 +43,9 @@ func newEngine(t testing.TB, config Config) *Engine {
 	if config.CacheDir == "" {
 		config.CacheDir = compiledHere
 	}
+	// Limits that are small and do not depend on the write let the tests reach them quickly.
+	config.Fuel, config.MaxFuel = cmp.Or(config.Fuel, 10_000_000), cmp.Or(config.MaxFuel, 100_000_000)
+	config.Memory, config.MaxMemory = cmp.Or(config.Memory, 16*mib), cmp.Or(config.MaxMemory, 64*mib)
 	e, err := New(config)
 	if err != nil {
 		t.Fatal(err)
@@ -164,7 +168,7 @@ func TestConfigIsChecked(t *testing.T) {
 		"more than the maximum":    {Fuel: 2, MaxFuel: 1},
 		"too large a number":       {MaxFuel: 1 << 62},
 		"is not between":           {MaxMemory: 1 << 40},
-		"memory of 16777216 bytes": {MaxMemory: 1 << 20},
+		"memory of 16777216 bytes": {Memory: 16 << 20, MaxMemory: 1 << 20},
 		"negative":                 {Instances: -1},
 	}
 	for want, config := range tests {

@@ -34,6 +34,9 @@ func (f *Fault) Error() string { return fmt.Sprintf("validator %q: %v", f.Valida
 // Unwrap is one of the errors above, wrapped, or what ended the wait for an instance.
 func (f *Fault) Unwrap() error { return f.Err }
 
+// NotRun reports whether the module never saw the write, because the write was too large for it.
+func (f *Fault) NotRun() bool { return errors.Is(f.Err, ErrTooLarge) }
+
 // trap is ErrTrap with the engine's reason. The trace of addresses that follows its first line is left out.
 func trap(err error) error {
 	return fmt.Errorf("%w: %s", ErrTrap, firstLine(err))

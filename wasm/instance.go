@@ -25,10 +25,12 @@ type instance struct {
 	validate api.Function
 	stack    [2]uint64 // parameters and results of a call
 
-	buffer uint32 // address of the guest's buffer for requests
-	size   uint32 // of the buffer
-	calls  int
-	told   uint32 // bytes of memory that held knows of
+	buffer  uint32 // address of the guest's buffer for requests
+	size    uint32 // of the buffer
+	calls   int
+	budget  uint64 // fuel of the last call
+	started uint32 // bytes of memory before the first call
+	told    uint32 // bytes of memory that held knows of
 
 	tree   sdk.Tree // of the write that is judged; nil when the module may not read it
 	now    int64    // milliseconds since 1970: the guest's clock
@@ -105,13 +107,16 @@ func (in *instance) configure(v *Validator) error {
 
 // judge lets the guest judge the write. With an error the instance must not be used again.
 func (in *instance) judge(write *sdk.Write, limits *limits) (*sdk.Rejection, error) {
-	in.calls++
+	if in.calls++; in.calls == 1 {
+		in.started = in.memory.Size()
+	}
 	in.now, in.tree = write.Time, write.Tree
 	defer func() { in.tree = nil }()
-	in.current.Set(limits.fuel) // so far nothing is used
-	in.reserve.Set(0)
 	size := abi.RequestSize(write)
-	if err := in.fit(size, limits, limits.fuel); err != nil {
+	in.budget = limits.fuelFor(size)
+	in.current.Set(in.budget) // so far nothing is used
+	in.reserve.Set(0)
+	if err := in.fit(size, limits, in.budget); err != nil {
 		return nil, err
 	}
 	lent, ok := in.memory.Read(in.buffer, uint32(size))
@@ -119,7 +124,7 @@ func (in *instance) judge(write *sdk.Write, limits *limits) (*sdk.Rejection, err
 		return nil, outside(abi.ExportAlloc)
 	}
 	abi.AppendRequest(lent[:0], write)
-	rejection, err := in.ask(in.validate, size, limits.fuel, limits.answer)
+	rejection, err := in.ask(in.validate, size, in.budget, limits.answer)
 	if rejection != nil {
 		tidy(rejection, len(write.Ops))
 	}

@@ -2,6 +2,7 @@ package wasm
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"sync"
@@ -72,7 +73,16 @@ func (v *Validator) Measure(ctx context.Context, write sdk.Write) (fuel uint64, 
 		return 0, &Fault{Validator: v.name, Err: err}
 	}
 	rejection, err := in.judge(&write, &v.limits)
-	fuel = in.used(v.limits.fuel)
+	if in.calls > 1 && (errors.Is(err, ErrFuel) || errors.Is(err, ErrTrap)) {
+		// The garbage of earlier calls may have taken the fuel or the memory. A new instance always behaves the same.
+		in.output.flush()
+		v.drop(in)
+		if in, err = v.open(); err != nil {
+			return 0, &Fault{Validator: v.name, Err: fmt.Errorf("%w: %w", ErrStart, err)}
+		}
+		rejection, err = in.judge(&write, &v.limits)
+	}
+	fuel = in.used(in.budget)
 	v.give(in, err != nil)
 	switch {
 	case err != nil:
@@ -120,7 +130,7 @@ func (v *Validator) open() (*instance, error) {
 // give returns an instance and its place.
 func (v *Validator) give(in *instance, failed bool) {
 	in.output.flush()
-	if failed || in.calls >= maxCalls {
+	if failed || in.calls >= maxCalls || in.calls > 0 && in.memory.Size()-in.started > maxIdle {
 		v.drop(in)
 		v.vacant <- struct{}{}
 		return

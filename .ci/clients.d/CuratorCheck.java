@@ -11,6 +11,7 @@ import org.apache.curator.framework.recipes.locks.InterProcessMutex;
 import org.apache.curator.framework.recipes.nodes.PersistentNode;
 import org.apache.curator.retry.RetryForever;
 import org.apache.zookeeper.CreateMode;
+import org.apache.zookeeper.KeeperException;
 
 /**
  * Does what programs do with Curator's recipes: two clients, one tree. In the middle it says "trouble?" and waits for a
@@ -54,6 +55,9 @@ public class CuratorCheck {
 
       kept.start();
       check("persistent node: is made", kept.waitForInitialCreate(10, TimeUnit.SECONDS));
+      if (Boolean.getBoolean("grove")) {
+        refusal(one);
+      }
       long here = session(one), there = session(other);
 
       System.out.println("trouble?");
@@ -78,6 +82,20 @@ public class CuratorCheck {
       mine.release();
       one.delete().guaranteed().deletingChildrenIfNeeded().forPath(ROOT);
     }
+  }
+
+  /** Reads why a rule has refused a write, through a namespace. Only Grove has rules. */
+  static void refusal(CuratorFramework client) throws Exception {
+    String rule = "{\"cel\": \"newText == 'yes'\", \"message\": \"say yes\", \"paths\": [\"" + ROOT + "/answer\"]}";
+    client.create().creatingParentsIfNeeded().forPath("/grove/validators/curator", bytes(rule));
+    CuratorFramework inside = client.usingNamespace(ROOT.substring(1));
+    String reason = "";
+    try {
+      inside.create().forPath("/answer", bytes("no"));
+    } catch (KeeperException.BadArgumentsException e) {
+      reason = new String(inside.getData().forPath("/grove/refusal"), UTF_8);
+    }
+    check("refusal: has the reason", reason.contains("say yes"));
   }
 
   static CuratorFramework client(String servers) {

@@ -38,9 +38,13 @@ type Config struct {
 	Validators func() any          // a list, shown as JSON in /validators
 	Denials    func() []sdk.Denial // /validators/denials, the newest last
 
+	// ClusterDenials answers /validators/denials/cluster for a login, which may be empty; nil: there is no such page.
+	ClusterDenials func(ctx context.Context, user, password string) sdk.ClusterDenials
+
 	Commands Commands // /commands; nil: there are none
 
-	// Top counts for a while what clients do, for /top; nil: there is no such page. With paths it counts requests by path, too.
+	// Top counts for a while what clients do, for /top; nil: there is no such page. With paths it counts requests by path,
+	// too.
 	Top func(ctx context.Context, during time.Duration, paths bool) any
 
 	Super func(user, password string) bool // the login may see /feed and the paths of /top; nil: no login may

@@ -7,6 +7,7 @@
 //	/status               state of the node, the members of its cluster, and its frontends, as JSON
 //	/validators           the rules and their counters on this node, as JSON
 //	/validators/denials   the last writes that this node refused, the newest last, as JSON
+//	/validators/denials/cluster   those of all members, with the reasons that the login may see
 //	/feed?from=ZXID       the change log after a zxid, up to the present: one transaction on each line, as JSON. path=GLOB,
 //	                      which may be repeated, selects changes. 410 if the log no longer reaches back so far
 //	/top?seconds=N        what clients do during this time, as JSON: their requests, and for super the paths

@@ -1,11 +1,14 @@
 package http
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
 	"net/url"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -56,11 +59,10 @@ func (c *call) do(op sdk.Op) (m sdk.Message, err error) {
 				return err
 			}
 		}
-		began := now()
 		if m, err = s.do(c.ctx, &op); err != nil {
 			return err
 		}
-		if err := c.refused(s, m.Code, began); err != nil {
+		if err := c.refused(&m); err != nil {
 			return err
 		}
 		return answered(m.Code, op.Path)
@@ -69,23 +71,22 @@ func (c *call) do(op sdk.Op) (m sdk.Message, err error) {
 }
 
 // refused returns why a write failed, if a validator has refused it, or the server for lack of disk space or memory.
-func (c *call) refused(s *caller, code sdk.Code, since int64) error {
-	if code == sdk.CodeSystemError {
+func (c *call) refused(m *sdk.Message) error {
+	if code := m.Code; code == sdk.CodeSystemError {
 		if status, err := c.host.Status(c.ctx); err == nil && status.Shortage() != "" {
 			o := outcomes[code]
 			return &failure{o.status, o.name, code.Error() + ": " + status.Shortage()}
 		}
 	}
-	if code != sdk.CodeBadArguments && code != sdk.CodeNoAuth {
+	r := m.Result.Refusal
+	if r == nil {
 		return nil
 	}
-	for _, d := range slices.Backward(c.cfg.Denials()) {
-		if d.Session == s.session.Info().ID && d.Time >= since {
-			o := outcomes[code]
-			return &failure{o.status, o.name, d.Path + ": refused by the validator " + d.Validator + ": " + d.Reason}
-		}
+	o, message := outcomes[r.Code], r.Path+": refused by the validator "+cmp.Or(r.Validator, path.Base(r.Path))+": "+r.Reason
+	if m.Kind == sdk.OpMulti {
+		message = fmt.Sprintf("ops[%d]: %s; nothing was changed", r.Op, message)
 	}
-	return nil
+	return refusal{&failure{o.status, o.name, message}, r}
 }
 
 // parameters reads the query. It refuses other names than these, and a name that is repeated.

@@ -2,6 +2,7 @@ package http
 
 import (
 	"cmp"
+	"context"
 	"crypto/tls"
 	"log/slog"
 	"net"
@@ -47,6 +48,9 @@ type Config struct {
 	// Validators returns a list of rules, shown as JSON. Only super may see writes and data in it.
 	Validators func(super bool) any
 	Denials    func() []sdk.Denial // refused writes, the newest last
+	// ClusterDenials is used instead of Denials: it lists those of all members, with the reasons that a caller may see. The
+	// caller has these identities, and that of the scheme digest for the user and the password, which may be empty.
+	ClusterDenials func(ctx context.Context, who []sdk.Identity, user, password string) sdk.ClusterDenials
 
 	Logger *slog.Logger // slog.Default
 }
@@ -65,6 +69,11 @@ func (c Config) withDefaults() Config {
 	}
 	if c.Denials == nil {
 		c.Denials = func() []sdk.Denial { return nil }
+	}
+	if own := c.Denials; c.ClusterDenials == nil {
+		c.ClusterDenials = func(context.Context, []sdk.Identity, string, string) sdk.ClusterDenials {
+			return sdk.ClusterDenials{Denials: own()}
+		}
 	}
 	return c
 }

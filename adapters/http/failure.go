@@ -18,6 +18,14 @@ type failure struct {
 
 func (f *failure) Error() string { return f.message }
 
+// refusal is the failure of a write that a validator has refused.
+type refusal struct {
+	*failure
+	details *sdk.Refusal
+}
+
+func (r refusal) Unwrap() error { return r.failure }
+
 // outcomes are the errors of ZooKeeper's protocol: the names of KeeperException, and the status that fits.
 var outcomes = map[sdk.Code]struct {
 	name   string

@@ -2,10 +2,10 @@ package http
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -59,7 +59,7 @@ func (s *Server) handler(host sdk.Host, callers *callers, stopping context.Conte
 		defer cancel()
 		c := &call{Server: s, w: w, r: r, ctx: ctx, host: host, callers: callers, stopped: stopping}
 		if err := c.serve(); err != nil {
-			c.fail(explained(err))
+			c.fail(err)
 		}
 	})
 }
@@ -127,7 +127,8 @@ func (c *call) take(route route) (err error) {
 }
 
 // fail answers with an error.
-func (c *call) fail(f *failure) {
+func (c *call) fail(err error) {
+	f := explained(err)
 	if f.status >= http.StatusInternalServerError && isEventSource(c.r) {
 		c.askToReconnect(f)
 		return
@@ -138,6 +139,13 @@ func (c *call) fail(f *failure) {
 	if slices.Contains([]string{"ConnectionLoss", "Busy"}, f.name) {
 		c.w.Header().Set("Retry-After", "1")
 	}
+	if r, refused := errors.AsType[refusal](err); refused {
+		c.reply(f.status, struct {
+			problem
+			Refusal *sdk.Refusal `json:"refusal"`
+		}{problem{f.name, f.message}, r.details})
+		return
+	}
 	c.reply(f.status, problem{f.name, f.message})
 }
 
@@ -146,5 +154,3 @@ type problem struct {
 	Error   string `json:"error"`
 	Message string `json:"message"`
 }
-
-func now() int64 { return time.Now().UnixMilli() }

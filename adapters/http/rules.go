@@ -1,6 +1,9 @@
 package http
 
 import (
+	"maps"
+	"slices"
+
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -23,13 +26,14 @@ func (c *call) getValidators() (any, error) {
 	return map[string]any{"validators": c.cfg.Validators(super)}, nil
 }
 
-// denial is a write that a validator of this node has refused.
+// denial is a write that a validator has refused.
 type denial struct {
 	Time      int64    `json:"time"`
 	Validator string   `json:"validator"`
 	Path      string   `json:"path"`
 	Op        string   `json:"op"`
 	Reason    string   `json:"reason"`
+	Member    string   `json:"member,omitempty"`
 	Session   string   `json:"session,omitempty"` // only for super, like the next one
 	Who       []string `json:"who,omitempty"`
 }
@@ -46,7 +50,8 @@ func (c *call) getDenials() (any, error) {
 	}
 	list := []denial{}
 	may := make(map[string]bool)
-	denials := c.cfg.Denials()
+	all := c.cfg.ClusterDenials(c.ctx, c.who, c.login.user, c.login.password)
+	denials := all.Denials
 	for i := len(denials) - 1; i >= 0; i-- {
 		d := &denials[i]
 		allowed, known := may[d.Path]
@@ -59,13 +64,13 @@ func (c *call) getDenials() (any, error) {
 		if !allowed && !super {
 			continue
 		}
-		shown := denial{Time: d.Time, Validator: d.Validator, Path: d.Path, Op: d.Op, Reason: d.Reason}
+		shown := denial{Time: d.Time, Validator: d.Validator, Path: d.Path, Op: d.Op, Reason: d.Reason, Member: d.Member}
 		if super {
 			shown.Session, shown.Who = sessionID(d.Session), names(d.Who)
 		}
 		list = append(list, shown)
 	}
-	return map[string]any{"denials": list}, nil
+	return map[string]any{"denials": list, "missing": append([]string{}, slices.Sorted(maps.Keys(all.Missing))...)}, nil
 }
 
 // isSuper reports whether the caller passes every check.

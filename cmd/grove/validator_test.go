@@ -27,6 +27,12 @@ func TestExampleValidators(t *testing.T) {
 			if err != nil || !strings.Contains(out, "as expected") {
 				t.Errorf("%v\n%s", err, out)
 			}
+			if name == "loop" {
+				return
+			}
+			if out, err := command(t, "validator", "test", "--builtin", name, "../../examples/validators/"+name+"/cases.yaml"); err != nil {
+				t.Errorf("built in: %v\n%s", err, out)
+			}
 		})
 	}
 }

@@ -15,7 +15,7 @@ const (
 	maxSuspects = 4096 // with so many, all sessions take turns
 	restFactor  = 10   // times what the last failure took, from the beginning of one write to the next
 	longestRest = 500 * time.Millisecond
-	turnWait    = 2 * time.Second // for a write whose turn comes later, on_error decides at once
+	turnWait    = 2 * time.Second // a write whose turn comes later does not wait for it
 )
 
 // breaker keeps a module that fails and fails from taking this node's time.

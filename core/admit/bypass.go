@@ -16,10 +16,10 @@ func (r *Rule) passes(who []sdk.Identity) bool {
 	return r.Super == SuperPasses && sdk.IsSuper(who)
 }
 
-// bypass records an operation that was not judged, every one of them: in a multi each that the rule matches.
-func (d *Door) bypass(rule *active, session int64, who []sdk.Identity, op *sdk.Op) {
-	rule.counts.bypassed.Add(1)
-	denial := d.deny(rule.Name, session, who, op, "bypassed: the rule does not judge writes of auth.super")
-	rule.counts.last.Store(&denial)
-	d.cfg.Logger.Warn("a write of auth.super bypassed a validator", "validator", rule.Name, "path", denial.Path, "op", denial.Op, "session", session)
+// bypass notes the operations that were not judged: in a multi each that the rule matches.
+func (j *judgement) bypass(rule *active, at []int) {
+	for _, place := range at {
+		record := newRecord(rule.Name, j.session, j.who, part(j.op, place), markBypassed, "the rule does not judge writes of auth.super")
+		j.results = append(j.results, result{rule: rule, record: &record})
+	}
 }

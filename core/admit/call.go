@@ -4,64 +4,120 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
+	"slices"
 	"time"
 
-	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// run calls the validator and gives what it has read; when it fails, the rule's on_error decides, which rests on
-// nothing.
-func (d *Door) run(ctx context.Context, rule *active, write sdk.Write, op *sdk.Op, at []int) ([]txn.Guard, *sdk.Rejection) {
-	rule.counts.calls.Add(1)
-	guards, err := d.call(ctx, rule, write, op, at)
-	var refusal *sdk.Rejection
-	switch {
-	case err == nil:
-		return guards, nil
-	case errors.As(err, &refusal):
-		return guards, refusal
-	}
-	if times := rule.counts.failed.Add(1); times&(times-1) == 0 { // the 1st, 2nd, 4th, 8th … time
-		d.cfg.Logger.Warn("validator failed", "validator", rule.Name, "times", times, "on_error", rule.OnError, "error", err)
-	}
-	if rule.OnError == "allow" {
-		return nil, nil
-	}
-	return nil, &sdk.Rejection{Code: sdk.CodeBadArguments, Reason: fmt.Sprintf("validator failed: %v", err)}
+// call is the work of one rule on one write.
+type call struct {
+	*judgement
+	rule  *active
+	write sdk.Write
+	at    []int // where in the client's write the operations of write stand
+	view  view
+
+	failedOp int // the first operation of write on which the validator has failed
 }
 
-// call has the validator judge, unless it is not there, or quarantined and busy with other writes.
-func (d *Door) call(ctx context.Context, rule *active, write sdk.Write, op *sdk.Op, at []int) ([]txn.Guard, error) {
-	patience := denyWait
-	if rule.OnError == "allow" {
-		patience = allowWait
+// run has the validator judge the write. It returns nil, a *sdk.Rejection, errEarly, or why the validator has failed.
+func (c *call) run(ctx context.Context) error {
+	timeout := denyWait
+	if c.rule.allowsOnError() {
+		timeout = allowWait
 	}
-	if err := rule.await(ctx, patience); err != nil {
-		return nil, err
+	if err := c.rule.await(ctx, timeout); err != nil {
+		return err
 	}
-	wait, err := rule.breaker.turn(write.Session, time.Now())
+	if err := c.prepare(); err != nil {
+		return err
+	}
+	// A write that on_error would accept unchecked does not wait for its turn: a client could flood the queue on purpose.
+	wait, err := c.rule.breaker.turn(c.session, time.Now())
 	if err == nil && wait > 0 {
 		err = pause(ctx, wait)
 	}
-	if err != nil {
-		return nil, err
+	if err != nil && (ctx.Err() != nil || !c.rule.allowsOnError()) {
+		return err
 	}
 	began := time.Now()
-	guards, err := d.validate(ctx, rule, write, op, at)
-	_, refused := errors.AsType[*sdk.Rejection](err)
-	switch {
-	case err == nil || refused:
-		if rule.breaker.did() {
-			d.cfg.Logger.Info("validator is no longer quarantined", "validator", rule.Name)
+	err = c.validate(ctx, c.write)
+	if failed(err) && c.rule.allowsOnError() && len(c.write.Ops) > 1 {
+		err = c.validateEach(ctx, err)
+	}
+	switch logger := c.door.cfg.Logger; {
+	case c.view.err != nil, ctx.Err() != nil: // that says nothing about the module
+	case !failed(err):
+		if c.rule.breaker.did() {
+			logger.Info("validator is no longer quarantined", "validator", c.rule.Name)
 		}
-	case ctx.Err() == nil:
-		if rule.breaker.failed(write.Session, time.Since(began), err) {
-			d.cfg.Logger.Error("validator is quarantined", "validator", rule.Name, "on_error", rule.OnError, "error", err)
+	case c.rule.breaker.failed(c.session, time.Since(began), err):
+		logger.Error("validator is quarantined", "validator", c.rule.Name, "on_error", c.rule.OnError, "error", err)
+	}
+	return err
+}
+
+// failed reports whether an error of run is a failure of the validator.
+func failed(err error) bool {
+	_, refused := errors.AsType[*sdk.Rejection](err)
+	return err != nil && !refused && !errors.Is(err, errEarly)
+}
+
+// prepare checks that the rule's author may read the data of the write, and adds what the rule reads.
+func (c *call) prepare() (err error) {
+	if !sdk.IsSuper(c.rule.author) {
+		t := targets{nodes: c.door.nodes, who: c.who, pending: c.pending}
+		t.eachACL(c.op, c.at, func(i int, acl []sdk.ACL) {
+			if err == nil && !mayRead(c.rule.author, acl) {
+				rejection := unreadable(c.write.Ops[i].Path)
+				rejection.Op, err = i, rejection
+			}
+		})
+		if t.early {
+			return errEarly
 		}
 	}
-	return guards, err
+	reads := c.rule.reads()
+	if reads == ReadsNone && c.rule.Module == "" && slices.ContainsFunc(c.write.Ops, setsNoData) {
+		reads = ReadsOld // such a set passes if the node is empty already
+	}
+	if err == nil && reads != ReadsNone {
+		c.view.show(reads, &c.write, c.op, c.at)
+		err = c.view.err
+	}
+	return err
+}
+
+func setsNoData(op sdk.WriteOp) bool { return op.Kind == sdk.OpSetData && len(op.Data) == 0 }
+
+func (c *call) validate(ctx context.Context, write sdk.Write) error {
+	err := c.rule.counts.measure(ctx, c.rule.validator, write)
+	return cmp.Or(c.view.err, err)
+}
+
+// validateEach judges each operation alone, after the validator has failed on a multi. So only an operation on which it
+// fails can pass unchecked. If it fails on none, the cause was the size of the multi, which the client chooses.
+func (c *call) validateEach(ctx context.Context, cause error) (failure error) {
+	for i := 0; i < len(c.write.Ops) && ctx.Err() == nil; i++ {
+		single := c.write
+		single.Ops = c.write.Ops[i : i+1]
+		err := c.validate(ctx, single)
+		if rejection, refused := errors.AsType[*sdk.Rejection](err); refused {
+			rejection.Op = i
+		}
+		switch fault, ok := errors.AsType[notRun](err); {
+		case err == nil:
+		case !failed(err):
+			return err
+		case ok && fault.NotRun():
+			c.failedOp = i
+			return err
+		case failure == nil:
+			failure, c.failedOp = err, i
+		}
+	}
+	return cmp.Or(ctx.Err(), failure, error(refusal("the transaction is too large for the rule: split it (%v)", cause)))
 }
 
 // pause waits, or returns the error of ctx when that ends before.
@@ -76,15 +132,37 @@ func pause(ctx context.Context, wait time.Duration) error {
 	}
 }
 
-// validate shows the validator what its rule lets it see, and asks.
-func (d *Door) validate(ctx context.Context, rule *active, write sdk.Write, op *sdk.Op, at []int) ([]txn.Guard, error) {
-	if !rule.looks() {
-		return nil, rule.counts.measure(ctx, rule.validator, write)
+// notRun is the error of a validator that could not be given the write.
+type notRun interface {
+	error
+	NotRun() bool
+}
+
+// passesOnError reports whether on_error accepts the write. It does not if the write has kept the module from running.
+func (c *call) passesOnError(ctx context.Context, err error) bool {
+	fault, ok := errors.AsType[notRun](err)
+	return c.rule.allowsOnError() && ctx.Err() == nil && (!ok || !fault.NotRun())
+}
+
+// privateACLs returns the ACLs of the nodes whose data a reason can quote, unless everybody may read them.
+func (c *call) privateACLs() (acls [][]sdk.ACL, early bool) {
+	acls = c.view.private
+	t := targets{nodes: c.door.nodes, who: c.who, pending: c.pending}
+	t.eachACL(c.op, c.at, func(_ int, acl []sdk.ACL) {
+		if !mayRead(nil, acl) {
+			acls = append(acls, acl)
+		}
+	})
+	return acls, t.early
+}
+
+// instead returns the tree's refusal of a write that the client cannot make, if the rule has read a node that the client may
+// not read. The client gets that whatever the rule says, because even a verdict without a reason tells about the node.
+func (c *call) instead() (rejection *sdk.Rejection, early bool) {
+	if !slices.ContainsFunc(c.view.private, func(acl []sdk.ACL) bool { return !mayRead(c.who, acl) }) {
+		return nil, false
 	}
-	v := view{nodes: d.cfg.Nodes}
-	if v.show(rule.Reads, &write, op, at); v.err != nil {
-		return nil, v.err
-	}
-	err := rule.counts.measure(ctx, rule.validator, write)
-	return v.guards, cmp.Or(v.err, err)
+	t := targets{nodes: c.door.nodes, who: c.who, pending: c.pending}
+	rejection = t.firstObstacle(c.op)
+	return rejection, t.early
 }

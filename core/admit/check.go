@@ -9,20 +9,37 @@ import (
 	"strings"
 
 	"github.com/grove-coordination/grove/core/history"
+	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
 )
 
 // JudgeLater reports whether a session judges a write on another goroutine than that of its connection, when the writes
-// before it have been applied. That is so in three cases:
+// before it have been applied. That is so in these cases:
 //
 //   - the write makes or changes a rule, so the validator has to be compiled;
 //   - a rule for the write has a validator that reads other data than the write;
-//   - a rule for the write has a validator that this node is still compiling.
+//   - a rule for the write has a validator that this node is still compiling;
+//   - a rule judges the write, and the write is large.
 func (d *Door) JudgeLater(op *sdk.Op) bool {
+	return d.Slow(op) || slices.ContainsFunc(d.rules.Load().rules, func(r *active) bool { return r.reads() != ReadsNone && r.touches(op) })
+}
+
+// largeWrite is the size of data from which a verdict may take so long that the connection's pings must not wait for it.
+const largeWrite = 64 << 10
+
+// opSize is what an operation of a multi adds to that size, because it may be judged alone.
+const opSize = 1 << 10
+
+// Slow is JudgeLater for a caller of JudgeEagerly, which needs not wait just because a validator reads.
+func (d *Door) Slow(op *sdk.Op) bool {
+	size := len(op.Data)
+	for i := range op.Ops {
+		size += opSize + len(op.Ops[i].Data)
+	}
 	return makesRule(op) || anyMakesRule(op.Ops) ||
-		slices.ContainsFunc(d.rules.Load().rules, func(r *active) bool { return (r.looks() || !r.done()) && r.touches(op) })
+		slices.ContainsFunc(d.rules.Load().rules, func(r *active) bool { return (size > largeWrite || !r.done()) && r.touches(op) })
 }
 
 func anyMakesRule(ops []sdk.Op) bool {
@@ -124,7 +141,7 @@ func checkText(op *sdk.Op) error {
 // user is a rule whose module path is a part of.
 func (set *ruleset) user(path string) *active {
 	for _, rule := range set.rules {
-		if sdk.Below(path, sdk.JoinPath(ModuleRoot, rule.Module)) {
+		if rule.Module != "" && sdk.Below(path, sdk.JoinPath(ModuleRoot, rule.Module)) {
 			return rule
 		}
 	}
@@ -134,9 +151,12 @@ func (set *ruleset) user(path string) *active {
 // refuse remembers and makes the refusal of a write about rules or modules; it stands under the node's name.
 func (d *Door) refuse(session int64, who []sdk.Identity, op *sdk.Op, at int, why error) *sdk.Rejection {
 	_, name := sdk.SplitPath(op.Path)
-	d.deny(name, session, who, op, why.Error())
-	return &sdk.Rejection{Op: at, Code: sdk.CodeBadArguments, Reason: why.Error()}
+	d.deny(newRecord(name, session, who, op, "", why.Error()))
+	return &sdk.Rejection{Op: at, Code: sdk.CodeBadArguments, Reason: excerpt(why.Error())}
 }
+
+// NeedsLevel begins the reason for a rule that the feature level of the cluster does not allow.
+const NeedsLevel = "this rule needs feature level"
 
 // tryRule parses a rule and loads its validator, as a candidate for being in force. A validator may be here from an
 // earlier try; its module must be in the tree all the same, and stay there.
@@ -152,6 +172,13 @@ func (d *Door) tryRule(ctx context.Context, op *sdk.Op) ([]txn.Guard, error) {
 	}
 	if err := checkRuleText(op.Data); err != nil {
 		return nil, fmt.Errorf("rule %s: %w", name, err)
+	}
+	if level := feature.Level(d.nodes.FeatureLevel()); (rule.Module == "" || rule.Before != nil) && !level.Has(feature.RuleKinds) {
+		return nil, fmt.Errorf("%s %d, and the cluster has level %d, at which members of release 0.2.0 can run: "+
+			"upgrade all members, then run 'grove member upgrade'", NeedsLevel, feature.RuleKinds, level)
+	}
+	if rule.Module == "" {
+		return nil, d.candidate(rule).await(ctx, checkWait)
 	}
 	guards := moduleGuards(d.cfg.Nodes, rule.Module)
 	if _, err := readModule(d.cfg.Nodes, rule.Module); err != nil {

@@ -17,7 +17,7 @@ type counters struct {
 	fuel, thirst   atomic.Int64 // likewise
 	times, fuels   histogram
 
-	last atomic.Pointer[sdk.Denial]
+	last atomic.Pointer[Record]
 }
 
 // metered is a validator that tells what a call has used.

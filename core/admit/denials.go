@@ -1,42 +1,91 @@
 package admit
 
 import (
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
 )
 
 // keepDenials is how many refusals a node remembers.
 const keepDenials = 256
 
+// The marks at the beginning of a reason, for writes that were accepted.
+const (
+	markAudit    = "audit: "
+	markAllowed  = "allowed: "
+	markBypassed = "bypassed: "
+)
+
+// hiddenReason replaces a reason for a client that may not see it.
+const hiddenReason = "(hidden: the list of denials shows the reason to the writer, and to users who may read the node)"
+
+// Record is a denial together with what decides who may see its reason. It has password hashes, so it is for members only.
+type Record struct {
+	Denial sdk.Denial
+	Mark   string         // the beginning of the reason, which everybody may see
+	Writer []sdk.Identity // what the writer has proved with a login
+	ACLs   [][]sdk.ACL    // those of the private nodes that the reason may quote
+	Secret bool           // there were too many of them to keep
+}
+
+// maxRecordEntries limits the entries of ACLs in one record.
+const maxRecordEntries = 64
+
 // denials is a ring of the last refusals.
 type denials struct {
-	items []sdk.Denial
+	items []Record
 	next  int
 }
 
-func (r *denials) add(d sdk.Denial) {
+func (r *denials) add(record Record) {
 	if len(r.items) < keepDenials {
-		r.items = append(r.items, d)
+		r.items = append(r.items, record)
 		return
 	}
-	r.items[r.next] = d
+	r.items[r.next] = record
 	r.next = (r.next + 1) % keepDenials
 }
 
-// deny remembers a refusal, without the data that was refused. The reason of one that was not carried out begins with
-// "audit: " or "bypassed: ".
-func (d *Door) deny(validator string, session int64, who []sdk.Identity, op *sdk.Op, reason string) sdk.Denial {
-	denial := sdk.Denial{
-		Time: time.Now().UnixMilli(), Validator: excerpt(validator), Path: excerpt(op.Path),
-		Op: op.Kind.String(), Session: session, Who: shown(who), Reason: excerpt(reason),
+// newRecord describes a refusal, without the data that was refused.
+func newRecord(validator string, session int64, who []sdk.Identity, op *sdk.Op, mark, reason string) Record {
+	return Record{
+		Mark: mark, Writer: logins(who),
+		Denial: sdk.Denial{
+			Time: time.Now().UnixMilli(), Validator: excerpt(validator), Path: excerpt(op.Path),
+			Op: op.Kind.String(), Session: session, Who: shown(who), Reason: excerpt(mark + reason),
+		},
 	}
+}
+
+// protect hides the reason from those whom one of the ACLs does not let read. It copies the ACLs.
+func (r *Record) protect(acls [][]sdk.ACL) {
+	entries := 0
+	for _, acl := range acls {
+		if slices.ContainsFunc(r.ACLs, func(kept []sdk.ACL) bool { return slices.Equal(kept, acl) }) {
+			continue
+		}
+		if entries += len(acl); entries > maxRecordEntries {
+			r.ACLs, r.Secret = nil, true
+			return
+		}
+		acl = slices.Clone(acl)
+		for i := range acl {
+			acl[i].Identity = sdk.Identity{Scheme: excerpt(acl[i].Scheme), ID: excerpt(acl[i].ID)}
+		}
+		r.ACLs = append(r.ACLs, acl)
+	}
+}
+
+// deny remembers a refusal.
+func (d *Door) deny(record Record) {
 	d.mu.Lock()
-	d.ring.add(denial)
+	d.ring.add(record)
 	d.mu.Unlock()
+	denial := &record.Denial
 	d.cfg.Logger.Debug("write refused", "validator", denial.Validator, "path", denial.Path, "op", denial.Op, "reason", denial.Reason)
-	return denial
 }
 
 // maxExcerpt is how many bytes of a text from a client are kept.
@@ -59,9 +108,39 @@ func shown(who []sdk.Identity) []sdk.Identity {
 	return list
 }
 
-// Denials lists the last refusals of this node, oldest first.
-func (d *Door) Denials() []sdk.Denial {
+// logins returns the identities that stand for one user. An address can stand for many.
+func logins(who []sdk.Identity) []sdk.Identity {
+	return slices.DeleteFunc(slices.Clone(who), func(id sdk.Identity) bool { return id.Scheme == "ip" || id == sdk.Anyone })
+}
+
+// Records lists the last refusals of this node, oldest first.
+func (d *Door) Records() []Record {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return append(append([]sdk.Denial{}, d.ring.items[d.ring.next:]...), d.ring.items[:d.ring.next]...)
+	return append(append([]Record{}, d.ring.items[d.ring.next:]...), d.ring.items[:d.ring.next]...)
 }
+
+// Denials lists the last refusals of this node with all their reasons, oldest first.
+func (d *Door) Denials() []sdk.Denial { return d.Show(d.Records(), []sdk.Identity{sdk.Super}) }
+
+// Show returns the denials of records, without the reasons that a client with these identities may not see.
+func (d *Door) Show(records []Record, who []sdk.Identity) []sdk.Denial {
+	list := make([]sdk.Denial, len(records))
+	for i := range records {
+		if list[i] = records[i].Denial; !d.maySee(&records[i], who) {
+			list[i].Reason = records[i].Mark + hiddenReason
+		}
+	}
+	return list
+}
+
+// maySee reports whether a client made the write, or may read its nodes as they were then and its node as it is now.
+func (d *Door) maySee(r *Record, who []sdk.Identity) bool {
+	if sdk.IsSuper(who) || len(r.Writer) > 0 && !slices.ContainsFunc(r.Writer, func(id sdk.Identity) bool { return !slices.Contains(who, id) }) {
+		return true
+	}
+	_, now := d.nodes.GetWithACL(r.Denial.Path)
+	return !r.Secret && mayRead(who, now) && !slices.ContainsFunc(r.ACLs, func(acl []sdk.ACL) bool { return !mayRead(who, acl) })
+}
+
+func mayRead(who []sdk.Identity, acl []sdk.ACL) bool { return tree.Permits(acl, who, sdk.PermRead) }

@@ -1,10 +1,10 @@
 // Package admit decides whether a write is accepted. On the server that receives the write, before the write enters the
 // log, it runs the validators whose rules match.
 //
-// A rule is the node /grove/validators/<name> and names its module by digest. A module is stored in chunks below
-// /grove/modules/<sha256>. So any ZooKeeper client can install them, and they are replicated, versioned and protected by
-// ACLs like other nodes. The [Door] of each node learns of every change from Apply and keeps compiled validators for the
-// rules in force.
+// A rule is the node /grove/validators/<name> with a schema, an expression or a built-in validator (see package native), or
+// with the digest of a module. A module is stored in chunks below /grove/modules/<sha256>. So any ZooKeeper client can
+// install them, and they are replicated, versioned and protected by ACLs like other nodes. The [Door] of each node learns
+// of every change from Apply and keeps compiled validators for the rules in force.
 //
 // This package is meant for Grove's own use. It is importable only so that programs for earlier releases keep working.
 //
@@ -24,7 +24,7 @@
 // the earlier operations of the multi. The tree that the module reads is always the one before the whole write, so a
 // validator that reads it must look at the other operations itself. A sequential create changes no existing node and has no
 // guards, not even for the counter of its parent. If an operation of a multi may change the node that an earlier sequential
-// create makes, its old node is unknown. This counts as a failure of the module.
+// create makes, its old node is unknown. The rule refuses such a multi.
 //
 // # Order of errors
 //
@@ -58,7 +58,8 @@
 // After 16 failures in a row, with no verdict between them, the module is quarantined on this node until it judges a write
 // or the rule changes. In a quarantine it runs for one write after the other, with pauses that leave it a tenth of a
 // processor. The first write that it can judge ends the quarantine. A write waits up to two seconds for its turn. If the
-// turn comes later, on_error decides at once. Only the sessions on whose writes the module has failed take turns.
+// turn comes later, the write is refused, or judged at once if on_error is allow. Only the sessions on whose writes the
+// module has failed take turns.
 //
 // # Writes that are never judged
 //

@@ -31,6 +31,7 @@ type Config struct {
 // Door judges writes by the rules in force. All methods may be called by many goroutines.
 type Door struct {
 	cfg     Config
+	nodes   Cluster
 	rules   atomic.Pointer[ruleset]
 	compile sync.WaitGroup // loading and releasing
 
@@ -53,8 +54,22 @@ type ruleset struct {
 type active struct {
 	*Rule
 	*loading
+	author  []sdk.Identity // the rule sees only what these may read
 	counts  counters
 	breaker *breaker
+}
+
+// reader is a validator that says itself what it must see besides the write: none, old or tree.
+type reader interface{ Reads() string }
+
+// reads returns what the validator sees: what the rule says, or more if the validator needs more.
+func (r *active) reads() Reads {
+	if r.done() {
+		if v, ok := r.validator.(reader); ok && (r.Reads == ReadsNone || Reads(v.Reads()) == ReadsTree) {
+			return Reads(v.Reads())
+		}
+	}
+	return cmp.Or(r.Reads, ReadsNone)
 }
 
 // New makes a door without rules, version 0.
@@ -62,6 +77,10 @@ func New(cfg Config) *Door {
 	d := &Door{
 		cfg: cfg, loaded: make(map[string]*loading),
 		forRules: make(chan struct{}, 1), forCandidates: make(chan struct{}, 1),
+	}
+	d.nodes = openCluster{cfg.Nodes}
+	if cluster, ok := cfg.Nodes.(Cluster); ok {
+		d.nodes = cluster
 	}
 	d.rules.Store(&ruleset{})
 	return d
@@ -73,6 +92,11 @@ func New(cfg Config) *Door {
 // A node that is no rule, because a newer version of Grove wrote it, refuses everything under its paths, if they can
 // be read, and else is only logged.
 func (d *Door) Update(version int64, rules map[string][]byte) {
+	d.UpdateWithAuthors(version, rules, func(string) []sdk.Identity { return []sdk.Identity{sdk.Super} })
+}
+
+// UpdateWithAuthors is Update for rules that see only what their authors may read. Author returns the identities for a name.
+func (d *Door) UpdateWithAuthors(version int64, rules map[string][]byte, author func(rule string) []sdk.Identity) {
 	next := &ruleset{version: version}
 	keep := make(map[string]*loading)
 	d.mu.Lock()
@@ -91,7 +115,7 @@ func (d *Door) Update(version int64, rules map[string][]byte) {
 			}
 			l = broken(err)
 		}
-		next.rules = append(next.rules, &active{Rule: rule, loading: l, breaker: new(breaker)})
+		next.rules = append(next.rules, &active{Rule: rule, loading: l, author: author(name), breaker: new(breaker)})
 	}
 	slices.SortFunc(next.rules, func(a, b *active) int {
 		return cmp.Or(cmp.Compare(a.Order, b.Order), cmp.Compare(a.Name, b.Name))

@@ -2,10 +2,13 @@ package admit
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/footprint"
 	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -15,6 +18,7 @@ type Verdict struct {
 	Rules   int64          // version of the rules it was judged by
 	Guards  []txn.Guard    // what must still be so for it to count
 	Refusal *sdk.Rejection // nil: it is admitted
+	Early   bool           // instead of a verdict: see JudgeEagerly
 }
 
 // maxSecondLooks is how often a refusal is thought over because what it rests on has changed meanwhile.
@@ -26,77 +30,156 @@ const maxSecondLooks = 3
 // An admission counts if, where the write is applied, the rules are of the same version and the guards hold. A
 // refusal counts at once: it is by the rules in force here, and by the tree as it was here at one moment.
 func (d *Door) Judge(ctx context.Context, session int64, who []sdk.Identity, op *sdk.Op) Verdict {
+	return d.JudgeEagerly(ctx, session, who, op, nil)
+}
+
+// JudgeEagerly is Judge for a write whose session has earlier writes that are not applied yet. If a rule needs what one of
+// them changes, the verdict is Early, and nothing is counted or listed.
+func (d *Door) JudgeEagerly(ctx context.Context, session int64, who []sdk.Identity, op *sdk.Op, pending footprint.Pending) Verdict {
 	for looks := 0; ; looks++ {
 		set := d.rules.Load()
-		verdict, by := d.judge(ctx, set, session, who, op)
-		if verdict.Refusal == nil {
-			return verdict
-		}
-		// If the rules changed meanwhile, the validator that refused may have been closed: the new ones decide.
-		if d.rules.Load() == set && (looks == maxSecondLooks || holds(d.cfg.Nodes, verdict.Guards)) {
-			if by != nil {
-				by.counts.denied(verdict.Refusal.Code)
-				d.book(by, session, who, op, verdict.Refusal, "")
+		guards, refusal := d.checkRules(ctx, set, session, who, op)
+		verdict := Verdict{Rules: set.version, Guards: guards, Refusal: refusal}
+		var j *judgement
+		if refusal == nil && slices.ContainsFunc(set.rules, func(r *active) bool { return r.touches(op) }) {
+			j = &judgement{door: d, session: session, who: who, op: op, pending: pending}
+			if j.askAll(ctx, set.rules, &verdict); verdict.Early {
+				return Verdict{Early: true}
 			}
+		}
+		// If the rules changed meanwhile, the validator may have been closed: the new ones decide.
+		if d.rules.Load() == set && (verdict.Refusal == nil || looks >= maxSecondLooks || holds(d.nodes, verdict.Guards)) {
+			j.commit()
 			return verdict
 		}
 	}
 }
 
-// judge asks one rule after the other, until one refuses: by that one, or by none when the write itself makes a rule
-// that cannot be.
-func (d *Door) judge(ctx context.Context, set *ruleset, session int64, who []sdk.Identity, op *sdk.Op) (verdict Verdict, by *active) {
-	verdict.Rules = set.version
-	if verdict.Guards, verdict.Refusal = d.checkRules(ctx, set, session, who, op); verdict.Refusal != nil {
-		return verdict, nil
-	}
-	for _, rule := range set.rules {
-		var guards []txn.Guard
-		guards, verdict.Refusal = d.ask(ctx, rule, session, who, op)
-		verdict.Guards = append(verdict.Guards, guards...)
-		if verdict.Refusal != nil {
-			return verdict, rule
-		}
-	}
-	return verdict, nil
+// judgement is the work of all rules on one write.
+type judgement struct {
+	door    *Door
+	session int64
+	who     []sdk.Identity
+	op      *sdk.Op
+	pending footprint.Pending // nil: none
+
+	guards  guardSet
+	results []result // counted and listed when the verdict stands
 }
 
-// ask lets one rule judge what it matches of a write.
-func (d *Door) ask(ctx context.Context, rule *active, session int64, who []sdk.Identity, op *sdk.Op) ([]txn.Guard, *sdk.Rejection) {
-	write := sdk.Write{Session: session, Identities: who, Multi: op.Kind == sdk.OpMulti}
-	var index [1]int
-	at := rule.collect(op, &write, index[:0])
-	if len(at) == 0 {
-		return nil, nil
-	}
-	if rule.passes(who) {
-		for _, i := range at {
-			d.bypass(rule, session, who, part(op, i))
-		}
-		return nil, nil
-	}
-	write.Time = time.Now().UnixMilli()
-	guards, refusal := d.run(ctx, rule, write, op, at)
-	if refusal != nil {
-		refusal.Op = at[min(max(refusal.Op, 0), len(at)-1)]
-	}
-	if rule.Mode != Audit {
-		return guards, refusal
-	}
-	if refusal != nil {
-		rule.counts.audited.Add(1)
-		d.book(rule, session, who, op, refusal, "audit: ")
-	}
-	return nil, nil // what never refuses must not hold up either
+// result is what one rule has done with a write, or with an operation that bypassed it.
+type result struct {
+	rule    *active
+	failure error   // of the validator
+	record  *Record // nil: the rule has accepted the write
+	code    sdk.Code
 }
 
-// book remembers a refusal, of a multi that of the operation which it names. mark tells one that was not carried out.
-func (d *Door) book(rule *active, session int64, who []sdk.Identity, op *sdk.Op, refusal *sdk.Rejection, mark string) {
-	if op.Kind == sdk.OpMulti {
-		mark += fmt.Sprintf("operation %d of %d: ", refusal.Op+1, len(op.Ops))
+// askAll asks one rule after the other, until one refuses.
+func (j *judgement) askAll(ctx context.Context, rules []*active, verdict *Verdict) {
+	for _, rule := range rules {
+		if verdict.Refusal, verdict.Early = j.ask(ctx, rule); verdict.Refusal != nil || verdict.Early {
+			break
+		}
 	}
-	denial := d.deny(rule.Name, session, who, part(op, refusal.Op), mark+refusal.Reason)
-	rule.counts.last.Store(&denial)
+	verdict.Guards = append(verdict.Guards, j.guards.list...)
+}
+
+// ask lets one rule judge what it matches of the write.
+func (j *judgement) ask(ctx context.Context, rule *active) (rejection *sdk.Rejection, early bool) {
+	if !rule.touches(j.op) {
+		return nil, false
+	}
+	c := &call{judgement: j, rule: rule, write: sdk.Write{Session: j.session, Identities: j.who, Multi: j.op.Kind == sdk.OpMulti}}
+	c.at = rule.collect(j.op, &c.write, nil)
+	if rule.passes(j.who) {
+		j.bypass(rule, c.at)
+		return nil, false
+	}
+	c.write.Time = time.Now().UnixMilli()
+	c.view = view{nodes: j.door.nodes, author: rule.author, pending: j.pending, guards: &j.guards}
+	if rule.Mode == Audit {
+		c.view.guards = new(guardSet) // what never refuses must not hold up either
+	}
+	err := c.run(ctx)
+	obstacle, early := c.instead()
+	switch {
+	case early || errors.Is(err, errEarly):
+		return nil, true
+	case obstacle != nil && rule.Mode != Audit:
+		return obstacle, false
+	case err == nil || obstacle != nil:
+		j.results = append(j.results, result{rule: rule})
+		return nil, false
+	}
+	acls, early := c.privateACLs()
+	if early {
+		return nil, true
+	}
+	return c.conclude(ctx, err, acls), false
+}
+
+// conclude notes a refusal or a failure, and returns what the client gets: nil if the write is accepted all the same.
+func (c *call) conclude(ctx context.Context, err error, acls [][]sdk.ACL) *sdk.Rejection {
+	done, mark := result{rule: c.rule}, ""
+	var rejection sdk.Rejection
+	if said, refused := errors.AsType[*sdk.Rejection](err); refused {
+		rejection = *said
+	} else {
+		done.failure, rejection = err, *refusal("validator failed: %v", err)
+		rejection.Op = c.failedOp
+	}
+	if done.failure != nil && c.passesOnError(ctx, err) {
+		mark = markAllowed
+	} else if c.rule.Mode == Audit {
+		mark = markAudit
+	}
+	rejection.Op, rejection.Validator = c.at[min(max(rejection.Op, 0), len(c.at)-1)], c.rule.Name
+	reason := rejection.Reason
+	if c.op.Kind == sdk.OpMulti {
+		reason = fmt.Sprintf("operation %d of %d: %s", rejection.Op+1, len(c.op.Ops), reason)
+	}
+	record := newRecord(c.rule.Name, c.session, c.who, part(c.op, rejection.Op), mark, reason)
+	record.protect(acls)
+	done.record, done.code = &record, rejection.Code
+	if c.results = append(c.results, done); mark != "" {
+		return nil
+	}
+	return &rejection
+}
+
+// commit counts and lists what the rules have done. It ignores a nil judgement.
+func (j *judgement) commit() {
+	if j == nil {
+		return
+	}
+	for _, r := range j.results {
+		counts, logger := &r.rule.counts, j.door.cfg.Logger
+		if r.record == nil || r.record.Mark != markBypassed {
+			counts.calls.Add(1)
+		}
+		if r.failure != nil {
+			if times := counts.failed.Add(1); times&(times-1) == 0 { // the 1st, 2nd, 4th, 8th … time
+				logger.Warn("validator failed", "validator", r.rule.Name, "times", times, "on_error", r.rule.OnError, "error", r.failure)
+			}
+		}
+		if r.record == nil {
+			continue
+		}
+		j.door.deny(*r.record)
+		counts.last.Store(r.record)
+		switch denial := &r.record.Denial; r.record.Mark {
+		case markAudit:
+			counts.audited.Add(1)
+		case markAllowed:
+			logger.Warn("on_error let a write pass", "validator", r.rule.Name, "path", denial.Path, "op", denial.Op, "session", j.session)
+		case markBypassed:
+			counts.bypassed.Add(1)
+			logger.Warn("a write of auth.super bypassed a validator", "validator", r.rule.Name, "path", denial.Path, "op", denial.Op, "session", j.session)
+		default:
+			counts.denied(r.code)
+		}
+	}
 }
 
 // part is the operation of a write that stands at a place: of a multi one of many, else the write itself.

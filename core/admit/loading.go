@@ -6,6 +6,7 @@ import (
 	"io"
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/native"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -30,6 +31,9 @@ func (d *Door) load(rule *Rule, slot chan struct{}) *loading {
 	ctx, cancel := context.WithCancel(context.Background())
 	l := &loading{ready: make(chan struct{}), cancel: cancel}
 	d.loaded[key] = l
+	if rule.Module == "" { // it loads in a moment, and must not wait for a module
+		slot = make(chan struct{}, 1)
+	}
 	d.compile.Go(func() {
 		defer cancel()
 		defer close(l.ready)
@@ -80,8 +84,14 @@ func (d *Door) candidate(rule *Rule) *loading {
 	return l
 }
 
-// build makes the validator of a rule out of its module's nodes.
+// build makes the validator of a rule, out of the rule itself or out of its module's nodes.
 func (d *Door) build(ctx context.Context, rule *Rule) (sdk.Validator, error) {
+	if rule.Module == "" {
+		return native.Load(native.Rule{
+			Name: rule.Name, Builtin: rule.Builtin, Settings: rule.settings(), Schema: rule.Schema, Format: rule.Format,
+			CEL: rule.CEL, Message: rule.Message, Fuel: rule.Fuel,
+		})
+	}
 	if d.cfg.Engine == nil {
 		return nil, errors.New("this server runs no validators")
 	}

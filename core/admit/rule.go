@@ -43,7 +43,7 @@ const (
 // Rule is the content of a rule node.
 type Rule struct {
 	Name     string          `json:"-"`
-	Module   string          `json:"module"`             // SHA-256 of the module, hexadecimal
+	Module   string          `json:"module,omitempty"`   // SHA-256 of the module, hexadecimal
 	Paths    []string        `json:"paths"`              // globs; a write is judged when it touches one of them
 	Kinds    []string        `json:"kinds,omitempty"`    // create, set, delete, acl; none: all of them
 	Mode     Mode            `json:"mode,omitempty"`     // default enforce
@@ -55,6 +55,14 @@ type Rule struct {
 	Order    int             `json:"order,omitempty"`    // rules run in ascending order, then by name
 	Previous string          `json:"previous,omitempty"` // the module before this one, for whoever wants to go back
 	Settings json.RawMessage `json:"settings,omitempty"` // handed to the module: a string as its text, else as JSON
+
+	// From feature level 3 on, a rule can have one of Builtin, Schema and CEL instead of a module.
+	Builtin string          `json:"builtin,omitempty"` // the name of a validator in the server; it takes Settings
+	Schema  json.RawMessage `json:"schema,omitempty"`  // a JSON Schema for the data
+	CEL     string          `json:"cel,omitempty"`     // an expression that must be true
+	Message string          `json:"message,omitempty"` // the reason when the expression is false
+	Format  string          `json:"format,omitempty"`  // of the data, for Schema and CEL: json or yaml; default: either
+	Before  json.RawMessage `json:"before,omitempty"`  // the rule before this one, for a rollback
 
 	globs []sdk.Glob
 }
@@ -104,8 +112,8 @@ func salvage(name string, data []byte) *Rule {
 }
 
 func (r *Rule) check() error {
-	if !isDigest(r.Module) {
-		return fmt.Errorf("module: %q is not a SHA-256 in hexadecimal", r.Module)
+	if err := r.checkKind(); err != nil {
+		return err
 	}
 	if len(r.Paths) == 0 || len(r.Paths) > maxPatterns {
 		return fmt.Errorf("paths: a rule must have 1 to %d patterns", maxPatterns)
@@ -128,6 +136,49 @@ func (r *Rule) check() error {
 		oneOf("reads", string(r.Reads), string(ReadsNone), string(ReadsOld), string(ReadsTree)),
 		oneOf("super", string(r.Super), string(SuperJudged), string(SuperPasses)),
 	)
+}
+
+// Kind returns the key that says what judges the writes: module, builtin, schema or cel.
+func (r *Rule) Kind() string {
+	switch {
+	case r.Builtin != "":
+		return "builtin"
+	case r.Schema != nil:
+		return "schema"
+	case r.CEL != "":
+		return "cel"
+	}
+	return "module"
+}
+
+// checkKind refuses a rule without a validator or with two, and keys that its kind would ignore.
+func (r *Rule) checkKind() error {
+	kind := r.Kind()
+	for _, key := range []struct {
+		name  string
+		given bool
+		kinds []string
+	}{
+		{"module", r.Module != "", []string{"module"}},
+		{"schema", r.Schema != nil, []string{"schema"}},
+		{"cel", r.CEL != "", []string{"cel"}},
+		{"message", r.Message != "", []string{"cel"}},
+		{"format", r.Format != "", []string{"schema", "cel"}},
+		{"settings", r.settings() != nil, []string{"module", "builtin"}},
+		{"fuel", r.Fuel != 0, []string{"module", "schema", "cel"}},
+		{"memory", r.Memory != 0, []string{"module"}},
+	} {
+		if key.given && !slices.Contains(key.kinds, kind) {
+			return fmt.Errorf("a rule with the key %s cannot have the key %s", kind, key.name)
+		}
+	}
+	switch {
+	case kind == "module" && !isDigest(r.Module):
+		return fmt.Errorf("module: %q is not a SHA-256 in hexadecimal, and the rule has no builtin, schema or cel", r.Module)
+	case r.Format != "":
+		return oneOf("format", r.Format, "json", "yaml")
+	}
+	return nil
 }
 
 // isDigest reports whether text is a SHA-256 in hexadecimal.
@@ -168,8 +219,7 @@ func (r *Rule) touches(op *sdk.Op) bool {
 
 func (r *Rule) judges(op *sdk.Op) bool { return !exempt(op) && r.matches(op) }
 
-// looks reports whether the rule's module sees more than the write.
-func (r *Rule) looks() bool { return r.Reads == ReadsOld || r.Reads == ReadsTree }
+func (r *Rule) allowsOnError() bool { return r.OnError == "allow" }
 
 // settings are what the module is configured with; nil for none.
 func (r *Rule) settings() []byte {
@@ -185,5 +235,5 @@ func (r *Rule) settings() []byte {
 
 // key tells compiled validators apart: two rules with the same key can share one.
 func (r *Rule) key() string {
-	return fmt.Sprintf("%q %s %d %d %s", r.Name, r.Module, r.Fuel, r.Memory, r.settings())
+	return fmt.Sprintf("%q %s %d %d %q %q %q %q %q %s", r.Name, r.Module, r.Fuel, r.Memory, r.Builtin, r.Schema, r.CEL, r.Message, r.Format, r.settings())
 }

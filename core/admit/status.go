@@ -9,6 +9,7 @@ import (
 // RuleStatus is how a rule does on this node. The counts go on when the rule changes.
 type RuleStatus struct {
 	Name    string   `json:"name"`
+	Kind    string   `json:"kind"` // see Rule.Kind
 	Module  string   `json:"module"`
 	Paths   []string `json:"paths"`
 	Mode    Mode     `json:"mode"`
@@ -45,12 +46,18 @@ type sized interface {
 }
 
 // Rules lists the rules in force and how they do here, in the order they run.
-func (d *Door) Rules() []RuleStatus {
+func (d *Door) Rules() []RuleStatus { return d.RulesFor([]sdk.Identity{sdk.Super}) }
+
+// RulesFor is Rules without the reasons that a client with these identities may not see.
+func (d *Door) RulesFor(who []sdk.Identity) []RuleStatus {
 	list := []RuleStatus{}
 	set := d.rules.Load()
 	for _, r := range set.rules {
 		status := r.status(time.Now())
 		status.Version = set.version
+		if last := r.counts.last.Load(); last != nil {
+			status.LastDenial = &d.Show([]Record{*last}, who)[0]
+		}
 		list = append(list, status)
 	}
 	return list
@@ -59,11 +66,10 @@ func (d *Door) Rules() []RuleStatus {
 func (r *active) status(now time.Time) RuleStatus {
 	c := &r.counts
 	status := RuleStatus{
-		Name: r.Name, Module: r.Module, Paths: r.Paths, Mode: r.Mode, Reads: r.Reads,
+		Name: r.Name, Module: r.Module, Paths: r.Paths, Kind: r.Kind(), Mode: r.Mode, Reads: r.reads(),
 		Calls: c.calls.Load(), Audited: c.audited.Load(), Failed: c.failed.Load(), Bypassed: c.bypassed.Load(),
 		Nanos: c.nanos.Load(), MaxNanos: c.slowest.Load(), Times: c.times.tell(),
 		Fuel: uint64(c.fuel.Load()), MaxFuel: uint64(c.thirst.Load()), Fuels: c.fuels.tell(),
-		LastDenial: c.last.Load(),
 	}
 	badArguments, noAuth := c.badArguments.Load(), c.noAuth.Load()
 	status.Denied = badArguments + noAuth

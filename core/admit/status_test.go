@@ -80,15 +80,15 @@ func TestBadClientsLockOutNobody(t *testing.T) {
 // A module that fails whatever it gets takes a tenth of a processor, and the first write that it judges releases it.
 func TestQuarantine(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w, broken, calls := clumsy(t, `,"on_error":"allow"`)
+		w, broken, calls := clumsy(t, "")
 		broken.Store(true)
 		began := time.Now()
 		var writers sync.WaitGroup
 		for range 50 {
 			writers.Go(func() {
 				for time.Since(began) < time.Minute {
-					if _, refusal := w.judge(set("/config/a", "x")); refusal != nil {
-						t.Errorf("on_error allow: %v", refusal)
+					if _, refusal := w.judge(set("/config/a", "x")); refusal == nil {
+						t.Error("a write passes")
 					}
 					time.Sleep(10 * time.Millisecond)
 				}

@@ -6,36 +6,76 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/grove-coordination/grove/core/internal/footprint"
 	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// maxReads is how many nodes, and lists of children, the verdict of one rule on one write may rest on, maxPaths how
-// long their paths may be together: they travel with the write.
+// The guards travel with the write. These limit the nodes and lists of children that the rules read for one write, and the
+// bytes of their paths. The nodes that the write changes do not count.
 const (
-	maxReads = 64
-	maxPaths = 64 << 10
+	maxReads = 10_000
+	maxPaths = 1 << 20
 )
+
+// errEarly means that a rule needs what a pending write of the session changes.
+var errEarly = errors.New("an earlier write of the session is not applied yet")
+
+// guardSet collects what the rules have read for one write.
+type guardSet struct {
+	list  []txn.Guard
+	index map[txn.Guard]bool // nil while the list is short
+	reads int                // guards that count towards the limits
+	bytes int                // of their paths
+}
+
+// shortList is the number of guards up to which a search is faster than an index.
+const shortList = 8
+
+// add reports whether the guard is new.
+func (s *guardSet) add(guard txn.Guard) bool {
+	if s.index[guard] || s.index == nil && slices.Contains(s.list, guard) {
+		return false
+	}
+	s.list = append(s.list, guard)
+	switch {
+	case s.index != nil:
+		s.index[guard] = true
+	case len(s.list) > shortList:
+		s.index = make(map[txn.Guard]bool)
+		for _, each := range s.list {
+			s.index[each] = true
+		}
+	}
+	return true
+}
 
 var _ sdk.Tree = (*view)(nil)
 
 // view is what one rule's module reads of the tree for one write, and the guards that this makes. Each read is of the
 // newest state here; that all of them hold at once is what the guards are for. It ends with the call.
 type view struct {
-	nodes  Nodes
-	guards []txn.Guard
-	bytes  int   // of the guards' paths
-	err    error // why the verdict does not count
+	nodes   Cluster
+	author  []sdk.Identity
+	pending footprint.Pending // nil: none
+	guards  *guardSet
+	private [][]sdk.ACL // of the nodes that it has shown and that not everybody may read
+	err     error       // errEarly, or a *sdk.Rejection: why the module's verdict does not count
 }
 
 // Get implements sdk.Tree. Of the stat it tells what a guard covers.
-func (v *view) Get(path string) sdk.Node {
-	node := v.nodes.Get(path)
+func (v *view) Get(path string) sdk.Node { return v.get(path, true) }
+
+func (v *view) get(path string, counts bool) sdk.Node {
+	if v.waits(path, footprint.Data) || v.waits(path, footprint.ACL) || numbered(path) && v.waits(footprint.Parent(path), footprint.Numbered) {
+		return sdk.Node{}
+	}
+	node, acl := v.nodes.GetWithACL(path)
 	guard := txn.Guard{Kind: txn.GuardAbsent, Path: path}
 	if node.Present {
 		guard.Kind, guard.Zxid = txn.GuardNode, node.Stat.Mzxid
 	}
-	if !v.keep(guard) {
+	if !v.keep(guard, acl, counts) {
 		return sdk.Node{}
 	}
 	node.Stat.Cversion, node.Stat.Aversion, node.Stat.NumChildren, node.Stat.Pzxid = 0, 0, 0, 0
@@ -44,29 +84,53 @@ func (v *view) Get(path string) sdk.Node {
 
 // Children implements sdk.Tree.
 func (v *view) Children(path string) []string {
+	if v.waits(path, footprint.Children) || v.waits(path, footprint.ACL) {
+		return nil
+	}
 	names, pzxid := v.nodes.Children(path)
+	_, acl := v.nodes.GetWithACL(path)
 	guard := txn.Guard{Kind: txn.GuardAbsent, Path: path}
 	if names != nil {
 		guard.Kind, guard.Zxid = txn.GuardChildren, pzxid
 	}
-	if !v.keep(guard) {
+	if !v.keep(guard, acl, true) {
 		return nil
 	}
 	return names
 }
 
-// keep remembers what was read; the same twice is one.
-func (v *view) keep(guard txn.Guard) bool {
-	switch {
-	case slices.Contains(v.guards, guard):
-		return true
-	case len(v.guards) == maxReads || v.bytes+len(guard.Path) > maxPaths:
-		v.err = fmt.Errorf("the module reads more than %d nodes, or more than %d bytes of their paths", maxReads, maxPaths)
-		return false
+// waits reports whether the view has ended. It ends it if a pending write changes what the module asks for.
+func (v *view) waits(path string, aspect footprint.Aspect) bool {
+	if v.err == nil && v.pending != nil && v.pending.Changes(footprint.Key{Path: path, Aspect: aspect}) {
+		v.err = errEarly
 	}
-	v.bytes += len(guard.Path)
-	v.guards = append(v.guards, guard)
-	return true
+	return v.err != nil
+}
+
+// keep remembers a read, and reports whether the module may have its result.
+func (v *view) keep(guard txn.Guard, acl []sdk.ACL, counts bool) bool {
+	if v.guards.add(guard) && counts {
+		v.guards.reads++
+		v.guards.bytes += len(guard.Path)
+	}
+	switch {
+	case counts && (v.guards.reads > maxReads || v.guards.bytes > maxPaths):
+		v.err = refusal("the rule reads more than %d nodes for this write, or more than %d bytes of their paths", maxReads, maxPaths)
+	case !mayRead(v.author, acl):
+		v.err = unreadable(guard.Path)
+	case !mayRead(nil, acl):
+		v.private = append(v.private, acl)
+	}
+	return v.err == nil
+}
+
+// refusal returns a rejection by the server. It is no failure of the module, so on_error does not apply.
+func refusal(format string, args ...any) *sdk.Rejection {
+	return &sdk.Rejection{Code: sdk.CodeBadArguments, Reason: fmt.Sprintf(format, args...)}
+}
+
+func unreadable(path string) *sdk.Rejection {
+	return refusal("%s: the rule cannot check this, because its author may not read the node: install it with a login that may", excerpt(path))
 }
 
 // show gives the write what the rule lets its module see. at says where in op the operations of the write stand.
@@ -74,7 +138,7 @@ func (v *view) show(reads Reads, write *sdk.Write, op *sdk.Op, at []int) {
 	if write.Multi {
 		v.showMulti(write.Ops, op.Ops, at)
 	} else if write.Ops[0].Old = new(sdk.Node); !op.Mode.Sequential() { // a sequential create meets no node
-		*write.Ops[0].Old = v.Get(op.Path)
+		*write.Ops[0].Old = v.get(op.Path, false)
 	}
 	if reads == ReadsTree {
 		write.Tree = v
@@ -87,40 +151,58 @@ func (v *view) showMulti(judged []sdk.WriteOp, all []sdk.Op, at []int) {
 	nodes := make(map[string]sdk.Node)
 	for i := range judged {
 		if _, read := nodes[judged[i].Path]; !read && !judged[i].Mode.Sequential() {
-			if nodes[judged[i].Path] = v.Get(judged[i].Path); v.err != nil {
+			if nodes[judged[i].Path] = v.get(judged[i].Path, false); v.err != nil {
+				v.blame(i)
 				return
 			}
 		}
 	}
 	old := make([]sdk.Node, len(judged))
-	unknown := make(map[string]bool) // paths that a sequential create may have made
+	prefixes := make(map[string]bool) // of the sequential creates so far
 	for place, i := 0, 0; i < len(judged); place++ {
 		op := &all[place]
 		if place == at[i] {
 			if judged[i].Old = &old[i]; !op.Mode.Sequential() {
-				if old[i] = nodes[op.Path]; unknown[op.Path] {
-					v.err = errors.New("a sequential create in this transaction may create the node that a later operation writes: use two transactions")
+				if old[i] = nodes[op.Path]; mayBeMade(op.Path, prefixes) {
+					v.err = refusal("a sequential create in this transaction may create the node that a later operation writes: use two transactions")
+					v.blame(i)
 					return
 				}
 			}
 			i++
 		}
 		if op.Mode.Sequential() {
-			for _, read := range v.guards { // at most maxReads
-				if mayMake(op.Path, read.Path) {
-					unknown[read.Path] = true
-				}
-			}
+			prefixes[op.Path] = true
 		} else if node, read := nodes[op.Path]; read {
 			nodes[op.Path] = after(node, op)
 		}
 	}
 }
 
-// mayMake reports whether a sequential create of one path can make the other. The counter has 10 to 19 digits.
-func mayMake(sequential, path string) bool {
-	digits, ok := strings.CutPrefix(path, sequential)
-	return ok && len(digits) >= 10 && len(digits) <= 19 && strings.Trim(digits, "0123456789") == ""
+// blame names the operation at which the view has ended.
+func (v *view) blame(op int) {
+	if rejection, ok := errors.AsType[*sdk.Rejection](v.err); ok {
+		rejection.Op = op
+	}
+}
+
+// The counter of a sequential node has so many digits.
+const minDigits, maxDigits = 10, 19
+
+// numbered reports whether a path ends as that of a sequential node does.
+func numbered(path string) bool {
+	return len(path)-len(strings.TrimRight(path, "0123456789")) >= minDigits
+}
+
+// mayBeMade reports whether a sequential create with one of these paths can make the node.
+func mayBeMade(path string, prefixes map[string]bool) bool {
+	digits := len(path) - len(strings.TrimRight(path, "0123456789"))
+	for n := minDigits; n <= min(digits, maxDigits); n++ {
+		if prefixes[path[:len(path)-n]] {
+			return true
+		}
+	}
+	return false
 }
 
 // after is what an operation makes of the node it meets. One that fails fails the multi, and then nothing was met.

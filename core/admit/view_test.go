@@ -97,9 +97,9 @@ func TestTreeIsReadAndGuarded(t *testing.T) {
 	if verdict := w.verdict(set("/config/a", "web")); verdict.Refusal != nil || !reflect.DeepEqual(verdict.Guards, want) {
 		t.Errorf("%+v", verdict)
 	}
-	// A failure that is let pass rests on nothing.
+	// A failure that is let pass rests on what the module has read, too.
 	w.install("r", rule(w.stage("looks"), `,"reads":"tree","on_error":"allow"`))
-	if verdict := w.verdict(set("/config/a", "ftp")); verdict.Refusal != nil || verdict.Guards != nil {
+	if verdict := w.verdict(set("/config/a", "ftp")); verdict.Refusal != nil || !reflect.DeepEqual(verdict.Guards, want) {
 		t.Errorf("%+v", verdict)
 	}
 	// And what never refuses never has a write judged again.
@@ -109,25 +109,25 @@ func TestTreeIsReadAndGuarded(t *testing.T) {
 	}
 }
 
-func TestReadingTooMuchFails(t *testing.T) {
-	paths := make([]string, 70)
+func TestReadingTooMuchIsRefusedWhateverOnErrorSays(t *testing.T) {
+	paths := make([]string, 10_001)
 	for i := range paths {
 		paths[i] = fmt.Sprintf("/n%d", i)
 	}
-	long := "/" + strings.Repeat("x", 40<<10)
+	long := "/" + strings.Repeat("x", 600<<10)
 	tests := []struct {
 		paths   []string
 		refused bool
-	}{{paths[:63], false}, {paths[:64], true}, {[]string{long, long}, false}, {[]string{long, long + "y"}, true}}
+	}{{paths[:10_000], false}, {paths, true}, {[]string{long, long}, false}, {[]string{long, long + "y"}, true}}
 	for _, test := range tests {
-		w := looking(t, `,"reads":"tree"`, func(write sdk.Write) error {
+		w := looking(t, `,"reads":"tree","on_error":"allow"`, func(write sdk.Write) error {
 			for _, path := range test.paths {
 				write.Tree.Get(path)
 			}
 			return nil
 		})
-		verdict := w.verdict(set("/config/a", "x")) // one more: the node itself
-		if (verdict.Refusal != nil) != test.refused || test.refused && !strings.Contains(verdict.Refusal.Reason, "reads more than 64") {
+		verdict := w.verdict(set("/config/a", "x"))
+		if (verdict.Refusal != nil) != test.refused || test.refused && !strings.Contains(verdict.Refusal.Reason, "reads more than 10000") {
 			t.Errorf("%d paths: %+v", len(test.paths), verdict.Refusal)
 		}
 	}

@@ -68,6 +68,9 @@ type Config struct {
 	// Clients tells a member that has called Log.Clients who the clients of this node are. Nil: it tells nothing.
 	Clients func() []byte
 
+	// Denials answers Log.Denials of another member; nil: the answer is empty.
+	Denials func() []byte
+
 	TLS      *tls.Config  // for incoming and outgoing connections; nil: plain
 	Logger   *slog.Logger // default slog.Default
 	Listener net.Listener // optional: used, and closed, instead of Listen; see peer.Dialer

@@ -150,6 +150,11 @@ func (l *Log) Clients(ctx context.Context, id string) ([]byte, error) {
 	return l.members.Clients(ctx, id)
 }
 
+// Denials asks another member for its Config.Denials. Releases without it answer nothing.
+func (l *Log) Denials(ctx context.Context, id string) ([]byte, error) {
+	return l.members.Denials(ctx, id)
+}
+
 // answer answers a request of another node.
 func (l *Log) answer(ctx context.Context, r peer.Request) peer.Reply {
 	if r.Kind == peer.RequestStops || r.Kind == peer.RequestStarted {

@@ -24,8 +24,8 @@ type Core interface {
 
 // State is the replicated state of the node, and what the node keeps for its sessions.
 type State interface {
-	// RLock keeps the state as it is: nothing is applied until RUnlock. The caller "holds the state" then, and also when Apply
-	// calls it.
+	// RLock keeps the state as it is: nothing is applied until RUnlock. The caller "holds the state" then, and also when
+	// Apply calls it.
 	RLock()
 	RUnlock()
 	// TryRLock is RLock if that need not wait, and otherwise returns false.
@@ -56,10 +56,10 @@ type Reader interface {
 type Watcher interface {
 	// Watch carries out addWatch, checkWatches and removeWatches. The caller holds the state.
 	Watch(s *Served, op *sdk.Op) sdk.Code
-	// ResumeWatches prepares to set the watches of a client that has reconnected. It may take a while, until ctx or the service
-	// of s ends; the caller holds no lock. The function that it returns is called with the state held, when the client's turn
-	// comes: it tells the events that the client has missed, and sets the other watches. The watches belong to the node
-	// afterwards.
+	// ResumeWatches prepares to set the watches of a client that has reconnected. It may take a while, until ctx or the
+	// service of s ends; the caller holds no lock. The function that it returns is called with the state held, when the
+	// client's turn comes: it tells the events that the client has missed, and sets the other watches. The watches belong
+	// to the node afterwards.
 	ResumeWatches(ctx context.Context, s *Served, who []sdk.Identity, w *sdk.Watches) func(tell func(*sdk.Event))
 }
 
@@ -70,8 +70,8 @@ type Writer interface {
 	JudgeLater(op *sdk.Op) bool
 	// Judge runs the validators on a write. It may take a while; the caller holds no lock.
 	Judge(ctx context.Context, session int64, who []sdk.Identity, op *sdk.Op) Verdict
-	// Propose puts a record into the log behind all earlier ones. It does not wait: when the queue is full it has not taken the
-	// record, and returns a channel that is closed when the caller should try again.
+	// Propose puts a record into the log behind all earlier ones. It does not wait: when the queue is full it has not taken
+	// the record, and returns a channel that is closed when the caller should try again.
 	Propose(record []byte) (room <-chan struct{}, err error)
 }
 
@@ -80,6 +80,7 @@ type Verdict struct {
 	Rules   int64          // version of the rules by which it was judged
 	Guards  []txn.Guard    // nodes that the validators have read: the admission is valid only while these are unchanged
 	Refusal *sdk.Rejection // nil: the write is admitted
+	Early   bool           // instead of a verdict: the write must be judged when the earlier ones of its session are applied
 	Answer  *sdk.Message   // instead of an admission: the answer to a request that writes nothing
 	Last    *sdk.Message   // instead of an admission: the answer after which this node stops serving the session
 	Stays   func() bool    // with Last, optional: whether the session continues all the same. It takes no lock

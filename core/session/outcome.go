@@ -33,6 +33,8 @@ func (s *Served) Applied(seq uint64, reply sdk.Message) {
 	}
 	s.nextSeq = seq + 1
 	s.timeApplied(head)
+	s.waiting.set(head, decided)
+	s.untrack(head)
 	s.decide(head, reply)
 	s.resume()
 }
@@ -58,6 +60,7 @@ func (s *Served) answerFront() {
 			if p.reply.Zxid == 0 {
 				p.reply.Zxid = s.core.Zxid()
 			}
+			s.refusals.add(p.reply)
 			s.put(*p.reply)
 		case answered:
 		default:
@@ -90,6 +93,8 @@ func (s *Served) NotApplied(seq uint64) {
 		return
 	}
 	s.waiting.set(p, unjudged)
+	s.untrack(p)
 	p.stale++
+	s.cameBack = true
 	s.resume()
 }

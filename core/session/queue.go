@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/footprint"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -29,13 +30,14 @@ type pending struct {
 	kind   sdk.OpKind
 	state  state
 	who    []sdk.Identity
-	op     *sdk.Op      // of a read: a copy of its own
-	record []byte       // of a write: as proposed
-	seq    uint64       // of a write: its txn.Txn.Seq
-	rests  bool         // of a write: its verdict rests on the state, and on the writes before it
-	stale  int          // of a write: how often it has come back
-	reply  *sdk.Message // when decided
-	weight int          // about how many bytes it holds, or its answer will
+	op     *sdk.Op         // of a read: a copy of its own
+	record []byte          // of a write: as proposed
+	seq    uint64          // of a write: its txn.Txn.Seq
+	rests  bool            // of a write: it is judged only when the writes before it are applied
+	keys   []footprint.Key // of a proposed write: what Served.changes counts for it
+	stale  int             // of a write: how often it has come back
+	reply  *sdk.Message    // when decided
+	weight int             // about how many bytes it holds, or its answer will
 
 	came, sent time.Duration // by Elapsed, if requests are timed: when it was submitted, and a write given to the log
 }

@@ -118,6 +118,7 @@ func (s *Served) answerRead(cookie uint64, kind sdk.OpKind, op *sdk.Op, who []sd
 	case sdk.OpExists, sdk.OpGetData, sdk.OpGetACL, sdk.OpGetChildren, sdk.OpGetChildren2,
 		sdk.OpMultiRead, sdk.OpGetEphemerals, sdk.OpGetAllChildrenNumber:
 		reply.Result, reply.Code = s.core.Read(s, who, op)
+		s.refusals.answer(op, &reply)
 	case sdk.OpAddWatch, sdk.OpCheckWatches, sdk.OpRemoveWatches:
 		reply.Code = s.core.Watch(s, op)
 	case sdk.OpWhoAmI:

@@ -5,12 +5,15 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// asideTime bounds the judging of one write beside its session's connection.
-const asideTime = 2 * time.Minute
+// asideTime bounds the judging of one write beside its session's connection. It is longer than a validator may take to
+// compile.
+const asideTime = 10*time.Minute + 30*time.Second
+
+// reconfigTime bounds an operator's request, which is carried out while it is judged.
+const reconfigTime = 2 * time.Minute
 
 // maxStale is how often a write may come back because what its verdict rests on keeps changing.
 const maxStale = 100
@@ -64,6 +67,7 @@ func (s *Served) rejudge(life context.Context) {
 			return
 		}
 		record, who := p.record, p.who
+		s.cameBack = false
 		s.mu.Unlock()
 		s.rejudgeOne(life, record, who)
 	}
@@ -75,14 +79,10 @@ func (s *Served) rejudge(life context.Context) {
 // judging it carries it out. Only a verdict that depends on the state is made again: the state changes while the log is
 // full, and Apply would return the write. Apply checks every verdict.
 func (s *Served) rejudgeOne(life context.Context, record []byte, who []sdk.Identity) {
-	t, err := txn.Decode(record)
-	if err != nil {
-		panic(fmt.Sprintf("session %#x: cannot read its own write: %v", s.info.ID, err))
-	}
-	before := s.inFlight()
+	t := s.decode(record)
 	verdict := s.judgeAside(life, who, &t.Op)
 	for {
-		room := s.actOnVerdict(record, &t.Op, &verdict, before)
+		room := s.actOnVerdict(record, &t.Op, &verdict)
 		if room == nil {
 			return
 		}
@@ -97,29 +97,31 @@ func (s *Served) rejudgeOne(life context.Context, record []byte, who []sdk.Ident
 // pacer is a Core that slows down some writes. Its JudgeLater returns true for them.
 type pacer interface {
 	// Pace returns when a write may be judged, or when ctx ends. The caller holds no lock.
-	Pace(ctx context.Context, op *sdk.Op)
+	Pace(ctx context.Context, session int64, op *sdk.Op)
 }
 
 func (s *Served) judgeAside(life context.Context, who []sdk.Identity, op *sdk.Op) Verdict {
 	if p, ok := s.core.(pacer); ok {
-		p.Pace(life, op)
+		p.Pace(life, s.info.ID, op)
 	}
-	ctx, cancel := context.WithTimeout(life, asideTime)
+	timeout := asideTime
+	if op.Kind == sdk.OpReconfig {
+		timeout = reconfigTime
+	}
+	ctx, cancel := context.WithTimeout(life, timeout)
 	defer cancel()
-	return s.core.Judge(ctx, s.info.ID, who, op)
+	return s.judgeNow(ctx, who, op, beforeReady{s})
 }
 
-// actOnVerdict proposes or answers the ready write, which has the given record. before is the number of the session's writes
-// that were in the log's hands when it was judged. The write is still in the queue, because only this goroutine changes the
-// state of an unjudged write, and answerFront stops at it. There are four outcomes:
+// actOnVerdict proposes or answers the ready write, which has the given record. The write is still in the queue, because
+// only this goroutine changes the state of an unjudged write, and answerFront stops at it. There are four outcomes:
 //
 //   - An earlier write has come back meanwhile, so another write is ready: the verdict is dropped.
-//   - The verdict depends on the state, and before is not 0: the write is judged again when the writes before it are
-//     applied.
+//   - The verdict is early: the write is judged again when the writes before it are applied.
 //   - The verdict has the reply, or the write has come back too often: the write is answered.
 //   - The write is admitted: it is proposed. If the log is full, actOnVerdict changes nothing, and returns a channel that is
 //     closed when there is room.
-func (s *Served) actOnVerdict(record []byte, op *sdk.Op, verdict *Verdict, before int) (room <-chan struct{}) {
+func (s *Served) actOnVerdict(record []byte, op *sdk.Op, verdict *Verdict) (room <-chan struct{}) {
 	s.core.RLock()
 	defer s.core.RUnlock()
 	s.mu.Lock()
@@ -128,9 +130,9 @@ func (s *Served) actOnVerdict(record []byte, op *sdk.Op, verdict *Verdict, befor
 	if p == nil || &p.record[0] != &record[0] {
 		return nil
 	}
-	p.rests = len(verdict.Guards) > 0
 	switch {
-	case p.rests && before > 0: // it is ready again when those have been applied
+	case verdict.Early:
+		p.rests = true
 	case verdict.Refusal != nil:
 		s.decide(p, refused(op, verdict.Refusal))
 	case verdict.Answer != nil:
@@ -140,7 +142,7 @@ func (s *Served) actOnVerdict(record []byte, op *sdk.Op, verdict *Verdict, befor
 		if verdict.Stays == nil || !verdict.Stays() {
 			s.end(errNotMember)
 		}
-	case p.rests && p.stale >= maxStale:
+	case len(verdict.Guards) > 0 && p.stale >= maxStale:
 		s.decide(p, sdk.Message{Code: sdk.CodeOperationTimeout})
 	default:
 		room, _ = s.propose(p, verdict, op, nil) // a failure has ended the session, which is how its client learns

@@ -54,9 +54,12 @@ type Served struct {
 	waiting       queue
 	unanswered    int // submitted and not yet taken out of the outbox
 	outbox        outbox
-	frontendPolls bool    // the frontend polls after each Submit, so nobody has to wake it for what Submit itself answers
-	notify        func()  // see Notify
-	judging       bool    // a goroutine judges the waiting writes anew
+	frontendPolls bool   // the frontend polls after each Submit, so nobody has to wake it for what Submit itself answers
+	notify        func() // see Notify
+	judging       bool   // a goroutine judges the waiting writes anew
+	cameBack      bool   // Apply has returned a write since that goroutine took its current one
+	changes       changeSet
+	refusals      refusals
 	nextSeq       uint64  // Seq of the next write that Apply will accept
 	err           error   // why it has ended
 	untold        int64   // zxid of the first event that came after the end

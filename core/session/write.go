@@ -12,14 +12,21 @@ import (
 // submitWrite has the validators judge a write, and proposes it as soon as the log has room. When the log has committed it,
 // Apply answers it through Applied.
 func (s *Served) submitWrite(ctx context.Context, cookie uint64, op *sdk.Op) error {
-	write := pending{cookie: cookie, kind: op.Kind, who: s.Identities(), state: unjudged, came: s.stamp()}
-	aside := txn.Carries(op) && s.core.JudgeLater(op)
+	s.mu.Lock()
+	who, behindUnjudged := s.who, s.waiting.count(unjudged) > 0
+	s.mu.Unlock()
+	write := pending{cookie: cookie, kind: op.Kind, who: who, state: unjudged, came: s.stamp()}
 	var verdict Verdict
-	if !aside {
-		verdict = s.judge(ctx, write.who, op)
+	switch {
+	case !txn.Carries(op): // it cannot have been read right
+		verdict.Refusal = &sdk.Rejection{Op: -1, Code: sdk.CodeMarshallingError}
+	case s.core.JudgeLater(op):
+		verdict.Early = true
+	case !behindUnjudged:
+		verdict = s.judgeNow(ctx, who, op, beforeNew{s})
 	}
 	for {
-		room, err := s.enter(&write, aside, &verdict, op)
+		room, err := s.enter(&write, behindUnjudged || verdict.Early, &verdict, op)
 		if room == nil {
 			return err
 		}
@@ -50,9 +57,9 @@ func (s *Served) enter(write *pending, aside bool, verdict *Verdict, op *sdk.Op)
 	switch {
 	case verdict.Refusal != nil:
 		s.decide(p, refused(op, verdict.Refusal))
-	case aside || len(verdict.Guards) > 0: // it is judged when all before it have been applied
+	case aside: // rejudge judges it
 		s.encode(p, verdict, op, p.record)
-		p.rests = true
+		p.rests = verdict.Early
 		s.resume()
 	case s.waiting.count(unjudged) > 1:
 		s.encode(p, verdict, op, p.record) // it must not overtake those that are judged anew
@@ -80,17 +87,9 @@ func (s *Served) awaitLog(ctx context.Context, room <-chan struct{}) error {
 	return nil
 }
 
-// judge has a write judged that the log can carry; any other cannot have been read right.
-func (s *Served) judge(ctx context.Context, who []sdk.Identity, op *sdk.Op) Verdict {
-	if !txn.Carries(op) {
-		return Verdict{Refusal: &sdk.Rejection{Op: -1, Code: sdk.CodeMarshallingError}}
-	}
-	return s.core.Judge(ctx, s.info.ID, who, op)
-}
-
 // encode makes the record of a write, in spare if it has room there. mu is held.
 func (s *Served) encode(p *pending, verdict *Verdict, op *sdk.Op, spare []byte) {
-	p.rests = len(verdict.Guards) > 0
+	p.rests = p.rests || len(verdict.Guards) > 0
 	p.record = txn.Append(slices.Grow(spare[:0], 96+len(op.Path)+len(op.Data)), &txn.Txn{
 		Kind: txn.Write, Session: s.info.ID, Epoch: s.epoch, Seq: p.seq,
 		Rules: verdict.Rules, Guards: verdict.Guards, Identities: p.who, Op: *op,
@@ -111,6 +110,7 @@ func (s *Served) propose(p *pending, verdict *Verdict, op *sdk.Op, spare []byte)
 	case room == nil:
 		p.sent = s.stamp()
 		s.waiting.set(p, proposed)
+		s.changes.add(p, op)
 		s.plantedEarlyAnswer(p)
 	}
 	return room, nil
@@ -120,7 +120,7 @@ func (s *Served) propose(p *pending, verdict *Verdict, op *sdk.Op, spare []byte)
 // the whole.
 func refused(op *sdk.Op, r *sdk.Rejection) sdk.Message {
 	if op.Kind != sdk.OpMulti || r.Op < 0 {
-		return sdk.Message{Code: r.Code}
+		return sdk.Message{Code: r.Code, Result: sdk.Result{Refusal: explanation(op, r)}}
 	}
 	results := make([]sdk.OpResult, len(op.Ops))
 	for i := range results {
@@ -132,5 +132,5 @@ func refused(op *sdk.Op, r *sdk.Rejection) sdk.Message {
 			results[i].Code = sdk.CodeRuntimeInconsistency
 		}
 	}
-	return sdk.Message{Result: sdk.Result{Multi: results}}
+	return sdk.Message{Result: sdk.Result{Multi: results, Refusal: explanation(op, r)}}
 }

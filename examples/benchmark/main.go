@@ -37,10 +37,10 @@ func main() {
 // rivalsCommand makes this program one of those that lock and lead, see rivals.go.
 const rivalsCommand = "rivals"
 
-// The names that --parts accepts. The parts "writes" and "events" are rows of the parts "one" and "three".
+// The names that --parts accepts. The parts "writes", "events" and "rules" are rows of the parts "one" and "three".
 const (
 	defaultParts = "one,three,locks,full"
-	allParts     = defaultParts + ",writes,events"
+	allParts     = defaultParts + ",writes,events,rules"
 )
 
 // run does all there is to do, and prints what was measured even when not all could be.
@@ -56,7 +56,7 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	duration := flags.Duration("duration", 0, "of a steady load; default 1.5s")
 	nodes := flags.Int("nodes", 0, "that a server is filled with; default a million")
 	parts := flags.String("parts", defaultParts,
-		"what to do: one server, three, locks on three, and one that is full; or only the writes or events of one and three")
+		"what to do: one server, three, locks on three, and one that is full; or only the writes, events or rules of one and three")
 	validator := flags.String("validator", "size.wasm", "the module built from examples/validators/size")
 	curator := flags.String("curator", "", "the class path of Rivals.java, for locks with Curator")
 	if err := flags.Parse(args); err != nil {

@@ -32,7 +32,7 @@ type task struct {
 	once    bool     // the task takes long, and runs for one round only
 	extras  []string // the extra kinds on which the task runs too
 	only    string   // the one kind on which the task runs; "" for all
-	part    string   // "writes", "events" or "locks", if that part selects the task
+	part    string   // "writes", "events", "rules" or "locks", if that part selects the task
 	servers int      // the size of the cluster, for the table of events
 	measure measurement
 }
@@ -40,8 +40,8 @@ type task struct {
 // measurement runs one round of a task on a cluster, and returns a number for each metric.
 type measurement = func(ctx context.Context, c *cluster) (map[string]float64, error)
 
-// choose returns those tasks of a phase that the parts select. The part with the name of the phase selects all but the locks.
-// The warm-up, which no table shows, always stays.
+// choose returns those tasks of a phase that the parts select. The part with the name of the phase selects all but the
+// locks. The warm-up, which no table shows, always stays.
 func choose(tasks []task, phase string, parts []string) []task {
 	return slices.DeleteFunc(tasks, func(t task) bool {
 		return t.table.main != "" && !slices.Contains(parts, t.part) && (t.part == "locks" || !slices.Contains(parts, phase))
@@ -79,6 +79,7 @@ const (
 	backlog      = "until NATS has all changes, ms"
 	gaps         = "gaps"
 	writeRate    = "writes per second"
+	slowdown     = "time, as a ratio to no rule"
 	perChange    = "processor time per change, µs"
 
 	disk    = "the disk alone, p50, ms"
@@ -153,7 +154,7 @@ func ofOne(s sizes) []task {
 		s.writes(oneServer, 64, 16, ""),
 		watched(s.watchers, true).also(floorName),
 		watched(s.watchers, false).also(floorName),
-	}, eventTasks(s, 1)...)
+	}, append(eventTasks(s, 1), ruleTasks(s)...)...)
 }
 
 // ofThree returns the tasks for a cluster of three servers.

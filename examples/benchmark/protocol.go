@@ -9,7 +9,8 @@ import (
 type load struct {
 	what     string // get, set, mixed (nine reads to a write), watch
 	sessions int
-	depth    int // requests that each keeps unanswered
+	depth    int    // requests that each keeps unanswered
+	data     string // what is written; "": 100 random bytes
 	duration time.Duration
 	count    int  // of writes that are watched, with watch, which has no duration
 	lockstep bool // see watched

@@ -27,6 +27,7 @@ var (
 	threeServers = table{"Three servers", "per second (p99, ms)", rate, p99}
 	waits        = table{"Waiting times", "median, ms (p99)", p50, p99}
 	memory       = table{"Memory", "per second (MB afterwards)", rate, bytes}
+	ruleCost     = table{heading: "Rules", main: rate}
 
 	// These three share the table "Events", which has a column for each size of cluster.
 	eventRate    = table{heading: eventsHeading, main: rate, second: gaps}
@@ -153,7 +154,7 @@ func printTables(w io.Writer, outcomes []*outcome) error {
 				t.heading, t.unit, rows.String())
 		}
 	}
-	text.WriteString(eventsTable(outcomes))
+	text.WriteString(eventsTable(outcomes) + rulesTable(outcomes))
 	for _, o := range outcomes {
 		for _, kind := range slices.Sorted(maps.Keys(o.failures)) {
 			if n := o.failures[kind]; n > 0 {

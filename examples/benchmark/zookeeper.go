@@ -26,6 +26,9 @@ type jute struct {
 func (j jute) put(ctx context.Context, servers []string, l load) (measured, error) {
 	args := []string{"bench", l.what, "--json", "--server", strings.Join(servers, ","),
 		fmt.Sprint("--sessions=", l.sessions), fmt.Sprint("--depth=", max(l.depth, 1))}
+	if l.data != "" {
+		args = append(args, "--data="+l.data)
+	}
 	if l.what == "watch" {
 		args = append(args, fmt.Sprint("--count=", l.count), "--duration=1m")
 		if l.lockstep {

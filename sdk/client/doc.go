@@ -17,7 +17,8 @@
 // A read can leave a watch that fires once. [Client.Watch] leaves one that stays, also for all nodes below a path.
 // [Client.Cache] keeps a copy of a node and of all below it in memory.
 //
-// Errors name the operation and the path, and wrap an [sdk.Code]: "create /a/b: node does not exist".
+// Errors name the operation and the path, and wrap an [sdk.Code]: "create /a/b: node does not exist". If a validator
+// has refused a write, the error also wraps an [sdk.Refusal] with the name of the rule and its reason.
 //
 // A client has two goroutines. One makes connections and reads. The other writes and sends pings. Each cache has one
 // more, and so has each removal of a lasting watch or of a node whose creator has given up.

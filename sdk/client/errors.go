@@ -53,7 +53,10 @@ func failure(op *sdk.Op, err error) error {
 
 // multiFailure names the operation that made a multi fail: the one whose code is neither success nor the one that
 // the operations behind it get.
-func multiFailure(ops []sdk.Op, results []sdk.OpResult) error {
+func multiFailure(ops []sdk.Op, results []sdk.OpResult, refusal *sdk.Refusal) error {
+	if refusal != nil && refusal.Op >= 0 && refusal.Op < len(ops) {
+		return fmt.Errorf("multi: operation %d: %w", refusal.Op+1, failure(&ops[refusal.Op], refusal))
+	}
 	for i, r := range results {
 		if i < len(ops) && r.Code != sdk.OK && r.Code != sdk.CodeRuntimeInconsistency {
 			return fmt.Errorf("multi: operation %d: %w", i+1, failure(&ops[i], r.Code))

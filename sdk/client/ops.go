@@ -160,7 +160,7 @@ func (c *Client) SetACL(ctx context.Context, path string, acl []sdk.ACL, version
 func (c *Client) Multi(ctx context.Context, ops ...sdk.Op) ([]sdk.OpResult, error) {
 	m, err := c.do(ctx, &sdk.Op{Kind: sdk.OpMulti, Ops: ops}, nil)
 	if err == nil {
-		err = multiFailure(ops, m.Result.Multi)
+		err = multiFailure(ops, m.Result.Multi, m.Result.Refusal)
 	}
 	return m.Result.Multi, err
 }

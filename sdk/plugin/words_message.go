@@ -36,6 +36,7 @@ func result(r *sdk.Result) *pluginpb.Result {
 		Count:    r.Count,
 		Who:      each(r.Who, identity),
 		Multi:    each(r.Multi, opResult),
+		Refusal:  refusal(r.Refusal),
 	}
 }
 
@@ -56,6 +57,7 @@ func resultOf(r *pluginpb.Result) sdk.Result {
 		Count:    r.GetCount(),
 		Who:      each(r.GetWho(), identityOf),
 		Multi:    each(r.GetMulti(), opResultOf),
+		Refusal:  refusalOf(r.GetRefusal()),
 	}
 }
 
@@ -63,6 +65,22 @@ func opResultOf(o *pluginpb.OpResult) sdk.OpResult {
 	return sdk.OpResult{
 		Kind: sdk.OpKind(o.GetKind()), Code: sdk.Code(o.GetCode()), Path: string(o.GetPath()), Stat: statOf(o.GetStat()),
 		Data: o.GetData(), Children: textsOf(o.GetChildren()),
+	}
+}
+
+func refusal(r *sdk.Refusal) *pluginpb.Refusal {
+	if r == nil {
+		return nil
+	}
+	return &pluginpb.Refusal{Validator: []byte(r.Validator), Reason: []byte(r.Reason), Op: int32(r.Op), Path: []byte(r.Path), Code: int32(r.Code)}
+}
+
+func refusalOf(r *pluginpb.Refusal) *sdk.Refusal {
+	if r == nil {
+		return nil
+	}
+	return &sdk.Refusal{
+		Validator: string(r.GetValidator()), Reason: string(r.GetReason()), Op: int(r.GetOp()), Path: string(r.GetPath()), Code: sdk.Code(r.GetCode()),
 	}
 }
 
@@ -89,6 +107,9 @@ func statOf(s *pluginpb.Stat) sdk.Stat {
 // messageSize is about what a message takes in a frame.
 func messageSize(m *sdk.Message) int {
 	size := 64 + len(m.Result.Path) + len(m.Result.Data) + namesSize(m.Result.Children)
+	if r := m.Result.Refusal; r != nil {
+		size += len(r.Validator) + len(r.Reason) + len(r.Path)
+	}
 	for i := range m.Result.Multi {
 		size += 96 + len(m.Result.Multi[i].Data) + namesSize(m.Result.Multi[i].Children)
 	}

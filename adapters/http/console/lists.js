@@ -105,6 +105,6 @@ export async function validators() {
     rules.validators.length === 0 ? none("There are none. They refuse writes that break a rule: see 'grove manual validators'.") : table(["name", "state", "paths", "writes checked", "refused", "failures"],
       rules.validators.map((rule) => [element("strong", {}, rule.name), state(rule), rule.paths.join(" "), number(rule.calls), number(rule.denied), number(rule.failed)])),
     element("h2", {}, "Refused writes"),
-    refused.denials.length === 0 ? none("This server has refused none since it was started.") : table(["when", "validator", "node", "reason", "who"],
+    refused.denials.length === 0 ? none("No member has refused a write since it was started.") : table(["when", "validator", "node", "reason", "who"],
       refused.denials.map((denial) => [ago(denial.time), denial.validator, element("a", { href: link(denial.path) }, denial.path), denial.reason, (denial.who ?? []).join(" ")]))];
 }

@@ -19,6 +19,7 @@ type Config struct {
 	Sessions int           // connections at a time
 	Depth    int           // requests each keeps unanswered; watch, connect and elsewhere have one
 	Size     int           // bytes of a value
+	Data     string        // the value, instead of one of Size bytes
 	Keys     int           // nodes that get, set and mixed use
 	Writes   int           // of a hundred operations of mixed
 	Lockstep bool          // the watchers of watch set their watches again only when all have the event

@@ -25,6 +25,9 @@ func lay(ctx context.Context, config *Config) (*field, error) {
 	for i := range f.value {
 		f.value[i] = byte('a' + i%26)
 	}
+	if config.Data != "" {
+		f.value = []byte(config.Data)
+	}
 	l, err := dial(ctx, config.Servers[0], config.TLS)
 	if err != nil {
 		return nil, err

@@ -45,7 +45,7 @@ func (r *run) report(start time.Time, took time.Duration) *Report {
 	}
 	c := r.config
 	return &Report{
-		Load: c.Load, Servers: c.Servers, Sessions: c.Sessions, Depth: c.Depth, Size: c.Size, Keys: r.field.keys(),
+		Load: c.Load, Servers: c.Servers, Sessions: c.Sessions, Depth: c.Depth, Size: len(r.field.value), Keys: r.field.keys(),
 		Started: start, Seconds: took.Seconds(), Operations: times.n, PerSecond: float64(times.n) / took.Seconds(),
 		Latency: Latency{
 			Mean: micros(times.mean()), P50: micros(times.quantile(0.5)), P90: micros(times.quantile(0.9)),

@@ -109,6 +109,27 @@ func (a *AdminClient) Denials(ctx context.Context) ([]sdk.Denial, error) {
 	return denials, err
 }
 
+// ClusterDenials returns the latest writes that the validators of all members refused. It has the reasons that the login of
+// --auth may see. A server of release 0.2.0 or before lists only its own.
+func (a *AdminClient) ClusterDenials(ctx context.Context) (all sdk.ClusterDenials, err error) {
+	address, err := a.Locate(ctx)
+	if err != nil {
+		return all, err
+	}
+	url := "http://" + address + "/validators/denials/cluster"
+	resp, err := a.GetWithLogin(ctx, url)
+	if err != nil {
+		return all, err
+	}
+	if resp.StatusCode == http.StatusNotFound {
+		resp.Body.Close()
+		all.Denials, err = a.Denials(ctx)
+		return all, err
+	}
+	err = decodePage(url, resp, &all)
+	return all, err
+}
+
 // GetWithLogin sends a GET request with the login of --auth. The caller closes the body of the response.
 func (a *AdminClient) GetWithLogin(ctx context.Context, url string) (*http.Response, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
@@ -141,6 +162,11 @@ func GetJSON(ctx context.Context, address, path string, v any) error {
 	if err != nil {
 		return err
 	}
+	return decodePage(url, resp, v)
+}
+
+// decodePage decodes a response into v, and closes its body.
+func decodePage(url string, resp *http.Response, v any) error {
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
 		return fmt.Errorf("%s: %s", url, resp.Status)

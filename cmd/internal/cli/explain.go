@@ -51,39 +51,25 @@ func (a *AdminClient) ExplainFailure(ctx context.Context, err error) error {
 	return err
 }
 
-// ExplainDenial turns the error of a refused write into a [DenialError]. ZooKeeper's protocol has no field for the reason,
-// so ExplainDenial looks for the session of c in the server's list of denials. If it finds none, it returns err unchanged.
+// ExplainDenial adds the reason to the error of a write that a server of release 0.2.0 or before has refused. It looks for
+// the session of c in the server's list of denials. If it finds none, or if err has the reason, it returns err unchanged.
 func (a *AdminClient) ExplainDenial(ctx context.Context, c *client.Client, err error) error {
 	code, ok := errors.AsType[sdk.Code](err)
-	if !ok || code != sdk.CodeBadArguments && code != sdk.CodeNoAuth {
+	if _, explained := errors.AsType[*sdk.Refusal](err); explained || !ok || code != sdk.CodeBadArguments && code != sdk.CodeNoAuth {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, explainTimeout)
 	defer cancel()
 	denials, _ := a.Denials(ctx)
 	for _, d := range slices.Backward(denials) {
-		if d.Session == c.SessionID() {
-			return &DenialError{err: err, code: code, denial: d}
+		if d.Session != c.SessionID() || d.Member != "" { // a server that names itself also gives the client the reason
+			continue
 		}
+		refusal := &sdk.Refusal{Validator: d.Validator, Reason: d.Reason, Path: d.Path, Code: code}
+		if d.Path == sdk.JoinPath(admit.RulesRoot, d.Validator) {
+			refusal.Validator = ""
+		}
+		return fmt.Errorf("%s%w", strings.TrimSuffix(err.Error(), code.Error()), refusal)
 	}
 	return err
 }
-
-// DenialError reports a refused write together with the reason.
-type DenialError struct {
-	err    error // its text ends with that of code
-	code   sdk.Code
-	denial sdk.Denial
-}
-
-// Error returns the text of the write's error, with the validator and its reason in place of the error code.
-func (e *DenialError) Error() string {
-	by := "refused by " + e.denial.Validator
-	if e.denial.Path == sdk.JoinPath(admit.RulesRoot, e.denial.Validator) {
-		by = "refused" // the server itself refused a rule
-	}
-	return strings.TrimSuffix(e.err.Error(), e.code.Error()) + by + ": " + e.denial.Reason
-}
-
-// Unwrap returns the error of the write.
-func (e *DenialError) Unwrap() error { return e.err }

@@ -24,7 +24,7 @@ type Rehearsal struct {
 	version int64
 }
 
-// Open puts a rule into force: code is its module. What mode the rule has does not matter, it is always
+// Open puts a rule into force: code is its module, if it has one. What mode the rule has does not matter, it is always
 // enforced. The error says in one line why a server with this engine would refuse it. Whoever opened it closes it, before
 // the engine.
 func Open(ctx context.Context, engine sdk.Engine, rule admit.Rule, code []byte) (*Rehearsal, error) {

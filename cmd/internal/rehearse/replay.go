@@ -2,6 +2,7 @@ package rehearse
 
 import (
 	"context"
+	"regexp"
 	"slices"
 
 	"github.com/grove-coordination/grove/core/admit"
@@ -38,7 +39,7 @@ func (r *Rehearsal) again(ctx context.Context, past *past, t *Transaction, op *s
 	switch {
 	case past.live.err != nil:
 		return past.live.err
-	case past.unknown:
+	case past.unknown, refusal != nil && r.needsCaller():
 		count.Undecided++
 		return nil
 	case fault != nil:
@@ -139,3 +140,11 @@ func (p *past) was(path string) bool {
 
 // Allowed implements admit.Nodes.
 func (p *past) Allowed([]sdk.Identity, *sdk.Op) sdk.Code { return sdk.OK }
+
+// callerVariable matches the variable caller in an expression, and not a field of that name.
+var callerVariable = regexp.MustCompile(`(^|[^.\w])caller\b`)
+
+// needsCaller reports whether the rule is known to look at the client's identities, which the change log does not have.
+func (r *Rehearsal) needsCaller() bool {
+	return r.rule.Builtin == "owner" || callerVariable.MatchString(r.rule.CEL)
+}

@@ -46,7 +46,7 @@ func newFrontends(cfg *config.Config, opts frontendOptions) (*frontends, error) 
 	if err := f.addHTTP(cfg, users, opts); err != nil {
 		return nil, err
 	}
-	f.addAdmin(cfg, opts)
+	f.addAdmin(cfg, users, opts)
 	return f, nil
 }
 

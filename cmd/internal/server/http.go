@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"crypto/subtle"
 	"net"
 	"os"
@@ -28,7 +29,9 @@ func (f *frontends) addHTTP(cfg *config.Config, users []sasl.User, opts frontend
 
 		ShowAddresses: zookeeper.Config{Words: cfg.ZooKeeper.Words, Require: cfg.ZooKeeper.Require}.Answers("cons"),
 		Validators:    func(super bool) any { return visibleRules(opts.node.Rules(), super) },
-		Denials:       opts.node.Denials,
+		ClusterDenials: func(ctx context.Context, who []sdk.Identity, user, password string) sdk.ClusterDenials {
+			return opts.node.ClusterDenials(ctx, withLogin(cfg, who, user, password))
+		},
 	}
 	if opts.ports.httpTLS != nil {
 		secure := conf

@@ -13,7 +13,7 @@ const (
 	First = 1
 	// Newest is the newest level that this release supports. A release that adds a kind of record, or changes the format of
 	// snapshots, needs a new one.
-	Newest = 2
+	Newest = 3
 )
 
 // Feature is a behaviour that all members of a cluster must share. Its value is the level that introduced it.
@@ -34,6 +34,12 @@ const (
 	PrivateChanges   Feature = 2 // the snapshot records which changes in the feed are private
 	MemberLinks      Feature = 2 // the frontends of two members can connect through the port between the members
 	Migration        Feature = 2 // the cluster can follow a ZooKeeper ensemble
+)
+
+// The features of level 3.
+const (
+	RuleKinds   Feature = 3 // a rule can be a schema, an expression or a built-in validator, and can keep the rule before it
+	RuleAuthors Feature = 3 // the tree records who wrote each rule
 )
 
 // Has reports whether a cluster at this level uses a feature.

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/grove-coordination/grove/core/internal/feature"
+	"github.com/grove-coordination/grove/core/internal/footprint"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
@@ -38,6 +39,20 @@ func (s *State) stale(t *txn.Txn) bool {
 	return false
 }
 
+// BrokenGuards returns what has changed since the validators judged a write that Apply has skipped. It returns nothing for a
+// write that was skipped because an earlier one is missing.
+func (s *State) BrokenGuards(t *txn.Txn) (changed []footprint.Key) {
+	if registration := s.Sessions.Get(t.Session); registration == nil || registration.NextSeq != t.Seq {
+		return nil
+	}
+	for i := range t.Guards {
+		if stat, exists := s.Tree.Stat(t.Guards[i].Path); !t.Guards[i].Holds(&stat, exists) {
+			changed = append(changed, footprint.OfGuard(&t.Guards[i]))
+		}
+	}
+	return changed
+}
+
 // perform carries out a write and returns its reply. A write gets a zxid even if it fails. A sync only takes its place in
 // the log.
 func (m *Machine) perform(t *txn.Txn) sdk.Message {
@@ -57,7 +72,7 @@ func (m *Machine) perform(t *txn.Txn) sdk.Message {
 	}
 	by := tree.Actor{Session: t.Session, Identities: t.Identities}
 	result, code, effects := m.Tree.Write(m.stamp(), by, &t.Op, m.effects[:0])
-	m.publish(by, effects)
+	m.publish(by, m.recordAuthors(t.Identities, effects))
 	return sdk.Message{Zxid: m.Zxid, Code: code, Result: result}
 }
 

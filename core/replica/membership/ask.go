@@ -42,6 +42,15 @@ func (n *Node) Clients(ctx context.Context, id string) ([]byte, error) {
 	return n.Port.ClientsOf(ctx, m)
 }
 
+// Denials asks another member which writes it has refused; see peer.Port.DenialsOf.
+func (n *Node) Denials(ctx context.Context, id string) ([]byte, error) {
+	m, err := n.member(id)
+	if err != nil {
+		return nil, err
+	}
+	return n.Port.DenialsOf(ctx, m)
+}
+
 func (n *Node) member(id string) (cluster.Member, error) {
 	m, isMember := n.find(id)
 	if !isMember {

@@ -22,7 +22,12 @@ func (p *Port) Clients(ctx context.Context, addr string) ([]byte, error) {
 // ClientsOf asks a member who its clients are. The answer is in the words of the state machine. A member of the first
 // release closes the connection without an answer.
 func (p *Port) ClientsOf(ctx context.Context, m cluster.Member) ([]byte, error) {
-	conn, err := p.dial(ctx, kindClients, m, greetTimeout)
+	return p.readList(ctx, kindClients, m)
+}
+
+// readList returns all that a member sends on a connection of this kind.
+func (p *Port) readList(ctx context.Context, kind byte, m cluster.Member) ([]byte, error) {
+	conn, err := p.dial(ctx, kind, m, greetTimeout)
 	if err != nil {
 		return nil, err
 	}
@@ -31,9 +36,10 @@ func (p *Port) ClientsOf(ctx context.Context, m cluster.Member) ([]byte, error) 
 	return io.ReadAll(io.LimitReader(conn, mostClients))
 }
 
-func (p *Port) serveClients(conn net.Conn) {
+// serveList sends what list returns, unless list is nil.
+func serveList(conn net.Conn, list func() []byte) {
 	defer conn.Close()
-	if p.handlers.Clients != nil && conn.SetDeadline(time.Now().Add(answerTimeout)) == nil {
-		_, _ = conn.Write(p.handlers.Clients()) // when this fails the other node has given up
+	if list != nil && conn.SetDeadline(time.Now().Add(answerTimeout)) == nil {
+		_, _ = conn.Write(list()) // when this fails the other node has given up
 	}
 }

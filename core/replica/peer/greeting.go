@@ -23,6 +23,7 @@ const (
 	kindClients  = 0xA6
 	kindAppends  = 0xA7 // only to a member that takes it, see takesStreams
 	kindReports  = 0xA8 // only with names, so never to an earlier release
+	kindDenials  = 0xA9 // releases up to 0.2.0 refuse it
 
 	firstByteOfTLS = 0x16 // RFC 8446, 5.1
 )
@@ -37,7 +38,7 @@ var (
 )
 
 // isKind reports whether this release knows a kind of connection.
-func isKind(kind byte) bool { return kind >= kindRaft && kind <= kindReports }
+func isKind(kind byte) bool { return kind >= kindRaft && kind <= kindDenials }
 
 // greeting is the beginning of a connection without names.
 func greeting(kind byte, id cluster.ID) []byte {

@@ -27,6 +27,7 @@ type Handlers struct {
 	Snapshot func(*SnapshotRequest)                     // sends a snapshot
 	Link     func(net.Conn)                             // serves a link until it ends; nil: links are closed
 	Clients  func() []byte                              // lists the clients of this node; nil: it lists none
+	Denials  func() []byte                              // lists the writes that this node has refused; nil: it lists none
 
 	// Confirm confirms the report of a follower, which it may not keep. An error, or nil, closes the report stream.
 	Confirm func(ctx context.Context, from string, term uint64, report []byte) (Confirmation, error)

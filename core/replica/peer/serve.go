@@ -60,7 +60,9 @@ func (p *Port) handOver(conn net.Conn, kind byte) {
 	case kindLink:
 		p.serveLink(conn)
 	case kindClients:
-		p.serveClients(conn)
+		serveList(conn, p.handlers.Clients)
+	case kindDenials:
+		serveList(conn, p.handlers.Denials)
 	default:
 		p.giveToRaft(conn)
 	}

@@ -19,7 +19,8 @@ rule:
 cases:
 - {name: good, create: /config/a, data: '{"name": "web", "port": 80, "mode": "safe", "hosts": ["10.0.0.1"]}', expect: admit}
 - {name: no JSON, set: /config/a, data: "{", expect: deny, reason: "/config/a: must be JSON: "}
-- {name: no data, create: /config/a, expect: deny, reason: must be JSON}
+- {name: a parent, create: /config/a, expect: admit}
+- {name: no data, set: /config/a, expect: deny, reason: must be JSON}
 - {name: of the wrong type, set: /config/a, data: "[]", expect: deny, reason: "/config/a: / got array, want object"}
 - {name: too large, set: /config/a, data: '{"name": "web", "port": 65536}', expect: deny, reason: "/config/a: /port maximum"}
 - {name: missing, set: /config/a, data: '{"name": "web"}', expect: deny, reason: port}

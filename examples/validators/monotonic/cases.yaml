@@ -13,7 +13,8 @@ cases:
 - {name: a newline behind it, set: /epochs/a, data: "42\n", expect: deny, reason: must be an integer without a newline}
 - {name: shrinks from one with a newline, set: /epochs/line, data: "9", expect: deny, reason: "/epochs/line: must grow, and is 41"}
 - {name: grows from one with a newline, set: /epochs/line, data: "42", expect: admit}
-- {name: no data, create: /epochs/b, expect: deny, reason: must be an integer}
+- {name: a parent, create: /epochs/b, expect: admit}
+- {name: no data, set: /epochs/a, expect: deny, reason: must be an integer}
 - {name: a new one, create: /epochs/b, data: "-7", expect: admit}
 - {name: was no number, set: /epochs/text, data: "1", expect: admit}
 - {name: deleted, delete: /epochs/a, expect: deny}

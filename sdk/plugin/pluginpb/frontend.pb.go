@@ -2052,6 +2052,7 @@ type Result struct {
 	Multi         []*OpResult            `protobuf:"bytes,6,rep,name=multi,proto3" json:"multi,omitempty"`
 	Count         int32                  `protobuf:"varint,7,opt,name=count,proto3" json:"count,omitempty"`
 	Who           []*Identity            `protobuf:"bytes,8,rep,name=who,proto3" json:"who,omitempty"`
+	Refusal       *Refusal               `protobuf:"bytes,9,opt,name=refusal,proto3" json:"refusal,omitempty"` // of a write that a validator refused, also a multi
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2142,6 +2143,89 @@ func (x *Result) GetWho() []*Identity {
 	return nil
 }
 
+func (x *Result) GetRefusal() *Refusal {
+	if x != nil {
+		return x.Refusal
+	}
+	return nil
+}
+
+type Refusal struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Validator     []byte                 `protobuf:"bytes,1,opt,name=validator,proto3" json:"validator,omitempty"` // the name of the rule; empty if the server itself refused a rule
+	Reason        []byte                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
+	Op            int32                  `protobuf:"zigzag32,3,opt,name=op,proto3" json:"op,omitempty"`  // the index of the refused operation in a multi, from 0
+	Path          []byte                 `protobuf:"bytes,4,opt,name=path,proto3" json:"path,omitempty"` // of that operation
+	Code          int32                  `protobuf:"zigzag32,5,opt,name=code,proto3" json:"code,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Refusal) Reset() {
+	*x = Refusal{}
+	mi := &file_frontend_proto_msgTypes[31]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Refusal) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Refusal) ProtoMessage() {}
+
+func (x *Refusal) ProtoReflect() protoreflect.Message {
+	mi := &file_frontend_proto_msgTypes[31]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Refusal.ProtoReflect.Descriptor instead.
+func (*Refusal) Descriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{31}
+}
+
+func (x *Refusal) GetValidator() []byte {
+	if x != nil {
+		return x.Validator
+	}
+	return nil
+}
+
+func (x *Refusal) GetReason() []byte {
+	if x != nil {
+		return x.Reason
+	}
+	return nil
+}
+
+func (x *Refusal) GetOp() int32 {
+	if x != nil {
+		return x.Op
+	}
+	return 0
+}
+
+func (x *Refusal) GetPath() []byte {
+	if x != nil {
+		return x.Path
+	}
+	return nil
+}
+
+func (x *Refusal) GetCode() int32 {
+	if x != nil {
+		return x.Code
+	}
+	return 0
+}
+
 type OpResult struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Kind          int32                  `protobuf:"zigzag32,1,opt,name=kind,proto3" json:"kind,omitempty"`
@@ -2156,7 +2240,7 @@ type OpResult struct {
 
 func (x *OpResult) Reset() {
 	*x = OpResult{}
-	mi := &file_frontend_proto_msgTypes[31]
+	mi := &file_frontend_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2168,7 +2252,7 @@ func (x *OpResult) String() string {
 func (*OpResult) ProtoMessage() {}
 
 func (x *OpResult) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[31]
+	mi := &file_frontend_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2181,7 +2265,7 @@ func (x *OpResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpResult.ProtoReflect.Descriptor instead.
 func (*OpResult) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{31}
+	return file_frontend_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *OpResult) GetKind() int32 {
@@ -2237,7 +2321,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_frontend_proto_msgTypes[32]
+	mi := &file_frontend_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2249,7 +2333,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[32]
+	mi := &file_frontend_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2262,7 +2346,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{32}
+	return file_frontend_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Event) GetKind() int32 {
@@ -2305,7 +2389,7 @@ type Stat struct {
 
 func (x *Stat) Reset() {
 	*x = Stat{}
-	mi := &file_frontend_proto_msgTypes[33]
+	mi := &file_frontend_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2317,7 +2401,7 @@ func (x *Stat) String() string {
 func (*Stat) ProtoMessage() {}
 
 func (x *Stat) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[33]
+	mi := &file_frontend_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2330,7 +2414,7 @@ func (x *Stat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stat.ProtoReflect.Descriptor instead.
 func (*Stat) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{33}
+	return file_frontend_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Stat) GetCzxid() int64 {
@@ -2423,7 +2507,7 @@ type Transaction struct {
 
 func (x *Transaction) Reset() {
 	*x = Transaction{}
-	mi := &file_frontend_proto_msgTypes[34]
+	mi := &file_frontend_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2435,7 +2519,7 @@ func (x *Transaction) String() string {
 func (*Transaction) ProtoMessage() {}
 
 func (x *Transaction) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[34]
+	mi := &file_frontend_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2448,7 +2532,7 @@ func (x *Transaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Transaction.ProtoReflect.Descriptor instead.
 func (*Transaction) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{34}
+	return file_frontend_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Transaction) GetZxid() int64 {
@@ -2497,7 +2581,7 @@ type Writer struct {
 
 func (x *Writer) Reset() {
 	*x = Writer{}
-	mi := &file_frontend_proto_msgTypes[35]
+	mi := &file_frontend_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2509,7 +2593,7 @@ func (x *Writer) String() string {
 func (*Writer) ProtoMessage() {}
 
 func (x *Writer) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[35]
+	mi := &file_frontend_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2522,7 +2606,7 @@ func (x *Writer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Writer.ProtoReflect.Descriptor instead.
 func (*Writer) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{35}
+	return file_frontend_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Writer) GetUsers() [][]byte {
@@ -2554,7 +2638,7 @@ type Change struct {
 
 func (x *Change) Reset() {
 	*x = Change{}
-	mi := &file_frontend_proto_msgTypes[36]
+	mi := &file_frontend_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2566,7 +2650,7 @@ func (x *Change) String() string {
 func (*Change) ProtoMessage() {}
 
 func (x *Change) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[36]
+	mi := &file_frontend_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2579,7 +2663,7 @@ func (x *Change) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Change.ProtoReflect.Descriptor instead.
 func (*Change) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{36}
+	return file_frontend_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Change) GetKind() int32 {
@@ -2640,7 +2724,7 @@ type Previous struct {
 
 func (x *Previous) Reset() {
 	*x = Previous{}
-	mi := &file_frontend_proto_msgTypes[37]
+	mi := &file_frontend_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2652,7 +2736,7 @@ func (x *Previous) String() string {
 func (*Previous) ProtoMessage() {}
 
 func (x *Previous) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[37]
+	mi := &file_frontend_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2665,7 +2749,7 @@ func (x *Previous) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Previous.ProtoReflect.Descriptor instead.
 func (*Previous) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{37}
+	return file_frontend_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Previous) GetData() []byte {
@@ -2702,7 +2786,7 @@ type Status struct {
 
 func (x *Status) Reset() {
 	*x = Status{}
-	mi := &file_frontend_proto_msgTypes[38]
+	mi := &file_frontend_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2714,7 +2798,7 @@ func (x *Status) String() string {
 func (*Status) ProtoMessage() {}
 
 func (x *Status) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[38]
+	mi := &file_frontend_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2727,7 +2811,7 @@ func (x *Status) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Status.ProtoReflect.Descriptor instead.
 func (*Status) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{38}
+	return file_frontend_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Status) GetNodeId() string {
@@ -2875,7 +2959,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_frontend_proto_msgTypes[39]
+	mi := &file_frontend_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2887,7 +2971,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[39]
+	mi := &file_frontend_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2900,7 +2984,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{39}
+	return file_frontend_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Member) GetId() string {
@@ -3076,7 +3160,7 @@ const file_frontend_proto_rawDesc = "" +
 	"\x04code\x18\x03 \x01(\x11R\x04code\x12\x12\n" +
 	"\x04zxid\x18\x04 \x01(\x12R\x04zxid\x121\n" +
 	"\x06result\x18\x05 \x01(\v2\x19.grove.frontend.v1.ResultR\x06result\x12.\n" +
-	"\x05event\x18\x06 \x01(\v2\x18.grove.frontend.v1.EventR\x05event\"\xa9\x02\n" +
+	"\x05event\x18\x06 \x01(\v2\x18.grove.frontend.v1.EventR\x05event\"\xdf\x02\n" +
 	"\x06Result\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\fR\x04path\x12\x17\n" +
 	"\x04data\x18\x02 \x01(\fH\x00R\x04data\x88\x01\x01\x12+\n" +
@@ -3085,8 +3169,15 @@ const file_frontend_proto_rawDesc = "" +
 	"\bchildren\x18\x05 \x03(\fR\bchildren\x121\n" +
 	"\x05multi\x18\x06 \x03(\v2\x1b.grove.frontend.v1.OpResultR\x05multi\x12\x14\n" +
 	"\x05count\x18\a \x01(\x05R\x05count\x12-\n" +
-	"\x03who\x18\b \x03(\v2\x1b.grove.frontend.v1.IdentityR\x03whoB\a\n" +
-	"\x05_data\"\xb1\x01\n" +
+	"\x03who\x18\b \x03(\v2\x1b.grove.frontend.v1.IdentityR\x03who\x124\n" +
+	"\arefusal\x18\t \x01(\v2\x1a.grove.frontend.v1.RefusalR\arefusalB\a\n" +
+	"\x05_data\"w\n" +
+	"\aRefusal\x12\x1c\n" +
+	"\tvalidator\x18\x01 \x01(\fR\tvalidator\x12\x16\n" +
+	"\x06reason\x18\x02 \x01(\fR\x06reason\x12\x0e\n" +
+	"\x02op\x18\x03 \x01(\x11R\x02op\x12\x12\n" +
+	"\x04path\x18\x04 \x01(\fR\x04path\x12\x12\n" +
+	"\x04code\x18\x05 \x01(\x11R\x04code\"\xb1\x01\n" +
 	"\bOpResult\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\x11R\x04kind\x12\x12\n" +
 	"\x04code\x18\x02 \x01(\x11R\x04code\x12\x12\n" +
@@ -3181,7 +3272,7 @@ func file_frontend_proto_rawDescGZIP() []byte {
 }
 
 var file_frontend_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_frontend_proto_msgTypes = make([]protoimpl.MessageInfo, 40)
+var file_frontend_proto_msgTypes = make([]protoimpl.MessageInfo, 41)
 var file_frontend_proto_goTypes = []any{
 	(Fault_Kind)(0),          // 0: grove.frontend.v1.Fault.Kind
 	(*DescribeRequest)(nil),  // 1: grove.frontend.v1.DescribeRequest
@@ -3215,15 +3306,16 @@ var file_frontend_proto_goTypes = []any{
 	(*Reshape)(nil),          // 29: grove.frontend.v1.Reshape
 	(*Message)(nil),          // 30: grove.frontend.v1.Message
 	(*Result)(nil),           // 31: grove.frontend.v1.Result
-	(*OpResult)(nil),         // 32: grove.frontend.v1.OpResult
-	(*Event)(nil),            // 33: grove.frontend.v1.Event
-	(*Stat)(nil),             // 34: grove.frontend.v1.Stat
-	(*Transaction)(nil),      // 35: grove.frontend.v1.Transaction
-	(*Writer)(nil),           // 36: grove.frontend.v1.Writer
-	(*Change)(nil),           // 37: grove.frontend.v1.Change
-	(*Previous)(nil),         // 38: grove.frontend.v1.Previous
-	(*Status)(nil),           // 39: grove.frontend.v1.Status
-	(*Member)(nil),           // 40: grove.frontend.v1.Member
+	(*Refusal)(nil),          // 32: grove.frontend.v1.Refusal
+	(*OpResult)(nil),         // 33: grove.frontend.v1.OpResult
+	(*Event)(nil),            // 34: grove.frontend.v1.Event
+	(*Stat)(nil),             // 35: grove.frontend.v1.Stat
+	(*Transaction)(nil),      // 36: grove.frontend.v1.Transaction
+	(*Writer)(nil),           // 37: grove.frontend.v1.Writer
+	(*Change)(nil),           // 38: grove.frontend.v1.Change
+	(*Previous)(nil),         // 39: grove.frontend.v1.Previous
+	(*Status)(nil),           // 40: grove.frontend.v1.Status
+	(*Member)(nil),           // 41: grove.frontend.v1.Member
 }
 var file_frontend_proto_depIdxs = []int32{
 	9,  // 0: grove.frontend.v1.Frame.open:type_name -> grove.frontend.v1.Open
@@ -3237,7 +3329,7 @@ var file_frontend_proto_depIdxs = []int32{
 	12, // 8: grove.frontend.v1.Frame.messages:type_name -> grove.frontend.v1.Messages
 	14, // 9: grove.frontend.v1.Frame.followed:type_name -> grove.frontend.v1.Followed
 	15, // 10: grove.frontend.v1.Frame.transactions:type_name -> grove.frontend.v1.Transactions
-	39, // 11: grove.frontend.v1.Frame.status:type_name -> grove.frontend.v1.Status
+	40, // 11: grove.frontend.v1.Frame.status:type_name -> grove.frontend.v1.Status
 	23, // 12: grove.frontend.v1.Frame.ended:type_name -> grove.frontend.v1.Ended
 	16, // 13: grove.frontend.v1.Frame.snapshot:type_name -> grove.frontend.v1.Snapshot
 	17, // 14: grove.frontend.v1.Frame.snapshotted:type_name -> grove.frontend.v1.Snapshotted
@@ -3245,8 +3337,8 @@ var file_frontend_proto_depIdxs = []int32{
 	25, // 16: grove.frontend.v1.Open.identities:type_name -> grove.frontend.v1.Identity
 	28, // 17: grove.frontend.v1.Submit.op:type_name -> grove.frontend.v1.Op
 	30, // 18: grove.frontend.v1.Messages.messages:type_name -> grove.frontend.v1.Message
-	35, // 19: grove.frontend.v1.Transactions.transactions:type_name -> grove.frontend.v1.Transaction
-	37, // 20: grove.frontend.v1.Changes.changes:type_name -> grove.frontend.v1.Change
+	36, // 19: grove.frontend.v1.Transactions.transactions:type_name -> grove.frontend.v1.Transaction
+	38, // 20: grove.frontend.v1.Changes.changes:type_name -> grove.frontend.v1.Change
 	24, // 21: grove.frontend.v1.Ended.fault:type_name -> grove.frontend.v1.Fault
 	0,  // 22: grove.frontend.v1.Fault.kinds:type_name -> grove.frontend.v1.Fault.Kind
 	25, // 23: grove.frontend.v1.ACL.identity:type_name -> grove.frontend.v1.Identity
@@ -3256,29 +3348,30 @@ var file_frontend_proto_depIdxs = []int32{
 	25, // 27: grove.frontend.v1.Op.who:type_name -> grove.frontend.v1.Identity
 	29, // 28: grove.frontend.v1.Op.members:type_name -> grove.frontend.v1.Reshape
 	31, // 29: grove.frontend.v1.Message.result:type_name -> grove.frontend.v1.Result
-	33, // 30: grove.frontend.v1.Message.event:type_name -> grove.frontend.v1.Event
-	34, // 31: grove.frontend.v1.Result.stat:type_name -> grove.frontend.v1.Stat
+	34, // 30: grove.frontend.v1.Message.event:type_name -> grove.frontend.v1.Event
+	35, // 31: grove.frontend.v1.Result.stat:type_name -> grove.frontend.v1.Stat
 	26, // 32: grove.frontend.v1.Result.acl:type_name -> grove.frontend.v1.ACL
-	32, // 33: grove.frontend.v1.Result.multi:type_name -> grove.frontend.v1.OpResult
+	33, // 33: grove.frontend.v1.Result.multi:type_name -> grove.frontend.v1.OpResult
 	25, // 34: grove.frontend.v1.Result.who:type_name -> grove.frontend.v1.Identity
-	34, // 35: grove.frontend.v1.OpResult.stat:type_name -> grove.frontend.v1.Stat
-	37, // 36: grove.frontend.v1.Transaction.changes:type_name -> grove.frontend.v1.Change
-	36, // 37: grove.frontend.v1.Transaction.writer:type_name -> grove.frontend.v1.Writer
-	38, // 38: grove.frontend.v1.Change.previous:type_name -> grove.frontend.v1.Previous
-	40, // 39: grove.frontend.v1.Status.members:type_name -> grove.frontend.v1.Member
-	1,  // 40: grove.frontend.v1.Frontend.Describe:input_type -> grove.frontend.v1.DescribeRequest
-	3,  // 41: grove.frontend.v1.Frontend.Configure:input_type -> grove.frontend.v1.ConfigureRequest
-	7,  // 42: grove.frontend.v1.Frontend.Attach:input_type -> grove.frontend.v1.Packet
-	5,  // 43: grove.frontend.v1.Frontend.Drain:input_type -> grove.frontend.v1.DrainRequest
-	2,  // 44: grove.frontend.v1.Frontend.Describe:output_type -> grove.frontend.v1.DescribeReply
-	4,  // 45: grove.frontend.v1.Frontend.Configure:output_type -> grove.frontend.v1.ConfigureReply
-	7,  // 46: grove.frontend.v1.Frontend.Attach:output_type -> grove.frontend.v1.Packet
-	6,  // 47: grove.frontend.v1.Frontend.Drain:output_type -> grove.frontend.v1.DrainReply
-	44, // [44:48] is the sub-list for method output_type
-	40, // [40:44] is the sub-list for method input_type
-	40, // [40:40] is the sub-list for extension type_name
-	40, // [40:40] is the sub-list for extension extendee
-	0,  // [0:40] is the sub-list for field type_name
+	32, // 35: grove.frontend.v1.Result.refusal:type_name -> grove.frontend.v1.Refusal
+	35, // 36: grove.frontend.v1.OpResult.stat:type_name -> grove.frontend.v1.Stat
+	38, // 37: grove.frontend.v1.Transaction.changes:type_name -> grove.frontend.v1.Change
+	37, // 38: grove.frontend.v1.Transaction.writer:type_name -> grove.frontend.v1.Writer
+	39, // 39: grove.frontend.v1.Change.previous:type_name -> grove.frontend.v1.Previous
+	41, // 40: grove.frontend.v1.Status.members:type_name -> grove.frontend.v1.Member
+	1,  // 41: grove.frontend.v1.Frontend.Describe:input_type -> grove.frontend.v1.DescribeRequest
+	3,  // 42: grove.frontend.v1.Frontend.Configure:input_type -> grove.frontend.v1.ConfigureRequest
+	7,  // 43: grove.frontend.v1.Frontend.Attach:input_type -> grove.frontend.v1.Packet
+	5,  // 44: grove.frontend.v1.Frontend.Drain:input_type -> grove.frontend.v1.DrainRequest
+	2,  // 45: grove.frontend.v1.Frontend.Describe:output_type -> grove.frontend.v1.DescribeReply
+	4,  // 46: grove.frontend.v1.Frontend.Configure:output_type -> grove.frontend.v1.ConfigureReply
+	7,  // 47: grove.frontend.v1.Frontend.Attach:output_type -> grove.frontend.v1.Packet
+	6,  // 48: grove.frontend.v1.Frontend.Drain:output_type -> grove.frontend.v1.DrainReply
+	45, // [45:49] is the sub-list for method output_type
+	41, // [41:45] is the sub-list for method input_type
+	41, // [41:41] is the sub-list for extension type_name
+	41, // [41:41] is the sub-list for extension extendee
+	0,  // [0:41] is the sub-list for field type_name
 }
 
 func init() { file_frontend_proto_init() }
@@ -3307,16 +3400,16 @@ func file_frontend_proto_init() {
 	file_frontend_proto_msgTypes[23].OneofWrappers = []any{}
 	file_frontend_proto_msgTypes[27].OneofWrappers = []any{}
 	file_frontend_proto_msgTypes[30].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[31].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[36].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[32].OneofWrappers = []any{}
 	file_frontend_proto_msgTypes[37].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[38].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_frontend_proto_rawDesc), len(file_frontend_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   40,
+			NumMessages:   41,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

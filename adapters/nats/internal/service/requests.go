@@ -124,6 +124,8 @@ func (h *handler) serve(m micro.Request, kind sdk.OpKind, format func(request, *
 	switch {
 	case err != nil:
 		respondError(m, sdk.CodeConnectionLoss, err.Error())
+	case reply.Result.Refusal != nil:
+		respondError(m, reply.Code, reply.Result.Refusal.Error())
 	case reply.Code != sdk.OK:
 		respondError(m, reply.Code, h.explain(reply.Code))
 	default:

@@ -39,6 +39,8 @@ var rules = []rule{
 	{rooms: []string{"sdk/pemfile"}, ours: []string{"sdk/textfile"}},
 	{rooms: []string{"sdk/wire", "sdk/abi", "sdk/digest"}, ours: []string{"sdk"}},
 	{rooms: []string{"sdk/guest/..."}, ours: []string{"sdk", "sdk/abi", "sdk/guest/..."}},
+	{rooms: []string{"sdk/validators"}, ours: []string{"sdk", "sdk/guest"}},
+	{rooms: []string{"sdk/validators/schema"}, ours: []string{"sdk", "sdk/validators"}, others: everything},
 	{rooms: []string{"sdk/clienttest"}, ours: []string{"sdk/...", "core/...", "adapters/zookeeper"}},
 	{rooms: []string{"sdk/history"}, ours: []string{"sdk"}, others: []string{"github.com/rogpeppe/go-internal/diff"}},
 	{rooms: []string{"sdk/recipes"}, ours: []string{"sdk", "sdk/client"}},
@@ -50,6 +52,7 @@ var rules = []rule{
 	{rooms: []string{"core/history"}, ours: []string{"sdk", "sdk/history", "core/..."}},
 	{rooms: []string{"core/internal/fsm"}, ours: replicated, never: impure},
 	{rooms: []string{"core/replica/..."}, ours: []string{"core/internal/planted", "core/internal/probe", "core/replica/..."}, others: everything},
+	{rooms: []string{"core/internal/native/..."}, ours: []string{"sdk", "sdk/validators/...", "core/internal/native/..."}, others: everything},
 	{rooms: []string{"core/..."}, ours: []string{"sdk", "sdk/digest", "core/..."}, others: everything},
 
 	{rooms: []string{"wasm/wasmtest"}, ours: []string{"sdk/...", "wasm/..."}, others: everything},

@@ -13,7 +13,7 @@ import (
 // publicAPI lists the packages that other programs are meant to import.
 var publicAPI = []string{
 	"sdk", "sdk/client", "sdk/clienttest", "sdk/digest", "sdk/history", "sdk/recipes", "sdk/wire", // for clients
-	"sdk/abi", "sdk/guest", // for validators
+	"sdk/abi", "sdk/guest", "sdk/validators", "sdk/validators/schema", // for validators
 	"sdk/plugin", "sdk/plugin/pluginpb", "sdk/sdktest", // for frontends
 	"core", "plugins", // to embed a server, as the test of a frontend does
 	"adapters/zookeeper", "adapters/zookeeper/kerberos", "adapters/zookeeper/sasl", // ZooKeeper's protocol for any host

@@ -36,7 +36,8 @@ func TestPackages(t *testing.T) {
 		accepted = changedInLaterReleases(t)
 	}
 	for _, change := range changes {
-		if !slices.Contains(accepted, change) {
+		// FeatureLevel is the newest level, so it must grow.
+		if !slices.Contains(accepted, change) && !strings.HasPrefix(change, "./core.FeatureLevel: value changed") {
 			t.Error("incompatible change:", change)
 		}
 	}

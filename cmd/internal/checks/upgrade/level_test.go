@@ -14,7 +14,7 @@ import (
 var featureLevel = regexp.MustCompile(`(?m)^featureLevel=(\d+)$`)
 
 // newRecord matches the reasons why the release stops at a record, or at an entry of the log, that it does not know.
-const newRecord = `was it written by a newer version\?|envelope version \d+ is not known`
+const newRecord = `was it written by a newer version\?|envelope version \d+ is not known|a newer version of Grove wrote it`
 
 // level is the feature level of the cluster. The server runs this version.
 func (s *server) level() string {

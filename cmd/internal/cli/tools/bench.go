@@ -48,6 +48,7 @@ func benchCommand(env *cli.Env) *cobra.Command {
 	flags.IntVar(&config.Sessions, "sessions", 8, "sessions that are open at the same time")
 	flags.IntVar(&config.Depth, "depth", 1, "requests that each session has in flight")
 	flags.IntVar(&config.Size, "size", 100, "bytes of data in a node")
+	flags.StringVar(&config.Data, "data", "", "write this `TEXT` instead of --size bytes, such as a document that a validator accepts")
 	flags.IntVar(&config.Keys, "keys", 1000, "nodes to read and write")
 	flags.IntVar(&config.Writes, "writes", 10, "percentage of writes in the load mixed")
 	flags.BoolVar(&config.Lockstep, "lockstep", false, "in the load watch, set the watches again only when all sessions have the event")

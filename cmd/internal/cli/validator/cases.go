@@ -96,9 +96,9 @@ func (c *caseFile) parse(text string) error {
 	}
 }
 
-// rule returns the data of the rule node for the module with this digest.
-func (c *caseFile) rule(digest string) ([]byte, error) {
-	r := admit.Rule{Module: digest, Paths: c.Rule.Paths, Kinds: c.Rule.Kinds, Reads: admit.Reads(c.Rule.Reads), Fuel: c.Rule.Fuel}
+// rule returns the rule of the cases, without its validator.
+func (c *caseFile) rule() (admit.Rule, error) {
+	r := admit.Rule{Paths: c.Rule.Paths, Kinds: c.Rule.Kinds, Reads: admit.Reads(c.Rule.Reads), Fuel: c.Rule.Fuel}
 	if r.Reads == "" {
 		r.Reads = admit.ReadsNone
 	}
@@ -106,11 +106,11 @@ func (c *caseFile) rule(digest string) ([]byte, error) {
 	if c.Rule.Settings != nil {
 		settings, err := json.Marshal(c.Rule.Settings)
 		if err != nil {
-			return nil, fmt.Errorf("settings: %w", err)
+			return r, fmt.Errorf("settings: %w", err)
 		}
 		r.Settings = settings
 	}
-	return json.Marshal(r)
+	return r, nil
 }
 
 // op returns the write of a test case.

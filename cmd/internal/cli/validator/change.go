@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -14,67 +13,49 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 	"github.com/grove-coordination/grove/core/admit"
-	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 )
 
 func upgradeCommand(env *cli.Env) *cobra.Command {
-	var file string
+	var from source
 	cmd := &cobra.Command{
-		Use:   "upgrade NAME --module FILE",
-		Short: "Replace the module of a rule, and keep the old one for rollback",
+		Use:   "upgrade NAME --schema FILE | --cel EXPRESSION | --settings FILE | --module FILE ...",
+		Short: "Change the given parts of a rule, and keep the rule before for rollback",
 		Args:  cli.RangeArgs(1, 1),
 		RunE: ruleAction(env, func(ctx context.Context, c *client.Client, name string) error {
-			code, err := os.ReadFile(file)
-			if err != nil {
+			wanted, m, err := from.read()
+			switch {
+			case err != nil:
 				return err
+			case len(wanted) == 0:
+				return errors.New("name what changes: --schema, --cel, --message, --format, --builtin, --module or --settings")
 			}
-			return cli.Retry(ctx, func() error { return upgrade(ctx, c, name, newModule(code)) })
+			return cli.Retry(ctx, func() error { return upgrade(ctx, c, name, wanted, m) })
 		}),
 	}
-	cmd.Flags().StringVar(&file, "module", "", "`FILE` with the module")
-	if err := cmd.MarkFlagRequired("module"); err != nil {
-		panic(err)
-	}
+	from.addFlags(cmd.Flags())
 	return cmd
 }
 
-// upgrade uploads the module and makes the rule use it. It keeps the replaced module for a rollback, and deletes the one
-// before that.
-func upgrade(ctx context.Context, c *client.Client, name string, m module) error {
-	if err := m.upload(ctx, c); err != nil {
-		return err
-	}
-	before, err := changeRule(ctx, c, name, func(r rule) (edits, error) {
-		if r.Module == m.digest {
-			return nil, nil
-		}
-		return edits{"module": m.digest, "previous": r.Module}, nil
+func upgrade(ctx context.Context, c *client.Client, name string, wanted edits, m *module) error {
+	return withModule(ctx, c, m, func() (rule, error) {
+		return changeRule(ctx, c, name, func(s succession, current []byte) ([]byte, error) {
+			next, err := wanted.apply(current)
+			if err != nil {
+				return nil, err
+			}
+			return s.replace(current, next)
+		})
 	})
-	switch {
-	case err == nil:
-		return deleteUnusedModule(ctx, c, before.Previous)
-	case errors.Is(err, sdk.CodeBadArguments):
-		_ = deleteUnusedModule(ctx, c, m.digest) // if this fails, the leader deletes the module after an hour
-		return sdk.CodeBadArguments              // drop the path of the rule, which tells the user nothing
-	case errors.Is(err, sdk.CodeNoNode), errors.Is(err, sdk.CodeBadVersion):
-		return cmp.Or(deleteUnusedModule(ctx, c, m.digest), err)
-	}
-	return err
 }
 
 func rollbackCommand(env *cli.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:   "rollback NAME",
-		Short: "Return to the module that a rule had before the last upgrade or rollback",
+		Short: "Return to the rule as it was before the last install, upgrade or rollback",
 		Args:  cli.RangeArgs(1, 1),
 		RunE: ruleAction(env, func(ctx context.Context, c *client.Client, name string) error {
-			_, err := changeRule(ctx, c, name, func(r rule) (edits, error) {
-				if r.Previous == "" {
-					return nil, errors.New("the rule has no previous module")
-				}
-				return edits{"module": r.Previous, "previous": r.Module}, nil
-			})
+			_, err := changeRule(ctx, c, name, succession.back)
 			return err
 		}),
 	}
@@ -94,7 +75,7 @@ func modeCommand(env *cli.Env) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return ruleAction(env, func(ctx context.Context, c *client.Client, name string) error {
 				return cli.Retry(ctx, func() error {
-					_, err := changeRule(ctx, c, name, func(rule) (edits, error) { return edits{"mode": args[1]}, nil })
+					_, err := changeRule(ctx, c, name, func(_ succession, current []byte) ([]byte, error) { return withMode(current, args[1]) })
 					return err
 				})
 			})(cmd, args)
@@ -116,6 +97,9 @@ func showCommand(env *cli.Env) *cobra.Command {
 			if env.Out.JSON {
 				return env.Out.PrintJSON(ruleDetails{r, status})
 			}
+			for i := range status {
+				r.Reads = status[i].Reads // a validator can need more than its rule says
+			}
 			lines := r.fields()
 			for i := range status {
 				lines = append(lines, statusFields(&status[i])...)
@@ -134,12 +118,24 @@ type ruleDetails struct {
 // fields returns the values of a rule for printing, with the server's defaults filled in.
 func (r rule) fields() []field {
 	r = r.withDefaults()
-	return []field{
-		{"name", r.Name}, {"module", r.Module}, {"previous", cmp.Or(r.Previous, "none")},
+	lines := []field{{"name", r.Name}}
+	for _, key := range []field{
+		{"module", r.Module}, {"builtin", r.Builtin}, {"schema", string(r.Schema)}, {"cel", r.CEL}, {"message", r.Message}, {"format", r.Format},
+	} {
+		if key.value != "" {
+			lines = append(lines, key)
+		}
+	}
+	var before rule
+	if r.Previous == "" && json.Unmarshal(r.Before, &before) == nil {
+		r.Previous = before.validator()
+	}
+	return append(lines, []field{
+		{"previous", cmp.Or(r.Previous, "none")},
 		{"paths", strings.Join(r.Paths, " ")}, {"kinds", formatKinds(r.Kinds)}, {"mode", r.Mode},
 		{"on error", r.OnError}, {"reads", r.Reads}, {"super", r.Super}, {"order", r.Order},
 		{"limits", fmt.Sprintf("fuel %s, memory %s", formatLimit(r.Fuel), formatLimit(r.Memory))}, {"settings", formatSettings(r.Settings)},
-	}
+	}...)
 }
 
 func formatLimit(limit uint64) string {

@@ -41,7 +41,7 @@ func listCommand(env *cli.Env) *cobra.Command {
 			return env.Out.PrintTable("NAME\tMODE\tON ERROR\tPATHS\tKINDS\tMODULE", func(row func(...any)) {
 				for _, r := range rules {
 					r = r.withDefaults()
-					row(r.Name, r.Mode, r.OnError, strings.Join(r.Paths, " "), formatKinds(r.Kinds), fmt.Sprintf("%.12s", r.Module))
+					row(r.Name, r.Mode, r.OnError, strings.Join(r.Paths, " "), formatKinds(r.Kinds), r.validator())
 				}
 			})
 		}),

@@ -1,9 +1,11 @@
 package validator
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -18,39 +20,53 @@ func denialsCommand(env *cli.Env) *cobra.Command {
 	var follow bool
 	cmd := &cobra.Command{
 		Use:   "denials",
-		Short: "Print the last writes that validators refused on the server at --admin",
-		Long: "Print the last writes that validators refused on the server at --admin, the newest last.\n\n" +
-			"A reason that begins with \"audit:\" belongs to a write that was accepted, because the rule is in mode audit.\n" +
-			"\"bypassed:\" marks a write of auth.super that the rule did not check. Of a multi, the list has only the\n" +
-			"operation that the module named.",
+		Short: "Print the last writes that validators refused in the cluster",
+		Long: "Print the last writes that validators refused on all members, the newest last. The exit status is 1 if a member\n" +
+			"does not answer. A reason can quote data: for a private node, give a login that may read it with --auth.\n\n" +
+			"Three marks before a reason mean that the write was accepted. \"audit:\": the rule is in mode audit. \"allowed:\":\n" +
+			"the module failed, and on_error is allow. \"bypassed:\": the rule does not check writes of auth.super.\n" +
+			"Of a multi, the list has only the operation that the validator named.",
 		Args: cli.RangeArgs(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if follow {
 				return cli.Fail(followDenials(cmd.Context(), env))
 			}
-			denials, err := latestDenials(cmd.Context(), env)
+			all, err := latestDenials(cmd.Context(), env)
 			switch {
 			case err != nil:
-				return cli.Fail(err)
 			case env.Out.JSON:
-				return cli.Fail(env.Out.PrintJSON(denials))
+				err = env.Out.PrintJSON(all.Denials)
+			default:
+				err = env.Out.PrintTable("TIME\tVALIDATOR\tOP\tPATH\tWHO\tREASON", func(row func(...any)) {
+					for _, d := range all.Denials {
+						row(cli.FormatTime(d.Time), d.Validator, d.Op, d.Path, formatIdentities(d.Who), d.Reason)
+					}
+				})
 			}
-			return cli.Fail(env.Out.PrintTable("TIME\tVALIDATOR\tOP\tPATH\tWHO\tREASON", func(row func(...any)) {
-				for _, d := range denials {
-					row(cli.FormatTime(d.Time), d.Validator, d.Op, d.Path, formatIdentities(d.Who), d.Reason)
-				}
-			}))
+			return cli.Fail(cmp.Or(err, incomplete(all.Missing)))
 		},
 	}
 	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "then print later refusals as they happen, until interrupted")
 	return cmd
 }
 
-// latestDenials fetches the server's denials within --timeout.
-func latestDenials(ctx context.Context, env *cli.Env) ([]sdk.Denial, error) {
+// latestDenials fetches the denials of all members within --timeout.
+func latestDenials(ctx context.Context, env *cli.Env) (sdk.ClusterDenials, error) {
 	ctx, cancel := context.WithTimeout(ctx, env.Conn.Timeout)
 	defer cancel()
-	return env.Admin.Denials(ctx)
+	return env.Admin.ClusterDenials(ctx)
+}
+
+// incomplete returns an error that names the members whose denials are missing, or nil if there are none.
+func incomplete(missing map[string]string) error {
+	var causes []string
+	for _, id := range slices.Sorted(maps.Keys(missing)) {
+		causes = append(causes, id+": "+missing[id])
+	}
+	if causes == nil {
+		return nil
+	}
+	return errors.New("the denials of some members are missing: " + strings.Join(causes, "; "))
 }
 
 // pollInterval sets the time between two requests for denials. The server remembers only the last 256, so the command
@@ -61,25 +77,43 @@ const pollInterval = 500 * time.Millisecond
 func followDenials(ctx context.Context, env *cli.Env) error {
 	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
-	var seen []sdk.Denial
+	seen := make(map[string][]sdk.Denial) // by member
+	var missing map[string]string
 	for {
-		denials, err := latestDenials(ctx, env)
+		all, err := latestDenials(ctx, env)
 		switch {
 		case errors.Is(ctx.Err(), context.Canceled):
 			return nil
 		case err != nil:
 			return err
 		}
-		if err := printDenials(env.Out, newDenials(seen, denials)); err != nil {
+		if err := printDenials(env.Out, advance(seen, all.Denials)); err != nil {
 			return err
 		}
-		seen = denials
+		if len(all.Missing) > len(missing) {
+			fmt.Fprintln(env.Out.Stderr, "grove:", incomplete(all.Missing))
+		}
+		missing = all.Missing
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
 			return nil
 		}
 	}
+}
+
+// advance returns the denials that are new on their members, oldest first, and notes them in seen.
+func advance(seen map[string][]sdk.Denial, denials []sdk.Denial) (fresh []sdk.Denial) {
+	byMember := make(map[string][]sdk.Denial)
+	for _, d := range denials {
+		byMember[d.Member] = append(byMember[d.Member], d)
+	}
+	for member, list := range byMember {
+		fresh = append(fresh, newDenials(seen[member], list)...)
+		seen[member] = list
+	}
+	slices.SortStableFunc(fresh, func(a, b sdk.Denial) int { return cmp.Compare(a.Time, b.Time) })
+	return fresh
 }
 
 // newDenials returns the entries of denials that follow the last one in seen.

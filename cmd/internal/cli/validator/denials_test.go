@@ -48,7 +48,7 @@ func TestFollowDenials(t *testing.T) {
 			cancel()
 		}
 		all = append(all, sdk.Denial{Validator: "v", Op: "create", Path: fmt.Sprintf("/%d", len(all)), Reason: "no"})
-		if err := json.NewEncoder(w).Encode(all); err != nil || r.URL.Path != "/validators/denials" {
+		if err := json.NewEncoder(w).Encode(sdk.ClusterDenials{Denials: all}); err != nil || r.URL.Path != "/validators/denials/cluster" {
 			t.Errorf("%s: %v", r.URL.Path, err)
 		}
 	}))

@@ -2,11 +2,11 @@ package validator
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
-	"os"
 	"slices"
 
 	"github.com/grove-coordination/grove/core/admit"
@@ -18,15 +18,19 @@ import (
 type harness struct {
 	engine    *wasm.Engine
 	admission *admit.Door
-	module    module
+	module    *module // nil: the rule has none
 	nodes     map[string]sdk.Node
 }
 
 var _ admit.Nodes = (*harness)(nil)
 
-// openHarness installs the module in a file under the rule of the cases. It fails if a server would refuse the module.
-func openHarness(ctx context.Context, file string, c *caseFile) (*harness, error) {
-	code, err := os.ReadFile(file)
+// openHarness installs a validator under the rule of the cases. It fails if a server would refuse the rule.
+func openHarness(ctx context.Context, from *source, c *caseFile) (*harness, error) {
+	r, err := c.rule()
+	if err != nil {
+		return nil, err
+	}
+	m, err := from.addTo(&r)
 	if err != nil {
 		return nil, err
 	}
@@ -35,16 +39,16 @@ func openHarness(ctx context.Context, file string, c *caseFile) (*harness, error
 	if err != nil {
 		return nil, err
 	}
-	h := &harness{engine: engine, module: newModule(code)}
+	h := &harness{engine: engine, module: m}
 	h.admission = admit.New(admit.Config{Engine: engine, Nodes: h, Logger: logger})
-	if err := h.install(ctx, c); err != nil {
+	if err := h.install(ctx, &r); err != nil {
 		return nil, errors.Join(err, h.close())
 	}
 	return h, nil
 }
 
-func (h *harness) install(ctx context.Context, c *caseFile) error {
-	rule, err := c.rule(h.module.digest)
+func (h *harness) install(ctx context.Context, r *admit.Rule) error {
+	rule, err := json.Marshal(r)
 	if err != nil {
 		return err
 	}
@@ -59,10 +63,10 @@ func (h *harness) install(ctx context.Context, c *caseFile) error {
 
 // resetTree replaces the tree with the module's nodes and the nodes in lists.
 func (h *harness) resetTree(lists ...map[string]string) {
-	h.nodes = map[string]sdk.Node{
-		"/":                                   {Present: true},
-		h.module.path():                       {Present: true, Data: fmt.Appendf(nil, `{"size":%d,"chunks":1}`, len(h.module.code))},
-		sdk.JoinPath(h.module.path(), "0000"): {Present: true, Data: h.module.code},
+	h.nodes = map[string]sdk.Node{"/": {Present: true}}
+	if m := h.module; m != nil {
+		h.nodes[m.path()] = sdk.Node{Present: true, Data: fmt.Appendf(nil, `{"size":%d,"chunks":1}`, len(m.code))}
+		h.nodes[sdk.JoinPath(m.path(), "0000")] = sdk.Node{Present: true, Data: m.code}
 	}
 	for _, list := range lists {
 		for path, data := range list {

@@ -1,10 +1,11 @@
 package validator
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"os"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -17,17 +18,17 @@ import (
 // installation holds the flags and arguments of 'grove validator install'.
 type installation struct {
 	rule
-	moduleFile   string
-	settingsFile string
+	source source
 }
 
 func installCommand(env *cli.Env) *cobra.Command {
 	var in installation
 	cmd := &cobra.Command{
-		Use:   "install NAME --module FILE --path GLOB",
-		Short: "Install a validator: a WebAssembly module that checks writes to some paths",
-		Long: "Store a WebAssembly module in the tree, and create a rule that says which writes it checks. All servers enforce\n" +
-			"the rule. A rule with the same name is replaced.\n\n" +
+		Use:   "install NAME --path GLOB --schema FILE | --cel EXPRESSION | --builtin NAME | --module FILE",
+		Short: "Install a rule that checks the writes to some paths",
+		Long: "Create a rule that checks writes with a JSON Schema, an expression, a finished validator or a WebAssembly module.\n" +
+			"All servers enforce the rule. A rule with the same name is replaced, and kept for a rollback.\n\n" +
+			"The rule sees only data that you may read, and refuses writes of other data.\n" +
 			"With --auth, only that user and auth.super can change the rule. Without --auth, every client can, and the\n" +
 			"command prints a warning. 'grove manual validators' explains rules.",
 		Args: cli.RangeArgs(1, 1),
@@ -46,22 +47,18 @@ func installCommand(env *cli.Env) *cobra.Command {
 		},
 	}
 	flags := cmd.Flags()
-	flags.SortFlags = false
-	flags.StringVar(&in.moduleFile, "module", "", "`FILE` with the module")
+	in.source.addFlags(flags)
 	flags.StringArrayVar(&in.Paths, "path", nil, "check writes to paths that match `GLOB`, such as '/config/**'; can be repeated")
 	flags.StringSliceVar(&in.Kinds, "kind", nil, "check these kinds of writes: create, set, delete, acl (default all)")
 	flags.StringVar((*string)(&in.Mode), "mode", "enforce", "enforce; audit: record refusals, accept the writes; off: do not check")
 	flags.StringVar(&in.OnError, "on-error", "deny", "deny or allow the write when the module fails")
 	flags.StringVar((*string)(&in.Reads), "reads", "none", "what the module sees besides the write: none; old: the nodes that it changes; tree: all nodes")
-	flags.StringVar(&in.settingsFile, "settings", "", "`FILE` with settings, which the module gets when it starts")
 	flags.StringVar((*string)(&in.Super), "super", "judge", "judge the writes of auth.super, or bypass: accept and record them")
-	flags.Uint64Var(&in.Fuel, "fuel", 0, "instructions that a call may execute; 0: the server's default")
+	flags.Uint64Var(&in.Fuel, "fuel", 0, "limit of the work for one write; 0: the server's default")
 	flags.Uint64Var(&in.Memory, "memory", 0, "bytes of memory for an instance of the module; 0: the server's default")
 	flags.IntVar(&in.Order, "order", 0, "rules run in ascending order, then by name")
-	for _, name := range []string{"module", "path"} {
-		if err := cmd.MarkFlagRequired(name); err != nil {
-			panic(err)
-		}
+	if err := cmd.MarkFlagRequired("path"); err != nil {
+		panic(err)
 	}
 	return cmd
 }
@@ -69,7 +66,11 @@ func installCommand(env *cli.Env) *cobra.Command {
 // check validates the flags that need no server.
 func (in *installation) check() error {
 	_, err := parse.Name(in.Name)
-	errs := []error{err}
+	kind, kindErr := in.source.kind()
+	if kind == "" {
+		kindErr = cmp.Or(kindErr, errNoValidator)
+	}
+	errs := []error{err, kindErr}
 	for _, path := range in.Paths {
 		_, err := sdk.ParseGlob(path)
 		errs = append(errs, err)
@@ -98,15 +99,10 @@ func checkFlagOneOf(flag, value string, words ...string) error {
 }
 
 func install(ctx context.Context, env *cli.Env, in installation) error {
-	code, err := os.ReadFile(in.moduleFile)
+	m, err := in.source.addTo(&in.Rule)
 	if err != nil {
 		return err
 	}
-	if in.Settings, err = readSettings(in.settingsFile); err != nil {
-		return err
-	}
-	m := newModule(code)
-	in.Module = m.digest
 	return env.WithClient(ctx, func(c *client.Client) error {
 		if err := cli.Retry(ctx, func() error { return in.install(ctx, c, m) }); err != nil {
 			return explainRule(ctx, env.Admin, c, err)
@@ -117,8 +113,12 @@ func install(ctx context.Context, env *cli.Env, in installation) error {
 
 // explainRule adds the reason to the error of a refused rule. If it cannot find the reason, it says why.
 func explainRule(ctx context.Context, admin *cli.AdminClient, c *client.Client, err error) error {
-	err = admin.ExplainDenial(ctx, c, err)
-	if _, explained := errors.AsType[*cli.DenialError](err); errors.Is(err, sdk.CodeBadArguments) && !explained {
+	err = admin.ExplainDenial(ctx, c, withoutPath(err))
+	refusal, explained := errors.AsType[*sdk.Refusal](err)
+	if explained && strings.Contains(refusal.Reason, "json: unknown field") {
+		return fmt.Errorf("%w; the server runs an earlier release: upgrade all members, then run 'grove member upgrade'", err)
+	}
+	if errors.Is(err, sdk.CodeBadArguments) && !explained {
 		if _, unknown := admin.Locate(ctx); unknown != nil {
 			return fmt.Errorf("refused: %w; the reason is not known: %w", err, unknown)
 		}
@@ -127,23 +127,24 @@ func explainRule(ctx context.Context, admin *cli.AdminClient, c *client.Client, 
 	return err
 }
 
-// install uploads the module and writes the rule. It then deletes the modules that no rule uses any more: those of the
-// replaced rule, or the new one if the server refused the rule.
-func (in *installation) install(ctx context.Context, c *client.Client, m module) error {
-	before, err := readRule(ctx, c, in.Name)
-	if err != nil && !errors.Is(err, sdk.CodeNoNode) {
-		return err
+func (in *installation) install(ctx context.Context, c *client.Client, m *module) error {
+	return withModule(ctx, c, m, func() (rule, error) { return in.write(ctx, c) })
+}
+
+// withModule uploads a module, unless it is nil, and calls write, which changes a rule and returns it as it was. It then
+// deletes the modules that no rule uses any more: those of the replaced rule, or the new one if the write has failed.
+func withModule(ctx context.Context, c *client.Client, m *module, write func() (rule, error)) error {
+	if m != nil {
+		if err := m.upload(ctx, c); err != nil {
+			return err
+		}
 	}
-	if err := m.upload(ctx, c); err != nil {
-		return err
-	}
-	err = in.write(ctx, c)
+	was, err := write()
 	switch {
-	case errors.Is(err, sdk.CodeBadArguments):
-		_ = deleteUnusedModule(ctx, c, m.digest) // if this fails, the leader deletes the module after an hour
-		return sdk.CodeBadArguments              // drop the path of the rule, which tells the user nothing
 	case err == nil:
-		return errors.Join(deleteUnusedModule(ctx, c, before.Module), deleteUnusedModule(ctx, c, before.Previous))
+		return errors.Join(deleteUnusedModule(ctx, c, was.Module), deleteUnusedModule(ctx, c, was.Previous))
+	case m != nil && !errors.Is(err, client.ErrUnknownOutcome):
+		_ = deleteUnusedModule(ctx, c, m.digest) // if this fails, the leader deletes the module after an hour
 	}
 	return err
 }

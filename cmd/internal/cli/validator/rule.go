@@ -33,21 +33,37 @@ func (r rule) usesModule(digest string) bool { return digest == r.Module || dige
 
 func (r rule) path() string { return sdk.JoinPath(rulesRoot, r.Name) }
 
-// write creates the rule, or replaces the one with the same name. A new rule belongs to the user who creates it.
-func (r rule) write(ctx context.Context, c *client.Client) error {
-	path := r.path()
-	r.Name = ""
+// write creates the rule, or replaces the one with the same name and returns that. A new rule belongs to the user who
+// creates it.
+func (r rule) write(ctx context.Context, c *client.Client) (was rule, err error) {
+	data, err := json.Marshal(r.Rule)
+	if err != nil {
+		return was, err
+	}
+	was, err = changeRule(ctx, c, r.Name, func(s succession, current []byte) ([]byte, error) {
+		if json.Unmarshal(current, new(rule)) != nil {
+			return data, nil
+		}
+		return s.replace(current, data)
+	})
+	if !errors.Is(err, sdk.CodeNoNode) {
+		return was, err
+	}
 	ctx, cancel := whileCompiling(ctx)
 	defer cancel()
-	data, err := json.Marshal(r)
-	if err != nil {
-		return err
+	return was, own.Create(ctx, c, r.path(), data)
+}
+
+// validator describes in a few words what judges the writes.
+func (r rule) validator() string {
+	switch kind := r.Kind(); kind {
+	case "module":
+		return fmt.Sprintf("%.12s", r.Module)
+	case "builtin":
+		return kind + " " + r.Builtin
+	default:
+		return kind
 	}
-	err = own.Create(ctx, c, path, data)
-	if errors.Is(err, sdk.CodeNodeExists) {
-		_, err = c.Set(ctx, path, data, sdk.AnyVersion)
-	}
-	return err
 }
 
 // withDefaults returns the rule with the server's defaults for the values that it leaves out.
@@ -55,49 +71,6 @@ func (r rule) withDefaults() rule {
 	r.Mode, r.OnError = cmp.Or(r.Mode, admit.Enforce), cmp.Or(r.OnError, "deny")
 	r.Reads, r.Super = cmp.Or(r.Reads, admit.ReadsNone), cmp.Or(r.Super, admit.SuperJudged)
 	return r
-}
-
-// changeRule changes some keys of a rule, and returns the rule as it was. It fails if another client changes the rule at
-// the same time. All other keys keep their values, including those that only a newer server knows.
-func changeRule(ctx context.Context, c *client.Client, name string, change func(rule) (edits, error)) (before rule, err error) {
-	path := rule{Name: name}.path()
-	data, stat, err := c.Get(ctx, path)
-	if err != nil {
-		return before, err
-	}
-	if err := json.Unmarshal(data, &before); err != nil {
-		return before, fmt.Errorf("rule %s: %w", name, err)
-	}
-	wanted, err := change(before)
-	if err != nil {
-		return before, err
-	}
-	if data, err = wanted.apply(data); err != nil {
-		return before, fmt.Errorf("rule %s: %w", name, err)
-	}
-	ctx, cancel := whileCompiling(ctx)
-	defer cancel()
-	_, err = c.Set(ctx, path, data, stat.Version)
-	return before, err
-}
-
-// edits maps keys of a JSON object to their new values.
-type edits map[string]string
-
-// apply returns the JSON object with the edits applied.
-func (e edits) apply(object []byte) ([]byte, error) {
-	all := map[string]json.RawMessage{}
-	if err := json.Unmarshal(object, &all); err != nil {
-		return nil, err
-	}
-	for key, text := range e {
-		value, err := json.Marshal(text)
-		if err != nil {
-			return nil, err
-		}
-		all[key] = value
-	}
-	return json.Marshal(all)
 }
 
 // readRule reads the rule with this name, whichever program wrote it.

@@ -18,9 +18,9 @@ func TestEditsLeaveTheRest(t *testing.T) {
 		edits  edits
 		want   string
 	}{
-		{`{"module":"a","paths":["/x"]}`, edits{"mode": "off"}, `{"mode":"off","module":"a","paths":["/x"]}`},
-		{`{"module":"a","mode":"off"}`, edits{"mode": "audit"}, `{"mode":"audit","module":"a"}`},
-		{`{"module":"a","later":{"b":[1e400, 9007199254740993]}}`, edits{"module": "b", "previous": "a"},
+		{`{"module":"a","paths":["/x"]}`, edits{"mode": quote("off")}, `{"mode":"off","module":"a","paths":["/x"]}`},
+		{`{"module":"a","mode":"off"}`, edits{"mode": quote("audit")}, `{"mode":"audit","module":"a"}`},
+		{`{"module":"a","later":{"b":[1e400, 9007199254740993]}}`, edits{"module": quote("b"), "previous": quote("a")},
 			`{"later":{"b":[1e400,9007199254740993]},"module":"b","previous":"a"}`},
 		{`{"module":"a"}`, nil, `{"module":"a"}`},
 	} {
@@ -28,8 +28,38 @@ func TestEditsLeaveTheRest(t *testing.T) {
 			t.Errorf("%v in %s: %s, %v, want %s", test.edits, test.object, got, err, test.want)
 		}
 	}
-	if got, err := (edits{"mode": "off"}).apply([]byte(`["module"]`)); err == nil {
+	if got, err := (edits{"mode": quote("off")}).apply([]byte(`["module"]`)); err == nil {
 		t.Errorf("a list became %s", got)
+	}
+}
+
+func TestRollbackReturnsToTheRuleBefore(t *testing.T) {
+	step := func(node []byte, err error) []byte {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return node
+	}
+	is := func(node []byte, want string) {
+		t.Helper()
+		if got := string(step(edits{"before": nil}.apply(node))); got != want {
+			t.Fatalf("%s, want %s", got, want)
+		}
+	}
+	s, first, second := succession{wholeRules: true}, []byte(`{"module":"a","settings":"1"}`), []byte(`{"cel":"true"}`)
+	node := step(s.replace(first, second))
+	node = step(s.replace(node, second)) // installing the same rule again must not forget the one before
+	node = step(s.back(step(withMode(node, "audit"))))
+	is(node, `{"mode":"audit","module":"a","settings":"1"}`)
+	is(step(s.back(node)), `{"cel":"true","mode":"audit","previous":"a"}`)
+
+	// The command of release 0.2.0 has upgraded from b to c, and left the key before as it was.
+	is(step(s.back([]byte(`{"before":{"module":"a"},"module":"c","previous":"b"}`))), `{"module":"b","previous":"c"}`)
+
+	// Below feature level 3 a rule has only the keys of the releases.
+	if got := step(succession{}.replace(first, []byte(`{"module":"b"}`))); string(got) != `{"module":"b","previous":"a"}` {
+		t.Error(string(got))
 	}
 }
 

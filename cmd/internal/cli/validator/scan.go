@@ -17,25 +17,49 @@ import (
 	"github.com/grove-coordination/grove/wasm"
 )
 
-// dryRun holds a rule that scan and replay run locally: a module file with the command's flags, or an installed rule.
+// dryRun holds a rule that scan and replay run locally: one that the flags describe, or an installed one.
 type dryRun struct {
 	rule
-	settingsFile string
+	source source
 }
 
-// addFlags defines the flags that describe the rule for a module file. An installed rule does not need them.
+// addFlags defines the flags that describe a rule that is not installed.
 func (tr *dryRun) addFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.SortFlags = false
-	flags.StringArrayVar(&tr.Paths, "path", nil, "for MODULE: check writes to paths that match `GLOB`; can be repeated (default /**)")
-	flags.StringSliceVar(&tr.Kinds, "kind", nil, "for MODULE: check these kinds of writes: create, set, delete, acl (default all)")
-	flags.StringVar((*string)(&tr.Reads), "reads", "none", "for MODULE: what the module sees besides the write: none, old or tree")
-	flags.StringVar(&tr.settingsFile, "settings", "", "for MODULE: `FILE` with settings, which the module gets when it starts")
-	flags.Uint64Var(&tr.Fuel, "fuel", 0, "for MODULE: instructions that a call may execute; 0: the default")
-	flags.Uint64Var(&tr.Memory, "memory", 0, "for MODULE: bytes of memory for the module; 0: the default")
+	tr.source.addFlags(flags)
+	flags.StringArrayVar(&tr.Paths, "path", nil, "check writes to paths that match `GLOB`; can be repeated (default /**)")
+	flags.StringSliceVar(&tr.Kinds, "kind", nil, "check these kinds of writes: create, set, delete, acl (default all)")
+	flags.StringVar((*string)(&tr.Reads), "reads", "none", "what the module sees besides the write: none, old or tree")
+	flags.Uint64Var(&tr.Fuel, "fuel", 0, "limit of the work for one write; 0: the default")
+	flags.Uint64Var(&tr.Memory, "memory", 0, "bytes of memory for the module; 0: the default")
 }
 
-// run loads a module and calls body with it. It uses the file with this name if there is one, and otherwise the installed
+// split returns the argument that names a module or a rule, and the other arguments. There is no such argument if a flag
+// selects the validator.
+func (tr *dryRun) split(args []string, others int) (fileOrRule string, rest []string, err error) {
+	kind, err := tr.source.kind()
+	switch {
+	case err != nil:
+		return "", nil, err
+	case kind == "" && len(args) == 0:
+		return "", nil, fmt.Errorf("%w, or give the name of an installed rule", errNoValidator)
+	case kind == "":
+		return args[0], args[1:], nil
+	case len(args) > others:
+		return "", nil, fmt.Errorf("--%s and the argument %s exclude each other", kind, args[0])
+	}
+	return "", args, nil
+}
+
+// args returns the check of the arguments for a command that takes so many besides the validator.
+func (tr *dryRun) args(others int) cobra.PositionalArgs {
+	return cobra.MatchAll(cli.RangeArgs(0, others+1), func(_ *cobra.Command, args []string) error {
+		_, _, err := tr.split(args, others)
+		return err
+	})
+}
+
+// run loads a validator and calls body with it. It uses the file with this name if there is one, and otherwise the installed
 // rule. The time that the module takes does not count towards --timeout.
 func (tr *dryRun) run(ctx context.Context, c *client.Client, fileOrRule string, body func(*rehearse.Rehearsal) error) error {
 	r, code, err := tr.load(ctx, c, fileOrRule)
@@ -57,21 +81,22 @@ func (tr *dryRun) run(ctx context.Context, c *client.Client, fileOrRule string, 
 }
 
 func (tr *dryRun) load(ctx context.Context, c *client.Client, fileOrRule string) (r rule, code []byte, err error) {
-	code, err = os.ReadFile(fileOrRule)
-	if errors.Is(err, os.ErrNotExist) {
-		return loadInstalled(ctx, c, fileOrRule)
-	}
-	if err != nil {
-		return r, nil, err
-	}
-	if tr.Settings, err = readSettings(tr.settingsFile); err != nil {
-		return r, nil, err
+	if fileOrRule != "" {
+		if _, err := os.Stat(fileOrRule); errors.Is(err, os.ErrNotExist) {
+			return loadInstalled(ctx, c, fileOrRule)
+		}
+		if err := tr.source.flags.Set("module", fileOrRule); err != nil {
+			return r, nil, err
+		}
 	}
 	if len(tr.Paths) == 0 {
 		tr.Paths = []string{"/**"}
 	}
-	tr.Module = newModule(code).digest
-	return tr.rule, code, nil
+	m, err := tr.source.addTo(&tr.Rule)
+	if m != nil {
+		code = m.code
+	}
+	return tr.rule, code, err
 }
 
 func loadInstalled(ctx context.Context, c *client.Client, name string) (rule, []byte, error) {
@@ -79,7 +104,7 @@ func loadInstalled(ctx context.Context, c *client.Client, name string) (rule, []
 	if errors.Is(err, sdk.CodeNoNode) {
 		return r, nil, errors.New("there is neither a file nor a rule with this name")
 	}
-	if err != nil {
+	if err != nil || r.Module == "" {
 		return r, nil, err
 	}
 	code, err := downloadModule(ctx, c, r.Module)
@@ -89,24 +114,22 @@ func loadInstalled(ctx context.Context, c *client.Client, name string) (rule, []
 func scanCommand(env *cli.Env) *cobra.Command {
 	var tr dryRun
 	cmd := &cobra.Command{
-		Use:   "scan MODULE|RULE [PATH]",
+		Use:   "scan [MODULE|RULE] [PATH]",
 		Short: "Print the existing nodes that a validator would refuse",
 		Long: "Check every node from PATH down (default /) as if it were created now, and print those that the validator would\n" +
-			"refuse. The validator is a module in a file, or an installed rule. The command changes nothing. The exit status is\n" +
-			"1 if a node would be refused.",
-		Args: cli.RangeArgs(1, 2),
+			"refuse. The validator is a module in a file, an installed rule, or one of --schema, --cel and --builtin.\n" +
+			"The command changes nothing. The exit status is 1 if a node would be refused.",
+		Args: tr.args(1),
 		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
-			root := "/"
-			if len(args) == 2 {
-				root = args[1]
-			}
+			name, rest, _ := tr.split(args, 1) // Args has checked them
+			root := append(rest, "/")[0]
 			var count rehearse.Count
-			err := tr.run(ctx, c, args[0], func(r *rehearse.Rehearsal) (err error) {
+			err := tr.run(ctx, c, name, func(r *rehearse.Rehearsal) (err error) {
 				count, err = r.Scan(ctx, cli.NodeReader{Client: c, Timeout: env.Conn.Timeout}, root, findingPrinter(env.Out))
 				return err
 			})
 			if err != nil {
-				return fmt.Errorf("validator scan %s: %w", args[0], err)
+				return fmt.Errorf("%s: %w", strings.TrimSpace("validator scan "+name), err)
 			}
 			return printSummary(env.Out, "nodes", count)
 		}),
@@ -119,25 +142,27 @@ func replayCommand(env *cli.Env) *cobra.Command {
 	var tr dryRun
 	from := int64(-1)
 	cmd := &cobra.Command{
-		Use:   "replay MODULE|RULE",
+		Use:   "replay [MODULE|RULE]",
 		Short: "Print the recent writes that a validator would have refused",
 		Long: "Check the writes in the change log of the server at --admin, and print those that the validator would have refused.\n" +
-			"The validator is a module in a file, or an installed rule. The command changes nothing. The exit status is 1 if a\n" +
-			"write would have been refused. Only a user of auth.super can read the change log: give it with --auth.\n\n" +
+			"The validator is a module in a file, an installed rule, or one of --schema, --cel and --builtin.\n" +
+			"The command changes nothing. The exit status is 1 if a write would have been refused.\n" +
+			"Only a user of auth.super can read the change log: give it with --auth.\n\n" +
 			"The change log does not have the identity of the client, nor the data of a node before its first change in the log.\n" +
 			"If the module asks for such data, the write is counted as undecided.",
-		Args: cli.RangeArgs(1, 1),
+		Args: tr.args(0),
 		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
+			name, _, _ := tr.split(args, 0) // Args has checked them
 			var count rehearse.Count
 			log, err := fetchChangeLog(ctx, env.Admin, from)
 			if err == nil {
-				err = tr.run(ctx, c, args[0], func(r *rehearse.Rehearsal) (err error) {
+				err = tr.run(ctx, c, name, func(r *rehearse.Rehearsal) (err error) {
 					count, err = r.Replay(ctx, cli.NodeReader{Client: c, Timeout: env.Conn.Timeout}, log, findingPrinter(env.Out))
 					return err
 				})
 			}
 			if err != nil {
-				return fmt.Errorf("validator replay %s: %w", args[0], err)
+				return fmt.Errorf("%s: %w", strings.TrimSpace("validator replay "+name), err)
 			}
 			return printSummary(env.Out, "writes", count)
 		}),

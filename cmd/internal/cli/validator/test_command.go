@@ -13,38 +13,59 @@ import (
 )
 
 func testCommand(out *cli.Output) *cobra.Command {
-	return &cobra.Command{
-		Use:   "test MODULE CASES",
-		Short: "Test a module with the writes in a file, without a server",
-		Long: "Let a module judge the writes in a YAML file like a server, and compare the verdicts with those that the file\n" +
-			"expects. 'grove manual validators' explains the file.",
-		Args: cli.RangeArgs(2, 2),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return cli.Fail(withCases(cmd.Context(), out, args[0], args[1], compareCases))
-		},
-	}
+	return casesCommand(out, compareCases, &cobra.Command{
+		Use:   "test [MODULE] CASES",
+		Short: "Test a validator with the writes in a file, without a server",
+		Long: "Let a validator judge the writes in a YAML file like a server, and compare the verdicts with those that the file\n" +
+			"expects. The validator is a module in a file, or one of --schema, --cel and --builtin. 'grove manual validators'\n" +
+			"explains the file.",
+	})
 }
 
 func benchCommand(out *cli.Output) *cobra.Command {
-	return &cobra.Command{
-		Use:   "bench MODULE CASES",
-		Short: "Measure the time and fuel of a module for the writes in a file, without a server",
-		Args:  cli.RangeArgs(2, 2),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return cli.Fail(withCases(cmd.Context(), out, args[0], args[1], measureCases))
-		},
-	}
+	return casesCommand(out, measureCases, &cobra.Command{
+		Use:   "bench [MODULE] CASES",
+		Short: "Measure the time and fuel of a validator for the writes in a file, without a server",
+	})
 }
 
-// withCases loads a module and a file of test cases, and calls do with them.
-func withCases(ctx context.Context, out *cli.Output, module, file string, do func(context.Context, *cli.Output, *harness, *caseFile) error) error {
+// casesFunc does the work of a command with a validator and its test cases.
+type casesFunc func(context.Context, *cli.Output, *harness, *caseFile) error
+
+// casesCommand completes a command that takes a validator and a file of test cases.
+func casesCommand(out *cli.Output, do casesFunc, cmd *cobra.Command) *cobra.Command {
+	var from source
+	from.addFlags(cmd.Flags())
+	cmd.Args = cobra.MatchAll(cli.RangeArgs(1, 2), func(cmd *cobra.Command, args []string) error {
+		if len(args) == 2 {
+			if err := cmd.Flags().Set("module", args[0]); err != nil {
+				return err
+			}
+		}
+		kind, err := from.kind()
+		if kind == "" && err == nil {
+			return errNoValidator
+		}
+		return err
+	})
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		return cli.Fail(withCases(cmd.Context(), out, &from, args[len(args)-1], do))
+	}
+	return cmd
+}
+
+// withCases loads a validator and a file of test cases, and calls do with them.
+func withCases(ctx context.Context, out *cli.Output, from *source, file string, do casesFunc) error {
 	list, err := readCases(file)
 	if err != nil {
 		return err
 	}
-	h, err := openHarness(ctx, module, list)
+	h, err := openHarness(ctx, from, list)
+	if err != nil && from.moduleFile != "" {
+		err = fmt.Errorf("%s: %w", from.moduleFile, err)
+	}
 	if err != nil {
-		return fmt.Errorf("%s: %w", module, err)
+		return err
 	}
 	defer func() { _ = h.close() }() // only frees memory
 	return do(ctx, out, h, list)

@@ -1,4 +1,4 @@
-package main
+package validators
 
 import (
 	"encoding/json"
@@ -65,9 +65,9 @@ func TestRules(t *testing.T) {
 		{sdk.OpSetData, "/other", "{", ""},
 	}
 	for _, test := range tests {
-		err := list.judge(&sdk.WriteOp{Kind: test.kind, Path: test.path, Data: []byte(test.data)})
-		if (err == nil) != (test.refused == "") || err != nil && !strings.HasSuffix(err.Error(), test.refused) {
-			t.Errorf("%v %s %q: %v, want %q", test.kind, test.path, test.data, err, test.refused)
+		reason := list.judge(&sdk.WriteOp{Kind: test.kind, Path: test.path, Data: []byte(test.data)})
+		if (reason == "") != (test.refused == "") || !strings.HasSuffix(reason, test.refused) {
+			t.Errorf("%v %s %q: %v, want %q", test.kind, test.path, test.data, reason, test.refused)
 		}
 	}
 }
@@ -114,8 +114,8 @@ func TestMatch(t *testing.T) {
 		t.Fatal(err)
 	}
 	for data, good := range map[string]bool{"abc": true, "0": true, "abc0": false, "ab\n": false, "\xff": false} {
-		if err := list.judge(&sdk.WriteOp{Kind: sdk.OpSetData, Path: "/a", Data: []byte(data)}); (err == nil) != good {
-			t.Errorf("%q: %v", data, err)
+		if reason := list.judge(&sdk.WriteOp{Kind: sdk.OpSetData, Path: "/a", Data: []byte(data)}); (reason == "") != good {
+			t.Errorf("%q: %v", data, reason)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package main
+package validators
 
 import (
 	"bytes"
@@ -9,8 +9,17 @@ import (
 	"unicode/utf8"
 
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/guest"
 )
+
+// Typed returns a validator that checks the type of data. Each line of the settings has a pattern and a type. Without
+// settings, all data must be JSON.
+func Typed(settings []byte) (Validator, error) {
+	if settings == nil {
+		settings = []byte("/** json")
+	}
+	list, err := parse(string(settings))
+	return Validator{Reads: "none", Judge: Each(list.judge)}, err
+}
 
 // rules are tried in order; the first whose pattern matches the path decides.
 type rules []rule
@@ -77,14 +86,6 @@ func parseMatch(glob sdk.Glob, expression string) (rule, error) {
 	return rule{glob, "text that matches " + expression, fits}, nil
 }
 
-func mustParse(settings string) rules {
-	list, err := parse(settings)
-	if err != nil {
-		panic(err)
-	}
-	return list
-}
-
 // unseen names what people do not see in data that looks right, such as a newline behind it.
 func (r rule) unseen(data []byte) string {
 	bare := bytes.TrimSpace(bytes.TrimPrefix(data, []byte(mark)))
@@ -103,15 +104,10 @@ func (r rule) unseen(data []byte) string {
 
 const mark = "\uFEFF" // the byte-order mark
 
-// judge refuses data that does not fit. Nodes without data are folders, and pass.
-func (list rules) judge(op *sdk.WriteOp) error {
-	switch op.Kind {
-	case sdk.OpCreate, sdk.OpCreate2, sdk.OpCreateContainer, sdk.OpCreateTTL, sdk.OpSetData:
-	default:
-		return nil
-	}
-	if len(op.Data) == 0 {
-		return nil
+// judge returns the reason to refuse data that does not fit, or "". Nodes without data are folders, and pass.
+func (list rules) judge(op *sdk.WriteOp) string {
+	if len(op.Data) == 0 || !creates(op) && op.Kind != sdk.OpSetData {
+		return ""
 	}
 	match := sdk.Glob.Match
 	if op.Mode.Sequential() {
@@ -120,10 +116,10 @@ func (list rules) judge(op *sdk.WriteOp) error {
 	for _, rule := range list {
 		if match(rule.glob, op.Path) {
 			if !rule.fits(op.Data) {
-				return guest.Reject(op.Path + ": must be " + rule.wanted + rule.unseen(op.Data))
+				return op.Path + ": must be " + rule.wanted + rule.unseen(op.Data)
 			}
-			return nil
+			return ""
 		}
 	}
-	return nil
+	return ""
 }

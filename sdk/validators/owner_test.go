@@ -1,4 +1,4 @@
-package main
+package validators
 
 import (
 	"testing"
@@ -12,10 +12,10 @@ func TestEveryKindOfCreate(t *testing.T) {
 	for _, kind := range []sdk.OpKind{sdk.OpCreate, sdk.OpCreate2, sdk.OpCreateContainer, sdk.OpCreateTTL, sdk.OpSetACL} {
 		open := sdk.Write{Identities: who, Ops: []sdk.WriteOp{{Kind: kind, Path: "/a", ACL: sdk.OpenACL()}}}
 		mine := sdk.Write{Identities: who, Ops: []sdk.WriteOp{{Kind: kind, Path: "/a", ACL: []sdk.ACL{{Perms: sdk.PermAll, Identity: who[0]}}}}}
-		if judge(&open) == nil {
+		if judgeOwner(&open) == nil {
 			t.Errorf("%v: an open list passes", kind)
 		}
-		if err := judge(&mine); err != nil {
+		if err := judgeOwner(&mine); err != nil {
 			t.Errorf("%v: %v", kind, err)
 		}
 	}

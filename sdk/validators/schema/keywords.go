@@ -1,4 +1,4 @@
-package main
+package schema
 
 import (
 	"fmt"
@@ -22,11 +22,11 @@ var keywords = map[string]string{
 
 // misspelled returns an error for a keyword that is one letter away from one that JSON Schema has: "requierd" would restrict
 // nothing. Other unknown keywords are allowed, because a schema can have keywords of its own.
-func misspelled(schema any) error {
+func misspelled(schema any, place string) error {
 	switch schema := schema.(type) {
 	case []any: // items was a list once
-		for _, each := range schema {
-			if err := misspelled(each); err != nil {
+		for i, each := range schema {
+			if err := misspelled(each, fmt.Sprint(place, "/", i)); err != nil {
 				return err
 			}
 		}
@@ -35,16 +35,19 @@ func misspelled(schema any) error {
 			kind, known := keywords[key]
 			if !known {
 				if meant := nearest(key); meant != "" {
-					return fmt.Errorf("unknown keyword %q: %s is meant", key, meant)
+					return fmt.Errorf("%s/%s: unknown keyword %q: %s is meant", place, key, key, meant)
 				}
 				continue
 			}
-			below := schema[key]
-			if each, ok := below.(map[string]any); ok && kind == "keys" {
-				below = slices.Collect(maps.Values(each))
+			below := map[string]any{"": schema[key]}
+			if each, ok := schema[key].(map[string]any); ok && kind == "keys" {
+				below = each
 			}
-			if kind != "" {
-				if err := misspelled(below); err != nil {
+			for _, name := range slices.Sorted(maps.Keys(below)) {
+				if kind == "" {
+					break
+				}
+				if err := misspelled(below[name], strings.TrimSuffix(place+"/"+key+"/"+name, "/")); err != nil {
 					return err
 				}
 			}

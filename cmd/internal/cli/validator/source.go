@@ -1,0 +1,150 @@
+package validator
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"github.com/grove-coordination/grove/cmd/internal/config/parse"
+	"github.com/grove-coordination/grove/core/admit"
+	"github.com/grove-coordination/grove/sdk/textfile"
+)
+
+// source holds the flags that say what judges the writes of a rule.
+type source struct {
+	flags *pflag.FlagSet
+
+	moduleFile, schemaFile, settingsFile string
+	cel, message, builtin, format        string
+}
+
+// kindFlags each select a kind of validator.
+var kindFlags = []string{"schema", "cel", "builtin", "module"}
+
+// foreignKeys lists for each kind of validator the keys that its rule cannot have.
+var foreignKeys = map[string][]string{
+	"schema":  {"cel", "builtin", "module", "message", "settings", "memory"},
+	"cel":     {"schema", "builtin", "module", "settings", "memory"},
+	"builtin": {"schema", "cel", "module", "message", "format", "fuel", "memory"},
+	"module":  {"schema", "cel", "builtin", "message", "format"},
+}
+
+var errNoValidator = errors.New("name the validator with one of --schema, --cel, --builtin and --module")
+
+func (s *source) addFlags(flags *pflag.FlagSet) {
+	s.flags, flags.SortFlags = flags, false
+	flags.StringVar(&s.schemaFile, "schema", "", "`FILE` with a JSON Schema, in JSON or YAML, that the data must fit")
+	flags.StringVar(&s.cel, "cel", "", "`EXPRESSION` in CEL that must be true, such as 'new.replicas <= old.replicas + 2'")
+	flags.StringVar(&s.message, "message", "", "for --cel: `TEXT` that a refused client gets")
+	flags.StringVar(&s.format, "format", "", "for --schema and --cel: the data must be json or yaml (default either)")
+	flags.StringVar(&s.builtin, "builtin", "", "`NAME` of a finished validator: typed, naming, size, immutable, monotonic, references, owner, json-schema")
+	flags.StringVar(&s.moduleFile, "module", "", "`FILE` with a WebAssembly module")
+	flags.StringVar(&s.settingsFile, "settings", "", "for --builtin and --module: `FILE` with settings")
+}
+
+// kind returns the name of the flag that selects the validator, or "" if there is none.
+func (s *source) kind() (kind string, err error) {
+	for _, name := range kindFlags {
+		switch {
+		case !s.flags.Changed(name):
+		case kind != "":
+			return "", fmt.Errorf("--%s and --%s exclude each other: install a rule for each", kind, name)
+		case s.flags.Lookup(name).Value.String() == "":
+			return "", fmt.Errorf("--%s is empty", name)
+		default:
+			kind = name
+		}
+	}
+	return kind, nil
+}
+
+// read returns the keys of the rule that the given flags set, and the module if there is one. If the flags select a
+// validator, the edits remove the keys of other kinds.
+func (s *source) read() (e edits, m *module, err error) {
+	kind, err := s.kind()
+	if err != nil {
+		return nil, nil, err
+	}
+	e = edits{}
+	for name, text := range map[string]string{"cel": s.cel, "message": s.message, "builtin": s.builtin, "format": s.format} {
+		if s.flags.Changed(name) {
+			e[name] = quote(text)
+		}
+	}
+	if s.flags.Changed("settings") {
+		if e["settings"], err = readSettings(s.settingsFile); err != nil {
+			return nil, nil, err
+		}
+	}
+	switch kind {
+	case "schema":
+		e["schema"], err = readSchema(s.schemaFile)
+	case "module":
+		var code []byte
+		code, err = os.ReadFile(s.moduleFile)
+		m = new(newModule(code))
+		e["module"] = quote(m.digest)
+	}
+	for _, key := range foreignKeys[kind] {
+		if _, given := e[key]; !given {
+			e[key] = nil
+		}
+	}
+	return e, m, err
+}
+
+// addTo sets the keys of a rule that the flags describe, and returns the module if there is one.
+func (s *source) addTo(r *admit.Rule) (*module, error) {
+	e, m, err := s.read()
+	if err != nil {
+		return nil, err
+	}
+	data, err := e.apply([]byte("{}"))
+	if err != nil {
+		return nil, err
+	}
+	return m, json.Unmarshal(data, r)
+}
+
+// readSchema returns the schema in a file as JSON. A file named .yaml or .yml is read as YAML.
+func readSchema(file string) (json.RawMessage, error) {
+	text, err := textfile.Read(file)
+	if err != nil {
+		return nil, err
+	}
+	schema := json.RawMessage(text)
+	switch strings.ToLower(filepath.Ext(file)) {
+	case ".yaml", ".yml":
+		schema, err = yamlToJSON(text)
+	default:
+		err = admit.CheckJSON(schema)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %s", file, parse.OneLine(err))
+	}
+	return schema, nil
+}
+
+func yamlToJSON(text string) (json.RawMessage, error) {
+	document, err := parse.YAMLDocument(text)
+	if err != nil {
+		return nil, err
+	}
+	if document == nil {
+		return nil, errors.New("the file is empty")
+	}
+	var value any
+	if err := document.Decode(&value); err != nil {
+		return nil, err
+	}
+	data, err := json.Marshal(value)
+	if _, unsupported := errors.AsType[*json.UnsupportedTypeError](err); unsupported {
+		return nil, errors.New("a key is not a text: put it in quotes")
+	}
+	return data, err
+}

@@ -1,0 +1,142 @@
+package admit
+
+import (
+	"slices"
+
+	"github.com/grove-coordination/grove/core/internal/feature"
+	"github.com/grove-coordination/grove/core/internal/footprint"
+	"github.com/grove-coordination/grove/core/tree"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// Cluster is the Nodes of a server. With other Nodes, every node counts as open and the feature level as the newest.
+type Cluster interface {
+	Nodes
+	// GetWithACL is Get, and also returns the ACL that the node has at that moment.
+	GetWithACL(path string) (sdk.Node, []sdk.ACL)
+	// FeatureLevel returns the feature level of the cluster.
+	FeatureLevel() int
+}
+
+// openCluster makes a Cluster of Nodes that are none.
+type openCluster struct{ Nodes }
+
+func (c openCluster) GetWithACL(path string) (sdk.Node, []sdk.ACL) { return c.Get(path), nil }
+func (openCluster) FeatureLevel() int                              { return feature.Newest }
+
+// targets follows the ACLs of the nodes that the operations of one write meet.
+type targets struct {
+	nodes   Cluster
+	who     []sdk.Identity
+	pending footprint.Pending    // nil: none
+	changed map[string][]sdk.ACL // by the earlier operations of a multi
+	early   bool                 // a pending write changes an ACL that was asked for
+}
+
+// eachACL calls visit with the ACL that protects the data of each operation at the given places. That is nil for an
+// operation without data, and for a node that does not exist.
+func (t *targets) eachACL(op *sdk.Op, at []int, visit func(i int, acl []sdk.ACL)) {
+	for place, i := 0, 0; i < len(at); place++ {
+		each := part(op, place)
+		if place == at[i] {
+			visit(i, t.ofData(each))
+			i++
+		}
+		if kindNames[each.Kind] == "create" && i < len(at) {
+			if t.changed == nil {
+				t.changed = make(map[string][]sdk.ACL)
+			}
+			t.changed[createdKey(each)] = t.requested(each.ACL)
+		}
+	}
+}
+
+// createdKey returns the path of a create, and for a sequential one a key that stands for all its siblings.
+func createdKey(op *sdk.Op) string {
+	if op.Mode.Sequential() {
+		return footprint.Parent(op.Path) + "//"
+	}
+	return op.Path
+}
+
+func (t *targets) ofData(op *sdk.Op) []sdk.ACL {
+	if len(op.Data) == 0 {
+		return nil
+	}
+	if op.Kind != sdk.OpSetData {
+		return t.requested(op.ACL)
+	}
+	if acl, ok := t.changed[op.Path]; ok {
+		return acl
+	}
+	if node, acl := t.current(op.Path); node.Present {
+		return acl
+	}
+	return t.changed[footprint.Parent(op.Path)+"//"]
+}
+
+// requested returns the ACL of a create with the writer's logins in place of the scheme auth.
+func (t *targets) requested(acl []sdk.ACL) []sdk.ACL {
+	at := slices.IndexFunc(acl, func(entry sdk.ACL) bool { return entry.Scheme == "auth" && entry.Perms&sdk.PermRead != 0 })
+	if at < 0 {
+		return acl
+	}
+	resolved := slices.Clone(acl)
+	for _, login := range logins(t.who) {
+		resolved = append(resolved, sdk.ACL{Perms: sdk.PermRead, Identity: login})
+	}
+	return resolved
+}
+
+// obstacle returns the code with which the tree would refuse an operation at the moment, because of an ACL or because a node
+// does or does not exist. Exists has the nodes that earlier operations of the multi have created or deleted.
+func (t *targets) obstacle(op *sdk.Op, exists map[string]bool) sdk.Code {
+	path, perm, kind := op.Path, sdk.PermWrite, kindNames[op.Kind]
+	switch kind {
+	case "create":
+		path, perm = footprint.Parent(op.Path), sdk.PermCreate
+	case "delete":
+		path, perm = footprint.Parent(op.Path), sdk.PermDelete
+	case "acl":
+		perm = sdk.PermAdmin
+	case "":
+		return sdk.OK
+	}
+	if exists[path] {
+		return sdk.OK // the client has chosen its ACL
+	}
+	switch node, acl := t.current(path); {
+	case !node.Present:
+		return sdk.CodeNoNode
+	case !tree.Permits(acl, t.who, perm):
+		return sdk.CodeNoAuth
+	}
+	if _, changed := exists[op.Path]; kind == "create" && !op.Mode.Sequential() && !changed {
+		if node, _ := t.current(op.Path); node.Present {
+			return sdk.CodeNodeExists
+		}
+	}
+	return sdk.OK
+}
+
+// firstObstacle returns the refusal of the first operation that has an obstacle, or nil.
+func (t *targets) firstObstacle(write *sdk.Op) *sdk.Rejection {
+	exists := make(map[string]bool)
+	for place := range max(len(write.Ops), 1) {
+		op := part(write, place)
+		if code := t.obstacle(op, exists); code != sdk.OK {
+			return &sdk.Rejection{Op: place, Code: code}
+		}
+		if kind := kindNames[op.Kind]; kind == "delete" || kind == "create" && !op.Mode.Sequential() {
+			exists[op.Path] = kind == "create"
+		}
+	}
+	return nil
+}
+
+// current returns a node and its ACL, and notes if a pending write changes them.
+func (t *targets) current(path string) (sdk.Node, []sdk.ACL) {
+	t.early = t.early || t.pending != nil && (t.pending.Changes(footprint.Key{Path: path, Aspect: footprint.ACL}) ||
+		numbered(path) && t.pending.Changes(footprint.Key{Path: footprint.Parent(path), Aspect: footprint.Numbered}))
+	return t.nodes.GetWithACL(path)
+}

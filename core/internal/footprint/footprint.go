@@ -1,0 +1,73 @@
+// Package footprint names the parts of the tree that a write changes, and that a validator reads. A verdict depends on a
+// write only if the two have a key in common.
+package footprint
+
+import (
+	"strings"
+
+	"github.com/grove-coordination/grove/core/txn"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// Aspect is a part of a node.
+type Aspect uint8
+
+// The parts of a node that change independently.
+const (
+	Data     Aspect = iota // its existence and its data
+	Children               // the names of its children
+	ACL                    // its ACL, which also changes when it is created or deleted
+	Numbered               // its sequential children, whose names are not known before they are created
+)
+
+// Key is one aspect of one node.
+type Key struct {
+	Path   string
+	Aspect Aspect
+}
+
+// Pending tells a validator about the earlier writes of a session that are not applied yet.
+type Pending interface {
+	// Changes reports whether one of those writes may change a key.
+	Changes(key Key) bool
+}
+
+// Append appends the keys that a write may change. They share memory with the write.
+func Append(keys []Key, op *sdk.Op) []Key {
+	switch op.Kind {
+	case sdk.OpMulti:
+		for i := range op.Ops {
+			keys = Append(keys, &op.Ops[i])
+		}
+	case sdk.OpSetData:
+		keys = append(keys, Key{op.Path, Data})
+	case sdk.OpSetACL:
+		keys = append(keys, Key{op.Path, ACL})
+	case sdk.OpCreate, sdk.OpCreate2, sdk.OpCreateContainer, sdk.OpCreateTTL, sdk.OpDelete:
+		keys = append(keys, Key{Parent(op.Path), Children})
+		if op.Mode.Sequential() {
+			return append(keys, Key{Parent(op.Path), Numbered})
+		}
+		keys = append(keys, Key{op.Path, Data}, Key{op.Path, ACL})
+	}
+	return keys
+}
+
+// OfGuard returns the key whose change breaks a guard. It shares memory with the guard.
+func OfGuard(guard *txn.Guard) Key {
+	if guard.Kind == txn.GuardChildren {
+		return Key{guard.Path, Children}
+	}
+	return Key{guard.Path, Data}
+}
+
+// Clone returns a key with its own copy of the path.
+func (k Key) Clone() Key { return Key{strings.Clone(k.Path), k.Aspect} }
+
+// Parent returns the path of the parent. The path may end with a slash, as that of a sequential create can.
+func Parent(path string) string {
+	if at := strings.LastIndexByte(path, '/'); at > 0 {
+		return path[:at]
+	}
+	return "/"
+}

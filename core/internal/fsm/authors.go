@@ -1,0 +1,82 @@
+package fsm
+
+import (
+	"slices"
+
+	"github.com/grove-coordination/grove/core/internal/feature"
+	"github.com/grove-coordination/grove/core/tree"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// AuthorsRoot has a child for each rule, which says who wrote the rule last. Only Apply writes there.
+//
+// The child's ACL names the author's identities, because getACL hides password hashes and getData would not. So every
+// client can read the child, and programs that walk the whole tree meet no error. Its data is superAuthor or empty.
+const AuthorsRoot = sdk.ZooKeeperRoot + "/validators"
+
+const superAuthor = "super"
+
+var readableByAll = sdk.ACL{Perms: sdk.PermRead, Identity: sdk.Anyone}
+
+// Author returns the identities of the client that wrote a rule last. A rule from before feature level 3 has no known
+// author, and keeps the rights of the super identity.
+func (s *State) Author(rule string) []sdk.Identity {
+	data, acl, _, known := s.Tree.Get(sdk.JoinPath(AuthorsRoot, rule))
+	if !known || string(data) == superAuthor {
+		return []sdk.Identity{sdk.Super}
+	}
+	who := make([]sdk.Identity, len(acl))
+	for i := range acl {
+		who[i] = acl[i].Identity
+	}
+	return who
+}
+
+// recordAuthors updates the authors of the rules that a write has changed, and appends the effects of that.
+func (m *Machine) recordAuthors(who []sdk.Identity, effects []tree.Effect) []tree.Effect {
+	if !m.Level.Has(feature.RuleAuthors) {
+		return effects
+	}
+	for i := range len(effects) {
+		if !sdk.Below(effects[i].Path, RulesRoot) || effects[i].Kind == sdk.ACLChanged {
+			continue
+		}
+		if parent, rule := sdk.SplitPath(effects[i].Path); parent == RulesRoot {
+			effects = m.recordAuthor(rule, who, effects)
+		}
+	}
+	return effects
+}
+
+func (m *Machine) recordAuthor(rule string, who []sdk.Identity, effects []tree.Effect) []tree.Effect {
+	actor := tree.Actor{Identities: append(slices.Clip(who), sdk.Super)}
+	write := func(op sdk.Op) (code sdk.Code) {
+		op.Version = sdk.AnyVersion
+		_, code, effects = m.Tree.Write(m.stamp(), actor, &op, effects)
+		return code
+	}
+	path := sdk.JoinPath(AuthorsRoot, rule)
+	write(sdk.Op{Kind: sdk.OpDelete, Path: path})
+	if _, exists := m.Tree.Stat(sdk.JoinPath(RulesRoot, rule)); !exists {
+		write(sdk.Op{Kind: sdk.OpDelete, Path: AuthorsRoot}) // it fails while another rule has an author
+		return effects
+	}
+	write(sdk.Op{Kind: sdk.OpCreate, Path: AuthorsRoot, ACL: []sdk.ACL{readableByAll}})
+	if sdk.IsSuper(who) {
+		write(sdk.Op{Kind: sdk.OpCreate, Path: path, Data: []byte(superAuthor), ACL: []sdk.ACL{readableByAll}})
+		return effects
+	}
+	// The tree refuses "auth" for a client without a login, and an address with a zone. The last list is always valid.
+	login, addresses := []sdk.ACL{{Perms: sdk.PermRead, Identity: sdk.Identity{Scheme: "auth"}}}, []sdk.ACL(nil)
+	for _, identity := range who {
+		if identity.Scheme == "ip" {
+			addresses = append(addresses, sdk.ACL{Perms: sdk.PermRead, Identity: identity})
+		}
+	}
+	for _, named := range [][]sdk.ACL{slices.Concat(login, addresses), login, addresses, nil} {
+		if write(sdk.Op{Kind: sdk.OpCreate, Path: path, ACL: append([]sdk.ACL{readableByAll}, named...)}) == sdk.OK {
+			break
+		}
+	}
+	return effects
+}

@@ -1,0 +1,119 @@
+// Package native runs the rules that need no WebAssembly module: a JSON Schema, an expression in CEL, or a built-in
+// validator.
+//
+// These validators never fail. They refuse a write that they cannot check, because its data cannot be parsed or it costs too
+// much. So no client can make on_error accept a write.
+package native
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/grove-coordination/grove/core/internal/native/document"
+	"github.com/grove-coordination/grove/core/internal/native/expression"
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/validators"
+	"github.com/grove-coordination/grove/sdk/validators/schema"
+)
+
+const (
+	maxFuel   = 100_000_000 // that a rule may ask for
+	maxReason = 512         // bytes
+)
+
+var builtins = map[string]func(settings []byte) (validators.Validator, error){
+	"immutable": validators.Immutable, "json-schema": schema.ByPath, "monotonic": validators.Monotonic, "naming": validators.Naming,
+	"owner": validators.Owner, "references": validators.References, "size": validators.Size, "typed": validators.Typed,
+}
+
+// Rule holds the keys of a rule that describe its validator. One of Builtin, Schema and CEL is set.
+type Rule struct {
+	Name     string
+	Builtin  string
+	Settings []byte // of Builtin; nil for none
+	Schema   []byte
+	CEL      string
+	Message  string // of CEL
+	Format   string // of the data: json, yaml, or "" for either
+	Fuel     uint64 // 0: the default
+}
+
+// validator implements sdk.Validator.
+type validator struct {
+	name  string
+	reads string
+	judge func(write *sdk.Write) (fuel uint64, err error)
+}
+
+// Load returns the validator of a rule. The error is one line that names the mistake and its place.
+func Load(r Rule) (sdk.Validator, error) {
+	if r.Fuel > maxFuel {
+		return nil, fmt.Errorf("fuel: %d is more than the limit of %d", r.Fuel, maxFuel)
+	}
+	parse := document.Parser(r.Format)
+	switch {
+	case r.Schema != nil:
+		s, err := schema.Compile(r.Schema)
+		if err != nil {
+			return nil, fmt.Errorf("schema: %w", err)
+		}
+		c := &schema.Checker{For: func(*sdk.WriteOp) *schema.Schema { return s }, Parse: parse, Fuel: cmp.Or(r.Fuel, schema.DefaultFuel)}
+		return &validator{r.Name, "none", c.Judge}, nil
+	case r.CEL != "":
+		e, err := expression.Compile(expression.Config{Text: r.CEL, Message: r.Message, Parse: parse, Fuel: r.Fuel})
+		if err != nil {
+			return nil, fmt.Errorf("cel: %w", err)
+		}
+		return &validator{r.Name, e.Reads(), e.Judge}, nil
+	}
+	build := builtins[r.Builtin]
+	if build == nil {
+		return nil, fmt.Errorf("builtin: %.40q is none of %s", r.Builtin, strings.Join(slices.Sorted(maps.Keys(builtins)), ", "))
+	}
+	v, err := build(r.Settings)
+	if err != nil {
+		return nil, fmt.Errorf("settings of %s: %w", r.Builtin, err)
+	}
+	return &validator{r.Name, v.Reads, func(write *sdk.Write) (uint64, error) { return 0, v.Judge(write) }}, nil
+}
+
+// Name implements sdk.Validator.
+func (v *validator) Name() string { return v.name }
+
+// Reads returns what the validator must see besides the write: none, old or tree.
+func (v *validator) Reads() string { return v.reads }
+
+// Validate implements sdk.Validator.
+func (v *validator) Validate(ctx context.Context, write sdk.Write) error {
+	_, err := v.Measure(ctx, write)
+	return err
+}
+
+// Measure is Validate that also returns the fuel that the write has used.
+func (v *validator) Measure(_ context.Context, write sdk.Write) (fuel uint64, err error) {
+	defer func() {
+		if p := recover(); p != nil { // a library's fault on a client's data must neither end the server nor accept the write
+			err = &sdk.Rejection{Code: sdk.CodeBadArguments, Reason: fmt.Sprint("the rule cannot check this write: ", p)}
+		}
+		if rejection, ok := errors.AsType[*sdk.Rejection](err); ok {
+			rejection.Reason = shortLine(rejection.Reason)
+		}
+	}()
+	return v.judge(&write)
+}
+
+// shortLine returns a copy of the beginning of a reason, as valid UTF-8 without control characters.
+func shortLine(reason string) string {
+	return strings.Clone(strings.Map(func(r rune) rune {
+		if unicode.IsControl(r) {
+			return ' '
+		}
+		return r
+	}, strings.ToValidUTF8(reason[:min(len(reason), maxReason)], "")))
+}
