@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"testing"
 
 	"github.com/grove-coordination/grove/core/internal/feature"
@@ -62,10 +63,11 @@ func TestOperatorRaisesTheLevel(t *testing.T) {
 	}{
 		{"level=2", nil, sdk.CodeNoAuth, 1},
 		{"level=1", []sdk.Identity{super}, sdk.OK, 1},
-		{"level=3", []sdk.Identity{super}, sdk.CodeBadArguments, 1},
+		{fmt.Sprint("level=", FeatureLevel+1), []sdk.Identity{super}, sdk.CodeBadArguments, 1},
 		{"level=x", []sdk.Identity{super}, sdk.CodeBadArguments, 1},
 		{"level=2", []sdk.Identity{super}, sdk.OK, 2},
 		{"level=1", []sdk.Identity{super}, sdk.OK, 2},
+		{"level=3", []sdk.Identity{super}, sdk.OK, 3},
 	} {
 		code := raise(c.text, c.who...)
 		n.sessions.lock.RLock()

@@ -171,7 +171,7 @@ func migrating(t *testing.T, e *fakeEnsemble) *testCluster {
 	t.Helper()
 	c := openClusterWith(t, Config{Ensemble: e})
 	for _, n := range c.nodes {
-		await(t, "the cluster has level 2", func() bool { return n.Level() == 2 })
+		await(t, "the cluster has its level", func() bool { return n.Level() == FeatureLevel })
 	}
 	return c
 }
@@ -426,7 +426,7 @@ func TestMigrationNeedsAnEmptyCluster(t *testing.T) {
 // A cluster whose disk is almost full does not copy an ensemble, and says so.
 func TestMigrationNeedsDiskSpace(t *testing.T) {
 	n := openNode(t, Config{ID: "n1", Ensemble: newFakeEnsemble(1), MinFree: 1 << 60})
-	await(t, "the cluster has level 2", func() bool { return n.Level() == 2 })
+	await(t, "the cluster has its level", func() bool { return n.Level() == FeatureLevel })
 	if r := step(t, n, MigrationRequest{Do: "start", From: "zk1:2888"}); r.Error != "" {
 		t.Fatal(r.Error)
 	}

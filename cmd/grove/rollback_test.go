@@ -10,9 +10,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"reflect"
 	"regexp"
 	"strings"
@@ -120,7 +118,6 @@ var rollbackCases = []rollbackCase{
 // TestRollbackByCommandAndHTTP prepares each case twice, restores one copy with the command and the other over HTTP, and
 // expects the same nodes and the same reason. Before that, both must list the same changes.
 func TestRollbackByCommandAndHTTP(t *testing.T) {
-	modules := buildModules(t, "json-schema")
 	s := startWithHTTP(t)
 	alice, super := s.dial("alice"), s.dial("super")
 	s.mustRun("history", "on", "/t", "--keep", "5")
@@ -133,12 +130,7 @@ func TestRollbackByCommandAndHTTP(t *testing.T) {
 			copies[i][j] = tree
 		}
 	}
-	schema := filepath.Join(modules, "schema.json")
-	if err := os.WriteFile(schema, []byte(`{"type": ["object", "string"]}`), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	s.mustRun("validator", "install", "schema", "--module", filepath.Join(modules, "json-schema.wasm"), "--settings", schema,
-		"--path", "/t/*/json/**")
+	s.mustRun("validator", "install", "schema", "--cel", "new != null", "--kind", "create,set", "--path", "/t/*/json/**")
 
 	for i, c := range rollbackCases {
 		t.Run(c.name, func(t *testing.T) {

@@ -153,7 +153,7 @@ func (b *logBuffer) Write(p []byte) (int, error) {
 func TestOtherVersionsAreLogged(t *testing.T) {
 	for want, data := range map[string][]byte{
 		"request has version 7":                 {0xA3, 7, 1, 0, 0},
-		"one of another version":                {0xA9},
+		"one of another version":                {0xBF},
 		"this node has no tls.peer_certificate": {0x16, 3, 1},
 	} {
 		var out logBuffer

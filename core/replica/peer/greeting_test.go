@@ -29,7 +29,7 @@ func TestUnknownConnectionIsRefusedAndLoggedOnce(t *testing.T) {
 		after        time.Duration
 	}{
 		"HTTP":                          {"G", "not a Grove node", 0},
-		"later kind of connection":      {"\xA9", "one of another version", 0},
+		"later kind of connection":      {"\xBF", "one of another version", 0},
 		"TLS, and this node has none":   {"\x16", "no tls.peer_certificate", 0},
 		"silence":                       {"", "i/o timeout", greetTimeout},
 		"half of a greeting":            {"\xA1\x00\x00", "i/o timeout", greetTimeout},

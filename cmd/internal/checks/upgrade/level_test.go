@@ -71,7 +71,7 @@ func TestConfirmedUpgrade(t *testing.T) {
 	if s.level() == before {
 		t.Skip("this version adds no feature level to that of the release")
 	}
-	for _, reason := range []string{newRecord, "no snapshot can be read"} {
+	for _, reason := range []string{newRecord, "no snapshot can be read|the snapshot has feature level"} {
 		nodes := tree(t, s.dial(super))
 		s.stop()
 		s.refuses(release, reason)
