@@ -7,6 +7,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/grove-coordination/grove/core/admit"
@@ -83,10 +84,10 @@ func (l denialLister) ask(ctx context.Context, id string) (records []admit.Recor
 	defer cancel()
 	answer, err := l.log.Denials(ctx, id)
 	switch {
+	case len(answer) == 0 && (err == nil || errors.Is(err, syscall.ECONNRESET)):
+		return nil, errors.New("it closed the connection; release 0.2.0 lists denials only on its own admin port")
 	case err != nil:
 		return nil, err
-	case len(answer) == 0:
-		return nil, errors.New("its release lists denials only on its own admin port")
 	}
 	err = json.Unmarshal(answer, &records)
 	return records, err

@@ -30,12 +30,12 @@ func TestIndependentWritesOverlapAndDependentOnesWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := &reading{fakeNode: newFakeNode()}
 		node.served = session.NewServed(node, sdk.SessionInfo{ID: 7}, 0, 1, session.DefaultWindow, nil)
-		for i, path := range []string{"/a", "/b", "/a", "/c"} {
+		for i, path := range []string{"/a", "/b", "/b", "/c"} {
 			if op := set(path, fmt.Append(nil, i)); node.served.Submit(t.Context(), uint64(i), &op) != nil {
 				t.Fatal("the session has ended")
 			}
 		}
-		for _, want := range []string{"[/a= /b=]", "[/a= /b= /a=0 /c=]"} {
+		for _, want := range []string{"[/a= /b=]", "[/a= /b= /b=1 /c=]"} {
 			if synctest.Wait(); fmt.Sprint(node.seen) != want || len(node.log) != 2 {
 				t.Fatalf("judged %v, want %s; %d writes are in the log", node.seen, want, len(node.log))
 			}
