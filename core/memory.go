@@ -205,11 +205,11 @@ func (g *memoryGuard) applied(batch []replica.Entry, to *tree.Tree) {
 	}
 }
 
-// beforeReply opens the gate if a write has made room, because its client may write again before the batch is applied. The
-// caller holds the state.
+// beforeReply opens the gate if a write has made room, and closes it if a write has used the room up, because the client
+// may write again before the batch is applied. The caller holds the state.
 func (g *memoryGuard) beforeReply(to *tree.Tree) {
-	if g.gate.Full() {
-		g.gate.SetData(to.Footprint())
+	if size := to.Footprint(); g.gate.MayChange(size) {
+		g.gate.SetData(size)
 	}
 }
 

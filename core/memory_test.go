@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -82,6 +83,23 @@ func TestLittleMemoryLeavesDeletes(t *testing.T) {
 	c.must(sdk.Op{Kind: sdk.OpMulti, Ops: []sdk.Op{remove("/n1"), remove("/n2")}})
 	if s := statusOf(t, n); len(s.Warnings) != 0 {
 		t.Errorf("at 70 %% the warnings are %q", s.Warnings)
+	}
+}
+
+// A client has its reply before the rest of the batch is applied. The gate is closed by then.
+func TestGateClosesBeforeTheReply(t *testing.T) {
+	g := wired(t, Config{Memory: roomFor(1 << 20)}, olderMembers{}).memory
+	data := tree.New()
+	for i := range 10 {
+		if g.refusal() != "" {
+			t.Fatalf("the gate is closed after %d nodes", i)
+		}
+		op := create(fmt.Sprint("/n", i), tenthOfMiB)
+		data.Write(tree.Stamp{Zxid: int64(i + 1)}, tree.Actor{}, &op, nil)
+		g.beforeReply(data)
+	}
+	if g.refusal() == "" {
+		t.Error("the gate is open, and the data takes all the room")
 	}
 }
 

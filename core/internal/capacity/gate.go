@@ -51,8 +51,10 @@ func mib(bytes int64) int64 { return (bytes + 1<<19) >> 20 }
 
 // Gate compares the size of the data with the capacity of this member and of all voters. It is open until it gets a report.
 type Gate struct {
-	Self string      // id of this member; set before the first report
-	full atomic.Bool // state.Level is Full
+	Self    string       // id of this member; set before the first report
+	full    atomic.Bool  // state.Level is Full
+	room    atomic.Int64 // state.Capacity
+	limited atomic.Bool  // a member has a limit
 
 	mu      sync.Mutex // guards all below
 	state   State
@@ -68,6 +70,11 @@ type received struct {
 
 // Full reports whether writes that add data are refused. It takes no lock.
 func (g *Gate) Full() bool { return g.full.Load() }
+
+// MayChange reports whether data of this size may open or close the gate. It takes no lock.
+func (g *Gate) MayChange(bytes int64) bool {
+	return g.full.Load() || g.limited.Load() && bytes >= g.room.Load()
+}
 
 // State returns the result of the last comparison.
 func (g *Gate) State() State {
@@ -121,6 +128,8 @@ func (g *Gate) choose(now time.Time) {
 			g.consider(m.ID, r.Steady, r.Limit)
 		}
 	}
+	g.room.Store(g.state.Capacity)
+	g.limited.Store(g.state.Member != "")
 	g.compare()
 }
 
