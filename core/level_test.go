@@ -120,3 +120,19 @@ func TestNewerRecordsAreRefused(t *testing.T) {
 		t.Error("the records before it were applied")
 	}
 }
+
+// An operation of level 3 does not reach the log of a cluster whose members may be of an earlier release.
+func TestNewOperationNeedsItsLevel(t *testing.T) {
+	n := openNode(t, Config{ID: "n1"})
+	awaitLevel(t, n)
+	c := openClient(t, n, sdk.Login{})
+	for level, want := range map[feature.Level]sdk.Code{2: sdk.CodeUnimplemented, 3: sdk.OK} {
+		n.sessions.lock.Lock()
+		n.sessions.state.Level = level
+		n.sessions.lock.Unlock()
+		m := c.ask(sdk.Op{Kind: sdk.OpMulti, Ops: []sdk.Op{{Kind: sdk.OpRaiseSequence, Path: "/", Sequence: 7}}})
+		if got := m.Result.Multi[0].Code; got != want {
+			t.Errorf("at level %d: %v, want %v", level, got, want)
+		}
+	}
+}

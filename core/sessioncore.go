@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -32,6 +33,7 @@ type sessionCore struct {
 	backpressure *backpressure.Service
 	contention   *contention.Queue
 	shortage     shortage
+	levelGate    levelGate
 	systemNode   systemNode
 	audit        auditor
 	counts       *counts
@@ -81,7 +83,7 @@ func (c *sessionCore) CatchUp(wait bool) { c.proposer.log.CatchUp(wait) }
 // Weigh implements session.Reader.
 func (c *sessionCore) Weigh(op *sdk.Op) (data, names int) {
 	switch op.Kind {
-	case sdk.OpGetData:
+	case sdk.OpGetData, sdk.OpGetNode:
 		stat, _ := c.state.Tree.Stat(op.Path)
 		data = int(stat.DataLength)
 	case sdk.OpGetChildren, sdk.OpGetChildren2:
@@ -155,7 +157,7 @@ func (c *sessionCore) JudgeEagerly(ctx context.Context, id int64, who []sdk.Iden
 	if refusal := c.Shortage(id, who, op); refusal != nil {
 		return session.Verdict{Refusal: refusal}
 	}
-	if refusal := c.systemNode.check(who, op); refusal != nil {
+	if refusal := cmp.Or(c.levelGate.check(op), c.systemNode.check(who, op)); refusal != nil {
 		c.audit.refusal(id, who, op, refusal)
 		return session.Verdict{Refusal: refusal}
 	}

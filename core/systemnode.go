@@ -42,6 +42,8 @@ func (n systemNode) checkOne(who []sdk.Identity, op *sdk.Op, index int) *sdk.Rej
 		perm = sdk.PermDelete
 	case sdk.OpSetData:
 		decides, perm = op.Path, sdk.PermWrite
+	case sdk.OpRaiseSequence:
+		decides = op.Path
 	case sdk.OpSetACL:
 		decides, perm = op.Path, sdk.PermAdmin
 	default:

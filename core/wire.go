@@ -39,7 +39,7 @@ func wire(ctx context.Context, cfg Config) *Node {
 	n.sessions = &sessionCore{
 		cfg: &n.cfg, state: state, lock: lock, connections: n.connections, resume: n.resume, door: n.door, control: n.control,
 		proposer: n.proposer, backpressure: n.backpressure, shortage: space, audit: auditor(cfg.Audit), counts: &n.counts,
-		systemNode: systemNode{n.store}, contention: new(contention.Queue),
+		levelGate: levelGate{n.store}, systemNode: systemNode{n.store}, contention: new(contention.Queue),
 	}
 	n.opener = &opener{
 		cfg: &n.cfg, logger: n.logger, store: n.store, leadership: n.leadership, proposer: n.proposer, connections: n.connections,

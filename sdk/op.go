@@ -37,6 +37,13 @@ const (
 	OpError                OpKind = -1 // only as the kind of a failed result in a multi
 )
 
+// The operations that only Grove has. ZooKeeper and release 0.2.0 answer CodeUnimplemented and close the connection. The
+// numbers are far from those of ZooKeeper, which may need the next ones.
+const (
+	OpGetNode       OpKind = 1001 // reads the data, the ACL, the Stat and the Attributes of a node at once
+	OpRaiseSequence OpKind = 1002 // only inside a multi, from feature level 3 on: raises Attributes.Sequence to Op.Sequence
+)
+
 var opNames = map[OpKind]string{
 	OpCreate: "create", OpDelete: "delete", OpExists: "exists", OpGetData: "getData", OpSetData: "setData",
 	OpGetACL: "getACL", OpSetACL: "setACL", OpGetChildren: "getChildren", OpSync: "sync", OpPing: "ping",
@@ -45,6 +52,7 @@ var opNames = map[OpKind]string{
 	OpRemoveWatches: "removeWatches", OpCreateContainer: "createContainer", OpCreateTTL: "createTTL",
 	OpMultiRead: "multiRead", OpGetEphemerals: "getEphemerals", OpGetAllChildrenNumber: "getAllChildrenNumber",
 	OpSetWatches2: "setWatches2", OpAddWatch: "addWatch", OpWhoAmI: "whoAmI", OpReconfig: "reconfig", OpSASL: "sasl",
+	OpGetNode: "getNode", OpRaiseSequence: "raiseSequence",
 }
 
 // String is ZooKeeper's name of the operation, or "" for one Grove does not know.
@@ -63,7 +71,7 @@ func (k OpKind) Writes() bool {
 // InMulti reports whether an operation of this kind may stand in a multi.
 func (k OpKind) InMulti() bool {
 	switch k {
-	case OpCreate, OpCreate2, OpCreateContainer, OpCreateTTL, OpDelete, OpSetData, OpCheck:
+	case OpCreate, OpCreate2, OpCreateContainer, OpCreateTTL, OpDelete, OpSetData, OpCheck, OpRaiseSequence:
 		return true
 	}
 	return false
@@ -140,6 +148,8 @@ type Op struct {
 	Watches *Watches   // setWatches, setWatches2
 	Ops     []Op       // multi, multiRead
 	Members *Reshape   // reconfig
+
+	Sequence int64 // raiseSequence: from 0 to MaxSequence; a counter that is higher stays
 }
 
 // Reshape is a change of the cluster's members, in the words of ZooKeeper's reconfig: "server.ID=..." lines of those

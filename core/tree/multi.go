@@ -60,7 +60,12 @@ type undo struct {
 	leased bool
 	before revision // changed
 	data   []byte
+
+	creations int64 // counterRaised: of the node before
 }
+
+// counterRaised is the kind of an undo for raiseSequence, which has no effect that clients are told of.
+const counterRaised sdk.ChangeKind = 0
 
 // note enters into the journal what is about to be changed, if one is kept.
 func (w *write) note(u undo) {
@@ -97,6 +102,8 @@ func (w *write) rollBack() {
 			t.household(t.nodes.at(n.parent)).pzxid = u.pzxid
 		case sdk.Changed:
 			t.setData(u.node, u.data, u.before)
+		case counterRaised:
+			t.household(n).creations = u.creations
 		}
 	}
 	t.bury(len(w.journal))

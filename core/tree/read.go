@@ -7,9 +7,9 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// Read answers exists, getData, getACL, getChildren, getChildren2, getAllChildrenNumber or multiRead for a reader with
-// these identities; any other kind gets CodeUnimplemented, getEphemerals too: see [Tree.EphemeralsBelow]. Paths are not
-// validated: a bad one has no node, save that "" is the root, and that exists refuses a NUL. It does not allocate for
+// Read answers exists, getData, getACL, getChildren, getChildren2, getAllChildrenNumber, getNode or multiRead for a reader
+// with these identities; any other kind gets CodeUnimplemented, getEphemerals too: see [Tree.EphemeralsBelow]. Paths are
+// not validated: a bad one has no node, save that "" is the root, and that exists refuses a NUL. It does not allocate for
 // exists and getData, nor for a list of children that was asked for since it last changed.
 func (t *Tree) Read(who []sdk.Identity, op *sdk.Op) (sdk.Result, sdk.Code) {
 	if op.Kind == sdk.OpMultiRead {
@@ -85,7 +85,7 @@ func (t *Tree) read(who []sdk.Identity, op *sdk.Op) (sdk.Result, sdk.Code) {
 // readPerm is what a reader needs, any of several bits; 0 for what is no read.
 func readPerm(kind sdk.OpKind) sdk.Perm {
 	switch kind {
-	case sdk.OpExists, sdk.OpGetData, sdk.OpGetChildren, sdk.OpGetChildren2, sdk.OpGetAllChildrenNumber:
+	case sdk.OpExists, sdk.OpGetData, sdk.OpGetChildren, sdk.OpGetChildren2, sdk.OpGetAllChildrenNumber, sdk.OpGetNode:
 		return sdk.PermRead
 	case sdk.OpGetACL:
 		return sdk.PermRead | sdk.PermAdmin
@@ -104,6 +104,9 @@ func (t *Tree) answer(at number, who []sdk.Identity, kind sdk.OpKind) sdk.Result
 	case sdk.OpGetAllChildrenNumber:
 		nodes, _ := t.extent(t.nodes.at(at))
 		result.Count = int32(min(nodes-1, math.MaxInt32))
+	case sdk.OpGetNode:
+		result.Data, result.Attributes = v.data, t.attributes(at)
+		fallthrough
 	case sdk.OpGetACL:
 		result.ACL = v.acl.entries
 		if !Permits(v.acl.entries, who, sdk.PermAdmin) {

@@ -20,7 +20,7 @@ func (t *Tree) Write(at Stamp, who Actor, op *sdk.Op, dst []Effect) (sdk.Result,
 	switch op.Kind {
 	case sdk.OpMulti:
 		result, code = w.multi(op.Ops)
-	case sdk.OpCheck:
+	case sdk.OpCheck, sdk.OpRaiseSequence:
 		code = sdk.CodeUnimplemented
 	default:
 		result, code = w.apply(op)
@@ -55,6 +55,8 @@ func (w *write) apply(op *sdk.Op) (sdk.Result, sdk.Code) {
 		return w.setACL(op)
 	case sdk.OpCheck:
 		return sdk.Result{}, w.check(op)
+	case sdk.OpRaiseSequence:
+		return sdk.Result{}, w.raiseSequence(op)
 	}
 	return sdk.Result{}, sdk.CodeUnimplemented
 }

@@ -129,6 +129,9 @@ func appendOp(dst []byte, op *sdk.Op) []byte {
 	if has&hasMembers != 0 {
 		dst = appendReshape(dst, op.Members)
 	}
+	if has&hasSequence != 0 {
+		dst = binary.AppendVarint(dst, op.Sequence)
+	}
 	return dst
 }
 

@@ -202,6 +202,9 @@ func readOp(r *reader) sdk.Op {
 	if has&hasMembers != 0 {
 		op.Members = readReshape(r)
 	}
+	if has&hasSequence != 0 {
+		op.Sequence = r.varint()
+	}
 	return op
 }
 

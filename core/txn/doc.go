@@ -52,7 +52,8 @@
 //	  sync                path
 //	  closeSession        nothing
 //	  reconfig            members: joining, leaving, all as strings, version as varint of 64 bits
-//	  multi               count, then the ops: create, create2, createContainer, createTTL, delete, setData, check
+//	  raiseSequence       path, sequence as varint of 64 bits; from feature level 3 on
+//	  multi               count, then the ops: create, create2, createContainer, createTTL, delete, setData, check, raiseSequence
 //	acl                 count, then of each: perms as varint, scheme and id as strings
 //	sessions            count, then of each: session, timeout
 //	nodes               count, then of each: path, data, acl; czxid, mzxid, pzxid, ctime, mtime, ttl, version, cversion,

@@ -14,6 +14,7 @@ const (
 	hasVersion
 	hasOps
 	hasMembers
+	hasSequence
 	isKnown // a kind that may have no fields at all
 )
 
@@ -30,6 +31,8 @@ func layoutOf(kind sdk.OpKind) layout {
 		return isKnown | hasPath | hasData | hasVersion
 	case sdk.OpSetACL:
 		return isKnown | hasPath | hasACL | hasVersion
+	case sdk.OpRaiseSequence:
+		return isKnown | hasPath | hasSequence
 	case sdk.OpSync:
 		return isKnown | hasPath
 	case sdk.OpMulti:

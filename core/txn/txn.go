@@ -133,7 +133,7 @@ func Carries(op *sdk.Op) bool {
 		return false
 	}
 	if op.Kind != sdk.OpMulti {
-		return layoutOf(op.Kind) != 0 && op.Kind != sdk.OpCheck
+		return op.Kind.Writes()
 	}
 	for i := range op.Ops {
 		if !op.Ops[i].Kind.InMulti() {

@@ -36,6 +36,9 @@ type Config struct {
 	Auth []Credential
 	// Dial, when set, makes the connections, as through a proxy. TLS is spoken on them if it is set too.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+	// RequestLimit is the length in bytes of the longest request that the client sends. The default is that of a server,
+	// 1,048,575. Grove refuses a request above its own limit, and ZooKeeper closes the connection.
+	RequestLimit int
 }
 
 // Credential proves an identity. For the schemes "digest" and "sasl" the secret is "user:password"; with "sasl" the

@@ -19,6 +19,7 @@ type conn struct {
 	frames *wire.Reader
 	expiry time.Duration // the session's time-out
 	idle   time.Duration // without a request for so long a ping is sent
+	limit  int           // of the length of a request
 	wake   chan struct{} // holds one when out has grown
 	dead   chan struct{} // closed when the connection is broken
 
@@ -39,6 +40,7 @@ func newConn(nc net.Conn, frames *wire.Reader, timeout time.Duration) *conn {
 		frames: frames,
 		expiry: timeout,
 		idle:   timeout / 3,
+		limit:  requestLimit,
 		wake:   make(chan struct{}, 1),
 		dead:   make(chan struct{}),
 	}
@@ -90,8 +92,8 @@ func (c *conn) send(op *sdk.Op, watch watcher) (*call, error) {
 	if err != nil {
 		return nil, err
 	}
-	if size := len(out) - len(c.out); size > requestLimit {
-		return nil, fmt.Errorf("request of %d bytes, limit %d: %w", size, requestLimit, sdk.CodeBadArguments)
+	if size := len(out) - len(c.out); size > c.limit {
+		return nil, fmt.Errorf("request of %d bytes, limit %d: %w", size, c.limit, sdk.CodeBadArguments)
 	}
 	call := &call{xid: next, kind: op.Kind, path: op.Path, watch: watch, sent: time.Now(), done: make(chan struct{})}
 	c.xid, c.out, c.calls = next, out, append(c.calls, call)

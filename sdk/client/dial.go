@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -158,7 +159,9 @@ func (d *dialer) login(ctx context.Context, nc net.Conn) (*conn, error) {
 		}
 	}
 	line.limit = timeout * 2 / 3
-	return d.prime(newConn(line, frames, timeout)), nil
+	c := newConn(line, frames, timeout)
+	c.limit = cmp.Or(max(d.config.RequestLimit, 0), c.limit)
+	return d.prime(c), nil
 }
 
 func (d *dialer) request() *wire.ConnectRequest {

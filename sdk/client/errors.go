@@ -33,7 +33,7 @@ var words = map[sdk.OpKind]string{
 	sdk.OpSetData: "set", sdk.OpGetACL: "get ACL of", sdk.OpSetACL: "set ACL of", sdk.OpGetChildren2: "list",
 	sdk.OpCreateContainer: "create", sdk.OpCreateTTL: "create", sdk.OpAddWatch: "watch", sdk.OpRemoveWatches: "stop to watch",
 	sdk.OpReconfig: "reconfig", sdk.OpSync: "sync", sdk.OpCheck: "check", sdk.OpMulti: "multi", sdk.OpCloseSession: "close session",
-	sdk.OpGetChildren: "list", sdk.OpWhoAmI: "who am I",
+	sdk.OpGetChildren: "list", sdk.OpWhoAmI: "who am I", sdk.OpGetNode: "get", sdk.OpRaiseSequence: "raise the counter of",
 }
 
 // failure says what was being done, and to which node.

@@ -187,4 +187,5 @@ func (c *Client) Do(ctx context.Context, op sdk.Op) (sdk.Result, error) {
 var plainKinds = []sdk.OpKind{
 	sdk.OpCreate, sdk.OpCreate2, sdk.OpCreateContainer, sdk.OpCreateTTL, sdk.OpDelete, sdk.OpExists, sdk.OpGetData, sdk.OpSetData,
 	sdk.OpGetACL, sdk.OpSetACL, sdk.OpGetChildren, sdk.OpGetChildren2, sdk.OpSync, sdk.OpMulti, sdk.OpWhoAmI,
+	sdk.OpGetNode,
 }

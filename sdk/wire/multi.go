@@ -144,7 +144,7 @@ func (d *decoder) multiResult() (results []sdk.OpResult) {
 			r.Children = d.strings()
 		case sdk.OpError:
 			r.Code = sdk.Code(d.int())
-		case sdk.OpDelete, sdk.OpCheck:
+		case sdk.OpDelete, sdk.OpCheck, sdk.OpRaiseSequence:
 		default:
 			d.fail()
 		}

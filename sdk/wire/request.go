@@ -24,7 +24,7 @@ func AppendRequest(dst []byte, xid int32, op *sdk.Op) ([]byte, error) {
 		frame = appendRead(frame, op)
 	case sdk.OpSetACL:
 		frame = appendSetACL(frame, op)
-	case sdk.OpGetACL, sdk.OpSync, sdk.OpGetEphemerals, sdk.OpGetAllChildrenNumber:
+	case sdk.OpGetACL, sdk.OpSync, sdk.OpGetEphemerals, sdk.OpGetAllChildrenNumber, sdk.OpGetNode:
 		frame = appendString(frame, op.Path)
 	case sdk.OpReconfig:
 		frame = appendReconfig(frame, op.Members)
@@ -67,7 +67,7 @@ func DecodeRequest(kind sdk.OpKind, body []byte, op *sdk.Op) error {
 		d.read(op)
 	case sdk.OpSetACL:
 		d.setACL(op)
-	case sdk.OpGetACL, sdk.OpGetAllChildrenNumber:
+	case sdk.OpGetACL, sdk.OpGetAllChildrenNumber, sdk.OpGetNode:
 		op.Path = d.notNull()
 	case sdk.OpSync, sdk.OpGetEphemerals:
 		op.Path = d.string()
@@ -87,7 +87,7 @@ func DecodeRequest(kind sdk.OpKind, body []byte, op *sdk.Op) error {
 		d.watchType(op)
 	case sdk.OpPing, sdk.OpWhoAmI, sdk.OpCloseSession:
 	default:
-		if kind == sdk.OpCheck || !d.write(op) {
+		if !kind.Writes() || !d.write(op) {
 			return refuse(kind)
 		}
 	}
@@ -98,7 +98,7 @@ func DecodeRequest(kind sdk.OpKind, body []byte, op *sdk.Op) error {
 const opDeleteContainer sdk.OpKind = 20
 
 // refuse is the answer to a kind that is not carried out, whatever its body: deleting containers is for the server
-// alone, and everything else is unknown; so is check, outside of a multi.
+// alone, and everything else is unknown; so are the operations that only a multi may have.
 func refuse(kind sdk.OpKind) error {
 	code := sdk.CodeUnimplemented
 	if kind == opDeleteContainer {

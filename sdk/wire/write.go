@@ -17,6 +17,8 @@ func appendWrite(dst []byte, op *sdk.Op) ([]byte, bool) {
 	case sdk.OpSetData:
 		dst = appendBuffer(appendString(dst, op.Path), op.Data)
 		return appendInt(dst, op.Version), true
+	case sdk.OpRaiseSequence:
+		return appendLong(appendString(dst, op.Path), op.Sequence), true
 	}
 	return dst, false
 }
@@ -42,6 +44,9 @@ func (d *decoder) write(op *sdk.Op) bool {
 		op.Path = d.string()
 		op.Data = d.buffer()
 		op.Version = d.int()
+	case sdk.OpRaiseSequence:
+		op.Path = d.notNull()
+		op.Sequence = d.long()
 	default:
 		return false
 	}

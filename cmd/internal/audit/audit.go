@@ -163,7 +163,7 @@ type line struct {
 var operations = map[sdk.OpKind]string{
 	sdk.OpCreate: "create", sdk.OpCreate2: "create", sdk.OpCreateContainer: "create", sdk.OpCreateTTL: "create",
 	sdk.OpDelete: "delete", sdk.OpSetData: "setData", sdk.OpSetACL: "setAcl", sdk.OpCheck: "check", sdk.OpReconfig: "reconfig",
-	sdk.OpMulti: "multiOperation",
+	sdk.OpMulti: "multiOperation", sdk.OpRaiseSequence: "raiseSequence",
 }
 
 var types = map[sdk.CreateMode]string{

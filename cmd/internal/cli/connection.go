@@ -14,6 +14,8 @@ type Connection struct {
 	Servers string        // value of --server: addresses, separated by commas
 	Timeout time.Duration // value of --timeout
 
+	RequestLimit int // see client.Config
+
 	auth, sasl  string // each USER:PASSWORD or @FILE; "" means no login
 	tls         tlsFlags
 	readOnly    bool  // the command accepts a server that only reads
@@ -25,7 +27,7 @@ func (c *Connection) ClientConfig() (config client.Config, err error) {
 	if config.TLS, err = c.TLSConfig(); err != nil {
 		return config, err
 	}
-	config.ReadOnly = c.readOnly
+	config.ReadOnly, config.RequestLimit = c.readOnly, c.RequestLimit
 	for server := range strings.SplitSeq(c.Servers, ",") {
 		config.Servers = append(config.Servers, strings.TrimSpace(server))
 	}

@@ -15,7 +15,6 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/offline"
 	"github.com/grove-coordination/grove/core/replica/cluster"
-	"github.com/grove-coordination/grove/sdk/client"
 )
 
 func backupRestoreCommand(env *cli.Env) *cobra.Command {
@@ -63,7 +62,7 @@ func backupRestoreCommand(env *cli.Env) *cobra.Command {
 	cmd.Flags().StringVar(&until, "until", "", "restore the state at `ZXID|TIME`, such as 0x68a72033c9c06 or 2026-01-31T12:00:00Z; default: the newest")
 	cmd.Flags().StringVar(&subtree.path, "path", "", "restore only the node `PATH` and those below it, into the running cluster at --server")
 	cmd.Flags().BoolVar(&subtree.remove, "delete", false, "with --path: delete the nodes below it that the backup does not have")
-	cmd.Flags().BoolVar(&subtree.dryRun, "dry-run", false, "with --path: print what would change, and change nothing")
+	cmd.Flags().BoolVar(&subtree.dryRun, "dry-run", false, "with --path: print what would change, let the server judge it, and change nothing")
 	return cmd
 }
 
@@ -108,40 +107,10 @@ func restoreSubtree(ctx context.Context, env *cli.Env, name string, until offlin
 	if err != nil {
 		return explainDamage(name, err)
 	}
-	ctx, cancel := cli.WithTimeout(ctx, env.Conn.Timeout)
-	defer cancel()
-	return cli.Fail(env.WithClient(ctx, func(c *client.Client) error {
-		defer cli.PauseTimeout(ctx)() // each read gets the full timeout, and a write may have to wait for a compiler
-		plan, err := backup.PlanSubtree(ctx, cli.NodeReader{Client: c, Timeout: env.Conn.Timeout}, state, flags.path, flags.remove)
-		if err != nil {
-			return err
-		}
-		if !flags.dryRun {
-			if err := plan.Carry(ctx, c); err != nil {
-				return err
-			}
-		}
-		return printPlan(env.Out, plan, flags.dryRun)
-	}))
-}
-
-func printPlan(out *cli.Output, plan *backup.Plan, dry bool) error {
-	if out.JSON {
-		return out.PrintJSON(plan)
+	write, err := backup.Subtree(state, flags.path)
+	if err != nil {
+		return cli.Fail(err)
 	}
-	did := "made"
-	if dry {
-		did = "to make"
-		for _, step := range plan.Steps {
-			fmt.Fprintf(out.Stdout, "%-6s %s\n", step.Do, step.Path)
-		}
-	}
-	if len(plan.Ephemerals) > 0 {
-		fmt.Fprintf(out.Stderr, "%s left out, such as %s: they belong to sessions\n", plural(int64(len(plan.Ephemerals)), "ephemeral node"), plan.Ephemerals[0])
-	}
-	if len(plan.Newer) > 0 {
-		fmt.Fprintf(out.Stderr, "%s not in the backup, such as %s: --delete deletes them\n", plural(int64(len(plan.Newer)), "node"), plan.Newer[0])
-	}
-	_, err := fmt.Fprintf(out.Stdout, "%s %s\n", plural(int64(len(plan.Steps)), "change"), did)
-	return err
+	write.Delete, write.DryRun = flags.remove, flags.dryRun
+	return cli.Fail(write.Run(ctx, env))
 }

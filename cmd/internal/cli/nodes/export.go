@@ -1,50 +1,33 @@
 package nodes
 
 import (
-	"bufio"
-	"bytes"
-	"cmp"
 	"context"
-	"encoding/base64"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
-	"strings"
-	"unicode"
-	"unicode/utf8"
+	"time"
 
 	"github.com/spf13/cobra"
-	"go.yaml.in/yaml/v3"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/subtree"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 )
-
-// exportedNode holds one node of an export file. A node without data has neither data nor data_base64.
-type exportedNode struct {
-	Path   string   `json:"path" yaml:"path"`
-	Data   *string  `json:"data,omitempty" yaml:"data,omitempty"`
-	Base64 []byte   `json:"data_base64,omitempty" yaml:"-"`
-	Binary string   `json:"-" yaml:"data_base64,omitempty"` // the Base64 field as text, because YAML would write a list of numbers
-	ACL    []string `json:"acl,omitempty" yaml:"acl,omitempty,flow"`
-}
 
 func exportCommand(env *cli.Env) *cobra.Command {
 	var withoutACL bool
 	cmd := &cobra.Command{
 		Use:   "export PATH",
 		Short: "Print a node and all below it as YAML or JSON, for 'grove import'",
-		Long: "Print a node and all below it as YAML, or with --json as JSON: paths, data, and the ACLs of nodes that are not open to everybody.\n" +
-			"Ephemeral nodes are left out, and so are /, /grove and /zookeeper when PATH is /. Containers and nodes with a TTL are\n" +
-			"printed as ordinary nodes, because the protocol does not tell them apart.\n\n" +
+		Long: "Print a node and all below it as YAML, or with --json as JSON: paths, data, the ACLs of nodes that are not open to everybody,\n" +
+			"containers, times to live, and the counters of sequential children.\n" +
+			"Ephemeral nodes are left out, and so are /, /grove and /zookeeper when PATH is /.\n\n" +
 			"The nodes are read one after the other, while other clients may write. 'grove backup' saves a state of one moment.",
 		Example: "  grove export /config >config.yaml",
 		Args:    cli.RangeArgs(1, 1),
 		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
-			nodes, err := exportTree(ctx, c, args[0], withoutACL)
+			nodes, err := exportTree(ctx, c, args[0], withoutACL, env.Out.Stderr)
 			if err != nil {
 				return err
 			}
@@ -58,8 +41,13 @@ func exportCommand(env *cli.Env) *cobra.Command {
 	return cmd
 }
 
-// exportTree reads a subtree, without its ephemeral nodes.
-func exportTree(ctx context.Context, c *client.Client, root string, withoutACL bool) ([]exportedNode, error) {
+// exportTree reads a subtree, without its ephemeral nodes. It tells notes what the file will lack.
+func exportTree(ctx context.Context, c *client.Client, root string, withoutACL bool, notes io.Writer) ([]exportedNode, error) {
+	defer cli.PauseTimeout(ctx)()
+	cluster, err := subtree.Open(ctx, c, nil)
+	if err != nil {
+		return nil, err
+	}
 	paths, err := cli.ListTree(ctx, c, root, sdk.GroveRoot, sdk.ZooKeeperRoot)
 	if err != nil {
 		return nil, err
@@ -67,101 +55,65 @@ func exportTree(ctx context.Context, c *client.Client, root string, withoutACL b
 	if root == "/" {
 		paths = paths[1:]
 	}
-	nodes, err := cli.Parallel(ctx, paths, func(ctx context.Context, path string) (*exportedNode, error) {
-		data, stat, err := c.Get(ctx, path)
-		if errors.Is(err, sdk.CodeNoNode) && path != root || stat.EphemeralOwner != 0 {
-			return nil, nil
-		}
-		if err != nil {
-			return nil, err
-		}
-		n := &exportedNode{Path: path}
-		n.setData(data)
-		if !withoutACL {
-			n.ACL, err = exportedACL(ctx, c, path)
-		}
-		return n, err
-	})
+	live, err := cli.Parallel(ctx, paths, cluster.Get)
 	if err != nil {
 		return nil, err
 	}
+	if root != "/" && live[0] == nil {
+		return nil, fmt.Errorf("get %s: %w", root, sdk.CodeNoNode)
+	}
+	implied := impliedSequences(paths, live)
 	var all []exportedNode
-	for _, n := range nodes {
-		if n != nil {
-			all = append(all, *n)
+	var ephemerals []string
+	for i, n := range live {
+		if n != nil && n.Stat.EphemeralOwner != 0 {
+			ephemerals = append(ephemerals, paths[i])
+		} else if n != nil {
+			node, err := exported(paths[i], n, withoutACL, implied[paths[i]])
+			if err != nil {
+				return nil, err
+			}
+			all, live[i] = append(all, node), nil
 		}
+	}
+	if len(ephemerals) > 0 {
+		fmt.Fprintf(notes, "ephemeral nodes are left out, because they belong to sessions: %d, such as %s\n", len(ephemerals), ephemerals[0])
+	}
+	if !cluster.TellsKinds() {
+		fmt.Fprintln(notes, "warning: this server does not tell containers and nodes with a time to live, so the file has them as ordinary nodes")
 	}
 	return all, nil
 }
 
-// exportedACL returns the ACL of a node for the export file, or nil if the node is open to everybody.
-func exportedACL(ctx context.Context, c *client.Client, path string) ([]string, error) {
-	acl, _, err := c.GetACL(ctx, path)
-	if errors.Is(err, sdk.CodeNoNode) || slices.Equal(acl, sdk.OpenACL()) {
-		return nil, nil
-	}
-	for _, a := range acl {
-		if a.Scheme == sdk.SchemeDigest && strings.HasSuffix(a.ID, ":x") {
-			return nil, fmt.Errorf("the server hides a part of the ACL of %s, because you may not change it; --without-acl leaves out all ACLs", path)
+// impliedSequences returns the counters that an import gives to the parents if the file has none.
+func impliedSequences(paths []string, live []*subtree.Live) map[string]int64 {
+	children, implied := make(map[string]int64), make(map[string]int64)
+	for i, n := range live {
+		if n != nil && n.Stat.EphemeralOwner == 0 {
+			parent, _ := sdk.SplitPath(paths[i])
+			children[parent]++
+			implied[parent] = max(implied[parent], children[parent], subtree.SequenceAfter(paths[i]))
 		}
 	}
-	return formatACL(acl), err
+	return implied
 }
 
-func (n *exportedNode) setData(data []byte) {
-	if !isText(data) {
-		n.Base64 = data
-	} else if data != nil {
-		text := string(data)
-		n.Data = &text
+// exported returns a node as the file has it.
+func exported(path string, live *subtree.Live, withoutACL bool, impliedSequence int64) (exportedNode, error) {
+	n := exportedNode{Path: path, Container: live.Container}
+	n.setData(live.Data)
+	if live.TTL > 0 {
+		n.TTL = (time.Duration(live.TTL) * time.Millisecond).String()
 	}
-}
-
-// isText reports whether every YAML and JSON parser reads data back unchanged from a string.
-func isText(data []byte) bool {
-	return utf8.Valid(data) && bytes.IndexFunc(data, func(r rune) bool {
-		return r != '\n' && r != '\t' && !unicode.IsPrint(r) || r == utf8.RuneError
-	}) < 0
-}
-
-// writeJSONNodes writes a list with one node on each line, so that users can compare files.
-func writeJSONNodes(out io.Writer, nodes []exportedNode) error {
-	var text bytes.Buffer
-	enc := json.NewEncoder(&text)
-	enc.SetEscapeHTML(false)
-	separator := "[\n"
-	for _, n := range nodes {
-		text.WriteString(separator)
-		if err := enc.Encode(n); err != nil {
-			return err
-		}
-		text.Truncate(text.Len() - 1) // the newline
-		separator = ",\n"
+	if live.Sequence != impliedSequence {
+		n.Sequence = new(min(live.Sequence, sdk.MaxSequence))
 	}
-	if len(nodes) == 0 {
-		text.WriteString("[")
+	if withoutACL || slices.Equal(live.ACL, sdk.OpenACL()) {
+		return n, nil
 	}
-	text.WriteString("\n]\n")
-	_, err := out.Write(text.Bytes())
-	return err
-}
-
-func writeYAMLNodes(out io.Writer, nodes []exportedNode) error {
-	for i, n := range nodes {
-		if n.Base64 != nil {
-			nodes[i].Binary = base64.StdEncoding.EncodeToString(n.Base64)
-		}
+	if subtree.HidesHashes(live.ACL) {
+		return n, fmt.Errorf("the server hides a part of the ACL of %s, because you may not change it; --without-acl leaves out all ACLs", path)
 	}
-	buffered := bufio.NewWriter(out)
-	if len(nodes) == 0 {
-		fmt.Fprintln(buffered, "[]")
-	}
-	for batch := range slices.Chunk(nodes, 100) { // an encoder keeps kilobytes for each node until it is closed
-		enc := yaml.NewEncoder(buffered)
-		enc.SetIndent(2)
-		if err := cmp.Or(enc.Encode(batch), enc.Close()); err != nil {
-			return err
-		}
-	}
-	return buffered.Flush()
+	n.ACL = formatACL(live.ACL)
+	return n, nil
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/subtree"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/clienttest"
@@ -47,13 +48,27 @@ func TestSubtreeOutlastsTimeout(t *testing.T) {
 				t.Fatalf("%s: %d nodes, want %d; after %v: %v", name, count, want, time.Since(start), err)
 			}
 		}
-		var nodes []importedNode
-		for i := range children {
-			nodes = append(nodes, importedNode{path: fmt.Sprintf("/big/%04d", i)})
+		var nodes []subtree.Node
+		if _, err := k.Create(t.Context(), "/big", nil, sdk.ModePersistent, nil); err != nil { // so the import looks for each child
+			t.Fatal(err)
 		}
-		command("import", 0, func(ctx context.Context) (int, error) { return 0, importNodes(ctx, k, nodes, false) })
+		for i := range children {
+			nodes = append(nodes, subtree.Node{Path: fmt.Sprintf("/big/%04d", i)})
+		}
+		command("import", 0, func(ctx context.Context) (int, error) {
+			defer cli.PauseTimeout(ctx)()
+			cluster, err := subtree.Open(ctx, k, nil)
+			if err != nil {
+				return 0, err
+			}
+			plan, err := cluster.Plan(ctx, withParents(nodes), subtree.Options{})
+			if err != nil {
+				return 0, err
+			}
+			return 0, plan.Write(ctx)
+		})
 		command("export", children+1, func(ctx context.Context) (int, error) {
-			all, err := exportTree(ctx, k, "/big", false)
+			all, err := exportTree(ctx, k, "/big", false, io.Discard)
 			var text bytes.Buffer
 			err = errors.Join(err, writeYAMLNodes(&text, all))
 			read, failed := parseExport("file", text.Bytes())

@@ -1,0 +1,113 @@
+package subtree
+
+import (
+	"context"
+	"errors"
+
+	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/client"
+)
+
+// Cluster reads and writes the nodes of a running cluster, with the operations that its server has. Each request gets the
+// full --timeout, so the caller pauses that of the command.
+type Cluster struct {
+	client *client.Client
+	logins []client.Credential
+	kinds  bool // the server has sdk.OpGetNode
+}
+
+// Open finds out which operations the server has. The logins are those of the client.
+func Open(ctx context.Context, c *client.Client, logins []client.Credential) (*Cluster, error) {
+	cluster := &Cluster{client: c, logins: logins}
+	_, err := cluster.optional(ctx, sdk.Op{Kind: sdk.OpGetNode, Path: "/"})
+	if cluster.kinds = err == nil || errors.Is(err, sdk.CodeNoAuth); cluster.kinds || errors.Is(err, sdk.CodeUnimplemented) {
+		return cluster, nil
+	}
+	return nil, err
+}
+
+// TellsKinds reports whether the server tells containers and nodes with a time to live from ordinary nodes.
+func (c *Cluster) TellsKinds() bool { return c.kinds }
+
+// optional sends a read that the server may not know. Such a server closes the connection, so optional waits for the next
+// one, lest a write is sent on the old one.
+func (c *Cluster) optional(ctx context.Context, op sdk.Op) (result sdk.Result, err error) {
+	err = cli.RunStep(ctx, func(ctx context.Context) error {
+		if result, err = c.client.Do(ctx, op); errors.Is(err, sdk.CodeUnimplemented) {
+			if _, _, lost := c.client.Exists(ctx, "/"); lost != nil && !errors.Is(lost, sdk.CodeNoAuth) {
+				return lost
+			}
+		}
+		return err
+	})
+	return result, err
+}
+
+// Live is a node as the cluster has it.
+type Live struct {
+	Data []byte
+	ACL  []sdk.ACL // without the hashes of passwords, unless the client may change it
+	Stat sdk.Stat
+	sdk.Attributes
+}
+
+// Get reads a node. It returns nil if there is none.
+func (c *Cluster) Get(ctx context.Context, path string) (*Live, error) {
+	n, err := c.get(ctx, path)
+	if errors.Is(err, sdk.CodeNoNode) {
+		return nil, nil
+	}
+	return n, err
+}
+
+func (c *Cluster) get(ctx context.Context, path string) (*Live, error) {
+	if c.kinds {
+		r, err := c.client.Do(ctx, sdk.Op{Kind: sdk.OpGetNode, Path: path})
+		if err == nil {
+			return &Live{Data: r.Data, ACL: r.ACL, Stat: r.Stat, Attributes: *r.Attributes}, nil
+		}
+		return nil, err
+	}
+	data, stat, err := c.client.Get(ctx, path)
+	if err != nil {
+		return nil, err
+	}
+	n := &Live{Data: data, Stat: stat}
+	n.Sequence = int64(uint32(stat.Cversion+stat.NumChildren) / 2) // cversion counts creates and deletes
+	n.ACL, _, err = c.client.GetACL(ctx, path)
+	return n, err
+}
+
+// raisesSequences reports whether the cluster has sdk.OpRaiseSequence. It asks with a request that changes nothing.
+func (c *Cluster) raisesSequences(ctx context.Context, path string) (has bool, err error) {
+	if !c.kinds {
+		return false, nil
+	}
+	err = cli.RunStep(ctx, func(ctx context.Context) error {
+		return cli.Retry(ctx, func() error {
+			r, err := c.client.Do(ctx, sdk.Op{Kind: sdk.OpMulti, Ops: []sdk.Op{{Kind: sdk.OpRaiseSequence, Path: path}}})
+			has = err == nil && len(r.Multi) == 1 && r.Multi[0].Code != sdk.CodeUnimplemented
+			return err
+		})
+	})
+	return has, err
+}
+
+// send makes one write, and returns the results of a multi. A write of a rule waits for a compiler, so it has no timeout.
+func (c *Cluster) send(ctx context.Context, ops []sdk.Op, slow bool) (results []sdk.OpResult, err error) {
+	write := func(ctx context.Context) error {
+		if len(ops) == 1 && ops[0].Kind.Writes() { // a multi is longer, and the node may be of the largest size
+			_, err = c.client.Do(ctx, ops[0])
+		} else {
+			results, err = c.client.Multi(ctx, ops...)
+		}
+		return err
+	}
+	if slow {
+		err = write(ctx)
+	} else {
+		err = cli.RunStep(ctx, write)
+	}
+	return results, err
+}

@@ -1,0 +1,63 @@
+package subtree
+
+import (
+	"context"
+	"slices"
+
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// maxCycles limits the children that a plan creates and deletes to raise counters, where the cluster has no other way.
+const maxCycles = 100_000
+
+// cycleName is the name of that child. It exists only within a transaction.
+const cycleName = ".grove-counter"
+
+// planCounters returns the steps that raise the counters which the creates leave too low. For a cluster without
+// sdk.OpRaiseSequence it adds them to cycled instead.
+func (p *Plan) planCounters(ctx context.Context, pairs []*pair) (steps []Step, err error) {
+	low := slices.DeleteFunc(slices.Clone(pairs), func(n *pair) bool {
+		has, wants := n.sequences()
+		return has >= wants
+	})
+	if len(low) == 0 {
+		return nil, nil
+	}
+	direct, err := p.cluster.raisesSequences(ctx, low[0].path)
+	if err != nil {
+		return nil, err
+	}
+	budget := int64(maxCycles)
+	for _, n := range low {
+		has, wants := n.sequences()
+		step := Step{Do: "counter", Path: n.path, node: n}
+		switch {
+		case direct:
+			n.needs |= sdk.PermCreate
+			step.ops = []sdk.Op{{Kind: sdk.OpRaiseSequence, Path: n.path, Sequence: wants}}
+			steps = append(steps, step)
+		case wants-has > budget:
+			p.leave("the counter of %s is %d and should be %d; only Grove at feature level 3 can raise it so far", n.path, has, wants)
+		default:
+			n.needs |= sdk.PermCreate | sdk.PermDelete
+			child := sdk.JoinPath(n.path, cycleName)
+			step.ops = []sdk.Op{
+				{Kind: sdk.OpCreate, Path: child, ACL: sdk.OpenACL()}, {Kind: sdk.OpDelete, Path: child, Version: sdk.AnyVersion},
+			}
+			step.repeats, budget = wants-has, budget-(wants-has)
+			p.cycled = append(p.cycled, step)
+		}
+	}
+	return steps, nil
+}
+
+// cycle raises a counter by creating and deleting a child.
+func (c *Cluster) cycle(ctx context.Context, step *Step) error {
+	most := int64(max(batchBytes/step.weight(), 1))
+	for left := step.repeats; left > 0; left -= most {
+		if _, err := c.send(ctx, slices.Repeat(step.ops, int(min(left, most))), false); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,69 @@
+package subtree
+
+import (
+	"strconv"
+
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// SequenceUnknown is the Sequence of a node whose copy does not say it. The names of its children decide then.
+const SequenceUnknown = -1
+
+// Node is one node of a copy.
+type Node struct {
+	Path string
+	Data []byte
+	ACL  []sdk.ACL // nil: a new node is open to everybody, and an existing one keeps its ACL
+	sdk.Attributes
+
+	Above    bool   // the node is only a parent of the subtree: it is created if it is missing, and otherwise stays as it is
+	Fallback []byte // if not nil, it replaces Data when a validator refuses the create
+}
+
+// createOp returns the operation that creates the node with an ACL.
+func (n *Node) createOp(acl []sdk.ACL) sdk.Op {
+	op := sdk.Op{Kind: sdk.OpCreate, Path: n.Path, Data: n.Data, ACL: acl}
+	switch {
+	case n.TTL > 0:
+		op.Kind, op.Mode, op.TTL = sdk.OpCreateTTL, sdk.ModeTTL, n.TTL
+	case n.Container:
+		op.Kind, op.Mode = sdk.OpCreateContainer, sdk.ModeContainer
+	}
+	return op
+}
+
+// kindName returns the kind of a node in words.
+func kindName(a sdk.Attributes) string {
+	switch {
+	case a.TTL > 0:
+		return "a node with a time to live of " + strconv.FormatInt(a.TTL, 10) + " ms"
+	case a.Container:
+		return "a container"
+	}
+	return "an ordinary node"
+}
+
+// sequenceDigits is the length of the number in the name of a sequential node.
+const sequenceDigits = 10
+
+// SequenceAfter returns the counter that a parent needs because of a child: the number in the child's name plus 1, or 0 if
+// the name has none. A number without a leading zero is more likely a time or an id, so it does not count.
+func SequenceAfter(path string) int64 {
+	digits := path[max(len(path)-sequenceDigits, 0):]
+	number, err := strconv.ParseUint(digits, 10, 32)
+	if err != nil || len(digits) < sequenceDigits || digits[0] != '0' {
+		return 0
+	}
+	return int64(number) + 1
+}
+
+// parentOf returns the path of the parent, which is "" for the root.
+func parentOf(path string) string {
+	if path == "/" {
+		return ""
+	}
+	if parent, _ := sdk.SplitPath(path); parent != "" {
+		return parent
+	}
+	return "/"
+}

@@ -1,0 +1,148 @@
+package subtree
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/wire"
+)
+
+// stop ends every transaction of a trial. Its path is invalid, so the server applies nothing, but only after it has judged
+// the operations before it. The audit log shows the path.
+var stop = Step{Do: "stop", ops: []sdk.Op{{Kind: sdk.OpCheck, Path: "dry-run", Version: sdk.AnyVersion}}}
+
+// wrongVersion turns the version of an ACL into one that the node does not have. A server checks the version last.
+const wrongVersion = 1 << 30
+
+// Try lets the server judge the steps, with permissions, validators and quotas, in requests that change nothing. It returns
+// the error that Write would meet. A step that depends on an earlier transaction of Write cannot always be tried; Untried
+// counts those.
+func (p *Plan) Try(ctx context.Context) error {
+	if err := p.tryACLs(ctx); err != nil {
+		return fmt.Errorf("the real run would fail: %w", err)
+	}
+	t := trial{Plan: p, creates: make(map[*pair]*Step), reopened: make(map[*pair]bool), emptied: make(map[*pair]int)}
+	for _, s := range p.opening {
+		t.reopened[s.node] = !p.access.permits(s.node.live.ACL, s.node.needs)
+	}
+	steps := slices.Concat(p.batched, p.cycled)
+	for i := range steps {
+		if err := t.add(ctx, &steps[i]); err != nil {
+			return err
+		}
+	}
+	return t.flush(ctx)
+}
+
+func (p *Plan) tryACLs(ctx context.Context) error {
+	p.Untried += len(p.closing)
+	_, err := cli.Parallel(ctx, p.opening, func(ctx context.Context, s Step) (none struct{}, err error) {
+		op := s.ops[0]
+		op.Version = (s.node.live.Stat.Aversion ^ wrongVersion) & (1<<31 - 1)
+		if _, err = p.cluster.client.Do(ctx, op); errors.Is(err, sdk.CodeBadVersion) {
+			err = nil
+		}
+		return none, err
+	})
+	return err
+}
+
+// trial packs steps into transactions that fail at their end. No transaction sees those before it, so each repeats the
+// creates of the parents that its steps need.
+type trial struct {
+	*Plan
+	creates  map[*pair]*Step // of the new nodes so far; nil if it was not tried
+	reopened map[*pair]bool  // its ACL allows the steps only after it is changed
+	emptied  map[*pair]int   // the first transaction with the delete of a child, or -1 if one was not tried
+
+	number int // of the transaction that is being filled
+	steps  []Step
+	has    map[*pair]bool // nodes that it creates
+	size   int
+}
+
+// add puts a step into the current transaction or into a new one, or counts it as untried.
+func (t *trial) add(ctx context.Context, s *Step) error {
+	parents, size := t.missingParents(s)
+	if len(t.steps) > 0 && (t.size+size > batchBytes || s.isRule() != t.steps[len(t.steps)-1].isRule()) {
+		if err := t.flush(ctx); err != nil {
+			return err
+		}
+		parents, size = t.missingParents(s)
+	}
+	tried := t.canTry(s, parents, size)
+	if s.Do == "create" || s.Do == "replace" {
+		if t.creates[s.node] = nil; tried {
+			t.creates[s.node] = s
+		}
+	}
+	if _, known := t.emptied[s.node.parent]; s.Do == "delete" && !tried {
+		t.emptied[s.node.parent] = -1
+	} else if s.Do == "delete" && !known {
+		t.emptied[s.node.parent] = t.number
+	}
+	if !tried {
+		t.Untried++
+		return nil
+	}
+	if t.has == nil {
+		t.has = make(map[*pair]bool)
+	}
+	for _, each := range append(parents, s) {
+		t.steps, t.has[each.node] = append(t.steps, *each), true
+	}
+	t.size += size
+	return nil
+}
+
+// missingParents returns the creates that must precede a step and that the transaction lacks, and the weight of all of them
+// and the step. A create that was not tried is nil.
+func (t *trial) missingParents(s *Step) (creates []*Step, size int) {
+	n := s.node
+	if _, earlier := t.creates[n]; !earlier {
+		n = n.parent
+	}
+	for size = s.weight(); n != nil && n.isNew() && !t.has[n]; n = n.parent {
+		if creates = append(creates, t.creates[n]); t.creates[n] != nil {
+			size += t.creates[n].weight()
+		}
+	}
+	slices.Reverse(creates)
+	return creates, size
+}
+
+// canTry reports whether the server would judge a step in the current transaction as it will in the real run.
+func (t *trial) canTry(s *Step, parents []*Step, size int) bool {
+	guard := s.node.parent // whose ACL decides
+	if s.Do == "set" || s.Do == "counter" {
+		guard = s.node
+	}
+	since, hasChildren := t.emptied[s.node]
+	switch {
+	case t.reopened[guard], slices.Contains(parents, nil), size-s.weight() > batchBytes/2:
+		return false
+	case s.Do == "delete" && hasChildren && since != t.number:
+		return false
+	case t.number > 0 && sdk.Below(s.Path, sdk.GroveRoot): // a rule needs its module
+		return false
+	}
+	// The stop must not be what makes a request too long for the default limit.
+	return size+opBytes <= wire.DefaultFrameLimit || len(s.Path)+len(s.ops[0].Data)+setBytes > wire.DefaultFrameLimit
+}
+
+// flush sends the current transaction, and begins the next.
+func (t *trial) flush(ctx context.Context) error {
+	if len(t.steps) == 0 {
+		return nil
+	}
+	failed, err := t.cluster.sendSteps(ctx, append(t.steps, stop))
+	if failed == nil || failed.Do != stop.Do {
+		return fmt.Errorf("the real run would fail: %w", err)
+	}
+	t.number, t.steps, t.has, t.size = t.number+1, nil, nil, 0
+	return nil
+}

@@ -1,0 +1,146 @@
+package subtree
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+
+	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/client"
+	"github.com/grove-coordination/grove/sdk/wire"
+)
+
+// Write makes the steps. An error says how many are made; a new plan has the rest. Write takes back the permissions that it
+// has given to the client even then. The caller asks Incomplete afterwards.
+func (p *Plan) Write(ctx context.Context) error {
+	w := writer{Plan: p}
+	err := w.setACLs(ctx, p.opening)
+	if err == nil {
+		err = w.writeBatches(ctx)
+	}
+	if err == nil {
+		err = w.cycleCounters(ctx)
+	}
+	if err != nil {
+		err = fmt.Errorf("%s%d of %d changes are made: %w", atLeast(err), w.done.Load(), len(p.Steps), err)
+	}
+	closing := p.closing
+	if err != nil && w.done.Load() == 0 && !errors.Is(err, client.ErrUnknownOutcome) {
+		closing = nil
+	}
+	switch closeErr := w.closeACLs(context.WithoutCancel(ctx), closing); {
+	case closeErr != nil && err != nil:
+		return fmt.Errorf("%w; some ACLs may still allow you more than those of the copy: %w", err, closeErr)
+	case closeErr != nil:
+		return fmt.Errorf("the nodes are written, but some ACLs still allow you more than those of the copy: %w", closeErr)
+	}
+	return err
+}
+
+func atLeast(err error) string {
+	if errors.Is(err, client.ErrUnknownOutcome) {
+		return "at least "
+	}
+	return ""
+}
+
+// writer counts the steps of a plan that are made.
+type writer struct {
+	*Plan
+	done atomic.Int64
+}
+
+// setACLs makes steps concurrently, because a transaction cannot change an ACL.
+func (w *writer) setACLs(ctx context.Context, steps []Step) error {
+	_, err := cli.Parallel(ctx, steps, func(ctx context.Context, s Step) (sdk.Result, error) {
+		result, err := w.cluster.client.Do(ctx, s.ops[0])
+		if err == nil {
+			w.done.Add(1)
+		}
+		return result, err
+	})
+	return err
+}
+
+// closeACLs gives nodes their final ACLs. It skips those that are deleted or were not created, and those that the client was
+// never let into.
+func (w *writer) closeACLs(ctx context.Context, steps []Step) error {
+	_, err := cli.Parallel(ctx, steps, func(ctx context.Context, s Step) (none struct{}, err error) {
+		if s.node.isNew() && !s.node.written {
+			return none, nil // another client may have created it
+		}
+		attempts := 0
+		err = cli.Retry(ctx, func() error {
+			attempts++
+			_, err := w.cluster.client.Do(ctx, s.ops[0])
+			return err
+		})
+		if errors.Is(err, sdk.CodeNoNode) || attempts > 1 && errors.Is(err, sdk.CodeNoAuth) { // the lost attempt has closed it
+			err = nil
+		}
+		return none, err
+	})
+	return err
+}
+
+func (w *writer) writeBatches(ctx context.Context) error {
+	for rest := w.batched; len(rest) > 0; {
+		steps := firstBatch(rest)
+		_, err := w.cluster.sendSteps(ctx, steps)
+		if err == nil || errors.Is(err, client.ErrUnknownOutcome) {
+			for i := range steps {
+				steps[i].node.written = true
+			}
+		}
+		if err != nil {
+			return err
+		}
+		w.done.Add(int64(len(steps)))
+		rest = rest[len(steps):]
+	}
+	return nil
+}
+
+// cycleCounters goes on after a refusal, because the nodes are written by then.
+func (w *writer) cycleCounters(ctx context.Context) error {
+	for i := range w.cycled {
+		switch err := w.cluster.cycle(ctx, &w.cycled[i]); {
+		case errors.Is(err, sdk.CodeBadArguments), errors.Is(err, sdk.CodeNoAuth), errors.Is(err, sdk.CodeQuotaExceeded):
+			w.leave("the counter of %s is too low: %v", w.cycled[i].Path, err)
+		case err != nil:
+			return err
+		default:
+			w.done.Add(1)
+		}
+	}
+	return nil
+}
+
+// sendSteps sends steps in one transaction. If that fails, it returns the step that has failed, or else the first.
+func (c *Cluster) sendSteps(ctx context.Context, steps []Step) (failed *Step, err error) {
+	slow := slices.ContainsFunc(steps, func(s Step) bool { return s.isRule() })
+	for {
+		ops, owners := opsOf(steps)
+		results, err := c.send(ctx, ops, slow)
+		if err == nil {
+			return nil, nil
+		}
+		failed = owners[min(failedOp(results), len(owners)-1)]
+		if !errors.Is(err, sdk.CodeBadArguments) || !failed.useFallback() {
+			return failed, explainLength(failed, err)
+		}
+	}
+}
+
+// explainLength names the likely cause of an error for a large node. A server gives no reason for that.
+func explainLength(s *Step, err error) error {
+	_, refused := errors.AsType[*sdk.Refusal](err)
+	likely := errors.Is(err, sdk.CodeBadArguments) || errors.Is(err, sdk.CodeConnectionLoss)
+	if size := len(s.Path) + len(s.ops[len(s.ops)-1].Data); likely && !refused && size+opBytes > wire.DefaultFrameLimit {
+		return fmt.Errorf("%w: %s has %d bytes with its path, so the server may need a higher zookeeper.max_frame", err, s.Path, size)
+	}
+	return err
+}
