@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"slices"
 	"time"
 
 	"github.com/grove-coordination/grove/cmd/internal/offline"
@@ -31,8 +30,11 @@ type Following struct {
 // retry is the pause after a lost connection.
 const retry = time.Second
 
+// finishTimeout limits the time in which Follow fetches the last changes, after its context has ended.
+const finishTimeout = 2 * time.Second
+
 // Follow keeps a base and all changes since in a folder, until ctx ends. It continues what an earlier call has begun. An
-// error of the server or the connection does not end it.
+// error of the server or the connection does not end it. It fails if it ends before the changes have a base.
 func Follow(ctx context.Context, cfg Following) (err error) {
 	if err := os.MkdirAll(cfg.Dir, 0o700); err != nil {
 		return err
@@ -50,8 +52,8 @@ func Follow(ctx context.Context, cfg Following) (err error) {
 	for told := ""; ; {
 		err := cfg.Connect(ctx, func(s Server) error { return f.run(ctx, s, func() { told = "" }) })
 		switch {
-		case ctx.Err() != nil:
-			return nil
+		case ctx.Err() != nil && (errors.Is(err, ErrServer) || errors.Is(err, ctx.Err())):
+			return f.finish(ctx)
 		case errors.Is(err, errGap):
 			continue
 		case !errors.Is(err, ErrServer), errors.Is(err, sdk.CodeNoAuth):
@@ -77,33 +79,26 @@ type follower struct {
 	changes *offline.Changes // that grow; nil: there are none, or some are missing behind them
 	number  int              // of these changes; 0: none yet
 	based   bool             // there is a base of this number
+	rooted  bool             // the changes follow on a base without a gap
 	next    *core.BackupReply
 	fetched chan error // the outcome of fetching next; nil while no base is fetched
 }
 
-// resume continues the newest changes in the folder.
-func (f *follower) resume() error {
-	bases, changes, err := offline.Series(f.Dir)
-	if err != nil {
-		return err
+// finish fetches the changes up to now, so that the folder covers the whole time in which Follow ran.
+func (f *follower) finish(ctx context.Context) error {
+	if !f.rooted || f.changes == nil {
+		return fmt.Errorf("%w: the command has ended before %s had a new base", ErrServer, f.Dir)
 	}
-	for _, number := range append(bases, changes...) {
-		f.number = max(f.number, number)
-	}
-	if len(changes) == 0 {
-		return nil
-	}
-	newest := changes[len(changes)-1]
-	if f.number > newest { // the changes had not come as far as this base
-		if err := os.Remove(offline.BaseName(f.Dir, f.number)); err != nil {
-			return err
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), finishTimeout)
+	defer cancel()
+	err := f.Connect(ctx, func(server Server) (err error) { // the new session puts the time into the log, as a sync does
+		for more := true; more && err == nil; {
+			more, err = f.fetchChanges(ctx, server)
 		}
-		f.number = newest
-	}
-	f.based = slices.Contains(bases, newest)
-	f.changes, err = offline.ContinueChanges(offline.ChangesName(f.Dir, newest))
-	if offline.IsDamage(err) {
-		f.Note("%v: a new base follows", err)
+		return err
+	})
+	if errors.Is(err, ErrServer) {
+		f.Note("the last changes may be missing: %v", err)
 		return nil
 	}
 	return err
@@ -147,6 +142,7 @@ func (f *follower) run(ctx context.Context, server Server, well func()) error {
 		}
 		if !more {
 			sleep(ctx, f.Pause)
+			_, _ = server(ctx, core.BackupRequest{Do: Sync}) // a cluster that only reads refuses it; other faults show next
 		}
 		if ctx.Err() != nil {
 			return ctx.Err()
@@ -165,6 +161,7 @@ func (f *follower) beginBase(ctx context.Context, server Server) error {
 	}
 	f.next = &reply
 	if f.changes == nil {
+		f.rooted = false
 		if err := f.turn(); err != nil {
 			return err
 		}
@@ -172,7 +169,7 @@ func (f *follower) beginBase(ctx context.Context, server Server) error {
 	done, name := make(chan error, 1), offline.BaseName(f.Dir, f.numberOfNext())
 	f.fetched = done
 	go func() {
-		_, err := fetch(ctx, server, &reply, name, f.Release, nil)
+		_, err := fetch(ctx, server, &reply, offline.Target{Name: name}, f.Release, nil)
 		done <- err
 	}()
 	return nil
@@ -207,7 +204,7 @@ func (f *follower) endBase() error {
 		f.fetched <- nil
 		return nil
 	}
-	f.based = true
+	f.based, f.rooted = true, true
 	f.Note("base %s is complete", offline.BaseName(f.Dir, f.number))
 	return f.prune()
 }
@@ -218,32 +215,9 @@ func (f *follower) abandon() {
 		if f.based = f.next == nil; !f.based {
 			_ = os.Remove(offline.BaseName(f.Dir, f.numberOfNext())) // otherwise resume does it
 		}
+		f.rooted = f.rooted || f.based
 	}
 	f.fetched, f.next = nil, nil
-}
-
-// prune deletes the bases that are not needed any more, and the changes behind them.
-func (f *follower) prune() error {
-	bases, changes, err := offline.Series(f.Dir)
-	if err != nil {
-		return err
-	}
-	first := max(len(bases)-max(f.Keep, 1), 0)
-	for ; first > 0 && f.KeepFor > 0; first-- {
-		head, err := offline.ReadHead(offline.BaseName(f.Dir, bases[first]))
-		if err == nil && time.Since(head.Time) > f.KeepFor {
-			break
-		}
-	}
-	for _, number := range bases[:first] {
-		err = errors.Join(err, os.Remove(offline.BaseName(f.Dir, number)))
-	}
-	for _, number := range changes {
-		if number < bases[first] {
-			err = errors.Join(err, os.Remove(offline.ChangesName(f.Dir, number)))
-		}
-	}
-	return err
 }
 
 // fetchChanges writes the next changes to disk. It reports whether there were any.

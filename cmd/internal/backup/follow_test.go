@@ -95,6 +95,10 @@ func (s *source) connect(ctx context.Context, body func(Server) error) error {
 	return body(func(ctx context.Context, r core.BackupRequest) (core.BackupReply, error) {
 		one.Lock()
 		defer one.Unlock()
+		if r.Do == Sync {
+			_, err := ask(ctx, session, &sdk.Op{Kind: sdk.OpSync, Path: "/"})
+			return core.BackupReply{}, err
+		}
 		change := r.Reshape()
 		m, err := ask(ctx, session, &sdk.Op{Kind: sdk.OpReconfig, Members: &change})
 		if err != nil {
@@ -149,7 +153,7 @@ func (f *following) end() {
 
 // dataAt is the data of /a at a zxid.
 func dataAt(dir string, zxid int64) (data string, err error) {
-	state, _, err := offline.StateAt(dir, offline.Moment{Zxid: zxid})
+	state, _, err := offline.Source{Name: dir}.StateAt(offline.Moment{Zxid: zxid})
 	if err != nil {
 		return "", err
 	}

@@ -15,19 +15,23 @@ import (
 // Server asks a server of the cluster, always the same one. An error of the server is in the reply.
 type Server func(ctx context.Context, request core.BackupRequest) (core.BackupReply, error)
 
+// Sync is a step for which a Server sends ZooKeeper's sync in place of the request. A sync changes nothing, and goes through
+// the log with the leader's time. So it proves that the changes before it are all that a quiet cluster has made until then.
+const Sync = "sync"
+
 // ErrServer is in the errors that the server or the connection caused. Trying again may help.
 var ErrServer = errors.New("the backup is not complete")
 
 // Progress is how far a backup is, in bytes before compression. Total is an estimate.
 type Progress func(done, total int64)
 
-// Save writes the present data of a server into a new file, which appears only when it is complete.
-func Save(ctx context.Context, server Server, name, release string, progress Progress) (offline.Saved, error) {
+// Save writes the present data of a server to a target.
+func Save(ctx context.Context, server Server, to offline.Target, release string, progress Progress) (offline.Saved, error) {
 	reply, err := begin(ctx, server)
 	if err != nil {
 		return offline.Saved{}, err
 	}
-	return fetch(ctx, server, &reply, name, release, progress)
+	return fetch(ctx, server, &reply, to, release, progress)
 }
 
 // begin has the server capture its data.
@@ -46,8 +50,8 @@ func failure(err error, reply *core.BackupReply) error {
 	return nil
 }
 
-// fetch writes the data that the server has captured into a new file.
-func fetch(ctx context.Context, server Server, begun *core.BackupReply, name, release string, progress Progress) (saved offline.Saved, err error) {
+// fetch writes the data that the server has captured to a target.
+func fetch(ctx context.Context, server Server, begun *core.BackupReply, to offline.Target, release string, progress Progress) (saved offline.Saved, err error) {
 	parts := &parts{ctx: ctx, server: server, id: begun.ID}
 	defer parts.close()
 	state, err := disk.DecompressSnapshot(parts)
@@ -59,7 +63,7 @@ func fetch(ctx context.Context, server Server, begun *core.BackupReply, name, re
 		Cluster: begun.Cluster, Node: begun.Node, Saved: time.Now().UTC(), Index: begun.Index, Term: begun.Term,
 		Release: release, Zxid: begun.Zxid, Time: time.UnixMilli(begun.Time).UTC(),
 	}
-	saved, err = offline.SaveState(name, head, &counted{from: state, total: begun.Estimate, progress: progress})
+	saved, err = to.SaveState(head, &counted{from: state, total: begun.Estimate, progress: progress})
 	if parts.err != nil {
 		err = parts.err // and not what follows from it
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/grove-coordination/grove/cmd/internal/offline"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/replica/disk"
 )
@@ -78,14 +79,14 @@ func TestFileAppearsWhenComplete(t *testing.T) {
 		}
 	}
 	state := noise(50_000)
-	if _, err := Save(t.Context(), serving(t, state, look(20)), name, "", nil); !errors.Is(err, ErrServer) || !errors.Is(err, broken) {
+	if _, err := Save(t.Context(), serving(t, state, look(20)), offline.Target{Name: name}, "", nil); !errors.Is(err, ErrServer) || !errors.Is(err, broken) {
 		t.Errorf("a broken connection: %v", err)
 	}
 	if left := files(); len(left) > 0 {
 		t.Errorf("left behind: %v", left)
 	}
 	var done, total int64
-	saved, err := Save(t.Context(), serving(t, state, look(-1)), name, "r", func(d, t int64) { done, total = d, t })
+	saved, err := Save(t.Context(), serving(t, state, look(-1)), offline.Target{Name: name}, "r", func(d, t int64) { done, total = d, t })
 	if err != nil || saved.Index != 7 || saved.Zxid != 9 || saved.Release != "r" || done != 50_000 || total < done {
 		t.Errorf("%+v, %v, %d of %d", saved, err, done, total)
 	}

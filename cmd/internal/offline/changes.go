@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
-	"iter"
 	"os"
 	"path/filepath"
 
@@ -84,6 +83,9 @@ func blockEncoder() *zstd.Encoder {
 func ContinueChanges(name string) (*Changes, error) {
 	c := &Changes{z: blockEncoder(), Size: changesBegin}
 	for b, err := range readBlocks(name) {
+		if isTorn(err) {
+			break
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -139,108 +141,11 @@ func (c *Changes) write(content []byte) error {
 		return err
 	}
 	c.Size += int64(len(block))
+	if _, err := os.Stat(c.f.Name()); err != nil { // writes to a deleted file succeed
+		return err
+	}
 	return c.f.Sync()
 }
 
 // Close closes the file.
 func (c *Changes) Close() error { return c.f.Close() }
-
-// block is a part of a file of changes.
-type block struct {
-	number  int
-	end     int64 // offset in the file
-	head    ChangesHead
-	content []byte
-}
-
-// readBlocks reads a file of changes. It ends before an incomplete block, or a damaged one, with which the file ends.
-func readBlocks(name string) iter.Seq2[block, error] {
-	return func(yield func(block, error) bool) {
-		b, err := block{}, error(nil)
-		f, err := os.Open(name)
-		if err != nil {
-			yield(b, err)
-			return
-		}
-		defer f.Close()
-		info, err := f.Stat()
-		if err == nil {
-			err = checkBegin(f, changesMagic, changesVersion)
-		}
-		if err != nil {
-			yield(b, fmt.Errorf("%s: %w", name, err))
-			return
-		}
-		z, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(2*maxFrame))
-		if err != nil {
-			yield(b, err)
-			return
-		}
-		defer z.Close()
-		for b.end = changesBegin; ; b.number++ {
-			more, err := b.next(f, z, info.Size())
-			if !more && err == nil {
-				return
-			}
-			if err != nil {
-				err = fmt.Errorf("%s: %w: from byte %d on: %w", name, errFile, b.end, err)
-			}
-			if !yield(b, err) || err != nil {
-				return
-			}
-		}
-	}
-}
-
-// checkBegin reads what a file begins with.
-func checkBegin(r io.Reader, magic string, version uint32) error {
-	begin := make([]byte, len(magic)+4)
-	if n, err := io.ReadFull(r, begin); err != nil || string(begin[:len(magic)]) != magic {
-		return fmt.Errorf("%w: it begins with %.8q", errFile, begin[:n])
-	}
-	if got := binary.BigEndian.Uint32(begin[len(magic):]); got != version {
-		return fmt.Errorf("%w: unknown format version %d", errFile, got)
-	}
-	return nil
-}
-
-// next reads the next block of a file of this size; more is false at its end.
-func (b *block) next(f io.Reader, z *zstd.Decoder, size int64) (more bool, err error) {
-	var head [8]byte
-	if _, err := io.ReadFull(f, head[:]); err != nil {
-		return false, nil
-	}
-	length := int64(binary.BigEndian.Uint32(head[:]))
-	end := b.end + 8 + length
-	if length == 0 || end > size {
-		return false, nil
-	}
-	packed := make([]byte, length)
-	if _, err := io.ReadFull(f, packed); err != nil {
-		return false, err
-	}
-	if crc32.Checksum(packed, castagnoli) != binary.BigEndian.Uint32(head[4:]) {
-		if end == size {
-			return false, nil
-		}
-		return false, errors.New("the checksum does not match")
-	}
-	if b.content, err = z.DecodeAll(packed, nil); err == nil && b.number == 0 {
-		err = json.Unmarshal(b.content, &b.head)
-	}
-	b.end = end
-	return err == nil, err
-}
-
-// entries are those of the log in a block.
-func (b *block) entries() iter.Seq2[disk.Stored, error] {
-	return func(yield func(disk.Stored, error) bool) {
-		for rest := b.content; len(rest) > 0; {
-			s, more, err := disk.DecodeFramed(rest)
-			if !yield(s, err) || err != nil {
-				return
-			}
-			rest = more
-		}
-	}
-}

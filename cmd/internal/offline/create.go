@@ -27,13 +27,7 @@ func absent(name string) error {
 	return nil
 }
 
-// create writes a new file, which gets its name when it is complete and on disk.
-func create(name string, p point) (saved Saved, err error) {
-	t := &tallied{point: p, last: p.about().Index}
-	size, err := writeNew(name, func(w io.Writer) error { return write(w, t) })
-	return Saved{p.about(), t.count, t.last, size}, err
-}
-
+// writeNew writes a new file, which gets its name when it is complete and on disk.
 func writeNew(name string, write func(io.Writer) error) (size int64, err error) {
 	removeAbandoned(name)
 	f, err := os.CreateTemp(filepath.Dir(name), filepath.Base(name)+".*"+partial)
@@ -71,12 +65,12 @@ func removeAbandoned(name string) {
 	}
 }
 
-// SaveState writes a state into a new file: what a snapshot of the node in head has.
-func SaveState(name string, head Head, state io.Reader) (Saved, error) {
-	if err := absent(name); err != nil {
+// SaveState writes a backup of a state: what a snapshot of the node in head has.
+func (t Target) SaveState(head Head, state io.Reader) (Saved, error) {
+	if err := t.check(); err != nil {
 		return Saved{}, err
 	}
-	return create(name, received{head, state})
+	return t.save(received{head, state})
 }
 
 // received is a state that comes from a running server.

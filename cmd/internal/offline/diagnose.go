@@ -6,36 +6,38 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 
 	"github.com/klauspost/compress/zstd"
+
+	"github.com/grove-coordination/grove/core/replica/disk"
 )
 
-// IsDamage reports whether an error means that a saved file is damaged, or is none.
-func IsDamage(err error) bool { return errors.Is(err, errFile) }
+// IsDamage reports whether an error means that a backup or a log is damaged, or that a file is no backup.
+func IsDamage(err error) bool {
+	return errors.Is(err, errFile) || errors.Is(err, errLost) || errors.Is(err, disk.ErrDamaged)
+}
 
 // Diagnose says in a few words where a damaged file is damaged; "" if that is not known.
-func Diagnose(name string) string {
-	f, err := os.Open(name)
+func (s Source) Diagnose() string {
+	if s.IsFolder() {
+		return ""
+	}
+	f, closer, err := s.content()
 	if err != nil {
 		return ""
 	}
-	defer f.Close()
-	info, err := f.Stat()
-	if err != nil || info.IsDir() {
-		return ""
-	}
+	defer closer.Close()
 	begin := make([]byte, len(fileMagic)+4)
 	switch length, err := io.ReadFull(f, begin); {
-	case info.Size() == 0:
+	case f.Size() == 0:
 		return "the file is empty"
 	case !strings.HasPrefix(fileMagic, string(begin[:min(length, len(fileMagic))])):
 		return fmt.Sprintf("it is another kind of file: it begins with %.8q", begin[:length])
 	case err != nil:
-		return fmt.Sprintf("the file ends at byte %d", info.Size())
+		return fmt.Sprintf("the file ends at byte %d", f.Size())
 	}
-	return locate(f, info.Size())
+	return locate(f, f.Size())
 }
 
 // locate reads the frames of a file as far as they can be read. A section of the file ends with a checksum, so the damage is

@@ -1,5 +1,5 @@
-// Package offline reads the data folders of stopped servers, and writes and restores backup files: "grove snapshot", "grove
-// log" and "grove backup restore" use it. A restore makes the data folder of a new cluster. To reach a given zxid or time,
+// Package offline reads the data folders of stopped servers, and writes and restores backup files: "grove backup", "grove
+// snapshot" and "grove log" use it. A restore makes the data folder of a new cluster. To reach a given zxid or time,
 // it applies the log to a core.Detached. cmd/grove/manual/backup.md describes them for operators.
 //
 // The format of the log belongs to core/replica, that of the state in a snapshot to core/internal/fsm, and that of a record

@@ -1,6 +1,7 @@
 package offline
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -24,14 +25,14 @@ type Line struct {
 }
 
 // Dump prints the log of a data folder, entries from and to and all between; to 0 is its end. One line for each entry and
-// one for each of its records, or an entry in one line of JSON. When there are none such, what the log holds is noted.
+// one for each of its records, or an entry in one line of JSON. If the log lacks some of them, it notes what it holds.
 func Dump(w, notes io.Writer, dir string, from, to uint64, asJSON bool) (err error) {
 	f, err := openLog(dir)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
-	none := true
+	var first, last uint64
 	for s, err := range f.Entries(from) {
 		if err != nil {
 			return err
@@ -39,7 +40,7 @@ func Dump(w, notes io.Writer, dir string, from, to uint64, asJSON bool) (err err
 		if to > 0 && s.Index > to {
 			break
 		}
-		none = false
+		first, last = cmp.Or(first, s.Index), s.Index
 		line, err := lineOf(s)
 		if err == nil {
 			err = line.print(w, asJSON)
@@ -48,7 +49,7 @@ func Dump(w, notes io.Writer, dir string, from, to uint64, asJSON bool) (err err
 			return err
 		}
 	}
-	if none {
+	if first == 0 || from > 0 && first > from || last < to {
 		return f.note(notes)
 	}
 	return nil

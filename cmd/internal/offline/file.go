@@ -12,7 +12,6 @@ import (
 	"fmt"
 	"io"
 	"iter"
-	"os"
 	"time"
 
 	"github.com/klauspost/compress/zstd"
@@ -43,7 +42,7 @@ const (
 	partSize  = 256 << 10
 )
 
-var errFile = errors.New("the file is damaged, or 'grove snapshot save' did not write it")
+var errFile = errors.New("the file is damaged, or is no backup")
 
 // Head says where a saved file comes from.
 type Head struct {
@@ -110,21 +109,20 @@ func writeState(w io.Writer, p point) error {
 		return err
 	}
 	defer state.Close()
-	part := make([]byte, partSize)
-	for {
-		n, err := io.ReadFull(state, part)
-		if n > 0 {
-			if err := writeFrame(w, frameState, part[:n]); err != nil {
-				return err
-			}
-		}
-		switch {
-		case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
-			return nil
-		case err != nil:
-			return err
-		}
+	// The struct hides a WriteTo of the state, which could write parts of any size.
+	_, err = io.CopyBuffer(stateWriter{w}, struct{ io.Reader }{state}, make([]byte, partSize))
+	return err
+}
+
+// stateWriter writes each part of the state as a frame.
+type stateWriter struct{ to io.Writer }
+
+// Write implements io.Writer.
+func (s stateWriter) Write(part []byte) (int, error) {
+	if err := writeFrame(s.to, frameState, part); err != nil {
+		return 0, err
 	}
+	return len(part), nil
 }
 
 var _ point = (*file)(nil)
@@ -138,23 +136,6 @@ type file struct {
 	r      *bufio.Reader
 	kind   byte // of the frame that comes next
 	data   []byte
-}
-
-func openFile(name string) (*file, error) {
-	f, err := os.Open(name)
-	if err != nil {
-		return nil, err
-	}
-	info, err := f.Stat()
-	var p *file
-	if err == nil {
-		p, err = readFile(f, info.Size())
-	}
-	if err != nil {
-		return nil, errors.Join(fmt.Errorf("%s: %w", name, err), f.Close())
-	}
-	p.closer = f
-	return p, nil
 }
 
 // readFile compares the checksum of a saved file and reads its head.

@@ -23,18 +23,6 @@ type point interface {
 	Close() error
 }
 
-// open opens a data folder, or a saved file.
-func open(path string) (point, error) {
-	info, err := os.Stat(path)
-	switch {
-	case err != nil:
-		return nil, err
-	case info.IsDir():
-		return openFolder(path)
-	}
-	return openFile(path)
-}
-
 // folder is a data folder that is held.
 type folder struct {
 	*disk.Folder

@@ -52,8 +52,9 @@ type Log struct {
 // Inspect reads all of a data folder or a saved file, and finds all damage in it: every snapshot of a folder, every batch of
 // its log and every saved file has a checksum, and every record must be readable. Damage in parts that are not needed is an
 // error of [Report.Whole].
-func Inspect(path string) (report Report, err error) {
-	p, err := open(path)
+func (s Source) Inspect() (report Report, err error) {
+	path := s.Name
+	p, err := s.open()
 	if err != nil {
 		return report, err
 	}
@@ -78,6 +79,9 @@ func Inspect(path string) (report Report, err error) {
 	}
 	return report, nil
 }
+
+// Inspect calls [Source.Inspect] for a folder or a file.
+func Inspect(path string) (Report, error) { return Source{Name: path}.Inspect() }
 
 // inspectState reads the state as far as it is counted here, and the rest for its checksums.
 func inspectState(p point) (*State, error) {

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"os"
 	"time"
 
 	"github.com/grove-coordination/grove/core"
@@ -13,51 +12,67 @@ import (
 	"github.com/grove-coordination/grove/core/txn"
 )
 
+// Moment is a state that a backup can bring back. The zero value is the newest.
+type Moment struct {
+	Zxid int64     // the last transaction that counts; 0: all
+	Time time.Time // likewise, by the clock of the leader
+}
+
+// has reports whether a state is not newer than the moment.
+func (m Moment) has(zxid int64, at time.Time) bool {
+	return (m.Zxid == 0 || zxid <= m.Zxid) && (m.Time.IsZero() || !at.After(m.Time))
+}
+
+// timeLayout has milliseconds, as the log has, so that --until accepts every time that a command prints.
+const timeLayout = "2006-01-02T15:04:05.000Z07:00"
+
+// describe names a state by its time and its zxid.
+func describe(at time.Time, zxid int64) string {
+	return fmt.Sprintf("%s, zxid %#x", at.UTC().Format(timeLayout), zxid)
+}
+
 // Reached is the state of a backup at a moment.
 type Reached struct {
-	Zxid  int64     `json:"zxid"`
-	Time  time.Time `json:"time"` // of the last entry of the log
-	Nodes int64     `json:"nodes"`
+	Zxid     int64     `json:"zxid"`
+	Time     time.Time `json:"time"` // of the last entry of the log
+	Nodes    int64     `json:"nodes"`
+	Warnings []string  `json:"warnings,omitempty"` // about damage in the backup
 
+	base    int    // number of the base in a series; 0 for a file
 	index   uint64 // of the last entry that counts
 	records int    // of this entry that count, without its clock
 }
 
-// openAt opens a saved file, or a folder that 'grove backup follow' writes, so that it ends at a moment.
-func openAt(path string, until Moment) (p point, sum string, err error) {
-	info, err := os.Stat(path)
-	switch {
-	case err != nil:
-		return nil, "", err
-	case info.IsDir():
-		s, err := openSeries(path, until)
-		if err != nil {
-			return nil, "", err
-		}
-		return s, s.sum, nil
-	}
-	f, err := openFile(path)
-	if err != nil {
-		return nil, "", err
-	}
-	if f.head.Zxid > 0 && !until.has(f.head.Zxid, f.head.Time) {
-		return nil, "", errors.Join(fmt.Errorf("%s is of %s, zxid %#x, which is later", path, f.head.Time.Format(time.RFC3339), f.head.Zxid), f.Close())
-	}
-	return f, f.sum, nil
-}
-
 // StateAt reads the state that a backup has at a moment.
-func StateAt(path string, until Moment) (state *core.Detached, reached Reached, err error) {
-	if reached, err = reach(path, until); err != nil {
+func (s Source) StateAt(until Moment) (state *core.Detached, reached Reached, err error) {
+	if reached, err = s.reach(until); err != nil {
 		return nil, reached, err
 	}
-	p, _, err := openAt(path, until)
+	p, _, err := s.openUntil(&reached)
 	if err != nil {
 		return nil, reached, err
 	}
 	defer func() { err = errors.Join(err, p.Close()) }()
 	state = core.NewDetached()
-	return state, reached, load(ending{p, &reached}, state)
+	return state, reached, load(p, state)
+}
+
+// openUntil opens a backup so that it ends where reach has ended; with nil, a whole file. It also returns the checksum.
+func (s Source) openUntil(end *Reached) (p point, sum string, err error) {
+	first := s
+	if end != nil && end.base > 0 {
+		first = Source{Name: BaseName(s.Name, end.base)}
+	}
+	f, err := first.openFile()
+	switch {
+	case err != nil:
+		return nil, "", err
+	case end == nil:
+		return f, f.sum, nil
+	case end.base > 0:
+		return ending{&series{file: f, dir: s.Name, number: end.base}, end}, f.sum, nil
+	}
+	return ending{f, end}, f.sum, nil
 }
 
 // ending is a point that ends with the moment that was reached.
@@ -67,75 +82,6 @@ type ending struct {
 }
 
 func (e ending) entries() iter.Seq2[disk.Stored, error] { return entriesUntil(e.point, e.end) }
-
-// reach finds the end of what belongs to a moment.
-func reach(path string, until Moment) (reached Reached, err error) {
-	p, _, err := openAt(path, until)
-	if err != nil {
-		return reached, err
-	}
-	defer func() { err = errors.Join(err, p.Close()) }()
-	state := core.NewDetached()
-	if err = loadUntil(p, state, until, &reached); err != nil {
-		return reached, fmt.Errorf("%s: %w", path, err)
-	}
-	if until.Zxid > state.Zxid() {
-		return reached, fmt.Errorf("%s ends at zxid %#x", path, reached.Zxid)
-	}
-	return reached, nil
-}
-
-// loadUntil applies what belongs to a moment, record by record, because a moment can be within an entry. It may apply one
-// record more.
-func loadUntil(p point, state *core.Detached, until Moment, reached *Reached) error {
-	snapshot, err := p.snapshot()
-	if err != nil {
-		return err
-	}
-	if snapshot != nil {
-		if err := errors.Join(state.Restore(snapshot), snapshot.Close()); err != nil {
-			return err
-		}
-	}
-	note := func(index uint64, records int) {
-		*reached = Reached{state.Zxid(), time.UnixMilli(state.Time()).UTC(), state.Nodes(), index, records}
-	}
-	note(p.about().Index, 0)
-	if snapshot != nil && !until.has(reached.Zxid, reached.Time) {
-		return fmt.Errorf("it goes back to %s, zxid %#x, and not further", reached.Time.Format(time.RFC3339), reached.Zxid)
-	}
-	for s, err := range p.entries() {
-		if err != nil {
-			return err
-		}
-		e, err := s.Entry()
-		switch {
-		case err != nil:
-			return err
-		case !until.Time.IsZero() && e.Time > until.Time.UnixMilli():
-			return nil
-		}
-		records, clock := splitClock(e.Records)
-		if len(records) == 0 {
-			if err := apply(s, state); err != nil {
-				return err
-			}
-			note(s.Index, 0)
-		}
-		for i, record := range records {
-			one := e
-			one.Records = append([][]byte{record}, clock...)
-			if err := state.Apply(one); err != nil {
-				return err
-			}
-			if until.Zxid != 0 && state.Zxid() > until.Zxid {
-				return nil
-			}
-			note(s.Index, i+1)
-		}
-	}
-	return nil
-}
 
 // splitClock splits the records of an entry from the clock at their end, if there is one.
 func splitClock(records [][]byte) (rest, clock [][]byte) {
@@ -150,17 +96,18 @@ func splitClock(records [][]byte) (rest, clock [][]byte) {
 // entriesUntil are the entries of a point up to the moment that was reached.
 func entriesUntil(p point, end *Reached) iter.Seq2[disk.Stored, error] {
 	return func(yield func(disk.Stored, error) bool) {
+		if end.index == p.about().Index {
+			return
+		}
 		for s, err := range p.entries() {
-			if err == nil && s.Index > end.index {
-				return
-			}
 			if err == nil && s.Index == end.index && end.records > 0 {
 				s, err = cut(s, end.records)
 			}
-			if !yield(s, err) || err != nil {
+			if !yield(s, err) || err != nil || s.Index == end.index {
 				return
 			}
 		}
+		yield(disk.Stored{}, errors.New("files of the backup were deleted meanwhile: try again"))
 	}
 }
 

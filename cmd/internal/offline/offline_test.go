@@ -143,7 +143,7 @@ func TestHeld(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer lock.Close()
-	_, err = Save(dir, filepath.Join(t.TempDir(), "f"))
+	_, err = Target{Name: filepath.Join(t.TempDir(), "f")}.SaveFolder(dir)
 	for what, err := range map[string]error{"save": err, "dump": Dump(io.Discard, io.Discard, dir, 0, 0, false)} {
 		if err == nil || !strings.Contains(err.Error(), "held by a server") {
 			t.Errorf("%s: %v", what, err)
@@ -264,10 +264,10 @@ func TestDiagnose(t *testing.T) {
 		if err := os.WriteFile(name, data, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := openFile(name); !IsDamage(err) {
+		if _, err := CheckFile(name); !IsDamage(err) {
 			t.Errorf("%v is no damage", err)
 		}
-		return Diagnose(name)
+		return Source{Name: name}.Diagnose()
 	}
 	at := 10 << 20
 	bad := bytes.Clone(data)
@@ -301,7 +301,7 @@ func TestAbandonedFiles(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if _, err := SaveState(name, Head{Index: 1}, strings.NewReader("state")); err != nil {
+	if _, err := (Target{Name: name}).SaveState(Head{Index: 1}, strings.NewReader("state")); err != nil {
 		t.Fatal(err)
 	}
 	found, err := filepath.Glob(filepath.Join(dir, "*"))

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"time"
 
 	"github.com/grove-coordination/grove/core/replica/disk"
 )
@@ -42,47 +41,62 @@ func Series(dir string) (bases, changes []int, err error) {
 	return bases, changes, err
 }
 
-// Moment is a state that a backup can bring back. The zero value is the newest.
-type Moment struct {
-	Zxid int64     // the last transaction that counts; 0: all
-	Time time.Time // likewise, by the clock of the leader
-}
-
-// has reports whether a state is not newer than the moment.
-func (m Moment) has(zxid int64, at time.Time) bool {
-	return (m.Zxid == 0 || zxid <= m.Zxid) && (m.Time.IsZero() || !at.After(m.Time))
-}
-
-// series is a base and what follows on it.
+// series reads a base and the changes that follow on it.
 type series struct {
 	*file
 	dir    string
-	number int
+	number int // of the base
+
+	newestBase, newestChanges int      // the highest numbers in the folder
+	later                     Head     // of the next base that is newer than the moment; zero if there is none
+	skipped                   []string // why later bases cannot be read
+
+	ended int   // number of the last changes that entries has begun to read
+	torn  error // what is wrong with their last block
+	stop  error // why entries has not read the next changes
 }
 
-// openSeries opens a folder at the newest base that is not newer than a moment.
+// openSeries opens a folder at the newest base that is whole and not newer than a moment.
 func openSeries(dir string, until Moment) (*series, error) {
-	bases, _, err := Series(dir)
+	bases, changes, err := Series(dir)
 	if err != nil {
 		return nil, err
 	}
 	if len(bases) == 0 {
-		return nil, fmt.Errorf("%s has no complete backup yet", dir)
+		return nil, errNoBase(dir)
 	}
-	var oldest Head
-	for _, number := range slices.Backward(bases) {
-		if oldest, err = ReadHead(BaseName(dir, number)); err != nil {
-			return nil, err
+	s := &series{dir: dir, newestBase: slices.Max(bases), newestChanges: slices.Max(append(changes, 0))}
+	var damage error
+	for _, s.number = range slices.Backward(bases) {
+		head, err := ReadHead(BaseName(dir, s.number))
+		if err == nil && !until.has(head.Zxid, head.Time) {
+			s.later, damage = head, nil
+			continue
 		}
-		if until.has(oldest.Zxid, oldest.Time) {
-			f, err := openFile(BaseName(dir, number))
-			if err != nil {
-				return nil, err
-			}
-			return &series{f, dir, number}, nil
+		if err == nil {
+			s.file, err = Source{Name: BaseName(dir, s.number)}.openFile()
 		}
+		if err == nil {
+			return s, nil
+		}
+		damage = errors.Join(damage, err)
+		s.skipped = append(s.skipped, err.Error())
 	}
-	return nil, fmt.Errorf("%s goes back to %s, zxid %#x, and not further", dir, oldest.Time.Format(time.RFC3339), oldest.Zxid)
+	if damage != nil {
+		return nil, damage
+	}
+	return nil, errBeforeStart(dir, s.later.Time, s.later.Zxid)
+}
+
+func errNoBase(dir string) error { return fmt.Errorf("%s has no complete backup yet", dir) }
+
+// CheckFile compares the checksum of a saved file, and returns its head.
+func CheckFile(name string) (Head, error) {
+	f, err := Source{Name: name}.openFile()
+	if err != nil {
+		return Head{}, err
+	}
+	return f.head, f.Close()
 }
 
 // ReadHead reads the head of a saved file, and not the rest.
@@ -106,23 +120,65 @@ func ReadHead(name string) (Head, error) {
 // errMissing is in the error after which the changes of a number do not continue those of the number before.
 var errMissing = errors.New("changes are missing")
 
-// entries are all changes behind the base, up to the first gap.
+// errLost is in the error about a folder that once had more than can be restored now.
+var errLost = errors.New("later changes are lost")
+
+// entries returns all changes behind the base, up to the first gap.
 func (s *series) entries() iter.Seq2[disk.Stored, error] {
 	return func(yield func(disk.Stored, error) bool) {
-		last := ChangesHead{s.head.Cluster, s.head.Index, s.head.Term}
-		for number := s.number; ; number++ {
-			for e, err := range follow(ChangesName(s.dir, number), last) {
+		last := s.head.Position()
+		for s.ended = s.number - 1; ; s.ended++ {
+			var torn error
+			for e, err := range follow(ChangesName(s.dir, s.ended+1), last) {
 				if errors.Is(err, errMissing) || errors.Is(err, os.ErrNotExist) {
+					s.stop = err
 					return
+				}
+				if isTorn(err) {
+					torn = err
+					break
 				}
 				if !yield(e, err) || err != nil {
 					return
 				}
 				last.Index, last.Term = e.Index, e.Term
 			}
+			s.torn = torn
 		}
 	}
 }
+
+// warnings says which later bases were not used.
+func (s *series) warnings() (warnings []string) {
+	for _, why := range s.skipped {
+		warnings = append(warnings, fmt.Sprintf("%s; %s and the changes since are used instead", why, BaseName(s.dir, s.number)))
+	}
+	return warnings
+}
+
+// checkEnd returns an error if entries has ended before the newest state that the folder once had. It returns warnings for
+// an end that a crash of 'grove backup follow' explains.
+func (s *series) checkEnd() (warnings []string, err error) {
+	unread := s.ended < s.newestChanges
+	switch {
+	case s.number < s.newestBase && s.ended < s.newestBase:
+		return nil, fmt.Errorf("%w: %s, and the changes before it do not reach it", errLost, s.skipped[0])
+	case unread && s.torn != nil:
+		return nil, fmt.Errorf("%w: %w", errLost, s.torn)
+	case unread && (s.ended < s.number || !errors.Is(s.stop, errMissing)):
+		return nil, fmt.Errorf("%w: %w", errLost, s.stop)
+	case unread:
+		return []string{fmt.Sprintf("%v, and it has no base: its newer changes are left out", s.stop)}, nil
+	case s.ended < s.number:
+		return []string{fmt.Sprintf("%s is missing: the state is that of its base", ChangesName(s.dir, s.number))}, nil
+	case s.torn != nil:
+		return []string{fmt.Sprintf("%v: its changes are left out", s.torn)}, nil
+	}
+	return nil, nil
+}
+
+// Position returns the last entry of the log that the state of a saved file includes.
+func (h Head) Position() ChangesHead { return ChangesHead{h.Cluster, h.Index, h.Term} }
 
 // follow reads the entries of a file that continue after the last one.
 func follow(name string, last ChangesHead) iter.Seq2[disk.Stored, error] {
@@ -132,7 +188,7 @@ func follow(name string, last ChangesHead) iter.Seq2[disk.Stored, error] {
 				if b.head == last {
 					continue
 				}
-				err = errMissing
+				err = fmt.Errorf("%w before %s", errMissing, name)
 			}
 			if err != nil {
 				yield(disk.Stored{}, err)

@@ -3,6 +3,7 @@ package offline
 import (
 	"errors"
 	"fmt"
+	"os"
 
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/replica/disk"
@@ -11,7 +12,11 @@ import (
 // Load reads the state that a node would have which starts with a data folder, or with what is restored from a saved
 // file. In a cluster, the last entries of the log may never have been acknowledged.
 func Load(path string) (state *core.Detached, err error) {
-	p, err := open(path)
+	from, err := OpenSource(path, os.Stdin)
+	if err != nil {
+		return nil, err
+	}
+	p, err := from.open()
 	if err != nil {
 		return nil, err
 	}
@@ -23,15 +28,18 @@ func Load(path string) (state *core.Detached, err error) {
 	return state, nil
 }
 
-func load(p point, state *core.Detached) error {
+// loadSnapshot replaces a state by the snapshot of a point, if it has one.
+func loadSnapshot(p point, state *core.Detached) error {
 	snapshot, err := p.snapshot()
-	if err != nil {
+	if snapshot == nil || err != nil {
 		return err
 	}
-	if snapshot != nil {
-		if err := errors.Join(state.Restore(snapshot), snapshot.Close()); err != nil {
-			return err
-		}
+	return errors.Join(state.Restore(snapshot), snapshot.Close())
+}
+
+func load(p point, state *core.Detached) error {
+	if err := loadSnapshot(p, state); err != nil {
+		return err
 	}
 	for s, err := range p.entries() {
 		if err != nil {

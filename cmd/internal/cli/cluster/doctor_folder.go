@@ -55,6 +55,9 @@ func checkFiles(found *findings, dir string) {
 			found.warn("access", "run this as the user of the server", "%w", err)
 			return nil
 		}
+		if offline.IsLostAndFound(entry) {
+			return fs.SkipDir
+		}
 		name := entry.Name()
 		if strings.HasSuffix(name, ".tmp") || strings.HasPrefix(name, "node.id.") || strings.HasPrefix(name, "cluster.id.") {
 			found.warn("leftovers", "rm -r "+path, "a crash has left %s behind", path)

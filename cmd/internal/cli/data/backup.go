@@ -1,13 +1,11 @@
 package data
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -23,104 +21,51 @@ import (
 const (
 	exitServer  = 3 // the server cannot be reached, or the connection broke
 	exitRefused = 4 // the login is not that of a superuser
-	exitFile    = 5 // the file cannot be written
+	exitFile    = 5 // the file cannot be read or written, or lacks the moment
 	exitDamaged = 6 // the file is damaged, or is not a backup
 )
 
 const exitStatusHelp = `Exit status: 0 done, 2 wrong usage, 3 the server did not answer to the end (try again), 4 the login is not that of
-a superuser, 5 a file cannot be written, 6 a file is damaged or no backup, 1 anything else.`
+a superuser, 5 a file cannot be read or written, or lacks the moment of --until, 6 a file is damaged or no backup,
+1 anything else.`
 
 func backupCommand(env *cli.Env, version string) *cobra.Command {
 	return cli.Parent(&cobra.Command{
 		Use:   "backup",
-		Short: "Back up a running cluster",
-		Long: "Save the data of a running cluster into a file, check such a file, and make a new cluster of it.\n\n" +
+		Short: "Save, check and restore the data of a cluster or of a stopped server",
+		Long: "Save the data of a running cluster or of a stopped server, check such a backup, and make a new cluster of it.\n\n" +
 			"Only a user of auth.super can read a backup: give its name and password with --auth. The file has all nodes with their\n" +
 			"ACLs and history, the validators and the sessions, in clear text.\n\n" + exitStatusHelp,
-	}, backupSaveCommand(env, version), backupFollowCommand(env, version), backupVerifyCommand(env.Out), backupRestoreCommand(env))
+	}, backupSaveCommand(env, version), backupFollowCommand(env, version), backupVerifyCommand(env), backupRestoreCommand(env))
 }
 
-func backupSaveCommand(env *cli.Env, version string) *cobra.Command {
-	return &cobra.Command{
-		Use: "save FILE", Short: "Save the data of a running server into a new file", Args: cli.RangeArgs(1, 1),
-		Long: "Save the data of the server at --server, as of one moment, while clients continue to write. The file appears when it is\n" +
-			"complete. --timeout is the time for each answer of the server, and not for the backup.\n\n" + exitStatusHelp,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			ctx := cmd.Context()
-			saved, err := offline.Saved{}, error(nil)
-			err = withBackupServer(ctx, env, func(server backup.Server) (err error) {
-				saved, err = backup.Save(ctx, server, args[0], version, progressPrinter(env.Out))
-				return err
-			})
-			if err != nil {
-				return backupError(err, exitFile)
-			}
-			return cli.Fail(env.Out.Print(fmt.Sprintf("%s has the data of node %s at zxid %#x, %d bytes", args[0], saved.Node, saved.Zxid, saved.Bytes), saved))
-		},
-	}
+// pipeHelp explains how a command reads a backup from a pipe.
+const pipeHelp = "FILE can be a pipe, or - for standard input; the command then keeps the backup in memory."
+
+// openSource opens the backup or folder that an argument names.
+func openSource(ctx context.Context, env *cli.Env, name string) (offline.Source, error) {
+	return cli.UntilInterrupt(ctx, func() (offline.Source, error) { return offline.OpenSource(name, env.Stdin) })
 }
 
-func backupVerifyCommand(out *cli.Output) *cobra.Command {
-	return &cobra.Command{
-		Use: "verify FILE|FOLDER", Short: "Read a whole backup, and print what is in it or where it is damaged", Args: cli.RangeArgs(1, 1),
-		Long: "Read a whole backup, or a folder of 'grove backup follow', and print what is in it or where it is damaged.\n\n" + exitStatusHelp,
-		RunE: func(_ *cobra.Command, args []string) error {
-			if offline.IsSeries(args[0]) {
-				return verifySeries(out, args[0])
-			}
-			report, err := offline.Inspect(args[0])
-			if err := cmp.Or(err, report.Whole()); err != nil {
-				return explainDamage(args[0], err)
-			}
-			if out.JSON {
-				return cli.Fail(out.PrintJSON(report))
-			}
-			return cli.Fail(report.Print(out.Stdout))
-		},
+// printWarnings prints each warning on a line of standard error.
+func printWarnings(out *cli.Output, warnings []string) {
+	for _, warning := range warnings {
+		fmt.Fprintln(out.Stderr, "warning:", warning)
 	}
-}
-
-func verifySeries(out *cli.Output, dir string) error {
-	report, err := offline.InspectSeries(dir)
-	switch {
-	case err != nil:
-		return explainDamage(dir, err)
-	case out.JSON:
-		return cli.Fail(out.PrintJSON(report))
-	}
-	return cli.Fail(report.Print(out.Stdout, dir))
 }
 
 // explainDamage converts an error from reading a backup into one with an exit status. If the file is damaged, it adds where.
-func explainDamage(name string, err error) error {
+func explainDamage(from offline.Source, err error) error {
 	if err == nil {
 		return nil
 	}
 	if !offline.IsDamage(err) {
 		return backupError(err, exitFile)
 	}
-	if where := offline.Diagnose(name); where != "" {
+	if where := from.Diagnose(); where != "" {
 		err = fmt.Errorf("%w; %s", err, where)
 	}
 	return backupError(err, exitDamaged)
-}
-
-// progressPrinter returns a function that prints the progress of a backup, or nil if standard error is not a terminal.
-func progressPrinter(out *cli.Output) backup.Progress {
-	terminal, ok := out.Stderr.(*os.File)
-	if !ok {
-		return nil
-	}
-	if info, err := terminal.Stat(); err != nil || info.Mode()&os.ModeCharDevice == 0 {
-		return nil
-	}
-	var shown time.Time
-	return func(done, total int64) {
-		if now := time.Now(); now.Sub(shown) > 200*time.Millisecond {
-			shown = now
-			fmt.Fprintf(terminal, "\r%3d %% of %d MiB \r", 100*done/max(total, 1), total>>20)
-		}
-	}
 }
 
 // withBackupServer opens a session and calls body with a function that sends backup requests in that session.
@@ -139,10 +84,13 @@ func withBackupServer(ctx context.Context, env *cli.Env, body func(backup.Server
 	return body(func(ctx context.Context, request core.BackupRequest) (core.BackupReply, error) {
 		ctx, cancel := context.WithTimeout(ctx, env.Conn.Timeout)
 		defer cancel()
+		if request.Do == backup.Sync {
+			return core.BackupReply{}, c.Sync(ctx, "/")
+		}
 		text, _, err := c.Reconfig(ctx, request.Reshape())
 		switch {
 		case errors.Is(err, sdk.CodeBadArguments):
-			return core.BackupReply{}, errors.New("the server runs the first release, which cannot be saved while it runs: see 'grove snapshot save'")
+			return core.BackupReply{}, errors.New("the server runs the first release, which cannot be saved while it runs: stop it, and add --data")
 		case err != nil:
 			return core.BackupReply{}, err
 		}

@@ -2,6 +2,7 @@ package data
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -28,7 +29,10 @@ func backupFollowCommand(env *cli.Env, version string) *cobra.Command {
 			"--until' brings back any moment from there.\n\n" +
 			"The command continues what an earlier one has begun in the folder. It waits for servers that do not answer. When changes\n" +
 			"are missing, because it did not run for long, and when the changes take more than --max-size, it saves a new base.\n\n" + exitStatusHelp,
-		PreRunE: func(*cobra.Command, []string) error {
+		PreRunE: func(_ *cobra.Command, args []string) error {
+			if args[0] == "-" {
+				return errors.New("follow: name a folder; only 'grove backup save' writes to standard output")
+			}
 			bytes, err := parse.Size(maxSize)
 			if err != nil || bytes <= 0 {
 				return fmt.Errorf("--max-size: %q is not a size such as 256MiB", maxSize)
@@ -41,10 +45,7 @@ func backupFollowCommand(env *cli.Env, version string) *cobra.Command {
 			cfg.Note = func(format string, values ...any) {
 				fmt.Fprintln(env.Out.Stderr, strings.ReplaceAll(fmt.Sprintf(format, values...), "\n", "; "))
 			}
-			if err := backup.Follow(cmd.Context(), cfg); err != nil && cmd.Context().Err() == nil {
-				return backupError(err, exitFile)
-			}
-			return nil
+			return backupError(backup.Follow(cmd.Context(), cfg), exitFile)
 		},
 	}
 	cmd.Flags().StringVar(&maxSize, "max-size", "256MiB", "save a new base when the changes take more than `SIZE` on disk")

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"strconv"
 	"time"
 
@@ -14,6 +13,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/backup"
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/offline"
+	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/sdk/client"
 )
@@ -25,8 +25,9 @@ func backupRestoreCommand(env *cli.Env) *cobra.Command {
 	var moment offline.Moment
 	cmd := &cobra.Command{
 		Use: "restore FILE|FOLDER", Short: "Make the data folder of a new cluster from a backup", Args: cli.RangeArgs(1, 1),
-		Long: "Make the data folder of a new cluster from a backup, from a folder of 'grove backup follow', or from a file that\n" +
-			"'grove snapshot save' wrote. The server that starts with the data folder is a cluster alone.\n\n" +
+		Long: "Make the data folder of a new cluster from a backup, or from a folder of 'grove backup follow'. The server that starts\n" +
+			"with the data folder is a cluster alone. The command fails if the backup does not cover the moment of --until.\n\n" +
+			pipeHelp + "\n\n" +
 			"To restore a cluster, restore the same backup on each member, with the same --members and --until, and start them with\n" +
 			"the same list in cluster.members.\n\n" +
 			"With --path, bring one subtree into the running cluster at --server instead, with ordinary writes: create the nodes that are\n" +
@@ -34,6 +35,9 @@ func backupRestoreCommand(env *cli.Env) *cobra.Command {
 		PreRunE: func(cmd *cobra.Command, _ []string) (err error) {
 			if err := subtree.check(cmd.Flags()); err != nil {
 				return err
+			}
+			if cmd.Flags().Changed("until") && until == "" { // a variable of a script is not set
+				return errors.New("--until is empty: give a zxid or a time, or leave it out for the newest state")
 			}
 			if moment, err = parseMoment(until); err != nil {
 				return err
@@ -45,16 +49,13 @@ func backupRestoreCommand(env *cli.Env) *cobra.Command {
 			if subtree.path != "" {
 				return restoreSubtree(cmd.Context(), env, args[0], moment, &subtree)
 			}
-			info, err := os.Stat(args[0])
-			if err == nil && !info.IsDir() && until == "" {
-				if err = offline.Restore(args[0], dir, node, members); err == nil {
-					fmt.Fprintf(env.Out.Stderr, "%s is the data folder of node %s of a new cluster; no running server was changed\n", dir, node)
-				}
-				return explainDamage(args[0], err)
-			}
-			reached, err := offline.RestoreAt(args[0], moment, dir, node, members)
+			from, reached, err := restoreFolder(cmd.Context(), env, args[0], moment, dir, node, members)
 			if err != nil {
-				return explainDamage(args[0], err)
+				return explainDamage(from, err)
+			}
+			if reached == nil {
+				fmt.Fprintf(env.Out.Stderr, "%s is the data folder of node %s of a new cluster; no running server was changed\n", dir, node)
+				return nil
 			}
 			return cli.Fail(env.Out.Print(fmt.Sprintf("%s has %d nodes, as of %s, zxid %#x", dir, reached.Nodes, reached.Time.Format(time.RFC3339Nano), reached.Zxid), reached))
 		},
@@ -67,6 +68,37 @@ func backupRestoreCommand(env *cli.Env) *cobra.Command {
 	return cmd
 }
 
+// restoreFolder makes a data folder from the backup that an argument names. It returns the state that it has reached, or
+// nil if it has copied a whole file.
+func restoreFolder(ctx context.Context, env *cli.Env, name string, until offline.Moment, dir, node string, members []cluster.Member) (offline.Source, *offline.Reached, error) {
+	from, err := openSource(ctx, env, name)
+	if err != nil {
+		return from, nil, err
+	}
+	if !from.IsFolder() && until == (offline.Moment{}) {
+		return from, nil, from.Restore(dir, node, members)
+	}
+	reached, err := from.RestoreAt(until, dir, node, members)
+	if err == nil {
+		printWarnings(env.Out, reached.Warnings)
+	}
+	return from, &reached, err
+}
+
+// readState returns the state at a moment of the backup that an argument names. Its error has an exit status.
+func readState(ctx context.Context, env *cli.Env, name string, until offline.Moment) (*core.Detached, error) {
+	from, err := openSource(ctx, env, name)
+	if err != nil {
+		return nil, backupError(err, exitFile)
+	}
+	state, reached, err := from.StateAt(until)
+	if err != nil {
+		return nil, explainDamage(from, err)
+	}
+	printWarnings(env.Out, reached.Warnings)
+	return state, nil
+}
+
 // parseMoment parses the value of --until: a zxid or a time.
 func parseMoment(text string) (m offline.Moment, err error) {
 	if text == "" {
@@ -76,7 +108,7 @@ func parseMoment(text string) (m offline.Moment, err error) {
 		return m, nil
 	}
 	for _, layout := range []string{time.RFC3339Nano, "2006-01-02T15:04:05", "2006-01-02 15:04:05", "2006-01-02T15:04", "2006-01-02 15:04"} {
-		if at, err := time.ParseInLocation(layout, text, time.Local); err == nil {
+		if at, err := time.ParseInLocation(layout, text, time.Local); err == nil && !at.IsZero() {
 			return offline.Moment{Time: at}, nil
 		}
 	}
@@ -104,9 +136,9 @@ func (s *subtreeFlags) check(flags *pflag.FlagSet) error {
 
 // restoreSubtree writes a subtree of a backup into a running cluster.
 func restoreSubtree(ctx context.Context, env *cli.Env, name string, until offline.Moment, flags *subtreeFlags) error {
-	state, _, err := offline.StateAt(name, until)
+	state, err := readState(ctx, env, name, until)
 	if err != nil {
-		return explainDamage(name, err)
+		return err
 	}
 	ctx, cancel := cli.WithTimeout(ctx, env.Conn.Timeout)
 	defer cancel()

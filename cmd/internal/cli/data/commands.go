@@ -10,6 +10,6 @@ import (
 // backups.
 func Commands(env *cli.Env, version string) []*cobra.Command {
 	return []*cobra.Command{
-		backupCommand(env, version), snapshotCommand(env.Out), logCommand(env.Out), migrateCommand(env), configCommand(env.Out),
+		backupCommand(env, version), snapshotCommand(env), logCommand(env.Out), migrateCommand(env), configCommand(env.Out),
 	}
 }

@@ -16,26 +16,22 @@ import (
 	"github.com/grove-coordination/grove/core/replica/cluster"
 )
 
-func snapshotCommand(out *cli.Output) *cobra.Command {
+func snapshotCommand(env *cli.Env) *cobra.Command {
 	return cli.Parent(&cobra.Command{
 		Use:   "snapshot",
-		Short: "Save, check and restore the data of a stopped server",
-		Long: "Save the data folder (data.dir) of a stopped server into a file, check such a file, and restore it.\n\n" +
-			"The file has all nodes with their ACLs and history, the validators, the sessions and the log. It does not have the\n" +
-			"configuration and the streams of the embedded NATS server. 'grove manual backup' shows how to back up a cluster.",
-	}, snapshotSaveCommand(out), snapshotInspectCommand(out), snapshotVerifyCommand(out), snapshotRestoreCommand(out), snapshotExportCommand(out))
+		Short: "Convert data from and to the files of a ZooKeeper server",
+		Long: "Convert data from and to the files of a ZooKeeper server, with 'restore --zookeeper' and 'export --zookeeper'.\n\n" +
+			"The other forms do the same as 'grove backup', and exit with status 1 after every failure. 'grove manual backup' shows\n" +
+			"how to back up a server or a cluster.",
+	}, snapshotSaveCommand(env), snapshotInspectCommand(env), snapshotVerifyCommand(env), snapshotRestoreCommand(env), snapshotExportCommand(env.Out))
 }
 
-func snapshotSaveCommand(out *cli.Output) *cobra.Command {
+func snapshotSaveCommand(env *cli.Env) *cobra.Command {
 	var dir string
 	cmd := &cobra.Command{
-		Use: "save FILE", Short: "Save the data folder of a stopped server into a new file", Args: cli.RangeArgs(1, 1),
-		RunE: func(_ *cobra.Command, args []string) error {
-			saved, err := offline.Save(dir, args[0])
-			if err != nil {
-				return cli.Fail(err)
-			}
-			return cli.Fail(out.Print(fmt.Sprintf("%s has the data of node %s up to log entry %d, %d bytes", args[0], saved.Node, saved.Last, saved.Bytes), saved))
+		Use: "save FILE", Short: "Save the data folder of a stopped server, as 'grove backup save --data' does", Args: cli.RangeArgs(1, 1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return cli.Fail(saveFolder(cmd.Context(), env, dir, args[0]))
 		},
 	}
 	dataFlag(cmd, &dir, stoppedFolderUsage)
@@ -49,38 +45,41 @@ func dataFlag(cmd *cobra.Command, dir *string, usage string) {
 	cmd.Flags().StringVar(dir, "data", config.Default().DataDir, usage)
 }
 
-func snapshotInspectCommand(out *cli.Output) *cobra.Command {
+func snapshotInspectCommand(env *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use: "inspect FILE|FOLDER", Short: "Print what is in a saved file or a data folder, and check it", Args: cli.RangeArgs(1, 1),
-		RunE: func(_ *cobra.Command, args []string) error {
-			report, err := offline.Inspect(args[0])
-			switch {
-			case err != nil:
+		Use: "inspect FILE|FOLDER", Short: "Print what is in a backup or a data folder, as 'grove backup verify' does", Args: cli.RangeArgs(1, 1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			from, err := openSource(cmd.Context(), env, args[0])
+			if err != nil {
 				return cli.Fail(err)
-			case out.JSON:
-				err = out.PrintJSON(report)
-			default:
-				err = report.Print(out.Stdout)
 			}
-			return cli.Fail(errors.Join(err, report.Whole()))
+			return cli.Fail(errors.Join(inspect(env.Out, from)))
 		},
 	}
 }
 
-func snapshotVerifyCommand(out *cli.Output) *cobra.Command {
+func snapshotVerifyCommand(env *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use: "verify FILE|FOLDER", Short: "Check a saved file or a data folder for damage", Args: cli.RangeArgs(1, 1),
-		RunE: func(_ *cobra.Command, args []string) error {
-			report, err := offline.Inspect(args[0])
+		Use: "verify FILE|FOLDER", Short: "Check a backup or a data folder for damage, and print one line", Args: cli.RangeArgs(1, 1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			from, err := openSource(cmd.Context(), env, args[0])
+			if err != nil {
+				return cli.Fail(err)
+			}
+			if from.IsSeries() {
+				return cli.Fail(errors.Join(inspect(env.Out, from)))
+			}
+			report, err := from.Inspect()
 			if err := cmp.Or(err, report.Whole()); err != nil {
 				return cli.Fail(err)
 			}
-			return cli.Fail(out.Print(args[0]+" is not damaged: "+report.Summary(), report))
+			return cli.Fail(env.Out.Print(from.Name+" is not damaged: "+report.Summary(), report))
 		},
 	}
 }
 
-func snapshotRestoreCommand(out *cli.Output) *cobra.Command {
+func snapshotRestoreCommand(env *cli.Env) *cobra.Command {
+	out := env.Out
 	var dir, node, list string
 	var members []cluster.Member
 	var from migration.Source
@@ -105,11 +104,12 @@ func snapshotRestoreCommand(out *cli.Output) *cobra.Command {
 			members, err = restoredMembers(node, list)
 			return err
 		},
-		RunE: func(_ *cobra.Command, args []string) error {
+		RunE: func(cmd *cobra.Command, args []string) error {
 			if from.Data != "" {
 				return cli.Fail(restoreZooKeeper(out, from, dir, node, members))
 			}
-			return cli.Fail(offline.Restore(args[0], dir, node, members))
+			_, _, err := restoreFolder(cmd.Context(), env, args[0], offline.Moment{}, dir, node, members)
+			return cli.Fail(err)
 		},
 	}
 	cmd.Flags().StringVar(&from.Data, "zookeeper", "", "`FOLDER` with the snapshots of a stopped ZooKeeper server (its dataDir)")

@@ -61,36 +61,25 @@ func readData(ctx context.Context, env *cli.Env, name string) ([]byte, error) {
 // readInput reads a file, or standard input for the name "-", until it ends or ctx does. For more than limit bytes, it
 // returns an error with the text tooLong.
 func readInput(ctx context.Context, env *cli.Env, name string, limit int64, tooLong string) ([]byte, error) {
-	from := env.Stdin
-	if name != "-" {
-		file, err := os.Open(name)
-		if err != nil {
-			return nil, err
+	return cli.UntilInterrupt(ctx, func() ([]byte, error) {
+		from := env.Stdin
+		if name != "-" {
+			file, err := os.Open(name)
+			if err != nil {
+				return nil, err
+			}
+			defer file.Close()
+			if info, err := file.Stat(); err == nil && info.Size() > limit {
+				return nil, errors.New(tooLong)
+			}
+			from = file
 		}
-		defer file.Close()
-		if info, err := file.Stat(); err == nil && info.Size() > limit {
-			return nil, errors.New(tooLong)
-		}
-		from = file
-	}
-	type result struct {
-		data []byte
-		err  error
-	}
-	done := make(chan result, 1)
-	go func() {
 		data, err := io.ReadAll(io.LimitReader(from, limit+1))
-		done <- result{data, err}
-	}()
-	select {
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	case r := <-done:
-		if r.err == nil && int64(len(r.data)) > limit {
-			r.err = errors.New(tooLong)
+		if err == nil && int64(len(data)) > limit {
+			err = errors.New(tooLong)
 		}
-		return r.data, r.err
-	}
+		return data, err
+	})
 }
 
 // warnIfLiteral warns that DATA is stored literally, if it looks like the - or @FILE with which other programs read a file.

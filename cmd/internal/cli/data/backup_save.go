@@ -1,0 +1,101 @@
+package data
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/grove-coordination/grove/cmd/internal/backup"
+	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/offline"
+)
+
+func backupSaveCommand(env *cli.Env, version string) *cobra.Command {
+	var dir string
+	cmd := &cobra.Command{
+		Use: "save FILE", Short: "Save the data of a running or stopped server into a new file or a pipe", Args: cli.RangeArgs(1, 1),
+		Long: "Save the data of the server at --server, as of one moment, while clients continue to write. The file appears when it is\n" +
+			"complete. --timeout is the time for each answer of the server, and not for the backup.\n\n" +
+			"With --data, save the data folder of a stopped server instead.\n\n" +
+			"FILE can be a pipe, or - for standard output; messages then go to standard error.\n\n" + exitStatusHelp,
+		Example: "  grove backup save monday.grove --auth @admin.login\n  grove backup save - --data /var/lib/grove | ssh vault 'cat >stopped.grove'",
+		PreRunE: func(cmd *cobra.Command, _ []string) error {
+			if cmd.Flags().Changed("data") && dir == "" {
+				return errors.New("save: --data is empty: name the data folder of a stopped server")
+			}
+			return nil
+		},
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if dir != "" {
+				return backupError(saveFolder(cmd.Context(), env, dir, args[0]), exitFile)
+			}
+			return backupError(saveServer(cmd.Context(), env, args[0], version), exitFile)
+		},
+	}
+	cmd.Flags().StringVar(&dir, "data", "", "save this data `FOLDER` of a stopped server")
+	return cmd
+}
+
+// saveServer saves the data of the server at --server.
+func saveServer(ctx context.Context, env *cli.Env, name, version string) error {
+	return saveTo(ctx, env.Out, name, func(to offline.Target) (saved offline.Saved, err error) {
+		err = withBackupServer(ctx, env, func(server backup.Server) (err error) {
+			saved, err = backup.Save(ctx, server, to, version, progressPrinter(env.Out))
+			return err
+		})
+		return saved, err
+	})
+}
+
+// saveFolder saves the data folder of a stopped server.
+func saveFolder(ctx context.Context, env *cli.Env, dir, name string) error {
+	return saveTo(ctx, env.Out, name, func(to offline.Target) (offline.Saved, error) { return to.SaveFolder(dir) })
+}
+
+// saveTo opens the file or pipe that an argument names, calls save, and prints what the backup has.
+func saveTo(ctx context.Context, out *cli.Output, name string, save func(offline.Target) (offline.Saved, error)) error {
+	to, err := cli.UntilInterrupt(ctx, func() (offline.Target, error) { return offline.OpenTarget(name, out.Stdout) })
+	if err != nil {
+		return err
+	}
+	var saved offline.Saved
+	if to.IsPipe() {
+		signal.Ignore(syscall.SIGPIPE) // it would end the process without a message
+		out = &cli.Output{Stdout: out.Stderr, Stderr: out.Stderr, JSON: out.JSON}
+		saved, err = cli.UntilInterrupt(ctx, func() (offline.Saved, error) { return save(to) })
+	} else {
+		saved, err = save(to) // after an interrupt it deletes the incomplete file
+	}
+	if err := errors.Join(err, to.Close()); err != nil {
+		return err
+	}
+	end := fmt.Sprintf("at zxid %#x", saved.Zxid)
+	if saved.Zxid == 0 { // of a data folder
+		end = fmt.Sprintf("up to log entry %d", saved.Last)
+	}
+	return out.Print(fmt.Sprintf("%s has the data of node %s %s, %d bytes", to.Name, saved.Node, end, saved.Bytes), saved)
+}
+
+// progressPrinter returns a function that prints the progress of a backup, or nil if standard error is not a terminal.
+func progressPrinter(out *cli.Output) backup.Progress {
+	terminal, ok := out.Stderr.(*os.File)
+	if !ok {
+		return nil
+	}
+	if info, err := terminal.Stat(); err != nil || info.Mode()&os.ModeCharDevice == 0 {
+		return nil
+	}
+	var shown time.Time
+	return func(done, total int64) {
+		if now := time.Now(); now.Sub(shown) > 200*time.Millisecond {
+			shown = now
+			fmt.Fprintf(terminal, "\r%3d %% of %d MiB \r", 100*done/max(total, 1), total>>20)
+		}
+	}
+}

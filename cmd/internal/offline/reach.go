@@ -1,0 +1,168 @@
+package offline
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/grove-coordination/grove/core"
+	"github.com/grove-coordination/grove/core/replica/disk"
+	"github.com/grove-coordination/grove/core/txn"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// reach finds the end of what belongs to a moment. It returns an error unless the backup proves that it has all changes
+// up to that moment: by an entry of the log that is not older.
+func (s Source) reach(until Moment) (Reached, error) {
+	if s.IsFolder() {
+		return reachInSeries(s.Name, until)
+	}
+	f, err := s.openFile()
+	if err != nil {
+		return Reached{}, err
+	}
+	defer f.Close()
+	r := &replay{name: s.Name, until: until}
+	if err := r.run(f); err != nil {
+		return Reached{}, err
+	}
+	if until != (Moment{}) && !r.covers() {
+		return Reached{}, r.errAfterEnd()
+	}
+	return r.reached, nil
+}
+
+// reachInSeries does the work of reach for a folder that 'grove backup follow' writes.
+func reachInSeries(dir string, until Moment) (Reached, error) {
+	s, err := openSeries(dir, until)
+	if err != nil {
+		return Reached{}, err
+	}
+	defer s.Close()
+	r := &replay{name: dir, until: until}
+	err = r.run(s)
+	var warnings []string
+	switch {
+	case r.covers() && (err == nil || IsDamage(err)):
+		err = nil // damage after the moment does not matter
+	case err != nil:
+	case until == Moment{}:
+		warnings, err = s.checkEnd()
+	case s.later != Head{}:
+		err = fmt.Errorf("%s has a gap at that moment, from %s, to %s", dir, r.end(), describe(s.later.Time, s.later.Zxid))
+	default:
+		if _, err = s.checkEnd(); err == nil {
+			err = r.errAfterEnd()
+		}
+	}
+	if IsDamage(err) && r.reached.Zxid > 0 {
+		err = fmt.Errorf("%w; --until %#x restores the last state before that, of %s", err, r.reached.Zxid, r.reached.Time.Format(timeLayout))
+	}
+	r.reached.base, r.reached.Warnings = s.number, append(s.warnings(), warnings...)
+	return r.reached, err
+}
+
+// replay applies a backup up to a moment.
+type replay struct {
+	name  string // of the backup
+	until Moment
+
+	state   *core.Detached // may have one record more than belongs to the moment
+	reached Reached
+	latest  int64 // the latest time that the backup has shown, in milliseconds since the Unix epoch
+}
+
+// run applies the state of a point, and its entries up to the moment.
+func (r *replay) run(p point) error {
+	r.state = core.NewDetached()
+	if err := loadSnapshot(p, r.state); err != nil {
+		return fmt.Errorf("%s: %w", r.name, err)
+	}
+	r.note(p.about().Index, 0)
+	if !r.until.has(r.reached.Zxid, r.reached.Time) {
+		return errBeforeStart(r.name, r.reached.Time, r.reached.Zxid)
+	}
+	for s, err := range p.entries() {
+		if err != nil {
+			return err
+		}
+		switch more, err := r.apply(s); {
+		case err != nil:
+			return fmt.Errorf("%s: %w", r.name, err)
+		case !more && r.reached.Time.UnixMilli() == 0: // the log begins with the cluster
+			return fmt.Errorf("%s begins after that moment, at %s", r.name, time.UnixMilli(r.latest).UTC().Format(timeLayout))
+		case !more:
+			return nil
+		}
+	}
+	return nil
+}
+
+// apply applies an entry record by record, because a moment can be within it. It reports whether all of it belongs to
+// the moment.
+func (r *replay) apply(s disk.Stored) (more bool, err error) {
+	e, err := s.Entry()
+	if err != nil {
+		return false, err
+	}
+	records, clock := splitClock(e.Records)
+	if r.latest = max(r.latest, e.Time); !r.until.has(0, time.UnixMilli(e.Time)) {
+		return false, nil
+	}
+	if len(records) == 0 {
+		if err := apply(s, r.state); err != nil {
+			return false, err
+		}
+		r.note(s.Index, 0)
+	}
+	// Syncs do not move the end, so that all members that restore a growing folder of a quiet cluster find the same one.
+	changes := countSyncs(records) < len(records)
+	for i, record := range records {
+		one := e
+		one.Records = append([][]byte{record}, clock...)
+		if err := r.state.Apply(one); err != nil {
+			return false, err
+		}
+		if r.until.Zxid != 0 && r.state.Zxid() > r.until.Zxid {
+			return false, nil
+		}
+		if changes {
+			r.note(s.Index, i+1)
+		}
+	}
+	return true, nil
+}
+
+// note moves the end to a record that the state has just applied.
+func (r *replay) note(index uint64, records int) {
+	r.latest = max(r.latest, r.state.Time())
+	r.reached = Reached{Zxid: r.state.Zxid(), Time: time.UnixMilli(r.state.Time()).UTC(), Nodes: r.state.Nodes(), index: index, records: records}
+}
+
+// covers reports whether the backup has shown that it lacks no change up to the moment. The newest state is no such moment.
+func (r *replay) covers() bool {
+	if r.until.Zxid != 0 {
+		return r.state.Zxid() >= r.until.Zxid
+	}
+	return !r.until.Time.IsZero() && r.latest >= r.until.Time.UnixMilli()
+}
+
+// end describes the last moment that the backup has shown.
+func (r *replay) end() string { return describe(time.UnixMilli(r.latest), r.reached.Zxid) }
+
+func errBeforeStart(name string, at time.Time, zxid int64) error {
+	return fmt.Errorf("%s goes back to %s, and not further", name, describe(at, zxid))
+}
+
+func (r *replay) errAfterEnd() error {
+	return fmt.Errorf("%s ends at %s, before that moment; without --until you get this state", r.name, r.end())
+}
+
+// countSyncs counts the records that are syncs, which change nothing.
+func countSyncs(records [][]byte) (count int) {
+	for _, record := range records {
+		if t, err := txn.Decode(record); err == nil && t.Kind == txn.Write && t.Op.Kind == sdk.OpSync {
+			count++
+		}
+	}
+	return count
+}

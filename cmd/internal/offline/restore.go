@@ -1,0 +1,80 @@
+package offline
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/grove-coordination/grove/core/replica/cluster"
+	"github.com/grove-coordination/grove/core/replica/disk"
+)
+
+// Restore makes, from a saved file, the data folder of a node of a new cluster: of this node alone, or of members, who
+// are all restored from the same file. The folder must be missing or empty.
+func (s Source) Restore(dir, node string, members []cluster.Member) error {
+	if err := Vacant(dir); err != nil {
+		return err
+	}
+	return s.restore(dir, node, members, nil)
+}
+
+// RestoreAt is Restore with the state of a moment, which can also come from a folder that 'grove backup follow' writes.
+func (s Source) RestoreAt(until Moment, dir, node string, members []cluster.Member) (reached Reached, err error) {
+	if err := Vacant(dir); err != nil {
+		return reached, err
+	}
+	if reached, err = s.reach(until); err != nil {
+		return reached, err
+	}
+	return reached, s.restore(dir, node, members, &reached)
+}
+
+// restore makes a data folder of what a backup has up to an end; nil: of everything.
+func (s Source) restore(dir, node string, members []cluster.Member, end *Reached) (err error) {
+	p, sum, err := s.openUntil(end)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, p.Close()) }()
+	head := p.about()
+	backup := disk.Backup{Index: head.Index, Term: head.Term, Entries: p.entries(), Name: sum}
+	if end != nil {
+		backup.Name = fmt.Sprintf("%s %d %d", sum, end.index, end.records) // other ends are other clusters
+	}
+	state, err := p.snapshot()
+	if err != nil {
+		return err
+	}
+	if state != nil {
+		backup.Snapshot = state
+	}
+	if err := Create(dir, node, members, backup); err != nil {
+		return fmt.Errorf("restore %s: %w", s.Name, err)
+	}
+	return nil
+}
+
+// Create makes the data folder of a node of a new cluster with these members, from a backup. The folder must be
+// missing or empty, and is so again after an error.
+func Create(dir, node string, members []cluster.Member, backup disk.Backup) (err error) {
+	if err := Vacant(dir); err != nil {
+		return err
+	}
+	_, missing := os.Stat(dir)
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	lock, err := hold(dir, os.O_CREATE)
+	if err != nil {
+		return err
+	}
+	err = disk.Create(dir, members, backup)
+	if err == nil {
+		err = os.WriteFile(filepath.Join(dir, "node.id"), []byte(node+"\n"), 0o600)
+	}
+	if err != nil {
+		err = errors.Join(err, empty(dir, missing != nil))
+	}
+	return errors.Join(err, lock.Close())
+}
