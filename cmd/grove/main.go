@@ -23,9 +23,28 @@ func main() {
 func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	root := newRoot(cli.NewEnv(stdin, stdout, stderr))
 	root.SetArgs(nodes.RewriteZkCliFlags(data.RewriteJavaFlags(root, args)))
+	help := &checkedWriter{to: stdout}
+	root.SetOut(help)
 	err := root.ExecuteContext(ctx)
+	if help.err != nil {
+		err = cli.Fail(help.err)
+	}
 	if err != nil {
 		fmt.Fprintln(stderr, "grove:", err)
 	}
 	return cli.ExitStatus(err)
+}
+
+// checkedWriter keeps the first error of a write for its owner. Cobra would exit with status 0 after such an error in help.
+type checkedWriter struct {
+	to  io.Writer
+	err error
+}
+
+// Write implements io.Writer.
+func (w *checkedWriter) Write(b []byte) (int, error) {
+	if w.err == nil {
+		_, w.err = w.to.Write(b)
+	}
+	return len(b), nil
 }

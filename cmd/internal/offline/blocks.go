@@ -46,11 +46,7 @@ func readBlocks(name string) iter.Seq2[block, error] {
 			return
 		}
 		defer closer.Close()
-		err = errIncomplete
-		if f.Size() > changesBegin {
-			err = checkBegin(f, changesMagic, changesVersion)
-		}
-		if err != nil {
+		if err := checkBegin(f, changesMagic, changesVersion); err != nil {
 			yield(b, fmt.Errorf("%s: %w", name, err))
 			return
 		}
@@ -60,9 +56,11 @@ func readBlocks(name string) iter.Seq2[block, error] {
 			return
 		}
 		defer z.Close()
-		for b.end = changesBegin; b.end < f.Size(); b.number++ {
+		for b.end = changesBegin; b.end < f.Size() || b.number == 0; b.number++ {
 			err := b.next(f, z)
-			if isTorn(err) {
+			if isTorn(err) && b.number == 0 {
+				err = fmt.Errorf("%s: %w: it has no head", name, errFile)
+			} else if isTorn(err) {
 				err = fmt.Errorf("%s: from byte %d on: %w", name, b.end, err)
 			} else if err != nil {
 				err = fmt.Errorf("%s: %w: from byte %d on: %w", name, errFile, b.end, err)

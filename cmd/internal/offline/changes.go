@@ -100,9 +100,6 @@ func ContinueChanges(name string) (*Changes, error) {
 			c.Index, c.Term = s.Index, s.Term
 		}
 	}
-	if c.Cluster == "" {
-		return nil, fmt.Errorf("%s: %w: it has no head", name, errFile)
-	}
 	var err error
 	if c.f, err = os.OpenFile(name, os.O_WRONLY, 0o600); err != nil {
 		return nil, err

@@ -181,9 +181,11 @@ func (p *file) begin(r io.Reader) (err error) {
 	}
 	if err != nil {
 		p.z.Close()
+	}
+	if err != nil && !errors.Is(err, errFile) {
 		return fmt.Errorf("%w: %w", errFile, err)
 	}
-	return nil
+	return err
 }
 
 // next reads a frame. Its buffer grows with what has come.

@@ -309,3 +309,17 @@ func TestAbandonedFiles(t *testing.T) {
 		t.Errorf("there is %v, want %v", found, want)
 	}
 }
+
+// A restore that fails leaves the root of a new volume as it was.
+func TestFailedRestoreKeepsLostAndFound(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.Mkdir(filepath.Join(dir, "lost+found"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if err := Create(dir, "n1", nil, disk.Backup{Entries: made{}.entries()}); err == nil || !strings.Contains(err.Error(), "the backup is empty") {
+		t.Errorf("an empty backup: %v", err)
+	}
+	if left, err := os.ReadDir(dir); err != nil || len(left) != 1 || !IsLostAndFound(left[0]) {
+		t.Errorf("the folder has %v, %v", left, err)
+	}
+}

@@ -47,6 +47,8 @@ func reachInSeries(dir string, until Moment) (Reached, error) {
 	case err != nil:
 	case until == Moment{}:
 		warnings, err = s.checkEnd()
+	case s.later != Head{} && s.skipped != nil:
+		err = s.errSkipped()
 	case s.later != Head{}:
 		err = fmt.Errorf("%s has a gap at that moment, from %s, to %s", dir, r.end(), describe(s.later.Time, s.later.Zxid))
 	default:

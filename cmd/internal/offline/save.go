@@ -14,6 +14,8 @@ type Saved struct {
 	Entries int    `json:"entries"` // of the log behind the state
 	Last    uint64 `json:"last"`    // entry in the file: of the log, or of the state when the log has nothing behind it
 	Bytes   int64  `json:"bytes"`   // of the file
+
+	Warnings []string `json:"warnings,omitempty"` // about damage in a data folder that the backup does not need
 }
 
 // tallied counts the entries that are read of a point.
@@ -49,6 +51,9 @@ func (t Target) SaveFolder(dir string) (saved Saved, err error) {
 	defer func() { err = errors.Join(err, p.Close()) }()
 	if saved, err = t.save(p); err != nil {
 		return saved, fmt.Errorf("save %s: %w", dir, err)
+	}
+	if spare := p.whole(); spare != nil {
+		saved.Warnings = []string{spare.Error()}
 	}
 	return saved, nil
 }

@@ -162,7 +162,7 @@ func (s *series) checkEnd() (warnings []string, err error) {
 	unread := s.ended < s.newestChanges
 	switch {
 	case s.number < s.newestBase && s.ended < s.newestBase:
-		return nil, fmt.Errorf("%w: %s, and the changes before it do not reach it", errLost, s.skipped[0])
+		return nil, s.errSkipped()
 	case unread && s.torn != nil:
 		return nil, fmt.Errorf("%w: %w", errLost, s.torn)
 	case unread && (s.ended < s.number || !errors.Is(s.stop, errMissing)):
@@ -175,6 +175,11 @@ func (s *series) checkEnd() (warnings []string, err error) {
 		return []string{fmt.Sprintf("%v: its changes are left out", s.torn)}, nil
 	}
 	return nil, nil
+}
+
+// errSkipped returns the error for a damaged base that the earlier ones cannot stand in for.
+func (s *series) errSkipped() error {
+	return fmt.Errorf("%w: %s, and the changes before it do not reach it", errLost, s.skipped[0])
 }
 
 // Position returns the last entry of the log that the state of a saved file includes.

@@ -75,7 +75,7 @@ func (t Target) save(p point) (saved Saved, err error) {
 	} else {
 		size, err = writeNew(t.Name, content)
 	}
-	return Saved{p.about(), counted.count, counted.last, size}, err
+	return Saved{Head: p.about(), Entries: counted.count, Last: counted.last, Bytes: size}, err
 }
 
 // writePipe calls write with a pipe. If that is a file, as after the shell's >, the bytes are on disk when it returns.

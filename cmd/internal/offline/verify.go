@@ -113,7 +113,7 @@ func (r *SeriesReport) addChanges(name string) error {
 		}
 		span.last.Index, span.last.Term = s.Index, s.Term
 		if e, err := s.Entry(); err == nil && e.Time > 0 {
-			span.To = time.UnixMilli(e.Time).UTC()
+			span.To = time.UnixMilli(max(e.Time, span.To.UnixMilli())).UTC()
 			span.Changes += records - countSyncs(e.Records)
 		}
 	}

@@ -32,8 +32,8 @@ func memberAddCommand(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "add ID HOST:PORT", Short: "Add a server by its peer address (listen.peer)", Args: cli.RangeArgs(2, 2),
 		Long: "Add a server by its peer address (listen.peer). The server must run with --cluster.join; without it, it is a cluster\n" +
-			"of its own. The command waits until a voter has copied the data, and does not wait for an observer. A server with\n" +
-			"--cluster.join also adds itself, so you seldom need this command.",
+			"of its own. The command waits until a voter has copied the data, and does not wait for an observer, which may\n" +
+			"start later. A server with --cluster.join also adds itself, so you seldom need this command.",
 		PreRunE: func(_ *cobra.Command, args []string) error { return checkNewMember(args[0], args[1]) },
 		RunE: reconfigAction(env, func(known *roster.Roster, args []string) (memberChange, error) {
 			role := ":participant"
@@ -43,7 +43,8 @@ func memberAddCommand(env *cli.Env) *cobra.Command {
 			if m, ok := findMember(known, args[0]); ok {
 				return memberChange{}, fmt.Errorf("%s is already a member, at %s", m.ID, m.Addr)
 			}
-			return checkChange(known, memberChange{Reshape: sdk.Reshape{Joining: "server." + args[0] + "=" + args[1] + role}, id: args[0], addr: args[1]})
+			joining := sdk.Reshape{Joining: "server." + args[0] + "=" + args[1] + role}
+			return checkChange(known, memberChange{Reshape: joining, id: args[0], addr: args[1], observer: observer})
 		}),
 	}
 	cmd.Flags().BoolVar(&observer, "observer", false, "add the server as an observer, which has no vote")

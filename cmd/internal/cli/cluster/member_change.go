@@ -20,6 +20,7 @@ import (
 type memberChange struct {
 	sdk.Reshape
 	id, addr string // "" if no member must catch up
+	observer bool   // the member is a new observer, which the server adds without asking it
 }
 
 // readMembers returns the members, and the version on which a change of them must be based.
@@ -89,6 +90,11 @@ func reconfigAction(env *cli.Env, plan func(known *roster.Roster, args []string)
 			text, _, err := c.Reconfig(ctx, change.Reshape)
 			if err != nil {
 				return change.advise(err)
+			}
+			if change.observer {
+				if err := checkObserver(ctx, env, c, change.id); err != nil {
+					return err
+				}
 			}
 			members, err := roster.Parse(text)
 			if err != nil {

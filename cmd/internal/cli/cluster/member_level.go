@@ -12,6 +12,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 )
@@ -20,7 +21,8 @@ func memberUpgradeCommand(env *cli.Env) *cobra.Command {
 	return &cobra.Command{
 		Use: "upgrade", Short: "Let the cluster use what the new release adds, after an upgrade", Args: cli.RangeArgs(0, 0),
 		Long: "Raise the feature level of the cluster to the newest that every member supports. Until then the cluster writes only\n" +
-			"what the release before can read, and you can go back to it. Afterwards you cannot.",
+			"what the release before can read, and you can go back to it. Afterwards you cannot.\n\n" +
+			"The exit status is 1 if a member keeps the level from rising, because it runs an older release or does not answer.",
 		RunE: env.Action(func(ctx context.Context, c *client.Client, _ []string) error {
 			levels, err := fetchFeatureLevels(ctx, env.Conn)
 			if err != nil {
@@ -31,6 +33,8 @@ func memberUpgradeCommand(env *cli.Env) *cobra.Command {
 					return new(memberChange).advise(err)
 				}
 				levels.Cluster = levels.supportedByAll()
+			} else if err := levels.checkNewest(); err != nil {
+				return err
 			}
 			_, err = fmt.Fprintln(env.Out.Stdout, levels)
 			return err
@@ -61,16 +65,35 @@ func (l featureLevels) String() string {
 	if l.supportedByAll() > l.Cluster {
 		return text + fmt.Sprintf("; every member supports %d: 'grove member upgrade' raises it, and you cannot go back to the older release then", l.supportedByAll())
 	}
+	return text + l.obstacles(l.newest())
+}
+
+// newest returns the highest level that the cluster has or a member supports.
+func (l featureLevels) newest() int {
 	newest := l.Cluster
 	for _, supported := range l.Members {
 		newest = max(newest, supported)
 	}
+	return newest
+}
+
+// checkNewest returns an error if the cluster lacks a level that a member or this program supports.
+func (l featureLevels) checkNewest() error {
+	newest := max(l.newest(), int(core.FeatureLevel))
+	if l.Cluster == newest {
+		return nil
+	}
+	return fmt.Errorf("the cluster stays at feature level %d, below %d%s", l.Cluster, newest, l.obstacles(newest))
+}
+
+// obstacles names the members that keep the cluster from a level, in clauses that each begin with a semicolon.
+func (l featureLevels) obstacles(level int) (text string) {
 	var silent, old []string
 	for id, supported := range l.Members {
 		switch {
 		case supported == 0:
 			silent = append(silent, id)
-		case supported < newest:
+		case supported < level:
 			old = append(old, id)
 		}
 	}

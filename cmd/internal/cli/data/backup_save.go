@@ -75,6 +75,7 @@ func saveTo(ctx context.Context, out *cli.Output, name string, save func(offline
 	if err := errors.Join(err, to.Close()); err != nil {
 		return err
 	}
+	printWarnings(out, saved.Warnings)
 	end := fmt.Sprintf("at zxid %#x", saved.Zxid)
 	if saved.Zxid == 0 { // of a data folder
 		end = fmt.Sprintf("up to log entry %d", saved.Last)

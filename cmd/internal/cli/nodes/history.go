@@ -30,11 +30,15 @@ func historyCommand(env *cli.Env) *cobra.Command {
 			"  grove rollback PATH --to N   restore the data of version N",
 		Args: cli.RangeArgs(1, 1),
 		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
-			changes, err := history.Changes(ctx, c, args[0])
-			switch {
-			case err != nil:
+			reader := &refusalCounter{Client: c}
+			changes, err := history.Changes(ctx, reader, args[0])
+			if err != nil {
 				return err
-			case env.Out.JSON:
+			}
+			if reader.refused > 0 {
+				fmt.Fprintf(env.Out.Stderr, "warning: changes that this login may not read are left out: %d\n", reader.refused)
+			}
+			if env.Out.JSON {
 				return env.Out.PrintJSON(changesJSON(changes))
 			}
 			return printChanges(env.Out.Stdout, changes)
@@ -42,6 +46,21 @@ func historyCommand(env *cli.Env) *cobra.Command {
 	}
 	cmd.AddCommand(historyOnCommand(env), historyOffCommand(env), historyListCommand(env))
 	return cmd
+}
+
+// refusalCounter counts the operations that the server refuses for lack of permission.
+type refusalCounter struct {
+	*client.Client
+	refused int
+}
+
+// Do implements history.Client.
+func (r *refusalCounter) Do(ctx context.Context, op sdk.Op) (sdk.Result, error) {
+	result, err := r.Client.Do(ctx, op)
+	if errors.Is(err, sdk.CodeNoAuth) {
+		r.refused++
+	}
+	return result, err
 }
 
 func historyOnCommand(env *cli.Env) *cobra.Command {

@@ -27,10 +27,10 @@ func frontendNewCommand(out *cli.Output) *cobra.Command {
 			case err != nil:
 				return cli.Fail(fmt.Errorf("frontend new %s: %w", args[0], err))
 			}
-			return out.Print(args[0]+string(filepath.Separator), struct {
+			return cli.Fail(out.Print(args[0]+string(filepath.Separator), struct {
 				Folder string   `json:"folder"`
 				Files  []string `json:"files"`
-			}{args[0], files})
+			}{args[0], files}))
 		},
 	}
 	cmd.Flags().StringVar(&language, "lang", "go", "programming language: "+strings.Join(frontendkit.Languages, ", "))

@@ -25,9 +25,9 @@ func newCommand(out *cli.Output) *cobra.Command {
 			if err := scaffold(".", args[0], language); err != nil {
 				return cli.Fail(fmt.Errorf("validator new %s: %w", args[0], err))
 			}
-			return out.Print(args[0]+string(filepath.Separator), struct {
+			return cli.Fail(out.Print(args[0]+string(filepath.Separator), struct {
 				Folder string `json:"folder"`
-			}{args[0]})
+			}{args[0]}))
 		},
 	}
 	cmd.Flags().StringVar(&language, "lang", language, "programming language: go, rust, assemblyscript or c")
