@@ -142,7 +142,7 @@ func (f *follower) run(ctx context.Context, server Server, well func()) error {
 		}
 		if !more {
 			sleep(ctx, f.Pause)
-			_, _ = server(ctx, core.BackupRequest{Do: Sync}) // a cluster that only reads refuses it; other faults show next
+			_, _ = server(ctx, core.BackupRequest{Do: Sync}) // a fault shows in the next request too
 		}
 		if ctx.Err() != nil {
 			return ctx.Err()

@@ -41,7 +41,7 @@ func openSource(t *testing.T, cfg core.Config) *source {
 	t.Cleanup(func() { _ = n.Close() })
 	s := &source{t: t, Node: n}
 	await(t, "the node serves", func() bool {
-		s.writer, err = n.Open(t.Context(), sdk.Login{Identities: []sdk.Identity{sdk.Super}})
+		s.writer, err = n.Open(t.Context(), sdk.Login{Timeout: patience, Identities: []sdk.Identity{sdk.Super}})
 		return err == nil
 	})
 	return s
@@ -86,7 +86,7 @@ func (s *source) write(data string) int64 {
 
 // connect is a Following.Connect.
 func (s *source) connect(ctx context.Context, body func(Server) error) error {
-	session, err := s.Open(ctx, sdk.Login{Identities: []sdk.Identity{sdk.Super}})
+	session, err := s.Open(ctx, sdk.Login{Timeout: patience, Identities: []sdk.Identity{sdk.Super}})
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrServer, err)
 	}
