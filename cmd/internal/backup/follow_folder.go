@@ -64,7 +64,7 @@ func (f *follower) prune() error {
 			break
 		}
 	}
-	for ; first > 0; first-- { // an earlier base must stand in for a damaged one
+	for ; first > 0; first-- { // a restore needs the base before a damaged one
 		if _, err := offline.CheckFile(offline.BaseName(f.Dir, bases[first])); err == nil {
 			break
 		}

@@ -177,7 +177,7 @@ func (s *series) checkEnd() (warnings []string, err error) {
 	return nil, nil
 }
 
-// errSkipped returns the error for a damaged base that the earlier ones cannot stand in for.
+// errSkipped returns the error for a damaged base that the earlier ones cannot replace.
 func (s *series) errSkipped() error {
 	return fmt.Errorf("%w: %s, and the changes before it do not reach it", errLost, s.skipped[0])
 }

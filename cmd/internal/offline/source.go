@@ -10,7 +10,7 @@ import (
 	"github.com/mattn/go-isatty"
 )
 
-// standardStream stands for standard input or standard output in place of a file name.
+// standardStream means standard input or standard output in place of a file name.
 const standardStream = "-"
 
 // Source names what a command reads: a saved file, a folder, or a backup that came through a pipe.

@@ -39,7 +39,7 @@ func OpenTarget(name string, stdout io.Writer) (t Target, err error) {
 	return t, nil
 }
 
-// isDescriptor reports whether a name stands for a file that the shell has opened for this process.
+// isDescriptor reports whether a name refers to a file that the shell has opened for this process.
 func isDescriptor(name string) bool {
 	dir := filepath.Dir(name)
 	return dir == "/dev/fd" || dir == "/proc/self/fd"
@@ -64,8 +64,8 @@ func (t Target) check() error {
 	return absent(t.Name)
 }
 
-// save writes a point. A new file gets its name when it is complete. What a failure leaves in a pipe has no checksum, so
-// that no reader accepts it.
+// save writes a point. A new file gets its name when it is complete. After a failure a pipe has no checksum, so
+// that no reader accepts its bytes.
 func (t Target) save(p point) (saved Saved, err error) {
 	counted := &tallied{point: p, last: p.about().Index}
 	content := func(w io.Writer) error { return write(w, counted) }
