@@ -30,9 +30,17 @@ type Caller struct {
 	events  chan Event
 	cookie  uint64 // of the last operation; guarded by turn
 
-	mu      sync.Mutex              // guards the fields below
-	pending map[uint64]chan Message // where each reply goes, by cookie; every channel has room for it
-	unread  []Event                 // forwardEvents runs while this is not empty
+	mu      sync.Mutex       // guards the fields below, and the calls in pending
+	pending map[uint64]*call // who waits for each reply, by cookie
+	unread  []Event          // forwardEvents runs while this is not empty
+}
+
+// call collects the replies to the operations of one CallAll, so that its goroutine wakes once for all of them.
+type call struct {
+	first    uint64 // the cookie of the first operation; the others follow
+	replies  []Message
+	missing  int
+	complete chan struct{} // closed when no reply is missing
 }
 
 // NewCaller takes over a session: from now on only the Caller may call its Submit and Next. The Caller's goroutines run
@@ -41,7 +49,7 @@ type Caller struct {
 func NewCaller(session Session) *Caller {
 	c := &Caller{
 		session: session, done: make(chan struct{}), turn: make(chan struct{}, 1), events: make(chan Event),
-		pending: make(map[uint64]chan Message), release: sync.OnceValue(session.Close),
+		pending: make(map[uint64]*call), release: sync.OnceValue(session.Close),
 	}
 	c.ctx, c.stop = context.WithCancelCause(context.Background())
 	c.running.Go(c.receive)
@@ -82,22 +90,26 @@ func (c *Caller) Call(ctx context.Context, op Op) (Message, error) {
 // CallAll submits operations one after the other without waiting, and returns their replies in the same order. They are not
 // a transaction: each succeeds or fails by itself. With an error it returns the replies up to the first that is missing.
 func (c *Caller) CallAll(ctx context.Context, ops ...Op) ([]Message, error) {
-	first, waiting, unsent := c.submit(ctx, ops)
-	if unsent != nil && len(waiting) == 0 {
+	k, sent, unsent := c.submit(ctx, ops)
+	if unsent != nil && sent == 0 {
 		return nil, taggedError{unsent, ErrNotSent}
 	}
-	replies := make([]Message, 0, len(waiting))
-	for i, w := range waiting {
-		reply, err := c.await(ctx, w)
-		if err != nil {
-			for ; i < len(waiting); i++ {
-				c.take(first + uint64(i))
-			}
-			return replies, err
-		}
-		replies = append(replies, reply)
+	if sent == 0 {
+		return []Message{}, nil
 	}
-	return replies, unsent
+	var err error
+	select {
+	case <-k.complete:
+		return k.replies[:sent], unsent
+	case <-ctx.Done():
+		err = ctx.Err()
+	case <-c.done:
+		err = c.Err()
+	}
+	if answered := c.abandon(k, 0, sent); answered < sent { // replies that have arrived count more than an error
+		return k.replies[:answered], err
+	}
+	return k.replies[:sent], unsent
 }
 
 // Events returns the channel on which the events of the session's watches arrive, in order. It is never closed: select on
@@ -128,61 +140,72 @@ func (c *Caller) Close(ctx context.Context) error {
 	return err
 }
 
-// submit hands operations to the session until one fails. It returns the first cookie, and a channel for each reply to come.
-func (c *Caller) submit(ctx context.Context, ops []Op) (first uint64, waiting []chan Message, err error) {
+// submit hands operations to the session until one fails. It returns the call that gets the replies, and how many it sent.
+func (c *Caller) submit(ctx context.Context, ops []Op) (k *call, sent int, err error) {
 	if err := c.Err(); err != nil {
-		return 0, nil, err
+		return nil, 0, err
 	}
 	select {
 	case c.turn <- struct{}{}:
 		defer func() { <-c.turn }()
 	case <-c.done:
-		return 0, nil, c.Err()
+		return nil, 0, c.Err()
 	case <-ctx.Done():
-		return 0, nil, ctx.Err()
+		return nil, 0, ctx.Err()
 	}
-	first = c.cookie + 1
+	k = c.expect(len(ops))
 	for i := range ops {
-		c.cookie++
-		reply := make(chan Message, 1)
-		c.mu.Lock()
-		c.pending[c.cookie] = reply
-		c.mu.Unlock()
-		if err := c.session.Submit(ctx, c.cookie, &ops[i]); err != nil {
-			c.take(c.cookie)
-			return first, waiting, err
+		if err := c.session.Submit(ctx, k.first+uint64(i), &ops[i]); err != nil {
+			c.abandon(k, i, len(ops))
+			return k, i, err
 		}
-		waiting = append(waiting, reply)
 	}
-	return first, waiting, nil
+	return k, len(ops), nil
 }
 
-// await waits for a reply. It prefers a reply that has arrived to an error.
-func (c *Caller) await(ctx context.Context, reply <-chan Message) (Message, error) {
-	var err error
-	select {
-	case m := <-reply:
-		return m, nil
-	case <-ctx.Done():
-		err = ctx.Err()
-	case <-c.done:
-		err = c.Err()
-	}
-	select {
-	case m := <-reply:
-		return m, nil
-	default:
-		return Message{}, err
-	}
-}
-
-// take removes and returns the channel that waits for the reply with a cookie, or nil if its call has given up.
-func (c *Caller) take(cookie uint64) chan Message {
+// expect gives the next n cookies to a new call. The caller has the turn.
+func (c *Caller) expect(n int) *call {
+	k := &call{first: c.cookie + 1, replies: make([]Message, n), missing: n, complete: make(chan struct{})}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	reply := c.pending[cookie]
+	for range n {
+		c.cookie++
+		c.pending[c.cookie] = k
+	}
+	return k
+}
+
+// deliver puts a reply into its call, unless that has given up.
+func (c *Caller) deliver(reply *Message) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if k := c.pending[reply.Cookie]; k != nil {
+		k.replies[reply.Cookie-k.first] = *reply
+		c.settle(k, reply.Cookie)
+	}
+}
+
+// abandon stops waiting for the replies of a call from one index up to another. It returns the first of these indexes whose
+// reply was missing, or to.
+func (c *Caller) abandon(k *call, from, to int) (firstMissing int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	firstMissing = to
+	for i := from; i < to; i++ {
+		if cookie := k.first + uint64(i); c.pending[cookie] != nil {
+			c.settle(k, cookie)
+			firstMissing = min(firstMissing, i)
+		}
+	}
+	return firstMissing
+}
+
+// settle ends the wait for one reply, and completes the call if that was the last. The caller holds mu.
+func (c *Caller) settle(k *call, cookie uint64) {
 	delete(c.pending, cookie)
-	return reply
+	if k.missing--; k.missing == 0 {
+		close(k.complete)
+	}
 }
 
 // receive passes on replies and events until the session ends, and then releases the session.
@@ -195,8 +218,8 @@ func (c *Caller) receive() {
 		for i := range messages[:n] {
 			if m := &messages[i]; m.Event != nil {
 				c.queueEvent(*m.Event)
-			} else if reply := c.take(m.Cookie); reply != nil {
-				reply <- *m
+			} else {
+				c.deliver(m)
 			}
 		}
 		clear(messages[:n]) // so that they do not keep data in memory
