@@ -40,6 +40,7 @@ func (b *border) session(ctx context.Context, s *served, login sdk.Login) error 
 // submitAll hands over the plugin's operations one after the other, and gives its window back as the session takes
 // them. A session that has ended needs no word from here: Next tells it, after the replies that are left.
 func (b *border) submitAll(ctx context.Context, s *served, session sdk.Session) {
+	used := debt{portion: submitCredit}
 	for {
 		d, err := s.up.take(ctx)
 		if err != nil {
@@ -54,8 +55,7 @@ func (b *border) submitAll(ctx context.Context, s *served, session sdk.Session) 
 			}
 			return
 		}
-		credit := &pluginpb.Credit{Bytes: uint32(d.cost)}
-		if b.tell(ctx, s, &pluginpb.Frame{Body: &pluginpb.Frame_Credit{Credit: credit}}) != nil {
+		if credit := used.add(s.id, d.cost); credit != nil && b.link.tell(ctx, credit) != nil {
 			return
 		}
 	}

@@ -312,3 +312,35 @@ func TestFaultyPluginIsCutOff(t *testing.T) {
 		})
 	}
 }
+
+// Operations and replies of several windows cross one by one, with a frame of credit for a quarter of a window only.
+func TestSessionsGiveCreditInPortions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		host, cut, b := connectBorder(t, &fakeCore{})
+		session, err := host.Open(t.Context(), sdk.Login{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		const n, size = 1000, 1000
+		up, down := host.calls[1].up, b.find(1).down
+		var upCredits, downCredits int
+		for i := range uint64(n) {
+			upBefore, downBefore := up.free, down.free
+			if err := session.Submit(t.Context(), i, &sdk.Op{Kind: sdk.OpSetData, Data: make([]byte, size)}); err != nil {
+				t.Fatal(err)
+			}
+			collect(t, 1, session.Next)
+			synctest.Wait()
+			if up.free >= upBefore {
+				upCredits++
+			}
+			if down.free >= downBefore {
+				downCredits++
+			}
+		}
+		if want := n * size / (256 << 10 / 4); min(upCredits, downCredits) < want || max(upCredits, downCredits) > want+1 {
+			t.Errorf("%d credits for operations and %d for replies, want about %d", upCredits, downCredits, want)
+		}
+		_ = cut()
+	})
+}

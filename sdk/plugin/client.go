@@ -146,7 +146,7 @@ func (c *Client) attach(ctx context.Context, running *running, host sdk.Host) er
 	defer context.AfterFunc(ctx, func() { running.drain(life, end) })()
 	go running.watchHealth(life, end)
 
-	border := newBorder(stream, host, &c.traffic, c.said)
+	border := newBorder(followChoice(stream, running.socket), host, &c.traffic, c.said)
 	c.attached(border)
 	defer c.attached(nil)
 	err = border.run(life)

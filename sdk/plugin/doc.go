@@ -15,6 +15,14 @@
 // requests on the stream: open a session, submit, follow, take a snapshot, status. Package pluginpb has the format. A packet
 // holds all frames that were queued while the previous packet was sent.
 //
+// # The socket
+//
+// On Unix the packets can take a shorter way than gRPC. The plugin inherits one end of a socket pair, and finds
+// "descriptor:inode" in the environment variable GROVE_PLUGIN_SOCKET. If it begins the Attach stream with the header
+// "grove-socket", all packets of both directions take the socket, each behind its length in four big-endian bytes. The stream
+// then carries only its end. Frames, windows and limits are the same. The pair has no address, so only the process that the
+// host has started and its children can hold it, and it needs no TLS. A plugin that sends no such header uses the stream.
+//
 // # Back-pressure
 //
 // Each session has one window for operations and one for replies and events. Each feed and each snapshot has one window. A
@@ -30,7 +38,7 @@
 //
 // # Goroutines
 //
-// The host has three for each plugin: a reader, which is the goroutine that calls Serve, a writer and a health check. It has
-// two for each session, and one for each feed and each snapshot. A plugin has a reader, a writer and one that reports when
-// the frontend is ready. All of them end with the stream.
+// The host has three for each plugin: a reader, which is the goroutine that calls Serve, a writer and a health check. With the
+// socket, a fourth waits for the end of the stream. It has two for each session, and one for each feed and each snapshot. A
+// plugin has a reader, a writer and one that reports when the frontend is ready. All of them end with the stream.
 package plugin

@@ -5,7 +5,7 @@ import "time"
 // What one end keeps for the other, and how long it waits. The sizes are bytes of encoded frames.
 const (
 	packetSize    = 1 << 20  // a packet is sent when it has reached this
-	maxPacket     = 4 << 20  // gRPC's limit in both directions
+	maxPacket     = 4 << 20  // the limit of gRPC and of the socket, in both directions
 	maxFrame      = 64 << 20 // a frame larger than a packet is cut; this is what is put together again
 	maxQueued     = 2 << 20  // senders wait while more than this is on its way to the stream
 	messageWindow = 256 << 10
@@ -16,6 +16,13 @@ const (
 	maxHeld       = 128 << 20 // submitted by all sessions of one plugin and not taken by the core yet
 	batch         = 64        // messages or transactions taken from the core at once
 	frameGoal     = 64 << 10  // a frame of several messages or transactions ends when it has reached this
+)
+
+// A session gives back its windows in portions of these sizes, so that an operation and its reply need no frames of credit.
+// The rest of a window is never held back, so a sender cannot wait for ever. A feed gives back each frame: see Usage.Lag.
+const (
+	messageCredit = messageWindow / 4
+	submitCredit  = submitWindow / 4
 )
 
 // grpcWindow fixes the size of gRPC's own flow-control windows. Otherwise gRPC measures the connection with a ping after

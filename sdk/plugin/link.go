@@ -3,6 +3,7 @@ package plugin
 import (
 	"context"
 	"fmt"
+	"runtime"
 	"sync"
 	"sync/atomic"
 
@@ -10,7 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// packets is a gRPC stream of either side. One goroutine sends while one other receives.
+// packets is a gRPC stream or a socket, of either side. One goroutine sends while one other receives.
 type packets interface {
 	Send(*pluginpb.Packet) error
 	Recv() (*pluginpb.Packet, error)
@@ -106,9 +107,9 @@ func (l *link) close(err error) {
 func (l *link) take() [][]byte {
 	for {
 		l.mu.Lock()
-		frames, err := l.queue, l.err
+		frames, full, err := l.queue, l.queued >= maxQueued, l.err
 		l.queue, l.queued = nil, 0
-		if len(frames) > 0 && err == nil {
+		if full && err == nil {
 			close(l.room)
 			l.room = make(chan struct{})
 		}
@@ -117,6 +118,7 @@ func (l *link) take() [][]byte {
 			return frames
 		}
 		<-l.wake
+		runtime.Gosched() // the goroutines that can run add their frames first, and one system call sends them all
 	}
 }
 

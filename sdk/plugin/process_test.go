@@ -409,7 +409,9 @@ func TestPluginExitsWithItsStream(t *testing.T) {
 		t.Fatal(err)
 	}
 	border := make(chan error, 1)
-	go func() { border <- newBorder(stream, &fakeCore{}, &traffic{}, client.said).run(ctx) }()
+	go func() {
+		border <- newBorder(followChoice(stream, running.socket), &fakeCore{}, &traffic{}, client.said).run(ctx)
+	}()
 	_, _, conn := next()
 	if second, err := running.rpc.Attach(ctx); err == nil {
 		if _, err := second.Recv(); err == nil || !strings.Contains(err.Error(), "already attached") {

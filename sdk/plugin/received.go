@@ -6,13 +6,14 @@ import (
 	"github.com/grove-coordination/grove/sdk/plugin/pluginpb"
 )
 
-// received gives out what has come, frame by frame, and gives the core its window back for each that is used up.
+// received gives out what has come, frame by frame, and gives the core its window back for those that are used up.
 type received[T any] struct {
 	remote *remote
 	call   *call
 	open   func(*pluginpb.Frame) []T
 	rest   []T
 	cost   int // of the frame that rest is of
+	debt   debt
 }
 
 func (r *received[T]) next(ctx context.Context, dst []T) (int, error) {
@@ -25,10 +26,11 @@ func (r *received[T]) next(ctx context.Context, dst []T) (int, error) {
 	}
 	n := copy(dst, r.rest)
 	r.rest = r.rest[n:]
-	if len(r.rest) == 0 {
-		credit := &pluginpb.Frame_Credit{Credit: &pluginpb.Credit{Bytes: uint32(r.cost)}}
-		// A stream that is lost is told by the next take.
-		_ = r.remote.link.tell(r.remote.life, &pluginpb.Frame{Id: r.call.id, Body: credit})
+	if len(r.rest) > 0 {
+		return n, nil
+	}
+	if credit := r.debt.add(r.call.id, r.cost); credit != nil {
+		_ = r.remote.link.tell(r.remote.life, credit) // a stream that is lost is told by the next take
 	}
 	return n, nil
 }

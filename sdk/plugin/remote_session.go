@@ -19,7 +19,8 @@ type session struct {
 var _ sdk.Session = (*session)(nil)
 
 func newSession(r *remote, c *call, opened *pluginpb.Opened) *session {
-	s := &session{remote: r, call: c, got: received[sdk.Message]{remote: r, call: c, open: messagesOf}}
+	s := &session{remote: r, call: c}
+	s.got = received[sdk.Message]{remote: r, call: c, open: messagesOf, debt: debt{portion: messageCredit}}
 	s.info = sdk.SessionInfo{ID: opened.GetSessionId(), Timeout: time.Duration(opened.GetTimeoutNanos()), ReadOnly: opened.GetReadOnly()}
 	copy(s.info.Password[:], opened.GetPassword())
 	return s

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"os/exec"
 	"strings"
 	"time"
@@ -26,6 +27,7 @@ type running struct {
 	process *process
 	client  *goplugin.Client
 	dir     *folder
+	socket  *net.UnixConn // the host's end of the socket that the process inherits; nil for none
 }
 
 // launch starts a process and waits for its handshake. When ctx ends before, the process is killed.
@@ -44,6 +46,12 @@ func launch(ctx context.Context, command Command, log *slog.Logger) (*running, e
 	}
 	p.cmd.Env = append(p.cmd.Env, "PLUGIN_CLIENT_CERT="+string(certificate))
 	r := &running{process: p, dir: dir, client: goplugin.NewClient(clientConfig(p, secure, dir.path, log))}
+	if ours, theirs, err := offerSocket(p.cmd); err == nil {
+		r.socket = ours
+		defer theirs.Close()
+	} else {
+		log.Debug("no socket for the plugin: its packets take the gRPC stream", "error", err)
+	}
 	if err := r.start(ctx); err != nil {
 		return nil, fmt.Errorf("start: %w", r.explain(err))
 	}
@@ -108,6 +116,9 @@ func (r *running) start(ctx context.Context) error {
 func (r *running) stop() {
 	deadline := r.process.killAfter(goodbye)
 	defer deadline.Stop()
+	if r.socket != nil {
+		_ = r.socket.Close()
+	}
 	r.client.Kill()
 	_ = r.process.Kill(context.Background())
 	_ = r.dir.remove()

@@ -23,6 +23,7 @@ import (
 func Serve(frontend sdk.Frontend) {
 	slog.SetDefault(slog.New(newHostHandler(os.Stderr)))
 	s := newServer(frontend)
+	s.socket = inheritedSocket(os.Getenv(socketVariable))
 	go exitWhenOver(s)
 	goplugin.Serve(&goplugin.ServeConfig{
 		HandshakeConfig:  handshake,

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"net"
 	"sync"
 	"time"
 
@@ -19,6 +20,7 @@ import (
 type server struct {
 	pluginpb.UnimplementedFrontendServer
 	frontend sdk.Frontend
+	socket   *net.UnixConn // inherited from the host; nil for none
 
 	attached chan struct{}      // closed when the host has opened the stream
 	stopping chan struct{}      // closed when the frontend is to end: drained, failed or without a host
@@ -100,7 +102,7 @@ func (s *server) Attach(stream grpc.BidiStreamingServer[pluginpb.Packet, pluginp
 	defer context.AfterFunc(s.stopped, cancel)()
 	defer context.AfterFunc(stream.Context(), s.stop)()
 
-	err := s.run(ctx, stream)
+	err := s.run(ctx, takeSocket(stream, s.socket))
 	s.detach(stream.Context().Err() != nil)
 	switch {
 	case err != nil:

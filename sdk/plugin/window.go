@@ -3,6 +3,8 @@ package plugin
 import (
 	"context"
 	"sync"
+
+	"github.com/grove-coordination/grove/sdk/plugin/pluginpb"
 )
 
 // window is what may still be sent to a peer that has not given it back: the sender's half of flow control. One
@@ -68,6 +70,22 @@ func (w *window) end(err error) {
 	w.err = err
 	w.mu.Unlock()
 	nudge(w.wake)
+}
+
+// debt is what a receiver has used and not given back yet: the receiver's half of flow control. One goroutine uses it.
+type debt struct {
+	portion int // the least that is given back at once
+	owed    int
+}
+
+// add counts n more bytes as used. It returns the frame that gives back all that is owed, or nil while that is too little.
+func (d *debt) add(id uint64, n int) *pluginpb.Frame {
+	if d.owed += n; d.owed < d.portion {
+		return nil
+	}
+	credit := &pluginpb.Credit{Bytes: uint32(d.owed)}
+	d.owed = 0
+	return &pluginpb.Frame{Id: id, Body: &pluginpb.Frame_Credit{Credit: credit}}
 }
 
 // nudge puts a token into a channel of capacity one.

@@ -1,0 +1,70 @@
+//go:build unix
+
+package plugin
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"syscall"
+)
+
+// offerSocket makes a pair of connected sockets, and lets the command inherit one. The pair has no address, so no other
+// process can connect to it. The caller closes both ends: theirs as soon as the command has started.
+func offerSocket(cmd *exec.Cmd) (ours *net.UnixConn, theirs *os.File, err error) {
+	syscall.ForkLock.RLock() // no other child may inherit them
+	pair, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM, 0)
+	if err == nil {
+		syscall.CloseOnExec(pair[0])
+		syscall.CloseOnExec(pair[1])
+	}
+	syscall.ForkLock.RUnlock()
+	if err != nil {
+		return nil, nil, os.NewSyscallError("socketpair", err)
+	}
+	theirs = os.NewFile(uintptr(pair[1]), "socket of the plugin")
+	if ours, err = unixConn(pair[0]); err != nil {
+		return nil, nil, errors.Join(err, theirs.Close())
+	}
+	const firstExtraFile = 3
+	cmd.Env = append(cmd.Env, fmt.Sprintf("%s=%d:%s", socketVariable, firstExtraFile+len(cmd.ExtraFiles), socketInode(pair[1])))
+	cmd.ExtraFiles = append(cmd.ExtraFiles, theirs)
+	return ours, theirs, nil
+}
+
+// inheritedSocket returns the socket that the host has offered, or nil. A program between the host and the plugin may have
+// closed it, and its number may be that of another file by now, so the inode must be the one that the host names.
+func inheritedSocket(offer string) *net.UnixConn {
+	var fd int
+	var inode string
+	if _, err := fmt.Sscanf(offer, "%d:%s", &fd, &inode); err != nil || socketInode(fd) != inode {
+		return nil
+	}
+	conn, _ := unixConn(fd) // without it the packets take the stream
+	return conn
+}
+
+// socketInode returns the inode number of a socket, or "" if the descriptor is not one.
+func socketInode(fd int) string {
+	var stat syscall.Stat_t
+	if syscall.Fstat(fd, &stat) != nil || stat.Mode&syscall.S_IFMT != syscall.S_IFSOCK {
+		return ""
+	}
+	return fmt.Sprint(stat.Ino)
+}
+
+// unixConn replaces a descriptor with a connection that child processes do not inherit.
+func unixConn(fd int) (*net.UnixConn, error) {
+	file := os.NewFile(uintptr(fd), "socket")
+	defer file.Close()
+	conn, err := net.FileConn(file)
+	if err != nil {
+		return nil, err
+	}
+	if unix, ok := conn.(*net.UnixConn); ok {
+		return unix, nil
+	}
+	return nil, errors.Join(errors.New("not a Unix socket"), conn.Close())
+}
