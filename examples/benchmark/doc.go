@@ -17,6 +17,7 @@
 //	protocol.go  the interface of a load generator
 //	zookeeper.go, line.go   the one for ZooKeeper's protocol; steady loads are those of `grove bench`
 //	etcd.go, etcdload.go    the one for etcd
+//	plugin.go, redisload.go   compare the Redis example with the built-in frontend
 //	locks.go, rivals.go, Rivals.java   locks and elections, with what programs use for them
 //
 // The command ends every process that it starts, however it ends itself. It needs Linux, because it reads /proc.

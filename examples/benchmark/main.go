@@ -37,10 +37,10 @@ func main() {
 // rivalsCommand makes this program one of those that lock and lead, see rivals.go.
 const rivalsCommand = "rivals"
 
-// The names that --parts accepts. The parts "writes", "events" and "rules" are rows of the parts "one" and "three".
+// The names that --parts accepts. The parts "writes", "events", "rules" and "plugin" are rows of the parts "one" and "three".
 const (
 	defaultParts = "one,three,locks,full"
-	allParts     = defaultParts + ",writes,events,rules"
+	allParts     = defaultParts + ",writes,events,rules,plugin"
 )
 
 // run does all there is to do, and prints what was measured even when not all could be.
@@ -49,15 +49,16 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	grove := flags.String("grove", "grove", "the program, as a server and as a load generator")
 	etcd := flags.String("etcd", "etcd", "the program")
 	zookeeper := flags.String("zookeeper", "/usr/share/java/zookeeper.jar:/usr/share/java/slf4j-simple.jar", "the class path of the server")
-	systems := flags.String("systems", "grove,"+withoutNATS+","+withValidator+",zookeeper,etcd", "what to measure; floor is another one")
+	systems := flags.String("systems", "grove,"+withoutNATS+","+withValidator+","+withRedis+",zookeeper,etcd", "what to measure; floor is another one")
 	dir := flags.String("dir", "", "on the disk to be measured: the servers' data goes to a new folder there, removed at the end; default here")
 	short := flags.Bool("quick", false, "one short round of everything, with fewer nodes and sessions")
 	rounds := flags.Int("rounds", 0, "of each; default 3")
 	duration := flags.Duration("duration", 0, "of a steady load; default 1.5s")
 	nodes := flags.Int("nodes", 0, "that a server is filled with; default a million")
 	parts := flags.String("parts", defaultParts,
-		"what to do: one server, three, locks on three, and one that is full; or only the writes, events or rules of one and three")
+		"what to do: one server, three, locks on three, and one that is full; or only the writes, events, rules or plugin of one and three")
 	validator := flags.String("validator", "size.wasm", "the module built from examples/validators/size")
+	redis := flags.String("redis", "frontend-redis", "the program built from examples/frontend-redis")
 	curator := flags.String("curator", "", "the class path of Rivals.java, for locks with Curator")
 	if err := flags.Parse(args); err != nil {
 		return err
@@ -76,10 +77,11 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 		all := map[string]kind{
 			"grove": groves(*grove), "zookeeper": zookeepers(*grove, *zookeeper, *curator), "etcd": etcds(*etcd),
 			withoutNATS: grovesWithoutNATS(*grove), withValidator: grovesWithValidator(*grove, *validator), floorName: floors(*grove),
+			withRedis: grovesWithRedis(*grove, *redis),
 		}
 		k, ok := all[name]
 		if !ok {
-			return fmt.Errorf("%q is none of grove, %s, %s, zookeeper, floor, etcd", name, withoutNATS, withValidator)
+			return fmt.Errorf("%q is none of grove, %s, %s, %s, zookeeper, floor, etcd", name, withoutNATS, withValidator, withRedis)
 		}
 		b.kinds = append(b.kinds, k)
 	}

@@ -32,7 +32,7 @@ type task struct {
 	once    bool     // the task takes long, and runs for one round only
 	extras  []string // the extra kinds on which the task runs too
 	only    string   // the one kind on which the task runs; "" for all
-	part    string   // "writes", "events", "rules" or "locks", if that part selects the task
+	part    string   // "writes", "events", "rules", "plugin" or "locks", if that part selects the task
 	servers int      // the size of the cluster, for the table of events
 	measure measurement
 }
@@ -82,6 +82,10 @@ const (
 	slowdown     = "time, as a ratio to no rule"
 	perChange    = "processor time per change, µs"
 
+	builtInRate         = "built in, per second"
+	builtInPerProcessor = "built in, per processor second"
+	ofBuiltIn           = "plugin/built in"
+
 	disk    = "the disk alone, p50, ms"
 	inSyncs = "p50, times that of the disk"
 )
@@ -112,7 +116,7 @@ func steady(in table, name string, l load, where string) task {
 
 // warmUp returns a load that no table shows. ZooKeeper gets a longer one, or its first rounds would measure Java's compiler.
 func warmUp(s sizes) task {
-	t := task{table: table{heading: "Warm-up"}, name: "writes, 16 × 4", once: true, extras: []string{withoutNATS, withValidator}}
+	t := task{table: table{heading: "Warm-up"}, name: "writes, 16 × 4", once: true, extras: []string{withoutNATS, withValidator, withRedis}}
 	t.measure = func(ctx context.Context, c *cluster) (map[string]float64, error) {
 		l := load{what: "set", sessions: 16, depth: 4, duration: s.duration}
 		if c.name == "zookeeper" {
@@ -154,7 +158,7 @@ func ofOne(s sizes) []task {
 		s.writes(oneServer, 64, 16, ""),
 		watched(s.watchers, true).also(floorName),
 		watched(s.watchers, false).also(floorName),
-	}, append(eventTasks(s, 1), ruleTasks(s)...)...)
+	}, slices.Concat(eventTasks(s, 1), ruleTasks(s), pluginTasks(s))...)
 }
 
 // ofThree returns the tasks for a cluster of three servers.

@@ -28,6 +28,7 @@ var (
 	waits        = table{"Waiting times", "median, ms (p99)", p50, p99}
 	memory       = table{"Memory", "per second (MB afterwards)", rate, bytes}
 	ruleCost     = table{heading: "Rules", main: rate}
+	pluginCost   = table{heading: "A frontend as a plugin", main: rate}
 
 	// These three share the table "Events", which has a column for each size of cluster.
 	eventRate    = table{heading: eventsHeading, main: rate, second: gaps}
@@ -154,7 +155,7 @@ func printTables(w io.Writer, outcomes []*outcome) error {
 				t.heading, t.unit, rows.String())
 		}
 	}
-	text.WriteString(eventsTable(outcomes) + rulesTable(outcomes))
+	text.WriteString(eventsTable(outcomes) + rulesTable(outcomes) + pluginTable(outcomes))
 	for _, o := range outcomes {
 		for _, kind := range slices.Sorted(maps.Keys(o.failures)) {
 			if n := o.failures[kind]; n > 0 {
