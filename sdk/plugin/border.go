@@ -60,7 +60,10 @@ func (b *border) run(ctx context.Context) error {
 
 // handle does what one frame says, without waiting. An error is a fault of the plugin, and ends the stream.
 func (b *border) handle(ctx context.Context, d delivery) error {
-	id := d.frame.GetId()
+	id := d.id
+	if d.submit != nil {
+		return b.submit(id, d)
+	}
 	switch body := d.frame.GetBody().(type) {
 	case *pluginpb.Frame_Open:
 		return b.begin(ctx, id, body.Open.GetWindow(), func(ctx context.Context, s *served) error {
@@ -76,8 +79,6 @@ func (b *border) handle(ctx context.Context, d delivery) error {
 		})
 	case *pluginpb.Frame_StatusRequest:
 		return b.begin(ctx, id, 1, b.status)
-	case *pluginpb.Frame_Submit:
-		return b.submit(id, d)
 	case *pluginpb.Frame_Credit:
 		if s := b.find(id); s != nil {
 			bytes := int(min(body.Credit.GetBytes(), maxFrame))

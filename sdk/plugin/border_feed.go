@@ -19,7 +19,7 @@ func (b *border) feed(ctx context.Context, s *served, want sdk.Following) error 
 	defer b.traffic.feeds.Add(-1)
 	err = b.tell(ctx, s, &pluginpb.Frame{Body: &pluginpb.Frame_Followed{Followed: &pluginpb.Followed{}}})
 	if err == nil {
-		err = forwardAll(ctx, b, s, feed.Next, cargo[sdk.Transaction]{transactionSize, transactionsFrame, func(cost int, list []sdk.Transaction) {
+		err = forwardAll(ctx, b, s, feed.Next, cargo[sdk.Transaction]{transactionSize, encodeTransactions, func(cost int, list []sdk.Transaction) {
 			b.traffic.transactions.Add(int64(len(list)))
 			s.unused.add(cost, list)
 		}})
@@ -38,10 +38,11 @@ func following(f *pluginpb.Follow) sdk.Following {
 	return want
 }
 
-func transactionsFrame(list []sdk.Transaction) *pluginpb.Frame {
+func encodeTransactions(id uint64, list []sdk.Transaction) ([]byte, error) {
 	transactions := make([]*pluginpb.Transaction, len(list))
 	for i := range list {
 		transactions[i] = transaction(&list[i])
 	}
-	return &pluginpb.Frame{Body: &pluginpb.Frame_Transactions{Transactions: &pluginpb.Transactions{Transactions: transactions}}}
+	body := &pluginpb.Frame_Transactions{Transactions: &pluginpb.Transactions{Transactions: transactions}}
+	return encode(&pluginpb.Frame{Id: id, Body: body})
 }

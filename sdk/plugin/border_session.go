@@ -29,7 +29,7 @@ func (b *border) session(ctx context.Context, s *served, login sdk.Login) error 
 		defer close(submitted)
 		b.submitAll(ctx, s, session)
 	}()
-	err = forwardAll(ctx, b, s, session.Next, cargo[sdk.Message]{messageSize, messagesFrame, func(_ int, list []sdk.Message) {
+	err = forwardAll(ctx, b, s, session.Next, cargo[sdk.Message]{messageSize, encodeMessages, func(_ int, list []sdk.Message) {
 		b.traffic.messages.Add(int64(len(list)))
 	}})
 	s.end(nil)
@@ -47,9 +47,7 @@ func (b *border) submitAll(ctx context.Context, s *served, session sdk.Session) 
 			return
 		}
 		b.held.Add(-int64(d.cost))
-		submit := d.frame.GetSubmit()
-		op := opOf(submit.GetOp())
-		if err := session.Submit(ctx, submit.GetCookie(), &op); err != nil {
+		if err := session.Submit(ctx, d.submit.cookie, &d.submit.op); err != nil {
 			if !errors.Is(err, sdk.ErrSessionClosed) {
 				s.end(fmt.Errorf("%w: %w", sdk.ErrSessionClosed, err))
 			}
@@ -59,12 +57,4 @@ func (b *border) submitAll(ctx context.Context, s *served, session sdk.Session) 
 			return
 		}
 	}
-}
-
-func messagesFrame(list []sdk.Message) *pluginpb.Frame {
-	messages := make([]*pluginpb.Message, len(list))
-	for i := range list {
-		messages[i] = message(&list[i])
-	}
-	return &pluginpb.Frame{Body: &pluginpb.Frame_Messages{Messages: &pluginpb.Messages{Messages: messages}}}
 }

@@ -25,11 +25,11 @@ func (b *border) snapshot(ctx context.Context, s *served, path string) error {
 	begun := &pluginpb.Snapshotted{Zxid: snapshot.Zxid()}
 	err = b.tell(ctx, s, &pluginpb.Frame{Body: &pluginpb.Frame_Snapshotted{Snapshotted: begun}})
 	if err == nil {
-		err = forwardAll(ctx, b, s, snapshot.Next, cargo[sdk.Change]{changeSize, changesFrame, func(int, []sdk.Change) {}})
+		err = forwardAll(ctx, b, s, snapshot.Next, cargo[sdk.Change]{changeSize, encodeChanges, func(int, []sdk.Change) {}})
 	}
 	return errors.Join(err, snapshot.Close())
 }
 
-func changesFrame(list []sdk.Change) *pluginpb.Frame {
-	return &pluginpb.Frame{Body: &pluginpb.Frame_Changes{Changes: &pluginpb.Changes{Changes: each(list, change)}}}
+func encodeChanges(id uint64, list []sdk.Change) ([]byte, error) {
+	return encode(&pluginpb.Frame{Id: id, Body: &pluginpb.Frame_Changes{Changes: &pluginpb.Changes{Changes: each(list, change)}}})
 }

@@ -1,16 +1,12 @@
 package plugin
 
-import (
-	"context"
-
-	"github.com/grove-coordination/grove/sdk/plugin/pluginpb"
-)
+import "context"
 
 // cargo is how a list of something goes to the plugin: in frames, each of which is counted when it is sent.
 type cargo[T any] struct {
-	size  func(*T) int // about what one takes in a frame
-	frame func([]T) *pluginpb.Frame
-	count func(cost int, list []T)
+	size   func(*T) int // about what one takes in a frame
+	encode func(id uint64, list []T) ([]byte, error)
+	count  func(cost int, list []T)
 }
 
 // forwardAll sends what next gives until it fails or ctx ends, and returns why. It takes nothing while the plugin's
@@ -41,9 +37,7 @@ func sendAll[T any](ctx context.Context, b *border, s *served, list []T, c cargo
 			total += c.size(&list[n])
 			n++
 		}
-		out := c.frame(list[:n])
-		out.Id = s.id
-		encoded, err := encode(out)
+		encoded, err := c.encode(s.id, list[:n])
 		if err != nil {
 			return err
 		}

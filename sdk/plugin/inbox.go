@@ -2,26 +2,20 @@ package plugin
 
 import (
 	"context"
+	"slices"
 	"sync"
-
-	"github.com/grove-coordination/grove/sdk/plugin/pluginpb"
 )
-
-// delivery is a frame as it came, with what it cost its sender's window.
-type delivery struct {
-	frame *pluginpb.Frame
-	cost  int
-}
 
 // inbox is what has come for one session, feed or request. The stream's reader puts without ever waiting, one
 // goroutine takes; the sender's window is what bounds it.
 type inbox struct {
 	wake chan struct{} // holds a token when something was put, or the end has come
 
-	mu   sync.Mutex // guards what follows
-	held []delivery
-	cost int // of all that is held
-	err  error
+	mu    sync.Mutex // guards what follows
+	held  []delivery
+	taken int // so many at the front of held are gone
+	cost  int // of all that is held
+	err   error
 }
 
 func newInbox() *inbox { return &inbox{wake: make(chan struct{}, 1)} }
@@ -72,12 +66,15 @@ func (b *inbox) poll() (d delivery, ok bool, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if len(b.held) == 0 {
-		b.held = nil // let go of the array that has been walked through
 		return delivery{}, false, b.err
 	}
-	d = b.held[0]
-	b.held[0] = delivery{}
-	b.held = b.held[1:]
+	d, b.held[b.taken] = b.held[b.taken], delivery{}
+	if b.taken++; 2*b.taken >= len(b.held) { // what is left moves to the front, so that the array is used again
+		b.held, b.taken = slices.Delete(b.held, 0, b.taken), 0
+	}
+	if len(b.held) == 0 && cap(b.held) > batch {
+		b.held = nil // an idle session does not keep the array of a burst
+	}
 	b.cost -= d.cost
 	return d, true, nil
 }

@@ -2,13 +2,11 @@ package plugin
 
 import (
 	"context"
-	"fmt"
 	"runtime"
 	"sync"
 	"sync/atomic"
 
 	"github.com/grove-coordination/grove/sdk/plugin/pluginpb"
-	"google.golang.org/protobuf/proto"
 )
 
 // packets is a gRPC stream or a socket, of either side. One goroutine sends while one other receives.
@@ -35,18 +33,6 @@ func newLink(p packets) *link {
 	return &link{
 		packets: p, wake: make(chan struct{}, 1), room: make(chan struct{}), received: new(atomic.Int64), sent: new(atomic.Int64),
 	}
-}
-
-// encode makes the bytes of a frame; their number is what the frame costs a window.
-func encode(frame *pluginpb.Frame) ([]byte, error) {
-	encoded, err := proto.Marshal(frame)
-	if err != nil {
-		return nil, fmt.Errorf("encode frame: %w", err)
-	}
-	if len(encoded) > maxFrame {
-		return nil, fmt.Errorf("frame of %d bytes, more than %d", len(encoded), maxFrame)
-	}
-	return encoded, nil
 }
 
 // send puts an encoded frame into the queue; it waits while the queue is full. The error is that of close, or what
@@ -147,17 +133,13 @@ func (l *link) read(handle func(delivery) error) error {
 		}
 		if err := whole.add(packet, func(encoded []byte) error {
 			l.received.Add(int64(len(encoded)))
-			return open(encoded, handle)
+			d, err := decode(encoded)
+			if err != nil {
+				return err
+			}
+			return handle(d)
 		}); err != nil {
 			return err
 		}
 	}
-}
-
-func open(encoded []byte, handle func(delivery) error) error {
-	frame := new(pluginpb.Frame)
-	if err := proto.Unmarshal(encoded, frame); err != nil {
-		return fmt.Errorf("decode frame: %w", err)
-	}
-	return handle(delivery{frame: frame, cost: len(encoded)})
 }

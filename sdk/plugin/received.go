@@ -1,16 +1,12 @@
 package plugin
 
-import (
-	"context"
-
-	"github.com/grove-coordination/grove/sdk/plugin/pluginpb"
-)
+import "context"
 
 // received gives out what has come, frame by frame, and gives the core its window back for those that are used up.
 type received[T any] struct {
 	remote *remote
 	call   *call
-	open   func(*pluginpb.Frame) []T
+	open   func(delivery) []T
 	rest   []T
 	cost   int // of the frame that rest is of
 	debt   debt
@@ -22,7 +18,7 @@ func (r *received[T]) next(ctx context.Context, dst []T) (int, error) {
 		if err != nil {
 			return 0, err
 		}
-		r.rest, r.cost = r.open(d.frame), d.cost
+		r.rest, r.cost = r.open(d), d.cost
 	}
 	n := copy(dst, r.rest)
 	r.rest = r.rest[n:]

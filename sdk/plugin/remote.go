@@ -152,7 +152,7 @@ func (r *remote) odd(c *call, frame *pluginpb.Frame) error {
 // handle gives a frame to whom it belongs, without waiting.
 func (r *remote) handle(d delivery) error {
 	r.mu.Lock()
-	c := r.calls[d.frame.GetId()]
+	c := r.calls[d.id]
 	r.mu.Unlock()
 	if c == nil {
 		return nil

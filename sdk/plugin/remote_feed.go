@@ -6,7 +6,6 @@ import (
 	"io"
 
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/plugin/pluginpb"
 )
 
 // feed is a feed that the core serves on the other side of the border.
@@ -36,8 +35,8 @@ func (f *feed) Close() error {
 
 var errFeedClosed = &crossed{text: "feed is closed"}
 
-func transactionsOf(frame *pluginpb.Frame) []sdk.Transaction {
-	return each(frame.GetTransactions().GetTransactions(), transactionOf)
+func transactionsOf(d delivery) []sdk.Transaction {
+	return each(d.frame.GetTransactions().GetTransactions(), transactionOf)
 }
 
 // snapshot is a snapshot that the core serves on the other side of the border.
@@ -75,6 +74,6 @@ func (s *snapshot) Close() error {
 
 var errSnapshotClosed = &crossed{text: "snapshot is closed"}
 
-func changesOf(frame *pluginpb.Frame) []sdk.Change {
-	return each(frame.GetChanges().GetChanges(), changeOf)
+func changesOf(d delivery) []sdk.Change {
+	return each(d.frame.GetChanges().GetChanges(), changeOf)
 }

@@ -31,8 +31,7 @@ func (s *session) Info() sdk.SessionInfo { return s.info }
 
 // Submit implements sdk.Session. It waits while more is under way than the core wants to hold.
 func (s *session) Submit(ctx context.Context, cookie uint64, o *sdk.Op) error {
-	submit := &pluginpb.Frame_Submit{Submit: &pluginpb.Submit{Cookie: cookie, Op: op(o)}}
-	encoded, err := encode(&pluginpb.Frame{Id: s.call.id, Body: submit})
+	encoded, err := encodeSubmit(s.call.id, cookie, o)
 	if err != nil {
 		return err
 	}
@@ -59,6 +58,9 @@ func (s *session) Close() error {
 	return nil
 }
 
-func messagesOf(frame *pluginpb.Frame) []sdk.Message {
-	return each(frame.GetMessages().GetMessages(), messageOf)
+func messagesOf(d delivery) []sdk.Message {
+	if d.frame == nil {
+		return d.messages
+	}
+	return each(d.frame.GetMessages().GetMessages(), messageOf)
 }
