@@ -40,7 +40,7 @@ func (audit auditor) write(t *txn.Txn, reply *sdk.Message) {
 }
 
 func isAudited(kind sdk.OpKind) bool {
-	return kind.Writes() && kind != sdk.OpSync && kind != sdk.OpCloseSession && kind != sdk.OpReconfig
+	return kind.Writes() && kind != sdk.OpSync && kind != sdk.OpCloseSession && kind != sdk.OpReconfig && kind != sdk.OpRenewLease
 }
 
 // refusal reports a write that was refused before it came to the log. It ignores a nil refusal.

@@ -39,8 +39,8 @@ func (s signal) send() {
 	}
 }
 
-// soonSweep is how often ephemeral nodes with a time to live are looked through.
-const soonSweep = time.Second
+// soonSweep is how often the leader looks through the nodes with a time to live, and the leases.
+const soonSweep = 250 * time.Millisecond
 
 // run does the chores until ctx ends. If a tick comes late, because the process or the machine stood still, no client could
 // be heard meanwhile, so run moves the deadlines of all sessions by that time.

@@ -2,6 +2,7 @@ package core
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/fsm"
@@ -15,15 +16,10 @@ type levelGate struct{ store *store.Store }
 
 // check refuses a write with an operation that the feature level of the cluster does not have.
 func (g levelGate) check(op *sdk.Op) *sdk.Rejection {
-	for i := range op.Ops {
-		if op.Ops[i].Kind != sdk.OpRaiseSequence {
-			continue
-		}
-		if store.Get(g.store, func(s *fsm.State) bool { return s.Level.Has(feature.RaiseSequence) }) {
-			return nil
-		}
-		reason := fmt.Sprintf("%v needs feature level %d", op.Ops[i].Kind, feature.RaiseSequence)
-		return &sdk.Rejection{Op: i, Code: sdk.CodeUnimplemented, Reason: reason}
+	at := slices.IndexFunc(op.Ops, func(part sdk.Op) bool { return part.Kind.IsExtension() })
+	if at < 0 && !op.Kind.IsExtension() || store.Get(g.store, func(s *fsm.State) bool { return s.Level.Has(feature.Extensions) }) {
+		return nil
 	}
-	return nil
+	reason := fmt.Sprintf("the operation needs feature level %d, which 'grove member upgrade' turns on", feature.Extensions)
+	return &sdk.Rejection{Op: at, Code: sdk.CodeUnimplemented, Reason: reason}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/core/internal/backpressure"
+	"github.com/grove-coordination/grove/core/internal/compound"
 	"github.com/grove-coordination/grove/core/internal/contention"
 	"github.com/grove-coordination/grove/core/internal/control"
 	"github.com/grove-coordination/grove/core/internal/footprint"
@@ -28,6 +29,7 @@ type sessionCore struct {
 	connections  *connections
 	resume       *resume.Service
 	door         *admit.Door
+	compounds    compound.Admission
 	control      *control.Controller
 	proposer     *proposer
 	backpressure *backpressure.Service
@@ -89,6 +91,10 @@ func (c *sessionCore) Weigh(op *sdk.Op) (data, names int) {
 	case sdk.OpGetChildren, sdk.OpGetChildren2:
 		stat, _ := c.state.Tree.Stat(op.Path)
 		names = int(stat.NumChildren)
+	case sdk.OpListChildren:
+		stat, _ := c.state.Tree.Stat(op.Path)
+		_, bytes := c.state.Tree.Extent(op.Path)
+		data, names = int(min(bytes, sdk.MaxPageBytes)), int(min(stat.NumChildren, sdk.MaxPage))
 	}
 	return data, names
 }
@@ -100,7 +106,7 @@ func (c *sessionCore) Read(s *session.Served, who []sdk.Identity, op *sdk.Op) (s
 		return sdk.Result{Children: c.state.Tree.EphemeralsBelow(s.Info().ID, op.Path)}, sdk.OK
 	}
 	result, code := c.state.Tree.Read(who, op)
-	if op.Watch && (code == sdk.OK || op.Kind == sdk.OpExists && code == sdk.CodeNoNode) {
+	if op.Watch && op.Kind != sdk.OpGetLease && (code == sdk.OK || op.Kind == sdk.OpExists && code == sdk.CodeNoNode) {
 		c.connections.addWatch(s, watchKind(op.Kind), op.Path)
 	}
 	return result, code
@@ -132,7 +138,8 @@ func (c *sessionCore) ResumeWatches(ctx context.Context, s *session.Served, who 
 
 // JudgeLater implements session.Writer.
 func (c *sessionCore) JudgeLater(op *sdk.Op) bool {
-	return op.Kind == sdk.OpReconfig || c.door.Slow(op) || c.backpressure.Holds(op) || c.contention.Holds(op)
+	return op.Kind == sdk.OpReconfig || c.door.Slow(op) || c.backpressure.Holds(op) || c.contention.Holds(op) ||
+		c.compounds.Judged(op)
 }
 
 // Pace waits until a slow reader of the feed has room for a write, and until the write has its turn at a contended node.
@@ -161,7 +168,7 @@ func (c *sessionCore) JudgeEagerly(ctx context.Context, id int64, who []sdk.Iden
 		c.audit.refusal(id, who, op, refusal)
 		return session.Verdict{Refusal: refusal}
 	}
-	v := c.door.JudgeEagerly(ctx, id, who, op, pending)
+	v := c.compounds.Judge(ctx, id, who, op, pending)
 	c.audit.refusal(id, who, op, v.Refusal)
 	if v.Refusal != nil || len(v.Guards) == 0 && !v.Early {
 		c.contention.Done(id)

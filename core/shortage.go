@@ -55,7 +55,8 @@ func (s shortage) warnings(log replica.Status) []string {
 // grows reports whether a write needs more disk space or memory for good. Deletes do not: they end a shortage.
 func grows(op *sdk.Op) bool {
 	switch op.Kind {
-	case sdk.OpDelete, sdk.OpSync, sdk.OpCloseSession, sdk.OpCheck:
+	case sdk.OpDelete, sdk.OpSync, sdk.OpCloseSession, sdk.OpCheck,
+		sdk.OpDeleteTree, sdk.OpCheckZxid, sdk.OpCheckAbsent, sdk.OpCheckBelow, sdk.OpRenewLease, sdk.OpRevokeLease:
 		return false
 	case sdk.OpMulti:
 		return slices.ContainsFunc(op.Ops, func(sub sdk.Op) bool { return grows(&sub) })

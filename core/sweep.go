@@ -8,6 +8,7 @@ import (
 	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/store"
+	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -15,6 +16,8 @@ import (
 const (
 	maxSweep    = 256    // nodes whose time has come that are proposed before the last of them is applied
 	maxUnneeded = 10_000 // modules that one sweep removes; the rest waits for the next
+
+	leasesPerRound = 200_000 // for each so many containers and TTL nodes, the rounds for the TTL nodes are soonSweep further apart
 )
 
 // sweeper deletes, on the leader, what is no longer needed. A round looks once through all containers and TTL nodes, a
@@ -30,22 +33,33 @@ type sweeper struct {
 	term   uint64  // in which the round is under way, 0 when none is; the chores'
 	next   int     // where it goes on; the chores'
 	waited *string // last, when sweep saw it for the last time; the chores'
+
+	// The goroutine of the chores owns these too.
+	containers    bool      // the round under way also deletes empty containers
+	containersDue bool      // the next one does
+	skipped       int       // calls of sweepSoon since it began a round
+	leads         uint64    // the last term in which this server led
+	since         time.Time // when it began to
 }
 
 // sweep begins, on the leader, a round that proposes the removal of containers and TTL nodes whose time has come, unless one
 // is under way, and proposes that of modules that no rule names. What is not taken is found again by the next.
 func (s *sweeper) sweep() {
 	term := s.leadership.OwnTerm()
-	if term == 0 || term == s.term && s.moves() || s.store.Migration().Follows() {
+	if term == 0 || s.store.Migration().Follows() {
 		return
 	}
+	s.containersDue = true
+	underWay := term == s.term && s.moves()
 	s.keepSteady(term)
 	for _, t := range s.unneeded(s.now()) {
 		if s.proposer.TryInTerm(term, t) != nil {
 			return
 		}
 	}
-	s.beginRound(term)
+	if !underWay { // otherwise the next round takes the containers
+		s.beginRound(term)
+	}
 }
 
 // keepSteady has the steady time written to the log when nothing else does that for long, so that a restart does not set the
@@ -59,17 +73,39 @@ func (s *sweeper) keepSteady(term uint64) {
 	}
 }
 
-// sweepSoon begins a round, unless one is under way, while there are ephemeral nodes with a time to live, which is often
-// short.
+// sweepSoon begins a round for the nodes with a time to live, unless one is under way. In a large tree it skips some calls,
+// so that the rounds take a bounded share of the processor.
 func (s *sweeper) sweepSoon() {
-	needed := func(state *fsm.State) bool { return !state.Migration.Follows() && state.Tree.EphemeralLeases() > 0 }
-	if term := s.leadership.OwnTerm(); term != 0 && s.term != term && store.Get(s.store, needed) {
+	term := s.leadership.OwnTerm()
+	if term == 0 {
+		return
+	}
+	s.noteLead(term)
+	var timed, all int
+	s.store.View(func(state *fsm.State) {
+		if !state.Migration.Follows() {
+			timed, all = state.Tree.Timed(), state.Tree.Leases()
+		}
+	})
+	if s.skipped++; timed > 0 && s.term != term && s.skipped > all/leasesPerRound {
+		s.skipped = 0
 		s.beginRound(term)
+	}
+}
+
+// noteLead records when the server first saw itself lead in a term.
+func (s *sweeper) noteLead(term uint64) {
+	if s.leads != term {
+		s.leads, s.since = term, time.Now()
 	}
 }
 
 // beginRound looks at the first stretch of a round.
 func (s *sweeper) beginRound(term uint64) {
+	s.noteLead(term)
+	if s.next == 0 {
+		s.containers, s.containersDue = s.containersDue, false
+	}
 	s.term = term
 	s.last.Store(nil) // what an earlier leadership has proposed may be lost
 	s.sweepOn(s.now())
@@ -102,7 +138,8 @@ func (s *sweeper) sweepOn(now int64) {
 	}
 	var paths []string
 	var next int
-	s.store.View(func(state *fsm.State) { paths, next = state.Tree.Sweepable(now, s.next, maxSweep) })
+	due := tree.Sweeping{Now: now, Containers: s.containers, Led: time.Since(s.since).Milliseconds()}
+	s.store.View(func(state *fsm.State) { paths, next = state.Tree.Due(due, s.next, maxSweep) })
 	if !s.proposeSweeps(paths) {
 		s.term = 0
 		return

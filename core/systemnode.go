@@ -14,7 +14,7 @@ import (
 type systemNode struct{ store *store.Store }
 
 // check refuses a write that the ACL of /zookeeper allows to everybody, if the ACL of the root does not allow it to the
-// writer. It also refuses every write to the authors of the rules.
+// writer. It also refuses every write to the authors of the rules and to the nodes of the leases.
 func (n systemNode) check(who []sdk.Identity, op *sdk.Op) *sdk.Rejection {
 	if op.Kind != sdk.OpMulti {
 		return n.checkOne(who, op, -1)
@@ -28,11 +28,16 @@ func (n systemNode) check(who []sdk.Identity, op *sdk.Op) *sdk.Rejection {
 }
 
 func (n systemNode) checkOne(who []sdk.Identity, op *sdk.Op, index int) *sdk.Rejection {
+	if (op.Kind == sdk.OpPut || op.Kind == sdk.OpDeleteTree) && isServersOwn(op.Path) {
+		return &sdk.Rejection{Op: index, Code: sdk.CodeBadArguments, Reason: op.Kind.String() + " cannot change the nodes of the server itself"}
+	}
 	if !strings.HasPrefix(op.Path, sdk.ZooKeeperRoot) {
 		return nil
 	}
-	if op.Kind != sdk.OpCheck && op.Kind != sdk.OpSync && sdk.Below(op.Path, fsm.AuthorsRoot) {
-		return &sdk.Rejection{Op: index, Code: sdk.CodeNoAuth}
+	if grows(op) || op.Kind == sdk.OpDelete {
+		if sdk.Below(op.Path, fsm.AuthorsRoot) || sdk.Below(op.Path, sdk.LeasesRoot) {
+			return &sdk.Rejection{Op: index, Code: sdk.CodeNoAuth}
+		}
 	}
 	parent, _ := sdk.SplitPath(op.Path)
 	decides, perm := parent, sdk.PermCreate // the node whose ACL decides
@@ -57,4 +62,9 @@ func (n systemNode) checkOne(who []sdk.Identity, op *sdk.Op, index int) *sdk.Rej
 		return nil
 	}
 	return &sdk.Rejection{Op: index, Code: sdk.CodeNoAuth}
+}
+
+// isServersOwn reports whether a path is in /zookeeper or /grove. Writes there have checks that know only single nodes.
+func isServersOwn(path string) bool {
+	return sdk.Below(path, sdk.ZooKeeperRoot) || sdk.Below(path, sdk.GroveRoot)
 }

@@ -15,7 +15,7 @@ const (
 )
 
 func watchKind(kind sdk.OpKind) watch.Kind {
-	if kind == sdk.OpGetChildren || kind == sdk.OpGetChildren2 {
+	if kind == sdk.OpGetChildren || kind == sdk.OpGetChildren2 || kind == sdk.OpListChildren {
 		return watch.Child
 	}
 	return watch.Data

@@ -7,6 +7,7 @@ import (
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/core/internal/backpressure"
 	"github.com/grove-coordination/grove/core/internal/backup"
+	"github.com/grove-coordination/grove/core/internal/compound"
 	"github.com/grove-coordination/grove/core/internal/contention"
 	"github.com/grove-coordination/grove/core/internal/control"
 	"github.com/grove-coordination/grove/core/internal/fsm"
@@ -39,6 +40,7 @@ func wire(ctx context.Context, cfg Config) *Node {
 	n.sessions = &sessionCore{
 		cfg: &n.cfg, state: state, lock: lock, connections: n.connections, resume: n.resume, door: n.door, control: n.control,
 		proposer: n.proposer, backpressure: n.backpressure, shortage: space, audit: auditor(cfg.Audit), counts: &n.counts,
+		compounds: compound.Admission{Door: n.door, Store: n.store},
 		levelGate: levelGate{n.store}, systemNode: systemNode{n.store}, contention: new(contention.Queue),
 	}
 	n.opener = &opener{

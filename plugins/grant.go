@@ -15,6 +15,7 @@ type Grant struct {
 	write    []sdk.Glob
 	as       []sdk.Identity // an empty ID stands for any
 	reconfig bool
+	leases   bool
 }
 
 // ParseGrant reads the words of a configuration:
@@ -24,6 +25,7 @@ type Grant struct {
 //	write:/glob    create, change and delete them; write alone is write:/**
 //	as:scheme:id   say of a client that it is this; as:scheme alone is any of that scheme
 //	as:frontend:NAME  open sessions for its own nodes, below /grove/frontends/NAME
+//	leases         grant, renew, revoke and read leases, as far as its clients may; a lease may hold nodes at any path
 //	reconfig       ask for other members of the cluster, as far as its clients may
 //
 // Without as a plugin's clients are what everyone is, and what they prove with credentials.
@@ -51,8 +53,10 @@ func (g *Grant) add(word string) (err error) {
 		g.as = append(g.as, sdk.Identity{Scheme: scheme, ID: id})
 	case word == "reconfig":
 		g.reconfig = true
+	case word == "leases":
+		g.leases = true
 	default:
-		err = fmt.Errorf("must be feed:/glob, read:/glob, write:/glob, as:scheme:id or reconfig")
+		err = fmt.Errorf("must be feed:/glob, read:/glob, write:/glob, as:scheme:id, leases or reconfig")
 	}
 	return err
 }
@@ -86,15 +90,23 @@ func (g Grant) mayBe(id sdk.Identity) bool {
 
 // op is OK for an operation that is granted, and what to answer for one that is not.
 func (g Grant) op(op *sdk.Op) sdk.Code {
-	if op.Who != (sdk.Identity{}) && !g.mayBe(op.Who) {
+	if op.Who != (sdk.Identity{}) && !g.mayBe(op.Who) || op.Lease > 0 && !g.leases {
 		return sdk.CodeNoAuth
 	}
 	switch op.Kind {
 	case sdk.OpPing, sdk.OpCloseSession, sdk.OpAuth, sdk.OpWhoAmI:
 		return sdk.OK // it concerns the client's own session, and a credential speaks for itself
 	case sdk.OpExists, sdk.OpGetData, sdk.OpGetACL, sdk.OpGetChildren, sdk.OpGetChildren2, sdk.OpSync, sdk.OpCheck,
-		sdk.OpCheckWatches, sdk.OpRemoveWatches, sdk.OpGetEphemerals:
+		sdk.OpCheckWatches, sdk.OpRemoveWatches, sdk.OpGetEphemerals, sdk.OpGetNode, sdk.OpCheckZxid, sdk.OpCheckAbsent:
 		return allow(g.read, op.Path)
+	case sdk.OpListChildren, sdk.OpCheckBelow:
+		return allowBelow(g.read, op.Path)
+	case sdk.OpPut:
+		return allow(g.write, written(op)) // and its missing parents, which get no data
+	case sdk.OpRaiseSequence, sdk.OpDeleteTree:
+		return allowBelow(g.write, op.Path)
+	case sdk.OpGrantLease, sdk.OpRenewLease, sdk.OpRevokeLease, sdk.OpGetLease:
+		return granted(g.leases)
 	case sdk.OpAddWatch:
 		return g.watch(op)
 	case sdk.OpGetAllChildrenNumber:

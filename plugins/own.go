@@ -16,6 +16,7 @@ type identityChecker interface {
 var ownKinds = []sdk.OpKind{
 	sdk.OpCreate, sdk.OpCreate2, sdk.OpCreateContainer, sdk.OpCreateTTL, sdk.OpSetData, sdk.OpDelete, sdk.OpSetACL, sdk.OpCheck,
 	sdk.OpExists, sdk.OpGetData, sdk.OpGetACL, sdk.OpGetChildren, sdk.OpGetChildren2, sdk.OpSync,
+	sdk.OpGetNode, sdk.OpListChildren, sdk.OpCheckZxid, sdk.OpCheckAbsent, sdk.OpCheckBelow,
 }
 
 // openOwn opens a session for the frontend itself, which has the identity frontend:NAME. The session passes every ACL, so

@@ -33,6 +33,10 @@ const (
 	CodeReconfigDisabled        Code = -123
 	CodeAuthRequired            Code = -124
 	CodeQuotaExceeded           Code = -125
+
+	// Only Grove's own operations give these.
+	CodeNoLease  Code = -1001
+	CodeTooLarge Code = -1002
 )
 
 var codeNames = map[Code]string{
@@ -60,6 +64,8 @@ var codeNames = map[Code]string{
 	CodeReconfigDisabled:        "reconfiguration is disabled",
 	CodeAuthRequired:            "the server asks for a login first",
 	CodeQuotaExceeded:           "quota exceeded",
+	CodeNoLease:                 "lease does not exist",
+	CodeTooLarge:                "too many nodes or leases",
 }
 
 // Error says the code in words a user can read.

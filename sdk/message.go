@@ -24,7 +24,7 @@ type Result struct {
 	Who      []Identity // whoAmI
 	Multi    []OpResult // multi, multiRead: one for each operation
 
-	Attributes *Attributes // getNode, which sets Data, ACL and Stat too
+	Attributes *Attributes // getNode, and the operations on leases but revokeLease
 
 	Refusal *Refusal // a write that a validator refused, also a multi: why. It is set although the code is not OK
 }

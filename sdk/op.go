@@ -37,12 +37,7 @@ const (
 	OpError                OpKind = -1 // only as the kind of a failed result in a multi
 )
 
-// The operations that only Grove has. ZooKeeper and release 0.2.0 answer CodeUnimplemented and close the connection. The
-// numbers are far from those of ZooKeeper, which may need the next ones.
-const (
-	OpGetNode       OpKind = 1001 // reads the data, the ACL, the Stat and the Attributes of a node at once
-	OpRaiseSequence OpKind = 1002 // only inside a multi, from feature level 3 on: raises Attributes.Sequence to Op.Sequence
-)
+// OpPut and the other operations that only Grove has are in extension.go.
 
 var opNames = map[OpKind]string{
 	OpCreate: "create", OpDelete: "delete", OpExists: "exists", OpGetData: "getData", OpSetData: "setData",
@@ -52,7 +47,9 @@ var opNames = map[OpKind]string{
 	OpRemoveWatches: "removeWatches", OpCreateContainer: "createContainer", OpCreateTTL: "createTTL",
 	OpMultiRead: "multiRead", OpGetEphemerals: "getEphemerals", OpGetAllChildrenNumber: "getAllChildrenNumber",
 	OpSetWatches2: "setWatches2", OpAddWatch: "addWatch", OpWhoAmI: "whoAmI", OpReconfig: "reconfig", OpSASL: "sasl",
-	OpGetNode: "getNode", OpRaiseSequence: "raiseSequence",
+	OpGetNode: "getNode", OpRaiseSequence: "raiseSequence", OpPut: "put", OpDeleteTree: "deleteTree",
+	OpListChildren: "listChildren", OpCheckZxid: "checkZxid", OpCheckAbsent: "checkAbsent", OpCheckBelow: "checkBelow",
+	OpGrantLease: "grantLease", OpRenewLease: "renewLease", OpRevokeLease: "revokeLease", OpGetLease: "getLease",
 }
 
 // String is ZooKeeper's name of the operation, or "" for one Grove does not know.
@@ -62,7 +59,8 @@ func (k OpKind) String() string { return opNames[k] }
 // that everything committed before it has been applied here. The end of a session does as well.
 func (k OpKind) Writes() bool {
 	switch k {
-	case OpCreate, OpCreate2, OpCreateContainer, OpCreateTTL, OpDelete, OpSetData, OpSetACL, OpMulti, OpReconfig, OpSync, OpCloseSession:
+	case OpCreate, OpCreate2, OpCreateContainer, OpCreateTTL, OpDelete, OpSetData, OpSetACL, OpMulti, OpReconfig, OpSync, OpCloseSession,
+		OpPut, OpDeleteTree, OpGrantLease, OpRenewLease, OpRevokeLease:
 		return true
 	}
 	return false
@@ -71,7 +69,8 @@ func (k OpKind) Writes() bool {
 // InMulti reports whether an operation of this kind may stand in a multi.
 func (k OpKind) InMulti() bool {
 	switch k {
-	case OpCreate, OpCreate2, OpCreateContainer, OpCreateTTL, OpDelete, OpSetData, OpCheck, OpRaiseSequence:
+	case OpCreate, OpCreate2, OpCreateContainer, OpCreateTTL, OpDelete, OpSetData, OpCheck,
+		OpRaiseSequence, OpPut, OpDeleteTree, OpCheckZxid, OpCheckAbsent, OpCheckBelow:
 		return true
 	}
 	return false
@@ -90,9 +89,9 @@ const (
 	ModeTTL                  CreateMode = 5 // ends when it has no children and was not written for its time to live
 	ModeTTLSequential        CreateMode = 6
 
-	// Of Grove alone, from feature level 2 on, for createTTL: the node ends with its session, or when it was not written for
-	// its time to live, whichever comes first. Other servers refuse these modes. The numbers are far from those of ZooKeeper,
-	// which may need the next ones.
+	// Of Grove alone, from feature level 2 on, for createTTL: the node ends with its session, or when it was not written
+	// for its time to live, whichever comes first. Other servers refuse these modes. The numbers are far from those of
+	// ZooKeeper, which may need the next ones.
 	ModeEphemeralTTL           CreateMode = 257
 	ModeEphemeralTTLSequential CreateMode = 259
 )
@@ -149,7 +148,13 @@ type Op struct {
 	Ops     []Op       // multi, multiRead
 	Members *Reshape   // reconfig
 
-	Sequence int64 // raiseSequence: from 0 to MaxSequence; a counter that is higher stays
+	// The comments at OpPut and the other operations of Grove explain these fields.
+	Sequence int64      // raiseSequence
+	Zxid     int64      // checkZxid, checkBelow
+	Lease    int64      // put, and the operations on leases
+	After    string     // listChildren
+	Limit    int32      // listChildren
+	Parents  CreateMode // put
 }
 
 // Reshape is a change of the cluster's members, in the words of ZooKeeper's reconfig: "server.ID=..." lines of those

@@ -15,13 +15,3 @@ type Stat struct {
 	NumChildren    int32
 	Pzxid          int64
 }
-
-// MaxSequence is the largest number that fits the ten digits in the name of a sequential node.
-const MaxSequence = 9_999_999_999
-
-// Attributes are the properties of a node that its Stat does not show.
-type Attributes struct {
-	Sequence  int64 // the number of the next sequential child; every child that is created counts
-	TTL       int64 // the time to live in milliseconds; 0 for none
-	Container bool
-}

@@ -126,6 +126,17 @@ func (d *Door) UpdateWithAuthors(version int64, rules map[string][]byte, author 
 	d.discard(keep)
 }
 
+// Judges reports whether a rule in force judges a write or, of a multi, one of its operations.
+func (d *Door) Judges(op *sdk.Op) bool {
+	return slices.ContainsFunc(d.rules.Load().rules, func(r *active) bool { return r.touches(op) })
+}
+
+// Version returns the version of the rules in force, and whether there are any.
+func (d *Door) Version() (version int64, some bool) {
+	set := d.rules.Load()
+	return set.version, len(set.rules) > 0
+}
+
 // Failing reports whether a rule in force has no validator here because it did not load; another Update tries again.
 func (d *Door) Failing() bool {
 	return slices.ContainsFunc(d.rules.Load().rules, func(r *active) bool { return r.failed() })

@@ -67,7 +67,7 @@ func (s *Served) proposedChange(key footprint.Key) bool {
 			}
 		}
 	}
-	return s.changes[key] > 0
+	return s.changes[key] > 0 || s.changes[footprint.Key{Aspect: footprint.Anything}] > 0
 }
 
 // decode returns the write in a record that this session has encoded.

@@ -136,6 +136,7 @@ func (q *queue) find(s state) *pending {
 func cloneRead(op *sdk.Op) *sdk.Op {
 	c := *op
 	c.Path, c.Scheme, c.Data = strings.Clone(op.Path), strings.Clone(op.Scheme), slices.Clone(op.Data)
+	c.After = strings.Clone(op.After)
 	c.Ops = make([]sdk.Op, len(op.Ops))
 	for i := range op.Ops {
 		c.Ops[i] = *cloneRead(&op.Ops[i])

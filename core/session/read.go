@@ -26,7 +26,7 @@ func (s *Served) submitRead(ctx context.Context, cookie uint64, op *sdk.Op) erro
 		clock.start()
 	}
 	switch op.Kind {
-	case sdk.OpGetChildren, sdk.OpGetChildren2:
+	case sdk.OpGetChildren, sdk.OpGetChildren2, sdk.OpListChildren:
 		s.core.Prepare(s.Identities(), op)
 		clock.prepared = Elapsed()
 	case sdk.OpSetWatches, sdk.OpSetWatches2:
@@ -116,7 +116,7 @@ func (s *Served) answerRead(cookie uint64, kind sdk.OpKind, op *sdk.Op, who []sd
 	reply := sdk.Message{Cookie: cookie, Kind: kind, Zxid: s.core.Zxid()}
 	switch op.Kind {
 	case sdk.OpExists, sdk.OpGetData, sdk.OpGetACL, sdk.OpGetChildren, sdk.OpGetChildren2,
-		sdk.OpMultiRead, sdk.OpGetEphemerals, sdk.OpGetAllChildrenNumber, sdk.OpGetNode:
+		sdk.OpMultiRead, sdk.OpGetEphemerals, sdk.OpGetAllChildrenNumber, sdk.OpGetNode, sdk.OpListChildren, sdk.OpGetLease:
 		reply.Result, reply.Code = s.core.Read(s, who, op)
 		s.refusals.answer(op, &reply)
 	case sdk.OpAddWatch, sdk.OpCheckWatches, sdk.OpRemoveWatches:

@@ -28,7 +28,8 @@ func (c *readClock) start() {
 
 // costly reports whether the work for a read grows with the tree or with the request.
 func costly(kind sdk.OpKind) bool {
-	return kind == sdk.OpGetChildren || kind == sdk.OpGetChildren2 || kind == sdk.OpGetAllChildrenNumber || heavy(kind)
+	return kind == sdk.OpGetChildren || kind == sdk.OpGetChildren2 || kind == sdk.OpGetAllChildrenNumber || heavy(kind) ||
+		kind == sdk.OpListChildren
 }
 
 // lockState takes the state for a read.

@@ -39,7 +39,7 @@ func (w *write) remove(path string, at number) {
 	t, n := w.tree, w.tree.nodes.at(at)
 	l, leased := t.leases.of(at)
 	family := t.household(t.nodes.at(n.parent))
-	w.note(undo{kind: sdk.Deleted, path: path, node: at, lease: l, leased: leased, pzxid: family.pzxid})
+	w.note(undo{kind: sdk.Deleted, path: path, node: at, lease: l, leased: leased, holder: t.holders.of(at), pzxid: family.pzxid})
 	t.unlink(at, path)
 	if !w.keep {
 		t.limbo = append(t.limbo, at)

@@ -50,6 +50,12 @@
 // mode the operation has. So does the container mode in create and create2, where ZooKeeper makes a persistent node:
 // ZooKeeper's own clients never send it, and a client that does can only mean a container.
 //
+// # Leases of clients
+//
+// A client's lease is a node with a time to live below sdk.LeasesRoot, and renewing it sets its data. The table of holders
+// says which nodes are attached to it (holder.go). Elsewhere in this package, a lease is what makes a node a container or
+// gives it a time to live.
+//
 // # Quotas
 //
 // Quotas are stored below /zookeeper/quota, in ZooKeeper's format. A write that would exceed a hard limit fails, unless the

@@ -26,7 +26,7 @@ func (w *walk) export(at number, visit func(*Foreign) error) error {
 	if len(w.path) > 0 {
 		f.Path = string(w.path)
 	}
-	f.Stat.Cversion = int32(v.creations)
+	f.Stat.Cversion, f.Sequence, f.Lease = int32(v.creations), v.creations, v.holder
 	if l, ok := w.image.lease(at); ok && v.owner == 0 { // ZooKeeper has no ephemeral nodes with a time to live
 		f.TTL, f.Container = l.ttl, l.ttl == 0
 	}

@@ -25,6 +25,11 @@ func (d *decoder) entry(r *entry) {
 	}
 	r.czxid, r.mzxid, r.pzxid, r.ctime, r.mtime = signed(v[0]), signed(v[1]), signed(v[2]), signed(v[3]), signed(v[4])
 	r.session, r.creations, r.version, r.aversion = signed(v[5]), signed(v[6]), d.int32(v[7]), d.int32(v[8])
+	if v[9] == heldMark {
+		if r.holder, v[9] = int64(d.uvarint()), d.uvarint(); r.holder <= 0 || r.session != 0 {
+			d.fail("node %q cannot be attached to the lease %d", r.name, r.holder)
+		}
+	}
 	r.lease = int64(v[9])
 	if r.creations < 0 {
 		d.fail("node %q has the negative counter %d", r.name, r.creations)

@@ -17,7 +17,7 @@ func (t *Tree) Footprint() int64 {
 	_, data := t.extent(t.nodes.at(t.root))
 	families := int64(t.families.next) - int64(len(t.families.free))
 	return data + t.nameBytes + t.acls.bytes + nodeBytes*t.count + familyBytes*families +
-		leaseBytes*int64(len(t.leases.byNode)) + ephemeralBytes*t.EphemeralCount()
+		leaseBytes*int64(len(t.leases.byNode)+len(t.holders.byNode)) + ephemeralBytes*t.EphemeralCount()
 }
 
 // footprint returns the bytes of a list: its entries, and their text once in them and once in the key.

@@ -10,6 +10,10 @@ type Foreign struct {
 	Stat      sdk.Stat // without DataLength and NumChildren; Cversion is the number of children ever created
 	TTL       int64    // in milliseconds; 0 for none
 	Container bool
+
+	// Only an export sets these.
+	Sequence int64 // Stat.Cversion with all of its bits
+	Lease    int64 // to which the node is attached; 0 for none
 }
 
 // Plant puts a node of an ensemble into the tree, or gives a node that exists all that the one of the ensemble has. It

@@ -17,6 +17,7 @@ type leaseTable struct {
 	places    pages[leasehold]
 	byNode    map[number]number
 	ephemeral int // nodes with a lease that are ephemeral too
+	timed     int // nodes with a time to live
 }
 
 // leasehold is a lease and whose it is; of node 0, a place that is free.
@@ -43,6 +44,9 @@ func (t *leaseTable) give(node number, l lease, ephemeral bool) {
 	if ephemeral {
 		t.ephemeral++
 	}
+	if l.ttl > 0 {
+		t.timed++
+	}
 }
 
 // end takes the lease from a node, if it has one.
@@ -50,6 +54,9 @@ func (t *leaseTable) end(node number) {
 	if place, ok := t.byNode[node]; ok {
 		if t.places.at(place).ephemeral {
 			t.ephemeral--
+		}
+		if t.places.at(place).ttl > 0 {
+			t.timed--
 		}
 		t.places.drop(place)
 		delete(t.byNode, node)
@@ -89,6 +96,19 @@ func (t *Tree) Leases() int { return len(t.leases.byNode) }
 // EphemeralLeases is the number of ephemeral nodes with a time to live.
 func (t *Tree) EphemeralLeases() int { return t.leases.ephemeral }
 
+// Timed returns the number of nodes with a time to live, which includes those of the clients' leases.
+func (t *Tree) Timed() int { return t.leases.timed }
+
+// Sweeping says what Due lists.
+type Sweeping struct {
+	Now        int64 // the steady time
+	Containers bool  // empty containers too
+	Led        int64 // for how many milliseconds the leader has led
+}
+
+// leaseGrace limits the time that a new leader gives to a client's lease, which nobody could renew during the election.
+const leaseGrace = 10_000
+
 // What Sweepable looks at and lists before it lets those go on who wait for the tree.
 const (
 	sweepLooks = 4096    // places
@@ -100,10 +120,19 @@ const (
 // earlier call ended, which it returns as next; that is 0 when it has come to the last. Between two calls the tree may be
 // written, or be another one: what stays is seen all the same, what comes meanwhile may not be.
 func (t *Tree) Sweepable(now int64, from, limit int) (paths []string, next int) {
+	return t.Due(Sweeping{Now: now, Containers: true, Led: leaseGrace}, from, limit)
+}
+
+// Due works like Sweepable. It leaves out a client's lease until the leader has led for its time to live, or for leaseGrace.
+func (t *Tree) Due(s Sweeping, from, limit int) (paths []string, next int) {
+	leases := t.find(sdk.LeasesRoot)
 	text, end := 0, min(from+sweepLooks, int(t.leases.places.next))
 	for next = from; next < end && text < sweepText && len(paths) < limit; next++ {
 		l := t.leases.places.at(number(next))
-		if l.node != 0 && t.ended(l.lease, t.nodes.at(l.node), now) {
+		if l.node == 0 || l.ttl == 0 && !s.Containers {
+			continue
+		}
+		if n := t.nodes.at(l.node); t.ended(l.lease, n, s.Now) && (n.parent != leases || s.Led >= min(l.ttl, leaseGrace)) {
 			paths = append(paths, t.path(l.node))
 			text += len(paths[len(paths)-1])
 		}
@@ -118,13 +147,26 @@ func (t *Tree) Sweepable(now int64, from, limit int) (paths []string, next int) 
 // did to dst. It reports whether it did: what was true when somebody asked need not be when the log comes to it. Nobody's
 // permission is asked.
 func (t *Tree) Sweep(at Stamp, path string, dst []Effect) ([]Effect, bool) {
+	return t.sweep(at, path, dst, false)
+}
+
+// SweepWithLeases is Sweep for feature level 3, at which the node may be a client's lease. Its nodes are deleted with it.
+func (t *Tree) SweepWithLeases(at Stamp, path string, dst []Effect) ([]Effect, bool) {
+	return t.sweep(at, path, dst, true)
+}
+
+func (t *Tree) sweep(at Stamp, path string, dst []Effect, leases bool) ([]Effect, bool) {
 	n := t.find(path)
 	l, ok := t.leases.of(n)
 	if !ok || !t.ended(l, t.nodes.at(n), t.calendar.Steady(at.Zxid, at.Time)) {
 		return dst, false
 	}
 	w := write{tree: t, at: at, effects: dst, told: len(dst)}
-	w.remove(path, n)
+	if id, ok := leaseID(path); ok && leases {
+		w.endLease(id, n)
+	} else {
+		w.remove(path, n)
+	}
 	w.settle()
 	return w.effects, true
 }

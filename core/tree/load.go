@@ -105,12 +105,13 @@ type entry struct {
 	pzxid     int64
 	creations int64
 	lease     int64
+	holder    int64
 }
 
 func (d *decoder) root() {
 	var r entry
 	d.entry(&r)
-	if d.err == nil && (r.name != "" || r.session != 0 || r.lease != 0) {
+	if d.err == nil && (r.name != "" || r.session != 0 || r.lease != 0 || r.holder != 0) {
 		d.fail("the root has the name %q, the session %#x and the TTL %d", r.name, r.session, r.lease)
 	}
 	if d.err != nil {
@@ -139,6 +140,7 @@ func (d *decoder) child() {
 	if r.lease > 0 {
 		d.tree.leases.give(at, lease{ttl: r.lease - 1}, r.session != 0)
 	}
+	d.tree.hold(at, r.holder)
 	if bytes.HasPrefix(d.path, []byte(quotaPath)) {
 		if governed, ok := quotaNode(string(d.path)); ok && r.name == limitsName {
 			d.tree.quotas[governed] = parseQuota(r.data)

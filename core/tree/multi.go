@@ -19,8 +19,6 @@ func (w *write) multi(ops []sdk.Op) (sdk.Result, sdk.Code) {
 		result, code := w.apply(&ops[i])
 		if code != sdk.OK {
 			w.rollBack()
-			clear(w.effects[w.told:])
-			w.effects = w.effects[:w.told]
 			fail(results, i, code)
 			return sdk.Result{Multi: results}, sdk.OK
 		}
@@ -28,6 +26,18 @@ func (w *write) multi(ops []sdk.Op) (sdk.Result, sdk.Code) {
 	}
 	w.commit()
 	return sdk.Result{Multi: results}, sdk.OK
+}
+
+// compound does an op that may change several nodes, completely or not at all.
+func (w *write) compound(op *sdk.Op) (sdk.Result, sdk.Code) {
+	w.keep = true
+	result, code := w.apply(op)
+	if code == sdk.OK {
+		w.commit()
+	} else {
+		w.rollBack()
+	}
+	return result, code
 }
 
 // outcome is the result of one op that succeeded. Containers and nodes with a time to live answer as create2.
@@ -60,6 +70,7 @@ type undo struct {
 	leased bool
 	before revision // changed
 	data   []byte
+	holder int64 // deleted, changed: the lease to which it was attached
 
 	creations int64 // counterRaised: of the node before
 }
@@ -96,15 +107,19 @@ func (w *write) rollBack() {
 			family.creations, family.pzxid = family.creations-1, u.pzxid
 		case sdk.Deleted:
 			t.link(u.node, u.path, true)
+			t.hold(u.node, u.holder)
 			if u.leased {
 				t.leases.give(u.node, u.lease, n.owner != 0)
 			}
 			t.household(t.nodes.at(n.parent)).pzxid = u.pzxid
 		case sdk.Changed:
 			t.setData(u.node, u.data, u.before)
+			t.hold(u.node, u.holder)
 		case counterRaised:
 			t.household(n).creations = u.creations
 		}
 	}
 	t.bury(len(w.journal))
+	clear(w.effects[w.told:])
+	w.effects = w.effects[:w.told]
 }

@@ -7,13 +7,16 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// Read answers exists, getData, getACL, getChildren, getChildren2, getAllChildrenNumber, getNode or multiRead for a reader
-// with these identities; any other kind gets CodeUnimplemented, getEphemerals too: see [Tree.EphemeralsBelow]. Paths are
-// not validated: a bad one has no node, save that "" is the root, and that exists refuses a NUL. It does not allocate for
-// exists and getData, nor for a list of children that was asked for since it last changed.
+// Read answers exists, getData, getACL, getChildren, getChildren2, getAllChildrenNumber, multiRead or a read of Grove's own
+// for a reader with these identities; any other kind gets CodeUnimplemented, getEphemerals too: see [Tree.EphemeralsBelow].
+// Paths are not validated: a bad one has no node, save that "" is the root, and that exists refuses a NUL. It does not
+// allocate for exists and getData, nor for a list of children that was asked for since it last changed.
 func (t *Tree) Read(who []sdk.Identity, op *sdk.Op) (sdk.Result, sdk.Code) {
 	if op.Kind == sdk.OpMultiRead {
 		return t.multiRead(who, op.Ops)
+	}
+	if op.Kind == sdk.OpGetLease {
+		return t.getLease(who, op.Lease)
 	}
 	return t.read(who, op)
 }
@@ -79,13 +82,17 @@ func (t *Tree) read(who []sdk.Identity, op *sdk.Op) (sdk.Result, sdk.Code) {
 		t.families.at(f).listed > maxListed {
 		return sdk.Result{}, sdk.CodeMarshallingError
 	}
+	if op.Kind == sdk.OpListChildren {
+		return t.page(at, who, op)
+	}
 	return t.answer(at, who, op.Kind), sdk.OK
 }
 
 // readPerm is what a reader needs, any of several bits; 0 for what is no read.
 func readPerm(kind sdk.OpKind) sdk.Perm {
 	switch kind {
-	case sdk.OpExists, sdk.OpGetData, sdk.OpGetChildren, sdk.OpGetChildren2, sdk.OpGetAllChildrenNumber, sdk.OpGetNode:
+	case sdk.OpExists, sdk.OpGetData, sdk.OpGetChildren, sdk.OpGetChildren2, sdk.OpGetAllChildrenNumber, sdk.OpGetNode,
+		sdk.OpListChildren:
 		return sdk.PermRead
 	case sdk.OpGetACL:
 		return sdk.PermRead | sdk.PermAdmin

@@ -18,11 +18,17 @@ func (w *write) setData(op *sdk.Op) (sdk.Result, sdk.Code) {
 	if !matches(op.Version, rev.version) {
 		return sdk.Result{}, sdk.CodeBadVersion
 	}
-	w.note(undo{kind: sdk.Changed, node: at, before: rev, data: old.Data})
-	t.setData(at, op.Data, rev.written(n, w.at, next(rev.version)))
+	return sdk.Result{Stat: w.rewrite(at, op.Path, op.Data, rev, old)}, sdk.OK
+}
+
+// rewrite gives other data to a node that has the given revision and version, and returns its stat.
+func (w *write) rewrite(at number, path string, data []byte, rev revision, old Version) sdk.Stat {
+	t, n := w.tree, w.tree.nodes.at(at)
+	w.note(undo{kind: sdk.Changed, node: at, before: rev, data: old.Data, holder: t.holders.of(at)})
+	t.setData(at, data, rev.written(n, w.at, next(rev.version)))
 	v := t.view(at)
-	w.tell(sdk.Change{Kind: sdk.Changed, Path: op.Path, Data: v.data, Version: v.version}, n, old)
-	return sdk.Result{Stat: v.stat()}, sdk.OK
+	w.tell(sdk.Change{Kind: sdk.Changed, Path: path, Data: v.data, Version: v.version}, n, old)
+	return v.stat()
 }
 
 // Unversion gives a node the data version -1, which ZooKeeper's /zookeeper/config always has. effects are those of the write

@@ -44,6 +44,7 @@ type Tree struct {
 	count    int64            // nodes, root included
 	text     int64            // bytes of their paths
 	leases   leaseTable       // of containers and nodes with a time to live
+	holders  holderTable      // the nodes that are attached to the leases of clients
 	quotas   map[string]quota // by the path they are on: what the limits nodes say
 	lenient  bool             // hard limits are soft ones
 	calendar *Calendar        // for the ages of leases; nil: their times are steady
@@ -148,14 +149,15 @@ func (t *Tree) attach(at number, length int64, back bool) {
 	}
 }
 
-// unlink is the opposite of link, of a node without children, and ends its lease. The node keeps everything else it has, so
-// that it can be linked again; when that is out of the question it goes to limbo.
+// unlink is the opposite of link, of a node without children, and ends its lease and its attachment. The node keeps
+// everything else it has, so that it can be linked again; when that is out of the question it goes to limbo.
 func (t *Tree) unlink(at number, path string) {
 	n := t.nodes.at(at)
 	t.layers.leaving(t, at)
 	t.grow(n, -1, -int64(len(t.data(n))))
 	t.disinherit(at)
 	t.leases.end(at)
+	t.hold(at, 0)
 	t.count--
 	t.text -= int64(len(path))
 	if n.owner != 0 {

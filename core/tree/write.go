@@ -6,9 +6,9 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// Write applies one create of any kind, delete, setData, setACL or multi, all or nothing, and appends what it did to dst, in
-// order. When the code is not OK, or a multi failed, the tree is as it was and nothing is appended. A multi that failed
-// has code OK and says so in Result.Multi, as on the wire; one that holds an op no multi may hold gets
+// Write applies one create of any kind, delete, setData, setACL, multi or write of Grove's own, all or nothing, and appends
+// what it did to dst, in order. When the code is not OK, or a multi failed, the tree is as it was and nothing is appended.
+// A multi that failed has code OK and says so in Result.Multi, as on the wire; one that holds an op no multi may hold gets
 // CodeMarshallingError. Any other kind gets CodeUnimplemented.
 //
 // Nothing of op and who is kept: names, data and ACLs are copied, so that a node does not hold the log entry it came in.
@@ -20,8 +20,14 @@ func (t *Tree) Write(at Stamp, who Actor, op *sdk.Op, dst []Effect) (sdk.Result,
 	switch op.Kind {
 	case sdk.OpMulti:
 		result, code = w.multi(op.Ops)
-	case sdk.OpCheck, sdk.OpRaiseSequence:
+	case sdk.OpCheck, sdk.OpRaiseSequence, sdk.OpCheckZxid, sdk.OpCheckAbsent, sdk.OpCheckBelow:
 		code = sdk.CodeUnimplemented
+	case sdk.OpPut, sdk.OpDeleteTree:
+		result, code = w.compound(op)
+	case sdk.OpGrantLease:
+		result, code = w.grantLease(op)
+	case sdk.OpRenewLease, sdk.OpRevokeLease:
+		result, code = w.useLease(op)
 	default:
 		result, code = w.apply(op)
 	}
@@ -38,6 +44,7 @@ type write struct {
 	effects []Effect
 	told    int   // effects of earlier transactions
 	passed  int64 // limits that it may go beyond, and does
+	covered int64 // nodes that its deleteTree and checkBelow have gone through
 	keep    bool  // the journal is kept: this is a multi
 	journal []undo
 }
@@ -57,6 +64,12 @@ func (w *write) apply(op *sdk.Op) (sdk.Result, sdk.Code) {
 		return sdk.Result{}, w.check(op)
 	case sdk.OpRaiseSequence:
 		return sdk.Result{}, w.raiseSequence(op)
+	case sdk.OpCheckZxid, sdk.OpCheckAbsent, sdk.OpCheckBelow:
+		return sdk.Result{}, w.checkExactly(op)
+	case sdk.OpPut:
+		return w.put(op)
+	case sdk.OpDeleteTree:
+		return sdk.Result{}, w.deleteTree(op)
 	}
 	return sdk.Result{}, sdk.CodeUnimplemented
 }

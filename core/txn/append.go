@@ -94,9 +94,9 @@ func appendIdentity(dst []byte, id *sdk.Identity) []byte {
 func appendGuard(dst []byte, g *Guard) []byte {
 	dst = appendString(append(dst, byte(g.Kind)), g.Path)
 	switch g.Kind {
-	case GuardNode, GuardChildren:
+	case GuardNode, GuardChildren, GuardBelow:
 		return binary.AppendVarint(dst, g.Zxid)
-	case GuardAbsent:
+	case GuardAbsent, GuardPresent:
 		return dst
 	}
 	panic(fmt.Sprintf("txn: append: unknown kind of guard %d", g.Kind))
@@ -131,6 +131,15 @@ func appendOp(dst []byte, op *sdk.Op) []byte {
 	}
 	if has&hasSequence != 0 {
 		dst = binary.AppendVarint(dst, op.Sequence)
+	}
+	if has&hasZxid != 0 {
+		dst = binary.AppendVarint(dst, op.Zxid)
+	}
+	if has&hasLease != 0 {
+		dst = binary.AppendVarint(dst, op.Lease)
+	}
+	if has&hasParents != 0 {
+		dst = binary.AppendVarint(dst, int64(op.Parents))
 	}
 	return dst
 }

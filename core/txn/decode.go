@@ -163,9 +163,9 @@ func readACL(r *reader) sdk.ACL {
 func readGuard(r *reader) Guard {
 	g := Guard{Kind: GuardKind(r.byte()), Path: r.string()}
 	switch g.Kind {
-	case GuardNode, GuardChildren:
+	case GuardNode, GuardChildren, GuardBelow:
 		g.Zxid = r.varint()
-	case GuardAbsent:
+	case GuardAbsent, GuardPresent:
 	default:
 		r.fail("a guard has the unknown kind %d", g.Kind)
 	}
@@ -204,6 +204,15 @@ func readOp(r *reader) sdk.Op {
 	}
 	if has&hasSequence != 0 {
 		op.Sequence = r.varint()
+	}
+	if has&hasZxid != 0 {
+		op.Zxid = r.varint()
+	}
+	if has&hasLease != 0 {
+		op.Lease = r.varint()
+	}
+	if has&hasParents != 0 {
+		op.Parents = sdk.CreateMode(r.int32())
 	}
 	return op
 }

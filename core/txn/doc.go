@@ -42,7 +42,7 @@
 //	timeout, rules, above  varint (zigzag)
 //	session             8 bytes, big-endian, because its top byte is seldom zero
 //	identities          count, then scheme and id of each as strings
-//	guards              count, then of each: kind (1 byte), path, and zxid as varint, without zxid if the node must be absent
+//	guards              count, then of each: kind (1 byte), path, and zxid as varint, without zxid for absent and present
 //	op                  kind as varint, then the fields that this kind uses:
 //	  create, create2     path, data, acl, mode; createContainer too
 //	  createTTL           path, data, acl, mode, ttl
@@ -52,8 +52,14 @@
 //	  sync                path
 //	  closeSession        nothing
 //	  reconfig            members: joining, leaving, all as strings, version as varint of 64 bits
-//	  raiseSequence       path, sequence as varint of 64 bits; from feature level 3 on
-//	  multi               count, then the ops: create, create2, createContainer, createTTL, delete, setData, check, raiseSequence
+//	  multi               count, then the ops, of the kinds that sdk.OpKind.InMulti allows
+//	  raiseSequence       path, sequence; this kind and those below belong to feature level 3
+//	  put                 path, data, acl, mode, lease, mode of the parents
+//	  deleteTree          path; checkAbsent too
+//	  checkZxid           path, zxid; checkBelow too
+//	  grantLease          acl, ttl, lease
+//	  renewLease          lease; revokeLease too
+//	sequence, zxid, lease  varint of 64 bits
 //	acl                 count, then of each: perms as varint, scheme and id as strings
 //	sessions            count, then of each: session, timeout
 //	nodes               count, then of each: path, data, acl; czxid, mzxid, pzxid, ctime, mtime, ttl, version, cversion,

@@ -51,6 +51,10 @@ type ForeignNode struct {
 	Stat      sdk.Stat // without DataLength and NumChildren; Cversion is the number of children ever created
 	TTL       int64    // in milliseconds; 0 for none
 	Container bool
+
+	// Only an export sets these.
+	Sequence int64 // Stat.Cversion with all of its bits
+	Lease    int64 // to which the node is attached; 0 for none
 }
 
 // Followed is a transaction of the ensemble. Its ops are results: each has been done. Version is in each op what the node

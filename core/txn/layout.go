@@ -15,6 +15,9 @@ const (
 	hasOps
 	hasMembers
 	hasSequence
+	hasZxid
+	hasLease
+	hasParents
 	isKnown // a kind that may have no fields at all
 )
 
@@ -33,7 +36,15 @@ func layoutOf(kind sdk.OpKind) layout {
 		return isKnown | hasPath | hasACL | hasVersion
 	case sdk.OpRaiseSequence:
 		return isKnown | hasPath | hasSequence
-	case sdk.OpSync:
+	case sdk.OpCheckZxid, sdk.OpCheckBelow:
+		return isKnown | hasPath | hasZxid
+	case sdk.OpPut:
+		return isKnown | hasPath | hasData | hasACL | hasMode | hasLease | hasParents
+	case sdk.OpGrantLease:
+		return isKnown | hasACL | hasTTL | hasLease
+	case sdk.OpRenewLease, sdk.OpRevokeLease:
+		return isKnown | hasLease
+	case sdk.OpSync, sdk.OpDeleteTree, sdk.OpCheckAbsent:
 		return isKnown | hasPath
 	case sdk.OpMulti:
 		return isKnown | hasOps

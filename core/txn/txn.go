@@ -103,6 +103,8 @@ const (
 	GuardNode     GuardKind = 1 + iota // the node is there and its mzxid is Zxid
 	GuardAbsent                        // the node is not there
 	GuardChildren                      // the node is there and its pzxid is Zxid
+	GuardPresent                       // from feature level 3 on: the node is there
+	GuardBelow                         // from feature level 3 on: the node is there, and nothing below it has changed after Zxid
 )
 
 // Guard is one thing that a verdict on a write rests on. It is compared when the write is applied: when it no longer
@@ -110,10 +112,11 @@ const (
 type Guard struct {
 	Kind GuardKind
 	Path string
-	Zxid int64 // not of GuardAbsent
+	Zxid int64 // not of GuardAbsent and GuardPresent
 }
 
-// Holds compares the guard with its node as it is now; stat counts only when the node exists.
+// Holds compares the guard with its node as it is now; stat counts only when the node exists. Of a GuardBelow, the caller
+// must also compare the nodes below.
 func (g *Guard) Holds(stat *sdk.Stat, exists bool) bool {
 	switch g.Kind {
 	case GuardNode:
@@ -122,6 +125,10 @@ func (g *Guard) Holds(stat *sdk.Stat, exists bool) bool {
 		return !exists
 	case GuardChildren:
 		return exists && stat.Pzxid == g.Zxid
+	case GuardPresent:
+		return exists
+	case GuardBelow:
+		return exists && stat.Pzxid <= g.Zxid
 	}
 	return false
 }

@@ -34,6 +34,9 @@ var words = map[sdk.OpKind]string{
 	sdk.OpCreateContainer: "create", sdk.OpCreateTTL: "create", sdk.OpAddWatch: "watch", sdk.OpRemoveWatches: "stop to watch",
 	sdk.OpReconfig: "reconfig", sdk.OpSync: "sync", sdk.OpCheck: "check", sdk.OpMulti: "multi", sdk.OpCloseSession: "close session",
 	sdk.OpGetChildren: "list", sdk.OpWhoAmI: "who am I", sdk.OpGetNode: "get", sdk.OpRaiseSequence: "raise the counter of",
+	sdk.OpPut: "put", sdk.OpDeleteTree: "delete", sdk.OpListChildren: "list", sdk.OpCheckZxid: "check", sdk.OpCheckAbsent: "check",
+	sdk.OpCheckBelow: "check", sdk.OpGrantLease: "grant lease", sdk.OpRenewLease: "renew lease", sdk.OpRevokeLease: "revoke lease",
+	sdk.OpGetLease: "get lease",
 }
 
 // failure says what was being done, and to which node.

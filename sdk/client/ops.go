@@ -176,7 +176,7 @@ func (c *Client) Sync(ctx context.Context, path string) error {
 // sdk/history works over both. A multi that fails is no error: its codes are in the result. Do refuses watches and
 // operations on the session with [sdk.CodeUnimplemented], because the Client must keep track of those itself.
 func (c *Client) Do(ctx context.Context, op sdk.Op) (sdk.Result, error) {
-	if op.Watch || !slices.Contains(plainKinds, op.Kind) {
+	if op.Watch || !slices.Contains(plainKinds, op.Kind) && !op.Kind.IsExtension() {
 		return sdk.Result{}, fmt.Errorf("%v: Do sends only reads and writes without a watch: %w", op.Kind, sdk.CodeUnimplemented)
 	}
 	m, err := c.do(ctx, &op, nil)
@@ -187,5 +187,4 @@ func (c *Client) Do(ctx context.Context, op sdk.Op) (sdk.Result, error) {
 var plainKinds = []sdk.OpKind{
 	sdk.OpCreate, sdk.OpCreate2, sdk.OpCreateContainer, sdk.OpCreateTTL, sdk.OpDelete, sdk.OpExists, sdk.OpGetData, sdk.OpSetData,
 	sdk.OpGetACL, sdk.OpSetACL, sdk.OpGetChildren, sdk.OpGetChildren2, sdk.OpSync, sdk.OpMulti, sdk.OpWhoAmI,
-	sdk.OpGetNode,
 }

@@ -37,6 +37,8 @@ func result(r *sdk.Result) *pluginpb.Result {
 		Who:      each(r.Who, identity),
 		Multi:    each(r.Multi, opResult),
 		Refusal:  refusal(r.Refusal),
+
+		Attributes: attributes(r.Attributes),
 	}
 }
 
@@ -58,6 +60,8 @@ func resultOf(r *pluginpb.Result) sdk.Result {
 		Who:      each(r.GetWho(), identityOf),
 		Multi:    each(r.GetMulti(), opResultOf),
 		Refusal:  refusalOf(r.GetRefusal()),
+
+		Attributes: attributesOf(r.GetAttributes()),
 	}
 }
 
@@ -82,6 +86,20 @@ func refusalOf(r *pluginpb.Refusal) *sdk.Refusal {
 	return &sdk.Refusal{
 		Validator: string(r.GetValidator()), Reason: string(r.GetReason()), Op: int(r.GetOp()), Path: string(r.GetPath()), Code: sdk.Code(r.GetCode()),
 	}
+}
+
+func attributes(a *sdk.Attributes) *pluginpb.Attributes {
+	if a == nil {
+		return nil
+	}
+	return &pluginpb.Attributes{Sequence: a.Sequence, Ttl: a.TTL, Lease: a.Lease, Container: a.Container}
+}
+
+func attributesOf(a *pluginpb.Attributes) *sdk.Attributes {
+	if a == nil {
+		return nil
+	}
+	return &sdk.Attributes{Sequence: a.GetSequence(), TTL: a.GetTtl(), Lease: a.GetLease(), Container: a.GetContainer()}
 }
 
 // stat leaves out one that says nothing, as most replies have none.
@@ -111,7 +129,7 @@ func messageSize(m *sdk.Message) int {
 		size += len(r.Validator) + len(r.Reason) + len(r.Path)
 	}
 	for i := range m.Result.Multi {
-		size += 96 + len(m.Result.Multi[i].Data) + namesSize(m.Result.Multi[i].Children)
+		size += 96 + len(m.Result.Multi[i].Path) + len(m.Result.Multi[i].Data) + namesSize(m.Result.Multi[i].Children)
 	}
 	return size
 }

@@ -87,6 +87,8 @@ func op(o *sdk.Op) *pluginpb.Op {
 		Ttl:     o.TTL,
 		Type:    int32(o.Type),
 		Ops:     each(o.Ops, func(sub sdk.Op) *pluginpb.Op { return op(&sub) }),
+
+		Sequence: o.Sequence, Zxid: o.Zxid, Lease: o.Lease, After: []byte(o.After), Limit: o.Limit, Parents: int32(o.Parents),
 	}
 }
 
@@ -113,6 +115,9 @@ func soleOp(o *pluginpb.Op) sdk.Op {
 		Watches: watchesOf(o.GetWatches()),
 		TTL:     o.GetTtl(),
 		Type:    sdk.WatchType(o.GetType()),
+
+		Sequence: o.GetSequence(), Zxid: o.GetZxid(), Lease: o.GetLease(), After: string(o.GetAfter()), Limit: o.GetLimit(),
+		Parents: sdk.CreateMode(o.GetParents()),
 	}
 }
 

@@ -105,7 +105,7 @@ func appendMultiResult(dst []byte, results []sdk.OpResult) []byte {
 		switch kind {
 		case sdk.OpCreate:
 			dst = appendString(dst, r.Path)
-		case sdk.OpCreate2:
+		case sdk.OpCreate2, sdk.OpPut:
 			dst = appendStat(appendString(dst, r.Path), &r.Stat)
 		case sdk.OpGetData:
 			dst = appendStat(appendBuffer(dst, r.Data), &r.Stat)
@@ -132,7 +132,7 @@ func (d *decoder) multiResult() (results []sdk.OpResult) {
 		switch h.kind {
 		case sdk.OpCreate:
 			r.Path = d.string()
-		case sdk.OpCreate2:
+		case sdk.OpCreate2, sdk.OpPut:
 			r.Path = d.string()
 			d.stat(&r.Stat)
 		case sdk.OpSetData:
@@ -144,7 +144,7 @@ func (d *decoder) multiResult() (results []sdk.OpResult) {
 			r.Children = d.strings()
 		case sdk.OpError:
 			r.Code = sdk.Code(d.int())
-		case sdk.OpDelete, sdk.OpCheck, sdk.OpRaiseSequence:
+		case sdk.OpDelete, sdk.OpCheck, sdk.OpRaiseSequence, sdk.OpDeleteTree, sdk.OpCheckZxid, sdk.OpCheckAbsent, sdk.OpCheckBelow:
 		default:
 			d.fail()
 		}

@@ -50,17 +50,8 @@ func appendResult(dst []byte, kind sdk.OpKind, r *sdk.Result) []byte {
 		return appendInt(dst, int32(sdk.OK))
 	case sdk.OpWhoAmI:
 		return appendWho(dst, r.Who)
-	case sdk.OpGetNode:
-		return appendAttributes(appendStat(appendACL(appendBuffer(dst, r.Data), r.ACL), &r.Stat), r.Attributes)
 	}
-	return dst
-}
-
-func appendAttributes(dst []byte, a *sdk.Attributes) []byte {
-	if a == nil {
-		a = new(sdk.Attributes)
-	}
-	return appendBool(appendLong(appendLong(dst, a.Sequence), a.TTL), a.Container)
+	return appendExtensionResult(dst, kind, r)
 }
 
 // DecodeReply reads the reply behind header h, to a request of kind, into m; Cookie is left as it was. The body is
@@ -117,12 +108,11 @@ func (d *decoder) result(kind sdk.OpKind, r *sdk.Result) {
 		r.Multi = d.multiResult()
 	case sdk.OpWhoAmI:
 		r.Who = d.who()
-	case sdk.OpGetNode:
-		r.Data, r.ACL = d.buffer(), d.acl(nil)
-		d.stat(&r.Stat)
-		r.Attributes = &sdk.Attributes{Sequence: d.long(), TTL: d.long(), Container: d.bool()}
 	default:
-		d.fail()
+		if !kind.IsExtension() {
+			d.fail()
+		}
+		d.extensionResult(kind, r)
 	}
 }
 

@@ -24,7 +24,7 @@ func AppendRequest(dst []byte, xid int32, op *sdk.Op) ([]byte, error) {
 		frame = appendRead(frame, op)
 	case sdk.OpSetACL:
 		frame = appendSetACL(frame, op)
-	case sdk.OpGetACL, sdk.OpSync, sdk.OpGetEphemerals, sdk.OpGetAllChildrenNumber, sdk.OpGetNode:
+	case sdk.OpGetACL, sdk.OpSync, sdk.OpGetEphemerals, sdk.OpGetAllChildrenNumber:
 		frame = appendString(frame, op.Path)
 	case sdk.OpReconfig:
 		frame = appendReconfig(frame, op.Members)
@@ -43,7 +43,9 @@ func AppendRequest(dst []byte, xid int32, op *sdk.Op) ([]byte, error) {
 	case sdk.OpPing, sdk.OpWhoAmI, sdk.OpCloseSession:
 	default:
 		var ok bool
-		if frame, ok = appendWrite(frame, op); !ok {
+		if op.Kind.IsExtension() {
+			frame = appendExtension(frame, op)
+		} else if frame, ok = appendWrite(frame, op); !ok {
 			return dst, fmt.Errorf("request of kind %d: %w", op.Kind, sdk.CodeUnimplemented)
 		}
 	}
@@ -67,7 +69,7 @@ func DecodeRequest(kind sdk.OpKind, body []byte, op *sdk.Op) error {
 		d.read(op)
 	case sdk.OpSetACL:
 		d.setACL(op)
-	case sdk.OpGetACL, sdk.OpGetAllChildrenNumber, sdk.OpGetNode:
+	case sdk.OpGetACL, sdk.OpGetAllChildrenNumber:
 		op.Path = d.notNull()
 	case sdk.OpSync, sdk.OpGetEphemerals:
 		op.Path = d.string()
@@ -87,7 +89,12 @@ func DecodeRequest(kind sdk.OpKind, body []byte, op *sdk.Op) error {
 		d.watchType(op)
 	case sdk.OpPing, sdk.OpWhoAmI, sdk.OpCloseSession:
 	default:
-		if !kind.Writes() || !d.write(op) {
+		switch {
+		case kind.InMulti() && !kind.Writes():
+			return refuse(kind)
+		case kind.IsExtension():
+			d.extension(op)
+		case !d.write(op):
 			return refuse(kind)
 		}
 	}

@@ -33,10 +33,8 @@ func (w *words) op(op *sdk.Op) string {
 		return fmt.Sprintf(" %s watch=%t", word(op.Path), op.Watch)
 	case sdk.OpSetACL:
 		return fmt.Sprintf(" %s acl=%s version=%d", word(op.Path), w.acl(op.ACL), op.Version)
-	case sdk.OpGetACL, sdk.OpSync, sdk.OpGetEphemerals, sdk.OpGetAllChildrenNumber, sdk.OpGetNode:
+	case sdk.OpGetACL, sdk.OpSync, sdk.OpGetEphemerals, sdk.OpGetAllChildrenNumber:
 		return " " + word(op.Path)
-	case sdk.OpRaiseSequence:
-		return fmt.Sprintf(" %s sequence=%d", word(op.Path), op.Sequence)
 	case sdk.OpAddWatch, sdk.OpCheckWatches, sdk.OpRemoveWatches:
 		return fmt.Sprintf(" %s type=%s", word(op.Path), watchWords[op.Type])
 	case sdk.OpReconfig:
@@ -55,6 +53,9 @@ func (w *words) op(op *sdk.Op) string {
 			fmt.Fprintf(&b, " {%v%s}", op.Ops[i].Kind, w.op(&op.Ops[i]))
 		}
 		return b.String()
+	}
+	if op.Kind.IsExtension() {
+		return w.extension(op)
 	}
 	return ""
 }
@@ -98,10 +99,8 @@ func (w *words) result(m *sdk.Message) string {
 		return fmt.Sprintf(" %d", r.Count)
 	case sdk.OpWhoAmI:
 		return " " + identities(r.Who)
-	case sdk.OpGetNode:
-		return fmt.Sprintf(" data=%s acl=%s %s %+v", w.data(r.Data), w.acl(r.ACL), w.stat(&r.Stat), r.Attributes)
 	}
-	return ""
+	return w.extensionResult(m.Kind, r)
 }
 
 func (w *words) multi(results []sdk.OpResult) string {

@@ -17,8 +17,9 @@ func appendWrite(dst []byte, op *sdk.Op) ([]byte, bool) {
 	case sdk.OpSetData:
 		dst = appendBuffer(appendString(dst, op.Path), op.Data)
 		return appendInt(dst, op.Version), true
-	case sdk.OpRaiseSequence:
-		return appendLong(appendString(dst, op.Path), op.Sequence), true
+	}
+	if op.Kind.IsExtension() && op.Kind.InMulti() {
+		return appendExtension(dst, op), true
 	}
 	return dst, false
 }
@@ -44,11 +45,11 @@ func (d *decoder) write(op *sdk.Op) bool {
 		op.Path = d.string()
 		op.Data = d.buffer()
 		op.Version = d.int()
-	case sdk.OpRaiseSequence:
-		op.Path = d.notNull()
-		op.Sequence = d.long()
 	default:
-		return false
+		if !op.Kind.IsExtension() || !op.Kind.InMulti() {
+			return false
+		}
+		d.extension(op)
 	}
 	return true
 }

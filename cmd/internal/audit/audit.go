@@ -3,6 +3,7 @@
 package audit
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -157,13 +158,14 @@ type line struct {
 	Multi     bool   `json:"multi,omitempty"` // a part of a multi
 	Result    string `json:"result"`          // success or failure
 	Error     string `json:"error,omitempty"`
+	Lease     int64  `json:"lease,omitempty"`
 	Reason    string `json:"reason,omitempty"` // why a validator or this server refused the write
 }
 
 var operations = map[sdk.OpKind]string{
 	sdk.OpCreate: "create", sdk.OpCreate2: "create", sdk.OpCreateContainer: "create", sdk.OpCreateTTL: "create",
 	sdk.OpDelete: "delete", sdk.OpSetData: "setData", sdk.OpSetACL: "setAcl", sdk.OpCheck: "check", sdk.OpReconfig: "reconfig",
-	sdk.OpMulti: "multiOperation", sdk.OpRaiseSequence: "raiseSequence",
+	sdk.OpMulti: "multiOperation",
 }
 
 var types = map[sdk.CreateMode]string{
@@ -192,6 +194,9 @@ func appendLines(text []byte, e entry) []byte {
 		return text
 	}
 	if e.Op.Kind != sdk.OpMulti || e.Reply.Code != sdk.OK || len(e.Reply.Result.Multi) != len(e.Op.Ops) {
+		if granted := e.Reply.Result.Attributes; granted != nil {
+			common.Lease = granted.Lease
+		}
 		return appendLine(text, common.of(&e.Op, e.Reply.Code, e.Reply.Result.Path))
 	}
 	common.Multi = true
@@ -208,8 +213,13 @@ func appendLines(text []byte, e entry) []byte {
 
 // of is the line of one operation. made is the path of a node that was created.
 func (l line) of(op *sdk.Op, code sdk.Code, made string) *line {
-	l.Operation, l.Path, l.Result = operations[op.Kind], op.Path, "success"
+	l.Operation, l.Path, l.Result = cmp.Or(operations[op.Kind], op.Kind.String()), op.Path, "success"
+	if op.Lease > 0 {
+		l.Lease = op.Lease
+	}
 	switch op.Kind {
+	case sdk.OpPut:
+		l.Path, l.ACL = cmp.Or(made, op.Path), acl(op.ACL)
 	case sdk.OpCreate, sdk.OpCreate2, sdk.OpCreateContainer, sdk.OpCreateTTL:
 		l.Type = types[op.Mode]
 		if made != "" {

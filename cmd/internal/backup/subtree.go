@@ -33,15 +33,19 @@ func Subtree(state *core.Detached, root string) (*subtree.Command, error) {
 			return nil
 		}
 		found = found || n.Path == root
-		if n.Stat.EphemeralOwner != 0 {
+		if n.Stat.EphemeralOwner != 0 || n.Lease != 0 && n.Stat.NumChildren == 0 {
 			if n.Path == root {
-				return fmt.Errorf("%s cannot be restored: it is an ephemeral node, which belongs to a session", root)
+				return fmt.Errorf("%s cannot be restored: it belongs to a session or a lease", root)
 			}
 			c.Ephemerals = append(c.Ephemerals, n.Path)
 			return nil
 		}
-		attributes := sdk.Attributes{Sequence: int64(uint32(n.Stat.Cversion)), TTL: n.TTL, Container: n.Container}
-		c.Nodes = append(c.Nodes, subtree.Node{Path: n.Path, Data: n.Data, ACL: n.ACL, Attributes: attributes, Above: above})
+		attributes := sdk.Attributes{Sequence: min(n.Sequence, sdk.MaxSequence), TTL: n.TTL, Container: n.Container}
+		node := subtree.Node{Path: n.Path, Data: n.Data, ACL: n.ACL, Attributes: attributes, Above: above}
+		if n.Lease != 0 { // only its children come back
+			node.Data, node.Above = nil, true
+		}
+		c.Nodes = append(c.Nodes, node)
 		return nil
 	})
 	if err == nil && !found {

@@ -131,6 +131,10 @@ func reaches(op *sdk.Op, filter *feed.Filter) bool {
 		change.Kind = sdk.Deleted
 	case sdk.OpSetACL:
 		change.Kind = sdk.ACLChanged
+	case sdk.OpPut:
+		return reaches(&sdk.Op{Kind: sdk.OpCreate, Path: op.Path, Mode: op.Mode}, filter) || reaches(&sdk.Op{Kind: sdk.OpSetData, Path: op.Path}, filter)
+	case sdk.OpDeleteTree:
+		return true // the nodes below it are not known here
 	case sdk.OpMulti:
 		for i := range op.Ops {
 			if reaches(&op.Ops[i], filter) {

@@ -38,9 +38,9 @@ const (
 
 // The features of level 3.
 const (
-	RuleKinds     Feature = 3 // a rule can be a schema, an expression or a built-in validator, and can keep the rule before it
-	RuleAuthors   Feature = 3 // the tree records who wrote each rule
-	RaiseSequence Feature = 3 // a multi can raise the counter of sequential children
+	RuleKinds   Feature = 3 // a rule can be a schema, an expression or a built-in validator, and can keep the rule before it
+	RuleAuthors Feature = 3 // the tree records who wrote each rule
+	Extensions  Feature = 3 // the writes and checks that only Grove has, such as put, and leases
 )
 
 // Has reports whether a cluster at this level uses a feature.

@@ -18,6 +18,7 @@ const (
 	Children               // the names of its children
 	ACL                    // its ACL, which also changes when it is created or deleted
 	Numbered               // its sequential children, whose names are not known before they are created
+	Anything               // with the path "": the write may change nodes that it does not name
 )
 
 // Key is one aspect of one node.
@@ -41,6 +42,8 @@ func Append(keys []Key, op *sdk.Op) []Key {
 		}
 	case sdk.OpSetData:
 		keys = append(keys, Key{op.Path, Data})
+	case sdk.OpPut, sdk.OpDeleteTree, sdk.OpRevokeLease:
+		keys = append(keys, Key{Aspect: Anything})
 	case sdk.OpSetACL:
 		keys = append(keys, Key{op.Path, ACL})
 	case sdk.OpCreate, sdk.OpCreate2, sdk.OpCreateContainer, sdk.OpCreateTTL, sdk.OpDelete:

@@ -32,11 +32,17 @@ func (s *State) stale(t *txn.Txn) bool {
 		return true
 	}
 	for i := range t.Guards {
-		if stat, exists := s.Tree.Stat(t.Guards[i].Path); !t.Guards[i].Holds(&stat, exists) {
+		if !s.Holds(&t.Guards[i]) {
 			return true
 		}
 	}
 	return false
+}
+
+// Holds reports whether a guard holds in this state.
+func (s *State) Holds(g *txn.Guard) bool {
+	stat, exists := s.Tree.Stat(g.Path)
+	return g.Holds(&stat, exists) && (g.Kind != txn.GuardBelow || !s.Tree.ChangedBelow(g.Path, g.Zxid))
 }
 
 // BrokenGuards returns what has changed since the validators judged a write that Apply has skipped. It returns nothing for a
@@ -46,7 +52,7 @@ func (s *State) BrokenGuards(t *txn.Txn) (changed []footprint.Key) {
 		return nil
 	}
 	for i := range t.Guards {
-		if stat, exists := s.Tree.Stat(t.Guards[i].Path); !t.Guards[i].Holds(&stat, exists) {
+		if !s.Holds(&t.Guards[i]) {
 			changed = append(changed, footprint.OfGuard(&t.Guards[i]))
 		}
 	}
@@ -92,7 +98,11 @@ var superuser = tree.Actor{Identities: []sdk.Identity{sdk.Super}}
 // applySweep deletes a container or a node with a time to live, if it is still due.
 func (m *Machine) applySweep(t *txn.Txn) {
 	at := tree.Stamp{Zxid: m.Zxid + 1, Time: m.Time}
-	effects, swept := m.Tree.Sweep(at, t.Op.Path, m.effects[:0])
+	sweep := m.Tree.Sweep
+	if m.Level.Has(feature.Extensions) {
+		sweep = m.Tree.SweepWithLeases
+	}
+	effects, swept := sweep(at, t.Op.Path, m.effects[:0])
 	m.effects = effects
 	if swept {
 		m.Zxid = at.Zxid

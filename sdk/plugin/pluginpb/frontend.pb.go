@@ -1758,6 +1758,12 @@ type Op struct {
 	Type          int32                  `protobuf:"varint,12,opt,name=type,proto3" json:"type,omitempty"` // of a watch
 	Who           *Identity              `protobuf:"bytes,13,opt,name=who,proto3" json:"who,omitempty"`    // absent: none
 	Members       *Reshape               `protobuf:"bytes,14,opt,name=members,proto3" json:"members,omitempty"`
+	Sequence      int64                  `protobuf:"varint,15,opt,name=sequence,proto3" json:"sequence,omitempty"` // raiseSequence
+	Zxid          int64                  `protobuf:"varint,16,opt,name=zxid,proto3" json:"zxid,omitempty"`         // checkZxid, checkBelow
+	Lease         int64                  `protobuf:"zigzag64,17,opt,name=lease,proto3" json:"lease,omitempty"`     // put: 0 for none, -1 keeps that of the node; the operations on leases
+	After         []byte                 `protobuf:"bytes,18,opt,name=after,proto3" json:"after,omitempty"`        // listChildren: the page begins after this name
+	Limit         int32                  `protobuf:"varint,19,opt,name=limit,proto3" json:"limit,omitempty"`       // listChildren: 0 for the most
+	Parents       int32                  `protobuf:"varint,20,opt,name=parents,proto3" json:"parents,omitempty"`   // put: the mode of new parents
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1888,6 +1894,48 @@ func (x *Op) GetMembers() *Reshape {
 		return x.Members
 	}
 	return nil
+}
+
+func (x *Op) GetSequence() int64 {
+	if x != nil {
+		return x.Sequence
+	}
+	return 0
+}
+
+func (x *Op) GetZxid() int64 {
+	if x != nil {
+		return x.Zxid
+	}
+	return 0
+}
+
+func (x *Op) GetLease() int64 {
+	if x != nil {
+		return x.Lease
+	}
+	return 0
+}
+
+func (x *Op) GetAfter() []byte {
+	if x != nil {
+		return x.After
+	}
+	return nil
+}
+
+func (x *Op) GetLimit() int32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+func (x *Op) GetParents() int32 {
+	if x != nil {
+		return x.Parents
+	}
+	return 0
 }
 
 type Reshape struct {
@@ -2052,7 +2100,8 @@ type Result struct {
 	Multi         []*OpResult            `protobuf:"bytes,6,rep,name=multi,proto3" json:"multi,omitempty"`
 	Count         int32                  `protobuf:"varint,7,opt,name=count,proto3" json:"count,omitempty"`
 	Who           []*Identity            `protobuf:"bytes,8,rep,name=who,proto3" json:"who,omitempty"`
-	Refusal       *Refusal               `protobuf:"bytes,9,opt,name=refusal,proto3" json:"refusal,omitempty"` // of a write that a validator refused, also a multi
+	Refusal       *Refusal               `protobuf:"bytes,9,opt,name=refusal,proto3" json:"refusal,omitempty"`        // of a write that a validator refused, also a multi
+	Attributes    *Attributes            `protobuf:"bytes,10,opt,name=attributes,proto3" json:"attributes,omitempty"` // getNode, grantLease, renewLease, getLease
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2150,6 +2199,81 @@ func (x *Result) GetRefusal() *Refusal {
 	return nil
 }
 
+func (x *Result) GetAttributes() *Attributes {
+	if x != nil {
+		return x.Attributes
+	}
+	return nil
+}
+
+type Attributes struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Sequence      int64                  `protobuf:"varint,1,opt,name=sequence,proto3" json:"sequence,omitempty"` // the number of the next sequential child
+	Ttl           int64                  `protobuf:"varint,2,opt,name=ttl,proto3" json:"ttl,omitempty"`           // milliseconds
+	Lease         int64                  `protobuf:"varint,3,opt,name=lease,proto3" json:"lease,omitempty"`
+	Container     bool                   `protobuf:"varint,4,opt,name=container,proto3" json:"container,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Attributes) Reset() {
+	*x = Attributes{}
+	mi := &file_frontend_proto_msgTypes[31]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Attributes) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Attributes) ProtoMessage() {}
+
+func (x *Attributes) ProtoReflect() protoreflect.Message {
+	mi := &file_frontend_proto_msgTypes[31]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Attributes.ProtoReflect.Descriptor instead.
+func (*Attributes) Descriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{31}
+}
+
+func (x *Attributes) GetSequence() int64 {
+	if x != nil {
+		return x.Sequence
+	}
+	return 0
+}
+
+func (x *Attributes) GetTtl() int64 {
+	if x != nil {
+		return x.Ttl
+	}
+	return 0
+}
+
+func (x *Attributes) GetLease() int64 {
+	if x != nil {
+		return x.Lease
+	}
+	return 0
+}
+
+func (x *Attributes) GetContainer() bool {
+	if x != nil {
+		return x.Container
+	}
+	return false
+}
+
 type Refusal struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Validator     []byte                 `protobuf:"bytes,1,opt,name=validator,proto3" json:"validator,omitempty"` // the name of the rule; empty if the server itself refused a rule
@@ -2163,7 +2287,7 @@ type Refusal struct {
 
 func (x *Refusal) Reset() {
 	*x = Refusal{}
-	mi := &file_frontend_proto_msgTypes[31]
+	mi := &file_frontend_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2175,7 +2299,7 @@ func (x *Refusal) String() string {
 func (*Refusal) ProtoMessage() {}
 
 func (x *Refusal) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[31]
+	mi := &file_frontend_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2188,7 +2312,7 @@ func (x *Refusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusal.ProtoReflect.Descriptor instead.
 func (*Refusal) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{31}
+	return file_frontend_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Refusal) GetValidator() []byte {
@@ -2240,7 +2364,7 @@ type OpResult struct {
 
 func (x *OpResult) Reset() {
 	*x = OpResult{}
-	mi := &file_frontend_proto_msgTypes[32]
+	mi := &file_frontend_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2252,7 +2376,7 @@ func (x *OpResult) String() string {
 func (*OpResult) ProtoMessage() {}
 
 func (x *OpResult) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[32]
+	mi := &file_frontend_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2265,7 +2389,7 @@ func (x *OpResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpResult.ProtoReflect.Descriptor instead.
 func (*OpResult) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{32}
+	return file_frontend_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *OpResult) GetKind() int32 {
@@ -2321,7 +2445,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_frontend_proto_msgTypes[33]
+	mi := &file_frontend_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2333,7 +2457,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[33]
+	mi := &file_frontend_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2346,7 +2470,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{33}
+	return file_frontend_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Event) GetKind() int32 {
@@ -2389,7 +2513,7 @@ type Stat struct {
 
 func (x *Stat) Reset() {
 	*x = Stat{}
-	mi := &file_frontend_proto_msgTypes[34]
+	mi := &file_frontend_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2401,7 +2525,7 @@ func (x *Stat) String() string {
 func (*Stat) ProtoMessage() {}
 
 func (x *Stat) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[34]
+	mi := &file_frontend_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2414,7 +2538,7 @@ func (x *Stat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stat.ProtoReflect.Descriptor instead.
 func (*Stat) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{34}
+	return file_frontend_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Stat) GetCzxid() int64 {
@@ -2507,7 +2631,7 @@ type Transaction struct {
 
 func (x *Transaction) Reset() {
 	*x = Transaction{}
-	mi := &file_frontend_proto_msgTypes[35]
+	mi := &file_frontend_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2519,7 +2643,7 @@ func (x *Transaction) String() string {
 func (*Transaction) ProtoMessage() {}
 
 func (x *Transaction) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[35]
+	mi := &file_frontend_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2532,7 +2656,7 @@ func (x *Transaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Transaction.ProtoReflect.Descriptor instead.
 func (*Transaction) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{35}
+	return file_frontend_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Transaction) GetZxid() int64 {
@@ -2581,7 +2705,7 @@ type Writer struct {
 
 func (x *Writer) Reset() {
 	*x = Writer{}
-	mi := &file_frontend_proto_msgTypes[36]
+	mi := &file_frontend_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2593,7 +2717,7 @@ func (x *Writer) String() string {
 func (*Writer) ProtoMessage() {}
 
 func (x *Writer) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[36]
+	mi := &file_frontend_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2606,7 +2730,7 @@ func (x *Writer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Writer.ProtoReflect.Descriptor instead.
 func (*Writer) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{36}
+	return file_frontend_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Writer) GetUsers() [][]byte {
@@ -2638,7 +2762,7 @@ type Change struct {
 
 func (x *Change) Reset() {
 	*x = Change{}
-	mi := &file_frontend_proto_msgTypes[37]
+	mi := &file_frontend_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2650,7 +2774,7 @@ func (x *Change) String() string {
 func (*Change) ProtoMessage() {}
 
 func (x *Change) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[37]
+	mi := &file_frontend_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2663,7 +2787,7 @@ func (x *Change) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Change.ProtoReflect.Descriptor instead.
 func (*Change) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{37}
+	return file_frontend_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Change) GetKind() int32 {
@@ -2724,7 +2848,7 @@ type Previous struct {
 
 func (x *Previous) Reset() {
 	*x = Previous{}
-	mi := &file_frontend_proto_msgTypes[38]
+	mi := &file_frontend_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2736,7 +2860,7 @@ func (x *Previous) String() string {
 func (*Previous) ProtoMessage() {}
 
 func (x *Previous) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[38]
+	mi := &file_frontend_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2749,7 +2873,7 @@ func (x *Previous) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Previous.ProtoReflect.Descriptor instead.
 func (*Previous) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{38}
+	return file_frontend_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Previous) GetData() []byte {
@@ -2786,7 +2910,7 @@ type Status struct {
 
 func (x *Status) Reset() {
 	*x = Status{}
-	mi := &file_frontend_proto_msgTypes[39]
+	mi := &file_frontend_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2798,7 +2922,7 @@ func (x *Status) String() string {
 func (*Status) ProtoMessage() {}
 
 func (x *Status) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[39]
+	mi := &file_frontend_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2811,7 +2935,7 @@ func (x *Status) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Status.ProtoReflect.Descriptor instead.
 func (*Status) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{39}
+	return file_frontend_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Status) GetNodeId() string {
@@ -2959,7 +3083,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_frontend_proto_msgTypes[40]
+	mi := &file_frontend_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2971,7 +3095,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[40]
+	mi := &file_frontend_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2984,7 +3108,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{40}
+	return file_frontend_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Member) GetId() string {
@@ -3131,7 +3255,7 @@ const file_frontend_proto_rawDesc = "" +
 	"\n" +
 	"persistent\x18\x05 \x03(\fR\n" +
 	"persistent\x12\x1c\n" +
-	"\trecursive\x18\x06 \x03(\fR\trecursive\"\xbe\x03\n" +
+	"\trecursive\x18\x06 \x03(\fR\trecursive\"\xca\x04\n" +
 	"\x02Op\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\x11R\x04kind\x12\x12\n" +
 	"\x04path\x18\x02 \x01(\fR\x04path\x12\x17\n" +
@@ -3147,7 +3271,13 @@ const file_frontend_proto_rawDesc = "" +
 	"\x03ttl\x18\v \x01(\x03R\x03ttl\x12\x12\n" +
 	"\x04type\x18\f \x01(\x05R\x04type\x12-\n" +
 	"\x03who\x18\r \x01(\v2\x1b.grove.frontend.v1.IdentityR\x03who\x124\n" +
-	"\amembers\x18\x0e \x01(\v2\x1a.grove.frontend.v1.ReshapeR\amembersB\a\n" +
+	"\amembers\x18\x0e \x01(\v2\x1a.grove.frontend.v1.ReshapeR\amembers\x12\x1a\n" +
+	"\bsequence\x18\x0f \x01(\x03R\bsequence\x12\x12\n" +
+	"\x04zxid\x18\x10 \x01(\x03R\x04zxid\x12\x14\n" +
+	"\x05lease\x18\x11 \x01(\x12R\x05lease\x12\x14\n" +
+	"\x05after\x18\x12 \x01(\fR\x05after\x12\x14\n" +
+	"\x05limit\x18\x13 \x01(\x05R\x05limit\x12\x18\n" +
+	"\aparents\x18\x14 \x01(\x05R\aparentsB\a\n" +
 	"\x05_data\"q\n" +
 	"\aReshape\x12\x18\n" +
 	"\ajoining\x18\x01 \x01(\fR\ajoining\x12\x18\n" +
@@ -3160,7 +3290,7 @@ const file_frontend_proto_rawDesc = "" +
 	"\x04code\x18\x03 \x01(\x11R\x04code\x12\x12\n" +
 	"\x04zxid\x18\x04 \x01(\x12R\x04zxid\x121\n" +
 	"\x06result\x18\x05 \x01(\v2\x19.grove.frontend.v1.ResultR\x06result\x12.\n" +
-	"\x05event\x18\x06 \x01(\v2\x18.grove.frontend.v1.EventR\x05event\"\xdf\x02\n" +
+	"\x05event\x18\x06 \x01(\v2\x18.grove.frontend.v1.EventR\x05event\"\x9e\x03\n" +
 	"\x06Result\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\fR\x04path\x12\x17\n" +
 	"\x04data\x18\x02 \x01(\fH\x00R\x04data\x88\x01\x01\x12+\n" +
@@ -3170,8 +3300,18 @@ const file_frontend_proto_rawDesc = "" +
 	"\x05multi\x18\x06 \x03(\v2\x1b.grove.frontend.v1.OpResultR\x05multi\x12\x14\n" +
 	"\x05count\x18\a \x01(\x05R\x05count\x12-\n" +
 	"\x03who\x18\b \x03(\v2\x1b.grove.frontend.v1.IdentityR\x03who\x124\n" +
-	"\arefusal\x18\t \x01(\v2\x1a.grove.frontend.v1.RefusalR\arefusalB\a\n" +
-	"\x05_data\"w\n" +
+	"\arefusal\x18\t \x01(\v2\x1a.grove.frontend.v1.RefusalR\arefusal\x12=\n" +
+	"\n" +
+	"attributes\x18\n" +
+	" \x01(\v2\x1d.grove.frontend.v1.AttributesR\n" +
+	"attributesB\a\n" +
+	"\x05_data\"n\n" +
+	"\n" +
+	"Attributes\x12\x1a\n" +
+	"\bsequence\x18\x01 \x01(\x03R\bsequence\x12\x10\n" +
+	"\x03ttl\x18\x02 \x01(\x03R\x03ttl\x12\x14\n" +
+	"\x05lease\x18\x03 \x01(\x03R\x05lease\x12\x1c\n" +
+	"\tcontainer\x18\x04 \x01(\bR\tcontainer\"w\n" +
 	"\aRefusal\x12\x1c\n" +
 	"\tvalidator\x18\x01 \x01(\fR\tvalidator\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\fR\x06reason\x12\x0e\n" +
@@ -3272,7 +3412,7 @@ func file_frontend_proto_rawDescGZIP() []byte {
 }
 
 var file_frontend_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_frontend_proto_msgTypes = make([]protoimpl.MessageInfo, 41)
+var file_frontend_proto_msgTypes = make([]protoimpl.MessageInfo, 42)
 var file_frontend_proto_goTypes = []any{
 	(Fault_Kind)(0),          // 0: grove.frontend.v1.Fault.Kind
 	(*DescribeRequest)(nil),  // 1: grove.frontend.v1.DescribeRequest
@@ -3306,16 +3446,17 @@ var file_frontend_proto_goTypes = []any{
 	(*Reshape)(nil),          // 29: grove.frontend.v1.Reshape
 	(*Message)(nil),          // 30: grove.frontend.v1.Message
 	(*Result)(nil),           // 31: grove.frontend.v1.Result
-	(*Refusal)(nil),          // 32: grove.frontend.v1.Refusal
-	(*OpResult)(nil),         // 33: grove.frontend.v1.OpResult
-	(*Event)(nil),            // 34: grove.frontend.v1.Event
-	(*Stat)(nil),             // 35: grove.frontend.v1.Stat
-	(*Transaction)(nil),      // 36: grove.frontend.v1.Transaction
-	(*Writer)(nil),           // 37: grove.frontend.v1.Writer
-	(*Change)(nil),           // 38: grove.frontend.v1.Change
-	(*Previous)(nil),         // 39: grove.frontend.v1.Previous
-	(*Status)(nil),           // 40: grove.frontend.v1.Status
-	(*Member)(nil),           // 41: grove.frontend.v1.Member
+	(*Attributes)(nil),       // 32: grove.frontend.v1.Attributes
+	(*Refusal)(nil),          // 33: grove.frontend.v1.Refusal
+	(*OpResult)(nil),         // 34: grove.frontend.v1.OpResult
+	(*Event)(nil),            // 35: grove.frontend.v1.Event
+	(*Stat)(nil),             // 36: grove.frontend.v1.Stat
+	(*Transaction)(nil),      // 37: grove.frontend.v1.Transaction
+	(*Writer)(nil),           // 38: grove.frontend.v1.Writer
+	(*Change)(nil),           // 39: grove.frontend.v1.Change
+	(*Previous)(nil),         // 40: grove.frontend.v1.Previous
+	(*Status)(nil),           // 41: grove.frontend.v1.Status
+	(*Member)(nil),           // 42: grove.frontend.v1.Member
 }
 var file_frontend_proto_depIdxs = []int32{
 	9,  // 0: grove.frontend.v1.Frame.open:type_name -> grove.frontend.v1.Open
@@ -3329,7 +3470,7 @@ var file_frontend_proto_depIdxs = []int32{
 	12, // 8: grove.frontend.v1.Frame.messages:type_name -> grove.frontend.v1.Messages
 	14, // 9: grove.frontend.v1.Frame.followed:type_name -> grove.frontend.v1.Followed
 	15, // 10: grove.frontend.v1.Frame.transactions:type_name -> grove.frontend.v1.Transactions
-	40, // 11: grove.frontend.v1.Frame.status:type_name -> grove.frontend.v1.Status
+	41, // 11: grove.frontend.v1.Frame.status:type_name -> grove.frontend.v1.Status
 	23, // 12: grove.frontend.v1.Frame.ended:type_name -> grove.frontend.v1.Ended
 	16, // 13: grove.frontend.v1.Frame.snapshot:type_name -> grove.frontend.v1.Snapshot
 	17, // 14: grove.frontend.v1.Frame.snapshotted:type_name -> grove.frontend.v1.Snapshotted
@@ -3337,8 +3478,8 @@ var file_frontend_proto_depIdxs = []int32{
 	25, // 16: grove.frontend.v1.Open.identities:type_name -> grove.frontend.v1.Identity
 	28, // 17: grove.frontend.v1.Submit.op:type_name -> grove.frontend.v1.Op
 	30, // 18: grove.frontend.v1.Messages.messages:type_name -> grove.frontend.v1.Message
-	36, // 19: grove.frontend.v1.Transactions.transactions:type_name -> grove.frontend.v1.Transaction
-	38, // 20: grove.frontend.v1.Changes.changes:type_name -> grove.frontend.v1.Change
+	37, // 19: grove.frontend.v1.Transactions.transactions:type_name -> grove.frontend.v1.Transaction
+	39, // 20: grove.frontend.v1.Changes.changes:type_name -> grove.frontend.v1.Change
 	24, // 21: grove.frontend.v1.Ended.fault:type_name -> grove.frontend.v1.Fault
 	0,  // 22: grove.frontend.v1.Fault.kinds:type_name -> grove.frontend.v1.Fault.Kind
 	25, // 23: grove.frontend.v1.ACL.identity:type_name -> grove.frontend.v1.Identity
@@ -3348,30 +3489,31 @@ var file_frontend_proto_depIdxs = []int32{
 	25, // 27: grove.frontend.v1.Op.who:type_name -> grove.frontend.v1.Identity
 	29, // 28: grove.frontend.v1.Op.members:type_name -> grove.frontend.v1.Reshape
 	31, // 29: grove.frontend.v1.Message.result:type_name -> grove.frontend.v1.Result
-	34, // 30: grove.frontend.v1.Message.event:type_name -> grove.frontend.v1.Event
-	35, // 31: grove.frontend.v1.Result.stat:type_name -> grove.frontend.v1.Stat
+	35, // 30: grove.frontend.v1.Message.event:type_name -> grove.frontend.v1.Event
+	36, // 31: grove.frontend.v1.Result.stat:type_name -> grove.frontend.v1.Stat
 	26, // 32: grove.frontend.v1.Result.acl:type_name -> grove.frontend.v1.ACL
-	33, // 33: grove.frontend.v1.Result.multi:type_name -> grove.frontend.v1.OpResult
+	34, // 33: grove.frontend.v1.Result.multi:type_name -> grove.frontend.v1.OpResult
 	25, // 34: grove.frontend.v1.Result.who:type_name -> grove.frontend.v1.Identity
-	32, // 35: grove.frontend.v1.Result.refusal:type_name -> grove.frontend.v1.Refusal
-	35, // 36: grove.frontend.v1.OpResult.stat:type_name -> grove.frontend.v1.Stat
-	38, // 37: grove.frontend.v1.Transaction.changes:type_name -> grove.frontend.v1.Change
-	37, // 38: grove.frontend.v1.Transaction.writer:type_name -> grove.frontend.v1.Writer
-	39, // 39: grove.frontend.v1.Change.previous:type_name -> grove.frontend.v1.Previous
-	41, // 40: grove.frontend.v1.Status.members:type_name -> grove.frontend.v1.Member
-	1,  // 41: grove.frontend.v1.Frontend.Describe:input_type -> grove.frontend.v1.DescribeRequest
-	3,  // 42: grove.frontend.v1.Frontend.Configure:input_type -> grove.frontend.v1.ConfigureRequest
-	7,  // 43: grove.frontend.v1.Frontend.Attach:input_type -> grove.frontend.v1.Packet
-	5,  // 44: grove.frontend.v1.Frontend.Drain:input_type -> grove.frontend.v1.DrainRequest
-	2,  // 45: grove.frontend.v1.Frontend.Describe:output_type -> grove.frontend.v1.DescribeReply
-	4,  // 46: grove.frontend.v1.Frontend.Configure:output_type -> grove.frontend.v1.ConfigureReply
-	7,  // 47: grove.frontend.v1.Frontend.Attach:output_type -> grove.frontend.v1.Packet
-	6,  // 48: grove.frontend.v1.Frontend.Drain:output_type -> grove.frontend.v1.DrainReply
-	45, // [45:49] is the sub-list for method output_type
-	41, // [41:45] is the sub-list for method input_type
-	41, // [41:41] is the sub-list for extension type_name
-	41, // [41:41] is the sub-list for extension extendee
-	0,  // [0:41] is the sub-list for field type_name
+	33, // 35: grove.frontend.v1.Result.refusal:type_name -> grove.frontend.v1.Refusal
+	32, // 36: grove.frontend.v1.Result.attributes:type_name -> grove.frontend.v1.Attributes
+	36, // 37: grove.frontend.v1.OpResult.stat:type_name -> grove.frontend.v1.Stat
+	39, // 38: grove.frontend.v1.Transaction.changes:type_name -> grove.frontend.v1.Change
+	38, // 39: grove.frontend.v1.Transaction.writer:type_name -> grove.frontend.v1.Writer
+	40, // 40: grove.frontend.v1.Change.previous:type_name -> grove.frontend.v1.Previous
+	42, // 41: grove.frontend.v1.Status.members:type_name -> grove.frontend.v1.Member
+	1,  // 42: grove.frontend.v1.Frontend.Describe:input_type -> grove.frontend.v1.DescribeRequest
+	3,  // 43: grove.frontend.v1.Frontend.Configure:input_type -> grove.frontend.v1.ConfigureRequest
+	7,  // 44: grove.frontend.v1.Frontend.Attach:input_type -> grove.frontend.v1.Packet
+	5,  // 45: grove.frontend.v1.Frontend.Drain:input_type -> grove.frontend.v1.DrainRequest
+	2,  // 46: grove.frontend.v1.Frontend.Describe:output_type -> grove.frontend.v1.DescribeReply
+	4,  // 47: grove.frontend.v1.Frontend.Configure:output_type -> grove.frontend.v1.ConfigureReply
+	7,  // 48: grove.frontend.v1.Frontend.Attach:output_type -> grove.frontend.v1.Packet
+	6,  // 49: grove.frontend.v1.Frontend.Drain:output_type -> grove.frontend.v1.DrainReply
+	46, // [46:50] is the sub-list for method output_type
+	42, // [42:46] is the sub-list for method input_type
+	42, // [42:42] is the sub-list for extension type_name
+	42, // [42:42] is the sub-list for extension extendee
+	0,  // [0:42] is the sub-list for field type_name
 }
 
 func init() { file_frontend_proto_init() }
@@ -3400,16 +3542,16 @@ func file_frontend_proto_init() {
 	file_frontend_proto_msgTypes[23].OneofWrappers = []any{}
 	file_frontend_proto_msgTypes[27].OneofWrappers = []any{}
 	file_frontend_proto_msgTypes[30].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[32].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[37].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[33].OneofWrappers = []any{}
 	file_frontend_proto_msgTypes[38].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[39].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_frontend_proto_rawDesc), len(file_frontend_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   41,
+			NumMessages:   42,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

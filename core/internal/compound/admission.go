@@ -1,0 +1,99 @@
+package compound
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/grove-coordination/grove/core/admit"
+	"github.com/grove-coordination/grove/core/internal/footprint"
+	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/store"
+	"github.com/grove-coordination/grove/core/tree"
+	"github.com/grove-coordination/grove/core/txn"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// Admission judges writes of all kinds.
+type Admission struct {
+	Door  *admit.Door
+	Store *store.Store
+}
+
+// Judged reports whether a write has a put or a deleteTree that a rule may judge. Such a write must be judged after the
+// earlier writes of its session are applied.
+func (a Admission) Judged(op *sdk.Op) bool {
+	if _, some := a.Door.Version(); !some {
+		return false
+	}
+	return a.mayJudge(op)
+}
+
+func (a Admission) mayJudge(op *sdk.Op) bool {
+	switch op.Kind {
+	case sdk.OpMulti:
+		// A rule that reads must see what a put or a deleteTree before its operation does.
+		return slices.ContainsFunc(op.Ops, func(part sdk.Op) bool { return a.mayJudge(&part) }) ||
+			slices.ContainsFunc(op.Ops, func(part sdk.Op) bool { return part.Kind == sdk.OpPut }) && a.Door.Judges(op)
+	case sdk.OpDeleteTree:
+		return true
+	case sdk.OpPut:
+		if strings.Count(op.Path, "/") > sdk.MaxPutParents {
+			return true
+		}
+		possible, _ := tree.PutCreates(op, 0, nil)
+		possible = append(possible, sdk.Op{Kind: sdk.OpSetData, Path: op.Path}, sdk.Op{Kind: sdk.OpDelete, Path: op.Path})
+		return a.Door.Judges(&sdk.Op{Kind: sdk.OpMulti, Ops: possible})
+	}
+	return false
+}
+
+// maxSecondLooks is how often a refusal is reconsidered because the nodes that it rests on have changed meanwhile.
+const maxSecondLooks = 3
+
+// Judge works like admit.Door.JudgeEagerly.
+func (a Admission) Judge(ctx context.Context, session int64, who []sdk.Identity, op *sdk.Op, pending footprint.Pending) admit.Verdict {
+	for looks := 0; ; {
+		version, some := a.Door.Version()
+		if some && a.mayJudge(op) {
+			verdict, current := a.judgeExpanded(ctx, session, who, op, pending)
+			if looks++; current || looks > maxSecondLooks {
+				return verdict
+			}
+		} else if verdict := a.Door.JudgeEagerly(ctx, session, who, op, pending); verdict.Early || verdict.Rules == version || !isCompound(op) {
+			return verdict
+		} // otherwise a new rule may judge the write
+	}
+}
+
+func isCompound(op *sdk.Op) bool {
+	return op.Kind == sdk.OpPut || op.Kind == sdk.OpDeleteTree || slices.ContainsFunc(op.Ops, func(part sdk.Op) bool { return isCompound(&part) })
+}
+
+// judgeExpanded judges the plain operations that a write comes to. It reports false with a refusal that rests on nodes which
+// have changed since.
+func (a Admission) judgeExpanded(ctx context.Context, session int64, who []sdk.Identity, op *sdk.Op, pending footprint.Pending) (admit.Verdict, bool) {
+	if pending != nil && pending.Changes(footprint.Key{Aspect: footprint.Anything}) {
+		return admit.Verdict{Early: true}, true
+	}
+	e := store.Get(a.Store, func(s *fsm.State) *expansion { return expand(s, op) })
+	if e.refusal != nil {
+		return admit.Verdict{Refusal: e.refusal}, true
+	}
+	plain := &sdk.Op{Kind: sdk.OpMulti, Ops: e.ops}
+	if op.Kind != sdk.OpMulti && len(e.ops) == 1 {
+		plain = &e.ops[0]
+	}
+	verdict := a.Door.JudgeEagerly(ctx, session, who, plain, pending)
+	verdict.Guards = slices.Concat(verdict.Guards, e.guards)
+	if verdict.Refusal == nil {
+		return verdict, true
+	}
+	if refusal := *verdict.Refusal; refusal.Op >= 0 {
+		refusal.Op = e.origins[refusal.Op]
+		verdict.Refusal = &refusal
+	}
+	return verdict, store.Get(a.Store, func(s *fsm.State) bool {
+		return !slices.ContainsFunc(e.guards, func(g txn.Guard) bool { return !s.Holds(&g) })
+	})
+}

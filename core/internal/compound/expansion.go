@@ -1,0 +1,165 @@
+package compound
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/tree"
+	"github.com/grove-coordination/grove/core/txn"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// maxCovered limits the work for the deleteTree operations of one write. Apply enforces the limit that clients know.
+const maxCovered = 4 * sdk.MaxTransactionNodes
+
+// expansion holds the plain operations that a write comes to in one state.
+type expansion struct {
+	ops     []sdk.Op
+	origins []int // for each of them, the index of its operation in the write
+	guards  []txn.Guard
+	refusal *sdk.Rejection // the write exceeds a limit
+
+	state   *fsm.State
+	origin  int
+	known   map[string]node // as the operations so far have left it
+	created []string
+	covered int // nodes that the deleteTree operations have gone through
+	expires []attachment
+}
+
+// node is what an expansion needs to know of a node.
+type node struct {
+	exists bool
+	acl    []sdk.ACL
+	lease  int64
+}
+
+// attachment is an existing node that a put attaches to a lease.
+type attachment struct {
+	path   string
+	origin int
+}
+
+// expand works out the plain operations of a write. The caller holds the state.
+func expand(state *fsm.State, write *sdk.Op) *expansion {
+	e := &expansion{state: state, known: make(map[string]node)}
+	parts := write.Ops
+	if write.Kind != sdk.OpMulti {
+		parts = []sdk.Op{*write}
+	}
+	for i := 0; i < len(parts) && e.refusal == nil; i++ {
+		switch e.origin = i; parts[i].Kind {
+		case sdk.OpPut:
+			e.put(&parts[i])
+		case sdk.OpDeleteTree:
+			e.deleteTree(parts[i].Path)
+		default:
+			e.add(parts[i])
+		}
+	}
+	// The end of a lease asks no validator. So the validators judge now whether the node may be deleted.
+	for _, a := range e.expires {
+		if e.origin = a.origin; e.known[a.path].exists {
+			e.add(sdk.Op{Kind: sdk.OpDelete, Path: a.path, Version: sdk.AnyVersion})
+		}
+	}
+	e.state, e.known = nil, nil
+	return e
+}
+
+// add appends a plain operation, and notes what it creates or deletes.
+func (e *expansion) add(op sdk.Op) {
+	e.ops, e.origins = append(e.ops, op), append(e.origins, e.origin)
+	switch op.Kind {
+	case sdk.OpCreate, sdk.OpCreate2, sdk.OpCreateContainer, sdk.OpCreateTTL:
+		if !op.Mode.Sequential() {
+			e.known[op.Path] = node{exists: true, acl: op.ACL}
+			e.created = append(e.created, op.Path)
+		}
+	case sdk.OpDelete:
+		e.known[op.Path] = node{}
+	}
+}
+
+// look returns a node as the operations so far have left it. It guards what it reads from the state.
+func (e *expansion) look(path string) node {
+	n, known := e.known[path]
+	if known {
+		return n
+	}
+	_, n.acl, _, n.exists = e.state.Tree.Get(path)
+	guard := txn.Guard{Kind: txn.GuardAbsent, Path: path}
+	if n.exists {
+		guard.Kind, n.lease = txn.GuardPresent, e.state.Tree.Holder(path)
+	}
+	e.known[path], e.guards = n, append(e.guards, guard)
+	return n
+}
+
+func (e *expansion) put(op *sdk.Op) {
+	if !tree.ValidPut(op) {
+		e.refusal = &sdk.Rejection{Op: e.origin, Code: sdk.CodeBadArguments}
+		return
+	}
+	if !op.Mode.Sequential() && e.look(op.Path).exists {
+		e.set(op)
+		return
+	}
+	end, parent := strings.LastIndexByte(op.Path, '/'), node{}
+	for missing := 0; missing <= sdk.MaxPutParents; missing++ {
+		if parent = e.look(op.Path[:max(end, 1)]); parent.exists || end == 0 {
+			break
+		}
+		end = strings.LastIndexByte(op.Path[:end], '/')
+	}
+	creates, ok := tree.PutCreates(op, end, parent.acl)
+	if !ok {
+		e.refusal = &sdk.Rejection{Op: e.origin, Code: sdk.CodeTooLarge}
+		return
+	}
+	if last := &creates[len(creates)-1]; op.Lease > 0 { // validators know a node that ends by itself as one with a time to live
+		if last.Kind, last.Mode = sdk.OpCreateTTL, sdk.ModeTTL; op.Mode.Sequential() {
+			last.Mode = sdk.ModeTTLSequential
+		}
+	}
+	for _, create := range creates {
+		e.add(create)
+	}
+}
+
+func (e *expansion) set(op *sdk.Op) {
+	e.add(sdk.Op{Kind: sdk.OpSetData, Path: op.Path, Data: op.Data, Version: sdk.AnyVersion})
+	if op.Lease <= 0 {
+		return
+	}
+	if e.known[op.Path].lease == 0 {
+		e.expires = append(e.expires, attachment{op.Path, e.origin})
+	} else if stat, exists := e.state.Tree.Stat(op.Path); exists { // a put that detaches the node changes its mzxid
+		e.guards = append(e.guards, txn.Guard{Kind: txn.GuardNode, Path: op.Path, Zxid: stat.Mzxid})
+	}
+}
+
+func (e *expansion) deleteTree(root string) {
+	paths, code := e.state.Tree.Subtree(root)
+	if e.covered += len(paths) + len(e.created); code == sdk.CodeTooLarge || e.covered > maxCovered {
+		e.refusal = &sdk.Rejection{Op: e.origin, Code: sdk.CodeTooLarge}
+		return
+	}
+	guard := txn.Guard{Kind: txn.GuardBelow, Path: root, Zxid: e.state.Zxid}
+	if code == sdk.CodeNoNode {
+		guard = txn.Guard{Kind: txn.GuardAbsent, Path: root}
+	}
+	e.guards = append(e.guards, guard)
+	for _, path := range e.created {
+		if sdk.Below(path, root) {
+			paths = append(paths, path)
+		}
+	}
+	slices.Sort(paths)
+	for _, path := range slices.Backward(paths) {
+		if n, known := e.known[path]; n.exists || !known {
+			e.add(sdk.Op{Kind: sdk.OpDelete, Path: path, Version: sdk.AnyVersion})
+		}
+	}
+}

@@ -1,0 +1,104 @@
+package tree
+
+import (
+	"strings"
+
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// put sets the data of a node, or creates it with its parents, and attaches it to a lease. It needs the journal.
+func (w *write) put(op *sdk.Op) (result sdk.Result, code sdk.Code) {
+	if !ValidPut(op) {
+		return result, sdk.CodeBadArguments
+	}
+	t := w.tree
+	if op.Lease > 0 {
+		if _, code = t.findLease(w.who.Identities, op.Lease); code != sdk.OK {
+			return result, code
+		}
+	}
+	at := number(0)
+	if !op.Mode.Sequential() {
+		at = t.find(op.Path)
+	}
+	changes := op.Lease != sdk.KeepLease && op.Lease != t.holders.of(at)
+	if changes && len(t.holders.byLease[op.Lease]) >= sdk.MaxLeaseNodes {
+		return result, sdk.CodeTooLarge
+	}
+	switch {
+	case at == 0:
+		result, code = w.createWithParents(op)
+		at = t.find(result.Path)
+	case changes && (t.nodes.at(at).owner != 0 || reserved(op.Path)):
+		code = sdk.CodeBadArguments
+	case changes && !w.may(t.nodes.at(t.nodes.at(at).parent), sdk.PermDelete):
+		code = sdk.CodeNoAuth
+	default:
+		result, code = w.setData(&sdk.Op{Path: op.Path, Data: op.Data, Version: sdk.AnyVersion})
+		result.Path = op.Path
+	}
+	if code != sdk.OK {
+		return sdk.Result{}, code
+	}
+	if changes {
+		t.hold(at, op.Lease)
+	}
+	return result, sdk.OK
+}
+
+// ValidPut reports whether a put has a path, modes and a lease that the tree may accept.
+func ValidPut(op *sdk.Op) bool {
+	path := op.Path
+	if op.Mode.Sequential() {
+		path += "0"
+	}
+	return (op.Mode == sdk.ModePersistent || op.Mode == sdk.ModePersistentSequential) && op.Lease >= sdk.KeepLease &&
+		(op.Parents == sdk.ModePersistent || op.Parents == sdk.ModeContainer) && sdk.ValidatePath(path) == nil
+}
+
+func (w *write) createWithParents(op *sdk.Op) (result sdk.Result, code sdk.Code) {
+	t := w.tree
+	parent, end := t.root, 0 // the deepest parent that exists, and where its path ends
+	for {
+		length := strings.IndexByte(op.Path[end+1:], '/')
+		if length < 0 {
+			break
+		}
+		child := t.child(parent, op.Path[end+1:end+1+length])
+		if child == 0 {
+			break
+		}
+		parent, end = child, end+1+length
+	}
+	creates, ok := PutCreates(op, end, t.entries(t.nodes.at(parent)))
+	if !ok {
+		return result, sdk.CodeTooLarge
+	}
+	for i := 0; i < len(creates) && code == sdk.OK; i++ {
+		result, code = w.create(&creates[i])
+	}
+	return result, code
+}
+
+// PutCreates returns the creates of a put whose deepest existing parent is op.Path[:end] and has the given ACL. It reports
+// false if too many parents are missing.
+func PutCreates(op *sdk.Op, end int, inherited []sdk.ACL) (creates []sdk.Op, ok bool) {
+	acl := op.ACL
+	if len(acl) == 0 {
+		acl = inherited
+	}
+	for i := end + 1; i < len(op.Path); i++ {
+		if op.Path[i] != '/' {
+			continue
+		}
+		if len(creates) == sdk.MaxPutParents {
+			return nil, false
+		}
+		parent := sdk.Op{Kind: sdk.OpCreate, Path: op.Path[:i], ACL: acl, Mode: op.Parents}
+		if op.Parents == sdk.ModeContainer {
+			parent.Kind = sdk.OpCreateContainer
+		}
+		creates = append(creates, parent)
+	}
+	return append(creates, sdk.Op{Kind: sdk.OpCreate, Path: op.Path, Data: op.Data, ACL: acl, Mode: op.Mode}), true
+}
