@@ -7,6 +7,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"sync"
 	"syscall"
 	"time"
 
@@ -20,27 +21,22 @@ const (
 
 var errQuit = errors.New("client said goodbye")
 
-// request is one command of the client, or why there are no more.
-type request struct {
-	words []string
-	err   error
-}
-
-// client is one connection. Its own goroutine works and answers; one reads the commands, and one follows the
+// client is one connection. Its own goroutine reads, works and answers. One more watches the session, and one follows the
 // feed once the client has subscribed. All of them end with serve.
 type client struct {
 	conn   net.Conn
-	out    *bufio.Writer
 	host   sdk.Host
 	caller *sdk.Caller // makes the calls on the client's session, and keeps the session alive
 	keys   keys
+	hangUp context.CancelCauseFunc // ends run
 
-	requests chan request
+	pipeline pipeline // the commands that are read and not done yet
+	batch    *batch   // between MULTI and EXEC, else nil
+	watched  watched  // for the next EXEC
 
-	batch *batch        // between MULTI and EXEC, else nil
-	subs  subscriptions // what the client listens to
-
-	watched watched // for the next EXEC
+	mu   sync.Mutex // guards out and subs; run holds it except while it waits for the client
+	out  *bufio.Writer
+	subs subscriptions // what the client listens to
 }
 
 // serve talks with one client until it hangs up, its session ends, or ctx does.
@@ -51,19 +47,23 @@ func serve(ctx context.Context, conn net.Conn, host sdk.Host, k keys) {
 		_, _ = conn.Write(failure("ERR " + err.Error()))
 		return
 	}
-	c := &client{
-		conn: conn, out: bufio.NewWriter(conn), host: host, caller: sdk.NewCaller(session), keys: k,
-		requests: make(chan request, 4),
-	}
-	life, stop := context.WithCancel(context.WithoutCancel(ctx)) // ends after the session, which ctx does not
-	defer stop()
-	go c.read(life)
-	if err := c.run(ctx); expected(err) || ctx.Err() != nil {
+	talk, hangUp := context.WithCancelCause(ctx)
+	defer hangUp(nil)
+	c := &client{conn: conn, out: bufio.NewWriter(impatient{conn}), host: host, caller: sdk.NewCaller(session), keys: k, hangUp: hangUp}
+	go func() {
+		select {
+		case <-c.caller.Done():
+			hangUp(c.caller.Err())
+		case <-talk.Done():
+		}
+		_ = conn.SetReadDeadline(time.Now()) // ends a read that waits
+	}()
+	if err := c.run(talk); expected(err) || ctx.Err() != nil {
 		slog.Debug("connection ended", "client", conn.RemoteAddr().String(), "error", err)
 	} else {
 		slog.Info("connection ended", "client", conn.RemoteAddr().String(), "error", err)
 	}
-	c.end(life)
+	c.end(context.WithoutCancel(ctx))
 }
 
 func expected(err error) bool {
@@ -79,55 +79,53 @@ func (c *client) end(ctx context.Context) {
 	_ = c.caller.Close(ctx)
 }
 
-// read ends when the connection does, or with ctx.
-func (c *client) read(ctx context.Context) {
-	in := newRequests(c.conn)
+// run does one command after the other.
+func (c *client) run(ctx context.Context) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	in := newRequests(readerFunc(func(p []byte) (int, error) { return c.read(ctx, p) }))
 	for {
 		words, err := in.next()
-		select {
-		case c.requests <- request{words, err}:
-		case <-ctx.Done():
-			return
+		if errors.Is(err, errProtocol) {
+			err = errors.Join(err, c.drain(ctx), c.say(failure("ERR "+err.Error())))
+		} else if err == nil && len(words) > 0 {
+			err = c.handle(ctx, words)
 		}
 		if err != nil {
-			return
+			return errors.Join(err, c.out.Flush())
 		}
 	}
 }
 
-// run does one command after the other, and tells what is new.
-func (c *client) run(ctx context.Context) error {
-	for {
-		if len(c.requests) == 0 { // answers to what came together go together
-			if err := c.flush(); err != nil {
-				return err
-			}
-		}
-		var err error
-		select {
-		case r := <-c.requests:
-			err = c.handle(ctx, r)
-		case news := <-c.subs.news:
-			err = c.notify(news)
-		case <-c.caller.Done():
-			err = c.caller.Err()
-		case <-ctx.Done():
-			err = ctx.Err()
-		}
-		if err != nil {
-			return errors.Join(err, c.flush())
-		}
+// read waits for more bytes of the client. First it answers all commands so far: those that came together get one write.
+func (c *client) read(ctx context.Context, p []byte) (int, error) {
+	if err := errors.Join(c.drain(ctx), c.out.Flush()); err != nil {
+		return 0, err
 	}
+	c.mu.Unlock()
+	defer c.mu.Lock()
+	n, err := c.conn.Read(p)
+	if err != nil && ctx.Err() != nil {
+		err = context.Cause(ctx)
+	}
+	return n, err
 }
 
-func (c *client) flush() error {
-	_ = c.conn.SetWriteDeadline(time.Now().Add(writeTime))
-	return c.out.Flush()
-}
-
-// say answers. A client that does not read is given up when the buffer is full.
+// say adds a reply to those that the client gets next.
 func (c *client) say(r reply) error {
-	_ = c.conn.SetWriteDeadline(time.Now().Add(writeTime))
 	_, err := c.out.Write(r)
 	return err
+}
+
+// readerFunc makes an io.Reader of a function.
+type readerFunc func([]byte) (int, error)
+
+func (f readerFunc) Read(p []byte) (int, error) { return f(p) }
+
+// impatient gives up a client that does not read for writeTime.
+type impatient struct{ conn net.Conn }
+
+func (w impatient) Write(p []byte) (int, error) {
+	_ = w.conn.SetWriteDeadline(time.Now().Add(writeTime))
+	return w.conn.Write(p)
 }

@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/grove-coordination/grove/sdk"
 )
 
 // command is one that works with values, alone or in a transaction.
@@ -103,21 +105,10 @@ func set(t *tx, args []string) (reply, error) {
 		}
 		return out, nil
 	}
-	return out, t.setFor(args[0], []byte(args[1]), o)
-}
-
-// setFor writes a value that lives as the options say.
-func (t *tx) setFor(key string, value []byte, o options) error {
-	e, err := t.entry(key)
-	if err != nil {
-		return err
-	}
-	l := o.life
 	if o.keep {
-		l = e.life
+		o.lease = sdk.KeepLease
 	}
-	e.value, e.written, e.life = value, true, l
-	return nil
+	return out, t.set(args[0], []byte(args[1]), o.lease)
 }
 
 func setnx(t *tx, args []string) (reply, error) {
@@ -125,7 +116,7 @@ func setnx(t *tx, args []string) (reply, error) {
 	if err != nil || was != nil {
 		return integer(0), err
 	}
-	return integer(1), t.set(args[0], []byte(args[1]))
+	return integer(1), t.set(args[0], []byte(args[1]), 0)
 }
 
 func del(t *tx, args []string) (reply, error) {
@@ -134,7 +125,7 @@ func del(t *tx, args []string) (reply, error) {
 		was, err := t.get(key)
 		if err == nil && was != nil {
 			gone++
-			err = t.set(key, nil)
+			err = t.set(key, nil, 0)
 		}
 		if err != nil {
 			return nil, err
@@ -187,7 +178,7 @@ func add(t *tx, key string, by int64) (reply, error) {
 		return nil, refusal("ERR increment or decrement would overflow")
 	}
 	n += by
-	return integer(n), t.setFor(key, strconv.AppendInt(nil, n, 10), options{keep: true})
+	return integer(n), t.set(key, strconv.AppendInt(nil, n, 10), sdk.KeepLease)
 }
 
 // answer makes a reply of what went wrong with a command; what went wrong with the connection stays an error.

@@ -7,17 +7,19 @@ import (
 	"strings"
 )
 
-// handle does what one request says. The error ends the connection; what is wrong with a command is told.
-func (c *client) handle(ctx context.Context, r request) error {
-	switch {
-	case errors.Is(r.err, errProtocol):
-		return errors.Join(r.err, c.say(failure("ERR "+r.err.Error())))
-	case r.err != nil:
-		return r.err
-	case len(r.words) == 0:
-		return nil
+// handle does one command, or leaves it to the pipeline. The error ends the connection; what is wrong with a command is told.
+func (c *client) handle(ctx context.Context, words []string) error {
+	name := strings.ToUpper(words[0])
+	if c.batch == nil && !c.subs.any() && c.pipeline.add(c.keys, name, words[1:]) {
+		if len(c.pipeline.ops) < maxPipeline {
+			return nil
+		}
+		return c.drain(ctx)
 	}
-	out, err := answer(c.do(ctx, strings.ToUpper(r.words[0]), r.words))
+	if err := c.drain(ctx); err != nil {
+		return err
+	}
+	out, err := answer(c.do(ctx, name, words))
 	if out != nil {
 		err = errors.Join(err, c.say(out))
 	}

@@ -11,7 +11,7 @@ import (
 // keys says which node a key is: the key "a/b" is the node a/b below the root.
 type keys struct{ root string }
 
-// maxDepth is how many components a key may have, so that what has to be made above it is asked for at once.
+// maxDepth is how many components a key may have.
 const maxDepth = 32
 
 // path is the node of a key. The error is a person's fault.

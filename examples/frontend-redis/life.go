@@ -1,7 +1,6 @@
 package main
 
 import (
-	"math"
 	"strconv"
 	"strings"
 	"time"
@@ -9,111 +8,113 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// life is how long a value lives: a key that expires is a node with a time to live. The zero value lives on.
-type life struct {
-	millis int64 // from when it was written
-	ends   int64 // milliseconds since the Unix epoch, 0 while it is not written yet
-}
-
-// The tree does not tell how long a node is to live, so the node's ACL does: in an entry that permits nobody anything.
-// It is asked for together with the data, and is of the same node if the creation is the same.
+// A key that expires is attached to a lease. A cluster has a limited number of leases, so keys that expire at about the same
+// time share one. Its id is firstLease plus the second of Unix time in which it ends, so every member finds the same lease.
 const (
-	lifeUser = "grove-redis-ttl:"
-	maxTTL   = int64(1)<<40 - 1
+	firstLease = int64('R') << 56 // far above the ids that the server gives out
+	lastLease  = firstLease + 1<<40
+	maxTTL     = 364 * 24 * time.Hour // rounded up, it stays below sdk.MaxLeaseTTL
+	maxSteps   = 8192                 // of the rounding, in a time to live
 )
 
-// mark is the ACL of a node that lives so long.
-func (l life) mark() []sdk.ACL {
-	id := sdk.Identity{Scheme: "digest", ID: lifeUser + strconv.FormatInt(l.millis, 10)}
-	return append(sdk.OpenACL(), sdk.ACL{Identity: id})
+// leaseFor returns the lease of a key that lives for ttl. It rounds the end up to a second. For a long time to live it takes
+// larger steps, so that steady writes with one time to live keep about maxSteps leases at most.
+func leaseFor(now time.Time, ttl time.Duration) int64 {
+	step := time.Second
+	for ttl > maxSteps*step {
+		step *= 2
+	}
+	return firstLease + now.Add(ttl+step-1).Truncate(step).Unix()
 }
 
-// lifeOf reads it off a node.
-func lifeOf(acl []sdk.ACL, stat sdk.Stat) life {
-	for _, entry := range acl {
-		text, ok := strings.CutPrefix(entry.ID, lifeUser)
-		if millis, err := strconv.ParseInt(text, 10, 64); ok && err == nil && entry.Scheme == "digest" && millis > 0 && millis <= maxTTL {
-			return life{millis: millis, ends: stat.Mtime + millis}
-		}
-	}
-	return life{}
+// endOf returns when a lease ends, and whether it is one of leaseFor.
+func endOf(lease int64) (time.Time, bool) {
+	return time.Unix(lease-firstLease, 0), lease > firstLease && lease < lastLease
 }
 
-// over reports whether the value is none any more. The server's clock counts; the frontend runs beside it.
-func (l life) over(now time.Time) bool { return l.ends > 0 && now.UnixMilli() > l.ends }
-
-// renewed reports whether a node with the life was cannot just be written to get this one.
-func (l life) renewed(was life) bool { return l.millis != was.millis || was.ends > 0 && l.ends == 0 }
-
-// left is what TTL and PTTL tell: how many of a unit are left, rounded up, -1 for no end.
-func (l life) left(now time.Time, unit time.Duration) int64 {
-	if l.millis == 0 {
-		return -1
-	}
-	ends := l.ends
-	if ends == 0 {
-		ends = now.UnixMilli() + l.millis // written in this very transaction
-	}
-	left := time.Duration(max(ends-now.UnixMilli(), 0)) * time.Millisecond
-	return int64((left + unit - 1) / unit)
+// grant returns the operation that creates a lease of leaseFor. It fails with CodeNodeExists if another key has done that.
+func grant(lease int64) sdk.Op {
+	end, _ := endOf(lease)
+	return sdk.Op{Kind: sdk.OpGrantLease, Lease: lease, TTL: max(time.Until(end).Milliseconds()+1, sdk.MinLeaseTTL)}
 }
 
 var errExpire = refusal("ERR invalid expire time")
 
-// lifeIn reads a number of a unit.
-func lifeIn(text string, unit time.Duration) (life, error) {
+// leaseIn returns the lease of a key that expires in a number of a unit.
+func leaseIn(text string, unit time.Duration) (int64, error) {
 	n, err := strconv.ParseInt(text, 10, 64)
 	switch {
 	case err != nil:
-		return life{}, errNumber
-	case n <= 0 || n > math.MaxInt64/int64(unit) || n*int64(unit/time.Millisecond) > maxTTL:
-		return life{}, errExpire
+		return 0, errNumber
+	case n <= 0 || n > int64(maxTTL/unit):
+		return 0, errExpire
 	}
-	return life{millis: n * int64(unit/time.Millisecond)}, nil
+	return leaseFor(time.Now(), time.Duration(n)*unit), nil
 }
 
 // expire is EXPIRE or PEXPIRE.
 func expire(unit time.Duration) func(*tx, []string) (reply, error) {
 	return func(t *tx, args []string) (reply, error) {
-		l, err := lifeIn(args[1], unit)
+		lease, err := leaseIn(args[1], unit)
 		if err != nil {
 			return nil, err
 		}
-		return t.relive(args[0], l)
+		value, err := t.get(args[0])
+		if err != nil || value == nil {
+			return integer(0), err
+		}
+		return integer(1), t.set(args[0], value, lease)
 	}
 }
 
 // persist is PERSIST.
 func persist(t *tx, args []string) (reply, error) {
-	if value, err := t.get(args[0]); err != nil || value == nil || t.entries[args[0]].life.millis == 0 {
+	value, err := t.get(args[0])
+	if err != nil || value == nil || t.entries[args[0]].lease == 0 {
 		return integer(0), err
 	}
-	return t.relive(args[0], life{})
+	return integer(1), t.set(args[0], value, 0)
 }
 
-func (t *tx) relive(key string, l life) (reply, error) {
-	value, err := t.get(key)
-	if err != nil || value == nil {
-		return integer(0), err
-	}
-	return integer(1), t.expire(key, l)
-}
-
-// ttl is TTL or PTTL.
+// ttl is TTL or PTTL. It rounds down, because the end of a lease was rounded up.
 func ttl(unit time.Duration) func(*tx, []string) (reply, error) {
 	return func(t *tx, args []string) (reply, error) {
 		value, err := t.get(args[0])
 		if err != nil || value == nil {
 			return integer(-2), err
 		}
-		return integer(t.entries[args[0]].life.left(time.Now(), unit)), nil
+		lease := t.entries[args[0]].lease
+		if lease == 0 {
+			return integer(-1), nil
+		}
+		end, err := t.end(args[0], lease)
+		return integer(int64(max(time.Until(end), 0) / unit)), err
+	}
+}
+
+// end returns when the lease of a key ends. It asks the server about a lease that another frontend has attached.
+func (t *tx) end(key string, lease int64) (time.Time, error) {
+	if end, ours := endOf(lease); ours {
+		return end, nil
+	}
+	replies, err := t.tree.CallAll(t.ctx, sdk.Op{Kind: sdk.OpGetLease, Lease: lease})
+	if err != nil {
+		return time.Time{}, err
+	}
+	switch m := replies[0]; m.Code {
+	case sdk.OK:
+		return time.UnixMilli(m.Result.Stat.Mtime + m.Result.Attributes.TTL), nil
+	case sdk.CodeNoLease:
+		return time.Time{}, errAgain
+	default:
+		return time.Time{}, refused(key, m.Code)
 	}
 }
 
 // options are what SET may say after the value.
 type options struct {
 	nx, xx, get, keep bool
-	life              life
+	lease             int64
 }
 
 var errSyntax = refusal("ERR syntax error")
@@ -130,17 +131,17 @@ func optionsOf(words []string) (o options, err error) {
 		case "KEEPTTL":
 			o.keep = true
 		case "EX", "PX":
-			if i++; i == len(words) || o.life.millis > 0 {
+			if i++; i == len(words) || o.lease > 0 {
 				return o, errSyntax
 			}
-			if o.life, err = lifeIn(words[i], map[string]time.Duration{"EX": time.Second, "PX": time.Millisecond}[word]); err != nil {
+			if o.lease, err = leaseIn(words[i], map[string]time.Duration{"EX": time.Second, "PX": time.Millisecond}[word]); err != nil {
 				return o, err
 			}
 		default:
 			return o, errSyntax
 		}
 	}
-	if o.nx && o.xx || o.keep && o.life.millis > 0 {
+	if o.nx && o.xx || o.keep && o.lease > 0 {
 		return o, errSyntax
 	}
 	return o, nil

@@ -43,6 +43,7 @@ func openCore(t *testing.T) *core.Node {
 	}
 	t.Cleanup(func() { _ = node.Close() })
 	await(t, func() bool { status, err := node.Status(t.Context()); return err == nil && status.Serving })
+	await(t, func() bool { return node.FeatureLevels(t.Context()).Cluster >= 3 })
 	return node
 }
 
@@ -207,23 +208,90 @@ func TestTransaction(t *testing.T) {
 		{"MULTI", "OK"}, {"SET y 1", "QUEUED"}, {"NOPE", "-ERR unknown command 'NOPE'"}, {"KEYS *", "-ERR unknown command 'KEYS'"},
 		{"EXEC", "-EXECABORT Transaction discarded because of previous errors."}, {"GET y", "nil"},
 		{"MULTI", "OK"}, {"EXEC", "[]"},
+		{"SET p 1", "OK"}, {"MULTI", "OK"}, {"SET p/q/r 1", "QUEUED"}, {"GET p/q", "QUEUED"}, {"DEL p", "QUEUED"}, {"EXEC", "[OK nil 1]"},
 	})
 }
 
+// expiresIn checks that TTL tells the seconds that a key was given after a moment, less what may have passed since.
+func (p *person) expiresIn(key string, seconds int, since time.Time) {
+	p.t.Helper()
+	got, err := strconv.Atoi(p.ask("TTL", key))
+	if least := seconds - 1 - int(time.Since(since).Seconds()); err != nil || got < least || got > seconds {
+		p.t.Errorf("TTL %s: %d, want %d to %d", key, got, least, seconds)
+	}
+}
+
 func TestKeysExpire(t *testing.T) {
+	p, start := dial(t, serve(t, "read", "write", "leases")), time.Now()
+	p.conversation([][2]string{
+		{"SET d/e 1", "OK"}, {"SET d 1 PX 30", "OK"}, {"SET short 1 PX 30", "OK"},
+		{"TTL a", "-2"}, {"SET a 1", "OK"}, {"TTL a", "-1"}, {"EXPIRE a 1000", "1"}, {"GET a", `"1"`}, {"INCR a", "2"}, {"SET a 3 KEEPTTL", "OK"},
+	})
+	p.expiresIn("a", 1000, start)
+	p.conversation([][2]string{{"PERSIST a", "1"}, {"TTL a", "-1"}, {"PERSIST a", "0"}, {"SET a 4 EX 500", "OK"}})
+	p.expiresIn("a", 500, start)
+	p.conversation([][2]string{
+		{"SET a 5", "OK"}, {"TTL a", "-1"}, {"EXPIRE none 5", "0"}, {"EXPIRE a x", "-ERR value is not an integer or out of range"},
+		{"EXPIRE a 31449601", "-ERR invalid expire time"}, {"EXPIRE a 31449600", "1"},
+		{"MULTI", "OK"}, {"SET m 1 EX 900", "QUEUED"}, {"SET n 1 EX 900", "QUEUED"}, {"INCR m", "QUEUED"}, {"EXEC", "[OK OK 2]"},
+	})
+	p.expiresIn("m", 900, start)
+	await(t, func() bool { return p.ask("EXISTS", "short", "d") == "0" })
+	p.conversation([][2]string{{"GET d/e", `"1"`}, {"TTL short", "-2"}, {"KEYS sh*", "[]"}, {"SET short 2 NX", "OK"}, {"TTL short", "-1"}})
+}
+
+func TestTTLTellsOfTheLeaseOfAnotherFrontend(t *testing.T) {
+	node, since := openCore(t), time.Now()
+	session, err := node.Open(t.Context(), sdk.Login{Timeout: time.Minute})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer session.Close()
+	if _, err := sdk.NewCaller(session).CallAll(t.Context(),
+		sdk.Op{Kind: sdk.OpGrantLease, Lease: 5, TTL: 700_000}, sdk.Op{Kind: sdk.OpPut, Path: "/a", Data: []byte("1"), Lease: 5}); err != nil {
+		t.Fatal(err)
+	}
+	dial(t, start(t, node)).expiresIn("a", 700, since)
+}
+
+// Commands that come together take effect in order, whether they go through the pipeline or not. The client gets the replies
+// although its next command is not complete.
+func TestCommandsThatComeTogether(t *testing.T) {
 	p := dial(t, serve(t, "read", "write"))
-	p.conversation([][2]string{
-		{"TTL a", "-2"}, {"SET a 1", "OK"}, {"TTL a", "-1"}, {"EXPIRE a 100", "1"}, {"TTL a", "100"}, {"GET a", `"1"`},
-		{"INCR a", "2"}, {"TTL a", "100"}, {"SET a 3 KEEPTTL", "OK"}, {"TTL a", "100"}, {"PERSIST a", "1"}, {"TTL a", "-1"}, {"PERSIST a", "0"},
-		{"SET a 4 EX 50", "OK"}, {"TTL a", "50"}, {"SET a 5", "OK"}, {"TTL a", "-1"}, {"EXPIRE none 5", "0"},
-		{"MULTI", "OK"}, {"SET m 1 EX 9", "QUEUED"}, {"TTL m", "QUEUED"}, {"EXEC", "[OK 9]"}, {"TTL m", "9"},
-		{"SET d/e 1", "OK"}, {"SET d 1 EX 5", "-ERR d: a key with others below it does not expire"}, {"EXPIRE a x", "-ERR value is not an integer or out of range"},
-		{"SET short 1 PX 30", "OK"},
-	})
-	await(t, func() bool { return p.ask("GET", "short") == "nil" }) // long before the server sweeps it away
-	p.conversation([][2]string{
-		{"EXISTS short", "0"}, {"TTL short", "-2"}, {"KEYS sh*", "[]"}, {"SET short 2 XX", "nil"}, {"SET short 2 NX", "OK"}, {"TTL short", "-1"},
-	})
+	var commands strings.Builder
+	var want []string
+	for i := range 100 {
+		fmt.Fprintf(&commands, "SET a %d\r\nGET a\r\n", i)
+		want = append(want, "OK", fmt.Sprintf(`"%d"`, i))
+	}
+	commands.WriteString("SET a 7\r\nINCR a\r\nGET a\r\nGET /\r\nGET b\r\n*2\r\n$3\r\nGE")
+	for _, step := range []struct {
+		send string
+		want []string
+	}{
+		{commands.String(), append(want, "OK", "8", `"8"`, `-ERR invalid path "//": must not end with /`, "nil")},
+		{"T\r\n$1\r\na\r\n*x\r\n", []string{`"8"`, "-ERR Protocol error: invalid length"}},
+	} {
+		if _, err := io.WriteString(p.conn, step.send); err != nil {
+			t.Fatal(err)
+		}
+		for i, want := range step.want {
+			if got := p.hear(); got != want {
+				t.Fatalf("reply %d: %s, want %s", i, got, want)
+			}
+		}
+	}
+}
+
+func TestKeysOfSeveralPages(t *testing.T) {
+	p := dial(t, serve(t, "read", "write"))
+	for i := range sdk.MaxPage + 1 {
+		p.say("SET", fmt.Sprintf("many/%04d", i), "1")
+	}
+	for range sdk.MaxPage + 1 {
+		p.hear()
+	}
+	p.conversation([][2]string{{"KEYS many/?000", `["many/0000" "many/1000"]`}})
 }
 
 func TestWatchedKeys(t *testing.T) {
@@ -241,7 +309,9 @@ func TestWatchedKeys(t *testing.T) {
 		{"WATCH a", "OK"}, {"UNWATCH", "OK"},
 	})
 	other.ask("SET", "a", "3")
-	p.conversation([][2]string{{"MULTI", "OK"}, {"SET b 4", "QUEUED"}, {"EXEC", "[OK]"}, {"GET b", `"4"`}})
+	p.conversation([][2]string{{"MULTI", "OK"}, {"SET b 4", "QUEUED"}, {"EXEC", "[OK]"}, {"GET b", `"4"`}, {"SET c 1", "OK"}, {"WATCH c", "OK"}})
+	other.conversation([][2]string{{"DEL c", "1"}, {"SET c 1", "OK"}}) // the same value and version, in another node
+	p.conversation([][2]string{{"MULTI", "OK"}, {"SET b 5", "QUEUED"}, {"EXEC", "nothing"}})
 }
 
 // Many that count at once lose nothing, and what moves between two keys is never seen in both or in none.
@@ -322,6 +392,7 @@ func TestGrants(t *testing.T) {
 	p.conversation([][2]string{
 		{"SET open/a 1", "OK"}, {"GET open/a", `"1"`}, {"GET closed", "-NOPERM closed: not authorized"},
 		{"SET closed 1", "-NOPERM closed: not authorized"}, {"KEYS *", "[]"}, // the root may not be looked at
+		{"EXPIRE open/a 5", "-NOPERM transaction: not authorized"},
 		{"SUBSCRIBE __keyspace@0__:a", "-ERR feed is not granted to this plugin: not authorized"},
 		{"MULTI", "OK"}, {"GET open/a", "QUEUED"}, {"GET closed", "QUEUED"}, {"EXEC", `["1" -NOPERM closed: not authorized]`},
 	})

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"strconv"
+	"strings"
 )
 
 // What one command may be. Memory is taken as its bytes arrive, never on a client's word.
@@ -37,7 +38,7 @@ func (r *requests) next() ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	var words []string
+	words := make([]string, 0, min(n, 4))
 	for room := maxCommand; len(words) < n; room -= len(words[len(words)-1]) {
 		word, err := r.bulk(room)
 		if err != nil {
@@ -92,9 +93,14 @@ func (r *requests) bulk(room int) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	var word bytes.Buffer
-	if _, err := io.CopyN(&word, r.in, int64(n)); err != nil {
-		return "", err
+	var word strings.Builder
+	for word.Len() < n {
+		part, err := r.in.Peek(min(n-word.Len(), max(r.in.Buffered(), 1)))
+		if err != nil {
+			return "", err
+		}
+		word.Write(part)
+		_, _ = r.in.Discard(len(part)) // cannot fail after Peek
 	}
 	if rest, err := r.line(); err != nil || len(rest) > 0 {
 		return "", errors.Join(err, fmt.Errorf("%w: argument is longer than it said", errProtocol))
@@ -115,7 +121,7 @@ func simple(text string) reply { return reply("+" + text + "\r\n") }
 func integer(n int64) reply    { return reply(":" + strconv.FormatInt(n, 10) + "\r\n") }
 
 func bulk(data []byte) reply {
-	out := append(reply("$"), strconv.Itoa(len(data))...)
+	out := strconv.AppendInt(append(make(reply, 0, len(data)+16), '$'), int64(len(data)), 10)
 	out = append(append(out, "\r\n"...), data...)
 	return append(out, "\r\n"...)
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -17,14 +18,7 @@ const (
 // subscriptions are what a client listens to. The feed begins with the first of them.
 type subscriptions struct {
 	channels, patterns []string
-	news               chan news // nil before the first
-	stop               func()    // ends the follower; nil before the first
-}
-
-// news is what the feed gave, or why it gives no more.
-type news struct {
-	txns []sdk.Transaction
-	err  error
+	stop               func() // ends the follower; nil before the first
 }
 
 func (s *subscriptions) any() bool { return len(s.channels)+len(s.patterns) > 0 }
@@ -81,7 +75,7 @@ func (c *client) admit(ctx context.Context, names []string) error {
 	if len(c.subs.channels)+len(c.subs.patterns)+len(names) > maxSubs {
 		return refusal(fmt.Sprintf("ERR more than %d subscriptions", maxSubs))
 	}
-	if c.subs.news != nil {
+	if c.subs.stop != nil {
 		return nil
 	}
 	return c.follow(ctx)
@@ -98,37 +92,33 @@ func (c *client) follow(ctx context.Context) error {
 		return refusal("ERR " + err.Error())
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	c.subs.news = make(chan news)
 	ended := make(chan struct{})
 	c.subs.stop = func() { cancel(); <-ended }
 	go func() { // ended by stop, or by the feed
 		defer close(ended)
 		defer feed.Close()
-		pump(ctx, feed, c.subs.news)
+		c.hangUp(c.pump(ctx, feed))
 	}()
 	return nil
 }
 
 // pump hands on what the feed gives, until it fails or ctx ends. While the client does not read, the feed waits; a
 // feed that can wait no longer says so, and the connection ends: nothing is left out in silence.
-func pump(ctx context.Context, feed sdk.Feed, to chan<- news) {
+func (c *client) pump(ctx context.Context, feed sdk.Feed) error {
 	for {
 		txns := make([]sdk.Transaction, 16)
 		n, err := feed.Next(ctx, txns)
-		select {
-		case to <- news{txns[:n], err}:
-		case <-ctx.Done():
-			return
-		}
-		if err != nil {
-			return
+		if err := errors.Join(err, c.notify(txns[:n])); err != nil {
+			return err
 		}
 	}
 }
 
 // notify tells what has changed to those who listen.
-func (c *client) notify(n news) error {
-	for _, txn := range n.txns {
+func (c *client) notify(txns []sdk.Transaction) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, txn := range txns {
 		for _, change := range txn.Changes {
 			key, ok := c.keys.key(change.Path)
 			word := happened(change)
@@ -140,7 +130,7 @@ func (c *client) notify(n news) error {
 			}
 		}
 	}
-	return n.err
+	return c.out.Flush()
 }
 
 // happened is Redis' word for a change. A node that has lost its data is no key any more.

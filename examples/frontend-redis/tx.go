@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -30,8 +31,11 @@ func (r refusal) Error() string { return string(r) }
 
 // refused is the refusal for a code of the tree.
 func refused(key string, code sdk.Code) error {
-	if code == sdk.CodeNoAuth {
+	switch code {
+	case sdk.CodeNoAuth:
 		return refusal(fmt.Sprintf("NOPERM %s: %v", key, code))
+	case sdk.CodeUnimplemented:
+		return refusal(fmt.Sprintf("ERR %s: the cluster must have feature level 3", key))
 	}
 	return refusal(fmt.Sprintf("ERR %s: %v", key, code))
 }
@@ -55,12 +59,12 @@ type tx struct {
 // entry is a key that the transaction has to do with.
 type entry struct {
 	key, path string
-	there     bool // the node is
-	children  bool // it has some
-	version   int32
+	there     bool   // the node is
+	children  bool   // it has some
+	mzxid     int64  // of the node's last write
 	value     []byte // nil for none: as the transaction sees it
-	life      life   // of the value, as the transaction sees it
-	was       life   // of the node as it is
+	lease     int64  // with which the value expires, 0 for none: as the transaction sees it
+	newLease  bool   // the transaction has chosen the lease
 	read      bool   // its outcome rests on the value
 	written   bool
 }
@@ -108,19 +112,15 @@ func (t *tx) entry(key string) (*entry, error) {
 	if err != nil {
 		return nil, refusal("ERR " + err.Error())
 	}
-	replies, err := t.tree.CallAll(t.ctx, sdk.Op{Kind: sdk.OpGetData, Path: path}, sdk.Op{Kind: sdk.OpGetACL, Path: path})
+	replies, err := t.tree.CallAll(t.ctx, sdk.Op{Kind: sdk.OpGetNode, Path: path})
 	if err != nil {
 		return nil, err
 	}
 	e := &entry{key: key, path: path}
 	switch m := replies[0]; m.Code {
 	case sdk.OK:
-		acl := replies[1]
-		if acl.Code != sdk.OK || acl.Result.Stat.Czxid != m.Result.Stat.Czxid {
-			return nil, errAgain // it is another node by now
-		}
-		e.was = lifeOf(acl.Result.ACL, m.Result.Stat)
-		e.found(m.Result, time.Now())
+		e.there, e.children, e.mzxid = true, m.Result.Stat.NumChildren > 0, m.Result.Stat.Mzxid
+		e.value, e.lease = m.Result.Data, m.Result.Attributes.Lease
 	case sdk.CodeNoNode:
 	default:
 		return nil, refused(key, m.Code)
@@ -140,67 +140,40 @@ func (t *tx) get(key string) ([]byte, error) {
 	return e.value, nil
 }
 
-// set writes a value, nil for none.
-func (t *tx) set(key string, value []byte) error {
+// set writes a value, nil for none. It expires with the lease: 0 for never, or sdk.KeepLease for as before.
+func (t *tx) set(key string, value []byte, lease int64) error {
 	e, err := t.entry(key)
 	if err != nil {
 		return err
 	}
 	e.value, e.written = value, true
-	e.life = life{}
-	return nil
-}
-
-// found is what the tree says of the node. What has outlived its time is no value, though the server has not swept it yet.
-func (e *entry) found(result sdk.Result, now time.Time) {
-	e.there, e.version, e.value = true, result.Stat.Version, result.Data
-	e.children = result.Stat.NumChildren > 0
-	e.life = e.was
-	if e.was.over(now) {
-		e.value, e.life = nil, life{}
+	if lease != sdk.KeepLease {
+		e.lease, e.newLease = lease, true
 	}
-}
-
-// expire gives a key that is there another life; none is one without end.
-func (t *tx) expire(key string, l life) error {
-	value, err := t.get(key)
-	if err != nil || value == nil {
-		return err
-	}
-	e := t.entries[key]
-	e.written, e.life = true, l
 	return nil
 }
 
 // commit writes what is to be written. A single key that is only read is as it was when it was read.
 func (t *tx) commit() error {
-	var ops []sdk.Op
-	for _, e := range t.order {
-		if e.written && e.children && e.value != nil && e.life.renewed(e.was) {
-			return refusal("ERR " + e.key + ": a key with others below it does not expire")
-		}
-		ops = append(ops, e.ops()...)
-	}
-	if len(ops) == 0 || len(ops) == 1 && ops[0].Kind == sdk.OpCheck {
+	if len(t.order) == 0 || len(t.order) == 1 && !t.order[0].written {
 		return nil
 	}
-	op := sdk.Op{Kind: sdk.OpMulti, Ops: ops}
-	if len(ops) == 1 {
-		op = ops[0]
-	}
-	replies, err := t.tree.CallAll(t.ctx, op)
+	replies, err := t.tree.CallAll(t.ctx, append(t.grants(), sdk.Op{Kind: sdk.OpMulti, Ops: t.ops()})...)
 	if err != nil {
 		return err
 	}
-	switch code := outcome(replies[0]); code {
+	grants, multi := replies[:len(replies)-1], replies[len(replies)-1]
+	switch code := outcome(multi); code {
 	case sdk.OK:
 		return nil
-	case sdk.CodeNoNode:
-		if err := t.parents(); err != nil {
-			return err
+	case sdk.CodeNoLease:
+		for _, m := range grants {
+			if m.Code != sdk.OK && m.Code != sdk.CodeNodeExists {
+				return refused("lease", m.Code)
+			}
 		}
-		return errAgain
-	case sdk.CodeBadVersion, sdk.CodeNodeExists, sdk.CodeNotEmpty:
+		return errAgain // it has ended meanwhile
+	case sdk.CodeBadVersion, sdk.CodeNoNode, sdk.CodeNodeExists, sdk.CodeNotEmpty:
 		return errAgain
 	default:
 		return refused("transaction", code)
@@ -217,58 +190,35 @@ func outcome(m sdk.Message) sdk.Code {
 	return m.Code
 }
 
-// ops is what has to be done for an entry at the end. A node keeps its kind for as long as it is there, so one that is
-// to live otherwise than before is replaced.
-func (e *entry) ops() []sdk.Op {
-	version := sdk.AnyVersion
-	if e.read {
-		version = e.version
-	}
-	remove := sdk.Op{Kind: sdk.OpDelete, Path: e.path, Version: version}
-	switch {
-	case !e.written && e.read && e.there:
-		return []sdk.Op{{Kind: sdk.OpCheck, Path: e.path, Version: version}}
-	case !e.written, !e.there && e.value == nil:
-		return nil
-	case !e.there:
-		return []sdk.Op{e.create()}
-	case e.value == nil && !e.children:
-		return []sdk.Op{remove}
-	case e.value != nil && e.life.renewed(e.was):
-		return []sdk.Op{remove, e.create()}
-	}
-	return []sdk.Op{{Kind: sdk.OpSetData, Path: e.path, Data: e.value, Version: version}}
-}
-
-func (e *entry) create() sdk.Op {
-	op := sdk.Op{Kind: sdk.OpCreate, Path: e.path, Data: e.value, ACL: sdk.OpenACL()}
-	if e.life.millis > 0 {
-		op.Kind, op.Mode, op.TTL, op.ACL = sdk.OpCreateTTL, sdk.ModeTTL, e.life.millis, e.life.mark()
-	}
-	return op
-}
-
-// parents makes the nodes above those that are to be created. They have no data, so they are no keys.
-func (t *tx) parents() error {
+// grants returns the operations that create the leases which the transaction has chosen.
+func (t *tx) grants() (ops []sdk.Op) {
 	for _, e := range t.order {
-		if e.there || e.value == nil {
-			continue
-		}
-		var ops []sdk.Op
-		for path, _ := sdk.SplitPath(e.path); path != "/"; path, _ = sdk.SplitPath(path) {
-			ops = append([]sdk.Op{{Kind: sdk.OpCreate, Path: path, ACL: sdk.OpenACL()}}, ops...)
-		}
-		replies, err := t.tree.CallAll(t.ctx, ops...)
-		if err != nil {
-			return err
-		}
-		if len(replies) == 0 {
-			continue
-		}
-		// Only the last counts: one above it may be there, and not to be written.
-		if code := replies[len(replies)-1].Code; code != sdk.OK && code != sdk.CodeNodeExists {
-			return refused(e.key, code)
+		if e.newLease && e.lease > 0 && !slices.ContainsFunc(ops, func(op sdk.Op) bool { return op.Lease == e.lease }) {
+			ops = append(ops, grant(e.lease))
 		}
 	}
-	return nil
+	return ops
+}
+
+// ops returns the operations of the transaction. The puts come last, because they create the missing parents, and these may
+// be keys that the transaction checks or deletes.
+func (t *tx) ops() []sdk.Op {
+	var checks, deletes, puts []sdk.Op
+	for _, e := range t.order {
+		if e.read && e.there {
+			checks = append(checks, sdk.Op{Kind: sdk.OpCheckZxid, Path: e.path, Zxid: e.mzxid})
+		} else if e.read {
+			checks = append(checks, sdk.Op{Kind: sdk.OpCheckAbsent, Path: e.path})
+		}
+		switch {
+		case !e.written, e.value == nil && !e.there:
+		case e.value == nil && !e.children:
+			deletes = append(deletes, sdk.Op{Kind: sdk.OpDelete, Path: e.path, Version: sdk.AnyVersion})
+		case e.newLease:
+			puts = append(puts, sdk.Op{Kind: sdk.OpPut, Path: e.path, Data: e.value, Lease: e.lease})
+		default:
+			puts = append(puts, sdk.Op{Kind: sdk.OpPut, Path: e.path, Data: e.value, Lease: sdk.KeepLease})
+		}
+	}
+	return slices.Concat(checks, deletes, puts)
 }

@@ -2,47 +2,41 @@ package main
 
 import (
 	"context"
-	"time"
+	"slices"
 
 	"github.com/grove-coordination/grove/sdk"
 )
 
 const (
 	maxReply = 64 << 20 // bytes of one answer
-	atOnce   = 32       // nodes read at once
-	asked    = 3        // operations for each of them
+	atOnce   = 32       // pages read at once
 )
 
 // walk lists the keys that fit a pattern. Keys that come and go meanwhile may be in the list or not.
 func walk(ctx context.Context, tree caller, k keys, pattern string) ([]string, error) {
 	var found []string
-	size, now := 0, time.Now()
-	for todo := []string{k.root}; len(todo) > 0; {
+	size := 0
+	for todo := []sdk.Op{{Kind: sdk.OpListChildren, Path: k.root}}; len(todo) > 0; {
 		from := max(len(todo)-atOnce, 0)
-		paths := append([]string(nil), todo[from:]...)
+		ops := slices.Clone(todo[from:])
 		todo = todo[:from]
-		ops := make([]sdk.Op, 0, asked*len(paths))
-		for _, path := range paths {
-			ops = append(ops, sdk.Op{Kind: sdk.OpGetData, Path: path}, sdk.Op{Kind: sdk.OpGetACL, Path: path},
-				sdk.Op{Kind: sdk.OpGetChildren, Path: path})
-		}
-		replies, err := tree.CallAll(ctx, ops...)
+		pages, err := tree.CallAll(ctx, ops...)
 		if err != nil {
 			return nil, err
 		}
-		for i, path := range paths {
-			node, acl, list := replies[asked*i], replies[asked*i+1], replies[asked*i+2]
-			key, ok := k.key(path)
-			ok = ok && node.Code == sdk.OK && node.Result.Data != nil && match(pattern, key) &&
-				!lifeOf(acl.Result.ACL, node.Result.Stat).over(now)
-			if ok {
-				found = append(found, key)
-				size += len(key) + 16
-			}
-			for _, name := range list.Result.Children {
-				if child := sdk.JoinPath(path, name); !hidden(child) {
-					todo = append(todo, child)
+		for i, page := range pages {
+			for _, child := range page.Result.Multi {
+				key, ok := k.key(child.Path)
+				if ok && child.Data != nil && match(pattern, key) {
+					found, size = append(found, key), size+len(key)+16
 				}
+				if ok && child.Stat.NumChildren > 0 {
+					todo = append(todo, sdk.Op{Kind: sdk.OpListChildren, Path: child.Path})
+				}
+				_, ops[i].After = sdk.SplitPath(child.Path)
+			}
+			if page.Result.Count > 0 {
+				todo = append(todo, ops[i])
 			}
 		}
 		if size > maxReply {

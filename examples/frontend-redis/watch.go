@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"slices"
 )
@@ -41,7 +40,7 @@ func (w watched) unchanged(t *tx) (bool, error) {
 			return false, err
 		}
 		now := t.entries[was.key]
-		if now.there != was.there || now.version != was.version || !bytes.Equal(now.value, was.value) || (now.value == nil) != (was.value == nil) {
+		if now.mzxid != was.mzxid {
 			return false, nil
 		}
 	}
