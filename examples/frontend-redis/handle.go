@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// handle does one command, or leaves it to the pipeline. The error ends the connection; what is wrong with a command is told.
+// handle does one command, or leaves it to the pipeline. The error ends the connection; a refusal is a reply.
 func (c *client) handle(ctx context.Context, words []string) error {
 	name := strings.ToUpper(words[0])
 	if c.batch == nil && !c.subs.any() && c.pipeline.add(c.keys, name, words[1:]) {

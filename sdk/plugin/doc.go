@@ -19,9 +19,10 @@
 //
 // On Unix the packets can take a shorter way than gRPC. The plugin inherits one end of a socket pair, and finds
 // "descriptor:inode" in the environment variable GROVE_PLUGIN_SOCKET. If it begins the Attach stream with the header
-// "grove-socket", all packets of both directions take the socket, each behind its length in four big-endian bytes. The stream
-// then carries only its end. Frames, windows and limits are the same. The pair has no address, so only the process that the
-// host has started and its children can hold it, and it needs no TLS. A plugin that sends no such header uses the stream.
+// "grove-socket", all packets of both directions take the socket, each behind its length in four big-endian bytes. The
+// stream then carries only its end. Frames, windows and limits are the same. The pair has no address, so only the process
+// that the host has started and its children can hold it, and it needs no TLS. A plugin that sends no such header uses the
+// stream.
 //
 // # Back-pressure
 //
@@ -39,7 +40,8 @@
 //
 // # Goroutines
 //
-// The host has three for each plugin: a reader, which is the goroutine that calls Serve, a writer and a health check. With the
-// socket, a fourth waits for the end of the stream. It has two for each session, and one for each feed and each snapshot. A
-// plugin has a reader, a writer and one that reports when the frontend is ready. All of them end with the stream.
+// The host has three for each plugin: a reader, which is the goroutine that calls Serve, a writer and a health check. With
+// the socket, a fourth waits for the end of the stream. It has two for each session, and one for each feed and each
+// snapshot. A plugin has a reader, a writer and one that reports when the frontend is ready. All of them end with the
+// stream.
 package plugin

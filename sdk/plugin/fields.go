@@ -34,7 +34,7 @@ func (w *fieldWriter) data(field protowire.Number, v []byte) {
 	}
 }
 
-// nested appends a message, whose fields write appends. It leaves one byte for the length, and makes room if that needs more.
+// nested appends a message, whose fields write appends. It leaves one byte for the length, and adds more if needed.
 func (w *fieldWriter) nested(field protowire.Number, write func()) {
 	w.out = append(protowire.AppendTag(w.out, field, protowire.BytesType), 0)
 	start := len(w.out)
@@ -43,7 +43,7 @@ func (w *fieldWriter) nested(field protowire.Number, write func()) {
 	w.out = slices.Replace(w.out, start-1, start, protowire.AppendVarint(length[:0], uint64(len(w.out)-start))...)
 }
 
-// fieldReader reads fields in protobuf's wire format. After the first one that it cannot read, it has failed and reads no more.
+// fieldReader reads fields in protobuf's wire format. It fails at the first one that it cannot read, and reads no more.
 type fieldReader struct {
 	rest   []byte // of the message that is being read
 	failed bool

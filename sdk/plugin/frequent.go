@@ -11,8 +11,8 @@ import (
 
 // This file encodes and decodes the frequent frames without the structs of pluginpb, whose allocations cost more than the
 // core needs for an operation. Frequent are an operation on one node, and replies with a path, data and a Stat. The bytes
-// and the numbers of the fields are those of frontend.proto. Every other frame is left to the generated code, also one with a
-// field that this file does not know. So a new field needs no change here.
+// and the numbers of the fields are those of frontend.proto. Every other frame is left to the generated code, also one with
+// a field that this file does not know. So a new field needs no change here.
 
 // The fields of a Frame.
 const (
