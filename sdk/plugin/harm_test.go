@@ -7,6 +7,7 @@ import (
 	"os"
 	"runtime"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -23,6 +24,8 @@ func TestHarmStaysOnThePluginsSide(t *testing.T) {
 		"endless frame": "frame of more than",
 		"feeds":         "more than 16384 sessions",
 		"operations":    "window is",
+
+		"operations on the socket": "window is",
 	} {
 		t.Run(harm, func(t *testing.T) {
 			most := watchMemory(t)
@@ -70,11 +73,16 @@ func TestPluginThatTakesNothingCostsAWindow(t *testing.T) {
 func TestStoppedPluginIsTakenForDead(t *testing.T) {
 	t.Parallel()
 	node := openNode(t)
-	client := hostile(t, "stopped")
-	err := client.Serve(t.Context(), node)
-	if err == nil || !strings.Contains(err.Error(), "does not answer health checks") {
-		t.Errorf("ended with %v", err)
+	var both sync.WaitGroup
+	for _, harm := range []string{"stopped", "stopped on the socket"} {
+		client := hostile(t, harm)
+		both.Go(func() {
+			if err := client.Serve(t.Context(), node); err == nil || !strings.Contains(err.Error(), "does not answer health checks") {
+				t.Errorf("%s: ended with %v", harm, err)
+			}
+		})
 	}
+	both.Wait()
 	unharmed(t, node)
 }
 

@@ -5,6 +5,7 @@ package plugin
 import (
 	"math/rand/v2"
 	"os"
+	"strings"
 	"syscall"
 
 	goplugin "github.com/hashicorp/go-plugin"
@@ -21,16 +22,21 @@ type hostile struct {
 }
 
 func serveHostile(harm string) {
+	harm, onSocket := strings.CutSuffix(harm, " on the socket")
 	h := &hostile{server: newServer(&testFrontend{}), harm: harm}
+	if onSocket {
+		h.socket = inheritedSocket(os.Getenv(socketVariable))
+	}
 	goplugin.Serve(&goplugin.ServeConfig{
 		HandshakeConfig: handshake, VersionedPlugins: versions(&definition{server: h}), GRPCServer: newGRPCServer,
 	})
 	os.Exit(0)
 }
 
-type hostileStream = grpc.BidiStreamingServer[pluginpb.Packet, pluginpb.Packet]
+type hostileStream = packets
 
-func (h *hostile) Attach(stream hostileStream) error {
+func (h *hostile) Attach(attached grpc.BidiStreamingServer[pluginpb.Packet, pluginpb.Packet]) error {
+	stream := takeSocket(attached, h.socket)
 	switch h.harm {
 	case "garbage":
 		return garbage(stream)
