@@ -29,7 +29,7 @@
 // Each session has one window for operations and one for replies and events. Each feed and each snapshot has one window. A
 // sender sends only while the window has room, so no end buffers more than a window and one frame for a peer that does not
 // read. Everything else stays in the core's outbox and feed, which have their own bounds. A session gives back
-// its windows a quarter at a time, so a sender must go on while it has any room, and not wait for more.
+// its windows a quarter at a time, so a sender must keep sending while its window has any room.
 //
 // # Start and end
 //

@@ -19,7 +19,7 @@ const (
 )
 
 // A session gives back its windows in portions of these sizes, so that an operation and its reply need no frames of credit.
-// The rest of a window is never held back, so a sender cannot wait for ever. A feed gives back each frame: see Usage.Lag.
+// The rest of a window is never held back, so a sender cannot deadlock. A feed gives back each frame: see Usage.Lag.
 const (
 	messageCredit = messageWindow / 4
 	submitCredit  = submitWindow / 4
