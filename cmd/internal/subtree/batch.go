@@ -34,8 +34,21 @@ func tooLongToCreate(n *Node) bool {
 	return size+setBytes <= wire.DefaultFrameLimit && size+3*opBytes+aclWeight(n.ACL) > wire.DefaultFrameLimit
 }
 
-// isRule reports whether a step writes a validator's rule. A server refuses that in one transaction with a module.
-func (s *Step) isRule() bool { return sdk.Below(s.Path, admit.RulesRoot) }
+// isRule reports whether a step writes a validator's rule. A server refuses that in one transaction with a module, or with
+// the create of the rule's parent.
+func (s *Step) isRule() bool { return parentOf(s.Path) == admit.RulesRoot }
+
+// rank orders the steps. The rules of the copy come late, because its nodes may be older than they. A module, and the parent
+// of the rules, can be deleted only after them.
+func (s *Step) rank() int {
+	switch {
+	case s.isRule():
+		return 1
+	case s.Do == "delete" && (sdk.Below(s.Path, admit.ModuleRoot) || s.Path == admit.RulesRoot):
+		return 2
+	}
+	return 0
+}
 
 // firstBatch returns the first steps that fit into one transaction, and at least one.
 func firstBatch(steps []Step) []Step {

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"os/signal"
+	"syscall"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/cmd/internal/cli"
@@ -26,6 +28,11 @@ func (c *Command) Run(ctx context.Context, env *cli.Env) error {
 	config, err := env.Conn.ClientConfig()
 	if err != nil {
 		return err
+	}
+	if !signal.Ignored(syscall.SIGHUP) { // the ACLs must be closed when the terminal is
+		var stop context.CancelFunc
+		ctx, stop = signal.NotifyContext(ctx, syscall.SIGHUP)
+		defer stop()
 	}
 	ctx, cancel := cli.WithTimeout(ctx, env.Conn.Timeout)
 	defer cancel()
@@ -50,6 +57,9 @@ func (c *Command) Run(ctx context.Context, env *cli.Env) error {
 	})
 }
 
+// maxWarnings limits the warnings that are printed as text.
+const maxWarnings = 10
+
 func (c *Command) print(out *cli.Output, plan *Plan) error {
 	if out.JSON {
 		return out.PrintJSON(plan)
@@ -59,6 +69,12 @@ func (c *Command) print(out *cli.Output, plan *Plan) error {
 	}
 	if len(plan.Newer) > 0 {
 		fmt.Fprintf(out.Stderr, "%s not in the backup, such as %s: --delete deletes them\n", count(len(plan.Newer), "node"), plan.Newer[0])
+	}
+	for _, warning := range plan.Warnings[:min(len(plan.Warnings), maxWarnings)] {
+		fmt.Fprintln(out.Stderr, "warning:", warning)
+	}
+	if more := len(plan.Warnings) - maxWarnings; more > 0 {
+		fmt.Fprintf(out.Stderr, "%s more, which --json lists\n", count(more, "warning"))
 	}
 	if plan.Untried > 0 {
 		fmt.Fprintf(out.Stderr, "%s not tried, because the server would have to apply earlier ones first\n", count(plan.Untried, "change"))

@@ -38,6 +38,15 @@ const (
 	remove
 )
 
+// outcome says whether a step was applied.
+type outcome uint8
+
+const (
+	notApplied outcome = iota
+	unknown
+	applied
+)
+
 // pair is a node of the copy and the same node in the cluster. One of the two may be missing.
 type pair struct {
 	path   string
@@ -49,9 +58,11 @@ type pair struct {
 	change  change
 	needs   sdk.Perm // what the writes to it and to its children need from its ACL
 	created int64    // children that the plan creates
-	implied int64    // the counter that the names of those children need
+	implied int64    // the counter that the names of its children in the copy need
 	blocked bool     // it has a child that stays, so it cannot be deleted
-	written bool     // Write has sent a step for it that may have been applied
+
+	narrowed []sdk.ACL // suits both its old and its new data; it may be empty
+	written  outcome   // of the steps that Write has sent for its data
 }
 
 // comparison holds the pairs of a copy, and then those of the nodes that only the cluster has. In each part parents come
@@ -192,6 +203,8 @@ func (p *pair) noteNeeds() {
 	if p.change == create || p.change == replace {
 		p.parent.needs |= sdk.PermCreate
 		p.parent.created++
+	}
+	if p.copied != nil && (!p.copied.Above || p.isNew()) {
 		p.parent.implied = max(p.parent.implied, SequenceAfter(p.path))
 	}
 	if p.change == remove || p.change == replace {
@@ -202,13 +215,18 @@ func (p *pair) noteNeeds() {
 // isNew reports whether the plan creates the node.
 func (p *pair) isNew() bool { return p.change == create || p.change == replace }
 
+// guessesSequence reports whether the names of the children decide on the counter of the node.
+func (p *pair) guessesSequence() bool {
+	return p.copied.Sequence == SequenceUnknown || p.copied.Above && !p.isNew()
+}
+
 // sequences returns the counter that the node has after its children are created, and the one that it should have.
 func (p *pair) sequences() (has, wants int64) {
 	if p.copied == nil || sdk.Below(p.path, sdk.GroveRoot) { // the server makes no sequential nodes there
 		return 0, 0
 	}
 	has, wants = p.created, p.copied.Sequence
-	if wants == SequenceUnknown || p.copied.Above && !p.isNew() {
+	if p.guessesSequence() {
 		wants = p.implied
 	}
 	switch {

@@ -2,6 +2,7 @@ package subtree
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -37,7 +38,7 @@ func (p *Plan) planCounters(ctx context.Context, pairs []*pair) (steps []Step, e
 			step.ops = []sdk.Op{{Kind: sdk.OpRaiseSequence, Path: n.path, Sequence: wants}}
 			steps = append(steps, step)
 		case wants-has > budget:
-			p.leave("the counter of %s is %d and should be %d; only Grove at feature level 3 can raise it so far", n.path, has, wants)
+			p.leaveCounter(n, "only Grove at feature level 3 can raise it so far")
 		default:
 			n.needs |= sdk.PermCreate | sdk.PermDelete
 			child := sdk.JoinPath(n.path, cycleName)
@@ -49,6 +50,21 @@ func (p *Plan) planCounters(ctx context.Context, pairs []*pair) (steps []Step, e
 		}
 	}
 	return steps, nil
+}
+
+// leaveCounter records that a counter stays too low. That is only a warning if the copy has not said what it should be.
+func (p *Plan) leaveCounter(n *pair, why string) {
+	has, wants := n.sequences()
+	if n.guessesSequence() {
+		p.warn("the counter of %s is %d, and the names of its children need %d if they are sequential: %s", n.path, has, wants, why)
+	} else {
+		p.leave("the counter of %s is %d and should be %d: %s", n.path, has, wants, why)
+	}
+}
+
+// refusesCycle reports whether an error is a refusal of the child that raises a counter. The other steps go on then.
+func refusesCycle(err error) bool {
+	return errors.Is(err, sdk.CodeBadArguments) || errors.Is(err, sdk.CodeNoAuth) || errors.Is(err, sdk.CodeQuotaExceeded)
 }
 
 // cycle raises a counter by creating and deleting a child.

@@ -2,6 +2,7 @@ package subtree
 
 import (
 	"strconv"
+	"strings"
 
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -47,11 +48,15 @@ func kindName(a sdk.Attributes) string {
 const sequenceDigits = 10
 
 // SequenceAfter returns the counter that a parent needs because of a child: the number in the child's name plus 1, or 0 if
-// the name has none. A number without a leading zero is more likely a time or an id, so it does not count.
+// the name has none. A large number is more likely a time, an id or a telephone number. So it counts only with a leading
+// zero after a prefix such as job-, or with three leading zeros.
 func SequenceAfter(path string) int64 {
 	digits := path[max(len(path)-sequenceDigits, 0):]
 	number, err := strconv.ParseUint(digits, 10, 32)
 	if err != nil || len(digits) < sequenceDigits || digits[0] != '0' {
+		return 0
+	}
+	if before := path[len(path)-sequenceDigits-1]; !strings.HasPrefix(digits, "000") && before != '-' && before != '_' {
 		return 0
 	}
 	return int64(number) + 1

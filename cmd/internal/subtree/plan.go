@@ -24,6 +24,7 @@ type Plan struct {
 	Ephemerals []string `json:"ephemerals,omitempty"` // nodes of the copy that are left out, because they belong to sessions
 	Newer      []string `json:"newer,omitempty"`      // nodes that the copy lacks, and that stay
 	Unfinished []string `json:"unfinished,omitempty"` // sentences about what the steps cannot make equal
+	Warnings   []string `json:"warnings,omitempty"`   // sentences about what the plan cannot know
 	Untried    int      `json:"untried,omitempty"`    // steps that Try could not put to the server
 
 	cluster *Cluster
@@ -35,6 +36,10 @@ type Plan struct {
 
 func (p *Plan) leave(format string, args ...any) {
 	p.Unfinished = append(p.Unfinished, fmt.Sprintf(format, args...))
+}
+
+func (p *Plan) warn(format string, args ...any) {
+	p.Warnings = append(p.Warnings, fmt.Sprintf(format, args...))
 }
 
 // Incomplete returns an error if the cluster differs from the copy even after all steps.
@@ -80,12 +85,13 @@ func (c *Cluster) Plan(ctx context.Context, nodes []Node, options Options) (*Pla
 		deletes = append(deletes, plan.planNode(p, options.Exact)...)
 	}
 	slices.Reverse(deletes)
-	plan.batched = slices.Concat(plan.batched, counters, deletes)
+	plan.batched = slices.Concat(deletes, plan.batched, counters) // deletes make room within a quota
+	slices.SortStableFunc(plan.batched, func(a, b Step) int { return a.rank() - b.rank() })
 	plan.Steps = slices.Concat(plan.opening, plan.batched, plan.cycled, plan.closing)
 	return plan, nil
 }
 
-// planNode adds the steps for the data and the ACL of a node. It returns the delete, because that belongs after all creates.
+// planNode adds the steps for the data and the ACL of a node. It returns a delete instead, because children go first.
 func (p *Plan) planNode(n *pair, exact bool) (deletes []Step) {
 	version := sdk.AnyVersion
 	if exact && n.live != nil {
@@ -118,38 +124,4 @@ func (p *Plan) planNode(n *pair, exact bool) (deletes []Step) {
 		}
 	}
 	return nil
-}
-
-// planACL adds the steps that change the ACL of a node, and returns the ACL that it has while the other steps are made.
-func (p *Plan) planACL(n *pair) []sdk.ACL {
-	var final []sdk.ACL
-	switch {
-	case n.change == remove:
-		final = n.live.ACL
-	case n.copied == nil, !n.isNew() && (n.copied.Above || n.copied.ACL == nil):
-		return nil
-	case n.copied.ACL != nil:
-		final = n.copied.ACL
-	case n.live != nil:
-		final = n.live.ACL
-	default:
-		final = sdk.OpenACL()
-	}
-	same := !n.isNew() && sameACL(n.live.ACL, final)
-	if p.access.permits(final, n.needs) || same && !p.access.permits(final, sdk.PermAdmin) { // then the server decides
-		if !same && !n.isNew() {
-			p.opening = append(p.opening, aclStep(n, final))
-		}
-		return final
-	}
-	working := p.access.widened(final, n.needs)
-	if !n.isNew() {
-		p.opening = append(p.opening, aclStep(n, working))
-	}
-	p.closing = append(p.closing, aclStep(n, final))
-	return working
-}
-
-func aclStep(n *pair, acl []sdk.ACL) Step {
-	return Step{Do: "acl", Path: n.path, node: n, ops: []sdk.Op{{Kind: sdk.OpSetACL, Path: n.path, ACL: acl, Version: sdk.AnyVersion}}}
 }

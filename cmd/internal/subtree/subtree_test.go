@@ -95,7 +95,7 @@ func TestQueueGoesOn(t *testing.T) {
 		s := start(t)
 		s.kinds = groveOps
 		err := s.write(s.plan(Options{}, withSequence("/q", 4000), Node{Path: "/q/job-0000000007"},
-			withSequence("/unknown", SequenceUnknown), Node{Path: "/unknown/job-0000000041"}, Node{Path: "/unknown/t-1700000000"}))
+			withSequence("/unknown", SequenceUnknown), Node{Path: "/unknown/job-0000000041"}, Node{Path: "/unknown/t-1700000000"}, Node{Path: "/unknown/0171234567"}))
 		got := []string{s.create("/q/job-", sdk.ModePersistentSequential, nil), s.create("/unknown/job-", sdk.ModePersistentSequential, nil)}
 		if err != nil || !slices.Equal(got, []string{"/q/job-0000004000", "/unknown/job-0000000042"}) {
 			t.Errorf("with Grove's operations %v: %q, %v", groveOps, got, err)
@@ -117,6 +117,55 @@ func TestParentAboveTheCopyGetsPastItsChild(t *testing.T) {
 	err := s.write(s.plan(Options{}, Node{Path: "/q", Above: true}, Node{Path: "/q/job-0000000002"}))
 	if got := s.node("/q").Sequence; err != nil || got != 3 {
 		t.Errorf("the counter is %d: %v", got, err)
+	}
+}
+
+// An earlier run has created the children and failed before the counter. The next run raises it.
+func TestRepeatedRunRaisesTheCounter(t *testing.T) {
+	s := start(t)
+	s.create("/q", sdk.ModePersistent, nil)
+	s.create("/q/job-0000000002", sdk.ModePersistent, nil)
+	err := s.write(s.plan(Options{}, withSequence("/q", SequenceUnknown), Node{Path: "/q/job-0000000002"}))
+	if got := s.node("/q").Sequence; err != nil || got != 3 {
+		t.Errorf("the counter is %d: %v", got, err)
+	}
+}
+
+// The copy of a private node is public. The secret that the node has now is never shown, also when the run fails.
+func TestLiveSecretStaysPrivate(t *testing.T) {
+	s := start(t)
+	login := client.Credential{Scheme: "digest", Secret: []byte("ann:secret")}
+	config := s.server.Config("b")
+	config.Auth = []client.Credential{login}
+	owner, err := client.Dial(t.Context(), config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer owner.Close()
+	stranger := s.client
+	s.client, s.logins = owner, config.Auth
+	s.create("/db", sdk.ModePersistent, []sdk.ACL{{Perms: sdk.PermAll, Identity: self}})
+	s.create("/z", sdk.ModePersistent, readOnly)
+	public := Node{Path: "/db", Data: []byte("placeholder"), ACL: readOnly}
+	err = s.write(s.plan(Options{}, public, Node{Path: "/z", Above: true}, Node{Path: "/z/a"}))
+	if _, _, seen := stranger.Get(t.Context(), "/db"); err == nil || !errors.Is(seen, sdk.CodeNoAuth) {
+		t.Errorf("after the error %v, a stranger reads with %v", err, seen)
+	}
+	plan := s.plan(Options{}, public)
+	if err := s.write(plan); err != nil || plan.Steps[0].Do != "set" || !slices.Equal(s.node("/db").ACL, readOnly) {
+		t.Errorf("the steps are %v: %v", plan.Steps, err)
+	}
+}
+
+// A new cluster gets the rules of the copy, and the nodes that are older than those rules.
+func TestRulesComeLast(t *testing.T) {
+	s := start(t)
+	rule := Node{Path: "/grove/validators/never", Data: []byte(`{"cel": "false", "paths": ["/z/*"]}`)}
+	if err := s.write(s.plan(Options{}, Node{Path: "/grove"}, Node{Path: "/grove/validators"}, rule, Node{Path: "/z"}, Node{Path: "/z/old"})); err != nil {
+		t.Fatal(err)
+	}
+	if err := s.write(s.plan(Options{}, Node{Path: "/z"}, Node{Path: "/z/new"})); !errors.Is(err, sdk.CodeBadArguments) {
+		t.Errorf("with the rule in force: %v", err)
 	}
 }
 

@@ -1,6 +1,7 @@
 package subtree
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,18 +30,31 @@ func (p *Plan) Try(ctx context.Context) error {
 	for _, s := range p.opening {
 		t.reopened[s.node] = !p.access.permits(s.node.live.ACL, s.node.needs)
 	}
-	steps := slices.Concat(p.batched, p.cycled)
-	for i := range steps {
-		if err := t.add(ctx, &steps[i]); err != nil {
+	for i := range p.batched {
+		if err := t.add(ctx, &p.batched[i]); err != nil {
 			return err
 		}
 	}
-	return t.flush(ctx)
+	if err := t.flush(ctx); err != nil {
+		return err
+	}
+	if t.number > 1 {
+		p.warn("the server has judged %d transactions, each without those before it; together they may exceed a quota", t.number)
+	}
+	for i := range p.cycled {
+		if err := cmp.Or(t.add(ctx, &p.cycled[i]), t.flush(ctx)); refusesCycle(err) {
+			p.leaveCounter(p.cycled[i].node, errors.Unwrap(err).Error())
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (p *Plan) tryACLs(ctx context.Context) error {
-	p.Untried += len(p.closing)
-	_, err := cli.Parallel(ctx, p.opening, func(ctx context.Context, s Step) (none struct{}, err error) {
+	existing := slices.DeleteFunc(slices.Clone(p.closing), func(s Step) bool { return s.node.isNew() || s.node.change == remove })
+	p.Untried += len(p.closing) - len(existing)
+	_, err := cli.Parallel(ctx, slices.Concat(p.opening, existing), func(ctx context.Context, s Step) (none struct{}, err error) {
 		op := s.ops[0]
 		op.Version = (s.node.live.Stat.Aversion ^ wrongVersion) & (1<<31 - 1)
 		if _, err = p.cluster.client.Do(ctx, op); errors.Is(err, sdk.CodeBadVersion) {
@@ -127,7 +141,7 @@ func (t *trial) canTry(s *Step, parents []*Step, size int) bool {
 		return false
 	case s.Do == "delete" && hasChildren && since != t.number:
 		return false
-	case t.number > 0 && sdk.Below(s.Path, sdk.GroveRoot): // a rule needs its module
+	case s.rank() > 0 && (t.number > 0 || len(parents) > 0): // a rule needs its module and its parent
 		return false
 	}
 	// The stop must not be what makes a request too long for the default limit.
@@ -140,9 +154,9 @@ func (t *trial) flush(ctx context.Context) error {
 		return nil
 	}
 	failed, err := t.cluster.sendSteps(ctx, append(t.steps, stop))
+	t.number, t.steps, t.has, t.size = t.number+1, nil, nil, 0
 	if failed == nil || failed.Do != stop.Do {
 		return fmt.Errorf("the real run would fail: %w", err)
 	}
-	t.number, t.steps, t.has, t.size = t.number+1, nil, nil, 0
 	return nil
 }

@@ -35,7 +35,7 @@ func (p *Plan) Write(ctx context.Context) error {
 	case closeErr != nil && err != nil:
 		return fmt.Errorf("%w; some ACLs may still allow you more than those of the copy: %w", err, closeErr)
 	case closeErr != nil:
-		return fmt.Errorf("the nodes are written, but some ACLs still allow you more than those of the copy: %w", closeErr)
+		return fmt.Errorf("the nodes are written, but some ACLs are not those of the copy, and may allow you more: %w", closeErr)
 	}
 	return err
 }
@@ -65,17 +65,32 @@ func (w *writer) setACLs(ctx context.Context, steps []Step) error {
 	return err
 }
 
-// closeACLs gives nodes their final ACLs. It skips those that are deleted or were not created, and those that the client was
-// never let into.
+// closingOp returns the operation of a closing step that suits the data which the node has now, or false if there is none.
+func closingOp(s *Step) (op sdk.Op, ok bool) {
+	op = s.ops[0]
+	switch n := s.node; {
+	case n.isNew():
+		return op, n.written != notApplied // otherwise another client may have created it
+	case n.change == set && n.written == notApplied:
+		op.ACL = n.live.ACL
+		return op, !HidesHashes(op.ACL)
+	case n.change == set && n.written == unknown:
+		op.ACL = n.narrowed
+	}
+	return op, len(op.ACL) > 0
+}
+
+// closeACLs takes back the permissions that the client has given itself. It skips the nodes that are deleted.
 func (w *writer) closeACLs(ctx context.Context, steps []Step) error {
 	_, err := cli.Parallel(ctx, steps, func(ctx context.Context, s Step) (none struct{}, err error) {
-		if s.node.isNew() && !s.node.written {
-			return none, nil // another client may have created it
+		op, ok := closingOp(&s)
+		if !ok {
+			return none, nil
 		}
 		attempts := 0
 		err = cli.Retry(ctx, func() error {
 			attempts++
-			_, err := w.cluster.client.Do(ctx, s.ops[0])
+			_, err := w.cluster.client.Do(ctx, op)
 			return err
 		})
 		if errors.Is(err, sdk.CodeNoNode) || attempts > 1 && errors.Is(err, sdk.CodeNoAuth) { // the lost attempt has closed it
@@ -90,9 +105,11 @@ func (w *writer) writeBatches(ctx context.Context) error {
 	for rest := w.batched; len(rest) > 0; {
 		steps := firstBatch(rest)
 		_, err := w.cluster.sendSteps(ctx, steps)
-		if err == nil || errors.Is(err, client.ErrUnknownOutcome) {
-			for i := range steps {
-				steps[i].node.written = true
+		for i := range steps {
+			if n := steps[i].node; err == nil {
+				n.written = applied
+			} else if errors.Is(err, client.ErrUnknownOutcome) {
+				n.written = max(n.written, unknown)
 			}
 		}
 		if err != nil {
@@ -108,8 +125,8 @@ func (w *writer) writeBatches(ctx context.Context) error {
 func (w *writer) cycleCounters(ctx context.Context) error {
 	for i := range w.cycled {
 		switch err := w.cluster.cycle(ctx, &w.cycled[i]); {
-		case errors.Is(err, sdk.CodeBadArguments), errors.Is(err, sdk.CodeNoAuth), errors.Is(err, sdk.CodeQuotaExceeded):
-			w.leave("the counter of %s is too low: %v", w.cycled[i].Path, err)
+		case refusesCycle(err):
+			w.leaveCounter(w.cycled[i].node, err.Error())
 		case err != nil:
 			return err
 		default:

@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode"
 
 	"go.yaml.in/yaml/v3"
 
@@ -187,6 +188,9 @@ func (f *importFile) readYAMLNode(item *yaml.Node) error {
 	fields := n.fields()
 	for _, key := range slices.Sorted(maps.Keys(merged)) {
 		value := merged[key]
+		if key == "sequence" && value.ShortTag() == "!!float" { // the decoder would cut off the fraction
+			return atLine(value.Line, wrongValue(key))
+		}
 		if err := readField(fields, key, value.Decode); err != nil {
 			return atLine(value.Line, err)
 		}
@@ -194,16 +198,27 @@ func (f *importFile) readYAMLNode(item *yaml.Node) error {
 	return f.add(item.Line, &n)
 }
 
-// syntaxError returns the error of the parser for which the text was more likely written.
+var (
+	jsonBeginning = regexp.MustCompile(`^\s*\[\s*(\{\s*"|$)`)
+	unknownAnchor = regexp.MustCompile(`^unknown anchor '(.*)'`)
+)
+
+// syntaxError returns the error of the parser for which the text was written, with its line.
 func syntaxError(text string, yamlErr error) error {
-	if strings.HasPrefix(strings.TrimSpace(text), "[") {
+	lineAt := func(offset int) int { return 1 + strings.Count(text[:max(offset, 0)], "\n") }
+	if jsonBeginning.MatchString(text) {
 		if syntax, ok := errors.AsType[*json.SyntaxError](json.Unmarshal([]byte(text), new(json.RawMessage))); ok {
-			return atLine(1+strings.Count(text[:max(syntax.Offset-1, 0)], "\n"), fmt.Errorf("no valid JSON: %w", syntax))
+			return atLine(lineAt(int(syntax.Offset)-1), fmt.Errorf("no valid JSON: %w", syntax))
 		}
 	}
-	message := strings.TrimPrefix(parse.OneLine(yamlErr), "yaml: ")
-	if !strings.HasPrefix(message, "line ") && !strings.Contains(message, "anchor") { // the parser does not name the first line
-		message = "line 1: " + message
+	err := errors.New(strings.TrimPrefix(parse.OneLine(yamlErr), "yaml: "))
+	switch anchor := unknownAnchor.FindStringSubmatch(err.Error()); {
+	case strings.HasPrefix(err.Error(), "line "):
+		return err
+	case anchor != nil:
+		return atLine(lineAt(strings.Index(text, "*"+anchor[1])), err)
+	case strings.Contains(err.Error(), "control characters"):
+		return atLine(lineAt(strings.IndexFunc(text, func(r rune) bool { return unicode.IsControl(r) && !strings.ContainsRune("\t\r\n\u0085", r) })), err)
 	}
-	return errors.New(message)
+	return atLine(1, err) // the parser does not name the first line
 }
