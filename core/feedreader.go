@@ -9,6 +9,7 @@ import (
 	"github.com/grove-coordination/grove/core/internal/backpressure"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/store"
+	"github.com/grove-coordination/grove/core/session"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -29,8 +30,9 @@ func (f *feedReaders) wake() { f.grown.signal() }
 type feedReader struct {
 	all    *feedReaders
 	filter feed.Filter
-	plain  bool  // the feed has details, and the reader has not asked for them
-	last   int64 // zxid of the last transaction it has passed
+	plain  bool           // the feed has details, and the reader has not asked for them
+	last   int64          // zxid of the last transaction it has passed
+	who    []sdk.Identity // it shows only what these may read; nil: everything
 
 	linger   linger
 	pressure *backpressure.Reader // nil without sdk.Following.Backpressure
@@ -38,11 +40,20 @@ type feedReader struct {
 
 // Follow implements sdk.Host.
 func (n *Node) Follow(_ context.Context, want sdk.Following) (sdk.Feed, error) {
+	return n.follow(nil, want)
+}
+
+// FollowAs implements sdk.IdentityReader.
+func (n *Node) FollowAs(_ context.Context, who []sdk.Identity, want sdk.Following) (sdk.Feed, error) {
+	return n.follow(session.Recognized(n.sessions, append([]sdk.Identity{}, who...)), want)
+}
+
+func (n *Node) follow(who []sdk.Identity, want sdk.Following) (sdk.Feed, error) {
 	filter, err := feed.NewFilter(want)
 	if err != nil {
 		return nil, fmt.Errorf("follow: %w", err)
 	}
-	r := &feedReader{all: n.feeds, filter: filter, last: want.From, linger: linger{base: want.Linger}, plain: n.cfg.Feed.Details && !want.Details}
+	r := &feedReader{all: n.feeds, who: who, filter: filter, last: want.From, linger: linger{base: want.Linger}, plain: n.cfg.Feed.Details && !want.Details}
 	if want.Backpressure {
 		r.pressure = n.backpressure.Add(want)
 	}
@@ -95,7 +106,7 @@ func (r *feedReader) pick(got []sdk.Transaction) int {
 	if r.plain {
 		feed.RemoveDetails(got)
 	}
-	if r.filter.Open() {
+	if r.filter.Open() && r.who == nil {
 		return len(got)
 	}
 	kept := 0
@@ -112,7 +123,10 @@ func (r *feedReader) pick(got []sdk.Transaction) int {
 // feed has grown.
 func (r *feedReader) take(dst []sdk.Transaction) (count int, grown <-chan struct{}, err error) {
 	r.all.store.View(func(s *fsm.State) {
-		switch count, err = r.read(s.Feed, dst); {
+		if count, err = r.read(s.Feed, dst); err == nil && r.who != nil {
+			count, err = r.keepReadable(s, dst[:count])
+		}
+		switch {
 		case err != nil:
 			count = 0
 		case count > 0:
@@ -123,6 +137,23 @@ func (r *feedReader) take(dst []sdk.Transaction) (count int, grown <-chan struct
 		}
 	})
 	return count, grown, err
+}
+
+// keepReadable removes what the reader's identities may not read. It returns the number of transactions before the first for
+// which the server cannot tell, or an error if that is the first.
+func (r *feedReader) keepReadable(s *fsm.State, got []sdk.Transaction) (int, error) {
+	for i := range got {
+		switch {
+		case s.KeepReadable(&got[i], r.who):
+		case len(r.filter.Pick(got[i]).Changes) == 0:
+			got[i] = sdk.Transaction{Zxid: got[i].Zxid}
+		case i == 0:
+			return 0, &sdk.CompactedError{Floor: got[0].Zxid}
+		default:
+			return i, nil
+		}
+	}
+	return len(got), nil
 }
 
 // Close implements sdk.Feed.

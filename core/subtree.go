@@ -12,11 +12,15 @@ import (
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/store"
+	"github.com/grove-coordination/grove/core/session"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
 )
 
-var _ sdk.Snapshotter = (*Node)(nil)
+var (
+	_ sdk.Snapshotter    = (*Node)(nil)
+	_ sdk.IdentityReader = (*Node)(nil)
+)
 
 const (
 	maxSnapshots = 8               // at a time
@@ -26,13 +30,24 @@ const (
 // Snapshot implements sdk.Snapshotter. As long as it is open the tree keeps aside what is written and what is deleted, so
 // there are few at a time, and none for long.
 func (n *Node) Snapshot(_ context.Context, path string) (sdk.Snapshot, error) {
+	return n.subtrees.show([]sdk.Identity{sdk.Super}, path)
+}
+
+// SnapshotAs implements sdk.IdentityReader.
+func (n *Node) SnapshotAs(_ context.Context, who []sdk.Identity, path string) (sdk.Snapshot, error) {
+	return n.subtrees.show(session.Recognized(n.sessions, slices.Clone(who)), path)
+}
+
+// show opens a snapshot of what some identities may read at and below a path.
+func (all *subtrees) show(who []sdk.Identity, path string) (sdk.Snapshot, error) {
 	if err := sdk.ValidatePath(path); err != nil {
 		return nil, fmt.Errorf("snapshot of %q: %w", path, err)
 	}
-	s, err := n.subtrees.capture(path)
+	s, err := all.capture(path)
 	if err != nil {
 		return nil, fmt.Errorf("snapshot of %s: %w", path, err)
 	}
+	s.who = who
 	return s, nil
 }
 
@@ -80,6 +95,7 @@ type subtree struct {
 	all   *subtrees
 	zxid  int64
 	until time.Time
+	who   []sdk.Identity // it shows only what these may read
 
 	mu    sync.Mutex // guards all below; taken before the state
 	image *tree.Image
@@ -119,7 +135,7 @@ func (s *subtree) Next(ctx context.Context, dst []sdk.Change) (int, error) {
 func (s *subtree) keep(nodes []tree.Node, dst []sdk.Change) (kept int) {
 	for i := range nodes {
 		node := &nodes[i]
-		if feed.Skip(node.Path) {
+		if feed.Skip(node.Path) || !tree.Permits(node.ACL, s.who, sdk.PermRead) {
 			continue
 		}
 		dst[kept] = sdk.Change{

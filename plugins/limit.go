@@ -46,11 +46,24 @@ func (l *limited) Open(ctx context.Context, login sdk.Login) (sdk.Session, error
 
 // Follow implements sdk.Host.
 func (l *limited) Follow(ctx context.Context, want sdk.Following) (sdk.Feed, error) {
+	return l.follow(want, func(want sdk.Following) (sdk.Feed, error) { return l.Host.Follow(ctx, want) })
+}
+
+// FollowAs implements sdk.IdentityReader. The identities need no grant, because they only hide changes.
+func (l *limited) FollowAs(ctx context.Context, who []sdk.Identity, want sdk.Following) (sdk.Feed, error) {
+	host, ok := l.Host.(sdk.IdentityReader)
+	if !ok {
+		return nil, fmt.Errorf("feed for an identity: %w", sdk.CodeUnimplemented)
+	}
+	return l.follow(want, func(want sdk.Following) (sdk.Feed, error) { return host.FollowAs(ctx, who, want) })
+}
+
+func (l *limited) follow(want sdk.Following, open func(sdk.Following) (sdk.Feed, error)) (sdk.Feed, error) {
 	if len(l.grant.feed) == 0 {
 		return nil, fmt.Errorf("feed is not granted to this plugin: %w", sdk.CodeNoAuth)
 	}
 	want.Linger, want.Backpressure = l.pace.linger, want.Backpressure && l.pace.backpressure
-	feed, err := l.Host.Follow(ctx, want)
+	feed, err := open(want)
 	if err != nil {
 		return nil, err
 	}
@@ -60,13 +73,29 @@ func (l *limited) Follow(ctx context.Context, want sdk.Following) (sdk.Feed, err
 // Snapshot implements sdk.Snapshotter: of what may be followed, all of it.
 func (l *limited) Snapshot(ctx context.Context, path string) (sdk.Snapshot, error) {
 	host, ok := l.Host.(sdk.Snapshotter)
-	switch {
-	case !ok:
-		return nil, fmt.Errorf("snapshot: %w", sdk.CodeUnimplemented)
-	case allowBelow(l.grant.feed, path) != sdk.OK:
-		return nil, fmt.Errorf("snapshot of %s is not granted to this plugin: %w", path, sdk.CodeNoAuth)
+	if err := l.checkSnapshot(ok, path); err != nil {
+		return nil, err
 	}
 	return host.Snapshot(ctx, path)
+}
+
+// SnapshotAs implements sdk.IdentityReader.
+func (l *limited) SnapshotAs(ctx context.Context, who []sdk.Identity, path string) (sdk.Snapshot, error) {
+	host, ok := l.Host.(sdk.IdentityReader)
+	if err := l.checkSnapshot(ok, path); err != nil {
+		return nil, err
+	}
+	return host.SnapshotAs(ctx, who, path)
+}
+
+func (l *limited) checkSnapshot(hostCan bool, path string) error {
+	switch {
+	case !hostCan:
+		return fmt.Errorf("snapshot: %w", sdk.CodeUnimplemented)
+	case allowBelow(l.grant.feed, path) != sdk.OK:
+		return fmt.Errorf("snapshot of %s is not granted to this plugin: %w", path, sdk.CodeNoAuth)
+	}
+	return nil
 }
 
 // limitedFeed is a feed without the changes that are not granted. A transaction of which nothing is left becomes a

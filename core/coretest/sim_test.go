@@ -31,6 +31,7 @@ const (
 	clients     = 3 // that pause between their requests
 	busyClients = 2 // that do not
 	lockers     = 3
+	tenants     = 2           // that take a lock with a lease
 	checking    = time.Minute // the timeout of the check for linearizability
 )
 
@@ -42,6 +43,7 @@ type found struct {
 	changes   int                 // of the members
 	lost      int                 // bytes in power cuts
 	locked    int                 // how often a client has got the lock
+	leased    int                 // likewise with a lease
 	compared  int                 // how often a node has found its data equal to that of the others
 	forgot    int                 // nodes that have lost all they had
 	played    string              // the faults
@@ -121,8 +123,14 @@ func (f *found) work(s *script, seed uint64, bug Bug) {
 		l := &locker{id: id, cluster: s.Cluster, lock: s.lock, rand: rand.New(rand.NewPCG(seed, uint64(100+id)))}
 		running.Go(func() { l.run(ctx) })
 	}
+	leased := &leasedLock{violated: s.lock.violated}
+	for id := range tenants {
+		t := &tenant{cluster: s.Cluster, lock: leased, rand: rand.New(rand.NewPCG(seed, uint64(200+id)))}
+		running.Go(func() { t.run(ctx) })
+	}
 	s.sleep(20*time.Millisecond, 200*time.Millisecond)
 	s.run()
+	f.leased = int(leased.taken.Load())
 }
 
 // compare takes from each node what it has.
@@ -143,7 +151,7 @@ func (f *found) compare(t *testing.T, c *Cluster) {
 func (f *found) check() error {
 	errs := []error{f.Broken(), f.Linearizable(checking), f.Kept(f.committed[0])}
 	for i, all := range f.committed {
-		errs = append(errs, Ordered(all), Released(all))
+		errs = append(errs, Ordered(all), Released(all), leasedTogether(all))
 		if short := f.committed[0]; len(all) < len(short) || !reflect.DeepEqual(all[:len(short)], short) {
 			errs = append(errs, fmt.Errorf("what was committed on the first node and number %d differs", i+1))
 		}
@@ -229,6 +237,7 @@ func TestSimulation(t *testing.T) {
 			sum.add("bytes lost in power cuts", f.lost)
 			sum.add("lost data folders", f.forgot)
 			sum.add("locks taken", f.locked)
+			sum.add("locks taken with a lease", f.leased)
 		})
 	}
 }

@@ -68,11 +68,11 @@ func (b *border) handle(ctx context.Context, d delivery) error {
 		})
 	case *pluginpb.Frame_Follow:
 		return b.begin(ctx, id, body.Follow.GetWindow(), func(ctx context.Context, s *served) error {
-			return b.feed(ctx, s, following(body.Follow))
+			return b.feed(ctx, s, following(body.Follow), body.Follow.GetReader())
 		})
 	case *pluginpb.Frame_Snapshot:
 		return b.begin(ctx, id, body.Snapshot.GetWindow(), func(ctx context.Context, s *served) error {
-			return b.snapshot(ctx, s, string(body.Snapshot.GetPath()))
+			return b.snapshot(ctx, s, string(body.Snapshot.GetPath()), body.Snapshot.GetReader())
 		})
 	case *pluginpb.Frame_StatusRequest:
 		return b.begin(ctx, id, 1, b.status)

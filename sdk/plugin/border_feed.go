@@ -3,6 +3,7 @@ package plugin
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/plugin/pluginpb"
@@ -10,14 +11,14 @@ import (
 
 // feed follows the change log for the plugin until it closes the feed or the feed fails. A plugin that does not
 // take leaves the feed where it is; when the core no longer keeps what comes next, Next says so.
-func (b *border) feed(ctx context.Context, s *served, want sdk.Following) error {
-	feed, err := b.host.Follow(ctx, want)
+func (b *border) feed(ctx context.Context, s *served, want sdk.Following, reader *pluginpb.Reader) error {
+	feed, err := b.openFeed(ctx, want, reader)
 	if err != nil {
 		return err
 	}
 	b.traffic.feeds.Add(1)
 	defer b.traffic.feeds.Add(-1)
-	err = b.tell(ctx, s, &pluginpb.Frame{Body: &pluginpb.Frame_Followed{Followed: &pluginpb.Followed{}}})
+	err = b.tell(ctx, s, &pluginpb.Frame{Body: &pluginpb.Frame_Followed{Followed: &pluginpb.Followed{ForReader: reader != nil}}})
 	if err == nil {
 		err = forwardAll(ctx, b, s, feed.Next, cargo[sdk.Transaction]{transactionSize, transactionsFrame, func(cost int, list []sdk.Transaction) {
 			b.traffic.transactions.Add(int64(len(list)))
@@ -25,6 +26,16 @@ func (b *border) feed(ctx context.Context, s *served, want sdk.Following) error 
 		}})
 	}
 	return errors.Join(err, feed.Close())
+}
+
+func (b *border) openFeed(ctx context.Context, want sdk.Following, reader *pluginpb.Reader) (sdk.Feed, error) {
+	if reader == nil {
+		return b.host.Follow(ctx, want)
+	}
+	if host, ok := b.host.(sdk.IdentityReader); ok {
+		return host.FollowAs(ctx, each(reader.GetIdentities(), identityOf), want)
+	}
+	return nil, fmt.Errorf("feed for an identity: %w", sdk.CodeUnimplemented)
 }
 
 func following(f *pluginpb.Follow) sdk.Following {

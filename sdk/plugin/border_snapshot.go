@@ -11,23 +11,29 @@ import (
 
 // snapshot sends a part of the tree to the plugin; io.EOF ends it. A plugin that does not take holds up nothing but its
 // own snapshot.
-func (b *border) snapshot(ctx context.Context, s *served, path string) error {
-	host, ok := b.host.(sdk.Snapshotter)
-	if !ok {
-		return fmt.Errorf("snapshot: %w", sdk.CodeUnimplemented)
-	}
-	snapshot, err := host.Snapshot(ctx, path)
+func (b *border) snapshot(ctx context.Context, s *served, path string, reader *pluginpb.Reader) error {
+	snapshot, err := b.openSnapshot(ctx, path, reader)
 	if err != nil {
 		return err
 	}
 	b.traffic.snapshots.Add(1)
 	defer b.traffic.snapshots.Add(-1)
-	begun := &pluginpb.Snapshotted{Zxid: snapshot.Zxid()}
+	begun := &pluginpb.Snapshotted{Zxid: snapshot.Zxid(), ForReader: reader != nil}
 	err = b.tell(ctx, s, &pluginpb.Frame{Body: &pluginpb.Frame_Snapshotted{Snapshotted: begun}})
 	if err == nil {
 		err = forwardAll(ctx, b, s, snapshot.Next, cargo[sdk.Change]{changeSize, changesFrame, func(int, []sdk.Change) {}})
 	}
 	return errors.Join(err, snapshot.Close())
+}
+
+func (b *border) openSnapshot(ctx context.Context, path string, reader *pluginpb.Reader) (sdk.Snapshot, error) {
+	if host, ok := b.host.(sdk.Snapshotter); ok && reader == nil {
+		return host.Snapshot(ctx, path)
+	}
+	if host, ok := b.host.(sdk.IdentityReader); ok && reader != nil {
+		return host.SnapshotAs(ctx, each(reader.GetIdentities(), identityOf), path)
+	}
+	return nil, fmt.Errorf("snapshot: %w", sdk.CodeUnimplemented)
 }
 
 func changesFrame(list []sdk.Change) *pluginpb.Frame {

@@ -2,6 +2,7 @@ package plugin
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 
@@ -21,8 +22,9 @@ type remote struct {
 }
 
 var (
-	_ sdk.Host        = (*remote)(nil)
-	_ sdk.Snapshotter = (*remote)(nil)
+	_ sdk.Host           = (*remote)(nil)
+	_ sdk.Snapshotter    = (*remote)(nil)
+	_ sdk.IdentityReader = (*remote)(nil)
 )
 
 // call is one session, feed or request of this plugin.
@@ -52,7 +54,19 @@ func (r *remote) Open(ctx context.Context, l sdk.Login) (sdk.Session, error) {
 
 // Follow implements sdk.Host.
 func (r *remote) Follow(ctx context.Context, want sdk.Following) (sdk.Feed, error) {
-	follow := &pluginpb.Follow{From: want.From, Window: feedWindow, Details: want.Details, Backpressure: want.Backpressure}
+	return r.follow(ctx, nil, want)
+}
+
+// FollowAs implements sdk.IdentityReader.
+func (r *remote) FollowAs(ctx context.Context, who []sdk.Identity, want sdk.Following) (sdk.Feed, error) {
+	return r.follow(ctx, &pluginpb.Reader{Identities: each(who, identity)}, want)
+}
+
+// errIgnoresReader is the error for a server of release 0.2.0, which would show everything.
+var errIgnoresReader = fmt.Errorf("the server cannot limit a feed or a snapshot to an identity: %w", sdk.CodeUnimplemented)
+
+func (r *remote) follow(ctx context.Context, reader *pluginpb.Reader, want sdk.Following) (sdk.Feed, error) {
+	follow := &pluginpb.Follow{Reader: reader, From: want.From, Window: feedWindow, Details: want.Details, Backpressure: want.Backpressure}
 	for _, path := range want.Paths {
 		follow.Paths = append(follow.Paths, []byte(path))
 	}
@@ -66,12 +80,25 @@ func (r *remote) Follow(ctx context.Context, want sdk.Following) (sdk.Feed, erro
 	if frame.GetFollowed() == nil {
 		return nil, r.odd(c, frame)
 	}
-	return newFeed(r, c), nil
+	feed := newFeed(r, c)
+	if reader != nil && !frame.GetFollowed().GetForReader() {
+		return nil, errors.Join(errIgnoresReader, feed.Close())
+	}
+	return feed, nil
 }
 
 // Snapshot implements sdk.Snapshotter.
 func (r *remote) Snapshot(ctx context.Context, path string) (sdk.Snapshot, error) {
-	request := &pluginpb.Snapshot{Path: []byte(path), Window: feedWindow}
+	return r.snapshot(ctx, nil, path)
+}
+
+// SnapshotAs implements sdk.IdentityReader.
+func (r *remote) SnapshotAs(ctx context.Context, who []sdk.Identity, path string) (sdk.Snapshot, error) {
+	return r.snapshot(ctx, &pluginpb.Reader{Identities: each(who, identity)}, path)
+}
+
+func (r *remote) snapshot(ctx context.Context, reader *pluginpb.Reader, path string) (sdk.Snapshot, error) {
+	request := &pluginpb.Snapshot{Reader: reader, Path: []byte(path), Window: feedWindow}
 	c, frame, err := r.ask(ctx, &pluginpb.Frame{Body: &pluginpb.Frame_Snapshot{Snapshot: request}})
 	if err != nil {
 		return nil, err
@@ -80,7 +107,11 @@ func (r *remote) Snapshot(ctx context.Context, path string) (sdk.Snapshot, error
 	if begun == nil {
 		return nil, r.odd(c, frame)
 	}
-	return newSnapshot(r, c, begun.GetZxid()), nil
+	snapshot := newSnapshot(r, c, begun.GetZxid())
+	if reader != nil && !begun.GetForReader() {
+		return nil, errors.Join(errIgnoresReader, snapshot.Close())
+	}
+	return snapshot, nil
 }
 
 // Status implements sdk.Host.

@@ -125,6 +125,29 @@ func (f *Faults) Open(ctx context.Context, login sdk.Login) (sdk.Session, error)
 
 // Follow implements sdk.Host.
 func (f *Faults) Follow(ctx context.Context, want sdk.Following) (sdk.Feed, error) {
+	return f.follow(ctx, want, func() (sdk.Feed, error) { return f.host.Follow(ctx, want) })
+}
+
+// FollowAs implements sdk.IdentityReader, if the host does.
+func (f *Faults) FollowAs(ctx context.Context, who []sdk.Identity, want sdk.Following) (sdk.Feed, error) {
+	if host, ok := f.host.(sdk.IdentityReader); ok {
+		return f.follow(ctx, want, func() (sdk.Feed, error) { return host.FollowAs(ctx, who, want) })
+	}
+	return nil, fmt.Errorf("feed for an identity: %w", sdk.CodeUnimplemented)
+}
+
+// SnapshotAs implements sdk.IdentityReader, if the host does.
+func (f *Faults) SnapshotAs(ctx context.Context, who []sdk.Identity, path string) (sdk.Snapshot, error) {
+	if err := f.refused(0); err != nil {
+		return nil, err
+	}
+	if host, ok := f.host.(sdk.IdentityReader); ok {
+		return host.SnapshotAs(ctx, who, path)
+	}
+	return nil, fmt.Errorf("snapshot for an identity: %w", sdk.CodeUnimplemented)
+}
+
+func (f *Faults) follow(ctx context.Context, want sdk.Following, open func() (sdk.Feed, error)) (sdk.Feed, error) {
 	f.set(func() { f.counts.Followed++; f.counts.From = append(f.counts.From, want.From) })
 	if err := f.wait(ctx, false); err != nil {
 		return nil, err
@@ -132,7 +155,7 @@ func (f *Faults) Follow(ctx context.Context, want sdk.Following) (sdk.Feed, erro
 	if err := f.refused(want.From - f.lowest()); err != nil {
 		return nil, err
 	}
-	feed, err := f.host.Follow(ctx, want)
+	feed, err := open()
 	if err != nil {
 		return nil, err
 	}

@@ -52,6 +52,11 @@ type Live struct {
 	sdk.Attributes
 }
 
+// IsTransient reports whether the node is deleted with a session or a lease.
+func (n *Live) IsTransient() bool {
+	return n.Stat.EphemeralOwner != 0 || n.Lease != 0 && n.Stat.NumChildren == 0
+}
+
 // Get reads a node. It returns nil if there is none.
 func (c *Cluster) Get(ctx context.Context, path string) (*Live, error) {
 	n, err := c.get(ctx, path)

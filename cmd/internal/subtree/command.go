@@ -65,7 +65,7 @@ func (c *Command) print(out *cli.Output, plan *Plan) error {
 		return out.PrintJSON(plan)
 	}
 	if len(plan.Ephemerals) > 0 {
-		fmt.Fprintf(out.Stderr, "%s left out, such as %s: they belong to sessions\n", count(len(plan.Ephemerals), "ephemeral node"), plan.Ephemerals[0])
+		fmt.Fprintf(out.Stderr, "%s left out, such as %s: they belong to sessions or leases\n", count(len(plan.Ephemerals), "ephemeral node"), plan.Ephemerals[0])
 	}
 	if len(plan.Newer) > 0 {
 		fmt.Fprintf(out.Stderr, "%s not in the backup, such as %s: --delete deletes them\n", count(len(plan.Newer), "node"), plan.Newer[0])

@@ -138,8 +138,8 @@ func (c *comparison) decide(p *pair, tellsKinds bool, plan *Plan) error {
 	case n.Above:
 	case c.OnlyNew:
 		return ExistsError(p.path)
-	case live.Stat.EphemeralOwner != 0 && c.Exact:
-		plan.leave("%s is an ephemeral node now, and stays with its session", p.path)
+	case (live.Stat.EphemeralOwner != 0 || live.Lease != 0) && c.Exact:
+		plan.leave("%s belongs to a session or a lease now, and stays so", p.path)
 		p.copied = &Node{Path: p.path, Above: true}
 	default:
 		if (n.Data == nil) != (live.Data == nil) || !bytes.Equal(n.Data, live.Data) {
@@ -162,8 +162,8 @@ func (p *pair) obstacleToReplace() string {
 	switch {
 	case p.live.Stat.NumChildren > 0:
 		return "it has children"
-	case p.live.Stat.EphemeralOwner != 0:
-		return "it belongs to a session"
+	case p.live.IsTransient():
+		return "it belongs to a session or a lease"
 	case p.copied.ACL == nil && HidesHashes(p.live.ACL):
 		return "the server hides a part of its ACL"
 	}
@@ -178,7 +178,7 @@ func (c *comparison) decideOthers(plan *Plan) {
 		}
 		switch {
 		case p.live == nil: // another client has deleted it
-		case p.live.Stat.EphemeralOwner != 0 || p.path == sdk.GroveRoot:
+		case p.live.Stat.EphemeralOwner != 0 || p.live.Lease != 0 || p.path == sdk.GroveRoot:
 			p.parent.blocked = true
 		case !c.Delete:
 			plan.Newer = append(plan.Newer, p.path)

@@ -69,7 +69,7 @@ func (i *Importer) Finish() error {
 		m.Migration.Phase = PhaseServing
 		m.Time = max(i.last.Time, 1) // at 0 the clock would not run
 		m.Steady = m.Time
-		m.Feed = feed.NewAfter(m.feedLimits, m.Zxid)
+		m.Feed, m.acls = feed.NewAfter(m.feedLimits, m.Zxid), aclLog{after: m.Zxid}
 		m.skipEnsembleEpochs()
 	}
 	return nil

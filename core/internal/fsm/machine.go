@@ -40,7 +40,7 @@ func (m *Machine) Observe(clients Clients, server Server) { m.clients, m.server 
 // Replace makes s the state of the machine, and notifies nobody. The caller must not use s afterwards.
 func (m *Machine) Replace(s *State) {
 	m.State = *s
-	m.lastPrivate = m.Zxid
+	m.lastPrivate, m.acls = m.Zxid, aclLog{after: m.Zxid}
 	m.Tree.SetCalendar(m.Calendar)
 	m.Feed.SetCalendar(m.Calendar)
 	m.Roster.SetLevel(uint64(m.Level))

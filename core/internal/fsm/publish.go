@@ -34,6 +34,9 @@ func (m *Machine) broadcast(time, session int64, known details, effects []tree.E
 		m.notePrivate(e)
 		m.clients.Changed(e)
 		if !feed.Skip(e.Path) {
+			if e.Private {
+				m.acls.note(m.Zxid, len(changes), e.ACL, m.Feed.Floor())
+			}
 			changes = append(changes, e.Change)
 			if known.room > 0 {
 				changes[len(changes)-1].Previous = known.previous(e)

@@ -29,6 +29,7 @@ type State struct {
 	Migration Migration
 
 	lastPrivate int64 // no node has become private after this zxid; see private.go
+	acls        aclLog
 }
 
 // The nodes below which the validators are stored.

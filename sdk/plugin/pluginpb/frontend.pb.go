@@ -84,7 +84,7 @@ func (x Fault_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Fault_Kind.Descriptor instead.
 func (Fault_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{23, 0}
+	return file_frontend_proto_rawDescGZIP(), []int{24, 0}
 }
 
 type DescribeRequest struct {
@@ -968,6 +968,7 @@ type Follow struct {
 	Kinds         []uint32               `protobuf:"varint,4,rep,packed,name=kinds,proto3" json:"kinds,omitempty"`        // of changes, as in Change.kind; none: every kind
 	Details       bool                   `protobuf:"varint,5,opt,name=details,proto3" json:"details,omitempty"`           // asks for Transaction.writer and Change.previous, which need the key feed.details
 	Backpressure  bool                   `protobuf:"varint,6,opt,name=backpressure,proto3" json:"backpressure,omitempty"` // asks the core to slow down writes rather than let this feed miss any; the operator must allow it
+	Reader        *Reader                `protobuf:"bytes,7,opt,name=reader,proto3" json:"reader,omitempty"`              // absent: the feed ignores ACLs
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1044,15 +1045,68 @@ func (x *Follow) GetBackpressure() bool {
 	return false
 }
 
+func (x *Follow) GetReader() *Reader {
+	if x != nil {
+		return x.Reader
+	}
+	return nil
+}
+
+// Reader asks for only what the ACLs let these identities read. None stand for a client without a login.
+type Reader struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Identities    []*Identity            `protobuf:"bytes,1,rep,name=identities,proto3" json:"identities,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Reader) Reset() {
+	*x = Reader{}
+	mi := &file_frontend_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Reader) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Reader) ProtoMessage() {}
+
+func (x *Reader) ProtoReflect() protoreflect.Message {
+	mi := &file_frontend_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Reader.ProtoReflect.Descriptor instead.
+func (*Reader) Descriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *Reader) GetIdentities() []*Identity {
+	if x != nil {
+		return x.Identities
+	}
+	return nil
+}
+
 type Followed struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
+	ForReader     bool                   `protobuf:"varint,1,opt,name=for_reader,json=forReader,proto3" json:"for_reader,omitempty"` // confirms Follow.reader. Release 0.2.0 ignores that field, and shows everything: close the feed then
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Followed) Reset() {
 	*x = Followed{}
-	mi := &file_frontend_proto_msgTypes[13]
+	mi := &file_frontend_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1064,7 +1118,7 @@ func (x *Followed) String() string {
 func (*Followed) ProtoMessage() {}
 
 func (x *Followed) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[13]
+	mi := &file_frontend_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1077,7 +1131,14 @@ func (x *Followed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Followed.ProtoReflect.Descriptor instead.
 func (*Followed) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{13}
+	return file_frontend_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *Followed) GetForReader() bool {
+	if x != nil {
+		return x.ForReader
+	}
+	return false
 }
 
 type Transactions struct {
@@ -1089,7 +1150,7 @@ type Transactions struct {
 
 func (x *Transactions) Reset() {
 	*x = Transactions{}
-	mi := &file_frontend_proto_msgTypes[14]
+	mi := &file_frontend_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1101,7 +1162,7 @@ func (x *Transactions) String() string {
 func (*Transactions) ProtoMessage() {}
 
 func (x *Transactions) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[14]
+	mi := &file_frontend_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1114,7 +1175,7 @@ func (x *Transactions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Transactions.ProtoReflect.Descriptor instead.
 func (*Transactions) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{14}
+	return file_frontend_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Transactions) GetTransactions() []*Transaction {
@@ -1129,13 +1190,14 @@ type Snapshot struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Path          []byte                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
 	Window        uint32                 `protobuf:"varint,2,opt,name=window,proto3" json:"window,omitempty"` // bytes
+	Reader        *Reader                `protobuf:"bytes,3,opt,name=reader,proto3" json:"reader,omitempty"`  // absent: the snapshot ignores ACLs
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Snapshot) Reset() {
 	*x = Snapshot{}
-	mi := &file_frontend_proto_msgTypes[15]
+	mi := &file_frontend_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1147,7 +1209,7 @@ func (x *Snapshot) String() string {
 func (*Snapshot) ProtoMessage() {}
 
 func (x *Snapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[15]
+	mi := &file_frontend_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1160,7 +1222,7 @@ func (x *Snapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshot.ProtoReflect.Descriptor instead.
 func (*Snapshot) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{15}
+	return file_frontend_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Snapshot) GetPath() []byte {
@@ -1177,16 +1239,24 @@ func (x *Snapshot) GetWindow() uint32 {
 	return 0
 }
 
+func (x *Snapshot) GetReader() *Reader {
+	if x != nil {
+		return x.Reader
+	}
+	return nil
+}
+
 type Snapshotted struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Zxid          int64                  `protobuf:"varint,1,opt,name=zxid,proto3" json:"zxid,omitempty"`
+	ForReader     bool                   `protobuf:"varint,2,opt,name=for_reader,json=forReader,proto3" json:"for_reader,omitempty"` // confirms Snapshot.reader, as in Followed
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Snapshotted) Reset() {
 	*x = Snapshotted{}
-	mi := &file_frontend_proto_msgTypes[16]
+	mi := &file_frontend_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1198,7 +1268,7 @@ func (x *Snapshotted) String() string {
 func (*Snapshotted) ProtoMessage() {}
 
 func (x *Snapshotted) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[16]
+	mi := &file_frontend_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1211,7 +1281,7 @@ func (x *Snapshotted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshotted.ProtoReflect.Descriptor instead.
 func (*Snapshotted) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{16}
+	return file_frontend_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Snapshotted) GetZxid() int64 {
@@ -1219,6 +1289,13 @@ func (x *Snapshotted) GetZxid() int64 {
 		return x.Zxid
 	}
 	return 0
+}
+
+func (x *Snapshotted) GetForReader() bool {
+	if x != nil {
+		return x.ForReader
+	}
+	return false
 }
 
 type Changes struct {
@@ -1230,7 +1307,7 @@ type Changes struct {
 
 func (x *Changes) Reset() {
 	*x = Changes{}
-	mi := &file_frontend_proto_msgTypes[17]
+	mi := &file_frontend_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1242,7 +1319,7 @@ func (x *Changes) String() string {
 func (*Changes) ProtoMessage() {}
 
 func (x *Changes) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[17]
+	mi := &file_frontend_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1255,7 +1332,7 @@ func (x *Changes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Changes.ProtoReflect.Descriptor instead.
 func (*Changes) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{17}
+	return file_frontend_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Changes) GetChanges() []*Change {
@@ -1273,7 +1350,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_frontend_proto_msgTypes[18]
+	mi := &file_frontend_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1285,7 +1362,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[18]
+	mi := &file_frontend_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1298,7 +1375,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{18}
+	return file_frontend_proto_rawDescGZIP(), []int{19}
 }
 
 type Close struct {
@@ -1309,7 +1386,7 @@ type Close struct {
 
 func (x *Close) Reset() {
 	*x = Close{}
-	mi := &file_frontend_proto_msgTypes[19]
+	mi := &file_frontend_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1321,7 +1398,7 @@ func (x *Close) String() string {
 func (*Close) ProtoMessage() {}
 
 func (x *Close) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[19]
+	mi := &file_frontend_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1334,7 +1411,7 @@ func (x *Close) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Close.ProtoReflect.Descriptor instead.
 func (*Close) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{19}
+	return file_frontend_proto_rawDescGZIP(), []int{20}
 }
 
 type Credit struct {
@@ -1346,7 +1423,7 @@ type Credit struct {
 
 func (x *Credit) Reset() {
 	*x = Credit{}
-	mi := &file_frontend_proto_msgTypes[20]
+	mi := &file_frontend_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1358,7 +1435,7 @@ func (x *Credit) String() string {
 func (*Credit) ProtoMessage() {}
 
 func (x *Credit) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[20]
+	mi := &file_frontend_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1371,7 +1448,7 @@ func (x *Credit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Credit.ProtoReflect.Descriptor instead.
 func (*Credit) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{20}
+	return file_frontend_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Credit) GetBytes() uint32 {
@@ -1392,7 +1469,7 @@ type Ready struct {
 
 func (x *Ready) Reset() {
 	*x = Ready{}
-	mi := &file_frontend_proto_msgTypes[21]
+	mi := &file_frontend_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1404,7 +1481,7 @@ func (x *Ready) String() string {
 func (*Ready) ProtoMessage() {}
 
 func (x *Ready) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[21]
+	mi := &file_frontend_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1417,7 +1494,7 @@ func (x *Ready) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ready.ProtoReflect.Descriptor instead.
 func (*Ready) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{21}
+	return file_frontend_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Ready) GetWhere() string {
@@ -1450,7 +1527,7 @@ type Ended struct {
 
 func (x *Ended) Reset() {
 	*x = Ended{}
-	mi := &file_frontend_proto_msgTypes[22]
+	mi := &file_frontend_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1462,7 +1539,7 @@ func (x *Ended) String() string {
 func (*Ended) ProtoMessage() {}
 
 func (x *Ended) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[22]
+	mi := &file_frontend_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1475,7 +1552,7 @@ func (x *Ended) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ended.ProtoReflect.Descriptor instead.
 func (*Ended) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{22}
+	return file_frontend_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Ended) GetFault() *Fault {
@@ -1498,7 +1575,7 @@ type Fault struct {
 
 func (x *Fault) Reset() {
 	*x = Fault{}
-	mi := &file_frontend_proto_msgTypes[23]
+	mi := &file_frontend_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1510,7 +1587,7 @@ func (x *Fault) String() string {
 func (*Fault) ProtoMessage() {}
 
 func (x *Fault) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[23]
+	mi := &file_frontend_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1523,7 +1600,7 @@ func (x *Fault) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fault.ProtoReflect.Descriptor instead.
 func (*Fault) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{23}
+	return file_frontend_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Fault) GetText() string {
@@ -1564,7 +1641,7 @@ type Identity struct {
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_frontend_proto_msgTypes[24]
+	mi := &file_frontend_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1576,7 +1653,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[24]
+	mi := &file_frontend_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1589,7 +1666,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{24}
+	return file_frontend_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Identity) GetScheme() []byte {
@@ -1616,7 +1693,7 @@ type ACL struct {
 
 func (x *ACL) Reset() {
 	*x = ACL{}
-	mi := &file_frontend_proto_msgTypes[25]
+	mi := &file_frontend_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1628,7 +1705,7 @@ func (x *ACL) String() string {
 func (*ACL) ProtoMessage() {}
 
 func (x *ACL) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[25]
+	mi := &file_frontend_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1641,7 +1718,7 @@ func (x *ACL) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ACL.ProtoReflect.Descriptor instead.
 func (*ACL) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{25}
+	return file_frontend_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ACL) GetPerms() int32 {
@@ -1672,7 +1749,7 @@ type Watches struct {
 
 func (x *Watches) Reset() {
 	*x = Watches{}
-	mi := &file_frontend_proto_msgTypes[26]
+	mi := &file_frontend_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1684,7 +1761,7 @@ func (x *Watches) String() string {
 func (*Watches) ProtoMessage() {}
 
 func (x *Watches) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[26]
+	mi := &file_frontend_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1697,7 +1774,7 @@ func (x *Watches) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watches.ProtoReflect.Descriptor instead.
 func (*Watches) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{26}
+	return file_frontend_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Watches) GetRelativeZxid() int64 {
@@ -1770,7 +1847,7 @@ type Op struct {
 
 func (x *Op) Reset() {
 	*x = Op{}
-	mi := &file_frontend_proto_msgTypes[27]
+	mi := &file_frontend_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1782,7 +1859,7 @@ func (x *Op) String() string {
 func (*Op) ProtoMessage() {}
 
 func (x *Op) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[27]
+	mi := &file_frontend_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1795,7 +1872,7 @@ func (x *Op) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Op.ProtoReflect.Descriptor instead.
 func (*Op) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{27}
+	return file_frontend_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Op) GetKind() int32 {
@@ -1950,7 +2027,7 @@ type Reshape struct {
 
 func (x *Reshape) Reset() {
 	*x = Reshape{}
-	mi := &file_frontend_proto_msgTypes[28]
+	mi := &file_frontend_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1962,7 +2039,7 @@ func (x *Reshape) String() string {
 func (*Reshape) ProtoMessage() {}
 
 func (x *Reshape) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[28]
+	mi := &file_frontend_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1975,7 +2052,7 @@ func (x *Reshape) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reshape.ProtoReflect.Descriptor instead.
 func (*Reshape) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{28}
+	return file_frontend_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Reshape) GetJoining() []byte {
@@ -2020,7 +2097,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_frontend_proto_msgTypes[29]
+	mi := &file_frontend_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2032,7 +2109,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[29]
+	mi := &file_frontend_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2045,7 +2122,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{29}
+	return file_frontend_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Message) GetCookie() uint64 {
@@ -2108,7 +2185,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_frontend_proto_msgTypes[30]
+	mi := &file_frontend_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2120,7 +2197,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[30]
+	mi := &file_frontend_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2133,7 +2210,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{30}
+	return file_frontend_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Result) GetPath() []byte {
@@ -2218,7 +2295,7 @@ type Attributes struct {
 
 func (x *Attributes) Reset() {
 	*x = Attributes{}
-	mi := &file_frontend_proto_msgTypes[31]
+	mi := &file_frontend_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2230,7 +2307,7 @@ func (x *Attributes) String() string {
 func (*Attributes) ProtoMessage() {}
 
 func (x *Attributes) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[31]
+	mi := &file_frontend_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2243,7 +2320,7 @@ func (x *Attributes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attributes.ProtoReflect.Descriptor instead.
 func (*Attributes) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{31}
+	return file_frontend_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Attributes) GetSequence() int64 {
@@ -2287,7 +2364,7 @@ type Refusal struct {
 
 func (x *Refusal) Reset() {
 	*x = Refusal{}
-	mi := &file_frontend_proto_msgTypes[32]
+	mi := &file_frontend_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2299,7 +2376,7 @@ func (x *Refusal) String() string {
 func (*Refusal) ProtoMessage() {}
 
 func (x *Refusal) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[32]
+	mi := &file_frontend_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2312,7 +2389,7 @@ func (x *Refusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusal.ProtoReflect.Descriptor instead.
 func (*Refusal) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{32}
+	return file_frontend_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Refusal) GetValidator() []byte {
@@ -2364,7 +2441,7 @@ type OpResult struct {
 
 func (x *OpResult) Reset() {
 	*x = OpResult{}
-	mi := &file_frontend_proto_msgTypes[33]
+	mi := &file_frontend_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2376,7 +2453,7 @@ func (x *OpResult) String() string {
 func (*OpResult) ProtoMessage() {}
 
 func (x *OpResult) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[33]
+	mi := &file_frontend_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2389,7 +2466,7 @@ func (x *OpResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpResult.ProtoReflect.Descriptor instead.
 func (*OpResult) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{33}
+	return file_frontend_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *OpResult) GetKind() int32 {
@@ -2445,7 +2522,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_frontend_proto_msgTypes[34]
+	mi := &file_frontend_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2457,7 +2534,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[34]
+	mi := &file_frontend_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2470,7 +2547,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{34}
+	return file_frontend_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Event) GetKind() int32 {
@@ -2513,7 +2590,7 @@ type Stat struct {
 
 func (x *Stat) Reset() {
 	*x = Stat{}
-	mi := &file_frontend_proto_msgTypes[35]
+	mi := &file_frontend_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2525,7 +2602,7 @@ func (x *Stat) String() string {
 func (*Stat) ProtoMessage() {}
 
 func (x *Stat) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[35]
+	mi := &file_frontend_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2538,7 +2615,7 @@ func (x *Stat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stat.ProtoReflect.Descriptor instead.
 func (*Stat) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{35}
+	return file_frontend_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Stat) GetCzxid() int64 {
@@ -2631,7 +2708,7 @@ type Transaction struct {
 
 func (x *Transaction) Reset() {
 	*x = Transaction{}
-	mi := &file_frontend_proto_msgTypes[36]
+	mi := &file_frontend_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2643,7 +2720,7 @@ func (x *Transaction) String() string {
 func (*Transaction) ProtoMessage() {}
 
 func (x *Transaction) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[36]
+	mi := &file_frontend_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2656,7 +2733,7 @@ func (x *Transaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Transaction.ProtoReflect.Descriptor instead.
 func (*Transaction) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{36}
+	return file_frontend_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Transaction) GetZxid() int64 {
@@ -2705,7 +2782,7 @@ type Writer struct {
 
 func (x *Writer) Reset() {
 	*x = Writer{}
-	mi := &file_frontend_proto_msgTypes[37]
+	mi := &file_frontend_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2717,7 +2794,7 @@ func (x *Writer) String() string {
 func (*Writer) ProtoMessage() {}
 
 func (x *Writer) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[37]
+	mi := &file_frontend_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2730,7 +2807,7 @@ func (x *Writer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Writer.ProtoReflect.Descriptor instead.
 func (*Writer) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{37}
+	return file_frontend_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Writer) GetUsers() [][]byte {
@@ -2762,7 +2839,7 @@ type Change struct {
 
 func (x *Change) Reset() {
 	*x = Change{}
-	mi := &file_frontend_proto_msgTypes[38]
+	mi := &file_frontend_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2774,7 +2851,7 @@ func (x *Change) String() string {
 func (*Change) ProtoMessage() {}
 
 func (x *Change) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[38]
+	mi := &file_frontend_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2787,7 +2864,7 @@ func (x *Change) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Change.ProtoReflect.Descriptor instead.
 func (*Change) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{38}
+	return file_frontend_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Change) GetKind() int32 {
@@ -2848,7 +2925,7 @@ type Previous struct {
 
 func (x *Previous) Reset() {
 	*x = Previous{}
-	mi := &file_frontend_proto_msgTypes[39]
+	mi := &file_frontend_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2860,7 +2937,7 @@ func (x *Previous) String() string {
 func (*Previous) ProtoMessage() {}
 
 func (x *Previous) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[39]
+	mi := &file_frontend_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2873,7 +2950,7 @@ func (x *Previous) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Previous.ProtoReflect.Descriptor instead.
 func (*Previous) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{39}
+	return file_frontend_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Previous) GetData() []byte {
@@ -2910,7 +2987,7 @@ type Status struct {
 
 func (x *Status) Reset() {
 	*x = Status{}
-	mi := &file_frontend_proto_msgTypes[40]
+	mi := &file_frontend_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2922,7 +2999,7 @@ func (x *Status) String() string {
 func (*Status) ProtoMessage() {}
 
 func (x *Status) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[40]
+	mi := &file_frontend_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2935,7 +3012,7 @@ func (x *Status) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Status.ProtoReflect.Descriptor instead.
 func (*Status) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{40}
+	return file_frontend_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Status) GetNodeId() string {
@@ -3083,7 +3160,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_frontend_proto_msgTypes[41]
+	mi := &file_frontend_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3095,7 +3172,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[41]
+	mi := &file_frontend_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3108,7 +3185,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{41}
+	return file_frontend_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Member) GetId() string {
@@ -3198,23 +3275,32 @@ const file_frontend_proto_rawDesc = "" +
 	"\x06cookie\x18\x01 \x01(\x04R\x06cookie\x12%\n" +
 	"\x02op\x18\x02 \x01(\v2\x15.grove.frontend.v1.OpR\x02op\"B\n" +
 	"\bMessages\x126\n" +
-	"\bmessages\x18\x01 \x03(\v2\x1a.grove.frontend.v1.MessageR\bmessages\"\x9e\x01\n" +
+	"\bmessages\x18\x01 \x03(\v2\x1a.grove.frontend.v1.MessageR\bmessages\"\xd1\x01\n" +
 	"\x06Follow\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\x03R\x04from\x12\x16\n" +
 	"\x06window\x18\x02 \x01(\rR\x06window\x12\x14\n" +
 	"\x05paths\x18\x03 \x03(\fR\x05paths\x12\x14\n" +
 	"\x05kinds\x18\x04 \x03(\rR\x05kinds\x12\x18\n" +
 	"\adetails\x18\x05 \x01(\bR\adetails\x12\"\n" +
-	"\fbackpressure\x18\x06 \x01(\bR\fbackpressure\"\n" +
+	"\fbackpressure\x18\x06 \x01(\bR\fbackpressure\x121\n" +
+	"\x06reader\x18\a \x01(\v2\x19.grove.frontend.v1.ReaderR\x06reader\"E\n" +
+	"\x06Reader\x12;\n" +
 	"\n" +
-	"\bFollowed\"R\n" +
+	"identities\x18\x01 \x03(\v2\x1b.grove.frontend.v1.IdentityR\n" +
+	"identities\")\n" +
+	"\bFollowed\x12\x1d\n" +
+	"\n" +
+	"for_reader\x18\x01 \x01(\bR\tforReader\"R\n" +
 	"\fTransactions\x12B\n" +
-	"\ftransactions\x18\x01 \x03(\v2\x1e.grove.frontend.v1.TransactionR\ftransactions\"6\n" +
+	"\ftransactions\x18\x01 \x03(\v2\x1e.grove.frontend.v1.TransactionR\ftransactions\"i\n" +
 	"\bSnapshot\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\fR\x04path\x12\x16\n" +
-	"\x06window\x18\x02 \x01(\rR\x06window\"!\n" +
+	"\x06window\x18\x02 \x01(\rR\x06window\x121\n" +
+	"\x06reader\x18\x03 \x01(\v2\x19.grove.frontend.v1.ReaderR\x06reader\"@\n" +
 	"\vSnapshotted\x12\x12\n" +
-	"\x04zxid\x18\x01 \x01(\x03R\x04zxid\">\n" +
+	"\x04zxid\x18\x01 \x01(\x03R\x04zxid\x12\x1d\n" +
+	"\n" +
+	"for_reader\x18\x02 \x01(\bR\tforReader\">\n" +
 	"\aChanges\x123\n" +
 	"\achanges\x18\x01 \x03(\v2\x19.grove.frontend.v1.ChangeR\achanges\"\x0f\n" +
 	"\rStatusRequest\"\a\n" +
@@ -3412,7 +3498,7 @@ func file_frontend_proto_rawDescGZIP() []byte {
 }
 
 var file_frontend_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_frontend_proto_msgTypes = make([]protoimpl.MessageInfo, 42)
+var file_frontend_proto_msgTypes = make([]protoimpl.MessageInfo, 43)
 var file_frontend_proto_goTypes = []any{
 	(Fault_Kind)(0),          // 0: grove.frontend.v1.Fault.Kind
 	(*DescribeRequest)(nil),  // 1: grove.frontend.v1.DescribeRequest
@@ -3428,92 +3514,96 @@ var file_frontend_proto_goTypes = []any{
 	(*Submit)(nil),           // 11: grove.frontend.v1.Submit
 	(*Messages)(nil),         // 12: grove.frontend.v1.Messages
 	(*Follow)(nil),           // 13: grove.frontend.v1.Follow
-	(*Followed)(nil),         // 14: grove.frontend.v1.Followed
-	(*Transactions)(nil),     // 15: grove.frontend.v1.Transactions
-	(*Snapshot)(nil),         // 16: grove.frontend.v1.Snapshot
-	(*Snapshotted)(nil),      // 17: grove.frontend.v1.Snapshotted
-	(*Changes)(nil),          // 18: grove.frontend.v1.Changes
-	(*StatusRequest)(nil),    // 19: grove.frontend.v1.StatusRequest
-	(*Close)(nil),            // 20: grove.frontend.v1.Close
-	(*Credit)(nil),           // 21: grove.frontend.v1.Credit
-	(*Ready)(nil),            // 22: grove.frontend.v1.Ready
-	(*Ended)(nil),            // 23: grove.frontend.v1.Ended
-	(*Fault)(nil),            // 24: grove.frontend.v1.Fault
-	(*Identity)(nil),         // 25: grove.frontend.v1.Identity
-	(*ACL)(nil),              // 26: grove.frontend.v1.ACL
-	(*Watches)(nil),          // 27: grove.frontend.v1.Watches
-	(*Op)(nil),               // 28: grove.frontend.v1.Op
-	(*Reshape)(nil),          // 29: grove.frontend.v1.Reshape
-	(*Message)(nil),          // 30: grove.frontend.v1.Message
-	(*Result)(nil),           // 31: grove.frontend.v1.Result
-	(*Attributes)(nil),       // 32: grove.frontend.v1.Attributes
-	(*Refusal)(nil),          // 33: grove.frontend.v1.Refusal
-	(*OpResult)(nil),         // 34: grove.frontend.v1.OpResult
-	(*Event)(nil),            // 35: grove.frontend.v1.Event
-	(*Stat)(nil),             // 36: grove.frontend.v1.Stat
-	(*Transaction)(nil),      // 37: grove.frontend.v1.Transaction
-	(*Writer)(nil),           // 38: grove.frontend.v1.Writer
-	(*Change)(nil),           // 39: grove.frontend.v1.Change
-	(*Previous)(nil),         // 40: grove.frontend.v1.Previous
-	(*Status)(nil),           // 41: grove.frontend.v1.Status
-	(*Member)(nil),           // 42: grove.frontend.v1.Member
+	(*Reader)(nil),           // 14: grove.frontend.v1.Reader
+	(*Followed)(nil),         // 15: grove.frontend.v1.Followed
+	(*Transactions)(nil),     // 16: grove.frontend.v1.Transactions
+	(*Snapshot)(nil),         // 17: grove.frontend.v1.Snapshot
+	(*Snapshotted)(nil),      // 18: grove.frontend.v1.Snapshotted
+	(*Changes)(nil),          // 19: grove.frontend.v1.Changes
+	(*StatusRequest)(nil),    // 20: grove.frontend.v1.StatusRequest
+	(*Close)(nil),            // 21: grove.frontend.v1.Close
+	(*Credit)(nil),           // 22: grove.frontend.v1.Credit
+	(*Ready)(nil),            // 23: grove.frontend.v1.Ready
+	(*Ended)(nil),            // 24: grove.frontend.v1.Ended
+	(*Fault)(nil),            // 25: grove.frontend.v1.Fault
+	(*Identity)(nil),         // 26: grove.frontend.v1.Identity
+	(*ACL)(nil),              // 27: grove.frontend.v1.ACL
+	(*Watches)(nil),          // 28: grove.frontend.v1.Watches
+	(*Op)(nil),               // 29: grove.frontend.v1.Op
+	(*Reshape)(nil),          // 30: grove.frontend.v1.Reshape
+	(*Message)(nil),          // 31: grove.frontend.v1.Message
+	(*Result)(nil),           // 32: grove.frontend.v1.Result
+	(*Attributes)(nil),       // 33: grove.frontend.v1.Attributes
+	(*Refusal)(nil),          // 34: grove.frontend.v1.Refusal
+	(*OpResult)(nil),         // 35: grove.frontend.v1.OpResult
+	(*Event)(nil),            // 36: grove.frontend.v1.Event
+	(*Stat)(nil),             // 37: grove.frontend.v1.Stat
+	(*Transaction)(nil),      // 38: grove.frontend.v1.Transaction
+	(*Writer)(nil),           // 39: grove.frontend.v1.Writer
+	(*Change)(nil),           // 40: grove.frontend.v1.Change
+	(*Previous)(nil),         // 41: grove.frontend.v1.Previous
+	(*Status)(nil),           // 42: grove.frontend.v1.Status
+	(*Member)(nil),           // 43: grove.frontend.v1.Member
 }
 var file_frontend_proto_depIdxs = []int32{
 	9,  // 0: grove.frontend.v1.Frame.open:type_name -> grove.frontend.v1.Open
 	11, // 1: grove.frontend.v1.Frame.submit:type_name -> grove.frontend.v1.Submit
 	13, // 2: grove.frontend.v1.Frame.follow:type_name -> grove.frontend.v1.Follow
-	19, // 3: grove.frontend.v1.Frame.status_request:type_name -> grove.frontend.v1.StatusRequest
-	20, // 4: grove.frontend.v1.Frame.close:type_name -> grove.frontend.v1.Close
-	22, // 5: grove.frontend.v1.Frame.ready:type_name -> grove.frontend.v1.Ready
-	21, // 6: grove.frontend.v1.Frame.credit:type_name -> grove.frontend.v1.Credit
+	20, // 3: grove.frontend.v1.Frame.status_request:type_name -> grove.frontend.v1.StatusRequest
+	21, // 4: grove.frontend.v1.Frame.close:type_name -> grove.frontend.v1.Close
+	23, // 5: grove.frontend.v1.Frame.ready:type_name -> grove.frontend.v1.Ready
+	22, // 6: grove.frontend.v1.Frame.credit:type_name -> grove.frontend.v1.Credit
 	10, // 7: grove.frontend.v1.Frame.opened:type_name -> grove.frontend.v1.Opened
 	12, // 8: grove.frontend.v1.Frame.messages:type_name -> grove.frontend.v1.Messages
-	14, // 9: grove.frontend.v1.Frame.followed:type_name -> grove.frontend.v1.Followed
-	15, // 10: grove.frontend.v1.Frame.transactions:type_name -> grove.frontend.v1.Transactions
-	41, // 11: grove.frontend.v1.Frame.status:type_name -> grove.frontend.v1.Status
-	23, // 12: grove.frontend.v1.Frame.ended:type_name -> grove.frontend.v1.Ended
-	16, // 13: grove.frontend.v1.Frame.snapshot:type_name -> grove.frontend.v1.Snapshot
-	17, // 14: grove.frontend.v1.Frame.snapshotted:type_name -> grove.frontend.v1.Snapshotted
-	18, // 15: grove.frontend.v1.Frame.changes:type_name -> grove.frontend.v1.Changes
-	25, // 16: grove.frontend.v1.Open.identities:type_name -> grove.frontend.v1.Identity
-	28, // 17: grove.frontend.v1.Submit.op:type_name -> grove.frontend.v1.Op
-	30, // 18: grove.frontend.v1.Messages.messages:type_name -> grove.frontend.v1.Message
-	37, // 19: grove.frontend.v1.Transactions.transactions:type_name -> grove.frontend.v1.Transaction
-	39, // 20: grove.frontend.v1.Changes.changes:type_name -> grove.frontend.v1.Change
-	24, // 21: grove.frontend.v1.Ended.fault:type_name -> grove.frontend.v1.Fault
-	0,  // 22: grove.frontend.v1.Fault.kinds:type_name -> grove.frontend.v1.Fault.Kind
-	25, // 23: grove.frontend.v1.ACL.identity:type_name -> grove.frontend.v1.Identity
-	26, // 24: grove.frontend.v1.Op.acl:type_name -> grove.frontend.v1.ACL
-	27, // 25: grove.frontend.v1.Op.watches:type_name -> grove.frontend.v1.Watches
-	28, // 26: grove.frontend.v1.Op.ops:type_name -> grove.frontend.v1.Op
-	25, // 27: grove.frontend.v1.Op.who:type_name -> grove.frontend.v1.Identity
-	29, // 28: grove.frontend.v1.Op.members:type_name -> grove.frontend.v1.Reshape
-	31, // 29: grove.frontend.v1.Message.result:type_name -> grove.frontend.v1.Result
-	35, // 30: grove.frontend.v1.Message.event:type_name -> grove.frontend.v1.Event
-	36, // 31: grove.frontend.v1.Result.stat:type_name -> grove.frontend.v1.Stat
-	26, // 32: grove.frontend.v1.Result.acl:type_name -> grove.frontend.v1.ACL
-	34, // 33: grove.frontend.v1.Result.multi:type_name -> grove.frontend.v1.OpResult
-	25, // 34: grove.frontend.v1.Result.who:type_name -> grove.frontend.v1.Identity
-	33, // 35: grove.frontend.v1.Result.refusal:type_name -> grove.frontend.v1.Refusal
-	32, // 36: grove.frontend.v1.Result.attributes:type_name -> grove.frontend.v1.Attributes
-	36, // 37: grove.frontend.v1.OpResult.stat:type_name -> grove.frontend.v1.Stat
-	39, // 38: grove.frontend.v1.Transaction.changes:type_name -> grove.frontend.v1.Change
-	38, // 39: grove.frontend.v1.Transaction.writer:type_name -> grove.frontend.v1.Writer
-	40, // 40: grove.frontend.v1.Change.previous:type_name -> grove.frontend.v1.Previous
-	42, // 41: grove.frontend.v1.Status.members:type_name -> grove.frontend.v1.Member
-	1,  // 42: grove.frontend.v1.Frontend.Describe:input_type -> grove.frontend.v1.DescribeRequest
-	3,  // 43: grove.frontend.v1.Frontend.Configure:input_type -> grove.frontend.v1.ConfigureRequest
-	7,  // 44: grove.frontend.v1.Frontend.Attach:input_type -> grove.frontend.v1.Packet
-	5,  // 45: grove.frontend.v1.Frontend.Drain:input_type -> grove.frontend.v1.DrainRequest
-	2,  // 46: grove.frontend.v1.Frontend.Describe:output_type -> grove.frontend.v1.DescribeReply
-	4,  // 47: grove.frontend.v1.Frontend.Configure:output_type -> grove.frontend.v1.ConfigureReply
-	7,  // 48: grove.frontend.v1.Frontend.Attach:output_type -> grove.frontend.v1.Packet
-	6,  // 49: grove.frontend.v1.Frontend.Drain:output_type -> grove.frontend.v1.DrainReply
-	46, // [46:50] is the sub-list for method output_type
-	42, // [42:46] is the sub-list for method input_type
-	42, // [42:42] is the sub-list for extension type_name
-	42, // [42:42] is the sub-list for extension extendee
-	0,  // [0:42] is the sub-list for field type_name
+	15, // 9: grove.frontend.v1.Frame.followed:type_name -> grove.frontend.v1.Followed
+	16, // 10: grove.frontend.v1.Frame.transactions:type_name -> grove.frontend.v1.Transactions
+	42, // 11: grove.frontend.v1.Frame.status:type_name -> grove.frontend.v1.Status
+	24, // 12: grove.frontend.v1.Frame.ended:type_name -> grove.frontend.v1.Ended
+	17, // 13: grove.frontend.v1.Frame.snapshot:type_name -> grove.frontend.v1.Snapshot
+	18, // 14: grove.frontend.v1.Frame.snapshotted:type_name -> grove.frontend.v1.Snapshotted
+	19, // 15: grove.frontend.v1.Frame.changes:type_name -> grove.frontend.v1.Changes
+	26, // 16: grove.frontend.v1.Open.identities:type_name -> grove.frontend.v1.Identity
+	29, // 17: grove.frontend.v1.Submit.op:type_name -> grove.frontend.v1.Op
+	31, // 18: grove.frontend.v1.Messages.messages:type_name -> grove.frontend.v1.Message
+	14, // 19: grove.frontend.v1.Follow.reader:type_name -> grove.frontend.v1.Reader
+	26, // 20: grove.frontend.v1.Reader.identities:type_name -> grove.frontend.v1.Identity
+	38, // 21: grove.frontend.v1.Transactions.transactions:type_name -> grove.frontend.v1.Transaction
+	14, // 22: grove.frontend.v1.Snapshot.reader:type_name -> grove.frontend.v1.Reader
+	40, // 23: grove.frontend.v1.Changes.changes:type_name -> grove.frontend.v1.Change
+	25, // 24: grove.frontend.v1.Ended.fault:type_name -> grove.frontend.v1.Fault
+	0,  // 25: grove.frontend.v1.Fault.kinds:type_name -> grove.frontend.v1.Fault.Kind
+	26, // 26: grove.frontend.v1.ACL.identity:type_name -> grove.frontend.v1.Identity
+	27, // 27: grove.frontend.v1.Op.acl:type_name -> grove.frontend.v1.ACL
+	28, // 28: grove.frontend.v1.Op.watches:type_name -> grove.frontend.v1.Watches
+	29, // 29: grove.frontend.v1.Op.ops:type_name -> grove.frontend.v1.Op
+	26, // 30: grove.frontend.v1.Op.who:type_name -> grove.frontend.v1.Identity
+	30, // 31: grove.frontend.v1.Op.members:type_name -> grove.frontend.v1.Reshape
+	32, // 32: grove.frontend.v1.Message.result:type_name -> grove.frontend.v1.Result
+	36, // 33: grove.frontend.v1.Message.event:type_name -> grove.frontend.v1.Event
+	37, // 34: grove.frontend.v1.Result.stat:type_name -> grove.frontend.v1.Stat
+	27, // 35: grove.frontend.v1.Result.acl:type_name -> grove.frontend.v1.ACL
+	35, // 36: grove.frontend.v1.Result.multi:type_name -> grove.frontend.v1.OpResult
+	26, // 37: grove.frontend.v1.Result.who:type_name -> grove.frontend.v1.Identity
+	34, // 38: grove.frontend.v1.Result.refusal:type_name -> grove.frontend.v1.Refusal
+	33, // 39: grove.frontend.v1.Result.attributes:type_name -> grove.frontend.v1.Attributes
+	37, // 40: grove.frontend.v1.OpResult.stat:type_name -> grove.frontend.v1.Stat
+	40, // 41: grove.frontend.v1.Transaction.changes:type_name -> grove.frontend.v1.Change
+	39, // 42: grove.frontend.v1.Transaction.writer:type_name -> grove.frontend.v1.Writer
+	41, // 43: grove.frontend.v1.Change.previous:type_name -> grove.frontend.v1.Previous
+	43, // 44: grove.frontend.v1.Status.members:type_name -> grove.frontend.v1.Member
+	1,  // 45: grove.frontend.v1.Frontend.Describe:input_type -> grove.frontend.v1.DescribeRequest
+	3,  // 46: grove.frontend.v1.Frontend.Configure:input_type -> grove.frontend.v1.ConfigureRequest
+	7,  // 47: grove.frontend.v1.Frontend.Attach:input_type -> grove.frontend.v1.Packet
+	5,  // 48: grove.frontend.v1.Frontend.Drain:input_type -> grove.frontend.v1.DrainRequest
+	2,  // 49: grove.frontend.v1.Frontend.Describe:output_type -> grove.frontend.v1.DescribeReply
+	4,  // 50: grove.frontend.v1.Frontend.Configure:output_type -> grove.frontend.v1.ConfigureReply
+	7,  // 51: grove.frontend.v1.Frontend.Attach:output_type -> grove.frontend.v1.Packet
+	6,  // 52: grove.frontend.v1.Frontend.Drain:output_type -> grove.frontend.v1.DrainReply
+	49, // [49:53] is the sub-list for method output_type
+	45, // [45:49] is the sub-list for method input_type
+	45, // [45:45] is the sub-list for extension type_name
+	45, // [45:45] is the sub-list for extension extendee
+	0,  // [0:45] is the sub-list for field type_name
 }
 
 func init() { file_frontend_proto_init() }
@@ -3539,19 +3629,19 @@ func file_frontend_proto_init() {
 		(*Frame_Snapshotted)(nil),
 		(*Frame_Changes)(nil),
 	}
-	file_frontend_proto_msgTypes[23].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[27].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[30].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[33].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[38].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[24].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[28].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[31].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[34].OneofWrappers = []any{}
 	file_frontend_proto_msgTypes[39].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[40].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_frontend_proto_rawDesc), len(file_frontend_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   42,
+			NumMessages:   43,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

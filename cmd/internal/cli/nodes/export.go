@@ -66,7 +66,7 @@ func exportTree(ctx context.Context, c *client.Client, root string, withoutACL b
 	var all []exportedNode
 	var ephemerals []string
 	for i, n := range live {
-		if n != nil && n.Stat.EphemeralOwner != 0 {
+		if n != nil && n.IsTransient() {
 			ephemerals = append(ephemerals, paths[i])
 		} else if n != nil {
 			node, err := exported(paths[i], n, withoutACL, implied[paths[i]])
@@ -77,7 +77,7 @@ func exportTree(ctx context.Context, c *client.Client, root string, withoutACL b
 		}
 	}
 	if len(ephemerals) > 0 {
-		fmt.Fprintf(notes, "ephemeral nodes are left out, because they belong to sessions: %d, such as %s\n", len(ephemerals), ephemerals[0])
+		fmt.Fprintf(notes, "ephemeral nodes are left out, because they belong to sessions or leases: %d, such as %s\n", len(ephemerals), ephemerals[0])
 	}
 	if !cluster.TellsKinds() {
 		fmt.Fprintln(notes, "warning: this server does not tell containers and nodes with a time to live, so the file has them as ordinary nodes")
@@ -89,7 +89,7 @@ func exportTree(ctx context.Context, c *client.Client, root string, withoutACL b
 func impliedSequences(paths []string, live []*subtree.Live) map[string]int64 {
 	children, implied := make(map[string]int64), make(map[string]int64)
 	for i, n := range live {
-		if n != nil && n.Stat.EphemeralOwner == 0 {
+		if n != nil && !n.IsTransient() {
 			parent, _ := sdk.SplitPath(paths[i])
 			children[parent]++
 			implied[parent] = max(implied[parent], children[parent], subtree.SequenceAfter(paths[i]))
@@ -101,7 +101,9 @@ func impliedSequences(paths []string, live []*subtree.Live) map[string]int64 {
 // exported returns a node as the file has it.
 func exported(path string, live *subtree.Live, withoutACL bool, impliedSequence int64) (exportedNode, error) {
 	n := exportedNode{Path: path, Container: live.Container}
-	n.setData(live.Data)
+	if live.Lease == 0 { // otherwise the file needs the node only for its children
+		n.setData(live.Data)
+	}
 	if live.TTL > 0 {
 		n.TTL = (time.Duration(live.TTL) * time.Millisecond).String()
 	}

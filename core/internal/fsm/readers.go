@@ -1,0 +1,85 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+	"sort"
+
+	"github.com/grove-coordination/grove/core/tree"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// aclLog remembers the ACLs of the private changes in the feed. It is not replicated or saved, and decides no write. It has
+// an entry only where the ACL differs from that of the private change before.
+type aclLog struct {
+	after   int64 // it knows the transactions after this zxid
+	entries []aclEntry
+}
+
+// aclEntry has the ACL of the private changes from one on.
+type aclEntry struct {
+	zxid  int64
+	index int // of the change in its transaction
+	acl   []sdk.ACL
+}
+
+// note records the ACL of a private change, and drops the entries of changes that the feed no longer has.
+func (l *aclLog) note(zxid int64, index int, acl []sdk.ACL, floor int64) {
+	for len(l.entries) > 1 && l.entries[1].zxid <= floor {
+		l.entries[0], l.entries = aclEntry{}, l.entries[1:]
+		l.after = max(l.after, l.entries[0].zxid)
+	}
+	if last := len(l.entries) - 1; last < 0 || !slices.Equal(l.entries[last].acl, acl) {
+		l.entries = append(l.entries, aclEntry{zxid, index, acl})
+	}
+}
+
+// find returns the ACL of a private change, or nil if it is unknown.
+func (l *aclLog) find(zxid int64, index int) []sdk.ACL {
+	next := sort.Search(len(l.entries), func(i int) bool {
+		return cmp.Or(cmp.Compare(l.entries[i].zxid, zxid), cmp.Compare(l.entries[i].index, index)) > 0
+	})
+	if zxid <= l.after || next == 0 {
+		return nil
+	}
+	return l.entries[next-1].acl
+}
+
+// KeepReadable removes, from a transaction of the feed, the changes that some identities may not read. It changes a copy,
+// because the feed shares its changes with all readers. It reports false if it cannot tell for one of them.
+func (s *State) KeepReadable(t *sdk.Transaction, who []sdk.Identity) (known bool) {
+	if sdk.IsSuper(who) {
+		return true
+	}
+	var kept []sdk.Change
+	for i, c := range t.Changes {
+		_, now, stat, exists := s.Tree.Get(c.Path)
+		var then []sdk.ACL // nil for a public change, and permits all
+		if c.Private {
+			if then = s.acls.find(t.Zxid, i); then == nil && exists && stat.Aversion == 0 && stat.Czxid <= t.Zxid && c.Kind != sdk.Deleted {
+				then = now
+			}
+			if then == nil {
+				return false
+			}
+		}
+		could, can := tree.Permits(then, who, sdk.PermRead), tree.Permits(now, who, sdk.PermRead)
+		if !can {
+			c.Previous = nil
+		}
+		if could && (can || c.Kind == sdk.Deleted) || c.Kind == sdk.ACLChanged && s.mayList(c.Path, who) {
+			kept = append(kept, c)
+		}
+	}
+	if t.Changes = kept; len(kept) == 0 {
+		*t = sdk.Transaction{Zxid: t.Zxid} // a progress mark says nothing of the writer
+	}
+	return true
+}
+
+// mayList reports whether some identities may read the parent of a node.
+func (s *State) mayList(path string, who []sdk.Identity) bool {
+	parent, _ := sdk.SplitPath(path)
+	_, acl, _, exists := s.Tree.Get(parent)
+	return exists && tree.Permits(acl, who, sdk.PermRead)
+}

@@ -1,0 +1,18 @@
+package sdk
+
+import "context"
+
+// IdentityReader is a Host whose feed and snapshots can show only what the ACLs let some identities read. A frontend uses
+// it to pass changes on to a client. No identities stand for a client without a login.
+type IdentityReader interface {
+	// FollowAs works like [Host.Follow]. It gives a change if the identities could read the node then and, unless the
+	// change is a delete, still can. They also get the change of an ACL below a parent that they may read: read that node
+	// again, because it may have appeared or vanished for them.
+	//
+	// A server does not know the ACL of every private change from before its last snapshot load. Such a change gives a
+	// *CompactedError, so that nothing is missed silently.
+	FollowAs(ctx context.Context, who []Identity, want Following) (Feed, error)
+
+	// SnapshotAs works like [Snapshotter.Snapshot], and leaves out each node that the identities may not read.
+	SnapshotAs(ctx context.Context, who []Identity, path string) (Snapshot, error)
+}
