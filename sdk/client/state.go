@@ -78,6 +78,12 @@ func (c *Client) reason() error {
 	return ErrClosed
 }
 
+// SessionTimeout returns the session timeout that the server has granted.
+func (c *Client) SessionTimeout() time.Duration {
+	_, timeout := c.memory.session()
+	return timeout
+}
+
 // AliveUntil is the time until which the session cannot expire, whatever happens to the connection: two thirds of the
 // time-out after the client sent the latest request to which a server replied. The last third covers what a server has
 // heard of the client and has not told the leader. Every reply moves the time on; the client pings often enough for that

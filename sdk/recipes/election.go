@@ -19,10 +19,13 @@ type Election struct {
 	Data   []byte    // tells others who the candidate is, as its address
 	ACL    []sdk.ACL // of the node; nil: open to all
 	Layout Layout
+
+	// Warn is called when the recipe finds a contender of another layout: see [Lock].
+	Warn func(*LayoutError)
 }
 
 func (e *Election) lock() *Lock {
-	return &Lock{Client: e.Client, Path: e.Path, Data: e.Data, ACL: e.ACL, Layout: e.Layout}
+	return &Lock{Client: e.Client, Path: e.Path, Data: e.Data, ACL: e.ACL, Layout: e.Layout, Warn: e.Warn}
 }
 
 // Campaign waits for the leadership. When ctx ends before, the program is no candidate any more.

@@ -1,6 +1,7 @@
 package recipes
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,6 +30,7 @@ const glance = time.Second
 type Hold struct {
 	client *client.Client
 	node   string
+	twins  []string // further nodes of a lock, for contenders of other layouts
 	token  int64
 	ctx    context.Context
 	end    context.CancelCauseFunc
@@ -37,11 +39,14 @@ type Hold struct {
 }
 
 // newHold begins to watch over a node of this session. The hold keeps the values of ctx, and not its end.
-func newHold(ctx context.Context, c *client.Client, node string, token int64) *Hold {
-	h := &Hold{client: c, node: node, token: token}
+func newHold(ctx context.Context, c *client.Client, node string, token int64, twins ...string) *Hold {
+	h := &Hold{client: c, node: node, twins: twins, token: token}
 	h.ctx, h.end = context.WithCancelCause(context.WithoutCancel(ctx))
 	go h.guardSession()
-	go h.guardNode()
+	go h.guardNode(node)
+	for _, twin := range twins {
+		go h.guardNode(twin)
+	}
 	return h
 }
 
@@ -58,7 +63,7 @@ func (h *Hold) Node() string { return h.node }
 // Check looks at the clocks, and returns the cause if the hold has ended. It notices at once that the process was stopped
 // for too long, while the context may take a moment.
 func (h *Hold) Check() error {
-	if h.left() <= 0 {
+	if h.Remaining() <= 0 {
 		h.end(h.silence())
 	}
 	return context.Cause(h.ctx)
@@ -69,14 +74,18 @@ func (h *Hold) Check() error {
 func (h *Hold) Release(ctx context.Context) error {
 	h.end(ErrReleased)
 	err := remove(ctx, h.client, h.node)
+	for _, twin := range h.twins {
+		err = cmp.Or(err, remove(ctx, h.client, twin))
+	}
 	if h.after != nil {
 		h.once.Do(h.after)
 	}
 	return err
 }
 
-// left is how long the session is certain to live, by the clock that says less.
-func (h *Hold) left() time.Duration {
+// Remaining returns how long the session is certain to live, by the clock that says less. Each reply of a server extends that
+// time. It does not tell whether the hold has ended for another reason: Check does.
+func (h *Hold) Remaining() time.Duration {
 	until, now := h.client.AliveUntil(), time.Now()
 	return min(until.Sub(now), until.Round(0).Sub(now.Round(0)))
 }
@@ -89,7 +98,7 @@ func (h *Hold) silence() error {
 func (h *Hold) guardSession() {
 	for {
 		state, changed := h.client.State()
-		switch left := h.left(); {
+		switch left := h.Remaining(); {
 		case state == client.StateExpired, state == client.StateClosed:
 			h.end(fmt.Errorf("%w: the session is %v", ErrLost, state))
 			return
@@ -107,13 +116,13 @@ func (h *Hold) guardSession() {
 	}
 }
 
-// guardNode ends the hold when somebody has deleted its node. It ends with the hold, or with the session.
-func (h *Hold) guardNode() {
+// guardNode ends the hold when somebody has deleted one of its nodes. It ends with the hold, or with the session.
+func (h *Hold) guardNode(node string) {
 	for {
-		_, _, w, err := h.client.GetW(h.ctx, h.node)
+		_, _, w, err := h.client.GetW(h.ctx, node)
 		switch {
 		case errors.Is(err, sdk.CodeNoNode):
-			h.end(fmt.Errorf("%w: somebody has deleted %s", ErrLost, h.node))
+			h.end(fmt.Errorf("%w: somebody has deleted %s", ErrLost, node))
 			return
 		case err != nil: // also when the program may not read its own node
 			return

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
@@ -16,6 +15,10 @@ import (
 // the process stands still. For that case the token of each holder is greater than those before: see [Hold.Token]. If an
 // operator deletes the node of the holder, the next one gets the lock at once, and the holder learns of it afterwards.
 //
+// Curator and kazoo see only nodes of their own layout. A contender that finds one of another layout warns, and queues again
+// with a node in each layout, so that both sides wait for each other. That does not stop a program of another layout that
+// arrives when the lock is already held.
+//
 // The lock is not re-entrant: who holds it and asks again waits for itself.
 type Lock struct {
 	Client *client.Client
@@ -24,8 +27,11 @@ type Lock struct {
 	ACL    []sdk.ACL // of the node; nil: open to all
 	Layout Layout
 
-	name   string // of the nodes, when Layout does not decide
-	shared bool
+	// Warn is called at most once in an acquisition, when it finds a contender of another layout. If Warn is set, the holder
+	// also watches for such contenders, and calls Warn on another goroutine. If it is nil, the warning goes to slog.Default.
+	Warn func(*LayoutError)
+
+	name string // of the nodes, when Layout does not decide
 }
 
 // Acquire waits for the lock. When ctx ends before, the program leaves the queue.
@@ -53,11 +59,13 @@ func (l *Lock) enter(ctx context.Context, wait bool) (*Hold, error) {
 	if err != nil {
 		return nil, fmt.Errorf("lock %s: %w", l.Path, err)
 	}
-	if err := l.queue(ctx, node, wait); err != nil {
-		abandon(l.Client, node)
+	t := newTicket(l, node, stat.Czxid)
+	hold, err := t.acquire(ctx, wait)
+	if err != nil {
+		go t.abandon() // ends with the session: every call fails then
 		return nil, fmt.Errorf("lock %s: %w", l.Path, err)
 	}
-	return newHold(ctx, l.Client, node, stat.Czxid), nil
+	return hold, nil
 }
 
 // createIn makes a protected sequential ephemeral node below path.
@@ -68,32 +76,6 @@ func createIn(ctx context.Context, c *client.Client, path, name string, data []b
 		return err
 	})
 	return node, stat, err
-}
-
-// queue waits until no contender is ahead of node. It looks at the whole line again after each event: the one ahead may
-// have left the queue without having had the lock.
-func (l *Lock) queue(ctx context.Context, node string, wait bool) error {
-	_, own := sdk.SplitPath(node)
-	for {
-		children, _, err := l.Client.Children(ctx, l.Path)
-		if err != nil && !errors.Is(err, sdk.CodeNoNode) {
-			return err
-		}
-		next, found := ahead(line(children), own)
-		switch {
-		case !found:
-			return fmt.Errorf("%w: somebody has deleted %s", ErrLost, node)
-		case next == "" && time.Now().Before(l.Client.AliveUntil()):
-			return nil
-		case next == "": // the process stood still after the reply: what it says may be outdated
-			continue
-		case !wait:
-			return ErrTaken
-		}
-		if err := gone(ctx, l.Client, sdk.JoinPath(l.Path, next)); err != nil {
-			return err
-		}
-	}
 }
 
 // Contender is a program that holds or wants a lock or a leadership.

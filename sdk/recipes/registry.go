@@ -159,17 +159,28 @@ func (r *Registry) keepHealthy(ctx context.Context) error {
 		<-ctx.Done()
 		return ctx.Err()
 	}
-	for last := time.Now(); time.Since(last) < r.ttl(); {
+	for {
+		valid, cancel := context.WithTimeout(ctx, r.ttl())
+		renewed := r.awaitSuccess(valid)
+		cancel()
+		if !renewed {
+			return ctx.Err()
+		}
+	}
+}
+
+// awaitSuccess calls Check after each third of the TTL, and reports whether it succeeded before ctx ended.
+func (r *Registry) awaitSuccess(ctx context.Context) bool {
+	for {
 		select {
 		case <-time.After(r.ttl() / 3):
 		case <-ctx.Done():
-			return ctx.Err()
+			return false
 		}
 		if r.healthy(ctx) {
-			last = time.Now()
+			return true
 		}
 	}
-	return nil
 }
 
 // Instances are those of a service, sorted by ID.

@@ -16,24 +16,27 @@ type ReadWriteLock struct {
 	Data   []byte
 	ACL    []sdk.ACL
 	Layout Layout
+
+	// Warn is called when the recipe finds a contender of another layout: see [Lock].
+	Warn func(*LayoutError)
 }
 
 // Reader is the side that many can hold at once.
 func (l ReadWriteLock) Reader() *Lock {
 	if l.Layout == Kazoo {
-		return l.side(kazooRead, true)
+		return l.side(kazooRead)
 	}
-	return l.side(curatorRead, true)
+	return l.side(curatorRead)
 }
 
 // Writer is the side that one can hold.
 func (l ReadWriteLock) Writer() *Lock {
 	if l.Layout == Kazoo {
-		return l.side(kazooLock, false)
+		return l.side(kazooLock)
 	}
-	return l.side(curatorWrite, false)
+	return l.side(curatorWrite)
 }
 
-func (l ReadWriteLock) side(name string, shared bool) *Lock {
-	return &Lock{Client: l.Client, Path: l.Path, Data: l.Data, ACL: l.ACL, Layout: l.Layout, name: name, shared: shared}
+func (l ReadWriteLock) side(name string) *Lock {
+	return &Lock{Client: l.Client, Path: l.Path, Data: l.Data, ACL: l.ACL, Layout: l.Layout, Warn: l.Warn, name: name}
 }

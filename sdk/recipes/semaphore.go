@@ -18,7 +18,7 @@ import (
 // process stands still; see [Hold.Token].
 //
 // It is InterProcessSemaphoreV2 of Curator, or with the layout Kazoo, Semaphore of kazoo, which refuses programs with
-// another limit.
+// another limit. The leases of the other layout count too, but Curator and kazoo count only their own.
 type Semaphore struct {
 	Client *client.Client
 	Path   string    // the node of the semaphore; made when missing
@@ -26,6 +26,10 @@ type Semaphore struct {
 	Data   []byte    // tells others who has a lease
 	ACL    []sdk.ACL // of the nodes; nil: open to all
 	Layout Layout
+
+	// Warn is called at most once in an acquisition, when it finds a lease of the other layout. If it is nil, the warning goes
+	// to slog.Default.
+	Warn func(*LayoutError)
 }
 
 // Acquire waits for a lease. When ctx ends before, the program leaves the queue.
@@ -39,7 +43,7 @@ func (s *Semaphore) places() (lock, leases string) {
 	if s.Layout == Kazoo {
 		return s.Path + "-" + kazooLock, s.Path
 	}
-	return sdk.JoinPath(s.Path, "locks"), sdk.JoinPath(s.Path, "leases")
+	return sdk.JoinPath(s.Path, curatorLocks), sdk.JoinPath(s.Path, curatorLeases)
 }
 
 func (s *Semaphore) enter(ctx context.Context, wait bool) (hold *Hold, err error) {
@@ -55,11 +59,11 @@ func (s *Semaphore) enter(ctx context.Context, wait bool) (hold *Hold, err error
 		return nil, err
 	}
 	err = turn.during(ctx, func(counting context.Context, _ int64) error {
-		node, stat, err := createIn(counting, s.Client, leases, "lease-", s.Data, s.ACL)
+		node, stat, err := createIn(counting, s.Client, leases, leaseName, s.Data, s.ACL)
 		if err != nil {
 			return err
 		}
-		if err := s.count(counting, leases, node, wait); err != nil {
+		if err := s.await(counting, node, stat.Czxid, wait); err != nil {
 			abandon(s.Client, node)
 			return err
 		}
@@ -72,28 +76,39 @@ func (s *Semaphore) enter(ctx context.Context, wait bool) (hold *Hold, err error
 	return nil, fmt.Errorf("semaphore %s: %w", s.Path, err)
 }
 
-// count waits until there are no more leases than allowed, with the one of node.
-func (s *Semaphore) count(ctx context.Context, leases, node string, wait bool) error {
-	_, own := sdk.SplitPath(node)
+// await waits until there are no more leases than allowed, with the one of node, which the zxid created has made.
+func (s *Semaphore) await(ctx context.Context, node string, created int64, wait bool) error {
+	warning := layoutWarning{warn: s.Warn}
 	for {
-		children, _, w, err := s.Client.ChildrenW(ctx, leases)
+		leases, err := s.listLeases(ctx)
+		if err != nil {
+			return err
+		}
+		own, others, otherLayout := leases.curator, leases.kazoo, Kazoo
+		if s.Layout == Kazoo {
+			own, others, otherLayout = leases.kazoo, leases.curator, Curator
+		}
+		if len(others) > 0 {
+			warning.raise(others[0], otherLayout)
+		}
+		rivals, err := s.countRivals(ctx, others, created)
 		switch {
 		case err != nil:
 			return err
-		case !slices.Contains(children, own):
+		case !slices.Contains(own, node):
 			return fmt.Errorf("%w: somebody has deleted %s", ErrLost, node)
-		case len(children) <= s.Limit:
+		case len(own)+rivals <= s.Limit:
 			return nil
 		case !wait:
 			return ErrTaken
 		}
-		if err := fired(ctx, s.Client, w); err != nil {
+		if err := leases.awaitChange(ctx, s.Client); err != nil {
 			return err
 		}
 	}
 }
 
-// agree writes the limit into the node of the semaphore, or compares it.
+// agree writes the limit into the node of the semaphore, or compares it. A node that Curator's layout has made has none.
 func (s *Semaphore) agree(ctx context.Context) error {
 	limit := strconv.Itoa(s.Limit)
 	_, err := s.Client.CreateParents(ctx, s.Path, []byte(limit), sdk.ModePersistent, s.ACL)
@@ -101,7 +116,7 @@ func (s *Semaphore) agree(ctx context.Context) error {
 		return err
 	}
 	data, _, err := s.Client.Get(ctx, s.Path)
-	if err == nil && string(data) != limit {
+	if err == nil && len(data) > 0 && string(data) != limit {
 		err = fmt.Errorf("semaphore %s has %q leases, not %s", s.Path, data, limit)
 	}
 	return err

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -16,17 +15,18 @@ import (
 
 func electCommand(env *cli.Env) *cobra.Command {
 	var name string
-	var grace time.Duration
+	h := &holder{runner: runner{env: env}}
 	cmd := &cobra.Command{
 		Use:   "elect PATH [flags] [-- COMMAND [ARGUMENT...]]",
 		Short: "Run a command while this program is the leader, or print who leads",
-		Long: "Be a candidate for the leadership at PATH, and run a command as the leader. When the leadership may be lost, the command and\n" +
-			"its children get SIGTERM, and SIGKILL after the time of --grace. Then this program is a candidate again. It ends when the\n" +
-			"command ends by itself. Programs that use LeaderSelector of Curator take part.\n\n" +
+		Long: "Be a candidate for the leadership at PATH, and run a command as the leader. When the leadership may be lost, end the command,\n" +
+			"and be a candidate again. This program ends when the command ends by itself. Programs that use LeaderSelector of Curator take\n" +
+			"part, or with --layout those that use its LeaderLatch or kazoo's Election.\n\n" +
 			"Without a command, print the name of the leader.\n\n" +
 			"The exit status is that of the command, or 75 if no server has answered or, without a command, if nobody leads, 127 if the\n" +
-			"command cannot be started, or 128 and the number of the signal that has ended the command.\n\n" +
-			"The variable " + tokenVariable + " has a number that is greater than that of every earlier leader.",
+			"command cannot be started, or 128 and the number of the signal that has ended the command. A candidate that is interrupted\n" +
+			"while it waits exits with 0.\n\n" +
+			holderHelp,
 		Example: "  grove elect /leaders/scheduler -- scheduler --verbose",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 || len(args) > 1 && cmd.ArgsLenAtDash() != 1 {
@@ -34,20 +34,21 @@ func electCommand(env *cli.Env) *cobra.Command {
 			}
 			return nil
 		},
-		PreRunE: checkPath,
+		PreRunE: h.checkArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 1 {
 				return printLeader(env, cmd, args)
 			}
-			return runSessions(cmd.Context(), env, func(ctx context.Context, c *client.Client) error {
-				return runAsLeader(ctx, env, &recipes.Election{Client: c, Path: args[0], Data: []byte(name)}, grace, args[1:])
-			})
+			ctx, restore := withStopSignals(cmd.Context())
+			defer restore()
+			election := recipes.Election{Path: args[0], Data: []byte(name), Layout: h.layout.Layout, Warn: h.layout.warning(env.Out.Stderr)}
+			return runAsLeader(ctx, h, election, args[1:])
 		},
 	}
 	host, _ := os.Hostname()
 	cmd.Flags().StringVar(&name, "name", host, "tell others that this is the name of the candidate")
 	cmd.Flags().Lookup("name").DefValue = "" // keeps the host name out of the help text
-	graceFlag(cmd, &grace)
+	h.addFlags(cmd)
 	return cmd
 }
 
@@ -68,21 +69,28 @@ func printLeader(env *cli.Env, cmd *cobra.Command, args []string) error {
 	})(cmd, args)
 }
 
-// runAsLeader runs a command whenever this program is the leader, until the command exits by itself or the session ends.
-func runAsLeader(ctx context.Context, env *cli.Env, election *recipes.Election, grace time.Duration, command []string) error {
-	for {
-		hold, err := election.Campaign(ctx)
-		if err != nil {
-			return err
+// runAsLeader runs a command whenever this program is the leader, until the command exits by itself or ctx ends.
+func runAsLeader(ctx context.Context, h *holder, election recipes.Election, command []string) error {
+	campaigning, finish := context.WithCancel(ctx)
+	defer finish()
+	var result error // of the last run of the command
+	err := runSessions(campaigning, h.env, h.sessionTimeout, func(session context.Context, c *client.Client) error {
+		election.Client = c
+		for {
+			hold, err := election.Campaign(session)
+			if err != nil {
+				return err
+			}
+			if err = h.runWhileHeld(ctx, c, hold, command); !errors.Is(err, errJobLost) || ctx.Err() != nil {
+				result = err
+				finish() // no new session may follow, even if this one has expired meanwhile
+				return nil
+			}
+			fmt.Fprintln(h.env.Out.Stderr, "grove: candidate again:", err)
 		}
-		err = runWhileHeld(ctx, env, hold, grace, command)
-		releasing, cancel := context.WithTimeout(context.WithoutCancel(ctx), env.Conn.Timeout)
-		_ = hold.Release(releasing) // if this fails, the leadership ends with the session
-		cancel()
-		f, ok := errors.AsType[*cli.ExitError](err)
-		if !ok || f.Status != cli.ExitLost || ctx.Err() != nil {
-			return err
-		}
-		fmt.Fprintln(env.Out.Stderr, "grove: candidate again:", err)
+	})
+	if campaigning.Err() != nil {
+		return result
 	}
+	return err
 }

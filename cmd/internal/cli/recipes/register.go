@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os/exec"
 	"strconv"
 	"strings"
 	"time"
@@ -22,12 +21,12 @@ import (
 type registration struct {
 	registry recipes.Registry // each session gets a copy with its client
 	instance recipes.Instance
-	check    string // shell command of --check
-	grace    time.Duration
+	check    healthCheck
+	runner
 }
 
 func registerCommand(env *cli.Env) *cobra.Command {
-	r := &registration{}
+	r := &registration{runner: runner{env: env}}
 	cmd := &cobra.Command{
 		Use:   "register PATH HOST:PORT [flags] [-- COMMAND [ARGUMENT...]]",
 		Short: "Show others where a service is, while a command runs or until interrupted",
@@ -35,6 +34,8 @@ func registerCommand(env *cli.Env) *cobra.Command {
 			"prints the instances, and Curator's service discovery finds them.\n\n" +
 			"With a command, run it, and show the instance until the command ends. Without one, show it until interrupted. When no server\n" +
 			"answers for a while, the command runs on, and the instance is shown again as soon as possible.\n\n" +
+			"When the command exits, or this program is interrupted or killed, all processes of the command get SIGTERM, and SIGKILL after\n" +
+			"--grace. Those of a check get SIGKILL when it exits, or after a third of --ttl.\n\n" +
 			"The exit status is that of the command, or 75 if no server has answered at the start, 127 if the command cannot be started, or\n" +
 			"128 and the number of the signal that has ended the command.",
 		Example: "  grove register /services/web 10.0.0.1:8080 --check 'curl -fs localhost:8080/health' -- web-server",
@@ -49,9 +50,9 @@ func registerCommand(env *cli.Env) *cobra.Command {
 	flags := cmd.Flags()
 	flags.StringVar(&r.instance.ID, "id", "", "unique name of the instance; default: HOST:PORT")
 	flags.StringToStringVar(&r.instance.Metadata, "meta", nil, "tell others `KEY=VALUE` too")
-	flags.StringVar(&r.check, "check", "", "show the instance only while this `COMMAND` of the shell succeeds; it runs three times in each --ttl")
+	flags.StringVar(&r.check.command, "check", "", "show the instance only while this `COMMAND` of the shell succeeds; it runs three times in each --ttl")
 	flags.DurationVar(&r.registry.TTL, "ttl", 30*time.Second, "hide the instance when --check has not succeeded for this time")
-	graceFlag(cmd, &r.grace)
+	r.addFlags(cmd)
 	return cmd
 }
 
@@ -77,22 +78,26 @@ func (r *registration) parseArgs(path, address string) error {
 	if id := r.instance.ID; strings.Contains(id, "/") || sdk.ValidatePath("/"+id) != nil {
 		return fmt.Errorf("register: %q cannot be the name of a node; choose another --id, such as web-1", id)
 	}
-	if r.check != "" {
-		r.registry.Check = func(ctx context.Context) error { return exec.CommandContext(ctx, "sh", "-c", r.check).Run() }
+	if r.check.command != "" {
+		r.registry.Check = r.check.run
 	}
 	return nil
 }
 
 // register keeps the instance registered until ctx ends, or until the command exits if there is one.
 func register(ctx context.Context, env *cli.Env, r *registration, command []string) error {
+	ctx, restore := withStopSignals(ctx)
+	defer restore()
+	defer r.check.wait()
 	registered, unregister := context.WithCancel(ctx)
 	defer unregister()
 	var ended chan error // receives the result of the command; nil until it has started
-	err := runSessions(registered, env, func(ctx context.Context, c *client.Client) error {
+	err := runSessions(registered, env, defaultSession, func(ctx context.Context, c *client.Client) error {
 		if ended == nil && len(command) > 0 {
 			ended = make(chan error, 1)
 			go func() {
-				ended <- runChild(registered, env, r.grace, command)
+				_, err := r.run(registered, r.job(command))
+				ended <- err
 				unregister()
 			}()
 		}

@@ -2,18 +2,23 @@ package recipes
 
 import (
 	"context"
+	"time"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/sdk/client"
 )
 
+// defaultSession asks for the client's default session timeout.
+const defaultSession = 0
+
 // runSessions calls serve in a session, and again in a new session whenever one expires. --timeout applies only to opening
 // the first session. If that fails, the error has the status exitUnavailable.
-func runSessions(ctx context.Context, env *cli.Env, serve func(ctx context.Context, c *client.Client) error) error {
+func runSessions(ctx context.Context, env *cli.Env, sessionTimeout time.Duration, serve func(context.Context, *client.Client) error) error {
 	config, err := env.Conn.ClientConfig()
 	if err != nil {
 		return cli.Fail(err)
 	}
+	config.Timeout = sessionTimeout
 	connecting, cancel := cli.WithTimeout(ctx, env.Conn.Timeout)
 	defer cancel()
 	served := false

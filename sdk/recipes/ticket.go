@@ -1,0 +1,165 @@
+package recipes
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/client"
+)
+
+// ticket is one attempt to get a lock. It begins with one node, and gets a twin for each other scheme that it meets.
+type ticket struct {
+	lock     *Lock
+	own      place // as last seen
+	token    int64
+	requeued bool // the nodes and the token may have changed
+	warning  layoutWarning
+}
+
+func newTicket(l *Lock, node string, token int64) *ticket {
+	_, name := sdk.SplitPath(node)
+	own, _ := placeOf(name)
+	return &ticket{lock: l, own: own, token: token, warning: layoutWarning{warn: l.Warn}}
+}
+
+func (t *ticket) path(name string) string { return sdk.JoinPath(t.lock.Path, name) }
+
+// nodes returns the paths of the ticket's nodes, that of the lock's own layout first.
+func (t *ticket) nodes() []string {
+	nodes := []string{t.path(t.own.name)}
+	for _, twin := range t.own.twins {
+		nodes = append(nodes, t.path(twin))
+	}
+	return nodes
+}
+
+// acquire waits for the lock, or returns ErrTaken if wait is false and the lock is not free.
+func (t *ticket) acquire(ctx context.Context, wait bool) (*Hold, error) {
+	if err := t.awaitTurn(ctx, wait); err != nil {
+		return nil, err
+	}
+	nodes := t.nodes()
+	if t.requeued {
+		stat, found, err := t.lock.Client.Exists(ctx, nodes[0])
+		if err != nil {
+			return nil, err
+		}
+		if !found {
+			return nil, t.deleted()
+		}
+		t.token = stat.Czxid
+	}
+	hold := newHold(ctx, t.lock.Client, nodes[0], t.token, nodes[1:]...)
+	if t.lock.Warn != nil {
+		go t.watchStrangers(hold.Context())
+	}
+	return hold, nil
+}
+
+// awaitTurn waits until no contender is ahead. It looks at the whole line again after each event: the one ahead may have
+// left the queue without having had the lock.
+func (t *ticket) awaitTurn(ctx context.Context, wait bool) error {
+	for {
+		places, err := t.look(ctx)
+		if err != nil {
+			return err
+		}
+		stranger, mixed := t.findStranger(places)
+		switch next, _ := ahead(places, t.own.name); {
+		case next != "" && !wait:
+			return ErrTaken
+		case mixed:
+			err = t.requeue(ctx, stranger.schemes[0])
+		case next != "":
+			err = gone(ctx, t.lock.Client, t.path(next))
+		case time.Now().Before(t.lock.Client.AliveUntil()): // otherwise the process stood still, and the reply may be outdated
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// look returns the queue of the lock, and finds the ticket's nodes in it.
+func (t *ticket) look(ctx context.Context) ([]place, error) {
+	children, _, err := t.lock.Client.Children(ctx, t.lock.Path)
+	if err != nil && !errors.Is(err, sdk.CodeNoNode) {
+		return nil, err
+	}
+	places := line(children)
+	i := slices.IndexFunc(places, func(p place) bool { return p.id == t.own.id })
+	if i < 0 {
+		return nil, t.deleted()
+	}
+	before := t.own
+	if t.own = places[i]; len(t.own.schemes) < len(before.schemes) {
+		return nil, t.deleted()
+	}
+	return places, nil
+}
+
+func (t *ticket) deleted() error {
+	return fmt.Errorf("%w: somebody has deleted %s", ErrLost, t.path(t.own.name))
+}
+
+// findStranger returns a contender that may ignore the ticket. It warns of any whose own layout is not that of the lock.
+func (t *ticket) findStranger(places []place) (place, bool) {
+	if i := slices.IndexFunc(places, func(p place) bool { return p.schemes[0] != t.own.schemes[0] }); i >= 0 {
+		t.warning.raise(t.path(places[i].name), places[i].schemes[0].layout)
+	}
+	return t.own.stranger(places)
+}
+
+// requeue moves the ticket to the end of the queue, and adds a node of one more scheme. A stranger behind the ticket may hold
+// the lock, or may wait for the ticket: to wait for it in the old place could deadlock. One transaction makes the nodes, so
+// that nobody gets between them. The caller looks at the queue again to learn the outcome.
+func (t *ticket) requeue(ctx context.Context, added scheme) error {
+	var ops []sdk.Op
+	for _, node := range t.nodes() {
+		ops = append(ops, sdk.Op{Kind: sdk.OpDelete, Path: node, Version: sdk.AnyVersion})
+	}
+	acl := t.lock.ACL
+	if acl == nil {
+		acl = sdk.OpenACL()
+	}
+	for _, s := range append(slices.Clone(t.own.schemes), added) {
+		name := t.own.id + s.marker(t.own.shared)
+		ops = append(ops, sdk.Op{Kind: sdk.OpCreate, Path: t.path(name), Data: t.lock.Data, Mode: sdk.ModeEphemeralSequential, ACL: acl})
+	}
+	t.requeued = true
+	_, err := t.lock.Client.Multi(ctx, ops...)
+	if errors.Is(err, client.ErrUnknownOutcome) || errors.Is(err, sdk.CodeNoNode) {
+		return t.lock.Client.Sync(ctx, t.lock.Path)
+	}
+	return err
+}
+
+// watchStrangers warns of the first contender of another layout that arrives. It ends with ctx, or with the session.
+func (t *ticket) watchStrangers(ctx context.Context) {
+	for !t.warning.raised {
+		children, _, w, err := t.lock.Client.ChildrenW(ctx, t.lock.Path)
+		if err != nil {
+			return
+		}
+		t.findStranger(line(children))
+		if fired(ctx, t.lock.Client, w) != nil {
+			return
+		}
+	}
+}
+
+// abandon deletes the nodes of a ticket that did not get the lock.
+func (t *ticket) abandon() {
+	ctx := context.Background()
+	if t.requeued && t.lock.Client.Sync(ctx, t.lock.Path) == nil { // the outcome of requeue may be unknown
+		_, _ = t.look(ctx) // after an error, the nodes are gone or end with the session
+	}
+	for _, node := range t.nodes() {
+		_ = remove(ctx, t.lock.Client, node)
+	}
+}
