@@ -1,8 +1,11 @@
 """Uses kazoo's recipes for sdk/recipes/peers_test.go: reads "VERB PATH [ARGUMENT]" in each line, and prints the answer."""
 
 import sys
+from typing import Any
 
 from kazoo.client import KazooClient  # type: ignore[import-not-found]
+
+held: dict[str, Any] = {}
 
 
 def answer(zk: KazooClient, words: list[str]) -> str:
@@ -35,6 +38,11 @@ def answer(zk: KazooClient, words: list[str]) -> str:
             barrier = zk.DoubleBarrier(path, int(count))
             barrier.enter()
             barrier.leave()
+        case ["lock", path, kind]:
+            held[path] = getattr(zk, kind)(path)
+            return "held" if held[path].acquire(blocking=False) else "taken"
+        case ["unlock", path]:
+            held.pop(path).release()
         case _:
             raise ValueError(f"unknown command {words}")
     return "ok"

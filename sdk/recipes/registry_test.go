@@ -46,7 +46,7 @@ func TestUnhealthyInstancesAreNotShown(t *testing.T) {
 		}
 		for _, trouble := range []*atomic.Bool{&sick, &hung} {
 			trouble.Store(true)
-			wait(20 * time.Second)
+			wait(registry.TTL + time.Millisecond)
 			shown(0)
 			trouble.Store(false)
 			wait(time.Minute)

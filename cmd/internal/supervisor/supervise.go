@@ -17,6 +17,10 @@ import (
 // processName is the first argument of a supervisor. The descriptors of its two pipes follow.
 const processName = "grove-supervisor"
 
+// settleTime is how long the other processes of a job have to exit by themselves after the command, as tee does when its
+// input ends.
+const settleTime = 200 * time.Millisecond
+
 // init turns the process into a supervisor if Job.Run has started it. So every program that imports this package can run
 // jobs, and a supervisor skips the rest of the program's initialization. During init the goroutine stays on the main thread,
 // which matters because Linux signals the command when the thread that started it exits.
@@ -82,7 +86,12 @@ func (s *supervisor) run() (r report) {
 	if err != nil {
 		return report{StartError: err.Error()}
 	}
-	r.Cause = s.await()
+	if r.Cause = s.await(); r.Cause == Exited {
+		select {
+		case <-s.childless:
+		case <-time.After(min(settleTime, s.Grace, s.untilNotice())):
+		}
+	}
 	graceEnd := now() + s.Grace
 	running := job.end(func() instant { return min(graceEnd, instant(s.deadline.Load())) })
 	if r.Cause == Exited {

@@ -78,6 +78,9 @@ func runAsLeader(ctx context.Context, h *holder, election recipes.Election, comm
 		election.Client = c
 		for {
 			hold, err := election.Campaign(session)
+			if errors.Is(err, recipes.ErrLost) { // somebody has deleted the node of the candidate
+				continue
+			}
 			if err != nil {
 				return err
 			}

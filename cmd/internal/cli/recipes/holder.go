@@ -27,9 +27,9 @@ const (
 )
 
 // holderHelp is the part of the help that lock and elect share.
-const holderHelp = "When the command exits or this program gets a signal, all processes of the command get SIGTERM, and SIGKILL after --grace.\n" +
-	"When no server answers, or this program is stopped or killed, SIGKILL comes before the session can expire: they may then\n" +
-	"have only a sixth of --session-timeout after SIGTERM.\n\n" +
+const holderHelp = "When the command exits or this program is interrupted, all processes of the command get SIGTERM, and SIGKILL after --grace.\n" +
+	"When no server answers, or this program is paused or killed, SIGKILL comes before the session can expire: they may then\n" +
+	"have only a sixth of --session-timeout after SIGTERM, as when somebody deletes the node.\n\n" +
 	"The variable " + tokenVariable + " has a number that is greater than that of every earlier holder."
 
 // errJobLost is in the error of a job that was ended because of its lock. The exit status cannot tell that, because a command
