@@ -57,7 +57,6 @@ func TestLockWaitsForAnotherLayout(t *testing.T) {
 	}{
 		{"a__lock__", "__lock__", recipes.Curator, recipes.Kazoo, false},
 		{"a__lock__", "__rlock__", recipes.Curator, recipes.Kazoo, true},
-		{"a__rlock__", "__lock__", recipes.Curator, recipes.Kazoo, false},
 		{"_c_a-lock-", "-lock-", recipes.Kazoo, recipes.Curator, false},
 		{"_c_a-__WRIT__", "__READ__", recipes.Kazoo, recipes.Curator, true},
 		{"_c_a-latch-", "-latch-", recipes.Curator, recipes.CuratorLatch, false},
@@ -117,6 +116,23 @@ func TestContenderOfAnotherLayoutArrivesLater(t *testing.T) {
 		}
 		must(t, (<-second).Release(t.Context()))
 		must(t, (<-third).Release(t.Context()))
+	})
+}
+
+// A reader of kazoo 2.8 waits for the writers behind it too. They step out of its sight, and still wait for it.
+func TestWritersDoNotDeadlockWithAKazooReader(t *testing.T) {
+	live(t, func(t *testing.T, s *clienttest.Server) {
+		c := open(t, s, "a")
+		leave := foreigner(t, c, "/l/a__rlock__", sdk.ModeEphemeralSequential)
+		lock := &recipes.Lock{Client: c, Path: "/l", Warn: func(*recipes.LayoutError) {}}
+		first, second := contend(t, lock.Acquire), contend(t, lock.Acquire)
+		wait(time.Minute)
+		if names := children(t, c, "/l"); len(first)+len(second) > 0 || strings.Contains(strings.Join(names, " "), "__lock__") {
+			t.Fatalf("%d holders beside the reader; nodes %v", len(first)+len(second), names)
+		}
+		leave()
+		must(t, (<-first).Release(t.Context()))
+		must(t, (<-second).Release(t.Context()))
 	})
 }
 

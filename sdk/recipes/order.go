@@ -118,6 +118,11 @@ func line(children []string) []place {
 	return places
 }
 
+// isKazooReader reports whether kazoo itself has made the node, for a ReadLock.
+func (p place) isKazooReader() bool {
+	return p.shared && p.schemes[0].layout == Kazoo && !strings.HasPrefix(p.name, protectedPrefix)
+}
+
 // recognizes reports whether two contenders have nodes of the same scheme.
 func (p place) recognizes(other place) bool {
 	return slices.ContainsFunc(p.schemes, func(s scheme) bool { return slices.Contains(other.schemes, s) })

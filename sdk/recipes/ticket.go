@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -75,7 +76,7 @@ func (t *ticket) awaitTurn(ctx context.Context, wait bool) error {
 		case mixed:
 			err = t.requeue(ctx, stranger.schemes[0])
 		case next != "":
-			err = gone(ctx, t.lock.Client, t.path(next))
+			err = t.awaitLeave(ctx, places, next)
 		case time.Now().Before(t.lock.Client.AliveUntil()): // otherwise the process stood still, and the reply may be outdated
 			return nil
 		}
@@ -83,6 +84,27 @@ func (t *ticket) awaitTurn(ctx context.Context, wait bool) error {
 			return err
 		}
 	}
+}
+
+// readerPatience is how long a writer's twin stays behind a reader of kazoo.
+const readerPatience = 2 * time.Second
+
+// awaitLeave waits until the contender next has left. kazoo 2.8's ReadLock also waits for the writers behind it, which
+// deadlocks. So a twin that it may wait for is deleted after a while, and the ticket keeps its place with its other nodes.
+func (t *ticket) awaitLeave(ctx context.Context, places []place, next string) error {
+	twin := slices.IndexFunc(t.own.twins, func(name string) bool { return strings.Contains(name, kazooLock) })
+	if twin >= 0 && slices.ContainsFunc(places, func(p place) bool { return p.number < t.own.number && p.isKazooReader() }) {
+		patient, cancel := context.WithTimeout(ctx, readerPatience)
+		defer cancel()
+		if err := gone(patient, t.lock.Client, t.path(next)); patient.Err() == nil {
+			return err
+		}
+		if err := remove(ctx, t.lock.Client, t.path(t.own.twins[twin])); err != nil {
+			return err
+		}
+		t.own.twins, t.own.schemes = slices.Delete(t.own.twins, twin, twin+1), slices.Delete(t.own.schemes, twin+1, twin+2)
+	}
+	return gone(ctx, t.lock.Client, t.path(next))
 }
 
 // look returns the queue of the lock, and finds the ticket's nodes in it.
