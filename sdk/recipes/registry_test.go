@@ -16,12 +16,15 @@ import (
 func TestUnhealthyInstancesAreNotShown(t *testing.T) {
 	live(t, func(t *testing.T, s *clienttest.Server) {
 		var sick, hung atomic.Bool
+		var success atomic.Value // time of the last one
 		registry := recipes.Registry{Client: open(t, s, "a"), Path: "/services", TTL: 9 * time.Second, Check: func(ctx context.Context) error {
 			switch {
 			case sick.Load():
 				return errors.New("sick")
 			case hung.Load():
 				wait(time.Minute) // whatever ctx says
+			default:
+				success.Store(time.Now())
 			}
 			return nil
 		}}
@@ -46,7 +49,8 @@ func TestUnhealthyInstancesAreNotShown(t *testing.T) {
 		}
 		for _, trouble := range []*atomic.Bool{&sick, &hung} {
 			trouble.Store(true)
-			wait(registry.TTL + time.Millisecond)
+			wait(time.Millisecond) // for a check that has just begun
+			wait(time.Until(success.Load().(time.Time).Add(registry.TTL + time.Millisecond)))
 			shown(0)
 			trouble.Store(false)
 			wait(time.Minute)
