@@ -83,8 +83,8 @@ func (h *Hold) Release(ctx context.Context) error {
 	return err
 }
 
-// Remaining returns how long the session is certain to live, by the clock that says less. Each reply of a server extends that
-// time. It does not tell whether the hold has ended for another reason: Check does.
+// Remaining returns how long the session is certain to live, by the clock that says less. Each reply of a server extends
+// that time. It does not tell whether the hold has ended for another reason: Check does.
 func (h *Hold) Remaining() time.Duration {
 	until, now := h.client.AliveUntil(), time.Now()
 	return min(until.Sub(now), until.Round(0).Sub(now.Round(0)))

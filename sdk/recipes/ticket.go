@@ -137,9 +137,9 @@ func (t *ticket) findStranger(places []place) (place, bool) {
 	return t.own.stranger(places)
 }
 
-// requeue moves the ticket to the end of the queue, and adds a node of one more scheme. A stranger behind the ticket may hold
-// the lock, or may wait for the ticket: to wait for it in the old place could deadlock. One transaction makes the nodes, so
-// that nobody gets between them. The caller looks at the queue again to learn the outcome.
+// requeue moves the ticket to the end of the queue, and adds a node of one more scheme. A stranger behind the ticket may
+// hold the lock, or may wait for the ticket: to wait for it in the old place could deadlock. One transaction makes the
+// nodes, so that nobody gets between them. The caller looks at the queue again to learn the outcome.
 func (t *ticket) requeue(ctx context.Context, added scheme) error {
 	var ops []sdk.Op
 	for _, node := range t.nodes() {

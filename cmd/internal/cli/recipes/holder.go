@@ -32,8 +32,8 @@ const holderHelp = "When the command exits or this program is interrupted, all p
 	"have only a sixth of --session-timeout after SIGTERM, as when somebody deletes the node.\n\n" +
 	"The variable " + tokenVariable + " has a number that is greater than that of every earlier holder."
 
-// errJobLost is in the error of a job that was ended because of its lock. The exit status cannot tell that, because a command
-// may exit with cli.ExitLost too.
+// errJobLost is in the error of a job that was ended because of its lock. The exit status cannot tell that, because a
+// command may exit with cli.ExitLost too.
 var errJobLost = errors.New("the command was ended")
 
 // holder runs the user's command while this program holds a lock or a leadership.
@@ -94,8 +94,8 @@ func (h *holder) release(ctx context.Context, hold *recipes.Hold) {
 	_ = hold.Release(releasing)
 }
 
-// probe sends a small request at each interval until the hold ends. Each reply extends the deadline of the job. With only the
-// client's pings, the deadline would come so near that a short outage ended the job.
+// probe sends a small request at each interval until the hold ends. Each reply extends the deadline of the job. With only
+// the client's pings, the deadline would come so near that a short outage ended the job.
 func probe(c *client.Client, hold *recipes.Hold, interval time.Duration) {
 	for {
 		select {
