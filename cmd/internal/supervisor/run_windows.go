@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// Run runs the command until it exits, its deadline comes near, or ctx ends. Windows has no SIGTERM, so Run kills the command
-// at once. The error says that the command could not be started.
+// Run runs the command until it exits, its deadline comes near, or ctx ends. Windows has no SIGTERM, so Run kills the
+// command at once. The error says that the command could not be started.
 func (j *Job) Run(ctx context.Context) (Result, error) {
 	cmd := exec.Command(j.Command[0], j.Command[1:]...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = j.Stdin, j.Stdout, j.Stderr
