@@ -29,7 +29,7 @@ type Cause int
 // The causes.
 const (
 	Exited  Cause = iota // the command exited by itself
-	Stopped              // the context ended, or somebody signalled the supervisor
+	Stopped              // the context ended, or the supervisor got a signal
 	Expired              // the deadline came near
 )
 

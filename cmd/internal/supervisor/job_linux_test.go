@@ -90,7 +90,7 @@ func TestEveryProcessGetsSIGTERM(t *testing.T) {
 	}
 }
 
-// The deadline ends a job whose grace would last longer, even if somebody has stopped the supervisor.
+// The deadline ends a job whose grace would last longer, even if the job has stopped the supervisor.
 func TestDeadlineCutsTheGraceShort(t *testing.T) {
 	var remaining atomic.Int64
 	remaining.Store(int64(time.Hour))

@@ -54,7 +54,7 @@ func (j *Job) direct(ctx context.Context, s *child, exited <-chan struct{}) {
 			done = nil
 		case <-time.After(renewInterval):
 		}
-		_ = s.cmd.Process.Signal(syscall.SIGCONT) // a supervisor that somebody has stopped would miss the deadline
+		_ = s.cmd.Process.Signal(syscall.SIGCONT) // a stopped supervisor would miss the deadline
 		_ = orders.Encode(order{Stop: ctx.Err() != nil, Deadline: j.deadline()})
 	}
 }

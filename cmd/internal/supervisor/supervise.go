@@ -37,7 +37,7 @@ func inherited(descriptor string) *os.File {
 	return os.NewFile(uintptr(fd), "pipe")
 }
 
-// supervisor watches over one job, in a process of its own. Its goroutines end with that process.
+// supervisor runs one job, in a process of its own. Its goroutines end with that process.
 type supervisor struct {
 	assignment
 	deadline  atomic.Int64            // the instant in the latest order

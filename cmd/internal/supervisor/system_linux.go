@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// sharedClock goes on while the machine sleeps.
+// sharedClock also counts the time in which the machine is suspended.
 const sharedClock = unix.CLOCK_BOOTTIME
 
 // executable returns a path of this program that stays valid when an upgrade replaces the file.
