@@ -134,6 +134,9 @@ tls:
   peer_certificate: ""
   peer_key: ""
   peer_ca: ""
+  # Accept certificates of members, and of a ZooKeeper ensemble that moves to Grove, that have the host in the common name and
+  # no subject alternative name. ZooKeeper's guide makes such certificates.
+  peer_common_name: false
 
 sweep:
   # How often the leader looks for empty containers and for nodes whose time to live is over.

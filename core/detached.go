@@ -57,6 +57,12 @@ func (d *Detached) Time() int64 { return d.machine.Time }
 // Nodes is the number of nodes.
 func (d *Detached) Nodes() int64 { return d.machine.Tree.Len() }
 
+// EphemeralLeases returns the number of ephemeral nodes with a time to live.
+func (d *Detached) EphemeralLeases() int64 { return int64(d.machine.Tree.EphemeralLeases()) }
+
+// Copying reports whether the cluster was still copying a ZooKeeper ensemble, so that it has only a part of the data.
+func (d *Detached) Copying() bool { return d.machine.Migration.Phase == fsm.PhaseCopying }
+
 // Left lists what clients cannot use as they could in a ZooKeeper ensemble, if they can read and write so many bytes
 // of data.
 func (d *Detached) Left(maxData int) []Left {

@@ -35,6 +35,14 @@ func (i *Imported) Transaction(t *txn.Followed) error {
 	return nil
 }
 
+// CheckOrder returns an error if the next transaction shows that earlier ones are missing. It may be wrong about a
+// transaction from the time at which the copy was written.
+func (i *Imported) CheckOrder(t *txn.Followed) error { return i.importer.CheckOrder(t) }
+
+// DeleteOrphans deletes the ephemeral nodes whose session does not exist after the last transaction, and returns their
+// paths. WriteTo deletes them too.
+func (i *Imported) DeleteOrphans() []string { return i.importer.DeleteOrphans() }
+
 // WriteTo writes the state as a snapshot, with which a cluster begins. It is the same on every machine.
 func (i *Imported) WriteTo(w io.Writer) (int64, error) {
 	if err := i.importer.Finish(); err != nil {

@@ -29,6 +29,10 @@ type (
 	Ensemble = migrate.Ensemble
 	// Copier receives what a ZooKeeper ensemble sends.
 	Copier = migrate.Copier
+	// StopChecker is an Ensemble that knows which of its servers can elect a leader.
+	StopChecker = migrate.StopChecker
+	// VoterCopier is the Copier that a server passes to an Ensemble.
+	VoterCopier = migrate.VoterCopier
 )
 
 // ParseBackupReply decodes the reply to a BackupRequest.

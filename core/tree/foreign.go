@@ -1,6 +1,10 @@
 package tree
 
-import "github.com/grove-coordination/grove/sdk"
+import (
+	"slices"
+
+	"github.com/grove-coordination/grove/sdk"
+)
 
 // Foreign is a node as a ZooKeeper ensemble has it.
 type Foreign struct {
@@ -47,6 +51,17 @@ func (t *Tree) Plant(f *Foreign) bool {
 		t.relent()
 	}
 	return true
+}
+
+// Owners returns the sessions that have ephemeral nodes, in ascending order.
+func (t *Tree) Owners() (sessions []int64) {
+	for id, n := range t.owners.byID {
+		if len(t.owners.owners.at(n).nodes) > 0 {
+			sessions = append(sessions, id)
+		}
+	}
+	slices.Sort(sessions)
+	return sessions
 }
 
 // stamp gives a node the numbers of another one, except its revision.

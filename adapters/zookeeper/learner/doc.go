@@ -26,5 +26,12 @@
 // The observer sends the last zxid that it has, and the leader decides what it lacks. After TRUNC the observer would have to
 // undo transactions; it connects again and asks for everything instead.
 //
+// # The end of an ensemble
+//
+// The leader sends its configuration with NEWLEADER and with each reconfiguration. From that the observer knows the voting
+// servers, with their groups and weights ([Quorum]). A server has stopped only if its machine refuses connections to its
+// election port. A reconfiguration that is not committed needs no attention: until then, the servers still need a quorum
+// of the old configuration.
+//
 // The package starts no goroutine that is left when a function returns.
 package learner

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"io"
+	"net/netip"
+	"sync"
 	"syscall"
 	"time"
 )
@@ -52,31 +54,72 @@ func (e *Ensemble) speed() *pace {
 	return &usual
 }
 
-// stopped reports whether an ensemble whose leader has closed its connection has stopped, and has committed nothing
-// after what this observer has. Another leader may have committed more if a majority of the voting servers has run for
-// long enough since to elect one. A server that cannot be asked counts as running.
-func (e *Ensemble) stopped(ctx context.Context, s *session, why error) bool {
+// reportEnd tells the Events if the ensemble has stopped after its leader closed the connection, and has committed nothing
+// that this observer lacks. Another leader may have committed more if enough voting servers have run for long enough since
+// to elect one.
+func (e *Ensemble) reportEnd(ctx context.Context, s *session, why error, to Events) error {
 	end := time.Now()
 	closed := errors.Is(why, io.EOF) || errors.Is(why, syscall.ECONNRESET) || errors.Is(why, syscall.EPIPE)
-	if !closed || !s.ready || len(s.voters) == 0 || !s.pulse.calm(end, e.speed()) {
-		return false
+	q, learnt := s.roll.current()
+	if !closed || !s.ready || learnt == 0 || !s.pulse.calm(end, e.speed()) {
+		return nil
 	}
-	ctx, cancel := context.WithDeadline(ctx, end.Add(e.speed().election))
+	states := e.watchElection(ctx, q, s.roll.remote, end.Add(e.speed().election))
+	if err := s.roll.report(to); err != nil || ctx.Err() != nil {
+		return err
+	}
+	if !q.mayCommit(states) {
+		return to.Stopped()
+	}
+	conditional, ok := to.(QuorumEvents)
+	if !ok || q.mayCommit(assumeStopped(states)) {
+		return nil
+	}
+	var silent silentHosts
+	for i, v := range q.voters {
+		if states[i] == unknown {
+			silent.add(v.host, nil)
+		}
+	}
+	return conditional.StoppedIf(silent.hosts)
+}
+
+// watchElection probes the servers until too few of them are left to elect a leader, or until the deadline, and returns their
+// last known states. A server that does not answer does not delay the probes of the others.
+func (e *Ensemble) watchElection(ctx context.Context, q Quorum, leader netip.AddrPort, deadline time.Time) []state {
+	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
-	tick := time.NewTicker(probeEvery)
-	defer tick.Stop()
-	for {
-		running, _ := e.Running(ctx, s.voters) // who cannot be asked counts as running
-		switch {
-		case ctx.Err() != nil:
-			return false
-		case 2*running <= len(s.voters):
-			return true
-		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return false
-		}
+	var mu sync.Mutex // guards states
+	states := make([]state, len(q.voters))
+	var probing sync.WaitGroup
+	for i, v := range q.voters {
+		probing.Go(func() {
+			for found := unknown; found != stopped && ctx.Err() == nil; {
+				found, _ = e.probe(ctx, v, e.speed().election/4)
+				if found == running && q.oneMayElect() && v.listensAt(leader) && e.closedQuorumPort(ctx, v) {
+					found = resigned // an oracle would have let it go on alone
+				}
+				mu.Lock()
+				if found != unknown && ctx.Err() == nil {
+					states[i] = found
+				}
+				if !q.mayCommit(states) {
+					cancel()
+				}
+				mu.Unlock()
+				select {
+				case <-time.After(probeEvery):
+				case <-ctx.Done():
+				}
+			}
+		})
 	}
+	probing.Wait()
+	return states
+}
+
+// closedQuorumPort reports whether a server refuses connections to its quorum port, so that it does not lead.
+func (e *Ensemble) closedQuorumPort(ctx context.Context, v voter) bool {
+	found, _ := e.knock(ctx, v.ips, v.quorumPort)
+	return found == stopped
 }

@@ -1,13 +1,17 @@
 package learner
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -24,7 +28,8 @@ type Ensemble struct {
 	// Login, when set, gives the user as whom this observer logs in by SASL DIGEST-MD5, or one without a name for none.
 	Login func() (sasl.User, error)
 
-	pace *pace // nil: the usual one
+	pace        *pace   // nil: the usual one
+	fakeNetwork network // nil: that of this machine
 }
 
 // secure begins the address of a server whose quorum port speaks TLS.
@@ -85,13 +90,22 @@ func (e *Ensemble) encrypt(ctx context.Context, socket net.Conn, address string)
 		return nil, errors.New("a quorum port with TLS needs tls.peer_certificate, tls.peer_key and tls.peer_ca")
 	}
 	config := e.TLS.Clone()
-	config.MinVersion = tls.VersionTLS12
-	config.ServerName, _, _ = net.SplitHostPort(address)
+	config.MinVersion, config.ServerName = tls.VersionTLS12, hostOf(address)
+	if verify := config.VerifyConnection; verify != nil {
+		config.VerifyConnection = func(state tls.ConnectionState) error {
+			state.ServerName = config.ServerName // Go leaves out an IP address
+			return verify(state)
+		}
+	}
 	ctx, cancel := context.WithTimeout(ctx, secureTime)
 	defer cancel()
 	encrypted := tls.Client(socket, config)
 	if err := encrypted.HandshakeContext(ctx); err != nil {
 		socket.Close()
+		if wrong, ok := errors.AsType[x509.HostnameError](err); ok && len(wrong.Certificate.DNSNames)+len(wrong.Certificate.IPAddresses) == 0 {
+			return nil, fmt.Errorf("TLS: the certificate has only the common name %q: to accept that as the host, start Grove with "+
+				"tls.peer_common_name: true", wrong.Certificate.Subject.CommonName)
+		}
 		return nil, fmt.Errorf("TLS: %w", err)
 	}
 	return encrypted, nil
@@ -129,16 +143,35 @@ func (e *Ensemble) find(ctx context.Context, servers []string) (*session, error)
 // Leader finds the server that leads the ensemble; "" if none does, and so the ensemble accepts no writes. The error says
 // why that cannot be ruled out.
 func (e *Ensemble) Leader(ctx context.Context, servers []string) (leader string, err error) {
-	for _, server := range servers {
-		leads, doubt := e.leads(ctx, server)
-		if leads {
-			return server, nil
-		}
-		if err == nil && doubt != nil {
-			err = fmt.Errorf("%s may lead the ensemble: %w", server, doubt)
-		}
+	leader, doubts := e.askAll(ctx, servers)
+	if leader != "" {
+		return leader, nil
 	}
-	return "", err
+	return "", cmp.Or(doubts...)
+}
+
+// askAll asks all servers at once whether they lead. If none does, the errors say of each why that is not certain.
+func (e *Ensemble) askAll(ctx context.Context, servers []string) (leader string, doubts []error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	leads := make([]bool, len(servers))
+	doubts = make([]error, len(servers))
+	var asking sync.WaitGroup
+	for i, server := range servers {
+		asking.Go(func() {
+			var doubt error
+			if leads[i], doubt = e.leads(ctx, server); leads[i] {
+				cancel()
+			} else if doubt != nil {
+				doubts[i] = fmt.Errorf("%s may lead the ensemble: %w", server, doubt)
+			}
+		})
+	}
+	asking.Wait()
+	if at := slices.Index(leads, true); at >= 0 {
+		return servers[at], nil
+	}
+	return "", doubts
 }
 
 // leads reports whether a server leads the ensemble. The error says why that is not known.

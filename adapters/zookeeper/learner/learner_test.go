@@ -152,7 +152,7 @@ func TestObserve(t *testing.T) {
 		p.expect(typeAck, epoch)
 	})
 	n := notes{end: "idle"}
-	err := new(Ensemble).Observe(t.Context(), []string{closed(t), server}, 0, &n)
+	err := (&Ensemble{fakeNetwork: new(machines)}).Observe(t.Context(), []string{closed(t), server}, 0, &n)
 	want := []string{
 		"leader 0x700000000", "begin 0x700000003", "session 0x5", `node / ""`, `node /a "x"`, "txn 0x700000004 /b",
 		"voters [zk1:3888]", "newest 0x700000005", "txn 0x700000005 /c", "ready",
@@ -185,6 +185,20 @@ func TestTruncate(t *testing.T) {
 	n := notes{end: "begin 0x0"}
 	if err := new(Ensemble).Observe(t.Context(), []string{server}, epoch+9, &n); !errors.Is(err, errEnough) {
 		t.Errorf("%v\n%q", err, n.list)
+	}
+}
+
+// The leader would not notice that these observers have more than it has, so they ask for everything.
+func TestZxidThatTheLeaderCannotCheck(t *testing.T) {
+	for _, has := range []int64{epoch + 1<<32 + 5, epoch - 1<<32} {
+		server := lead(t, func(p *peer) {
+			p.greet(0)
+			p.say(packet{kind: typeDiff})
+		})
+		n := notes{end: "begin 0x0"}
+		if err := new(Ensemble).Observe(t.Context(), []string{server}, has, &n); !errors.Is(err, errEnough) {
+			t.Errorf("%#x: %v\n%q", has, err, n.list)
+		}
 	}
 }
 
@@ -260,8 +274,8 @@ func TestServers(t *testing.T) {
 }
 
 func TestVoters(t *testing.T) {
-	got := votersIn("server.1=zk1:2888:3888:participant;0.0.0.0:2181\nserver.2=[::1]:2888:3888\nserver.3=zk3:2888:3888:observer\n" +
-		"server.4=a:2888:3888|b:2888:3888\nserver.5=broken\nversion=100000000")
+	got := Quorum{voters: votersIn("server.1=zk1:2888:3888:participant;0.0.0.0:2181\nserver.2=[::1]:2888:3888\nserver.3=zk3:2888:3888:observer\n" +
+		"server.4=a:2888:3888|b:2888:3888\nserver.5=broken\nversion=100000000")}.electionAddresses()
 	if want := []string{"zk1:3888", "[::1]:3888", "a:3888"}; !slices.Equal(got, want) {
 		t.Errorf("%q", got)
 	}

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
+	"sync"
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper/zkdata"
@@ -42,7 +44,7 @@ type session struct {
 	acked    bool  // the leader expects answers to its pings
 	ready    bool  // everything has come that had been committed when the leader answered
 	proposed []packet
-	voters   []string // addresses at which the voting servers elect their leader
+	roll     *roll
 	pulse    pulse
 }
 
@@ -87,12 +89,22 @@ func (e *Ensemble) Observe(ctx context.Context, servers []string, zxid int64, to
 }
 
 func (e *Ensemble) observe(ctx context.Context, servers []string, zxid int64, to Events) error {
-	s, err := e.find(ctx, servers)
+	var known Quorum
+	if to, ok := to.(QuorumEvents); ok {
+		known = to.Known()
+	}
+	s, err := e.find(ctx, known.extend(servers))
 	if err != nil {
 		return err
 	}
 	defer s.socket.Close()
 	defer s.endWith(ctx)()
+	s.roll = &roll{ensemble: e, leader: hostOf(s.server), remote: s.socket.RemoteAddr().(*net.TCPAddr).AddrPort(), quorum: known}
+	var refreshing sync.WaitGroup
+	defer refreshing.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	refreshing.Go(func() { s.roll.refresh(ctx) })
 	if err := to.Leader(s.server, s.epoch); err != nil {
 		return err
 	}
@@ -102,13 +114,10 @@ func (e *Ensemble) observe(ctx context.Context, servers []string, zxid int64, to
 	for {
 		p, err := s.receive()
 		if err != nil {
-			if e.stopped(ctx, s, err) {
-				err = errors.Join(err, to.Stopped())
-			}
-			return fmt.Errorf("%s: %w", s.server, err)
+			return fmt.Errorf("%s: %w", s.server, errors.Join(err, e.reportEnd(ctx, s, err, to)))
 		}
 		s.pulse.beat(time.Now())
-		err = s.take(&p, to)
+		err = s.take(ctx, &p, to)
 		if err == nil && s.in.Buffered() == 0 {
 			err = to.Idle()
 		}
@@ -123,6 +132,11 @@ func (e *Ensemble) observe(ctx context.Context, servers []string, zxid int64, to
 
 // synchronize tells the leader what this observer has, and takes the copy if there is one.
 func (s *session) synchronize(zxid int64, to Events) error {
+	// A leader of an earlier epoch lacks what this observer has. And no leader checks the first zxid of an epoch, which
+	// belongs to no transaction, against its log.
+	if zxid>>32 > s.epoch>>32 || uint32(zxid) == 0 && zxid != s.epoch {
+		zxid = 0
+	}
 	noVote := []byte{0xff, 0xff, 0xff, 0xff} // in place of an epoch: this is no acknowledgement of the new one
 	if err := s.send(packet{kind: typeAckEpoch, zxid: zxid, data: noVote}); err != nil {
 		return err
@@ -165,23 +179,24 @@ func (s *session) signature() error {
 }
 
 // take acts on a packet that comes after the copy.
-func (s *session) take(p *packet, to Events) error {
+func (s *session) take(ctx context.Context, p *packet, to Events) error {
 	switch p.kind {
 	case typeProposal:
 		s.proposed = append(s.proposed, *p)
 	case typeCommit, typeCommitAndActivate:
-		return s.commit(p.zxid, to)
+		return s.commit(ctx, p.zxid, to)
 	case typeInform:
 		s.proposed = nil
-		return s.transaction(p.data, to)
+		return s.transaction(ctx, p.data, to)
 	case typeInformAndActivate:
 		if len(p.data) < 8 {
 			return errors.New("the leader announces another configuration without naming a leader")
 		}
-		return s.transaction(p.data[8:], to)
+		return s.transaction(ctx, p.data[8:], to)
 	case typeNewLeader:
 		s.acked = true
-		if err := s.learnVoters(p.data, to); err != nil {
+		s.roll.learn(ctx, p.data)
+		if err := s.roll.report(to); err != nil {
 			return err
 		}
 		return s.send(packet{kind: typeAck, zxid: p.zxid})
@@ -194,7 +209,7 @@ func (s *session) take(p *packet, to Events) error {
 	case typePing:
 		to.Newest(p.zxid)
 		if s.acked {
-			return s.send(packet{kind: typePing, zxid: p.zxid, data: []byte{}})
+			return errors.Join(s.send(packet{kind: typePing, zxid: p.zxid, data: []byte{}}), s.roll.report(to))
 		}
 	}
 	return nil
@@ -202,36 +217,27 @@ func (s *session) take(p *packet, to Events) error {
 
 // commit passes on the transaction that the leader has proposed under this zxid. An earlier proposal is still without a
 // majority; an old leader sends it, and sends the whole transaction again when it is committed.
-func (s *session) commit(zxid int64, to Events) error {
+func (s *session) commit(ctx context.Context, zxid int64, to Events) error {
 	for len(s.proposed) > 0 {
 		next := s.proposed[0]
 		s.proposed = s.proposed[1:]
 		if next.zxid == zxid {
-			return s.transaction(next.data, to)
+			return s.transaction(ctx, next.data, to)
 		}
 	}
 	return fmt.Errorf("the leader commits transaction %#x, which it has not proposed", zxid)
 }
 
-func (s *session) transaction(data []byte, to Events) error {
+func (s *session) transaction(ctx context.Context, data []byte, to Events) error {
 	t, err := zkdata.ReadTxn(data)
 	if err != nil {
 		return err
 	}
 	if t.Type == sdk.OpReconfig {
-		if err := s.learnVoters(t.Data, to); err != nil {
+		s.roll.learn(ctx, t.Data)
+		if err := s.roll.report(to); err != nil {
 			return err
 		}
 	}
 	return to.Txn(&t)
-}
-
-// learnVoters passes on which servers vote in a configuration of the ensemble.
-func (s *session) learnVoters(configuration []byte, to Events) error {
-	voters := votersIn(string(configuration))
-	if len(voters) == 0 {
-		return nil
-	}
-	s.voters = voters
-	return to.Voters(voters)
 }

@@ -50,6 +50,9 @@ func Snapshots(folder string) ([]File, error) {
 	return list, err
 }
 
+// Logs lists the logs in a folder, the oldest first.
+func Logs(folder string) ([]File, error) { return files(folder, logKind) }
+
 // files lists the files of a kind by their zxids.
 func files(folder, kind string) ([]File, error) {
 	entries, err := os.ReadDir(folder)

@@ -2,11 +2,14 @@ package zkdata
 
 import (
 	"bufio"
+	"bytes"
 	"errors"
 	"fmt"
 	"hash/adler32"
 	"io"
+	"math"
 	"os"
+	"slices"
 )
 
 // maxRecord bounds a record of the log. ZooKeeper's own limit, jute.maxbuffer, is 1 MiB by default.
@@ -24,7 +27,7 @@ const recordEnd = 'B'
 // transaction that is missing between two others, or between the zxid and the first. An error says in which file it
 // is, and at which byte.
 func ReadLogs(folder string, after int64, visit func(*Txn) error) (torn []string, err error) {
-	logs, err := files(folder, logKind)
+	logs, err := Logs(folder)
 	if err != nil {
 		return nil, err
 	}
@@ -44,11 +47,23 @@ func ReadLogs(folder string, after int64, visit func(*Txn) error) (torn []string
 	return torn, nil
 }
 
+// LastZxid returns the zxid of the last complete transaction in a result of Logs, or 0 if there is none.
+func LastZxid(logs []File) (int64, error) {
+	for i, file := range slices.Backward(logs) {
+		l := logReader{after: math.MaxInt64} // it skips every transaction
+		if err := l.open(file, i == len(logs)-1); err != nil || l.last != 0 {
+			return l.last, err
+		}
+	}
+	return 0, nil
+}
+
 // logReader reads a log.
 type logReader struct {
 	stream
 	visit func(*Txn) error
 	after int64 // zxid of the last transaction
+	last  int64 // zxid of the last record, which may be before after
 	torn  int64 // where a record begins that is not complete; 0: there is none
 }
 
@@ -79,6 +94,7 @@ func (l *logReader) readAll(r io.Reader) error {
 		}
 		buf = b[:0]
 		txn, err := ReadTxn(b)
+		l.last = txn.Zxid
 		switch {
 		case txn.Zxid != 0 && txn.Zxid <= l.after:
 			continue
@@ -107,7 +123,11 @@ func follows(zxid, after int64) bool {
 func (l *logReader) record(buf []byte) ([]byte, bool) {
 	begin := l.at
 	sum, length := l.long(), l.int()
-	if l.ended(begin) || length == 0 {
+	if l.ended(begin) {
+		return nil, false
+	}
+	if length == 0 {
+		l.expectZeros(begin)
 		return nil, false
 	}
 	if length < 0 || length > maxRecord {
@@ -117,11 +137,12 @@ func (l *logReader) record(buf []byte) ([]byte, bool) {
 	}
 	buf = l.appendN(buf, int(length))
 	end := l.fixed(1)[0]
-	if l.ended(begin) {
-		return nil, false
-	}
-	if end != recordEnd {
-		l.torn = begin
+	if l.ended(begin) || end != recordEnd {
+		if l.torn = begin; hasWholeRecord(buf, sum) {
+			l.at = begin
+			l.fail("a record has the wrong length %d", length)
+		}
+		l.expectZeros(begin)
 		return nil, false
 	}
 	if got := adler32.Checksum(buf); l.err == nil && int64(got) != sum {
@@ -129,6 +150,37 @@ func (l *logReader) record(buf []byte) ([]byte, bool) {
 		l.fail("the checksum of a record is %#x, and that of its contents %#x", sum, got)
 	}
 	return buf, l.err == nil
+}
+
+// expectZeros fails if anything but zeros follows where the log seems to end. A server writes nothing after that place, so
+// the record there is damaged, and hides later ones.
+func (l *logReader) expectZeros(begin int64) {
+	buf := make([]byte, 1<<16)
+	for l.err == nil {
+		n, err := l.from.Read(buf)
+		switch {
+		case bytes.Count(buf[:n], []byte{0}) < n:
+			l.at = begin
+			l.fail("a record is damaged, and more data follow it")
+		case err == io.EOF:
+			return
+		default:
+			l.err = err
+		}
+	}
+}
+
+// hasWholeRecord reports whether b begins with the contents of a record that has this checksum, and with its end.
+func hasWholeRecord(b []byte, sum int64) bool {
+	contents := adler32.New()
+	for piece := range bytes.SplitAfterSeq(b, []byte{recordEnd}) {
+		before, ends := bytes.CutSuffix(piece, []byte{recordEnd})
+		if contents.Write(before); ends && int64(contents.Sum32()) == sum {
+			return true
+		}
+		contents.Write([]byte{recordEnd})
+	}
+	return false
 }
 
 // ended reports whether the file has ended in or before a record, which is not an error.

@@ -95,6 +95,7 @@ type TLS struct {
 
 	// These fields apply to connections between members. If they are empty, the members use no TLS.
 	PeerCertificate, PeerKey, PeerCA string
+	PeerCommonName                   bool // accept a certificate that has its host only in the common name
 }
 
 // SessionLimits bounds the timeout that a client may ask for, and the resources of its session.

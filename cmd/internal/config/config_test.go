@@ -131,7 +131,7 @@ func TestEveryKindOfValue(t *testing.T) {
 		SASL:     SASL{Users: []sasl.User{{Name: "bob", Password: "a:b"}, {Name: "eve", Password: "c"}}, UsersFile: "users", EnsembleFile: "learner", AllowFailed: true},
 		Kerberos: kerberos.Config{Keytab: "s.keytab", Principal: "zookeeper/a@B", RemoveHost: true, RemoveRealm: true, AuthToLocal: "RULE:[1:$1] DEFAULT"},
 		TLS: TLS{Certificate: "s.pem", Key: "sk.pem", ClientCA: "cca.pem", ClientAuth: "need",
-			PeerCertificate: "p.pem", PeerKey: "pk.pem", PeerCA: "pca.pem"},
+			PeerCertificate: "p.pem", PeerKey: "pk.pem", PeerCA: "pca.pem", PeerCommonName: true},
 		Sweep: 2 * time.Minute,
 		Log:   Log{Level: "debug", Format: "json", Audit: "audit.log", Slow: 2 * time.Second},
 	}
@@ -148,7 +148,7 @@ func TestEveryKindOfValue(t *testing.T) {
 		"sasl.users": "bob:a:b,eve:c", "sasl.users_file": "users", "sasl.ensemble_file": "learner", "sasl.allow_failed": "true",
 		"kerberos.keytab": "s.keytab", "kerberos.principal": "zookeeper/a@B", "kerberos.remove_host": "true", "kerberos.remove_realm": "true",
 		"kerberos.auth_to_local": "RULE:[1:$1] DEFAULT",
-		"tls.peer_certificate":   "p.pem", "tls.peer_key": "pk.pem", "tls.peer_ca": "pca.pem",
+		"tls.peer_certificate":   "p.pem", "tls.peer_key": "pk.pem", "tls.peer_ca": "pca.pem", "tls.peer_common_name": "true",
 		"session.min_timeout": "500ms", "session.max_timeout": "1m",
 		"session.max_unanswered": "128", "session.max_watches": "10000",
 		"snapshot.entries": "10", "snapshot.interval": "1s", "feed.max_bytes": "2GiB", "feed.max_age": "48h",

@@ -131,6 +131,8 @@ var settings = []setting{
 		into(func(c *Config) *string { return &c.TLS.PeerKey }, parse.Text)},
 	{"tls.peer_ca", "", "PEM file with the authorities that sign the certificates of all members",
 		into(func(c *Config) *string { return &c.TLS.PeerCA }, parse.Text)},
+	{"tls.peer_common_name", "false", "accept certificates of members and of a ZooKeeper ensemble that have the host only in the common name",
+		into(func(c *Config) *bool { return &c.TLS.PeerCommonName }, parse.Bool)},
 
 	{"sweep.interval", "1m", "time between two searches for empty containers, expired TTL nodes and unused validator modules",
 		into(func(c *Config) *time.Duration { return &c.Sweep }, parse.Duration)},

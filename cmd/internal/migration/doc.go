@@ -1,3 +1,4 @@
 // Package migration connects a Grove server to a live ZooKeeper ensemble. It implements core.Ensemble: it converts the
-// tree, sessions and transactions that package learner receives into the records of core/txn.
+// tree, sessions and transactions that package learner receives into the records of core/txn. It also restores
+// the files of a stopped ZooKeeper server, and exports a snapshot for one.
 package migration

@@ -14,7 +14,10 @@ import (
 // Ensemble implements core.Ensemble.
 type Ensemble struct{ learner.Ensemble }
 
-var _ core.Ensemble = (*Ensemble)(nil)
+var (
+	_ core.Ensemble    = (*Ensemble)(nil)
+	_ core.StopChecker = (*Ensemble)(nil)
+)
 
 // Leader implements core.Ensemble.
 func (e *Ensemble) Leader(ctx context.Context, servers string) (leader string, err error) {
@@ -32,14 +35,51 @@ func (e *Ensemble) Running(ctx context.Context, voters string) (running, all int
 	return running, len(list), err
 }
 
+// CheckStopped implements core.StopChecker.
+func (e *Ensemble) CheckStopped(ctx context.Context, servers, voters string, confirmed []string) error {
+	list, err := learner.Servers(servers)
+	if err != nil {
+		return err
+	}
+	quorum, err := learner.ParseQuorum(voters)
+	if err != nil {
+		return err
+	}
+	return e.Ensemble.CheckStopped(ctx, list, quorum, confirmed)
+}
+
 // Observe implements core.Ensemble.
 func (e *Ensemble) Observe(ctx context.Context, servers string, zxid int64, to core.Copier) error {
 	list, err := learner.Servers(servers)
 	if err != nil {
 		return err
 	}
-	return e.Ensemble.Observe(ctx, list, zxid, &events{Copier: to})
+	plain := &events{Copier: to}
+	if to, ok := to.(core.VoterCopier); ok {
+		return e.Ensemble.Observe(ctx, list, zxid, quorumEvents{plain, to})
+	}
+	return e.Ensemble.Observe(ctx, list, zxid, plain)
 }
+
+// quorumEvents also passes on what the observer finds out about the voting servers.
+type quorumEvents struct {
+	*events
+	to core.VoterCopier
+}
+
+var _ learner.QuorumEvents = quorumEvents{}
+
+// Known implements learner.QuorumEvents.
+func (e quorumEvents) Known() learner.Quorum {
+	quorum, _ := learner.ParseQuorum(e.to.KnownVoters()) // the leader's configuration replaces a damaged text
+	return quorum
+}
+
+// Quorum implements learner.QuorumEvents.
+func (e quorumEvents) Quorum(q learner.Quorum) error { return e.to.Voters(q.String()) }
+
+// StoppedIf implements learner.QuorumEvents.
+func (e quorumEvents) StoppedIf(hosts []string) error { return e.to.StoppedIf(hosts) }
 
 // events passes on what the leader sends.
 type events struct {

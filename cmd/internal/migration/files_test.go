@@ -16,7 +16,6 @@ import (
 	"github.com/grove-coordination/grove/adapters/zookeeper/apache"
 	"github.com/grove-coordination/grove/adapters/zookeeper/zkdata"
 	"github.com/grove-coordination/grove/core/replica/cluster"
-	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 )
@@ -261,10 +260,10 @@ func everySnapshot(t *testing.T, folder string) {
 			incomplete++
 			continue
 		}
-		if copied.newer(file.Zxid) {
+		if copied.newest > file.Zxid {
 			mixed++
 		}
-		if _, _, err := copied.replay(folder, file.Zxid); err != nil {
+		if _, err := copied.replay(folder); err != nil {
 			t.Error(err)
 		}
 		var state bytes.Buffer
@@ -290,13 +289,4 @@ func everySnapshot(t *testing.T, folder string) {
 	if mixed == 0 {
 		t.Error("no snapshot contains parts of later transactions")
 	}
-}
-
-// newer reports whether there is anything later than a zxid.
-func (f *files) newer(zxid int64) (found bool) {
-	_ = f.state.Export(func(n *txn.ForeignNode) error { // there is no error that it could return
-		found = found || max(n.Stat.Mzxid, n.Stat.Pzxid) > zxid
-		return nil
-	})
-	return found
 }

@@ -18,17 +18,40 @@ import (
 
 var followed = flag.String("releases", "3.5.10", "releases of Apache ZooKeeper whose ensembles are followed, with commas between them")
 
-// startEnsemble starts an ensemble of one server, and returns its quorum port.
-func startEnsemble(t *testing.T, release, addr string) (quorum string, stop func()) {
+// member is a server of an ensemble.
+type member struct{ id, data, quorum, clients, line string }
+
+func newMember(t *testing.T, id string) member {
 	t.Helper()
-	data, quorum := t.TempDir(), apache.FreeAddress(t)
-	if err := os.WriteFile(filepath.Join(data, "myid"), []byte("1"), 0o600); err != nil {
+	m := member{id: id, data: t.TempDir(), quorum: apache.FreeAddress(t), clients: apache.FreeAddress(t)}
+	if err := os.WriteFile(filepath.Join(m.data, "myid"), []byte(id), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	_, elections, _ := net.SplitHostPort(apache.FreeAddress(t))
-	return quorum, apache.Start(t, apache.ClassPath(t, release), addr, "tickTime=2000\ninitLimit=10\nsyncLimit=5\ndataDir="+data+
+	m.line = "server." + id + "=" + m.quorum + ":" + elections + ";" + m.clients
+	return m
+}
+
+// start starts the server with more lines in its configuration.
+func (m member) start(t *testing.T, release string, lines ...string) (stop func()) {
+	t.Helper()
+	return apache.Start(t, apache.ClassPath(t, release), m.clients, "tickTime=2000\ninitLimit=10\nsyncLimit=5\ndataDir="+m.data+
 		"\nadmin.enableServer=false\nextendedTypesEnabled=true\nstandaloneEnabled=false\npreAllocSize=64\n"+
-		"server.1="+quorum+":"+elections+";"+addr+"\n")
+		strings.Join(append(lines, m.line), "\n")+"\n")
+}
+
+// follow starts a cluster that follows an ensemble, and returns its address when it has a copy.
+func follow(t *testing.T, quorum string) (addr string) {
+	t.Helper()
+	addr = apache.FreeAddress(t)
+	startGrove(t, t.TempDir(), addr)
+	await(t, "the cluster follows", func() bool {
+		return migrate(t, addr, core.MigrationRequest{Do: "start", From: quorum}).Error == ""
+	})
+	await(t, "the copy is complete", func() bool {
+		return migrate(t, addr, core.MigrationRequest{Do: "status"}).Phase == "following"
+	})
+	return addr
 }
 
 // migrate asks a server for a step, and returns its answer.
@@ -58,18 +81,12 @@ func migrate(t *testing.T, addr string, request core.MigrationRequest) (reply co
 func TestFollow(t *testing.T) {
 	for release := range strings.SplitSeq(*followed, ",") {
 		t.Run(release, func(t *testing.T) {
-			source, there := apache.FreeAddress(t), apache.FreeAddress(t)
-			quorum, stop := startEnsemble(t, release, source)
+			zk := newMember(t, "1")
+			source, stop := zk.clients, zk.start(t, release)
 			early := dial(t, source)
 			populate(t, early, "/early")
 			churn(t, early, "/churn")
-			startGrove(t, t.TempDir(), there)
-			await(t, "the cluster follows", func() bool {
-				return migrate(t, there, core.MigrationRequest{Do: "start", From: quorum}).Error == ""
-			})
-			await(t, "the copy is complete", func() bool {
-				return migrate(t, there, core.MigrationRequest{Do: "status"}).Phase == "following"
-			})
+			there := follow(t, zk.quorum)
 			c := dial(t, source, there)
 			session := c.SessionID()
 			populate(t, c, "/late")

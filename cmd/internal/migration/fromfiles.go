@@ -1,6 +1,7 @@
 package migration
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -13,24 +14,21 @@ import (
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/disk"
 	"github.com/grove-coordination/grove/core/txn"
+	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/wire"
 )
 
-// Source is where a stopped ZooKeeper server has its files.
-type Source struct {
-	Data string // dataDir, or the folder version-2 in it
-	Logs string // likewise dataLogDir; "" for the same
-}
-
 // Taken says what was taken over from a ZooKeeper server.
 type Taken struct {
-	Snapshot     string      `json:"snapshot"`     // the file
+	Snapshot     string      `json:"snapshot"`     // the file; "" if the logs have everything
 	Transactions int         `json:"transactions"` // of the logs after it
 	Zxid         int64       `json:"zxid"`         // of the last one
 	Nodes        int64       `json:"nodes"`
 	Sessions     int         `json:"sessions"`
 	Damaged      []string    `json:"damaged,omitempty"` // newer snapshots that cannot be read, and why
 	Torn         []string    `json:"torn,omitempty"`    // places where a log has a record that is not complete
+	Orphans      []string    `json:"orphans,omitempty"` // ephemeral nodes that were deleted, because their session does not exist
+	Warning      string      `json:"warning,omitempty"` // why writes may be missing
 	Left         []core.Left `json:"left,omitempty"`    // what clients cannot use as they could before
 }
 
@@ -46,7 +44,7 @@ func Restore(from Source, dir, node string, members []cluster.Member) (taken Tak
 	}
 	sum := sha256.New()
 	if _, err := state.WriteTo(sum); err != nil {
-		return taken, fmt.Errorf("%s: %w", taken.Snapshot, err)
+		return taken, fmt.Errorf("%s: %w", cmp.Or(taken.Snapshot, from.Data), err)
 	}
 	taken.Left = state.Left(wire.DefaultFrameLimit)
 	snapshot, w := io.Pipe()
@@ -61,39 +59,37 @@ func Restore(from Source, dir, node string, members []cluster.Member) (taken Tak
 	return taken, errors.Join(offline.Create(dir, node, members, backup), snapshot.Close())
 }
 
-// read reads the newest snapshot that is whole, and the logs after it.
+// read reads the newest snapshot that is whole, and the logs after it. Logs that begin with the first transaction need no
+// snapshot: ZooKeeper 3.4 writes its first one late.
 func read(from Source) (state *core.Imported, taken Taken, err error) {
-	folder, err := zkdata.Folder(from.Data)
+	l, err := list(from)
 	if err != nil {
 		return nil, taken, err
 	}
-	logs := folder
-	if from.Logs != "" {
-		if logs, err = zkdata.Folder(from.Logs); err != nil {
-			return nil, taken, err
-		}
-	}
-	snapshots, err := zkdata.Snapshots(folder)
-	if err == nil && len(snapshots) == 0 {
-		err = fmt.Errorf("%s contains no snapshot of ZooKeeper", folder)
-	}
-	if err != nil {
-		return nil, taken, err
-	}
-	copied, file, damaged := newest(snapshots)
-	if copied == nil {
+	copied, file, damaged := newest(l.snapshots)
+	switch {
+	case copied != nil:
+		taken.Snapshot = file.Path
+	case l.beginsAtStart():
+		copied = newFiles(0)
+	case damaged != nil:
 		return nil, taken, damaged[0]
+	default:
+		return nil, taken, l.noSnapshot()
 	}
-	taken.Snapshot = file.Path
 	for _, err := range damaged {
 		taken.Damaged = append(taken.Damaged, err.Error())
 	}
-	if taken.Transactions, taken.Torn, err = copied.replay(logs, file.Zxid); err != nil && damaged != nil {
+	if taken.Torn, err = copied.replay(l.logFolder); err == nil {
+		taken.Warning, err = l.checkLogs(copied)
+	}
+	if err != nil && damaged != nil {
 		err = fmt.Errorf("%w; and the log does not go on from the snapshot before: %w", damaged[0], err)
 	}
 	state = copied.state
+	taken.Orphans = state.DeleteOrphans()
 	sessions, _ := state.Sessions()
-	taken.Zxid, taken.Nodes, taken.Sessions = state.Zxid(), state.Nodes(), len(sessions)
+	taken.Transactions, taken.Zxid, taken.Nodes, taken.Sessions = copied.count, state.Zxid(), state.Nodes(), len(sessions)
 	return state, taken, err
 }
 
@@ -110,37 +106,53 @@ func newest(snapshots []zkdata.File) (copied *files, file zkdata.File, damaged [
 	return nil, file, damaged
 }
 
-// files passes on what the files contain.
+// files builds the state from a snapshot and the logs after it, and notes what shows whether logs are missing.
 type files struct {
 	events
 	state *core.Imported
+
+	from      int64           // the zxid of the snapshot
+	newest    int64           // the latest zxid in its nodes
+	count     int             // the transactions after it
+	epochEnds map[int64]int64 // by epoch: the last of these transactions
+	gap       error           // the first transaction that does not fit on those before
 }
 
 func newFiles(zxid int64) *files {
-	state := core.NewImported(zxid)
-	return &files{events{Copier: stored{Imported: state}, odd: make(map[int64]bool)}, state}
+	f := &files{state: core.NewImported(zxid), from: zxid, epochEnds: make(map[int64]int64)}
+	f.events = events{Copier: stored{f: f}, odd: make(map[int64]bool)}
+	return f
 }
 
-// replay applies the transactions after a zxid, and counts them.
-func (f *files) replay(logs string, after int64) (count int, torn []string, err error) {
-	torn, err = zkdata.ReadLogs(logs, after, func(t *zkdata.Txn) error {
-		count++
-		return f.Txn(t)
-	})
-	return count, torn, err
+// replay applies the transactions after the snapshot.
+func (f *files) replay(logs string) (torn []string, err error) {
+	return zkdata.ReadLogs(logs, f.from, f.Txn)
 }
 
 // stored is a Copier for files, which have no leader.
 type stored struct {
 	core.Copier
-	*core.Imported
+	f *files
 }
 
 // Session implements core.Copier.
-func (s stored) Session(session txn.ForeignSession) error { return s.Imported.Session(session) }
+func (s stored) Session(session txn.ForeignSession) error { return s.f.state.Session(session) }
 
 // Node implements core.Copier.
-func (s stored) Node(node *txn.ForeignNode) error { return s.Imported.Node(node) }
+func (s stored) Node(node *txn.ForeignNode) error {
+	if !sdk.Below(node.Path, sdk.ZooKeeperRoot) { // a server writes its configuration without a transaction
+		s.f.newest = max(s.f.newest, node.Stat.Mzxid, node.Stat.Pzxid)
+	}
+	return s.f.state.Node(node)
+}
 
-// Transaction implements core.Copier.
-func (s stored) Transaction(t *txn.Followed) error { return s.Imported.Transaction(t) }
+// Transaction implements core.Copier. The zxids do not show a gap before a new epoch, so there it checks the contents.
+func (s stored) Transaction(t *txn.Followed) error {
+	f := s.f
+	if f.gap == nil && t.Zxid>>32 > max(f.from, f.newest)>>32 {
+		f.gap = f.state.CheckOrder(t)
+	}
+	f.count++
+	f.epochEnds[t.Zxid>>32] = t.Zxid
+	return f.state.Transaction(t)
+}

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
+	"strings"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper/zkdata"
 	"github.com/grove-coordination/grove/cmd/internal/offline"
@@ -24,6 +26,11 @@ type Given struct {
 	Strange  int    `json:"strange_sessions"` // those whose password ZooKeeper does not accept
 	Left     int64  `json:"left_out"`         // nodes below /grove, which only Grove understands
 	Largest  int    `json:"largest_data"`     // bytes of the node with the most data
+
+	TTL          int64 `json:"ttl_nodes"`           // nodes with a time to live, which need extendedTypesEnabled
+	EphemeralTTL int64 `json:"ephemeral_ttl_nodes"` // ephemeral nodes that lose their time to live
+	HardQuotas   int64 `json:"hard_quotas"`         // quotas that need enforceQuota
+	Buffer       int   `json:"max_buffer"`          // the least jute.maxbuffer with which ZooKeeper and its clients can use all nodes
 }
 
 // Export writes a snapshot with which ZooKeeper 3.8 and later start, into the folder version-2 of a dataDir. It reads the
@@ -37,6 +44,10 @@ func Export(from, dataDir string) (given Given, err error) {
 	if err != nil {
 		return given, err
 	}
+	if state.Copying() {
+		return given, fmt.Errorf("%s has only a part of the data: its cluster was still copying a ZooKeeper ensemble", from)
+	}
+	given.EphemeralTTL = state.EphemeralLeases()
 	given.Zxid, given.Snapshot = state.Zxid(), zkdata.SnapshotPath(dataDir, state.Zxid())
 	if err := os.MkdirAll(folder, 0o750); err != nil {
 		return given, err
@@ -70,20 +81,37 @@ func (g *Given) write(f *os.File, state *core.Detached) error {
 	if err != nil {
 		return err
 	}
+	sizes := newMessageSizes()
 	err = state.Export(func(n *txn.ForeignNode) error {
 		if sdk.Below(n.Path, sdk.GroveRoot) {
 			g.Left++
 			return nil
 		}
-		g.Nodes++
-		g.Largest = max(g.Largest, len(n.Data))
+		g.count(n)
+		sizes.add(n)
 		return w.Node(node(n))
 	})
 	if err != nil {
 		return err
 	}
+	g.Buffer = sizes.largest
 	return w.Close()
 }
+
+// count counts a node that is written.
+func (g *Given) count(n *txn.ForeignNode) {
+	g.Nodes++
+	g.Largest = max(g.Largest, len(n.Data))
+	if n.TTL > 0 {
+		g.TTL++
+	}
+	if sdk.Below(n.Path, sdk.ZooKeeperRoot+"/quota") && strings.HasSuffix(n.Path, "/zookeeper_limits") && hardLimit.Match(n.Data) {
+		g.HardQuotas++
+	}
+}
+
+// hardLimit matches the limits of a quota if one of them is hard.
+var hardLimit = regexp.MustCompile(`HardLimit=\d`)
 
 func (g *Given) sessions(state *core.Detached) (list []zkdata.Session) {
 	all, strange := state.Sessions()

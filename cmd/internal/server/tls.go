@@ -7,6 +7,7 @@ import (
 	"log/slog"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
+	"github.com/grove-coordination/grove/cmd/internal/commonname"
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/sdk/pemfile"
 )
@@ -24,11 +25,15 @@ func peerTLS(c config.TLS, log *slog.Logger) (*tls.Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &tls.Config{
+	conf := &tls.Config{
 		MinVersion: tls.VersionTLS13, RootCAs: authorities, ClientCAs: authorities, ClientAuth: tls.RequireAndVerifyClientCert,
 		GetCertificate:       certificate,
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return certificate(nil) },
-	}, nil
+	}
+	if c.PeerCommonName {
+		commonname.Accept(conf)
+	}
+	return conf, nil
 }
 
 // readAuthorities reads the certificates of a PEM file. Its error names key, the setting that has the file.

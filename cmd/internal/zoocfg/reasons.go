@@ -19,7 +19,7 @@ var reasons = []struct{ key, why string }{
 	{"observer.", "all members copy the log from the leader"},
 	{"localSessions", "every session is replicated"},
 	{"sslQuorum", "servers read changed certificates without a restart"},
-	{"ssl.quorum.", "TLS between nodes has only the settings tls.peer_certificate, tls.peer_key and tls.peer_ca"},
+	{"ssl.quorum.", "TLS between nodes has only the settings tls.peer_*"},
 	{"portUnification", "TLS has a separate port"},
 	{"client.portUnification", "TLS has a separate port"},
 	{"quorum.auth.", "nodes authenticate each other by TLS and not by SASL"},

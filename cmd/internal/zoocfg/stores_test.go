@@ -5,6 +5,7 @@ import (
 	"crypto/elliptic"
 	"crypto/rand"
 	"crypto/x509"
+	"crypto/x509/pkix"
 	"fmt"
 	"math/big"
 	"os"
@@ -56,14 +57,15 @@ func TestStoresAreConverted(t *testing.T) {
 	}
 }
 
-// storeFor is a key store with the password "secret". The certificate names the hosts.
+// storeFor is a key store with the password "secret". The certificate has the common name zk1, and the hosts as
+// alternative names.
 func storeFor(t *testing.T, hosts ...string) []byte {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		t.Fatal(err)
 	}
-	template := &x509.Certificate{SerialNumber: big.NewInt(1), NotAfter: time.Now().Add(time.Hour), DNSNames: hosts}
+	template := &x509.Certificate{SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "zk1"}, NotAfter: time.Now().Add(time.Hour), DNSNames: hosts}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, &key.PublicKey, key)
 	if err != nil {
 		t.Fatal(err)
@@ -85,8 +87,8 @@ func TestCertificateOfNodeIsChecked(t *testing.T) {
 	write(t, "zoo.cfg", "dataDir=/d\nclientPort=1\nserver.1=zk1:2888:3888\nserver.2=zk2:2888:3888\nsslQuorum=true\n"+
 		"ssl.quorum.keyStore.location=store.jks\nssl.quorum.keyStore.password=secret\n"+
 		"ssl.quorum.trustStore.location=store.jks\nssl.quorum.trustStore.password=secret\n")
-	for host, refused := range map[string]bool{"zk1": false, "zk2": true} {
-		write(t, "store.jks", string(storeFor(t, host)))
+	for host, refused := range map[string]bool{"zk1": false, "zk2": true, "": false} {
+		write(t, "store.jks", string(storeFor(t, strings.Fields(host)...)))
 		source, err := Read("zoo.cfg", nil, "1")
 		if err != nil {
 			t.Fatal(err)
@@ -95,6 +97,9 @@ func TestCertificateOfNodeIsChecked(t *testing.T) {
 		translation, err := source.Translate()
 		if err != nil {
 			t.Fatal(err)
+		}
+		if settings := fmt.Sprint(translation.Settings); strings.Contains(settings, "tls.peer_common_name true") != (host == "") {
+			t.Errorf("a certificate for %q: %s", host, settings)
 		}
 		notes := fmt.Sprint(translation.Notes)
 		if strings.Contains(notes, "which needs zk1 as a subject alternative name") != refused || len(translation.Files) != 2 {

@@ -9,6 +9,8 @@ import (
 	"os"
 	"slices"
 	"strings"
+
+	"github.com/grove-coordination/grove/cmd/internal/commonname"
 )
 
 var (
@@ -90,8 +92,8 @@ func (t *translation) peerTLS() error {
 	return nil
 }
 
-// checkName notes when the certificate of this node does not name its host. ZooKeeper accepts a common name, or no name at
-// all if it is told to; Grove's nodes refuse such a certificate.
+// checkName sets tls.peer_common_name if the certificate of this node has its host only in the common name. It notes when
+// the certificate does not name the host at all, which ZooKeeper accepts if it is told to.
 func (t *translation) checkName(file string) {
 	if !t.distributed || t.own().host == "" {
 		return
@@ -100,14 +102,21 @@ func (t *translation) checkName(file string) {
 	if err != nil {
 		return // the file can be on another machine
 	}
-	if host := t.own().host; certificate.VerifyHostname(host) != nil {
-		e, _ := t.get(peerKeys.name + ".location")
-		said := t.why[e]
-		if said != "" {
-			said += "; "
-		}
-		t.note(e, "%sthe other nodes will refuse its certificate, which needs %s as a subject alternative name", said, host)
+	host := t.own().host
+	if certificate.VerifyHostname(host) == nil {
+		return
 	}
+	e, _ := t.get(peerKeys.name + ".location")
+	said := t.why[e]
+	if said != "" {
+		said += "; "
+	}
+	if commonname.VerifyHost(certificate, host) == nil {
+		t.set("tls.peer_common_name", true, "ssl.quorum.keyStore.location")
+		t.note(e, "%sits certificate has the host only in the common name, which tls.peer_common_name accepts", said)
+		return
+	}
+	t.note(e, "%sthe other nodes will refuse its certificate, which needs %s as a subject alternative name", said, host)
 }
 
 // certificateIn is the first certificate of a PEM file, which may still have to be written.

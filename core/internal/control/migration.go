@@ -17,6 +17,8 @@ type MigrationRequest struct {
 	Do    string `json:"do"`              // start, status, finish or close
 	From  string `json:"from,omitempty"`  // for start: the addresses of the quorum ports, separated by commas
 	Force bool   `json:"force,omitempty"` // for finish: even if the ensemble may accept writes, or the cluster may lack some
+	// Stopped is for finish: the hosts, separated by commas, whose servers the operator has stopped before the leader.
+	Stopped string `json:"stopped,omitempty"`
 }
 
 // Reshape returns the request in its wire form.
@@ -32,6 +34,9 @@ func (r MigrationRequest) describe() (operation, details string) {
 	if r.Force {
 		details += " force"
 	}
+	if r.Stopped != "" {
+		details += " stopped " + r.Stopped
+	}
 	return opMigrate, details
 }
 
@@ -42,7 +47,8 @@ type MigrationReply struct {
 
 	Phase    string      `json:"phase"` // none, copying, following, stopped, finishing, serving or closed
 	From     string      `json:"from,omitempty"`
-	Zxid     int64       `json:"zxid"` // the last transaction that the cluster has
+	Starts   uint64      `json:"starts,omitempty"` // how often the operator has started the migration
+	Zxid     int64       `json:"zxid"`             // the last transaction that the cluster has
 	Nodes    int64       `json:"nodes"`
 	Sessions int         `json:"sessions"`
 	Link     *LinkStatus `json:"link,omitempty"` // set while the cluster follows the ensemble
@@ -57,6 +63,11 @@ type LinkStatus struct {
 	Seconds float64 `json:"seconds"`           // for how long the cluster may have lacked a transaction of the ensemble
 	Lacks   string  `json:"lacks,omitempty"`   // why the cluster refused writes of the ensemble; "" if it has them all
 	Place   uint64  `json:"place"`             // the sequence number that the next record had when the last connection ended
+
+	// Silent lists the hosts, separated by commas, that did not answer when the leader closed the connection. If their servers
+	// had stopped, the records before SilentPlace have all that the ensemble committed.
+	Silent      string `json:"silent,omitempty"`
+	SilentPlace uint64 `json:"silent_place,omitempty"`
 }
 
 // Left lists one kind of node that clients cannot use as they did in the ensemble.

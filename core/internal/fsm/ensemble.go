@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/grove-coordination/grove/core/feed"
@@ -111,6 +112,12 @@ func (s *State) adoptSession(id, timeout int64) {
 		password := sdk.DerivedPassword(id)
 		s.Sessions.Open(id, password[:], timeout)
 	}
+}
+
+// LostSessions returns the sessions that own ephemeral nodes and do not exist, in ascending order. Only the data of an
+// ensemble can have such nodes.
+func (s *State) LostSessions() []int64 {
+	return slices.DeleteFunc(s.Tree.Owners(), func(id int64) bool { return s.Sessions.Get(id) != nil })
 }
 
 // applyFollowed applies a transaction of the ensemble, unless the copy contains it.

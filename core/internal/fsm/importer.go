@@ -56,6 +56,42 @@ func (i *Importer) Apply(t *txn.Followed) {
 	}
 }
 
+// CheckOrder returns an error if a transaction changes a node that an earlier transaction must have made or changed. That
+// shows a gap, unless the copy was still being written at that time.
+func (i *Importer) CheckOrder(t *txn.Followed) error {
+	if len(t.Ops) == 0 {
+		return nil
+	}
+	op := &t.Ops[0] // the others may depend on it
+	path := op.Path
+	switch op.Kind {
+	case sdk.OpCreate, sdk.OpCreate2, sdk.OpCreateContainer, sdk.OpCreateTTL:
+		path, _ = sdk.SplitPath(path)
+	case sdk.OpSetData, sdk.OpSetACL:
+	default:
+		return nil
+	}
+	switch stat, exists := i.machine.Tree.Stat(path); {
+	case !exists:
+		return fmt.Errorf("transaction %#x needs the node %s, which does not exist", t.Zxid, path)
+	case op.Kind == sdk.OpSetData && int64(op.Version) > int64(stat.Version)+1 && !sdk.Below(path, sdk.ZooKeeperRoot):
+		return fmt.Errorf("transaction %#x gives %s version %d after version %d", t.Zxid, path, op.Version, stat.Version)
+	}
+	return nil
+}
+
+// DeleteOrphans deletes the ephemeral nodes whose session does not exist, as ZooKeeper does when it starts. It returns their
+// paths. The caller has applied all transactions.
+func (i *Importer) DeleteOrphans() (paths []string) {
+	m := i.machine
+	for _, id := range m.LostSessions() {
+		paths = append(paths, m.Tree.Ephemerals(id)...)
+		at := tree.Stamp{Zxid: max(m.Zxid, i.last.Zxid), Time: i.last.Time}
+		m.effects = m.Tree.Follow(at, id, []sdk.Op{{Kind: sdk.OpCloseSession}}, m.effects[:0])
+	}
+	return paths
+}
+
 // Finish completes the state; a second call changes nothing. The clocks continue from the last transaction, because every
 // member must get the same snapshot, whenever it runs the import.
 func (i *Importer) Finish() error {
@@ -66,6 +102,7 @@ func (i *Importer) Finish() error {
 		}
 	}
 	if m.Migration.Phase != PhaseServing {
+		i.DeleteOrphans()
 		m.Migration.Phase = PhaseServing
 		m.Time = max(i.last.Time, 1) // at 0 the clock would not run
 		m.Steady = m.Time

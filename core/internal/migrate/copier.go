@@ -35,6 +35,10 @@ type copier struct {
 	next      uint64 // the sequence number of the next record
 	connected bool   // the ensemble's leader has answered
 	copying   bool   // the copy is not complete
+	finishing bool   // the copier proposes the last records, which delete and need no room
+	voters    string // as last proposed
+
+	sessions map[int64]bool // of the copy
 
 	kind    txn.Kind    // of the pending record
 	record  txn.Foreign // the pending record
@@ -43,7 +47,7 @@ type copier struct {
 	encoded []byte
 }
 
-var _ Copier = (*copier)(nil)
+var _ VoterCopier = (*copier)(nil)
 
 func (f *follower) newCopier(ctx context.Context, term uint64) *copier {
 	return &copier{Config: f.Config, link: &f.link, proposed: &f.proposed, ctx: ctx, term: term}
@@ -57,7 +61,7 @@ func (c *copier) resume(ctx context.Context) error {
 		if c.copying {
 			c.resumedAt = 0
 		}
-		c.last = c.resumedAt
+		c.last, c.voters = c.resumedAt, m.Voters
 		return c.proposed.term != c.term || c.proposed.next>>32 != m.Starts() || m.Next >= c.proposed.next
 	}
 	if !poll.Until(ctx, resumeTimeout, func() bool { return store.Get(c.Store, applied) }) {
@@ -76,7 +80,7 @@ func (c *copier) Leader(server string, zxid int64) error {
 
 // Begin implements Copier.
 func (c *copier) Begin(zxid int64) error {
-	c.copying, c.last = true, zxid
+	c.copying, c.last, c.sessions = true, zxid, make(map[int64]bool)
 	return c.step(txn.StepCopy, zxid)
 }
 
@@ -84,6 +88,9 @@ func (c *copier) Begin(zxid int64) error {
 func (c *copier) Session(s txn.ForeignSession) error {
 	if err := c.reserve(txn.Import, 16); err != nil {
 		return err
+	}
+	if c.sessions != nil {
+		c.sessions[s.ID] = true
 	}
 	c.record.Sessions = append(c.record.Sessions, s)
 	return nil
@@ -93,6 +100,9 @@ func (c *copier) Session(s txn.ForeignSession) error {
 func (c *copier) Node(node *txn.ForeignNode) error {
 	if err := sdk.ValidatePath(node.Path); err != nil {
 		return fmt.Errorf("the ensemble has a node that this cluster cannot have: %w", err)
+	}
+	if owner := node.Stat.EphemeralOwner; owner != 0 && !c.sessions[owner] && node.Stat.Czxid <= c.last {
+		return nil // its session has ended; ZooKeeper deletes such a node at the next election, without a transaction
 	}
 	if err := c.reserve(txn.Import, 64+len(node.Path)+len(node.Data)+24*len(node.ACL)); err != nil {
 		return err
@@ -126,19 +136,25 @@ func (c *copier) Transaction(t *txn.Followed) error {
 
 // Voters implements Copier.
 func (c *copier) Voters(voters string) error {
-	if len(voters) > fsm.MaxAddresses || c.Store.Migration().Voters == voters {
+	switch {
+	case len(voters) > fsm.MaxAddresses:
+		return fmt.Errorf("the addresses of the voting servers have %d bytes, and the limit is %d", len(voters), fsm.MaxAddresses)
+	case voters == c.voters:
 		return nil
 	}
-	c.record.From = voters
+	c.voters, c.record.From = voters, voters
 	defer func() { c.record.From = "" }()
 	return c.step(txn.StepVoters, 0)
 }
+
+// KnownVoters implements VoterCopier.
+func (c *copier) KnownVoters() string { return c.voters }
 
 // Ready implements Copier.
 func (c *copier) Ready() error {
 	err := c.flush()
 	if c.copying && err == nil {
-		c.copying = false
+		c.copying, c.sessions = false, nil
 		err = c.step(txn.StepReady, 0)
 	}
 	if err == nil {
@@ -155,6 +171,27 @@ func (c *copier) Idle() error { return c.flush() }
 
 // Stopped implements Copier.
 func (c *copier) Stopped() error { return c.step(txn.StepStopped, 0) }
+
+// StoppedIf implements VoterCopier.
+func (c *copier) StoppedIf(hosts []string) error {
+	err := c.flush()
+	if err == nil {
+		c.link.stoppedIf(hosts, c.next)
+	}
+	return err
+}
+
+// closeLostSessions proposes the end of the sessions that own ephemeral nodes, and that the ensemble no longer had. Nothing
+// else would delete those nodes. The ensemble must send no more transactions, because these take the next zxids.
+func (c *copier) closeLostSessions() error {
+	for _, id := range store.Get(c.Store, (*fsm.State).LostSessions) {
+		end := txn.Followed{Zxid: c.last + 1, Time: time.Now().UnixMilli(), Session: id, Ops: []sdk.Op{{Kind: sdk.OpCloseSession}}}
+		if err := c.Transaction(&end); err != nil {
+			return err
+		}
+	}
+	return nil
+}
 
 // reserve makes room for an item in the pending record. It first proposes a record that is full or of another kind.
 func (c *copier) reserve(kind txn.Kind, size int) error {
@@ -191,8 +228,8 @@ func (c *copier) step(step txn.Step, zxid int64) error {
 
 // propose puts the record into the log as soon as there is room.
 func (c *copier) propose(kind txn.Kind) error {
-	if err := c.Shortage(); kind != txn.Migrate && err != nil {
-		return err
+	if err := c.Shortage(); kind != txn.Migrate && !c.finishing && err != nil {
+		return shortageError{err}
 	}
 	c.record.Place = c.next
 	c.encoded = txn.Append(c.encoded[:0], &txn.Txn{Kind: kind, Origin: c.ID, Foreign: &c.record})

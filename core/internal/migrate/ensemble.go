@@ -44,3 +44,21 @@ type Copier interface {
 	// Stopped reports that the ensemble has stopped, and that the Copier has everything that it committed.
 	Stopped() error
 }
+
+// StopChecker is an Ensemble that knows which of its servers can elect a leader. The cluster asks it in place of Leader and
+// Running before it takes over. For any other Ensemble it assumes that a leader needs a majority of the voting servers.
+type StopChecker interface {
+	// CheckStopped returns an error if the ensemble accepts writes, or could do so again without an operator. voters is the
+	// text that Copier.Voters got. The operator confirms that the servers on the given hosts have stopped.
+	CheckStopped(ctx context.Context, servers, voters string, confirmed []string) error
+}
+
+// VoterCopier is the Copier that a server passes to Ensemble.Observe.
+type VoterCopier interface {
+	Copier
+	// KnownVoters returns the text that Voters got last, also on an earlier connection or on another member.
+	KnownVoters() string
+	// StoppedIf reports the same as Stopped, if the operator confirms that the servers on these hosts stopped before the
+	// leader.
+	StoppedIf(hosts []string) error
+}

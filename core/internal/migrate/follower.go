@@ -79,7 +79,8 @@ func (f *follower) awaitChange(ctx context.Context, a assignment) {
 // finish proposes the step after which the cluster serves clients, behind all records from the ensemble.
 func (f *follower) finish(ctx context.Context, a assignment) {
 	c := f.newCopier(ctx, a.term)
-	if c.resume(ctx) == nil {
+	c.finishing = true
+	if c.resume(ctx) == nil && c.closeLostSessions() == nil {
 		_ = c.step(txn.StepServe, 0) // if it is lost, this leader or the next one tries again
 	}
 	poll.Until(ctx, time.Second, func() bool { return f.assignment() != a })
@@ -118,7 +119,7 @@ func (f *follower) follow(ctx context.Context, a assignment) {
 func (f *follower) observe(ctx context.Context, c *copier, from string) (connected bool) {
 	err := c.resume(ctx)
 	if shortage := f.Shortage(); shortage != nil {
-		err = shortage
+		err = shortageError{shortage}
 	}
 	if err == nil {
 		err = errors.Join(f.Ensemble.Observe(ctx, from, c.resumedAt, c), c.flush())

@@ -2,6 +2,7 @@ package migrate
 
 import (
 	"errors"
+	"strings"
 	"sync"
 	"time"
 
@@ -22,6 +23,7 @@ func (l *link) connected(leader string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.current.Leader, l.current.Problem, l.lastHeard = leader, "", time.Now()
+	l.current.Silent, l.current.SilentPlace = "", 0
 }
 
 // caughtUp records that the cluster has everything that was committed when the leader answered.
@@ -31,6 +33,20 @@ func (l *link) caughtUp() {
 	l.current.Lacks = ""
 }
 
+// stoppedIf records that the records before next have all that the ensemble committed, if the servers on the hosts had
+// stopped.
+func (l *link) stoppedIf(hosts []string, next uint64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.current.Silent, l.current.SilentPlace = strings.Join(hosts, ","), next
+}
+
+// shortageError wraps a result of Config.Shortage.
+type shortageError struct{ error }
+
+// Unwrap returns that result.
+func (e shortageError) Unwrap() error { return e.error }
+
 // disconnected records why the connection ended, and the sequence number of the next record.
 func (l *link) disconnected(err error, next uint64) {
 	l.mu.Lock()
@@ -39,7 +55,7 @@ func (l *link) disconnected(err error, next uint64) {
 	if err != nil {
 		l.current.Problem = err.Error()
 	}
-	if errors.Is(err, ErrNoSpace) || errors.Is(err, replica.ErrTooLarge) {
+	if _, short := errors.AsType[shortageError](err); short || errors.Is(err, ErrNoSpace) || errors.Is(err, replica.ErrTooLarge) {
 		l.current.Lacks = err.Error()
 	}
 }

@@ -86,7 +86,7 @@ func (s *Service) Handle(ctx context.Context, r control.MigrationRequest) contro
 	case control.MigrationStart:
 		err = s.start(ctx, r.From)
 	case control.MigrationFinish:
-		err = s.finish(ctx, r.Force)
+		err = s.finish(ctx, r.Force, splitHosts(r.Stopped))
 	case control.MigrationClose:
 		err = s.close(ctx)
 	default:
@@ -104,7 +104,10 @@ func (s *Service) status(ctx context.Context) (reply control.MigrationReply) {
 	var m fsm.Migration
 	s.cfg.Store.View(func(state *fsm.State) {
 		m = state.Migration
-		reply = control.MigrationReply{Phase: m.Phase.String(), From: m.From, Zxid: state.Zxid, Nodes: state.Tree.Len(), Sessions: state.Sessions.Len()}
+		reply = control.MigrationReply{
+			Phase: m.Phase.String(), From: m.From, Starts: m.Starts(),
+			Zxid: state.Zxid, Nodes: state.Tree.Len(), Sessions: state.Sessions.Len(),
+		}
 	})
 	if m.Follows() {
 		reply.Link = s.leadersLink(ctx)

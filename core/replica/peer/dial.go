@@ -131,10 +131,16 @@ func (p *Port) connect(ctx context.Context, addr string, greet func(net.Conn) er
 
 // tlsFor is the TLS configuration that expects the certificate of the node at addr.
 func (p *Port) tlsFor(addr string) *tls.Config {
-	if p.tls.ServerName != "" || p.tls.InsecureSkipVerify {
+	if p.tls.ServerName != "" || p.tls.InsecureSkipVerify && p.tls.VerifyConnection == nil {
 		return p.tls
 	}
 	config := p.tls.Clone()
 	config.ServerName, _, _ = net.SplitHostPort(addr) // it was dialed, so it can be split
+	if verify := config.VerifyConnection; verify != nil {
+		config.VerifyConnection = func(state tls.ConnectionState) error {
+			state.ServerName = config.ServerName // Go leaves out an IP address
+			return verify(state)
+		}
+	}
 	return config
 }

@@ -58,12 +58,14 @@ func migrateStatusCommand(env *cli.Env) *cobra.Command {
 func migrateFinishCommand(env *cli.Env) *cobra.Command {
 	var force bool
 	var wait time.Duration
+	var stopped []string
 	cmd := &cobra.Command{
 		Use: "finish", Short: "Take over from the ensemble, and serve clients", Args: cli.RangeArgs(0, 0),
 		Long: "Take over from the ensemble. The command refuses that while a server of the ensemble may still accept writes, and when\n" +
-			"this cluster may lack its last writes. With --wait it waits until no server accepts writes.",
+			"this cluster may lack its last writes. With --wait it waits until no server accepts writes.\n\n" +
+			"A server that cannot be reached may still run. If you have stopped it before the leader, name its host with --stopped.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			request := core.MigrationRequest{Do: "finish", Force: force}
+			request := core.MigrationRequest{Do: "finish", Force: force, Stopped: strings.Join(stopped, ",")}
 			for end := time.Now().Add(wait); ; {
 				err := runMigrationStep(cmd.Context(), env, request)
 				if refused, ok := errors.AsType[*refusedError](err); !ok || refused.permanent || time.Now().After(end) {
@@ -75,7 +77,8 @@ func migrateFinishCommand(env *cli.Env) *cobra.Command {
 			}
 		},
 	}
-	cmd.Flags().BoolVar(&force, "force", false, "take over although the ensemble may have writes that this cluster lacks; those are lost")
+	cmd.Flags().BoolVar(&force, "force", false, "take over without any check: writes may be lost, and both systems may accept writes")
+	cmd.Flags().StringSliceVar(&stopped, "stopped", nil, "`HOST`s that cannot be reached, and whose servers you have stopped, the leader last")
 	cmd.Flags().DurationVar(&wait, "wait", 0, "try again for so long while the ensemble accepts writes")
 	return cmd
 }
@@ -116,11 +119,9 @@ func (e *refusedError) Error() string { return e.reason }
 func runMigrationStep(ctx context.Context, env *cli.Env, request core.MigrationRequest) error {
 	timeoutCtx, cancel := context.WithTimeout(ctx, env.Conn.Timeout)
 	defer cancel()
-	reply, err := sendMigrationRequest(timeoutCtx, env.Conn, request)
-	for request.Do != "status" && isSessionLost(err) && sleep(timeoutCtx, migrationRetryPause) {
-		// The step replaced the cluster's data, including the session of this command.
-		reply, err = sendMigrationRequest(timeoutCtx, env.Conn, core.MigrationRequest{Do: "status"})
-	}
+	reply, err := requestStep(timeoutCtx, request, func(r core.MigrationRequest) (core.MigrationReply, error) {
+		return sendMigrationRequest(timeoutCtx, env.Conn, r)
+	})
 	switch {
 	case errors.Is(err, sdk.CodeNoAuth):
 		return cli.Fail(fmt.Errorf("%w: only a user of auth.super can migrate: add --auth USER:PASSWORD", err))
@@ -133,6 +134,45 @@ func runMigrationStep(ctx context.Context, env *cli.Env, request core.MigrationR
 	}
 	_, err = fmt.Fprint(env.Out.Stdout, describeMigration(reply))
 	return cli.Fail(err)
+}
+
+// requestStep sends a request. If the reply is lost, it finds out whether the cluster has done the step, and repeats it if
+// not. The reply is often lost, because a step replaces the cluster's data, including the session of this command.
+func requestStep(ctx context.Context, request core.MigrationRequest, send func(core.MigrationRequest) (core.MigrationReply, error)) (core.MigrationReply, error) {
+	status := func() (core.MigrationReply, error) {
+		reply, err := send(core.MigrationRequest{Do: "status"})
+		for isSessionLost(err) && sleep(ctx, migrationRetryPause) {
+			reply, err = send(core.MigrationRequest{Do: "status"})
+		}
+		return reply, err
+	}
+	var before core.MigrationReply
+	if request.Do == "start" || request.Do == "status" {
+		var err error
+		if before, err = status(); err != nil || request.Do == "status" {
+			return before, err
+		}
+	}
+	for {
+		reply, lost := send(request)
+		if !isSessionLost(lost) || !sleep(ctx, migrationRetryPause) {
+			return reply, lost
+		}
+		if reply, err := status(); err != nil || stepDone(request, before, reply) {
+			return reply, err
+		}
+	}
+}
+
+// stepDone reports whether the states before and after a request show that the cluster has done it.
+func stepDone(request core.MigrationRequest, before, after core.MigrationReply) bool {
+	switch request.Do {
+	case "start": // release 0.2.0 does not count the starts
+		return after.From == request.From && (after.Starts > before.Starts || after.Starts == 0)
+	case "finish":
+		return after.Phase == "serving" || after.Phase == "closed"
+	}
+	return after.Phase == "closed"
 }
 
 // isSessionLost reports whether the connection or the session ended before the reply.

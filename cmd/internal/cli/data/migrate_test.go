@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/grove-coordination/grove/core"
+	"github.com/grove-coordination/grove/sdk"
 )
 
 func TestDescribeMigration(t *testing.T) {
@@ -38,6 +39,28 @@ func TestLag(t *testing.T) {
 	} {
 		if got := lag(test.latest, test.has); got != test.want {
 			t.Errorf("lag(%#x, %#x) = %d and not %d", test.latest, test.has, got, test.want)
+		}
+	}
+}
+
+// A lost reply says nothing about the step. The command looks at the status, and repeats a step that was not done.
+func TestLostReply(t *testing.T) {
+	following := core.MigrationReply{Phase: "following", From: "zk:2888", Starts: 1}
+	for do, after := range map[string]core.MigrationReply{
+		"start": {Phase: "copying", From: "zk:2888", Starts: 2}, "finish": {Phase: "serving"}, "close": {Phase: "closed"},
+	} {
+		state, sent := following, 0
+		reply, err := requestStep(t.Context(), core.MigrationRequest{Do: do, From: "zk:2888"}, func(r core.MigrationRequest) (core.MigrationReply, error) {
+			if r.Do == "status" {
+				return state, nil
+			}
+			if sent++; sent == 2 { // the first request does not arrive
+				state = after
+			}
+			return core.MigrationReply{}, sdk.CodeConnectionLoss
+		})
+		if err != nil || reply.Phase != after.Phase || sent != 2 {
+			t.Errorf("%s: %+v, %v after %d requests", do, reply, err, sent)
 		}
 	}
 }

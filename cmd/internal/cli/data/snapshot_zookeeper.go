@@ -18,16 +18,26 @@ func restoreZooKeeper(out *cli.Output, from migration.Source, dir, node string, 
 		return err
 	}
 	for _, why := range restored.Damaged {
-		fmt.Fprintf(out.Stderr, "an older snapshot was used, because the newer one is damaged: %s\n", why)
+		fmt.Fprintf(out.Stderr, "a damaged snapshot is left out, and the logs replace it: %s\n", why)
 	}
 	for _, where := range restored.Torn {
 		fmt.Fprintf(out.Stderr, "a log ends with a record that is not complete, which is left out, as ZooKeeper does: %s\n", where)
 	}
+	if restored.Warning != "" {
+		fmt.Fprintln(out.Stderr, restored.Warning)
+	}
+	if orphans := restored.Orphans; len(orphans) > 0 {
+		fmt.Fprintf(out.Stderr, "ephemeral nodes without a session are deleted, as ZooKeeper does: %d, such as %s\n", len(orphans), orphans[0])
+	}
 	for _, l := range restored.Left {
 		fmt.Fprintf(out.Stderr, "does not carry over: %s: %d, such as %s\n", l.What, l.Count, l.Paths[0])
 	}
-	return out.Print(fmt.Sprintf("%s has %d nodes and %d sessions of ZooKeeper: those of %s, and %d transactions after it, up to zxid %#x",
-		dir, restored.Nodes, restored.Sessions, restored.Snapshot, restored.Transactions, restored.Zxid), restored)
+	source := fmt.Sprintf("those of %s, and %d transactions after it", restored.Snapshot, restored.Transactions)
+	if restored.Snapshot == "" {
+		source = fmt.Sprintf("those of its first %d transactions", restored.Transactions)
+	}
+	return out.Print(fmt.Sprintf("%s has %d nodes and %d sessions of ZooKeeper: %s, up to zxid %#x",
+		dir, restored.Nodes, restored.Sessions, source, restored.Zxid), restored)
 }
 
 func snapshotExportCommand(out *cli.Output) *cobra.Command {
@@ -66,8 +76,18 @@ func exportZooKeeper(out *cli.Output, from, target string) error {
 	if exported.Strange > 0 {
 		fmt.Fprintf(out.Stderr, "%d sessions have passwords that ZooKeeper does not accept: their clients have to open new sessions\n", exported.Strange)
 	}
-	if exported.Largest > wire.DefaultFrameLimit {
-		fmt.Fprintf(out.Stderr, "a node has %d bytes of data: start ZooKeeper and its clients with a jute.maxbuffer above that\n", exported.Largest)
+	if exported.TTL > 0 {
+		fmt.Fprintf(out.Stderr, "%s with a time to live: start ZooKeeper with extendedTypesEnabled=true, or it deletes them and loses the nodes below them\n",
+			plural(exported.TTL, "node"))
+	}
+	if exported.EphemeralTTL > 0 {
+		fmt.Fprintf(out.Stderr, "%s with a time to live: in ZooKeeper they stay until their session ends\n", plural(exported.EphemeralTTL, "ephemeral node"))
+	}
+	if exported.HardQuotas > 0 {
+		fmt.Fprintf(out.Stderr, "%s: ZooKeeper enforces them only with enforceQuota=true\n", plural(exported.HardQuotas, "hard quota"))
+	}
+	if exported.Buffer > wire.DefaultFrameLimit {
+		fmt.Fprintf(out.Stderr, "a node or a list of nodes is large: start ZooKeeper and its clients with a jute.maxbuffer of at least %d\n", exported.Buffer)
 	}
 	return out.Print(fmt.Sprintf("%s has %d nodes and %d sessions, up to zxid %#x", exported.Snapshot, exported.Nodes, exported.Sessions, exported.Zxid), exported)
 }
