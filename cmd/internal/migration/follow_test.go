@@ -3,7 +3,9 @@
 package migration
 
 import (
+	"cmp"
 	"encoding/json"
+	"errors"
 	"flag"
 	"net"
 	"os"
@@ -13,6 +15,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/zookeeper/apache"
 	"github.com/grove-coordination/grove/core"
+	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 )
 
@@ -65,14 +68,11 @@ func migrate(t *testing.T, addr string, request core.MigrationRequest) (reply co
 	}
 	defer c.Close()
 	text, _, err := c.Reconfig(t.Context(), request.Reshape())
-	if err != nil && request.Do == "status" {
-		t.Fatal(err)
-	}
-	if err == nil {
-		err = json.Unmarshal([]byte(text), &reply)
-	}
-	if err != nil { // the step has ended the session
+	if errors.Is(err, sdk.CodeConnectionLoss) || errors.Is(err, sdk.CodeSessionExpired) { // a step or a new copy has ended the session
 		return migrate(t, addr, core.MigrationRequest{Do: "status"})
+	}
+	if err := cmp.Or(err, json.Unmarshal([]byte(text), &reply)); err != nil {
+		t.Fatal(err)
 	}
 	return reply
 }
