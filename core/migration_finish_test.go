@@ -78,7 +78,7 @@ func (u unsure) Stopped() error {
 	return u.StoppedIf([]string{"zk1", "zk2"})
 }
 
-// The operator's word stands in for servers that cannot be reached, and never for writes that may be missing.
+// The operator can confirm that unreachable servers have stopped. That does not excuse writes that may be missing.
 func TestFinishWithConfirmedServers(t *testing.T) {
 	e := &vanishing{fakeEnsemble: newFakeEnsemble(1)}
 	n := following(t, e)

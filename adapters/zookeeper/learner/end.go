@@ -84,7 +84,7 @@ func (e *Ensemble) reportEnd(ctx context.Context, s *session, why error, to Even
 	return conditional.StoppedIf(silent.hosts)
 }
 
-// watchElection probes the servers until too few of them are left to elect a leader, or until the deadline, and returns their
+// watchElection probes the servers until too few are left to elect a leader, or until the deadline, and returns their
 // last known states. A server that does not answer does not delay the probes of the others.
 func (e *Ensemble) watchElection(ctx context.Context, q Quorum, leader netip.AddrPort, deadline time.Time) []state {
 	ctx, cancel := context.WithDeadline(ctx, deadline)
@@ -97,7 +97,7 @@ func (e *Ensemble) watchElection(ctx context.Context, q Quorum, leader netip.Add
 			for found := unknown; found != stopped && ctx.Err() == nil; {
 				found, _ = e.probe(ctx, v, e.speed().election/4)
 				if found == running && q.oneMayElect() && v.listensAt(leader) && e.closedQuorumPort(ctx, v) {
-					found = resigned // an oracle would have let it go on alone
+					found = resigned // with an oracle on its side it would still lead
 				}
 				mu.Lock()
 				if found != unknown && ctx.Err() == nil {

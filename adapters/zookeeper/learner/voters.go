@@ -67,7 +67,7 @@ func (r *roll) learn(ctx context.Context, configuration []byte) {
 	r.learnt++
 }
 
-// meansLeadersMachine reports whether a host of the leader's configuration stands for the leader's own machine, and would
+// meansLeadersMachine reports whether a host of the leader's configuration means the leader's own machine, and would
 // lead this observer to another one.
 func (r *roll) meansLeadersMachine(host string) bool {
 	ip, _ := netip.ParseAddr(host) // a name gives the zero value

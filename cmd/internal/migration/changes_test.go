@@ -14,7 +14,7 @@ import (
 	"github.com/grove-coordination/grove/sdk/client"
 )
 
-// write creates a node in a session of its own.
+// write creates a node in a new session.
 func write(t *testing.T, server, path string) {
 	t.Helper()
 	c := dial(t, server)

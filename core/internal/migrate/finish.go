@@ -66,7 +66,7 @@ func (s *Service) safeStep(ctx context.Context, before fsm.Migration, confirmed 
 		return 0, fmt.Errorf("%s did not answer when the ensemble's leader stopped, and may have accepted more writes: "+
 			"if you had stopped them before, add --stopped %s", link.Silent, strings.Join(hosts, ","))
 	}
-	return txn.StepForce, nil // the operator's word replaces StepStopped
+	return txn.StepForce, nil // the operator's confirmation replaces StepStopped
 }
 
 // splitHosts splits a list with commas.
