@@ -38,6 +38,7 @@ func TestMigrationDeletesOrphans(t *testing.T) {
 		e.log = append(e.log, txn.Followed{Zxid: e.first + 2, Time: 1, Session: lost, Ops: []sdk.Op{late}})
 		e.stopped = true
 	})
+	await(t, "the ensemble has stopped", func() bool { return n.store.Migration().Phase == fsm.PhaseStopped })
 	if r := step(t, n, MigrationRequest{Do: "finish"}); r.Error != "" {
 		t.Fatal(r.Error)
 	}
@@ -90,7 +91,10 @@ func TestFinishWithConfirmedServers(t *testing.T) {
 		e.abrupt.Store(abrupt)
 		e.create("/last")
 		e.change(func() { e.stopped = true })
-		await(t, "the connection has ended", func() bool { return !connected() })
+		await(t, "the connection has ended, and its records are applied", func() bool {
+			link := step(t, n, MigrationRequest{Do: "status"}).Link
+			return link.Leader == "" && n.store.Migration().Next >= link.Place
+		})
 	}
 	restartAndStop(false)
 	if r := finish(""); r.Error != "zk1 cannot be reached" {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/netip"
 	"os"
@@ -13,6 +14,7 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper/zkdata"
@@ -114,7 +116,7 @@ func TestCheckStopped(t *testing.T) {
 		"a stranger is confirmed":      {servers(3), "sss", "zk9", `no server on the host "zk9"`},
 	} {
 		e := Ensemble{fakeNetwork: &machines{states: test.states}}
-		err := e.CheckStopped(t.Context(), []string{closed(t)}, learnt(t, test.configuration), strings.Fields(strings.ReplaceAll(test.confirmed, ",", " ")))
+		err := e.CheckStopped(t.Context(), nil, learnt(t, test.configuration), strings.Fields(strings.ReplaceAll(test.confirmed, ",", " ")))
 		if (err == nil) != (test.want == "") || err != nil && !strings.Contains(err.Error(), test.want) {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -129,7 +131,7 @@ func TestVotersOfAnOlderRelease(t *testing.T) {
 	}
 	for states, stopped := range map[string]bool{"sss": true, "rss": false, "Sss": false} {
 		e := Ensemble{fakeNetwork: &machines{states: states}}
-		if err := e.CheckStopped(t.Context(), []string{closed(t)}, q, nil); (err == nil) != stopped {
+		if err := e.CheckStopped(t.Context(), nil, q, nil); (err == nil) != stopped {
 			t.Errorf("%s: %v", states, err)
 		}
 	}
@@ -171,45 +173,35 @@ func (p *peer) synchronize(configuration string) {
 
 // The observer decides by the states of the servers at the moment when the leader closes the connection.
 func TestEndOfTheConnection(t *testing.T) {
-	for name, test := range map[string]struct{ configuration, states, want string }{
-		"a heavy server is left": {servers(3) + "group.1=1:2:3\nweight.1=3", "rss", "ready"},
-		"one of two is left":     {servers(2), "rs", "ready"},
-		"the names are gone":     {servers(3), "SSr", "stopped"},
-		"one machine is gone":    {servers(3), "Gss", "stopped"},
-		"two machines are gone":  {servers(3), "GGr", "stopped if [zk1 zk2]"},
-		"the leader went first":  {servers(3), "rrG", "ready"},
+	for name, test := range map[string]struct {
+		configuration, states string
+		leads                 bool // zk1, which has closed the connection, still has its quorum port open
+		want                  string
+	}{
+		"a heavy server is left":      {servers(3) + "group.1=1:2:3\nweight.1=3", "rss", false, ""},
+		"the names are gone":          {servers(3), "rSS", false, "stopped"},
+		"one machine is gone":         {servers(3), "sGs", false, "stopped"},
+		"two machines are gone":       {servers(3), "rGG", false, "stopped if [zk2 zk3]"},
+		"the leader went first":       {servers(3), "Grr", false, ""},
+		"the follower of two is left": {servers(2), "sr", false, ""},
+		"the leader of two resigns":   {servers(2), "rs", false, "stopped"},
+		"an oracle keeps the leader":  {servers(2), "rs", true, ""},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			network := &machines{states: "rrr"}
-			server := lead(t, func(p *peer) {
-				p.synchronize(test.configuration)
-				network.set(test.states)
-			})
-			e := Ensemble{fakeNetwork: network, pace: &pace{lively: time.Hour, election: 2 * time.Second}}
-			if test.want == "stopped" {
-				e.pace.election = time.Minute
+		synctest.Test(t, func(t *testing.T) {
+			const leader = "10.0.0.1:2888"
+			network := &machines{states: test.states}
+			if !test.leads {
+				network.others = map[string]error{leader: syscall.ECONNREFUSED}
+			}
+			s := session{
+				ready: true, pulse: pulse{heard: time.Now()},
+				roll: &roll{remote: netip.MustParseAddrPort(leader), quorum: learnt(t, test.configuration), learnt: 1},
 			}
 			n := new(quorumNotes)
-			if err := e.Observe(t.Context(), []string{server}, epoch, n); err == nil || n.list[len(n.list)-1] != test.want {
-				t.Errorf("%v\n%q", err, n.list)
+			if err := (&Ensemble{fakeNetwork: network}).reportEnd(t.Context(), &s, io.EOF, n); err != nil || strings.Join(n.list, "") != test.want {
+				t.Errorf("%s: %q, %v", name, n.list, err)
 			}
 		})
-	}
-}
-
-// One of two servers that gives up the lead has no oracle on its side. If its quorum port is still open, it may have one.
-func TestLeaderOfTwoResigns(t *testing.T) {
-	for quorumPort, commits := range map[error]bool{syscall.ECONNREFUSED: false, nil: true} {
-		e := Ensemble{fakeNetwork: &machines{states: "rs", others: map[string]error{"10.0.0.1:2888": quorumPort}}}
-		q, patience := learnt(t, servers(2)), time.Minute
-		if commits {
-			patience = usual.election
-		}
-		states := e.watchElection(t.Context(), q, netip.MustParseAddrPort("10.0.0.1:2888"), time.Now().Add(patience))
-		if q.mayCommit(states) != commits {
-			t.Errorf("the quorum port answers %v: %v", quorumPort, states)
-		}
 	}
 }
 

@@ -1,6 +1,8 @@
 package migration
 
 import (
+	"bytes"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -8,6 +10,9 @@ import (
 	"testing"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper/zkdata"
+	"github.com/grove-coordination/grove/cmd/internal/offline"
+	"github.com/grove-coordination/grove/core"
+	"github.com/grove-coordination/grove/core/replica/disk"
 	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -137,8 +142,26 @@ func TestExportCountsWhatNeedsSettings(t *testing.T) {
 	if _, err := Restore(Source{Data: source}, node, "n1", alone); err != nil {
 		t.Fatal(err)
 	}
-	if given, err := Export(node, t.TempDir()); err != nil || given.TTL != 1 || given.HardQuotas != 1 || given.Buffer != 1088 {
+	target := filepath.Join(t.TempDir(), "version-2")
+	given, err := Export(node, target)
+	if err != nil || given.TTL != 1 || given.HardQuotas != 1 || given.Buffer != 1088 || filepath.Dir(given.Snapshot) != target {
 		t.Errorf("%+v, %v", given, err)
+	}
+}
+
+// A cluster that was stopped while it copied an ensemble has nothing that ZooKeeper should start with.
+func TestExportRefusesPartOfACopy(t *testing.T) {
+	var snapshot bytes.Buffer
+	if _, err := core.NewImported(5).Detached.WriteTo(&snapshot); err != nil {
+		t.Fatal(err)
+	}
+	node := t.TempDir()
+	backup := disk.Backup{Snapshot: io.NopCloser(&snapshot), Index: 1, Term: 1, Name: "part", Entries: func(func(disk.Stored, error) bool) {}}
+	if err := offline.Create(node, "n1", alone, backup); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := Export(node, t.TempDir()); err == nil || !strings.Contains(err.Error(), "still copying") {
+		t.Error(err)
 	}
 }
 

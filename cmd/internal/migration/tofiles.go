@@ -37,6 +37,10 @@ type Given struct {
 // data folder of a stopped node, or a saved file. The folder version-2 must be missing or empty.
 func Export(from, dataDir string) (given Given, err error) {
 	folder := filepath.Dir(zkdata.SnapshotPath(dataDir, 0))
+	if filepath.Base(dataDir) == filepath.Base(folder) { // the operator has named version-2 itself, as for a restore
+		folder = filepath.Clean(dataDir)
+		dataDir = filepath.Dir(folder)
+	}
 	if there, err := os.ReadDir(folder); len(there) > 0 || err != nil && !errors.Is(err, os.ErrNotExist) {
 		return given, cmp.Or(err, fmt.Errorf("%s is not empty", folder))
 	}
