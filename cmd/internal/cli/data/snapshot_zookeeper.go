@@ -45,7 +45,7 @@ func snapshotExportCommand(out *cli.Output) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "export --zookeeper FOLDER [FILE]", Short: "Write the data for a ZooKeeper server", Args: cli.RangeArgs(0, 1),
 		Long: "Write a snapshot with which ZooKeeper 3.8 and later start: all nodes except those below /grove, and the sessions.\n" +
-			"The data come from a stopped server, or from a file that 'grove snapshot save' wrote.",
+			"The data come from a stopped server, or from a file that 'grove backup save' wrote.",
 		PreRunE: func(*cobra.Command, []string) error {
 			if target == "" {
 				return fmt.Errorf("export: --zookeeper is missing, the folder to write to")
