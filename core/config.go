@@ -66,7 +66,7 @@ type Config struct {
 	MaxUnanswered int // operations of one session before its frontend has to wait; default session.DefaultWindow, session.MaxWindow at most
 	MaxWatches    int // of one session, on the node that serves it; who asks for more is let go; default 1<<20
 
-	Sweep   time.Duration // how often containers and TTL nodes are looked through; default 1m
+	Sweep   time.Duration // how often the leader looks for empty containers; default 1m
 	Compare time.Duration // how often the leader has the data of all nodes compared; default 10m; negative: never
 
 	SnapshotEntries  uint64        // log entries that make a snapshot due; default replica's

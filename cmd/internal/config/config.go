@@ -15,7 +15,7 @@ type Config struct {
 	DataDir     string
 	MinFree     int64         // with fewer bytes of free disk space, the cluster accepts only deletes
 	MemoryLimit int64         // bytes for the server and its frontends, or MemoryAuto, or MemoryOff
-	Sweep       time.Duration // time between two searches for empty containers and expired TTL nodes
+	Sweep       time.Duration // time between two searches for empty containers
 
 	Listen  Listen
 	Members []Member // all members of a new cluster, including this server; empty for a single server

@@ -134,7 +134,7 @@ var settings = []setting{
 	{"tls.peer_common_name", "false", "accept certificates of members and of a ZooKeeper ensemble that have the host only in the common name",
 		into(func(c *Config) *bool { return &c.TLS.PeerCommonName }, parse.Bool)},
 
-	{"sweep.interval", "1m", "time between two searches for empty containers, expired TTL nodes and unused validator modules",
+	{"sweep.interval", "1m", "time between two searches for empty containers and unused validator modules",
 		into(func(c *Config) *time.Duration { return &c.Sweep }, parse.Duration)},
 
 	{"snapshot.entries", "8192", "log entries after which a snapshot is written",

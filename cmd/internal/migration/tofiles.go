@@ -29,6 +29,7 @@ type Given struct {
 
 	TTL          int64 `json:"ttl_nodes"`           // nodes with a time to live, which need extendedTypesEnabled
 	EphemeralTTL int64 `json:"ephemeral_ttl_nodes"` // ephemeral nodes that lose their time to live
+	Leased       int64 `json:"leased_nodes"`        // nodes of leases, which are left out
 	HardQuotas   int64 `json:"hard_quotas"`         // quotas that need enforceQuota
 	Buffer       int   `json:"max_buffer"`          // the least jute.maxbuffer with which ZooKeeper and its clients can use all nodes
 }
@@ -90,6 +91,15 @@ func (g *Given) write(f *os.File, state *core.Detached) error {
 		if sdk.Below(n.Path, sdk.GroveRoot) {
 			g.Left++
 			return nil
+		}
+		if sdk.Below(n.Path, sdk.LeasesRoot) {
+			return nil
+		}
+		if n.Lease != 0 { // ZooKeeper would keep it for ever, so it goes as if its lease had ended
+			if g.Leased++; n.Stat.NumChildren == 0 {
+				return nil
+			}
+			n.Data = nil
 		}
 		g.count(n)
 		sizes.add(n)

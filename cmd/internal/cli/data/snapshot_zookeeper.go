@@ -83,6 +83,9 @@ func exportZooKeeper(out *cli.Output, from, target string) error {
 	if exported.EphemeralTTL > 0 {
 		fmt.Fprintf(out.Stderr, "%s with a time to live: in ZooKeeper they stay until their session ends\n", plural(exported.EphemeralTTL, "ephemeral node"))
 	}
+	if exported.Leased > 0 {
+		fmt.Fprintf(out.Stderr, "%s left out, because ZooKeeper has no leases\n", plural(exported.Leased, "attached node"))
+	}
 	if exported.HardQuotas > 0 {
 		fmt.Fprintf(out.Stderr, "%s: ZooKeeper enforces them only with enforceQuota=true\n", plural(exported.HardQuotas, "hard quota"))
 	}
