@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
+	"strings"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper/zkdata"
 	"github.com/grove-coordination/grove/cmd/internal/offline"
@@ -24,12 +26,22 @@ type Given struct {
 	Strange  int    `json:"strange_sessions"` // those whose password ZooKeeper does not accept
 	Left     int64  `json:"left_out"`         // nodes below /grove, which only Grove understands
 	Largest  int    `json:"largest_data"`     // bytes of the node with the most data
+
+	TTL          int64 `json:"ttl_nodes"`           // nodes with a time to live, which need extendedTypesEnabled
+	EphemeralTTL int64 `json:"ephemeral_ttl_nodes"` // ephemeral nodes that lose their time to live
+	Leased       int64 `json:"leased_nodes"`        // nodes of leases, which are left out
+	HardQuotas   int64 `json:"hard_quotas"`         // quotas that need enforceQuota
+	Buffer       int   `json:"max_buffer"`          // the least jute.maxbuffer with which ZooKeeper and its clients can use all nodes
 }
 
 // Export writes a snapshot with which ZooKeeper 3.8 and later start, into the folder version-2 of a dataDir. It reads the
 // data folder of a stopped node, or a saved file. The folder version-2 must be missing or empty.
 func Export(from, dataDir string) (given Given, err error) {
 	folder := filepath.Dir(zkdata.SnapshotPath(dataDir, 0))
+	if filepath.Base(dataDir) == filepath.Base(folder) { // the operator has named version-2 itself, as for a restore
+		folder = filepath.Clean(dataDir)
+		dataDir = filepath.Dir(folder)
+	}
 	if there, err := os.ReadDir(folder); len(there) > 0 || err != nil && !errors.Is(err, os.ErrNotExist) {
 		return given, cmp.Or(err, fmt.Errorf("%s is not empty", folder))
 	}
@@ -37,6 +49,10 @@ func Export(from, dataDir string) (given Given, err error) {
 	if err != nil {
 		return given, err
 	}
+	if state.Copying() {
+		return given, fmt.Errorf("%s has only a part of the data: its cluster was still copying a ZooKeeper ensemble", from)
+	}
+	given.EphemeralTTL = state.EphemeralLeases()
 	given.Zxid, given.Snapshot = state.Zxid(), zkdata.SnapshotPath(dataDir, state.Zxid())
 	if err := os.MkdirAll(folder, 0o750); err != nil {
 		return given, err
@@ -70,20 +86,46 @@ func (g *Given) write(f *os.File, state *core.Detached) error {
 	if err != nil {
 		return err
 	}
+	sizes := newMessageSizes()
 	err = state.Export(func(n *txn.ForeignNode) error {
 		if sdk.Below(n.Path, sdk.GroveRoot) {
 			g.Left++
 			return nil
 		}
-		g.Nodes++
-		g.Largest = max(g.Largest, len(n.Data))
+		if sdk.Below(n.Path, sdk.LeasesRoot) {
+			return nil
+		}
+		if n.Lease != 0 { // ZooKeeper would keep it for ever, so it goes as if its lease had ended
+			if g.Leased++; n.Stat.NumChildren == 0 {
+				return nil
+			}
+			n.Data = nil
+		}
+		g.count(n)
+		sizes.add(n)
 		return w.Node(node(n))
 	})
 	if err != nil {
 		return err
 	}
+	g.Buffer = sizes.largest
 	return w.Close()
 }
+
+// count counts a node that is written.
+func (g *Given) count(n *txn.ForeignNode) {
+	g.Nodes++
+	g.Largest = max(g.Largest, len(n.Data))
+	if n.TTL > 0 {
+		g.TTL++
+	}
+	if sdk.Below(n.Path, sdk.ZooKeeperRoot+"/quota") && strings.HasSuffix(n.Path, "/zookeeper_limits") && hardLimit.Match(n.Data) {
+		g.HardQuotas++
+	}
+}
+
+// hardLimit matches the limits of a quota if one of them is hard.
+var hardLimit = regexp.MustCompile(`HardLimit=\d`)
 
 func (g *Given) sessions(state *core.Detached) (list []zkdata.Session) {
 	all, strange := state.Sessions()

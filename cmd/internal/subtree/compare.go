@@ -38,6 +38,15 @@ const (
 	remove
 )
 
+// outcome says whether a step was applied.
+type outcome uint8
+
+const (
+	notApplied outcome = iota
+	unknown
+	applied
+)
+
 // pair is a node of the copy and the same node in the cluster. One of the two may be missing.
 type pair struct {
 	path   string
@@ -49,9 +58,11 @@ type pair struct {
 	change  change
 	needs   sdk.Perm // what the writes to it and to its children need from its ACL
 	created int64    // children that the plan creates
-	implied int64    // the counter that the names of those children need
+	implied int64    // the counter that the names of its children in the copy need
 	blocked bool     // it has a child that stays, so it cannot be deleted
-	written bool     // Write has sent a step for it that may have been applied
+
+	narrowed []sdk.ACL // suits both its old and its new data; it may be empty
+	written  outcome   // of the steps that Write has sent for its data
 }
 
 // comparison holds the pairs of a copy, and then those of the nodes that only the cluster has. In each part parents come
@@ -127,8 +138,8 @@ func (c *comparison) decide(p *pair, tellsKinds bool, plan *Plan) error {
 	case n.Above:
 	case c.OnlyNew:
 		return ExistsError(p.path)
-	case live.Stat.EphemeralOwner != 0 && c.Exact:
-		plan.leave("%s is an ephemeral node now, and stays with its session", p.path)
+	case (live.Stat.EphemeralOwner != 0 || live.Lease != 0) && c.Exact:
+		plan.leave("%s belongs to a session or a lease now, and stays so", p.path)
 		p.copied = &Node{Path: p.path, Above: true}
 	default:
 		if (n.Data == nil) != (live.Data == nil) || !bytes.Equal(n.Data, live.Data) {
@@ -151,8 +162,8 @@ func (p *pair) obstacleToReplace() string {
 	switch {
 	case p.live.Stat.NumChildren > 0:
 		return "it has children"
-	case p.live.Stat.EphemeralOwner != 0:
-		return "it belongs to a session"
+	case p.live.IsTransient():
+		return "it belongs to a session or a lease"
 	case p.copied.ACL == nil && HidesHashes(p.live.ACL):
 		return "the server hides a part of its ACL"
 	}
@@ -167,7 +178,7 @@ func (c *comparison) decideOthers(plan *Plan) {
 		}
 		switch {
 		case p.live == nil: // another client has deleted it
-		case p.live.Stat.EphemeralOwner != 0 || p.path == sdk.GroveRoot:
+		case p.live.Stat.EphemeralOwner != 0 || p.live.Lease != 0 || p.path == sdk.GroveRoot:
 			p.parent.blocked = true
 		case !c.Delete:
 			plan.Newer = append(plan.Newer, p.path)
@@ -192,6 +203,8 @@ func (p *pair) noteNeeds() {
 	if p.change == create || p.change == replace {
 		p.parent.needs |= sdk.PermCreate
 		p.parent.created++
+	}
+	if p.copied != nil && (!p.copied.Above || p.isNew()) {
 		p.parent.implied = max(p.parent.implied, SequenceAfter(p.path))
 	}
 	if p.change == remove || p.change == replace {
@@ -202,13 +215,18 @@ func (p *pair) noteNeeds() {
 // isNew reports whether the plan creates the node.
 func (p *pair) isNew() bool { return p.change == create || p.change == replace }
 
+// guessesSequence reports whether the names of the children decide on the counter of the node.
+func (p *pair) guessesSequence() bool {
+	return p.copied.Sequence == SequenceUnknown || p.copied.Above && !p.isNew()
+}
+
 // sequences returns the counter that the node has after its children are created, and the one that it should have.
 func (p *pair) sequences() (has, wants int64) {
 	if p.copied == nil || sdk.Below(p.path, sdk.GroveRoot) { // the server makes no sequential nodes there
 		return 0, 0
 	}
 	has, wants = p.created, p.copied.Sequence
-	if wants == SequenceUnknown || p.copied.Above && !p.isNew() {
+	if p.guessesSequence() {
 		wants = p.implied
 	}
 	switch {

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/grove-coordination/grove/core/feed"
@@ -68,7 +69,7 @@ func (m *Machine) applyStep(f *txn.Foreign) {
 		m.beginCopy(f.Zxid)
 	case txn.StepReady:
 		migration.Phase = max(migration.Phase, PhaseFollowing)
-		m.Feed, m.lastPrivate = feed.NewAfter(m.feedLimits, m.Zxid), m.Zxid
+		m.Feed, m.lastPrivate, m.acls = feed.NewAfter(m.feedLimits, m.Zxid), m.Zxid, aclLog{after: m.Zxid}
 		m.Feed.SetCalendar(m.Calendar)
 	case txn.StepLeader:
 		migration.epoch = max(migration.epoch, f.Zxid>>32)
@@ -111,6 +112,12 @@ func (s *State) adoptSession(id, timeout int64) {
 		password := sdk.DerivedPassword(id)
 		s.Sessions.Open(id, password[:], timeout)
 	}
+}
+
+// LostSessions returns the sessions that own ephemeral nodes and do not exist, in ascending order. Only the data of an
+// ensemble can have such nodes.
+func (s *State) LostSessions() []int64 {
+	return slices.DeleteFunc(s.Tree.Owners(), func(id int64) bool { return s.Sessions.Get(id) != nil })
 }
 
 // applyFollowed applies a transaction of the ensemble, unless the copy contains it.
