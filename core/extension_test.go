@@ -33,12 +33,18 @@ func TestValidatorsJudgeCompoundWrites(t *testing.T) {
 	c.putRule("parent", `{"cel": "false", "paths": ["/closed"]}`)
 	attach := put("/app/keep/it", "")
 	attach.Lease = c.grantLease(time.Hour)
+	held, stray := put("/app/keep/held", ""), set("/once/a", "")
+	held.Lease, stray.Mode = c.grantLease(time.Hour), sdk.ModePersistentSequential
+	stolen := held
+	stolen.Lease = attach.Lease
+	c.putRule("exact", `{"cel": "false", "paths": ["/once/a"], "kinds": ["set"], "order": -1}`)
 	multi := func(ops ...sdk.Op) sdk.Op { return sdk.Op{Kind: sdk.OpMulti, Ops: ops} }
 	ops := []sdk.Op{
 		put("/once/a", ""), put("/once/a", ""), put("/closed/a", ""), deleteTree("/app"), attach,
 		multi(put("/x/y/z", ""), put("/once/b", ""), put("/once/b", "")), multi(deleteTree("/once"), put("/once/a", "")),
+		held, held, stolen, stray,
 	}
-	want := []string{"", "once 0", "parent 0", "keep 0", "keep 0", "once 2", ""}
+	want := []string{"", "exact 0", "parent 0", "keep 0", "keep 0", "once 2", "", "", "", "keep 0", "exact 0"}
 	for i, m := range c.pipeline(ops...) {
 		got := ""
 		if r := m.Result.Refusal; r != nil {

@@ -25,6 +25,7 @@ import (
 func wire(ctx context.Context, cfg Config) *Node {
 	n := &Node{cfg: cfg, logger: cfg.Logger.With("room", "core"), log: new(lateLog), store: store.New(cfg.Feed)}
 	n.leadership = newLeadership(cfg.Timings.Election)
+	n.store.Leads = func() bool { return n.leadership.OwnTerm() != 0 }
 	n.memory = newMemoryGuard(&n.cfg, n.log, n.store, n.logger)
 	n.proposer = &proposer{id: cfg.ID, log: n.log, window: &n.memory.window}
 	n.door = admit.New(admit.Config{Engine: cfg.Engine, Nodes: nodes{n.store}, Logger: cfg.Logger.With("room", "admit")})

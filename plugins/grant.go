@@ -90,7 +90,7 @@ func (g Grant) mayBe(id sdk.Identity) bool {
 
 // op is OK for an operation that is granted, and what to answer for one that is not.
 func (g Grant) op(op *sdk.Op) sdk.Code {
-	if op.Who != (sdk.Identity{}) && !g.mayBe(op.Who) || op.Lease > 0 && !g.leases {
+	if op.Who != (sdk.Identity{}) && !g.mayBe(op.Who) || op.Lease > 0 && !g.mayLease() {
 		return sdk.CodeNoAuth
 	}
 	switch op.Kind {
@@ -106,7 +106,7 @@ func (g Grant) op(op *sdk.Op) sdk.Code {
 	case sdk.OpRaiseSequence, sdk.OpDeleteTree:
 		return allowBelow(g.write, op.Path)
 	case sdk.OpGrantLease, sdk.OpRenewLease, sdk.OpRevokeLease, sdk.OpGetLease:
-		return granted(g.leases)
+		return granted(g.mayLease())
 	case sdk.OpAddWatch:
 		return g.watch(op)
 	case sdk.OpGetAllChildrenNumber:
@@ -124,6 +124,9 @@ func (g Grant) op(op *sdk.Op) sdk.Code {
 	}
 	return sdk.CodeUnimplemented
 }
+
+// mayLease reports whether the plugin may use leases. One that may write everywhere needs no grant for that.
+func (g Grant) mayLease() bool { return g.leases || allowBelow(g.write, "/") == sdk.OK }
 
 // written is the path that a write is judged by. Of a node that gets a number it is one that it might get, so that
 // a glob for the name without one does not cover it.

@@ -41,6 +41,14 @@ func TestGrantOfOperations(t *testing.T) {
 		{sdk.Op{Kind: sdk.OpCreate, Path: "/locks/lock-", Mode: sdk.ModePersistentSequential}, ok},
 		{sdk.Op{Kind: sdk.OpCreate, Path: "/app/data", Mode: sdk.ModePersistentSequential}, no}, // makes /app/data0000000000
 		{sdk.Op{Kind: sdk.OpCreate, Path: "/app/data"}, ok},
+		{sdk.Op{Kind: sdk.OpPut, Path: "/app/data/x", Lease: sdk.KeepLease}, ok},
+		{sdk.Op{Kind: sdk.OpPut, Path: "/app/x"}, no},
+		{sdk.Op{Kind: sdk.OpPut, Path: "/app/data/x", Lease: 7}, no},
+		{sdk.Op{Kind: sdk.OpRevokeLease, Lease: 7}, no}, // the lease may hold nodes anywhere
+		{sdk.Op{Kind: sdk.OpDeleteTree, Path: "/app/data"}, ok},
+		{sdk.Op{Kind: sdk.OpDeleteTree, Path: "/locks/lock-1"}, no},
+		{sdk.Op{Kind: sdk.OpListChildren, Path: "/app"}, ok},
+		{sdk.Op{Kind: sdk.OpListChildren, Path: "/one"}, no}, // would show the data of its children
 		{sdk.Op{Kind: sdk.OpSetWatches}, ok},
 		{sdk.Op{Kind: sdk.OpSetWatches, Watches: &sdk.Watches{Data: []string{"/app/a"}, Child: []string{"/app"}}}, ok},
 		{sdk.Op{Kind: sdk.OpSetWatches, Watches: &sdk.Watches{Data: []string{"/app/a"}, Child: []string{"/"}}}, no},

@@ -73,7 +73,10 @@ const LeasesRoot = ZooKeeperRoot + "/leases"
 // The limits of Grove's own operations. Beyond one that counts nodes or leases, the code is CodeTooLarge.
 const (
 	MaxSequence         = 9_999_999_999 // the largest number that fits the ten digits in the name of a sequential node
-	MaxTransactionNodes = 65_536        // that the deleteTree and checkBelow of one transaction cover together
+	MaxTransactionNodes = 65_536        // that the deleteTree and checkBelow of one transaction cover, and that its puts create as parents
+	MaxTransactionPaths = 8 << 20       // bytes of the paths of those parents, and of the nodes that it deletes so
+	MaxLeasedPath       = 1024          // bytes of the path of a node that is attached to a lease
+	MaxLeaseACL         = 16            // entries of the ACL of a lease
 	MaxPutParents       = 256           // that one put creates
 	MaxPage             = 1000          // children in a page
 	MaxPageBytes        = 1 << 20       // of their paths and data; the child that passes it is the last

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"reflect"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -129,6 +130,16 @@ func (d *Door) UpdateWithAuthors(version int64, rules map[string][]byte, author 
 // Judges reports whether a rule in force judges a write or, of a multi, one of its operations.
 func (d *Door) Judges(op *sdk.Op) bool {
 	return slices.ContainsFunc(d.rules.Load().rules, func(r *active) bool { return r.touches(op) })
+}
+
+// JudgesDeletesBelow reports whether a rule in force may judge the delete of a node at or below a path.
+func (d *Door) JudgesDeletesBelow(path string) bool {
+	return slices.ContainsFunc(d.rules.Load().rules, func(r *active) bool {
+		return r.Mode != Off && (len(r.Kinds) == 0 || slices.Contains(r.Kinds, "delete")) && slices.ContainsFunc(r.Paths, func(pattern string) bool {
+			fixed, _, _ := strings.Cut(pattern, "*")
+			return strings.HasPrefix(fixed, path) || strings.HasPrefix(path, fixed)
+		})
+	})
 }
 
 // Version returns the version of the rules in force, and whether there are any.

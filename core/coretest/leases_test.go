@@ -50,7 +50,8 @@ func (l *leasedLock) release(token int64) {
 	}
 }
 
-// tenant takes the lock with a lease, renews that at any node, and then revokes it or lets it end.
+// tenant takes the lock with a lease, renews that at any node, and then revokes it or lets it end. It runs on the
+// virtual time of testing/synctest.
 type tenant struct {
 	cluster *Cluster
 	lock    *leasedLock

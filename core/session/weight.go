@@ -27,7 +27,7 @@ func weight(record []byte, ops int) int { return opBytes + len(record) + resultB
 // answered together. Such a read does not join the queue, but holds up what is submitted after it.
 func heavy(kind sdk.OpKind) bool {
 	switch kind {
-	case sdk.OpMultiRead, sdk.OpGetEphemerals, sdk.OpSetWatches, sdk.OpSetWatches2:
+	case sdk.OpMultiRead, sdk.OpGetEphemerals, sdk.OpSetWatches, sdk.OpSetWatches2, sdk.OpGetLease:
 		return true
 	}
 	return false

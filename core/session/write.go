@@ -12,6 +12,7 @@ import (
 // submitWrite has the validators judge a write, and proposes it as soon as the log has room. When the log has committed it,
 // Apply answers it through Applied.
 func (s *Served) submitWrite(ctx context.Context, cookie uint64, op *sdk.Op) error {
+	op = txn.WithoutStrayModes(op)
 	s.mu.Lock()
 	who, behindUnjudged := s.who, s.waiting.count(unjudged) > 0
 	s.mu.Unlock()

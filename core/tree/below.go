@@ -6,8 +6,14 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// maxSubtreeText limits the bytes of the paths that one deleteTree deletes.
-const maxSubtreeText = 32 << 20
+// Budget counts the nodes that the operations of one transaction reach without naming them. Its zero value is unused.
+type Budget struct{ nodes, text int64 }
+
+// Spend counts nodes and the bytes of their paths, and reports whether the transaction is still within its limits.
+func (b *Budget) Spend(nodes, text int64) bool {
+	b.nodes, b.text = b.nodes+nodes, b.text+text
+	return b.nodes <= sdk.MaxTransactionNodes && b.text <= sdk.MaxTransactionPaths
+}
 
 // eachBelow calls visit for a node and all below it, in an order that may differ between servers, until visit returns false.
 func (t *Tree) eachBelow(root number, visit func(at number) bool) {
@@ -26,22 +32,19 @@ func (t *Tree) eachBelow(root number, visit func(at number) bool) {
 
 // Subtree returns the paths at and below a path, children before their parents. The code is CodeNoNode or CodeTooLarge if
 // a deleteTree would fail so.
-func (t *Tree) Subtree(path string) (paths []string, code sdk.Code) {
+func (t *Tree) Subtree(path string, budget *Budget) (paths []string, code sdk.Code) {
 	root := t.find(path)
 	if root == 0 {
 		return nil, sdk.CodeNoNode
 	}
 	nodes, _ := t.extent(t.nodes.at(root))
-	if nodes > sdk.MaxTransactionNodes {
-		return nil, sdk.CodeTooLarge
-	}
-	text := 0
+	within := budget.Spend(nodes, 0) // if not, the walk ends at its first node
 	t.eachBelow(root, func(at number) bool {
 		paths = append(paths, t.path(at))
-		text += len(paths[len(paths)-1])
-		return text <= maxSubtreeText
+		within = budget.Spend(0, int64(len(paths[len(paths)-1])))
+		return within
 	})
-	if text > maxSubtreeText {
+	if !within {
 		return nil, sdk.CodeTooLarge
 	}
 	slices.Sort(paths)
@@ -70,8 +73,7 @@ func (t *Tree) ChangedBelow(path string, zxid int64) (changed bool) {
 // cover counts a subtree towards the limit of the transaction, and reports whether it is within it.
 func (w *write) cover(root number) bool {
 	nodes, _ := w.tree.extent(w.tree.nodes.at(root))
-	w.covered += nodes
-	return w.covered <= sdk.MaxTransactionNodes
+	return w.budget.Spend(nodes, 0)
 }
 
 // deleteTree deletes a subtree with ordinary deletes. It needs the journal.
@@ -85,10 +87,8 @@ func (w *write) deleteTree(op *sdk.Op) sdk.Code {
 		return sdk.CodeNoNode
 	case !w.may(w.tree.nodes.at(w.tree.nodes.at(root).parent), sdk.PermDelete):
 		return sdk.CodeNoAuth
-	case !w.cover(root):
-		return sdk.CodeTooLarge
 	}
-	paths, code := w.tree.Subtree(op.Path)
+	paths, code := w.tree.Subtree(op.Path, &w.budget)
 	for i := 0; i < len(paths) && code == sdk.OK; i++ {
 		code = w.delete(&sdk.Op{Path: paths[i], Version: sdk.AnyVersion})
 	}

@@ -15,7 +15,10 @@ func (w *write) create(op *sdk.Op) (sdk.Result, sdk.Code) {
 	if !ok {
 		return sdk.Result{}, sdk.CodeBadArguments
 	}
-	acl, ok := resolveACL(op.ACL, w.who.Identities)
+	acl := op.ACL
+	if !w.inherits {
+		acl, ok = resolveACL(op.ACL, w.who.Identities)
+	}
 	if !ok {
 		return sdk.Result{}, sdk.CodeInvalidACL
 	}

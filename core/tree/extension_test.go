@@ -85,6 +85,7 @@ func TestPutCreatesOrSets(t *testing.T) {
 	}
 	g.write(sdk.CodeNoAuth, sdk.Op{Kind: sdk.OpPut, Path: "/x/y", ACL: []sdk.ACL{readable}}) // after it has created /x
 	g.write(sdk.CodeTooLarge, putOp(strings.Repeat("/d", sdk.MaxPutParents+2), 0))
+	g.write(sdk.CodeTooLarge, putOp("/"+strings.Repeat("long", 20_000)+strings.Repeat("/d", 200), 0))
 	g.write(sdk.CodeBadArguments, putOp("/a//b", 0))
 	g.who = nil
 	g.write(sdk.CodeNoAuth, putOp("/a", 0))

@@ -115,7 +115,7 @@ func (w *write) grantLease(op *sdk.Op) (sdk.Result, sdk.Code) {
 		}
 	}
 	acl, ok := resolveACL(append(slices.Clip(users), readable), w.who.Identities)
-	if !ok {
+	if !ok || len(op.ACL) > sdk.MaxLeaseACL {
 		return sdk.Result{}, sdk.CodeInvalidACL
 	}
 	t, id := w.tree, op.Lease

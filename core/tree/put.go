@@ -22,7 +22,7 @@ func (w *write) put(op *sdk.Op) (result sdk.Result, code sdk.Code) {
 		at = t.find(op.Path)
 	}
 	changes := op.Lease != sdk.KeepLease && op.Lease != t.holders.of(at)
-	if changes && len(t.holders.byLease[op.Lease]) >= sdk.MaxLeaseNodes {
+	if changes && op.Lease > 0 && (len(t.holders.byLease[op.Lease]) >= sdk.MaxLeaseNodes || len(op.Path) > sdk.MaxLeasedPath) {
 		return result, sdk.CodeTooLarge
 	}
 	switch {
@@ -70,19 +70,21 @@ func (w *write) createWithParents(op *sdk.Op) (result sdk.Result, code sdk.Code)
 		}
 		parent, end = child, end+1+length
 	}
-	creates, ok := PutCreates(op, end, t.entries(t.nodes.at(parent)))
+	creates, ok := PutCreates(op, end, t.entries(t.nodes.at(parent)), &w.budget)
 	if !ok {
 		return result, sdk.CodeTooLarge
 	}
+	w.inherits = len(op.ACL) == 0
 	for i := 0; i < len(creates) && code == sdk.OK; i++ {
 		result, code = w.create(&creates[i])
 	}
+	w.inherits = false
 	return result, code
 }
 
 // PutCreates returns the creates of a put whose deepest existing parent is op.Path[:end] and has the given ACL. It reports
 // false if too many parents are missing.
-func PutCreates(op *sdk.Op, end int, inherited []sdk.ACL) (creates []sdk.Op, ok bool) {
+func PutCreates(op *sdk.Op, end int, inherited []sdk.ACL, budget *Budget) (creates []sdk.Op, ok bool) {
 	acl := op.ACL
 	if len(acl) == 0 {
 		acl = inherited
@@ -91,7 +93,7 @@ func PutCreates(op *sdk.Op, end int, inherited []sdk.ACL) (creates []sdk.Op, ok 
 		if op.Path[i] != '/' {
 			continue
 		}
-		if len(creates) == sdk.MaxPutParents {
+		if len(creates) == sdk.MaxPutParents || !budget.Spend(1, int64(i)) {
 			return nil, false
 		}
 		parent := sdk.Op{Kind: sdk.OpCreate, Path: op.Path[:i], ACL: acl, Mode: op.Parents}

@@ -38,15 +38,16 @@ func (t *Tree) Write(at Stamp, who Actor, op *sdk.Op, dst []Effect) (sdk.Result,
 // write is one transaction under way. Each op first finds out whether it may go on and only then changes anything, so
 // that a journal is needed only where ops stand together.
 type write struct {
-	tree    *Tree
-	at      Stamp
-	who     Actor
-	effects []Effect
-	told    int   // effects of earlier transactions
-	passed  int64 // limits that it may go beyond, and does
-	covered int64 // nodes that its deleteTree and checkBelow have gone through
-	keep    bool  // the journal is kept: this is a multi
-	journal []undo
+	tree     *Tree
+	at       Stamp
+	who      Actor
+	effects  []Effect
+	told     int   // effects of earlier transactions
+	passed   int64 // limits that it may go beyond, and does
+	budget   Budget
+	inherits bool // the create at hand has the ACL of its parent, which needs no check
+	keep     bool // the journal is kept: this is a multi
+	journal  []undo
 }
 
 // apply does one op that is not a multi.

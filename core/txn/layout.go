@@ -1,6 +1,10 @@
 package txn
 
-import "github.com/grove-coordination/grove/sdk"
+import (
+	"slices"
+
+	"github.com/grove-coordination/grove/sdk"
+)
 
 // layout is the set of fields that an op of some kind has in the log, written in the order of the bits.
 type layout uint16
@@ -54,4 +58,26 @@ func layoutOf(kind sdk.OpKind) layout {
 		return isKnown
 	}
 	return 0
+}
+
+// WithoutStrayModes returns op, or a copy in which only those operations have a mode whose records have one. A frontend can
+// set the field for any kind. Validators would then take a set for one of a sequential node, and judge another path.
+func WithoutStrayModes(op *sdk.Op) *sdk.Op {
+	stray := func(op *sdk.Op) bool { return op.Mode != 0 && layoutOf(op.Kind)&hasMode == 0 }
+	clean := op
+	for i := range op.Ops {
+		if !stray(&op.Ops[i]) {
+			continue
+		}
+		if clean == op {
+			clean = new(*op)
+			clean.Ops = slices.Clone(op.Ops)
+		}
+		clean.Ops[i].Mode = 0
+	}
+	if stray(op) {
+		clean = new(*clean)
+		clean.Mode = 0
+	}
+	return clean
 }

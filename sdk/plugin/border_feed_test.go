@@ -2,7 +2,9 @@ package plugin
 
 import (
 	"context"
+	"errors"
 	"reflect"
+	"slices"
 	"testing"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -31,5 +33,44 @@ func TestFollowingReachesTheCore(t *testing.T) {
 		if got := <-core.asked; !reflect.DeepEqual(got, want) {
 			t.Errorf("the core is asked for %+v, want %+v", got, want)
 		}
+	}
+}
+
+// identityCore is a host that reports for whom a feed or a snapshot is asked, and refuses it.
+type identityCore struct {
+	sdk.Host
+	asked chan []sdk.Identity
+}
+
+func (c identityCore) FollowAs(_ context.Context, who []sdk.Identity, _ sdk.Following) (sdk.Feed, error) {
+	c.asked <- who
+	return nil, sdk.ErrNotServing
+}
+
+func (c identityCore) SnapshotAs(_ context.Context, who []sdk.Identity, _ string) (sdk.Snapshot, error) {
+	c.asked <- who
+	return nil, sdk.ErrNotServing
+}
+
+// The identities reach the core, also when there are none. A core that cannot limit its feed does not show everything.
+func TestIdentitiesReachTheCore(t *testing.T) {
+	core := identityCore{asked: make(chan []sdk.Identity, 2)}
+	host, cut := connect(t, core)
+	defer func() { _ = cut() }()
+	reader := sdk.Host(host).(sdk.IdentityReader)
+	for _, who := range [][]sdk.Identity{nil, {{Scheme: "digest", ID: "ann:hash"}}} {
+		_, feedErr := reader.FollowAs(t.Context(), who, sdk.Following{})
+		_, snapshotErr := reader.SnapshotAs(t.Context(), who, "/")
+		if !errors.Is(feedErr, sdk.ErrNotServing) || !errors.Is(snapshotErr, sdk.ErrNotServing) {
+			t.Fatal(feedErr, snapshotErr)
+		}
+		if feed, snapshot := <-core.asked, <-core.asked; !slices.Equal(feed, who) || !slices.Equal(snapshot, who) {
+			t.Errorf("the core is asked for %v and %v, want %v", feed, snapshot, who)
+		}
+	}
+	plain, cutPlain := connect(t, askedCore{})
+	defer func() { _ = cutPlain() }()
+	if _, err := sdk.Host(plain).(sdk.IdentityReader).FollowAs(t.Context(), nil, sdk.Following{}); !errors.Is(err, sdk.CodeUnimplemented) {
+		t.Errorf("a core without the interface: %v", err)
 	}
 }

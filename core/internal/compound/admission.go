@@ -3,7 +3,6 @@ package compound
 import (
 	"context"
 	"slices"
-	"strings"
 
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/core/internal/footprint"
@@ -34,14 +33,14 @@ func (a Admission) mayJudge(op *sdk.Op) bool {
 	case sdk.OpMulti:
 		// A rule that reads must see what a put or a deleteTree before its operation does.
 		return slices.ContainsFunc(op.Ops, func(part sdk.Op) bool { return a.mayJudge(&part) }) ||
-			slices.ContainsFunc(op.Ops, func(part sdk.Op) bool { return part.Kind == sdk.OpPut }) && a.Door.Judges(op)
+			isCompound(op) && a.Door.Judges(op)
 	case sdk.OpDeleteTree:
-		return true
+		return a.Door.JudgesDeletesBelow(op.Path)
 	case sdk.OpPut:
-		if strings.Count(op.Path, "/") > sdk.MaxPutParents {
+		possible, all := tree.PutCreates(op, 0, nil, new(tree.Budget))
+		if !all {
 			return true
 		}
-		possible, _ := tree.PutCreates(op, 0, nil)
 		possible = append(possible, sdk.Op{Kind: sdk.OpSetData, Path: op.Path}, sdk.Op{Kind: sdk.OpDelete, Path: op.Path})
 		return a.Door.Judges(&sdk.Op{Kind: sdk.OpMulti, Ops: possible})
 	}

@@ -10,8 +10,8 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// maxCovered limits the work for the deleteTree operations of one write. Apply enforces the limit that clients know.
-const maxCovered = 4 * sdk.MaxTransactionNodes
+// maxCompared limits how often the paths that a write creates are compared with those of its later operations.
+const maxCompared = 1 << 22
 
 // expansion holds the plain operations that a write comes to in one state.
 type expansion struct {
@@ -20,12 +20,14 @@ type expansion struct {
 	guards  []txn.Guard
 	refusal *sdk.Rejection // the write exceeds a limit
 
-	state   *fsm.State
-	origin  int
-	known   map[string]node // as the operations so far have left it
-	created []string
-	covered int // nodes that the deleteTree operations have gone through
-	expires []attachment
+	state    *fsm.State
+	origin   int
+	known    map[string]node // as the operations so far have left it
+	created  []string
+	prefixes []string // of the sequential creates
+	compared int
+	budget   tree.Budget
+	expires  []attachment
 }
 
 // node is what an expansion needs to know of a node.
@@ -73,7 +75,9 @@ func (e *expansion) add(op sdk.Op) {
 	e.ops, e.origins = append(e.ops, op), append(e.origins, e.origin)
 	switch op.Kind {
 	case sdk.OpCreate, sdk.OpCreate2, sdk.OpCreateContainer, sdk.OpCreateTTL:
-		if !op.Mode.Sequential() {
+		if op.Mode.Sequential() {
+			e.prefixes = append(e.prefixes, op.Path)
+		} else {
 			e.known[op.Path] = node{exists: true, acl: op.ACL}
 			e.created = append(e.created, op.Path)
 		}
@@ -102,6 +106,15 @@ func (e *expansion) put(op *sdk.Op) {
 		e.refusal = &sdk.Rejection{Op: e.origin, Code: sdk.CodeBadArguments}
 		return
 	}
+	if e.compared += len(e.prefixes); e.compared > maxCompared {
+		e.refusal = &sdk.Rejection{Op: e.origin, Code: sdk.CodeTooLarge}
+		return
+	}
+	if slices.ContainsFunc(e.prefixes, func(prefix string) bool { return mayName(prefix, op.Path) }) {
+		const reason = "a sequential create in this transaction may create a node that a later put needs: use two transactions"
+		e.refusal = &sdk.Rejection{Op: e.origin, Code: sdk.CodeBadArguments, Reason: reason}
+		return
+	}
 	if !op.Mode.Sequential() && e.look(op.Path).exists {
 		e.set(op)
 		return
@@ -113,7 +126,7 @@ func (e *expansion) put(op *sdk.Op) {
 		}
 		end = strings.LastIndexByte(op.Path[:end], '/')
 	}
-	creates, ok := tree.PutCreates(op, end, parent.acl)
+	creates, ok := tree.PutCreates(op, end, parent.acl, &e.budget)
 	if !ok {
 		e.refusal = &sdk.Rejection{Op: e.origin, Code: sdk.CodeTooLarge}
 		return
@@ -128,12 +141,19 @@ func (e *expansion) put(op *sdk.Op) {
 	}
 }
 
+// mayName reports whether a sequential create with a prefix may create the node at a path, or one of its parents.
+func mayName(prefix, path string) bool {
+	const digits = 10
+	rest, ok := strings.CutPrefix(path, prefix)
+	return ok && len(rest)-len(strings.TrimLeft(rest, "0123456789")) >= digits
+}
+
 func (e *expansion) set(op *sdk.Op) {
 	e.add(sdk.Op{Kind: sdk.OpSetData, Path: op.Path, Data: op.Data, Version: sdk.AnyVersion})
 	if op.Lease <= 0 {
 		return
 	}
-	if e.known[op.Path].lease == 0 {
+	if e.known[op.Path].lease != op.Lease {
 		e.expires = append(e.expires, attachment{op.Path, e.origin})
 	} else if stat, exists := e.state.Tree.Stat(op.Path); exists { // a put that detaches the node changes its mzxid
 		e.guards = append(e.guards, txn.Guard{Kind: txn.GuardNode, Path: op.Path, Zxid: stat.Mzxid})
@@ -141,8 +161,8 @@ func (e *expansion) set(op *sdk.Op) {
 }
 
 func (e *expansion) deleteTree(root string) {
-	paths, code := e.state.Tree.Subtree(root)
-	if e.covered += len(paths) + len(e.created); code == sdk.CodeTooLarge || e.covered > maxCovered {
+	paths, code := e.state.Tree.Subtree(root, &e.budget)
+	if e.compared += len(e.created); code == sdk.CodeTooLarge || e.compared > maxCompared {
 		e.refusal = &sdk.Rejection{Op: e.origin, Code: sdk.CodeTooLarge}
 		return
 	}

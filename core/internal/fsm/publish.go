@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/grove-coordination/grove/core/feed"
+	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -16,13 +17,24 @@ func (m *Machine) publish(by tree.Actor, effects []tree.Effect) {
 	if len(effects) == 0 {
 		return
 	}
-	effects = m.history.Record(m.Tree, m.stamp(), by, effects)
+	effects = m.recordHistory(by, effects)
 	if cap(effects) <= maxReusedEffects {
 		m.effects = effects
 	} else {
 		m.effects = nil
 	}
 	m.broadcast(m.Time, by.Session, m.newDetails(by), effects)
+}
+
+// recordHistory appends the effects of writing the history. The nodes of leases have none, or their renewals would push out
+// the history of other nodes. Their effects are the last of a transaction.
+func (m *Machine) recordHistory(by tree.Actor, effects []tree.Effect) []tree.Effect {
+	end := len(effects)
+	for end > 0 && sdk.Below(effects[end-1].Path, sdk.LeasesRoot) && m.Level.Has(feature.Extensions) {
+		end--
+	}
+	ofLeases := slices.Clone(effects[end:])
+	return append(m.history.Record(m.Tree, m.stamp(), by, effects[:end]), ofLeases...)
 }
 
 // broadcast reports the effects of a transaction to the clients, appends them to the feed, and clears them.

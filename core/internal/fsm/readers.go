@@ -56,6 +56,7 @@ func (s *State) KeepReadable(t *sdk.Transaction, who []sdk.Identity) (known bool
 		_, now, stat, exists := s.Tree.Get(c.Path)
 		var then []sdk.ACL // nil for a public change, and permits all
 		if c.Private {
+			// A node that this transaction has replaced passes the test, but its private delete does not.
 			if then = s.acls.find(t.Zxid, i); then == nil && exists && stat.Aversion == 0 && stat.Czxid <= t.Zxid && c.Kind != sdk.Deleted {
 				then = now
 			}

@@ -33,9 +33,11 @@ func (s *Store) ClockRecord() []byte {
 	return nil
 }
 
-// correctClock sets the clock forward if the state shows that it is late. The caller holds the write lock.
-func (s *Store) correctClock() {
-	if s.machine.Level.Has(feature.SteadyClock) && s.SteadyNow() < s.machine.Steady {
+// correctClock sets the clock forward if the state shows that it is late. A server that does not lead also sets it back to
+// each new entry. Otherwise it would keep the time that passed while the others were down, and skip it when it leads. The
+// caller holds the write lock.
+func (s *Store) correctClock(advanced bool) {
+	if s.machine.Level.Has(feature.SteadyClock) && (s.SteadyNow() < s.machine.Steady || advanced && !s.Leads()) {
 		s.clock.Store(&steadyClock{s.machine.Steady, time.Now()})
 	}
 }

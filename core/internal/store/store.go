@@ -17,6 +17,9 @@ import (
 
 // Store guards one fsm.Machine. Its methods take the lock themselves, unless they say that the caller holds it.
 type Store struct {
+	// Leads reports, without a lock, whether this server leads. The owner may replace it before the first Update.
+	Leads func() bool
+
 	mu      sync.RWMutex // guards machine
 	machine *fsm.Machine
 
@@ -25,7 +28,9 @@ type Store struct {
 }
 
 // New returns a store with the state of a new cluster.
-func New(feedLimits feed.Limits) *Store { return &Store{machine: fsm.New(feedLimits)} }
+func New(feedLimits feed.Limits) *Store {
+	return &Store{machine: fsm.New(feedLimits), Leads: func() bool { return true }}
+}
 
 // View calls read with the read lock held.
 func (s *Store) View(read func(*fsm.State)) {
@@ -38,8 +43,9 @@ func (s *Store) View(read func(*fsm.State)) {
 func (s *Store) Update(change func(*fsm.Machine)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	before := s.machine.Steady
 	change(s.machine)
-	s.correctClock()
+	s.correctClock(s.machine.Steady > before)
 }
 
 // Get returns what read returns, which runs with the read lock held.

@@ -75,5 +75,7 @@ var opNames = map[sdk.OpKind]string{
 	sdk.OpGetChildren: "GETC", sdk.OpGetChildren2: "GETC", sdk.OpSync: "SYNC", sdk.OpPing: "PING", sdk.OpMulti: "MULT",
 	sdk.OpMultiRead: "MLTR", sdk.OpSetWatches: "SETW", sdk.OpSetWatches2: "STW2", sdk.OpAddWatch: "ADDW",
 	sdk.OpCheckWatches: "CHKW", sdk.OpRemoveWatches: "REMW", sdk.OpGetEphemerals: "GETE", sdk.OpGetAllChildrenNumber: "GACN",
-	sdk.OpWhoAmI: "HOMI", sdk.OpCloseSession: "CLOS", sdk.OpGetNode: "GETN",
+	sdk.OpWhoAmI: "HOMI", sdk.OpCloseSession: "CLOS",
+	sdk.OpGetNode: "GETN", sdk.OpPut: "PUTN", sdk.OpDeleteTree: "DELT", sdk.OpListChildren: "LSTC", sdk.OpGrantLease: "GRNL",
+	sdk.OpRenewLease: "RENL", sdk.OpRevokeLease: "REVL", sdk.OpGetLease: "GETL",
 }
