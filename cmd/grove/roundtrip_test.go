@@ -131,7 +131,7 @@ func (s *tripServer) tryAndRun(root, stdin string, args ...string) {
 		s.t.Errorf("%q --dry-run has changed the tree", args)
 	}
 	made := s.run("alice", stdin, append(args, "--json")...)
-	if steps := func(plan string) string { return plan[:strings.LastIndex(plan, "]")+1] }; steps(predicted) != steps(made) {
+	if steps := func(plan string) string { return plan[:strings.Index(plan, "]")+1] }; steps(predicted) != steps(made) {
 		s.t.Errorf("%q: the dry run said %s, the real run %s", args, predicted, made)
 	}
 }

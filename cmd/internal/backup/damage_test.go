@@ -94,7 +94,7 @@ func TestRestoreWithDamage(t *testing.T) {
 		{edits: edits{"base-000002.grove": nil, "changes-000001": cutEnd}, refuses: "later changes are lost"},
 		{edits: edits{"changes-000002": wrongLength}, refuses: "the length of a block is wrong; --until 0x"},
 		{edits: edits{"changes-000002": nothing}, refuses: "changes-000002: the file is damaged"},
-		{edits: edits{"changes-000002": nil}, warns: "changes-000002 is missing"},
+		{edits: edits{"changes-000002": nil}, refuses: "changes-000002 is missing; --until 0x"},
 		{edits: edits{"changes-000002": flipEnd}, warns: "the checksum of the last block does not match"},
 		{edits: edits{"changes-000002": cutEnd}, warns: "the last block is not complete", verified: true},
 	} {

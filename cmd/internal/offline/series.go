@@ -170,7 +170,7 @@ func (s *series) checkEnd() (warnings []string, err error) {
 	case unread:
 		return []string{fmt.Sprintf("%v, and it has no base: its newer changes are left out", s.stop)}, nil
 	case s.ended < s.number:
-		return []string{fmt.Sprintf("%s is missing: the state is that of its base", ChangesName(s.dir, s.number))}, nil
+		return nil, fmt.Errorf("%w: %s is missing", errLost, ChangesName(s.dir, s.number))
 	case s.torn != nil:
 		return []string{fmt.Sprintf("%v: its changes are left out", s.torn)}, nil
 	}

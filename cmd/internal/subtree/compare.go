@@ -58,6 +58,7 @@ type pair struct {
 	change  change
 	needs   sdk.Perm // what the writes to it and to its children need from its ACL
 	created int64    // children that the plan creates
+	removed int32    // children that it deletes
 	implied int64    // the counter that the names of its children in the copy need
 	blocked bool     // it has a child that stays, so it cannot be deleted
 
@@ -145,6 +146,9 @@ func (c *comparison) decide(p *pair, tellsKinds bool, plan *Plan) error {
 		if (n.Data == nil) != (live.Data == nil) || !bytes.Equal(n.Data, live.Data) {
 			p.change = set
 		}
+		if n.ACL == nil && !slices.Equal(live.ACL, sdk.OpenACL()) {
+			plan.warn("%s keeps its ACL, because the file has none for it", p.path)
+		}
 		if tellsKinds && (c.Exact || n.TTL > 0 || n.Container) && (n.TTL != live.TTL || n.Container != live.Container) {
 			if obstacle := p.obstacleToReplace(); obstacle != "" {
 				plan.leave("%s cannot become %s, because %s", p.path, kindName(n.Attributes), obstacle)
@@ -160,8 +164,8 @@ func (c *comparison) decide(p *pair, tellsKinds bool, plan *Plan) error {
 // obstacleToReplace returns why the node cannot be deleted and created again, or "".
 func (p *pair) obstacleToReplace() string {
 	switch {
-	case p.live.Stat.NumChildren > 0:
-		return "it has children"
+	case p.live.Stat.NumChildren > p.removed:
+		return "it has children; delete it with them, and repeat the command"
 	case p.live.Stat.EphemeralOwner != 0:
 		return "it belongs to a session"
 	case p.copied.ACL == nil && HidesHashes(p.live.ACL):
@@ -187,6 +191,7 @@ func (c *comparison) decideOthers(plan *Plan) {
 			plan.leave("%s is not in the copy, but stays, because there are ephemeral nodes below it", p.path)
 		default:
 			p.change = remove
+			p.parent.removed++
 			p.noteNeeds()
 		}
 	}

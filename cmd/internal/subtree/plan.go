@@ -63,16 +63,16 @@ func (c *Cluster) Plan(ctx context.Context, nodes []Node, options Options) (*Pla
 		return nil, err
 	}
 	plan := &Plan{cluster: c}
-	for _, p := range all.pairs {
-		if err := all.decide(p, c.kinds, plan); err != nil {
-			return nil, err
-		}
-	}
 	if err := all.readOthers(ctx, c); err != nil {
 		return nil, err
 	}
 	all.decideOthers(plan)
 	slices.Reverse(plan.Newer)
+	for _, p := range all.pairs[:len(nodes)] {
+		if err := all.decide(p, c.kinds, plan); err != nil {
+			return nil, err
+		}
+	}
 	counters, err := plan.planCounters(ctx, all.pairs)
 	if err != nil {
 		return nil, err

@@ -230,6 +230,17 @@ func TestUnfinished(t *testing.T) {
 	}
 }
 
+// Somebody has made a container again as an ordinary node, with another child.
+func TestKindComesBackWhenTheChildrenGo(t *testing.T) {
+	s := start(t)
+	s.create("/c", sdk.ModePersistent, nil)
+	s.create("/c/other", sdk.ModePersistent, nil)
+	err := s.write(s.plan(Options{Exact: true, Root: "/c", Delete: true}, Node{Path: "/c", Attributes: sdk.Attributes{Container: true}}, Node{Path: "/c/k"}))
+	if err != nil || !s.node("/c").Container || s.node("/c/k") == nil {
+		t.Error(err)
+	}
+}
+
 // The largest data fits into a set, but not into a create.
 func TestLargestNode(t *testing.T) {
 	s := start(t)

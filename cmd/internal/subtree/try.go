@@ -139,7 +139,7 @@ func (t *trial) canTry(s *Step, parents []*Step, size int) bool {
 	switch {
 	case t.reopened[guard], slices.Contains(parents, nil), size-s.weight() > batchBytes/2:
 		return false
-	case s.Do == "delete" && hasChildren && since != t.number:
+	case (s.Do == "delete" || s.Do == "replace") && hasChildren && since != t.number:
 		return false
 	case s.rank() > 0 && (t.number > 0 || len(parents) > 0): // a rule needs its module and its parent
 		return false
