@@ -153,10 +153,11 @@ feed:
   # Also keep who wrote each change and the previous data, for frontends that ask for them. nats.details implies it.
   details: false
 
-# Frontends: programs that the server starts and that serve other protocols. For example:
+# Frontends: programs that the server starts and that serve other protocols. 'grove frontend reload' applies changes. Example:
 #   - name: lines                          # letters, digits, dots, dashes, underscores
-#     command: ./frontend-lines            # gets PATH and TMPDIR, and nothing else of the server's environment
+#     command: ./frontend-lines            # gets PATH, TMPDIR and the variables of env
 #     args: []
+#     env: {MODE: fast, TOKEN: null}       # null passes on the server's own variable
 #     config: {listen: 127.0.0.1:7000}     # settings of the program
 #     grant: ["read:/app/**", "write:/app/**"]   # what it may do; also feed, feed:/app/**, as:scheme:id, reconfig
 #     sha256: ""                           # checksum of the program; the server does not start a file with another one

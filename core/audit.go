@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/grove-coordination/grove/core/internal/control"
+	"github.com/grove-coordination/grove/core/internal/frontends"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
@@ -20,17 +21,30 @@ type Audited struct {
 	Reply   sdk.Message    // of a write that was refused before it came to the log, without a zxid
 	Reason  string         // why it was refused; "" if it was not, or if the code says everything
 
+	Frontend string // the plugin through which the client came; "" for a built-in frontend
+
 	Ended []string // instead of Op: the ephemeral nodes that were deleted with the session
 
-	// Operation is set for an operator's request: reconfig, raiseLevel, migrate, backup, endSession or join. Op then has
-	// only the kind of the operation that carried it, Reply has the server's last zxid, and the request has failed if
-	// Reason is set.
+	// Operation is set for an operator's request: reconfig, raiseLevel, migrate, backup, endSession, join or frontend.
+	// Op then has only the kind of the operation that carried it, Reply has the server's last zxid, and the request
+	// has failed if Reason is set.
 	Operation string
 	Request   string // what exactly the operator asked for
 }
 
 // auditor reports to Config.Audit, which may be nil.
 type auditor func(*Audited)
+
+// naming returns an auditor that adds the name of each session's plugin.
+func (audit auditor) naming(plugins *frontends.Names) auditor {
+	if audit == nil {
+		return nil
+	}
+	return func(a *Audited) {
+		a.Frontend = plugins.Of(a.Session)
+		audit(a)
+	}
+}
 
 // write reports a write that was applied. The controller has already reported a reconfig.
 func (audit auditor) write(t *txn.Txn, reply *sdk.Message) {

@@ -49,6 +49,10 @@ type Config struct {
 	// closed.
 	Link func(net.Conn)
 
+	// Frontends carries out an operator's valid request about the plugins of this node, after the permission was checked. Many
+	// goroutines may call it at once. Nil: the node has no plugins.
+	Frontends func(FrontendRequest) MemberFrontends
+
 	FixedMembers bool           // refuse reconfigurations
 	ReadOnly     bool           // without a quorum, serve clients that are content with reading
 	Super        []sdk.Identity // who may do everything

@@ -14,6 +14,7 @@ import (
 	"github.com/grove-coordination/grove/core/internal/backpressure"
 	"github.com/grove-coordination/grove/core/internal/backup"
 	"github.com/grove-coordination/grove/core/internal/control"
+	"github.com/grove-coordination/grove/core/internal/frontends"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/lease"
 	"github.com/grove-coordination/grove/core/internal/migrate"
@@ -45,6 +46,7 @@ type log interface {
 	Link(ctx context.Context, id string) (net.Conn, error)
 	Clients(ctx context.Context, id string) ([]byte, error)
 	Denials(ctx context.Context, id string) ([]byte, error)
+	AskFrontends(ctx context.Context, id string, request []byte) ([]byte, error)
 	LowSpace() bool
 	Written(index uint64) time.Duration
 	Close() error
@@ -81,6 +83,7 @@ type Node struct {
 	natsNodes    *natsnodes.Service
 
 	// for operators
+	frontends *frontends.Service
 	control   *control.Controller
 	reconfig  *reconfig.Service
 	levels    *levelRaiser
@@ -114,8 +117,8 @@ func Open(cfg Config) (*Node, error) {
 		SegmentSize: cfg.SegmentSize, Disk: cfg.Disk, Now: cfg.Now, Stamp: n.store.ClockRecord, Answer: n.answer, Link: cfg.Link,
 		Clients: n.connections.tellClients, OnShortage: cfg.OnShortage, OnSync: cfg.Timings.Sync, OnSnapshot: cfg.Timings.Snapshot,
 		HeartbeatTimeout: cfg.leaderTimeout, ElectionTimeout: cfg.leaderTimeout, LeaseTimeout: cfg.leaderTimeout,
-		Denials: func() []byte { return encodeDenials(n.door) },
-		OnJoin:  n.control.Joined, Logger: cfg.Logger.With("room", "replica"),
+		Denials: func() []byte { return encodeDenials(n.door) }, Frontends: n.frontends.Answer,
+		OnJoin: n.control.Joined, Logger: cfg.Logger.With("room", "replica"),
 	}, machine{n})
 	if err != nil {
 		stop()

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/frontends"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/lease"
 	"github.com/grove-coordination/grove/core/internal/store"
@@ -29,6 +30,7 @@ type opener struct {
 	stopwatch   *session.Stopwatch // nil: requests are not timed. The state guards what it says of entries
 	stopped     <-chan struct{}    // closed when the server stops
 
+	plugins    *frontends.Names
 	pending    *pendingOpens
 	turns      chan struct{} // has a token for each session that is being opened, see crowd.go
 	wasRemoved atomic.Bool   // a change of the members has removed this node; it may have been added since
@@ -82,14 +84,14 @@ func (o *opener) tryOpen(ctx context.Context, login sdk.Login) (sdk.Session, err
 	t := txn.Txn{Kind: txn.Open, Timeout: o.agreed(login.Timeout).Milliseconds()}
 	if login.SessionID == 0 {
 		t.Password = randomPassword()
-		return o.propose(ctx, t, login.Identities)
+		return o.propose(ctx, t, &login)
 	}
 	if o.endReplaced(&login) || !o.mayResume(login) {
 		return nil, sdk.ErrNoSession
 	}
 	o.replacePassword(login.SessionID)
 	t.Kind, t.Session, t.Password = txn.Resume, login.SessionID, login.Password
-	return o.propose(ctx, t, login.Identities)
+	return o.propose(ctx, t, &login)
 }
 
 // isRemoved reports whether this node was a member, and is none now.
@@ -112,8 +114,8 @@ func (o *opener) mayResume(login sdk.Login) bool {
 }
 
 // propose proposes the request and waits for its outcome.
-func (o *opener) propose(ctx context.Context, t txn.Txn, who []sdk.Identity) (sdk.Session, error) {
-	outcome := o.pending.await(&t, who)
+func (o *opener) propose(ctx context.Context, t txn.Txn, login *sdk.Login) (sdk.Session, error) {
+	outcome := o.pending.await(&t, login.Identities)
 	defer o.pending.forget(t.Request)
 	if err := o.proposer.Propose(ctx, t); err != nil {
 		return nil, err
@@ -123,6 +125,7 @@ func (o *opener) propose(ctx context.Context, t txn.Txn, who []sdk.Identity) (sd
 		if got.err != nil {
 			return nil, got.err
 		}
+		o.plugins.Set(got.session.Info().ID, login.Frontend)
 		return got.session, nil
 	case <-ctx.Done():
 		o.pending.dropRequest(t.Request, outcome)

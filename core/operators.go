@@ -19,6 +19,14 @@ type (
 	LinkStatus = control.LinkStatus
 	// Left lists one kind of node that clients cannot use as they did in the ensemble.
 	Left = control.Left
+	// FrontendRequest asks members to list, restart or reload their plugins.
+	FrontendRequest = control.FrontendRequest
+	// FrontendReply answers a FrontendRequest, in JSON.
+	FrontendReply = control.FrontendReply
+	// MemberFrontends is one member's part of a FrontendReply.
+	MemberFrontends = control.MemberFrontends
+	// FrontendState describes one plugin of a member.
+	FrontendState = control.FrontendState
 	// OperatorCount says how many requests with one operation have succeeded and failed.
 	OperatorCount = control.Count
 )

@@ -23,14 +23,16 @@ type readOnlyCore struct{ *sessionCore }
 var _ session.Core = readOnlyCore{}
 
 // Judge implements session.Core. It refuses every write except closeSession, which ends a session that only this node knows.
-// Of the operators' requests it accepts those of a migration, during which all sessions are read-only.
+// Of the operators' requests it accepts those of a migration, during which all sessions are read-only, and those about
+// frontends, which need no leader.
 func (n readOnlyCore) Judge(ctx context.Context, id int64, who []sdk.Identity, op *sdk.Op) session.Verdict {
 	refusal := &sdk.Rejection{Op: -1, Code: sdk.CodeNotReadOnly, Reason: "the cluster has no leader, and this session can only read"}
 	switch op.Kind {
 	case sdk.OpCloseSession:
 		refusal.Code = sdk.OK
 	case sdk.OpReconfig:
-		if _, ok := control.Decode(op.Members).(MigrationRequest); ok {
+		switch control.Decode(op.Members).(type) {
+		case MigrationRequest, FrontendRequest:
 			return n.sessionCore.Judge(ctx, id, who, op)
 		}
 	}

@@ -69,5 +69,6 @@ func (n replies) Ending(id int64, expired bool) {
 		n.chores.expirer.noteExpiry(id, state.Sessions.Get(id), who)
 	}
 	n.sessions.audit.end(state, id, who)
+	n.opener.plugins.Set(id, "")
 	n.chores.expirer.tracker.Forget(id)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/grove-coordination/grove/core/internal/backup"
 	"github.com/grove-coordination/grove/core/internal/contention"
 	"github.com/grove-coordination/grove/core/internal/control"
+	"github.com/grove-coordination/grove/core/internal/frontends"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/lease"
 	"github.com/grove-coordination/grove/core/internal/migrate"
@@ -17,16 +18,19 @@ import (
 	"github.com/grove-coordination/grove/core/internal/resume"
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/core/session"
+	"github.com/grove-coordination/grove/sdk"
 )
 
 // wire makes the parts of a server and connects them. It starts no goroutine, and leaves the log unset. ctx ends when the
 // server stops.
 func wire(ctx context.Context, cfg Config) *Node {
+	plugins := new(frontends.Names)
+	cfg.Audit = auditor(cfg.Audit).naming(plugins)
 	n := &Node{cfg: cfg, logger: cfg.Logger.With("room", "core"), log: new(lateLog), store: store.New(cfg.Feed)}
 	n.leadership = newLeadership(cfg.Timings.Election)
 	n.memory = newMemoryGuard(&n.cfg, n.log, n.store, n.logger)
 	n.proposer = &proposer{id: cfg.ID, log: n.log, window: &n.memory.window}
-	n.door = admit.New(admit.Config{Engine: cfg.Engine, Nodes: nodes{n.store}, Logger: cfg.Logger.With("room", "admit")})
+	n.door = admit.New(admit.Config{Engine: cfg.Engine, Nodes: nodes{n.store}, Frontend: plugins.Of, Logger: cfg.Logger.With("room", "admit")})
 	n.connections = newConnections(n.store, cfg.MaxWatches)
 	n.resume = resume.New(ctx, resume.Config{ID: cfg.ID, Peers: n.log, Store: n.store, WithConnection: n.connections.with})
 	n.connections.resume = n.resume
@@ -44,7 +48,7 @@ func wire(ctx context.Context, cfg Config) *Node {
 	n.opener = &opener{
 		cfg: &n.cfg, logger: n.logger, store: n.store, leadership: n.leadership, proposer: n.proposer, connections: n.connections,
 		sessions: n.sessions, leases: lease.NewKeeper(n.log, cfg.Tick), turns: make(chan struct{}, maxOpening), stopped: ctx.Done(),
-		stopwatch: newStopwatch(cfg.SlowWrite, n.log, n.leadership, n.logger), pending: newPendingOpens(),
+		stopwatch: newStopwatch(cfg.SlowWrite, n.log, n.leadership, n.logger), pending: newPendingOpens(), plugins: plugins,
 	}
 	n.natsNodes = natsnodes.New(natsnodes.Config{
 		ID: cfg.ID, Peers: n.log, Store: n.store, Leads: func() bool { return n.leadership.OwnTerm() != 0 }, Open: n.Open, Logger: n.logger,
@@ -69,8 +73,20 @@ func (n *Node) wireOperators(ctx context.Context, space shortage) {
 	n.levels = &levelRaiser{
 		log: n.log, store: n.store, proposer: n.proposer, leadership: n.leadership, running: ctx, founded: make(signal, 1),
 	}
+	n.frontends = &frontends.Service{
+		ID: cfg.ID, Local: cfg.Frontends,
+		Ask: func(ctx context.Context, id string, request []byte) ([]byte, error) {
+			return n.log.AskFrontends(ctx, id, request)
+		},
+		Members: func() (ids []string) {
+			for _, member := range store.Get(n.store, func(s *fsm.State) []sdk.Member { return s.Roster.Members() }) {
+				ids = append(ids, member.ID)
+			}
+			return ids
+		},
+	}
 	n.control = control.New(n.store, control.Services{
-		Members: n.reconfig, RaiseLevel: n.levels.raise, Migrate: n.migration.Handle, Backup: n.backups.Handle,
+		Members: n.reconfig, RaiseLevel: n.levels.raise, Migrate: n.migration.Handle, Backup: n.backups.Handle, Frontends: n.frontends.Handle,
 		EndSession: func(ctx context.Context, id int64) error { return n.opener.endSession(ctx, id) },
 	}, auditor(cfg.Audit).operator, n.logger)
 }

@@ -6,8 +6,7 @@ const (
 	firstPause = 100 * time.Millisecond
 	lastPause  = 30 * time.Second
 	settled    = time.Minute // a plugin that has run for this long starts over with the first pause
-	loopEnds   = 5           // so many ends within loopTime are a crash loop
-	loopTime   = time.Minute
+	loopEnds   = 5           // so many runs in a row that end before they have settled are a crash loop
 )
 
 // backoff decides how long a plugin that has ended waits for its next start.
@@ -22,19 +21,4 @@ func (b *backoff) next(ran time.Duration) time.Duration {
 		b.pause = min(2*b.pause, lastPause)
 	}
 	return b.pause
-}
-
-// recent keeps the times of the last ends, oldest first.
-type recent []time.Time
-
-func (r *recent) add(now time.Time) {
-	*r = append(*r, now)
-	if len(*r) > loopEnds {
-		*r = (*r)[1:]
-	}
-}
-
-// loop reports whether so many ends were so recent that it is a crash loop.
-func (r recent) loop(now time.Time) bool {
-	return len(r) == loopEnds && now.Sub(r[0]) <= loopTime
 }

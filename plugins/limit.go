@@ -17,6 +17,7 @@ func Limit(host sdk.Host, grant Grant) sdk.Host { return &limited{Host: host, gr
 // limited is a host that does only what is granted.
 type limited struct {
 	sdk.Host
+	name  string // of the plugin
 	grant Grant
 	pace  feedPace
 }
@@ -32,6 +33,7 @@ func (l *limited) Open(ctx context.Context, login sdk.Login) (sdk.Session, error
 	if err := l.grant.login(login); err != nil {
 		return nil, err
 	}
+	login.Frontend = l.name
 	for _, id := range login.Identities {
 		if id.Scheme == sdk.SchemeFrontend {
 			return l.openOwn(ctx, login, id)

@@ -12,6 +12,7 @@ var (
 	upMetric       = desc("grove_plugin_up", "1 while the plugin serves, else 0.")
 	stateMetric    = desc("grove_plugin_state", "1 for the state that the plugin is in.", "state")
 	restartsMetric = desc("grove_plugin_restarts_total", "How often the plugin was started again.")
+	loopMetric     = desc("grove_plugin_crash_loop", "1 while the plugin is in a crash loop, also if it serves between the crashes.")
 	warningMetric  = desc("grove_plugin_warning", "1 while the plugin warns of a fault, such as a copy of the NATS stream that is behind.")
 )
 
@@ -52,6 +53,7 @@ func (s *Supervisor) Describe(out chan<- *prometheus.Desc) {
 	out <- upMetric
 	out <- stateMetric
 	out <- restartsMetric
+	out <- loopMetric
 	out <- warningMetric
 	for _, m := range usageMetrics {
 		out <- m.desc
@@ -74,6 +76,7 @@ func (s *State) collect(out chan<- prometheus.Metric) {
 		out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, append([]string{s.Name}, labels...)...)
 	}
 	gauge(upMetric, s.State == Running)
+	gauge(loopMetric, s.CrashLoop)
 	gauge(warningMetric, s.Warning != "")
 	for _, state := range states {
 		gauge(stateMetric, s.State == state, state)

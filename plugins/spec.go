@@ -17,10 +17,11 @@ type Spec struct {
 	Name     string // unique; for logs, metrics and status
 	Command  string // executable, looked up in PATH if it has no slash
 	Args     []string
-	Settings []byte // handed to the plugin: a JSON object, nil for none
-	Grant    Grant  // what it may do; the zero value grants sessions that can do nothing
-	SHA256   string // of the executable, in hexadecimal; "" for any
-	Folder   string // for its socket, if the system has no folder for temporary files; "" for none
+	Env      []string // more environment variables, each as NAME=VALUE; the status and the log hide the values
+	Settings []byte   // handed to the plugin: a JSON object, nil for none
+	Grant    Grant    // what it may do; the zero value grants sessions that can do nothing
+	SHA256   string   // of the executable, in hexadecimal; "" for any
+	Folder   string   // for its socket, if the system has no folder for temporary files; "" for none
 
 	// Linger applies to all feeds of the plugin, and Backpressure to those that ask for it; see [sdk.Following].
 	Linger       time.Duration
@@ -49,6 +50,6 @@ func (s Spec) frontend(log *slog.Logger) (sdk.Frontend, error) {
 		return nil, err
 	}
 	return plugin.New(plugin.Command{
-		Name: s.Name, Path: s.Command, Args: s.Args, Settings: s.Settings, SHA256: pin, Log: log, Folder: s.Folder,
+		Name: s.Name, Path: s.Command, Args: s.Args, Env: s.Env, Settings: s.Settings, SHA256: pin, Log: log, Folder: s.Folder,
 	}), nil
 }

@@ -1,8 +1,6 @@
 package plugins
 
 import (
-	"time"
-
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/plugin"
 )
@@ -23,17 +21,20 @@ type State struct {
 	Where     string `json:"where,omitempty"` // while running: where it listens, as it says itself
 	Restarts  int    `json:"restarts"`
 	LastError string `json:"last_error,omitempty"` // what it ended with last, or why it is not ready
-	Warning   string `json:"warning,omitempty"`    // see sdk.Warner
+	Warning   string `json:"warning,omitempty"`    // see sdk.Warner and sdk.HealthChecker
+
+	// CrashLoop says that the last five runs were each shorter than a minute. It is set also while the plugin serves between
+	// two crashes, until a run has lasted a minute.
+	CrashLoop bool `json:"crash_loop,omitempty"`
 
 	Usage *plugin.Usage `json:"usage,omitempty"` // nil for a frontend that does not count
 }
 
 // Status tells how the plugins are, in the order of their specs.
 func (s *Supervisor) Status() []State {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	states := make([]State, len(s.plugins))
-	for i, p := range s.plugins {
+	plugins := s.list()
+	states := make([]State, len(plugins))
+	for i, p := range plugins {
 		states[i] = p.state()
 	}
 	return states
@@ -42,7 +43,7 @@ func (s *Supervisor) Status() []State {
 func (p *supervised) state() State {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	state := State{Name: p.name, Restarts: p.restarts}
+	state := State{Name: p.spec.Name, Restarts: max(p.starts-1, 0), CrashLoop: p.loops()}
 	if p.last != nil {
 		state.LastError = p.last.Error()
 	}
@@ -51,19 +52,19 @@ func (p *supervised) state() State {
 		state.Usage = &usage
 	}
 	if warner, ok := p.frontend.(sdk.Warner); ok {
-		state.Warning = warner.Warning()
+		state.Warning = p.secrets.hide(warner.Warning())
 	}
 	where, notReady := ready(p.frontend)
 	switch {
 	case p.stopped:
 		state.State = Stopped
 	case p.running && notReady == nil:
-		state.State, state.Where = Running, where
-	case p.ends.loop(time.Now()):
+		state.State, state.Where = Running, p.secrets.hide(where)
+	case state.CrashLoop:
 		state.State = CrashLoop
 	case p.running:
 		state.State = Starting
-		state.LastError = notReady.Error()
+		state.LastError = p.secrets.hide(notReady.Error())
 	default:
 		state.State = Waiting
 	}

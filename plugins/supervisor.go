@@ -5,9 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
 	"sync"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -18,7 +16,11 @@ import (
 type Supervisor struct {
 	log *slog.Logger // of the plugins, which say themselves what room they speak from
 
-	mu      sync.Mutex // guards what follows
+	changing sync.Mutex      // guards life and host, and is held while plugins are started or stopped
+	life     context.Context // of Run; nil before it
+	host     sdk.Host
+
+	mu      sync.Mutex // guards plugins, which changes only while changing is held too
 	plugins []*supervised
 }
 
@@ -27,7 +29,7 @@ type Supervisor struct {
 func New(log *slog.Logger, metrics prometheus.Registerer) *Supervisor {
 	s := &Supervisor{log: log}
 	if metrics != nil {
-		metrics.MustRegister(s)
+		metrics.MustRegister(s, ownMetrics{s})
 	}
 	return s
 }
@@ -47,94 +49,47 @@ func (s *Supervisor) Run(ctx context.Context, host sdk.Host, specs []Spec) error
 func (s *Supervisor) prepare(specs []Spec) ([]*supervised, error) {
 	var plugins []*supervised
 	for _, spec := range specs {
-		frontend, err := spec.frontend(s.log)
+		secrets := newSecrets(spec.Env)
+		frontend, err := spec.frontend(secrets.logger(s.log))
 		switch {
 		case spec.Name == "":
 			err = errors.New("name: must be set")
-		case slices.ContainsFunc(plugins, func(p *supervised) bool { return p.name == spec.Name }):
+		case find(plugins, spec.Name) != nil:
 			err = errors.New("name: another frontend has the same name")
 		}
 		if err != nil {
 			return nil, fmt.Errorf("frontend %q: %w", spec.Name, err)
 		}
-		plugins = append(plugins, &supervised{
-			name: spec.Name, grant: spec.Grant, pace: feedPace{spec.Linger, spec.Backpressure}, frontend: frontend,
-			log: s.log.With("room", "plugins"),
-		})
+		plugins = append(plugins, &supervised{spec: spec, frontend: frontend, secrets: secrets, log: s.log.With("room", "plugins")})
 	}
 	return plugins, nil
 }
 
 func (s *Supervisor) run(ctx context.Context, host sdk.Host, plugins []*supervised) {
-	s.mu.Lock()
-	s.plugins = plugins
-	s.mu.Unlock()
-	var running sync.WaitGroup
+	s.changing.Lock()
+	s.life, s.host = ctx, host
 	for _, p := range plugins {
-		running.Go(func() { p.keep(ctx, &limited{Host: host, grant: p.grant, pace: p.pace}) })
+		p.start(ctx, host)
 	}
-	running.Wait()
+	s.setPlugins(plugins)
+	s.changing.Unlock()
+
+	<-ctx.Done()
+	s.changing.Lock()
+	defer s.changing.Unlock()
+	haltAll(s.plugins)
 }
 
-// supervised is one plugin under supervision.
-type supervised struct {
-	name     string
-	grant    Grant
-	pace     feedPace
-	frontend sdk.Frontend
-	log      *slog.Logger
-
-	mu       sync.Mutex // guards what follows
-	running  bool       // Serve has been called and has not returned
-	stopped  bool
-	restarts int
-	ends     recent
-	last     error
+// list returns the current plugins. The list must not be changed.
+func (s *Supervisor) list() []*supervised {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.plugins
 }
 
-// keep serves the plugin again and again until ctx ends.
-func (p *supervised) keep(ctx context.Context, host sdk.Host) {
-	defer p.stop()
-	var pause backoff
-	for {
-		began := p.start()
-		err := p.frontend.Serve(ctx, host)
-		if ctx.Err() != nil {
-			return
-		}
-		wait := pause.next(time.Since(began))
-		p.ended(err)
-		p.log.Warn("plugin ended", "plugin", p.name, "error", err, "restart_in", wait)
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
-			return
-		}
-	}
-}
-
-func (p *supervised) start() time.Time {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if len(p.ends) > 0 {
-		p.restarts++
-	}
-	p.running = true
-	return time.Now()
-}
-
-func (p *supervised) ended(err error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if err == nil {
-		err = errors.New("it ended without an error")
-	}
-	p.running, p.last = false, err
-	p.ends.add(time.Now())
-}
-
-func (p *supervised) stop() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.running, p.stopped = false, true
+// setPlugins replaces the list. The caller holds s.changing.
+func (s *Supervisor) setPlugins(plugins []*supervised) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.plugins = plugins
 }

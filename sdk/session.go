@@ -34,6 +34,9 @@ type Login struct {
 	LastZxid   int64         // the last the client has seen, 0 for none
 	Identities []Identity    // what the frontend has proved of the client, such as its address
 	ReadOnly   bool          // content, while there is no quorum, with a session that only reads
+
+	// Frontend names the plugin that asks, for the audit log and the list of denials. The server sets it; a plugin cannot.
+	Frontend string
 }
 
 // SessionInfo is what a client is told about its session. Timeout is the one that was agreed. A session that is ReadOnly

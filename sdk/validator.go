@@ -96,5 +96,6 @@ type Denial struct {
 	Session   int64      `json:"session"`
 	Who       []Identity `json:"who"`
 	Reason    string     `json:"reason"`
-	Member    string     `json:"member,omitempty"` // the server that judged the write, in a list for the whole cluster
+	Member    string     `json:"member,omitempty"`   // the server that judged the write, in a list for the whole cluster
+	Frontend  string     `json:"frontend,omitempty"` // the plugin through which the write came; "" for a built-in frontend
 }

@@ -34,6 +34,7 @@ type denial struct {
 	Op        string   `json:"op"`
 	Reason    string   `json:"reason"`
 	Member    string   `json:"member,omitempty"`
+	Frontend  string   `json:"frontend,omitempty"`
 	Session   string   `json:"session,omitempty"` // only for super, like the next one
 	Who       []string `json:"who,omitempty"`
 }
@@ -64,7 +65,7 @@ func (c *call) getDenials() (any, error) {
 		if !allowed && !super {
 			continue
 		}
-		shown := denial{Time: d.Time, Validator: d.Validator, Path: d.Path, Op: d.Op, Reason: d.Reason, Member: d.Member}
+		shown := denial{Time: d.Time, Validator: d.Validator, Path: d.Path, Op: d.Op, Reason: d.Reason, Member: d.Member, Frontend: d.Frontend}
 		if super {
 			shown.Session, shown.Who = sessionID(d.Session), names(d.Who)
 		}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -34,12 +35,18 @@ func serveCommand(out *cli.Output) *cobra.Command {
 			if err := refuseClientFlags(cmd); err != nil {
 				return err
 			}
-			cfg, err := config.Load(config.Sources{File: file, Environ: os.Environ(), Flags: flags})
+			load := func() (config.Config, error) {
+				return config.Load(config.Sources{File: file, Environ: os.Environ(), Flags: flags})
+			}
+			file = cmp.Or(file, config.DefaultFile()) // so that a reload fails if the file is gone, and does not stop all frontends
+			cfg, err := load()
 			if err != nil {
 				return err
 			}
 			build := version()
-			return cli.Fail(server.Run(cmd.Context(), cfg, server.Options{Out: out.Stdout, Log: out.Stderr, Version: build.Version, Built: build.built}))
+			return cli.Fail(server.Run(cmd.Context(), cfg, server.Options{
+				Out: out.Stdout, Log: out.Stderr, Version: build.Version, Built: build.built, Reload: load,
+			}))
 		},
 	}
 	cmd.Flags().SortFlags = false

@@ -26,6 +26,8 @@ type Config struct {
 	Engine sdk.Engine // nil: no rule can be installed, and rules that are there fail
 	Nodes  Nodes
 	Logger *slog.Logger
+
+	Frontend func(session int64) string // returns the plugin of a session, for a denial; may be nil
 }
 
 // Door judges writes by the rules in force. All methods may be called by many goroutines.

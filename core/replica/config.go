@@ -70,6 +70,8 @@ type Config struct {
 
 	// Denials answers Log.Denials of another member; nil: the answer is empty.
 	Denials func() []byte
+	// Frontends answers Log.AskFrontends of another member; nil: the answer is empty.
+	Frontends func(request []byte) []byte
 
 	TLS      *tls.Config  // for incoming and outgoing connections; nil: plain
 	Logger   *slog.Logger // default slog.Default

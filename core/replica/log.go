@@ -93,7 +93,10 @@ func (l *Log) open() (err error) {
 			return fmt.Errorf("peer port: %w", err)
 		}
 	}
-	l.port = peer.NewPort(listener, l.cfg.TLS, peer.Handlers{Forward: l.serveFollower, Confirm: l.confirmReport, Answer: l.answer, Snapshot: l.serveSnapshot, Link: l.cfg.Link, Clients: l.cfg.Clients, Denials: l.cfg.Denials}, l.raftlog)
+	l.port = peer.NewPort(listener, l.cfg.TLS, peer.Handlers{
+		Forward: l.serveFollower, Confirm: l.confirmReport, Answer: l.answer, Snapshot: l.serveSnapshot, Link: l.cfg.Link,
+		Clients: l.cfg.Clients, Denials: l.cfg.Denials, Frontends: l.cfg.Frontends,
+	}, l.raftlog)
 	l.store, err = disk.Open(disk.Config{
 		Dir: l.cfg.Dir, SegmentSize: l.cfg.SegmentSize, SnapshotRetain: l.cfg.SnapshotRetain, Logger: l.raftlog,
 		OnFailure: l.leader.recheck, OnSync: l.cfg.OnSync, FileSystem: l.cfg.Disk, MetaStore: l.cfg.metaStore,

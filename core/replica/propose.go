@@ -155,6 +155,11 @@ func (l *Log) Denials(ctx context.Context, id string) ([]byte, error) {
 	return l.members.Denials(ctx, id)
 }
 
+// AskFrontends passes a request to Config.Frontends of another member. Releases without it answer nothing.
+func (l *Log) AskFrontends(ctx context.Context, id string, request []byte) ([]byte, error) {
+	return l.members.AskFrontends(ctx, id, request)
+}
+
 // answer answers a request of another node.
 func (l *Log) answer(ctx context.Context, r peer.Request) peer.Reply {
 	if r.Kind == peer.RequestStops || r.Kind == peer.RequestStarted {

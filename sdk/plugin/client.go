@@ -1,6 +1,7 @@
 package plugin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,6 +22,7 @@ type Command struct {
 	Name     string // of the frontend here; the plugin's own name may be another
 	Path     string // of the executable, looked up in PATH if it has no slash
 	Args     []string
+	Env      []string     // more environment variables, each as NAME=VALUE
 	Settings []byte       // handed to the frontend's Configure: a JSON object, nil for none
 	SHA256   []byte       // what the executable must have, nil for anything
 	Log      *slog.Logger // nil for the default
@@ -34,6 +36,7 @@ type Client struct {
 	log     *slog.Logger
 
 	traffic traffic
+	monitor monitor
 
 	mu      sync.Mutex // guards what follows
 	where   string
@@ -47,6 +50,7 @@ var (
 	_ sdk.Frontend = (*Client)(nil)
 	_ sdk.Readier  = (*Client)(nil)
 	_ sdk.Warner   = (*Client)(nil)
+	_ sdk.Meter    = (*Client)(nil)
 )
 
 var errNotRunning = errors.New("plugin is not running")
@@ -81,8 +85,11 @@ func (c *Client) Warning() string {
 		return ""
 	}
 	warning, _ := c.border.warning.Load().(string)
-	return warning
+	return cmp.Or(c.monitor.report().warning, warning)
 }
+
+// Metrics implements sdk.Meter: it returns the latest metrics of the running process. They must not be changed.
+func (c *Client) Metrics() []sdk.Metric { return c.monitor.report().metrics }
 
 func (c *Client) tell(where string, not error) {
 	c.mu.Lock()
@@ -137,6 +144,8 @@ func (c *Client) configure(ctx context.Context, rpc pluginpb.FrontendClient) err
 
 // attach opens the stream and serves it. The stream outlives ctx by the time the plugin needs to drain.
 func (c *Client) attach(ctx context.Context, running *running, host sdk.Host) error {
+	var monitoring sync.WaitGroup
+	defer monitoring.Wait() // so that no report of this process outlives it
 	life, end := context.WithCancelCause(context.WithoutCancel(ctx))
 	defer end(nil)
 	stream, err := running.rpc.Attach(life)
@@ -145,6 +154,11 @@ func (c *Client) attach(ctx context.Context, running *running, host sdk.Host) er
 	}
 	defer context.AfterFunc(ctx, func() { running.drain(life, end) })()
 	go running.watchHealth(life, end)
+	monitoring.Go(func() {
+		if err := c.monitor.watch(life, running.monitor, host); err != nil {
+			end(err)
+		}
+	})
 
 	border := newBorder(stream, host, &c.traffic, c.said)
 	c.attached(border)

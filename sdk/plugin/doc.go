@@ -25,12 +25,12 @@
 //
 // When the stream ends, for any reason, the host closes the sessions and feeds of the plugin and kills its process group.
 // The plugin stops its frontend and exits. So nothing remains of a plugin or host that was killed. The host ends a plugin
-// that does not answer three health checks in a row. A host holds a lock on the folder with the plugin's socket. The next
-// host removes such folders that are not locked.
+// that does not answer three health checks in a row, or whose frontend reports ten problems in a row. A host holds a lock on
+// the folder with the plugin's socket. The next host removes such folders that are not locked.
 //
 // # Goroutines
 //
-// The host has three for each plugin: a reader, which is the goroutine that calls Serve, a writer and a health check. It has
+// The host has four for each plugin: a reader, which is the goroutine that calls Serve, a writer and two health checks. It has
 // two for each session, and one for each feed and each snapshot. A plugin has a reader, a writer and one that reports when
 // the frontend is ready. All of them end with the stream.
 package plugin

@@ -40,8 +40,11 @@ type definition struct {
 var _ goplugin.GRPCPlugin = (*definition)(nil)
 
 // GRPCServer implements goplugin.GRPCPlugin.
-func (d *definition) GRPCServer(_ *goplugin.GRPCBroker, s *grpc.Server) error {
-	pluginpb.RegisterFrontendServer(s, d.server)
+func (d *definition) GRPCServer(_ *goplugin.GRPCBroker, grpcServer *grpc.Server) error {
+	pluginpb.RegisterFrontendServer(grpcServer, d.server)
+	if s, ok := d.server.(*server); ok {
+		pluginpb.RegisterMonitorServer(grpcServer, &reporter{frontend: s.frontend, life: s.stopped})
+	}
 	return nil
 }
 

@@ -41,7 +41,7 @@ func newProcess(command Command, dir string, log *slog.Logger) (*process, error)
 	if cmd.Err != nil {
 		return nil, cmd.Err
 	}
-	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "TMPDIR=" + dir}
+	cmd.Env = append([]string{"PATH=" + os.Getenv("PATH"), "TMPDIR=" + dir}, command.Env...)
 	cmd.Stderr = &lineLog{log: log, stream: "stderr", level: slog.LevelWarn}
 	cmd.WaitDelay = goodbye // for a grandchild that holds stderr
 	isolate(cmd)

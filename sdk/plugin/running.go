@@ -23,6 +23,7 @@ import (
 type running struct {
 	rpc     pluginpb.FrontendClient
 	health  grpc_health_v1.HealthClient
+	monitor pluginpb.MonitorClient
 	process *process
 	client  *goplugin.Client
 	dir     *folder
@@ -100,7 +101,8 @@ func (r *running) start(ctx context.Context) error {
 		return err
 	}
 	r.rpc = raw.(pluginpb.FrontendClient)
-	r.health = grpc_health_v1.NewHealthClient(protocol.(*goplugin.GRPCClient).Conn)
+	conn := protocol.(*goplugin.GRPCClient).Conn
+	r.health, r.monitor = grpc_health_v1.NewHealthClient(conn), pluginpb.NewMonitorClient(conn)
 	return nil
 }
 

@@ -149,6 +149,7 @@ type line struct {
 	Session   string `json:"session"`
 	User      string `json:"user,omitempty"`
 	IP        string `json:"ip,omitempty"`
+	Frontend  string `json:"frontend,omitempty"` // the plugin through which the client came
 	Operation string `json:"operation"`
 	Request   string `json:"request,omitempty"` // what exactly an operator asked for
 	Path      string `json:"znode,omitempty"`
@@ -175,7 +176,7 @@ var types = map[sdk.CreateMode]string{
 // appendLines adds the lines of a write: one for each operation of a multi, and for each ephemeral node that ended with its
 // session.
 func appendLines(text []byte, e entry) []byte {
-	common := line{Time: now(e.at), Session: fmt.Sprintf("%#x", uint64(e.Session)), Reason: e.Reason}
+	common := line{Time: now(e.at), Session: fmt.Sprintf("%#x", uint64(e.Session)), Frontend: e.Frontend, Reason: e.Reason}
 	if e.Reply.Zxid != 0 {
 		common.Zxid = fmt.Sprintf("%#x", uint64(e.Reply.Zxid))
 	}

@@ -43,6 +43,7 @@ type ServerStatus struct {
 type FrontendStatus struct {
 	Name, State, Warning string
 	LastError            string `json:"last_error"`
+	CrashLoop            bool   `json:"crash_loop"`
 }
 
 // Locate returns the address of the admin port. Unless the user set --admin, it asks the server at --server.

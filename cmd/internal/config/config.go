@@ -190,6 +190,7 @@ type Frontend struct {
 	Name    string
 	Command string
 	Args    []string
+	Env     []string // each NAME=VALUE, or NAME for the server's own value; sorted
 	Config  map[string]any
 	Grant   []string
 	SHA256  string // the checksum that the command's file must have, in lower-case hex; empty for any

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 	"github.com/grove-coordination/grove/plugins"
@@ -25,6 +26,10 @@ var frontendKeys = map[string]func(f *Frontend, value any) error{
 	},
 	"args": func(f *Frontend, value any) (err error) {
 		f.Args, err = parse.List(value)
+		return err
+	},
+	"env": func(f *Frontend, value any) (err error) {
+		f.Env, err = parseEnv(value)
 		return err
 	},
 	"config": func(f *Frontend, value any) error {
@@ -48,6 +53,27 @@ var frontendKeys = map[string]func(f *Frontend, value any) error{
 		}
 		return err
 	},
+}
+
+// parseEnv parses the environment variables of a frontend. The server checks their names when it looks up its own values.
+func parseEnv(value any) (env []string, err error) {
+	section, ok := value.(map[string]any)
+	if !ok && value != nil {
+		return nil, errors.New("must be a section with the names of variables as keys")
+	}
+	for _, name := range slices.Sorted(maps.Keys(section)) {
+		switch text, isText := section[name].(string); {
+		case strings.Contains(name, "="):
+			return nil, errors.New("write NAME: VALUE, and not NAME=VALUE")
+		case isText:
+			env = append(env, name+"="+text)
+		case section[name] == nil:
+			env = append(env, name)
+		default:
+			return nil, fmt.Errorf("%s: must be a single value", name)
+		}
+	}
+	return env, nil
 }
 
 // reservedNames lists the built-in frontends, whose names a plugin must not use.

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -80,12 +81,17 @@ func newLoader() (*loader, error) {
 	return l, l.merge(confmap.Provider(initial, "."), func(string) string { return "default" })
 }
 
+// DefaultFile returns the file that Load reads if none is named, or "" if that file does not exist.
+func DefaultFile() string {
+	if _, err := os.Stat(defaultFile); errors.Is(err, fs.ErrNotExist) {
+		return ""
+	}
+	return defaultFile
+}
+
 func (l *loader) readFile(name string) error {
-	if name == "" {
-		name = defaultFile
-		if _, err := os.Stat(name); errors.Is(err, fs.ErrNotExist) {
-			return nil
-		}
+	if name = cmp.Or(name, DefaultFile()); name == "" {
+		return nil
 	}
 	data, err := os.ReadFile(name)
 	if err != nil {

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
 	"os/exec"
 	"strings"
 	"time"
@@ -17,6 +18,7 @@ func byHand(ctx context.Context, t *trial) error {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, t.subject.Path, t.subject.Args...)
+	cmd.Env = append(os.Environ(), t.subject.Env...)
 	cmd.WaitDelay = time.Second
 	out, err := cmd.CombinedOutput()
 	exit, failed := errors.AsType[*exec.ExitError](err)
@@ -49,16 +51,8 @@ func handshake(ctx context.Context, t *trial) error {
 	return err
 }
 
-// ready: the program takes its settings, serves, and says where.
-func ready(ctx context.Context, t *trial) error {
-	if err := t.untilReady(ctx); err != nil {
-		return err
-	}
-	if t.where == "" {
-		return errors.New("the program does not say where it listens")
-	}
-	return nil
-}
+// ready: the program takes its settings and serves. It need not say where.
+func ready(ctx context.Context, t *trial) error { return t.untilReady(ctx) }
 
 // lifeCycle: sessions for clients that come, and none more left when they have gone than after the first, for whom one
 // may have been opened that all share.
@@ -102,20 +96,27 @@ func order(ctx context.Context, t *trial) error {
 	return t.alive()
 }
 
-// leaderChange: all sessions and feeds end, and the program serves those who come after.
+// leaderChange: all sessions and feeds end, and the program serves those who come after. It may end, and be started again.
 func leaderChange(ctx context.Context, t *trial) error {
-	conn, err := t.connect(ctx)
-	if err == nil {
+	since, followed := len(t.witness.followed(0)), t.follows && t.witness.feeds() > 0
+	if conn, err := t.connect(ctx); err == nil {
 		defer conn.Close()
 	}
 	t.witness.cutAll(fmt.Errorf("%w: %w", sdk.ErrSessionClosed, sdk.ErrNotServing))
+	if followed {
+		_ = t.awaitRecovery(ctx, func() bool { return len(t.witness.followed(since)) > 0 }) // resume judges the feed
+	}
 	if err := t.again(ctx); err != nil {
 		return err
 	}
-	if _, ok := errors.AsType[none](err); ok && len(t.subject.Client) == 0 {
-		return nil // no client can connect
+	err := t.visitIfAny(ctx)
+	if t.alive() == nil {
+		return err
 	}
-	return t.visit(ctx, 2)
+	if err := t.again(ctx); err != nil {
+		return err
+	}
+	return t.visitIfAny(ctx)
 }
 
 // noise: standard output belongs to the handshake.

@@ -25,16 +25,18 @@ func (t *trial) address() string {
 	return where
 }
 
+// hasTCP reports whether the program says at which TCP address it serves.
+func (t *trial) hasTCP() bool { return t.address() != "" && !strings.HasPrefix(t.where, "udp") }
+
 // connect opens a connection as a client would. The caller hangs up.
 func (t *trial) connect(ctx context.Context) (net.Conn, error) {
-	address := t.address()
-	if address == "" {
-		return nil, none(fmt.Sprintf("the program says that it serves at %q, which is not an address HOST:PORT", t.where))
+	if !t.hasTCP() {
+		return nil, none("the program reports no TCP address, so this check needs --client")
 	}
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	var dialer net.Dialer
-	return dialer.DialContext(ctx, "tcp", address)
+	return dialer.DialContext(ctx, "tcp", t.address())
 }
 
 // visit plays so many clients at once: those of the subject, or some that connect, wait a little and hang up.

@@ -15,7 +15,8 @@ import (
 type Subject struct {
 	Path     string // of the executable, looked up in PATH if it has no slash
 	Args     []string
-	Settings []byte // a JSON object, nil for none
+	Env      []string // more environment variables, each as NAME=VALUE
+	Settings []byte   // a JSON object, nil for none
 	// Client is a command that plays a client and fails when it does not get what it should; nil for none. It finds the
 	// address that the frontend says it serves at in the environment variable GROVE_WHERE, and its host and port in
 	// GROVE_ADDRESS. It must work again and again, and beside others of its kind.

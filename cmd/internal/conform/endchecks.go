@@ -10,9 +10,16 @@ import (
 // crash: the program is killed. Nothing of it is left in the core, and when it is started again it serves, and follows
 // no later than it should.
 func crash(ctx context.Context, t *trial) error {
+	if err := t.again(ctx); err != nil {
+		return err
+	}
 	followed := t.follower(ctx) == nil
 	disturb := func() error {
-		if err := kill(t.run.client.Usage().PID); err != nil {
+		pid, err := t.pid(ctx)
+		if err == nil {
+			err = kill(pid)
+		}
+		if err != nil {
 			return err
 		}
 		if err := until(ctx, patience, func() bool { _, over := t.run.over(); return over }); err != nil {
@@ -46,7 +53,10 @@ func drain(ctx context.Context, t *trial) error {
 	if conn, err := t.connect(ctx); err == nil {
 		defer conn.Close()
 	}
-	pid := t.run.client.Usage().PID
+	pid, err := t.pid(ctx)
+	if err != nil {
+		return err
+	}
 	began := time.Now()
 	t.stop()
 	switch took := time.Since(began); {

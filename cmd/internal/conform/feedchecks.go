@@ -2,22 +2,17 @@ package conform
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// resume: a follower whose feed ends begins another one, no later than what it was given last.
+// resume: a follower whose feed ends begins another one, and misses no change that it wants.
 func resume(ctx context.Context, t *trial) error {
 	if err := t.follower(ctx); err != nil {
-		return err
-	}
-	zxid, err := t.change(ctx, 200, 16)
-	if err == nil {
-		err = t.takes(ctx, zxid)
-	}
-	if err != nil {
 		return err
 	}
 	return t.followsAgain(ctx, func() error {
@@ -28,27 +23,30 @@ func resume(ctx context.Context, t *trial) error {
 
 // followsAgain does something that ends the program's feed, and sees that it leaves nothing out.
 func (t *trial) followsAgain(ctx context.Context, disturb func() error) error {
-	since, given := len(t.witness.followed(0)), t.witness.last()
+	if err := t.changeAndAwait(ctx, 200); err != nil {
+		return err
+	}
+	since := len(t.witness.followed(0))
 	if err := disturb(); err != nil {
 		return err
 	}
-	err := until(ctx, patience, func() bool {
-		_, over := t.run.over()
-		return over || len(t.witness.followed(since)) > 0
-	})
-	if _, over := t.run.over(); over {
-		if err := t.again(ctx); err != nil {
-			return err
-		}
-		err = until(ctx, patience, func() bool { return len(t.witness.followed(since)) > 0 })
-	}
-	if err != nil {
+	err := t.awaitRecovery(ctx, func() bool { return len(t.witness.followed(since)) > 0 })
+	if errors.Is(err, errPatience) {
+		t.follows = false
 		return fmt.Errorf("the program does not follow the changes again within %v", patience)
 	}
-	if from := t.witness.followed(since)[0]; from > given {
-		return fmt.Errorf("the program follows the changes after zxid %#x, but has only those up to %#x: it misses the changes between them", from, given)
+	if err != nil {
+		return err
 	}
-	zxid, err := t.change(ctx, 10, 16)
+	if first := t.witness.followed(since)[0]; first.skips {
+		return fmt.Errorf("the program follows the changes after zxid %#x, but has only those up to %#x: it misses the changes between them", first.from, first.had)
+	}
+	return t.changeAndAwait(ctx, 10)
+}
+
+// changeAndAwait writes some changes, and waits until the program has them.
+func (t *trial) changeAndAwait(ctx context.Context, times int) error {
+	zxid, err := t.change(ctx, times, 16)
 	if err != nil {
 		return err
 	}
@@ -58,8 +56,8 @@ func (t *trial) followsAgain(ctx context.Context, disturb func() error) error {
 // mostFollows is how often a program may ask for a feed in vain within the time of one check.
 const mostFollows = 100
 
-// compaction: a follower whose next changes are no longer kept continues with later ones, or ends with an error. It does not
-// repeat the same request without end, and does not stop following.
+// compaction: a follower whose next changes are no longer kept continues with later ones, perhaps after a snapshot or a
+// restart. It does not repeat the same request without end, and does not stop following.
 func compaction(ctx context.Context, t *trial) error {
 	if err := t.follower(ctx); err != nil {
 		return err
@@ -72,16 +70,15 @@ func compaction(ctx context.Context, t *trial) error {
 	if err != nil {
 		return err
 	}
-	err = until(ctx, patience, func() bool { _, over := t.run.over(); return over || len(t.witness.followed(since)) > 1 })
-	if _, over := t.run.over(); !over && err != nil {
-		return fmt.Errorf("the program neither follows again nor ends within %v after old changes were dropped", patience)
+	err = t.awaitRecovery(ctx, func() bool {
+		return slices.ContainsFunc(t.witness.followed(since), func(f follow) bool { return f.from >= floor })
+	})
+	if errors.Is(err, errPatience) {
+		t.follows = false
+		err = fmt.Errorf("the program neither follows again nor ends within %v after old changes were dropped", patience)
 	}
-	if err := t.again(ctx); err != nil {
-		return err
-	}
-	zxid, err := t.change(ctx, 10, 16)
 	if err == nil {
-		err = t.takes(ctx, zxid)
+		err = t.changeAndAwait(ctx, 10)
 	}
 	if asked := len(t.witness.followed(since)); asked > mostFollows {
 		return fmt.Errorf("the program asked for its feed %d times", asked)
@@ -99,7 +96,10 @@ const (
 // pressure: while the program is paused, the server continues, and keeps at most a window of messages for it. Then the
 // program catches up, without using much more memory.
 func pressure(ctx context.Context, t *trial) error {
-	pid := t.run.client.Usage().PID
+	pid, err := t.pid(ctx)
+	if err != nil {
+		return err
+	}
 	before := residentSize(pid)
 	if err := signalStop(pid); err != nil {
 		return none(fmt.Sprintf("the process cannot be paused: %v", err))
@@ -116,7 +116,7 @@ func pressure(ctx context.Context, t *trial) error {
 	if err == nil {
 		err = t.alive()
 	}
-	if err == nil && t.witness.feeds() > 0 {
+	if err == nil && t.witness.feeds() > 0 && t.follower(ctx) == nil {
 		err = t.takes(ctx, zxid)
 	}
 	if err != nil {
@@ -130,7 +130,7 @@ func pressure(ctx context.Context, t *trial) error {
 
 // visitIfAny plays clients, if there is a way to.
 func (t *trial) visitIfAny(ctx context.Context) error {
-	if len(t.subject.Client) == 0 && t.address() == "" {
+	if len(t.subject.Client) == 0 && !t.hasTCP() {
 		return nil
 	}
 	return t.visit(ctx, 2)

@@ -20,6 +20,7 @@ type trial struct {
 	said    *said
 	run     *run // the process that runs now, nil for none
 	where   string
+	follows bool // the program had a feed of its own at the last look
 }
 
 func newTrial(subject Subject, node *core.Node) *trial {
@@ -38,7 +39,7 @@ type run struct {
 func (t *trial) start(ctx context.Context, settings []byte) *run {
 	ctx, cancel := context.WithCancel(ctx)
 	r := &run{cancel: cancel, ended: make(chan struct{}), client: plugin.New(plugin.Command{
-		Name: "conform", Path: t.subject.Path, Args: t.subject.Args, Settings: settings, Log: slog.New(t.said),
+		Name: "conform", Path: t.subject.Path, Args: t.subject.Args, Env: t.subject.Env, Settings: settings, Log: slog.New(t.said),
 	})}
 	go func() { // ended by stop, or by the program
 		defer close(r.ended)
@@ -90,7 +91,19 @@ func (t *trial) untilReady(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("the program does not serve within %v: %w", patience, why)
 	}
-	return nil
+	if t.where == "" && len(t.subject.Client) > 0 {
+		// A program without sdk.Readier counts as ready before it listens. The checks report a client that never succeeds.
+		_ = until(ctx, patience, func() bool { _, over := t.run.over(); return over || t.command(ctx) == nil })
+	}
+	return t.alive()
+}
+
+// pid returns the id of the program's process, or why it has none. A signal to the id 0 would reach the checker itself.
+func (t *trial) pid(ctx context.Context) (int, error) {
+	if pid := t.run.client.Usage().PID; pid != 0 {
+		return pid, nil
+	}
+	return 0, t.because(ctx, errors.New("the program has ended"))
 }
 
 // again waits until the program serves, and starts it again if it has ended.
@@ -141,10 +154,43 @@ func (t *trial) takes(ctx context.Context, zxid int64) error {
 	return nil
 }
 
+// lingerTime is how long a feed may stay open after the client for which it was opened has gone.
+const lingerTime = 300 * time.Millisecond
+
 // follower is none for a program that follows nothing by itself.
 func (t *trial) follower(ctx context.Context) error {
-	if until(ctx, time.Second, func() bool { return t.witness.feeds() > 0 }) != nil {
+	wait := time.Second
+	if t.follows {
+		wait = patience // it may pause before it follows again
+	}
+	open := until(ctx, wait, func() bool { return t.witness.feeds() > 0 }) == nil
+	t.follows = open && (t.follows || until(ctx, lingerTime, func() bool { return t.witness.feeds() == 0 }) != nil)
+	if !t.follows {
 		return none("the program follows no changes")
 	}
 	return nil
+}
+
+// awaitRecovery waits until done returns true. It starts the program again whenever that has ended, as a server does. After a
+// second it plays a client, because a program may follow only on demand.
+func (t *trial) awaitRecovery(ctx context.Context, done func() bool) error {
+	const mostStarts = 3
+	doneOrOver := func() bool { return done() || t.alive() != nil }
+	for starts := 0; ; starts++ {
+		err := until(ctx, time.Second, doneOrOver)
+		if err != nil {
+			_ = t.visitIfAny(ctx) // other checks judge the clients
+			err = until(ctx, patience, doneOrOver)
+		}
+		ended := t.alive()
+		if ended == nil {
+			return err
+		}
+		if starts == mostStarts {
+			return ended
+		}
+		if err := t.again(ctx); err != nil && t.alive() == nil {
+			return err
+		}
+	}
 }

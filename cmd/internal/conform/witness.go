@@ -2,6 +2,8 @@ package conform
 
 import (
 	"context"
+	"errors"
+	"io"
 	"sync"
 	"time"
 
@@ -15,8 +17,8 @@ type witness struct {
 	mu      sync.Mutex // guards what follows
 	open    map[*seen]struct{}
 	opened  int           // sessions, ever
-	follows []int64       // where each feed began, in the order of their beginnings
-	given   int64         // zxid of the last transaction that was given
+	follows []follow      // the requests for a feed, in order
+	given   int64         // zxid of the last transaction that was given, in a feed or in a whole snapshot
 	slow    time.Duration // before each answer, which then come one at a time
 	floor   int64         // a Follow from before is refused, as if what came then were no longer kept
 	held    chan struct{} // Follow waits until it is closed; nil for no wait
@@ -90,8 +92,10 @@ func (w *witness) Open(ctx context.Context, login sdk.Login) (sdk.Session, error
 
 // Follow implements sdk.Host.
 func (w *witness) Follow(ctx context.Context, want sdk.Following) (sdk.Feed, error) {
+	had := w.last()
+	request := follow{from: want.From, had: had, skips: skips(ctx, w.Host, want, had)}
 	w.mu.Lock()
-	w.follows = append(w.follows, want.From)
+	w.follows = append(w.follows, request)
 	held := w.held
 	w.mu.Unlock()
 	if held != nil {
@@ -113,17 +117,51 @@ func (w *witness) Follow(ctx context.Context, want sdk.Following) (sdk.Feed, err
 
 // Snapshot implements sdk.Snapshotter, as far as the core does.
 func (w *witness) Snapshot(ctx context.Context, path string) (sdk.Snapshot, error) {
-	if host, ok := w.Host.(sdk.Snapshotter); ok {
-		return host.Snapshot(ctx, path)
+	host, ok := w.Host.(sdk.Snapshotter)
+	if !ok {
+		return nil, sdk.CodeUnimplemented
 	}
-	return nil, sdk.CodeUnimplemented
+	snapshot, err := host.Snapshot(ctx, path)
+	if err != nil {
+		return nil, err
+	}
+	return seenSnapshot{snapshot, w}, nil
 }
 
-// followed are the places that feeds began at since there were so many.
-func (w *witness) followed(since int) []int64 {
+// Status implements sdk.Host. It reports the floor that Follow enforces.
+func (w *witness) Status(ctx context.Context) (sdk.Status, error) {
+	status, err := w.Host.Status(ctx)
+	status.Floor = max(status.Floor, w.lowest())
+	return status, err
+}
+
+// give records that the program has everything up to zxid.
+func (w *witness) give(zxid int64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return append([]int64(nil), w.follows[since:]...)
+	w.given = max(w.given, zxid)
+}
+
+// seenSnapshot is a snapshot of the program.
+type seenSnapshot struct {
+	sdk.Snapshot
+	witness *witness
+}
+
+// Next implements sdk.Snapshot.
+func (s seenSnapshot) Next(ctx context.Context, dst []sdk.Change) (int, error) {
+	n, err := s.Snapshot.Next(ctx, dst)
+	if errors.Is(err, io.EOF) {
+		s.witness.give(s.Zxid())
+	}
+	return n, err
+}
+
+// followed returns the requests for a feed since there were so many.
+func (w *witness) followed(since int) []follow {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return append([]follow(nil), w.follows[since:]...)
 }
 
 // last is the zxid of the last transaction that the program was given.
@@ -205,10 +243,7 @@ func (f *seenFeed) Next(ctx context.Context, dst []sdk.Transaction) (int, error)
 		return 0, context.Cause(f.seen.cut)
 	}
 	if n > 0 {
-		w := f.seen.witness
-		w.mu.Lock()
-		w.given = max(w.given, dst[n-1].Zxid)
-		w.mu.Unlock()
+		f.seen.witness.give(dst[n-1].Zxid)
 	}
 	return n, f.seen.because(err)
 }

@@ -51,6 +51,7 @@ type backendOptions struct {
 	metrics *metrics.Metrics
 	log     *slog.Logger
 	exit    func(cause error) // stops the server
+	plugins *pluginControl
 }
 
 // openBackend opens the data folder and starts the core. A server that joins a cluster waits here until it is admitted
@@ -68,6 +69,7 @@ func openBackend(ctx context.Context, cfg *config.Config, opts backendOptions) (
 
 	conf := coreConfig(cfg, opts.ports, b.log)
 	conf.GiveUp = ctx.Done()
+	conf.Frontends = opts.plugins.handle
 	conf.OnShortage = func(err error) { opts.exit(fmt.Errorf("exits to be restarted: %w", err)) }
 	conf.Timings = opts.metrics.Timings
 	conf.Timings.Snapshot = func(took time.Duration) {

@@ -3,6 +3,7 @@ package server
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 
 	"github.com/grove-coordination/grove/adapters/nats"
 	"github.com/grove-coordination/grove/cmd/internal/config"
@@ -18,17 +19,33 @@ func pluginSpecs(cfg *config.Config, relay *nats.Relay, natsMemory int64) ([]plu
 		if err != nil {
 			return nil, err
 		}
+		spec.Folder = cfg.DataDir
 		specs = append(specs, spec)
 	}
-	for _, f := range cfg.Frontends {
+	return appendSpecs(specs, cfg.Frontends, cfg.DataDir)
+}
+
+// reloadSpecs is pluginSpecs with the frontends that the configuration has now. All other keys keep the values of cfg, and the
+// NATS frontend keeps its spec, which is the first of initial.
+func reloadSpecs(cfg *config.Config, initial []plugins.Spec, reload func() (config.Config, error)) ([]plugins.Spec, error) {
+	if reload == nil {
+		return initial, nil
+	}
+	now, err := reload()
+	if err != nil {
+		return nil, err
+	}
+	return appendSpecs(slices.Clone(initial[:len(initial)-len(cfg.Frontends)]), now.Frontends, cfg.DataDir)
+}
+
+func appendSpecs(specs []plugins.Spec, frontends []config.Frontend, dataDir string) ([]plugins.Spec, error) {
+	for _, f := range frontends {
 		spec, err := pluginSpec(withNATSIdentity(f))
 		if err != nil {
 			return nil, fmt.Errorf("frontends: %s: %w", f.Name, err)
 		}
+		spec.Folder = dataDir
 		specs = append(specs, spec)
-	}
-	for i := range specs {
-		specs[i].Folder = cfg.DataDir
 	}
 	return specs, nil
 }
@@ -46,7 +63,11 @@ func pluginSpec(f config.Frontend) (plugins.Spec, error) {
 	if f.Config == nil {
 		settings = nil
 	}
+	env, err := plugins.ParseEnv(f.Env)
+	if err != nil {
+		return plugins.Spec{}, fmt.Errorf("env: %w", err)
+	}
 	return plugins.Spec{
-		Name: f.Name, Command: f.Command, Args: f.Args, Settings: settings, Grant: grant, SHA256: f.SHA256,
+		Name: f.Name, Command: f.Command, Args: f.Args, Env: env, Settings: settings, Grant: grant, SHA256: f.SHA256,
 	}, nil
 }

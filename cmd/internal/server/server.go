@@ -19,6 +19,9 @@ type Options struct {
 	Log     io.Writer // receives the log
 	Version string    // the program's version, which the four-letter words report
 	Built   time.Time // the time of the program's revision, or zero if it is unknown
+
+	// Reload reads the configuration again, for "grove frontend reload". Nil: the configuration never changes.
+	Reload func() (config.Config, error)
 }
 
 // Run runs a server until ctx is canceled, and then returns nil. It returns an error if the server cannot start, if a
@@ -43,10 +46,12 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 	defer pacer.Stop()
 
 	meters := metrics.New()
+	supervisor := plugins.New(log, meters.Registry)
+	control := &pluginControl{supervisor: supervisor}
 	serving, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	backend, err := openBackend(ctx, &cfg, backendOptions{
-		ports: ports, memory: memory, pacer: pacer, metrics: meters, log: log, exit: stop,
+		ports: ports, memory: memory, pacer: pacer, metrics: meters, log: log, exit: stop, plugins: control,
 	})
 	if err != nil {
 		return err
@@ -57,7 +62,7 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 	if err != nil {
 		return err
 	}
-	supervisor := plugins.New(log, meters.Registry)
+	control.readSpecs.Store(new(func() ([]plugins.Spec, error) { return reloadSpecs(&cfg, specs, opts.Reload) }))
 
 	builtin, err := newFrontends(&cfg, frontendOptions{
 		node: backend.node, ports: ports, metrics: meters, log: log,

@@ -29,6 +29,7 @@ type Services struct {
 	RaiseLevel func(ctx context.Context, level feature.Level) error
 	Migrate    func(ctx context.Context, request MigrationRequest) MigrationReply
 	Backup     func(ctx context.Context, session int64, request BackupRequest) BackupReply
+	Frontends  func(ctx context.Context, request FrontendRequest) FrontendReply
 	EndSession func(ctx context.Context, id int64) error
 }
 
@@ -51,7 +52,7 @@ func (c *Controller) Handle(ctx context.Context, by sdk.Operator, request Reques
 	var result result
 	err := c.authorize(by, request)
 	if err == nil {
-		result, err = c.dispatch(ctx, by.Session, request)
+		result, err = c.dispatch(ctx, by, request)
 	}
 	if err != nil {
 		return c.Refuse(by, request, err), err
@@ -92,17 +93,17 @@ func (c *Controller) Counts() []Count { return c.journal.snapshot() }
 
 // authorize returns an error unless the operator may make the request.
 func (c *Controller) authorize(by sdk.Operator, request Request) error {
-	switch request.(type) {
+	switch request := request.(type) {
+	case FrontendRequest:
+		if request.Do == FrontendList && c.permits(by, sdk.PermRead) {
+			return nil
+		}
 	case BackupRequest:
 		return needSuper(by, "read a backup")
 	case EndSession:
 		return needSuper(by, "end the sessions of others")
 	}
-	permitted := store.Get(c.store, func(s *fsm.State) bool {
-		_, acl, _, _ := s.Tree.Get(fsm.MembersPath)
-		return tree.Permits(acl, by.Identities, sdk.PermWrite)
-	})
-	if permitted {
+	if c.permits(by, sdk.PermWrite) {
 		return nil
 	}
 	if r, ok := request.(ChangeMembers); ok { // ZooKeeper checks the version and the text before the permission
@@ -111,6 +112,14 @@ func (c *Controller) authorize(by sdk.Operator, request Request) error {
 		}
 	}
 	return fmt.Errorf("%w: this needs the permission WRITE on %s", sdk.CodeNoAuth, fsm.MembersPath)
+}
+
+// permits reports whether the operator has a permission on the node with the members.
+func (c *Controller) permits(by sdk.Operator, perm sdk.Perm) bool {
+	return store.Get(c.store, func(s *fsm.State) bool {
+		_, acl, _, _ := s.Tree.Get(fsm.MembersPath)
+		return tree.Permits(acl, by.Identities, perm)
+	})
 }
 
 func needSuper(by sdk.Operator, action string) error {
@@ -123,14 +132,14 @@ func needSuper(by sdk.Operator, action string) error {
 // result is what a service made of a request that it did not refuse.
 type result struct {
 	verdict session.Verdict
-	failure string // the error that the reply to a migration or a backup reports
+	failure string // the error that the reply reports
 }
 
 // dispatch passes a request to its service.
-func (c *Controller) dispatch(ctx context.Context, sessionID int64, request Request) (r result, err error) {
+func (c *Controller) dispatch(ctx context.Context, by sdk.Operator, request Request) (r result, err error) {
 	switch request := request.(type) {
 	case ChangeMembers:
-		r.verdict, err = c.services.Members.Change(ctx, sessionID, request.Change)
+		r.verdict, err = c.services.Members.Change(ctx, by.Session, request.Change)
 	case RaiseLevel:
 		err = c.services.RaiseLevel(ctx, request.Level)
 	case EndSession:
@@ -139,8 +148,17 @@ func (c *Controller) dispatch(ctx context.Context, sessionID int64, request Requ
 		reply := c.services.Migrate(ctx, request)
 		r.verdict.Last, r.failure = c.message(encodeJSON(reply)), reply.Error // a step may replace the data, and the session with it
 	case BackupRequest:
-		reply := c.services.Backup(ctx, sessionID, request)
+		reply := c.services.Backup(ctx, by.Session, request)
 		r.verdict.Answer, r.failure = c.message(reply.encode()), reply.Error
+	case FrontendRequest:
+		if err := request.Validate(); err != nil {
+			return r, err
+		}
+		reply := c.services.Frontends(ctx, request)
+		if !c.permits(by, sdk.PermWrite) {
+			reply.hideDetails()
+		}
+		r.verdict.Answer, r.failure = c.message(encodeJSON(reply)), reply.Error
 	}
 	return r, err
 }

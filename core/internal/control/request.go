@@ -11,7 +11,7 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// Request is one of ChangeMembers, RaiseLevel, MigrationRequest, BackupRequest and EndSession.
+// Request is one of ChangeMembers, RaiseLevel, MigrationRequest, BackupRequest, FrontendRequest and EndSession.
 type Request interface {
 	// describe returns the operation and the details under which the audit log lists the request.
 	describe() (operation, details string)
@@ -20,9 +20,10 @@ type Request interface {
 // These prefixes mark the other requests in the field Members of a reconfig. Release 0.1.0 refuses such a text as a member
 // that it cannot read.
 const (
-	levelPrefix     = "level="   // a number follows
-	migrationPrefix = "migrate=" // a MigrationRequest follows, in JSON
-	backupPrefix    = "backup="  // a BackupRequest follows, in JSON
+	levelPrefix     = "level="    // a number follows
+	migrationPrefix = "migrate="  // a MigrationRequest follows, in JSON
+	backupPrefix    = "backup="   // a BackupRequest follows, in JSON
+	frontendPrefix  = "frontend=" // a FrontendRequest follows, in JSON
 )
 
 // Decode returns the request that a reconfig operation carries. A text that is no other valid request counts as a change of
@@ -37,6 +38,9 @@ func Decode(change *sdk.Reshape) Request {
 		return request
 	}
 	if request, ok := decodeJSON[BackupRequest](change.Members, backupPrefix); ok {
+		return request
+	}
+	if request, ok := decodeJSON[FrontendRequest](change.Members, frontendPrefix); ok {
 		return request
 	}
 	return ChangeMembers{change}
@@ -65,6 +69,7 @@ const (
 	opBackup     = "backup"
 	opEndSession = "endSession"
 	opJoin       = "join"
+	opFrontend   = "frontend"
 )
 
 // ChangeMembers asks to add, change or remove members.

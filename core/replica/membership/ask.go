@@ -51,6 +51,15 @@ func (n *Node) Denials(ctx context.Context, id string) ([]byte, error) {
 	return n.Port.DenialsOf(ctx, m)
 }
 
+// AskFrontends passes a request about frontends to another member; see peer.Port.AskFrontends.
+func (n *Node) AskFrontends(ctx context.Context, id string, request []byte) ([]byte, error) {
+	m, err := n.member(id)
+	if err != nil {
+		return nil, err
+	}
+	return n.Port.AskFrontends(ctx, m, request)
+}
+
 func (n *Node) member(id string) (cluster.Member, error) {
 	m, isMember := n.find(id)
 	if !isMember {

@@ -15,15 +15,16 @@ import (
 // the wrong port is noticed. Except for requests, the 8 bytes of the cluster's id follow, big endian. A connection that
 // names its receiver begins as a request, and has its kind in there: see naming.go.
 const (
-	kindRaft     = 0xA1
-	kindForward  = 0xA2
-	kindRequest  = 0xA3
-	kindSnapshot = 0xA4
-	kindLink     = 0xA5 // the first release refuses it, and the next one
-	kindClients  = 0xA6
-	kindAppends  = 0xA7 // only to a member that takes it, see takesStreams
-	kindReports  = 0xA8 // only with names, so never to an earlier release
-	kindDenials  = 0xA9 // releases up to 0.2.0 refuse it
+	kindRaft      = 0xA1
+	kindForward   = 0xA2
+	kindRequest   = 0xA3
+	kindSnapshot  = 0xA4
+	kindLink      = 0xA5 // the first release refuses it, and the next one
+	kindClients   = 0xA6
+	kindAppends   = 0xA7 // only to a member that takes it, see takesStreams
+	kindReports   = 0xA8 // only with names, so never to an earlier release
+	kindDenials   = 0xA9 // releases up to 0.2.0 refuse it
+	kindFrontends = 0xAA // likewise
 
 	firstByteOfTLS = 0x16 // RFC 8446, 5.1
 )
@@ -38,7 +39,7 @@ var (
 )
 
 // isKind reports whether this release knows a kind of connection.
-func isKind(kind byte) bool { return kind >= kindRaft && kind <= kindDenials }
+func isKind(kind byte) bool { return kind >= kindRaft && kind <= kindFrontends }
 
 // greeting is the beginning of a connection without names.
 func greeting(kind byte, id cluster.ID) []byte {

@@ -29,6 +29,8 @@ type Handlers struct {
 	Clients  func() []byte                              // lists the clients of this node; nil: it lists none
 	Denials  func() []byte                              // lists the writes that this node has refused; nil: it lists none
 
+	Frontends func(request []byte) []byte // answers Port.AskFrontends; nil: the connection is closed
+
 	// Confirm confirms the report of a follower, which it may not keep. An error, or nil, closes the report stream.
 	Confirm func(ctx context.Context, from string, term uint64, report []byte) (Confirmation, error)
 }

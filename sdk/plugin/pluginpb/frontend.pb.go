@@ -3,6 +3,19 @@
 // The plugin is the gRPC server, as hashicorp/go-plugin wants it; the core is the client. After Describe and Configure
 // the core opens one Attach stream, and the plugin sends its requests on that. When Attach ends the plugin exits.
 //
+// How a plugin starts:
+//  1. The server runs it with GROVE_PLUGIN=frontend-7f1c9a52. Without that variable it says what it is, and fails.
+//  2. It makes a self-signed P-256 certificate with the DNS name "localhost" as a subject alternative name.
+//  3. It serves gRPC with that certificate on a Unix socket in the folder PLUGIN_UNIX_SOCKET_DIR. It accepts only the
+//     client certificate in PLUGIN_CLIENT_CERT (PEM).
+//  4. It prints "1|1|unix|PATH|grpc|CERT" as the first line of standard output, with the socket's path and its certificate
+//     (DER, base64 without padding). On standard error, a JSON line with "@level" and "@message" becomes a log record.
+//  5. Once Attach is open and it serves its clients, it sends the frame Ready.
+//
+// It also serves two methods of go-plugin, and can ignore their requests:
+//  /grpc.health.v1.Health/Check      replies with the bytes 08 01 (SERVING); three misses in a row end the plugin
+//  /plugin.GRPCController/Shutdown   replies with no bytes, and the plugin exits
+//
 // This package is frozen: fields are only added, and what is not understood is ignored. Text that a stranger may have
 // written (paths, identities) is bytes, because it need not be UTF-8.
 
@@ -28,6 +41,561 @@ const (
 	// Verify that runtime/protoimpl is sufficiently up-to-date.
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
+
+// OpKind has the numbers of Op.kind, Message.kind and OpResult.kind; those below 1000 are ZooKeeper's. Each comment names the
+// fields of Op that count, and after the arrow those of Result.
+type OpKind int32
+
+const (
+	OpKind_OP_NONE                    OpKind = 0
+	OpKind_OP_CREATE                  OpKind = 1    // path, data, acl (not empty), mode -> path
+	OpKind_OP_DELETE                  OpKind = 2    // path, version
+	OpKind_OP_EXISTS                  OpKind = 3    // path, watch -> stat
+	OpKind_OP_GET_DATA                OpKind = 4    // path, watch -> data, stat
+	OpKind_OP_SET_DATA                OpKind = 5    // path, data, version -> stat
+	OpKind_OP_GET_ACL                 OpKind = 6    // path -> acl, stat
+	OpKind_OP_SET_ACL                 OpKind = 7    // path, acl, version -> stat
+	OpKind_OP_GET_CHILDREN            OpKind = 8    // path, watch -> children
+	OpKind_OP_SYNC                    OpKind = 9    // path; later reads see every write that was committed before
+	OpKind_OP_PING                    OpKind = 11   // keeps the session alive, as every operation does: submit one every third of the timeout
+	OpKind_OP_GET_CHILDREN2           OpKind = 12   // path, watch -> children, stat
+	OpKind_OP_CHECK                   OpKind = 13   // path, version; only in a multi
+	OpKind_OP_MULTI                   OpKind = 14   // ops -> multi, which has the codes if the transaction failed
+	OpKind_OP_CREATE2                 OpKind = 15   // as OP_CREATE -> path, stat
+	OpKind_OP_RECONFIG                OpKind = 16   // members -> data, stat
+	OpKind_OP_CHECK_WATCHES           OpKind = 17   // path, type
+	OpKind_OP_REMOVE_WATCHES          OpKind = 18   // path, type
+	OpKind_OP_CREATE_CONTAINER        OpKind = 19   // as OP_CREATE2, with MODE_CONTAINER
+	OpKind_OP_CREATE_TTL              OpKind = 21   // as OP_CREATE2, with ttl and a mode that has a time to live
+	OpKind_OP_MULTI_READ              OpKind = 22   // ops -> multi
+	OpKind_OP_AUTH                    OpKind = 100  // scheme, data
+	OpKind_OP_SET_WATCHES             OpKind = 101  // watches
+	OpKind_OP_SASL                    OpKind = 102  // who
+	OpKind_OP_GET_EPHEMERALS          OpKind = 103  // path -> children
+	OpKind_OP_GET_ALL_CHILDREN_NUMBER OpKind = 104  // path -> count
+	OpKind_OP_SET_WATCHES2            OpKind = 105  // watches
+	OpKind_OP_ADD_WATCH               OpKind = 106  // path, type
+	OpKind_OP_WHO_AM_I                OpKind = 107  // -> who
+	OpKind_OP_CLOSE_SESSION           OpKind = -11  // ends the session and deletes its ephemeral nodes; the frame Close only lets go of it
+	OpKind_OP_ERROR                   OpKind = -1   // only as the kind of a failed result in a multi
+	OpKind_OP_GET_NODE                OpKind = 1001 // not available to plugins
+	OpKind_OP_RAISE_SEQUENCE          OpKind = 1002 // not available to plugins
+)
+
+// Enum value maps for OpKind.
+var (
+	OpKind_name = map[int32]string{
+		0:    "OP_NONE",
+		1:    "OP_CREATE",
+		2:    "OP_DELETE",
+		3:    "OP_EXISTS",
+		4:    "OP_GET_DATA",
+		5:    "OP_SET_DATA",
+		6:    "OP_GET_ACL",
+		7:    "OP_SET_ACL",
+		8:    "OP_GET_CHILDREN",
+		9:    "OP_SYNC",
+		11:   "OP_PING",
+		12:   "OP_GET_CHILDREN2",
+		13:   "OP_CHECK",
+		14:   "OP_MULTI",
+		15:   "OP_CREATE2",
+		16:   "OP_RECONFIG",
+		17:   "OP_CHECK_WATCHES",
+		18:   "OP_REMOVE_WATCHES",
+		19:   "OP_CREATE_CONTAINER",
+		21:   "OP_CREATE_TTL",
+		22:   "OP_MULTI_READ",
+		100:  "OP_AUTH",
+		101:  "OP_SET_WATCHES",
+		102:  "OP_SASL",
+		103:  "OP_GET_EPHEMERALS",
+		104:  "OP_GET_ALL_CHILDREN_NUMBER",
+		105:  "OP_SET_WATCHES2",
+		106:  "OP_ADD_WATCH",
+		107:  "OP_WHO_AM_I",
+		-11:  "OP_CLOSE_SESSION",
+		-1:   "OP_ERROR",
+		1001: "OP_GET_NODE",
+		1002: "OP_RAISE_SEQUENCE",
+	}
+	OpKind_value = map[string]int32{
+		"OP_NONE":                    0,
+		"OP_CREATE":                  1,
+		"OP_DELETE":                  2,
+		"OP_EXISTS":                  3,
+		"OP_GET_DATA":                4,
+		"OP_SET_DATA":                5,
+		"OP_GET_ACL":                 6,
+		"OP_SET_ACL":                 7,
+		"OP_GET_CHILDREN":            8,
+		"OP_SYNC":                    9,
+		"OP_PING":                    11,
+		"OP_GET_CHILDREN2":           12,
+		"OP_CHECK":                   13,
+		"OP_MULTI":                   14,
+		"OP_CREATE2":                 15,
+		"OP_RECONFIG":                16,
+		"OP_CHECK_WATCHES":           17,
+		"OP_REMOVE_WATCHES":          18,
+		"OP_CREATE_CONTAINER":        19,
+		"OP_CREATE_TTL":              21,
+		"OP_MULTI_READ":              22,
+		"OP_AUTH":                    100,
+		"OP_SET_WATCHES":             101,
+		"OP_SASL":                    102,
+		"OP_GET_EPHEMERALS":          103,
+		"OP_GET_ALL_CHILDREN_NUMBER": 104,
+		"OP_SET_WATCHES2":            105,
+		"OP_ADD_WATCH":               106,
+		"OP_WHO_AM_I":                107,
+		"OP_CLOSE_SESSION":           -11,
+		"OP_ERROR":                   -1,
+		"OP_GET_NODE":                1001,
+		"OP_RAISE_SEQUENCE":          1002,
+	}
+)
+
+func (x OpKind) Enum() *OpKind {
+	p := new(OpKind)
+	*p = x
+	return p
+}
+
+func (x OpKind) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (OpKind) Descriptor() protoreflect.EnumDescriptor {
+	return file_frontend_proto_enumTypes[0].Descriptor()
+}
+
+func (OpKind) Type() protoreflect.EnumType {
+	return &file_frontend_proto_enumTypes[0]
+}
+
+func (x OpKind) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use OpKind.Descriptor instead.
+func (OpKind) EnumDescriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{0}
+}
+
+// CreateMode has the numbers of Op.mode.
+type CreateMode int32
+
+const (
+	CreateMode_MODE_PERSISTENT               CreateMode = 0
+	CreateMode_MODE_EPHEMERAL                CreateMode = 1
+	CreateMode_MODE_PERSISTENT_SEQUENTIAL    CreateMode = 2
+	CreateMode_MODE_EPHEMERAL_SEQUENTIAL     CreateMode = 3
+	CreateMode_MODE_CONTAINER                CreateMode = 4 // ends some time after its last child
+	CreateMode_MODE_TTL                      CreateMode = 5 // ends when it has no children and was not written for its time to live
+	CreateMode_MODE_TTL_SEQUENTIAL           CreateMode = 6
+	CreateMode_MODE_EPHEMERAL_TTL            CreateMode = 257
+	CreateMode_MODE_EPHEMERAL_TTL_SEQUENTIAL CreateMode = 259
+)
+
+// Enum value maps for CreateMode.
+var (
+	CreateMode_name = map[int32]string{
+		0:   "MODE_PERSISTENT",
+		1:   "MODE_EPHEMERAL",
+		2:   "MODE_PERSISTENT_SEQUENTIAL",
+		3:   "MODE_EPHEMERAL_SEQUENTIAL",
+		4:   "MODE_CONTAINER",
+		5:   "MODE_TTL",
+		6:   "MODE_TTL_SEQUENTIAL",
+		257: "MODE_EPHEMERAL_TTL",
+		259: "MODE_EPHEMERAL_TTL_SEQUENTIAL",
+	}
+	CreateMode_value = map[string]int32{
+		"MODE_PERSISTENT":               0,
+		"MODE_EPHEMERAL":                1,
+		"MODE_PERSISTENT_SEQUENTIAL":    2,
+		"MODE_EPHEMERAL_SEQUENTIAL":     3,
+		"MODE_CONTAINER":                4,
+		"MODE_TTL":                      5,
+		"MODE_TTL_SEQUENTIAL":           6,
+		"MODE_EPHEMERAL_TTL":            257,
+		"MODE_EPHEMERAL_TTL_SEQUENTIAL": 259,
+	}
+)
+
+func (x CreateMode) Enum() *CreateMode {
+	p := new(CreateMode)
+	*p = x
+	return p
+}
+
+func (x CreateMode) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (CreateMode) Descriptor() protoreflect.EnumDescriptor {
+	return file_frontend_proto_enumTypes[1].Descriptor()
+}
+
+func (CreateMode) Type() protoreflect.EnumType {
+	return &file_frontend_proto_enumTypes[1]
+}
+
+func (x CreateMode) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use CreateMode.Descriptor instead.
+func (CreateMode) EnumDescriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{1}
+}
+
+// Code has the numbers of Message.code, OpResult.code, Refusal.code and Fault.code.
+type Code int32
+
+const (
+	Code_CODE_OK                         Code = 0
+	Code_CODE_SYSTEM_ERROR               Code = -1
+	Code_CODE_RUNTIME_INCONSISTENCY      Code = -2
+	Code_CODE_CONNECTION_LOSS            Code = -4
+	Code_CODE_MARSHALLING_ERROR          Code = -5
+	Code_CODE_UNIMPLEMENTED              Code = -6
+	Code_CODE_OPERATION_TIMEOUT          Code = -7
+	Code_CODE_BAD_ARGUMENTS              Code = -8
+	Code_CODE_NEW_CONFIG_NO_QUORUM       Code = -13
+	Code_CODE_RECONFIG_IN_PROGRESS       Code = -14
+	Code_CODE_NO_NODE                    Code = -101
+	Code_CODE_NO_AUTH                    Code = -102
+	Code_CODE_BAD_VERSION                Code = -103
+	Code_CODE_NO_CHILDREN_FOR_EPHEMERALS Code = -108
+	Code_CODE_NODE_EXISTS                Code = -110
+	Code_CODE_NOT_EMPTY                  Code = -111
+	Code_CODE_SESSION_EXPIRED            Code = -112
+	Code_CODE_INVALID_ACL                Code = -114
+	Code_CODE_AUTH_FAILED                Code = -115
+	Code_CODE_NOT_READ_ONLY              Code = -119
+	Code_CODE_NO_WATCHER                 Code = -121
+	Code_CODE_RECONFIG_DISABLED          Code = -123
+	Code_CODE_AUTH_REQUIRED              Code = -124
+	Code_CODE_QUOTA_EXCEEDED             Code = -125
+)
+
+// Enum value maps for Code.
+var (
+	Code_name = map[int32]string{
+		0:    "CODE_OK",
+		-1:   "CODE_SYSTEM_ERROR",
+		-2:   "CODE_RUNTIME_INCONSISTENCY",
+		-4:   "CODE_CONNECTION_LOSS",
+		-5:   "CODE_MARSHALLING_ERROR",
+		-6:   "CODE_UNIMPLEMENTED",
+		-7:   "CODE_OPERATION_TIMEOUT",
+		-8:   "CODE_BAD_ARGUMENTS",
+		-13:  "CODE_NEW_CONFIG_NO_QUORUM",
+		-14:  "CODE_RECONFIG_IN_PROGRESS",
+		-101: "CODE_NO_NODE",
+		-102: "CODE_NO_AUTH",
+		-103: "CODE_BAD_VERSION",
+		-108: "CODE_NO_CHILDREN_FOR_EPHEMERALS",
+		-110: "CODE_NODE_EXISTS",
+		-111: "CODE_NOT_EMPTY",
+		-112: "CODE_SESSION_EXPIRED",
+		-114: "CODE_INVALID_ACL",
+		-115: "CODE_AUTH_FAILED",
+		-119: "CODE_NOT_READ_ONLY",
+		-121: "CODE_NO_WATCHER",
+		-123: "CODE_RECONFIG_DISABLED",
+		-124: "CODE_AUTH_REQUIRED",
+		-125: "CODE_QUOTA_EXCEEDED",
+	}
+	Code_value = map[string]int32{
+		"CODE_OK":                         0,
+		"CODE_SYSTEM_ERROR":               -1,
+		"CODE_RUNTIME_INCONSISTENCY":      -2,
+		"CODE_CONNECTION_LOSS":            -4,
+		"CODE_MARSHALLING_ERROR":          -5,
+		"CODE_UNIMPLEMENTED":              -6,
+		"CODE_OPERATION_TIMEOUT":          -7,
+		"CODE_BAD_ARGUMENTS":              -8,
+		"CODE_NEW_CONFIG_NO_QUORUM":       -13,
+		"CODE_RECONFIG_IN_PROGRESS":       -14,
+		"CODE_NO_NODE":                    -101,
+		"CODE_NO_AUTH":                    -102,
+		"CODE_BAD_VERSION":                -103,
+		"CODE_NO_CHILDREN_FOR_EPHEMERALS": -108,
+		"CODE_NODE_EXISTS":                -110,
+		"CODE_NOT_EMPTY":                  -111,
+		"CODE_SESSION_EXPIRED":            -112,
+		"CODE_INVALID_ACL":                -114,
+		"CODE_AUTH_FAILED":                -115,
+		"CODE_NOT_READ_ONLY":              -119,
+		"CODE_NO_WATCHER":                 -121,
+		"CODE_RECONFIG_DISABLED":          -123,
+		"CODE_AUTH_REQUIRED":              -124,
+		"CODE_QUOTA_EXCEEDED":             -125,
+	}
+)
+
+func (x Code) Enum() *Code {
+	p := new(Code)
+	*p = x
+	return p
+}
+
+func (x Code) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (Code) Descriptor() protoreflect.EnumDescriptor {
+	return file_frontend_proto_enumTypes[2].Descriptor()
+}
+
+func (Code) Type() protoreflect.EnumType {
+	return &file_frontend_proto_enumTypes[2]
+}
+
+func (x Code) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use Code.Descriptor instead.
+func (Code) EnumDescriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{2}
+}
+
+// WatchType has the numbers of Op.type.
+type WatchType int32
+
+const (
+	WatchType_WATCH_NONE       WatchType = 0
+	WatchType_WATCH_CHILDREN   WatchType = 1
+	WatchType_WATCH_DATA       WatchType = 2
+	WatchType_WATCH_ANY        WatchType = 3 // whatever there is
+	WatchType_WATCH_PERSISTENT WatchType = 4 // stays, for the node and the list of its children
+	WatchType_WATCH_RECURSIVE  WatchType = 5 // stays, for the node and everything below it
+)
+
+// Enum value maps for WatchType.
+var (
+	WatchType_name = map[int32]string{
+		0: "WATCH_NONE",
+		1: "WATCH_CHILDREN",
+		2: "WATCH_DATA",
+		3: "WATCH_ANY",
+		4: "WATCH_PERSISTENT",
+		5: "WATCH_RECURSIVE",
+	}
+	WatchType_value = map[string]int32{
+		"WATCH_NONE":       0,
+		"WATCH_CHILDREN":   1,
+		"WATCH_DATA":       2,
+		"WATCH_ANY":        3,
+		"WATCH_PERSISTENT": 4,
+		"WATCH_RECURSIVE":  5,
+	}
+)
+
+func (x WatchType) Enum() *WatchType {
+	p := new(WatchType)
+	*p = x
+	return p
+}
+
+func (x WatchType) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (WatchType) Descriptor() protoreflect.EnumDescriptor {
+	return file_frontend_proto_enumTypes[3].Descriptor()
+}
+
+func (WatchType) Type() protoreflect.EnumType {
+	return &file_frontend_proto_enumTypes[3]
+}
+
+func (x WatchType) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use WatchType.Descriptor instead.
+func (WatchType) EnumDescriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{3}
+}
+
+// EventKind has the numbers of Event.kind.
+type EventKind int32
+
+const (
+	EventKind_EVENT_NONE             EventKind = 0
+	EventKind_EVENT_CREATED          EventKind = 1
+	EventKind_EVENT_DELETED          EventKind = 2
+	EventKind_EVENT_DATA_CHANGED     EventKind = 3
+	EventKind_EVENT_CHILDREN_CHANGED EventKind = 4
+)
+
+// Enum value maps for EventKind.
+var (
+	EventKind_name = map[int32]string{
+		0: "EVENT_NONE",
+		1: "EVENT_CREATED",
+		2: "EVENT_DELETED",
+		3: "EVENT_DATA_CHANGED",
+		4: "EVENT_CHILDREN_CHANGED",
+	}
+	EventKind_value = map[string]int32{
+		"EVENT_NONE":             0,
+		"EVENT_CREATED":          1,
+		"EVENT_DELETED":          2,
+		"EVENT_DATA_CHANGED":     3,
+		"EVENT_CHILDREN_CHANGED": 4,
+	}
+)
+
+func (x EventKind) Enum() *EventKind {
+	p := new(EventKind)
+	*p = x
+	return p
+}
+
+func (x EventKind) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (EventKind) Descriptor() protoreflect.EnumDescriptor {
+	return file_frontend_proto_enumTypes[4].Descriptor()
+}
+
+func (EventKind) Type() protoreflect.EnumType {
+	return &file_frontend_proto_enumTypes[4]
+}
+
+func (x EventKind) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use EventKind.Descriptor instead.
+func (EventKind) EnumDescriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{4}
+}
+
+// ChangeKind has the numbers of Change.kind and Follow.kinds.
+type ChangeKind int32
+
+const (
+	ChangeKind_CHANGE_NONE        ChangeKind = 0
+	ChangeKind_CHANGE_CREATED     ChangeKind = 1
+	ChangeKind_CHANGE_CHANGED     ChangeKind = 2
+	ChangeKind_CHANGE_DELETED     ChangeKind = 3
+	ChangeKind_CHANGE_ACL_CHANGED ChangeKind = 4
+)
+
+// Enum value maps for ChangeKind.
+var (
+	ChangeKind_name = map[int32]string{
+		0: "CHANGE_NONE",
+		1: "CHANGE_CREATED",
+		2: "CHANGE_CHANGED",
+		3: "CHANGE_DELETED",
+		4: "CHANGE_ACL_CHANGED",
+	}
+	ChangeKind_value = map[string]int32{
+		"CHANGE_NONE":        0,
+		"CHANGE_CREATED":     1,
+		"CHANGE_CHANGED":     2,
+		"CHANGE_DELETED":     3,
+		"CHANGE_ACL_CHANGED": 4,
+	}
+)
+
+func (x ChangeKind) Enum() *ChangeKind {
+	p := new(ChangeKind)
+	*p = x
+	return p
+}
+
+func (x ChangeKind) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (ChangeKind) Descriptor() protoreflect.EnumDescriptor {
+	return file_frontend_proto_enumTypes[5].Descriptor()
+}
+
+func (ChangeKind) Type() protoreflect.EnumType {
+	return &file_frontend_proto_enumTypes[5]
+}
+
+func (x ChangeKind) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use ChangeKind.Descriptor instead.
+func (ChangeKind) EnumDescriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{5}
+}
+
+// Perm has the bits of ACL.perms. PERM_ALL for the identity world:anyone lets everyone do everything.
+type Perm int32
+
+const (
+	Perm_PERM_NONE   Perm = 0
+	Perm_PERM_READ   Perm = 1
+	Perm_PERM_WRITE  Perm = 2
+	Perm_PERM_CREATE Perm = 4
+	Perm_PERM_DELETE Perm = 8
+	Perm_PERM_ADMIN  Perm = 16
+	Perm_PERM_ALL    Perm = 31
+)
+
+// Enum value maps for Perm.
+var (
+	Perm_name = map[int32]string{
+		0:  "PERM_NONE",
+		1:  "PERM_READ",
+		2:  "PERM_WRITE",
+		4:  "PERM_CREATE",
+		8:  "PERM_DELETE",
+		16: "PERM_ADMIN",
+		31: "PERM_ALL",
+	}
+	Perm_value = map[string]int32{
+		"PERM_NONE":   0,
+		"PERM_READ":   1,
+		"PERM_WRITE":  2,
+		"PERM_CREATE": 4,
+		"PERM_DELETE": 8,
+		"PERM_ADMIN":  16,
+		"PERM_ALL":    31,
+	}
+)
+
+func (x Perm) Enum() *Perm {
+	p := new(Perm)
+	*p = x
+	return p
+}
+
+func (x Perm) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (Perm) Descriptor() protoreflect.EnumDescriptor {
+	return file_frontend_proto_enumTypes[6].Descriptor()
+}
+
+func (Perm) Type() protoreflect.EnumType {
+	return &file_frontend_proto_enumTypes[6]
+}
+
+func (x Perm) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use Perm.Descriptor instead.
+func (Perm) EnumDescriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{6}
+}
 
 type Fault_Kind int32
 
@@ -71,11 +639,11 @@ func (x Fault_Kind) String() string {
 }
 
 func (Fault_Kind) Descriptor() protoreflect.EnumDescriptor {
-	return file_frontend_proto_enumTypes[0].Descriptor()
+	return file_frontend_proto_enumTypes[7].Descriptor()
 }
 
 func (Fault_Kind) Type() protoreflect.EnumType {
-	return &file_frontend_proto_enumTypes[0]
+	return &file_frontend_proto_enumTypes[7]
 }
 
 func (x Fault_Kind) Number() protoreflect.EnumNumber {
@@ -84,7 +652,7 @@ func (x Fault_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Fault_Kind.Descriptor instead.
 func (Fault_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{23, 0}
+	return file_frontend_proto_rawDescGZIP(), []int{26, 0}
 }
 
 type DescribeRequest struct {
@@ -319,6 +887,155 @@ func (*DrainReply) Descriptor() ([]byte, []int) {
 	return file_frontend_proto_rawDescGZIP(), []int{5}
 }
 
+type ReportRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReportRequest) Reset() {
+	*x = ReportRequest{}
+	mi := &file_frontend_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReportRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReportRequest) ProtoMessage() {}
+
+func (x *ReportRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_frontend_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReportRequest.ProtoReflect.Descriptor instead.
+func (*ReportRequest) Descriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{6}
+}
+
+type ReportReply struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Problem       string                 `protobuf:"bytes,1,opt,name=problem,proto3" json:"problem,omitempty"` // why the frontend needs a restart; empty if it is healthy
+	Metrics       []*Metric              `protobuf:"bytes,2,rep,name=metrics,proto3" json:"metrics,omitempty"` // at most 1,000
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReportReply) Reset() {
+	*x = ReportReply{}
+	mi := &file_frontend_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReportReply) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReportReply) ProtoMessage() {}
+
+func (x *ReportReply) ProtoReflect() protoreflect.Message {
+	mi := &file_frontend_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReportReply.ProtoReflect.Descriptor instead.
+func (*ReportReply) Descriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *ReportReply) GetProblem() string {
+	if x != nil {
+		return x.Problem
+	}
+	return ""
+}
+
+func (x *ReportReply) GetMetrics() []*Metric {
+	if x != nil {
+		return x.Metrics
+	}
+	return nil
+}
+
+// Metric is exported as grove_frontend_NAME. It is a counter if its name ends with _total, and otherwise a gauge.
+type Metric struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`                                                                               // letters, digits and underscores, at most 128 bytes
+	Labels        map[string]string      `protobuf:"bytes,2,rep,name=labels,proto3" json:"labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // at most 8, with values of at most 128 bytes; not "plugin"
+	Value         float64                `protobuf:"fixed64,3,opt,name=value,proto3" json:"value,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Metric) Reset() {
+	*x = Metric{}
+	mi := &file_frontend_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Metric) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Metric) ProtoMessage() {}
+
+func (x *Metric) ProtoReflect() protoreflect.Message {
+	mi := &file_frontend_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Metric.ProtoReflect.Descriptor instead.
+func (*Metric) Descriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *Metric) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Metric) GetLabels() map[string]string {
+	if x != nil {
+		return x.Labels
+	}
+	return nil
+}
+
+func (x *Metric) GetValue() float64 {
+	if x != nil {
+		return x.Value
+	}
+	return 0
+}
+
 // Packet is one gRPC message, at most 4 MiB: as many frames as were waiting. Each element is an encoded Frame, or a part
 // of one: with more set, the last element continues in the first element of the next packet.
 type Packet struct {
@@ -331,7 +1048,7 @@ type Packet struct {
 
 func (x *Packet) Reset() {
 	*x = Packet{}
-	mi := &file_frontend_proto_msgTypes[6]
+	mi := &file_frontend_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -343,7 +1060,7 @@ func (x *Packet) String() string {
 func (*Packet) ProtoMessage() {}
 
 func (x *Packet) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[6]
+	mi := &file_frontend_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -356,7 +1073,7 @@ func (x *Packet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Packet.ProtoReflect.Descriptor instead.
 func (*Packet) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{6}
+	return file_frontend_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Packet) GetFrames() [][]byte {
@@ -406,7 +1123,7 @@ type Frame struct {
 
 func (x *Frame) Reset() {
 	*x = Frame{}
-	mi := &file_frontend_proto_msgTypes[7]
+	mi := &file_frontend_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -418,7 +1135,7 @@ func (x *Frame) String() string {
 func (*Frame) ProtoMessage() {}
 
 func (x *Frame) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[7]
+	mi := &file_frontend_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -431,7 +1148,7 @@ func (x *Frame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Frame.ProtoReflect.Descriptor instead.
 func (*Frame) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{7}
+	return file_frontend_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Frame) GetId() uint64 {
@@ -711,7 +1428,7 @@ type Open struct {
 
 func (x *Open) Reset() {
 	*x = Open{}
-	mi := &file_frontend_proto_msgTypes[8]
+	mi := &file_frontend_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -723,7 +1440,7 @@ func (x *Open) String() string {
 func (*Open) ProtoMessage() {}
 
 func (x *Open) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[8]
+	mi := &file_frontend_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -736,7 +1453,7 @@ func (x *Open) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Open.ProtoReflect.Descriptor instead.
 func (*Open) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{8}
+	return file_frontend_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Open) GetSessionId() int64 {
@@ -801,7 +1518,7 @@ type Opened struct {
 
 func (x *Opened) Reset() {
 	*x = Opened{}
-	mi := &file_frontend_proto_msgTypes[9]
+	mi := &file_frontend_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -813,7 +1530,7 @@ func (x *Opened) String() string {
 func (*Opened) ProtoMessage() {}
 
 func (x *Opened) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[9]
+	mi := &file_frontend_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -826,7 +1543,7 @@ func (x *Opened) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Opened.ProtoReflect.Descriptor instead.
 func (*Opened) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{9}
+	return file_frontend_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Opened) GetSessionId() int64 {
@@ -874,7 +1591,7 @@ type Submit struct {
 
 func (x *Submit) Reset() {
 	*x = Submit{}
-	mi := &file_frontend_proto_msgTypes[10]
+	mi := &file_frontend_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -886,7 +1603,7 @@ func (x *Submit) String() string {
 func (*Submit) ProtoMessage() {}
 
 func (x *Submit) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[10]
+	mi := &file_frontend_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -899,7 +1616,7 @@ func (x *Submit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Submit.ProtoReflect.Descriptor instead.
 func (*Submit) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{10}
+	return file_frontend_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Submit) GetCookie() uint64 {
@@ -925,7 +1642,7 @@ type Messages struct {
 
 func (x *Messages) Reset() {
 	*x = Messages{}
-	mi := &file_frontend_proto_msgTypes[11]
+	mi := &file_frontend_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -937,7 +1654,7 @@ func (x *Messages) String() string {
 func (*Messages) ProtoMessage() {}
 
 func (x *Messages) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[11]
+	mi := &file_frontend_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -950,7 +1667,7 @@ func (x *Messages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Messages.ProtoReflect.Descriptor instead.
 func (*Messages) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{11}
+	return file_frontend_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Messages) GetMessages() []*Message {
@@ -974,7 +1691,7 @@ type Follow struct {
 
 func (x *Follow) Reset() {
 	*x = Follow{}
-	mi := &file_frontend_proto_msgTypes[12]
+	mi := &file_frontend_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -986,7 +1703,7 @@ func (x *Follow) String() string {
 func (*Follow) ProtoMessage() {}
 
 func (x *Follow) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[12]
+	mi := &file_frontend_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -999,7 +1716,7 @@ func (x *Follow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Follow.ProtoReflect.Descriptor instead.
 func (*Follow) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{12}
+	return file_frontend_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Follow) GetFrom() int64 {
@@ -1052,7 +1769,7 @@ type Followed struct {
 
 func (x *Followed) Reset() {
 	*x = Followed{}
-	mi := &file_frontend_proto_msgTypes[13]
+	mi := &file_frontend_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1064,7 +1781,7 @@ func (x *Followed) String() string {
 func (*Followed) ProtoMessage() {}
 
 func (x *Followed) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[13]
+	mi := &file_frontend_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1077,7 +1794,7 @@ func (x *Followed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Followed.ProtoReflect.Descriptor instead.
 func (*Followed) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{13}
+	return file_frontend_proto_rawDescGZIP(), []int{16}
 }
 
 type Transactions struct {
@@ -1089,7 +1806,7 @@ type Transactions struct {
 
 func (x *Transactions) Reset() {
 	*x = Transactions{}
-	mi := &file_frontend_proto_msgTypes[14]
+	mi := &file_frontend_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1101,7 +1818,7 @@ func (x *Transactions) String() string {
 func (*Transactions) ProtoMessage() {}
 
 func (x *Transactions) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[14]
+	mi := &file_frontend_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1114,7 +1831,7 @@ func (x *Transactions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Transactions.ProtoReflect.Descriptor instead.
 func (*Transactions) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{14}
+	return file_frontend_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Transactions) GetTransactions() []*Transaction {
@@ -1135,7 +1852,7 @@ type Snapshot struct {
 
 func (x *Snapshot) Reset() {
 	*x = Snapshot{}
-	mi := &file_frontend_proto_msgTypes[15]
+	mi := &file_frontend_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1147,7 +1864,7 @@ func (x *Snapshot) String() string {
 func (*Snapshot) ProtoMessage() {}
 
 func (x *Snapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[15]
+	mi := &file_frontend_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1160,7 +1877,7 @@ func (x *Snapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshot.ProtoReflect.Descriptor instead.
 func (*Snapshot) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{15}
+	return file_frontend_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Snapshot) GetPath() []byte {
@@ -1186,7 +1903,7 @@ type Snapshotted struct {
 
 func (x *Snapshotted) Reset() {
 	*x = Snapshotted{}
-	mi := &file_frontend_proto_msgTypes[16]
+	mi := &file_frontend_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1198,7 +1915,7 @@ func (x *Snapshotted) String() string {
 func (*Snapshotted) ProtoMessage() {}
 
 func (x *Snapshotted) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[16]
+	mi := &file_frontend_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1211,7 +1928,7 @@ func (x *Snapshotted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshotted.ProtoReflect.Descriptor instead.
 func (*Snapshotted) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{16}
+	return file_frontend_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Snapshotted) GetZxid() int64 {
@@ -1230,7 +1947,7 @@ type Changes struct {
 
 func (x *Changes) Reset() {
 	*x = Changes{}
-	mi := &file_frontend_proto_msgTypes[17]
+	mi := &file_frontend_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1242,7 +1959,7 @@ func (x *Changes) String() string {
 func (*Changes) ProtoMessage() {}
 
 func (x *Changes) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[17]
+	mi := &file_frontend_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1255,7 +1972,7 @@ func (x *Changes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Changes.ProtoReflect.Descriptor instead.
 func (*Changes) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{17}
+	return file_frontend_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Changes) GetChanges() []*Change {
@@ -1273,7 +1990,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_frontend_proto_msgTypes[18]
+	mi := &file_frontend_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1285,7 +2002,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[18]
+	mi := &file_frontend_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1298,7 +2015,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{18}
+	return file_frontend_proto_rawDescGZIP(), []int{21}
 }
 
 type Close struct {
@@ -1309,7 +2026,7 @@ type Close struct {
 
 func (x *Close) Reset() {
 	*x = Close{}
-	mi := &file_frontend_proto_msgTypes[19]
+	mi := &file_frontend_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1321,7 +2038,7 @@ func (x *Close) String() string {
 func (*Close) ProtoMessage() {}
 
 func (x *Close) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[19]
+	mi := &file_frontend_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1334,7 +2051,7 @@ func (x *Close) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Close.ProtoReflect.Descriptor instead.
 func (*Close) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{19}
+	return file_frontend_proto_rawDescGZIP(), []int{22}
 }
 
 type Credit struct {
@@ -1346,7 +2063,7 @@ type Credit struct {
 
 func (x *Credit) Reset() {
 	*x = Credit{}
-	mi := &file_frontend_proto_msgTypes[20]
+	mi := &file_frontend_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1358,7 +2075,7 @@ func (x *Credit) String() string {
 func (*Credit) ProtoMessage() {}
 
 func (x *Credit) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[20]
+	mi := &file_frontend_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1371,7 +2088,7 @@ func (x *Credit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Credit.ProtoReflect.Descriptor instead.
 func (*Credit) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{20}
+	return file_frontend_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Credit) GetBytes() uint32 {
@@ -1392,7 +2109,7 @@ type Ready struct {
 
 func (x *Ready) Reset() {
 	*x = Ready{}
-	mi := &file_frontend_proto_msgTypes[21]
+	mi := &file_frontend_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1404,7 +2121,7 @@ func (x *Ready) String() string {
 func (*Ready) ProtoMessage() {}
 
 func (x *Ready) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[21]
+	mi := &file_frontend_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1417,7 +2134,7 @@ func (x *Ready) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ready.ProtoReflect.Descriptor instead.
 func (*Ready) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{21}
+	return file_frontend_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Ready) GetWhere() string {
@@ -1450,7 +2167,7 @@ type Ended struct {
 
 func (x *Ended) Reset() {
 	*x = Ended{}
-	mi := &file_frontend_proto_msgTypes[22]
+	mi := &file_frontend_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1462,7 +2179,7 @@ func (x *Ended) String() string {
 func (*Ended) ProtoMessage() {}
 
 func (x *Ended) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[22]
+	mi := &file_frontend_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1475,7 +2192,7 @@ func (x *Ended) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ended.ProtoReflect.Descriptor instead.
 func (*Ended) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{22}
+	return file_frontend_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Ended) GetFault() *Fault {
@@ -1498,7 +2215,7 @@ type Fault struct {
 
 func (x *Fault) Reset() {
 	*x = Fault{}
-	mi := &file_frontend_proto_msgTypes[23]
+	mi := &file_frontend_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1510,7 +2227,7 @@ func (x *Fault) String() string {
 func (*Fault) ProtoMessage() {}
 
 func (x *Fault) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[23]
+	mi := &file_frontend_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1523,7 +2240,7 @@ func (x *Fault) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fault.ProtoReflect.Descriptor instead.
 func (*Fault) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{23}
+	return file_frontend_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Fault) GetText() string {
@@ -1564,7 +2281,7 @@ type Identity struct {
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_frontend_proto_msgTypes[24]
+	mi := &file_frontend_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1576,7 +2293,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[24]
+	mi := &file_frontend_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1589,7 +2306,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{24}
+	return file_frontend_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Identity) GetScheme() []byte {
@@ -1616,7 +2333,7 @@ type ACL struct {
 
 func (x *ACL) Reset() {
 	*x = ACL{}
-	mi := &file_frontend_proto_msgTypes[25]
+	mi := &file_frontend_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1628,7 +2345,7 @@ func (x *ACL) String() string {
 func (*ACL) ProtoMessage() {}
 
 func (x *ACL) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[25]
+	mi := &file_frontend_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1641,7 +2358,7 @@ func (x *ACL) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ACL.ProtoReflect.Descriptor instead.
 func (*ACL) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{25}
+	return file_frontend_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ACL) GetPerms() int32 {
@@ -1672,7 +2389,7 @@ type Watches struct {
 
 func (x *Watches) Reset() {
 	*x = Watches{}
-	mi := &file_frontend_proto_msgTypes[26]
+	mi := &file_frontend_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1684,7 +2401,7 @@ func (x *Watches) String() string {
 func (*Watches) ProtoMessage() {}
 
 func (x *Watches) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[26]
+	mi := &file_frontend_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1697,7 +2414,7 @@ func (x *Watches) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watches.ProtoReflect.Descriptor instead.
 func (*Watches) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{26}
+	return file_frontend_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Watches) GetRelativeZxid() int64 {
@@ -1749,7 +2466,7 @@ type Op struct {
 	Data          []byte                 `protobuf:"bytes,3,opt,name=data,proto3,oneof" json:"data,omitempty"` // absent and empty differ
 	Acl           []*ACL                 `protobuf:"bytes,4,rep,name=acl,proto3" json:"acl,omitempty"`
 	Mode          int32                  `protobuf:"varint,5,opt,name=mode,proto3" json:"mode,omitempty"`
-	Version       int32                  `protobuf:"zigzag32,6,opt,name=version,proto3" json:"version,omitempty"`
+	Version       int32                  `protobuf:"zigzag32,6,opt,name=version,proto3" json:"version,omitempty"` // that the node must have; -1 for any
 	Watch         bool                   `protobuf:"varint,7,opt,name=watch,proto3" json:"watch,omitempty"`
 	Scheme        []byte                 `protobuf:"bytes,8,opt,name=scheme,proto3" json:"scheme,omitempty"`
 	Watches       *Watches               `protobuf:"bytes,9,opt,name=watches,proto3" json:"watches,omitempty"`
@@ -1764,7 +2481,7 @@ type Op struct {
 
 func (x *Op) Reset() {
 	*x = Op{}
-	mi := &file_frontend_proto_msgTypes[27]
+	mi := &file_frontend_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1776,7 +2493,7 @@ func (x *Op) String() string {
 func (*Op) ProtoMessage() {}
 
 func (x *Op) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[27]
+	mi := &file_frontend_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1789,7 +2506,7 @@ func (x *Op) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Op.ProtoReflect.Descriptor instead.
 func (*Op) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{27}
+	return file_frontend_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Op) GetKind() int32 {
@@ -1902,7 +2619,7 @@ type Reshape struct {
 
 func (x *Reshape) Reset() {
 	*x = Reshape{}
-	mi := &file_frontend_proto_msgTypes[28]
+	mi := &file_frontend_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1914,7 +2631,7 @@ func (x *Reshape) String() string {
 func (*Reshape) ProtoMessage() {}
 
 func (x *Reshape) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[28]
+	mi := &file_frontend_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1927,7 +2644,7 @@ func (x *Reshape) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reshape.ProtoReflect.Descriptor instead.
 func (*Reshape) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{28}
+	return file_frontend_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Reshape) GetJoining() []byte {
@@ -1972,7 +2689,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_frontend_proto_msgTypes[29]
+	mi := &file_frontend_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1984,7 +2701,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[29]
+	mi := &file_frontend_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1997,7 +2714,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{29}
+	return file_frontend_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Message) GetCookie() uint64 {
@@ -2059,7 +2776,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_frontend_proto_msgTypes[30]
+	mi := &file_frontend_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2071,7 +2788,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[30]
+	mi := &file_frontend_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2084,7 +2801,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{30}
+	return file_frontend_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Result) GetPath() []byte {
@@ -2163,7 +2880,7 @@ type Refusal struct {
 
 func (x *Refusal) Reset() {
 	*x = Refusal{}
-	mi := &file_frontend_proto_msgTypes[31]
+	mi := &file_frontend_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2175,7 +2892,7 @@ func (x *Refusal) String() string {
 func (*Refusal) ProtoMessage() {}
 
 func (x *Refusal) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[31]
+	mi := &file_frontend_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2188,7 +2905,7 @@ func (x *Refusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusal.ProtoReflect.Descriptor instead.
 func (*Refusal) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{31}
+	return file_frontend_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Refusal) GetValidator() []byte {
@@ -2240,7 +2957,7 @@ type OpResult struct {
 
 func (x *OpResult) Reset() {
 	*x = OpResult{}
-	mi := &file_frontend_proto_msgTypes[32]
+	mi := &file_frontend_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2252,7 +2969,7 @@ func (x *OpResult) String() string {
 func (*OpResult) ProtoMessage() {}
 
 func (x *OpResult) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[32]
+	mi := &file_frontend_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2265,7 +2982,7 @@ func (x *OpResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpResult.ProtoReflect.Descriptor instead.
 func (*OpResult) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{32}
+	return file_frontend_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *OpResult) GetKind() int32 {
@@ -2321,7 +3038,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_frontend_proto_msgTypes[33]
+	mi := &file_frontend_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2333,7 +3050,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[33]
+	mi := &file_frontend_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2346,7 +3063,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{33}
+	return file_frontend_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Event) GetKind() int32 {
@@ -2389,7 +3106,7 @@ type Stat struct {
 
 func (x *Stat) Reset() {
 	*x = Stat{}
-	mi := &file_frontend_proto_msgTypes[34]
+	mi := &file_frontend_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2401,7 +3118,7 @@ func (x *Stat) String() string {
 func (*Stat) ProtoMessage() {}
 
 func (x *Stat) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[34]
+	mi := &file_frontend_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2414,7 +3131,7 @@ func (x *Stat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stat.ProtoReflect.Descriptor instead.
 func (*Stat) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{34}
+	return file_frontend_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Stat) GetCzxid() int64 {
@@ -2507,7 +3224,7 @@ type Transaction struct {
 
 func (x *Transaction) Reset() {
 	*x = Transaction{}
-	mi := &file_frontend_proto_msgTypes[35]
+	mi := &file_frontend_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2519,7 +3236,7 @@ func (x *Transaction) String() string {
 func (*Transaction) ProtoMessage() {}
 
 func (x *Transaction) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[35]
+	mi := &file_frontend_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2532,7 +3249,7 @@ func (x *Transaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Transaction.ProtoReflect.Descriptor instead.
 func (*Transaction) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{35}
+	return file_frontend_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Transaction) GetZxid() int64 {
@@ -2581,7 +3298,7 @@ type Writer struct {
 
 func (x *Writer) Reset() {
 	*x = Writer{}
-	mi := &file_frontend_proto_msgTypes[36]
+	mi := &file_frontend_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2593,7 +3310,7 @@ func (x *Writer) String() string {
 func (*Writer) ProtoMessage() {}
 
 func (x *Writer) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[36]
+	mi := &file_frontend_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2606,7 +3323,7 @@ func (x *Writer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Writer.ProtoReflect.Descriptor instead.
 func (*Writer) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{36}
+	return file_frontend_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Writer) GetUsers() [][]byte {
@@ -2638,7 +3355,7 @@ type Change struct {
 
 func (x *Change) Reset() {
 	*x = Change{}
-	mi := &file_frontend_proto_msgTypes[37]
+	mi := &file_frontend_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2650,7 +3367,7 @@ func (x *Change) String() string {
 func (*Change) ProtoMessage() {}
 
 func (x *Change) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[37]
+	mi := &file_frontend_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2663,7 +3380,7 @@ func (x *Change) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Change.ProtoReflect.Descriptor instead.
 func (*Change) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{37}
+	return file_frontend_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Change) GetKind() int32 {
@@ -2724,7 +3441,7 @@ type Previous struct {
 
 func (x *Previous) Reset() {
 	*x = Previous{}
-	mi := &file_frontend_proto_msgTypes[38]
+	mi := &file_frontend_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2736,7 +3453,7 @@ func (x *Previous) String() string {
 func (*Previous) ProtoMessage() {}
 
 func (x *Previous) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[38]
+	mi := &file_frontend_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2749,7 +3466,7 @@ func (x *Previous) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Previous.ProtoReflect.Descriptor instead.
 func (*Previous) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{38}
+	return file_frontend_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Previous) GetData() []byte {
@@ -2786,7 +3503,7 @@ type Status struct {
 
 func (x *Status) Reset() {
 	*x = Status{}
-	mi := &file_frontend_proto_msgTypes[39]
+	mi := &file_frontend_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2798,7 +3515,7 @@ func (x *Status) String() string {
 func (*Status) ProtoMessage() {}
 
 func (x *Status) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[39]
+	mi := &file_frontend_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2811,7 +3528,7 @@ func (x *Status) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Status.ProtoReflect.Descriptor instead.
 func (*Status) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{39}
+	return file_frontend_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Status) GetNodeId() string {
@@ -2959,7 +3676,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_frontend_proto_msgTypes[40]
+	mi := &file_frontend_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2971,7 +3688,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[40]
+	mi := &file_frontend_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2984,7 +3701,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{40}
+	return file_frontend_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Member) GetId() string {
@@ -3028,7 +3745,18 @@ const file_frontend_proto_rawDesc = "" +
 	"\x0eConfigureReply\"\x0e\n" +
 	"\fDrainRequest\"\f\n" +
 	"\n" +
-	"DrainReply\"4\n" +
+	"DrainReply\"\x0f\n" +
+	"\rReportRequest\"\\\n" +
+	"\vReportReply\x12\x18\n" +
+	"\aproblem\x18\x01 \x01(\tR\aproblem\x123\n" +
+	"\ametrics\x18\x02 \x03(\v2\x19.grove.frontend.v1.MetricR\ametrics\"\xac\x01\n" +
+	"\x06Metric\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12=\n" +
+	"\x06labels\x18\x02 \x03(\v2%.grove.frontend.v1.Metric.LabelsEntryR\x06labels\x12\x14\n" +
+	"\x05value\x18\x03 \x01(\x01R\x05value\x1a9\n" +
+	"\vLabelsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"4\n" +
 	"\x06Packet\x12\x16\n" +
 	"\x06frames\x18\x01 \x03(\fR\x06frames\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\bR\x04more\"\xac\a\n" +
@@ -3252,12 +3980,120 @@ const file_frontend_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04addr\x18\x02 \x01(\tR\x04addr\x12\x18\n" +
 	"\aclients\x18\x03 \x01(\tR\aclients\x12\x1a\n" +
-	"\bobserver\x18\x04 \x01(\bR\bobserver2\xbe\x02\n" +
+	"\bobserver\x18\x04 \x01(\bR\bobserver*\xef\x04\n" +
+	"\x06OpKind\x12\v\n" +
+	"\aOP_NONE\x10\x00\x12\r\n" +
+	"\tOP_CREATE\x10\x01\x12\r\n" +
+	"\tOP_DELETE\x10\x02\x12\r\n" +
+	"\tOP_EXISTS\x10\x03\x12\x0f\n" +
+	"\vOP_GET_DATA\x10\x04\x12\x0f\n" +
+	"\vOP_SET_DATA\x10\x05\x12\x0e\n" +
+	"\n" +
+	"OP_GET_ACL\x10\x06\x12\x0e\n" +
+	"\n" +
+	"OP_SET_ACL\x10\a\x12\x13\n" +
+	"\x0fOP_GET_CHILDREN\x10\b\x12\v\n" +
+	"\aOP_SYNC\x10\t\x12\v\n" +
+	"\aOP_PING\x10\v\x12\x14\n" +
+	"\x10OP_GET_CHILDREN2\x10\f\x12\f\n" +
+	"\bOP_CHECK\x10\r\x12\f\n" +
+	"\bOP_MULTI\x10\x0e\x12\x0e\n" +
+	"\n" +
+	"OP_CREATE2\x10\x0f\x12\x0f\n" +
+	"\vOP_RECONFIG\x10\x10\x12\x14\n" +
+	"\x10OP_CHECK_WATCHES\x10\x11\x12\x15\n" +
+	"\x11OP_REMOVE_WATCHES\x10\x12\x12\x17\n" +
+	"\x13OP_CREATE_CONTAINER\x10\x13\x12\x11\n" +
+	"\rOP_CREATE_TTL\x10\x15\x12\x11\n" +
+	"\rOP_MULTI_READ\x10\x16\x12\v\n" +
+	"\aOP_AUTH\x10d\x12\x12\n" +
+	"\x0eOP_SET_WATCHES\x10e\x12\v\n" +
+	"\aOP_SASL\x10f\x12\x15\n" +
+	"\x11OP_GET_EPHEMERALS\x10g\x12\x1e\n" +
+	"\x1aOP_GET_ALL_CHILDREN_NUMBER\x10h\x12\x13\n" +
+	"\x0fOP_SET_WATCHES2\x10i\x12\x10\n" +
+	"\fOP_ADD_WATCH\x10j\x12\x0f\n" +
+	"\vOP_WHO_AM_I\x10k\x12\x1d\n" +
+	"\x10OP_CLOSE_SESSION\x10\xf5\xff\xff\xff\xff\xff\xff\xff\xff\x01\x12\x15\n" +
+	"\bOP_ERROR\x10\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01\x12\x10\n" +
+	"\vOP_GET_NODE\x10\xe9\a\x12\x16\n" +
+	"\x11OP_RAISE_SEQUENCE\x10\xea\a*\xec\x01\n" +
+	"\n" +
+	"CreateMode\x12\x13\n" +
+	"\x0fMODE_PERSISTENT\x10\x00\x12\x12\n" +
+	"\x0eMODE_EPHEMERAL\x10\x01\x12\x1e\n" +
+	"\x1aMODE_PERSISTENT_SEQUENTIAL\x10\x02\x12\x1d\n" +
+	"\x19MODE_EPHEMERAL_SEQUENTIAL\x10\x03\x12\x12\n" +
+	"\x0eMODE_CONTAINER\x10\x04\x12\f\n" +
+	"\bMODE_TTL\x10\x05\x12\x17\n" +
+	"\x13MODE_TTL_SEQUENTIAL\x10\x06\x12\x17\n" +
+	"\x12MODE_EPHEMERAL_TTL\x10\x81\x02\x12\"\n" +
+	"\x1dMODE_EPHEMERAL_TTL_SEQUENTIAL\x10\x83\x02*\xa2\x06\n" +
+	"\x04Code\x12\v\n" +
+	"\aCODE_OK\x10\x00\x12\x1e\n" +
+	"\x11CODE_SYSTEM_ERROR\x10\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01\x12'\n" +
+	"\x1aCODE_RUNTIME_INCONSISTENCY\x10\xfe\xff\xff\xff\xff\xff\xff\xff\xff\x01\x12!\n" +
+	"\x14CODE_CONNECTION_LOSS\x10\xfc\xff\xff\xff\xff\xff\xff\xff\xff\x01\x12#\n" +
+	"\x16CODE_MARSHALLING_ERROR\x10\xfb\xff\xff\xff\xff\xff\xff\xff\xff\x01\x12\x1f\n" +
+	"\x12CODE_UNIMPLEMENTED\x10\xfa\xff\xff\xff\xff\xff\xff\xff\xff\x01\x12#\n" +
+	"\x16CODE_OPERATION_TIMEOUT\x10\xf9\xff\xff\xff\xff\xff\xff\xff\xff\x01\x12\x1f\n" +
+	"\x12CODE_BAD_ARGUMENTS\x10\xf8\xff\xff\xff\xff\xff\xff\xff\xff\x01\x12&\n" +
+	"\x19CODE_NEW_CONFIG_NO_QUORUM\x10\xf3\xff\xff\xff\xff\xff\xff\xff\xff\x01\x12&\n" +
+	"\x19CODE_RECONFIG_IN_PROGRESS\x10\xf2\xff\xff\xff\xff\xff\xff\xff\xff\x01\x12\x19\n" +
+	"\fCODE_NO_NODE\x10\x9b\xff\xff\xff\xff\xff\xff\xff\xff\x01\x12\x19\n" +
+	"\fCODE_NO_AUTH\x10\x9a\xff\xff\xff\xff\xff\xff\xff\xff\x01\x12\x1d\n" +
+	"\x10CODE_BAD_VERSION\x10\x99\xff\xff\xff\xff\xff\xff\xff\xff\x01\x12,\n" +
+	"\x1fCODE_NO_CHILDREN_FOR_EPHEMERALS\x10\x94\xff\xff\xff\xff\xff\xff\xff\xff\x01\x12\x1d\n" +
+	"\x10CODE_NODE_EXISTS\x10\x92\xff\xff\xff\xff\xff\xff\xff\xff\x01\x12\x1b\n" +
+	"\x0eCODE_NOT_EMPTY\x10\x91\xff\xff\xff\xff\xff\xff\xff\xff\x01\x12!\n" +
+	"\x14CODE_SESSION_EXPIRED\x10\x90\xff\xff\xff\xff\xff\xff\xff\xff\x01\x12\x1d\n" +
+	"\x10CODE_INVALID_ACL\x10\x8e\xff\xff\xff\xff\xff\xff\xff\xff\x01\x12\x1d\n" +
+	"\x10CODE_AUTH_FAILED\x10\x8d\xff\xff\xff\xff\xff\xff\xff\xff\x01\x12\x1f\n" +
+	"\x12CODE_NOT_READ_ONLY\x10\x89\xff\xff\xff\xff\xff\xff\xff\xff\x01\x12\x1c\n" +
+	"\x0fCODE_NO_WATCHER\x10\x87\xff\xff\xff\xff\xff\xff\xff\xff\x01\x12#\n" +
+	"\x16CODE_RECONFIG_DISABLED\x10\x85\xff\xff\xff\xff\xff\xff\xff\xff\x01\x12\x1f\n" +
+	"\x12CODE_AUTH_REQUIRED\x10\x84\xff\xff\xff\xff\xff\xff\xff\xff\x01\x12 \n" +
+	"\x13CODE_QUOTA_EXCEEDED\x10\x83\xff\xff\xff\xff\xff\xff\xff\xff\x01*y\n" +
+	"\tWatchType\x12\x0e\n" +
+	"\n" +
+	"WATCH_NONE\x10\x00\x12\x12\n" +
+	"\x0eWATCH_CHILDREN\x10\x01\x12\x0e\n" +
+	"\n" +
+	"WATCH_DATA\x10\x02\x12\r\n" +
+	"\tWATCH_ANY\x10\x03\x12\x14\n" +
+	"\x10WATCH_PERSISTENT\x10\x04\x12\x13\n" +
+	"\x0fWATCH_RECURSIVE\x10\x05*u\n" +
+	"\tEventKind\x12\x0e\n" +
+	"\n" +
+	"EVENT_NONE\x10\x00\x12\x11\n" +
+	"\rEVENT_CREATED\x10\x01\x12\x11\n" +
+	"\rEVENT_DELETED\x10\x02\x12\x16\n" +
+	"\x12EVENT_DATA_CHANGED\x10\x03\x12\x1a\n" +
+	"\x16EVENT_CHILDREN_CHANGED\x10\x04*q\n" +
+	"\n" +
+	"ChangeKind\x12\x0f\n" +
+	"\vCHANGE_NONE\x10\x00\x12\x12\n" +
+	"\x0eCHANGE_CREATED\x10\x01\x12\x12\n" +
+	"\x0eCHANGE_CHANGED\x10\x02\x12\x12\n" +
+	"\x0eCHANGE_DELETED\x10\x03\x12\x16\n" +
+	"\x12CHANGE_ACL_CHANGED\x10\x04*t\n" +
+	"\x04Perm\x12\r\n" +
+	"\tPERM_NONE\x10\x00\x12\r\n" +
+	"\tPERM_READ\x10\x01\x12\x0e\n" +
+	"\n" +
+	"PERM_WRITE\x10\x02\x12\x0f\n" +
+	"\vPERM_CREATE\x10\x04\x12\x0f\n" +
+	"\vPERM_DELETE\x10\b\x12\x0e\n" +
+	"\n" +
+	"PERM_ADMIN\x10\x10\x12\f\n" +
+	"\bPERM_ALL\x10\x1f2\xbe\x02\n" +
 	"\bFrontend\x12P\n" +
 	"\bDescribe\x12\".grove.frontend.v1.DescribeRequest\x1a .grove.frontend.v1.DescribeReply\x12S\n" +
 	"\tConfigure\x12#.grove.frontend.v1.ConfigureRequest\x1a!.grove.frontend.v1.ConfigureReply\x12B\n" +
 	"\x06Attach\x12\x19.grove.frontend.v1.Packet\x1a\x19.grove.frontend.v1.Packet(\x010\x01\x12G\n" +
-	"\x05Drain\x12\x1f.grove.frontend.v1.DrainRequest\x1a\x1d.grove.frontend.v1.DrainReplyB9Z7github.com/grove-coordination/grove/sdk/plugin/pluginpbb\x06proto3"
+	"\x05Drain\x12\x1f.grove.frontend.v1.DrainRequest\x1a\x1d.grove.frontend.v1.DrainReply2U\n" +
+	"\aMonitor\x12J\n" +
+	"\x06Report\x12 .grove.frontend.v1.ReportRequest\x1a\x1e.grove.frontend.v1.ReportReplyB9Z7github.com/grove-coordination/grove/sdk/plugin/pluginpbb\x06proto3"
 
 var (
 	file_frontend_proto_rawDescOnce sync.Once
@@ -3271,107 +4107,122 @@ func file_frontend_proto_rawDescGZIP() []byte {
 	return file_frontend_proto_rawDescData
 }
 
-var file_frontend_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_frontend_proto_msgTypes = make([]protoimpl.MessageInfo, 41)
+var file_frontend_proto_enumTypes = make([]protoimpl.EnumInfo, 8)
+var file_frontend_proto_msgTypes = make([]protoimpl.MessageInfo, 45)
 var file_frontend_proto_goTypes = []any{
-	(Fault_Kind)(0),          // 0: grove.frontend.v1.Fault.Kind
-	(*DescribeRequest)(nil),  // 1: grove.frontend.v1.DescribeRequest
-	(*DescribeReply)(nil),    // 2: grove.frontend.v1.DescribeReply
-	(*ConfigureRequest)(nil), // 3: grove.frontend.v1.ConfigureRequest
-	(*ConfigureReply)(nil),   // 4: grove.frontend.v1.ConfigureReply
-	(*DrainRequest)(nil),     // 5: grove.frontend.v1.DrainRequest
-	(*DrainReply)(nil),       // 6: grove.frontend.v1.DrainReply
-	(*Packet)(nil),           // 7: grove.frontend.v1.Packet
-	(*Frame)(nil),            // 8: grove.frontend.v1.Frame
-	(*Open)(nil),             // 9: grove.frontend.v1.Open
-	(*Opened)(nil),           // 10: grove.frontend.v1.Opened
-	(*Submit)(nil),           // 11: grove.frontend.v1.Submit
-	(*Messages)(nil),         // 12: grove.frontend.v1.Messages
-	(*Follow)(nil),           // 13: grove.frontend.v1.Follow
-	(*Followed)(nil),         // 14: grove.frontend.v1.Followed
-	(*Transactions)(nil),     // 15: grove.frontend.v1.Transactions
-	(*Snapshot)(nil),         // 16: grove.frontend.v1.Snapshot
-	(*Snapshotted)(nil),      // 17: grove.frontend.v1.Snapshotted
-	(*Changes)(nil),          // 18: grove.frontend.v1.Changes
-	(*StatusRequest)(nil),    // 19: grove.frontend.v1.StatusRequest
-	(*Close)(nil),            // 20: grove.frontend.v1.Close
-	(*Credit)(nil),           // 21: grove.frontend.v1.Credit
-	(*Ready)(nil),            // 22: grove.frontend.v1.Ready
-	(*Ended)(nil),            // 23: grove.frontend.v1.Ended
-	(*Fault)(nil),            // 24: grove.frontend.v1.Fault
-	(*Identity)(nil),         // 25: grove.frontend.v1.Identity
-	(*ACL)(nil),              // 26: grove.frontend.v1.ACL
-	(*Watches)(nil),          // 27: grove.frontend.v1.Watches
-	(*Op)(nil),               // 28: grove.frontend.v1.Op
-	(*Reshape)(nil),          // 29: grove.frontend.v1.Reshape
-	(*Message)(nil),          // 30: grove.frontend.v1.Message
-	(*Result)(nil),           // 31: grove.frontend.v1.Result
-	(*Refusal)(nil),          // 32: grove.frontend.v1.Refusal
-	(*OpResult)(nil),         // 33: grove.frontend.v1.OpResult
-	(*Event)(nil),            // 34: grove.frontend.v1.Event
-	(*Stat)(nil),             // 35: grove.frontend.v1.Stat
-	(*Transaction)(nil),      // 36: grove.frontend.v1.Transaction
-	(*Writer)(nil),           // 37: grove.frontend.v1.Writer
-	(*Change)(nil),           // 38: grove.frontend.v1.Change
-	(*Previous)(nil),         // 39: grove.frontend.v1.Previous
-	(*Status)(nil),           // 40: grove.frontend.v1.Status
-	(*Member)(nil),           // 41: grove.frontend.v1.Member
+	(OpKind)(0),              // 0: grove.frontend.v1.OpKind
+	(CreateMode)(0),          // 1: grove.frontend.v1.CreateMode
+	(Code)(0),                // 2: grove.frontend.v1.Code
+	(WatchType)(0),           // 3: grove.frontend.v1.WatchType
+	(EventKind)(0),           // 4: grove.frontend.v1.EventKind
+	(ChangeKind)(0),          // 5: grove.frontend.v1.ChangeKind
+	(Perm)(0),                // 6: grove.frontend.v1.Perm
+	(Fault_Kind)(0),          // 7: grove.frontend.v1.Fault.Kind
+	(*DescribeRequest)(nil),  // 8: grove.frontend.v1.DescribeRequest
+	(*DescribeReply)(nil),    // 9: grove.frontend.v1.DescribeReply
+	(*ConfigureRequest)(nil), // 10: grove.frontend.v1.ConfigureRequest
+	(*ConfigureReply)(nil),   // 11: grove.frontend.v1.ConfigureReply
+	(*DrainRequest)(nil),     // 12: grove.frontend.v1.DrainRequest
+	(*DrainReply)(nil),       // 13: grove.frontend.v1.DrainReply
+	(*ReportRequest)(nil),    // 14: grove.frontend.v1.ReportRequest
+	(*ReportReply)(nil),      // 15: grove.frontend.v1.ReportReply
+	(*Metric)(nil),           // 16: grove.frontend.v1.Metric
+	(*Packet)(nil),           // 17: grove.frontend.v1.Packet
+	(*Frame)(nil),            // 18: grove.frontend.v1.Frame
+	(*Open)(nil),             // 19: grove.frontend.v1.Open
+	(*Opened)(nil),           // 20: grove.frontend.v1.Opened
+	(*Submit)(nil),           // 21: grove.frontend.v1.Submit
+	(*Messages)(nil),         // 22: grove.frontend.v1.Messages
+	(*Follow)(nil),           // 23: grove.frontend.v1.Follow
+	(*Followed)(nil),         // 24: grove.frontend.v1.Followed
+	(*Transactions)(nil),     // 25: grove.frontend.v1.Transactions
+	(*Snapshot)(nil),         // 26: grove.frontend.v1.Snapshot
+	(*Snapshotted)(nil),      // 27: grove.frontend.v1.Snapshotted
+	(*Changes)(nil),          // 28: grove.frontend.v1.Changes
+	(*StatusRequest)(nil),    // 29: grove.frontend.v1.StatusRequest
+	(*Close)(nil),            // 30: grove.frontend.v1.Close
+	(*Credit)(nil),           // 31: grove.frontend.v1.Credit
+	(*Ready)(nil),            // 32: grove.frontend.v1.Ready
+	(*Ended)(nil),            // 33: grove.frontend.v1.Ended
+	(*Fault)(nil),            // 34: grove.frontend.v1.Fault
+	(*Identity)(nil),         // 35: grove.frontend.v1.Identity
+	(*ACL)(nil),              // 36: grove.frontend.v1.ACL
+	(*Watches)(nil),          // 37: grove.frontend.v1.Watches
+	(*Op)(nil),               // 38: grove.frontend.v1.Op
+	(*Reshape)(nil),          // 39: grove.frontend.v1.Reshape
+	(*Message)(nil),          // 40: grove.frontend.v1.Message
+	(*Result)(nil),           // 41: grove.frontend.v1.Result
+	(*Refusal)(nil),          // 42: grove.frontend.v1.Refusal
+	(*OpResult)(nil),         // 43: grove.frontend.v1.OpResult
+	(*Event)(nil),            // 44: grove.frontend.v1.Event
+	(*Stat)(nil),             // 45: grove.frontend.v1.Stat
+	(*Transaction)(nil),      // 46: grove.frontend.v1.Transaction
+	(*Writer)(nil),           // 47: grove.frontend.v1.Writer
+	(*Change)(nil),           // 48: grove.frontend.v1.Change
+	(*Previous)(nil),         // 49: grove.frontend.v1.Previous
+	(*Status)(nil),           // 50: grove.frontend.v1.Status
+	(*Member)(nil),           // 51: grove.frontend.v1.Member
+	nil,                      // 52: grove.frontend.v1.Metric.LabelsEntry
 }
 var file_frontend_proto_depIdxs = []int32{
-	9,  // 0: grove.frontend.v1.Frame.open:type_name -> grove.frontend.v1.Open
-	11, // 1: grove.frontend.v1.Frame.submit:type_name -> grove.frontend.v1.Submit
-	13, // 2: grove.frontend.v1.Frame.follow:type_name -> grove.frontend.v1.Follow
-	19, // 3: grove.frontend.v1.Frame.status_request:type_name -> grove.frontend.v1.StatusRequest
-	20, // 4: grove.frontend.v1.Frame.close:type_name -> grove.frontend.v1.Close
-	22, // 5: grove.frontend.v1.Frame.ready:type_name -> grove.frontend.v1.Ready
-	21, // 6: grove.frontend.v1.Frame.credit:type_name -> grove.frontend.v1.Credit
-	10, // 7: grove.frontend.v1.Frame.opened:type_name -> grove.frontend.v1.Opened
-	12, // 8: grove.frontend.v1.Frame.messages:type_name -> grove.frontend.v1.Messages
-	14, // 9: grove.frontend.v1.Frame.followed:type_name -> grove.frontend.v1.Followed
-	15, // 10: grove.frontend.v1.Frame.transactions:type_name -> grove.frontend.v1.Transactions
-	40, // 11: grove.frontend.v1.Frame.status:type_name -> grove.frontend.v1.Status
-	23, // 12: grove.frontend.v1.Frame.ended:type_name -> grove.frontend.v1.Ended
-	16, // 13: grove.frontend.v1.Frame.snapshot:type_name -> grove.frontend.v1.Snapshot
-	17, // 14: grove.frontend.v1.Frame.snapshotted:type_name -> grove.frontend.v1.Snapshotted
-	18, // 15: grove.frontend.v1.Frame.changes:type_name -> grove.frontend.v1.Changes
-	25, // 16: grove.frontend.v1.Open.identities:type_name -> grove.frontend.v1.Identity
-	28, // 17: grove.frontend.v1.Submit.op:type_name -> grove.frontend.v1.Op
-	30, // 18: grove.frontend.v1.Messages.messages:type_name -> grove.frontend.v1.Message
-	36, // 19: grove.frontend.v1.Transactions.transactions:type_name -> grove.frontend.v1.Transaction
-	38, // 20: grove.frontend.v1.Changes.changes:type_name -> grove.frontend.v1.Change
-	24, // 21: grove.frontend.v1.Ended.fault:type_name -> grove.frontend.v1.Fault
-	0,  // 22: grove.frontend.v1.Fault.kinds:type_name -> grove.frontend.v1.Fault.Kind
-	25, // 23: grove.frontend.v1.ACL.identity:type_name -> grove.frontend.v1.Identity
-	26, // 24: grove.frontend.v1.Op.acl:type_name -> grove.frontend.v1.ACL
-	27, // 25: grove.frontend.v1.Op.watches:type_name -> grove.frontend.v1.Watches
-	28, // 26: grove.frontend.v1.Op.ops:type_name -> grove.frontend.v1.Op
-	25, // 27: grove.frontend.v1.Op.who:type_name -> grove.frontend.v1.Identity
-	29, // 28: grove.frontend.v1.Op.members:type_name -> grove.frontend.v1.Reshape
-	31, // 29: grove.frontend.v1.Message.result:type_name -> grove.frontend.v1.Result
-	34, // 30: grove.frontend.v1.Message.event:type_name -> grove.frontend.v1.Event
-	35, // 31: grove.frontend.v1.Result.stat:type_name -> grove.frontend.v1.Stat
-	26, // 32: grove.frontend.v1.Result.acl:type_name -> grove.frontend.v1.ACL
-	33, // 33: grove.frontend.v1.Result.multi:type_name -> grove.frontend.v1.OpResult
-	25, // 34: grove.frontend.v1.Result.who:type_name -> grove.frontend.v1.Identity
-	32, // 35: grove.frontend.v1.Result.refusal:type_name -> grove.frontend.v1.Refusal
-	35, // 36: grove.frontend.v1.OpResult.stat:type_name -> grove.frontend.v1.Stat
-	38, // 37: grove.frontend.v1.Transaction.changes:type_name -> grove.frontend.v1.Change
-	37, // 38: grove.frontend.v1.Transaction.writer:type_name -> grove.frontend.v1.Writer
-	39, // 39: grove.frontend.v1.Change.previous:type_name -> grove.frontend.v1.Previous
-	41, // 40: grove.frontend.v1.Status.members:type_name -> grove.frontend.v1.Member
-	1,  // 41: grove.frontend.v1.Frontend.Describe:input_type -> grove.frontend.v1.DescribeRequest
-	3,  // 42: grove.frontend.v1.Frontend.Configure:input_type -> grove.frontend.v1.ConfigureRequest
-	7,  // 43: grove.frontend.v1.Frontend.Attach:input_type -> grove.frontend.v1.Packet
-	5,  // 44: grove.frontend.v1.Frontend.Drain:input_type -> grove.frontend.v1.DrainRequest
-	2,  // 45: grove.frontend.v1.Frontend.Describe:output_type -> grove.frontend.v1.DescribeReply
-	4,  // 46: grove.frontend.v1.Frontend.Configure:output_type -> grove.frontend.v1.ConfigureReply
-	7,  // 47: grove.frontend.v1.Frontend.Attach:output_type -> grove.frontend.v1.Packet
-	6,  // 48: grove.frontend.v1.Frontend.Drain:output_type -> grove.frontend.v1.DrainReply
-	45, // [45:49] is the sub-list for method output_type
-	41, // [41:45] is the sub-list for method input_type
-	41, // [41:41] is the sub-list for extension type_name
-	41, // [41:41] is the sub-list for extension extendee
-	0,  // [0:41] is the sub-list for field type_name
+	16, // 0: grove.frontend.v1.ReportReply.metrics:type_name -> grove.frontend.v1.Metric
+	52, // 1: grove.frontend.v1.Metric.labels:type_name -> grove.frontend.v1.Metric.LabelsEntry
+	19, // 2: grove.frontend.v1.Frame.open:type_name -> grove.frontend.v1.Open
+	21, // 3: grove.frontend.v1.Frame.submit:type_name -> grove.frontend.v1.Submit
+	23, // 4: grove.frontend.v1.Frame.follow:type_name -> grove.frontend.v1.Follow
+	29, // 5: grove.frontend.v1.Frame.status_request:type_name -> grove.frontend.v1.StatusRequest
+	30, // 6: grove.frontend.v1.Frame.close:type_name -> grove.frontend.v1.Close
+	32, // 7: grove.frontend.v1.Frame.ready:type_name -> grove.frontend.v1.Ready
+	31, // 8: grove.frontend.v1.Frame.credit:type_name -> grove.frontend.v1.Credit
+	20, // 9: grove.frontend.v1.Frame.opened:type_name -> grove.frontend.v1.Opened
+	22, // 10: grove.frontend.v1.Frame.messages:type_name -> grove.frontend.v1.Messages
+	24, // 11: grove.frontend.v1.Frame.followed:type_name -> grove.frontend.v1.Followed
+	25, // 12: grove.frontend.v1.Frame.transactions:type_name -> grove.frontend.v1.Transactions
+	50, // 13: grove.frontend.v1.Frame.status:type_name -> grove.frontend.v1.Status
+	33, // 14: grove.frontend.v1.Frame.ended:type_name -> grove.frontend.v1.Ended
+	26, // 15: grove.frontend.v1.Frame.snapshot:type_name -> grove.frontend.v1.Snapshot
+	27, // 16: grove.frontend.v1.Frame.snapshotted:type_name -> grove.frontend.v1.Snapshotted
+	28, // 17: grove.frontend.v1.Frame.changes:type_name -> grove.frontend.v1.Changes
+	35, // 18: grove.frontend.v1.Open.identities:type_name -> grove.frontend.v1.Identity
+	38, // 19: grove.frontend.v1.Submit.op:type_name -> grove.frontend.v1.Op
+	40, // 20: grove.frontend.v1.Messages.messages:type_name -> grove.frontend.v1.Message
+	46, // 21: grove.frontend.v1.Transactions.transactions:type_name -> grove.frontend.v1.Transaction
+	48, // 22: grove.frontend.v1.Changes.changes:type_name -> grove.frontend.v1.Change
+	34, // 23: grove.frontend.v1.Ended.fault:type_name -> grove.frontend.v1.Fault
+	7,  // 24: grove.frontend.v1.Fault.kinds:type_name -> grove.frontend.v1.Fault.Kind
+	35, // 25: grove.frontend.v1.ACL.identity:type_name -> grove.frontend.v1.Identity
+	36, // 26: grove.frontend.v1.Op.acl:type_name -> grove.frontend.v1.ACL
+	37, // 27: grove.frontend.v1.Op.watches:type_name -> grove.frontend.v1.Watches
+	38, // 28: grove.frontend.v1.Op.ops:type_name -> grove.frontend.v1.Op
+	35, // 29: grove.frontend.v1.Op.who:type_name -> grove.frontend.v1.Identity
+	39, // 30: grove.frontend.v1.Op.members:type_name -> grove.frontend.v1.Reshape
+	41, // 31: grove.frontend.v1.Message.result:type_name -> grove.frontend.v1.Result
+	44, // 32: grove.frontend.v1.Message.event:type_name -> grove.frontend.v1.Event
+	45, // 33: grove.frontend.v1.Result.stat:type_name -> grove.frontend.v1.Stat
+	36, // 34: grove.frontend.v1.Result.acl:type_name -> grove.frontend.v1.ACL
+	43, // 35: grove.frontend.v1.Result.multi:type_name -> grove.frontend.v1.OpResult
+	35, // 36: grove.frontend.v1.Result.who:type_name -> grove.frontend.v1.Identity
+	42, // 37: grove.frontend.v1.Result.refusal:type_name -> grove.frontend.v1.Refusal
+	45, // 38: grove.frontend.v1.OpResult.stat:type_name -> grove.frontend.v1.Stat
+	48, // 39: grove.frontend.v1.Transaction.changes:type_name -> grove.frontend.v1.Change
+	47, // 40: grove.frontend.v1.Transaction.writer:type_name -> grove.frontend.v1.Writer
+	49, // 41: grove.frontend.v1.Change.previous:type_name -> grove.frontend.v1.Previous
+	51, // 42: grove.frontend.v1.Status.members:type_name -> grove.frontend.v1.Member
+	8,  // 43: grove.frontend.v1.Frontend.Describe:input_type -> grove.frontend.v1.DescribeRequest
+	10, // 44: grove.frontend.v1.Frontend.Configure:input_type -> grove.frontend.v1.ConfigureRequest
+	17, // 45: grove.frontend.v1.Frontend.Attach:input_type -> grove.frontend.v1.Packet
+	12, // 46: grove.frontend.v1.Frontend.Drain:input_type -> grove.frontend.v1.DrainRequest
+	14, // 47: grove.frontend.v1.Monitor.Report:input_type -> grove.frontend.v1.ReportRequest
+	9,  // 48: grove.frontend.v1.Frontend.Describe:output_type -> grove.frontend.v1.DescribeReply
+	11, // 49: grove.frontend.v1.Frontend.Configure:output_type -> grove.frontend.v1.ConfigureReply
+	17, // 50: grove.frontend.v1.Frontend.Attach:output_type -> grove.frontend.v1.Packet
+	13, // 51: grove.frontend.v1.Frontend.Drain:output_type -> grove.frontend.v1.DrainReply
+	15, // 52: grove.frontend.v1.Monitor.Report:output_type -> grove.frontend.v1.ReportReply
+	48, // [48:53] is the sub-list for method output_type
+	43, // [43:48] is the sub-list for method input_type
+	43, // [43:43] is the sub-list for extension type_name
+	43, // [43:43] is the sub-list for extension extendee
+	0,  // [0:43] is the sub-list for field type_name
 }
 
 func init() { file_frontend_proto_init() }
@@ -3379,7 +4230,7 @@ func file_frontend_proto_init() {
 	if File_frontend_proto != nil {
 		return
 	}
-	file_frontend_proto_msgTypes[7].OneofWrappers = []any{
+	file_frontend_proto_msgTypes[10].OneofWrappers = []any{
 		(*Frame_Open)(nil),
 		(*Frame_Submit)(nil),
 		(*Frame_Follow)(nil),
@@ -3397,21 +4248,21 @@ func file_frontend_proto_init() {
 		(*Frame_Snapshotted)(nil),
 		(*Frame_Changes)(nil),
 	}
-	file_frontend_proto_msgTypes[23].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[27].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[26].OneofWrappers = []any{}
 	file_frontend_proto_msgTypes[30].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[32].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[37].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[38].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[33].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[35].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[40].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[41].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_frontend_proto_rawDesc), len(file_frontend_proto_rawDesc)),
-			NumEnums:      1,
-			NumMessages:   41,
+			NumEnums:      8,
+			NumMessages:   45,
 			NumExtensions: 0,
-			NumServices:   1,
+			NumServices:   2,
 		},
 		GoTypes:           file_frontend_proto_goTypes,
 		DependencyIndexes: file_frontend_proto_depIdxs,

@@ -3,6 +3,19 @@
 // The plugin is the gRPC server, as hashicorp/go-plugin wants it; the core is the client. After Describe and Configure
 // the core opens one Attach stream, and the plugin sends its requests on that. When Attach ends the plugin exits.
 //
+// How a plugin starts:
+//  1. The server runs it with GROVE_PLUGIN=frontend-7f1c9a52. Without that variable it says what it is, and fails.
+//  2. It makes a self-signed P-256 certificate with the DNS name "localhost" as a subject alternative name.
+//  3. It serves gRPC with that certificate on a Unix socket in the folder PLUGIN_UNIX_SOCKET_DIR. It accepts only the
+//     client certificate in PLUGIN_CLIENT_CERT (PEM).
+//  4. It prints "1|1|unix|PATH|grpc|CERT" as the first line of standard output, with the socket's path and its certificate
+//     (DER, base64 without padding). On standard error, a JSON line with "@level" and "@message" becomes a log record.
+//  5. Once Attach is open and it serves its clients, it sends the frame Ready.
+//
+// It also serves two methods of go-plugin, and can ignore their requests:
+//  /grpc.health.v1.Health/Check      replies with the bytes 08 01 (SERVING); three misses in a row end the plugin
+//  /plugin.GRPCController/Shutdown   replies with no bytes, and the plugin exits
+//
 // This package is frozen: fields are only added, and what is not understood is ignored. Text that a stranger may have
 // written (paths, identities) is bytes, because it need not be UTF-8.
 
@@ -242,5 +255,113 @@ var Frontend_ServiceDesc = grpc.ServiceDesc{
 			ClientStreams: true,
 		},
 	},
+	Metadata: "frontend.proto",
+}
+
+const (
+	Monitor_Report_FullMethodName = "/grove.frontend.v1.Monitor/Report"
+)
+
+// MonitorClient is the client API for Monitor service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// Monitor is optional. The core calls it every 2 seconds while Attach is open, unless it answers UNIMPLEMENTED.
+type MonitorClient interface {
+	// Report answers within a second, also while the frontend hangs. Ten problems in a row end the plugin.
+	Report(ctx context.Context, in *ReportRequest, opts ...grpc.CallOption) (*ReportReply, error)
+}
+
+type monitorClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewMonitorClient(cc grpc.ClientConnInterface) MonitorClient {
+	return &monitorClient{cc}
+}
+
+func (c *monitorClient) Report(ctx context.Context, in *ReportRequest, opts ...grpc.CallOption) (*ReportReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ReportReply)
+	err := c.cc.Invoke(ctx, Monitor_Report_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// MonitorServer is the server API for Monitor service.
+// All implementations must embed UnimplementedMonitorServer
+// for forward compatibility.
+//
+// Monitor is optional. The core calls it every 2 seconds while Attach is open, unless it answers UNIMPLEMENTED.
+type MonitorServer interface {
+	// Report answers within a second, also while the frontend hangs. Ten problems in a row end the plugin.
+	Report(context.Context, *ReportRequest) (*ReportReply, error)
+	mustEmbedUnimplementedMonitorServer()
+}
+
+// UnimplementedMonitorServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedMonitorServer struct{}
+
+func (UnimplementedMonitorServer) Report(context.Context, *ReportRequest) (*ReportReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method Report not implemented")
+}
+func (UnimplementedMonitorServer) mustEmbedUnimplementedMonitorServer() {}
+func (UnimplementedMonitorServer) testEmbeddedByValue()                 {}
+
+// UnsafeMonitorServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to MonitorServer will
+// result in compilation errors.
+type UnsafeMonitorServer interface {
+	mustEmbedUnimplementedMonitorServer()
+}
+
+func RegisterMonitorServer(s grpc.ServiceRegistrar, srv MonitorServer) {
+	// If the following call panics, it indicates UnimplementedMonitorServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&Monitor_ServiceDesc, srv)
+}
+
+func _Monitor_Report_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ReportRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(MonitorServer).Report(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Monitor_Report_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(MonitorServer).Report(ctx, req.(*ReportRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+// Monitor_ServiceDesc is the grpc.ServiceDesc for Monitor service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var Monitor_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "grove.frontend.v1.Monitor",
+	HandlerType: (*MonitorServer)(nil),
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "Report",
+			Handler:    _Monitor_Report_Handler,
+		},
+	},
+	Streams:  []grpc.StreamDesc{},
 	Metadata: "frontend.proto",
 }

@@ -37,7 +37,7 @@ func awaitFrontends(ctx context.Context, admin string, states []cli.FrontendStat
 	return states
 }
 
-// checkFrontends reports the frontends of a member that do not serve, or that warn of a fault.
+// checkFrontends reports the frontends of a member that do not serve, crash again and again, or warn of a fault.
 func checkFrontends(found *findings, p *probe) {
 	for _, f := range p.frontends {
 		switch isNATS := f.Name == natsFrontend; {
@@ -45,6 +45,12 @@ func checkFrontends(found *findings, p *probe) {
 			found.fail("nats", "read the log of this member", "%s publishes nothing to NATS (%s): %s", p.id, f.State, f.LastError)
 		case f.State != plugins.Running:
 			found.fail("frontends", "read the log of this member", "%s: the frontend %s does not serve (%s): %s", p.id, f.Name, f.State, f.LastError)
+		case f.CrashLoop:
+			check := "frontends"
+			if isNATS {
+				check = "nats"
+			}
+			found.fail(check, "read the log of this member", "%s: the frontend %s is in a crash loop: %s", p.id, f.Name, f.LastError)
 		case f.Warning != "" && isNATS:
 			found.warn("nats", "grove nats status", "%s: %s", p.id, f.Warning)
 		case f.Warning != "":

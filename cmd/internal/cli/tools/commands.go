@@ -8,5 +8,5 @@ import (
 
 // Commands returns the commands bench, soak, trace and frontend.
 func Commands(env *cli.Env) []*cobra.Command {
-	return []*cobra.Command{benchCommand(env), soakCommand(env.Out), traceCommand(env), frontendCommand(env.Out)}
+	return []*cobra.Command{benchCommand(env), soakCommand(env.Out), traceCommand(env), frontendCommand(env)}
 }

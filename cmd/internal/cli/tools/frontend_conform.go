@@ -13,10 +13,12 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/conform"
+	"github.com/grove-coordination/grove/plugins"
 )
 
 func frontendConformCommand(out *cli.Output) *cobra.Command {
 	var settings, client string
+	var variables []string
 	cmd := &cobra.Command{
 		Use:   "conform COMMAND [ARGS...]",
 		Short: "Check whether a program works as a frontend",
@@ -29,7 +31,11 @@ func frontendConformCommand(out *cli.Output) *cobra.Command {
 			"several at the same time.",
 		Args: cli.RangeArgs(1, math.MaxInt),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			subject := conform.Subject{Path: args[0], Args: args[1:], Settings: []byte(settings), Client: shellCommand(client)}
+			env, err := plugins.ParseEnv(variables)
+			if err != nil {
+				return fmt.Errorf("frontend conform: --env: %w", err)
+			}
+			subject := conform.Subject{Path: args[0], Args: args[1:], Env: env, Settings: []byte(settings), Client: shellCommand(client)}
 			if settings != "" && !json.Valid(subject.Settings) {
 				return errors.New("frontend conform: --settings is not JSON")
 			}
@@ -38,6 +44,7 @@ func frontendConformCommand(out *cli.Output) *cobra.Command {
 	}
 	cmd.Flags().SetInterspersed(false) // arguments after COMMAND belong to it
 	cmd.Flags().StringVar(&settings, "settings", "", "settings of the program, as a `JSON` object")
+	cmd.Flags().StringArrayVar(&variables, "env", nil, "environment variable of the program, as `NAME=VALUE`; may be repeated")
 	cmd.Flags().StringVar(&client, "client", "", "shell `COMMAND` that plays a client of the program")
 	return cmd
 }

@@ -39,7 +39,7 @@ func denialsCommand(env *cli.Env) *cobra.Command {
 			default:
 				err = env.Out.PrintTable("TIME\tVALIDATOR\tOP\tPATH\tWHO\tREASON", func(row func(...any)) {
 					for _, d := range all.Denials {
-						row(cli.FormatTime(d.Time), d.Validator, d.Op, d.Path, formatIdentities(d.Who), d.Reason)
+						row(cli.FormatTime(d.Time), d.Validator, d.Op, d.Path, formatWriter(d.Who, d.Frontend), d.Reason)
 					}
 				})
 			}
@@ -143,17 +143,21 @@ func printDenials(out *cli.Output, denials []sdk.Denial) error {
 			}
 			continue
 		}
-		if _, err := fmt.Fprintln(out.Stdout, cli.FormatTime(d.Time), d.Validator, d.Op, d.Path, formatIdentities(d.Who), d.Reason); err != nil {
+		if _, err := fmt.Fprintln(out.Stdout, cli.FormatTime(d.Time), d.Validator, d.Op, d.Path, formatWriter(d.Who, d.Frontend), d.Reason); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func formatIdentities(who []sdk.Identity) string {
+// formatWriter returns the identities of a client, and the plugin through which it came.
+func formatWriter(who []sdk.Identity, frontend string) string {
 	var words []string
 	for _, id := range who {
 		words = append(words, id.Scheme+":"+id.ID)
+	}
+	if frontend != "" {
+		words = append(words, "via", frontend)
 	}
 	return strings.Join(words, " ")
 }

@@ -114,7 +114,7 @@ func formatDenial(d *sdk.Denial) string {
 	if d == nil {
 		return "none"
 	}
-	return strings.Join([]string{cli.FormatTime(d.Time), d.Op, d.Path, formatIdentities(d.Who), d.Reason}, " ")
+	return strings.Join([]string{cli.FormatTime(d.Time), d.Op, d.Path, formatWriter(d.Who, d.Frontend), d.Reason}, " ")
 }
 
 func roundNanos(nanos int64) time.Duration { return time.Duration(nanos).Round(time.Microsecond) }

@@ -1,0 +1,74 @@
+package server
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"sync/atomic"
+
+	"github.com/grove-coordination/grove/cmd/internal/config/parse"
+	"github.com/grove-coordination/grove/core"
+	"github.com/grove-coordination/grove/plugins"
+)
+
+// pluginControl carries out operators' requests about this server's plugins. The core has checked the permission.
+type pluginControl struct {
+	supervisor *plugins.Supervisor
+	readSpecs  atomic.Pointer[func() ([]plugins.Spec, error)] // reads the configuration again; nil while the server starts
+}
+
+// maxPluginText limits each text of a plugin in a reply, in bytes.
+const maxPluginText = 1 << 10
+
+// handle implements core.Config.Frontends.
+func (c *pluginControl) handle(request core.FrontendRequest) (m core.MemberFrontends) {
+	var err error
+	switch readSpecs := c.readSpecs.Load(); {
+	case readSpecs == nil:
+		err = errors.New("the server is starting")
+	case request.Do == "list":
+		m.Frontends = c.list()
+	case request.Do == "restart":
+		if err = c.supervisor.Restart(request.Name); errors.Is(err, plugins.ErrUnknown) {
+			m.Lacks, err = true, nil
+		}
+	case request.Do == "reload":
+		m, err = c.reload(*readSpecs)
+	}
+	if err != nil {
+		m.Error = shortLine(parse.OneLine(err))
+	}
+	return m
+}
+
+func (c *pluginControl) list() (list []core.FrontendState) {
+	for _, s := range c.supervisor.Status() {
+		state := core.FrontendState{
+			Name: s.Name, State: s.State, CrashLoop: s.CrashLoop, Restarts: s.Restarts,
+			Where: shortLine(s.Where), Warning: shortLine(s.Warning), LastError: shortLine(s.LastError),
+		}
+		if s.Usage != nil && s.Usage.PID != 0 {
+			state.PID, state.Since = s.Usage.PID, s.Usage.Since
+		}
+		list = append(list, state)
+	}
+	return list
+}
+
+func (c *pluginControl) reload(readSpecs func() ([]plugins.Spec, error)) (core.MemberFrontends, error) {
+	specs, err := readSpecs()
+	if err != nil {
+		return core.MemberFrontends{}, fmt.Errorf("%w; nothing was changed", err)
+	}
+	changes, err := c.supervisor.Reload(specs)
+	return core.MemberFrontends{Added: changes.Added, Changed: changes.Changed, Removed: changes.Removed}, err
+}
+
+// shortLine returns a text as one line of about maxPluginText bytes at most.
+func shortLine(text string) string {
+	text = strings.Join(strings.Fields(text), " ")
+	if len(text) > maxPluginText {
+		return strings.ToValidUTF8(text[:maxPluginText], "") + "…"
+	}
+	return text
+}

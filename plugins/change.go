@@ -1,0 +1,185 @@
+package plugins
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+)
+
+// ErrUnknown is returned by Restart for a name that no plugin has.
+var ErrUnknown = errors.New("no frontend has this name")
+
+var (
+	errBusy     = errors.New("another restart or reload is under way")
+	errStopping = errors.New("the server is starting or stopping")
+)
+
+// checker is a frontend whose program can be checked while another process of it runs.
+type checker interface {
+	CheckFile() error
+	CheckSettings(ctx context.Context) error
+}
+
+// Restart stops a plugin and starts it again with the same spec. It returns nil when the plugin serves. It leaves the plugin
+// running if its file is gone or has another checksum.
+func (s *Supervisor) Restart(name string) error {
+	if err := s.beginChange(); err != nil {
+		return err
+	}
+	defer s.changing.Unlock()
+	p := find(s.plugins, name)
+	if p == nil {
+		return ErrUnknown
+	}
+	if program, ok := p.frontend.(checker); ok {
+		if err := program.CheckFile(); err != nil {
+			return fmt.Errorf("%s was not stopped, because it could not start again: %w", name, err)
+		}
+	}
+	p.log.Info("an operator restarts a plugin", "plugin", name)
+	p.halt()
+	p.start(s.life, s.host)
+	return awaitAll(s.life, []*supervised{p})
+}
+
+// Changes names the plugins that a reload has started, restarted and stopped.
+type Changes struct{ Added, Changed, Removed []string }
+
+// Reload makes specs the list of plugins, and does not touch a plugin whose spec is the same. It returns nil when all new and
+// changed plugins serve. After an error the old list is in force: Reload tries the new programs and their settings before it
+// stops anything, and starts the old plugins again if a new one fails later.
+func (s *Supervisor) Reload(specs []Spec) (Changes, error) {
+	next, err := s.prepare(specs)
+	if err != nil {
+		return Changes{}, err
+	}
+	return s.reload(next)
+}
+
+func (s *Supervisor) reload(next []*supervised) (Changes, error) {
+	if err := s.beginChange(); err != nil {
+		return Changes{}, err
+	}
+	defer s.changing.Unlock()
+	old := s.plugins
+	for i, p := range next {
+		if same := find(old, p.spec.Name); same != nil && reflect.DeepEqual(same.spec, p.spec) {
+			next[i] = same
+		}
+	}
+	for _, p := range without(next, old) {
+		if err := check(s.life, p); err != nil {
+			return Changes{}, fmt.Errorf("%s: %w; nothing was changed", p.spec.Name, p.secrets.hideError(err))
+		}
+	}
+	err := s.replace(next)
+	if err == nil {
+		changes := compare(old, next)
+		s.log.Info("the plugins were reloaded", "room", "plugins", "added", changes.Added, "changed", changes.Changed, "removed", changes.Removed)
+		return changes, nil
+	}
+	s.log.Warn("a reload has failed, and the old plugins start again", "room", "plugins", "error", err)
+	if again := s.replace(old); again != nil {
+		return Changes{}, fmt.Errorf("%w; the old configuration is in force, but fails too: %w", err, again)
+	}
+	return Changes{}, fmt.Errorf("%w; the old frontends run again", err)
+}
+
+// beginChange locks s.changing, unless it returns an error.
+func (s *Supervisor) beginChange() error {
+	if !s.changing.TryLock() {
+		return errBusy
+	}
+	if s.life == nil || s.life.Err() != nil {
+		s.changing.Unlock()
+		return errStopping
+	}
+	return nil
+}
+
+// check tries the program and the settings of a plugin that does not run yet.
+func check(ctx context.Context, p *supervised) error {
+	program, ok := p.frontend.(checker)
+	if !ok {
+		return nil
+	}
+	if err := program.CheckFile(); err != nil {
+		return err
+	}
+	err := program.CheckSettings(ctx)
+	if err != nil && strings.Contains(strings.ToLower(err.Error()), "address already in use") {
+		return nil // it listens as soon as it has its settings, and the old process may have the port
+	}
+	return err
+}
+
+// replace stops the plugins that next lacks, starts those that are new in it, and waits until they serve.
+func (s *Supervisor) replace(next []*supervised) error {
+	leaving, coming := without(s.plugins, next), without(next, s.plugins)
+	haltAll(leaving)
+	for _, p := range coming {
+		if old := find(leaving, p.spec.Name); old != nil {
+			p.continueCount(old)
+		}
+		p.start(s.life, s.host)
+	}
+	s.setPlugins(next)
+	return awaitAll(s.life, coming)
+}
+
+func haltAll(plugins []*supervised) {
+	var halting sync.WaitGroup
+	for _, p := range plugins {
+		halting.Go(p.halt)
+	}
+	halting.Wait()
+}
+
+// awaitAll waits for all plugins at once, and returns the error of the first in the list that does not serve.
+func awaitAll(ctx context.Context, plugins []*supervised) error {
+	errs := make([]error, len(plugins))
+	var waiting sync.WaitGroup
+	for i, p := range plugins {
+		waiting.Go(func() { errs[i] = p.await(ctx) })
+	}
+	waiting.Wait()
+	for i, err := range errs {
+		if err != nil {
+			return fmt.Errorf("%s has not started: %w", plugins[i].spec.Name, err)
+		}
+	}
+	return nil
+}
+
+func compare(old, next []*supervised) (c Changes) {
+	for _, p := range without(next, old) {
+		if find(old, p.spec.Name) == nil {
+			c.Added = append(c.Added, p.spec.Name)
+		} else {
+			c.Changed = append(c.Changed, p.spec.Name)
+		}
+	}
+	for _, p := range old {
+		if find(next, p.spec.Name) == nil {
+			c.Removed = append(c.Removed, p.spec.Name)
+		}
+	}
+	return c
+}
+
+// find returns the plugin with a name, or nil.
+func find(plugins []*supervised, name string) *supervised {
+	if i := slices.IndexFunc(plugins, func(p *supervised) bool { return p.spec.Name == name }); i >= 0 {
+		return plugins[i]
+	}
+	return nil
+}
+
+// without returns the plugins that are not among the others.
+func without(plugins, others []*supervised) []*supervised {
+	return slices.DeleteFunc(slices.Clone(plugins), func(p *supervised) bool { return slices.Contains(others, p) })
+}

@@ -1,0 +1,25 @@
+package sdk
+
+import "context"
+
+// HealthChecker is a Frontend that can check whether it still answers its clients. The server asks a plugin every 2 seconds
+// while it is ready, and shows the error as a warning. It restarts the plugin when 10 checks in a row have failed or have not
+// returned. A fault that a restart does not mend belongs to [Warner].
+type HealthChecker interface {
+	// CheckHealth returns nil if the frontend's handlers work. The next call begins only after this one has returned.
+	CheckHealth(ctx context.Context) error
+}
+
+// Meter is a Frontend that has metrics of its own. The server reads those of a plugin every 2 seconds, and exports each as
+// grove_frontend_NAME with the label plugin.
+type Meter interface {
+	// Metrics returns the current values, at most 1,000. It may be called at any time, and must not block.
+	Metrics() []Metric
+}
+
+// Metric is one value of a [Meter]. It is a counter if its name ends with _total, and otherwise a gauge.
+type Metric struct {
+	Name   string            // letters, digits and underscores, at most 128 bytes
+	Labels map[string]string // at most 8, with names as above and values of at most 128 bytes; not "plugin"
+	Value  float64
+}
