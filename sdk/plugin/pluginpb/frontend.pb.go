@@ -48,6 +48,18 @@ type OpKind int32
 
 const (
 	OpKind_OP_NONE                    OpKind = 0
+	OpKind_OP_GET_NODE                OpKind = 1001 // path -> data, acl, stat, attributes
+	OpKind_OP_RAISE_SEQUENCE          OpKind = 1002 // path, sequence; only in a multi
+	OpKind_OP_PUT                     OpKind = 1003 // path, data, acl (none: the parent's), mode, parents, lease -> path, stat; sets or creates
+	OpKind_OP_DELETE_TREE             OpKind = 1004 // path
+	OpKind_OP_LIST_CHILDREN           OpKind = 1005 // path, after, limit, watch -> multi, count (of the rest), stat
+	OpKind_OP_CHECK_ZXID              OpKind = 1006 // path, zxid (the node's mzxid); only in a multi
+	OpKind_OP_CHECK_ABSENT            OpKind = 1007 // path; only in a multi
+	OpKind_OP_CHECK_BELOW             OpKind = 1008 // path, zxid (nothing below has changed since); only in a multi
+	OpKind_OP_GRANT_LEASE             OpKind = 1009 // ttl, lease (0 for a new id), acl -> attributes
+	OpKind_OP_RENEW_LEASE             OpKind = 1010 // lease -> attributes
+	OpKind_OP_REVOKE_LEASE            OpKind = 1011 // lease
+	OpKind_OP_GET_LEASE               OpKind = 1012 // lease -> attributes, stat, children
 	OpKind_OP_CREATE                  OpKind = 1    // path, data, acl (not empty), mode -> path
 	OpKind_OP_DELETE                  OpKind = 2    // path, version
 	OpKind_OP_EXISTS                  OpKind = 3    // path, watch -> stat
@@ -78,14 +90,24 @@ const (
 	OpKind_OP_WHO_AM_I                OpKind = 107  // -> who
 	OpKind_OP_CLOSE_SESSION           OpKind = -11  // ends the session and deletes its ephemeral nodes; the frame Close only lets go of it
 	OpKind_OP_ERROR                   OpKind = -1   // only as the kind of a failed result in a multi
-	OpKind_OP_GET_NODE                OpKind = 1001 // not available to plugins
-	OpKind_OP_RAISE_SEQUENCE          OpKind = 1002 // not available to plugins
 )
 
 // Enum value maps for OpKind.
 var (
 	OpKind_name = map[int32]string{
 		0:    "OP_NONE",
+		1001: "OP_GET_NODE",
+		1002: "OP_RAISE_SEQUENCE",
+		1003: "OP_PUT",
+		1004: "OP_DELETE_TREE",
+		1005: "OP_LIST_CHILDREN",
+		1006: "OP_CHECK_ZXID",
+		1007: "OP_CHECK_ABSENT",
+		1008: "OP_CHECK_BELOW",
+		1009: "OP_GRANT_LEASE",
+		1010: "OP_RENEW_LEASE",
+		1011: "OP_REVOKE_LEASE",
+		1012: "OP_GET_LEASE",
 		1:    "OP_CREATE",
 		2:    "OP_DELETE",
 		3:    "OP_EXISTS",
@@ -116,11 +138,21 @@ var (
 		107:  "OP_WHO_AM_I",
 		-11:  "OP_CLOSE_SESSION",
 		-1:   "OP_ERROR",
-		1001: "OP_GET_NODE",
-		1002: "OP_RAISE_SEQUENCE",
 	}
 	OpKind_value = map[string]int32{
 		"OP_NONE":                    0,
+		"OP_GET_NODE":                1001,
+		"OP_RAISE_SEQUENCE":          1002,
+		"OP_PUT":                     1003,
+		"OP_DELETE_TREE":             1004,
+		"OP_LIST_CHILDREN":           1005,
+		"OP_CHECK_ZXID":              1006,
+		"OP_CHECK_ABSENT":            1007,
+		"OP_CHECK_BELOW":             1008,
+		"OP_GRANT_LEASE":             1009,
+		"OP_RENEW_LEASE":             1010,
+		"OP_REVOKE_LEASE":            1011,
+		"OP_GET_LEASE":               1012,
 		"OP_CREATE":                  1,
 		"OP_DELETE":                  2,
 		"OP_EXISTS":                  3,
@@ -151,8 +183,6 @@ var (
 		"OP_WHO_AM_I":                107,
 		"OP_CLOSE_SESSION":           -11,
 		"OP_ERROR":                   -1,
-		"OP_GET_NODE":                1001,
-		"OP_RAISE_SEQUENCE":          1002,
 	}
 )
 
@@ -279,35 +309,39 @@ const (
 	Code_CODE_RECONFIG_DISABLED          Code = -123
 	Code_CODE_AUTH_REQUIRED              Code = -124
 	Code_CODE_QUOTA_EXCEEDED             Code = -125
+	Code_CODE_NO_LEASE                   Code = -1001
+	Code_CODE_TOO_LARGE                  Code = -1002
 )
 
 // Enum value maps for Code.
 var (
 	Code_name = map[int32]string{
-		0:    "CODE_OK",
-		-1:   "CODE_SYSTEM_ERROR",
-		-2:   "CODE_RUNTIME_INCONSISTENCY",
-		-4:   "CODE_CONNECTION_LOSS",
-		-5:   "CODE_MARSHALLING_ERROR",
-		-6:   "CODE_UNIMPLEMENTED",
-		-7:   "CODE_OPERATION_TIMEOUT",
-		-8:   "CODE_BAD_ARGUMENTS",
-		-13:  "CODE_NEW_CONFIG_NO_QUORUM",
-		-14:  "CODE_RECONFIG_IN_PROGRESS",
-		-101: "CODE_NO_NODE",
-		-102: "CODE_NO_AUTH",
-		-103: "CODE_BAD_VERSION",
-		-108: "CODE_NO_CHILDREN_FOR_EPHEMERALS",
-		-110: "CODE_NODE_EXISTS",
-		-111: "CODE_NOT_EMPTY",
-		-112: "CODE_SESSION_EXPIRED",
-		-114: "CODE_INVALID_ACL",
-		-115: "CODE_AUTH_FAILED",
-		-119: "CODE_NOT_READ_ONLY",
-		-121: "CODE_NO_WATCHER",
-		-123: "CODE_RECONFIG_DISABLED",
-		-124: "CODE_AUTH_REQUIRED",
-		-125: "CODE_QUOTA_EXCEEDED",
+		0:     "CODE_OK",
+		-1:    "CODE_SYSTEM_ERROR",
+		-2:    "CODE_RUNTIME_INCONSISTENCY",
+		-4:    "CODE_CONNECTION_LOSS",
+		-5:    "CODE_MARSHALLING_ERROR",
+		-6:    "CODE_UNIMPLEMENTED",
+		-7:    "CODE_OPERATION_TIMEOUT",
+		-8:    "CODE_BAD_ARGUMENTS",
+		-13:   "CODE_NEW_CONFIG_NO_QUORUM",
+		-14:   "CODE_RECONFIG_IN_PROGRESS",
+		-101:  "CODE_NO_NODE",
+		-102:  "CODE_NO_AUTH",
+		-103:  "CODE_BAD_VERSION",
+		-108:  "CODE_NO_CHILDREN_FOR_EPHEMERALS",
+		-110:  "CODE_NODE_EXISTS",
+		-111:  "CODE_NOT_EMPTY",
+		-112:  "CODE_SESSION_EXPIRED",
+		-114:  "CODE_INVALID_ACL",
+		-115:  "CODE_AUTH_FAILED",
+		-119:  "CODE_NOT_READ_ONLY",
+		-121:  "CODE_NO_WATCHER",
+		-123:  "CODE_RECONFIG_DISABLED",
+		-124:  "CODE_AUTH_REQUIRED",
+		-125:  "CODE_QUOTA_EXCEEDED",
+		-1001: "CODE_NO_LEASE",
+		-1002: "CODE_TOO_LARGE",
 	}
 	Code_value = map[string]int32{
 		"CODE_OK":                         0,
@@ -334,6 +368,8 @@ var (
 		"CODE_RECONFIG_DISABLED":          -123,
 		"CODE_AUTH_REQUIRED":              -124,
 		"CODE_QUOTA_EXCEEDED":             -125,
+		"CODE_NO_LEASE":                   -1001,
+		"CODE_TOO_LARGE":                  -1002,
 	}
 )
 
@@ -2475,6 +2511,12 @@ type Op struct {
 	Type          int32                  `protobuf:"varint,12,opt,name=type,proto3" json:"type,omitempty"` // of a watch
 	Who           *Identity              `protobuf:"bytes,13,opt,name=who,proto3" json:"who,omitempty"`    // absent: none
 	Members       *Reshape               `protobuf:"bytes,14,opt,name=members,proto3" json:"members,omitempty"`
+	Sequence      int64                  `protobuf:"varint,15,opt,name=sequence,proto3" json:"sequence,omitempty"` // raiseSequence
+	Zxid          int64                  `protobuf:"varint,16,opt,name=zxid,proto3" json:"zxid,omitempty"`         // checkZxid, checkBelow
+	Lease         int64                  `protobuf:"zigzag64,17,opt,name=lease,proto3" json:"lease,omitempty"`     // put: 0 for none, -1 keeps that of the node; the operations on leases
+	After         []byte                 `protobuf:"bytes,18,opt,name=after,proto3" json:"after,omitempty"`        // listChildren: the page begins after this name
+	Limit         int32                  `protobuf:"varint,19,opt,name=limit,proto3" json:"limit,omitempty"`       // listChildren: 0 for the most
+	Parents       int32                  `protobuf:"varint,20,opt,name=parents,proto3" json:"parents,omitempty"`   // put: the mode of new parents
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2605,6 +2647,48 @@ func (x *Op) GetMembers() *Reshape {
 		return x.Members
 	}
 	return nil
+}
+
+func (x *Op) GetSequence() int64 {
+	if x != nil {
+		return x.Sequence
+	}
+	return 0
+}
+
+func (x *Op) GetZxid() int64 {
+	if x != nil {
+		return x.Zxid
+	}
+	return 0
+}
+
+func (x *Op) GetLease() int64 {
+	if x != nil {
+		return x.Lease
+	}
+	return 0
+}
+
+func (x *Op) GetAfter() []byte {
+	if x != nil {
+		return x.After
+	}
+	return nil
+}
+
+func (x *Op) GetLimit() int32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+func (x *Op) GetParents() int32 {
+	if x != nil {
+		return x.Parents
+	}
+	return 0
 }
 
 type Reshape struct {
@@ -2769,7 +2853,8 @@ type Result struct {
 	Multi         []*OpResult            `protobuf:"bytes,6,rep,name=multi,proto3" json:"multi,omitempty"`
 	Count         int32                  `protobuf:"varint,7,opt,name=count,proto3" json:"count,omitempty"`
 	Who           []*Identity            `protobuf:"bytes,8,rep,name=who,proto3" json:"who,omitempty"`
-	Refusal       *Refusal               `protobuf:"bytes,9,opt,name=refusal,proto3" json:"refusal,omitempty"` // of a write that a validator refused, also a multi
+	Refusal       *Refusal               `protobuf:"bytes,9,opt,name=refusal,proto3" json:"refusal,omitempty"`        // of a write that a validator refused, also a multi
+	Attributes    *Attributes            `protobuf:"bytes,10,opt,name=attributes,proto3" json:"attributes,omitempty"` // getNode, grantLease, renewLease, getLease
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2867,6 +2952,81 @@ func (x *Result) GetRefusal() *Refusal {
 	return nil
 }
 
+func (x *Result) GetAttributes() *Attributes {
+	if x != nil {
+		return x.Attributes
+	}
+	return nil
+}
+
+type Attributes struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Sequence      int64                  `protobuf:"varint,1,opt,name=sequence,proto3" json:"sequence,omitempty"` // the number of the next sequential child
+	Ttl           int64                  `protobuf:"varint,2,opt,name=ttl,proto3" json:"ttl,omitempty"`           // milliseconds
+	Lease         int64                  `protobuf:"varint,3,opt,name=lease,proto3" json:"lease,omitempty"`
+	Container     bool                   `protobuf:"varint,4,opt,name=container,proto3" json:"container,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Attributes) Reset() {
+	*x = Attributes{}
+	mi := &file_frontend_proto_msgTypes[34]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Attributes) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Attributes) ProtoMessage() {}
+
+func (x *Attributes) ProtoReflect() protoreflect.Message {
+	mi := &file_frontend_proto_msgTypes[34]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Attributes.ProtoReflect.Descriptor instead.
+func (*Attributes) Descriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{34}
+}
+
+func (x *Attributes) GetSequence() int64 {
+	if x != nil {
+		return x.Sequence
+	}
+	return 0
+}
+
+func (x *Attributes) GetTtl() int64 {
+	if x != nil {
+		return x.Ttl
+	}
+	return 0
+}
+
+func (x *Attributes) GetLease() int64 {
+	if x != nil {
+		return x.Lease
+	}
+	return 0
+}
+
+func (x *Attributes) GetContainer() bool {
+	if x != nil {
+		return x.Container
+	}
+	return false
+}
+
 type Refusal struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Validator     []byte                 `protobuf:"bytes,1,opt,name=validator,proto3" json:"validator,omitempty"` // the name of the rule; empty if the server itself refused a rule
@@ -2880,7 +3040,7 @@ type Refusal struct {
 
 func (x *Refusal) Reset() {
 	*x = Refusal{}
-	mi := &file_frontend_proto_msgTypes[34]
+	mi := &file_frontend_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2892,7 +3052,7 @@ func (x *Refusal) String() string {
 func (*Refusal) ProtoMessage() {}
 
 func (x *Refusal) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[34]
+	mi := &file_frontend_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2905,7 +3065,7 @@ func (x *Refusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusal.ProtoReflect.Descriptor instead.
 func (*Refusal) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{34}
+	return file_frontend_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Refusal) GetValidator() []byte {
@@ -2957,7 +3117,7 @@ type OpResult struct {
 
 func (x *OpResult) Reset() {
 	*x = OpResult{}
-	mi := &file_frontend_proto_msgTypes[35]
+	mi := &file_frontend_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2969,7 +3129,7 @@ func (x *OpResult) String() string {
 func (*OpResult) ProtoMessage() {}
 
 func (x *OpResult) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[35]
+	mi := &file_frontend_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2982,7 +3142,7 @@ func (x *OpResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpResult.ProtoReflect.Descriptor instead.
 func (*OpResult) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{35}
+	return file_frontend_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *OpResult) GetKind() int32 {
@@ -3038,7 +3198,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_frontend_proto_msgTypes[36]
+	mi := &file_frontend_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3050,7 +3210,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[36]
+	mi := &file_frontend_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3063,7 +3223,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{36}
+	return file_frontend_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Event) GetKind() int32 {
@@ -3106,7 +3266,7 @@ type Stat struct {
 
 func (x *Stat) Reset() {
 	*x = Stat{}
-	mi := &file_frontend_proto_msgTypes[37]
+	mi := &file_frontend_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3118,7 +3278,7 @@ func (x *Stat) String() string {
 func (*Stat) ProtoMessage() {}
 
 func (x *Stat) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[37]
+	mi := &file_frontend_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3131,7 +3291,7 @@ func (x *Stat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stat.ProtoReflect.Descriptor instead.
 func (*Stat) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{37}
+	return file_frontend_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Stat) GetCzxid() int64 {
@@ -3224,7 +3384,7 @@ type Transaction struct {
 
 func (x *Transaction) Reset() {
 	*x = Transaction{}
-	mi := &file_frontend_proto_msgTypes[38]
+	mi := &file_frontend_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3236,7 +3396,7 @@ func (x *Transaction) String() string {
 func (*Transaction) ProtoMessage() {}
 
 func (x *Transaction) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[38]
+	mi := &file_frontend_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3249,7 +3409,7 @@ func (x *Transaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Transaction.ProtoReflect.Descriptor instead.
 func (*Transaction) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{38}
+	return file_frontend_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Transaction) GetZxid() int64 {
@@ -3298,7 +3458,7 @@ type Writer struct {
 
 func (x *Writer) Reset() {
 	*x = Writer{}
-	mi := &file_frontend_proto_msgTypes[39]
+	mi := &file_frontend_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3310,7 +3470,7 @@ func (x *Writer) String() string {
 func (*Writer) ProtoMessage() {}
 
 func (x *Writer) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[39]
+	mi := &file_frontend_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3323,7 +3483,7 @@ func (x *Writer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Writer.ProtoReflect.Descriptor instead.
 func (*Writer) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{39}
+	return file_frontend_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Writer) GetUsers() [][]byte {
@@ -3355,7 +3515,7 @@ type Change struct {
 
 func (x *Change) Reset() {
 	*x = Change{}
-	mi := &file_frontend_proto_msgTypes[40]
+	mi := &file_frontend_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3367,7 +3527,7 @@ func (x *Change) String() string {
 func (*Change) ProtoMessage() {}
 
 func (x *Change) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[40]
+	mi := &file_frontend_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3380,7 +3540,7 @@ func (x *Change) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Change.ProtoReflect.Descriptor instead.
 func (*Change) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{40}
+	return file_frontend_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Change) GetKind() int32 {
@@ -3441,7 +3601,7 @@ type Previous struct {
 
 func (x *Previous) Reset() {
 	*x = Previous{}
-	mi := &file_frontend_proto_msgTypes[41]
+	mi := &file_frontend_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3453,7 +3613,7 @@ func (x *Previous) String() string {
 func (*Previous) ProtoMessage() {}
 
 func (x *Previous) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[41]
+	mi := &file_frontend_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3466,7 +3626,7 @@ func (x *Previous) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Previous.ProtoReflect.Descriptor instead.
 func (*Previous) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{41}
+	return file_frontend_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Previous) GetData() []byte {
@@ -3503,7 +3663,7 @@ type Status struct {
 
 func (x *Status) Reset() {
 	*x = Status{}
-	mi := &file_frontend_proto_msgTypes[42]
+	mi := &file_frontend_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3515,7 +3675,7 @@ func (x *Status) String() string {
 func (*Status) ProtoMessage() {}
 
 func (x *Status) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[42]
+	mi := &file_frontend_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3528,7 +3688,7 @@ func (x *Status) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Status.ProtoReflect.Descriptor instead.
 func (*Status) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{42}
+	return file_frontend_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Status) GetNodeId() string {
@@ -3676,7 +3836,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_frontend_proto_msgTypes[43]
+	mi := &file_frontend_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3688,7 +3848,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[43]
+	mi := &file_frontend_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3701,7 +3861,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{43}
+	return file_frontend_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Member) GetId() string {
@@ -3859,7 +4019,7 @@ const file_frontend_proto_rawDesc = "" +
 	"\n" +
 	"persistent\x18\x05 \x03(\fR\n" +
 	"persistent\x12\x1c\n" +
-	"\trecursive\x18\x06 \x03(\fR\trecursive\"\xbe\x03\n" +
+	"\trecursive\x18\x06 \x03(\fR\trecursive\"\xca\x04\n" +
 	"\x02Op\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\x11R\x04kind\x12\x12\n" +
 	"\x04path\x18\x02 \x01(\fR\x04path\x12\x17\n" +
@@ -3875,7 +4035,13 @@ const file_frontend_proto_rawDesc = "" +
 	"\x03ttl\x18\v \x01(\x03R\x03ttl\x12\x12\n" +
 	"\x04type\x18\f \x01(\x05R\x04type\x12-\n" +
 	"\x03who\x18\r \x01(\v2\x1b.grove.frontend.v1.IdentityR\x03who\x124\n" +
-	"\amembers\x18\x0e \x01(\v2\x1a.grove.frontend.v1.ReshapeR\amembersB\a\n" +
+	"\amembers\x18\x0e \x01(\v2\x1a.grove.frontend.v1.ReshapeR\amembers\x12\x1a\n" +
+	"\bsequence\x18\x0f \x01(\x03R\bsequence\x12\x12\n" +
+	"\x04zxid\x18\x10 \x01(\x03R\x04zxid\x12\x14\n" +
+	"\x05lease\x18\x11 \x01(\x12R\x05lease\x12\x14\n" +
+	"\x05after\x18\x12 \x01(\fR\x05after\x12\x14\n" +
+	"\x05limit\x18\x13 \x01(\x05R\x05limit\x12\x18\n" +
+	"\aparents\x18\x14 \x01(\x05R\aparentsB\a\n" +
 	"\x05_data\"q\n" +
 	"\aReshape\x12\x18\n" +
 	"\ajoining\x18\x01 \x01(\fR\ajoining\x12\x18\n" +
@@ -3888,7 +4054,7 @@ const file_frontend_proto_rawDesc = "" +
 	"\x04code\x18\x03 \x01(\x11R\x04code\x12\x12\n" +
 	"\x04zxid\x18\x04 \x01(\x12R\x04zxid\x121\n" +
 	"\x06result\x18\x05 \x01(\v2\x19.grove.frontend.v1.ResultR\x06result\x12.\n" +
-	"\x05event\x18\x06 \x01(\v2\x18.grove.frontend.v1.EventR\x05event\"\xdf\x02\n" +
+	"\x05event\x18\x06 \x01(\v2\x18.grove.frontend.v1.EventR\x05event\"\x9e\x03\n" +
 	"\x06Result\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\fR\x04path\x12\x17\n" +
 	"\x04data\x18\x02 \x01(\fH\x00R\x04data\x88\x01\x01\x12+\n" +
@@ -3898,8 +4064,18 @@ const file_frontend_proto_rawDesc = "" +
 	"\x05multi\x18\x06 \x03(\v2\x1b.grove.frontend.v1.OpResultR\x05multi\x12\x14\n" +
 	"\x05count\x18\a \x01(\x05R\x05count\x12-\n" +
 	"\x03who\x18\b \x03(\v2\x1b.grove.frontend.v1.IdentityR\x03who\x124\n" +
-	"\arefusal\x18\t \x01(\v2\x1a.grove.frontend.v1.RefusalR\arefusalB\a\n" +
-	"\x05_data\"w\n" +
+	"\arefusal\x18\t \x01(\v2\x1a.grove.frontend.v1.RefusalR\arefusal\x12=\n" +
+	"\n" +
+	"attributes\x18\n" +
+	" \x01(\v2\x1d.grove.frontend.v1.AttributesR\n" +
+	"attributesB\a\n" +
+	"\x05_data\"n\n" +
+	"\n" +
+	"Attributes\x12\x1a\n" +
+	"\bsequence\x18\x01 \x01(\x03R\bsequence\x12\x10\n" +
+	"\x03ttl\x18\x02 \x01(\x03R\x03ttl\x12\x14\n" +
+	"\x05lease\x18\x03 \x01(\x03R\x05lease\x12\x1c\n" +
+	"\tcontainer\x18\x04 \x01(\bR\tcontainer\"w\n" +
 	"\aRefusal\x12\x1c\n" +
 	"\tvalidator\x18\x01 \x01(\fR\tvalidator\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\fR\x06reason\x12\x0e\n" +
@@ -3980,9 +4156,21 @@ const file_frontend_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04addr\x18\x02 \x01(\tR\x04addr\x12\x18\n" +
 	"\aclients\x18\x03 \x01(\tR\aclients\x12\x1a\n" +
-	"\bobserver\x18\x04 \x01(\bR\bobserver*\xef\x04\n" +
+	"\bobserver\x18\x04 \x01(\bR\bobserver*\xba\x06\n" +
 	"\x06OpKind\x12\v\n" +
-	"\aOP_NONE\x10\x00\x12\r\n" +
+	"\aOP_NONE\x10\x00\x12\x10\n" +
+	"\vOP_GET_NODE\x10\xe9\a\x12\x16\n" +
+	"\x11OP_RAISE_SEQUENCE\x10\xea\a\x12\v\n" +
+	"\x06OP_PUT\x10\xeb\a\x12\x13\n" +
+	"\x0eOP_DELETE_TREE\x10\xec\a\x12\x15\n" +
+	"\x10OP_LIST_CHILDREN\x10\xed\a\x12\x12\n" +
+	"\rOP_CHECK_ZXID\x10\xee\a\x12\x14\n" +
+	"\x0fOP_CHECK_ABSENT\x10\xef\a\x12\x13\n" +
+	"\x0eOP_CHECK_BELOW\x10\xf0\a\x12\x13\n" +
+	"\x0eOP_GRANT_LEASE\x10\xf1\a\x12\x13\n" +
+	"\x0eOP_RENEW_LEASE\x10\xf2\a\x12\x14\n" +
+	"\x0fOP_REVOKE_LEASE\x10\xf3\a\x12\x11\n" +
+	"\fOP_GET_LEASE\x10\xf4\a\x12\r\n" +
 	"\tOP_CREATE\x10\x01\x12\r\n" +
 	"\tOP_DELETE\x10\x02\x12\r\n" +
 	"\tOP_EXISTS\x10\x03\x12\x0f\n" +
@@ -4015,9 +4203,7 @@ const file_frontend_proto_rawDesc = "" +
 	"\fOP_ADD_WATCH\x10j\x12\x0f\n" +
 	"\vOP_WHO_AM_I\x10k\x12\x1d\n" +
 	"\x10OP_CLOSE_SESSION\x10\xf5\xff\xff\xff\xff\xff\xff\xff\xff\x01\x12\x15\n" +
-	"\bOP_ERROR\x10\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01\x12\x10\n" +
-	"\vOP_GET_NODE\x10\xe9\a\x12\x16\n" +
-	"\x11OP_RAISE_SEQUENCE\x10\xea\a*\xec\x01\n" +
+	"\bOP_ERROR\x10\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01*\xec\x01\n" +
 	"\n" +
 	"CreateMode\x12\x13\n" +
 	"\x0fMODE_PERSISTENT\x10\x00\x12\x12\n" +
@@ -4028,7 +4214,7 @@ const file_frontend_proto_rawDesc = "" +
 	"\bMODE_TTL\x10\x05\x12\x17\n" +
 	"\x13MODE_TTL_SEQUENTIAL\x10\x06\x12\x17\n" +
 	"\x12MODE_EPHEMERAL_TTL\x10\x81\x02\x12\"\n" +
-	"\x1dMODE_EPHEMERAL_TTL_SEQUENTIAL\x10\x83\x02*\xa2\x06\n" +
+	"\x1dMODE_EPHEMERAL_TTL_SEQUENTIAL\x10\x83\x02*\xdb\x06\n" +
 	"\x04Code\x12\v\n" +
 	"\aCODE_OK\x10\x00\x12\x1e\n" +
 	"\x11CODE_SYSTEM_ERROR\x10\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01\x12'\n" +
@@ -4053,7 +4239,9 @@ const file_frontend_proto_rawDesc = "" +
 	"\x0fCODE_NO_WATCHER\x10\x87\xff\xff\xff\xff\xff\xff\xff\xff\x01\x12#\n" +
 	"\x16CODE_RECONFIG_DISABLED\x10\x85\xff\xff\xff\xff\xff\xff\xff\xff\x01\x12\x1f\n" +
 	"\x12CODE_AUTH_REQUIRED\x10\x84\xff\xff\xff\xff\xff\xff\xff\xff\x01\x12 \n" +
-	"\x13CODE_QUOTA_EXCEEDED\x10\x83\xff\xff\xff\xff\xff\xff\xff\xff\x01*y\n" +
+	"\x13CODE_QUOTA_EXCEEDED\x10\x83\xff\xff\xff\xff\xff\xff\xff\xff\x01\x12\x1a\n" +
+	"\rCODE_NO_LEASE\x10\x97\xf8\xff\xff\xff\xff\xff\xff\xff\x01\x12\x1b\n" +
+	"\x0eCODE_TOO_LARGE\x10\x96\xf8\xff\xff\xff\xff\xff\xff\xff\x01*y\n" +
 	"\tWatchType\x12\x0e\n" +
 	"\n" +
 	"WATCH_NONE\x10\x00\x12\x12\n" +
@@ -4108,7 +4296,7 @@ func file_frontend_proto_rawDescGZIP() []byte {
 }
 
 var file_frontend_proto_enumTypes = make([]protoimpl.EnumInfo, 8)
-var file_frontend_proto_msgTypes = make([]protoimpl.MessageInfo, 45)
+var file_frontend_proto_msgTypes = make([]protoimpl.MessageInfo, 46)
 var file_frontend_proto_goTypes = []any{
 	(OpKind)(0),              // 0: grove.frontend.v1.OpKind
 	(CreateMode)(0),          // 1: grove.frontend.v1.CreateMode
@@ -4152,21 +4340,22 @@ var file_frontend_proto_goTypes = []any{
 	(*Reshape)(nil),          // 39: grove.frontend.v1.Reshape
 	(*Message)(nil),          // 40: grove.frontend.v1.Message
 	(*Result)(nil),           // 41: grove.frontend.v1.Result
-	(*Refusal)(nil),          // 42: grove.frontend.v1.Refusal
-	(*OpResult)(nil),         // 43: grove.frontend.v1.OpResult
-	(*Event)(nil),            // 44: grove.frontend.v1.Event
-	(*Stat)(nil),             // 45: grove.frontend.v1.Stat
-	(*Transaction)(nil),      // 46: grove.frontend.v1.Transaction
-	(*Writer)(nil),           // 47: grove.frontend.v1.Writer
-	(*Change)(nil),           // 48: grove.frontend.v1.Change
-	(*Previous)(nil),         // 49: grove.frontend.v1.Previous
-	(*Status)(nil),           // 50: grove.frontend.v1.Status
-	(*Member)(nil),           // 51: grove.frontend.v1.Member
-	nil,                      // 52: grove.frontend.v1.Metric.LabelsEntry
+	(*Attributes)(nil),       // 42: grove.frontend.v1.Attributes
+	(*Refusal)(nil),          // 43: grove.frontend.v1.Refusal
+	(*OpResult)(nil),         // 44: grove.frontend.v1.OpResult
+	(*Event)(nil),            // 45: grove.frontend.v1.Event
+	(*Stat)(nil),             // 46: grove.frontend.v1.Stat
+	(*Transaction)(nil),      // 47: grove.frontend.v1.Transaction
+	(*Writer)(nil),           // 48: grove.frontend.v1.Writer
+	(*Change)(nil),           // 49: grove.frontend.v1.Change
+	(*Previous)(nil),         // 50: grove.frontend.v1.Previous
+	(*Status)(nil),           // 51: grove.frontend.v1.Status
+	(*Member)(nil),           // 52: grove.frontend.v1.Member
+	nil,                      // 53: grove.frontend.v1.Metric.LabelsEntry
 }
 var file_frontend_proto_depIdxs = []int32{
 	16, // 0: grove.frontend.v1.ReportReply.metrics:type_name -> grove.frontend.v1.Metric
-	52, // 1: grove.frontend.v1.Metric.labels:type_name -> grove.frontend.v1.Metric.LabelsEntry
+	53, // 1: grove.frontend.v1.Metric.labels:type_name -> grove.frontend.v1.Metric.LabelsEntry
 	19, // 2: grove.frontend.v1.Frame.open:type_name -> grove.frontend.v1.Open
 	21, // 3: grove.frontend.v1.Frame.submit:type_name -> grove.frontend.v1.Submit
 	23, // 4: grove.frontend.v1.Frame.follow:type_name -> grove.frontend.v1.Follow
@@ -4178,7 +4367,7 @@ var file_frontend_proto_depIdxs = []int32{
 	22, // 10: grove.frontend.v1.Frame.messages:type_name -> grove.frontend.v1.Messages
 	24, // 11: grove.frontend.v1.Frame.followed:type_name -> grove.frontend.v1.Followed
 	25, // 12: grove.frontend.v1.Frame.transactions:type_name -> grove.frontend.v1.Transactions
-	50, // 13: grove.frontend.v1.Frame.status:type_name -> grove.frontend.v1.Status
+	51, // 13: grove.frontend.v1.Frame.status:type_name -> grove.frontend.v1.Status
 	33, // 14: grove.frontend.v1.Frame.ended:type_name -> grove.frontend.v1.Ended
 	26, // 15: grove.frontend.v1.Frame.snapshot:type_name -> grove.frontend.v1.Snapshot
 	27, // 16: grove.frontend.v1.Frame.snapshotted:type_name -> grove.frontend.v1.Snapshotted
@@ -4186,8 +4375,8 @@ var file_frontend_proto_depIdxs = []int32{
 	35, // 18: grove.frontend.v1.Open.identities:type_name -> grove.frontend.v1.Identity
 	38, // 19: grove.frontend.v1.Submit.op:type_name -> grove.frontend.v1.Op
 	40, // 20: grove.frontend.v1.Messages.messages:type_name -> grove.frontend.v1.Message
-	46, // 21: grove.frontend.v1.Transactions.transactions:type_name -> grove.frontend.v1.Transaction
-	48, // 22: grove.frontend.v1.Changes.changes:type_name -> grove.frontend.v1.Change
+	47, // 21: grove.frontend.v1.Transactions.transactions:type_name -> grove.frontend.v1.Transaction
+	49, // 22: grove.frontend.v1.Changes.changes:type_name -> grove.frontend.v1.Change
 	34, // 23: grove.frontend.v1.Ended.fault:type_name -> grove.frontend.v1.Fault
 	7,  // 24: grove.frontend.v1.Fault.kinds:type_name -> grove.frontend.v1.Fault.Kind
 	35, // 25: grove.frontend.v1.ACL.identity:type_name -> grove.frontend.v1.Identity
@@ -4197,32 +4386,33 @@ var file_frontend_proto_depIdxs = []int32{
 	35, // 29: grove.frontend.v1.Op.who:type_name -> grove.frontend.v1.Identity
 	39, // 30: grove.frontend.v1.Op.members:type_name -> grove.frontend.v1.Reshape
 	41, // 31: grove.frontend.v1.Message.result:type_name -> grove.frontend.v1.Result
-	44, // 32: grove.frontend.v1.Message.event:type_name -> grove.frontend.v1.Event
-	45, // 33: grove.frontend.v1.Result.stat:type_name -> grove.frontend.v1.Stat
+	45, // 32: grove.frontend.v1.Message.event:type_name -> grove.frontend.v1.Event
+	46, // 33: grove.frontend.v1.Result.stat:type_name -> grove.frontend.v1.Stat
 	36, // 34: grove.frontend.v1.Result.acl:type_name -> grove.frontend.v1.ACL
-	43, // 35: grove.frontend.v1.Result.multi:type_name -> grove.frontend.v1.OpResult
+	44, // 35: grove.frontend.v1.Result.multi:type_name -> grove.frontend.v1.OpResult
 	35, // 36: grove.frontend.v1.Result.who:type_name -> grove.frontend.v1.Identity
-	42, // 37: grove.frontend.v1.Result.refusal:type_name -> grove.frontend.v1.Refusal
-	45, // 38: grove.frontend.v1.OpResult.stat:type_name -> grove.frontend.v1.Stat
-	48, // 39: grove.frontend.v1.Transaction.changes:type_name -> grove.frontend.v1.Change
-	47, // 40: grove.frontend.v1.Transaction.writer:type_name -> grove.frontend.v1.Writer
-	49, // 41: grove.frontend.v1.Change.previous:type_name -> grove.frontend.v1.Previous
-	51, // 42: grove.frontend.v1.Status.members:type_name -> grove.frontend.v1.Member
-	8,  // 43: grove.frontend.v1.Frontend.Describe:input_type -> grove.frontend.v1.DescribeRequest
-	10, // 44: grove.frontend.v1.Frontend.Configure:input_type -> grove.frontend.v1.ConfigureRequest
-	17, // 45: grove.frontend.v1.Frontend.Attach:input_type -> grove.frontend.v1.Packet
-	12, // 46: grove.frontend.v1.Frontend.Drain:input_type -> grove.frontend.v1.DrainRequest
-	14, // 47: grove.frontend.v1.Monitor.Report:input_type -> grove.frontend.v1.ReportRequest
-	9,  // 48: grove.frontend.v1.Frontend.Describe:output_type -> grove.frontend.v1.DescribeReply
-	11, // 49: grove.frontend.v1.Frontend.Configure:output_type -> grove.frontend.v1.ConfigureReply
-	17, // 50: grove.frontend.v1.Frontend.Attach:output_type -> grove.frontend.v1.Packet
-	13, // 51: grove.frontend.v1.Frontend.Drain:output_type -> grove.frontend.v1.DrainReply
-	15, // 52: grove.frontend.v1.Monitor.Report:output_type -> grove.frontend.v1.ReportReply
-	48, // [48:53] is the sub-list for method output_type
-	43, // [43:48] is the sub-list for method input_type
-	43, // [43:43] is the sub-list for extension type_name
-	43, // [43:43] is the sub-list for extension extendee
-	0,  // [0:43] is the sub-list for field type_name
+	43, // 37: grove.frontend.v1.Result.refusal:type_name -> grove.frontend.v1.Refusal
+	42, // 38: grove.frontend.v1.Result.attributes:type_name -> grove.frontend.v1.Attributes
+	46, // 39: grove.frontend.v1.OpResult.stat:type_name -> grove.frontend.v1.Stat
+	49, // 40: grove.frontend.v1.Transaction.changes:type_name -> grove.frontend.v1.Change
+	48, // 41: grove.frontend.v1.Transaction.writer:type_name -> grove.frontend.v1.Writer
+	50, // 42: grove.frontend.v1.Change.previous:type_name -> grove.frontend.v1.Previous
+	52, // 43: grove.frontend.v1.Status.members:type_name -> grove.frontend.v1.Member
+	8,  // 44: grove.frontend.v1.Frontend.Describe:input_type -> grove.frontend.v1.DescribeRequest
+	10, // 45: grove.frontend.v1.Frontend.Configure:input_type -> grove.frontend.v1.ConfigureRequest
+	17, // 46: grove.frontend.v1.Frontend.Attach:input_type -> grove.frontend.v1.Packet
+	12, // 47: grove.frontend.v1.Frontend.Drain:input_type -> grove.frontend.v1.DrainRequest
+	14, // 48: grove.frontend.v1.Monitor.Report:input_type -> grove.frontend.v1.ReportRequest
+	9,  // 49: grove.frontend.v1.Frontend.Describe:output_type -> grove.frontend.v1.DescribeReply
+	11, // 50: grove.frontend.v1.Frontend.Configure:output_type -> grove.frontend.v1.ConfigureReply
+	17, // 51: grove.frontend.v1.Frontend.Attach:output_type -> grove.frontend.v1.Packet
+	13, // 52: grove.frontend.v1.Frontend.Drain:output_type -> grove.frontend.v1.DrainReply
+	15, // 53: grove.frontend.v1.Monitor.Report:output_type -> grove.frontend.v1.ReportReply
+	49, // [49:54] is the sub-list for method output_type
+	44, // [44:49] is the sub-list for method input_type
+	44, // [44:44] is the sub-list for extension type_name
+	44, // [44:44] is the sub-list for extension extendee
+	0,  // [0:44] is the sub-list for field type_name
 }
 
 func init() { file_frontend_proto_init() }
@@ -4251,16 +4441,16 @@ func file_frontend_proto_init() {
 	file_frontend_proto_msgTypes[26].OneofWrappers = []any{}
 	file_frontend_proto_msgTypes[30].OneofWrappers = []any{}
 	file_frontend_proto_msgTypes[33].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[35].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[40].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[36].OneofWrappers = []any{}
 	file_frontend_proto_msgTypes[41].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[42].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_frontend_proto_rawDesc), len(file_frontend_proto_rawDesc)),
 			NumEnums:      8,
-			NumMessages:   45,
+			NumMessages:   46,
 			NumExtensions: 0,
 			NumServices:   2,
 		},
