@@ -46,7 +46,10 @@ func (s *script) Serve(ctx context.Context, _ sdk.Host) error {
 	}
 	last := s.lasts[0]
 	s.lasts = s.lasts[1:]
-	<-time.After(last)
+	select {
+	case <-time.After(last):
+	case <-ctx.Done():
+	}
 	return errors.New("crashed")
 }
 
@@ -58,7 +61,7 @@ func watch(t *testing.T, plugin *script, look func(s *Supervisor, stop func())) 
 		done := make(chan struct{})
 		go func() {
 			defer close(done)
-			s.run(ctx, nil, []*supervised{{name: "script", frontend: plugin, log: quiet}})
+			s.run(ctx, nil, []*supervised{{spec: Spec{Name: "script"}, frontend: plugin, log: quiet}})
 		}()
 		look(s, func() { cancel(); <-done })
 		cancel()
@@ -102,7 +105,8 @@ func TestStatusTellsTheStory(t *testing.T) {
 		}
 		see(0, State{State: Starting, LastError: "not up"})
 		see(1050*time.Millisecond, State{State: Waiting, LastError: "crashed"})
-		see(3500*time.Millisecond, State{State: Running, Where: "here", Restarts: 5, LastError: "crashed"})
+		see(3500*time.Millisecond, State{State: Running, Where: "here", Restarts: 5, CrashLoop: true, LastError: "crashed"})
+		see(time.Minute, State{State: Running, Where: "here", Restarts: 5, LastError: "crashed"})
 		stop()
 		see(0, State{State: Stopped, Restarts: 5, LastError: "crashed"})
 	})
@@ -125,14 +129,15 @@ func TestCrashLoopIsSeenAndForgotten(t *testing.T) {
 	})
 }
 
-func TestOldEndsAreNoCrashLoop(t *testing.T) {
-	var r recent
-	start := time.Now()
-	for i := range 10 {
-		r.add(start.Add(time.Duration(i) * 20 * time.Second))
-		if r.loop(start.Add(time.Duration(i) * 20 * time.Second)) {
-			t.Fatalf("loop after %d ends, one in 20 s", i+1)
-		}
+// A plugin that crashes every 20 seconds is in a crash loop, and one that crashes every two minutes is not.
+func TestSlowCrashLoop(t *testing.T) {
+	for lasts, want := range map[time.Duration]bool{20 * time.Second: true, 2 * time.Minute: false} {
+		watch(t, &script{lasts: slices.Repeat([]time.Duration{lasts}, 20)}, func(s *Supervisor, _ func()) {
+			<-time.After(10 * lasts)
+			if got := s.Status()[0]; got.CrashLoop != want {
+				t.Errorf("runs of %v: %+v", lasts, got)
+			}
+		})
 	}
 }
 
@@ -145,10 +150,12 @@ func (counting) Usage() plugin.Usage {
 
 func (counting) Warning() string { return "a copy is behind" }
 
+func (counting) Metrics() []sdk.Metric { return []sdk.Metric{{Name: "hits_total", Value: 2}} }
+
 func TestMetricsNameOneState(t *testing.T) {
 	registry := prometheus.NewPedanticRegistry()
 	s := New(quiet, registry)
-	s.plugins = []*supervised{{name: "a", frontend: &script{}, stopped: true}}
+	s.plugins = []*supervised{{spec: Spec{Name: "a"}, frontend: &script{}, stopped: true}}
 	families, err := registry.Gather()
 	if err != nil {
 		t.Fatal(err)
@@ -172,8 +179,8 @@ func TestMetrics(t *testing.T) {
 	up := &script{}
 	up.up.Store(true)
 	s.plugins = []*supervised{
-		{name: "a", frontend: counting{up}, running: true, restarts: 3},
-		{name: "b", frontend: &script{}},
+		{spec: Spec{Name: "a"}, frontend: counting{up}, running: true, starts: 4},
+		{spec: Spec{Name: "b"}, frontend: &script{}},
 	}
 	families, err := registry.Gather()
 	if err != nil {
@@ -190,6 +197,7 @@ func TestMetrics(t *testing.T) {
 	}
 	want := map[string]float64{
 		"grove_plugin_up a": 1, "grove_plugin_restarts_total a": 3, "grove_plugin_warning a": 1,
+		"grove_plugin_crash_loop a": 0, "grove_plugin_crash_loop b": 0, "grove_frontend_hits_total a": 2,
 		"grove_plugin_up b": 0, "grove_plugin_restarts_total b": 0, "grove_plugin_warning b": 0,
 		"grove_plugin_sessions a": 4, "grove_plugin_feed_lag_seconds a": 1.5, "grove_plugin_operations_total a": 7,
 		"grove_plugin_feeds a": 0, "grove_plugin_snapshots a": 0, "grove_plugin_messages_total a": 0,

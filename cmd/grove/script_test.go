@@ -23,6 +23,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/server"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/digest"
+	"github.com/grove-coordination/grove/sdk/plugin"
 )
 
 // TestMain forgets the variables and the profile with which the user of this shell connects to servers. The program that the
@@ -34,7 +35,7 @@ func TestMain(m *testing.M) {
 		}
 		os.Setenv(config.ClientVariable("profile"), os.DevNull)
 	}
-	testscript.Main(m, map[string]func(){"grove": main, "grove-holder": holder})
+	testscript.Main(m, map[string]func(){"grove": main, "grove-holder": holder, "grove-writing": func() { plugin.Serve(new(writingFrontend)) }})
 }
 
 // TestScript runs the stories of testdata/script: what a user types, and what he sees.
@@ -49,7 +50,7 @@ func TestServerScript(t *testing.T) {
 	testscript.Run(t, testscript.Params{
 		Dir:                 "testdata/server",
 		RequireExplicitExec: true,
-		Cmds:                map[string]func(*testscript.TestScript, bool, []string){"watches": awaitWatches, "members": awaitMembers, "audited": awaitAudited},
+		Cmds:                map[string]func(*testscript.TestScript, bool, []string){"watches": awaitWatches, "members": awaitMembers, "audited": awaitAudited, "metric": awaitMetric},
 		Setup: func(env *testscript.Env) error {
 			env.Setenv("MODULES", modules)
 			return startServer(env)
@@ -85,7 +86,7 @@ func startServer(env *testscript.Env) error {
 	told, out := io.Pipe()
 	done := make(chan error, 1)
 	go func() {
-		err := server.Run(ctx, cfg, server.Options{Out: out, Log: io.Discard, Version: version().Version})
+		err := server.Run(ctx, cfg, server.Options{Out: out, Log: io.Discard, Version: version().Version, Reload: reloadFrom(env.WorkDir)})
 		out.CloseWithError(fmt.Errorf("server: %w", io.ErrUnexpectedEOF))
 		done <- err
 	}()

@@ -104,6 +104,13 @@ groups:
         annotations:
           summary: "The frontend {{ $labels.plugin }} of {{ $labels.instance }} does not run"
           action: "Read its last error with 'curl http://{{ $labels.instance }}/status'"
+      - alert: GroveFrontendCrashLoop
+        expr: grove_plugin_crash_loop == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The frontend {{ $labels.plugin }} of {{ $labels.instance }} crashes again and again"
+          action: "Read its last error with 'grove doctor'"
       - alert: GroveNATSNotPublishing
         expr: max by (job) (grove_plugin_up{plugin="nats"}) == 0 # a member that stands by is up only while changes are published
         for: 1m

@@ -116,7 +116,15 @@ tests:
       - {series: 'grove_plugin_up{job="grove", instance="b:9180", plugin="nats"}', values: 1x9 0x9}
       - {series: 'grove_plugin_up{job="grove", instance="b:9180", plugin="redis"}', values: 1x19}
       - {series: 'grove_plugin_warning{job="grove", instance="b:9180", plugin="nats"}', values: 0 1x8 0x9}
+      - {series: 'grove_plugin_crash_loop{job="grove", instance="b:9180", plugin="redis"}', values: 1x19}
     alert_rule_test:
+      - eval_time: 8m
+        alertname: GroveFrontendCrashLoop
+        exp_alerts:
+          - exp_labels: {severity: warning, job: grove, instance: "b:9180", plugin: redis}
+            exp_annotations:
+              summary: "The frontend redis of b:9180 crashes again and again"
+              action: "Read its last error with 'grove doctor'"
       - {eval_time: 3m, alertname: GroveNATSCopyBehind}
       - {eval_time: 8m, alertname: GroveNATSNotPublishing}
       - eval_time: 8m

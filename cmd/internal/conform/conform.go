@@ -120,7 +120,10 @@ func openCore(ctx context.Context) (node *core.Node, dir string, err error) {
 		node, err = core.Open(core.Config{ID: "n1", Dir: dir, PeerListener: peer})
 	}
 	if err == nil {
-		err = until(ctx, patience, func() bool { status, err := node.Status(ctx); return err == nil && status.Serving })
+		err = until(ctx, patience, func() bool {
+			status, err := node.Status(ctx)
+			return err == nil && status.Serving && node.Level() == core.FeatureLevel
+		})
 	}
 	if err != nil {
 		return nil, "", errors.Join(fmt.Errorf("start the server for the checks: %w", err), os.RemoveAll(dir))

@@ -53,7 +53,9 @@ var faults = map[string]struct{ check, reason string }{
 
 // Each fault is found, by its check and by no other that could do without it; and a program without one conforms.
 func TestEveryCheckCanFail(t *testing.T) {
+	before := patience
 	patience = 3 * time.Second
+	t.Cleanup(func() { patience = before })
 	for fault, want := range faults {
 		t.Run(fault, func(t *testing.T) {
 			t.Parallel()
@@ -78,6 +80,7 @@ func TestEveryCheckCanFail(t *testing.T) {
 }
 
 func TestGoodProgramConforms(t *testing.T) {
+	t.Parallel()
 	for name, result := range check(t, "none") {
 		if result.Outcome != OK {
 			t.Errorf("%s: %+v", name, result)
@@ -133,6 +136,8 @@ func program(fault string) {
 	switch fault {
 	case "client":
 		client()
+	case "mirror", "subtree", "ends", "floor":
+		plugin.Serve(mirror(fault))
 	case "greets":
 		fmt.Println("welcome")
 	case "waits by hand":

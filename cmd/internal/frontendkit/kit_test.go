@@ -13,7 +13,7 @@ import (
 
 func TestNewWritesWhatItSays(t *testing.T) {
 	for language, want := range map[string][]string{
-		"go":     {"README.md", "client.go", "frontend.go", "frontend_test.go", "go.mod", "main.go"},
+		"go":     {"README.md", "frontend.go", "frontend_test.go", "go.mod", "main.go"},
 		"python": {"README.md", "client.py", "frontend.binpb", "frontend.py", "grove_frontend.py"},
 	} {
 		dir := t.TempDir()

@@ -20,6 +20,7 @@ frontend.proto. That file says what every field means.
 import base64
 import collections
 import concurrent.futures
+import contextlib
 import datetime
 import json
 import logging
@@ -27,6 +28,7 @@ import os
 import pathlib
 import queue
 import signal
+import socketserver
 import sys
 import threading
 import time
@@ -58,6 +60,7 @@ pb = collections.namedtuple("Messages", (_messages := _load()))(**_messages)
 
 # Operations and modes have ZooKeeper's numbers.
 CREATE, DELETE, EXISTS, GET, SET, CHILDREN, SYNC, PING, MULTI, CLOSE = 1, 2, 3, 4, 5, 12, 9, 11, 14, -11
+PUT, DELETE_TREE, LIST_CHILDREN = 1003, 1004, 1005  # only Grove has these; frontend.proto lists all numbers
 PERSISTENT, EPHEMERAL, SEQUENTIAL, EPHEMERAL_SEQUENTIAL = 0, 1, 2, 3
 OK, NO_NODE, NO_AUTH, BAD_VERSION, NODE_EXISTS, NOT_EMPTY, UNIMPLEMENTED = 0, -101, -102, -103, -110, -111, -6
 CREATED, CHANGED, DELETED, ACL_CHANGED = 1, 2, 3, 4  # kinds of change
@@ -95,7 +98,7 @@ class Frontend:
     """What a plugin is. Override name and serve, and configure if it takes settings."""
 
     name = "frontend"
-    where = ""  # the address that people are shown; set it when the frontend serves
+    where = ""  # the address that people are shown; set it when the frontend serves. None: it has none, and serves at once
 
     def configure(self, settings):
         """Takes the settings, once, before serve. ValueError refuses them; its text names the key."""
@@ -105,6 +108,47 @@ class Frontend:
     def serve(self, host, stop):
         """Runs until stop, a threading.Event, is set; then closes everything it opened and returns."""
         raise NotImplementedError
+
+    def check_health(self):
+        """Raises an exception if the frontend needs a restart. The server asks every 2 seconds, and restarts the frontend
+        when ten checks in a row have failed or have not returned. By default it finds blocks that hang in watchdog."""
+        if hung := sum(deadline < time.monotonic() for deadline in list(_deadlines.values())):
+            raise TimeoutError(f"handlers hang: {hung}")
+
+    def metrics(self):
+        """Returns (name, labels, value) for each metric. The server exports it as grove_frontend_NAME."""
+        return []
+
+    @contextlib.contextmanager
+    def watchdog(self, seconds):
+        """Makes check_health fail while the block of a with statement has run for longer than so many seconds."""
+        key = object()
+        _deadlines[key] = time.monotonic() + seconds
+        try:
+            yield
+        finally:
+            del _deadlines[key]
+
+    def listen_and_serve(self, address, handle, stop):
+        """Calls handle(reader, writer) in a new thread for each TCP connection to host:port, until stop is set."""
+
+        class Handler(socketserver.StreamRequestHandler):
+            def handle(self):
+                with contextlib.suppress(ConnectionError):  # the client has disconnected
+                    handle(self.rfile, self.wfile)
+
+        class Server(socketserver.ThreadingTCPServer):
+            allow_reuse_address, daemon_threads, block_on_close, request_queue_size = True, True, False, 128
+
+        host, _, port = address.rpartition(":")
+        with Server((host, int(port)), Handler) as server:
+            threading.Thread(target=server.serve_forever, args=(0.1,), daemon=True).start()
+            self.where = "%s://%s:%d" % (self.name, *server.server_address)
+            stop.wait()
+            server.shutdown()
+
+
+_deadlines = {}  # of the blocks that run in Frontend.watchdog
 
 
 class _Call:
@@ -136,7 +180,42 @@ class _Call:
         self.host._forget(self)
 
 
-class Session:
+class _Operations:
+    """The common operations, for a class with the method call."""
+
+    def get(self, path, watch=False):
+        return self.call(pb.Op(kind=GET, path=path.encode(), watch=watch))
+
+    def exists(self, path, watch=False):
+        return self.call(pb.Op(kind=EXISTS, path=path.encode(), watch=watch)).stat
+
+    def children(self, path, watch=False):
+        return [name.decode() for name in self.call(pb.Op(kind=CHILDREN, path=path.encode(), watch=watch)).children]
+
+    def set(self, path, data, version=-1):
+        return self.call(pb.Op(kind=SET, path=path.encode(), data=data, version=version)).stat
+
+    def create(self, path, data=b"", mode=PERSISTENT):
+        """Makes a node that everyone may do everything with, and returns its name."""
+        acl = pb.ACL(perms=31, identity=pb.Identity(scheme=b"world", id=b"anyone"))
+        return self.call(pb.Op(kind=CREATE, path=path.encode(), data=data, mode=mode, acl=[acl])).path.decode()
+
+    def delete(self, path, version=-1):
+        self.call(pb.Op(kind=DELETE, path=path.encode(), version=version))
+
+    def put(self, path, data, lease=0):
+        """Sets a node, or creates it and its parents with the ACL of the nearest ancestor."""
+        return self.call(pb.Op(kind=PUT, path=path.encode(), data=data, lease=lease)).stat
+
+    def delete_tree(self, path):
+        self.call(pb.Op(kind=DELETE_TREE, path=path.encode()))
+
+    def list_children(self, path, after="", limit=0):
+        """Returns a page: its multi has the path, stat and data of each child, and its count says how many follow."""
+        return self.call(pb.Op(kind=LIST_CHILDREN, path=path.encode(), after=after.encode(), limit=limit))
+
+
+class Session(_Operations):
     """A session of one client. Operations take effect, and are answered, in the order in which they are submitted."""
 
     def __init__(self, host, call, opened, on_event):
@@ -172,32 +251,15 @@ class Session:
         with self._lock:
             return self._over
 
-    def call(self, op):
+    def call(self, op, timeout=None):
         """Submits an operation and waits for its result; Failed says why there is none."""
-        reply = self.submit(op).result()
+        try:
+            reply = self.submit(op).result(timeout)
+        except concurrent.futures.TimeoutError:
+            raise Failed(f"the server does not answer within {timeout} s") from None
         if reply.code != OK:
             raise Failed(f"{op.path.decode(errors='replace')}: code {reply.code}", reply.code)
         return reply.result
-
-    def get(self, path, watch=False):
-        return self.call(pb.Op(kind=GET, path=path.encode(), watch=watch))
-
-    def exists(self, path, watch=False):
-        return self.call(pb.Op(kind=EXISTS, path=path.encode(), watch=watch)).stat
-
-    def children(self, path, watch=False):
-        return [name.decode() for name in self.call(pb.Op(kind=CHILDREN, path=path.encode(), watch=watch)).children]
-
-    def set(self, path, data, version=-1):
-        return self.call(pb.Op(kind=SET, path=path.encode(), data=data, version=version)).stat
-
-    def create(self, path, data=b"", mode=PERSISTENT):
-        """Makes a node that everyone may do everything with, and returns its name."""
-        acl = pb.ACL(perms=31, identity=pb.Identity(scheme=b"world", id=b"anyone"))
-        return self.call(pb.Op(kind=CREATE, path=path.encode(), data=data, mode=mode, acl=[acl])).path.decode()
-
-    def delete(self, path, version=-1):
-        self.call(pb.Op(kind=DELETE, path=path.encode(), version=version))
 
     def end(self):
         """Ends the session, with its ephemeral nodes."""
@@ -247,6 +309,42 @@ class Session:
                 self.submit(pb.Op(kind=PING))
             except Failed:
                 return
+
+
+class ReopeningSession(_Operations):
+    """Opens a session for the first call, and a new one when that has ended. Many threads may use it, so one is enough for
+    all clients with the same identities. Ephemeral nodes and watches end with their session. Use it in a with statement."""
+
+    _READS = (EXISTS, GET, CHILDREN, LIST_CHILDREN)
+
+    def __init__(self, host, timeout=10.0, identities=()):
+        self._open = lambda: host.open(timeout, identities)
+        self._timeout = timeout
+        self._lock = threading.Lock()  # guards _session
+        self._session = None
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        if session := self._session:
+            session.end()
+
+    def call(self, op):
+        """Works like Session.call, but waits no longer than the timeout. If the session ends under it, it repeats a read.
+        A write raises Closed then, and may have been applied."""
+        try:
+            return self._current().call(op, self._timeout)
+        except Closed:
+            if op.kind not in self._READS:
+                raise
+        return self._current().call(op, self._timeout)
+
+    def _current(self):
+        with self._lock:
+            if not self._session or self._session.over:
+                self._session = self._open()
+            return self._session
 
 
 class Stream:
@@ -374,6 +472,7 @@ class _Service:
         self.frontend, self.host = frontend, Host()
         self.stop, self.attached, self.ended, self.bye = (threading.Event() for _ in range(4))
         self.error = None
+        self._asker, self._asked = concurrent.futures.ThreadPoolExecutor(1), None
 
     def describe(self, request, context):
         return pb.DescribeReply(name=self.frontend.name)
@@ -388,6 +487,27 @@ class _Service:
     def drain(self, request, context):
         self.stop.set()
         return pb.DrainReply()
+
+    def report(self, request, context):
+        """Asks the frontend in another thread, so that it can answer while the frontend hangs."""
+        self._asked = self._asked or self._asker.submit(self._ask)
+        if not concurrent.futures.wait([self._asked], timeout=1).done:
+            return pb.ReportReply(problem="the frontend does not answer its health check")
+        asked, self._asked = self._asked, None
+        return asked.result()
+
+    def _ask(self):
+        reply = pb.ReportReply()
+        try:
+            if self.frontend.where != "":
+                self.frontend.check_health()
+        except Exception as e:
+            reply.problem = f"the health check fails: {e}"
+        try:
+            reply.metrics.extend(pb.Metric(name=name, labels=labels, value=value) for name, labels, value in self.frontend.metrics())
+        except Exception:
+            logging.exception("the metrics are left out")
+        return reply
 
     def attach(self, requests, context):
         if self.attached.is_set():
@@ -429,11 +549,11 @@ class _Service:
         self.ended.set()
 
     def _tell_ready(self):
-        told = None
+        told = object()
         while not self.stop.is_set():
             where = self.frontend.where
             if where != told:
-                ready = pb.Ready(where=where) if where else pb.Ready(why_not="starting")
+                ready = pb.Ready(where=where) if where != "" else pb.Ready(why_not="starting")
                 self.host._send(0, ready=ready)
                 told = where
             self.stop.wait(0.01)
@@ -492,6 +612,7 @@ def _methods(service):
             "Attach": grpc.stream_stream_rpc_method_handler(
                 service.attach, pb.Packet.FromString, lambda packet: packet.SerializeToString()),
         }),
+        handler("grove.frontend.v1.Monitor", {"Report": unary(service.report, pb.ReportRequest)}),
         handler("grpc.health.v1.Health", {"Check": bare(lambda request, context: b"\x08\x01")}),  # SERVING
         handler("plugin.GRPCController", {"Shutdown": bare(goodbye)}),
     )

@@ -124,4 +124,6 @@ func TestDoctorFrontends(t *testing.T) {
 		"problem nats n1 publishes nothing to NATS (crash loop): the port is taken", "ok frontends all frontends run")
 	expect(t, check(list{healthy, {Name: "redis", State: "waiting", LastError: "killed"}}, list{{Name: "nats", State: "running", Warning: "n3 is behind"}}),
 		"problem frontends n1: the frontend redis does not serve (waiting): killed", "warning nats n2: n3 is behind")
+	expect(t, check(list{{Name: "redis", State: "running", CrashLoop: true, LastError: "killed"}}),
+		"problem frontends n1: the frontend redis is in a crash loop: killed")
 }
