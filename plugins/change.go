@@ -24,6 +24,12 @@ type checker interface {
 	CheckSettings(ctx context.Context) error
 }
 
+// keeper is a frontend that can start its program again after another file has replaced it.
+type keeper interface {
+	KeepProgram()
+	ReleaseProgram()
+}
+
 // Restart stops a plugin and starts it again with the same spec. It returns nil when the plugin serves. It leaves the plugin
 // running if its file is gone or has another checksum.
 func (s *Supervisor) Restart(name string) error {
@@ -76,8 +82,10 @@ func (s *Supervisor) reload(next []*supervised) (Changes, error) {
 			return Changes{}, fmt.Errorf("%s: %w; nothing was changed", p.spec.Name, p.secrets.hideError(err))
 		}
 	}
+	forKeepers(without(old, next), keeper.KeepProgram)
 	err := s.replace(next)
 	if err == nil {
+		forKeepers(without(old, next), keeper.ReleaseProgram)
 		changes := compare(old, next)
 		s.log.Info("the plugins were reloaded", "room", "plugins", "added", changes.Added, "changed", changes.Changed, "removed", changes.Removed)
 		return changes, nil
@@ -129,6 +137,14 @@ func (s *Supervisor) replace(next []*supervised) error {
 	}
 	s.setPlugins(next)
 	return awaitAll(s.life, coming)
+}
+
+func forKeepers(plugins []*supervised, do func(keeper)) {
+	for _, p := range plugins {
+		if k, ok := p.frontend.(keeper); ok {
+			do(k)
+		}
+	}
 }
 
 func haltAll(plugins []*supervised) {

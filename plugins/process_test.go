@@ -4,10 +4,16 @@ package plugins_test
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
+	"fmt"
 	"log/slog"
 	"os"
+	"path/filepath"
+	"runtime"
 	"strconv"
+	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -39,6 +45,9 @@ func (f *idle) Ready() (string, error) {
 }
 
 func (f *idle) Serve(ctx context.Context, host sdk.Host) error {
+	if why := os.Getenv("FAIL"); why != "" {
+		return errors.New(why)
+	}
 	if _, err := host.Follow(ctx, sdk.Following{}); !errors.Is(err, sdk.CodeNoAuth) {
 		return err
 	}
@@ -79,6 +88,44 @@ func TestKilledPluginComesBack(t *testing.T) {
 	}
 	if state := s.Status()[0]; state.State != plugins.Stopped || state.Restarts != 1 {
 		t.Errorf("%+v", state)
+	}
+}
+
+// A new program with a new checksum takes the place of the old file. It fails at first, and the old program runs again.
+func TestProgramIsReplacedInPlace(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("only Linux can start a deleted program")
+	}
+	program, err := os.ReadFile("/proc/self/exe")
+	if err != nil {
+		t.Fatal(err)
+	}
+	path := filepath.Join(t.TempDir(), "idle")
+	install := func(version string) []plugins.Spec {
+		program = append(program, version...)
+		if err := errors.Join(os.WriteFile(path+".new", program, 0o755), os.Rename(path+".new", path)); err != nil {
+			t.Fatal(err)
+		}
+		return []plugins.Spec{{Name: "idle", Command: path, Args: []string{"plugin"}, SHA256: fmt.Sprintf("%x", sha256.Sum256(program))}}
+	}
+	s := plugins.New(slog.New(slog.DiscardHandler), nil)
+	var running sync.WaitGroup
+	t.Cleanup(running.Wait)
+	first := install("1")
+	running.Go(func() { _ = s.Run(t.Context(), noCore{}, first) })
+	untilRuns(t, s, 0)
+
+	second := install("2")
+	if err := s.Restart("idle"); err == nil || s.Status()[0].Restarts != 0 {
+		t.Errorf("a restart with the old checksum: %v, %+v", err, s.Status())
+	}
+	second[0].Env = []string{"FAIL=open-sesame"}
+	if _, err := s.Reload(second); !strings.HasSuffix(fmt.Sprint(err), "idle: $FAIL; the old frontends run again") {
+		t.Errorf("a reload that fails: %v", err)
+	}
+	second[0].Env = nil
+	if changes, err := s.Reload(second); err != nil || len(changes.Changed) != 1 {
+		t.Errorf("a reload: %+v, %v", changes, err)
 	}
 }
 

@@ -7,7 +7,9 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -37,6 +39,7 @@ type Client struct {
 
 	traffic traffic
 	monitor monitor
+	kept    atomic.Pointer[os.File] // see KeepProgram
 
 	mu      sync.Mutex // guards what follows
 	where   string
@@ -115,7 +118,7 @@ func (c *Client) Serve(ctx context.Context, host sdk.Host) error {
 }
 
 func (c *Client) serve(ctx context.Context, host sdk.Host) error {
-	running, err := launch(ctx, c.command, c.log)
+	running, err := launch(ctx, c.nextCommand(), c.log)
 	if err != nil {
 		return err
 	}

@@ -43,7 +43,7 @@ var _ goplugin.GRPCPlugin = (*definition)(nil)
 func (d *definition) GRPCServer(_ *goplugin.GRPCBroker, grpcServer *grpc.Server) error {
 	pluginpb.RegisterFrontendServer(grpcServer, d.server)
 	if s, ok := d.server.(*server); ok {
-		pluginpb.RegisterMonitorServer(grpcServer, &reporter{frontend: s.frontend, life: s.stopped})
+		pluginpb.RegisterMonitorServer(grpcServer, &monitorServer{frontend: s.frontend, life: s.stopped})
 	}
 	return nil
 }

@@ -49,7 +49,7 @@ func (d deadlocked) Ready() (string, error) { <-d.ctx.Done(); return "", nil }
 
 func TestOnlyAFrontendThatHangsIsEnded(t *testing.T) {
 	reportOf := func(ctx context.Context, f sdk.Frontend) reportFunc {
-		r := &reporter{frontend: f, life: ctx}
+		r := &monitorServer{frontend: f, life: ctx}
 		return func() (*pluginpb.ReportReply, error) { return r.Report(ctx, nil) }
 	}
 	hangs := func(ctx context.Context) reportFunc {

@@ -12,9 +12,9 @@ import (
 // reportWait is how long a plugin waits for its frontend before it reports that the frontend does not answer.
 const reportWait = time.Second
 
-// reporter is the plugin's end of the service Monitor. It asks the frontend in a goroutine, so that it can answer the host
+// monitorServer is the plugin's end of the service Monitor. It asks the frontend in a goroutine, so that it can answer the host
 // while the frontend hangs. That goroutine ends when the frontend has answered.
-type reporter struct {
+type monitorServer struct {
 	pluginpb.UnimplementedMonitorServer
 	frontend sdk.Frontend
 	life     context.Context // ends with the frontend
@@ -24,7 +24,7 @@ type reporter struct {
 }
 
 // Report implements pluginpb.MonitorServer.
-func (r *reporter) Report(context.Context, *pluginpb.ReportRequest) (*pluginpb.ReportReply, error) {
+func (r *monitorServer) Report(context.Context, *pluginpb.ReportRequest) (*pluginpb.ReportReply, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.pending == nil {
@@ -43,7 +43,7 @@ func (r *reporter) Report(context.Context, *pluginpb.ReportRequest) (*pluginpb.R
 
 // ask collects the frontend's health and metrics. It also calls Ready, and so finds a deadlock in many a frontend that has no
 // health check.
-func (r *reporter) ask() *pluginpb.ReportReply {
+func (r *monitorServer) ask() *pluginpb.ReportReply {
 	reply := new(pluginpb.ReportReply)
 	ready := readiness(r.frontend).GetWhyNot() == ""
 	if checker, ok := r.frontend.(sdk.HealthChecker); ok && ready {
