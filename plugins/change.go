@@ -55,9 +55,9 @@ func (s *Supervisor) Restart(name string) error {
 // Changes names the plugins that a reload has started, restarted and stopped.
 type Changes struct{ Added, Changed, Removed []string }
 
-// Reload makes specs the list of plugins, and does not touch a plugin whose spec is the same. It returns nil when all new and
-// changed plugins serve. After an error the old list is in force: Reload tries the new programs and their settings before it
-// stops anything, and starts the old plugins again if a new one fails later.
+// Reload makes specs the list of plugins, and does not touch a plugin whose spec is the same. It returns nil when all new
+// and changed plugins serve. After an error the old list is in force: Reload tries the new programs and their settings
+// before it stops anything, and starts the old plugins again if a new one fails later.
 func (s *Supervisor) Reload(specs []Spec) (Changes, error) {
 	next, err := s.prepare(specs)
 	if err != nil {

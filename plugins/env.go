@@ -10,8 +10,8 @@ import (
 
 var variableName = regexp.MustCompile(`^[A-Za-z_]\w*$`)
 
-// ParseEnv checks environment variables for [Spec.Env]. Each is NAME=VALUE, or NAME alone for the value that this process has.
-// An error never quotes a value.
+// ParseEnv checks environment variables for [Spec.Env]. Each is NAME=VALUE, or NAME alone for the value that this process
+// has. An error never quotes a value.
 func ParseEnv(variables []string) ([]string, error) {
 	var env []string
 	for _, variable := range variables {

@@ -3,8 +3,8 @@ package sdk
 import "context"
 
 // HealthChecker is a Frontend that can check whether it still answers its clients. The server asks a plugin every 2 seconds
-// while it is ready, and shows the error as a warning. It restarts the plugin when 10 checks in a row have failed or have not
-// returned. A fault that a restart does not mend belongs to [Warner].
+// while it is ready, and shows the error as a warning. It restarts the plugin when 10 checks in a row have failed or have
+// not returned. A fault that a restart does not mend belongs to [Warner].
 type HealthChecker interface {
 	// CheckHealth returns nil if the frontend's handlers work. The next call begins only after this one has returned.
 	CheckHealth(ctx context.Context) error

@@ -14,8 +14,8 @@ func (c *Client) CheckFile() error {
 	return checkPin(path, c.command.SHA256)
 }
 
-// CheckSettings starts the program, gives it its settings and stops it again. The frontend does not serve, so another process
-// of it may run meanwhile. The error says why the program did not start, or why it refused the settings.
+// CheckSettings starts the program, gives it its settings and stops it again. The frontend does not serve, so another
+// process of it may run meanwhile. The error says why the program did not start, or why it refused the settings.
 func (c *Client) CheckSettings(ctx context.Context) error {
 	running, err := launch(ctx, c.command, c.log)
 	if err != nil {

@@ -30,7 +30,7 @@
 //
 // # Goroutines
 //
-// The host has four for each plugin: a reader, which is the goroutine that calls Serve, a writer and two health checks. It has
-// two for each session, and one for each feed and each snapshot. A plugin has a reader, a writer and one that reports when
-// the frontend is ready. All of them end with the stream.
+// The host has four for each plugin: a reader, which is the goroutine that calls Serve, a writer and two health checks. It
+// has two for each session, and one for each feed and each snapshot. A plugin has a reader, a writer and one that reports
+// when the frontend is ready. All of them end with the stream.
 package plugin

@@ -34,11 +34,11 @@ type report struct {
 
 func (m *monitor) report() report { return *cmp.Or(m.latest.Load(), new(report)) }
 
-// watch asks for a report at intervals. It returns an error when the frontend must be restarted, and nil when ctx ends or the
-// plugin has no such service.
+// watch asks for a report at intervals. It returns an error when the frontend must be restarted, and nil when ctx ends or
+// the plugin has no such service.
 //
-// It counts reports and not time, and only those that the process has sent. So a machine that gives the process or the host no
-// time does not make a frontend count as hung. Nor does a server that does not serve, for which handlers may be waiting.
+// It counts reports and not time, and only those that the process has sent. So a machine that gives the process or the host
+// no time does not make a frontend count as hung. Nor does a server that does not serve, for which handlers may be waiting.
 func (m *monitor) watch(ctx context.Context, rpc pluginpb.MonitorClient, host sdk.Host) error {
 	defer m.latest.Store(nil)
 	for bad := 0; ; {

@@ -12,8 +12,8 @@ import (
 // reportWait is how long a plugin waits for its frontend before it reports that the frontend does not answer.
 const reportWait = time.Second
 
-// monitorServer is the plugin's end of the service Monitor. It asks the frontend in a goroutine, so that it can answer the host
-// while the frontend hangs. That goroutine ends when the frontend has answered.
+// monitorServer is the plugin's end of the service Monitor. It asks the frontend in a goroutine, so that it can answer the
+// host while the frontend hangs. That goroutine ends when the frontend has answered.
 type monitorServer struct {
 	pluginpb.UnimplementedMonitorServer
 	frontend sdk.Frontend
@@ -41,8 +41,8 @@ func (r *monitorServer) Report(context.Context, *pluginpb.ReportRequest) (*plugi
 	}
 }
 
-// ask collects the frontend's health and metrics. It also calls Ready, and so finds a deadlock in many a frontend that has no
-// health check.
+// ask collects the frontend's health and metrics. It also calls Ready, and so finds a deadlock in many a frontend that has
+// no health check.
 func (r *monitorServer) ask() *pluginpb.ReportReply {
 	reply := new(pluginpb.ReportReply)
 	ready := readiness(r.frontend).GetWhyNot() == ""

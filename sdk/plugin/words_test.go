@@ -90,7 +90,9 @@ func TestEveryFieldCrosses(t *testing.T) {
 	event := full[sdk.Message]()
 	event.Result = sdk.Result{}
 	across(t, event, messageAcross)
-	across(t, full[sdk.Login](), func(t *testing.T, in sdk.Login) sdk.Login {
+	asked := full[sdk.Login]()
+	asked.Frontend = "" // the server sets it, so that a plugin cannot claim the name of another
+	across(t, asked, func(t *testing.T, in sdk.Login) sdk.Login {
 		return loginOf(overWire(t, login(in), new(pluginpb.Open)))
 	})
 	now := full[sdk.Status]()

@@ -55,8 +55,8 @@ func TestSkips(t *testing.T) {
 	}
 }
 
-// mirror takes a snapshot, and follows from its zxid. "subtree" does so for a part of the tree, "ends" leaves it to the server
-// to start it again after an error, and "floor" reads all changes that the server still has instead.
+// mirror takes a snapshot, and follows from its zxid. "subtree" does so for a part of the tree, "ends" leaves it to the
+// server to start it again after an error, and "floor" reads all changes that the server still has instead.
 type mirror string
 
 func (m mirror) Name() string { return string(m) }

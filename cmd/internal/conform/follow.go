@@ -13,8 +13,8 @@ type follow struct {
 	skips bool  // the feed leaves out changes that the program wants and does not have
 }
 
-// skips reports whether a feed would leave out a change after had that passes its filters. Not every zxid is such a change. A
-// feed that begins in the future leaves out those that are yet to come.
+// skips reports whether a feed would leave out a change after had that passes its filters. Not every zxid is such a change.
+// A feed that begins in the future leaves out those that are yet to come.
 func skips(ctx context.Context, host sdk.Host, want sdk.Following, had int64) bool {
 	from := want.From
 	status, err := host.Status(ctx)

@@ -171,8 +171,8 @@ func (t *trial) follower(ctx context.Context) error {
 	return nil
 }
 
-// awaitRecovery waits until done returns true. It starts the program again whenever that has ended, as a server does. After a
-// second it plays a client, because a program may follow only on demand.
+// awaitRecovery waits until done returns true. It starts the program again whenever that has ended, as a server does. After
+// a second it plays a client, because a program may follow only on demand.
 func (t *trial) awaitRecovery(ctx context.Context, done func() bool) error {
 	const mostStarts = 3
 	doneOrOver := func() bool { return done() || t.alive() != nil }

@@ -25,8 +25,8 @@ func pluginSpecs(cfg *config.Config, relay *nats.Relay, natsMemory int64) ([]plu
 	return appendSpecs(specs, cfg.Frontends, cfg.DataDir)
 }
 
-// reloadSpecs is pluginSpecs with the frontends that the configuration has now. All other keys keep the values of cfg, and the
-// NATS frontend keeps its spec, which is the first of initial.
+// reloadSpecs is pluginSpecs with the frontends that the configuration has now. All other keys keep the values of cfg, and
+// the NATS frontend keeps its spec, which is the first of initial.
 func reloadSpecs(cfg *config.Config, initial []plugins.Spec, reload func() (config.Config, error)) ([]plugins.Spec, error) {
 	if reload == nil {
 		return initial, nil

@@ -8,7 +8,7 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// What an operator can do with frontends.
+// The actions of a FrontendRequest.
 const (
 	FrontendList    = "list"
 	FrontendRestart = "restart"

@@ -3,7 +3,8 @@ package frontends
 import "sync"
 
 // Names remembers which plugin of this server has opened a session last, for the audit log and the list of denials. The name
-// is no identity of the session: it never enters the log, so no ACL and no other member depends on it. The zero value is empty.
+// is no identity of the session: it never enters the log, so no ACL and no other member depends on it. The zero value is
+// empty.
 type Names struct{ bySession sync.Map }
 
 // Set records the plugin of a session. An empty name forgets the session.

@@ -13,8 +13,8 @@ import (
 // A request about frontends has its length in 2 bytes, big endian. The answer lasts until the connection is closed.
 const maxFrontendsAnswer = 512 << 10
 
-// AskFrontends passes an operator's request about frontends to a member, and waits for the answer until ctx ends. Both are in
-// the words of the state machine, and the request is shorter than 64 KiB. A member of release 0.2.0 or before closes the
+// AskFrontends passes an operator's request about frontends to a member, and waits for the answer until ctx ends. Both are
+// in the words of the state machine, and the request is shorter than 64 KiB. A member of release 0.2.0 or before closes the
 // connection without an answer.
 func (p *Port) AskFrontends(ctx context.Context, m cluster.Member, request []byte) ([]byte, error) {
 	conn, err := p.dial(ctx, kindFrontends, m, greetTimeout)
