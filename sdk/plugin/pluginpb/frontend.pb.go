@@ -688,7 +688,7 @@ func (x Fault_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Fault_Kind.Descriptor instead.
 func (Fault_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{26, 0}
+	return file_frontend_proto_rawDescGZIP(), []int{27, 0}
 }
 
 type DescribeRequest struct {
@@ -1721,6 +1721,7 @@ type Follow struct {
 	Kinds         []uint32               `protobuf:"varint,4,rep,packed,name=kinds,proto3" json:"kinds,omitempty"`        // of changes, as in Change.kind; none: every kind
 	Details       bool                   `protobuf:"varint,5,opt,name=details,proto3" json:"details,omitempty"`           // asks for Transaction.writer and Change.previous, which need the key feed.details
 	Backpressure  bool                   `protobuf:"varint,6,opt,name=backpressure,proto3" json:"backpressure,omitempty"` // asks the core to slow down writes rather than let this feed miss any; the operator must allow it
+	Reader        *Reader                `protobuf:"bytes,7,opt,name=reader,proto3" json:"reader,omitempty"`              // absent: the feed ignores ACLs
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1797,15 +1798,68 @@ func (x *Follow) GetBackpressure() bool {
 	return false
 }
 
+func (x *Follow) GetReader() *Reader {
+	if x != nil {
+		return x.Reader
+	}
+	return nil
+}
+
+// Reader asks for only what the ACLs let these identities read. None stand for a client without a login.
+type Reader struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Identities    []*Identity            `protobuf:"bytes,1,rep,name=identities,proto3" json:"identities,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Reader) Reset() {
+	*x = Reader{}
+	mi := &file_frontend_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Reader) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Reader) ProtoMessage() {}
+
+func (x *Reader) ProtoReflect() protoreflect.Message {
+	mi := &file_frontend_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Reader.ProtoReflect.Descriptor instead.
+func (*Reader) Descriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *Reader) GetIdentities() []*Identity {
+	if x != nil {
+		return x.Identities
+	}
+	return nil
+}
+
 type Followed struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
+	ForReader     bool                   `protobuf:"varint,1,opt,name=for_reader,json=forReader,proto3" json:"for_reader,omitempty"` // confirms Follow.reader. Release 0.2.0 ignores that field, and shows everything: close the feed then
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Followed) Reset() {
 	*x = Followed{}
-	mi := &file_frontend_proto_msgTypes[16]
+	mi := &file_frontend_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1817,7 +1871,7 @@ func (x *Followed) String() string {
 func (*Followed) ProtoMessage() {}
 
 func (x *Followed) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[16]
+	mi := &file_frontend_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1830,7 +1884,14 @@ func (x *Followed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Followed.ProtoReflect.Descriptor instead.
 func (*Followed) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{16}
+	return file_frontend_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *Followed) GetForReader() bool {
+	if x != nil {
+		return x.ForReader
+	}
+	return false
 }
 
 type Transactions struct {
@@ -1842,7 +1903,7 @@ type Transactions struct {
 
 func (x *Transactions) Reset() {
 	*x = Transactions{}
-	mi := &file_frontend_proto_msgTypes[17]
+	mi := &file_frontend_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1854,7 +1915,7 @@ func (x *Transactions) String() string {
 func (*Transactions) ProtoMessage() {}
 
 func (x *Transactions) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[17]
+	mi := &file_frontend_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1867,7 +1928,7 @@ func (x *Transactions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Transactions.ProtoReflect.Descriptor instead.
 func (*Transactions) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{17}
+	return file_frontend_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Transactions) GetTransactions() []*Transaction {
@@ -1882,13 +1943,14 @@ type Snapshot struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Path          []byte                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
 	Window        uint32                 `protobuf:"varint,2,opt,name=window,proto3" json:"window,omitempty"` // bytes
+	Reader        *Reader                `protobuf:"bytes,3,opt,name=reader,proto3" json:"reader,omitempty"`  // absent: the snapshot ignores ACLs
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Snapshot) Reset() {
 	*x = Snapshot{}
-	mi := &file_frontend_proto_msgTypes[18]
+	mi := &file_frontend_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1900,7 +1962,7 @@ func (x *Snapshot) String() string {
 func (*Snapshot) ProtoMessage() {}
 
 func (x *Snapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[18]
+	mi := &file_frontend_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1913,7 +1975,7 @@ func (x *Snapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshot.ProtoReflect.Descriptor instead.
 func (*Snapshot) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{18}
+	return file_frontend_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Snapshot) GetPath() []byte {
@@ -1930,16 +1992,24 @@ func (x *Snapshot) GetWindow() uint32 {
 	return 0
 }
 
+func (x *Snapshot) GetReader() *Reader {
+	if x != nil {
+		return x.Reader
+	}
+	return nil
+}
+
 type Snapshotted struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Zxid          int64                  `protobuf:"varint,1,opt,name=zxid,proto3" json:"zxid,omitempty"`
+	ForReader     bool                   `protobuf:"varint,2,opt,name=for_reader,json=forReader,proto3" json:"for_reader,omitempty"` // confirms Snapshot.reader, as in Followed
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Snapshotted) Reset() {
 	*x = Snapshotted{}
-	mi := &file_frontend_proto_msgTypes[19]
+	mi := &file_frontend_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1951,7 +2021,7 @@ func (x *Snapshotted) String() string {
 func (*Snapshotted) ProtoMessage() {}
 
 func (x *Snapshotted) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[19]
+	mi := &file_frontend_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1964,7 +2034,7 @@ func (x *Snapshotted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshotted.ProtoReflect.Descriptor instead.
 func (*Snapshotted) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{19}
+	return file_frontend_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Snapshotted) GetZxid() int64 {
@@ -1972,6 +2042,13 @@ func (x *Snapshotted) GetZxid() int64 {
 		return x.Zxid
 	}
 	return 0
+}
+
+func (x *Snapshotted) GetForReader() bool {
+	if x != nil {
+		return x.ForReader
+	}
+	return false
 }
 
 type Changes struct {
@@ -1983,7 +2060,7 @@ type Changes struct {
 
 func (x *Changes) Reset() {
 	*x = Changes{}
-	mi := &file_frontend_proto_msgTypes[20]
+	mi := &file_frontend_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1995,7 +2072,7 @@ func (x *Changes) String() string {
 func (*Changes) ProtoMessage() {}
 
 func (x *Changes) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[20]
+	mi := &file_frontend_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2008,7 +2085,7 @@ func (x *Changes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Changes.ProtoReflect.Descriptor instead.
 func (*Changes) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{20}
+	return file_frontend_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Changes) GetChanges() []*Change {
@@ -2026,7 +2103,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_frontend_proto_msgTypes[21]
+	mi := &file_frontend_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2038,7 +2115,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[21]
+	mi := &file_frontend_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2051,7 +2128,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{21}
+	return file_frontend_proto_rawDescGZIP(), []int{22}
 }
 
 type Close struct {
@@ -2062,7 +2139,7 @@ type Close struct {
 
 func (x *Close) Reset() {
 	*x = Close{}
-	mi := &file_frontend_proto_msgTypes[22]
+	mi := &file_frontend_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2074,7 +2151,7 @@ func (x *Close) String() string {
 func (*Close) ProtoMessage() {}
 
 func (x *Close) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[22]
+	mi := &file_frontend_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2087,7 +2164,7 @@ func (x *Close) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Close.ProtoReflect.Descriptor instead.
 func (*Close) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{22}
+	return file_frontend_proto_rawDescGZIP(), []int{23}
 }
 
 type Credit struct {
@@ -2099,7 +2176,7 @@ type Credit struct {
 
 func (x *Credit) Reset() {
 	*x = Credit{}
-	mi := &file_frontend_proto_msgTypes[23]
+	mi := &file_frontend_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2111,7 +2188,7 @@ func (x *Credit) String() string {
 func (*Credit) ProtoMessage() {}
 
 func (x *Credit) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[23]
+	mi := &file_frontend_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2124,7 +2201,7 @@ func (x *Credit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Credit.ProtoReflect.Descriptor instead.
 func (*Credit) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{23}
+	return file_frontend_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Credit) GetBytes() uint32 {
@@ -2145,7 +2222,7 @@ type Ready struct {
 
 func (x *Ready) Reset() {
 	*x = Ready{}
-	mi := &file_frontend_proto_msgTypes[24]
+	mi := &file_frontend_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2157,7 +2234,7 @@ func (x *Ready) String() string {
 func (*Ready) ProtoMessage() {}
 
 func (x *Ready) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[24]
+	mi := &file_frontend_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2170,7 +2247,7 @@ func (x *Ready) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ready.ProtoReflect.Descriptor instead.
 func (*Ready) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{24}
+	return file_frontend_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Ready) GetWhere() string {
@@ -2203,7 +2280,7 @@ type Ended struct {
 
 func (x *Ended) Reset() {
 	*x = Ended{}
-	mi := &file_frontend_proto_msgTypes[25]
+	mi := &file_frontend_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2215,7 +2292,7 @@ func (x *Ended) String() string {
 func (*Ended) ProtoMessage() {}
 
 func (x *Ended) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[25]
+	mi := &file_frontend_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2228,7 +2305,7 @@ func (x *Ended) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ended.ProtoReflect.Descriptor instead.
 func (*Ended) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{25}
+	return file_frontend_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Ended) GetFault() *Fault {
@@ -2251,7 +2328,7 @@ type Fault struct {
 
 func (x *Fault) Reset() {
 	*x = Fault{}
-	mi := &file_frontend_proto_msgTypes[26]
+	mi := &file_frontend_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2263,7 +2340,7 @@ func (x *Fault) String() string {
 func (*Fault) ProtoMessage() {}
 
 func (x *Fault) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[26]
+	mi := &file_frontend_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2276,7 +2353,7 @@ func (x *Fault) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fault.ProtoReflect.Descriptor instead.
 func (*Fault) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{26}
+	return file_frontend_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Fault) GetText() string {
@@ -2317,7 +2394,7 @@ type Identity struct {
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_frontend_proto_msgTypes[27]
+	mi := &file_frontend_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2329,7 +2406,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[27]
+	mi := &file_frontend_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2342,7 +2419,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{27}
+	return file_frontend_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Identity) GetScheme() []byte {
@@ -2369,7 +2446,7 @@ type ACL struct {
 
 func (x *ACL) Reset() {
 	*x = ACL{}
-	mi := &file_frontend_proto_msgTypes[28]
+	mi := &file_frontend_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2381,7 +2458,7 @@ func (x *ACL) String() string {
 func (*ACL) ProtoMessage() {}
 
 func (x *ACL) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[28]
+	mi := &file_frontend_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2394,7 +2471,7 @@ func (x *ACL) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ACL.ProtoReflect.Descriptor instead.
 func (*ACL) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{28}
+	return file_frontend_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ACL) GetPerms() int32 {
@@ -2425,7 +2502,7 @@ type Watches struct {
 
 func (x *Watches) Reset() {
 	*x = Watches{}
-	mi := &file_frontend_proto_msgTypes[29]
+	mi := &file_frontend_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2437,7 +2514,7 @@ func (x *Watches) String() string {
 func (*Watches) ProtoMessage() {}
 
 func (x *Watches) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[29]
+	mi := &file_frontend_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2450,7 +2527,7 @@ func (x *Watches) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watches.ProtoReflect.Descriptor instead.
 func (*Watches) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{29}
+	return file_frontend_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Watches) GetRelativeZxid() int64 {
@@ -2523,7 +2600,7 @@ type Op struct {
 
 func (x *Op) Reset() {
 	*x = Op{}
-	mi := &file_frontend_proto_msgTypes[30]
+	mi := &file_frontend_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2535,7 +2612,7 @@ func (x *Op) String() string {
 func (*Op) ProtoMessage() {}
 
 func (x *Op) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[30]
+	mi := &file_frontend_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2548,7 +2625,7 @@ func (x *Op) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Op.ProtoReflect.Descriptor instead.
 func (*Op) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{30}
+	return file_frontend_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Op) GetKind() int32 {
@@ -2703,7 +2780,7 @@ type Reshape struct {
 
 func (x *Reshape) Reset() {
 	*x = Reshape{}
-	mi := &file_frontend_proto_msgTypes[31]
+	mi := &file_frontend_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2715,7 +2792,7 @@ func (x *Reshape) String() string {
 func (*Reshape) ProtoMessage() {}
 
 func (x *Reshape) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[31]
+	mi := &file_frontend_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2728,7 +2805,7 @@ func (x *Reshape) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reshape.ProtoReflect.Descriptor instead.
 func (*Reshape) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{31}
+	return file_frontend_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Reshape) GetJoining() []byte {
@@ -2773,7 +2850,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_frontend_proto_msgTypes[32]
+	mi := &file_frontend_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2785,7 +2862,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[32]
+	mi := &file_frontend_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2798,7 +2875,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{32}
+	return file_frontend_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Message) GetCookie() uint64 {
@@ -2861,7 +2938,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_frontend_proto_msgTypes[33]
+	mi := &file_frontend_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2873,7 +2950,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[33]
+	mi := &file_frontend_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2886,7 +2963,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{33}
+	return file_frontend_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Result) GetPath() []byte {
@@ -2971,7 +3048,7 @@ type Attributes struct {
 
 func (x *Attributes) Reset() {
 	*x = Attributes{}
-	mi := &file_frontend_proto_msgTypes[34]
+	mi := &file_frontend_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2983,7 +3060,7 @@ func (x *Attributes) String() string {
 func (*Attributes) ProtoMessage() {}
 
 func (x *Attributes) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[34]
+	mi := &file_frontend_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2996,7 +3073,7 @@ func (x *Attributes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attributes.ProtoReflect.Descriptor instead.
 func (*Attributes) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{34}
+	return file_frontend_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Attributes) GetSequence() int64 {
@@ -3040,7 +3117,7 @@ type Refusal struct {
 
 func (x *Refusal) Reset() {
 	*x = Refusal{}
-	mi := &file_frontend_proto_msgTypes[35]
+	mi := &file_frontend_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3052,7 +3129,7 @@ func (x *Refusal) String() string {
 func (*Refusal) ProtoMessage() {}
 
 func (x *Refusal) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[35]
+	mi := &file_frontend_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3065,7 +3142,7 @@ func (x *Refusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusal.ProtoReflect.Descriptor instead.
 func (*Refusal) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{35}
+	return file_frontend_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Refusal) GetValidator() []byte {
@@ -3117,7 +3194,7 @@ type OpResult struct {
 
 func (x *OpResult) Reset() {
 	*x = OpResult{}
-	mi := &file_frontend_proto_msgTypes[36]
+	mi := &file_frontend_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3129,7 +3206,7 @@ func (x *OpResult) String() string {
 func (*OpResult) ProtoMessage() {}
 
 func (x *OpResult) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[36]
+	mi := &file_frontend_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3142,7 +3219,7 @@ func (x *OpResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpResult.ProtoReflect.Descriptor instead.
 func (*OpResult) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{36}
+	return file_frontend_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *OpResult) GetKind() int32 {
@@ -3198,7 +3275,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_frontend_proto_msgTypes[37]
+	mi := &file_frontend_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3210,7 +3287,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[37]
+	mi := &file_frontend_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3223,7 +3300,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{37}
+	return file_frontend_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Event) GetKind() int32 {
@@ -3266,7 +3343,7 @@ type Stat struct {
 
 func (x *Stat) Reset() {
 	*x = Stat{}
-	mi := &file_frontend_proto_msgTypes[38]
+	mi := &file_frontend_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3278,7 +3355,7 @@ func (x *Stat) String() string {
 func (*Stat) ProtoMessage() {}
 
 func (x *Stat) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[38]
+	mi := &file_frontend_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3291,7 +3368,7 @@ func (x *Stat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stat.ProtoReflect.Descriptor instead.
 func (*Stat) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{38}
+	return file_frontend_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Stat) GetCzxid() int64 {
@@ -3384,7 +3461,7 @@ type Transaction struct {
 
 func (x *Transaction) Reset() {
 	*x = Transaction{}
-	mi := &file_frontend_proto_msgTypes[39]
+	mi := &file_frontend_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3396,7 +3473,7 @@ func (x *Transaction) String() string {
 func (*Transaction) ProtoMessage() {}
 
 func (x *Transaction) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[39]
+	mi := &file_frontend_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3409,7 +3486,7 @@ func (x *Transaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Transaction.ProtoReflect.Descriptor instead.
 func (*Transaction) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{39}
+	return file_frontend_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Transaction) GetZxid() int64 {
@@ -3458,7 +3535,7 @@ type Writer struct {
 
 func (x *Writer) Reset() {
 	*x = Writer{}
-	mi := &file_frontend_proto_msgTypes[40]
+	mi := &file_frontend_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3470,7 +3547,7 @@ func (x *Writer) String() string {
 func (*Writer) ProtoMessage() {}
 
 func (x *Writer) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[40]
+	mi := &file_frontend_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3483,7 +3560,7 @@ func (x *Writer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Writer.ProtoReflect.Descriptor instead.
 func (*Writer) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{40}
+	return file_frontend_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Writer) GetUsers() [][]byte {
@@ -3515,7 +3592,7 @@ type Change struct {
 
 func (x *Change) Reset() {
 	*x = Change{}
-	mi := &file_frontend_proto_msgTypes[41]
+	mi := &file_frontend_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3527,7 +3604,7 @@ func (x *Change) String() string {
 func (*Change) ProtoMessage() {}
 
 func (x *Change) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[41]
+	mi := &file_frontend_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3540,7 +3617,7 @@ func (x *Change) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Change.ProtoReflect.Descriptor instead.
 func (*Change) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{41}
+	return file_frontend_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Change) GetKind() int32 {
@@ -3601,7 +3678,7 @@ type Previous struct {
 
 func (x *Previous) Reset() {
 	*x = Previous{}
-	mi := &file_frontend_proto_msgTypes[42]
+	mi := &file_frontend_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3613,7 +3690,7 @@ func (x *Previous) String() string {
 func (*Previous) ProtoMessage() {}
 
 func (x *Previous) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[42]
+	mi := &file_frontend_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3626,7 +3703,7 @@ func (x *Previous) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Previous.ProtoReflect.Descriptor instead.
 func (*Previous) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{42}
+	return file_frontend_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Previous) GetData() []byte {
@@ -3663,7 +3740,7 @@ type Status struct {
 
 func (x *Status) Reset() {
 	*x = Status{}
-	mi := &file_frontend_proto_msgTypes[43]
+	mi := &file_frontend_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3675,7 +3752,7 @@ func (x *Status) String() string {
 func (*Status) ProtoMessage() {}
 
 func (x *Status) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[43]
+	mi := &file_frontend_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3688,7 +3765,7 @@ func (x *Status) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Status.ProtoReflect.Descriptor instead.
 func (*Status) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{43}
+	return file_frontend_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Status) GetNodeId() string {
@@ -3836,7 +3913,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_frontend_proto_msgTypes[44]
+	mi := &file_frontend_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3848,7 +3925,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[44]
+	mi := &file_frontend_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3861,7 +3938,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{44}
+	return file_frontend_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Member) GetId() string {
@@ -3962,23 +4039,32 @@ const file_frontend_proto_rawDesc = "" +
 	"\x06cookie\x18\x01 \x01(\x04R\x06cookie\x12%\n" +
 	"\x02op\x18\x02 \x01(\v2\x15.grove.frontend.v1.OpR\x02op\"B\n" +
 	"\bMessages\x126\n" +
-	"\bmessages\x18\x01 \x03(\v2\x1a.grove.frontend.v1.MessageR\bmessages\"\x9e\x01\n" +
+	"\bmessages\x18\x01 \x03(\v2\x1a.grove.frontend.v1.MessageR\bmessages\"\xd1\x01\n" +
 	"\x06Follow\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\x03R\x04from\x12\x16\n" +
 	"\x06window\x18\x02 \x01(\rR\x06window\x12\x14\n" +
 	"\x05paths\x18\x03 \x03(\fR\x05paths\x12\x14\n" +
 	"\x05kinds\x18\x04 \x03(\rR\x05kinds\x12\x18\n" +
 	"\adetails\x18\x05 \x01(\bR\adetails\x12\"\n" +
-	"\fbackpressure\x18\x06 \x01(\bR\fbackpressure\"\n" +
+	"\fbackpressure\x18\x06 \x01(\bR\fbackpressure\x121\n" +
+	"\x06reader\x18\a \x01(\v2\x19.grove.frontend.v1.ReaderR\x06reader\"E\n" +
+	"\x06Reader\x12;\n" +
 	"\n" +
-	"\bFollowed\"R\n" +
+	"identities\x18\x01 \x03(\v2\x1b.grove.frontend.v1.IdentityR\n" +
+	"identities\")\n" +
+	"\bFollowed\x12\x1d\n" +
+	"\n" +
+	"for_reader\x18\x01 \x01(\bR\tforReader\"R\n" +
 	"\fTransactions\x12B\n" +
-	"\ftransactions\x18\x01 \x03(\v2\x1e.grove.frontend.v1.TransactionR\ftransactions\"6\n" +
+	"\ftransactions\x18\x01 \x03(\v2\x1e.grove.frontend.v1.TransactionR\ftransactions\"i\n" +
 	"\bSnapshot\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\fR\x04path\x12\x16\n" +
-	"\x06window\x18\x02 \x01(\rR\x06window\"!\n" +
+	"\x06window\x18\x02 \x01(\rR\x06window\x121\n" +
+	"\x06reader\x18\x03 \x01(\v2\x19.grove.frontend.v1.ReaderR\x06reader\"@\n" +
 	"\vSnapshotted\x12\x12\n" +
-	"\x04zxid\x18\x01 \x01(\x03R\x04zxid\">\n" +
+	"\x04zxid\x18\x01 \x01(\x03R\x04zxid\x12\x1d\n" +
+	"\n" +
+	"for_reader\x18\x02 \x01(\bR\tforReader\">\n" +
 	"\aChanges\x123\n" +
 	"\achanges\x18\x01 \x03(\v2\x19.grove.frontend.v1.ChangeR\achanges\"\x0f\n" +
 	"\rStatusRequest\"\a\n" +
@@ -4296,7 +4382,7 @@ func file_frontend_proto_rawDescGZIP() []byte {
 }
 
 var file_frontend_proto_enumTypes = make([]protoimpl.EnumInfo, 8)
-var file_frontend_proto_msgTypes = make([]protoimpl.MessageInfo, 46)
+var file_frontend_proto_msgTypes = make([]protoimpl.MessageInfo, 47)
 var file_frontend_proto_goTypes = []any{
 	(OpKind)(0),              // 0: grove.frontend.v1.OpKind
 	(CreateMode)(0),          // 1: grove.frontend.v1.CreateMode
@@ -4322,97 +4408,101 @@ var file_frontend_proto_goTypes = []any{
 	(*Submit)(nil),           // 21: grove.frontend.v1.Submit
 	(*Messages)(nil),         // 22: grove.frontend.v1.Messages
 	(*Follow)(nil),           // 23: grove.frontend.v1.Follow
-	(*Followed)(nil),         // 24: grove.frontend.v1.Followed
-	(*Transactions)(nil),     // 25: grove.frontend.v1.Transactions
-	(*Snapshot)(nil),         // 26: grove.frontend.v1.Snapshot
-	(*Snapshotted)(nil),      // 27: grove.frontend.v1.Snapshotted
-	(*Changes)(nil),          // 28: grove.frontend.v1.Changes
-	(*StatusRequest)(nil),    // 29: grove.frontend.v1.StatusRequest
-	(*Close)(nil),            // 30: grove.frontend.v1.Close
-	(*Credit)(nil),           // 31: grove.frontend.v1.Credit
-	(*Ready)(nil),            // 32: grove.frontend.v1.Ready
-	(*Ended)(nil),            // 33: grove.frontend.v1.Ended
-	(*Fault)(nil),            // 34: grove.frontend.v1.Fault
-	(*Identity)(nil),         // 35: grove.frontend.v1.Identity
-	(*ACL)(nil),              // 36: grove.frontend.v1.ACL
-	(*Watches)(nil),          // 37: grove.frontend.v1.Watches
-	(*Op)(nil),               // 38: grove.frontend.v1.Op
-	(*Reshape)(nil),          // 39: grove.frontend.v1.Reshape
-	(*Message)(nil),          // 40: grove.frontend.v1.Message
-	(*Result)(nil),           // 41: grove.frontend.v1.Result
-	(*Attributes)(nil),       // 42: grove.frontend.v1.Attributes
-	(*Refusal)(nil),          // 43: grove.frontend.v1.Refusal
-	(*OpResult)(nil),         // 44: grove.frontend.v1.OpResult
-	(*Event)(nil),            // 45: grove.frontend.v1.Event
-	(*Stat)(nil),             // 46: grove.frontend.v1.Stat
-	(*Transaction)(nil),      // 47: grove.frontend.v1.Transaction
-	(*Writer)(nil),           // 48: grove.frontend.v1.Writer
-	(*Change)(nil),           // 49: grove.frontend.v1.Change
-	(*Previous)(nil),         // 50: grove.frontend.v1.Previous
-	(*Status)(nil),           // 51: grove.frontend.v1.Status
-	(*Member)(nil),           // 52: grove.frontend.v1.Member
-	nil,                      // 53: grove.frontend.v1.Metric.LabelsEntry
+	(*Reader)(nil),           // 24: grove.frontend.v1.Reader
+	(*Followed)(nil),         // 25: grove.frontend.v1.Followed
+	(*Transactions)(nil),     // 26: grove.frontend.v1.Transactions
+	(*Snapshot)(nil),         // 27: grove.frontend.v1.Snapshot
+	(*Snapshotted)(nil),      // 28: grove.frontend.v1.Snapshotted
+	(*Changes)(nil),          // 29: grove.frontend.v1.Changes
+	(*StatusRequest)(nil),    // 30: grove.frontend.v1.StatusRequest
+	(*Close)(nil),            // 31: grove.frontend.v1.Close
+	(*Credit)(nil),           // 32: grove.frontend.v1.Credit
+	(*Ready)(nil),            // 33: grove.frontend.v1.Ready
+	(*Ended)(nil),            // 34: grove.frontend.v1.Ended
+	(*Fault)(nil),            // 35: grove.frontend.v1.Fault
+	(*Identity)(nil),         // 36: grove.frontend.v1.Identity
+	(*ACL)(nil),              // 37: grove.frontend.v1.ACL
+	(*Watches)(nil),          // 38: grove.frontend.v1.Watches
+	(*Op)(nil),               // 39: grove.frontend.v1.Op
+	(*Reshape)(nil),          // 40: grove.frontend.v1.Reshape
+	(*Message)(nil),          // 41: grove.frontend.v1.Message
+	(*Result)(nil),           // 42: grove.frontend.v1.Result
+	(*Attributes)(nil),       // 43: grove.frontend.v1.Attributes
+	(*Refusal)(nil),          // 44: grove.frontend.v1.Refusal
+	(*OpResult)(nil),         // 45: grove.frontend.v1.OpResult
+	(*Event)(nil),            // 46: grove.frontend.v1.Event
+	(*Stat)(nil),             // 47: grove.frontend.v1.Stat
+	(*Transaction)(nil),      // 48: grove.frontend.v1.Transaction
+	(*Writer)(nil),           // 49: grove.frontend.v1.Writer
+	(*Change)(nil),           // 50: grove.frontend.v1.Change
+	(*Previous)(nil),         // 51: grove.frontend.v1.Previous
+	(*Status)(nil),           // 52: grove.frontend.v1.Status
+	(*Member)(nil),           // 53: grove.frontend.v1.Member
+	nil,                      // 54: grove.frontend.v1.Metric.LabelsEntry
 }
 var file_frontend_proto_depIdxs = []int32{
 	16, // 0: grove.frontend.v1.ReportReply.metrics:type_name -> grove.frontend.v1.Metric
-	53, // 1: grove.frontend.v1.Metric.labels:type_name -> grove.frontend.v1.Metric.LabelsEntry
+	54, // 1: grove.frontend.v1.Metric.labels:type_name -> grove.frontend.v1.Metric.LabelsEntry
 	19, // 2: grove.frontend.v1.Frame.open:type_name -> grove.frontend.v1.Open
 	21, // 3: grove.frontend.v1.Frame.submit:type_name -> grove.frontend.v1.Submit
 	23, // 4: grove.frontend.v1.Frame.follow:type_name -> grove.frontend.v1.Follow
-	29, // 5: grove.frontend.v1.Frame.status_request:type_name -> grove.frontend.v1.StatusRequest
-	30, // 6: grove.frontend.v1.Frame.close:type_name -> grove.frontend.v1.Close
-	32, // 7: grove.frontend.v1.Frame.ready:type_name -> grove.frontend.v1.Ready
-	31, // 8: grove.frontend.v1.Frame.credit:type_name -> grove.frontend.v1.Credit
+	30, // 5: grove.frontend.v1.Frame.status_request:type_name -> grove.frontend.v1.StatusRequest
+	31, // 6: grove.frontend.v1.Frame.close:type_name -> grove.frontend.v1.Close
+	33, // 7: grove.frontend.v1.Frame.ready:type_name -> grove.frontend.v1.Ready
+	32, // 8: grove.frontend.v1.Frame.credit:type_name -> grove.frontend.v1.Credit
 	20, // 9: grove.frontend.v1.Frame.opened:type_name -> grove.frontend.v1.Opened
 	22, // 10: grove.frontend.v1.Frame.messages:type_name -> grove.frontend.v1.Messages
-	24, // 11: grove.frontend.v1.Frame.followed:type_name -> grove.frontend.v1.Followed
-	25, // 12: grove.frontend.v1.Frame.transactions:type_name -> grove.frontend.v1.Transactions
-	51, // 13: grove.frontend.v1.Frame.status:type_name -> grove.frontend.v1.Status
-	33, // 14: grove.frontend.v1.Frame.ended:type_name -> grove.frontend.v1.Ended
-	26, // 15: grove.frontend.v1.Frame.snapshot:type_name -> grove.frontend.v1.Snapshot
-	27, // 16: grove.frontend.v1.Frame.snapshotted:type_name -> grove.frontend.v1.Snapshotted
-	28, // 17: grove.frontend.v1.Frame.changes:type_name -> grove.frontend.v1.Changes
-	35, // 18: grove.frontend.v1.Open.identities:type_name -> grove.frontend.v1.Identity
-	38, // 19: grove.frontend.v1.Submit.op:type_name -> grove.frontend.v1.Op
-	40, // 20: grove.frontend.v1.Messages.messages:type_name -> grove.frontend.v1.Message
-	47, // 21: grove.frontend.v1.Transactions.transactions:type_name -> grove.frontend.v1.Transaction
-	49, // 22: grove.frontend.v1.Changes.changes:type_name -> grove.frontend.v1.Change
-	34, // 23: grove.frontend.v1.Ended.fault:type_name -> grove.frontend.v1.Fault
-	7,  // 24: grove.frontend.v1.Fault.kinds:type_name -> grove.frontend.v1.Fault.Kind
-	35, // 25: grove.frontend.v1.ACL.identity:type_name -> grove.frontend.v1.Identity
-	36, // 26: grove.frontend.v1.Op.acl:type_name -> grove.frontend.v1.ACL
-	37, // 27: grove.frontend.v1.Op.watches:type_name -> grove.frontend.v1.Watches
-	38, // 28: grove.frontend.v1.Op.ops:type_name -> grove.frontend.v1.Op
-	35, // 29: grove.frontend.v1.Op.who:type_name -> grove.frontend.v1.Identity
-	39, // 30: grove.frontend.v1.Op.members:type_name -> grove.frontend.v1.Reshape
-	41, // 31: grove.frontend.v1.Message.result:type_name -> grove.frontend.v1.Result
-	45, // 32: grove.frontend.v1.Message.event:type_name -> grove.frontend.v1.Event
-	46, // 33: grove.frontend.v1.Result.stat:type_name -> grove.frontend.v1.Stat
-	36, // 34: grove.frontend.v1.Result.acl:type_name -> grove.frontend.v1.ACL
-	44, // 35: grove.frontend.v1.Result.multi:type_name -> grove.frontend.v1.OpResult
-	35, // 36: grove.frontend.v1.Result.who:type_name -> grove.frontend.v1.Identity
-	43, // 37: grove.frontend.v1.Result.refusal:type_name -> grove.frontend.v1.Refusal
-	42, // 38: grove.frontend.v1.Result.attributes:type_name -> grove.frontend.v1.Attributes
-	46, // 39: grove.frontend.v1.OpResult.stat:type_name -> grove.frontend.v1.Stat
-	49, // 40: grove.frontend.v1.Transaction.changes:type_name -> grove.frontend.v1.Change
-	48, // 41: grove.frontend.v1.Transaction.writer:type_name -> grove.frontend.v1.Writer
-	50, // 42: grove.frontend.v1.Change.previous:type_name -> grove.frontend.v1.Previous
-	52, // 43: grove.frontend.v1.Status.members:type_name -> grove.frontend.v1.Member
-	8,  // 44: grove.frontend.v1.Frontend.Describe:input_type -> grove.frontend.v1.DescribeRequest
-	10, // 45: grove.frontend.v1.Frontend.Configure:input_type -> grove.frontend.v1.ConfigureRequest
-	17, // 46: grove.frontend.v1.Frontend.Attach:input_type -> grove.frontend.v1.Packet
-	12, // 47: grove.frontend.v1.Frontend.Drain:input_type -> grove.frontend.v1.DrainRequest
-	14, // 48: grove.frontend.v1.Monitor.Report:input_type -> grove.frontend.v1.ReportRequest
-	9,  // 49: grove.frontend.v1.Frontend.Describe:output_type -> grove.frontend.v1.DescribeReply
-	11, // 50: grove.frontend.v1.Frontend.Configure:output_type -> grove.frontend.v1.ConfigureReply
-	17, // 51: grove.frontend.v1.Frontend.Attach:output_type -> grove.frontend.v1.Packet
-	13, // 52: grove.frontend.v1.Frontend.Drain:output_type -> grove.frontend.v1.DrainReply
-	15, // 53: grove.frontend.v1.Monitor.Report:output_type -> grove.frontend.v1.ReportReply
-	49, // [49:54] is the sub-list for method output_type
-	44, // [44:49] is the sub-list for method input_type
-	44, // [44:44] is the sub-list for extension type_name
-	44, // [44:44] is the sub-list for extension extendee
-	0,  // [0:44] is the sub-list for field type_name
+	25, // 11: grove.frontend.v1.Frame.followed:type_name -> grove.frontend.v1.Followed
+	26, // 12: grove.frontend.v1.Frame.transactions:type_name -> grove.frontend.v1.Transactions
+	52, // 13: grove.frontend.v1.Frame.status:type_name -> grove.frontend.v1.Status
+	34, // 14: grove.frontend.v1.Frame.ended:type_name -> grove.frontend.v1.Ended
+	27, // 15: grove.frontend.v1.Frame.snapshot:type_name -> grove.frontend.v1.Snapshot
+	28, // 16: grove.frontend.v1.Frame.snapshotted:type_name -> grove.frontend.v1.Snapshotted
+	29, // 17: grove.frontend.v1.Frame.changes:type_name -> grove.frontend.v1.Changes
+	36, // 18: grove.frontend.v1.Open.identities:type_name -> grove.frontend.v1.Identity
+	39, // 19: grove.frontend.v1.Submit.op:type_name -> grove.frontend.v1.Op
+	41, // 20: grove.frontend.v1.Messages.messages:type_name -> grove.frontend.v1.Message
+	24, // 21: grove.frontend.v1.Follow.reader:type_name -> grove.frontend.v1.Reader
+	36, // 22: grove.frontend.v1.Reader.identities:type_name -> grove.frontend.v1.Identity
+	48, // 23: grove.frontend.v1.Transactions.transactions:type_name -> grove.frontend.v1.Transaction
+	24, // 24: grove.frontend.v1.Snapshot.reader:type_name -> grove.frontend.v1.Reader
+	50, // 25: grove.frontend.v1.Changes.changes:type_name -> grove.frontend.v1.Change
+	35, // 26: grove.frontend.v1.Ended.fault:type_name -> grove.frontend.v1.Fault
+	7,  // 27: grove.frontend.v1.Fault.kinds:type_name -> grove.frontend.v1.Fault.Kind
+	36, // 28: grove.frontend.v1.ACL.identity:type_name -> grove.frontend.v1.Identity
+	37, // 29: grove.frontend.v1.Op.acl:type_name -> grove.frontend.v1.ACL
+	38, // 30: grove.frontend.v1.Op.watches:type_name -> grove.frontend.v1.Watches
+	39, // 31: grove.frontend.v1.Op.ops:type_name -> grove.frontend.v1.Op
+	36, // 32: grove.frontend.v1.Op.who:type_name -> grove.frontend.v1.Identity
+	40, // 33: grove.frontend.v1.Op.members:type_name -> grove.frontend.v1.Reshape
+	42, // 34: grove.frontend.v1.Message.result:type_name -> grove.frontend.v1.Result
+	46, // 35: grove.frontend.v1.Message.event:type_name -> grove.frontend.v1.Event
+	47, // 36: grove.frontend.v1.Result.stat:type_name -> grove.frontend.v1.Stat
+	37, // 37: grove.frontend.v1.Result.acl:type_name -> grove.frontend.v1.ACL
+	45, // 38: grove.frontend.v1.Result.multi:type_name -> grove.frontend.v1.OpResult
+	36, // 39: grove.frontend.v1.Result.who:type_name -> grove.frontend.v1.Identity
+	44, // 40: grove.frontend.v1.Result.refusal:type_name -> grove.frontend.v1.Refusal
+	43, // 41: grove.frontend.v1.Result.attributes:type_name -> grove.frontend.v1.Attributes
+	47, // 42: grove.frontend.v1.OpResult.stat:type_name -> grove.frontend.v1.Stat
+	50, // 43: grove.frontend.v1.Transaction.changes:type_name -> grove.frontend.v1.Change
+	49, // 44: grove.frontend.v1.Transaction.writer:type_name -> grove.frontend.v1.Writer
+	51, // 45: grove.frontend.v1.Change.previous:type_name -> grove.frontend.v1.Previous
+	53, // 46: grove.frontend.v1.Status.members:type_name -> grove.frontend.v1.Member
+	8,  // 47: grove.frontend.v1.Frontend.Describe:input_type -> grove.frontend.v1.DescribeRequest
+	10, // 48: grove.frontend.v1.Frontend.Configure:input_type -> grove.frontend.v1.ConfigureRequest
+	17, // 49: grove.frontend.v1.Frontend.Attach:input_type -> grove.frontend.v1.Packet
+	12, // 50: grove.frontend.v1.Frontend.Drain:input_type -> grove.frontend.v1.DrainRequest
+	14, // 51: grove.frontend.v1.Monitor.Report:input_type -> grove.frontend.v1.ReportRequest
+	9,  // 52: grove.frontend.v1.Frontend.Describe:output_type -> grove.frontend.v1.DescribeReply
+	11, // 53: grove.frontend.v1.Frontend.Configure:output_type -> grove.frontend.v1.ConfigureReply
+	17, // 54: grove.frontend.v1.Frontend.Attach:output_type -> grove.frontend.v1.Packet
+	13, // 55: grove.frontend.v1.Frontend.Drain:output_type -> grove.frontend.v1.DrainReply
+	15, // 56: grove.frontend.v1.Monitor.Report:output_type -> grove.frontend.v1.ReportReply
+	52, // [52:57] is the sub-list for method output_type
+	47, // [47:52] is the sub-list for method input_type
+	47, // [47:47] is the sub-list for extension type_name
+	47, // [47:47] is the sub-list for extension extendee
+	0,  // [0:47] is the sub-list for field type_name
 }
 
 func init() { file_frontend_proto_init() }
@@ -4438,19 +4528,19 @@ func file_frontend_proto_init() {
 		(*Frame_Snapshotted)(nil),
 		(*Frame_Changes)(nil),
 	}
-	file_frontend_proto_msgTypes[26].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[30].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[33].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[36].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[41].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[27].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[31].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[34].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[37].OneofWrappers = []any{}
 	file_frontend_proto_msgTypes[42].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[43].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_frontend_proto_rawDesc), len(file_frontend_proto_rawDesc)),
 			NumEnums:      8,
-			NumMessages:   46,
+			NumMessages:   47,
 			NumExtensions: 0,
 			NumServices:   2,
 		},
