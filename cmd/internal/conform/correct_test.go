@@ -49,7 +49,7 @@ func TestSkips(t *testing.T) {
 		t.Fatal(err)
 	}
 	for pattern, want := range map[string]bool{"/conform": true, "/other/**": false} {
-		if got := skips(t.Context(), node, sdk.Following{From: zxid, Paths: []string{pattern}}, zxid-1); got != want {
+		if got := skips(t.Context(), node, node.Follow, sdk.Following{From: zxid, Paths: []string{pattern}}, zxid-1); got != want {
 			t.Errorf("%s: %v", pattern, got)
 		}
 	}
@@ -89,7 +89,12 @@ func (m mirror) follow(ctx context.Context, host sdk.Host) error {
 	if err != nil {
 		return err
 	}
-	feed, err := host.Follow(ctx, want)
+	var feed sdk.Feed
+	if m == "ends" {
+		feed, err = host.(sdk.IdentityReader).FollowAs(ctx, nil, want)
+	} else {
+		feed, err = host.Follow(ctx, want)
+	}
 	if err != nil {
 		return err
 	}

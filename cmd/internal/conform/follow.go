@@ -13,9 +13,12 @@ type follow struct {
 	skips bool  // the feed leaves out changes that the program wants and does not have
 }
 
+// feedOpener opens a feed as the program has asked for it: of all changes, or of those that an identity may read.
+type feedOpener func(context.Context, sdk.Following) (sdk.Feed, error)
+
 // skips reports whether a feed would leave out a change after had that passes its filters. Not every zxid is such a change.
 // A feed that begins in the future leaves out those that are yet to come.
-func skips(ctx context.Context, host sdk.Host, want sdk.Following, had int64) bool {
+func skips(ctx context.Context, host sdk.Host, open feedOpener, want sdk.Following, had int64) bool {
 	from := want.From
 	status, err := host.Status(ctx)
 	if err != nil || from <= had {
@@ -25,7 +28,7 @@ func skips(ctx context.Context, host sdk.Host, want sdk.Following, had int64) bo
 		return true
 	}
 	want.From = had
-	feed, err := host.Follow(ctx, want)
+	feed, err := open(ctx, want)
 	if err != nil {
 		return false // the program gets the same error
 	}

@@ -92,8 +92,21 @@ func (w *witness) Open(ctx context.Context, login sdk.Login) (sdk.Session, error
 
 // Follow implements sdk.Host.
 func (w *witness) Follow(ctx context.Context, want sdk.Following) (sdk.Feed, error) {
+	return w.follow(ctx, want, w.Host.Follow)
+}
+
+// FollowAs implements sdk.IdentityReader.
+func (w *witness) FollowAs(ctx context.Context, who []sdk.Identity, want sdk.Following) (sdk.Feed, error) {
+	host, ok := w.Host.(sdk.IdentityReader)
+	if !ok {
+		return nil, sdk.CodeUnimplemented
+	}
+	return w.follow(ctx, want, func(ctx context.Context, want sdk.Following) (sdk.Feed, error) { return host.FollowAs(ctx, who, want) })
+}
+
+func (w *witness) follow(ctx context.Context, want sdk.Following, open feedOpener) (sdk.Feed, error) {
 	had := w.last()
-	request := follow{from: want.From, had: had, skips: skips(ctx, w.Host, want, had)}
+	request := follow{from: want.From, had: had, skips: skips(ctx, w.Host, open, want, had)}
 	w.mu.Lock()
 	w.follows = append(w.follows, request)
 	held := w.held
@@ -108,7 +121,7 @@ func (w *witness) Follow(ctx context.Context, want sdk.Following) (sdk.Feed, err
 	if floor := w.lowest(); want.From < floor {
 		return nil, &sdk.CompactedError{Floor: floor}
 	}
-	feed, err := w.Host.Follow(ctx, want)
+	feed, err := open(ctx, want)
 	if err != nil {
 		return nil, err
 	}
@@ -121,7 +134,19 @@ func (w *witness) Snapshot(ctx context.Context, path string) (sdk.Snapshot, erro
 	if !ok {
 		return nil, sdk.CodeUnimplemented
 	}
-	snapshot, err := host.Snapshot(ctx, path)
+	return w.see(host.Snapshot(ctx, path))
+}
+
+// SnapshotAs implements sdk.IdentityReader.
+func (w *witness) SnapshotAs(ctx context.Context, who []sdk.Identity, path string) (sdk.Snapshot, error) {
+	host, ok := w.Host.(sdk.IdentityReader)
+	if !ok {
+		return nil, sdk.CodeUnimplemented
+	}
+	return w.see(host.SnapshotAs(ctx, who, path))
+}
+
+func (w *witness) see(snapshot sdk.Snapshot, err error) (sdk.Snapshot, error) {
 	if err != nil {
 		return nil, err
 	}
