@@ -98,7 +98,7 @@ func order(ctx context.Context, t *trial) error {
 
 // leaderChange: all sessions and feeds end, and the program serves those who come after. It may end, and be started again.
 func leaderChange(ctx context.Context, t *trial) error {
-	since, followed := len(t.witness.followed(0)), t.follows && t.witness.feeds() > 0
+	since, followed := len(t.witness.followed(0)), t.witness.feeds() > 0
 	if conn, err := t.connect(ctx); err == nil {
 		defer conn.Close()
 	}
