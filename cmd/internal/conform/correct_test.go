@@ -36,7 +36,7 @@ func TestCorrectFollowersConform(t *testing.T) {
 	all.Wait()
 }
 
-// A feed skips changes only if one of them passes its filter.
+// A feed skips changes only if one of them passes its filter, and no snapshot has shown it.
 func TestSkips(t *testing.T) {
 	node, dir, err := openCore(t.Context())
 	if err != nil {
@@ -52,6 +52,19 @@ func TestSkips(t *testing.T) {
 		if got := skips(t.Context(), node, node.Follow, sdk.Following{From: zxid, Paths: []string{pattern}}, zxid-1); got != want {
 			t.Errorf("%s: %v", pattern, got)
 		}
+	}
+	w := newWitness(node)
+	from, err := readSnapshot(t.Context(), w, "/")
+	if err != nil {
+		t.Fatal(err)
+	}
+	feed, err := w.Follow(t.Context(), sdk.Following{From: from})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer feed.Close()
+	if first := w.followed(0)[0]; first.skips {
+		t.Errorf("after a snapshot: %+v", first)
 	}
 }
 
