@@ -22,7 +22,7 @@ func (c *client) grantLease(ttl time.Duration) int64 {
 	return c.must(sdk.Op{Kind: sdk.OpGrantLease, TTL: ttl.Milliseconds()}).Result.Attributes.Lease
 }
 
-// A rule sees the creates, sets and deletes that a put, a deleteTree or a lease comes to.
+// A rule sees the creates, sets and deletes that result from a put, a deleteTree or a lease.
 func TestValidatorsJudgeCompoundWrites(t *testing.T) {
 	n := openNode(t, Config{ID: "n1"})
 	awaitLevel(t, n)

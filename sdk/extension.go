@@ -19,7 +19,7 @@ const (
 	//
 	// The node is attached to Lease: 0 for none, which detaches it, or KeepLease. Attaching needs the permission to write
 	// to the lease, and CodeNoLease says that it has ended. Changing the lease of an existing node needs the permission to
-	// delete the node. Validators and ACLs see the creates or the set that a put comes to.
+	// delete the node. Validators and ACLs see the creates or the set that result from a put.
 	OpPut OpKind = 1003
 
 	// OpDeleteTree deletes the node at Path and all below it in one transaction, or nothing. It may be part of a multi.

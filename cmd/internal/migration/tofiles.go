@@ -95,7 +95,7 @@ func (g *Given) write(f *os.File, state *core.Detached) error {
 		if sdk.Below(n.Path, sdk.LeasesRoot) {
 			return nil
 		}
-		if n.Lease != 0 { // ZooKeeper would keep it for ever, so it goes as if its lease had ended
+		if n.Lease != 0 { // ZooKeeper would never delete it, so the export acts as if its lease had ended
 			if g.Leased++; n.Stat.NumChildren == 0 {
 				return nil
 			}

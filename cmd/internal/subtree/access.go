@@ -18,13 +18,13 @@ var self = sdk.Identity{Scheme: "auth"}
 // access knows what an ACL allows to the client.
 type access struct {
 	who     []sdk.Identity // may lack some, so permits may wrongly say no, but never wrongly yes
-	grantee sdk.Identity   // the narrowest identity that stands for the client
+	grantee sdk.Identity   // the narrowest identity that matches the client
 }
 
 // access asks the server who the client is.
 func (c *Cluster) access(ctx context.Context) (access, error) {
 	me, err := c.optional(ctx, sdk.Op{Kind: sdk.OpWhoAmI})
-	if err != nil && !errors.Is(err, sdk.CodeUnimplemented) { // ZooKeeper has it from 3.7 on
+	if err != nil && !errors.Is(err, sdk.CodeUnimplemented) { // ZooKeeper knows whoAmI from 3.7 on
 		return access{}, err
 	}
 	a := access{who: me.Who, grantee: sdk.Anyone}

@@ -44,7 +44,7 @@ func (c *Cluster) optional(ctx context.Context, op sdk.Op) (result sdk.Result, e
 	return result, err
 }
 
-// Live is a node as the cluster has it.
+// Live holds a node of the running cluster.
 type Live struct {
 	Data []byte
 	ACL  []sdk.ACL // without the hashes of passwords, unless the client may change it

@@ -62,7 +62,7 @@ func (p *Plan) leaveCounter(n *pair, why string) {
 	}
 }
 
-// refusesCycle reports whether an error is a refusal of the child that raises a counter. The other steps go on then.
+// refusesCycle reports whether an error is a refusal of the child that raises a counter. The other steps continue then.
 func refusesCycle(err error) bool {
 	return errors.Is(err, sdk.CodeBadArguments) || errors.Is(err, sdk.CodeNoAuth) || errors.Is(err, sdk.CodeQuotaExceeded)
 }

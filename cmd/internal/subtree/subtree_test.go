@@ -89,7 +89,7 @@ func withSequence(path string, sequence int64) Node {
 	return Node{Path: path, Attributes: sdk.Attributes{Sequence: sequence}}
 }
 
-// A queue goes on with its next number, also where the server has none of Grove's own operations.
+// A queue continues with its next number, also where the server has none of Grove's own operations.
 func TestQueueGoesOn(t *testing.T) {
 	for _, groveOps := range []bool{true, false} {
 		s := start(t)
@@ -214,7 +214,7 @@ func TestACLPrecedesTheData(t *testing.T) {
 	}
 }
 
-// What belongs to a session, and the kind of a node with children, stay. The rest is written, and the plan says so.
+// Ephemeral nodes, and the kind of a node with children, stay. The rest is written, and the plan says so.
 func TestUnfinished(t *testing.T) {
 	s := start(t)
 	for _, path := range []string{"/a", "/a/lock", "/a/old", "/a/parent", "/a/parent/child"} {
@@ -230,7 +230,7 @@ func TestUnfinished(t *testing.T) {
 	}
 }
 
-// Somebody has made a container again as an ordinary node, with another child.
+// A client has made a container again as an ordinary node, with another child.
 func TestKindComesBackWhenTheChildrenGo(t *testing.T) {
 	s := start(t)
 	s.create("/c", sdk.ModePersistent, nil)

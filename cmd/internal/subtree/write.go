@@ -121,7 +121,7 @@ func (w *writer) writeBatches(ctx context.Context) error {
 	return nil
 }
 
-// cycleCounters goes on after a refusal, because the nodes are written by then.
+// cycleCounters continues after a refusal, because the nodes are written by then.
 func (w *writer) cycleCounters(ctx context.Context) error {
 	for i := range w.cycled {
 		switch err := w.cluster.cycle(ctx, &w.cycled[i]); {

@@ -69,8 +69,8 @@ func isCompound(op *sdk.Op) bool {
 	return op.Kind == sdk.OpPut || op.Kind == sdk.OpDeleteTree || slices.ContainsFunc(op.Ops, func(part sdk.Op) bool { return isCompound(&part) })
 }
 
-// judgeExpanded judges the plain operations that a write comes to. It reports false with a refusal that rests on nodes which
-// have changed since.
+// judgeExpanded judges the plain operations that result from a write. It reports false with a refusal that rests on nodes
+// which have changed since.
 func (a Admission) judgeExpanded(ctx context.Context, session int64, who []sdk.Identity, op *sdk.Op, pending footprint.Pending) (admit.Verdict, bool) {
 	if pending != nil && pending.Changes(footprint.Key{Aspect: footprint.Anything}) {
 		return admit.Verdict{Early: true}, true

@@ -13,7 +13,7 @@ import (
 // maxCompared limits how often the paths that a write creates are compared with those of its later operations.
 const maxCompared = 1 << 22
 
-// expansion holds the plain operations that a write comes to in one state.
+// expansion holds the plain operations that result from a write in one state.
 type expansion struct {
 	ops     []sdk.Op
 	origins []int // for each of them, the index of its operation in the write

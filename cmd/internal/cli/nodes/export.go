@@ -98,7 +98,7 @@ func impliedSequences(paths []string, live []*subtree.Live) map[string]int64 {
 	return implied
 }
 
-// exported returns a node as the file has it.
+// exported converts a node for the file.
 func exported(path string, live *subtree.Live, withoutACL bool, impliedSequence int64) (exportedNode, error) {
 	n := exportedNode{Path: path, Container: live.Container}
 	if live.Lease == 0 { // otherwise the file needs the node only for its children

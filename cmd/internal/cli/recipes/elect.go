@@ -78,7 +78,7 @@ func runAsLeader(ctx context.Context, h *holder, election recipes.Election, comm
 		election.Client = c
 		for {
 			hold, err := election.Campaign(session)
-			if errors.Is(err, recipes.ErrLost) { // somebody has deleted the node of the candidate
+			if errors.Is(err, recipes.ErrLost) { // another client has deleted the node of the candidate
 				continue
 			}
 			if err != nil {

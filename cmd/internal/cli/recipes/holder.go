@@ -29,7 +29,7 @@ const (
 // holderHelp is the part of the help that lock and elect share.
 const holderHelp = "When the command exits or this program is interrupted, all processes of the command get SIGTERM, and SIGKILL after --grace.\n" +
 	"When no server answers, or this program is paused or killed, SIGKILL comes before the session can expire: they may then\n" +
-	"have only a sixth of --session-timeout after SIGTERM, as when somebody deletes the node.\n\n" +
+	"have only a sixth of --session-timeout after SIGTERM, as when a client deletes the node.\n\n" +
 	"The variable " + tokenVariable + " has a number that is greater than that of every earlier holder."
 
 // errJobLost is in the error of a job that was ended because of its lock. The exit status cannot tell that, because a
@@ -74,7 +74,7 @@ func (h *holder) runWhileHeld(ctx context.Context, c *client.Client, hold *recip
 	lossNoticed := sync.OnceValue(time.Now)
 	job.Remaining = func() time.Duration {
 		remaining := hold.Remaining() - timeout/marginDivisor
-		if hold.Check() != nil { // somebody may have deleted the node while the session lives on
+		if hold.Check() != nil { // another client may have deleted the node while the session lives on
 			return min(remaining, job.Notice-time.Since(lossNoticed()))
 		}
 		return remaining
