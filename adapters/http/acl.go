@@ -30,10 +30,7 @@ type permissions struct {
 
 func (c *call) setACL() (any, error) {
 	var p permissions
-	if err := c.parameters(); err != nil {
-		return nil, err
-	}
-	if err := c.decode(&p); err != nil {
+	if err := c.body(&p); err != nil {
 		return nil, err
 	}
 	acl, err := aclOf(p.ACL)

@@ -30,6 +30,20 @@ type call struct {
 	stopped context.Context // ends when the server stops
 }
 
+// until returns the same request with another context, for work that outlasts the usual time for an answer.
+func (c *call) until(ctx context.Context) *call {
+	longer := *c
+	longer.ctx = ctx
+	return &longer
+}
+
+// lasting returns a context that ends when the client leaves or the server stops.
+func (c *call) lasting() (context.Context, context.CancelFunc) {
+	ctx, leave := context.WithCancel(c.r.Context())
+	forget := context.AfterFunc(c.stopped, leave)
+	return ctx, func() { forget(); leave() }
+}
+
 // mostSessionsTried is how many sessions one request uses.
 const mostSessionsTried = 3
 
@@ -65,13 +79,17 @@ func (c *call) do(op sdk.Op) (m sdk.Message, err error) {
 		if err := c.refused(&m); err != nil {
 			return err
 		}
-		return answered(m.Code, op.Path)
+		return answered(m.Code, subject(&op, m.Code))
 	})
 	return m, err
 }
 
-// refused returns why a write failed, if a validator has refused it, or the server for lack of disk space or memory.
+// refused returns why a write failed, if a validator has refused it, or the server for its feature level or for lack of disk
+// space or memory.
 func (c *call) refused(m *sdk.Message) error {
+	if m.Code == sdk.CodeUnimplemented || slices.ContainsFunc(m.Result.Multi, func(r sdk.OpResult) bool { return r.Code == sdk.CodeUnimplemented }) {
+		return errLevel
+	}
 	if code := m.Code; code == sdk.CodeSystemError {
 		if status, err := c.host.Status(c.ctx); err == nil && status.Shortage() != "" {
 			o := outcomes[code]
@@ -103,10 +121,25 @@ func (c *call) parameters(names ...string) error {
 			return bad("the parameter %q appears %d times", name, len(values))
 		}
 	}
-	if sync := c.query.Get("sync"); c.query.Has("sync") && sync != "true" && sync != "false" {
-		return bad("sync: %q is neither true nor false", sync)
+	_, err = c.flag("sync")
+	return err
+}
+
+// flag reads a parameter that is true or false; without it, false.
+func (c *call) flag(name string) (bool, error) {
+	value := c.query.Get(name)
+	if c.query.Has(name) && value != "true" && value != "false" {
+		return false, bad("%s: %q is neither true nor false", name, value)
 	}
-	return nil
+	return value == "true", nil
+}
+
+// body reads the JSON of a request that has no parameters.
+func (c *call) body(into any) error {
+	if err := c.parameters(); err != nil {
+		return err
+	}
+	return c.decode(into)
 }
 
 // path returns the parameter path, and an error without one.

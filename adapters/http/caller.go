@@ -18,6 +18,8 @@ type caller struct {
 	users int  // requests that use it; guarded by callers.mu
 	used  bool // since idle was last asked; likewise
 
+	waiters waiters
+
 	ready   chan struct{}  // closed when the session is open, or has failed to open
 	failed  error          // why it has not opened; read it when ready is closed
 	session *sdk.Caller    // likewise
@@ -29,7 +31,8 @@ func newCaller(ctx context.Context, l login) *caller {
 	return &caller{login: l, ctx: ctx, stop: stop, ready: make(chan struct{})}
 }
 
-// run opens the session. It closes the session after a while without requests, or when the server stops.
+// run opens the session and passes on its events. It closes the session after a while without requests, or when
+// the server stops.
 func (c *caller) run(p *callers, who []sdk.Identity) {
 	defer c.stop()
 	if c.failed = c.start(p.host, who); c.failed != nil {
@@ -38,12 +41,15 @@ func (c *caller) run(p *callers, who []sdk.Identity) {
 		return
 	}
 	close(c.ready)
+	defer c.waiters.end()
 	tick := time.NewTicker(c.session.Info().Timeout / 3)
 	defer tick.Stop()
 	for {
 		select {
 		case <-c.session.Done(): // as when the node has lost its leader
 			return
+		case event := <-c.session.Events():
+			c.waiters.wake(event.Path)
 		case <-c.ctx.Done():
 			c.end()
 			return

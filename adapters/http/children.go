@@ -24,20 +24,27 @@ type children struct {
 // getChildren answers with a page of names. The next page begins after the last name of this one. So a child that exists
 // from the first request to the last is in exactly one page, also when other children are created or deleted.
 func (c *call) getChildren() (any, error) {
-	if err := c.parameters("path", "after", "limit", "stat", "sync"); err != nil {
+	if err := c.parameters("path", "after", "limit", "stat", "data", "sync"); err != nil {
 		return nil, err
 	}
 	path, err := c.path()
 	if err != nil {
 		return nil, err
 	}
-	limit, err := c.number("limit", usualPage, 1, mostPage)
+	withStats, err := c.flag("stat")
 	if err != nil {
 		return nil, err
 	}
-	withStats := c.query.Get("stat")
-	if c.query.Has("stat") && withStats != "true" && withStats != "false" {
-		return nil, bad("stat: %q is neither true nor false", withStats)
+	withData, err := c.flag("data")
+	if err != nil {
+		return nil, err
+	}
+	if withData {
+		return c.getChildNodes(path, withStats)
+	}
+	limit, err := c.number("limit", usualPage, 1, mostPage)
+	if err != nil {
+		return nil, err
 	}
 	m, err := c.do(sdk.Op{Kind: sdk.OpGetChildren2, Path: path})
 	if err != nil {
@@ -51,10 +58,51 @@ func (c *call) getChildren() (any, error) {
 	if len(page.Children) < len(names) {
 		page.Next = page.Children[len(page.Children)-1]
 	}
-	if withStats == "true" {
+	if withStats {
 		page.Stats, err = c.statsOf(path, page.Children)
 	}
 	return page, err
+}
+
+// child is a node in a page, with its data and Stat, or with the error NoAuth.
+type child struct {
+	Path string `json:"path"`
+	shown
+	Stat  *stat  `json:"stat,omitempty"`
+	Error string `json:"error,omitempty"`
+}
+
+// getChildNodes answers with a page of children and their data, all as they were at one zxid.
+func (c *call) getChildNodes(path string, withStats bool) (any, error) {
+	limit, err := c.number("limit", sdk.MaxPage, 1, sdk.MaxPage)
+	if err != nil {
+		return nil, err
+	}
+	m, err := c.do(sdk.Op{Kind: sdk.OpListChildren, Path: path, After: c.query.Get("after"), Limit: int32(limit)})
+	if err != nil {
+		return nil, err
+	}
+	page := struct {
+		children
+		Zxid  int64   `json:"zxid"`
+		Nodes []child `json:"nodes"`
+	}{children{Path: path, Stat: statOf(&m.Result.Stat), Children: []string{}}, m.Zxid, []child{}}
+	for i := range m.Result.Multi {
+		r := &m.Result.Multi[i]
+		node := child{Path: r.Path, Error: outcomes[r.Code].name}
+		if r.Code == sdk.OK {
+			node.shown, node.Stat = show(r.Data, false), new(statOf(&r.Stat))
+		}
+		_, name := sdk.SplitPath(r.Path)
+		page.Children, page.Nodes = append(page.Children, name), append(page.Nodes, node)
+		if withStats {
+			page.Stats = append(page.Stats, node.Stat)
+		}
+		if m.Result.Count > 0 {
+			page.Next = name
+		}
+	}
+	return page, nil
 }
 
 // statsOf are the Stats of children.

@@ -24,6 +24,7 @@ const (
 	answerTimeout = time.Minute // for an operation; a validator that is compiled can take as long
 	maxRequests   = 256         // at a time; more wait
 	maxWatches    = 256         // requests for changes at a time
+	maxWaits      = 1024        // requests for locks at a time
 	maxCallers    = 1024        // sessions at a time
 	maxPerAddress = 60          // of them from one address
 )

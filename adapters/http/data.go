@@ -39,16 +39,19 @@ func (c *call) getData() (any, error) {
 // putData writes the body of the request to a node as it is. It takes any content type: a page of another site cannot send
 // PUT without asking first, and the server never allows that.
 func (c *call) putData() (any, error) {
-	path, version, err := c.pathAndVersion()
+	ch, create, err := c.changeInQuery("create", "lease")
 	if err != nil {
 		return nil, err
 	}
-	data, err := c.read(int64(c.cfg.MaxData))
+	if ch.Create = create; c.query.Has("lease") {
+		ch.Lease = new(c.query.Get("lease"))
+	}
+	if ch.Base64, err = c.read(int64(c.cfg.MaxData)); err != nil {
+		return nil, err
+	}
+	op, err := c.op(sdk.OpSetData, ch)
 	if err != nil {
 		return nil, err
 	}
-	if len(path)+len(data) > c.cfg.MaxData {
-		return nil, errLong(c.cfg.MaxData)
-	}
-	return c.put(sdk.Op{Kind: sdk.OpSetData, Path: path, Data: data, Version: version})
+	return c.put(op)
 }

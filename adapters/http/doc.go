@@ -19,6 +19,11 @@
 // A request for changes reads the change log of the host, and remembers only its place there. So a slow reader needs no
 // memory, and is told when changes that it has not read are no longer kept.
 //
+// # Locks
+//
+// Package internal/lock has the locks and elections. A request that waits leaves watches on the shared session, whose goroutine
+// wakes it. The server never renews a lease itself.
+//
 // # Browsers
 //
 // A page of another site must not use the login, the certificate or the network of a visitor. The server refuses requests

@@ -12,9 +12,27 @@ import (
 // reconnectDelay is how long an EventSource waits after a temporary failure.
 const reconnectDelay = time.Second
 
+// sendsEvents reports whether an address answers with server-sent events.
+func sendsEvents(path string) bool { return path == watchPath || path == observePath }
+
+// beginEvents sets the headers of an answer with events.
+func (c *call) beginEvents() {
+	c.w.Header().Set("Content-Type", "text/event-stream")
+	c.w.Header().Set("X-Accel-Buffering", "no") // a proxy must not hold events back
+}
+
+// writeEvent gives the client a limited time to read.
+func (c *call) writeEvent(text string) error {
+	if err := http.NewResponseController(c.w).SetWriteDeadline(time.Now().Add(writeTimeout)); err != nil {
+		return err
+	}
+	_, err := c.w.Write([]byte(text))
+	return err
+}
+
 // isEventSource reports whether a request for changes comes from a browser's EventSource, or a client like it.
 func isEventSource(r *http.Request) bool {
-	return r.URL.Path == watchPath && strings.Contains(strings.Join(r.Header.Values("Accept"), ","), "text/event-stream")
+	return sendsEvents(r.URL.Path) && strings.Contains(strings.Join(r.Header.Values("Accept"), ","), "text/event-stream")
 }
 
 // askToReconnect reports a temporary failure to an EventSource. Such a client gives up after any status but 200, and
@@ -27,8 +45,8 @@ func (c *call) askToReconnect(f *failure) {
 		id = fmt.Sprintf("id: %d\n", last)
 	}
 	text, _ := json.Marshal(problem{f.name, f.message}) // strings always marshal
-	c.w.Header().Set("Content-Type", "text/event-stream")
-	if _, err := fmt.Fprintf(c.w, "retry: %d\n%sevent: unavailable\ndata: %s\n\n", reconnectDelay.Milliseconds(), id, text); err != nil {
+	c.beginEvents()
+	if err := c.writeEvent(fmt.Sprintf("retry: %d\n%sevent: unavailable\ndata: %s\n\n", reconnectDelay.Milliseconds(), id, text)); err != nil {
 		c.log.Debug("a client that watches is gone", "error", err)
 	}
 }

@@ -50,6 +50,19 @@ var outcomes = map[sdk.Code]struct {
 	sdk.CodeNotReadOnly:             {"NotReadOnly", http.StatusServiceUnavailable},
 	sdk.CodeAuthRequired:            {"AuthRequired", http.StatusUnauthorized},
 	sdk.CodeQuotaExceeded:           {"QuotaExceeded", http.StatusInsufficientStorage},
+	sdk.CodeNoLease:                 {"NoLease", http.StatusNotFound},
+	sdk.CodeTooLarge:                {"TooLarge", http.StatusRequestEntityTooLarge},
+}
+
+// subject returns what the code of an operation is about: its path, its lease, or both.
+func subject(op *sdk.Op, code sdk.Code) string {
+	switch {
+	case op.Lease > 0 && (op.Path == "" || code == sdk.CodeNoLease):
+		return "lease " + leaseID(op.Lease)
+	case op.Lease > 0 && code == sdk.CodeNoAuth:
+		return op.Path + " or lease " + leaseID(op.Lease)
+	}
+	return op.Path
 }
 
 // answered is what a caller gets for a code about a path, or nil for OK.
@@ -81,6 +94,10 @@ var (
 		"there is no answer yet; a write may still be applied"}
 	errEnded = &failure{http.StatusServiceUnavailable, "ConnectionLoss", "the server has lost its leader; nothing was changed"}
 	errBusy  = &failure{http.StatusServiceUnavailable, "Busy", "the server has too many callers at the moment; try again"}
+
+	errStopping = &failure{http.StatusServiceUnavailable, "ConnectionLoss", "the server stops; repeat the request at another member"}
+	errLevel    = &failure{http.StatusNotImplemented, "Unimplemented",
+		"the request needs feature level 3, which 'grove member upgrade' turns on"}
 )
 
 // explained is any error as a failure. Faults of the server, which the caller cannot help, are said to be such.

@@ -29,6 +29,18 @@ var routes = []route{
 	{http.MethodPut, "/v1/acl", (*call).setACL},
 	{http.MethodPost, "/v1/multi", (*call).multi},
 	{http.MethodGet, watchPath, (*call).watch},
+	{http.MethodPost, "/v1/lease", (*call).grantLease},
+	{http.MethodPut, "/v1/lease", (*call).renewLease},
+	{http.MethodDelete, "/v1/lease", (*call).revokeLease},
+	{http.MethodGet, "/v1/lease", (*call).getLease},
+	{http.MethodPost, lockPath, (*call).acquire},
+	{http.MethodDelete, lockPath, (*call).release},
+	{http.MethodGet, lockPath, (*call).getHolder},
+	{http.MethodPost, electionPath, (*call).acquire},
+	{http.MethodPut, electionPath, (*call).proclaim},
+	{http.MethodDelete, electionPath, (*call).release},
+	{http.MethodGet, electionPath, (*call).getHolder},
+	{http.MethodGet, observePath, (*call).observe},
 	{http.MethodGet, "/v1/history", (*call).getHistory},
 	{http.MethodGet, "/v1/version", (*call).getVersion},
 	{http.MethodGet, "/v1/diff", (*call).getDiff},
@@ -102,8 +114,11 @@ func (c *call) take(route route) (err error) {
 		return err
 	}
 	places := c.requests
-	if route.path == watchPath {
+	switch {
+	case sendsEvents(route.path):
 		places = c.watches
+	case route.method == http.MethodPost && (route.path == lockPath || route.path == electionPath):
+		places = c.waits
 	}
 	select {
 	case places <- struct{}{}:

@@ -41,7 +41,7 @@ func open(t testing.TB, cfg core.Config) *core.Node {
 	})
 	await(t, func() bool {
 		status, err := node.Status(t.Context())
-		return err == nil && status.Serving
+		return err == nil && status.Serving && node.Level() == core.FeatureLevel
 	})
 	return node
 }

@@ -14,21 +14,19 @@ type transaction struct {
 // kinds are the operations of a transaction by name.
 var kinds = map[string]sdk.OpKind{
 	"create": sdk.OpCreate2, "set": sdk.OpSetData, "delete": sdk.OpDelete, "check": sdk.OpCheck,
+	"put": sdk.OpPut, "delete_tree": sdk.OpDeleteTree,
 }
 
 func (c *call) multi() (any, error) {
 	var t transaction
-	if err := c.parameters(); err != nil {
-		return nil, err
-	}
-	if err := c.decode(&t); err != nil {
+	if err := c.body(&t); err != nil {
 		return nil, err
 	}
 	multi, size := sdk.Op{Kind: sdk.OpMulti}, 0
 	for i := range t.Ops {
 		kind, known := kinds[t.Ops[i].Op]
 		if !known {
-			return nil, bad("ops[%d].op: %q is none of create, set, delete, check", i, t.Ops[i].Op)
+			return nil, bad("ops[%d].op: %q is none of create, set, delete, check, put, delete_tree", i, t.Ops[i].Op)
 		}
 		op, err := c.op(kind, &t.Ops[i])
 		if err != nil {
@@ -44,11 +42,11 @@ func (c *call) multi() (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return results(&m, multi.Ops)
+	return t.results(&m, multi.Ops)
 }
 
-// results is the answer to a transaction: the error of the operation that has failed, or the outcome of each.
-func results(m *sdk.Message, ops []sdk.Op) (any, error) {
+// results returns the answer to a transaction: the error of the operation that has failed, or the outcome of each.
+func (t *transaction) results(m *sdk.Message, ops []sdk.Op) (any, error) {
 	done := struct {
 		Zxid    int64     `json:"zxid"`
 		Results []outcome `json:"results"`
@@ -56,7 +54,7 @@ func results(m *sdk.Message, ops []sdk.Op) (any, error) {
 	for i := range m.Result.Multi {
 		r := &m.Result.Multi[i]
 		if r.Code != sdk.OK && r.Code != sdk.CodeRuntimeInconsistency {
-			f := answered(r.Code, ops[i].Path).(*failure)
+			f := t.Ops[i].failure(r.Code, &ops[i])
 			return nil, &failure{f.status, f.name, fmt.Sprintf("ops[%d]: %s; nothing was changed", i, f.message)}
 		}
 		done.Results[i].Path = or(r.Path, ops[i].Path)

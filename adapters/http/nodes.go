@@ -35,10 +35,13 @@ type change struct {
 	Op   string `json:"op"` // only in a multi
 	Path string `json:"path"`
 	content
-	Mode    string  `json:"mode"`    // create; see modes
+	Mode    string  `json:"mode"`    // create, put; see modes
 	TTL     *int64  `json:"ttl"`     // create with a time to live: milliseconds
-	ACL     []entry `json:"acl"`     // create
+	ACL     []entry `json:"acl"`     // create, put
 	Version *int32  `json:"version"` // set, delete, check: of the data; none or -1: any
+	Create  bool    `json:"create"`  // set: it is a put
+	Lease   *string `json:"lease"`   // put
+	condition
 }
 
 // modes are the kinds of nodes that a request can create. An ephemeral node would belong to a session that
@@ -50,6 +53,9 @@ var modes = map[string]sdk.CreateMode{
 
 // op makes an operation of a change. Keys that do not belong to the kind are an error.
 func (c *call) op(kind sdk.OpKind, ch *change) (op sdk.Op, err error) {
+	if ch.Create && kind == sdk.OpSetData {
+		kind = sdk.OpPut
+	}
 	op = sdk.Op{Kind: kind, Path: ch.Path, Version: sdk.AnyVersion}
 	if ch.Version != nil {
 		op.Version = *ch.Version
@@ -57,8 +63,15 @@ func (c *call) op(kind sdk.OpKind, ch *change) (op sdk.Op, err error) {
 	if op.Data, err = ch.bytes(); err != nil {
 		return op, err
 	}
-	creates := kind == sdk.OpCreate2
+	if err := ch.apply(&op, ch.Version != nil); err != nil {
+		return op, err
+	}
+	creates := kind == sdk.OpCreate2 || kind == sdk.OpPut
 	switch {
+	case kind != sdk.OpPut && (ch.Create || ch.Lease != nil):
+		return op, bad("%s: create is for a node that is set, and lease for one that is put or set with create", ch.Path)
+	case (kind == sdk.OpPut || kind == sdk.OpDeleteTree) && ch.Version != nil:
+		return op, bad("%s: a version cannot be used with create, put or the delete of a subtree; use a check in /v1/multi", ch.Path)
 	case !creates && (ch.Mode != "" || ch.TTL != nil || ch.ACL != nil):
 		return op, bad("%s: mode, ttl and acl are for a node that is created", ch.Path)
 	case creates && ch.Version != nil:
@@ -67,6 +80,8 @@ func (c *call) op(kind sdk.OpKind, ch *change) (op sdk.Op, err error) {
 		return op, bad("%s: data is for a node that is created or set", ch.Path)
 	case len(ch.Path)+len(op.Data) > c.cfg.MaxData:
 		return op, errLong(c.cfg.MaxData)
+	case kind == sdk.OpPut:
+		return op, putting(&op, ch)
 	case creates:
 		return op, creation(&op, ch)
 	}
@@ -99,10 +114,34 @@ func creation(op *sdk.Op, ch *change) (err error) {
 			return err
 		}
 	}
-	if mode.Sequential() {
-		return validPath(ch.Path + "0") // the name may be the number alone
+	return validNewPath(op)
+}
+
+// putting adds what only a put has. Without an ACL, new nodes get that of their parent.
+func putting(op *sdk.Op, ch *change) (err error) {
+	mode, known := modes[ch.Mode]
+	if !known || mode != sdk.ModePersistent && mode != sdk.ModePersistentSequential || ch.TTL != nil {
+		return bad("%s: a put has the mode persistent or sequential, and no ttl; a lease can end the node", ch.Path)
 	}
-	return validPath(ch.Path)
+	if ch.ACL != nil && len(ch.ACL) == 0 {
+		return answered(sdk.CodeInvalidACL, ch.Path)
+	}
+	if op.ACL, err = aclOf(ch.ACL); err != nil {
+		return err
+	}
+	if op.Lease, err = parseAttachment(ch.Lease); err != nil {
+		return err
+	}
+	op.Mode = mode
+	return validNewPath(op)
+}
+
+// validNewPath checks the path of a node that may be created.
+func validNewPath(op *sdk.Op) error {
+	if op.Mode.Sequential() {
+		return validPath(op.Path + "0") // the name may be the number alone
+	}
+	return validPath(op.Path)
 }
 
 // written is the answer to a write.
@@ -114,11 +153,8 @@ type written struct {
 
 // write decodes the body and carries out the operation.
 func (c *call) write(kind sdk.OpKind) (*written, error) {
-	if err := c.parameters(); err != nil {
-		return nil, err
-	}
 	var ch change
-	if err := c.decode(&ch); err != nil {
+	if err := c.body(&ch); err != nil {
 		return nil, err
 	}
 	if ch.Op != "" {
@@ -131,7 +167,7 @@ func (c *call) write(kind sdk.OpKind) (*written, error) {
 	return c.put(op)
 }
 
-// put carries out a create or a setData.
+// put carries out a write that returns a Stat.
 func (c *call) put(op sdk.Op) (*written, error) {
 	m, err := c.do(op)
 	if err != nil {
@@ -149,17 +185,25 @@ func (c *call) createNode() (any, error) {
 func (c *call) setNode() (any, error) { return c.write(sdk.OpSetData) }
 
 func (c *call) deleteNode() (any, error) {
-	path, version, err := c.pathAndVersion()
+	ch, recursive, err := c.changeInQuery("recursive")
 	if err != nil {
 		return nil, err
 	}
-	m, err := c.do(sdk.Op{Kind: sdk.OpDelete, Path: path, Version: version})
-	return written{Path: path, Zxid: m.Zxid}, err
+	kind := sdk.OpDelete
+	if recursive {
+		kind = sdk.OpDeleteTree
+	}
+	op, err := c.op(kind, ch)
+	if err != nil {
+		return nil, err
+	}
+	m, err := c.do(op)
+	return written{Path: ch.Path, Zxid: m.Zxid}, err
 }
 
-// pathAndVersion reads the parameters of a change without a JSON body.
-func (c *call) pathAndVersion() (string, int32, error) {
-	if err := c.parameters("path", "version"); err != nil {
+// pathAndVersion reads the parameters of a request without a JSON body, which may have others too.
+func (c *call) pathAndVersion(others ...string) (string, int32, error) {
+	if err := c.parameters(append([]string{"path", "version"}, others...)...); err != nil {
 		return "", 0, err
 	}
 	path, err := c.path()
@@ -168,4 +212,17 @@ func (c *call) pathAndVersion() (string, int32, error) {
 	}
 	version, err := c.number("version", -1, -1, 1<<31-1)
 	return path, int32(version), err
+}
+
+// changeInQuery reads a change and a flag from the parameters.
+func (c *call) changeInQuery(flag string, others ...string) (ch *change, on bool, err error) {
+	path, version, err := c.pathAndVersion(append(others, flag)...)
+	if err != nil {
+		return nil, false, err
+	}
+	if ch = (&change{Path: path}); version != sdk.AnyVersion {
+		ch.Version = &version
+	}
+	on, err = c.flag(flag)
+	return ch, on, err
 }

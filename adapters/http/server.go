@@ -23,6 +23,7 @@ type Server struct {
 	log      *slog.Logger
 	requests chan struct{} // one place for each request under way
 	watches  chan struct{} // one for each request for changes
+	waits    chan struct{} // one for each request for a lock, so that those that wait leave room for renewals and releases
 	listing  chan struct{} // the request that lists sessions has the only place
 
 	mu    sync.Mutex // guards where
@@ -34,7 +35,8 @@ func New(cfg Config) *Server {
 	cfg = cfg.withDefaults()
 	return &Server{
 		cfg: cfg, log: cfg.Logger.With("room", "adapters/http"),
-		requests: make(chan struct{}, maxRequests), watches: make(chan struct{}, maxWatches), listing: make(chan struct{}, 1),
+		requests: make(chan struct{}, maxRequests), watches: make(chan struct{}, maxWatches),
+		waits: make(chan struct{}, maxWaits), listing: make(chan struct{}, 1),
 	}
 }
 
@@ -61,7 +63,9 @@ func (s *Server) listens(where string) {
 func (s *Server) Serve(ctx context.Context, host sdk.Host) error {
 	stopping, stop := context.WithCancel(ctx) // ends the watches, which would hold up the end
 	defer stop()
-	callers := newCallers(ctx, host)
+	serving, end := context.WithCancel(context.WithoutCancel(ctx)) // the requests that wait for locks need sessions to leave
+	defer end()
+	callers := newCallers(serving, host)
 	server := &http.Server{
 		Handler:           s.handler(host, callers, stopping),
 		TLSConfig:         s.cfg.TLS,
@@ -85,6 +89,7 @@ func (s *Server) Serve(ctx context.Context, host sdk.Host) error {
 		err = nil
 	}
 	stop()
+	end()
 	callers.close()
 	return err
 }

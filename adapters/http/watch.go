@@ -24,6 +24,7 @@ type watching struct {
 	*call
 	ctx  context.Context
 	want sdk.Following // From is the place in the change log
+	data bool          // the caller wants the data
 	out  *http.ResponseController
 }
 
@@ -35,16 +36,9 @@ type changed struct {
 	Changes []changeSeen `json:"changes"`
 }
 
-// changeSeen is what has happened to one node.
-type changeSeen struct {
-	Kind    string `json:"kind"`
-	Path    string `json:"path"`
-	Version int32  `json:"version"`
-}
-
 // watch answers with the changes of nodes, until the client leaves.
 func (c *call) watch() (any, error) {
-	if err := c.parameters("pattern", "since"); err != nil {
+	if err := c.parameters("pattern", "since", "data"); err != nil {
 		return nil, err
 	}
 	for _, pattern := range c.query["pattern"] {
@@ -62,16 +56,18 @@ func (c *call) watch() (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	data, err := c.flag("data")
+	if err != nil {
+		return nil, err
+	}
 	newest, err := c.newest()
 	if err != nil {
 		return nil, err
 	}
-	ctx, leave := context.WithCancel(c.r.Context())
+	ctx, leave := c.lasting()
 	defer leave()
-	defer context.AfterFunc(c.stopped, leave)()
-	w := &watching{call: c, ctx: ctx, want: sdk.Following{From: since, Paths: c.query["pattern"]}, out: http.NewResponseController(c.w)}
-	c.w.Header().Set("Content-Type", "text/event-stream")
-	c.w.Header().Set("X-Accel-Buffering", "no") // a proxy must not hold events back
+	w := &watching{call: c, ctx: ctx, data: data, want: sdk.Following{From: since, Paths: c.query["pattern"]}, out: http.NewResponseController(c.w)}
+	c.beginEvents()
 	if err := w.run(newest); err != nil && ctx.Err() == nil {
 		c.log.Debug("a client that watches is gone", "error", err)
 	}
@@ -166,7 +162,7 @@ func (w *watching) tell(batch []sdk.Transaction) error {
 	for i := range batch {
 		t := &batch[i]
 		w.want.From = t.Zxid
-		seen, err := w.seen(t.Changes)
+		seen, err := w.seen(t)
 		if err != nil {
 			return err
 		}
@@ -178,7 +174,7 @@ func (w *watching) tell(batch []sdk.Transaction) error {
 		}
 	}
 	if !sent {
-		if err := w.write("id: " + strconv.FormatInt(w.want.From, 10) + "\n\n"); err != nil {
+		if err := w.writeEvent("id: " + strconv.FormatInt(w.want.From, 10) + "\n\n"); err != nil {
 			return err
 		}
 	}
@@ -190,47 +186,5 @@ func (w *watching) send(event string, id int64, v any) error {
 	if err != nil {
 		return err
 	}
-	return w.write(fmt.Sprintf("id: %d\nevent: %s\ndata: %s\n\n", id, event, text))
-}
-
-// write gives the client a limited time to read.
-func (w *watching) write(text string) error {
-	if err := w.out.SetWriteDeadline(time.Now().Add(writeTimeout)); err != nil {
-		return err
-	}
-	_, err := w.w.Write([]byte(text))
-	return err
-}
-
-// seen are the changes that the caller may learn of.
-func (w *watching) seen(changes []sdk.Change) (list []changeSeen, err error) {
-	for i := range changes {
-		may := !changes[i].Private
-		if !may {
-			if may, err = w.mayLearn(changes[i].Path); err != nil {
-				return nil, err
-			}
-		}
-		if may {
-			list = append(list, changeSeen{changes[i].Kind.String(), changes[i].Path, changes[i].Version})
-		}
-	}
-	return list, nil
-}
-
-// mayLearn reports whether the caller may know of a node that not everybody may read: it can read the node, or the node is
-// gone and it can list the children of its parent.
-func (c *call) mayLearn(path string) (bool, error) {
-	ctx, cancel := context.WithTimeout(c.r.Context(), answerTimeout)
-	defer cancel()
-	may := false
-	err := (&call{Server: c.Server, r: c.r, ctx: ctx, callers: c.callers, login: c.login, who: c.who}).as(func(s *caller) error {
-		m, err := s.do(ctx, &sdk.Op{Kind: sdk.OpGetData, Path: path})
-		if parent, _ := sdk.SplitPath(path); err == nil && m.Code == sdk.CodeNoNode && parent != "" {
-			m, err = s.do(ctx, &sdk.Op{Kind: sdk.OpGetData, Path: parent})
-		}
-		may = m.Code == sdk.OK
-		return err
-	})
-	return may && err == nil, err
+	return w.writeEvent(fmt.Sprintf("id: %d\nevent: %s\ndata: %s\n\n", id, event, text))
 }

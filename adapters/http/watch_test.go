@@ -41,8 +41,13 @@ type stream struct {
 
 func (a *api) watch(query string, last string) *stream {
 	a.t.Helper()
+	return a.events("/v1/watch?"+query, last)
+}
+
+func (a *api) events(address string, last string) *stream {
+	a.t.Helper()
 	ctx, cancel := context.WithCancel(a.t.Context())
-	request, err := nethttp.NewRequestWithContext(ctx, "GET", a.url+"/v1/watch?"+query, nil)
+	request, err := nethttp.NewRequestWithContext(ctx, "GET", a.url+address, nil)
 	if err != nil {
 		a.t.Fatal(err)
 	}
@@ -79,7 +84,7 @@ func (s *stream) next() (e event) {
 		case key == "data":
 			e.data = value
 		case e.name != "":
-			ref := map[string]string{"change": "Change"}[e.name]
+			ref := map[string]string{"change": "Change", "leader": "LockState", "unavailable": "Problem"}[e.name]
 			if ref == "" {
 				ref = "Place"
 			}

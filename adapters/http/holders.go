@@ -1,0 +1,90 @@
+package http
+
+import (
+	"bytes"
+	"encoding/json"
+	"net/http"
+
+	"github.com/grove-coordination/grove/adapters/http/internal/lock"
+)
+
+// holder is the holder of a lock, or the leader of an election, in an answer.
+type holder struct {
+	Node  string `json:"node"`
+	Token int64  `json:"token"`
+	Lease string `json:"lease,omitempty"`
+	shown
+}
+
+// lockState is the answer to a read of a lock, and the data of the event leader.
+type lockState struct {
+	Path    string  `json:"path"`
+	Holder  *holder `json:"holder"`            // null if the lock is free
+	Waiting *int    `json:"waiting,omitempty"` // not in an event
+}
+
+func stateOf(path string, h lock.Holder) lockState {
+	if h.Node == "" {
+		return lockState{Path: path}
+	}
+	return lockState{Path: path, Holder: &holder{h.Node, h.Token, leaseID(h.Lease), show(h.Data, false)}}
+}
+
+// onlyPath reads the only parameter of a request that reads a lock.
+func (c *call) onlyPath() (string, error) {
+	if err := c.parameters("path"); err != nil {
+		return "", err
+	}
+	return c.path()
+}
+
+func (c *call) getHolder() (any, error) {
+	path, err := c.onlyPath()
+	if err != nil {
+		return nil, err
+	}
+	var h lock.Holder
+	err = c.onLock(lock.Contender{Path: path}, func(s lock.Session) (err error) {
+		h, err = lock.Read(c.ctx, s, path)
+		return err
+	})
+	state := stateOf(path, h)
+	state.Waiting = &h.Waiting
+	return state, err
+}
+
+// observe sends the leader as a server-sent event, and again whenever the leader or its data has changed. When the server can
+// no longer know the leader, it sends the event unavailable and ends the stream.
+func (c *call) observe() (any, error) {
+	path, err := c.onlyPath()
+	if err != nil {
+		return nil, err
+	}
+	ctx, leave := c.lasting()
+	defer leave()
+	var last []byte // the data of the last event
+	err = c.until(ctx).onLock(lock.Contender{Path: path}, func(s lock.Session) error {
+		return lock.Observe(ctx, s, path, heartbeat, func(h lock.Holder) error {
+			if last == nil {
+				c.beginEvents()
+			}
+			state, _ := json.Marshal(stateOf(path, h)) // texts and numbers always marshal
+			event := ":\n\n"                           // a comment keeps the connection in use
+			if !bytes.Equal(state, last) {
+				event, last = "event: leader\ndata: "+string(state)+"\n\n", state
+			}
+			if err := c.writeEvent(event); err != nil {
+				return err
+			}
+			return http.NewResponseController(c.w).Flush()
+		})
+	})
+	if ctx.Err() != nil {
+		err = errStopping
+	}
+	if last == nil {
+		return nil, err
+	}
+	c.askToReconnect(explained(err))
+	return nil, nil
+}

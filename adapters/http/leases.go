@@ -1,0 +1,113 @@
+package http
+
+import (
+	"strconv"
+
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// lease is a lease in an answer. The id is a text, because JavaScript rounds large numbers.
+type lease struct {
+	ID  string `json:"lease"`
+	TTL int64  `json:"ttl"`
+}
+
+func leaseOf(a *sdk.Attributes) lease { return lease{leaseID(a.Lease), a.TTL} }
+
+// leaseID writes the id of a lease, or "" for none.
+func leaseID(id int64) string {
+	if id == 0 {
+		return ""
+	}
+	return strconv.FormatInt(id, 10)
+}
+
+// parseLease reads the id of a lease.
+func parseLease(text string) (int64, error) {
+	id, err := strconv.ParseInt(text, 10, 64)
+	if err != nil || id <= 0 {
+		return 0, bad("lease: %q is not the id of a lease; POST /v1/lease grants one", text)
+	}
+	return id, nil
+}
+
+// parseAttachment reads the lease of a put. Without one, the node stays attached as it is.
+func parseAttachment(text *string) (int64, error) {
+	switch {
+	case text == nil:
+		return sdk.KeepLease, nil
+	case *text == "none":
+		return 0, nil
+	}
+	return parseLease(*text)
+}
+
+func (c *call) grantLease() (any, error) {
+	var wanted struct {
+		TTL int64   `json:"ttl"`
+		ACL []entry `json:"acl"`
+	}
+	if err := c.body(&wanted); err != nil {
+		return nil, err
+	}
+	if wanted.TTL < sdk.MinLeaseTTL || wanted.TTL > sdk.MaxLeaseTTL {
+		return nil, bad("ttl: %d is not a number of milliseconds from %d to %d", wanted.TTL, sdk.MinLeaseTTL, int64(sdk.MaxLeaseTTL))
+	}
+	acl, err := aclOf(wanted.ACL)
+	if err != nil {
+		return nil, err
+	}
+	m, err := c.do(sdk.Op{Kind: sdk.OpGrantLease, TTL: wanted.TTL, ACL: acl})
+	if err != nil {
+		return nil, err
+	}
+	return created{leaseOf(m.Result.Attributes)}, nil
+}
+
+// useLease carries out an operation on the lease that the parameter names.
+func (c *call) useLease(kind sdk.OpKind) (sdk.Message, error) {
+	if err := c.parameters("lease"); err != nil {
+		return sdk.Message{}, err
+	}
+	id, err := parseLease(c.query.Get("lease"))
+	if err != nil {
+		return sdk.Message{}, err
+	}
+	if kind == sdk.OpGetLease { // a member that is behind must not show a lease that has ended
+		c.query.Set("sync", "true")
+	}
+	return c.do(sdk.Op{Kind: kind, Lease: id})
+}
+
+// renewLease has no body: a page of another site cannot send PUT without asking first.
+func (c *call) renewLease() (any, error) {
+	c.takeTime()
+	m, err := c.useLease(sdk.OpRenewLease)
+	if err != nil {
+		return nil, err
+	}
+	return leaseOf(m.Result.Attributes), nil
+}
+
+func (c *call) revokeLease() (any, error) {
+	m, err := c.useLease(sdk.OpRevokeLease)
+	return map[string]any{"lease": c.query.Get("lease"), "zxid": m.Zxid}, err
+}
+
+func (c *call) getLease() (any, error) {
+	m, err := c.useLease(sdk.OpGetLease)
+	if m.Code == sdk.CodeNoLease { // a read works at every feature level, so only a check shows that the cluster has no leases yet
+		probe := sdk.Op{Kind: sdk.OpMulti, Ops: []sdk.Op{{Kind: sdk.OpCheckAbsent, Path: sdk.LeasesRoot}}}
+		if _, low := c.do(probe); low == errLevel {
+			return nil, low
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	return struct {
+		lease
+		Renewed int64    `json:"renewed"`
+		Nodes   []string `json:"nodes"`
+	}{leaseOf(m.Result.Attributes), m.Result.Stat.Mtime, append([]string{}, m.Result.Children...)}, nil
+}

@@ -1,0 +1,209 @@
+package http
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/grove-coordination/grove/adapters/http/internal/lock"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+const (
+	lockPath     = "/v1/lock"
+	electionPath = "/v1/election"
+	observePath  = "/v1/election/observe"
+
+	longestWait   = time.Hour              // of one request for a lock
+	withdrawPause = 250 * time.Millisecond // between two attempts to withdraw a contender
+)
+
+// lockSession lets package lock use the session of a request.
+type lockSession struct {
+	call   *call
+	caller *caller
+}
+
+// Do implements lock.Session.
+func (s lockSession) Do(ctx context.Context, op sdk.Op) (sdk.Message, error) {
+	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	defer cancel()
+	m, err := s.caller.do(ctx, &op)
+	if err != nil {
+		return m, err
+	}
+	m.Kind = 0 // the caller has sent no multi, so an error must not name a place in one
+	return m, s.call.refused(&m)
+}
+
+// Notify implements lock.Session.
+func (s lockSession) Notify(path string, wake func()) (stop func()) {
+	return s.caller.waiters.add(path, wake)
+}
+
+// onLock runs f with the session of the caller, and converts the errors of package lock.
+func (c *call) onLock(who lock.Contender, f func(lock.Session) error) error {
+	err := c.as(func(s *caller) error { return f(lockSession{c, s}) })
+	if code, ok := errors.AsType[sdk.Code](err); ok {
+		return answered(code, subject(&sdk.Op{Path: who.Path, Lease: who.Lease}, code))
+	}
+	switch err {
+	case lock.ErrTaken:
+		return &failure{http.StatusConflict, "Taken", who.Path + ": " + err.Error()}
+	case lock.ErrWithdrawn:
+		return &failure{http.StatusConflict, "Withdrawn", who.Path + ": " + err.Error()}
+	case lock.ErrNotHolder:
+		return errNotHolder(who.Path + ": " + err.Error())
+	case lock.ErrNeedsToken:
+		return bad("%s: %v", who.Path, err)
+	}
+	return err
+}
+
+func errNotHolder(message string) *failure {
+	return &failure{http.StatusPreconditionFailed, "NotHolder", message}
+}
+
+// candidate has the keys that the bodies of requests for locks share.
+type candidate struct {
+	Path  string `json:"path"`
+	Lease string `json:"lease"`
+	content
+}
+
+// parse returns the contender and its data.
+func (b *candidate) parse(maxData int) (who lock.Contender, data []byte, err error) {
+	if err := validPath(b.Path); err != nil {
+		return who, nil, err
+	}
+	if data, err = b.bytes(); err != nil {
+		return who, nil, err
+	}
+	if len(b.Path)+len(data) > maxData/lock.Copies {
+		return who, nil, &failure{http.StatusRequestEntityTooLarge, "TooLarge",
+			fmt.Sprintf("path and data of a lock together have more than %d bytes", maxData/lock.Copies)}
+	}
+	id, err := parseLease(b.Lease)
+	return lock.Contender{Path: b.Path, Lease: id}, data, err
+}
+
+// held is the answer to the holder of a lock.
+type held struct {
+	Path  string `json:"path"`
+	Node  string `json:"node"`
+	Token int64  `json:"token"`
+	Lease string `json:"lease"`
+}
+
+// acquire waits for a lock or a leadership. If the caller does not get it, the lease leaves the queue.
+func (c *call) acquire() (any, error) {
+	var body struct {
+		candidate
+		Wait int64 `json:"wait"`
+	}
+	if err := c.body(&body); err != nil {
+		return nil, err
+	}
+	who, data, err := body.parse(c.cfg.MaxData)
+	if err != nil {
+		return nil, err
+	}
+	if body.Wait < 0 || body.Wait > longestWait.Milliseconds() {
+		return nil, bad("wait: %d is not a number of milliseconds from 0 to %d", body.Wait, longestWait.Milliseconds())
+	}
+	wait := time.Duration(body.Wait) * time.Millisecond
+	_ = http.NewResponseController(c.w).SetWriteDeadline(time.Now().Add(wait + 2*answerTimeout + writeTimeout)) // or the client is gone
+	lasting, leave := c.lasting()
+	defer leave()
+	ctx, cancel := context.WithTimeout(lasting, wait+answerTimeout)
+	defer cancel()
+	request, answer := lock.NewRequest(who, data, wait), held{Path: who.Path, Lease: leaseID(who.Lease)}
+	err = c.until(ctx).onLock(who, func(s lock.Session) (err error) {
+		answer.Node, answer.Token, err = request.Acquire(ctx, s)
+		return err
+	})
+	if lasting.Err() != nil { // the caller has gone, or the server stops
+		err = errStopping
+	}
+	if err != nil {
+		return nil, c.withdraw(request, err)
+	}
+	return answer, nil
+}
+
+// withdraw takes the contender of a failed request out of the queue, and returns the error for the caller. If that fails too, a
+// caller that is still there is told so. For a caller that has gone, the server keeps trying.
+func (c *call) withdraw(request *lock.Request, cause error) error {
+	if !request.Wrote() {
+		return cause
+	}
+	ctx, cancel := context.WithTimeout(c.callers.ctx, answerTimeout)
+	defer cancel()
+	for {
+		err := c.until(ctx).onLock(request.Contender, func(s lock.Session) error { return request.Withdraw(ctx, s) })
+		if err == nil {
+			return cause
+		}
+		f := explained(err)
+		if c.r.Context().Err() != nil && f.status >= http.StatusInternalServerError {
+			select {
+			case <-time.After(withdrawPause):
+				continue
+			case <-ctx.Done():
+			}
+		}
+		c.log.Warn("a lease may stay in the queue of a lock until it ends", "path", request.Path, "lease", request.Lease, "error", err)
+		return &failure{f.status, f.name, f.message + "; the lease may still be in the queue: repeat the request, or revoke the lease"}
+	}
+}
+
+// release ends a hold, or takes a lease out of the queue. It succeeds also if there is nothing to release.
+func (c *call) release() (any, error) {
+	if err := c.parameters("path", "lease", "token"); err != nil {
+		return nil, err
+	}
+	path, err := c.path()
+	if err != nil {
+		return nil, err
+	}
+	id, err := parseLease(c.query.Get("lease"))
+	if err != nil {
+		return nil, err
+	}
+	token, err := c.number("token", 0, 1, 1<<63-1)
+	if err != nil {
+		return nil, err
+	}
+	who, released := lock.Contender{Path: path, Lease: id}, false
+	err = c.onLock(who, func(s lock.Session) (err error) {
+		released, err = who.Release(c.ctx, s, token)
+		return err
+	})
+	return map[string]any{"path": path, "released": released}, err
+}
+
+// proclaim replaces the data of a leader.
+func (c *call) proclaim() (any, error) {
+	var body struct {
+		candidate
+		Token int64 `json:"token"`
+	}
+	if err := c.body(&body); err != nil {
+		return nil, err
+	}
+	who, data, err := body.parse(c.cfg.MaxData)
+	if err != nil {
+		return nil, err
+	}
+	if body.Token <= 0 {
+		return nil, bad("token is missing: the number in the answer to the campaign")
+	}
+	answer := held{Path: who.Path, Token: body.Token, Lease: leaseID(who.Lease)}
+	err = c.onLock(who, func(s lock.Session) (err error) {
+		answer.Node, err = who.Proclaim(c.ctx, s, body.Token, data)
+		return err
+	})
+	return answer, err
+}
