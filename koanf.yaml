@@ -209,7 +209,7 @@ nats:
   kv: ""
   kv_path: /
   # Prefix of the subjects on which the publisher answers requests: its status on <service>.status. Empty: none. With
-  # requests: true it also answers get, list and set; set writes only paths that match a pattern in writes, such as /app/**.
+  # requests: true it also reads and writes nodes; it writes only paths that match a pattern in writes, such as /app/**.
   service: grove-service
   requests: false
   writes: []

@@ -112,6 +112,7 @@ func TestAsyncAPIDescribesRealMessages(t *testing.T) {
 			for _, request := range [][2]string{
 				{"status", ""}, {"snapshot", `{"path":"/app"}`}, {"get", `{"path":"/app/binary"}`}, {"get", `{"path":"/missing"}`},
 				{"list", `{"path":"/app"}`}, {"set", `{"path":"/app/new","data":"x","create":true}`},
+				{"multi", `{"ops":[{"op":"check","path":"/app"},{"op":"set","path":"/app/new"}]}`}, {"delete", `{"path":"/app/new"}`},
 			} {
 				d.check(d.channelOf("ask."+request[0]), nil, []byte(request[1]))
 				reply, err := conn.Request("ask."+request[0], []byte(request[1]), time.Minute)

@@ -21,7 +21,7 @@
 //  6. The NATS server delivers the message to the subscribers.
 //
 // More parts run beside the publisher. Package kv mirrors a subtree in a key-value bucket. Package service answers
-// status, get, list and set requests. Package health checks on every member that changes reach the stream and its
+// requests for the status and for nodes. Package health checks on every member that changes reach the stream and its
 // copies. Package snapshot gives a client a subtree and its place in the stream. Package eraser removes the old values
 // of private nodes from the embedded stream.
 // Package jsapi holds the timeouts and error checks that all users of JetStream share.

@@ -134,6 +134,9 @@ func TestNothingIsPublicWhereLoginsAreRequired(t *testing.T) {
 			t.Errorf("%s: code %q, %v", what, code, reply)
 		}
 	}
+	if reply, code := ask(t, conn, "grove-service.multi", `{"ops":[{"op":"check","path":"/open"}]}`); code != fmt.Sprint(int(sdk.CodeAuthRequired)) {
+		t.Errorf("check: code %q, %v", code, reply)
+	}
 	a.stop()
 	settings["data"] = "all"
 	start(t, closedHost{node, node}, grants, settings)

@@ -10,6 +10,7 @@ import (
 	client "github.com/nats-io/nats.go"
 
 	"github.com/grove-coordination/grove/adapters/nats"
+	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -31,13 +32,14 @@ func ask(t *testing.T, conn *client.Conn, subject, body string) (reply map[strin
 
 func TestRequests(t *testing.T) {
 	node, ns := openNode(t, feed.Limits{}), startServer(t, nil)
+	await(t, "the cluster has its feature level", func() bool { return node.Level() == core.FeatureLevel })
 	w := openWriter(t, node)
 	w.create("/app", "hello")
 	w.create("/app/b", "\xff")
 	w.create("/app/a", "")
 	w.create("/closed", "")
 	w.create("/app/big", strings.Repeat("\x01", 300_000))
-	words := append([]string{"write:/app/**"}, "feed", "read:/app/**")
+	words := append([]string{"write:/app/**", "write:/grove/frontends/nats/**"}, "feed", "read:/app/**")
 	a := start(t, node, words, map[string]any{"url": ns.ClientURL(), "service": "tree", "requests": true, "elect": false})
 	defer a.stop()
 	conn := connect(t, ns.ClientURL())
@@ -61,6 +63,22 @@ func TestRequests(t *testing.T) {
 		{"tree.set", `{"path":"/app/new","data_base64":"AAE=","create":true}`, "", `"path":"/app/new"`},
 		{"tree.set", `{"path":"/closed","data":"x"}`, "-102", "not authorized"},
 		{"tree.set", `{"path":"/app"}`, "", `"version":2`},
+
+		{"tree.delete", `{"path":"/app/a","version":7}`, "-103", "version does not match"},
+		{"tree.delete", `{"path":"/app/a","version":0}`, "", `"results":[{"path":"/app/a"}]`},
+		{"tree.delete", `{"path":"/closed"}`, "-102", "not authorized"},
+		{"tree.delete", `{"path":"/closed","recursive":true}`, "-102", "not authorized"},
+		{"tree.delete", `{"path":"/grove/frontends/nats/x"}`, "-102", "not authorized"},
+		{"tree.delete", `{"path":"/app","recursive":true,"version":2}`, "-8", "version cannot be used"},
+		{"tree.multi", `{"ops":[{"op":"create","path":"/app/m"},{"op":"delete","path":"/closed"}]}`, "-102", "not authorized"},
+		{"tree.multi", `{"ops":[{"op":"create","path":"/app/m"},{"op":"check","path":"/app","mzxid":1}]}`, "-103", "ops[1]: version does not"},
+		{"tree.multi", `{"ops":[{"op":"check","path":"/app","data":"x"}]}`, "-8", "ops[0]: data is for"},
+		{"tree.multi", `{"ops":[{"op":"get","path":"/app"}]}`, "-8", "is none of"},
+		{"tree.multi", `{"ops":[{"op":"check","path":"/app/m","absent":true},{"op":"create","path":"/app/m"},{"op":"create","path":"/app/m/n"},
+			{"op":"set","path":"/app/m","data":"x","version":0}]}`, "", `{"path":"/app/m","version":1}]`},
+		{"tree.delete", `{"path":"/app/m"}`, "-111", "has children"},
+		{"tree.delete", `{"path":"/app/m","recursive":true}`, "", `"zxid"`},
+		{"tree.get", `{"path":"/app/m"}`, "-101", "does not exist"},
 	} {
 		reply, code := ask(t, conn, test.subject, test.body)
 		text, _ := json.Marshal(reply)

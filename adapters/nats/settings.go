@@ -41,7 +41,7 @@ type Settings struct {
 	KVPath string `json:"kv_path"` // the subtree
 
 	Service  string `json:"service"`  // prefix of the subjects on which the adapter answers; empty: none
-	Requests bool   `json:"requests"` // answer get, list and set, as far as is granted
+	Requests bool   `json:"requests"` // read and write nodes on request, as far as is granted
 
 	Users     []string `json:"users"`      // embedded: each name:password; without any, clients need no login
 	UsersFile string   `json:"users_file"` // embedded: file with more of them and their permissions, as nats-server reads it

@@ -28,8 +28,12 @@ func TestShortageIsExplained(t *testing.T) {
 	ns := startServer(t, nil)
 	settings := map[string]any{"url": ns.ClientURL(), "service": "tree", "requests": true, "elect": false}
 	defer start(t, node, []string{"feed", "read:/**", "write:/**"}, settings).stop()
-	reply, code := ask(t, connect(t, ns.ClientURL()), "tree.set", `{"path":"/a","data":"x","create":true}`)
-	if code != "-1" || !strings.Contains(fmt.Sprint(reply), "system error: little memory: ") {
-		t.Errorf("code %s, reply %v", code, reply)
+	conn := connect(t, ns.ClientURL())
+	for subject, body := range map[string]string{
+		"tree.set": `{"path":"/a","data":"x","create":true}`, "tree.multi": `{"ops":[{"op":"create","path":"/a"}]}`,
+	} {
+		if reply, code := ask(t, conn, subject, body); code != "-1" || !strings.Contains(fmt.Sprint(reply), "system error: little memory: ") {
+			t.Errorf("%s: code %s, reply %v", subject, code, reply)
+		}
 	}
 }

@@ -14,7 +14,7 @@ type Config struct {
 	Body      string // one of message.Bodies
 	Service   string // the prefix of the subjects of requests; "" for none
 	Snapshots bool   // the service answers requests for snapshots
-	Requests  bool   // the service answers get, list and set
+	Requests  bool   // the service answers get, list, set, delete and multi
 }
 
 //go:embed asyncapi.yaml.tmpl
@@ -47,7 +47,7 @@ func (c Config) endpoints() (names []string) {
 		names = append(names, "snapshot")
 	}
 	if c.Requests {
-		names = append(names, "get", "list", "set")
+		names = append(names, "get", "list", "set", "delete", "multi")
 	}
 	return names
 }

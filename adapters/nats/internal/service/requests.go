@@ -15,7 +15,7 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// handler serves the endpoints get, list and set.
+// handler serves the endpoints that read and write nodes.
 type handler struct {
 	ctx        context.Context // ends the running operations when the adapter stops
 	host       sdk.Host
@@ -25,12 +25,20 @@ type handler struct {
 
 // request is the body of a request.
 type request struct {
-	Path    string  `json:"path"`
-	Data    *string `json:"data"`        // for set: the data as text
-	Base64  []byte  `json:"data_base64"` // for set: the data as bytes
-	Version *int32  `json:"version"`     // for set: the version that the node must have
-	Create  bool    `json:"create"`      // for set: create the node if it is missing
+	Path    string `json:"path"`
+	content        // for set
+	Version *int32 `json:"version"` // for set: the version that the node must have
+	Create  bool   `json:"create"`  // for set: create the node if it is missing
 }
+
+// content is the data in a request, as text or as bytes.
+type content struct {
+	Data   *string `json:"data"`
+	Base64 []byte  `json:"data_base64"`
+}
+
+// hiddenData is the reason for which the service refuses to read.
+const hiddenData = "this server shows data only to clients that have logged in, and its setting nats.data is not all"
 
 // response is the body of a reply. It describes a node, with its data for get and its children for list.
 type response struct {
@@ -50,28 +58,43 @@ func newResponse(path string, stat sdk.Stat) response {
 
 // parseRequest decodes a request. It rejects unknown keys and invalid paths.
 func parseRequest(body []byte) (q request, err error) {
-	if !utf8.Valid(body) {
-		return q, errors.New("request: not UTF-8; data_base64 takes any data")
+	if err := decode(body, &q); err != nil {
+		return q, err
 	}
-	decoder := json.NewDecoder(bytes.NewReader(body))
-	decoder.DisallowUnknownFields()
-	if err := decoder.Decode(&q); err != nil {
+	if err := q.check(); err != nil {
 		return q, fmt.Errorf("request: %w", err)
-	}
-	if _, err := decoder.Token(); !errors.Is(err, io.EOF) {
-		return q, errors.New("request: there is text behind the JSON object")
-	}
-	if q.Data != nil && q.Base64 != nil {
-		return q, errors.New("request: set data or data_base64, and not both")
 	}
 	return q, sdk.ValidatePath(q.Path)
 }
 
-func (q *request) data() []byte {
-	if q.Data != nil {
-		return []byte(*q.Data)
+// decode reads one JSON object, and rejects unknown keys.
+func decode(body []byte, into any) error {
+	if !utf8.Valid(body) {
+		return errors.New("request: not UTF-8; data_base64 takes any data")
 	}
-	return q.Base64
+	decoder := json.NewDecoder(bytes.NewReader(body))
+	decoder.DisallowUnknownFields()
+	if err := decoder.Decode(into); err != nil {
+		return fmt.Errorf("request: %w", err)
+	}
+	if _, err := decoder.Token(); !errors.Is(err, io.EOF) {
+		return errors.New("request: there is text behind the JSON object")
+	}
+	return nil
+}
+
+func (c *content) check() error {
+	if c.Data != nil && c.Base64 != nil {
+		return errors.New("set data or data_base64, and not both")
+	}
+	return nil
+}
+
+func (c *content) data() []byte {
+	if c.Data != nil {
+		return []byte(*c.Data)
+	}
+	return c.Base64
 }
 
 func (h *handler) get(m micro.Request) {
@@ -110,7 +133,7 @@ func (h *handler) serve(m micro.Request, kind sdk.OpKind, format func(request, *
 		return
 	}
 	if kind != sdk.OpSetData && h.visibility == message.ShowNone {
-		respondError(m, sdk.CodeAuthRequired, "this server shows data only to clients that have logged in, and its setting nats.data is not all")
+		respondError(m, sdk.CodeAuthRequired, hiddenData)
 		return
 	}
 	op := sdk.Op{Kind: kind, Path: q.Path, Data: q.data(), Version: sdk.AnyVersion}
@@ -121,21 +144,33 @@ func (h *handler) serve(m micro.Request, kind sdk.OpKind, format func(request, *
 	if err == nil && reply.Code == sdk.CodeNoNode && kind == sdk.OpSetData && q.Create {
 		reply, err = h.session.call(h.ctx, sdk.Op{Kind: sdk.OpCreate2, Path: q.Path, Data: q.data(), ACL: sdk.OpenACL()})
 	}
-	switch {
-	case err != nil:
-		respondError(m, sdk.CodeConnectionLoss, err.Error())
-	case reply.Result.Refusal != nil:
-		respondError(m, reply.Code, reply.Result.Refusal.Error())
-	case reply.Code != sdk.OK:
-		respondError(m, reply.Code, h.explain(reply.Code))
-	default:
+	if !h.failed(m, &reply, err) {
 		respond(m, format(q, &reply.Result))
 	}
 }
 
-// explain returns the text of an error, with the reason if the server lacks disk space or memory.
-func (h *handler) explain(code sdk.Code) string {
-	if code != sdk.CodeSystemError {
+// failed reports whether an operation has failed, and then replies with the error.
+func (h *handler) failed(m micro.Request, reply *sdk.Message, err error) bool {
+	switch {
+	case err != nil:
+		respondError(m, sdk.CodeConnectionLoss, err.Error())
+	case reply.Code != sdk.OK:
+		respondError(m, reply.Code, h.explain(reply.Code, reply.Result.Refusal))
+	default:
+		return false
+	}
+	return true
+}
+
+// explain returns the text of an error, with the reason: that of a validator, the feature level, or a lack of disk space or
+// memory.
+func (h *handler) explain(code sdk.Code, refusal *sdk.Refusal) string {
+	switch {
+	case refusal != nil:
+		return refusal.Error()
+	case code == sdk.CodeUnimplemented:
+		return "the request needs feature level 3, which 'grove member upgrade' turns on"
+	case code != sdk.CodeSystemError:
 		return code.Error()
 	}
 	ctx, cancel := context.WithTimeout(h.ctx, requestTimeout)

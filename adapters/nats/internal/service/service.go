@@ -30,7 +30,7 @@ type Config struct {
 	Metadata map[string]string             // is shown by $SRV.INFO
 	Status   func(ctx context.Context) any // returns the reply of the endpoint status, which must marshal to JSON
 
-	Requests   bool // enables get, list and set
+	Requests   bool // enables get, list, set, delete and multi
 	Host       sdk.Host
 	Visibility message.Visibility
 
@@ -64,6 +64,7 @@ func Start(ctx context.Context, conn *nats.Conn, c Config) (stop func(), err err
 	if c.Requests {
 		h := &handler{ctx: ctx, host: c.Host, session: session, visibility: c.Visibility}
 		endpoints["get"], endpoints["list"], endpoints["set"] = h.get, h.list, h.set
+		endpoints["delete"], endpoints["multi"] = h.delete, h.multi
 	}
 	for name, handler := range endpoints {
 		if err = service.AddEndpoint(name, handler, micro.WithEndpointSubject(c.Prefix+"."+name)); err != nil {

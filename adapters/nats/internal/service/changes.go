@@ -1,0 +1,141 @@
+package service
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/nats-io/nats.go/micro"
+
+	"github.com/grove-coordination/grove/adapters/nats/internal/message"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// deletion is the body of a request for the endpoint delete.
+type deletion struct {
+	Path      string `json:"path"`
+	Version   *int32 `json:"version"`
+	Recursive bool   `json:"recursive"`
+}
+
+// change is one operation in a request for the endpoint multi.
+type change struct {
+	Op string `json:"op"`
+	deletion
+	content
+	Mzxid  *int64 `json:"mzxid"`  // for check
+	Absent bool   `json:"absent"` // for check
+}
+
+// changed is the reply to a delete or a multi.
+type changed struct {
+	Zxid    int64     `json:"zxid"`
+	Results []outcome `json:"results"`
+}
+
+// outcome is what one operation has done. Only a create and a set have a version.
+type outcome struct {
+	Path    string `json:"path"`
+	Version *int32 `json:"version,omitempty"`
+}
+
+var kinds = map[string]sdk.OpKind{"create": sdk.OpCreate2, "set": sdk.OpSetData, "delete": sdk.OpDelete, "check": sdk.OpCheck}
+
+// op returns the operation of a change. A key that does not belong to it is an error.
+func (c *change) op() (sdk.Op, error) {
+	kind, known := kinds[c.Op]
+	op := sdk.Op{Kind: kind, Path: c.Path, Data: c.data(), Version: sdk.AnyVersion}
+	exact := c.Mzxid != nil || c.Absent
+	switch {
+	case !known:
+		return op, fmt.Errorf("op: %q is none of create, set, delete, check", c.Op)
+	case op.Data != nil && kind != sdk.OpCreate2 && kind != sdk.OpSetData:
+		return op, errors.New("data is for create and set")
+	case c.Recursive && kind != sdk.OpDelete:
+		return op, errors.New("recursive is for delete")
+	case exact && kind != sdk.OpCheck, c.Mzxid != nil && c.Absent:
+		return op, errors.New("only a check has mzxid or absent, and not both")
+	case c.Version != nil && (kind == sdk.OpCreate2 || c.Recursive || exact):
+		return op, errors.New("version cannot be used with create, recursive, mzxid or absent")
+	case c.Version != nil:
+		op.Version = *c.Version
+	case kind == sdk.OpCreate2:
+		op.ACL = sdk.OpenACL()
+	case c.Recursive:
+		op.Kind = sdk.OpDeleteTree
+	case c.Mzxid != nil:
+		op.Kind, op.Zxid = sdk.OpCheckZxid, *c.Mzxid
+	case c.Absent:
+		op.Kind = sdk.OpCheckAbsent
+	}
+	return op, cmp.Or(c.content.check(), sdk.ValidatePath(c.Path))
+}
+
+// parse returns the operation of a change, or the code and the cause for which the service refuses it.
+func (h *handler) parse(c *change) (sdk.Op, sdk.Code, error) {
+	op, err := c.op()
+	switch {
+	case err != nil:
+		return op, sdk.CodeBadArguments, err
+	case c.Op == "check" && h.visibility == message.ShowNone:
+		return op, sdk.CodeAuthRequired, errors.New(hiddenData)
+	case c.Op != "check" && (c.Path == sdk.GroveRoot || sdk.Below(c.Path, sdk.FrontendsRoot)): // granted for the adapter's own nodes
+		return op, sdk.CodeNoAuth, sdk.CodeNoAuth
+	}
+	return op, sdk.OK, nil
+}
+
+func (h *handler) delete(m micro.Request) {
+	c := change{Op: "delete"}
+	if err := decode(m.Data(), &c.deletion); err != nil {
+		respondError(m, sdk.CodeBadArguments, err.Error())
+		return
+	}
+	op, code, err := h.parse(&c)
+	if err != nil {
+		respondError(m, code, err.Error())
+		return
+	}
+	if reply, err := h.session.call(h.ctx, op); !h.failed(m, &reply, err) {
+		respond(m, changed{reply.Zxid, []outcome{{Path: c.Path}}})
+	}
+}
+
+func (h *handler) multi(m micro.Request) {
+	var q struct {
+		Ops []change `json:"ops"`
+	}
+	if err := decode(m.Data(), &q); err != nil {
+		respondError(m, sdk.CodeBadArguments, err.Error())
+		return
+	}
+	fail := func(i int, code sdk.Code, why string) {
+		respondError(m, code, fmt.Sprintf("ops[%d]: %s; nothing was changed", i, why))
+	}
+	multi := sdk.Op{Kind: sdk.OpMulti}
+	for i := range q.Ops {
+		op, code, err := h.parse(&q.Ops[i])
+		if err != nil {
+			fail(i, code, err.Error())
+			return
+		}
+		multi.Ops = append(multi.Ops, op)
+	}
+	reply, err := h.session.call(h.ctx, multi)
+	results := reply.Result.Multi
+	if i := slices.IndexFunc(results, func(r sdk.OpResult) bool { return r.Code != sdk.OK }); i >= 0 {
+		fail(i, results[i].Code, h.explain(results[i].Code, reply.Result.Refusal))
+		return
+	}
+	if h.failed(m, &reply, err) {
+		return
+	}
+	done := changed{reply.Zxid, make([]outcome, len(results))}
+	for i := range results {
+		if done.Results[i].Path = q.Ops[i].Path; results[i].Stat.Mzxid != 0 {
+			done.Results[i].Version = &results[i].Stat.Version
+		}
+	}
+	respond(m, done)
+}
