@@ -40,12 +40,12 @@ type cluster struct {
 
 // node is one server. Its addresses stay the same from one process to the next.
 type node struct {
-	id                                string
-	index                             int
-	zookeeper, admin, peer, nats, dir string
-	advertised                        string    // its address in the member list: peer, or that of the relay
-	binary                            string    // that it is started with
-	process                           *exec.Cmd // nil while it does not run
+	id                                      string
+	index                                   int
+	zookeeper, admin, peer, nats, http, dir string
+	advertised                              string    // its address in the member list: peer, or that of the relay
+	binary                                  string    // that it is started with
+	process                                 *exec.Cmd // nil while it does not run
 
 	// Of the latest process, for other goroutines.
 	pid      atomic.Int64
@@ -99,7 +99,7 @@ func (c *cluster) newNode(i int) (*node, error) {
 		n.binary = c.cfg.Previous
 	}
 	n.dir = filepath.Join(c.cfg.Dir, n.id)
-	for port, address := range map[string]*string{"2181": &n.zookeeper, "9180": &n.admin, "2888": &n.peer, "4222": &n.nats} {
+	for port, address := range map[string]*string{"2181": &n.zookeeper, "9180": &n.admin, "2888": &n.peer, "4222": &n.nats, "4768": &n.http} {
 		free, err := c.net.freePort(i)
 		if err != nil {
 			return nil, err
@@ -157,7 +157,7 @@ func (c *cluster) launch(n *node, membership ...string) error {
 		"--zookeeper.max_per_address=0", "--session.min_timeout=1s", "--snapshot.entries=500", "--snapshot.interval=2s"}
 	args = append(args, membership...)
 	if n.binary == c.cfg.Binary { // release 0.1.0 does not know the flag
-		args = append(args, "--listen.http=off")
+		args = append(args, "--listen.http="+n.http)
 	}
 	if c.spare != nil {
 		args = append(args, "--auth.super="+superHash)

@@ -11,6 +11,8 @@
 //	register   clients that write and read a few nodes at once; porcupine checks that their history is linearizable
 //	counter    clients that increase a counter in their own node, and others that watch it and must never see it decrease
 //	locks      clients that compete for locks; checkHolds looks for overlaps and checks the fencing tokens
+//	sharedLock clients of the HTTP API and of the ZooKeeper protocol that queue for one lock; checkHolds judges them too
+//	leases     clients that renew a lease for a while, and then watch its nodes go
 //	restore    restores the cluster from a backup, and empties nodes
 //	fulldisk   fills the disks of the embedded NATS servers
 //	events     a client that changes one node, and a durable NATS consumer that must see every change of it

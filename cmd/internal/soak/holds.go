@@ -18,6 +18,10 @@ type hold struct {
 	released   time.Time // before it began to release the lock; zero if it has not
 	beliefs    []belief  // one for each connection
 
+	// A contender of the shared lock gets its token when it queues, before the earlier holders write.
+	queued bool
+	writes []int64 // the zxids of its acknowledged writes
+
 	last        sdk.Stat // of the guarded node, after the holder's last acknowledged write
 	interrupted bool     // the node changed between two writes of the holder
 }
@@ -40,7 +44,9 @@ func (h *hold) wrote(stat sdk.Stat) {
 
 // LockSummary is the result of the checks of locks.
 type LockSummary struct {
-	Holds int // times that a client took a lock
+	Holds  int // times that a client took a lock
+	Shared int // of them the shared lock
+	HTTP   int // of those over HTTP
 
 	// Overlaps describes each hold whose client still believed in it when a later one had the lock. PreviousOverlaps has those
 	// whose client was served by a node of the earlier release, in a cluster that also runs this one.
@@ -59,6 +65,12 @@ func checkHolds(holds []*hold, mixed bool) LockSummary {
 	}
 	byLock := make(map[key][]*hold)
 	for _, h := range holds {
+		if h.queued {
+			s.Shared++
+		}
+		if h.queued && h.beliefs[0].node == overHTTP {
+			s.HTTP++
+		}
 		byLock[key{h.lock, h.era}] = append(byLock[key{h.lock, h.era}], h)
 	}
 	for _, list := range byLock {
@@ -106,6 +118,8 @@ func (h *hold) unfenced(later []*hold) string {
 			return "another holder got the same token"
 		case next.got.Before(h.asked):
 			return fmt.Sprintf("an earlier holder got the higher token %#x", next.token)
+		case len(h.writes) > 0 && len(next.writes) > 0 && slices.Max(h.writes) > slices.Min(next.writes):
+			return fmt.Sprintf("the holder wrote with zxid %#x, after the one with the token %#x had written", slices.Max(h.writes), next.token)
 		case h.last.Mzxid > next.token:
 			return fmt.Sprintf("the holder wrote with zxid %#x, after the next one got the token %#x", h.last.Mzxid, next.token)
 		}

@@ -58,6 +58,7 @@ type trial struct {
 	registers *registers
 	counters  []*counter
 	locks     *locks
+	leases    *leases      // nil with an earlier release
 	events    *events      // nil without NATS
 	load      *load        // nil without Config.Load
 	era       atomic.Int64 // how often older data were restored
@@ -81,6 +82,9 @@ func newTrial(c *cluster) *trial {
 		t.counters = append(t.counters, newCounter(i, &t.gap, &t.era))
 	}
 	t.locks = &locks{nodes: c.nodes, era: &t.era}
+	if c.cfg.Previous == "" {
+		t.leases = &leases{api: newAPI(c.nodes), era: &t.era}
+	}
 	t.events = newEvents(c)
 	t.load = newLoad(c.cfg, t.events)
 	if c.cfg.PreviousNodes > 0 {
@@ -111,6 +115,11 @@ func (t *trial) run(ctx context.Context) (Summary, error) {
 		clients.Go(func() { t.registers.play(loaded, i, t.clients(i)) })
 	}
 	t.locks.start(loaded, &clients, t.cfg.Seed)
+	if t.leases != nil {
+		defer t.leases.api.client.CloseIdleConnections()
+		t.leases.start(loaded, &clients, t.cfg.Seed)
+		(&sharedLock{locks: t.locks, api: t.leases.api, servers: t.clients(0)}).start(loaded, &clients, t.cfg.Seed)
+	}
 	if t.events != nil {
 		consuming, done := context.WithCancel(ctx) // until the data is looked at
 		var consumer sync.WaitGroup
@@ -178,6 +187,12 @@ func (t *trial) summarize(took time.Duration, v verdict) Summary {
 	}
 	if s.Locks.Holds == 0 {
 		s.NotChecked = append(s.NotChecked, "locks, because no client got one")
+	}
+	if t.leases != nil {
+		s.Leases = &t.leases.summary
+		if t.cfg.Duration >= leasesNeed && (s.Leases.Ended == 0 || s.Locks.HTTP == 0) {
+			s.NotChecked = append(s.NotChecked, "leases and HTTP locks, because no lease ended or no client got such a lock")
+		}
 	}
 	return s
 }

@@ -32,6 +32,7 @@ type Summary struct {
 	Stream     string         // where the NATS stream does not have each of them once and in order, "" for nowhere
 
 	Locks      LockSummary
+	Leases     *LeaseSummary            `json:",omitempty"` // nil with an earlier release, which has no leases
 	Load       *LoadSummary             `json:",omitempty"` // nil without Config.Load
 	Waits      map[string]time.Duration // longest time without an acknowledged write, by kind of fault; it is not judged
 	Previous   *PreviousSummary         // nil unless some nodes kept the earlier release
@@ -65,6 +66,8 @@ func (s *Summary) Err() error {
 		return ErrLost
 	case len(s.Locks.Overlaps) > 0 || len(s.Locks.Unfenced) > 0:
 		return ErrLockHeldTwice
+	case s.Leases != nil && len(s.Leases.Early)+len(s.Leases.Broken) > 0:
+		return ErrLease
 	case s.Load != nil && s.Load.Gaps > 0 && len(s.Faults) == 0:
 		return ErrGap
 	case s.Undecided > 0 || len(s.NotChecked) > 0:
@@ -77,6 +80,7 @@ func (s *Summary) Err() error {
 var (
 	ErrLost          = errors.New("writes were lost or reordered")
 	ErrLockHeldTwice = errors.New("two clients held a lock at once")
+	ErrLease         = errors.New("a lease ended before its time, or without its nodes")
 	ErrGap           = errors.New("the NATS stream has a gap although no fault was made")
 	ErrNotChecked    = errors.New("not everything was checked")
 )
@@ -115,6 +119,11 @@ func (s *Summary) String() string {
 	}
 	out.WriteByte('\n')
 	s.Locks.print(&out)
+	if s.Leases != nil {
+		fmt.Fprintf(&out, "shared lock   %d of these holders took one lock in turn, %d over HTTP and %d with a ZooKeeper session\n",
+			s.Locks.Shared, s.Locks.HTTP, s.Locks.Shared-s.Locks.HTTP)
+		s.Leases.print(&out)
+	}
 	if s.Events > 0 {
 		fmt.Fprintf(&out, "nats          %d of %d changes missed by a consumer, %d seen again, %d gaps told; %s\n",
 			s.Missed, s.Events, s.Repeats, s.Gaps, cmp.Or(s.Stream, "the stream has each once and in order"))
@@ -135,20 +144,22 @@ func (s *Summary) String() string {
 	return out.String()
 }
 
+// printFindings writes the first findings of a check.
+func printFindings(out *strings.Builder, findings []string) {
+	for _, text := range findings[:min(len(findings), 5)] {
+		fmt.Fprintf(out, "                %s\n", text)
+	}
+}
+
 // print writes the lines of the summary, with the first findings of each kind.
 func (l *LockSummary) print(out *strings.Builder) {
-	examples := func(findings []string) {
-		for _, text := range findings[:min(len(findings), 5)] {
-			fmt.Fprintf(out, "                %s\n", text)
-		}
-	}
 	fmt.Fprintf(out, "locks         %d of %d holders still believed in their lock when another one had it\n",
 		len(l.Overlaps)+len(l.PreviousOverlaps), l.Holds)
-	examples(l.Overlaps)
+	printFindings(out, l.Overlaps)
 	if len(l.PreviousOverlaps) > 0 {
 		fmt.Fprintf(out, "              %d of them were served by the earlier release, and do not fail this test:\n", len(l.PreviousOverlaps))
-		examples(l.PreviousOverlaps)
+		printFindings(out, l.PreviousOverlaps)
 	}
 	fmt.Fprintf(out, "fencing       %d of %d holders had a token or a write out of order\n", len(l.Unfenced), l.Holds)
-	examples(l.Unfenced)
+	printFindings(out, l.Unfenced)
 }

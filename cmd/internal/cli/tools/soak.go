@@ -12,9 +12,10 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/soak"
 )
 
-const soakHelp = `Start a cluster of this program on free ports, and clients that read, write and take locks. Kill, stop and pause its
-nodes, one after the other. At the end, print whether an acknowledged write was lost or reordered, and whether two
-clients held a lock at once. The exit status is 1 if so, and also if something was not checked.
+const soakHelp = `Start a cluster of this program on free ports, and clients that read, write, and take locks and leases. Kill, stop and
+pause its nodes, one after the other. At the end, print whether an acknowledged write was lost or reordered, whether
+two clients held a lock at once, and whether a lease ended early. The exit status is 1 if so, and also if something was
+not checked.
 
 --faults chooses other faults: "all" that the number of servers allows, or some of these. Add @leader or @follower to
 a name with * to make the fault only there. The run lasts until each fault was made once, also beyond --duration.
