@@ -10,6 +10,7 @@ import (
 	nethttp "net/http"
 	"os"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -206,11 +207,14 @@ var described = func() (d struct {
 	return d
 }()
 
-// schemas compiles a schema of the description.
-func (s schema) check(t testing.TB, text string) {
+// compiledSchemas has the schemas that were used so far, by reference.
+var compiledSchemas sync.Map
+
+// compile returns a schema of the description.
+func (s schema) compile(t testing.TB) *jsonschema.Schema {
 	t.Helper()
-	if s.Ref == "" {
-		return
+	if known, ok := compiledSchemas.Load(s.Ref); ok {
+		return known.(*jsonschema.Schema)
 	}
 	file, err := os.Open("openapi.json")
 	if err != nil {
@@ -230,9 +234,19 @@ func (s schema) check(t testing.TB, text string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	compiledSchemas.Store(s.Ref, compiled)
+	return compiled
+}
+
+// check fails the test if a text does not fit the schema.
+func (s schema) check(t testing.TB, text string) {
+	t.Helper()
+	if s.Ref == "" {
+		return
+	}
 	value, err := jsonschema.UnmarshalJSON(bytes.NewReader([]byte(text)))
 	if err == nil {
-		err = compiled.Validate(value)
+		err = s.compile(t).Validate(value)
 	}
 	if err != nil {
 		t.Errorf("%.500s is not as %s: %v", text, s.Ref, err)

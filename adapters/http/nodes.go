@@ -94,7 +94,7 @@ func creation(op *sdk.Op, ch *change) (err error) {
 	switch {
 	case strings.HasPrefix(ch.Mode, "ephemeral"):
 		return bad("mode: an ephemeral node ends with the session of its client, and a request over HTTP has none of its own: " +
-			"use ttl and write the node again before it ends, or use a ZooKeeper client")
+			"attach the node to a lease, use ttl and write the node again before it ends, or use a ZooKeeper client")
 	case !known:
 		return bad("mode: %q is none of persistent, sequential, container, ttl, ttl_sequential", ch.Mode)
 	}
