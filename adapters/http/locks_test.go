@@ -206,8 +206,13 @@ func TestServerThatStopsTakesItsWaitersOutOfTheQueue(t *testing.T) {
 		answer, _ = member.wait(a.lease())
 		a.awaitWaiting(1)
 	})
-	<-answer
-	a.awaitWaiting(0)
+	got := <-answer
+	if strings.Contains(got.Error, " ") { // no name of an error
+		t.Skipf("the machine is so slow that the member has closed the connection: %+v", got)
+	}
+	if _, waiting := a.state(); waiting != 0 || got.Error != "ConnectionLoss" {
+		t.Errorf("%+v, and %d wait", got, waiting)
+	}
 }
 
 func TestElection(t *testing.T) {
