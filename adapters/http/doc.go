@@ -21,8 +21,8 @@
 //
 // # Locks
 //
-// Package internal/lock has the locks and elections. A request that waits leaves watches on the shared session, whose goroutine
-// wakes it. The server never renews a lease itself.
+// Package internal/lock has the locks and elections. A request that waits leaves watches on the shared session, whose
+// goroutine wakes it. The server never renews a lease itself.
 //
 // # Browsers
 //

@@ -53,8 +53,8 @@ func (c *call) getHolder() (any, error) {
 	return state, err
 }
 
-// observe sends the leader as a server-sent event, and again whenever the leader or its data has changed. When the server can
-// no longer know the leader, it sends the event unavailable and ends the stream.
+// observe sends the leader as a server-sent event, and again whenever the leader or its data has changed. When the server
+// can no longer know the leader, it sends the event unavailable and ends the stream.
 func (c *call) observe() (any, error) {
 	path, err := c.onlyPath()
 	if err != nil {

@@ -133,8 +133,8 @@ func (c *call) acquire() (any, error) {
 	return answer, nil
 }
 
-// withdraw takes the contender of a failed request out of the queue, and returns the error for the caller. If that fails too, a
-// caller that is still there is told so. For a caller that has gone, the server keeps trying.
+// withdraw takes the contender of a failed request out of the queue, and returns the error for the caller. If that fails
+// too, a caller that is still there is told so. For a caller that has gone, the server keeps trying.
 func (c *call) withdraw(request *lock.Request, cause error) error {
 	if !request.Wrote() {
 		return cause

@@ -94,7 +94,8 @@ func (l *leases) count(ctx context.Context, parent, id string) (left int, err er
 	return left, err
 }
 
-// record judges the end of a lease, unless older data were restored meanwhile. The client saw the end at some time before seen.
+// record judges the end of a lease, unless older data were restored meanwhile. The client saw the end at some time before
+// seen.
 func (l *leases) record(era int64, id string, left int, seen, promised time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -23,8 +23,8 @@ const (
 	overHTTP = "the HTTP API" // in place of a server's name
 )
 
-// sharedLock is one lock for which clients of the HTTP API and of the ZooKeeper protocol queue together. Every holder writes a
-// guarded node once, in a transaction that checks its hold.
+// sharedLock is one lock for which clients of the HTTP API and of the ZooKeeper protocol queue together. Every holder writes
+// a guarded node once, in a transaction that checks its hold.
 type sharedLock struct {
 	locks   *locks // keeps the holds
 	api     *api

@@ -104,8 +104,8 @@ func (c Contender) put(name string, data []byte, mode sdk.CreateMode) sdk.Op {
 	return sdk.Op{Kind: sdk.OpPut, Path: c.child(name), Data: data, Mode: mode, Parents: sdk.ModeContainer, Lease: c.Lease}
 }
 
-// change commits what plan makes of the contender's latest state, and plans again if that changes meanwhile. It reports false
-// if plan returns no operations.
+// change commits what plan makes of the contender's latest state, and plans again if that changes meanwhile. It reports
+// false if plan returns no operations.
 func (c Contender) change(ctx context.Context, s Session, plan func(*standing) ([]sdk.Op, error)) (bool, error) {
 	if err := catchUp(ctx, s); err != nil {
 		return false, err
@@ -139,8 +139,8 @@ func (c Contender) Release(ctx context.Context, s Session, token int64) (bool, e
 	})
 }
 
-// Proclaim replaces the data of the holder, and returns the path of its first node. The node for Curator's LeaderLatch keeps its
-// data: the next latch would take the change for the only event of its watch, and would never see the node go.
+// Proclaim replaces the data of the holder, and returns the path of its first node. The node for Curator's LeaderLatch keeps
+// its data: the next latch would take the change for the only event of its watch, and would never see the node go.
 func (c Contender) Proclaim(ctx context.Context, s Session, token int64, data []byte) (node string, err error) {
 	_, err = c.change(ctx, s, func(now *standing) ([]sdk.Op, error) {
 		if !now.isQueued() || !now.held || now.ticket.Czxid != token {

@@ -3,15 +3,15 @@
 // # Nodes
 //
 // A contender is a lease. It has one sequential node below the lock for each layout that Curator, kazoo and sdk/recipes use,
-// because a recipe of Curator or kazoo ignores the other layouts. One transaction creates them, and its zxid is the token. The
-// contender holds the lock when no node of any layout is before its own.
+// because a recipe of Curator or kazoo ignores the other layouts. One transaction creates them, and its zxid is the token.
+// The contender holds the lock when no node of any layout is before its own.
 //
 // # Repeated requests
 //
 // Several requests for one contender can run at once, at different members. They agree through one more node, the ticket,
-// which has no number. A request queues only if there is no ticket. Each request writes the ticket before it waits, and again
-// before it reports the lock as held. A request that fails removes the contender only if the ticket still names it, which
-// proves that no other request waits for the lock or has reported it.
+// which has no number. A request queues only if there is no ticket. Each request writes the ticket before it waits, and
+// again before it reports the lock as held. A request that fails removes the contender only if the ticket still names it,
+// which proves that no other request waits for the lock or has reported it.
 //
 // The package has no goroutines, and keeps nothing between requests.
 package lock

@@ -31,7 +31,7 @@ const protected = "_c_"
 // idOf returns the beginning of the names of a lease's nodes.
 func idOf(lease int64) string { return protected + "lease-" + strconv.FormatInt(lease, 10) + "-" }
 
-// ticketOf returns the name of a lease's ticket. Curator sorts such a name after all contenders, so nobody waits for it.
+// ticketOf returns the name of a lease's ticket. Curator sorts such a name after all contenders, so none waits for it.
 func ticketOf(lease int64) string { return idOf(lease) + "ticket" }
 
 // place is a node of a contender.

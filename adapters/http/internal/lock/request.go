@@ -24,7 +24,8 @@ type Request struct {
 	wrote  bool // it has sent a write, so the ticket may name it
 }
 
-// NewRequest returns a request that waits so long for the lock. A contender that is in the queue keeps its place and its data.
+// NewRequest returns a request that waits so long for the lock. A contender that is in the queue keeps its place and its
+// data.
 func NewRequest(c Contender, data []byte, wait time.Duration) *Request {
 	return &Request{Contender: c, data: data, until: time.Now().Add(wait), id: rand.Text()}
 }
