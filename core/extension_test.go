@@ -54,7 +54,10 @@ func TestValidatorsJudgeCompoundWrites(t *testing.T) {
 			t.Errorf("write %d: %v, refused by %q, want %q", i, m.Code, got, want[i])
 		}
 	}
-	for _, op := range []sdk.Op{put(admit.RulesRoot+"/keep", "{}"), deleteTree(sdk.GroveRoot), put(sdk.LeasesRoot+"/1", "")} {
+	for _, op := range []sdk.Op{
+		put(admit.RulesRoot+"/keep", "{}"), deleteTree(sdk.GroveRoot), put(sdk.LeasesRoot+"/1", ""),
+		{Kind: sdk.OpPut, Path: "/a", Version: 7}, {Kind: sdk.OpPut, Path: "/a", TTL: 500}, {Kind: sdk.OpDeleteTree, Path: "/x", Version: 7},
+	} {
 		if m := c.ask(op); m.Code != sdk.CodeBadArguments {
 			t.Errorf("%v %s: %v", op.Kind, op.Path, m.Code)
 		}
@@ -113,7 +116,8 @@ func TestFeedAndSnapshotForAnIdentity(t *testing.T) {
 	for _, op := range []sdk.Op{
 		{Kind: sdk.OpMulti, Ops: []sdk.Op{{Kind: sdk.OpPut, Path: "/ann", ACL: only(ann)}, {Kind: sdk.OpPut, Path: "/ben", ACL: only(ben)}}},
 		put("/ben/gone", ""), remove("/ben/gone"),
-		put("/ann/given", ""), {Kind: sdk.OpSetACL, Path: "/ann/given", ACL: only(ben), Version: -1}, put("/ann/given", ""), put("/end", ""),
+		put("/ann/given", ""), {Kind: sdk.OpSetACL, Path: "/ann/given", ACL: only(ben), Version: -1}, put("/ann/given", ""),
+		{Kind: sdk.OpPut, Path: "/ann/open", ACL: sdk.OpenACL()}, {Kind: sdk.OpSetACL, Path: "/ann/open", ACL: only(ann), Version: -1}, put("/end", ""),
 	} {
 		c.must(op)
 	}
@@ -134,9 +138,9 @@ func TestFeedAndSnapshotForAnIdentity(t *testing.T) {
 		who         []sdk.Identity
 		feed, nodes string
 	}{
-		{nil, "created /end", "/ /end"},
-		{[]sdk.Identity{ann}, "created /ann, acl /ann/given, created /end", "/ /ann /end"},
-		{[]sdk.Identity{ben}, "created /ben, created /ben/gone, deleted /ben/gone, acl /ann/given, changed /ann/given, created /end", "/ /ann/given /ben /end"},
+		{nil, "acl /ann/open, created /end", "/ /end"},
+		{[]sdk.Identity{ann}, "created /ann, acl /ann/given, created /ann/open, acl /ann/open, created /end", "/ /ann /ann/open /end"},
+		{[]sdk.Identity{ben}, "created /ben, created /ben/gone, deleted /ben/gone, acl /ann/given, changed /ann/given, acl /ann/open, created /end", "/ /ann/given /ben /end"},
 	} {
 		if told, err := follow(test.who...); err != nil || strings.Join(told, ", ") != test.feed {
 			t.Errorf("%v is told %q, %v", test.who, told, err)

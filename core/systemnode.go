@@ -28,6 +28,9 @@ func (n systemNode) check(who []sdk.Identity, op *sdk.Op) *sdk.Rejection {
 }
 
 func (n systemNode) checkOne(who []sdk.Identity, op *sdk.Op, index int) *sdk.Rejection {
+	if op.HasIgnoredFields() {
+		return &sdk.Rejection{Op: index, Code: sdk.CodeBadArguments, Reason: op.Kind.String() + " takes no version and no time to live"}
+	}
 	if (op.Kind == sdk.OpPut || op.Kind == sdk.OpDeleteTree) && isServersOwn(op.Path) {
 		return &sdk.Rejection{Op: index, Code: sdk.CodeBadArguments, Reason: op.Kind.String() + " cannot change the nodes of the server itself"}
 	}

@@ -56,8 +56,8 @@ func (s *Supervisor) Restart(name string) error {
 type Changes struct{ Added, Changed, Removed []string }
 
 // Reload makes specs the list of plugins, and does not touch a plugin whose spec is the same. It returns nil when all new
-// and changed plugins serve. After an error the old list is in force: Reload tries the new programs and their settings
-// before it stops anything, and starts the old plugins again if a new one fails later.
+// and changed plugins serve. After an error of one of them the old list is in force: Reload tries the new programs and
+// their settings before it stops anything, and starts the old plugins again if a new one fails later.
 func (s *Supervisor) Reload(specs []Spec) (Changes, error) {
 	next, err := s.prepare(specs)
 	if err != nil {
@@ -88,13 +88,28 @@ func (s *Supervisor) reload(next []*supervised) (Changes, error) {
 		forKeepers(without(old, next), keeper.ReleaseProgram)
 		changes := compare(old, next)
 		s.log.Info("the plugins were reloaded", "room", "plugins", "added", changes.Added, "changed", changes.Changed, "removed", changes.Removed)
-		return changes, nil
+		return changes, checkUnchanged(without(next, without(next, old)))
 	}
 	s.log.Warn("a reload has failed, and the old plugins start again", "room", "plugins", "error", err)
 	if again := s.replace(old); again != nil {
 		return Changes{}, fmt.Errorf("%w; the old configuration is in force, but fails too: %w", err, again)
 	}
 	return Changes{}, fmt.Errorf("%w; the old frontends run again", err)
+}
+
+// checkUnchanged returns an error if a plugin that a reload has not touched is in a crash loop, or could not start again.
+func checkUnchanged(plugins []*supervised) error {
+	for _, p := range plugins {
+		if program, ok := p.frontend.(checker); ok && p.spec.SHA256 != "" {
+			if err := program.CheckFile(); err != nil {
+				return fmt.Errorf("the configuration is in force, but %s could not start again: %w", p.spec.Name, err)
+			}
+		}
+		if state := p.state(); state.State == CrashLoop {
+			return fmt.Errorf("the configuration is in force, but %s is in a crash loop: %s", p.spec.Name, state.LastError)
+		}
+	}
+	return nil
 }
 
 // beginChange locks s.changing, unless it returns an error.

@@ -21,6 +21,14 @@ type checked struct {
 func (c checked) CheckFile() error                    { return c.file }
 func (c checked) CheckSettings(context.Context) error { return c.settings }
 
+// replaced is a program whose file changes while it runs.
+type replaced struct {
+	checked
+	file error
+}
+
+func (r *replaced) CheckFile() error { return r.file }
+
 // entry returns a plugin whose spec differs by its command.
 func entry(name, command string, frontend checked) *supervised {
 	if frontend.script == nil {
@@ -59,6 +67,12 @@ func TestReloadChangesAllOrNothing(t *testing.T) {
 		if err := s.Restart("a"); err != nil || s.Status()[0].Restarts != 4 {
 			t.Errorf("restart: %v, %+v", err, s.Status())
 		}
+		pinned := entry("p", "1", good)
+		pinned.spec.SHA256 = "sum"
+		pinned.frontend = &replaced{checked: pinned.frontend.(checked)}
+		reload("<nil>", "p running 0", pinned)
+		pinned.frontend.(*replaced).file = errors.New("other checksum")
+		reload("p could not start again: other checksum", "p running 0", pinned)
 		if err := s.Restart("b"); !errors.Is(err, ErrUnknown) {
 			t.Errorf("restart of a removed plugin: %v", err)
 		}

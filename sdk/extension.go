@@ -14,8 +14,9 @@ const (
 	// OpPut sets the Data of the node at Path, or creates the node and its missing parents. The result has its Path and
 	// Stat; Stat.Version is 0 if the node is new. It may be part of a multi.
 	//
-	// The new nodes get ACL, or without one the ACL of their parent. Mode is ModePersistent, or ModePersistentSequential,
-	// which always creates a node. Parents is the mode of new parents, ModePersistent or ModeContainer; they have no data.
+	// The new nodes get ACL, or without one the ACL of their parent; an existing node keeps its ACL. Mode is
+	// ModePersistent, or ModePersistentSequential, which always creates a node. Parents is the mode of new parents,
+	// ModePersistent or ModeContainer; they have no data.
 	//
 	// The node is attached to Lease: 0 for none, which detaches it, or KeepLease. Attaching needs the permission to write
 	// to the lease, and CodeNoLease says that it has ended. Changing the lease of an existing node needs the permission to
@@ -26,10 +27,10 @@ const (
 	// Validators and ACLs see each delete. Above MaxTransactionNodes it fails with CodeTooLarge.
 	OpDeleteTree OpKind = 1004
 
-	// OpListChildren reads a page of the children of Path in the order of their names, from the first name after After on.
+	// OpListChildren reads a page of the children of Path in the order of their names, after the name or path After.
 	// Result.Multi has the Path, Stat and Data of each, or the Path and CodeNoAuth for one that the client may not read.
 	// Result.Count is the number of children after the page, and Result.Stat that of the parent. A page has at most Limit
-	// children, where 0 means MaxPage, and ends early after MaxPageBytes. Watch leaves a watch for the children.
+	// children, or MaxPage if that is 0 or more, and ends early after MaxPageBytes. Watch leaves a watch for the children.
 	OpListChildren OpKind = 1005
 
 	// OpCheckZxid, only in a multi, fails with CodeBadVersion unless the Mzxid of the node at Path is Zxid. Unlike a
@@ -63,6 +64,12 @@ const (
 
 // IsExtension reports whether only Grove has the operation.
 func (k OpKind) IsExtension() bool { return k >= OpGetNode && k <= OpGetLease }
+
+// HasIgnoredFields reports whether a put or a deleteTree has a Version or a TTL. It would have no effect, so a server
+// answers CodeBadArguments. Use a check in a multi, or a lease.
+func (op *Op) HasIgnoredFields() bool {
+	return (op.Kind == OpPut || op.Kind == OpDeleteTree) && (op.Version > 0 || op.TTL != 0)
+}
 
 // KeepLease as the Lease of a put leaves the node attached as it is.
 const KeepLease int64 = -1

@@ -6,13 +6,14 @@ import "context"
 // it to pass changes on to a client. No identities stand for a client without a login.
 type IdentityReader interface {
 	// FollowAs works like [Host.Follow]. It gives a change if the identities could read the node then and, unless the
-	// change is a delete, still can. They also get the change of an ACL below a parent that they may read: read that node
-	// again, because it may have appeared or vanished for them.
+	// change is a delete, still can. They get the change of an ACL if they could read the node before or after it: read
+	// that node again, because it may have appeared or vanished for them.
 	//
 	// A server does not know the ACL of every private change from before its last snapshot load. Such a change gives a
 	// *CompactedError, so that nothing is missed silently.
 	FollowAs(ctx context.Context, who []Identity, want Following) (Feed, error)
 
-	// SnapshotAs works like [Snapshotter.Snapshot], and leaves out each node that the identities may not read.
+	// SnapshotAs works like [Snapshotter.Snapshot], and leaves out each node that the identities may not read, also the one
+	// at path. Nodes below such a node are shown if their own ACLs allow that.
 	SnapshotAs(ctx context.Context, who []Identity, path string) (Snapshot, error)
 }

@@ -197,7 +197,7 @@ func TestChildrenInPages(t *testing.T) {
 	}
 	g.write(sdk.OK, sdk.Op{Kind: sdk.OpPut, Path: "/p/c", Data: []byte("secret"), ACL: []sdk.ACL{{Perms: sdk.PermAll, Identity: annLogin}}})
 	g.write(sdk.OK, sdk.Op{Kind: sdk.OpPut, Path: "/p/d", Data: make([]byte, sdk.MaxPageBytes)})
-	for after, want := range map[string]string{"": "/p/a 1, /p/b 1, /p/c 0, and 2", "b": "/p/c 0, /p/d 1048576, and 1", "dd": "/p/e 1, and 0", "e": "and 0"} {
+	for after, want := range map[string]string{"": "/p/a 1, /p/b 1, /p/c 0, and 2", "b": "/p/c 0, /p/d 1048576, and 1", "/p/d": "/p/e 1, and 0", "e": "and 0"} {
 		r, code := g.Read(nil, &sdk.Op{Kind: sdk.OpListChildren, Path: "/p", After: after, Limit: 3})
 		got := ""
 		for _, child := range r.Multi {

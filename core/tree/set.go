@@ -68,8 +68,10 @@ func (w *write) setACL(op *sdk.Op) (sdk.Result, sdk.Code) {
 	}
 	rev.aversion = next(rev.aversion)
 	t.revise(at, rev)
+	former := t.entries(n)
 	t.setList(n, acl)
 	w.tell(sdk.Change{Kind: sdk.ACLChanged, Path: op.Path, Version: rev.aversion}, n, t.held(n))
+	w.effects[len(w.effects)-1].FormerACL = former
 	return sdk.Result{Stat: t.stat(at)}, sdk.OK
 }
 

@@ -23,6 +23,7 @@ type Effect struct {
 	ACL       []sdk.ACL
 	ParentACL []sdk.ACL
 	Before    Version
+	FormerACL []sdk.ACL // only of a change of the ACL
 }
 
 // Version is the data that a node had, and the transaction that gave it to it.

@@ -2,6 +2,7 @@ package wire
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -12,6 +13,9 @@ const keepElements = 64
 // AppendRequest appends the frame of op with its header. The error says that op, or one inside a multi, is of a kind
 // that has no request; dst is then returned as it was.
 func AppendRequest(dst []byte, xid int32, op *sdk.Op) ([]byte, error) {
+	if op.HasIgnoredFields() || slices.ContainsFunc(op.Ops, func(part sdk.Op) bool { return part.HasIgnoredFields() }) {
+		return dst, fmt.Errorf("put and deleteTree take no version and no time to live: %w", sdk.CodeBadArguments)
+	}
 	frame, at := begin(dst)
 	frame = appendRequestHeader(frame, xid, op.Kind)
 	switch op.Kind {

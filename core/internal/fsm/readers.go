@@ -68,7 +68,7 @@ func (s *State) KeepReadable(t *sdk.Transaction, who []sdk.Identity) (known bool
 		if !can {
 			c.Previous = nil
 		}
-		if could && (can || c.Kind == sdk.Deleted) || c.Kind == sdk.ACLChanged && s.mayList(c.Path, who) {
+		if could && (can || c.Kind == sdk.Deleted || c.Kind == sdk.ACLChanged) {
 			kept = append(kept, c)
 		}
 	}
@@ -78,9 +78,11 @@ func (s *State) KeepReadable(t *sdk.Transaction, who []sdk.Identity) (known bool
 	return true
 }
 
-// mayList reports whether some identities may read the parent of a node.
-func (s *State) mayList(path string, who []sdk.Identity) bool {
-	parent, _ := sdk.SplitPath(path)
-	_, acl, _, exists := s.Tree.Get(parent)
-	return exists && tree.Permits(acl, who, sdk.PermRead)
+// readersOf returns the ACL that says who may see a change. A client that loses a node by a change of its ACL must learn
+// that.
+func readersOf(e *tree.Effect) []sdk.ACL {
+	if e.FormerACL == nil {
+		return e.ACL
+	}
+	return slices.Concat(e.ACL, e.FormerACL)
 }
