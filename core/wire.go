@@ -32,7 +32,7 @@ func wire(ctx context.Context, cfg Config) *Node {
 	n.store.Leads = func() bool { return n.leadership.OwnTerm() != 0 }
 	n.memory = newMemoryGuard(&n.cfg, n.log, n.store, n.logger)
 	n.proposer = &proposer{id: cfg.ID, log: n.log, window: &n.memory.window}
-	n.door = admit.New(admit.Config{Engine: cfg.Engine, Nodes: nodes{n.store}, Frontend: plugins.Of, Logger: cfg.Logger.With("room", "admit")})
+	n.door = admit.New(admit.Config{Engine: cfg.Engine, Nodes: nodes{n.store}, Frontends: plugins, Logger: cfg.Logger.With("room", "admit")})
 	n.connections = newConnections(n.store, cfg.MaxWatches)
 	n.resume = resume.New(ctx, resume.Config{ID: cfg.ID, Peers: n.log, Store: n.store, WithConnection: n.connections.with})
 	n.connections.resume = n.resume

@@ -81,8 +81,8 @@ func (r *Record) protect(acls [][]sdk.ACL) {
 
 // deny remembers a refusal.
 func (d *Door) deny(record Record) {
-	if d.cfg.Frontend != nil {
-		record.Denial.Frontend = d.cfg.Frontend(record.Denial.Session)
+	if d.cfg.Frontends != nil {
+		record.Denial.Frontend = d.cfg.Frontends.Of(record.Denial.Session)
 	}
 	d.mu.Lock()
 	d.ring.add(record)

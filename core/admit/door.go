@@ -28,7 +28,7 @@ type Config struct {
 	Nodes  Nodes
 	Logger *slog.Logger
 
-	Frontend func(session int64) string // returns the plugin of a session, for a denial; may be nil
+	Frontends interface{ Of(session int64) string } // returns the plugin of a session, for a denial; may be nil
 }
 
 // Door judges writes by the rules in force. All methods may be called by many goroutines.
