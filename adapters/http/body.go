@@ -82,7 +82,7 @@ func check(d *json.Decoder, t reflect.Type, at string) error {
 			}
 		}
 		return closes(d)
-	case token == nil && at != "":
+	case token == nil && at != "" && t != reflect.TypeFor[expected]():
 		return nil
 	}
 	if _, opens := token.(json.Delim); opens || kindOf(token) != words[kind] {

@@ -2,12 +2,16 @@ package http
 
 import "github.com/grove-coordination/grove/sdk"
 
+// expected is a zxid in a check. Unlike other values it must not be null, which is what a script gets from a failed request:
+// the check would then pass.
+type expected int64
+
 // condition has the keys of an exact check. A check has at most one of them, or a version.
 type condition struct {
-	Mzxid  *int64 `json:"mzxid"`
-	Absent bool   `json:"absent"`
-	Since  *int64 `json:"unchanged_since"`
-	Token  *int64 `json:"token"`
+	Mzxid  *expected `json:"mzxid"`
+	Absent bool      `json:"absent"`
+	Since  *expected `json:"unchanged_since"`
+	Token  *expected `json:"token"`
 }
 
 // apply turns a check of the version into the exact check that the condition asks for, if any.
@@ -19,16 +23,16 @@ func (c *condition) apply(op *sdk.Op, hasVersion bool) error {
 		return bad("%s: mzxid, absent, unchanged_since and token are for a check in /v1/multi", op.Path)
 	}
 	keys := 0
-	set := func(kind sdk.OpKind, zxid *int64) {
+	set := func(kind sdk.OpKind, zxid *expected) {
 		if zxid != nil {
-			op.Kind, op.Zxid, keys = kind, *zxid, keys+1
+			op.Kind, op.Zxid, keys = kind, int64(*zxid), keys+1
 		}
 	}
 	set(sdk.OpCheckZxid, c.Mzxid)
 	set(sdk.OpCheckBelow, c.Since)
 	set(sdk.OpCheckBelow, c.Token) // the holder's node exists and is no newer than the token, whatever data it has by now
 	if c.Absent {
-		set(sdk.OpCheckAbsent, new(int64))
+		set(sdk.OpCheckAbsent, new(expected))
 	}
 	if keys > 1 || hasVersion {
 		return bad("%s: a check has only one of version, mzxid, absent, unchanged_since and token", op.Path)

@@ -154,6 +154,7 @@ func TestBadRequestsForLeasesAndLocksNameTheCause(t *testing.T) {
 		{"PUT", "/v1/node", `{"path":"/a","mzxid":1}`, "for a check"},
 		{"DELETE", "/v1/node?path=/a&recursive=true&version=1", "", "a version cannot be used"},
 		{"POST", "/v1/multi", `{"ops":[{"op":"check","path":"/","mzxid":1,"absent":true}]}`, "only one of"},
+		{"POST", "/v1/multi", `{"ops":[{"op":"check","path":"/","token":null}]}`, "token must be a number"},
 		{"GET", "/v1/children?path=/&data=true&limit=1001", "", "from 1 to 1000"},
 		{"POST", "/v1/lock", `{"path":"/l"}`, "not the id of a lease"},
 		{"POST", "/v1/lock", `{"path":"/l","lease":"1","wait":3600001}`, "from 0 to 3600000"},

@@ -71,6 +71,7 @@ func TestRequests(t *testing.T) {
 		{"tree.delete", `{"path":"/grove/frontends/nats/x"}`, "-102", "not authorized"},
 		{"tree.delete", `{"path":"/app","recursive":true,"version":2}`, "-8", "version cannot be used"},
 		{"tree.multi", `{"ops":[{"op":"create","path":"/app/m"},{"op":"delete","path":"/closed"}]}`, "-102", "not authorized"},
+		{"tree.multi", `{"ops":[{"op":"check","path":"/app","mzxid":null}]}`, "-8", "ops[0]: mzxid must be"},
 		{"tree.multi", `{"ops":[{"op":"create","path":"/app/m"},{"op":"check","path":"/app","mzxid":1}]}`, "-103", "ops[1]: version does not"},
 		{"tree.multi", `{"ops":[{"op":"check","path":"/app","data":"x"}]}`, "-8", "ops[0]: data is for"},
 		{"tree.multi", `{"ops":[{"op":"get","path":"/app"}]}`, "-8", "is none of"},

@@ -2,9 +2,11 @@ package service
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 
 	"github.com/nats-io/nats.go/micro"
 
@@ -24,8 +26,8 @@ type change struct {
 	Op string `json:"op"`
 	deletion
 	content
-	Mzxid  *int64 `json:"mzxid"`  // for check
-	Absent bool   `json:"absent"` // for check
+	Mzxid  json.RawMessage `json:"mzxid"`  // for check; raw, because null must not pass for no key
+	Absent bool            `json:"absent"` // for check
 }
 
 // changed is the reply to a delete or a multi.
@@ -65,7 +67,11 @@ func (c *change) op() (sdk.Op, error) {
 	case c.Recursive:
 		op.Kind = sdk.OpDeleteTree
 	case c.Mzxid != nil:
-		op.Kind, op.Zxid = sdk.OpCheckZxid, *c.Mzxid
+		zxid, err := strconv.ParseInt(string(c.Mzxid), 10, 64)
+		if err != nil {
+			return op, errors.New("mzxid must be a whole number")
+		}
+		op.Kind, op.Zxid = sdk.OpCheckZxid, zxid
 	case c.Absent:
 		op.Kind = sdk.OpCheckAbsent
 	}
