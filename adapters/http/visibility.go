@@ -42,7 +42,7 @@ func (w *watching) seen(t *sdk.Transaction) (list []changeSeen, err error) {
 	return list, nil
 }
 
-// mayLearn reports whether the caller may know of a node that not everybody may read: it can read the node, or the node is
+// mayLearn reports whether the caller may know of a node that is private: it can read the node, or the node is
 // gone and it can list the children of its parent. If it can read the node, mayLearn also returns the node.
 func (c *call) mayLearn(path string) (may bool, node *sdk.Result, err error) {
 	ctx, cancel := context.WithTimeout(c.r.Context(), answerTimeout)

@@ -72,7 +72,7 @@ func twoBases(t *testing.T, s *source) (dir string, zxids []int64) {
 	return cfg.Dir, zxids
 }
 
-// Whatever is damaged, a restore has the newest state, or says that it has not. Verify names the damage.
+// After any damage, a restore has the newest state, or says that it has not. Verify names the damage.
 func TestRestoreWithDamage(t *testing.T) {
 	whole, zxids := twoBases(t, openSource(t, core.Config{Dir: t.TempDir()}))
 	wrongLength := func(b []byte) []byte { b[secondBlock(b)] = 0x7f; return b }
@@ -132,7 +132,7 @@ func TestRestoreWithDamage(t *testing.T) {
 	}
 }
 
-// The command deletes neither a base whose changes are lost, nor the base that stands in for a damaged one.
+// The command deletes neither a base whose changes are lost, nor the base that replaces a damaged one.
 func TestFollowKeepsWhatDamageMakesNecessary(t *testing.T) {
 	s := openSource(t, core.Config{Dir: t.TempDir()})
 	whole, _ := twoBases(t, s)

@@ -20,7 +20,7 @@ type trial struct {
 	said    *said
 	run     *run // the process that runs now, nil for none
 	where   string
-	follows bool // the program had a feed of its own at the last look
+	follows bool // the program had an open feed at the last check
 }
 
 func newTrial(subject Subject, node *core.Node) *trial {

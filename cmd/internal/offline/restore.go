@@ -10,7 +10,7 @@ import (
 	"github.com/grove-coordination/grove/core/replica/disk"
 )
 
-// Restore makes, from a saved file, the data folder of a node of a new cluster: of this node alone, or of members, who
+// Restore makes, from a saved file, the data folder of a node of a new cluster: of this node alone, or of members that
 // are all restored from the same file. The folder must be missing or empty.
 func (s Source) Restore(dir, node string, members []cluster.Member) error {
 	if err := Vacant(dir); err != nil {

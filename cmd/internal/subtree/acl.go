@@ -64,7 +64,7 @@ func (p *pair) finalACL() []sdk.ACL {
 // sees has the permissions with which a client can read a node: an administrator can give itself the other one.
 const sees = sdk.PermRead | sdk.PermAdmin
 
-// readersWithin reports whether everybody who sees a node with the first ACL sees it with the second too.
+// readersWithin reports whether each client that sees a node with the first ACL sees it with the second too.
 func readersWithin(first, second []sdk.ACL) bool {
 	return !slices.ContainsFunc(first, func(entry sdk.ACL) bool { return isNewReader(entry, second) })
 }

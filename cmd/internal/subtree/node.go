@@ -14,7 +14,7 @@ const SequenceUnknown = -1
 type Node struct {
 	Path string
 	Data []byte
-	ACL  []sdk.ACL // nil: a new node is open to everybody, and an existing one keeps its ACL
+	ACL  []sdk.ACL // nil: a new node is open to all clients, and an existing one keeps its ACL
 	sdk.Attributes
 
 	Above    bool   // the node is only a parent of the subtree: it is created if it is missing, and otherwise stays as it is

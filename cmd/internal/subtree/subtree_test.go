@@ -199,7 +199,7 @@ func TestLostReplyClosesTheACL(t *testing.T) {
 	}
 }
 
-// A secret is not written while its node is still open to everybody.
+// A secret is not written while its node is still open to all clients.
 func TestACLPrecedesTheData(t *testing.T) {
 	s := start(t)
 	s.create("/a", sdk.ModePersistent, nil)
