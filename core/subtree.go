@@ -23,27 +23,28 @@ var (
 )
 
 const (
-	maxSnapshots = 8               // at a time
-	snapshotTime = 2 * time.Minute // until one is taken away from a reader who does not come to its end
+	maxSnapshots   = 8               // at a time
+	maxSnapshotsAs = 4               // for identities, besides those: clients ask for them, and must not take the places of NATS
+	snapshotTime   = 2 * time.Minute // until one is taken away from a reader who does not come to its end
 )
 
 // Snapshot implements sdk.Snapshotter. As long as it is open the tree keeps aside what is written and what is deleted, so
 // there are few at a time, and none for long.
 func (n *Node) Snapshot(_ context.Context, path string) (sdk.Snapshot, error) {
-	return n.subtrees.show([]sdk.Identity{sdk.Super}, path)
+	return n.subtrees.show([]sdk.Identity{sdk.Super}, path, &n.subtrees.whole)
 }
 
 // SnapshotAs implements sdk.IdentityReader.
 func (n *Node) SnapshotAs(_ context.Context, who []sdk.Identity, path string) (sdk.Snapshot, error) {
-	return n.subtrees.show(session.Recognized(n.sessions, slices.Clone(who)), path)
+	return n.subtrees.show(session.Recognized(n.sessions, slices.Clone(who)), path, &n.subtrees.filtered)
 }
 
 // show opens a snapshot of what some identities may read at and below a path.
-func (all *subtrees) show(who []sdk.Identity, path string) (sdk.Snapshot, error) {
+func (all *subtrees) show(who []sdk.Identity, path string, from *snapshotPool) (sdk.Snapshot, error) {
 	if err := sdk.ValidatePath(path); err != nil {
 		return nil, fmt.Errorf("snapshot of %q: %w", path, err)
 	}
-	s, err := all.capture(path)
+	s, err := all.capture(path, from)
 	if err != nil {
 		return nil, fmt.Errorf("snapshot of %s: %w", path, err)
 	}
@@ -54,24 +55,34 @@ func (all *subtrees) show(who []sdk.Identity, path string) (sdk.Snapshot, error)
 // subtrees holds the snapshots that are open.
 type subtrees struct {
 	store *store.Store
-	open  map[*subtree]struct{} // guarded by the lock of the state
+
+	// The lock of the state guards all below.
+	open            map[*subtree]struct{}
+	whole, filtered snapshotPool // for Snapshot and for SnapshotAs
 }
 
+// snapshotPool counts the open snapshots that share a limit.
+type snapshotPool struct{ used, limit int }
+
 func newSubtrees(s *store.Store) *subtrees {
-	return &subtrees{store: s, open: make(map[*subtree]struct{})}
+	return &subtrees{
+		store: s, open: make(map[*subtree]struct{}),
+		whole: snapshotPool{limit: maxSnapshots}, filtered: snapshotPool{limit: maxSnapshotsAs},
+	}
 }
 
 // capture opens a snapshot of the subtree at a path.
-func (all *subtrees) capture(path string) (s *subtree, err error) {
+func (all *subtrees) capture(path string, from *snapshotPool) (s *subtree, err error) {
 	all.store.Update(func(m *fsm.Machine) {
 		switch {
 		case m.Migration.Phase == fsm.PhaseCopying:
 			err = fsm.ErrCopying
-		case len(all.open) >= maxSnapshots:
-			err = fmt.Errorf("%d other snapshots are open, which is the limit: try again later", maxSnapshots)
+		case from.used >= from.limit:
+			err = fmt.Errorf("%d other snapshots are open, which is the limit: try again later", from.limit)
 		default:
-			s = &subtree{all: all, image: m.Tree.Capture(), zxid: m.Zxid, until: time.Now().Add(snapshotTime)}
+			s = &subtree{all: all, pool: from, image: m.Tree.Capture(), zxid: m.Zxid, until: time.Now().Add(snapshotTime)}
 			all.open[s] = struct{}{}
+			from.used++
 		}
 	})
 	if err == nil {
@@ -93,6 +104,7 @@ func (all *subtrees) takeBack(now time.Time) {
 // subtree is a part of the tree as it was at one zxid.
 type subtree struct {
 	all   *subtrees
+	pool  *snapshotPool
 	zxid  int64
 	until time.Time
 	who   []sdk.Identity // it shows only what these may read
@@ -155,7 +167,10 @@ func (s *subtree) Close() error {
 	s.walk = nil
 	s.all.store.Update(func(*fsm.Machine) {
 		s.image.Release()
-		delete(s.all.open, s)
+		if _, open := s.all.open[s]; open {
+			delete(s.all.open, s)
+			s.pool.used--
+		}
 	})
 	return nil
 }

@@ -97,3 +97,27 @@ func TestSnapshotsAreTakenBack(t *testing.T) {
 		t.Errorf("after all were taken back: %v", err)
 	}
 }
+
+// Clients that hold all snapshots for identities leave the others to NATS. A second Close frees no second place.
+func TestSnapshotsForIdentitiesHaveTheirOwnLimit(t *testing.T) {
+	n := openNode(t, Config{ID: "n1"})
+	var last sdk.Snapshot
+	for range maxSnapshotsAs {
+		var err error
+		if last, err = n.SnapshotAs(t.Context(), nil, "/"); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for range maxSnapshots {
+		if _, err := n.Snapshot(t.Context(), "/"); err != nil {
+			t.Fatal(err)
+		}
+	}
+	_, _ = last.Close(), last.Close()
+	if _, err := n.SnapshotAs(t.Context(), nil, "/"); err != nil {
+		t.Errorf("after one was closed: %v", err)
+	}
+	if _, err := n.SnapshotAs(t.Context(), nil, "/"); err == nil {
+		t.Error("the limit does not hold")
+	}
+}

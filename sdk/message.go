@@ -21,7 +21,7 @@ type Result struct {
 	ACL      []ACL      // getACL
 	Children []string   // getChildren, getChildren2: names in ascending order; getEphemerals: paths, likewise
 	Count    int32      // getAllChildrenNumber: nodes below
-	Who      []Identity // whoAmI
+	Who      []Identity // whoAmI; auth: the digest identity that it has proved, with its hash
 	Multi    []OpResult // multi, multiRead: one for each operation
 
 	Attributes *Attributes // getNode, and the operations on leases but revokeLease

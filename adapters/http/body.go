@@ -36,8 +36,7 @@ func (c *call) read(limit int64) ([]byte, error) {
 // answer for one that has gone.
 func (c *call) takeTime() { _ = http.NewResponseController(c.w).SetReadDeadline(time.Time{}) }
 
-// decode reads the body, a JSON object, into a struct. It is stricter than encoding/json, which lets the last of several
-// equal keys win, finds keys in any case of letters, and replaces what is no Unicode.
+// decode reads the body, a JSON object, into a struct.
 func (c *call) decode(into any) error {
 	if kind, _, err := mime.ParseMediaType(c.r.Header.Get("Content-Type")); err != nil || kind != "application/json" {
 		return &failure{http.StatusUnsupportedMediaType, "UnsupportedMediaType", "the request needs the header Content-Type: application/json"}
@@ -46,6 +45,12 @@ func (c *call) decode(into any) error {
 	if err != nil {
 		return err
 	}
+	return decodeJSON(body, into)
+}
+
+// decodeJSON decodes a JSON object into a struct. It is stricter than encoding/json, which lets the last of several equal keys
+// win, finds keys in any case of letters, and replaces what is no Unicode.
+func decodeJSON(body []byte, into any) error {
 	if !utf8.Valid(body) || loneSurrogate(body) {
 		return bad("the body is not valid Unicode; data that is no text can be sent as data_base64")
 	}

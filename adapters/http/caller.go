@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -24,6 +25,7 @@ type caller struct {
 	failed  error          // why it has not opened; read it when ready is closed
 	session *sdk.Caller    // likewise
 	who     []sdk.Identity // likewise: as whoAmI shows them
+	proved  []sdk.Identity // likewise: as ACLs name them
 }
 
 func newCaller(ctx context.Context, l login) *caller {
@@ -70,13 +72,15 @@ func (c *caller) start(host sdk.Host, who []sdk.Identity) error {
 	if err != nil {
 		return err
 	}
-	c.session = sdk.NewCaller(session)
+	c.session, c.proved = sdk.NewCaller(session), who
 	if c.login.basic {
 		login := sdk.Op{Kind: sdk.OpAuth, Scheme: sdk.SchemeDigest, Data: []byte(c.login.user + ":" + c.login.password)}
-		if _, err = c.ask(ctx, &login); err != nil {
+		m, err := c.ask(ctx, &login)
+		if err != nil {
 			c.end()
 			return err
 		}
+		c.proved = slices.Concat(who, m.Result.Who)
 	}
 	m, err := c.ask(ctx, &sdk.Op{Kind: sdk.OpWhoAmI})
 	if err != nil {

@@ -25,6 +25,7 @@ const (
 	maxRequests   = 256         // at a time; more wait
 	maxWatches    = 256         // requests for changes at a time
 	maxWaits      = 1024        // requests for locks at a time
+	maxSnapshots  = 2           // requests for snapshots at a time
 	maxCallers    = 1024        // sessions at a time
 	maxPerAddress = 60          // of them from one address
 )

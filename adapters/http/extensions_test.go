@@ -131,10 +131,10 @@ func TestEventsHaveOnlyDataThatTheCallerMayRead(t *testing.T) {
 		return text
 	}
 	if got := all(a, "&data=true"); strings.Contains(got, "secret") || !strings.Contains(got, `"data":"public"`) ||
-		!strings.Contains(got, `"data":"harmless"`) || !strings.Contains(got, `"data_withheld":true`) {
+		strings.Contains(got, "/w/closed") || !strings.Contains(got, `"kind":"acl","path":"/w/opened"`) {
 		t.Errorf("without a login: %s", got)
 	}
-	if got := all(ann, "&data=true"); !strings.Contains(got, "secret closed") {
+	if got := all(ann, "&data=true"); !strings.Contains(got, "secret closed") || !strings.Contains(got, "secret replaced") {
 		t.Errorf("the owner: %s", got)
 	}
 	if got := all(ann, ""); strings.Contains(got, `"data`) {

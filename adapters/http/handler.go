@@ -29,6 +29,7 @@ var routes = []route{
 	{http.MethodPut, "/v1/acl", (*call).setACL},
 	{http.MethodPost, "/v1/multi", (*call).multi},
 	{http.MethodGet, watchPath, (*call).watch},
+	{http.MethodGet, snapshotPath, (*call).getSnapshot},
 	{http.MethodPost, "/v1/lease", (*call).grantLease},
 	{http.MethodPut, "/v1/lease", (*call).renewLease},
 	{http.MethodDelete, "/v1/lease", (*call).revokeLease},
@@ -113,8 +114,13 @@ func (c *call) take(route route) (err error) {
 	if err := c.admit(&c.login, c.who); err != nil {
 		return err
 	}
+	if err := refuseConditionHeaders(c.r); err != nil {
+		return err
+	}
 	places := c.requests
 	switch {
+	case route.path == snapshotPath:
+		places = c.snapshots
 	case sendsEvents(route.path):
 		places = c.watches
 	case route.method == http.MethodPost && (route.path == lockPath || route.path == electionPath):
@@ -126,8 +132,13 @@ func (c *call) take(route route) (err error) {
 	case <-c.ctx.Done():
 		return errBusy
 	}
-	if route.method == http.MethodGet || route.method == http.MethodDelete {
+	switch {
+	case route.method == http.MethodGet:
 		c.takeTime()
+	case route.method == http.MethodDelete && route.path != "/v1/node":
+		if err := c.noBody(); err != nil {
+			return err
+		}
 	}
 	body, err := route.answer(c)
 	switch made, isNew := body.(created); {

@@ -30,9 +30,9 @@ func stateOf(path string, h lock.Holder) lockState {
 	return lockState{Path: path, Holder: &holder{h.Node, h.Token, leaseID(h.Lease), show(h.Data, false)}}
 }
 
-// onlyPath reads the only parameter of a request that reads a lock.
+// onlyPath returns the path in a request that reads a lock.
 func (c *call) onlyPath() (string, error) {
-	if err := c.parameters("path"); err != nil {
+	if err := c.parameters("path", "sync"); err != nil { // such a read always includes every acknowledged write
 		return "", err
 	}
 	return c.path()

@@ -81,7 +81,9 @@ func (c *call) useLease(kind sdk.OpKind) (sdk.Message, error) {
 
 // renewLease has no body: a page of another site cannot send PUT without asking first.
 func (c *call) renewLease() (any, error) {
-	c.takeTime()
+	if err := c.noBody(); err != nil {
+		return nil, err
+	}
 	m, err := c.useLease(sdk.OpRenewLease)
 	if err != nil {
 		return nil, err

@@ -189,6 +189,9 @@ func (c *call) deleteNode() (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := c.versionInBody(ch); err != nil {
+		return nil, err
+	}
 	kind := sdk.OpDelete
 	if recursive {
 		kind = sdk.OpDeleteTree

@@ -57,7 +57,7 @@ func (c *call) getDenials() (any, error) {
 		d := &denials[i]
 		allowed, known := may[d.Path]
 		if !known {
-			if allowed, _, err = c.mayLearn(d.Path); err != nil {
+			if allowed, err = c.mayLearn(d.Path); err != nil {
 				return nil, err
 			}
 			may[d.Path] = allowed

@@ -19,12 +19,13 @@ var (
 
 // Server is the HTTP frontend. Make it with New.
 type Server struct {
-	cfg      Config
-	log      *slog.Logger
-	requests chan struct{} // one place for each request under way
-	watches  chan struct{} // one for each request for changes
-	waits    chan struct{} // one for each request for a lock, so that those that wait leave room for renewals and releases
-	listing  chan struct{} // the request that lists sessions has the only place
+	cfg       Config
+	log       *slog.Logger
+	requests  chan struct{} // one place for each request under way
+	watches   chan struct{} // one for each request for changes
+	waits     chan struct{} // one for each request for a lock, so that those that wait leave room for renewals and releases
+	snapshots chan struct{} // one for each request for a snapshot
+	listing   chan struct{} // the request that lists sessions has the only place
 
 	mu    sync.Mutex // guards where
 	where string     // what it listens on; "" for not (any more)
@@ -36,7 +37,7 @@ func New(cfg Config) *Server {
 	return &Server{
 		cfg: cfg, log: cfg.Logger.With("room", "adapters/http"),
 		requests: make(chan struct{}, maxRequests), watches: make(chan struct{}, maxWatches),
-		waits: make(chan struct{}, maxWaits), listing: make(chan struct{}, 1),
+		waits: make(chan struct{}, maxWaits), snapshots: make(chan struct{}, maxSnapshots), listing: make(chan struct{}, 1),
 	}
 }
 

@@ -26,6 +26,9 @@ type watching struct {
 	want sdk.Following // From is the place in the change log
 	data bool          // the caller wants the data
 	out  *http.ResponseController
+
+	proved   []sdk.Identity // of the caller
+	filtered bool           // the host leaves out what they may not read
 }
 
 // changed is one transaction in an event, with the changes that the caller may see.
@@ -60,13 +63,16 @@ func (c *call) watch() (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	newest, err := c.newest()
+	newest, proved, err := c.newest()
 	if err != nil {
 		return nil, err
 	}
 	ctx, leave := c.lasting()
 	defer leave()
-	w := &watching{call: c, ctx: ctx, data: data, want: sdk.Following{From: since, Paths: c.query["pattern"]}, out: http.NewResponseController(c.w)}
+	w := &watching{
+		call: c, ctx: ctx, data: data, proved: proved,
+		want: sdk.Following{From: since, Paths: c.query["pattern"]}, out: http.NewResponseController(c.w),
+	}
 	c.beginEvents()
 	if err := w.run(newest); err != nil && ctx.Err() == nil {
 		c.log.Debug("a client that watches is gone", "error", err)
@@ -74,16 +80,26 @@ func (c *call) watch() (any, error) {
 	return nil, nil
 }
 
-// newest is the zxid of the last transaction, after all that are committed by now.
-func (c *call) newest() (int64, error) {
+// newest returns the zxid of the last transaction, after all that are committed by now, and the identities of the caller.
+func (c *call) newest() (zxid int64, proved []sdk.Identity, err error) {
 	if err := c.as(func(s *caller) error {
+		proved = s.proved
 		_, err := s.ask(c.ctx, &sdk.Op{Kind: sdk.OpSync, Path: "/"})
 		return err
 	}); err != nil {
-		return 0, err
+		return 0, nil, err
 	}
 	status, err := c.host.Status(c.ctx)
-	return status.Zxid, err
+	return status.Zxid, proved, err
+}
+
+// open returns the feed of the caller.
+func (w *watching) open() (sdk.Feed, error) {
+	if host, ok := w.host.(sdk.IdentityReader); ok {
+		w.filtered = true
+		return host.FollowAs(w.ctx, w.proved, w.want)
+	}
+	return w.host.Follow(w.ctx, w.want)
 }
 
 // run sends where the events begin, and then the events.
@@ -94,7 +110,7 @@ func (w *watching) run(newest int64) error {
 	if w.want.From > newest { // of a history that this cluster does not have
 		return w.afterGap(newest)
 	}
-	feed, err := w.host.Follow(w.ctx, w.want)
+	feed, err := w.open()
 	if errors.Is(err, sdk.ErrCompacted) {
 		return w.afterGap(newest)
 	}
@@ -116,7 +132,7 @@ type place struct {
 // again.
 func (w *watching) afterGap(newest int64) error {
 	w.want.From = newest
-	feed, err := w.host.Follow(w.ctx, w.want)
+	feed, err := w.open()
 	if err != nil {
 		return err
 	}

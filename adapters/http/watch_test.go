@@ -14,6 +14,7 @@ import (
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/digest"
 )
 
 // event is one server-sent event.
@@ -167,9 +168,19 @@ func TestSlowReader(t *testing.T) {
 	}
 }
 
-// TestPrivateChanges: a caller learns of the nodes that it can read, or whose names it can list.
+// TestPrivateChanges: a caller learns of the nodes that it can read, whatever hashes the passwords, and also from a host that
+// cannot filter.
 func TestPrivateChanges(t *testing.T) {
-	a := serve(t, open(t, core.Config{}), http.Config{})
+	sha256, err := digest.ParseAlgorithm("SHA-256")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Run("node", func(t *testing.T) { privateChanges(t, open(t, core.Config{Digest: sha256})) })
+	t.Run("wrapped", func(t *testing.T) { privateChanges(t, &ailing{Host: open(t, core.Config{})}) })
+}
+
+func privateChanges(t *testing.T, host sdk.Host) {
+	a := serve(t, host, http.Config{})
 	alice := a.as("alice", "secret")
 	mine := `"acl":[{"perms":"cdrwa","scheme":"auth","id":""}]`
 	alice.ask("POST", "/v1/node", `{"path":"/mine",`+mine+`}`, nil)
@@ -182,6 +193,24 @@ func TestPrivateChanges(t *testing.T) {
 	hers.want("change", "deleted /mine/a")
 	a.ask("POST", "/v1/node", `{"path":"/open"}`, nil)
 	hers.want("change", "created /open")
+	others.want("change", "created /open")
+}
+
+// An owner that comes back learns of a private subtree that was created and deleted meanwhile.
+func TestOwnerResumesOverDeletedPrivateNodes(t *testing.T) {
+	a := serve(t, open(t, core.Config{}), http.Config{})
+	alice := a.as("alice", "secret")
+	last := alice.watch("", "").want("ready", "")
+	alice.ask("POST", "/v1/node", `{"path":"/mine",`+onlyCreator+`}`, nil)
+	alice.ask("POST", "/v1/node", `{"path":"/mine/a",`+onlyCreator+`}`, nil)
+	alice.ask("DELETE", "/v1/node?path=/mine&recursive=true", "", nil)
+	a.ask("POST", "/v1/node", `{"path":"/open"}`, nil)
+	hers, others := alice.watch("", last.id), a.as("alice", "wrong").watch("", last.id)
+	hers.want("ready", "")
+	for _, changes := range []string{"created /mine", "created /mine/a", "deleted /mine/a, deleted /mine", "created /open"} {
+		hers.want("change", changes)
+	}
+	others.want("ready", "")
 	others.want("change", "created /open")
 }
 

@@ -61,6 +61,7 @@ var fixedLimits = []struct{ text, number, file, source string }{
 	{"entries of an ACL", "1,024", "core/tree/acl.go", "maxACL = 1024"},
 	{"time to live", "35 years", "core/tree/lease.go", "maxTTL = 1<<40 - 1"},
 	{"snapshots for readers", "8 at a time", "core/subtree.go", "maxSnapshots = 8"},
+	{"snapshots for readers", "4 for identities", "core/subtree.go", "maxSnapshotsAs = 4"},
 	{"snapshots for readers", "2 min", "core/subtree.go", "snapshotTime = 2 * time.Minute"},
 	{"[backups](backup.md) that are read", "2 at a time", "core/internal/backup/service.go", "maxOpen = 2 "},
 	{"time in which a reader of a backup asks for nothing", "30 s", "core/internal/backup/service.go", "idleTimeout = 30 * time.Second"},

@@ -10,18 +10,26 @@ import (
 // maxIdentities is how many a connection may prove: each is carried by every write and compared with every ACL.
 const maxIdentities = 64
 
-// authenticate adds the identity that a credential proves. Identities end with the connection. mu is held.
-func (s *Served) authenticate(op *sdk.Op) sdk.Code {
+// authenticate adds and returns the identity that a credential proves, if any. Identities end with the connection. mu is held.
+func (s *Served) authenticate(op *sdk.Op) (proved sdk.Identity, code sdk.Code) {
 	switch op.Scheme {
 	case "digest":
 		if op.Data == nil {
-			return sdk.CodeAuthFailed // empty is a user without a name; null is nothing
+			return proved, sdk.CodeAuthFailed // empty is a user without a name; null is nothing
 		}
-		return s.identify(s.core.Digest(op.Data))
+		proved = s.core.Digest(op.Data)
+		return proved, s.identify(proved)
 	case "ip": // the address is known from the connection, whatever the client says
-		return sdk.OK
+		return proved, sdk.OK
 	}
-	return sdk.CodeAuthFailed
+	return proved, sdk.CodeAuthFailed
+}
+
+// answerLogin fills in the reply to a login. It names the identity, because the frontend may not know the hash algorithm.
+func answerLogin(reply *sdk.Message, proved sdk.Identity, code sdk.Code) {
+	if reply.Code = code; code == sdk.OK && proved != (sdk.Identity{}) {
+		reply.Result.Who = []sdk.Identity{proved}
+	}
 }
 
 // vouch adds what the frontend has proved itself, if anything. mu is held.

@@ -60,7 +60,8 @@ func (s *Served) submitRead(ctx context.Context, cookie uint64, op *sdk.Op) erro
 	kind := op.Kind
 	switch kind { // who somebody is counts for what is submitted after it, though the answer comes in its turn
 	case sdk.OpAuth:
-		op = &sdk.Op{Kind: sdk.OpError, Version: int32(s.authenticate(op))}
+		proved, code := s.authenticate(op)
+		op = &sdk.Op{Kind: sdk.OpError, Version: int32(code), Who: proved}
 	case sdk.OpSASL:
 		if code := s.vouch(op); code != sdk.OK {
 			op = &sdk.Op{Kind: sdk.OpError, Version: int32(code)}
@@ -124,12 +125,13 @@ func (s *Served) answerRead(cookie uint64, kind sdk.OpKind, op *sdk.Op, who []sd
 	case sdk.OpWhoAmI:
 		reply.Result.Who = shown(who)
 	case sdk.OpAuth:
-		reply.Code = s.authenticate(op)
+		proved, code := s.authenticate(op)
+		answerLogin(&reply, proved, code)
 	case sdk.OpSASL:
 		reply.Code = s.vouch(op)
 		reply.Result.Data = slices.Clone(op.Data)
 	case sdk.OpError:
-		reply.Code = sdk.Code(op.Version)
+		answerLogin(&reply, op.Who, sdk.Code(op.Version)) // only a login that has waited for its turn has an identity
 	case sdk.OpPing:
 	default:
 		reply.Code = sdk.CodeUnimplemented

@@ -80,7 +80,7 @@ const (
 	OpKind_OP_CREATE_CONTAINER        OpKind = 19   // as OP_CREATE2, with MODE_CONTAINER
 	OpKind_OP_CREATE_TTL              OpKind = 21   // as OP_CREATE2, with ttl and a mode that has a time to live
 	OpKind_OP_MULTI_READ              OpKind = 22   // ops -> multi
-	OpKind_OP_AUTH                    OpKind = 100  // scheme, data
+	OpKind_OP_AUTH                    OpKind = 100  // scheme, data -> who
 	OpKind_OP_SET_WATCHES             OpKind = 101  // watches
 	OpKind_OP_SASL                    OpKind = 102  // who
 	OpKind_OP_GET_EPHEMERALS          OpKind = 103  // path -> children
