@@ -163,7 +163,8 @@ func badJSON(err error) error {
 	if wrong, ok := errors.AsType[base64.CorruptInputError](err); ok {
 		return bad("data_base64: %v", wrong)
 	}
-	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+	// Go 1.27 reports the end of the text as a syntax error.
+	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || err.Error() == "unexpected end of JSON input" {
 		return bad("the body is not a whole JSON object")
 	}
 	return bad("the body is not JSON: %v", err)

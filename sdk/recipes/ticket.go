@@ -129,9 +129,11 @@ func (t *ticket) deleted() error {
 	return fmt.Errorf("%w: somebody has deleted %s", ErrLost, t.path(t.own.name))
 }
 
-// findStranger returns a contender that may ignore the ticket. It warns of any whose own layout is not that of the lock.
+// findStranger returns a contender that may ignore the ticket. It warns of any whose own layout is not that of the lock,
+// unless it has nodes of all layouts, as a caller of the HTTP API has.
 func (t *ticket) findStranger(places []place) (place, bool) {
-	if i := slices.IndexFunc(places, func(p place) bool { return p.schemes[0] != t.own.schemes[0] }); i >= 0 {
+	differs := func(p place) bool { return p.schemes[0] != t.own.schemes[0] && len(p.schemes) < len(schemes) }
+	if i := slices.IndexFunc(places, differs); i >= 0 {
 		t.warning.raise(t.path(places[i].name), places[i].schemes[0].layout)
 	}
 	return t.own.stranger(places)
