@@ -53,6 +53,10 @@ type Config struct {
 	// goroutines may call it at once. Nil: the node has no plugins.
 	Frontends func(FrontendRequest) MemberFrontends
 
+	// Vitals describes the health of this server to a member that calls Node.VitalsOf. Many goroutines may call it at once, also
+	// before Open has returned. Nil: the answer is empty.
+	Vitals func() []byte
+
 	FixedMembers bool           // refuse reconfigurations
 	ReadOnly     bool           // without a quorum, serve clients that are content with reading
 	Super        []sdk.Identity // who may do everything

@@ -72,7 +72,14 @@ func (n *Node) wireOperators(ctx context.Context, space shortage) {
 		ID: cfg.ID, Ensemble: cfg.Ensemble, MaxData: cfg.MaxData, Log: n.log, Proposer: n.proposer, Store: n.store,
 		OwnTerm: n.leadership.OwnTerm, Shortage: space.stopsFollowing, Logger: n.logger,
 	})
-	n.backups = backup.New(backup.Config{ID: cfg.ID, Log: n.log, Store: n.store, Serves: n.connections.serves})
+	memberIDs := func() (ids []string) {
+		for _, member := range store.Get(n.store, func(s *fsm.State) []sdk.Member { return s.Roster.Members() }) {
+			ids = append(ids, member.ID)
+		}
+		return ids
+	}
+	n.lastBackup = backup.NewLast(backup.LastConfig{ID: cfg.ID, Dir: cfg.Dir, Peers: n.log, Members: memberIDs, Logger: n.logger})
+	n.backups = backup.New(backup.Config{ID: cfg.ID, Log: n.log, Store: n.store, Serves: n.connections.serves, Last: n.lastBackup})
 	n.levels = &levelRaiser{
 		log: n.log, store: n.store, proposer: n.proposer, leadership: n.leadership, running: ctx, founded: make(signal, 1),
 	}
@@ -81,12 +88,7 @@ func (n *Node) wireOperators(ctx context.Context, space shortage) {
 		Ask: func(ctx context.Context, id string, request []byte) ([]byte, error) {
 			return n.log.AskFrontends(ctx, id, request)
 		},
-		Members: func() (ids []string) {
-			for _, member := range store.Get(n.store, func(s *fsm.State) []sdk.Member { return s.Roster.Members() }) {
-				ids = append(ids, member.ID)
-			}
-			return ids
-		},
+		Members: memberIDs,
 	}
 	n.control = control.New(n.store, control.Services{
 		Members: n.reconfig, RaiseLevel: n.levels.raise, Migrate: n.migration.Handle, Backup: n.backups.Handle, Frontends: n.frontends.Handle,

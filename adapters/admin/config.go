@@ -41,6 +41,9 @@ type Config struct {
 	// ClusterDenials answers /validators/denials/cluster for a login, which may be empty; nil: there is no such page.
 	ClusterDenials func(ctx context.Context, user, password string) sdk.ClusterDenials
 
+	// Vitals returns what the members say about their health, shown as JSON in /vitals; nil: there is no such page.
+	Vitals func(ctx context.Context) any
+
 	Commands Commands // /commands; nil: there are none
 
 	// Top counts for a while what clients do, for /top; nil: there is no such page. With paths it counts requests by path,

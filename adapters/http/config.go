@@ -53,6 +53,8 @@ type Config struct {
 	// caller has these identities, and that of the scheme digest for the user and the password, which may be empty.
 	ClusterDenials func(ctx context.Context, who []sdk.Identity, user, password string) sdk.ClusterDenials
 
+	Doctor Doctor // nil: /v1/doctor is not implemented, and /v1/members has no versions and disks
+
 	Logger *slog.Logger // slog.Default
 }
 

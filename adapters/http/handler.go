@@ -51,6 +51,7 @@ var routes = []route{
 	{http.MethodGet, "/v1/validators", (*call).getValidators},
 	{http.MethodGet, "/v1/denials", (*call).getDenials},
 	{http.MethodGet, "/v1/members", (*call).getMembers},
+	{http.MethodGet, "/v1/doctor", (*call).getDoctor},
 	{http.MethodGet, "/v1/status", (*call).getStatus},
 	{http.MethodGet, "/v1/whoami", (*call).whoAmI},
 	{http.MethodGet, "/v1/openapi.json", (*call).describe},

@@ -35,15 +35,6 @@ type ServerStatus struct {
 	Why      string // why the server does not serve
 	Warnings []string
 	Members  []struct{ ID, Clients string }
-
-	Frontends []FrontendStatus
-}
-
-// FrontendStatus holds the state of a frontend that runs as a plugin process.
-type FrontendStatus struct {
-	Name, State, Warning string
-	LastError            string `json:"last_error"`
-	CrashLoop            bool   `json:"crash_loop"`
 }
 
 // Locate returns the address of the admin port. Unless the user set --admin, it asks the server at --server.

@@ -29,6 +29,7 @@ func (f *frontends) addAdmin(cfg *config.Config, users []sasl.User, opts fronten
 		ClusterDenials: func(ctx context.Context, user, password string) sdk.ClusterDenials {
 			return opts.node.ClusterDenials(ctx, withLogin(cfg, saslIdentity(users, user, password), user, password))
 		},
+		Vitals:   func(ctx context.Context) any { return f.examiner.Probes(ctx) },
 		Commands: f.commands,
 		Top: func(ctx context.Context, during time.Duration, paths bool) any {
 			return f.commands.Top(ctx, during, paths)

@@ -52,6 +52,7 @@ type backendOptions struct {
 	log     *slog.Logger
 	exit    func(cause error) // stops the server
 	plugins *pluginControl
+	vitals  func() []byte // see core.Config
 }
 
 // openBackend opens the data folder and starts the core. A server that joins a cluster waits here until it is admitted
@@ -70,6 +71,7 @@ func openBackend(ctx context.Context, cfg *config.Config, opts backendOptions) (
 	conf := coreConfig(cfg, opts.ports, b.log)
 	conf.GiveUp = ctx.Done()
 	conf.Frontends = opts.plugins.handle
+	conf.Vitals = opts.vitals
 	conf.OnShortage = func(err error) { opts.exit(fmt.Errorf("exits to be restarted: %w", err)) }
 	conf.Timings = opts.metrics.Timings
 	conf.Timings.Snapshot = func(took time.Duration) {

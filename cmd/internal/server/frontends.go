@@ -9,6 +9,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/cmd/internal/server/health"
 	"github.com/grove-coordination/grove/cmd/internal/server/metrics"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/plugins"
@@ -20,6 +21,7 @@ type frontends struct {
 	all      []sdk.Frontend
 	commands zookeeper.AdminServer // answers ZooKeeper's monitoring commands, for the admin port and the metrics
 	instance string                // a random name of this process, by which a client matches the admin port to a client port
+	examiner *health.Examiner
 }
 
 // frontendOptions has the parts of a server that the built-in frontends use.
@@ -31,6 +33,7 @@ type frontendOptions struct {
 	pluginStates func() []plugins.State
 	version      string
 	built        time.Time
+	checkup      *checkup
 }
 
 // newFrontends creates the built-in frontends. They accept no connections until their tasks run.
@@ -40,6 +43,7 @@ func newFrontends(cfg *config.Config, opts frontendOptions) (*frontends, error) 
 		return nil, err
 	}
 	f := &frontends{instance: rand.Text()}
+	f.examiner = opts.checkup.start(cfg, f.instance, opts)
 	if err := f.addZooKeeper(cfg, users, opts); err != nil {
 		return nil, err
 	}

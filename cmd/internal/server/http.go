@@ -22,6 +22,7 @@ func (f *frontends) addHTTP(cfg *config.Config, users []sasl.User, opts frontend
 		Hosts:   hostNames(cfg),
 		MaxData: cfg.ZooKeeper.MaxFrame,
 		Logger:  opts.log,
+		Doctor:  f.examiner,
 
 		Require: cfg.ZooKeeper.Require,
 		Subject: zookeeper.Subject,

@@ -48,10 +48,12 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 	meters := metrics.New()
 	supervisor := plugins.New(log, meters.Registry)
 	control := &pluginControl{supervisor: supervisor}
+	checkup := new(checkup)
 	serving, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	backend, err := openBackend(ctx, &cfg, backendOptions{
 		ports: ports, memory: memory, pacer: pacer, metrics: meters, log: log, exit: stop, plugins: control,
+		vitals: checkup.reporter.Encode,
 	})
 	if err != nil {
 		return err
@@ -67,6 +69,7 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 	builtin, err := newFrontends(&cfg, frontendOptions{
 		node: backend.node, ports: ports, metrics: meters, log: log,
 		pluginStates: supervisor.Status, version: opts.Version, built: opts.Built,
+		checkup: checkup,
 	})
 	if err != nil {
 		return err

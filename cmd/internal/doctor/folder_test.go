@@ -1,4 +1,4 @@
-package cluster
+package doctor
 
 import (
 	"fmt"
@@ -21,8 +21,8 @@ func TestDoctorLeavesFolderOfRunningServer(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "snapshot.tmp"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	var found findings
-	checkFolder(&found, dir)
+	var found Findings
+	CheckFolder(&found, dir)
 	if got := fmt.Sprint(found); strings.Contains(got, "rm -r") || !strings.Contains(got, "without --data") {
 		t.Error(got)
 	}

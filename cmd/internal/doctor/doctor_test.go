@@ -1,4 +1,4 @@
-package cluster
+package doctor
 
 import (
 	"crypto/ecdsa"
@@ -17,12 +17,10 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
-	"github.com/grove-coordination/grove/cmd/internal/cli"
-	"github.com/grove-coordination/grove/core/admit"
 )
 
 // expect compares findings, each as "state check text".
-func expect(t *testing.T, found findings, want ...string) {
+func expect(t *testing.T, found Findings, want ...string) {
 	t.Helper()
 	var got []string
 	for _, f := range found {
@@ -52,27 +50,29 @@ func TestDoctorMembers(t *testing.T) {
 		}},
 		{[]zookeeper.MemberReport{follower}, []string{"problem quorum this server knows no leader", "ok members all members run", "ok lag no member is far behind"}},
 	} {
-		var found findings
+		var found Findings
 		checkMembers(&found, &zookeeper.ClusterReport{Members: test.members})
 		expect(t, found, test.want...)
 	}
-	var found findings
+	var found Findings
 	checkLevel(&found, &zookeeper.ClusterReport{Level: 1, Members: []zookeeper.MemberReport{{Level: 3}, {Level: 2}}})
 	expect(t, found, "warning level the cluster has feature level 1, and all members support 2")
 }
 
 func TestDoctorProbes(t *testing.T) {
-	var found findings
-	checkProbes(&found, []probe{
-		{id: "n1", clockOffset: -2 * time.Second, fileUsage: 0.9},
-		{id: "n2", clockOffset: time.Second, warnings: []string{"little space", "little memory: much data"}, rules: []admit.RuleStatus{{Name: "ok"}, {Name: "bad", Quarantined: 1, LastFault: "trap"}}},
-		{id: "n3", err: errors.New("refused")},
+	var found Findings
+	checkProbes(&found, []Probe{
+		{ID: "n1", ClockOffset: -2 * time.Second, Vitals: Vitals{FileUsage: 0.9}},
+		{ID: "n2", ClockOffset: time.Second, Vitals: Vitals{
+			Warnings: []string{"little space", "little memory: much data"}, Rules: []Rule{{Name: "ok"}, {Name: "bad", Quarantined: 1, LastFault: "trap"}},
+		}},
+		{ID: "n3", Error: "refused"},
 	})
 	expect(t, found, "warning files n1 has 90 % of its files open", "warning disk n2: little space", "warning memory n2: little memory: much data",
 		"problem validators n2: the validator bad is quarantined: trap", "warning admin n3 does not tell more: refused",
 		"warning clocks the clock of n2 is 3s ahead of that of n1")
-	if found.status() != exitProblem || found[:2].status() != exitWarning || (findings{}).status() != cli.ExitOK {
-		t.Error("the exit status is wrong")
+	if found.Worst() != Problem || found[:2].Worst() != Warning || (Findings{}).Worst() != OK {
+		t.Error("the worst state is wrong")
 	}
 }
 
@@ -94,7 +94,7 @@ func TestDoctorCertificates(t *testing.T) {
 		t.Fatal(err)
 	}
 	for days, want := range map[int]string{1: "", 20: "warning certificates k: the certificate of CN=n1 ends in 19 days", 50: "problem certificates k: the certificate of CN=n1 has ended on "} {
-		var found findings
+		var found Findings
 		checkCertificate(&found, "k", file, file, now.Add(time.Duration(days)*24*time.Hour+time.Minute))
 		got := ""
 		if len(found) > 0 {
@@ -107,17 +107,17 @@ func TestDoctorCertificates(t *testing.T) {
 }
 
 func TestDoctorFrontends(t *testing.T) {
-	check := func(members ...[]cli.FrontendStatus) (found findings) {
-		var probes []probe
+	check := func(members ...[]Frontend) (found Findings) {
+		var probes []Probe
 		for i, frontends := range members {
-			probes = append(probes, probe{id: "n" + strconv.Itoa(i+1), frontends: frontends})
+			probes = append(probes, Probe{ID: "n" + strconv.Itoa(i+1), Vitals: Vitals{Frontends: frontends}})
 			checkFrontends(&found, &probes[i])
 		}
 		confirmFrontends(&found, probes)
 		return found
 	}
-	type list = []cli.FrontendStatus
-	healthy := cli.FrontendStatus{Name: "nats", State: "running", LastError: "it has crashed long ago"}
+	type list = []Frontend
+	healthy := Frontend{Name: "nats", State: "running", LastError: "it has crashed long ago"}
 	expect(t, check(nil))
 	expect(t, check(list{healthy}, list{healthy}), "ok nats changes are published")
 	expect(t, check(list{{Name: "nats", State: "crash loop", LastError: "the port is taken"}, {Name: "redis", State: "running"}}),
@@ -126,4 +126,56 @@ func TestDoctorFrontends(t *testing.T) {
 		"problem frontends n1: the frontend redis does not serve (waiting): killed", "warning nats n2: n3 is behind")
 	expect(t, check(list{{Name: "redis", State: "running", CrashLoop: true, LastError: "killed"}}),
 		"problem frontends n1: the frontend redis is in a crash loop: killed")
+}
+
+func TestDoctorBackup(t *testing.T) {
+	now := time.Now()
+	check := func(ages ...time.Duration) (found Findings) {
+		probes := []Probe{{ID: "old release"}, {ID: "new member", Vitals: Vitals{Time: now}}}
+		for _, age := range ages {
+			probes = append(probes, Probe{Vitals: Vitals{Time: now, LastBackup: now.Add(-age)}})
+		}
+		checkBackup(&found, probes)
+		return found
+	}
+	expect(t, check(), "ok backup no backup is known yet")
+	expect(t, check(100*time.Hour, 5*time.Hour, 200*time.Hour), "ok backup the last backup is 5 hours old")
+	expect(t, check(49*time.Hour), "warning backup the last backup is 2 days old")
+}
+
+func TestDoctorAccess(t *testing.T) {
+	check := func(v Vitals) (found Findings) {
+		v.Time = time.Now()
+		probes := []Probe{{ID: "n1", Vitals: v}}
+		checkAccess(&found, &probes[0])
+		confirmAccess(&found, probes)
+		return found
+	}
+	const closed = "ok access strangers on other machines cannot change / or /grove"
+	open, exposed := []string{"/", "/grove"}, []string{"listen.zookeeper"}
+	expect(t, check(Vitals{Serving: true, Open: open}), closed)
+	expect(t, check(Vitals{Serving: true, Exposed: exposed}), closed)
+	expect(t, check(Vitals{Exposed: exposed}))
+	expect(t, check(Vitals{Serving: true, Open: open, Exposed: exposed}),
+		"warning access n1 listens beyond loopback (listen.zookeeper), and every client can change / and /grove")
+}
+
+func TestAuthorityThatEndsNext(t *testing.T) {
+	now := time.Now()
+	authority := func(key string, days int) *x509.Certificate {
+		return &x509.Certificate{RawSubjectPublicKeyInfo: []byte(key), NotAfter: now.Add(time.Duration(days) * time.Hour * 24)}
+	}
+	for name, test := range map[string]struct {
+		list []*x509.Certificate
+		want int
+	}{
+		"an old and a new key": {[]*x509.Certificate{authority("new", 900), authority("old", 5)}, 1},
+		"a renewed one":        {[]*x509.Certificate{authority("same", 5), authority("same", 900)}, 1},
+		"one has ended":        {[]*x509.Certificate{authority("old", -5), authority("new", 900)}, 1},
+		"all have ended":       {[]*x509.Certificate{authority("a", -5), authority("b", -9)}, 0},
+	} {
+		if got := Authorities("tls.peer_ca", test.list, now); !got.NotAfter.Equal(test.list[test.want].NotAfter) {
+			t.Errorf("%s: %v", name, got.NotAfter)
+		}
+	}
 }

@@ -1,4 +1,4 @@
-package cluster
+package doctor
 
 import (
 	"cmp"
@@ -14,8 +14,8 @@ import (
 	"github.com/grove-coordination/grove/core/replica/disk"
 )
 
-// checkFolder checks the data folder of a stopped server.
-func checkFolder(found *findings, dir string) {
+// CheckFolder checks the data folder of a stopped server.
+func CheckFolder(found *Findings, dir string) {
 	if _, err := os.Stat(dir); err != nil {
 		found.fail("data", "check the path", "%w", err)
 		return
@@ -46,7 +46,7 @@ func checkFolder(found *findings, dir string) {
 }
 
 // checkFiles finds what a crash has left behind, and files that other users can read.
-func checkFiles(found *findings, dir string) {
+func checkFiles(found *Findings, dir string) {
 	if info, err := os.Stat(dir); err == nil && info.Mode().Perm()&0o077 != 0 {
 		found.warn("access", "chmod 700 "+dir, "other users of this machine can read %s", dir)
 	}
@@ -59,7 +59,8 @@ func checkFiles(found *findings, dir string) {
 			return fs.SkipDir
 		}
 		name := entry.Name()
-		if strings.HasSuffix(name, ".tmp") || strings.HasPrefix(name, "node.id.") || strings.HasPrefix(name, "cluster.id.") {
+		if strings.HasSuffix(name, ".tmp") || strings.HasPrefix(name, "node.id.") || strings.HasPrefix(name, "cluster.id.") ||
+			strings.HasPrefix(name, "last-backup.") {
 			found.warn("leftovers", "rm -r "+path, "a crash has left %s behind", path)
 		}
 		return nil
