@@ -55,13 +55,13 @@ func auditRefusal(session sdk.Session, kind sdk.OpKind, body []byte, code sdk.Co
 
 // admit is decode for a request that may be made by this client and at this length; of any other it makes a refusal.
 func (c *conn) admit(ctx context.Context, kind sdk.OpKind, length int, body []byte, op *sdk.Op) (next sequel, flags uint64) {
-	switch limit := c.server.cfg.FrameLimit; {
+	switch tooLong := checkLength(kind, length, body, c.server.cfg.FrameLimit); {
 	case !c.gate.lets(kind):
 		c.server.complain(ctx, c, "request refused", errAuthRequired)
 		refuse(op, sdk.CodeAuthRequired)
 		return hangUp, 0
-	case length > limit:
-		c.server.complain(ctx, c, "request refused", &wire.FrameError{Length: int32(length), Limit: limit})
+	case tooLong != nil:
+		c.server.complain(ctx, c, "request refused", tooLong)
 		c.server.stats.Oversized.Add(1)
 		refuse(op, sdk.CodeBadArguments)
 		if unheeded(kind) {

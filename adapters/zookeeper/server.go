@@ -38,6 +38,7 @@ type Server struct {
 	writers    sharedWriters
 	opening    atomic.Int64  // clients that wait for their sessions
 	closing    chan struct{} // see paceClose
+	longFrames longFrames
 	complaints complaints
 	stats      stats.Port
 
@@ -53,7 +54,7 @@ func New(cfg Config) *Server {
 	cfg = cfg.withDefaults()
 	s := &Server{
 		cfg: cfg, log: cfg.Logger.With("room", "adapters/zookeeper"), users: sasl.NewServer(cfg.Users),
-		closing: make(chan struct{}, closeTogether),
+		closing: make(chan struct{}, closeTogether), longFrames: make(longFrames, maxLongFrames),
 	}
 	s.monitor = newMonitor(s)
 	return s
