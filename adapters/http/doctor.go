@@ -20,7 +20,7 @@ type Audience int
 
 // The audiences, from the least to the most trusted.
 const (
-	Anybody   Audience = iota // learns only what the four-letter word memb tells every client
+	Public    Audience = iota // learns only what the four-letter word memb tells every client
 	Reader                    // may read the members; gets no text that can quote paths, data or passwords
 	Superuser                 // learns everything
 )
@@ -55,10 +55,10 @@ func (c *call) getDoctor() (any, error) {
 }
 
 // audience returns how much the caller may learn, or an error if it may not read the members. A server that opens no session
-// cannot check that permission, so it takes every caller for Anybody.
+// cannot check that permission, so it treats every caller as the audience Public.
 func (c *call) audience() (Audience, error) {
 	if !c.serving() {
-		return Anybody, nil
+		return Public, nil
 	}
 	super := false
 	_, err := c.do(sdk.Op{Kind: sdk.OpGetData, Path: membersPath})
@@ -67,9 +67,9 @@ func (c *call) audience() (Audience, error) {
 	}
 	switch {
 	case err != nil && c.serving():
-		return Anybody, err
+		return Public, err
 	case err != nil:
-		return Anybody, nil
+		return Public, nil
 	case super:
 		return Superuser, nil
 	}

@@ -55,7 +55,7 @@ func TestDoctorNeedsTheRightToReadTheMembers(t *testing.T) {
 	expect(super, http.Superuser)
 	a.fails("GET", "/v1/members", "", 403, "NoAuth")
 	a.fails("GET", "/v1/doctor", "", 403, "NoAuth")
-	expect(serve(t, troubledHost{node, true}, http.Config{Doctor: echoDoctor{}}).as("super", "admin"), http.Anybody)
+	expect(serve(t, troubledHost{node, true}, http.Config{Doctor: echoDoctor{}}).as("super", "admin"), http.Public)
 	serve(t, node, http.Config{}).fails("GET", "/v1/doctor", "", 501, "Unimplemented")
 }
 

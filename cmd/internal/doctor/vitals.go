@@ -19,7 +19,7 @@ type Vitals struct {
 	LastBackup time.Time `json:"last_backup,omitzero"`
 
 	Certificates []Certificate `json:"certificates,omitempty"`
-	Exposed      []string      `json:"exposed,omitempty"` // the keys of the ports that let in strangers from other machines
+	Exposed      []string      `json:"exposed,omitempty"` // the keys of the ports that accept strangers from other machines
 	Open         []string      `json:"open,omitempty"`    // those of / and /grove that every client can change
 	Rules        []Rule        `json:"rules,omitempty"`   // the validators; those that work may be missing
 	Frontends    []Frontend    `json:"frontends,omitempty"`

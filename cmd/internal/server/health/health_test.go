@@ -55,8 +55,8 @@ func localVitals() doctor.Vitals { return doctor.Vitals{Time: time.Now()} }
 func TestFindingsFitTheAudience(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := NewExaminer(new(fakeCluster), localVitals)
-		anybody, reader, super := e.Findings(t.Context(), http.Anybody), e.Findings(t.Context(), http.Reader), e.Findings(t.Context(), http.Superuser)
-		if text := fmt.Sprint(anybody); strings.Contains(text, "n2") || !strings.Contains(text, "n1 leads") {
+		public, reader, super := e.Findings(t.Context(), http.Public), e.Findings(t.Context(), http.Reader), e.Findings(t.Context(), http.Superuser)
+		if text := fmt.Sprint(public); strings.Contains(text, "n2") || !strings.Contains(text, "n1 leads") {
 			t.Error(text)
 		}
 		if text := fmt.Sprint(reader); strings.Contains(text, "secret") || len(reader) != len(super) {

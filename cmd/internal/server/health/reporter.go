@@ -33,7 +33,7 @@ type Reporter struct {
 	server atomic.Pointer[Server]
 }
 
-// Start gives the reporter its server. Until then Encode returns nothing, and nobody may call Vitals.
+// Start gives the reporter its server. Until then Encode returns nothing, and Vitals must not be called.
 func (r *Reporter) Start(s Server) { r.server.Store(&s) }
 
 // Encode returns the vitals for another member.
@@ -81,8 +81,8 @@ type Ports struct {
 	ZooKeeper, ZooKeeperTLS, HTTP, HTTPTLS net.Listener
 }
 
-// Exposed returns the keys of the ports that listen beyond loopback and let in a client without valid credentials. A
-// required digest login stops nobody, because every password gives an identity.
+// Exposed returns the keys of the ports that listen beyond loopback and accept a client without valid credentials. A
+// required digest login stops no client, because every password gives an identity.
 func Exposed(cfg *config.Config, ports Ports) (keys []string) {
 	require := cfg.ZooKeeper.Require
 	if len(require) > 0 && !slices.Contains(require, "digest") {
