@@ -11,7 +11,7 @@ import (
 
 // For a moment after its death the followers still name the leader. The survey must not.
 func TestDeadLeaderDoesNotLead(t *testing.T) {
-	c := openSteadyCluster(t, nil)
+	c := openCluster(t, nil)
 	leader, followers := c.leader()
 	n := c.nodes[followers[0]]
 	id := c.nodes[leader].cfg.ID

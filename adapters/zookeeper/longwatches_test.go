@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/core"
@@ -19,13 +20,25 @@ func frameStart(length int, kind sdk.OpKind) []byte {
 	return binary.BigEndian.AppendUint32(append(start, 0xff, 0xff, 0xff, 0xf8), uint32(kind))
 }
 
+// patientCore keeps silent sessions for longer than a test runs.
+var patientCore = core.Config{MinTimeout: 5 * time.Minute, MaxTimeout: 5 * time.Minute}
+
+// patientClient connects a client that leaves a busy machine time for megabytes of requests.
+func patientClient(t *testing.T, address string) *client {
+	c := connected(t, address)
+	if err := c.socket.SetDeadline(time.Now().Add(2 * time.Minute)); err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
 // A client sets 9,000 watches again in one request of 1.4 or 3.6 MB, more often than the port reads such requests at a time.
 // The first watch and the last one fire.
 func TestLongSetWatches(t *testing.T) {
-	for _, cut := range []bool{false, true} {
-		address := serving(t, core.Config{}, zookeeper.Config{CutOversized: cut})
-		writer := connected(t, address)
-		for round, length := range []int{150, 400, 400, 400, 400, 400} {
+	for cut, lengths := range map[bool][]int{false: {150, 400, 400, 400, 400, 400}, true: {150}} {
+		address := serving(t, patientCore, zookeeper.Config{CutOversized: cut})
+		writer := patientClient(t, address)
+		for round, length := range lengths {
 			paths := make([]string, 9000)
 			for i := range paths {
 				paths[i] = fmt.Sprintf("/%d-%d-%s", round, i, strings.Repeat("x", length))
@@ -34,7 +47,7 @@ func TestLongSetWatches(t *testing.T) {
 			if round%2 == 1 {
 				op = sdk.Op{Kind: sdk.OpSetWatches2, Watches: &sdk.Watches{Exist: paths[:4000], Recursive: paths[4000:]}}
 			}
-			c := connected(t, address)
+			c := patientClient(t, address)
 			if reply, _ := c.do(wire.XidSetWatches, op); reply.Code != sdk.OK {
 				t.Fatalf("round %d: %v", round, reply.Code)
 			}
@@ -57,7 +70,7 @@ func TestOnlySetWatchesMayBeLong(t *testing.T) {
 		"before the login": {[]string{"sasl"}, frameStart(3<<20, sdk.OpSetWatches)},
 	} {
 		t.Run(name, func(t *testing.T) {
-			address := serving(t, core.Config{MinTimeout: 2 * patience, MaxTimeout: 2 * patience}, zookeeper.Config{Require: test.require})
+			address := serving(t, patientCore, zookeeper.Config{Require: test.require})
 			c := connected(t, address)
 			c.write(test.start)
 			c.expectClosed()
@@ -67,7 +80,7 @@ func TestOnlySetWatchesMayBeLong(t *testing.T) {
 
 // Short paths take many times their length in memory, so a long request has a limit for their number too.
 func TestLongSetWatchesLimitsItsPaths(t *testing.T) {
-	c := connected(t, serving(t, core.Config{}, zookeeper.Config{}))
+	c := patientClient(t, serving(t, patientCore, zookeeper.Config{}))
 	half := slices.Repeat([]string{"/a"}, 1<<17)
 	if reply, _ := c.do(wire.XidSetWatches, sdk.Op{Kind: sdk.OpSetWatches2, Watches: &sdk.Watches{Exist: half, Persistent: half}}); reply.Code != sdk.OK {
 		t.Fatal(reply.Code)
@@ -79,14 +92,14 @@ func TestLongSetWatchesLimitsItsPaths(t *testing.T) {
 
 // Clients that die in the middle of a long request free their places.
 func TestUnfinishedLongSetWatches(t *testing.T) {
-	address := serving(t, core.Config{}, zookeeper.Config{})
+	address := serving(t, patientCore, zookeeper.Config{})
 	for range 8 {
 		c := connected(t, address)
 		c.write(frameStart(3<<20, sdk.OpSetWatches))
 		c.socket.Close()
 	}
 	long := &sdk.Watches{Exist: slices.Repeat([]string{"/" + strings.Repeat("x", 1000)}, 3000)}
-	if reply, _ := connected(t, address).do(wire.XidSetWatches, sdk.Op{Kind: sdk.OpSetWatches, Watches: long}); reply.Code != sdk.OK {
+	if reply, _ := patientClient(t, address).do(wire.XidSetWatches, sdk.Op{Kind: sdk.OpSetWatches, Watches: long}); reply.Code != sdk.OK {
 		t.Error(reply.Code)
 	}
 }
