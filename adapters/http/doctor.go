@@ -6,8 +6,8 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// Doctor examines the cluster. Many goroutines call it at once, and every open console does so every few seconds, so it should
-// share one examination among them.
+// Doctor examines the cluster. Many goroutines call it at once, and every open console does so every few seconds, so it
+// should share one examination among them.
 type Doctor interface {
 	// Findings returns the results of the checks of "grove doctor" that an audience may see.
 	Findings(ctx context.Context, audience Audience) []Finding

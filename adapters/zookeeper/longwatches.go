@@ -11,8 +11,8 @@ import (
 	"github.com/grove-coordination/grove/sdk/wire"
 )
 
-// The clients for C and Node.js set all their watches again in one request, however long it is. A server that refuses it makes
-// them reconnect forever. So setWatches and setWatches2 may exceed Config.FrameLimit, within these limits.
+// The clients for C and Node.js set all their watches again in one request, however long it is. A server that refuses it
+// makes them reconnect forever. So setWatches and setWatches2 may exceed Config.FrameLimit, within these limits.
 const (
 	maxWatchesFrame = 16 << 20 // bytes of such a request
 	maxWatchesPaths = 1 << 18  // its paths; a request of the default limit can have as many, and each may cause an event
@@ -30,8 +30,8 @@ func setsWatches(kind sdk.OpKind) bool { return kind == sdk.OpSetWatches || kind
 // longFrames reads the requests that exceed the limit of a connection's reader. It has a token for each one in memory.
 type longFrames chan struct{}
 
-// read returns the frame that the connection's reader has refused with an error, if the frame sets watches and the client has
-// logged in as required. Otherwise it returns an error. The caller calls done when it no longer needs the frame.
+// read returns the frame that the connection's reader has refused with an error, if the frame sets watches and the client
+// has logged in as required. Otherwise it returns an error. The caller calls done when it no longer needs the frame.
 func (l longFrames) read(ctx context.Context, c *conn, refused error) (frame []byte, done func(), err error) {
 	long, ok := errors.AsType[*wire.FrameError](refused)
 	if !ok || long.Length < requestHeaderSize || !c.gate.lets(sdk.OpSetWatches) {

@@ -65,8 +65,8 @@ func (r *Reader) NextUpTo(limit int) ([]byte, error) {
 	return body, nil
 }
 
-// Peek returns the first n bytes of the body of the next frame, and leaves the frame unread. The caller must know that the body
-// has so many, as after a FrameError. The result is valid until the next call of the Reader.
+// Peek returns the first n bytes of the body of the next frame, and leaves the frame unread. The caller must know that the
+// body has so many, as after a FrameError. The result is valid until the next call of the Reader.
 func (r *Reader) Peek(n int) ([]byte, error) {
 	if err := r.fill(lengthSize + n); err != nil {
 		return nil, err

@@ -38,8 +38,8 @@ func Save(ctx context.Context, server Server, to offline.Target, release string,
 	return saved, err
 }
 
-// reportSaved tells the server that a complete backup is stored, for its metrics and for 'grove doctor'. Only the client knows
-// whether its disk took the data. The backup is good even if this request fails.
+// reportSaved tells the server that a complete backup is stored, for its metrics and for 'grove doctor'. Only the client
+// knows whether its disk took the data. The backup is good even if this request fails.
 func reportSaved(ctx context.Context, server Server) {
 	_, _ = server(ctx, core.BackupRequest{Do: "saved"})
 }

@@ -63,7 +63,8 @@ func CheckServed(found *Findings, server string, chain []*x509.Certificate) {
 	found.okIfNone("certificates", "no certificate of %s ends soon", server)
 }
 
-// checkMemberCertificates checks the certificates of each member by its own clock. It says nothing about a cluster without TLS.
+// checkMemberCertificates checks the certificates of each member by its own clock. It says nothing about a cluster without
+// TLS.
 func checkMemberCertificates(found *Findings, probes []Probe) {
 	var first time.Time
 	for i := range probes {

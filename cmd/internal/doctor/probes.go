@@ -88,8 +88,8 @@ func checkRules(found *Findings, p *Probe) {
 	}
 }
 
-// checkBackup checks the age of the newest backup that a member knows. A cluster that never had one passes, because it may be
-// a trial.
+// checkBackup checks the age of the newest backup that a member knows. A cluster that never had one passes, because it may
+// be a trial.
 func checkBackup(found *Findings, probes []Probe) {
 	var newest *Probe
 	for i := range probes {

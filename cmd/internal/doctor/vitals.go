@@ -61,8 +61,8 @@ func (p Probe) Starting() bool {
 // withheld replaces a text that Redacted removes.
 const withheld = "only a superuser sees the reason"
 
-// Redacted returns a copy for a caller that is no superuser. It lacks the names of validators and certificates, and the texts
-// of validators and frontends, which can quote paths, data and passwords.
+// Redacted returns a copy for a caller that is no superuser. It lacks the names of validators and certificates, and the
+// texts of validators and frontends, which can quote paths, data and passwords.
 func (p Probe) Redacted() Probe {
 	hide := func(text string) string {
 		if text == "" {

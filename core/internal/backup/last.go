@@ -31,8 +31,8 @@ type LastConfig struct {
 }
 
 // Last remembers when a client last stored a backup of the cluster, whichever member served it. The members exchange that
-// time outside the log, so a backup changes no replicated state and works at every feature level. Each member keeps the newest
-// time in a file. Many goroutines may use a Last at once.
+// time outside the log, so a backup changes no replicated state and works at every feature level. Each member keeps the
+// newest time in a file. Many goroutines may use a Last at once.
 type Last struct {
 	cfg     LastConfig
 	changed chan struct{} // wakes Run

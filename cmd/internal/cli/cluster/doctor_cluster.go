@@ -18,8 +18,8 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/doctor"
 )
 
-// frontendGrace limits the wait for a frontend that is starting. A server serves clients a moment before its frontends do, and
-// that is no problem.
+// frontendGrace limits the wait for a frontend that is starting. A server serves clients a moment before its frontends do,
+// and that is no problem.
 const frontendGrace = 3 * time.Second
 
 // checkCluster checks all members of the cluster. It returns an error if no server sends a cluster report.
@@ -82,8 +82,9 @@ func (p prober) awaitFrontends(ctx context.Context) []doctor.Probe {
 	return probes
 }
 
-// all returns a probe of each member that runs. The server of the report asks the others through the peer port, so their admin
-// ports may be closed to this machine. all reads those ports only for what is missing, as with members of an earlier release.
+// all returns a probe of each member that runs. The server of the report asks the others through the peer port, so their
+// admin ports may be closed to this machine. all reads those ports only for what is missing, as with members of an earlier
+// release.
 func (p prober) all(ctx context.Context) []doctor.Probe {
 	admin := cli.ReachableAddress(p.report.Admin, p.server)
 	if p.env.Admin.Explicit {

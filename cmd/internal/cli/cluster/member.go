@@ -58,8 +58,8 @@ func memberPromoteCommand(env *cli.Env) *cobra.Command {
 	}
 }
 
-// planPromotion returns the change that gives a member its vote. A server that has just joined gets its vote and announces its
-// address by itself, which changes the members. That is no failure, so the command then plans again.
+// planPromotion returns the change that gives a member its vote. A server that has just joined gets its vote and announces
+// its address by itself, which changes the members. That is no failure, so the command then plans again.
 func planPromotion(known *roster.Roster, id string) (memberChange, error) {
 	m, ok := findMember(known, id)
 	if !ok {

@@ -54,7 +54,8 @@ func TestReportWait(t *testing.T) {
 	leave.reportWait(nil, 0)()
 }
 
-// changingMembers replaces its list of members by the next one whenever a reconfig arrives, as if the cluster had been faster.
+// changingMembers replaces its list of members by the next one whenever a reconfig arrives, as if the cluster had been
+// faster.
 type changingMembers struct {
 	lists   []string
 	version int64 // index of the present list

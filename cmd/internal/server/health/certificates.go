@@ -14,7 +14,8 @@ import (
 )
 
 // Certificates knows the certificates and the authorities that a server uses. Like the ports, it follows the files of a
-// certificate by itself, and keeps the authorities that it has loaded. The zero value knows none. Many goroutines may use it.
+// certificate by itself, and keeps the authorities that it has loaded. The zero value knows none. Many goroutines may use
+// it.
 type Certificates struct {
 	sources atomic.Pointer[[]certificateSource]
 }

@@ -25,7 +25,8 @@ type vitalsCollector struct {
 	certificates func() []doctor.Certificate
 }
 
-// ObserveVitals registers the metrics of the version, the certificates, the disk and the last backup. It must be called only once.
+// ObserveVitals registers the metrics of the version, the certificates, the disk and the last backup. It must be called
+// only once.
 func (m *Metrics) ObserveVitals(node *core.Node, version string, certificates func() []doctor.Certificate) {
 	m.Registry.MustRegister(vitalsCollector{node, version, certificates})
 }
