@@ -57,6 +57,10 @@ type Config struct {
 	ReadOnly     bool           // without a quorum, serve clients that are content with reading
 	Super        []sdk.Identity // who may do everything
 
+	// IsSuper replaces Super, for a list that can change. A connection keeps the answer that it got at its login. The
+	// function must not wait.
+	IsSuper func(sdk.Identity) bool
+
 	LoginRequired bool // told in sdk.Status: the frontends let nobody read without a login
 
 	Digest digest.Algorithm // of the identities that passwords prove, the same on every node; default SHA-1

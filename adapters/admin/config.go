@@ -47,7 +47,8 @@ type Config struct {
 	// too.
 	Top func(ctx context.Context, during time.Duration, paths bool) any
 
-	Super func(user, password string) bool // the login may see /feed and the paths of /top; nil: no login may
+	Super  func(user, password string) bool // the login may see /feed and the paths of /top; nil: no login may
+	Logins sdk.LoginGuard                   // logs, counts and slows down failed logins; nil: nothing does
 
 	Logger *slog.Logger // slog.Default
 }

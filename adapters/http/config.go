@@ -42,6 +42,9 @@ type Config struct {
 	Subject func(rawSubject []byte) string
 	// Login returns the identities that a user and a password prove, beside that of the scheme digest.
 	Login func(user, password string) []sdk.Identity
+	// Edition returns a number that changes when users or superusers do. Requests do not share sessions across a change.
+	Edition func() uint64
+	Logins  sdk.LoginGuard // logs, counts and slows down failed logins
 
 	MaxData       int  // longest path and data of a write, in bytes; wire.DefaultFrameLimit
 	ShowAddresses bool // show the addresses of clients to every caller; otherwise only to super

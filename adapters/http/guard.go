@@ -52,11 +52,15 @@ type login struct {
 	subject        string // of the client certificate; "" for none
 	basic          bool   // with a user and a password
 	user, password string
+	edition        uint64 // see Config.Edition
 }
 
 // loginOf reads who has sent a request.
 func (s *Server) loginOf(r *http.Request) (login, error) {
 	l := login{address: name(r.RemoteAddr)}
+	if s.cfg.Edition != nil {
+		l.edition = s.cfg.Edition()
+	}
 	if r.TLS != nil && len(r.TLS.VerifiedChains) > 0 {
 		l.subject = s.cfg.Subject(r.TLS.VerifiedChains[0][0].RawSubject)
 	}

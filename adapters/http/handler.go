@@ -110,7 +110,7 @@ func (c *call) take(route route) (err error) {
 		return err
 	}
 	c.who = c.identities(&c.login)
-	if err := c.admit(&c.login, c.who); err != nil {
+	if err := c.guardLogin(c.admit(&c.login, c.who)); err != nil {
 		return err
 	}
 	places := c.requests

@@ -69,6 +69,7 @@ func (s *Server) Serve(ctx context.Context, host sdk.Host) error {
 	server := &http.Server{
 		Handler:           s.handler(host, callers, stopping),
 		TLSConfig:         s.cfg.TLS,
+		ConnState:         s.reportCertificate,
 		ReadHeaderTimeout: headerTimeout,
 		ReadTimeout:       readTimeout,
 		WriteTimeout:      answerTimeout + writeTimeout,

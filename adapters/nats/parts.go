@@ -25,6 +25,12 @@ func (s Settings) embeddedConfig() embedded.Config {
 	}
 }
 
+func (f *Frontend) serverConfig() embedded.Config {
+	c := f.settings.embeddedConfig()
+	c.Access, c.Guard = f.access, f.guard
+	return c
+}
+
 func (s Settings) disk() embedded.Disk {
 	return embedded.Disk{Dir: s.StoreDir, MaxBytes: s.MaxBytes, MinFree: s.MinFree}
 }
@@ -60,7 +66,7 @@ func (f *Frontend) stallDetector() embedded.StallDetector {
 func (f *Frontend) clusterConfig(host sdk.Host) cluster.Config {
 	s := f.settings
 	return cluster.Config{
-		Host: host, Server: s.embeddedConfig(), Relay: s.Relay, Form: s.Form, TreeDir: s.treeDir(), Report: f.report, Log: f.log,
+		Host: host, Server: f.serverConfig(), Relay: s.Relay, Form: s.Form, TreeDir: s.treeDir(), Report: f.report, Log: f.log,
 	}
 }
 

@@ -44,7 +44,7 @@ func newConn(s *Server, socket net.Conn) *conn {
 		socket:  socket,
 		address: from,
 		source:  source{socket: socket, count: &counters.BytesIn},
-		gate:    newGate(&s.cfg, s.users, from),
+		gate:    newGate(&s.cfg, &s.accounts, from),
 		out: outlet{
 			socket: socket, atOnce: withoutWaiting(socket), timeout: s.cfg.WriteTimeout, metrics: &s.cfg.Metrics, stats: counters,
 			logins: make(chan sdk.Code, 1), gone: make(chan struct{}),

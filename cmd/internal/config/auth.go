@@ -20,10 +20,15 @@ func (c *Config) Superusers() ([]sdk.Identity, error) {
 	if err != nil {
 		return nil, err
 	}
+	return c.SuperusersAmong(users), nil
+}
+
+// SuperusersAmong is Superusers for a caller that has read the SASL users.
+func (c *Config) SuperusersAmong(users []sasl.User) []sdk.Identity {
 	if slices.ContainsFunc(users, func(u sasl.User) bool { return u.Name == "super" }) {
-		return append(slices.Clip(c.Super), sdk.Identity{Scheme: "sasl", ID: "super"}), nil
+		return append(slices.Clip(c.Super), sdk.Identity{Scheme: "sasl", ID: "super"})
 	}
-	return c.Super, nil
+	return c.Super
 }
 
 // parseIdentities parses a list of SCHEME:ID. An item with a comma needs quotes.

@@ -3,6 +3,7 @@ package config
 import (
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -19,9 +20,16 @@ import (
 // A setting defines one key.
 type setting struct {
 	key     string
-	initial string                           // the default, as a user would type it
-	usage   string                           // the help text of the flag
-	set     func(c *Config, value any) error // parses a text or a value from YAML, and stores it in c
+	initial string // the default, as a user would type it
+	usage   string // the help text of the flag
+	accessors
+}
+
+// accessors holds the functions that work on the field of a key.
+type accessors struct {
+	set    func(c *Config, value any) error // parses a text or a value from YAML, and stores it in c
+	same   func(a, b *Config) bool
+	assign func(to, from *Config)
 }
 
 // settings lists all keys, in the order of koanf.yaml and of the help text.
@@ -226,14 +234,21 @@ var settings = []setting{
 		into(func(c *Config) *time.Duration { return &c.Log.Slow }, parse.DurationOrZero)},
 }
 
-// into returns the set function of a setting: it parses a value with read and stores it in one field.
-func into[T any](field func(*Config) *T, read func(any) (T, error)) func(*Config, any) error {
-	return func(c *Config, value any) error {
-		parsed, err := read(value)
-		if err == nil {
-			*field(c) = parsed
-		}
-		return err
+// into returns the accessors of a setting that parses a value with read and stores it in one field.
+func into[T any](field func(*Config) *T, read func(any) (T, error)) accessors {
+	return accessors{
+		set: func(c *Config, value any) error {
+			parsed, err := read(value)
+			if err == nil {
+				*field(c) = parsed
+			}
+			return err
+		},
+		same: func(a, b *Config) bool {
+			x, y := reflect.ValueOf(*field(a)), reflect.ValueOf(*field(b))
+			return x.Kind() == reflect.Slice && x.Len()+y.Len() == 0 || reflect.DeepEqual(*field(a), *field(b))
+		},
+		assign: func(to, from *Config) { *field(to) = *field(from) },
 	}
 }
 

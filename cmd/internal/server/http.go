@@ -2,14 +2,12 @@ package server
 
 import (
 	"context"
-	"crypto/subtle"
 	"net"
 	"os"
 	"slices"
 
 	"github.com/grove-coordination/grove/adapters/http"
 	"github.com/grove-coordination/grove/adapters/zookeeper"
-	"github.com/grove-coordination/grove/adapters/zookeeper/sasl"
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/sdk"
@@ -17,7 +15,7 @@ import (
 
 // addHTTP adds a frontend with the console and the HTTP API for each open HTTP port. Its clients must log in whenever
 // ZooKeeper clients must.
-func (f *frontends) addHTTP(cfg *config.Config, users []sasl.User, opts frontendOptions) (err error) {
+func (f *frontends) addHTTP(cfg *config.Config, opts frontendOptions) {
 	conf := http.Config{
 		Hosts:   hostNames(cfg),
 		MaxData: cfg.ZooKeeper.MaxFrame,
@@ -25,20 +23,20 @@ func (f *frontends) addHTTP(cfg *config.Config, users []sasl.User, opts frontend
 
 		Require: cfg.ZooKeeper.Require,
 		Subject: zookeeper.Subject,
-		Login:   func(user, password string) []sdk.Identity { return saslIdentity(users, user, password) },
+		Login:   opts.credentials.SASLIdentity,
+		Edition: opts.credentials.Edition,
+		Logins:  opts.logins,
 
 		ShowAddresses: zookeeper.Config{Words: cfg.ZooKeeper.Words, Require: cfg.ZooKeeper.Require}.Answers("cons"),
 		Validators:    func(super bool) any { return visibleRules(opts.node.Rules(), super) },
 		ClusterDenials: func(ctx context.Context, who []sdk.Identity, user, password string) sdk.ClusterDenials {
-			return opts.node.ClusterDenials(ctx, withLogin(cfg, who, user, password))
+			return opts.node.ClusterDenials(ctx, opts.credentials.WithLogin(who, user, password))
 		},
 	}
 	if opts.ports.httpTLS != nil {
 		secure := conf
 		secure.Listener = opts.ports.httpTLS
-		if secure.TLS, err = clientTLS(cfg.TLS, opts.log); err != nil {
-			return err
-		}
+		secure.TLS = opts.credentials.ClientTLS("h2", "http/1.1")
 		f.all = append(f.all, http.New(secure))
 	}
 	if opts.ports.http != nil {
@@ -49,7 +47,6 @@ func (f *frontends) addHTTP(cfg *config.Config, users []sasl.User, opts frontend
 		}
 		f.all = append(f.all, http.New(conf))
 	}
-	return nil
 }
 
 // visibleRules returns a copy of rules. Only a superuser gets the last denial and the last fault, which can quote paths and
@@ -62,16 +59,6 @@ func visibleRules(rules []admit.RuleStatus, super bool) []admit.RuleStatus {
 		}
 	}
 	return visible
-}
-
-// saslIdentity returns the identity of a SASL user, or nil if the name or the password is wrong.
-func saslIdentity(users []sasl.User, user, password string) []sdk.Identity {
-	for _, u := range users {
-		if u.Name == user && subtle.ConstantTimeCompare([]byte(u.Password), []byte(password)) == 1 {
-			return []sdk.Identity{{Scheme: "sasl", ID: user}}
-		}
-	}
-	return nil
 }
 
 // hostNames returns the names by which HTTP clients may address this server.
