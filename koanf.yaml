@@ -100,7 +100,7 @@ http:
 
 sasl:
   # Users that can log in by SASL DIGEST-MD5, as name:password. users_file names a file with more of them, one a line, which
-  # the server reads when it starts.
+  # the server reads when it starts and at SIGHUP.
   users: []
   users_file: ""
   # File with name:password, with which this server logs in at the quorum ports of a ZooKeeper ensemble that moves to Grove.

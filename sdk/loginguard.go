@@ -52,8 +52,18 @@ func AdmitAuth(ctx context.Context, guard LoginGuard, frontend, address string, 
 	return guard.AdmitPassword(ctx, LoginAttempt{Frontend: frontend, Mechanism: MechanismDigest, Address: address, User: user}, password)
 }
 
-// IsCertificateFailure reports whether the error of a server's TLS handshake says that the client's certificate is missing
-// or not trusted. It reads the text, because package tls has no value for the first, and some servers pass on only the text.
-func IsCertificateFailure(text string) bool {
-	return strings.Contains(text, "tls: failed to verify certificate") || strings.Contains(text, "tls: client didn't provide a certificate")
+// ReportCertificate tells a guard, which may be nil, about a failed TLS handshake if the client's certificate is missing or
+// not trusted. It reports whether it has done so. It reads the text of the error, because package tls has no value for a
+// missing certificate, and some servers pass on only the text.
+func ReportCertificate(guard LoginGuard, frontend, address string, handshake error) bool {
+	if guard == nil || handshake == nil {
+		return false
+	}
+	text := handshake.Error()
+	if !strings.Contains(text, "tls: failed to verify certificate") && !strings.Contains(text, "tls: client didn't provide a certificate") {
+		return false
+	}
+	attempt := LoginAttempt{Frontend: frontend, Mechanism: MechanismCertificate, Address: address}
+	_ = guard.Admit(context.Background(), attempt, handshake) // the connection ends anyway
+	return true
 }

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"crypto/tls"
 	"errors"
 	"net"
 	"net/http"
@@ -33,4 +34,13 @@ func (s *Server) admit(r *http.Request) error {
 		return s.cfg.Logins.Admit(r.Context(), attempt, errNotSuper)
 	}
 	return s.cfg.Logins.AdmitPassword(r.Context(), attempt, password)
+}
+
+// reportCertificate tells Config.Logins about a connection of a TLS listener that has ended because of the client's
+// certificate.
+func (s *Server) reportCertificate(conn net.Conn, state http.ConnState) {
+	if secure, ok := conn.(*tls.Conn); ok && state == http.StateClosed { // Handshake returns the past result
+		address, _, _ := net.SplitHostPort(conn.RemoteAddr().String())
+		sdk.ReportCertificate(s.cfg.Logins, s.Name(), address, secure.Handshake())
+	}
 }

@@ -59,6 +59,7 @@ func (s *Server) Serve(ctx context.Context, host sdk.Host) error {
 	}
 	server := &http.Server{
 		Handler:           s.guardLogins(s.pages(host)),
+		ConnState:         s.reportCertificate,
 		ReadHeaderTimeout: headerTimeout,
 		ReadTimeout:       readTimeout,
 		WriteTimeout:      writeTimeout,

@@ -1,7 +1,6 @@
 package http
 
 import (
-	"context"
 	"crypto/tls"
 	"errors"
 	"net"
@@ -34,12 +33,7 @@ func (c *call) guardLogin(refusal error) error {
 
 // reportCertificate tells Config.Logins about a connection that has ended because of the client's certificate.
 func (s *Server) reportCertificate(conn net.Conn, state http.ConnState) {
-	secure, ok := conn.(*tls.Conn)
-	if !ok || state != http.StateClosed || s.cfg.Logins == nil {
-		return
-	}
-	if err := secure.Handshake(); err != nil && sdk.IsCertificateFailure(err.Error()) { // the result of the past handshake
-		attempt := sdk.LoginAttempt{Frontend: s.Name(), Mechanism: sdk.MechanismCertificate, Address: name(conn.RemoteAddr().String())}
-		_ = s.cfg.Logins.Admit(context.Background(), attempt, err) // the connection has ended
+	if secure, ok := conn.(*tls.Conn); ok && state == http.StateClosed { // Handshake returns the past result
+		sdk.ReportCertificate(s.cfg.Logins, s.Name(), name(conn.RemoteAddr().String()), secure.Handshake())
 	}
 }

@@ -49,15 +49,3 @@ func (c *conn) admitSASL(ctx context.Context, failure error) bool {
 	}
 	return true
 }
-
-// reportCertificate passes a failed TLS handshake to Config.Logins, if the client's certificate is the cause. It reports
-// whether it has done so.
-func (c *conn) reportCertificate(ctx context.Context, failure error) bool {
-	guard := c.server.cfg.Logins
-	if guard == nil || !sdk.IsCertificateFailure(failure.Error()) {
-		return false
-	}
-	attempt := sdk.LoginAttempt{Frontend: c.server.Name(), Mechanism: sdk.MechanismCertificate, Address: c.address}
-	_ = guard.Admit(ctx, attempt, failure) // the connection ends anyway
-	return true
-}

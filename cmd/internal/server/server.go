@@ -89,7 +89,7 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 	meters.Observe(backend.node, memory.watcher, builtin.commands)
 	meters.ObserveLogins(guard, supervisor.Reported)
 	reloader := &reloader{
-		running: cfg, load: opts.Reload, log: log, level: level, metrics: metrics.NewReloads(meters.Registry),
+		running: cfg, load: opts.Reload, log: log, level: level, metrics: meters.Reloads,
 		credentials: known, frontends: builtin, audit: backend.audit, supervisor: supervisor, specsOf: specsOf, relay: backend.relay,
 	}
 

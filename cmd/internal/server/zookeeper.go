@@ -37,7 +37,7 @@ func (f *frontends) addZooKeeper(cfg *config.Config, opts frontendOptions) {
 		f.all = append(f.all, f.commands.Plain)
 	}
 	if conf.Listener = opts.ports.zookeeperTLS; conf.Listener != nil {
-		conf.TLS = opts.credentials.ClientTLS()
+		conf.TLS = opts.credentials.ClientTLS(cfg.TLS.ClientAuth)
 		f.commands.Secure = zookeeper.New(conf)
 		f.all = append(f.all, f.commands.Secure)
 	}

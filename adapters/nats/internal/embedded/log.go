@@ -47,11 +47,9 @@ func (l *serverLog) leaveToGuard(text string) bool {
 	if l.guard == nil || !ofClient {
 		return false
 	}
-	if _, why, ok := strings.Cut(rest, " - TLS handshake error: "); ok && sdk.IsCertificateFailure(why) {
+	if _, why, ok := strings.Cut(rest, " - TLS handshake error: "); ok {
 		address, _, _ := net.SplitHostPort(remote) // "" if it is not known
-		attempt := sdk.LoginAttempt{Frontend: frontendName, Mechanism: sdk.MechanismCertificate, Address: address}
-		_ = l.guard.Admit(context.Background(), attempt, errors.New(why)) // the connection ends anyway
-		return true
+		return sdk.ReportCertificate(l.guard, frontendName, address, errors.New(why))
 	}
 	return strings.Contains(rest, " - "+server.ErrAuthentication.Error())
 }

@@ -33,7 +33,7 @@ func Read(cfg *config.Config, log *slog.Logger) (_ *Set, err error) {
 	if s.Users, err = cfg.SASL.AllUsers(); err != nil {
 		return nil, err
 	}
-	s.super = cfg.SuperusersAmong(s.Users)
+	s.super = cfg.Superusers(s.Users)
 	if s.Kerberos, err = cfg.KerberosKeys(); err != nil {
 		return nil, err
 	}

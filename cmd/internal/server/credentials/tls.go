@@ -12,12 +12,18 @@ import (
 	"github.com/grove-coordination/grove/sdk/pemfile"
 )
 
-// ClientTLS returns the configuration for a TLS port for clients, which follows the reloads. protocols are those that the
-// port offers by ALPN.
-func (s *Store) ClientTLS(protocols ...string) *tls.Config {
+// ClientTLS returns the configuration for a TLS port for clients, which follows the reloads. clientAuth is none, want or
+// need; protocols are those that the port offers by ALPN.
+func (s *Store) ClientTLS(clientAuth string, protocols ...string) *tls.Config {
 	return &tls.Config{MinVersion: tls.VersionTLS12, GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
 		conf := s.Current().clients.Clone()
 		conf.NextProtos = protocols
+		switch clientAuth {
+		case "want":
+			conf.ClientAuth = tls.VerifyClientCertIfGiven
+		case "need":
+			conf.ClientAuth = tls.RequireAndVerifyClientCert
+		}
 		return conf, nil
 	}}
 }
@@ -75,22 +81,15 @@ func readAuthorities(key, file string) (*x509.CertPool, error) {
 	return pool, nil
 }
 
-// readClientTLS returns the configuration of a TLS port for clients: the server's certificate, and whether clients need one.
+// readClientTLS reads the server's certificate for clients and, if a port asks for theirs, the authorities that sign those.
 func readClientTLS(c config.TLS, log *slog.Logger) (*tls.Config, error) {
 	certificate, err := zookeeper.CertificateFiles(c.Certificate, c.Key, log)
 	if err != nil {
 		return nil, fmt.Errorf("tls.certificate, tls.key: %w", err)
 	}
-	conf := &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: certificate}
-	if c.ClientAuth == "none" {
-		return conf, nil
+	conf := &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: certificate, ClientCAs: x509.NewCertPool()} // nil would trust the system's
+	if c.ClientAuth != "none" {
+		conf.ClientCAs, err = readAuthorities("tls.client_ca", c.ClientCA)
 	}
-	if conf.ClientCAs, err = readAuthorities("tls.client_ca", c.ClientCA); err != nil {
-		return nil, err
-	}
-	conf.ClientAuth = tls.VerifyClientCertIfGiven
-	if c.ClientAuth == "need" {
-		conf.ClientAuth = tls.RequireAndVerifyClientCert
-	}
-	return conf, nil
+	return conf, err
 }

@@ -5,8 +5,7 @@ import "github.com/prometheus/client_golang/prometheus"
 // Reloads exports the outcome of the last reload of the configuration. The start counts as one that has succeeded.
 type Reloads struct{ successful, succeededAt, needRestart prometheus.Gauge }
 
-// NewReloads registers the metrics.
-func NewReloads(registry prometheus.Registerer) *Reloads {
+func newReloads(registry prometheus.Registerer) *Reloads {
 	gauge := func(name, help string) prometheus.Gauge {
 		g := prometheus.NewGauge(prometheus.GaugeOpts{Name: name, Help: help})
 		registry.MustRegister(g)
