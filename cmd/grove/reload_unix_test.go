@@ -209,7 +209,7 @@ func TestHangupClosesAnOpenNATSServer(t *testing.T) {
 	}
 }
 
-// The server survives a signal while it reads its configuration, and one from a terminal that takes the log's reader with it.
+// The server survives a signal while it reads its configuration, and one from a terminal that ends the log's reader.
 func TestHangupAtTheStartAndWithoutALog(t *testing.T) {
 	s := newReloadable(t)
 	s.must(syscall.Mkfifo(s.path("koanf.yaml"), 0o600))

@@ -25,7 +25,7 @@ type Options struct {
 
 	// Reload reads the configuration again, for Hangups and "grove frontend reload". Nil: the keys never change.
 	Reload func() (config.Config, error)
-	// Hangups makes the server reload at each signal. It should have a buffer, which keeps a signal until the server has started.
+	// Hangups makes the server reload at each signal. Its buffer keeps a signal until the server has started.
 	Hangups <-chan os.Signal
 }
 

@@ -52,7 +52,7 @@ func (s *Store) SASLIdentity(user, password string) []sdk.Identity {
 	return s.Current().saslIdentity(user, password)
 }
 
-// WrongPassword reports whether the configuration has a password for a user that a mechanism checks, and this is another one.
+// WrongPassword reports whether the configuration has another password for a user that a mechanism checks.
 func (s *Store) WrongPassword(mechanism, user, password string) bool {
 	return s.Current().wrongPassword(mechanism, user, password)
 }
