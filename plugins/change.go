@@ -57,7 +57,7 @@ func (s *Supervisor) Restart(name string) error {
 }
 
 // Reconfigure gives a plugin new settings without restarting it; see plugin.Client.Reconfigure for the plugins that can take
-// them. Reload goes on comparing specs with the one that the plugin was started with.
+// them. Reload still compares specs with the one that the plugin was started with.
 func (s *Supervisor) Reconfigure(ctx context.Context, name string, settings []byte) error {
 	p := find(s.list(), name)
 	if p == nil {

@@ -26,10 +26,10 @@ func (c *Config) canReload(key string, next *Config) bool {
 	return slices.Contains(reloadable, key)
 }
 
-// Embedded reports whether the server runs a NATS server of its own.
+// Embedded reports whether the server runs an embedded NATS server.
 func (n *NATS) Embedded() bool { return n.Enabled && n.URL == "" }
 
-// Reloaded returns the configuration with which a server that runs with c goes on after it has read next. needRestart lists
+// Reloaded returns the configuration with which a server that runs with c continues after it has read next. needRestart lists
 // the changed keys that keep their old values. It is an error if the old and the new values contradict each other.
 func (c *Config) Reloaded(next *Config) (merged Config, needRestart []string, err error) {
 	merged = *c

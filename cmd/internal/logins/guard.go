@@ -45,7 +45,7 @@ var (
 )
 
 // New returns a guard. It calls log for each line, because a plugin gets its logger late. wrongPassword reports whether the
-// configuration has another password for a user; it may be nil if nobody calls AdmitPassword.
+// configuration has another password for a user; it may be nil if no frontend calls AdmitPassword.
 func New(log func() *slog.Logger, wrongPassword func(mechanism, user, password string) bool) *Guard {
 	return &Guard{log: log, wrongPassword: wrongPassword, seed: maphash.MakeSeed(), failures: make(map[source]int64)}
 }

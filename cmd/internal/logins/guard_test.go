@@ -81,7 +81,7 @@ func TestParallelConnectionsGetNoMoreTries(t *testing.T) {
 	}
 }
 
-// A quick answer must not give the right password away, and nobody else waits.
+// A quick answer must not give the right password away, and no other client waits.
 func TestWhoWaitsDuringFailures(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g, _ := newGuard()

@@ -12,7 +12,7 @@ import (
 )
 
 // Access holds the users and the TLS files with which clients connect. It outlasts the restarts of a server, so that these
-// do not depend on files that somebody is editing.
+// do not depend on files that an operator is editing.
 type Access struct {
 	mu      sync.RWMutex // guards the fields below; a login holds it while it registers its user
 	rules   *rules

@@ -81,7 +81,7 @@ func readAuthorities(key, file string) (*x509.CertPool, error) {
 	return pool, nil
 }
 
-// readClientTLS reads the server's certificate for clients and, if a port asks for theirs, the authorities that sign those.
+// readClientTLS reads the server's certificate for clients and, if a port asks for client certificates, tls.client_ca.
 func readClientTLS(c config.TLS, log *slog.Logger) (*tls.Config, error) {
 	certificate, err := zookeeper.CertificateFiles(c.Certificate, c.Key, log)
 	if err != nil {
