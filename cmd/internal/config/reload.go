@@ -29,8 +29,8 @@ func (c *Config) canReload(key string, next *Config) bool {
 // Embedded reports whether the server runs an embedded NATS server.
 func (n *NATS) Embedded() bool { return n.Enabled && n.URL == "" }
 
-// Reloaded returns the configuration with which a server that runs with c continues after it has read next. needRestart lists
-// the changed keys that keep their old values. It is an error if the old and the new values contradict each other.
+// Reloaded returns the configuration that is in force when a server that runs with c has read next. needRestart lists the
+// changed keys that keep their old values. It is an error if the old and the new values contradict each other.
 func (c *Config) Reloaded(next *Config) (merged Config, needRestart []string, err error) {
 	merged = *c
 	for _, s := range settings {
