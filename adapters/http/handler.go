@@ -112,7 +112,7 @@ func (c *call) take(route route) (err error) {
 		return err
 	}
 	c.who = c.identities(&c.login)
-	if err := c.admit(&c.login, c.who); err != nil {
+	if err := c.guardLogin(c.admit(&c.login, c.who)); err != nil {
 		return err
 	}
 	if err := refuseConditionHeaders(c.r); err != nil {
