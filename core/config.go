@@ -57,6 +57,10 @@ type Config struct {
 	ReadOnly     bool           // without a quorum, serve clients that are content with reading
 	Super        []sdk.Identity // who may do everything
 
+	// CloseRoot makes "/", /grove and /zookeeper read-only for all but superusers before this node opens a session, unless the
+	// ACL of "/" was ever set.
+	CloseRoot bool
+
 	LoginRequired bool // told in sdk.Status: the frontends let nobody read without a login
 
 	Digest digest.Algorithm // of the identities that passwords prove, the same on every node; default SHA-1

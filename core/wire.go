@@ -53,6 +53,9 @@ func wire(ctx context.Context, cfg Config) *Node {
 		sessions: n.sessions, leases: lease.NewKeeper(n.log, cfg.Tick), turns: make(chan struct{}, maxOpening), stopped: ctx.Done(),
 		stopwatch: newStopwatch(cfg.SlowWrite, n.log, n.leadership, n.logger), pending: newPendingOpens(), plugins: plugins,
 	}
+	if cfg.CloseRoot {
+		n.opener.root = &rootCloser{store: n.store, logger: n.logger, open: n.opener.openAsSuperuser, turn: make(chan struct{}, 1)}
+	}
 	n.natsNodes = natsnodes.New(natsnodes.Config{
 		ID: cfg.ID, Peers: n.log, Store: n.store, Leads: func() bool { return n.leadership.OwnTerm() != 0 }, Open: n.Open, Logger: n.logger,
 	})

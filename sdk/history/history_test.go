@@ -182,11 +182,10 @@ func TestRestoredParentsStayPrivate(t *testing.T) {
 		if err != nil || !slices.Equal(restored.Created, []string{"/h", "/h/mine", "/h/mine/db"}) || restored.Stat.DataLength != 3 {
 			t.Fatalf("%+v, %v", restored, err)
 		}
-		stranger.get("/h")
-		if !slices.Equal(restored.Open, []string{"/h"}) {
-			t.Errorf("the open nodes are %q, want only /h", restored.Open)
+		if len(restored.Open) > 0 {
+			t.Errorf("%q are open", restored.Open)
 		}
-		for _, path := range restored.Created[1:] {
+		for _, path := range restored.Created { // /h has no history
 			if _, err := stranger.Do(t.Context(), sdk.Op{Kind: sdk.OpGetData, Path: path}); !errors.Is(err, sdk.CodeNoAuth) {
 				t.Errorf("a stranger reads %s: %v", path, err)
 			}

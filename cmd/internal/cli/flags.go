@@ -26,11 +26,20 @@ const (
 	defaultAdmin   = "127.0.0.1:9180"
 )
 
+// ProfileKey names the annotation by which a command's own flag takes its value from a key of the profile.
+const ProfileKey = "profile-key"
+
+// A profile has these keys besides the shared flags. They set --url and --login of the NATS commands.
+const (
+	NATSURLKey   = "nats-url"
+	NATSLoginKey = "nats-login"
+)
+
 // AddFlags defines the flags that all client commands share. [config.ClientFlags] lists their names.
 func (e *Env) AddFlags(flags *pflag.FlagSet) {
 	conn := e.Conn
 	flags.StringVar(&conn.Servers, "server", DefaultServers, "connect to the server at `HOST:PORT`, or to one of several, separated by commas")
-	flags.StringVar(&e.Admin.Address, "admin", defaultAdmin, "admin port of the server at `HOST:PORT`, which tells the reasons of errors and the state of validators; without this flag the server at --server says where it is")
+	flags.StringVar(&e.Admin.Address, "admin", defaultAdmin, "admin port of the server at `HOST:PORT`, or https://HOST:PORT, which tells the reasons of errors and the state of validators; without this flag the server at --server says where it is")
 	flags.StringVar(&conn.auth, "auth", "", "log in as `USER:PASSWORD` (scheme digest); @FILE reads both from a file")
 	flags.StringVar(&conn.sasl, "sasl", "", "log in as `USER:PASSWORD` by SASL; @FILE reads both from a file")
 	flags.BoolVar(&conn.tls.enabled, "tls", false, "speak TLS; each of the next four flags implies it")
@@ -81,7 +90,14 @@ func setFromProfile(flags *pflag.FlagSet, profile string) error {
 			return fmt.Errorf("profile %s: %s: %w", file, name, err)
 		}
 	}
-	return nil
+	flags.VisitAll(func(flag *pflag.Flag) {
+		for _, key := range flag.Annotations[ProfileKey] {
+			if value, ok := values[key]; ok && !flag.Changed {
+				err = errors.Join(err, flags.Set(flag.Name, resolveProfilePath(file, key, value)))
+			}
+		}
+	})
+	return err
 }
 
 // readProfile reads the named file. Without a name, it reads the profile in the user's configuration folder, if there is
@@ -110,7 +126,7 @@ func readProfile(named string) (file string, values map[string]string, err error
 		return "", nil, fmt.Errorf("profile %s: it has more than one YAML document", file)
 	}
 	for _, name := range slices.Sorted(maps.Keys(values)) {
-		if !slices.Contains(config.ClientFlags, name) || name == "profile" {
+		if !slices.Contains(config.ClientFlags, name) && name != NATSURLKey && name != NATSLoginKey || name == "profile" {
 			return "", nil, fmt.Errorf("profile %s: unknown key %q: the keys are the flags that 'grove --help' lists, such as server", file, name)
 		}
 	}
@@ -122,7 +138,7 @@ func readProfile(named string) (file string, values map[string]string, err error
 func resolveProfilePath(profile, flag, value string) string {
 	prefix := ""
 	switch flag {
-	case "auth", "sasl":
+	case "auth", "sasl", NATSLoginKey:
 		file, ok := strings.CutPrefix(value, "@")
 		if !ok {
 			return value

@@ -80,9 +80,9 @@ func ListTree(ctx context.Context, c *client.Client, root string, skip ...string
 	return all, err
 }
 
-// ChangeTree calls change for a node and all below it, children first. It retries a change whose reply was lost, and skips
+// changeTree calls change for a node and all below it, children first. It retries a change whose reply was lost, and skips
 // nodes that no longer exist.
-func ChangeTree(ctx context.Context, c *client.Client, root string, change func(ctx context.Context, path string) error) error {
+func changeTree(ctx context.Context, c *client.Client, root string, change func(ctx context.Context, path string) error) error {
 	byDepth, err := listByDepth(ctx, c, root)
 	if err != nil {
 		return err
@@ -107,7 +107,7 @@ const maxDeletePasses = 100
 // DeleteTree deletes a node and everything below it. Other clients may create and delete nodes there at the same time.
 func DeleteTree(ctx context.Context, c *client.Client, root string) (err error) {
 	for pass := range maxDeletePasses {
-		err = ChangeTree(ctx, c, root, func(ctx context.Context, path string) error {
+		err = changeTree(ctx, c, root, func(ctx context.Context, path string) error {
 			err := c.Delete(ctx, path, sdk.AnyVersion)
 			if errors.Is(err, sdk.CodeNotEmpty) && path != root { // the next pass deletes it
 				return nil

@@ -27,6 +27,8 @@ type Config struct {
 	Kerberos kerberos.Config // without a keytab, no client can log in by Kerberos
 	TLS      TLS
 
+	CloseRoot bool // only superusers may change a root whose ACL was never set
+
 	Session  SessionLimits
 	Snapshot Snapshot
 	Feed     FeedLimits
@@ -92,6 +94,8 @@ type TLS struct {
 	Key         string
 	ClientCA    string // the authorities that sign the clients' certificates
 	ClientAuth  string // none, want or need
+
+	Admin string // whether the admin port uses Certificate: off, on, or need if its clients need a certificate too
 
 	// These fields apply to connections between members. If they are empty, the members use no TLS.
 	PeerCertificate, PeerKey, PeerCA string

@@ -65,6 +65,8 @@ var settings = []setting{
 
 	{"auth.super", "", "identities that may do everything: digest:USER:HASH, x509:SUBJECT or sasl:USER",
 		into(func(c *Config) *[]sdk.Identity { return &c.Super }, parseIdentities)},
+	{"auth.close_root", "false", "before the first session, make /, /grove and /zookeeper read-only for all but superusers",
+		into(func(c *Config) *bool { return &c.CloseRoot }, parse.Bool)},
 	{"auth.digest", "SHA-1", "hash function for passwords in ACLs and in auth.super, as in Java; the same on every member",
 		into(func(c *Config) *digest.Algorithm { return &c.Digest }, parseAlgorithm)},
 
@@ -125,6 +127,8 @@ var settings = []setting{
 		into(func(c *Config) *string { return &c.TLS.ClientCA }, parse.Text)},
 	{"tls.client_auth", "none", "client certificates: none, want (checked if sent) or need",
 		into(func(c *Config) *string { return &c.TLS.ClientAuth }, parse.OneOf("none", "want", "need"))},
+	{"tls.admin", "off", "TLS at listen.admin: off, on, or need: its clients need a certificate of tls.client_ca",
+		into(func(c *Config) *string { return &c.TLS.Admin }, parse.OneOf("off", "on", "need"))},
 	{"tls.peer_certificate", "", "PEM file with this server's certificate chain for connections between members; empty: no TLS between them",
 		into(func(c *Config) *string { return &c.TLS.PeerCertificate }, parse.Text)},
 	{"tls.peer_key", "", "PEM file with the key of tls.peer_certificate",

@@ -33,7 +33,10 @@ func (f *frontends) addAdmin(cfg *config.Config, users []sasl.User, opts fronten
 		Top: func(ctx context.Context, during time.Duration, paths bool) any {
 			return f.commands.Top(ctx, during, paths)
 		},
-		Super: superuserCheck(cfg.Super, cfg.Digest),
+		Super: func(user, password string) bool {
+			return superuserCheck(cfg.Super, cfg.Digest)(user, password) ||
+				sdk.IsSuper(withLogin(cfg, saslIdentity(users, user, password), "", ""))
+		},
 	}))
 }
 

@@ -135,6 +135,7 @@ func coreConfig(cfg *config.Config, ports *listeners, log *slog.Logger) core.Con
 		LeaveTime:    leaveTime,
 
 		Super:         cfg.Super,
+		CloseRoot:     cfg.CloseRoot,
 		Digest:        cfg.Digest,
 		LoginRequired: cfg.LoginRequired(),
 

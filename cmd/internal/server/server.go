@@ -40,6 +40,9 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 		return err
 	}
 	defer ports.close()
+	if err := ports.secureAdmin(cfg.TLS, log); err != nil {
+		return err
+	}
 
 	memory := newMemoryBudget(cfg.MemoryLimit, cfg.NATS.Enabled, log)
 	pacer := gcpacer.Start(ctx, memory.watcher)

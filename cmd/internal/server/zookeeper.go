@@ -29,7 +29,7 @@ func (f *frontends) addZooKeeper(cfg *config.Config, users []sasl.User, opts fro
 		Words: cfg.ZooKeeper.Words,
 		About: zookeeper.About{
 			Version: opts.version, Built: opts.built, Instance: f.instance,
-			DataDir: cfg.DataDir, Admin: addressOf(opts.ports.admin),
+			DataDir: cfg.DataDir, Admin: opts.ports.adminAddress(),
 			MinTimeout: cfg.Session.MinTimeout, MaxTimeout: cfg.Session.MaxTimeout,
 		},
 		Logger:  opts.log,

@@ -148,14 +148,14 @@ func probeMember(ctx context.Context, env *cli.Env, m *zookeeper.MemberReport, r
 	} else if env.Admin.Explicit {
 		address = env.Admin.Address
 	}
-	if p.err = p.readMetrics(ctx, address); p.err != nil {
+	if p.err = p.readMetrics(ctx, env.Admin, address); p.err != nil {
 		return p
 	}
 	var s cli.ServerStatus
-	if p.err = cli.GetJSON(ctx, address, "/status", &s); p.err == nil {
+	if p.err = env.Admin.GetJSON(ctx, address, "/status", &s); p.err == nil {
 		p.warnings = s.Warnings
-		p.err = cli.GetJSON(ctx, address, "/validators", &p.rules)
-		p.frontends = awaitFrontends(ctx, address, s.Frontends)
+		p.err = env.Admin.GetJSON(ctx, address, "/validators", &p.rules)
+		p.frontends = awaitFrontends(ctx, env.Admin, address, s.Frontends)
 	}
 	return p
 }
@@ -163,9 +163,9 @@ func probeMember(ctx context.Context, env *cli.Env, m *zookeeper.MemberReport, r
 var metricLine = regexp.MustCompile(`(?m)^process_(open|max)_fds (\S+)$`)
 
 // readMetrics reads from /metrics how many files the server has open, and from the Date header how far its clock is ahead.
-func (p *probe) readMetrics(ctx context.Context, address string) error {
+func (p *probe) readMetrics(ctx context.Context, admin *cli.AdminClient, address string) error {
 	start := time.Now()
-	response, err := cli.Get(ctx, "http://"+address+"/metrics")
+	response, err := admin.Get(ctx, address, "/metrics")
 	if err != nil {
 		return err
 	}

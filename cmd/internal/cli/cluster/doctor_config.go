@@ -37,8 +37,8 @@ func checkIneffective(found *findings, c *config.Config) {
 		useless   bool
 		key, help string
 	}{
-		{c.TLS.ClientCA != "" && c.TLS.ClientAuth == "none", "tls.client_ca", "set tls.client_auth to want or need"},
-		{c.TLS.Certificate != "" && !secured, "tls.certificate", "set listen.zookeeper_tls"},
+		{c.TLS.ClientCA != "" && c.TLS.ClientAuth == "none" && c.TLS.Admin != "need", "tls.client_ca", "set tls.client_auth to want or need"},
+		{c.TLS.Certificate != "" && !secured && c.TLS.Admin == "off", "tls.certificate", "set listen.zookeeper_tls"},
 		{c.TLS.ClientAuth != "none" && !secured, "tls.client_auth", "set listen.zookeeper_tls"},
 		{c.Kerberos.Keytab == "" && c.Kerberos.Principal != "", "kerberos.principal", "set kerberos.keytab"},
 		{c.NATS.Enabled && c.NATS.URL != "" && c.NATS.Replicated == "true", "nats.replicated", "leave out nats.url, or this key"},

@@ -16,7 +16,7 @@ const (
 
 // awaitFrontends returns the states of a member's frontends when none is starting any more, or after frontendGrace. A server
 // serves clients a moment before its frontends do, and that is no problem.
-func awaitFrontends(ctx context.Context, admin string, states []cli.FrontendStatus) []cli.FrontendStatus {
+func awaitFrontends(ctx context.Context, admin *cli.AdminClient, address string, states []cli.FrontendStatus) []cli.FrontendStatus {
 	grace := frontendGrace
 	if deadline, ok := ctx.Deadline(); ok {
 		grace = min(grace, time.Until(deadline)/2) // other checks follow
@@ -29,7 +29,7 @@ func awaitFrontends(ctx context.Context, admin string, states []cli.FrontendStat
 		case <-ctx.Done():
 		}
 		var s cli.ServerStatus
-		if ctx.Err() != nil || cli.GetJSON(ctx, admin, "/status", &s) != nil {
+		if ctx.Err() != nil || admin.GetJSON(ctx, address, "/status", &s) != nil {
 			break
 		}
 		states = s.Frontends

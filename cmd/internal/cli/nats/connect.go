@@ -16,8 +16,10 @@ import (
 type target struct{ url, login string }
 
 func (s *target) addFlags(flags *pflag.FlagSet) {
-	flags.StringVar(&s.url, "url", nats.DefaultURL, "`URL` of the NATS server, or of several, separated by commas")
-	flags.StringVar(&s.login, "login", "", "log in to the NATS server as `USER:PASSWORD`; @FILE reads both from a file")
+	flags.StringVar(&s.url, "url", nats.DefaultURL, "`URL` of the NATS server, or of several, separated by commas; in a profile: nats-url")
+	flags.StringVar(&s.login, "login", "", "log in to the NATS server as `USER:PASSWORD`; @FILE reads both from a file; in a profile: nats-login")
+	flags.Lookup("url").Annotations = map[string][]string{cli.ProfileKey: {cli.NATSURLKey}}
+	flags.Lookup("login").Annotations = map[string][]string{cli.ProfileKey: {cli.NATSLoginKey}}
 }
 
 // connect connects to a NATS server. If the server requires TLS, it uses the files of --tls-ca, --tls-cert and --tls-key.

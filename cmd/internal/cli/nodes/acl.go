@@ -111,7 +111,11 @@ func setACLCommand(env *cli.Env) *cobra.Command {
 		},
 		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
 			if recursive {
-				return setACLs(ctx, c, args[0], acl)
+				working, err := workingACL(ctx, env.Conn, c, acl, sdk.PermRead|sdk.PermAdmin)
+				if err != nil {
+					return err
+				}
+				return aclChange{client: c, acl: acl, working: working, notes: env.Out.Stderr}.run(ctx, args[0])
 			}
 			stat, err := c.SetACL(ctx, args[0], acl, version)
 			if err != nil {
@@ -122,14 +126,6 @@ func setACLCommand(env *cli.Env) *cobra.Command {
 	}
 	statFlag(cmd, &withStat)
 	cmd.Flags().Int32VarP(&version, "version", "v", sdk.AnyVersion, "do it only if the ACL of the node has this version (aclVersion); -1: any version")
-	cmd.Flags().BoolVarP(&recursive, "recursive", "R", false, "change all nodes below it too, children first and not in one transaction")
+	cmd.Flags().BoolVarP(&recursive, "recursive", "R", false, "change all nodes below it too, not in one transaction; you keep your access until all have the ACL")
 	return cmd
-}
-
-// setACLs replaces the ACLs of a node and of all below it.
-func setACLs(ctx context.Context, c *client.Client, root string, acl []sdk.ACL) error {
-	return cli.ChangeTree(ctx, c, root, func(ctx context.Context, path string) error {
-		_, err := c.SetACL(ctx, path, acl, sdk.AnyVersion)
-		return err
-	})
 }

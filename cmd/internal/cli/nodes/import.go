@@ -1,6 +1,7 @@
 package nodes
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -20,7 +21,8 @@ func importCommand(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "import FILE",
 		Short: "Create the nodes that 'grove export' has printed",
-		Long: "Create the nodes that 'grove export' has printed as YAML or JSON. FILE - is standard input. Missing parents are created too.\n\n" +
+		Long: "Create the nodes that 'grove export' has printed as YAML or JSON. FILE - is standard input. Missing parents are created too,\n" +
+			"with the ACL of the first node below them that is not open.\n\n" +
 			"If one of the nodes exists, nothing is written, unless --overwrite is given. It replaces the data of the nodes that exist, and\n" +
 			"their ACLs and kinds if the file has them. Nodes that are not in the file stay as they are.\n\n" +
 			"Up to 512 KiB are written in one transaction. A larger file takes several, parents first. The error of a later one says how\n" +
@@ -52,21 +54,30 @@ func importCommand(env *cli.Env) *cobra.Command {
 	return cmd
 }
 
-// withParents adds the parents that a file lacks, and sorts the nodes so that parents come first.
+// withParents adds the parents that a file lacks, and sorts the nodes so that parents come first. Such a parent gets the ACL
+// of the first node below it that is not open, so that strangers cannot delete that node.
 func withParents(nodes []subtree.Node) []subtree.Node {
-	known := make(map[string]bool, len(nodes))
+	index := make(map[string]int, len(nodes))
 	for i := range nodes {
-		known[nodes[i].Path] = true
+		index[nodes[i].Path] = i
 	}
-	for i := 0; i < len(nodes); i++ { // the list grows
-		parent, _ := sdk.SplitPath(nodes[i].Path)
-		if parent == "" {
-			parent = "/"
-		}
-		if !known[parent] {
-			known[parent] = true
-			unknown := sdk.Attributes{Sequence: subtree.SequenceUnknown}
-			nodes = append(nodes, subtree.Node{Path: parent, Above: true, Fallback: []byte(emptyObject), Attributes: unknown})
+	for _, node := range nodes { // only those of the file
+		private := node.ACL != nil && !slices.Equal(node.ACL, sdk.OpenACL())
+		for path := node.Path; path != "/"; {
+			path, _ = sdk.SplitPath(path)
+			path = cmp.Or(path, "/")
+			i, known := index[path]
+			if known && (!nodes[i].Above || nodes[i].ACL != nil || !private) {
+				break
+			}
+			if !known {
+				i, index[path] = len(nodes), len(nodes)
+				unknown := sdk.Attributes{Sequence: subtree.SequenceUnknown}
+				nodes = append(nodes, subtree.Node{Path: path, Above: true, Fallback: []byte(emptyObject), Attributes: unknown})
+			}
+			if private {
+				nodes[i].ACL = node.ACL
+			}
 		}
 	}
 	slices.SortFunc(nodes, func(a, b subtree.Node) int { return cli.ComparePaths(a.Path, b.Path) })

@@ -74,7 +74,9 @@ func TestSubtreeOutlastsTimeout(t *testing.T) {
 			read, failed := parseExport("file", text.Bytes())
 			return len(read), errors.Join(err, failed)
 		})
-		command("setacl", 0, func(ctx context.Context) (int, error) { return 0, setACLs(ctx, k, "/big", sdk.OpenACL()) })
+		command("setacl", 0, func(ctx context.Context) (int, error) {
+			return 0, aclChange{client: k, acl: sdk.OpenACL(), working: sdk.OpenACL()}.run(ctx, "/big")
+		})
 		command("delete", 0, func(ctx context.Context) (int, error) { return 0, cli.DeleteTree(ctx, k, "/big") })
 		if _, there, err := k.Exists(t.Context(), "/big"); there || err != nil {
 			t.Errorf("after the delete: exists %v, %v", there, err)
