@@ -197,8 +197,8 @@ nats:
   # Body of a message: raw (the data), json (data and details), cloudevents (the same as a CloudEvent 1.0), or
   # cloudevents-binary (the data, with the attributes of a CloudEvent as headers).
   body: raw
-  # Data that NATS clients can read: public, that of nodes that everybody may read, or all. Of the other nodes they learn only
-  # what happened to them.
+  # Data that NATS clients can read: public, that of nodes that everybody may read; open, the same even if clients must log
+  # in; or all. Of the other nodes they learn only what happened to them.
   data: public
   # Add the writer to the message of each change, and the previous data for a changed or deleted node. The same on every member.
   details: false

@@ -43,8 +43,11 @@ func (s Settings) signer(clustered bool) (message.Signer, error) {
 // visibility returns which data NATS clients may read. By default they see no more than a client of the Grove server
 // that has not logged in.
 func (s Settings) visibility(ctx context.Context, host sdk.Host) (message.Visibility, error) {
-	if s.Data == dataAll {
+	switch s.Data {
+	case dataAll:
 		return message.ShowAll, nil
+	case dataOpen:
+		return message.ShowPublic, nil
 	}
 	status, err := treeclient.AwaitStatus(ctx, host)
 	if err != nil || status.LoginRequired {

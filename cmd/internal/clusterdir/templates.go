@@ -42,6 +42,7 @@ tls:
   peer_ca: DIR/ca.pem
 nats:
   listen: %q
+  data: open
   users_file: DIR/nats-users.conf
   tls_cert: DIR/member.pem
   tls_key: DIR/member.pem

@@ -171,7 +171,7 @@ type NATS struct {
 	Subject      string   // the prefix of every subject
 	Cluster      string   // the cluster's name in message IDs
 	Body         string   // raw, json, cloudevents or cloudevents-binary
-	Data         string   // public or all
+	Data         string   // public, open or all
 	Details      bool     // messages have the writer and the previous data
 	Paths, Kinds []string // filters for the changes to publish; an empty filter passes all
 	Snapshot     bool     // the frontend publishes all nodes after a gap, and answers requests for a snapshot
