@@ -63,8 +63,8 @@ func letsAnyoneChange(entry sdk.ACL) bool {
 	return entry.Identity == sdk.Anyone && entry.Perms&^sdk.PermRead != 0
 }
 
-// closeNodes closes the server's own nodes and then the root. The root comes last, so the next attempt repeats an interrupted
-// one. Several members may run closeNodes at the same time.
+// closeNodes closes the server's own nodes and then the root. The root comes last, so the next attempt repeats an
+// interrupted one. Several members may run closeNodes at the same time.
 func closeNodes(ctx context.Context, caller *sdk.Caller) error {
 	readOnly := []sdk.ACL{{Perms: sdk.PermRead, Identity: sdk.Anyone}}
 	_, err := caller.Do(ctx, sdk.Op{Kind: sdk.OpCreate, Path: sdk.GroveRoot, ACL: readOnly})

@@ -182,13 +182,30 @@ func TestRestoredParentsStayPrivate(t *testing.T) {
 		if err != nil || !slices.Equal(restored.Created, []string{"/h", "/h/mine", "/h/mine/db"}) || restored.Stat.DataLength != 3 {
 			t.Fatalf("%+v, %v", restored, err)
 		}
-		if len(restored.Open) > 0 {
-			t.Errorf("%q are open", restored.Open)
+		stranger.get("/h")
+		if !slices.Equal(restored.Open, []string{"/h"}) {
+			t.Errorf("the open nodes are %q, want only /h", restored.Open)
 		}
-		for _, path := range restored.Created { // /h has no history
+		for _, path := range restored.Created[1:] {
 			if _, err := stranger.Do(t.Context(), sdk.Op{Kind: sdk.OpGetData, Path: path}); !errors.Is(err, sdk.CodeNoAuth) {
 				t.Errorf("a stranger reads %s: %v", path, err)
 			}
+		}
+	})
+}
+
+func TestParentWithoutHistoryGetsTheACLOfTheNode(t *testing.T) {
+	overBothClients(t, func(t *testing.T, login func(string) user) {
+		alice := login("alice")
+		alice.create("/grove/history/on/%2Ftop%2Fdb", []byte(`{"keep":20}`))
+		alice.create("/top", nil, private)
+		alice.create("/top/db", []byte("old"), private)
+		alice.delete("/top/db", "/top")
+		if restored, err := history.Restore(t.Context(), alice, "/top/db", 0); err != nil || len(restored.Open) > 0 {
+			t.Fatalf("%+v, %v", restored, err)
+		}
+		if _, err := login("").Do(t.Context(), sdk.Op{Kind: sdk.OpDelete, Path: "/top/db", Version: sdk.AnyVersion}); !errors.Is(err, sdk.CodeNoAuth) {
+			t.Errorf("a stranger deletes the node: %v", err)
 		}
 	})
 }

@@ -78,8 +78,8 @@ func (a *Authority) CertificatePEM() []byte { return encodeCertificate(a.certifi
 // PairPEM returns the authority's certificate and its secret key.
 func (a *Authority) PairPEM() ([]byte, error) { return encodePair(a.certificate.Raw, a.key) }
 
-// Issue returns a certificate for a client and its new key, in PEM. With hosts, which are names or IP addresses, a server can
-// use the certificate too.
+// Issue returns a certificate for a client and its new key, in PEM. With hosts, which are names or IP addresses, a server
+// can use the certificate too.
 func (a *Authority) Issue(name string, hosts []string, now, until time.Time) ([]byte, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {

@@ -61,7 +61,7 @@ type Folder struct {
 	sasl, nats                       passwordFile
 }
 
-// Create writes the folder of a new cluster, whose members are given as [ID=]HOST[:PORT]. The folder must be missing or empty.
+// Create writes the folder of a new cluster, with members given as [ID=]HOST[:PORT]. The folder must be missing or empty.
 func Create(opts Options, members []string) (_ []Member, err error) {
 	f := &Folder{opts: opts, files: files{dir: opts.Dir}, sasl: newSASLUsers(), nats: newNATSUsers()}
 	entries, err := os.ReadDir(opts.Dir)

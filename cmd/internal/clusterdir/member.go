@@ -19,6 +19,8 @@ type Member struct {
 	ID    string `yaml:"id" json:"id"`
 	Host  string `yaml:"host" json:"host"`
 	Ports Ports  `yaml:"ports,flow" json:"ports"`
+
+	Replicated string `yaml:"nats_replicated" json:"-"` // the value of nats.replicated, which all members share
 }
 
 // Ports holds the five ports of a member.

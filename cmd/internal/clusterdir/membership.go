@@ -1,6 +1,7 @@
 package clusterdir
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -20,6 +21,10 @@ func (f *Folder) addFounders(texts []string) error {
 		}
 	}
 	for _, m := range given {
+		m.Replicated = "auto"
+		if len(given) >= 3 { // "auto" would start with separate streams, and pause their subscribers to merge them
+			m.Replicated = "true"
+		}
 		if _, err := f.members.add(m, given.has); err != nil {
 			return err
 		}
@@ -41,6 +46,7 @@ func (f *Folder) AddMember(text string) (Member, error) {
 	}
 	hasFolder := func(id string) bool { return f.files.exists(memberPath(id, "")) }
 	others := slices.Clone(f.members)
+	m.Replicated = cmp.Or(others[0].Replicated, "auto")
 	if m, err = f.members.add(m, hasFolder); err != nil {
 		return m, err
 	}

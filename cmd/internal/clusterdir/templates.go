@@ -42,6 +42,7 @@ tls:
   peer_ca: DIR/ca.pem
 nats:
   listen: %q
+  replicated: %q
   data: open
   users_file: DIR/nats-users.conf
   tls_cert: DIR/member.pem
@@ -57,7 +58,7 @@ func configText(m Member, founders, join roster) []byte {
 	return fmt.Appendf(nil, strings.ReplaceAll(configTemplate, "DIR/", config.FolderPrefix), m.ID,
 		m.listenAddress(m.Ports.ZooKeeper), m.listenAddress(m.Ports.Peer), m.listenAddress(m.Ports.HTTP), m.listenAddress(m.Ports.Admin),
 		list(founders, func(m Member) string { return m.ID + "=" + peer(m) }), list(join, peer), m.Address(m.Ports.ZooKeeper),
-		m.listenAddress(m.Ports.NATS))
+		m.listenAddress(m.Ports.NATS), m.Replicated)
 }
 
 // profileText returns a profile for the command line, with those credentials for which has returns true.

@@ -48,8 +48,8 @@ func (c *Cluster) access(ctx context.Context) (access, error) {
 	return a, nil
 }
 
-// WorkingACL returns acl if it gives a client the permissions that it needs. Otherwise it adds an entry with these permissions
-// and the one to remove that entry again. The logins are those of the client.
+// WorkingACL returns acl if it gives a client the permissions that it needs. Otherwise it adds an entry with these
+// permissions and the one to remove that entry again. The logins are those of the client.
 func WorkingACL(ctx context.Context, c *client.Client, logins []client.Credential, acl []sdk.ACL, needs sdk.Perm) ([]sdk.ACL, error) {
 	if (access{}).permits(acl, needs) {
 		return acl, nil

@@ -12,8 +12,8 @@ import (
 
 const reloadAdvice = "Copy the members' files to their hosts, and send the servers SIGHUP."
 
-// change returns a RunE function that lets edit change the folder. It prints the files with a new content, and then the advice
-// that edit has returned.
+// change returns a RunE function that lets edit change the folder. It prints the files with a new content, and then
+// the advice that edit has returned.
 func (in *initializer) change(edit func(f *clusterdir.Folder, args []string) (advice string, err error)) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		opts, err := in.options()
