@@ -42,7 +42,7 @@ func (t *tail) printStream(ctx context.Context, conn *nats.Conn, subject string)
 func (t *tail) openConsumer(ctx context.Context, js jetstream.JetStream, subject string) (jetstream.MessagesContext, error) {
 	ctx, cancel := context.WithTimeout(ctx, t.conn.Timeout)
 	defer cancel()
-	name, err := js.StreamNameBySubject(ctx, subject)
+	name, err := findStream(ctx, js, subject)
 	if errors.Is(err, jetstream.ErrStreamNotFound) {
 		return nil, fmt.Errorf("no stream has the subject %s; without --from, the command prints messages as they arrive", subject)
 	}
