@@ -61,12 +61,13 @@ func configText(m Member, founders, join roster) []byte {
 		m.listenAddress(m.Ports.NATS), m.Replicated)
 }
 
-// profileText returns a profile for the command line, with those credentials for which has returns true.
+// profileText returns a profile for the command line, with those credentials for which has returns true. Its timeout
+// covers the first start, at which NATS may need ten seconds to create its stream.
 func profileText(members roster, has func(file string) bool) []byte {
 	servers := members.each(func(m Member) string { return m.Address(m.Ports.ZooKeeper) })
 	urls := members.each(func(m Member) string { return "tls://" + m.Address(m.Ports.NATS) })
 	text := fmt.Appendf(nil, "# For 'grove --profile FILE' or GROVE_PROFILE. The commands of 'grove init' rewrite this file.\n"+
-		"server: %q\nnats-url: %q\ntls-ca: %s\n", strings.Join(servers, ","), strings.Join(urls, ","), authorityFile)
+		"server: %q\nnats-url: %q\ntls-ca: %s\ntimeout: 30s\n", strings.Join(servers, ","), strings.Join(urls, ","), authorityFile)
 	for _, line := range []struct{ key, prefix, file string }{
 		{"tls-cert", "", clientFile}, {"sasl", "@", loginFile}, {"nats-login", "@", natsLoginFile},
 	} {
