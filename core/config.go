@@ -57,6 +57,10 @@ type Config struct {
 	ReadOnly     bool           // without a quorum, serve clients that are content with reading
 	Super        []sdk.Identity // who may do everything
 
+	// IsSuper replaces Super, for a list that can change. A connection keeps the answer that it got at its login. The
+	// function must not wait.
+	IsSuper func(sdk.Identity) bool
+
 	// CloseRoot makes "/", /grove and /zookeeper read-only for all but superusers before this node opens a session, unless the
 	// ACL of "/" was ever set.
 	CloseRoot bool

@@ -102,6 +102,11 @@ type TLS struct {
 	PeerCommonName                   bool // accept a certificate that has its host only in the common name
 }
 
+// AdminClientAuth returns what ClientAuth would be for the admin port, or "" if that port has no TLS.
+func (t TLS) AdminClientAuth() string {
+	return map[string]string{"on": "none", "need": "need"}[t.Admin]
+}
+
 // SessionLimits bounds the timeout that a client may ask for, and the resources of its session.
 type SessionLimits struct {
 	MinTimeout    time.Duration
