@@ -29,7 +29,7 @@ func (f *frontends) addAdmin(opts frontendOptions) {
 		Top: func(ctx context.Context, during time.Duration, paths bool) any {
 			return f.commands.Top(ctx, during, paths)
 		},
-		Super:  opts.credentials.IsSuperDigest,
+		Super:  opts.credentials.ProvesSuper,
 		Logins: opts.logins,
 	}))
 }

@@ -51,6 +51,7 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 		return err
 	}
 	defer ports.close()
+	ports.secureAdmin(cfg.TLS, known)
 
 	memory := newMemoryBudget(cfg.MemoryLimit, cfg.NATS.Enabled, log)
 	pacer := gcpacer.Start(ctx, memory.watcher)

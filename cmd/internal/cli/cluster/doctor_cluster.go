@@ -90,7 +90,7 @@ func (p prober) all(ctx context.Context) []doctor.Probe {
 	if p.env.Admin.Explicit {
 		admin = p.env.Admin.Address
 	}
-	relayed, own := readVitals(ctx, admin, p.report)
+	relayed, own := p.readVitals(ctx, admin, p.report)
 	running := slices.DeleteFunc(slices.Clone(p.report.Members), func(m zookeeper.MemberReport) bool { return m.Problem != "" })
 	probes := make([]doctor.Probe, len(running))
 	var asking sync.WaitGroup
@@ -116,21 +116,21 @@ func (p prober) other(ctx context.Context, m *zookeeper.MemberReport) doctor.Pro
 	if m.Clients == "" || err != nil || report.Node != m.ID {
 		return doctor.Probe{ID: m.ID, Error: fmt.Sprintf("%s cannot be asked at %q", m.ID, m.Clients)}
 	}
-	_, own := readVitals(ctx, cli.ReachableAddress(report.Admin, m.Clients), report)
+	_, own := p.readVitals(ctx, cli.ReachableAddress(report.Admin, m.Clients), report)
 	return own
 }
 
 // readVitals reads the admin port of the server that sent a report. It returns the probes that the server has made of all
 // members, and the one of the server itself. Their clock offsets refer to the clock of this machine.
-func readVitals(ctx context.Context, admin string, report *zookeeper.ClusterReport) (all []doctor.Probe, own doctor.Probe) {
-	offset, files, err := readMetrics(ctx, admin)
+func (p prober) readVitals(ctx context.Context, admin string, report *zookeeper.ClusterReport) (all []doctor.Probe, own doctor.Probe) {
+	offset, files, err := p.readMetrics(ctx, admin)
 	if err != nil {
 		return nil, doctor.Probe{ID: report.Node, Error: err.Error()}
 	}
 	own = doctor.Probe{ID: report.Node, ClockOffset: offset}
-	if cli.GetJSON(ctx, admin, "/vitals", &all) != nil { // release 0.2.0 has no such page
+	if p.env.Admin.GetJSON(ctx, admin, "/vitals", &all) != nil { // release 0.2.0 has no such page
 		own.FileUsage = files
-		err = cmp.Or(cli.GetJSON(ctx, admin, "/status", &own.Vitals), cli.GetJSON(ctx, admin, "/validators", &own.Rules))
+		err = cmp.Or(p.env.Admin.GetJSON(ctx, admin, "/status", &own.Vitals), p.env.Admin.GetJSON(ctx, admin, "/validators", &own.Rules))
 	}
 	for i := range all {
 		if all[i].ClockOffset += offset; all[i].ID == report.Node {
@@ -149,9 +149,9 @@ func readVitals(ctx context.Context, admin string, report *zookeeper.ClusterRepo
 var metricLine = regexp.MustCompile(`(?m)^process_(open|max)_fds (\S+)$`)
 
 // readMetrics reads from /metrics how many files the server has open, and from the Date header how far its clock is ahead.
-func readMetrics(ctx context.Context, address string) (clockOffset time.Duration, fileUsage float64, err error) {
+func (p prober) readMetrics(ctx context.Context, address string) (clockOffset time.Duration, fileUsage float64, err error) {
 	start := time.Now()
-	response, err := cli.Get(ctx, "http://"+address+"/metrics")
+	response, err := p.env.Admin.Get(ctx, address, "/metrics")
 	if err != nil {
 		return 0, 0, err
 	}

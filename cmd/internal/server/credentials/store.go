@@ -42,9 +42,9 @@ func (s *Store) IsSuper(identity sdk.Identity) bool {
 	return slices.Contains(s.Current().super, identity)
 }
 
-// IsSuperDigest reports whether a user and a password prove a superuser of the scheme digest.
-func (s *Store) IsSuperDigest(user, password string) bool {
-	return s.Current().isSuperDigest(user, password)
+// ProvesSuper reports whether a user and a password prove a superuser of the scheme digest or sasl.
+func (s *Store) ProvesSuper(user, password string) bool {
+	return s.Current().isSuperDigest(user, password) || slices.ContainsFunc(s.SASLIdentity(user, password), s.IsSuper)
 }
 
 // SASLIdentity returns the identity of a SASL user, or nil if the name or the password is wrong.

@@ -88,7 +88,7 @@ func readClientTLS(c config.TLS, log *slog.Logger) (*tls.Config, error) {
 		return nil, fmt.Errorf("tls.certificate, tls.key: %w", err)
 	}
 	conf := &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: certificate, ClientCAs: x509.NewCertPool()} // nil would trust the system's
-	if c.ClientAuth != "none" {
+	if c.ClientAuth != "none" || c.Admin == "need" {
 		conf.ClientCAs, err = readAuthorities("tls.client_ca", c.ClientCA)
 	}
 	return conf, err
