@@ -97,8 +97,8 @@ func CertificateFiles(cfg *config.Config) (files []CertificateFile) {
 		}
 	}
 	tls, nats, secured := &cfg.TLS, &cfg.NATS, cfg.Listen.ZooKeeperTLS+cfg.Listen.HTTPTLS != ""
-	add(secured, "tls.certificate", tls.Certificate, cmp.Or(tls.Key, tls.Certificate))
-	add(secured && tls.ClientAuth != "none", "tls.client_ca", tls.ClientCA, "")
+	add(secured || tls.Admin != "off", "tls.certificate", tls.Certificate, cmp.Or(tls.Key, tls.Certificate))
+	add(secured && tls.ClientAuth != "none" || tls.Admin == "need", "tls.client_ca", tls.ClientCA, "")
 	add(true, "tls.peer_certificate", tls.PeerCertificate, cmp.Or(tls.PeerKey, tls.PeerCertificate))
 	add(tls.PeerCertificate != "", "tls.peer_ca", tls.PeerCA, "")
 	add(nats.Enabled, "nats.tls_cert", nats.TLSCert, cmp.Or(nats.TLSKey, nats.TLSCert))
