@@ -46,9 +46,14 @@ func Parallel[I, T any](ctx context.Context, items []I, request func(ctx context
 	return results, nil
 }
 
+// ChildLister lists the children of a node, as [client.Client] does.
+type ChildLister interface {
+	Children(ctx context.Context, path string) ([]string, sdk.Stat, error)
+}
+
 // listByDepth lists a subtree by depth: the root, its children, their children and so on. It does not enter the paths in
 // skip.
-func listByDepth(ctx context.Context, c *client.Client, root string, skip ...string) ([][]string, error) {
+func listByDepth(ctx context.Context, c ChildLister, root string, skip ...string) ([][]string, error) {
 	defer PauseTimeout(ctx)()
 	var all [][]string
 	for level := []string{root}; len(level) > 0; {
@@ -72,7 +77,7 @@ func listByDepth(ctx context.Context, c *client.Client, root string, skip ...str
 }
 
 // ListTree lists a node and all below it, parents first and siblings by name. It does not enter the paths in skip.
-func ListTree(ctx context.Context, c *client.Client, root string, skip ...string) ([]string, error) {
+func ListTree(ctx context.Context, c ChildLister, root string, skip ...string) ([]string, error) {
 	defer PauseTimeout(ctx)()
 	byDepth, err := listByDepth(ctx, c, root, skip...)
 	all := slices.Concat(byDepth...)

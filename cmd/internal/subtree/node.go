@@ -1,9 +1,11 @@
 package subtree
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -71,4 +73,26 @@ func parentOf(path string) string {
 		return parent
 	}
 	return "/"
+}
+
+// WithParents adds the parents that a copy lacks, and sorts the nodes so that parents come first. A limit above 0 bounds
+// the bytes of the added paths.
+func WithParents(nodes []Node, limit int) ([]Node, error) {
+	size := 0
+	known := make(map[string]bool, len(nodes))
+	for i := range nodes {
+		known[nodes[i].Path] = true
+	}
+	for i := 0; i < len(nodes); i++ { // the list grows
+		if parent := parentOf(nodes[i].Path); parent != "" && !known[parent] {
+			if size += len(parent); limit > 0 && size > limit {
+				return nil, ErrTooLarge
+			}
+			known[parent] = true
+			unknown := sdk.Attributes{Sequence: SequenceUnknown}
+			nodes = append(nodes, Node{Path: parent, Above: true, Fallback: []byte("{}"), Attributes: unknown})
+		}
+	}
+	slices.SortFunc(nodes, func(a, b Node) int { return cli.ComparePaths(a.Path, b.Path) })
+	return nodes, nil
 }

@@ -24,6 +24,7 @@ type scene struct {
 	*Cluster
 	t      *testing.T
 	server *clienttest.Server
+	client *client.Client
 }
 
 func start(t *testing.T) scene {
@@ -39,7 +40,7 @@ func start(t *testing.T) scene {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return scene{cluster, t, server}
+	return scene{cluster, t, server, c}
 }
 
 func (s scene) create(path string, mode sdk.CreateMode, acl []sdk.ACL) string {

@@ -1,4 +1,4 @@
-package nodes
+package subtree
 
 import (
 	"bufio"
@@ -17,7 +17,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/grove-coordination/grove/cmd/internal/subtree"
+	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -62,14 +62,14 @@ func isText(data []byte) bool {
 const maxTTL = (1<<40 - 1) * time.Millisecond
 
 // decode validates a node of the file, and decodes its fields.
-func (n *exportedNode) decode() (node subtree.Node, err error) {
+func (n *exportedNode) decode() (node Node, err error) {
 	if n.Path == "" {
 		return node, errors.New("the node has no path")
 	}
 	if err := sdk.ValidatePath(n.Path); err != nil {
 		return node, err
 	}
-	node.Path, node.Container, node.Sequence = n.Path, n.Container, subtree.SequenceUnknown
+	node.Path, node.Container, node.Sequence = n.Path, n.Container, SequenceUnknown
 	switch {
 	case n.Data != nil && n.Base64 != nil:
 		return node, errors.New("data and data_base64 cannot be used together")
@@ -95,7 +95,7 @@ func (n *exportedNode) decode() (node subtree.Node, err error) {
 		}
 	}
 	for _, entry := range n.ACL {
-		acl, err := parseACL(entry)
+		acl, err := cli.ParseACL(entry)
 		if err != nil {
 			return node, err
 		}

@@ -1,4 +1,4 @@
-package nodes
+package subtree
 
 import (
 	"encoding/json"
@@ -14,7 +14,6 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
-	"github.com/grove-coordination/grove/cmd/internal/subtree"
 	"github.com/grove-coordination/grove/sdk/textfile"
 )
 
@@ -39,17 +38,32 @@ func atLine(line int, err error) error { return fmt.Errorf("line %d: %w", line, 
 
 // importFile collects the nodes of a file of 'grove export'.
 type importFile struct {
-	nodes []subtree.Node
+	nodes []Node
 	lines map[string]int // at which each node begins, by its path
+
+	size, limit int // bytes of paths and data, which aliases can make more than those of the file; 0: no limit
+}
+
+// ErrTooLarge says that the nodes of a copy have more bytes than the caller allows.
+var ErrTooLarge = errors.New("the nodes are too large")
+
+// ParseFile returns the nodes of a file of 'grove export' with all their parents, as [Cluster.Plan] takes them. A limit
+// above 0 bounds the bytes of their paths and data.
+func ParseFile(name string, file []byte, limit int) ([]Node, error) {
+	nodes, err := parseExport(name, file, limit)
+	if err != nil {
+		return nil, err
+	}
+	return WithParents(nodes, limit)
 }
 
 // parseExport parses a YAML or JSON file of 'grove export'. Its errors name the line.
-func parseExport(name string, file []byte) ([]subtree.Node, error) {
+func parseExport(name string, file []byte, limit int) ([]Node, error) {
 	text, err := textfile.Decode(name, file)
 	if err != nil {
 		return nil, err
 	}
-	f := importFile{lines: make(map[string]int)}
+	f := importFile{lines: make(map[string]int), limit: limit}
 	if json.Valid([]byte(text)) {
 		err = f.readJSON(text)
 	} else {
@@ -71,6 +85,9 @@ func (f *importFile) add(line int, n *exportedNode) error {
 	}
 	if first, twice := f.lines[node.Path]; twice {
 		return atLine(line, fmt.Errorf("the node %s is in line %d too", node.Path, first))
+	}
+	if f.size += len(node.Path) + len(node.Data); f.limit > 0 && f.size > f.limit {
+		return atLine(line, ErrTooLarge)
 	}
 	f.nodes, f.lines[node.Path] = append(f.nodes, node), line
 	return nil

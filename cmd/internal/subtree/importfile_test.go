@@ -1,4 +1,4 @@
-package nodes
+package subtree
 
 import (
 	"bytes"
@@ -36,7 +36,7 @@ func TestImportErrorsNameTheLine(t *testing.T) {
 		"[\n{\"path\":\"/a\",\"data_base64\":\"!\"}]": "f: line 2: data_base64: illegal base64",
 		"[\n{\"path\":\"/a\"},\n{\"path\":\"/b":       "f: line 3: no valid JSON",
 	} {
-		if _, err := parseExport("f", []byte(text)); err == nil || !strings.HasPrefix(err.Error(), want) {
+		if _, err := parseExport("f", []byte(text), 0); err == nil || !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("%q: %v, want %s", text, err, want)
 		}
 	}
@@ -52,7 +52,7 @@ func TestImportReads(t *testing.T) {
 		"---\n- path: /b\n---\n- path: /a\n  data: !!binary /w==\n---\n": "\xff",
 		`[{"Path": "/a", "Data": "a"}]`:                                  "a",
 	} {
-		if nodes, err := parseExport("f", []byte(text)); err != nil || string(nodes[len(nodes)-1].Data) != want {
+		if nodes, err := parseExport("f", []byte(text), 0); err != nil || string(nodes[len(nodes)-1].Data) != want {
 			t.Errorf("%q: %+v, %v", text, nodes, err)
 		}
 	}
@@ -70,7 +70,7 @@ func FuzzExportedDataComesBack(f *testing.F) {
 			if err := write(&file, []exportedNode{n, {Path: "/b"}}); err != nil {
 				t.Fatal(err)
 			}
-			if nodes, err := parseExport("f", file.Bytes()); err != nil || nodes[0].Data == nil || !bytes.Equal(nodes[0].Data, data) {
+			if nodes, err := parseExport("f", file.Bytes(), 0); err != nil || nodes[0].Data == nil || !bytes.Equal(nodes[0].Data, data) {
 				t.Errorf("%q gives %+v, %v", &file, nodes, err)
 			}
 		}
