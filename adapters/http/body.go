@@ -38,11 +38,14 @@ func (c *call) takeTime() { _ = http.NewResponseController(c.w).SetReadDeadline(
 
 // decode reads the body, a JSON object, into a struct. It is stricter than encoding/json, which lets the last of several
 // equal keys win, finds keys in any case of letters, and replaces what is no Unicode.
-func (c *call) decode(into any) error {
+func (c *call) decode(into any) error { return c.decodeUpTo(c.bodyLimit(), into) }
+
+// decodeUpTo is decode for a body with a limit of its own.
+func (c *call) decodeUpTo(limit int64, into any) error {
 	if kind, _, err := mime.ParseMediaType(c.r.Header.Get("Content-Type")); err != nil || kind != "application/json" {
 		return &failure{http.StatusUnsupportedMediaType, "UnsupportedMediaType", "the request needs the header Content-Type: application/json"}
 	}
-	body, err := c.read(c.bodyLimit())
+	body, err := c.read(limit)
 	if err != nil {
 		return err
 	}

@@ -53,6 +53,11 @@ type Config struct {
 	// caller has these identities, and that of the scheme digest for the user and the password, which may be empty.
 	ClusterDenials func(ctx context.Context, who []sdk.Identity, user, password string) sdk.ClusterDenials
 
+	Subtrees  Subtrees             // nil: no export, import and copy
+	Rules     Rules                // nil: rules can only be listed
+	Counters  func() Counters      // what this server has done since its start
+	Frontends func(super bool) any // lists the plugin processes, shown as JSON; only super may see their messages
+
 	Logger *slog.Logger // slog.Default
 }
 
@@ -67,6 +72,12 @@ func (c Config) withDefaults() Config {
 	}
 	if c.Validators == nil {
 		c.Validators = func(bool) any { return []any{} }
+	}
+	if c.Counters == nil {
+		c.Counters = func() Counters { return Counters{} }
+	}
+	if c.Frontends == nil {
+		c.Frontends = func(bool) any { return []any{} }
 	}
 	if c.Denials == nil {
 		c.Denials = func() []sdk.Denial { return nil }

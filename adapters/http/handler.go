@@ -45,10 +45,20 @@ var routes = []route{
 	{http.MethodGet, "/v1/version", (*call).getVersion},
 	{http.MethodGet, "/v1/diff", (*call).getDiff},
 	{http.MethodPost, "/v1/rollback", (*call).rollBack},
+	{http.MethodGet, "/v1/search", (*call).search},
+	{http.MethodGet, "/v1/export", (*call).exportTree},
+	{http.MethodPost, "/v1/import", (*call).importTree},
+	{http.MethodPost, "/v1/copy", (*call).copyTree},
+	{http.MethodGet, "/v1/locks", (*call).getLocks},
+	{http.MethodGet, "/v1/counters", (*call).getCounters},
+	{http.MethodGet, "/v1/frontends", (*call).getFrontends},
 	{http.MethodGet, "/v1/sessions", (*call).getSessions},
 	{http.MethodDelete, "/v1/sessions", (*call).endSession},
 	{http.MethodGet, "/v1/watches", (*call).getWatches},
 	{http.MethodGet, "/v1/validators", (*call).getValidators},
+	{http.MethodPost, "/v1/validators", (*call).installRule},
+	{http.MethodPut, "/v1/validators", (*call).changeRule},
+	{http.MethodPost, "/v1/validators/try", (*call).tryRule},
 	{http.MethodGet, "/v1/denials", (*call).getDenials},
 	{http.MethodGet, "/v1/members", (*call).getMembers},
 	{http.MethodGet, "/v1/status", (*call).getStatus},
@@ -84,7 +94,7 @@ func (c *call) serve() error {
 	if c.sendConsole() {
 		return nil
 	}
-	if err := checkOrigin(c.r); err != nil {
+	if err := c.checkOrigin(c.r); err != nil {
 		return err
 	}
 	var methods []string

@@ -25,6 +25,7 @@ type Server struct {
 	watches  chan struct{} // one for each request for changes
 	waits    chan struct{} // one for each request for a lock, so that those that wait leave room for renewals and releases
 	listing  chan struct{} // the request that lists sessions has the only place
+	working  chan struct{} // likewise the request that copies a subtree or tries a rule
 
 	mu    sync.Mutex // guards where
 	where string     // what it listens on; "" for not (any more)
@@ -36,7 +37,7 @@ func New(cfg Config) *Server {
 	return &Server{
 		cfg: cfg, log: cfg.Logger.With("room", "adapters/http"),
 		requests: make(chan struct{}, maxRequests), watches: make(chan struct{}, maxWatches),
-		waits: make(chan struct{}, maxWaits), listing: make(chan struct{}, 1),
+		waits: make(chan struct{}, maxWaits), listing: make(chan struct{}, 1), working: make(chan struct{}, 1),
 	}
 }
 

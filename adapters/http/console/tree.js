@@ -193,14 +193,16 @@ export class Tree {
     for (const row of rows) {
       if (row.name !== "/" && !row.folder.stats.has(row.name)) missing.set(row.folder, [...(missing.get(row.folder) ?? []), row.name]);
     }
+    let learned = false;
     for (const [folder, names] of missing) {
       const first = folder.place(names[0]), last = folder.place(names.at(-1));
       const page = await api.get("children", { path: folder.path, limit: last - first + 1, after: folder.names[first - 1], stat: true }).catch(() => null);
       if (!page) continue;
       for (const name of names) folder.stats.set(name, null); // one that is gone meanwhile is not asked for again
-      page.children.forEach((name, i) => folder.stats.set(name, page.stats[i]));
+      page.children.forEach((name, i) => folder.stats.set(name, page.stats[i] ?? { hidden: true }));
+      learned = true;
     }
-    if (missing.size > 0) this.changed();
+    if (learned) this.changed();
   }
 
   click(event) {
@@ -259,6 +261,7 @@ class Row {
     }, element("span", { class: toggle ? "toggle" : "leaf", "aria-hidden": "true" }, toggle ? (open ? "▾" : "▸") : ""),
     element("span", { class: "name" }, this.name),
     stat?.ephemeralOwner && stat.ephemeralOwner !== "0x0" ? element("span", { class: "tag", title: "ephemeral" }, "session") : null,
+    stat?.hidden ? element("span", { class: "tag quiet", title: "You may not read this node" }, "private") : null,
     children > 0 ? element("span", { class: "count", title: "children" }, children.toLocaleString("en")) : null);
     made.style.transform = `translateY(${at * height}px)`;
     made.style.paddingInlineStart = `${this.depth * 14 + 4}px`;

@@ -11,7 +11,9 @@ import (
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/adapters/zookeeper/sasl"
 	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/cmd/internal/server/httptasks"
 	"github.com/grove-coordination/grove/core/admit"
+	"github.com/grove-coordination/grove/plugins"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -32,6 +34,11 @@ func (f *frontends) addHTTP(cfg *config.Config, users []sasl.User, opts frontend
 		ClusterDenials: func(ctx context.Context, who []sdk.Identity, user, password string) sdk.ClusterDenials {
 			return opts.node.ClusterDenials(ctx, withLogin(cfg, who, user, password))
 		},
+
+		Subtrees:  httptasks.Subtrees{},
+		Rules:     httptasks.Rules{},
+		Counters:  opts.metrics.Counters(opts.node),
+		Frontends: func(super bool) any { return visibleFrontends(opts.pluginStates(), super) },
 	}
 	if opts.ports.httpTLS != nil {
 		secure := conf
@@ -59,6 +66,19 @@ func visibleRules(rules []admit.RuleStatus, super bool) []admit.RuleStatus {
 	for i := range visible {
 		if !super {
 			visible[i].LastDenial, visible[i].LastFault = nil, ""
+		}
+	}
+	return visible
+}
+
+// visibleFrontends returns a copy of states. Only a superuser gets the messages, which can quote paths and passwords.
+func visibleFrontends(states []plugins.State, super bool) []plugins.State {
+	visible := append([]plugins.State{}, states...)
+	for i := range visible {
+		for _, text := range []*string{&visible[i].LastError, &visible[i].Warning} {
+			if !super && *text != "" {
+				*text = "only a superuser can see the message"
+			}
 		}
 	}
 	return visible

@@ -1,10 +1,13 @@
 package server
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper/sasl"
 	"github.com/grove-coordination/grove/core/admit"
+	"github.com/grove-coordination/grove/plugins"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -16,6 +19,15 @@ func TestVisibleRules(t *testing.T) {
 	}
 	if got := visibleRules(rules, true)[0]; got.LastFault == "" || got.LastDenial == nil {
 		t.Errorf("super: %+v", got)
+	}
+}
+
+func TestVisibleFrontends(t *testing.T) {
+	states := []plugins.State{{Name: "nats", LastError: "secret", Warning: "secret"}}
+	for super, want := range map[bool]int{false: 0, true: 2} {
+		if got := visibleFrontends(states, super); strings.Count(fmt.Sprint(got), "secret") != want || got[0].Warning == "" {
+			t.Errorf("super %v: %+v", super, got)
+		}
 	}
 }
 
