@@ -101,7 +101,7 @@ class Api:
 def server(grove: str, folder: pathlib.Path, *flags: str, tls: ssl.SSLContext | None = None) -> Iterator[Api]:
     """Runs a server. Later flags replace earlier ones."""
     folder.mkdir()
-    command = [grove, "serve", "--data.dir", str(folder / "data"), "--data.min_free=20MiB", "--auth.super", SUPER]
+    command = [grove, "serve", "--data.dir", str(folder / "data"), "--auth.super", SUPER]
     command += [f"--listen.{name}=127.0.0.1:0" for name in ("zookeeper", "admin", "peer", "http")]
     with (folder / "log").open("w", encoding="utf8") as out:
         process = subprocess.Popen([*command, "--nats.enabled=false", *flags], stdout=out, stderr=out)
