@@ -9,16 +9,16 @@ import time
 from collections.abc import Callable, Iterable
 from typing import Any
 
-import proxy
-import secured
+import behind_proxy
+import secured_cluster
 import view_lists
 import view_nodes
 import view_overview
 import view_search
 import view_subtrees
 import view_validators
+from grove_api import server
 from page import PROXY_HOST, Page
-from servers import server
 
 
 def run(checks: Iterable[Callable[[Page, Any], None]], page: Page, servers: object) -> None:
@@ -41,10 +41,10 @@ def main() -> None:
         flags = "--nats.enabled=true", "--nats.listen=127.0.0.1:0", f"--http.hosts={PROXY_HOST}"
         with server(grove, folder / "single", *flags) as api:
             view_nodes.fill(api)
-            for view in (view_overview, view_nodes, view_subtrees, view_search, view_validators, view_lists, proxy):
+            for view in (view_overview, view_nodes, view_subtrees, view_search, view_validators, view_lists, behind_proxy):
                 run(view.CHECKS, page, api)
-        with secured.cluster(grove, folder) as members:
-            run(secured.CHECKS, page, members)
+        with secured_cluster.cluster(grove, folder) as members:
+            run(secured_cluster.CHECKS, page, members)
         page.leave()
         assert not (unused := page.shown - page.used), f"no check uses these controls: {sorted(unused)}"
         print(f"ok console: all {len(page.shown)} controls are used")

@@ -8,11 +8,11 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any
 
+from grove_api import wait
 from selenium import webdriver  # type: ignore[import-not-found,import-untyped,unused-ignore]
 from selenium.common import exceptions  # type: ignore[import-not-found,import-untyped,unused-ignore]
 from selenium.webdriver.chrome.service import Service  # type: ignore[import-not-found,import-untyped,unused-ignore]
 from selenium.webdriver.common import keys  # type: ignore[import-not-found,import-untyped,unused-ignore]
-from servers import wait
 
 Keys = keys.Keys
 PROXY_HOST = "grove.test"  # the browser takes it for 127.0.0.1, but not for a secure address
@@ -21,8 +21,8 @@ PROXY_HOST = "grove.test"  # the browser takes it for 127.0.0.1, but not for a s
 CONTROLS = r"""
 window.controls = { shown: new Set(), used: new Set() };
 const all = "button, nav a, summary, input, textarea";
-const nameOf = (one) => (one.id === "login" ? "account" : one.name || one.ariaLabel || one.textContent).replace(/ \d.*/, " N");
-const keyOf = (one) => (one.closest("dialog") ? "dialog: " : "") + nameOf(one);
+const nameOf = (one) => (one.id === "login" ? "account" : one.name || one.ariaLabel || one.textContent);
+const keyOf = (one) => (one.closest("dialog") ? "dialog: " : "") + nameOf(one).replace(/ \d.*/, " N");
 new MutationObserver(() => document.querySelectorAll(all).forEach((one) => controls.shown.add(keyOf(one))))
   .observe(document, { childList: true, subtree: true });
 for (const kind of ["click", "input"]) {
@@ -82,14 +82,18 @@ class Page:
 
     def text(self, selector: str) -> str:
         """Returns the text or the value of the first element that fits, or "" if there is none."""
-        return str(self.run("const one = document.querySelector(arguments[0]); return one?.value || one?.innerText || ''", selector))
+        script = "const one = document.querySelector(arguments[0]); return one?.value || one?.innerText || ''"
+        return str(self.run(script, selector))
+
+    def find(self, selector: str) -> Any:
+        return self.run("return document.querySelector(arguments[0])", selector)
 
     def count(self, selector: str) -> int:
         return int(self.run("return document.querySelectorAll(arguments[0]).length", selector))
 
     def sees(self, selector: str, text: str) -> None:
         """Waits until an element has a text."""
-        wait(lambda: text in self.text(selector), lambda: f"{selector} shows {text!r}, and not {self.text(selector)[:600]!r}")
+        wait(lambda: text in self.text(selector), lambda: f"{selector} shows {text!r}, not {self.text(selector)[:600]!r}")
 
     def lacks(self, selector: str) -> None:
         """Waits until no element fits."""
@@ -104,7 +108,7 @@ class Page:
 
     def press(self, selector: str) -> None:
         """Clicks the first element that fits."""
-        self.use(lambda: self.run("return document.querySelector(arguments[0])", selector), lambda one: one.click(), selector)
+        self.use(lambda: self.find(selector), lambda one: one.click(), selector)
 
     def finish(self, label: str) -> None:
         """Clicks a button of the dialog, and waits until the dialog has closed."""
@@ -129,7 +133,7 @@ class Page:
         wait(done, f"there is {what}")
 
     def type(self, selector: str, *typed: str) -> None:
-        self.use(lambda: self.run("return document.querySelector(arguments[0])", selector), lambda one: one.send_keys(*typed), selector)
+        self.use(lambda: self.find(selector), lambda one: one.send_keys(*typed), selector)
 
     def replace(self, selector: str, *typed: str) -> None:
         """Types over all that a field contains."""
@@ -175,6 +179,7 @@ class Page:
 
     def complaints(self) -> str:
         """Returns the errors of scripts and of the content security policy."""
-        faults = [entry for entry in self.browser.get_log("browser") if entry["source"] != "network" and entry["level"] == "SEVERE"]
+        faults = [entry for entry in self.browser.get_log("browser") if entry["source"] != "network"]
+        faults = [entry for entry in faults if entry["level"] == "SEVERE"]
         faults = [entry for entry in faults if not entry["message"].startswith("chrome://")]  # the browser's start page
         return json.dumps(faults) if faults else ""

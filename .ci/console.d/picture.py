@@ -11,10 +11,10 @@ import tempfile
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 
+from grove_api import Api, server
 from page import Page
-from servers import Api, server
 
-WIDTH, HEIGHT = 1100, 670
+WIDTH, HEIGHT = 1100, 720
 MAX_BYTES = 120_000  # every new picture stays in the repository's history
 NODE = "/config/checkout"
 INSTANCES = {"/services/checkout/host-1": "10.0.0.11:8080", "/services/checkout/host-2": "10.0.0.12:8080"}

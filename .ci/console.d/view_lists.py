@@ -1,7 +1,7 @@
 """Checks the views Locks, Sessions and Watches."""
 
+from grove_api import Api, running, wait
 from page import Page
-from servers import Api, running, wait
 
 HOLDERS, WAITING = "tbody td:nth-child(2)", "tbody td:nth-child(3)"
 

@@ -1,7 +1,9 @@
 """Checks the view Nodes: the tree, the data, the editor, the history and the permissions."""
 
+from collections.abc import Callable
+
+from grove_api import Api, acl, wait
 from page import Keys, Page
-from servers import Api, acl, wait
 
 MANY = 60_000  # children of /many; more than a search visits before it pauses
 EVIL = "<img src=x onerror=\"document.title='broken'\"><script>document.title='broken'</script>"
@@ -122,10 +124,11 @@ def keeps_typed_text(page: Page, api: Api) -> None:
     assert not page.run(unload)
     page.append(EDITOR, "typed")
     assert page.run(unload)
-    for leave in (
+    ways: tuple[Callable[[], None], ...] = (
         lambda: page.click("Cancel"), lambda: page.type(EDITOR, Keys.ESCAPE),
         lambda: page.press(".row[title='/app/config']"), lambda: page.click("Sessions", "nav"),
-    ):  # fmt: skip
+    )  # fmt: skip
+    for leave in ways:
         leave()
         page.answer("Discard", False)
         page.sees(EDITOR, "typed")
@@ -146,7 +149,7 @@ def keeps_typed_text(page: Page, api: Api) -> None:
 
 
 def meets_other_writers(page: Page, api: Api) -> None:
-    """Neither data nor an ACL is written onto a node that was changed, or deleted and created again with the same version."""
+    """Neither data nor an ACL is written onto a node that was deleted and created again with the same version."""
     api.create("/again", "first")
     page.open("/again")
     page.click("Edit")
@@ -268,4 +271,6 @@ def fits(page: Page, _: Api) -> None:
     page.size(1300, 850)
 
 
-CHECKS = (browses, shows_data, keeps_bytes, keeps_typed_text, meets_other_writers, edits_permissions, goes_back, follows, fits)
+CHECKS = (
+    browses, shows_data, keeps_bytes, keeps_typed_text, meets_other_writers, edits_permissions, goes_back, follows, fits,
+)  # fmt: skip

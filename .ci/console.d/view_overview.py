@@ -1,7 +1,7 @@
-"""Checks the overview of a single server. secured.py checks it while members fail."""
+"""Checks the overview of a single server. secured_cluster.py checks it while members fail."""
 
+from grove_api import Api, wait
 from page import Page
-from servers import Api, wait
 
 
 def most(page: Page, chart: int) -> float:

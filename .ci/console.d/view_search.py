@@ -1,7 +1,7 @@
 """Checks the view Search."""
 
+from grove_api import Api
 from page import Keys, Page
-from servers import Api
 from view_nodes import MANY
 
 

@@ -1,7 +1,7 @@
 """Checks the dialogs that copy, export, import and delete a subtree."""
 
+from grove_api import Api, acl, wait
 from page import Page
-from servers import Api, acl, wait
 
 
 def copies(page: Page, api: Api) -> None:
@@ -101,7 +101,6 @@ def imports(page: Page, api: Api) -> None:
     page.finish("Import")
     page.sees("#notice", "3 changes made")
     assert api.run("export", "/tree") == wanted
-    page.click("×")
 
 
 CHECKS = (copies, exports, deletes, imports)

@@ -2,8 +2,8 @@
 
 import json
 
+from grove_api import Api
 from page import Page
-from servers import Api
 
 SCHEMA = '{"properties":{"replicas":{"maximum":10},"id":{"maximum":12345678901234567891}}}'
 RULE = "/grove/validators/replicas"
@@ -21,6 +21,7 @@ def writes_rules(page: Page, api: Api) -> None:
     api.send("PUT", "acl", {"path": "/grove", "acl": [{"perms": "cdrwa", "scheme": "world", "id": "anyone"}]})
     page.click("Validators", "nav")
     page.click("New rule")
+    page.sees("dialog .warning", "every client can change this rule")
     page.type("dialog [name=name]", "replicas")
     page.type("dialog [name=paths]", "/deploy/*")
     page.click("JSON Schema", "dialog")
@@ -63,7 +64,6 @@ def writes_rules(page: Page, api: Api) -> None:
     page.finish("Remove")
     page.lacks(".rules")
     assert not api.exists(RULE)
-    page.click("×")
 
 
 CHECKS = (writes_rules,)

@@ -40,7 +40,7 @@ func (c *call) takeTime() { _ = http.NewResponseController(c.w).SetReadDeadline(
 // equal keys win, finds keys in any case of letters, and replaces what is no Unicode.
 func (c *call) decode(into any) error { return c.decodeUpTo(c.bodyLimit(), into) }
 
-// decodeUpTo is decode for a body with a limit of its own.
+// decodeUpTo decodes a body of at most so many bytes.
 func (c *call) decodeUpTo(limit int64, into any) error {
 	if kind, _, err := mime.ParseMediaType(c.r.Header.Get("Content-Type")); err != nil || kind != "application/json" {
 		return &failure{http.StatusUnsupportedMediaType, "UnsupportedMediaType", "the request needs the header Content-Type: application/json"}

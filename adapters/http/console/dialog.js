@@ -2,6 +2,7 @@
 
 import { button, element, fill } from "./dom.js";
 import { mayDrop, protect } from "./drafts.js";
+import { fail } from "./notice.js";
 
 export class Dialog {
   /** With protects false, Cancel drops the typed text without a question. */
@@ -37,6 +38,7 @@ export class Dialog {
    * The promise says whether submit has succeeded.
    */
   run(submit = () => true) {
+    fail(null); // the message of the last action would soon be outdated
     const release = protect(this.isTyped);
     return new Promise((resolve) => {
       this.end = (done) => {
@@ -74,7 +76,8 @@ export class Dialog {
     try {
       await action();
     } catch (error) {
-      fill(this.error, error.message);
+      if (this.element.open) fill(this.error, error.message);
+      else fail(error); // Cancel does not stop a request that is under way
     } finally {
       this.busy = false;
       this.primary.removeAttribute("aria-disabled");

@@ -76,10 +76,8 @@ function loginChanged() {
   route();
 }
 
-addEventListener("hashchange", () => {
-  if (document.getElementById("notice").className === "failed") fail(null);
-  route();
-});
+addEventListener("hashchange", route);
+for (const tab of tabs) tab.addEventListener("click", () => fail(null));
 addEventListener("visibilitychange", () => {
   draw();
   tick();

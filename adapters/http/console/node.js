@@ -16,7 +16,7 @@ import { copyTree, deleteTree, exportTree } from "./subtree.js";
 export class NodeView {
   /** account says who uses the page. changed(path) is called after the user has changed a node. */
   constructor(account, changed) {
-    Object.assign(this, { account, changed, path: "", form: "", editor: null, opened: 0 });
+    Object.assign(this, { account, changed, path: "", form: "", editor: null, opened: 0, drawn: "" });
     this.view = element("section", { class: "node", "aria-label": "Node" });
   }
 
@@ -32,7 +32,7 @@ export class NodeView {
   async open(path) {
     if (this.editor) return this.editor.notice();
     if (path !== this.path) {
-      Object.assign(this, { path, form: "" });
+      Object.assign(this, { path, form: "", drawn: "" });
       fill(this.view, this.heading()); // the buttons of the last node must not act on this one
     }
     const mine = ++this.opened, latest = () => mine === this.opened && !this.editor, parent = parentOf(path);
@@ -42,10 +42,14 @@ export class NodeView {
       if (!latest()) return;
       Object.assign(this, { node, acl: own, above, data: bytesOf(node) });
       this.account.learn(path, own);
-      this.draw();
+      const state = JSON.stringify([node.stat, own, above, this.account.caller]);
+      if (state !== this.drawn) this.draw(); // otherwise a comparison and the selected text stay
+      this.drawn = state;
     } catch (error) {
       const why = await this.missing(error);
-      if (latest()) fill(this.view, this.heading(), why);
+      if (!latest()) return;
+      this.drawn = "";
+      fill(this.view, this.heading(), why);
     }
   }
 
@@ -120,7 +124,6 @@ export class NodeView {
   /** Runs a dialog, and shows the node as it is then. */
   async change(action) {
     const path = this.path;
-    fail(null);
     await action().catch(fail);
     this.changed(path);
     await this.open(this.path);
@@ -133,6 +136,7 @@ export class NodeView {
       this.editor = null;
       this.open(this.path);
     });
+    this.drawn = "";
     fill(this.actions);
     fill(this.content, this.editor.view);
     this.editor.focus();

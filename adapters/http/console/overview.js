@@ -15,8 +15,8 @@ export const counters = new Poll(async (signal) => {
   return now;
 }, 2);
 
-const doctor = new Poll(async (signal) => (await api.get("doctor", {}, signal)).findings, 10);
-const frontends = new Poll(async (signal) => (await api.get("frontends", {}, signal)).frontends, 4);
+const doctor = new Poll(async (signal) => (await api.get("doctor", {}, signal)).findings, 2);
+const frontends = new Poll(async (signal) => (await api.get("frontends", {}, signal)).frontends, 2);
 
 const fresh = (poll) => (poll.stale ? undefined : poll.value);
 const isWell = (frontend) => frontend.state === "running" && !frontend.warning && !frontend.crash_loop;
@@ -56,7 +56,7 @@ function findingList(findings) {
   const open = ["problem", "warning"].flatMap((state) => findings.filter((finding) => finding.state === state));
   const passed = findings.filter((finding) => finding.state === "ok");
   const item = (finding) => element("li", {}, badge(kinds[finding.state] ?? "good", finding.state),
-    element("div", {}, element("strong", {}, finding.check), " ", finding.text, finding.help && say("quiet", finding.help)));
+    element("strong", {}, finding.check), element("div", {}, finding.text, finding.help && say("quiet", finding.help)));
   return element("ul", { class: "findings" }, [...open, ...passed].map(item));
 }
 
@@ -76,8 +76,9 @@ export const overview = {
     const [kind, word, reason] = verdict();
     const section = (title, content) => element("section", {}, element("h2", {}, title), content);
     return [
-      element("div", { class: `health ${kind}` }, element("h1", {}, word), element("span", {}, reason),
-        element("small", {}, status.time > 0 && ["updated ", status.stale ? ago(status.time) : new Date(status.time).toLocaleTimeString()])),
+      element("div", { class: `health ${kind}`, "data-stale": status.stale }, element("h1", {}, word), element("span", {}, reason),
+        element("small", {}, status.time > 0 && (status.stale ? ["The figures are stale: last updated ", ago(status.time)]
+          : `updated ${new Date(status.time).toLocaleTimeString()}`))),
       element("section", {}, status.show(tiles)), element("section", {}, counters.show(charts)),
       element("div", { class: "columns" },
         element("div", {}, section(members.value ? count(members.value.length, "member") : "Members", members.show((all) => memberTable(all, false))),

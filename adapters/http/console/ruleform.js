@@ -30,7 +30,7 @@ async function readRule(name) {
 }
 
 /** Opens the dialog for a new rule, or for the installed one with a name. The promise says whether it was saved. */
-export async function editRule(name) {
+export async function editRule(name, anonymous = false) {
   const old = name ? await readRule(name) : null, action = old ? `Save in mode ${old.mode}` : "Install in audit mode";
   const codes = { schema: new Code("JSON Schema", "schema", () => true), cel: new Code("CEL expression", "cel", () => false) };
   const message = field("Message for a refused client (optional)", "message", { value: old?.message });
@@ -55,6 +55,7 @@ export async function editRule(name) {
     element("div", { class: "buttons tabs" }, tabs.schema, tabs.cel), parts.schema, parts.cel,
     say("quiet", old?.mode === "enforce" ? "This rule is enforced, so a change applies to writes at once."
       : "In audit mode the server accepts every write, and lists those that the rule would refuse."),
+    anonymous && say("warning", "You are not logged in, so every client can change this rule."),
   ], { wide: true });
   const rule = () => ({
     name: dialog.field("name").value, paths: dialog.field("paths").value.split("\n").map((line) => line.trim()).filter(Boolean),

@@ -74,7 +74,7 @@ function planAndWrite(dialog, verb, send) {
     shown = null;
     dialog.show("Preview");
     const plan = await send(true), steps = JSON.stringify(plan.steps);
-    if (edits !== began) return false;
+    if (edits !== began || !dialog.element.open) return false;
     if (steps === before && !plan.problem) {
       inform(`${verb}: ${count((await send(false)).steps.length, "change")} made.`);
       return true;

@@ -1,7 +1,7 @@
 // The tree of nodes. Only the rows that can be seen are in the page, so a hundred thousand children cost nothing to scroll.
 
 import * as api from "./api.js";
-import { element, join, parentOf } from "./dom.js";
+import { element, join, parentOf, patch } from "./dom.js";
 
 const height = 28; // of a row, in pixels, as in style.css
 const pageSize = 10000; // names in one answer
@@ -180,7 +180,7 @@ export class Tree {
   draw() {
     const from = Math.max(0, Math.floor(this.view.scrollTop / height) - 5);
     const to = Math.min(this.rows.length, from + Math.ceil(this.view.clientHeight / height) + 10);
-    this.space.replaceChildren(...this.rows.slice(from, to).map((row, i) => row.element(from + i, this.chosen)));
+    patch(this.space, this.rows.slice(from, to).map((row, i) => row.element(from + i, this.chosen))); // a click needs its row to stay
     const chosen = this.space.querySelector("[aria-selected=true]");
     if (chosen) this.view.setAttribute("aria-activedescendant", chosen.id);
     clearTimeout(this.asking);

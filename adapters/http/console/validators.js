@@ -52,6 +52,7 @@ function denialTable({ denials: all, missing }) {
 
 export const validatorsView = {
   polls: [rules, denials],
-  draw: () => [element("div", { class: "title" }, element("h1", {}, "Validators"), action("New rule", "", () => editRule(""), "primary")),
+  draw: (caller) => [element("div", { class: "title" }, element("h1", {}, "Validators"),
+    action("New rule", caller.who.join(" "), () => editRule("", caller.who.every((one) => one.startsWith("ip:"))), "primary")),
     element("section", {}, rules.show(ruleTable)), element("h2", {}, "Denials of all members"), element("section", {}, denials.show(denialTable))],
 };

@@ -12,7 +12,7 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// Export holds a subtree as the file of 'grove export' has it.
+// Export holds a subtree in the format of 'grove export'.
 type Export struct {
 	Ephemerals []string // nodes that are left out, because they belong to sessions or leases
 

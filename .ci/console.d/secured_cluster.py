@@ -6,14 +6,14 @@ import subprocess
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 
+from grove_api import Api, acl, server, wait
 from page import Page
-from servers import Api, acl, server, wait
 from view_overview import most
 
 
 @contextmanager
 def cluster(grove: str, folder: pathlib.Path) -> Iterator[list[Api]]:
-    """Starts the members, which the caller has not to wait for before it needs them."""
+    """Runs the members."""
     key, certificate = str(folder / "key.pem"), str(folder / "certificate.pem")
     subprocess.run(
         ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "365",
@@ -38,8 +38,7 @@ def cluster(grove: str, folder: pathlib.Path) -> Iterator[list[Api]]:
 def tells_logins_apart(page: Page, members: list[Api]) -> None:
     """A wrong password does not look like a login, and a right one says what it opens."""
     api = members[0]
-    for member in members:  # a lease needs the feature level that the members agree on when all have started
-        wait(lambda one=member: one.status("POST", "lease", {"ttl": 1000}) == 200, "the member serves")  # type: ignore[misc]
+    wait(lambda: all(one.status("POST", "lease", {"ttl": 1000}) == 200 for one in members), "all serve at feature level 3")
     api.create("/payroll", '{"sum": 1}', "ann:secret", acl=acl("cdrwa auth:"))
     api.send("PUT", "acl", {"path": "/", "acl": acl("cdrwa sasl:bob")})
     page.load(api.url, "/payroll")
@@ -98,6 +97,13 @@ def collects_denials(page: Page, members: list[Api]) -> None:
         page.sees(".denials", f"n{i + 1}\tsmall")
 
 
+def next_sample(page: Page) -> None:
+    """Waits until the first chart has another sample."""
+    curve = "return document.querySelector('.curve').getAttribute('d')"
+    before = page.run(curve)
+    wait(lambda: page.run(curve) != before, "the chart gets a sample")
+
+
 def shows_failures(page: Page, members: list[Api]) -> None:
     """The open overview shows a dead leader, counts no writes for the election, and says when its figures are stale."""
     leader = int(wait(lambda: members[0].send("GET", "status")["leader"], "there is a leader")[1:]) - 1
@@ -110,17 +116,17 @@ def shows_failures(page: Page, members: list[Api]) -> None:
     members[leader].process.kill()
     page.sees(f".members tr:nth-child({leader + 1}) .badge", "down")
     page.sees(".health", "Degraded")
+    wait(lambda: page.count(".findings :is(.warning, .error)"), "doctor has a finding")
     page.sees(".tiles", "0\nmembers that may fail")
     wait(lambda: own.status("PUT", "node", {"path": "/sized"}) == 200, "the others elect a leader")
-    drawn = "return document.querySelector('.curve').getAttribute('d')"
-    for _ in range(2):  # the second new sample was asked for after the write
-        wait(lambda before=page.run(drawn): page.run(drawn) != before, "the chart gets a sample")  # type: ignore[misc]
+    next_sample(page)
+    next_sample(page)  # the page has asked for this one after the write
     assert most(page, 1) < 1000, page.text(".figure")
     page.picture("overview-degraded")
     own.process.kill()
     page.sees(".health", "Unknown")
     wait(lambda: page.count(".stale .members") and page.count(".stale .figures"), "the figures are marked as stale")
-    page.sees(".stale-note", "the server does not answer")
+    page.sees(".health", "The figures are stale")
     page.picture("overview-stale")
 
 

@@ -37,9 +37,8 @@ def acl(*entries: str) -> list[dict[str, str]]:
 class Api:
     """Talks to one server. Its requests have the login of the superuser, unless they name another."""
 
-    def __init__(self, grove: str, process: "subprocess.Popen[bytes]", log: pathlib.Path, tls: ssl.SSLContext | None) -> None:
-        self.grove, self.process, self.tls = grove, process, tls
-        self.log = log
+    def __init__(self, grove: str, process: subprocess.Popen[bytes], log: pathlib.Path, tls: ssl.SSLContext | None) -> None:
+        self.grove, self.process, self.log, self.tls = grove, process, log, tls
 
     def told(self, pattern: str) -> str:
         """Returns an address from the server's banner."""

@@ -5,8 +5,8 @@ import http.client
 import http.server
 import threading
 
+from grove_api import Api
 from page import PROXY_HOST, Page
-from servers import Api
 
 PREFIX = "/tools/grove"
 
@@ -21,7 +21,8 @@ def works_behind_proxy(page: Page, api: Api) -> None:
                 self.send_error(404)
                 return
             body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
-            with contextlib.closing(http.client.HTTPConnection(upstream)) as server, contextlib.suppress(OSError, http.client.HTTPException):
+            server = http.client.HTTPConnection(upstream)
+            with contextlib.closing(server), contextlib.suppress(OSError, http.client.HTTPException):
                 server.request(self.command, self.path.removeprefix(PREFIX), body, {**dict(self.headers), "Host": upstream})
                 answer = server.getresponse()
                 self.send_response_only(answer.status)
