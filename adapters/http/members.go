@@ -80,15 +80,6 @@ func (c *call) getStatus() (any, error) {
 	}, err
 }
 
-// whoAmI answers with the identities of the caller.
-func (c *call) whoAmI() (any, error) {
-	if err := c.parameters(); err != nil {
-		return nil, err
-	}
-	m, err := c.do(sdk.Op{Kind: sdk.OpWhoAmI})
-	return map[string]any{"who": names(m.Result.Who), "super": sdk.IsSuper(m.Result.Who)}, err
-}
-
 //go:embed openapi.json
 var description []byte
 

@@ -13,24 +13,29 @@ export class Failure extends Error {
   }
 }
 
+function basic(user, password) {
+  return user ? "Basic " + btoa(String.fromCharCode(...new TextEncoder().encode(user + ":" + password))) : "";
+}
+
 /** Logs in, or out if there is no user. */
 export function setLogin(user, password) {
-  const text = new TextEncoder().encode(user + ":" + password);
-  authorization = user ? "Basic " + btoa(String.fromCharCode(...text)) : "";
+  authorization = basic(user, password);
 }
 
-/** Returns the login, for restoreLogin. */
-export const currentLogin = () => authorization;
-
-/** Goes back to an earlier login. */
-export function restoreLogin(login) {
-  authorization = login;
+/** Asks what a login would gain near a path. It sends one request, because a server counts each with a wrong password. */
+export async function tryLogin(user, password, path) {
+  try {
+    return await (await send("GET", "whoami", { path }, undefined, undefined, basic(user, password))).json();
+  } catch (error) {
+    if (error.status !== 400 || path === "/") throw error;
+    return tryLogin(user, password, "/"); // the address of the page has no valid path
+  }
 }
 
-async function send(method, path, query, body, signal) {
+async function send(method, path, query, body, signal, login = authorization) {
   const parameters = new URLSearchParams(Object.entries(query).filter(([, value]) => value !== undefined));
   const headers = { "Grove-Console": "1" }; // a page of another site cannot send it
-  if (authorization) headers.Authorization = authorization;
+  if (login) headers.Authorization = login;
   if (body !== undefined) headers["Content-Type"] = "application/json";
   let response;
   try {

@@ -50,6 +50,7 @@ export class Dialog {
         event.preventDefault();
         this.attempt(async () => { if (await submit(this) !== false) this.close(true); });
       });
+      this.form.addEventListener("input", () => fill(this.error));
       // A browser lets a page refuse only every second cancel, but every key.
       this.element.addEventListener("keydown", (event) => {
         if (event.key !== "Escape") return;

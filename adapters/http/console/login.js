@@ -1,44 +1,20 @@
 // Who uses the page. The scheme digest accepts every password, and a wrong one is merely another identity. So the page
-// looks for what a login opens, and says so if it finds nothing.
+// asks what a login opens, and says so if it finds nothing.
 
 import * as api from "./api.js";
 import { Dialog } from "./dialog.js";
-import { button, count, element, field, fill, join, parentOf, say } from "./dom.js";
+import { button, count, element, field, fill, say } from "./dom.js";
 import { fail, inform } from "./notice.js";
-import { fits, hidesHash } from "./permissions.js";
 
-const mostProbed = 40; // children of each node that is probed
-
-/** Returns the paths at which the page tests a login: a node, its parents, and the first children of it and of the root. */
-async function probes(path) {
-  const paths = new Set();
-  for (let at = path; at !== ""; at = parentOf(at)) paths.add(at);
-  for (const parent of new Set([path, "/"])) {
-    const page = await api.get("children", { path: parent, limit: mostProbed }).catch(() => ({ children: [] }));
-    for (const name of page.children) paths.add(join(parent, name));
-  }
-  return [...paths];
-}
-
-/** Reports whether the caller could see an ACL only because its password fits one of the entries. */
-function provesPassword(acl, who) {
-  const own = acl.filter((entry) => entry.scheme === "digest" && fits(entry, who));
-  const others = acl.filter((entry) => entry.scheme !== "digest" && fits(entry, who)).map((entry) => entry.perms).join("");
-  return !others.includes("a") && own.some((entry) => !hidesHash(entry) || !others.includes("r"));
-}
-
-/** Finds out what a login has gained. */
-async function gainOf(caller, user, path) {
+/** Says what a login has gained, from an answer of /v1/whoami with a path. */
+function gainOf(caller, user) {
   if (caller.super) return { confirmed: true, text: "You are a superuser, and pass every check." };
   if (caller.who.includes(`sasl:${user}`)) return { confirmed: true, text: `The server has confirmed the password. You are sasl:${user}.` };
-  const paths = await probes(path);
-  const acls = await Promise.all(paths.map((one) => api.get("acl", { path: one }).then((answer) => answer.acl, () => null)));
-  const opened = paths.filter((_, i) => acls[i] && provesPassword(acls[i], caller.who));
-  if (opened.length > 0) return { confirmed: true, text: `The password fits the permissions of ${opened.slice(0, 5).join(", ")}.` };
+  if (caller.opens) return { confirmed: true, text: `The password fits the permissions of ${caller.opens.slice(0, 5).join(", ")}.` };
   return {
     confirmed: false,
-    text: `The password may be wrong. The server does not know it as that of a superuser or a SASL user, and it opens none of the ${count(paths.length, "node")} ` +
-      "that the console has tried. Any password is accepted as a digest identity, but only the right one opens nodes.",
+    text: `The password may be wrong. It is not that of a superuser or a SASL user, and it opens none of the ${count(caller.tried, "node")} ` +
+      "that the server has tried. Any password is accepted as a digest identity, but only the right one opens nodes.",
   };
 }
 
@@ -60,10 +36,13 @@ export class Account {
     }
   }
 
-  /** Marks the login as confirmed if an ACL that the caller has just read proves the password. */
-  learn(path, acl) {
-    if (!this.gain || this.gain.confirmed || !acl || !provesPassword(acl, this.caller.who)) return;
-    this.gain = { confirmed: true, text: `The password fits the permissions of ${path}.` };
+  /** Tries an unconfirmed password again at a node whose ACL names the user. */
+  async learn(path, acl) {
+    const { gain, user } = this;
+    if (!gain || gain.confirmed || !acl?.some((entry) => entry.scheme === "digest" && entry.id.startsWith(`${user}:`))) return;
+    const caller = await api.get("whoami", { path }).catch(() => null);
+    if (!caller || gain !== this.gain) return;
+    this.gain = gainOf(caller, user);
     this.draw();
   }
 
@@ -79,25 +58,20 @@ export class Account {
   async logIn(why) {
     const dialog = new Dialog("Log in", "Log in", [why && say("", why), field("User", "user", { autocomplete: "username", autofocus: true, required: true }),
       field("Password", "password", { type: "password", autocomplete: "current-password" })], { protects: false });
-    let warned = false;
-    dialog.form.addEventListener("input", () => {
-      warned = false;
-      dialog.show("Log in");
-    });
+    let tried = null; // the last attempt, which the user can accept although it has gained nothing
+    dialog.form.addEventListener("input", () => dialog.show("Log in"));
     const done = await dialog.run(async () => {
-      const user = dialog.field("user").value, before = api.currentLogin();
-      let accepted = false;
-      api.setLogin(user, dialog.field("password").value);
-      try {
-        const caller = await api.get("whoami"), gain = await gainOf(caller, user, this.path());
-        accepted = dialog.element.open && (gain.confirmed || warned);
-        if (accepted) Object.assign(this, { caller, user, gain });
-        else dialog.show("Continue anyway", element("p", { class: "warning" }, gain.text));
-        warned = true;
-        return accepted;
-      } finally {
-        if (!accepted) api.restoreLogin(before);
+      const user = dialog.field("user").value, password = dialog.field("password").value;
+      const repeated = tried?.user === user && tried.password === password && dialog.result.hasChildNodes();
+      if (!repeated) tried = { user, password, caller: await api.tryLogin(user, password, this.path()) };
+      const gain = gainOf(tried.caller, user);
+      if (!dialog.element.open) return false;
+      if (!gain.confirmed && !repeated) {
+        dialog.show("Continue anyway", element("p", { class: "warning" }, gain.text));
+        return false;
       }
+      api.setLogin(user, password);
+      Object.assign(this, { caller: tried.caller, user, gain });
     });
     if (!done) return false;
     this.draw();

@@ -4,7 +4,7 @@
 export const hidesHash = (entry) => entry.scheme === "digest" && entry.id.endsWith(":x");
 
 /** Reports whether an entry of an ACL may mean one of the identities, such as digest:alice. */
-export function fits(entry, who) {
+function fits(entry, who) {
   if (entry.scheme === "world") return true;
   if (hidesHash(entry) && entry.perms.includes("a")) return false; // with this password the caller would see the hash
   return who.some((one) => {

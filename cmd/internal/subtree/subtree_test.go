@@ -144,7 +144,7 @@ func TestLiveSecretStaysPrivate(t *testing.T) {
 	}
 	defer owner.Close()
 	stranger := s.client
-	s.client, s.logins = owner, config.Auth
+	s.client, s.Cluster.client, s.logins = owner, owner, config.Auth
 	s.create("/db", sdk.ModePersistent, []sdk.ACL{{Perms: sdk.PermAll, Identity: self}})
 	s.create("/z", sdk.ModePersistent, readOnly)
 	public := Node{Path: "/db", Data: []byte("placeholder"), ACL: readOnly}

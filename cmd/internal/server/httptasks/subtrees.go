@@ -111,7 +111,7 @@ func (Subtrees) Import(ctx context.Context, c http.Caller, text []byte, options 
 
 // Copy implements http.Subtrees.
 func (Subtrees) Copy(ctx context.Context, c http.Caller, from, to string, options http.WriteOptions) (*http.Plan, error) {
-	if parent, _ := sdk.SplitPath(to); parent != "" { // a new one would be open to all
+	if parent, _ := sdk.SplitPath(to); parent != "" { // a new one could be open to all
 		if _, _, err := (&session{caller: c}).Get(ctx, parent); errors.Is(err, sdk.CodeNoNode) {
 			return nil, err
 		}
