@@ -81,6 +81,23 @@ def deletes(page: Page, api: Api) -> None:
     page.sees("dialog .error", "nothing is deleted")
     page.finish("Cancel")
     assert api.data("/single") == "second"
+    page.sees(".data", "second")
+
+
+def works_below_level_3(page: Page, api: Api) -> None:
+    """A cluster that is not yet upgraded has no exact checks. The page then edits and deletes a node by its version."""
+    page.run("""window.realFetch = fetch;
+        window.fetch = async (address, options) => address.includes('/v1/multi')
+            ? Response.json({ error: 'Unimplemented', message: 'level' }, { status: 501 }) : realFetch(address, options);""")
+    page.click("Edit")
+    page.replace(".editor textarea", "third")
+    page.click("Save")
+    page.sees(".data", "third")
+    assert api.data("/single") == "third"
+    page.click("Delete")
+    page.finish("Delete 1 node")
+    assert not api.exists("/single")
+    page.run("window.fetch = realFetch")
 
 
 def imports(page: Page, api: Api) -> None:
@@ -103,4 +120,4 @@ def imports(page: Page, api: Api) -> None:
     assert api.run("export", "/tree") == wanted
 
 
-CHECKS = (copies, exports, deletes, imports)
+CHECKS = (copies, exports, deletes, works_below_level_3, imports)
