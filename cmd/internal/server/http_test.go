@@ -1,9 +1,12 @@
 package server
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/grove-coordination/grove/core/admit"
+	"github.com/grove-coordination/grove/plugins"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -15,5 +18,14 @@ func TestVisibleRules(t *testing.T) {
 	}
 	if got := visibleRules(rules, true)[0]; got.LastFault == "" || got.LastDenial == nil {
 		t.Errorf("super: %+v", got)
+	}
+}
+
+func TestVisibleFrontends(t *testing.T) {
+	states := []plugins.State{{Name: "nats", LastError: "secret", Warning: "secret"}}
+	for super, want := range map[bool]int{false: 0, true: 2} {
+		if got := visibleFrontends(states, super); strings.Count(fmt.Sprint(got), "secret") != want || got[0].Warning == "" {
+			t.Errorf("super %v: %+v", super, got)
+		}
 	}
 }

@@ -1,16 +1,13 @@
 package nodes
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/subtree"
-	"github.com/grove-coordination/grove/sdk"
 )
 
 // maxImportFile limits the size of an import file, because the command checks all of it in memory before it writes.
@@ -34,11 +31,11 @@ func importCommand(env *cli.Env) *cobra.Command {
 			if err != nil {
 				return cli.Fail(fmt.Errorf("import: %w", err))
 			}
-			nodes, err := parseExport(args[0], text)
+			nodes, err := subtree.ParseFile(args[0], text, 0)
 			if err != nil {
 				return cli.Fail(fmt.Errorf("import: %w", err))
 			}
-			write := subtree.Command{Options: subtree.Options{OnlyNew: !overwrite}, Nodes: withParents(nodes), DryRun: dryRun, Quiet: true}
+			write := subtree.Command{Options: subtree.Options{OnlyNew: !overwrite}, Nodes: nodes, DryRun: dryRun, Quiet: true}
 			err = write.Run(cmd.Context(), env)
 			if _, exists := errors.AsType[subtree.ExistsError](err); exists {
 				err = fmt.Errorf("%w, so nothing is written; --overwrite replaces the data of existing nodes", err)
@@ -52,34 +49,4 @@ func importCommand(env *cli.Env) *cobra.Command {
 	cmd.Flags().BoolVar(&overwrite, "overwrite", false, "replace the data of nodes that exist")
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "print what would change, let the server judge it, and change nothing")
 	return cmd
-}
-
-// withParents adds the parents that a file lacks, and sorts the nodes so that parents come first. Such a parent gets the ACL
-// of the first node below it that is not open, so that strangers cannot delete that node.
-func withParents(nodes []subtree.Node) []subtree.Node {
-	index := make(map[string]int, len(nodes))
-	for i := range nodes {
-		index[nodes[i].Path] = i
-	}
-	for _, node := range nodes { // only those of the file
-		private := node.ACL != nil && !slices.Equal(node.ACL, sdk.OpenACL())
-		for path := node.Path; path != "/"; {
-			path, _ = sdk.SplitPath(path)
-			path = cmp.Or(path, "/")
-			i, known := index[path]
-			if known && (!nodes[i].Above || nodes[i].ACL != nil || !private) {
-				break
-			}
-			if !known {
-				i, index[path] = len(nodes), len(nodes)
-				unknown := sdk.Attributes{Sequence: subtree.SequenceUnknown}
-				nodes = append(nodes, subtree.Node{Path: path, Above: true, Fallback: []byte(emptyObject), Attributes: unknown})
-			}
-			if private {
-				nodes[i].ACL = node.ACL
-			}
-		}
-	}
-	slices.SortFunc(nodes, func(a, b subtree.Node) int { return cli.ComparePaths(a.Path, b.Path) })
-	return nodes
 }
