@@ -9,7 +9,7 @@ import (
 	"github.com/grove-coordination/grove/core"
 )
 
-// TestPasswordOpens: only the right password is said to open nodes, also where everybody can read them.
+// TestPasswordOpens: whoami lists nodes only for the right password, also where every client can read them.
 func TestPasswordOpens(t *testing.T) {
 	a := serve(t, open(t, core.Config{}), http.Config{})
 	for path, perms := range map[string][2]string{"/own": {"cdrwa", ""}, "/reads": {"r", ""}, "/shown": {"cdrwa", "r"}, "/open": {"cdrwa", "ra"}} {

@@ -99,7 +99,7 @@ func TestLimits(t *testing.T) {
 func TestRules(t *testing.T) {
 	c, ctx := start(t), t.Context()
 	c.load(`[{"path": "/c/good", "data": "{\"n\": 1}"}, {"path": "/c/bad", "data": "{\"n\": 9}"}, {"path": "/other", "data": "x"},
-		{"path": "/c/private", "acl": ["sasl:ann:cdrwa"]}]`)
+		{"path": "/c"}, {"path": "/c/private", "acl": ["sasl:ann:cdrwa"]}]`)
 	schema := &http.Rule{Name: "r", Paths: []string{"/c/*", "/c/bad", "/none/**"}, Schema: `{"properties": {"n": {"maximum": 5}}}`}
 	cel := &http.Rule{Name: "r", Paths: []string{"/c/*"}, CEL: "new.n <= 5", Message: "too many"}
 	for _, rule := range []*http.Rule{schema, cel} {
