@@ -12,8 +12,8 @@ const mostProbed = 50
 
 // identity is the answer that tells a caller who it is.
 type identity struct {
-	Who   []string `json:"who"`
 	Super bool     `json:"super"`
+	Who   []string `json:"who"`
 	Tried int      `json:"tried,omitempty"` // nodes at which the password was tried
 	Opens []string `json:"opens,omitempty"` // those of them that it has opened
 }
