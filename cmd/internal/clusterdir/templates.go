@@ -67,7 +67,7 @@ func profileText(members roster, has func(file string) bool) []byte {
 	servers := members.each(func(m Member) string { return m.Address(m.Ports.ZooKeeper) })
 	urls := members.each(func(m Member) string { return "tls://" + m.Address(m.Ports.NATS) })
 	text := fmt.Appendf(nil, "# For 'grove --profile FILE' or GROVE_PROFILE. The commands of 'grove init' rewrite this file.\n"+
-		"server: %q\nnats-url: %q\ntls-ca: %s\ntimeout: 30s\n", strings.Join(servers, ","), strings.Join(urls, ","), authorityFile)
+		"server: %q\nnats-url: %q\ntls-ca: %s\ntimeout: 30s\nretry: true\n", strings.Join(servers, ","), strings.Join(urls, ","), authorityFile)
 	for _, line := range []struct{ key, prefix, file string }{
 		{"tls-cert", "", clientFile}, {"sasl", "@", loginFile}, {"nats-login", "@", natsLoginFile},
 	} {

@@ -40,6 +40,7 @@ func checkProbes(found *Findings, probes []Probe) {
 		checkRules(found, p)
 		checkFrontends(found, p)
 		checkAccess(found, p)
+		checkReload(found, p)
 	}
 	if least != nil && most.ClockOffset-least.ClockOffset > maxClockDrift {
 		found.warn("clocks", "timedatectl, on both", "the clock of %s is %v ahead of that of %s", most.ID, (most.ClockOffset - least.ClockOffset).Round(time.Second), least.ID)
@@ -108,6 +109,16 @@ func checkBackup(found *Findings, probes []Probe) {
 		found.warn("backup", help, "the last backup is %s old", span(age))
 	default:
 		found.ok("backup", "the last backup is %s old", span(age))
+	}
+}
+
+// checkReload warns if a member runs with other settings than its files have. Its next start may then fail.
+func checkReload(found *Findings, p *Probe) {
+	switch {
+	case p.Reload.Failed:
+		found.warn("settings", "read the log of this member", "%s: the last reload has failed, and the old settings are in force", p.ID)
+	case len(p.Reload.NeedRestart) > 0:
+		found.warn("settings", "restart this member", "%s: changed keys are not in force: %s", p.ID, strings.Join(p.Reload.NeedRestart, ", "))
 	}
 }
 

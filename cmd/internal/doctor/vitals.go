@@ -23,6 +23,13 @@ type Vitals struct {
 	Open         []string      `json:"open,omitempty"`    // those of / and /grove that every client can change
 	Rules        []Rule        `json:"rules,omitempty"`   // the validators; those that work may be missing
 	Frontends    []Frontend    `json:"frontends,omitempty"`
+	Reload       Reload        `json:"reload,omitzero"`
+}
+
+// Reload holds the outcome of the last reload of the configuration. It lacks the error, which can quote a password.
+type Reload struct {
+	Failed      bool     `json:"failed,omitempty"`
+	NeedRestart []string `json:"need_restart,omitempty"` // changed keys that are not in force
 }
 
 // Rule holds the faults of a validator. Its JSON keys are those of the admin port's page /validators.

@@ -12,8 +12,8 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/audit"
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
+	"github.com/grove-coordination/grove/cmd/internal/doctor"
 	"github.com/grove-coordination/grove/cmd/internal/server/credentials"
-	"github.com/grove-coordination/grove/cmd/internal/server/health"
 	"github.com/grove-coordination/grove/cmd/internal/server/metrics"
 	"github.com/grove-coordination/grove/plugins"
 )
@@ -24,13 +24,13 @@ type reloader struct {
 	running config.Config // the settings that are in force
 	load    func() (config.Config, error)
 
-	log          *slog.Logger
-	level        *slog.LevelVar
-	metrics      *metrics.Reloads
-	credentials  *credentials.Store
-	certificates *health.Certificates
-	frontends    *frontends
-	audit        *audit.Log // nil for none
+	log         *slog.Logger
+	level       *slog.LevelVar
+	metrics     *metrics.Reloads
+	credentials *credentials.Store
+	checkup     *checkup
+	frontends   *frontends
+	audit       *audit.Log // nil for none
 
 	supervisor *plugins.Supervisor
 	specsOf    func(*config.Config) ([]plugins.Spec, error) // the plugins with the frontends of a configuration
@@ -71,10 +71,12 @@ func (r *reloader) reload(ctx context.Context) {
 	if err != nil {
 		r.reopenAuditLog()
 		r.metrics.Failed()
+		r.checkup.reporter.NoteReload(doctor.Reload{Failed: true})
 		r.log.Error("the reload has failed, and the old settings stay in force", "error", parse.OneLine(err))
 		return
 	}
 	r.metrics.Succeeded(len(next.needRestart))
+	r.checkup.reporter.NoteReload(doctor.Reload{NeedRestart: next.needRestart})
 	if len(next.needRestart) > 0 {
 		r.log.Warn("the configuration was reloaded, but some changed keys need a restart", "keys", strings.Join(next.needRestart, " "))
 		return
@@ -131,7 +133,7 @@ func (r *reloader) apply(ctx context.Context, next *change) error {
 		r.audit.Switch(auditFile)
 	}
 	r.credentials.Replace(next.credentials)
-	r.certificates.Load(&next.config)
+	r.checkup.certificates.Load(&next.config)
 	r.frontends.setUsers(next.credentials)
 	r.level.Set(levelOf(next.config.Log))
 	r.running = next.config

@@ -95,7 +95,7 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 	reloader := &reloader{
 		running: cfg, load: opts.Reload, log: log, level: level, metrics: meters.Reloads,
 		credentials: known, frontends: builtin, audit: backend.audit, supervisor: supervisor, specsOf: specsOf, relay: backend.relay,
-		certificates: &checkup.certificates,
+		checkup: checkup,
 	}
 
 	banner := banner{out: opts.Out, ports: ports, host: backend.node, pluginStates: supervisor.Status, pluginCount: len(specs)}

@@ -18,8 +18,11 @@ func (t *tail) printStream(ctx context.Context, conn *nats.Conn, subject string)
 	if err != nil {
 		return err
 	}
-	messages, err := t.openConsumer(ctx, js, subject)
-	if err != nil {
+	var messages jetstream.MessagesContext
+	if err := t.conn.AwaitStart(ctx, isForming, func() (err error) {
+		messages, err = t.openConsumer(ctx, js, subject)
+		return err
+	}); err != nil {
 		return err
 	}
 	defer messages.Stop()
@@ -37,6 +40,11 @@ func (t *tail) printStream(ctx context.Context, conn *nats.Conn, subject string)
 			return err
 		}
 	}
+}
+
+// isForming reports whether an error is one of those that JetStream gives while its servers form a cluster.
+func isForming(err error) bool {
+	return isUnavailable(err) || errors.Is(err, nats.ErrNoResponders) || errors.Is(err, jetstream.ErrStreamNotFound)
 }
 
 func (t *tail) openConsumer(ctx context.Context, js jetstream.JetStream, subject string) (jetstream.MessagesContext, error) {

@@ -160,8 +160,14 @@ func changeRule(ctx context.Context, c Store, name string, change func(s success
 
 // mayNeedLevel reports whether the feature level may be why a rule was refused. Earlier releases give no reason.
 func mayNeedLevel(err error) bool {
+	_, explained := errors.AsType[*sdk.Refusal](err)
+	return errors.Is(err, sdk.CodeBadArguments) && !explained || needsLevel(err)
+}
+
+// needsLevel reports whether the server has refused a rule because of the feature level.
+func needsLevel(err error) bool {
 	refusal, explained := errors.AsType[*sdk.Refusal](err)
-	return errors.Is(err, sdk.CodeBadArguments) && (!explained || strings.HasPrefix(refusal.Reason, admit.NeedsLevel))
+	return explained && strings.HasPrefix(refusal.Reason, admit.NeedsLevel)
 }
 
 // withoutPath returns the refusal of a rule without the path of its node, which tells the user nothing.

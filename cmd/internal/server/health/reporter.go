@@ -31,7 +31,11 @@ type Server struct {
 // opens. Many goroutines may use it.
 type Reporter struct {
 	server atomic.Pointer[Server]
+	reload atomic.Pointer[doctor.Reload]
 }
+
+// NoteReload records the outcome of a reload of the configuration.
+func (r *Reporter) NoteReload(outcome doctor.Reload) { r.reload.Store(&outcome) }
 
 // Start gives the reporter its server. Until then Encode returns nothing, and Vitals must not be called.
 func (r *Reporter) Start(s Server) { r.server.Store(&s) }
@@ -53,6 +57,9 @@ func (r *Reporter) Vitals() doctor.Vitals {
 	v := doctor.Vitals{
 		Version: s.Version, Instance: s.Instance, Serving: status.Serving, Warnings: status.Warnings,
 		FileUsage: s.FileUsage(), LastBackup: measured.LastBackup, Certificates: s.Certificates.List(), Exposed: s.Exposed,
+	}
+	if last := r.reload.Load(); last != nil {
+		v.Reload = *last
 	}
 	if measured.DiskKnown {
 		v.DiskFree = &measured.DiskFree
