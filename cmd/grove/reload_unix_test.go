@@ -94,6 +94,9 @@ func TestHangupReloadsPasswords(t *testing.T) {
 		s.reload("level=ERROR.*the old settings stay.*" + cause)
 	}
 	s.metric("grove_config_last_reload_successful 0")
+	if _, vitals := s.get(s.address("admin")+"/vitals", ""); !strings.Contains(vitals, `"failed"`) {
+		t.Errorf("the doctor cannot learn of the failure: %s", vitals)
+	}
 	s.expectPassword("first", true)
 
 	s.write("koanf.yaml", withPasswords("second")+"log.level: debug\nsweep.interval: 2m\n"+

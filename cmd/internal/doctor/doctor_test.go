@@ -59,6 +59,16 @@ func TestDoctorMembers(t *testing.T) {
 	expect(t, found, "warning level the cluster has feature level 1, and all members support 2")
 }
 
+func TestDoctorReportsSettingsThatAreNotInForce(t *testing.T) {
+	var found Findings
+	checkProbes(&found, []Probe{
+		{ID: "n1", Vitals: Vitals{Reload: Reload{Failed: true}}},
+		{ID: "n2", Vitals: Vitals{Reload: Reload{NeedRestart: []string{"listen.http"}}}},
+	})
+	expect(t, found, "warning settings n1: the last reload has failed, and the old settings are in force",
+		"warning settings n2: changed keys are not in force: listen.http")
+}
+
 func TestDoctorProbes(t *testing.T) {
 	var found Findings
 	checkProbes(&found, []Probe{

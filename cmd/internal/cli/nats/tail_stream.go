@@ -5,11 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"time"
 	"unicode/utf8"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 )
+
+// consumerTimeout limits one attempt to create a consumer. A NATS cluster that is forming drops requests.
+const consumerTimeout = 10 * time.Second
 
 // printStream prints the stream's messages with the subject, and then those that arrive later. The ordered consumer
 // resumes after a lost connection.
@@ -60,6 +64,8 @@ func (t *tail) openConsumer(ctx context.Context, js jetstream.JetStream, subject
 	consumer, err := t.consumerWithGaps(ctx, js, name, subject)
 	if err != nil { // the user's permissions, or a NATS server before 2.10, may allow only a single filter
 		t.gapSubject = ""
+		ctx, cancel := context.WithTimeout(ctx, consumerTimeout)
+		defer cancel()
 		consumer, err = js.OrderedConsumer(ctx, name, jetstream.OrderedConsumerConfig{FilterSubjects: []string{subject}})
 	}
 	if err != nil {
