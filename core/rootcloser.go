@@ -42,6 +42,9 @@ func (r *rootCloser) ensureClosed(ctx context.Context) error {
 	}
 	caller := sdk.NewCaller(session)
 	defer func() { _ = caller.Close(ctx) }() // otherwise the session expires
+	if !r.isUntouched() {                    // the tree may have been behind; the new session has brought it up to date
+		return nil
+	}
 	if err := closeNodes(ctx, caller); err != nil {
 		if ctx.Err() == nil && r.failed.due(refusedEvery) {
 			r.logger.Warn("clients get no session, because the root is still open: remove the cause, or turn off auth.close_root", "error", err)

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"context"
 	"slices"
 	"testing"
 	"time"
@@ -56,4 +57,18 @@ func TestCloseRootKeepsWhatOperatorsSet(t *testing.T) {
 
 	restart()
 	openClient(t, n, sdk.Login{}).must(create("/app", ""))
+}
+
+// A member that learns of an operator's ACL only while it opens its session leaves that ACL alone.
+func TestLateMemberDoesNotCloseTheRootAgain(t *testing.T) {
+	n := openNode(t, Config{ID: "n1"})
+	stranger := openClient(t, n, sdk.Login{})
+	late := &rootCloser{store: n.store, logger: n.logger, turn: make(chan struct{}, 1), open: func(ctx context.Context) (sdk.Session, error) {
+		stranger.must(sdk.Op{Kind: sdk.OpSetACL, Path: "/", ACL: sdk.OpenACL()})
+		return n.opener.openAsSuperuser(ctx)
+	}}
+	if err := late.ensureClosed(within(t)); err != nil {
+		t.Fatal(err)
+	}
+	stranger.must(create("/app", ""))
 }
