@@ -128,6 +128,7 @@ var fixedLimits = []struct{ text, number, file, source string }{
 	{"failed health checks", "3", "sdk/plugin/limits.go", "healthMisses = 3"},
 	{"pause before the next start", "30 s", "plugins/backoff.go", "lastPause = 30 * time.Second"},
 	{"message of the embedded server", "8 MiB", "adapters/nats/internal/embedded/server.go", "maxPayload = 8 << 20"},
+	{"TLS handshake with the embedded server", "10 s", "adapters/nats/internal/embedded/server.go", "loginTimeout = 10 * time.Second"},
 	{"subject", "2,000 bytes", "adapters/nats/internal/message/subject.go", "MaxSubject = 2000"},
 	{"bandwidth between", "at least 64 KiB/s", "core/replica/peer/workaround_timeout.go", "slowestLine = 64 << 10"},
 	{"time without a leader", "2 s", "core/leadership.go", "readOnlyWait = 2 * time.Second"},

@@ -34,7 +34,7 @@ func connectNATS(url string, options ...nats.Option) (*nats.Conn, error) {
 }
 
 // natsAccepts reports whether a client can connect. If the test wants that, it tries until it can, because nats-server hangs
-// up on a client that a busy machine delays by two seconds.
+// up on a client that a busy machine delays for too long.
 func (s *reloadable) natsAccepts(want bool, url string, options ...nats.Option) (accepted bool) {
 	s.t.Helper()
 	s.until("a connection to NATS", func() bool {

@@ -162,6 +162,7 @@ func (s *Server) applyAccess(c Config, o *server.Options) {
 	if c.SystemAccount {
 		addSystemAccount(o)
 	}
+	o.TLSTimeout, o.AuthTimeout = loginTimeout.Seconds(), loginTimeout.Seconds() // last, because addSystemAccount resets one
 }
 
 // addSystemAccount adds the system account. With a system account and no other one, nats-server adds a user for clients

@@ -20,6 +20,7 @@ const (
 	maxPayload   = 8 << 20 // larger than any node that the tree accepts, so that no body is truncated
 	syncInterval = 5 * time.Second
 	startTimeout = 10 * time.Second
+	loginTimeout = 10 * time.Second // for a client's TLS handshake, and then for its login; a busy machine can exceed the default of 2 s
 )
 
 // Config describes a server. Errors name its fields by their keys in the adapter's settings.
