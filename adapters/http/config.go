@@ -26,6 +26,7 @@ const (
 	maxWatches    = 256         // requests for changes at a time
 	maxWaits      = 1024        // requests for locks at a time
 	maxSnapshots  = 2           // requests for snapshots at a time
+	maxImports    = 2           // requests for imports at a time, each of which holds its file while it waits
 	maxCallers    = 1024        // sessions at a time
 	maxPerAddress = 60          // of them from one address
 )

@@ -48,7 +48,7 @@ var routes = []route{
 	{http.MethodPost, "/v1/rollback", (*call).rollBack},
 	{http.MethodGet, "/v1/search", (*call).search},
 	{http.MethodGet, "/v1/export", (*call).exportTree},
-	{http.MethodPost, "/v1/import", (*call).importTree},
+	{http.MethodPost, importPath, (*call).importTree},
 	{http.MethodPost, "/v1/copy", (*call).copyTree},
 	{http.MethodGet, "/v1/locks", (*call).getLocks},
 	{http.MethodGet, "/v1/counters", (*call).getCounters},
@@ -132,6 +132,8 @@ func (c *call) take(route route) (err error) {
 	switch {
 	case route.path == snapshotPath:
 		places = c.snapshots
+	case route.path == importPath:
+		places = c.imports
 	case sendsEvents(route.path):
 		places = c.watches
 	case route.method == http.MethodPost && (route.path == lockPath || route.path == electionPath):

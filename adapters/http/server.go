@@ -25,6 +25,7 @@ type Server struct {
 	watches   chan struct{} // one for each request for changes
 	waits     chan struct{} // one for each request for a lock, so that those that wait leave room for renewals and releases
 	snapshots chan struct{} // one for each request for a snapshot
+	imports   chan struct{} // one for each request for an import
 	listing   chan struct{} // the request that lists sessions has the only place
 	working   chan struct{} // likewise the request that copies a subtree or tries a rule
 
@@ -39,7 +40,7 @@ func New(cfg Config) *Server {
 		cfg: cfg, log: cfg.Logger.With("room", "adapters/http"),
 		requests: make(chan struct{}, maxRequests), watches: make(chan struct{}, maxWatches),
 		waits: make(chan struct{}, maxWaits), snapshots: make(chan struct{}, maxSnapshots),
-		listing: make(chan struct{}, 1), working: make(chan struct{}, 1),
+		imports: make(chan struct{}, maxImports), listing: make(chan struct{}, 1), working: make(chan struct{}, 1),
 	}
 }
 

@@ -8,6 +8,8 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
+const importPath = "/v1/import"
+
 // MaxFile limits the bytes of a file that the API exports or imports.
 const MaxFile = 4 << 20
 
