@@ -34,6 +34,22 @@ def run(checks: Iterable[Callable[[Page, Any], None]], page: Page, servers: obje
         print(f"ok console: {check.__name__}, {time.monotonic() - began:.1f} s", flush=True)
 
 
+def run_secured(grove: str, folder: pathlib.Path, page: Page) -> None:
+    """Checks a secured cluster, and another one if a member has lost its leader meanwhile, as it can on a busy machine."""
+    for spare in (2, 1, 0):
+        with secured_cluster.cluster(grove, folder / f"secured{spare}") as members:
+            starts = secured_cluster.settle(members)
+            try:
+                run(secured_cluster.CHECKS, page, members)
+            except (AssertionError, OSError) as error:
+                if not spare or secured_cluster.settle(members) == starts:
+                    raise
+                print(f"console: beginning again, because a member has lost its leader: {error}", flush=True)
+                continue
+            run([secured_cluster.shows_failures], page, members)
+            return
+
+
 def main() -> None:
     grove, folder, pictures = sys.argv[1], pathlib.Path(sys.argv[2]), pathlib.Path(sys.argv[3])
     page = Page(folder, pictures)
@@ -43,8 +59,7 @@ def main() -> None:
             view_nodes.fill(api)
             for view in (view_overview, view_nodes, view_subtrees, view_search, view_validators, view_lists, behind_proxy):
                 run(view.CHECKS, page, api)
-        with secured_cluster.cluster(grove, folder) as members:
-            run(secured_cluster.CHECKS, page, members)
+        run_secured(grove, folder, page)
         page.leave()
         assert not (unused := page.shown - page.used), f"no check uses these controls: {sorted(unused)}"
         print(f"ok console: all {len(page.shown)} controls are used")

@@ -30,6 +30,17 @@ for (const kind of ["click", "input"]) {
 }
 """
 
+# The driver finds the place of an element and then clicks there. If an answer moves or replaces the element in between, the
+# click goes elsewhere without an error. This script, which runs in every page, stops such a click, and aim then stays set.
+AIM = r"""
+window.aim = null;
+addEventListener("click", (event) => {
+  if (!aim || aim.contains(event.target)) return void (aim = null);
+  event.preventDefault();
+  event.stopImmediatePropagation();
+}, true);
+"""
+
 
 class Page:
     """Holds the browser, and the address of the console that it shows."""
@@ -52,7 +63,7 @@ class Page:
         options.set_capability("goog:loggingPrefs", {"browser": "ALL"})
         options.set_capability("unhandledPromptBehavior", "ignore")
         self.browser = webdriver.Chrome(options=options, service=Service(shutil.which("chromedriver")))
-        self.browser.execute_cdp_cmd("Page.addScriptToEvaluateOnNewDocument", {"source": CONTROLS})
+        self.browser.execute_cdp_cmd("Page.addScriptToEvaluateOnNewDocument", {"source": AIM + CONTROLS})
         self.browser.execute_cdp_cmd("Browser.setDownloadBehavior", {"behavior": "allow", "downloadPath": str(folder)})
         self.size(1300, 850)
 
@@ -104,11 +115,24 @@ class Page:
         script = """return [...document.querySelectorAll(`:is(${arguments[1]}) :is(button, a, summary, label)`)]
             .filter(one => one.innerText.trim() === arguments[0] && one.offsetParent && !one.disabled && !one.ariaDisabled)
             .at(arguments[2])"""
-        self.use(lambda: self.run(script, label, inside, index), lambda one: one.click(), f"{label!r} in {inside}")
+        self.use(lambda: self.run(script, label, inside, index), self.hit, f"{label!r} in {inside}")
 
     def press(self, selector: str) -> None:
         """Clicks the first element that fits."""
-        self.use(lambda: self.find(selector), lambda one: one.click(), selector)
+        self.use(lambda: self.find(selector), self.hit, selector)
+
+    def hit(self, element: Any) -> None:
+        """Clicks an element, and raises an exception if the click has missed it."""
+        self.run("aim = arguments[0]", element)
+        try:
+            element.click()
+        finally:
+            try:
+                missed = self.run("const missed = aim !== null; aim = null; return missed")
+            except exceptions.UnexpectedAlertPresentException:  # the click has raised a question
+                missed = False
+        if missed:
+            raise exceptions.ElementClickInterceptedException
 
     def finish(self, label: str) -> None:
         """Clicks a button of the dialog, and waits until the dialog has closed."""

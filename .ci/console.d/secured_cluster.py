@@ -14,6 +14,7 @@ from view_overview import most
 @contextmanager
 def cluster(grove: str, folder: pathlib.Path) -> Iterator[list[Api]]:
     """Runs the members."""
+    folder.mkdir()
     key, certificate = str(folder / "key.pem"), str(folder / "certificate.pem")
     subprocess.run(
         ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "365",
@@ -35,10 +36,15 @@ def cluster(grove: str, folder: pathlib.Path) -> Iterator[list[Api]]:
         ]
 
 
+def settle(members: list[Api]) -> int:
+    """Waits until all members serve, and returns how often they have begun to."""
+    wait(lambda: all(one.status("POST", "lease", {"ttl": 1000}) == 200 for one in members), "all serve at feature level 3")
+    return sum(one.log.read_text(encoding="utf8").count("serving clients as") for one in members)
+
+
 def tells_logins_apart(page: Page, members: list[Api]) -> None:
     """A wrong password does not look like a login, and a right one says what it opens."""
     api = members[0]
-    wait(lambda: all(one.status("POST", "lease", {"ttl": 1000}) == 200 for one in members), "all serve at feature level 3")
     api.create("/payroll", '{"sum": 1}', "ann:secret", acl=acl("cdrwa auth:"))
     api.send("PUT", "acl", {"path": "/", "acl": acl("cdrwa sasl:bob")})
     page.load(api.url, "/payroll")
@@ -130,4 +136,4 @@ def shows_failures(page: Page, members: list[Api]) -> None:
     page.picture("overview-stale")
 
 
-CHECKS = (tells_logins_apart, keeps_private, collects_denials, shows_failures)
+CHECKS = (tells_logins_apart, keeps_private, collects_denials)  # they need a leader that stays
