@@ -61,4 +61,17 @@ def ends_sessions(page: Page, api: Api) -> None:
     page.sees("#login", "Log in")
 
 
-CHECKS = (shows_readers, ends_sessions)
+def forgets_refused_login(page: Page, _: Api) -> None:
+    """The page stops sending a password that the server refuses."""
+    page.press("#login")
+    page.log_in("super", "admin")
+    page.sees("#login", "superuser")
+    page.run("""window.realFetch = fetch;
+        window.fetch = async (address, options) => options.headers.Authorization
+            ? Response.json({ error: 'Busy', message: 'too many logins' }, { status: 429 }) : realFetch(address, options);""")
+    page.sees("#login", "Log in")
+    page.sees("#notice", "too many logins")
+    page.run("window.fetch = realFetch")
+
+
+CHECKS = (shows_readers, ends_sessions, forgets_refused_login)

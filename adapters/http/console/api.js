@@ -3,7 +3,7 @@
 // A proxy may serve the page below a path, so the address of the API is relative to that of this file.
 const base = new URL("../v1/", import.meta.url);
 
-let authorization = "";
+let authorization = "", refused;
 
 /** An error as the server names it, such as NoNode. */
 export class Failure extends Error {
@@ -17,9 +17,10 @@ function basic(user, password) {
   return user ? "Basic " + btoa(String.fromCharCode(...new TextEncoder().encode(user + ":" + password))) : "";
 }
 
-/** Logs in, or out if there is no user. */
-export function setLogin(user, password) {
+/** Logs in, or out if there is no user. onRefusal(error) is called when the server refuses this login. */
+export function setLogin(user, password, onRefusal) {
   authorization = basic(user, password);
+  refused = onRefusal;
 }
 
 /** Asks what a login would gain near a path. It sends one request, because a server counts each with a wrong password. */
@@ -32,7 +33,8 @@ export async function tryLogin(user, password, path) {
   }
 }
 
-async function send(method, path, query, body, signal, login = authorization) {
+async function send(method, path, query, body, signal, trial) {
+  const login = trial ?? authorization;
   const parameters = new URLSearchParams(Object.entries(query).filter(([, value]) => value !== undefined));
   const headers = { "Grove-Console": "1" }; // a page of another site cannot send it
   if (login) headers.Authorization = login;
@@ -47,7 +49,10 @@ async function send(method, path, query, body, signal, login = authorization) {
   }
   if (response.ok) return response;
   const problem = await response.json().catch(() => ({ error: "NoAnswer", message: `a proxy answers with status ${response.status}` }));
-  throw new Failure(response.status, problem.error, problem.message);
+  const failure = new Failure(response.status, problem.error, problem.message);
+  const refusesLogin = failure.name === "AuthRequired" || failure.name === "Busy" && failure.status === 429;
+  if (refusesLogin && login && !trial && login === authorization) refused(failure);
+  throw failure;
 }
 
 export const get = async (path, query = {}, signal = undefined) => (await send("GET", path, query, undefined, signal)).json();

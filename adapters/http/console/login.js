@@ -70,7 +70,8 @@ export class Account {
         dialog.show("Continue anyway", element("p", { class: "warning" }, gain.text));
         return false;
       }
-      api.setLogin(user, password);
+      // Each request with a wrong password counts as a failed login, so the polls would lock the user out at this address.
+      api.setLogin(user, password, (error) => this.logOut(new Error(`You are logged out: ${error.message}`)));
       Object.assign(this, { caller: tried.caller, user, gain });
     });
     if (!done) return false;
@@ -80,11 +81,12 @@ export class Account {
     return true;
   }
 
-  async logOut() {
+  /** Forgets the login, and shows why if the user has not asked for it. */
+  async logOut(why = null) {
     api.setLogin("", "");
     Object.assign(this, { caller: { who: [], super: false }, user: "", gain: null });
     this.draw();
-    fail(null);
+    fail(why);
     this.changed();
     await this.identify();
   }
