@@ -254,6 +254,16 @@ def follows(page: Page, api: Api) -> None:
     wait(lambda: "appears" not in page.text("#tree"), "a deleted node disappears")
     page.click("Latest changes")
 
+    api.send("PUT", "acl", {"path": "/app/sub/leaf", "acl": acl("cdrwa sasl:nobody")})
+    page.open("/app/sub/leaf")
+    page.sees(".node", "You may not read this node")
+    page.sees(CHOSEN, "leaf")
+    page.open("/app/sub")
+    api.send("DELETE", "node?path=/app/sub/leaf")  # the page gets no event for a private node
+    page.open("/app/sub/leaf")
+    page.sees(".node", "There is no such node.")
+    page.lacks(".row[title='/app/sub/leaf']")
+
 
 def fits(page: Page, _: Api) -> None:
     """The page can be used on a phone, and in the dark."""

@@ -15,7 +15,8 @@ export class Browser {
     Object.assign(this, { news: [], drawing: false, watching: new AbortController() });
     // Where the user may not list a node, the view of the node says so.
     this.tree = new Tree((path) => { location.hash = link(path); }, (error) => error.name !== "NoAuth" && fail(error));
-    this.node = new NodeView(account, (path) => path.startsWith("/grove") && this.tree.reload()); // these nodes have no events
+    this.node = new NodeView(account, (path) => path.startsWith("/grove") && this.tree.reload(), // these nodes have no events
+      (path) => this.tree.drop(path));
     this.goTo = element("input", { type: "search", placeholder: "Go to a path  ( / )", "aria-label": "Go to a path", id: "go", autocomplete: "off", spellcheck: "false" });
     this.newsList = element("ol", { class: "news", "aria-label": "Latest changes" });
     this.newsBox = element("details", { toggle: () => this.showNews() }, element("summary", {}, "Latest changes"), this.newsList);

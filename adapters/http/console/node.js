@@ -14,9 +14,9 @@ import { may } from "./permissions.js";
 import { copyTree, deleteTree, exportTree } from "./subtree.js";
 
 export class NodeView {
-  /** account says who uses the page. changed(path) is called after the user has changed a node. */
-  constructor(account, changed) {
-    Object.assign(this, { account, changed, path: "", form: "", editor: null, opened: 0, drawn: "" });
+  /** account says who uses the page. changed(path) is called after the user has changed a node, and gone(path) for a missing one. */
+  constructor(account, changed, gone) {
+    Object.assign(this, { account, changed, gone, path: "", form: "", editor: null, opened: 0, drawn: "" });
     this.view = element("section", { class: "node", "aria-label": "Node" });
   }
 
@@ -46,6 +46,7 @@ export class NodeView {
       if (state !== this.drawn) this.draw(); // otherwise a comparison and the selected text stay
       this.drawn = state;
     } catch (error) {
+      if (error.name === "NoNode") this.gone(path);
       const why = await this.missing(error);
       if (!latest()) return;
       this.drawn = "";

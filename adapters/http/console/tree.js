@@ -9,7 +9,7 @@ const pageSize = 10000; // names in one answer
 /** The loaded children of one node: their names in order, what is known of them, and those that are open. */
 class Folder {
   constructor(path) {
-    Object.assign(this, { path, names: [], stats: new Map(), folders: new Map(), open: false, loading: null, late: null });
+    Object.assign(this, { path, names: [], stats: new Map(), folders: new Map(), open: false, loading: null, late: new Set() });
   }
 
   /** Finds the place of a name. */
@@ -23,11 +23,15 @@ class Folder {
     return low;
   }
 
-  /** Takes over a change of a child. While the children are loaded, late keeps it too: a page that was read before lacks it. */
+  /** Takes over a change of a child. Each load under way keeps it in its list in late: a page that was read before lacks it. */
   change(kind, name) {
-    this.late?.push([kind, name]);
+    for (const list of this.late) list.push([kind, name]);
+    this.update(kind, name);
+  }
+
+  update(kind, name) {
     const at = this.place(name), there = this.names[at] === name;
-    if (kind === "created" && !there) this.names.splice(at, 0, name);
+    if (kind !== "deleted" && !there) this.names.splice(at, 0, name); // a private node appears when its ACL is opened
     if (kind !== "deleted" || !there) return;
     this.names.splice(at, 1);
     this.folders.delete(name);
@@ -69,7 +73,8 @@ export class Tree {
   }
 
   async load(folder) {
-    const names = [], late = folder.late = [];
+    const names = [], late = [];
+    folder.late.add(late);
     folder.stats.clear();
     try {
       for (let after; ;) {
@@ -81,8 +86,7 @@ export class Tree {
         }
         if (!page.next) {
           folder.names = names;
-          folder.late = null;
-          for (const [kind, name] of late) folder.change(kind, name);
+          for (const [kind, name] of late) folder.update(kind, name);
           return;
         }
         after = page.next;
@@ -91,6 +95,7 @@ export class Tree {
       folder.open = false;
       if (error.name !== "NoNode") this.fail(error);
     } finally {
+      folder.late.delete(late);
       this.changed();
     }
   }
@@ -143,6 +148,12 @@ export class Tree {
       parent.change(kind, name);
     }
     this.changed();
+  }
+
+  /** Lists the parent of a missing node again if the node has a row. No event tells that a private node was deleted. */
+  async drop(path) {
+    const parent = this.folder(parentOf(path)), name = path.slice(path.lastIndexOf("/") + 1);
+    if (parent?.open && parent.names[parent.place(name)] === name) await this.open(parent.path);
   }
 
   /** Reads everything that is open again. */
