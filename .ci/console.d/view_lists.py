@@ -68,9 +68,9 @@ def forgets_refused_login(page: Page, _: Api) -> None:
     page.sees("#login", "superuser")
     page.run("""window.realFetch = fetch;
         window.fetch = async (address, options) => options.headers.Authorization
-            ? Response.json({ error: 'Busy', message: 'too many logins' }, { status: 429 }) : realFetch(address, options);""")
+            ? Response.json({ error: 'Busy', message: 'locked out' }, { status: 429 }) : realFetch(address, options);""")
     page.sees("#login", "Log in")
-    page.sees("#notice", "too many logins")
+    page.sees("#notice", "locked out")
     page.run("window.fetch = realFetch")
 
 
