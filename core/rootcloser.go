@@ -42,7 +42,9 @@ func (r *rootCloser) ensureClosed(ctx context.Context) error {
 	}
 	caller := sdk.NewCaller(session)
 	defer func() { _ = caller.Close(ctx) }() // otherwise the session expires
-	if !r.isUntouched() {                    // the tree may have been behind; the new session has brought it up to date
+
+	// The tree may have been behind, and the new session has brought it up to date.
+	if !r.isUntouched() {
 		return nil
 	}
 	if err := closeNodes(ctx, caller); err != nil {

@@ -10,7 +10,8 @@ import (
 // maxIdentities is how many a connection may prove: each is carried by every write and compared with every ACL.
 const maxIdentities = 64
 
-// authenticate adds and returns the identity that a credential proves, if any. Identities end with the connection. mu is held.
+// authenticate adds and returns the identity that a credential proves, if any. Identities end with the connection.
+// mu is held.
 func (s *Served) authenticate(op *sdk.Op) (proved sdk.Identity, code sdk.Code) {
 	switch op.Scheme {
 	case "digest":
