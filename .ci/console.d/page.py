@@ -23,8 +23,10 @@ window.controls = { shown: new Set(), used: new Set() };
 const all = "button, nav a, summary, input, textarea";
 const nameOf = (one) => (one.id === "login" ? "account" : one.name || one.ariaLabel || one.textContent);
 const keyOf = (one) => (one.closest("dialog") ? "dialog: " : "") + nameOf(one).replace(/ \d.*/, " N");
-new MutationObserver(() => document.querySelectorAll(all).forEach((one) => controls.shown.add(keyOf(one))))
-  .observe(document, { childList: true, subtree: true });
+new MutationObserver(() => {
+  if (document.readyState === "loading") return; // the parser may have paused between a link and its text
+  document.querySelectorAll(all).forEach((one) => controls.shown.add(keyOf(one)));
+}).observe(document, { childList: true, subtree: true });
 for (const kind of ["click", "input"]) {
   addEventListener(kind, (event) => event.target.closest(all) && controls.used.add(keyOf(event.target.closest(all))), true);
 }
