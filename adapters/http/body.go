@@ -51,8 +51,8 @@ func (c *call) decodeUpTo(limit int64, into any) error {
 	return decodeJSON(body, into)
 }
 
-// decodeJSON decodes a JSON object into a struct. It is stricter than encoding/json, which lets the last of several equal keys
-// win, finds keys in any case of letters, and replaces what is no Unicode.
+// decodeJSON decodes a JSON object into a struct. It is stricter than encoding/json, which lets the last of several equal
+// keys win, finds keys in any case of letters, and replaces what is no Unicode.
 func decodeJSON(body []byte, into any) error {
 	if !utf8.Valid(body) || loneSurrogate(body) {
 		return bad("the body is not valid Unicode; data that is no text can be sent as data_base64")

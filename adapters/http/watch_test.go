@@ -168,8 +168,8 @@ func TestSlowReader(t *testing.T) {
 	}
 }
 
-// TestPrivateChanges: a caller learns of the nodes that it can read, whatever hashes the passwords, and also from a host that
-// cannot filter.
+// TestPrivateChanges: a caller learns of the nodes that it can read, whatever hashes the passwords, and also from a host
+// that cannot filter.
 func TestPrivateChanges(t *testing.T) {
 	sha256, err := digest.ParseAlgorithm("SHA-256")
 	if err != nil {
