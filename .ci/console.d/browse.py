@@ -35,19 +35,10 @@ def run(checks: Iterable[Callable[[Page, Any], None]], page: Page, servers: obje
 
 
 def run_secured(grove: str, folder: pathlib.Path, page: Page) -> None:
-    """Checks a secured cluster, and another one if a member has lost its leader meanwhile, as it can on a busy machine."""
-    for spare in (2, 1, 0):
-        with secured_cluster.cluster(grove, folder / f"secured{spare}") as members:
-            starts = secured_cluster.settle(members)
-            try:
-                run(secured_cluster.CHECKS, page, members)
-            except (AssertionError, OSError) as error:
-                if not spare or secured_cluster.settle(members) == starts:
-                    raise
-                print(f"console: beginning again, because a member has lost its leader: {error}", flush=True)
-                continue
-            run([secured_cluster.shows_failures], page, members)
-            return
+    """Checks a secured cluster."""
+    with secured_cluster.cluster(grove, folder / "secured") as members:
+        secured_cluster.settle(members)
+        run([*secured_cluster.CHECKS, secured_cluster.shows_failures], page, members)
 
 
 def main() -> None:

@@ -36,10 +36,9 @@ def cluster(grove: str, folder: pathlib.Path) -> Iterator[list[Api]]:
         ]
 
 
-def settle(members: list[Api]) -> int:
-    """Waits until all members serve, and returns how often they have begun to."""
+def settle(members: list[Api]) -> None:
+    """Waits until all members serve."""
     wait(lambda: all(one.status("POST", "lease", {"ttl": 1000}) == 200 for one in members), "all serve at feature level 3")
-    return sum(one.log.read_text(encoding="utf8").count("serving clients as") for one in members)
 
 
 def tells_logins_apart(page: Page, members: list[Api]) -> None:
