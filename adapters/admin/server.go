@@ -58,8 +58,7 @@ func (s *Server) Serve(ctx context.Context, host sdk.Host) error {
 		return fmt.Errorf("admin: %w", err)
 	}
 	server := &http.Server{
-		Handler:           s.guardLogins(s.pages(host)),
-		ConnState:         s.reportCertificate,
+		Handler:           s.pages(host),
 		ReadHeaderTimeout: headerTimeout,
 		ReadTimeout:       readTimeout,
 		WriteTimeout:      writeTimeout,

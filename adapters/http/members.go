@@ -20,10 +20,6 @@ type member struct {
 	Behind    uint64 `json:"behind"`     // entries of the log that it lacks
 	Waits     bool   `json:"waits"`      // for its vote
 	Problem   string `json:"problem,omitempty"`
-
-	UpToDate bool    `json:"up_to_date"` // it has answered, takes part, and has the whole log
-	Version  string  `json:"version"`    // "" if it is not known
-	DiskFree *uint64 `json:"disk_free_bytes,omitempty"`
 }
 
 func (c *call) getMembers() (any, error) {
@@ -37,19 +33,11 @@ func (c *call) getMembers() (any, error) {
 	if !ok {
 		return nil, answered(sdk.CodeUnimplemented, "")
 	}
-	var vitals map[string]Vitals
-	if c.cfg.Doctor != nil {
-		vitals = c.cfg.Doctor.Vitals(c.ctx)
-	}
 	members := []member{}
 	for _, m := range surveyor.MemberStates(c.ctx) {
-		var v Vitals
-		if m.Problem == "" { // otherwise the vitals are from before the failure
-			v = vitals[m.ID]
-		}
 		members = append(members, member{
 			ID: m.ID, Peer: m.Addr, Clients: m.Clients, Observer: m.Observer, Leader: m.Leads, LastIndex: m.LastIndex, Behind: m.Behind,
-			Waits: m.Waits, Problem: m.Problem, UpToDate: m.Problem == "" && m.Behind == 0, Version: v.Version, DiskFree: v.DiskFree,
+			Waits: m.Waits, Problem: m.Problem,
 		})
 	}
 	return map[string]any{"members": members}, nil
@@ -78,6 +66,15 @@ func (c *call) getStatus() (any, error) {
 		s.NodeID, s.Role, s.Leader, s.Serving, s.Why, append([]string{}, s.Warnings...), s.Zxid, s.Nodes, s.Ephemerals, s.DataSize,
 		s.Sessions, s.Watches,
 	}, err
+}
+
+// whoAmI answers with the identities of the caller.
+func (c *call) whoAmI() (any, error) {
+	if err := c.parameters(); err != nil {
+		return nil, err
+	}
+	m, err := c.do(sdk.Op{Kind: sdk.OpWhoAmI})
+	return map[string]any{"who": names(m.Result.Who), "super": sdk.IsSuper(m.Result.Who)}, err
 }
 
 //go:embed openapi.json

@@ -82,5 +82,8 @@ func (s Settings) checkLogin() error {
 			return fmt.Errorf("%s: %w", file.key, err)
 		}
 	}
-	return nil
+	if s.URL != "" {
+		return nil
+	}
+	return s.embeddedConfig().CheckUsers()
 }

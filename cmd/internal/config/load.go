@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"maps"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -110,11 +109,6 @@ func (l *loader) readFile(name string) error {
 	if key := duplicateKey(values, "", map[string]bool{}); key != "" {
 		return &keyError{key: key, origin: origin(key), err: errors.New("the file has this key twice")}
 	}
-	folder, err := filepath.Abs(filepath.Dir(name))
-	if err != nil {
-		return fmt.Errorf("configuration: file %s: %w", name, err)
-	}
-	resolveFolder(values, folder)
 	return l.merge(confmap.Provider(values, ""), origin)
 }
 

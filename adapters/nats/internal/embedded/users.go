@@ -1,7 +1,6 @@
 package embedded
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"reflect"
@@ -9,30 +8,28 @@ import (
 	"strings"
 
 	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nkeys"
 
 	"github.com/grove-coordination/grove/sdk/textfile"
 )
 
 // logins are the clients that the embedded server accepts.
 type logins struct {
-	users     map[string]*server.User // by name
-	nkeys     map[string]*server.User // by public key, which is their Username too
-	anonymous *server.User            // for clients without a login; nil if the server rejects them
+	users     []*server.User
+	nkeys     []*server.NkeyUser
+	anonymous string // the user for clients without a login; "" if the server rejects them
 }
 
-// revokes reports whether a client of the named user loses its login when next replaces l.
-func (l *logins) revokes(next *logins, name string) bool {
-	isAnonymous := func(in *logins) bool { return in.anonymous != nil && in.anonymous.Username == name }
-	return !reflect.DeepEqual(l.users[name], next.users[name]) && l.users[name] != nil ||
-		!reflect.DeepEqual(l.nkeys[name], next.nkeys[name]) && l.nkeys[name] != nil ||
-		isAnonymous(l) && !isAnonymous(next)
+// CheckUsers returns an error if Users or UsersFile is invalid.
+func (c Config) CheckUsers() error {
+	_, err := c.logins()
+	return err
 }
 
 // logins reads the users. If there are none, clients need no login.
 func (c Config) logins() (l logins, err error) {
-	var o server.Options
 	if c.UsersFile != "" {
-		if o, err = readUsers(c.UsersFile); err != nil {
+		if l, err = readUsers(c.UsersFile); err != nil {
 			return l, fmt.Errorf("users_file: %w", err)
 		}
 	}
@@ -41,51 +38,57 @@ func (c Config) logins() (l logins, err error) {
 		if name == "" || password == "" {
 			return l, errors.New("users: an item is not NAME:PASSWORD") // the item may be a password, so the error leaves it out
 		}
-		o.Users = append(o.Users, &server.User{Username: name, Password: password})
+		l.users = append(l.users, &server.User{Username: name, Password: password})
 	}
-	if len(o.Users)+len(o.Nkeys) == 0 {
+	if len(l.users)+len(l.nkeys) == 0 {
 		if c.UsersFile != "" {
 			return l, fmt.Errorf("users_file: %s has no users", c.UsersFile)
 		}
-		return logins{anonymous: &server.User{Username: "anonymous"}}, nil
+		return anonymousLogin()
 	}
-	l = logins{users: make(map[string]*server.User), nkeys: make(map[string]*server.User)}
-	for _, user := range o.Users {
-		if l.users[user.Username] != nil {
+	names := make([]string, len(l.users))
+	for i, user := range l.users {
+		if names[i] = user.Username; slices.Contains(names[:i], user.Username) {
 			return l, fmt.Errorf("users: there are two users %q", user.Username)
 		}
-		l.users[user.Username] = user
 	}
-	for _, user := range o.Nkeys {
-		l.nkeys[user.Nkey] = &server.User{Username: user.Nkey, Permissions: user.Permissions, AllowedConnectionTypes: user.AllowedConnectionTypes}
+	return l, nil
+}
+
+// anonymousLogin returns a single user for all clients that do not log in. It discards the user's private key.
+func anonymousLogin() (l logins, err error) {
+	pair, err := nkeys.CreateUser()
+	if err != nil {
+		return l, fmt.Errorf("embedded server: key: %w", err)
 	}
-	if o.NoAuthUser != "" {
-		l.anonymous = cmp.Or(l.nkeys[o.NoAuthUser], l.users[o.NoAuthUser])
-	}
+	l.anonymous = publicKey(pair)
+	l.nkeys = []*server.NkeyUser{{Nkey: l.anonymous}}
 	return l, nil
 }
 
 // readUsers reads a file in the format of nats-server's configuration, which may have the blocks authorization and
 // no_auth_user.
-func readUsers(file string) (o server.Options, err error) {
+func readUsers(file string) (l logins, err error) {
 	text, err := textfile.Read(file)
 	if err != nil {
-		return o, err
+		return l, err
 	}
+	var o server.Options
 	if err := o.ProcessConfigString(text); err != nil {
-		return o, fmt.Errorf("%s: %s", file, strings.ReplaceAll(strings.TrimSpace(err.Error()), "\n", "; "))
+		return l, fmt.Errorf("%s: %s", file, strings.ReplaceAll(strings.TrimSpace(err.Error()), "\n", "; "))
 	}
 	if other := otherOptions(o); other != "" {
-		return o, fmt.Errorf("%s: it sets %s: only the users of authorization, and no_auth_user, can be set here", file, other)
+		return l, fmt.Errorf("%s: it sets %s: only the users of authorization, and no_auth_user, can be set here", file, other)
 	}
+	l = logins{users: o.Users, nkeys: o.Nkeys, anonymous: o.NoAuthUser}
 	if o.Username != "" {
-		o.Users = append(o.Users, &server.User{Username: o.Username, Password: o.Password})
+		l.users = append(l.users, &server.User{Username: o.Username, Password: o.Password})
 	}
-	if name := o.NoAuthUser; name != "" && !slices.ContainsFunc(o.Users, func(u *server.User) bool { return u.Username == name }) &&
-		!slices.ContainsFunc(o.Nkeys, func(u *server.NkeyUser) bool { return u.Nkey == name }) {
-		return o, fmt.Errorf("%s: no_auth_user: there is no user %q", file, name)
+	if l.anonymous != "" && !slices.ContainsFunc(l.users, func(u *server.User) bool { return u.Username == l.anonymous }) &&
+		!slices.ContainsFunc(l.nkeys, func(u *server.NkeyUser) bool { return u.Nkey == l.anonymous }) {
+		return l, fmt.Errorf("%s: no_auth_user: there is no user %q", file, l.anonymous)
 	}
-	return o, nil
+	return l, nil
 }
 
 // otherOptions returns the name of an option that is set and has nothing to do with users, or "".

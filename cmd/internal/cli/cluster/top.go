@@ -88,7 +88,8 @@ func runTop(ctx context.Context, env *cli.Env, o *topOptions) error {
 func fetchTop(ctx context.Context, env *cli.Env, address string, interval time.Duration) (*zookeeper.Top, error) {
 	ctx, cancel := context.WithTimeout(ctx, env.Conn.Timeout+interval)
 	defer cancel()
-	resp, err := env.Admin.GetWithLogin(ctx, address, fmt.Sprintf("/top?seconds=%g", interval.Seconds()))
+	url := fmt.Sprintf("http://%s/top?seconds=%g", address, interval.Seconds())
+	resp, err := env.Admin.GetWithLogin(ctx, url)
 	if err != nil {
 		return nil, err
 	}
@@ -102,7 +103,7 @@ func fetchTop(ctx context.Context, env *cli.Env, address string, interval time.D
 	case http.StatusNotFound:
 		return nil, errors.New("the server belongs to an earlier release, which cannot count requests")
 	}
-	return nil, fmt.Errorf("%s: %s", resp.Request.URL, resp.Status)
+	return nil, fmt.Errorf("%s: %s", url, resp.Status)
 }
 
 // printTop prints one list. On a terminal, it replaces the previous list.

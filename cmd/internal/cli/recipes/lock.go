@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/recipes"
 )
 
@@ -57,7 +58,7 @@ func runWithLock(ctx context.Context, h *holder, path string, wait time.Duration
 	config.Timeout = h.sessionTimeout
 	connecting, cancel := context.WithTimeout(ctx, env.Conn.Timeout)
 	defer cancel()
-	c, err := env.Conn.Dial(connecting, config)
+	c, err := client.Dial(connecting, config)
 	if err != nil {
 		return &cli.ExitError{Err: fmt.Errorf("lock %s: %w", path, env.Admin.ExplainFailure(ctx, cli.AdviseTLS(err))), Status: exitUnavailable}
 	}
