@@ -25,7 +25,7 @@ var (
 const (
 	maxSnapshots   = 8               // at a time
 	maxSnapshotsAs = 4               // for identities, besides those: clients ask for them, and must not take the places of NATS
-	snapshotTime   = 2 * time.Minute // until one is taken away from a reader who does not come to its end
+	snapshotTime   = 2 * time.Minute // after which the server closes one that is still open
 )
 
 // Snapshot implements sdk.Snapshotter. As long as it is open the tree keeps aside what is written and what is deleted, so

@@ -3,7 +3,7 @@ package sdk
 import "context"
 
 // IdentityReader is a Host whose feed and snapshots can show only what the ACLs let some identities read. A frontend uses
-// it to pass changes on to a client. No identities stand for a client without a login. The reply to [OpAuth] has the
+// it to pass changes on to a client. For a client without a login, pass an empty list. The reply to [OpAuth] has the
 // identity that a user and a password prove.
 type IdentityReader interface {
 	// FollowAs works like [Host.Follow]. It gives a change if the identities could read the node then and, unless the

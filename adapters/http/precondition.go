@@ -30,7 +30,7 @@ func (c *call) optionalBody(into any) error {
 	return decodeJSON(body, into)
 }
 
-// noBody returns an error if the body of a request has a key, which might be a condition.
+// noBody returns an error if the body of a request has a key. The client may mean that key as a condition.
 func (c *call) noBody() error { return c.optionalBody(&struct{}{}) }
 
 // versionInBody adds the version in the body of a DELETE to a change. The body may repeat the path and the version.
