@@ -114,6 +114,10 @@ func (d *duel) play(at step) {
 		d.steal(at.session)
 	case sayBye:
 		d.idle(step{}, all...) // what comes of the end is compared by itself
+	case misspeak:
+		if at.ends { // a server that closes the connection may drop the events that it has not sent yet
+			d.idle(at, at.session)
+		}
 	}
 	questions := d.number(at.ops)
 	var said [2][]*heard
