@@ -61,6 +61,9 @@ auth:
   # Identities that may do everything, as scheme:id, for example [digest:super:xQJmxLMiHGwaqBvst5y6rkB6HQs=]. The hash is
   # that of user and password: printf %s super:admin | openssl dgst -sha1 -binary | base64. Also x509:SUBJECT, sasl:USER.
   super: []
+  # Before the server opens a session, it makes /, /grove and /zookeeper read-only for all but superusers, unless the ACL of /
+  # was ever set. The same on every member.
+  close_root: false
   # Hash function of the passwords in ACLs of the scheme digest and in super, by its name in Java (ZooKeeper's digestAlg):
   # MD5, SHA-1, SHA-256, SHA-512, SHA3-256 and others. The same on every member, and as the clients compute it.
   digest: SHA-1
@@ -100,7 +103,7 @@ http:
 
 sasl:
   # Users that can log in by SASL DIGEST-MD5, as name:password. users_file names a file with more of them, one a line, which
-  # the server reads when it starts.
+  # the server reads when it starts and at SIGHUP.
   users: []
   users_file: ""
   # File with name:password, with which this server logs in at the quorum ports of a ZooKeeper ensemble that moves to Grove.
@@ -128,6 +131,8 @@ tls:
   # authorities that sign them. The subject of the certificate becomes an identity of the scheme x509.
   client_auth: none
   client_ca: ""
+  # TLS at listen.admin, with the certificate above: off, on, or need, with which its clients need a certificate of client_ca.
+  admin: "off"
   # PEM files with this server's certificate chain and key for connections between members, and the authorities that sign the
   # certificates of all members. Set all three or none. Without them these connections are not encrypted, and any program that
   # reaches listen.peer can act as a member.
@@ -192,8 +197,8 @@ nats:
   # Body of a message: raw (the data), json (data and details), cloudevents (the same as a CloudEvent 1.0), or
   # cloudevents-binary (the data, with the attributes of a CloudEvent as headers).
   body: raw
-  # Data that NATS clients can read: public, that of nodes that everybody may read, or all. Of the other nodes they learn only
-  # what happened to them.
+  # Data that NATS clients can read: public, that of nodes that everybody may read; open, the same even if clients must log
+  # in; or all. Of the other nodes they learn only what happened to them.
   data: public
   # Add the writer to the message of each change, and the previous data for a changed or deleted node. The same on every member.
   details: false

@@ -53,9 +53,21 @@ type Config struct {
 	// goroutines may call it at once. Nil: the node has no plugins.
 	Frontends func(FrontendRequest) MemberFrontends
 
+	// Vitals describes the health of this server to a member that calls Node.VitalsOf. Many goroutines may call it at once, also
+	// before Open has returned. Nil: the answer is empty.
+	Vitals func() []byte
+
 	FixedMembers bool           // refuse reconfigurations
 	ReadOnly     bool           // without a quorum, serve clients that are content with reading
 	Super        []sdk.Identity // who may do everything
+
+	// IsSuper replaces Super, for a list that can change. A connection keeps the answer that it got at its login. The
+	// function must not wait.
+	IsSuper func(sdk.Identity) bool
+
+	// CloseRoot makes "/", /grove and /zookeeper read-only for all but superusers before this node opens a session, unless the
+	// ACL of "/" was ever set.
+	CloseRoot bool
 
 	LoginRequired bool // told in sdk.Status: the frontends let nobody read without a login
 

@@ -46,6 +46,7 @@ type log interface {
 	Link(ctx context.Context, id string) (net.Conn, error)
 	Clients(ctx context.Context, id string) ([]byte, error)
 	Denials(ctx context.Context, id string) ([]byte, error)
+	Vitals(ctx context.Context, id string) ([]byte, error)
 	AskFrontends(ctx context.Context, id string, request []byte) ([]byte, error)
 	LowSpace() bool
 	Written(index uint64) time.Duration
@@ -83,12 +84,13 @@ type Node struct {
 	natsNodes    *natsnodes.Service
 
 	// for operators
-	frontends *frontends.Service
-	control   *control.Controller
-	reconfig  *reconfig.Service
-	levels    *levelRaiser
-	migration *migrate.Service
-	backups   *backup.Service
+	frontends  *frontends.Service
+	control    *control.Controller
+	reconfig   *reconfig.Service
+	levels     *levelRaiser
+	migration  *migrate.Service
+	backups    *backup.Service
+	lastBackup *backup.Last
 
 	chores *chores
 
@@ -109,6 +111,7 @@ func Open(cfg Config) (*Node, error) {
 	ctx, stop := context.WithCancel(context.Background())
 	n := wire(ctx, cfg)
 	n.dir, n.stop = dir, stop
+	n.lastBackup.Load()
 	opened, err := replica.Open(replica.Config{
 		ID: cfg.ID, Listen: cmp.Or(cfg.Peer, ":0"), Listener: cfg.PeerListener, Dir: cfg.Dir, TLS: cfg.PeerTLS,
 		Members: cfg.Members, Join: cfg.Join, Observer: cfg.Observer, GiveUp: cfg.GiveUp, Level: FeatureLevel, Serves: cfg.Serves,
@@ -117,7 +120,7 @@ func Open(cfg Config) (*Node, error) {
 		SegmentSize: cfg.SegmentSize, Disk: cfg.Disk, Now: cfg.Now, Stamp: n.store.ClockRecord, Answer: n.answer, Link: cfg.Link,
 		Clients: n.connections.tellClients, OnShortage: cfg.OnShortage, OnSync: cfg.Timings.Sync, OnSnapshot: cfg.Timings.Snapshot,
 		HeartbeatTimeout: cfg.leaderTimeout, ElectionTimeout: cfg.leaderTimeout, LeaseTimeout: cfg.leaderTimeout,
-		Denials: func() []byte { return encodeDenials(n.door) }, Frontends: n.frontends.Answer,
+		Denials: func() []byte { return encodeDenials(n.door) }, Frontends: n.frontends.Answer, Vitals: cfg.Vitals,
 		OnJoin: n.control.Joined, Logger: cfg.Logger.With("room", "replica"),
 	}, machine{n})
 	if err != nil {
@@ -134,7 +137,7 @@ func Open(cfg Config) (*Node, error) {
 func (n *Node) start(ctx context.Context) {
 	for _, run := range []func(context.Context){
 		n.opener.leases.Run, n.chores.run, n.levels.raiseNewCluster, n.migration.Run, n.reconfig.GiveVotes, n.memory.run,
-		n.backpressure.Run, n.natsNodes.Run,
+		n.backpressure.Run, n.natsNodes.Run, n.lastBackup.Run,
 	} {
 		n.background.Go(func() { run(ctx) })
 	}
@@ -171,6 +174,8 @@ func (n *Node) answer(ctx context.Context, text string) string {
 		n.backpressure.Receive(body, time.Now())
 	case question.FrontendIdentities:
 		return natsnodes.Answer
+	case question.LastBackup:
+		return n.lastBackup.Answer(body)
 	case question.Memory:
 		return n.memory.answer(body)
 	}

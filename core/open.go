@@ -30,6 +30,7 @@ type opener struct {
 	stopwatch   *session.Stopwatch // nil: requests are not timed. The state guards what it says of entries
 	stopped     <-chan struct{}    // closed when the server stops
 
+	root       *rootCloser // nil without Config.CloseRoot
 	plugins    *frontends.Names
 	pending    *pendingOpens
 	turns      chan struct{} // has a token for each session that is being opened, see crowd.go
@@ -81,6 +82,9 @@ func (o *opener) tryOpen(ctx context.Context, login sdk.Login) (sdk.Session, err
 			return nil, sdk.ErrAhead
 		}
 	}
+	if err := o.root.ensureClosed(ctx); err != nil {
+		return nil, err
+	}
 	t := txn.Txn{Kind: txn.Open, Timeout: o.agreed(login.Timeout).Milliseconds()}
 	if login.SessionID == 0 {
 		t.Password = randomPassword()
@@ -92,6 +96,12 @@ func (o *opener) tryOpen(ctx context.Context, login sdk.Login) (sdk.Session, err
 	o.replacePassword(login.SessionID)
 	t.Kind, t.Session, t.Password = txn.Resume, login.SessionID, login.Password
 	return o.propose(ctx, t, &login)
+}
+
+// openAsSuperuser opens a session for the server itself.
+func (o *opener) openAsSuperuser(ctx context.Context) (sdk.Session, error) {
+	t := txn.Txn{Kind: txn.Open, Timeout: o.cfg.MaxTimeout.Milliseconds(), Password: randomPassword()}
+	return o.propose(ctx, t, &sdk.Login{Identities: []sdk.Identity{sdk.Super}})
 }
 
 // isRemoved reports whether this node was a member, and is none now.

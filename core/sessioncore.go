@@ -198,6 +198,9 @@ func (c *sessionCore) Go(f func()) { c.judging.Go(f) }
 
 // Super implements session.Core.
 func (c *sessionCore) Super(identity sdk.Identity) bool {
+	if c.cfg.IsSuper != nil {
+		return c.cfg.IsSuper(identity)
+	}
 	return slices.Contains(c.cfg.Super, identity)
 }
 

@@ -23,7 +23,7 @@ func (n *Node) MemberStates(ctx context.Context) []sdk.MemberState {
 	leader := n.log.Status().Leader
 	states := make([]sdk.MemberState, len(answers))
 	for i, a := range answers {
-		s := sdk.MemberState{LastIndex: a.LastIndex, Behind: a.Behind, Leads: a.ID == leader}
+		s := sdk.MemberState{LastIndex: a.LastIndex, Behind: a.Behind, Leads: a.ID == leader && a.Err == nil}
 		s.Member = sdk.Member{ID: a.ID, Addr: a.Addr, Observer: a.Observer, Clients: a.Serves}
 		if i := slices.IndexFunc(known, func(m sdk.Member) bool { return m.ID == a.ID && m.Clients != "" }); i >= 0 {
 			s.Clients = known[i].Clients

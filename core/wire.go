@@ -53,6 +53,9 @@ func wire(ctx context.Context, cfg Config) *Node {
 		sessions: n.sessions, leases: lease.NewKeeper(n.log, cfg.Tick), turns: make(chan struct{}, maxOpening), stopped: ctx.Done(),
 		stopwatch: newStopwatch(cfg.SlowWrite, n.log, n.leadership, n.logger), pending: newPendingOpens(), plugins: plugins,
 	}
+	if cfg.CloseRoot {
+		n.opener.root = &rootCloser{store: n.store, logger: n.logger, open: n.opener.openAsSuperuser, turn: make(chan struct{}, 1)}
+	}
 	n.natsNodes = natsnodes.New(natsnodes.Config{
 		ID: cfg.ID, Peers: n.log, Store: n.store, Leads: func() bool { return n.leadership.OwnTerm() != 0 }, Open: n.Open, Logger: n.logger,
 	})
@@ -72,7 +75,14 @@ func (n *Node) wireOperators(ctx context.Context, space shortage) {
 		ID: cfg.ID, Ensemble: cfg.Ensemble, MaxData: cfg.MaxData, Log: n.log, Proposer: n.proposer, Store: n.store,
 		OwnTerm: n.leadership.OwnTerm, Shortage: space.stopsFollowing, Logger: n.logger,
 	})
-	n.backups = backup.New(backup.Config{ID: cfg.ID, Log: n.log, Store: n.store, Serves: n.connections.serves})
+	memberIDs := func() (ids []string) {
+		for _, member := range store.Get(n.store, func(s *fsm.State) []sdk.Member { return s.Roster.Members() }) {
+			ids = append(ids, member.ID)
+		}
+		return ids
+	}
+	n.lastBackup = backup.NewLast(backup.LastConfig{ID: cfg.ID, Dir: cfg.Dir, Peers: n.log, Members: memberIDs, Logger: n.logger})
+	n.backups = backup.New(backup.Config{ID: cfg.ID, Log: n.log, Store: n.store, Serves: n.connections.serves, Last: n.lastBackup})
 	n.levels = &levelRaiser{
 		log: n.log, store: n.store, proposer: n.proposer, leadership: n.leadership, running: ctx, founded: make(signal, 1),
 	}
@@ -81,12 +91,7 @@ func (n *Node) wireOperators(ctx context.Context, space shortage) {
 		Ask: func(ctx context.Context, id string, request []byte) ([]byte, error) {
 			return n.log.AskFrontends(ctx, id, request)
 		},
-		Members: func() (ids []string) {
-			for _, member := range store.Get(n.store, func(s *fsm.State) []sdk.Member { return s.Roster.Members() }) {
-				ids = append(ids, member.ID)
-			}
-			return ids
-		},
+		Members: memberIDs,
 	}
 	n.control = control.New(n.store, control.Services{
 		Members: n.reconfig, RaiseLevel: n.levels.raise, Migrate: n.migration.Handle, Backup: n.backups.Handle, Frontends: n.frontends.Handle,

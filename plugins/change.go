@@ -13,6 +13,10 @@ import (
 // ErrUnknown is returned by Restart for a name that no plugin has.
 var ErrUnknown = errors.New("no frontend has this name")
 
+// ErrInForce is in the error of a Reload that has made all its changes, but has found a fault of a plugin that it did not
+// touch.
+var ErrInForce = errors.New("the configuration is in force")
+
 var (
 	errBusy     = errors.New("another restart or reload is under way")
 	errStopping = errors.New("the server is starting or stopping")
@@ -50,6 +54,25 @@ func (s *Supervisor) Restart(name string) error {
 	p.halt()
 	p.start(s.life, s.host)
 	return awaitAll(s.life, []*supervised{p})
+}
+
+// Reconfigure gives a plugin new settings without restarting it; see plugin.Client.Reconfigure for the plugins that can take
+// them. Reload still compares specs with the one that the plugin was started with.
+func (s *Supervisor) Reconfigure(ctx context.Context, name string, settings []byte) error {
+	p := find(s.list(), name)
+	if p == nil {
+		return ErrUnknown
+	}
+	program, ok := p.frontend.(interface {
+		Reconfigure(ctx context.Context, settings []byte) error
+	})
+	if !ok {
+		return errors.ErrUnsupported
+	}
+	if err := program.Reconfigure(ctx, settings); err != nil {
+		return p.secrets.hideError(err)
+	}
+	return nil
 }
 
 // Changes names the plugins that a reload has started, restarted and stopped.
@@ -102,11 +125,11 @@ func checkUnchanged(plugins []*supervised) error {
 	for _, p := range plugins {
 		if program, ok := p.frontend.(checker); ok && p.spec.SHA256 != "" {
 			if err := program.CheckFile(); err != nil {
-				return fmt.Errorf("the configuration is in force, but %s could not start again: %w", p.spec.Name, err)
+				return fmt.Errorf("%w, but %s could not start again: %w", ErrInForce, p.spec.Name, err)
 			}
 		}
 		if state := p.state(); state.State == CrashLoop {
-			return fmt.Errorf("the configuration is in force, but %s is in a crash loop: %s", p.spec.Name, state.LastError)
+			return fmt.Errorf("%w, but %s is in a crash loop: %s", ErrInForce, p.spec.Name, state.LastError)
 		}
 	}
 	return nil

@@ -9,6 +9,17 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
+// Reported returns the metrics that each plugin has last reported itself, by the plugin's name. They must not be changed.
+func (s *Supervisor) Reported() map[string][]sdk.Metric {
+	reported := make(map[string][]sdk.Metric)
+	for _, p := range s.list() {
+		if meter, ok := p.frontend.(sdk.Meter); ok {
+			reported[p.spec.Name] = meter.Metrics()
+		}
+	}
+	return reported
+}
+
 // ownMetrics exports the metrics that the plugins report themselves; see sdk.Meter.
 type ownMetrics struct{ supervisor *Supervisor }
 

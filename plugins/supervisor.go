@@ -14,7 +14,8 @@ import (
 
 // Supervisor runs the plugins of a node. It is run once.
 type Supervisor struct {
-	log *slog.Logger // of the plugins, which say themselves what room they speak from
+	log     *slog.Logger  // of the plugins, which say themselves what room they speak from
+	started chan struct{} // see Started
 
 	changing sync.Mutex      // guards life and host, and is held while plugins are started or stopped
 	life     context.Context // of Run; nil before it
@@ -27,7 +28,7 @@ type Supervisor struct {
 // New returns a supervisor that has nothing to do yet. Its metrics are registered with metrics, unless that is nil;
 // a registry takes those of one supervisor.
 func New(log *slog.Logger, metrics prometheus.Registerer) *Supervisor {
-	s := &Supervisor{log: log}
+	s := &Supervisor{log: log, started: make(chan struct{})}
 	if metrics != nil {
 		metrics.MustRegister(s, ownMetrics{s})
 	}
@@ -43,6 +44,17 @@ func (s *Supervisor) Run(ctx context.Context, host sdk.Host, specs []Spec) error
 	}
 	s.run(ctx, host, plugins)
 	return nil
+}
+
+// Started returns a channel that is closed when Run has begun to start the plugins, and accepts changes.
+func (s *Supervisor) Started() <-chan struct{} { return s.started }
+
+// Specs returns the specs of the current plugins.
+func (s *Supervisor) Specs() (specs []Spec) {
+	for _, p := range s.list() {
+		specs = append(specs, p.spec)
+	}
+	return specs
 }
 
 // prepare checks all specs before anything is started.
@@ -73,6 +85,7 @@ func (s *Supervisor) run(ctx context.Context, host sdk.Host, plugins []*supervis
 	}
 	s.setPlugins(plugins)
 	s.changing.Unlock()
+	close(s.started)
 
 	<-ctx.Done()
 	s.changing.Lock()

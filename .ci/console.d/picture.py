@@ -11,9 +11,10 @@ import tempfile
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 
-from browse import Api, Page, server
+from grove_api import Api, server
+from page import Page
 
-WIDTH, HEIGHT = 1100, 670
+WIDTH, HEIGHT = 1100, 720
 MAX_BYTES = 120_000  # every new picture stays in the repository's history
 NODE = "/config/checkout"
 INSTANCES = {"/services/checkout/host-1": "10.0.0.11:8080", "/services/checkout/host-2": "10.0.0.12:8080"}
@@ -58,7 +59,7 @@ def show(page: Page) -> None:
         page.sees(".row[aria-selected=true]", path.rpartition("/")[2])
     page.open(NODE)
     page.sees(".history", "digest:bob")
-    page.click_last("Compare with now", ".history")
+    page.click("Compare with now", ".history", -1)
     page.sees(".diff .deleted", "db1")
     page.browser.execute_script("for (const one of document.querySelectorAll('main, main *')) one.scrollTop = 0")
     bottom = page.browser.execute_script("return document.querySelector('.diff .deleted').getBoundingClientRect().bottom")
@@ -69,12 +70,13 @@ def main() -> None:
     grove, module, pictures = sys.argv[1], sys.argv[2], pathlib.Path(sys.argv[3])
     with ExitStack() as stack:
         folder = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory()))
-        api = Api(stack.enter_context(server(grove, folder)), grove)
+        api = stack.enter_context(server(grove, folder / "server"))
         configure(api, module)
         for path, address in INSTANCES.items():
             stack.enter_context(instance(api, path, address))
-        page = Page(api.url, folder, pictures)
+        page = Page(folder, pictures)
         stack.callback(page.browser.quit)
+        page.load(api.url)
         show(page)
         page.picture("console")
     size = (pictures / "console.png").stat().st_size

@@ -1,6 +1,6 @@
 #!/bin/sh
-# Stops the service when the package is removed, and not when it is upgraded. The data in /var/lib/grove stays.
+# Stops the service and the backup timer when the package is removed, and not when it is upgraded.
 set -e
 case ${1:-} in
-0 | remove) [ ! -d /run/systemd/system ] || systemctl --quiet disable --now grove ;;
+0 | remove) [ ! -d /run/systemd/system ] || systemctl --quiet disable --now grove-backup.timer grove ;;
 esac

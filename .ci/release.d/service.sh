@@ -33,6 +33,8 @@ install -m 640 -g grove key.pem certificate.pem /etc/grove/
 cat >/etc/grove/koanf.yaml <<'YAML'
 listen: {zookeeper: off, zookeeper_tls: "10.0.0.1:2281"}
 tls: {certificate: /etc/grove/certificate.pem, key: /etc/grove/key.pem}
+auth: {super: ["digest:super:lK75jTNcA+U9vtVEw5vB51mj/w4="]}
+log: {audit: /var/log/grove/audit.log}
 YAML
 systemctl start grove
 ready
@@ -42,8 +44,26 @@ said active systemctl is-active grove
 systemctl restart grove
 ready
 said 'Hello from a package' grove --server 10.0.0.1:2281 --tls-ca ca.pem get /greeting
+said 1 grep -c /greeting /var/log/grove/audit.log
+said 'complete -o default -F __start_grove grove' bash -c '. /usr/share/bash-completion/completions/grove && complete -p grove'
+
+# The backup service deletes an old backup only after a good one, and no file of another name.
+touch -d '20 days ago' /var/backups/grove/{2020-01-01T030000,keep}.grove
+if systemctl start grove-backup; then echo 'FAILED: a backup without a login has succeeded'; exit 1; fi
+[ -e /var/backups/grove/2020-01-01T030000.grove ] || { echo 'FAILED: a failed backup has deleted an old one'; exit 1; }
+echo super:secret >/etc/grove/backup.login
+install -m 644 ca.pem /etc/grove/
+echo 'FLAGS=--auth @/etc/grove/backup.login --server 10.0.0.1:2281 --tls-ca /etc/grove/ca.pem' >/etc/grove/backup.env
+systemctl start grove-backup || { journalctl -u grove-backup --no-pager | tail -n 20; exit 1; }
+said /var/backups/grove/keep.grove find /var/backups/grove -type f -mtime +1
+grove backup verify /var/backups/grove/2*.grove
+systemctl enable --now grove-backup.timer
+
 cp /etc/grove/koanf.yaml /run/koanf.yaml
 dpkg -P grove
+said not-found systemctl show --value -p LoadState grove
+said inactive systemctl show --value -p ActiveState grove-backup.timer
+ls /var/log/grove/audit.log /var/backups/grove/2*.grove
 [ -d /var/lib/grove/wal ] || { echo 'FAILED: the data went with the package'; exit 1; }
 
 # The .rpm package continues with the data. This system's rpm knows nothing of Debian's packages, hence --nodeps.
@@ -58,7 +78,7 @@ rpm --erase grove
 [ -d /var/lib/grove/wal ] || { echo 'FAILED: the data went with the .rpm package'; exit 1; }
 
 # The unit of examples/systemd, with a key that only root can read.
-rm -r /var/lib/grove
+rm -r /var/lib/grove /var/log/grove
 dpkg-deb --fsys-tarfile /run/in/grove.deb | tar -xO ./usr/bin/grove >/usr/local/bin/grove
 chmod 755 /usr/local/bin/grove
 hash -r
@@ -69,6 +89,7 @@ install -m 600 key.pem /etc/grove/
 cat >/etc/grove/koanf.yaml <<'YAML'
 listen: {zookeeper: off, zookeeper_tls: "10.0.0.1:2281"}
 tls: {certificate: /etc/grove/certificate.pem, key: /run/credentials/grove.service/key.pem}
+log: {audit: /var/log/grove/audit.log}
 YAML
 install -m 644 /run/in/grove.service /etc/systemd/system/
 printf '[Service]\nLoadCredential=key.pem:/etc/grove/key.pem\n' >/etc/systemd/system/grove.service.d/key.conf
@@ -76,4 +97,6 @@ systemctl daemon-reload
 systemctl start grove
 ready
 said /greeting grove --server 10.0.0.1:2281 --tls-ca ca.pem create /greeting 'Hello from a service'
+systemctl stop grove # it writes the rest of the audit log
+said 1 grep -c /greeting /var/log/grove/audit.log
 echo 'the service works'

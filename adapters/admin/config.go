@@ -41,13 +41,17 @@ type Config struct {
 	// ClusterDenials answers /validators/denials/cluster for a login, which may be empty; nil: there is no such page.
 	ClusterDenials func(ctx context.Context, user, password string) sdk.ClusterDenials
 
+	// Vitals returns what the members say about their health, shown as JSON in /vitals; nil: there is no such page.
+	Vitals func(ctx context.Context) any
+
 	Commands Commands // /commands; nil: there are none
 
 	// Top counts for a while what clients do, for /top; nil: there is no such page. With paths it counts requests by path,
 	// too.
 	Top func(ctx context.Context, during time.Duration, paths bool) any
 
-	Super func(user, password string) bool // the login may see /feed and the paths of /top; nil: no login may
+	Super  func(user, password string) bool // the login may see /feed and the paths of /top; nil: no login may
+	Logins sdk.LoginGuard                   // logs, counts and slows down failed logins; nil: nothing does
 
 	Logger *slog.Logger // slog.Default
 }

@@ -5,6 +5,7 @@
 //	                      with ?vote also 503 while the node has no vote
 //	/metrics              metrics for Prometheus
 //	/status               state of the node, the members of its cluster, and its frontends, as JSON
+//	/vitals               what each running member says about its health, as JSON, for "grove doctor"
 //	/validators           the rules and their counters on this node, as JSON
 //	/validators/denials   the last writes that this node refused, the newest last, as JSON
 //	/validators/denials/cluster   those of all members, with the reasons that the login may see

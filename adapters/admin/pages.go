@@ -21,6 +21,9 @@ func (s *Server) pages(host sdk.Host) http.Handler {
 	mux.HandleFunc("GET /readyz", ready(host))
 	mux.Handle("GET /metrics", promhttp.HandlerFor(s.cfg.Metrics, promhttp.HandlerOpts{}))
 	mux.HandleFunc("GET /status", s.status(host))
+	if s.cfg.Vitals != nil {
+		mux.HandleFunc("GET /vitals", func(w http.ResponseWriter, r *http.Request) { s.show(w, s.cfg.Vitals(r.Context())) })
+	}
 	mux.HandleFunc("GET /validators", func(w http.ResponseWriter, _ *http.Request) {
 		s.show(w, s.cfg.Validators())
 	})

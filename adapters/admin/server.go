@@ -58,7 +58,8 @@ func (s *Server) Serve(ctx context.Context, host sdk.Host) error {
 		return fmt.Errorf("admin: %w", err)
 	}
 	server := &http.Server{
-		Handler:           s.pages(host),
+		Handler:           s.guardLogins(s.pages(host)),
+		ConnState:         s.reportCertificate,
 		ReadHeaderTimeout: headerTimeout,
 		ReadTimeout:       readTimeout,
 		WriteTimeout:      writeTimeout,

@@ -37,11 +37,14 @@ func (c *call) read(limit int64) ([]byte, error) {
 func (c *call) takeTime() { _ = http.NewResponseController(c.w).SetReadDeadline(time.Time{}) }
 
 // decode reads the body, a JSON object, into a struct.
-func (c *call) decode(into any) error {
+func (c *call) decode(into any) error { return c.decodeUpTo(c.bodyLimit(), into) }
+
+// decodeUpTo decodes a body of at most so many bytes.
+func (c *call) decodeUpTo(limit int64, into any) error {
 	if kind, _, err := mime.ParseMediaType(c.r.Header.Get("Content-Type")); err != nil || kind != "application/json" {
 		return &failure{http.StatusUnsupportedMediaType, "UnsupportedMediaType", "the request needs the header Content-Type: application/json"}
 	}
-	body, err := c.read(c.bodyLimit())
+	body, err := c.read(limit)
 	if err != nil {
 		return err
 	}

@@ -115,6 +115,8 @@ func (c *call) parameters(names ...string) error {
 	}
 	for name, values := range c.query {
 		switch {
+		case len(names) == 0:
+			return bad("the parameter %q is not known here; this request has no parameters in its address", name)
 		case !slices.Contains(names, name):
 			return bad("the parameter %q is not known here; known are: %s", name, strings.Join(names, ", "))
 		case len(values) > 1 && name != "pattern":

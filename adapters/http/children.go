@@ -17,7 +17,7 @@ type children struct {
 	Path     string   `json:"path"`
 	Stat     stat     `json:"stat"`
 	Children []string `json:"children"`
-	Stats    []*stat  `json:"stats,omitempty"` // of each child; null for one that has been deleted meanwhile
+	Stats    []*stat  `json:"stats,omitempty"` // of each child; null for one that is private or was deleted meanwhile
 	Next     string   `json:"next,omitempty"`  // what the next request has as after; "" after the last page
 }
 
@@ -105,7 +105,7 @@ func (c *call) getChildNodes(path string, withStats bool) (any, error) {
 	return page, nil
 }
 
-// statsOf are the Stats of children.
+// statsOf returns the Stats of children, and nil for those that the caller cannot read.
 func (c *call) statsOf(parent string, names []string) ([]*stat, error) {
 	stats := make([]*stat, len(names))
 	err := c.as(func(s *caller) error {
@@ -117,7 +117,7 @@ func (c *call) statsOf(parent string, names []string) ([]*stat, error) {
 			case m.Code == sdk.OK:
 				one := statOf(&m.Result.Stat)
 				stats[i] = &one
-			case m.Code != sdk.CodeNoNode:
+			case m.Code != sdk.CodeNoNode && m.Code != sdk.CodeNoAuth:
 				return answered(m.Code, sdk.JoinPath(parent, name))
 			}
 		}

@@ -26,6 +26,7 @@ const (
 	maxWatches    = 256         // requests for changes at a time
 	maxWaits      = 1024        // requests for locks at a time
 	maxSnapshots  = 2           // requests for snapshots at a time
+	maxImports    = 2           // requests for imports at a time, each of which holds its file while it waits
 	maxCallers    = 1024        // sessions at a time
 	maxPerAddress = 60          // of them from one address
 )
@@ -43,6 +44,9 @@ type Config struct {
 	Subject func(rawSubject []byte) string
 	// Login returns the identities that a user and a password prove, beside that of the scheme digest.
 	Login func(user, password string) []sdk.Identity
+	// Edition returns a number that changes when users or superusers do. Requests do not share sessions across a change.
+	Edition func() uint64
+	Logins  sdk.LoginGuard // logs, counts and slows down failed logins
 
 	MaxData       int  // longest path and data of a write, in bytes; wire.DefaultFrameLimit
 	ShowAddresses bool // show the addresses of clients to every caller; otherwise only to super
@@ -53,6 +57,13 @@ type Config struct {
 	// ClusterDenials is used instead of Denials: it lists those of all members, with the reasons that a caller may see. The
 	// caller has these identities, and that of the scheme digest for the user and the password, which may be empty.
 	ClusterDenials func(ctx context.Context, who []sdk.Identity, user, password string) sdk.ClusterDenials
+
+	Subtrees  Subtrees             // nil: no export, import and copy
+	Rules     Rules                // nil: rules can only be listed
+	Counters  func() Counters      // what this server has done since its start
+	Frontends func(super bool) any // lists the plugin processes, shown as JSON; only super may see their messages
+
+	Doctor Doctor // nil: /v1/doctor is not implemented, and /v1/members has no versions and disks
 
 	Logger *slog.Logger // slog.Default
 }
@@ -68,6 +79,12 @@ func (c Config) withDefaults() Config {
 	}
 	if c.Validators == nil {
 		c.Validators = func(bool) any { return []any{} }
+	}
+	if c.Counters == nil {
+		c.Counters = func() Counters { return Counters{} }
+	}
+	if c.Frontends == nil {
+		c.Frontends = func(bool) any { return []any{} }
 	}
 	if c.Denials == nil {
 		c.Denials = func() []sdk.Denial { return nil }

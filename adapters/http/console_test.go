@@ -32,7 +32,7 @@ func TestConsole(t *testing.T) {
 	if err != nil || len(list) < 5 {
 		t.Fatal(list, err)
 	}
-	reference := regexp.MustCompile(`(?:from "\.|(?:src|href)="/console)/([^"]+)"`)
+	reference := regexp.MustCompile(`(?:from "\.|(?:src|href)="console)/([^"]+)"`)
 	for _, name := range list {
 		if got := get("/console/" + name); got.status != 200 || got.header.Get("Content-Type") == "" {
 			t.Errorf("%s: %+v", name, got)
@@ -45,6 +45,9 @@ func TestConsole(t *testing.T) {
 			if _, err := fs.Stat(files, string(found[1])); err != nil {
 				t.Errorf("%s refers to %s", name, found[1])
 			}
+		}
+		if regexp.MustCompile("(?:src=|href=|fetch\\()[\"`]/").Match(text) {
+			t.Errorf("%s has an absolute address, which is wrong behind a proxy", name)
 		}
 		if strings.Contains(string(text), "innerHTML") {
 			t.Errorf("%s makes markup of text", name)

@@ -24,6 +24,11 @@
 // Package internal/lock has the locks and elections. A request that waits leaves watches on the shared session, whose
 // goroutine wakes it. The server never renews a lease itself.
 //
+// # Tasks
+//
+// Export, import, copy and the work on rules share their code with commands. The program hands it over as [Subtrees] and
+// [Rules], which get a [Caller] with the identities of the request. One such task runs at a time.
+//
 // # Browsers
 //
 // A page of another site must not use the login, the certificate or the network of a visitor. The server refuses requests

@@ -15,21 +15,36 @@ import (
 // server, and its pages then count as pages of this server.
 func (s *Server) checkHost(r *http.Request) error {
 	if r.TLS == nil && !s.isNamed(name(r.Host)) { // with TLS, the name has to be in the certificate
-		return &failure{http.StatusMisdirectedRequest, "UnknownHost", fmt.Sprintf(
-			"the request is for the host %q, which this server does not know as its own name; http.hosts lists such names", name(r.Host))}
+		return unknownHost(name(r.Host))
 	}
 	return nil
 }
 
-// checkOrigin refuses requests that a browser has sent for a page of another site.
-func checkOrigin(r *http.Request) error {
-	if origin := r.Header.Get("Origin"); origin != "" {
-		if u, err := url.Parse(origin); err != nil || u.Host != r.Host {
-			return errForeign
-		}
-	}
-	if site := r.Header.Get("Sec-Fetch-Site"); site != "" && site != "same-origin" && site != "none" {
+func unknownHost(host string) error {
+	return &failure{http.StatusMisdirectedRequest, "UnknownHost", fmt.Sprintf(
+		"the request is for the host %q, which this server does not know as its own name; http.hosts lists such names", host)}
+}
+
+// consoleHeader marks the requests of the console. A page of another site cannot send it without asking first, and the
+// server never allows that.
+const consoleHeader = "Grove-Console"
+
+// checkOrigin refuses requests that a browser has sent for a page of another site. Behind a proxy the header Host may differ
+// from the address of the page. Then the browser must confirm that the page is of this site, with Sec-Fetch-Site, which it
+// sends only to secure addresses, or by sending consoleHeader.
+func (s *Server) checkOrigin(r *http.Request) error {
+	site, origin := r.Header.Get("Sec-Fetch-Site"), r.Header.Get("Origin")
+	if site != "" && site != "same-origin" && site != "none" {
 		return errForeign
+	}
+	page, err := url.Parse(origin)
+	switch {
+	case origin == "" || err == nil && page.Host == r.Host:
+		return nil
+	case err != nil || page.Host == "" || site != "same-origin" && r.Header.Get(consoleHeader) == "":
+		return errForeign
+	case page.Scheme != "https" && !s.isNamed(page.Hostname()): // the proxy has hidden the name from checkHost
+		return unknownHost(page.Hostname())
 	}
 	return nil
 }
@@ -52,11 +67,15 @@ type login struct {
 	subject        string // of the client certificate; "" for none
 	basic          bool   // with a user and a password
 	user, password string
+	edition        uint64 // see Config.Edition
 }
 
 // loginOf reads who has sent a request.
 func (s *Server) loginOf(r *http.Request) (login, error) {
 	l := login{address: name(r.RemoteAddr)}
+	if s.cfg.Edition != nil {
+		l.edition = s.cfg.Edition()
+	}
 	if r.TLS != nil && len(r.TLS.VerifiedChains) > 0 {
 		l.subject = s.cfg.Subject(r.TLS.VerifiedChains[0][0].RawSubject)
 	}

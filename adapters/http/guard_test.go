@@ -91,3 +91,25 @@ func TestManyCallers(t *testing.T) {
 	}
 	a.as("u1", "x").ask("GET", "/v1/whoami", "", nil)
 }
+
+// TestBehindProxy: a proxy changes the header Host. The console's own requests pass, and those of other sites do not.
+func TestBehindProxy(t *testing.T) {
+	a := serve(t, open(t, core.Config{}), http.Config{Hosts: []string{"grove.example"}})
+	for _, test := range []struct {
+		origin, site, console string
+		status                int
+	}{
+		{"https://grove.example:8443", "same-origin", "", 200},
+		{"https://other.example", "same-origin", "1", 200},
+		{"http://grove.example:8080", "", "1", 200},
+		{"http://grove.example:8080", "", "", 403},
+		{"https://grove.example:8443", "same-site", "1", 403},
+		{"http://rebound.example", "", "1", 421},
+		{"null", "same-origin", "1", 403},
+	} {
+		page := a.with("Origin", test.origin).with("Sec-Fetch-Site", test.site).with("Grove-Console", test.console)
+		if got := page.send("PUT", "/v1/node", `{"path":"/a","create":true}`); got.status != test.status {
+			t.Errorf("%+v: %d %s", test, got.status, got.text)
+		}
+	}
+}

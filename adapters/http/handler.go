@@ -46,12 +46,23 @@ var routes = []route{
 	{http.MethodGet, "/v1/version", (*call).getVersion},
 	{http.MethodGet, "/v1/diff", (*call).getDiff},
 	{http.MethodPost, "/v1/rollback", (*call).rollBack},
+	{http.MethodGet, "/v1/search", (*call).search},
+	{http.MethodGet, "/v1/export", (*call).exportTree},
+	{http.MethodPost, importPath, (*call).importTree},
+	{http.MethodPost, "/v1/copy", (*call).copyTree},
+	{http.MethodGet, "/v1/locks", (*call).getLocks},
+	{http.MethodGet, "/v1/counters", (*call).getCounters},
+	{http.MethodGet, "/v1/frontends", (*call).getFrontends},
 	{http.MethodGet, "/v1/sessions", (*call).getSessions},
 	{http.MethodDelete, "/v1/sessions", (*call).endSession},
 	{http.MethodGet, "/v1/watches", (*call).getWatches},
 	{http.MethodGet, "/v1/validators", (*call).getValidators},
+	{http.MethodPost, "/v1/validators", (*call).installRule},
+	{http.MethodPut, "/v1/validators", (*call).changeRule},
+	{http.MethodPost, "/v1/validators/try", (*call).tryRule},
 	{http.MethodGet, "/v1/denials", (*call).getDenials},
 	{http.MethodGet, "/v1/members", (*call).getMembers},
+	{http.MethodGet, "/v1/doctor", (*call).getDoctor},
 	{http.MethodGet, "/v1/status", (*call).getStatus},
 	{http.MethodGet, "/v1/whoami", (*call).whoAmI},
 	{http.MethodGet, "/v1/openapi.json", (*call).describe},
@@ -85,7 +96,7 @@ func (c *call) serve() error {
 	if c.sendConsole() {
 		return nil
 	}
-	if err := checkOrigin(c.r); err != nil {
+	if err := c.checkOrigin(c.r); err != nil {
 		return err
 	}
 	var methods []string
@@ -111,7 +122,7 @@ func (c *call) take(route route) (err error) {
 		return err
 	}
 	c.who = c.identities(&c.login)
-	if err := c.admit(&c.login, c.who); err != nil {
+	if err := c.guardLogin(c.admit(&c.login, c.who)); err != nil {
 		return err
 	}
 	if err := refuseConditionHeaders(c.r); err != nil {
@@ -121,6 +132,8 @@ func (c *call) take(route route) (err error) {
 	switch {
 	case route.path == snapshotPath:
 		places = c.snapshots
+	case route.path == importPath:
+		places = c.imports
 	case sendsEvents(route.path):
 		places = c.watches
 	case route.method == http.MethodPost && (route.path == lockPath || route.path == electionPath):

@@ -20,6 +20,10 @@ type member struct {
 	Behind    uint64 `json:"behind"`     // entries of the log that it lacks
 	Waits     bool   `json:"waits"`      // for its vote
 	Problem   string `json:"problem,omitempty"`
+
+	UpToDate bool    `json:"up_to_date"` // it has answered, takes part, and has the whole log
+	Version  string  `json:"version"`    // "" if it is not known
+	DiskFree *uint64 `json:"disk_free_bytes,omitempty"`
 }
 
 func (c *call) getMembers() (any, error) {
@@ -33,11 +37,19 @@ func (c *call) getMembers() (any, error) {
 	if !ok {
 		return nil, answered(sdk.CodeUnimplemented, "")
 	}
+	var vitals map[string]Vitals
+	if c.cfg.Doctor != nil {
+		vitals = c.cfg.Doctor.Vitals(c.ctx)
+	}
 	members := []member{}
 	for _, m := range surveyor.MemberStates(c.ctx) {
+		var v Vitals
+		if m.Problem == "" { // otherwise the vitals are from before the failure
+			v = vitals[m.ID]
+		}
 		members = append(members, member{
 			ID: m.ID, Peer: m.Addr, Clients: m.Clients, Observer: m.Observer, Leader: m.Leads, LastIndex: m.LastIndex, Behind: m.Behind,
-			Waits: m.Waits, Problem: m.Problem,
+			Waits: m.Waits, Problem: m.Problem, UpToDate: m.Problem == "" && m.Behind == 0, Version: v.Version, DiskFree: v.DiskFree,
 		})
 	}
 	return map[string]any{"members": members}, nil
@@ -66,15 +78,6 @@ func (c *call) getStatus() (any, error) {
 		s.NodeID, s.Role, s.Leader, s.Serving, s.Why, append([]string{}, s.Warnings...), s.Zxid, s.Nodes, s.Ephemerals, s.DataSize,
 		s.Sessions, s.Watches,
 	}, err
-}
-
-// whoAmI answers with the identities of the caller.
-func (c *call) whoAmI() (any, error) {
-	if err := c.parameters(); err != nil {
-		return nil, err
-	}
-	m, err := c.do(sdk.Op{Kind: sdk.OpWhoAmI})
-	return map[string]any{"who": names(m.Result.Who), "super": sdk.IsSuper(m.Result.Who)}, err
 }
 
 //go:embed openapi.json

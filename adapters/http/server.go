@@ -25,7 +25,9 @@ type Server struct {
 	watches   chan struct{} // one for each request for changes
 	waits     chan struct{} // one for each request for a lock, so that those that wait leave room for renewals and releases
 	snapshots chan struct{} // one for each request for a snapshot
+	imports   chan struct{} // one for each request for an import
 	listing   chan struct{} // the request that lists sessions has the only place
+	working   chan struct{} // likewise the request that copies a subtree or tries a rule
 
 	mu    sync.Mutex // guards where
 	where string     // what it listens on; "" for not (any more)
@@ -37,7 +39,8 @@ func New(cfg Config) *Server {
 	return &Server{
 		cfg: cfg, log: cfg.Logger.With("room", "adapters/http"),
 		requests: make(chan struct{}, maxRequests), watches: make(chan struct{}, maxWatches),
-		waits: make(chan struct{}, maxWaits), snapshots: make(chan struct{}, maxSnapshots), listing: make(chan struct{}, 1),
+		waits: make(chan struct{}, maxWaits), snapshots: make(chan struct{}, maxSnapshots),
+		imports: make(chan struct{}, maxImports), listing: make(chan struct{}, 1), working: make(chan struct{}, 1),
 	}
 }
 
@@ -70,6 +73,7 @@ func (s *Server) Serve(ctx context.Context, host sdk.Host) error {
 	server := &http.Server{
 		Handler:           s.handler(host, callers, stopping),
 		TLSConfig:         s.cfg.TLS,
+		ConnState:         s.reportCertificate,
 		ReadHeaderTimeout: headerTimeout,
 		ReadTimeout:       readTimeout,
 		WriteTimeout:      answerTimeout + writeTimeout,

@@ -50,7 +50,7 @@ func (f *Frontend) embed(ctx context.Context, member *cluster.Member) (_ *broker
 	if member != nil {
 		server, b.cluster, err = member.Start(ctx, f.settings.Listen)
 	} else {
-		server, err = embedded.Start(f.settings.embeddedConfig(), f.log, nil)
+		server, err = embedded.Start(f.serverConfig(), f.log, nil)
 	}
 	if err != nil {
 		return nil, err

@@ -35,6 +35,8 @@ var (
 type Frontend struct {
 	settings   Settings
 	filter     publisher.Filter    // set by Configure
+	access     *embedded.Access    // set by Configure; nil with an external server
+	guard      sdk.LoginGuard      // see GuardLogins
 	visibility message.Visibility  // set by Serve
 	log        *slog.Logger        // set by Serve
 	own        *treeclient.OwnHost // for the adapters' own nodes; set by Serve
@@ -78,6 +80,11 @@ func (f *Frontend) Name() string { return "nats" }
 func (f *Frontend) Configure(settings []byte) (err error) {
 	if f.settings, err = parseSettings(settings); err != nil {
 		return err
+	}
+	if f.settings.URL == "" {
+		if f.access, err = embedded.NewAccess(f.settings.embeddedConfig()); err != nil {
+			return err
+		}
 	}
 	f.filter, err = publisher.ParseFilter(f.settings.Paths, f.settings.Kinds)
 	return err
@@ -137,6 +144,8 @@ func (f *Frontend) Serve(ctx context.Context, host sdk.Host) error {
 			return nil
 		case errors.Is(err, embedded.ErrStalled):
 			f.log.Warn("the embedded NATS server is restarted, because it does not store messages", "error", err)
+		case errors.Is(err, errOutdated):
+			f.log.Info("the embedded NATS server is restarted", "reason", err)
 		case cluster.IsRepair(err):
 			f.log.Warn("the embedded NATS server is restarted, and fetches a broken copy from the other members", "reason", err)
 		case cluster.IsJoin(err):
@@ -159,6 +168,8 @@ func (f *Frontend) serve(ctx context.Context, host sdk.Host, member *cluster.Mem
 		ctx, stopWatching = member.Watch(ctx, b.cluster, f.stallDetector())
 		defer stopWatching()
 	}
+	ctx, stopWaiting := b.untilOutdated(ctx)
+	defer stopWaiting()
 	stopService, err := f.startService(ctx, host, b.serviceConn)
 	if err != nil {
 		return err

@@ -82,8 +82,5 @@ func (s Settings) checkLogin() error {
 			return fmt.Errorf("%s: %w", file.key, err)
 		}
 	}
-	if s.URL != "" {
-		return nil
-	}
-	return s.embeddedConfig().CheckUsers()
+	return nil
 }

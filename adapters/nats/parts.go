@@ -25,6 +25,12 @@ func (s Settings) embeddedConfig() embedded.Config {
 	}
 }
 
+func (f *Frontend) serverConfig() embedded.Config {
+	c := f.settings.embeddedConfig()
+	c.Access, c.Guard = f.access, f.guard
+	return c
+}
+
 func (s Settings) disk() embedded.Disk {
 	return embedded.Disk{Dir: s.StoreDir, MaxBytes: s.MaxBytes, MinFree: s.MinFree}
 }
@@ -43,8 +49,11 @@ func (s Settings) signer(clustered bool) (message.Signer, error) {
 // visibility returns which data NATS clients may read. By default they see no more than a client of the Grove server
 // that has not logged in.
 func (s Settings) visibility(ctx context.Context, host sdk.Host) (message.Visibility, error) {
-	if s.Data == dataAll {
+	switch s.Data {
+	case dataAll:
 		return message.ShowAll, nil
+	case dataOpen:
+		return message.ShowPublic, nil
 	}
 	status, err := treeclient.AwaitStatus(ctx, host)
 	if err != nil || status.LoginRequired {
@@ -60,7 +69,7 @@ func (f *Frontend) stallDetector() embedded.StallDetector {
 func (f *Frontend) clusterConfig(host sdk.Host) cluster.Config {
 	s := f.settings
 	return cluster.Config{
-		Host: host, Server: s.embeddedConfig(), Relay: s.Relay, Form: s.Form, TreeDir: s.treeDir(), Report: f.report, Log: f.log,
+		Host: host, Server: f.serverConfig(), Relay: s.Relay, Form: s.Form, TreeDir: s.treeDir(), Report: f.report, Log: f.log,
 	}
 }
 

@@ -30,7 +30,7 @@ type Settings struct {
 
 	JetStream bool     `json:"jetstream"` // false: plain NATS, without a stream
 	Body      string   `json:"body"`      // raw, json, cloudevents or cloudevents-binary
-	Data      string   `json:"data"`      // public: only that of nodes that everybody may read; or all
+	Data      string   `json:"data"`      // public: only that of nodes that everybody may read; open: the same, even if a login is required; or all
 	Details   bool     `json:"details"`   // add the writer and the previous data, which the server keeps with feed.details
 	Paths     []string `json:"paths"`     // patterns, of which one must fit; none: every path
 	Kinds     []string `json:"kinds"`     // created, changed, deleted, acl; none: all of them
@@ -56,6 +56,7 @@ type Settings struct {
 // The values of Settings.Data.
 const (
 	dataPublic = "public"
+	dataOpen   = "open"
 	dataAll    = "all"
 )
 
@@ -83,8 +84,8 @@ func (s Settings) check() error {
 		return errors.New("store_dir: must be set when url is not")
 	case !slices.Contains(message.Bodies, s.Body):
 		return fmt.Errorf("body: %q is none of %s", s.Body, strings.Join(message.Bodies, ", "))
-	case s.Data != dataPublic && s.Data != dataAll:
-		return fmt.Errorf("data: %q is neither %s nor %s", s.Data, dataPublic, dataAll)
+	case s.Data != dataPublic && s.Data != dataOpen && s.Data != dataAll:
+		return fmt.Errorf("data: %q is none of %s, %s, %s", s.Data, dataPublic, dataOpen, dataAll)
 	case s.Stream == "" || strings.ContainsAny(s.Stream, " .*>/\\\t\r\n"):
 		return fmt.Errorf("stream: %q cannot be the name of a stream", s.Stream)
 	case strings.ContainsAny(s.Cluster, " \t\r\n"):

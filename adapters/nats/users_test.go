@@ -10,6 +10,8 @@ import (
 	"time"
 
 	client "github.com/nats-io/nats.go"
+	"github.com/nats-io/nkeys"
+	"golang.org/x/crypto/bcrypt"
 
 	"github.com/grove-coordination/grove/adapters/nats"
 	"github.com/grove-coordination/grove/core/feed"
@@ -146,5 +148,69 @@ func TestUsersThatCannotBeRead(t *testing.T) {
 		} else if strings.Contains(err.Error(), "secret") || strings.Contains(err.Error(), "\n") {
 			t.Errorf("%v", err)
 		}
+	}
+}
+
+// The adapter checks logins itself, so each kind of user of nats-server must work, and nothing else.
+func TestKindsOfUsers(t *testing.T) {
+	newKey := func() (string, nkeys.KeyPair) {
+		pair, err := nkeys.CreateUser()
+		if err != nil {
+			t.Fatal(err)
+		}
+		public, _ := pair.PublicKey()
+		return public, pair
+	}
+	known, knownPair := newKey()
+	unknown, unknownPair := newKey()
+	hash, err := bcrypt.GenerateFromPassword([]byte("secret"), bcrypt.MinCost)
+	if err != nil {
+		t.Fatal(err)
+	}
+	a, url := embeddedAdapter(t, openNode(t, feed.Limits{}), map[string]any{"store_dir": t.TempDir(), "users_file": usersFile(t, `
+		authorization {users: [
+			{nkey: `+known+`}, {user: hashed, password: "`+string(hash)+`"}, {user: guest, password: g},
+			{user: web, password: w, allowed_connection_types: [WEBSOCKET]}, {user: service, password: s, permissions: {allow_responses: true}}
+		]}
+		no_auth_user: guest`)})
+	defer a.stop()
+	for name, test := range map[string]struct {
+		login client.Option
+		works bool
+	}{
+		"a key":                      {client.Nkey(known, knownPair.Sign), true},
+		"a signature of another key": {client.Nkey(known, unknownPair.Sign), false},
+		"an unknown key":             {client.Nkey(unknown, unknownPair.Sign), false},
+		"a hashed password":          {client.UserInfo("hashed", "secret"), true},
+		"the hash as the password":   {client.UserInfo("hashed", string(hash)), false},
+		"a key as the name":          {client.UserInfo(known, ""), false},
+		"no login":                   {client.Name(""), true},
+		"the guest without password": {client.UserInfo("guest", ""), false},
+		"a token":                    {client.Token("g"), false},
+		"another kind of connection": {client.UserInfo("web", "w"), false},
+	} {
+		conn, err := client.Connect(url, test.login, client.Timeout(time.Minute))
+		conn.Close()
+		if test.works && err != nil || !test.works && !errors.Is(err, client.ErrAuthorization) {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+
+	// A user with allow_responses may publish only answers.
+	service := connect(t, url, client.UserInfo("service", "s"), client.ErrorHandler(func(*client.Conn, *client.Subscription, error) {}))
+	defer service.Close()
+	guest := connect(t, url)
+	defer guest.Close()
+	if _, err := service.Subscribe("ask", func(m *client.Msg) { _ = m.Respond(nil) }); err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(service.Publish("other", nil), service.FlushTimeout(time.Minute)); err != nil {
+		t.Fatal(err)
+	}
+	if err := service.LastError(); !errors.Is(err, client.ErrPermissionViolation) {
+		t.Errorf("a message that is no answer: %v", err)
+	}
+	if _, err := guest.Request("ask", nil, time.Minute); err != nil {
+		t.Errorf("an answer: %v", err)
 	}
 }

@@ -124,6 +124,9 @@ func TestUnheededFailures(t *testing.T) {
 			if bodyless := kind == sdk.OpPing || kind == sdk.OpCloseSession; bodyless && length == 3 {
 				continue // whatever stands there is not read
 			}
+			if (kind == sdk.OpSetWatches || kind == sdk.OpSetWatches2) && length > 3 {
+				continue // they have a limit of their own
+			}
 			t.Run(fmt.Sprint(kind, " ", what), func(t *testing.T) {
 				host := newFakeHost()
 				address, stop := start(t, host, zookeeper.Config{FrameLimit: 1 << 10})

@@ -11,7 +11,7 @@ import (
 // settingOf is the configuration key for which a connection or request was refused; "" if no key allows it.
 func settingOf(why error) string {
 	if frame, ok := errors.AsType[*wire.FrameError](why); ok {
-		if frame.Length < 0 || frame.Limit == maxGreeting {
+		if frame.Length < 0 || frame.Limit == maxGreeting || frame.Limit == maxWatchesFrame {
 			return ""
 		}
 		return "zookeeper.max_frame"

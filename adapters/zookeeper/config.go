@@ -9,6 +9,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/zookeeper/kerberos"
 	"github.com/grove-coordination/grove/adapters/zookeeper/sasl"
+	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/wire"
 )
 
@@ -43,6 +44,7 @@ type Config struct {
 	Kerberos        *kerberos.Server // for clients that log in by SASL GSSAPI; nil refuses them
 	AllowFailedSASL bool             // a client whose login by SASL failed goes on without; not while Require asks for anything
 	Require         []string         // of Schemes, one of which a connection must prove before it asks for anything; none: nothing
+	Logins          sdk.LoginGuard   // logs, counts and slows down failed logins; nil: those by SASL are logged, and refused after 200 ms
 
 	ReadOnly bool // the host opens sessions that only read while it does not serve: for isro
 

@@ -44,7 +44,7 @@ func newConn(s *Server, socket net.Conn) *conn {
 		socket:  socket,
 		address: from,
 		source:  source{socket: socket, count: &counters.BytesIn},
-		gate:    newGate(&s.cfg, s.users, from),
+		gate:    newGate(&s.cfg, &s.accounts, from),
 		out: outlet{
 			socket: socket, atOnce: withoutWaiting(socket), timeout: s.cfg.WriteTimeout, metrics: &s.cfg.Metrics, stats: counters,
 			logins: make(chan sdk.Code, 1), gone: make(chan struct{}),
@@ -98,13 +98,20 @@ func (c *conn) read(ctx context.Context, session sdk.Session) error {
 	var clock uint64 // when the batch came
 	for batch := 1; ; batch++ {
 		frame, err := c.frames.Next()
+		var done func() // nil unless the frame is a long one
 		if err != nil {
-			return err
+			if frame, done, err = c.server.longFrames.read(ctx, c, err); err != nil {
+				return err
+			}
 		}
 		if batch == 1 {
 			clock = c.stats.Clock(time.Now())
 		}
 		next, err := c.submit(ctx, session, frame, clock, &op)
+		if done != nil {
+			op = sdk.Op{} // it refers to the frame
+			done()
+		}
 		if err != nil {
 			return err
 		}

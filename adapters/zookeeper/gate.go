@@ -4,8 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 
-	"github.com/grove-coordination/grove/adapters/zookeeper/kerberos"
 	"github.com/grove-coordination/grove/adapters/zookeeper/sasl"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -37,25 +37,25 @@ type exchange interface {
 	Step(token []byte) (answer []byte, user string, err error)
 }
 
-func newGate(cfg *Config, users *sasl.Server, address string) gate {
+func newGate(cfg *Config, known *atomic.Pointer[accounts], address string) gate {
 	return gate{
 		require: cfg.Require, proved: len(cfg.Require) == 0, lenient: cfg.AllowFailedSASL && len(cfg.Require) == 0,
-		begin: func(token []byte) exchange { return mechanism(cfg.Kerberos, users, address, token) },
+		begin: func(token []byte) exchange { return mechanism(known.Load(), address, token) },
 	}
 }
 
 var errNoKerberos = fmt.Errorf("%w: the client wants to log in by Kerberos, and this server has no keytab", sasl.ErrFailed)
 
 // mechanism is the one that the client has chosen: only with Kerberos it speaks first.
-func mechanism(keys *kerberos.Server, users *sasl.Server, address string, token []byte) exchange {
+func mechanism(known *accounts, address string, token []byte) exchange {
 	const ticket = 0x60 // how a token of GSSAPI begins
 	switch {
 	case len(token) == 0 || token[0] != ticket:
-		return users.Begin()
-	case keys == nil:
+		return known.users.Begin()
+	case known.keys == nil:
 		return refusal{errNoKerberos}
 	}
-	return keys.Begin(address)
+	return known.keys.Begin(address)
 }
 
 // refusal is the exchange of a mechanism that the server does not have.

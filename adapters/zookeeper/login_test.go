@@ -1,6 +1,7 @@
 package zookeeper_test
 
 import (
+	"context"
 	"crypto/md5"
 	"encoding/hex"
 	"fmt"
@@ -18,6 +19,15 @@ import (
 // logIn goes through both steps of DIGEST-MD5, with hashes worked out here, and returns the last reply.
 func (c *client) logIn(user, password string) sdk.Message {
 	c.t.Helper()
+	response := c.respondToChallenge(user, password)
+	c.xid++
+	reply, _ := c.do(c.xid, response)
+	return reply
+}
+
+// respondToChallenge asks for a challenge, and returns the second step without sending it.
+func (c *client) respondToChallenge(user, password string) sdk.Op {
+	c.t.Helper()
 	challenge := c.must(sdk.OK, sdk.Op{Kind: sdk.OpSASL, Data: []byte{}})
 	nonce := regexp.MustCompile(`nonce="([^"]+)"`).FindSubmatch(challenge.Result.Data)
 	if nonce == nil || challenge.Zxid != 0 {
@@ -28,11 +38,9 @@ func (c *client) logIn(user, password string) sdk.Message {
 	hexed := func(text string) string { return hex.EncodeToString([]byte(hash(text))) }
 	proof := hexed(hexed(hash(user+":"+realm+":"+password)+":"+string(nonce[1])+":c") + ":" + string(nonce[1]) + ":00000001:c:auth:" +
 		hexed("AUTHENTICATE:"+uri))
-	c.xid++
-	reply, _ := c.do(c.xid, sdk.Op{Kind: sdk.OpSASL, Data: fmt.Appendf(nil,
+	return sdk.Op{Kind: sdk.OpSASL, Data: fmt.Appendf(nil,
 		`charset=utf-8,username="%s",realm="%s",nonce="%s",nc=00000001,cnonce="c",digest-uri="%s",response=%s,qop=auth`,
-		user, realm, nonce[1], uri, proof)})
-	return reply
+		user, realm, nonce[1], uri, proof)}
 }
 
 var bob = []sasl.User{{Name: "bob", Password: "secret"}}
@@ -195,5 +203,34 @@ func TestSuper(t *testing.T) {
 			c.must(sdk.OK, sdk.Op{Kind: sdk.OpSetData, Path: "/closed", Version: sdk.AnyVersion})
 			c.must(sdk.OK, sdk.Op{Kind: sdk.OpGetACL, Path: "/closed"})
 		})
+	}
+}
+
+// refusingGuard refuses every login of bob.
+type refusingGuard struct{}
+
+func (refusingGuard) Admit(_ context.Context, attempt sdk.LoginAttempt, _ error) error {
+	if attempt.User == "bob" {
+		return sdk.ErrTooManyLogins
+	}
+	return nil
+}
+
+func (g refusingGuard) AdmitPassword(ctx context.Context, attempt sdk.LoginAttempt, _ string) error {
+	return g.Admit(ctx, attempt, nil)
+}
+
+// A client whose login the guard refuses cannot tell a right password from a wrong one, and keeps its session.
+func TestRefusedLoginGetsNoAnswer(t *testing.T) {
+	address := serving(t, core.Config{}, zookeeper.Config{Users: bob, Logins: refusingGuard{}})
+	for _, password := range []string{"secret", "wrong"} {
+		c := connected(t, address)
+		c.ask(2, c.respondToChallenge("bob", password))
+		c.expectClosed()
+
+		c = resumed(t, address, &c.session, 0)
+		c.must(sdk.OK, sdk.Op{Kind: sdk.OpAuth, Scheme: "digest", Data: []byte("ann:" + password)})
+		c.ask(wire.XidAuth, sdk.Op{Kind: sdk.OpAuth, Scheme: "digest", Data: []byte("bob:" + password)})
+		c.expectClosed()
 	}
 }

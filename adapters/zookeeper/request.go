@@ -3,7 +3,6 @@ package zookeeper
 import (
 	"context"
 	"errors"
-	"time"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper/internal/cookie"
 	"github.com/grove-coordination/grove/sdk"
@@ -17,6 +16,7 @@ const (
 	goOn       sequel = iota
 	awaitReply        // waits for the reply: what comes next may depend on it
 	hangUp            // takes nothing more: the connection is closed behind the reply
+	cutOff            // closes the connection without a reply, so that the client tries again; it would give up after AUTHFAILED
 )
 
 // submit hands over one request. What cannot be decoded, or must not be carried out, is submitted as an error, so that
@@ -27,6 +27,9 @@ func (c *conn) submit(ctx context.Context, session sdk.Session, frame []byte, cl
 		return hangUp, err
 	}
 	next, flags := c.admit(ctx, h.Kind, len(frame), body, op)
+	if next == cutOff {
+		return hangUp, sdk.ErrTooManyLogins
+	}
 	if op.Kind == sdk.OpError && h.Kind.Writes() {
 		auditRefusal(session, h.Kind, body, sdk.Code(op.Version))
 	}
@@ -55,13 +58,13 @@ func auditRefusal(session sdk.Session, kind sdk.OpKind, body []byte, code sdk.Co
 
 // admit is decode for a request that may be made by this client and at this length; of any other it makes a refusal.
 func (c *conn) admit(ctx context.Context, kind sdk.OpKind, length int, body []byte, op *sdk.Op) (next sequel, flags uint64) {
-	switch limit := c.server.cfg.FrameLimit; {
+	switch tooLong := checkLength(kind, length, body, c.server.cfg.FrameLimit); {
 	case !c.gate.lets(kind):
 		c.server.complain(ctx, c, "request refused", errAuthRequired)
 		refuse(op, sdk.CodeAuthRequired)
 		return hangUp, 0
-	case length > limit:
-		c.server.complain(ctx, c, "request refused", &wire.FrameError{Length: int32(length), Limit: limit})
+	case tooLong != nil:
+		c.server.complain(ctx, c, "request refused", tooLong)
 		c.server.stats.Oversized.Add(1)
 		refuse(op, sdk.CodeBadArguments)
 		if unheeded(kind) {
@@ -86,6 +89,9 @@ func (c *conn) decode(ctx context.Context, kind sdk.OpKind, body []byte, op *sdk
 	case sdk.OpCloseSession:
 		return hangUp, 0
 	case sdk.OpAuth:
+		if !c.admitDigest(ctx, op) {
+			return cutOff, 0
+		}
 		c.scheme = knownScheme(op.Scheme)
 		return awaitReply, 0
 	case sdk.OpSASL:
@@ -105,20 +111,14 @@ func unheeded(kind sdk.OpKind) bool {
 	return false
 }
 
-// refusalTime is how long a client waits for the refusal of its login. That slows down programs that try out passwords. And
-// some clients, such as kazoo, report a time-out in place of the refusal if it comes before their program has noticed the
-// connection.
-const refusalTime = 200 * time.Millisecond
-
 // logIn carries a login by SASL on.
 func (c *conn) logIn(ctx context.Context, op *sdk.Op) (next sequel, flags uint64) {
 	c.scheme = ""
-	if err := c.gate.step(op); err != nil {
-		c.server.stats.FailedLogins.Add(1)
-		c.server.complain(ctx, c, "login refused", err)
+	err := c.gate.step(op)
+	if over := err != nil || op.Who != (sdk.Identity{}); over && !c.admitSASL(ctx, err) {
+		return cutOff, 0
 	}
 	if op.Kind == sdk.OpError {
-		pause(ctx, refusalTime)
 		return hangUp, cookie.SASL
 	}
 	return awaitReply, 0

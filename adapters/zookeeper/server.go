@@ -13,7 +13,6 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/zookeeper/internal/monitor"
 	"github.com/grove-coordination/grove/adapters/zookeeper/internal/stats"
-	"github.com/grove-coordination/grove/adapters/zookeeper/sasl"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -32,12 +31,13 @@ var (
 type Server struct {
 	cfg     Config
 	log     *slog.Logger
-	users   *sasl.Server
 	monitor *monitor.Monitor // answers four-letter words
 
+	accounts   atomic.Pointer[accounts] // see SetUsers
 	writers    sharedWriters
 	opening    atomic.Int64  // clients that wait for their sessions
 	closing    chan struct{} // see paceClose
+	longFrames longFrames
 	complaints complaints
 	stats      stats.Port
 
@@ -52,10 +52,11 @@ type Server struct {
 func New(cfg Config) *Server {
 	cfg = cfg.withDefaults()
 	s := &Server{
-		cfg: cfg, log: cfg.Logger.With("room", "adapters/zookeeper"), users: sasl.NewServer(cfg.Users),
-		closing: make(chan struct{}, closeTogether),
+		cfg: cfg, log: cfg.Logger.With("room", "adapters/zookeeper"),
+		closing: make(chan struct{}, closeTogether), longFrames: make(longFrames, maxLongFrames),
 	}
 	s.monitor = newMonitor(s)
+	s.SetUsers(cfg.Users, cfg.Kerberos)
 	return s
 }
 

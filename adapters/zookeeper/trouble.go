@@ -17,9 +17,11 @@ func (s *Server) tell(ctx context.Context, c *conn, what string, why error) {
 	switch {
 	case errors.Is(why, errTooMany):
 		count, blame = &s.stats.Refused, s.cfg.Metrics.Refused
-	case errors.Is(why, errSlow), errors.Is(why, sdk.ErrOverwhelmed):
+	case errors.Is(why, errSlow), errors.Is(why, sdk.ErrOverwhelmed), errors.Is(why, errWatchesLate):
 		count, blame = &s.stats.Slow, s.cfg.Metrics.Slow
 	case isFrameError(why), errors.Is(why, wire.ErrMalformed), errors.Is(why, errClientTLS), errors.Is(why, errClientPlain):
+	case errors.Is(why, errHandshakeTLS) && sdk.ReportCertificate(s.cfg.Logins, s.Name(), c.address, why):
+		return
 	case errors.Is(why, os.ErrDeadlineExceeded): // only the handshake has one for reading
 		s.stats.NoHandshake.Add(1)
 		fallthrough

@@ -56,3 +56,19 @@ func awaitMetric(ts *testscript.TestScript, _ bool, args []string) {
 		}
 	}
 }
+
+// guessingFrontend is a plugin whose client logs in as admin with a wrong password.
+type guessingFrontend struct{}
+
+func (guessingFrontend) Name() string { return "guessing" }
+
+func (guessingFrontend) Serve(ctx context.Context, host sdk.Host) error {
+	tree := sdk.NewReopeningCaller(host, sdk.Login{})
+	defer tree.Close()
+	for ctx.Err() == nil {
+		if _, err := tree.Do(ctx, sdk.Op{Kind: sdk.OpAuth, Scheme: "digest", Data: []byte("admin:open-sesame")}); err == nil {
+			<-ctx.Done()
+		}
+	}
+	return nil
+}

@@ -33,6 +33,7 @@ type serverProcess struct {
 	id, zookeeper, admin, peer string
 	process                    *exec.Cmd
 	log                        *logBuffer
+	flags                      []string // more flags of "grove serve"
 }
 
 // logBuffer keeps what a process prints, for when a test fails.
@@ -49,10 +50,16 @@ func (b *logBuffer) Write(p []byte) (int, error) {
 }
 
 func newEnsemble(t *testing.T) *ensemble {
+	return newEnsembleWith(t, func(string) []string { return nil })
+}
+
+// newEnsembleWith starts each server with the flags that a function returns for its ID.
+func newEnsembleWith(t *testing.T, flags func(id string) []string) *ensemble {
 	e := &ensemble{t: t, dir: t.TempDir()}
 	var members []string
 	for i := range 3 {
 		s := &serverProcess{id: fmt.Sprintf("n%d", i+1), zookeeper: freeAddress(t), admin: freeAddress(t), peer: freeAddress(t), log: &logBuffer{}}
+		s.flags = flags(s.id)
 		e.servers = append(e.servers, s)
 		members = append(members, s.id+"="+s.peer)
 	}
@@ -89,6 +96,7 @@ func (e *ensemble) start(s *serverProcess) {
 	s.process = exec.Command("grove", "serve", "--nats.enabled=false",
 		"--node.id="+s.id, "--data.dir="+filepath.Join(e.dir, s.id), "--cluster.members="+e.members,
 		"--listen.zookeeper="+s.zookeeper, "--listen.admin="+s.admin, "--listen.peer="+s.peer)
+	s.process.Args = append(s.process.Args, s.flags...)
 	s.process.Dir = e.dir
 	s.process.Stdout, s.process.Stderr = s.log, s.log
 	if err := s.process.Start(); err != nil {

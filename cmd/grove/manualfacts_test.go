@@ -76,6 +76,8 @@ func metricNames(t *testing.T) (names []string) {
 	t.Helper()
 	all := metrics.New()
 	all.Observe(nil, nil, zookeeper.AdminServer{})
+	all.ObserveVitals(nil, "", nil)
+	all.ObserveLogins(nil, nil)
 	described := make(chan *prometheus.Desc, 1000)
 	all.Registry.Describe(described)
 	plugins.New(nil, nil).Describe(described)

@@ -9,6 +9,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/cli/nats"
 	"github.com/grove-coordination/grove/cmd/internal/cli/nodes"
 	"github.com/grove-coordination/grove/cmd/internal/cli/recipes"
+	"github.com/grove-coordination/grove/cmd/internal/cli/setup"
 	"github.com/grove-coordination/grove/cmd/internal/cli/tools"
 	"github.com/grove-coordination/grove/cmd/internal/cli/validator"
 )
@@ -32,7 +33,7 @@ func newRoot(env *cli.Env) *cobra.Command {
 			env.LoadSettings(cmd.Flags())
 		}
 	}
-	addGroup(root, "servers", "Servers and clusters:", append(cluster.Commands(env), serveCommand(env.Out))...)
+	addGroup(root, "servers", "Servers and clusters:", append(cluster.Commands(env), serveCommand(env.Out), setup.Command(env.Out))...)
 	addGroup(root, "nodes", "Nodes and their history:", nodes.Commands(env)...)
 	addGroup(root, "recipes", "Locks, elections and service discovery:", recipes.Commands(env)...)
 	addGroup(root, "extensions", "Validators and NATS:", append(validator.Commands(env), nats.Commands(env)...)...)

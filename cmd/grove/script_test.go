@@ -35,7 +35,10 @@ func TestMain(m *testing.M) {
 		}
 		os.Setenv(config.ClientVariable("profile"), os.DevNull)
 	}
-	testscript.Main(m, map[string]func(){"grove": main, "grove-holder": holder, "grove-writing": func() { plugin.Serve(new(writingFrontend)) }})
+	testscript.Main(m, map[string]func(){
+		"grove": main, "grove-holder": holder,
+		"grove-writing": func() { plugin.Serve(new(writingFrontend)) }, "grove-guessing": func() { plugin.Serve(guessingFrontend{}) },
+	})
 }
 
 // TestScript runs the stories of testdata/script: what a user types, and what he sees.

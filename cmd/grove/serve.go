@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/signal"
 	"runtime"
+	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -20,7 +22,7 @@ func serveCommand(out *cli.Output) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "serve",
 		Short: "Run a server",
-		Long: "Run a server until it receives SIGINT or SIGTERM.\n\n" +
+		Long: "Run a server until it receives SIGINT or SIGTERM. SIGHUP reloads users, certificates, the log level and frontends.\n\n" +
 			"The server reads its settings from these sources. A later one overrides an earlier one:\n" +
 			"  1. the defaults\n" +
 			"  2. the file of --config; without that flag ./koanf.yaml, if it exists\n" +
@@ -35,6 +37,7 @@ func serveCommand(out *cli.Output) *cobra.Command {
 			if err := refuseClientFlags(cmd); err != nil {
 				return err
 			}
+			hangups := catchHangups()
 			load := func() (config.Config, error) {
 				return config.Load(config.Sources{File: file, Environ: os.Environ(), Flags: flags})
 			}
@@ -45,7 +48,7 @@ func serveCommand(out *cli.Output) *cobra.Command {
 			}
 			build := version()
 			return cli.Fail(server.Run(cmd.Context(), cfg, server.Options{
-				Out: out.Stdout, Log: out.Stderr, Version: build.Version, Built: build.built, Reload: load,
+				Out: out.Stdout, Log: out.Stderr, Version: build.Version, Built: build.built, Reload: load, Hangups: hangups,
 			}))
 		},
 	}
@@ -59,6 +62,15 @@ func serveCommand(out *cli.Output) *cobra.Command {
 		cmd.Parent().HelpFunc()(cmd, args)
 	})
 	return cmd
+}
+
+// catchHangups keeps SIGHUP from ending the process, also while the server starts or stops, and returns a channel with these
+// signals. It does the same for SIGPIPE: a terminal that closes also ends a program such as tee that reads the log.
+func catchHangups() <-chan os.Signal {
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // plugins would inherit signal.Ignore
+	hangups := make(chan os.Signal, 1)
+	signal.Notify(hangups, syscall.SIGHUP)
+	return hangups
 }
 
 // refuseClientFlags returns an error for a flag of other commands, which would have no effect here.

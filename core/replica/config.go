@@ -70,6 +70,8 @@ type Config struct {
 
 	// Denials answers Log.Denials of another member; nil: the answer is empty.
 	Denials func() []byte
+	// Vitals answers Log.Vitals of another member; nil: the answer is empty.
+	Vitals func() []byte
 	// Frontends answers Log.AskFrontends of another member; nil: the answer is empty.
 	Frontends func(request []byte) []byte
 

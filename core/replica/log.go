@@ -95,7 +95,7 @@ func (l *Log) open() (err error) {
 	}
 	l.port = peer.NewPort(listener, l.cfg.TLS, peer.Handlers{
 		Forward: l.serveFollower, Confirm: l.confirmReport, Answer: l.answer, Snapshot: l.serveSnapshot, Link: l.cfg.Link,
-		Clients: l.cfg.Clients, Denials: l.cfg.Denials, Frontends: l.cfg.Frontends,
+		Clients: l.cfg.Clients, Denials: l.cfg.Denials, Frontends: l.cfg.Frontends, Vitals: l.cfg.Vitals,
 	}, l.raftlog)
 	l.store, err = disk.Open(disk.Config{
 		Dir: l.cfg.Dir, SegmentSize: l.cfg.SegmentSize, SnapshotRetain: l.cfg.SnapshotRetain, Logger: l.raftlog,

@@ -155,6 +155,11 @@ func (l *Log) Denials(ctx context.Context, id string) ([]byte, error) {
 	return l.members.Denials(ctx, id)
 }
 
+// Vitals asks another member for its Config.Vitals. Releases without it answer nothing.
+func (l *Log) Vitals(ctx context.Context, id string) ([]byte, error) {
+	return l.members.Vitals(ctx, id)
+}
+
 // AskFrontends passes a request to Config.Frontends of another member. Releases without it answer nothing.
 func (l *Log) AskFrontends(ctx context.Context, id string, request []byte) ([]byte, error) {
 	return l.members.AskFrontends(ctx, id, request)

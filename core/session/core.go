@@ -16,7 +16,7 @@ type Core interface {
 
 	// Go runs f on a new goroutine, for which the node waits when it is closed. f ends soon after the session.
 	Go(f func())
-	// Super reports whether an identity may do everything. The answer for an identity never changes.
+	// Super reports whether an identity may do everything. A connection keeps the answer that it got at its login.
 	Super(identity sdk.Identity) bool
 	// Digest is the identity that a credential of the scheme digest proves.
 	Digest(credential []byte) sdk.Identity

@@ -110,6 +110,13 @@ spec:
             - {name: client-tls, containerPort: 2281}
             - {name: peer, containerPort: 2888}
             - {name: admin, containerPort: 9180}
+          # A server answers only when it has loaded its data, which takes minutes for a large tree. It has up to 30 minutes, and
+          # the other probes begin afterwards.
+          startupProbe:
+            httpGet: {path: /healthz, port: admin}
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 900
           # Ready: the server serves clients, and counts for the majority, so that Kubernetes can stop the next one. Alive: its
           # process answers, also when it has no leader.
           readinessProbe:

@@ -76,6 +76,52 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} accepts only deletes, for lack of memory"
           action: "Delete nodes, or give more memory to the member that 'grove doctor' names"
+      - alert: GroveDiskLow
+        expr: grove_disk_free_bytes < 2 * grove_disk_min_free_bytes unless grove_disk_free_bytes < grove_disk_min_free_bytes
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} has less than twice data.min_free left"
+          action: "Free space on the disk of the data folder, or delete nodes"
+      - alert: GroveDiskFills
+        expr: predict_linear(grove_disk_free_bytes[6h], 24 * 3600) < grove_disk_min_free_bytes
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "At this rate the disk of {{ $labels.instance }} is full within a day"
+          action: "Find out what grows on the disk of the data folder, and free space"
+      - alert: GroveDiskFull
+        expr: grove_disk_free_bytes < grove_disk_min_free_bytes
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is full: the cluster accepts only deletes"
+          action: "Free space on the disk of the data folder, or delete nodes"
+      - alert: GroveCertificateEnds
+        expr: (grove_certificate_expiry_timestamp_seconds - time()) / 86400 < 30 >= 7
+        labels: {severity: warning}
+        annotations:
+          summary: "A certificate in {{ $labels.setting }} of {{ $labels.instance }} ends within 30 days"
+          action: "Renew the certificate that 'grove doctor' names"
+      - alert: GroveCertificateEndsSoon
+        expr: (grove_certificate_expiry_timestamp_seconds - time()) / 86400 < 7
+        labels: {severity: critical}
+        annotations:
+          summary: "A certificate in {{ $labels.setting }} of {{ $labels.instance }} ends within 7 days, or has ended"
+          action: "Renew the certificate that 'grove doctor' names"
+      - alert: GroveBackupOld
+        expr: time() - (max by (job) (grove_last_backup_timestamp_seconds) > 0) > 48 * 3600
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The last backup is more than two days old"
+          action: "Read why it fails with 'systemctl status grove-backup'"
+      - alert: GroveNoBackup
+        expr: max by (job) (grove_last_backup_timestamp_seconds) == 0
+        for: 48h
+        labels: {severity: warning}
+        annotations:
+          summary: "The cluster has run for two days without any backup"
+          action: "Set up a nightly one, as in 'grove manual backup'"
       - alert: GroveClientsRefused
         expr: rate(connection_rejected[5m]) > 0
         for: 5m

@@ -141,3 +141,83 @@ tests:
             exp_annotations:
               summary: "No member publishes changes to NATS"
               action: "Read the reason with 'grove doctor' or 'grove nats status'"
+  - name: the disk of a fills, and that of b does not
+    interval: 1m
+    input_series:
+      - {series: 'grove_disk_free_bytes{job="grove", instance="a:9180"}', values: 2000-10x170}
+      - {series: 'grove_disk_min_free_bytes{job="grove", instance="a:9180"}', values: 500x170}
+      - {series: 'grove_disk_free_bytes{job="grove", instance="b:9180"}', values: 2000x170}
+      - {series: 'grove_disk_min_free_bytes{job="grove", instance="b:9180"}', values: 500x170}
+    alert_rule_test:
+      - {eval_time: 30m, alertname: GroveDiskFills}
+      - eval_time: 70m
+        alertname: GroveDiskFills
+        exp_alerts:
+          - exp_labels: {severity: warning, job: grove, instance: "a:9180"}
+            exp_annotations:
+              summary: "At this rate the disk of a:9180 is full within a day"
+              action: "Find out what grows on the disk of the data folder, and free space"
+      - {eval_time: 70m, alertname: GroveDiskLow}
+      - eval_time: 120m
+        alertname: GroveDiskLow
+        exp_alerts:
+          - exp_labels: {severity: warning, job: grove, instance: "a:9180"}
+            exp_annotations:
+              summary: "The disk of a:9180 has less than twice data.min_free left"
+              action: "Free space on the disk of the data folder, or delete nodes"
+      - {eval_time: 120m, alertname: GroveDiskFull}
+      - {eval_time: 160m, alertname: GroveDiskLow}
+      - eval_time: 160m
+        alertname: GroveDiskFull
+        exp_alerts:
+          - exp_labels: {severity: critical, job: grove, instance: "a:9180"}
+            exp_annotations:
+              summary: "The disk of a:9180 is full: the cluster accepts only deletes"
+              action: "Free space on the disk of the data folder, or delete nodes"
+  - name: a certificate has 20 days left, then 2, and is renewed; the authority has a year
+    interval: 1m
+    input_series:
+      - {series: 'grove_certificate_expiry_timestamp_seconds{job="grove", instance="a:9180", setting="tls.certificate"}', values: 1728000x4 172800x4 31536000x4}
+      - {series: 'grove_certificate_expiry_timestamp_seconds{job="grove", instance="a:9180", setting="tls.peer_ca"}', values: 31536000x14}
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: GroveCertificateEnds
+        exp_alerts:
+          - exp_labels: {severity: warning, job: grove, instance: "a:9180", setting: tls.certificate}
+            exp_annotations:
+              summary: "A certificate in tls.certificate of a:9180 ends within 30 days"
+              action: "Renew the certificate that 'grove doctor' names"
+      - {eval_time: 3m, alertname: GroveCertificateEndsSoon}
+      - {eval_time: 8m, alertname: GroveCertificateEnds}
+      - eval_time: 8m
+        alertname: GroveCertificateEndsSoon
+        exp_alerts:
+          - exp_labels: {severity: critical, job: grove, instance: "a:9180", setting: tls.certificate}
+            exp_annotations:
+              summary: "A certificate in tls.certificate of a:9180 ends within 7 days, or has ended"
+              action: "Renew the certificate that 'grove doctor' names"
+      - {eval_time: 13m, alertname: GroveCertificateEnds}
+      - {eval_time: 13m, alertname: GroveCertificateEndsSoon}
+  - name: one cluster had a backup in its first hour, which b does not know; another never had one
+    interval: 4m
+    input_series:
+      - {series: 'grove_last_backup_timestamp_seconds{job="grove", instance="a:9180"}', values: 3600x760}
+      - {series: 'grove_last_backup_timestamp_seconds{job="grove", instance="b:9180"}', values: 0x760}
+      - {series: 'grove_last_backup_timestamp_seconds{job="trial", instance="c:9180"}', values: 0x760}
+    alert_rule_test:
+      - {eval_time: 47h, alertname: GroveBackupOld}
+      - {eval_time: 47h, alertname: GroveNoBackup}
+      - eval_time: 50h
+        alertname: GroveBackupOld
+        exp_alerts:
+          - exp_labels: {severity: warning, job: grove}
+            exp_annotations:
+              summary: "The last backup is more than two days old"
+              action: "Read why it fails with 'systemctl status grove-backup'"
+      - eval_time: 50h
+        alertname: GroveNoBackup
+        exp_alerts:
+          - exp_labels: {severity: warning, job: trial}
+            exp_annotations:
+              summary: "The cluster has run for two days without any backup"
+              action: "Set up a nightly one, as in 'grove manual backup'"

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"crypto/subtle"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -42,6 +43,9 @@ func logInSASL(line *patient, frames *wire.Reader, secret []byte) error {
 	}
 	l := saslLogin{user: user, password: password, realm: said["realm"], nonce: said["nonce"], cnonce: rand.Text()}
 	answer, err := stepSASL(line, frames, l.response())
+	if errors.Is(err, sdk.CodeAuthRequired) { // ZooKeeper's answer to a failed login, where a login is required
+		return fmt.Errorf("%w, and has refused this user or password", err)
+	}
 	if err != nil {
 		return err
 	}

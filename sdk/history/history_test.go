@@ -194,6 +194,22 @@ func TestRestoredParentsStayPrivate(t *testing.T) {
 	})
 }
 
+func TestParentWithoutHistoryGetsTheACLOfTheNode(t *testing.T) {
+	overBothClients(t, func(t *testing.T, login func(string) user) {
+		alice := login("alice")
+		alice.create("/grove/history/on/%2Ftop%2Fdb", []byte(`{"keep":20}`))
+		alice.create("/top", nil, private)
+		alice.create("/top/db", []byte("old"), private)
+		alice.delete("/top/db", "/top")
+		if restored, err := history.Restore(t.Context(), alice, "/top/db", 0); err != nil || len(restored.Open) > 0 {
+			t.Fatalf("%+v, %v", restored, err)
+		}
+		if _, err := login("").Do(t.Context(), sdk.Op{Kind: sdk.OpDelete, Path: "/top/db", Version: sdk.AnyVersion}); !errors.Is(err, sdk.CodeNoAuth) {
+			t.Errorf("a stranger deletes the node: %v", err)
+		}
+	})
+}
+
 // beforeWrite is a client that calls a function before each of its writes. An error of the function fails the write.
 type beforeWrite struct {
 	history.Client

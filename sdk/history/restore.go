@@ -42,8 +42,8 @@ func (e *HiddenReaderError) Unwrap() error { return sdk.CodeNoAuth }
 // the same clients can read it, and the restoring client can do everything; see also [HiddenReaderError].
 //
 // Restore also creates the missing parents. They have no data, or {} if a validator refuses that. Each gets its ACL from
-// its own history by the same rule, and is open if it has no history or the client cannot give it that ACL. Parents that
-// Restore has created stay if a later step fails.
+// its own history by the same rule, or else the ACL of the restored node. It is open if the client cannot give it that ACL.
+// Parents that Restore has created stay if a later step fails.
 func Restore(ctx context.Context, c Client, path string, version int32) (Restored, error) {
 	current, err := readCurrent(ctx, c, path)
 	if err != nil {
@@ -61,7 +61,7 @@ func Restore(ctx context.Context, c Client, path string, version int32) (Restore
 	if err != nil {
 		return Restored{}, err
 	}
-	r := recreator{client: c}
+	r := recreator{client: c, acl: acl}
 	err = r.withParents(ctx, path, func() error { return r.create(ctx, path, old.Data, acl) })
 	if err != nil {
 		return Restored{Created: r.done.Created, Open: r.done.Open}, err
@@ -98,7 +98,8 @@ func formerACL(ctx context.Context, c Client, path string) ([]sdk.ACL, error) {
 // recreator creates a node and its missing parents.
 type recreator struct {
 	client Client
-	done   Restored // the paths of the nodes that it has created, and the Stat of the last
+	acl    []sdk.ACL // of the node, and of a parent without a history
+	done   Restored  // the paths of the nodes that it has created, and the Stat of the last
 }
 
 // create creates one persistent node.
@@ -132,7 +133,7 @@ func (r *recreator) createParent(ctx context.Context, path string) error {
 	acl, err := formerACL(ctx, r.client, path)
 	switch {
 	case errors.Is(err, sdk.CodeNoNode), errors.Is(err, sdk.CodeNoAuth):
-		acl = sdk.OpenACL()
+		acl = r.acl
 	case err != nil:
 		return err
 	}

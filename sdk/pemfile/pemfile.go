@@ -25,22 +25,33 @@ import (
 
 // Authorities returns all certificates of a file. It is an error if there is none, or if one of them cannot be read.
 func Authorities(file string) (*x509.CertPool, error) {
-	found, err := read(file, isCertificate)
+	certificates, err := Certificates(file)
 	if err != nil {
 		return nil, err
 	}
 	pool := x509.NewCertPool()
-	for _, block := range found {
-		certificate, err := x509.ParseCertificate(block.Bytes)
-		if err != nil {
-			return nil, fmt.Errorf("%s:%d: certificate: %w", file, block.line, err)
-		}
+	for _, certificate := range certificates {
 		pool.AddCert(certificate)
+	}
+	return pool, nil
+}
+
+// Certificates is Authorities with the result as a list, in the order of the file.
+func Certificates(file string) ([]*x509.Certificate, error) {
+	found, err := read(file, isCertificate)
+	if err != nil {
+		return nil, err
 	}
 	if len(found) == 0 {
 		return nil, fmt.Errorf("%s holds no certificate", file)
 	}
-	return pool, nil
+	certificates := make([]*x509.Certificate, len(found))
+	for i, block := range found {
+		if certificates[i], err = x509.ParseCertificate(block.Bytes); err != nil {
+			return nil, fmt.Errorf("%s:%d: certificate: %w", file, block.line, err)
+		}
+	}
+	return certificates, nil
 }
 
 // KeyPair returns the certificate chain of one file with the key of another, or of the same. The certificate that belongs to

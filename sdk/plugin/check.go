@@ -22,5 +22,5 @@ func (c *Client) CheckSettings(ctx context.Context) error {
 		return err
 	}
 	defer running.stop()
-	return c.configure(ctx, running.rpc)
+	return c.configure(ctx, running.rpc, c.settings.get())
 }

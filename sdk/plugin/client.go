@@ -41,6 +41,8 @@ type Client struct {
 	monitor monitor
 	kept    atomic.Pointer[os.File] // see KeepProgram
 
+	settings liveSettings
+
 	mu      sync.Mutex // guards what follows
 	where   string
 	not     error     // why the plugin is not ready
@@ -67,7 +69,7 @@ func New(command Command) *Client {
 	if log == nil {
 		log = slog.Default()
 	}
-	return &Client{command: command, log: log.With("plugin", command.Name), not: errNotRunning}
+	return &Client{command: command, settings: liveSettings{current: command.Settings}, log: log.With("plugin", command.Name), not: errNotRunning}
 }
 
 // Name implements sdk.Frontend.
@@ -125,20 +127,21 @@ func (c *Client) serve(ctx context.Context, host sdk.Host) error {
 	c.began(running.process)
 	defer c.began(nil)
 	defer running.stop()
-	if err := c.configure(ctx, running.rpc); err != nil {
+	defer c.settings.disconnect()
+	if err := c.configureRunning(ctx, running.rpc); err != nil {
 		return err
 	}
 	return c.attach(ctx, running, host)
 }
 
-func (c *Client) configure(ctx context.Context, rpc pluginpb.FrontendClient) error {
+func (c *Client) configure(ctx context.Context, rpc pluginpb.FrontendClient, settings []byte) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	about, err := rpc.Describe(ctx, &pluginpb.DescribeRequest{})
 	if err != nil {
 		return fmt.Errorf("describe: %w", plain(err))
 	}
-	if _, err := rpc.Configure(ctx, &pluginpb.ConfigureRequest{Settings: c.command.Settings}); err != nil {
+	if _, err := rpc.Configure(ctx, &pluginpb.ConfigureRequest{Settings: settings}); err != nil {
 		return fmt.Errorf("config: %w", plain(err))
 	}
 	c.log.Debug("plugin configured", "frontend", about.GetName())

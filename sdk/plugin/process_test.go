@@ -400,7 +400,7 @@ func TestPluginExitsWithItsStream(t *testing.T) {
 	}
 	defer running.stop()
 	client := New(c)
-	if err := client.configure(t.Context(), running.rpc); err != nil {
+	if err := client.configureRunning(t.Context(), running.rpc); err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())

@@ -19,8 +19,10 @@ import (
 // says what it is and exits with status 1.
 //
 // In the plugin the default slog logger goes to the log of the node, with level and attributes. What is printed to
-// stdout or stderr goes there too. SIGINT is left to the host, SIGTERM ends the frontend.
+// stdout or stderr goes there too. SIGINT is left to the host, SIGTERM ends the frontend,
+// and SIGHUP, which may be meant for the server, does not.
 func Serve(frontend sdk.Frontend) {
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP) // child processes would inherit signal.Ignore
 	slog.SetDefault(slog.New(newHostHandler(os.Stderr)))
 	s := newServer(frontend)
 	s.socket = inheritedSocket(os.Getenv(socketVariable))

@@ -28,9 +28,10 @@ type server struct {
 	stop     context.CancelFunc // closes stopping
 	stopped  context.Context    // of stop
 
-	mu     sync.Mutex // guards what follows
-	taken  bool       // the stream was opened
-	orphan bool       // the stream ended because the host is gone
+	mu         sync.Mutex // guards what follows
+	taken      bool       // the stream was opened
+	configured bool       // Configure was called
+	orphan     bool       // the stream ended because the host is gone
 }
 
 var _ pluginpb.FrontendServer = (*server)(nil)
@@ -59,7 +60,7 @@ func (s *server) Describe(context.Context, *pluginpb.DescribeRequest) (*pluginpb
 
 // Configure implements pluginpb.FrontendServer.
 func (s *server) Configure(_ context.Context, request *pluginpb.ConfigureRequest) (*pluginpb.ConfigureReply, error) {
-	if err := configure(s.frontend, request.GetSettings()); err != nil {
+	if err := s.takeSettings(request.GetSettings()); err != nil {
 		return nil, grpcstatus.Error(codes.InvalidArgument, clean(err.Error()))
 	}
 	return &pluginpb.ConfigureReply{}, nil

@@ -18,7 +18,7 @@ const (
 )
 
 // FrameError says that the other side announced a frame that is longer than the limit, or of negative length. The
-// connection cannot be read any further.
+// connection cannot be read any further, except by Reader.NextUpTo.
 type FrameError struct {
 	Length int32
 	Limit  int
@@ -30,7 +30,7 @@ func (e *FrameError) Error() string {
 }
 
 // Reader cuts a stream into frames. It reads as much as there is at a time, so that many small frames cost one read.
-// One goroutine uses it. Its errors are final.
+// One goroutine uses it. Its errors are final, but see NextUpTo.
 type Reader struct {
 	src   io.Reader
 	limit int
@@ -46,13 +46,16 @@ func NewReader(src io.Reader, limit int) *Reader {
 
 // Next returns the body of the next frame. It is valid until the call of Next after it. At the end of the stream the
 // error is io.EOF, inside a frame io.ErrUnexpectedEOF; a bad length is a *FrameError; others are those of the source.
-func (r *Reader) Next() ([]byte, error) {
+func (r *Reader) Next() ([]byte, error) { return r.NextUpTo(r.limit) }
+
+// NextUpTo is Next with another limit for this one frame. It can read a frame that Next has just refused as too long.
+func (r *Reader) NextUpTo(limit int) ([]byte, error) {
 	if err := r.fill(lengthSize); err != nil {
 		return nil, err
 	}
 	n := r.length()
-	if n < 0 || int(n) > r.limit {
-		return nil, &FrameError{Length: n, Limit: r.limit}
+	if n < 0 || int(n) > limit {
+		return nil, &FrameError{Length: n, Limit: limit}
 	}
 	if err := r.fill(lengthSize + int(n)); err != nil {
 		return nil, err
@@ -60,6 +63,15 @@ func (r *Reader) Next() ([]byte, error) {
 	body := r.buf[r.start+lengthSize:][:n:n]
 	r.start += lengthSize + int(n)
 	return body, nil
+}
+
+// Peek returns the first n bytes of the body of the next frame, and leaves the frame unread. The caller must know that the
+// body has so many, as after a FrameError. The result is valid until the next call of the Reader.
+func (r *Reader) Peek(n int) ([]byte, error) {
+	if err := r.fill(lengthSize + n); err != nil {
+		return nil, err
+	}
+	return r.buf[r.start+lengthSize:][:n:n], nil
 }
 
 // Buffered reports whether Next will return without reading from the source.

@@ -65,6 +65,9 @@ func readManifests(name string) (*manifests, error) {
 	return m, m.check()
 }
 
+// minStartSeconds is the least time that a server must have before its first answer.
+const minStartSeconds = 600
+
 // check finds mistakes that the types allow, and that Kubernetes finds only while the pods run, or never.
 func (m *manifests) check() error {
 	if m.set == nil || m.budget == nil {
@@ -73,6 +76,9 @@ func (m *manifests) check() error {
 	names := m.services[m.set.Spec.ServiceName]
 	if names == nil || names.Spec.ClusterIP != core.ClusterIPNone || !names.Spec.PublishNotReadyAddresses {
 		return fmt.Errorf("the pods have no names before they are ready: service %q", m.set.Spec.ServiceName)
+	}
+	if probe := m.container().StartupProbe; probe == nil || probe.PeriodSeconds*threshold(probe) < minStartSeconds {
+		return fmt.Errorf("no startup probe gives a server %d s to load a large tree", minStartSeconds)
 	}
 	labels := m.set.Spec.Template.Labels
 	selectors := map[string]map[string]string{"StatefulSet": m.set.Spec.Selector.MatchLabels, "PodDisruptionBudget": m.budget.Spec.Selector.MatchLabels}

@@ -23,9 +23,10 @@ type health struct {
 
 func newHealth() *health { return &health{changed: make(chan struct{})} }
 
-// watch runs both probes of a pod until ctx ends.
+// watch runs the probes of a pod until ctx ends. The other two begin when the startup probe has passed.
 func (h *health) watch(ctx context.Context, p *pod) {
 	c := p.m.container()
+	repeat(ctx, p, c.StartupProbe, func(passed bool, failures int32) bool { return !passed && h.survives(c.StartupProbe, failures) })
 	var both sync.WaitGroup
 	both.Go(func() {
 		repeat(ctx, p, c.ReadinessProbe, func(passed bool, failures int32) bool {
@@ -37,17 +38,17 @@ func (h *health) watch(ctx context.Context, p *pod) {
 		h.setReady(false)
 	})
 	both.Go(func() {
-		repeat(ctx, p, c.LivenessProbe, func(_ bool, failures int32) bool {
-			if failures < threshold(c.LivenessProbe) {
-				return true
-			}
-			h.mu.Lock()
-			defer h.mu.Unlock()
-			h.killed = true
-			return false
-		})
+		repeat(ctx, p, c.LivenessProbe, func(_ bool, failures int32) bool { return h.survives(c.LivenessProbe, failures) })
 	})
 	both.Wait()
+}
+
+// survives reports whether Kubernetes lets a container run after so many failures of a probe, and records it if not.
+func (h *health) survives(probe *core.Probe, failures int32) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.killed = h.killed || failures >= threshold(probe)
+	return !h.killed
 }
 
 // threshold is failureThreshold with the default of Kubernetes.

@@ -81,7 +81,7 @@ func (c *cluster) awaitAll(ctx context.Context) error {
 	}
 	for i, h := range c.health {
 		if h.wasKilled() {
-			return fmt.Errorf("the liveness probe of %s failed so often that Kubernetes kills it", c.pods[i].name)
+			return fmt.Errorf("the startup or liveness probe of %s failed so often that Kubernetes kills it", c.pods[i].name)
 		}
 	}
 	return nil

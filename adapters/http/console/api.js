@@ -1,6 +1,9 @@
 // Requests to the server. The login stays in the memory of this page.
 
-let authorization = "";
+// A proxy may serve the page below a path, so the address of the API is relative to that of this file.
+const base = new URL("../v1/", import.meta.url);
+
+let authorization = "", refused;
 
 /** An error as the server names it, such as NoNode. */
 export class Failure extends Error {
@@ -10,33 +13,66 @@ export class Failure extends Error {
   }
 }
 
-/** Logs in, or out if there is no user. */
-export function setLogin(user, password) {
-  const text = new TextEncoder().encode(user + ":" + password);
-  authorization = user ? "Basic " + btoa(String.fromCharCode(...text)) : "";
+function basic(user, password) {
+  return user ? "Basic " + btoa(String.fromCharCode(...new TextEncoder().encode(user + ":" + password))) : "";
 }
 
-async function send(method, path, query, body, signal) {
+/** Logs in, or out if there is no user. onRefusal(error) is called when the server refuses this login. */
+export function setLogin(user, password, onRefusal) {
+  authorization = basic(user, password);
+  refused = onRefusal;
+}
+
+/** Asks what a login would gain near a path. It sends one request, because a server counts each with a wrong password. */
+export async function tryLogin(user, password, path) {
+  try {
+    return await (await send("GET", "whoami", { path }, undefined, undefined, basic(user, password))).json();
+  } catch (error) {
+    if (error.status !== 400 || path === "/") throw error;
+    return tryLogin(user, password, "/"); // the address of the page has no valid path
+  }
+}
+
+async function send(method, path, query, body, signal, trial) {
+  const login = trial ?? authorization;
   const parameters = new URLSearchParams(Object.entries(query).filter(([, value]) => value !== undefined));
-  const headers = authorization ? { Authorization: authorization } : {};
+  const headers = { "Grove-Console": "1" }; // a page of another site cannot send it
+  if (login) headers.Authorization = login;
   if (body !== undefined) headers["Content-Type"] = "application/json";
   let response;
   try {
-    response = await fetch(`/v1/${path}?${parameters}`,
+    response = await fetch(`${base}${path}?${parameters}`,
       { method, headers, signal, credentials: "same-origin", body: body === undefined ? undefined : JSON.stringify(body) });
   } catch (error) {
     if (error.name === "AbortError") throw error;
-    throw new Failure(0, "NoAnswer", "the server does not answer");
+    throw new Failure(0, "NoAnswer", method === "GET" ? "the server does not answer" : "the server does not answer; the change may have been made");
   }
   if (response.ok) return response;
-  const problem = await response.json().catch(() => ({ error: "NoAnswer", message: `status ${response.status}` }));
-  throw new Failure(response.status, problem.error, problem.message);
+  const problem = await response.json().catch(() => ({ error: "NoAnswer", message: `a proxy answers with status ${response.status}` }));
+  const failure = new Failure(response.status, problem.error, problem.message);
+  const refusesLogin = failure.name === "AuthRequired" || failure.name === "Busy" && failure.status === 429;
+  if (refusesLogin && login && !trial && login === authorization) refused(failure);
+  throw failure;
 }
 
-export const get = async (path, query = {}) => (await send("GET", path, query)).json();
+export const get = async (path, query = {}, signal = undefined) => (await send("GET", path, query, undefined, signal)).json();
 export const post = async (path, body) => (await send("POST", path, {}, body)).json();
 export const put = async (path, body) => (await send("PUT", path, {}, body)).json();
 export const remove = async (path, query) => (await send("DELETE", path, query)).json();
+
+/**
+ * Makes operations in one transaction. Exact checks need feature level 3: below it, transact calls otherwise. An error
+ * does not number the operations, which the user has not seen.
+ */
+export async function transact(ops, otherwise) {
+  try {
+    return await post("multi", { ops });
+  } catch (error) {
+    if (error.name === "Unimplemented" && otherwise) return otherwise();
+    error.message = error.message.replace(/^ops\[\d+\]: /, "");
+    throw error;
+  }
+}
 
 /**
  * Follows the changes of all nodes until signal ends it, and connects again when the connection breaks. It calls

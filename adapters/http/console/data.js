@@ -1,5 +1,7 @@
 // How the data of a node is shown: as text, as JSON with indents, or as hexadecimal numbers.
 
+import { indent } from "./json.js";
+
 const most = 1 << 18; // bytes that are shown at first
 
 /** Decodes the data of an answer into bytes; null if the node has none. */
@@ -16,33 +18,6 @@ export function textOf(data) {
   } catch {
     return null;
   }
-}
-
-/**
- * Puts JSON on lines of its own. It moves only the blanks between the values, so long numbers and keys that are there twice
- * stay as they are. The result is null if the text is not JSON.
- */
-export function indent(text) {
-  try {
-    const value = JSON.parse(text);
-    if (value === null || typeof value !== "object") return null;
-  } catch {
-    return null;
-  }
-  const tokens = text.match(/"(?:[^"\\]|\\.)*"|[{}[\],:]|[^\s{}[\],:"]+/g);
-  let out = "", depth = 0;
-  const line = () => "\n" + "  ".repeat(depth);
-  tokens.forEach((token, i) => {
-    const opens = token === "{" || token === "[", closes = token === "}" || token === "]";
-    const empty = closes && (tokens[i - 1] === "{" || tokens[i - 1] === "[");
-    if (closes) depth--;
-    if (closes && !empty) out += line();
-    out += token;
-    if (opens) depth++;
-    if (opens && !["}", "]"].includes(tokens[i + 1]) || token === ",") out += line();
-    if (token === ":") out += " ";
-  });
-  return out;
 }
 
 /** Writes bytes as hexadecimal numbers and letters, 16 on a line. */
@@ -62,6 +37,6 @@ export function show(data, form, all = false) {
   const shown = all ? data : data.subarray(0, form === "hex" ? most / 16 : most);
   const cut = shown.length < data.length;
   if (form === "hex") return { text: hex(shown), cut };
-  const text = new TextDecoder().decode(shown);
-  return { text: form === "json" ? indent(text) ?? text : text, cut };
+  const indented = form === "json" && !cut ? indent(new TextDecoder().decode(data)) : null;
+  return { text: indented ?? new TextDecoder().decode(shown), cut, json: indented !== null };
 }

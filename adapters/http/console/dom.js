@@ -13,7 +13,8 @@ export function element(tag, properties = {}, ...children) {
 
 /** Replaces what an element contains. Children that are null or false are left out. */
 export function fill(place, ...children) {
-  place.replaceChildren(...children.flat(Infinity).filter((child) => child !== null && child !== undefined && child !== false));
+  place.replaceChildren();
+  for (const child of children.flat(Infinity)) if (child !== null && child !== undefined && child !== false && child !== "") place.append(child);
   return place;
 }
 
@@ -29,33 +30,53 @@ export function table(heads, rows, properties = {}) {
     element("tbody", {}, rows.map(row)));
 }
 
-/** Asks a question in a dialog. The promise has the values of its fields, or null if it was cancelled. */
-export function ask(title, action, ...fields) {
-  return new Promise((resolve) => {
-    const form = element("form", { method: "dialog" }, element("h2", {}, title), fields,
-      element("div", { class: "buttons" }, element("button", { value: "" , formnovalidate: true }, "Cancel"),
-        element("button", { value: "yes", class: "primary" }, action)));
-    const dialog = element("dialog", {}, form);
-    dialog.addEventListener("close", () => {
-      const values = dialog.returnValue === "yes" ? Object.fromEntries(new FormData(form)) : null;
-      dialog.remove();
-      resolve(values);
-    });
-    // Enter in a field takes the first button, which cancels.
-    form.addEventListener("keydown", (event) => {
-      if (event.key === "Enter" && event.target.tagName === "INPUT") {
-        event.preventDefault();
-        form.querySelector(".primary").click();
-      }
-    });
-    document.body.append(dialog);
-    dialog.showModal();
-  });
+/** Makes a button. One in a list names its subject in data-of, so that patch does not keep the button of another row. */
+export function button(label, click, properties = {}) {
+  return element("button", { type: "button", click, ...properties }, label);
 }
 
-/** Makes an input with a label. */
-export function field(label, name, properties = {}) {
-  return element("label", {}, label, element(properties.rows ? "textarea" : "input", { name, autocomplete: "off", ...properties }));
+/** Makes an input with a label. A textarea has no attribute for its value, so field sets the property. */
+export function field(label, name, { value = "", ...properties } = {}) {
+  const input = element(properties.rows ? "textarea" : "input", { name, autocomplete: "off", spellcheck: "false", ...properties });
+  input.value = value;
+  return element("label", { class: "field" }, label, input);
+}
+
+/** Makes a checkbox with a label. */
+export function checkbox(label, name, checked = false) {
+  return element("label", { class: "check" }, element("input", { type: "checkbox", name, checked }), label);
+}
+
+/** Makes a paragraph of a class, such as quiet, warning or error. */
+export function say(kind, ...text) {
+  return element("p", { class: kind }, text);
+}
+
+/** Makes a word in the colour of a state: good, warning, error or quiet. */
+export function badge(kind, text) {
+  return element("span", { class: `badge ${kind}` }, text);
+}
+
+/** Makes a link to a node. */
+export function nodeLink(path, text = path) {
+  return element("a", { href: link(path), class: "path" }, text);
+}
+
+/** Is like fill, but keeps the elements that are equal, and with them the focus and the selected text. */
+export function patch(place, ...children) {
+  patchChildren(place, fill(document.createElement("div"), ...children));
+}
+
+function patchChildren(old, made) {
+  const next = [...made.childNodes];
+  while (old.childNodes.length > next.length) old.lastChild.remove();
+  const before = [...old.childNodes];
+  next.forEach((child, i) => {
+    if (!before[i]) old.append(child);
+    else if (before[i].isEqualNode(child)) return;
+    else if (child.nodeName !== "BUTTON" && before[i].cloneNode().isEqualNode(child.cloneNode())) patchChildren(before[i], child);
+    else before[i].replaceWith(child);
+  });
 }
 
 /** A time, in words such as "5 min ago". */
@@ -69,9 +90,14 @@ export function ago(milliseconds) {
 }
 
 /** A number of bytes. */
-export function bytes(count) {
-  if (count < 1024) return `${count} B`;
-  return count < 1048576 ? `${(count / 1024).toFixed(1)} KiB` : `${(count / 1048576).toFixed(1)} MiB`;
+export function bytes(size) {
+  const power = Math.min(4, Math.floor(Math.log2(Math.max(size, 1)) / 10));
+  return power === 0 ? `${Math.round(size)} B` : `${(size / 1024 ** power).toFixed(1)} ${"KMGT"[power - 1]}iB`;
+}
+
+/** A number with as many decimals as its size needs. */
+export function number(value) {
+  return value.toLocaleString("en", { maximumFractionDigits: value < 1 ? 2 : value < 10 ? 1 : 0 });
 }
 
 /** The path above another one; "" for the root. */

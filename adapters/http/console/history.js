@@ -1,13 +1,9 @@
 // The history of a node, with differences and the way back.
 
 import * as api from "./api.js";
+import { bytesOf, textOf } from "./data.js";
+import { difference } from "./diff.js";
 import { ago, bytes, element, fill, table } from "./dom.js";
-
-/** Colours a difference in the unified format. */
-function colored(diff) {
-  const kinds = { "+": "added", "-": "deleted", "@": "place" };
-  return element("pre", { class: "diff" }, diff.trimEnd().split("\n").slice(3).map((line) => element("span", { class: kinds[line[0]] }, line + "\n")));
-}
 
 /** Shows the history of a node. restore(version) writes an earlier version; null if the caller may not. */
 export async function history(path, present, restore) {
@@ -21,10 +17,11 @@ export async function history(path, present, restore) {
   const shown = element("div", { "aria-live": "polite" });
   const compare = async (from, to) => {
     try {
-      const difference = await api.get("diff", { path, from, to });
-      if (difference.equal) fill(shown, element("p", {}, `Versions ${from} and ${to} have the same data.`));
-      else if (difference.diff === undefined) fill(shown, element("p", {}, `Versions ${from} and ${to} differ, and are not both text.`));
-      else fill(shown, element("p", {}, `From version ${from} to ${to}:`), colored(difference.diff));
+      const both = await Promise.all([from, to].map(async (version) => bytesOf(await api.get("version", { path, version })) ?? new Uint8Array()));
+      const texts = both.map(textOf), equal = both[0].length === both[1].length && both[0].every((byte, i) => byte === both[1][i]);
+      if (equal) fill(shown, element("p", {}, `Versions ${from} and ${to} have the same data.`));
+      else if (texts.includes(null)) fill(shown, element("p", {}, `Versions ${from} and ${to} differ, and are not both text.`));
+      else fill(shown, element("p", {}, `From version ${from} to ${to}:`), difference(...texts));
       shown.scrollIntoView({ block: "nearest" });
     } catch (error) {
       fill(shown, element("p", { class: "error" }, error.message));

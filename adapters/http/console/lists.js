@@ -1,110 +1,89 @@
-// The views of sessions, members and validators.
+// The views of sessions, locks and watches.
 
 import * as api from "./api.js";
-import { ago, ask, count, element, link, parentOf, table } from "./dom.js";
+import { ask } from "./dialog.js";
+import { ago, badge, button, count, element, nodeLink, number, say, table } from "./dom.js";
+import { Poll } from "./poll.js";
 
-const none = (text) => element("p", { class: "quiet" }, text);
+const mostSessions = 5000;
 
-/** All sessions of the cluster, up to 5000. */
-async function everySession() {
+const sessions = new Poll(async (signal) => {
   const all = [];
   for (let after; ;) {
-    const page = await api.get("sessions", { after });
+    const page = await api.get("sessions", { after }, signal);
     all.push(...page.sessions);
-    if (!page.next || all.length >= 5000) break;
+    if (!page.next || all.length >= mostSessions) return all;
     after = page.next;
   }
-  return all;
+}, 5);
+const locks = new Poll((signal) => api.get("locks", {}, signal), 3);
+const watches = new Poll((signal) => api.get("watches", {}, signal), 3);
+
+/** Says who is behind a session. */
+const client = (session) => [session.address, ...(session.who ?? []).filter((one) => one !== "super")].filter(Boolean).join(" ");
+
+const list = (items) => element("ul", {}, items.filter(Boolean).map((item) => element("li", {}, item)));
+
+/** Makes a button that asks a question, makes a change, and reads the lists again. */
+function ending(label, subject, question, action, text, change) {
+  return button(label, () => ask(question, action, text, async () => {
+    await change();
+    for (const poll of [sessions, locks]) poll.expire();
+  }), { class: "danger small", "data-of": subject });
 }
 
-/** Who is behind a session. */
-const client = (session) => [session.address, ...(session.who ?? []).filter((one) => one !== "super")].filter(Boolean).join(" ") || session.id;
+const endButton = (id) => ending("End", id, `End session ${id}?`, "End the session",
+  "Its ephemeral nodes are deleted, and with them its locks. Its client has to begin again.", () => api.remove("sessions", { id }));
+
+const revokeButton = (lease) => ending("Revoke", lease, `Revoke lease ${lease}?`, "Revoke the lease",
+  "Its nodes are deleted, and with them its locks.", () => api.remove("lease", { lease }));
 
 /** The sessions of the cluster, those with ephemeral nodes first. */
-export async function sessions(caller, reload) {
-  const all = await everySession();
-  all.sort((a, b) => b.ephemeral_count - a.ephemeral_count);
-  const end = async (session) => {
-    if (!await ask(`End session ${session.id}?`, "End the session",
-      element("p", {}, `Its ${session.ephemeral_count} ephemeral nodes are deleted, and with them its locks. Its client has to begin again.`))) return;
-    await api.remove("sessions", { id: session.id });
-    reload();
-  };
-  return [element("h1", {}, count(all.length, "session")), table(["session", "client", "connected to", "opened", "time-out", "ephemeral nodes", "watches", ""], all.map((session) => [
-    element("code", {}, session.id), session.address || session.who ? client(session) : "–",
-    session.member ?? "–",
-    ago(session.opened || session.connected) || "–", `${session.timeout / 1000} s`,
-    session.ephemerals.length === 0 ? (session.ephemeral_count || "") + "" : element("ul", {}, session.ephemerals.map((path) => element("li", {}, element("a", { href: link(path) }, path))),
-      session.ephemeral_count > session.ephemerals.length ? element("li", {}, `and ${session.ephemeral_count - session.ephemerals.length} more`) : null),
-    session.watches ? session.watches.toLocaleString("en") : "",
-    caller.super ? element("button", { type: "button", class: "danger", click: () => end(session).catch((error) => alert(error.message)) }, "End") : null,
-  ]))];
-}
+export const sessionsView = {
+  polls: [sessions],
+  draw: (caller) => [element("h1", {}, sessions.value ? count(sessions.value.length, "session") : "Sessions"), sessions.show((all) => [
+    all.length >= mostSessions && say("warning", `The list ends after ${count(mostSessions, "session")}.`),
+    table(["session", "client", "connected to", "opened", "timeout", "ephemeral nodes", "watches", ""],
+      all.toSorted((a, b) => b.ephemeral_count - a.ephemeral_count).map((session) => {
+        const more = session.ephemeral_count - session.ephemerals.length;
+        return [element("code", {}, session.id), client(session) || "–", session.member ?? "–", ago(session.opened || session.connected) || "–",
+          `${session.timeout / 1000} s`, session.ephemeral_count > 0 && list([...session.ephemerals.map((path) => nodeLink(path)), more > 0 && `${number(more)} not shown`]),
+          session.watches ? number(session.watches) : "", caller.super && endButton(session.id)];
+      }))])],
+};
 
-/**
- * Who holds which lock. Clients line up for a lock with numbered ephemeral nodes below one node, and the lowest number holds
- * it. Elections and queues look the same.
- */
-export async function locks() {
-  const lines = new Map(), all = await everySession();
-  const unlisted = all.reduce((sum, session) => sum + session.ephemeral_count - session.ephemerals.length, 0);
-  for (const session of all) {
-    for (const path of session.ephemerals) {
-      const number = /\d{10}$/.exec(path);
-      if (!number) continue;
-      const lock = parentOf(path);
-      if (!lines.has(lock)) lines.set(lock, []);
-      lines.get(lock).push({ number: Number(number[0]), path, session });
-    }
-  }
-  const rows = [...lines].sort(([a], [b]) => (a < b ? -1 : 1)).map(([lock, line]) => {
-    line.sort((a, b) => a.number - b.number);
-    const [holder, ...waiting] = line;
-    return [element("a", { href: link(lock) }, lock), element("a", { href: link(holder.path) }, client(holder.session)), ago(holder.session.opened || holder.session.connected) || "–",
-      waiting.length === 0 ? "" : element("details", { class: "plain" }, element("summary", {}, count(waiting.length, "client")), element("ul", {}, waiting.map((one) => element("li", {}, client(one.session)))))];
-  });
-  return [element("h1", {}, count(rows.length, "lock")),
-    none("These are nodes below which clients have numbered ephemeral nodes: locks, elections and queues. The client with the lowest number is first."),
-    unlisted === 0 ? null : element("p", { class: "warning" },
-      `This list leaves out ${count(unlisted, "ephemeral node")}, which you may not see or whose session has very many. A lock may be missing, or have another holder.`),
-    rows.length === 0 ? null : table(["lock", "held by", "session opened", "waiting"], rows)];
-}
+/** Who holds which lock, and who waits. */
+export const locksView = {
+  polls: [locks, sessions],
+  draw(caller) {
+    const clients = new Map((sessions.value ?? []).map((session) => [session.id, client(session)]));
+    const who = (one) => (one.lease ? `lease ${one.lease}` : clients.get(one.session) || one.session || "unknown");
+    const contender = (one) => [one.shared && [badge("quiet", "read"), " "], nodeLink(one.node, who(one)),
+      one.since && element("span", { class: "quiet" }, " queued ", ago(one.since)), " ",
+      one.holds && (one.lease ? revokeButton(one.lease) : one.session && caller.super && endButton(one.session))];
+    const side = (lock, holds, total) => {
+      const shown = lock.contenders.filter((one) => one.holds === holds);
+      return total > 0 && list([...shown.map(contender), total > shown.length && `${number(total - shown.length)} not shown`]);
+    };
+    return [element("h1", {}, locks.value ? count(locks.value.locks.length, "lock") : "Locks"),
+      say("quiet", "These are the nodes below which sessions or leases have numbered nodes: locks and elections. The lowest number holds the lock, and readers hold it together."),
+      locks.show((all) => [
+        !all.complete && say("warning", "Locks may be missing: there are very many, or you may not see some nodes or leases."),
+        all.locks.length > 0 && table(["lock", "held by", "waiting"],
+          all.locks.map((lock) => [nodeLink(lock.path), side(lock, true, lock.holding), side(lock, false, lock.waiting)]))])];
+  },
+};
+
+const watchTypes = { data: "the node", children: "its children", persistent: "the node and its children, always", recursive: "everything below, always" };
 
 /** The watches of the clients of this server. */
-export async function watches() {
-  const { total, watches: all } = await api.get("watches");
-  const paths = Map.groupBy(all, (watch) => `${watch.path}\n${watch.type}`);
-  return [element("h1", {}, total === 1 ? "1 watch" : `${total.toLocaleString("en")} watches`), none("These are the watches of the clients of this server. Each member has its own."),
-    all.length < total ? none(`Shown are ${all.length.toLocaleString("en")}. The others are many, or belong to nodes that you may not see.`) : null,
-    all.length === 0 ? null : table(["node", "tells of", "sessions"], [...paths.values()].map((same) => [element("a", { href: link(same[0].path) }, same[0].path),
-      { data: "the node", children: "its children", persistent: "the node and its children, always", recursive: "everything below, always" }[same[0].type],
-      element("code", {}, same.slice(0, 20).map((watch) => watch.session).join(" ") + (same.length > 20 ? ` and ${same.length - 20} more` : ""))]))];
-}
-
-/** The members of the cluster, with what is wrong with them. */
-export async function members() {
-  const { members: all } = await api.get("members");
-  const state = (member) => {
-    if (member.problem) return element("span", { class: "error" }, member.problem);
-    if (member.waits) return "waits for its vote";
-    return member.behind > 0 ? element("span", { class: "warning" }, `${member.behind} log entries behind`) : element("span", { class: "good" }, "up to date");
-  };
-  return [element("h1", {}, count(all.length, "member")), table(["member", "role", "state", "clients connect to", "members connect to"],
-    all.map((member) => [element("strong", {}, member.id), member.leader ? "leader" : member.observer ? "observer" : "follower", state(member), member.clients ?? "–", member.peer]))];
-}
-
-/** The validators with their counters on this server, and the last writes that they have refused. */
-export async function validators() {
-  const [rules, refused] = await Promise.all([api.get("validators"), api.get("denials")]);
-  const number = (value) => value.toLocaleString("en");
-  const state = (rule) => {
-    if (rule.error || rule.last_fault) return element("span", { class: "error" }, rule.error || rule.last_fault);
-    return rule.ready ? element("span", { class: "good" }, rule.mode) : element("span", { class: "warning" }, "is being compiled");
-  };
-  return [element("h1", {}, "Validators"),
-    rules.validators.length === 0 ? none("There are none. They refuse writes that break a rule: see 'grove manual validators'.") : table(["name", "state", "paths", "writes checked", "refused", "failures"],
-      rules.validators.map((rule) => [element("strong", {}, rule.name), state(rule), rule.paths.join(" "), number(rule.calls), number(rule.denied), number(rule.failed)])),
-    element("h2", {}, "Refused writes"),
-    refused.denials.length === 0 ? none("No member has refused a write since it was started.") : table(["when", "validator", "node", "reason", "who"],
-      refused.denials.map((denial) => [ago(denial.time), denial.validator, element("a", { href: link(denial.path) }, denial.path), denial.reason, (denial.who ?? []).join(" ")]))];
-}
+export const watchesView = {
+  polls: [watches],
+  draw: () => [element("h1", {}, !watches.value ? "Watches" : watches.value.total === 1 ? "1 watch" : `${number(watches.value.total)} watches`),
+    say("quiet", "These are the watches of the clients of this server. Each member has its own."),
+    watches.show(({ total, watches: all }) => [
+      all.length < total && say("quiet", `Shown are ${number(all.length)}. The others are many, or belong to nodes that you may not see.`),
+      all.length > 0 && table(["node", "tells of", "sessions"], [...Map.groupBy(all, (watch) => `${watch.path}\n${watch.type}`).values()].map((same) => [
+        nodeLink(same[0].path), watchTypes[same[0].type],
+        element("code", {}, same.slice(0, 20).map((watch) => watch.session).join(" ") + (same.length > 20 ? ` and ${same.length - 20} more` : ""))]))])],
+};

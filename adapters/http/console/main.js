@@ -1,154 +1,100 @@
-// The page: which view is shown, who uses it, and what happens on the server meanwhile.
+// The page: it shows the view that the address names, and keeps it up to date.
 
-import * as api from "./api.js";
-import { ask, count, element, field, fill, link } from "./dom.js";
-import * as figures from "./figures.js";
-import { locks, members, sessions, validators, watches } from "./lists.js";
-import { NodeView } from "./node.js";
-import { Tree } from "./tree.js";
+import { Browser } from "./browser.js";
+import { element, fill, patch, say } from "./dom.js";
+import { locksView, sessionsView, watchesView } from "./lists.js";
+import { Account } from "./login.js";
+import { membersView } from "./members.js";
+import { fail } from "./notice.js";
+import { counters, overview, status } from "./overview.js";
+import { Search } from "./search.js";
+import { validatorsView } from "./validators.js";
 
-const main = document.getElementById("main"), notice = document.getElementById("notice");
-const mostNews = 100; // changes in the list of the latest
+// Each of these views has polls, and a function that draws their values for a caller.
+const lists = new Map(Object.entries({
+  overview, validators: validatorsView, locks: locksView, sessions: sessionsView, watches: watchesView, members: membersView,
+}));
+const unknownView = { polls: [], draw: () => say("", "There is no such view.") };
+const aliases = new Map([["", "overview"], ["figures", "overview"], ["tree", "nodes"]]);
 
-let caller = { who: [], super: false };
-let watching = new AbortController();
-const news = [];
+const main = document.getElementById("main"), tabs = [...document.querySelectorAll("nav a")];
+const account = new Account(() => browser.node.path || "/", loginChanged);
+const browser = new Browser(account), search = new Search();
 
-/** Shows an error, or none. */
-function fail(error) {
-  notice.hidden = !error;
-  notice.textContent = error ? error.message : "";
-}
+let shownHash = null, list = null; // list is the view that is shown, if it is one with polls
 
-const tree = new Tree((path) => { location.hash = link(path); }, fail);
-const node = new NodeView(() => caller, fail);
-const newsList = element("ol", { class: "news", "aria-label": "Latest changes" });
-const search = element("input", { type: "search", placeholder: "Go to a path  ( / )", "aria-label": "Go to a path", id: "search", autocomplete: "off", spellcheck: "false" });
-const nodes = element("div", { class: "nodes" },
-  element("div", { class: "side" }, element("form", { submit: go }, search), tree.view, element("details", { id: "news" }, element("summary", {}, "Latest changes"), newsList)), node.view);
-
-function go(event) {
-  event.preventDefault();
-  const path = "/" + search.value.split("/").filter(Boolean).join("/");
-  location.hash = link(path);
-  search.blur();
+/** Returns the address of the page without the #. */
+function place() {
+  try {
+    return decodeURIComponent(location.hash.slice(1));
+  } catch { // somebody has typed a % into it
+    return location.hash.slice(1);
+  }
 }
 
 /** Shows what the address of the page names: #/path for a node, or a view. */
-async function route() {
-  const name = decodeURIComponent(location.hash.slice(1));
-  const view = name.startsWith("/") || name === "" || name === "tree" ? "nodes" : name;
-  for (const tab of document.querySelectorAll("nav a")) tab.setAttribute("aria-current", tab.dataset.view === view ? "page" : "false");
-  document.title = view === "nodes" && name.length > 1 ? `${name} – Grove` : "Grove";
-  if (view === "nodes") {
-    if (main.firstChild !== nodes) fill(main, nodes);
-    nodes.classList.toggle("chosen", name.startsWith("/") && name !== "/");
-    if (name === "tree") return;
-    search.value = name || "/";
-    await Promise.all([tree.reveal(name || "/"), node.open(name || "/")]);
+function route() {
+  if (location.hash !== shownHash && !browser.node.leave()) {
+    history.replaceState(null, "", shownHash);
+    browser.open(browser.node.path);
     return;
   }
-  const lists = { sessions: () => sessions(caller, route), locks, watches, members, validators, figures: () => [figures.view] };
-  try {
-    const content = await (lists[view] ?? (() => [element("p", {}, "There is no such view.")]))();
-    if (decodeURIComponent(location.hash.slice(1)) === name) fill(main, element("div", { class: "list" }, content));
-    fail(null);
-  } catch (error) {
-    fill(main);
-    fail(error);
-  }
+  const name = place(), isPath = name.startsWith("/"), view = isPath ? "nodes" : aliases.get(name) ?? name;
+  const own = new Map([["nodes", browser.view], ["search", search.view]]).get(view);
+  shownHash = location.hash;
+  for (const tab of tabs) tab.setAttribute("aria-current", tab.dataset.view === view ? "page" : "false");
+  document.title = isPath && name !== "/" ? `${name} – Grove` : "Grove";
+  list = own ? null : lists.get(view) ?? unknownView;
+  if (main.firstChild !== own) fill(main, own ?? element("div", { class: "list" }));
+  if (view === "nodes") browser.open(isPath ? name : "");
+  if (view === "search") search.form.querySelector("input").focus();
+  for (const poll of list?.polls ?? []) poll.reset();
+  draw();
+  tick();
 }
 
-/** Tells how the server is. */
-async function status() {
-  const place = document.getElementById("server");
-  try {
-    const state = await api.get("status");
-    figures.add(state);
-    const trouble = !state.serving ? state.why : state.warnings.join("; ");
-    place.className = trouble ? "error" : "good";
-    place.textContent = `${state.node}, ${state.role}` + (trouble ? `: ${trouble}` : ` · ${count(state.nodes, "node")} · ${count(state.sessions, "session")}`);
-  } catch (error) {
-    place.className = "error";
-    place.textContent = error.message;
-  }
+/** Shows the latest values in the header and in the view. */
+function draw() {
+  const line = document.getElementById("server"), state = status.value;
+  const trouble = status.error?.message ?? (state && !state.serving ? state.why : state?.warnings.join("; "));
+  line.className = trouble ? "error" : "good";
+  if (state || trouble) line.textContent = line.title = [state && !status.error && `${state.node}, ${state.role}`, trouble].filter(Boolean).join(": ");
+  if (list) patch(main.firstChild, list.draw(account.caller));
 }
 
-/** Shows changes as they happen. */
-function follow() {
-  watching.abort();
-  watching = new AbortController();
-  api.watch((name, content) => {
-    if (name === "gap") {
-      tree.reload();
-      node.open(node.path);
-    }
-    if (name === "lost") status();
-    if (name !== "change") return;
-    tree.apply(content.changes);
-    if (content.changes.some((change) => change.path === node.path)) node.open(node.path);
-    news.unshift(...content.changes.map((change) => ({ ...change, time: content.time })));
-    news.length = Math.min(news.length, mostNews);
-    showNews();
-  }, watching.signal);
+/** Reads the values that are due. A hidden page reads only those of the charts. */
+function tick() {
+  const polls = document.hidden ? [counters] : [status, counters, ...(list?.polls ?? [])];
+  for (const poll of polls) poll.tick().then((news) => news && draw());
 }
 
-let newsWait = false;
-
-function showNews() {
-  if (newsWait || !document.getElementById("news")?.open) return;
-  newsWait = true;
-  requestAnimationFrame(() => {
-    newsWait = false;
-    fill(newsList, ...news.map((change) => element("li", {}, new Date(change.time).toLocaleTimeString(), ` ${change.kind} `, element("a", { href: link(change.path) }, change.path))));
-  });
+function loginChanged() {
+  for (const poll of [status, counters]) poll.expire();
+  search.reset();
+  browser.follow();
+  browser.reload();
+  route();
 }
 
-/** Asks for a login until it is right, or shows everything as it is without one. */
-async function identify() {
-  const button = document.getElementById("login");
-  for (;;) {
-    try {
-      caller = await api.get("whoami");
-      button.textContent = caller.who.filter((one) => !one.startsWith("ip:") && one !== "super").join(" ") || "Log in";
-      return;
-    } catch (error) {
-      if (error.status !== 401) return fail(error);
-      if (!await logIn(error.message)) return fail(error);
-    }
-  }
-}
-
-async function logIn(why) {
-  const got = await ask("Log in", "Log in", why ? element("p", {}, why) : element("p", {}, "Leave both fields empty to be an anonymous client."),
-    field("User", "user", { autocomplete: "username", autofocus: true }), field("Password", "password", { type: "password", autocomplete: "current-password" }));
-  if (got) api.setLogin(got.user, got.password);
-  return got !== null;
-}
-
-async function start() {
-  await identify();
-  await Promise.all([status(), route()]);
-  follow();
-}
-
-document.getElementById("login").addEventListener("click", async () => {
-  if (await logIn()) {
-    fail(null);
-    await tree.reload();
-    await start();
-  }
-});
-nodes.querySelector("#news").addEventListener("toggle", showNews);
 addEventListener("hashchange", route);
+for (const tab of tabs) tab.addEventListener("click", () => fail(null));
+addEventListener("visibilitychange", () => {
+  draw();
+  tick();
+});
 addEventListener("keydown", (event) => {
-  if (event.target.closest("input, textarea, dialog") || event.ctrlKey || event.altKey || event.metaKey) return;
-  const views = { 1: "#/", 2: "#sessions", 3: "#members", 4: "#validators", 5: "#locks", 6: "#watches", 7: "#figures" };
-  if (event.key in views) location.hash = views[event.key];
-  else if (event.key === "/") search.select();
+  if (event.target.closest("input, textarea") || document.querySelector("dialog") || event.ctrlKey || event.altKey || event.metaKey) return;
+  if (/^[1-8]$/.test(event.key)) tabs[event.key - 1].click();
+  else if (event.key === "/" && browser.view.isConnected) browser.goTo.select();
+  else if (event.key === "/") location.hash = "#search";
   else if (event.key === "e") document.getElementById("edit")?.click();
   else return;
   event.preventDefault();
 });
-setInterval(() => { if (!document.hidden) status(); }, 5000);
-start();
+setInterval(tick, 250);
+route();
+browser.follow();
+account.identify().then(() => {
+  draw();
+  if (account.caller.who.length > 1) browser.reload(); // a certificate gives more buttons
+});

@@ -1,10 +1,15 @@
-// What the caller may do, as far as the page can tell. It only decides which buttons there are: the server checks each change.
+// What the caller may do, as far as the page can tell. It only decides what the page shows: the server checks each change.
 
-/** Reports whether an identity such as digest:alice is meant by an entry of an ACL. */
+/** Reports whether the server has left the hash of a password out of an entry, as it does for all but administrators. */
+export const hidesHash = (entry) => entry.scheme === "digest" && entry.id.endsWith(":x");
+
+/** Reports whether an entry of an ACL may mean one of the identities, such as digest:alice. */
 function fits(entry, who) {
   if (entry.scheme === "world") return true;
+  if (hidesHash(entry) && entry.perms.includes("a")) return false; // with this password the caller would see the hash
   return who.some((one) => {
     const scheme = one.slice(0, one.indexOf(":")), id = one.slice(one.indexOf(":") + 1);
+    if (entry.scheme === "auth") return scheme !== "ip";
     if (scheme !== entry.scheme) return false;
     return scheme === "digest" ? entry.id.split(":")[0] === id : entry.id === id || scheme === "ip";
   });

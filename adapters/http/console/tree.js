@@ -1,7 +1,7 @@
 // The tree of nodes. Only the rows that can be seen are in the page, so a hundred thousand children cost nothing to scroll.
 
 import * as api from "./api.js";
-import { element, join, parentOf } from "./dom.js";
+import { element, join, parentOf, patch } from "./dom.js";
 
 const height = 28; // of a row, in pixels, as in style.css
 const pageSize = 10000; // names in one answer
@@ -9,7 +9,7 @@ const pageSize = 10000; // names in one answer
 /** The loaded children of one node: their names in order, what is known of them, and those that are open. */
 class Folder {
   constructor(path) {
-    Object.assign(this, { path, names: [], stats: new Map(), folders: new Map(), open: false, loading: null, late: null });
+    Object.assign(this, { path, names: [], stats: new Map(), folders: new Map(), open: false, loading: null, late: new Set() });
   }
 
   /** Finds the place of a name. */
@@ -23,11 +23,15 @@ class Folder {
     return low;
   }
 
-  /** Takes over a change of a child. While the children are loaded, late keeps it too: a page that was read before lacks it. */
+  /** Takes over a change of a child. Each load under way keeps it in its list in late: a page that was read before lacks it. */
   change(kind, name) {
-    this.late?.push([kind, name]);
+    for (const list of this.late) list.push([kind, name]);
+    this.update(kind, name);
+  }
+
+  update(kind, name) {
     const at = this.place(name), there = this.names[at] === name;
-    if (kind === "created" && !there) this.names.splice(at, 0, name);
+    if (kind !== "deleted" && !there) this.names.splice(at, 0, name); // a private node appears when its ACL is opened
     if (kind !== "deleted" || !there) return;
     this.names.splice(at, 1);
     this.folders.delete(name);
@@ -69,7 +73,8 @@ export class Tree {
   }
 
   async load(folder) {
-    const names = [], late = folder.late = [];
+    const names = [], late = [];
+    folder.late.add(late);
     folder.stats.clear();
     try {
       for (let after; ;) {
@@ -81,8 +86,7 @@ export class Tree {
         }
         if (!page.next) {
           folder.names = names;
-          folder.late = null;
-          for (const [kind, name] of late) folder.change(kind, name);
+          for (const [kind, name] of late) folder.update(kind, name);
           return;
         }
         after = page.next;
@@ -91,6 +95,7 @@ export class Tree {
       folder.open = false;
       if (error.name !== "NoNode") this.fail(error);
     } finally {
+      folder.late.delete(late);
       this.changed();
     }
   }
@@ -145,6 +150,12 @@ export class Tree {
     this.changed();
   }
 
+  /** Lists the parent of a missing node again if the node has a row. No event tells that a private node was deleted. */
+  async drop(path) {
+    const parent = this.folder(parentOf(path)), name = path.slice(path.lastIndexOf("/") + 1);
+    if (parent?.open && parent.names[parent.place(name)] === name) await this.open(parent.path);
+  }
+
   /** Reads everything that is open again. */
   async reload(folder = this.root) {
     if (folder !== this.root && folder.open) await this.load(folder);
@@ -180,7 +191,7 @@ export class Tree {
   draw() {
     const from = Math.max(0, Math.floor(this.view.scrollTop / height) - 5);
     const to = Math.min(this.rows.length, from + Math.ceil(this.view.clientHeight / height) + 10);
-    this.space.replaceChildren(...this.rows.slice(from, to).map((row, i) => row.element(from + i, this.chosen)));
+    patch(this.space, this.rows.slice(from, to).map((row, i) => row.element(from + i, this.chosen))); // a click needs its row to stay
     const chosen = this.space.querySelector("[aria-selected=true]");
     if (chosen) this.view.setAttribute("aria-activedescendant", chosen.id);
     clearTimeout(this.asking);
@@ -193,14 +204,16 @@ export class Tree {
     for (const row of rows) {
       if (row.name !== "/" && !row.folder.stats.has(row.name)) missing.set(row.folder, [...(missing.get(row.folder) ?? []), row.name]);
     }
+    let learned = false;
     for (const [folder, names] of missing) {
       const first = folder.place(names[0]), last = folder.place(names.at(-1));
       const page = await api.get("children", { path: folder.path, limit: last - first + 1, after: folder.names[first - 1], stat: true }).catch(() => null);
       if (!page) continue;
       for (const name of names) folder.stats.set(name, null); // one that is gone meanwhile is not asked for again
-      page.children.forEach((name, i) => folder.stats.set(name, page.stats[i]));
+      page.children.forEach((name, i) => folder.stats.set(name, page.stats[i] ?? { hidden: true }));
+      learned = true;
     }
-    if (missing.size > 0) this.changed();
+    if (learned) this.changed();
   }
 
   click(event) {
@@ -259,6 +272,7 @@ class Row {
     }, element("span", { class: toggle ? "toggle" : "leaf", "aria-hidden": "true" }, toggle ? (open ? "▾" : "▸") : ""),
     element("span", { class: "name" }, this.name),
     stat?.ephemeralOwner && stat.ephemeralOwner !== "0x0" ? element("span", { class: "tag", title: "ephemeral" }, "session") : null,
+    stat?.hidden ? element("span", { class: "tag quiet", title: "You may not read this node" }, "private") : null,
     children > 0 ? element("span", { class: "count", title: "children" }, children.toLocaleString("en")) : null);
     made.style.transform = `translateY(${at * height}px)`;
     made.style.paddingInlineStart = `${this.depth * 14 + 4}px`;

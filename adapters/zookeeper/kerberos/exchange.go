@@ -72,15 +72,19 @@ func (e *Exchange) accept(token []byte) ([]byte, string, error) {
 // verify finds out who the client is, or why it has not proved it.
 func (e *Exchange) verify(request *messages.APReq) error {
 	s, keys := e.server, e.server.keys()
-	if err := s.lacks(keys, &request.Ticket); err != nil {
-		return err
+	key, exact := s.keyFor(keys, &request.Ticket)
+	if len(key.Entries) == 0 {
+		return s.lacks(keys, &request.Ticket)
 	}
 	var whose *types.PrincipalName
 	if len(s.principal.parts) > 0 {
 		name := s.principal.name()
 		whose = &name
 	}
-	if ok, err := request.Verify(keys, MaxSkew, types.HostAddressFromNetIP(net.ParseIP(e.address)), whose); err != nil || !ok {
+	if ok, err := request.Verify(key, MaxSkew, types.HostAddressFromNetIP(net.ParseIP(e.address)), whose); err != nil || !ok {
+		if !exact && len(request.Ticket.DecryptedEncPart.Key.KeyValue) == 0 {
+			return s.lacks(keys, &request.Ticket)
+		}
 		return s.explain(request, err)
 	}
 	// The realm in the authenticator is what the client says. That in the ticket is what the KDC says.

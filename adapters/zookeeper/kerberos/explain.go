@@ -10,25 +10,16 @@ import (
 	"github.com/jcmturner/gokrb5/v8/messages"
 )
 
-// lacks says why no key in the keytab can open a ticket; nil if one may.
+// lacks returns why the keytab has no key that opens a ticket.
 func (s *Server) lacks(keys *keytab.Keytab, ticket *messages.Ticket) error {
-	wanted := principal{ticket.SName.NameString, ticket.Realm}
-	owner := wanted
-	if len(s.principal.parts) > 0 {
-		owner.parts = s.principal.parts
-	}
+	wanted, owner := principal{ticket.SName.NameString, ticket.Realm}, s.ownerOf(ticket)
 	known, newest, sameVersion := false, uint32(0), false
 	for _, entry := range keys.Entries {
 		if !owner.equal(principal{entry.Principal.Components, entry.Principal.Realm}) {
 			continue
 		}
 		known, newest = true, max(newest, entry.KVNO)
-		if ticket.EncPart.KVNO == 0 || entry.KVNO == uint32(ticket.EncPart.KVNO) {
-			sameVersion = true
-			if entry.Key.KeyType == ticket.EncPart.EType {
-				return nil
-			}
-		}
+		sameVersion = sameVersion || ticket.EncPart.KVNO == 0 || entry.KVNO == uint32(ticket.EncPart.KVNO)
 	}
 	switch {
 	case !known:

@@ -164,7 +164,7 @@ func TestLogin(t *testing.T) {
 	own := filepath.Join(dir, "own")
 	keys := keysOf(t, own, "right", 3, service, "HTTP/a.example")
 	wrong := keysOf(t, filepath.Join(dir, "wrong"), "wrong", 3, service)
-	older := keysOf(t, filepath.Join(dir, "older"), "right", 2, service, "kafka/a.example")
+	older := keysOf(t, filepath.Join(dir, "older"), "earlier", 2, service, "kafka/a.example")
 	s, err := New(Config{Keytab: own, Principal: service}) // in any realm
 	if err != nil {
 		t.Fatal(err)
@@ -254,6 +254,14 @@ func TestReplay(t *testing.T) {
 	if _, _, err := s.Begin("127.0.0.1").Step(token); err == nil || !strings.Contains(err.Error(), "shown this ticket") {
 		t.Error(err)
 	}
+	reloaded, err := New(Config{Keytab: file})
+	if err != nil {
+		t.Fatal(err)
+	}
+	reloaded.Succeed(s)
+	if _, _, err := reloaded.Begin("127.0.0.1").Step(token); err == nil || !strings.Contains(err.Error(), "shown this ticket") {
+		t.Errorf("after a reload: %v", err)
+	}
 	now := time.Now()
 	s.shown.again([32]byte{1}, now.Add(3*MaxSkew))
 	if len(s.shown.seen) != 1 {
@@ -342,6 +350,45 @@ func TestNonsense(t *testing.T) {
 			if _, user, err := e.Step(token); user != "" || err == nil {
 				t.Fatalf("%d: %q, %v", i, user, err)
 			}
+		}
+	}
+}
+
+// A key opens a ticket of another version, if the keytab has none with the ticket's version.
+func TestKeyVersions(t *testing.T) {
+	type key struct {
+		version  uint8
+		password string
+	}
+	for what, test := range map[string]struct {
+		keys []key
+		want string
+	}{
+		"version 0":                 {[]key{{0, "right"}, {9, "wrong"}}, "ann@EXAMPLE"},
+		"an older version":          {[]key{{1, "right"}}, "ann@EXAMPLE"},
+		"the newest version":        {[]key{{1, "wrong"}, {7, "right"}, {2, "wrong"}}, "ann@EXAMPLE"},
+		"the ticket's version wins": {[]key{{0, "wrong"}, {3, "right"}, {4, "wrong"}}, "ann@EXAMPLE"},
+		"another key":               {[]key{{1, "wrong"}}, "a ticket for version 3 of the key"},
+	} {
+		dir, kt := t.TempDir(), keytab.New()
+		for _, k := range test.keys {
+			kt.Entries = append(kt.Entries, keysOf(t, filepath.Join(dir, "part"), k.password, k.version, service).Entries...)
+		}
+		text, err := kt.Marshal()
+		if err != nil {
+			t.Fatal(err)
+		}
+		file := filepath.Join(dir, "keytab")
+		if err := os.WriteFile(file, text, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		s, err := New(Config{Keytab: file})
+		if err != nil {
+			t.Fatal(err)
+		}
+		c := &caller{name: "ann", realm: realm, keys: keysOf(t, filepath.Join(dir, "kdc"), "right", 3, service), service: service, version: 3, ends: time.Hour}
+		if got := c.in(t, s, ""); got != test.want && !(strings.Contains(test.want, " ") && strings.Contains(got, test.want)) {
+			t.Errorf("%s: %s", what, got)
 		}
 	}
 }

@@ -31,7 +31,7 @@ type Server struct {
 	cfg       Config
 	principal principal // whose key is used; without parts: that of the ticket
 	naming    naming
-	shown     replays
+	shown     *replays
 
 	mu   sync.Mutex     // guards last
 	last *keytab.Keytab // that could be read
@@ -39,7 +39,7 @@ type Server struct {
 
 // New reads the keytab. The error names the key of Grove's configuration and the cause, such as a principal without a key.
 func New(cfg Config) (*Server, error) {
-	s := &Server{cfg: cfg}
+	s := &Server{cfg: cfg, shown: new(replays)}
 	rules, err := parseRules(cmp.Or(cfg.AuthToLocal, "DEFAULT"))
 	if err != nil {
 		return nil, fmt.Errorf("kerberos.auth_to_local: %w", err)
@@ -55,6 +55,13 @@ func New(cfg Config) (*Server, error) {
 	realm := cmp.Or(s.principal.realm, s.last.Entries[0].Principal.Realm)
 	s.naming = naming{rules: rules, realm: realm, removeHost: cfg.RemoveHost, removeRealm: cfg.RemoveRealm}
 	return s, nil
+}
+
+// Succeed makes s refuse the replay of a login that old has seen. It must be called before s is used. old may be nil.
+func (s *Server) Succeed(old *Server) {
+	if old != nil {
+		s.shown = old.shown
+	}
 }
 
 // keys are those of the keytab now. While the file cannot be read, as when it is being replaced, they are those of before.

@@ -37,9 +37,10 @@ func (s *Server) Begin() *Exchange { return &Exchange{server: s, step: (*Exchang
 
 // Exchange is one login. It serves once, whatever comes of it.
 type Exchange struct {
-	server *Server
-	nonce  string
-	step   func(*Exchange, []byte) ([]byte, string, error)
+	server  *Server
+	nonce   string
+	claimed string
+	step    func(*Exchange, []byte) ([]byte, string, error)
 }
 
 // Step takes the client's next token and gives the answer to it. user is who the client has proved to be, and "" until
@@ -52,6 +53,9 @@ func (e *Exchange) Step(token []byte) (answer []byte, user string, err error) {
 	}
 	return answer, user, nil
 }
+
+// ClaimedUser returns the name whose password Step has checked, also if that was wrong. It is "" before.
+func (e *Exchange) ClaimedUser() string { return e.claimed }
 
 // challenge is the first answer. A client has nothing to say before.
 func (e *Exchange) challenge(token []byte) ([]byte, string, error) {
@@ -76,6 +80,7 @@ func (e *Exchange) verify(token []byte) ([]byte, string, error) {
 	if said["charset"] == "" {
 		user = widen(user)
 	}
+	e.claimed = user
 	of, known := e.server.secrets[user]
 	if !known {
 		of = e.server.nobody

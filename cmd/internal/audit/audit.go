@@ -23,7 +23,6 @@ const mostWaiting = 100_000
 
 // Log is an audit log. Its goroutine ends with Close.
 type Log struct {
-	name  string
 	log   *slog.Logger
 	ended chan struct{}
 	some  chan struct{} // signalled: there are entries, or the log is closed
@@ -32,6 +31,7 @@ type Log struct {
 	waiting []entry
 	missing int
 	closed  bool
+	next    *os.File // see Switch
 
 	file *os.File // of the goroutine
 }
@@ -44,16 +44,17 @@ type entry struct {
 
 // Open opens the file, to which lines are added. It is made if it is missing, and only its owner may read it.
 func Open(name string, log *slog.Logger) (*Log, error) {
-	file, err := open(name)
+	file, err := OpenFile(name)
 	if err != nil {
 		return nil, err
 	}
-	l := &Log{name: name, log: log, file: file, ended: make(chan struct{}), some: make(chan struct{}, 1)}
+	l := &Log{log: log, file: file, ended: make(chan struct{}), some: make(chan struct{}, 1)}
 	go l.write()
 	return l, nil
 }
 
-func open(name string) (*os.File, error) {
+// OpenFile opens a file as Open does, for Switch.
+func OpenFile(name string) (*os.File, error) {
 	return os.OpenFile(name, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
 }
 
@@ -66,6 +67,18 @@ func (l *Log) Add(a *core.Audited) {
 		l.missing++
 	}
 	l.mu.Unlock()
+	l.signal()
+}
+
+// Switch makes the log continue in a result of OpenFile, and close its old file. It must not be called after Close.
+func (l *Log) Switch(file *os.File) {
+	l.mu.Lock()
+	unused := l.next
+	l.next = file
+	l.mu.Unlock()
+	if unused != nil {
+		_ = unused.Close()
+	}
 	l.signal()
 }
 
@@ -92,9 +105,13 @@ func (l *Log) write() {
 	for failed := false; ; {
 		<-l.some
 		l.mu.Lock()
-		batch, missing, closed := l.waiting, l.missing, l.closed
-		l.waiting, l.missing = nil, 0
+		batch, missing, closed, next := l.waiting, l.missing, l.closed, l.next
+		l.waiting, l.missing, l.next = nil, 0, nil
 		l.mu.Unlock()
+		if next != nil {
+			_ = l.file.Close() // a failed write was reported when it happened
+			l.file = next
+		}
 		var text []byte
 		if failed { // the last line may be cut off
 			text = append(text, '\n')
@@ -130,9 +147,9 @@ func (l *Log) miss(writes int) {
 
 // append writes to the file with the name of the log. If that file was moved away or deleted, a new one is made.
 func (l *Log) append(text []byte) error {
-	there, err := os.Stat(l.name)
+	there, err := os.Stat(l.file.Name())
 	if own, ownErr := l.file.Stat(); errors.Is(err, fs.ErrNotExist) || err == nil && ownErr == nil && !os.SameFile(there, own) {
-		file, err := open(l.name)
+		file, err := OpenFile(l.file.Name())
 		if err != nil {
 			return err
 		}

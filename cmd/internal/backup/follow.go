@@ -30,6 +30,9 @@ type Following struct {
 // retry is the pause after a lost connection.
 const retry = time.Second
 
+// reportInterval is the time between two reports to the server that the folder is up to date.
+const reportInterval = time.Minute
+
 // finishTimeout limits the time in which Follow fetches the last changes, after its context has ended.
 const finishTimeout = 2 * time.Second
 
@@ -82,6 +85,9 @@ type follower struct {
 	rooted  bool             // the changes follow on a base without a gap
 	next    *core.BackupReply
 	fetched chan error // the outcome of fetching next; nil while no base is fetched
+
+	wantsSaved bool      // see core.BackupReply
+	reported   time.Time // of the last call of reportSaved
 }
 
 // finish fetches the changes up to now, so that the folder covers the whole time in which Follow ran.
@@ -139,6 +145,10 @@ func (f *follower) run(ctx context.Context, server Server, well func()) error {
 				return err
 			}
 		default:
+		}
+		if f.rooted && f.wantsSaved && time.Since(f.reported) >= reportInterval {
+			f.reported = time.Now()
+			reportSaved(ctx, server)
 		}
 		if !more {
 			sleep(ctx, f.Pause)
@@ -231,6 +241,7 @@ func (f *follower) fetchChanges(ctx context.Context, server Server) (more bool, 
 	if err := failure(err, &reply); err != nil {
 		return false, err
 	}
+	f.wantsSaved = reply.WantsSaved
 	var entries []disk.Stored
 	for rest := reply.Data; len(rest) > 0; {
 		var e disk.Stored

@@ -306,3 +306,24 @@ func TestFollowAfterCrash(t *testing.T) {
 		t.Error("a file was accepted as the folder")
 	}
 }
+
+// A folder that follows the cluster counts as a backup, as soon as it has a base.
+func TestFollowReportsItsBackup(t *testing.T) {
+	s := openSource(t, core.Config{Dir: t.TempDir()})
+	ctx, stop := context.WithCancel(t.Context())
+	var based atomic.Bool
+	var following sync.WaitGroup
+	defer following.Wait()
+	defer stop()
+	cfg := Following{Dir: t.TempDir(), Connect: s.connect, Pause: time.Millisecond, MaxSize: 1 << 30}
+	cfg.Note = func(format string, _ ...any) { based.CompareAndSwap(false, strings.Contains(format, "is complete")) }
+	following.Go(func() {
+		if err := Follow(ctx, cfg); err != nil {
+			t.Error(err)
+		}
+	})
+	await(t, "the server knows the backup", func() bool { return !s.Vitals().LastBackup.IsZero() })
+	if !based.Load() {
+		t.Error("a folder without a base counts as a backup")
+	}
+}

@@ -31,7 +31,17 @@ func Save(ctx context.Context, server Server, to offline.Target, release string,
 	if err != nil {
 		return offline.Saved{}, err
 	}
-	return fetch(ctx, server, &reply, to, release, progress)
+	saved, err := fetch(ctx, server, &reply, to, release, progress)
+	if err == nil && reply.WantsSaved {
+		reportSaved(ctx, server)
+	}
+	return saved, err
+}
+
+// reportSaved tells the server that a complete backup is stored, for its metrics and for 'grove doctor'. Only the client
+// knows whether its disk took the data. The backup is good even if this request fails.
+func reportSaved(ctx context.Context, server Server) {
+	_, _ = server(ctx, core.BackupRequest{Do: "saved"})
 }
 
 // begin has the server capture its data.

@@ -2,16 +2,12 @@ package cli
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"net"
 	"net/http"
 	"slices"
 	"strings"
 
-	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -35,15 +31,6 @@ type ServerStatus struct {
 	Why      string // why the server does not serve
 	Warnings []string
 	Members  []struct{ ID, Clients string }
-
-	Frontends []FrontendStatus
-}
-
-// FrontendStatus holds the state of a frontend that runs as a plugin process.
-type FrontendStatus struct {
-	Name, State, Warning string
-	LastError            string `json:"last_error"`
-	CrashLoop            bool   `json:"crash_loop"`
 }
 
 // Locate returns the address of the admin port. Unless the user set --admin, it asks the server at --server.
@@ -64,7 +51,11 @@ func (a *AdminClient) Locate(ctx context.Context) (string, error) {
 	}
 	address := ReachableAddress(report.Admin, server)
 	var status ServerStatus
-	if err := GetJSON(ctx, address, "/status", &status); err != nil || status.Instance != report.Instance {
+	err = a.GetJSON(ctx, address, "/status", &status)
+	if isTLSRefusal(err) {
+		return "", fmt.Errorf("admin port: %w", err)
+	}
+	if err != nil || status.Instance != report.Instance {
 		return "", fmt.Errorf("the server at %s has its admin port at %s, which cannot be reached from here: name another way to it with --admin HOST:PORT",
 			server, report.Admin)
 	}
@@ -76,7 +67,7 @@ func (a *AdminClient) Locate(ctx context.Context) (string, error) {
 // does not report its admin port, because it does not answer or runs Grove 0.1.0.
 func (a *AdminClient) tryDefault(ctx context.Context, cause error) (string, error) {
 	var status ServerStatus
-	if a.conn.Servers == DefaultServers || GetJSON(ctx, defaultAdmin, "/status", &status) == nil && a.isSameServer(&status) {
+	if a.conn.Servers == DefaultServers || a.GetJSON(ctx, defaultAdmin, "/status", &status) == nil && a.isSameServer(&status) {
 		return defaultAdmin, nil
 	}
 	if cause == nil || errors.Is(cause, errNoReport) {
@@ -106,7 +97,7 @@ func (a *AdminClient) Denials(ctx context.Context) ([]sdk.Denial, error) {
 		return nil, err
 	}
 	denials := []sdk.Denial{}
-	err = GetJSON(ctx, address, "/validators/denials", &denials)
+	err = a.GetJSON(ctx, address, "/validators/denials", &denials)
 	return denials, err
 }
 
@@ -117,8 +108,7 @@ func (a *AdminClient) ClusterDenials(ctx context.Context) (all sdk.ClusterDenial
 	if err != nil {
 		return all, err
 	}
-	url := "http://" + address + "/validators/denials/cluster"
-	resp, err := a.GetWithLogin(ctx, url)
+	resp, err := a.GetWithLogin(ctx, address, "/validators/denials/cluster")
 	if err != nil {
 		return all, err
 	}
@@ -127,64 +117,6 @@ func (a *AdminClient) ClusterDenials(ctx context.Context) (all sdk.ClusterDenial
 		all.Denials, err = a.Denials(ctx)
 		return all, err
 	}
-	err = decodePage(url, resp, &all)
+	err = decodePage(resp, &all)
 	return all, err
-}
-
-// GetWithLogin sends a GET request with the login of --auth. The caller closes the body of the response.
-func (a *AdminClient) GetWithLogin(ctx context.Context, url string) (*http.Response, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
-	if err != nil {
-		return nil, err
-	}
-	secret, err := ReadSecret("--auth", a.conn.auth)
-	if err != nil {
-		return nil, err
-	}
-	if user, password, ok := strings.Cut(string(secret), ":"); ok {
-		req.SetBasicAuth(user, password)
-	}
-	return http.DefaultClient.Do(req)
-}
-
-// Get sends a GET request without a login. The caller closes the body of the response.
-func Get(ctx context.Context, url string) (*http.Response, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
-	if err != nil {
-		return nil, err
-	}
-	return http.DefaultClient.Do(req)
-}
-
-// GetJSON decodes a page of the admin port at address into v.
-func GetJSON(ctx context.Context, address, path string, v any) error {
-	url := "http://" + address + path
-	resp, err := Get(ctx, url)
-	if err != nil {
-		return err
-	}
-	return decodePage(url, resp, v)
-}
-
-// decodePage decodes a response into v, and closes its body.
-func decodePage(url string, resp *http.Response, v any) error {
-	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusOK {
-		return fmt.Errorf("%s: %s", url, resp.Status)
-	}
-	if err := json.NewDecoder(io.LimitReader(resp.Body, MaxAdminReply)).Decode(v); err != nil {
-		return fmt.Errorf("%s: %w", url, err)
-	}
-	return nil
-}
-
-// ReachableAddress returns the address at which this machine reaches a listener of server. If the listener is bound to all
-// interfaces, that address has the host of server.
-func ReachableAddress(listener, server string) string {
-	if !parse.IsWildcard(listener) {
-		return listener
-	}
-	host, _, _ := net.SplitHostPort(server)
-	_, port, _ := net.SplitHostPort(listener)
-	return net.JoinHostPort(host, port)
 }

@@ -19,6 +19,7 @@ type Connection struct {
 	auth, sasl  string // each USER:PASSWORD or @FILE; "" means no login
 	tls         tlsFlags
 	readOnly    bool  // the command accepts a server that only reads
+	retry       bool  // the command waits for servers that are starting
 	settingsErr error // why the environment or the profile cannot be used
 }
 
@@ -57,7 +58,7 @@ func (c *Connection) withSession(ctx context.Context, body func(*client.Client) 
 	if err != nil {
 		return err
 	}
-	session, err := client.Dial(ctx, config)
+	session, err := c.Dial(ctx, config)
 	if err != nil {
 		return AdviseTLS(err)
 	}

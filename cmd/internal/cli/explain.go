@@ -39,7 +39,7 @@ func (a *AdminClient) ExplainFailure(ctx context.Context, err error) error {
 	}
 	var status ServerStatus
 	address, locateErr := a.Locate(ctx)
-	known := locateErr == nil && GetJSON(ctx, address, "/status", &status) == nil
+	known := locateErr == nil && a.GetJSON(ctx, address, "/status", &status) == nil
 	switch {
 	case known && silent && !status.Serving:
 		return fmt.Errorf("%w; %s says: %s", err, status.Node, status.Why)

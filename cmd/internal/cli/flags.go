@@ -26,11 +26,20 @@ const (
 	defaultAdmin   = "127.0.0.1:9180"
 )
 
+// ProfileKey names the annotation by which a command's own flag takes its value from a key of the profile.
+const ProfileKey = "profile-key"
+
+// A profile has these keys besides the shared flags. They set --url and --login of the NATS commands.
+const (
+	NATSURLKey   = "nats-url"
+	NATSLoginKey = "nats-login"
+)
+
 // AddFlags defines the flags that all client commands share. [config.ClientFlags] lists their names.
 func (e *Env) AddFlags(flags *pflag.FlagSet) {
 	conn := e.Conn
 	flags.StringVar(&conn.Servers, "server", DefaultServers, "connect to the server at `HOST:PORT`, or to one of several, separated by commas")
-	flags.StringVar(&e.Admin.Address, "admin", defaultAdmin, "admin port of the server at `HOST:PORT`, which tells the reasons of errors and the state of validators; without this flag the server at --server says where it is")
+	flags.StringVar(&e.Admin.Address, "admin", defaultAdmin, "admin port of the server at `HOST:PORT`, or https://HOST:PORT, which tells the reasons of errors and the state of validators; without this flag the server at --server says where it is")
 	flags.StringVar(&conn.auth, "auth", "", "log in as `USER:PASSWORD` (scheme digest); @FILE reads both from a file")
 	flags.StringVar(&conn.sasl, "sasl", "", "log in as `USER:PASSWORD` by SASL; @FILE reads both from a file")
 	flags.BoolVar(&conn.tls.enabled, "tls", false, "speak TLS; each of the next four flags implies it")
@@ -41,6 +50,7 @@ func (e *Env) AddFlags(flags *pflag.FlagSet) {
 	flags.BoolVar(&conn.readOnly, "read-only", false, "accept a server that only reads: without a quorum, or while its cluster follows a ZooKeeper ensemble")
 	flags.StringVar(&e.profile, "profile", "", "read these flags from a YAML `FILE`; default: grove/profile.yaml in your configuration folder")
 	flags.DurationVar(&conn.Timeout, "timeout", 10*time.Second, "give up after this time, or in a subtree after this time without an answer; the time in which a module is compiled does not count")
+	flags.BoolVar(&conn.retry, "retry", false, "if the servers are not running yet, try to open a session or reach NATS until --timeout")
 	flags.BoolVar(&e.Out.JSON, "json", false, "print JSON")
 }
 
@@ -81,7 +91,14 @@ func setFromProfile(flags *pflag.FlagSet, profile string) error {
 			return fmt.Errorf("profile %s: %s: %w", file, name, err)
 		}
 	}
-	return nil
+	flags.VisitAll(func(flag *pflag.Flag) {
+		for _, key := range flag.Annotations[ProfileKey] {
+			if value, ok := values[key]; ok && !flag.Changed {
+				err = errors.Join(err, flags.Set(flag.Name, resolveProfilePath(file, key, value)))
+			}
+		}
+	})
+	return err
 }
 
 // readProfile reads the named file. Without a name, it reads the profile in the user's configuration folder, if there is
@@ -110,7 +127,7 @@ func readProfile(named string) (file string, values map[string]string, err error
 		return "", nil, fmt.Errorf("profile %s: it has more than one YAML document", file)
 	}
 	for _, name := range slices.Sorted(maps.Keys(values)) {
-		if !slices.Contains(config.ClientFlags, name) || name == "profile" {
+		if !slices.Contains(config.ClientFlags, name) && name != NATSURLKey && name != NATSLoginKey || name == "profile" {
 			return "", nil, fmt.Errorf("profile %s: unknown key %q: the keys are the flags that 'grove --help' lists, such as server", file, name)
 		}
 	}
@@ -122,7 +139,7 @@ func readProfile(named string) (file string, values map[string]string, err error
 func resolveProfilePath(profile, flag, value string) string {
 	prefix := ""
 	switch flag {
-	case "auth", "sasl":
+	case "auth", "sasl", NATSLoginKey:
 		file, ok := strings.CutPrefix(value, "@")
 		if !ok {
 			return value

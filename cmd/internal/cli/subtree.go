@@ -46,9 +46,14 @@ func Parallel[I, T any](ctx context.Context, items []I, request func(ctx context
 	return results, nil
 }
 
+// ChildLister lists the children of a node, as [client.Client] does.
+type ChildLister interface {
+	Children(ctx context.Context, path string) ([]string, sdk.Stat, error)
+}
+
 // listByDepth lists a subtree by depth: the root, its children, their children and so on. It does not enter the paths in
 // skip.
-func listByDepth(ctx context.Context, c *client.Client, root string, skip ...string) ([][]string, error) {
+func listByDepth(ctx context.Context, c ChildLister, root string, skip ...string) ([][]string, error) {
 	defer PauseTimeout(ctx)()
 	var all [][]string
 	for level := []string{root}; len(level) > 0; {
@@ -72,7 +77,7 @@ func listByDepth(ctx context.Context, c *client.Client, root string, skip ...str
 }
 
 // ListTree lists a node and all below it, parents first and siblings by name. It does not enter the paths in skip.
-func ListTree(ctx context.Context, c *client.Client, root string, skip ...string) ([]string, error) {
+func ListTree(ctx context.Context, c ChildLister, root string, skip ...string) ([]string, error) {
 	defer PauseTimeout(ctx)()
 	byDepth, err := listByDepth(ctx, c, root, skip...)
 	all := slices.Concat(byDepth...)
@@ -80,9 +85,9 @@ func ListTree(ctx context.Context, c *client.Client, root string, skip ...string
 	return all, err
 }
 
-// ChangeTree calls change for a node and all below it, children first. It retries a change whose reply was lost, and skips
+// changeTree calls change for a node and all below it, children first. It retries a change whose reply was lost, and skips
 // nodes that no longer exist.
-func ChangeTree(ctx context.Context, c *client.Client, root string, change func(ctx context.Context, path string) error) error {
+func changeTree(ctx context.Context, c *client.Client, root string, change func(ctx context.Context, path string) error) error {
 	byDepth, err := listByDepth(ctx, c, root)
 	if err != nil {
 		return err
@@ -107,7 +112,7 @@ const maxDeletePasses = 100
 // DeleteTree deletes a node and everything below it. Other clients may create and delete nodes there at the same time.
 func DeleteTree(ctx context.Context, c *client.Client, root string) (err error) {
 	for pass := range maxDeletePasses {
-		err = ChangeTree(ctx, c, root, func(ctx context.Context, path string) error {
+		err = changeTree(ctx, c, root, func(ctx context.Context, path string) error {
 			err := c.Delete(ctx, path, sdk.AnyVersion)
 			if errors.Is(err, sdk.CodeNotEmpty) && path != root { // the next pass deletes it
 				return nil

@@ -8,23 +8,25 @@ import (
 	"net"
 )
 
-// Accept makes a configuration accept such certificates of the servers to which it connects. All other checks stay.
+// Verifier returns a function for tls.Config.VerifyConnection that checks the certificate of a server in place of package
+// tls. checkHost is VerifyHost to accept such certificates, or x509.Certificate.VerifyHostname to refuse them.
 //
 // The caller that connects must pass the host to VerifyConnection as ServerName, because Go leaves out an IP address there.
 // Packages peer and learner do that. Without a host, every certificate is refused.
-func Accept(config *tls.Config) {
-	incoming := config.Clone()
-	config.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) { return incoming, nil }
-	config.InsecureSkipVerify = true // VerifyConnection checks instead
-	config.VerifyConnection = func(state tls.ConnectionState) error {
-		leaf, options := state.PeerCertificates[0], x509.VerifyOptions{Roots: incoming.RootCAs, Intermediates: x509.NewCertPool()}
+func Verifier(authorities *x509.CertPool, checkHost func(*x509.Certificate, string) error) func(tls.ConnectionState) error {
+	return func(state tls.ConnectionState) error {
+		leaf, options := state.PeerCertificates[0], x509.VerifyOptions{Roots: authorities, Intermediates: x509.NewCertPool()}
 		for _, certificate := range state.PeerCertificates[1:] {
 			options.Intermediates.AddCert(certificate)
 		}
-		if _, err := leaf.Verify(options); err != nil {
-			return err
+		_, err := leaf.Verify(options)
+		if err == nil {
+			err = checkHost(leaf, state.ServerName)
 		}
-		return VerifyHost(leaf, state.ServerName)
+		if err != nil {
+			return &tls.CertificateVerificationError{UnverifiedCertificates: state.PeerCertificates, Err: err}
+		}
+		return nil
 	}
 }
 

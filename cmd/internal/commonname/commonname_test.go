@@ -80,7 +80,7 @@ func TestQuorumPort(t *testing.T) {
 			own = selfSigned(t, "localhost")
 		}
 		if test.accept {
-			Accept(own)
+			accept(own)
 		}
 		_, port, _ := net.SplitHostPort(l.Addr().String())
 		_, err := (&learner.Ensemble{TLS: own}).Leader(t.Context(), []string{"tls://" + test.host + ":" + port})
@@ -93,7 +93,7 @@ func TestQuorumPort(t *testing.T) {
 // Members that have taken over the certificates of an ensemble form a cluster.
 func TestMembers(t *testing.T) {
 	config, ports := selfSigned(t, "127.0.0.1"), []net.Listener{listen(t), listen(t)}
-	Accept(config)
+	accept(config)
 	members := []cluster.Member{{ID: "n1", Addr: ports[0].Addr().String()}, {ID: "n2", Addr: ports[1].Addr().String()}}
 	var node *core.Node
 	for i, m := range members {
@@ -118,4 +118,11 @@ func TestMembers(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+}
+
+// accept makes a configuration accept common names of the servers to which it connects.
+func accept(config *tls.Config) {
+	incoming := config.Clone()
+	config.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) { return incoming, nil }
+	config.InsecureSkipVerify, config.VerifyConnection = true, Verifier(config.RootCAs, VerifyHost)
 }

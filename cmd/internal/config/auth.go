@@ -13,17 +13,13 @@ import (
 	"github.com/grove-coordination/grove/sdk/digest"
 )
 
-// Superusers returns the identities that may do everything: those of auth.super, and the SASL user "super" if there is one.
-// ZooKeeper's documentation gives the superuser that name in JAAS files.
-func (c *Config) Superusers() ([]sdk.Identity, error) {
-	users, err := c.SASL.AllUsers()
-	if err != nil {
-		return nil, err
-	}
+// Superusers returns the identities that may do everything: those of auth.super, and the SASL user "super" if it is among
+// users. ZooKeeper's documentation gives the superuser that name in JAAS files.
+func (c *Config) Superusers(users []sasl.User) []sdk.Identity {
 	if slices.ContainsFunc(users, func(u sasl.User) bool { return u.Name == "super" }) {
-		return append(slices.Clip(c.Super), sdk.Identity{Scheme: "sasl", ID: "super"}), nil
+		return append(slices.Clip(c.Super), sdk.Identity{Scheme: "sasl", ID: "super"})
 	}
-	return c.Super, nil
+	return c.Super
 }
 
 // parseIdentities parses a list of SCHEME:ID. An item with a comma needs quotes.

@@ -27,7 +27,8 @@ func TestTheSASLUserSuperIsASuperuser(t *testing.T) {
 		{SASL{UsersFile: written(t, "super:secret\n")}, []sdk.Identity{root, {Scheme: "sasl", ID: "super"}}},
 		{SASL{Users: users("alice", "Super")}, []sdk.Identity{root}},
 	} {
-		if got, err := (&Config{Super: []sdk.Identity{root}, SASL: test.from}).Superusers(); err != nil || !slices.Equal(got, test.want) {
+		all, err := test.from.AllUsers()
+		if got := (&Config{Super: []sdk.Identity{root}}).Superusers(all); err != nil || !slices.Equal(got, test.want) {
 			t.Errorf("%v: %v, %v; want %v", test.from, got, err, test.want)
 		}
 	}

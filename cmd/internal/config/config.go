@@ -27,6 +27,8 @@ type Config struct {
 	Kerberos kerberos.Config // without a keytab, no client can log in by Kerberos
 	TLS      TLS
 
+	CloseRoot bool // only superusers may change a root whose ACL was never set
+
 	Session  SessionLimits
 	Snapshot Snapshot
 	Feed     FeedLimits
@@ -93,9 +95,16 @@ type TLS struct {
 	ClientCA    string // the authorities that sign the clients' certificates
 	ClientAuth  string // none, want or need
 
+	Admin string // whether the admin port uses Certificate: off, on, or need if its clients need a certificate too
+
 	// These fields apply to connections between members. If they are empty, the members use no TLS.
 	PeerCertificate, PeerKey, PeerCA string
 	PeerCommonName                   bool // accept a certificate that has its host only in the common name
+}
+
+// AdminClientAuth returns what ClientAuth would be for the admin port, or "" if that port has no TLS.
+func (t TLS) AdminClientAuth() string {
+	return map[string]string{"on": "none", "need": "need"}[t.Admin]
 }
 
 // SessionLimits bounds the timeout that a client may ask for, and the resources of its session.
@@ -167,7 +176,7 @@ type NATS struct {
 	Subject      string   // the prefix of every subject
 	Cluster      string   // the cluster's name in message IDs
 	Body         string   // raw, json, cloudevents or cloudevents-binary
-	Data         string   // public or all
+	Data         string   // public, open or all
 	Details      bool     // messages have the writer and the previous data
 	Paths, Kinds []string // filters for the changes to publish; an empty filter passes all
 	Snapshot     bool     // the frontend publishes all nodes after a gap, and answers requests for a snapshot

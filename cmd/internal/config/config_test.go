@@ -135,6 +135,7 @@ func TestEveryKindOfValue(t *testing.T) {
 		Sweep: 2 * time.Minute,
 		Log:   Log{Level: "debug", Format: "json", Audit: "audit.log", Slow: 2 * time.Second},
 	}
+	want.CloseRoot, want.TLS.Admin = true, "need"
 	frontend := "{name: lines, command: ./lines, args: [-v, 2], config: {listen: ':7000', deep: {n: 1}}, " +
 		"grant: [read, write], sha256: " + want.Frontends[0].SHA256 + "}"
 	values := map[string]string{
@@ -143,6 +144,8 @@ func TestEveryKindOfValue(t *testing.T) {
 		"cluster.clients": "h2:2181", "cluster.reconfig": "false", "cluster.read_only": "true", "cluster.compare": "1h",
 		"auth.super":          "[digest:super:wtZw1Um4mq1rRKbXqxHs8ueodBP35/JhtBP/nwJ62WY=, 'x509:CN=root,O=ours']",
 		"auth.digest":         "sha-256",
+		"auth.close_root":     "true",
+		"tls.admin":           "need",
 		"zookeeper.max_frame": "4MiB", "zookeeper.cut_oversized": "true", "zookeeper.handshake_timeout": "1s",
 		"zookeeper.write_timeout": "2s", "zookeeper.require": "sasl, x509",
 		"sasl.users": "bob:a:b,eve:c", "sasl.users_file": "users", "sasl.ensemble_file": "learner", "sasl.allow_failed": "true",

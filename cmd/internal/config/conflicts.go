@@ -25,6 +25,15 @@ func (c *Config) conflict() (key string, err error) {
 	if c.Listen.ZooKeeperTLS+c.Listen.HTTPTLS != "" && c.TLS.ClientAuth != "none" && c.TLS.ClientCA == "" {
 		return "tls.client_auth", errors.New("needs tls.client_ca, the file with the authorities that sign the clients' certificates")
 	}
+	if c.TLS.Admin != "off" && c.TLS.Certificate == "" {
+		return "tls.admin", errors.New("needs tls.certificate and tls.key")
+	}
+	if c.TLS.Admin == "need" && c.TLS.ClientCA == "" {
+		return "tls.admin", errors.New("needs tls.client_ca, the file with the authorities that sign the clients' certificates")
+	}
+	if c.CloseRoot && len(c.Super) == 0 {
+		return "auth.close_root", errors.New("needs auth.super, or no client could create a node")
+	}
 	if err := checkHashes(c.Super, c.Digest); err != nil {
 		return "auth.super", err
 	}

@@ -9,5 +9,5 @@
 //
 // To add a key, add a field in config.go and a row in settings.go. The row gives the key its flag and its environment
 // variable. Tests then demand that koanf.yaml and the manual's configuration page have the key too. Package parse has the
-// parsers for common kinds of values.
+// parsers for common kinds of values. A new key needs a restart, unless reload.go lists it.
 package config

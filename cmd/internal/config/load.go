@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -109,6 +110,11 @@ func (l *loader) readFile(name string) error {
 	if key := duplicateKey(values, "", map[string]bool{}); key != "" {
 		return &keyError{key: key, origin: origin(key), err: errors.New("the file has this key twice")}
 	}
+	folder, err := filepath.Abs(filepath.Dir(name))
+	if err != nil {
+		return fmt.Errorf("configuration: file %s: %w", name, err)
+	}
+	resolveFolder(values, folder)
 	return l.merge(confmap.Provider(values, ""), origin)
 }
 

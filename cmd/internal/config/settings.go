@@ -3,6 +3,7 @@ package config
 import (
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -19,9 +20,16 @@ import (
 // A setting defines one key.
 type setting struct {
 	key     string
-	initial string                           // the default, as a user would type it
-	usage   string                           // the help text of the flag
-	set     func(c *Config, value any) error // parses a text or a value from YAML, and stores it in c
+	initial string // the default, as a user would type it
+	usage   string // the help text of the flag
+	accessors
+}
+
+// accessors holds the functions that work on the field of a key.
+type accessors struct {
+	set    func(c *Config, value any) error // parses a text or a value from YAML, and stores it in c
+	same   func(a, b *Config) bool
+	assign func(to, from *Config)
 }
 
 // settings lists all keys, in the order of koanf.yaml and of the help text.
@@ -65,6 +73,8 @@ var settings = []setting{
 
 	{"auth.super", "", "identities that may do everything: digest:USER:HASH, x509:SUBJECT or sasl:USER",
 		into(func(c *Config) *[]sdk.Identity { return &c.Super }, parseIdentities)},
+	{"auth.close_root", "false", "before the first session, make /, /grove and /zookeeper read-only for all but superusers",
+		into(func(c *Config) *bool { return &c.CloseRoot }, parse.Bool)},
 	{"auth.digest", "SHA-1", "hash function for passwords in ACLs and in auth.super, as in Java; the same on every member",
 		into(func(c *Config) *digest.Algorithm { return &c.Digest }, parseAlgorithm)},
 
@@ -125,6 +135,8 @@ var settings = []setting{
 		into(func(c *Config) *string { return &c.TLS.ClientCA }, parse.Text)},
 	{"tls.client_auth", "none", "client certificates: none, want (checked if sent) or need",
 		into(func(c *Config) *string { return &c.TLS.ClientAuth }, parse.OneOf("none", "want", "need"))},
+	{"tls.admin", "off", "TLS at listen.admin: off, on, or need: its clients need a certificate of tls.client_ca",
+		into(func(c *Config) *string { return &c.TLS.Admin }, parse.OneOf("off", "on", "need"))},
 	{"tls.peer_certificate", "", "PEM file with this server's certificate chain for connections between members; empty: no TLS between them",
 		into(func(c *Config) *string { return &c.TLS.PeerCertificate }, parse.Text)},
 	{"tls.peer_key", "", "PEM file with the key of tls.peer_certificate",
@@ -177,8 +189,8 @@ var settings = []setting{
 		into(func(c *Config) *string { return &c.NATS.Cluster }, parse.OrEmpty(parse.Name))},
 	{"nats.body", "raw", "body of a message: raw, json, cloudevents, cloudevents-binary",
 		into(func(c *Config) *string { return &c.NATS.Body }, parse.OneOf("raw", "json", "cloudevents", "cloudevents-binary"))},
-	{"nats.data", "public", "data in messages: public (of nodes that everybody may read) or all",
-		into(func(c *Config) *string { return &c.NATS.Data }, parse.OneOf("public", "all"))},
+	{"nats.data", "public", "data in messages: public (of nodes that everybody may read), open (the same, even if clients must log in) or all",
+		into(func(c *Config) *string { return &c.NATS.Data }, parse.OneOf("public", "open", "all"))},
 	{"nats.details", "false", "add the writer and the previous data of the node to the message of a change",
 		into(func(c *Config) *bool { return &c.NATS.Details }, parse.Bool)},
 	{"nats.paths", "", "patterns of paths whose changes are published; empty: all",
@@ -226,14 +238,21 @@ var settings = []setting{
 		into(func(c *Config) *time.Duration { return &c.Log.Slow }, parse.DurationOrZero)},
 }
 
-// into returns the set function of a setting: it parses a value with read and stores it in one field.
-func into[T any](field func(*Config) *T, read func(any) (T, error)) func(*Config, any) error {
-	return func(c *Config, value any) error {
-		parsed, err := read(value)
-		if err == nil {
-			*field(c) = parsed
-		}
-		return err
+// into returns the accessors of a setting that parses a value with read and stores it in one field.
+func into[T any](field func(*Config) *T, read func(any) (T, error)) accessors {
+	return accessors{
+		set: func(c *Config, value any) error {
+			parsed, err := read(value)
+			if err == nil {
+				*field(c) = parsed
+			}
+			return err
+		},
+		same: func(a, b *Config) bool {
+			x, y := reflect.ValueOf(*field(a)), reflect.ValueOf(*field(b))
+			return x.Kind() == reflect.Slice && x.Len()+y.Len() == 0 || reflect.DeepEqual(*field(a), *field(b))
+		},
+		assign: func(to, from *Config) { *field(to) = *field(from) },
 	}
 }
 

@@ -55,12 +55,15 @@ func Open(ctx context.Context, k Client, paths ...string) (string, error) {
 		if err != nil {
 			return "", err
 		}
-		if slices.ContainsFunc(acl, anyoneChanges) {
+		if IsOpen(acl) {
 			return path, nil
 		}
 	}
 	return "", nil
 }
+
+// IsOpen reports whether an ACL lets every client do more than read.
+func IsOpen(acl []sdk.ACL) bool { return slices.ContainsFunc(acl, anyoneChanges) }
 
 func anyoneChanges(entry sdk.ACL) bool {
 	return entry.Identity == sdk.Anyone && entry.Perms&^sdk.PermRead != 0

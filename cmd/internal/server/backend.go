@@ -16,6 +16,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/audit"
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/migration"
+	"github.com/grove-coordination/grove/cmd/internal/server/credentials"
 	"github.com/grove-coordination/grove/cmd/internal/server/gcpacer"
 	"github.com/grove-coordination/grove/cmd/internal/server/metrics"
 	"github.com/grove-coordination/grove/core"
@@ -32,6 +33,7 @@ const leaveTime = 10 * time.Second
 type backend struct {
 	node  *core.Node
 	relay *nats.Relay // nil if the embedded NATS server cannot be part of a cluster
+	audit *audit.Log  // nil for none
 
 	log    *slog.Logger
 	opened []part // in the order in which they were opened
@@ -52,6 +54,9 @@ type backendOptions struct {
 	log     *slog.Logger
 	exit    func(cause error) // stops the server
 	plugins *pluginControl
+	vitals  func() []byte // see core.Config
+
+	credentials *credentials.Store
 }
 
 // openBackend opens the data folder and starts the core. A server that joins a cluster waits here until it is admitted
@@ -70,6 +75,7 @@ func openBackend(ctx context.Context, cfg *config.Config, opts backendOptions) (
 	conf := coreConfig(cfg, opts.ports, b.log)
 	conf.GiveUp = ctx.Done()
 	conf.Frontends = opts.plugins.handle
+	conf.Vitals = opts.vitals
 	conf.OnShortage = func(err error) { opts.exit(fmt.Errorf("exits to be restarted: %w", err)) }
 	conf.Timings = opts.metrics.Timings
 	conf.Timings.Snapshot = func(took time.Duration) {
@@ -79,10 +85,8 @@ func openBackend(ctx context.Context, cfg *config.Config, opts backendOptions) (
 	if err := b.openEngine(&conf); err != nil {
 		return nil, err
 	}
-	if conf.PeerTLS, err = peerTLS(cfg.TLS, b.log); err != nil {
-		return nil, err
-	}
-	conf.Ensemble = &migration.Ensemble{Ensemble: learner.Ensemble{TLS: conf.PeerTLS, Login: cfg.SASL.EnsembleLogin}}
+	conf.PeerTLS, conf.IsSuper = opts.credentials.PeerTLS(), opts.credentials.IsSuper
+	conf.Ensemble = &migration.Ensemble{Ensemble: learner.Ensemble{TLS: conf.PeerTLS, Login: opts.credentials.EnsembleLogin}}
 	opts.memory.fitCore(&conf)
 	if err := b.openRelay(&conf, cfg.NATS); err != nil {
 		return nil, err
@@ -134,7 +138,7 @@ func coreConfig(cfg *config.Config, ports *listeners, log *slog.Logger) core.Con
 		Compare:      cmp.Or(cfg.Cluster.Compare, -1), // for the core, -1 means never
 		LeaveTime:    leaveTime,
 
-		Super:         cfg.Super,
+		CloseRoot:     cfg.CloseRoot,
 		Digest:        cfg.Digest,
 		LoginRequired: cfg.LoginRequired(),
 
@@ -174,7 +178,7 @@ func (b *backend) openAuditLog(conf *core.Config, file string) error {
 		return fmt.Errorf("log.audit: %w", err)
 	}
 	b.closeLater("audit log", auditLog)
-	conf.Audit = auditLog.Add
+	b.audit, conf.Audit = auditLog, auditLog.Add
 	return nil
 }
 

@@ -42,6 +42,10 @@ func (b *banner) print(ctx context.Context, cfg *config.Config) {
 	}
 	states := b.awaitPlugins(ctx)
 	b.printAddresses(states)
+	if cfg.CloseRoot { // the commands below would be refused
+		fmt.Fprintln(b.out, "Try it, as a superuser:\n  grove --profile FILE create /app\nCtrl-C stops the server.")
+		return
+	}
 	b.printCommands(cfg.NATS.Subject, states)
 }
 
@@ -68,7 +72,11 @@ func (b *banner) printAddresses(states []plugins.State) {
 	fmt.Fprintln(table)
 	row(b.ports.zookeeper, "  ZooKeeper clients\t%s\n")
 	row(b.ports.zookeeperTLS, "  ZooKeeper clients, TLS\t%s\n")
-	row(b.ports.admin, "  admin\thttp://%s\t/healthz /readyz /metrics /status\n")
+	if b.ports.adminHasTLS() {
+		row(b.ports.admin, "  admin, TLS\thttps://%s\t/healthz /readyz /metrics /status\n")
+	} else {
+		row(b.ports.admin, "  admin\thttp://%s\t/healthz /readyz /metrics /status\n")
+	}
 	row(b.ports.http, "  console, HTTP API\thttp://%s\t/v1/openapi.json\n")
 	row(b.ports.httpTLS, "  console, HTTP API, TLS\thttps://%s\t/v1/openapi.json\n")
 	row(b.ports.peer, "  other nodes\t%s\n")

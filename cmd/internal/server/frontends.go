@@ -9,6 +9,8 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/cmd/internal/server/credentials"
+	"github.com/grove-coordination/grove/cmd/internal/server/health"
 	"github.com/grove-coordination/grove/cmd/internal/server/metrics"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/plugins"
@@ -20,34 +22,31 @@ type frontends struct {
 	all      []sdk.Frontend
 	commands zookeeper.AdminServer // answers ZooKeeper's monitoring commands, for the admin port and the metrics
 	instance string                // a random name of this process, by which a client matches the admin port to a client port
+	examiner *health.Examiner
 }
 
 // frontendOptions has the parts of a server that the built-in frontends use.
 type frontendOptions struct {
 	node         *core.Node
 	ports        *listeners
+	credentials  *credentials.Store
+	logins       sdk.LoginGuard
 	metrics      *metrics.Metrics
 	log          *slog.Logger
 	pluginStates func() []plugins.State
 	version      string
 	built        time.Time
+	checkup      *checkup
 }
 
 // newFrontends creates the built-in frontends. They accept no connections until their tasks run.
-func newFrontends(cfg *config.Config, opts frontendOptions) (*frontends, error) {
-	users, err := cfg.SASL.AllUsers()
-	if err != nil {
-		return nil, err
-	}
+func newFrontends(cfg *config.Config, opts frontendOptions) *frontends {
 	f := &frontends{instance: rand.Text()}
-	if err := f.addZooKeeper(cfg, users, opts); err != nil {
-		return nil, err
-	}
-	if err := f.addHTTP(cfg, users, opts); err != nil {
-		return nil, err
-	}
-	f.addAdmin(cfg, users, opts)
-	return f, nil
+	f.examiner = opts.checkup.start(cfg, f.instance, opts)
+	f.addZooKeeper(cfg, opts)
+	f.addHTTP(cfg, opts)
+	f.addAdmin(opts)
+	return f
 }
 
 // tasks returns a task for each frontend that serves its clients from host.

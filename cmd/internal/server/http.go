@@ -2,43 +2,49 @@ package server
 
 import (
 	"context"
-	"crypto/subtle"
 	"net"
 	"os"
 	"slices"
 
 	"github.com/grove-coordination/grove/adapters/http"
 	"github.com/grove-coordination/grove/adapters/zookeeper"
-	"github.com/grove-coordination/grove/adapters/zookeeper/sasl"
 	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/cmd/internal/server/httptasks"
 	"github.com/grove-coordination/grove/core/admit"
+	"github.com/grove-coordination/grove/plugins"
 	"github.com/grove-coordination/grove/sdk"
 )
 
 // addHTTP adds a frontend with the console and the HTTP API for each open HTTP port. Its clients must log in whenever
 // ZooKeeper clients must.
-func (f *frontends) addHTTP(cfg *config.Config, users []sasl.User, opts frontendOptions) (err error) {
+func (f *frontends) addHTTP(cfg *config.Config, opts frontendOptions) {
 	conf := http.Config{
 		Hosts:   hostNames(cfg),
 		MaxData: cfg.ZooKeeper.MaxFrame,
 		Logger:  opts.log,
+		Doctor:  f.examiner,
 
 		Require: cfg.ZooKeeper.Require,
 		Subject: zookeeper.Subject,
-		Login:   func(user, password string) []sdk.Identity { return saslIdentity(users, user, password) },
+		Login:   opts.credentials.SASLIdentity,
+		Edition: opts.credentials.Edition,
+		Logins:  opts.logins,
 
 		ShowAddresses: zookeeper.Config{Words: cfg.ZooKeeper.Words, Require: cfg.ZooKeeper.Require}.Answers("cons"),
 		Validators:    func(super bool) any { return visibleRules(opts.node.Rules(), super) },
 		ClusterDenials: func(ctx context.Context, who []sdk.Identity, user, password string) sdk.ClusterDenials {
-			return opts.node.ClusterDenials(ctx, withLogin(cfg, who, user, password))
+			return opts.node.ClusterDenials(ctx, opts.credentials.WithLogin(who, user, password))
 		},
+
+		Subtrees:  httptasks.Subtrees{},
+		Rules:     httptasks.Rules{},
+		Counters:  opts.metrics.Counters(opts.node),
+		Frontends: func(super bool) any { return visibleFrontends(opts.pluginStates(), super) },
 	}
 	if opts.ports.httpTLS != nil {
 		secure := conf
 		secure.Listener = opts.ports.httpTLS
-		if secure.TLS, err = clientTLS(cfg.TLS, opts.log); err != nil {
-			return err
-		}
+		secure.TLS = opts.credentials.ClientTLS(cfg.TLS.ClientAuth, "h2", "http/1.1")
 		f.all = append(f.all, http.New(secure))
 	}
 	if opts.ports.http != nil {
@@ -49,7 +55,6 @@ func (f *frontends) addHTTP(cfg *config.Config, users []sasl.User, opts frontend
 		}
 		f.all = append(f.all, http.New(conf))
 	}
-	return nil
 }
 
 // visibleRules returns a copy of rules. Only a superuser gets the last denial and the last fault, which can quote paths and
@@ -64,14 +69,17 @@ func visibleRules(rules []admit.RuleStatus, super bool) []admit.RuleStatus {
 	return visible
 }
 
-// saslIdentity returns the identity of a SASL user, or nil if the name or the password is wrong.
-func saslIdentity(users []sasl.User, user, password string) []sdk.Identity {
-	for _, u := range users {
-		if u.Name == user && subtle.ConstantTimeCompare([]byte(u.Password), []byte(password)) == 1 {
-			return []sdk.Identity{{Scheme: "sasl", ID: user}}
+// visibleFrontends returns a copy of states. Only a superuser gets the messages, which can quote paths and passwords.
+func visibleFrontends(states []plugins.State, super bool) []plugins.State {
+	visible := append([]plugins.State{}, states...)
+	for i := range visible {
+		for _, text := range []*string{&visible[i].LastError, &visible[i].Warning} {
+			if !super && *text != "" {
+				*text = "only a superuser can see the message"
+			}
 		}
 	}
-	return nil
+	return visible
 }
 
 // hostNames returns the names by which HTTP clients may address this server.

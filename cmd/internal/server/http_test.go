@@ -1,10 +1,12 @@
 package server
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 
-	"github.com/grove-coordination/grove/adapters/zookeeper/sasl"
 	"github.com/grove-coordination/grove/core/admit"
+	"github.com/grove-coordination/grove/plugins"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -19,14 +21,11 @@ func TestVisibleRules(t *testing.T) {
 	}
 }
 
-func TestSASLIdentity(t *testing.T) {
-	users := []sasl.User{{Name: "bob", Password: "right"}}
-	if got := saslIdentity(users, "bob", "right"); len(got) != 1 || got[0].ID != "bob" {
-		t.Errorf("%v", got)
-	}
-	for _, wrong := range [][2]string{{"bob", "wrong"}, {"bob", ""}, {"ann", "right"}} {
-		if got := saslIdentity(users, wrong[0], wrong[1]); got != nil {
-			t.Errorf("%v: %v", wrong, got)
+func TestVisibleFrontends(t *testing.T) {
+	states := []plugins.State{{Name: "nats", LastError: "secret", Warning: "secret"}}
+	for super, want := range map[bool]int{false: 0, true: 2} {
+		if got := visibleFrontends(states, super); strings.Count(fmt.Sprint(got), "secret") != want || got[0].Warning == "" {
+			t.Errorf("super %v: %+v", super, got)
 		}
 	}
 }

@@ -2,6 +2,7 @@ package server
 
 import (
 	"encoding/json"
+	"log/slog"
 	"strings"
 	"testing"
 
@@ -10,13 +11,13 @@ import (
 
 func TestLogger(t *testing.T) {
 	var text, object strings.Builder
-	log := newLogger(config.Log{Level: "warn", Format: "text"}, &text)
+	log := newLogger(config.Log{Level: "warn", Format: "text"}, new(slog.LevelVar), &text)
 	log.Info("quiet")
 	log.Warn("loud", "room", "core")
 	if got := text.String(); !strings.Contains(got, "level=WARN msg=loud room=core") || strings.Contains(got, "quiet") {
 		t.Errorf("text: %q", got)
 	}
-	newLogger(config.Log{Level: "debug", Format: "json"}, &object).Debug("all")
+	newLogger(config.Log{Level: "debug", Format: "json"}, new(slog.LevelVar), &object).Debug("all")
 	var message struct{ Level, Msg string }
 	if err := json.Unmarshal([]byte(object.String()), &message); err != nil || message.Level != "DEBUG" || message.Msg != "all" {
 		t.Errorf("json: %q, %v", object.String(), err)

@@ -18,6 +18,9 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
+// natsName is the name of the built-in NATS frontend among the plugins.
+const natsName = "nats"
+
 // natsGrant lets the NATS frontend follow the change log, read the tree after a gap, and hold the node that names the
 // member that publishes.
 var natsGrant = []string{
@@ -94,7 +97,7 @@ func natsSpec(cfg *config.Config, relay *nats.Relay, memory int64) (plugins.Spec
 	}
 	settings := natsSettings(&cfg.NATS, relay)
 	settings["store_dir"], settings["min_free"] = storeDir, cfg.MinFree
-	spec, err := pluginSpec(config.Frontend{Name: "nats", Command: self, Args: args, Grant: grant, Config: settings})
+	spec, err := pluginSpec(config.Frontend{Name: natsName, Command: self, Args: args, Grant: grant, Config: settings})
 	spec.Linger = natsLinger
 	spec.Backpressure = cfg.NATS.Backpressure == "true" || cfg.NATS.Backpressure == "auto" && cfg.NATS.URL == ""
 	return spec, err

@@ -25,16 +25,9 @@ func pluginSpecs(cfg *config.Config, relay *nats.Relay, natsMemory int64) ([]plu
 	return appendSpecs(specs, cfg.Frontends, cfg.DataDir)
 }
 
-// reloadSpecs is pluginSpecs with the frontends that the configuration has now. All other keys keep the values of cfg, and
-// the NATS frontend keeps its spec, which is the first of initial.
-func reloadSpecs(cfg *config.Config, initial []plugins.Spec, reload func() (config.Config, error)) ([]plugins.Spec, error) {
-	if reload == nil {
-		return initial, nil
-	}
-	now, err := reload()
-	if err != nil {
-		return nil, err
-	}
+// reloadSpecs is pluginSpecs with the frontends of now. All other keys keep the values of cfg, and the NATS frontend keeps
+// its spec, which is the first of initial.
+func reloadSpecs(cfg *config.Config, initial []plugins.Spec, now *config.Config) ([]plugins.Spec, error) {
 	return appendSpecs(slices.Clone(initial[:len(initial)-len(cfg.Frontends)]), now.Frontends, cfg.DataDir)
 }
 

@@ -4,10 +4,13 @@ import (
 	"context"
 	"errors"
 	"io"
+	"log/slog"
+	"os"
 	"sync"
 	"time"
 
 	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/cmd/internal/server/credentials"
 	"github.com/grove-coordination/grove/cmd/internal/server/gcpacer"
 	"github.com/grove-coordination/grove/cmd/internal/server/metrics"
 	"github.com/grove-coordination/grove/plugins"
@@ -20,19 +23,27 @@ type Options struct {
 	Version string    // the program's version, which the four-letter words report
 	Built   time.Time // the time of the program's revision, or zero if it is unknown
 
-	// Reload reads the configuration again, for "grove frontend reload". Nil: the configuration never changes.
+	// Reload reads the configuration again, for Hangups and "grove frontend reload". Nil: the keys never change.
 	Reload func() (config.Config, error)
+	// Hangups makes the server reload at each signal. Its buffer keeps a signal until the server has started.
+	Hangups <-chan os.Signal
 }
 
 // Run runs a server until ctx is canceled, and then returns nil. It returns an error if the server cannot start, if a
 // built-in frontend fails, or if the core needs a restart. It closes everything that it opened before it returns.
 func Run(ctx context.Context, cfg config.Config, opts Options) error {
-	log := newLogger(cfg.Log, opts.Log)
+	level := new(slog.LevelVar)
+	log := newLogger(cfg.Log, level, opts.Log)
 	warnAboutNames(&cfg, log)
-	var err error
-	if cfg.Super, err = cfg.Superusers(); err != nil {
+	if opts.Reload == nil {
+		opts.Reload = func() (config.Config, error) { return cfg, nil }
+	}
+	first, err := credentials.Read(&cfg, log)
+	if err != nil {
 		return err
 	}
+	known := credentials.NewStore(first)
+	guard := newLoginGuard(known, log)
 
 	// The ports come first: if one is in use, the server exits before it changes anything on disk.
 	ports, err := listen(ctx, cfg.Listen, log)
@@ -40,6 +51,7 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 		return err
 	}
 	defer ports.close()
+	ports.secureAdmin(cfg.TLS, known)
 
 	memory := newMemoryBudget(cfg.MemoryLimit, cfg.NATS.Enabled, log)
 	pacer := gcpacer.Start(ctx, memory.watcher)
@@ -48,10 +60,12 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 	meters := metrics.New()
 	supervisor := plugins.New(log, meters.Registry)
 	control := &pluginControl{supervisor: supervisor}
+	checkup := new(checkup)
 	serving, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	backend, err := openBackend(ctx, &cfg, backendOptions{
-		ports: ports, memory: memory, pacer: pacer, metrics: meters, log: log, exit: stop, plugins: control,
+		ports: ports, memory: memory, pacer: pacer, metrics: meters, log: log, exit: stop, plugins: control, credentials: known,
+		vitals: checkup.reporter.Encode,
 	})
 	if err != nil {
 		return err
@@ -62,20 +76,32 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 	if err != nil {
 		return err
 	}
-	control.readSpecs.Store(new(func() ([]plugins.Spec, error) { return reloadSpecs(&cfg, specs, opts.Reload) }))
+	specsOf := func(now *config.Config) ([]plugins.Spec, error) { return reloadSpecs(&cfg, specs, now) }
+	control.readSpecs.Store(new(func() ([]plugins.Spec, error) {
+		now, err := opts.Reload()
+		if err != nil {
+			return nil, err
+		}
+		return specsOf(&now)
+	}))
 
-	builtin, err := newFrontends(&cfg, frontendOptions{
-		node: backend.node, ports: ports, metrics: meters, log: log,
+	builtin := newFrontends(&cfg, frontendOptions{
+		node: backend.node, ports: ports, metrics: meters, log: log, credentials: known, logins: guard,
 		pluginStates: supervisor.Status, version: opts.Version, built: opts.Built,
+		checkup: checkup,
 	})
-	if err != nil {
-		return err
-	}
 	meters.Observe(backend.node, memory.watcher, builtin.commands)
+	meters.ObserveLogins(guard, supervisor.Reported)
+	reloader := &reloader{
+		running: cfg, load: opts.Reload, log: log, level: level, metrics: meters.Reloads,
+		credentials: known, frontends: builtin, audit: backend.audit, supervisor: supervisor, specsOf: specsOf, relay: backend.relay,
+		checkup: checkup,
+	}
 
 	banner := banner{out: opts.Out, ports: ports, host: backend.node, pluginStates: supervisor.Status, pluginCount: len(specs)}
 	return runAll(serving, append(builtin.tasks(backend.node),
-		func(ctx context.Context) error { return supervisor.Run(ctx, backend.node, specs) },
+		func(ctx context.Context) error { return supervisor.Run(ctx, pluginHost{backend.node, guard}, specs) },
+		func(ctx context.Context) error { return reloader.run(ctx, opts.Hangups) },
 		func(ctx context.Context) error { banner.print(ctx, &cfg); return nil },
 	))
 }

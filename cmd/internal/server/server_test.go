@@ -55,11 +55,10 @@ func TestPortInUseLeavesTheDiskAlone(t *testing.T) {
 func TestFailedStartReleasesTheDataFolder(t *testing.T) {
 	cfg := testConfig(t)
 	broken := cfg
-	broken.Listen.ZooKeeperTLS = "127.0.0.1:0"
-	broken.TLS.Certificate = filepath.Join(t.TempDir(), "missing.pem")
+	broken.Frontends = []config.Frontend{{Name: "f", Command: "f", Grant: []string{"everything"}}}
 	err := Run(t.Context(), broken, Options{Out: io.Discard, Log: io.Discard})
-	if err == nil || !strings.HasPrefix(err.Error(), "tls.certificate, tls.key: ") {
-		t.Fatalf("without a certificate: %v", err)
+	if err == nil || !strings.HasPrefix(err.Error(), "frontends: f: grant: ") {
+		t.Fatalf("with a wrong grant: %v", err)
 	}
 
 	ctx, stop := context.WithCancel(t.Context())

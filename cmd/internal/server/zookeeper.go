@@ -2,16 +2,12 @@ package server
 
 import (
 	"github.com/grove-coordination/grove/adapters/zookeeper"
-	"github.com/grove-coordination/grove/adapters/zookeeper/sasl"
 	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/cmd/internal/server/credentials"
 )
 
 // addZooKeeper adds a frontend for each open ZooKeeper port: the plain one and the one with TLS.
-func (f *frontends) addZooKeeper(cfg *config.Config, users []sasl.User, opts frontendOptions) error {
-	keys, err := cfg.KerberosKeys()
-	if err != nil {
-		return err
-	}
+func (f *frontends) addZooKeeper(cfg *config.Config, opts frontendOptions) {
 	conf := zookeeper.Config{
 		MaxConnections:   cfg.ZooKeeper.MaxConnections,
 		MaxPerAddress:    cfg.ZooKeeper.MaxPerAddress,
@@ -21,15 +17,16 @@ func (f *frontends) addZooKeeper(cfg *config.Config, users []sasl.User, opts fro
 		WriteTimeout:     cfg.ZooKeeper.WriteTimeout,
 		ReadOnly:         cfg.Cluster.ReadOnly,
 
-		Users:           users,
-		Kerberos:        keys,
+		Users:           opts.credentials.Current().Users,
+		Kerberos:        opts.credentials.Current().Kerberos,
+		Logins:          opts.logins,
 		AllowFailedSASL: cfg.SASL.AllowFailed,
 		Require:         cfg.ZooKeeper.Require,
 
 		Words: cfg.ZooKeeper.Words,
 		About: zookeeper.About{
 			Version: opts.version, Built: opts.built, Instance: f.instance,
-			DataDir: cfg.DataDir, Admin: addressOf(opts.ports.admin),
+			DataDir: cfg.DataDir, Admin: opts.ports.adminAddress(),
 			MinTimeout: cfg.Session.MinTimeout, MaxTimeout: cfg.Session.MaxTimeout,
 		},
 		Logger:  opts.log,
@@ -40,11 +37,17 @@ func (f *frontends) addZooKeeper(cfg *config.Config, users []sasl.User, opts fro
 		f.all = append(f.all, f.commands.Plain)
 	}
 	if conf.Listener = opts.ports.zookeeperTLS; conf.Listener != nil {
-		if conf.TLS, err = clientTLS(cfg.TLS, opts.log); err != nil {
-			return err
-		}
+		conf.TLS = opts.credentials.ClientTLS(cfg.TLS.ClientAuth)
 		f.commands.Secure = zookeeper.New(conf)
 		f.all = append(f.all, f.commands.Secure)
 	}
-	return nil
+}
+
+// setUsers gives the ZooKeeper ports the users and the keytab of a reload.
+func (f *frontends) setUsers(next *credentials.Set) {
+	for _, port := range []*zookeeper.Server{f.commands.Plain, f.commands.Secure} {
+		if port != nil {
+			port.SetUsers(next.Users, next.Kerberos)
+		}
+	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/digest"
 )
 
@@ -45,6 +46,19 @@ func (c *Cluster) access(ctx context.Context) (access, error) {
 		a.who, a.grantee = append(a.who, self), self
 	}
 	return a, nil
+}
+
+// WorkingACL returns acl if it gives a client the permissions that it needs. Otherwise it adds an entry with these
+// permissions and the one to remove that entry again. The logins are those of the client.
+func WorkingACL(ctx context.Context, c *client.Client, logins []client.Credential, acl []sdk.ACL, needs sdk.Perm) ([]sdk.ACL, error) {
+	if (access{}).permits(acl, needs) {
+		return acl, nil
+	}
+	a, err := (&Cluster{client: c, logins: logins}).access(ctx)
+	if err != nil || a.permits(acl, needs) {
+		return acl, err
+	}
+	return a.widened(acl, needs), nil
 }
 
 // permits reports whether an ACL gives the client each of the permissions.

@@ -9,16 +9,26 @@ import (
 	"github.com/grove-coordination/grove/sdk/client"
 )
 
+// Session makes the requests of a Cluster, with the errors of [client.Client], which implements it.
+type Session interface {
+	cli.ChildLister
+	Do(ctx context.Context, op sdk.Op) (sdk.Result, error)
+	Multi(ctx context.Context, ops ...sdk.Op) ([]sdk.OpResult, error)
+	Exists(ctx context.Context, path string) (sdk.Stat, bool, error)
+	Get(ctx context.Context, path string) ([]byte, sdk.Stat, error)
+	GetACL(ctx context.Context, path string) ([]sdk.ACL, sdk.Stat, error)
+}
+
 // Cluster reads and writes the nodes of a running cluster, with the operations that its server has. Each request gets the
 // full --timeout, so the caller pauses that of the command.
 type Cluster struct {
-	client *client.Client
+	client Session
 	logins []client.Credential
 	kinds  bool // the server has sdk.OpGetNode
 }
 
 // Open finds out which operations the server has. The logins are those of the client.
-func Open(ctx context.Context, c *client.Client, logins []client.Credential) (*Cluster, error) {
+func Open(ctx context.Context, c Session, logins []client.Credential) (*Cluster, error) {
 	cluster := &Cluster{client: c, logins: logins}
 	_, err := cluster.optional(ctx, sdk.Op{Kind: sdk.OpGetNode, Path: "/"})
 	if cluster.kinds = err == nil || errors.Is(err, sdk.CodeNoAuth); cluster.kinds || errors.Is(err, sdk.CodeUnimplemented) {

@@ -1,5 +1,6 @@
-// Package subtree writes a copy of a subtree into a running cluster, for 'grove import' and 'grove backup restore --path'.
-// The copy has the data, the ACLs, the kinds of nodes and the counters of sequential children.
+// Package subtree reads a copy of a subtree from a running cluster and writes one into it, for 'grove export',
+// 'grove import', 'grove backup restore --path' and the HTTP API. The copy has the data, the ACLs, the kinds of nodes and
+// the counters of sequential children. [Export] writes it to a file, and [ParseFile] reads that.
 //
 // [Cluster.Plan] compares the copy with the cluster, and lists the writes. [Plan.Write] makes them, and [Plan.Try] lets the
 // server judge them without applying them. Both use ordinary writes, so permissions, validators and quotas apply. The

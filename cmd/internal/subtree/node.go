@@ -1,9 +1,11 @@
 package subtree
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -71,4 +73,35 @@ func parentOf(path string) string {
 		return parent
 	}
 	return "/"
+}
+
+// WithParents adds the parents that a copy lacks, and sorts the nodes so that parents come first. Such a parent gets the ACL
+// of the first node below it that is not open, so that strangers cannot delete that node. A limit above 0 bounds the bytes
+// of the added paths.
+func WithParents(nodes []Node, limit int) ([]Node, error) {
+	index, size := make(map[string]int, len(nodes)), 0
+	for i := range nodes {
+		index[nodes[i].Path] = i
+	}
+	for _, node := range nodes { // only those of the copy
+		private := node.ACL != nil && !slices.Equal(node.ACL, sdk.OpenACL())
+		for path := parentOf(node.Path); path != ""; path = parentOf(path) {
+			i, known := index[path]
+			if known && (!nodes[i].Above || nodes[i].ACL != nil || !private) {
+				break
+			}
+			if !known {
+				if size += len(path); limit > 0 && size > limit {
+					return nil, ErrTooLarge
+				}
+				i, index[path] = len(nodes), len(nodes)
+				nodes = append(nodes, Node{Path: path, Above: true, Fallback: []byte("{}"), Attributes: sdk.Attributes{Sequence: SequenceUnknown}})
+			}
+			if private {
+				nodes[i].ACL = node.ACL
+			}
+		}
+	}
+	slices.SortFunc(nodes, func(a, b Node) int { return cli.ComparePaths(a.Path, b.Path) })
+	return nodes, nil
 }

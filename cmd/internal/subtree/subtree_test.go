@@ -24,6 +24,7 @@ type scene struct {
 	*Cluster
 	t      *testing.T
 	server *clienttest.Server
+	client *client.Client
 }
 
 func start(t *testing.T) scene {
@@ -39,7 +40,7 @@ func start(t *testing.T) scene {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return scene{cluster, t, server}
+	return scene{cluster, t, server, c}
 }
 
 func (s scene) create(path string, mode sdk.CreateMode, acl []sdk.ACL) string {
@@ -143,7 +144,7 @@ func TestLiveSecretStaysPrivate(t *testing.T) {
 	}
 	defer owner.Close()
 	stranger := s.client
-	s.client, s.logins = owner, config.Auth
+	s.client, s.Cluster.client, s.logins = owner, owner, config.Auth
 	s.create("/db", sdk.ModePersistent, []sdk.ACL{{Perms: sdk.PermAll, Identity: self}})
 	s.create("/z", sdk.ModePersistent, readOnly)
 	public := Node{Path: "/db", Data: []byte("placeholder"), ACL: readOnly}

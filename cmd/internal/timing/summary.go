@@ -51,6 +51,11 @@ func (s *Summary) Took(n int, together, one time.Duration) {
 	s.recent[s.current()].buckets[bucket(one)].Add(int64(n))
 }
 
+// Totals returns how many times were counted since the start, and their sum.
+func (s *Summary) Totals() (count int64, sum time.Duration) {
+	return s.count.Load(), time.Duration(s.nanos.Load())
+}
+
 // current is the histogram to count in. When its window is over, the other one is emptied and used.
 func (s *Summary) current() int32 {
 	i, now, began := s.inUse.Load(), s.now().UnixNano(), s.began.Load()

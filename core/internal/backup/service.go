@@ -1,5 +1,5 @@
 // Package backup is the server's side of a backup: it streams a compressed snapshot of the running server, and afterwards
-// the entries of the log.
+// the entries of the log. It also remembers when the last backup was stored.
 //
 // Package control passes it the requests of operators, after it has checked their permission. The snapshot comes from
 // package store, and the entries from core/replica. On the other end, cmd/internal/backup sends the requests, and
@@ -44,6 +44,7 @@ type Config struct {
 	Log    Log    // whose snapshots are those of Store
 	Store  *store.Store
 	Serves func(session int64) bool // reports whether a session is connected to the server
+	Last   *Last
 }
 
 // Service serves the backups of one server. Many goroutines may use it at once.
@@ -70,6 +71,8 @@ func (s *Service) Handle(ctx context.Context, session int64, r control.BackupReq
 		s.end(r.ID)
 	case control.BackupChanges:
 		reply, err = s.changes(r)
+	case control.BackupSaved:
+		s.cfg.Last.Record()
 	default:
 		err = fmt.Errorf("a backup has no step %q", r.Do)
 	}
@@ -100,6 +103,7 @@ func (s *Service) begin(session int64) (reply control.BackupReply, err error) {
 	return control.BackupReply{
 		ID: id, Cluster: s.cfg.Log.Status().Cluster, Node: s.cfg.ID, Index: at.Index, Term: at.Term,
 		Zxid: snapshot.Zxid, Time: snapshot.Time, Nodes: snapshot.Nodes, Estimate: snapshot.DataSize + snapshot.Nodes*nodeSize,
+		WantsSaved: true,
 	}, nil
 }
 
@@ -124,7 +128,7 @@ func (s *Service) changes(r control.BackupRequest) (reply control.BackupReply, e
 		reply.Gap = true
 		return reply, fmt.Errorf("this is another cluster: %s, and not %s", reply.Cluster, r.Cluster)
 	}
-	reply.Zxid = s.cfg.Store.Zxid()
+	reply.Zxid, reply.WantsSaved = s.cfg.Store.Zxid(), true
 	entries, err := s.cfg.Log.Entries(replica.Position{Index: r.Index, Term: r.Term}, PartSize)
 	reply.Gap = errors.Is(err, replica.ErrCompacted) || errors.Is(err, replica.ErrReplaced)
 	for _, e := range entries {

@@ -15,12 +15,13 @@ const (
 	BackupRead    = "read"    // returns the next part of it
 	BackupEnd     = "end"     // drops the rest
 	BackupChanges = "changes" // returns the log entries after a given one
+	BackupSaved   = "saved"   // reports that the client has stored a complete backup
 )
 
 // BackupRequest asks a server for its data, or for the changes since a backup. Only a super user may ask, because the
 // replies contain the data of all nodes and the passwords of all sessions.
 type BackupRequest struct {
-	Do string `json:"do"`           // begin, read, end or changes
+	Do string `json:"do"`           // begin, read, end, changes or saved
 	ID uint64 `json:"id,omitempty"` // for read and end: the id that begin returned
 
 	Cluster string `json:"cluster,omitempty"` // for changes: the cluster of the backup
@@ -49,6 +50,8 @@ type BackupReply struct {
 	Time     int64  `json:"time,omitempty"`  // of that transaction, in milliseconds since the Unix epoch
 	Nodes    int64  `json:"nodes,omitempty"`
 	Estimate int64  `json:"estimate,omitempty"` // the approximate size of the data before compression, in bytes
+
+	WantsSaved bool `json:"wants_saved,omitempty"` // for begin and changes: the server knows the step saved
 
 	End bool `json:"end,omitempty"` // for read: this is the last part
 

@@ -66,6 +66,9 @@ func (j *journal) record(o Outcome, request Request) {
 
 // continues reports whether a successful step of a backup belongs to a transfer that already has its line.
 func (j *journal) continues(session int64, step string) bool {
+	if step == BackupSaved {
+		return true
+	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	t := transfer{session, step == BackupChanges}

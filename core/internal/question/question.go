@@ -21,6 +21,7 @@ const (
 	Memory             Kind = 4 // exchanges the capacity.Report of two members
 	Permit             Kind = 5 // how much a member may write before it waits for a slow reader of the feed; see package backpressure
 	FrontendIdentities Kind = 6 // whether the member gives its frontends identities; see package natsnodes
+	LastBackup         Kind = 7 // exchanges the time of the last backup that two members know; see package backup
 )
 
 // Timeout limits the wait for one answer.

@@ -51,6 +51,15 @@ func (n *Node) Denials(ctx context.Context, id string) ([]byte, error) {
 	return n.Port.DenialsOf(ctx, m)
 }
 
+// Vitals asks another member to describe its health; see peer.Port.VitalsOf.
+func (n *Node) Vitals(ctx context.Context, id string) ([]byte, error) {
+	m, err := n.member(id)
+	if err != nil {
+		return nil, err
+	}
+	return n.Port.VitalsOf(ctx, m)
+}
+
 // AskFrontends passes a request about frontends to another member; see peer.Port.AskFrontends.
 func (n *Node) AskFrontends(ctx context.Context, id string, request []byte) ([]byte, error) {
 	m, err := n.member(id)

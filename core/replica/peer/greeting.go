@@ -25,6 +25,7 @@ const (
 	kindReports   = 0xA8 // only with names, so never to an earlier release
 	kindDenials   = 0xA9 // releases up to 0.2.0 refuse it
 	kindFrontends = 0xAA // likewise
+	kindVitals    = 0xAB // likewise
 
 	firstByteOfTLS = 0x16 // RFC 8446, 5.1
 )
@@ -39,7 +40,7 @@ var (
 )
 
 // isKind reports whether this release knows a kind of connection.
-func isKind(kind byte) bool { return kind >= kindRaft && kind <= kindFrontends }
+func isKind(kind byte) bool { return kind >= kindRaft && kind <= kindVitals }
 
 // greeting is the beginning of a connection without names.
 func greeting(kind byte, id cluster.ID) []byte {

@@ -28,6 +28,7 @@ type Handlers struct {
 	Link     func(net.Conn)                             // serves a link until it ends; nil: links are closed
 	Clients  func() []byte                              // lists the clients of this node; nil: it lists none
 	Denials  func() []byte                              // lists the writes that this node has refused; nil: it lists none
+	Vitals   func() []byte                              // describes the health of this node; nil: the answer is empty
 
 	Frontends func(request []byte) []byte // answers Port.AskFrontends; nil: the connection is closed
 

@@ -63,6 +63,8 @@ func (p *Port) handOver(conn net.Conn, kind byte) {
 		serveList(conn, p.handlers.Clients)
 	case kindDenials:
 		serveList(conn, p.handlers.Denials)
+	case kindVitals:
+		serveList(conn, p.handlers.Vitals)
 	case kindFrontends:
 		serveFrontends(conn, p.handlers.Frontends)
 	default:

@@ -643,6 +643,7 @@ def serve(frontend):
     logging.basicConfig(level=logging.INFO, handlers=[_HostLog()], force=True)
     service = _Service(frontend)
     signal.signal(signal.SIGINT, signal.SIG_IGN)
+    signal.signal(signal.SIGHUP, lambda *_: None)  # it may be meant for the server
     signal.signal(signal.SIGTERM, lambda *_: service.stop.set())
     _, line = _listen(service)
     print(line, flush=True)

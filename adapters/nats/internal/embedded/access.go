@@ -1,49 +1,134 @@
 package embedded
 
 import (
+	"crypto/tls"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
 )
 
-// access holds the logins of a server. The adapter's keys are created for each start and never leave the process.
-type access struct {
+// Access holds the users and the TLS files with which clients connect. It outlasts the restarts of a server, so that these
+// do not depend on files that an operator is editing.
+type Access struct {
+	mu      sync.RWMutex // guards the fields below; a login holds it while it registers its user
+	rules   *rules
+	running *Server // that follows the changes; nil for none
+}
+
+// rules holds one reading of the users and the TLS files. It does not change.
+type rules struct {
+	logins
+	tls *tls.Config // nil without TLS
+}
+
+// NewAccess reads the users and the TLS files of c.
+func NewAccess(c Config) (*Access, error) {
+	a := new(Access)
+	return a, a.Reload(c)
+}
+
+// Reload reads the users and the TLS files of c, and changes nothing after an error. The running server disconnects the
+// clients whose user is gone or has another password or other permissions, as nats-server does.
+func (a *Access) Reload(c Config) (err error) {
+	next := new(rules)
+	if next.logins, err = c.logins(); err != nil {
+		return err
+	}
+	if c.TLSCert != "" {
+		if next.tls, err = c.tlsConfig(); err != nil {
+			return err
+		}
+	}
+	a.mu.Lock()
+	old, running := a.rules, a.running
+	a.rules = next
+	a.mu.Unlock()
+	if running != nil {
+		running.follow(old, next)
+	}
+	return nil
+}
+
+func (a *Access) current() *rules {
+	a.mu.RLock()
+	defer a.mu.RUnlock()
+	return a.rules
+}
+
+// attach makes s follow later changes, and catches up with those since it has read its rules.
+func (a *Access) attach(s *Server, read *rules) {
+	a.mu.Lock()
+	a.running = s
+	now := a.rules
+	a.mu.Unlock()
+	if now != read {
+		s.follow(read, now)
+	}
+}
+
+// greeting holds what a server announces to its clients before they log in. Only a restart changes it.
+type greeting struct{ anonymous, tls, certificates bool }
+
+func (r *rules) greeting() greeting {
+	return greeting{anonymous: r.anonymous != nil, tls: r.tls != nil, certificates: r.tls != nil && r.tls.ClientCAs != nil}
+}
+
+// Outdated returns a channel that is closed when the server must restart, because a reload has turned TLS, client
+// certificates or the need for a login on or off.
+func (s *Server) Outdated() <-chan struct{} { return s.outdated }
+
+// follow applies a change of the rules to the clients that are connected.
+func (s *Server) follow(old, next *rules) {
+	if next.greeting() != s.greeting {
+		s.outdate()
+		return
+	}
+	connections, err := s.Connz(&server.ConnzOptions{Username: true, Limit: s.NumClients() + server.DefaultConnListSize})
+	if err != nil {
+		s.outdate() // a restart disconnects all
+		return
+	}
+	for _, conn := range connections.Conns {
+		if old.revokes(&next.logins, conn.AuthorizedUser) {
+			_ = s.DisconnectClientByID(conn.Cid) // the client may have gone
+		}
+	}
+}
+
+// ownKeys holds the logins of the adapter. They are created for each start and never leave the process.
+type ownKeys struct {
 	publisher nkeys.KeyPair // may do everything
 	service   nkeys.KeyPair // has the permissions of a client
 	system    nkeys.KeyPair // belongs to the system account
-	clients   logins
 }
 
-// newAccess reads the users and creates the adapter's keys.
-func newAccess(c Config) (a access, err error) {
-	if a.clients, err = c.logins(); err != nil {
-		return a, err
-	}
-	for _, pair := range []*nkeys.KeyPair{&a.publisher, &a.service, &a.system} {
+func newOwnKeys() (k ownKeys, err error) {
+	for _, pair := range []*nkeys.KeyPair{&k.publisher, &k.service, &k.system} {
 		if *pair, err = nkeys.CreateUser(); err != nil {
-			return a, fmt.Errorf("embedded server: key: %w", err)
+			return k, fmt.Errorf("embedded server: key: %w", err)
 		}
 	}
-	return a, nil
+	return k, nil
 }
 
 // ConnectAsPublisher opens a connection that may publish changes, write to buckets and alter streams.
 func (s *Server) ConnectAsPublisher(options ...nats.Option) (*nats.Conn, error) {
-	return s.connect(s.access.publisher, append(slices.Clip(options), nats.CustomInboxPrefix(publisherInbox)))
+	return s.connect(s.keys.publisher, append(slices.Clip(options), nats.CustomInboxPrefix(publisherInbox)))
 }
 
 // ConnectAsService opens a connection with the permissions of a client. The adapter answers requests on it, so that a
 // request cannot have its reply published among the changes.
 func (s *Server) ConnectAsService(options ...nats.Option) (*nats.Conn, error) {
-	return s.connect(s.access.service, options)
+	return s.connect(s.keys.service, options)
 }
 
 // ConnectAsSystem opens a connection to the system account, which may change the servers of a NATS cluster. It needs
 // [Config.SystemAccount].
-func (s *Server) ConnectAsSystem() (*nats.Conn, error) { return s.connect(s.access.system, nil) }
+func (s *Server) ConnectAsSystem() (*nats.Conn, error) { return s.connect(s.keys.system, nil) }
 
 func (s *Server) connect(key nkeys.KeyPair, options []nats.Option) (*nats.Conn, error) {
 	login := []nats.Option{nats.InProcessServer(s.Server), nats.Nkey(publicKey(key), key.Sign)}
@@ -58,35 +143,34 @@ func publicKey(pair nkeys.KeyPair) string {
 	return public
 }
 
-// apply adds the users to the options. Only the publisher may publish changes, write to buckets and alter streams. The other
-// users may do everything else, unless their own permissions are narrower.
-func (a access) apply(c Config, o *server.Options) {
-	denied := deniedToClients(c)
-	o.NoAuthUser = a.clients.anonymous
-	o.Nkeys = []*server.NkeyUser{{Nkey: publicKey(a.publisher)}, {Nkey: publicKey(a.service), Permissions: deny(nil, denied)}}
+// applyAccess makes nats-server ask s about each login and each TLS handshake.
+func (s *Server) applyAccess(c Config, o *server.Options) {
+	o.CustomClientAuthentication, o.AlwaysEnableNonce = authenticator{s}, true
+	if s.greeting.anonymous { // nats-server then announces that clients need no login; it does not use this user
+		o.NoAuthUser = publicKey(s.keys.service)
+		o.Nkeys = []*server.NkeyUser{{Nkey: o.NoAuthUser}}
+	}
+	if s.greeting.tls {
+		o.TLS, o.TLSVerify = true, s.greeting.certificates
+		o.TLSConfig = &tls.Config{MinVersion: tls.VersionTLS12, GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
+			return s.access.current().tls, nil // with nil, the handshake fails for lack of a certificate
+		}}
+		if s.greeting.certificates {
+			o.TLSConfig.ClientAuth = tls.RequireAndVerifyClientCert // nats-server announces what it finds here
+		}
+	}
 	if c.SystemAccount {
-		a.addSystemAccount(o)
+		addSystemAccount(o)
 	}
-	for _, user := range a.clients.nkeys {
-		o.Nkeys = append(o.Nkeys, &server.NkeyUser{
-			Nkey: user.Nkey, Permissions: deny(user.Permissions, denied), AllowedConnectionTypes: user.AllowedConnectionTypes,
-		})
-	}
-	for _, user := range a.clients.users {
-		o.Users = append(o.Users, &server.User{
-			Username: user.Username, Password: user.Password, Permissions: deny(user.Permissions, denied),
-			AllowedConnectionTypes: user.AllowedConnectionTypes,
-		})
-	}
+	o.TLSTimeout, o.AuthTimeout = loginTimeout.Seconds(), loginTimeout.Seconds() // last, because addSystemAccount resets one
 }
 
-// addSystemAccount adds the system account and the adapter's login to it. With a system account and no other one,
-// nats-server admits clients without a login, unless the options have an authorization block.
-func (a access) addSystemAccount(o *server.Options) {
+// addSystemAccount adds the system account. With a system account and no other one, nats-server adds a user for clients
+// without a login, unless the options have an authorization block.
+func addSystemAccount(o *server.Options) {
 	if err := o.ProcessConfigString("authorization {}"); err != nil {
 		panic(fmt.Sprintf("nats: an empty authorization block is refused: %v", err))
 	}
 	system := server.NewAccount(server.DEFAULT_SYSTEM_ACCOUNT)
 	o.Accounts, o.SystemAccount = []*server.Account{system}, system.Name
-	o.Nkeys = append(o.Nkeys, &server.NkeyUser{Nkey: publicKey(a.system), Account: system})
 }

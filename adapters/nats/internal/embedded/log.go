@@ -2,13 +2,17 @@ package embedded
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/grove-coordination/grove/sdk"
 )
 
 // UnreachableAddress is an address that a server can advertise so that no other server connects to it directly. The system
@@ -19,7 +23,8 @@ const UnreachableAddress = "255.255.255.255:1"
 type serverLog struct {
 	log         *slog.Logger
 	fatal       chan<- string
-	lastWarning atomic.Int64 // when the last warning or error was logged, in Unix nanoseconds
+	guard       sdk.LoginGuard // may be nil
+	lastWarning atomic.Int64   // when the last warning or error was logged, in Unix nanoseconds
 }
 
 var _ server.Logger = (*serverLog)(nil)
@@ -29,10 +34,24 @@ func (l *serverLog) write(level slog.Level, format string, v []any) {
 	if len(v) > 0 {
 		text = fmt.Sprintf(format, v...)
 	}
-	if level >= slog.LevelWarn && (harmless(text) || !l.mayWarn(time.Now())) {
+	if level >= slog.LevelWarn && (l.leaveToGuard(text) || harmless(text) || !l.mayWarn(time.Now())) {
 		level = slog.LevelDebug
 	}
 	l.log.Log(context.Background(), level, text)
+}
+
+// leaveToGuard reports whether a line is about a failed login of a client, which the guard logs. It tells the guard about a
+// refused certificate, of which nats-server gives no other notice.
+func (l *serverLog) leaveToGuard(text string) bool {
+	remote, rest, ofClient := strings.Cut(text, " - cid:")
+	if l.guard == nil || !ofClient {
+		return false
+	}
+	if _, why, ok := strings.Cut(rest, " - TLS handshake error: "); ok {
+		address, _, _ := net.SplitHostPort(remote) // "" if it is not known
+		return sdk.ReportCertificate(l.guard, frontendName, address, errors.New(why))
+	}
+	return strings.Contains(rest, " - "+server.ErrAuthentication.Error())
 }
 
 // harmless reports whether a warning is about something that happens in every healthy NATS cluster of embedded servers.

@@ -1,6 +1,7 @@
 package embedded
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/nats-io/nats-server/v2/server"
@@ -36,6 +37,13 @@ func deny(p *server.Permissions, f forbidden) *server.Permissions {
 		narrowed = *p
 	}
 	narrowed.Publish, narrowed.Subscribe = without(narrowed.Publish, f.publish), without(narrowed.Subscribe, f.subscribe)
+	if r := narrowed.Response; r != nil { // as nats-server completes allow_responses for the users that it checks itself
+		narrowed.Response = &server.ResponsePermission{
+			MaxMsgs: cmp.Or(r.MaxMsgs, server.DEFAULT_ALLOW_RESPONSE_MAX_MSGS),
+			Expires: cmp.Or(r.Expires, server.DEFAULT_ALLOW_RESPONSE_EXPIRATION),
+		}
+		narrowed.Publish.Allow = append([]string{}, narrowed.Publish.Allow...) // nil would allow every subject
+	}
 	return &narrowed
 }
 

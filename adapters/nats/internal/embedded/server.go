@@ -7,16 +7,20 @@ import (
 	"log/slog"
 	"net"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
+
+	"github.com/grove-coordination/grove/sdk"
 )
 
 const (
 	maxPayload   = 8 << 20 // larger than any node that the tree accepts, so that no body is truncated
 	syncInterval = 5 * time.Second
 	startTimeout = 10 * time.Second
+	loginTimeout = 10 * time.Second // for a client's TLS handshake, and then for its login; a busy machine can exceed the default of 2 s
 )
 
 // Config describes a server. Errors name its fields by their keys in the adapter's settings.
@@ -32,19 +36,31 @@ type Config struct {
 
 	TLSCert, TLSKey string // the files of the server's certificate and key; empty for no TLS
 	TLSCA           string // the file of the authorities that sign the clients' certificates; empty if clients need none
+
+	Access *Access        // what was read from the users and the TLS files; if it is nil, Start reads them
+	Guard  sdk.LoginGuard // logs, counts and slows down failed logins; may be nil
 }
 
 // Server is a running nats-server. A message that it has acknowledged survives a kill of the process. After a power cut the
 // messages of the last seconds may be missing, and the publisher sends them again.
 type Server struct {
 	*server.Server
-	access access
-	lock   io.Closer // holds the lock of StoreDir
+	keys     ownKeys
+	access   *Access
+	guard    sdk.LoginGuard // may be nil
+	denied   forbidden
+	greeting greeting
+	outdated chan struct{} // see Outdated
+	outdate  func()        // closes it
+	lock     io.Closer     // holds the lock of StoreDir
 }
 
 // Start starts a server and waits until it accepts connections. If adjust is not nil, it may change the options first.
 func Start(c Config, log *slog.Logger, adjust func(*server.Options) error) (*Server, error) {
-	access, err := newAccess(c)
+	keys, err := newOwnKeys()
+	if err == nil && c.Access == nil {
+		c.Access, err = NewAccess(c)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -52,7 +68,12 @@ func Start(c Config, log *slog.Logger, adjust func(*server.Options) error) (*Ser
 	if err != nil {
 		return nil, err
 	}
-	access.apply(c, options)
+	rules := c.Access.current()
+	s := &Server{
+		keys: keys, access: c.Access, guard: c.Guard, denied: deniedToClients(c), greeting: rules.greeting(), outdated: make(chan struct{}),
+	}
+	s.outdate = sync.OnceFunc(func() { close(s.outdated) })
+	s.applyAccess(c, options)
 	if adjust != nil {
 		if err := adjust(options); err != nil {
 			return nil, err
@@ -69,8 +90,9 @@ func Start(c Config, log *slog.Logger, adjust func(*server.Options) error) (*Ser
 		return nil, errors.Join(fmt.Errorf("embedded server: %w", err), lock.Close())
 	}
 	fatal := make(chan string, 1)
-	ns.SetLoggerV2(&serverLog{log: log.With("part", "server"), fatal: fatal}, false, false, false)
-	s := &Server{Server: ns, access: access, lock: lock}
+	ns.SetLoggerV2(&serverLog{log: log.With("part", "server"), fatal: fatal, guard: c.Guard}, false, false, false)
+	s.Server, s.lock = ns, lock
+	c.Access.attach(s, rules)
 	if err := s.run(fatal); err != nil {
 		s.Stop()
 		return nil, fmt.Errorf("embedded server: %w", err)
@@ -125,7 +147,7 @@ func OpenStore(c Config) (conn *nats.Conn, stop func(), err error) {
 	return conn, func() { conn.Close(); shutdown() }, nil
 }
 
-// options returns the options of nats-server, without users.
+// options returns the options of nats-server, without users and TLS.
 func (c Config) options() (*server.Options, error) {
 	host, text, err := net.SplitHostPort(c.Listen)
 	if err != nil {
@@ -142,12 +164,6 @@ func (c Config) options() (*server.Options, error) {
 	}
 	if port == 0 {
 		options.Port = server.RANDOM_PORT
-	}
-	if c.TLSCert != "" {
-		if options.TLSConfig, err = c.tlsConfig(); err != nil {
-			return nil, err
-		}
-		options.TLS, options.TLSVerify = true, c.TLSCA != ""
 	}
 	return options, nil
 }

@@ -3,22 +3,28 @@ package embedded
 import (
 	"crypto/tls"
 	"fmt"
+	"sync/atomic"
 
 	"github.com/grove-coordination/grove/sdk/pemfile"
 )
 
-// tlsConfig returns the server's TLS configuration. The server reads its certificate again for each connection, and the
-// authorities only when it starts.
+// tlsConfig returns the server's TLS configuration. The server reads its certificate again for each connection, and keeps
+// the last good one while that fails. It reads the authorities only here.
 func (c Config) tlsConfig() (*tls.Config, error) {
+	first, err := pemfile.KeyPair(c.TLSCert, c.TLSKey)
+	if err != nil {
+		return nil, fmt.Errorf("tls_cert, tls_key: %w", err)
+	}
+	var last atomic.Pointer[tls.Certificate]
+	last.Store(&first)
 	config := &tls.Config{
 		MinVersion: tls.VersionTLS12,
 		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
-			pair, err := pemfile.KeyPair(c.TLSCert, c.TLSKey)
-			return &pair, err
+			if pair, err := pemfile.KeyPair(c.TLSCert, c.TLSKey); err == nil {
+				last.Store(&pair)
+			}
+			return last.Load(), nil
 		},
-	}
-	if _, err := config.GetCertificate(nil); err != nil {
-		return nil, fmt.Errorf("tls_cert, tls_key: %w", err)
 	}
 	if c.TLSCA == "" {
 		return config, nil

@@ -1,6 +1,7 @@
 package embedded
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"reflect"
@@ -8,28 +9,30 @@ import (
 	"strings"
 
 	"github.com/nats-io/nats-server/v2/server"
-	"github.com/nats-io/nkeys"
 
 	"github.com/grove-coordination/grove/sdk/textfile"
 )
 
 // logins are the clients that the embedded server accepts.
 type logins struct {
-	users     []*server.User
-	nkeys     []*server.NkeyUser
-	anonymous string // the user for clients without a login; "" if the server rejects them
+	users     map[string]*server.User // by name
+	nkeys     map[string]*server.User // by public key, which is their Username too
+	anonymous *server.User            // for clients without a login; nil if the server rejects them
 }
 
-// CheckUsers returns an error if Users or UsersFile is invalid.
-func (c Config) CheckUsers() error {
-	_, err := c.logins()
-	return err
+// revokes reports whether a client of the named user loses its login when next replaces l.
+func (l *logins) revokes(next *logins, name string) bool {
+	isAnonymous := func(in *logins) bool { return in.anonymous != nil && in.anonymous.Username == name }
+	return !reflect.DeepEqual(l.users[name], next.users[name]) && l.users[name] != nil ||
+		!reflect.DeepEqual(l.nkeys[name], next.nkeys[name]) && l.nkeys[name] != nil ||
+		isAnonymous(l) && !isAnonymous(next)
 }
 
 // logins reads the users. If there are none, clients need no login.
 func (c Config) logins() (l logins, err error) {
+	var o server.Options
 	if c.UsersFile != "" {
-		if l, err = readUsers(c.UsersFile); err != nil {
+		if o, err = readUsers(c.UsersFile); err != nil {
 			return l, fmt.Errorf("users_file: %w", err)
 		}
 	}
@@ -38,57 +41,51 @@ func (c Config) logins() (l logins, err error) {
 		if name == "" || password == "" {
 			return l, errors.New("users: an item is not NAME:PASSWORD") // the item may be a password, so the error leaves it out
 		}
-		l.users = append(l.users, &server.User{Username: name, Password: password})
+		o.Users = append(o.Users, &server.User{Username: name, Password: password})
 	}
-	if len(l.users)+len(l.nkeys) == 0 {
+	if len(o.Users)+len(o.Nkeys) == 0 {
 		if c.UsersFile != "" {
 			return l, fmt.Errorf("users_file: %s has no users", c.UsersFile)
 		}
-		return anonymousLogin()
+		return logins{anonymous: &server.User{Username: "anonymous"}}, nil
 	}
-	names := make([]string, len(l.users))
-	for i, user := range l.users {
-		if names[i] = user.Username; slices.Contains(names[:i], user.Username) {
+	l = logins{users: make(map[string]*server.User), nkeys: make(map[string]*server.User)}
+	for _, user := range o.Users {
+		if l.users[user.Username] != nil {
 			return l, fmt.Errorf("users: there are two users %q", user.Username)
 		}
+		l.users[user.Username] = user
 	}
-	return l, nil
-}
-
-// anonymousLogin returns a single user for all clients that do not log in. It discards the user's private key.
-func anonymousLogin() (l logins, err error) {
-	pair, err := nkeys.CreateUser()
-	if err != nil {
-		return l, fmt.Errorf("embedded server: key: %w", err)
+	for _, user := range o.Nkeys {
+		l.nkeys[user.Nkey] = &server.User{Username: user.Nkey, Permissions: user.Permissions, AllowedConnectionTypes: user.AllowedConnectionTypes}
 	}
-	l.anonymous = publicKey(pair)
-	l.nkeys = []*server.NkeyUser{{Nkey: l.anonymous}}
+	if o.NoAuthUser != "" {
+		l.anonymous = cmp.Or(l.nkeys[o.NoAuthUser], l.users[o.NoAuthUser])
+	}
 	return l, nil
 }
 
 // readUsers reads a file in the format of nats-server's configuration, which may have the blocks authorization and
 // no_auth_user.
-func readUsers(file string) (l logins, err error) {
+func readUsers(file string) (o server.Options, err error) {
 	text, err := textfile.Read(file)
 	if err != nil {
-		return l, err
+		return o, err
 	}
-	var o server.Options
 	if err := o.ProcessConfigString(text); err != nil {
-		return l, fmt.Errorf("%s: %s", file, strings.ReplaceAll(strings.TrimSpace(err.Error()), "\n", "; "))
+		return o, fmt.Errorf("%s: %s", file, strings.ReplaceAll(strings.TrimSpace(err.Error()), "\n", "; "))
 	}
 	if other := otherOptions(o); other != "" {
-		return l, fmt.Errorf("%s: it sets %s: only the users of authorization, and no_auth_user, can be set here", file, other)
+		return o, fmt.Errorf("%s: it sets %s: only the users of authorization, and no_auth_user, can be set here", file, other)
 	}
-	l = logins{users: o.Users, nkeys: o.Nkeys, anonymous: o.NoAuthUser}
 	if o.Username != "" {
-		l.users = append(l.users, &server.User{Username: o.Username, Password: o.Password})
+		o.Users = append(o.Users, &server.User{Username: o.Username, Password: o.Password})
 	}
-	if l.anonymous != "" && !slices.ContainsFunc(l.users, func(u *server.User) bool { return u.Username == l.anonymous }) &&
-		!slices.ContainsFunc(l.nkeys, func(u *server.NkeyUser) bool { return u.Nkey == l.anonymous }) {
-		return l, fmt.Errorf("%s: no_auth_user: there is no user %q", file, l.anonymous)
+	if name := o.NoAuthUser; name != "" && !slices.ContainsFunc(o.Users, func(u *server.User) bool { return u.Username == name }) &&
+		!slices.ContainsFunc(o.Nkeys, func(u *server.NkeyUser) bool { return u.Nkey == name }) {
+		return o, fmt.Errorf("%s: no_auth_user: there is no user %q", file, name)
 	}
-	return l, nil
+	return o, nil
 }
 
 // otherOptions returns the name of an option that is set and has nothing to do with users, or "".

@@ -17,7 +17,7 @@ import (
 )
 
 // errLoginRequired says why a bucket stays empty.
-var errLoginRequired = errors.New("it stays empty, because this server shows data only to clients that have logged in: to fill it, set data to all")
+var errLoginRequired = errors.New("it stays empty, because this server shows data only to clients that have logged in: to fill it, set data to open or all")
 
 // Config says what a Mirror copies, and where to.
 type Config struct {

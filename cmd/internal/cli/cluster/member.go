@@ -54,14 +54,19 @@ func memberAddCommand(env *cli.Env) *cobra.Command {
 func memberPromoteCommand(env *cli.Env) *cobra.Command {
 	return &cobra.Command{
 		Use: "promote ID", Short: "Make an observer a voting member, and wait until it has the data", Args: cli.RangeArgs(1, 1),
-		RunE: reconfigAction(env, func(known *roster.Roster, args []string) (memberChange, error) {
-			m, ok := findMember(known, args[0])
-			if !ok {
-				return memberChange{}, fmt.Errorf("%s is not a member: 'grove member list' shows the members", args[0])
-			}
-			return checkChange(known, memberChange{Reshape: sdk.Reshape{Joining: "server." + m.ID + "=" + m.Addr + ":participant"}, id: m.ID, addr: m.Addr})
-		}),
+		RunE: reconfigAction(env, func(known *roster.Roster, args []string) (memberChange, error) { return planPromotion(known, args[0]) }),
 	}
+}
+
+// planPromotion returns the change that gives a member its vote. A server that has just joined gets its vote and announces
+// its address by itself, which changes the members. That is no failure, so the command then plans again.
+func planPromotion(known *roster.Roster, id string) (memberChange, error) {
+	m, ok := findMember(known, id)
+	if !ok {
+		return memberChange{}, fmt.Errorf("%s is not a member: 'grove member list' shows the members", id)
+	}
+	joining := sdk.Reshape{Joining: "server." + m.ID + "=" + m.Addr + ":participant"}
+	return checkChange(known, memberChange{Reshape: joining, id: m.ID, addr: m.Addr, replan: true})
 }
 
 func memberRemoveCommand(env *cli.Env) *cobra.Command {

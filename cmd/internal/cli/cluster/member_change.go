@@ -21,10 +21,21 @@ type memberChange struct {
 	sdk.Reshape
 	id, addr string // "" if no member must catch up
 	observer bool   // the member is a new observer, which the server adds without asking it
+	replan   bool   // the command plans again if the members change meanwhile
+}
+
+// reconfigurer is the part of client.Client that reads and changes the members.
+type reconfigurer interface {
+	Sync(ctx context.Context, path string) error
+	Get(ctx context.Context, path string) ([]byte, sdk.Stat, error)
+	Reconfig(ctx context.Context, change sdk.Reshape) (string, sdk.Stat, error)
 }
 
 // readMembers returns the members, and the version on which a change of them must be based.
-func readMembers(ctx context.Context, c *client.Client) (*roster.Roster, int64, error) {
+func readMembers(ctx context.Context, c reconfigurer) (*roster.Roster, int64, error) {
+	if err := c.Sync(ctx, membersPath); err != nil { // a follower may not know yet that a server has joined
+		return nil, 0, err
+	}
 	text, stat, err := c.Get(ctx, membersPath)
 	if err != nil {
 		return nil, 0, err
@@ -77,19 +88,9 @@ func reconfigAction(env *cli.Env, plan func(known *roster.Roster, args []string)
 			env.Conn.Timeout = reconfigTimeout
 		}
 		return env.Action(func(ctx context.Context, c *client.Client, args []string) error {
-			known, version, err := readMembers(ctx, c)
+			change, text, err := applyChange(ctx, c, env.Out.Stderr, func(known *roster.Roster) (memberChange, error) { return plan(known, args) })
 			if err != nil {
 				return err
-			}
-			change, err := plan(known, args)
-			if err != nil {
-				return err
-			}
-			change.Version = version
-			defer change.reportWait(env.Out.Stderr, reportWaitAfter)()
-			text, _, err := c.Reconfig(ctx, change.Reshape)
-			if err != nil {
-				return change.advise(err)
 			}
 			if change.observer {
 				if err := checkObserver(ctx, env, c, change.id); err != nil {
@@ -102,6 +103,30 @@ func reconfigAction(env *cli.Env, plan func(known *roster.Roster, args []string)
 			}
 			return printMembers(env.Out, memberRows(ctx, env.Conn, members))
 		})(cmd, args)
+	}
+}
+
+// maxPlans limits how often a command plans one change.
+const maxPlans = 10
+
+// applyChange plans a change from the present members and sends it. It returns the change and the text of the new members.
+func applyChange(ctx context.Context, c reconfigurer, progress io.Writer, plan func(*roster.Roster) (memberChange, error)) (memberChange, string, error) {
+	for plans := 1; ; plans++ {
+		known, version, err := readMembers(ctx, c)
+		if err != nil {
+			return memberChange{}, "", err
+		}
+		change, err := plan(known)
+		if err != nil {
+			return change, "", err
+		}
+		change.Version = version
+		stop := change.reportWait(progress, reportWaitAfter)
+		text, _, err := c.Reconfig(ctx, change.Reshape)
+		stop()
+		if !change.replan || !errors.Is(err, sdk.CodeBadVersion) || plans == maxPlans {
+			return change, text, change.advise(err)
+		}
 	}
 }
 

@@ -1,10 +1,13 @@
 package cluster
 
 import (
+	"context"
 	"errors"
+	"io"
 	"strings"
 	"testing"
 
+	"github.com/grove-coordination/grove/core/roster"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -49,4 +52,46 @@ func TestReportWait(t *testing.T) {
 	stop()
 	join.reportWait(nil, reconfigTimeout)()
 	leave.reportWait(nil, 0)()
+}
+
+// changingMembers replaces its list of members by the next one whenever a reconfig arrives, as if the cluster had been
+// faster.
+type changingMembers struct {
+	lists   []string
+	version int64 // index of the present list
+}
+
+func (*changingMembers) Sync(context.Context, string) error { return nil }
+
+func (c *changingMembers) Get(context.Context, string) ([]byte, sdk.Stat, error) {
+	return []byte(c.lists[c.version]), sdk.Stat{Mzxid: c.version}, nil
+}
+
+func (c *changingMembers) Reconfig(_ context.Context, change sdk.Reshape) (string, sdk.Stat, error) {
+	if c.version = min(c.version+1, int64(len(c.lists)-1)); change.Version != c.version {
+		return "", sdk.Stat{}, sdk.CodeBadVersion
+	}
+	return c.lists[c.version], sdk.Stat{}, nil
+}
+
+func TestPromoteWhileTheMembersChange(t *testing.T) {
+	const alone = "server.n1=h:1:1:participant\n"
+	const joined, votes = alone + "server.n2=h:2:2:observer\n", alone + "server.n2=h:2:2:participant\n"
+	apply := func(plan func(*roster.Roster) (memberChange, error), lists ...string) (string, error) {
+		_, text, err := applyChange(t.Context(), &changingMembers{lists: lists}, io.Discard, plan)
+		return text, err
+	}
+	promote := func(known *roster.Roster) (memberChange, error) { return planPromotion(known, "n2") }
+	if text, err := apply(promote, joined, votes); err != nil || text != votes {
+		t.Errorf("the member got its vote by itself: %q, %v", text, err)
+	}
+	if _, err := apply(promote, joined, alone); err == nil || !strings.Contains(err.Error(), "n2 is not a member") {
+		t.Errorf("the member was removed: %v", err)
+	}
+	remove := func(*roster.Roster) (memberChange, error) {
+		return memberChange{Reshape: sdk.Reshape{Leaving: "n1"}}, nil
+	}
+	if _, err := apply(remove, joined, votes); !errors.Is(err, sdk.CodeBadVersion) {
+		t.Errorf("a removal went on with other members: %v", err)
+	}
 }

@@ -28,7 +28,7 @@ The status is 0 while the server serves clients. Otherwise it is 1, and the mess
 			if err != nil {
 				return cli.Fail(err)
 			}
-			reply, err := fetchReadiness(ctx, address)
+			reply, err := fetchReadiness(ctx, env.Admin, address)
 			if err != nil {
 				return cli.Fail(err)
 			}
@@ -42,8 +42,8 @@ The status is 0 while the server serves clients. Otherwise it is 1, and the mess
 }
 
 // fetchReadiness returns the text of /readyz if the server serves clients, and otherwise an error with the reason.
-func fetchReadiness(ctx context.Context, address string) (string, error) {
-	resp, err := cli.Get(ctx, "http://"+address+"/readyz")
+func fetchReadiness(ctx context.Context, admin *cli.AdminClient, address string) (string, error) {
+	resp, err := admin.Get(ctx, address, "/readyz")
 	if err != nil {
 		return "", err
 	}

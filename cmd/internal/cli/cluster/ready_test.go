@@ -5,6 +5,8 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"github.com/grove-coordination/grove/cmd/internal/cli"
 )
 
 // A server without a quorum runs, and does not serve: the health check fails with the server's reason.
@@ -15,7 +17,7 @@ func TestReadyTellsWhyAServerDoesNotServe(t *testing.T) {
 	})
 	server := httptest.NewServer(mux)
 	defer server.Close()
-	reply, err := fetchReadiness(t.Context(), strings.TrimPrefix(server.URL, "http://"))
+	reply, err := fetchReadiness(t.Context(), new(cli.AdminClient), strings.TrimPrefix(server.URL, "http://"))
 	if err == nil || err.Error() != "the server does not serve clients: no leader" {
 		t.Errorf("got %q, %v", reply, err)
 	}

@@ -88,8 +88,7 @@ func runTop(ctx context.Context, env *cli.Env, o *topOptions) error {
 func fetchTop(ctx context.Context, env *cli.Env, address string, interval time.Duration) (*zookeeper.Top, error) {
 	ctx, cancel := context.WithTimeout(ctx, env.Conn.Timeout+interval)
 	defer cancel()
-	url := fmt.Sprintf("http://%s/top?seconds=%g", address, interval.Seconds())
-	resp, err := env.Admin.GetWithLogin(ctx, url)
+	resp, err := env.Admin.GetWithLogin(ctx, address, fmt.Sprintf("/top?seconds=%g", interval.Seconds()))
 	if err != nil {
 		return nil, err
 	}
@@ -103,7 +102,7 @@ func fetchTop(ctx context.Context, env *cli.Env, address string, interval time.D
 	case http.StatusNotFound:
 		return nil, errors.New("the server belongs to an earlier release, which cannot count requests")
 	}
-	return nil, fmt.Errorf("%s: %s", url, resp.Status)
+	return nil, fmt.Errorf("%s: %s", resp.Request.URL, resp.Status)
 }
 
 // printTop prints one list. On a terminal, it replaces the previous list.

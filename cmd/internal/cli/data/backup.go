@@ -14,7 +14,6 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/offline"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/client"
 )
 
 // 'grove backup' has these exit statuses besides those of all commands.
@@ -76,7 +75,7 @@ func withBackupServer(ctx context.Context, env *cli.Env, body func(backup.Server
 	}
 	timeoutCtx, cancel := context.WithTimeout(ctx, env.Conn.Timeout)
 	defer cancel()
-	c, err := client.Dial(timeoutCtx, config)
+	c, err := env.Conn.Dial(timeoutCtx, config)
 	if err != nil {
 		return fmt.Errorf("%w: %w", backup.ErrServer, env.Admin.ExplainFailure(ctx, cli.AdviseTLS(err)))
 	}

@@ -13,7 +13,6 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/client"
 )
 
 func migrateCommand(env *cli.Env) *cobra.Command {
@@ -186,7 +185,7 @@ func sendMigrationRequest(ctx context.Context, conn *cli.Connection, request cor
 		return reply, err
 	}
 	config.ReadOnly = true
-	c, err := client.Dial(ctx, config)
+	c, err := conn.Dial(ctx, config)
 	if err != nil {
 		return reply, cli.AdviseTLS(err)
 	}

@@ -1,10 +1,13 @@
 package nats
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net/url"
 	"strings"
+	"syscall"
 
 	"github.com/nats-io/nats.go"
 	"github.com/spf13/pflag"
@@ -16,13 +19,15 @@ import (
 type target struct{ url, login string }
 
 func (s *target) addFlags(flags *pflag.FlagSet) {
-	flags.StringVar(&s.url, "url", nats.DefaultURL, "`URL` of the NATS server, or of several, separated by commas")
-	flags.StringVar(&s.login, "login", "", "log in to the NATS server as `USER:PASSWORD`; @FILE reads both from a file")
+	flags.StringVar(&s.url, "url", nats.DefaultURL, "`URL` of the NATS server, or of several, separated by commas; in a profile: nats-url")
+	flags.StringVar(&s.login, "login", "", "log in to the NATS server as `USER:PASSWORD`; @FILE reads both from a file; in a profile: nats-login")
+	flags.Lookup("url").Annotations = map[string][]string{cli.ProfileKey: {cli.NATSURLKey}}
+	flags.Lookup("login").Annotations = map[string][]string{cli.ProfileKey: {cli.NATSLoginKey}}
 }
 
 // connect connects to a NATS server. If the server requires TLS, it uses the files of --tls-ca, --tls-cert and --tls-key.
 // These flags have no effect on a server without TLS.
-func connect(conn *cli.Connection, s target, options ...nats.Option) (*nats.Conn, error) {
+func connect(ctx context.Context, conn *cli.Connection, s target, options ...nats.Option) (*nats.Conn, error) {
 	config, err := conn.TLSConfig()
 	if err != nil {
 		return nil, err
@@ -40,11 +45,19 @@ func connect(conn *cli.Connection, s target, options ...nats.Option) (*nats.Conn
 	} else if len(secret) > 0 {
 		return nil, cli.UsageError(errors.New("--login: it has no colon between USER and PASSWORD"))
 	}
-	nc, err := nats.Connect(s.url, options...)
-	if err != nil {
+	var nc *nats.Conn
+	if err := conn.AwaitStart(ctx, isDown, func() (err error) {
+		nc, err = nats.Connect(s.url, options...)
+		return err
+	}); err != nil {
 		return nil, fmt.Errorf("connect to %s: %w", redactURLs(s.url), err)
 	}
 	return nc, nil
+}
+
+// isDown reports whether no NATS server runs, or one has stopped while the client connected.
+func isDown(err error) bool {
+	return errors.Is(err, nats.ErrNoServers) || cli.IsUnreachable(err) || errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)
 }
 
 // redactURLs hides the passwords in a comma-separated list of URLs.

@@ -43,7 +43,7 @@ func statusCommand(env *cli.Env) *cobra.Command {
 }
 
 func printStatus(ctx context.Context, env *cli.Env, server target) error {
-	conn, err := connect(env.Conn, server, nats.Name("grove nats status"))
+	conn, err := connect(ctx, env.Conn, server, nats.Name("grove nats status"))
 	if err != nil {
 		return err
 	}

@@ -77,7 +77,7 @@ type tail struct {
 }
 
 func (t *tail) run(ctx context.Context, subject string) error {
-	conn, err := connect(t.conn, t.target, nats.Name("grove nats tail"), nats.MaxReconnects(-1),
+	conn, err := connect(ctx, t.conn, t.target, nats.Name("grove nats tail"), nats.MaxReconnects(-1),
 		nats.DisconnectErrHandler(func(_ *nats.Conn, err error) { t.reportDisconnect(err) }))
 	if err != nil {
 		return err

@@ -16,7 +16,7 @@ const snapshotHint = "a snapshot has the current nodes: see 'grove manual nats'"
 // consumerWithGaps returns a consumer for the subject and the gaps, and reports the messages that the stream has dropped.
 // It uses at most half of the timeout, because NATS does not answer a request that the user may not send.
 func (t *tail) consumerWithGaps(ctx context.Context, js jetstream.JetStream, name, subject string) (jetstream.Consumer, error) {
-	ctx, cancel := context.WithTimeout(ctx, t.conn.Timeout/2)
+	ctx, cancel := context.WithTimeout(ctx, min(t.conn.Timeout/2, consumerTimeout))
 	defer cancel()
 	stream, err := js.Stream(ctx, name)
 	if err != nil {

@@ -5,11 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"time"
 	"unicode/utf8"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 )
+
+// consumerTimeout limits one attempt to create a consumer. A NATS cluster that is forming drops requests.
+const consumerTimeout = 10 * time.Second
 
 // printStream prints the stream's messages with the subject, and then those that arrive later. The ordered consumer
 // resumes after a lost connection.
@@ -18,8 +22,11 @@ func (t *tail) printStream(ctx context.Context, conn *nats.Conn, subject string)
 	if err != nil {
 		return err
 	}
-	messages, err := t.openConsumer(ctx, js, subject)
-	if err != nil {
+	var messages jetstream.MessagesContext
+	if err := t.conn.AwaitStart(ctx, isForming, func() (err error) {
+		messages, err = t.openConsumer(ctx, js, subject)
+		return err
+	}); err != nil {
 		return err
 	}
 	defer messages.Stop()
@@ -39,10 +46,15 @@ func (t *tail) printStream(ctx context.Context, conn *nats.Conn, subject string)
 	}
 }
 
+// isForming reports whether an error is one of those that JetStream gives while its servers form a cluster.
+func isForming(err error) bool {
+	return isUnavailable(err) || errors.Is(err, nats.ErrNoResponders) || errors.Is(err, jetstream.ErrStreamNotFound)
+}
+
 func (t *tail) openConsumer(ctx context.Context, js jetstream.JetStream, subject string) (jetstream.MessagesContext, error) {
 	ctx, cancel := context.WithTimeout(ctx, t.conn.Timeout)
 	defer cancel()
-	name, err := js.StreamNameBySubject(ctx, subject)
+	name, err := findStream(ctx, js, subject)
 	if errors.Is(err, jetstream.ErrStreamNotFound) {
 		return nil, fmt.Errorf("no stream has the subject %s; without --from, the command prints messages as they arrive", subject)
 	}
@@ -52,6 +64,8 @@ func (t *tail) openConsumer(ctx context.Context, js jetstream.JetStream, subject
 	consumer, err := t.consumerWithGaps(ctx, js, name, subject)
 	if err != nil { // the user's permissions, or a NATS server before 2.10, may allow only a single filter
 		t.gapSubject = ""
+		ctx, cancel := context.WithTimeout(ctx, consumerTimeout)
+		defer cancel()
 		consumer, err = js.OrderedConsumer(ctx, name, jetstream.OrderedConsumerConfig{FilterSubjects: []string{subject}})
 	}
 	if err != nil {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -17,50 +16,6 @@ import (
 // aclHelp explains the syntax of an ACL, which is that of zkCli.sh.
 const aclHelp = "An ACL is SCHEME:ID:PERMISSIONS, or several with commas between them. PERMISSIONS are letters: c create, d delete, r read,\n" +
 	"w write, a change the ACL. Examples: world:anyone:r, x509:CN=alice:cdrwa, and auth::cdrwa for those who you are logged in as."
-
-// aclEntry matches one complete entry. An ID can contain commas and colons, as in x509:CN=alice,O=org:r.
-var aclEntry = regexp.MustCompile(`^([^:]+):(.*):([cdrwa]*)$`)
-
-// parseACL parses entries of the form SCHEME:ID:PERMISSIONS, separated by commas.
-func parseACL(typed string) (acl []sdk.ACL, err error) {
-	entry := ""
-	for part := range strings.SplitSeq(typed, ",") {
-		entry += part
-		m := aclEntry.FindStringSubmatch(entry)
-		if m == nil {
-			entry += ","
-			continue
-		}
-		a := sdk.ACL{Identity: sdk.Identity{Scheme: m[1], ID: m[2]}}
-		for _, letter := range m[3] {
-			a.Perms |= 1 << strings.IndexRune(cli.PermLetters, letter)
-		}
-		acl, entry = append(acl, a), ""
-	}
-	if entry != "" {
-		return nil, fmt.Errorf("%q is no ACL: write SCHEME:ID:PERMISSIONS, such as world:anyone:cdrwa", strings.TrimSuffix(entry, ","))
-	}
-	return acl, nil
-}
-
-// formatPerms returns the letters of permissions, in the order in which zkCli.sh prints them.
-func formatPerms(perms sdk.Perm) string {
-	var s strings.Builder
-	for _, letter := range "cdrwa" {
-		if perms>>strings.IndexRune(cli.PermLetters, letter)&1 != 0 {
-			s.WriteRune(letter)
-		}
-	}
-	return s.String()
-}
-
-// formatACL returns the entries of an ACL in the syntax of parseACL.
-func formatACL(acl []sdk.ACL) (texts []string) {
-	for _, a := range acl {
-		texts = append(texts, a.Scheme+":"+a.ID+":"+formatPerms(a.Perms))
-	}
-	return texts
-}
 
 func getACLCommand(env *cli.Env) *cobra.Command {
 	var withStat bool
@@ -80,9 +35,9 @@ func getACLCommand(env *cli.Env) *cobra.Command {
 					Path string   `json:"path"`
 					ACL  []string `json:"acl"`
 					Stat statJSON `json:"stat"`
-				}{args[0], formatACL(acl), statJSON(stat)})
+				}{args[0], cli.FormatACL(acl), statJSON(stat)})
 			}
-			if _, err := fmt.Fprintln(env.Out.Stdout, strings.Join(formatACL(acl), "\n")); err != nil || !withStat {
+			if _, err := fmt.Fprintln(env.Out.Stdout, strings.Join(cli.FormatACL(acl), "\n")); err != nil || !withStat {
 				return err
 			}
 			return printStat(env.Out.Stdout, stat)
@@ -106,12 +61,16 @@ func setACLCommand(env *cli.Env) *cobra.Command {
 			if recursive && version != sdk.AnyVersion {
 				return errors.New("setacl: --recursive and --version cannot be used together")
 			}
-			acl, err = parseACL(args[1])
+			acl, err = cli.ParseACL(args[1])
 			return err
 		},
 		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
 			if recursive {
-				return setACLs(ctx, c, args[0], acl)
+				working, err := workingACL(ctx, env.Conn, c, acl, sdk.PermRead|sdk.PermAdmin)
+				if err != nil {
+					return err
+				}
+				return aclChange{client: c, acl: acl, working: working, notes: env.Out.Stderr}.run(ctx, args[0])
 			}
 			stat, err := c.SetACL(ctx, args[0], acl, version)
 			if err != nil {
@@ -122,14 +81,6 @@ func setACLCommand(env *cli.Env) *cobra.Command {
 	}
 	statFlag(cmd, &withStat)
 	cmd.Flags().Int32VarP(&version, "version", "v", sdk.AnyVersion, "do it only if the ACL of the node has this version (aclVersion); -1: any version")
-	cmd.Flags().BoolVarP(&recursive, "recursive", "R", false, "change all nodes below it too, children first and not in one transaction")
+	cmd.Flags().BoolVarP(&recursive, "recursive", "R", false, "change all nodes below it too, not in one transaction; you keep your access until all have the ACL")
 	return cmd
-}
-
-// setACLs replaces the ACLs of a node and of all below it.
-func setACLs(ctx context.Context, c *client.Client, root string, acl []sdk.ACL) error {
-	return cli.ChangeTree(ctx, c, root, func(ctx context.Context, path string) error {
-		_, err := c.SetACL(ctx, path, acl, sdk.AnyVersion)
-		return err
-	})
 }

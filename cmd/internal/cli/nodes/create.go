@@ -1,9 +1,11 @@
 package nodes
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -35,7 +37,7 @@ func createCommand(env *cli.Env) *cobra.Command {
 			"status 76 when the node was lost.\n\n" + aclHelp,
 		Example: "  grove create --ephemeral /workers/$(hostname) &",
 		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
-			path, err := opts.create(ctx, c, args[0], data.data)
+			path, err := opts.create(ctx, env.Conn, c, args[0], data.data)
 			if err != nil {
 				return err
 			}
@@ -58,7 +60,7 @@ func createCommand(env *cli.Env) *cobra.Command {
 		return read(cmd, args)
 	}
 	flags := cmd.Flags()
-	flags.BoolVarP(&opts.parents, "parents", "p", false, "create missing parents too, without data, or with {} if a validator asks for data")
+	flags.BoolVarP(&opts.parents, "parents", "p", false, "create missing parents too, with the same ACL and without data, or with {} if a validator asks for data")
 	flags.BoolVarP(&opts.sequential, "sequential", "s", false, "append the next sequence number to the name")
 	flags.BoolVarP(&opts.ephemeral, "ephemeral", "e", false, "keep the node until this command is interrupted, then delete it")
 	flags.BoolVarP(&opts.container, "container", "c", false, "let the server delete the node after its last child")
@@ -83,13 +85,13 @@ func (opts *createOptions) check() (err error) {
 		return errors.New("create: --container cannot be used with --ephemeral, --sequential or --ttl")
 	}
 	if opts.aclText != "" {
-		opts.acl, err = parseACL(opts.aclText)
+		opts.acl, err = cli.ParseACL(opts.aclText)
 	}
 	return err
 }
 
 // create creates the node and, with --parents, its missing parents.
-func (opts *createOptions) create(ctx context.Context, c *client.Client, path string, data []byte) (string, error) {
+func (opts *createOptions) create(ctx context.Context, conn *cli.Connection, c *client.Client, path string, data []byte) (string, error) {
 	mode := sdk.ModePersistent
 	switch {
 	case opts.container:
@@ -102,10 +104,24 @@ func (opts *createOptions) create(ctx context.Context, c *client.Client, path st
 		mode = sdk.ModePersistentSequential
 	}
 	creator := ttlCreator{c, path, time.Duration(opts.ttl)}
-	if opts.parents {
-		return createWithParents(ctx, creator, path, data, mode, opts.acl)
+	if !opts.parents {
+		return creator.Create(ctx, path, data, mode, opts.acl)
 	}
-	return creator.Create(ctx, path, data, mode, opts.acl)
+	working, err := workingACL(ctx, conn, c, opts.acl, sdk.PermCreate)
+	if err != nil {
+		return "", err
+	}
+	parents := parentCreator{client: creator, acl: working}
+	name, err := parents.create(ctx, path, data, mode, opts.acl)
+	if slices.Equal(working, opts.acl) {
+		return name, err
+	}
+	for _, parent := range slices.Backward(parents.created) { // also after an error
+		if _, failed := c.SetACL(ctx, parent, opts.acl, sdk.AnyVersion); failed != nil {
+			return "", cmp.Or(err, fmt.Errorf("%s is created, but its parents still have an entry for you in their ACL: %w", name, failed))
+		}
+	}
+	return name, err
 }
 
 // ttlCreator creates the node at path with a time to live, and all other nodes without one.

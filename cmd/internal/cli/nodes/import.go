@@ -3,13 +3,11 @@ package nodes
 import (
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/subtree"
-	"github.com/grove-coordination/grove/sdk"
 )
 
 // maxImportFile limits the size of an import file, because the command checks all of it in memory before it writes.
@@ -20,7 +18,8 @@ func importCommand(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "import FILE",
 		Short: "Create the nodes that 'grove export' has printed",
-		Long: "Create the nodes that 'grove export' has printed as YAML or JSON. FILE - is standard input. Missing parents are created too.\n\n" +
+		Long: "Create the nodes that 'grove export' has printed as YAML or JSON. FILE - is standard input. Missing parents are created too,\n" +
+			"with the ACL of the first node below them that is not open.\n\n" +
 			"If one of the nodes exists, nothing is written, unless --overwrite is given. It replaces the data of the nodes that exist, and\n" +
 			"their ACLs and kinds if the file has them. Nodes that are not in the file stay as they are.\n\n" +
 			"Up to 512 KiB are written in one transaction. A larger file takes several, parents first. The error of a later one says how\n" +
@@ -32,11 +31,11 @@ func importCommand(env *cli.Env) *cobra.Command {
 			if err != nil {
 				return cli.Fail(fmt.Errorf("import: %w", err))
 			}
-			nodes, err := parseExport(args[0], text)
+			nodes, err := subtree.ParseFile(args[0], text, 0)
 			if err != nil {
 				return cli.Fail(fmt.Errorf("import: %w", err))
 			}
-			write := subtree.Command{Options: subtree.Options{OnlyNew: !overwrite}, Nodes: withParents(nodes), DryRun: dryRun, Quiet: true}
+			write := subtree.Command{Options: subtree.Options{OnlyNew: !overwrite}, Nodes: nodes, DryRun: dryRun, Quiet: true}
 			err = write.Run(cmd.Context(), env)
 			if _, exists := errors.AsType[subtree.ExistsError](err); exists {
 				err = fmt.Errorf("%w, so nothing is written; --overwrite replaces the data of existing nodes", err)
@@ -50,25 +49,4 @@ func importCommand(env *cli.Env) *cobra.Command {
 	cmd.Flags().BoolVar(&overwrite, "overwrite", false, "replace the data of nodes that exist")
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "print what would change, let the server judge it, and change nothing")
 	return cmd
-}
-
-// withParents adds the parents that a file lacks, and sorts the nodes so that parents come first.
-func withParents(nodes []subtree.Node) []subtree.Node {
-	known := make(map[string]bool, len(nodes))
-	for i := range nodes {
-		known[nodes[i].Path] = true
-	}
-	for i := 0; i < len(nodes); i++ { // the list grows
-		parent, _ := sdk.SplitPath(nodes[i].Path)
-		if parent == "" {
-			parent = "/"
-		}
-		if !known[parent] {
-			known[parent] = true
-			unknown := sdk.Attributes{Sequence: subtree.SequenceUnknown}
-			nodes = append(nodes, subtree.Node{Path: parent, Above: true, Fallback: []byte(emptyObject), Attributes: unknown})
-		}
-	}
-	slices.SortFunc(nodes, func(a, b subtree.Node) int { return cli.ComparePaths(a.Path, b.Path) })
-	return nodes
 }

@@ -44,7 +44,7 @@ func TestParentsUnderARule(t *testing.T) {
 		{map[string]bool{"": true}, map[string]string{}, sdk.CodeBadArguments},
 	} {
 		tree := validatedTree{map[string]string{}, test.accepts}
-		_, err := createWithParents(t.Context(), tree, "/a/b/c", []byte("[1]"), sdk.ModePersistent, nil)
+		_, err := (&parentCreator{client: tree}).create(t.Context(), "/a/b/c", []byte("[1]"), sdk.ModePersistent, nil)
 		if !errors.Is(err, test.err) || !maps.Equal(tree.nodes, test.want) {
 			t.Errorf("accepting %v: %v, %v; want %v, %v", test.accepts, tree.nodes, err, test.want, test.err)
 		}

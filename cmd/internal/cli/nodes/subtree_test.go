@@ -61,7 +61,11 @@ func TestSubtreeOutlastsTimeout(t *testing.T) {
 			if err != nil {
 				return 0, err
 			}
-			plan, err := cluster.Plan(ctx, withParents(nodes), subtree.Options{})
+			all, err := subtree.WithParents(nodes, 0)
+			if err != nil {
+				return 0, err
+			}
+			plan, err := cluster.Plan(ctx, all, subtree.Options{})
 			if err != nil {
 				return 0, err
 			}
@@ -69,12 +73,17 @@ func TestSubtreeOutlastsTimeout(t *testing.T) {
 		})
 		command("export", children+1, func(ctx context.Context) (int, error) {
 			all, err := exportTree(ctx, k, "/big", false, io.Discard)
+			if err != nil {
+				return 0, err
+			}
 			var text bytes.Buffer
-			err = errors.Join(err, writeYAMLNodes(&text, all))
-			read, failed := parseExport("file", text.Bytes())
-			return len(read), errors.Join(err, failed)
+			err = all.WriteYAML(&text)
+			read, failed := subtree.ParseFile("file", text.Bytes(), 0)
+			return len(read) - 1, errors.Join(err, failed) // without the parent /
 		})
-		command("setacl", 0, func(ctx context.Context) (int, error) { return 0, setACLs(ctx, k, "/big", sdk.OpenACL()) })
+		command("setacl", 0, func(ctx context.Context) (int, error) {
+			return 0, aclChange{client: k, acl: sdk.OpenACL(), working: sdk.OpenACL()}.run(ctx, "/big")
+		})
 		command("delete", 0, func(ctx context.Context) (int, error) { return 0, cli.DeleteTree(ctx, k, "/big") })
 		if _, there, err := k.Exists(t.Context(), "/big"); there || err != nil {
 			t.Errorf("after the delete: exists %v, %v", there, err)

@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
-	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/recipes"
 )
 
@@ -58,7 +57,7 @@ func runWithLock(ctx context.Context, h *holder, path string, wait time.Duration
 	config.Timeout = h.sessionTimeout
 	connecting, cancel := context.WithTimeout(ctx, env.Conn.Timeout)
 	defer cancel()
-	c, err := client.Dial(connecting, config)
+	c, err := env.Conn.Dial(connecting, config)
 	if err != nil {
 		return &cli.ExitError{Err: fmt.Errorf("lock %s: %w", path, env.Admin.ExplainFailure(ctx, cli.AdviseTLS(err))), Status: exitUnavailable}
 	}

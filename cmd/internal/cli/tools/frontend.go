@@ -1,6 +1,7 @@
 package tools
 
 import (
+	"log/slog"
 	"runtime/debug"
 	"strings"
 
@@ -8,6 +9,8 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/nats"
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/logins"
+	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/plugin"
 	"github.com/grove-coordination/grove/sdk/plugin/pluginpb"
 )
@@ -43,9 +46,22 @@ func frontendNATSCommand() *cobra.Command {
 			if memory > 0 {
 				debug.SetMemoryLimit(memory)
 			}
-			plugin.Serve(nats.New()) // does not return
+			plugin.Serve(newGuardedNATS()) // does not return
 		},
 	}
 	cmd.Flags().Int64Var(&memory, "memory", 0, "collect garbage to stay below so many `BYTES`")
 	return cmd
+}
+
+// guardedNATS is the NATS frontend with a guard for its logins, whose counts it reports to the server.
+type guardedNATS struct {
+	*nats.Frontend
+	sdk.Meter
+}
+
+func newGuardedNATS() guardedNATS {
+	frontend, guard := nats.New(), logins.New(slog.Default, nil)
+	guard.Expect(frontend.Name(), sdk.MechanismPassword, sdk.MechanismNKey, sdk.MechanismCertificate)
+	frontend.GuardLogins(guard)
+	return guardedNATS{frontend, guard}
 }

@@ -38,15 +38,7 @@ func upgradeCommand(env *cli.Env) *cobra.Command {
 }
 
 func upgrade(ctx context.Context, c *client.Client, name string, wanted edits, m *module) error {
-	return withModule(ctx, c, m, func() (rule, error) {
-		return changeRule(ctx, c, name, func(s succession, current []byte) ([]byte, error) {
-			next, err := wanted.apply(current)
-			if err != nil {
-				return nil, err
-			}
-			return s.replace(current, next)
-		})
-	})
+	return withModule(ctx, c, m, func() (rule, error) { return changeRule(ctx, c, name, wanted.succeed) })
 }
 
 func rollbackCommand(env *cli.Env) *cobra.Command {
@@ -74,10 +66,7 @@ func modeCommand(env *cli.Env) *cobra.Command {
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return ruleAction(env, func(ctx context.Context, c *client.Client, name string) error {
-				return cli.Retry(ctx, func() error {
-					_, err := changeRule(ctx, c, name, func(_ succession, current []byte) ([]byte, error) { return withMode(current, args[1]) })
-					return err
-				})
+				return cli.Retry(ctx, func() error { return SetMode(ctx, c, name, args[1]) })
 			})(cmd, args)
 		},
 	}

@@ -21,13 +21,12 @@ func fetchChangeLog(ctx context.Context, admin *cli.AdminClient, from int64) ([]
 	}
 	if from < 0 {
 		var status struct{ Floor int64 }
-		if err := cli.GetJSON(ctx, address, "/status", &status); err != nil {
+		if err := admin.GetJSON(ctx, address, "/status", &status); err != nil {
 			return nil, err
 		}
 		from = status.Floor
 	}
-	url := fmt.Sprintf("http://%s/feed?from=%d", address, from)
-	resp, err := admin.GetWithLogin(ctx, url)
+	resp, err := admin.GetWithLogin(ctx, address, fmt.Sprintf("/feed?from=%d", from))
 	if err != nil {
 		return nil, err
 	}
@@ -36,9 +35,9 @@ func fetchChangeLog(ctx context.Context, admin *cli.AdminClient, from int64) ([]
 	case http.StatusOK:
 		return rehearse.ReadLog(io.LimitReader(resp.Body, maxChangeLog))
 	case http.StatusUnauthorized:
-		return nil, fmt.Errorf("%s: only a user of auth.super can read the change log: add --auth USER:PASSWORD", url)
+		return nil, fmt.Errorf("%s: only a user of auth.super can read the change log: add --auth USER:PASSWORD", resp.Request.URL)
 	case http.StatusGone:
-		return nil, fmt.Errorf("%s: the change log no longer has all changes after this zxid", url)
+		return nil, fmt.Errorf("%s: the change log no longer has all changes after this zxid", resp.Request.URL)
 	}
-	return nil, fmt.Errorf("%s: %s", url, resp.Status)
+	return nil, fmt.Errorf("%s: %s", resp.Request.URL, resp.Status)
 }

@@ -10,7 +10,6 @@ import (
 
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/client"
 )
 
 // edits maps keys of a JSON object to their new values. Nil removes a key.
@@ -99,9 +98,45 @@ func withMode(current []byte, mode string) ([]byte, error) {
 	return e.apply(current)
 }
 
+// Store reads and writes the nodes of rules, as a client does.
+type Store interface {
+	Get(ctx context.Context, path string) ([]byte, sdk.Stat, error)
+	Set(ctx context.Context, path string, data []byte, version int32) (sdk.Stat, error)
+}
+
+// SetMode switches a rule to enforce, audit or off.
+func SetMode(ctx context.Context, c Store, name, mode string) error {
+	_, err := changeRule(ctx, c, name, func(_ succession, current []byte) ([]byte, error) { return withMode(current, mode) })
+	return err
+}
+
+// Rewrite gives a rule the paths, and the schema or the expression, of another one. The rule keeps its other settings, and
+// a record of itself for a rollback.
+func Rewrite(ctx context.Context, c Store, name string, next *admit.Rule) error {
+	paths, err := json.Marshal(next.Paths)
+	if err != nil {
+		return err
+	}
+	wanted := edits{"paths": paths, "schema": next.Schema, "cel": quote(next.CEL), "message": quote(next.Message)}
+	for _, key := range foreignKeys[next.Kind()] {
+		wanted[key] = nil
+	}
+	_, err = changeRule(ctx, c, name, wanted.succeed)
+	return err
+}
+
+// succeed returns the rule that follows current when the edits are applied.
+func (e edits) succeed(s succession, current []byte) ([]byte, error) {
+	next, err := e.apply(current)
+	if err != nil {
+		return nil, err
+	}
+	return s.replace(current, next)
+}
+
 // changeRule replaces the node of a rule by what change makes of it, and returns the rule as it was. It fails if another
 // client changes the rule at the same time.
-func changeRule(ctx context.Context, c *client.Client, name string, change func(s succession, current []byte) ([]byte, error)) (was rule, err error) {
+func changeRule(ctx context.Context, c Store, name string, change func(s succession, current []byte) ([]byte, error)) (was rule, err error) {
 	path := rule{Name: name}.path()
 	data, stat, err := c.Get(ctx, path)
 	if err != nil {
@@ -125,8 +160,14 @@ func changeRule(ctx context.Context, c *client.Client, name string, change func(
 
 // mayNeedLevel reports whether the feature level may be why a rule was refused. Earlier releases give no reason.
 func mayNeedLevel(err error) bool {
+	_, explained := errors.AsType[*sdk.Refusal](err)
+	return errors.Is(err, sdk.CodeBadArguments) && !explained || needsLevel(err)
+}
+
+// needsLevel reports whether the server has refused a rule because of the feature level.
+func needsLevel(err error) bool {
 	refusal, explained := errors.AsType[*sdk.Refusal](err)
-	return errors.Is(err, sdk.CodeBadArguments) && (!explained || strings.HasPrefix(refusal.Reason, admit.NeedsLevel))
+	return explained && strings.HasPrefix(refusal.Reason, admit.NeedsLevel)
 }
 
 // withoutPath returns the refusal of a rule without the path of its node, which tells the user nothing.

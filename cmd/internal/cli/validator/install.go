@@ -104,7 +104,10 @@ func install(ctx context.Context, env *cli.Env, in installation) error {
 		return err
 	}
 	return env.WithClient(ctx, func(c *client.Client) error {
-		if err := cli.Retry(ctx, func() error { return in.install(ctx, c, m) }); err != nil {
+		// A new cluster raises its feature level a moment after it opens the first sessions.
+		if err := env.Conn.AwaitStart(ctx, needsLevel, func() error {
+			return cli.Retry(ctx, func() error { return in.install(ctx, c, m) })
+		}); err != nil {
 			return explainRule(ctx, env.Admin, c, err)
 		}
 		return cli.WarnIfOpen(ctx, env.Out, c, in.path(), rulesRoot)

@@ -50,7 +50,7 @@ func fetchRules(ctx context.Context, env *cli.Env, name ...string) ([]admit.Rule
 		return nil, err
 	}
 	rules := []admit.RuleStatus{}
-	if err := cli.GetJSON(ctx, address, "/validators", &rules); err != nil || len(name) == 0 {
+	if err := env.Admin.GetJSON(ctx, address, "/validators", &rules); err != nil || len(name) == 0 {
 		return rules, err
 	}
 	rules = slices.DeleteFunc(rules, func(r admit.RuleStatus) bool { return r.Name != name[0] })

@@ -18,13 +18,15 @@ type Metrics struct {
 	Timings core.Timings
 	// ZooKeeper receives what the ZooKeeper frontends count.
 	ZooKeeper zookeeper.Metrics
+	// Reloads receives the outcome of each reload.
+	Reloads *Reloads
 }
 
 // New registers the metrics of the process, and those that the parts of a server update themselves.
 func New() *Metrics {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	return &Metrics{Registry: registry, Timings: timingMetrics(registry), ZooKeeper: connectionMetrics(registry)}
+	return &Metrics{Registry: registry, Timings: timingMetrics(registry), ZooKeeper: connectionMetrics(registry), Reloads: newReloads(registry)}
 }
 
 // Observe registers the metrics that are read from the running server at each scrape. It must be called only once.

@@ -1,0 +1,138 @@
+"""Checks the console of three members with TLS, a required login and a closed root, and then lets the members fail."""
+
+import pathlib
+import ssl
+import subprocess
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+
+from grove_api import Api, acl, server, wait
+from page import Page
+from view_overview import most
+
+
+@contextmanager
+def cluster(grove: str, folder: pathlib.Path) -> Iterator[list[Api]]:
+    """Runs the members."""
+    folder.mkdir()
+    key, certificate = str(folder / "key.pem"), str(folder / "certificate.pem")
+    subprocess.run(
+        ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "365",
+         "-subj", "/CN=grove", "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", certificate],
+        check=True, capture_output=True,
+    )  # fmt: skip
+    ports = subprocess.check_output([pathlib.Path(__file__).parent.parent / "ports", "3"], text=True).split()
+    peers = {f"n{i + 1}": f"127.0.0.1:{port}" for i, port in enumerate(ports)}
+    flags = [
+        "--cluster.members=" + ",".join(f"{name}={peer}" for name, peer in peers.items()), "--listen.http=off",
+        "--listen.http_tls=127.0.0.1:0", f"--tls.certificate={certificate}", f"--tls.key={key}",
+        "--zookeeper.require=digest,sasl", "--sasl.users=bob:right",
+    ]  # fmt: skip
+    tls = ssl.create_default_context(cafile=certificate)
+    with ExitStack() as stack:
+        yield [
+            stack.enter_context(server(grove, folder / name, f"--node.id={name}", f"--listen.peer={peer}", *flags, tls=tls))
+            for name, peer in peers.items()
+        ]
+
+
+def settle(members: list[Api]) -> None:
+    """Waits until all members serve."""
+    wait(lambda: all(one.status("POST", "lease", {"ttl": 1000}) == 200 for one in members), "all serve at feature level 3")
+
+
+def tells_logins_apart(page: Page, members: list[Api]) -> None:
+    """A wrong password does not look like a login, and a right one says what it opens."""
+    api = members[0]
+    api.create("/payroll", '{"sum": 1}', "ann:secret", acl=acl("cdrwa auth:"))
+    api.send("PUT", "acl", {"path": "/", "acl": acl("cdrwa sasl:bob")})
+    page.load(api.url, "/payroll")
+    page.sees("dialog", "serves only callers")
+    page.log_in("ann", "wrong")
+    page.sees("dialog .result", "The password may be wrong")
+    page.picture("login")
+    page.finish("Continue anyway")
+    page.sees("#login", "digest:ann (unconfirmed)")
+    page.sees(".node", "You may not read this node")
+    page.press("#login")
+    page.log_in("ann", "secret")
+    page.sees("#notice", "fits the permissions of /payroll")
+    assert page.text("#login") == "digest:ann"
+    page.click("Edit")
+    page.replace(".editor textarea", '{"sum": 2}')
+    page.click("Save")
+    page.sees(".data", "2")
+    assert api.data("/payroll") == '{"sum": 2}'
+
+
+def keeps_private(page: Page, members: list[Api]) -> None:
+    """A new child and its copy are as private as their originals, and the next user sees nothing of them."""
+    api = members[0]
+    page.click("New child")
+    page.type("dialog [name=name]", "may")
+    page.finish("Create")
+    page.sees(".heading", "may")
+    page.click("Copy")
+    page.click("Preview", "dialog")
+    page.finish("Copy")
+    page.sees(".heading", "may-copy")
+    assert api.entries("/payroll/may") == api.entries("/payroll/may-copy") == api.entries("/payroll")
+    page.click("Log out")
+    page.log_in("bob", "right")
+    page.sees("#notice", "You are sasl:bob")
+    page.sees(".node", "You may not read this node")
+    page.sees(".row[title='/payroll'] .tag", "private")
+    page.lacks(".row[title='/payroll/may']")
+
+
+def collects_denials(page: Page, members: list[Api]) -> None:
+    """A rule belongs to the user who installs it, and the page lists the denials of other members."""
+    page.open("validators")
+    page.click("New rule")
+    page.type("dialog [name=name]", "small")
+    page.type("dialog [name=paths]", "/sized/*")
+    page.type("dialog [name=schema]", '{"maximum": 5}')
+    page.finish("Install in audit mode")
+    assert "cdrwa sasl:bob" in members[0].entries("/grove/validators/small")
+    members[0].create("/sized")
+    for i, member in enumerate(members):
+        member.read("node", "/sized")
+        member.create(f"/sized/{i}", "9")
+    for i in range(len(members)):
+        page.sees(".denials", f"n{i + 1}\tsmall")
+
+
+def next_sample(page: Page) -> None:
+    """Waits until the first chart has another sample."""
+    curve = "return document.querySelector('.curve').getAttribute('d')"
+    before = page.run(curve)
+    wait(lambda: page.run(curve) != before, "the chart gets a sample")
+
+
+def shows_failures(page: Page, members: list[Api]) -> None:
+    """The open overview shows a dead leader, counts no writes for the election, and says when its figures are stale."""
+    leader = int(wait(lambda: members[0].send("GET", "status")["leader"], "there is a leader")[1:]) - 1
+    own = members[(leader + 1) % len(members)]
+    page.load(own.url)
+    page.log_in("super", "admin")
+    wait(lambda: page.count(".members .good") == 3, "all members are well")
+    page.sees(".tiles", "1\nmembers that may fail")
+    page.sees(".figure small", "most:")
+    members[leader].process.kill()
+    page.sees(f".members tr:nth-child({leader + 1}) .badge", "down")
+    page.sees(".health", "Degraded")
+    wait(lambda: page.count(".findings :is(.warning, .error)"), "doctor has a finding")
+    page.sees(".tiles", "0\nmembers that may fail")
+    wait(lambda: own.status("PUT", "node", {"path": "/sized"}) == 200, "the others elect a leader")
+    next_sample(page)
+    next_sample(page)  # the page has asked for this one after the write
+    assert most(page, 1) < 1000, page.text(".figure")
+    page.picture("overview-degraded")
+    own.process.kill()
+    page.sees(".health", "Unknown")
+    wait(lambda: page.count(".stale .members") and page.count(".stale .figures"), "the figures are marked as stale")
+    page.sees(".health", "The figures are stale")
+    page.picture("overview-stale")
+
+
+CHECKS = (tells_logins_apart, keeps_private, collects_denials)  # they need a leader that stays

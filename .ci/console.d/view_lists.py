@@ -1,0 +1,77 @@
+"""Checks the views Locks, Sessions and Watches."""
+
+from grove_api import Api, running, wait
+from page import Page
+
+HOLDERS, WAITING = "tbody td:nth-child(2)", "tbody td:nth-child(3)"
+
+
+def shows_readers(page: Page, api: Api) -> None:
+    """Readers hold a lock together. The holder of a lock of the HTTP API is shown, and can be revoked."""
+    lease = api.send("POST", "lease", {"ttl": 3_600_000}, "")["lease"]
+    for name in ("a__READ__", "b__READ__", "c__WRIT__"):
+        put = {"op": "put", "path": f"/rw/{name}", "mode": "sequential", "lease": lease}
+        api.send("POST", "multi", {"ops": [put]}, "")
+    api.send("POST", "lock", {"path": "/web-job", "lease": lease}, "")
+    page.click("Locks", "nav")
+    page.sees("h1", "2 locks")
+    assert page.text(HOLDERS).count("read") == 2 and page.count(f"{WAITING} li") == 1, page.text("table")
+    page.sees("tr:nth-child(2) td:nth-child(2)", f"lease {lease}")
+    page.picture("locks")
+    page.click("Revoke", "tr:nth-child(2)")
+    page.finish("Revoke the lease")
+    assert api.send("GET", "lock?path=/web-job")["holder"] is None
+    page.sees("h1", "0 locks")
+
+
+def ends_sessions(page: Page, api: Api) -> None:
+    """The page names the holder of a lock, and the watch of the client that waits. Only a superuser can end a session."""
+
+    def contenders() -> int:
+        return len(api.read("children", "/job")["children"])
+
+    api.create("/job")
+    with running(api.command("--auth", "ann:secret", "lock", "/job", "--", "cat")):
+        wait(contenders, "ann holds the lock")
+        with running(api.command("--auth", "bob:secret", "lock", "/job", "--", "cat")):
+            wait(lambda: api.send("GET", "watches")["total"], "bob waits")
+            page.click("Watches", "nav")
+            page.sees("table", "/job/")
+            page.picture("watches")
+            page.click("Sessions", "nav")
+            page.sees("table", "127.0.0.1")
+            assert "End" not in page.text("table")
+            page.press("#login")
+            page.log_in("super", "admin")
+            page.sees("#login", "digest:super (superuser)")
+            page.sees("table", "digest:ann")
+            page.picture("sessions")
+            page.open("locks")
+            page.sees(HOLDERS, "digest:ann")
+            page.sees(WAITING, "digest:bob")
+            page.click("End", "tbody")
+            page.finish("End the session")
+            page.sees(HOLDERS, "digest:bob")
+            page.open("sessions")
+            page.sees(HOLDERS, "digest:bob")
+            page.click("End", "tbody")
+            page.finish("End the session")
+            wait(lambda: not api.exists("/job") or contenders() == 0, "both have lost the lock")
+    page.click("Log out")
+    page.sees("#login", "Log in")
+
+
+def forgets_refused_login(page: Page, _: Api) -> None:
+    """The page stops sending a password that the server refuses."""
+    page.press("#login")
+    page.log_in("super", "admin")
+    page.sees("#login", "superuser")
+    page.run("""window.realFetch = fetch;
+        window.fetch = async (address, options) => options.headers.Authorization
+            ? Response.json({ error: 'Busy', message: 'locked out' }, { status: 429 }) : realFetch(address, options);""")
+    page.sees("#login", "Log in")
+    page.sees("#notice", "locked out")
+    page.run("window.fetch = realFetch")
+
+
+CHECKS = (shows_readers, ends_sessions, forgets_refused_login)

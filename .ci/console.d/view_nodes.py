@@ -1,0 +1,286 @@
+"""Checks the view Nodes: the tree, the data, the editor, the history and the permissions."""
+
+from collections.abc import Callable
+
+from grove_api import Api, acl, wait
+from page import Keys, Page
+
+MANY = 60_000  # children of /many; more than a search visits before it pauses
+EVIL = "<img src=x onerror=\"document.title='broken'\"><script>document.title='broken'</script>"
+CONFIG = '{"host":"db1","id":12345678901234567890,"ratio":1.0,"name":"\\u00e9","tls":true}'
+EDITOR = ".editor textarea"
+CHOSEN = ".row[aria-selected=true]"
+
+
+def fill(api: Api) -> None:
+    """Creates the nodes that the checks of all views use."""
+    api.create("/app")
+    api.run("history", "on", "/app")
+    api.create("/app/config", CONFIG)
+    api.create("/app/evil", EVIL)
+    api.create("/app/<b>bold", "x")
+    api.create("/app/private", "x", acl=acl("cdrwa sasl:nobody"))
+    api.create("/app/sub")
+    api.create("/app/sub/leaf")
+    api.create("/many")
+    for first in range(0, MANY, 5000):
+        api.send("POST", "multi", {"ops": [{"op": "create", "path": f"/many/{i:06}"} for i in range(first, first + 5000)]})
+
+
+def browses(page: Page, api: Api) -> None:
+    """A long list is quick, by keyboard too, and a private child does not hide the arrows of the others."""
+    page.click("Nodes", "nav")
+    page.replace("#go", "many/050000/", Keys.ENTER)
+    page.sees(CHOSEN, "050000")
+    page.type("#tree", Keys.ARROW_DOWN)
+    page.sees(".heading", "050001")
+    assert page.count(".row") < 100, "all rows are in the page"
+    api.create("/many/050001a")
+    page.sees("#tree", "050001a")
+    page.type("#tree", Keys.ARROW_LEFT)
+    page.sees(".summary", f"{MANY + 1:,} child nodes")
+    page.type("#tree", Keys.ARROW_LEFT, Keys.HOME)
+    page.press(".row[title='/app'] .toggle")
+    page.sees(".row[title='/app/private'] .tag", "private")
+    page.press(".row[title='/app/sub'] .toggle")
+    page.press(".row[title='/app/sub/leaf']")
+    page.sees(".node", "The node has no data.")
+    page.click("Copy path")
+    page.sees("#notice", "clipboard")
+    page.replace("#go", Keys.CONTROL, "v")
+    page.sees("#go", "/app/sub/leaf")
+    page.click("×")
+    page.click("sub", ".heading")
+    page.sees(".summary", "1 child node")
+
+
+def shows_data(page: Page, api: Api) -> None:
+    """Data stays text, JSON gets indents and colours, and long data is cut at first."""
+    page.open("/app/evil")
+    page.sees(".data", EVIL)
+    page.sees("#tree", "<b>bold")
+    assert page.count("main img, main script, main b") == 0 and page.browser.title == "/app/evil – Grove"
+    page.open("/app/config")
+    page.sees(".data .number", "12345678901234567890")
+    for tab, text in {"Text": CONFIG, "Hex": "7b 22 68", "JSON": '  "ratio": 1.0,'}.items():
+        page.click(tab)
+        page.sees(".data", text)
+    page.picture("node")
+    api.send("POST", "node", {"path": "/binary", "data_base64": "AAAA" * 6000 + "RU5E"})
+    page.open("/binary")
+    page.click("Show all 17.6 KiB")
+    page.sees(".data", "END")
+    assert page.count("#edit:disabled") == 1
+
+
+def keeps_bytes(page: Page, api: Api) -> None:
+    """Opening and saving writes nothing, and an edit changes only what was typed."""
+    texts = [CONFIG, '{"a": [1, 2e3], "a": {}}\n', '\ufeff{\r\n\t"a" :1\r\n}', "", None]
+    for i, text in enumerate(texts):
+        api.create(f"/bytes{i}", text)
+        page.open(f"/bytes{i}")
+        page.click("Edit")
+        page.click("Save")
+        page.lacks(".editor")
+        assert api.read("node", f"/bytes{i}")["stat"]["version"] == 0, text
+    page.open("/bytes2")
+    page.click("Edit")
+    page.append(EDITOR, "\nc", Keys.CONTROL, Keys.ENTER)
+    page.lacks(".editor")
+    assert api.data("/bytes2") == f"{texts[2]}\r\nc"
+
+    page.open("/app/config")
+    page.sees(".data", "db1")
+    page.type("#tree", "e")
+    page.sees(EDITOR, '\n  "id": 12345678901234567890,\n')
+    page.type(EDITOR, Keys.CONTROL, Keys.HOME, Keys.NULL, Keys.DOWN, Keys.END, Keys.LEFT, Keys.LEFT, Keys.BACKSPACE, "2")
+    page.click("Compare")
+    page.sees(".diff .added", '+  "host": "db2",')
+    assert page.count(".diff .added") == 1 and page.count(".code .key") == 5
+    page.picture("editor")
+    page.click("Save")
+    page.sees(".data", "db2")
+    assert api.data("/app/config") == CONFIG.replace("db1", "db2")
+
+    page.open("/bytes1")
+    page.click("Edit")
+    page.replace(EDITOR, '{"b":[1')
+    page.sees(".syntax", "Not JSON")
+    page.click("Save")
+    page.answer("your text is not", False)
+    page.append(EDITOR, "]}")
+    page.click("Indent")
+    page.click("Save on one line, as it is stored")
+    page.click("Save")
+    page.lacks(".editor")
+    assert api.data("/bytes1") == '{\n  "b": [\n    1\n  ]\n}'
+
+
+def keeps_typed_text(page: Page, api: Api) -> None:
+    """The page asks before it drops text: at Cancel, Escape, another node, another view, and the end of the tab."""
+    unload = "return !dispatchEvent(new Event('beforeunload', { cancelable: true }))"
+    page.open("/app/evil")
+    page.click("Edit")
+    assert not page.run(unload)
+    page.append(EDITOR, "typed")
+    assert page.run(unload)
+    ways: tuple[Callable[[], None], ...] = (
+        lambda: page.click("Cancel"), lambda: page.type(EDITOR, Keys.ESCAPE),
+        lambda: page.press(".row[title='/app/config']"), lambda: page.click("Sessions", "nav"),
+    )  # fmt: skip
+    for leave in ways:
+        leave()
+        page.answer("Discard", False)
+        page.sees(EDITOR, "typed")
+        page.sees(CHOSEN, "evil")
+    page.press(".row[title='/app/sub']")
+    page.answer("Discard", True)
+    page.click("New child")
+    page.type("dialog [name=name]", "leaf")
+    page.type("dialog [name=data]", "typed", Keys.ESCAPE)
+    page.answer("Discard", False)
+    page.click("Create", "dialog")
+    page.sees("dialog .error", "exists")
+    page.sees("dialog [name=data]", "typed")
+    page.click("Cancel", "dialog")
+    page.answer("Discard", True)
+    page.lacks("dialog")
+    assert not page.run(unload) and api.data("/app/evil") == EVIL and api.data("/app/sub/leaf") is None
+
+
+def meets_other_writers(page: Page, api: Api) -> None:
+    """Neither data nor an ACL is written onto a node that was deleted and created again with the same version."""
+    api.create("/again", "first")
+    page.open("/again")
+    page.click("Edit")
+    page.replace(EDITOR, "mine")
+    api.recreate("/again", "second")
+    page.sees(".editor .error", "has changed meanwhile")
+    page.run("document.querySelector('.editor .error').replaceChildren()")
+    page.click("Save")
+    page.click("Compare with the new data")
+    page.sees(".diff .deleted", "second")
+    assert api.data("/again") == "second"
+    page.click("Save")
+    page.sees(".data", "mine")
+    assert api.data("/again") == "mine"
+
+    page.click("Permissions")
+    page.append("dialog textarea", "\nr sasl:grafana")
+    api.recreate("/again", "third")
+    page.click("Save", "dialog")
+    page.sees("dialog .error", "have changed meanwhile")
+    page.click("Cancel", "dialog")
+    page.answer("Discard", True)
+    assert api.entries("/again") == ["cdrwa world:anyone"]
+
+
+def edits_permissions(page: Page, api: Api) -> None:
+    """Adding an entry keeps the others, and a new child begins with those of its parent."""
+    entries = ["cdrwa sasl:kafka", "r x509:CN=a b,O=c:d", "cra world:anyone"]
+    api.create("/shared", "x", acl=acl(*entries))
+    page.open("/shared")
+    page.sees(".data", "x")
+    assert "Edit" not in page.text(".node > .buttons")
+    page.click("Permissions")
+    page.append("dialog textarea", "\nr grafana")
+    page.click("Save", "dialog")
+    page.sees("dialog .error", "Line 4")
+    page.append("dialog textarea", Keys.BACKSPACE * 7, "sasl:grafana")
+    page.picture("permissions")
+    page.finish("Save")
+    entries.append("r sasl:grafana")
+    assert api.entries("/shared") == entries
+    page.sees(".acl", "sasl:grafana")
+    page.click("New child")
+    page.type("dialog [name=name]", "made")
+    page.type("dialog [name=data]", "by\nhand")
+    page.finish("Create")
+    page.sees(".data", "hand")
+    assert api.data("/shared/made") == "by\nhand" and api.entries("/shared/made") == entries
+    page.click("Permissions")
+    page.replace("dialog textarea", "r world:anyone")
+    page.click("Save", "dialog")
+    page.answer("could not change these permissions again", True)
+    page.lacks("dialog")
+    assert api.entries("/shared/made") == ["r world:anyone"]
+
+    api.create("/hashed", login="ann:secret", acl=acl("cdrwa auth:", "cr world:anyone"))
+    page.open("/hashed")
+    page.click("New child")
+    page.type("dialog [name=name]", "made")
+    page.finish("Create")
+    page.sees(".heading", "made")
+    assert api.entries("/hashed/made") == api.entries("/hashed"), "the child lacks the hash that the page cannot see"
+
+
+def goes_back(page: Page, api: Api) -> None:
+    """The history shows who has changed what, and restores it."""
+    api.set("/app/config", CONFIG.replace("db1", "db3"), "alice:secret")
+    page.open("/app/config")
+    page.sees(".history", "digest:alice")
+    page.click("Changes", ".history")
+    page.sees(".diff .deleted", '-  "host": "db2",')
+    page.click("Compare with now", ".history", -1)
+    page.sees(".diff .deleted", '-  "host": "db1",')
+    page.picture("history")
+    page.click("Restore", ".history", -1)
+    page.finish("Restore")
+    assert api.data("/app/config") == CONFIG
+
+    api.create("/app/gone")
+    for data in ("first", "second"):
+        api.create("/app/gone/db", data)
+        api.send("DELETE", "node?path=/app/gone/db")
+    api.send("DELETE", "node?path=/app/gone")
+    page.open("/app/gone/db")
+    page.sees(".history", "Restore")
+    assert page.text(".history").count("Restore") == 1, "a version means only its latest change"
+    page.click("Restore", ".history")
+    page.finish("Restore")
+    page.sees(".data", "second")
+
+
+def follows(page: Page, api: Api) -> None:
+    """What others do appears without a click."""
+    page.open("/app/<b>bold")
+    page.click("Latest changes")
+    api.create("/app/appears")
+    page.sees("#tree", "appears")
+    page.sees(".news", "created /app/appears")
+    api.set("/app/<b>bold", "live")
+    page.sees(".data", "live")
+    api.send("DELETE", "node?path=/app/appears")
+    wait(lambda: "appears" not in page.text("#tree"), "a deleted node disappears")
+    page.click("Latest changes")
+
+    api.send("PUT", "acl", {"path": "/app/sub/leaf", "acl": acl("cdrwa sasl:nobody")})
+    page.open("/app/sub/leaf")
+    page.sees(".node", "You may not read this node")
+    page.sees(CHOSEN, "leaf")
+    page.open("/app/sub")
+    api.send("DELETE", "node?path=/app/sub/leaf")  # the page gets no event for a private node
+    page.open("/app/sub/leaf")
+    page.sees(".node", "There is no such node.")
+    page.lacks(".row[title='/app/sub/leaf']")
+
+
+def fits(page: Page, _: Api) -> None:
+    """The page can be used on a phone, and in the dark."""
+    page.size(390, 800, "dark")
+    for place, selector in {"overview": ".members", "/app/config": ".history"}.items():
+        page.open(place)
+        page.sees(selector, "e")
+        page.picture("phone" + selector.replace(".", "-"))
+        wide = page.run("return Math.max(...['html', '.list, .node'].map(one => document.querySelector(one).scrollWidth))")
+        assert wide <= 390, f"{place} is {wide} pixels wide"
+    page.click("‹")
+    page.sees("#tree", "config")
+    page.size(1300, 850, "dark")
+    page.picture("dark")
+    page.size(1300, 850)
+
+
+CHECKS = (
+    browses, shows_data, keeps_bytes, keeps_typed_text, meets_other_writers, edits_permissions, goes_back, follows, fits,
+)  # fmt: skip

@@ -1,0 +1,69 @@
+"""Checks the view Validators."""
+
+import json
+
+from grove_api import Api
+from page import Page
+
+SCHEMA = '{"properties":{"replicas":{"maximum":10},"id":{"maximum":12345678901234567891}}}'
+RULE = "/grove/validators/replicas"
+
+
+def writes_rules(page: Page, api: Api) -> None:
+    """A rule is tried, installed in audit mode, enforced, rewritten and removed."""
+
+    def write() -> int:
+        return api.status("PUT", "node", {"path": "/deploy/web", "data": '{"replicas": 60}'}, "")
+
+    api.create("/deploy")
+    api.create("/deploy/api", '{"replicas": 3}')
+    api.create("/deploy/web", '{"replicas": 50}')
+    api.send("PUT", "acl", {"path": "/grove", "acl": [{"perms": "cdrwa", "scheme": "world", "id": "anyone"}]})
+    page.click("Validators", "nav")
+    page.click("New rule")
+    page.sees("dialog .warning", "every client can change this rule")
+    page.type("dialog [name=name]", "replicas")
+    page.type("dialog [name=paths]", "/deploy/*")
+    page.click("JSON Schema", "dialog")
+    page.type("dialog [name=schema]", SCHEMA[:-1])
+    page.click("Try on present nodes", "dialog")
+    page.sees("dialog .error", "not JSON")
+    page.append("dialog [name=schema]", "}")
+    page.click("Try on present nodes", "dialog")
+    page.sees("dialog .result", "2 nodes judged, 1 would be refused")
+    page.sees("dialog table", "/deploy/web")
+    page.picture("rule")
+    assert not api.exists(RULE)
+    page.finish("Install in audit mode")
+    assert SCHEMA in api.data(RULE) and write() == 200
+    page.sees(".denials", "accepted (audit)")
+
+    page.click("Enforce", ".rules")
+    page.finish("Enforce")
+    assert write() == 400
+    page.sees(".denials", "refused")
+    page.sees(".rules .badge", "enforce")
+    page.picture("validators")
+    page.click("Edit", ".rules")
+    page.sees("dialog [name=schema]", "12345678901234567891")
+    page.click("CEL", "dialog")
+    page.type("dialog [name=cel]", "new.replicas <= 55")
+    page.type("dialog [name=message]", "<i>too many")
+    page.finish("Save in mode enforce")
+    assert "schema" not in json.loads(api.data(RULE)) and write() == 400
+    page.sees(".denials", "<i>too many")
+    page.click("Audit", ".rules")
+    page.finish("Audit")
+    assert write() == 200
+    page.sees(".rules .badge", "audit")
+    page.click("Edit", ".rules")
+    page.append("dialog [name=paths]", "\n/more/**")
+    page.finish("Save in mode audit")
+    assert json.loads(api.data(RULE))["paths"] == ["/deploy/*", "/more/**"]
+    page.click("Remove", ".rules")
+    page.finish("Remove")
+    page.lacks(".rules")
+    assert not api.exists(RULE)
+
+
+CHECKS = (writes_rules,)

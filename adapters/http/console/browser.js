@@ -1,0 +1,72 @@
+// The view Nodes: the tree, the chosen node, and the latest changes.
+
+import * as api from "./api.js";
+import { button, element, fill, link, nodeLink } from "./dom.js";
+import { NodeView } from "./node.js";
+import { fail } from "./notice.js";
+import { importTree } from "./subtree.js";
+import { Tree } from "./tree.js";
+
+const mostNews = 100; // changes in the list of the latest
+
+export class Browser {
+  /** account says who uses the page. */
+  constructor(account) {
+    Object.assign(this, { news: [], drawing: false, watching: new AbortController() });
+    // Where the user may not list a node, the view of the node says so.
+    this.tree = new Tree((path) => { location.hash = link(path); }, (error) => error.name !== "NoAuth" && fail(error));
+    this.node = new NodeView(account, (path) => path.startsWith("/grove") && this.tree.reload(), // these nodes have no events
+      (path) => this.tree.drop(path));
+    this.goTo = element("input", { type: "search", placeholder: "Go to a path  ( / )", "aria-label": "Go to a path", id: "go", autocomplete: "off", spellcheck: "false" });
+    this.newsList = element("ol", { class: "news", "aria-label": "Latest changes" });
+    this.newsBox = element("details", { toggle: () => this.showNews() }, element("summary", {}, "Latest changes"), this.newsList);
+    this.view = element("div", { class: "nodes" }, element("div", { class: "side" },
+      element("form", { submit: (event) => this.go(event) }, this.goTo, button("Import", () => importTree())), this.tree.view, this.newsBox), this.node.view);
+  }
+
+  go(event) {
+    event.preventDefault();
+    location.hash = link("/" + this.goTo.value.split("/").filter(Boolean).join("/"));
+    this.goTo.blur();
+  }
+
+  /** Shows a node. Without a path it shows the tree, which a narrow screen hides behind a node. */
+  async open(path) {
+    this.view.classList.toggle("chosen", path !== "" && path !== "/");
+    const shown = path || this.node.path || "/";
+    this.goTo.value = shown;
+    await Promise.all([this.tree.reveal(shown), this.node.open(shown)]);
+  }
+
+  /** Reads all that is shown again. */
+  async reload() {
+    await Promise.all([this.tree.reload(), this.node.path && this.node.open(this.node.path)]);
+  }
+
+  /** Shows changes as they happen, with the present login. */
+  follow() {
+    this.watching.abort();
+    this.watching = new AbortController();
+    this.news = [];
+    this.showNews();
+    let begun = false;
+    api.watch((name, content) => {
+      if (name === "gap" || name === "ready" && !begun) this.reload(); // what was read before may be older than the first event
+      begun ||= name === "ready";
+      if (name !== "change") return;
+      this.tree.apply(content.changes);
+      if (content.changes.some((change) => change.path === this.node.path)) this.node.open(this.node.path);
+      this.news = [...content.changes.slice(-mostNews).map((change) => ({ ...change, time: content.time })), ...this.news].slice(0, mostNews);
+      this.showNews();
+    }, this.watching.signal);
+  }
+
+  showNews() {
+    if (this.drawing || !this.newsBox.open) return;
+    this.drawing = true;
+    requestAnimationFrame(() => {
+      this.drawing = false;
+      fill(this.newsList, this.news.map((change) => element("li", {}, new Date(change.time).toLocaleTimeString(), ` ${change.kind} `, nodeLink(change.path))));
+    });
+  }
+}

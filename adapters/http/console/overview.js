@@ -1,0 +1,89 @@
+// The first page: how the cluster is, and what somebody should see to.
+
+import * as api from "./api.js";
+import { charts, record } from "./charts.js";
+import { ago, badge, bytes, count, element, number, say, table } from "./dom.js";
+import { lags, members, memberTable } from "./members.js";
+import { Poll } from "./poll.js";
+
+// The page reads these two in every view, for the header and for the charts.
+export const status = new Poll((signal) => api.get("status", {}, signal), 2);
+export const counters = new Poll(async (signal) => {
+  const now = await api.get("counters", {}, signal).catch((error) => error);
+  record(now instanceof Error ? null : now);
+  if (now instanceof Error) throw now;
+  return now;
+}, 2);
+
+const doctor = new Poll(async (signal) => (await api.get("doctor", {}, signal)).findings, 2);
+const frontends = new Poll(async (signal) => (await api.get("frontends", {}, signal)).frontends, 2);
+
+const fresh = (poll) => (poll.stale ? undefined : poll.value);
+const isWell = (frontend) => frontend.state === "running" && !frontend.warning && !frontend.crash_loop;
+
+/** Returns the colour, the word and the reason for the state of the whole cluster. It never calls it healthy on stale figures. */
+function verdict() {
+  const server = fresh(status), all = fresh(members), findings = fresh(doctor) ?? [];
+  if (!server) return ["error", status.error || status.stale ? "Unknown" : "…", status.error?.message ?? ""];
+  if (!server.serving) return ["error", "Not serving", server.why];
+  const down = (all ?? []).filter((member) => member.problem), problem = findings.find((finding) => finding.state === "problem");
+  if (down.length > 0) return ["error", "Degraded", `${down.map((member) => member.id).join(", ")} ${down.length === 1 ? "is" : "are"} down`];
+  if (problem) return ["error", "Problem", problem.text];
+  const warnings = [...server.warnings, ...(all ?? []).filter(lags).map((member) => `${member.id} is behind`),
+    ...(fresh(frontends) ?? []).filter((one) => !isWell(one)).map((one) => `the frontend ${one.name} needs attention`),
+    ...findings.filter((finding) => finding.state === "warning").map((finding) => finding.text)];
+  if (warnings.length > 0) return ["warning", "Serving, with warnings", warnings[0]];
+  if (!all || !fresh(doctor)) return ["quiet", "Serving", "not all checks have answered"];
+  return ["good", "Healthy", `${server.leader} leads`];
+}
+
+/** Returns how many more voters can fail before the cluster stops. */
+function tolerance(all) {
+  const voters = all.filter((member) => !member.observer);
+  return Math.max(0, voters.filter((member) => !member.problem).length - Math.floor(voters.length / 2) - 1);
+}
+
+function tiles(server) {
+  const tile = (label, value) => element("div", { class: "tile" }, element("strong", {}, value), label);
+  const all = fresh(members);
+  return element("div", { class: "tiles" }, tile("members that may fail", all ? String(tolerance(all)) : "–"), tile("nodes", number(server.nodes)),
+    tile("paths and data", bytes(server.data_size)), tile("sessions", number(server.sessions)), tile("ephemeral nodes", number(server.ephemerals)),
+    tile("watches here", number(server.watches)));
+}
+
+function findingList(findings) {
+  const kinds = { problem: "error", warning: "warning" };
+  const open = ["problem", "warning"].flatMap((state) => findings.filter((finding) => finding.state === state));
+  const passed = findings.filter((finding) => finding.state === "ok");
+  const item = (finding) => element("li", {}, badge(kinds[finding.state] ?? "good", finding.state),
+    element("strong", {}, finding.check), element("div", {}, finding.text, finding.help && say("quiet", finding.help)));
+  return element("ul", { class: "findings" }, [...open, ...passed].map(item));
+}
+
+function frontendTable(all) {
+  const nats = all.some((frontend) => frontend.name === "nats");
+  const row = (frontend) => [element("strong", {}, frontend.name === "nats" ? "NATS" : frontend.name),
+    [badge(isWell(frontend) ? "good" : frontend.state === "running" ? "warning" : "error", frontend.crash_loop ? "crash loop" : frontend.state),
+      " ", frontend.warning || (frontend.state === "running" ? "" : frontend.last_error)],
+    frontend.where ?? "–", number(frontend.restarts), frontend.usage ? number(frontend.usage.transactions) : "–"];
+  return table(["frontend", "state", "address", "restarts", "transactions"],
+    [...(nats ? [] : [[element("strong", {}, "NATS"), badge("quiet", "off"), "–", "–", "–"]]), ...all.map(row)], { class: "frontends" });
+}
+
+export const overview = {
+  polls: [members, doctor, frontends],
+  draw() {
+    const [kind, word, reason] = verdict();
+    const section = (title, content) => element("section", {}, element("h2", {}, title), content);
+    return [
+      element("div", { class: `health ${kind}`, "data-stale": status.stale }, element("h1", {}, word), element("span", {}, reason),
+        element("small", {}, status.time > 0 && (status.stale ? ["The figures are stale: last updated ", ago(status.time)]
+          : `updated ${new Date(status.time).toLocaleTimeString()}`))),
+      element("section", {}, status.show(tiles)), element("section", {}, counters.show(charts)),
+      element("div", { class: "columns" },
+        element("div", {}, section(members.value ? count(members.value.length, "member") : "Members", members.show((all) => memberTable(all, false))),
+          section("NATS and frontends of this server", frontends.show(frontendTable))),
+        section("Doctor", doctor.show(findingList))),
+    ];
+  },
+};

@@ -1,0 +1,76 @@
+// The dialog in which a user writes a schema or an expression, tries it on the present nodes, and installs it.
+
+import * as api from "./api.js";
+import { Code } from "./code.js";
+import { Dialog } from "./dialog.js";
+import { button, count, element, field, fill, say, table } from "./dom.js";
+import { indent, member } from "./json.js";
+import { inform } from "./notice.js";
+
+export const rulePath = (name) => `/grove/validators/${name}`;
+
+const examples = {
+  schema: '{"type": "object", "required": ["port"], "properties": {"port": {"type": "integer"}}}',
+  cel: "new.replicas >= 1 && new.replicas <= 10",
+};
+
+function trialResult(trial) {
+  const summary = trial.judged === 0 ? "No present node fits these paths." : `${count(trial.judged, "node")} judged, ${trial.refused.toLocaleString("en")} would be refused.`;
+  return [say(trial.judged === 0 || trial.refused > 0 ? "warning" : "good", summary),
+    !trial.complete && say("warning", "The trial has stopped at its limit. “grove validator scan” judges all nodes."),
+    trial.private > 0 && say("warning", `You may not read ${count(trial.private, "node")}, which the trial leaves out with all below.`),
+    trial.findings.length > 0 && element("div", { class: "scrolls" }, table(["node", "reason"], trial.findings.map((finding) => [element("code", {}, finding.path), finding.reason]))),
+    trial.refused > trial.findings.length && say("quiet", `These are the first ${trial.findings.length}.`)];
+}
+
+/** Reads an installed rule. Its schema stays text, so that long numbers do not change. */
+async function readRule(name) {
+  const { data, stat } = await api.get("node", { path: rulePath(name), sync: true }), schema = member(data, "schema");
+  return { mode: "enforce", ...JSON.parse(data), name, schema: indent(schema) ?? schema, mzxid: stat.mzxid };
+}
+
+/** Opens the dialog for a new rule, or for the installed one with a name. The promise says whether it was saved. */
+export async function editRule(name, anonymous = false) {
+  const old = name ? await readRule(name) : null, action = old ? `Save in mode ${old.mode}` : "Install in audit mode";
+  const codes = { schema: new Code("JSON Schema", "schema", () => true), cel: new Code("CEL expression", "cel", () => false) };
+  const message = field("Message for a refused client (optional)", "message", { value: old?.message });
+  const parts = { schema: element("div", {}, codes.schema.view), cel: element("div", {}, codes.cel.view, message) }, tabs = {};
+  let kind;
+  const choose = (chosen) => {
+    kind = chosen;
+    for (const one of Object.keys(parts)) {
+      parts[one].hidden = one !== kind;
+      tabs[one].setAttribute("aria-pressed", String(one === kind));
+    }
+    fill(dialog.result);
+  };
+  for (const [one, label] of [["schema", "JSON Schema"], ["cel", "CEL"]]) {
+    codes[one].value = old?.[one] ?? "";
+    codes[one].input.placeholder = examples[one];
+    tabs[one] = button(label, () => choose(one));
+  }
+  const dialog = new Dialog(old ? `Rule ${name}` : "New rule", action, [
+    element("div", { class: "pair" }, field("Name", "name", { required: true, value: name, readonly: !!old, autofocus: !old }),
+      field("Paths, one pattern on a line", "paths", { rows: 2, required: true, value: old?.paths.join("\n"), placeholder: "/config/**" })),
+    element("div", { class: "buttons tabs" }, tabs.schema, tabs.cel), parts.schema, parts.cel,
+    say("quiet", old?.mode === "enforce" ? "This rule is enforced, so a change applies to writes at once."
+      : "In audit mode the server accepts every write, and lists those that the rule would refuse."),
+    anonymous && say("warning", "You are not logged in, so every client can change this rule."),
+  ], { wide: true });
+  const rule = () => ({
+    name: dialog.field("name").value, paths: dialog.field("paths").value.split("\n").map((line) => line.trim()).filter(Boolean),
+    [kind]: codes[kind].value, message: kind === "cel" ? dialog.field("message").value : "",
+  });
+  const attempt = async () => {
+    fill(dialog.result);
+    fill(dialog.result, trialResult(await api.post("validators/try", rule())));
+  };
+  dialog.primary.before(button("Try on present nodes", () => dialog.attempt(attempt)));
+  dialog.form.addEventListener("input", () => fill(dialog.result));
+  choose(old?.cel ? "cel" : "schema");
+  return dialog.run(async () => {
+    if (old && (await readRule(name)).mzxid !== old.mzxid) throw new Error("The rule has changed meanwhile, so nothing is saved. Copy your text, and open it again.");
+    await (old ? api.put : api.post)("validators", rule());
+    inform(`The rule ${rule().name} is saved in mode ${old?.mode ?? "audit"}.`);
+  });
+}

@@ -1,0 +1,58 @@
+// The view of the validators: the rules, and the writes that they have refused on all members.
+
+import * as api from "./api.js";
+import { ask } from "./dialog.js";
+import { ago, badge, button, element, nodeLink, number, say, table } from "./dom.js";
+import { fail } from "./notice.js";
+import { Poll } from "./poll.js";
+import { editRule, rulePath } from "./ruleform.js";
+
+const rules = new Poll(async (signal) => (await api.get("validators", {}, signal)).validators, 2);
+const denials = new Poll((signal) => api.get("denials", {}, signal), 3);
+
+/** Makes a button that runs a dialog, and then reads the rules again. */
+function action(label, name, run, kind = "small") {
+  return button(label, () => run().then(() => rules.expire(), fail), { class: kind, "data-of": name });
+}
+
+function actions({ name, kind, mode }) {
+  const setMode = (label, next, text) => mode !== next &&
+    action(label, name, () => ask(`Switch ${name} to ${next}?`, label, text, () => api.put("validators", { name, mode: next }), false));
+  return element("span", { class: "buttons" }, (kind === "schema" || kind === "cel") && action("Edit", name, () => editRule(name)),
+    setMode("Enforce", "enforce", "All members then refuse the writes that break the rule."),
+    setMode("Audit", "audit", "The members then accept every write, and list those that break the rule."),
+    action("Remove", name, () => ask(`Remove ${name}?`, "Remove", "The rule is deleted, and judges no more writes.",
+      () => api.remove("node", { path: rulePath(name) })), "small danger"));
+}
+
+function state(rule) {
+  const problem = rule.error || rule.last_fault;
+  return [rule.ready ? badge({ enforce: "good", audit: "warning" }[rule.mode] ?? "quiet", rule.mode) : !problem && badge("warning", "is being compiled"),
+    problem && element("span", { class: "error" }, " ", problem)];
+}
+
+function ruleTable(all) {
+  if (all.length === 0) return say("quiet", "There are none. A rule refuses the writes that break a JSON Schema, an expression or a module.");
+  return [table(["name", "kind", "mode", "paths", "checked", "refused", "would refuse", "failures", ""], all.map((rule) => [
+    nodeLink(rulePath(rule.name), rule.name), rule.kind, state(rule), element("code", {}, (rule.paths ?? []).join(" ")),
+    number(rule.calls), number(rule.denied), number(rule.audited), number(rule.failed), actions(rule)]), { class: "rules" }),
+  say("quiet", "The numbers count the writes of this server's clients.")];
+}
+
+function denialTable({ denials: all, missing }) {
+  const row = (denial) => {
+    const [, mark, reason] = /^(?:(audit|allowed|bypassed): ?)?(.*)$/s.exec(denial.reason);
+    return [ago(denial.time), denial.member ?? "–", denial.validator, [denial.op, " ", nodeLink(denial.path)],
+      badge(mark ? "warning" : "error", mark ? `accepted (${mark})` : "refused"), reason, (denial.who ?? []).join(" ") || "–"];
+  };
+  return [missing.length > 0 && say("warning", `The list lacks the denials of ${missing.join(", ")}, which did not answer.`),
+    all.length === 0 ? say("quiet", "There are none for nodes that you may read. Each member keeps its last 256 until it restarts.")
+      : table(["when", "member", "rule", "write", "result", "reason", "who"], all.map(row), { class: "denials" })];
+}
+
+export const validatorsView = {
+  polls: [rules, denials],
+  draw: (caller) => [element("div", { class: "title" }, element("h1", {}, "Validators"),
+    action("New rule", caller.who.join(" "), () => editRule("", caller.who.every((one) => one.startsWith("ip:"))), "primary")),
+    element("section", {}, rules.show(ruleTable)), element("h2", {}, "Denials of all members"), element("section", {}, denials.show(denialTable))],
+};

@@ -1,0 +1,41 @@
+package http
+
+import "github.com/grove-coordination/grove/sdk"
+
+// Counters are what a server has done since its start. A client computes rates from two of them with the same Started.
+type Counters struct {
+	Started int64 `json:"started"` // milliseconds since 1970
+	Uptime  int64 `json:"uptime"`  // milliseconds, by a clock that never jumps
+	Writes  int64 `json:"writes"`  // of the whole cluster, which this server has applied
+	Reads   int64 `json:"reads"`
+
+	// The requests of this server's ZooKeeper clients, and the time that they took together.
+	ReadLatency  Latency `json:"read_latency"`
+	WriteLatency Latency `json:"write_latency"`
+}
+
+// Latency is the time that some requests took.
+type Latency struct {
+	Count  int64 `json:"count"`
+	Micros int64 `json:"micros"`
+}
+
+// getCounters needs no session, like getStatus.
+func (c *call) getCounters() (any, error) {
+	if err := c.parameters(); err != nil {
+		return nil, err
+	}
+	return c.cfg.Counters(), nil
+}
+
+// getFrontends answers with the plugin processes of this server, if the caller may see the members.
+func (c *call) getFrontends() (any, error) {
+	if err := c.parameters(); err != nil {
+		return nil, err
+	}
+	if _, err := c.do(sdk.Op{Kind: sdk.OpGetData, Path: membersPath}); err != nil {
+		return nil, err
+	}
+	super, err := c.isSuper()
+	return map[string]any{"frontends": c.cfg.Frontends(super)}, err
+}

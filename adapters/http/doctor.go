@@ -1,0 +1,82 @@
+package http
+
+import (
+	"context"
+
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// Doctor examines the cluster. Many goroutines call it at once, and every open console does so every few seconds, so it
+// should share one examination among them.
+type Doctor interface {
+	// Findings returns the results of the checks of "grove doctor" that an audience may see.
+	Findings(ctx context.Context, audience Audience) []Finding
+	// Vitals returns the version and the disk space of the members that have answered, by their IDs.
+	Vitals(ctx context.Context) map[string]Vitals
+}
+
+// Audience says how much a caller may learn about the cluster.
+type Audience int
+
+// The audiences, from the least to the most trusted.
+const (
+	Public    Audience = iota // learns only what the four-letter word memb tells every client
+	Reader                    // may read the members; gets no text that can quote paths, data or passwords
+	Superuser                 // learns everything
+)
+
+// Finding holds the result of one check.
+type Finding struct {
+	Check string `json:"check"`
+	State string `json:"state"` // ok, warning or problem
+	Text  string `json:"text"`
+	Help  string `json:"help"` // a command or a step that shows more or repairs it; may be empty
+}
+
+// Vitals holds what a member says about itself.
+type Vitals struct {
+	Version  string
+	DiskFree *uint64 // in bytes; nil if it is not known
+}
+
+// getDoctor answers also while the server serves no sessions, when an operator needs it most.
+func (c *call) getDoctor() (any, error) {
+	if err := c.parameters(); err != nil {
+		return nil, err
+	}
+	if c.cfg.Doctor == nil {
+		return nil, answered(sdk.CodeUnimplemented, "")
+	}
+	audience, err := c.audience()
+	if err != nil {
+		return nil, err
+	}
+	return map[string]any{"findings": append([]Finding{}, c.cfg.Doctor.Findings(c.ctx, audience)...)}, nil
+}
+
+// audience returns how much the caller may learn, or an error if it may not read the members. A server that opens no session
+// cannot check that permission, so it treats every caller as the audience Public.
+func (c *call) audience() (Audience, error) {
+	if !c.serving() {
+		return Public, nil
+	}
+	super := false
+	_, err := c.do(sdk.Op{Kind: sdk.OpGetData, Path: membersPath})
+	if err == nil {
+		super, err = c.isSuper()
+	}
+	switch {
+	case err != nil && c.serving():
+		return Public, err
+	case err != nil:
+		return Public, nil
+	case super:
+		return Superuser, nil
+	}
+	return Reader, nil
+}
+
+func (c *call) serving() bool {
+	status, err := c.host.Status(c.ctx)
+	return err == nil && status.Serving
+}

@@ -1,0 +1,94 @@
+package http
+
+import (
+	"context"
+	"reflect"
+	"slices"
+)
+
+// Rules tries and installs rules with a schema or an expression, as 'grove validator' does.
+type Rules interface {
+	Try(ctx context.Context, c Caller, rule *Rule) (*Trial, error)
+	// Install creates a rule in the mode audit. It fails if the name is in use.
+	Install(ctx context.Context, c Caller, rule *Rule) error
+	// Rewrite replaces the paths and the schema or expression of a rule, which keeps its mode.
+	Rewrite(ctx context.Context, c Caller, rule *Rule) error
+	SetMode(ctx context.Context, c Caller, name, mode string) error
+}
+
+// Rule is a rule in a request. It has a schema or an expression.
+type Rule struct {
+	Name    string   `json:"name"`
+	Paths   []string `json:"paths"`
+	Schema  string   `json:"schema"` // JSON as a text, so that its numbers stay exact in every client
+	CEL     string   `json:"cel"`
+	Message string   `json:"message"`
+}
+
+// Trial is what a rule says of the present nodes.
+type Trial struct {
+	Judged   int           `json:"judged"`
+	Refused  int           `json:"refused"`
+	Private  int           `json:"private"`  // nodes that the caller may not read, left out with all below them
+	Complete bool          `json:"complete"` // false if the trial has stopped at its limit
+	Findings []RefusedNode `json:"findings"` // the first of the refused nodes
+}
+
+// RefusedNode is a node that a rule would refuse.
+type RefusedNode struct {
+	Path   string `json:"path"`
+	Reason string `json:"reason"`
+}
+
+// ruleWritten is the answer to a change of a rule.
+type ruleWritten struct {
+	Name string `json:"name"`
+}
+
+func (c *call) tryRule() (any, error) {
+	var rule Rule
+	if err := c.body(&rule); err != nil {
+		return nil, err
+	}
+	return c.ruleTask(func(caller Caller) (any, error) { return c.cfg.Rules.Try(c.ctx, caller, &rule) })
+}
+
+func (c *call) installRule() (any, error) {
+	var rule Rule
+	if err := c.body(&rule); err != nil {
+		return nil, err
+	}
+	return c.ruleTask(func(caller Caller) (any, error) {
+		return created{ruleWritten{rule.Name}}, c.cfg.Rules.Install(c.ctx, caller, &rule)
+	})
+}
+
+// changeRule sets the mode of a rule, or rewrites it.
+func (c *call) changeRule() (any, error) {
+	var wanted struct {
+		Rule
+		Mode string `json:"mode"`
+	}
+	if err := c.body(&wanted); err != nil {
+		return nil, err
+	}
+	done := ruleWritten{wanted.Name}
+	switch {
+	case wanted.Mode == "":
+		return c.ruleTask(func(caller Caller) (any, error) { return done, c.cfg.Rules.Rewrite(c.ctx, caller, &wanted.Rule) })
+	case !slices.Contains([]string{"enforce", "audit", "off"}, wanted.Mode):
+		return nil, bad("mode: %q is none of enforce, audit, off", wanted.Mode)
+	case !reflect.DeepEqual(wanted.Rule, Rule{Name: wanted.Name}):
+		return nil, bad("a request with mode has only the name beside it")
+	}
+	return c.ruleTask(func(caller Caller) (any, error) {
+		return done, c.cfg.Rules.SetMode(c.ctx, caller, wanted.Name, wanted.Mode)
+	})
+}
+
+func (c *call) ruleTask(work func(Caller) (any, error)) (any, error) {
+	if c.cfg.Rules == nil {
+		return nil, errNoTask
+	}
+	return c.task(work)
+}

@@ -1,0 +1,153 @@
+package http
+
+import (
+	"bytes"
+	"errors"
+	"strings"
+
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// One request of a search ends after so many nodes or bytes, or after as many matches as the caller wants.
+const (
+	searchNodes  = 5000
+	searchBytes  = 16 << 20
+	usualMatches = 100
+	excerptReach = 60 // bytes on each side of a match
+)
+
+// match is a node that a search has found.
+type match struct {
+	Path    string `json:"path"`
+	Excerpt string `json:"excerpt,omitempty"` // of the data around the match, in its own case if that keeps its length
+}
+
+// found is the answer to one request of a search.
+type found struct {
+	Matches []match `json:"matches"`
+	Visited int     `json:"visited"`
+	Private int     `json:"private"` // visited nodes whose data and children the caller may not read
+	Zxid    int64   `json:"zxid"`    // at which the request began to read
+	Next    string  `json:"next,omitempty"`
+}
+
+// searcher walks a subtree depth first, siblings in the order of their names.
+type searcher struct {
+	found
+	call        *call
+	name, data  string // in lower case
+	limit, size int
+}
+
+// errPageFull ends the walk of a searcher.
+var errPageFull = errors.New("the page is full")
+
+// search answers with the nodes from a path down whose paths and data contain some texts, in any case of letters.
+func (c *call) search() (any, error) {
+	if err := c.parameters("path", "name", "data", "after", "limit", "sync"); err != nil {
+		return nil, err
+	}
+	root, err := c.path()
+	if err != nil {
+		return nil, err
+	}
+	limit, err := c.number("limit", usualMatches, 1, searchNodes)
+	if err != nil {
+		return nil, err
+	}
+	after := c.query.Get("after")
+	if after != "" && (sdk.ValidatePath(after) != nil || root != "/" && after != root && !strings.HasPrefix(after, root+"/")) {
+		return nil, bad("after: %q is not a path from %s down", after, root)
+	}
+	top, err := c.do(sdk.Op{Kind: sdk.OpGetData, Path: root})
+	if err != nil {
+		return nil, err
+	}
+	c.query.Del("sync") // once is enough
+	s := &searcher{call: c, name: strings.ToLower(c.query.Get("name")), data: strings.ToLower(c.query.Get("data")), limit: int(limit)}
+	s.Matches, s.Zxid = []match{}, top.Zxid
+	if after == "" {
+		after, err = root, s.visit(&sdk.OpResult{Path: root, Data: top.Result.Data})
+	}
+	if err == nil {
+		err = s.resume(root, after)
+	}
+	if errors.Is(err, errPageFull) {
+		err = nil
+	}
+	return s.found, err
+}
+
+// resume visits what follows a node: all below it, then the later children of each of its parents up to the root.
+func (s *searcher) resume(root, node string) error {
+	err := s.walk(node, "")
+	for err == nil && node != root {
+		parent, name := sdk.SplitPath(node)
+		node = or(parent, "/")
+		err = s.walk(node, name)
+	}
+	return err
+}
+
+// walk visits the children of a node that come after a name, and all below them.
+func (s *searcher) walk(parent, after string) error {
+	for {
+		m, err := s.call.do(sdk.Op{Kind: sdk.OpListChildren, Path: parent, After: after})
+		if m.Code == sdk.CodeNoNode || m.Code == sdk.CodeNoAuth {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		page := m.Result.Multi
+		for i := range page {
+			s.size += len(page[i].Path) + len(page[i].Data)
+		}
+		for i := range page {
+			err := s.visit(&page[i])
+			if err == nil && page[i].Stat.NumChildren > 0 {
+				err = s.walk(page[i].Path, "")
+			}
+			if err != nil {
+				return err
+			}
+			_, after = sdk.SplitPath(page[i].Path)
+		}
+		if m.Result.Count == 0 {
+			return nil
+		}
+	}
+}
+
+// visit compares one node. It returns errPageFull if this is the last node of the answer.
+func (s *searcher) visit(node *sdk.OpResult) error {
+	if s.Visited++; node.Code != sdk.OK {
+		s.Private++
+	}
+	if strings.Contains(strings.ToLower(node.Path), s.name) {
+		if excerpt, has := excerptOf(node.Data, s.data); has {
+			s.Matches = append(s.Matches, match{node.Path, excerpt})
+		}
+	}
+	if len(s.Matches) < s.limit && s.Visited < searchNodes && s.size < searchBytes {
+		return nil
+	}
+	s.Next = node.Path
+	return errPageFull
+}
+
+// excerptOf reports whether data contains a text in lower case, and returns the data around it.
+func excerptOf(data []byte, wanted string) (excerpt string, has bool) {
+	if wanted == "" {
+		return "", true
+	}
+	lower := bytes.ToLower(data)
+	at := bytes.Index(lower, []byte(wanted))
+	if at < 0 {
+		return "", false
+	}
+	if len(lower) != len(data) { // the offset is only right for the copy
+		data = lower
+	}
+	return strings.ToValidUTF8(string(data[max(at-excerptReach, 0):min(at+len(wanted)+excerptReach, len(data))]), ""), true
+}

@@ -1,0 +1,127 @@
+package http
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+
+	"github.com/grove-coordination/grove/sdk"
+)
+
+const importPath = "/v1/import"
+
+// MaxFile limits the bytes of a file that the API exports or imports.
+const MaxFile = 4 << 20
+
+// Subtrees reads and writes subtrees as 'grove export' and 'grove import' do.
+type Subtrees interface {
+	Export(ctx context.Context, c Caller, options ExportOptions) (*Exported, error)
+	Import(ctx context.Context, c Caller, file []byte, options WriteOptions) (*Plan, error)
+	Copy(ctx context.Context, c Caller, from, to string, options WriteOptions) (*Plan, error)
+}
+
+// ExportOptions say what an export contains.
+type ExportOptions struct {
+	Path       string
+	JSON       bool // otherwise YAML
+	WithoutACL bool
+}
+
+// Exported is the answer to an export.
+type Exported struct {
+	File       string `json:"file"`
+	Nodes      int    `json:"nodes"`
+	Ephemerals int    `json:"ephemerals"` // that the file leaves out
+}
+
+// WriteOptions say how an import or a copy writes.
+type WriteOptions struct {
+	Overwrite bool `json:"overwrite"` // otherwise nothing is written if one of the nodes exists
+	DryRun    bool `json:"dry_run"`   // the server judges the steps, and changes nothing
+}
+
+// Plan is the answer to an import or a copy: what it has done, or would do.
+type Plan struct {
+	Steps    []Step   `json:"steps"`
+	Warnings []string `json:"warnings,omitempty"`
+	Problem  string   `json:"problem,omitempty"` // of a dry run: why the real run would fail
+}
+
+// Step is one change of a Plan.
+type Step struct {
+	Do   string `json:"do"` // create, set, replace, acl or counter
+	Path string `json:"path"`
+}
+
+func (c *call) exportTree() (any, error) {
+	if err := c.parameters("path", "format", "without_acl"); err != nil {
+		return nil, err
+	}
+	path, err := c.path()
+	if err != nil {
+		return nil, err
+	}
+	withoutACL, err := c.flag("without_acl")
+	if err != nil {
+		return nil, err
+	}
+	format := or(c.query.Get("format"), "yaml")
+	if format != "yaml" && format != "json" {
+		return nil, bad("format: %q is neither yaml nor json", format)
+	}
+	return c.subtreeTask(func(caller Caller) (any, error) {
+		return c.cfg.Subtrees.Export(c.ctx, caller, ExportOptions{Path: path, JSON: format == "json", WithoutACL: withoutACL})
+	})
+}
+
+func (c *call) importTree() (any, error) {
+	var wanted struct {
+		content
+		WriteOptions
+	}
+	if err := c.parameters(); err != nil {
+		return nil, err
+	}
+	if err := c.decodeUpTo(2*MaxFile, &wanted); err != nil {
+		return nil, err
+	}
+	file, err := wanted.bytes()
+	if err != nil {
+		return nil, err
+	}
+	if len(file) > MaxFile {
+		return nil, &failure{http.StatusRequestEntityTooLarge, "TooLarge", fmt.Sprintf("the file has more than %d MiB; use 'grove import'", MaxFile>>20)}
+	}
+	return c.subtreeTask(func(caller Caller) (any, error) {
+		return c.cfg.Subtrees.Import(c.ctx, caller, file, wanted.WriteOptions)
+	})
+}
+
+func (c *call) copyTree() (any, error) {
+	var wanted struct {
+		From string `json:"from"`
+		To   string `json:"to"`
+		WriteOptions
+	}
+	if err := c.body(&wanted); err != nil {
+		return nil, err
+	}
+	for key, path := range map[string]string{"from": wanted.From, "to": wanted.To} {
+		if err := sdk.ValidatePath(path); err != nil {
+			return nil, bad("%s: %v", key, err)
+		}
+	}
+	if wanted.From == wanted.To {
+		return nil, bad("%s cannot be copied onto itself", wanted.From)
+	}
+	return c.subtreeTask(func(caller Caller) (any, error) {
+		return c.cfg.Subtrees.Copy(c.ctx, caller, wanted.From, wanted.To, wanted.WriteOptions)
+	})
+}
+
+func (c *call) subtreeTask(work func(Caller) (any, error)) (any, error) {
+	if c.cfg.Subtrees == nil {
+		return nil, errNoTask
+	}
+	return c.task(work)
+}

@@ -1,0 +1,87 @@
+package http
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/client"
+)
+
+// Caller carries out operations for the sender of a request, with its identities. Many goroutines may use it at once.
+type Caller interface {
+	// Do is as [sdk.Caller.Do]. If a write may have been applied, the error wraps [client.ErrUnknownOutcome].
+	Do(ctx context.Context, op sdk.Op) (sdk.Result, error)
+	// Credentials returns the logins that the request has sent.
+	Credentials() []client.Credential
+}
+
+// taskCaller implements Caller with the session of a request.
+type taskCaller struct{ call *call }
+
+// Do implements Caller.
+func (t taskCaller) Do(ctx context.Context, op sdk.Op) (sdk.Result, error) {
+	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	defer cancel()
+	size := len(op.Path) + len(op.Data)
+	for i := range op.Ops {
+		size += len(op.Ops[i].Path) + len(op.Ops[i].Data)
+	}
+	if size > t.call.cfg.MaxData {
+		return sdk.Result{}, errLong(t.call.cfg.MaxData)
+	}
+	var m sdk.Message
+	err := t.call.until(ctx).as(func(s *caller) (err error) {
+		m, err = s.do(ctx, &op)
+		return err
+	})
+	switch {
+	case errors.Is(err, errLost):
+		return m.Result, fmt.Errorf("%w: %w", sdk.CodeConnectionLoss, client.ErrUnknownOutcome)
+	case errors.Is(err, errLate):
+		return m.Result, fmt.Errorf("%w: %w", sdk.CodeOperationTimeout, client.ErrUnknownOutcome)
+	case err != nil:
+		return m.Result, err
+	case m.Code != sdk.OK && m.Result.Refusal != nil:
+		return m.Result, m.Result.Refusal
+	case m.Code == sdk.CodeSystemError:
+		if shortage := t.call.refused(&m); shortage != nil {
+			return m.Result, shortage
+		}
+	}
+	return m.Result, m.Code.Err()
+}
+
+// Credentials implements Caller.
+func (t taskCaller) Credentials() []client.Credential {
+	if l := t.call.login; l.basic {
+		return []client.Credential{{Scheme: sdk.SchemeDigest, Secret: []byte(l.user + ":" + l.password)}}
+	}
+	return nil
+}
+
+// errNoTask is the answer of a server whose Config lacks Subtrees or Rules.
+var errNoTask = &failure{http.StatusNotImplemented, "Unimplemented", "this server was built without this route"}
+
+// task runs work of many operations. One runs at a time, because it can take much memory. The sdk.Code in its error selects
+// the status, and an error without one is a fault of the request.
+func (c *call) task(work func(Caller) (any, error)) (any, error) {
+	select {
+	case c.working <- struct{}{}:
+		defer func() { <-c.working }()
+	case <-c.ctx.Done():
+		return nil, errBusy
+	}
+	body, err := work(taskCaller{c})
+	if err == nil {
+		return body, nil
+	}
+	f := explained(err)
+	_, coded := errors.AsType[sdk.Code](err)
+	if _, known := errors.AsType[*failure](err); !known && !coded && f.status == http.StatusInternalServerError {
+		return nil, bad("%v", err)
+	}
+	return nil, &failure{f.status, f.name, err.Error()}
+}

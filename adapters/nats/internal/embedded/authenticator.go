@@ -1,0 +1,127 @@
+package embedded
+
+import (
+	"context"
+	"crypto/subtle"
+	"encoding/base64"
+	"errors"
+	"net"
+	"regexp"
+
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nkeys"
+	"golang.org/x/crypto/bcrypt"
+
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// frontendName is the frontend that the log and the metrics name for a failed login.
+const frontendName = "nats"
+
+var (
+	errNoLogin        = errors.New("the client has sent no user")
+	errWrongPassword  = errors.New("the user is unknown, or the password is wrong")
+	errWrongKey       = errors.New("the key is unknown, or the signature is wrong")
+	errConnectionType = errors.New("allowed_connection_types of the user lacks STANDARD")
+)
+
+// authenticator checks the logins of clients in place of nats-server, which has no other way to slow them down. It runs in
+// the goroutine of the client's connection.
+type authenticator struct{ *Server }
+
+// Check implements server.Authentication. Only the publisher may publish changes, write to buckets and alter streams. The
+// other users may do everything else, unless their own permissions are narrower.
+func (a authenticator) Check(c server.ClientAuthentication) bool {
+	if c.Kind() != server.CLIENT {
+		return false
+	}
+	if own := a.ownUser(c); own != nil {
+		c.RegisterUser(own)
+		return true
+	}
+	checked := a.access.current()
+	user, failure := checked.authenticate(c)
+	if a.guard != nil && a.guard.Admit(context.Background(), attemptOf(c), failure) != nil || failure != nil {
+		return false
+	}
+	a.access.mu.RLock() // a reload either sees the registered user, or is seen here
+	defer a.access.mu.RUnlock()
+	if checked.revokes(&a.access.rules.logins, user.Username) {
+		return false
+	}
+	c.RegisterUser(&server.User{Username: user.Username, Permissions: deny(user.Permissions, a.denied)})
+	return true
+}
+
+// ownUser returns the user of one of the adapter's own connections, or nil for another client.
+func (a authenticator) ownUser(c server.ClientAuthentication) (user *server.User) {
+	switch c.GetOpts().Nkey {
+	case publicKey(a.keys.publisher):
+		user = &server.User{}
+	case publicKey(a.keys.service):
+		user = &server.User{Permissions: deny(nil, a.denied)}
+	case publicKey(a.keys.system):
+		user = &server.User{Account: a.SystemAccount()}
+	}
+	if user == nil || !hasSigned(c) {
+		return nil
+	}
+	return user
+}
+
+func attemptOf(c server.ClientAuthentication) sdk.LoginAttempt {
+	attempt := sdk.LoginAttempt{Frontend: frontendName, Mechanism: sdk.MechanismPassword, User: c.GetOpts().Username}
+	if key := c.GetOpts().Nkey; key != "" {
+		attempt.Mechanism, attempt.User = sdk.MechanismNKey, "a malformed key" // it may be the seed
+		if nkeys.IsValidPublicUserKey(key) {
+			attempt.User = key
+		}
+	}
+	if remote, ok := c.RemoteAddress().(*net.TCPAddr); ok {
+		attempt.Address = remote.IP.String()
+	}
+	return attempt
+}
+
+// authenticate returns the user that a client has proved to be.
+func (l *logins) authenticate(c server.ClientAuthentication) (user *server.User, err error) {
+	switch said := c.GetOpts(); {
+	case said.Nkey != "":
+		if user = l.nkeys[said.Nkey]; user == nil || !hasSigned(c) {
+			return nil, errWrongKey
+		}
+	case said.Username != "" || said.Password != "" || said.Token != "":
+		if user = l.users[said.Username]; user == nil || !passwordFits(user.Password, said.Password) {
+			return nil, errWrongPassword
+		}
+	case l.anonymous == nil:
+		return nil, errNoLogin
+	default:
+		user = l.anonymous
+	}
+	if _, ok := user.AllowedConnectionTypes[jwt.ConnectionTypeStandard]; !ok && len(user.AllowedConnectionTypes) > 0 {
+		return nil, errConnectionType
+	}
+	return user, nil
+}
+
+// hasSigned reports whether a client has signed the nonce of its connection with the key that it names.
+func hasSigned(c server.ClientAuthentication) bool {
+	signature, err := base64.RawURLEncoding.DecodeString(c.GetOpts().Sig)
+	if err != nil {
+		signature, err = base64.StdEncoding.DecodeString(c.GetOpts().Sig)
+	}
+	key, keyErr := nkeys.FromPublicKey(c.GetOpts().Nkey)
+	return err == nil && keyErr == nil && len(c.GetNonce()) > 0 && key.Verify(c.GetNonce(), signature) == nil
+}
+
+var bcryptHash = regexp.MustCompile(`^\$2[abxy]\$\d\d\$`)
+
+// passwordFits compares a client's password with the configured one, which may be a bcrypt hash.
+func passwordFits(configured, given string) bool {
+	if bcryptHash.MatchString(configured) {
+		return bcrypt.CompareHashAndPassword([]byte(configured), []byte(given)) == nil
+	}
+	return subtle.ConstantTimeCompare([]byte(configured), []byte(given)) == 1
+}

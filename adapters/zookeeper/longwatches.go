@@ -1,0 +1,104 @@
+package zookeeper
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/wire"
+)
+
+// The clients for C and Node.js set all their watches again in one request, however long it is. A server that refuses it
+// makes them reconnect forever. So setWatches and setWatches2 may exceed Config.FrameLimit, within these limits.
+const (
+	maxWatchesFrame = 16 << 20 // bytes of such a request
+	maxWatchesPaths = 1 << 18  // its paths; a request of the default limit can have as many, and each may cause an event
+	maxLongFrames   = 4        // such requests that a port reads at a time
+
+	requestHeaderSize = 8
+	headerTimeout     = time.Second // for the header of a frame that is too long for any other request
+)
+
+// errWatchesLate ends a connection whose long request has not arrived within the session timeout.
+var errWatchesLate = errors.New("a long request to set watches was not read within the session timeout")
+
+func setsWatches(kind sdk.OpKind) bool { return kind == sdk.OpSetWatches || kind == sdk.OpSetWatches2 }
+
+// longFrames reads the requests that exceed the limit of a connection's reader. It has a token for each one in memory.
+type longFrames chan struct{}
+
+// read returns the frame that the connection's reader has refused with an error, if the frame sets watches and the client
+// has logged in as required. Otherwise it returns an error. The caller calls done when it no longer needs the frame.
+func (l longFrames) read(ctx context.Context, c *conn, refused error) (frame []byte, done func(), err error) {
+	long, ok := errors.AsType[*wire.FrameError](refused)
+	if !ok || long.Length < requestHeaderSize || !c.gate.lets(sdk.OpSetWatches) {
+		return nil, nil, refused
+	}
+	// A timer closes the socket, because the read deadline belongs to the end of the connection.
+	timer := time.AfterFunc(headerTimeout, func() { c.socket.Close() })
+	head, err := c.frames.Peek(requestHeaderSize)
+	if !timer.Stop() || err != nil {
+		return nil, nil, refused
+	}
+	if h, _, err := wire.DecodeRequestHeader(head); err != nil || !setsWatches(h.Kind) {
+		return nil, nil, refused
+	}
+
+	ctx, cancel := context.WithTimeoutCause(ctx, c.timeout, errWatchesLate)
+	defer cancel()
+	select {
+	case l <- struct{}{}:
+	case <-c.out.gone:
+		return nil, nil, sdk.ErrSessionClosed
+	case <-ctx.Done():
+		return nil, nil, context.Cause(ctx)
+	}
+	stop := context.AfterFunc(ctx, func() { c.socket.Close() })
+	frame, err = c.frames.NextUpTo(maxWatchesFrame)
+	if !stop() {
+		err = context.Cause(ctx)
+	}
+	if err != nil {
+		<-l
+		return nil, nil, err
+	}
+	return frame, func() { <-l }, nil
+}
+
+// checkLength returns why a request is too long to be carried out, or nil.
+func checkLength(kind sdk.OpKind, length int, body []byte, limit int) error {
+	switch {
+	case length <= limit:
+		return nil
+	case !setsWatches(kind):
+		return &wire.FrameError{Length: int32(length), Limit: limit}
+	case announcesMorePaths(body, maxWatchesPaths):
+		return fmt.Errorf("the client sets more than %d watches in one request", maxWatchesPaths)
+	}
+	return nil
+}
+
+// announcesMorePaths reports whether the lists in the body of a setWatches or setWatches2 have more than limit paths. It
+// allocates nothing, unlike decoding, and leaves a malformed body to the decoder.
+func announcesMorePaths(body []byte, limit int) bool {
+	const zxidSize, numberSize = 8, 4
+	skip := func(n int) { body = body[min(n, len(body)):] }
+	number := func() int {
+		n := int32(binary.BigEndian.Uint32(body))
+		skip(numberSize)
+		return int(max(n, 0))
+	}
+	for skip(zxidSize); len(body) >= numberSize; {
+		paths := number()
+		if limit -= paths; limit < 0 {
+			return true
+		}
+		for ; paths > 0 && len(body) >= numberSize; paths-- {
+			skip(number())
+		}
+	}
+	return false
+}

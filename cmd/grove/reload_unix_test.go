@@ -1,0 +1,281 @@
+//go:build unix
+
+package main
+
+import (
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/digest"
+)
+
+// withPasswords returns a configuration in which the superuser admin, the SASL user bob and the NATS user nat have one
+// password. The NATS user stays never changes.
+func withPasswords(password string) string {
+	return fmt.Sprintf("auth.super: [%q]\nsasl.users: [bob:%s]\nnats.users: [nat:%[2]s, stays:same]\n",
+		"digest:"+digest.Identity([]byte("admin:"+password)).ID, password)
+}
+
+// connectNATS connects without reconnecting, so that the test sees a lost connection.
+func connectNATS(url string, options ...nats.Option) (*nats.Conn, error) {
+	return nats.Connect(url, append(options, nats.NoReconnect(), nats.Timeout(hangLimit))...)
+}
+
+// natsAccepts reports whether a client can connect. If the test wants that, it tries until it can, because nats-server hangs
+// up on a client that a busy machine delays for too long.
+func (s *reloadable) natsAccepts(want bool, url string, options ...nats.Option) (accepted bool) {
+	s.t.Helper()
+	s.until("a connection to NATS", func() bool {
+		conn, err := connectNATS(url, options...)
+		conn.Close()
+		accepted = err == nil
+		return accepted || !want
+	})
+	return accepted
+}
+
+// expectPassword checks at every frontend whether a password of withPasswords is in force.
+func (s *reloadable) expectPassword(password string, want bool) {
+	s.t.Helper()
+	_, super := s.get(s.address("console, HTTP API")+"/v1/whoami", "admin:"+password)
+	_, bob := s.get(s.address("console, HTTP API")+"/v1/whoami", "bob:"+password)
+	feed, _ := s.get(s.address("admin")+"/feed?from=0", "admin:"+password)
+	for where, got := range map[string]bool{
+		"digest":          s.proves("digest", "admin:"+password, "super"),
+		"SASL":            s.proves("sasl", "bob:"+password, "sasl"),
+		"HTTP, superuser": strings.Contains(super, `"super":true`),
+		"HTTP, SASL user": strings.Contains(bob, "sasl:bob"),
+		"admin port":      feed != http.StatusUnauthorized,
+		"NATS":            s.natsAccepts(want, s.await(0, natsStarted), nats.UserInfo("nat", password)),
+	} {
+		if got != want {
+			s.t.Errorf("%s: password %s works: %v", where, password, got)
+		}
+	}
+}
+
+func TestHangupReloadsPasswords(t *testing.T) {
+	s := newReloadable(t)
+	s.write("koanf.yaml", withPasswords("first"))
+	s.start("--log.audit", "audit.log")
+	s.expectPassword("first", true)
+	session, err := s.dial("sasl", "bob:first")
+	s.must(err)
+	defer session.Close()
+	stays, err := connectNATS(s.await(0, natsStarted), nats.UserInfo("stays", "same"))
+	s.must(err)
+	defer stays.Close()
+	revoked, err := connectNATS(s.await(0, natsStarted), nats.UserInfo("nat", "first"))
+	s.must(err)
+	defer revoked.Close()
+
+	s.write("none.conf", "authorization {")
+	for mistake, cause := range map[string]string{
+		"log.level: loud":                           "log.level",
+		"sasl.users_file: missing":                  "sasl.users_file: .*missing",
+		"kerberos.keytab: none.conf":                "none.conf is not a keytab",
+		"nats.users_file: none.conf":                "nats: users_file: none.conf",
+		"frontends: [{name: w, command: ./absent}]": "frontends: w: .*absent",
+	} {
+		s.write("koanf.yaml", withPasswords("second")+mistake)
+		s.must(os.Rename(s.path("audit.log"), s.path("audit.old")))
+		s.reload("level=ERROR.*the old settings stay.*" + cause)
+	}
+	s.metric("grove_config_last_reload_successful 0")
+	if _, vitals := s.get(s.address("admin")+"/vitals", ""); !strings.Contains(vitals, `"failed"`) {
+		t.Errorf("the doctor cannot learn of the failure: %s", vitals)
+	}
+	s.expectPassword("first", true)
+
+	s.write("koanf.yaml", withPasswords("second")+"log.level: debug\nsweep.interval: 2m\n"+
+		"frontends: [{name: w, command: grove-writing, grant: [write], config: {path: /w}}]")
+	s.must(os.Rename(s.path("audit.log"), s.path("audit.old")))
+	s.reload("need a restart.* keys=sweep.interval$")
+	_, err = os.Stat(s.path("audit.log"))
+	s.must(err)
+	s.metric("grove_config_last_reload_successful 1")
+	s.metric("grove_config_keys_needing_restart 1")
+	s.metric(`grove_plugin_up{plugin="w"} 1`)
+	s.expectPassword("second", true)
+	s.expectPassword("first", false)
+	s.await(0, "level=DEBUG")
+
+	_, err = session.Create(s.ctx, "/bob", nil, sdk.ModePersistent, []sdk.ACL{{Perms: sdk.PermRead, Identity: sdk.Identity{Scheme: "auth"}}})
+	s.must(err) // a new connection could not have logged in
+	s.until("the audit log", func() bool {
+		text, _ := os.ReadFile(s.path("audit.log"))
+		return strings.Contains(string(text), "/bob")
+	})
+	s.until("the end of a revoked NATS connection", revoked.IsClosed)
+
+	// A signal to every process of the service reaches the NATS process too.
+	_, status := s.get(s.address("admin")+"/status", "")
+	_, pid, _ := strings.Cut(strings.ReplaceAll(status, " ", ""), `"pid":`)
+	number, err := strconv.Atoi(pid[:strings.IndexAny(pid, ",\n}")])
+	s.must(err)
+	s.must(syscall.Kill(number, syscall.SIGHUP))
+	s.reload("need a restart")
+	s.must(stays.FlushTimeout(hangLimit))
+
+	// The NATS process keeps the new users when it starts again.
+	from := len(s.logged())
+	s.must(syscall.Kill(number, syscall.SIGKILL))
+	if url := s.await(from, natsStarted); !s.natsAccepts(true, url, nats.UserInfo("nat", "second")) {
+		t.Error("the NATS process has started with the old users")
+	}
+}
+
+func TestHangupReloadsAuthorities(t *testing.T) {
+	s := newReloadable(t)
+	s.certificate("server")
+	s.certificate("renewed")
+	annText, ann := s.certificate("ann")
+	benText, ben := s.certificate("ben")
+	configure := func(own, authorities string) {
+		s.write("ca.pem", authorities)
+		s.write("koanf.yaml", fmt.Sprintf("tls: {certificate: %s, key: %[1]s, client_ca: ca.pem, client_auth: need}\n"+
+			"nats: {tls_cert: %[1]s, tls_key: %[1]s, tls_ca: ca.pem}", own))
+	}
+	expect := func(name string, conf *tls.Config, want bool) {
+		t.Helper()
+		for port, got := range map[string]bool{
+			"ZooKeeper": s.answers(s.address("ZooKeeper clients, TLS"), conf, "srvr"),
+			"HTTP":      s.answers(s.address("console, HTTP API, TLS"), conf, "GET / HTTP/1.0\r\n\r\n"),
+			"NATS":      s.natsAccepts(want, s.await(0, natsStarted), nats.Secure(conf)),
+		} {
+			if got != want {
+				t.Errorf("%s accepts %s: %v", port, name, got)
+			}
+		}
+	}
+	configure("server.pem", annText)
+	s.start("--listen.zookeeper_tls", "127.0.0.1:0", "--listen.http_tls", "127.0.0.1:0")
+	expect("ann", ann, true)
+	expect("ben", ben, false)
+	for _, frontend := range []string{"zookeeper", "http", "nats"} {
+		s.metric(`grove_login_failures_total{frontend="` + frontend + `",mechanism="certificate"} 1`)
+	}
+
+	configure("renewed.pem", "no certificate")
+	s.reload("the old settings stay.*tls.client_ca")
+	expect("ann", ann, true)
+
+	configure("renewed.pem", benText)
+	s.reload("level=INFO")
+	expect("ann, who could resume her TLS sessions", ann, false)
+	ben.VerifyConnection = func(state tls.ConnectionState) error {
+		if name := state.PeerCertificates[0].Subject.CommonName; name != "renewed" {
+			return errors.New("the certificate of " + name)
+		}
+		return nil
+	}
+	expect("ben", ben, true)
+
+	ben.NextProtos = []string{"h2"}
+	conn, err := tls.Dial("tcp", strings.TrimPrefix(s.address("console, HTTP API, TLS"), "https://"), ben)
+	s.must(err)
+	defer conn.Close()
+	if conn.ConnectionState().NegotiatedProtocol != "h2" {
+		t.Error("the HTTP port does not offer HTTP/2")
+	}
+}
+
+func TestHangupClosesAnOpenNATSServer(t *testing.T) {
+	s := newReloadable(t)
+	s.write("koanf.yaml", "")
+	s.start()
+	stranger, err := connectNATS(s.await(0, natsStarted))
+	s.must(err)
+	defer stranger.Close()
+	if stranger.AuthRequired() {
+		t.Error("the open server asks for a login")
+	}
+	from := len(s.logged())
+	s.write("koanf.yaml", "nats.users: [nat:secret]")
+	s.reload("level=INFO")
+	url := s.await(from, natsStarted)
+	s.until("the end of the stranger's connection", stranger.IsClosed)
+	if s.natsAccepts(false, url) || !s.natsAccepts(true, url, nats.UserInfo("nat", "secret")) {
+		t.Error("the users are not in force")
+	}
+}
+
+// The server survives a signal while it reads its configuration, and one from a terminal that ends the log's reader.
+func TestHangupAtTheStartAndWithoutALog(t *testing.T) {
+	s := newReloadable(t)
+	s.must(syscall.Mkfifo(s.path("koanf.yaml"), 0o600))
+	s.start("--nats.enabled=false")
+	var fifo *os.File
+	s.until("the server to read", func() bool {
+		fifo, _ = os.OpenFile(s.path("koanf.yaml"), os.O_WRONLY|syscall.O_NONBLOCK, 0)
+		return fifo != nil
+	})
+	s.must(os.Remove(s.path("koanf.yaml")))
+	s.write("koanf.yaml", "sasl.users: [bob:secret]")
+	s.must(s.cmd.Process.Signal(syscall.SIGHUP))
+	s.must(fifo.Close())
+	s.await(0, "the configuration was reloaded")
+	if !s.proves("sasl", "bob:secret", "sasl") {
+		t.Error("the reload had no effect")
+	}
+
+	s.await(0, "Ctrl-C")
+	s.must(s.output.Close())
+	s.write("koanf.yaml", "log.level: loud")
+	s.must(s.cmd.Process.Signal(syscall.SIGHUP))
+	s.metric("grove_config_last_reload_successful 0") // the server logs that, and then must end with status 0
+}
+
+func TestFailedLoginsAtEveryFrontend(t *testing.T) {
+	s := newReloadable(t)
+	s.write("koanf.yaml", withPasswords("right")+"frontends: [{name: g, command: grove-guessing}]")
+	s.start()
+	s.expectPassword("right", true)
+	if !s.proves("digest", "carol:invented", "digest") {
+		t.Error("a name that the configuration lacks is refused")
+	}
+	s.expectPassword("open-sesame", false)
+	for _, want := range []struct{ frontend, mechanism, count string }{
+		{"zookeeper", "digest", "1"}, {"zookeeper", "sasl", "1"}, {"http", "basic", "2"}, {"admin", "basic", "1"},
+		{"nats", "password", "1"}, {"g", "digest", "[1-9]"},
+	} {
+		s.metric(fmt.Sprintf("grove_login_failures_total{frontend=%q,mechanism=%q} %s\n", want.frontend, want.mechanism, want.count))
+		s.await(0, `level=WARN msg="login refused".* frontend=`+want.frontend)
+	}
+	if strings.Contains(s.logged(), "sesame") {
+		t.Errorf("the log has a password:\n%s", s.logged())
+	}
+
+	// Parallel requests use up the allowance of their user, and of no other one.
+	var refused atomic.Bool
+	var running sync.WaitGroup
+	url := s.address("console, HTTP API") + "/v1/openapi.json"
+	for range 30 {
+		running.Go(func() {
+			for !refused.Load() && s.ctx.Err() == nil {
+				request, _ := http.NewRequestWithContext(s.ctx, http.MethodGet, url, nil)
+				request.SetBasicAuth("bob", "guess")
+				if response, err := http.DefaultClient.Do(request); err == nil {
+					refused.CompareAndSwap(false, response.StatusCode == http.StatusTooManyRequests)
+					response.Body.Close()
+				}
+			}
+		})
+	}
+	running.Wait()
+	if !refused.Load() || !s.proves("digest", "admin:right", "super") {
+		t.Errorf("refused: %v\n%s", refused.Load(), s.logged())
+	}
+}

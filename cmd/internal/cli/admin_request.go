@@ -1,0 +1,103 @@
+package cli
+
+import (
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"strings"
+
+	"github.com/grove-coordination/grove/cmd/internal/config/parse"
+)
+
+// secureScheme starts the address of an admin port that speaks TLS. The address of a plain one is only HOST:PORT.
+const secureScheme = "https://"
+
+// Get requests a page of the admin port at address without a login. The caller closes the body of the response.
+func (a *AdminClient) Get(ctx context.Context, address, path string) (*http.Response, error) {
+	return a.get(ctx, address, path, nil)
+}
+
+// GetWithLogin requests a page with the login of --auth. Without that flag it sends the login of --sasl, but only over TLS,
+// because SASL never reveals a password. The caller closes the body of the response.
+func (a *AdminClient) GetWithLogin(ctx context.Context, address, path string) (*http.Response, error) {
+	flag, value := "--auth", a.conn.auth
+	if value == "" && strings.HasPrefix(address, secureScheme) {
+		flag, value = "--sasl", a.conn.sasl
+	}
+	login, err := ReadSecret(flag, value)
+	if err != nil {
+		return nil, err
+	}
+	return a.get(ctx, address, path, login)
+}
+
+// GetJSON decodes a page of the admin port at address into v.
+func (a *AdminClient) GetJSON(ctx context.Context, address, path string, v any) error {
+	resp, err := a.Get(ctx, address, path)
+	if err != nil {
+		return err
+	}
+	return decodePage(resp, v)
+}
+
+func (a *AdminClient) get(ctx context.Context, address, path string, login []byte) (*http.Response, error) {
+	client, url := http.DefaultClient, "http://"+address+path
+	if strings.HasPrefix(address, secureScheme) {
+		config, err := a.conn.TLSConfig()
+		if err != nil {
+			return nil, err
+		}
+		client, url = &http.Client{Transport: &http.Transport{TLSClientConfig: config, DisableKeepAlives: true}}, address+path
+	}
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err != nil {
+		return nil, err
+	}
+	if user, password, ok := strings.Cut(string(login), ":"); ok {
+		req.SetBasicAuth(user, password)
+	}
+	resp, err := client.Do(req)
+	if err != nil {
+		return nil, AdviseTLS(err)
+	}
+	if resp.StatusCode == http.StatusBadRequest && resp.TLS == nil && resp.Proto == "HTTP/1.0" { // Go's reply at a TLS port
+		resp.Body.Close()
+		return nil, fmt.Errorf("the admin port speaks TLS: use --admin %s%s", secureScheme, address)
+	}
+	return resp, nil
+}
+
+// isTLSRefusal reports whether a port was reached, and one side has refused the other's certificate.
+func isTLSRefusal(err error) bool {
+	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
+	return untrusted || err != nil && strings.Contains(err.Error(), "remote error: tls:")
+}
+
+// decodePage decodes a response into v, and closes its body.
+func decodePage(resp *http.Response, v any) error {
+	defer resp.Body.Close()
+	if resp.StatusCode != http.StatusOK {
+		return fmt.Errorf("%s: %s", resp.Request.URL, resp.Status)
+	}
+	if err := json.NewDecoder(io.LimitReader(resp.Body, MaxAdminReply)).Decode(v); err != nil {
+		return fmt.Errorf("%s: %w", resp.Request.URL, err)
+	}
+	return nil
+}
+
+// ReachableAddress returns the address at which this machine reaches the admin port of server. If that port is bound to all
+// interfaces, the address has the host of server.
+func ReachableAddress(listener, server string) string {
+	bound := strings.TrimPrefix(listener, secureScheme)
+	if !parse.IsWildcard(bound) {
+		return listener
+	}
+	host, _, _ := net.SplitHostPort(server)
+	_, port, _ := net.SplitHostPort(bound)
+	return strings.TrimSuffix(listener, bound) + net.JoinHostPort(host, port)
+}

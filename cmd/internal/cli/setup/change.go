@@ -1,0 +1,138 @@
+package setup
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/clusterdir"
+)
+
+const reloadAdvice = "Copy the members' files to their hosts, and send the servers SIGHUP."
+
+// change returns a RunE function that lets edit change the folder. It prints the files with a new content, and then
+// the advice that edit has returned.
+func (in *initializer) change(edit func(f *clusterdir.Folder, args []string) (advice string, err error)) func(*cobra.Command, []string) error {
+	return func(cmd *cobra.Command, args []string) error {
+		opts, err := in.options()
+		if err != nil {
+			return err
+		}
+		advice := ""
+		written, err := clusterdir.Change(opts, func(f *clusterdir.Folder) (err error) {
+			advice, err = edit(f, args)
+			return err
+		})
+		if err != nil {
+			return cli.Fail(fmt.Errorf("init %s: %w", cmd.Name(), err))
+		}
+		var text strings.Builder
+		paths := []string{}
+		for _, name := range written {
+			paths = append(paths, in.path(name))
+			fmt.Fprintln(&text, "wrote", in.path(name))
+		}
+		return cli.Fail(in.out.Print(text.String()+advice, map[string][]string{"written": paths}))
+	}
+}
+
+func (in *initializer) addMemberCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "add-member [ID=]HOST[:PORT]", Short: "Write the folder of a member that joins the cluster when it starts",
+		Long: "Write the folder of a member that joins the cluster when it starts. The other members need no change.\n\n" + memberHelp,
+		Args: cli.RangeArgs(1, 1),
+		RunE: in.change(func(f *clusterdir.Folder, args []string) (string, error) {
+			before := f.Members()
+			m, err := f.AddMember(args[0])
+			advice := in.memberTable(m) + "Copy the folder to its host, and start it there:\n  grove serve --config " + quote(in.path(clusterdir.ConfigPath(m.ID)))
+			if len(before) == 1 {
+				advice += fmt.Sprintf("\nThen set cluster.join of %s to %q, or it starts an empty cluster if it loses its data.", before[0].ID, m.Address(m.Ports.Peer))
+			}
+			return advice, err
+		}),
+	}
+	in.addDaysFlag(cmd)
+	return cmd
+}
+
+func (in *initializer) removeMemberCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "remove-member ID", Short: "Take a member out of the profiles, after 'grove member remove'", Args: cli.RangeArgs(1, 1),
+		RunE: in.change(func(f *clusterdir.Folder, args []string) (string, error) {
+			return "Delete the folder of " + args[0] + " here and on its host: its certificate stays valid, and it has the users' passwords.",
+				f.RemoveMember(args[0])
+		}),
+	}
+}
+
+func (in *initializer) addUserCommand() *cobra.Command {
+	var login clusterdir.Login
+	cmd := &cobra.Command{
+		Use: "add-user NAME", Short: "Give a user a random password for ZooKeeper's protocol and HTTP, or for NATS", Args: cli.RangeArgs(1, 1),
+		Long: "Give a user a random password, and write it with a profile to the folder users/NAME. ZooKeeper clients log in with it by\n" +
+			"SASL DIGEST-MD5, and HTTP clients by Basic authentication. ACLs name the user as sasl:NAME.",
+		RunE: in.change(func(f *clusterdir.Folder, args []string) (string, error) {
+			return reloadAdvice, f.AddUser(args[0], login)
+		}),
+	}
+	cmd.Flags().BoolVar(&login.NATS, "nats", false, "make a password for NATS instead")
+	cmd.Flags().BoolVar(&login.Replace, "replace", false, "replace the password of an existing user")
+	return cmd
+}
+
+func (in *initializer) removeUserCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "remove-user NAME", Short: "Delete the passwords and the files of a user", Args: cli.RangeArgs(1, 1),
+		RunE: in.change(func(f *clusterdir.Folder, args []string) (string, error) {
+			certified, err := f.RemoveUser(args[0])
+			if certified {
+				fmt.Fprintf(in.out.Stderr, "warning: the certificate of %s stays valid until 'grove init renew --new-authority clients'\n", args[0])
+			}
+			return reloadAdvice, err
+		}),
+	}
+}
+
+func (in *initializer) addClientCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "add-client NAME", Short: "Issue a client certificate", Args: cli.RangeArgs(1, 1),
+		Long: "Issue a client certificate, and write it with a profile to the folder users/NAME. The file client.pem has certificate and\n" +
+			"key, in a form that Java clients, kazoo and curl read. ACLs name the client as x509:CN=NAME.",
+		RunE: in.change(func(f *clusterdir.Folder, args []string) (string, error) {
+			return "ACLs name the client as x509:CN=" + args[0] + ".", f.AddClient(args[0])
+		}),
+	}
+	in.addDaysFlag(cmd)
+	return cmd
+}
+
+func (in *initializer) renewCommand() *cobra.Command {
+	var authority string
+	cmd := &cobra.Command{
+		Use: "renew", Short: "Issue new certificates for all members and clients", Args: cli.RangeArgs(0, 0),
+		Long: "Issue new certificates and keys for all members, and for the clients in the folder users. The old ones stay valid until\n" +
+			"they end, so you can copy the files one by one.\n\n" +
+			"After a theft, --new-authority makes all earlier certificates of the members or of the clients invalid, as soon as the\n" +
+			"servers have the new files. With a new authority for members, every client needs the new ca.pem.",
+		RunE: in.change(func(f *clusterdir.Folder, _ []string) (advice string, err error) {
+			switch authority {
+			case "":
+			case "members":
+				err = f.NewMemberAuthority()
+			case "clients":
+				err = f.NewClientAuthority()
+			default:
+				err = cli.UsageError(fmt.Errorf("--new-authority: %q is neither members nor clients", authority))
+			}
+			if err != nil {
+				return "", err
+			}
+			return reloadAdvice + " Give the users their files.", f.Renew()
+		}),
+	}
+	cmd.Flags().StringVar(&authority, "new-authority", "", "first replace the authority of this `GROUP`: members or clients")
+	in.addDaysFlag(cmd)
+	return cmd
+}

@@ -1,0 +1,3 @@
+// Package setup has the command 'grove init' and those below it. They work on the files that package clusterdir describes,
+// and never connect to a server.
+package setup

@@ -1,0 +1,123 @@
+package setup
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/clusterdir"
+)
+
+// maxDays limits --days to less than the lifetime of an authority.
+const maxDays = 3650
+
+const memberHelp = "A member is [ID=]HOST[:PORT]. HOST is the name or IP address by which members and clients reach it. The IDs are n1, n2 and\n" +
+	"so on. The ports are 2281 for ZooKeeper clients, 2888 for members, 4768 for HTTP, 9180 for monitoring and 4222 for NATS,\n" +
+	"each one higher for every further member on the same host. With PORT they are five in a row, in this order."
+
+// initializer holds what the commands share.
+type initializer struct {
+	out  *cli.Output
+	dir  string // value of --dir
+	days int    // value of --days
+}
+
+// Command returns the command init with its subcommands.
+func Command(out *cli.Output) *cobra.Command {
+	in := &initializer{out: out}
+	var members []string
+	cmd := &cobra.Command{
+		Use:   "init --members HOST,HOST,HOST",
+		Short: "Write the configuration, certificates and users of a secured cluster",
+		Long: "Write a folder with all files of a secured cluster. Every port has TLS, every client must log in, and only the superuser\n" +
+			"admin can create nodes below the root.\n\n" +
+			"  members/ID   copy it to the member's machine, and run 'grove serve --config FOLDER/koanf.yaml'\n" +
+			"  users/NAME   a user's passwords, certificate, and profile for --profile\n" +
+			"  authority    the keys that sign certificates: keep it away from the members\n\n" +
+			memberHelp + "\n\n'grove manual security' has an example.",
+		Example: "  grove init --members a.example.com,b.example.com,c.example.com\n  grove init --members localhost,localhost,localhost",
+		Args:    cobra.NoArgs,
+		RunE:    func(*cobra.Command, []string) error { return in.create(members) },
+	}
+	cmd.Flags().StringSliceVar(&members, "members", nil, "the `HOSTS` of the members, separated by commas")
+	cmd.PersistentFlags().StringVar(&in.dir, "dir", "grove-cluster", "the cluster's `FOLDER`")
+	in.addDaysFlag(cmd)
+	cmd.AddCommand(in.addMemberCommand(), in.removeMemberCommand(), in.addUserCommand(), in.removeUserCommand(),
+		in.addClientCommand(), in.renewCommand())
+	return cmd
+}
+
+func (in *initializer) addDaysFlag(cmd *cobra.Command) {
+	cmd.Flags().IntVar(&in.days, "days", 365, "new certificates are valid for this `NUMBER` of days")
+}
+
+// options checks the shared flags.
+func (in *initializer) options() (clusterdir.Options, error) {
+	switch {
+	case in.days < 1 || in.days > maxDays:
+		return clusterdir.Options{}, fmt.Errorf("init: --days must be from 1 to %d", maxDays)
+	case in.dir == "":
+		return clusterdir.Options{}, errors.New("init: --dir is empty")
+	}
+	now := time.Now()
+	return clusterdir.Options{Dir: in.dir, Now: now, Until: now.AddDate(0, 0, in.days)}, nil
+}
+
+// create writes a new folder, and prints its members and the next steps.
+func (in *initializer) create(hosts []string) error {
+	if len(hosts) == 0 {
+		return errors.New("init: name the hosts of the members, as in --members a.example.com,b.example.com,c.example.com")
+	}
+	opts, err := in.options()
+	if err != nil {
+		return err
+	}
+	members, err := clusterdir.Create(opts, hosts)
+	if err != nil {
+		return cli.Fail(fmt.Errorf("init: %w", err))
+	}
+	profile := in.path(clusterdir.ProfilePath(clusterdir.Superuser))
+	text := in.memberTable(members...) + "\n" +
+		"Copy each member's folder to its host, and start it there:\n  grove serve --config " + quote(in.path(clusterdir.ConfigPath(members[0].ID))) + "\n" +
+		"Then work as the superuser:\n  export GROVE_PROFILE=" + quote(profile) + "\n" +
+		"Keep " + in.path("authority") + " to yourself. The certificates end on " + opts.Until.Format(time.DateOnly) + "; 'grove init renew' makes new ones."
+	return cli.Fail(in.out.Print(text, struct {
+		Members []clusterdir.Member `json:"members"`
+		Profile string              `json:"profile"`
+	}{members, profile}))
+}
+
+// memberTable returns a table with the folders and addresses of members.
+func (in *initializer) memberTable(members ...clusterdir.Member) string {
+	var text strings.Builder
+	table := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(table, "FOLDER\tCLIENTS\tPEERS\tCONSOLE\tADMIN\tNATS")
+	for _, m := range members {
+		fmt.Fprintf(table, "%s\t%s\t%d\thttps://%s\t%d\t%d\n", filepath.Dir(in.path(clusterdir.ConfigPath(m.ID))),
+			m.Address(m.Ports.ZooKeeper), m.Ports.Peer, m.Address(m.Ports.HTTP), m.Ports.Admin, m.Ports.NATS)
+	}
+	_ = table.Flush() // a strings.Builder cannot fail
+	return text.String()
+}
+
+// path returns the path of a file in the cluster's folder.
+func (in *initializer) path(name string) string {
+	return filepath.Join(in.dir, filepath.FromSlash(name))
+}
+
+var shellWord = regexp.MustCompile(`^[\w./:-]+$`)
+
+// quote makes a path one word of a shell.
+func quote(path string) string {
+	if shellWord.MatchString(path) {
+		return path
+	}
+	return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
+}

@@ -1,0 +1,19 @@
+// Package clusterdir writes and changes the folder of 'grove init', which has all files of a secured cluster:
+//
+//	authority/        stays with the operator
+//	  members.key       certificate and key of the authority for members
+//	  clients.key       the same for clients; it is another one, because each certificate of the first can act as a member
+//	  members.yaml      the members with their hosts and ports
+//	  users             the passwords for ZooKeeper and HTTP; the operator may edit it
+//	  nats-users.conf   the users of NATS; the operator may edit it
+//	members/ID/       goes to the member's machine
+//	  koanf.yaml        written once
+//	  member.pem        certificate and key, in one file so that one copy replaces both
+//	  ca.pem, clients-ca.pem, users, nats-users.conf   derived from authority/
+//	users/NAME/       goes to the user
+//	  login, nats.login, client.pem   the credentials that the user has
+//	  ca.pem, profile.yaml            derived from authority/
+//
+// A [Folder] collects changes in memory. It writes only after all of them have succeeded, and replaces each file atomically.
+// The file authority/lock keeps a second command out meanwhile. The package starts no goroutine.
+package clusterdir

@@ -1,0 +1,173 @@
+package clusterdir
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"net"
+	"net/netip"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/grove-coordination/grove/cmd/internal/config/parse"
+)
+
+// Member describes where a member listens.
+type Member struct {
+	ID    string `yaml:"id" json:"id"`
+	Host  string `yaml:"host" json:"host"`
+	Ports Ports  `yaml:"ports,flow" json:"ports"`
+
+	Replicated string `yaml:"nats_replicated" json:"-"` // the value of nats.replicated, which all members share
+}
+
+// Ports holds the five ports of a member.
+type Ports struct {
+	ZooKeeper int `yaml:"zookeeper" json:"zookeeper"`
+	Peer      int `yaml:"peer" json:"peer"`
+	HTTP      int `yaml:"http" json:"http"`
+	Admin     int `yaml:"admin" json:"admin"`
+	NATS      int `yaml:"nats" json:"nats"`
+}
+
+func (p Ports) list() []int { return []int{p.ZooKeeper, p.Peer, p.HTTP, p.Admin, p.NATS} }
+
+// usualPorts returns the ports of a member that shares its host with so many earlier ones.
+func usualPorts(earlier int) Ports {
+	return Ports{2281 + earlier, 2888 + earlier, 4768 + earlier, 9180 + earlier, 4222 + earlier}
+}
+
+// Address returns the address at which others reach a port of the member.
+func (m Member) Address(port int) string { return net.JoinHostPort(m.Host, strconv.Itoa(port)) }
+
+// isNamed reports whether the member has a host name, and not an IP address.
+func (m Member) isNamed() bool { return net.ParseIP(m.Host) == nil }
+
+// listenAddress returns the address on which the member listens. With a host name that is every interface, because a
+// machine often resolves its own name to a loopback address.
+func (m Member) listenAddress(port int) string {
+	if m.isNamed() && m.Host != "localhost" {
+		m.Host = "0.0.0.0"
+	}
+	return m.Address(port)
+}
+
+// certifiedHosts returns the hosts that the member's certificate names. A member with a host name also listens on loopback.
+func (m Member) certifiedHosts() []string {
+	if m.isNamed() {
+		return slices.Compact([]string{m.Host, "localhost", "127.0.0.1", "::1"})
+	}
+	return []string{m.Host}
+}
+
+// sharedPort returns a port that both members would open on one host, or 0.
+func (m Member) sharedPort(other Member) int {
+	machine := func(host string) string {
+		if host == "localhost" {
+			return "127.0.0.1"
+		}
+		return host
+	}
+	for _, port := range m.Ports.list() {
+		if machine(m.Host) == machine(other.Host) && slices.Contains(other.Ports.list(), port) {
+			return port
+		}
+	}
+	return 0
+}
+
+var (
+	nameForm     = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$`)
+	hostNameForm = regexp.MustCompile(`^([a-z0-9]([a-z0-9_-]{0,61}[a-z0-9])?\.)*[a-z0-9]([a-z0-9_-]{0,61}[a-z0-9])?$`)
+	digitsOnly   = regexp.MustCompile(`^[0-9.]+$`)
+)
+
+// checkName returns an error for a name that is not safe in paths, certificates and the files of users.
+func checkName(name string) error {
+	if !nameForm.MatchString(name) {
+		return fmt.Errorf("%q is not a name of at most 63 letters, digits, dots, dashes and underscores that starts with a letter or digit", name)
+	}
+	return nil
+}
+
+// parseMember parses [ID=]HOST[:PORT]. The result has no ID and no ports unless the text has them.
+func parseMember(text string) (m Member, err error) {
+	text = strings.TrimSpace(text)
+	host := text
+	if id, rest, ok := strings.Cut(text, "="); ok {
+		if m.ID, host = id, rest; checkName(id) != nil {
+			return m, checkName(id)
+		}
+	}
+	if alone, port, err := parse.HostPort(host); err == nil {
+		if port == 0 || port > math.MaxUint16-4 {
+			return m, fmt.Errorf("%q: the first of five ports must be from 1 to %d", text, math.MaxUint16-4)
+		}
+		first := int(port)
+		host, m.Ports = alone, Ports{first, first + 1, first + 2, first + 3, first + 4}
+	} else if strings.HasPrefix(host, "[") && strings.HasSuffix(host, "]") {
+		host = host[1 : len(host)-1]
+	}
+	if m.Host, err = parseHost(host); err != nil {
+		return m, fmt.Errorf("%q: %w", text, err)
+	}
+	return m, nil
+}
+
+// parseHost returns the usual spelling of a host name or an IP address.
+func parseHost(host string) (string, error) {
+	if ip, err := netip.ParseAddr(host); err == nil {
+		if ip = ip.Unmap(); ip.IsUnspecified() || ip.IsMulticast() || ip.Zone() != "" {
+			return "", errors.New("other machines cannot connect to this address")
+		}
+		return ip.String(), nil
+	}
+	host = strings.ToLower(strings.TrimSuffix(host, "."))
+	if !hostNameForm.MatchString(host) || digitsOnly.MatchString(host) || len(host) > 253 {
+		return "", errors.New("a member is [ID=]HOST[:PORT], with a host name or an IP address")
+	}
+	return host, nil
+}
+
+// roster lists the members of a cluster.
+type roster []Member
+
+// add appends a member, and chooses its ID and ports if it has none. It chooses no ID for which reserved returns true.
+func (r *roster) add(m Member, reserved func(id string) bool) (Member, error) {
+	if r.has(m.ID) {
+		return m, fmt.Errorf("there is already a member %s", m.ID)
+	}
+	for number := len(*r) + 1; m.ID == ""; number++ {
+		if id := "n" + strconv.Itoa(number); !r.has(id) && !reserved(id) {
+			m.ID = id
+		}
+	}
+	collides := func(other Member) bool { return m.sharedPort(other) != 0 }
+	if m.Ports == (Ports{}) {
+		for earlier := 0; earlier == 0 || slices.ContainsFunc(*r, collides); earlier++ {
+			m.Ports = usualPorts(earlier)
+		}
+	}
+	if i := slices.IndexFunc(*r, collides); i >= 0 {
+		other := (*r)[i]
+		return m, fmt.Errorf("%s and %s would both listen on %s: a member takes five ports from PORT on", other.ID, m.ID, m.Address(m.sharedPort(other)))
+	}
+	*r = append(*r, m)
+	return m, nil
+}
+
+// has ignores case, as the file systems of macOS and Windows do.
+func (r roster) has(id string) bool {
+	return slices.ContainsFunc(r, func(m Member) bool { return strings.EqualFold(m.ID, id) })
+}
+
+// each returns one text for each member.
+func (r roster) each(text func(Member) string) []string {
+	texts := make([]string, len(r))
+	for i, m := range r {
+		texts[i] = text(m)
+	}
+	return texts
+}

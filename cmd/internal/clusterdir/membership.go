@@ -1,0 +1,74 @@
+package clusterdir
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// addFounders adds the members of a new cluster.
+func (f *Folder) addFounders(texts []string) error {
+	if len(texts) == 0 {
+		return errors.New("a cluster needs a member")
+	}
+	given := make(roster, len(texts))
+	for i, text := range texts {
+		var err error
+		if given[i], err = parseMember(text); err != nil {
+			return err
+		}
+	}
+	for _, m := range given {
+		m.Replicated = "auto"
+		if len(given) >= 3 { // "auto" would start with separate streams, and pause their subscribers to merge them
+			m.Replicated = "true"
+		}
+		if _, err := f.members.add(m, given.has); err != nil {
+			return err
+		}
+	}
+	for _, m := range f.members {
+		f.files.put(ConfigPath(m.ID), configText(m, f.members, nil), publicMode)
+		if err := f.certifyMember(m); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// AddMember adds a member, given as [ID=]HOST[:PORT], that joins the present ones when it starts.
+func (f *Folder) AddMember(text string) (Member, error) {
+	m, err := parseMember(text)
+	if err != nil {
+		return m, err
+	}
+	hasFolder := func(id string) bool { return f.files.exists(memberPath(id, "")) }
+	others := slices.Clone(f.members)
+	m.Replicated = cmp.Or(others[0].Replicated, "auto")
+	if m, err = f.members.add(m, hasFolder); err != nil {
+		return m, err
+	}
+	if hasFolder(m.ID) {
+		return m, fmt.Errorf("%s exists, and stays as it is: move it away, or choose another ID", f.files.path(memberPath(m.ID, "")))
+	}
+	f.files.put(ConfigPath(m.ID), configText(m, roster{m}, others), publicMode)
+	return m, f.certifyMember(m)
+}
+
+// RemoveMember takes a member off the list, and so out of the profiles. Its folder stays, because it may have data.
+func (f *Folder) RemoveMember(id string) error {
+	i := slices.IndexFunc(f.members, func(m Member) bool { return m.ID == id })
+	switch {
+	case i < 0:
+		return fmt.Errorf("there is no member %q, only %s", id, strings.Join(f.members.each(func(m Member) string { return m.ID }), ", "))
+	case len(f.members) == 1:
+		return fmt.Errorf("%s is the last member", id)
+	}
+	f.members = slices.Delete(f.members, i, i+1)
+	return nil
+}
+
+// Members returns the members.
+func (f *Folder) Members() []Member { return slices.Clone(f.members) }

@@ -1,0 +1,79 @@
+package clusterdir
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/grove-coordination/grove/cmd/internal/config"
+)
+
+// configTemplate has DIR/ in place of config.FolderPrefix. Names and hosts are checked, so %q quotes them as YAML does.
+const configTemplate = `# 'grove init' wrote this file, and never changes it. 'grove manual configuration' explains the keys.
+node:
+  id: %q
+data:
+  dir: DIR/data
+listen:
+  zookeeper: "off"
+  zookeeper_tls: %q
+  peer: %q
+  http: "off"
+  http_tls: %q
+  admin: %q
+cluster:
+  members: %s
+  join: %s
+  clients: %q
+auth:
+  super: ["sasl:` + Superuser + `"]
+  close_root: true
+zookeeper:
+  require: [sasl, x509]
+sasl:
+  users_file: DIR/users
+tls:
+  certificate: DIR/member.pem
+  key: DIR/member.pem
+  client_ca: DIR/clients-ca.pem
+  client_auth: want
+  admin: need
+  peer_certificate: DIR/member.pem
+  peer_key: DIR/member.pem
+  peer_ca: DIR/ca.pem
+nats:
+  listen: %q
+  replicated: %q
+  data: open
+  users_file: DIR/nats-users.conf
+  tls_cert: DIR/member.pem
+  tls_key: DIR/member.pem
+`
+
+// configText returns the configuration of a member that founds a cluster with others, or that joins those in join.
+func configText(m Member, founders, join roster) []byte {
+	list := func(r roster, text func(Member) string) string {
+		return "[" + strings.Join(r.each(func(m Member) string { return fmt.Sprintf("%q", text(m)) }), ", ") + "]"
+	}
+	peer := func(m Member) string { return m.Address(m.Ports.Peer) }
+	return fmt.Appendf(nil, strings.ReplaceAll(configTemplate, "DIR/", config.FolderPrefix), m.ID,
+		m.listenAddress(m.Ports.ZooKeeper), m.listenAddress(m.Ports.Peer), m.listenAddress(m.Ports.HTTP), m.listenAddress(m.Ports.Admin),
+		list(founders, func(m Member) string { return m.ID + "=" + peer(m) }), list(join, peer), m.Address(m.Ports.ZooKeeper),
+		m.listenAddress(m.Ports.NATS), m.Replicated)
+}
+
+// profileText returns a profile for the command line, with those credentials for which has returns true. Its timeout
+// covers the first start, at which NATS may need ten seconds to create its stream.
+func profileText(members roster, has func(file string) bool) []byte {
+	servers := members.each(func(m Member) string { return m.Address(m.Ports.ZooKeeper) })
+	urls := members.each(func(m Member) string { return "tls://" + m.Address(m.Ports.NATS) })
+	text := fmt.Appendf(nil, "# For 'grove --profile FILE' or GROVE_PROFILE. The commands of 'grove init' rewrite this file.\n"+
+		"server: %q\nnats-url: %q\ntls-ca: %s\ntimeout: 30s\nretry: true\n", strings.Join(servers, ","), strings.Join(urls, ","), authorityFile)
+	for _, line := range []struct{ key, prefix, file string }{
+		{"tls-cert", "", clientFile}, {"sasl", "@", loginFile}, {"nats-login", "@", natsLoginFile},
+	} {
+		if has(line.file) {
+			text = fmt.Appendf(text, "%s: %q\n", line.key, line.prefix+line.file)
+		}
+	}
+	return text
+}

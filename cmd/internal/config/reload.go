@@ -1,0 +1,50 @@
+package config
+
+import (
+	"errors"
+	"slices"
+	"strings"
+)
+
+// reloadable lists the keys that a running server always takes over.
+var reloadable = []string{
+	"auth.super", "sasl.users", "sasl.users_file", "sasl.ensemble_file",
+	"kerberos.keytab", "kerberos.principal", "kerberos.remove_host", "kerberos.remove_realm", "kerberos.auth_to_local",
+	"tls.certificate", "tls.key", "tls.client_ca", "frontends", "log.level",
+}
+
+// canReload reports whether a server that runs with c can take over the value that a key has in next.
+func (c *Config) canReload(key string, next *Config) bool {
+	switch {
+	case strings.HasPrefix(key, "tls.peer_"):
+		return c.TLS.PeerCertificate != "" && next.TLS.PeerCertificate != ""
+	case key == "log.audit":
+		return c.Log.Audit != "" && next.Log.Audit != ""
+	case key == "nats.users", key == "nats.users_file", strings.HasPrefix(key, "nats.tls_"):
+		return c.NATS.Embedded() && next.NATS.Embedded()
+	}
+	return slices.Contains(reloadable, key)
+}
+
+// Embedded reports whether the server runs an embedded NATS server.
+func (n *NATS) Embedded() bool { return n.Enabled && n.URL == "" }
+
+// Reloaded returns the configuration that is in force when a server that runs with c has read next. needRestart lists the
+// changed keys that keep their old values. It is an error if the old and the new values contradict each other.
+func (c *Config) Reloaded(next *Config) (merged Config, needRestart []string, err error) {
+	merged = *c
+	for _, s := range settings {
+		switch {
+		case s.same(c, next):
+		case c.canReload(s.key, next):
+			s.assign(&merged, next)
+		default:
+			needRestart = append(needRestart, s.key)
+		}
+	}
+	if key, err := merged.conflict(); err != nil {
+		err = errors.New(err.Error() + "; a change of " + strings.Join(needRestart, ", ") + " needs a restart")
+		return Config{}, nil, &keyError{key: key, origin: "running server", err: err}
+	}
+	return merged, needRestart, nil
+}

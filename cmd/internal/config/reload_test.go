@@ -1,0 +1,49 @@
+package config
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestReloaded(t *testing.T) {
+	load := func(args string) Config {
+		flags := Flags()
+		if err := flags.Parse(strings.Fields(args)); err != nil {
+			t.Fatal(err)
+		}
+		c, err := Load(Sources{Flags: flags})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return c
+	}
+	const peers = "--tls.peer_certificate c --tls.peer_key k --tls.peer_ca "
+	for _, test := range []struct{ old, next, inForce, needRestart string }{
+		{"", "", "", ""},
+		{"", "--log.level debug --log.format json --sasl.users a:b", "--log.level debug --sasl.users a:b", "log.format"},
+		{peers + "a", peers + "b", peers + "b", ""},
+		{peers + "a", "", peers + "a", "tls.peer_certificate tls.peer_key tls.peer_ca"},
+		{"--log.audit a", "--log.audit b", "--log.audit b", ""},
+		{"", "--log.audit b", "", "log.audit"},
+		{"", "--nats.users a:b", "--nats.users a:b", ""},
+		{"--nats.users a:b", "--nats.url nats://h", "--nats.users a:b", "nats.url nats.users"},
+	} {
+		old, want := load(test.old), load(test.inForce)
+		got, needRestart, err := old.Reloaded(new(load(test.next)))
+		differs := slices.ContainsFunc(settings, func(s setting) bool { return !s.same(&got, &want) })
+		if err != nil || differs || strings.Join(needRestart, " ") != test.needRestart {
+			t.Errorf("%+v: %+v, %v, %v", test, got, needRestart, err)
+		}
+	}
+
+	old, next := load(""), load("--auth.digest SHA-256 --auth.super digest:a:"+strings.Repeat("A", 43)+"=")
+	if _, _, err := old.Reloaded(&next); err == nil || !strings.Contains(err.Error(), "auth.digest needs a restart") {
+		t.Errorf("a hash that the running server cannot check: %v", err)
+	}
+	for _, key := range reloadable {
+		if !isKey(key) {
+			t.Errorf("%s is no key", key)
+		}
+	}
+}

@@ -1,0 +1,113 @@
+package doctor
+
+import (
+	"bytes"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// minValidity is the remaining life of a certificate below which the doctor warns.
+const minValidity = 30 * 24 * time.Hour
+
+// Certificate describes the certificate of a setting that ends first.
+type Certificate struct {
+	Setting   string    `json:"setting"` // the key that names the file, such as tls.certificate
+	Subject   string    `json:"subject"`
+	NotBefore time.Time `json:"not_before"`
+	NotAfter  time.Time `json:"not_after"`
+}
+
+// Chain describes the certificate of a chain that ends first. The chain must not be empty.
+func Chain(setting string, chain []*x509.Certificate) Certificate {
+	c := slices.MinFunc(chain, byEnd)
+	return Certificate{setting, c.Subject.String(), chain[0].NotBefore, c.NotAfter}
+}
+
+// KeyPair is Chain for a loaded certificate with its key.
+func KeyPair(setting string, pair *tls.Certificate) (Certificate, error) {
+	chain, err := x509.ParseCertificates(bytes.Join(pair.Certificate, nil))
+	if err != nil {
+		return Certificate{}, err
+	}
+	return Chain(setting, chain), nil
+}
+
+// Authorities describes the authority of a file that ends next. It skips one that the file also has in a renewed form. It
+// skips those that have ended unless all have, because bundles keep old authorities. The list must not be empty.
+func Authorities(setting string, list []*x509.Certificate, now time.Time) Certificate {
+	current := slices.DeleteFunc(slices.Clone(list), func(c *x509.Certificate) bool {
+		return now.After(c.NotAfter) || slices.ContainsFunc(list, func(other *x509.Certificate) bool { return renews(other, c) })
+	})
+	next := slices.MaxFunc(list, byEnd)
+	if len(current) > 0 {
+		next = slices.MinFunc(current, byEnd)
+	}
+	return Chain(setting, []*x509.Certificate{next})
+}
+
+func byEnd(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }
+
+// renews reports whether a certificate has the name and the key of an old one, and ends later.
+func renews(c, old *x509.Certificate) bool {
+	return c.NotAfter.After(old.NotAfter) && bytes.Equal(c.RawSubject, old.RawSubject) &&
+		bytes.Equal(c.RawSubjectPublicKeyInfo, old.RawSubjectPublicKeyInfo)
+}
+
+// CheckServed checks the chain that a server has presented to a client.
+func CheckServed(found *Findings, server string, chain []*x509.Certificate) {
+	checkValidity(found, "", Chain(server, chain), time.Now())
+	found.okIfNone("certificates", "no certificate of %s ends soon", server)
+}
+
+// checkMemberCertificates checks the certificates of each member by its own clock. It says nothing about a cluster without
+// TLS.
+func checkMemberCertificates(found *Findings, probes []Probe) {
+	var first time.Time
+	for i := range probes {
+		p := &probes[i]
+		for _, c := range p.Certificates {
+			checkValidity(found, p.ID+": ", c, p.Time)
+			if first.IsZero() || c.NotAfter.Before(first) {
+				first = c.NotAfter
+			}
+		}
+	}
+	if !first.IsZero() {
+		found.okIfNone("certificates", "the next certificate ends on %s", first.Format(time.DateOnly))
+	}
+}
+
+// checkValidity reports a certificate that is not valid now, or ends soon. The text begins with prefix.
+func checkValidity(found *Findings, prefix string, c Certificate, now time.Time) {
+	help := "renew it; the server reads the new files by itself"
+	if strings.HasSuffix(c.Setting, "_ca") {
+		help = "add a new authority, see 'grove manual security'"
+	}
+	what := prefix + c.Setting + ": the certificate"
+	if c.Subject != "" {
+		what += " of " + c.Subject
+	}
+	switch left := c.NotAfter.Sub(now); {
+	case left < 0:
+		found.fail("certificates", help, "%s has ended on %s", what, c.NotAfter.Format(time.DateOnly))
+	case now.Before(c.NotBefore):
+		found.fail("certificates", "check the clock", "%s begins on %s", what, c.NotBefore.Format(time.DateOnly))
+	case left < minValidity:
+		found.warn("certificates", help, "%s ends in %s", what, span(left))
+	}
+}
+
+// span returns a duration in whole days, hours or minutes.
+func span(d time.Duration) string {
+	switch {
+	case d >= 48*time.Hour:
+		return fmt.Sprintf("%d days", d/(24*time.Hour))
+	case d >= 2*time.Hour:
+		return fmt.Sprintf("%d hours", d/time.Hour)
+	}
+	return fmt.Sprintf("%d min", max(d, 0)/time.Minute)
+}

@@ -1,0 +1,71 @@
+package doctor
+
+import (
+	"github.com/grove-coordination/grove/adapters/zookeeper"
+)
+
+// maxLag is the number of log entries that a member may lack without a warning.
+const maxLag = 1000
+
+// CheckCluster checks a running cluster, from the report of one server and the probes of the members that run. Without
+// probes it says only what every client can learn from the four-letter word memb.
+func CheckCluster(found *Findings, report *zookeeper.ClusterReport, probes []Probe) {
+	if report.Problem != "" {
+		found.fail("server", "grove manual troubleshooting", "%s does not serve clients: %s", report.Node, report.Problem)
+	} else {
+		found.ok("server", "%s serves clients", report.Node)
+	}
+	checkMembers(found, report)
+	checkLevel(found, report)
+	checkProbes(found, probes)
+}
+
+// checkMembers checks whether the cluster has a leader, and how close it is to losing its quorum.
+func checkMembers(found *Findings, report *zookeeper.ClusterReport) {
+	const help = "grove member list"
+	voters, running, leader := 0, 0, ""
+	for _, m := range report.Members {
+		if m.Leads {
+			leader = m.ID
+		}
+		if !m.Observer {
+			voters++
+			if m.Problem == "" {
+				running++
+			}
+		}
+		switch {
+		case m.Problem != "":
+			found.warn("members", help, "%s is down: %s", m.ID, m.Problem)
+		case m.Behind > maxLag:
+			found.warn("lag", help, "%s is %d log entries behind", m.ID, m.Behind)
+		}
+	}
+	switch majority := voters/2 + 1; {
+	case leader == "" && running < majority:
+		found.fail("quorum", "start or repair the members that are down", "only %d of %d voters run, and the cluster needs %d", running, voters, majority)
+	case leader == "":
+		found.fail("quorum", "grove doctor --server with the address of another member", "this server knows no leader")
+	case voters > 2 && running == majority:
+		found.warn("quorum", help, "only %d of %d voters run, and the cluster needs all of these", running, voters)
+	default:
+		found.ok("quorum", "%s leads, and %d of %d voters run", leader, running, voters)
+	}
+	found.okIfNone("members", "all members run")
+	found.okIfNone("lag", "no member is far behind")
+}
+
+// checkLevel checks whether the operator has confirmed an upgrade.
+func checkLevel(found *Findings, report *zookeeper.ClusterReport) {
+	lowest := 0
+	for _, m := range report.Members {
+		if m.Level > 0 && (lowest == 0 || m.Level < lowest) {
+			lowest = m.Level
+		}
+	}
+	if lowest > report.Level && report.Level > 0 {
+		found.warn("level", "grove member upgrade", "the cluster has feature level %d, and all members support %d", report.Level, lowest)
+		return
+	}
+	found.ok("level", "feature level %d", report.Level)
+}

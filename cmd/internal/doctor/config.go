@@ -1,0 +1,107 @@
+package doctor
+
+import (
+	"cmp"
+	"os"
+	"time"
+
+	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/sdk/pemfile"
+)
+
+// CheckConfig loads and checks a configuration file as a server on this machine would.
+func CheckConfig(found *Findings, file string) {
+	cfg, err := config.Load(config.Sources{File: file, Environ: os.Environ()})
+	if err != nil {
+		found.fail("settings", "grove manual configuration", "%w", err)
+		return
+	}
+	checkIneffective(found, &cfg)
+	for _, f := range CertificateFiles(&cfg) {
+		if f.Key == "" {
+			checkAuthorities(found, f.Setting, f.File, time.Now())
+		} else {
+			checkCertificate(found, f.Setting, f.File, f.Key, time.Now())
+		}
+	}
+	found.okIfNone("settings", "%s is right", file)
+	found.okIfNone("certificates", "no certificate ends soon")
+}
+
+// checkIneffective finds settings that have no effect because of another setting.
+func checkIneffective(found *Findings, c *config.Config) {
+	secured := c.Listen.ZooKeeperTLS+c.Listen.HTTPTLS != ""
+	for _, s := range []struct {
+		useless   bool
+		key, help string
+	}{
+		{c.TLS.ClientCA != "" && c.TLS.ClientAuth == "none" && c.TLS.Admin != "need", "tls.client_ca", "set tls.client_auth to want or need"},
+		{c.TLS.Certificate != "" && !secured && c.TLS.Admin == "off", "tls.certificate", "set listen.zookeeper_tls"},
+		{c.TLS.ClientAuth != "none" && !secured, "tls.client_auth", "set listen.zookeeper_tls"},
+		{c.Kerberos.Keytab == "" && c.Kerberos.Principal != "", "kerberos.principal", "set kerberos.keytab"},
+		{c.NATS.Enabled && c.NATS.URL != "" && c.NATS.Replicated == "true", "nats.replicated", "leave out nats.url, or this key"},
+	} {
+		if s.useless {
+			found.warn("settings", s.help, "%s has no effect", s.key)
+		}
+	}
+	if _, err := c.KerberosKeys(); err != nil {
+		found.fail("settings", "correct the key, or export the keytab again", "%w", err)
+	}
+	users, err := c.SASL.AllUsers()
+	switch {
+	case err != nil:
+		found.fail("settings", "correct the file", "%w", err)
+	case c.SASL.UsersFile != "" && len(users) == len(c.SASL.Users):
+		found.warn("settings", "add lines NAME:PASSWORD", "sasl.users_file: %s has no users", c.SASL.UsersFile)
+	}
+}
+
+// checkCertificate loads a certificate of the server and checks how long its chain remains valid.
+func checkCertificate(found *Findings, key, certificate, keyFile string, now time.Time) {
+	pair, err := pemfile.KeyPair(certificate, keyFile)
+	if err != nil {
+		found.fail("certificates", "correct the files", "%s: %w", key, err)
+		return
+	}
+	first, err := KeyPair(key, &pair)
+	if err != nil {
+		found.fail("certificates", "correct the files", "%s: %w", key, err)
+		return
+	}
+	checkValidity(found, "", first, now)
+}
+
+// checkAuthorities loads a file of authorities and checks how long they remain valid.
+func checkAuthorities(found *Findings, key, file string, now time.Time) {
+	list, err := pemfile.Certificates(file)
+	if err != nil {
+		found.fail("certificates", "correct the files", "%s: %w", key, err)
+		return
+	}
+	checkValidity(found, "", Authorities(key, list, now), now)
+}
+
+// CertificateFile names a file with certificates that a server uses.
+type CertificateFile struct {
+	Setting string // the key that names the file
+	File    string
+	Key     string // the file with the private key; "" for a file of authorities
+}
+
+// CertificateFiles lists the certificates and the authorities that a server with this configuration uses.
+func CertificateFiles(cfg *config.Config) (files []CertificateFile) {
+	add := func(used bool, setting, file, key string) {
+		if used && file != "" {
+			files = append(files, CertificateFile{setting, file, key})
+		}
+	}
+	tls, nats, secured := &cfg.TLS, &cfg.NATS, cfg.Listen.ZooKeeperTLS+cfg.Listen.HTTPTLS != ""
+	add(secured || tls.Admin != "off", "tls.certificate", tls.Certificate, cmp.Or(tls.Key, tls.Certificate))
+	add(secured && tls.ClientAuth != "none" || tls.Admin == "need", "tls.client_ca", tls.ClientCA, "")
+	add(true, "tls.peer_certificate", tls.PeerCertificate, cmp.Or(tls.PeerKey, tls.PeerCertificate))
+	add(tls.PeerCertificate != "", "tls.peer_ca", tls.PeerCA, "")
+	add(nats.Enabled, "nats.tls_cert", nats.TLSCert, cmp.Or(nats.TLSKey, nats.TLSCert))
+	add(nats.Enabled, "nats.tls_ca", nats.TLSCA, "")
+	return files
+}

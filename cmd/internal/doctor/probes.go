@@ -1,0 +1,138 @@
+package doctor
+
+import (
+	"slices"
+	"strings"
+	"time"
+)
+
+// A value beyond one of these thresholds causes a warning.
+const (
+	maxClockDrift = 2 * time.Second // between two clocks, which may be read with a resolution of one second
+	maxFileUsage  = 0.8             // fraction of the limit of open files
+	maxBackupAge  = 48 * time.Hour
+)
+
+func checkProbes(found *Findings, probes []Probe) {
+	var least, most *Probe
+	for i := range probes {
+		p := &probes[i]
+		if p.Error != "" {
+			found.warn("admin", "grove doctor --server with the address of this member", "%s does not tell more: %s", p.ID, p.Error)
+			continue
+		}
+		if least == nil || p.ClockOffset < least.ClockOffset {
+			least = p
+		}
+		if most == nil || p.ClockOffset > most.ClockOffset {
+			most = p
+		}
+		for _, warning := range p.Warnings {
+			if strings.HasPrefix(warning, "little memory") {
+				found.warn("memory", "delete nodes or raise the limit, see 'grove manual limits'", "%s: %s", p.ID, warning)
+				continue
+			}
+			found.warn("disk", "free space, or see 'grove manual limits'", "%s: %s", p.ID, warning)
+		}
+		if p.FileUsage > maxFileUsage {
+			found.warn("files", "raise the limit of open files (ulimit -n, LimitNOFILE)", "%s has %.0f %% of its files open", p.ID, 100*p.FileUsage)
+		}
+		checkRules(found, p)
+		checkFrontends(found, p)
+		checkAccess(found, p)
+		checkReload(found, p)
+	}
+	if least != nil && most.ClockOffset-least.ClockOffset > maxClockDrift {
+		found.warn("clocks", "timedatectl, on both", "the clock of %s is %v ahead of that of %s", most.ID, (most.ClockOffset - least.ClockOffset).Round(time.Second), least.ID)
+	}
+	if least == nil {
+		return
+	}
+	found.okIfNone("clocks", "the clocks agree")
+	confirmDisks(found, probes)
+	found.okIfNone("memory", "there is memory for more data")
+	found.okIfNone("files", "there is room for more connections")
+	found.okIfNone("validators", "no validator fails")
+	confirmFrontends(found, probes)
+	checkMemberCertificates(found, probes)
+	checkBackup(found, probes)
+	confirmAccess(found, probes)
+}
+
+// confirmDisks records the check of the disks as passed, with the member that has the least space, unless it has a finding.
+func confirmDisks(found *Findings, probes []Probe) {
+	var fullest *Probe
+	for i := range probes {
+		if p := &probes[i]; p.DiskFree != nil && (fullest == nil || *p.DiskFree < *fullest.DiskFree) {
+			fullest = p
+		}
+	}
+	if fullest == nil {
+		found.okIfNone("disk", "there is room on the disks")
+		return
+	}
+	found.okIfNone("disk", "there is room on the disks: %s has the least, %d MiB", fullest.ID, *fullest.DiskFree>>20)
+}
+
+func checkRules(found *Findings, p *Probe) {
+	for _, rule := range p.Rules {
+		name, help := "the validator "+rule.Name, "grove validator status "+rule.Name
+		if rule.Name == "" {
+			name, help = "a validator", "grove validator list"
+		}
+		switch {
+		case rule.Quarantined != 0:
+			found.fail("validators", help, "%s: %s is quarantined: %s", p.ID, name, strings.TrimSpace(rule.LastFault))
+		case rule.Error != "":
+			found.fail("validators", help, "%s: %s does not run: %s", p.ID, name, rule.Error)
+		}
+	}
+}
+
+// checkBackup checks the age of the newest backup that a member knows. A cluster that never had one passes, because it may
+// be a trial.
+func checkBackup(found *Findings, probes []Probe) {
+	var newest *Probe
+	for i := range probes {
+		if p := &probes[i]; p.complete() && (newest == nil || p.LastBackup.After(newest.LastBackup)) {
+			newest = p
+		}
+	}
+	if newest == nil {
+		return
+	}
+	const help = "grove manual backup"
+	switch age := newest.Time.Sub(newest.LastBackup); {
+	case newest.LastBackup.IsZero():
+		found.add("backup", OK, help, "no backup is known yet", nil)
+	case age > maxBackupAge:
+		found.warn("backup", help, "the last backup is %s old", span(age))
+	default:
+		found.ok("backup", "the last backup is %s old", span(age))
+	}
+}
+
+// checkReload warns if a member runs with other settings than its files have. Its next start may then fail.
+func checkReload(found *Findings, p *Probe) {
+	switch {
+	case p.Reload.Failed:
+		found.warn("settings", "read the log of this member", "%s: the last reload has failed, and the old settings are in force", p.ID)
+	case len(p.Reload.NeedRestart) > 0:
+		found.warn("settings", "restart this member", "%s: changed keys are not in force: %s", p.ID, strings.Join(p.Reload.NeedRestart, ", "))
+	}
+}
+
+// checkAccess warns if strangers on other machines can change the root or Grove's own nodes through a member.
+func checkAccess(found *Findings, p *Probe) {
+	if len(p.Exposed) > 0 && len(p.Open) > 0 {
+		found.warn("access", "grove manual security", "%s listens beyond loopback (%s), and every client can change %s",
+			p.ID, strings.Join(p.Exposed, ", "), strings.Join(p.Open, " and "))
+	}
+}
+
+// confirmAccess records the check of the access as passed, if it has no finding and every probe has the facts for it.
+func confirmAccess(found *Findings, probes []Probe) {
+	if !slices.ContainsFunc(probes, func(p Probe) bool { return !p.complete() || !p.Serving }) {
+		found.okIfNone("access", "strangers on other machines cannot change / or /grove")
+	}
+}

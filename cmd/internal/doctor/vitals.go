@@ -1,0 +1,91 @@
+package doctor
+
+import (
+	"slices"
+	"time"
+
+	"github.com/grove-coordination/grove/plugins"
+)
+
+// Vitals holds what a server says about its own health.
+type Vitals struct {
+	Version    string    `json:"version"`
+	Instance   string    `json:"instance"` // identifies the server's process
+	Time       time.Time `json:"time"`     // of the server's clock; zero for release 0.2.0 and before, which lack most fields
+	Serving    bool      `json:"serving"`
+	Warnings   []string  `json:"warnings,omitempty"`
+	DiskFree   *uint64   `json:"disk_free_bytes,omitempty"` // nil if it is not known
+	FileUsage  float64   `json:"file_usage"`                // open files as a fraction of the limit
+	LastBackup time.Time `json:"last_backup,omitzero"`
+
+	Certificates []Certificate `json:"certificates,omitempty"`
+	Exposed      []string      `json:"exposed,omitempty"` // the keys of the ports that accept strangers from other machines
+	Open         []string      `json:"open,omitempty"`    // those of / and /grove that every client can change
+	Rules        []Rule        `json:"rules,omitempty"`   // the validators; those that work may be missing
+	Frontends    []Frontend    `json:"frontends,omitempty"`
+	Reload       Reload        `json:"reload,omitzero"`
+}
+
+// Reload holds the outcome of the last reload of the configuration. It lacks the error, which can quote a password.
+type Reload struct {
+	Failed      bool     `json:"failed,omitempty"`
+	NeedRestart []string `json:"need_restart,omitempty"` // changed keys that are not in force
+}
+
+// Rule holds the faults of a validator. Its JSON keys are those of the admin port's page /validators.
+type Rule struct {
+	Name        string `json:"name"`
+	Error       string `json:"error,omitempty"`
+	Quarantined int64  `json:"quarantined,omitempty"`
+	LastFault   string `json:"last_fault,omitempty"`
+}
+
+// Frontend holds the state of a plugin. Its JSON keys are those of the admin port's page /status.
+type Frontend struct {
+	Name      string `json:"name"`
+	State     string `json:"state"`
+	Warning   string `json:"warning,omitempty"`
+	LastError string `json:"last_error,omitempty"`
+	CrashLoop bool   `json:"crash_loop,omitempty"`
+}
+
+// Probe holds the result of asking one member for its vitals.
+type Probe struct {
+	ID          string        `json:"id"`
+	Error       string        `json:"error,omitempty"` // why the vitals are missing
+	ClockOffset time.Duration `json:"clock_offset_ns"` // how far the member's clock is ahead of the one that asked
+	Vitals
+}
+
+// complete reports whether the member has answered with all fields.
+func (p *Probe) complete() bool { return p.Error == "" && !p.Time.IsZero() }
+
+// Starting reports whether a frontend of the member is starting.
+func (p Probe) Starting() bool {
+	return slices.ContainsFunc(p.Frontends, func(f Frontend) bool { return f.State == plugins.Starting })
+}
+
+// withheld replaces a text that Redacted removes.
+const withheld = "only a superuser sees the reason"
+
+// Redacted returns a copy for a caller that is no superuser. It lacks the names of validators and certificates, and the
+// texts of validators and frontends, which can quote paths, data and passwords.
+func (p Probe) Redacted() Probe {
+	hide := func(text string) string {
+		if text == "" {
+			return ""
+		}
+		return withheld
+	}
+	p.Rules, p.Frontends, p.Certificates = slices.Clone(p.Rules), slices.Clone(p.Frontends), slices.Clone(p.Certificates)
+	for i, r := range p.Rules {
+		p.Rules[i] = Rule{Error: hide(r.Error), Quarantined: r.Quarantined, LastFault: hide(r.LastFault)}
+	}
+	for i, f := range p.Frontends {
+		p.Frontends[i] = Frontend{Name: f.Name, State: f.State, CrashLoop: f.CrashLoop, Warning: hide(f.Warning), LastError: hide(f.LastError)}
+	}
+	for i := range p.Certificates {
+		p.Certificates[i].Subject = ""
+	}
+	return p
+}

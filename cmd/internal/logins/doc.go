@@ -1,0 +1,9 @@
+// Package logins logs, counts and slows down failed logins, for all frontends of a process.
+//
+// Delaying only the answer to a wrong password would not slow down a client that opens many connections and waits for
+// none. So a [Guard] keeps an allowance of failures for each user and address. When the allowance is used up, every login of
+// that pair waits for its turn, whether it is right or wrong, and one that would wait too long is refused. Other users and
+// other addresses do not wait.
+//
+// The package has no goroutines: a login waits in the goroutine of its own connection, and holds no lock meanwhile.
+package logins

@@ -1,0 +1,27 @@
+package server
+
+import (
+	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/cmd/internal/server/health"
+	"github.com/grove-coordination/grove/cmd/internal/server/metrics"
+)
+
+// checkup holds the parts that describe the server's health. The zero value is ready for the core, which needs it first.
+type checkup struct {
+	reporter     health.Reporter
+	certificates health.Certificates
+}
+
+// start connects the parts to the running core and to the metrics. It returns the examiner for the frontends.
+func (c *checkup) start(cfg *config.Config, instance string, opts frontendOptions) *health.Examiner {
+	c.certificates.Load(cfg)
+	ports := health.Ports{
+		ZooKeeper: opts.ports.zookeeper, ZooKeeperTLS: opts.ports.zookeeperTLS, HTTP: opts.ports.http, HTTPTLS: opts.ports.httpTLS,
+	}
+	c.reporter.Start(health.Server{
+		Node: opts.node, Version: opts.version, Instance: instance, Exposed: health.Exposed(cfg, ports),
+		Certificates: &c.certificates, Plugins: opts.pluginStates, FileUsage: metrics.FileUsage,
+	})
+	opts.metrics.ObserveVitals(opts.node, opts.version, c.certificates.List)
+	return health.NewExaminer(opts.node, c.reporter.Vitals)
+}

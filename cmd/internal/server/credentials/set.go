@@ -1,0 +1,89 @@
+package credentials
+
+import (
+	"crypto/subtle"
+	"crypto/tls"
+	"log/slog"
+	"slices"
+	"strings"
+
+	"github.com/grove-coordination/grove/adapters/zookeeper/kerberos"
+	"github.com/grove-coordination/grove/adapters/zookeeper/sasl"
+	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/digest"
+)
+
+// Set holds one reading of the credentials.
+type Set struct {
+	Users    []sasl.User
+	Kerberos *kerberos.Server // nil without a keytab
+
+	super   []sdk.Identity
+	digest  digest.Algorithm
+	sasl    config.SASL
+	clients *tls.Config // nil if no port for clients has TLS
+	peers   *peerConfig // nil if the members use no TLS
+	edition uint64      // see Store.Edition
+}
+
+// Read reads all files that cfg names for logins and TLS. Its error names the key at fault.
+func Read(cfg *config.Config, log *slog.Logger) (_ *Set, err error) {
+	s := &Set{digest: cfg.Digest, sasl: cfg.SASL}
+	if s.Users, err = cfg.SASL.AllUsers(); err != nil {
+		return nil, err
+	}
+	s.super = cfg.Superusers(s.Users)
+	if s.Kerberos, err = cfg.KerberosKeys(); err != nil {
+		return nil, err
+	}
+	if cfg.Listen.ZooKeeperTLS != "" || cfg.Listen.HTTPTLS != "" || cfg.TLS.AdminClientAuth() != "" {
+		if s.clients, err = readClientTLS(cfg.TLS, log); err != nil {
+			return nil, err
+		}
+	}
+	if cfg.TLS.PeerCertificate != "" {
+		if s.peers, err = readPeerTLS(cfg.TLS, log); err != nil {
+			return nil, err
+		}
+	}
+	return s, nil
+}
+
+// saslIdentity returns the identity of a SASL user, or nil if the name or the password is wrong.
+func (s *Set) saslIdentity(user, password string) []sdk.Identity {
+	for _, u := range s.Users {
+		if u.Name == user && subtle.ConstantTimeCompare([]byte(u.Password), []byte(password)) == 1 {
+			return []sdk.Identity{{Scheme: "sasl", ID: user}}
+		}
+	}
+	return nil
+}
+
+func (s *Set) digestIdentity(user, password string) sdk.Identity {
+	return s.digest.Identity([]byte(user + ":" + password))
+}
+
+// isSuperDigest reports whether a user and a password prove a superuser of the scheme digest.
+func (s *Set) isSuperDigest(user, password string) bool {
+	claimed, allowed := s.digestIdentity(user, password), 0
+	for _, identity := range s.super {
+		if identity.Scheme == claimed.Scheme {
+			allowed |= subtle.ConstantTimeCompare([]byte(identity.ID), []byte(claimed.ID))
+		}
+	}
+	return allowed == 1
+}
+
+// wrongPassword reports whether the set has a password for a user that a mechanism checks, and this is another one.
+func (s *Set) wrongPassword(mechanism, user, password string) bool {
+	known := slices.ContainsFunc(s.super, func(identity sdk.Identity) bool {
+		return identity.Scheme == sdk.SchemeDigest && strings.HasPrefix(identity.ID, user+":")
+	})
+	right := known && s.isSuperDigest(user, password)
+	if mechanism == sdk.MechanismBasic { // it also logs in the users of SASL
+		known = known || slices.ContainsFunc(s.Users, func(u sasl.User) bool { return u.Name == user })
+		right = right || s.saslIdentity(user, password) != nil
+	}
+	return known && !right
+}

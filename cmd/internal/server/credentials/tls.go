@@ -1,0 +1,95 @@
+package credentials
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"log/slog"
+
+	"github.com/grove-coordination/grove/adapters/zookeeper"
+	"github.com/grove-coordination/grove/cmd/internal/commonname"
+	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/sdk/pemfile"
+)
+
+// ClientTLS returns the configuration for a TLS port for clients, which follows the reloads. clientAuth is none, want or
+// need; protocols are those that the port offers by ALPN.
+func (s *Store) ClientTLS(clientAuth string, protocols ...string) *tls.Config {
+	return &tls.Config{MinVersion: tls.VersionTLS12, GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
+		conf := s.Current().clients.Clone()
+		conf.NextProtos = protocols
+		switch clientAuth {
+		case "want":
+			conf.ClientAuth = tls.VerifyClientCertIfGiven
+		case "need":
+			conf.ClientAuth = tls.RequireAndVerifyClientCert
+		}
+		return conf, nil
+	}}
+}
+
+// PeerTLS returns the mutual TLS configuration for connections between members, which follows the reloads. It returns nil if
+// they use no TLS. The caller that connects must pass the host to VerifyConnection; see package commonname.
+func (s *Store) PeerTLS() *tls.Config {
+	if s.Current().peers == nil {
+		return nil
+	}
+	return &tls.Config{
+		MinVersion:         tls.VersionTLS13,
+		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return s.Current().peers.incoming, nil },
+		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+			return s.Current().peers.incoming.GetCertificate(nil)
+		},
+		InsecureSkipVerify: true, // RootCAs could not change, so VerifyConnection checks instead
+		VerifyConnection:   func(state tls.ConnectionState) error { return s.Current().peers.verify(state) },
+	}
+}
+
+// peerConfig holds one reading of the keys tls.peer_*.
+type peerConfig struct {
+	incoming *tls.Config
+	verify   func(tls.ConnectionState) error // checks the certificate of a member to which this one connects
+}
+
+func readPeerTLS(c config.TLS, log *slog.Logger) (*peerConfig, error) {
+	certificate, err := zookeeper.CertificateFiles(c.PeerCertificate, c.PeerKey, log)
+	if err != nil {
+		return nil, fmt.Errorf("tls.peer_certificate, tls.peer_key: %w", err)
+	}
+	authorities, err := readAuthorities("tls.peer_ca", c.PeerCA)
+	if err != nil {
+		return nil, err
+	}
+	checkHost := (*x509.Certificate).VerifyHostname
+	if c.PeerCommonName {
+		checkHost = commonname.VerifyHost
+	}
+	return &peerConfig{
+		incoming: &tls.Config{
+			MinVersion: tls.VersionTLS13, ClientCAs: authorities, ClientAuth: tls.RequireAndVerifyClientCert, GetCertificate: certificate,
+		},
+		verify: commonname.Verifier(authorities, checkHost),
+	}, nil
+}
+
+// readAuthorities reads the certificates of a PEM file. Its error names key, the setting that has the file.
+func readAuthorities(key, file string) (*x509.CertPool, error) {
+	pool, err := pemfile.Authorities(file)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", key, err)
+	}
+	return pool, nil
+}
+
+// readClientTLS reads the server's certificate for clients and, if a port asks for client certificates, tls.client_ca.
+func readClientTLS(c config.TLS, log *slog.Logger) (*tls.Config, error) {
+	certificate, err := zookeeper.CertificateFiles(c.Certificate, c.Key, log)
+	if err != nil {
+		return nil, fmt.Errorf("tls.certificate, tls.key: %w", err)
+	}
+	conf := &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: certificate, ClientCAs: x509.NewCertPool()} // nil would trust the system's
+	if c.ClientAuth != "none" || c.Admin == "need" {
+		conf.ClientCAs, err = readAuthorities("tls.client_ca", c.ClientCA)
+	}
+	return conf, err
+}

@@ -1,0 +1,128 @@
+package health
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/grove-coordination/grove/adapters/http"
+	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/cmd/internal/doctor"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// fakeCluster is seen from n1. n2 has faults with private texts and a wrong clock, n3 is old, and n4 hangs after the survey.
+type fakeCluster struct{ surveys atomic.Int64 }
+
+func (*fakeCluster) Status(context.Context) (sdk.Status, error) { return sdk.Status{NodeID: "n1"}, nil }
+
+func (*fakeCluster) FeatureLevels(context.Context) sdk.FeatureLevels {
+	return sdk.FeatureLevels{Cluster: 2, Members: map[string]int{"n1": 3, "n2": 3, "n3": 2, "n4": 3}}
+}
+
+func (c *fakeCluster) MemberStates(context.Context) (states []sdk.MemberState) {
+	c.surveys.Add(1)
+	for _, id := range []string{"n1", "n2", "n3", "n4"} {
+		states = append(states, sdk.MemberState{Member: sdk.Member{ID: id}, Leads: id == "n1"})
+	}
+	return states
+}
+
+func (*fakeCluster) VitalsOf(ctx context.Context, member string) ([]byte, error) {
+	if member != "n2" {
+		<-ctx.Done()
+	}
+	if ctx.Err() != nil {
+		return nil, ctx.Err()
+	}
+	return json.Marshal(doctor.Vitals{
+		Time:         time.Now().Add(time.Minute),
+		Rules:        []doctor.Rule{{Name: "secret-a", Error: "secret-b"}, {Name: "secret-c", Quarantined: 1, LastFault: "secret-d"}},
+		Frontends:    []doctor.Frontend{{Name: "nats", State: "waiting", LastError: "secret-e"}, {Name: "redis", State: "running", Warning: "secret-f"}},
+		Certificates: []doctor.Certificate{{Setting: "tls.certificate", Subject: "secret-g"}},
+	})
+}
+
+func localVitals() doctor.Vitals { return doctor.Vitals{Time: time.Now()} }
+
+func TestFindingsFitTheAudience(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := NewExaminer(new(fakeCluster), localVitals)
+		public, reader, super := e.Findings(t.Context(), http.Public), e.Findings(t.Context(), http.Reader), e.Findings(t.Context(), http.Superuser)
+		if text := fmt.Sprint(public); strings.Contains(text, "n2") || !strings.Contains(text, "n1 leads") {
+			t.Error(text)
+		}
+		if text := fmt.Sprint(reader); strings.Contains(text, "secret") || len(reader) != len(super) {
+			t.Error(text)
+		}
+		for _, want := range []string{
+			"secret-a", "secret-b", "secret-c", "secret-d", "secret-e", "secret-f", "secret-g", "the clock of n2 is 1m0s ahead of that of n1",
+			"n3 does not tell more: it runs release 0.2.0", "n4 does not tell more: no answer within 2s",
+		} {
+			if text := fmt.Sprint(super); !strings.Contains(text, want) {
+				t.Errorf("%s lacks %q", text, want)
+			}
+		}
+	})
+}
+
+func TestManyPagesShareOneExamination(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := new(fakeCluster)
+		e := NewExaminer(cluster, localVitals)
+		gone, leave := context.WithCancel(t.Context())
+		leave()
+		for round := range int64(2) {
+			var pages sync.WaitGroup
+			for range 50 {
+				pages.Go(func() { e.Vitals(gone) })
+			}
+			pages.Wait()
+			if text := fmt.Sprint(e.Findings(t.Context(), http.Reader)); cluster.surveys.Load() != round+1 || strings.Contains(text, "n2 does not tell") {
+				t.Errorf("%d surveys in round %d: %s", cluster.surveys.Load(), round, text)
+			}
+			time.Sleep(maxAge)
+		}
+	})
+}
+
+// boundTo is a listener that only has an address.
+type boundTo struct {
+	net.Listener
+	ip string
+}
+
+func (l boundTo) Addr() net.Addr { return &net.TCPAddr{IP: net.ParseIP(l.ip)} }
+
+func TestExposed(t *testing.T) {
+	everywhere, private, loopback := boundTo{ip: "::"}, boundTo{ip: "10.0.0.1"}, boundTo{ip: "::1"}
+	for _, test := range []struct {
+		ports                     Ports
+		clientAuth, require, want string
+	}{
+		{Ports{ZooKeeper: loopback, HTTP: loopback}, "none", "", ""},
+		{Ports{ZooKeeper: everywhere, HTTP: loopback}, "none", "", "listen.zookeeper"},
+		{Ports{ZooKeeper: loopback, HTTP: private}, "none", "", "listen.http"},
+		{Ports{ZooKeeper: everywhere}, "none", "sasl", ""},
+		{Ports{ZooKeeper: everywhere}, "none", "sasl digest", "listen.zookeeper"},
+		{Ports{ZooKeeperTLS: private, HTTPTLS: private}, "want", "", "listen.zookeeper_tls listen.http_tls"},
+		{Ports{ZooKeeperTLS: private, HTTPTLS: private, HTTP: private}, "need", "", ""},
+		{Ports{ZooKeeper: private, ZooKeeperTLS: private}, "need", "", "listen.zookeeper"},
+	} {
+		cfg := config.Default()
+		cfg.TLS.ClientAuth, cfg.ZooKeeper.Require = test.clientAuth, strings.Fields(test.require)
+		if test.ports.ZooKeeper == nil {
+			cfg.Listen.ZooKeeper = ""
+		}
+		if got := strings.Join(Exposed(&cfg, test.ports), " "); got != test.want {
+			t.Errorf("%+v: %q", test, got)
+		}
+	}
+}

@@ -1,0 +1,117 @@
+package health
+
+import (
+	"context"
+	"encoding/json"
+	"net"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/cmd/internal/doctor"
+	"github.com/grove-coordination/grove/cmd/internal/own"
+	"github.com/grove-coordination/grove/core"
+	"github.com/grove-coordination/grove/plugins"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// Server has the parts of a running server that a Reporter reads.
+type Server struct {
+	Node         *core.Node
+	Version      string
+	Instance     string
+	Exposed      []string // see Exposed
+	Certificates *Certificates
+	Plugins      func() []plugins.State
+	FileUsage    func() float64 // returns the open files as a fraction of the limit
+}
+
+// Reporter describes the health of this server. It exists before the core, because the core answers other members while it
+// opens. Many goroutines may use it.
+type Reporter struct {
+	server atomic.Pointer[Server]
+	reload atomic.Pointer[doctor.Reload]
+}
+
+// NoteReload records the outcome of a reload of the configuration.
+func (r *Reporter) NoteReload(outcome doctor.Reload) { r.reload.Store(&outcome) }
+
+// Start gives the reporter its server. Until then Encode returns nothing, and Vitals must not be called.
+func (r *Reporter) Start(s Server) { r.server.Store(&s) }
+
+// Encode returns the vitals for another member.
+func (r *Reporter) Encode() []byte {
+	if r.server.Load() == nil {
+		return nil
+	}
+	text, _ := json.Marshal(r.Vitals()) // after an error the other member gets no answer, and says so
+	return text
+}
+
+// Vitals returns the present health of the server. It has nothing private that the admin port's other pages lack.
+func (r *Reporter) Vitals() doctor.Vitals {
+	s := r.server.Load()
+	status, _ := s.Node.Status(context.Background()) // the core returns its own status without an error
+	measured := s.Node.Vitals()
+	v := doctor.Vitals{
+		Version: s.Version, Instance: s.Instance, Serving: status.Serving, Warnings: status.Warnings,
+		FileUsage: s.FileUsage(), LastBackup: measured.LastBackup, Certificates: s.Certificates.List(), Exposed: s.Exposed,
+	}
+	if last := r.reload.Load(); last != nil {
+		v.Reload = *last
+	}
+	if measured.DiskKnown {
+		v.DiskFree = &measured.DiskFree
+	}
+	for _, path := range []string{"/", sdk.GroveRoot} {
+		if status.Serving && own.IsOpen(s.Node.ACL(path)) { // a server without a leader may not have applied its log yet
+			v.Open = append(v.Open, path)
+		}
+	}
+	for _, rule := range s.Node.RulesFor(nil) {
+		if rule.Error != "" || rule.Quarantined != 0 {
+			v.Rules = append(v.Rules, doctor.Rule{Name: rule.Name, Error: rule.Error, Quarantined: rule.Quarantined, LastFault: rule.LastFault})
+		}
+	}
+	for _, p := range s.Plugins() {
+		v.Frontends = append(v.Frontends, doctor.Frontend{
+			Name: p.Name, State: p.State, Warning: p.Warning, LastError: p.LastError, CrashLoop: p.CrashLoop,
+		})
+	}
+	v.Time = time.Now().UTC()
+	return v
+}
+
+// Ports holds the listeners for clients. A port that is switched off is nil.
+type Ports struct {
+	ZooKeeper, ZooKeeperTLS, HTTP, HTTPTLS net.Listener
+}
+
+// Exposed returns the keys of the ports that listen beyond loopback and accept a client without valid credentials. A
+// required digest login stops no client, because every password gives an identity.
+func Exposed(cfg *config.Config, ports Ports) (keys []string) {
+	require := cfg.ZooKeeper.Require
+	if len(require) > 0 && !slices.Contains(require, "digest") {
+		return nil
+	}
+	needsCertificate := cfg.TLS.ClientAuth == "need"
+	for _, port := range []struct {
+		key      string
+		listener net.Listener
+		closed   bool
+	}{
+		{"listen.zookeeper", ports.ZooKeeper, false},
+		{"listen.zookeeper_tls", ports.ZooKeeperTLS, needsCertificate},
+		{"listen.http", ports.HTTP, cfg.LoginRequired() && len(require) == 0},
+		{"listen.http_tls", ports.HTTPTLS, needsCertificate},
+	} {
+		if port.listener == nil || port.closed {
+			continue
+		}
+		if address, ok := port.listener.Addr().(*net.TCPAddr); ok && !address.IP.IsLoopback() {
+			keys = append(keys, port.key)
+		}
+	}
+	return keys
+}

@@ -1,0 +1,150 @@
+package httptasks
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/grove-coordination/grove/adapters/http"
+	"github.com/grove-coordination/grove/cmd/internal/cli/validator"
+	"github.com/grove-coordination/grove/cmd/internal/config/parse"
+	"github.com/grove-coordination/grove/cmd/internal/own"
+	"github.com/grove-coordination/grove/cmd/internal/rehearse"
+	"github.com/grove-coordination/grove/core/admit"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// maxFindings limits the refused nodes that a trial lists.
+const maxFindings = 100
+
+// Rules implements http.Rules.
+type Rules struct{}
+
+// ruleOf converts the rule of a request. The server checks the rest when it gets the rule.
+func ruleOf(r *http.Rule) (admit.Rule, error) {
+	rule := admit.Rule{Paths: r.Paths, CEL: r.CEL, Message: r.Message, Mode: admit.Audit}
+	if (r.Schema == "") == (r.CEL == "") {
+		return rule, errors.New("a rule needs either a schema or an expression")
+	}
+	if r.Schema != "" {
+		if rule.Schema = json.RawMessage(r.Schema); !json.Valid(rule.Schema) {
+			return rule, fmt.Errorf("the schema is not JSON: %w", admit.CheckJSON(rule.Schema))
+		}
+	}
+	return rule, nil
+}
+
+func checkName(name string) error {
+	if _, err := parse.Name(name); err != nil {
+		return fmt.Errorf("name: %w", err)
+	}
+	return nil
+}
+
+// Install implements http.Rules.
+func (Rules) Install(ctx context.Context, c http.Caller, r *http.Rule) error {
+	rule, err := ruleOf(r)
+	if err != nil {
+		return err
+	}
+	if err := checkName(r.Name); err != nil {
+		return err
+	}
+	data, err := json.Marshal(rule)
+	if err != nil {
+		return err
+	}
+	return own.Create(ctx, &session{caller: c}, sdk.JoinPath(admit.RulesRoot, r.Name), data)
+}
+
+// Rewrite implements http.Rules.
+func (Rules) Rewrite(ctx context.Context, c http.Caller, r *http.Rule) error {
+	rule, err := ruleOf(r)
+	if err != nil {
+		return err
+	}
+	if err := checkName(r.Name); err != nil {
+		return err
+	}
+	return validator.Rewrite(ctx, &session{caller: c}, r.Name, &rule)
+}
+
+// SetMode implements http.Rules.
+func (Rules) SetMode(ctx context.Context, c http.Caller, name, mode string) error {
+	if err := checkName(name); err != nil {
+		return err
+	}
+	return validator.SetMode(ctx, &session{caller: c}, name, mode)
+}
+
+// Try implements http.Rules. It judges the nodes as 'grove validator scan' does.
+func (Rules) Try(ctx context.Context, c http.Caller, r *http.Rule) (*http.Trial, error) {
+	rule, err := ruleOf(r)
+	if err != nil {
+		return nil, err
+	}
+	rehearsal, err := rehearse.Open(ctx, nil, rule, nil)
+	if err != nil {
+		return nil, err
+	}
+	defer rehearsal.Close()
+	trial, source := &http.Trial{Findings: []http.RefusedNode{}}, &readable{session: session{caller: c}, private: make(map[string]bool)}
+	for _, root := range rootsOf(rule.Paths) {
+		var count rehearse.Count
+		count, err = rehearsal.Scan(ctx, source, root, func(f rehearse.Finding) error {
+			if len(trial.Findings) < maxFindings {
+				trial.Findings = append(trial.Findings, http.RefusedNode{Path: f.Path, Reason: f.Reason})
+			}
+			return nil
+		})
+		trial.Judged, trial.Refused = trial.Judged+count.Judged, trial.Refused+count.Refused
+		if err != nil && !errors.Is(err, sdk.CodeNoNode) {
+			break
+		}
+	}
+	trial.Private, trial.Complete = len(source.private), !errors.Is(err, errLimit)
+	if err != nil && trial.Complete && !errors.Is(err, sdk.CodeNoNode) {
+		return nil, err
+	}
+	return trial, nil
+}
+
+// rootsOf returns the subtrees in which patterns can match. None is below another.
+func rootsOf(patterns []string) (roots []string) {
+	var all []string
+	for _, pattern := range patterns {
+		if before, _, wild := strings.Cut(pattern, "*"); wild {
+			pattern = before[:max(strings.LastIndex(before, "/"), 1)]
+		}
+		all = append(all, pattern)
+	}
+	slices.Sort(all)
+	for _, path := range all {
+		if !slices.ContainsFunc(roots, func(root string) bool { return root == "/" || strings.HasPrefix(path+"/", root+"/") }) {
+			roots = append(roots, path)
+		}
+	}
+	return roots
+}
+
+// readable is a session for a scan. It hides the nodes that the caller may not read, and lists at most maxNodes.
+type readable struct {
+	session
+	private map[string]bool
+	listed  int
+}
+
+// Children implements rehearse.Source.
+func (r *readable) Children(ctx context.Context, path string) ([]string, sdk.Stat, error) {
+	if r.listed++; r.listed > maxNodes {
+		return nil, sdk.Stat{}, errLimit
+	}
+	names, stat, err := r.session.Children(ctx, path)
+	if errors.Is(err, sdk.CodeNoAuth) {
+		r.private[path], err = true, sdk.CodeNoNode
+	}
+	return names, stat, err
+}

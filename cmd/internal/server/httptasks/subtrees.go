@@ -1,0 +1,181 @@
+package httptasks
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync/atomic"
+
+	"github.com/grove-coordination/grove/adapters/http"
+	"github.com/grove-coordination/grove/cmd/internal/subtree"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// Subtrees implements http.Subtrees.
+type Subtrees struct{}
+
+// codedError gives an error the code by which the API selects a status, and keeps its text.
+type codedError struct {
+	error
+	code sdk.Code
+}
+
+func (e codedError) Unwrap() error { return e.code }
+
+var errTooLarge = codedError{fmt.Errorf("the subtree has more than %d nodes or %d MiB; use 'grove export' and 'grove import'",
+	maxNodes, http.MaxFile>>20), sdk.CodeTooLarge}
+
+// explain gives the errors of package subtree their codes.
+func explain(err error) error {
+	if _, exists := errors.AsType[subtree.ExistsError](err); exists {
+		return codedError{fmt.Errorf("%w, so nothing is written without overwrite", err), sdk.CodeNodeExists}
+	}
+	if _, hidden := errors.AsType[subtree.HiddenACLError](err); hidden {
+		return codedError{err, sdk.CodeNoAuth}
+	}
+	if errors.Is(err, errLimit) || errors.Is(err, subtree.ErrTooLarge) {
+		return errTooLarge
+	}
+	return err
+}
+
+// lister is a session that lists at most maxNodes.
+type lister struct {
+	session
+	listed atomic.Int64
+}
+
+// Children implements subtree.Session.
+func (l *lister) Children(ctx context.Context, path string) ([]string, sdk.Stat, error) {
+	names, stat, err := l.session.Children(ctx, path)
+	if l.listed.Add(int64(len(names))) >= maxNodes {
+		return nil, stat, errLimit
+	}
+	return names, stat, err
+}
+
+func open(ctx context.Context, c http.Caller) (*subtree.Cluster, error) {
+	return subtree.Open(ctx, &lister{session: session{caller: c}}, c.Credentials())
+}
+
+func read(ctx context.Context, c http.Caller, root string, withoutACL bool) (*subtree.Export, error) {
+	cluster, err := open(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	export, err := cluster.Export(ctx, root, withoutACL)
+	return export, explain(err)
+}
+
+// file collects a text of at most http.MaxFile bytes.
+type file struct {
+	text strings.Builder
+	full bool
+}
+
+// Write implements io.Writer.
+func (f *file) Write(part []byte) (int, error) {
+	if f.full = f.full || f.text.Len()+len(part) > http.MaxFile; f.full {
+		return 0, errLimit
+	}
+	return f.text.Write(part)
+}
+
+// Export implements http.Subtrees.
+func (Subtrees) Export(ctx context.Context, c http.Caller, options http.ExportOptions) (*http.Exported, error) {
+	export, err := read(ctx, c, options.Path, options.WithoutACL)
+	if err != nil {
+		return nil, err
+	}
+	var out file
+	if options.JSON {
+		err = export.WriteJSON(&out)
+	} else {
+		err = export.WriteYAML(&out)
+	}
+	if out.full { // the encoder of YAML does not wrap the error
+		return nil, errTooLarge
+	}
+	return &http.Exported{File: out.text.String(), Nodes: export.Len(), Ephemerals: len(export.Ephemerals)}, err
+}
+
+// Import implements http.Subtrees.
+func (Subtrees) Import(ctx context.Context, c http.Caller, text []byte, options http.WriteOptions) (*http.Plan, error) {
+	nodes, err := subtree.ParseFile("the file", text, http.MaxFile)
+	if err != nil {
+		return nil, explain(err)
+	}
+	return write(ctx, c, nodes, options)
+}
+
+// Copy implements http.Subtrees.
+func (Subtrees) Copy(ctx context.Context, c http.Caller, from, to string, options http.WriteOptions) (*http.Plan, error) {
+	if parent, _ := sdk.SplitPath(to); parent != "" { // a new one could be open to all
+		if _, _, err := (&session{caller: c}).Get(ctx, parent); errors.Is(err, sdk.CodeNoNode) {
+			return nil, err
+		}
+	}
+	export, err := read(ctx, c, from, false)
+	if err != nil {
+		return nil, err
+	}
+	if export.Len()*len(to) > http.MaxFile {
+		return nil, errTooLarge
+	}
+	nodes, err := export.MovedTo(to)
+	if err != nil {
+		return nil, err
+	}
+	size := 0
+	for i := range nodes {
+		if size += len(nodes[i].Path) + len(nodes[i].Data); size > http.MaxFile {
+			return nil, errTooLarge
+		}
+	}
+	if nodes, err = subtree.WithParents(nodes, http.MaxFile); err != nil {
+		return nil, explain(err)
+	}
+	plan, err := write(ctx, c, nodes, options)
+	if left := export.Ephemerals; err == nil && len(left) > 0 {
+		plan.Warnings = append(plan.Warnings, fmt.Sprintf("ephemeral nodes are left out: %d, such as %s", len(left), left[0]))
+	}
+	return plan, err
+}
+
+// write writes or tries a copy.
+func write(ctx context.Context, c http.Caller, nodes []subtree.Node, options http.WriteOptions) (*http.Plan, error) {
+	if len(nodes) > maxNodes+sdk.MaxPutParents { // the largest export fits with its parents
+		return nil, errTooLarge
+	}
+	cluster, err := open(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	plan, err := cluster.Plan(ctx, nodes, subtree.Options{OnlyNew: !options.Overwrite})
+	if err != nil {
+		return nil, explain(err)
+	}
+	shown := &http.Plan{Steps: make([]http.Step, len(plan.Steps))}
+	for i, step := range plan.Steps {
+		shown.Steps[i] = http.Step{Do: step.Do, Path: step.Path}
+	}
+	if options.DryRun {
+		err = plan.Try(ctx)
+	} else {
+		err = plan.Write(ctx)
+	}
+	if err == nil && len(plan.Unfinished) > 0 {
+		err = fmt.Errorf("incomplete: %s", strings.Join(plan.Unfinished[:min(len(plan.Unfinished), 10)], "; "))
+	}
+	if err != nil && !options.DryRun {
+		return nil, err
+	}
+	if shown.Warnings = plan.Warnings; err != nil {
+		shown.Problem = err.Error()
+	}
+	if plan.Untried > 0 {
+		shown.Warnings = append(shown.Warnings, fmt.Sprintf("changes that the server cannot judge before it has made others: %d", plan.Untried))
+	}
+	return shown, nil
+}

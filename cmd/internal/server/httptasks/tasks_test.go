@@ -1,0 +1,135 @@
+package httptasks
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/grove-coordination/grove/adapters/http"
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/client"
+	"github.com/grove-coordination/grove/sdk/clienttest"
+)
+
+// caller implements http.Caller with a client.
+type caller struct {
+	*client.Client
+	t *testing.T
+}
+
+func (caller) Credentials() []client.Credential { return nil }
+
+func start(t *testing.T) caller {
+	c, err := client.Dial(t.Context(), clienttest.Start(t).Config("a"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { c.Close() })
+	return caller{c, t}
+}
+
+func (c caller) load(file string) {
+	c.t.Helper()
+	if _, err := (Subtrees{}).Import(c.t.Context(), c, []byte(file), http.WriteOptions{}); err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+func (c caller) export(path string) string {
+	c.t.Helper()
+	got, err := Subtrees{}.Export(c.t.Context(), c, http.ExportOptions{Path: path})
+	if err != nil {
+		return err.Error()
+	}
+	return got.File
+}
+
+func TestCopy(t *testing.T) {
+	c, ctx := start(t), t.Context()
+	const file = "- path: /a\n  data: one\n- path: /a/bin\n  data_base64: /wA=\n  acl: ['world:anyone:ra']\n- path: /a/q\n  sequence: 7\n"
+	c.load(file)
+	plan, err := Subtrees{}.Copy(ctx, c, "/a", "/b", http.WriteOptions{DryRun: true})
+	if err != nil || plan.Problem != "" || !slices.Contains(plan.Steps, http.Step{Do: "create", Path: "/b/bin"}) || !strings.Contains(c.export("/b"), "/b: ") {
+		t.Fatalf("dry run: %+v, %v, then %s", plan, err, c.export("/b"))
+	}
+	if _, err := (Subtrees{}).Copy(ctx, c, "/a", "/b", http.WriteOptions{}); err != nil || c.export("/b") != strings.ReplaceAll(file, "path: /a", "path: /b") {
+		t.Fatalf("%v:\n%s", err, c.export("/b"))
+	}
+	for to, want := range map[string]sdk.Code{"/b": sdk.CodeNodeExists, "/none/b": sdk.CodeNoNode} {
+		if _, err := (Subtrees{}).Copy(ctx, c, "/a", to, http.WriteOptions{}); !errors.Is(err, want) {
+			t.Errorf("to %s: %v", to, err)
+		}
+	}
+	if plan, err := (Subtrees{}).Copy(ctx, c, "/a", "/a/bin/c", http.WriteOptions{DryRun: true}); err != nil || !strings.Contains(plan.Problem, "/a/bin/c: ") {
+		t.Errorf("below a node that allows no children: %+v, %v", plan, err)
+	}
+}
+
+func TestLimits(t *testing.T) {
+	c, ctx := start(t), t.Context()
+	var many, aliases strings.Builder
+	for i := range maxNodes {
+		fmt.Fprintf(&many, "- path: /m/%d\n", i)
+	}
+	aliases.WriteString("- {path: /a, data: &big " + strings.Repeat("x", 500_000) + "}\n")
+	for i := range 9 {
+		fmt.Fprintf(&aliases, "- {path: /a%d, data: *big}\n", i)
+	}
+	for name, file := range map[string]string{
+		"aliases": aliases.String(), "parents": "- path: " + strings.Repeat("/a", 5000), "nodes": many.String() + strings.ReplaceAll(many.String(), "/m/", "/n/"),
+	} {
+		if _, err := (Subtrees{}).Import(ctx, c, []byte(file), http.WriteOptions{}); !errors.Is(err, sdk.CodeTooLarge) {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+	c.load(many.String())
+	if got := c.export("/m"); got != errTooLarge.Error() {
+		t.Errorf("export: %.100s", got)
+	}
+	for i := range 5 {
+		c.load(fmt.Sprintf("- {path: /big/%d, data: %s}", i, strings.Repeat("x", 900_000)))
+	}
+	if got := c.export("/big"); got != errTooLarge.Error() {
+		t.Errorf("export of large nodes: %.100s", got)
+	}
+}
+
+func TestRules(t *testing.T) {
+	c, ctx := start(t), t.Context()
+	c.load(`[{"path": "/c/good", "data": "{\"n\": 1}"}, {"path": "/c/bad", "data": "{\"n\": 9}"}, {"path": "/other", "data": "x"},
+		{"path": "/c"}, {"path": "/c/private", "acl": ["sasl:ann:cdrwa"]}]`)
+	schema := &http.Rule{Name: "r", Paths: []string{"/c/*", "/c/bad", "/none/**"}, Schema: `{"properties": {"n": {"maximum": 5}}}`}
+	cel := &http.Rule{Name: "r", Paths: []string{"/c/*"}, CEL: "new.n <= 5", Message: "too many"}
+	for _, rule := range []*http.Rule{schema, cel} {
+		got, err := Rules{}.Try(ctx, c, rule)
+		if err != nil || got.Judged != 2 || got.Refused != 1 || got.Private != 1 || !got.Complete || got.Findings[0].Path != "/c/bad" {
+			t.Errorf("%+v: %+v, %v", rule, got, err)
+		}
+	}
+	for _, wrong := range []http.Rule{{Paths: cel.Paths}, {Paths: cel.Paths, Schema: "{"}, {Paths: cel.Paths, CEL: "new.("}, {Paths: []string{"c"}, CEL: "true"}} {
+		if got, err := (Rules{}).Try(ctx, c, &wrong); err == nil {
+			t.Errorf("%+v: %+v", wrong, got)
+		}
+	}
+	write := func() error {
+		_, err := c.Set(ctx, "/c/bad", []byte(`{"n": 8}`), sdk.AnyVersion)
+		return err
+	}
+	if err := errors.Join(Rules{}.Install(ctx, c, schema), write()); err != nil {
+		t.Fatalf("in the mode audit: %v", err)
+	}
+	if err := (Rules{}).Install(ctx, c, cel); !errors.Is(err, sdk.CodeNodeExists) {
+		t.Errorf("a second rule with the name: %v", err)
+	}
+	if err := errors.Join(Rules{}.SetMode(ctx, c, "r", "enforce"), Rules{}.Rewrite(ctx, c, cel)); err != nil {
+		t.Fatal(err)
+	}
+	if err := write(); err == nil || !strings.Contains(err.Error(), "too many") {
+		t.Errorf("a rewritten rule stays enforced: %v", err)
+	}
+	if err := (Rules{}).SetMode(ctx, c, "../r", "off"); err == nil || !strings.HasPrefix(err.Error(), "name: ") {
+		t.Errorf("a path as the name: %v", err)
+	}
+}

@@ -1,0 +1,71 @@
+package metrics
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
+
+	"github.com/grove-coordination/grove/cmd/internal/doctor"
+	"github.com/grove-coordination/grove/core"
+)
+
+var (
+	buildMetric       = prometheus.NewDesc("grove_build_info", "Always 1; the label has the release of this server.", []string{"version"}, nil)
+	certificateMetric = prometheus.NewDesc("grove_certificate_expiry_timestamp_seconds",
+		"Unix time at which the next certificate of a setting ends.", []string{"setting"}, nil)
+	diskFreeMetric = prometheus.NewDesc("grove_disk_free_bytes", "Free space on the disk of the data folder.", nil, nil)
+	diskMinMetric  = prometheus.NewDesc("grove_disk_min_free_bytes", "Free space below which the cluster accepts only deletes.", nil, nil)
+	backupMetric   = prometheus.NewDesc("grove_last_backup_timestamp_seconds",
+		"Unix time of the last backup from any member; 0: none is known.", nil, nil)
+)
+
+// vitalsCollector reads the version, and the values that announce a foreseeable failure, at each scrape.
+type vitalsCollector struct {
+	node         *core.Node
+	version      string
+	certificates func() []doctor.Certificate
+}
+
+// ObserveVitals registers the metrics of the version, the certificates, the disk and the last backup. It must be called
+// only once.
+func (m *Metrics) ObserveVitals(node *core.Node, version string, certificates func() []doctor.Certificate) {
+	m.Registry.MustRegister(vitalsCollector{node, version, certificates})
+}
+
+// Describe implements prometheus.Collector.
+func (vitalsCollector) Describe(out chan<- *prometheus.Desc) {
+	for _, desc := range []*prometheus.Desc{buildMetric, certificateMetric, diskFreeMetric, diskMinMetric, backupMetric} {
+		out <- desc
+	}
+}
+
+// Collect implements prometheus.Collector.
+func (c vitalsCollector) Collect(out chan<- prometheus.Metric) {
+	set := func(desc *prometheus.Desc, value float64, labels ...string) {
+		out <- prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, value, labels...)
+	}
+	set(buildMetric, 1, c.version)
+	for _, certificate := range c.certificates() {
+		set(certificateMetric, float64(certificate.NotAfter.Unix()), certificate.Setting)
+	}
+	v := c.node.Vitals()
+	if v.DiskKnown {
+		set(diskFreeMetric, float64(v.DiskFree))
+	}
+	set(diskMinMetric, float64(v.DiskMinFree))
+	set(backupMetric, float64(max(v.LastBackup.Unix(), 0)))
+}
+
+// FileUsage returns the open files of the process as a fraction of their limit, or 0 if the system does not tell.
+func FileUsage() float64 {
+	registry := prometheus.NewRegistry()
+	registry.MustRegister(collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	families, _ := registry.Gather() // what cannot be read is missing
+	values := make(map[string]float64)
+	for _, family := range families {
+		values[family.GetName()] = family.GetMetric()[0].GetGauge().GetValue()
+	}
+	if limit := values["process_max_fds"]; limit > 0 {
+		return values["process_open_fds"] / limit
+	}
+	return 0
+}

@@ -1,0 +1,172 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"strings"
+
+	"github.com/grove-coordination/grove/adapters/nats"
+	"github.com/grove-coordination/grove/cmd/internal/audit"
+	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/cmd/internal/config/parse"
+	"github.com/grove-coordination/grove/cmd/internal/doctor"
+	"github.com/grove-coordination/grove/cmd/internal/server/credentials"
+	"github.com/grove-coordination/grove/cmd/internal/server/metrics"
+	"github.com/grove-coordination/grove/plugins"
+)
+
+// reloader reads the configuration again at each SIGHUP, and applies all of the changes that need no restart, or none. Only
+// the goroutine of run uses it.
+type reloader struct {
+	running config.Config // the settings that are in force
+	load    func() (config.Config, error)
+
+	log         *slog.Logger
+	level       *slog.LevelVar
+	metrics     *metrics.Reloads
+	credentials *credentials.Store
+	checkup     *checkup
+	frontends   *frontends
+	audit       *audit.Log // nil for none
+
+	supervisor *plugins.Supervisor
+	specsOf    func(*config.Config) ([]plugins.Spec, error) // the plugins with the frontends of a configuration
+	relay      *nats.Relay
+}
+
+// change holds a new configuration, and everything that was read and checked for it.
+type change struct {
+	config      config.Config
+	needRestart []string
+	credentials *credentials.Set
+	specs       []plugins.Spec
+	nats        []byte // the settings of the NATS frontend; nil without an embedded server
+}
+
+// run reloads at each signal until ctx ends. A signal that came while the server was starting counts too.
+func (r *reloader) run(ctx context.Context, signals <-chan os.Signal) error {
+	select {
+	case <-r.supervisor.Started():
+	case <-ctx.Done():
+	}
+	for ctx.Err() == nil {
+		select {
+		case <-signals:
+			r.reload(ctx)
+		case <-ctx.Done():
+		}
+	}
+	return nil
+}
+
+// reload carries out one reload, and reports its outcome in the metrics and then in the log.
+func (r *reloader) reload(ctx context.Context) {
+	next, err := r.prepare()
+	if err == nil {
+		err = r.apply(ctx, next)
+	}
+	if err != nil {
+		r.reopenAuditLog()
+		r.metrics.Failed()
+		r.checkup.reporter.NoteReload(doctor.Reload{Failed: true})
+		r.log.Error("the reload has failed, and the old settings stay in force", "error", parse.OneLine(err))
+		return
+	}
+	r.metrics.Succeeded(len(next.needRestart))
+	r.checkup.reporter.NoteReload(doctor.Reload{NeedRestart: next.needRestart})
+	if len(next.needRestart) > 0 {
+		r.log.Warn("the configuration was reloaded, but some changed keys need a restart", "keys", strings.Join(next.needRestart, " "))
+		return
+	}
+	r.log.Info("the configuration was reloaded")
+}
+
+// prepare reads and checks the configuration and the files that it names. It changes nothing.
+func (r *reloader) prepare() (*change, error) {
+	loaded, err := r.load()
+	if err != nil {
+		return nil, err
+	}
+	next := new(change)
+	if next.config, next.needRestart, err = r.running.Reloaded(&loaded); err != nil {
+		return nil, err
+	}
+	if next.credentials, err = credentials.Read(&next.config, r.log); err != nil {
+		return nil, err
+	}
+	if next.specs, err = r.specsOf(&next.config); err != nil {
+		return nil, err
+	}
+	if !next.config.NATS.Embedded() {
+		return next, nil
+	}
+	spec, err := natsSpec(&next.config, r.relay, 0)
+	if err != nil {
+		return nil, err
+	}
+	if err := nats.New().Configure(spec.Settings); err != nil {
+		return nil, fmt.Errorf("nats: %w", err)
+	}
+	next.nats = spec.Settings
+	return next, nil
+}
+
+// apply puts a change in force. The steps that can fail come first.
+func (r *reloader) apply(ctx context.Context, next *change) error {
+	var auditFile *os.File
+	if r.audit != nil {
+		var err error
+		if auditFile, err = audit.OpenFile(next.config.Log.Audit); err != nil {
+			return fmt.Errorf("log.audit: %w", err)
+		}
+	}
+	if err := r.applyToPlugins(ctx, next); err != nil {
+		if auditFile != nil {
+			_ = auditFile.Close() // nothing was written
+		}
+		return err
+	}
+	if auditFile != nil {
+		r.audit.Switch(auditFile)
+	}
+	r.credentials.Replace(next.credentials)
+	r.checkup.certificates.Load(&next.config)
+	r.frontends.setUsers(next.credentials)
+	r.level.Set(levelOf(next.config.Log))
+	r.running = next.config
+	return nil
+}
+
+// applyToPlugins reloads the frontends, and the users of the embedded NATS server. After an error the old ones are in force.
+func (r *reloader) applyToPlugins(ctx context.Context, next *change) error {
+	old := r.supervisor.Specs()
+	switch _, err := r.supervisor.Reload(next.specs); {
+	case errors.Is(err, plugins.ErrInForce): // a frontend that was broken before must not keep a new password out
+		r.log.Warn("a frontend needs attention", "error", parse.OneLine(err))
+	case err != nil:
+		return fmt.Errorf("frontends: %w", err)
+	}
+	if next.nats == nil {
+		return nil
+	}
+	if err := r.supervisor.Reconfigure(ctx, natsName, next.nats); err != nil {
+		if _, undo := r.supervisor.Reload(old); undo != nil && !errors.Is(undo, plugins.ErrInForce) {
+			return fmt.Errorf("nats: %w; the old frontends could not be restored: %w", err, undo)
+		}
+		return fmt.Errorf("nats: %w", err)
+	}
+	return nil
+}
+
+// reopenAuditLog opens the audit log under its old name. Logrotate must get its new file even if the configuration is bad.
+func (r *reloader) reopenAuditLog() {
+	if r.audit == nil {
+		return
+	}
+	if file, err := audit.OpenFile(r.running.Log.Audit); err == nil { // otherwise the audit log reports it at its next line
+		r.audit.Switch(file)
+	}
+}

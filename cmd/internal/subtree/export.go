@@ -1,0 +1,122 @@
+package subtree
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// Export holds a subtree in the format of 'grove export'.
+type Export struct {
+	Ephemerals []string // nodes that are left out, because they belong to sessions or leases
+
+	root  string
+	nodes []exportedNode
+}
+
+// HiddenACLError is the path of a node whose ACL the server shows only in part.
+type HiddenACLError string
+
+// Error names the node.
+func (e HiddenACLError) Error() string {
+	return "the server hides a part of the ACL of " + string(e) + ", because you may not change it"
+}
+
+// Export reads a subtree, one node after the other. Of the root / it leaves out that node, /grove and /zookeeper.
+func (c *Cluster) Export(ctx context.Context, root string, withoutACL bool) (*Export, error) {
+	paths, err := cli.ListTree(ctx, c.client, root, sdk.GroveRoot, sdk.ZooKeeperRoot)
+	if err != nil {
+		return nil, err
+	}
+	if root == "/" {
+		paths = paths[1:]
+	}
+	live, err := cli.Parallel(ctx, paths, c.Get)
+	if err != nil {
+		return nil, err
+	}
+	if root != "/" && live[0] == nil {
+		return nil, fmt.Errorf("get %s: %w", root, sdk.CodeNoNode)
+	}
+	implied := impliedSequences(paths, live)
+	export := &Export{root: root}
+	for i, n := range live {
+		if n != nil && n.IsTransient() {
+			export.Ephemerals = append(export.Ephemerals, paths[i])
+		} else if n != nil {
+			node, err := exported(paths[i], n, withoutACL, implied[paths[i]])
+			if err != nil {
+				return nil, err
+			}
+			export.nodes, live[i] = append(export.nodes, node), nil
+		}
+	}
+	return export, nil
+}
+
+// Len returns the number of nodes in the file.
+func (e *Export) Len() int { return len(e.nodes) }
+
+// WriteYAML writes the file as YAML.
+func (e *Export) WriteYAML(out io.Writer) error { return writeYAMLNodes(out, e.nodes) }
+
+// WriteJSON writes the file as JSON.
+func (e *Export) WriteJSON(out io.Writer) error { return writeJSONNodes(out, e.nodes) }
+
+// MovedTo returns the nodes that an import of the file would read, with another path in place of the root.
+func (e *Export) MovedTo(root string) ([]Node, error) {
+	nodes := make([]Node, len(e.nodes))
+	for i, n := range e.nodes {
+		if below := strings.TrimPrefix(n.Path[len(e.root):], "/"); below == "" {
+			n.Path = root
+		} else {
+			n.Path = sdk.JoinPath(root, below)
+		}
+		var err error
+		if nodes[i], err = n.decode(); err != nil {
+			return nil, fmt.Errorf("%s: %w", n.Path, err)
+		}
+	}
+	return nodes, nil
+}
+
+// impliedSequences returns the counters that an import gives to the parents if the file has none.
+func impliedSequences(paths []string, live []*Live) map[string]int64 {
+	children, implied := make(map[string]int64), make(map[string]int64)
+	for i, n := range live {
+		if n != nil && !n.IsTransient() {
+			parent, _ := sdk.SplitPath(paths[i])
+			children[parent]++
+			implied[parent] = max(implied[parent], children[parent], SequenceAfter(paths[i]))
+		}
+	}
+	return implied
+}
+
+// exported converts a node for the file.
+func exported(path string, live *Live, withoutACL bool, impliedSequence int64) (exportedNode, error) {
+	n := exportedNode{Path: path, Container: live.Container}
+	if live.Lease == 0 { // otherwise the file needs the node only for its children
+		n.setData(live.Data)
+	}
+	if live.TTL > 0 {
+		n.TTL = (time.Duration(live.TTL) * time.Millisecond).String()
+	}
+	if live.Sequence != impliedSequence {
+		n.Sequence = new(min(live.Sequence, sdk.MaxSequence))
+	}
+	if withoutACL || slices.Equal(live.ACL, sdk.OpenACL()) {
+		return n, nil
+	}
+	if HidesHashes(live.ACL) {
+		return n, HiddenACLError(path)
+	}
+	n.ACL = cli.FormatACL(live.ACL)
+	return n, nil
+}

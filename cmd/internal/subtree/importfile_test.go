@@ -1,0 +1,78 @@
+package subtree
+
+import (
+	"bytes"
+	"io"
+	"strings"
+	"testing"
+)
+
+func TestImportErrorsNameTheLine(t *testing.T) {
+	for text, want := range map[string]string{
+		"":                                            "f: the file is empty",
+		"path: /a\n":                                  "f: line 1: the file must be a list of nodes",
+		"- path: /a\n- /b\n":                          "f: line 2: a node must have keys",
+		"- path: /a\n- [b]\n":                         "f: line 2: a node must have keys",
+		"- path: /a\n-\n":                             "f: line 2: a node must have keys",
+		"- path: /a\n- data: b\n":                     "f: line 2: the node has no path",
+		"- path: /a\n  value: 1\n":                    `f: line 2: a node has no key "value"`,
+		"- path: /a\n  data: {a: 1}\n":                "f: line 2: data must be a text",
+		"- path: /a\n  acl: world:anyone:r\n":         "f: line 2: acl must be a list of texts",
+		"- path: /a\n  data: a\n  data: b\n":          `f: line 3: mapping key "data" already defined`,
+		"- path: /a\n  sequence: many\n":              "f: line 2: sequence must be a whole number",
+		"- path: /a\n- path: /b\n  ttl: 5\n":          `f: line 2: ttl is "5"`,
+		"- path: /a\n---\n- path: /a\n":               "f: line 3: the node /a is in line 1 too",
+		"- path: /a\n- path: b\n":                     "f: line 2: ",
+		"- path: /a\n\tdata: b\n":                     "f: line 2: found a tab",
+		"- path: /a\n\n  data: a\x01\n":               "f: line 3: control characters",
+		"- path: /a\n\n  data: *x\n":                  "f: line 3: unknown anchor",
+		"- path: /a\n  sequence: 1.5\n":               "f: line 2: sequence must be a whole number",
+		"- path: a: b\n":                              "f: line 1: mapping values",
+		"\n{\"path\": \"/a\"}":                        "f: line 2: the file must be a list of nodes",
+		"[\n{\"path\":\"/a\"},\n7]":                   "f: line 3: a node must have keys",
+		"[{\"path\":\"/a\",\n\"data\":8080}]":         "f: line 2: data must be a text",
+		"[{\"path\":\"/a\",\n\"value\":1}]":           `f: line 2: a node has no key "value"`,
+		"[{\"path\":\"/a\",\n\"path\":\"/b\"}]":       "f: line 2: the node has the key path twice",
+		"[\n{\"path\":\"/a\",\"data_base64\":\"!\"}]": "f: line 2: data_base64: illegal base64",
+		"[\n{\"path\":\"/a\"},\n{\"path\":\"/b":       "f: line 3: no valid JSON",
+	} {
+		if _, err := parseExport("f", []byte(text), 0); err == nil || !strings.HasPrefix(err.Error(), want) {
+			t.Errorf("%q: %v, want %s", text, err, want)
+		}
+	}
+}
+
+// Files that people write, and those of release 0.2.0, give the data that they show.
+func TestImportReads(t *testing.T) {
+	for text, want := range map[string]string{
+		"- path: /a\n  data: |\n    \tindented\n    plain\n":             "\tindented\nplain\n",
+		"\ufeff- path: /a\r\n  data: |-\r\n    \ta\r\n    b\r\n":         "\ta\nb",
+		"- path: /a\n  data: |2\n\n    <a>\n":                            "\n<a>\n",
+		"- &first {path: /b, data: 010}\n- {<<: *first, path: /a}\n":     "010",
+		"---\n- path: /b\n---\n- path: /a\n  data: !!binary /w==\n---\n": "\xff",
+		`[{"Path": "/a", "Data": "a"}]`:                                  "a",
+	} {
+		if nodes, err := parseExport("f", []byte(text), 0); err != nil || string(nodes[len(nodes)-1].Data) != want {
+			t.Errorf("%q: %+v, %v", text, nodes, err)
+		}
+	}
+}
+
+func FuzzExportedDataComesBack(f *testing.F) {
+	for _, data := range []string{"", "\ta\nb\n", "\n", "\n a\nb", "a\n\n", "no", "~", "<<", "\xff", "a\n  data: |\n    \tb", "a \nb", "2001-01-01"} {
+		f.Add([]byte(data))
+	}
+	f.Fuzz(func(t *testing.T, data []byte) {
+		n := exportedNode{Path: "/a"}
+		n.setData(append([]byte{}, data...))
+		for _, write := range []func(io.Writer, []exportedNode) error{writeYAMLNodes, writeJSONNodes} {
+			var file bytes.Buffer
+			if err := write(&file, []exportedNode{n, {Path: "/b"}}); err != nil {
+				t.Fatal(err)
+			}
+			if nodes, err := parseExport("f", file.Bytes(), 0); err != nil || nodes[0].Data == nil || !bytes.Equal(nodes[0].Data, data) {
+				t.Errorf("%q gives %+v, %v", &file, nodes, err)
+			}
+		}
+	})
+}

@@ -1,0 +1,154 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/grove-coordination/grove/core/internal/question"
+	"github.com/grove-coordination/grove/core/replica/disk"
+)
+
+const (
+	lastFile      = "last-backup"    // in the data folder; it has one line with a time in the format of RFC 3339
+	shareInterval = 15 * time.Second // between two exchanges with the other members
+	maxAhead      = 5 * time.Minute  // a time further in the future comes from a wrong clock, and would hide missing backups
+)
+
+// LastConfig connects a Last to its server.
+type LastConfig struct {
+	ID      string // of the server
+	Dir     string // its data folder
+	Peers   question.Transport
+	Members func() []string // returns the IDs of all members
+	Logger  *slog.Logger
+}
+
+// Last remembers when a client last stored a backup of the cluster, whichever member served it. The members exchange that
+// time outside the log, so a backup changes no replicated state and works at every feature level. Each member keeps the
+// newest time in a file. Many goroutines may use a Last at once.
+type Last struct {
+	cfg     LastConfig
+	changed chan struct{} // wakes Run
+
+	mu sync.Mutex // guards at
+	at time.Time
+
+	writing sync.Mutex // guards written and the file
+	written time.Time
+}
+
+// NewLast returns a Last that knows no backup.
+func NewLast(cfg LastConfig) *Last { return &Last{cfg: cfg, changed: make(chan struct{}, 1)} }
+
+// Load reads the time that an earlier run has written. It only logs a failure, because the server works without that time.
+func (l *Last) Load() {
+	text, err := os.ReadFile(filepath.Join(l.cfg.Dir, lastFile))
+	if err == nil {
+		l.written, err = time.Parse(time.RFC3339, strings.TrimSpace(string(text)))
+		l.advance(l.written)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		l.cfg.Logger.Warn("cannot read the time of the last backup", "file", lastFile, "error", err)
+	}
+}
+
+// Time returns the time of the last backup, or the zero time if none is known.
+func (l *Last) Time() time.Time {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if isAhead(l.at) { // the clock was set back
+		l.at = time.Time{}
+	}
+	return l.at
+}
+
+// Record notes that a client has stored a backup now. Run tells the other members.
+func (l *Last) Record() {
+	l.advance(time.Now().UTC().Truncate(time.Second))
+	l.write()
+	select {
+	case l.changed <- struct{}{}:
+	default:
+	}
+}
+
+// Answer takes the time that another member knows, and returns the newest one.
+func (l *Last) Answer(body []byte) string {
+	l.learn(string(body))
+	return l.Time().Format(time.RFC3339)
+}
+
+// Run exchanges the time with the other members until ctx ends: at the start, after a backup, and at intervals for members
+// that were away. While it knows no backup it sends nothing.
+func (l *Last) Run(ctx context.Context) {
+	tick := time.NewTicker(shareInterval)
+	defer tick.Stop()
+	for {
+		if at := l.Time(); !at.IsZero() {
+			l.share(ctx, at)
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		case <-l.changed:
+		}
+	}
+}
+
+func (l *Last) share(ctx context.Context, at time.Time) {
+	var asking sync.WaitGroup
+	defer asking.Wait()
+	for _, id := range l.cfg.Members() {
+		if id == l.cfg.ID {
+			continue
+		}
+		asking.Go(func() {
+			if answer, err := question.Ask(ctx, l.cfg.Peers, id, question.LastBackup, []byte(at.Format(time.RFC3339))); err == nil {
+				l.learn(answer)
+			}
+		})
+	}
+}
+
+// learn takes a time from another member. It ignores other text, such as the empty answer of an earlier release.
+func (l *Last) learn(text string) {
+	if at, err := time.Parse(time.RFC3339, text); err == nil && l.advance(at) {
+		l.write()
+	}
+}
+
+// advance takes a time if it is the newest one, and reports whether it was.
+func (l *Last) advance(at time.Time) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if isAhead(at) || !at.After(l.at) && !isAhead(l.at) {
+		return false
+	}
+	l.at = at
+	return true
+}
+
+func isAhead(at time.Time) bool { return time.Until(at) > maxAhead }
+
+// write brings the file up to date.
+func (l *Last) write() {
+	l.writing.Lock()
+	defer l.writing.Unlock()
+	at := l.Time()
+	if at.Equal(l.written) {
+		return
+	}
+	if err := disk.WriteFile(filepath.Join(l.cfg.Dir, lastFile), at.Format(time.RFC3339)+"\n"); err != nil {
+		l.cfg.Logger.Warn("cannot write the time of the last backup", "error", err)
+		return
+	}
+	l.written = at
+}

@@ -1,0 +1,40 @@
+package core
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/store"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// Vitals holds what a node knows about its disk and about the backups of its cluster.
+type Vitals struct {
+	DiskKnown   bool      // the node could measure its disk
+	DiskFree    uint64    // in bytes, measured some seconds ago
+	DiskMinFree uint64    // Config.MinFree
+	LastBackup  time.Time // when a client last stored a backup from any member; zero if none is known
+}
+
+// Vitals returns the present values.
+func (n *Node) Vitals() Vitals {
+	log := n.log.Status()
+	return Vitals{
+		DiskKnown: log.FreeBytes > 0 || log.LowSpace, DiskFree: log.FreeBytes, DiskMinFree: n.cfg.MinFree, LastBackup: n.lastBackup.Time(),
+	}
+}
+
+// VitalsOf returns the result of Config.Vitals on another member. A member of release 0.2.0 or before answers nothing.
+func (n *Node) VitalsOf(ctx context.Context, member string) ([]byte, error) {
+	return n.log.Vitals(ctx, member)
+}
+
+// ACL returns the ACL of a path in this node's tree, or nil if the path does not exist. It checks no permission.
+func (n *Node) ACL(path string) []sdk.ACL {
+	return store.Get(n.store, func(s *fsm.State) []sdk.ACL {
+		_, acl, _, _ := s.Tree.Get(path)
+		return slices.Clone(acl)
+	})
+}
