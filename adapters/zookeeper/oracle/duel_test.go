@@ -114,7 +114,7 @@ func (d *duel) play(at step) {
 		d.steal(at.session)
 	case sayBye:
 		d.idle(step{}, all...) // what comes of the end is compared by itself
-	case misspeak:
+	default:
 		if at.ends { // a server that closes the connection may drop the events that it has not sent yet
 			d.idle(at, at.session)
 		}
