@@ -30,7 +30,7 @@ func (f *feedReaders) wake() { f.grown.signal() }
 type feedReader struct {
 	all    *feedReaders
 	filter feed.Filter
-	plain  bool           // the feed has details, and the reader has not asked for them
+	plain  bool           // the reader has not asked for details
 	last   int64          // zxid of the last transaction it has passed
 	who    []sdk.Identity // it shows only what these may read; nil: everything
 
@@ -53,7 +53,7 @@ func (n *Node) follow(who []sdk.Identity, want sdk.Following) (sdk.Feed, error) 
 	if err != nil {
 		return nil, fmt.Errorf("follow: %w", err)
 	}
-	r := &feedReader{all: n.feeds, who: who, filter: filter, last: want.From, linger: linger{base: want.Linger}, plain: n.cfg.Feed.Details && !want.Details}
+	r := &feedReader{all: n.feeds, who: who, filter: filter, last: want.From, linger: linger{base: want.Linger}, plain: !want.Details}
 	if want.Backpressure {
 		r.pressure = n.backpressure.Add(want)
 	}

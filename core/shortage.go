@@ -56,7 +56,8 @@ func (s shortage) warnings(log replica.Status) []string {
 func grows(op *sdk.Op) bool {
 	switch op.Kind {
 	case sdk.OpDelete, sdk.OpSync, sdk.OpCloseSession, sdk.OpCheck,
-		sdk.OpDeleteTree, sdk.OpCheckZxid, sdk.OpCheckAbsent, sdk.OpCheckBelow, sdk.OpRenewLease, sdk.OpRevokeLease:
+		sdk.OpDeleteTree, sdk.OpCheckZxid, sdk.OpCheckAbsent, sdk.OpCheckBelow, sdk.OpRenewLease, sdk.OpRevokeLease,
+		sdk.OpCheckRevision:
 		return false
 	case sdk.OpMulti:
 		return slices.ContainsFunc(op.Ops, func(sub sdk.Op) bool { return grows(&sub) })

@@ -152,7 +152,7 @@ func (s *subtree) keep(nodes []tree.Node, dst []sdk.Change) (kept int) {
 		}
 		dst[kept] = sdk.Change{
 			Kind: sdk.Created, Path: node.Path, Data: node.Data, Version: node.Stat.Version, Owner: node.Stat.EphemeralOwner,
-			Private: fsm.IsPrivate(node.ACL),
+			Private: fsm.IsPrivate(node.ACL), Counted: node.Counted,
 		}
 		kept++
 	}

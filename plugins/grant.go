@@ -97,13 +97,14 @@ func (g Grant) op(op *sdk.Op) sdk.Code {
 	case sdk.OpPing, sdk.OpCloseSession, sdk.OpAuth, sdk.OpWhoAmI:
 		return sdk.OK // it concerns the client's own session, and a credential speaks for itself
 	case sdk.OpExists, sdk.OpGetData, sdk.OpGetACL, sdk.OpGetChildren, sdk.OpGetChildren2, sdk.OpSync, sdk.OpCheck,
-		sdk.OpCheckWatches, sdk.OpRemoveWatches, sdk.OpGetEphemerals, sdk.OpGetNode, sdk.OpCheckZxid, sdk.OpCheckAbsent:
+		sdk.OpCheckWatches, sdk.OpRemoveWatches, sdk.OpGetEphemerals, sdk.OpGetNode, sdk.OpCheckZxid, sdk.OpCheckAbsent,
+		sdk.OpCheckRevision:
 		return allow(g.read, op.Path)
 	case sdk.OpListChildren, sdk.OpCheckBelow:
 		return allowBelow(g.read, op.Path)
 	case sdk.OpPut:
 		return allow(g.write, written(op)) // and its missing parents, which get no data
-	case sdk.OpRaiseSequence, sdk.OpDeleteTree:
+	case sdk.OpRaiseSequence, sdk.OpDeleteTree, sdk.OpCountRevisions, sdk.OpSetRevision:
 		return allowBelow(g.write, op.Path)
 	case sdk.OpGrantLease, sdk.OpRenewLease, sdk.OpRevokeLease, sdk.OpGetLease:
 		return granted(g.mayLease())

@@ -39,6 +39,10 @@ type Change struct {
 	// Previous has the data that a changed or deleted node had before. It is nil if that is unknown; see Following.Details.
 	// Private applies to it too.
 	Previous *Previous
+
+	// Counted has the revisions of a value in a counted subtree, or of its root. It is nil for other nodes and for the change
+	// of an ACL.
+	Counted *Counted
 }
 
 // Previous holds the data that a change has replaced or deleted. It must not be modified.

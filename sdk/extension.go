@@ -63,7 +63,7 @@ const (
 )
 
 // IsExtension reports whether only Grove has the operation.
-func (k OpKind) IsExtension() bool { return k >= OpGetNode && k <= OpGetLease }
+func (k OpKind) IsExtension() bool { return k >= OpGetNode && k <= OpSetRevision }
 
 // HasIgnoredFields reports whether a put or a deleteTree has a Version or a TTL. It would have no effect, so a server
 // answers CodeBadArguments. Use a check in a multi, or a lease.
@@ -98,5 +98,6 @@ type Attributes struct {
 	Sequence  int64 // the number of the next sequential child; every child that is created counts
 	TTL       int64 // the time to live in milliseconds; 0 for none
 	Lease     int64 // to which the node is attached; 0 for none
+	Revision  int64 // the counter, if the node is the root of a counted subtree; otherwise 0
 	Container bool
 }

@@ -31,7 +31,8 @@ type Following struct {
 	Kinds []ChangeKind // none: every kind
 
 	// Details asks for Transaction.Writer and Change.Previous. A server knows them only with the key feed.details, and only
-	// for transactions that it has applied itself: not for those that it has loaded from a snapshot.
+	// for transactions that it has applied itself: not for those that it has loaded from a snapshot. It always
+	// knows the previous values of a counted subtree, up to 8 MiB of them in one transaction.
 	Details bool
 
 	// Linger makes Feed.Next collect changes: after it has returned all that there was, it returns no more for this long.

@@ -37,7 +37,7 @@ const (
 	OpError                OpKind = -1 // only as the kind of a failed result in a multi
 )
 
-// OpPut and the other operations that only Grove has are in extension.go.
+// OpPut and the other operations that only Grove has are in extension.go and revision.go.
 
 var opNames = map[OpKind]string{
 	OpCreate: "create", OpDelete: "delete", OpExists: "exists", OpGetData: "getData", OpSetData: "setData",
@@ -50,6 +50,7 @@ var opNames = map[OpKind]string{
 	OpGetNode: "getNode", OpRaiseSequence: "raiseSequence", OpPut: "put", OpDeleteTree: "deleteTree",
 	OpListChildren: "listChildren", OpCheckZxid: "checkZxid", OpCheckAbsent: "checkAbsent", OpCheckBelow: "checkBelow",
 	OpGrantLease: "grantLease", OpRenewLease: "renewLease", OpRevokeLease: "revokeLease", OpGetLease: "getLease",
+	OpCountRevisions: "countRevisions", OpCheckRevision: "checkRevision", OpSetRevision: "setRevision",
 }
 
 // String is ZooKeeper's name of the operation, or "" for one Grove does not know.
@@ -60,7 +61,7 @@ func (k OpKind) String() string { return opNames[k] }
 func (k OpKind) Writes() bool {
 	switch k {
 	case OpCreate, OpCreate2, OpCreateContainer, OpCreateTTL, OpDelete, OpSetData, OpSetACL, OpMulti, OpReconfig, OpSync, OpCloseSession,
-		OpPut, OpDeleteTree, OpGrantLease, OpRenewLease, OpRevokeLease:
+		OpPut, OpDeleteTree, OpGrantLease, OpRenewLease, OpRevokeLease, OpCountRevisions:
 		return true
 	}
 	return false
@@ -70,7 +71,7 @@ func (k OpKind) Writes() bool {
 func (k OpKind) InMulti() bool {
 	switch k {
 	case OpCreate, OpCreate2, OpCreateContainer, OpCreateTTL, OpDelete, OpSetData, OpCheck,
-		OpRaiseSequence, OpPut, OpDeleteTree, OpCheckZxid, OpCheckAbsent, OpCheckBelow:
+		OpRaiseSequence, OpPut, OpDeleteTree, OpCheckZxid, OpCheckAbsent, OpCheckBelow, OpCheckRevision, OpSetRevision:
 		return true
 	}
 	return false
@@ -155,6 +156,8 @@ type Op struct {
 	After    string     // listChildren
 	Limit    int32      // listChildren
 	Parents  CreateMode // put
+
+	Revisions Revisions // checkRevision, setRevision
 }
 
 // Reshape is a change of the cluster's members, in the words of ZooKeeper's reconfig: "server.ID=..." lines of those

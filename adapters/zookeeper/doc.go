@@ -50,6 +50,6 @@
 //
 //   - internal/stats counts what connections do, and internal/monitor reports it: four-letter words, AdminServer and Top.
 //   - internal/cookie packs the xid and the arrival time of a request into the number that comes back with the reply.
-//   - internal/certfile reloads the server's certificate, and internal/x500 formats the name in a client's certificate.
+//   - internal/x500 formats the name in a client's certificate.
 //   - sasl and kerberos check logins.
 package zookeeper

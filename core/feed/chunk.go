@@ -46,7 +46,7 @@ func (c *chunk) put(i int, t sdk.Transaction) {
 		only := &t.Changes[0]
 		h.owner, h.version, h.kind, h.private = only.Owner, only.Version, only.Kind, only.Private
 		c.paths, c.data[i] = append(c.paths, only.Path...), only.Data
-		known.previous = only.Previous
+		known.previous, known.counted = only.Previous, only.Counted
 	} else {
 		if c.lists == nil {
 			c.lists = new([chunkSize][]sdk.Change)
@@ -80,7 +80,7 @@ func (c *chunk) get(i int, room []sdk.Change) sdk.Transaction {
 	only := &room[0]
 	only.Path, only.Data = unsafe.String(unsafe.SliceData(path), len(path)), c.data[i]
 	only.Kind, only.Version, only.Owner, only.Private = h.kind, h.version, h.owner, h.private
-	only.Previous = known.previous
+	only.Previous, only.Counted = known.previous, known.counted
 	return sdk.Transaction{Zxid: h.zxid, Time: h.time, Session: h.session, Changes: room[:1:1], Writer: known.writer}
 }
 

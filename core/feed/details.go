@@ -6,10 +6,11 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// details holds what a chunk keeps of a transaction only with Limits.Details.
+// details holds what a chunk keeps of a transaction only with Limits.Details, or in a counted subtree.
 type details struct {
 	writer   *sdk.Writer
 	previous *sdk.Previous // of a packed change
+	counted  *sdk.Counted  // of a packed change
 }
 
 // The bytes counted for details beside their texts and data.
@@ -17,6 +18,7 @@ const (
 	writerOverhead   = 80
 	userOverhead     = 24
 	previousOverhead = 32
+	countedCost      = 96
 )
 
 // writerCost returns the bytes that a writer, which may be nil, adds to a window.

@@ -14,7 +14,8 @@
 //
 // With [Limits.Details], transactions also have their writer and the previous data of their nodes. These details stay on
 // one server: they are not saved, so the transactions of a loaded window have none, and take fewer bytes. Two servers with
-// details may therefore keep different numbers of transactions.
+// details may therefore keep different numbers of transactions. The previous values of counted subtrees are always kept,
+// and saved.
 //
 // The package has no goroutine, clock or lock, and no I/O except in Save and Load. Append needs the write lock of the node's
 // state. All other methods only read, and may run concurrently.
@@ -48,6 +49,11 @@
 //	17   4  length of the data, d, or -1 for null data
 //	21   p  path
 //	21+p d  data
+//	revisions, only after a change in a counted subtree, from feature level 3 on; its kind has 64 added
+//	 0   8  revision of the subtree
+//	 8  64  created, modified, writes and lease, before the change and after it
+//	72   4  length of the previous value, v, or -1 if there was none or it is unknown
+//	76   v  previous value
 //	trailer
 //	 0   4  CRC-32C of everything before it
 //

@@ -34,6 +34,9 @@ func cost(t sdk.Transaction) int64 {
 	for i := range t.Changes {
 		c := &t.Changes[i]
 		n += changeCost + int64(len(c.Path)) + int64(len(c.Data)) + previousCost(c.Previous)
+		if c.Counted != nil {
+			n += countedCost
+		}
 	}
 	return n
 }

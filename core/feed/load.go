@@ -101,13 +101,13 @@ func (d *decoder) transaction(w *Window) {
 
 func (d *decoder) change() sdk.Change {
 	b := d.take(changeSize)
-	kind := b[0]
+	kind, isCounted := b[0]&^counted, b[0]&counted != 0
 	if d.marks {
 		kind &^= private
 	}
 	c := sdk.Change{
 		Kind:    sdk.ChangeKind(kind),
-		Private: kind != b[0],
+		Private: d.marks && b[0]&private != 0,
 		Version: int32(binary.BigEndian.Uint32(b[1:])),
 		Owner:   int64(binary.BigEndian.Uint64(b[5:])),
 	}
@@ -125,6 +125,9 @@ func (d *decoder) change() sdk.Change {
 	c.Path = string(d.blob(int(path)))
 	if data >= 0 {
 		c.Data = d.blob(int(data))
+	}
+	if isCounted {
+		d.counted(&c)
 	}
 	return c
 }

@@ -21,6 +21,7 @@ const (
 	trailerSize     = 4
 
 	private = 1 << 7 // in the byte of the kind
+	counted = 1 << 6 // likewise
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -88,15 +89,25 @@ func appendChange(dst []byte, c *sdk.Change, marks bool) []byte {
 	if marks && c.Private {
 		kind |= private
 	}
-	length := int32(-1)
-	if c.Data != nil {
-		length = int32(len(c.Data))
+	if c.Counted != nil {
+		kind |= counted
 	}
 	dst = append(dst, kind)
 	dst = binary.BigEndian.AppendUint32(dst, uint32(c.Version))
 	dst = binary.BigEndian.AppendUint64(dst, uint64(c.Owner))
 	dst = binary.BigEndian.AppendUint32(dst, uint32(len(c.Path)))
-	dst = binary.BigEndian.AppendUint32(dst, uint32(length))
-	dst = append(dst, c.Path...)
-	return append(dst, c.Data...)
+	dst = binary.BigEndian.AppendUint32(dst, uint32(dataLength(c.Data)))
+	dst = append(append(dst, c.Path...), c.Data...)
+	if c.Counted != nil {
+		dst = appendCounted(dst, c)
+	}
+	return dst
+}
+
+// dataLength returns the length of data, or -1 for nil.
+func dataLength(data []byte) int32 {
+	if data == nil {
+		return -1
+	}
+	return int32(len(data))
 }

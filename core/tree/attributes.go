@@ -5,7 +5,11 @@ import "github.com/grove-coordination/grove/sdk"
 // attributes returns what the Stat of a node does not show.
 func (t *Tree) attributes(at number) *sdk.Attributes {
 	l, leased := t.leases.of(at)
-	return &sdk.Attributes{Sequence: t.creations(t.nodes.at(at)), TTL: l.ttl, Lease: t.holders.of(at), Container: leased && l.ttl == 0}
+	a := &sdk.Attributes{Sequence: t.creations(t.nodes.at(at)), TTL: l.ttl, Lease: t.holders.of(at), Container: leased && l.ttl == 0}
+	if entry := t.counters.of(at); entry.Writes == 0 {
+		a.Revision = entry.Modified
+	}
+	return a
 }
 
 // raiseSequence raises the counter of a node, as if children had been created and deleted. It moves no stamp, and fires no

@@ -39,7 +39,8 @@ func (w *write) remove(path string, at number) {
 	t, n := w.tree, w.tree.nodes.at(at)
 	l, leased := t.leases.of(at)
 	family := t.household(t.nodes.at(n.parent))
-	w.note(undo{kind: sdk.Deleted, path: path, node: at, lease: l, leased: leased, holder: t.holders.of(at), pzxid: family.pzxid})
+	holder := t.holders.of(at)
+	w.note(undo{kind: sdk.Deleted, path: path, node: at, lease: l, leased: leased, holder: holder, pzxid: family.pzxid})
 	t.unlink(at, path)
 	if !w.keep {
 		t.limbo = append(t.limbo, at)
@@ -47,6 +48,7 @@ func (w *write) remove(path string, at number) {
 	family.pzxid = w.at.Zxid
 	last := t.held(n)
 	w.tell(sdk.Change{Kind: sdk.Deleted, Path: path, Version: last.Number}, n, last)
+	w.track(at, holder)
 }
 
 // reserved reports whether the node belongs to the tree itself and can never be deleted.

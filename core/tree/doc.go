@@ -56,6 +56,11 @@
 // says which nodes are attached to it (holder.go). Elsewhere in this package, a lease is what makes a node a container or
 // gives it a time to live.
 //
+// # Counted subtrees
+//
+// The table of counters holds the revisions of each counted subtree (counter.go); see sdk.OpCountRevisions. A transaction
+// notes its effects there, and gives out the revisions when it has succeeded (tally.go).
+//
 // # Quotas
 //
 // Quotas are stored below /zookeeper/quota, in ZooKeeper's format. A write that would exceed a hard limit fails, unless the

@@ -30,6 +30,12 @@ func (d *decoder) entry(r *entry) {
 			d.fail("node %q cannot be attached to the lease %d", r.name, r.holder)
 		}
 	}
+	if v[9] == countedMark {
+		r.revisions = sdk.Revisions{Created: int64(d.uvarint()), Modified: int64(d.uvarint()), Writes: int64(d.uvarint())}
+		if v[9] = d.uvarint(); r.revisions.Modified <= 0 || min(r.revisions.Created, r.revisions.Writes) < 0 {
+			d.fail("node %q cannot have the revisions %v", r.name, r.revisions)
+		}
+	}
 	r.lease = int64(v[9])
 	if r.creations < 0 {
 		d.fail("node %q has the negative counter %d", r.name, r.creations)

@@ -76,12 +76,14 @@ func leaseOf(op *sdk.Op) (l lease, ok bool) {
 
 // ended reports whether the node should go: it has no children, and it is a container that once had some, or its time to
 // live has passed since it was last written. A child that comes or goes does not count as writing.
-func (t *Tree) ended(l lease, n *node, now int64) bool {
+// A container that has a value of a counted subtree stays.
+func (t *Tree) ended(l lease, at number, now int64) bool {
+	n := t.nodes.at(at)
 	if t.children(n) > 0 {
 		return false
 	}
 	if l.ttl == 0 {
-		return t.creations(n) > 0
+		return t.creations(n) > 0 && t.counters.of(at).Writes == 0
 	}
 	written := t.held(n)
 	return now-t.calendar.Steady(written.Zxid, written.Time) > l.ttl
@@ -132,7 +134,7 @@ func (t *Tree) Due(s Sweeping, from, limit int) (paths []string, next int) {
 		if l.node == 0 || l.ttl == 0 && !s.Containers {
 			continue
 		}
-		if n := t.nodes.at(l.node); t.ended(l.lease, n, s.Now) && (n.parent != leases || s.Led >= min(l.ttl, leaseGrace)) {
+		if n := t.nodes.at(l.node); t.ended(l.lease, l.node, s.Now) && (n.parent != leases || s.Led >= min(l.ttl, leaseGrace)) {
 			paths = append(paths, t.path(l.node))
 			text += len(paths[len(paths)-1])
 		}
@@ -158,7 +160,7 @@ func (t *Tree) SweepWithLeases(at Stamp, path string, dst []Effect) ([]Effect, b
 func (t *Tree) sweep(at Stamp, path string, dst []Effect, leases bool) ([]Effect, bool) {
 	n := t.find(path)
 	l, ok := t.leases.of(n)
-	if !ok || !t.ended(l, t.nodes.at(n), t.calendar.Steady(at.Zxid, at.Time)) {
+	if !ok || !t.ended(l, n, t.calendar.Steady(at.Zxid, at.Time)) {
 		return dst, false
 	}
 	w := write{tree: t, at: at, effects: dst, told: len(dst)}

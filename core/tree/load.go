@@ -106,12 +106,13 @@ type entry struct {
 	creations int64
 	lease     int64
 	holder    int64
+	revisions sdk.Revisions
 }
 
 func (d *decoder) root() {
 	var r entry
 	d.entry(&r)
-	if d.err == nil && (r.name != "" || r.session != 0 || r.lease != 0 || r.holder != 0) {
+	if d.err == nil && (r.name != "" || r.session != 0 || r.lease != 0 || r.holder != 0 || r.revisions.Modified != 0) {
 		d.fail("the root has the name %q, the session %#x and the TTL %d", r.name, r.session, r.lease)
 	}
 	if d.err != nil {
@@ -141,12 +142,28 @@ func (d *decoder) child() {
 		d.tree.leases.give(at, lease{ttl: r.lease - 1}, r.session != 0)
 	}
 	d.tree.hold(at, r.holder)
+	if r.revisions.Modified != 0 {
+		d.count(at, r.revisions)
+	}
 	if bytes.HasPrefix(d.path, []byte(quotaPath)) {
 		if governed, ok := quotaNode(string(d.path)); ok && r.name == limitsName {
 			d.tree.quotas[governed] = parseQuota(r.data)
 		}
 	}
 	d.push(at, r.children)
+}
+
+// count stores the revisions of the node at hand, which is a value of a counted subtree or its root.
+func (d *decoder) count(at number, entry sdk.Revisions) {
+	c := &d.tree.counters
+	switch inside := c.rootOf(lent(d.path)) != 0; {
+	case inside && entry.Writes > 0:
+		c.set(at, entry)
+	case !inside && entry == sdk.Revisions{Modified: entry.Modified} && len(c.roots) < sdk.MaxCountedSubtrees:
+		c.add(lent(d.path), at, entry.Modified)
+	default:
+		d.fail("the node %q cannot have the revisions %v", d.path, entry)
+	}
 }
 
 // make takes a node into the tree, but for its place there.

@@ -121,5 +121,5 @@ func (w *write) rollBack() {
 	}
 	t.bury(len(w.journal))
 	clear(w.effects[w.told:])
-	w.effects = w.effects[:w.told]
+	w.effects, w.tally = w.effects[:w.told], tally{}
 }

@@ -31,7 +31,8 @@ type view struct {
 	creations int64
 	pzxid     int64
 	children  int64
-	holder    int64 // the lease to which it is attached, or 0
+	holder    int64         // the lease to which it is attached, or 0
+	revisions sdk.Revisions // see counterTable
 }
 
 // view gathers what there is of a node.
@@ -42,7 +43,7 @@ func (t *Tree) view(at number) (v view) {
 	v.czxid, v.mzxid, v.ctime, v.mtime = n.czxid, n.czxid+r.zxids, n.ctime, n.ctime+r.millis
 	v.version, v.aversion, v.name, v.data = r.version, r.aversion, name, data
 	v.acl, v.owner, v.pzxid = t.acls.at(n.acl), t.owners.session(n.owner), n.czxid
-	v.holder = t.holders.of(at)
+	v.holder, v.revisions = t.holders.of(at), t.counters.of(at)
 	if n.family != 0 {
 		f := t.families.at(n.family)
 		v.creations, v.pzxid, v.children = f.creations, f.pzxid, f.children

@@ -153,10 +153,11 @@ func quotaNode(path string) (governed string, ok bool) {
 	return governed, name == limitsName || name == statsName
 }
 
-// settle makes limits, their setting and stats right after a transaction that has done all it does. So a transaction that
-// fails leaves no trace in them, and limits hold from the next one on.
+// settle updates the revisions, the limits, their setting and the stats after a transaction has done all it does. So a
+// transaction that fails leaves no trace in them, and limits hold from the next one on.
 func (w *write) settle() {
 	t, done := w.tree, w.effects[w.told:]
+	w.tally.settle(t, w.effects)
 	t.bury(buryAtOnce + 2*len(done))
 	if len(done) > 0 {
 		t.overSoft += w.passed

@@ -28,6 +28,7 @@ func (w *write) rewrite(at number, path string, data []byte, rev revision, old V
 	t.setData(at, data, rev.written(n, w.at, next(rev.version)))
 	v := t.view(at)
 	w.tell(sdk.Change{Kind: sdk.Changed, Path: path, Data: v.data, Version: v.version}, n, old)
+	w.track(at, v.holder)
 	return v.stat()
 }
 

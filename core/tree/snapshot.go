@@ -18,14 +18,19 @@ import (
 //	  acl        uvarint: number of a list given before, counted from 1; or 0, and a new list (acltable.go) follows
 //	  czxid, mzxid, pzxid, ctime, mtime, owner, creations, version, aversion   varint
 //	  holder     only of a node that is attached to a client's lease, from feature level 3 on: heldMark and the id as uvarints
+//	  revisions  only of a value of a counted subtree and of its root, from level 3 on: countedMark, then created, modified
+//	             and writes as uvarints; of the root 0, the counter and 0
 //	  lease      uvarint: 0 for none, 1 for a container, else time to live + 1; not in version 1
 //
 // A string is its length as uvarint, then its bytes. Equal trees have equal snapshots. Up to version 2 the data of the nodes
 // that every tree has was null, unless somebody had written it: Load makes it empty, as it is since.
 const snapshotVersion = 3
 
-// heldMark is above every time to live, so a reader can tell it from the lease that follows otherwise.
-const heldMark = maxTTL + 2
+// These marks are above every time to live, so a reader can tell them from the lease that follows otherwise.
+const (
+	heldMark    = maxTTL + 2
+	countedMark = maxTTL + 3
+)
 
 // ErrCorrupt is wrapped by the errors of Load that say that the input is not what Save wrote.
 var ErrCorrupt = errors.New("the tree in the snapshot is damaged, or has another format")
@@ -88,6 +93,11 @@ func (e *encoder) node(name string, at number) {
 	e.fields(name, &v)
 	if v.holder != 0 {
 		e.buf = binary.AppendUvarint(binary.AppendUvarint(e.buf, heldMark), uint64(v.holder))
+	}
+	if r := v.revisions; r.Modified != 0 {
+		for _, n := range [...]int64{countedMark, r.Created, r.Modified, r.Writes} {
+			e.buf = binary.AppendUvarint(e.buf, uint64(n))
+		}
 	}
 	e.lease(at)
 	e.enter(at, &v)

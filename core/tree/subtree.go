@@ -8,6 +8,8 @@ type Node struct {
 	Data []byte // nil and empty are different values
 	ACL  []sdk.ACL
 	Stat sdk.Stat
+
+	Counted *sdk.Counted // only of a value of a counted subtree, and of its root
 }
 
 // Walk goes through what an image has at a path and below it: each node before its children, children in ascending order
@@ -67,5 +69,5 @@ func (w *Walk) node(at number) Node {
 		path = string(w.path)
 	}
 	w.enter(at, &v)
-	return Node{Path: path, Data: v.data, ACL: v.acl.entries, Stat: v.stat()}
+	return Node{Path: path, Data: v.data, ACL: v.acl.entries, Stat: v.stat(), Counted: v.counted()}
 }

@@ -46,6 +46,7 @@ type Tree struct {
 	text     int64            // bytes of their paths
 	leases   leaseTable       // of containers and nodes with a time to live
 	holders  holderTable      // the nodes that are attached to the leases of clients
+	counters counterTable     // the revisions of counted subtrees
 	quotas   map[string]quota // by the path they are on: what the limits nodes say
 	lenient  bool             // hard limits are soft ones
 	calendar *Calendar        // for the ages of leases; nil: their times are steady

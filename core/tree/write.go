@@ -20,8 +20,10 @@ func (t *Tree) Write(at Stamp, who Actor, op *sdk.Op, dst []Effect) (sdk.Result,
 	switch op.Kind {
 	case sdk.OpMulti:
 		result, code = w.multi(op.Ops)
-	case sdk.OpCheck, sdk.OpRaiseSequence, sdk.OpCheckZxid, sdk.OpCheckAbsent, sdk.OpCheckBelow:
+	case sdk.OpCheck, sdk.OpRaiseSequence, sdk.OpCheckZxid, sdk.OpCheckAbsent, sdk.OpCheckBelow, sdk.OpCheckRevision, sdk.OpSetRevision:
 		code = sdk.CodeUnimplemented
+	case sdk.OpCountRevisions:
+		code = w.countRevisions(op)
 	case sdk.OpPut, sdk.OpDeleteTree:
 		result, code = w.compound(op)
 	case sdk.OpGrantLease:
@@ -48,6 +50,7 @@ type write struct {
 	inherits bool // the create at hand has the ACL of its parent, which needs no check
 	keep     bool // the journal is kept: this is a multi
 	journal  []undo
+	tally    tally
 }
 
 // apply does one op that is not a multi.
@@ -67,6 +70,10 @@ func (w *write) apply(op *sdk.Op) (sdk.Result, sdk.Code) {
 		return sdk.Result{}, w.raiseSequence(op)
 	case sdk.OpCheckZxid, sdk.OpCheckAbsent, sdk.OpCheckBelow:
 		return sdk.Result{}, w.checkExactly(op)
+	case sdk.OpCheckRevision:
+		return sdk.Result{}, w.checkRevision(op)
+	case sdk.OpSetRevision:
+		return sdk.Result{}, w.setRevision(op)
 	case sdk.OpPut:
 		return w.put(op)
 	case sdk.OpDeleteTree:

@@ -141,6 +141,10 @@ func appendOp(dst []byte, op *sdk.Op) []byte {
 	if has&hasParents != 0 {
 		dst = binary.AppendVarint(dst, int64(op.Parents))
 	}
+	if has&hasRevisions != 0 {
+		r := op.Revisions
+		dst = binary.AppendVarint(binary.AppendVarint(binary.AppendVarint(dst, r.Created), r.Modified), r.Writes)
+	}
 	return dst
 }
 

@@ -214,6 +214,9 @@ func readOp(r *reader) sdk.Op {
 	if has&hasParents != 0 {
 		op.Parents = sdk.CreateMode(r.int32())
 	}
+	if has&hasRevisions != 0 {
+		op.Revisions = sdk.Revisions{Created: r.varint(), Modified: r.varint(), Writes: r.varint()}
+	}
 	return op
 }
 

@@ -22,6 +22,7 @@ const (
 	hasZxid
 	hasLease
 	hasParents
+	hasRevisions
 	isKnown // a kind that may have no fields at all
 )
 
@@ -42,13 +43,15 @@ func layoutOf(kind sdk.OpKind) layout {
 		return isKnown | hasPath | hasSequence
 	case sdk.OpCheckZxid, sdk.OpCheckBelow:
 		return isKnown | hasPath | hasZxid
+	case sdk.OpCheckRevision, sdk.OpSetRevision:
+		return isKnown | hasPath | hasRevisions
 	case sdk.OpPut:
 		return isKnown | hasPath | hasData | hasACL | hasMode | hasLease | hasParents
 	case sdk.OpGrantLease:
 		return isKnown | hasACL | hasTTL | hasLease
 	case sdk.OpRenewLease, sdk.OpRevokeLease:
 		return isKnown | hasLease
-	case sdk.OpSync, sdk.OpDeleteTree, sdk.OpCheckAbsent:
+	case sdk.OpSync, sdk.OpDeleteTree, sdk.OpCheckAbsent, sdk.OpCountRevisions:
 		return isKnown | hasPath
 	case sdk.OpMulti:
 		return isKnown | hasOps

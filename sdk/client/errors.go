@@ -36,7 +36,8 @@ var words = map[sdk.OpKind]string{
 	sdk.OpGetChildren: "list", sdk.OpWhoAmI: "who am I", sdk.OpGetNode: "get", sdk.OpRaiseSequence: "raise the counter of",
 	sdk.OpPut: "put", sdk.OpDeleteTree: "delete", sdk.OpListChildren: "list", sdk.OpCheckZxid: "check", sdk.OpCheckAbsent: "check",
 	sdk.OpCheckBelow: "check", sdk.OpGrantLease: "grant lease", sdk.OpRenewLease: "renew lease", sdk.OpRevokeLease: "revoke lease",
-	sdk.OpGetLease: "get lease",
+	sdk.OpGetLease: "get lease", sdk.OpCountRevisions: "count the revisions of", sdk.OpCheckRevision: "check",
+	sdk.OpSetRevision: "set the revision of",
 }
 
 // failure says what was being done, and to which node.

@@ -21,14 +21,14 @@ func transactionOf(t *pluginpb.Transaction) sdk.Transaction {
 func change(c sdk.Change) *pluginpb.Change {
 	return &pluginpb.Change{
 		Kind: int32(c.Kind), Path: []byte(c.Path), Data: c.Data, Version: c.Version, Owner: c.Owner, Private: c.Private,
-		Previous: previous(c.Previous),
+		Previous: previous(c.Previous), Counted: counted(c.Counted),
 	}
 }
 
 func changeOf(c *pluginpb.Change) sdk.Change {
 	return sdk.Change{
 		Kind: sdk.ChangeKind(c.GetKind()), Path: string(c.GetPath()), Data: c.GetData(), Version: c.GetVersion(), Owner: c.GetOwner(),
-		Private: c.GetPrivate(), Previous: previousOf(c.GetPrevious()),
+		Private: c.GetPrivate(), Previous: previousOf(c.GetPrevious()), Counted: countedOf(c.GetCounted()),
 	}
 }
 
@@ -60,6 +60,38 @@ func previousOf(p *pluginpb.Previous) *sdk.Previous {
 	return &sdk.Previous{Data: p.GetData()}
 }
 
+func counted(c *sdk.Counted) *pluginpb.Counted {
+	if c == nil {
+		return nil
+	}
+	return &pluginpb.Counted{
+		Revision: c.Revision, Before: revisions(c.Before.Revisions), After: revisions(c.After.Revisions),
+		LeaseBefore: c.Before.Lease, LeaseAfter: c.After.Lease,
+	}
+}
+
+func countedOf(c *pluginpb.Counted) *sdk.Counted {
+	if c == nil {
+		return nil
+	}
+	return &sdk.Counted{
+		Revision: c.GetRevision(),
+		Before:   sdk.Value{Revisions: revisionsOf(c.GetBefore()), Lease: c.GetLeaseBefore()},
+		After:    sdk.Value{Revisions: revisionsOf(c.GetAfter()), Lease: c.GetLeaseAfter()},
+	}
+}
+
+func revisions(r sdk.Revisions) *pluginpb.Revisions {
+	if r == (sdk.Revisions{}) {
+		return nil
+	}
+	return &pluginpb.Revisions{Created: r.Created, Modified: r.Modified, Writes: r.Writes}
+}
+
+func revisionsOf(r *pluginpb.Revisions) sdk.Revisions {
+	return sdk.Revisions{Created: r.GetCreated(), Modified: r.GetModified(), Writes: r.GetWrites()}
+}
+
 // transactionSize is about what a transaction takes in a frame.
 func transactionSize(t *sdk.Transaction) int {
 	size := 32
@@ -80,6 +112,9 @@ func changeSize(c *sdk.Change) int {
 	size := 24 + len(c.Path) + len(c.Data)
 	if c.Previous != nil {
 		size += 8 + len(c.Previous.Data)
+	}
+	if c.Counted != nil {
+		size += 96
 	}
 	return size
 }

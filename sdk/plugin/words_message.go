@@ -92,14 +92,14 @@ func attributes(a *sdk.Attributes) *pluginpb.Attributes {
 	if a == nil {
 		return nil
 	}
-	return &pluginpb.Attributes{Sequence: a.Sequence, Ttl: a.TTL, Lease: a.Lease, Container: a.Container}
+	return &pluginpb.Attributes{Sequence: a.Sequence, Ttl: a.TTL, Lease: a.Lease, Revision: a.Revision, Container: a.Container}
 }
 
 func attributesOf(a *pluginpb.Attributes) *sdk.Attributes {
 	if a == nil {
 		return nil
 	}
-	return &sdk.Attributes{Sequence: a.GetSequence(), TTL: a.GetTtl(), Lease: a.GetLease(), Container: a.GetContainer()}
+	return &sdk.Attributes{Sequence: a.GetSequence(), TTL: a.GetTtl(), Lease: a.GetLease(), Revision: a.GetRevision(), Container: a.GetContainer()}
 }
 
 // stat leaves out one that says nothing, as most replies have none.

@@ -21,6 +21,8 @@ func appendExtension(dst []byte, op *sdk.Op) []byte {
 		return appendLong(dst, op.Sequence)
 	case sdk.OpCheckZxid, sdk.OpCheckBelow:
 		return appendLong(dst, op.Zxid)
+	case sdk.OpCheckRevision, sdk.OpSetRevision:
+		return appendLong(appendLong(appendLong(dst, op.Revisions.Created), op.Revisions.Modified), op.Revisions.Writes)
 	case sdk.OpListChildren:
 		return appendBool(appendInt(appendString(dst, op.After), op.Limit), op.Watch)
 	}
@@ -46,6 +48,8 @@ func (d *decoder) extension(op *sdk.Op) {
 		op.Sequence = d.long()
 	case sdk.OpCheckZxid, sdk.OpCheckBelow:
 		op.Zxid = d.long()
+	case sdk.OpCheckRevision, sdk.OpSetRevision:
+		op.Revisions = sdk.Revisions{Created: d.long(), Modified: d.long(), Writes: d.long()}
 	case sdk.OpListChildren:
 		op.After, op.Limit, op.Watch = d.string(), d.int(), d.bool()
 	}
@@ -99,11 +103,11 @@ func appendAttributes(dst []byte, a *sdk.Attributes) []byte {
 	if a == nil {
 		a = new(sdk.Attributes)
 	}
-	return appendBool(appendLong(appendLong(appendLong(dst, a.Sequence), a.TTL), a.Lease), a.Container)
+	return appendBool(appendLong(appendLong(appendLong(appendLong(dst, a.Sequence), a.TTL), a.Lease), a.Revision), a.Container)
 }
 
 func (d *decoder) attributes() *sdk.Attributes {
-	return &sdk.Attributes{Sequence: d.long(), TTL: d.long(), Lease: d.long(), Container: d.bool()}
+	return &sdk.Attributes{Sequence: d.long(), TTL: d.long(), Lease: d.long(), Revision: d.long(), Container: d.bool()}
 }
 
 // extension returns the request of an operation that only Grove has, in words.
@@ -119,6 +123,8 @@ func (w *words) extension(op *sdk.Op) string {
 		return fmt.Sprintf(" %s sequence=%d", word(op.Path), op.Sequence)
 	case sdk.OpCheckZxid, sdk.OpCheckBelow:
 		return fmt.Sprintf(" %s zxid=%s", word(op.Path), w.zxid(op.Zxid))
+	case sdk.OpCheckRevision, sdk.OpSetRevision:
+		return fmt.Sprintf(" %s %+v", word(op.Path), op.Revisions)
 	case sdk.OpListChildren:
 		return fmt.Sprintf(" %s after=%s limit=%d watch=%t", word(op.Path), word(op.After), op.Limit, op.Watch)
 	}

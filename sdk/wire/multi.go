@@ -144,7 +144,8 @@ func (d *decoder) multiResult() (results []sdk.OpResult) {
 			r.Children = d.strings()
 		case sdk.OpError:
 			r.Code = sdk.Code(d.int())
-		case sdk.OpDelete, sdk.OpCheck, sdk.OpRaiseSequence, sdk.OpDeleteTree, sdk.OpCheckZxid, sdk.OpCheckAbsent, sdk.OpCheckBelow:
+		case sdk.OpDelete, sdk.OpCheck, sdk.OpRaiseSequence, sdk.OpDeleteTree, sdk.OpCheckZxid, sdk.OpCheckAbsent, sdk.OpCheckBelow,
+			sdk.OpCheckRevision, sdk.OpSetRevision:
 		default:
 			d.fail()
 		}

@@ -37,6 +37,7 @@ type Config struct {
 	ZooKeeper ZooKeeper
 	HTTP      HTTP
 	NATS      NATS
+	Etcd      Etcd
 	Frontends []Frontend // third-party plugins, in the order in which the server starts them
 }
 

@@ -37,6 +37,9 @@ func (c *Config) conflict() (key string, err error) {
 	if err := checkHashes(c.Super, c.Digest); err != nil {
 		return "auth.super", err
 	}
+	if key, err := c.etcdConflict(); err != nil {
+		return key, err
+	}
 	return c.clusterConflict()
 }
 

@@ -10,7 +10,7 @@ import (
 	"github.com/grove-coordination/grove/plugins"
 )
 
-// pluginSpecs describes the plugin processes of a server: the NATS frontend, then the frontends of the configuration.
+// pluginSpecs describes the plugin processes of a server: the built-in frontends, then those of the configuration.
 // relay and natsMemory are passed on to natsSpec.
 func pluginSpecs(cfg *config.Config, relay *nats.Relay, natsMemory int64) ([]plugins.Spec, error) {
 	var specs []plugins.Spec
@@ -22,11 +22,18 @@ func pluginSpecs(cfg *config.Config, relay *nats.Relay, natsMemory int64) ([]plu
 		spec.Folder = cfg.DataDir
 		specs = append(specs, spec)
 	}
+	if cfg.Etcd.Listen != "" {
+		spec, err := etcdSpec(cfg)
+		if err != nil {
+			return nil, err
+		}
+		specs = append(specs, spec)
+	}
 	return appendSpecs(specs, cfg.Frontends, cfg.DataDir)
 }
 
-// reloadSpecs is pluginSpecs with the frontends of now. All other keys keep the values of cfg, and the NATS frontend keeps
-// its spec, which is the first of initial.
+// reloadSpecs is pluginSpecs with the frontends of now. All other keys keep the values of cfg, and the built-in frontends
+// keep their specs, which are the first of initial.
 func reloadSpecs(cfg *config.Config, initial []plugins.Spec, now *config.Config) ([]plugins.Spec, error) {
 	return appendSpecs(slices.Clone(initial[:len(initial)-len(cfg.Frontends)]), now.Frontends, cfg.DataDir)
 }

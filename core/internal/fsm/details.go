@@ -22,6 +22,7 @@ const (
 type details struct {
 	writer *sdk.Writer
 	room   int // the bytes that are left for previous data
+	spent  int // the bytes of the previous values of counted subtrees, which the feed always keeps
 }
 
 // newDetails returns the details for a transaction, or the zero value if the feed keeps none.
@@ -37,9 +38,15 @@ func (m *Machine) newDetails(by tree.Actor) details {
 // previous returns the data that an effect has replaced or deleted. It returns nil for other effects, or without room.
 func (d *details) previous(e *tree.Effect) *sdk.Previous {
 	size := previousOverhead + len(e.Before.Data)
-	if e.Kind != sdk.Changed && e.Kind != sdk.Deleted || size > d.room {
+	switch {
+	case e.Counted != nil && e.Counted.Before.Writes > 0:
+		if d.spent += size; d.spent > maxPrevious {
+			return nil
+		}
+	case e.Kind != sdk.Changed && e.Kind != sdk.Deleted, size > d.room:
 		return nil
+	default:
+		d.room -= size
 	}
-	d.room -= size
 	return &sdk.Previous{Data: bytes.Clone(e.Before.Data)} // the original would keep a whole block of the tree alive
 }

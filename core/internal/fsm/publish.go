@@ -50,7 +50,7 @@ func (m *Machine) broadcast(time, session int64, known details, effects []tree.E
 				m.acls.note(m.Zxid, len(changes), readersOf(e), m.Feed.Floor())
 			}
 			changes = append(changes, e.Change)
-			if known.room > 0 {
+			if known.room > 0 || e.Counted != nil {
 				changes[len(changes)-1].Previous = known.previous(e)
 			}
 		}

@@ -2588,12 +2588,13 @@ type Op struct {
 	Type          int32                  `protobuf:"varint,12,opt,name=type,proto3" json:"type,omitempty"` // of a watch
 	Who           *Identity              `protobuf:"bytes,13,opt,name=who,proto3" json:"who,omitempty"`    // absent: none
 	Members       *Reshape               `protobuf:"bytes,14,opt,name=members,proto3" json:"members,omitempty"`
-	Sequence      int64                  `protobuf:"varint,15,opt,name=sequence,proto3" json:"sequence,omitempty"` // raiseSequence
-	Zxid          int64                  `protobuf:"varint,16,opt,name=zxid,proto3" json:"zxid,omitempty"`         // checkZxid, checkBelow
-	Lease         int64                  `protobuf:"zigzag64,17,opt,name=lease,proto3" json:"lease,omitempty"`     // put: 0 for none, -1 keeps that of the node; the operations on leases
-	After         []byte                 `protobuf:"bytes,18,opt,name=after,proto3" json:"after,omitempty"`        // listChildren: the page begins after this name
-	Limit         int32                  `protobuf:"varint,19,opt,name=limit,proto3" json:"limit,omitempty"`       // listChildren: 0 for the most
-	Parents       int32                  `protobuf:"varint,20,opt,name=parents,proto3" json:"parents,omitempty"`   // put: the mode of new parents
+	Sequence      int64                  `protobuf:"varint,15,opt,name=sequence,proto3" json:"sequence,omitempty"`  // raiseSequence
+	Zxid          int64                  `protobuf:"varint,16,opt,name=zxid,proto3" json:"zxid,omitempty"`          // checkZxid, checkBelow
+	Lease         int64                  `protobuf:"zigzag64,17,opt,name=lease,proto3" json:"lease,omitempty"`      // put: 0 for none, -1 keeps that of the node; the operations on leases
+	After         []byte                 `protobuf:"bytes,18,opt,name=after,proto3" json:"after,omitempty"`         // listChildren: the page begins after this name
+	Limit         int32                  `protobuf:"varint,19,opt,name=limit,proto3" json:"limit,omitempty"`        // listChildren: 0 for the most
+	Parents       int32                  `protobuf:"varint,20,opt,name=parents,proto3" json:"parents,omitempty"`    // put: the mode of new parents
+	Revisions     *Revisions             `protobuf:"bytes,21,opt,name=revisions,proto3" json:"revisions,omitempty"` // checkRevision, setRevision
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2768,6 +2769,74 @@ func (x *Op) GetParents() int32 {
 	return 0
 }
 
+func (x *Op) GetRevisions() *Revisions {
+	if x != nil {
+		return x.Revisions
+	}
+	return nil
+}
+
+// When a value of a counted subtree was written. All zero: there is no value.
+type Revisions struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Created       int64                  `protobuf:"varint,1,opt,name=created,proto3" json:"created,omitempty"`
+	Modified      int64                  `protobuf:"zigzag64,2,opt,name=modified,proto3" json:"modified,omitempty"` // checkRevision: -1 for any value
+	Writes        int64                  `protobuf:"varint,3,opt,name=writes,proto3" json:"writes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Revisions) Reset() {
+	*x = Revisions{}
+	mi := &file_frontend_proto_msgTypes[32]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Revisions) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Revisions) ProtoMessage() {}
+
+func (x *Revisions) ProtoReflect() protoreflect.Message {
+	mi := &file_frontend_proto_msgTypes[32]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Revisions.ProtoReflect.Descriptor instead.
+func (*Revisions) Descriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{32}
+}
+
+func (x *Revisions) GetCreated() int64 {
+	if x != nil {
+		return x.Created
+	}
+	return 0
+}
+
+func (x *Revisions) GetModified() int64 {
+	if x != nil {
+		return x.Modified
+	}
+	return 0
+}
+
+func (x *Revisions) GetWrites() int64 {
+	if x != nil {
+		return x.Writes
+	}
+	return 0
+}
+
 type Reshape struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Joining       []byte                 `protobuf:"bytes,1,opt,name=joining,proto3" json:"joining,omitempty"`
@@ -2780,7 +2849,7 @@ type Reshape struct {
 
 func (x *Reshape) Reset() {
 	*x = Reshape{}
-	mi := &file_frontend_proto_msgTypes[32]
+	mi := &file_frontend_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2792,7 +2861,7 @@ func (x *Reshape) String() string {
 func (*Reshape) ProtoMessage() {}
 
 func (x *Reshape) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[32]
+	mi := &file_frontend_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2805,7 +2874,7 @@ func (x *Reshape) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reshape.ProtoReflect.Descriptor instead.
 func (*Reshape) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{32}
+	return file_frontend_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Reshape) GetJoining() []byte {
@@ -2850,7 +2919,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_frontend_proto_msgTypes[33]
+	mi := &file_frontend_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2862,7 +2931,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[33]
+	mi := &file_frontend_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2875,7 +2944,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{33}
+	return file_frontend_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Message) GetCookie() uint64 {
@@ -2938,7 +3007,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_frontend_proto_msgTypes[34]
+	mi := &file_frontend_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2950,7 +3019,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[34]
+	mi := &file_frontend_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2963,7 +3032,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{34}
+	return file_frontend_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Result) GetPath() []byte {
@@ -3042,13 +3111,14 @@ type Attributes struct {
 	Ttl           int64                  `protobuf:"varint,2,opt,name=ttl,proto3" json:"ttl,omitempty"`           // milliseconds
 	Lease         int64                  `protobuf:"varint,3,opt,name=lease,proto3" json:"lease,omitempty"`
 	Container     bool                   `protobuf:"varint,4,opt,name=container,proto3" json:"container,omitempty"`
+	Revision      int64                  `protobuf:"varint,5,opt,name=revision,proto3" json:"revision,omitempty"` // the counter, of the root of a counted subtree
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Attributes) Reset() {
 	*x = Attributes{}
-	mi := &file_frontend_proto_msgTypes[35]
+	mi := &file_frontend_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3060,7 +3130,7 @@ func (x *Attributes) String() string {
 func (*Attributes) ProtoMessage() {}
 
 func (x *Attributes) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[35]
+	mi := &file_frontend_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3073,7 +3143,7 @@ func (x *Attributes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attributes.ProtoReflect.Descriptor instead.
 func (*Attributes) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{35}
+	return file_frontend_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Attributes) GetSequence() int64 {
@@ -3104,6 +3174,13 @@ func (x *Attributes) GetContainer() bool {
 	return false
 }
 
+func (x *Attributes) GetRevision() int64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
 type Refusal struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Validator     []byte                 `protobuf:"bytes,1,opt,name=validator,proto3" json:"validator,omitempty"` // the name of the rule; empty if the server itself refused a rule
@@ -3117,7 +3194,7 @@ type Refusal struct {
 
 func (x *Refusal) Reset() {
 	*x = Refusal{}
-	mi := &file_frontend_proto_msgTypes[36]
+	mi := &file_frontend_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3129,7 +3206,7 @@ func (x *Refusal) String() string {
 func (*Refusal) ProtoMessage() {}
 
 func (x *Refusal) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[36]
+	mi := &file_frontend_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3142,7 +3219,7 @@ func (x *Refusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusal.ProtoReflect.Descriptor instead.
 func (*Refusal) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{36}
+	return file_frontend_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Refusal) GetValidator() []byte {
@@ -3194,7 +3271,7 @@ type OpResult struct {
 
 func (x *OpResult) Reset() {
 	*x = OpResult{}
-	mi := &file_frontend_proto_msgTypes[37]
+	mi := &file_frontend_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3206,7 +3283,7 @@ func (x *OpResult) String() string {
 func (*OpResult) ProtoMessage() {}
 
 func (x *OpResult) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[37]
+	mi := &file_frontend_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3219,7 +3296,7 @@ func (x *OpResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpResult.ProtoReflect.Descriptor instead.
 func (*OpResult) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{37}
+	return file_frontend_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *OpResult) GetKind() int32 {
@@ -3275,7 +3352,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_frontend_proto_msgTypes[38]
+	mi := &file_frontend_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3287,7 +3364,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[38]
+	mi := &file_frontend_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3300,7 +3377,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{38}
+	return file_frontend_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Event) GetKind() int32 {
@@ -3343,7 +3420,7 @@ type Stat struct {
 
 func (x *Stat) Reset() {
 	*x = Stat{}
-	mi := &file_frontend_proto_msgTypes[39]
+	mi := &file_frontend_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3355,7 +3432,7 @@ func (x *Stat) String() string {
 func (*Stat) ProtoMessage() {}
 
 func (x *Stat) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[39]
+	mi := &file_frontend_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3368,7 +3445,7 @@ func (x *Stat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stat.ProtoReflect.Descriptor instead.
 func (*Stat) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{39}
+	return file_frontend_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Stat) GetCzxid() int64 {
@@ -3461,7 +3538,7 @@ type Transaction struct {
 
 func (x *Transaction) Reset() {
 	*x = Transaction{}
-	mi := &file_frontend_proto_msgTypes[40]
+	mi := &file_frontend_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3473,7 +3550,7 @@ func (x *Transaction) String() string {
 func (*Transaction) ProtoMessage() {}
 
 func (x *Transaction) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[40]
+	mi := &file_frontend_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3486,7 +3563,7 @@ func (x *Transaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Transaction.ProtoReflect.Descriptor instead.
 func (*Transaction) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{40}
+	return file_frontend_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Transaction) GetZxid() int64 {
@@ -3535,7 +3612,7 @@ type Writer struct {
 
 func (x *Writer) Reset() {
 	*x = Writer{}
-	mi := &file_frontend_proto_msgTypes[41]
+	mi := &file_frontend_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3547,7 +3624,7 @@ func (x *Writer) String() string {
 func (*Writer) ProtoMessage() {}
 
 func (x *Writer) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[41]
+	mi := &file_frontend_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3560,7 +3637,7 @@ func (x *Writer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Writer.ProtoReflect.Descriptor instead.
 func (*Writer) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{41}
+	return file_frontend_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Writer) GetUsers() [][]byte {
@@ -3586,13 +3663,14 @@ type Change struct {
 	Owner         int64                  `protobuf:"varint,5,opt,name=owner,proto3" json:"owner,omitempty"`
 	Private       bool                   `protobuf:"varint,6,opt,name=private,proto3" json:"private,omitempty"`  // not everybody may read the data: world:anyone has no READ on the node
 	Previous      *Previous              `protobuf:"bytes,7,opt,name=previous,proto3" json:"previous,omitempty"` // of a changed or deleted node, as private as data; absent: unknown, or not asked for
+	Counted       *Counted               `protobuf:"bytes,8,opt,name=counted,proto3" json:"counted,omitempty"`   // only of a value in a counted subtree, and of its root
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Change) Reset() {
 	*x = Change{}
-	mi := &file_frontend_proto_msgTypes[42]
+	mi := &file_frontend_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3604,7 +3682,7 @@ func (x *Change) String() string {
 func (*Change) ProtoMessage() {}
 
 func (x *Change) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[42]
+	mi := &file_frontend_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3617,7 +3695,7 @@ func (x *Change) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Change.ProtoReflect.Descriptor instead.
 func (*Change) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{42}
+	return file_frontend_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Change) GetKind() int32 {
@@ -3669,6 +3747,89 @@ func (x *Change) GetPrevious() *Previous {
 	return nil
 }
 
+func (x *Change) GetCounted() *Counted {
+	if x != nil {
+		return x.Counted
+	}
+	return nil
+}
+
+type Counted struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Revision      int64                  `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"` // of the subtree after the change; in a snapshot only the root has it
+	Before        *Revisions             `protobuf:"bytes,2,opt,name=before,proto3" json:"before,omitempty"`
+	After         *Revisions             `protobuf:"bytes,3,opt,name=after,proto3" json:"after,omitempty"`
+	LeaseBefore   int64                  `protobuf:"varint,4,opt,name=lease_before,json=leaseBefore,proto3" json:"lease_before,omitempty"`
+	LeaseAfter    int64                  `protobuf:"varint,5,opt,name=lease_after,json=leaseAfter,proto3" json:"lease_after,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Counted) Reset() {
+	*x = Counted{}
+	mi := &file_frontend_proto_msgTypes[44]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Counted) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Counted) ProtoMessage() {}
+
+func (x *Counted) ProtoReflect() protoreflect.Message {
+	mi := &file_frontend_proto_msgTypes[44]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Counted.ProtoReflect.Descriptor instead.
+func (*Counted) Descriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{44}
+}
+
+func (x *Counted) GetRevision() int64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *Counted) GetBefore() *Revisions {
+	if x != nil {
+		return x.Before
+	}
+	return nil
+}
+
+func (x *Counted) GetAfter() *Revisions {
+	if x != nil {
+		return x.After
+	}
+	return nil
+}
+
+func (x *Counted) GetLeaseBefore() int64 {
+	if x != nil {
+		return x.LeaseBefore
+	}
+	return 0
+}
+
+func (x *Counted) GetLeaseAfter() int64 {
+	if x != nil {
+		return x.LeaseAfter
+	}
+	return 0
+}
+
 type Previous struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Data          []byte                 `protobuf:"bytes,1,opt,name=data,proto3,oneof" json:"data,omitempty"` // absent and empty differ
@@ -3678,7 +3839,7 @@ type Previous struct {
 
 func (x *Previous) Reset() {
 	*x = Previous{}
-	mi := &file_frontend_proto_msgTypes[43]
+	mi := &file_frontend_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3690,7 +3851,7 @@ func (x *Previous) String() string {
 func (*Previous) ProtoMessage() {}
 
 func (x *Previous) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[43]
+	mi := &file_frontend_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3703,7 +3864,7 @@ func (x *Previous) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Previous.ProtoReflect.Descriptor instead.
 func (*Previous) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{43}
+	return file_frontend_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Previous) GetData() []byte {
@@ -3740,7 +3901,7 @@ type Status struct {
 
 func (x *Status) Reset() {
 	*x = Status{}
-	mi := &file_frontend_proto_msgTypes[44]
+	mi := &file_frontend_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3752,7 +3913,7 @@ func (x *Status) String() string {
 func (*Status) ProtoMessage() {}
 
 func (x *Status) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[44]
+	mi := &file_frontend_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3765,7 +3926,7 @@ func (x *Status) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Status.ProtoReflect.Descriptor instead.
 func (*Status) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{44}
+	return file_frontend_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Status) GetNodeId() string {
@@ -3913,7 +4074,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_frontend_proto_msgTypes[45]
+	mi := &file_frontend_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3925,7 +4086,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[45]
+	mi := &file_frontend_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3938,7 +4099,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{45}
+	return file_frontend_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Member) GetId() string {
@@ -4105,7 +4266,7 @@ const file_frontend_proto_rawDesc = "" +
 	"\n" +
 	"persistent\x18\x05 \x03(\fR\n" +
 	"persistent\x12\x1c\n" +
-	"\trecursive\x18\x06 \x03(\fR\trecursive\"\xca\x04\n" +
+	"\trecursive\x18\x06 \x03(\fR\trecursive\"\x86\x05\n" +
 	"\x02Op\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\x11R\x04kind\x12\x12\n" +
 	"\x04path\x18\x02 \x01(\fR\x04path\x12\x17\n" +
@@ -4127,8 +4288,13 @@ const file_frontend_proto_rawDesc = "" +
 	"\x05lease\x18\x11 \x01(\x12R\x05lease\x12\x14\n" +
 	"\x05after\x18\x12 \x01(\fR\x05after\x12\x14\n" +
 	"\x05limit\x18\x13 \x01(\x05R\x05limit\x12\x18\n" +
-	"\aparents\x18\x14 \x01(\x05R\aparentsB\a\n" +
-	"\x05_data\"q\n" +
+	"\aparents\x18\x14 \x01(\x05R\aparents\x12:\n" +
+	"\trevisions\x18\x15 \x01(\v2\x1c.grove.frontend.v1.RevisionsR\trevisionsB\a\n" +
+	"\x05_data\"Y\n" +
+	"\tRevisions\x12\x18\n" +
+	"\acreated\x18\x01 \x01(\x03R\acreated\x12\x1a\n" +
+	"\bmodified\x18\x02 \x01(\x12R\bmodified\x12\x16\n" +
+	"\x06writes\x18\x03 \x01(\x03R\x06writes\"q\n" +
 	"\aReshape\x12\x18\n" +
 	"\ajoining\x18\x01 \x01(\fR\ajoining\x12\x18\n" +
 	"\aleaving\x18\x02 \x01(\fR\aleaving\x12\x18\n" +
@@ -4155,13 +4321,14 @@ const file_frontend_proto_rawDesc = "" +
 	"attributes\x18\n" +
 	" \x01(\v2\x1d.grove.frontend.v1.AttributesR\n" +
 	"attributesB\a\n" +
-	"\x05_data\"n\n" +
+	"\x05_data\"\x8a\x01\n" +
 	"\n" +
 	"Attributes\x12\x1a\n" +
 	"\bsequence\x18\x01 \x01(\x03R\bsequence\x12\x10\n" +
 	"\x03ttl\x18\x02 \x01(\x03R\x03ttl\x12\x14\n" +
 	"\x05lease\x18\x03 \x01(\x03R\x05lease\x12\x1c\n" +
-	"\tcontainer\x18\x04 \x01(\bR\tcontainer\"w\n" +
+	"\tcontainer\x18\x04 \x01(\bR\tcontainer\x12\x1a\n" +
+	"\brevision\x18\x05 \x01(\x03R\brevision\"w\n" +
 	"\aRefusal\x12\x1c\n" +
 	"\tvalidator\x18\x01 \x01(\fR\tvalidator\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\fR\x06reason\x12\x0e\n" +
@@ -4202,7 +4369,7 @@ const file_frontend_proto_rawDesc = "" +
 	"\x06writer\x18\x05 \x01(\v2\x19.grove.frontend.v1.WriterR\x06writer\"8\n" +
 	"\x06Writer\x12\x14\n" +
 	"\x05users\x18\x01 \x03(\fR\x05users\x12\x18\n" +
-	"\aaddress\x18\x02 \x01(\fR\aaddress\"\xd5\x01\n" +
+	"\aaddress\x18\x02 \x01(\fR\aaddress\"\x8b\x02\n" +
 	"\x06Change\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\x05R\x04kind\x12\x12\n" +
 	"\x04path\x18\x02 \x01(\fR\x04path\x12\x17\n" +
@@ -4210,8 +4377,16 @@ const file_frontend_proto_rawDesc = "" +
 	"\aversion\x18\x04 \x01(\x05R\aversion\x12\x14\n" +
 	"\x05owner\x18\x05 \x01(\x03R\x05owner\x12\x18\n" +
 	"\aprivate\x18\x06 \x01(\bR\aprivate\x127\n" +
-	"\bprevious\x18\a \x01(\v2\x1b.grove.frontend.v1.PreviousR\bpreviousB\a\n" +
-	"\x05_data\",\n" +
+	"\bprevious\x18\a \x01(\v2\x1b.grove.frontend.v1.PreviousR\bprevious\x124\n" +
+	"\acounted\x18\b \x01(\v2\x1a.grove.frontend.v1.CountedR\acountedB\a\n" +
+	"\x05_data\"\xd3\x01\n" +
+	"\aCounted\x12\x1a\n" +
+	"\brevision\x18\x01 \x01(\x03R\brevision\x124\n" +
+	"\x06before\x18\x02 \x01(\v2\x1c.grove.frontend.v1.RevisionsR\x06before\x122\n" +
+	"\x05after\x18\x03 \x01(\v2\x1c.grove.frontend.v1.RevisionsR\x05after\x12!\n" +
+	"\flease_before\x18\x04 \x01(\x03R\vleaseBefore\x12\x1f\n" +
+	"\vlease_after\x18\x05 \x01(\x03R\n" +
+	"leaseAfter\",\n" +
 	"\bPrevious\x12\x17\n" +
 	"\x04data\x18\x01 \x01(\fH\x00R\x04data\x88\x01\x01B\a\n" +
 	"\x05_data\"\x8d\x04\n" +
@@ -4382,7 +4557,7 @@ func file_frontend_proto_rawDescGZIP() []byte {
 }
 
 var file_frontend_proto_enumTypes = make([]protoimpl.EnumInfo, 8)
-var file_frontend_proto_msgTypes = make([]protoimpl.MessageInfo, 47)
+var file_frontend_proto_msgTypes = make([]protoimpl.MessageInfo, 49)
 var file_frontend_proto_goTypes = []any{
 	(OpKind)(0),              // 0: grove.frontend.v1.OpKind
 	(CreateMode)(0),          // 1: grove.frontend.v1.CreateMode
@@ -4424,25 +4599,27 @@ var file_frontend_proto_goTypes = []any{
 	(*ACL)(nil),              // 37: grove.frontend.v1.ACL
 	(*Watches)(nil),          // 38: grove.frontend.v1.Watches
 	(*Op)(nil),               // 39: grove.frontend.v1.Op
-	(*Reshape)(nil),          // 40: grove.frontend.v1.Reshape
-	(*Message)(nil),          // 41: grove.frontend.v1.Message
-	(*Result)(nil),           // 42: grove.frontend.v1.Result
-	(*Attributes)(nil),       // 43: grove.frontend.v1.Attributes
-	(*Refusal)(nil),          // 44: grove.frontend.v1.Refusal
-	(*OpResult)(nil),         // 45: grove.frontend.v1.OpResult
-	(*Event)(nil),            // 46: grove.frontend.v1.Event
-	(*Stat)(nil),             // 47: grove.frontend.v1.Stat
-	(*Transaction)(nil),      // 48: grove.frontend.v1.Transaction
-	(*Writer)(nil),           // 49: grove.frontend.v1.Writer
-	(*Change)(nil),           // 50: grove.frontend.v1.Change
-	(*Previous)(nil),         // 51: grove.frontend.v1.Previous
-	(*Status)(nil),           // 52: grove.frontend.v1.Status
-	(*Member)(nil),           // 53: grove.frontend.v1.Member
-	nil,                      // 54: grove.frontend.v1.Metric.LabelsEntry
+	(*Revisions)(nil),        // 40: grove.frontend.v1.Revisions
+	(*Reshape)(nil),          // 41: grove.frontend.v1.Reshape
+	(*Message)(nil),          // 42: grove.frontend.v1.Message
+	(*Result)(nil),           // 43: grove.frontend.v1.Result
+	(*Attributes)(nil),       // 44: grove.frontend.v1.Attributes
+	(*Refusal)(nil),          // 45: grove.frontend.v1.Refusal
+	(*OpResult)(nil),         // 46: grove.frontend.v1.OpResult
+	(*Event)(nil),            // 47: grove.frontend.v1.Event
+	(*Stat)(nil),             // 48: grove.frontend.v1.Stat
+	(*Transaction)(nil),      // 49: grove.frontend.v1.Transaction
+	(*Writer)(nil),           // 50: grove.frontend.v1.Writer
+	(*Change)(nil),           // 51: grove.frontend.v1.Change
+	(*Counted)(nil),          // 52: grove.frontend.v1.Counted
+	(*Previous)(nil),         // 53: grove.frontend.v1.Previous
+	(*Status)(nil),           // 54: grove.frontend.v1.Status
+	(*Member)(nil),           // 55: grove.frontend.v1.Member
+	nil,                      // 56: grove.frontend.v1.Metric.LabelsEntry
 }
 var file_frontend_proto_depIdxs = []int32{
 	16, // 0: grove.frontend.v1.ReportReply.metrics:type_name -> grove.frontend.v1.Metric
-	54, // 1: grove.frontend.v1.Metric.labels:type_name -> grove.frontend.v1.Metric.LabelsEntry
+	56, // 1: grove.frontend.v1.Metric.labels:type_name -> grove.frontend.v1.Metric.LabelsEntry
 	19, // 2: grove.frontend.v1.Frame.open:type_name -> grove.frontend.v1.Open
 	21, // 3: grove.frontend.v1.Frame.submit:type_name -> grove.frontend.v1.Submit
 	23, // 4: grove.frontend.v1.Frame.follow:type_name -> grove.frontend.v1.Follow
@@ -4454,19 +4631,19 @@ var file_frontend_proto_depIdxs = []int32{
 	22, // 10: grove.frontend.v1.Frame.messages:type_name -> grove.frontend.v1.Messages
 	25, // 11: grove.frontend.v1.Frame.followed:type_name -> grove.frontend.v1.Followed
 	26, // 12: grove.frontend.v1.Frame.transactions:type_name -> grove.frontend.v1.Transactions
-	52, // 13: grove.frontend.v1.Frame.status:type_name -> grove.frontend.v1.Status
+	54, // 13: grove.frontend.v1.Frame.status:type_name -> grove.frontend.v1.Status
 	34, // 14: grove.frontend.v1.Frame.ended:type_name -> grove.frontend.v1.Ended
 	27, // 15: grove.frontend.v1.Frame.snapshot:type_name -> grove.frontend.v1.Snapshot
 	28, // 16: grove.frontend.v1.Frame.snapshotted:type_name -> grove.frontend.v1.Snapshotted
 	29, // 17: grove.frontend.v1.Frame.changes:type_name -> grove.frontend.v1.Changes
 	36, // 18: grove.frontend.v1.Open.identities:type_name -> grove.frontend.v1.Identity
 	39, // 19: grove.frontend.v1.Submit.op:type_name -> grove.frontend.v1.Op
-	41, // 20: grove.frontend.v1.Messages.messages:type_name -> grove.frontend.v1.Message
+	42, // 20: grove.frontend.v1.Messages.messages:type_name -> grove.frontend.v1.Message
 	24, // 21: grove.frontend.v1.Follow.reader:type_name -> grove.frontend.v1.Reader
 	36, // 22: grove.frontend.v1.Reader.identities:type_name -> grove.frontend.v1.Identity
-	48, // 23: grove.frontend.v1.Transactions.transactions:type_name -> grove.frontend.v1.Transaction
+	49, // 23: grove.frontend.v1.Transactions.transactions:type_name -> grove.frontend.v1.Transaction
 	24, // 24: grove.frontend.v1.Snapshot.reader:type_name -> grove.frontend.v1.Reader
-	50, // 25: grove.frontend.v1.Changes.changes:type_name -> grove.frontend.v1.Change
+	51, // 25: grove.frontend.v1.Changes.changes:type_name -> grove.frontend.v1.Change
 	35, // 26: grove.frontend.v1.Ended.fault:type_name -> grove.frontend.v1.Fault
 	7,  // 27: grove.frontend.v1.Fault.kinds:type_name -> grove.frontend.v1.Fault.Kind
 	36, // 28: grove.frontend.v1.ACL.identity:type_name -> grove.frontend.v1.Identity
@@ -4474,35 +4651,39 @@ var file_frontend_proto_depIdxs = []int32{
 	38, // 30: grove.frontend.v1.Op.watches:type_name -> grove.frontend.v1.Watches
 	39, // 31: grove.frontend.v1.Op.ops:type_name -> grove.frontend.v1.Op
 	36, // 32: grove.frontend.v1.Op.who:type_name -> grove.frontend.v1.Identity
-	40, // 33: grove.frontend.v1.Op.members:type_name -> grove.frontend.v1.Reshape
-	42, // 34: grove.frontend.v1.Message.result:type_name -> grove.frontend.v1.Result
-	46, // 35: grove.frontend.v1.Message.event:type_name -> grove.frontend.v1.Event
-	47, // 36: grove.frontend.v1.Result.stat:type_name -> grove.frontend.v1.Stat
-	37, // 37: grove.frontend.v1.Result.acl:type_name -> grove.frontend.v1.ACL
-	45, // 38: grove.frontend.v1.Result.multi:type_name -> grove.frontend.v1.OpResult
-	36, // 39: grove.frontend.v1.Result.who:type_name -> grove.frontend.v1.Identity
-	44, // 40: grove.frontend.v1.Result.refusal:type_name -> grove.frontend.v1.Refusal
-	43, // 41: grove.frontend.v1.Result.attributes:type_name -> grove.frontend.v1.Attributes
-	47, // 42: grove.frontend.v1.OpResult.stat:type_name -> grove.frontend.v1.Stat
-	50, // 43: grove.frontend.v1.Transaction.changes:type_name -> grove.frontend.v1.Change
-	49, // 44: grove.frontend.v1.Transaction.writer:type_name -> grove.frontend.v1.Writer
-	51, // 45: grove.frontend.v1.Change.previous:type_name -> grove.frontend.v1.Previous
-	53, // 46: grove.frontend.v1.Status.members:type_name -> grove.frontend.v1.Member
-	8,  // 47: grove.frontend.v1.Frontend.Describe:input_type -> grove.frontend.v1.DescribeRequest
-	10, // 48: grove.frontend.v1.Frontend.Configure:input_type -> grove.frontend.v1.ConfigureRequest
-	17, // 49: grove.frontend.v1.Frontend.Attach:input_type -> grove.frontend.v1.Packet
-	12, // 50: grove.frontend.v1.Frontend.Drain:input_type -> grove.frontend.v1.DrainRequest
-	14, // 51: grove.frontend.v1.Monitor.Report:input_type -> grove.frontend.v1.ReportRequest
-	9,  // 52: grove.frontend.v1.Frontend.Describe:output_type -> grove.frontend.v1.DescribeReply
-	11, // 53: grove.frontend.v1.Frontend.Configure:output_type -> grove.frontend.v1.ConfigureReply
-	17, // 54: grove.frontend.v1.Frontend.Attach:output_type -> grove.frontend.v1.Packet
-	13, // 55: grove.frontend.v1.Frontend.Drain:output_type -> grove.frontend.v1.DrainReply
-	15, // 56: grove.frontend.v1.Monitor.Report:output_type -> grove.frontend.v1.ReportReply
-	52, // [52:57] is the sub-list for method output_type
-	47, // [47:52] is the sub-list for method input_type
-	47, // [47:47] is the sub-list for extension type_name
-	47, // [47:47] is the sub-list for extension extendee
-	0,  // [0:47] is the sub-list for field type_name
+	41, // 33: grove.frontend.v1.Op.members:type_name -> grove.frontend.v1.Reshape
+	40, // 34: grove.frontend.v1.Op.revisions:type_name -> grove.frontend.v1.Revisions
+	43, // 35: grove.frontend.v1.Message.result:type_name -> grove.frontend.v1.Result
+	47, // 36: grove.frontend.v1.Message.event:type_name -> grove.frontend.v1.Event
+	48, // 37: grove.frontend.v1.Result.stat:type_name -> grove.frontend.v1.Stat
+	37, // 38: grove.frontend.v1.Result.acl:type_name -> grove.frontend.v1.ACL
+	46, // 39: grove.frontend.v1.Result.multi:type_name -> grove.frontend.v1.OpResult
+	36, // 40: grove.frontend.v1.Result.who:type_name -> grove.frontend.v1.Identity
+	45, // 41: grove.frontend.v1.Result.refusal:type_name -> grove.frontend.v1.Refusal
+	44, // 42: grove.frontend.v1.Result.attributes:type_name -> grove.frontend.v1.Attributes
+	48, // 43: grove.frontend.v1.OpResult.stat:type_name -> grove.frontend.v1.Stat
+	51, // 44: grove.frontend.v1.Transaction.changes:type_name -> grove.frontend.v1.Change
+	50, // 45: grove.frontend.v1.Transaction.writer:type_name -> grove.frontend.v1.Writer
+	53, // 46: grove.frontend.v1.Change.previous:type_name -> grove.frontend.v1.Previous
+	52, // 47: grove.frontend.v1.Change.counted:type_name -> grove.frontend.v1.Counted
+	40, // 48: grove.frontend.v1.Counted.before:type_name -> grove.frontend.v1.Revisions
+	40, // 49: grove.frontend.v1.Counted.after:type_name -> grove.frontend.v1.Revisions
+	55, // 50: grove.frontend.v1.Status.members:type_name -> grove.frontend.v1.Member
+	8,  // 51: grove.frontend.v1.Frontend.Describe:input_type -> grove.frontend.v1.DescribeRequest
+	10, // 52: grove.frontend.v1.Frontend.Configure:input_type -> grove.frontend.v1.ConfigureRequest
+	17, // 53: grove.frontend.v1.Frontend.Attach:input_type -> grove.frontend.v1.Packet
+	12, // 54: grove.frontend.v1.Frontend.Drain:input_type -> grove.frontend.v1.DrainRequest
+	14, // 55: grove.frontend.v1.Monitor.Report:input_type -> grove.frontend.v1.ReportRequest
+	9,  // 56: grove.frontend.v1.Frontend.Describe:output_type -> grove.frontend.v1.DescribeReply
+	11, // 57: grove.frontend.v1.Frontend.Configure:output_type -> grove.frontend.v1.ConfigureReply
+	17, // 58: grove.frontend.v1.Frontend.Attach:output_type -> grove.frontend.v1.Packet
+	13, // 59: grove.frontend.v1.Frontend.Drain:output_type -> grove.frontend.v1.DrainReply
+	15, // 60: grove.frontend.v1.Monitor.Report:output_type -> grove.frontend.v1.ReportReply
+	56, // [56:61] is the sub-list for method output_type
+	51, // [51:56] is the sub-list for method input_type
+	51, // [51:51] is the sub-list for extension type_name
+	51, // [51:51] is the sub-list for extension extendee
+	0,  // [0:51] is the sub-list for field type_name
 }
 
 func init() { file_frontend_proto_init() }
@@ -4530,17 +4711,17 @@ func file_frontend_proto_init() {
 	}
 	file_frontend_proto_msgTypes[27].OneofWrappers = []any{}
 	file_frontend_proto_msgTypes[31].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[34].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[37].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[42].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[35].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[38].OneofWrappers = []any{}
 	file_frontend_proto_msgTypes[43].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[45].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_frontend_proto_rawDesc), len(file_frontend_proto_rawDesc)),
 			NumEnums:      8,
-			NumMessages:   47,
+			NumMessages:   49,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

@@ -77,5 +77,5 @@ var opNames = map[sdk.OpKind]string{
 	sdk.OpCheckWatches: "CHKW", sdk.OpRemoveWatches: "REMW", sdk.OpGetEphemerals: "GETE", sdk.OpGetAllChildrenNumber: "GACN",
 	sdk.OpWhoAmI: "HOMI", sdk.OpCloseSession: "CLOS",
 	sdk.OpGetNode: "GETN", sdk.OpPut: "PUTN", sdk.OpDeleteTree: "DELT", sdk.OpListChildren: "LSTC", sdk.OpGrantLease: "GRNL",
-	sdk.OpRenewLease: "RENL", sdk.OpRevokeLease: "REVL", sdk.OpGetLease: "GETL",
+	sdk.OpRenewLease: "RENL", sdk.OpRevokeLease: "REVL", sdk.OpGetLease: "GETL", sdk.OpCountRevisions: "CNTR",
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/grove-coordination/grove/adapters/etcd"
 	"github.com/grove-coordination/grove/adapters/nats"
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/logins"
@@ -15,14 +16,14 @@ import (
 	"github.com/grove-coordination/grove/sdk/plugin/pluginpb"
 )
 
-// frontendCommand returns the commands for operators and authors of frontends, and the hidden one with which a server starts
-// the NATS frontend.
+// frontendCommand returns the commands for operators and authors of frontends, and the hidden ones with which a server starts
+// its own.
 func frontendCommand(env *cli.Env) *cobra.Command {
 	return cli.Parent(
 		&cobra.Command{Use: "frontend", Short: "Run, write and check frontends for other protocols"},
 		frontendListCommand(env), frontendRestartCommand(env), frontendReloadCommand(env),
 		frontendNewCommand(env.Out), frontendConformCommand(env.Out), frontendProtoCommand(env.Out),
-		frontendNATSCommand(),
+		frontendNATSCommand(), frontendEtcdCommand(),
 	)
 }
 
@@ -64,4 +65,27 @@ func newGuardedNATS() guardedNATS {
 	guard.Expect(frontend.Name(), sdk.MechanismPassword, sdk.MechanismNKey, sdk.MechanismCertificate)
 	frontend.GuardLogins(guard)
 	return guardedNATS{frontend, guard}
+}
+
+func frontendEtcdCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "etcd", Short: "Serve etcd's clients; a server starts this command itself", Args: cli.RangeArgs(0, 0), Hidden: true,
+		Run: func(*cobra.Command, []string) {
+			guard := logins.New(slog.Default, nil)
+			frontend := etcd.New(guard)
+			guard.Expect(frontend.Name(), sdk.MechanismCertificate)
+			plugin.Serve(guardedEtcd{frontend, guard}) // does not return
+		},
+	}
+}
+
+// guardedEtcd is the frontend for etcd's clients, and reports the counts of its guard with its own metrics.
+type guardedEtcd struct {
+	*etcd.Frontend
+	guard sdk.Meter
+}
+
+// Metrics implements sdk.Meter.
+func (g guardedEtcd) Metrics() []sdk.Metric {
+	return append(g.Frontend.Metrics(), g.guard.Metrics()...)
 }

@@ -1,4 +1,4 @@
-package certfile
+package pemfile
 
 import (
 	"crypto/tls"
@@ -6,11 +6,10 @@ import (
 	"os"
 	"sync"
 	"time"
-
-	"github.com/grove-coordination/grove/sdk/pemfile"
 )
 
-// Reloader holds a certificate chain and its key, and reads their files again when they change.
+// Reloader holds a certificate chain and its key, and reads their files again when they change. So a renewal needs no
+// restart. It looks at the files when a handshake asks for the certificate.
 type Reloader struct {
 	certFile, keyFile string
 	log               *slog.Logger
@@ -26,8 +25,8 @@ type fileState struct {
 	size     int64
 }
 
-// Load reads the files for the first time.
-func Load(certFile, keyFile string, log *slog.Logger) (*Reloader, error) {
+// NewReloader reads the files for the first time.
+func NewReloader(certFile, keyFile string, log *slog.Logger) (*Reloader, error) {
 	r := &Reloader{certFile: certFile, keyFile: keyFile, log: log}
 	if err := r.reload(); err != nil {
 		return nil, err
@@ -58,7 +57,7 @@ func (r *Reloader) reload() error {
 		return nil
 	}
 	r.seen = now
-	pair, err := pemfile.KeyPair(r.certFile, r.keyFile)
+	pair, err := KeyPair(r.certFile, r.keyFile)
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,19 @@
+// Package etcd is the frontend for etcd's clients. It serves etcd's v3 API by gRPC and as JSON, and keeps the keys as ordinary
+// nodes of a counted subtree. The server runs it as a plugin; cmd/grove/manual/etcd.md describes it for users.
+//
+// Each member's frontend has a copy of the keys, the mirror, which only the feed changes. The revisions and the leases are
+// part of the replicated state, so they are the same on every member and after every restart.
+//
+//   - internal/keypath converts between keys and paths.
+//   - internal/mirror holds the keys and their history; internal/store fills it, and has the sessions.
+//   - internal/kv, internal/watch, internal/lease, internal/contest and internal/cluster are the services.
+//   - internal/gateway offers them as JSON, and internal/port serves both protocols at one address.
+//
+// This package is meant for Grove's own use. It is importable only so that programs for earlier releases keep working.
+//
+// # Goroutines
+//
+// Frontend.Serve starts one that follows the feed, one that polls the server's status, one that announces the member, and
+// those of the port. They end before it returns. If the mirror must be loaded again, Serve closes all connections and starts
+// over, and the clients resume their watches.
+package etcd

@@ -1,0 +1,152 @@
+package etcd
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"log/slog"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/grove-coordination/grove/adapters/etcd/internal/keypath"
+	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// retryInterval is the time between two attempts to load the keys, or to announce the member.
+const retryInterval = 250 * time.Millisecond
+
+var errNotLoaded = errors.New("the keys are not loaded yet")
+
+// Frontend serves etcd's clients.
+type Frontend struct {
+	settings Settings
+	guard    sdk.LoginGuard // may be nil
+	tls      atomic.Pointer[tls.Config]
+	requests requestCounts
+
+	mu       sync.Mutex // guards the fields below
+	serving  *server    // nil while it does not listen
+	notReady error
+}
+
+var (
+	_ sdk.Frontend   = (*Frontend)(nil)
+	_ sdk.Configurer = (*Frontend)(nil)
+	_ sdk.Readier    = (*Frontend)(nil)
+	_ sdk.Warner     = (*Frontend)(nil)
+	_ sdk.Meter      = (*Frontend)(nil)
+)
+
+// New returns a frontend with the default settings. It tells the guard, which may be nil, of certificates that it refuses.
+func New(guard sdk.LoginGuard) *Frontend {
+	settings, _ := parseSettings(nil) // the defaults are valid
+	return &Frontend{settings: settings, guard: guard, notReady: errNotLoaded}
+}
+
+// Name implements sdk.Frontend.
+func (f *Frontend) Name() string { return "etcd" }
+
+// Configure implements sdk.Configurer; the keys are those of Settings.
+func (f *Frontend) Configure(text []byte) (err error) {
+	if f.settings, err = parseSettings(text); err != nil {
+		return err
+	}
+	return f.Reconfigure(text)
+}
+
+// Reconfigure takes over the keys for TLS, and reads their files again. Open connections stay.
+func (f *Frontend) Reconfigure(text []byte) error {
+	settings, err := parseSettings(text)
+	if err != nil {
+		return err
+	}
+	if (settings.TLSCert == "") != (f.settings.TLSCert == "") {
+		return errors.New("tls_cert: switching TLS on or off needs a restart")
+	}
+	config, err := readTLS(&settings, slog.Default())
+	if err == nil {
+		f.tls.Store(config)
+	}
+	return err
+}
+
+// Serve implements sdk.Frontend. It listens only while it has the keys, so that clients go to another member meanwhile.
+func (f *Frontend) Serve(ctx context.Context, host sdk.Host) error {
+	config := store.Config{Root: keypath.Root(f.settings.Root), Private: f.settings.Private, MaxHistory: f.settings.MaxHistory}
+	for address := f.settings.Listen; ctx.Err() == nil; {
+		keys, err := store.Open(ctx, host, config)
+		if err != nil {
+			f.setState(nil, err)
+			pause(ctx)
+			continue
+		}
+		err = f.serve(ctx, host, keys, &address)
+		if keys.Close(); ctx.Err() == nil && !errors.Is(err, store.ErrStale) {
+			return err
+		}
+		if ctx.Err() == nil {
+			slog.Warn("etcd's clients are disconnected for a moment", "reason", err)
+		}
+	}
+	return nil
+}
+
+// serve serves the keys of one store. It stores the address that it has got, so that port 0 is chosen only once.
+func (f *Frontend) serve(ctx context.Context, host sdk.Host, keys *store.Store, address *string) error {
+	listener, err := net.Listen("tcp", *address)
+	if err != nil {
+		return err
+	}
+	defer listener.Close()
+	*address = listener.Addr().String()
+	s, err := newServer(ctx, f, host, keys, listener)
+	if err != nil {
+		return err
+	}
+	f.setState(s, nil)
+	defer f.setState(nil, errNotLoaded)
+	return s.run(ctx)
+}
+
+func pause(ctx context.Context) {
+	select {
+	case <-time.After(retryInterval):
+	case <-ctx.Done():
+	}
+}
+
+func (f *Frontend) setState(serving *server, notReady error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.serving, f.notReady = serving, notReady
+}
+
+func (f *Frontend) state() (serving *server, notReady error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.serving, f.notReady
+}
+
+// Ready implements sdk.Readier.
+func (f *Frontend) Ready() (where string, err error) {
+	s, err := f.state()
+	if err != nil {
+		return "", err
+	}
+	return s.scheme() + s.listener.Addr().String(), nil
+}
+
+// Warning implements sdk.Warner.
+func (f *Frontend) Warning() string {
+	s, _ := f.state()
+	if s == nil {
+		return ""
+	}
+	if warning := s.warning.Load(); warning != nil {
+		return *warning
+	}
+	return ""
+}

@@ -1,0 +1,51 @@
+package etcd
+
+import (
+	"context"
+	"slices"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
+
+	"github.com/grove-coordination/grove/adapters/etcd/internal/cluster"
+)
+
+// interceptor counts the requests, and ends those that require a leader while this member has none.
+type interceptor struct {
+	monitor *cluster.Monitor
+	counts  *requestCounts
+}
+
+func requiresLeader(ctx context.Context) bool {
+	return slices.Contains(metadata.ValueFromIncomingContext(ctx, rpctypes.MetadataRequireLeaderKey), rpctypes.MetadataHasLeader)
+}
+
+func (i interceptor) unary(ctx context.Context, request any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (response any, err error) {
+	defer func() { i.counts.add(info.FullMethod, err) }()
+	if !i.monitor.HasLeader() && requiresLeader(ctx) {
+		return nil, rpctypes.ErrGRPCNoLeader
+	}
+	return handle(ctx, request)
+}
+
+func (i interceptor) stream(service any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handle grpc.StreamHandler) (err error) {
+	defer func() { i.counts.add(info.FullMethod, err) }()
+	if !requiresLeader(stream.Context()) {
+		return handle(service, stream)
+	}
+	if !i.monitor.HasLeader() {
+		return rpctypes.ErrGRPCNoLeader
+	}
+	ctx, cancel := context.WithCancelCause(stream.Context())
+	defer cancel(nil)
+	defer context.AfterFunc(i.monitor.Led(), func() { cancel(rpctypes.ErrGRPCNoLeader) })()
+	return handle(service, streamWithContext{stream, ctx})
+}
+
+type streamWithContext struct {
+	grpc.ServerStream
+	ctx context.Context
+}
+
+func (s streamWithContext) Context() context.Context { return s.ctx }

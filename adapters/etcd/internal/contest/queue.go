@@ -1,0 +1,124 @@
+// Package contest is etcd's Lock and Election services. They use the keys that etcd's Go client uses, so the two exclude each
+// other: a contender has the key NAME/LEASE, and the oldest key wins.
+package contest
+
+import (
+	"context"
+	"fmt"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/grove-coordination/grove/adapters/etcd/internal/cluster"
+	"github.com/grove-coordination/grove/adapters/etcd/internal/mirror"
+	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
+)
+
+// defaultTTL is the time in seconds for which a contender without a lease keeps its key.
+const defaultTTL = 60
+
+var errExpired = status.Error(codes.Unknown, "mutex: session is expired")
+
+// Queue lets contenders wait for their turn.
+type Queue struct {
+	KV      pb.KVServer
+	Leases  pb.LeaseServer
+	Store   *store.Store
+	Cluster *cluster.Monitor
+}
+
+// place is the key of a contender.
+type place struct {
+	key            string
+	created, lease int64
+}
+
+func prefixOf(name []byte) string { return string(name) + "/" }
+
+// win creates or updates the key of a contender, and waits until it is the oldest. If the client gives up, win deletes the
+// key.
+func (q *Queue) win(ctx context.Context, name []byte, lease int64, value []byte) (place, *pb.ResponseHeader, error) {
+	if lease == 0 {
+		granted, err := q.Leases.LeaseGrant(ctx, &pb.LeaseGrantRequest{TTL: defaultTTL})
+		if err != nil {
+			return place{}, nil, err
+		}
+		lease = granted.GetID()
+	}
+	p := place{key: fmt.Sprintf("%s%x", prefixOf(name), lease), lease: lease}
+	put, err := q.KV.Put(ctx, &pb.PutRequest{Key: []byte(p.key), Value: value, Lease: lease, PrevKv: true})
+	if err != nil {
+		return place{}, nil, err
+	}
+	if p.created = put.GetHeader().GetRevision(); put.GetPrevKv() != nil {
+		p.created = put.GetPrevKv().GetCreateRevision()
+	}
+	revision, err := q.await(ctx, mirror.WithPrefix(prefixOf(name)), p)
+	if err != nil && put.GetPrevKv() == nil { // an older key belongs to another request, which may have won
+		_, _ = q.leave(context.WithoutCancel(ctx), p) // otherwise the key goes with its lease
+	}
+	return p, q.Cluster.Header(revision), err
+}
+
+// await waits until a key is the oldest of a span, and returns a revision at which it was.
+func (q *Queue) await(ctx context.Context, span mirror.Span, p place) (revision int64, err error) {
+	for current := false; ; {
+		var own, ahead *mirror.Value
+		q.Store.Mirror.Read(func(view mirror.View) {
+			revision = view.Revision()
+			own = view.Get(p.key, revision)
+			for v := range view.Values(span, revision) {
+				if v.Created < p.created && (ahead == nil || v.Created > ahead.Created) {
+					ahead = v
+				}
+			}
+		})
+		switch {
+		case own == nil || own.Created != p.created:
+			return revision, errExpired
+		case ahead != nil:
+			err = q.awaitChange(ctx, revision, ahead.Key, p.key)
+		case current:
+			return revision, nil
+		default: // this member may be cut off, and the own key long gone
+			err, current = q.sync(ctx), true
+		}
+		if err != nil {
+			return revision, err
+		}
+	}
+}
+
+func (q *Queue) sync(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, store.Timeout)
+	defer cancel()
+	_, err := q.Store.Sync(ctx)
+	return err
+}
+
+// awaitChange waits until one of some keys may have changed after a revision.
+func (q *Queue) awaitChange(ctx context.Context, after int64, keys ...string) error {
+	subscriber := q.Store.Mirror.Subscribe()
+	defer subscriber.Close()
+	for _, key := range keys {
+		subscriber.Watch(mirror.Span{Start: key}, after+1)
+	}
+	select {
+	case <-subscriber.Wake():
+		return nil
+	case <-ctx.Done():
+		return store.Failure(context.Cause(ctx))
+	}
+}
+
+// ifHeld returns a transaction that does something only while the key of a contender is the same.
+func ifHeld(p place, op *pb.RequestOp) *pb.TxnRequest {
+	same := &pb.Compare{Key: []byte(p.key), Target: pb.Compare_CREATE, TargetUnion: &pb.Compare_CreateRevision{CreateRevision: p.created}}
+	return &pb.TxnRequest{Compare: []*pb.Compare{same}, Success: []*pb.RequestOp{op}}
+}
+
+func (q *Queue) leave(ctx context.Context, p place) (*pb.TxnResponse, error) {
+	remove := &pb.RequestOp_RequestDeleteRange{RequestDeleteRange: &pb.DeleteRangeRequest{Key: []byte(p.key)}}
+	return q.KV.Txn(ctx, ifHeld(p, &pb.RequestOp{Request: remove}))
+}

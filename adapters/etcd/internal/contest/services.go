@@ -1,0 +1,164 @@
+package contest
+
+import (
+	"context"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/grove-coordination/grove/adapters/etcd/internal/mirror"
+	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
+)
+
+// Clients know these errors by their texts.
+var (
+	errNoLeaderKey = status.Error(codes.Unknown, `"leader" field must be provided`)
+	errNotLeader   = status.Error(codes.Unknown, "election: not leader")
+	errNoLeader    = status.Error(codes.Unknown, "election: no leader")
+)
+
+// Locks implements v3lockpb.LockServer.
+type Locks struct {
+	v3lockpb.UnimplementedLockServer
+	*Queue
+}
+
+// Lock implements v3lockpb.LockServer.
+func (l Locks) Lock(ctx context.Context, r *v3lockpb.LockRequest) (*v3lockpb.LockResponse, error) {
+	p, header, err := l.win(ctx, r.GetName(), r.GetLease(), nil)
+	if err != nil {
+		return nil, err
+	}
+	return &v3lockpb.LockResponse{Header: header, Key: []byte(p.key)}, nil
+}
+
+// Unlock implements v3lockpb.LockServer.
+func (l Locks) Unlock(ctx context.Context, r *v3lockpb.UnlockRequest) (*v3lockpb.UnlockResponse, error) {
+	deleted, err := l.KV.DeleteRange(ctx, &pb.DeleteRangeRequest{Key: r.GetKey()})
+	if err != nil {
+		return nil, err
+	}
+	return &v3lockpb.UnlockResponse{Header: deleted.GetHeader()}, nil
+}
+
+// Elections implements v3electionpb.ElectionServer.
+type Elections struct {
+	v3electionpb.UnimplementedElectionServer
+	*Queue
+}
+
+// Campaign implements v3electionpb.ElectionServer.
+func (e Elections) Campaign(ctx context.Context, r *v3electionpb.CampaignRequest) (*v3electionpb.CampaignResponse, error) {
+	p, header, err := e.win(ctx, r.GetName(), r.GetLease(), r.GetValue())
+	if err != nil {
+		return nil, err
+	}
+	leader := &v3electionpb.LeaderKey{Name: r.GetName(), Key: []byte(p.key), Rev: p.created, Lease: p.lease}
+	return &v3electionpb.CampaignResponse{Header: header, Leader: leader}, nil
+}
+
+func placeOf(leader *v3electionpb.LeaderKey) place {
+	return place{key: string(leader.GetKey()), created: leader.GetRev(), lease: leader.GetLease()}
+}
+
+// Proclaim implements v3electionpb.ElectionServer.
+func (e Elections) Proclaim(ctx context.Context, r *v3electionpb.ProclaimRequest) (*v3electionpb.ProclaimResponse, error) {
+	if r.GetLeader() == nil {
+		return nil, errNoLeaderKey
+	}
+	p := placeOf(r.GetLeader())
+	if p.created <= 0 { // the compare would hold for a missing key
+		return nil, errNotLeader
+	}
+	put := &pb.RequestOp_RequestPut{RequestPut: &pb.PutRequest{Key: []byte(p.key), Value: r.GetValue(), IgnoreLease: true}}
+	done, err := e.KV.Txn(ctx, ifHeld(p, &pb.RequestOp{Request: put}))
+	switch {
+	case err != nil:
+		return nil, err
+	case !done.GetSucceeded():
+		return nil, errNotLeader
+	}
+	return &v3electionpb.ProclaimResponse{Header: done.GetHeader()}, nil
+}
+
+// Resign implements v3electionpb.ElectionServer.
+func (e Elections) Resign(ctx context.Context, r *v3electionpb.ResignRequest) (*v3electionpb.ResignResponse, error) {
+	if r.GetLeader() == nil {
+		return nil, errNoLeaderKey
+	}
+	done, err := e.leave(ctx, placeOf(r.GetLeader()))
+	if err != nil {
+		return nil, err
+	}
+	return &v3electionpb.ResignResponse{Header: done.GetHeader()}, nil
+}
+
+// Leader implements v3electionpb.ElectionServer.
+func (e Elections) Leader(ctx context.Context, r *v3electionpb.LeaderRequest) (*v3electionpb.LeaderResponse, error) {
+	if err := e.sync(ctx); err != nil {
+		return nil, err
+	}
+	if response := e.leaderAt(r, 0); response.GetKv() != nil {
+		return response, nil
+	}
+	return nil, errNoLeader
+}
+
+// leaderAt returns the oldest key of an election at a revision. It takes the newest revision for 0, and the oldest one that
+// the mirror has for a compacted one.
+func (e Elections) leaderAt(r *v3electionpb.LeaderRequest, revision int64) *v3electionpb.LeaderResponse {
+	var leader *mirror.Value
+	e.Store.Mirror.Read(func(view mirror.View) {
+		if revision == 0 {
+			revision = view.Revision()
+		}
+		revision = max(revision, view.Floor())
+		for v := range view.Values(mirror.WithPrefix(prefixOf(r.GetName())), revision) {
+			if leader == nil || v.Created < leader.Created {
+				leader = v
+			}
+		}
+	})
+	return &v3electionpb.LeaderResponse{Header: e.Cluster.Header(revision), Kv: leader.Message()}
+}
+
+// Observe implements v3electionpb.ElectionServer.
+func (e Elections) Observe(r *v3electionpb.LeaderRequest, stream grpc.ServerStreamingServer[v3electionpb.LeaderResponse]) error {
+	ctx := stream.Context()
+	if err := e.sync(ctx); err != nil {
+		return err
+	}
+	subscriber := e.Store.Mirror.Subscribe()
+	defer subscriber.Close()
+	_, start := subscriber.Watch(mirror.WithPrefix(prefixOf(r.GetName())), 0)
+	var last *v3electionpb.LeaderResponse
+	for revisions := []int64{start}; ; {
+		for _, revision := range revisions {
+			now := e.leaderAt(r, revision)
+			if now.GetKv() == nil || now.GetKv().GetModRevision() == last.GetKv().GetModRevision() && string(now.Kv.Key) == string(last.Kv.Key) {
+				continue
+			}
+			if err := stream.Send(now); err != nil {
+				return err
+			}
+			last = now
+		}
+		select {
+		case <-subscriber.Wake():
+		case <-ctx.Done():
+			return store.Failure(context.Cause(ctx))
+		}
+		batch, _ := subscriber.Next()
+		if revisions = revisions[:0]; batch.Compacted != 0 {
+			return rpctypes.ErrGRPCCompacted
+		}
+		for _, event := range batch.Events {
+			revisions = append(revisions, event.Value.Modified)
+		}
+	}
+}

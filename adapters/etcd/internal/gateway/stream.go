@@ -1,0 +1,74 @@
+package gateway
+
+import (
+	"context"
+	"encoding/json"
+	"io"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc/metadata"
+)
+
+// stream is a grpc.ServerStream whose requests are the JSON objects in a body. Each response is a line {"result": …}.
+type stream struct {
+	ctx     context.Context
+	w       http.ResponseWriter
+	control *http.ResponseController
+	many    bool // the client may send several requests
+	begun   bool // the status was sent
+
+	mu       sync.Mutex // guards the fields below, and is held while a goroutine reads the body
+	decoder  decoder
+	finished bool
+}
+
+func newStream(w http.ResponseWriter, r *http.Request, many bool) *stream {
+	s := &stream{ctx: r.Context(), w: w, control: http.NewResponseController(w), many: many, decoder: newDecoder(r.Body)}
+	_ = s.control.EnableFullDuplex() // HTTP/1 has it
+	return s
+}
+
+func (s *stream) Context() context.Context   { return s.ctx }
+func (*stream) SetHeader(metadata.MD) error  { return nil }
+func (*stream) SendHeader(metadata.MD) error { return nil }
+func (*stream) SetTrailer(metadata.MD)       {}
+
+func (s *stream) RecvMsg(message any) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case s.finished:
+		return io.EOF
+	case s.many:
+		return s.decoder.decode(message)
+	}
+	return s.decoder.decodeOne(message)
+}
+
+func (s *stream) SendMsg(message any) error {
+	s.begun = true
+	if _, err := s.w.Write(slices.Concat([]byte(`{"result":`), encode(message), []byte("}\n"))); err != nil {
+		return err
+	}
+	return s.control.Flush()
+}
+
+// finish sends the error of the handler, if any, and waits for a goroutine that still reads the body.
+func (s *stream) finish(err error) {
+	if err != nil {
+		f := failureOf(err)
+		if !s.begun {
+			s.w.WriteHeader(f.HTTPCode)
+		}
+		_ = json.NewEncoder(s.w).Encode(map[string]failure{"error": f}) // fails only if the client is gone
+	}
+	if !s.mu.TryLock() {
+		_ = s.control.SetReadDeadline(time.Now()) // ends the read, and the connection
+		s.mu.Lock()
+	}
+	defer s.mu.Unlock()
+	s.finished = true
+}

@@ -1,0 +1,151 @@
+package kv
+
+import (
+	"slices"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/grove-coordination/grove/adapters/etcd/internal/mirror"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// The limits of one request. The first two are etcd's defaults.
+const (
+	MaxRequestBytes = 1536 << 10
+	MaxTxnOps       = 128 // compares, or operations of one branch
+	MaxDeletedKeys  = sdk.MaxTransactionNodes
+)
+
+// checkRequest returns etcd's error for a transaction that is wrong whatever the keys are.
+func checkRequest(r *pb.TxnRequest) error {
+	if proto.Size(r) > MaxRequestBytes {
+		return rpctypes.ErrGRPCRequestTooLarge
+	}
+	if err := checkTxn(r, MaxTxnOps); err != nil {
+		return err
+	}
+	_, err := writesOf(r)
+	return err
+}
+
+func checkTxn(r *pb.TxnRequest, limit int) error {
+	ops := max(len(r.GetCompare()), len(r.GetSuccess()), len(r.GetFailure()))
+	if ops > limit {
+		return rpctypes.ErrGRPCTooManyOps
+	}
+	if slices.ContainsFunc(r.GetCompare(), func(c *pb.Compare) bool { return len(c.GetKey()) == 0 }) {
+		return rpctypes.ErrGRPCEmptyKey
+	}
+	for _, branch := range [][]*pb.RequestOp{r.GetSuccess(), r.GetFailure()} {
+		for _, op := range branch {
+			if err := checkOp(op, limit-ops); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func checkOp(op *pb.RequestOp, limit int) error {
+	switch op := op.GetRequest().(type) {
+	case *pb.RequestOp_RequestRange:
+		return checkRange(op.RequestRange)
+	case *pb.RequestOp_RequestPut:
+		return checkPut(op.RequestPut)
+	case *pb.RequestOp_RequestDeleteRange:
+		if len(op.RequestDeleteRange.GetKey()) == 0 {
+			return rpctypes.ErrGRPCEmptyKey
+		}
+		return nil
+	case *pb.RequestOp_RequestTxn:
+		return checkTxn(op.RequestTxn, limit)
+	}
+	return rpctypes.ErrGRPCKeyNotFound // etcd's answer to an operation of no kind
+}
+
+func checkRange(r *pb.RangeRequest) error {
+	switch {
+	case len(r.GetKey()) == 0:
+		return rpctypes.ErrGRPCEmptyKey
+	case pb.RangeRequest_SortOrder_name[int32(r.GetSortOrder())] == "", pb.RangeRequest_SortTarget_name[int32(r.GetSortTarget())] == "":
+		return rpctypes.ErrGRPCInvalidSortOption
+	}
+	return nil
+}
+
+func checkPut(r *pb.PutRequest) error {
+	switch {
+	case len(r.GetKey()) == 0:
+		return rpctypes.ErrGRPCEmptyKey
+	case r.GetIgnoreValue() && len(r.GetValue()) > 0:
+		return rpctypes.ErrGRPCValueProvided
+	case r.GetIgnoreLease() && r.GetLease() != 0:
+		return rpctypes.ErrGRPCLeaseProvided
+	}
+	return nil
+}
+
+// writes lists what operations may put and delete.
+type writes struct {
+	puts    map[string]bool
+	deletes []mirror.Span
+}
+
+// writesOf returns what either branch of a transaction may write. It is an error if one branch can put a key and also put or
+// delete it.
+func writesOf(r *pb.TxnRequest) (all writes, err error) {
+	for _, branch := range [][]*pb.RequestOp{r.GetSuccess(), r.GetFailure()} {
+		var own writes
+		for _, op := range branch {
+			var next writes
+			switch op := op.GetRequest().(type) {
+			case *pb.RequestOp_RequestPut:
+				next.puts = map[string]bool{string(op.RequestPut.GetKey()): true}
+			case *pb.RequestOp_RequestDeleteRange:
+				next.deletes = []mirror.Span{mirror.NewSpan(op.RequestDeleteRange.GetKey(), op.RequestDeleteRange.GetRangeEnd())}
+			case *pb.RequestOp_RequestTxn:
+				next, err = writesOf(op.RequestTxn)
+			}
+			if err != nil || own.overlaps(next) {
+				return writes{}, rpctypes.ErrGRPCDuplicateKey
+			}
+			own.add(next)
+		}
+		all.add(own)
+	}
+	return all, nil
+}
+
+func (w *writes) add(other writes) {
+	if w.deletes = append(w.deletes, other.deletes...); w.puts == nil {
+		w.puts = other.puts
+		return
+	}
+	for key := range other.puts {
+		w.puts[key] = true
+	}
+}
+
+func (w *writes) overlaps(other writes) bool {
+	for key := range other.puts {
+		if w.puts[key] || slices.ContainsFunc(w.deletes, func(s mirror.Span) bool { return s.Has(key) }) {
+			return true
+		}
+	}
+	for _, span := range other.deletes {
+		for key := range w.puts {
+			if span.Has(key) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// isSerializable reports whether a transaction has only serializable reads, and at least one.
+func isSerializable(r *pb.TxnRequest) bool {
+	other := func(op *pb.RequestOp) bool { return !op.GetRequestRange().GetSerializable() }
+	return len(r.GetSuccess())+len(r.GetFailure()) > 0 && !slices.ContainsFunc(r.GetSuccess(), other) && !slices.ContainsFunc(r.GetFailure(), other)
+}

@@ -1,0 +1,77 @@
+package kv
+
+import (
+	"context"
+	"sync"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/grove-coordination/grove/adapters/etcd/internal/mirror"
+	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// transaction holds one request across its attempts.
+type transaction struct {
+	planner
+	request   *pb.TxnRequest
+	current   bool // the mirror is new enough to answer without a write
+	conflicts int  // multis that have failed
+}
+
+// attempt tries the request once, and holds the lock while it does. With refresh it brings the mirror up to date first. It
+// returns neither a response nor an error if another attempt is needed.
+func (t *transaction) attempt(ctx context.Context, lock sync.Locker, refresh bool) (response *pb.TxnResponse, err error) {
+	lock.Lock()
+	defer lock.Unlock()
+	if refresh {
+		if _, err := t.store.Sync(ctx); err != nil {
+			return nil, err
+		}
+		t.current = true
+	}
+	var plan evaluation
+	var pin mirror.Pin
+	var zxid int64
+	t.store.Mirror.Read(func(view mirror.View) {
+		plan, zxid = evaluation{view: view, base: view.Revision()}, view.Zxid()
+		plan.txn(t.request)
+		if pin = view.Pin(plan.oldest); plan.err == nil && !plan.writes() && t.current {
+			response = answer(t.request, &evaluation{view: view, base: plan.base, mode: answering})
+		}
+	})
+	defer pin.Release()
+	switch {
+	case !t.current && (plan.err != nil || !plan.writes() || plan.oldest > 0):
+		return nil, nil
+	case plan.err != nil || response != nil:
+		return response, plan.err
+	}
+	return t.commit(ctx, t.multi(&plan, zxid), pin)
+}
+
+// commit sends a multi. If it succeeds, commit evaluates the request at the revision before it.
+func (t *transaction) commit(ctx context.Context, multi sdk.Op, pin mirror.Pin) (response *pb.TxnResponse, err error) {
+	replies, err := t.store.Write(ctx, multi)
+	if err != nil {
+		return nil, err
+	}
+	reply := &replies[0]
+	if code, _ := store.Outcome(reply); code != sdk.OK {
+		t.conflicts++
+		return nil, t.learn(ctx, &multi, reply)
+	}
+	if err := t.store.Mirror.Await(ctx, 0, reply.Zxid); err != nil {
+		return nil, store.Failure(err)
+	}
+	t.store.Mirror.Read(func(view mirror.View) {
+		response = answer(t.request, &evaluation{view: view, base: view.RevisionAt(reply.Zxid, pin) - 1, mode: replaying})
+	})
+	return response, nil
+}
+
+func answer(r *pb.TxnRequest, e *evaluation) *pb.TxnResponse {
+	response := e.txn(r)
+	response.Header = e.header()
+	return response
+}

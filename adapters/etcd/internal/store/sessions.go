@@ -1,0 +1,101 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"sync"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// ErrRootDeleted says that the keys, and the revisions with them, are gone.
+var ErrRootDeleted = status.Error(codes.Unavailable, "etcdserver: the root node of the keys was deleted")
+
+var errStopped = rpctypes.ErrGRPCStopped
+
+// sessionTries is the number of sessions on which call tries operations that it may repeat.
+const sessionTries = 3
+
+// call sends operations in one session. If the session ends first, it takes a new one, provided that the operations may be
+// repeated or were not sent.
+func call(ctx context.Context, sessions *sdk.ReopeningCaller, ops []sdk.Op, repeatable bool) ([]sdk.Message, error) {
+	for try := 1; ; try++ {
+		caller, err := sessions.Current(ctx)
+		if err != nil {
+			return nil, Failure(err)
+		}
+		replies, err := caller.CallAll(ctx, ops...)
+		if !errors.Is(err, sdk.ErrSessionClosed) || try == sessionTries || !repeatable && !errors.Is(err, sdk.ErrNotSent) {
+			return replies, Failure(err)
+		}
+		select {
+		case <-caller.Done(): // so that Current opens a new one
+		case <-ctx.Done():
+		}
+	}
+}
+
+// closeAll closes sessions at the same time, because each may wait for a cluster that does not answer.
+func closeAll(all []*sdk.ReopeningCaller) {
+	var closing sync.WaitGroup
+	for _, sessions := range all {
+		closing.Go(sessions.Close)
+	}
+	closing.Wait()
+}
+
+// Failure returns etcd's error for a request that got no answer from the cluster, or nil for nil.
+func Failure(err error) error {
+	if _, ok := status.FromError(err); ok {
+		return err
+	}
+	switch {
+	case errors.Is(err, context.Canceled):
+		return rpctypes.ErrGRPCCanceled
+	case errors.Is(err, context.DeadlineExceeded):
+		return rpctypes.ErrGRPCTimeout
+	case errors.Is(err, sdk.ErrNotServing):
+		return rpctypes.ErrGRPCNoLeader
+	case errors.Is(err, sdk.ErrSessionClosed):
+		return rpctypes.ErrGRPCTimeoutDueToLeaderFail
+	}
+	return status.Error(codes.Unavailable, "etcdserver: "+err.Error())
+}
+
+// Refusal returns etcd's error for a reply, or nil if the operation has succeeded. The reason of a validator is its text.
+func Refusal(reply *sdk.Message) error {
+	code, _ := Outcome(reply)
+	if refusal := reply.Result.Refusal; refusal != nil {
+		return status.Error(codes.InvalidArgument, refusal.Error())
+	}
+	switch code {
+	case sdk.OK:
+		return nil
+	case sdk.CodeNoLease:
+		return rpctypes.ErrGRPCLeaseNotFound
+	case sdk.CodeNoAuth:
+		return rpctypes.ErrGRPCPermissionDenied
+	case sdk.CodeTooLarge:
+		return rpctypes.ErrGRPCRequestTooLarge
+	case sdk.CodeQuotaExceeded, sdk.CodeSystemError: // the second for little disk space or memory
+		return rpctypes.ErrGRPCNoSpace
+	case sdk.CodeSessionExpired, sdk.CodeConnectionLoss, sdk.CodeOperationTimeout:
+		return rpctypes.ErrGRPCTimeout
+	}
+	return status.Error(codes.FailedPrecondition, "etcdserver: "+code.Error())
+}
+
+// Outcome returns the code of a reply. For a multi it returns that of the operation which has failed, and its index;
+// otherwise the index is -1.
+func Outcome(reply *sdk.Message) (code sdk.Code, index int) {
+	for i := range reply.Result.Multi {
+		if part := &reply.Result.Multi[i]; part.Code != sdk.OK {
+			return part.Code, i
+		}
+	}
+	return reply.Code, -1
+}

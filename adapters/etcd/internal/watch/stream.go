@@ -1,0 +1,193 @@
+package watch
+
+import (
+	"fmt"
+	"slices"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/grove-coordination/grove/adapters/etcd/internal/kv"
+	"github.com/grove-coordination/grove/adapters/etcd/internal/mirror"
+)
+
+const (
+	// MaxWatchers limits the watchers of all clients of a frontend.
+	MaxWatchers = 1 << 20
+	// noID is the id in a response for the whole stream, and for a watcher that was refused.
+	noID = -1
+)
+
+// stream holds the watchers of one client.
+type stream struct {
+	*Service
+	send       func(*pb.WatchResponse) error
+	subscriber *mirror.Subscriber
+	byID       map[int64]*mirror.Watcher
+	watchers   map[*mirror.Watcher]*watcher
+	nextID     int64
+	asked      bool // the client waits for the progress of all watchers
+}
+
+type watcher struct {
+	id      int64
+	request *pb.WatchCreateRequest
+	active  bool // it has got events since the last tick
+}
+
+func newStream(s *Service, send func(*pb.WatchResponse) error) *stream {
+	return &stream{
+		Service: s, send: send, subscriber: s.Mirror.Subscribe(),
+		byID: map[int64]*mirror.Watcher{}, watchers: map[*mirror.Watcher]*watcher{},
+	}
+}
+
+func (s *stream) handle(request *pb.WatchRequest) error {
+	switch r := request.GetRequestUnion().(type) {
+	case *pb.WatchRequest_CreateRequest:
+		return s.create(r.CreateRequest)
+	case *pb.WatchRequest_CancelRequest:
+		if id := r.CancelRequest.GetWatchId(); s.byID[id] != nil {
+			s.remove(id)
+			return s.send(&pb.WatchResponse{Header: s.Cluster.Header(s.Mirror.Revision()), WatchId: id, Canceled: true})
+		}
+	case *pb.WatchRequest_ProgressRequest:
+		s.asked = len(s.watchers) > 0
+	}
+	return nil
+}
+
+func (s *stream) create(r *pb.WatchCreateRequest) error {
+	span := mirror.NewSpan(r.GetKey(), r.GetRangeEnd())
+	if span.Start == "" {
+		span.Start = "\x00"
+	}
+	if reason := s.objection(r, span); reason != "" {
+		header := s.Cluster.Header(s.Mirror.Revision())
+		return s.send(&pb.WatchResponse{Header: header, WatchId: noID, Created: true, Canceled: true, CancelReason: reason})
+	}
+	id := r.GetWatchId()
+	if id == 0 {
+		for s.byID[s.nextID] != nil {
+			s.nextID++
+		}
+		id = s.nextID
+		s.nextID++
+	}
+	w, revision := s.subscriber.Watch(span, r.GetStartRevision())
+	s.byID[id], s.watchers[w] = w, &watcher{id: id, request: r}
+	return s.send(&pb.WatchResponse{Header: s.Cluster.Header(revision), WatchId: id, Created: true})
+}
+
+// objection returns the reason to refuse a watcher, in etcd's words if it has any, or "".
+func (s *stream) objection(r *pb.WatchCreateRequest, span mirror.Span) string {
+	var watchers int64
+	s.Mirror.Read(func(view mirror.View) { watchers = view.Usage().Watchers })
+	switch {
+	case r.GetStartRevision() < 0:
+		return rpctypes.ErrCompacted.Error()
+	case span.Empty():
+		return "mvcc: watcher range is empty"
+	case r.GetWatchId() != 0 && s.byID[r.GetWatchId()] != nil:
+		return "mvcc: duplicate watch ID provided on the WatchStream"
+	case watchers >= MaxWatchers:
+		return fmt.Sprintf("etcdserver: this member has %d watchers, which is the limit", MaxWatchers)
+	}
+	return ""
+}
+
+func (s *stream) remove(id int64) {
+	s.subscriber.Cancel(s.byID[id])
+	delete(s.watchers, s.byID[id])
+	delete(s.byID, id)
+}
+
+// deliver sends the next batch of events.
+func (s *stream) deliver() error {
+	batch, ok := s.subscriber.Next()
+	if !ok {
+		return nil
+	}
+	w := s.watchers[batch.Watcher]
+	response := &pb.WatchResponse{Header: s.Cluster.Header(batch.Revision), WatchId: w.id}
+	if batch.Compacted != 0 {
+		s.remove(w.id)
+		response.Canceled, response.CompactRevision = true, batch.Compacted
+		return s.send(response)
+	}
+	if response.Events = w.events(batch.Events); len(response.Events) == 0 {
+		return nil
+	}
+	if w.active = true; w.request.GetFragment() {
+		return s.sendFragments(response)
+	}
+	return s.send(response)
+}
+
+// events returns the events that pass the filters of the watcher.
+func (w *watcher) events(all []mirror.Event) []*mvccpb.Event {
+	events := make([]*mvccpb.Event, 0, len(all))
+	for _, e := range all {
+		event, filter := &mvccpb.Event{Type: mvccpb.Event_PUT, Kv: e.Value.Message()}, pb.WatchCreateRequest_NOPUT
+		if !e.Value.Exists() {
+			event.Type, filter = mvccpb.Event_DELETE, pb.WatchCreateRequest_NODELETE
+		}
+		if w.request.GetPrevKv() {
+			event.PrevKv = e.Previous.Message()
+		}
+		if !slices.Contains(w.request.GetFilters(), filter) {
+			events = append(events, event)
+		}
+	}
+	return events
+}
+
+// sendFragments cuts a response into parts of about the size of the largest request.
+func (s *stream) sendFragments(whole *pb.WatchResponse) error {
+	for rest := whole.GetEvents(); len(rest) > 0; {
+		n := 1
+		for size := proto.Size(rest[0]); n < len(rest); n++ {
+			if size += proto.Size(rest[n]); size >= kv.MaxRequestBytes {
+				break
+			}
+		}
+		part := &pb.WatchResponse{Header: whole.GetHeader(), WatchId: whole.GetWatchId(), Events: rest[:n], Fragment: n < len(rest)}
+		if err := s.send(part); err != nil {
+			return err
+		}
+		rest = rest[n:]
+	}
+	return nil
+}
+
+// notifyIdle tells its progress to each watcher that has asked for that, and has had no event since the last call.
+func (s *stream) notifyIdle() error {
+	for position, w := range s.watchers {
+		idle := w.request.GetProgressNotify() && !w.active
+		if w.active = false; !idle {
+			continue
+		}
+		if revision, ok := s.subscriber.Progress(position); ok {
+			if err := s.send(&pb.WatchResponse{Header: s.Cluster.Header(revision), WatchId: w.id}); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// answerProgress answers a request for the progress as soon as no watcher is behind.
+func (s *stream) answerProgress() error {
+	if !s.asked || s.subscriber.Behind() {
+		return nil
+	}
+	revision, ok := s.subscriber.ProgressOfAll()
+	if !ok {
+		s.asked = s.subscriber.Behind() // as in etcd, there is no answer while a watcher waits for a future revision
+		return nil
+	}
+	s.asked = false
+	return s.send(&pb.WatchResponse{Header: s.Cluster.Header(revision), WatchId: noID})
+}

@@ -1,0 +1,177 @@
+package etcd
+
+import (
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"math"
+	"net"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/health"
+	"google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/keepalive"
+	"google.golang.org/grpc/status"
+
+	"github.com/grove-coordination/grove/adapters/etcd/internal/cluster"
+	"github.com/grove-coordination/grove/adapters/etcd/internal/contest"
+	"github.com/grove-coordination/grove/adapters/etcd/internal/gateway"
+	"github.com/grove-coordination/grove/adapters/etcd/internal/kv"
+	"github.com/grove-coordination/grove/adapters/etcd/internal/lease"
+	"github.com/grove-coordination/grove/adapters/etcd/internal/port"
+	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
+	"github.com/grove-coordination/grove/adapters/etcd/internal/watch"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+const (
+	// messageSlack lets a request that is a little too large reach the service, which answers with etcd's own error.
+	messageSlack = 512 << 10
+	// minPingInterval is the shortest time between two pings of a gRPC client, as in etcd.
+	minPingInterval = 5 * time.Second
+	// checkInterval is the time between two looks at the root, for the warning.
+	checkInterval = 10 * time.Second
+)
+
+// server wires the services of one store to a port.
+type server struct {
+	frontend *Frontend
+	keys     *store.Store
+	listener net.Listener
+	monitor  *cluster.Monitor
+	members  *cluster.Service
+	warning  atomic.Pointer[string]
+}
+
+func newServer(ctx context.Context, f *Frontend, host sdk.Host, keys *store.Store, listener net.Listener) (*server, error) {
+	monitor, err := cluster.NewMonitor(ctx, host, keys.Stat)
+	if err != nil {
+		return nil, err
+	}
+	s := &server{frontend: f, keys: keys, listener: listener, monitor: monitor}
+	s.members = &cluster.Service{Monitor: monitor, Store: keys, URL: f.settings.Advertise}
+	if s.members.URL == "" {
+		s.members.URL = s.scheme() + monitor.Reachable(listener.Addr().String())
+	}
+	return s, nil
+}
+
+func (s *server) scheme() string {
+	if s.frontend.settings.TLSCert != "" {
+		return "https://"
+	}
+	return "http://"
+}
+
+// run serves until ctx ends or the feed fails.
+func (s *server) run(ctx context.Context) error {
+	var running sync.WaitGroup
+	defer running.Wait()
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	running.Go(func() { s.monitor.Run(ctx) })
+	running.Go(func() { s.lookAfterRoot(ctx) })
+	running.Go(func() { s.port().Serve(ctx, s.listener) })
+	return s.keys.Follow(ctx)
+}
+
+func (s *server) port() port.Port {
+	calls := interceptor{monitor: s.monitor, counts: &s.frontend.requests}
+	rpc := grpc.NewServer(
+		grpc.UnaryInterceptor(calls.unary), grpc.StreamInterceptor(calls.stream), grpc.WaitForHandlers(true),
+		grpc.MaxRecvMsgSize(kv.MaxRequestBytes+messageSlack), grpc.MaxSendMsgSize(math.MaxInt32),
+		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: minPingInterval, PermitWithoutStream: true}),
+	)
+	grpc_health_v1.RegisterHealthServer(rpc, health.NewServer())
+	mux := http.NewServeMux()
+	mux.HandleFunc("GET /version", serveVersion)
+	for _, path := range []string{"/health", "/readyz", "/livez"} {
+		mux.HandleFunc("GET "+path, s.serveHealth)
+	}
+	s.register(rpc, &gateway.Gateway{Mux: mux, Unary: calls.unary, Stream: calls.stream})
+	p := port.Port{GRPC: rpc, HTTP: http.NewCrossOriginProtection().Handler(mux), Bad: s.reportHandshake, Log: slog.Default()}
+	if s.frontend.settings.TLSCert != "" {
+		p.TLS = &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return s.frontend.tls.Load(), nil }}
+	}
+	return p
+}
+
+func (s *server) register(servers ...grpc.ServiceRegistrar) {
+	values, leases := kv.New(s.keys, s.monitor), &lease.Service{Store: s.keys, Cluster: s.monitor}
+	watches := &watch.Service{Mirror: s.keys.Mirror, Cluster: s.monitor, Progress: s.frontend.settings.progress}
+	queue := &contest.Queue{KV: values, Leases: leases, Store: s.keys, Cluster: s.monitor}
+	for _, to := range servers {
+		pb.RegisterKVServer(to, values)
+		pb.RegisterWatchServer(to, watches)
+		pb.RegisterLeaseServer(to, leases)
+		pb.RegisterClusterServer(to, s.members)
+		pb.RegisterMaintenanceServer(to, s.members)
+		pb.RegisterAuthServer(to, pb.UnimplementedAuthServer{})
+		v3lockpb.RegisterLockServer(to, contest.Locks{Queue: queue})
+		v3electionpb.RegisterElectionServer(to, contest.Elections{Queue: queue})
+	}
+}
+
+func (s *server) reportHandshake(from net.Addr, err error) {
+	host, _, _ := net.SplitHostPort(from.String())
+	if !sdk.ReportCertificate(s.frontend.guard, s.frontend.Name(), host, err) {
+		slog.Debug("a TLS handshake has failed", "remote", from, "error", err)
+	}
+}
+
+func serveVersion(w http.ResponseWriter, _ *http.Request) {
+	w.Header().Set("Content-Type", "application/json")
+	fmt.Fprintf(w, `{"etcdserver":%[1]q,"etcdcluster":%[1]q,"storage":%[1]q}`, cluster.Version)
+}
+
+// serveHealth answers with 200 if a linearizable read succeeds. /livez, and /health?serializable=true, need no quorum.
+func (s *server) serveHealth(w http.ResponseWriter, r *http.Request) {
+	ctx, cancel := context.WithTimeout(r.Context(), store.Timeout)
+	defer cancel()
+	w.Header().Set("Content-Type", "application/json")
+	answer := map[string]string{"health": "true", "reason": ""}
+	if r.URL.Path != "/livez" && r.URL.Query().Get("serializable") != "true" {
+		if _, err := s.keys.Sync(ctx); err != nil {
+			answer["health"], answer["reason"] = "false", status.Convert(err).Message()
+			w.WriteHeader(http.StatusServiceUnavailable)
+		}
+	}
+	_ = json.NewEncoder(w).Encode(answer) // fails only if the client is gone
+}
+
+// lookAfterRoot announces this member, and keeps the warning up to date, until ctx ends.
+func (s *server) lookAfterRoot(ctx context.Context) {
+	for ctx.Err() == nil {
+		root, err := s.members.Announce(ctx)
+		if status.Code(err) == codes.Unavailable { // the server reports that itself
+			pause(ctx)
+			continue
+		}
+		s.warning.Store(new(s.warningOf(root, err)))
+		select {
+		case <-time.After(checkInterval):
+		case <-ctx.Done():
+		}
+	}
+}
+
+func (s *server) warningOf(root store.Root, announcing error) string {
+	switch path := s.keys.Root; {
+	case announcing != nil:
+		return fmt.Sprintf("%s:%s cannot read and write %s: %s", Identity.Scheme, Identity.ID, path, status.Convert(announcing).Message())
+	case root.Public && s.frontend.settings.Private:
+		return fmt.Sprintf("everybody may read %s, although the keys shall be private: run 'grove setacl -R %[1]s %s:%s:cdrwa'",
+			path, Identity.Scheme, Identity.ID)
+	}
+	return ""
+}

@@ -1,0 +1,94 @@
+package etcd
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/plugin"
+)
+
+// Settings are the JSON keys that Configure takes.
+type Settings struct {
+	Listen     string `json:"listen"`      // HOST:PORT
+	Advertise  string `json:"advertise"`   // the URL in the list of members; "" for one made of Listen
+	Root       string `json:"root"`        // the node below which the keys lie
+	Private    bool   `json:"private"`     // only the frontend and superusers may read a root that it creates
+	MaxHistory int64  `json:"max_history"` // bytes of earlier values in memory
+	Progress   string `json:"progress"`    // the time between two progress messages, such as "5s"
+
+	TLSCert string   `json:"tls_cert"` // "" for no TLS
+	TLSKey  string   `json:"tls_key"`
+	TLSCA   string   `json:"tls_ca"`  // the authorities of the clients' certificates; "" if clients need none
+	Clients []string `json:"clients"` // the common names of the certificates that may connect; empty for all
+
+	progress time.Duration
+}
+
+// Identity is the one as which the frontend writes for all its clients. ACLs, validators and the history see it.
+var Identity = store.Identity
+
+// Grant returns what the plugin must be granted to serve the keys below a root. It is a superuser only to create the root.
+func Grant(root string) []string {
+	below := root + "/**"
+	return []string{
+		"feed:" + below, "read:" + below, "write:" + below, "leases", "read:" + sdk.LeasesRoot,
+		"as:" + Identity.Scheme + ":" + Identity.ID, "as:" + sdk.SchemeSuper,
+	}
+}
+
+// CheckRoot returns an error if a path cannot be the root of the keys.
+func CheckRoot(root string) error {
+	switch err := sdk.ValidatePath(root); {
+	case err != nil:
+		return err
+	case root == "/" || sdk.Below(root, sdk.GroveRoot) || sdk.Below(root, sdk.ZooKeeperRoot):
+		return fmt.Errorf("must be a node of its own, such as /etcd, and not %s", root)
+	case strings.Contains(root, "*"):
+		return errors.New("must not contain *")
+	}
+	return nil
+}
+
+// CheckURL returns an error if etcd's clients cannot connect to a URL.
+func CheckURL(text string) error {
+	if u, err := url.Parse(text); err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Port() == "" || u.Path != "" {
+		return fmt.Errorf("%q is not http://HOST:PORT or https://HOST:PORT", text)
+	}
+	return nil
+}
+
+func parseSettings(text []byte) (Settings, error) {
+	s := Settings{Listen: "127.0.0.1:2379", Root: "/etcd", MaxHistory: 256 << 20, Progress: "5s"}
+	if len(text) > 0 {
+		if err := plugin.DecodeSettings(text, &s); err != nil {
+			return s, err
+		}
+	}
+	if _, _, err := net.SplitHostPort(s.Listen); err != nil {
+		return s, fmt.Errorf("listen: %w", err)
+	}
+	if err := CheckRoot(s.Root); err != nil {
+		return s, fmt.Errorf("root: %w", err)
+	}
+	if err := CheckURL(s.Advertise); err != nil && s.Advertise != "" {
+		return s, fmt.Errorf("advertise: %w", err)
+	}
+	s.progress, _ = time.ParseDuration(s.Progress)
+	switch {
+	case s.progress <= 0:
+		return s, fmt.Errorf("progress: %q is not a time such as 5s", s.Progress)
+	case s.MaxHistory <= 0:
+		return s, errors.New("max_history: must be a number of bytes above 0")
+	case (s.TLSCert == "") != (s.TLSKey == ""), s.TLSCert == "" && s.TLSCA != "":
+		return s, errors.New("tls_cert: TLS needs both tls_cert and tls_key")
+	case len(s.Clients) > 0 && s.TLSCA == "":
+		return s, errors.New("clients: needs tls_ca")
+	}
+	return s, nil
+}

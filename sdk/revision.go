@@ -1,0 +1,55 @@
+package sdk
+
+// A counted subtree numbers the transactions that change its values. A value is the data of a node below the subtree's root;
+// a node with null data has no value. The subtree starts at revision 1. Each transaction in which a value appears, is written
+// or goes takes the next revision, whoever writes it. Unlike zxids, revisions are small and consecutive.
+//
+// The root holds the counter, and is no value itself. Deleting the root ends the counting. A container that has a value is
+// not deleted with its last child. [OpGetNode] returns the counter as Attributes.Revision of the root, and the feed and
+// snapshots have [Change.Counted].
+const (
+	// OpCountRevisions makes Path the root of a counted subtree, unless it is one already. The values that are there get
+	// revision 1. It needs the permission to administer the node. The node must be persistent, and must not be the root of the
+	// tree, one of the server's own nodes, or above or below another counted subtree. Beyond MaxCountedSubtrees it fails with
+	// CodeTooLarge.
+	OpCountRevisions OpKind = 1013
+
+	// OpCheckRevision, only in a multi and before its writes, fails with CodeBadVersion unless the value at Path was last
+	// written at Revisions.Modified. That is 0 for no value, or AnyRevision. For the root, the counter is compared. Outside of
+	// a counted subtree it fails with CodeNoNode.
+	OpCheckRevision OpKind = 1014
+
+	// OpSetRevision, only in a multi, gives the transaction the revision Revisions.Modified, for a program that copies another
+	// store. It fails with CodeBadVersion unless that is above the counter. If Revisions.Writes is not 0, the value that the
+	// transaction writes at Path gets all of Revisions. It needs the permission to administer the root.
+	OpSetRevision OpKind = 1015
+)
+
+// AnyRevision makes [OpCheckRevision] ask only whether there is a value.
+const AnyRevision int64 = -1
+
+// The limits of counted subtrees.
+const (
+	MaxCountedSubtrees = 64      // in a cluster
+	MaxRevision        = 1 << 62 // that OpSetRevision accepts
+)
+
+// Revisions says when a value of a counted subtree was written. The zero value means that there is no value.
+type Revisions struct {
+	Created  int64 // the revision at which the value appeared
+	Modified int64 // the revision of its last write
+	Writes   int64 // since it appeared, from 1
+}
+
+// Value describes a value of a counted subtree, apart from its data.
+type Value struct {
+	Revisions
+	Lease int64 // to which its node is attached; 0 for none
+}
+
+// Counted says what a change did to a value of a counted subtree. A change of the subtree's root has only the Revision. It
+// must not be modified.
+type Counted struct {
+	Revision      int64 // of the subtree after the change; in a snapshot only the root has it
+	Before, After Value
+}
