@@ -44,7 +44,7 @@ type Revisions struct {
 // Value describes a value of a counted subtree, apart from its data.
 type Value struct {
 	Revisions
-	Lease int64 // to which its node is attached; 0 for none
+	Lease int64 // to which its node is attached, or whose end has deleted the value; 0 for none
 }
 
 // Counted says what a change did to a value of a counted subtree. A change of the subtree's root has only the Revision. It

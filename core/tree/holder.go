@@ -159,6 +159,7 @@ func (w *write) useLease(op *sdk.Op) (sdk.Result, sdk.Code) {
 // loses its data. No permission is needed.
 func (w *write) endLease(id int64, at number) {
 	t := w.tree
+	w.tally.ended = id
 	for _, path := range slices.Backward(t.attached(id)) {
 		node := t.find(path)
 		if n := t.nodes.at(node); t.children(n) > 0 {

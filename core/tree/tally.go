@@ -10,6 +10,7 @@ import (
 // succeeded, so a rollback just drops it.
 type tally struct {
 	changes []tallied
+	ended   int64    // the lease that the transaction ends, or 0
 	raised  []number // the roots whose counters the transaction has raised
 
 	// What the operations of kind sdk.OpSetRevision have asked for.
@@ -92,7 +93,7 @@ func (y *tally) count(t *Tree, change tallied, e *Effect) *sdk.Counted {
 	if given, ok := y.values[e.Path]; ok {
 		after = given
 	}
-	if e.Data != nil {
+	if counted.After.Lease = y.ended; e.Data != nil {
 		counted.After = sdk.Value{Revisions: after, Lease: t.holders.of(change.node)}
 	}
 	t.layers.touch(t, change.node)

@@ -21,8 +21,8 @@ type evaluation struct {
 	mode mode
 
 	written map[string]*mirror.Value // nil for a key that it deletes
-	puts    []*pb.PutRequest         // with the values that they keep
-	deletes []string
+	order   []string                 // the keys of written, as it writes them
+	deletes int
 	depends []dependency
 	oldest  int64 // the first of the earlier revisions that it reads, which another member may have compacted; 0 for none
 	err     error
@@ -151,8 +151,8 @@ func (e *evaluation) current(span mirror.Span) iter.Seq[*mirror.Value] {
 			values = append(values, v)
 		}
 	}
-	for _, put := range e.puts {
-		if v := e.written[string(put.GetKey())]; span.Has(v.Key) {
+	for _, key := range e.order {
+		if v := e.written[key]; v != nil && span.Has(key) {
 			values = append(values, v)
 		}
 	}
@@ -164,7 +164,7 @@ func (e *evaluation) write(key string, v *mirror.Value) {
 	if e.written == nil {
 		e.written = make(map[string]*mirror.Value)
 	}
-	e.written[key] = v
+	e.written[key], e.order = v, append(e.order, key)
 }
 
 func (e *evaluation) put(r *pb.PutRequest) *pb.PutResponse {
@@ -189,7 +189,6 @@ func (e *evaluation) put(r *pb.PutRequest) *pb.PutResponse {
 		}
 	}
 	e.write(key, v)
-	e.puts = append(e.puts, &pb.PutRequest{Key: r.GetKey(), Value: v.Data, Lease: v.Lease})
 	response := &pb.PutResponse{Header: e.header()}
 	if r.GetPrevKv() {
 		response.PrevKv = old.Message()
@@ -204,12 +203,11 @@ func (e *evaluation) delete(r *pb.DeleteRangeRequest) *pb.DeleteRangeResponse {
 		if _, gone := e.written[v.Key]; gone {
 			continue
 		}
-		if len(e.deletes) == MaxDeletedKeys {
+		if e.deletes++; e.deletes > MaxDeletedKeys {
 			e.err = cmp.Or(e.err, rpctypes.ErrGRPCRequestTooLarge)
 			break
 		}
 		e.write(v.Key, nil)
-		e.deletes = append(e.deletes, v.Key)
 		if response.Deleted++; r.GetPrevKv() && e.mode != planning {
 			response.PrevKvs = append(response.PrevKvs, v.Message())
 		}

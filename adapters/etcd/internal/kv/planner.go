@@ -38,15 +38,7 @@ func (p *planner) multi(e *evaluation, zxid int64) sdk.Op {
 			ops = append(ops, check)
 		}
 	}
-	ops = p.appendDeletes(ops, e.deletes)
-	for _, put := range e.puts {
-		op := sdk.Op{Kind: sdk.OpPut, Path: root.Path(string(put.GetKey())), Data: put.GetValue(), Lease: put.GetLease(), Parents: sdk.ModeContainer}
-		if op.Data == nil { // null data is no value
-			op.Data = []byte{}
-		}
-		ops = append(ops, op)
-	}
-	return sdk.Op{Kind: sdk.OpMulti, Ops: ops}
+	return sdk.Op{Kind: sdk.OpMulti, Ops: p.appendWrites(ops, e)}
 }
 
 func checkRevisionOp(path string, revision int64) sdk.Op {
@@ -56,25 +48,61 @@ func checkRevisionOp(path string, revision int64) sdk.Op {
 // hasKey reports whether the evaluation has seen a key in the span of a dependency.
 func hasKey(d dependency) bool { return d.revision != 0 }
 
-// appendDeletes deletes children before their parents. A node that keeps other children only loses its data.
-func (p *planner) appendDeletes(ops []sdk.Op, keys []string) []sdk.Op {
-	paths := make([]string, len(keys))
-	for i, key := range keys {
+// appendWrites appends the writes in the order of the transaction, which is that of its events. The node of a deleted key that
+// may have children first loses its data. It is deleted at the end if no child is left.
+func (p *planner) appendWrites(ops []sdk.Op, e *evaluation) []sdk.Op {
+	paths := make([]string, len(e.order))
+	for i, key := range e.order {
 		paths[i] = p.store.Root.Path(key)
 	}
-	slices.Sort(paths)
-	deleted := map[string]int32{} // children, by their parent
-	for _, path := range slices.Backward(paths) {
-		if p.children[path] > deleted[path] {
-			ops = append(ops, sdk.Op{Kind: sdk.OpPut, Path: path})
-			continue
-		}
+	var parents []string
+	above, deleted := ancestors(e, paths), map[string]int32{} // the second counts children by their parent
+	remove := func(path string) {
 		ops = append(ops, sdk.Op{Kind: sdk.OpDelete, Path: path, Version: sdk.AnyVersion})
 		if parent, _ := sdk.SplitPath(path); p.children[parent] > 0 {
 			deleted[parent]++
 		}
 	}
+	for i, path := range paths {
+		_, isParent := above[path]
+		switch v := e.written[e.order[i]]; {
+		case v != nil:
+			put := sdk.Op{Kind: sdk.OpPut, Path: path, Data: v.Data, Lease: v.Lease, Parents: sdk.ModeContainer}
+			if put.Data == nil { // null data is no value
+				put.Data = []byte{}
+			}
+			ops = append(ops, put)
+		case isParent || p.children[path] > 0:
+			ops, parents = append(ops, sdk.Op{Kind: sdk.OpPut, Path: path}), append(parents, path)
+		default:
+			remove(path)
+		}
+	}
+	slices.Sort(parents)
+	for _, path := range slices.Backward(parents) {
+		if !above[path] && p.children[path] <= deleted[path] {
+			remove(path)
+		}
+	}
 	return ops
+}
+
+// ancestors returns the nodes above the paths that a transaction with a delete writes. Those above a put have true.
+func ancestors(e *evaluation, paths []string) map[string]bool {
+	if e.deletes == 0 || len(paths) == 1 {
+		return nil
+	}
+	above := map[string]bool{}
+	for i, path := range paths {
+		isPut := e.written[e.order[i]] != nil
+		for path, _ = sdk.SplitPath(path); path != ""; path, _ = sdk.SplitPath(path) {
+			if put, known := above[path]; known && (put || !isPut) {
+				break
+			}
+			above[path] = isPut
+		}
+	}
+	return above
 }
 
 // learn looks at the reply to a multi that has failed. It returns nil if another attempt can succeed.

@@ -199,6 +199,12 @@ func revisionOf(root keypath.Root, t *sdk.Transaction) mirror.Revision {
 		}
 	}
 	r.Values = slices.DeleteFunc(r.Values, func(v *mirror.Value) bool { return v == nil })
+	if len(r.Values) > 0 && !r.Values[0].Exists() && r.Values[0].Lease != 0 { // etcd deletes the keys of a lease in their order
+		slices.SortFunc(r.Values, func(a, b *mirror.Value) int { return strings.Compare(a.Key, b.Key) })
+		for _, v := range r.Values {
+			v.Lease = 0
+		}
+	}
 	return r
 }
 
