@@ -8,6 +8,7 @@
 //   - internal/mirror holds the keys and their history; internal/store fills it, and has the sessions.
 //   - internal/kv, internal/watch, internal/lease, internal/contest and internal/cluster are the services.
 //   - internal/gateway offers them as JSON, and internal/port serves both protocols at one address.
+//   - internal/copier is the client that copies another etcd.
 //
 // This package is meant for Grove's own use. It is importable only so that programs for earlier releases keep working.
 //

@@ -35,8 +35,9 @@ import (
 )
 
 const (
-	// messageSlack lets a request that is a little too large reach the service, which answers with etcd's own error.
-	messageSlack = 512 << 10
+	// maxMessage has room for the largest revision that a copy brings. A request that is only a little too large reaches the
+	// service, and gets etcd's own error.
+	maxMessage = 8 << 20
 	// minPingInterval is the shortest time between two pings of a gRPC client, as in etcd.
 	minPingInterval = 5 * time.Second
 	// checkInterval is the time between two looks at the root, for the warning.
@@ -89,10 +90,11 @@ func (s *server) port() port.Port {
 	calls := interceptor{monitor: s.monitor, counts: &s.frontend.requests}
 	rpc := grpc.NewServer(
 		grpc.UnaryInterceptor(calls.unary), grpc.StreamInterceptor(calls.stream), grpc.WaitForHandlers(true),
-		grpc.MaxRecvMsgSize(kv.MaxRequestBytes+messageSlack), grpc.MaxSendMsgSize(math.MaxInt32),
+		grpc.MaxRecvMsgSize(maxMessage), grpc.MaxSendMsgSize(math.MaxInt32),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: minPingInterval, PermitWithoutStream: true}),
 	)
 	grpc_health_v1.RegisterHealthServer(rpc, health.NewServer())
+	kv.RegisterReceiver(rpc, s.keys)
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /version", serveVersion)
 	for _, path := range []string{"/health", "/readyz", "/livez"} {

@@ -6,6 +6,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/cli/cluster"
 	"github.com/grove-coordination/grove/cmd/internal/cli/data"
+	"github.com/grove-coordination/grove/cmd/internal/cli/etcd"
 	"github.com/grove-coordination/grove/cmd/internal/cli/nats"
 	"github.com/grove-coordination/grove/cmd/internal/cli/nodes"
 	"github.com/grove-coordination/grove/cmd/internal/cli/recipes"
@@ -37,7 +38,7 @@ func newRoot(env *cli.Env) *cobra.Command {
 	addGroup(root, "nodes", "Nodes and their history:", nodes.Commands(env)...)
 	addGroup(root, "recipes", "Locks, elections and service discovery:", recipes.Commands(env)...)
 	addGroup(root, "extensions", "Validators and NATS:", append(validator.Commands(env), nats.Commands(env)...)...)
-	addGroup(root, "data", "Backups and migration:", data.Commands(env, version().Version)...)
+	addGroup(root, "data", "Backups and migration:", append(data.Commands(env, version().Version), etcd.Commands(env)...)...)
 	addGroup(root, "tools", "Tools for testing and development:", tools.Commands(env)...)
 	addGroup(root, "help", "Help:", manualCommand(env.Out), versionCommand(env.Out))
 	root.SetHelpCommandGroupID("help")

@@ -1,0 +1,79 @@
+package etcd_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/grove-coordination/grove/adapters/etcd"
+)
+
+// twoStores returns a frontend that stands in for etcd, with some history, and an empty one.
+func twoStores(t *testing.T) (from, to *frontend) {
+	from, to = serve(t, openNode(t), nil), serve(t, openNode(t), nil)
+	from.put("/queue/b", "first", from.grant())
+	from.put("/queue/a", "second", from.grant())
+	from.put("/queue", "parent", 0)
+	from.put("/queue/b", "first again", 0)
+	from.put("/gone", "", 0)
+	must(from.DeleteRange(t.Context(), &pb.DeleteRangeRequest{Key: []byte("/gone")}))
+	return from, to
+}
+
+// follow starts a copy, and waits until it follows. The function that it returns ends the copy.
+func follow(t *testing.T, from, to *frontend) (finish func() (etcd.Copied, error)) {
+	stop, following, ended := make(chan struct{}), make(chan struct{}), make(chan struct{})
+	var copied etcd.Copied
+	var err error
+	go func() {
+		defer close(ended)
+		copied, err = etcd.Copy(t.Context(), from.conn, to.conn, stop, func(step string) {
+			if strings.HasPrefix(step, "following") {
+				close(following)
+			}
+		})
+	}()
+	select {
+	case <-following:
+	case <-ended:
+		t.Fatal(err)
+	}
+	return func() (etcd.Copied, error) {
+		close(stop)
+		<-ended
+		return copied, err
+	}
+}
+
+func TestACopyKeepsRevisionsAndLeases(t *testing.T) {
+	t.Parallel()
+	from, to := twoStores(t)
+	finish := follow(t, from, to)
+	lease := from.grant()
+	from.put("/brief", "", lease)
+	must(from.DeleteRange(t.Context(), &pb.DeleteRangeRequest{Key: []byte("/queue")}))
+	must(from.LeaseRevoke(t.Context(), &pb.LeaseRevokeRequest{ID: lease}))
+	expect(t, "the result", must(finish()), etcd.Copied{Keys: 2, Leases: 2, Revision: 10})
+	expect(t, "the keys", to.all(0), "/queue/a=second@3/3/1* /queue/b=first again@2/5/2")
+	expect(t, "a watch that moves", fmt.Sprint(to.watch(8).until(10)), fmt.Sprint(from.watch(8).until(10)))
+	expect(t, "a watch from before the copy", fmt.Sprint(to.watch(6).until(10)), "[compacted at 7]")
+
+	from.put("/late", "", 0)
+	expect(t, "a second run", must(etcd.Copy(t.Context(), from.conn, to.conn, nil, func(string) {})).Keys, 3)
+	expect(t, "the next revision", to.put("/next", "", 0), 12)
+}
+
+func TestACopyFindsWritesOfOtherClients(t *testing.T) {
+	t.Parallel()
+	from, to := twoStores(t)
+	finish := follow(t, from, to)
+	to.put("/stray", "", 0)
+	from.put("/next", "", 0)
+	_, err := finish()
+	expect(t, "the error", fmt.Sprint(err), "Grove: another client has written to Grove")
+	if _, err = etcd.Copy(t.Context(), from.conn, to.conn, nil, func(string) {}); !strings.Contains(fmt.Sprint(err), `Grove has "/queue" of`) {
+		t.Errorf("a second run ends with %v", err)
+	}
+}

@@ -1,0 +1,117 @@
+package kv
+
+import (
+	"context"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/grove-coordination/grove/adapters/etcd/internal/mirror"
+	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// ReceiveMethod is the gRPC method with which a copy of another etcd writes keys with their own revisions. etcd lacks it.
+//
+// The request is a WatchResponse. Its header has the revision at which the store must be, and its events are in ascending
+// order of their revisions. An event without a key only takes its revision. The response is a ResponseHeader.
+const ReceiveMethod = "/grove.etcd.Copy/Receive"
+
+// ErrOtherRevision is the error of ReceiveMethod if the store is not at the revision in the request.
+var ErrOtherRevision = status.Error(codes.FailedPrecondition, "another client has written to Grove")
+
+// markerName is that of a node without a key, with which a transaction takes a revision.
+const markerName = "%copy"
+
+// RegisterReceiver offers ReceiveMethod.
+func RegisterReceiver(server *grpc.Server, s *store.Store) {
+	handle := func(_ any, ctx context.Context, decode func(any) error, _ grpc.UnaryServerInterceptor) (any, error) {
+		request := new(pb.WatchResponse)
+		if err := decode(request); err != nil {
+			return nil, err
+		}
+		return (&receiver{planner{store: s}}).receive(ctx, request.GetHeader().GetRevision(), request.GetEvents())
+	}
+	methods := []grpc.MethodDesc{{MethodName: "Receive", Handler: handle}}
+	server.RegisterService(&grpc.ServiceDesc{ServiceName: "grove.etcd.Copy", HandlerType: (*any)(nil), Methods: methods}, nil)
+}
+
+// receiver carries out one request of ReceiveMethod.
+type receiver struct{ planner }
+
+// receive sends one multi for each revision, all at once. Each checks that the one before it was applied.
+func (r *receiver) receive(ctx context.Context, revision int64, events []*mvccpb.Event) (*pb.ResponseHeader, error) {
+	if revision < 1 {
+		return nil, ErrOtherRevision
+	}
+	for failures := 0; len(events) > 0; {
+		groups := byRevision(events)
+		multis := make([]sdk.Op, len(groups))
+		for i, before := 0, revision; i < len(groups); i++ {
+			multis[i], before = r.multiOf(before, groups[i]), groups[i][0].GetKv().GetModRevision()
+			if r.children != nil { // what the planner has learnt holds only for the first
+				multis = multis[:1]
+				break
+			}
+		}
+		replies, err := r.store.Write(ctx, multis...)
+		if err != nil {
+			return nil, err
+		}
+		for i := range replies {
+			code, _ := store.Outcome(&replies[i])
+			if code == sdk.OK {
+				revision, events, failures = groups[i][0].GetKv().GetModRevision(), events[len(groups[i]):], 0
+				r.children = nil // it is out of date
+				continue
+			}
+			if failures++; code == sdk.CodeBadVersion || failures > maxAttempts {
+				return nil, ErrOtherRevision
+			}
+			if err := r.learn(ctx, &multis[i], &replies[i]); err != nil {
+				return nil, status.Errorf(status.Code(err), "%q: %s", groups[i][0].GetKv().GetKey(), status.Convert(err).Message())
+			}
+			break
+		}
+	}
+	return &pb.ResponseHeader{Revision: revision}, nil
+}
+
+func byRevision(events []*mvccpb.Event) (groups [][]*mvccpb.Event) {
+	for len(events) > 0 {
+		n := 1
+		for n < len(events) && events[n].GetKv().GetModRevision() == events[0].GetKv().GetModRevision() {
+			n++
+		}
+		groups, events = append(groups, events[:n]), events[n:]
+	}
+	return groups
+}
+
+// multiOf returns the transaction for the events of one revision.
+func (r *receiver) multiOf(before int64, events []*mvccpb.Event) sdk.Op {
+	root, revision := r.store.Root, events[0].GetKv().GetModRevision()
+	ops := []sdk.Op{
+		checkRevisionOp(string(root), before), {Kind: sdk.OpSetRevision, Path: string(root), Revisions: sdk.Revisions{Modified: revision}},
+	}
+	var e evaluation
+	for _, event := range events {
+		kv := event.GetKv()
+		switch key := string(kv.GetKey()); {
+		case key == "":
+			marker := sdk.JoinPath(string(root), markerName)
+			ops = append(ops, sdk.Op{Kind: sdk.OpPut, Path: marker, Data: []byte{}}, sdk.Op{Kind: sdk.OpDelete, Path: marker, Version: sdk.AnyVersion})
+		case event.GetType() == mvccpb.Event_DELETE:
+			e.deletes++
+			e.write(key, nil)
+		default:
+			revisions := sdk.Revisions{Created: kv.GetCreateRevision(), Modified: revision, Writes: kv.GetVersion()}
+			ops = append(ops, sdk.Op{Kind: sdk.OpSetRevision, Path: root.Path(key), Revisions: revisions})
+			e.write(key, &mirror.Value{Data: kv.GetValue(), Value: sdk.Value{Lease: max(kv.GetLease(), 0)}})
+		}
+	}
+	return sdk.Op{Kind: sdk.OpMulti, Ops: r.appendWrites(ops, &e)}
+}

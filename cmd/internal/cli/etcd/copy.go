@@ -1,0 +1,65 @@
+// Package etcd has the command that moves the keys of an etcd to Grove.
+package etcd
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/grove-coordination/grove/adapters/etcd"
+	"github.com/grove-coordination/grove/cmd/internal/cli"
+)
+
+// Commands returns the command etcd with its subcommands.
+func Commands(env *cli.Env) []*cobra.Command {
+	return []*cobra.Command{cli.Parent(&cobra.Command{Use: "etcd", Short: "Move the keys of an etcd to Grove"}, copyCommand(env))}
+}
+
+func copyCommand(env *cli.Env) *cobra.Command {
+	var from, to endpoint
+	var once bool
+	cmd := &cobra.Command{
+		Use:   "copy ETCD GROVE",
+		Short: "Copy the keys and leases of a running etcd, and follow it until Ctrl-C",
+		Long: "Copy the keys and leases of a running etcd to Grove's port for etcd's clients, with their revisions, and follow etcd\n" +
+			"until Ctrl-C. The status is 0 only if both had the same keys at the end. Grove must have no keys, or those of an\n" +
+			"earlier run.",
+		Example: "  grove etcd copy http://etcd1:2379 http://grove1:2379",
+		Args:    cli.RangeArgs(2, 2),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			from.url, to.url = args[0], args[1]
+			stop := cmd.Context().Done()
+			if once {
+				stop = nil
+			}
+			return cli.Fail(run(cmd.Context(), env.Out, cmd, from, to, stop))
+		},
+	}
+	from.addFlags(cmd.Flags(), "from", "etcd")
+	cmd.Flags().StringVar(&from.login, "from-login", "", "`USER:PASSWORD` for etcd, or @FILE with them")
+	to.addFlags(cmd.Flags(), "to", "Grove")
+	cmd.Flags().BoolVar(&once, "once", false, "end when the copy has caught up")
+	return cmd
+}
+
+func run(ctx context.Context, out *cli.Output, cmd *cobra.Command, from, to endpoint, stop <-chan struct{}) error {
+	source, err := from.dial()
+	if err != nil {
+		return err
+	}
+	defer source.Close()
+	target, err := to.dial()
+	if err != nil {
+		return err
+	}
+	defer target.Close()
+	if stop != nil { // Ctrl-C only begins the end
+		ctx = context.WithoutCancel(ctx)
+	}
+	copied, err := etcd.Copy(ctx, source, target, stop, func(step string) { cmd.PrintErrln(step) })
+	if err != nil {
+		return err
+	}
+	return out.Print(fmt.Sprintf("etcd and Grove have the same %d keys and %d leases at revision %d", copied.Keys, copied.Leases, copied.Revision), copied)
+}

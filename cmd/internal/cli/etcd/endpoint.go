@@ -1,0 +1,133 @@
+package etcd
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+
+	"github.com/spf13/pflag"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+
+	"github.com/grove-coordination/grove/adapters/etcd"
+	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/sdk/pemfile"
+)
+
+// endpoint says how to connect to one of the two stores.
+type endpoint struct {
+	flag                      string // with which the names of its flags begin
+	url, ca, cert, key, login string
+}
+
+func (e *endpoint) addFlags(flags *pflag.FlagSet, flag, name string) {
+	e.flag = "--" + flag
+	flags.StringVar(&e.ca, flag+"-ca", "", "PEM `FILE` with the authorities of "+name+"'s certificate")
+	flags.StringVar(&e.cert, flag+"-cert", "", "PEM `FILE` with a client certificate for "+name)
+	flags.StringVar(&e.key, flag+"-key", "", "PEM `FILE` with its key, if that is in another file")
+}
+
+func (e endpoint) dial() (*grpc.ClientConn, error) {
+	if !strings.Contains(e.url, "://") {
+		e.url = "http://" + e.url
+	}
+	if err := etcd.CheckURL(strings.TrimSuffix(e.url, "/")); err != nil {
+		return nil, err
+	}
+	scheme, address, _ := strings.Cut(strings.TrimSuffix(e.url, "/"), "://")
+	security, err := e.security(scheme == "https")
+	if err != nil {
+		return nil, err
+	}
+	options := []grpc.DialOption{grpc.WithTransportCredentials(security), grpc.WithNoProxy()}
+	if e.login != "" {
+		secret, err := cli.ReadSecret(e.flag+"-login", e.login)
+		if err != nil {
+			return nil, err
+		}
+		user, password, _ := strings.Cut(string(secret), ":")
+		t := &token{login: &pb.AuthenticateRequest{Name: user, Password: password}}
+		options = append(options, grpc.WithUnaryInterceptor(t.unary), grpc.WithStreamInterceptor(t.stream))
+	}
+	return grpc.NewClient("passthrough:///"+address, options...)
+}
+
+func (e endpoint) security(secure bool) (_ credentials.TransportCredentials, err error) {
+	if !secure && e.ca+e.cert+e.key != "" {
+		return nil, fmt.Errorf("%s-ca and %[1]s-cert need a URL with https://, and not %s", e.flag, e.url)
+	}
+	if !secure {
+		return insecure.NewCredentials(), nil
+	}
+	config := &tls.Config{MinVersion: tls.VersionTLS12}
+	if e.ca != "" {
+		if config.RootCAs, err = pemfile.Authorities(e.ca); err != nil {
+			return nil, fmt.Errorf("%s-ca: %w", e.flag, err)
+		}
+	}
+	if e.cert != "" {
+		pair, err := pemfile.KeyPair(e.cert, cmp.Or(e.key, e.cert))
+		if err != nil {
+			return nil, fmt.Errorf("%s-cert: %w", e.flag, err)
+		}
+		config.Certificates = []tls.Certificate{pair}
+	}
+	return credentials.NewTLS(config), nil
+}
+
+// token logs in to etcd, and again when etcd has forgotten the token.
+type token struct {
+	login *pb.AuthenticateRequest
+
+	mu    sync.Mutex // guards value, and is held during a login
+	value string
+}
+
+// attach returns a context with the token. It logs in if there is none, or if the token is the one that has failed.
+func (t *token) attach(ctx context.Context, conn *grpc.ClientConn, failed string) (_ context.Context, value string, err error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.value == failed || t.value == "" {
+		response, err := pb.NewAuthClient(conn).Authenticate(ctx, t.login)
+		if err != nil {
+			return nil, "", err
+		}
+		t.value = response.GetToken()
+	}
+	return metadata.AppendToOutgoingContext(ctx, rpctypes.TokenFieldNameGRPC, t.value), t.value, nil
+}
+
+func (t *token) unary(ctx context.Context, method string, request, reply any, conn *grpc.ClientConn, invoke grpc.UnaryInvoker, options ...grpc.CallOption) error {
+	if method == pb.Auth_Authenticate_FullMethodName {
+		return invoke(ctx, method, request, reply, conn, options...)
+	}
+	for failed := ""; ; {
+		withToken, value, err := t.attach(ctx, conn, failed)
+		if err != nil {
+			return err
+		}
+		err = invoke(withToken, method, request, reply, conn, options...)
+		if failed != "" || status.Code(err) != codes.Unauthenticated && !errors.Is(err, rpctypes.ErrGRPCAuthOldRevision) {
+			return err
+		}
+		failed = value
+	}
+}
+
+func (t *token) stream(ctx context.Context, description *grpc.StreamDesc, conn *grpc.ClientConn, method string, open grpc.Streamer, options ...grpc.CallOption) (grpc.ClientStream, error) {
+	ctx, _, err := t.attach(ctx, conn, "")
+	if err != nil {
+		return nil, err
+	}
+	return open(ctx, description, conn, method, options...)
+}
