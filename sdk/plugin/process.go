@@ -26,10 +26,10 @@ type process struct {
 	stdout *opening
 	gone   chan struct{} // closed once it was waited for
 
-	mu   sync.Mutex // guards what follows
-	pid  int        // 0 before the start
-	dead bool       // it must not be started, or was waited for: the pid may be another's
-	exit error      // of the process, once it was waited for
+	mu   sync.Mutex       // guards what follows
+	pid  int              // 0 before the start
+	dead bool             // it must not be started, or was waited for: the pid may be another's
+	exit *os.ProcessState // of the process, once it was waited for
 }
 
 var _ runner.Runner = (*process)(nil)
@@ -115,18 +115,25 @@ func checkPin(path string, pin []byte) error {
 func (p *process) Wait(context.Context) error {
 	err := p.cmd.Wait()
 	p.mu.Lock()
-	p.dead, p.exit = true, err
+	p.dead, p.exit = true, p.cmd.ProcessState
 	p.mu.Unlock()
 	close(p.gone)
 	return err
+}
+
+// started reports whether there is or was a process.
+func (p *process) started() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.pid != 0
 }
 
 // ended says how the process has ended by itself, or nothing.
 func (p *process) ended() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if exit, ok := errors.AsType[*exec.ExitError](p.exit); ok && exit.Exited() {
-		return fmt.Sprintf(" (%v)", exit)
+	if p.exit != nil && p.exit.Exited() {
+		return fmt.Sprintf(" (%v)", p.exit)
 	}
 	return ""
 }

@@ -85,7 +85,7 @@ func (r *running) explain(err error) error {
 	handshaken := r.process.stdout.fault()
 	r.stop()
 	switch {
-	case errors.Is(err, errNoStart):
+	case errors.Is(err, errNoStart), !r.process.started(): // as when a full disk has no room for the socket's folder
 		return err
 	case strings.HasPrefix(err.Error(), "timeout"):
 		return fmt.Errorf("%s: no handshake within %v", r.process.Name(), startTimeout)
