@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/grove-coordination/grove/cmd/internal/identity"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -31,6 +32,16 @@ func ParseACL(typed string) (acl []sdk.ACL, err error) {
 		return nil, fmt.Errorf("%q is no ACL: write SCHEME:ID:PERMISSIONS, such as world:anyone:cdrwa", strings.TrimSuffix(entry, ","))
 	}
 	return acl, nil
+}
+
+// ParseNewACL is ParseACL for an ACL that the user has typed. It also refuses an entry that matches no client, because such
+// an entry can lock everybody out of the node.
+func ParseNewACL(typed string) ([]sdk.ACL, error) {
+	acl, err := ParseACL(typed)
+	for i := 0; err == nil && i < len(acl); i++ {
+		err = identity.Check(acl[i].Identity)
+	}
+	return acl, err
 }
 
 // formatPerms returns the letters of permissions, in the order in which zkCli.sh prints them.

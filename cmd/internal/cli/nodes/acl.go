@@ -55,13 +55,14 @@ func setACLCommand(env *cli.Env) *cobra.Command {
 		Use:     "setacl PATH ACL",
 		Aliases: []string{"setAcl"},
 		Short:   "Change who may do what with a node",
-		Long:    "Replace the ACL of a node. The nodes below it keep theirs, unless --recursive is given.\n\n" + aclHelp,
-		Args:    cli.RangeArgs(2, 2),
+		Long: "Replace the ACL of a node. The nodes below it keep theirs, unless --recursive is given. Then the command\n" +
+			"continues after a node that it may not change, names each such node, and exits with status 1.\n\n" + aclHelp,
+		Args: cli.RangeArgs(2, 2),
 		PreRunE: func(_ *cobra.Command, args []string) (err error) {
 			if recursive && version != sdk.AnyVersion {
 				return errors.New("setacl: --recursive and --version cannot be used together")
 			}
-			acl, err = cli.ParseACL(args[1])
+			acl, err = cli.ParseNewACL(args[1])
 			return err
 		},
 		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {

@@ -1,6 +1,7 @@
 package nodes
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -34,41 +35,74 @@ type aclChange struct {
 	client  *client.Client
 	acl     []sdk.ACL
 	working []sdk.ACL // acl, or a longer one with which the client can still list and change a node
-	notes   io.Writer // receives a line for each managed subtree that keeps its ACLs
+	notes   io.Writer // receives a line for each refusal, and for each managed subtree that keeps its ACLs
 }
 
-// run gives each node the working ACL before it lists the children, so no client that loses its permissions can add a child
-// unseen. It sets the final ACL only when it has reached all nodes, so the user can repeat the command after a refusal.
+// aclTarget holds what has happened to one node.
+type aclTarget struct {
+	path            string
+	widened         bool  // the node has the working ACL, which differs from the final one
+	unset, unlisted error // why the server has refused the ACL, and the list of children
+}
+
+// run changes all nodes that the client may change, and names the others.
 func (a aclChange) run(ctx context.Context, root string) error {
-	var done [][]string // by depth
-	for level := []string{root}; len(level) > 0; {
-		below, err := cli.Parallel(ctx, level, func(ctx context.Context, path string) ([]string, error) {
-			children, err := a.setAndList(ctx, path)
-			if errors.Is(err, sdk.CodeNoNode) && path != root { // another client deleted it
-				return nil, nil
+	byDepth, err := a.descend(ctx, root)
+	if err == nil && !slices.Equal(a.working, a.acl) {
+		err = a.finish(ctx, byDepth)
+	}
+	all := slices.Concat(byDepth...)
+	if err == nil && len(all) == 1 { // one line is enough
+		return all[0].refusal()
+	}
+	refused := slices.DeleteFunc(slices.Clone(all), func(t *aclTarget) bool { return t.refusal() == nil })
+	slices.SortFunc(refused, func(x, y *aclTarget) int { return cli.ComparePaths(x.path, y.path) })
+	for _, t := range refused {
+		fmt.Fprintln(a.notes, "grove:", t.refusal())
+	}
+	if err == nil && len(refused) > 0 {
+		return fmt.Errorf("setacl %s: the server has refused %d of %d nodes; the others have the new ACL", root, len(refused), len(all))
+	}
+	return err
+}
+
+// descend gives each node the working ACL before it lists the children, so no client that loses its permissions can add a
+// child unseen. It returns the nodes by depth.
+func (a aclChange) descend(ctx context.Context, root string) (byDepth [][]*aclTarget, _ error) {
+	for level := []*aclTarget{{path: root}}; len(level) > 0; {
+		below, err := cli.Parallel(ctx, level, func(ctx context.Context, t *aclTarget) ([]*aclTarget, error) {
+			children, err := a.setAndList(ctx, t)
+			if errors.Is(err, sdk.CodeNoNode) && t.path != root { // another client deleted it
+				t.unset, err = nil, nil
 			}
 			return children, err
 		})
-		if err != nil && len(done) > 0 {
-			return fmt.Errorf("%w; only a part of %s has the new ACL, and you keep the permission to repeat the command", err, root)
+		if err != nil && len(byDepth) == 0 {
+			return nil, err
 		}
-		if err != nil {
-			return err
+		if byDepth = append(byDepth, level); err != nil {
+			return byDepth, fmt.Errorf("%w; only a part of %s has the new ACL, and you keep the permission to repeat the command", err, root)
 		}
-		done, level = append(done, level), slices.DeleteFunc(slices.Concat(below...), a.skips)
+		level = slices.DeleteFunc(slices.Concat(below...), func(t *aclTarget) bool { return a.skips(t.path) })
 	}
-	if slices.Equal(a.working, a.acl) {
-		return nil
-	}
-	for _, level := range slices.Backward(done) {
-		_, err := cli.Parallel(ctx, level, func(ctx context.Context, path string) (none struct{}, err error) {
-			if _, err = a.set(ctx, path, a.acl); errors.Is(err, sdk.CodeNoNode) {
-				err = nil
+	return byDepth, nil
+}
+
+// finish sets the final ACL, children first, so that the user can repeat an interrupted command. It also tries the nodes
+// that did not get the working ACL, because a validator may have refused only the added entry.
+func (a aclChange) finish(ctx context.Context, byDepth [][]*aclTarget) error {
+	for _, level := range slices.Backward(byDepth) {
+		_, err := cli.Parallel(ctx, level, func(ctx context.Context, t *aclTarget) (none struct{}, err error) {
+			switch _, err = a.set(ctx, t.path, a.acl); {
+			case err == nil, errors.Is(err, sdk.CodeNoNode):
+				t.unset, err = nil, nil
+			case isRefusal(err):
+				t.unset, err = err, nil
 			}
 			return none, err
 		})
 		if err != nil {
-			return fmt.Errorf("%w; all nodes have the new ACL, but some still have an entry for you too", err)
+			return fmt.Errorf("%w; some nodes have an entry for you besides the new ACL, so repeat the command", err)
 		}
 	}
 	return nil
@@ -82,17 +116,45 @@ func (a aclChange) set(ctx context.Context, path string, acl []sdk.ACL) (stat sd
 	return stat, err
 }
 
-// setAndList gives a node the working ACL, and returns the paths of its children.
-func (a aclChange) setAndList(ctx context.Context, path string) ([]string, error) {
-	stat, err := a.set(ctx, path, a.working)
-	if err != nil || stat.NumChildren == 0 {
+// setAndList gives a node the working ACL, and returns its children. It notes refusals in t, and returns other errors.
+func (a aclChange) setAndList(ctx context.Context, t *aclTarget) (children []*aclTarget, _ error) {
+	stat, err := a.set(ctx, t.path, a.working)
+	t.widened = err == nil && !slices.Equal(a.working, a.acl)
+	if isRefusal(err) {
+		t.unset = err
+	} else if err != nil || stat.NumChildren == 0 {
 		return nil, err
 	}
-	names, _, err := a.client.Children(ctx, path)
-	for i, name := range names {
-		names[i] = sdk.JoinPath(path, name)
+	var names []string
+	err = cli.Retry(ctx, func() (err error) {
+		names, _, err = a.client.Children(ctx, t.path)
+		return err
+	})
+	if errors.Is(err, sdk.CodeNoAuth) {
+		t.unlisted, err = err, nil
 	}
-	return names, err
+	for _, name := range names {
+		children = append(children, &aclTarget{path: sdk.JoinPath(t.path, name)})
+	}
+	return children, err
+}
+
+// isRefusal reports whether an ACL or a validator has refused a request for one node.
+func isRefusal(err error) bool {
+	_, denied := errors.AsType[*sdk.Refusal](err)
+	return denied || errors.Is(err, sdk.CodeNoAuth) || errors.Is(err, sdk.CodeBadArguments)
+}
+
+// refusal returns what the server has refused and what follows from it, or nil.
+func (t *aclTarget) refusal() error {
+	err := cmp.Or(t.unset, t.unlisted)
+	if t.unset != nil && t.widened {
+		err = fmt.Errorf("%w; the node has an entry for you besides the new ACL", err)
+	}
+	if t.unlisted != nil {
+		err = fmt.Errorf("%w; you may not list it, so any nodes below it keep their ACLs", err)
+	}
+	return err
 }
 
 // skips reports whether path is the root of a managed subtree, and tells the user if so.

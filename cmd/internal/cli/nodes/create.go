@@ -85,7 +85,7 @@ func (opts *createOptions) check() (err error) {
 		return errors.New("create: --container cannot be used with --ephemeral, --sequential or --ttl")
 	}
 	if opts.aclText != "" {
-		opts.acl, err = cli.ParseACL(opts.aclText)
+		opts.acl, err = cli.ParseNewACL(opts.aclText)
 	}
 	return err
 }

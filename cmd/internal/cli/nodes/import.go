@@ -3,11 +3,14 @@ package nodes
 import (
 	"errors"
 	"fmt"
+	"io"
 
 	"github.com/spf13/cobra"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/identity"
 	"github.com/grove-coordination/grove/cmd/internal/subtree"
+	"github.com/grove-coordination/grove/sdk"
 )
 
 // maxImportFile limits the size of an import file, because the command checks all of it in memory before it writes.
@@ -35,6 +38,7 @@ func importCommand(env *cli.Env) *cobra.Command {
 			if err != nil {
 				return cli.Fail(fmt.Errorf("import: %w", err))
 			}
+			warnOfUselessEntries(env.Out.Stderr, nodes)
 			write := subtree.Command{Options: subtree.Options{OnlyNew: !overwrite}, Nodes: nodes, DryRun: dryRun, Quiet: true}
 			err = write.Run(cmd.Context(), env)
 			if _, exists := errors.AsType[subtree.ExistsError](err); exists {
@@ -49,4 +53,21 @@ func importCommand(env *cli.Env) *cobra.Command {
 	cmd.Flags().BoolVar(&overwrite, "overwrite", false, "replace the data of nodes that exist")
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "print what would change, let the server judge it, and change nothing")
 	return cmd
+}
+
+// warnOfUselessEntries prints one warning for each identity in the ACLs that no client can have. The import accepts them,
+// because an export of existing nodes can have them.
+func warnOfUselessEntries(to io.Writer, nodes []subtree.Node) {
+	checked := make(map[sdk.Identity]bool)
+	for i := range nodes {
+		for _, entry := range nodes[i].ACL {
+			if nodes[i].Above || checked[entry.Identity] { // a missing parent has the ACL of a node in the file
+				continue
+			}
+			checked[entry.Identity] = true
+			if err := identity.Check(entry.Identity); err != nil {
+				fmt.Fprintf(to, "warning: %s: %v\n", nodes[i].Path, err)
+			}
+		}
+	}
 }
