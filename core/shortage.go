@@ -68,9 +68,9 @@ func grows(op *sdk.Op) bool {
 func (s shortage) spaceWarning(log replica.Status) []string {
 	switch free, least := log.FreeBytes, s.minFree; {
 	case !log.LowSpace && s.log.LowSpace():
-		return []string{"another member has little disk space: the cluster accepts only deletes until there is more"}
+		return []string{"another member has little disk space: " + sdk.OnlyDeletes}
 	case log.LowSpace:
-		return []string{fmt.Sprintf("only %d MiB of the disk are free: the cluster accepts only deletes until there is more", free>>20)}
+		return []string{fmt.Sprintf("only %d MiB of the disk are free: %s", free>>20, sdk.OnlyDeletes)}
 	case free > 0 && free < 2*least:
 		return []string{fmt.Sprintf("only %d MiB of the disk are free: below %d MiB the cluster accepts only deletes", free>>20, least>>20)}
 	}

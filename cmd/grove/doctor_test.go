@@ -164,3 +164,31 @@ func TestTimeOfTheLastBackup(t *testing.T) {
 	e.start(away)
 	eventually(t, "the member that was away knows the backup", func() bool { return away.metric(name) == saved })
 }
+
+// The command warns of its own certificate, and names it as the cause when the server refuses it.
+func TestDoctorChecksItsOwnCertificate(t *testing.T) {
+	t.Parallel()
+	const day = 24 * time.Hour
+	dir, secure := t.TempDir(), freeAddress(t)
+	server, ending, ended := filepath.Join(dir, "server.pem"), filepath.Join(dir, "ending.pem"), filepath.Join(dir, "ended.pem")
+	writeSelfSigned(t, server, 400*day)
+	writeSelfSigned(t, ending, 10*day+time.Hour)
+	writeSelfSigned(t, ended, -time.Minute)
+	s := &serverProcess{id: "n1", zookeeper: "off", admin: freeAddress(t), peer: freeAddress(t), log: &logBuffer{}, flags: []string{
+		"--listen.http=off", "--listen.zookeeper_tls=" + secure, "--data.min_free=80MiB",
+		"--tls.certificate=" + server, "--tls.key=" + server, "--tls.client_ca=" + ending, "--tls.client_auth=need",
+	}}
+	e := &ensemble{t: t, dir: dir, members: "n1=" + s.peer, servers: []*serverProcess{s}}
+	e.start(s)
+	t.Cleanup(e.stop)
+	e.leader()
+	for file, want := range map[string]string{
+		ending: `(?s)warning +certificates +--tls-cert: the certificate of CN=private-name ends in 10 days.*n1 serves clients`,
+		ended:  `(?s)problem +certificates +--tls-cert: the certificate of CN=private-name has ended on .*grove: connect to`,
+	} {
+		out, err := exec.Command("grove", "doctor", "--timeout=2m", "--server", secure, "--tls-ca", server, "--tls-cert", file).CombinedOutput()
+		if err == nil || !regexp.MustCompile(want).Match(out) {
+			t.Errorf("%s: %v\n%s", file, err, out)
+		}
+	}
+}

@@ -64,6 +64,8 @@ func AdviseTLS(err error) error {
 	case errors.As(err, name):
 		advice = "add --tls-name with a name that is in the certificate"
 	case errors.As(err, &certificate):
+	case strings.Contains(err.Error(), "tls: expired certificate"):
+		advice = "your certificate in --tls-cert has ended or has not begun: get a new one, or check the clocks"
 	case strings.Contains(err.Error(), "tls: certificate required"), strings.Contains(err.Error(), "tls: bad certificate"):
 		advice = "the server needs a certificate that it trusts: add --tls-cert and --tls-key"
 	}

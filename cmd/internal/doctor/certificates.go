@@ -63,6 +63,18 @@ func CheckServed(found *Findings, server string, chain []*x509.Certificate) {
 	found.okIfNone("certificates", "no certificate of %s ends soon", server)
 }
 
+// ownSetting names the certificate of the command that runs the checks.
+const ownSetting = "--tls-cert"
+
+// CheckOwn checks the certificate with which the command logs in. It says nothing about one that does not end soon.
+func CheckOwn(found *Findings, pair *tls.Certificate) error {
+	own, err := KeyPair(ownSetting, pair)
+	if err == nil {
+		checkValidity(found, "", own, time.Now())
+	}
+	return err
+}
+
 // checkMemberCertificates checks the certificates of each member by its own clock. It says nothing about a cluster without
 // TLS.
 func checkMemberCertificates(found *Findings, probes []Probe) {
@@ -84,8 +96,11 @@ func checkMemberCertificates(found *Findings, probes []Probe) {
 // checkValidity reports a certificate that is not valid now, or ends soon. The text begins with prefix.
 func checkValidity(found *Findings, prefix string, c Certificate, now time.Time) {
 	help := "renew it; the server reads the new files by itself"
-	if strings.HasSuffix(c.Setting, "_ca") {
+	switch {
+	case strings.HasSuffix(c.Setting, "_ca"):
 		help = "add a new authority, see 'grove manual security'"
+	case c.Setting == ownSetting:
+		help = "get a new one, for example from 'grove init renew'"
 	}
 	what := prefix + c.Setting + ": the certificate"
 	if c.Subject != "" {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/cmd/internal/identity"
 	"github.com/grove-coordination/grove/sdk/pemfile"
 )
 
@@ -43,6 +44,11 @@ func checkIneffective(found *Findings, c *config.Config) {
 	} {
 		if s.useless {
 			found.warn("settings", s.help, "%s has no effect", s.key)
+		}
+	}
+	for _, super := range c.Super {
+		if err := identity.Check(super); err != nil {
+			found.warn("settings", "grove manual security", "auth.super: %w", err)
 		}
 	}
 	if _, err := c.KerberosKeys(); err != nil {

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
+	"github.com/grove-coordination/grove/sdk"
 )
 
 // expect compares findings, each as "state check text".
@@ -121,7 +122,7 @@ func TestDoctorFrontends(t *testing.T) {
 		var probes []Probe
 		for i, frontends := range members {
 			probes = append(probes, Probe{ID: "n" + strconv.Itoa(i+1), Vitals: Vitals{Frontends: frontends}})
-			checkFrontends(&found, &probes[i])
+			checkFrontends(&found, &probes[i], false)
 		}
 		confirmFrontends(&found, probes)
 		return found
@@ -136,6 +137,30 @@ func TestDoctorFrontends(t *testing.T) {
 		"problem frontends n1: the frontend redis does not serve (waiting): killed", "warning nats n2: n3 is behind")
 	expect(t, check(list{{Name: "redis", State: "running", CrashLoop: true, LastError: "killed"}}),
 		"problem frontends n1: the frontend redis is in a crash loop: killed")
+}
+
+func TestStartingFrontendIsNoProblemJustAfterAStart(t *testing.T) {
+	now := time.Now()
+	check := func(state string, otherStarted time.Time) (found Findings) {
+		checkProbes(&found, []Probe{
+			{ID: "n1", Vitals: Vitals{Time: now, Started: now.Add(-time.Hour), Frontends: []Frontend{{Name: "nats", State: state, LastError: "why"}}}},
+			{ID: "n2", Vitals: Vitals{Time: now, Started: otherStarted}},
+			{ID: "old release"},
+		})
+		return found[:1]
+	}
+	expect(t, check("starting", now.Add(-59*time.Second)), "warning nats n1: the frontend nats is still starting: why")
+	expect(t, check("starting", now.Add(-time.Minute)), "problem nats n1 publishes nothing to NATS (starting): why")
+	expect(t, check("waiting", now), "problem nats n1 publishes nothing to NATS (waiting): why")
+}
+
+func TestShortageThatStopsWritesIsAProblem(t *testing.T) {
+	var found Findings
+	checkShortages(&found, &Probe{ID: "n1", Vitals: Vitals{Warnings: []string{
+		"full: " + sdk.OnlyDeletes, "little memory: " + sdk.OnlyDeletes, "below 512 MiB the cluster accepts only deletes",
+	}}})
+	expect(t, found, "problem disk n1: full: "+sdk.OnlyDeletes, "problem memory n1: little memory: "+sdk.OnlyDeletes,
+		"warning disk n1: below 512 MiB the cluster accepts only deletes")
 }
 
 func TestDoctorBackup(t *testing.T) {

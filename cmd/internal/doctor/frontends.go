@@ -1,23 +1,39 @@
 package doctor
 
-import "github.com/grove-coordination/grove/plugins"
+import (
+	"slices"
+	"time"
+
+	"github.com/grove-coordination/grove/plugins"
+)
+
+// startTime is how long after the start of a member the frontends may be starting without a problem.
+const startTime = time.Minute
+
+// JustStarted reports whether a member has started within startTime. The frontends of all members may have waited for it,
+// because they need a quorum.
+func JustStarted(probes []Probe) bool {
+	return slices.ContainsFunc(probes, func(p Probe) bool { return p.complete() && p.Time.Sub(p.Started) < startTime })
+}
 
 // natsFrontend names the built-in publisher, which has a check of its own.
 const natsFrontend = "nats"
 
 // checkFrontends reports the frontends of a member that do not serve, crash again and again, or warn of a fault.
-func checkFrontends(found *Findings, p *Probe) {
+func checkFrontends(found *Findings, p *Probe, justStarted bool) {
 	for _, f := range p.Frontends {
-		switch isNATS := f.Name == natsFrontend; {
+		check, isNATS := "frontends", f.Name == natsFrontend
+		if isNATS {
+			check = "nats"
+		}
+		switch {
+		case f.State == plugins.Starting && justStarted:
+			found.warn(check, "check again in a minute", "%s: the frontend %s is still starting: %s", p.ID, f.Name, f.LastError)
 		case f.State != plugins.Running && isNATS:
 			found.fail("nats", "read the log of this member", "%s publishes nothing to NATS (%s): %s", p.ID, f.State, f.LastError)
 		case f.State != plugins.Running:
 			found.fail("frontends", "read the log of this member", "%s: the frontend %s does not serve (%s): %s", p.ID, f.Name, f.State, f.LastError)
 		case f.CrashLoop:
-			check := "frontends"
-			if isNATS {
-				check = "nats"
-			}
 			found.fail(check, "read the log of this member", "%s: the frontend %s is in a crash loop: %s", p.ID, f.Name, f.LastError)
 		case f.Warning != "" && isNATS:
 			found.warn("nats", "grove nats status", "%s: %s", p.ID, f.Warning)

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/grove-coordination/grove/sdk"
 )
 
 // A value beyond one of these thresholds causes a warning.
@@ -27,18 +29,12 @@ func checkProbes(found *Findings, probes []Probe) {
 		if most == nil || p.ClockOffset > most.ClockOffset {
 			most = p
 		}
-		for _, warning := range p.Warnings {
-			if strings.HasPrefix(warning, "little memory") {
-				found.warn("memory", "delete nodes or raise the limit, see 'grove manual limits'", "%s: %s", p.ID, warning)
-				continue
-			}
-			found.warn("disk", "free space, or see 'grove manual limits'", "%s: %s", p.ID, warning)
-		}
+		checkShortages(found, p)
 		if p.FileUsage > maxFileUsage {
 			found.warn("files", "raise the limit of open files (ulimit -n, LimitNOFILE)", "%s has %.0f %% of its files open", p.ID, 100*p.FileUsage)
 		}
 		checkRules(found, p)
-		checkFrontends(found, p)
+		checkFrontends(found, p, JustStarted(probes))
 		checkAccess(found, p)
 		checkReload(found, p)
 	}
@@ -57,6 +53,21 @@ func checkProbes(found *Findings, probes []Probe) {
 	checkMemberCertificates(found, probes)
 	checkBackup(found, probes)
 	confirmAccess(found, probes)
+}
+
+// checkShortages reports a lack of disk space or memory. It is a problem once the cluster refuses writes.
+func checkShortages(found *Findings, p *Probe) {
+	for _, warning := range p.Warnings {
+		report := found.warn
+		if strings.HasSuffix(warning, sdk.OnlyDeletes) {
+			report = found.fail
+		}
+		if strings.HasPrefix(warning, "little memory") {
+			report("memory", "delete nodes or raise the limit, see 'grove manual limits'", "%s: %s", p.ID, warning)
+		} else {
+			report("disk", "free space, or see 'grove manual limits'", "%s: %s", p.ID, warning)
+		}
+	}
 }
 
 // confirmDisks records the check of the disks as passed, with the member that has the least space, unless it has a finding.

@@ -12,6 +12,7 @@ type Vitals struct {
 	Version    string    `json:"version"`
 	Instance   string    `json:"instance"` // identifies the server's process
 	Time       time.Time `json:"time"`     // of the server's clock; zero for release 0.2.0 and before, which lack most fields
+	Started    time.Time `json:"started_at,omitzero"`
 	Serving    bool      `json:"serving"`
 	Warnings   []string  `json:"warnings,omitempty"`
 	DiskFree   *uint64   `json:"disk_free_bytes,omitempty"` // nil if it is not known

@@ -33,6 +33,9 @@ func doctorCommand(env *cli.Env) *cobra.Command {
 				doctor.CheckConfig(&found, config)
 			case data == "":
 				if err := checkCluster(cmd.Context(), env, &found); err != nil {
+					if len(found) > 0 { // the command's own certificate may be the cause
+						_ = printFindings(env.Out, found) // err matters more
+					}
 					return cli.Fail(err)
 				}
 			}

@@ -18,17 +18,23 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/doctor"
 )
 
-// frontendGrace limits the wait for a frontend that is starting. A server serves clients a moment before its frontends do,
-// and that is no problem.
-const frontendGrace = 3 * time.Second
+// A server serves clients before its frontends do, and that is no problem. These times limit the wait for a frontend that is
+// starting.
+const (
+	frontendGrace = 3 * time.Second
+	startGrace    = 15 * time.Second // just after the start of a member, when NATS may have to elect its leaders
+)
 
 // checkCluster checks all members of the cluster. It returns an error if no server sends a cluster report.
 func checkCluster(ctx context.Context, env *cli.Env, found *doctor.Findings) error {
 	ctx, cancel := context.WithTimeout(ctx, env.Conn.Timeout)
 	defer cancel()
+	if err := checkOwnCertificate(env.Conn, found); err != nil {
+		return err
+	}
 	report, server, err := env.Conn.ClusterReport(ctx)
 	if err != nil {
-		return err
+		return cli.AdviseTLS(err)
 	}
 	probes := prober{env, report, server}.awaitFrontends(ctx)
 	doctor.CheckCluster(found, report, probes)
@@ -36,6 +42,15 @@ func checkCluster(ctx context.Context, env *cli.Env, found *doctor.Findings) err
 		return nil
 	}
 	return checkServedCertificates(ctx, env.Conn, found, server)
+}
+
+// checkOwnCertificate checks the certificate of --tls-cert, if there is one.
+func checkOwnCertificate(conn *cli.Connection, found *doctor.Findings) error {
+	config, err := conn.TLSConfig()
+	if err != nil || config == nil || len(config.Certificates) == 0 {
+		return err
+	}
+	return doctor.CheckOwn(found, &config.Certificates[0])
 }
 
 // checkServedCertificates checks the certificates that a server presents to its clients. It does nothing without TLS flags.
@@ -60,9 +75,12 @@ type prober struct {
 	server string // the address that sent the report
 }
 
-// awaitFrontends returns the probes when no frontend is starting any more, or after frontendGrace.
+// awaitFrontends returns the probes when no frontend is starting any more, or when it has waited long enough.
 func (p prober) awaitFrontends(ctx context.Context) []doctor.Probe {
 	probes, grace := p.all(ctx), frontendGrace
+	if doctor.JustStarted(probes) {
+		grace = startGrace
+	}
 	if deadline, ok := ctx.Deadline(); ok {
 		grace = min(grace, time.Until(deadline)/2) // other checks follow
 	}

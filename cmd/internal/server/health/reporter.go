@@ -25,6 +25,8 @@ type Server struct {
 	Certificates *Certificates
 	Plugins      func() []plugins.State
 	FileUsage    func() float64 // returns the open files as a fraction of the limit
+
+	started time.Time // set by Reporter.Start
 }
 
 // Reporter describes the health of this server. It exists before the core, because the core answers other members while it
@@ -38,7 +40,10 @@ type Reporter struct {
 func (r *Reporter) NoteReload(outcome doctor.Reload) { r.reload.Store(&outcome) }
 
 // Start gives the reporter its server. Until then Encode returns nothing, and Vitals must not be called.
-func (r *Reporter) Start(s Server) { r.server.Store(&s) }
+func (r *Reporter) Start(s Server) {
+	s.started = time.Now().UTC()
+	r.server.Store(&s)
+}
 
 // Encode returns the vitals for another member.
 func (r *Reporter) Encode() []byte {
@@ -55,7 +60,7 @@ func (r *Reporter) Vitals() doctor.Vitals {
 	status, _ := s.Node.Status(context.Background()) // the core returns its own status without an error
 	measured := s.Node.Vitals()
 	v := doctor.Vitals{
-		Version: s.Version, Instance: s.Instance, Serving: status.Serving, Warnings: status.Warnings,
+		Version: s.Version, Instance: s.Instance, Started: s.started, Serving: status.Serving, Warnings: status.Warnings,
 		FileUsage: s.FileUsage(), LastBackup: measured.LastBackup, Certificates: s.Certificates.List(), Exposed: s.Exposed,
 	}
 	if last := r.reload.Load(); last != nil {
