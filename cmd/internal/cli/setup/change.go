@@ -46,11 +46,15 @@ func (in *initializer) addMemberCommand() *cobra.Command {
 		RunE: in.change(func(f *clusterdir.Folder, args []string) (string, error) {
 			before := f.Members()
 			m, err := f.AddMember(args[0])
+			if err != nil {
+				return "", err
+			}
+			in.warnIfEven(len(f.Members()))
 			advice := in.memberTable(m) + "Copy the folder to its host, and start it there:\n  grove serve --config " + quote(in.path(clusterdir.ConfigPath(m.ID)))
 			if len(before) == 1 {
 				advice += fmt.Sprintf("\nThen set cluster.join of %s to %q, or it starts an empty cluster if it loses its data.", before[0].ID, m.Address(m.Ports.Peer))
 			}
-			return advice, err
+			return advice, nil
 		}),
 	}
 	in.addDaysFlag(cmd)
@@ -61,8 +65,11 @@ func (in *initializer) removeMemberCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "remove-member ID", Short: "Take a member out of the profiles, after 'grove member remove'", Args: cli.RangeArgs(1, 1),
 		RunE: in.change(func(f *clusterdir.Folder, args []string) (string, error) {
-			return "Delete the folder of " + args[0] + " here and on its host: its certificate stays valid, and it has the users' passwords.",
-				f.RemoveMember(args[0])
+			if err := f.RemoveMember(args[0]); err != nil {
+				return "", err
+			}
+			in.warnIfEven(len(f.Members()))
+			return "Delete the folder of " + args[0] + " here and on its host: its certificate stays valid, and it has the users' passwords.", nil
 		}),
 	}
 }
@@ -99,7 +106,8 @@ func (in *initializer) addClientCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "add-client NAME", Short: "Issue a client certificate", Args: cli.RangeArgs(1, 1),
 		Long: "Issue a client certificate, and write it with a profile to the folder users/NAME. The file client.pem has certificate and\n" +
-			"key, in a form that Java clients, kazoo and curl read. ACLs name the client as x509:CN=NAME.",
+			"key, in a form that Java clients, kazoo and curl read. ACLs name the client as x509:CN=NAME. 'grove manual security' has\n" +
+			"the settings for Java clients and Kafka.",
 		RunE: in.change(func(f *clusterdir.Folder, args []string) (string, error) {
 			return "ACLs name the client as x509:CN=" + args[0] + ".", f.AddClient(args[0])
 		}),

@@ -83,6 +83,7 @@ func (in *initializer) create(hosts []string) error {
 	if err != nil {
 		return cli.Fail(fmt.Errorf("init: %w", err))
 	}
+	in.warnIfEven(len(members))
 	profile := in.path(clusterdir.ProfilePath(clusterdir.Superuser))
 	text := in.memberTable(members...) + "\n" +
 		"Copy each member's folder to its host, and start it there:\n  grove serve --config " + quote(in.path(clusterdir.ConfigPath(members[0].ID))) + "\n" +
@@ -92,6 +93,14 @@ func (in *initializer) create(hosts []string) error {
 		Members []clusterdir.Member `json:"members"`
 		Profile string              `json:"profile"`
 	}{members, profile}))
+}
+
+// warnIfEven warns of a number of members of which one adds no safety.
+func (in *initializer) warnIfEven(members int) {
+	if members%2 == 0 {
+		fmt.Fprintf(in.out.Stderr, "warning: %d members tolerate no more failures than %d, because %d of them must run; 'grove init add-member' adds another\n",
+			members, members-1, members/2+1)
+	}
 }
 
 // memberTable returns a table with the folders and addresses of members.
