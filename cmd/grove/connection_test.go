@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"crypto/ecdsa"
 	"crypto/elliptic"
@@ -19,6 +20,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper/sasl"
+	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/cli/clitest"
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/server"
@@ -141,4 +143,14 @@ func TestServeIgnoresClientVariables(t *testing.T) {
 	if _, err := config.Load(config.Sources{File: clitest.TempFile(t, "log: {level: info}\n"), Environ: environ}); err != nil {
 		t.Error(err)
 	}
+}
+
+// command runs a command in this process.
+func command(t *testing.T, args ...string) (string, error) {
+	t.Helper()
+	var out bytes.Buffer
+	root := newRoot(cli.NewEnv(strings.NewReader(""), &out, io.Discard))
+	root.SetArgs(args)
+	err := root.ExecuteContext(t.Context())
+	return out.String(), err
 }

@@ -1,14 +1,9 @@
 package main
 
 import (
-	"bufio"
-	"context"
 	"encoding/json"
-	"fmt"
-	"io"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -19,10 +14,10 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"github.com/grove-coordination/grove/cmd/internal/cli/clitest"
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/server"
-	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/digest"
+	"github.com/grove-coordination/grove/cmd/internal/server/servertest"
 	"github.com/grove-coordination/grove/sdk/plugin"
 )
 
@@ -49,7 +44,7 @@ func TestScript(t *testing.T) {
 // TestServerScript runs the stories of testdata/server, each beside a server of its own: $ZK, $ADMIN and $PEER are
 // its addresses, $MODULES a folder with validators; super:secret may do everything.
 func TestServerScript(t *testing.T) {
-	modules := buildModules(t, "typed", "loop", "references")
+	modules := clitest.BuildValidators(t, "typed")
 	testscript.Run(t, testscript.Params{
 		Dir:                 "testdata/server",
 		RequireExplicitExec: true,
@@ -61,60 +56,20 @@ func TestServerScript(t *testing.T) {
 	})
 }
 
-// buildModules compiles example validators with the plain toolchain, as their readers are told to.
-func buildModules(t *testing.T, names ...string) (dir string) {
-	dir = t.TempDir()
-	for _, name := range names {
-		build := exec.Command("go", "build", "-buildmode=c-shared", "-o", filepath.Join(dir, name+".wasm"),
-			"../../examples/validators/"+name)
-		build.Env = append(os.Environ(), "GOOS=wasip1", "GOARCH=wasm")
-		if out, err := build.CombinedOutput(); err != nil {
-			t.Fatalf("%s: %v\n%s", name, err, out)
-		}
-	}
-	return dir
-}
-
-var announced = regexp.MustCompile(`(ZooKeeper clients|admin|other nodes) +(?:http://)?(\S+)`)
-
 // startServer runs a server in this process for as long as a story lasts, on free ports.
 func startServer(env *testscript.Env) error {
-	cfg := config.Default()
-	cfg.DataDir = filepath.Join(env.WorkDir, ".data")
-	cfg.Listen = config.Listen{ZooKeeper: "127.0.0.1:0", Admin: "127.0.0.1:0", Peer: "127.0.0.1:0"}
+	cfg := servertest.Config(filepath.Join(env.WorkDir, ".data"))
 	cfg.Log.Audit = auditFile(env.WorkDir)
-	cfg.NATS.Enabled = false
-	cfg.Super = []sdk.Identity{digest.Identity([]byte("super:secret"))}
-	ctx, cancel := context.WithCancel(context.Background())
-	told, out := io.Pipe()
-	done := make(chan error, 1)
-	go func() {
-		err := server.Run(ctx, cfg, server.Options{Out: out, Log: io.Discard, Version: version().Version, Reload: reloadFrom(env.WorkDir)})
-		out.CloseWithError(fmt.Errorf("server: %w", io.ErrUnexpectedEOF))
-		done <- err
-	}()
+	s, err := servertest.Start(cfg, server.Options{Version: version().Version, Reload: reloadFrom(env.WorkDir)})
+	if err != nil {
+		return err
+	}
 	env.Defer(func() {
-		cancel()
-		if err := <-done; err != nil {
+		if err := s.Stop(); err != nil {
 			env.T().Log("server:", err)
 		}
 	})
-	return readAddresses(told, env)
-}
-
-// readAddresses waits until the server has told all three, and goes on reading for as long as it tells something.
-func readAddresses(told io.Reader, env *testscript.Env) error {
-	lines := bufio.NewScanner(told)
-	for found := 0; found < 3; {
-		if !lines.Scan() {
-			return fmt.Errorf("no addresses told: %w", lines.Err())
-		}
-		if m := announced.FindStringSubmatch(lines.Text()); m != nil {
-			env.Setenv(map[string]string{"admin": "ADMIN", "ZooKeeper clients": "ZK", "other nodes": "PEER"}[m[1]], m[2])
-			found++
-		}
-	}
-	go io.Copy(io.Discard, told) // until the server ends
+	env.Vars = append(env.Vars, "ZK="+s.ZooKeeper, "ADMIN="+s.Admin, "PEER="+s.Peer)
 	return nil
 }
 

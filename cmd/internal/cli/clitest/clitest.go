@@ -5,6 +5,7 @@ import (
 	"context"
 	"io"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -17,8 +18,13 @@ import (
 // Run runs one of commands, and returns its standard output and its error. The command has the shared flags, but ignores
 // environment variables and the user's profile.
 func Run(ctx context.Context, commands func(*cli.Env) []*cobra.Command, stderr io.Writer, args ...string) (string, error) {
+	return RunWithInput(ctx, commands, "", stderr, args...)
+}
+
+// RunWithInput is Run with a text on standard input.
+func RunWithInput(ctx context.Context, commands func(*cli.Env) []*cobra.Command, stdin string, stderr io.Writer, args ...string) (string, error) {
 	var stdout bytes.Buffer
-	env := cli.NewEnv(strings.NewReader(""), &stdout, stderr)
+	env := cli.NewEnv(strings.NewReader(stdin), &stdout, stderr)
 	root := &cobra.Command{Use: "grove", SilenceErrors: true, SilenceUsage: true}
 	env.AddFlags(root.PersistentFlags())
 	root.AddCommand(commands(env)...)
@@ -47,4 +53,20 @@ func TempFile(t *testing.T, text string) string {
 		t.Fatal(err)
 	}
 	return name
+}
+
+// BuildValidators compiles example validators with the plain toolchain, as their README says. It returns a folder with
+// a file NAME.wasm for each.
+func BuildValidators(t *testing.T, names ...string) (dir string) {
+	t.Helper()
+	dir = t.TempDir()
+	for _, name := range names {
+		build := exec.Command("go", "build", "-buildmode=c-shared", "-o", filepath.Join(dir, name+".wasm"),
+			"github.com/grove-coordination/grove/examples/validators/"+name)
+		build.Env = append(os.Environ(), "GOOS=wasip1", "GOARCH=wasm")
+		if out, err := build.CombinedOutput(); err != nil {
+			t.Fatalf("%s: %v\n%s", name, err, out)
+		}
+	}
+	return dir
 }

@@ -1,11 +1,8 @@
-package main
+package roundtrip
 
 import (
-	"bufio"
 	"bytes"
-	"context"
 	"fmt"
-	"io"
 	"maps"
 	"math/rand/v2"
 	"path/filepath"
@@ -15,9 +12,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"github.com/grove-coordination/grove/cmd/internal/cli"
-	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/cmd/internal/cli/clitest"
+	"github.com/grove-coordination/grove/cmd/internal/cli/data"
+	"github.com/grove-coordination/grove/cmd/internal/cli/nodes"
 	"github.com/grove-coordination/grove/cmd/internal/server"
+	"github.com/grove-coordination/grove/cmd/internal/server/servertest"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
@@ -29,8 +31,8 @@ const tripSeeds = 12
 // Random trees leave a cluster by every way, and come back with their data, ACLs, kinds and counters. Their owner is an
 // ordinary user, whom some ACLs allow no creates.
 func TestRoundTrips(t *testing.T) {
-	data := t.TempDir()
-	s := startTripServer(t, data)
+	dir := t.TempDir()
+	s := startTripServer(t, dir)
 	var trees []*randomTree
 	for seed := range uint64(tripSeeds) {
 		trees = append(trees, growTree(s, seed))
@@ -52,7 +54,7 @@ func TestRoundTrips(t *testing.T) {
 
 	s.stop()
 	zookeeper, restored := t.TempDir(), t.TempDir()
-	s.run("super", "", "snapshot", "export", "--data", data, "--zookeeper", zookeeper)
+	s.run("super", "", "snapshot", "export", "--data", dir, "--zookeeper", zookeeper)
 	s.run("super", "", "snapshot", "restore", "--data", restored, "--zookeeper", zookeeper)
 	s = startTripServer(t, restored)
 	for _, tree := range trees {
@@ -71,55 +73,49 @@ type tripServer struct {
 	stop    func()
 }
 
-func startTripServer(t *testing.T, data string) *tripServer {
-	cfg := config.Default()
-	cfg.DataDir, cfg.NATS.Enabled, cfg.Sweep = data, false, time.Hour // empty containers must stay
-	cfg.Listen = config.Listen{ZooKeeper: "127.0.0.1:0", Peer: "127.0.0.1:0"}
-	cfg.Super = []sdk.Identity{digest.Identity([]byte("super:secret"))}
-	ctx, cancel := context.WithCancel(context.Background())
-	told, out := io.Pipe()
-	done := make(chan error, 1)
-	go func() {
-		done <- server.Run(ctx, cfg, server.Options{Out: out, Log: io.Discard})
-		out.Close()
-	}()
-	s := &tripServer{t: t}
+func startTripServer(t *testing.T, dir string) *tripServer {
+	cfg := servertest.Config(dir)
+	cfg.Sweep = time.Hour // empty containers must stay
+	running, err := servertest.Start(cfg, server.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := &tripServer{t: t, address: running.ZooKeeper}
 	s.stop = sync.OnceFunc(func() {
 		if s.super != nil {
 			s.super.Close()
 		}
-		if cancel(); <-done != nil {
-			t.Error("the server has failed")
+		if err := running.Stop(); err != nil {
+			t.Error("the server has failed:", err)
 		}
 	})
 	t.Cleanup(s.stop)
-	for lines := bufio.NewScanner(told); s.address == "" && lines.Scan(); {
-		if m := announced.FindStringSubmatch(lines.Text()); m != nil && m[1] == "ZooKeeper clients" {
-			s.address = m[2]
-		}
-	}
-	go io.Copy(io.Discard, told) // until the server ends
-	var err error
 	login := client.Credential{Scheme: "digest", Secret: []byte("super:secret")}
 	if s.super, err = client.Dial(t.Context(), client.Config{Servers: []string{s.address}, Auth: []client.Credential{login}}); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, fmt.Sprint("the cluster has feature level ", core.FeatureLevel), func() bool {
-		_, err := s.super.Multi(t.Context(), sdk.Op{Kind: sdk.OpRaiseSequence, Path: "/"})
-		return err == nil
-	})
+	for deadline := time.Now().Add(time.Minute); ; <-time.After(20 * time.Millisecond) {
+		if _, err = s.super.Multi(t.Context(), sdk.Op{Kind: sdk.OpRaiseSequence, Path: "/"}); err == nil {
+			break
+		}
+		if time.Now().After(deadline) {
+			t.Fatalf("the cluster does not reach feature level %d: %v", core.FeatureLevel, err)
+		}
+	}
 	return s
 }
 
 // run runs a command that must succeed, and returns its output.
 func (s *tripServer) run(user, stdin string, args ...string) string {
 	s.t.Helper()
-	var stdout, stderr bytes.Buffer
+	var stderr bytes.Buffer
+	commands := func(env *cli.Env) []*cobra.Command { return append(nodes.Commands(env), data.Commands(env, "test")...) }
 	all := append([]string{"--server", s.address, "--auth", user + ":secret", "--timeout", "1m"}, args...)
-	if status := run(s.t.Context(), all, strings.NewReader(stdin), &stdout, &stderr); status != 0 {
-		s.t.Fatalf("%q: status %d: %s", args, status, &stderr)
+	stdout, err := clitest.RunWithInput(s.t.Context(), commands, stdin, &stderr, all...)
+	if err != nil {
+		s.t.Fatalf("%q: %v: %s", args, err, &stderr)
 	}
-	return stdout.String()
+	return stdout
 }
 
 // tryAndRun runs a command with --dry-run, which must change nothing and list the steps of the real run that follows.

@@ -1,23 +1,24 @@
-package main
+package faults
 
 import (
 	"errors"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"testing"
 	"time"
 
 	"github.com/grove-coordination/grove/cmd/internal/soak"
 )
 
+// TestSoak builds the program once. Its parts run one after the other, because each keeps a small machine busy.
+func TestSoak(t *testing.T) {
+	binary := build(t, "")
+	t.Run("NothingIsLostUnderFaults", func(t *testing.T) { nothingIsLostUnderFaults(t, binary) })
+	t.Run("ConsumersMissNothingUnderFaults", func(t *testing.T) { consumersMissNothingUnderFaults(t, binary) })
+	t.Run("ConsumersMissNothingUnderLoad", func(t *testing.T) { consumersMissNothingUnderLoad(t, binary) })
+}
+
 // Nothing is lost and nothing out of order, whatever is done to three servers for a while. grove soak does it for longer.
-func TestNothingIsLostUnderFaults(t *testing.T) {
-	t.Parallel()
-	binary, err := exec.LookPath("grove")
-	if err != nil {
-		t.Fatal(err)
-	}
+func nothingIsLostUnderFaults(t *testing.T, binary string) {
 	summary, err := soak.Run(t.Context(), soak.Config{
 		Binary: binary, Dir: t.TempDir(), Duration: 8 * time.Second, Every: 2 * time.Second, Seed: uint64(time.Now().UnixNano()),
 	})
@@ -31,12 +32,7 @@ func TestNothingIsLostUnderFaults(t *testing.T) {
 }
 
 // A durable NATS consumer sees every change in order, whatever is done to the servers and to the processes of NATS.
-func TestConsumersMissNothingUnderFaults(t *testing.T) {
-	t.Parallel()
-	binary, err := exec.LookPath("grove")
-	if err != nil {
-		t.Fatal(err)
-	}
+func consumersMissNothingUnderFaults(t *testing.T, binary string) {
 	summary, err := soak.Run(t.Context(), soak.Config{
 		Binary: binary, Dir: t.TempDir(), Duration: 12 * time.Second, Every: 4 * time.Second, Writers: 1, NATS: true, Seed: uint64(time.Now().UnixNano()),
 	})
@@ -51,11 +47,7 @@ func TestConsumersMissNothingUnderFaults(t *testing.T) {
 
 // A server that acknowledges a write before it is committed is caught.
 func TestEarlyAcknowledgementIsCaught(t *testing.T) {
-	t.Parallel()
-	planted := filepath.Join(t.TempDir(), "grove")
-	if out, err := exec.Command("go", "build", "-tags", "planted_early", "-o", planted, ".").CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
+	planted := build(t, "planted_early")
 	for range 20 { // a leader must be killed between an acknowledgement and its write
 		summary, err := soak.Run(t.Context(), soak.Config{Binary: planted, Dir: t.TempDir(), Duration: 8 * time.Second, Every: time.Second})
 		if err != nil {
@@ -70,11 +62,7 @@ func TestEarlyAcknowledgementIsCaught(t *testing.T) {
 }
 
 // Under a full write load and without faults, durable consumers receive every acknowledged write, and no gap.
-func TestConsumersMissNothingUnderLoad(t *testing.T) {
-	binary, err := exec.LookPath("grove")
-	if err != nil {
-		t.Fatal(err)
-	}
+func consumersMissNothingUnderLoad(t *testing.T, binary string) {
 	config := soak.Config{Binary: binary, Dir: t.TempDir(), Nodes: 1, Duration: 3 * time.Second, Every: time.Hour, Writers: 1, NATS: true, Load: true}
 	if os.Getenv("GROVE_LONG") != "" {
 		config.Nodes, config.Duration = 3, time.Minute

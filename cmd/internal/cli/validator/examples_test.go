@@ -1,14 +1,13 @@
-package main
+package validator
 
 import (
-	"bytes"
 	"io"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
-	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/cli/clitest"
 )
 
 // examples are the validators that come with Grove, each with its cases.
@@ -16,21 +15,21 @@ var examples = []string{"immutable", "json-schema", "loop", "monotonic", "naming
 
 // TestExampleValidators tries each as its README says.
 func TestExampleValidators(t *testing.T) {
-	programs, err := filepath.Glob("../../examples/validators/*/main.go")
+	programs, err := filepath.Glob("../../../../examples/validators/*/main.go")
 	if err != nil || len(programs) != len(examples) {
 		t.Errorf("%d validators in Go, %d are tried; %v", len(programs), len(examples), err)
 	}
-	modules := buildModules(t, examples...)
+	modules := clitest.BuildValidators(t, examples...)
 	for _, name := range examples {
 		t.Run(name, func(t *testing.T) {
-			out, err := command(t, "validator", "test", filepath.Join(modules, name+".wasm"), "../../examples/validators/"+name+"/cases.yaml")
+			out, err := command(t, "validator", "test", filepath.Join(modules, name+".wasm"), "../../../../examples/validators/"+name+"/cases.yaml")
 			if err != nil || !strings.Contains(out, "as expected") {
 				t.Errorf("%v\n%s", err, out)
 			}
 			if name == "loop" {
 				return
 			}
-			if out, err := command(t, "validator", "test", "--builtin", name, "../../examples/validators/"+name+"/cases.yaml"); err != nil {
+			if out, err := command(t, "validator", "test", "--builtin", name, "../../../../examples/validators/"+name+"/cases.yaml"); err != nil {
 				t.Errorf("built in: %v\n%s", err, out)
 			}
 		})
@@ -39,17 +38,12 @@ func TestExampleValidators(t *testing.T) {
 
 // command runs a command in this process.
 func command(t *testing.T, args ...string) (string, error) {
-	t.Helper()
-	var out bytes.Buffer
-	root := newRoot(cli.NewEnv(strings.NewReader(""), &out, io.Discard))
-	root.SetArgs(args)
-	err := root.ExecuteContext(t.Context())
-	return out.String(), err
+	return clitest.Run(t.Context(), Commands, io.Discard, args...)
 }
 
 // TestUnexpectedCases: the command prints every case with another verdict than expected, and fails.
 func TestUnexpectedCases(t *testing.T) {
-	modules := buildModules(t, "immutable")
+	modules := clitest.BuildValidators(t, "immutable")
 	file := filepath.Join(t.TempDir(), "cases.yaml")
 	cases := "cases:\n- {name: made, create: /a, expect: deny}\n- {name: set, set: /a, expect: deny, reason: because}\n- {delete: /a, expect: deny}\n"
 	if err := os.WriteFile(file, []byte(cases), 0o600); err != nil {

@@ -1,0 +1,63 @@
+// Package servertest runs a server in the process of a test. [Server.Stop] ends its goroutines.
+package servertest
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"io"
+	"regexp"
+	"sync"
+
+	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/cmd/internal/server"
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/digest"
+)
+
+// Config returns the settings of a server on free ports, without NATS and HTTP. The login super:secret is a superuser.
+func Config(dataDir string) config.Config {
+	cfg := config.Default()
+	cfg.DataDir, cfg.NATS.Enabled = dataDir, false
+	cfg.Listen = config.Listen{ZooKeeper: "127.0.0.1:0", Admin: "127.0.0.1:0", Peer: "127.0.0.1:0"}
+	cfg.Super = []sdk.Identity{digest.Identity([]byte("super:secret"))}
+	return cfg
+}
+
+// Server holds the addresses of a running server.
+type Server struct {
+	ZooKeeper, Admin, Peer string
+
+	// Stop ends the server, and returns its error. A test may call it again.
+	Stop func() error
+}
+
+var announced = regexp.MustCompile(`(ZooKeeper clients|admin|other nodes) +(?:http://)?(\S+)`)
+
+// Start starts a server, and returns when it has printed its three addresses. It discards the server's output and log.
+func Start(cfg config.Config, opts server.Options) (*Server, error) {
+	ctx, cancel := context.WithCancel(context.Background())
+	printed, out := io.Pipe()
+	opts.Out, opts.Log = out, io.Discard
+	done := make(chan error, 1)
+	go func() {
+		done <- server.Run(ctx, cfg, opts)
+		_ = out.Close() // cannot fail
+	}()
+	s := &Server{Stop: sync.OnceValue(func() error {
+		cancel()
+		return <-done
+	})}
+	missing := map[string]*string{"ZooKeeper clients": &s.ZooKeeper, "admin": &s.Admin, "other nodes": &s.Peer}
+	for lines := bufio.NewScanner(printed); len(missing) > 0 && lines.Scan(); {
+		if m := announced.FindStringSubmatch(lines.Text()); m != nil && missing[m[1]] != nil {
+			*missing[m[1]] = m[2]
+			delete(missing, m[1])
+		}
+	}
+	go func() { _, _ = io.Copy(io.Discard, printed) }() // until the server ends
+	if len(missing) > 0 {
+		return nil, errors.Join(errors.New("the server has not printed its addresses"), s.Stop())
+	}
+	return s, nil
+}
