@@ -53,7 +53,7 @@ func (m *Member) MoveStreams(ctx context.Context, c *Cluster, js jetstream.JetSt
 // MayCreateStream returns an error while a stream is missing in the NATS cluster and another member has yet to
 // move it there.
 func (m *Member) MayCreateStream(ctx context.Context, js jetstream.JetStream, name string) error {
-	if err := awaitLeader(ctx, js, name); !errors.Is(err, jetstream.ErrStreamNotFound) {
+	if _, err := lookUp(ctx, js, name, true); !errors.Is(err, jetstream.ErrStreamNotFound) {
 		if err != nil {
 			err = fmt.Errorf("stream %s: %w", name, err)
 		}
@@ -66,13 +66,12 @@ func (m *Member) MayCreateStream(ctx context.Context, js jetstream.JetStream, na
 	return err
 }
 
-// awaitLeader waits for the election of a stream's leader. No server answers a request that was sent during the election,
-// so the first attempts are short.
-func awaitLeader(ctx context.Context, js jetstream.JetStream, name string) (err error) {
+// lookUp returns a stream of the NATS cluster; with needsLeader it waits until the stream has a leader. No server answers a
+// request that was sent during an election, or before the routes were open, so the first attempts are short.
+func lookUp(ctx context.Context, js jetstream.JetStream, name string, needsLeader bool) (stream jetstream.Stream, err error) {
 	for _, timeout := range append(slices.Repeat([]time.Duration{2 * retryDelay}, 10), jsapi.RequestTimeout) {
 		attempt, cancel := context.WithTimeout(ctx, timeout)
-		var stream jetstream.Stream
-		if stream, err = js.Stream(attempt, name); err == nil {
+		if stream, err = js.Stream(attempt, name); err == nil && needsLeader {
 			if group := stream.CachedInfo().Cluster; group != nil && group.Leader == "" {
 				err = errors.New("it has no leader")
 				<-attempt.Done()
@@ -84,7 +83,7 @@ func awaitLeader(ctx context.Context, js jetstream.JetStream, name string) (err 
 			break
 		}
 	}
-	return err
+	return stream, err
 }
 
 // moveAll opens the streams of the standalone server, and moves each of them.
@@ -122,7 +121,7 @@ type streamMove struct {
 
 // run restores the stream, or merges its consumers into the stream that the NATS cluster has. How says which, for the log.
 func (m *streamMove) run(ctx context.Context) (how string, err error) {
-	target, err := m.to.Stream(ctx, m.name)
+	target, err := lookUp(ctx, m.to, m.name, false)
 	if errors.Is(err, jetstream.ErrStreamNotFound) {
 		if err = m.restore(ctx); err != nil {
 			return "", err
@@ -155,7 +154,7 @@ func (m *streamMove) awaitReplicas(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, copyTimeout)
 	defer cancel()
 	for behind := time.Now(); ; {
-		target, err := m.to.Stream(ctx, m.name)
+		target, err := lookUp(ctx, m.to, m.name, false)
 		if err != nil || target.CachedInfo().State.LastSeq < m.last || !majorityIsCurrent(target.CachedInfo()) {
 			behind = time.Now()
 		} else if time.Since(behind) >= checkInterval { // a new replica counts as current until it has asked for the messages
