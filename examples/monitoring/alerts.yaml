@@ -122,6 +122,20 @@ groups:
         annotations:
           summary: "The cluster has run for two days without any backup"
           action: "Set up a nightly one, as in 'grove manual backup'"
+      - alert: GroveReloadFailed
+        expr: grove_config_last_reload_successful == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has refused its new configuration, and may not start again with it"
+          action: "Look for 'the reload has failed' in its log, correct the cause, and run 'systemctl reload grove'"
+      - alert: GroveLoginsFail
+        expr: sum by (job, instance, frontend) (rate(grove_login_failures_total[5m])) * 60 > 5
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "More than five logins a minute fail at the frontend {{ $labels.frontend }} of {{ $labels.instance }}"
+          action: "Look for 'login refused' in its log: it names the user, the address and the reason"
       - alert: GroveClientsRefused
         expr: rate(connection_rejected[5m]) > 0
         for: 5m

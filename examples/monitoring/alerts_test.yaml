@@ -221,3 +221,32 @@ tests:
             exp_annotations:
               summary: "The cluster has run for two days without any backup"
               action: "Set up a nightly one, as in 'grove manual backup'"
+  - name: a reload fails and is corrected after ten minutes; on b after two
+    interval: 1m
+    input_series:
+      - {series: 'grove_config_last_reload_successful{job="grove", instance="a:9180"}', values: 1 0x9 1x5}
+      - {series: 'grove_config_last_reload_successful{job="grove", instance="b:9180"}', values: 1x6 0x1 1x7}
+    alert_rule_test:
+      - eval_time: 8m
+        alertname: GroveReloadFailed
+        exp_alerts:
+          - exp_labels: {severity: warning, job: grove, instance: "a:9180"}
+            exp_annotations:
+              summary: "a:9180 has refused its new configuration, and may not start again with it"
+              action: "Look for 'the reload has failed' in its log, correct the cause, and run 'systemctl reload grove'"
+      - {eval_time: 12m, alertname: GroveReloadFailed}
+  - name: logins keep failing at one frontend; another has one burst of failures, and a third one failure a minute
+    interval: 1m
+    input_series:
+      - {series: 'grove_login_failures_total{job="grove", instance="a:9180", frontend="zookeeper", mechanism="sasl"}', values: 0+4x20}
+      - {series: 'grove_login_failures_total{job="grove", instance="a:9180", frontend="zookeeper", mechanism="digest"}', values: 0+4x20}
+      - {series: 'grove_login_failures_total{job="grove", instance="a:9180", frontend="http", mechanism="basic"}', values: 0x12 100x7}
+      - {series: 'grove_login_failures_total{job="grove", instance="a:9180", frontend="nats", mechanism="password"}', values: 0+1x20}
+    alert_rule_test:
+      - eval_time: 16m
+        alertname: GroveLoginsFail
+        exp_alerts:
+          - exp_labels: {severity: warning, job: grove, instance: "a:9180", frontend: zookeeper}
+            exp_annotations:
+              summary: "More than five logins a minute fail at the frontend zookeeper of a:9180"
+              action: "Look for 'login refused' in its log: it names the user, the address and the reason"
