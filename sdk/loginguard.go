@@ -26,6 +26,9 @@ type LoginAttempt struct {
 	Mechanism string
 	Address   string // of the client, without a port; "" if it is not known
 	User      string // the name that the client claims; "" for none
+	Password  string // "" if the mechanism does not show it to the server; a guard neither logs nor keeps it
+	Resumed   bool   // the client returns to a session that it has used before, and which may hold locks
+	Optional  bool   // the client continues after a failure, so a guard may delay the login but does not refuse it
 }
 
 // A LoginGuard logs, counts and slows down the failed logins of all frontends in a process. A frontend calls one of the
@@ -40,7 +43,7 @@ type LoginGuard interface {
 	Admit(ctx context.Context, attempt LoginAttempt, failure error) error
 	// AdmitPassword is for a password that proves an identity of the scheme digest, as every password does. It counts as
 	// wrong if the server's configuration has another password for the user.
-	AdmitPassword(ctx context.Context, attempt LoginAttempt, password string) error
+	AdmitPassword(ctx context.Context, attempt LoginAttempt) error
 }
 
 // AdmitAuth passes the password of an OpAuth of the scheme digest through a guard. It returns nil for other operations.
@@ -49,7 +52,7 @@ func AdmitAuth(ctx context.Context, guard LoginGuard, frontend, address string, 
 		return nil
 	}
 	user, password, _ := strings.Cut(string(op.Data), ":")
-	return guard.AdmitPassword(ctx, LoginAttempt{Frontend: frontend, Mechanism: MechanismDigest, Address: address, User: user}, password)
+	return guard.AdmitPassword(ctx, LoginAttempt{Frontend: frontend, Mechanism: MechanismDigest, Address: address, User: user, Password: password})
 }
 
 // ReportCertificate tells a guard, which may be nil, about a failed TLS handshake if the client's certificate is missing or

@@ -20,6 +20,12 @@ ready() {
   journalctl -u grove --no-pager | tail -n 40
   exit 1
 }
+reloads() { # a reload fails with a bad setting, and the server keeps running
+  echo 'no_such_key: 1' >>/etc/grove/koanf.yaml
+  if systemctl reload grove; then echo 'FAILED: a bad setting was reloaded'; exit 1; fi
+  sed -i '$d' /etc/grove/koanf.yaml
+  said '' systemctl reload grove
+}
 
 mkdir /run/keys
 cd /run/keys
@@ -45,6 +51,7 @@ systemctl restart grove
 ready
 said 'Hello from a package' grove --server 10.0.0.1:2281 --tls-ca ca.pem get /greeting
 said 1 grep -c /greeting /var/log/grove/audit.log
+reloads
 said 'complete -o default -F __start_grove grove' bash -c '. /usr/share/bash-completion/completions/grove && complete -p grove'
 
 # The backup service deletes an old backup only after a good one, and no file of another name.
@@ -97,6 +104,7 @@ systemctl daemon-reload
 systemctl start grove
 ready
 said /greeting grove --server 10.0.0.1:2281 --tls-ca ca.pem create /greeting 'Hello from a service'
+reloads
 systemctl stop grove # it writes the rest of the audit log
 said 1 grep -c /greeting /var/log/grove/audit.log
 echo 'the service works'

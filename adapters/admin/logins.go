@@ -29,11 +29,11 @@ func (s *Server) admit(r *http.Request) error {
 		return nil
 	}
 	address, _, _ := net.SplitHostPort(r.RemoteAddr) // "" if it is not known
-	attempt := sdk.LoginAttempt{Frontend: s.Name(), Mechanism: sdk.MechanismBasic, Address: address, User: user}
+	attempt := sdk.LoginAttempt{Frontend: s.Name(), Mechanism: sdk.MechanismBasic, Address: address, User: user, Password: password}
 	if onlySuper := r.URL.Path == "/feed" || r.URL.Path == "/top"; onlySuper && !s.cfg.Super(user, password) {
 		return s.cfg.Logins.Admit(r.Context(), attempt, errNotSuper)
 	}
-	return s.cfg.Logins.AdmitPassword(r.Context(), attempt, password)
+	return s.cfg.Logins.AdmitPassword(r.Context(), attempt)
 }
 
 // reportCertificate tells Config.Logins about a connection of a TLS listener that has ended because of the client's

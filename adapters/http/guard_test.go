@@ -113,3 +113,35 @@ func TestBehindProxy(t *testing.T) {
 		}
 	}
 }
+
+// A refusal names the password as a cause only if the server knows that it is wrong.
+func TestRefusalMentionsThePassword(t *testing.T) {
+	host := open(t, core.Config{})
+	login := func(user, password string) []sdk.Identity {
+		if password != "right" {
+			return nil
+		}
+		return []sdk.Identity{{Scheme: "sasl", ID: user}}
+	}
+	wrong := func(_, user, password string) bool { return user == "bob" && password != "right" }
+	anyone := serve(t, host, http.Config{Login: login, WrongPassword: wrong})
+	strict := serve(t, host, http.Config{Login: login, Require: []string{"sasl"}})
+	anyone.as("ann", "x").ask("POST", "/v1/node", `{"path":"/mine","acl":[{"perms":"cdrwa","scheme":"auth","id":""}]}`, nil)
+	for _, test := range []struct {
+		caller     *api
+		status     int
+		name, want string
+	}{
+		{anyone, 403, "NoAuth", "/mine: not authorized"},
+		{anyone.as("bob", "right"), 403, "NoAuth", "/mine: not authorized"},
+		{anyone.as("ann", "y"), 403, "NoAuth", "/mine: not authorized"},
+		{anyone.as("bob", "y"), 403, "NoAuth", `/mine: not authorized; the password of "bob" is wrong`},
+		{strict, 401, "AuthRequired", "this server serves only callers that prove an identity of the scheme sasl"},
+		{strict.as("bob", "y"), 401, "AuthRequired",
+			`the user "bob" is unknown, or the password is wrong; this server serves only callers that prove an identity of the scheme sasl`},
+	} {
+		if got := test.caller.fails("GET", "/v1/node?path=/mine", "", test.status, test.name); got != test.want {
+			t.Errorf("got %q, want %q", got, test.want)
+		}
+	}
+}

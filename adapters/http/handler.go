@@ -167,7 +167,7 @@ func (c *call) take(route route) (err error) {
 
 // fail answers with an error.
 func (c *call) fail(err error) {
-	f := explained(err)
+	f := c.mentionPassword(explained(err))
 	if f.status >= http.StatusInternalServerError && isEventSource(c.r) {
 		c.askToReconnect(f)
 		return

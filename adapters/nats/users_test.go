@@ -1,8 +1,10 @@
 package nats_test
 
 import (
+	"bufio"
 	"encoding/json"
 	"errors"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -185,7 +187,9 @@ func TestKindsOfUsers(t *testing.T) {
 		"the hash as the password":   {client.UserInfo("hashed", string(hash)), false},
 		"a key as the name":          {client.UserInfo(known, ""), false},
 		"no login":                   {client.Name(""), true},
-		"the guest without password": {client.UserInfo("guest", ""), false},
+		"the guest without password": {client.UserInfo("guest", ""), true},
+		"the guest, wrong password":  {client.UserInfo("guest", "x"), false},
+		"the user of nats-server":    {client.UserInfo("placeholder", "$2a$10$"), false},
 		"a token":                    {client.Token("g"), false},
 		"another kind of connection": {client.UserInfo("web", "w"), false},
 	} {
@@ -213,4 +217,44 @@ func TestKindsOfUsers(t *testing.T) {
 	if _, err := guest.Request("ask", nil, time.Minute); err != nil {
 		t.Errorf("an answer: %v", err)
 	}
+}
+
+// A client of no_auth_user may omit CONNECT, as a script with netcat does, or send it late. It gets that user's permissions.
+func TestClientsWithoutALibrary(t *testing.T) {
+	const users, quiet = "authorization {users: [{user: guest, password: g, permissions: {publish: open}}]}\n", `CONNECT {"verbose":false}` + "\r\n"
+	for file, dialogues := range map[string]map[string]string{
+		users + "no_auth_user: guest": {
+			"PING\r\n":             "PONG",
+			"PUB closed 0\r\n\r\n": "-ERR 'Permissions Violation",
+			"PUB open 0\r\n\r\n" + quiet + "PING\r\n": "PONG",
+			quiet + quiet + "PING\r\n":                "PONG",
+		},
+		users: {"PING\r\n": "-ERR 'Authorization Violation"},
+	} {
+		a, url := embeddedAdapter(t, openNode(t, feed.Limits{}), map[string]any{"store_dir": t.TempDir(), "users_file": usersFile(t, file)})
+		for sent, want := range dialogues {
+			if got := firstAnswer(t, strings.TrimPrefix(url, "nats://"), sent); !strings.HasPrefix(got, want) {
+				t.Errorf("%q: got %q, want %q", sent, got, want)
+			}
+		}
+		a.stop()
+	}
+}
+
+// firstAnswer sends a text to a NATS server, and returns the first PONG or error.
+func firstAnswer(t *testing.T, address, text string) string {
+	t.Helper()
+	conn, err := net.Dial("tcp", address)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	_ = conn.SetDeadline(time.Now().Add(time.Minute))
+	_, _ = conn.Write([]byte(text)) // the read fails too
+	for lines := bufio.NewScanner(conn); lines.Scan(); {
+		if line := lines.Text(); line == "PONG" || strings.HasPrefix(line, "-ERR") {
+			return line
+		}
+	}
+	return ""
 }

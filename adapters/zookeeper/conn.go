@@ -25,6 +25,7 @@ type conn struct {
 	source  source
 	frames  *wire.Reader
 	gate    gate
+	resumed bool   // the client has returned to a session in which it has had answers
 	scheme  string // that the credential proves which is on its way to the session; "" for none to be noted
 	out     outlet
 	stats   *stats.Conn

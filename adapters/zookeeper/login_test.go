@@ -216,7 +216,7 @@ func (refusingGuard) Admit(_ context.Context, attempt sdk.LoginAttempt, _ error)
 	return nil
 }
 
-func (g refusingGuard) AdmitPassword(ctx context.Context, attempt sdk.LoginAttempt, _ string) error {
+func (g refusingGuard) AdmitPassword(ctx context.Context, attempt sdk.LoginAttempt) error {
 	return g.Admit(ctx, attempt, nil)
 }
 
@@ -232,5 +232,36 @@ func TestRefusedLoginGetsNoAnswer(t *testing.T) {
 		c.must(sdk.OK, sdk.Op{Kind: sdk.OpAuth, Scheme: "digest", Data: []byte("ann:" + password)})
 		c.ask(wire.XidAuth, sdk.Op{Kind: sdk.OpAuth, Scheme: "digest", Data: []byte("bob:" + password)})
 		c.expectClosed()
+	}
+}
+
+// tellingGuard admits every login, and passes on those that the frontend has checked.
+type tellingGuard struct {
+	sdk.LoginGuard
+	attempts chan sdk.LoginAttempt
+}
+
+func (g tellingGuard) Admit(_ context.Context, attempt sdk.LoginAttempt, _ error) error {
+	g.attempts <- attempt
+	return nil
+}
+
+// The guard learns which logins it must not refuse, and which belong to a session that is in use.
+func TestWhatTheGuardLearns(t *testing.T) {
+	for _, optional := range []bool{false, true} {
+		guard := tellingGuard{attempts: make(chan sdk.LoginAttempt, 1)}
+		address := serving(t, core.Config{}, zookeeper.Config{Users: bob, AllowFailedSASL: optional, Logins: guard})
+		expect := func(c *client, resumed bool) {
+			t.Helper()
+			c.logIn("bob", "secret")
+			if got := <-guard.attempts; got.User != "bob" || got.Optional != optional || got.Resumed != resumed {
+				t.Errorf("got %+v, want Optional %v and Resumed %v", got, optional, resumed)
+			}
+		}
+		first := connected(t, address)
+		expect(first, false)
+		created, _ := first.do(9, sdk.Op{Kind: sdk.OpCreate, Path: "/lock", ACL: sdk.OpenACL()})
+		expect(resumed(t, address, &first.session, 0), false)
+		expect(resumed(t, address, &first.session, created.Zxid), true)
 	}
 }

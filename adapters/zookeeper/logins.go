@@ -37,7 +37,9 @@ func (c *conn) admitSASL(ctx context.Context, failure error) bool {
 		c.server.stats.FailedLogins.Add(1)
 	}
 	if guard := c.server.cfg.Logins; guard != nil {
-		attempt := sdk.LoginAttempt{Frontend: c.server.Name(), Mechanism: sdk.MechanismKerberos, Address: c.address}
+		attempt := sdk.LoginAttempt{
+			Frontend: c.server.Name(), Mechanism: sdk.MechanismKerberos, Address: c.address, Resumed: c.resumed, Optional: c.gate.lenient,
+		}
 		if password, ok := c.gate.login.(*sasl.Exchange); ok {
 			attempt.Mechanism, attempt.User = sdk.MechanismSASL, password.ClaimedUser()
 		}

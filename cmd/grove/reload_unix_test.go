@@ -3,11 +3,13 @@
 package main
 
 import (
+	"crypto/rand"
 	"crypto/tls"
 	"errors"
 	"fmt"
 	"net/http"
 	"os"
+	"regexp"
 	"strconv"
 	"strings"
 	"sync"
@@ -246,6 +248,11 @@ func TestFailedLoginsAtEveryFrontend(t *testing.T) {
 	if !s.proves("digest", "carol:invented", "digest") {
 		t.Error("a name that the configuration lacks is refused")
 	}
+	admin, err := s.dial("digest", "admin:right")
+	s.must(err)
+	defer admin.Close()
+	_, err = admin.Create(s.ctx, "/closed", nil, sdk.ModePersistent, []sdk.ACL{{Perms: sdk.PermRead, Identity: sdk.Identity{Scheme: "auth"}}})
+	s.must(err)
 	s.expectPassword("open-sesame", false)
 	for _, want := range []struct{ frontend, mechanism, count string }{
 		{"zookeeper", "digest", "1"}, {"zookeeper", "sasl", "1"}, {"http", "basic", "2"}, {"admin", "basic", "1"},
@@ -253,6 +260,9 @@ func TestFailedLoginsAtEveryFrontend(t *testing.T) {
 	} {
 		s.metric(fmt.Sprintf("grove_login_failures_total{frontend=%q,mechanism=%q} %s\n", want.frontend, want.mechanism, want.count))
 		s.await(0, `level=WARN msg="login refused".* frontend=`+want.frontend)
+	}
+	if _, body := s.get(s.address("console, HTTP API")+"/v1/node?path=/closed", "admin:open-sesame"); !strings.Contains(body, `\"admin\" is wrong`) {
+		t.Errorf("the refusal does not name the password: %s", body)
 	}
 	if strings.Contains(s.logged(), "sesame") {
 		t.Errorf("the log has a password:\n%s", s.logged())
@@ -266,7 +276,7 @@ func TestFailedLoginsAtEveryFrontend(t *testing.T) {
 		running.Go(func() {
 			for !refused.Load() && s.ctx.Err() == nil {
 				request, _ := http.NewRequestWithContext(s.ctx, http.MethodGet, url, nil)
-				request.SetBasicAuth("bob", "guess")
+				request.SetBasicAuth("bob", rand.Text())
 				if response, err := http.DefaultClient.Do(request); err == nil {
 					refused.CompareAndSwap(false, response.StatusCode == http.StatusTooManyRequests)
 					response.Body.Close()
@@ -277,5 +287,52 @@ func TestFailedLoginsAtEveryFrontend(t *testing.T) {
 	running.Wait()
 	if !refused.Load() || !s.proves("digest", "admin:right", "super") {
 		t.Errorf("refused: %v\n%s", refused.Load(), s.logged())
+	}
+}
+
+// The unit's command has the status 0 only if all settings are in force.
+func TestReloadCommandTellsTheOutcome(t *testing.T) {
+	s := newReloadable(t)
+	s.write("koanf.yaml", "")
+	s.start("--nats.enabled=false")
+	s.await(0, "Ctrl-C")
+	for _, step := range []struct{ file, want string }{
+		{"log.level: loud", "^grove: the reload has failed.*log.level.*\n$"},
+		{"frontends: [{name: w, command: ./absent}]", "^grove: the reload has failed.*absent.*\n$"},
+		{"sweep.interval: 2m", "^grove: .*need a restart: sweep.interval\n$"},
+		{"sasl.users: [bob:secret]", ""},
+	} {
+		s.write("koanf.yaml", step.file)
+		out, err := s.command("reload", strconv.Itoa(s.cmd.Process.Pid)).CombinedOutput()
+		if (err == nil) != (step.want == "") || !regexp.MustCompile(step.want).Match(out) {
+			t.Errorf("%s: %v, %s", step.file, err, out)
+		}
+	}
+	if !s.proves("sasl", "bob:secret", "sasl") {
+		t.Error("the reload had no effect")
+	}
+}
+
+// A signal that comes during "grove frontend reload" takes effect after it.
+func TestHangupWaitsForAReloadOfTheFrontends(t *testing.T) {
+	s := newReloadable(t)
+	s.write("koanf.yaml", withPasswords("first"))
+	s.start("--nats.enabled=false")
+	s.await(0, "Ctrl-C")
+	s.write("slow", fmt.Sprintf("#!/bin/sh\ncd '%s'\n: >begun\nwhile [ ! -e go-on ]; do sleep 0.05; done\nexec grove-writing\n", s.dir))
+	s.write("koanf.yaml", withPasswords("second")+"frontends: [{name: w, command: /bin/sh, args: ['"+s.path("slow")+"'], config: {path: /w}}]")
+	frontends := s.command("--server", s.address("ZooKeeper clients"), "--auth", "admin:first", "--timeout", "2m", "frontend", "reload")
+	var out strings.Builder
+	frontends.Stdout, frontends.Stderr = &out, &out
+	s.must(frontends.Start())
+	s.until("the new frontend", func() bool { _, err := os.Stat(s.path("begun")); return err == nil })
+	s.must(s.cmd.Process.Signal(syscall.SIGHUP))
+	s.metric("grove_config_last_reload_successful") // gives a reload that does not wait the time to fail
+	s.write("go-on", "")
+	if err := frontends.Wait(); err != nil {
+		t.Errorf("%v: %s", err, &out)
+	}
+	if line := s.await(0, "the configuration was reloaded|the reload has failed.*"); !s.proves("sasl", "bob:second", "sasl") {
+		t.Errorf("the new password is not in force: %s", line)
 	}
 }

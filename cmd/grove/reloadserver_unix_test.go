@@ -71,6 +71,7 @@ func (s *reloadable) start(flags ...string) {
 		s.cmd.Args = append(s.cmd.Args, "--"+key, "127.0.0.1:0")
 	}
 	s.cmd.Args = append(s.cmd.Args, flags...)
+	s.cmd.Env = append(os.Environ(), "RUNTIME_DIRECTORY=.") // the whole path may be too long for a socket
 	output, in, err := os.Pipe()
 	s.must(err)
 	defer in.Close()
@@ -135,6 +136,13 @@ func (s *reloadable) reload(want string) {
 	if line := s.await(from, `.*(?:the configuration was reloaded|the reload has failed).*`); !regexp.MustCompile(want).MatchString(line) {
 		s.t.Fatalf("got  %s\nwant %s", line, want)
 	}
+}
+
+// command returns a command that runs as the ExecReload of the server's unit does.
+func (s *reloadable) command(args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(s.ctx, "grove", args...)
+	cmd.Dir, cmd.Env = s.dir, s.cmd.Env
+	return cmd
 }
 
 // get returns the status and the body of a page. login is USER:PASSWORD, or empty.

@@ -38,7 +38,7 @@ func newRoot(env *cli.Env) *cobra.Command {
 	addGroup(root, "recipes", "Locks, elections and service discovery:", recipes.Commands(env)...)
 	addGroup(root, "extensions", "Validators and NATS:", append(validator.Commands(env), nats.Commands(env)...)...)
 	addGroup(root, "data", "Backups and migration:", data.Commands(env, version().Version)...)
-	addGroup(root, "tools", "Tools for testing and development:", tools.Commands(env)...)
+	addGroup(root, "tools", "Tools for testing and development:", append(tools.Commands(env), reloadCommand())...)
 	addGroup(root, "help", "Help:", manualCommand(env.Out), versionCommand(env.Out))
 	root.SetHelpCommandGroupID("help")
 	root.SetCompletionCommandGroupID("help")

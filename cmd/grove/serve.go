@@ -14,6 +14,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/server"
+	"github.com/grove-coordination/grove/cmd/internal/server/reloadsocket"
 )
 
 func serveCommand(out *cli.Output) *cobra.Command {
@@ -49,6 +50,7 @@ func serveCommand(out *cli.Output) *cobra.Command {
 			build := version()
 			return cli.Fail(server.Run(cmd.Context(), cfg, server.Options{
 				Out: out.Stdout, Log: out.Stderr, Version: build.Version, Built: build.built, Reload: load, Hangups: hangups,
+				ReloadSocket: reloadsocket.Path(os.Getpid()),
 			}))
 		},
 	}

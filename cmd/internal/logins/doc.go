@@ -5,5 +5,10 @@
 // that pair waits for its turn, whether it is right or wrong, and one that would wait too long is refused. Other users and
 // other addresses do not wait.
 //
+// A client with a wrong configuration must not lock out a correct one of the same user and address, so only a guess uses up
+// the allowance. A ticket, a key or a certificate cannot be guessed, and a wrong password that comes again is no new guess.
+// DIGEST-MD5 hides whether a password comes again. There, clients that return to their sessions have an allowance of their
+// own, which a client that never gets in does not use.
+//
 // The package has no goroutines: a login waits in the goroutine of its own connection, and holds no lock meanwhile.
 package logins

@@ -30,7 +30,8 @@ type Guard struct {
 	seed          maphash.Seed
 
 	mu       sync.Mutex // guards the fields below
-	throttle throttle
+	fresh    throttle
+	resumed  throttle // for the logins of resumed sessions
 	failures map[source]int64
 	lines    allowance // of the log
 	omitted  int       // failures since the last line that have none
@@ -47,12 +48,15 @@ var (
 // New returns a guard. It calls log for each line, because a plugin gets its logger late. wrongPassword reports whether the
 // configuration has another password for a user; it may be nil if no frontend calls AdmitPassword.
 func New(log func() *slog.Logger, wrongPassword func(mechanism, user, password string) bool) *Guard {
-	return &Guard{log: log, wrongPassword: wrongPassword, seed: maphash.MakeSeed(), failures: make(map[source]int64)}
+	return &Guard{
+		log: log, wrongPassword: wrongPassword, seed: maphash.MakeSeed(), failures: make(map[source]int64),
+		fresh: throttle{burst: Burst}, resumed: throttle{burst: ResumedBurst},
+	}
 }
 
 // AdmitPassword implements [sdk.LoginGuard].
-func (g *Guard) AdmitPassword(ctx context.Context, attempt sdk.LoginAttempt, password string) error {
-	if g.wrongPassword(attempt.Mechanism, attempt.User, password) {
+func (g *Guard) AdmitPassword(ctx context.Context, attempt sdk.LoginAttempt) error {
+	if g.wrongPassword(attempt.Mechanism, attempt.User, attempt.Password) {
 		return g.Admit(ctx, attempt, errWrongPassword)
 	}
 	return g.Admit(ctx, attempt, nil)
@@ -65,11 +69,7 @@ func (g *Guard) Admit(ctx context.Context, attempt sdk.LoginAttempt, failure err
 		g.report(ctx, attempt, failure)
 		return nil
 	}
-	user := maphash.String(g.seed, attempt.User)
-	g.mu.Lock()
-	wait, admitted := g.throttle.turn(attempt.Address, user, failure != nil, time.Now())
-	g.mu.Unlock()
-
+	wait, admitted := g.turn(attempt, failure != nil)
 	var refusal error
 	if !admitted {
 		refusal, failure = sdk.ErrTooManyLogins, sdk.ErrTooManyLogins
@@ -87,6 +87,35 @@ func (g *Guard) Admit(ctx context.Context, attempt sdk.LoginAttempt, failure err
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+}
+
+// turn returns how long a login must wait, or false if it must be refused.
+func (g *Guard) turn(attempt sdk.LoginAttempt, failed bool) (wait time.Duration, admitted bool) {
+	if !mayBeGuess(attempt) {
+		return 0, true
+	}
+	l := login{address: attempt.Address, user: maphash.String(g.seed, attempt.User), failed: failed}
+	if attempt.Password != "" {
+		l.password = maphash.Comparable(g.seed, [...]string{attempt.Mechanism, attempt.User, attempt.Password})
+	}
+	throttle := &g.fresh
+	if attempt.Resumed {
+		throttle = &g.resumed
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if wait, admitted = throttle.turn(l, time.Now()); !admitted && attempt.Optional {
+		return MaxWait, true
+	}
+	return wait, admitted
+}
+
+// mayBeGuess reports whether a login depends on a password.
+func mayBeGuess(attempt sdk.LoginAttempt) bool {
+	if attempt.Mechanism == sdk.MechanismKerberos || attempt.Mechanism == sdk.MechanismNKey {
+		return false
+	}
+	return attempt.User != "" || attempt.Password != ""
 }
 
 // report counts a failure, and logs it unless there have been too many lines. The next line then says how many are missing.
@@ -111,7 +140,7 @@ func (g *Guard) count(from source) (level slog.Level, omitted int) {
 	defer g.mu.Unlock()
 	g.failures[from]++
 	now := time.Now()
-	if g.lines.wait(now, logInterval) > 0 {
+	if g.lines.wait(now, Burst, logInterval) > 0 {
 		g.omitted++
 		return slog.LevelDebug, 0
 	}

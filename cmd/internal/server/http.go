@@ -30,6 +30,7 @@ func (f *frontends) addHTTP(cfg *config.Config, opts frontendOptions) {
 		Edition: opts.credentials.Edition,
 		Logins:  opts.logins,
 
+		WrongPassword: opts.credentials.WrongPassword,
 		ShowAddresses: zookeeper.Config{Words: cfg.ZooKeeper.Words, Require: cfg.ZooKeeper.Require}.Answers("cons"),
 		Validators:    func(super bool) any { return visibleRules(opts.node.Rules(), super) },
 		ClusterDenials: func(ctx context.Context, who []sdk.Identity, user, password string) sdk.ClusterDenials {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"sync/atomic"
 
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
@@ -15,6 +16,10 @@ import (
 type pluginControl struct {
 	supervisor *plugins.Supervisor
 	readSpecs  atomic.Pointer[func() ([]plugins.Spec, error)] // reads the configuration again; nil while the server starts
+
+	// turn makes a reload of the whole configuration, which holds it for writing, and operators' changes wait for each other.
+	// The supervisor itself refuses a change while another one is under way.
+	turn sync.RWMutex
 }
 
 // maxPluginText limits each text of a plugin in a reply, in bytes.
@@ -22,6 +27,10 @@ const maxPluginText = 1 << 10
 
 // handle implements core.Config.Frontends.
 func (c *pluginControl) handle(request core.FrontendRequest) (m core.MemberFrontends) {
+	if request.Do != "list" {
+		c.turn.RLock()
+		defer c.turn.RUnlock()
+	}
 	var err error
 	switch readSpecs := c.readSpecs.Load(); {
 	case readSpecs == nil:

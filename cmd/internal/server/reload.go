@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"os"
 	"strings"
+	"sync"
 
 	"github.com/grove-coordination/grove/adapters/nats"
 	"github.com/grove-coordination/grove/cmd/internal/audit"
@@ -15,12 +17,19 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/doctor"
 	"github.com/grove-coordination/grove/cmd/internal/server/credentials"
 	"github.com/grove-coordination/grove/cmd/internal/server/metrics"
+	"github.com/grove-coordination/grove/cmd/internal/server/reloadsocket"
 	"github.com/grove-coordination/grove/plugins"
 )
 
-// reloader reads the configuration again at each SIGHUP, and applies all of the changes that need no restart, or none. Only
-// the goroutine of run uses it.
+// The outcomes of a reload that has not applied everything.
+const (
+	reloadFailed  = "the reload has failed, and the old settings stay in force"
+	reloadPartial = "the configuration was reloaded, but some changed keys need a restart"
+)
+
+// reloader reads the configuration again at each SIGHUP, and applies all of the changes that need no restart, or none.
 type reloader struct {
+	turn    sync.Locker   // is held during a reload, and guards running; see pluginControl.turn
 	running config.Config // the settings that are in force
 	load    func() (config.Config, error)
 
@@ -46,24 +55,33 @@ type change struct {
 	nats        []byte // the settings of the NATS frontend; nil without an embedded server
 }
 
-// run reloads at each signal until ctx ends. A signal that came while the server was starting counts too.
-func (r *reloader) run(ctx context.Context, signals <-chan os.Signal) error {
+// run reloads at each signal, and at each request on the socket, until ctx ends. Those that came while the server was
+// starting count too. The socket may be nil.
+func (r *reloader) run(ctx context.Context, signals <-chan os.Signal, socket net.Listener) error {
 	select {
 	case <-r.supervisor.Started():
 	case <-ctx.Done():
 	}
+	if socket != nil && ctx.Err() == nil {
+		var serving sync.WaitGroup
+		defer serving.Wait()
+		serving.Go(func() { reloadsocket.Serve(ctx, socket, r.reload) })
+	}
 	for ctx.Err() == nil {
 		select {
 		case <-signals:
-			r.reload(ctx)
+			_ = r.reload(ctx) // the log has the error
 		case <-ctx.Done():
 		}
 	}
 	return nil
 }
 
-// reload carries out one reload, and reports its outcome in the metrics and then in the log.
-func (r *reloader) reload(ctx context.Context) {
+// reload carries out one reload, and reports its outcome in the metrics and then in the log. It returns nil if all
+// of the configuration is in force.
+func (r *reloader) reload(ctx context.Context) error {
+	r.turn.Lock()
+	defer r.turn.Unlock()
 	next, err := r.prepare()
 	if err == nil {
 		err = r.apply(ctx, next)
@@ -72,16 +90,18 @@ func (r *reloader) reload(ctx context.Context) {
 		r.reopenAuditLog()
 		r.metrics.Failed()
 		r.checkup.reporter.NoteReload(doctor.Reload{Failed: true})
-		r.log.Error("the reload has failed, and the old settings stay in force", "error", parse.OneLine(err))
-		return
+		r.log.Error(reloadFailed, "error", parse.OneLine(err))
+		return fmt.Errorf("%s: %s", reloadFailed, parse.OneLine(err))
 	}
 	r.metrics.Succeeded(len(next.needRestart))
 	r.checkup.reporter.NoteReload(doctor.Reload{NeedRestart: next.needRestart})
 	if len(next.needRestart) > 0 {
-		r.log.Warn("the configuration was reloaded, but some changed keys need a restart", "keys", strings.Join(next.needRestart, " "))
-		return
+		keys := strings.Join(next.needRestart, " ")
+		r.log.Warn(reloadPartial, "keys", keys)
+		return fmt.Errorf("%s: %s", reloadPartial, keys)
 	}
 	r.log.Info("the configuration was reloaded")
+	return nil
 }
 
 // prepare reads and checks the configuration and the files that it names. It changes nothing.

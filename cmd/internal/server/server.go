@@ -13,6 +13,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/server/credentials"
 	"github.com/grove-coordination/grove/cmd/internal/server/gcpacer"
 	"github.com/grove-coordination/grove/cmd/internal/server/metrics"
+	"github.com/grove-coordination/grove/cmd/internal/server/reloadsocket"
 	"github.com/grove-coordination/grove/plugins"
 )
 
@@ -27,6 +28,8 @@ type Options struct {
 	Reload func() (config.Config, error)
 	// Hangups makes the server reload at each signal. Its buffer keeps a signal until the server has started.
 	Hangups <-chan os.Signal
+	// ReloadSocket is the path of a socket at which "grove reload" asks for a reload; "" for none.
+	ReloadSocket string
 }
 
 // Run runs a server until ctx is canceled, and then returns nil. It returns an error if the server cannot start, if a
@@ -37,6 +40,12 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 	warnAboutNames(&cfg, log)
 	if opts.Reload == nil {
 		opts.Reload = func() (config.Config, error) { return cfg, nil }
+	}
+	socket, err := reloadsocket.Listen(opts.ReloadSocket)
+	if err != nil {
+		log.Warn("'grove reload' cannot reach this server, but SIGHUP can", "error", err)
+	} else if socket != nil {
+		defer socket.Close()
 	}
 	first, err := credentials.Read(&cfg, log)
 	if err != nil {
@@ -95,13 +104,13 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 	reloader := &reloader{
 		running: cfg, load: opts.Reload, log: log, level: level, metrics: meters.Reloads,
 		credentials: known, frontends: builtin, audit: backend.audit, supervisor: supervisor, specsOf: specsOf, relay: backend.relay,
-		checkup: checkup,
+		checkup: checkup, turn: &control.turn,
 	}
 
 	banner := banner{out: opts.Out, ports: ports, host: backend.node, pluginStates: supervisor.Status, pluginCount: len(specs)}
 	return runAll(serving, append(builtin.tasks(backend.node),
 		func(ctx context.Context) error { return supervisor.Run(ctx, pluginHost{backend.node, guard}, specs) },
-		func(ctx context.Context) error { return reloader.run(ctx, opts.Hangups) },
+		func(ctx context.Context) error { return reloader.run(ctx, opts.Hangups, socket) },
 		func(ctx context.Context) error { banner.print(ctx, &cfg); return nil },
 	))
 }

@@ -143,12 +143,17 @@ func publicKey(pair nkeys.KeyPair) string {
 	return public
 }
 
-// applyAccess makes nats-server ask s about each login and each TLS handshake.
+// placeholder returns the only user that nats-server knows. No password fits its hash, and it may do nothing.
+func placeholder() *server.User {
+	all := []string{">"}
+	return &server.User{Username: "placeholder", Password: "$2a$10$", Permissions: deny(nil, forbidden{publish: all, subscribe: all})}
+}
+
+// applyAccess makes nats-server demand a login, and ask s about each TLS handshake. Start adds the authenticator.
 func (s *Server) applyAccess(c Config, o *server.Options) {
-	o.CustomClientAuthentication, o.AlwaysEnableNonce = authenticator{s}, true
-	if s.greeting.anonymous { // nats-server then announces that clients need no login; it does not use this user
-		o.NoAuthUser = publicKey(s.keys.service)
-		o.Nkeys = []*server.NkeyUser{{Nkey: o.NoAuthUser}}
+	o.Users, o.AlwaysEnableNonce = []*server.User{placeholder()}, true
+	if s.greeting.anonymous { // nats-server then announces that clients need no login, and lets them omit CONNECT
+		o.NoAuthUser = o.Users[0].Username
 	}
 	if s.greeting.tls {
 		o.TLS, o.TLSVerify = true, s.greeting.certificates

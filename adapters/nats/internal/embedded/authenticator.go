@@ -1,6 +1,7 @@
 package embedded
 
 import (
+	"cmp"
 	"context"
 	"crypto/subtle"
 	"encoding/base64"
@@ -71,8 +72,9 @@ func (a authenticator) ownUser(c server.ClientAuthentication) (user *server.User
 }
 
 func attemptOf(c server.ClientAuthentication) sdk.LoginAttempt {
-	attempt := sdk.LoginAttempt{Frontend: frontendName, Mechanism: sdk.MechanismPassword, User: c.GetOpts().Username}
-	if key := c.GetOpts().Nkey; key != "" {
+	said := c.GetOpts()
+	attempt := sdk.LoginAttempt{Frontend: frontendName, Mechanism: sdk.MechanismPassword, User: said.Username, Password: said.Password}
+	if key := said.Nkey; key != "" {
 		attempt.Mechanism, attempt.User = sdk.MechanismNKey, "a malformed key" // it may be the seed
 		if nkeys.IsValidPublicUserKey(key) {
 			attempt.User = key
@@ -87,6 +89,8 @@ func attemptOf(c server.ClientAuthentication) sdk.LoginAttempt {
 // authenticate returns the user that a client has proved to be.
 func (l *logins) authenticate(c server.ClientAuthentication) (user *server.User, err error) {
 	switch said := c.GetOpts(); {
+	case l.isAnonymous(said):
+		user = l.anonymous
 	case said.Nkey != "":
 		if user = l.nkeys[said.Nkey]; user == nil || !hasSigned(c) {
 			return nil, errWrongKey
@@ -95,15 +99,20 @@ func (l *logins) authenticate(c server.ClientAuthentication) (user *server.User,
 		if user = l.users[said.Username]; user == nil || !passwordFits(user.Password, said.Password) {
 			return nil, errWrongPassword
 		}
-	case l.anonymous == nil:
-		return nil, errNoLogin
 	default:
-		user = l.anonymous
+		return nil, errNoLogin
 	}
 	if _, ok := user.AllowedConnectionTypes[jwt.ConnectionTypeStandard]; !ok && len(user.AllowedConnectionTypes) > 0 {
 		return nil, errConnectionType
 	}
 	return user, nil
+}
+
+// isAnonymous reports whether a client gets the user of no_auth_user. It may name that user without a proof: nats-server
+// allows this for a key, and fills in the name itself when a client that is already served sends CONNECT.
+func (l *logins) isAnonymous(said *server.ClientOpts) bool {
+	name := cmp.Or(said.Nkey, said.Username)
+	return l.anonymous != nil && said.Password == "" && said.Token == "" && (name == "" || name == l.anonymous.Username)
 }
 
 // hasSigned reports whether a client has signed the nonce of its connection with the key that it names.

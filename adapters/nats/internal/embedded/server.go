@@ -89,6 +89,8 @@ func Start(c Config, log *slog.Logger, adjust func(*server.Options) error) (*Ser
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("embedded server: %w", err), lock.Close())
 	}
+	// NewServer ignores the users if it finds an authenticator, and would then refuse a client that omits CONNECT.
+	options.CustomClientAuthentication = authenticator{s}
 	fatal := make(chan string, 1)
 	ns.SetLoggerV2(&serverLog{log: log.With("part", "server"), fatal: fatal, guard: c.Guard}, false, false, false)
 	s.Server, s.lock = ns, lock

@@ -1,0 +1,7 @@
+// Package reloadsocket lets the unit of systemd wait for the outcome of a reload, which a signal cannot report.
+//
+// The server listens at a Unix socket in the unit's RuntimeDirectory, which only the service's user can enter. Each
+// connection is a request. The server answers with one line: "ok", or the reason why not all settings are in force.
+//
+// The package has no goroutines and no locks.
+package reloadsocket
