@@ -110,7 +110,7 @@ def next_sample(page: Page) -> None:
 
 
 def shows_failures(page: Page, members: list[Api]) -> None:
-    """The open overview shows a dead leader, counts no writes for the election, and says when its figures are stale."""
+    """The open overview shows a dead leader, counts no writes for the election, and tells of no quorum and of stale figures."""
     leader = int(wait(lambda: members[0].send("GET", "status")["leader"], "there is a leader")[1:]) - 1
     own = members[(leader + 1) % len(members)]
     page.load(own.url)
@@ -128,6 +128,10 @@ def shows_failures(page: Page, members: list[Api]) -> None:
     next_sample(page)  # the page has asked for this one after the write
     assert most(page, 1) < 1000, page.text(".figure")
     page.picture("overview-degraded")
+    members[(leader + 2) % len(members)].process.kill()
+    page.sees(".doubt", "knows no leader")
+    assert not page.count(".members .good") and "\tleader\t" not in page.text(".members"), page.text(".members")
+    page.picture("overview-no-quorum")
     own.process.kill()
     page.sees(".health", "Unknown")
     wait(lambda: page.count(".stale .members") and page.count(".stale .figures"), "the figures are marked as stale")

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable
 
-from grove_api import Api, acl, wait
+from grove_api import SUPER, Api, acl, wait
 from page import Keys, Page
 
 MANY = 60_000  # children of /many; more than a search visits before it pauses
@@ -166,13 +166,28 @@ def meets_other_writers(page: Page, api: Api) -> None:
     assert api.data("/again") == "mine"
 
     page.click("Permissions")
-    page.append("dialog textarea", "\nr sasl:grafana")
+    page.append("dialog textarea", "\nsasl:grafana:r")
     api.recreate("/again", "third")
     page.click("Save", "dialog")
     page.sees("dialog .error", "have changed meanwhile")
     page.click("Cancel", "dialog")
     page.answer("Discard", True)
     assert api.entries("/again") == ["cdrwa world:anyone"]
+
+
+def creates_again(page: Page, api: Api) -> None:
+    """Typed text outlasts the delete of its node, which gets its last ACL again."""
+    api.create("/doomed")
+    api.create("/doomed/node", "first", acl=acl("cdrw world:anyone", "a sasl:ops"))
+    page.open("/doomed/node")
+    page.click("Edit")
+    page.replace(EDITOR, "mine")
+    api.send("DELETE", "node?path=/doomed&recursive=true")
+    page.click("Save")
+    page.click("Create it again with your text")
+    page.finish("Create")
+    page.sees(".data", "mine")
+    assert api.data("/doomed/node") == "mine" and api.entries("/doomed/node") == ["cdrw world:anyone", "a sasl:ops"]
 
 
 def edits_permissions(page: Page, api: Api) -> None:
@@ -183,13 +198,16 @@ def edits_permissions(page: Page, api: Api) -> None:
     page.sees(".data", "x")
     assert "Edit" not in page.text(".node > .buttons")
     page.click("Permissions")
-    page.append("dialog textarea", "\nr grafana")
+    page.append("dialog textarea", "\ngrafana")
     page.click("Save", "dialog")
-    page.sees("dialog .error", "Line 4")
-    page.append("dialog textarea", Keys.BACKSPACE * 7, "sasl:grafana")
+    page.sees("dialog .error", "Line 4 is no entry")
+    page.append("dialog textarea", Keys.BACKSPACE * 7, "digest:ann:password:r")
+    page.click("Save", "dialog")
+    page.sees("dialog .error", "A password in place of its hash")
+    page.append("dialog textarea", Keys.BACKSPACE * 21, f"sasl:grafana:r,{SUPER}:w")
     page.picture("permissions")
     page.finish("Save")
-    entries.append("r sasl:grafana")
+    entries += ["r sasl:grafana", f"w {SUPER}"]
     assert api.entries("/shared") == entries
     page.sees(".acl", "sasl:grafana")
     page.click("New child")
@@ -199,7 +217,7 @@ def edits_permissions(page: Page, api: Api) -> None:
     page.sees(".data", "hand")
     assert api.data("/shared/made") == "by\nhand" and api.entries("/shared/made") == entries
     page.click("Permissions")
-    page.replace("dialog textarea", "r world:anyone")
+    page.replace("dialog textarea", "world:anyone:r")
     page.click("Save", "dialog")
     page.answer("could not change these permissions again", True)
     page.lacks("dialog")
@@ -259,9 +277,8 @@ def follows(page: Page, api: Api) -> None:
     page.sees(".node", "You may not read this node")
     page.sees(CHOSEN, "leaf")
     page.open("/app/sub")
+    page.sees(".row[title='/app/sub/leaf'] .tag", "private")
     api.send("DELETE", "node?path=/app/sub/leaf")  # the page gets no event for a private node
-    page.open("/app/sub/leaf")
-    page.sees(".node", "There is no such node.")
     page.lacks(".row[title='/app/sub/leaf']")
 
 
@@ -282,5 +299,6 @@ def fits(page: Page, _: Api) -> None:
 
 
 CHECKS = (
-    browses, shows_data, keeps_bytes, keeps_typed_text, meets_other_writers, edits_permissions, goes_back, follows, fits,
+    browses, shows_data, keeps_bytes, keeps_typed_text, meets_other_writers, creates_again, edits_permissions, goes_back,
+    follows, fits,
 )  # fmt: skip

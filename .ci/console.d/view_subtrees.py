@@ -29,13 +29,16 @@ def copies(page: Page, api: Api) -> None:
     page.click("Overwrite nodes that exist", "dialog")
     page.click("Preview", "dialog")
     page.sees("dialog .result", "1 change to make")
-    api.set("/twin/a b", "changed too")
+    page.sees(".preview .deleted", "-changed")
+    api.set("/twin", "changed again")
     page.click("Copy", "dialog")
-    page.sees("dialog .result", "have changed since the preview. 2 changes")
-    assert api.data("/twin") == "changed"
+    page.sees("dialog .error", "have changed since the preview, so nothing is written")
+    page.sees(".preview .deleted", "-changed again")
+    page.picture("overwrite")
+    assert api.data("/twin") == "changed again"
     page.finish("Copy")
     page.sees(".heading", "twin")
-    assert api.data("/twin/a b") == "zwölf\n"
+    assert api.data("/twin") == api.data("/tree")
 
 
 def exports(page: Page, api: Api) -> None:
@@ -59,7 +62,7 @@ def exports(page: Page, api: Api) -> None:
 
 
 def deletes(page: Page, api: Api) -> None:
-    """Only the nodes of the preview are deleted: not a newer one, and not one that was created again."""
+    """Only the nodes of the preview are deleted: not a newer one, and not one that was changed or created again."""
     page.open("/tree")
     page.click("Delete")
     page.sees(".preview", "/tree/a b/bin")
@@ -68,6 +71,10 @@ def deletes(page: Page, api: Api) -> None:
     page.click("Delete 3 nodes", "dialog")
     page.sees("dialog .error", "nothing is deleted")
     assert api.exists("/tree/a b/bin")
+    api.set("/tree/late", "written")
+    page.click("Delete 4 nodes", "dialog")
+    page.sees("dialog .error", "nothing is deleted")
+    assert api.data("/tree/late") == "written"
     page.finish("Delete 4 nodes")
     page.sees(".node", "There is no such node.")
     assert not api.exists("/tree")

@@ -47,7 +47,10 @@ def writes_rules(page: Page, api: Api) -> None:
     page.click("Edit", ".rules")
     page.sees("dialog [name=schema]", "12345678901234567891")
     page.click("CEL", "dialog")
-    page.type("dialog [name=cel]", "new.replicas <= 55")
+    page.type("dialog [name=cel]", "new.replicas <= old.replicas")
+    page.click("Try on present nodes", "dialog")
+    page.sees("dialog .result", "there was no old data")
+    page.replace("dialog [name=cel]", "new.replicas <= 55")
     page.type("dialog [name=message]", "<i>too many")
     page.finish("Save in mode enforce")
     assert "schema" not in json.loads(api.data(RULE)) and write() == 400

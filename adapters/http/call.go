@@ -84,6 +84,16 @@ func (c *call) do(op sdk.Op) (m sdk.Message, err error) {
 	return m, err
 }
 
+// syncOnce obeys the parameter sync for a request of many operations.
+func (c *call) syncOnce() error {
+	wanted := c.query.Get("sync") == "true"
+	if c.query.Del("sync"); !wanted {
+		return nil
+	}
+	_, err := c.do(sdk.Op{Kind: sdk.OpSync, Path: "/"})
+	return err
+}
+
 // refused returns why a write failed, if a validator has refused it, or the server for its feature level or for lack of disk
 // space or memory.
 func (c *call) refused(m *sdk.Message) error {

@@ -21,6 +21,8 @@ const (
 	headerLimit   = 16 << 10
 	endTimeout    = 2 * time.Second // for answers under way when the server stops
 
+	readingTaskTimeout = 30 * time.Second // for an export, a dry run or the trial of a rule, once it has its turn
+
 	answerTimeout = time.Minute // for an operation; a validator that is compiled can take as long
 	maxRequests   = 256         // at a time; more wait
 	maxWatches    = 256         // requests for changes at a time
@@ -47,6 +49,8 @@ type Config struct {
 	// Edition returns a number that changes when users or superusers do. Requests do not share sessions across a change.
 	Edition func() uint64
 	Logins  sdk.LoginGuard // logs, counts and slows down failed logins
+	// WrongPassword reports whether Logins counts a password as wrong. /v1/whoami says so, and the console then stops sending it.
+	WrongPassword func(user, password string) bool
 
 	MaxData       int  // longest path and data of a write, in bytes; wire.DefaultFrameLimit
 	ShowAddresses bool // show the addresses of clients to every caller; otherwise only to super

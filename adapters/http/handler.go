@@ -128,6 +128,13 @@ func (c *call) take(route route) (err error) {
 	if err := refuseConditionHeaders(c.r); err != nil {
 		return err
 	}
+	if route.runsTask() {
+		release, err := c.turns.take(c.ctx, c.login)
+		if err != nil {
+			return err
+		}
+		defer release()
+	}
 	places := c.requests
 	switch {
 	case route.path == snapshotPath:

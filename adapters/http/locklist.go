@@ -42,7 +42,10 @@ type lockList struct {
 
 // getLocks answers with the nodes below which sessions or leases have numbered nodes.
 func (c *call) getLocks() (any, error) {
-	if err := c.parameters(); err != nil {
+	if err := c.parameters("sync"); err != nil {
+		return nil, err
+	}
+	if err := c.syncOnce(); err != nil {
 		return nil, err
 	}
 	owned, complete, err := c.leasedNodes()

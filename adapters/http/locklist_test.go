@@ -1,6 +1,7 @@
 package http_test
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -42,7 +43,7 @@ func TestLockList(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if ann.ask("GET", "/v1/locks", "", &list); !list.Complete || len(list.Locks) != 2 {
+	if ann.ask("GET", "/v1/locks?sync=true", "", &list); !list.Complete || len(list.Locks) != 2 {
 		t.Fatalf("%+v", list)
 	}
 	if l := list.Locks[0]; l.Path != "/l" || l.Holding != 1 || l.Waiting != 0 || l.Contenders[0].Lease != granted.Lease {
@@ -50,6 +51,13 @@ func TestLockList(t *testing.T) {
 	}
 	if l := list.Locks[1]; l.Holding != 2 || l.Waiting != 2 || !l.Contenders[1].Holds || l.Contenders[3].Holds || l.Contenders[0].Session == "" {
 		t.Errorf("a read lock: %+v", l)
+	}
+	for query, want := range map[string]int{"path=/rw": 4, "path=/l": 0, "path=/l&leases=true&name=latch": 1} {
+		var page struct{ Matches []struct{ Ephemeral bool } }
+		ann.ask("GET", "/v1/search?"+query, "", &page)
+		if got := slices.DeleteFunc(page.Matches, func(m struct{ Ephemeral bool }) bool { return !m.Ephemeral }); len(got) != want {
+			t.Errorf("a search with %s marks %d nodes as ephemeral", query, len(got))
+		}
 	}
 	if a.ask("GET", "/v1/locks", "", &list); list.Complete || len(list.Locks) != 1 {
 		t.Errorf("for a caller that may not use the lease: %+v", list)

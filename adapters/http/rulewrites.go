@@ -50,7 +50,9 @@ func (c *call) tryRule() (any, error) {
 	if err := c.body(&rule); err != nil {
 		return nil, err
 	}
-	return c.ruleTask(func(caller Caller) (any, error) { return c.cfg.Rules.Try(c.ctx, caller, &rule) })
+	return c.ruleTask(true, func(ctx context.Context, caller Caller) (any, error) {
+		return c.cfg.Rules.Try(ctx, caller, &rule)
+	})
 }
 
 func (c *call) installRule() (any, error) {
@@ -58,8 +60,8 @@ func (c *call) installRule() (any, error) {
 	if err := c.body(&rule); err != nil {
 		return nil, err
 	}
-	return c.ruleTask(func(caller Caller) (any, error) {
-		return created{ruleWritten{rule.Name}}, c.cfg.Rules.Install(c.ctx, caller, &rule)
+	return c.ruleTask(false, func(ctx context.Context, caller Caller) (any, error) {
+		return created{ruleWritten{rule.Name}}, c.cfg.Rules.Install(ctx, caller, &rule)
 	})
 }
 
@@ -75,20 +77,22 @@ func (c *call) changeRule() (any, error) {
 	done := ruleWritten{wanted.Name}
 	switch {
 	case wanted.Mode == "":
-		return c.ruleTask(func(caller Caller) (any, error) { return done, c.cfg.Rules.Rewrite(c.ctx, caller, &wanted.Rule) })
+		return c.ruleTask(false, func(ctx context.Context, caller Caller) (any, error) {
+			return done, c.cfg.Rules.Rewrite(ctx, caller, &wanted.Rule)
+		})
 	case !slices.Contains([]string{"enforce", "audit", "off"}, wanted.Mode):
 		return nil, bad("mode: %q is none of enforce, audit, off", wanted.Mode)
 	case !reflect.DeepEqual(wanted.Rule, Rule{Name: wanted.Name}):
 		return nil, bad("a request with mode has only the name beside it")
 	}
-	return c.ruleTask(func(caller Caller) (any, error) {
-		return done, c.cfg.Rules.SetMode(c.ctx, caller, wanted.Name, wanted.Mode)
+	return c.ruleTask(false, func(ctx context.Context, caller Caller) (any, error) {
+		return done, c.cfg.Rules.SetMode(ctx, caller, wanted.Name, wanted.Mode)
 	})
 }
 
-func (c *call) ruleTask(work func(Caller) (any, error)) (any, error) {
+func (c *call) ruleTask(onlyReads bool, work taskFunc) (any, error) {
 	if c.cfg.Rules == nil {
 		return nil, errNoTask
 	}
-	return c.task(work)
+	return c.task(onlyReads, work)
 }

@@ -20,6 +20,8 @@ const (
 type match struct {
 	Path    string `json:"path"`
 	Excerpt string `json:"excerpt,omitempty"` // of the data around the match, in its own case if that keeps its length
+
+	Ephemeral bool `json:"ephemeral,omitempty"` // it belongs to a session, or to one of the leases in searcher.leased
 }
 
 // found is the answer to one request of a search.
@@ -37,6 +39,7 @@ type searcher struct {
 	call        *call
 	name, data  string // in lower case
 	limit, size int
+	leased      map[string]bool // with the parameter leases: the nodes of those that the caller may use
 }
 
 // errPageFull ends the walk of a searcher.
@@ -44,7 +47,7 @@ var errPageFull = errors.New("the page is full")
 
 // search answers with the nodes from a path down whose paths and data contain some texts, in any case of letters.
 func (c *call) search() (any, error) {
-	if err := c.parameters("path", "name", "data", "after", "limit", "sync"); err != nil {
+	if err := c.parameters("path", "name", "data", "after", "limit", "leases", "sync"); err != nil {
 		return nil, err
 	}
 	root, err := c.path()
@@ -59,15 +62,20 @@ func (c *call) search() (any, error) {
 	if after != "" && (sdk.ValidatePath(after) != nil || root != "/" && after != root && !strings.HasPrefix(after, root+"/")) {
 		return nil, bad("after: %q is not a path from %s down", after, root)
 	}
+	if err := c.syncOnce(); err != nil {
+		return nil, err
+	}
 	top, err := c.do(sdk.Op{Kind: sdk.OpGetData, Path: root})
 	if err != nil {
 		return nil, err
 	}
-	c.query.Del("sync") // once is enough
 	s := &searcher{call: c, name: strings.ToLower(c.query.Get("name")), data: strings.ToLower(c.query.Get("data")), limit: int(limit)}
 	s.Matches, s.Zxid = []match{}, top.Zxid
+	if err := s.readLeases(); err != nil {
+		return nil, err
+	}
 	if after == "" {
-		after, err = root, s.visit(&sdk.OpResult{Path: root, Data: top.Result.Data})
+		after, err = root, s.visit(&sdk.OpResult{Path: root, Data: top.Result.Data, Stat: top.Result.Stat})
 	}
 	if err == nil {
 		err = s.resume(root, after)
@@ -76,6 +84,19 @@ func (c *call) search() (any, error) {
 		err = nil
 	}
 	return s.found, err
+}
+
+// readLeases fills leased if the request asks for that.
+func (s *searcher) readLeases() error {
+	if wanted, err := s.call.flag("leases"); !wanted {
+		return err
+	}
+	paths, _, err := s.call.leasedNodes()
+	s.leased = make(map[string]bool, len(paths))
+	for _, path := range paths {
+		s.leased[path] = true
+	}
+	return err
 }
 
 // resume visits what follows a node: all below it, then the later children of each of its parents up to the root.
@@ -126,7 +147,7 @@ func (s *searcher) visit(node *sdk.OpResult) error {
 	}
 	if strings.Contains(strings.ToLower(node.Path), s.name) {
 		if excerpt, has := excerptOf(node.Data, s.data); has {
-			s.Matches = append(s.Matches, match{node.Path, excerpt})
+			s.Matches = append(s.Matches, match{node.Path, excerpt, node.Stat.EphemeralOwner != 0 || s.leased[node.Path]})
 		}
 	}
 	if len(s.Matches) < s.limit && s.Visited < searchNodes && s.size < searchBytes {

@@ -28,6 +28,7 @@ type Server struct {
 	imports   chan struct{} // one for each request for an import
 	listing   chan struct{} // the request that lists sessions has the only place
 	working   chan struct{} // likewise the request that copies a subtree or tries a rule
+	turns     *turns        // of the callers that want that place
 
 	mu    sync.Mutex // guards where
 	where string     // what it listens on; "" for not (any more)
@@ -41,6 +42,7 @@ func New(cfg Config) *Server {
 		requests: make(chan struct{}, maxRequests), watches: make(chan struct{}, maxWatches),
 		waits: make(chan struct{}, maxWaits), snapshots: make(chan struct{}, maxSnapshots),
 		imports: make(chan struct{}, maxImports), listing: make(chan struct{}, 1), working: make(chan struct{}, 1),
+		turns: &turns{busy: make(map[login]chan struct{})},
 	}
 }
 

@@ -38,6 +38,8 @@ type Exported struct {
 type WriteOptions struct {
 	Overwrite bool `json:"overwrite"` // otherwise nothing is written if one of the nodes exists
 	DryRun    bool `json:"dry_run"`   // the server judges the steps, and changes nothing
+
+	Fingerprint *string `json:"fingerprint"` // of a dry run: nothing is written unless the plan still has it
 }
 
 // Plan is the answer to an import or a copy: what it has done, or would do.
@@ -45,16 +47,23 @@ type Plan struct {
 	Steps    []Step   `json:"steps"`
 	Warnings []string `json:"warnings,omitempty"`
 	Problem  string   `json:"problem,omitempty"` // of a dry run: why the real run would fail
+
+	Fingerprint string `json:"fingerprint"` // of the steps, with their data and the versions that they overwrite
 }
 
 // Step is one change of a Plan.
 type Step struct {
 	Do   string `json:"do"` // create, set, replace, acl or counter
 	Path string `json:"path"`
+	Note string `json:"note,omitempty"` // what changes, if Before and After do not show it
+
+	// A dry run has the data that the step overwrites and the data that it writes, if both are text and not too long.
+	Before *string `json:"before,omitempty"`
+	After  *string `json:"after,omitempty"`
 }
 
 func (c *call) exportTree() (any, error) {
-	if err := c.parameters("path", "format", "without_acl"); err != nil {
+	if err := c.parameters("path", "format", "without_acl", "sync"); err != nil {
 		return nil, err
 	}
 	path, err := c.path()
@@ -69,8 +78,11 @@ func (c *call) exportTree() (any, error) {
 	if format != "yaml" && format != "json" {
 		return nil, bad("format: %q is neither yaml nor json", format)
 	}
-	return c.subtreeTask(func(caller Caller) (any, error) {
-		return c.cfg.Subtrees.Export(c.ctx, caller, ExportOptions{Path: path, JSON: format == "json", WithoutACL: withoutACL})
+	if err := c.syncOnce(); err != nil {
+		return nil, err
+	}
+	return c.subtreeTask(true, func(ctx context.Context, caller Caller) (any, error) {
+		return c.cfg.Subtrees.Export(ctx, caller, ExportOptions{Path: path, JSON: format == "json", WithoutACL: withoutACL})
 	})
 }
 
@@ -92,8 +104,8 @@ func (c *call) importTree() (any, error) {
 	if len(file) > MaxFile {
 		return nil, &failure{http.StatusRequestEntityTooLarge, "TooLarge", fmt.Sprintf("the file has more than %d MiB; use 'grove import'", MaxFile>>20)}
 	}
-	return c.subtreeTask(func(caller Caller) (any, error) {
-		return c.cfg.Subtrees.Import(c.ctx, caller, file, wanted.WriteOptions)
+	return c.subtreeTask(wanted.DryRun, func(ctx context.Context, caller Caller) (any, error) {
+		return c.cfg.Subtrees.Import(ctx, caller, file, wanted.WriteOptions)
 	})
 }
 
@@ -114,14 +126,14 @@ func (c *call) copyTree() (any, error) {
 	if wanted.From == wanted.To {
 		return nil, bad("%s cannot be copied onto itself", wanted.From)
 	}
-	return c.subtreeTask(func(caller Caller) (any, error) {
-		return c.cfg.Subtrees.Copy(c.ctx, caller, wanted.From, wanted.To, wanted.WriteOptions)
+	return c.subtreeTask(wanted.DryRun, func(ctx context.Context, caller Caller) (any, error) {
+		return c.cfg.Subtrees.Copy(ctx, caller, wanted.From, wanted.To, wanted.WriteOptions)
 	})
 }
 
-func (c *call) subtreeTask(work func(Caller) (any, error)) (any, error) {
+func (c *call) subtreeTask(onlyReads bool, work taskFunc) (any, error) {
 	if c.cfg.Subtrees == nil {
 		return nil, errNoTask
 	}
-	return c.task(work)
+	return c.task(onlyReads, work)
 }

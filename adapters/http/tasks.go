@@ -65,16 +65,42 @@ func (t taskCaller) Credentials() []client.Credential {
 // errNoTask is the answer of a server whose Config lacks Subtrees or Rules.
 var errNoTask = &failure{http.StatusNotImplemented, "Unimplemented", "this server was built without this route"}
 
+var errSlowTask = &failure{http.StatusGatewayTimeout, "OperationTimeout", fmt.Sprintf(
+	"the request has reached its limit of %v, and has changed nothing; 'grove export', 'grove import' and 'grove validator scan' have none",
+	readingTaskTimeout)}
+
+// taskFunc does the work of a task, and returns the body of the answer.
+type taskFunc func(context.Context, Caller) (any, error)
+
+// runsTask reports whether the requests of a route call task.
+func (r route) runsTask() bool {
+	switch r.path {
+	case "/v1/export", importPath, "/v1/copy", "/v1/validators/try":
+		return true
+	}
+	return r.path == "/v1/validators" && r.method != http.MethodGet
+}
+
 // task runs work of many operations. One runs at a time, because it can take much memory. The sdk.Code in its error selects
-// the status, and an error without one is a fault of the request.
-func (c *call) task(work func(Caller) (any, error)) (any, error) {
+// the status, and an error without one is a fault of the request. Only a task that reads gets the shorter timeout, because one
+// that writes would end half done.
+func (c *call) task(onlyReads bool, work taskFunc) (any, error) {
 	select {
 	case c.working <- struct{}{}:
 		defer func() { <-c.working }()
 	case <-c.ctx.Done():
 		return nil, errBusy
 	}
-	body, err := work(taskCaller{c})
+	ctx := c.ctx
+	if onlyReads {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeoutCause(ctx, readingTaskTimeout, errSlowTask)
+		defer cancel()
+	}
+	body, err := work(ctx, taskCaller{c})
+	if errors.Is(context.Cause(ctx), errSlowTask) { // a dry run may have taken it for a problem of the plan
+		return nil, errSlowTask
+	}
 	if err == nil {
 		return body, nil
 	}

@@ -23,7 +23,7 @@ func (f tasks) note(ctx context.Context, c http.Caller, what ...any) error {
 	return nil
 }
 
-var somePlan = &http.Plan{Steps: []http.Step{{Do: "create", Path: "/a"}}, Warnings: []string{"w"}, Problem: "p"}
+var somePlan = &http.Plan{Steps: []http.Step{{Do: "set", Path: "/a", Note: "n", Before: new("b"), After: new("")}}, Warnings: []string{"w"}, Problem: "p"}
 
 func (f tasks) Export(ctx context.Context, c http.Caller, o http.ExportOptions) (*http.Exported, error) {
 	return &http.Exported{File: "[]"}, f.note(ctx, c, "export", o)
@@ -33,11 +33,11 @@ func (f tasks) Import(ctx context.Context, c http.Caller, file []byte, o http.Wr
 	if len(file) == 0 {
 		return nil, errors.New("the file is empty")
 	}
-	return somePlan, f.note(ctx, c, "import", string(file), o)
+	return somePlan, f.note(ctx, c, "import", string(file), o.Overwrite, o.DryRun)
 }
 
 func (f tasks) Copy(ctx context.Context, c http.Caller, from, to string, o http.WriteOptions) (*http.Plan, error) {
-	return somePlan, f.note(ctx, c, "copy", from, to, o)
+	return somePlan, f.note(ctx, c, "copy", from, to, o.Overwrite, o.DryRun, *o.Fingerprint)
 }
 
 func (f tasks) Try(ctx context.Context, c http.Caller, r *http.Rule) (*http.Trial, error) {
@@ -63,9 +63,9 @@ func TestTasks(t *testing.T) {
 	ann := a.as("ann", "x")
 	ann.ask("POST", "/v1/node", `{"path":"/private",`+ownACL+`}`, nil)
 	for _, test := range [][4]string{
-		{"GET", "/v1/export?path=/a&format=json&without_acl=true", "", "export {/a true true}"},
-		{"POST", "/v1/import", `{"data":"[]","dry_run":true}`, "import [] {false true}"},
-		{"POST", "/v1/copy", `{"from":"/a","to":"/b","overwrite":true}`, "copy /a /b {true false}"},
+		{"GET", "/v1/export?path=/a&format=json&without_acl=true&sync=true", "", "export {/a true true}"},
+		{"POST", "/v1/import", `{"data":"[]","dry_run":true}`, "import [] false true"},
+		{"POST", "/v1/copy", `{"from":"/a","to":"/b","overwrite":true,"fingerprint":"f"}`, "copy /a /b true false f"},
 		{"POST", "/v1/validators/try", `{"paths":["/a"],"cel":"true"}`, "try [/a] true"},
 		{"POST", "/v1/validators", `{"name":"r","paths":["/a"],"schema":"{}"}`, "install r {}"},
 		{"PUT", "/v1/validators", `{"name":"r","paths":["/a"],"cel":"false"}`, "rewrite r false"},

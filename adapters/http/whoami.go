@@ -16,6 +16,8 @@ type identity struct {
 	Who   []string `json:"who"`
 	Tried int      `json:"tried,omitempty"` // nodes at which the password was tried
 	Opens []string `json:"opens,omitempty"` // those of them that it has opened
+
+	WrongPassword bool `json:"wrong_password,omitempty"` // the server's configuration has another one for the user
 }
 
 // whoAmI answers with the identities of the caller. The scheme digest accepts every password, so with the parameter path it
@@ -27,6 +29,7 @@ func (c *call) whoAmI() (any, error) {
 	}
 	m, err := c.do(sdk.Op{Kind: sdk.OpWhoAmI})
 	me := identity{Who: names(m.Result.Who), Super: sdk.IsSuper(m.Result.Who)}
+	me.WrongPassword = c.login.basic && c.cfg.WrongPassword != nil && c.cfg.WrongPassword(c.login.user, c.login.password)
 	if err != nil || !c.query.Has("path") {
 		return me, err
 	}

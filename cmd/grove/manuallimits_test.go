@@ -108,6 +108,8 @@ var fixedLimits = []struct{ text, number, file, source string }{
 	{"subtree of an export", "4 MiB", "adapters/http/subtrees.go", "MaxFile = 4 << 20"},
 	{"subtree of an export", "10,000", "cmd/internal/server/httptasks/session.go", "maxNodes = 10_000"},
 	{"nodes that the trial of a rule", "64 MiB", "cmd/internal/server/httptasks/session.go", "maxRead = 64 << 20"},
+	{"time of an export", "30 s", "adapters/http/config.go", "readingTaskTimeout = 30 * time.Second"},
+	{"old and new data that a dry run", "1 MiB", "cmd/internal/server/httptasks/steps.go", "maxCompared = 1 << 20"},
 	{"list of locks", "500 locks of 50", "adapters/http/locklist.go", "mostLocks = 500 mostContenders = 50 mostLeases = 5000"},
 	{"sessions in a page", "1,000", "adapters/http/sessions.go", "mostSessions = 1000"},
 	{"ephemeral nodes shown", "100", "adapters/http/sessions.go", "mostEphemerals = 100"},

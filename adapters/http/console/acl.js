@@ -1,29 +1,49 @@
-// The dialogs that write an ACL: for a node that exists, and for a new child.
+// The dialogs that write an ACL: for a node that exists, for a new child, and for a node that was deleted.
 
 import * as api from "./api.js";
 import { Dialog } from "./dialog.js";
 import { field, join, say } from "./dom.js";
 import { hidesHash, may } from "./permissions.js";
 
-const help = () => say("quiet", "One entry on a line, such as “r sasl:grafana”. The letters are c (create), d (delete), r (read), w (write) " +
-  "and a (administer). “cdrwa auth:” means you.");
+const help = () => say("quiet", "Entries are written as for “grove setacl”, such as “sasl:grafana:r”, on lines or between commas. The letters are " +
+  "c (create), d (delete), r (read), w (write) and a (administer). “auth::cdrwa” means you.");
 
-/** Writes an ACL with one entry on a line. An id that a line would not keep is quoted. */
+const hashSizes = [16, 20, 28, 32, 48, 64]; // in bytes, of the algorithms that a cluster can have
+
+/** Writes an ACL with one entry on a line. An id that parse would not read back is quoted. */
 function format(acl) {
-  const id = (text) => (/^["\s]|\s$|[\r\n\u2028\u2029]/.test(text) ? JSON.stringify(text) : text);
-  return acl.map((entry) => `${entry.perms || "-"} ${entry.scheme}:${id(entry.id)}`).join("\n");
+  const id = (text) => (/^"|:[cdrwa]*\s*,|[\r\n\u2028\u2029]/.test(text) ? JSON.stringify(text) : text);
+  return acl.map((entry) => `${entry.scheme}:${id(entry.id)}:${entry.perms}`).join("\n");
 }
 
-/** Reads what format writes. Its error names the line. */
-function parse(text) {
-  const acl = text.split("\n").flatMap((line, i) => {
-    if (!line.trim()) return [];
-    const [, perms, scheme, id] = /^([cdrwa]+|-)\s+([^:\s]+):(.*)$/s.exec(line.trim()) ?? [];
-    if (!perms) throw new Error(`Line ${i + 1} is no entry. Write letters, a blank and who, such as “r world:anyone”.`);
-    const entry = { perms: perms === "-" ? "" : perms, scheme, id: id.startsWith('"') ? JSON.parse(id) : id };
+/** Reports whether the id of a digest is a user and a hash. The server would also store a password, which then fits nobody. */
+function hasHash(id) {
+  const [, hash] = /^[^:]*:((?:[A-Za-z0-9+/]{4})+(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?)$/.exec(id) ?? [];
+  return hash !== undefined && hashSizes.includes(atob(hash).length);
+}
+
+/** Reads the entries of one line. An id can contain commas and colons, as in x509:CN=alice,O=org:r. */
+function parseLine(line, number) {
+  const entries = [];
+  for (let rest = line.trim(); rest;) {
+    const [all, scheme, id, perms] = /^([^:\s]+):("(?:[^"\\]|\\.)*"|.*?):([cdrwa]*)\s*(?:,\s*|$)/s.exec(rest) ?? [];
+    if (!all) throw new Error(`Line ${number} is no entry. Write SCHEME:ID:PERMISSIONS, such as “world:anyone:r”.`);
+    entries.push({ perms, scheme, id: /^".*"$/s.test(id) ? JSON.parse(id) : id });
+    rest = rest.slice(all.length);
+  }
+  return entries;
+}
+
+/** Reads what format writes. Its error names the line. An identity that the ACL before has is accepted as it is. */
+function parse(text, before) {
+  const acl = text.split("\n").flatMap((line, i) => parseLine(line, i + 1).map((entry) => {
     if (hidesHash(entry)) throw new Error(`Line ${i + 1} lacks the hash of the password, which only administrators of the node can see.`);
-    return [entry];
-  });
+    if (entry.scheme === "digest" && !hasHash(entry.id) && !before.some((old) => old.scheme === "digest" && old.id === entry.id)) {
+      throw new Error(`Line ${i + 1} needs digest:USER:HASH:PERMISSIONS. A password in place of its hash would be stored as it is, and lock the user out. ` +
+        "Log in as that user and write “auth::cdrwa”, for which the server computes the hash.");
+    }
+    return entry;
+  }));
   if (acl.length === 0) throw new Error("A node needs at least one entry.");
   return acl;
 }
@@ -33,7 +53,7 @@ export async function editPermissions(path, caller) {
   const { acl: before, stat } = await api.get("acl", { path, sync: true });
   const entries = field("Entries", "entries", { rows: 6, autofocus: true, value: format(before) });
   return new Dialog(`Permissions of ${path}`, "Save", [entries, help()], { wide: true }).run(async (dialog) => {
-    const acl = parse(dialog.field("entries").value);
+    const acl = parse(dialog.field("entries").value, before);
     if (!may(caller, acl, "a") && !confirm("You could not change these permissions again. Save them anyway?")) return false;
     // The version of an ACL begins at 0 again when the node is deleted and created again.
     const now = (await api.get("acl", { path, sync: true })).stat;
@@ -57,9 +77,19 @@ export async function createChild(parent) {
     if (entries === inherited && acl.some(hidesHash)) { // only the server can copy this ACL, and a put does
       await api.transact([{ op: "check", path: parent }, { op: "check", path, absent: true }, { op: "put", path, data }]);
     } else {
-      await api.post("node", { path, data, acl: parse(entries) });
+      await api.post("node", { path, data, acl: parse(entries, acl) });
     }
     created = path;
   });
   return created;
+}
+
+/** Lets the user create a deleted node again with some data, at first with its last ACL. The promise says whether it is created. */
+export function createAgain(path, data, last) {
+  return new Dialog(`Create ${path} again`, "Create", [
+    field("Permissions, at first its last ones. Missing parents get them too", "entries", { rows: 3, value: format(last), autofocus: true }), help(),
+  ], { wide: true }).run(async (dialog) => {
+    const acl = parse(dialog.field("entries").value, last);
+    await api.transact([{ op: "check", path, absent: true }, { op: "put", path, data, acl }], () => api.post("node", { path, data, acl }));
+  });
 }

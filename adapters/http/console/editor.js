@@ -1,5 +1,6 @@
 // The editor for the data of a node. It writes nothing unless the text was changed, and only onto the data that it has shown.
 
+import { createAgain } from "./acl.js";
 import * as api from "./api.js";
 import { Code } from "./code.js";
 import { bytesOf, textOf } from "./data.js";
@@ -14,9 +15,9 @@ export function mixesLineEnds(text) {
 }
 
 export class Editor {
-  /** node is an answer of the server, and text its data. closed() is called when the editor has saved or was cancelled. */
-  constructor(node, text, closed) {
-    Object.assign(this, { node, stored: text, closed, windows: text.includes("\r\n"), wasJSON: isDocument(text), saving: false });
+  /** node is an answer of the server, text its data, and acl its ACL. closed() is called when the editor has saved or was cancelled. */
+  constructor(node, text, acl, closed) {
+    Object.assign(this, { node, acl, stored: text, closed, windows: text.includes("\r\n"), wasJSON: isDocument(text), saving: false });
     this.oneLine = indent(text) !== null && oneLineLike(text);
     this.code = new Code("Data", "data", (typed) => /^\s*[{[]/.test(typed));
     this.code.value = this.oneLine ? indent(text) : text;
@@ -90,7 +91,8 @@ export class Editor {
       });
       this.close();
     } catch (error) {
-      if (error.name === "BadVersion" || error.name === "NoNode") this.conflict();
+      if (error.name === "BadVersion") this.conflict();
+      else if (error.name === "NoNode") this.deleted();
       else fill(this.problem, error.message);
     } finally {
       this.saving = false;
@@ -100,7 +102,14 @@ export class Editor {
   /** Looks whether an event of the node has changed its data. */
   async notice() {
     const now = await api.get("node", { path: this.node.path }).catch((error) => (error.name === "NoNode" ? null : this.node));
-    if (!this.saving && now?.stat.mzxid !== this.node.stat.mzxid) this.conflict();
+    if (this.saving) return;
+    if (!now) this.deleted();
+    else if (now.stat.mzxid !== this.node.stat.mzxid) this.conflict();
+  }
+
+  deleted() {
+    const again = async () => { if (await createAgain(this.node.path, this.data(), this.acl)) this.close(); };
+    fill(this.problem, "The node was deleted meanwhile, so your text is not saved. ", button("Create it again with your text", again));
   }
 
   conflict() {
@@ -116,6 +125,7 @@ export class Editor {
       fill(this.problem, "Save now replaces the new data with your text.");
       fill(this.changes, difference(text, this.data()));
     } catch (error) {
+      if (error.name === "NoNode") return this.deleted();
       fill(this.problem, error.message, " ", button("Compare with the new data", () => this.catchUp()));
     }
   }

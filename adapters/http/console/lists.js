@@ -57,7 +57,7 @@ export const locksView = {
   polls: [locks, sessions],
   draw(caller) {
     const clients = new Map((sessions.value ?? []).map((session) => [session.id, client(session)]));
-    const who = (one) => (one.lease ? `lease ${one.lease}` : clients.get(one.session) || one.session || "unknown");
+    const who = (one) => (one.lease ? `lease ${one.lease}` : one.session ? `${clients.get(one.session) ?? ""} session ${one.session}`.trim() : one.node.split("/").at(-1));
     const contender = (one) => [one.shared && [badge("quiet", "read"), " "], nodeLink(one.node, who(one)),
       one.since && element("span", { class: "quiet" }, " queued ", ago(one.since)), " ",
       one.holds && (one.lease ? revokeButton(one.lease) : one.session && caller.super && endButton(one.session))];
@@ -66,7 +66,8 @@ export const locksView = {
       return total > 0 && list([...shown.map(contender), total > shown.length && `${number(total - shown.length)} not shown`]);
     };
     return [element("h1", {}, locks.value ? count(locks.value.locks.length, "lock") : "Locks"),
-      say("quiet", "These are the nodes below which sessions or leases have numbered nodes: locks and elections. The lowest number holds the lock, and readers hold it together."),
+      say("quiet", "These are the nodes below which sessions or leases have numbered nodes: locks and elections. The lowest number holds the lock, and readers hold it together. " +
+        "A semaphore or a group looks the same, although several of its nodes count at once."),
       locks.show((all) => [
         !all.complete && say("warning", "Locks may be missing: there are very many, or you may not see some nodes or leases."),
         all.locks.length > 0 && table(["lock", "held by", "waiting"],

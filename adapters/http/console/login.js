@@ -64,6 +64,7 @@ export class Account {
       const user = dialog.field("user").value, password = dialog.field("password").value;
       const repeated = tried?.user === user && tried.password === password && dialog.result.hasChildNodes();
       if (!repeated) tried = { user, password, caller: await api.tryLogin(user, password, this.path()) };
+      if (tried.caller.wrong_password) throw new Error("The password is wrong."); // each further request would be a failed login
       const gain = gainOf(tried.caller, user);
       if (!dialog.element.open) return false;
       if (!gain.confirmed && !repeated) {

@@ -6,8 +6,9 @@ import { locksView, sessionsView, watchesView } from "./lists.js";
 import { Account } from "./login.js";
 import { membersView } from "./members.js";
 import { fail } from "./notice.js";
-import { counters, overview, status } from "./overview.js";
+import { counters, overview } from "./overview.js";
 import { Search } from "./search.js";
+import { status } from "./status.js";
 import { validatorsView } from "./validators.js";
 
 // Each of these views has polls, and a function that draws their values for a caller.

@@ -3,6 +3,7 @@
 import * as api from "./api.js";
 import { badge, bytes, count, element, table } from "./dom.js";
 import { Poll } from "./poll.js";
+import { status } from "./status.js";
 
 const normalLag = 1000; // log entries; members answer at different moments, so a busy cluster always shows some
 
@@ -17,14 +18,27 @@ function state(member) {
   return lags(member) ? badge("warning", "behind") : badge("good", member.behind > 0 ? "following" : "up to date");
 }
 
+/** Returns why the last list does not tell how the members are now, or "". Without a leader the server sends no new list. */
+function doubt(all) {
+  if (!status.stale && status.value?.leader === "") return "This server knows no leader, so the state of the members is unknown.";
+  if (members.stale || status.stale) return "The list is stale, so the state of the members is unknown.";
+  return all.some((member) => member.leader) ? "" : "There is no leader.";
+}
+
 /** Makes the table of the members, with their addresses if wanted. */
 export function memberTable(all, addresses) {
-  const role = (member) => (member.observer ? "observer" : member.problem ? "voter" : member.leader ? "leader" : "follower");
-  return table(["member", "role", "state", "lag", "free disk", "version", ...(addresses ? ["clients connect to", "members connect to"] : [])],
-    all.map((member) => [element("strong", {}, member.id), role(member), state(member),
-      member.problem ? "–" : `${member.behind.toLocaleString("en")} ${member.behind === 1 ? "entry" : "entries"}`,
-      member.disk_free_bytes === undefined ? "–" : bytes(member.disk_free_bytes), member.version || "–",
-      ...(addresses ? [member.clients ?? "–", member.peer] : [])]), { class: "members" });
+  const why = doubt(all);
+  const condition = (member) => {
+    if (member.problem) return [member.observer ? "observer" : "voter", state(member), "–"];
+    if (why) return [member.observer ? "observer" : "voter", badge("quiet", "unknown"), "–"];
+    return [member.observer ? "observer" : member.leader ? "leader" : "follower", state(member),
+      `${member.behind.toLocaleString("en")} ${member.behind === 1 ? "entry" : "entries"}`];
+  };
+  return [element("p", { class: "error doubt", hidden: !why }, why),
+    table(["member", "role", "state", "lag", "free disk", "version", ...(addresses ? ["clients connect to", "members connect to"] : [])],
+      all.map((member) => [element("strong", {}, member.id), ...condition(member),
+        member.disk_free_bytes === undefined ? "–" : bytes(member.disk_free_bytes), member.version || "–",
+        ...(addresses ? [member.clients ?? "–", member.peer] : [])]), { class: "members" })];
 }
 
 export const membersView = {

@@ -133,7 +133,7 @@ export class NodeView {
   edit(text) {
     if (text === null || this.editor) return;
     if (mixesLineEnds(text)) return fail(new Error("The data mixes different ends of lines, which this editor would change. Use another program."));
-    this.editor = new Editor(this.node, text, () => {
+    this.editor = new Editor(this.node, text, this.acl ?? [], () => {
       this.editor = null;
       this.open(this.path);
     });

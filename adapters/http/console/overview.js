@@ -5,9 +5,9 @@ import { charts, record } from "./charts.js";
 import { ago, badge, bytes, count, element, number, say, table } from "./dom.js";
 import { lags, members, memberTable } from "./members.js";
 import { Poll } from "./poll.js";
+import { status } from "./status.js";
 
-// The page reads these two in every view, for the header and for the charts.
-export const status = new Poll((signal) => api.get("status", {}, signal), 2);
+// The page reads these in every view, for the charts.
 export const counters = new Poll(async (signal) => {
   const now = await api.get("counters", {}, signal).catch((error) => error);
   record(now instanceof Error ? null : now);
@@ -45,7 +45,7 @@ function tolerance(all) {
 
 function tiles(server) {
   const tile = (label, value) => element("div", { class: "tile" }, element("strong", {}, value), label);
-  const all = fresh(members);
+  const all = server.serving && fresh(members);
   return element("div", { class: "tiles" }, tile("members that may fail", all ? String(tolerance(all)) : "–"), tile("nodes", number(server.nodes)),
     tile("paths and data", bytes(server.data_size)), tile("sessions", number(server.sessions)), tile("ephemeral nodes", number(server.ephemerals)),
     tile("watches here", number(server.watches)));

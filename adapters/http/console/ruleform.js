@@ -14,9 +14,13 @@ const examples = {
   cel: "new.replicas >= 1 && new.replicas <= 10",
 };
 
-function trialResult(trial) {
+function trialResult(trial, { cel }) {
+  const partly = /\b(old|oldText|oldBytes|op|caller)\b/.test(cel ?? "");
   const summary = trial.judged === 0 ? "No present node fits these paths." : `${count(trial.judged, "node")} judged, ${trial.refused.toLocaleString("en")} would be refused.`;
-  return [say(trial.judged === 0 || trial.refused > 0 ? "warning" : "good", summary),
+  return [say(trial.judged === 0 || trial.refused > 0 || partly ? "warning" : "good", summary),
+    say("quiet", "Each node was judged as if a client without a login created it now, with its present data."),
+    partly && say("warning", "So the trial says nothing about changes: there was no old data, op was “create”, and caller was empty. " +
+      "A condition that depends on absent data accepts the write. Audit mode shows what the rule says of real writes."),
     !trial.complete && say("warning", "The trial has stopped at its limit. “grove validator scan” judges all nodes."),
     trial.private > 0 && say("warning", `You may not read ${count(trial.private, "node")}, which the trial leaves out with all below.`),
     trial.findings.length > 0 && element("div", { class: "scrolls" }, table(["node", "reason"], trial.findings.map((finding) => [element("code", {}, finding.path), finding.reason]))),
@@ -63,7 +67,8 @@ export async function editRule(name, anonymous = false) {
   });
   const attempt = async () => {
     fill(dialog.result);
-    fill(dialog.result, trialResult(await api.post("validators/try", rule())));
+    const tried = rule();
+    fill(dialog.result, trialResult(await api.post("validators/try", tried), tried));
   };
   dialog.primary.before(button("Try on present nodes", () => dialog.attempt(attempt)));
   dialog.form.addEventListener("input", () => fill(dialog.result));

@@ -2,6 +2,7 @@
 
 import * as api from "./api.js";
 import { Dialog } from "./dialog.js";
+import { difference } from "./diff.js";
 import { badge, bytes, checkbox, count, element, field, say } from "./dom.js";
 import { lines } from "./json.js";
 import { inform } from "./notice.js";
@@ -16,12 +17,13 @@ function preview(items, line) {
     items.length > mostListed && element("li", { class: "quiet" }, `and ${(items.length - mostListed).toLocaleString("en")} more`));
 }
 
-/** Reads the paths of a subtree, and the zxid at which the reading began. */
+/** Reads the paths of a subtree, those of its ephemeral nodes, and the zxid at which the reading began. */
 async function survey(path) {
-  const { stat } = await api.get("node", { path, sync: true }), all = { paths: [], hidden: 0, stat, zxid: 0 };
+  const { stat } = await api.get("node", { path, sync: true }), all = { paths: [], ephemerals: new Set(), hidden: 0, stat, zxid: 0 };
   for (let after; ;) {
-    const page = await api.get("search", { path, after, limit: 5000 });
+    const page = await api.get("search", { path, after, limit: 5000, leases: true });
     all.paths.push(...page.matches.map((match) => match.path));
+    for (const match of page.matches) if (match.ephemeral) all.ephemerals.add(match.path);
     all.hidden += page.private;
     all.zxid ||= page.zxid;
     if (all.paths.length > mostDeleted) {
@@ -32,6 +34,17 @@ async function survey(path) {
   }
 }
 
+/** Shows the nodes that a delete would remove, and warns of those that clients rely on. */
+async function deletion({ paths, ephemerals, hidden }) {
+  const locks = ephemerals.size > 0 ? (await api.get("locks")).locks : [];
+  const holders = new Set(locks.flatMap((lock) => lock.contenders.filter((one) => one.holds && ephemerals.has(one.node)).map((one) => one.node)));
+  const [holder] = holders, [ephemeral] = ephemerals;
+  return [preview(paths, (one) => [one, ephemerals.has(one) && [" ", badge("warning", holders.has(one) ? "holds a lock" : "ephemeral")]]),
+    ephemeral && say("warning", `Running clients own ${count(ephemerals.size, "ephemeral node")} here, such as ${ephemeral}.`,
+      holder && ` ${holder} holds a lock: another client can then take it while the holder still works.`),
+    hidden > 0 && say("warning", `You may not read ${count(hidden, "node")} here. The list lacks what is below, which would be deleted too.`)];
+}
+
 /** Deletes a node and all below it, if they are still as the preview has shown them. */
 export function deleteTree(path) {
   const dialog = new Dialog(`Delete ${path}?`, "Preview", [], { danger: true, wide: true });
@@ -40,8 +53,7 @@ export function deleteTree(path) {
     seen = null;
     dialog.show("Preview", say("quiet", "Reading the nodes …"));
     const all = await survey(path).finally(() => dialog.show("Preview"));
-    dialog.show(`Delete ${count(all.paths.length, "node")}`, preview(all.paths, (one) => one),
-      all.hidden > 0 && say("warning", `You may not read ${count(all.hidden, "node")} here. The list lacks what is below, which would be deleted too.`));
+    dialog.show(`Delete ${count(all.paths.length, "node")}`, await deletion(all));
     seen = all;
   };
   const done = dialog.run(async () => {
@@ -61,29 +73,41 @@ export function deleteTree(path) {
   return done;
 }
 
-/** Runs a dialog whose button first previews a plan and then carries it out. send(dryRun) returns the plan. */
+/** Shows a step of a plan, with the data that it overwrites. */
+function stepLine(step) {
+  return [badge(step.do === "create" ? "good" : "warning", step.do), " ", step.path, step.note && element("span", { class: "quiet" }, `: ${step.note}`),
+    step.before !== undefined && difference(step.before, step.after)];
+}
+
+/** Runs a dialog whose button first previews a plan and then carries out exactly that plan. send(options) returns the plan. */
 function planAndWrite(dialog, verb, send) {
-  let shown = null, edits = 0;
+  let shown = null, edits = 0; // shown is the fingerprint of the plan in the dialog
   dialog.form.addEventListener("input", () => {
     shown = null;
     edits++;
     dialog.show("Preview");
   });
   return dialog.run(async () => {
-    const before = shown, began = edits;
+    const fingerprint = shown, began = edits, overwrite = dialog.field("overwrite").checked;
+    let refusal = null;
     shown = null;
     dialog.show("Preview");
-    const plan = await send(true), steps = JSON.stringify(plan.steps);
-    if (edits !== began || !dialog.element.open) return false;
-    if (steps === before && !plan.problem) {
-      inform(`${verb}: ${count((await send(false)).steps.length, "change")} made.`);
-      return true;
+    if (fingerprint) {
+      try {
+        inform(`${verb}: ${count((await send({ overwrite, fingerprint })).steps.length, "change")} made.`);
+        return true;
+      } catch (error) {
+        if (error.name !== "BadVersion" || edits !== began || !dialog.element.open) throw error;
+        refusal = error;
+      }
     }
-    shown = plan.problem || plan.steps.length === 0 ? null : steps;
-    dialog.show(shown ? verb : "Preview",
-      say(before ? "warning" : "", before && "The nodes have changed since the preview. ", `${count(plan.steps.length, "change")} to make`),
-      plan.steps.length > 0 && preview(plan.steps, (step) => [badge(step.do === "create" ? "good" : "warning", step.do), " ", step.path]),
-      (plan.warnings ?? []).slice(0, 10).map((warning) => say("warning", warning)), plan.problem && say("error", plan.problem));
+    const plan = await send({ overwrite, dry_run: true }).catch((error) => { throw refusal ?? error; });
+    if (edits === began) {
+      shown = plan.problem || plan.steps.length === 0 ? null : plan.fingerprint;
+      dialog.show(shown ? verb : "Preview", say("", `${count(plan.steps.length, "change")} to make`), plan.steps.length > 0 && preview(plan.steps, stepLine),
+        (plan.warnings ?? []).slice(0, 10).map((warning) => say("warning", warning)), plan.problem && say("error", plan.problem));
+    }
+    if (refusal) throw new Error(`${refusal.message}. This is the new preview.`);
     return false;
   });
 }
@@ -95,7 +119,7 @@ export async function copyTree(from) {
     say("quiet", "The copies get the data and the permissions of their originals."),
   ], { wide: true });
   const to = () => dialog.field("to").value;
-  const send = (dry) => api.post("copy", { from, to: to(), overwrite: dialog.field("overwrite").checked, dry_run: dry });
+  const send = (options) => api.post("copy", { from, to: to(), ...options });
   return await planAndWrite(dialog, "Copy", send) ? to() : "";
 }
 
@@ -110,10 +134,11 @@ export function importTree() {
   const dialog = new Dialog("Import", "Preview", [
     field("A file of Export or of “grove export”, in YAML or JSON", "file", { type: "file", required: true }),
     checkbox("Overwrite nodes that exist", "overwrite"),
-    say("quiet", "The nodes get the paths that the file has. New nodes for which it has no permissions are open to all."),
+    say("quiet", "The nodes get the paths that the file has. New nodes for which it has no permissions are open to all. " +
+      "Missing parents get the permissions of a private node in the file, or else those of the node above them."),
   ], { wide: true });
-  return planAndWrite(dialog, "Import", async (dry) =>
-    api.post("import", { data_base64: await base64Of(dialog.field("file").files[0]), overwrite: dialog.field("overwrite").checked, dry_run: dry }));
+  return planAndWrite(dialog, "Import", async (options) =>
+    api.post("import", { data_base64: await base64Of(dialog.field("file").files[0]), ...options }));
 }
 
 /** Shows the beginning of the export of a subtree, and downloads it. */

@@ -5,6 +5,7 @@ import { element, join, parentOf, patch } from "./dom.js";
 
 const height = 28; // of a row, in pixels, as in style.css
 const pageSize = 10000; // names in one answer
+const recheck = 3000; // milliseconds between two looks at the private rows, for which the page gets no events
 
 /** The loaded children of one node: their names in order, what is known of them, and those that are open. */
 class Folder {
@@ -50,6 +51,7 @@ export class Tree {
       scroll: () => this.draw(), click: (event) => this.click(event),
     }, this.space);
     new ResizeObserver(() => this.draw()).observe(this.view);
+    setInterval(() => this.view.offsetParent && !document.hidden && this.checkPrivate(), recheck);
   }
 
   /** Finds the folder of a path among those that were opened. */
@@ -188,9 +190,22 @@ export class Tree {
     this.space.style.height = `${rows.length * height}px`;
   }
 
-  draw() {
+  /** Returns the places of the first row that is in the page, and of the first one after those. */
+  range() {
     const from = Math.max(0, Math.floor(this.view.scrollTop / height) - 5);
-    const to = Math.min(this.rows.length, from + Math.ceil(this.view.clientHeight / height) + 10);
+    return [from, Math.min(this.rows.length, from + Math.ceil(this.view.clientHeight / height) + 10)];
+  }
+
+  /** Asks whether the private rows in sight are still there. */
+  async checkPrivate() {
+    if (this.checking) return;
+    this.checking = true;
+    const rows = this.rows.slice(...this.range()).filter((row) => row.folder.stats.get(row.name)?.hidden);
+    await this.describe(rows, true).finally(() => { this.checking = false; });
+  }
+
+  draw() {
+    const [from, to] = this.range();
     patch(this.space, this.rows.slice(from, to).map((row, i) => row.element(from + i, this.chosen))); // a click needs its row to stay
     const chosen = this.space.querySelector("[aria-selected=true]");
     if (chosen) this.view.setAttribute("aria-activedescendant", chosen.id);
@@ -198,11 +213,11 @@ export class Tree {
     this.asking = setTimeout(() => this.describe(this.rows.slice(from, to)), 60);
   }
 
-  /** Asks for the sizes of rows that have none yet, with one request for each folder. */
-  async describe(rows) {
+  /** Asks for the sizes of rows that have none yet, or again of all, with one request for each folder. */
+  async describe(rows, again = false) {
     const missing = new Map();
     for (const row of rows) {
-      if (row.name !== "/" && !row.folder.stats.has(row.name)) missing.set(row.folder, [...(missing.get(row.folder) ?? []), row.name]);
+      if (row.name !== "/" && (again || !row.folder.stats.has(row.name))) missing.set(row.folder, [...(missing.get(row.folder) ?? []), row.name]);
     }
     let learned = false;
     for (const [folder, names] of missing) {
@@ -212,6 +227,9 @@ export class Tree {
       for (const name of names) folder.stats.set(name, null); // one that is gone meanwhile is not asked for again
       page.children.forEach((name, i) => folder.stats.set(name, page.stats[i] ?? { hidden: true }));
       learned = true;
+      // One that is missing may be private, so that no event removes its row.
+      const gone = names.find((name) => !page.children.includes(name));
+      if (gone) await this.drop(join(folder.path, gone));
     }
     if (learned) this.changed();
   }

@@ -38,7 +38,11 @@ func (p *Plan) planACL(n *pair) []sdk.ACL {
 		}
 	}
 	if !n.isNew() && !sameACL(n.live.ACL, working) {
-		p.opening = append(p.opening, aclStep(n, working))
+		step := aclStep(n, working)
+		if p.guards != noGuards {
+			step.ops[0].Version = n.live.Stat.Aversion
+		}
+		p.opening = append(p.opening, step)
 	}
 	if !slices.Equal(working, final) {
 		p.closing = append(p.closing, aclStep(n, final))

@@ -19,6 +19,9 @@ type Options struct {
 	Root    string   // if set, the plan looks for the nodes below it that the copy lacks
 	Skip    []string // subtrees in which it does not look for them
 	Delete  bool     // the plan deletes those nodes
+
+	Guarded     bool // a write fails if another client has written, or deleted and created, the node since the plan has read it
+	KeepPrivate bool // a missing parent without an ACL gets that of the node above it, and the plan warns of more open nodes
 }
 
 // ExistsError is the path of a node that exists, although the options allow only new ones.
@@ -136,6 +139,11 @@ func (c *comparison) decide(p *pair, tellsKinds bool, plan *Plan) error {
 		if p.parent != nil && p.parent.live != nil && p.parent.live.Stat.EphemeralOwner != 0 {
 			return fmt.Errorf("%s is an ephemeral node now, so %s cannot be created; nothing is written", p.parent.path, p.path)
 		}
+		if c.KeepPrivate {
+			if err := p.inheritACL(); err != nil {
+				return err
+			}
+		}
 	case n.Above:
 	case c.OnlyNew:
 		return ExistsError(p.path)
@@ -147,7 +155,7 @@ func (c *comparison) decide(p *pair, tellsKinds bool, plan *Plan) error {
 			p.change = set
 		}
 		if n.ACL == nil && !slices.Equal(live.ACL, sdk.OpenACL()) {
-			plan.warn("%s keeps its ACL, because the file has none for it", p.path)
+			plan.warn("%s keeps its ACL, and does not become open to all clients", p.path)
 		}
 		if tellsKinds && (c.Exact || n.TTL > 0 || n.Container) && (n.TTL != live.TTL || n.Container != live.Container) {
 			if obstacle := p.obstacleToReplace(); obstacle != "" {

@@ -29,6 +29,7 @@ type Plan struct {
 
 	cluster *Cluster
 	access  access
+	guards  guards
 	// The parts of Steps, in their order. ACLs come first, so that restored data is never more public than in the copy. A
 	// node whose ACL forbids a step gets a wider one, and closing takes that back.
 	opening, batched, cycled, closing []Step
@@ -73,6 +74,14 @@ func (c *Cluster) Plan(ctx context.Context, nodes []Node, options Options) (*Pla
 			return nil, err
 		}
 	}
+	if options.KeepPrivate {
+		plan.warnOfOpenNodes(all.pairs[:len(nodes)])
+	}
+	if options.Guarded {
+		if err := plan.chooseGuards(ctx, all.pairs); err != nil {
+			return nil, err
+		}
+	}
 	counters, err := plan.planCounters(ctx, all.pairs)
 	if err != nil {
 		return nil, err
@@ -94,7 +103,7 @@ func (c *Cluster) Plan(ctx context.Context, nodes []Node, options Options) (*Pla
 // planNode adds the steps for the data and the ACL of a node. It returns a delete instead, because children go first.
 func (p *Plan) planNode(n *pair, exact bool) (deletes []Step) {
 	version := sdk.AnyVersion
-	if exact && n.live != nil {
+	if (exact || p.guards != noGuards) && n.live != nil {
 		version = n.live.Stat.Version
 	}
 	step := func(do string, ops ...sdk.Op) Step { return Step{Do: do, Path: n.path, ops: ops, node: n} }
@@ -103,10 +112,12 @@ func (p *Plan) planNode(n *pair, exact bool) (deletes []Step) {
 	if fillsLater {
 		n.needs |= sdk.PermWrite
 	}
+	checks := p.guard(n)
 	acl := p.planACL(n)
 	switch n.change {
 	case set:
-		p.batched = append(p.batched, step("set", sdk.Op{Kind: sdk.OpSetData, Path: n.path, Data: n.copied.Data, Version: version}))
+		setOp := sdk.Op{Kind: sdk.OpSetData, Path: n.path, Data: n.copied.Data, Version: version}
+		p.batched = append(p.batched, step("set", append(checks, setOp)...))
 	case remove:
 		return []Step{step("delete", deleteOp)}
 	case create, replace:
@@ -117,7 +128,7 @@ func (p *Plan) planNode(n *pair, exact bool) (deletes []Step) {
 		if n.change == create {
 			p.batched = append(p.batched, step("create", createOp))
 		} else {
-			p.batched = append(p.batched, step("replace", deleteOp, createOp))
+			p.batched = append(p.batched, step("replace", append(checks, deleteOp, createOp)...))
 		}
 		if fillsLater {
 			p.batched = append(p.batched, step("set", sdk.Op{Kind: sdk.OpSetData, Path: n.path, Data: n.copied.Data}))

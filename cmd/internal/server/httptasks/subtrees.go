@@ -26,6 +26,8 @@ func (e codedError) Unwrap() error { return e.code }
 var errTooLarge = codedError{fmt.Errorf("the subtree has more than %d nodes or %d MiB; use 'grove export' and 'grove import'",
 	maxNodes, http.MaxFile>>20), sdk.CodeTooLarge}
 
+var errChanged = codedError{errors.New("the nodes have changed since the preview, so nothing is written"), sdk.CodeBadVersion}
+
 // explain gives the errors of package subtree their codes.
 func explain(err error) error {
 	if _, exists := errors.AsType[subtree.ExistsError](err); exists {
@@ -152,18 +154,21 @@ func write(ctx context.Context, c http.Caller, nodes []subtree.Node, options htt
 	if err != nil {
 		return nil, err
 	}
-	plan, err := cluster.Plan(ctx, nodes, subtree.Options{OnlyNew: !options.Overwrite})
+	plan, err := cluster.Plan(ctx, nodes, subtree.Options{OnlyNew: !options.Overwrite, Guarded: true, KeepPrivate: true})
 	if err != nil {
 		return nil, explain(err)
 	}
-	shown := &http.Plan{Steps: make([]http.Step, len(plan.Steps))}
-	for i, step := range plan.Steps {
-		shown.Steps[i] = http.Step{Do: step.Do, Path: step.Path}
+	shown := &http.Plan{Steps: stepsOf(plan, options.DryRun), Fingerprint: plan.Fingerprint()}
+	if options.Fingerprint != nil && *options.Fingerprint != shown.Fingerprint {
+		return nil, errChanged
 	}
 	if options.DryRun {
 		err = plan.Try(ctx)
 	} else {
 		err = plan.Write(ctx)
+	}
+	if errors.Is(err, sdk.CodeBadVersion) {
+		err = fmt.Errorf("another client has changed a node meanwhile, which keeps that change; %w", err)
 	}
 	if err == nil && len(plan.Unfinished) > 0 {
 		err = fmt.Errorf("incomplete: %s", strings.Join(plan.Unfinished[:min(len(plan.Unfinished), 10)], "; "))

@@ -1,6 +1,8 @@
 package httptasks
 
 import (
+	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -64,6 +66,101 @@ func TestCopy(t *testing.T) {
 	}
 	if plan, err := (Subtrees{}).Copy(ctx, c, "/a", "/a/bin/c", http.WriteOptions{DryRun: true}); err != nil || !strings.Contains(plan.Problem, "/a/bin/c: ") {
 		t.Errorf("below a node that allows no children: %+v, %v", plan, err)
+	}
+}
+
+// rival is a caller before whose first write of data another client does something.
+type rival struct {
+	caller
+	before func()
+}
+
+func (r *rival) Do(ctx context.Context, op sdk.Op) (sdk.Result, error) {
+	sets := func(op sdk.Op) bool { return op.Kind == sdk.OpSetData }
+	if r.before != nil && (sets(op) || slices.ContainsFunc(op.Ops, sets)) {
+		r.before()
+		r.before = nil
+	}
+	return r.caller.Do(ctx, op)
+}
+
+// TestOverwrite: a preview shows what is overwritten, and a later write of another client is never lost.
+func TestOverwrite(t *testing.T) {
+	c, ctx := start(t), t.Context()
+	c.load("- {path: /from, data: new, sequence: 7, acl: ['world:anyone:cdrwa', 'sasl:ann:r']}\n- {path: /to, data: old}")
+	must := func(_ any, err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	preview := func() (*http.Plan, http.WriteOptions) {
+		t.Helper()
+		plan, err := Subtrees{}.Copy(ctx, c, "/from", "/to", http.WriteOptions{Overwrite: true, DryRun: true})
+		if must(nil, err); plan.Problem != "" {
+			t.Fatal(plan.Problem)
+		}
+		return plan, http.WriteOptions{Overwrite: true, Fingerprint: &plan.Fingerprint}
+	}
+	plan, _ := preview()
+	shown, _ := json.Marshal(plan.Steps)
+	for _, want := range []string{`"before":"old","after":"new"`, "child gets the number 7", "sasl:ann:r; now it is world:anyone:cdrwa"} {
+		if !strings.Contains(string(shown), want) {
+			t.Errorf("the preview lacks %s: %s", want, shown)
+		}
+	}
+
+	recreate := func() { // the version is 0 each time
+		must(c.Multi(ctx, sdk.Op{Kind: sdk.OpDelete, Path: "/to", Version: sdk.AnyVersion},
+			sdk.Op{Kind: sdk.OpCreate, Path: "/to", Data: []byte("theirs"), ACL: sdk.OpenACL()}))
+	}
+	set := func(path, data string) func() {
+		return func() { must(c.Set(ctx, path, []byte(data), sdk.AnyVersion)) }
+	}
+	for _, test := range []struct {
+		name           string
+		before, during func()
+	}{
+		{"created again after the preview", recreate, nil}, {"created again during the write", func() {}, recreate},
+		{"set after the preview", set("/to", "theirs"), nil}, {"set during the write", func() {}, set("/to", "theirs")},
+		{"the original is set", set("/from", "newer"), nil},
+	} {
+		_, options := preview()
+		test.before()
+		_, err := Subtrees{}.Copy(ctx, &rival{c, test.during}, "/from", "/to", options)
+		if !errors.Is(err, sdk.CodeBadVersion) || !strings.Contains(err.Error(), "changed") || !strings.Contains(c.export("/to"), "theirs") {
+			t.Errorf("%s: %v, then %s", test.name, err, c.export("/to"))
+		}
+	}
+	_, options := preview()
+	if must(Subtrees{}.Copy(ctx, c, "/from", "/to", options)); c.export("/to") != strings.Replace(c.export("/from"), "/from", "/to", 1) {
+		t.Errorf("without a rival: %s", c.export("/to"))
+	}
+}
+
+// TestKeepsPrivate: new parents are as private as the node above them, and a plan warns of a node that is more open.
+func TestKeepsPrivate(t *testing.T) {
+	c, ctx := start(t), t.Context()
+	c.load("- {path: /open/child}\n- {path: /closed, acl: ['world:anyone:cr', 'sasl:ann:cdrwa']}\n" +
+		"- {path: /hashed, acl: ['digest:ann:xQJmxLMiHGwaqBvst5y6rkB6HQs=:cdrwa', 'world:anyone:cr']}")
+	for _, test := range [][3]string{
+		{"/open", "/closed/copy", "/closed/copy is more open than its parent: it allows every client what /closed does not"},
+		{"/open", "/twin", ""}, {"/closed", "/open/copy", ""},
+	} {
+		plan, err := Subtrees{}.Copy(ctx, c, test[0], test[1], http.WriteOptions{DryRun: true})
+		if err != nil || strings.Join(plan.Warnings, "") != test[2] {
+			t.Errorf("%v: %+v, %v", test, plan, err)
+		}
+	}
+	plan, err := Subtrees{}.Import(ctx, c, []byte("- path: /closed/a/b/c"), http.WriteOptions{})
+	if err != nil || !strings.HasPrefix(strings.Join(plan.Warnings, ""), "/closed/a/b/c is more open") {
+		t.Fatalf("%+v, %v", plan, err)
+	}
+	if got := c.export("/closed/a"); strings.Count(got, "sasl:ann:cdrwa") != 2 {
+		t.Errorf("the parents are open:\n%s", got)
+	}
+	if _, err := (Subtrees{}).Import(ctx, c, []byte("- path: /hashed/a/b"), http.WriteOptions{}); !errors.Is(err, sdk.CodeNoAuth) {
+		t.Errorf("below an ACL that cannot be copied: %v", err)
 	}
 }
 

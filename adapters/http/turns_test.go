@@ -1,0 +1,52 @@
+package http
+
+import (
+	"context"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// endless is a Subtrees whose export of /endless ends only with its context.
+type endless struct{ Subtrees }
+
+func (endless) Export(ctx context.Context, _ Caller, options ExportOptions) (*Exported, error) {
+	if options.Path == "/endless" {
+		<-ctx.Done()
+	}
+	return &Exported{}, ctx.Err()
+}
+
+// TestTurns: however many slow requests a caller sends, another caller waits for one of them, which has a timeout.
+func TestTurns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server := New(Config{Subtrees: endless{}})
+		export := func(user, path string) *httptest.ResponseRecorder {
+			w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "http://localhost/v1/export?path="+path, nil)
+			r.SetBasicAuth(user, "x")
+			server.handler(nil, nil, t.Context()).ServeHTTP(w, r)
+			return w
+		}
+		var running sync.WaitGroup
+		answers := make([]*httptest.ResponseRecorder, 5)
+		for i := range answers {
+			running.Go(func() { answers[i] = export("ann", "/endless") })
+			synctest.Wait()
+		}
+		began := time.Now()
+		if w := export("bob", "/a"); w.Code != http.StatusOK || time.Since(began) != readingTaskTimeout {
+			t.Errorf("after %v: %d %s", time.Since(began), w.Code, w.Body)
+		}
+		running.Wait()
+		if w := answers[0]; w.Code != http.StatusGatewayTimeout || !strings.Contains(w.Body.String(), "limit of 30s") {
+			t.Errorf("the slow request: %d %s", w.Code, w.Body)
+		}
+		if len(server.turns.busy) != 0 {
+			t.Errorf("turns are left: %v", server.turns.busy)
+		}
+	})
+}

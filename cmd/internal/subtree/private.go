@@ -1,0 +1,59 @@
+package subtree
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// laterACL returns the ACL that a node has after the plan, or nil if the client may not read it.
+func (p *pair) laterACL() []sdk.ACL {
+	if acl := p.finalACL(); acl != nil || p.live == nil {
+		return acl
+	}
+	return p.live.ACL
+}
+
+// inheritACL gives a missing parent for which the copy has no ACL that of the node above it.
+func (p *pair) inheritACL() error {
+	if !p.copied.Above || p.copied.ACL != nil || p.parent == nil {
+		return nil
+	}
+	acl := p.parent.laterACL()
+	if acl == nil || HidesHashes(acl) {
+		return fmt.Errorf("create %s first, which would get the ACL of its parent: %w", p.path, HiddenACLError(p.parent.path))
+	}
+	heir := *p.copied
+	heir.ACL, p.copied = acl, &heir
+	return nil
+}
+
+// publicPerms returns what an ACL allows to every client.
+func publicPerms(acl []sdk.ACL) (perms sdk.Perm) {
+	for _, entry := range acl {
+		if entry.Identity == sdk.Anyone {
+			perms |= entry.Perms
+		}
+	}
+	return perms
+}
+
+// warnOfOpenNodes adds a first warning if new nodes allow every client more than their parents do. It leaves out a parent
+// whose ACL is from the copy, because the original is so too.
+func (p *Plan) warnOfOpenNodes(pairs []*pair) {
+	open := slices.DeleteFunc(slices.Clone(pairs), func(n *pair) bool {
+		if n.change != create || n.parent == nil || !n.parent.copied.Above && n.parent.finalACL() != nil {
+			return true
+		}
+		return publicPerms(n.finalACL())&^publicPerms(n.parent.laterACL()) == 0
+	})
+	if len(open) == 0 {
+		return
+	}
+	text := fmt.Sprintf("%s is more open than its parent: it allows every client what %s does not", open[0].path, open[0].parent.path)
+	if len(open) > 1 {
+		text += fmt.Sprintf(" (and %s like it)", count(len(open)-1, "other node"))
+	}
+	p.Warnings = slices.Insert(p.Warnings, 0, text)
+}
