@@ -110,17 +110,6 @@ type Config struct {
 	leaderTimeout time.Duration // replaces the timeouts that end a leader's term, in tests that must not see an election
 }
 
-// linkedLeaderTimeout is the leaderTimeout of a program that a test builds with the linker's flag -X, such as "5s".
-var linkedLeaderTimeout string
-
-// termTimeout returns the timeout that a test has chosen for the end of a leader's term, or 0.
-func (c *Config) termTimeout() time.Duration {
-	if linked, err := time.ParseDuration(linkedLeaderTimeout); err == nil {
-		return linked
-	}
-	return c.leaderTimeout
-}
-
 // Timings are functions that a node calls with the time that something took. They must not wait. Nil: not called.
 type Timings struct {
 	Sync     func(time.Duration) // a sync of the log to the disk

@@ -39,7 +39,7 @@ type WriteOptions struct {
 	Overwrite bool `json:"overwrite"` // otherwise nothing is written if one of the nodes exists
 	DryRun    bool `json:"dry_run"`   // the server judges the steps, and changes nothing
 
-	Fingerprint *string `json:"fingerprint"` // of a dry run: nothing is written unless the plan still has it
+	Fingerprint *string `json:"fingerprint"` // of a dry run: the server refuses a plan with another one
 }
 
 // Plan is the answer to an import or a copy: what it has done, or would do.

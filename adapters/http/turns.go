@@ -6,7 +6,7 @@ import (
 )
 
 // turns lets each caller have one request for a task under way, from the reading of its body to the end of its answer. Its
-// other requests wait here, where they hold up nobody else.
+// other requests wait here, so that they delay no other caller.
 type turns struct {
 	mu   sync.Mutex              // guards busy
 	busy map[login]chan struct{} // each is closed when the request of that caller ends

@@ -129,9 +129,9 @@ func (c *Config) applyDefaultsAndValidate() error {
 	if len(c.Join) > 0 && len(c.Members) > 1 {
 		return errors.New("the members of a new cluster and an address to join are both given: use one of them")
 	}
-	c.HeartbeatTimeout = cmp.Or(c.HeartbeatTimeout, 500*time.Millisecond)
-	c.ElectionTimeout = cmp.Or(c.ElectionTimeout, 500*time.Millisecond)
-	c.LeaseTimeout = cmp.Or(c.LeaseTimeout, 450*time.Millisecond)
+	c.HeartbeatTimeout = cmp.Or(c.HeartbeatTimeout, 500*time.Millisecond*slowdown)
+	c.ElectionTimeout = cmp.Or(c.ElectionTimeout, 500*time.Millisecond*slowdown)
+	c.LeaseTimeout = cmp.Or(c.LeaseTimeout, 450*time.Millisecond*slowdown)
 	c.CommitTimeout = cmp.Or(c.CommitTimeout, 10*time.Millisecond)
 	c.SnapshotThreshold = cmp.Or(c.SnapshotThreshold, 8192)
 	c.SnapshotInterval = cmp.Or(c.SnapshotInterval, 10*time.Second)

@@ -21,11 +21,11 @@ func Troubles() []Trouble {
 }
 
 // How long a symptom lasts before it is a trouble.
-const (
-	hangTimeout   = 2 * time.Second  // one write to the disk
-	commitTimeout = 4 * time.Second  // an entry without a commit, plus its time on the slowest line
-	applyTimeout  = 30 * time.Second // a committed entry that the leader has not applied
-	staleTimeout  = 3 * time.Second  // no leader, no confirmation of the leader, or the age of the applied data
+var (
+	hangTimeout   = 2 * time.Second * slowdown  // one write to the disk
+	commitTimeout = 4 * time.Second * slowdown  // an entry without a commit, plus its time on the slowest line
+	applyTimeout  = 30 * time.Second * slowdown // a committed entry that the leader has not applied
+	staleTimeout  = 3 * time.Second * slowdown  // no leader, no confirmation of the leader, or the age of the applied data
 )
 
 // Error returns the trouble as a sentence for operators.

@@ -1,0 +1,16 @@
+package replica
+
+import (
+	"strconv"
+	"time"
+)
+
+// linkedSlowdown is empty, except in a program that a test builds with the linker's flag -X, so that the load of its machine
+// causes no election.
+var linkedSlowdown string
+
+// slowdown multiplies the timeouts after which a node gives up its leader or stops serving. It is 1 outside of such a test.
+var slowdown = func() time.Duration {
+	factor, _ := strconv.Atoi(linkedSlowdown)
+	return time.Duration(max(factor, 1))
+}()
