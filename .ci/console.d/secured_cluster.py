@@ -110,7 +110,7 @@ def next_sample(page: Page) -> None:
 
 
 def shows_failures(page: Page, members: list[Api]) -> None:
-    """The open overview shows a dead leader, counts no writes for the election, and tells of no quorum and of stale figures."""
+    """The open overview shows a dead leader, counts no writes for the election, and tells of no quorum or stale figures."""
     leader = int(wait(lambda: members[0].send("GET", "status")["leader"], "there is a leader")[1:]) - 1
     own = members[(leader + 1) % len(members)]
     page.load(own.url)

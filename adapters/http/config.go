@@ -49,7 +49,7 @@ type Config struct {
 	// Edition returns a number that changes when users or superusers do. Requests do not share sessions across a change.
 	Edition func() uint64
 	Logins  sdk.LoginGuard // logs, counts and slows down failed logins
-	// WrongPassword reports whether Logins counts a password as wrong. /v1/whoami says so, and the console then stops sending it.
+	// WrongPassword reports whether Logins counts a password as wrong. The console asks, and then does not send it.
 	WrongPassword func(user, password string) bool
 
 	MaxData       int  // longest path and data of a write, in bytes; wire.DefaultFrameLimit

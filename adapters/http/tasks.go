@@ -82,8 +82,8 @@ func (r route) runsTask() bool {
 }
 
 // task runs work of many operations. One runs at a time, because it can take much memory. The sdk.Code in its error selects
-// the status, and an error without one is a fault of the request. Only a task that reads gets the shorter timeout, because one
-// that writes would end half done.
+// the status, and an error without one is a fault of the request. Only a task that reads gets the shorter timeout, because
+// one that writes would end half done.
 func (c *call) task(onlyReads bool, work taskFunc) (any, error) {
 	select {
 	case c.working <- struct{}{}:
