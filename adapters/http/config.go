@@ -46,13 +46,12 @@ type Config struct {
 	Subject func(rawSubject []byte) string
 	// Login returns the identities that a user and a password prove, beside that of the scheme digest.
 	Login func(user, password string) []sdk.Identity
-	// WrongPassword reports whether the configuration has another password for a user; a refusal then says so. It may be nil.
+	// WrongPassword reports whether the configuration has another password for a user. A refusal and /v1/whoami then say
+	// so. It may be nil.
 	WrongPassword func(mechanism, user, password string) bool
 	// Edition returns a number that changes when users or superusers do. Requests do not share sessions across a change.
 	Edition func() uint64
 	Logins  sdk.LoginGuard // logs, counts and slows down failed logins
-	// WrongPassword reports whether Logins counts a password as wrong. The console asks, and then does not send it.
-	WrongPassword func(user, password string) bool
 
 	MaxData       int  // longest path and data of a write, in bytes; wire.DefaultFrameLimit
 	ShowAddresses bool // show the addresses of clients to every caller; otherwise only to super

@@ -29,7 +29,7 @@ func (c *call) whoAmI() (any, error) {
 	}
 	m, err := c.do(sdk.Op{Kind: sdk.OpWhoAmI})
 	me := identity{Who: names(m.Result.Who), Super: sdk.IsSuper(m.Result.Who)}
-	me.WrongPassword = c.login.basic && c.cfg.WrongPassword != nil && c.cfg.WrongPassword(c.login.user, c.login.password)
+	me.WrongPassword = c.login.basic && c.cfg.WrongPassword != nil && c.cfg.WrongPassword(sdk.MechanismBasic, c.login.user, c.login.password)
 	if err != nil || !c.query.Has("path") {
 		return me, err
 	}

@@ -31,7 +31,7 @@ func TestPasswordOpens(t *testing.T) {
 }
 
 func TestWrongPassword(t *testing.T) {
-	a := serve(t, open(t, core.Config{}), http.Config{WrongPassword: func(_, password string) bool { return password != "right" }})
+	a := serve(t, open(t, core.Config{}), http.Config{WrongPassword: func(_, _, password string) bool { return password != "right" }})
 	for caller, want := range map[*api]bool{a: false, a.as("ann", "right"): false, a.as("ann", "wrong"): true} {
 		var me struct {
 			Wrong bool `json:"wrong_password"`

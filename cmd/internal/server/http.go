@@ -37,10 +37,6 @@ func (f *frontends) addHTTP(cfg *config.Config, opts frontendOptions) {
 			return opts.node.ClusterDenials(ctx, opts.credentials.WithLogin(who, user, password))
 		},
 
-		WrongPassword: func(user, password string) bool {
-			return opts.credentials.WrongPassword(sdk.MechanismBasic, user, password)
-		},
-
 		Subtrees:  httptasks.Subtrees{},
 		Rules:     httptasks.Rules{},
 		Counters:  opts.metrics.Counters(opts.node),
