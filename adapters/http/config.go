@@ -21,6 +21,8 @@ const (
 	headerLimit   = 16 << 10
 	endTimeout    = 2 * time.Second // for answers under way when the server stops
 
+	readingTaskTimeout = 30 * time.Second // for an export, a dry run or the trial of a rule, once it has its turn
+
 	answerTimeout = time.Minute // for an operation; a validator that is compiled can take as long
 	maxRequests   = 256         // at a time; more wait
 	maxWatches    = 256         // requests for changes at a time
@@ -44,6 +46,9 @@ type Config struct {
 	Subject func(rawSubject []byte) string
 	// Login returns the identities that a user and a password prove, beside that of the scheme digest.
 	Login func(user, password string) []sdk.Identity
+	// WrongPassword reports whether the configuration has another password for a user. A refusal and /v1/whoami then say
+	// so. It may be nil.
+	WrongPassword func(mechanism, user, password string) bool
 	// Edition returns a number that changes when users or superusers do. Requests do not share sessions across a change.
 	Edition func() uint64
 	Logins  sdk.LoginGuard // logs, counts and slows down failed logins

@@ -128,6 +128,13 @@ func (c *call) take(route route) (err error) {
 	if err := refuseConditionHeaders(c.r); err != nil {
 		return err
 	}
+	if route.runsTask() {
+		release, err := c.turns.take(c.ctx, c.login)
+		if err != nil {
+			return err
+		}
+		defer release()
+	}
 	places := c.requests
 	switch {
 	case route.path == snapshotPath:
@@ -167,7 +174,7 @@ func (c *call) take(route route) (err error) {
 
 // fail answers with an error.
 func (c *call) fail(err error) {
-	f := explained(err)
+	f := c.mentionPassword(explained(err))
 	if f.status >= http.StatusInternalServerError && isEventSource(c.r) {
 		c.askToReconnect(f)
 		return
