@@ -4,9 +4,11 @@ package sdk
 // a node with null data has no value. The subtree starts at revision 1. Each transaction in which a value appears, is written
 // or goes takes the next revision, whoever writes it. Unlike zxids, revisions are small and consecutive.
 //
-// The root holds the counter, and is no value itself. Deleting the root ends the counting. A container that has a value is
-// not deleted with its last child. [OpGetNode] returns the counter as Attributes.Revision of the root, and the feed and
-// snapshots have [Change.Counted].
+// The root holds the counter, and is no value itself. Deleting the root ends the counting. [OpGetNode] returns the counter as
+// Attributes.Revision of the root, and the feed and snapshots have [Change.Counted].
+//
+// A value lives apart from the children of its node. A container that has a value stays after its last child. A parent whose
+// data was set to null is deleted as soon as it has no children, and validators judge a put of null data as a delete.
 const (
 	// OpCountRevisions makes Path the root of a counted subtree, unless it is one already. The values that are there get
 	// revision 1. It needs the permission to administer the node. The node must be persistent, and must not be the root of the
@@ -15,8 +17,8 @@ const (
 	OpCountRevisions OpKind = 1013
 
 	// OpCheckRevision, only in a multi and before its writes, fails with CodeBadVersion unless the value at Path was last
-	// written at Revisions.Modified. That is 0 for no value, or AnyRevision. For the root, the counter is compared. Outside of
-	// a counted subtree it fails with CodeNoNode.
+	// written at Revisions.Modified. That is 0 for no value, or AnyRevision. If Revisions.Created is not 0, only that is
+	// compared. For the root, the counter is compared. Outside of a counted subtree it fails with CodeNoNode.
 	OpCheckRevision OpKind = 1014
 
 	// OpSetRevision, only in a multi, gives the transaction the revision Revisions.Modified, for a program that copies another

@@ -22,6 +22,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/grove-coordination/grove/adapters/etcd"
+	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -103,6 +104,62 @@ func TestARangeBelowVeryManyKeysCanBeDeleted(t *testing.T) {
 	expect(t, "too many at once", errors.Is(err, rpctypes.ErrGRPCRequestTooLarge), true)
 }
 
+func TestDeletedKeysLeaveNoNodes(t *testing.T) {
+	t.Parallel()
+	node := openNode(t)
+	f := serve(t, node, nil)
+	for _, key := range []string{"/1", "/1/status", "/2", "/2/status"} {
+		f.put(key, "", 0)
+	}
+	for _, keys := range []*pb.DeleteRangeRequest{{Key: []byte("/1")}, {Key: []byte("/1/status")}, {Key: []byte("/2"), RangeEnd: []byte("/3")}} {
+		must(f.DeleteRange(t.Context(), keys))
+	}
+	expect(t, "the nodes", fmt.Sprint(must(openSession(t, node).Do(t.Context(), sdk.Op{Kind: sdk.OpGetChildren, Path: "/etcd"})).Children), "[]")
+}
+
+// installRule stores a rule that refuses every write of one kind below the root.
+func installRule(t *testing.T, node *core.Node, kind string) {
+	super := openSession(t, node, sdk.Super)
+	for _, path := range []string{sdk.GroveRoot, sdk.GroveRoot + "/validators"} {
+		_, _ = super.Do(t.Context(), sdk.Op{Kind: sdk.OpCreate, Path: path, ACL: sdk.OpenACL()}) // it may exist
+	}
+	rule := `{"paths":["/etcd/*/**"],"kinds":["` + kind + `"],"cel":"false","message":"no ` + kind + `"}`
+	must(super.Do(t.Context(), sdk.Op{Kind: sdk.OpCreate, Path: sdk.GroveRoot + "/validators/r", Data: []byte(rule), ACL: sdk.OpenACL()}))
+}
+
+func TestTheLoserOfARaceIsNotJudgedForItsWrite(t *testing.T) {
+	t.Parallel()
+	node := openNode(t)
+	f := serve(t, node, nil)
+	installRule(t, node, "set")
+	for round := range 10 {
+		var clients sync.WaitGroup
+		for key := range slices.Values(slices.Repeat([]string{fmt.Sprint("/", round)}, 4)) {
+			clients.Go(func() {
+				absent := &pb.Compare{Key: []byte(key), Target: pb.Compare_CREATE}
+				_, err := f.Txn(t.Context(), &pb.TxnRequest{Compare: []*pb.Compare{absent}, Success: []*pb.RequestOp{putOp(key, "")}})
+				expect(t, "the error of a create", err, nil)
+			})
+		}
+		clients.Wait()
+	}
+	_, err := f.Put(t.Context(), &pb.PutRequest{Key: []byte("/0"), IgnoreLease: true})
+	expect(t, "the error of a set", status.Convert(err).Message(), "refused by r: /etcd/0: no set")
+}
+
+func TestRulesSeeTheDeleteOfAKeyWithChildrenAsADelete(t *testing.T) {
+	t.Parallel()
+	for kind, want := range map[string]string{"set": "", "delete": "refused by r: /etcd/a: no delete"} {
+		node := openNode(t)
+		f := serve(t, node, nil)
+		f.put("/a", "", 0)
+		installRule(t, node, kind)
+		remove := &pb.RequestOp{Request: &pb.RequestOp_RequestDeleteRange{RequestDeleteRange: &pb.DeleteRangeRequest{Key: []byte("/a")}}}
+		_, err := f.Txn(t.Context(), &pb.TxnRequest{Success: []*pb.RequestOp{remove, putOp("/a/b", "")}})
+		expect(t, "the error with a rule for "+kind, status.Convert(err).Message(), want)
+	}
+}
+
 func TestLimitsGiveEtcdsErrors(t *testing.T) {
 	t.Parallel()
 	f, ctx := serve(t, openNode(t), nil), t.Context()
@@ -115,6 +172,7 @@ func TestLimitsGiveEtcdsErrors(t *testing.T) {
 		rpctypes.ErrGRPCLeaseExist:       errorOf(f.LeaseGrant(ctx, &pb.LeaseGrantRequest{ID: f.grant()})),
 		rpctypes.ErrGRPCLeaseNotFound:    errorOf(f.Put(ctx, &pb.PutRequest{Key: []byte("a"), Lease: 7})),
 		rpctypes.ErrGRPCKeyNotFound:      errorOf(f.Put(ctx, &pb.PutRequest{Key: []byte("a"), IgnoreValue: true})),
+		rpctypes.ErrGRPCAuthNotEnabled:   errorOf(pb.NewAuthClient(f.conn).Authenticate(ctx, new(pb.AuthenticateRequest))),
 		rpctypes.ErrGRPCFutureRev:        errorOf(f.Range(ctx, &pb.RangeRequest{Key: []byte("a"), Revision: 2})),
 	} {
 		expect(t, "the error", fmt.Sprint(err), want.Error())

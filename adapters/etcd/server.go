@@ -118,7 +118,7 @@ func (s *server) register(servers ...grpc.ServiceRegistrar) {
 		pb.RegisterLeaseServer(to, leases)
 		pb.RegisterClusterServer(to, s.members)
 		pb.RegisterMaintenanceServer(to, s.members)
-		pb.RegisterAuthServer(to, pb.UnimplementedAuthServer{})
+		pb.RegisterAuthServer(to, withoutUsers{})
 		v3lockpb.RegisterLockServer(to, contest.Locks{Queue: queue})
 		v3electionpb.RegisterElectionServer(to, contest.Elections{Queue: queue})
 	}

@@ -65,6 +65,12 @@ func (v *view) counted() *sdk.Counted {
 	return nil
 }
 
+// IsCounted reports whether a path lies below the root of a counted subtree.
+func IsCounted(t *Tree, path string) bool {
+	parent, _ := sdk.SplitPath(path)
+	return t.counters.rootOf(parent) != 0
+}
+
 // SkipRevisions raises the counter of every counted subtree by a step. A cluster that goes back to earlier data calls it, so
 // that it does not use a revision twice.
 func SkipRevisions(t *Tree, step int64) {
@@ -118,6 +124,9 @@ func (w *write) checkRevision(op *sdk.Op) sdk.Code {
 		return sdk.CodeNoNode
 	}
 	has, wants := w.tree.counters.of(at).Modified, op.Revisions.Modified
+	if op.Revisions.Created != 0 {
+		has, wants = w.tree.counters.of(at).Created, op.Revisions.Created
+	}
 	if has != wants && (wants != sdk.AnyRevision || has == 0) {
 		return sdk.CodeBadVersion
 	}

@@ -138,6 +138,18 @@ func TestAContainerWithAValueStays(t *testing.T) {
 	}
 }
 
+func TestAParentWithoutItsValueGoesWithItsLastChild(t *testing.T) {
+	g := newCounted(t)
+	lease := g.grant()
+	g.write(sdk.OK, allOf(putOp("/c/kept/a", 0), putOp("/c/kept/a/b", lease), putOp("/c/kept/a/b/c", 0)))
+	g.write(sdk.OK, sdk.Op{Kind: sdk.OpPut, Path: "/c/kept/a"})
+	g.write(sdk.OK, sdk.Op{Kind: sdk.OpRevokeLease, Lease: lease})
+	g.expect("changed /c/kept/a/b")
+	g.write(sdk.OK, sdk.Op{Kind: sdk.OpDeleteTree, Path: "/c/kept/a/b/c"})
+	g.expect("deleted /c/kept/a/b/c, deleted /c/kept/a/b, deleted /c/kept/a")
+	g.expectCounted("/c/kept/a/b/c@5 {2 2 1} {0 0 0}")
+}
+
 func TestAnImageKeepsItsRevisions(t *testing.T) {
 	g := newCounted(t)
 	g.write(sdk.OK, allOf(putOp("/c/leased", g.grant()), putOp("/c/gone", 0)))

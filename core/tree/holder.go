@@ -169,6 +169,7 @@ func (w *write) endLease(id int64, at number) {
 			w.remove(path, node)
 		}
 	}
+	w.prune() // the effects on the nodes of leases come last
 	root := t.nodes.at(at).parent
 	if w.remove(leasePath(id), at); t.children(t.nodes.at(root)) == 0 {
 		w.remove(sdk.LeasesRoot, root)

@@ -156,6 +156,7 @@ func quotaNode(path string) (governed string, ok bool) {
 // settle updates the revisions, the limits, their setting and the stats after a transaction has done all it does. So a
 // transaction that fails leaves no trace in them, and limits hold from the next one on.
 func (w *write) settle() {
+	w.prune()
 	t, done := w.tree, w.effects[w.told:]
 	w.tally.settle(t, w.effects)
 	t.bury(buryAtOnce + 2*len(done))

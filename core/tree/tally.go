@@ -10,6 +10,7 @@ import (
 // succeeded, so a rollback just drops it.
 type tally struct {
 	changes []tallied
+	pruned  int      // how many of the changes prune has looked at
 	ended   int64    // the lease that the transaction ends, or 0
 	raised  []number // the roots whose counters the transaction has raised
 
@@ -57,6 +58,28 @@ func (w *write) setRevision(op *sdk.Op) sdk.Code {
 		y.values[op.Path] = wants
 	}
 	return sdk.OK
+}
+
+// prune deletes the nodes that have lost their values and were kept only as parents, if the transaction has left them without
+// children. The transaction has succeeded.
+func (w *write) prune() {
+	t, y := w.tree, &w.tally
+	for w.keep = false; y.pruned < len(y.changes); y.pruned++ {
+		e := &w.effects[y.changes[y.pruned].effect]
+		path := e.Path
+		if e.Kind == sdk.Deleted {
+			path, _ = sdk.SplitPath(path)
+		} else if e.Kind == sdk.Created || e.Data != nil {
+			continue
+		}
+		at := t.find(path)
+		if at == 0 || !IsCounted(t, path) {
+			continue
+		}
+		if v := t.view(at); v.data == nil && v.version != 0 && v.creations > 0 && v.children == 0 && v.holder == 0 {
+			w.remove(path, at)
+		}
+	}
 }
 
 // settle gives revisions to the values that the transaction has written, and adds them to its effects. The deleted nodes must

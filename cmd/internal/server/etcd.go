@@ -29,6 +29,6 @@ func etcdSpec(cfg *config.Config) (plugins.Spec, error) {
 	spec, err := pluginSpec(config.Frontend{
 		Name: config.EtcdName, Command: self, Args: []string{"frontend", "etcd"}, Grant: etcd.Grant(c.Root), Config: settings,
 	})
-	spec.Folder = cfg.DataDir
+	spec.Folder, spec.Backpressure = cfg.DataDir, true
 	return spec, err
 }

@@ -37,7 +37,7 @@ type node struct {
 	lease  int64
 }
 
-// attachment is an existing node that a put attaches to a lease.
+// attachment is an existing node that the server may delete later because of a put, as when that attaches it to a lease.
 type attachment struct {
 	path   string
 	origin int
@@ -149,6 +149,10 @@ func mayName(prefix, path string) bool {
 }
 
 func (e *expansion) set(op *sdk.Op) {
+	if op.Data == nil && tree.IsCounted(e.state.Tree, op.Path) { // it deletes the value, and the node stays only as a parent
+		e.expires = append(e.expires, attachment{op.Path, e.origin})
+		return
+	}
 	e.add(sdk.Op{Kind: sdk.OpSetData, Path: op.Path, Data: op.Data, Version: sdk.AnyVersion})
 	if op.Lease <= 0 {
 		return

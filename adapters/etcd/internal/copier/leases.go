@@ -27,7 +27,9 @@ type leases struct {
 	from, to side
 	applied  atomic.Int64 // the revision of Grove
 
-	mu    sync.Mutex // guards known, and its values
+	changing sync.Mutex // is held while need or drop talks to the stores, and guards lease.ended; taken before mu
+
+	mu    sync.Mutex // guards known, and lease.renewed
 	known map[int64]*lease
 }
 
@@ -43,9 +45,12 @@ func (l *leases) reached(revision int64) { l.applied.Store(revision) }
 
 // need grants a lease in Grove, unless id is 0 or the copy has granted it.
 func (l *leases) need(ctx context.Context, id int64) error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if id == 0 || l.known[id] != nil {
+	if id == 0 {
+		return nil
+	}
+	l.changing.Lock()
+	defer l.changing.Unlock()
+	if l.has(id) {
 		return nil
 	}
 	theirs := new(pb.LeaseTimeToLiveResponse)
@@ -60,6 +65,8 @@ func (l *leases) need(ctx context.Context, id int64) error {
 	if err != nil && codeOf(err) != codes.FailedPrecondition { // which says that an earlier run has granted it
 		return fmt.Errorf("lease %x: %w", id, err)
 	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	l.known[id] = &lease{ttl: time.Duration(request.TTL) * time.Second}
 	return nil
 }
@@ -113,8 +120,8 @@ func (l *leases) list(ctx context.Context) error {
 
 // drop revokes a lease that etcd has not listed, if etcd confirms its end and the copy has reached that.
 func (l *leases) drop(ctx context.Context, id int64, known *lease) error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+	l.changing.Lock()
+	defer l.changing.Unlock()
 	if known.ended == 0 { // the list may come from a member that is behind
 		theirs := new(pb.LeaseTimeToLiveResponse)
 		err := l.from.ask(ctx, pb.Lease_LeaseTimeToLive_FullMethodName, &pb.LeaseTimeToLiveRequest{ID: id}, theirs)
@@ -128,7 +135,9 @@ func (l *leases) drop(ctx context.Context, id int64, known *lease) error {
 	if l.applied.Load() < known.ended {
 		return nil
 	}
+	l.mu.Lock()
 	delete(l.known, id)
+	l.mu.Unlock()
 	err := l.to.ask(ctx, pb.Lease_LeaseRevoke_FullMethodName, &pb.LeaseRevokeRequest{ID: id}, new(pb.LeaseRevokeResponse))
 	if codeOf(err) == codes.NotFound {
 		return nil

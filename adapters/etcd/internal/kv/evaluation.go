@@ -23,6 +23,7 @@ type evaluation struct {
 	written map[string]*mirror.Value // nil for a key that it deletes
 	order   []string                 // the keys of written, as it writes them
 	deletes int
+	bytes   int64 // of the values that it writes, replaces and deletes
 	depends []dependency
 	oldest  int64 // the first of the earlier revisions that it reads, which another member may have compacted; 0 for none
 	err     error
@@ -39,8 +40,8 @@ const (
 
 // dependency is a part of the keys that must be unchanged when the writes are applied.
 type dependency struct {
-	span     mirror.Span
-	revision int64 // of a single key: as for sdk.OpCheckRevision
+	span  mirror.Span
+	wants sdk.Revisions // of a single key, as for sdk.OpCheckRevision; of a range, not zero if it has a key
 }
 
 func (e *evaluation) writes() bool { return len(e.written) > 0 }
@@ -82,7 +83,10 @@ func (e *evaluation) txn(r *pb.TxnRequest) *pb.TxnResponse {
 func (e *evaluation) holds(c *pb.Compare) bool {
 	depends, found, holds := dependency{span: mirror.NewSpan(c.GetKey(), c.GetRangeEnd())}, false, true
 	for v := range e.view.Values(depends.span, e.base) {
-		if found, depends.revision, holds = true, v.Modified, compare(c, v); !holds {
+		if depends.wants = (sdk.Revisions{Modified: v.Modified}); c.GetTarget() == pb.Compare_CREATE {
+			depends.wants = sdk.Revisions{Created: v.Created} // other writes to the key do not matter
+		}
+		if found, holds = true, compare(c, v); !holds {
 			break
 		}
 	}
@@ -173,6 +177,7 @@ func (e *evaluation) put(r *pb.PutRequest) *pb.PutResponse {
 	v := &mirror.Value{Key: key, Data: r.GetValue(), Value: sdk.Value{Lease: r.GetLease()}}
 	if v.Revisions = (sdk.Revisions{Created: e.base + 1, Modified: e.base + 1, Writes: 1}); old != nil {
 		v.Created, v.Writes = old.Created, old.Writes+1
+		e.bytes += int64(len(old.Data))
 	}
 	switch keeps := r.GetIgnoreValue() || r.GetIgnoreLease(); {
 	case r.GetLease() < 0:
@@ -180,7 +185,7 @@ func (e *evaluation) put(r *pb.PutRequest) *pb.PutResponse {
 	case keeps && old == nil:
 		e.err = cmp.Or(e.err, rpctypes.ErrGRPCKeyNotFound)
 	case keeps:
-		e.depends = append(e.depends, dependency{mirror.Span{Start: key}, old.Modified})
+		e.depends = append(e.depends, dependency{mirror.Span{Start: key}, sdk.Revisions{Modified: old.Modified}})
 		if r.GetIgnoreValue() {
 			v.Data = old.Data
 		}
@@ -189,6 +194,7 @@ func (e *evaluation) put(r *pb.PutRequest) *pb.PutResponse {
 		}
 	}
 	e.write(key, v)
+	e.bytes += int64(len(key) + len(v.Data))
 	response := &pb.PutResponse{Header: e.header()}
 	if r.GetPrevKv() {
 		response.PrevKv = old.Message()
@@ -199,7 +205,7 @@ func (e *evaluation) put(r *pb.PutRequest) *pb.PutResponse {
 func (e *evaluation) delete(r *pb.DeleteRangeRequest) *pb.DeleteRangeResponse {
 	depends, response := dependency{span: mirror.NewSpan(r.GetKey(), r.GetRangeEnd())}, new(pb.DeleteRangeResponse)
 	for v := range e.view.Values(depends.span, e.base) {
-		depends.revision = sdk.AnyRevision
+		depends.wants.Modified = sdk.AnyRevision
 		if _, gone := e.written[v.Key]; gone {
 			continue
 		}
@@ -208,6 +214,7 @@ func (e *evaluation) delete(r *pb.DeleteRangeRequest) *pb.DeleteRangeResponse {
 			break
 		}
 		e.write(v.Key, nil)
+		e.bytes += int64(len(v.Key) + len(v.Data))
 		if response.Deleted++; r.GetPrevKv() && e.mode != planning {
 			response.PrevKvs = append(response.PrevKvs, v.Message())
 		}

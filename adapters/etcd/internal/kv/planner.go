@@ -2,7 +2,6 @@ package kv
 
 import (
 	"context"
-	"slices"
 
 	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
 	"github.com/grove-coordination/grove/sdk"
@@ -13,9 +12,9 @@ import (
 type planner struct {
 	store *store.Store
 
-	missing  map[string]bool  // parents of ranges that do not exist
-	children map[string]int32 // of the nodes to delete, once one of them was not empty
-	whole    bool             // a range lies below more nodes than a check covers, so no key at all may change
+	missing map[string]bool // parents of ranges that do not exist
+	parents map[string]bool // nodes to delete that have children
+	whole   bool            // a range lies below more nodes than a check covers, so no key at all may change
 }
 
 // multi returns the checks and the writes of an evaluation, which has seen the mirror at a zxid.
@@ -26,13 +25,13 @@ func (p *planner) multi(e *evaluation, zxid int64) sdk.Op {
 	for _, d := range e.depends {
 		switch {
 		case d.span.Single():
-			ops = append(ops, checkRevisionOp(root.Path(d.span.Start), d.revision))
+			ops = append(ops, sdk.Op{Kind: sdk.OpCheckRevision, Path: root.Path(d.span.Start), Revisions: d.wants})
 		case d.span.Empty():
 		case p.whole:
 			ops[0].Revisions.Modified = e.base
 		default:
 			check := sdk.Op{Kind: sdk.OpCheckBelow, Path: root.Parent(d.span.Prefix()), Zxid: zxid}
-			if p.missing[check.Path] && !hasKey(d) {
+			if p.missing[check.Path] && d.wants == (sdk.Revisions{}) {
 				check = sdk.Op{Kind: sdk.OpCheckAbsent, Path: check.Path}
 			}
 			ops = append(ops, check)
@@ -45,61 +44,38 @@ func checkRevisionOp(path string, revision int64) sdk.Op {
 	return sdk.Op{Kind: sdk.OpCheckRevision, Path: path, Revisions: sdk.Revisions{Modified: revision}}
 }
 
-// hasKey reports whether the evaluation has seen a key in the span of a dependency.
-func hasKey(d dependency) bool { return d.revision != 0 }
-
 // appendWrites appends the writes in the order of the transaction, which is that of its events. The node of a deleted key that
-// may have children first loses its data. It is deleted at the end if no child is left.
+// may have children only loses its data; the cluster deletes it with its last child.
 func (p *planner) appendWrites(ops []sdk.Op, e *evaluation) []sdk.Op {
 	paths := make([]string, len(e.order))
 	for i, key := range e.order {
 		paths[i] = p.store.Root.Path(key)
 	}
-	var parents []string
-	above, deleted := ancestors(e, paths), map[string]int32{} // the second counts children by their parent
-	remove := func(path string) {
-		ops = append(ops, sdk.Op{Kind: sdk.OpDelete, Path: path, Version: sdk.AnyVersion})
-		if parent, _ := sdk.SplitPath(path); p.children[parent] > 0 {
-			deleted[parent]++
-		}
+	var above map[string]bool
+	if e.deletes > 0 && len(paths) > 1 {
+		above = ancestors(paths)
 	}
 	for i, path := range paths {
-		_, isParent := above[path]
+		op := sdk.Op{Kind: sdk.OpPut, Path: path}
 		switch v := e.written[e.order[i]]; {
 		case v != nil:
-			put := sdk.Op{Kind: sdk.OpPut, Path: path, Data: v.Data, Lease: v.Lease, Parents: sdk.ModeContainer}
-			if put.Data == nil { // null data is no value
-				put.Data = []byte{}
+			if op.Data, op.Lease, op.Parents = v.Data, v.Lease, sdk.ModeContainer; op.Data == nil { // null data is no value
+				op.Data = []byte{}
 			}
-			ops = append(ops, put)
-		case isParent || p.children[path] > 0:
-			ops, parents = append(ops, sdk.Op{Kind: sdk.OpPut, Path: path}), append(parents, path)
-		default:
-			remove(path)
+		case !above[path] && !p.parents[path]:
+			op.Kind, op.Version = sdk.OpDelete, sdk.AnyVersion
 		}
-	}
-	slices.Sort(parents)
-	for _, path := range slices.Backward(parents) {
-		if !above[path] && p.children[path] <= deleted[path] {
-			remove(path)
-		}
+		ops = append(ops, op)
 	}
 	return ops
 }
 
-// ancestors returns the nodes above the paths that a transaction with a delete writes. Those above a put have true.
-func ancestors(e *evaluation, paths []string) map[string]bool {
-	if e.deletes == 0 || len(paths) == 1 {
-		return nil
-	}
+// ancestors returns the nodes above some paths.
+func ancestors(paths []string) map[string]bool {
 	above := map[string]bool{}
-	for i, path := range paths {
-		isPut := e.written[e.order[i]] != nil
-		for path, _ = sdk.SplitPath(path); path != ""; path, _ = sdk.SplitPath(path) {
-			if put, known := above[path]; known && (put || !isPut) {
-				break
-			}
-			above[path] = isPut
+	for _, path := range paths {
+		for path, _ = sdk.SplitPath(path); path != "" && !above[path]; path, _ = sdk.SplitPath(path) {
+			above[path] = true
 		}
 	}
 	return above
@@ -123,15 +99,15 @@ func (p *planner) learn(ctx context.Context, multi *sdk.Op, reply *sdk.Message) 
 		}
 		p.missing[op.Path] = code == sdk.CodeNoNode
 	case op.Kind == sdk.OpDelete && code == sdk.CodeNotEmpty:
-		return p.countChildren(ctx, multi.Ops)
+		return p.findParents(ctx, multi.Ops)
 	default:
 		return store.Refusal(reply)
 	}
 	return nil
 }
 
-// countChildren asks for the number of children of each node that a multi deletes.
-func (p *planner) countChildren(ctx context.Context, ops []sdk.Op) error {
+// findParents asks which of the nodes that a multi deletes have children.
+func (p *planner) findParents(ctx context.Context, ops []sdk.Op) error {
 	var reads []sdk.Op
 	for i := range ops {
 		if ops[i].Kind == sdk.OpDelete {
@@ -139,11 +115,11 @@ func (p *planner) countChildren(ctx context.Context, ops []sdk.Op) error {
 		}
 	}
 	replies, err := p.store.Read(ctx, reads...)
-	if p.children == nil {
-		p.children = map[string]int32{}
+	if p.parents == nil {
+		p.parents = map[string]bool{}
 	}
 	for i := range replies {
-		p.children[reads[i].Path] = replies[i].Result.Stat.NumChildren
+		p.parents[reads[i].Path] = replies[i].Result.Stat.NumChildren > 0
 	}
 	return err
 }

@@ -52,7 +52,7 @@ func (r *receiver) receive(ctx context.Context, revision int64, events []*mvccpb
 		multis := make([]sdk.Op, len(groups))
 		for i, before := 0, revision; i < len(groups); i++ {
 			multis[i], before = r.multiOf(before, groups[i]), groups[i][0].GetKv().GetModRevision()
-			if r.children != nil { // what the planner has learnt holds only for the first
+			if r.parents != nil { // what the planner has learnt holds only for the first
 				multis = multis[:1]
 				break
 			}
@@ -65,7 +65,7 @@ func (r *receiver) receive(ctx context.Context, revision int64, events []*mvccpb
 			code, _ := store.Outcome(&replies[i])
 			if code == sdk.OK {
 				revision, events, failures = groups[i][0].GetKv().GetModRevision(), events[len(groups[i]):], 0
-				r.children = nil // it is out of date
+				r.parents = nil // it is out of date
 				continue
 			}
 			if failures++; code == sdk.CodeBadVersion || failures > maxAttempts {

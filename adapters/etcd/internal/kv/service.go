@@ -11,6 +11,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"golang.org/x/sync/semaphore"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -22,10 +23,13 @@ import (
 
 const (
 	maxAttempts = 100 // of one write
-	// sharedAttempts is the number of attempts after which a write holds back the others of this member, so that it cannot
-	// starve behind them.
-	sharedAttempts = 3
-	chunkBytes     = 1 << 20 // of the values in one message of RangeStream
+	// Every exclusiveEvery conflicts, a write holds back the others of this member for one attempt. So it cannot starve behind
+	// them, and they lose little if the conflicts come from another member.
+	exclusiveEvery = 4
+	// maxInFlight limits the bytes of the new and the previous values in the writes that the mirror does not have yet. Without it,
+	// a burst of large values would push changes out of the feed before the mirrors have read them.
+	maxInFlight = 8 << 20
+	chunkBytes  = 1 << 20 // of the values in one message of RangeStream
 )
 
 var errConflict = status.Error(codes.Aborted, "etcdserver: other clients keep changing the keys that the request depends on")
@@ -35,12 +39,13 @@ type Service struct {
 	pb.UnimplementedKVServer
 	store   *store.Store
 	cluster *cluster.Monitor
-	writing sync.RWMutex // guards no data; see sharedAttempts
+	writing sync.RWMutex        // guards no data; see exclusiveEvery
+	room    *semaphore.Weighted // see maxInFlight
 }
 
 // New returns the service for a store.
 func New(s *store.Store, monitor *cluster.Monitor) *Service {
-	return &Service{store: s, cluster: monitor}
+	return &Service{store: s, cluster: monitor, room: semaphore.NewWeighted(maxInFlight)}
 }
 
 // Range implements pb.KVServer.
@@ -126,10 +131,10 @@ func (s *Service) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, e
 	}
 	ctx, cancel := context.WithTimeout(ctx, store.Timeout)
 	defer cancel()
-	t := transaction{request: r, planner: planner{store: s.store}, current: isSerializable(r)}
+	t := transaction{request: r, room: s.room, planner: planner{store: s.store}, current: isSerializable(r)}
 	for attempt := range maxAttempts {
 		lock := s.writing.RLocker()
-		if t.conflicts >= sharedAttempts {
+		if t.conflicts%exclusiveEvery == exclusiveEvery-1 {
 			lock = &s.writing
 		}
 		response, err := t.attempt(ctx, lock, attempt > 0)

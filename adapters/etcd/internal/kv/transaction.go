@@ -2,9 +2,11 @@ package kv
 
 import (
 	"context"
+	"slices"
 	"sync"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/grove-coordination/grove/adapters/etcd/internal/mirror"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
@@ -15,8 +17,13 @@ import (
 type transaction struct {
 	planner
 	request   *pb.TxnRequest
-	current   bool // the mirror is new enough to answer without a write
-	conflicts int  // multis that have failed
+	current   bool                // the mirror is new enough to answer without a write
+	conflicts int                 // multis that have failed
+	room      *semaphore.Weighted // see maxInFlight
+
+	// Validators judge a multi before its checks run. So their refusal counts only if what it rested on was up to date.
+	refusal error
+	depends []dependency // of the last multi
 }
 
 // attempt tries the request once, and holds the lock while it does. With refresh it brings the mirror up to date first. It
@@ -46,7 +53,15 @@ func (t *transaction) attempt(ctx context.Context, lock sync.Locker, refresh boo
 		return nil, nil
 	case plan.err != nil || response != nil:
 		return response, plan.err
+	case t.refusal != nil && slices.Equal(t.depends, plan.depends):
+		return nil, t.refusal
 	}
+	weight := min(plan.bytes, maxInFlight)
+	if err := t.room.Acquire(ctx, weight); err != nil {
+		return nil, store.Failure(err)
+	}
+	defer t.room.Release(weight)
+	t.refusal, t.depends = nil, plan.depends
 	return t.commit(ctx, t.multi(&plan, zxid), pin)
 }
 
@@ -57,6 +72,10 @@ func (t *transaction) commit(ctx context.Context, multi sdk.Op, pin mirror.Pin) 
 		return nil, err
 	}
 	reply := &replies[0]
+	if reply.Result.Refusal != nil && len(t.depends) > 0 {
+		t.refusal = store.Refusal(reply)
+		return nil, nil
+	}
 	if code, _ := store.Outcome(reply); code != sdk.OK {
 		t.conflicts++
 		return nil, t.learn(ctx, &multi, reply)

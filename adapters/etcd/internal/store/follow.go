@@ -29,7 +29,7 @@ func load(ctx context.Context, host sdk.Host, config Config) (*mirror.Mirror, sd
 	if err != nil {
 		return nil, nil, err
 	}
-	feed, err := host.Follow(ctx, sdk.Following{From: s.zxid, Paths: pattern(config.Root)})
+	feed, err := host.Follow(ctx, sdk.Following{From: s.zxid, Paths: pattern(config.Root), Backpressure: true})
 	if err != nil {
 		return nil, nil, err
 	}

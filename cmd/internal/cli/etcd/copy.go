@@ -54,6 +54,9 @@ func run(ctx context.Context, out *cli.Output, cmd *cobra.Command, from, to endp
 		return err
 	}
 	defer target.Close()
+	if from.login != "" {
+		cmd.PrintErrln("warning: etcd's users and roles are not copied; 'grove manual etcd' says how to protect the keys")
+	}
 	if stop != nil { // Ctrl-C only begins the end
 		ctx = context.WithoutCancel(ctx)
 	}
