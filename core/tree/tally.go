@@ -59,8 +59,8 @@ func (w *write) setRevision(op *sdk.Op) sdk.Code {
 	return sdk.OK
 }
 
-// settle gives revisions to the values that the transaction has written, and adds them to its effects. The deleted nodes must
-// still have their numbers.
+// settle gives revisions to the values that the transaction has written, and adds them to its effects. The deleted nodes
+// must still have their numbers.
 func (y *tally) settle(t *Tree, effects []Effect) {
 	c := &t.counters
 	for _, change := range y.changes {

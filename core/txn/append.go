@@ -36,7 +36,7 @@ func Append(dst []byte, t *Txn) []byte {
 		return appendString(appendGuards(dst, t.Guards), t.Op.Path)
 	case Raise:
 		return binary.AppendUvarint(dst, t.Level)
-	case Compare:
+	case Compare, Restore:
 		return dst
 	case Digest:
 		return binary.BigEndian.AppendUint64(binary.AppendUvarint(dst, t.Index), t.Sum)

@@ -77,7 +77,7 @@ func (t *Txn) read(r *reader) {
 		t.Op.Path = r.string()
 	case Raise:
 		t.Level = r.uvarint()
-	case Compare:
+	case Compare, Restore:
 	case Digest:
 		t.Index, t.Sum = r.uvarint(), r.uint64()
 	case Renew:

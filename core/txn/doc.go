@@ -9,7 +9,7 @@
 // # Format
 //
 // The kinds from Raise on belong to feature level 2: they are in the log only after a Raise. Release 0.1.0, which has level
-// 1, cannot read them.
+// 1, cannot read them. Restore belongs to level 3.
 //
 // A record has exactly one encoding, so equal records have equal bytes. Old logs must stay readable: version 1 never
 // changes, another layout gets another first byte, and the numbers below are only appended to.
@@ -35,6 +35,7 @@
 //	Renew     session, epoch, password
 //	Invite    members, as a reconfig has them
 //	Hold      timeout
+//	Restore   nothing
 //
 //	string, bytes       length as uvarint, then the bytes
 //	data                0 for nil, else length + 1 as uvarint, then the bytes
@@ -55,11 +56,13 @@
 //	  multi               count, then the ops, of the kinds that sdk.OpKind.InMulti allows
 //	  raiseSequence       path, sequence; this kind and those below belong to feature level 3
 //	  put                 path, data, acl, mode, lease, mode of the parents
-//	  deleteTree          path; checkAbsent too
+//	  deleteTree          path; checkAbsent and countRevisions too
 //	  checkZxid           path, zxid; checkBelow too
 //	  grantLease          acl, ttl, lease
 //	  renewLease          lease; revokeLease too
+//	  checkRevision       path, revisions; setRevision too
 //	sequence, zxid, lease  varint of 64 bits
+//	revisions           created, modified and writes, as varints of 64 bits
 //	acl                 count, then of each: perms as varint, scheme and id as strings
 //	sessions            count, then of each: session, timeout
 //	nodes               count, then of each: path, data, acl; czxid, mzxid, pzxid, ctime, mtime, ttl, version, cversion,

@@ -25,6 +25,7 @@ const (
 	Invite                   // observers of whom a reconfiguration makes voters get their votes when they have the log
 	Hold                     // a reconfiguration begins or ends: /zookeeper/config is written once for all its steps
 	Clock                    // the steady time of the leader when it proposed the entry; the last record of the entry
+	Restore                  // the cluster has gone back to a backup, and counted subtrees skip revisions; of level 3
 )
 
 // String is the kind in one word, for logs.
@@ -66,6 +67,8 @@ func (k Kind) String() string {
 		return "invite"
 	case Hold:
 		return "hold"
+	case Restore:
+		return "restore"
 	}
 	return "unknown"
 }

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/disk"
 )
@@ -49,7 +50,10 @@ func (s Source) restore(dir, node string, members []cluster.Member, end *Reached
 	if state != nil {
 		backup.Snapshot = state
 	}
-	if err := Create(dir, node, members, backup); err != nil {
+	if backup, err = core.MarkRestored(backup); err == nil {
+		err = Create(dir, node, members, backup)
+	}
+	if err != nil {
 		return fmt.Errorf("restore %s: %w", s.Name, err)
 	}
 	return nil

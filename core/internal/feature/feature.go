@@ -41,6 +41,7 @@ const (
 	RuleKinds   Feature = 3 // a rule can be a schema, an expression or a built-in validator, and can keep the rule before it
 	RuleAuthors Feature = 3 // the tree records who wrote each rule
 	Extensions  Feature = 3 // the writes and checks that only Grove has, such as put, and leases
+	Restores    Feature = 3 // the log of a restored cluster says where the backup has ended
 )
 
 // Has reports whether a cluster at this level uses a feature.

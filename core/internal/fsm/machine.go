@@ -74,6 +74,9 @@ func (m *Machine) Apply(entry *batch.Entry, records []txn.Txn) error {
 	return nil
 }
 
+// restoreRevisions is the number of revisions that counted subtrees skip after a restore. It is part of the log's format.
+const restoreRevisions = 1_000_000_000
+
 // applyRecord applies one record of the entry with the given index.
 func (m *Machine) applyRecord(index uint64, t *txn.Txn) error {
 	if m.Migration.Follows() && m.dropWhileFollowing(t) {
@@ -104,6 +107,8 @@ func (m *Machine) applyRecord(index uint64, t *txn.Txn) error {
 		if t.Above > m.Zxid {
 			m.beginEpoch(t.Above)
 		}
+	case txn.Restore:
+		tree.SkipRevisions(m.Tree, restoreRevisions)
 	case txn.Migrate, txn.Import, txn.Follow:
 		m.applyMigration(t)
 	case txn.Compare:

@@ -1,0 +1,61 @@
+package core
+
+import (
+	"bytes"
+	"io"
+
+	"github.com/grove-coordination/grove/core/internal/feature"
+	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/replica/batch"
+	"github.com/grove-coordination/grove/core/replica/disk"
+	"github.com/grove-coordination/grove/core/txn"
+)
+
+// restoreTerms is the number of terms that a restored cluster skips. Patroni distrusts a server with a lower term than it
+// has seen.
+const restoreTerms = 1_000_000
+
+// MarkRestored returns a backup whose log ends with entries that make the new cluster skip revisions and terms, which
+// clients may know from the time after the backup. The entries depend only on the backup, so all members get the same. A
+// backup below feature level 3 gets none: it has no revisions, and earlier releases must be able to read its folder.
+func MarkRestored(backup disk.Backup) (disk.Backup, error) {
+	level, marked := feature.Level(feature.First), backup
+	if backup.Snapshot != nil {
+		var read bytes.Buffer
+		head, err := fsm.ReadHead(io.TeeReader(backup.Snapshot, &read))
+		if err != nil {
+			return backup, err
+		}
+		level, marked.Snapshot = head.Level, io.MultiReader(&read, backup.Snapshot)
+	}
+	marked.Entries = func(yield func(disk.Stored, error) bool) {
+		index, term := backup.Index, backup.Term
+		for s, err := range backup.Entries {
+			if !yield(s, err) || err != nil {
+				return
+			}
+			if index, term = s.Index, s.Term; !level.Has(feature.Restores) {
+				level = max(level, raisedLevel(s))
+			}
+		}
+		if !level.Has(feature.Restores) {
+			return
+		}
+		data := batch.AppendRecord(batch.New(0, term), txn.Append(nil, &txn.Txn{Kind: txn.Restore}))
+		if yield(disk.Stored{Index: index + 1, Term: term, Kind: disk.KindRecords, Data: data}, nil) {
+			yield(disk.Stored{Index: index + 2, Term: term + restoreTerms, Kind: disk.KindNoop}, nil)
+		}
+	}
+	return marked, nil
+}
+
+// raisedLevel returns the highest feature level that an entry starts, or 0.
+func raisedLevel(s disk.Stored) (level feature.Level) {
+	entry, _ := s.Entry() // disk.Create reports a damaged one
+	for _, record := range entry.Records {
+		if t, err := txn.Decode(record); err == nil && t.Kind == txn.Raise {
+			level = max(level, feature.Level(t.Level))
+		}
+	}
+	return level
+}
