@@ -60,6 +60,9 @@ const (
 	OpKind_OP_RENEW_LEASE             OpKind = 1010 // lease -> attributes
 	OpKind_OP_REVOKE_LEASE            OpKind = 1011 // lease
 	OpKind_OP_GET_LEASE               OpKind = 1012 // lease -> attributes, stat, children
+	OpKind_OP_COUNT_REVISIONS         OpKind = 1013 // path; makes it the root of a counted subtree
+	OpKind_OP_CHECK_REVISION          OpKind = 1014 // path, revisions.modified; only in a multi, before its writes
+	OpKind_OP_SET_REVISION            OpKind = 1015 // path, revisions; only in a multi
 	OpKind_OP_CREATE                  OpKind = 1    // path, data, acl (not empty), mode -> path
 	OpKind_OP_DELETE                  OpKind = 2    // path, version
 	OpKind_OP_EXISTS                  OpKind = 3    // path, watch -> stat
@@ -108,6 +111,9 @@ var (
 		1010: "OP_RENEW_LEASE",
 		1011: "OP_REVOKE_LEASE",
 		1012: "OP_GET_LEASE",
+		1013: "OP_COUNT_REVISIONS",
+		1014: "OP_CHECK_REVISION",
+		1015: "OP_SET_REVISION",
 		1:    "OP_CREATE",
 		2:    "OP_DELETE",
 		3:    "OP_EXISTS",
@@ -153,6 +159,9 @@ var (
 		"OP_RENEW_LEASE":             1010,
 		"OP_REVOKE_LEASE":            1011,
 		"OP_GET_LEASE":               1012,
+		"OP_COUNT_REVISIONS":         1013,
+		"OP_CHECK_REVISION":          1014,
+		"OP_SET_REVISION":            1015,
 		"OP_CREATE":                  1,
 		"OP_DELETE":                  2,
 		"OP_EXISTS":                  3,
@@ -4417,7 +4426,7 @@ const file_frontend_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04addr\x18\x02 \x01(\tR\x04addr\x12\x18\n" +
 	"\aclients\x18\x03 \x01(\tR\aclients\x12\x1a\n" +
-	"\bobserver\x18\x04 \x01(\bR\bobserver*\xba\x06\n" +
+	"\bobserver\x18\x04 \x01(\bR\bobserver*\x81\a\n" +
 	"\x06OpKind\x12\v\n" +
 	"\aOP_NONE\x10\x00\x12\x10\n" +
 	"\vOP_GET_NODE\x10\xe9\a\x12\x16\n" +
@@ -4431,7 +4440,10 @@ const file_frontend_proto_rawDesc = "" +
 	"\x0eOP_GRANT_LEASE\x10\xf1\a\x12\x13\n" +
 	"\x0eOP_RENEW_LEASE\x10\xf2\a\x12\x14\n" +
 	"\x0fOP_REVOKE_LEASE\x10\xf3\a\x12\x11\n" +
-	"\fOP_GET_LEASE\x10\xf4\a\x12\r\n" +
+	"\fOP_GET_LEASE\x10\xf4\a\x12\x17\n" +
+	"\x12OP_COUNT_REVISIONS\x10\xf5\a\x12\x16\n" +
+	"\x11OP_CHECK_REVISION\x10\xf6\a\x12\x14\n" +
+	"\x0fOP_SET_REVISION\x10\xf7\a\x12\r\n" +
 	"\tOP_CREATE\x10\x01\x12\r\n" +
 	"\tOP_DELETE\x10\x02\x12\r\n" +
 	"\tOP_EXISTS\x10\x03\x12\x0f\n" +
