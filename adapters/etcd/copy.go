@@ -12,8 +12,8 @@ import (
 type Copied = copier.Result
 
 // Copy copies the keys and leases of a running etcd to this frontend, with their revisions. It follows etcd until stop is
-// closed; with a nil channel it ends when it has caught up. It tells report of each step. It succeeds only if both stores had
-// the same keys at the end.
+// closed; with a nil channel it ends when it has caught up. It tells report of each step. It succeeds only if both stores
+// had the same keys at the end.
 func Copy(ctx context.Context, from, to grpc.ClientConnInterface, stop <-chan struct{}, report func(string)) (Copied, error) {
 	return (&copier.Copy{From: from, To: to, Stop: stop, Report: report}).Run(ctx)
 }

@@ -15,8 +15,14 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// retryInterval is the time between two attempts to load the keys, or to announce the member.
-const retryInterval = 250 * time.Millisecond
+const (
+	// retryInterval is the time between two attempts to load the keys, or to announce the member.
+	retryInterval = 250 * time.Millisecond
+	// quickAttempts is the number of attempts to load the keys after which the frontend logs why they fail, and waits
+	// slowInterval between them: each one writes to the log of the cluster.
+	quickAttempts = 20
+	slowInterval  = time.Second
+)
 
 var errNotLoaded = errors.New("the keys are not loaded yet")
 
@@ -77,19 +83,38 @@ func (f *Frontend) Reconfigure(text []byte) error {
 func (f *Frontend) Serve(ctx context.Context, host sdk.Host) error {
 	config := store.Config{Root: keypath.Root(f.settings.Root), Private: f.settings.Private, MaxHistory: f.settings.MaxHistory}
 	for address := f.settings.Listen; ctx.Err() == nil; {
-		keys, err := store.Open(ctx, host, config)
-		if err != nil {
-			f.setState(nil, err)
-			pause(ctx)
-			continue
+		keys := f.open(ctx, host, config)
+		if keys == nil {
+			break
 		}
-		err = f.serve(ctx, host, keys, &address)
+		err := f.serve(ctx, host, keys, &address)
 		if keys.Close(); ctx.Err() == nil && !errors.Is(err, store.ErrStale) {
 			return err
 		}
 		if ctx.Err() == nil {
 			slog.Warn("etcd's clients are disconnected for a moment", "reason", err)
 		}
+	}
+	return nil
+}
+
+// open tries to load the keys until that succeeds. It returns nil if ctx ends before.
+func (f *Frontend) open(ctx context.Context, host sdk.Host, config store.Config) *store.Store {
+	for attempt, logged := 1, ""; ctx.Err() == nil; attempt++ {
+		keys, err := store.Open(ctx, host, config)
+		if err == nil {
+			return keys
+		}
+		f.setState(nil, err)
+		if attempt < quickAttempts || errors.Is(err, sdk.ErrNotServing) || ctx.Err() != nil { // the server logs the second
+			pause(ctx, retryInterval)
+			continue
+		}
+		if err.Error() != logged {
+			logged = err.Error()
+			slog.Warn("etcd's clients are not served", "error", err)
+		}
+		pause(ctx, slowInterval)
 	}
 	return nil
 }
@@ -111,9 +136,9 @@ func (f *Frontend) serve(ctx context.Context, host sdk.Host, keys *store.Store, 
 	return s.run(ctx)
 }
 
-func pause(ctx context.Context) {
+func pause(ctx context.Context, interval time.Duration) {
 	select {
-	case <-time.After(retryInterval):
+	case <-time.After(interval):
 	case <-ctx.Done():
 	}
 }

@@ -253,3 +253,14 @@ func TestTheGatewaySpeaksJSON(t *testing.T) {
 	f.put("a", "2", 0)
 	expect(t, "the event", strings.Contains(must(lines.ReadString('\n')), `"events":[{"kv":{"key":"YQ==",`), true)
 }
+
+func TestTheDataOfAnotherRootCompactsNothing(t *testing.T) {
+	t.Parallel()
+	node := openNode(t)
+	f := serve(t, node, nil)
+	f.put("/a", "1", 0)
+	f.put("/a", "2", 0)
+	imported := []byte(`{"czxid":1,"compacted":3}`)
+	must(openSession(t, node).Do(t.Context(), sdk.Op{Kind: sdk.OpSetData, Path: "/etcd", Data: imported, Version: sdk.AnyVersion}))
+	expect(t, "revision 2", f.all(2), "/a=1@2/2/1")
+}

@@ -156,7 +156,7 @@ func (s *server) lookAfterRoot(ctx context.Context) {
 	for ctx.Err() == nil {
 		root, err := s.members.Announce(ctx)
 		if status.Code(err) == codes.Unavailable { // the server reports that itself
-			pause(ctx)
+			pause(ctx, retryInterval)
 			continue
 		}
 		s.warning.Store(new(s.warningOf(root, err)))

@@ -11,7 +11,7 @@ import (
 	"github.com/grove-coordination/grove/sdk/pemfile"
 )
 
-// readTLS returns the configuration for handshakes, or nil without TLS. It reads the certificate again when its files change.
+// readTLS returns the configuration for handshakes, or nil without TLS. It reads a changed certificate again.
 func readTLS(s *Settings, log *slog.Logger) (*tls.Config, error) {
 	if s.TLSCert == "" {
 		return nil, nil

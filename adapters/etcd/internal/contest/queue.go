@@ -1,5 +1,5 @@
-// Package contest is etcd's Lock and Election services. They use the keys that etcd's Go client uses, so the two exclude each
-// other: a contender has the key NAME/LEASE, and the oldest key wins.
+// Package contest is etcd's Lock and Election services. They use the keys that etcd's Go client uses, so the two exclude
+// each other: a contender has the key NAME/LEASE, and the oldest key wins.
 package contest
 
 import (

@@ -48,8 +48,8 @@ func checkRevisionOp(path string, revision int64) sdk.Op {
 // hasKey reports whether the evaluation has seen a key in the span of a dependency.
 func hasKey(d dependency) bool { return d.revision != 0 }
 
-// appendWrites appends the writes in the order of the transaction, which is that of its events. The node of a deleted key that
-// may have children first loses its data. It is deleted at the end if no child is left.
+// appendWrites appends the writes in the order of the transaction, which is that of its events. The node of a deleted key
+// that may have children first loses its data. It is deleted at the end if no child is left.
 func (p *planner) appendWrites(ops []sdk.Op, e *evaluation) []sdk.Op {
 	paths := make([]string, len(e.order))
 	for i, key := range e.order {

@@ -78,7 +78,7 @@ type Mirror struct {
 	pins pins
 }
 
-// New returns a mirror that has the given values at a revision, and no history. It drops old history beyond maxHistory bytes.
+// New returns a mirror that has the given values at a revision, and no history. It keeps maxHistory bytes of history.
 func New(values func(yield func(*Value) bool), revision, maxHistory int64) *Mirror {
 	m := &Mirror{
 		maxHistory: maxHistory, revision: revision, moved: make(chan struct{}),

@@ -132,8 +132,8 @@ func readFeed(ctx context.Context, host sdk.Host, want sdk.Following, until int6
 	return past, nil
 }
 
-// rewind takes the snapshot back through the transactions before it, as long as they have consecutive revisions and all their
-// previous values. It returns the revisions that lead forward again.
+// rewind takes the snapshot back through the transactions before it, as long as they have consecutive revisions and all
+// their previous values. It returns the revisions that lead forward again.
 func (s *snapshot) rewind(past []sdk.Transaction) (revisions []mirror.Revision) {
 	unknown := func(c sdk.Change) bool { return c.Counted != nil && c.Counted.Before.Writes > 0 && c.Previous == nil }
 	for _, t := range slices.Backward(past) {
@@ -228,7 +228,7 @@ func (s *Store) Follow(ctx context.Context) error {
 			if r := revisionOf(s.Root, t); r.Number != 0 {
 				revisions = append(revisions, r)
 			}
-			if shared := sharedOf(s.Root, t); shared != nil {
+			if shared := s.sharedOf(t); shared != nil {
 				s.shared.Store(shared)
 				compacted = max(compacted, shared.Compacted)
 			}
@@ -242,10 +242,10 @@ func (s *Store) Follow(ctx context.Context) error {
 }
 
 // sharedOf returns what a transaction has stored in the root, or nil.
-func sharedOf(root keypath.Root, t *sdk.Transaction) (shared *Shared) {
+func (s *Store) sharedOf(t *sdk.Transaction) (shared *Shared) {
 	for i := range t.Changes {
-		if c := &t.Changes[i]; c.Kind == sdk.Changed && c.Path == string(root) {
-			shared = new(ParseShared(c.Data))
+		if c := &t.Changes[i]; c.Kind == sdk.Changed && c.Path == string(s.Root) {
+			shared = new(s.parseShared(c.Data))
 		}
 	}
 	return shared

@@ -118,15 +118,17 @@ type Root struct {
 
 // Shared is the data of the root node, as JSON. Requests share its map, so nobody changes that.
 type Shared struct {
+	Czxid     int64             `json:"czxid"`               // of the root for which this was written
 	Compacted int64             `json:"compacted,omitempty"` // the revision of the last compaction
 	Members   map[string]string `json:"members,omitempty"`   // the URL for etcd's clients, by the id of the member
 }
 
-// ParseShared returns what the data of a root says. Data that a ZooKeeper client has spoiled says nothing.
-func ParseShared(data []byte) Shared {
+// parseShared returns what the data of the root says. Data that a ZooKeeper client has spoiled says nothing. Nor does that
+// of another root, which an import can bring: its compaction would hit unrelated revisions.
+func (s *Store) parseShared(data []byte) Shared {
 	var shared Shared
-	if json.Unmarshal(data, &shared) != nil {
-		return Shared{}
+	if json.Unmarshal(data, &shared) != nil || shared.Czxid != s.Stat.Czxid {
+		return Shared{Czxid: s.Stat.Czxid}
 	}
 	return shared
 }
@@ -151,11 +153,11 @@ func (s *Store) rootOf(reply *sdk.Message) (Root, error) {
 		return Root{}, err
 	}
 	public := slices.ContainsFunc(node.ACL, func(entry sdk.ACL) bool { return entry.Identity == sdk.Anyone && entry.Perms&sdk.PermRead != 0 })
-	return Root{Shared: ParseShared(node.Data), Revision: node.Attributes.Revision, Public: public, version: node.Stat.Version}, nil
+	return Root{Shared: s.parseShared(node.Data), Revision: node.Attributes.Revision, Public: public, version: node.Stat.Version}, nil
 }
 
-// Sync waits until the mirror has every write and compaction that was acknowledged before the call, at any member. It returns
-// the root of that moment. Requests that wait at the same time share one round through the log.
+// Sync waits until the mirror has every write and compaction that was acknowledged before the call, at any member. It
+// returns the root of that moment. Requests that wait at the same time share one round through the log.
 func (s *Store) Sync(ctx context.Context) (Root, error) {
 	root, err := s.barrier.wait(ctx)
 	if err == nil {

@@ -16,8 +16,8 @@ import (
 	"github.com/grove-coordination/grove/sdk/plugin/pluginpb"
 )
 
-// frontendCommand returns the commands for operators and authors of frontends, and the hidden ones with which a server starts
-// its own.
+// frontendCommand returns the commands for operators and authors of frontends, and the hidden ones with which a server
+// starts its own.
 func frontendCommand(env *cli.Env) *cobra.Command {
 	return cli.Parent(
 		&cobra.Command{Use: "frontend", Short: "Run, write and check frontends for other protocols"},
