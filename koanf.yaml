@@ -238,6 +238,26 @@ nats:
   tls_cert: ""
   tls_key: ""
 
+etcd:
+  # Address for etcd's clients, usually with port 2379. Empty: none. Whoever may connect can read and write all keys.
+  listen: ""
+  # URL of that port in etcd's list of members, such as https://grove1:2379. Empty: made of listen.
+  advertise: ""
+  # Node below which the keys lie. The same on every member.
+  root: /etcd
+  # TLS with tls.certificate: off, on, or need: clients must have a certificate of tls.client_ca.
+  tls: "off"
+  # With need: the common names of the certificates that may connect, and a file with more of them, one in each line. Without
+  # both, every certificate of tls.client_ca may.
+  clients: []
+  clients_file: ""
+  # Only superusers and etcd's clients may read a root that the frontend creates: true, false, or auto: if tls is need.
+  private: auto
+  # Memory for earlier revisions of the keys. Beyond it, the oldest count as compacted.
+  max_history: 256MiB
+  # Time between two progress messages for an idle watcher that asks for them.
+  progress: 5s
+
 log:
   # Least important messages that the server logs: debug, info, warn or error.
   level: info

@@ -3,11 +3,14 @@ package config
 import (
 	"errors"
 	"fmt"
+	"net"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/etcd"
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
+	"github.com/grove-coordination/grove/sdk/textfile"
 )
 
 // EtcdName is the name of the frontend for etcd's clients among the plugins.
@@ -15,14 +18,47 @@ const EtcdName = "etcd"
 
 // Etcd configures the frontend for etcd's clients.
 type Etcd struct {
-	Listen     string // empty if the frontend is off
-	Advertise  string // the URL in the list of members; empty for one made of Listen
-	Root       string
-	TLS        string   // off, on, or need if clients need a certificate too
-	Clients    []string // the common names of the certificates that may connect; empty for all
-	Private    string   // auto, true or false
-	MaxHistory int64
-	Progress   time.Duration
+	Listen      string // empty if the frontend is off
+	Advertise   string // the URL in the list of members; empty for one made of Listen
+	Root        string
+	TLS         string   // off, on, or need if clients need a certificate too
+	Clients     []string // the common names of the certificates that may connect; empty for all
+	ClientsFile string   // has more of them
+	Private     string   // auto, true or false
+	MaxHistory  int64
+	Progress    time.Duration
+}
+
+// AllClients returns the names of etcd.clients and of etcd.clients_file. It reads the file at each call.
+func (e *Etcd) AllClients() ([]string, error) {
+	if e.ClientsFile == "" {
+		return e.Clients, nil
+	}
+	text, err := textfile.Read(e.ClientsFile)
+	if err != nil {
+		return nil, fmt.Errorf("etcd.clients_file: %w", err)
+	}
+	all := slices.Concat(e.Clients, EtcdClientsIn(text))
+	if len(all) == 0 { // an empty list would accept every certificate
+		return nil, fmt.Errorf("etcd.clients_file: %s has no names", e.ClientsFile)
+	}
+	return all, nil
+}
+
+// EtcdClientsIn returns the names in the text of etcd.clients_file.
+func EtcdClientsIn(text string) (names []string) {
+	for line := range strings.Lines(text) {
+		if name := strings.TrimSpace(line); name != "" && name[0] != '#' {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// Exposed reports whether programs on other machines can use the port without a certificate.
+func (e *Etcd) Exposed() bool {
+	host, _, _ := net.SplitHostPort(e.Listen)
+	return e.Listen != "" && e.TLS != "need" && host != "localhost" && !net.ParseIP(host).IsLoopback()
 }
 
 // checkedText returns a parser for texts that pass a check.
@@ -48,6 +84,8 @@ func (c *Config) etcdConflict() (key string, err error) {
 		return "etcd.tls", errors.New("needs tls.client_ca, the file with the authorities that sign the clients' certificates")
 	case len(e.Clients) > 0 && e.TLS != "need":
 		return "etcd.clients", errors.New("needs etcd.tls with the value need")
+	case e.ClientsFile != "" && e.TLS != "need":
+		return "etcd.clients_file", errors.New("needs etcd.tls with the value need")
 	case slices.ContainsFunc(c.Frontends, func(f Frontend) bool { return f.Name == EtcdName }):
 		return "frontends", fmt.Errorf("with etcd.listen, the name %q is that of the built-in frontend", EtcdName)
 	}

@@ -10,7 +10,7 @@ import (
 var reloadable = []string{
 	"auth.super", "sasl.users", "sasl.users_file", "sasl.ensemble_file",
 	"kerberos.keytab", "kerberos.principal", "kerberos.remove_host", "kerberos.remove_realm", "kerberos.auth_to_local",
-	"tls.certificate", "tls.key", "tls.client_ca", "etcd.clients", "frontends", "log.level",
+	"tls.certificate", "tls.key", "tls.client_ca", "etcd.clients", "etcd.clients_file", "frontends", "log.level",
 }
 
 // canReload reports whether a server that runs with c can take over the value that a key has in next.

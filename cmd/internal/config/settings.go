@@ -238,6 +238,8 @@ var settings = []setting{
 		into(func(c *Config) *string { return &c.Etcd.TLS }, parse.OneOf("off", "on", "need"))},
 	{"etcd.clients", "", "common names of the certificates that may use etcd.listen; empty: all",
 		into(func(c *Config) *[]string { return &c.Etcd.Clients }, parse.List)},
+	{"etcd.clients_file", "", "file with more such names, one in each line",
+		into(func(c *Config) *string { return &c.Etcd.ClientsFile }, parse.Text)},
 	{"etcd.private", "auto", "only superusers and etcd's clients may read a new etcd.root: true, false, or auto: if they need a certificate",
 		into(func(c *Config) *string { return &c.Etcd.Private }, parse.OneOf("auto", "true", "false"))},
 	{"etcd.max_history", "256MiB", "memory for earlier revisions of the keys, after which the oldest count as compacted",

@@ -18,6 +18,7 @@ func CheckConfig(found *Findings, file string) {
 		return
 	}
 	checkIneffective(found, &cfg)
+	checkEtcd(found, &cfg.Etcd)
 	for _, f := range CertificateFiles(&cfg) {
 		if f.Key == "" {
 			checkAuthorities(found, f.Setting, f.File, time.Now())
@@ -32,13 +33,15 @@ func CheckConfig(found *Findings, file string) {
 // checkIneffective finds settings that have no effect because of another setting.
 func checkIneffective(found *Findings, c *config.Config) {
 	secured := c.Listen.ZooKeeperTLS+c.Listen.HTTPTLS != ""
+	otherTLS, otherNeed := otherPortsUse(c)
 	for _, s := range []struct {
 		useless   bool
 		key, help string
 	}{
-		{c.TLS.ClientCA != "" && c.TLS.ClientAuth == "none" && c.TLS.Admin != "need", "tls.client_ca", "set tls.client_auth to want or need"},
-		{c.TLS.Certificate != "" && !secured && c.TLS.Admin == "off", "tls.certificate", "set listen.zookeeper_tls"},
+		{c.TLS.ClientCA != "" && c.TLS.ClientAuth == "none" && !otherNeed, "tls.client_ca", "set tls.client_auth to want or need"},
+		{c.TLS.Certificate != "" && !secured && !otherTLS, "tls.certificate", "set listen.zookeeper_tls"},
 		{c.TLS.ClientAuth != "none" && !secured, "tls.client_auth", "set listen.zookeeper_tls"},
+		{c.Etcd.Listen == "" && c.Etcd.TLS != "off", "etcd.tls", "set etcd.listen"},
 		{c.Kerberos.Keytab == "" && c.Kerberos.Principal != "", "kerberos.principal", "set kerberos.keytab"},
 		{c.NATS.Enabled && c.NATS.URL != "" && c.NATS.Replicated == "true", "nats.replicated", "leave out nats.url, or this key"},
 	} {
@@ -60,6 +63,22 @@ func checkIneffective(found *Findings, c *config.Config) {
 		found.fail("settings", "correct the file", "%w", err)
 	case c.SASL.UsersFile != "" && len(users) == len(c.SASL.Users):
 		found.warn("settings", "add lines NAME:PASSWORD", "sasl.users_file: %s has no users", c.SASL.UsersFile)
+	}
+}
+
+// otherPortsUse reports whether the admin port or the port for etcd's clients uses tls.certificate, and tls.client_ca.
+func otherPortsUse(c *config.Config) (certificate, authorities bool) {
+	etcd := c.Etcd.Listen != ""
+	return c.TLS.Admin != "off" || etcd && c.Etcd.TLS != "off", c.TLS.Admin == "need" || etcd && c.Etcd.TLS == "need"
+}
+
+// checkEtcd checks who may use the port for etcd's clients.
+func checkEtcd(found *Findings, c *config.Etcd) {
+	if c.Exposed() {
+		warnOfExposedEtcd(found, "")
+	}
+	if _, err := c.AllClients(); err != nil && c.Listen != "" {
+		found.fail("settings", "correct the file", "%w", err)
 	}
 }
 
@@ -103,8 +122,9 @@ func CertificateFiles(cfg *config.Config) (files []CertificateFile) {
 		}
 	}
 	tls, nats, secured := &cfg.TLS, &cfg.NATS, cfg.Listen.ZooKeeperTLS+cfg.Listen.HTTPTLS != ""
-	add(secured || tls.Admin != "off", "tls.certificate", tls.Certificate, cmp.Or(tls.Key, tls.Certificate))
-	add(secured && tls.ClientAuth != "none" || tls.Admin == "need", "tls.client_ca", tls.ClientCA, "")
+	otherTLS, otherNeed := otherPortsUse(cfg)
+	add(secured || otherTLS, "tls.certificate", tls.Certificate, cmp.Or(tls.Key, tls.Certificate))
+	add(secured && tls.ClientAuth != "none" || otherNeed, "tls.client_ca", tls.ClientCA, "")
 	add(true, "tls.peer_certificate", tls.PeerCertificate, cmp.Or(tls.PeerKey, tls.PeerCertificate))
 	add(tls.PeerCertificate != "", "tls.peer_ca", tls.PeerCA, "")
 	add(nats.Enabled, "nats.tls_cert", nats.TLSCert, cmp.Or(nats.TLSKey, nats.TLSCert))

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
+	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -211,6 +212,25 @@ func TestAuthorityThatEndsNext(t *testing.T) {
 	} {
 		if got := Authorities("tls.peer_ca", test.list, now); !got.NotAfter.Equal(test.list[test.want].NotAfter) {
 			t.Errorf("%s: %v", name, got.NotAfter)
+		}
+	}
+}
+
+func TestDoctorWarnsOfAnExposedEtcdPort(t *testing.T) {
+	const warning = "etcd.listen is beyond loopback, and clients without a certificate can read and write all keys"
+	var found Findings
+	checkAccess(&found, &Probe{ID: "n1", Vitals: Vitals{EtcdExposed: true}})
+	expect(t, found, "warning access n1: "+warning)
+	for _, test := range []struct {
+		listen, tls string
+		exposed     bool
+	}{
+		{"", "off", false}, {"127.0.0.2:2379", "off", false}, {"[::1]:2379", "off", false}, {"localhost:2379", "off", false},
+		{":2379", "off", true}, {"10.0.0.1:2379", "on", true}, {"grove1:2379", "off", true}, {":2379", "need", false},
+	} {
+		found = nil
+		if checkEtcd(&found, &config.Etcd{Listen: test.listen, TLS: test.tls}); (len(found) > 0) != test.exposed {
+			t.Errorf("%+v: %v", test, found)
 		}
 	}
 }

@@ -133,12 +133,21 @@ func checkReload(found *Findings, p *Probe) {
 	}
 }
 
-// checkAccess warns if strangers on other machines can change the root or Grove's own nodes through a member.
+// checkAccess warns if strangers on other machines can change the root, Grove's own nodes or etcd's keys through a member.
 func checkAccess(found *Findings, p *Probe) {
 	if len(p.Exposed) > 0 && len(p.Open) > 0 {
 		found.warn("access", "grove manual security", "%s listens beyond loopback (%s), and every client can change %s",
 			p.ID, strings.Join(p.Exposed, ", "), strings.Join(p.Open, " and "))
 	}
+	if p.EtcdExposed {
+		warnOfExposedEtcd(found, p.ID+": ")
+	}
+}
+
+// warnOfExposedEtcd adds a warning whose text begins with prefix.
+func warnOfExposedEtcd(found *Findings, prefix string) {
+	found.warn("access", "set etcd.tls to need, see 'grove manual etcd'",
+		"%setcd.listen is beyond loopback, and clients without a certificate can read and write all keys", prefix)
 }
 
 // confirmAccess records the check of the access as passed, if it has no finding and every probe has the facts for it.

@@ -20,9 +20,10 @@ type Vitals struct {
 	LastBackup time.Time `json:"last_backup,omitzero"`
 
 	Certificates []Certificate `json:"certificates,omitempty"`
-	Exposed      []string      `json:"exposed,omitempty"` // the keys of the ports that accept strangers from other machines
-	Open         []string      `json:"open,omitempty"`    // those of / and /grove that every client can change
-	Rules        []Rule        `json:"rules,omitempty"`   // the validators; those that work may be missing
+	Exposed      []string      `json:"exposed,omitempty"`      // the keys of the ports that accept strangers from other machines
+	EtcdExposed  bool          `json:"etcd_exposed,omitempty"` // etcd.listen does, which ACLs cannot make up for
+	Open         []string      `json:"open,omitempty"`         // those of / and /grove that every client can change
+	Rules        []Rule        `json:"rules,omitempty"`        // the validators; those that work may be missing
 	Frontends    []Frontend    `json:"frontends,omitempty"`
 	Reload       Reload        `json:"reload,omitzero"`
 }

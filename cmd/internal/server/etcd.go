@@ -9,26 +9,36 @@ import (
 	"github.com/grove-coordination/grove/plugins"
 )
 
-// etcdSpec describes the process of the frontend for etcd's clients, which is this executable again.
-func etcdSpec(cfg *config.Config) (plugins.Spec, error) {
+// etcdSpec describes the process of the frontend for etcd's clients, which is this executable again. It reads and checks
+// the files that the settings name.
+func etcdSpec(cfg *config.Config, memory memoryBudget) (plugins.Spec, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return plugins.Spec{}, fmt.Errorf("etcd: %w", err)
 	}
 	c := &cfg.Etcd
 	settings := map[string]any{
-		"listen": c.Listen, "advertise": c.Advertise, "root": c.Root, "max_history": c.MaxHistory, "progress": c.Progress.String(),
-		"private": c.Private == "true" || c.Private == "auto" && c.TLS == "need",
+		"listen": c.Listen, "advertise": c.Advertise, "root": c.Root, "progress": c.Progress.String(),
+		"max_history": memory.watcher.FitHistory(c.MaxHistory), "private": c.Private == "true" || c.Private == "auto" && c.TLS == "need",
 	}
 	if c.TLS != "off" {
 		settings["tls_cert"], settings["tls_key"] = cfg.TLS.Certificate, cfg.TLS.Key
 	}
 	if c.TLS == "need" {
-		settings["tls_ca"], settings["clients"] = cfg.TLS.ClientCA, c.Clients
+		settings["tls_ca"] = cfg.TLS.ClientCA
+		if settings["clients"], err = c.AllClients(); err != nil {
+			return plugins.Spec{}, err
+		}
 	}
 	spec, err := pluginSpec(config.Frontend{
 		Name: config.EtcdName, Command: self, Args: []string{"frontend", "etcd"}, Grant: etcd.Grant(c.Root), Config: settings,
 	})
+	if err == nil {
+		err = etcd.New(nil).Configure(spec.Settings)
+	}
+	if err != nil {
+		return plugins.Spec{}, fmt.Errorf("etcd: %w", err)
+	}
 	spec.Folder = cfg.DataDir
-	return spec, err
+	return spec, nil
 }

@@ -42,3 +42,16 @@ func (m memoryBudget) fitCore(conf *core.Config) {
 		conf.Feed.Bytes = fitted
 	}
 }
+
+// reportHistory logs it if the frontend for etcd's clients gets less memory for its history than the configuration says.
+func (m memoryBudget) reportHistory(c *config.Etcd) {
+	fitted := m.watcher.FitHistory(c.MaxHistory)
+	if c.Listen == "" || fitted == c.MaxHistory {
+		return
+	}
+	report := m.log.Info
+	if c.MaxHistory != config.Default().Etcd.MaxHistory { // the user chose the size
+		report = m.log.Warn
+	}
+	report("the history of etcd's keys is shorter than etcd.max_history, to fit into the memory limit", "bytes", fitted)
+}

@@ -69,7 +69,7 @@ func parsed(t *testing.T, args ...string) config.Sources {
 func TestPublisherGetsItsShareOfTheMemory(t *testing.T) {
 	cfg := config.Default()
 	for memory, want := range map[int64]string{0: "frontend nats", 1 << 20: "frontend nats --memory 1048576"} {
-		specs, err := pluginSpecs(&cfg, nil, memory)
+		specs, err := pluginSpecs(&cfg, nil, memory, memoryBudget{})
 		if err != nil {
 			t.Fatal(err)
 		}

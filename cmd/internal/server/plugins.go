@@ -11,8 +11,8 @@ import (
 )
 
 // pluginSpecs describes the plugin processes of a server: the built-in frontends, then those of the configuration.
-// relay and natsMemory are passed on to natsSpec.
-func pluginSpecs(cfg *config.Config, relay *nats.Relay, natsMemory int64) ([]plugins.Spec, error) {
+// relay and natsMemory are passed on to natsSpec, and memory to etcdSpec.
+func pluginSpecs(cfg *config.Config, relay *nats.Relay, natsMemory int64, memory memoryBudget) ([]plugins.Spec, error) {
 	var specs []plugins.Spec
 	if cfg.NATS.Enabled {
 		spec, err := natsSpec(cfg, relay, natsMemory)
@@ -23,7 +23,7 @@ func pluginSpecs(cfg *config.Config, relay *nats.Relay, natsMemory int64) ([]plu
 		specs = append(specs, spec)
 	}
 	if cfg.Etcd.Listen != "" {
-		spec, err := etcdSpec(cfg)
+		spec, err := etcdSpec(cfg, memory)
 		if err != nil {
 			return nil, err
 		}
@@ -36,6 +36,14 @@ func pluginSpecs(cfg *config.Config, relay *nats.Relay, natsMemory int64) ([]plu
 // keep their specs, which are the first of initial.
 func reloadSpecs(cfg *config.Config, initial []plugins.Spec, now *config.Config) ([]plugins.Spec, error) {
 	return appendSpecs(slices.Clone(initial[:len(initial)-len(cfg.Frontends)]), now.Frontends, cfg.DataDir)
+}
+
+// settingsOf returns the settings of the plugin with a name, or nil.
+func settingsOf(specs []plugins.Spec, name string) []byte {
+	if i := slices.IndexFunc(specs, func(s plugins.Spec) bool { return s.Name == name }); i >= 0 {
+		return specs[i].Settings
+	}
+	return nil
 }
 
 func appendSpecs(specs []plugins.Spec, frontends []config.Frontend, dataDir string) ([]plugins.Spec, error) {

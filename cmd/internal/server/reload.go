@@ -29,8 +29,9 @@ const (
 
 // reloader reads the configuration again at each SIGHUP, and applies all of the changes that need no restart, or none.
 type reloader struct {
-	turn    sync.Locker   // is held during a reload, and guards running; see pluginControl.turn
+	turn    sync.Locker   // is held during a reload, and guards running and etcd; see pluginControl.turn
 	running config.Config // the settings that are in force
+	etcd    []byte        // those of the frontend for etcd's clients
 	load    func() (config.Config, error)
 
 	log         *slog.Logger
@@ -44,6 +45,7 @@ type reloader struct {
 	supervisor *plugins.Supervisor
 	specsOf    func(*config.Config) ([]plugins.Spec, error) // the plugins with the frontends of a configuration
 	relay      *nats.Relay
+	memory     memoryBudget
 }
 
 // change holds a new configuration, and everything that was read and checked for it.
@@ -53,6 +55,7 @@ type change struct {
 	credentials *credentials.Set
 	specs       []plugins.Spec
 	nats        []byte // the settings of the NATS frontend; nil without an embedded server
+	etcd        []byte // those of the frontend for etcd's clients; nil if it is off
 }
 
 // run reloads at each signal, and at each request on the socket, until ctx ends. Those that came while the server was
@@ -120,6 +123,13 @@ func (r *reloader) prepare() (*change, error) {
 	if next.specs, err = r.specsOf(&next.config); err != nil {
 		return nil, err
 	}
+	if next.config.Etcd.Listen != "" {
+		spec, err := etcdSpec(&next.config, r.memory)
+		if err != nil {
+			return nil, err
+		}
+		next.etcd = spec.Settings
+	}
 	if !next.config.NATS.Embedded() {
 		return next, nil
 	}
@@ -156,11 +166,11 @@ func (r *reloader) apply(ctx context.Context, next *change) error {
 	r.checkup.certificates.Load(&next.config)
 	r.frontends.setUsers(next.credentials)
 	r.level.Set(levelOf(next.config.Log))
-	r.running = next.config
+	r.running, r.etcd = next.config, next.etcd
 	return nil
 }
 
-// applyToPlugins reloads the frontends, and the users of the embedded NATS server. After an error the old ones are in force.
+// applyToPlugins reloads the frontends, and the credentials of the built-in ones. After an error the old ones are in force.
 func (r *reloader) applyToPlugins(ctx context.Context, next *change) error {
 	old := r.supervisor.Specs()
 	switch _, err := r.supervisor.Reload(next.specs); {
@@ -169,16 +179,36 @@ func (r *reloader) applyToPlugins(ctx context.Context, next *change) error {
 	case err != nil:
 		return fmt.Errorf("frontends: %w", err)
 	}
+	err := r.reconfigureBuiltins(ctx, next)
+	if err == nil {
+		return nil
+	}
+	if _, undo := r.supervisor.Reload(old); undo != nil && !errors.Is(undo, plugins.ErrInForce) {
+		return fmt.Errorf("%w; the old frontends could not be restored: %w", err, undo)
+	}
+	return err
+}
+
+// reconfigureBuiltins gives their new settings to the built-in frontends. NATS comes last, because it disconnects clients.
+func (r *reloader) reconfigureBuiltins(ctx context.Context, next *change) error {
+	if next.etcd != nil {
+		if err := r.supervisor.Reconfigure(ctx, config.EtcdName, next.etcd); err != nil {
+			return fmt.Errorf("etcd: %w", err)
+		}
+	}
 	if next.nats == nil {
 		return nil
 	}
-	if err := r.supervisor.Reconfigure(ctx, natsName, next.nats); err != nil {
-		if _, undo := r.supervisor.Reload(old); undo != nil && !errors.Is(undo, plugins.ErrInForce) {
-			return fmt.Errorf("nats: %w; the old frontends could not be restored: %w", err, undo)
-		}
-		return fmt.Errorf("nats: %w", err)
+	err := r.supervisor.Reconfigure(ctx, natsName, next.nats)
+	if err == nil {
+		return nil
 	}
-	return nil
+	if next.etcd != nil {
+		if undo := r.supervisor.Reconfigure(ctx, config.EtcdName, r.etcd); undo != nil {
+			return fmt.Errorf("nats: %w; the old settings of etcd's port could not be restored: %w", err, undo)
+		}
+	}
+	return fmt.Errorf("nats: %w", err)
 }
 
 // reopenAuditLog opens the audit log under its old name. Logrotate must get its new file even if the configuration is bad.

@@ -63,6 +63,7 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 	ports.secureAdmin(cfg.TLS, known)
 
 	memory := newMemoryBudget(cfg.MemoryLimit, cfg.NATS.Enabled, log)
+	memory.reportHistory(&cfg.Etcd)
 	pacer := gcpacer.Start(ctx, memory.watcher)
 	defer pacer.Stop()
 
@@ -81,7 +82,7 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 	}
 	defer backend.close()
 
-	specs, err := pluginSpecs(&cfg, backend.relay, memory.watcher.NATSLimit())
+	specs, err := pluginSpecs(&cfg, backend.relay, memory.watcher.NATSLimit(), memory)
 	if err != nil {
 		return err
 	}
@@ -104,7 +105,7 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 	reloader := &reloader{
 		running: cfg, load: opts.Reload, log: log, level: level, metrics: meters.Reloads,
 		credentials: known, frontends: builtin, audit: backend.audit, supervisor: supervisor, specsOf: specsOf, relay: backend.relay,
-		checkup: checkup, turn: &control.turn,
+		checkup: checkup, turn: &control.turn, memory: memory, etcd: settingsOf(specs, config.EtcdName),
 	}
 
 	banner := banner{out: opts.Out, ports: ports, host: backend.node, pluginStates: supervisor.Status, pluginCount: len(specs)}

@@ -22,6 +22,7 @@ type Server struct {
 	Version      string
 	Instance     string
 	Exposed      []string // see Exposed
+	EtcdExposed  bool
 	Certificates *Certificates
 	Plugins      func() []plugins.State
 	FileUsage    func() float64 // returns the open files as a fraction of the limit
@@ -62,6 +63,7 @@ func (r *Reporter) Vitals() doctor.Vitals {
 	v := doctor.Vitals{
 		Version: s.Version, Instance: s.Instance, Started: s.started, Serving: status.Serving, Warnings: status.Warnings,
 		FileUsage: s.FileUsage(), LastBackup: measured.LastBackup, Certificates: s.Certificates.List(), Exposed: s.Exposed,
+		EtcdExposed: s.EtcdExposed,
 	}
 	if last := r.reload.Load(); last != nil {
 		v.Reload = *last

@@ -1,0 +1,262 @@
+//go:build unix
+
+package main
+
+import (
+	"crypto/tls"
+	"encoding/json"
+	"net"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/nats-io/nats.go/jetstream"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/status"
+
+	"github.com/grove-coordination/grove/plugins"
+	"github.com/grove-coordination/grove/sdk/digest"
+)
+
+// withEtcd is a configuration with a port for etcd's clients, and the superuser admin:secret.
+var withEtcd = "etcd.listen: 127.0.0.1:0\nauth.super: [\"digest:" + digest.Identity([]byte("admin:secret")).ID + "\"]\n"
+
+// another returns a second server for the same test.
+func (s *reloadable) another() *reloadable {
+	return &reloadable{t: s.t, ctx: s.ctx, dir: s.t.TempDir()}
+}
+
+// grove runs a command against the server, and returns its output, and its exit status unless that is 0.
+func (s *reloadable) grove(args ...string) string {
+	out, err := s.command(append(args, "--server", s.address("ZooKeeper clients"), "--timeout", "2m", "--retry")...).CombinedOutput()
+	if err != nil {
+		return string(out) + err.Error()
+	}
+	return string(out)
+}
+
+func (s *reloadable) expect(got, pattern string) {
+	s.t.Helper()
+	if !regexp.MustCompile(pattern).MatchString(got) {
+		s.t.Fatalf("got  %s\nwant %s\n%s", got, pattern, s.logged())
+	}
+}
+
+// etcdURL waits until the frontend for etcd's clients serves, and returns its URL.
+func (s *reloadable) etcdURL() (url string) {
+	s.t.Helper()
+	s.until("etcd's port", func() bool {
+		var page struct{ Frontends []plugins.State }
+		_, text := s.get(s.address("admin")+"/status", "")
+		s.must(json.Unmarshal([]byte(text), &page))
+		if i := slices.IndexFunc(page.Frontends, func(p plugins.State) bool { return p.Name == "etcd" }); i >= 0 {
+			url = page.Frontends[i].Where
+		}
+		return url != ""
+	})
+	return url
+}
+
+// etcdClient connects to the port for etcd's clients; without TLS if conf is nil.
+func (s *reloadable) etcdClient(conf *tls.Config) pb.KVClient {
+	security := insecure.NewCredentials()
+	if conf != nil {
+		security = credentials.NewTLS(conf)
+	}
+	_, address, _ := strings.Cut(s.etcdURL(), "://")
+	conn, err := grpc.NewClient(address, grpc.WithTransportCredentials(security), grpc.WithNoProxy())
+	s.must(err)
+	s.t.Cleanup(func() { _ = conn.Close() })
+	return pb.NewKVClient(conn)
+}
+
+// whileUnavailable repeats a request that a busy machine has delayed beyond the frontend's timeout.
+func whileUnavailable[R any](s *reloadable, send func() (R, error)) (response R, err error) {
+	s.until("an answer at etcd's port", func() bool {
+		response, err = send()
+		return status.Code(err) != codes.Unavailable
+	})
+	return response, err
+}
+
+func (s *reloadable) putKey(kv pb.KVClient, key, value string) (revision int64, err error) {
+	response, err := whileUnavailable(s, func() (*pb.PutResponse, error) {
+		return kv.Put(s.ctx, &pb.PutRequest{Key: []byte(key), Value: []byte(value)})
+	})
+	return response.GetHeader().GetRevision(), err
+}
+
+func (s *reloadable) mustPutKey(kv pb.KVClient, key, value string) int64 {
+	s.t.Helper()
+	revision, err := s.putKey(kv, key, value)
+	s.must(err)
+	return revision
+}
+
+func (s *reloadable) getKey(kv pb.KVClient, key string, revision int64) (*pb.RangeResponse, error) {
+	return whileUnavailable(s, func() (*pb.RangeResponse, error) {
+		return kv.Range(s.ctx, &pb.RangeRequest{Key: []byte(key), Revision: revision})
+	})
+}
+
+// expectKey checks the value of a key, and returns the response.
+func (s *reloadable) expectKey(kv pb.KVClient, key, value string) *pb.RangeResponse {
+	s.t.Helper()
+	response, err := s.getKey(kv, key, 0)
+	s.must(err)
+	if len(response.Kvs) != 1 || string(response.Kvs[0].Value) != value {
+		s.t.Fatalf("%s: got %v, want %q", key, response.Kvs, value)
+	}
+	return response
+}
+
+// published waits for a message in the stream of the embedded NATS server.
+func (s *reloadable) published(subject string) (message *jetstream.RawStreamMsg) {
+	s.t.Helper()
+	s.until(subject, func() bool {
+		conn, err := connectNATS(s.await(0, natsStarted))
+		if err != nil {
+			return false
+		}
+		defer conn.Close()
+		js, err := jetstream.New(conn)
+		s.must(err)
+		stream, err := js.Stream(s.ctx, "GROVE")
+		if err == nil {
+			message, err = stream.GetLastMsgForSubject(s.ctx, subject)
+		}
+		return err == nil
+	})
+	return message
+}
+
+func TestEtcdKeysAreOrdinaryNodes(t *testing.T) {
+	s := newReloadable(t)
+	s.write("koanf.yaml", withEtcd)
+	s.start()
+	kv := s.etcdClient(nil)
+	s.expect(s.grove("validator", "install", "ttl", "--path", "/etcd/app/*", "--cel", "new.ttl >= 20", "--message", "ttl is below 20",
+		"--auth", "admin:secret"), `^[^:]*$|installed`)
+	s.grove("history", "on", "/etcd/app", "--auth", "admin:secret")
+
+	s.mustPutKey(kv, "/app/config", `{"ttl": 30}`)
+	_, err := s.putKey(kv, "/app/config", `{"ttl": 5}`)
+	s.expect(status.Convert(err).Message(), `^refused by ttl: /etcd/app/config: ttl is below 20$`)
+	s.expect(s.grove("get", "/etcd/app/config"), `^\{"ttl": 30\}\n$`)
+	s.expect(s.grove("history", "/etcd/app/config"), `sasl:etcd-frontend .*created`)
+	s.expect(string(s.published("grove.created.etcd.app.config").Data), `^\{"ttl": 30\}$`)
+}
+
+func TestOnlyListedCertificatesReadPrivateEtcdKeys(t *testing.T) {
+	s := newReloadable(t)
+	s.certificate("server")
+	annText, ann := s.certificate("ann")
+	bobText, bob := s.certificate("bob")
+	eveText, eve := s.certificate("eve")
+	const secured = "etcd.tls: need\netcd.clients_file: clients\ntls: {certificate: server.pem, key: server.pem, client_ca: ca.pem}\n"
+	s.write("koanf.yaml", withEtcd+secured)
+	s.write("ca.pem", annText+bobText)
+	s.write("clients", "# a comment\r\nann\r\neve\r\n")
+	s.start()
+	expectAccepted := func(want string) {
+		t.Helper()
+		for name, conf := range map[string]*tls.Config{"ann": ann, "bob": bob, "eve": eve, "nobody": {InsecureSkipVerify: true}} {
+			answers := func() bool { return s.answers(s.etcdURL(), conf, "GET /version HTTP/1.0\r\n\r\n") }
+			if strings.Contains(want, name) {
+				s.until("an answer for "+name, answers)
+			} else if answers() {
+				t.Errorf("%s is accepted, and not only %s", name, want)
+			}
+		}
+	}
+	expectAccepted("ann")
+
+	s.mustPutKey(s.etcdClient(ann), "/secret", "hunter2")
+	s.expect(s.grove("get", "/etcd/secret"), `^grove: get /etcd/secret: not authorized`)
+	s.expect(s.grove("get", "/etcd/secret", "--auth", "admin:secret"), `^hunter2\n$`)
+	if m := s.published("grove.created.etcd.secret"); len(m.Data) > 0 || m.Header.Get("Grove-Withheld") != "true" {
+		t.Errorf("NATS has %q with %v", m.Data, m.Header)
+	}
+	_, vitals := s.get(s.address("admin")+"/vitals", "")
+	s.expect(vitals, `(?s)"tls.certificate".*"tls.client_ca"`)
+
+	s.write("ca.pem", annText+bobText+eveText)
+	s.write("clients", "# nobody\n")
+	s.reload("the old settings stay.*etcd.clients_file: clients has no names")
+	s.write("clients", "bob\neve\n")
+	s.write("koanf.yaml", withEtcd+secured+"nats.users_file: missing")
+	s.reload("the old settings stay.*missing")
+	expectAccepted("ann")
+
+	s.write("koanf.yaml", withEtcd+secured)
+	s.reload("level=INFO.*the configuration was reloaded")
+	expectAccepted("bob eve")
+}
+
+func TestEarlierDataGetsNewEtcdRevisions(t *testing.T) {
+	s := newReloadable(t)
+	s.write("koanf.yaml", withEtcd+"nats.enabled: false")
+	s.start()
+	kv := s.etcdClient(nil)
+	saved := s.mustPutKey(kv, "/color", "red")
+	s.expect(s.grove("backup", "save", "red.grove", "--auth", "admin:secret"), "has the data")
+	lost := s.mustPutKey(kv, "/color", "green")
+
+	s.grove("backup", "restore", "red.grove", "--path", "/etcd", "--auth", "admin:secret")
+	before := s.expectKey(kv, "/color", "red")
+	if got := before.Kvs[0].ModRevision; got != lost+1 {
+		t.Errorf("a restore of the subtree has written revision %d after %d", got, lost)
+	}
+
+	restored := s.another()
+	out, err := s.command("backup", "restore", "red.grove", "--data", restored.path("grove-data")).CombinedOutput()
+	if err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	restored.write("koanf.yaml", withEtcd+"nats.enabled: false")
+	restored.start()
+	kv = restored.etcdClient(nil)
+	after := restored.expectKey(kv, "/color", "red")
+	if after.Header.Revision != saved+1_000_000_000 || after.Kvs[0].ModRevision != saved || after.Header.RaftTerm < before.Header.RaftTerm+1000 {
+		t.Errorf("saved at revision %d of term %d, and restored as %v", saved, before.Header.RaftTerm, after)
+	}
+	_, err = restored.getKey(kv, "/color", lost)
+	s.expect(status.Convert(err).Message(), "has been compacted")
+}
+
+func TestEtcdCopyOnce(t *testing.T) {
+	from := newReloadable(t)
+	to := from.another()
+	for _, s := range []*reloadable{from, to} {
+		s.write("koanf.yaml", withEtcd+"nats.enabled: false")
+		s.start()
+	}
+	kv := from.etcdClient(nil)
+	from.mustPutKey(kv, "/a", "1")
+	from.mustPutKey(kv, "b", "2")
+	last := from.mustPutKey(kv, "/a", "3")
+	out, err := from.command("etcd", "copy", "--once", from.etcdURL(), to.etcdURL()).CombinedOutput()
+	if err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	from.expect(string(out), "the same 2 keys and 0 leases")
+	if got := to.expectKey(to.etcdClient(nil), "/a", "3").Kvs[0]; got.ModRevision != last {
+		t.Errorf("the copy has %v, and the original revision %d", got, last)
+	}
+}
+
+func TestAnEtcdPortInUseIsReported(t *testing.T) {
+	s := newReloadable(t)
+	taken, err := net.Listen("tcp", "127.0.0.1:0")
+	s.must(err)
+	defer taken.Close()
+	s.write("koanf.yaml", "nats.enabled: false\netcd.listen: "+taken.Addr().String())
+	s.start()
+	problem := regexp.MustCompile(`(?i)problem .*the frontend etcd .*address already in use`)
+	s.until("the doctor's finding", func() bool { return problem.MatchString(s.grove("doctor")) })
+}
