@@ -6,10 +6,11 @@
 //	  members.yaml      the members with their hosts and ports
 //	  users             the passwords for ZooKeeper and HTTP; the operator may edit it
 //	  nats-users.conf   the users of NATS; the operator may edit it
+//	  etcd-clients      with --etcd: the certificates that may use etcd's keys; the operator may edit it
 //	members/ID/       goes to the member's machine
 //	  koanf.yaml        written once
 //	  member.pem        certificate and key, in one file so that one copy replaces both
-//	  ca.pem, clients-ca.pem, users, nats-users.conf   derived from authority/
+//	  ca.pem, clients-ca.pem, users, nats-users.conf, etcd-clients   derived from authority/
 //	users/NAME/       goes to the user
 //	  login, nats.login, client.pem   the credentials that the user has
 //	  ca.pem, profile.yaml            derived from authority/

@@ -36,6 +36,7 @@ const (
 
 	saslUsersFile = "users"
 	natsUsersFile = "nats-users.conf"
+	etcdFile      = "etcd-clients"
 	authorityFile = "ca.pem"
 	configFile    = "koanf.yaml"
 	memberFile    = "member.pem"
@@ -49,6 +50,7 @@ const (
 type Options struct {
 	Dir        string
 	Now, Until time.Time
+	Etcd       bool // Create gives the members a port for etcd's clients
 }
 
 // Folder holds the content of a cluster's folder while a command changes it.
@@ -59,11 +61,12 @@ type Folder struct {
 	members                          roster
 	memberAuthority, clientAuthority *authority.Authority
 	sasl, nats                       passwordFile
+	etcd                             etcdClients // counts only if the members have that port
 }
 
 // Create writes the folder of a new cluster, with members given as [ID=]HOST[:PORT]. The folder must be missing or empty.
 func Create(opts Options, members []string) (_ []Member, err error) {
-	f := &Folder{opts: opts, files: files{dir: opts.Dir}, sasl: newSASLUsers(), nats: newNATSUsers()}
+	f := &Folder{opts: opts, files: files{dir: opts.Dir}, sasl: newSASLUsers(), nats: newNATSUsers(), etcd: firstEtcdClients}
 	entries, err := os.ReadDir(opts.Dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
@@ -151,7 +154,10 @@ func (f *Folder) read() (err error) {
 			return fmt.Errorf("%s: %w", kind.original, err)
 		}
 	}
-	return nil
+	if f.members.hasEtcd() {
+		f.etcd, err = readEtcdClients(f.files.path(path.Join(authorityDir, etcdFile)))
+	}
+	return err
 }
 
 func readAuthority(file string) (*authority.Authority, error) {
@@ -212,6 +218,9 @@ func (f *Folder) putOriginals() error {
 	f.files.put(rosterFile, list, publicMode)
 	f.files.put(path.Join(authorityDir, saslUsersFile), f.sasl.bytes(), secretMode)
 	f.files.put(path.Join(authorityDir, natsUsersFile), f.nats.bytes(), secretMode)
+	if f.members.hasEtcd() {
+		f.files.put(path.Join(authorityDir, etcdFile), []byte(f.etcd), publicMode)
+	}
 	return errors.Join(err1, err2, err3)
 }
 
@@ -221,6 +230,9 @@ func (f *Folder) putDerived() error {
 		f.files.put(memberPath(m.ID, "clients-ca.pem"), f.clientAuthority.CertificatePEM(), publicMode)
 		f.files.put(memberPath(m.ID, saslUsersFile), f.sasl.bytes(), secretMode)
 		f.files.put(memberPath(m.ID, natsUsersFile), f.nats.bytes(), secretMode)
+		if m.Ports.Etcd != 0 {
+			f.files.put(memberPath(m.ID, etcdFile), []byte(f.etcd), publicMode)
+		}
 	}
 	users, err := f.files.subfolders(usersDir)
 	for _, name := range users {
@@ -242,3 +254,8 @@ func ConfigPath(id string) string { return memberPath(id, configFile) }
 
 // ProfilePath returns the path of a user's profile below the folder, with slashes.
 func ProfilePath(name string) string { return userPath(name, profileFile) }
+
+// CertificatePaths returns the paths of a user's authority and certificate below the folder, with slashes.
+func CertificatePaths(name string) (authority, certificate string) {
+	return userPath(name, authorityFile), userPath(name, clientFile)
+}

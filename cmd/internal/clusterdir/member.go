@@ -23,24 +23,43 @@ type Member struct {
 	Replicated string `yaml:"nats_replicated" json:"-"` // the value of nats.replicated, which all members share
 }
 
-// Ports holds the five ports of a member.
+// Ports holds the ports of a member.
 type Ports struct {
 	ZooKeeper int `yaml:"zookeeper" json:"zookeeper"`
 	Peer      int `yaml:"peer" json:"peer"`
 	HTTP      int `yaml:"http" json:"http"`
 	Admin     int `yaml:"admin" json:"admin"`
 	NATS      int `yaml:"nats" json:"nats"`
+	Etcd      int `yaml:"etcd,omitempty" json:"etcd,omitempty"` // 0 in a cluster without etcd's clients
 }
 
-func (p Ports) list() []int { return []int{p.ZooKeeper, p.Peer, p.HTTP, p.Admin, p.NATS} }
+func (p Ports) list() []int {
+	list := []int{p.ZooKeeper, p.Peer, p.HTTP, p.Admin, p.NATS}
+	if p.Etcd != 0 {
+		list = append(list, p.Etcd)
+	}
+	return list
+}
 
 // usualPorts returns the ports of a member that shares its host with so many earlier ones.
-func usualPorts(earlier int) Ports {
-	return Ports{2281 + earlier, 2888 + earlier, 4768 + earlier, 9180 + earlier, 4222 + earlier}
+func usualPorts(earlier int, etcd bool) Ports {
+	p := Ports{2281 + earlier, 2888 + earlier, 4768 + earlier, 9180 + earlier, 4222 + earlier, 0}
+	if etcd {
+		p.Etcd = 2379 + earlier
+	}
+	return p
 }
 
 // Address returns the address at which others reach a port of the member.
 func (m Member) Address(port int) string { return net.JoinHostPort(m.Host, strconv.Itoa(port)) }
+
+// EtcdURL returns the URL for etcd's clients, or "" if the member has no such port.
+func (m Member) EtcdURL() string {
+	if m.Ports.Etcd == 0 {
+		return ""
+	}
+	return "https://" + m.Address(m.Ports.Etcd)
+}
 
 // isNamed reports whether the member has a host name, and not an IP address.
 func (m Member) isNamed() bool { return net.ParseIP(m.Host) == nil }
@@ -106,7 +125,7 @@ func parseMember(text string) (m Member, err error) {
 			return m, fmt.Errorf("%q: the first of five ports must be from 1 to %d", text, math.MaxUint16-4)
 		}
 		first := int(port)
-		host, m.Ports = alone, Ports{first, first + 1, first + 2, first + 3, first + 4}
+		host, m.Ports = alone, Ports{first, first + 1, first + 2, first + 3, first + 4, 0}
 	} else if strings.HasPrefix(host, "[") && strings.HasSuffix(host, "]") {
 		host = host[1 : len(host)-1]
 	}
@@ -135,7 +154,8 @@ func parseHost(host string) (string, error) {
 type roster []Member
 
 // add appends a member, and chooses its ID and ports if it has none. It chooses no ID for which reserved returns true.
-func (r *roster) add(m Member, reserved func(id string) bool) (Member, error) {
+// With etcd, the member gets a sixth port.
+func (r *roster) add(m Member, etcd bool, reserved func(id string) bool) (Member, error) {
 	if r.has(m.ID) {
 		return m, fmt.Errorf("there is already a member %s", m.ID)
 	}
@@ -147,12 +167,17 @@ func (r *roster) add(m Member, reserved func(id string) bool) (Member, error) {
 	collides := func(other Member) bool { return m.sharedPort(other) != 0 }
 	if m.Ports == (Ports{}) {
 		for earlier := 0; earlier == 0 || slices.ContainsFunc(*r, collides); earlier++ {
-			m.Ports = usualPorts(earlier)
+			m.Ports = usualPorts(earlier, etcd)
+		}
+	} else if etcd {
+		if m.Ports.Etcd = m.Ports.NATS + 1; m.Ports.Etcd > math.MaxUint16 {
+			return m, fmt.Errorf("%s: the first of six ports must be from 1 to %d", m.ID, math.MaxUint16-5)
 		}
 	}
 	if i := slices.IndexFunc(*r, collides); i >= 0 {
 		other := (*r)[i]
-		return m, fmt.Errorf("%s and %s would both listen on %s: a member takes five ports from PORT on", other.ID, m.ID, m.Address(m.sharedPort(other)))
+		return m, fmt.Errorf("%s and %s would both listen on %s: a member takes %d ports from PORT on",
+			other.ID, m.ID, m.Address(m.sharedPort(other)), len(m.Ports.list()))
 	}
 	*r = append(*r, m)
 	return m, nil
@@ -161,6 +186,11 @@ func (r *roster) add(m Member, reserved func(id string) bool) (Member, error) {
 // has ignores case, as the file systems of macOS and Windows do.
 func (r roster) has(id string) bool {
 	return slices.ContainsFunc(r, func(m Member) bool { return strings.EqualFold(m.ID, id) })
+}
+
+// hasEtcd reports whether the cluster serves etcd's clients.
+func (r roster) hasEtcd() bool {
+	return slices.ContainsFunc(r, func(m Member) bool { return m.Ports.Etcd != 0 })
 }
 
 // each returns one text for each member.

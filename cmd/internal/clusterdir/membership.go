@@ -25,7 +25,7 @@ func (f *Folder) addFounders(texts []string) error {
 		if len(given) >= 3 { // "auto" would start with separate streams, and pause their subscribers to merge them
 			m.Replicated = "true"
 		}
-		if _, err := f.members.add(m, given.has); err != nil {
+		if _, err := f.members.add(m, f.opts.Etcd, given.has); err != nil {
 			return err
 		}
 	}
@@ -47,7 +47,7 @@ func (f *Folder) AddMember(text string) (Member, error) {
 	hasFolder := func(id string) bool { return f.files.exists(memberPath(id, "")) }
 	others := slices.Clone(f.members)
 	m.Replicated = cmp.Or(others[0].Replicated, "auto")
-	if m, err = f.members.add(m, hasFolder); err != nil {
+	if m, err = f.members.add(m, others.hasEtcd(), hasFolder); err != nil {
 		return m, err
 	}
 	if hasFolder(m.ID) {

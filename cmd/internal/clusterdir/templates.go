@@ -49,16 +49,29 @@ nats:
   tls_key: DIR/member.pem
 `
 
+// etcdTemplate continues configTemplate for a member with a port for etcd's clients.
+const etcdTemplate = `etcd:
+  listen: %q
+  advertise: %q
+  tls: need
+  clients_file: DIR/` + etcdFile + `
+  private: "true"
+`
+
 // configText returns the configuration of a member that founds a cluster with others, or that joins those in join.
 func configText(m Member, founders, join roster) []byte {
 	list := func(r roster, text func(Member) string) string {
 		return "[" + strings.Join(r.each(func(m Member) string { return fmt.Sprintf("%q", text(m)) }), ", ") + "]"
 	}
 	peer := func(m Member) string { return m.Address(m.Ports.Peer) }
-	return fmt.Appendf(nil, strings.ReplaceAll(configTemplate, "DIR/", config.FolderPrefix), m.ID,
+	text := fmt.Appendf(nil, strings.ReplaceAll(configTemplate, "DIR/", config.FolderPrefix), m.ID,
 		m.listenAddress(m.Ports.ZooKeeper), m.listenAddress(m.Ports.Peer), m.listenAddress(m.Ports.HTTP), m.listenAddress(m.Ports.Admin),
 		list(founders, func(m Member) string { return m.ID + "=" + peer(m) }), list(join, peer), m.Address(m.Ports.ZooKeeper),
 		m.listenAddress(m.Ports.NATS), m.Replicated)
+	if m.Ports.Etcd == 0 {
+		return text
+	}
+	return fmt.Appendf(text, strings.ReplaceAll(etcdTemplate, "DIR/", config.FolderPrefix), m.listenAddress(m.Ports.Etcd), m.EtcdURL())
 }
 
 // profileText returns a profile for the command line, with those credentials for which has returns true. Its timeout

@@ -60,8 +60,8 @@ func (f *Folder) AddUser(name string, login Login) error {
 	return nil
 }
 
-// RemoveUser deletes the passwords and the folder of a user. It reports whether that folder had a certificate, which the
-// members still accept.
+// RemoveUser deletes the passwords and the folder of a user, and takes it off the list of etcd's clients. It reports whether
+// that folder had a certificate, which the members' other ports still accept.
 func (f *Folder) RemoveUser(name string) (certified bool, err error) {
 	if err := f.checkUserName(name); err != nil {
 		return false, err
@@ -70,7 +70,11 @@ func (f *Folder) RemoveUser(name string) (certified bool, err error) {
 		return false, fmt.Errorf("%s is the superuser: 'grove init add-user %[1]s --replace' makes a new password", name)
 	}
 	certified = f.files.exists(userPath(name, clientFile))
-	known := certified
+	listed, err := f.removeEtcdClient(name)
+	if err != nil {
+		return false, err
+	}
+	known := certified || listed
 	for _, kind := range f.passwordKinds() {
 		if !kind.has(name) {
 			continue

@@ -103,15 +103,20 @@ func (in *initializer) removeUserCommand() *cobra.Command {
 }
 
 func (in *initializer) addClientCommand() *cobra.Command {
+	var etcd bool
 	cmd := &cobra.Command{
 		Use: "add-client NAME", Short: "Issue a client certificate", Args: cli.RangeArgs(1, 1),
 		Long: "Issue a client certificate, and write it with a profile to the folder users/NAME. The file client.pem has certificate and\n" +
 			"key, in a form that Java clients, kazoo and curl read. ACLs name the client as x509:CN=NAME. 'grove manual security' has\n" +
 			"the settings for Java clients and Kafka.",
 		RunE: in.change(func(f *clusterdir.Folder, args []string) (string, error) {
+			if etcd {
+				return in.etcdAdvice(f.Members(), args[0]) + reloadAdvice, f.AddEtcdClient(args[0])
+			}
 			return "ACLs name the client as x509:CN=" + args[0] + ".", f.AddClient(args[0])
 		}),
 	}
+	cmd.Flags().BoolVar(&etcd, "etcd", false, "let the client read and write all of etcd's keys; an existing certificate stays")
 	in.addDaysFlag(cmd)
 	return cmd
 }

@@ -20,7 +20,8 @@ const maxDays = 3650
 
 const memberHelp = "A member is [ID=]HOST[:PORT]. HOST is the name or IP address by which members and clients reach it. The IDs are n1, n2 and\n" +
 	"so on. The ports are 2281 for ZooKeeper clients, 2888 for members, 4768 for HTTP, 9180 for monitoring and 4222 for NATS,\n" +
-	"each one higher for every further member on the same host. With PORT they are five in a row, in this order."
+	"each one higher for every further member on the same host. With PORT they are five in a row, in this order. A cluster of\n" +
+	"'grove init --etcd' has a sixth port, 2379 for etcd's clients."
 
 // initializer holds what the commands share.
 type initializer struct {
@@ -33,6 +34,7 @@ type initializer struct {
 func Command(out *cli.Output) *cobra.Command {
 	in := &initializer{out: out}
 	var members []string
+	var etcd bool
 	cmd := &cobra.Command{
 		Use:   "init --members HOST,HOST,HOST",
 		Short: "Write the configuration, certificates and users of a secured cluster",
@@ -44,9 +46,10 @@ func Command(out *cli.Output) *cobra.Command {
 			memberHelp + "\n\n'grove manual security' has an example.",
 		Example: "  grove init --members a.example.com,b.example.com,c.example.com\n  grove init --members localhost,localhost,localhost",
 		Args:    cobra.NoArgs,
-		RunE:    func(*cobra.Command, []string) error { return in.create(members) },
+		RunE:    func(*cobra.Command, []string) error { return in.create(members, etcd) },
 	}
 	cmd.Flags().StringSliceVar(&members, "members", nil, "the `HOSTS` of the members, separated by commas")
+	cmd.Flags().BoolVar(&etcd, "etcd", false, "also serve etcd's clients: the superuser, and those of 'grove init add-client --etcd'")
 	cmd.PersistentFlags().StringVar(&in.dir, "dir", "grove-cluster", "the cluster's `FOLDER`")
 	in.addDaysFlag(cmd)
 	cmd.AddCommand(in.addMemberCommand(), in.removeMemberCommand(), in.addUserCommand(), in.removeUserCommand(),
@@ -71,7 +74,7 @@ func (in *initializer) options() (clusterdir.Options, error) {
 }
 
 // create writes a new folder, and prints its members and the next steps.
-func (in *initializer) create(hosts []string) error {
+func (in *initializer) create(hosts []string, etcd bool) error {
 	if len(hosts) == 0 {
 		return errors.New("init: name the hosts of the members, as in --members a.example.com,b.example.com,c.example.com")
 	}
@@ -79,6 +82,7 @@ func (in *initializer) create(hosts []string) error {
 	if err != nil {
 		return err
 	}
+	opts.Etcd = etcd
 	members, err := clusterdir.Create(opts, hosts)
 	if err != nil {
 		return cli.Fail(fmt.Errorf("init: %w", err))
@@ -87,12 +91,28 @@ func (in *initializer) create(hosts []string) error {
 	profile := in.path(clusterdir.ProfilePath(clusterdir.Superuser))
 	text := in.memberTable(members...) + "\n" +
 		"Copy each member's folder to its host, and start it there:\n  grove serve --config " + quote(in.path(clusterdir.ConfigPath(members[0].ID))) + "\n" +
-		"Then work as the superuser:\n  export GROVE_PROFILE=" + quote(profile) + "\n" +
+		"Then work as the superuser:\n  export GROVE_PROFILE=" + quote(profile) + "\n" + in.etcdAdvice(members, clusterdir.Superuser) +
 		"Keep " + in.path("authority") + " to yourself. The certificates end on " + opts.Until.Format(time.DateOnly) + "; 'grove init renew' makes new ones."
 	return cli.Fail(in.out.Print(text, struct {
 		Members []clusterdir.Member `json:"members"`
 		Profile string              `json:"profile"`
 	}{members, profile}))
+}
+
+// etcdAdvice returns the lines that prepare etcdctl for a user, or "" if the members have no port for it.
+func (in *initializer) etcdAdvice(members []clusterdir.Member, user string) string {
+	var urls []string
+	for _, m := range members {
+		if url := m.EtcdURL(); url != "" {
+			urls = append(urls, url)
+		}
+	}
+	if urls == nil {
+		return ""
+	}
+	authority, certificate := clusterdir.CertificatePaths(user)
+	return fmt.Sprintf("For etcdctl:\n  export ETCDCTL_ENDPOINTS=%s ETCDCTL_CACERT=%s\n  export ETCDCTL_CERT=%s ETCDCTL_KEY=%[3]s\n",
+		quote(strings.Join(urls, ",")), quote(in.path(authority)), quote(in.path(certificate)))
 }
 
 // warnIfEven warns of a number of members of which one adds no safety.
@@ -107,11 +127,18 @@ func (in *initializer) warnIfEven(members int) {
 func (in *initializer) memberTable(members ...clusterdir.Member) string {
 	var text strings.Builder
 	table := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "FOLDER\tCLIENTS\tPEERS\tCONSOLE\tADMIN\tNATS")
-	for _, m := range members {
-		fmt.Fprintf(table, "%s\t%s\t%d\thttps://%s\t%d\t%d\n", filepath.Dir(in.path(clusterdir.ConfigPath(m.ID))),
-			m.Address(m.Ports.ZooKeeper), m.Ports.Peer, m.Address(m.Ports.HTTP), m.Ports.Admin, m.Ports.NATS)
+	fmt.Fprint(table, "FOLDER\tCLIENTS\tPEERS\tCONSOLE\tADMIN\tNATS")
+	if members[0].Ports.Etcd != 0 {
+		fmt.Fprint(table, "\tETCD")
 	}
+	for _, m := range members {
+		fmt.Fprintf(table, "\n%s\t%s\t%d\thttps://%s\t%d\t%d", filepath.Dir(in.path(clusterdir.ConfigPath(m.ID))),
+			m.Address(m.Ports.ZooKeeper), m.Ports.Peer, m.Address(m.Ports.HTTP), m.Ports.Admin, m.Ports.NATS)
+		if m.Ports.Etcd != 0 {
+			fmt.Fprintf(table, "\t%d", m.Ports.Etcd)
+		}
+	}
+	fmt.Fprintln(table)
 	_ = table.Flush() // a strings.Builder cannot fail
 	return text.String()
 }
