@@ -240,6 +240,7 @@ func TestTheGatewaySpeaksJSON(t *testing.T) {
 		{"/v3/lease/keepalive", `{"ID": 5}`, 200, `"ID":"5","TTL":"3600"}}`},
 		{"/v3/kv/lease/revoke", `{"ID": 6}`, 404, `"code":5,"message":"etcdserver: requested lease not found"`},
 		{"/v3/cluster/member/list", ``, 200, `"clientURLs":["` + f.url + `"]`},
+		{"/v3/watch", `{"create_request": 1}`, 400, `"http_code":400,"http_status":"Bad Request"}}`},
 		{"/v3/kv/put", `{"key": `, 400, `"code":3`},
 		{"/v3/kv/put", `{"key": "` + strings.Repeat("A", 4<<20) + `"}`, 400, "request is too large"},
 	} {

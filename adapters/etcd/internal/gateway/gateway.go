@@ -129,11 +129,12 @@ func (d decoder) decodeOne(message any) error {
 
 // failure has the fields of all releases of etcd's gateway, because clients read different ones.
 type failure struct {
-	Error    string     `json:"error"`
-	Code     codes.Code `json:"code"`
-	Message  string     `json:"message"`
-	GRPCCode codes.Code `json:"grpc_code"`
-	HTTPCode int        `json:"http_code"`
+	Error      string     `json:"error"`
+	Code       codes.Code `json:"code"`
+	Message    string     `json:"message"`
+	GRPCCode   codes.Code `json:"grpc_code"`
+	HTTPCode   int        `json:"http_code"`
+	HTTPStatus string     `json:"http_status"` // APISIX's library crashes on a broken watch without it
 }
 
 func failureOf(err error) failure {
@@ -155,6 +156,7 @@ func failureOf(err error) failure {
 	case codes.Unavailable:
 		f.HTTPCode = http.StatusServiceUnavailable
 	}
+	f.HTTPStatus = http.StatusText(f.HTTPCode)
 	return f
 }
 
