@@ -1,5 +1,6 @@
-// Package storage runs the storage conformance functions of Kubernetes against the endpoint in $ENDPOINT. It deletes all keys there.
-package storage
+// Package conformance runs the storage conformance functions of Kubernetes against the endpoint in $ENDPOINT, which must send
+// progress messages every second. It deletes all keys there.
+package conformance
 
 import (
 	"context"
