@@ -1,0 +1,155 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+)
+
+// A fault lasts for a time between these. The longer one outlasts an election, and the patience of streams that need a leader.
+const shortestFault, longestFault = time.Second, 5 * time.Second
+
+// fault is something that happens to some members.
+type fault struct {
+	name    string
+	victims func(leader, follower *member, all []*member) []*member
+	begin   func(c *cluster, victims []*member) (end func() error, err error)
+}
+
+func theLeader(leader, _ *member, _ []*member) []*member   { return []*member{leader} }
+func aFollower(_, follower *member, _ []*member) []*member { return []*member{follower} }
+func both(leader, follower *member, _ []*member) []*member { return []*member{leader, follower} }
+func everyMember(_, _ *member, all []*member) []*member    { return all }
+
+var faults = []fault{
+	{"kill-leader", theLeader, killServers},
+	{"kill-follower", aFollower, killServers},
+	{"kill-all", everyMember, killServers},
+	{"kill-leader-plugin", theLeader, killPlugins},
+	{"kill-follower-plugin", aFollower, killPlugins},
+	{"kill-all-plugins", everyMember, killPlugins},
+	{"pause-leader", theLeader, pauseServer},
+	{"pause-plugin", aFollower, pausePlugin},
+	{"isolate-leader", theLeader, isolate},
+	{"isolate-follower", aFollower, isolate},
+	{"deafen-leader", theLeader, deafen},
+	{"cut-link", both, cutLink},
+}
+
+func faultNames() (names []string) {
+	for _, f := range faults {
+		names = append(names, f.name)
+	}
+	return names
+}
+
+// chooseFaults returns the faults of a list of names, in a random order.
+func chooseFaults(list string, random *rand.Rand) (chosen []fault, err error) {
+	if list == "all" {
+		list = strings.Join(faultNames(), ",")
+	}
+	for name := range strings.FieldsFuncSeq(list, func(r rune) bool { return r == ',' }) {
+		i := slices.Index(faultNames(), name)
+		if i < 0 {
+			return nil, fmt.Errorf("-faults: %q is none of %s", name, strings.Join(faultNames(), ", "))
+		}
+		chosen = append(chosen, faults[i])
+	}
+	random.Shuffle(len(chosen), func(i, j int) { chosen[i], chosen[j] = chosen[j], chosen[i] })
+	return chosen, nil
+}
+
+// run makes the fault, prints that, and waits until the cluster has recovered.
+func (f fault) run(ctx context.Context, c *cluster, random *rand.Rand) error {
+	leader, err := c.leader(ctx)
+	if err != nil {
+		return err
+	}
+	follower := c.members[(slices.Index(c.members, leader)+1+random.IntN(len(c.members)-1))%len(c.members)]
+	victims := f.victims(leader, follower, c.members)
+	length := (shortestFault + time.Duration(random.Int64N(int64(longestFault-shortestFault)))).Round(100 * time.Millisecond)
+	fmt.Print(f.name)
+	for _, m := range victims {
+		fmt.Print(" ", m.name)
+	}
+	fmt.Println(" for", length)
+	end, err := f.begin(c, victims)
+	if err != nil {
+		return err
+	}
+	pause(ctx, length)
+	if err := end(); err != nil {
+		return err
+	}
+	return c.recover(ctx)
+}
+
+func nothing() error { return nil }
+
+func killServers(_ *cluster, victims []*member) (func() error, error) {
+	for _, m := range victims {
+		m.kill()
+	}
+	return nothing, nil
+}
+
+// killPlugins leaves it to the servers to start them again.
+func killPlugins(_ *cluster, victims []*member) (func() error, error) {
+	for _, m := range victims {
+		pid, err := m.plugin()
+		if err == nil {
+			err = syscall.Kill(pid, syscall.SIGKILL)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return nothing, nil
+}
+
+func pauseServer(_ *cluster, victims []*member) (func() error, error) {
+	return pauseProcess(victims[0].process.Process.Pid)
+}
+
+func pausePlugin(_ *cluster, victims []*member) (func() error, error) {
+	pid, err := victims[0].plugin()
+	if err != nil {
+		return nil, err
+	}
+	return pauseProcess(pid)
+}
+
+func pauseProcess(pid int) (func() error, error) {
+	return func() error {
+		_ = syscall.Kill(pid, syscall.SIGCONT) // a server may have replaced a plugin that does not answer
+		return nil
+	}, syscall.Kill(pid, syscall.SIGSTOP)
+}
+
+func isolate(c *cluster, victims []*member) (func() error, error) {
+	return cutLinks(c, func(from, to *member) bool { return from == victims[0] || to == victims[0] })
+}
+
+// deafen lets a member send, but not receive. So the followers of a leader store writes that it cannot acknowledge.
+func deafen(c *cluster, victims []*member) (func() error, error) {
+	return cutLinks(c, func(_, to *member) bool { return to == victims[0] })
+}
+
+func cutLink(c *cluster, victims []*member) (func() error, error) {
+	return cutLinks(c, func(from, to *member) bool { return slices.Contains(victims, from) && slices.Contains(victims, to) })
+}
+
+func cutLinks(c *cluster, links cut) (func() error, error) {
+	c.relay.set(links)
+	return func() error {
+		if c.relay.set(nil) == 0 {
+			return errors.New("the cut has kept nothing back")
+		}
+		return nil
+	}, nil
+}

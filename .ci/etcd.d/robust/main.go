@@ -1,0 +1,134 @@
+// Command robust has etcd's robustness model judge what clients see of Grove. .ci/etcd-robust builds and runs it.
+//
+// It starts a new cluster on loopback, puts the traffic of etcd's own tests on it, lets a ZooKeeper client write the same keys,
+// and makes each of the given faults once. The seed chooses their order, victims and lengths; it does not decide the traffic.
+//
+//	cluster.go    the server processes
+//	relay.go      the links between them
+//	faults.go     what happens to both
+//	traffic.go    etcd's clients; zookeeper.go has the other one
+//	witness.go    watches of all keys, which take the place of etcd's log
+//	order.go      finds the request of each revision
+//	judge.go      asks the model
+//
+// The status is 0 if the model accepts the history, 1 if it refuses it, and 2 if the run has failed in another way.
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"os/signal"
+	"strings"
+	"syscall"
+	"time"
+)
+
+const (
+	runLimit = 10 * time.Minute // ends a run that hangs
+	patience = 2 * time.Minute  // limits each wait for the cluster
+)
+
+var errRefused = errors.New("the history is refused")
+
+// options are the flags.
+type options struct {
+	grove, dir, traffic, faults string
+	ports                       []string
+	members                     int
+	revisions                   int64
+	seed                        uint64
+}
+
+func main() {
+	var o options
+	flag.StringVar(&o.grove, "grove", "grove", "the program of the servers")
+	flag.StringVar(&o.dir, "dir", "", "a new folder for their data and logs")
+	flag.StringVar(&o.traffic, "traffic", "etcd", "etcd or kubernetes")
+	flag.StringVar(&o.faults, "faults", "", "all, or some of "+strings.Join(faultNames(), ","))
+	flag.IntVar(&o.members, "members", 3, "the size of the cluster; faults need at least 3")
+	flag.Int64Var(&o.revisions, "revisions", 100, "that the clients write before each fault, and after the last")
+	flag.Uint64Var(&o.seed, "seed", 1, "of the faults")
+	flag.Parse()
+	o.ports = flag.Args()
+
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, cancel := context.WithTimeout(ctx, runLimit)
+	seen, err := record(ctx, o)
+	cancel()
+	stop()
+	if err == nil {
+		err = judge(seen, o.dir)
+	}
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "robust:", err)
+		if errors.Is(err, errRefused) {
+			os.Exit(1)
+		}
+		os.Exit(2)
+	}
+}
+
+// record runs the cluster, the clients and the faults, and returns what the clients have seen.
+func record(ctx context.Context, o options) (*history, error) {
+	random := rand.New(rand.NewPCG(o.seed, 0))
+	chosen, err := chooseFaults(o.faults, random)
+	switch {
+	case err != nil:
+		return nil, err
+	case kinds[o.traffic] == nil:
+		return nil, fmt.Errorf("-traffic: %q is neither etcd nor kubernetes", o.traffic)
+	case o.members < 1 || len(chosen) > 0 && o.members < 3:
+		return nil, errors.New("-members: a run needs one member, and three for faults")
+	case o.dir == "" || len(o.ports) < portsOfMember*o.members:
+		return nil, fmt.Errorf("usage: robust -dir FOLDER [flags] PORT..., with %d free ports for each member", portsOfMember)
+	}
+	fmt.Printf("members: %d, traffic: %s, seed: %d\n", o.members, o.traffic, o.seed)
+	c, err := startCluster(ctx, o)
+	defer c.close()
+	if err != nil {
+		return nil, err
+	}
+	t, err := startTraffic(ctx, c, o.traffic)
+	defer t.close()
+	if err != nil {
+		return nil, err
+	}
+	for _, f := range chosen {
+		if err := t.witness.awaitMore(ctx, o.revisions); err != nil {
+			return nil, err
+		}
+		fmt.Printf("%5.1f s, revision %d: ", time.Since(t.clients.BaseTime()).Seconds(), t.witness.complete())
+		if err := f.run(ctx, c, random); err != nil {
+			return nil, fmt.Errorf("%s: %w", f.name, err)
+		}
+	}
+	if err := t.witness.awaitMore(ctx, o.revisions); err != nil {
+		return nil, err
+	}
+	return t.finish(ctx)
+}
+
+// until waits until a condition holds. Its error says what has not happened.
+func until(ctx context.Context, what string, holds func() bool) error {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	for !holds() {
+		if !pause(ctx, 50*time.Millisecond) {
+			return fmt.Errorf("waited in vain until %s: %w", what, ctx.Err())
+		}
+	}
+	return nil
+}
+
+// pause waits for some time, and reports whether ctx still lasts.
+func pause(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
+}
