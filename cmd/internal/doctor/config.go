@@ -2,9 +2,11 @@ package doctor
 
 import (
 	"cmp"
+	"encoding/json"
 	"os"
 	"time"
 
+	"github.com/grove-coordination/grove/adapters/nats"
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/identity"
 	"github.com/grove-coordination/grove/sdk/pemfile"
@@ -18,6 +20,7 @@ func CheckConfig(found *Findings, file string) {
 		return
 	}
 	checkIneffective(found, &cfg)
+	checkNATSUsers(found, &cfg.NATS)
 	for _, f := range CertificateFiles(&cfg) {
 		if f.Key == "" {
 			checkAuthorities(found, f.Setting, f.File, time.Now())
@@ -60,6 +63,17 @@ func checkIneffective(found *Findings, c *config.Config) {
 		found.fail("settings", "correct the file", "%w", err)
 	case c.SASL.UsersFile != "" && len(users) == len(c.SASL.Users):
 		found.warn("settings", "add lines NAME:PASSWORD", "sasl.users_file: %s has no users", c.SASL.UsersFile)
+	}
+}
+
+// checkNATSUsers reads the users of the embedded NATS server as the server would.
+func checkNATSUsers(found *Findings, c *config.NATS) {
+	if !c.Embedded() {
+		return
+	}
+	settings, _ := json.Marshal(map[string]any{"jetstream": false, "users": c.Users, "users_file": c.UsersFile}) // never fails
+	if err := nats.New().Configure(settings); err != nil {
+		found.fail("settings", "correct the file", "nats: %w", err)
 	}
 }
 

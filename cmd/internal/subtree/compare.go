@@ -154,6 +154,9 @@ func (c *comparison) decide(p *pair, tellsKinds bool, plan *Plan) error {
 		if (n.Data == nil) != (live.Data == nil) || !bytes.Equal(n.Data, live.Data) {
 			p.change = set
 		}
+		if live.Stat.EphemeralOwner != 0 || live.Lease != 0 {
+			plan.warn("%s belongs to a session or a lease, and is deleted when that ends", p.path)
+		}
 		if n.ACL == nil && !slices.Equal(live.ACL, sdk.OpenACL()) {
 			plan.warn("%s keeps its ACL, and does not become open to all clients", p.path)
 		}

@@ -121,6 +121,16 @@ func TestParentAboveTheCopyGetsPastItsChild(t *testing.T) {
 	}
 }
 
+// The data goes into a node that another client's session takes with it.
+func TestOverwritingAnEphemeralNodeWarns(t *testing.T) {
+	s := start(t)
+	s.create("/e", sdk.ModeEphemeral, nil)
+	warnings := s.plan(Options{}, Node{Path: "/e", Data: []byte("lasting")}).Warnings
+	if !slices.Contains(warnings, "/e belongs to a session or a lease, and is deleted when that ends") {
+		t.Errorf("the warnings are %q", warnings)
+	}
+}
+
 // An earlier run has created the children and failed before the counter. The next run raises it.
 func TestRepeatedRunRaisesTheCounter(t *testing.T) {
 	s := start(t)

@@ -1,0 +1,25 @@
+package doctor
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestDoctorReadsTheUsersOfNATS(t *testing.T) {
+	dir := t.TempDir()
+	file, users := filepath.Join(dir, "koanf.yaml"), filepath.Join(dir, "users.conf")
+	for text, right := range map[string]bool{"authorization { users: [{user: ann, password: secret}] }": true, "garbage {{": false, "": false} {
+		settings := fmt.Appendf(nil, "nats: {users_file: %q}", users)
+		if err := errors.Join(os.WriteFile(file, settings, 0o600), os.WriteFile(users, []byte(text), 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		var found Findings
+		if CheckConfig(&found, file); strings.Contains(fmt.Sprint(found), "is right") != right {
+			t.Errorf("with the users %q: %v", text, found)
+		}
+	}
+}
