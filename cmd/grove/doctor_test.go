@@ -165,7 +165,7 @@ func TestTimeOfTheLastBackup(t *testing.T) {
 	eventually(t, "the member that was away knows the backup", func() bool { return away.metric(name) == saved })
 }
 
-// The command warns of its own certificate, and names it as the cause when the server refuses it.
+// The doctor warns when the certificate in --tls-cert ends, and names it as the cause when the server refuses it.
 func TestDoctorChecksItsOwnCertificate(t *testing.T) {
 	t.Parallel()
 	const day = 24 * time.Hour

@@ -35,7 +35,7 @@ func ParseACL(typed string) (acl []sdk.ACL, err error) {
 }
 
 // ParseNewACL is ParseACL for an ACL that the user has typed. It also refuses an entry that matches no client, because such
-// an entry can lock everybody out of the node.
+// an entry can leave a node that only a superuser can use.
 func ParseNewACL(typed string) ([]sdk.ACL, error) {
 	acl, err := ParseACL(typed)
 	for i := 0; err == nil && i < len(acl); i++ {

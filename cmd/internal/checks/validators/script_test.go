@@ -36,7 +36,7 @@ func grove() {
 	os.Exit(cli.ExitStatus(err))
 }
 
-// TestScript runs the stories of testdata, each with a server of its own at $ZK and $ADMIN. $MODULES is a folder with
+// TestScript runs the scripts in testdata, and starts a server for each at $ZK and $ADMIN. $MODULES is a folder with
 // validators.
 func TestScript(t *testing.T) {
 	modules := clitest.BuildValidators(t, "typed", "loop", "references")

@@ -55,7 +55,7 @@ func setACLCommand(env *cli.Env) *cobra.Command {
 		Use:     "setacl PATH ACL",
 		Aliases: []string{"setAcl"},
 		Short:   "Change who may do what with a node",
-		Long: "Replace the ACL of a node. The nodes below it keep theirs, unless --recursive is given. Then the command\n" +
+		Long: "Replace the ACL of a node. With --recursive, also replace the ACLs of the nodes below it. The command then\n" +
 			"continues after a node that it may not change, names each such node, and exits with status 1.\n\n" + aclHelp,
 		Args: cli.RangeArgs(2, 2),
 		PreRunE: func(_ *cobra.Command, args []string) (err error) {
