@@ -150,6 +150,8 @@ func TestOldValuesOfPrivateNodesAreErased(t *testing.T) {
 	w.create("/a/child", "shown")
 	w.create("/b", "secret")
 	set("/a", "secret")
+	// A publisher that is late would withhold the values, and leave nothing to erase.
+	holds(t, url, "created.a secret", "created.a.child shown", "created.b secret", "changed.a secret")
 	acl("/a", nobody)
 	set("/a", "withheld")
 	acl("/a", nobody)
