@@ -2,9 +2,11 @@ package doctor
 
 import (
 	"cmp"
+	"encoding/json"
 	"os"
 	"time"
 
+	"github.com/grove-coordination/grove/adapters/nats"
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/identity"
 	"github.com/grove-coordination/grove/sdk/pemfile"
@@ -19,6 +21,7 @@ func CheckConfig(found *Findings, file string) {
 	}
 	checkIneffective(found, &cfg)
 	checkEtcd(found, &cfg.Etcd)
+	checkNATSUsers(found, &cfg.NATS)
 	for _, f := range CertificateFiles(&cfg) {
 		if f.Key == "" {
 			checkAuthorities(found, f.Setting, f.File, time.Now())
@@ -79,6 +82,17 @@ func checkEtcd(found *Findings, c *config.Etcd) {
 	}
 	if _, err := c.AllClients(); err != nil && c.Listen != "" {
 		found.fail("settings", "correct the file", "%w", err)
+	}
+}
+
+// checkNATSUsers reads the users of the embedded NATS server as the server would.
+func checkNATSUsers(found *Findings, c *config.NATS) {
+	if !c.Embedded() {
+		return
+	}
+	settings, _ := json.Marshal(map[string]any{"jetstream": false, "users": c.Users, "users_file": c.UsersFile}) // never fails
+	if err := nats.New().Configure(settings); err != nil {
+		found.fail("settings", "correct the file", "nats: %w", err)
 	}
 }
 
