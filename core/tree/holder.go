@@ -159,6 +159,7 @@ func (w *write) useLease(op *sdk.Op) (sdk.Result, sdk.Code) {
 // loses its data. No permission is needed.
 func (w *write) endLease(id int64, at number) {
 	t := w.tree
+	w.tally.ended = id
 	for _, path := range slices.Backward(t.attached(id)) {
 		node := t.find(path)
 		if n := t.nodes.at(node); t.children(n) > 0 {
@@ -168,6 +169,7 @@ func (w *write) endLease(id int64, at number) {
 			w.remove(path, node)
 		}
 	}
+	w.prune() // the effects on the nodes of leases come last
 	root := t.nodes.at(at).parent
 	if w.remove(leasePath(id), at); t.children(t.nodes.at(root)) == 0 {
 		w.remove(sdk.LeasesRoot, root)

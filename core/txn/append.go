@@ -36,7 +36,7 @@ func Append(dst []byte, t *Txn) []byte {
 		return appendString(appendGuards(dst, t.Guards), t.Op.Path)
 	case Raise:
 		return binary.AppendUvarint(dst, t.Level)
-	case Compare:
+	case Compare, Restore:
 		return dst
 	case Digest:
 		return binary.BigEndian.AppendUint64(binary.AppendUvarint(dst, t.Index), t.Sum)
@@ -140,6 +140,10 @@ func appendOp(dst []byte, op *sdk.Op) []byte {
 	}
 	if has&hasParents != 0 {
 		dst = binary.AppendVarint(dst, int64(op.Parents))
+	}
+	if has&hasRevisions != 0 {
+		r := op.Revisions
+		dst = binary.AppendVarint(binary.AppendVarint(binary.AppendVarint(dst, r.Created), r.Modified), r.Writes)
 	}
 	return dst
 }

@@ -77,7 +77,7 @@ func (t *Txn) read(r *reader) {
 		t.Op.Path = r.string()
 	case Raise:
 		t.Level = r.uvarint()
-	case Compare:
+	case Compare, Restore:
 	case Digest:
 		t.Index, t.Sum = r.uvarint(), r.uint64()
 	case Renew:
@@ -213,6 +213,9 @@ func readOp(r *reader) sdk.Op {
 	}
 	if has&hasParents != 0 {
 		op.Parents = sdk.CreateMode(r.int32())
+	}
+	if has&hasRevisions != 0 {
+		op.Revisions = sdk.Revisions{Created: r.varint(), Modified: r.varint(), Writes: r.varint()}
 	}
 	return op
 }

@@ -10,9 +10,9 @@ import (
 	"github.com/grove-coordination/grove/plugins"
 )
 
-// pluginSpecs describes the plugin processes of a server: the NATS frontend, then the frontends of the configuration.
-// relay and natsMemory are passed on to natsSpec.
-func pluginSpecs(cfg *config.Config, relay *nats.Relay, natsMemory int64) ([]plugins.Spec, error) {
+// pluginSpecs describes the plugin processes of a server: the built-in frontends, then those of the configuration.
+// relay and natsMemory are passed on to natsSpec, and memory to etcdSpec.
+func pluginSpecs(cfg *config.Config, relay *nats.Relay, natsMemory int64, memory memoryBudget) ([]plugins.Spec, error) {
 	var specs []plugins.Spec
 	if cfg.NATS.Enabled {
 		spec, err := natsSpec(cfg, relay, natsMemory)
@@ -22,13 +22,28 @@ func pluginSpecs(cfg *config.Config, relay *nats.Relay, natsMemory int64) ([]plu
 		spec.Folder = cfg.DataDir
 		specs = append(specs, spec)
 	}
+	if cfg.Etcd.Listen != "" {
+		spec, err := etcdSpec(cfg, memory)
+		if err != nil {
+			return nil, err
+		}
+		specs = append(specs, spec)
+	}
 	return appendSpecs(specs, cfg.Frontends, cfg.DataDir)
 }
 
-// reloadSpecs is pluginSpecs with the frontends of now. All other keys keep the values of cfg, and the NATS frontend keeps
-// its spec, which is the first of initial.
+// reloadSpecs is pluginSpecs with the frontends of now. All other keys keep the values of cfg, and the built-in frontends
+// keep their specs, which are the first of initial.
 func reloadSpecs(cfg *config.Config, initial []plugins.Spec, now *config.Config) ([]plugins.Spec, error) {
 	return appendSpecs(slices.Clone(initial[:len(initial)-len(cfg.Frontends)]), now.Frontends, cfg.DataDir)
+}
+
+// settingsOf returns the settings of the plugin with a name, or nil.
+func settingsOf(specs []plugins.Spec, name string) []byte {
+	if i := slices.IndexFunc(specs, func(s plugins.Spec) bool { return s.Name == name }); i >= 0 {
+		return specs[i].Settings
+	}
+	return nil
 }
 
 func appendSpecs(specs []plugins.Spec, frontends []config.Frontend, dataDir string) ([]plugins.Spec, error) {

@@ -1,0 +1,125 @@
+package kv
+
+import (
+	"context"
+
+	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// planner turns the evaluations of one request into multis. The mirror has only keys, so the planner learns about the nodes
+// between them from the multis that fail.
+type planner struct {
+	store *store.Store
+
+	missing map[string]bool // parents of ranges that do not exist
+	parents map[string]bool // nodes to delete that have children
+	whole   bool            // a range lies below more nodes than a check covers, so no key at all may change
+}
+
+// multi returns the checks and the writes of an evaluation, which has seen the mirror at a zxid.
+func (p *planner) multi(e *evaluation, zxid int64) sdk.Op {
+	root := p.store.Root
+	ops := make([]sdk.Op, 1, 1+len(e.depends)+len(e.written))
+	ops[0] = checkRevisionOp(string(root), sdk.AnyRevision) // without it, a put would create a deleted root again
+	for _, d := range e.depends {
+		switch {
+		case d.span.Single():
+			ops = append(ops, sdk.Op{Kind: sdk.OpCheckRevision, Path: root.Path(d.span.Start), Revisions: d.wants})
+		case d.span.Empty():
+		case p.whole:
+			ops[0].Revisions.Modified = e.base
+		default:
+			check := sdk.Op{Kind: sdk.OpCheckBelow, Path: root.Parent(d.span.Prefix()), Zxid: zxid}
+			if p.missing[check.Path] && d.wants == (sdk.Revisions{}) {
+				check = sdk.Op{Kind: sdk.OpCheckAbsent, Path: check.Path}
+			}
+			ops = append(ops, check)
+		}
+	}
+	return sdk.Op{Kind: sdk.OpMulti, Ops: p.appendWrites(ops, e)}
+}
+
+func checkRevisionOp(path string, revision int64) sdk.Op {
+	return sdk.Op{Kind: sdk.OpCheckRevision, Path: path, Revisions: sdk.Revisions{Modified: revision}}
+}
+
+// appendWrites appends the writes in the order of the transaction, which is that of its events. The node of a deleted key that
+// may have children only loses its data; the cluster deletes it with its last child.
+func (p *planner) appendWrites(ops []sdk.Op, e *evaluation) []sdk.Op {
+	paths := make([]string, len(e.order))
+	for i, key := range e.order {
+		paths[i] = p.store.Root.Path(key)
+	}
+	var above map[string]bool
+	if e.deletes > 0 && len(paths) > 1 {
+		above = ancestors(paths)
+	}
+	for i, path := range paths {
+		op := sdk.Op{Kind: sdk.OpPut, Path: path}
+		switch v := e.written[e.order[i]]; {
+		case v != nil:
+			if op.Data, op.Lease, op.Parents = v.Data, v.Lease, sdk.ModeContainer; op.Data == nil { // null data is no value
+				op.Data = []byte{}
+			}
+		case !above[path] && !p.parents[path]:
+			op.Kind, op.Version = sdk.OpDelete, sdk.AnyVersion
+		}
+		ops = append(ops, op)
+	}
+	return ops
+}
+
+// ancestors returns the nodes above some paths.
+func ancestors(paths []string) map[string]bool {
+	above := map[string]bool{}
+	for _, path := range paths {
+		for path, _ = sdk.SplitPath(path); path != "" && !above[path]; path, _ = sdk.SplitPath(path) {
+			above[path] = true
+		}
+	}
+	return above
+}
+
+// learn looks at the reply to a multi that has failed. It returns nil if another attempt can succeed.
+func (p *planner) learn(ctx context.Context, multi *sdk.Op, reply *sdk.Message) error {
+	code, index := store.Outcome(reply)
+	if index < 0 || reply.Result.Refusal != nil {
+		return store.Refusal(reply)
+	}
+	switch op := &multi.Ops[index]; {
+	case op.Kind == sdk.OpCheckRevision && code == sdk.CodeNoNode:
+		return store.ErrRootDeleted
+	case code == sdk.CodeBadVersion:
+	case op.Kind == sdk.OpCheckBelow && code == sdk.CodeTooLarge:
+		p.whole = true
+	case op.Kind == sdk.OpCheckBelow && code == sdk.CodeNoNode, op.Kind == sdk.OpCheckAbsent && code == sdk.CodeNodeExists:
+		if p.missing == nil {
+			p.missing = map[string]bool{}
+		}
+		p.missing[op.Path] = code == sdk.CodeNoNode
+	case op.Kind == sdk.OpDelete && code == sdk.CodeNotEmpty:
+		return p.findParents(ctx, multi.Ops)
+	default:
+		return store.Refusal(reply)
+	}
+	return nil
+}
+
+// findParents asks which of the nodes that a multi deletes have children.
+func (p *planner) findParents(ctx context.Context, ops []sdk.Op) error {
+	var reads []sdk.Op
+	for i := range ops {
+		if ops[i].Kind == sdk.OpDelete {
+			reads = append(reads, sdk.Op{Kind: sdk.OpExists, Path: ops[i].Path})
+		}
+	}
+	replies, err := p.store.Read(ctx, reads...)
+	if p.parents == nil {
+		p.parents = map[string]bool{}
+	}
+	for i := range replies {
+		p.parents[reads[i].Path] = replies[i].Result.Stat.NumChildren > 0
+	}
+	return err
+}
