@@ -5,16 +5,16 @@ package sdk
 // written or goes takes the next revision, whoever writes it. Unlike zxids, revisions are small and consecutive. Restoring
 // a whole backup raises the counter by a billion, without a change in the feed.
 //
-// The root holds the counter, and is no value itself. Deleting the root ends the counting. [OpGetNode] returns the counter as
-// Attributes.Revision of the root, and the feed and snapshots have [Change.Counted].
+// The root holds the counter, and is no value itself. Deleting the root ends the counting. [OpGetNode] returns the counter
+// as Attributes.Revision of the root, and the feed and snapshots have [Change.Counted].
 //
 // A value lives apart from the children of its node. A container that has a value stays after its last child. A parent whose
 // data was set to null is deleted as soon as it has no children, and validators judge a put of null data as a delete.
 const (
 	// OpCountRevisions makes Path the root of a counted subtree, unless it is one already. The values that are there get
-	// revision 1. It needs the permission to administer the node. The node must be persistent, and must not be the root of the
-	// tree, one of the server's own nodes, or above or below another counted subtree. Beyond MaxCountedSubtrees it fails with
-	// CodeTooLarge.
+	// revision 1. It needs the permission to administer the node. The node must be persistent, and must not be the root of
+	// the tree, one of the server's own nodes, or above or below another counted subtree. Beyond MaxCountedSubtrees it
+	// fails with CodeTooLarge.
 	OpCountRevisions OpKind = 1013
 
 	// OpCheckRevision, only in a multi and before its writes, fails with CodeBadVersion unless the value at Path was last
@@ -22,9 +22,9 @@ const (
 	// compared. For the root, the counter is compared. Outside of a counted subtree it fails with CodeNoNode.
 	OpCheckRevision OpKind = 1014
 
-	// OpSetRevision, only in a multi, gives the transaction the revision Revisions.Modified, for a program that copies another
-	// store. It fails with CodeBadVersion unless that is above the counter. If Revisions.Writes is not 0, the value that the
-	// transaction writes at Path gets all of Revisions. It needs the permission to administer the root.
+	// OpSetRevision, only in a multi, gives the transaction the revision Revisions.Modified, for a program that copies
+	// another store. It fails with CodeBadVersion unless that is above the counter. If Revisions.Writes is not 0, the value
+	// that the transaction writes at Path gets all of Revisions. It needs the permission to administer the root.
 	OpSetRevision OpKind = 1015
 )
 

@@ -60,8 +60,8 @@ func (w *write) setRevision(op *sdk.Op) sdk.Code {
 	return sdk.OK
 }
 
-// prune deletes the nodes that have lost their values and were kept only as parents, if the transaction has left them without
-// children. The transaction has succeeded.
+// prune deletes the nodes that have lost their values and were kept only as parents, if the transaction has left them
+// without children. The transaction has succeeded.
 func (w *write) prune() {
 	t, y := w.tree, &w.tally
 	for w.keep = false; y.pruned < len(y.changes); y.pruned++ {

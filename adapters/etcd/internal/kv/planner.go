@@ -44,8 +44,8 @@ func checkRevisionOp(path string, revision int64) sdk.Op {
 	return sdk.Op{Kind: sdk.OpCheckRevision, Path: path, Revisions: sdk.Revisions{Modified: revision}}
 }
 
-// appendWrites appends the writes in the order of the transaction, which is that of its events. The node of a deleted key that
-// may have children only loses its data; the cluster deletes it with its last child.
+// appendWrites appends the writes in the order of the transaction, which is that of its events. The node of a deleted key
+// that may have children only loses its data; the cluster deletes it with its last child.
 func (p *planner) appendWrites(ops []sdk.Op, e *evaluation) []sdk.Op {
 	paths := make([]string, len(e.order))
 	for i, key := range e.order {

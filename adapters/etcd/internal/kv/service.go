@@ -23,11 +23,11 @@ import (
 
 const (
 	maxAttempts = 100 // of one write
-	// Every exclusiveEvery conflicts, a write holds back the others of this member for one attempt. So it cannot starve behind
-	// them, and they lose little if the conflicts come from another member.
+	// Every exclusiveEvery conflicts, a write holds back the others of this member for one attempt. So it cannot starve
+	// behind them, and they lose little if the conflicts come from another member.
 	exclusiveEvery = 4
-	// maxInFlight limits the bytes of the new and the previous values in the writes that the mirror does not have yet. Without it,
-	// a burst of large values would push changes out of the feed before the mirrors have read them.
+	// maxInFlight limits the bytes of the new and the previous values in the writes that the mirror does not have yet.
+	// Without it, a burst of large values would push changes out of the feed before the mirrors have read them.
 	maxInFlight = 8 << 20
 	chunkBytes  = 1 << 20 // of the values in one message of RangeStream
 )
