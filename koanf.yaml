@@ -86,6 +86,7 @@ zookeeper:
   max_per_address: 60
   # Longest request in bytes (jute.maxbuffer), from 1KiB to 8MiB. The server answers a request of up to twice this size with
   # BADARGUMENTS, and closes the connection on a longer one. With cut_oversized it closes on both, as ZooKeeper does.
+  # With etcd.listen, the default becomes 2MiB.
   max_frame: 1048575
   cut_oversized: false
   # Time that a client has for its handshake, and to read what the server sends. Then the server closes the connection.

@@ -10,6 +10,8 @@ package sdk
 //
 // A value lives apart from the children of its node. A container that has a value stays after its last child. A parent whose
 // data was set to null is deleted as soon as it has no children, and validators judge a put of null data as a delete.
+//
+// A node that is created there with the open ACL gets the ACL of its parent, so that a private subtree stays private.
 const (
 	// OpCountRevisions makes Path the root of a counted subtree, unless it is one already. The values that are there get
 	// revision 1. It needs the permission to administer the node. The node must be persistent, and must not be the root of

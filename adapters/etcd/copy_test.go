@@ -77,3 +77,21 @@ func TestACopyFindsWritesOfOtherClients(t *testing.T) {
 		t.Errorf("a second run ends with %v", err)
 	}
 }
+
+func TestACopySaysWhyItCannotContinue(t *testing.T) {
+	t.Parallel()
+	from, to := twoStores(t)
+	again := func() string {
+		_, err := etcd.Copy(t.Context(), from.conn, to.conn, nil, func(string) {})
+		return fmt.Sprint(err)
+	}
+	expect(t, "the first run", again(), "<nil>")
+	must(from.Compact(t.Context(), &pb.CompactionRequest{Revision: from.put("/next", "", 0)}))
+	const advice = "; if you need none of Grove's keys, delete its etcd.root with 'grove deleteall', and copy again"
+	expect(t, "after a compaction", again(), "etcd has compacted revision 7, at which Grove is, so the copy cannot continue"+advice)
+	to.put("/new", "", 0)
+	to.put("/new", "", 0)
+	if got := again(); !strings.HasSuffix(got, "has changed them since: Grove is at revision 9, and etcd at 8"+advice) {
+		t.Errorf("after the switch, the copy ends with %s", got)
+	}
+}

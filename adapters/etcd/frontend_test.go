@@ -188,6 +188,11 @@ func TestPrivateKeysAreHiddenFromOtherClients(t *testing.T) {
 	_, err := openSession(t, node).Do(t.Context(), sdk.Op{Kind: sdk.OpGetData, Path: "/secrets/db/password"})
 	expect(t, "an anonymous read", err, error(sdk.CodeNoAuth))
 
+	admin := openSession(t, node, sdk.Super)
+	must(admin.Do(t.Context(), sdk.Op{Kind: sdk.OpCreate, Path: "/secrets/app", Data: []byte("x"), ACL: sdk.OpenACL()}))
+	_, err = openSession(t, node).Do(t.Context(), sdk.Op{Kind: sdk.OpGetData, Path: "/secrets/app"})
+	expect(t, "an anonymous read of a node that was created with the default ACL", err, error(sdk.CodeNoAuth))
+
 	serve(t, node, nil).stop()
 	late := serve(t, node, map[string]any{"private": true})
 	await(t, "a warning about the open root", func() bool { return strings.Contains(late.Warning(), "everybody may read /etcd") })

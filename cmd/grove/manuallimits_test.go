@@ -138,7 +138,6 @@ var fixedLimits = []struct{ text, number, file, source string }{
 	{"subject", "2,000 bytes", "adapters/nats/internal/message/subject.go", "MaxSubject = 2000"},
 	{"request of [etcd's clients]", "1.5 MiB", "adapters/etcd/internal/kv/check.go", "MaxRequestBytes = 1536 << 10"},
 	{"request of [etcd's clients]", "8 MiB", "adapters/etcd/server.go", "maxMessage = 8 << 20"},
-	{"request of [etcd's clients]", "4 MiB", "adapters/etcd/internal/gateway/gateway.go", "maxMessage = 4 << 20"},
 	{"compares of a transaction", "128", "adapters/etcd/internal/kv/check.go", "MaxTxnOps = 128"},
 	{"keys that a transaction deletes", "65,536", "adapters/etcd/internal/kv/check.go", "MaxDeletedKeys = sdk.MaxTransactionNodes"},
 	{"attempts of a write", "100", "adapters/etcd/internal/kv/service.go", "maxAttempts = 100 "},

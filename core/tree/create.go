@@ -2,6 +2,7 @@ package tree
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -29,6 +30,9 @@ func (w *write) create(op *sdk.Op) (sdk.Result, sdk.Code) {
 	path, code := w.place(parent, op)
 	if code != sdk.OK {
 		return sdk.Result{}, code
+	}
+	if w.tree.counters.rootOf(above) != 0 && slices.Equal(acl, sdk.OpenACL()) { // most clients send it by default
+		acl = w.tree.entries(w.tree.nodes.at(parent))
 	}
 	at := w.make(parent, path, op, acl)
 	return sdk.Result{Path: path, Stat: w.tree.stat(at)}, sdk.OK

@@ -210,6 +210,26 @@ func TestParentWithoutHistoryGetsTheACLOfTheNode(t *testing.T) {
 	})
 }
 
+func TestAReaderThatOwnsTheParentCanWriteARestoredNode(t *testing.T) {
+	overBothClients(t, func(t *testing.T, login func(string) user) {
+		alice := login("alice")
+		owner := sdk.ACL{Perms: sdk.PermAll, Identity: sdk.Identity{Scheme: "sasl", ID: "owner"}}
+		reader := sdk.ACL{Perms: sdk.PermRead, Identity: sdk.Identity{Scheme: "sasl", ID: "reader"}}
+		for _, path := range []string{"/h/top", "/h/top/app", "/h/top/app/db"} {
+			alice.create(path, []byte("old"), private, owner, reader)
+		}
+		alice.delete("/h/top/app/db", "/h/top/app")
+		if _, err := history.Restore(t.Context(), alice, "/h/top/app/db", 0); err != nil {
+			t.Fatal(err)
+		}
+		for _, path := range []string{"/h/top/app", "/h/top/app/db"} {
+			if acl := alice.must(sdk.Op{Kind: sdk.OpGetACL, Path: path}).ACL; !slices.Contains(acl, owner) || !slices.Contains(acl, reader) {
+				t.Errorf("%s has the ACL %v", path, acl)
+			}
+		}
+	})
+}
+
 // beforeWrite is a client that calls a function before each of its writes. An error of the function fails the write.
 type beforeWrite struct {
 	history.Client

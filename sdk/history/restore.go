@@ -39,7 +39,8 @@ func (e *HiddenReaderError) Unwrap() error { return sdk.CodeNoAuth }
 //
 // Restore creates a deleted node again, under the same name. The history keeps neither modes nor ACLs, but it keeps who
 // could read a node. So the new node is persistent. If every client could read the old node, the new one is open. Otherwise
-// the same clients can read it, and the restoring client can do everything; see also [HiddenReaderError].
+// the same clients can read it; see also [HiddenReaderError]. The restoring client can do everything, and so can each reader
+// that has all permissions on the parent.
 //
 // Restore also creates the missing parents. They have no data, or {} if a validator refuses that. Each gets its ACL from
 // its own history by the same rule, or else the ACL of the restored node. It is open if the client cannot give it that ACL.
@@ -92,7 +93,29 @@ func formerACL(ctx context.Context, c Client, path string) ([]sdk.ACL, error) {
 	if other != "" {
 		return nil, &HiddenReaderError{Path: path, User: other}
 	}
-	return append([]sdk.ACL{{Perms: sdk.PermAll, Identity: sdk.Identity{Scheme: "auth"}}}, readers...), nil
+	above, err := aclAbove(ctx, c, path)
+	acl := []sdk.ACL{{Perms: sdk.PermAll, Identity: sdk.Identity{Scheme: "auth"}}}
+	for _, reader := range readers {
+		if owner := (sdk.ACL{Perms: sdk.PermAll, Identity: reader.Identity}); slices.Contains(above, owner) {
+			reader = owner // it could replace the node anyway
+		}
+		acl = append(acl, reader)
+	}
+	return acl, err
+}
+
+// aclAbove returns the ACL of the nearest node above a path that exists, or nil if the client may not read it.
+func aclAbove(ctx context.Context, c Client, path string) ([]sdk.ACL, error) {
+	for path, _ = sdk.SplitPath(path); path != ""; path, _ = sdk.SplitPath(path) {
+		result, err := c.Do(ctx, sdk.Op{Kind: sdk.OpGetACL, Path: path})
+		if errors.Is(err, sdk.CodeNoAuth) {
+			break
+		}
+		if !errors.Is(err, sdk.CodeNoNode) {
+			return result.ACL, err
+		}
+	}
+	return nil, nil
 }
 
 // recreator creates a node and its missing parents.

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 )
@@ -9,6 +10,9 @@ import (
 // RangeArgs accepts from least to most arguments. Unlike the check of cobra, its error shows the command's usage line.
 func RangeArgs(least, most int) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
+		if len(args) > most && slices.Contains([]string{"true", "false", "auto"}, args[most]) {
+			return fmt.Errorf("usage: %s; a flag takes the value %s only as --FLAG=%[2]s", cmd.UseLine(), args[most])
+		}
 		if len(args) < least || len(args) > most {
 			return fmt.Errorf("usage: %s", cmd.UseLine())
 		}

@@ -16,6 +16,9 @@ import (
 // EtcdName is the name of the frontend for etcd's clients among the plugins.
 const EtcdName = "etcd"
 
+// etcdMaxFrame replaces the default of zookeeper.max_frame, so that rollbacks and imports can write etcd's largest values.
+const etcdMaxFrame = 2 << 20
+
 // Etcd configures the frontend for etcd's clients.
 type Etcd struct {
 	Listen      string // empty if the frontend is off
@@ -59,6 +62,14 @@ func EtcdClientsIn(text string) (names []string) {
 func (e *Etcd) Exposed() bool {
 	host, _, _ := net.SplitHostPort(e.Listen)
 	return e.Listen != "" && e.TLS != "need" && host != "localhost" && !net.ParseIP(host).IsLoopback()
+}
+
+// ServedRoot returns the root, or "" if the frontend is off.
+func (e *Etcd) ServedRoot() string {
+	if e.Listen == "" {
+		return ""
+	}
+	return e.Root
 }
 
 // checkedText returns a parser for texts that pass a check.

@@ -177,6 +177,9 @@ func (l *loader) config() (Config, error) {
 		}
 	}
 	c.NodeID = storedName(c.NodeID, c.DataDir)
+	if c.Etcd.Listen != "" && c.ZooKeeper.MaxFrame == Default().ZooKeeper.MaxFrame {
+		c.ZooKeeper.MaxFrame = etcdMaxFrame
+	}
 	if key, err := c.conflict(); err != nil {
 		return Config{}, &keyError{key: key, origin: l.origin[key], err: err}
 	}

@@ -49,6 +49,7 @@ func checkProbes(found *Findings, probes []Probe) {
 	found.okIfNone("memory", "there is memory for more data")
 	found.okIfNone("files", "there is room for more connections")
 	found.okIfNone("validators", "no validator fails")
+	checkEtcdRoots(found, probes)
 	confirmFrontends(found, probes)
 	checkMemberCertificates(found, probes)
 	checkBackup(found, probes)
@@ -141,6 +142,21 @@ func checkAccess(found *Findings, p *Probe) {
 	}
 	if p.EtcdExposed {
 		warnOfExposedEtcd(found, p.ID+": ")
+	}
+}
+
+// checkEtcdRoots reports members that serve different keys to etcd's clients. Each root has its own locks.
+func checkEtcdRoots(found *Findings, probes []Probe) {
+	var first *Probe
+	for i := range probes {
+		switch p := &probes[i]; {
+		case p.EtcdRoot == "":
+		case first == nil:
+			first = p
+		case p.EtcdRoot != first.EtcdRoot:
+			found.fail("frontends", "give all members the same etcd.root", "etcd's clients get the keys below %s from %s, but those below %s from %s",
+				first.EtcdRoot, first.ID, p.EtcdRoot, p.ID)
+		}
 	}
 }
 

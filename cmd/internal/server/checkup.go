@@ -20,7 +20,8 @@ func (c *checkup) start(cfg *config.Config, instance string, opts frontendOption
 	}
 	c.reporter.Start(health.Server{
 		Node: opts.node, Version: opts.version, Instance: instance, Exposed: health.Exposed(cfg, ports),
-		Certificates: &c.certificates, Plugins: opts.pluginStates, FileUsage: metrics.FileUsage, EtcdExposed: cfg.Etcd.Exposed(),
+		Certificates: &c.certificates, Plugins: opts.pluginStates, FileUsage: metrics.FileUsage,
+		EtcdExposed: cfg.Etcd.Exposed(), EtcdRoot: cfg.Etcd.ServedRoot(),
 	})
 	opts.metrics.ObserveVitals(opts.node, opts.version, c.certificates.List)
 	return health.NewExaminer(opts.node, c.reporter.Vitals)

@@ -88,7 +88,7 @@ func (c *Copy) begin(ctx context.Context) error {
 	}
 	if c.revision > 1 {
 		if _, err := c.compare(ctx); err != nil {
-			return fmt.Errorf("the target has keys that are no copy of this etcd: %w; delete etcd.root with 'grove deleteall', and copy again", err)
+			return c.explain(err, newest)
 		}
 		c.Report(fmt.Sprintf("Grove has the keys of revision %d already", c.revision))
 		return nil
@@ -110,6 +110,22 @@ func (c *Copy) begin(ctx context.Context) error {
 	}
 	c.Report(fmt.Sprintf("copied %d keys of revision %d", count, newest))
 	return c.to.call(ctx, pb.KV_Compact_FullMethodName, &pb.CompactionRequest{Revision: newest}, new(pb.CompactionResponse))
+}
+
+// explain says why the copy cannot continue with the keys that Grove has. It gets the error of compare, and etcd's revision.
+func (c *Copy) explain(err error, newest int64) error {
+	const advice = "if you need none of Grove's keys, delete its etcd.root with 'grove deleteall', and copy again"
+	const written = "Grove's keys are no copy of this etcd, or a client or the end of a lease has changed them since"
+	failure, failed := errors.AsType[sideError](err)
+	switch {
+	case c.revision > newest:
+		return fmt.Errorf("%s: Grove is at revision %d, and etcd at %d; %s", written, c.revision, newest, advice)
+	case !failed:
+		return fmt.Errorf("%s: %w; %s", written, err, advice)
+	case failure.Error() == errCompacted.Error():
+		return fmt.Errorf("etcd has compacted revision %d, at which Grove is, so the copy cannot continue; %s", c.revision, advice)
+	}
+	return err
 }
 
 // apply writes events in batches of whole revisions.

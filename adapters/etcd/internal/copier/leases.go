@@ -104,10 +104,9 @@ func (l *leases) list(ctx context.Context) error {
 		return err
 	}
 	for _, entry := range listed.GetLeases() {
-		if delete(missing, entry.GetID()); entry.GetID() > 0 {
-			if err := l.need(ctx, entry.GetID()); err != nil {
-				return err
-			}
+		delete(missing, entry.GetID())
+		if err := l.need(ctx, entry.GetID()); err != nil {
+			return err
 		}
 	}
 	for id, known := range missing {

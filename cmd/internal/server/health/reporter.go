@@ -23,6 +23,7 @@ type Server struct {
 	Instance     string
 	Exposed      []string // see Exposed
 	EtcdExposed  bool
+	EtcdRoot     string // empty without etcd.listen
 	Certificates *Certificates
 	Plugins      func() []plugins.State
 	FileUsage    func() float64 // returns the open files as a fraction of the limit
@@ -63,7 +64,7 @@ func (r *Reporter) Vitals() doctor.Vitals {
 	v := doctor.Vitals{
 		Version: s.Version, Instance: s.Instance, Started: s.started, Serving: status.Serving, Warnings: status.Warnings,
 		FileUsage: s.FileUsage(), LastBackup: measured.LastBackup, Certificates: s.Certificates.List(), Exposed: s.Exposed,
-		EtcdExposed: s.EtcdExposed,
+		EtcdExposed: s.EtcdExposed, EtcdRoot: s.EtcdRoot,
 	}
 	if last := r.reload.Load(); last != nil {
 		v.Reload = *last
