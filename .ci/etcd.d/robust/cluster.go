@@ -27,16 +27,18 @@ type member struct {
 	pid                          atomic.Int64 // of the latest process, for the relay
 }
 
+func (m *member) String() string { return m.name }
+
 // cluster is the servers. Only the main goroutine starts and ends them.
 type cluster struct {
-	grove   string
-	members []*member
-	relay   *relay
+	grove, feed string
+	members     []*member
+	relay       *relay
 }
 
 // startCluster starts servers without data, and waits until they serve. The cluster must be closed, also after an error.
 func startCluster(ctx context.Context, o options) (*cluster, error) {
-	c := &cluster{grove: o.grove}
+	c := &cluster{grove: o.grove, feed: o.feed}
 	for i := range o.members {
 		m := &member{name: fmt.Sprint("n", i+1)}
 		m.dir = filepath.Join(o.dir, m.name)
@@ -83,7 +85,10 @@ func (c *cluster) start(m *member) error {
 	}
 	cmd := exec.Command(c.grove, "serve", "--node.id="+m.name, "--data.dir="+m.dir, "--cluster.members="+strings.Join(list, ","),
 		"--listen.peer="+m.peer, "--listen.zookeeper="+m.zookeeper, "--listen.admin="+m.admin, "--listen.http=off",
-		"--nats.enabled=false", "--etcd.listen="+m.etcd, "--etcd.progress=100ms", "--snapshot.entries=500", "--snapshot.interval=2s")
+		"--nats.enabled=false", "--etcd.listen="+m.etcd, "--etcd.progress=100ms", "--snapshot.entries=200", "--snapshot.interval=1s")
+	if c.feed != "" {
+		cmd.Args = append(cmd.Args, "--feed.max_bytes="+c.feed)
+	}
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	if err := cmd.Start(); err != nil {

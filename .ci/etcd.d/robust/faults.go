@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// A fault lasts for a time between these. The longer one outlasts an election, and the patience of streams that need a leader.
+// A fault lasts at least for a time between these. The longer one outlasts an election, and the streams that need a leader.
 const shortestFault, longestFault = time.Second, 5 * time.Second
 
 // fault is something that happens to some members.
@@ -53,7 +53,7 @@ func chooseFaults(list string, random *rand.Rand) (chosen []fault, err error) {
 	if list == "all" {
 		list = strings.Join(faultNames(), ",")
 	}
-	for name := range strings.FieldsFuncSeq(list, func(r rune) bool { return r == ',' }) {
+	for _, name := range split(list) {
 		i := slices.Index(faultNames(), name)
 		if i < 0 {
 			return nil, fmt.Errorf("-faults: %q is none of %s", name, strings.Join(faultNames(), ", "))
@@ -64,29 +64,45 @@ func chooseFaults(list string, random *rand.Rand) (chosen []fault, err error) {
 	return chosen, nil
 }
 
-// run makes the fault, prints that, and waits until the cluster has recovered.
-func (f fault) run(ctx context.Context, c *cluster, random *rand.Rand) error {
+// outage is a fault that has happened. Its times count from the start of the traffic.
+type outage struct {
+	name       string
+	begin, end time.Duration
+}
+
+// run makes the fault, and prints that. If it spares a member, it lasts until the clients have made some revisions, and a write
+// at that member has succeeded. Afterwards a write must succeed at every member, and one of the ZooKeeper client.
+func (f fault) run(ctx context.Context, c *cluster, l *load, revisions int64, random *rand.Rand) (outage, error) {
+	made := outage{name: f.name}
 	leader, err := c.leader(ctx)
 	if err != nil {
-		return err
+		return made, err
 	}
 	follower := c.members[(slices.Index(c.members, leader)+1+random.IntN(len(c.members)-1))%len(c.members)]
 	victims := f.victims(leader, follower, c.members)
-	length := (shortestFault + time.Duration(random.Int64N(int64(longestFault-shortestFault)))).Round(100 * time.Millisecond)
-	fmt.Print(f.name)
-	for _, m := range victims {
-		fmt.Print(" ", m.name)
-	}
-	fmt.Println(" for", length)
+	length := shortestFault + time.Duration(random.Int64N(int64(longestFault-shortestFault)))
 	end, err := f.begin(c, victims)
 	if err != nil {
-		return err
+		return made, err
 	}
+	made.begin = l.elapsed()
+	first := l.witness.complete()
 	pause(ctx, length)
-	if err := end(); err != nil {
-		return err
+	if spared := slices.IndexFunc(c.members, func(m *member) bool { return !slices.Contains(victims, m) }); spared >= 0 {
+		if _, err = l.writeAt(ctx, c.members[spared]); err == nil {
+			err = l.witness.await(ctx, first+revisions)
+		}
 	}
-	return c.recover(ctx)
+	made.end = l.elapsed()
+	fmt.Printf("%5.1f s: %s %v for %.1f s, revisions %d to %d\n",
+		made.begin.Seconds(), f.name, victims, (made.end - made.begin).Seconds(), first, l.witness.complete())
+	if err := errors.Join(err, end()); err != nil {
+		return made, err
+	}
+	if err := c.recover(ctx); err != nil {
+		return made, err
+	}
+	return made, l.awaitWrites(ctx)
 }
 
 func nothing() error { return nil }

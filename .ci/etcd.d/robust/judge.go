@@ -2,25 +2,27 @@ package main
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
+	"iter"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/anishathalye/porcupine"
+	"go.etcd.io/etcd/tests/v3/robustness/model"
 	"go.etcd.io/etcd/tests/v3/robustness/validate"
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 )
 
-const judgeLimit = 5 * time.Minute
-
 // judge prints the verdicts on a history. If it is refused, the folder gets the model's log and its picture of the history.
-func judge(h *history, dir string) error {
+func judge(h *history, dir string, limit time.Duration) error {
+	printOutages(h)
+	unexplained := checkErrors(h) // before findOrder removes them
 	order, mismatch := findOrder(h)
-	if mismatch == nil && h.highestCompacted > h.highestCompaction {
-		mismatch = fmt.Errorf("a member has lost the history before revision %d, which no client has compacted", h.highestCompacted)
-	}
 	fromZooKeeper := printCounts(h, order)
 	requests := order.requests
 	if mismatch != nil { // the model then judges only the answers
@@ -32,26 +34,59 @@ func judge(h *history, dir string) error {
 	}
 	defer file.Close()
 	log := zap.New(zapcore.NewCore(zapcore.NewConsoleEncoder(zap.NewDevelopmentEncoderConfig()), file, zap.InfoLevel))
-	result := validate.ValidateAndReturnVisualize(log, validate.Config{}, append(slices.Clip(h.etcd), h.zookeeper), requests, judgeLimit)
+	result := validate.ValidateAndReturnVisualize(log, validate.Config{}, append(slices.Clip(h.etcd), h.zookeeper), requests, limit)
 	if err := result.Assumptions.Error(); err != nil {
 		return err
 	}
-	verdicts := []validate.Result{validate.ResultFromError(mismatch), result.Linearization.Result, result.Watch, result.Serializable}
-	for i, name := range []string{"order of writes", "linearizable", "watches", "reads at a revision"} {
+	verdicts := []validate.Result{
+		validate.ResultFromError(unexplained), validate.ResultFromError(mismatch), result.Linearization.Result, result.Watch, result.Serializable,
+	}
+	for i, name := range []string{"errors", "order of writes", "linearizable", "watches", "reads at a revision"} {
 		fmt.Printf("%s: %s\n", name, cmp.Or(verdicts[i].String(), "not judged"))
 	}
 	switch {
 	case slices.ContainsFunc(verdicts, func(r validate.Result) bool { return r.Status == validate.Failure }):
-		if err := result.Linearization.Visualize(log, filepath.Join(dir, "history.html")); err != nil {
-			return err
+		if l := result.Linearization; l.Status == validate.Failure || l.Status == validate.Success { // Visualize skips the first
+			return errors.Join(errRefused, porcupine.VisualizePath(l.Model, l.Info, filepath.Join(dir, "history.html")))
 		}
 		return errRefused
 	case slices.ContainsFunc(verdicts, func(r validate.Result) bool { return r.Status != validate.Success }):
-		return fmt.Errorf("the model has not finished within %v", judgeLimit)
+		return fmt.Errorf("the model has not finished within %v", limit)
 	case fromZooKeeper == 0:
 		return fmt.Errorf("the ZooKeeper client has written nothing in %d revisions", len(h.log))
 	}
 	return nil
+}
+
+// printOutages prints the number of faults of each kind, and of the operations that have begun and succeeded during one.
+func printOutages(h *history) {
+	if len(h.outages) == 0 {
+		return
+	}
+	var kinds []string
+	for _, name := range faultNames() {
+		if n := len(slices.DeleteFunc(slices.Clone(h.outages), func(o outage) bool { return o.name != name })); n > 0 {
+			kinds = append(kinds, fmt.Sprint(n, " ", name))
+		}
+	}
+	count := func(ops iter.Seq[porcupine.Operation]) (reads, writes int) {
+		for op := range ops {
+			during := func(o outage) bool { return o.begin.Nanoseconds() < op.Call && op.Return < o.end.Nanoseconds() }
+			switch request := op.Input.(model.EtcdRequest); {
+			case op.Output.(model.MaybeEtcdResponse).Error != "" || !slices.ContainsFunc(h.outages, during):
+			case request.IsRead():
+				reads++
+			default:
+				writes++
+			}
+		}
+		return reads, writes
+	}
+	reads, writes := count(h.etcdOperations())
+	_, fromZooKeeper := count(slices.Values(h.zookeeper.KeyValue))
+	fmt.Printf("%d faults: %s\n", len(h.outages), strings.Join(kinds, ", "))
+	fmt.Printf("during them, %d reads and %d writes of etcd's clients have succeeded, and %d writes of ZooKeeper's\n",
+		reads, writes, fromZooKeeper)
 }
 
 // printCounts prints the size of a history, and returns the number of revisions that the ZooKeeper client has made.

@@ -9,7 +9,9 @@
 //	traffic.go    etcd's clients; zookeeper.go has the other one
 //	witness.go    watches of all keys, which take the place of etcd's log
 //	order.go      finds the request of each revision
+//	errors.go     finds the cause of each error
 //	judge.go      asks the model
+//	logs.go       counts what the servers have logged
 //
 // The status is 0 if the model accepts the history, 1 if it refuses it, and 2 if the run has failed in another way.
 package main
@@ -22,13 +24,14 @@ import (
 	"math/rand/v2"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"time"
 )
 
 const (
-	runLimit = 10 * time.Minute // ends a run that hangs
+	runLimit = 20 * time.Minute // ends a run that hangs
 	patience = 2 * time.Minute  // limits each wait for the cluster
 )
 
@@ -37,10 +40,12 @@ var errRefused = errors.New("the history is refused")
 // options are the flags.
 type options struct {
 	grove, dir, traffic, faults string
+	feed, expect                string
 	ports                       []string
 	members                     int
-	revisions                   int64
+	revisions, during, keep     int64
 	seed                        uint64
+	judgeLimit                  time.Duration
 }
 
 func main() {
@@ -51,6 +56,11 @@ func main() {
 	flag.StringVar(&o.faults, "faults", "", "all, or some of "+strings.Join(faultNames(), ","))
 	flag.IntVar(&o.members, "members", 3, "the size of the cluster; faults need at least 3")
 	flag.Int64Var(&o.revisions, "revisions", 100, "that the clients write before each fault, and after the last")
+	flag.Int64Var(&o.during, "during", 20, "revisions that they write during each fault that spares a member")
+	flag.Int64Var(&o.keep, "keep", 0, "of the newest revisions that no client compacts")
+	flag.StringVar(&o.feed, "feed", "", "a small feed.max_bytes; members may then lose history that no client has compacted")
+	flag.StringVar(&o.expect, "expect", "", "what the faults must cause, such as installed-snapshots,reloads")
+	flag.DurationVar(&o.judgeLimit, "judge-limit", 5*time.Minute, "after which the model gives up, which fails the run")
 	flag.Uint64Var(&o.seed, "seed", 1, "of the faults")
 	flag.Parse()
 	o.ports = flag.Args()
@@ -61,7 +71,7 @@ func main() {
 	cancel()
 	stop()
 	if err == nil {
-		err = judge(seen, o.dir)
+		err = judge(seen, o.dir, o.judgeLimit)
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "robust:", err)
@@ -86,30 +96,42 @@ func record(ctx context.Context, o options) (*history, error) {
 	case o.dir == "" || len(o.ports) < portsOfMember*o.members:
 		return nil, fmt.Errorf("usage: robust -dir FOLDER [flags] PORT..., with %d free ports for each member", portsOfMember)
 	}
-	fmt.Printf("members: %d, traffic: %s, seed: %d\n", o.members, o.traffic, o.seed)
+	fmt.Printf("members: %d, traffic: %s, seed: %d, program: %s\n", o.members, o.traffic, o.seed, filepath.Base(o.grove))
 	c, err := startCluster(ctx, o)
 	defer c.close()
 	if err != nil {
 		return nil, err
 	}
-	t, err := startTraffic(ctx, c, o.traffic)
+	t, err := startTraffic(ctx, c, o)
 	defer t.close()
 	if err != nil {
 		return nil, err
 	}
+	var outages []outage
 	for _, f := range chosen {
 		if err := t.witness.awaitMore(ctx, o.revisions); err != nil {
 			return nil, err
 		}
-		fmt.Printf("%5.1f s, revision %d: ", time.Since(t.clients.BaseTime()).Seconds(), t.witness.complete())
-		if err := f.run(ctx, c, random); err != nil {
+		made, err := f.run(ctx, c, t, o.during, random)
+		if err != nil {
 			return nil, fmt.Errorf("%s: %w", f.name, err)
 		}
+		outages = append(outages, made)
 	}
 	if err := t.witness.awaitMore(ctx, o.revisions); err != nil {
 		return nil, err
 	}
-	return t.finish(ctx)
+	h, err := t.finish(ctx)
+	if err != nil {
+		return nil, err
+	}
+	h.outages, h.shortFeed = outages, o.feed != ""
+	return h, checkLogs(c.members, o.expect)
+}
+
+// split returns the parts of a list with commas.
+func split(list string) []string {
+	return strings.FieldsFunc(list, func(r rune) bool { return r == ',' })
 }
 
 // until waits until a condition holds. Its error says what has not happened.

@@ -3,12 +3,13 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
+	"iter"
 	"math/rand/v2"
 	"strconv"
 	"sync"
 	"time"
 
+	"github.com/anishathalye/porcupine"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/tests/v3/robustness/client"
 	"go.etcd.io/etcd/tests/v3/robustness/identity"
@@ -20,7 +21,7 @@ import (
 
 const (
 	requestsPerSecond = 300
-	requestTimeout    = time.Second // shorter than most faults, so that many writes get no answer
+	requestTimeout    = 2 * time.Second // longer than an election, and shorter than most faults
 )
 
 var kinds = map[string]traffic.Traffic{"etcd": traffic.EtcdPutDeleteLease, "kubernetes": traffic.Kubernetes}
@@ -30,29 +31,42 @@ type history struct {
 	etcd      []report.ClientReport
 	zookeeper report.ClientReport
 	log       []revision
+	outages   []outage
+	shortFeed bool // see the flag -feed
+}
 
-	highestCompaction int64 // that a client has asked for
-	highestCompacted  int64 // that a member has reported
+// etcdOperations returns the operations of all of etcd's clients.
+func (h *history) etcdOperations() iter.Seq[porcupine.Operation] {
+	return func(yield func(porcupine.Operation) bool) {
+		for _, r := range h.etcd {
+			for _, op := range r.KeyValue {
+				if !yield(op) {
+					return
+				}
+			}
+		}
+	}
 }
 
 // load is all clients of a run. Their goroutines end with finish or close.
 type load struct {
 	members   []*member
 	endpoints []string
+	direct    map[*member]*client.RecordingClient // for the witness and for writeAt
 	clients   *client.ClientSet
 	witness   *witness
 	zookeeper *zookeeperClient
 
 	stopWriting, stopWatching context.CancelFunc
 	writing, watching         sync.WaitGroup
-	highestCompaction         int64 // belongs to the goroutine of compact while that runs
 }
 
 // startTraffic starts the clients. The load must be closed, also after an error.
-func startTraffic(ctx context.Context, c *cluster, name string) (*load, error) {
+func startTraffic(ctx context.Context, c *cluster, o options) (*load, error) {
 	traffic.RequestTimeout = requestTimeout
 	ids, began := identity.NewIDProvider(), time.Now()
 	l := &load{members: c.members, clients: client.NewSet(ids, began), witness: newWitness(began)}
+	l.direct = map[*member]*client.RecordingClient{}
 	var watching, writing context.Context
 	watching, l.stopWatching = context.WithCancel(ctx)
 	writing, l.stopWriting = context.WithCancel(ctx)
@@ -63,6 +77,7 @@ func startTraffic(ctx context.Context, c *cluster, name string) (*load, error) {
 		if err != nil {
 			return l, err
 		}
+		l.direct[m] = watcher
 		l.watching.Go(func() { l.witness.follow(watching, m.name, watcher) })
 	}
 	first, err := l.clients.NewClient(l.endpoints)
@@ -72,9 +87,9 @@ func startTraffic(ctx context.Context, c *cluster, name string) (*load, error) {
 	if err != nil {
 		return l, err
 	}
-	l.writing.Go(func() { l.compact(writing, first) })
+	l.writing.Go(func() { l.compact(writing, first, o.keep) })
 
-	kind, limit := kinds[name], rate.NewLimiter(requestsPerSecond, requestsPerSecond)
+	kind, limit := kinds[o.traffic], rate.NewLimiter(requestsPerSecond, requestsPerSecond)
 	keys, objects := traffic.NewKeyStore(10, "key"), traffic.NewKubernetesStorage()
 	pick := keys.GetKey
 	if kind.ExpectUniqueRevision() {
@@ -99,9 +114,10 @@ func startTraffic(ctx context.Context, c *cluster, name string) (*load, error) {
 // that of Kubernetes, it compares the version of a key first. It also asks for revisions that are gone or far ahead.
 //
 // It never asks for one between a compaction without an answer and the one before, so no answer depends on that outcome.
-func (l *load) compact(ctx context.Context, c *client.RecordingClient) {
+func (l *load) compact(ctx context.Context, c *client.RecordingClient, keep int64) {
 	const key, farAhead = "compact_rev_key", 1 << 40
-	for version, acknowledged := int64(0), int64(0); pause(ctx, traffic.CompactionDefault.Period); {
+	var version, highest, acknowledged int64
+	for pause(ctx, traffic.CompactionDefault.Period) {
 		limited, cancel := context.WithTimeout(ctx, requestTimeout)
 		put := clientv3.OpPut(key, strconv.Itoa(l.clients.IdentityProvider().NewRequestID()))
 		txn, err := c.Txn(limited).If(clientv3.Compare(clientv3.Version(key), "=", version)).Then(put).Else(clientv3.OpGet(key)).Commit()
@@ -112,10 +128,10 @@ func (l *load) compact(ctx context.Context, c *client.RecordingClient) {
 				version = kv.Version
 			}
 		}
-		if fresh := l.witness.complete() - l.highestCompaction; fresh > 0 && rand.IntN(4) > 0 {
-			l.highestCompaction += 1 + rand.Int64N(fresh)
-			if _, err := c.Compact(limited, l.highestCompaction); err == nil {
-				acknowledged = l.highestCompaction
+		if fresh := l.witness.complete() - keep - highest; fresh > 0 && rand.IntN(4) > 0 {
+			highest += 1 + rand.Int64N(fresh)
+			if _, err := c.Compact(limited, highest); err == nil {
+				acknowledged = highest
 			}
 		} else if acknowledged > 0 {
 			_, _ = c.Compact(limited, acknowledged+farAhead*rand.Int64N(2)) // the model judges the error
@@ -124,31 +140,49 @@ func (l *load) compact(ctx context.Context, c *client.RecordingClient) {
 	}
 }
 
+// elapsed returns the time of the history.
+func (l *load) elapsed() time.Duration { return time.Since(l.clients.BaseTime()) }
+
+// writeAt puts a key at a member until that succeeds, and returns the revision.
+func (l *load) writeAt(ctx context.Context, m *member) (revision int64, err error) {
+	err = until(ctx, "a write succeeds at "+m.name, func() bool {
+		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+		defer cancel()
+		put, err := l.direct[m].Put(ctx, "probe", strconv.Itoa(l.clients.IdentityProvider().NewRequestID()))
+		if err == nil {
+			revision = put.Header.Revision
+		}
+		return err == nil
+	})
+	return revision, err
+}
+
+// awaitWrites waits until a write has succeeded at every member, and one of the ZooKeeper client.
+func (l *load) awaitWrites(ctx context.Context) error {
+	before := l.zookeeper.acknowledged.Load()
+	for _, m := range l.members {
+		if _, err := l.writeAt(ctx, m); err != nil {
+			return err
+		}
+	}
+	return until(ctx, "the ZooKeeper client writes again", func() bool { return l.zookeeper.acknowledged.Load() > before })
+}
+
 // finish stops the traffic, makes a last write, and waits until the watch at every member has it.
 func (l *load) finish(ctx context.Context) (*history, error) {
 	l.stopWriting()
 	l.writing.Wait()
-	c, err := l.clients.NewClient(l.endpoints)
+	last, err := l.writeAt(ctx, l.members[0])
 	if err != nil {
 		return nil, err
 	}
-	var last *clientv3.PutResponse
-	if err := until(ctx, "the last write succeeds", func() bool {
-		last, err = c.Put(ctx, "last", strconv.Itoa(l.clients.IdentityProvider().NewRequestID()))
-		return err == nil
-	}); err != nil {
-		return nil, err
-	}
 	for _, m := range l.members {
-		if err := l.witness.awaitAt(ctx, m.name, last.Header.Revision); err != nil {
-			return nil, fmt.Errorf("%w: %w", errRefused, err)
+		if err := l.witness.awaitAt(ctx, m.name, last); err != nil {
+			return nil, err
 		}
 	}
 	l.close()
-	return &history{
-		etcd: l.clients.Reports(), zookeeper: l.zookeeper.report, log: l.witness.log(),
-		highestCompaction: l.highestCompaction, highestCompacted: l.witness.compacted,
-	}, nil
+	return &history{etcd: l.clients.Reports(), zookeeper: l.zookeeper.report, log: l.witness.log()}, nil
 }
 
 func (l *load) close() {

@@ -25,7 +25,6 @@ type witness struct {
 	revisions map[int64]revision
 	gapless   int64            // up to which it has every revision
 	reached   map[string]int64 // by the name of the member
-	compacted int64            // the highest revision that a member has reported as the end of its history
 }
 
 func newWitness(began time.Time) *witness {
@@ -40,12 +39,12 @@ func (w *witness) follow(ctx context.Context, name string, c *client.RecordingCl
 			if n := len(response.Events); n > 0 {
 				next = response.Events[n-1].Kv.ModRevision + 1
 			}
-			w.note(name, client.ToWatchResponse(response, w.began), response.CompactRevision)
+			w.note(name, client.ToWatchResponse(response, w.began))
 		}
 	}
 }
 
-func (w *witness) note(name string, response model.WatchResponse, compacted int64) {
+func (w *witness) note(name string, response model.WatchResponse) {
 	arrived := map[int64][]model.WatchEvent{}
 	for _, e := range response.Events {
 		arrived[e.Revision] = append(arrived[e.Revision], e)
@@ -60,7 +59,6 @@ func (w *witness) note(name string, response model.WatchResponse, compacted int6
 	for w.revisions[w.gapless+1].events != nil {
 		w.gapless++
 	}
-	w.compacted = max(w.compacted, compacted)
 }
 
 // complete returns the revision up to which the witness has all.
@@ -72,7 +70,11 @@ func (w *witness) complete() int64 {
 
 // awaitMore waits until so many more revisions have arrived.
 func (w *witness) awaitMore(ctx context.Context, count int64) error {
-	goal := w.complete() + count
+	return w.await(ctx, w.complete()+count)
+}
+
+// await waits until the witness has every revision up to one.
+func (w *witness) await(ctx context.Context, goal int64) error {
 	return until(ctx, fmt.Sprint("the watches have every revision up to ", goal), func() bool { return w.complete() >= goal })
 }
 

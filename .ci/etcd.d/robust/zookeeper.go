@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/anishathalye/porcupine"
@@ -28,9 +29,10 @@ const (
 // zookeeperClient writes the nodes of the keys, and records that as puts and deletes. It learns no revisions; order.go adds
 // them. It leaves out the writes that a server refuses, so an event of one has no request, which fails the run.
 type zookeeperClient struct {
-	ids    identity.Provider
-	began  time.Time
-	report report.ClientReport // belongs to the goroutine while that runs
+	ids          identity.Provider
+	began        time.Time
+	report       report.ClientReport // belongs to the goroutine while that runs
+	acknowledged atomic.Int64        // writes
 }
 
 func newZookeeperClient(ids identity.Provider, began time.Time) *zookeeperClient {
@@ -102,6 +104,8 @@ func (z *zookeeperClient) record(write func() error, ops ...model.EtcdOperation)
 		return err
 	} else if err != nil {
 		response = model.MaybeEtcdResponse{Error: err.Error()}
+	} else {
+		z.acknowledged.Add(1)
 	}
 	z.report.KeyValue = append(z.report.KeyValue, porcupine.Operation{
 		ClientId: z.ids.NewStreamID(), Call: call.Nanoseconds(), Return: time.Since(z.began).Nanoseconds(),
