@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync/atomic"
 	"syscall"
 	"time"
 )
@@ -23,8 +22,7 @@ const portsOfMember = 4
 type member struct {
 	name, dir                    string
 	etcd, zookeeper, admin, peer string
-	process                      *exec.Cmd    // nil while it does not run
-	pid                          atomic.Int64 // of the latest process, for the relay
+	process                      *exec.Cmd // nil while it does not run
 }
 
 func (m *member) String() string { return m.name }
@@ -40,7 +38,7 @@ type cluster struct {
 func startCluster(ctx context.Context, o options) (*cluster, error) {
 	c := &cluster{grove: o.grove, feed: o.feed}
 	for i := range o.members {
-		m := &member{name: fmt.Sprint("n", i+1)}
+		m := &member{name: fmt.Sprint("member", i+1)} // long enough for the relay to find it among other bytes
 		m.dir = filepath.Join(o.dir, m.name)
 		for j, address := range []*string{&m.etcd, &m.zookeeper, &m.admin, &m.peer} {
 			*address = "127.0.0.1:" + o.ports[portsOfMember*i+j]
@@ -95,7 +93,6 @@ func (c *cluster) start(m *member) error {
 		return err
 	}
 	m.process = cmd
-	m.pid.Store(int64(cmd.Process.Pid))
 	return nil
 }
 
@@ -110,7 +107,7 @@ func (m *member) kill() {
 
 // plugin returns the id of the plugin's process, which is the only child of the server.
 func (m *member) plugin() (int, error) {
-	lists, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", m.pid.Load())) // the pattern is valid
+	lists, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", m.process.Process.Pid)) // the pattern is valid
 	for _, list := range lists {
 		text, _ := os.ReadFile(list) // a thread that has ended has no children
 		if children := strings.Fields(string(text)); len(children) > 0 {

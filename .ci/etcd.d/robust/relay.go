@@ -1,12 +1,8 @@
 package main
 
 import (
-	"fmt"
+	"bytes"
 	"net"
-	"os"
-	"path/filepath"
-	"slices"
-	"strings"
 	"sync"
 )
 
@@ -66,57 +62,52 @@ func (r *relay) set(c cut) (held int) {
 // serve carries one connection until it ends.
 func (r *relay) serve(near net.Conn, acceptor *member) {
 	defer near.Close()
+	greeting := make([]byte, 4<<10)
+	n, err := near.Read(greeting)
+	if err != nil {
+		return
+	}
+	opener := r.openerOf(greeting[:n], acceptor)
+	r.await(opener, acceptor)
 	far, err := net.Dial("tcp", acceptor.peer)
 	if err != nil {
 		return // the server does not run
 	}
-	opener := sync.OnceValue(func() *member { return r.openerOf(near) }) // slow, and only a cut needs it
-	r.running.Go(func() { r.carry(far, near, func(c cut) bool { return c(acceptor, opener()) }) })
-	r.carry(near, far, func(c cut) bool { return c(opener(), acceptor) })
+	_, _ = far.Write(greeting[:n]) // if it fails, carry reads the end
+	r.running.Go(func() { r.carry(far, near, acceptor, opener) })
+	r.carry(near, far, opener, acceptor)
 }
 
-// carry copies one direction of a connection, and then closes it.
-func (r *relay) carry(from, to net.Conn, isCut func(cut) bool) {
-	defer to.Close()
-	for buffer := make([]byte, 32<<10); ; {
-		n, err := from.Read(buffer)
-		r.mu.Lock()
-		for r.cut != nil && isCut(r.cut) {
-			r.held++
-			r.changed.Wait()
-		}
-		r.mu.Unlock()
-		if err != nil {
-			return
-		}
-		_, _ = to.Write(buffer[:n]) // if it fails, the other direction reads the end
-	}
-}
-
-// openerOf returns the member whose process has the other end of a connection, or nil if that is closed.
-func (r *relay) openerOf(conn net.Conn) *member {
-	port := func(a net.Addr) string { return fmt.Sprintf(":%04X", a.(*net.TCPAddr).Port) }
-	local, remote := port(conn.RemoteAddr()), port(conn.LocalAddr())
-	sockets, _ := os.ReadFile("/proc/net/tcp") // without it no cut holds anything, which fails the run
-	for line := range strings.Lines(string(sockets)) {
-		if f := strings.Fields(line); len(f) > 9 && strings.HasSuffix(f[1], local) && strings.HasSuffix(f[2], remote) {
-			for _, m := range r.members {
-				if hasFile(m.pid.Load(), "socket:["+f[9]+"]") {
-					return m
-				}
-			}
+// openerOf returns the member that has sent the first bytes of a connection, or nil. They name the members at both ends.
+func (r *relay) openerOf(greeting []byte, acceptor *member) *member {
+	for _, m := range r.members {
+		if m != acceptor && bytes.Contains(greeting, []byte(m.name)) {
+			return m
 		}
 	}
 	return nil
 }
 
-// hasFile reports whether a process has a file open.
-func hasFile(pid int64, name string) bool {
-	links, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", pid)) // the pattern is valid
-	return slices.ContainsFunc(links, func(link string) bool {
-		target, _ := os.Readlink(link) // a file that was closed has no name
-		return target == name
-	})
+// carry copies one direction of a connection, and then closes it.
+func (r *relay) carry(in, out net.Conn, from, to *member) {
+	defer out.Close()
+	for buffer := make([]byte, 32<<10); ; {
+		n, err := in.Read(buffer)
+		if r.await(from, to); err != nil {
+			return
+		}
+		_, _ = out.Write(buffer[:n]) // if it fails, the other direction reads the end
+	}
+}
+
+// await waits while the link from one member to another is cut. Every cut stops a connection whose opener is unknown.
+func (r *relay) await(from, to *member) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for r.cut != nil && (from == nil || to == nil || r.cut(from, to)) {
+		r.held++
+		r.changed.Wait()
+	}
 }
 
 func (r *relay) close() {

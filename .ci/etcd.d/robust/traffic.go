@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	requestsPerSecond = 300
+	requestsPerSecond = 200
 	requestTimeout    = 2 * time.Second // longer than an election, and shorter than most faults
 )
 
@@ -90,6 +90,8 @@ func startTraffic(ctx context.Context, c *cluster, o options) (*load, error) {
 	l.writing.Go(func() { l.compact(writing, first, o.keep) })
 
 	kind, limit := kinds[o.traffic], rate.NewLimiter(requestsPerSecond, requestsPerSecond)
+	watches := traffic.WatchDefault
+	watches.MemberClientCount, watches.ClusterClientCount = 3, 1
 	keys, objects := traffic.NewKeyStore(10, "key"), traffic.NewKubernetesStorage()
 	pick := keys.GetKey
 	if kind.ExpectUniqueRevision() {
@@ -104,8 +106,8 @@ func startTraffic(ctx context.Context, c *cluster, o options) (*load, error) {
 			QPSLimiter: limit, IDs: ids, LeaseIDStorage: identity.NewLeaseIDStorage(), KeyStore: keys, Storage: objects,
 			NonUniqueRequestConcurrencyLimiter: traffic.NewConcurrencyLimiter(3), Finish: writing.Done(),
 		}),
-		traffic.SimulateWatchTraffic(writing, &l.writing, &traffic.WatchDefault, l.endpoints, l.clients, kind, traffic.RunWatchLoopParam{
-			Config: traffic.WatchDefault, QPSLimiter: limit, KeyStore: keys, Storage: objects, Finish: writing.Done(), Logger: zap.NewNop(),
+		traffic.SimulateWatchTraffic(writing, &l.writing, &watches, l.endpoints, l.clients, kind, traffic.RunWatchLoopParam{
+			Config: watches, QPSLimiter: limit, KeyStore: keys, Storage: objects, Finish: writing.Done(), Logger: zap.NewNop(),
 		}),
 	)
 }
