@@ -40,8 +40,9 @@ type Port struct {
 func (p Port) Serve(ctx context.Context, listener net.Listener) {
 	var running, handlers sync.WaitGroup
 	forGRPC, forHTTP := newQueue(listener.Addr()), newQueue(listener.Addr())
+	requests, cancelRequests := context.WithCancel(context.WithoutCancel(ctx))
 	web := &http.Server{
-		Handler: p.HTTP, ReadHeaderTimeout: handshakeTimeout, BaseContext: func(net.Listener) context.Context { return ctx },
+		Handler: p.HTTP, ReadHeaderTimeout: handshakeTimeout, BaseContext: func(net.Listener) context.Context { return requests },
 		ErrorLog: slog.NewLogLogger(p.Log.Handler(), slog.LevelDebug),
 		ConnState: func(_ net.Conn, state http.ConnState) {
 			switch state {
@@ -70,6 +71,7 @@ func (p Port) Serve(ctx context.Context, listener net.Listener) {
 	})
 	<-ctx.Done()
 	_ = errors.Join(listener.Close(), web.Close()) // nothing is lost
+	cancelRequests()                               // not earlier: a client that is told "canceled" does not try another member
 	p.GRPC.Stop()
 	running.Wait()
 	handlers.Wait()
