@@ -8,6 +8,7 @@ package mirror
 
 import (
 	"context"
+	"errors"
 	"math"
 	"sort"
 	"sync"
@@ -59,7 +60,8 @@ func cost(v *Value) int64 {
 
 // Mirror is the copy of one counted subtree.
 type Mirror struct {
-	maxHistory int64 // bytes
+	maxHistory int64         // bytes
+	frozen     chan struct{} // see Freeze
 
 	mu       sync.RWMutex // guards the fields below, and those of all subscribers
 	keys     *btree.BTreeG[*Value]
@@ -81,7 +83,7 @@ type Mirror struct {
 // New returns a mirror that has the given values at a revision, and no history. It keeps maxHistory bytes of history.
 func New(values func(yield func(*Value) bool), revision, maxHistory int64) *Mirror {
 	m := &Mirror{
-		maxHistory: maxHistory, revision: revision, moved: make(chan struct{}),
+		maxHistory: maxHistory, revision: revision, moved: make(chan struct{}), frozen: make(chan struct{}),
 		keys: btree.NewBTreeGOptions(func(a, b *Value) bool { return a.Key < b.Key }, btree.Options{NoLocks: true}),
 	}
 	if revision > 1 { // revision 1 has no events
@@ -196,7 +198,13 @@ func (m *Mirror) Revision() int64 {
 	return m.revision
 }
 
-// Await waits until the mirror has reached a revision and a zxid, or until ctx ends.
+// ErrFrozen says that the mirror gets no more revisions.
+var ErrFrozen = errors.New("the mirror is frozen")
+
+// Freeze ends the waits for revisions that the mirror lacks, now and later. It may be called once, after the last Apply.
+func (m *Mirror) Freeze() { close(m.frozen) }
+
+// Await waits until the mirror has reached a revision and a zxid, or until it is frozen or ctx ends.
 func (m *Mirror) Await(ctx context.Context, revision, zxid int64) error {
 	for {
 		m.mu.RLock()
@@ -207,6 +215,8 @@ func (m *Mirror) Await(ctx context.Context, revision, zxid int64) error {
 		}
 		select {
 		case <-moved:
+		case <-m.frozen:
+			return ErrFrozen
 		case <-ctx.Done():
 			return ctx.Err()
 		}

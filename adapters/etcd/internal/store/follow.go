@@ -208,8 +208,9 @@ func revisionOf(root keypath.Root, t *sdk.Transaction) mirror.Revision {
 	return r
 }
 
-// Follow applies the feed to the mirror until ctx ends or the feed fails.
+// Follow applies the feed to the mirror until ctx ends or the feed fails. It may be called once.
 func (s *Store) Follow(ctx context.Context) error {
+	defer s.Mirror.Freeze()
 	var revisions []mirror.Revision
 	for batch := make([]sdk.Transaction, batchSize); ; {
 		n, err := s.feed.Next(ctx, batch)

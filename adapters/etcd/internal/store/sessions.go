@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/grove-coordination/grove/adapters/etcd/internal/mirror"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -58,6 +59,8 @@ func Failure(err error) error {
 		return rpctypes.ErrGRPCCanceled
 	case errors.Is(err, context.DeadlineExceeded):
 		return rpctypes.ErrGRPCTimeout
+	case errors.Is(err, mirror.ErrFrozen):
+		return errStopped
 	case errors.Is(err, sdk.ErrNotServing):
 		return rpctypes.ErrGRPCNoLeader
 	case errors.Is(err, sdk.ErrSessionClosed):
