@@ -83,7 +83,8 @@ func (c *cluster) start(m *member) error {
 	}
 	cmd := exec.Command(c.grove, "serve", "--node.id="+m.name, "--data.dir="+m.dir, "--cluster.members="+strings.Join(list, ","),
 		"--listen.peer="+m.peer, "--listen.zookeeper="+m.zookeeper, "--listen.admin="+m.admin, "--listen.http=off",
-		"--nats.enabled=false", "--etcd.listen="+m.etcd, "--etcd.progress=100ms", "--snapshot.entries=200", "--snapshot.interval=1s")
+		"--nats.enabled=false", "--etcd.listen="+m.etcd, "--etcd.progress=100ms", "--snapshot.entries=200", "--snapshot.interval=1s",
+		"--log.level=debug") // only then does it log that it has installed a snapshot
 	if c.feed != "" {
 		cmd.Args = append(cmd.Args, "--feed.max_bytes="+c.feed)
 	}

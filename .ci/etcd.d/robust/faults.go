@@ -38,6 +38,7 @@ var faults = []fault{
 	{"isolate-leader", theLeader, isolate},
 	{"isolate-follower", aFollower, isolate},
 	{"deafen-leader", theLeader, deafen},
+	{"flap-follower", aFollower, flap},
 	{"cut-link", both, cutLink},
 }
 
@@ -156,16 +157,39 @@ func deafen(c *cluster, victims []*member) (func() error, error) {
 	return cutLinks(c, func(_, to *member) bool { return to == victims[0] })
 }
 
+// flap lets a member lose its connections again and again, each time with the answers to its latest writes. Its frontend then
+// does not know their outcome, while the clients still wait.
+func flap(c *cluster, victims []*member) (func() error, error) {
+	const deaf, well = 200 * time.Millisecond, 500 * time.Millisecond
+	ctx, stop := context.WithCancel(context.Background())
+	dropped := make(chan int)
+	go func() { // the end of the fault ends it
+		held := 0
+		for more := true; more; more = pause(ctx, well) {
+			c.relay.set(func(_, to *member) bool { return to == victims[0] })
+			pause(ctx, deaf)
+			held += c.relay.drop()
+		}
+		dropped <- held
+	}()
+	return func() error {
+		stop()
+		return checkHeld(<-dropped)
+	}, nil
+}
+
 func cutLink(c *cluster, victims []*member) (func() error, error) {
 	return cutLinks(c, func(from, to *member) bool { return slices.Contains(victims, from) && slices.Contains(victims, to) })
 }
 
 func cutLinks(c *cluster, links cut) (func() error, error) {
 	c.relay.set(links)
-	return func() error {
-		if c.relay.set(nil) == 0 {
-			return errors.New("the cut has kept nothing back")
-		}
-		return nil
-	}, nil
+	return func() error { return checkHeld(c.relay.set(nil)) }, nil
+}
+
+func checkHeld(held int) error {
+	if held == 0 {
+		return errors.New("the cut has kept nothing back")
+	}
+	return nil
 }

@@ -22,6 +22,7 @@ type relay struct {
 	changed *sync.Cond
 	cut     cut // nil while all links work
 	held    int // reads that the cut has kept back
+	drops   int // calls of drop
 }
 
 func newRelay(members []*member) *relay {
@@ -59,6 +60,14 @@ func (r *relay) set(c cut) (held int) {
 	return held
 }
 
+// drop works like set(nil), but loses the bytes that the cut has kept back, and closes their connections.
+func (r *relay) drop() (held int) {
+	r.mu.Lock()
+	r.drops++
+	r.mu.Unlock()
+	return r.set(nil)
+}
+
 // serve carries one connection until it ends.
 func (r *relay) serve(near net.Conn, acceptor *member) {
 	defer near.Close()
@@ -68,7 +77,9 @@ func (r *relay) serve(near net.Conn, acceptor *member) {
 		return
 	}
 	opener := r.openerOf(greeting[:n], acceptor)
-	r.await(opener, acceptor)
+	if !r.await(opener, acceptor) {
+		return
+	}
 	far, err := net.Dial("tcp", acceptor.peer)
 	if err != nil {
 		return // the server does not run
@@ -93,21 +104,24 @@ func (r *relay) carry(in, out net.Conn, from, to *member) {
 	defer out.Close()
 	for buffer := make([]byte, 32<<10); ; {
 		n, err := in.Read(buffer)
-		if r.await(from, to); err != nil {
+		if !r.await(from, to) || err != nil {
 			return
 		}
 		_, _ = out.Write(buffer[:n]) // if it fails, the other direction reads the end
 	}
 }
 
-// await waits while the link from one member to another is cut. Every cut stops a connection whose opener is unknown.
-func (r *relay) await(from, to *member) {
+// await waits while the link from one member to another is cut, and reports whether the connection goes on. Every cut stops
+// one whose opener is unknown.
+func (r *relay) await(from, to *member) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	drops := r.drops
 	for r.cut != nil && (from == nil || to == nil || r.cut(from, to)) {
 		r.held++
 		r.changed.Wait()
 	}
+	return r.drops == drops
 }
 
 func (r *relay) close() {
