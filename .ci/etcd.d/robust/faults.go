@@ -157,8 +157,8 @@ func deafen(c *cluster, victims []*member) (func() error, error) {
 	return cutLinks(c, func(_, to *member) bool { return to == victims[0] })
 }
 
-// flap lets a member lose its connections again and again, each time with the answers to its latest writes. Its frontend then
-// does not know their outcome, while the clients still wait.
+// flap lets a member lose its connections again and again, each time before it has the answers to its latest writes. Its frontend
+// then does not know their outcome, while the clients still wait.
 func flap(c *cluster, victims []*member) (func() error, error) {
 	const deaf, well = 200 * time.Millisecond, 500 * time.Millisecond
 	ctx, stop := context.WithCancel(context.Background())
@@ -168,7 +168,9 @@ func flap(c *cluster, victims []*member) (func() error, error) {
 		for more := true; more; more = pause(ctx, well) {
 			c.relay.set(func(_, to *member) bool { return to == victims[0] })
 			pause(ctx, deaf)
-			held += c.relay.drop()
+			c.relay.reset(victims[0])
+			pause(ctx, deaf/2) // so that it notices the reset before the answers arrive
+			held += c.relay.set(nil)
 		}
 		dropped <- held
 	}()

@@ -20,13 +20,13 @@ type relay struct {
 
 	mu      sync.Mutex // guards the fields below
 	changed *sync.Cond
-	cut     cut // nil while all links work
-	held    int // reads that the cut has kept back
-	drops   int // calls of drop
+	cut     cut                  // nil while all links work
+	held    int                  // reads that the cut has kept back
+	openers map[net.Conn]*member // of the open connections
 }
 
 func newRelay(members []*member) *relay {
-	r := &relay{members: members, listeners: map[*member]net.Listener{}}
+	r := &relay{members: members, listeners: map[*member]net.Listener{}, openers: map[net.Conn]*member{}}
 	r.changed = sync.NewCond(&r.mu)
 	return r
 }
@@ -60,12 +60,27 @@ func (r *relay) set(c cut) (held int) {
 	return held
 }
 
-// drop works like set(nil), but loses the bytes that the cut has kept back, and closes their connections.
-func (r *relay) drop() (held int) {
+// reset closes the connections that a member has opened.
+func (r *relay) reset(m *member) {
 	r.mu.Lock()
-	r.drops++
-	r.mu.Unlock()
-	return r.set(nil)
+	defer r.mu.Unlock()
+	for conn, opener := range r.openers {
+		if opener == m {
+			_ = conn.Close() // losing bytes is the aim
+		}
+	}
+}
+
+// track notes the opener of a connection, until the function that it returns is called.
+func (r *relay) track(conn net.Conn, opener *member) (forget func()) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.openers[conn] = opener
+	return func() {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		delete(r.openers, conn)
+	}
 }
 
 // serve carries one connection until it ends.
@@ -77,9 +92,8 @@ func (r *relay) serve(near net.Conn, acceptor *member) {
 		return
 	}
 	opener := r.openerOf(greeting[:n], acceptor)
-	if !r.await(opener, acceptor) {
-		return
-	}
+	defer r.track(near, opener)()
+	r.await(opener, acceptor)
 	far, err := net.Dial("tcp", acceptor.peer)
 	if err != nil {
 		return // the server does not run
@@ -104,24 +118,21 @@ func (r *relay) carry(in, out net.Conn, from, to *member) {
 	defer out.Close()
 	for buffer := make([]byte, 32<<10); ; {
 		n, err := in.Read(buffer)
-		if !r.await(from, to) || err != nil {
+		if r.await(from, to); err != nil {
 			return
 		}
 		_, _ = out.Write(buffer[:n]) // if it fails, the other direction reads the end
 	}
 }
 
-// await waits while the link from one member to another is cut, and reports whether the connection goes on. Every cut stops
-// one whose opener is unknown.
-func (r *relay) await(from, to *member) bool {
+// await waits while the link from one member to another is cut. Every cut stops a connection whose opener is unknown.
+func (r *relay) await(from, to *member) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	drops := r.drops
 	for r.cut != nil && (from == nil || to == nil || r.cut(from, to)) {
 		r.held++
 		r.changed.Wait()
 	}
-	return r.drops == drops
 }
 
 func (r *relay) close() {
