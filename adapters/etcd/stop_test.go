@@ -11,7 +11,7 @@ import (
 )
 
 // A contender for a lock deletes its key when its connection ends. The frontend waits for that before it stops or loads the
-// keys again, so the write must not wait for a feed that nobody follows.
+// keys again, so the write must not wait for a feed that the store no longer follows.
 func TestNoRequestWaitsForAFeedThatHasEnded(t *testing.T) {
 	t.Parallel()
 	node := openNode(t)

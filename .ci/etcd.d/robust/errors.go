@@ -66,7 +66,7 @@ func (c *causes) explains(op porcupine.Operation) bool {
 	return slices.ContainsFunc(passing, func(part string) bool { return strings.Contains(text, part) })
 }
 
-// checkWatch returns an error if a watch has ended for a compaction that nobody has asked for.
+// checkWatch returns an error if a watch has ended for a compaction that no client has asked for.
 func (c *causes) checkWatch(watch model.WatchOperation) error {
 	next := watch.Request.Revision
 	for _, response := range watch.Responses {

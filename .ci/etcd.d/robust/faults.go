@@ -71,8 +71,8 @@ type outage struct {
 	begin, end time.Duration
 }
 
-// run makes the fault, and prints that. If it spares a member, it lasts until the clients have made some revisions, and a write
-// at that member has succeeded. Afterwards a write must succeed at every member, and one of the ZooKeeper client.
+// run makes the fault, and prints that. If it spares a member, it lasts until the clients have made some revisions, and a
+// write at that member has succeeded. Afterwards a write must succeed at every member, and one of the ZooKeeper client.
 func (f fault) run(ctx context.Context, c *cluster, l *load, revisions int64, random *rand.Rand) (outage, error) {
 	made := outage{name: f.name}
 	leader, err := c.leader(ctx)
@@ -157,8 +157,8 @@ func deafen(c *cluster, victims []*member) (func() error, error) {
 	return cutLinks(c, func(_, to *member) bool { return to == victims[0] })
 }
 
-// flap lets a member lose its connections again and again, each time before it has the answers to its latest writes. Its frontend
-// then does not know their outcome, while the clients still wait.
+// flap lets a member lose its connections again and again, each time before it has the answers to its latest writes. Its
+// frontend then does not know their outcome, while the clients still wait.
 func flap(c *cluster, victims []*member) (func() error, error) {
 	const deaf, well = 200 * time.Millisecond, 500 * time.Millisecond
 	ctx, stop := context.WithCancel(context.Background())

@@ -18,8 +18,8 @@ var incidents = []incident{
 	{"reloads", "etcd's clients are disconnected for a moment"},
 }
 
-// checkLogs prints how often the servers have logged each incident. It fails if one that a list names has not happened, or if
-// a program has crashed: a server starts its plugin again, so the history would not show that.
+// checkLogs prints how often the servers have logged each incident. It fails if one that a list names has not happened, or
+// if a program has crashed: a server starts its plugin again, so the history would not show that.
 func checkLogs(members []*member, expected string) error {
 	var all []byte
 	for _, m := range members {

@@ -1,7 +1,8 @@
 // Command robust has etcd's robustness model judge what clients see of Grove. .ci/etcd-robust builds and runs it.
 //
-// It starts a new cluster on loopback, puts the traffic of etcd's own tests on it, lets a ZooKeeper client write the same keys,
-// and makes each of the given faults once. The seed chooses their order, victims and lengths; it does not decide the traffic.
+// It starts a new cluster on loopback, puts the traffic of etcd's own tests on it, lets a ZooKeeper client write the same
+// keys, and makes each of the given faults once. The seed chooses their order, victims and lengths; it does not decide the
+// traffic.
 //
 //	cluster.go    the server processes
 //	relay.go      the links between them

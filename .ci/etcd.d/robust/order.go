@@ -51,8 +51,8 @@ type order struct {
 	deletes []*write                    // without a put, by the time of the call
 }
 
-// findOrder returns the order of a history. It gives their revisions to the writes that have none, and removes those that have
-// neither an answer nor a revision. The error says where the requests and the revisions do not fit.
+// findOrder returns the order of a history. It gives their revisions to the writes that have none, and removes those that
+// have neither an answer nor a revision. The error says where the requests and the revisions do not fit.
 func findOrder(h *history) (*order, error) {
 	o := newOrder(h)
 	var mismatch error
@@ -87,7 +87,8 @@ func newOrder(h *history) *order {
 	return o
 }
 
-// collect notes the writes of one client. The leases come first in the order, because no revision depends on when they began.
+// collect notes the writes of one client. The leases come first in the order, because no revision depends on when they
+// began.
 func (o *order) collect(ops []porcupine.Operation, zookeeper bool) {
 	for i := range ops {
 		w := &write{op: &ops[i], request: ops[i].Input.(model.EtcdRequest), response: ops[i].Output.(model.MaybeEtcdResponse), zookeeper: zookeeper}
@@ -149,8 +150,8 @@ func (o *order) keepLeases(r model.EtcdRequest) {
 	}
 }
 
-// authorOf returns the write that has made a revision, or nil. Of several without an answer it takes the first, which can take
-// the place of any later one. It takes a revocation last, because that also ends a lease.
+// authorOf returns the write that has made a revision, or nil. Of several without an answer it takes the first, which can
+// take the place of any later one. It takes a revocation last, because that also ends a lease.
 func (o *order) authorOf(number int64, r revision) *write {
 	for _, e := range r.events {
 		if e.Type == model.PutOperation {

@@ -9,8 +9,8 @@ import (
 // cut reports whether the bytes of one member do not reach another.
 type cut func(from, to *member) bool
 
-// relay carries all connections between the members: their list has its addresses in place of the peer ports. During a cut it
-// keeps bytes back. They arrive afterwards, as they do when TCP has sent them again.
+// relay carries all connections between the members: their list has its addresses in place of the peer ports. During a cut
+// it keeps bytes back. They arrive afterwards, as they do when TCP has sent them again.
 //
 // It has a goroutine for each listener and two for each connection. They end with close, once the servers have ended.
 type relay struct {
