@@ -56,6 +56,8 @@ func (c *causes) explains(op porcupine.Operation) bool {
 	switch {
 	case text == "":
 		return true
+	case text == rpctypes.ErrEmptyKey.Error(): // the traffic of Kubernetes asks for that while it knows no key
+		return request.Type == model.Range && request.Range.Start == ""
 	case strings.Contains(text, rpctypes.ErrCompacted.Error()):
 		return request.Type == model.Range && request.Range.Revision > 0 && c.compacted(request.Range.Revision, op.Return)
 	case text == rpctypes.ErrLeaseNotFound.Error() && request.Type == model.LeaseRevoke:
