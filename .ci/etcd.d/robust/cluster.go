@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync/atomic"
 	"syscall"
 	"time"
 )
@@ -23,22 +22,23 @@ const portsOfMember = 4
 type member struct {
 	name, dir                    string
 	etcd, zookeeper, admin, peer string
-	process                      *exec.Cmd    // nil while it does not run
-	pid                          atomic.Int64 // of the latest process, for the relay
+	process                      *exec.Cmd // nil while it does not run
 }
+
+func (m *member) String() string { return m.name }
 
 // cluster is the servers. Only the main goroutine starts and ends them.
 type cluster struct {
-	grove   string
-	members []*member
-	relay   *relay
+	grove, feed string
+	members     []*member
+	relay       *relay
 }
 
 // startCluster starts servers without data, and waits until they serve. The cluster must be closed, also after an error.
 func startCluster(ctx context.Context, o options) (*cluster, error) {
-	c := &cluster{grove: o.grove}
+	c := &cluster{grove: o.grove, feed: o.feed}
 	for i := range o.members {
-		m := &member{name: fmt.Sprint("n", i+1)}
+		m := &member{name: fmt.Sprint("member", i+1)} // long enough for the relay to find it among other bytes
 		m.dir = filepath.Join(o.dir, m.name)
 		for j, address := range []*string{&m.etcd, &m.zookeeper, &m.admin, &m.peer} {
 			*address = "127.0.0.1:" + o.ports[portsOfMember*i+j]
@@ -83,14 +83,17 @@ func (c *cluster) start(m *member) error {
 	}
 	cmd := exec.Command(c.grove, "serve", "--node.id="+m.name, "--data.dir="+m.dir, "--cluster.members="+strings.Join(list, ","),
 		"--listen.peer="+m.peer, "--listen.zookeeper="+m.zookeeper, "--listen.admin="+m.admin, "--listen.http=off",
-		"--nats.enabled=false", "--etcd.listen="+m.etcd, "--etcd.progress=100ms", "--snapshot.entries=500", "--snapshot.interval=2s")
+		"--nats.enabled=false", "--etcd.listen="+m.etcd, "--etcd.progress=100ms", "--snapshot.entries=200", "--snapshot.interval=1s",
+		"--log.level=debug") // only then does it log that it has installed a snapshot
+	if c.feed != "" {
+		cmd.Args = append(cmd.Args, "--feed.max_bytes="+c.feed)
+	}
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	if err := cmd.Start(); err != nil {
 		return err
 	}
 	m.process = cmd
-	m.pid.Store(int64(cmd.Process.Pid))
 	return nil
 }
 
@@ -105,7 +108,7 @@ func (m *member) kill() {
 
 // plugin returns the id of the plugin's process, which is the only child of the server.
 func (m *member) plugin() (int, error) {
-	lists, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", m.pid.Load())) // the pattern is valid
+	lists, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", m.process.Process.Pid)) // the pattern is valid
 	for _, list := range lists {
 		text, _ := os.ReadFile(list) // a thread that has ended has no children
 		if children := strings.Fields(string(text)); len(children) > 0 {

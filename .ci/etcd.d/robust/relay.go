@@ -1,20 +1,16 @@
 package main
 
 import (
-	"fmt"
+	"bytes"
 	"net"
-	"os"
-	"path/filepath"
-	"slices"
-	"strings"
 	"sync"
 )
 
 // cut reports whether the bytes of one member do not reach another.
 type cut func(from, to *member) bool
 
-// relay carries all connections between the members: their list has its addresses in place of the peer ports. During a cut it
-// keeps bytes back. They arrive afterwards, as they do when TCP has sent them again.
+// relay carries all connections between the members: their list has its addresses in place of the peer ports. During a cut
+// it keeps bytes back. They arrive afterwards, as they do when TCP has sent them again.
 //
 // It has a goroutine for each listener and two for each connection. They end with close, once the servers have ended.
 type relay struct {
@@ -24,12 +20,13 @@ type relay struct {
 
 	mu      sync.Mutex // guards the fields below
 	changed *sync.Cond
-	cut     cut // nil while all links work
-	held    int // reads that the cut has kept back
+	cut     cut                  // nil while all links work
+	held    int                  // reads that the cut has kept back
+	openers map[net.Conn]*member // of the open connections
 }
 
 func newRelay(members []*member) *relay {
-	r := &relay{members: members, listeners: map[*member]net.Listener{}}
+	r := &relay{members: members, listeners: map[*member]net.Listener{}, openers: map[net.Conn]*member{}}
 	r.changed = sync.NewCond(&r.mu)
 	return r
 }
@@ -63,60 +60,79 @@ func (r *relay) set(c cut) (held int) {
 	return held
 }
 
+// reset closes the connections that a member has opened.
+func (r *relay) reset(m *member) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for conn, opener := range r.openers {
+		if opener == m {
+			_ = conn.Close() // losing bytes is the aim
+		}
+	}
+}
+
+// track notes the opener of a connection, until the function that it returns is called.
+func (r *relay) track(conn net.Conn, opener *member) (forget func()) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.openers[conn] = opener
+	return func() {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		delete(r.openers, conn)
+	}
+}
+
 // serve carries one connection until it ends.
 func (r *relay) serve(near net.Conn, acceptor *member) {
 	defer near.Close()
+	greeting := make([]byte, 4<<10)
+	n, err := near.Read(greeting)
+	if err != nil {
+		return
+	}
+	opener := r.openerOf(greeting[:n], acceptor)
+	defer r.track(near, opener)()
+	r.await(opener, acceptor)
 	far, err := net.Dial("tcp", acceptor.peer)
 	if err != nil {
 		return // the server does not run
 	}
-	opener := sync.OnceValue(func() *member { return r.openerOf(near) }) // slow, and only a cut needs it
-	r.running.Go(func() { r.carry(far, near, func(c cut) bool { return c(acceptor, opener()) }) })
-	r.carry(near, far, func(c cut) bool { return c(opener(), acceptor) })
+	_, _ = far.Write(greeting[:n]) // if it fails, carry reads the end
+	r.running.Go(func() { r.carry(far, near, acceptor, opener) })
+	r.carry(near, far, opener, acceptor)
 }
 
-// carry copies one direction of a connection, and then closes it.
-func (r *relay) carry(from, to net.Conn, isCut func(cut) bool) {
-	defer to.Close()
-	for buffer := make([]byte, 32<<10); ; {
-		n, err := from.Read(buffer)
-		r.mu.Lock()
-		for r.cut != nil && isCut(r.cut) {
-			r.held++
-			r.changed.Wait()
-		}
-		r.mu.Unlock()
-		if err != nil {
-			return
-		}
-		_, _ = to.Write(buffer[:n]) // if it fails, the other direction reads the end
-	}
-}
-
-// openerOf returns the member whose process has the other end of a connection, or nil if that is closed.
-func (r *relay) openerOf(conn net.Conn) *member {
-	port := func(a net.Addr) string { return fmt.Sprintf(":%04X", a.(*net.TCPAddr).Port) }
-	local, remote := port(conn.RemoteAddr()), port(conn.LocalAddr())
-	sockets, _ := os.ReadFile("/proc/net/tcp") // without it no cut holds anything, which fails the run
-	for line := range strings.Lines(string(sockets)) {
-		if f := strings.Fields(line); len(f) > 9 && strings.HasSuffix(f[1], local) && strings.HasSuffix(f[2], remote) {
-			for _, m := range r.members {
-				if hasFile(m.pid.Load(), "socket:["+f[9]+"]") {
-					return m
-				}
-			}
+// openerOf returns the member that has sent the first bytes of a connection, or nil. They name the members at both ends.
+func (r *relay) openerOf(greeting []byte, acceptor *member) *member {
+	for _, m := range r.members {
+		if m != acceptor && bytes.Contains(greeting, []byte(m.name)) {
+			return m
 		}
 	}
 	return nil
 }
 
-// hasFile reports whether a process has a file open.
-func hasFile(pid int64, name string) bool {
-	links, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", pid)) // the pattern is valid
-	return slices.ContainsFunc(links, func(link string) bool {
-		target, _ := os.Readlink(link) // a file that was closed has no name
-		return target == name
-	})
+// carry copies one direction of a connection, and then closes it.
+func (r *relay) carry(in, out net.Conn, from, to *member) {
+	defer out.Close()
+	for buffer := make([]byte, 32<<10); ; {
+		n, err := in.Read(buffer)
+		if r.await(from, to); err != nil {
+			return
+		}
+		_, _ = out.Write(buffer[:n]) // if it fails, the other direction reads the end
+	}
+}
+
+// await waits while the link from one member to another is cut. Every cut stops a connection whose opener is unknown.
+func (r *relay) await(from, to *member) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for r.cut != nil && (from == nil || to == nil || r.cut(from, to)) {
+		r.held++
+		r.changed.Wait()
+	}
 }
 
 func (r *relay) close() {
