@@ -32,7 +32,7 @@ type server struct {
 	number               int // from 1
 	dir                  string
 	client, peer, second string    // host:port; what the second is for depends on the kind
-	http, nats, redis    string    // host:port; only Grove uses them
+	http, nats, spare    string    // host:port; only Grove uses them, the spare one for a second frontend
 	process              *exec.Cmd // nil while it does not run
 }
 
@@ -74,7 +74,7 @@ func startCluster(ctx context.Context, k kind, dir string, size int) (*cluster, 
 // chooseAddresses gives the servers free ports on loopback. It holds each port until it has all, so that no two are equal.
 func (c *cluster) chooseAddresses() error {
 	for _, s := range c.servers {
-		for _, address := range []*string{&s.client, &s.peer, &s.second, &s.http, &s.nats, &s.redis} {
+		for _, address := range []*string{&s.client, &s.peer, &s.second, &s.http, &s.nats, &s.spare} {
 			l, err := net.Listen("tcp", "127.0.0.1:0")
 			if err != nil {
 				return err

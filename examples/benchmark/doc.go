@@ -18,6 +18,7 @@
 //	zookeeper.go, line.go   the one for ZooKeeper's protocol; steady loads are those of `grove bench`
 //	etcd.go, etcdload.go    the one for etcd
 //	plugin.go, redisload.go   compare the Redis example with the built-in frontend
+//	etcdport.go, etcdkeys.go  compare Grove's frontend for etcd's clients with etcd: rates, and memory
 //	locks.go, rivals.go, Rivals.java   locks and elections, with what programs use for them
 //
 // The command ends every process that it starts, however it ends itself. It needs Linux, because it reads /proc.

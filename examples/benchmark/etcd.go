@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -12,8 +13,8 @@ import (
 
 var _ protocol = (*etcd)(nil)
 
-// etcd is etcd's own protocol, by its own client. Reads are serializable: answered by the server that was asked from what
-// it has, as ZooKeeper and Grove do.
+// etcd is etcd's own protocol, by its own client. Unless a load says otherwise, reads are serializable: the server that
+// was asked answers from what it has, as ZooKeeper and Grove do.
 type etcd struct{}
 
 func newEtcd() *etcd { return &etcd{} }
@@ -34,10 +35,22 @@ func (e *etcd) with(ctx context.Context, server string, use func(*clientv3.Clien
 
 // read implements protocol.
 func (e *etcd) read(ctx context.Context, server string) error {
-	return e.with(ctx, server, func(c *clientv3.Client) error {
-		_, err := c.Get(ctx, "/", clientv3.WithSerializable())
+	_, err := e.get(ctx, server, "/", clientv3.WithSerializable())
+	return err
+}
+
+// get reads a key with a client of its own. It fails at once if nobody listens, where the client would wait for a second.
+func (e *etcd) get(ctx context.Context, server, key string, options ...clientv3.OpOption) (got *clientv3.GetResponse, err error) {
+	probe, err := new(net.Dialer).DialContext(ctx, "tcp", server)
+	if err != nil {
+		return nil, err
+	}
+	probe.Close()
+	err = e.with(ctx, server, func(c *clientv3.Client) (err error) {
+		got, err = c.Get(ctx, key, options...)
 		return err
 	})
+	return got, err
 }
 
 // write implements protocol.

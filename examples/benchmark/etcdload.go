@@ -44,9 +44,12 @@ func (e *etcd) put(ctx context.Context, servers []string, l load) (measured, err
 	return pump(ctx, clients, l)
 }
 
-// lay makes the keys.
+// lay makes the keys, unless an earlier load has. So Grove's publisher has no work left when a load of reads begins.
 func lay(ctx context.Context, c *clientv3.Client) error {
 	const window = 64
+	if found, err := c.Get(ctx, key(0), clientv3.WithRange(key(keys)), clientv3.WithCountOnly()); err != nil || found.Count == keys {
+		return err
+	}
 	return together(window, func(i int) error {
 		for n := i; n < keys; n += window {
 			if _, err := c.Put(ctx, key(n), string(value)); err != nil {
@@ -77,9 +80,12 @@ func pump(ctx context.Context, clients []*clientv3.Client, l load) (measured, er
 }
 
 func ask(ctx context.Context, c *clientv3.Client, what string) (err error) {
-	if what == "set" || what == "mixed" && rand.IntN(100) < 10 {
+	switch {
+	case what == "set" || what == "mixed" && rand.IntN(100) < 10:
 		_, err = c.Put(ctx, key(rand.IntN(keys)), string(value))
-	} else {
+	case what == "linearizable":
+		_, err = c.Get(ctx, key(rand.IntN(keys)))
+	default:
 		_, err = c.Get(ctx, key(rand.IntN(keys)), clientv3.WithSerializable())
 	}
 	return err

@@ -31,8 +31,8 @@ type task struct {
 	name    string
 	once    bool     // the task takes long, and runs for one round only
 	extras  []string // the extra kinds on which the task runs too
-	only    string   // the one kind on which the task runs; "" for all
-	part    string   // "writes", "events", "rules", "plugin" or "locks", if that part selects the task
+	only    string   // the one kind on which the task runs besides these; "" for all that are not extra
+	part    string   // the part, such as "writes", that selects the task; see choose
 	servers int      // the size of the cluster, for the table of events
 	measure measurement
 }
@@ -62,7 +62,7 @@ func (t task) also(extras ...string) task {
 
 // runsOn reports whether the task is measured on a kind of server.
 func (t task) runsOn(k kind) bool {
-	return (t.only == "" || t.only == k.name) && (!k.extra || slices.Contains(t.extras, k.name))
+	return slices.Contains(t.extras, k.name) || !k.extra && (t.only == "" || t.only == k.name)
 }
 
 // title names a task outside of its table.
@@ -116,7 +116,8 @@ func steady(in table, name string, l load, where string) task {
 
 // warmUp returns a load that no table shows. ZooKeeper gets a longer one, or its first rounds would measure Java's compiler.
 func warmUp(s sizes) task {
-	t := task{table: table{heading: "Warm-up"}, name: "writes, 16 × 4", once: true, extras: []string{withoutNATS, withValidator, withRedis}}
+	t := task{table: table{heading: "Warm-up"}, name: "writes, 16 × 4", once: true}
+	t.extras = []string{withoutNATS, withValidator, withRedis, withEtcd}
 	t.measure = func(ctx context.Context, c *cluster) (map[string]float64, error) {
 		l := load{what: "set", sessions: 16, depth: 4, duration: s.duration}
 		if c.name == "zookeeper" {
@@ -158,7 +159,7 @@ func ofOne(s sizes) []task {
 		s.writes(oneServer, 64, 16, ""),
 		watched(s.watchers, true).also(floorName),
 		watched(s.watchers, false).also(floorName),
-	}, slices.Concat(eventTasks(s, 1), ruleTasks(s), pluginTasks(s))...)
+	}, slices.Concat(eventTasks(s, 1), ruleTasks(s), pluginTasks(s), etcdTasks(s, "one server"))...)
 }
 
 // ofThree returns the tasks for a cluster of three servers.
@@ -174,7 +175,7 @@ func ofThree(s sizes) []task {
 		s.writes(threeServers, 256, 1, ""),
 		s.writes(threeServers, 48, 16, "").also(withoutNATS),
 		steady(threeServers, "90% reads, 24 × 16", s.load("mixed", 24, 16), ""),
-	}, eventTasks(s, 3), []task{
+	}, eventTasks(s, 3), etcdTasks(s, "three servers"), []task{
 		handOver(100).in("locks"),
 		election,
 		failover(), // last, because a restarted ZooKeeper is no longer warm

@@ -19,13 +19,13 @@ func grovesWithRedis(program, plugin string) kind {
 		cmd, err := command(s, all)
 		if err == nil {
 			cmd.Args = append(cmd.Args,
-				fmt.Sprintf("--frontends=[{name: redis, command: %q, config: {listen: %q}, grant: [read, write]}]", plugin, s.redis))
+				fmt.Sprintf("--frontends=[{name: redis, command: %q, config: {listen: %q}, grant: [read, write]}]", plugin, s.spare))
 		}
 		return cmd, err
 	}
 	k.prepare = func(ctx context.Context, s *server) error {
 		return until(ctx, "the plugin of --redis takes writes, see "+s.dir+".log", func(ctx context.Context) bool {
-			return layRedis(ctx, s.redis) == nil
+			return layRedis(ctx, s.spare) == nil
 		})
 	}
 	return k
@@ -49,7 +49,7 @@ func besideBuiltIn(l load) measurement {
 		}
 		var m measured
 		u, err := c.usageDuring(func() (err error) {
-			m, err = loadRedis(ctx, c.servers[0].redis, l)
+			m, err = loadRedis(ctx, c.servers[0].spare, l)
 			return err
 		})
 		numbers := u.rates(m)

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// processes returns the ids of a server's process and of its children. Grove's NATS publisher is such a child, and its
+// processes returns the ids of a server's process and of its children. Grove's plugins are such children, and their
 // memory and processor time count as Grove's.
 func (s *server) processes() []string {
 	pids := []string{strconv.Itoa(s.process.Process.Pid)}

@@ -7,7 +7,7 @@ import (
 
 // load is a steady load.
 type load struct {
-	what     string // get, set, mixed (nine reads to a write), watch
+	what     string // get, set, mixed (nine reads to a write), watch; for etcd's client also linearizable
 	sessions int
 	depth    int    // requests that each keeps unanswered
 	data     string // what is written; "": 100 random bytes

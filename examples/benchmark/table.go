@@ -29,6 +29,8 @@ var (
 	memory       = table{"Memory", "per second (MB afterwards)", rate, bytes}
 	ruleCost     = table{heading: "Rules", main: rate}
 	pluginCost   = table{heading: "A frontend as a plugin", main: rate}
+	etcdRates    = table{"etcd's clients", "per second (p99, ms)", rate, p99}
+	etcdMemory   = table{heading: "Keys of etcd's clients", unit: "memory, MB", main: bytes}
 
 	// These three share the table "Events", which has a column for each size of cluster.
 	eventRate    = table{heading: eventsHeading, main: rate, second: gaps}
@@ -156,6 +158,7 @@ func printTables(w io.Writer, outcomes []*outcome) error {
 		}
 	}
 	text.WriteString(eventsTable(outcomes) + rulesTable(outcomes) + pluginTable(outcomes))
+	text.WriteString(etcdTable(outcomes, etcdRates) + etcdTable(outcomes, etcdMemory))
 	for _, o := range outcomes {
 		for _, kind := range slices.Sorted(maps.Keys(o.failures)) {
 			if n := o.failures[kind]; n > 0 {

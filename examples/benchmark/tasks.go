@@ -45,27 +45,32 @@ func idling(ctx context.Context, s *server, open held, idle time.Duration, numbe
 	return numbers, err
 }
 
-// fill creates many nodes. It reads the server's memory when the server has finished its work and rested for a moment.
+// fill creates many nodes, and reads the server's memory.
 func fill(nodes int) task {
-	const rest = 5 * time.Second
 	return task{table: memory, name: "create " + thousands(nodes) + " nodes", once: true,
 		measure: func(ctx context.Context, c *cluster) (map[string]float64, error) {
 			numbers, err := c.timed(nodes, func() error { return c.speaks.fill(ctx, c.servers[0].client, nodes) })
 			if err != nil {
 				return nil, err
 			}
-			if err := c.settled(ctx); err != nil {
-				return nil, err
-			}
-			select {
-			case <-time.After(rest):
-			case <-ctx.Done():
-				return nil, ctx.Err()
-			}
-			resident, err := c.servers[0].resident()
-			numbers[bytes] = resident / 1e6
+			numbers[bytes], err = c.memoryAtRest(ctx)
 			return numbers, err
 		}}
+}
+
+// memoryAtRest returns the megabytes of the first server, when that has finished its work and rested for a moment.
+func (c *cluster) memoryAtRest(ctx context.Context) (float64, error) {
+	const rest = 5 * time.Second
+	if err := c.settled(ctx); err != nil {
+		return 0, err
+	}
+	select {
+	case <-time.After(rest):
+	case <-ctx.Done():
+		return 0, ctx.Err()
+	}
+	resident, err := c.servers[0].resident()
+	return resident / 1e6, err
 }
 
 // restart kills a full server and starts it again.

@@ -1,0 +1,71 @@
+package main
+
+import (
+	"fmt"
+	"os/exec"
+)
+
+// withEtcd is the extra kind that serves etcd's clients.
+const withEtcd = "grove-etcd"
+
+// grovesWithEtcd returns Grove as it is shipped, with etcd.listen at the address that the loads use.
+func grovesWithEtcd(program string) kind {
+	k := groves(program)
+	k.name, k.extra, k.speaks = withEtcd, true, newEtcd()
+	command := k.command
+	k.command = func(s *server, all []*server) (*exec.Cmd, error) {
+		moved := *s
+		moved.client = s.spare
+		cmd, err := command(&moved, all)
+		if err == nil {
+			cmd.Args = append(cmd.Args, "--etcd.listen="+s.client)
+		}
+		return cmd, err
+	}
+	return k
+}
+
+// forEtcdClients returns the task as one of a part that runs only on etcd and on Grove's frontend for its clients.
+func (t task) forEtcdClients(part string) task {
+	t.only = "etcd"
+	return t.in(part).also(withEtcd)
+}
+
+// etcdTasks returns the loads of etcd's client. Size names the cluster in the table.
+func etcdTasks(s sizes, size string) (tasks []task) {
+	for _, row := range []struct {
+		name string
+		load
+	}{
+		{"serializable reads", s.load("get", 64, 1)}, {"linearizable reads", s.load("linearizable", 64, 1)},
+		{"puts", s.load("set", 1, 1)}, {"puts", s.load("set", 64, 1)},
+	} {
+		name := fmt.Sprintf("%s, %s, %d × %d", size, row.name, row.sessions, row.depth)
+		tasks = append(tasks, steady(etcdRates, name, row.load, "").forEtcdClients("etcd"))
+	}
+	return tasks
+}
+
+// etcdTable returns a table of Grove's frontend beside etcd, or "" if it was not measured. A table of rates also has the
+// processor time of an operation.
+func etcdTable(outcomes []*outcome, in table) (text string) {
+	for _, o := range outcomes {
+		if o.task.table.heading != in.heading || len(o.numbers) == 0 {
+			continue
+		}
+		text += fmt.Sprintf("| %s | %s | %s | %v |", o.task.name, o.cell(withEtcd), o.cell("etcd"), o.ratios(withEtcd, "etcd", o.task.table.main))
+		if in.main == rate {
+			micros := func(kind string) string { return digits(1e6 / spreadOf(o.numbers[kind][perProcessor]).median) }
+			text += fmt.Sprintf(" %s | %s |", micros(withEtcd), micros("etcd"))
+		}
+		text += "\n"
+	}
+	if text == "" {
+		return ""
+	}
+	columns, line := "Grove | etcd | Grove/etcd |", "|---|---|---|---|"
+	if in.main == rate {
+		columns, line = columns+" processor, µs: Grove | etcd |", line+"---|---|"
+	}
+	return fmt.Sprintf("\n### %s\n\n| %s | %s\n%s\n%s", in.heading, in.unit, columns, line, text)
+}
