@@ -1,0 +1,45 @@
+package main
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestEtcdTables(t *testing.T) {
+	keys := keyTasks(1000)
+	reads, filled, restarted := newOutcome(etcdTasks(quick, "one server")[0]), newOutcome(keys[0]), newOutcome(keys[len(keys)-1])
+	reads.add(withEtcd, map[string]float64{rate: 30_000, p99: 5, perProcessor: 40_000})
+	reads.add("etcd", map[string]float64{rate: 20_000, p99: 8, perProcessor: 20_000})
+	filled.add(withEtcd, map[string]float64{bytes: 300})
+	filled.add("etcd", map[string]float64{bytes: 100})
+	restarted.add(withEtcd, map[string]float64{p50: 2000})
+	var got strings.Builder
+	if err := printTables(&got, []*outcome{filled, reads, restarted}); err != nil {
+		t.Fatal(err)
+	}
+	const want = `
+### etcd's clients
+
+| per second (p99, ms) | Grove | etcd | Grove/etcd | processor, µs: Grove | etcd |
+|---|---|---|---|---|---|
+| one server, serializable reads, 64 × 1 | 30,000 (5.0) | 20,000 (8.0) | 1.5 | 25 | 50 |
+
+### Keys of etcd's clients
+
+| memory, MB | Grove | etcd | Grove/etcd |
+|---|---|---|---|
+| 250 keys | 300 | 100 | 3.0 |
+| restart, ms | 2,000 | – | – |
+`
+	if got.String() != want {
+		t.Errorf("printed %s\nwant %s", got.String(), want)
+	}
+}
+
+func TestEtcdPartsStartOnlyTheirServers(t *testing.T) {
+	for _, tasks := range [][]task{choose(ofThree(quick), "three", []string{"etcd"}), choose(keyTasks(1000), "keys", []string{"keys"})} {
+		if !needed(etcds(""), tasks) || !needed(grovesWithEtcd(""), tasks) || needed(groves(""), tasks) || needed(zookeepers("", "", ""), tasks) {
+			t.Errorf("%s: the wrong servers start", tasks[1].title())
+		}
+	}
+}
