@@ -11,6 +11,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats"
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/logins"
+	"github.com/grove-coordination/grove/cmd/internal/server/gcpacer"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/plugin"
 	"github.com/grove-coordination/grove/sdk/plugin/pluginpb"
@@ -70,7 +71,8 @@ func newGuardedNATS() guardedNATS {
 func frontendEtcdCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "etcd", Short: "Serve etcd's clients; a server starts this command itself", Args: cli.RangeArgs(0, 0), Hidden: true,
-		Run: func(*cobra.Command, []string) {
+		Run: func(cmd *cobra.Command, _ []string) {
+			gcpacer.StartInFrontend(cmd.Context()) // runs until the process exits
 			guard := logins.New(slog.Default, nil)
 			frontend := etcd.New(guard)
 			guard.Expect(frontend.Name(), sdk.MechanismCertificate)
