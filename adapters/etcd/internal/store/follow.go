@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"slices"
 	"strings"
 
@@ -34,7 +33,7 @@ func load(ctx context.Context, host sdk.Host, config Config) (*mirror.Mirror, sd
 		return nil, nil, err
 	}
 	revisions := s.rewind(past)
-	m := mirror.New(maps.Values(s.values), s.revision, config.MaxHistory)
+	m := mirror.New(s.values, s.revision, config.MaxHistory)
 	m.Apply(revisions, s.zxid)
 	return m, feed, nil
 }
@@ -44,8 +43,23 @@ func pattern(root keypath.Root) []string { return []string{string(root) + "/**"}
 // snapshot holds the keys at one revision.
 type snapshot struct {
 	root           keypath.Root
-	values         map[string]*mirror.Value
+	read           []*mirror.Value          // in the server's order, which fills the mirror faster than that of a map
+	rewound        map[string]*mirror.Value // replaces what was read; nil for a key that did not exist
 	revision, zxid int64
+}
+
+// values yields the value of each key.
+func (s *snapshot) values(yield func(*mirror.Value) bool) {
+	for _, v := range s.read {
+		if _, replaced := s.rewound[v.Key]; !replaced && !yield(v) {
+			return
+		}
+	}
+	for _, v := range s.rewound {
+		if v != nil && !yield(v) {
+			return
+		}
+	}
 }
 
 func readSnapshot(ctx context.Context, host sdk.Host, root keypath.Root) (*snapshot, error) {
@@ -58,13 +72,16 @@ func readSnapshot(ctx context.Context, host sdk.Host, root keypath.Root) (*snaps
 		return nil, err
 	}
 	defer nodes.Close()
-	s := &snapshot{root: root, values: map[string]*mirror.Value{}, zxid: nodes.Zxid()}
+	s := &snapshot{root: root, rewound: map[string]*mirror.Value{}, zxid: nodes.Zxid()}
 	for batch := make([]sdk.Change, batchSize); ; {
 		n, err := nodes.Next(ctx, batch)
 		for _, c := range batch[:n] {
-			if c.Counted != nil {
-				s.revision = max(s.revision, c.Counted.Revision)
-				s.set(c.Path, c.Data, c.Counted.After)
+			if c.Counted == nil {
+				continue
+			}
+			s.revision = max(s.revision, c.Counted.Revision)
+			if key, ok := root.Key(c.Path); ok && c.Counted.After.Writes > 0 {
+				s.read = append(s.read, newValue(key, c.Data, c.Counted.After))
 			}
 		}
 		switch {
@@ -78,13 +95,13 @@ func readSnapshot(ctx context.Context, host sdk.Host, root keypath.Root) (*snaps
 	}
 }
 
-// set gives a value to the key of a node, or deletes the key.
+// set gives an earlier value to the key of a node, or deletes the key.
 func (s *snapshot) set(path string, data []byte, value sdk.Value) {
 	if key, ok := s.root.Key(path); ok && value.Writes > 0 {
 		v := newValue(key, data, value)
-		s.values[v.Key] = v
+		s.rewound[v.Key] = v
 	} else if ok {
-		delete(s.values, key)
+		s.rewound[key] = nil
 	}
 }
 
