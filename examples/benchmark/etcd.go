@@ -39,7 +39,7 @@ func (e *etcd) read(ctx context.Context, server string) error {
 	return err
 }
 
-// get reads a key with a client of its own. It fails at once if nobody listens, where the client would wait for a second.
+// get reads a key with a client of its own. It fails at once if the port is closed, where the client would wait a second.
 func (e *etcd) get(ctx context.Context, server, key string, options ...clientv3.OpOption) (got *clientv3.GetResponse, err error) {
 	probe, err := new(net.Dialer).DialContext(ctx, "tcp", server)
 	if err != nil {
