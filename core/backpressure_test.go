@@ -36,7 +36,7 @@ func flood(t *testing.T, n *Node, path string, writes int) {
 // time, with a round through the log for each. The writers never get far ahead of it, and it misses nothing.
 func TestWritersWaitForAReaderAtAnotherMember(t *testing.T) {
 	const writes = 240
-	c := openClusterWith(t, Config{Feed: feed.Limits{Bytes: 1 << 20}, leaderTimeout: 3 * time.Second})
+	c := openClusterWith(t, Config{Feed: feed.Limits{Bytes: 1 << 20}})
 	reader := openClient(t, c.nodes[0], sdk.Login{})
 	from := reader.must(create("/a", "")).Zxid
 	changes, err := c.nodes[0].Follow(t.Context(), sdk.Following{From: from, Backpressure: true})

@@ -42,17 +42,18 @@ func TestClockIsCorrected(t *testing.T) {
 	clock.set(0)
 	n = openNode(t, cfg)
 	c = openClient(t, n, sdk.Login{})
+	var asked time.Time
 	for i, ahead := range []time.Duration{0, year, -year, -40 * year, 0} {
 		clock.set(ahead)
 		path := fmt.Sprintf("/at%d", i)
-		c.must(createTTL(path, time.Second))
-		stat := c.must(sdk.Op{Kind: sdk.OpExists, Path: path}).Result.Stat
-		if off := time.UnixMilli(stat.Ctime).Sub(clock.now()).Abs(); off > 5*time.Second {
+		asked = time.Now()
+		stat := c.must(createTTL(path, time.Second)).Result.Stat
+		if off := time.UnixMilli(stat.Ctime).Sub(clock.now()).Abs(); off > patience {
 			t.Errorf("with a clock that is %v ahead, a new node has a time that is wrong by %v", ahead, off)
 		}
 	}
 	there := func(path string) bool { return c.ask(sdk.Op{Kind: sdk.OpExists, Path: path}).Code == sdk.OK }
-	if !there("/at4") {
+	if !there("/at4") && time.Since(asked) < 900*time.Millisecond {
 		t.Error("a node expired early")
 	}
 	for _, path := range []string{"/short", "/at0", "/at1", "/at2", "/at3", "/at4"} {

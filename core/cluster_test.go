@@ -9,7 +9,6 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/sdk"
@@ -26,12 +25,6 @@ type testCluster struct {
 func openCluster(t *testing.T, engine sdk.Engine) *testCluster {
 	t.Helper()
 	return openClusterWith(t, Config{Engine: engine})
-}
-
-// openSteadyCluster opens a cluster that keeps its leader when a busy machine stalls. Its first election takes longer.
-func openSteadyCluster(t *testing.T, engine sdk.Engine) *testCluster {
-	t.Helper()
-	return openClusterWith(t, Config{Engine: engine, leaderTimeout: 3 * time.Second})
 }
 
 func openClusterWith(t *testing.T, cfg Config) *testCluster {

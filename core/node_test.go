@@ -2,6 +2,7 @@ package core
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/sdktest"
@@ -20,6 +22,9 @@ import (
 
 // patience bounds every wait of these tests; none is meant to last.
 const patience = 30 * time.Second
+
+// steady is the leaderTimeout of these tests, with which a cluster keeps its leader when a busy machine stalls.
+const steady = 3 * time.Second
 
 func within(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
@@ -43,6 +48,7 @@ func openQuiet(t *testing.T, cfg Config) *Node {
 	if cfg.PeerListener == nil {
 		cfg.PeerListener = listen(t)
 	}
+	cfg.leaderTimeout, cfg.MaxTimeout = cmp.Or(cfg.leaderTimeout, steady), cmp.Or(cfg.MaxTimeout, time.Hour)
 	n, err := Open(cfg)
 	if err != nil {
 		t.Fatal(err)
@@ -76,7 +82,10 @@ func await(t *testing.T, what string, come func() bool) {
 
 func awaitServing(t *testing.T, n *Node) {
 	t.Helper()
-	await(t, n.cfg.ID+" serves", func() bool { return n.leadership.NotServing() == nil })
+	await(t, n.cfg.ID+" serves", func() bool {
+		n.log.log.(*replica.Log).Hurry()
+		return n.leadership.NotServing() == nil
+	})
 }
 
 // client is a session that asks one thing at a time.
@@ -89,7 +98,7 @@ type client struct {
 func openClient(t *testing.T, host sdk.Host, login sdk.Login) *client {
 	t.Helper()
 	if login.Timeout == 0 {
-		login.Timeout = time.Minute
+		login.Timeout = time.Hour // it sends no pings
 	}
 	s, err := host.Open(within(t), login)
 	if err != nil {
@@ -173,10 +182,12 @@ func TestRestartKeepsWhatWasAcknowledged(t *testing.T) {
 
 func TestSilentSessionExpires(t *testing.T) {
 	n := openNode(t, Config{ID: "n1", MinTimeout: 20 * time.Millisecond, Tick: 5 * time.Millisecond})
-	silent := openClient(t, n, sdk.Login{Timeout: 50 * time.Millisecond})
+	silent := openClient(t, n, sdk.Login{})
 	silent.must(sdk.Op{Kind: sdk.OpCreate, Path: "/own", Mode: sdk.ModeEphemeral, ACL: sdk.OpenACL()})
 	watcher := openClient(t, n, sdk.Login{})
 	watcher.must(sdk.Op{Kind: sdk.OpExists, Path: "/own", Watch: true})
+	info := silent.Info() // the timeout becomes short only now, or the session could expire before the watch is set
+	silent = openClient(t, n, sdk.Login{SessionID: info.ID, Password: info.Password[:], Timeout: 50 * time.Millisecond})
 	dst := make([]sdk.Message, 1)
 	if _, err := watcher.Next(within(t), dst); err != nil || dst[0].Event == nil || dst[0].Event.Kind != sdk.EventDeleted {
 		t.Fatalf("%+v, %v; want the deletion of /own", dst[0], err)
@@ -184,7 +195,6 @@ func TestSilentSessionExpires(t *testing.T) {
 	if _, err := silent.try(get("/")); !errors.Is(err, sdk.ErrSessionClosed) {
 		t.Errorf("expired session: %v", err)
 	}
-	info := silent.Info()
 	if _, err := n.Open(within(t), sdk.Login{SessionID: info.ID, Password: info.Password[:]}); !errors.Is(err, sdk.ErrNoSession) {
 		t.Errorf("resuming it: %v", err)
 	}

@@ -43,8 +43,7 @@ func (c *client) pipeline(ops ...sdk.Op) (replies []sdk.Message) {
 }
 
 func TestValidWritesToOneNodeAllSucceedOnEveryMember(t *testing.T) {
-	t.Parallel() // the first election takes seconds
-	c := openSteadyCluster(t, judge(func(sdk.Write) error { return nil }))
+	c := openCluster(t, judge(func(sdk.Write) error { return nil }))
 	first := openClient(t, c.nodes[0], sdk.Login{})
 	first.must(create("/busy", ""))
 	first.enforce("/busy", "old")
@@ -152,8 +151,7 @@ func TestRulesOfTheReleasesKeepTheirRightsAndNewKindsNeedLevel3(t *testing.T) {
 }
 
 func TestASessionReadsItsLastRefusalAndTheClusterListsAll(t *testing.T) {
-	t.Parallel() // the first election takes seconds
-	c := openSteadyCluster(t, nil)
+	c := openCluster(t, nil)
 	awaitLevel(t, c.nodes[0])
 	writer, other := openClient(t, c.nodes[0], sdk.Login{}), openClient(t, c.nodes[1], sdk.Login{})
 	writer.putRule("short", `{"cel": "size(newText) < 3", "message": "too long", "paths": ["/*"]}`)

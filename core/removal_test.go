@@ -32,9 +32,14 @@ func TestPartingIsAnswered(t *testing.T) {
 
 func part(t *testing.T, asked, removed int) {
 	listeners, list := members(t, "n1", "n2", "n3", "n4", "n5")
+	cfg := Config{Members: list, Super: []sdk.Identity{boss}}
+	if asked != 0 && removed%3 == 0 { // the leader does not hand over, and the session waits only some seconds for the election
+		cfg.leaderTimeout = 750 * time.Millisecond
+	}
 	var nodes []*Node
 	for i, m := range list {
-		nodes = append(nodes, openQuiet(t, Config{ID: m.ID, Dir: t.TempDir(), Members: list, PeerListener: listeners[i], Super: []sdk.Identity{boss}}))
+		cfg.ID, cfg.PeerListener = m.ID, listeners[i]
+		nodes = append(nodes, openQuiet(t, cfg))
 	}
 	for _, n := range nodes {
 		awaitServing(t, n)

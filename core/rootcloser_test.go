@@ -4,14 +4,13 @@ import (
 	"context"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/grove-coordination/grove/sdk"
 )
 
 // The first client of each member finds the root closed, and all members have closed it only once.
 func TestRootIsClosedForTheFirstClient(t *testing.T) {
-	c := openClusterWith(t, Config{CloseRoot: true, leaderTimeout: 3 * time.Second})
+	c := openClusterWith(t, Config{CloseRoot: true})
 	t.Run("members", func(t *testing.T) {
 		for _, n := range c.nodes {
 			t.Run(n.cfg.ID, func(t *testing.T) {

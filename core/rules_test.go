@@ -80,7 +80,7 @@ func TestRuleHoldsOnEveryNode(t *testing.T) {
 // Writers pipeline while the rule changes again and again on another node. Whatever was applied after a rule came into
 // force, as the feed tells, that rule had admitted.
 func TestNoWriteSlipsPastARule(t *testing.T) {
-	c := openSteadyCluster(t, &wordEngine{})
+	c := openCluster(t, &wordEngine{})
 	setter := openClient(t, c.nodes[0], sdk.Login{})
 	setter.must(create("/config", ""))
 	setter.must(create("/config/x", ""))

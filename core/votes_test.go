@@ -127,8 +127,13 @@ func TestOtherClusterGetsNoVote(t *testing.T) {
 	}
 	leader, _ := c.leader()
 	c.nodes[leader].reconfig.GiveVotesOnce(within(t))
-	states := c.nodes[leader].MemberStates(within(t))
-	if got := states[len(states)-1]; !got.Observer || !got.Waits || !strings.Contains(got.Problem, "this node belongs to another cluster") {
+	var got sdk.MemberState
+	await(t, "n4 answers a survey in time", func() bool {
+		states := c.nodes[leader].MemberStates(within(t))
+		got = states[len(states)-1]
+		return strings.Contains(got.Problem, "this node belongs to another cluster")
+	})
+	if !got.Observer || !got.Waits {
 		t.Errorf("n4 is %+v", got)
 	}
 	if got := openClient(t, other, sdk.Login{}).must(get("/mine")).Result.Data; string(got) != "1" {

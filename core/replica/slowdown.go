@@ -14,3 +14,10 @@ var slowdown = func() time.Duration {
 	factor, _ := strconv.Atoi(linkedSlowdown)
 	return time.Duration(max(factor, 1))
 }()
+
+// SlowDown multiplies the same timeouts for the tests of a package. TestMain calls it before any log is open.
+func SlowDown(factor time.Duration) {
+	for _, timeout := range []*time.Duration{&slowdown, &hangTimeout, &commitTimeout, &applyTimeout, &staleTimeout} {
+		*timeout *= factor
+	}
+}

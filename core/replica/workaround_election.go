@@ -67,6 +67,14 @@ func (l *Log) checkHeartbeat() {
 	}
 }
 
+// Hurry makes a follower that knows no leader check its heartbeat timeout now. Tests with long timeouts call it, so that the
+// first election of a cluster does not wait for them.
+func (l *Log) Hurry() {
+	if l.raft.State() == raft.Follower && l.currentLeader().id == "" && len(l.servers()) > 1 {
+		l.checkHeartbeat()
+	}
+}
+
 // electSingleNode makes the only node of a cluster lead at once, and not after a heartbeat timeout.
 func (l *Log) electSingleNode() {
 	if servers := l.servers(); len(servers) == 1 && servers[0].ID == raft.ServerID(l.cfg.ID) {
