@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"io"
 	"net"
 	"reflect"
 	"slices"
@@ -169,12 +170,14 @@ func TestCallsArePipelined(t *testing.T) {
 
 func TestContextEndsACall(t *testing.T) {
 	_, p, c := connected(t)
-	_, err := c.Create(short(t), "/a", nil, 0, nil)
-	if !errors.Is(err, context.DeadlineExceeded) {
+	ctx, cancel := context.WithCancel(t.Context())
+	first := later(func() (string, error) { return c.Create(ctx, "/a", nil, 0, nil) })
+	xid1, _ := p.expect(sdk.OpCreate)
+	cancel()
+	if _, err := first(); !errors.Is(err, context.Canceled) {
 		t.Errorf("error %v", err)
 	}
 	done := later(func() (string, error) { return c.Create(t.Context(), "/b", nil, 0, nil) })
-	xid1, _ := p.expect(sdk.OpCreate)
 	xid2, _ := p.expect(sdk.OpCreate)
 	p.reply(xid1, sdk.Message{Kind: sdk.OpCreate, Result: sdk.Result{Path: "/a"}}) // nobody waits for it
 	p.reply(xid2, sdk.Message{Kind: sdk.OpCreate, Result: sdk.Result{Path: "/b"}})
@@ -244,11 +247,27 @@ func TestDialTriesUntilThereIsASession(t *testing.T) {
 	}
 }
 
+// The attempt that the end of the context cuts short does not hide why the earlier ones have failed.
+func TestDialKeepsTheReasonOfItsFailure(t *testing.T) {
+	s := newServer(t)
+	ctx, cancel := context.WithCancel(t.Context())
+	done := later(func() (*Client, error) { return Dial(ctx, Config{Servers: []string{s.addr()}}) })
+	first, _ := s.accept()
+	first.nc.Close()
+	s.accept()
+	cancel()
+	if _, err := done(); !errors.Is(err, context.Canceled) || !errors.Is(err, io.EOF) {
+		t.Errorf("error %v", err)
+	}
+}
+
 func TestDialEndsWithItsContext(t *testing.T) {
 	s := newServer(t)
-	done := later(func() (*Client, error) { return Dial(short(t), Config{Servers: []string{s.addr()}}) })
+	ctx, cancel := context.WithCancel(t.Context())
+	done := later(func() (*Client, error) { return Dial(ctx, Config{Servers: []string{s.addr()}}) })
 	s.accept() // and says nothing
-	if _, err := done(); !errors.Is(err, context.DeadlineExceeded) {
+	cancel()
+	if _, err := done(); !errors.Is(err, context.Canceled) {
 		t.Errorf("error %v", err)
 	}
 }

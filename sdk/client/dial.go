@@ -44,19 +44,28 @@ func (d *dialer) sessionID() int64 {
 // connect tries the servers in turn, with growing pauses between the rounds, until one gives the session or says that
 // it is gone, or ctx ends. With giveUp it also ends after a round in which nobody even listened.
 func (d *dialer) connect(ctx context.Context, giveUp bool) (*conn, error) {
+	var last error // of the last round that the end of ctx did not cut short, or of the only one
 	for wait := firstPause; ; wait = min(2*wait, longPause) {
 		conn, deaf, err := d.round(ctx)
 		switch {
 		case err == nil:
 			return conn, nil
-		case final(err), giveUp && deaf:
+		case final(err), giveUp && deaf && (last == nil || !isOver(ctx)):
 			return nil, err
+		case last == nil || !isOver(ctx):
+			last = err
 		}
 		pause(ctx, wait/2+rand.N(wait/2))
 		if ctx.Err() != nil {
-			return nil, fmt.Errorf("%w; last: %w", ctx.Err(), err)
+			return nil, fmt.Errorf("%w; last: %w", ctx.Err(), last)
 		}
 	}
+}
+
+// isOver reports whether ctx has ended or is past its deadline, which a socket may notice first.
+func isOver(ctx context.Context) bool {
+	deadline, has := ctx.Deadline()
+	return ctx.Err() != nil || has && !time.Now().Before(deadline)
 }
 
 // final reports whether no server will give the session: it is gone, or the credentials are wrong.

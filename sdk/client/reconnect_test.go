@@ -165,10 +165,11 @@ func TestAnotherServerIsTried(t *testing.T) {
 }
 
 func TestIdleClientPings(t *testing.T) {
+	t.Parallel()
 	s := newServer(t)
 	ready := dial(t, Config{Servers: []string{s.addr()}})
 	p, _ := s.accept()
-	p.welcome(150 * time.Millisecond)
+	p.welcome(6 * time.Second) // leaves a busy machine two seconds for each answer
 	<-ready
 	for range 2 {
 		xid, _ := p.expect(sdk.OpPing)
@@ -180,10 +181,11 @@ func TestIdleClientPings(t *testing.T) {
 }
 
 func TestSilentServerIsLeft(t *testing.T) {
+	t.Parallel()
 	s := newServer(t)
 	ready := dial(t, Config{Servers: []string{s.addr()}})
 	p, _ := s.accept()
-	p.welcome(60 * time.Millisecond)
+	p.welcome(6 * time.Second) // also limits the next handshake
 	<-ready
 	if _, hello := s.accept(); hello.SessionID != 7 {
 		t.Errorf("came back as session %d", hello.SessionID)

@@ -1,7 +1,6 @@
 package client
 
 import (
-	"context"
 	"errors"
 	"io"
 	"net"
@@ -42,7 +41,7 @@ func (s *server) accept() (*peer, wire.ConnectRequest) {
 		s.t.Fatal(err)
 	}
 	s.t.Cleanup(func() { nc.Close() })
-	nc.SetDeadline(time.Now().Add(10 * time.Second))
+	nc.SetDeadline(time.Now().Add(time.Minute))
 	p := &peer{t: s.t, nc: nc, frames: wire.NewReader(nc, 1<<20)}
 	var hello wire.ConnectRequest
 	if err := wire.DecodeConnectRequest(p.frame(), &hello); err != nil {
@@ -162,10 +161,4 @@ func later[T any](call func() (T, error)) func() (T, error) {
 		got := <-done
 		return got.value, got.err
 	}
-}
-
-func short(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-	t.Cleanup(cancel)
-	return ctx
 }

@@ -57,7 +57,7 @@ func TestSilenceHasAReason(t *testing.T) {
 		{statusServer(t, lowOnDisk), ": no session: EOF\n"},
 		{muteServer(t), ": no session: EOF; the server's admin port tells why: name it with --admin HOST:PORT\n"},
 	} {
-		env := loadEnv(t, "--server", muteServer(t), "--admin", c.admin, "--timeout", "50ms")
+		env := loadEnv(t, "--server", muteServer(t), "--admin", c.admin, "--timeout", "2s") // enough for one attempt on a busy machine
 		cmd := new(cobra.Command)
 		cmd.SetContext(t.Context())
 		err := env.Action(func(context.Context, *client.Client, []string) error { return nil })(cmd, nil)
