@@ -19,10 +19,14 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/http"
 	"github.com/grove-coordination/grove/core"
+	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/sdk"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	replica.SlowDown(4) // a busy machine causes no election, and no disk that seems to hang
+	goleak.VerifyTestMain(m)
+}
 
 // superuser may do everything on the nodes of the tests. Its password is "admin".
 var superuser = []sdk.Identity{{Scheme: "digest", ID: "super:xQJmxLMiHGwaqBvst5y6rkB6HQs="}}

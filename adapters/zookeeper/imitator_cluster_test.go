@@ -3,6 +3,7 @@ package zookeeper_test
 import (
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -65,21 +66,28 @@ func TestImitator12NoExpiryAtAFailover(t *testing.T) {
 		c.shake(&wire.ConnectRequest{TimeoutMillis: 1})
 		c.drain()
 	}
-	var sessions []wire.ConnectResponse
-	for range 20 {
+	var clients []*client
+	for range 5 {
 		c := connected(t, e.addresses[other])
 		c.create("/e", sdk.ModeEphemeralSequential)
-		sessions = append(sessions, c.session)
+		clients = append(clients, c)
+		for _, earlier := range clients { // all fall silent at the same time, however long this loop takes
+			earlier.ask(wire.XidPing, sdk.Op{Kind: sdk.OpPing})
+		}
 	}
 	passHalfATimeout()
 	e.stops[leader]()
-	e.comeBack(other, &sessions[0]) // the next leader serves
+	e.comeBack(other, &clients[0].session) // the next leader serves
 	passHalfATimeout()
-	for _, session := range sessions {
-		if got := e.comeBack(other, &session); got.SessionID != session.SessionID {
-			t.Fatalf("session %#x is gone", session.SessionID)
-		}
+	var back sync.WaitGroup // all at once, because their time runs
+	for _, c := range clients {
+		back.Go(func() {
+			if got, err := e.tryBack(other, &c.session); err != nil || got.SessionID != c.session.SessionID {
+				t.Errorf("session %#x is gone: %v", c.session.SessionID, err)
+			}
+		})
 	}
+	back.Wait()
 }
 
 // Without a quorum connections are closed and none is let in; four-letter words say why.

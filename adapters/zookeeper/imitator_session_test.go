@@ -71,15 +71,18 @@ func TestImitator09LastZxidSeen(t *testing.T) {
 // A ping is answered as -2 whatever its number, renews the session, and does not wait behind writes: what hides a stuck
 // quorum elsewhere is told here by closing the connection, see 21. A session that says nothing ends.
 func TestImitator16Ping(t *testing.T) {
-	address := serving(t, core.Config{MinTimeout: 400 * time.Millisecond}, zookeeper.Config{})
+	t.Parallel()
+	address := serving(t, core.Config{MinTimeout: shortSession}, zookeeper.Config{})
 	watcher, lively, silent := connected(t, address), dial(t, address), dial(t, address)
 	for _, c := range []*client{lively, silent} {
-		c.session = c.shake(&wire.ConnectRequest{TimeoutMillis: 400})
+		c.session = c.shake(&wire.ConnectRequest{TimeoutMillis: 1})
 	}
 	lively.create("/lively", sdk.ModeEphemeral)
 	silent.create("/silent", sdk.ModeEphemeral)
 	end := time.Now().Add(patience)
-	for began := time.Now(); time.Since(began) < 1200*time.Millisecond; {
+	tick := time.NewTicker(10 * time.Millisecond)
+	defer tick.Stop()
+	for began := time.Now(); time.Since(began) < 2*shortSession; <-tick.C {
 		lively.ask(77, sdk.Op{Kind: sdk.OpPing})
 		lively.expectAnswer(wire.XidPing, sdk.OK)
 	}

@@ -17,24 +17,30 @@ import (
 // TestHalfOpen: connections that never shake hands hold little, do not keep others out, and are closed in time.
 func TestHalfOpen(t *testing.T) {
 	var connections meter
-	address := serving(t, core.Config{}, zookeeper.Config{HandshakeTimeout: 2 * time.Second, Metrics: zookeeper.Metrics{Connections: &connections}})
+	address := serving(t, core.Config{}, zookeeper.Config{Metrics: zookeeper.Metrics{Connections: &connections}})
 	before := heap()
 	const half = 400
-	var clients []*client
-	for i := range half {
-		c := dial(t, address)
-		c.write([]byte{0, 0, 0x1f, 0xff}[:i%5]) // of a frame of 8 KiB, which would be the longest
-		clients = append(clients, c)
+	halfOpen := func(address string) (clients []*client) {
+		for i := range half {
+			c := dial(t, address)
+			c.write([]byte{0, 0, 0x1f, 0xff}[:i%5]) // of a frame of 8 KiB, which would be the longest
+			clients = append(clients, c)
+		}
+		return clients
 	}
-	other := connected(t, address)
-	other.create("/a", sdk.ModePersistent)
+	halfOpen(address)
+	connected(t, address).create("/a", sdk.ModePersistent)
 	for connections.Load() != half+1 {
 		runtime.Gosched()
 	}
 	if got := heap(); got > before+half*(64<<10) {
 		t.Errorf("%d KiB for each", (got-before)/half>>10)
 	}
-	for _, c := range clients {
+	// The timeout is short only at a second server: the first connections could be closed before the last ones are counted.
+	address = serving(t, core.Config{}, zookeeper.Config{HandshakeTimeout: 2 * time.Second})
+	other := connected(t, address)
+	other.create("/a", sdk.ModePersistent)
+	for _, c := range halfOpen(address) {
 		c.expectClosed()
 	}
 	other.must(sdk.OK, sdk.Op{Kind: sdk.OpExists, Path: "/a"})
@@ -43,13 +49,13 @@ func TestHalfOpen(t *testing.T) {
 // TestHugeMulti: one of as many operations as fit into a request is done, or refused, and others go on meanwhile.
 func TestHugeMulti(t *testing.T) {
 	address := serving(t, core.Config{}, zookeeper.Config{})
-	c, other := connected(t, address), connected(t, address)
 	for name, ops := range map[string][]sdk.Op{
 		"checks":         repeat(50_000, sdk.Op{Kind: sdk.OpCheck, Path: "/", Version: sdk.AnyVersion}),
 		"over the limit": repeat(100_000, sdk.Op{Kind: sdk.OpCheck, Path: "/", Version: sdk.AnyVersion}),
 		"creates":        repeat(15_000, sdk.Op{Kind: sdk.OpCreate, Path: "/n-", Mode: sdk.ModePersistentSequential, ACL: sdk.OpenACL()}),
 	} {
 		t.Run(name, func(t *testing.T) {
+			c, other := connected(t, address), connected(t, address)
 			c.ask(1, sdk.Op{Kind: sdk.OpMulti, Ops: ops})
 			other.must(sdk.OK, sdk.Op{Kind: sdk.OpExists, Path: "/"})
 			reply, _ := c.reply(1, sdk.OpMulti)

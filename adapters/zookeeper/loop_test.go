@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -17,6 +18,7 @@ import (
 // loop is a connection without a network: what is put in the server reads, and what it writes is counted.
 type loop struct {
 	in      chan []byte
+	expired chan struct{} // ends one read
 	unread  []byte
 	written chan int
 	writes  atomic.Int64
@@ -29,7 +31,7 @@ func looped(t testing.TB) *loop {
 	t.Helper()
 	pipes := &pipeListener{conns: make(chan net.Conn), closed: make(chan struct{})}
 	serving(t, core.Config{MaxTimeout: time.Hour}, zookeeper.Config{Listener: pipes, WriteTimeout: time.Hour})
-	l := &loop{in: make(chan []byte, 1), written: make(chan int, 1<<16)}
+	l := &loop{in: make(chan []byte, 1), expired: make(chan struct{}, 1), written: make(chan int, 1<<16)}
 	t.Cleanup(func() { close(l.in) })
 	pipes.conns <- l
 	l.exchange(wire.AppendConnectRequest(nil, &wire.ConnectRequest{TimeoutMillis: 3_600_000}), 41)
@@ -51,11 +53,15 @@ func (l *loop) exchange(frames []byte, bytes int) {
 
 func (l *loop) Read(p []byte) (int, error) {
 	if len(l.unread) == 0 {
-		more, open := <-l.in
-		if !open {
-			return 0, io.EOF
+		select {
+		case more, open := <-l.in:
+			if !open {
+				return 0, io.EOF
+			}
+			l.unread = more
+		case <-l.expired:
+			return 0, os.ErrDeadlineExceeded
 		}
-		l.unread = more
 	}
 	n := copy(p, l.unread)
 	l.unread = l.unread[n:]
@@ -68,11 +74,22 @@ func (l *loop) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
+// SetReadDeadline ends the read with which the server watches a client whose session is slow to open.
+func (l *loop) SetReadDeadline(deadline time.Time) error {
+	select {
+	case <-l.expired:
+	default:
+	}
+	if !deadline.IsZero() && deadline.Before(time.Now()) {
+		l.expired <- struct{}{}
+	}
+	return nil
+}
+
 func (l *loop) Close() error                     { return nil }
 func (l *loop) LocalAddr() net.Addr              { return &net.TCPAddr{} }
 func (l *loop) RemoteAddr() net.Addr             { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 1} }
 func (l *loop) SetDeadline(time.Time) error      { return nil }
-func (l *loop) SetReadDeadline(time.Time) error  { return nil }
 func (l *loop) SetWriteDeadline(time.Time) error { return nil }
 
 // reads are the frames of getData requests, and how long their replies are together.

@@ -69,6 +69,8 @@ func serve(t testing.TB, host sdk.Host, cfg zookeeper.Config) (address string, s
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
+	// The default timeouts would close connections within the patience.
+	cfg.HandshakeTimeout, cfg.WriteTimeout = cmp.Or(cfg.HandshakeTimeout, 2*patience), cmp.Or(cfg.WriteTimeout, 2*patience)
 	server := zookeeper.New(cfg)
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
@@ -92,7 +94,7 @@ func serve(t testing.TB, host sdk.Host, cfg zookeeper.Config) (address string, s
 func resumed(t testing.TB, address string, of *wire.ConnectResponse, seen int64) *client {
 	t.Helper()
 	c := dial(t, address)
-	c.session = c.shake(&wire.ConnectRequest{TimeoutMillis: 10000, SessionID: of.SessionID, Password: of.Password[:], LastZxidSeen: seen})
+	c.session = c.shake(&wire.ConnectRequest{TimeoutMillis: 40000, SessionID: of.SessionID, Password: of.Password[:], LastZxidSeen: seen})
 	return c
 }
 

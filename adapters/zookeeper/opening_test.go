@@ -29,7 +29,7 @@ func (h slowHost) Open(ctx context.Context, login sdk.Login) (sdk.Session, error
 	}
 }
 
-// watchedListener tells when the server reads from a connection.
+// watchedListener tells when the server reads from a connection again.
 type watchedListener struct {
 	net.Listener
 	reads chan struct{}
@@ -37,18 +37,18 @@ type watchedListener struct {
 
 func (l watchedListener) Accept() (net.Conn, error) {
 	socket, err := l.Listener.Accept()
-	return watchedConn{socket, l.reads}, err
+	return &watchedConn{Conn: socket, reads: l.reads}, err
 }
 
 type watchedConn struct {
 	net.Conn
 	reads chan struct{}
+	count int
 }
 
-func (c watchedConn) Read(p []byte) (int, error) {
-	select {
-	case c.reads <- struct{}{}:
-	default:
+func (c *watchedConn) Read(p []byte) (int, error) {
+	if c.count++; c.count == 2 { // the first one was for the handshake
+		close(c.reads)
 	}
 	return c.Conn.Read(p)
 }

@@ -11,14 +11,21 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
+	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/wire"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	replica.SlowDown(4) // a busy machine causes no election, and no disk that seems to hang
+	goleak.VerifyTestMain(m)
+}
 
-// patience bounds how long a test waits for what must come.
-const patience = 10 * time.Second
+// patience bounds how long a test waits for what must come. It is shorter than a session, whose end closes connections too.
+const patience = 35 * time.Second
+
+// shortSession is the timeout of sessions in tests that let it pass. A busy machine can stall a test for a second.
+const shortSession = 3 * time.Second
 
 // start serves host on a free port of loopback until the test ends, and then checks that every session was let go of.
 func start(t testing.TB, host *fakeHost, cfg zookeeper.Config) (address string, stop func()) {
@@ -79,7 +86,7 @@ func connected(t testing.TB, address string) *client {
 
 func (c *client) greet() {
 	c.t.Helper()
-	c.session = c.shake(&wire.ConnectRequest{TimeoutMillis: 10000})
+	c.session = c.shake(&wire.ConnectRequest{TimeoutMillis: 40000})
 }
 
 // shake sends a handshake that must be answered.

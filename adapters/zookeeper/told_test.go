@@ -105,7 +105,8 @@ func TestUnreadEventsComeAgain(t *testing.T) {
 
 // TestSilentClient: a client that sends no pings may have been stopped and have lost what a proxy has read for it.
 func TestSilentClient(t *testing.T) {
-	const timeout = 300 * time.Millisecond
+	t.Parallel()
+	const timeout = 2 * shortSession
 	address := serving(t, core.Config{MinTimeout: timeout, MaxTimeout: timeout}, zookeeper.Config{})
 	c, seen := watching(t, address)
 	last := time.Now()
@@ -154,7 +155,8 @@ func TestServerClosesFirst(t *testing.T) {
 // TestPingsProveReading: a connection that is left open gives no proof, but its client would have given it up long ago if it
 // had not read the events.
 func TestPingsProveReading(t *testing.T) {
-	const timeout = time.Second
+	t.Parallel()
+	const timeout = shortSession
 	address := serving(t, core.Config{MinTimeout: timeout, MaxTimeout: timeout}, zookeeper.Config{})
 	c, seen := watching(t, address)
 	writer := connected(t, address)

@@ -205,7 +205,7 @@ func TestWordsOfANode(t *testing.T) {
 		"wchs": "1 connections watching 2 paths\nTotal watches:3\n",
 		"wchc": fmt.Sprintf("%#x\n\t/\n\t/e\n\n", id),
 		"wchp": fmt.Sprintf("/\n\t%#x\n/e\n\t%#x\n\n", id, id),
-		"dump": fmt.Sprintf("Global Sessions(1):\n%#x\t10000ms\nephemeral nodes dump:\nSessions with Ephemerals (1):\n%#x:\n\t/e\n", id, id),
+		"dump": fmt.Sprintf("Global Sessions(1):\n%#x\t40000ms\nephemeral nodes dump:\nSessions with Ephemerals (1):\n%#x:\n\t/e\n", id, id),
 		"mntr": "zk_ephemerals_count\t1\n",
 		"srvr": "Mode: standalone\n",
 	} {

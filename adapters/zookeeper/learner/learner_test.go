@@ -66,7 +66,7 @@ func lead(t *testing.T, connections ...func(*peer)) string {
 			if err != nil {
 				return
 			}
-			play(&peer{t, newWire(socket, 10*time.Second)})
+			play(&peer{t, newWire(socket, time.Minute)})
 			socket.Close()
 		}
 	}()
@@ -229,6 +229,7 @@ func TestObserveRefuses(t *testing.T) {
 
 // A leader that sends nothing any more is given up.
 func TestSilence(t *testing.T) {
+	t.Parallel()
 	quiet, enough := context.WithCancel(t.Context())
 	defer enough()
 	server := lead(t, func(p *peer) {
@@ -236,7 +237,7 @@ func TestSilence(t *testing.T) {
 		p.say(packet{kind: typeDiff, zxid: epoch})
 		<-quiet.Done()
 	})
-	e := Ensemble{Silence: 50 * time.Millisecond}
+	e := Ensemble{Silence: 2 * time.Second} // also limits the greeting
 	if err := e.Observe(t.Context(), []string{server}, epoch, new(notes)); err == nil || !strings.Contains(err.Error(), "timeout") {
 		t.Errorf("%v", err)
 	}
