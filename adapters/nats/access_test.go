@@ -5,7 +5,6 @@ import (
 	"errors"
 	"strings"
 	"testing"
-	"time"
 
 	client "github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -27,8 +26,7 @@ func embeddedAdapter(t *testing.T, node sdk.Host, settings map[string]any) (a *a
 // refused sends a message, and returns what the server says to it.
 func refused(t *testing.T, url string, msg *client.Msg) error {
 	t.Helper()
-	said := make(chan error, 1)
-	conn := connect(t, url, client.ErrorHandler(func(_ *client.Conn, _ *client.Subscription, err error) { said <- err }))
+	conn := connect(t, url, client.ErrorHandler(func(*client.Conn, *client.Subscription, error) {}))
 	defer conn.Close()
 	if err := conn.PublishMsg(msg); err != nil {
 		t.Fatal(err)
@@ -36,12 +34,7 @@ func refused(t *testing.T, url string, msg *client.Msg) error {
 	if err := conn.Flush(); err != nil {
 		t.Fatal(err)
 	}
-	select {
-	case err := <-said:
-		return err
-	case <-time.After(100 * time.Millisecond): // of those that are not refused
-		return nil
-	}
+	return conn.LastError() // a refusal arrives before the answer to the flush
 }
 
 // Nobody but the adapter publishes to its subjects, writes to its bucket or changes its streams, whoever he says he is.
@@ -112,10 +105,7 @@ func TestEmbeddedServerIsEveryonesToListenTo(t *testing.T) {
 // consumes reads n messages of the stream with a durable consumer that acknowledges, and has them pushed to a subject.
 func consumes(t *testing.T, conn *client.Conn, n int) {
 	t.Helper()
-	js, err := jetstream.New(conn)
-	if err != nil {
-		t.Fatal(err)
-	}
+	js := jetStream(t, conn)
 	durable, err := js.CreateConsumer(t.Context(), "GROVE", jetstream.ConsumerConfig{Durable: "mine", AckPolicy: jetstream.AckExplicitPolicy})
 	if err != nil {
 		t.Fatal(err)

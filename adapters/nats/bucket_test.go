@@ -15,10 +15,7 @@ import (
 // values is what a program sees that knows nothing but NATS' key-value store.
 func values(t *testing.T, url, bucket string) map[string]string {
 	t.Helper()
-	js, err := jetstream.New(connect(t, url))
-	if err != nil {
-		t.Fatal(err)
-	}
+	js := jetStream(t, connect(t, url))
 	kv, err := js.KeyValue(t.Context(), bucket)
 	if err != nil {
 		return nil
@@ -124,10 +121,7 @@ func TestOtherPeoplesBucket(t *testing.T) {
 	node, ns := openNode(t, feed.Limits{}), startServer(t, nil)
 	w := openWriter(t, node)
 	w.create("/a", "")
-	js, err := jetstream.New(connect(t, ns.ClientURL()))
-	if err != nil {
-		t.Fatal(err)
-	}
+	js := jetStream(t, connect(t, ns.ClientURL()))
 	kv, err := js.CreateKeyValue(t.Context(), jetstream.KeyValueConfig{Bucket: "tree"})
 	if err != nil {
 		t.Fatal(err)

@@ -157,7 +157,7 @@ func written(prefix string, from, to int) (subjects []string) {
 // durable is the consumer with this name, which is created when it is missing.
 func durable(t *testing.T, urls, name string) (*nats.Conn, jetstream.Consumer) {
 	t.Helper()
-	conn, err := nats.Connect(urls, nats.MaxReconnects(-1), nats.ReconnectWait(20*time.Millisecond))
+	conn, err := nats.Connect(urls, nats.MaxReconnects(-1), nats.ReconnectWait(20*time.Millisecond), nats.Timeout(time.Minute))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -21,7 +21,10 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// openNode opens a core of one node, and waits until it serves.
+// patience ends a wait that hangs. The defaults of the NATS client, of 2 to 5 seconds, are too short for a busy machine.
+const patience = time.Minute
+
+// openNode opens a core of one node, and waits until it serves at the newest feature level.
 func openNode(t testing.TB, limits feed.Limits) *core.Node {
 	t.Helper()
 	peer, err := net.Listen("tcp", "127.0.0.1:0")
@@ -35,7 +38,7 @@ func openNode(t testing.TB, limits feed.Limits) *core.Node {
 	t.Cleanup(func() { _ = node.Close() })
 	await(t, "node serves", func() bool {
 		status, err := node.Status(t.Context())
-		return err == nil && status.Serving
+		return err == nil && status.Serving && node.Level() == core.FeatureLevel
 	})
 	return node
 }
@@ -44,7 +47,7 @@ func await(t testing.TB, what string, done func() bool) {
 	t.Helper()
 	tick := time.NewTicker(2 * time.Millisecond)
 	defer tick.Stop()
-	for deadline := time.After(30 * time.Second); !done(); {
+	for deadline := time.After(patience); !done(); {
 		select {
 		case <-tick.C:
 		case <-deadline:
@@ -61,7 +64,7 @@ type writer struct {
 
 func openWriter(t testing.TB, node *core.Node) writer {
 	t.Helper()
-	session, err := node.Open(t.Context(), sdk.Login{Timeout: 30 * time.Second})
+	session, err := node.Open(t.Context(), sdk.Login{Timeout: patience})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -105,7 +108,7 @@ func startServer(t testing.TB, change func(*server.Options)) *server.Server {
 	}
 	ns.Start()
 	t.Cleanup(func() { ns.Shutdown(); ns.WaitForShutdown() })
-	if !ns.ReadyForConnections(10 * time.Second) {
+	if !ns.ReadyForConnections(patience) {
 		t.Fatal("NATS server does not serve")
 	}
 	return ns
@@ -113,12 +116,21 @@ func startServer(t testing.TB, change func(*server.Options)) *server.Server {
 
 func connect(t testing.TB, url string, options ...client.Option) *client.Conn {
 	t.Helper()
-	conn, err := client.Connect(url, options...)
+	conn, err := client.Connect(url, append(options, client.Timeout(patience))...)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(conn.Close)
 	return conn
+}
+
+func jetStream(t testing.TB, conn *client.Conn) jetstream.JetStream {
+	t.Helper()
+	js, err := jetstream.New(conn, jetstream.WithDefaultTimeout(patience))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return js
 }
 
 // adapter is one that runs.
@@ -174,7 +186,7 @@ func (a *adapter) standsBy() bool {
 
 func heard(t testing.TB, sub *client.Subscription) *client.Msg {
 	t.Helper()
-	msg, err := sub.NextMsg(10 * time.Second)
+	msg, err := sub.NextMsg(patience)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -186,8 +198,9 @@ func heard(t testing.TB, sub *client.Subscription) *client.Msg {
 func TestOneCopyPublishes(t *testing.T) {
 	node, ns := openNode(t, feed.Limits{}), startServer(t, func(o *server.Options) { o.JetStream = false })
 	settings := map[string]any{"url": ns.ClientURL(), "jetstream": false}
-	sub, err := connect(t, ns.ClientURL()).SubscribeSync("grove.created.>")
-	if err != nil {
+	conn := connect(t, ns.ClientURL())
+	sub, err := conn.SubscribeSync("grove.created.>")
+	if err != nil || conn.FlushTimeout(patience) != nil {
 		t.Fatal(err)
 	}
 	first := start(t, node, grants, settings)
@@ -250,10 +263,7 @@ func TestCopiesWithoutGrant(t *testing.T) {
 // stream reads the whole stream once it has n messages or more.
 func stream(t *testing.T, url string, n uint64) (list []jetstream.Msg) {
 	t.Helper()
-	js, err := jetstream.New(connect(t, url))
-	if err != nil {
-		t.Fatal(err)
-	}
+	js := jetStream(t, connect(t, url))
 	var has uint64
 	await(t, "stream is full", func() bool {
 		s, err := js.Stream(t.Context(), "GROVE")
@@ -370,10 +380,7 @@ func snapshotAfterGap(t *testing.T, node sdk.Host, w writer, want map[string]str
 func TestSnapshotIsFinishedByTheNext(t *testing.T) {
 	node, _, want := grown(t)
 	ns := startServer(t, nil)
-	js, err := jetstream.New(connect(t, ns.ClientURL()))
-	if err != nil {
-		t.Fatal(err)
-	}
+	js := jetStream(t, connect(t, ns.ClientURL()))
 	if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "GROVE", Subjects: []string{"grove.>"}}); err != nil {
 		t.Fatal(err)
 	}

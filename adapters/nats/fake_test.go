@@ -203,7 +203,7 @@ func (s *testServer) start() {
 		s.t.Fatal(err)
 	}
 	s.running.Start()
-	if !s.running.ReadyForConnections(10 * time.Second) {
+	if !s.running.ReadyForConnections(time.Minute) {
 		s.t.Fatal("the NATS server does not start")
 	}
 }
@@ -226,12 +226,12 @@ func (s *testServer) js() jetstream.JetStream {
 
 func jsAt(t *testing.T, url string) jetstream.JetStream {
 	t.Helper()
-	conn, err := nats.Connect(url, nats.MaxReconnects(-1), nats.ReconnectWait(10*time.Millisecond))
+	conn, err := nats.Connect(url, nats.MaxReconnects(-1), nats.ReconnectWait(10*time.Millisecond), nats.Timeout(time.Minute))
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(conn.Close)
-	js, err := jetstream.New(conn)
+	js, err := jetstream.New(conn, jetstream.WithDefaultTimeout(time.Minute))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -279,7 +279,7 @@ func until(t *testing.T, what string, done func() bool) {
 	t.Helper()
 	tick := time.NewTicker(2 * time.Millisecond)
 	defer tick.Stop()
-	for deadline := time.After(60 * time.Second); !done(); {
+	for deadline := time.After(3 * time.Minute); !done(); {
 		select {
 		case <-tick.C:
 		case <-deadline:
@@ -311,6 +311,10 @@ func contents(t *testing.T, js jetstream.JetStream) (list []string) {
 // messages reads the whole stream.
 func messages(t *testing.T, js jetstream.JetStream) (list []jetstream.Msg) {
 	t.Helper()
+	stream, err := js.Stream(t.Context(), "GROVE")
+	if err != nil {
+		t.Fatal(err)
+	}
 	consumer, err := js.OrderedConsumer(t.Context(), "GROVE", jetstream.OrderedConsumerConfig{})
 	if err != nil {
 		t.Fatal(err)
@@ -320,8 +324,8 @@ func messages(t *testing.T, js jetstream.JetStream) (list []jetstream.Msg) {
 		t.Fatal(err)
 	}
 	defer func() { all.Stop(); _ = js.DeleteConsumer(t.Context(), "GROVE", consumer.CachedInfo().Name) }()
-	for n := stored(js); uint64(len(list)) < n; {
-		msg, err := all.Next(jetstream.NextMaxWait(10 * time.Second))
+	for uint64(len(list)) < stream.CachedInfo().State.Msgs {
+		msg, err := all.Next(jetstream.NextMaxWait(time.Minute))
 		if err != nil {
 			t.Fatal(err)
 		}

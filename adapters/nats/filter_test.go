@@ -93,11 +93,12 @@ func gapWithSnapshot(t *testing.T, later int64) {
 	host.nodes = append(host.nodes, sdk.Change{Path: "/grove/x"}, sdk.Change{Path: "/other"})
 	settings := map[string]any{"url": server.url(), "paths": []string{"/app/**"}, "elect": false}
 	broken := configured(t, settings)
-	broken.wrapSender = func(p publisher.Sender) publisher.Sender { return &failing{p, 7} }
+	const begun = 7
+	sender := &failing{left: begun} // one for all attempts, so that no message is under way when the adapter stops
+	broken.wrapSender = func(p publisher.Sender) publisher.Sender { sender.Sender = p; return sender }
 	a := run(t, broken, host)
-	until(t, "the snapshot has begun", func() bool { return stored(js) >= 7 })
+	until(t, "the snapshot has begun", func() bool { return stored(js) == begun })
 	a.stop(t)
-	begun := int(stored(js))
 	host.zxid = later
 	a = run(t, configured(t, settings), host)
 	tree.add(sdk.Change{Kind: sdk.Created, Path: "/app/last"})
@@ -144,7 +145,7 @@ func TestSkippedChangeIsMarked(t *testing.T) {
 	tree.add(sdk.Change{Kind: sdk.Created, Path: "/a", Data: make([]byte, 900)}, sdk.Change{Kind: sdk.Created, Path: long}, sdk.Change{Kind: sdk.Created, Path: "/b"})
 	a := run(t, configured(t, map[string]any{"url": ns.ClientURL()}), tree)
 	js := jsAt(t, ns.ClientURL())
-	until(t, "all stored", func() bool { return stored(js) == 3 })
+	until(t, "all stored and acknowledged", func() bool { return stored(js) == 3 && a.metrics(t.Context(), tree).Messages >= 3 })
 	a.stop(t)
 	got := contents(t, js)
 	if !strings.HasPrefix(got[0], "1 0/3 grove.created.a created ") || got[1] != `1 1/3 grove.skipped skipped ""` || got[2] != `1 2/3 grove.created.b created ""` {

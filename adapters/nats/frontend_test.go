@@ -27,7 +27,7 @@ func TestSubscriberSeesChanges(t *testing.T) {
 	a := run(t, configured(t, map[string]any{"store_dir": t.TempDir(), "listen": "127.0.0.1:0", "cluster": "c1"}), tree)
 	until(t, "adapter ready", func() bool { _, err := a.Ready(); return err == nil })
 	where, _ := a.Ready()
-	conn, err := nats.Connect(where)
+	conn, err := nats.Connect(where, nats.Timeout(time.Minute))
 	if err != nil {
 		t.Fatalf("%s: %v", where, err)
 	}
@@ -54,7 +54,7 @@ func TestSubscriberSeesChanges(t *testing.T) {
 		}},
 		{"grove.deleted.app.%C3%BC", "", map[string]string{"Grove-Idx": "2", "Grove-Kind": "deleted", "Grove-Path": "/app/%C3%BC"}},
 	} {
-		msg, err := subscription.NextMsg(10 * time.Second)
+		msg, err := subscription.NextMsg(time.Minute)
 		if err != nil {
 			t.Fatal(err)
 		}

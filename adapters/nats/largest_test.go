@@ -14,10 +14,7 @@ import (
 // the adapter publishes, and nothing after it is missing.
 func TestStreamWithALargestMessage(t *testing.T) {
 	node, ns := openNode(t, feed.Limits{}), startServer(t, nil)
-	js, err := jetstream.New(connect(t, ns.ClientURL()))
-	if err != nil {
-		t.Fatal(err)
-	}
+	js := jetStream(t, connect(t, ns.ClientURL()))
 	limit := func(bytes int32) {
 		t.Helper()
 		config := jetstream.StreamConfig{Name: "GROVE", Subjects: []string{"grove.>"}, MaxMsgSize: bytes}
@@ -51,10 +48,7 @@ func TestStreamWithALargestMessage(t *testing.T) {
 // A bucket may have a largest value. Larger data has no key, and the other keys stay up to date.
 func TestBucketWithALargestValue(t *testing.T) {
 	node, ns := openNode(t, feed.Limits{}), startServer(t, nil)
-	js, err := jetstream.New(connect(t, ns.ClientURL()))
-	if err != nil {
-		t.Fatal(err)
-	}
+	js := jetStream(t, connect(t, ns.ClientURL()))
 	limit := func(bytes int32) {
 		t.Helper()
 		if _, err := js.CreateOrUpdateKeyValue(t.Context(), jetstream.KeyValueConfig{Bucket: "tree", MaxValueSize: bytes}); err != nil {
@@ -83,10 +77,7 @@ func TestBucketWithALargestValue(t *testing.T) {
 // A stream that cannot even take a mark for a change that is left out is refused with the reason.
 func TestStreamForTinyMessages(t *testing.T) {
 	node, ns := openNode(t, feed.Limits{}), startServer(t, nil)
-	js, err := jetstream.New(connect(t, ns.ClientURL()))
-	if err != nil {
-		t.Fatal(err)
-	}
+	js := jetStream(t, connect(t, ns.ClientURL()))
 	config := jetstream.StreamConfig{Name: "GROVE", Subjects: []string{"grove.>"}, MaxMsgSize: 100}
 	if _, err := js.CreateStream(t.Context(), config); err != nil {
 		t.Fatal(err)

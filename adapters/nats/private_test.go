@@ -138,6 +138,7 @@ func TestNothingIsPublicWhereLoginsAreRequired(t *testing.T) {
 		t.Errorf("check: code %q, %v", code, reply)
 	}
 	a.stop()
+	await(t, "no request is lost at the adapter that has stopped", func() bool { return !ns.GlobalAccount().SubscriptionInterest("grove-service.get") })
 	settings["data"] = "all"
 	start(t, closedHost{node, node}, grants, settings)
 	await(t, "requests are answered", func() bool {

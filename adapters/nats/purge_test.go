@@ -19,10 +19,7 @@ import (
 // holds waits until the stream has just these messages, each as its subject without the prefix, and its data.
 func holds(t *testing.T, url string, want ...string) {
 	t.Helper()
-	js, err := jetstream.New(connect(t, url))
-	if err != nil {
-		t.Fatal(err)
-	}
+	js := jetStream(t, connect(t, url))
 	var got []string
 	defer func() {
 		if t.Failed() {

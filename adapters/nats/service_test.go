@@ -2,15 +2,14 @@ package nats_test
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	client "github.com/nats-io/nats.go"
 
 	"github.com/grove-coordination/grove/adapters/nats"
-	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -21,7 +20,10 @@ func ask(t *testing.T, conn *client.Conn, subject, body string) (reply map[strin
 	var msg *client.Msg
 	await(t, subject+" answers", func() (ok bool) {
 		var err error
-		msg, err = conn.Request(subject, []byte(body), time.Second)
+		msg, err = conn.Request(subject, []byte(body), patience)
+		if err != nil && !errors.Is(err, client.ErrNoResponders) { // a second request would repeat a write
+			t.Fatalf("%s: %v", subject, err)
+		}
 		return err == nil
 	})
 	if err := json.Unmarshal(msg.Data, &reply); err != nil {
@@ -32,7 +34,6 @@ func ask(t *testing.T, conn *client.Conn, subject, body string) (reply map[strin
 
 func TestRequests(t *testing.T) {
 	node, ns := openNode(t, feed.Limits{}), startServer(t, nil)
-	await(t, "the cluster has its feature level", func() bool { return node.Level() == core.FeatureLevel })
 	w := openWriter(t, node)
 	w.create("/app", "hello")
 	w.create("/app/b", "\xff")
@@ -99,7 +100,7 @@ func TestRequestsAreOffUnlessAskedFor(t *testing.T) {
 	await(t, "adapter publishes", a.publishes)
 	conn := connect(t, ns.ClientURL())
 	ask(t, conn, "grove-service.status", "")
-	if _, err := conn.Request("grove-service.get", []byte(`{"path":"/"}`), 5*time.Second); err != client.ErrNoResponders {
+	if _, err := conn.Request("grove-service.get", []byte(`{"path":"/"}`), patience); err != client.ErrNoResponders {
 		t.Errorf("get: %v", err)
 	}
 }

@@ -76,10 +76,7 @@ func readUntil(t *testing.T, consumer jetstream.Consumer, last string) (list []j
 
 func newConsumer(t *testing.T, conn *client.Conn, sequence uint64, filters ...string) jetstream.Consumer {
 	t.Helper()
-	js, err := jetstream.New(conn)
-	if err != nil {
-		t.Fatal(err)
-	}
+	js := jetStream(t, conn)
 	consumer, err := js.CreateConsumer(t.Context(), "GROVE", jetstream.ConsumerConfig{
 		FilterSubjects: filters, DeliverPolicy: jetstream.DeliverByStartSequencePolicy, OptStartSeq: sequence,
 		AckPolicy: jetstream.AckNonePolicy, InactiveThreshold: time.Hour,

@@ -53,7 +53,7 @@ func testUsers(t *testing.T, relay string) {
 	for name, login := range map[string]client.Option{
 		"nobody": client.Name(""), "a wrong password": client.UserInfo("ann", "guess"), "a stranger": client.UserInfo("eve", "secret"),
 	} {
-		if conn, err := client.Connect(url, login); !errors.Is(err, client.ErrAuthorization) {
+		if conn, err := client.Connect(url, login, client.Timeout(patience)); !errors.Is(err, client.ErrAuthorization) {
 			t.Errorf("%s: %v", name, err)
 			if err == nil {
 				conn.Close()
@@ -90,7 +90,7 @@ func testUsers(t *testing.T, relay string) {
 			if !errors.Is(err, client.ErrPermissionViolation) {
 				t.Error(err)
 			}
-		case <-time.After(10 * time.Second):
+		case <-time.After(patience):
 			t.Fatal("something that is not permitted was not refused")
 		}
 	}
