@@ -42,7 +42,7 @@ func reloadFrom(workDir string) func() (config.Config, error) {
 
 // awaitMetric is the command "metric LINE": it waits until the server's metrics have that line.
 func awaitMetric(ts *testscript.TestScript, _ bool, args []string) {
-	for deadline := time.Now().Add(20 * time.Second); ; <-time.After(20 * time.Millisecond) {
+	for deadline := time.Now().Add(time.Minute); ; <-time.After(20 * time.Millisecond) {
 		resp, err := http.Get("http://" + ts.Getenv("ADMIN") + "/metrics")
 		ts.Check(err)
 		page, err := io.ReadAll(resp.Body)

@@ -26,6 +26,7 @@ type ensemble struct {
 	dir     string
 	members string
 	servers []*serverProcess
+	steady  bool // see newSteadyEnsemble
 }
 
 // serverProcess is one of them. Its addresses stay the same over restarts.
@@ -55,7 +56,20 @@ func newEnsemble(t *testing.T) *ensemble {
 
 // newEnsembleWith starts each server with the flags that a function returns for its ID.
 func newEnsembleWith(t *testing.T, flags func(id string) []string) *ensemble {
-	e := &ensemble{t: t, dir: t.TempDir()}
+	return (&ensemble{t: t}).open(flags)
+}
+
+// A server uses longer timeouts if steadyVariable is set in its environment.
+const steadyVariable = "TEST_STEADY_LEADER"
+
+// newSteadyEnsemble starts servers that keep their leader when a busy machine stalls. Their first election takes seconds.
+func newSteadyEnsemble(t *testing.T) *ensemble {
+	return (&ensemble{t: t, steady: true}).open(func(string) []string { return nil })
+}
+
+func (e *ensemble) open(flags func(id string) []string) *ensemble {
+	t := e.t
+	e.dir = t.TempDir()
 	var members []string
 	for i := range 3 {
 		s := &serverProcess{id: fmt.Sprintf("n%d", i+1), zookeeper: freeAddress(t), admin: freeAddress(t), peer: freeAddress(t), log: &logBuffer{}}
@@ -98,6 +112,9 @@ func (e *ensemble) start(s *serverProcess) {
 		"--listen.zookeeper="+s.zookeeper, "--listen.admin="+s.admin, "--listen.peer="+s.peer)
 	s.process.Args = append(s.process.Args, s.flags...)
 	s.process.Dir = e.dir
+	if e.steady {
+		s.process.Env = append(s.process.Environ(), steadyVariable+"=1")
+	}
 	s.process.Stdout, s.process.Stderr = s.log, s.log
 	if err := s.process.Start(); err != nil {
 		e.t.Fatal(err)

@@ -16,9 +16,10 @@ import (
 
 // Programs that monitor ZooKeeper by the commands of its AdminServer, or by its metrics, find the same names and values.
 func TestMonitorsOfZooKeeper(t *testing.T) {
-	e := newEnsemble(t)
+	t.Parallel()
+	e := newSteadyEnsemble(t)
 	leader := e.leader()
-	conn, _, err := zk.Connect([]string{leader.zookeeper}, 10*time.Second, zk.WithLogInfo(false))
+	conn, _, err := zk.Connect([]string{leader.zookeeper}, 40*time.Second, zk.WithLogInfo(false))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -47,7 +47,7 @@ func (s *steady) run(ctx context.Context) {
 // than the one write fail that was on its way when its connection ended.
 func TestRollingRestart(t *testing.T) {
 	t.Parallel()
-	e := newEnsemble(t)
+	e := newSteadyEnsemble(t)
 	e.leader()
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()

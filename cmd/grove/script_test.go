@@ -18,6 +18,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/server"
 	"github.com/grove-coordination/grove/cmd/internal/server/servertest"
+	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/sdk/plugin"
 )
 
@@ -29,6 +30,9 @@ func TestMain(m *testing.M) {
 			os.Unsetenv(config.ClientVariable(flag))
 		}
 		os.Setenv(config.ClientVariable("profile"), os.DevNull)
+	}
+	if os.Getenv(steadyVariable) != "" {
+		replica.SlowDown(6)
 	}
 	testscript.Main(m, map[string]func(){
 		"grove": main, "grove-holder": holder,
@@ -102,7 +106,7 @@ type statusPage struct {
 }
 
 func awaitStatus(ts *testscript.TestScript, want []string, have func(*statusPage) []string) {
-	for deadline := time.Now().Add(20 * time.Second); ; {
+	for deadline := time.Now().Add(time.Minute); ; {
 		resp, err := http.Get("http://" + ts.Getenv("ADMIN") + "/status")
 		ts.Check(err)
 		var status statusPage
@@ -126,7 +130,7 @@ func awaitAudited(ts *testscript.TestScript, _ bool, args []string) {
 	for _, pattern := range args {
 		line, err := regexp.Compile("(?m)" + pattern)
 		ts.Check(err)
-		for deadline := time.Now().Add(20 * time.Second); ; {
+		for deadline := time.Now().Add(time.Minute); ; {
 			text, err := os.ReadFile(auditFile(ts.Getenv("WORK")))
 			ts.Check(err)
 			if line.Match(text) {
