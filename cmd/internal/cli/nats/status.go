@@ -19,11 +19,11 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 )
 
-// Every publisher answers a request on statsSubject. The command stops collecting after replyGap without a reply.
-const (
-	statsSubject = "$SRV.STATS.grove"
-	replyGap     = 300 * time.Millisecond
-)
+// statsSubject is where every publisher answers a request.
+const statsSubject = "$SRV.STATS.grove"
+
+// replyGap is the time without a reply after which the command stops collecting. Tests make it longer.
+var replyGap = 300 * time.Millisecond
 
 func statusCommand(env *cli.Env) *cobra.Command {
 	var server target

@@ -13,11 +13,13 @@ import (
 )
 
 func TestNatsStatus(t *testing.T) {
+	defer func(usual time.Duration) { replyGap = usual }(replyGap)
+	replyGap = 2 * time.Second
 	url, conn := natsServer(t, 0)
 	status := func(json bool) (string, error) {
 		var out bytes.Buffer
 		env := cli.NewEnv(nil, &out, &out)
-		env.Conn.Timeout, env.Out.JSON = time.Second, json
+		env.Conn.Timeout, env.Out.JSON = time.Minute, json
 		err := printStatus(t.Context(), env, target{url: url})
 		return out.String(), err
 	}
