@@ -2,6 +2,7 @@ package core
 
 import (
 	"testing"
+	"time"
 
 	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/core/tree"
@@ -13,6 +14,7 @@ import (
 // and it copies the data of the leader. A leader that differs hands the leadership over first.
 func TestNodeWithOtherDataCopiesTheLeader(t *testing.T) {
 	c := openCluster(t, nil)
+	awaitLevel(t, c.nodes[0]) // below it the members compare nothing
 	client := openClient(t, c.nodes[0], sdk.Login{})
 	client.must(sdk.Op{Kind: sdk.OpCreate, Path: "/a", Data: []byte("right"), ACL: sdk.OpenACL()})
 	c.agree()
@@ -23,8 +25,12 @@ func TestNodeWithOtherDataCopiesTheLeader(t *testing.T) {
 			differs = c.nodes[followers[0]]
 		}
 		damage(t, differs)
-		c.nodes[leader].chores.comparer.compare()
+		var compared time.Time
 		await(t, who+" has the right data again", func() bool {
+			if time.Since(compared) > 5*time.Second { // as the chores do, because a comparison may be lost
+				compared = time.Now()
+				c.nodes[leader].chores.comparer.compare()
+			}
 			differs.sessions.lock.RLock()
 			defer differs.sessions.lock.RUnlock()
 			data, _, _, _ := differs.sessions.state.Tree.Get("/a")
@@ -49,6 +55,7 @@ func damage(t *testing.T, n *Node) {
 // Two members that differ have no majority that could tell which of them is right: both continue to serve.
 func TestNoMajorityOfDigests(t *testing.T) {
 	c := openCluster(t, nil)
+	awaitLevel(t, c.nodes[0]) // below it the members compare nothing
 	openClient(t, c.nodes[0], sdk.Login{}).must(sdk.Op{Kind: sdk.OpCreate, Path: "/a", Data: []byte("right"), ACL: sdk.OpenACL()})
 	c.agree()
 	leader, followers := c.leader()

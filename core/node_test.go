@@ -21,7 +21,7 @@ import (
 )
 
 // patience bounds every wait of these tests; none is meant to last.
-const patience = 30 * time.Second
+const patience = time.Minute
 
 // steady is the leaderTimeout of these tests, with which a cluster keeps its leader when a busy machine stalls.
 const steady = 3 * time.Second

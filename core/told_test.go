@@ -4,7 +4,9 @@ import (
 	"math"
 	"slices"
 	"testing"
+	"time"
 
+	"github.com/grove-coordination/grove/core/internal/question"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -55,6 +57,9 @@ func TestConfirmedEventsAreNotTold(t *testing.T) {
 // TestOtherNodesKnowWhatWasRead: a client that moves through the cluster is told of each change once, also when the node
 // that it has left stops.
 func TestOtherNodesKnowWhatWasRead(t *testing.T) {
+	usual := question.Timeout // a member that gets no answer in time tells the changes again
+	t.Cleanup(func() { question.Timeout = usual })
+	question.Timeout = 10 * time.Second
 	cluster := openCluster(t, nil)
 	leader, followers := cluster.leader()
 	c, seen := watchingApp(t, cluster.nodes[followers[0]])

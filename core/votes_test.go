@@ -69,6 +69,7 @@ func TestNewVoterComesLater(t *testing.T) {
 	}
 
 	c.stop(leader) // two of three are left, which would be no majority of five
+	c.leader()
 	client = c.bossAt(followers[1])
 	client.must(create("/a", "1"))
 	if m := client.reconfig("", c.list[leader].ID, -1); m.Code != sdk.CodeNewConfigNoQuorum {

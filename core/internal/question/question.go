@@ -24,8 +24,8 @@ const (
 	LastBackup         Kind = 7 // exchanges the time of the last backup that two members know; see package backup
 )
 
-// Timeout limits the wait for one answer.
-const Timeout = 500 * time.Millisecond
+// Timeout limits the wait for one answer. A test may make it longer.
+var Timeout = 500 * time.Millisecond
 
 // Transport carries a question to a member. replica.Log implements it.
 type Transport interface {
