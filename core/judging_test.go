@@ -32,7 +32,10 @@ func TestCloseWaitsForJudging(t *testing.T) {
 	c.must(create("/n", "0"))
 	c.enforce("/n", "old")
 	op := set("/n", "1")
-	if err := c.Submit(within(t), 1, &op); err != nil {
+	ctx, cancel := context.WithCancel(within(t))
+	defer cancel()
+	go func() { <-engine.began; cancel() }() // Submit judges, and returns only when its context ends
+	if err := c.Submit(ctx, 1, &op); err != nil {
 		t.Fatal(err)
 	}
 	<-engine.began
