@@ -34,12 +34,15 @@ func (i interceptor) stream(service any, stream grpc.ServerStream, info *grpc.St
 	if !requiresLeader(stream.Context()) {
 		return handle(service, stream)
 	}
-	if !i.monitor.HasLeader() {
+	// A stream may begin during an election: the watches of a leader that has died arrive just then, and their client gives
+	// up on this error.
+	led := i.monitor.Led()
+	if led.Err() != nil {
 		return rpctypes.ErrGRPCNoLeader
 	}
 	ctx, cancel := context.WithCancelCause(stream.Context())
 	defer cancel(nil)
-	defer context.AfterFunc(i.monitor.Led(), func() { cancel(rpctypes.ErrGRPCNoLeader) })()
+	defer context.AfterFunc(led, func() { cancel(rpctypes.ErrGRPCNoLeader) })()
 	return handle(service, streamWithContext{stream, ctx})
 }
 

@@ -1,0 +1,81 @@
+package etcd
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
+
+	"github.com/grove-coordination/grove/adapters/etcd/internal/cluster"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// electingHost is a member that can lose its leader.
+type electingHost struct {
+	sdk.Host
+	leaderless atomic.Bool
+}
+
+func (h *electingHost) Status(context.Context) (sdk.Status, error) {
+	return sdk.Status{Serving: !h.leaderless.Load()}, nil
+}
+
+func TestStreamsThatRequireALeaderOutlastAnElection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		host := new(electingHost)
+		monitor, err := cluster.NewMonitor(t.Context(), host, sdk.Stat{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		go monitor.Run(t.Context())
+		calls := interceptor{monitor: monitor, counts: new(requestCounts)}
+		ctx := metadata.NewIncomingContext(t.Context(), metadata.Pairs(rpctypes.MetadataRequireLeaderKey, rpctypes.MetadataHasLeader))
+		begin := func() <-chan error {
+			ended := make(chan error, 1)
+			go func() {
+				ended <- calls.stream(nil, streamWithContext{ctx: ctx}, new(grpc.StreamServerInfo), func(_ any, s grpc.ServerStream) error {
+					<-s.Context().Done()
+					return context.Cause(s.Context())
+				})
+			}()
+			return ended
+		}
+		check := func(what string, ended <-chan error, want error) {
+			t.Helper()
+			synctest.Wait()
+			var got error
+			if len(ended) > 0 {
+				got = <-ended
+			}
+			if !errors.Is(got, want) {
+				t.Errorf("%s has ended with %v, want %v", what, got, want)
+			}
+		}
+		pass := func(leaderless bool, interval time.Duration) {
+			host.leaderless.Store(leaderless)
+			time.Sleep(interval)
+			synctest.Wait()
+		}
+
+		before := begin()
+		pass(true, 2*time.Second)
+		during := begin()
+		synctest.Wait()
+		pass(false, 5*time.Second)
+		check("a stream from before an election", before, nil)
+		check("a stream that began during an election", during, nil)
+
+		pass(true, 4*time.Second)
+		check("an open stream without a majority", before, rpctypes.ErrGRPCNoLeader)
+		check("a new stream without a majority", begin(), rpctypes.ErrGRPCNoLeader)
+
+		pass(false, time.Second)
+		check("a stream after the majority has returned", begin(), nil)
+	})
+}
