@@ -31,9 +31,9 @@ start_member() {
   [ -z "$GROVE" ] || scheme=''
   for i in "${members[@]}"; do peers+=("n$i=${scheme}127.0.0.1:${ports[3 + i]}"); done
   if [ -n "$GROVE" ]; then
-    "$GROVE" serve --node.id "n$1" --data.dir "$work/n$1" --cluster.members "$(joined '' "${peers[@]}")" --listen.peer "$peer" \
-      --listen.zookeeper "127.0.0.1:${ports[6 + $1]}" --listen.admin 127.0.0.1:0 --listen.http off --nats.enabled=false \
-      --etcd.listen "${endpoints[$1]}" --etcd.progress "$progress" &
+    TMPDIR=$work "$GROVE" serve --node.id "n$1" --data.dir "$work/n$1" --cluster.members "$(joined '' "${peers[@]}")" \
+      --listen.peer "$peer" --listen.zookeeper "127.0.0.1:${ports[6 + $1]}" --listen.admin 127.0.0.1:0 --listen.http off \
+      --nats.enabled=false --etcd.listen "${endpoints[$1]}" --etcd.progress "$progress" &
   else
     etcd --name "n$1" --data-dir "$work/n$1" --initial-cluster "$(joined '' "${peers[@]}")" --listen-peer-urls "http://$peer" \
       --initial-advertise-peer-urls "http://$peer" --listen-client-urls "http://${endpoints[$1]}" \
@@ -47,10 +47,14 @@ is_closed() { fails . http "http://${endpoints[$1]}/version"; }
 leads() { post_to "${endpoints[$1]}" maintenance/status '{}' | jq -e '.leader == .header.member_id' >/dev/null; }
 lists_all() { post_to "${endpoints[$1]}" cluster/member/list '{}' | jq -e "[.members[].clientURLs[]?] | length == $MEMBERS"; }
 
-# kill_member N: kills the server, and waits until its frontend has ended too.
-kill_member() {
-  end KILL "${servers[$1]}"
-  eventually is_closed "$1"
+# kill_members N...: kills the servers, and waits until their frontends have ended too.
+kill_members() {
+  local i
+  for i; do kill -KILL "${servers[i]}"; done
+  for i; do
+    wait "${servers[i]}" || true
+    eventually is_closed "$i"
+  done
 }
 
 # leader prints the number of the member that leads.
@@ -75,7 +79,7 @@ start_cluster() {
 }
 
 # grove ARGUMENT...: runs a command as a ZooKeeper client.
-grove() { "$GROVE" --server "$zookeeper" "$@"; }
+grove() { "$GROVE" --server "$zookeeper" --timeout "${patience}s" "$@"; }
 
 # kill_each WHILE_DOWN AFTERWARDS: kills each member in turn, calls the first function, restarts the member and calls the second.
 # It takes the leader whenever that has not had its turn, and so begins with the leader.
@@ -87,7 +91,7 @@ kill_each() {
     [[ $waiting = *" $victim "* ]] || { read -r victim _ <<<"$waiting"; role='a follower'; }
     waiting=${waiting/ $victim / }
     check "n$victim, $role, is killed"
-    kill_member "$victim"
+    kill_members "$victim"
     "$1"
     check "n$victim returns"
     start_member "$victim"

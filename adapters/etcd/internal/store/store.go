@@ -15,6 +15,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"sync/atomic"
 	"time"
 
@@ -26,12 +27,20 @@ import (
 // Identity is the one as which the frontend writes for all its clients.
 var Identity = sdk.Identity{Scheme: "sasl", ID: "etcd-frontend"}
 
-const (
-	// Timeout limits the time for which a request waits for the cluster.
-	Timeout = 7 * time.Second
-	// writeSessions is the number of sessions for writes. A slow verdict of a validator holds up only one of them.
-	writeSessions = 8
-)
+// Timeout limits the time for which a request waits for the cluster.
+var Timeout = 7 * time.Second * slowdown()
+
+// linkedSlowdown is empty, except in a program that a test builds with the linker's flag -X, so that the load of its machine
+// causes no timeout.
+var linkedSlowdown string
+
+func slowdown() time.Duration {
+	factor, _ := strconv.Atoi(linkedSlowdown)
+	return time.Duration(max(factor, 1))
+}
+
+// writeSessions is the number of sessions for writes. A slow verdict of a validator holds up only one of them.
+const writeSessions = 8
 
 // Config says where the keys are.
 type Config struct {
