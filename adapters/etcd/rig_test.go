@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"net"
+	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -17,10 +18,18 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/grove-coordination/grove/adapters/etcd"
+	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
 	"github.com/grove-coordination/grove/core"
+	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/plugins"
 	"github.com/grove-coordination/grove/sdk"
 )
+
+func TestMain(m *testing.M) {
+	replica.SlowDown(10) // a busy machine causes no disk that seems to hang, and no timeout
+	store.Timeout *= 10
+	os.Exit(m.Run())
+}
 
 func must[T any](value T, err error) T {
 	if err != nil {

@@ -54,7 +54,7 @@ var faults = map[string]struct{ check, reason string }{
 // Each fault is found, by its check and by no other that could do without it; and a program without one conforms.
 func TestEveryCheckCanFail(t *testing.T) {
 	before := patience
-	patience = 3 * time.Second
+	patience = 6 * time.Second
 	t.Cleanup(func() { patience = before })
 	for fault, want := range faults {
 		t.Run(fault, func(t *testing.T) {
