@@ -81,9 +81,7 @@ func TestLittleMemoryLeavesDeletes(t *testing.T) {
 		t.Errorf("at 90 %% the warnings are %q", s.Warnings)
 	}
 	c.must(sdk.Op{Kind: sdk.OpMulti, Ops: []sdk.Op{remove("/n1"), remove("/n2")}})
-	if s := statusOf(t, n); len(s.Warnings) != 0 {
-		t.Errorf("at 70 %% the warnings are %q", s.Warnings)
-	}
+	await(t, "the warning ends at 70 %", func() bool { return len(statusOf(t, n).Warnings) == 0 }) // it may follow the reply
 }
 
 // A client has its reply before the rest of the batch is applied. The gate is closed by then.
