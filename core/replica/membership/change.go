@@ -257,11 +257,11 @@ func (n *Node) writeMember(m cluster.Member, votes bool, after uint64) error {
 	if m.ID == "" || len(m.ID) > cluster.MaxText || m.Addr == "" || len(m.Addr) > cluster.MaxText {
 		return fmt.Errorf("member %v: id and address must have 1 to %d bytes", m, cluster.MaxText)
 	}
-	add := n.raft.AddNonvoter
+	add, await := n.raft.AddNonvoter, n.await
 	if votes {
-		add = n.raft.AddVoter
+		add, await = n.raft.AddVoter, n.awaitVoter
 	}
-	if err := n.await(add(raft.ServerID(m.ID), raft.ServerAddress(m.Addr), after, changeTimeout)); err != nil {
+	if err := await(add(raft.ServerID(m.ID), raft.ServerAddress(m.Addr), after, changeTimeout)); err != nil {
 		return fmt.Errorf("add %v: %w", m, err)
 	}
 	n.OnChange()
