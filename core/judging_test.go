@@ -24,8 +24,8 @@ func (e *endless) Validate(ctx context.Context, _ sdk.Write) error {
 	return ctx.Err()
 }
 
-// TestCloseWaitsForJudging: when a node is closed nothing is judged for its sessions any more.
-func TestCloseWaitsForJudging(t *testing.T) {
+// A validator that never answers is stopped when the caller of Submit gives up, and the write is not applied.
+func TestJudgingEndsWithTheContextOfSubmit(t *testing.T) {
 	engine := &endless{began: make(chan struct{})}
 	n := openNode(t, Config{ID: "n1", Engine: engine})
 	c := openClient(t, n, sdk.Login{})
@@ -38,11 +38,10 @@ func TestCloseWaitsForJudging(t *testing.T) {
 	if err := c.Submit(ctx, 1, &op); err != nil {
 		t.Fatal(err)
 	}
-	<-engine.began
-	if err := n.Close(); err != nil {
-		t.Fatal(err)
-	}
-	if !engine.ended.Load() {
-		t.Error("a write is still being judged")
+	await(t, "the validator has stopped", engine.ended.Load)
+	other := openClient(t, n, sdk.Login{})
+	other.must(sdk.Op{Kind: sdk.OpSync, Path: "/n"})
+	if got := other.must(get("/n")).Result.Data; string(got) != "0" {
+		t.Errorf("the node has %q, although no validator has accepted it", got)
 	}
 }
