@@ -10,7 +10,7 @@
 //   - internal/gateway offers them as JSON, and internal/port serves both protocols at one address.
 //   - internal/copier is the client that copies another etcd.
 //
-// This package is meant for Grove's own use. It is importable only so that programs for earlier releases keep working.
+// A program can run this frontend beside an embedded core, or as a plugin with [Grant]. The services are internal.
 //
 // # Goroutines
 //

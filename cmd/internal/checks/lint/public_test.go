@@ -17,6 +17,7 @@ var publicAPI = []string{
 	"sdk/plugin", "sdk/plugin/pluginpb", "sdk/sdktest", // for frontends
 	"core", "plugins", // to embed a server, as the test of a frontend does
 	"adapters/zookeeper", "adapters/zookeeper/kerberos", "adapters/zookeeper/sasl", // ZooKeeper's protocol for any host
+	"adapters/etcd", // etcd's protocol, likewise
 }
 
 // ownUse matches the sentences by which every other importable package warns its readers.
