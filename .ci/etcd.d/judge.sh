@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# What all judges share. .ci/etcd runs them in the top folder, with MEMBERS and GROVE, which is empty for etcd itself.
+# The functions that all judges use. .ci/etcd runs the judges in the top folder, with MEMBERS and GROVE, which is empty for etcd itself.
 #
 # A judge is a list of commands, which `check` divides into checks. The first command that fails ends the judge, also if it fails
 # inside of $(...). As with any `set -e`, that does not hold for a command before && or after !, nor in a function that `eventually`

@@ -10,7 +10,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/etcd"
 )
 
-// twoStores returns a frontend that stands in for etcd, with some history, and an empty one.
+// twoStores returns a frontend that acts as the source etcd, with some history, and an empty one.
 func twoStores(t *testing.T) (from, to *frontend) {
 	from, to = serve(t, openNode(t), nil), serve(t, openNode(t), nil)
 	from.put("/queue/b", "first", from.grant())

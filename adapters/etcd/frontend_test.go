@@ -219,7 +219,7 @@ func TestDeletingTheRootStartsAnotherStore(t *testing.T) {
 	old, stream := must(f.Range(t.Context(), &pb.RangeRequest{Key: allKeys})).Header, f.watch(0)
 	must(openSession(t, node).Do(t.Context(), sdk.Op{Kind: sdk.OpDeleteTree, Path: "/etcd"}))
 	if response, err := stream.Recv(); err == nil {
-		t.Errorf("the watch goes on with %v", response)
+		t.Errorf("the watch continues with %v", response)
 	}
 	await(t, "an empty store with another id", func() bool {
 		now, err := f.Range(t.Context(), &pb.RangeRequest{Key: allKeys})

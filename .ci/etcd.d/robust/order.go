@@ -11,7 +11,7 @@ import (
 )
 
 // etcd's tests read the order of the writes, and the fate of those without an answer, from etcd's log. Here both come from
-// the witness. A put has a value of its own, which names its request. For a revision that only deletes, the model tries the
+// the witness. Each put writes a unique value, which names its request. For a revision that only deletes, the model tries the
 // deletes and revocations that may have made it. The model then derives all values and events from these requests, and not
 // from the witness.
 

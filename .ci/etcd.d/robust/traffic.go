@@ -170,7 +170,7 @@ func (l *load) awaitWrites(ctx context.Context) error {
 	return until(ctx, "the ZooKeeper client writes again", func() bool { return l.zookeeper.acknowledged.Load() > before })
 }
 
-// finish stops the traffic, makes a last write, and waits until the watch at every member has it.
+// finish stops the traffic, makes a last write, and waits until the watch at every member has received it.
 func (l *load) finish(ctx context.Context) (*history, error) {
 	l.stopWriting()
 	l.writing.Wait()

@@ -13,7 +13,7 @@ import (
 // revision is what one write has done.
 type revision struct {
 	events []model.WatchEvent
-	seen   time.Duration // when the first watch had it, so it was committed before
+	seen   time.Duration // when a watch first received it; the cluster committed it earlier
 }
 
 // witness watches all keys at every member, and keeps each revision as it arrives first. The model judges these watches like

@@ -64,7 +64,7 @@ func (m *Monitor) Reachable(address string) string {
 	return address
 }
 
-// idOf returns the number that stands for a name, or 0 for "".
+// idOf returns a hash of a name, or 0 for "".
 func idOf(name string) uint64 {
 	if name == "" {
 		return 0

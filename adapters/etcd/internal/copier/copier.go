@@ -80,7 +80,7 @@ func (c *Copy) Run(ctx context.Context) (result Result, err error) {
 	return c.finish(ctx)
 }
 
-// begin fills an empty Grove with the keys of one revision, or checks that it has those of its own revision.
+// begin copies the keys of one revision into an empty Grove. Otherwise it compares both stores at Grove's revision.
 func (c *Copy) begin(ctx context.Context) error {
 	newest, err := c.from.revision(ctx)
 	if err != nil {

@@ -27,7 +27,7 @@ type stream struct {
 
 func newStream(w http.ResponseWriter, r *http.Request, many bool) *stream {
 	s := &stream{ctx: r.Context(), w: w, control: http.NewResponseController(w), many: many, decoder: newDecoder(r.Body)}
-	_ = s.control.EnableFullDuplex() // HTTP/1 has it
+	_ = s.control.EnableFullDuplex() // the server of HTTP/1 supports this
 	return s
 }
 

@@ -86,8 +86,8 @@ func (s *Service) write(ctx context.Context, op sdk.Op) (reply sdk.Message, head
 	return reply, header, err
 }
 
-// LeaseKeepAlive implements pb.LeaseServer. It renews several leases at a time, because a client sends all of its own in one
-// stream. The goroutine that receives ends with the stream.
+// LeaseKeepAlive implements pb.LeaseServer. It renews several leases at a time, because a client sends all its renewals in
+// one stream. The goroutine that receives ends with the stream.
 func (s *Service) LeaseKeepAlive(stream grpc.BidiStreamingServer[pb.LeaseKeepAliveRequest, pb.LeaseKeepAliveResponse]) error {
 	ctx, fail := context.WithCancelCause(stream.Context())
 	defer fail(nil)

@@ -50,7 +50,7 @@ func (v View) Values(span Span, revision int64) iter.Seq[*Value] {
 	}
 }
 
-// Pin keeps a revision and all later ones readable, until the pin is released. 0 stands for the newest revision.
+// Pin keeps a revision and all later ones readable, until the pin is released. 0 means the newest revision.
 func (v View) Pin(revision int64) Pin {
 	if revision == 0 || revision > v.m.revision {
 		revision = v.m.revision

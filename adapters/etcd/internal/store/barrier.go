@@ -14,7 +14,7 @@ type barrier struct {
 	running sync.WaitGroup
 
 	mu   sync.Mutex // guards the fields below
-	next *round     // nil while nobody waits for another read
+	next *round     // nil while no request waits for another read
 	busy bool       // the goroutine runs
 }
 
@@ -65,7 +65,7 @@ func (b *barrier) join() (*round, error) {
 	return b.next, nil
 }
 
-// run reads until nobody waits.
+// run reads until no request waits.
 func (b *barrier) run() {
 	for r := b.take(); r != nil; r = b.take() {
 		ctx, cancel := context.WithTimeout(b.ctx, Timeout)
