@@ -22,20 +22,15 @@ type streamFinder interface {
 // findStream returns the name of the stream with a subject. It asks again until ctx ends while the NATS cluster is starting:
 // its servers drop or refuse requests until they have a leader, and then have no stream until the publisher creates it.
 func findStream(ctx context.Context, js streamFinder, subject string) (string, error) {
-	for patience := firstAttempt; ; {
-		attempt, cancel := context.WithTimeout(ctx, patience)
-		name, err := js.StreamNameBySubject(attempt, subject)
-		starting := isUnavailable(err)
-		if errors.Is(err, jetstream.ErrStreamNotFound) {
-			_, anyStream := js.StreamNameBySubject(attempt, ">")
-			starting = anyStream != nil
-		}
+	for timeout := firstAttempt; ; {
+		attempt, cancel := context.WithTimeout(ctx, timeout)
+		name, starting, err := askForStream(attempt, js, subject)
 		cancel()
 		if !starting {
 			return name, err
 		}
 		if errors.Is(err, context.DeadlineExceeded) {
-			patience += patience / 2
+			timeout += timeout / 2
 		}
 		select {
 		case <-ctx.Done():
@@ -43,6 +38,17 @@ func findStream(ctx context.Context, js streamFinder, subject string) (string, e
 		case <-time.After(retryPause):
 		}
 	}
+}
+
+// askForStream makes one attempt of findStream, and reports whether the cluster is still starting.
+func askForStream(ctx context.Context, js streamFinder, subject string) (name string, starting bool, err error) {
+	if name, err = js.StreamNameBySubject(ctx, subject); errors.Is(err, jetstream.ErrStreamNotFound) {
+		if _, anyStream := js.StreamNameBySubject(ctx, ">"); anyStream != nil {
+			return "", true, err
+		}
+		name, err = js.StreamNameBySubject(ctx, subject) // the publisher may have created the stream between the two requests
+	}
+	return name, isUnavailable(err), err
 }
 
 func isUnavailable(err error) bool {

@@ -40,3 +40,19 @@ func TestFindStreamWaitsOnlyForAStartingCluster(t *testing.T) {
 		}
 	})
 }
+
+// lateStream has its stream from the second request on.
+type lateStream struct{ requests int }
+
+func (s *lateStream) StreamNameBySubject(context.Context, string) (string, error) {
+	if s.requests++; s.requests == 1 {
+		return "", jetstream.ErrStreamNotFound
+	}
+	return "GROVE", nil
+}
+
+func TestFindStreamSeesAStreamThatAppearsBetweenTwoRequests(t *testing.T) {
+	if name, err := findStream(t.Context(), &lateStream{}, "grove.>"); name != "GROVE" || err != nil {
+		t.Errorf("%q, %v", name, err)
+	}
+}

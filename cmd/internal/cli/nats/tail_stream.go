@@ -51,12 +51,21 @@ func isForming(err error) bool {
 	return isUnavailable(err) || errors.Is(err, nats.ErrNoResponders) || errors.Is(err, jetstream.ErrStreamNotFound)
 }
 
+// noStreamError says that no stream has a subject.
+type noStreamError string
+
+func (e noStreamError) Error() string {
+	return fmt.Sprintf("no stream has the subject %s; without --from, the command prints messages as they arrive", string(e))
+}
+
+func (noStreamError) Unwrap() error { return jetstream.ErrStreamNotFound }
+
 func (t *tail) openConsumer(ctx context.Context, js jetstream.JetStream, subject string) (jetstream.MessagesContext, error) {
 	ctx, cancel := context.WithTimeout(ctx, t.conn.Timeout)
 	defer cancel()
 	name, err := findStream(ctx, js, subject)
 	if errors.Is(err, jetstream.ErrStreamNotFound) {
-		return nil, fmt.Errorf("no stream has the subject %s; without --from, the command prints messages as they arrive", subject)
+		return nil, noStreamError(subject)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("stream of %s: %w", subject, err)

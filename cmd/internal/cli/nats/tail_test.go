@@ -126,3 +126,34 @@ func TestNatsTailRefuses(t *testing.T) {
 		}
 	}
 }
+
+// The server has another stream, and creates the wanted one only after it has answered three requests: a whole attempt.
+func TestNatsTailWithRetryWaitsForItsStream(t *testing.T) {
+	url, conn := natsServer(t, 0)
+	js, err := jetstream.New(conn)
+	if err != nil {
+		t.Fatal(err)
+	}
+	requests, err := conn.SubscribeSync(natsserver.JSApiStreams)
+	if err != nil || conn.Flush() != nil {
+		t.Fatal(err, conn.LastError())
+	}
+	ctx, stop := context.WithCancel(t.Context())
+	var creator sync.WaitGroup
+	creator.Go(func() {
+		for range 4 {
+			if _, err := requests.NextMsgWithContext(ctx); err != nil {
+				return
+			}
+		}
+		if _, err := js.CreateStream(ctx, jetstream.StreamConfig{Name: "LATE", Subjects: []string{"late.>"}}); err == nil {
+			_ = conn.Publish("late.one", []byte("here")) // otherwise the command fails
+		}
+	})
+	got, err := natsTail(ctx, io.Discard, "--url", url, "--retry", "--timeout", "1m", "--from", "all", "-n", "1", "late.>")
+	stop()
+	creator.Wait()
+	if want := "late.one \"here\"\n"; err != nil || got != want {
+		t.Errorf("%q %v, want %q", got, err, want)
+	}
+}
