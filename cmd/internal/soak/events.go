@@ -115,8 +115,9 @@ func (e *events) openDurable(ctx context.Context, config jetstream.ConsumerConfi
 }
 
 // open connects to one of the servers.
-func (e *events) open(ctx context.Context) (*nats.Conn, jetstream.Stream, error) {
-	conn, err := nats.Connect(e.servers, nats.Timeout(callTime), nats.MaxReconnects(-1), nats.ReconnectWait(100*time.Millisecond))
+func (e *events) open(ctx context.Context, options ...nats.Option) (*nats.Conn, jetstream.Stream, error) {
+	defaults := []nats.Option{nats.Timeout(callTime), nats.MaxReconnects(-1), nats.ReconnectWait(100 * time.Millisecond)}
+	conn, err := nats.Connect(e.servers, append(defaults, options...)...)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -163,7 +164,8 @@ func (e *events) finish(ctx context.Context, servers []string, s *Summary) error
 		s.Missed += max(s.Events-e.seen.next, 1)
 	}
 	e.mu.Unlock()
-	s.Stream, err = e.compare(ctx, s.Events)
+	s.Stream, err = (&streamCheck{events: e, changes: s.Events}).run(ctx)
+	s.Unread = err != nil
 	return err
 }
 
@@ -171,53 +173,4 @@ func (e *events) reached() int64 {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.seen.next
-}
-
-// compare says where the stream does not have every change once and in order, or tells of a gap; "" for nowhere.
-func (e *events) compare(ctx context.Context, changes int64) (string, error) {
-	conn, stream, err := e.open(ctx)
-	for err != nil && pause(ctx, 100*time.Millisecond) { // the servers may still elect a leader of the stream
-		conn, stream, err = e.open(ctx)
-	}
-	if err != nil {
-		return "", fmt.Errorf("stream of the changes: %w", err)
-	}
-	defer conn.Close()
-	config := jetstream.OrderedConsumerConfig{FilterSubjects: eventsSubjects}
-	consumer, err := stream.OrderedConsumer(ctx, config)
-	for err != nil && pause(ctx, 100*time.Millisecond) { // or their own leader, which makes consumers
-		consumer, err = stream.OrderedConsumer(ctx, config)
-	}
-	if err != nil {
-		return "", fmt.Errorf("stream of the changes: %w", err)
-	}
-	messages, err := consumer.Messages()
-	if err != nil {
-		return "", fmt.Errorf("stream of the changes: %w", err)
-	}
-	defer messages.Stop()
-	has := ordered{}
-	if e.loaded && stream.CachedInfo().State.FirstSeq > 1 { // the load has filled the stream, which has dropped the oldest changes
-		has.next = -1
-	}
-	for pending := uint64(1); pending > 0 || has.next < changes; { // a server may lack the last changes for a moment
-		want := has.next
-		msg, err := messages.Next(jetstream.NextMaxWait(10 * time.Second))
-		if err == nil {
-			var about *jetstream.MsgMetadata
-			if about, err = msg.Metadata(); err == nil {
-				pending = about.NumPending
-			}
-		}
-		if err != nil {
-			return fmt.Sprintf("the stream ends before change %d of %d: %v", want, changes, err), nil
-		}
-		if err := has.see(msg.Headers()); err != nil || has.missed+has.repeats > 0 {
-			return fmt.Sprintf("the stream has change %s where change %d of %d must be", msg.Headers().Get("Grove-Version"), want, changes), nil
-		}
-	}
-	if has.next != changes {
-		return fmt.Sprintf("the stream ends with change %d of %d", has.next, changes), nil
-	}
-	return "", nil
 }

@@ -199,7 +199,7 @@ func (t *trial) summarize(took time.Duration, v verdict) Summary {
 
 // look checks the data after all nodes run again and all clients have stopped.
 func (t *trial) look(ctx context.Context, s *Summary) (err error) {
-	limit := 2 * patience
+	limit := 3 * patience // for the consumer, for the stream, and for the rest
 	if errors.Is(s.Err(), ErrLost) {
 		limit = 2 * callTime // a node whose data differ may never serve again
 	}

@@ -30,6 +30,7 @@ type Summary struct {
 	Repeats    int64          // that it saw again
 	Gaps       int64          // that it was told of, after a restore
 	Stream     string         // where the NATS stream does not have each of them once and in order, "" for nowhere
+	Unread     bool           `json:",omitempty"` // no NATS server has delivered the stream
 
 	Locks      LockSummary
 	Leases     *LeaseSummary            `json:",omitempty"` // nil with an earlier release, which has no leases
@@ -125,8 +126,12 @@ func (s *Summary) String() string {
 		s.Leases.print(&out)
 	}
 	if s.Events > 0 {
+		stream := cmp.Or(s.Stream, "the stream has each once and in order")
+		if s.Unread {
+			stream = "the stream could not be read"
+		}
 		fmt.Fprintf(&out, "nats          %d of %d changes missed by a consumer, %d seen again, %d gaps told; %s\n",
-			s.Missed, s.Events, s.Repeats, s.Gaps, cmp.Or(s.Stream, "the stream has each once and in order"))
+			s.Missed, s.Events, s.Repeats, s.Gaps, stream)
 	}
 	if l := s.Load; l != nil {
 		fmt.Fprintf(&out, "load          %d of %d acknowledged writes missed by the consumers, %d gaps told with %d writes in them\n",

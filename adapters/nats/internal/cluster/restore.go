@@ -29,6 +29,8 @@ func (m *streamMove) restore(ctx context.Context) error {
 	var restored server.JSApiStreamRestoreResponse
 	if err := m.cluster.ChooseReplicas(ctx, func(replicas int) error {
 		config.Replicas = replicas
+		ctx, cancel := context.WithTimeout(ctx, copyTimeout) // no server answers a request that was sent during an election
+		defer cancel()
 		return requestJSON(ctx, m.to.Conn(), fmt.Sprintf(server.JSApiStreamRestoreT, m.name),
 			server.JSApiStreamRestoreRequest{Config: config, State: *snapshot.State}, &restored, &restored.ApiResponse)
 	}); err != nil {
@@ -44,7 +46,7 @@ func (m *streamMove) restore(ctx context.Context) error {
 		if len(chunk.Data) == 0 {
 			break
 		}
-		if _, err := m.to.Conn().RequestWithContext(ctx, restored.DeliverSubject, chunk.Data); err != nil {
+		if err := sendChunk(ctx, m.to.Conn(), restored.DeliverSubject, chunk.Data); err != nil {
 			return err
 		}
 		if chunk.Reply != "" {
@@ -55,6 +57,15 @@ func (m *streamMove) restore(ctx context.Context) error {
 	}
 	var created server.JSApiStreamCreateResponse
 	return requestJSON(ctx, m.to.Conn(), restored.DeliverSubject, nil, &created, &created.ApiResponse)
+}
+
+// sendChunk sends a chunk of a snapshot to the server that restores the stream. That server never answers if it has stopped
+// meanwhile, and the member must not keep the mover's lock for ever.
+func sendChunk(ctx context.Context, conn *nats.Conn, subject string, chunk []byte) error {
+	ctx, cancel := context.WithTimeout(ctx, copyTimeout)
+	defer cancel()
+	_, err := conn.RequestWithContext(ctx, subject, chunk)
+	return err
 }
 
 // errCodeStreamExists means that a restore has found the stream. While routes are opening, a server can receive a request

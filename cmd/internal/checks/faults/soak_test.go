@@ -21,11 +21,12 @@ func TestSoak(t *testing.T) {
 func nothingIsLostUnderFaults(t *testing.T, binary string) {
 	summary, err := soak.Run(t.Context(), soak.Config{
 		Binary: binary, Dir: t.TempDir(), Duration: 8 * time.Second, Every: 2 * time.Second, Seed: uint64(time.Now().UnixNano()),
+		Out: t.Output(),
 	})
+	t.Log(summary.String())
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Log(summary.String())
 	if !summary.Good() || summary.Writes == 0 || len(summary.Faults) == 0 {
 		t.Error("something is lost or out of order, or nothing was tried")
 	}
@@ -35,11 +36,12 @@ func nothingIsLostUnderFaults(t *testing.T, binary string) {
 func consumersMissNothingUnderFaults(t *testing.T, binary string) {
 	summary, err := soak.Run(t.Context(), soak.Config{
 		Binary: binary, Dir: t.TempDir(), Duration: 12 * time.Second, Every: 4 * time.Second, Writers: 1, NATS: true, Seed: uint64(time.Now().UnixNano()),
+		Out: t.Output(),
 	})
+	t.Log(summary.String())
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Log(summary.String())
 	if !summary.Good() || summary.Events == 0 || len(summary.Faults) == 0 {
 		t.Error("a consumer has missed a change, the stream has one twice, or nothing was tried")
 	}

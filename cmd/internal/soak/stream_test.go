@@ -1,0 +1,91 @@
+package soak
+
+import (
+	"context"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+// script delivers messages as "KIND VERSION". Each is the last one of the stream when it arrives.
+type script struct {
+	jetstream.MessagesContext
+	left []string
+}
+
+func (s *script) Next(...jetstream.NextOpt) (jetstream.Msg, error) {
+	if len(s.left) == 0 {
+		return nil, jetstream.ErrMsgIteratorClosed
+	}
+	kind, version, _ := strings.Cut(s.left[0], " ")
+	s.left = s.left[1:]
+	return scripted{header: nats.Header{"Grove-Kind": {kind}, "Grove-Version": {version}}}, nil
+}
+
+type scripted struct {
+	jetstream.Msg
+	header nats.Header
+}
+
+func (m scripted) Headers() nats.Header                    { return m.header }
+func (scripted) Metadata() (*jetstream.MsgMetadata, error) { return &jetstream.MsgMetadata{}, nil }
+
+func TestStreamIsReadToTheLastChange(t *testing.T) {
+	for name, test := range map[string]struct {
+		messages, difference string
+		endsEarly            bool
+	}{
+		"every change":           {messages: "created 0,changed 1"},
+		"a restore is told late": {messages: "created 0,changed 1,changed 2,gap,snapshot 0,changed 1"},
+		"a restore is not told":  {messages: "created 0,changed 1,changed 2", endsEarly: true},
+		"the last is missing":    {messages: "created 0", endsEarly: true},
+		"one is missing":         {messages: "changed 1", difference: "the stream has change 1 where change 0 of 2 must be"},
+		"one is there twice":     {messages: "created 0,created 0", difference: "the stream has change 0 where change 1 of 2 must be"},
+	} {
+		messages, has := &script{left: strings.Split(test.messages, ",")}, &ordered{}
+		if strings.Contains(name, "restore") { // the first changes arrive together
+			messages.left, has.next = messages.left[2:], 2
+		}
+		difference, err := (&streamCheck{changes: 2}).read(messages, has)
+		if difference != test.difference || (err != nil) != test.endsEarly || len(messages.left) > 0 {
+			t.Errorf("%s: %q, %v, and %q are not read", name, difference, err, messages.left)
+		}
+	}
+}
+
+// A server that elects a leader drops requests. This one drops all requests for a consumer, and the test ends with the second.
+func TestStreamCheckRepeatsALostRequest(t *testing.T) {
+	s, err := server.NewServer(&server.Options{Host: "127.0.0.1", Port: server.RANDOM_PORT, NoSigs: true, NoLog: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.Start()
+	defer s.Shutdown()
+	if !s.ReadyForConnections(patience) {
+		t.Fatal("the NATS server does not serve")
+	}
+	conn, err := nats.Connect(s.ClientURL())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	var asked atomic.Int32
+	if _, err := conn.Subscribe("$JS.API.>", func(m *nats.Msg) {
+		if strings.Contains(m.Subject, "STREAM.INFO") {
+			_ = m.Respond([]byte(`{"config": {"name": "GROVE"}}`))
+		} else if asked.Add(1) == 2 {
+			stop()
+		}
+	}); err != nil || conn.Flush() != nil {
+		t.Fatal(err, conn.LastError())
+	}
+	if _, err := (&streamCheck{events: &events{servers: s.ClientURL()}, changes: 1}).run(ctx); asked.Load() < 2 {
+		t.Errorf("%d requests for a consumer: %v", asked.Load(), err)
+	}
+}
