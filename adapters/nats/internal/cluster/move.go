@@ -25,6 +25,9 @@ const metadataOrigin = "grove.from"
 // copyTimeout is how long a move waits for the next chunk of a snapshot, and for the replicas to catch up.
 const copyTimeout = 10 * time.Second
 
+// errNotRestored means that another member has begun to restore a stream, and has been interrupted.
+var errNotRestored = errors.New("has not restored the stream yet")
+
 // MoveStreams moves the streams of the standalone server into the NATS cluster, and deletes them from its folder. It retries
 // until it succeeds or ctx ends. Js must be connected to the server of c as the publisher.
 func (m *Member) MoveStreams(ctx context.Context, c *Cluster, js jetstream.JetStream) error {
@@ -41,6 +44,9 @@ func (m *Member) MoveStreams(ctx context.Context, c *Cluster, js jetstream.JetSt
 		held := m.moveLock.held
 		defer context.AfterFunc(held, func() { cancel(context.Cause(held)) })()
 		if err := m.moveAll(locked, c, js); err != nil {
+			if errors.Is(err, errNotRestored) { // the other member needs the lock to finish
+				m.moveLock.release()
+			}
 			return fmt.Errorf("the streams of the embedded server are not in the cluster yet: %w", err)
 		}
 		if err := os.RemoveAll(m.dirs.standalone()); err != nil {
@@ -136,7 +142,7 @@ func (m *streamMove) run(ctx context.Context) (how string, err error) {
 	case empty && origin == m.cluster.self: // the restore has failed
 		return "", errors.Join(errors.New("the restore begins again"), m.to.DeleteStream(ctx, m.name))
 	case empty && origin != "" && m.mayStillMove(ctx, origin):
-		return "", fmt.Errorf("%s has not restored the stream yet", origin)
+		return "", fmt.Errorf("%s %w", origin, errNotRestored)
 	case origin == m.cluster.self && info.State.LastSeq >= m.last: // the process ended before it deleted the source
 		return "restored before", m.awaitReplicas(ctx)
 	}

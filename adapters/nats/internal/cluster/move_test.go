@@ -2,11 +2,16 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
+	"github.com/grove-coordination/grove/adapters/nats/internal/treeclient"
+	"github.com/grove-coordination/grove/sdk"
 )
 
 // lossy is a NATS cluster that has a restored stream, and never answers every second request for it.
@@ -43,4 +48,61 @@ func TestMoveRepeatsALostRequestSoon(t *testing.T) {
 			t.Errorf("%v after %v", err, time.Since(began))
 		}
 	})
+}
+
+// interrupted is a NATS cluster in which n1 has created the stream, and has not restored its messages.
+type interrupted struct{ jetstream.JetStream }
+
+func (interrupted) Stream(context.Context, string) (jetstream.Stream, error) {
+	return restoredStream{}, nil
+}
+
+// storeOneMessage gives a standalone server a stream with a message.
+func storeOneMessage(t *testing.T, config embedded.Config) {
+	t.Helper()
+	conn, stop, err := embedded.OpenStore(config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer stop()
+	js, err := jetstream.New(conn)
+	if err == nil {
+		_, err = js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "GROVE", Subjects: []string{"grove.>"}})
+	}
+	if err == nil {
+		_, err = js.Publish(t.Context(), "grove.created.a", nil)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// N1 stops while it restores the stream, and n2 gets the mover's lock. The cluster has no stream until n1 has the lock again.
+func TestMemberThatWaitsForARestoreReleasesTheLock(t *testing.T) {
+	tree, ids := openTree(t), []string{"n1", "n2", "n3"}
+	if err := (registry{host: asMember{tree, "n1", ids}, dir: testDir}).setClaim(t.Context(), true); err != nil {
+		t.Fatal(err)
+	}
+	session, err := treeclient.Open(t.Context(), tree)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer session.Close(t.Context())
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	n2 := NewMember(Config{
+		Host: asMember{tree, "n2", ids}, TreeDir: testDir, Log: quiet,
+		Server: embedded.Config{Listen: "127.0.0.1:0", JetStream: true, StoreDir: t.TempDir(), Subject: "grove"},
+		Report: func(why error) {
+			lock, err := session.Call(ctx, sdk.Op{Kind: sdk.OpGetData, Path: testDir + "/mover"})
+			if !errors.Is(why, errNotRestored) || err != nil || lock.Code != sdk.CodeNoNode {
+				t.Errorf("after %q the lock is %v, %v", why, lock.Code, err)
+			}
+			stop()
+		},
+	})
+	storeOneMessage(t, n2.config.Server)
+	if err := n2.MoveStreams(ctx, &Cluster{self: "n2"}, interrupted{}); !errors.Is(err, context.Canceled) {
+		t.Errorf("the move has ended with %v", err)
+	}
 }
