@@ -78,6 +78,13 @@ func (m *testMachine) Follow(leader string, _ uint64) {
 
 func (m *testMachine) Lost(error) { m.call("records may be lost") }
 
+// losses returns how often Lost was called.
+func (m *testMachine) losses() int {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return strings.Count(strings.Join(m.calls, "\n"), "records may be lost")
+}
+
 func (m *testMachine) call(c string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

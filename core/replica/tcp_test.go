@@ -13,6 +13,7 @@ import (
 	"log/slog"
 	"math/big"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -57,7 +58,8 @@ func startOnTCP(t *testing.T, size int, tune func(*Config)) []*testNode {
 	return nodes
 }
 
-// proposeFromAll proposes a record on each node and waits until all nodes have applied all of them.
+// proposeFromAll proposes a record on each node and waits until all nodes have applied all of them. A node proposes its
+// record again only after it was told that records may be lost.
 func proposeFromAll(t *testing.T, nodes []*testNode, record string) {
 	t.Helper()
 	late := time.Now().Add(patience)
@@ -69,12 +71,17 @@ func proposeFromAll(t *testing.T, nodes []*testNode, record string) {
 			}
 		}
 	}
-	before := len(nodes[0].state())
-	for _, n := range nodes {
-		await("propose on "+n.cfg.ID, func() bool { return n.log.Propose([]byte(record)) == nil })
-	}
-	for _, n := range nodes {
-		await(n.cfg.ID+" applies the records", func() bool { return len(n.state()) >= before+len(nodes) })
+	for _, from := range nodes {
+		own, proposedAt := record+" "+from.cfg.ID, -1 // the number of losses before the last proposal
+		await(from.cfg.ID+" applies its record", func() bool {
+			if losses := from.losses(); losses > proposedAt && from.log.Propose([]byte(own)) == nil {
+				proposedAt = losses
+			}
+			return slices.Contains(from.state(), own)
+		})
+		for _, n := range nodes {
+			await(n.cfg.ID+" applies the record of "+from.cfg.ID, func() bool { return slices.Contains(n.state(), own) })
+		}
 	}
 }
 
