@@ -19,8 +19,8 @@ type streamCheck struct {
 	changes int64 // that the node has had
 }
 
-// run says where the stream does not have every change once and in order, or tells of a gap; "" for nowhere. The NATS servers
-// may still form their cluster or elect leaders. So run begins again if a server does not answer, but never after a difference.
+// run returns where the stream does not have every change once and in order, or "". The NATS servers may still form their
+// cluster or elect leaders. So run begins again if a server does not answer, but never after a difference.
 func (c *streamCheck) run(ctx context.Context) (difference string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()

@@ -57,7 +57,7 @@ func TestStreamIsReadToTheLastChange(t *testing.T) {
 	}
 }
 
-// A server that elects a leader drops requests. This one drops all requests for a consumer, and the test ends with the second.
+// A server that elects a leader drops requests. This one drops those for a consumer; the test ends with the second.
 func TestStreamCheckRepeatsALostRequest(t *testing.T) {
 	s, err := server.NewServer(&server.Options{Host: "127.0.0.1", Port: server.RANDOM_PORT, NoSigs: true, NoLog: true})
 	if err != nil {

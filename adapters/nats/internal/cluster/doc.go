@@ -20,7 +20,7 @@
 // # Goroutines
 //
 // [Member.Watch] runs one goroutine, which forms the NATS cluster or watches the members, and in the NATS cluster two more,
-// for the copies and the absent servers (upkeep.go).
+// for the copies and the absent servers (upkeep.go). A fourth ends as soon as the tree names the founders.
 // [Cluster.MaintainReplicas] runs one. The routes have one for each other member, one that accepts, and two for
 // each connection. [Cluster.Close] ends those.
 package cluster

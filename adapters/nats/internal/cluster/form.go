@@ -166,7 +166,7 @@ func (f *formation) read(ctx context.Context) (ready []string, founders string, 
 func (f *formation) propose(ctx context.Context, founders []string, version int32) error {
 	previous, _, _ := strings.Cut(f.founders, " ")
 	attempt, _ := strconv.Atoi(previous) // 0 if there was none
-	data := []byte(strings.Join(append([]string{strconv.Itoa(attempt + 1)}, founders...), " "))
+	data := foundersData(attempt+1, founders)
 	op := sdk.Op{Kind: sdk.OpSetData, Path: f.registry.foundersPath(), Data: data, Version: version}
 	if version == sdk.AnyVersion {
 		op = sdk.Op{Kind: sdk.OpCreate, Path: op.Path, Data: data, ACL: sdk.OpenACL()}

@@ -138,7 +138,22 @@ func (m *Member) Watch(ctx context.Context, c *Cluster, stall embedded.StallDete
 	if c != nil {
 		running.Go(func() { cancel(c.upkeep(watched, &m.repairs)) })
 	}
+	if c != nil && m.config.Form {
+		running.Go(func() { m.announceCluster(watched, c) })
+	}
 	return watched, func() { cancel(nil); running.Wait() }
+}
+
+// announceCluster makes sure that the tree says that a NATS cluster exists, which it may not after a restore. A member
+// that has not joined would otherwise wait for a majority of ready members, and those that have joined are never ready.
+func (m *Member) announceCluster(ctx context.Context, c *Cluster) {
+	for m.registry.ensureFounders(ctx, append([]string{c.self}, c.others...)) != nil {
+		select {
+		case <-time.After(checkInterval):
+		case <-ctx.Done():
+			return
+		}
+	}
 }
 
 // check removes the servers of former members, and returns why the embedded server must restart, or nil.

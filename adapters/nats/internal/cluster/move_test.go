@@ -77,7 +77,7 @@ func storeOneMessage(t *testing.T, config embedded.Config) {
 	}
 }
 
-// N1 stops while it restores the stream, and n2 gets the mover's lock. The cluster has no stream until n1 has the lock again.
+// N1 stops while it restores the stream, and n2 gets the mover's lock. There is no stream until n1 has the lock again.
 func TestMemberThatWaitsForARestoreReleasesTheLock(t *testing.T) {
 	tree, ids := openTree(t), []string{"n1", "n2", "n3"}
 	if err := (registry{host: asMember{tree, "n1", ids}, dir: testDir}).setClaim(t.Context(), true); err != nil {

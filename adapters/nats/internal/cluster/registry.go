@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/treeclient"
@@ -52,6 +54,31 @@ func (r registry) setClaim(ctx context.Context, hasStreams bool) error {
 		return ignoreNoAuth(code)
 	}
 	return nil
+}
+
+// ensureFounders creates the node founders with these members if it is missing. It does nothing if the adapter may not.
+func (r registry) ensureFounders(ctx context.Context, members []string) error {
+	session, err := treeclient.Open(ctx, r.host)
+	if err != nil {
+		return err
+	}
+	defer session.Close(ctx)
+	path := r.foundersPath()
+	reply, err := session.Call(ctx, sdk.Op{Kind: sdk.OpGetData, Path: path})
+	if err == nil && reply.Code == sdk.CodeNoNode {
+		if err = session.CreateParents(ctx, path); err == nil {
+			reply, err = session.Call(ctx, sdk.Op{Kind: sdk.OpCreate, Path: path, Data: foundersData(1, members), ACL: sdk.OpenACL()})
+		}
+	}
+	if err == nil && reply.Code != sdk.CodeNodeExists {
+		err = reply.Code.Err()
+	}
+	return ignoreNoAuth(err)
+}
+
+// foundersData returns the data of the node founders.
+func foundersData(attempt int, members []string) []byte {
+	return []byte(strconv.Itoa(attempt) + " " + strings.Join(slices.Sorted(slices.Values(members)), " "))
 }
 
 func ignoreNoAuth(err error) error {

@@ -60,7 +60,7 @@ func (m *streamMove) restore(ctx context.Context) error {
 }
 
 // sendChunk sends a chunk of a snapshot to the server that restores the stream. That server never answers if it has stopped
-// meanwhile, and the member must not keep the mover's lock for ever.
+// meanwhile, and the other members are waiting for the mover's lock.
 func sendChunk(ctx context.Context, conn *nats.Conn, subject string, chunk []byte) error {
 	ctx, cancel := context.WithTimeout(ctx, copyTimeout)
 	defer cancel()
