@@ -36,9 +36,7 @@ func openClusterWith(t *testing.T, cfg Config) *testCluster {
 		cfg.ID, cfg.Dir, cfg.Members, cfg.PeerListener, cfg.Super = m.ID, c.dirs[i], list, listeners[i], []sdk.Identity{boss}
 		c.nodes = append(c.nodes, openQuiet(t, cfg))
 	}
-	for _, n := range c.nodes {
-		awaitServing(t, n)
-	}
+	awaitNewCluster(t, c.nodes)
 	return c
 }
 

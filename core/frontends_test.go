@@ -28,7 +28,7 @@ func TestFrontendRequestsReachTheMembers(t *testing.T) {
 			},
 		}))
 	}
-	awaitServing(t, nodes[0])
+	awaitNewCluster(t, nodes)
 	ask := func(request FrontendRequest, who ...sdk.Identity) (reply FrontendReply, code sdk.Code) {
 		t.Helper()
 		await(t, "an answer", func() bool { // an election ends the session

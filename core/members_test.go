@@ -209,8 +209,7 @@ func TestReadOnlyWithoutQuorum(t *testing.T) {
 	for i, m := range list {
 		nodes = append(nodes, openQuiet(t, Config{ID: m.ID, Dir: t.TempDir(), Members: list, PeerListener: listeners[i], ReadOnly: i == 0}))
 	}
-	awaitServing(t, nodes[0])
-	awaitServing(t, nodes[1])
+	awaitNewCluster(t, nodes)
 	c := openClient(t, nodes[0], sdk.Login{})
 	c.ask(sdk.Op{Kind: sdk.OpCreate, Path: "/a", Data: []byte("1"), ACL: sdk.OpenACL()})
 	dir := nodes[1].cfg.Dir
@@ -276,9 +275,7 @@ func TestReconfigurationIsCompareAndSet(t *testing.T) {
 	for i, m := range list {
 		nodes = append(nodes, openQuiet(t, Config{ID: m.ID, Dir: t.TempDir(), Members: list, PeerListener: listeners[i], Super: []sdk.Identity{boss}}))
 	}
-	for _, n := range nodes {
-		awaitServing(t, n)
-	}
+	awaitNewCluster(t, nodes)
 	first, second := openClient(t, nodes[0], sdk.Login{}).asBoss(), openClient(t, nodes[1], sdk.Login{}).asBoss()
 	version := first.ask(sdk.Op{Kind: sdk.OpGetData, Path: fsm.MembersPath}).Result.Stat.Mzxid
 	answers := make(chan sdk.Code, 2)

@@ -139,9 +139,7 @@ func withMemory(t *testing.T, capacities ...int64) *testCluster {
 	for i, m := range list {
 		c.nodes = append(c.nodes, openQuiet(t, Config{ID: m.ID, Members: list, PeerListener: listeners[i], Memory: roomFor(capacities[i])}))
 	}
-	for _, n := range c.nodes {
-		awaitServing(t, n)
-	}
+	awaitNewCluster(t, c.nodes)
 	return c
 }
 

@@ -53,7 +53,12 @@ func openQuiet(t *testing.T, cfg Config) *Node {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = n.Close() })
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Logf("%+v", n.log.Status())
+		}
+		_ = n.Close()
+	})
 	return n
 }
 
@@ -86,6 +91,18 @@ func awaitServing(t *testing.T, n *Node) {
 		n.log.log.(*replica.Log).Hurry()
 		return n.leadership.NotServing() == nil
 	})
+}
+
+// awaitNewCluster waits until all nodes of a new cluster serve. It hurries the first election only after all of them have
+// bootstrapped. A node that finds a leader earlier joins as if it had lost its data, and at first serves without a vote.
+func awaitNewCluster(t *testing.T, nodes []*Node) {
+	t.Helper()
+	for _, n := range nodes {
+		await(t, n.cfg.ID+" bootstraps", func() bool { return len(n.log.Status().Members) > 0 })
+	}
+	for _, n := range nodes {
+		awaitServing(t, n)
+	}
 }
 
 // client is a session that asks one thing at a time.

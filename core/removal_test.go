@@ -41,9 +41,7 @@ func part(t *testing.T, asked, removed int) {
 		cfg.ID, cfg.PeerListener = m.ID, listeners[i]
 		nodes = append(nodes, openQuiet(t, cfg))
 	}
-	for _, n := range nodes {
-		awaitServing(t, n)
-	}
+	awaitNewCluster(t, nodes)
 	slices.SortFunc(nodes, func(a, b *Node) int { return int(b.leadership.ownTerm.Load()) - int(a.leadership.ownTerm.Load()) }) // the leader first
 	gone := []string{nodes[removed%3].cfg.ID}
 	if removed == 3 {
@@ -142,9 +140,7 @@ func removeOwnServer(t *testing.T, rank int, leaveTime time.Duration) (removed *
 			ID: m.ID, Dir: t.TempDir(), Members: list, PeerListener: listeners[i], Super: []sdk.Identity{boss}, LeaveTime: leaveTime,
 		}))
 	}
-	for _, n := range nodes {
-		awaitServing(t, n)
-	}
+	awaitNewCluster(t, nodes)
 	slices.SortFunc(nodes, func(a, b *Node) int { return int(b.leadership.ownTerm.Load()) - int(a.leadership.ownTerm.Load()) })
 	removed = nodes[rank]
 	c = openClient(t, removed, sdk.Login{}).asBoss()
