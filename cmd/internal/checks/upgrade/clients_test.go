@@ -155,7 +155,10 @@ func tree(t *testing.T, k *client.Client) (nodes map[string]string) {
 		data, stat, err := k.Get(t.Context(), path)
 		children, _, failed := k.Children(t.Context(), path)
 		acl, _, refused := k.GetACL(t.Context(), path)
-		if err := errors.Join(err, failed, refused); err != nil {
+		if err := errors.Join(err, failed, refused); errors.Is(err, sdk.CodeNoNode) { // deleted since its parent was read
+			open = open[1:]
+			continue
+		} else if err != nil {
 			t.Fatal(err)
 		}
 		text, err := json.Marshal([]any{stat, acl, data})

@@ -9,6 +9,7 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"maps"
 	"math/big"
 	"net"
 	"os"
@@ -85,14 +86,7 @@ func TestMixedCluster(t *testing.T) {
 		c.goOn()
 		followers[1].restart(others)
 		c.keepLevel(nodes)
-		want := tree(t, leader.dial(super))
-		for _, s := range nodes {
-			k := s.dial(super)
-			if err := k.Sync(t.Context(), "/"); err != nil {
-				t.Fatal(err)
-			}
-			sameTree(t, fmt.Sprintf("%s behind %s", s.id, leader.id), tree(t, k), want)
-		}
+		compareTrees(t, leader, nodes)
 		checkIdle()
 		leader.restart(leader.version) // one of the others takes over
 	}
@@ -100,6 +94,34 @@ func TestMixedCluster(t *testing.T) {
 		t.Error("only one version has led the cluster")
 	}
 	c.confirm(nodes, voters[0])
+}
+
+// compareTrees compares the trees of all nodes with the leader's. The NATS adapter writes its own nodes at any time, so
+// compareTrees reads them all again if the leader's tree has changed meanwhile.
+func compareTrees(t *testing.T, leader *server, nodes []*server) {
+	t.Helper()
+	sessions := make(map[*server]*client.Client)
+	for _, s := range nodes {
+		sessions[s] = s.dial(super)
+	}
+	read := func(s *server) map[string]string {
+		if err := sessions[s].Sync(t.Context(), "/"); err != nil {
+			t.Fatal(err)
+		}
+		return tree(t, sessions[s])
+	}
+	trees := make(map[*server]map[string]string)
+	var want map[string]string
+	eventually(t, "the leader's tree stays the same", func() bool {
+		want = read(leader)
+		for _, s := range nodes {
+			trees[s] = read(s)
+		}
+		return maps.Equal(want, read(leader))
+	})
+	for _, s := range nodes {
+		sameTree(t, fmt.Sprintf("%s behind %s", s.id, leader.id), trees[s], want)
+	}
 }
 
 // loseData restarts a follower without its data folder. While it is down, the leader refuses to remove another one, with a
