@@ -25,6 +25,7 @@ type serverLog struct {
 	fatal       chan<- string
 	guard       sdk.LoginGuard // may be nil
 	lastWarning atomic.Int64   // when the last warning or error was logged, in Unix nanoseconds
+	writeFailed atomic.Bool    // the server has logged a write error
 }
 
 var _ server.Logger = (*serverLog)(nil)
@@ -33,6 +34,9 @@ func (l *serverLog) write(level slog.Level, format string, v []any) {
 	text := format // without arguments, the server has already formatted the text
 	if len(v) > 0 {
 		text = fmt.Sprintf(format, v...)
+	}
+	if level >= slog.LevelWarn && strings.Contains(text, writeError) {
+		l.writeFailed.Store(true)
 	}
 	if level >= slog.LevelWarn && (l.leaveToGuard(text) || harmless(text) || !l.mayWarn(time.Now())) {
 		level = slog.LevelDebug

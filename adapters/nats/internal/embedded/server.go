@@ -50,6 +50,7 @@ type Server struct {
 	guard    sdk.LoginGuard // may be nil
 	denied   forbidden
 	greeting greeting
+	log      *serverLog
 	outdated chan struct{} // see Outdated
 	outdate  func()        // closes it
 	lock     io.Closer     // holds the lock of StoreDir
@@ -92,7 +93,8 @@ func Start(c Config, log *slog.Logger, adjust func(*server.Options) error) (*Ser
 	// NewServer ignores the users if it finds an authenticator, and would then refuse a client that omits CONNECT.
 	options.CustomClientAuthentication = authenticator{s}
 	fatal := make(chan string, 1)
-	ns.SetLoggerV2(&serverLog{log: log.With("part", "server"), fatal: fatal, guard: c.Guard}, false, false, false)
+	s.log = &serverLog{log: log.With("part", "server"), fatal: fatal, guard: c.Guard}
+	ns.SetLoggerV2(s.log, false, false, false)
 	s.Server, s.lock = ns, lock
 	c.Access.attach(s, rules)
 	if err := s.run(fatal); err != nil {

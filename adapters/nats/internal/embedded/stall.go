@@ -79,14 +79,18 @@ func IsStoreFailure(err error) bool {
 	return false
 }
 
+// writeError is part of what nats-server logs when a store fails, and of what its health check says from then on.
+const writeError = "write error"
+
 // StoreError returns why this server cannot store messages, even if the other servers of its NATS cluster can. It returns
 // nil for a server that only waits for the others.
 func (s *Server) StoreError() error {
 	if !s.JetStreamEnabled() {
 		return errors.New("JetStream is turned off")
 	}
-	health := s.Healthz(&server.HealthzOptions{})
-	if health != nil && strings.Contains(health.Error, "write error") {
+	// In nats-server 2.15.3 the check of the streams has a data race with the end of a restore. So it runs only if needed.
+	health := s.Healthz(&server.HealthzOptions{JSMetaOnly: !s.log.writeFailed.Load()})
+	if health != nil && strings.Contains(health.Error, writeError) {
 		return errors.New(health.Error)
 	}
 	return nil
