@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"fmt"
 	"maps"
+	"os"
 	"path/filepath"
 	"reflect"
 	"slices"
@@ -208,6 +209,8 @@ func moveThereAndBack(t *testing.T, release string) {
 		writers.Go(func() { churn(t, dial(t, source), fmt.Sprintf("/churn%d", i)) })
 	}
 	writers.Wait()
+	stop()
+	putBack := hideSnapshots(t, filepath.Join(data, "version-2"))
 	for _, method := range []string{"gz", "snappy"} { // a server writes a snapshot when it starts
 		stop()
 		stop = startZooKeeper(t, release, data, source, "-Dzookeeper.snapshot.compression.method="+method)
@@ -217,6 +220,7 @@ func moveThereAndBack(t *testing.T, release string) {
 	}
 	before := look(t, c)
 	stop()
+	putBack()
 	everySnapshot(t, filepath.Join(data, "version-2"))
 
 	taken, err := Restore(Source{Data: data}, node, "n1", []cluster.Member{{ID: "n1", Addr: "127.0.0.1:2881"}})
@@ -241,6 +245,28 @@ func moveThereAndBack(t *testing.T, release string) {
 	if c.SessionID() != session || c.Err() != nil {
 		t.Errorf("the session is %#x, and was %#x: %v", c.SessionID(), session, c.Err())
 	}
+}
+
+// hideSnapshots takes all snapshots but the first out of a folder. ZooKeeper 3.8 fails to start from one that it wrote while
+// nodes got new ACLs: "Failed to fetch acls". It starts from the logs.
+func hideSnapshots(t *testing.T, folder string) (putBack func()) {
+	t.Helper()
+	snapshots, err := zkdata.Snapshots(folder)
+	if err != nil {
+		t.Fatal(err)
+	}
+	aside := t.TempDir()
+	move := func(from, to string) {
+		for _, file := range snapshots {
+			if name := filepath.Base(file.Path); file.Zxid > 0 {
+				if err := os.Rename(filepath.Join(from, name), filepath.Join(to, name)); err != nil {
+					t.Fatal(err)
+				}
+			}
+		}
+	}
+	move(folder, aside)
+	return func() { move(aside, folder) }
 }
 
 // everySnapshot compares what the snapshots in a folder give together with the logs after them. The server went on
