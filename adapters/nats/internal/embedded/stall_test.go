@@ -86,6 +86,6 @@ func TestStoreErrorNamesAFailedWrite(t *testing.T) {
 		}
 	}
 	if err := s.StoreError(); !strings.Contains(err.Error(), writeError) || !s.log.writeFailed.Load() {
-		t.Errorf("the reason is %q; the log has it: %v", err, s.log.writeFailed.Load())
+		t.Errorf("StoreError returns %q; the server has logged a write error: %v", err, s.log.writeFailed.Load())
 	}
 }
