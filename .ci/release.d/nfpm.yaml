@@ -30,6 +30,9 @@ contents:
   - {src: koanf.yaml, dst: /usr/share/doc/grove/koanf.yaml, file_info: {mode: 0644}}
   - {src: .ci/release.d/package/README.md, dst: /usr/share/doc/grove/README.md, file_info: {mode: 0644}}
   - {src: LICENSE, dst: /usr/share/doc/grove/copyright, file_info: {mode: 0644}}
+  # Small systems leave out /usr/share/doc when they install a package.
+  - {src: "${STAGE}/THIRD-PARTY.txt", dst: /usr/share/licenses/grove/THIRD-PARTY.txt, expand: true, file_info: {mode: 0644}}
+  - {src: LICENSE, dst: /usr/share/licenses/grove/LICENSE, file_info: {mode: 0644}}
   - {src: "${STAGE}/grove.cdx.json", dst: /usr/share/doc/grove/grove.cdx.json, expand: true, file_info: {mode: 0644}}
 
 scripts:

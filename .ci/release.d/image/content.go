@@ -5,6 +5,8 @@ import (
 	"bytes"
 	"encoding/pem"
 	"os"
+	"path"
+	"path/filepath"
 	"time"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
@@ -16,6 +18,10 @@ const settings = `# The loopback interface of a container cannot be reached from
 listen:
   zookeeper: 0.0.0.0:2181
   admin: 0.0.0.0:9180
+`
+
+const authoritiesNotice = `/etc/ssl/certs/ca-certificates.crt has the authorities of Mozilla's NSS, which is under the Mozilla Public License 2.0:
+https://mozilla.org/MPL/2.0/. Its source is the Go module golang.org/x/crypto/x509roots/fallback.
 `
 
 // userID is the user and the group that the server runs as. Kubernetes accepts only a number as proof that this is not root.
@@ -77,10 +83,30 @@ func systemFiles() ([]file, error) {
 		{name: "tmp/", mode: 0o1777},
 		{name: "usr/", mode: 0o755},
 		{name: "usr/bin/", mode: 0o755},
+		{name: "usr/share/", mode: 0o755},
+		{name: "usr/share/licenses/", mode: 0o755},
+		{name: "usr/share/licenses/ca-certificates/", mode: 0o755},
+		{name: "usr/share/licenses/ca-certificates/NOTICE", mode: 0o644, data: []byte(authoritiesNotice)},
+		{name: "usr/share/licenses/grove/", mode: 0o755},
 		{name: "var/", mode: 0o755},
 		{name: "var/lib/", mode: 0o755},
 		{name: dataDir[1:] + "/", mode: 0o700, owner: userID},
 	}, nil
+}
+
+// programFiles reads the program and its licences from a folder.
+func programFiles(folder string) (files []file, err error) {
+	files = []file{
+		{name: "usr/bin/grove", mode: 0o755},
+		{name: "usr/share/licenses/grove/LICENSE", mode: 0o644},
+		{name: "usr/share/licenses/grove/THIRD-PARTY.txt", mode: 0o644},
+	}
+	for i, f := range files {
+		if files[i].data, err = os.ReadFile(filepath.Join(folder, path.Base(f.name))); err != nil {
+			return nil, err
+		}
+	}
+	return files, nil
 }
 
 func writeLayer(name string, files []file, created time.Time) error {

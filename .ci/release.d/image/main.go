@@ -1,6 +1,8 @@
 // Command image packs a grove program for Linux into a container image, without a container engine:
 //
-//	image -version VERSION -arch ARCH -created SECONDS PROGRAM ARCHIVE
+//	image -version VERSION -arch ARCH -created SECONDS FOLDER ARCHIVE
+//
+// FOLDER has the files grove, LICENSE and THIRD-PARTY.txt.
 //
 // ARCHIVE is an OCI image layout as a tar file, with the manifest.json that `docker load` reads too. The same arguments
 // give the same bytes.
@@ -41,14 +43,14 @@ func main() {
 	}
 }
 
-func pack(program, archive, version, arch string, created time.Time) error {
+func pack(stage, archive, version, arch string, created time.Time) error {
 	work, err := os.MkdirTemp("", "grove-image-")
 	if err != nil {
 		return err
 	}
 	defer func() { _ = os.RemoveAll(work) }()
 
-	img, err := build(work, program, version, arch, created)
+	img, err := build(work, stage, version, arch, created)
 	if err != nil {
 		return err
 	}
@@ -70,19 +72,19 @@ func pack(program, archive, version, arch string, created time.Time) error {
 	return writeTar(folder, archive, created)
 }
 
-// build makes the image of two layers: what Grove needs of an operating system, and the program.
-func build(work, program, version, arch string, created time.Time) (v1.Image, error) {
+// build makes the image of two layers: what Grove needs of an operating system, and the program with its licences.
+func build(work, stage, version, arch string, created time.Time) (v1.Image, error) {
 	system, err := systemFiles()
 	if err != nil {
 		return nil, err
 	}
-	code, err := os.ReadFile(program)
+	program, err := programFiles(stage)
 	if err != nil {
 		return nil, err
 	}
 	img := mutate.MediaType(empty.Image, types.OCIManifestSchema1)
 	img = mutate.ConfigMediaType(img, types.OCIConfigJSON)
-	for i, files := range [][]file{system, {{name: "usr/bin/grove", mode: 0o755, data: code}}} {
+	for i, files := range [][]file{system, program} {
 		name := filepath.Join(work, fmt.Sprintf("layer%d.tar", i))
 		if err := writeLayer(name, files, created); err != nil {
 			return nil, err
