@@ -1,11 +1,11 @@
-// Sizes measures a real server near its limits, on Linux:
+// Package sizes measures a real server near its limits, on Linux:
 //
-//	go run ./cmd/internal/checks/sizes -grove bin/grove [-n COUNT] [-random] nodes|children|multi|watches|rules ...
+//	go run -tags sizes ./cmd/internal/checks/sizes/run -grove bin/grove [-n COUNT] [-random] nodes|children|multi|watches|rules ...
 //
 // It starts a server on loopback for each load, and prints a line for each step: the time, the processor time of the server,
 // the slowest write of another client during the step, and the resident memory after it. All loads but nodes run at a
 // quarter of their size first. A cost is linear if the processor time for one item is about the same at both sizes.
-package main
+package sizes
 
 import (
 	"errors"
@@ -29,7 +29,8 @@ type load struct {
 	sizes []int
 }
 
-func main() {
+// Main reads the command line, and runs the loads that it names.
+func Main() {
 	flag.Parse()
 	if err := run(flag.Args()); err != nil {
 		fmt.Fprintln(os.Stderr, "sizes:", err)

@@ -1,6 +1,7 @@
 package validator
 
 import (
+	"bytes"
 	"embed"
 	"io/fs"
 	"os"
@@ -51,11 +52,20 @@ func copyTemplate(dir, name, folder string) error {
 			return err
 		}
 		mode := fs.FileMode(0o644)
-		if filepath.Ext(into) == ".sh" {
+		switch filepath.Base(into) {
+		case "build.sh":
 			mode = 0o755
+		case "main.go":
+			text = asProgram(text)
 		}
 		return os.WriteFile(into, []byte(named.Replace(string(text))), mode)
 	})
+}
+
+// asProgram turns the template for Go into a main package. The template is a library, so that the compiler and the linters
+// check it, but `go install ./cmd/...` does not install it.
+func asProgram(library []byte) []byte {
+	return append(bytes.Replace(library, []byte("\npackage greet\n"), []byte("\npackage main\n"), 1), "\nfunc main() {}\n"...)
 }
 
 // camelCase converts a name such as first-word to FirstWord.

@@ -1,5 +1,5 @@
 // Greet is a validator that accepts only data that begins with a given word. README.md explains how to use it.
-package main
+package greet
 
 import (
 	"bytes"
@@ -16,8 +16,6 @@ func init() {
 	guest.Configure(configure)
 	guest.ValidateEach(judge)
 }
-
-func main() {}
 
 // configure reads the settings when the module starts. If it returns an error, the server refuses the rule.
 func configure(settings []byte) error {
