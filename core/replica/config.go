@@ -23,7 +23,7 @@ import (
 // Config is what a log needs to open. Zero values of the tuning mean the defaults that are named.
 type Config struct {
 	ID     string
-	Listen string // host:port of the peer port
+	Listen string // host:port of the peer port; default: a free port of 127.0.0.1
 	Dir    string // for the log and the snapshots; made when missing. The caller makes sure that only one process uses it
 
 	// Members are the voters of a new cluster, this node among them, the same list on every node; empty: a cluster of one.

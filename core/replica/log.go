@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -89,7 +90,7 @@ func Open(cfg Config, m Machine) (*Log, error) {
 func (l *Log) open() (err error) {
 	listener := l.cfg.Listener
 	if listener == nil {
-		if listener, err = net.Listen("tcp", l.cfg.Listen); err != nil {
+		if listener, err = net.Listen("tcp", cmp.Or(l.cfg.Listen, "127.0.0.1:0")); err != nil {
 			return fmt.Errorf("peer port: %w", err)
 		}
 	}
