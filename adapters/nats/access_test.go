@@ -31,7 +31,7 @@ func refused(t *testing.T, url string, msg *client.Msg) error {
 	if err := conn.PublishMsg(msg); err != nil {
 		t.Fatal(err)
 	}
-	if err := conn.Flush(); err != nil {
+	if err := conn.FlushTimeout(patience); err != nil {
 		t.Fatal(err)
 	}
 	return conn.LastError() // a refusal arrives before the answer to the flush
@@ -39,6 +39,7 @@ func refused(t *testing.T, url string, msg *client.Msg) error {
 
 // Nobody but the adapter publishes to its subjects, writes to its bucket or changes its streams, whoever he says he is.
 func TestEmbeddedServerIsTheAdaptersToWriteTo(t *testing.T) {
+	parallel(t)
 	node := openNode(t, feed.Limits{})
 	w := openWriter(t, node)
 	w.create("/app", "hello")
@@ -66,6 +67,7 @@ func TestEmbeddedServerIsTheAdaptersToWriteTo(t *testing.T) {
 
 // What is for everybody works as before: listening, consumers of all kinds, the bucket, and requests.
 func TestEmbeddedServerIsEveryonesToListenTo(t *testing.T) {
+	parallel(t)
 	node := openNode(t, feed.Limits{})
 	w := openWriter(t, node)
 	w.create("/app", "hello")
@@ -76,7 +78,7 @@ func TestEmbeddedServerIsEveryonesToListenTo(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := conn.Flush(); err != nil {
+	if err := conn.FlushTimeout(patience); err != nil {
 		t.Fatal(err)
 	}
 	w.create("/app/a", "x")
@@ -135,6 +137,7 @@ func consumes(t *testing.T, conn *client.Conn, n int) {
 // Who asks with a reply subject among the changes gets nothing stored there by the adapter, and what the server itself
 // answers there is passed over like any other stray.
 func TestRepliesAmongTheChanges(t *testing.T) {
+	parallel(t)
 	node := openNode(t, feed.Limits{})
 	w := openWriter(t, node)
 	a, url := embeddedAdapter(t, node, map[string]any{"store_dir": t.TempDir(), "requests": true})

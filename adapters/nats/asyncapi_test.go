@@ -102,6 +102,7 @@ func (d *description) check(channel string, header client.Header, body []byte) {
 
 // In every body format, a running server sends a message on each channel of the description, and each message fits it.
 func TestAsyncAPIDescribesRealMessages(t *testing.T) {
+	parallel(t)
 	for _, body := range message.Bodies {
 		t.Run(body, func(t *testing.T) {
 			d := describe(t, nats.Settings{Subject: "my.tree", Body: body, Service: "ask", Snapshot: true, Requests: true})
@@ -136,7 +137,7 @@ func publishEveryKind(t *testing.T, body string) (conn *client.Conn, messages []
 	ns := startServer(t, func(o *server.Options) { o.MaxPayload = 4096 })
 	conn, w := connect(t, ns.ClientURL()), openWriter(t, node)
 	all, err := conn.SubscribeSync("my.tree.>")
-	if err := errors.Join(err, conn.Flush()); err != nil {
+	if err := errors.Join(err, conn.FlushTimeout(patience)); err != nil {
 		t.Fatal(err)
 	}
 	collect := func(last string) {
@@ -169,7 +170,7 @@ func publishEveryKind(t *testing.T, body string) (conn *client.Conn, messages []
 	collect("my.tree.progress")
 	a.stop()
 
-	js, err := jetstream.New(conn)
+	js, err := jetstream.New(conn, jetstream.WithDefaultTimeout(patience))
 	if err == nil {
 		_, err = js.CreateConsumer(t.Context(), "GROVE", jetstream.ConsumerConfig{Durable: "filtered", FilterSubject: "my.tree.*.app.>"})
 	}

@@ -50,6 +50,7 @@ func shows(t *testing.T, url string, want map[string]string) {
 
 // The bucket has what the subtree has: what was there before, what changes, and what changed while nobody mirrored.
 func TestBucketMirrorsSubtree(t *testing.T) {
+	parallel(t)
 	for _, shown := range []bool{true, false} {
 		t.Run(fmt.Sprint("shown by the core ", shown), func(t *testing.T) {
 			opened, ns := openNode(t, feed.Limits{}), startServer(t, nil)
@@ -91,6 +92,7 @@ func TestBucketMirrorsSubtree(t *testing.T) {
 
 // Copies that all mirror, as without the grants, end with what the tree has.
 func TestBucketWithManyCopies(t *testing.T) {
+	parallel(t)
 	node, ns := openNode(t, feed.Limits{}), startServer(t, nil)
 	w := openWriter(t, node)
 	for range 3 {
@@ -118,6 +120,7 @@ func TestBucketWithManyCopies(t *testing.T) {
 
 // A bucket that others write to is left alone, and it is said why; the stream goes on.
 func TestOtherPeoplesBucket(t *testing.T) {
+	parallel(t)
 	node, ns := openNode(t, feed.Limits{}), startServer(t, nil)
 	w := openWriter(t, node)
 	w.create("/a", "")

@@ -58,6 +58,8 @@ func sleeper(t *testing.T, strip ...string) error {
 		return sleeping{stripping{p, strip}, asleep, wake, &once}
 	}
 	a := run(t, zombie, tree)
+	wakeUp := sync.OnceFunc(func() { close(wake) })
+	defer wakeUp()
 	<-asleep
 
 	other := configured(t, map[string]any{"url": server.url()})
@@ -67,7 +69,7 @@ func sleeper(t *testing.T, strip ...string) error {
 	b := run(t, other, tree)
 	js := server.js()
 	until(t, "the other has published all", func() bool { return stored(js) == uint64(len(tree.wants())) })
-	close(wake)
+	wakeUp()
 	<-tried
 	a.stop(t)
 	b.stop(t)
@@ -75,12 +77,14 @@ func sleeper(t *testing.T, strip ...string) error {
 }
 
 func TestSleeperRepeatsNothing(t *testing.T) {
+	Parallel(t)
 	if err := sleeper(t, message.HeaderID, jetstream.ExpectedLastMsgIDHeader); err != nil {
 		t.Error(err)
 	}
 }
 
 func TestSleeperIsFoundWithoutTheFence(t *testing.T) {
+	Parallel(t)
 	if err := sleeper(t, message.HeaderID, jetstream.ExpectedLastMsgIDHeader, jetstream.ExpectedLastSeqHeader); err == nil {
 		t.Error("the fence was taken away, and nothing was found wrong")
 	}
@@ -88,6 +92,7 @@ func TestSleeperIsFoundWithoutTheFence(t *testing.T) {
 
 // Two adapters compete, each is stopped and started in turn, and the server goes away under them in mid-flight.
 func TestEveryChangeOnceThroughRestarts(t *testing.T) {
+	Parallel(t)
 	server, tree := newServer(t), newTree()
 	js := server.js()
 	start := func() *adapter { return run(t, configured(t, map[string]any{"url": server.url()}), tree) }
@@ -117,6 +122,7 @@ func TestEveryChangeOnceThroughRestarts(t *testing.T) {
 
 // A server that has lost the end of its stream gets it again, behind what is left.
 func TestServerThatLostItsTail(t *testing.T) {
+	Parallel(t)
 	server, tree := newServer(t), newTree()
 	all := func(js jetstream.JetStream) {
 		t.Helper()
@@ -148,6 +154,7 @@ func TestServerThatLostItsTail(t *testing.T) {
 
 // Much more than the window holds comes whole and in order.
 func TestPublishesFastInOrder(t *testing.T) {
+	Parallel(t)
 	server, tree := newServer(t), newTree()
 	tree.grow(5000)
 	began := time.Now()

@@ -204,9 +204,11 @@ func take(t *testing.T, consumer jetstream.Consumer, n int) (subjects []string) 
 				seen[id] = true
 				subjects = append(subjects, msg.Subject())
 			}
-			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
-			defer cancel()
-			_ = msg.DoubleAck(ctx) // a message whose acknowledgement is lost comes again
+			until(t, "acknowledgement of "+id, func() bool { // otherwise the next call of take would get the message again
+				ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+				defer cancel()
+				return msg.DoubleAck(ctx) == nil
+			})
 			return !again
 		})
 	}

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -17,12 +18,16 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/feed"
+	"github.com/grove-coordination/grove/core/replica/disk/disktest"
 	"github.com/grove-coordination/grove/plugins"
 	"github.com/grove-coordination/grove/sdk"
 )
 
 // patience ends a wait that hangs. The defaults of the NATS client, of 2 to 5 seconds, are too short for a busy machine.
 const patience = time.Minute
+
+// parallel is nats.Parallel.
+var parallel = nats.Parallel
 
 // openNode opens a core of one node, and waits until it serves at the newest feature level.
 func openNode(t testing.TB, limits feed.Limits) *core.Node {
@@ -31,7 +36,11 @@ func openNode(t testing.TB, limits feed.Limits) *core.Node {
 	if err != nil {
 		t.Fatal(err)
 	}
-	node, err := core.Open(core.Config{ID: "n1", Dir: t.TempDir(), PeerListener: peer, Feed: limits})
+	config := core.Config{ID: "n1", Dir: t.TempDir(), PeerListener: peer, Feed: limits, MaxTimeout: time.Hour}
+	if _, benchmark := t.(*testing.B); !benchmark {
+		config.Disk, config.SegmentSize = disktest.New(), 1<<20
+	}
+	node, err := core.Open(config)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -64,7 +73,7 @@ type writer struct {
 
 func openWriter(t testing.TB, node *core.Node) writer {
 	t.Helper()
-	session, err := node.Open(t.Context(), sdk.Login{Timeout: patience})
+	session, err := node.Open(t.Context(), sdk.Login{Timeout: time.Hour})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -99,6 +108,7 @@ func (w writer) create(path, data string) {
 func startServer(t testing.TB, change func(*server.Options)) *server.Server {
 	t.Helper()
 	options := &server.Options{Host: "127.0.0.1", Port: server.RANDOM_PORT, JetStream: true, StoreDir: t.TempDir(), NoSigs: true, NoLog: true}
+	options.AuthTimeout, options.TLSTimeout = patience.Seconds(), patience.Seconds()
 	if change != nil {
 		change(options)
 	}
@@ -160,8 +170,9 @@ func start(t testing.TB, host sdk.Host, words []string, settings map[string]any)
 	}
 	ctx, end := context.WithCancel(t.Context())
 	a.end = end
-	t.Cleanup(end)
-	go func() { a.done <- a.Serve(ctx, plugins.Limit(host, grant)) }()
+	var serving sync.WaitGroup
+	serving.Go(func() { a.done <- a.Serve(ctx, plugins.Limit(host, grant)) })
+	t.Cleanup(func() { end(); serving.Wait() }) // before the test removes the folder of an embedded server
 	return a
 }
 
@@ -196,6 +207,7 @@ func heard(t testing.TB, sub *client.Subscription) *client.Msg {
 // Of two copies one publishes, and when it ends the other. Plain NATS has no fence: whatever two copies published would
 // be heard twice.
 func TestOneCopyPublishes(t *testing.T) {
+	parallel(t)
 	node, ns := openNode(t, feed.Limits{}), startServer(t, func(o *server.Options) { o.JetStream = false })
 	settings := map[string]any{"url": ns.ClientURL(), "jetstream": false}
 	conn := connect(t, ns.ClientURL())
@@ -244,6 +256,7 @@ func ownerNode(t *testing.T, w writer) string {
 
 // Without the grant nobody is elected, and the stream has each change once all the same.
 func TestCopiesWithoutGrant(t *testing.T) {
+	parallel(t)
 	node, ns := openNode(t, feed.Limits{}), startServer(t, nil)
 	for range 2 {
 		defer start(t, node, []string{"feed"}, map[string]any{"url": ns.ClientURL()}).stop()
@@ -277,7 +290,7 @@ func stream(t *testing.T, url string, n uint64) (list []jetstream.Msg) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	batch, err := consumer.Fetch(int(has))
+	batch, err := consumer.Fetch(int(has), jetstream.FetchMaxWait(patience))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -345,6 +358,7 @@ func check(t *testing.T, got, want map[string]string) {
 type mute struct{ sdk.Host }
 
 func TestSnapshotAfterGap(t *testing.T) {
+	parallel(t)
 	t.Run("shown by the core", func(t *testing.T) {
 		node, w, want := grown(t)
 		want["/closed"] = "" // like the feed, it is for who may see everything
@@ -378,6 +392,7 @@ func snapshotAfterGap(t *testing.T, node sdk.Host, w writer, want map[string]str
 
 // An adapter that finds a snapshot without an end takes it again.
 func TestSnapshotIsFinishedByTheNext(t *testing.T) {
+	parallel(t)
 	node, _, want := grown(t)
 	ns := startServer(t, nil)
 	js := jetStream(t, connect(t, ns.ClientURL()))

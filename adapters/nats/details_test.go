@@ -14,6 +14,7 @@ import (
 // Ann writes, and then makes one of her nodes private. The stream names her and has the previous data, except for that node.
 // The largest previous data that a header may hold is stored. A reader that does not ask for details gets none.
 func TestMessagesHaveDetails(t *testing.T) {
+	parallel(t)
 	node, ns := openNode(t, feed.Limits{Details: true}), startServer(t, nil)
 	session, err := node.Open(t.Context(), sdk.Login{
 		Timeout: time.Minute, Identities: []sdk.Identity{{Scheme: "ip", ID: "10.0.0.7"}, {Scheme: sdk.SchemeDigest, ID: "ann:hash"}},

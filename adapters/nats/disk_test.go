@@ -4,6 +4,7 @@ import "testing"
 
 // The limit follows the settings when the server starts again.
 func TestLimitOfTheEmbeddedStream(t *testing.T) {
+	Parallel(t)
 	tree, dir := newTree(), t.TempDir()
 	tree.grow(10)
 	for _, limit := range []int64{64 << 20, 48 << 20} {
@@ -23,6 +24,7 @@ func TestLimitOfTheEmbeddedStream(t *testing.T) {
 
 // A disk whose free space is less than the limit of the stream, so that nats-server by itself would refuse it.
 func TestStreamOnASmallDisk(t *testing.T) {
+	Parallel(t)
 	dir := t.TempDir()
 	const moreThanAnyDisk = int64(1) << 56
 	tree := newTree()

@@ -14,6 +14,7 @@ import (
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/core/replica/cluster"
+	"github.com/grove-coordination/grove/core/replica/disk/disktest"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -22,6 +23,7 @@ type ensemble struct {
 	t       *testing.T
 	dir     string
 	members []cluster.Member
+	disks   [3]*disktest.Disk
 
 	mu    sync.Mutex // guards what follows
 	nodes [3]*core.Node
@@ -34,8 +36,9 @@ func openEnsemble(t *testing.T) *ensemble {
 	e := &ensemble{t: t, dir: t.TempDir()}
 	var listeners [3]net.Listener
 	for i := range e.nodes {
+		e.disks[i] = disktest.New()
 		var err error
-		if listeners[i], err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
+		if listeners[i], err = net.Listen("tcp", ReserveAddress(t)); err != nil {
 			t.Fatal(err)
 		}
 		e.members = append(e.members, cluster.Member{ID: fmt.Sprint("n", i), Addr: listeners[i].Addr().String()})
@@ -58,7 +61,7 @@ func (e *ensemble) open(i int, l net.Listener) {
 	e.t.Helper()
 	node, err := core.Open(core.Config{
 		ID: e.members[i].ID, Dir: filepath.Join(e.dir, e.members[i].ID), Members: e.members, PeerListener: l,
-		Feed: feed.Limits{}, Logger: quiet,
+		Feed: feed.Limits{}, Logger: quiet, Disk: e.disks[i], SegmentSize: 1 << 20,
 	})
 	if err != nil {
 		e.t.Fatal(err)
@@ -203,12 +206,13 @@ func (s *scribe) write(ctx context.Context) {
 	}
 }
 
-func (s *scribe) do(ctx context.Context, op sdk.Op) {
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+// do sends an operation, and reports whether it is known to have succeeded or to have found its node.
+func (s *scribe) do(ctx context.Context, op sdk.Op) bool {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	for i := 0; s.session == nil; i++ {
 		if ctx.Err() != nil {
-			return
+			return false
 		}
 		s.session, _ = s.host(i%len(s.nodes)).Open(ctx, sdk.Login{Timeout: 30 * time.Second})
 	}
@@ -220,9 +224,10 @@ func (s *scribe) do(ctx context.Context, op sdk.Op) {
 	if err != nil {
 		_ = s.session.Close()
 		s.session = nil
-		return
+		return false
 	}
 	if reply[0].Code == sdk.OK {
 		s.changes.Add(int64(max(1, len(op.Ops))))
 	}
+	return reply[0].Code == sdk.OK || reply[0].Code == sdk.CodeNodeExists
 }

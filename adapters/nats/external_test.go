@@ -11,6 +11,7 @@ import (
 
 	client "github.com/nats-io/nats.go"
 
+	"github.com/grove-coordination/grove/adapters/nats"
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -19,7 +20,7 @@ import (
 type external struct {
 	t         *testing.T
 	path, dir string
-	port      string // "-1" for any
+	port      string
 	cmd       *exec.Cmd
 }
 
@@ -32,7 +33,8 @@ func newExternal(t *testing.T) *external {
 	if _, err := os.Stat(path); err != nil {
 		t.Skip("nats-server is not installed")
 	}
-	e := &external{t: t, path: path, dir: t.TempDir(), port: "-1"}
+	_, port, _ := strings.Cut(nats.ReserveAddress(t), ":")
+	e := &external{t: t, path: path, dir: t.TempDir(), port: port}
 	t.Cleanup(e.kill)
 	return e
 }
@@ -50,9 +52,7 @@ func (e *external) start() (url string) {
 		text, err := os.ReadFile(file)
 		return err == nil && json.Unmarshal(text, &ports) == nil && len(ports.Nats) > 0
 	})
-	url = ports.Nats[0]
-	e.port = url[strings.LastIndexByte(url, ':')+1:]
-	return url
+	return ports.Nats[0]
 }
 
 func (e *external) kill() {
@@ -67,6 +67,7 @@ func (e *external) kill() {
 // A server of another making and age, killed and started again while two copies publish to it: its stream has
 // every change once and in order.
 func TestExternalServerKilled(t *testing.T) {
+	parallel(t)
 	ns, node := newExternal(t), openNode(t, feed.Limits{})
 	url := ns.start()
 	for range 2 {
@@ -95,6 +96,7 @@ func TestExternalServerKilled(t *testing.T) {
 
 // What wildcards of plain NATS select at a server of another making: a subtree, a kind, one node.
 func TestWildcardsAtExternalServer(t *testing.T) {
+	parallel(t)
 	ns, node := newExternal(t), openNode(t, feed.Limits{})
 	url := ns.start()
 	conn := connect(t, url)
@@ -106,7 +108,7 @@ func TestWildcardsAtExternalServer(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := conn.Flush(); err != nil {
+	if err := conn.FlushTimeout(patience); err != nil {
 		t.Fatal(err)
 	}
 	a := start(t, node, []string{"feed"}, map[string]any{"url": url, "elect": false})
@@ -119,7 +121,7 @@ func TestWildcardsAtExternalServer(t *testing.T) {
 	w.create("/other", "")
 	await(t, "everything is heard", func() bool { return len(heardBy["grove.>"]) == counts["grove.>"] })
 	a.stop()
-	if err := conn.Flush(); err != nil {
+	if err := conn.FlushTimeout(patience); err != nil {
 		t.Fatal(err)
 	}
 	for subject, want := range counts {

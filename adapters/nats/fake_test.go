@@ -1,7 +1,6 @@
 package nats
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -182,9 +181,8 @@ type testServer struct {
 func newServer(t *testing.T) *testServer {
 	t.Helper()
 	s := &testServer{t: t, settings: defaults()}
-	s.settings.Listen, s.settings.StoreDir = "127.0.0.1:0", filepath.Join(t.TempDir(), "store")
+	s.settings.Listen, s.settings.StoreDir = ReserveAddress(t), filepath.Join(t.TempDir(), "store")
 	s.start()
-	s.settings.Listen = s.running.Addr().String()
 	t.Cleanup(s.stop)
 	return s
 }
@@ -196,7 +194,7 @@ func (s *testServer) start() {
 		s.t.Fatal(err)
 	}
 	s.running, err = server.NewServer(&server.Options{
-		Host: "127.0.0.1", Port: cmp.Or(address.Port, server.RANDOM_PORT), NoSigs: true, MaxPayload: testPayload,
+		Host: "127.0.0.1", Port: address.Port, NoSigs: true, MaxPayload: testPayload,
 		JetStream: true, StoreDir: s.settings.StoreDir, JetStreamMaxStore: 1 << 60,
 	})
 	if err != nil {
@@ -261,8 +259,9 @@ func configured(t *testing.T, settings map[string]any) *Frontend {
 func run(t *testing.T, f *Frontend, tree sdk.Host) *adapter {
 	ctx, cancel := context.WithCancel(t.Context())
 	a := &adapter{Frontend: f, cancel: cancel, done: make(chan error, 1)}
-	go func() { a.done <- f.Serve(ctx, tree) }()
-	t.Cleanup(func() { cancel() })
+	var serving sync.WaitGroup
+	serving.Go(func() { a.done <- f.Serve(ctx, tree) })
+	t.Cleanup(func() { cancel(); serving.Wait() }) // before the test removes the folder of an embedded server
 	return a
 }
 
@@ -277,7 +276,7 @@ func (a *adapter) stop(t *testing.T) {
 // until waits for something that others bring about.
 func until(t *testing.T, what string, done func() bool) {
 	t.Helper()
-	tick := time.NewTicker(2 * time.Millisecond)
+	tick := time.NewTicker(10 * time.Millisecond)
 	defer tick.Stop()
 	for deadline := time.After(3 * time.Minute); !done(); {
 		select {

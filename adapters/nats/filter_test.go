@@ -16,6 +16,7 @@ import (
 // What passes the filter is published, and now and then, while nothing does, how far the adapter has looked; an adapter that
 // comes back goes on there, although the feed has lost what passed.
 func TestFilterAndProgress(t *testing.T) {
+	Parallel(t)
 	server, tree := newServer(t), newTree()
 	js := server.js()
 	start := func() *adapter {
@@ -76,6 +77,7 @@ func (s *shot) Next(_ context.Context, dst []sdk.Change) (n int, err error) {
 // A core that shows a moment is believed: the gap ends there, and what follows repeats nothing of it. One that was not
 // shown to its end is shown again.
 func TestGapEndsWithTheCoresSnapshot(t *testing.T) {
+	Parallel(t)
 	for _, later := range []int64{20, 25} {
 		t.Run(fmt.Sprint("at 20, then at ", later), func(t *testing.T) { gapWithSnapshot(t, later) })
 	}
@@ -131,6 +133,7 @@ func gapWithSnapshot(t *testing.T, later int64) {
 
 // A change that no message can hold is left out, and a mark stands in its place.
 func TestSkippedChangeIsMarked(t *testing.T) {
+	Parallel(t)
 	ns, err := server.NewServer(&server.Options{
 		Host: "127.0.0.1", Port: server.RANDOM_PORT, NoSigs: true, MaxPayload: 1000,
 		JetStream: true, StoreDir: t.TempDir(), JetStreamMaxStore: 1 << 60,

@@ -17,6 +17,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/treeclient"
 	"github.com/grove-coordination/grove/core"
+	"github.com/grove-coordination/grove/core/replica/disk/disktest"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -40,7 +41,9 @@ func openFleet(t *testing.T, form bool) *fleet {
 	f := &fleet{t: t, dir: t.TempDir(), form: form, adapters: map[string]*adapter{}, relays: map[string]*Relay{}}
 	peer, err := net.Listen("tcp", "127.0.0.1:0")
 	f.must(err)
-	f.tree, err = core.Open(core.Config{ID: "tree", Dir: filepath.Join(f.dir, "tree"), PeerListener: peer, Logger: quiet})
+	f.tree, err = core.Open(core.Config{
+		ID: "tree", Dir: filepath.Join(f.dir, "tree"), PeerListener: peer, Logger: quiet, Disk: disktest.New(), SegmentSize: 1 << 20,
+	})
 	f.must(err)
 	t.Cleanup(func() {
 		for id := range f.adapters {

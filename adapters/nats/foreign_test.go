@@ -101,6 +101,7 @@ func createStream(t *testing.T, js jetstream.JetStream) jetstream.Stream {
 // Whatever others have published before the adapter starts, between two of its lives and while it runs, the stream has
 // every change once and in order, and the adapter says how much it came upon.
 func TestStraysArePassedOver(t *testing.T) {
+	Parallel(t)
 	for name, publish := range map[string]func(*testing.T, jetstream.JetStream, *fakeTree){
 		"one":  func(t *testing.T, js jetstream.JetStream, _ *fakeTree) { stray(t, js, "grove.hello") },
 		"many": func(t *testing.T, js jetstream.JetStream, _ *fakeTree) { flood(t, js, 3000) },
@@ -168,6 +169,7 @@ func flood(t *testing.T, js jetstream.JetStream, n int) {
 
 // Strays that come at any moment, between any two messages, cost time and nothing else, however many copies publish.
 func TestStraysWhilePublishing(t *testing.T) {
+	Parallel(t)
 	server, tree := newServer(t), newTree()
 	js := server.js()
 	createStream(t, js)
@@ -207,6 +209,7 @@ func TestStraysWhilePublishing(t *testing.T) {
 
 // What somebody has taken out of the stream again, where it lets him, is nothing to wait for.
 func TestStraysThatWereDeleted(t *testing.T) {
+	Parallel(t)
 	server, tree := newServer(t), newTree()
 	js := server.js()
 	stream := createStream(t, js)
@@ -231,6 +234,7 @@ func TestStraysThatWereDeleted(t *testing.T) {
 
 // A secret keeps out also who knows how seals are made. Without one he is believed, and changes are skipped.
 func TestSecretKeepsForgersOut(t *testing.T) {
+	Parallel(t)
 	secret := filepath.Join(t.TempDir(), "secret")
 	if err := os.WriteFile(secret, []byte("sixteen letters."), 0o600); err != nil {
 		t.Fatal(err)

@@ -23,6 +23,7 @@ import (
 
 // A subscriber that knows nothing of JetStream sees each change, with all that is told of it.
 func TestSubscriberSeesChanges(t *testing.T) {
+	Parallel(t)
 	tree := newTree()
 	a := run(t, configured(t, map[string]any{"store_dir": t.TempDir(), "listen": "127.0.0.1:0", "cluster": "c1"}), tree)
 	until(t, "adapter ready", func() bool { _, err := a.Ready(); return err == nil })
@@ -36,7 +37,7 @@ func TestSubscriberSeesChanges(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := conn.Flush(); err != nil {
+	if err := conn.FlushTimeout(time.Minute); err != nil {
 		t.Fatal(err)
 	}
 	tree.add(
@@ -74,6 +75,7 @@ func TestSubscriberSeesChanges(t *testing.T) {
 }
 
 func TestEmbeddedServerGoesOnWhereItStopped(t *testing.T) {
+	Parallel(t)
 	tree, dir := newTree(), t.TempDir()
 	var got []string
 	for range 3 {
@@ -107,6 +109,7 @@ func (f *failing) PublishMsg(msg *nats.Msg) error {
 
 // A restart at every possible place, inside transactions too, repeats and skips nothing.
 func TestResumeInsideTransaction(t *testing.T) {
+	Parallel(t)
 	server, tree := newServer(t), newTree()
 	js := server.js()
 	tree.grow(12)
@@ -124,6 +127,7 @@ func TestResumeInsideTransaction(t *testing.T) {
 }
 
 func TestGapIsTold(t *testing.T) {
+	Parallel(t)
 	server, tree := newServer(t), newTree()
 	tree.grow(10)
 	a := run(t, configured(t, map[string]any{"url": server.url()}), tree)
@@ -155,6 +159,7 @@ func TestGapIsTold(t *testing.T) {
 
 // A follower that is too slow for the feed goes on behind a gap as well.
 func TestGapWhileFollowing(t *testing.T) {
+	Parallel(t)
 	server, tree := newServer(t), newTree()
 	tree.grow(10)
 	a := run(t, configured(t, map[string]any{"url": server.url()}), tree)
@@ -172,6 +177,7 @@ func TestGapWhileFollowing(t *testing.T) {
 
 // The first stream of a tree that is old begins with a gap.
 func TestGapFromTheBeginning(t *testing.T) {
+	Parallel(t)
 	server, tree := newServer(t), newTree()
 	tree.grow(10)
 	tree.compact(4)
@@ -188,6 +194,7 @@ func TestGapFromTheBeginning(t *testing.T) {
 }
 
 func TestOtherPeoplesStreamIsRefused(t *testing.T) {
+	Parallel(t)
 	for name, test := range map[string]struct {
 		config jetstream.StreamConfig
 		want   string
@@ -212,6 +219,7 @@ func TestOtherPeoplesStreamIsRefused(t *testing.T) {
 
 // A stream that is ahead of the tree is another tree's; it is not written to, and the reason is told.
 func TestStreamFromAnotherHistory(t *testing.T) {
+	Parallel(t)
 	server, old := newServer(t), newTree()
 	old.grow(10)
 	a := run(t, configured(t, map[string]any{"url": server.url()}), old)
@@ -230,6 +238,7 @@ func TestStreamFromAnotherHistory(t *testing.T) {
 
 // What the server would refuse for its size is cut, and says so; it must not stop what comes after.
 func TestLargeDataAndPathAreCut(t *testing.T) {
+	Parallel(t)
 	server, tree := newServer(t), newTree()
 	run(t, configured(t, map[string]any{"url": server.url()}), tree)
 	js := server.js()
@@ -262,6 +271,7 @@ func TestLargeDataAndPathAreCut(t *testing.T) {
 }
 
 func TestEmbeddedServerThatCannotStart(t *testing.T) {
+	Parallel(t)
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -291,6 +301,7 @@ func TestEmbeddedServerThatCannotStart(t *testing.T) {
 
 // A server that is away is waited for.
 func TestServerComesLater(t *testing.T) {
+	Parallel(t)
 	server, tree := newServer(t), newTree()
 	server.stop()
 	tree.grow(5)
@@ -306,6 +317,7 @@ func TestServerComesLater(t *testing.T) {
 }
 
 func TestSettings(t *testing.T) {
+	Parallel(t)
 	f := New()
 	if err := f.Configure([]byte(`{"url": "nats://h", "subject": "a.b", "stream": "S", "replicas": 3}`)); err != nil {
 		t.Error(err)
@@ -330,6 +342,7 @@ func TestSettings(t *testing.T) {
 }
 
 func TestServeEndsWithItsContext(t *testing.T) {
+	Parallel(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if err := configured(t, map[string]any{"store_dir": t.TempDir(), "listen": "127.0.0.1:0"}).Serve(ctx, newTree()); err != nil {

@@ -51,6 +51,7 @@ func lockedOut(t *testing.T, w writer, owner string) {
 
 // The publishers elect one although the root was closed first, and no client can change their nodes or name their identity.
 func TestElectionBelowAClosedRoot(t *testing.T) {
+	parallel(t)
 	node, ns := openNode(t, feed.Limits{}), startServer(t, nil)
 	w := openWriter(t, node)
 	forged := []sdk.ACL{{Perms: sdk.PermAll, Identity: sdk.Identity{Scheme: sdk.SchemeFrontend, ID: "nats"}}}
@@ -114,12 +115,13 @@ func TestOpenNodesAreClosedAfterTheUpgrade(t *testing.T) {
 
 // A client of the embedded server cannot manage the stream or its servers, and cannot use the publisher's inboxes.
 func TestClientsCannotDisturbThePublisher(t *testing.T) {
+	parallel(t)
 	node := openNode(t, feed.Limits{})
 	a, url := embeddedAdapter(t, node, map[string]any{"store_dir": t.TempDir()})
 	defer a.stop()
 	conn := connect(t, url, client.ErrorHandler(func(*client.Conn, *client.Subscription, error) {}))
 	all, err := conn.SubscribeSync(">")
-	if err != nil || conn.Flush() != nil {
+	if err != nil || conn.FlushTimeout(patience) != nil {
 		t.Fatal(err)
 	}
 	w := openWriter(t, node)
@@ -145,7 +147,7 @@ func TestClientsCannotDisturbThePublisher(t *testing.T) {
 		}
 	}
 	for _, subject := range []string{change.Reply, "$JS.API.DIRECT.GET.KV_tree"} {
-		if _, err := conn.QueueSubscribeSync(subject, "_sys_"); err != nil || conn.Flush() != nil {
+		if _, err := conn.QueueSubscribeSync(subject, "_sys_"); err != nil || conn.FlushTimeout(patience) != nil {
 			t.Fatal(err)
 		}
 		if err := conn.LastError(); !errors.Is(err, client.ErrPermissionViolation) || !strings.Contains(err.Error(), subject) {
@@ -156,6 +158,7 @@ func TestClientsCannotDisturbThePublisher(t *testing.T) {
 
 // What a client makes JetStream write to the bucket is replaced with the state of the tree, also across a restart.
 func TestBucketIsRepaired(t *testing.T) {
+	parallel(t)
 	node := openNode(t, feed.Limits{})
 	w := openWriter(t, node)
 	want := map[string]string{"a": "1", "b": "2", "c/2Ed": "3"}

@@ -13,6 +13,7 @@ import (
 // A stream may take smaller messages than the NATS server. Larger data is cut, also when an operator changes the limit while
 // the adapter publishes, and nothing after it is missing.
 func TestStreamWithALargestMessage(t *testing.T) {
+	parallel(t)
 	node, ns := openNode(t, feed.Limits{}), startServer(t, nil)
 	js := jetStream(t, connect(t, ns.ClientURL()))
 	limit := func(bytes int32) {
@@ -47,6 +48,7 @@ func TestStreamWithALargestMessage(t *testing.T) {
 
 // A bucket may have a largest value. Larger data has no key, and the other keys stay up to date.
 func TestBucketWithALargestValue(t *testing.T) {
+	parallel(t)
 	node, ns := openNode(t, feed.Limits{}), startServer(t, nil)
 	js := jetStream(t, connect(t, ns.ClientURL()))
 	limit := func(bytes int32) {
@@ -76,6 +78,7 @@ func TestBucketWithALargestValue(t *testing.T) {
 
 // A stream that cannot even take a mark for a change that is left out is refused with the reason.
 func TestStreamForTinyMessages(t *testing.T) {
+	parallel(t)
 	node, ns := openNode(t, feed.Limits{}), startServer(t, nil)
 	js := jetStream(t, connect(t, ns.ClientURL()))
 	config := jetstream.StreamConfig{Name: "GROVE", Subjects: []string{"grove.>"}, MaxMsgSize: 100}

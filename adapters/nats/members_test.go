@@ -105,7 +105,7 @@ func TestStreamSurvivesChangesOfMembers(t *testing.T) {
 	long := os.Getenv("GROVE_LONG") != ""
 	var running sync.WaitGroup
 	defer running.Wait()
-	slots := make(chan struct{}, 5) // the stories mostly wait for elections, so more of them run at once than there are cores
+	slots := make(chan struct{}, 16) // the stories mostly wait for elections, so more of them run at once than there are cores
 	for _, s := range stories() {
 		if !s.short && !long || testing.Short() && s.name != "power cut" {
 			continue

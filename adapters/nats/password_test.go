@@ -20,6 +20,7 @@ func (p *passwordCheck) Check(c server.ClientAuthentication) bool {
 
 // A password that is wrong is told, and tried again until somebody has put it right.
 func TestWrongPassword(t *testing.T) {
+	parallel(t)
 	node := openNode(t, feed.Limits{})
 	accepts := new(passwordCheck)
 	ns := startServer(t, func(o *server.Options) { o.CustomClientAuthentication = accepts })

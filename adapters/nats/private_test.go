@@ -45,6 +45,7 @@ func secrets(list []jetstream.Msg) (wrong []string) {
 
 // NATS clients get the data that everybody may read from the tree, and of other nodes only what happened to them.
 func TestPrivateDataIsWithheld(t *testing.T) {
+	parallel(t)
 	for _, body := range []string{"raw", "json", "cloudevents", "cloudevents-binary"} {
 		t.Run(body, func(t *testing.T) {
 			node, ns := openNode(t, feed.Limits{}), startServer(t, nil)
@@ -70,6 +71,7 @@ func TestPrivateDataIsWithheld(t *testing.T) {
 
 // The snapshot after a gap shows no more than the messages do.
 func TestPrivateDataIsWithheldFromSnapshots(t *testing.T) {
+	parallel(t)
 	for name, words := range map[string][]string{"of the core": grants, "read node by node": {"feed:/open/**", "read"}} {
 		t.Run(name, func(t *testing.T) {
 			node, ns := openNode(t, feed.Limits{Bytes: 1}), startServer(t, nil)
@@ -88,6 +90,7 @@ func TestPrivateDataIsWithheldFromSnapshots(t *testing.T) {
 
 // The bucket has a key for a node as long as everybody may read the node.
 func TestBucketFollowsACLs(t *testing.T) {
+	parallel(t)
 	node, ns := openNode(t, feed.Limits{}), startServer(t, nil)
 	w := openWriter(t, node)
 	w.create("/a", "shown")
@@ -120,6 +123,7 @@ func configOf(t *testing.T, w writer) string {
 
 // A server that lets in nobody without a login shows no data to NATS clients, whatever the ACLs say.
 func TestNothingIsPublicWhereLoginsAreRequired(t *testing.T) {
+	parallel(t)
 	node, ns := openNode(t, feed.Limits{}), startServer(t, nil)
 	w := openWriter(t, node)
 	w.create("/open", "secret")

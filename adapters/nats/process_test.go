@@ -26,12 +26,14 @@ func TestMain(m *testing.M) {
 		plugin.Serve(New())
 	}
 	slog.SetDefault(quiet)
+	raiseParallelLimit()
 	os.Exit(m.Run())
 }
 
 // Kill -9 of the adapter's process, with the embedded server in it, in the middle of its work: when it is back,
 // nothing is missing and nothing is there twice.
 func TestKilledProcessGoesOn(t *testing.T) {
+	Parallel(t)
 	path, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
@@ -71,6 +73,7 @@ func TestKilledProcessGoesOn(t *testing.T) {
 			if err := <-served; err == nil {
 				t.Error("its death was not noticed")
 			}
+			js.Conn().Close() // another test may get the port
 			stop()
 			continue
 		}

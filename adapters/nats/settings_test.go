@@ -28,6 +28,7 @@ import (
 
 // Plain NATS begins with now, says so, and needs no store.
 func TestPlainEmbeddedServer(t *testing.T) {
+	parallel(t)
 	node := openNode(t, feed.Limits{})
 	w := openWriter(t, node)
 	w.create("/before", "")
@@ -107,6 +108,7 @@ func selfSigned(t *testing.T) (cert, key string, pair tls.Certificate) {
 }
 
 func TestServerWantsCertificates(t *testing.T) {
+	parallel(t)
 	cert, key, pair := selfSigned(t)
 	authorities := x509.NewCertPool()
 	leaf, err := x509.ParseCertificate(pair.Certificate[0])
@@ -160,6 +162,7 @@ func newKey(t *testing.T, create func() (nkeys.KeyPair, error)) (nkeys.KeyPair, 
 }
 
 func TestServerWantsCredentials(t *testing.T) {
+	parallel(t)
 	operator, operatorID := newKey(t, nkeys.CreateOperator)
 	account, accountID := newKey(t, nkeys.CreateAccount)
 	user, userID := newKey(t, nkeys.CreateUser)
@@ -199,6 +202,7 @@ func TestServerWantsCredentials(t *testing.T) {
 }
 
 func TestLoginSettingsAreChecked(t *testing.T) {
+	parallel(t)
 	for want, settings := range map[string]string{
 		"credentials: open /nowhere": `{"url": "x", "credentials": "/nowhere"}`,
 		"tls_ca: open /nowhere":      `{"url": "x", "tls_ca": "/nowhere"}`,

@@ -41,7 +41,7 @@ type snapshotPage struct {
 
 func askPage(t *testing.T, conn *client.Conn, subject, body string) (p snapshotPage) {
 	t.Helper()
-	msg, err := conn.Request(subject, []byte(body), 30*time.Second)
+	msg, err := conn.Request(subject, []byte(body), patience)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -65,7 +65,7 @@ func serving(t *testing.T, host sdk.Host, ns *server.Server, settings map[string
 func readUntil(t *testing.T, consumer jetstream.Consumer, last string) (list []jetstream.Msg) {
 	t.Helper()
 	for len(list) == 0 || list[len(list)-1].Headers().Get("Grove-Path") != last {
-		msg, err := consumer.Next(jetstream.FetchMaxWait(30 * time.Second))
+		msg, err := consumer.Next(jetstream.FetchMaxWait(patience))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -89,6 +89,7 @@ func newConsumer(t *testing.T, conn *client.Conn, sequence uint64, filters ...st
 
 // A client reads a snapshot of several pages while the tree changes, and then gets exactly the later changes.
 func TestSnapshotOnRequestContinuesInTheStream(t *testing.T) {
+	parallel(t)
 	node := openNode(t, feed.Limits{})
 	w, large := openWriter(t, node), strings.Repeat("x", 300_000)
 	want := map[string]string{"/app": "a", "/app/1": large, "/app/2": large, "/app/3 é.x": large}
@@ -143,6 +144,7 @@ func (l *lagging) Status(ctx context.Context) (sdk.Status, error) {
 }
 
 func TestMemberBehindTheStreamGivesNoSnapshot(t *testing.T) {
+	parallel(t)
 	member, ns := &lagging{Node: openNode(t, feed.Limits{})}, startServer(t, nil)
 	openWriter(t, member.Node).create("/app", "")
 	conn := serving(t, member, ns, map[string]any{})
@@ -158,6 +160,7 @@ func TestMemberBehindTheStreamGivesNoSnapshot(t *testing.T) {
 }
 
 func TestSnapshotOnRequestShowsWhatMessagesShow(t *testing.T) {
+	parallel(t)
 	node := openNode(t, feed.Limits{})
 	w := openWriter(t, node)
 	w.create("/app", "open")
@@ -178,6 +181,7 @@ func TestSnapshotOnRequestShowsWhatMessagesShow(t *testing.T) {
 
 // Clients that never ask for their second page cannot take the snapshots that the publisher needs.
 func TestSnapshotsOnRequestAreBounded(t *testing.T) {
+	parallel(t)
 	node := openNode(t, feed.Limits{})
 	w := openWriter(t, node)
 	w.create("/small", "")
@@ -207,6 +211,7 @@ func TestSnapshotsOnRequestAreBounded(t *testing.T) {
 
 // Subscribers with a filter learn of a gap, and of the nodes that were deleted in it.
 func TestFilteredSubscribersLearnOfAGap(t *testing.T) {
+	parallel(t)
 	for name, wrap := range map[string]func(*core.Node) sdk.Host{
 		"snapshot of the core": func(n *core.Node) sdk.Host { return n }, "node by node": func(n *core.Node) sdk.Host { return mute{n} },
 	} {

@@ -3,6 +3,8 @@
 package nats
 
 import (
+	"os"
+	"os/exec"
 	"os/signal"
 	"syscall"
 	"testing"
@@ -10,7 +12,7 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// fileLimit is more than the log of files that "go test" keeps for this process.
+// fileLimit is the size in bytes beyond which a file cannot grow.
 const fileLimit = 2 << 20
 
 // limitFiles makes every write of this process fail that is behind fileLimit in its file, as on a full disk, until the
@@ -34,7 +36,17 @@ func limitFiles(t *testing.T) (unlimited func()) {
 }
 
 // A stream that could not be written to continues once the disk takes data again, and has every change once and in order.
+// The limit applies to a whole process, so the test runs itself in another one.
 func TestEmbeddedServerContinuesAfterWriteErrors(t *testing.T) {
+	if os.Getenv("GROVE_OWN_PROCESS") == "" {
+		t.Parallel()
+		cmd := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$", "-test.timeout=5m")
+		cmd.Env = append(os.Environ(), "GROVE_OWN_PROCESS=1")
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Errorf("%v\n%s", err, out)
+		}
+		return
+	}
 	tree := newTree()
 	f := configured(t, map[string]any{"store_dir": t.TempDir(), "listen": "127.0.0.1:0", "kv": "tree"})
 	f.stallTimeout = 0

@@ -108,7 +108,11 @@ func (u *upheaval) run(changes, strikes int) (got, want []string) {
 	ctx, cancel := context.WithCancel(u.t.Context())
 	var scribes sync.WaitGroup
 	var done atomic.Int64
-	(&scribe{ensemble: u.cluster, changes: &done}).do(ctx, sdk.Op{Kind: sdk.OpCreate, Path: "/c", ACL: sdk.OpenACL()})
+	until(u.t, "/c exists", func() bool {
+		return (&scribe{ensemble: u.cluster, changes: &done}).do(ctx, sdk.Op{Kind: sdk.OpCreate, Path: "/c", ACL: sdk.OpenACL()})
+	})
+	defer u.doors[0].open() // so that the adapters of a failed test can end
+	defer u.doors[1].open()
 	for i := range 4 {
 		scribes.Go(func() { (&scribe{ensemble: u.cluster, name: fmt.Sprint(i), changes: &done}).write(ctx) })
 	}
@@ -192,6 +196,7 @@ func TestEveryChangeOnceThroughUpheaval(t *testing.T) {
 
 // TestUpheavalFindsAMissingFence: the same without what a message expects goes wrong sooner or later, and is seen to.
 func TestUpheavalFindsAMissingFence(t *testing.T) {
+	Parallel(t)
 	for range 20 {
 		u := newUpheaval(t, message.HeaderID, jetstream.ExpectedLastMsgIDHeader, jetstream.ExpectedLastSeqHeader)
 		got, want := u.run(2_000, 10)

@@ -30,6 +30,7 @@ func usersFile(t *testing.T, content string) string {
 
 // Without a login nobody reads anything, and a user does what the permissions allow.
 func TestUsersOfTheEmbeddedServer(t *testing.T) {
+	parallel(t)
 	relay, err := nats.NewRelay()
 	if err != nil {
 		t.Fatal(err)
@@ -69,7 +70,7 @@ func testUsers(t *testing.T, relay string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := ben.Flush(); err != nil {
+	if err := ben.FlushTimeout(patience); err != nil {
 		t.Fatal(err)
 	}
 	w.create("/app/a", "x")
@@ -98,6 +99,7 @@ func testUsers(t *testing.T, relay string) {
 
 // The server has TLS, and with authorities it lets in only clients with a certificate.
 func TestTLSOfTheEmbeddedServer(t *testing.T) {
+	parallel(t)
 	cert, key, _ := selfSigned(t)
 	for _, test := range []struct {
 		about    string
@@ -126,6 +128,7 @@ func TestTLSOfTheEmbeddedServer(t *testing.T) {
 }
 
 func TestUsersThatCannotBeRead(t *testing.T) {
+	parallel(t)
 	for want, settings := range map[string]map[string]any{
 		"is not NAME:PASSWORD":               {"users": []string{"secret"}},
 		"two users \"ann\"":                  {"users": []string{"ann:a"}, "users_file": usersFile(t, "authorization {user: ann, password: b}")},
@@ -155,6 +158,7 @@ func TestUsersThatCannotBeRead(t *testing.T) {
 
 // The adapter checks logins itself, so each kind of user of nats-server must work, and nothing else.
 func TestKindsOfUsers(t *testing.T) {
+	parallel(t)
 	newKey := func() (string, nkeys.KeyPair) {
 		pair, err := nkeys.CreateUser()
 		if err != nil {
@@ -221,6 +225,7 @@ func TestKindsOfUsers(t *testing.T) {
 
 // A client of no_auth_user may omit CONNECT, as a script with netcat does, or send it late. It gets that user's permissions.
 func TestClientsWithoutALibrary(t *testing.T) {
+	parallel(t)
 	const users, quiet = "authorization {users: [{user: guest, password: g, permissions: {publish: open}}]}\n", `CONNECT {"verbose":false}` + "\r\n"
 	for file, dialogues := range map[string]map[string]string{
 		users + "no_auth_user: guest": {

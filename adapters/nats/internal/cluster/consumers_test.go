@@ -25,10 +25,10 @@ func TestSequenceIsTranslatedAcrossHoles(t *testing.T) {
 	ns.Start()
 	t.Cleanup(func() { ns.Shutdown(); ns.WaitForShutdown() })
 	until(t, "NATS is ready", func() bool { return ns.ReadyForConnections(time.Second) })
-	conn, err := nats.Connect("", nats.InProcessServer(ns))
+	conn, err := nats.Connect("", nats.InProcessServer(ns), nats.Timeout(time.Minute))
 	check(err)
 	defer conn.Close()
-	js, err := jetstream.New(conn)
+	js, err := jetstream.New(conn, jetstream.WithDefaultTimeout(time.Minute))
 	check(err)
 	const hole, stray = -1, 0
 	fill := func(name string, zxids ...int) jetstream.Stream {

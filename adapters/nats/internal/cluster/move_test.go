@@ -65,7 +65,7 @@ func storeOneMessage(t *testing.T, config embedded.Config) {
 		t.Fatal(err)
 	}
 	defer stop()
-	js, err := jetstream.New(conn)
+	js, err := jetstream.New(conn, jetstream.WithDefaultTimeout(time.Minute))
 	if err == nil {
 		_, err = js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "GROVE", Subjects: []string{"grove.>"}})
 	}

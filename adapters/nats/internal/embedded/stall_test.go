@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -17,13 +18,15 @@ import (
 
 // The bucket is a stream of its own, which can fail alone.
 func TestFailureOfTheBucketEndsTheServer(t *testing.T) {
-	err := &jetstream.APIError{Description: "insufficient resources"}
-	ctx, cancel := WatchErrors(t.Context(), StallDetector{Disk: Disk{Dir: t.TempDir()}}, func() error { return err })
-	defer cancel()
-	<-ctx.Done()
-	if cause := context.Cause(ctx); !errors.Is(cause, ErrStalled) || !errors.Is(cause, err) {
-		t.Errorf("it ends with %v", cause)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		err := &jetstream.APIError{Description: "insufficient resources"}
+		ctx, cancel := WatchErrors(t.Context(), StallDetector{Disk: Disk{Dir: t.TempDir()}}, func() error { return err })
+		defer cancel()
+		<-ctx.Done()
+		if cause := context.Cause(ctx); !errors.Is(cause, ErrStalled) || !errors.Is(cause, err) {
+			t.Errorf("it ends with %v", cause)
+		}
+	})
 }
 
 func TestStallIsARunOfFailures(t *testing.T) {

@@ -26,7 +26,7 @@ func TestMarkersArePurged(t *testing.T) {
 	defer server.Stop()
 	conn := must(server.ConnectAsPublisher())
 	defer conn.Close()
-	config := Config{Conn: conn, JetStream: must(jetstream.New(conn)), Bucket: "tree", Owned: true, Log: log}
+	config := Config{Conn: conn, JetStream: must(jetstream.New(conn, jetstream.WithDefaultTimeout(time.Minute))), Bucket: "tree", Owned: true, Log: log}
 	b := must(openBucket(ctx, config, new(atomic.Int64)))
 	watcher := must(b.stream.CreateConsumer(ctx, jetstream.ConsumerConfig{Durable: "slow", AckPolicy: jetstream.AckNonePolicy}))
 	const markers = keptMarkers + 20

@@ -3,6 +3,7 @@ package publisher
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -15,10 +16,12 @@ type replacing struct {
 	conn *nats.Conn
 	zxid string
 	sent []*nats.Msg
+	lost func() // is called for that message
 }
 
 func (r *replacing) PublishMsg(msg *nats.Msg) error {
 	if r.sent = append(r.sent, msg); msg.Header.Get(message.HeaderZxid) == r.zxid {
+		r.lost()
 		return r.conn.PublishMsg(&nats.Msg{Subject: "grove.foreign", Reply: "nobody"})
 	}
 	return r.conn.PublishMsg(msg)
@@ -48,7 +51,12 @@ func TestNothingIsStoredAfterALostMessage(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer a.close()
-			a.linkage, a.timeout = linkageOf(test.config), a.timeout/2
+			a.linkage, a.timeout = linkageOf(test.config), time.Minute
+			sender.lost = func() {
+				if name == "replicas, no batches" { // the appender sends nothing more, so no answer comes
+					a.timeout = 100 * time.Millisecond
+				}
+			}
 			var messages []*nats.Msg
 			for zxid := range int64(7) {
 				messages = append(messages, message.Format{Prefix: "grove"}.Progress(zxid+1))
@@ -57,6 +65,12 @@ func TestNothingIsStoredAfterALostMessage(t *testing.T) {
 				n, err = a.append(messages)
 			}
 			info, infoErr := stream.Info(t.Context())
+			for end := time.Now().Add(time.Minute); infoErr == nil && info.State.LastSeq < 4 && time.Now().Before(end); {
+				info, infoErr = stream.Info(t.Context())
+			}
+			if len(sender.sent) > 4 && a.timeout < time.Minute {
+				t.Errorf("%d messages were sent without an answer to the fourth", len(sender.sent))
+			}
 			if err == nil || infoErr != nil || info.State.LastSeq != 4 {
 				t.Errorf("the error is %v; the stream is %+v, %v; want three messages and the foreign one", err, info.State, infoErr)
 			}

@@ -37,7 +37,7 @@ func TestRelayAsksForTheSecret(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		_ = conn.SetDeadline(time.Now().Add(10 * time.Second))
+		_ = conn.SetDeadline(time.Now().Add(time.Minute))
 		if _, err := fmt.Fprintln(conn, test.line); err != nil {
 			t.Fatal(err)
 		}

@@ -1,0 +1,45 @@
+package nats
+
+import (
+	"flag"
+	"net"
+	"testing"
+)
+
+// raiseParallelLimit lets all parallel tests start at once, unless the command line has -parallel. The tests of NATS clusters
+// mostly wait, because an election of nats-server takes up to 9 seconds. All other tests call Parallel, which has a limit.
+func raiseParallelLimit() {
+	if err := flag.Set("test.parallel", "1000"); err != nil {
+		panic(err)
+	}
+}
+
+// busy has an element for each running test that has called Parallel.
+var busy = make(chan struct{}, 4)
+
+// Parallel runs a test that needs the processor beside a few others of its kind. Its subtests must not be parallel.
+func Parallel(t *testing.T) {
+	t.Parallel()
+	busy <- struct{}{}
+	t.Cleanup(func() { <-busy })
+}
+
+// ReserveAddress returns an address on loopback for a server that restarts. An open connection keeps the system from giving
+// the port to another socket while the server is down.
+func ReserveAddress(t *testing.T) string {
+	t.Helper()
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer listener.Close()
+	keep := func(conn net.Conn, err error) {
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = conn.Close() })
+	}
+	keep(net.Dial("tcp", listener.Addr().String()))
+	keep(listener.Accept())
+	return listener.Addr().String()
+}
