@@ -15,7 +15,7 @@ import (
 
 // byHand: without a host the program says that it is a plugin, and ends with a failure.
 func byHand(ctx context.Context, t *trial) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, t.timeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, t.subject.Path, t.subject.Args...)
 	cmd.Env = append(os.Environ(), t.subject.Env...)
@@ -24,7 +24,7 @@ func byHand(ctx context.Context, t *trial) error {
 	exit, failed := errors.AsType[*exec.ExitError](err)
 	switch {
 	case ctx.Err() != nil:
-		return fmt.Errorf("the program still runs %v after it was started by hand; it must say what it is and fail", patience)
+		return fmt.Errorf("the program still runs %v after it was started by hand; it must say what it is and fail", t.timeout)
 	case err != nil && !failed:
 		return err
 	case !failed || !exit.Exited():
@@ -65,10 +65,10 @@ func lifeCycle(ctx context.Context, t *trial) error {
 	if err := t.visit(ctx, 8); err != nil {
 		return err
 	}
-	err := until(ctx, patience, func() bool { return t.witness.sessions() <= before })
+	err := until(ctx, t.timeout, func() bool { return t.witness.sessions() <= before })
 	switch {
 	case err != nil:
-		return fmt.Errorf("%d sessions are open %v after the last client has disconnected, and %d after the first client", t.witness.sessions(), patience, before)
+		return fmt.Errorf("%d sessions are open %v after the last client has disconnected, and %d after the first client", t.witness.sessions(), t.timeout, before)
 	case t.witness.opened == opened && before == 0:
 		return none("the program opened no session for its clients")
 	}

@@ -43,12 +43,15 @@ type none string
 
 func (n none) Error() string { return string(n) }
 
-// checks are done in this order. One that is needed is followed by no other when it fails.
-var checks = []struct {
+// step is one check.
+type step struct {
 	name   string
 	needed bool
 	do     func(context.Context, *trial) error
-}{
+}
+
+// checks are done in this order. One that is needed is followed by no other when it fails.
+var checks = []step{
 	{"by hand", false, byHand},
 	{"handshake", true, handshake},
 	{"ready", true, ready},
@@ -67,6 +70,10 @@ var checks = []struct {
 // Run does all checks and passes each result to tell. It reports whether none has failed. An error means that the checks
 // could not be done.
 func Run(ctx context.Context, subject Subject, tell func(Result)) (bool, error) {
+	return runChecks(ctx, subject, checks, tell)
+}
+
+func runChecks(ctx context.Context, subject Subject, checks []step, tell func(Result)) (bool, error) {
 	node, dir, err := openCore(ctx)
 	if err != nil {
 		return false, err
@@ -131,7 +138,7 @@ func openCore(ctx context.Context) (node *core.Node, dir string, err error) {
 	return node, dir, nil
 }
 
-// patience is how long a program may take for what it should do soon. Tests have less of it.
+// patience is how long a program may take for what it should do soon. Tests make it longer.
 var patience = 15 * time.Second
 
 var errPatience = errors.New("it took too long")

@@ -6,15 +6,18 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"maps"
 	"net"
 	"os"
+	"os/signal"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -27,6 +30,10 @@ import (
 func TestMain(m *testing.M) {
 	if len(os.Args) > 2 && os.Args[1] == "program" {
 		program(os.Args[2])
+	}
+	patience = time.Minute
+	if err := flag.Set("test.parallel", "32"); err != nil { // the tests mostly wait; -parallel overrides this
+		panic(err)
 	}
 	os.Exit(m.Run())
 }
@@ -53,9 +60,7 @@ var faults = map[string]struct{ check, reason string }{
 
 // Each fault is found, by its check and by no other that could do without it; and a program without one conforms.
 func TestEveryCheckCanFail(t *testing.T) {
-	before := patience
-	patience = 6 * time.Second
-	t.Cleanup(func() { patience = before })
+	t.Parallel()
 	for fault, want := range faults {
 		t.Run(fault, func(t *testing.T) {
 			t.Parallel()
@@ -103,7 +108,38 @@ func TestMissingProgramIsSaid(t *testing.T) {
 	}
 }
 
-// check runs all checks on a program with a fault, and returns the results by name.
+// checksFor returns the checks for a program with a fault. Their timeouts are short only where the fault makes them expire,
+// and after the check that must find it. Only a program that needs the long check of back-pressure gets it.
+func checksFor(fault string) []step {
+	const short = 100 * time.Millisecond
+	want, faulty := faults[fault]
+	if !faulty {
+		return checks
+	}
+	list := slices.DeleteFunc(slices.Clone(checks), func(c step) bool { return c.name == "back-pressure" && c.name != want.check })
+	i := slices.IndexFunc(list, func(c step) bool { return c.name == want.check })
+	find := list[i].do
+	list[i].do = func(ctx context.Context, t *trial) error {
+		switch fault {
+		case "never ready":
+			_ = until(ctx, patience, func() bool { // the test fails if the program never gives its reason
+				_, why := t.run.client.Ready()
+				return strings.Contains(fmt.Sprint(why), want.reason)
+			})
+			t.timeout = short
+		case "waits by hand", "keeps sessions":
+			t.timeout = short
+		case "stops following", "stands still":
+			t.recoveryTimeout = short
+		}
+		err := find(ctx, t)
+		t.timeout, t.recoveryTimeout = time.Second, time.Second
+		return err
+	}
+	return list
+}
+
+// check runs the checks on a program with a fault, and returns the results by name.
 func check(t *testing.T, fault string) map[string]Result {
 	t.Helper()
 	self, err := os.Executable()
@@ -119,12 +155,13 @@ func check(t *testing.T, fault string) map[string]Result {
 		Client: []string{self, "program", "client"},
 	}
 	got := map[string]Result{}
-	good, err := Run(t.Context(), subject, func(r Result) { got[r.Check] = r })
+	list := checksFor(fault)
+	good, err := runChecks(t.Context(), subject, list, func(r Result) { got[r.Check] = r })
 	if err != nil {
 		t.Fatal(err)
 	}
 	bad := slices.ContainsFunc(slices.Collect(maps.Values(got)), func(r Result) bool { return r.Outcome == Failed })
-	if good == bad || len(got) != len(checks) {
+	if good == bad || len(got) != len(list) {
 		t.Errorf("good %v, results %+v", good, got)
 	}
 	return got
@@ -152,9 +189,10 @@ type faulty struct {
 	fault string
 	Lock  string `json:"lock"`
 
-	over  atomic.Bool // the first feed is
-	mu    sync.Mutex  // guards where
-	where string
+	follows atomic.Bool // the first feed has been opened
+	over    atomic.Bool // the first feed is
+	mu      sync.Mutex  // guards where
+	where   string
 }
 
 func (f *faulty) Name() string { return "faulty" }
@@ -170,7 +208,7 @@ func (f *faulty) Configure(raw []byte) error {
 func (f *faulty) Ready() (string, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.where == "" || f.fault == "never ready" {
+	if f.where == "" || !f.follows.Load() || f.fault == "never ready" {
 		return "", errors.New("not yet")
 	}
 	return "tcp://" + f.where, nil
@@ -202,7 +240,7 @@ func (f *faulty) Serve(ctx context.Context, host sdk.Host) error {
 	context.AfterFunc(ctx, func() { listener.Close() })
 	ctx, cancel := context.WithCancelCause(ctx)
 	if f.fault == "dies when stopped" {
-		go dieWhenStopped()
+		dieWhenStopped()
 	}
 	var all sync.WaitGroup
 	all.Go(func() { cancel(f.follow(ctx, host)) })
@@ -223,14 +261,14 @@ func (f *faulty) Serve(ctx context.Context, host sdk.Host) error {
 	return nil
 }
 
-// dieWhenStopped sees from the clock that the process stood still.
+// dieWhenStopped makes the process exit when it continues after a pause.
 func dieWhenStopped() {
-	for last := time.Now(); ; last = time.Now() {
-		<-time.After(100 * time.Millisecond)
-		if time.Since(last) > time.Second {
-			os.Exit(3)
-		}
-	}
+	continued := make(chan os.Signal, 1)
+	signal.Notify(continued, syscall.SIGCONT)
+	go func() {
+		<-continued
+		os.Exit(3)
+	}()
 }
 
 func (f *faulty) follow(ctx context.Context, host sdk.Host) error {
@@ -238,6 +276,7 @@ func (f *faulty) follow(ctx context.Context, host sdk.Host) error {
 	for {
 		feed, err := host.Follow(ctx, sdk.Following{From: from})
 		if err == nil {
+			f.follows.Store(true)
 			from, err = f.read(ctx, feed, from)
 			_ = feed.Close()
 			f.over.Store(true)
@@ -265,6 +304,9 @@ func (f *faulty) read(ctx context.Context, feed sdk.Feed, from int64) (int64, er
 	got := make([]sdk.Transaction, 16)
 	for {
 		n, err := feed.Next(ctx, got)
+		if f.fault == "dies when stopped" {
+			<-ctx.Done() // so that it does not catch up before it handles the signal
+		}
 		if n > 0 {
 			from = got[n-1].Zxid
 		}
@@ -284,7 +326,7 @@ func (f *faulty) talk(ctx context.Context, conn net.Conn, host sdk.Host) {
 		return
 	}
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	session, err := host.Open(ctx, sdk.Login{Timeout: 10 * time.Second})
+	session, err := host.Open(ctx, sdk.Login{Timeout: time.Minute})
 	if err != nil {
 		return
 	}

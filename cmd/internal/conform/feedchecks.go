@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -33,7 +34,7 @@ func (t *trial) followsAgain(ctx context.Context, disturb func() error) error {
 	err := t.awaitRecovery(ctx, func() bool { return len(t.witness.followed(since)) > 0 })
 	if errors.Is(err, errPatience) {
 		t.follows = false
-		return fmt.Errorf("the program does not follow the changes again within %v", patience)
+		return fmt.Errorf("the program does not follow the changes again within %v", t.recoveryTimeout)
 	}
 	if err != nil {
 		return err
@@ -75,7 +76,7 @@ func compaction(ctx context.Context, t *trial) error {
 	})
 	if errors.Is(err, errPatience) {
 		t.follows = false
-		err = fmt.Errorf("the program neither follows again nor ends within %v after old changes were dropped", patience)
+		err = fmt.Errorf("the program neither follows again nor ends within %v after old changes were dropped", t.recoveryTimeout)
 	}
 	if err == nil {
 		err = t.changeAndAwait(ctx, 10)
@@ -90,6 +91,7 @@ const (
 	floodChanges = 2000
 	floodSize    = 4 << 10
 	standStill   = 1500 * time.Millisecond
+	longestPause = 4 * time.Second // a server ends a program that answers no health check for 6 seconds
 	mostMemory   = 256 << 20
 )
 
@@ -105,12 +107,14 @@ func pressure(ctx context.Context, t *trial) error {
 		return none(fmt.Sprintf("the process cannot be paused: %v", err))
 	}
 	began := time.Now()
+	goOn := sync.OnceValue(func() error { return signalGo(pid) })
+	defer time.AfterFunc(longestPause, func() { _ = goOn() }).Stop() // a slow machine takes longer to write the changes
 	zxid, err := t.change(ctx, floodChanges, floodSize)
 	select {
 	case <-time.After(standStill - time.Since(began)):
 	case <-ctx.Done():
 	}
-	if going := signalGo(pid); err == nil {
+	if going := goOn(); err == nil {
 		err = going
 	}
 	if err == nil {

@@ -21,10 +21,13 @@ type trial struct {
 	run     *run // the process that runs now, nil for none
 	where   string
 	follows bool // the program had an open feed at the last check
+
+	timeout         time.Duration // for the program to do what a check expects
+	recoveryTimeout time.Duration // for the program to follow again after its feed has ended
 }
 
 func newTrial(subject Subject, node *core.Node) *trial {
-	return &trial{subject: subject, node: node, witness: newWitness(node), said: &said{}}
+	return &trial{subject: subject, node: node, witness: newWitness(node), said: &said{}, timeout: patience, recoveryTimeout: patience}
 }
 
 // run is one run of the program.
@@ -78,7 +81,7 @@ func (t *trial) begin(ctx context.Context) error {
 
 func (t *trial) untilReady(ctx context.Context) error {
 	var why error
-	err := until(ctx, patience, func() bool {
+	err := until(ctx, t.timeout, func() bool {
 		if _, over := t.run.over(); over {
 			return true
 		}
@@ -89,11 +92,11 @@ func (t *trial) untilReady(ctx context.Context) error {
 		return ended
 	}
 	if err != nil {
-		return fmt.Errorf("the program does not serve within %v: %w", patience, why)
+		return fmt.Errorf("the program does not serve within %v: %w", t.timeout, why)
 	}
 	if t.where == "" && len(t.subject.Client) > 0 {
 		// A program without sdk.Readier counts as ready before it listens. The checks report a client that never succeeds.
-		_ = until(ctx, patience, func() bool { _, over := t.run.over(); return over || t.command(ctx) == nil })
+		_ = until(ctx, t.timeout, func() bool { _, over := t.run.over(); return over || t.command(ctx) == nil })
 	}
 	return t.alive()
 }
@@ -144,12 +147,12 @@ func (t *trial) change(ctx context.Context, times, size int) (int64, error) {
 
 // takes waits until the program was given everything up to zxid.
 func (t *trial) takes(ctx context.Context, zxid int64) error {
-	err := until(ctx, patience, func() bool { _, over := t.run.over(); return over || t.witness.last() >= zxid })
+	err := until(ctx, t.timeout, func() bool { _, over := t.run.over(); return over || t.witness.last() >= zxid })
 	if ended, over := t.run.over(); over {
 		return ended
 	}
 	if err != nil {
-		return fmt.Errorf("the program has read the changes up to zxid %#x, and not to %#x, within %v", t.witness.last(), zxid, patience)
+		return fmt.Errorf("the program has read the changes up to zxid %#x, and not to %#x, within %v", t.witness.last(), zxid, t.timeout)
 	}
 	return nil
 }
@@ -161,7 +164,7 @@ const lingerTime = 300 * time.Millisecond
 func (t *trial) follower(ctx context.Context) error {
 	wait := time.Second
 	if t.follows {
-		wait = patience // it may pause before it follows again
+		wait = t.timeout // it may pause before it follows again
 	}
 	open := until(ctx, wait, func() bool { return t.witness.feeds() > 0 }) == nil
 	t.follows = open && (t.follows || until(ctx, lingerTime, func() bool { return t.witness.feeds() == 0 }) != nil)
@@ -180,7 +183,7 @@ func (t *trial) awaitRecovery(ctx context.Context, done func() bool) error {
 		err := until(ctx, time.Second, doneOrOver)
 		if err != nil {
 			_ = t.visitIfAny(ctx) // other checks judge the clients
-			err = until(ctx, patience, doneOrOver)
+			err = until(ctx, t.recoveryTimeout, doneOrOver)
 		}
 		ended := t.alive()
 		if ended == nil {
