@@ -22,8 +22,8 @@ import (
 // statsSubject is where every publisher answers a request.
 const statsSubject = "$SRV.STATS.grove"
 
-// replyGap is the time without a reply after which the command stops collecting. Tests make it longer.
-var replyGap = 300 * time.Millisecond
+// replyGap is the time without a reply after which the command stops collecting.
+const replyGap = 300 * time.Millisecond
 
 func statusCommand(env *cli.Env) *cobra.Command {
 	var server target

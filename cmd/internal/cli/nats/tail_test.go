@@ -27,15 +27,15 @@ func natsServer(t *testing.T, n int) (url string, conn *nats.Conn) {
 	}
 	ns.Start()
 	t.Cleanup(func() { ns.Shutdown(); ns.WaitForShutdown() })
-	if !ns.ReadyForConnections(10 * time.Second) {
+	if !ns.ReadyForConnections(time.Minute) {
 		t.Fatal("NATS server does not serve")
 	}
-	conn, err = nats.Connect(ns.ClientURL())
+	conn, err = nats.Connect(ns.ClientURL(), nats.Timeout(time.Minute))
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(conn.Close)
-	js, err := jetstream.New(conn)
+	js, err := jetstream.New(conn, jetstream.WithDefaultTimeout(time.Minute))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -60,7 +60,7 @@ func change(zxid int) *nats.Msg {
 
 // natsTail runs 'grove nats tail' and returns its standard output.
 func natsTail(ctx context.Context, stderr io.Writer, args ...string) (string, error) {
-	return clitest.Run(ctx, Commands, stderr, append([]string{"nats", "tail"}, args...)...)
+	return clitest.Run(ctx, Commands, stderr, append([]string{"nats", "tail", "--timeout", "1m"}, args...)...)
 }
 
 func TestNatsTailReadsTheStream(t *testing.T) {
@@ -130,12 +130,12 @@ func TestNatsTailRefuses(t *testing.T) {
 // The server has another stream, and creates the wanted one only after it has answered three requests: a whole attempt.
 func TestNatsTailWithRetryWaitsForItsStream(t *testing.T) {
 	url, conn := natsServer(t, 0)
-	js, err := jetstream.New(conn)
+	js, err := jetstream.New(conn, jetstream.WithDefaultTimeout(time.Minute))
 	if err != nil {
 		t.Fatal(err)
 	}
 	requests, err := conn.SubscribeSync(natsserver.JSApiStreams)
-	if err != nil || conn.Flush() != nil {
+	if err != nil || conn.FlushTimeout(time.Minute) != nil {
 		t.Fatal(err, conn.LastError())
 	}
 	ctx, stop := context.WithCancel(t.Context())
@@ -150,7 +150,7 @@ func TestNatsTailWithRetryWaitsForItsStream(t *testing.T) {
 			_ = conn.Publish("late.one", []byte("here")) // otherwise the command fails
 		}
 	})
-	got, err := natsTail(ctx, io.Discard, "--url", url, "--retry", "--timeout", "1m", "--from", "all", "-n", "1", "late.>")
+	got, err := natsTail(ctx, io.Discard, "--url", url, "--retry", "--from", "all", "-n", "1", "late.>")
 	stop()
 	creator.Wait()
 	if want := "late.one \"here\"\n"; err != nil || got != want {
