@@ -72,9 +72,10 @@ type source struct {
 func sources(t *testing.T) []source {
 	t.Helper()
 	var all []source
+	top := root(t)
 	for _, p := range list(t) {
 		for _, file := range slices.Concat(p.GoFiles, p.TestGoFiles, p.XTestGoFiles) {
-			s, err := readSource(root(t), filepath.Join(p.Dir, file))
+			s, err := readSource(top, filepath.Join(p.Dir, file))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -120,6 +121,9 @@ func overlong(text []byte) (lines []int) {
 // unfinished are the words by which one leaves work for later.
 var unfinished = regexp.MustCompile(`\b(TO` + `DO|FIX` + `ME|XX` + `X|HA` + `CK)\b`)
 
+// virtualTime finds the signs of tests on virtual time.
+var virtualTime = regexp.MustCompile(`testing/synctest|simtest\.Run\(|simulate\(t,`)
+
 func TestEveryFile(t *testing.T) {
 	for _, s := range sources(t) {
 		if formatted, err := format.Source(s.text); err != nil || !bytes.Equal(formatted, s.text) {
@@ -134,7 +138,7 @@ func TestEveryFile(t *testing.T) {
 		if word := unfinished.Find(s.text); word != nil {
 			t.Errorf("%s: %s left", s.name, word)
 		}
-		if s.test && bytes.Contains(s.text, []byte("time."+"Sleep(")) && !bytes.Contains(s.text, []byte("testing/synctest")) {
+		if s.test && bytes.Contains(s.text, []byte("time."+"Sleep(")) && !virtualTime.Match(s.text) {
 			t.Errorf("%s: a test that sleeps is slow or wrong, mostly both", s.name)
 		}
 	}

@@ -35,7 +35,7 @@ var impure = []string{
 
 // rules are the import rules of the house, the narrow ones before the wide ones.
 var rules = []rule{
-	{rooms: []string{"sdk", "sdk/textfile", "sdk/onethread"}},
+	{rooms: []string{"sdk", "sdk/textfile", "sdk/onethread", "sdk/simtest"}},
 	{rooms: []string{"sdk/pemfile"}, ours: []string{"sdk/textfile"}},
 	{rooms: []string{"sdk/wire", "sdk/abi", "sdk/digest"}, ours: []string{"sdk"}},
 	{rooms: []string{"sdk/guest/..."}, ours: []string{"sdk", "sdk/abi", "sdk/guest/..."}},

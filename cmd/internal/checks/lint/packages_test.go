@@ -6,6 +6,7 @@ import (
 	"io"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -33,6 +34,9 @@ func room(importPath string) (name string, ours bool) {
 // list gives the packages of this module and what they import.
 func list(t *testing.T) []pkg {
 	t.Helper()
+	if listed != nil {
+		return slices.Clone(listed)
+	}
 	cmd := exec.Command("go", "list", "-json=ImportPath,Dir,GoFiles,TestGoFiles,XTestGoFiles,Imports", "./...")
 	cmd.Dir = root(t)
 	out, err := cmd.Output()
@@ -55,6 +59,7 @@ func list(t *testing.T) []pkg {
 	if len(all) < 10 {
 		t.Fatalf("go list found %d packages only", len(all))
 	}
+	listed = slices.Clone(all)
 	return all
 }
 
@@ -73,3 +78,6 @@ func standard(path string) bool {
 	first, _, _ := strings.Cut(path, "/")
 	return !strings.Contains(first, ".")
 }
+
+// listed is the result of the first call of list.
+var listed []pkg
