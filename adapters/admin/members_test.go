@@ -7,6 +7,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/admin"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
 // surveyed is a host that knows how its members are.
@@ -19,42 +20,46 @@ func (s surveyed) MemberStates(context.Context) []sdk.MemberState { return s.sta
 
 // TestReadinessNamesMembers: the first line is what probes read. Members that are well have no line.
 func TestReadinessNamesMembers(t *testing.T) {
-	well := sdk.MemberState{Member: sdk.Member{ID: "n1"}, Leads: true, LastIndex: 20}
-	behind := sdk.MemberState{Member: sdk.Member{ID: "n2"}, LastIndex: 8, Behind: 12}
-	down := sdk.MemberState{Member: sdk.Member{ID: "n3"}, Problem: "connection refused"}
-	for _, test := range []struct {
-		serving bool
-		states  []sdk.MemberState
-		code    int
-		body    string
-	}{
-		{true, []sdk.MemberState{well}, http.StatusOK, "ok\n"},
-		{true, []sdk.MemberState{well, behind, down}, http.StatusOK, "ok\nmember n2 is 12 log entries behind\nmember n3 is down: connection refused\n"},
-		{false, []sdk.MemberState{well, down}, http.StatusServiceUnavailable, "no leader\nmember n3 is down: connection refused\n"},
-	} {
-		status := func() (sdk.Status, error) {
-			return sdk.Status{Serving: test.serving, Why: "no leader", Members: make([]sdk.Member, 3)}, nil
+	simtest.Run(t, func(t *testing.T) {
+		well := sdk.MemberState{Member: sdk.Member{ID: "n1"}, Leads: true, LastIndex: 20}
+		behind := sdk.MemberState{Member: sdk.Member{ID: "n2"}, LastIndex: 8, Behind: 12}
+		down := sdk.MemberState{Member: sdk.Member{ID: "n3"}, Problem: "connection refused"}
+		for _, test := range []struct {
+			serving bool
+			states  []sdk.MemberState
+			code    int
+			body    string
+		}{
+			{true, []sdk.MemberState{well}, http.StatusOK, "ok\n"},
+			{true, []sdk.MemberState{well, behind, down}, http.StatusOK, "ok\nmember n2 is 12 log entries behind\nmember n3 is down: connection refused\n"},
+			{false, []sdk.MemberState{well, down}, http.StatusServiceUnavailable, "no leader\nmember n3 is down: connection refused\n"},
+		} {
+			status := func() (sdk.Status, error) {
+				return sdk.Status{Serving: test.serving, Why: "no leader", Members: make([]sdk.Member, 3)}, nil
+			}
+			url, _ := serve(t, admin.Config{}, surveyed{host{status: status}, test.states})
+			if code, body := get(t, url+"/readyz"); code != test.code || body != test.body {
+				t.Errorf("%d %q, want %d %q", code, body, test.code, test.body)
+			}
 		}
-		url, _ := serve(t, admin.Config{}, surveyed{host{status: status}, test.states})
-		if code, body := get(t, url+"/readyz"); code != test.code || body != test.body {
-			t.Errorf("%d %q, want %d %q", code, body, test.code, test.body)
-		}
-	}
+	})
 }
 
 // A member without a vote serves clients. Kubernetes also asks for the vote, before it stops the
 // next server.
 func TestReadinessWithVote(t *testing.T) {
-	for role, want := range map[sdk.Role]int{sdk.RoleObserver: http.StatusServiceUnavailable, sdk.RoleFollower: http.StatusOK, sdk.RoleLeader: http.StatusOK} {
-		status := func() (sdk.Status, error) {
-			return sdk.Status{Serving: true, Role: role, Members: make([]sdk.Member, 1)}, nil
+	simtest.Run(t, func(t *testing.T) {
+		for role, want := range map[sdk.Role]int{sdk.RoleObserver: http.StatusServiceUnavailable, sdk.RoleFollower: http.StatusOK, sdk.RoleLeader: http.StatusOK} {
+			status := func() (sdk.Status, error) {
+				return sdk.Status{Serving: true, Role: role, Members: make([]sdk.Member, 1)}, nil
+			}
+			url, _ := serve(t, admin.Config{}, host{status: status})
+			if code, body := get(t, url+"/readyz"); code != http.StatusOK {
+				t.Errorf("%s: %d %s", role, code, body)
+			}
+			if code, body := get(t, url+"/readyz?vote"); code != want {
+				t.Errorf("%s with ?vote: %d %s, want %d", role, code, body, want)
+			}
 		}
-		url, _ := serve(t, admin.Config{}, host{status: status})
-		if code, body := get(t, url+"/readyz"); code != http.StatusOK {
-			t.Errorf("%s: %d %s", role, code, body)
-		}
-		if code, body := get(t, url+"/readyz?vote"); code != want {
-			t.Errorf("%s with ?vote: %d %s, want %d", role, code, body, want)
-		}
-	}
+	})
 }

@@ -8,6 +8,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/grove-coordination/grove/adapters/etcd"
+	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
 // twoStores returns a frontend that acts as the source etcd, with some history, and an empty one.
@@ -49,49 +50,55 @@ func follow(t *testing.T, from, to *frontend) (finish func() (etcd.Copied, error
 
 func TestACopyKeepsRevisionsAndLeases(t *testing.T) {
 	t.Parallel()
-	from, to := twoStores(t)
-	finish := follow(t, from, to)
-	lease := from.grant()
-	from.put("/brief", "", lease)
-	must(from.DeleteRange(t.Context(), &pb.DeleteRangeRequest{Key: []byte("/queue")}))
-	must(from.LeaseRevoke(t.Context(), &pb.LeaseRevokeRequest{ID: lease}))
-	expect(t, "the result", must(finish()), etcd.Copied{Keys: 2, Leases: 2, Revision: 10})
-	expect(t, "the keys", to.all(0), "/queue/a=second@3/3/1* /queue/b=first again@2/5/2")
-	expect(t, "a watch that moves", fmt.Sprint(to.watch(8).until(10)), fmt.Sprint(from.watch(8).until(10)))
-	expect(t, "a watch from before the copy", fmt.Sprint(to.watch(6).until(10)), "[compacted at 7]")
+	simtest.Run(t, func(t *testing.T) {
+		from, to := twoStores(t)
+		finish := follow(t, from, to)
+		lease := from.grant()
+		from.put("/brief", "", lease)
+		must(from.DeleteRange(t.Context(), &pb.DeleteRangeRequest{Key: []byte("/queue")}))
+		must(from.LeaseRevoke(t.Context(), &pb.LeaseRevokeRequest{ID: lease}))
+		expect(t, "the result", must(finish()), etcd.Copied{Keys: 2, Leases: 2, Revision: 10})
+		expect(t, "the keys", to.all(0), "/queue/a=second@3/3/1* /queue/b=first again@2/5/2")
+		expect(t, "a watch that moves", fmt.Sprint(to.watch(8).until(10)), fmt.Sprint(from.watch(8).until(10)))
+		expect(t, "a watch from before the copy", fmt.Sprint(to.watch(6).until(10)), "[compacted at 7]")
 
-	from.put("/late", "", 0)
-	expect(t, "a second run", must(etcd.Copy(t.Context(), from.conn, to.conn, nil, func(string) {})).Keys, 3)
-	expect(t, "the next revision", to.put("/next", "", 0), 12)
+		from.put("/late", "", 0)
+		expect(t, "a second run", must(etcd.Copy(t.Context(), from.conn, to.conn, nil, func(string) {})).Keys, 3)
+		expect(t, "the next revision", to.put("/next", "", 0), 12)
+	})
 }
 
 func TestACopyFindsWritesOfOtherClients(t *testing.T) {
 	t.Parallel()
-	from, to := twoStores(t)
-	finish := follow(t, from, to)
-	to.put("/stray", "", 0)
-	from.put("/next", "", 0)
-	_, err := finish()
-	expect(t, "the error", fmt.Sprint(err), "Grove: another client has written to Grove")
-	if _, err = etcd.Copy(t.Context(), from.conn, to.conn, nil, func(string) {}); !strings.Contains(fmt.Sprint(err), `Grove has "/queue" of`) {
-		t.Errorf("a second run ends with %v", err)
-	}
+	simtest.Run(t, func(t *testing.T) {
+		from, to := twoStores(t)
+		finish := follow(t, from, to)
+		to.put("/stray", "", 0)
+		from.put("/next", "", 0)
+		_, err := finish()
+		expect(t, "the error", fmt.Sprint(err), "Grove: another client has written to Grove")
+		if _, err = etcd.Copy(t.Context(), from.conn, to.conn, nil, func(string) {}); !strings.Contains(fmt.Sprint(err), `Grove has "/queue" of`) {
+			t.Errorf("a second run ends with %v", err)
+		}
+	})
 }
 
 func TestACopySaysWhyItCannotContinue(t *testing.T) {
 	t.Parallel()
-	from, to := twoStores(t)
-	again := func() string {
-		_, err := etcd.Copy(t.Context(), from.conn, to.conn, nil, func(string) {})
-		return fmt.Sprint(err)
-	}
-	expect(t, "the first run", again(), "<nil>")
-	must(from.Compact(t.Context(), &pb.CompactionRequest{Revision: from.put("/next", "", 0)}))
-	const advice = "; if you need none of Grove's keys, delete its etcd.root with 'grove deleteall', and copy again"
-	expect(t, "after a compaction", again(), "etcd has compacted revision 7, at which Grove is, so the copy cannot continue"+advice)
-	to.put("/new", "", 0)
-	to.put("/new", "", 0)
-	if got := again(); !strings.HasSuffix(got, "has changed them since: Grove is at revision 9, and etcd at 8"+advice) {
-		t.Errorf("after the switch, the copy ends with %s", got)
-	}
+	simtest.Run(t, func(t *testing.T) {
+		from, to := twoStores(t)
+		again := func() string {
+			_, err := etcd.Copy(t.Context(), from.conn, to.conn, nil, func(string) {})
+			return fmt.Sprint(err)
+		}
+		expect(t, "the first run", again(), "<nil>")
+		must(from.Compact(t.Context(), &pb.CompactionRequest{Revision: from.put("/next", "", 0)}))
+		const advice = "; if you need none of Grove's keys, delete its etcd.root with 'grove deleteall', and copy again"
+		expect(t, "after a compaction", again(), "etcd has compacted revision 7, at which Grove is, so the copy cannot continue"+advice)
+		to.put("/new", "", 0)
+		to.put("/new", "", 0)
+		if got := again(); !strings.HasSuffix(got, "has changed them since: Grove is at revision 9, and etcd at 8"+advice) {
+			t.Errorf("after the switch, the copy ends with %s", got)
+		}
+	})
 }

@@ -32,6 +32,7 @@ type Frontend struct {
 	guard    sdk.LoginGuard // may be nil
 	tls      atomic.Pointer[tls.Config]
 	requests requestCounts
+	listen   func(ctx context.Context, network, address string) (net.Listener, error)
 
 	mu       sync.Mutex // guards the fields below
 	serving  *server    // nil while it does not listen
@@ -49,7 +50,7 @@ var (
 // New returns a frontend with the default settings. It tells the guard, which may be nil, of certificates that it refuses.
 func New(guard sdk.LoginGuard) *Frontend {
 	settings, _ := parseSettings(nil) // the defaults are valid
-	return &Frontend{settings: settings, guard: guard, notReady: errNotLoaded}
+	return &Frontend{settings: settings, guard: guard, listen: new(net.ListenConfig).Listen, notReady: errNotLoaded}
 }
 
 // Name implements sdk.Frontend.
@@ -121,7 +122,7 @@ func (f *Frontend) open(ctx context.Context, host sdk.Host, config store.Config)
 
 // serve serves the keys of one store. It stores the address that it has got, so that port 0 is chosen only once.
 func (f *Frontend) serve(ctx context.Context, host sdk.Host, keys *store.Store, address *string) error {
-	listener, err := net.Listen("tcp", *address)
+	listener, err := f.listen(ctx, "tcp", *address)
 	if err != nil {
 		return err
 	}

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
 // model is etcd at its simplest: all keys of every revision.
@@ -156,33 +157,35 @@ func TestRandomTransactionsBehaveAsInEtcd(t *testing.T) {
 	for seed := range uint64(3) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
-			node := openNode(t)
-			frontends, other := []*frontend{serve(t, node, nil), serve(t, node, nil)}, openSession(t, node)
-			m := &model{states: []map[string]*mvccpb.KeyValue{nil, {}}}
-			s, live := script{rand.New(rand.NewPCG(seed, 0)), m, frontends[0].grant()}, frontends[1].watch(0)
-			for range 300 {
-				switch f := frontends[s.IntN(2)]; s.IntN(20) {
-				case 0:
-					must(other.Do(t.Context(), sdk.Op{Kind: sdk.OpPut, Path: "/etcd/a/b", Data: []byte("other")}))
-					m.transact(func() { m.put([]byte("/a/b"), []byte("other"), 0) })
-				case 1:
-					revoked := must(f.LeaseRevoke(t.Context(), &pb.LeaseRevokeRequest{ID: s.lease}))
-					m.transact(func() {
-						m.delete(slices.DeleteFunc(inRange(m.next, allKeys, allKeys), func(kv *mvccpb.KeyValue) bool { return kv.Lease == 0 }))
-					})
-					expect(t, "the revision of a revoke", revoked.Header.Revision, m.revision())
-					s.lease = f.grant()
-				default:
-					compareTxn(t, f, m, s.txn(0))
+			simtest.Run(t, func(t *testing.T) {
+				node := openNode(t)
+				frontends, other := []*frontend{serve(t, node, nil), serve(t, node, nil)}, openSession(t, node)
+				m := &model{states: []map[string]*mvccpb.KeyValue{nil, {}}}
+				s, live := script{rand.New(rand.NewPCG(seed, 0)), m, frontends[0].grant()}, frontends[1].watch(0)
+				for range 300 {
+					switch f := frontends[s.IntN(2)]; s.IntN(20) {
+					case 0:
+						must(other.Do(t.Context(), sdk.Op{Kind: sdk.OpPut, Path: "/etcd/a/b", Data: []byte("other")}))
+						m.transact(func() { m.put([]byte("/a/b"), []byte("other"), 0) })
+					case 1:
+						revoked := must(f.LeaseRevoke(t.Context(), &pb.LeaseRevokeRequest{ID: s.lease}))
+						m.transact(func() {
+							m.delete(slices.DeleteFunc(inRange(m.next, allKeys, allKeys), func(kv *mvccpb.KeyValue) bool { return kv.Lease == 0 }))
+						})
+						expect(t, "the revision of a revoke", revoked.Header.Revision, m.revision())
+						s.lease = f.grant()
+					default:
+						compareTxn(t, f, m, s.txn(0))
+					}
 				}
-			}
-			late := serve(t, node, nil)
-			for _, stream := range []watchStream{live, late.watch(1)} {
-				expect(t, "the events", strings.Join(stream.until(m.revision()), "\n"), strings.Join(m.events, "\n"))
-			}
-			for revision := int64(1); revision <= m.revision(); revision += 7 {
-				expect(t, "the keys of a revision", late.all(revision), words(inRange(m.states[revision], allKeys, allKeys)...))
-			}
+				late := serve(t, node, nil)
+				for _, stream := range []watchStream{live, late.watch(1)} {
+					expect(t, "the events", strings.Join(stream.until(m.revision()), "\n"), strings.Join(m.events, "\n"))
+				}
+				for revision := int64(1); revision <= m.revision(); revision += 7 {
+					expect(t, "the keys of a revision", late.all(revision), words(inRange(m.states[revision], allKeys, allKeys)...))
+				}
+			})
 		})
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"net"
-	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -18,18 +17,12 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/grove-coordination/grove/adapters/etcd"
-	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
 	"github.com/grove-coordination/grove/core"
-	"github.com/grove-coordination/grove/core/replica"
+	"github.com/grove-coordination/grove/core/replica/disk/disktest"
 	"github.com/grove-coordination/grove/plugins"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/simtest"
 )
-
-func TestMain(m *testing.M) {
-	replica.SlowDown(10) // a busy machine causes no disk that seems to hang, and no timeout
-	store.Timeout *= 10
-	os.Exit(m.Run())
-}
 
 func must[T any](value T, err error) T {
 	if err != nil {
@@ -54,7 +47,7 @@ func await(t testing.TB, what string, done func() bool) {
 // openNode opens a cluster of one member.
 func openNode(t testing.TB) *core.Node {
 	t.Helper()
-	node := must(core.Open(core.Config{ID: "n1", Dir: t.TempDir(), PeerListener: must(net.Listen("tcp", "127.0.0.1:0"))}))
+	node := must(core.Open(core.Config{ID: "n1", Dir: t.TempDir(), PeerListener: simtest.Listen(t), Disk: disktest.New(), SegmentSize: 1 << 20}))
 	t.Cleanup(func() { _ = node.Close() })
 	return node
 }
@@ -83,6 +76,8 @@ func serve(t testing.TB, node *core.Node, settings map[string]any) *frontend {
 	all := map[string]any{"listen": "127.0.0.1:0", "root": "/etcd"}
 	maps.Copy(all, settings)
 	f := &frontend{Frontend: etcd.New(nil), t: t}
+	network := simtest.NetworkOf(t)
+	f.ListenOn(network)
 	if err := f.Configure(must(json.Marshal(all))); err != nil {
 		t.Fatal(err)
 	}
@@ -103,7 +98,10 @@ func serve(t testing.TB, node *core.Node, settings map[string]any) *frontend {
 		return f.url != ""
 	})
 	_, address, _ := strings.Cut(f.url, "://")
-	f.conn = must(grpc.NewClient(address, grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy()))
+	dial := func(ctx context.Context, address string) (net.Conn, error) {
+		return network.DialContext(ctx, "tcp", address)
+	}
+	f.conn = must(grpc.NewClient("passthrough:///"+address, grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithContextDialer(dial)))
 	t.Cleanup(func() { _ = f.conn.Close() })
 	f.KVClient, f.LeaseClient = pb.NewKVClient(f.conn), pb.NewLeaseClient(f.conn)
 	return f

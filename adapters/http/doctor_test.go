@@ -9,6 +9,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/http"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
 // echoDoctor names the audience in its only finding, and has vitals of three members.
@@ -40,34 +41,38 @@ func (h troubledHost) Status(ctx context.Context) (sdk.Status, error) {
 }
 
 func TestDoctorNeedsTheRightToReadTheMembers(t *testing.T) {
-	node := open(t, core.Config{})
-	a := serve(t, node, http.Config{Doctor: echoDoctor{}})
-	expect := func(a *api, audience http.Audience) {
-		t.Helper()
-		want := fmt.Sprintf(`{"findings":[{"check":"audience","state":"ok","text":"for %d","help":""}]}`, audience)
-		if got := a.send("GET", "/v1/doctor", ""); strings.TrimSpace(got.text) != want {
-			t.Errorf("%d %s, want %s", got.status, got.text, want)
+	simtest.Run(t, func(t *testing.T) {
+		node := open(t, core.Config{})
+		a := serve(t, node, http.Config{Doctor: echoDoctor{}})
+		expect := func(a *api, audience http.Audience) {
+			t.Helper()
+			want := fmt.Sprintf(`{"findings":[{"check":"audience","state":"ok","text":"for %d","help":""}]}`, audience)
+			if got := a.send("GET", "/v1/doctor", ""); strings.TrimSpace(got.text) != want {
+				t.Errorf("%d %s, want %s", got.status, got.text, want)
+			}
 		}
-	}
-	expect(a, http.Reader)
-	super := a.as("super", "admin")
-	super.ask("PUT", "/v1/acl", `{"path":"/zookeeper/config","acl":[{"perms":"r","scheme":"auth","id":""}]}`, nil)
-	expect(super, http.Superuser)
-	a.fails("GET", "/v1/members", "", 403, "NoAuth")
-	a.fails("GET", "/v1/doctor", "", 403, "NoAuth")
-	expect(serve(t, troubledHost{node, true}, http.Config{Doctor: echoDoctor{}}).as("super", "admin"), http.Public)
-	serve(t, node, http.Config{}).fails("GET", "/v1/doctor", "", 501, "Unimplemented")
+		expect(a, http.Reader)
+		super := a.as("super", "admin")
+		super.ask("PUT", "/v1/acl", `{"path":"/zookeeper/config","acl":[{"perms":"r","scheme":"auth","id":""}]}`, nil)
+		expect(super, http.Superuser)
+		a.fails("GET", "/v1/members", "", 403, "NoAuth")
+		a.fails("GET", "/v1/doctor", "", 403, "NoAuth")
+		expect(serve(t, troubledHost{node, true}, http.Config{Doctor: echoDoctor{}}).as("super", "admin"), http.Public)
+		serve(t, node, http.Config{}).fails("GET", "/v1/doctor", "", 501, "Unimplemented")
+	})
 }
 
 func TestMembersHaveVitalsUnlessTheyAreDown(t *testing.T) {
-	got := serve(t, troubledHost{Node: open(t, core.Config{})}, http.Config{Doctor: echoDoctor{}}).send("GET", "/v1/members", "").text
-	for _, want := range []string{
-		`"behind":0,"waits":false,"up_to_date":true,"version":"v9","disk_free_bytes":7}`,
-		`"problem":"gone","up_to_date":false,"version":""}`,
-		`"behind":3,"waits":false,"up_to_date":false,"version":"v8"}`,
-	} {
-		if !strings.Contains(got, want) {
-			t.Errorf("%s lacks %s", got, want)
+	simtest.Run(t, func(t *testing.T) {
+		got := serve(t, troubledHost{Node: open(t, core.Config{})}, http.Config{Doctor: echoDoctor{}}).send("GET", "/v1/members", "").text
+		for _, want := range []string{
+			`"behind":0,"waits":false,"up_to_date":true,"version":"v9","disk_free_bytes":7}`,
+			`"problem":"gone","up_to_date":false,"version":""}`,
+			`"behind":3,"waits":false,"up_to_date":false,"version":"v8"}`,
+		} {
+			if !strings.Contains(got, want) {
+				t.Errorf("%s lacks %s", got, want)
+			}
 		}
-	}
+	})
 }

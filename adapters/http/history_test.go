@@ -8,91 +8,98 @@ import (
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/digest"
+	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
 func TestHistory(t *testing.T) {
-	a := serve(t, open(t, core.Config{}), http.Config{})
-	alice := a.as("alice", "secret")
-	a.fails("GET", "/v1/history?path=/h", "", 404, "NoHistory")
-	for _, path := range []string{"/grove", "/grove/history", "/grove/history/on"} {
-		a.send("POST", "/v1/node", `{"path":"`+path+`"}`)
-	}
-	a.ask("POST", "/v1/node", `{"path":"/grove/history/on/%2Fh","data":"{\"keep\":5}"}`, nil)
-	a.ask("POST", "/v1/node", `{"path":"/h","data":"one\ntwo\n"}`, nil)
-	alice.ask("PUT", "/v1/node", `{"path":"/h","data":"one\nthree\n"}`, nil)
-	a.ask("PUT", "/v1/node", `{"path":"/h","data_base64":"/w=="}`, nil)
-
-	var h struct {
-		Changes []struct {
-			Number, Version, Size int
-			Kind, From, Session   string
-			Who                   []string
+	simtest.Run(t, func(t *testing.T) {
+		a := serve(t, open(t, core.Config{}), http.Config{})
+		alice := a.as("alice", "secret")
+		a.fails("GET", "/v1/history?path=/h", "", 404, "NoHistory")
+		for _, path := range []string{"/grove", "/grove/history", "/grove/history/on"} {
+			a.send("POST", "/v1/node", `{"path":"`+path+`"}`)
 		}
-	}
-	a.ask("GET", "/v1/history?path=/h", "", &h)
-	if len(h.Changes) != 3 || h.Changes[0].Kind != "created" || h.Changes[0].Size != 8 || h.Changes[1].Version != 1 ||
-		strings.Join(h.Changes[1].Who, " ") != "digest:alice" || h.Changes[1].From != "127.0.0.1" || !strings.HasPrefix(h.Changes[1].Session, "0x") {
-		t.Errorf("%+v", h)
-	}
+		a.ask("POST", "/v1/node", `{"path":"/grove/history/on/%2Fh","data":"{\"keep\":5}"}`, nil)
+		a.ask("POST", "/v1/node", `{"path":"/h","data":"one\ntwo\n"}`, nil)
+		alice.ask("PUT", "/v1/node", `{"path":"/h","data":"one\nthree\n"}`, nil)
+		a.ask("PUT", "/v1/node", `{"path":"/h","data_base64":"/w=="}`, nil)
 
-	var n node
-	if a.ask("GET", "/v1/version?path=/h&version=0", "", &n); n.Data == nil || *n.Data != "one\ntwo\n" {
-		t.Errorf("%+v", n)
-	}
-	a.fails("GET", "/v1/version?path=/h&version=7", "", 404, "NoVersion")
-	if got := a.send("GET", "/v1/diff?path=/h&from=0&to=1", ""); !strings.Contains(got.text, `-two\n+three\n`) {
-		t.Error(got.text)
-	}
-	if got := a.send("GET", "/v1/diff?path=/h&from=1&to=2", ""); !strings.Contains(got.text, `"equal":false}`) {
-		t.Error(got.text)
-	}
+		var h struct {
+			Changes []struct {
+				Number, Version, Size int
+				Kind, From, Session   string
+				Who                   []string
+			}
+		}
+		a.ask("GET", "/v1/history?path=/h", "", &h)
+		if len(h.Changes) != 3 || h.Changes[0].Kind != "created" || h.Changes[0].Size != 8 || h.Changes[1].Version != 1 ||
+			strings.Join(h.Changes[1].Who, " ") != "digest:alice" || h.Changes[1].From != "127.0.0.1" || !strings.HasPrefix(h.Changes[1].Session, "0x") {
+			t.Errorf("%+v", h)
+		}
 
-	a.ask("POST", "/v1/rollback", `{"path":"/h","to":1}`, &n)
-	if n.Stat.Version != 3 {
-		t.Errorf("%+v", n)
-	}
-	a.ask("DELETE", "/v1/node?path=/h", "", nil)
-	a.fails("POST", "/v1/rollback", `{"path":"/h","to":9}`, 404, "NoVersion")
-	a.fails("POST", "/v1/rollback", `{"path":"/h"}`, 400, "BadArguments")
-	a.ask("POST", "/v1/rollback", `{"path":"/h","to":0}`, nil)
-	if a.ask("GET", "/v1/node?path=/h", "", &n); *n.Data != "one\ntwo\n" {
-		t.Errorf("%+v", n)
-	}
+		var n node
+		if a.ask("GET", "/v1/version?path=/h&version=0", "", &n); n.Data == nil || *n.Data != "one\ntwo\n" {
+			t.Errorf("%+v", n)
+		}
+		a.fails("GET", "/v1/version?path=/h&version=7", "", 404, "NoVersion")
+		if got := a.send("GET", "/v1/diff?path=/h&from=0&to=1", ""); !strings.Contains(got.text, `-two\n+three\n`) {
+			t.Error(got.text)
+		}
+		if got := a.send("GET", "/v1/diff?path=/h&from=1&to=2", ""); !strings.Contains(got.text, `"equal":false}`) {
+			t.Error(got.text)
+		}
+
+		a.ask("POST", "/v1/rollback", `{"path":"/h","to":1}`, &n)
+		if n.Stat.Version != 3 {
+			t.Errorf("%+v", n)
+		}
+		a.ask("DELETE", "/v1/node?path=/h", "", nil)
+		a.fails("POST", "/v1/rollback", `{"path":"/h","to":9}`, 404, "NoVersion")
+		a.fails("POST", "/v1/rollback", `{"path":"/h"}`, 400, "BadArguments")
+		a.ask("POST", "/v1/rollback", `{"path":"/h","to":0}`, nil)
+		if a.ask("GET", "/v1/node?path=/h", "", &n); *n.Data != "one\ntwo\n" {
+			t.Errorf("%+v", n)
+		}
+	})
 }
 
 // TestPrivateHistory: the history is as private as its node, and a node that is created again stays private.
 func TestPrivateHistory(t *testing.T) {
-	a := serve(t, open(t, core.Config{}), http.Config{})
-	alice := a.as("alice", "secret")
-	for _, path := range []string{"/grove", "/grove/history", "/grove/history/on"} {
-		a.send("POST", "/v1/node", `{"path":"`+path+`"}`)
-	}
-	a.ask("POST", "/v1/node", `{"path":"/grove/history/on/%2Fh","data":"{\"keep\":5}"}`, nil)
-	alice.ask("POST", "/v1/node", `{"path":"/h","data":"x","acl":[{"perms":"cdrwa","scheme":"auth","id":""}]}`, nil)
-	a.fails("GET", "/v1/history?path=/h", "", 403, "NoAuth")
-	a.fails("GET", "/v1/version?path=/h&version=0", "", 403, "NoAuth")
-	alice.ask("DELETE", "/v1/node?path=/h", "", nil)
-	a.fails("POST", "/v1/rollback", `{"path":"/h","to":0}`, 403, "NoAuth")
-	alice.ask("POST", "/v1/rollback", `{"path":"/h","to":0}`, nil)
-	a.fails("GET", "/v1/node?path=/h", "", 403, "NoAuth")
-	alice.ask("GET", "/v1/node?path=/h", "", nil)
+	simtest.Run(t, func(t *testing.T) {
+		a := serve(t, open(t, core.Config{}), http.Config{})
+		alice := a.as("alice", "secret")
+		for _, path := range []string{"/grove", "/grove/history", "/grove/history/on"} {
+			a.send("POST", "/v1/node", `{"path":"`+path+`"}`)
+		}
+		a.ask("POST", "/v1/node", `{"path":"/grove/history/on/%2Fh","data":"{\"keep\":5}"}`, nil)
+		alice.ask("POST", "/v1/node", `{"path":"/h","data":"x","acl":[{"perms":"cdrwa","scheme":"auth","id":""}]}`, nil)
+		a.fails("GET", "/v1/history?path=/h", "", 403, "NoAuth")
+		a.fails("GET", "/v1/version?path=/h&version=0", "", 403, "NoAuth")
+		alice.ask("DELETE", "/v1/node?path=/h", "", nil)
+		a.fails("POST", "/v1/rollback", `{"path":"/h","to":0}`, 403, "NoAuth")
+		alice.ask("POST", "/v1/rollback", `{"path":"/h","to":0}`, nil)
+		a.fails("GET", "/v1/node?path=/h", "", 403, "NoAuth")
+		alice.ask("GET", "/v1/node?path=/h", "", nil)
+	})
 }
 
 // TestRestoringLocksNobodyOut: the server hides bob's password from alice, so only the superuser can restore bob's node.
 func TestRestoringLocksNobodyOut(t *testing.T) {
-	identity := func(user string) sdk.Identity { return digest.Algorithm{}.Identity([]byte(user + ":secret")) }
-	a := serve(t, open(t, core.Config{}), http.Config{})
-	alice, bob, root := a.as("alice", "secret"), a.as("bob", "secret"), a.as("super", "admin")
-	for _, path := range []string{"/grove", "/grove/history", "/grove/history/on"} {
-		a.send("POST", "/v1/node", `{"path":"`+path+`"}`)
-	}
-	a.ask("POST", "/v1/node", `{"path":"/grove/history/on/%2Fh","data":"{\"keep\":5}"}`, nil)
-	alice.ask("POST", "/v1/node", `{"path":"/h","data":"x","acl":[{"perms":"cdrwa","scheme":"auth","id":""},`+
-		`{"perms":"r","scheme":"digest","id":"`+identity("bob").ID+`"}]}`, nil)
-	alice.ask("DELETE", "/v1/node?path=/h", "", nil)
-	alice.fails("POST", "/v1/rollback", `{"path":"/h","to":0}`, 403, "NoAuth")
-	root.ask("POST", "/v1/rollback", `{"path":"/h","to":0}`, nil)
-	alice.ask("GET", "/v1/node?path=/h", "", nil)
-	bob.ask("GET", "/v1/node?path=/h", "", nil)
-	a.fails("GET", "/v1/node?path=/h", "", 403, "NoAuth")
+	simtest.Run(t, func(t *testing.T) {
+		identity := func(user string) sdk.Identity { return digest.Algorithm{}.Identity([]byte(user + ":secret")) }
+		a := serve(t, open(t, core.Config{}), http.Config{})
+		alice, bob, root := a.as("alice", "secret"), a.as("bob", "secret"), a.as("super", "admin")
+		for _, path := range []string{"/grove", "/grove/history", "/grove/history/on"} {
+			a.send("POST", "/v1/node", `{"path":"`+path+`"}`)
+		}
+		a.ask("POST", "/v1/node", `{"path":"/grove/history/on/%2Fh","data":"{\"keep\":5}"}`, nil)
+		alice.ask("POST", "/v1/node", `{"path":"/h","data":"x","acl":[{"perms":"cdrwa","scheme":"auth","id":""},`+
+			`{"perms":"r","scheme":"digest","id":"`+identity("bob").ID+`"}]}`, nil)
+		alice.ask("DELETE", "/v1/node?path=/h", "", nil)
+		alice.fails("POST", "/v1/rollback", `{"path":"/h","to":0}`, 403, "NoAuth")
+		root.ask("POST", "/v1/rollback", `{"path":"/h","to":0}`, nil)
+		alice.ask("GET", "/v1/node?path=/h", "", nil)
+		bob.ask("GET", "/v1/node?path=/h", "", nil)
+		a.fails("GET", "/v1/node?path=/h", "", 403, "NoAuth")
+	})
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/clienttest"
 	"github.com/grove-coordination/grove/sdk/recipes"
+	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
 // hold is the answer to a request for the lock /l.
@@ -87,217 +88,229 @@ func (a *api) awaitRequests(lease string, count int) {
 }
 
 func TestLockPassesOnInOrderAndFencesEarlierHolders(t *testing.T) {
-	a := serve(t, open(t, core.Config{}), http.Config{})
-	ann, ben, cem := a.lease(), a.lease(), a.lease()
-	first := a.take(ann)
-	a.fails("POST", "/v1/lock", once(ben), 409, "Taken")
-	a.fails("POST", "/v1/lock", `{"path":"/l","lease":"`+ben+`","wait":20}`, 409, "Taken")
-	a.has("GET", "/v1/lease?lease="+ben, "", `"nodes":[]`)
-	benGets, _ := a.wait(ben)
-	a.awaitWaiting(1)
-	cemGets, _ := a.wait(cem)
-	a.awaitWaiting(2)
-	a.ask("POST", "/v1/multi", first.fencedWrite(), nil)
+	simtest.Run(t, func(t *testing.T) {
+		a := serve(t, open(t, core.Config{}), http.Config{})
+		ann, ben, cem := a.lease(), a.lease(), a.lease()
+		first := a.take(ann)
+		a.fails("POST", "/v1/lock", once(ben), 409, "Taken")
+		a.fails("POST", "/v1/lock", `{"path":"/l","lease":"`+ben+`","wait":20}`, 409, "Taken")
+		a.has("GET", "/v1/lease?lease="+ben, "", `"nodes":[]`)
+		benGets, _ := a.wait(ben)
+		a.awaitWaiting(1)
+		cemGets, _ := a.wait(cem)
+		a.awaitWaiting(2)
+		a.ask("POST", "/v1/multi", first.fencedWrite(), nil)
 
-	a.has("DELETE", first.release(), "", `"released":true`)
-	a.has("DELETE", first.release(), "", `"released":false`)
-	second := <-benGets
-	if holder, _ := a.state(); holder != second || second.Token <= first.Token {
-		t.Errorf("after %+v came %+v, and the holder is %+v", first, second, holder)
-	}
-	a.fails("POST", "/v1/multi", first.fencedWrite(), 412, "NotHolder")
+		a.has("DELETE", first.release(), "", `"released":true`)
+		a.has("DELETE", first.release(), "", `"released":false`)
+		second := <-benGets
+		if holder, _ := a.state(); holder != second || second.Token <= first.Token {
+			t.Errorf("after %+v came %+v, and the holder is %+v", first, second, holder)
+		}
+		a.fails("POST", "/v1/multi", first.fencedWrite(), 412, "NotHolder")
 
-	a.ask("DELETE", "/v1/lease?lease="+ben, "", nil)
-	if third := <-cemGets; third.Token <= second.Token {
-		t.Errorf("after %+v came %+v", second, third)
-	}
-	a.fails("POST", "/v1/multi", second.fencedWrite(), 412, "NotHolder")
-	a.fails("POST", "/v1/lock", once(ben), 404, "NoLease")
+		a.ask("DELETE", "/v1/lease?lease="+ben, "", nil)
+		if third := <-cemGets; third.Token <= second.Token {
+			t.Errorf("after %+v came %+v", second, third)
+		}
+		a.fails("POST", "/v1/multi", second.fencedWrite(), 412, "NotHolder")
+		a.fails("POST", "/v1/lock", once(ben), 404, "NoLease")
+	})
 }
 
 func TestLateRequestsDoNotTouchALaterHoldOfTheSameLease(t *testing.T) {
-	a := serve(t, open(t, core.Config{}), http.Config{})
-	old := a.take(a.lease())
-	a.ask("DELETE", "/v1/node?path=/l&recursive=true", "", nil)
-	now := a.take(old.Lease)
-	if now.Node != old.Node {
-		t.Fatalf("the name of the node does not repeat: %s, %s", old.Node, now.Node)
-	}
-	a.has("DELETE", old.release(), "", `"released":false`)
-	a.fails("DELETE", "/v1/lock?path=/l&lease="+old.Lease, "", 400, "BadArguments")
-	a.fails("POST", "/v1/multi", old.fencedWrite(), 412, "NotHolder")
-	a.ask("POST", "/v1/multi", now.fencedWrite(), nil)
+	simtest.Run(t, func(t *testing.T) {
+		a := serve(t, open(t, core.Config{}), http.Config{})
+		old := a.take(a.lease())
+		a.ask("DELETE", "/v1/node?path=/l&recursive=true", "", nil)
+		now := a.take(old.Lease)
+		if now.Node != old.Node {
+			t.Fatalf("the name of the node does not repeat: %s, %s", old.Node, now.Node)
+		}
+		a.has("DELETE", old.release(), "", `"released":false`)
+		a.fails("DELETE", "/v1/lock?path=/l&lease="+old.Lease, "", 400, "BadArguments")
+		a.fails("POST", "/v1/multi", old.fencedWrite(), 412, "NotHolder")
+		a.ask("POST", "/v1/multi", now.fencedWrite(), nil)
+	})
 }
 
 func TestWaitEndsWhenTheLeaseLeavesTheQueue(t *testing.T) {
-	a := serve(t, open(t, core.Config{}), http.Config{})
-	a.take(a.lease())
-	ben := a.lease()
-	for _, test := range [][2]string{{"/v1/lock?path=/l&lease=", "Withdrawn"}, {"/v1/lease?lease=", "NoLease"}} {
-		answer, _ := a.wait(ben)
-		a.awaitWaiting(1)
-		a.ask("DELETE", test[0]+ben, "", nil)
-		if got := <-answer; got.Error != test[1] {
-			t.Errorf("%+v, want %s", got, test[1])
+	simtest.Run(t, func(t *testing.T) {
+		a := serve(t, open(t, core.Config{}), http.Config{})
+		a.take(a.lease())
+		ben := a.lease()
+		for _, test := range [][2]string{{"/v1/lock?path=/l&lease=", "Withdrawn"}, {"/v1/lease?lease=", "NoLease"}} {
+			answer, _ := a.wait(ben)
+			a.awaitWaiting(1)
+			a.ask("DELETE", test[0]+ben, "", nil)
+			if got := <-answer; got.Error != test[1] {
+				t.Errorf("%+v, want %s", got, test[1])
+			}
 		}
-	}
-	_, hangUp := a.wait(a.lease())
-	a.awaitWaiting(1)
-	hangUp()
-	a.awaitWaiting(0)
+		_, hangUp := a.wait(a.lease())
+		a.awaitWaiting(1)
+		hangUp()
+		a.awaitWaiting(0)
+	})
 }
 
 // The server has seen that the lock is free, and the lease ends before the server answers.
 func TestLockIsNotReportedAfterItsLeaseEnded(t *testing.T) {
-	node := open(t, core.Config{})
-	looked, resume, multis := make(chan struct{}), make(chan struct{}), 0
-	a, slow := serve(t, node, http.Config{}), serve(t, tampering{node, func(op *sdk.Op) {
-		if op.Kind == sdk.OpMulti {
-			if multis++; multis == 2 {
-				close(looked)
-				<-resume
+	simtest.Run(t, func(t *testing.T) {
+		node := open(t, core.Config{})
+		looked, resume, multis := make(chan struct{}), make(chan struct{}), 0
+		a, slow := serve(t, node, http.Config{}), serve(t, tampering{node, func(op *sdk.Op) {
+			if op.Kind == sdk.OpMulti {
+				if multis++; multis == 2 {
+					close(looked)
+					<-resume
+				}
 			}
+		}}, http.Config{})
+		ann := a.lease()
+		answer, _ := slow.wait(ann)
+		select {
+		case <-looked:
+		case got := <-answer:
+			t.Fatalf("%+v was reported without a write", got)
 		}
-	}}, http.Config{})
-	ann := a.lease()
-	answer, _ := slow.wait(ann)
-	select {
-	case <-looked:
-	case got := <-answer:
-		t.Fatalf("%+v was reported without a write", got)
-	}
-	a.ask("DELETE", "/v1/lease?lease="+ann, "", nil)
-	close(resume)
-	if got := <-answer; got.Error != "NoLease" {
-		t.Errorf("%+v", got)
-	}
+		a.ask("DELETE", "/v1/lease?lease="+ann, "", nil)
+		close(resume)
+		if got := <-answer; got.Error != "NoLease" {
+			t.Errorf("%+v", got)
+		}
+	})
 }
 
 func TestRepeatedRequestsShareOnePlaceAndOneToken(t *testing.T) {
-	node := open(t, core.Config{})
-	a, b := serve(t, node, http.Config{}), serve(t, node, http.Config{})
-	first, ben := a.take(a.lease()), a.lease()
-	if again := b.take(first.Lease); again != first {
-		t.Errorf("%+v, and then %+v", first, again)
-	}
-	var answers []<-chan hold
-	for _, member := range []*api{a, b, a, b} {
-		answer, _ := member.wait(ben)
-		answers = append(answers, answer)
-	}
-	a.awaitRequests(ben, len(answers))
-	a.ask("DELETE", first.release(), "", nil)
-	for _, answer := range answers {
-		got := <-answer
-		if holder, waiting := a.state(); got != holder || waiting != 0 {
-			t.Errorf("%+v, but %+v holds the lock and %d wait", got, holder, waiting)
+	simtest.Run(t, func(t *testing.T) {
+		node := open(t, core.Config{})
+		a, b := serve(t, node, http.Config{}), serve(t, node, http.Config{})
+		first, ben := a.take(a.lease()), a.lease()
+		if again := b.take(first.Lease); again != first {
+			t.Errorf("%+v, and then %+v", first, again)
 		}
-	}
+		var answers []<-chan hold
+		for _, member := range []*api{a, b, a, b} {
+			answer, _ := member.wait(ben)
+			answers = append(answers, answer)
+		}
+		a.awaitRequests(ben, len(answers))
+		a.ask("DELETE", first.release(), "", nil)
+		for _, answer := range answers {
+			got := <-answer
+			if holder, waiting := a.state(); got != holder || waiting != 0 {
+				t.Errorf("%+v, but %+v holds the lock and %d wait", got, holder, waiting)
+			}
+		}
+	})
 }
 
 func TestServerThatStopsTakesItsWaitersOutOfTheQueue(t *testing.T) {
-	node := open(t, core.Config{})
-	a := serve(t, node, http.Config{})
-	a.take(a.lease())
-	var answer <-chan hold
-	t.Run("until the member has stopped", func(sub *testing.T) {
-		member := serve(sub, node, http.Config{})
-		member.t = t
-		answer, _ = member.wait(a.lease())
+	simtest.Run(t, func(t *testing.T) {
+		node := open(t, core.Config{})
+		a := serve(t, node, http.Config{})
+		a.take(a.lease())
+		member := serve(t, node, http.Config{})
+		answer, _ := member.wait(a.lease())
 		a.awaitWaiting(1)
+		member.stop()
+		got := <-answer
+		if _, waiting := a.state(); waiting != 0 || got.Error != "ConnectionLoss" {
+			t.Errorf("%+v, and %d wait", got, waiting)
+		}
 	})
-	got := <-answer
-	if strings.Contains(got.Error, " ") { // no name of an error
-		t.Skipf("the machine is so slow that the member has closed the connection: %+v", got)
-	}
-	if _, waiting := a.state(); waiting != 0 || got.Error != "ConnectionLoss" {
-		t.Errorf("%+v, and %d wait", got, waiting)
-	}
 }
 
 func TestElection(t *testing.T) {
-	a := serve(t, open(t, core.Config{}), http.Config{})
-	s := a.events("/v1/election/observe?path=/l", "")
-	want := func(part string) {
-		t.Helper()
-		if e := s.next(); e.name != "leader" || !strings.Contains(e.data, part) {
-			t.Errorf("%+v, want %s", e, part)
+	simtest.Run(t, func(t *testing.T) {
+		a := serve(t, open(t, core.Config{}), http.Config{})
+		s := a.events("/v1/election/observe?path=/l", "")
+		want := func(part string) {
+			t.Helper()
+			if e := s.next(); e.name != "leader" || !strings.Contains(e.data, part) {
+				t.Errorf("%+v, want %s", e, part)
+			}
 		}
-	}
-	want(`"holder":null`)
-	var leader hold
-	a.ask("POST", "/v1/election", `{"path":"/l","lease":"`+a.lease()+`","data":"ann"}`, &leader)
-	want(`"data":"ann"`)
-	next, _ := a.wait(a.lease())
-	a.awaitWaiting(1)
+		want(`"holder":null`)
+		var leader hold
+		a.ask("POST", "/v1/election", `{"path":"/l","lease":"`+a.lease()+`","data":"ann"}`, &leader)
+		want(`"data":"ann"`)
+		next, _ := a.wait(a.lease())
+		a.awaitWaiting(1)
 
-	proclaim := func(token int64) string {
-		return fmt.Sprintf(`{"path":"/l","lease":%q,"token":%d,"data":"ann:80"}`, leader.Lease, token)
-	}
-	a.fails("PUT", "/v1/election", proclaim(leader.Token+1), 412, "NotHolder")
-	a.ask("PUT", "/v1/election", proclaim(leader.Token), nil)
-	want(`"data":"ann:80"`)
-	a.ask("POST", "/v1/multi", leader.fencedWrite(), nil)
-	a.has("GET", "/v1/node?path=/l/_c_lease-"+leader.Lease+"-latch-0000000001", "", `"version":0,`) // a LeaderLatch keeps its watch
+		proclaim := func(token int64) string {
+			return fmt.Sprintf(`{"path":"/l","lease":%q,"token":%d,"data":"ann:80"}`, leader.Lease, token)
+		}
+		a.fails("PUT", "/v1/election", proclaim(leader.Token+1), 412, "NotHolder")
+		a.ask("PUT", "/v1/election", proclaim(leader.Token), nil)
+		want(`"data":"ann:80"`)
+		a.ask("POST", "/v1/multi", leader.fencedWrite(), nil)
+		a.has("GET", "/v1/node?path=/l/_c_lease-"+leader.Lease+"-latch-0000000001", "", `"version":0,`) // a LeaderLatch keeps its watch
 
-	a.ask("DELETE", strings.Replace(leader.release(), "lock", "election", 1), "", nil)
-	want(fmt.Sprintf(`"token":%d`, (<-next).Token))
-	a.fails("PUT", "/v1/election", proclaim(leader.Token), 412, "NotHolder")
+		a.ask("DELETE", strings.Replace(leader.release(), "lock", "election", 1), "", nil)
+		want(fmt.Sprintf(`"token":%d`, (<-next).Token))
+		a.fails("PUT", "/v1/election", proclaim(leader.Token), 412, "NotHolder")
+	})
 }
 
 // The names of the nodes are written down twice, here and in sdk/recipes. This test shows that they agree.
 func TestLocksExcludeTheRecipesOfEveryLayout(t *testing.T) {
-	server := clienttest.Start(t)
-	a := serve(t, server.Host(), http.Config{})
-	await(t, func() bool { return a.send("POST", "/v1/lease", `{"ttl":1000}`).status != 501 })
-	k, err := client.Dial(t.Context(), server.Config("program"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer k.Close()
-	ann := a.lease()
-	curator, kazoo := recipes.ReadWriteLock{Client: k, Path: "/l"}, recipes.ReadWriteLock{Client: k, Path: "/l", Layout: recipes.Kazoo}
-	for marker, lock := range map[string]*recipes.Lock{
-		"-lock-": {Client: k, Path: "/l"}, "-latch-": {Client: k, Path: "/l", Layout: recipes.CuratorLatch},
-		"__WRIT__": curator.Reader(), "__lock__": kazoo.Reader(), "__WRIT__0": curator.Writer(), "__lock__0": kazoo.Writer(),
-	} {
-		lock.Warn = func(warning *recipes.LayoutError) { t.Error(warning) }
-		theirs, err := lock.Acquire(t.Context())
+	simtest.Run(t, func(t *testing.T) {
+		server := clienttest.Start(t)
+		a := serve(t, server.Host(), http.Config{})
+		await(t, func() bool { return a.send("POST", "/v1/lease", `{"ttl":1000}`).status != 501 })
+		k, err := client.Dial(t.Context(), server.Config("program"))
 		if err != nil {
 			t.Fatal(err)
 		}
-		a.fails("POST", "/v1/lock", once(ann), 409, "Taken")
-		answer, _ := a.wait(ann)
-		a.awaitWaiting(1)
-		if holder, _ := a.state(); holder != (hold{Node: theirs.Node(), Token: theirs.Token()}) {
-			t.Errorf("%s: the holder is %+v", marker, holder)
+		defer k.Close()
+		ann := a.lease()
+		curator, kazoo := recipes.ReadWriteLock{Client: k, Path: "/l"}, recipes.ReadWriteLock{Client: k, Path: "/l", Layout: recipes.Kazoo}
+		for marker, lock := range map[string]*recipes.Lock{
+			"-lock-": {Client: k, Path: "/l"}, "-latch-": {Client: k, Path: "/l", Layout: recipes.CuratorLatch},
+			"__WRIT__": curator.Reader(), "__lock__": kazoo.Reader(), "__WRIT__0": curator.Writer(), "__lock__0": kazoo.Writer(),
+		} {
+			lock.Warn = func(warning *recipes.LayoutError) { t.Error(warning) }
+			theirs, err := lock.Acquire(t.Context())
+			if err != nil {
+				t.Fatal(err)
+			}
+			a.fails("POST", "/v1/lock", once(ann), 409, "Taken")
+			answer, _ := a.wait(ann)
+			a.awaitWaiting(1)
+			if holder, _ := a.state(); holder != (hold{Node: theirs.Node(), Token: theirs.Token()}) {
+				t.Errorf("%s: the holder is %+v", marker, holder)
+			}
+			if err := theirs.Release(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			ours := <-answer
+			a.has("GET", "/v1/children?path=/l", "", marker) // Curator and kazoo look only for this
+			if _, err := lock.Try(t.Context()); !errors.Is(err, recipes.ErrTaken) || ours.Token <= theirs.Token() {
+				t.Errorf("%s: %v beside %+v", marker, err, ours)
+			}
+			a.awaitWaiting(0)
+			a.ask("DELETE", ours.release(), "", nil)
 		}
-		if err := theirs.Release(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-		ours := <-answer
-		a.has("GET", "/v1/children?path=/l", "", marker) // Curator and kazoo look only for this
-		if _, err := lock.Try(t.Context()); !errors.Is(err, recipes.ErrTaken) || ours.Token <= theirs.Token() {
-			t.Errorf("%s: %v beside %+v", marker, err, ours)
-		}
-		a.awaitWaiting(0)
-		a.ask("DELETE", ours.release(), "", nil)
-	}
+	})
 }
 
 // The reader of kazoo 2.8 waits for every writer, also for one behind it.
 func TestWaiterStepsAsideForAReaderOfKazoo(t *testing.T) {
 	t.Parallel()
-	a := serve(t, open(t, core.Config{}), http.Config{})
-	a.ask("PUT", "/v1/node", `{"path":"/l/f00__rlock__","create":true,"mode":"sequential"}`, nil)
-	s := a.watch("pattern=/l/*-ticket", "")
-	s.want("ready", "")
-	ann := a.lease()
-	answer, _ := a.wait(ann)
-	s.want("change", "created "+ticket(ann))
-	s.want("change", "deleted "+ticket(ann))
-	a.ask("DELETE", "/v1/node?path=/l/f00__rlock__0000000000", "", nil)
-	if got := <-answer; got.Token == 0 {
-		t.Errorf("%+v", got)
-	}
+	simtest.Run(t, func(t *testing.T) {
+		a := serve(t, open(t, core.Config{}), http.Config{})
+		a.ask("PUT", "/v1/node", `{"path":"/l/f00__rlock__","create":true,"mode":"sequential"}`, nil)
+		s := a.watch("pattern=/l/*-ticket", "")
+		s.want("ready", "")
+		ann := a.lease()
+		answer, _ := a.wait(ann)
+		s.want("change", "created "+ticket(ann))
+		s.want("change", "deleted "+ticket(ann))
+		a.ask("DELETE", "/v1/node?path=/l/f00__rlock__0000000000", "", nil)
+		if got := <-answer; got.Token == 0 {
+			t.Errorf("%+v", got)
+		}
+	})
 }

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"io"
 	"log/slog"
-	"net"
 	nethttp "net/http"
 	"os"
 	"strings"
@@ -19,14 +18,12 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/http"
 	"github.com/grove-coordination/grove/core"
-	"github.com/grove-coordination/grove/core/replica"
+	"github.com/grove-coordination/grove/core/replica/disk/disktest"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
-func TestMain(m *testing.M) {
-	replica.SlowDown(4) // a busy machine causes no election, and no disk that seems to hang
-	goleak.VerifyTestMain(m)
-}
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // superuser may do everything on the nodes of the tests. Its password is "admin".
 var superuser = []sdk.Identity{{Scheme: "digest", ID: "super:xQJmxLMiHGwaqBvst5y6rkB6HQs="}}
@@ -34,7 +31,8 @@ var superuser = []sdk.Identity{{Scheme: "digest", ID: "super:xQJmxLMiHGwaqBvst5y
 // open opens a node that serves, for the time of the test.
 func open(t testing.TB, cfg core.Config) *core.Node {
 	t.Helper()
-	cfg.ID, cfg.Dir, cfg.PeerListener, cfg.Super = "n1", t.TempDir(), listen(t), superuser
+	cfg.ID, cfg.Dir, cfg.PeerListener, cfg.Super = "n1", t.TempDir(), simtest.Listen(t), superuser
+	cfg.Disk, cfg.SegmentSize = disktest.New(), 1<<20
 	node, err := core.Open(cfg)
 	if err != nil {
 		t.Fatal(err)
@@ -49,15 +47,6 @@ func open(t testing.TB, cfg core.Config) *core.Node {
 		return err == nil && status.Serving && node.Level() == core.FeatureLevel
 	})
 	return node
-}
-
-func listen(t testing.TB) net.Listener {
-	t.Helper()
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	return listener
 }
 
 // await waits until a condition holds.
@@ -79,25 +68,27 @@ type api struct {
 	user, password string
 	header         nethttp.Header
 	client         *nethttp.Client
+	stop           func() // ends the server
 }
 
 // serve runs a Server for the time of the test.
 func serve(t testing.TB, host sdk.Host, cfg http.Config) *api {
 	t.Helper()
-	cfg.Listener, cfg.Logger = listen(t), slog.New(slog.DiscardHandler)
+	cfg.Listener, cfg.Logger = simtest.Listen(t), slog.New(slog.DiscardHandler)
 	server := http.New(cfg)
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	go func() { done <- server.Serve(ctx, host) }()
-	transport := &nethttp.Transport{}
-	t.Cleanup(func() {
+	transport := &nethttp.Transport{DialContext: simtest.NetworkOf(t).DialContext}
+	stop := sync.OnceFunc(func() {
 		transport.CloseIdleConnections()
 		cancel()
 		if err := <-done; err != nil {
 			t.Error(err)
 		}
 	})
-	return &api{t: t, url: "http://" + cfg.Listener.Addr().String(), client: &nethttp.Client{Transport: transport}}
+	t.Cleanup(stop)
+	return &api{t: t, stop: stop, url: "http://" + cfg.Listener.Addr().String(), client: &nethttp.Client{Transport: transport}}
 }
 
 // as is the same server for another caller.

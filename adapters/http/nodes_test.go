@@ -8,6 +8,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/http"
 	"github.com/grove-coordination/grove/core"
+	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
 // node is a node as the API shows it.
@@ -24,148 +25,160 @@ type node struct {
 }
 
 func TestNodes(t *testing.T) {
-	a := serve(t, open(t, core.Config{}), http.Config{})
-	var n node
-	a.ask("POST", "/v1/node", `{"path":"/a","data":"é\n"}`, &n)
-	made := n.Zxid
-	a.ask("GET", "/v1/node?path=/a", "", &n)
-	if n.Path != "/a" || n.Data == nil || *n.Data != "é\n" || n.Stat.Version != 0 || n.Stat.Mzxid != made {
-		t.Errorf("%+v", n)
-	}
-	a.fails("POST", "/v1/node", `{"path":"/a"}`, 409, "NodeExists")
-	a.fails("POST", "/v1/node", `{"path":"/x/y"}`, 404, "NoNode")
-	a.fails("GET", "/v1/node?path=/x", "", 404, "NoNode")
-	a.ask("PUT", "/v1/node", `{"path":"/a","data_base64":"/wA=","version":0}`, nil)
-	a.fails("PUT", "/v1/node", `{"path":"/a","version":0}`, 412, "BadVersion")
-	n = node{}
-	a.ask("GET", "/v1/node?path=/a&sync=true", "", &n)
-	if n.Data != nil || string(n.Base64) != "\xff\x00" || n.Stat.Version != 1 {
-		t.Errorf("%+v", n)
-	}
-	a.ask("PUT", "/v1/node", `{"path":"/a"}`, nil)
-	if got := a.send("GET", "/v1/node?path=/a", ""); !strings.Contains(got.text, `"data":null`) {
-		t.Errorf("without data: %s", got.text)
-	}
-	a.ask("PUT", "/v1/node", `{"path":"/a","data":""}`, nil)
-	if got := a.send("GET", "/v1/node?path=/a&encoding=base64", ""); !strings.Contains(got.text, `"data_base64":""`) {
-		t.Errorf("empty data: %s", got.text)
-	}
-	a.ask("POST", "/v1/node", `{"path":"/a/b"}`, nil)
-	a.fails("DELETE", "/v1/node?path=/a", "", 409, "NotEmpty")
-	a.fails("DELETE", "/v1/node?path=/a/b&version=7", "", 412, "BadVersion")
-	a.ask("DELETE", "/v1/node?path=/a/b&version=0", "", nil)
-	a.ask("DELETE", "/v1/node?path=/a", "", nil)
+	simtest.Run(t, func(t *testing.T) {
+		a := serve(t, open(t, core.Config{}), http.Config{})
+		var n node
+		a.ask("POST", "/v1/node", `{"path":"/a","data":"é\n"}`, &n)
+		made := n.Zxid
+		a.ask("GET", "/v1/node?path=/a", "", &n)
+		if n.Path != "/a" || n.Data == nil || *n.Data != "é\n" || n.Stat.Version != 0 || n.Stat.Mzxid != made {
+			t.Errorf("%+v", n)
+		}
+		a.fails("POST", "/v1/node", `{"path":"/a"}`, 409, "NodeExists")
+		a.fails("POST", "/v1/node", `{"path":"/x/y"}`, 404, "NoNode")
+		a.fails("GET", "/v1/node?path=/x", "", 404, "NoNode")
+		a.ask("PUT", "/v1/node", `{"path":"/a","data_base64":"/wA=","version":0}`, nil)
+		a.fails("PUT", "/v1/node", `{"path":"/a","version":0}`, 412, "BadVersion")
+		n = node{}
+		a.ask("GET", "/v1/node?path=/a&sync=true", "", &n)
+		if n.Data != nil || string(n.Base64) != "\xff\x00" || n.Stat.Version != 1 {
+			t.Errorf("%+v", n)
+		}
+		a.ask("PUT", "/v1/node", `{"path":"/a"}`, nil)
+		if got := a.send("GET", "/v1/node?path=/a", ""); !strings.Contains(got.text, `"data":null`) {
+			t.Errorf("without data: %s", got.text)
+		}
+		a.ask("PUT", "/v1/node", `{"path":"/a","data":""}`, nil)
+		if got := a.send("GET", "/v1/node?path=/a&encoding=base64", ""); !strings.Contains(got.text, `"data_base64":""`) {
+			t.Errorf("empty data: %s", got.text)
+		}
+		a.ask("POST", "/v1/node", `{"path":"/a/b"}`, nil)
+		a.fails("DELETE", "/v1/node?path=/a", "", 409, "NotEmpty")
+		a.fails("DELETE", "/v1/node?path=/a/b&version=7", "", 412, "BadVersion")
+		a.ask("DELETE", "/v1/node?path=/a/b&version=0", "", nil)
+		a.ask("DELETE", "/v1/node?path=/a", "", nil)
+	})
 }
 
 func TestModes(t *testing.T) {
-	a := serve(t, open(t, core.Config{}), http.Config{})
-	for _, test := range []struct{ body, want string }{
-		{`{"path":"/s-","mode":"sequential"}`, "/s-0000000000"},
-		{`{"path":"/c","mode":"container"}`, "/c"},
-		{`{"path":"/t","mode":"ttl","ttl":60000}`, "/t"},
-		{`{"path":"/t/","mode":"ttl_sequential","ttl":600000}`, "/t/0000000000"},
-	} {
-		var n node
-		if a.ask("POST", "/v1/node", test.body, &n); n.Path != test.want {
-			t.Errorf("%s: %s, want %s", test.body, n.Path, test.want)
+	simtest.Run(t, func(t *testing.T) {
+		a := serve(t, open(t, core.Config{}), http.Config{})
+		for _, test := range []struct{ body, want string }{
+			{`{"path":"/s-","mode":"sequential"}`, "/s-0000000000"},
+			{`{"path":"/c","mode":"container"}`, "/c"},
+			{`{"path":"/t","mode":"ttl","ttl":60000}`, "/t"},
+			{`{"path":"/t/","mode":"ttl_sequential","ttl":600000}`, "/t/0000000000"},
+		} {
+			var n node
+			if a.ask("POST", "/v1/node", test.body, &n); n.Path != test.want {
+				t.Errorf("%s: %s, want %s", test.body, n.Path, test.want)
+			}
 		}
-	}
-	for _, body := range []string{
-		`{"path":"/e","mode":"ephemeral"}`, `{"path":"/e","mode":"ttl"}`, `{"path":"/e","ttl":5}`, `{"path":"/e","version":5}`,
-		`{"path":"/e/"}`, `{"path":"/e","op":"create"}`, `{"path":"/e","mode":"ttl","ttl":-1}`,
-	} {
-		a.fails("POST", "/v1/node", body, 400, "BadArguments")
-	}
-	a.fails("PUT", "/v1/node", `{"path":"/c","mode":"container"}`, 400, "BadArguments")
+		for _, body := range []string{
+			`{"path":"/e","mode":"ephemeral"}`, `{"path":"/e","mode":"ttl"}`, `{"path":"/e","ttl":5}`, `{"path":"/e","version":5}`,
+			`{"path":"/e/"}`, `{"path":"/e","op":"create"}`, `{"path":"/e","mode":"ttl","ttl":-1}`,
+		} {
+			a.fails("POST", "/v1/node", body, 400, "BadArguments")
+		}
+		a.fails("PUT", "/v1/node", `{"path":"/c","mode":"container"}`, 400, "BadArguments")
+	})
 }
 
 func TestRawData(t *testing.T) {
-	a := serve(t, open(t, core.Config{}), http.Config{MaxData: 1000})
-	a.ask("POST", "/v1/node", `{"path":"/a"}`, nil)
-	data := strings.Repeat("\x00\xff<b>", 100)
-	a.with("Content-Type", "application/x-www-form-urlencoded").ask("PUT", "/v1/data?path=/a&version=0", data, nil)
-	got := a.send("GET", "/v1/data?path=/a", "")
-	if got.text != data || got.header.Get("Grove-Version") != "1" || got.header.Get("Content-Type") != "application/octet-stream" {
-		t.Errorf("%d %q", got.status, got.header)
-	}
-	a.fails("PUT", "/v1/data?path=/a&version=0", data, 412, "BadVersion")
-	a.fails("PUT", "/v1/data?path=/a", strings.Repeat("x", 1001), 413, "TooLarge")
-	a.fails("PUT", "/v1/data?path=/a", strings.Repeat("x", 999), 413, "TooLarge")
-	a.fails("PUT", "/v1/node", `{"path":"/a","data":"`+strings.Repeat("x", 999)+`"}`, 413, "TooLarge")
-	a.ask("PUT", "/v1/data?path=/a", strings.Repeat("x", 998), nil)
+	simtest.Run(t, func(t *testing.T) {
+		a := serve(t, open(t, core.Config{}), http.Config{MaxData: 1000})
+		a.ask("POST", "/v1/node", `{"path":"/a"}`, nil)
+		data := strings.Repeat("\x00\xff<b>", 100)
+		a.with("Content-Type", "application/x-www-form-urlencoded").ask("PUT", "/v1/data?path=/a&version=0", data, nil)
+		got := a.send("GET", "/v1/data?path=/a", "")
+		if got.text != data || got.header.Get("Grove-Version") != "1" || got.header.Get("Content-Type") != "application/octet-stream" {
+			t.Errorf("%d %q", got.status, got.header)
+		}
+		a.fails("PUT", "/v1/data?path=/a&version=0", data, 412, "BadVersion")
+		a.fails("PUT", "/v1/data?path=/a", strings.Repeat("x", 1001), 413, "TooLarge")
+		a.fails("PUT", "/v1/data?path=/a", strings.Repeat("x", 999), 413, "TooLarge")
+		a.fails("PUT", "/v1/node", `{"path":"/a","data":"`+strings.Repeat("x", 999)+`"}`, 413, "TooLarge")
+		a.ask("PUT", "/v1/data?path=/a", strings.Repeat("x", 998), nil)
+	})
 }
 
 // TestPages: names that are there all the time come once, whatever is created and deleted between the pages.
 func TestPages(t *testing.T) {
-	a := serve(t, open(t, core.Config{}), http.Config{})
-	a.ask("POST", "/v1/node", `{"path":"/p"}`, nil)
-	var ops, want []string
-	for i := range 50 {
-		name := fmt.Sprintf("n%02d", i)
-		ops, want = append(ops, `{"op":"create","path":"/p/`+name+`"}`), append(want, name)
-	}
-	a.ask("POST", "/v1/multi", `{"ops":[`+strings.Join(ops, ",")+`]}`, nil)
-	var got []string
-	after := ""
-	for number := 0; ; number++ {
-		var page struct {
-			Children []string
-			Stats    []*struct{ Version int32 }
-			Next     string
+	simtest.Run(t, func(t *testing.T) {
+		a := serve(t, open(t, core.Config{}), http.Config{})
+		a.ask("POST", "/v1/node", `{"path":"/p"}`, nil)
+		var ops, want []string
+		for i := range 50 {
+			name := fmt.Sprintf("n%02d", i)
+			ops, want = append(ops, `{"op":"create","path":"/p/`+name+`"}`), append(want, name)
 		}
-		a.ask("GET", "/v1/children?stat=true&limit=7&path=/p&after="+after, "", &page)
-		if got = append(got, page.Children...); len(page.Stats) != len(page.Children) {
-			t.Errorf("%d names and %d stats", len(page.Children), len(page.Stats))
+		a.ask("POST", "/v1/multi", `{"ops":[`+strings.Join(ops, ",")+`]}`, nil)
+		var got []string
+		after := ""
+		for number := 0; ; number++ {
+			var page struct {
+				Children []string
+				Stats    []*struct{ Version int32 }
+				Next     string
+			}
+			a.ask("GET", "/v1/children?stat=true&limit=7&path=/p&after="+after, "", &page)
+			if got = append(got, page.Children...); len(page.Stats) != len(page.Children) {
+				t.Errorf("%d names and %d stats", len(page.Children), len(page.Stats))
+			}
+			if page.Next == "" {
+				break
+			}
+			after = page.Next
+			a.ask("POST", "/v1/node", fmt.Sprintf(`{"path":"/p/a%d"}`, number), nil) // before all pages that follow
+			a.ask("DELETE", "/v1/node?path=/p/"+after, "", nil)
 		}
-		if page.Next == "" {
-			break
+		if !slices.Equal(got, want) {
+			t.Errorf("%q", got)
 		}
-		after = page.Next
-		a.ask("POST", "/v1/node", fmt.Sprintf(`{"path":"/p/a%d"}`, number), nil) // before all pages that follow
-		a.ask("DELETE", "/v1/node?path=/p/"+after, "", nil)
-	}
-	if !slices.Equal(got, want) {
-		t.Errorf("%q", got)
-	}
-	a.fails("GET", "/v1/children?path=/none", "", 404, "NoNode")
+		a.fails("GET", "/v1/children?path=/none", "", 404, "NoNode")
+	})
 }
 
 func TestMulti(t *testing.T) {
-	a := serve(t, open(t, core.Config{}), http.Config{})
-	var done struct{ Results []node }
-	a.ask("POST", "/v1/multi", `{"ops":[{"op":"create","path":"/m","data":"1"},{"op":"create","path":"/m/s","mode":"sequential"},
+	simtest.Run(t, func(t *testing.T) {
+		a := serve(t, open(t, core.Config{}), http.Config{})
+		var done struct{ Results []node }
+		a.ask("POST", "/v1/multi", `{"ops":[{"op":"create","path":"/m","data":"1"},{"op":"create","path":"/m/s","mode":"sequential"},
 		{"op":"set","path":"/m","data":"2","version":0},{"op":"check","path":"/m","version":1},{"op":"delete","path":"/m/s0000000000"}]}`, &done)
-	if len(done.Results) != 5 || done.Results[1].Path != "/m/s0000000000" || done.Results[2].Stat.Version != 1 {
-		t.Errorf("%+v", done)
-	}
-	message := a.fails("POST", "/v1/multi", `{"ops":[{"op":"delete","path":"/m"},{"op":"check","path":"/m","version":9}]}`, 404, "NoNode")
-	if !strings.Contains(message, "ops[1]") || !strings.Contains(message, "nothing was changed") {
-		t.Error(message)
-	}
-	a.ask("GET", "/v1/node?path=/m", "", nil)
-	a.fails("POST", "/v1/multi", `{"ops":[{"op":"read","path":"/m"}]}`, 400, "BadArguments")
-	a.ask("POST", "/v1/multi", `{"ops":[]}`, nil)
+		if len(done.Results) != 5 || done.Results[1].Path != "/m/s0000000000" || done.Results[2].Stat.Version != 1 {
+			t.Errorf("%+v", done)
+		}
+		message := a.fails("POST", "/v1/multi", `{"ops":[{"op":"delete","path":"/m"},{"op":"check","path":"/m","version":9}]}`, 404, "NoNode")
+		if !strings.Contains(message, "ops[1]") || !strings.Contains(message, "nothing was changed") {
+			t.Error(message)
+		}
+		a.ask("GET", "/v1/node?path=/m", "", nil)
+		a.fails("POST", "/v1/multi", `{"ops":[{"op":"read","path":"/m"}]}`, 400, "BadArguments")
+		a.ask("POST", "/v1/multi", `{"ops":[]}`, nil)
+	})
 }
 
 // TestPermissions: a login proves an identity of the scheme digest, and without one a caller is world:anyone.
 func TestPermissions(t *testing.T) {
-	a := serve(t, open(t, core.Config{}), http.Config{})
-	alice, bob := a.as("alice", "secret"), a.as("bob", "secret")
-	alice.ask("POST", "/v1/node", `{"path":"/mine","data":"x","acl":[{"perms":"cdrwa","scheme":"auth","id":""}]}`, nil)
-	alice.ask("GET", "/v1/node?path=/mine", "", nil)
-	for _, other := range []*api{a, bob, a.as("alice", "wrong")} {
-		other.fails("GET", "/v1/node?path=/mine", "", 403, "NoAuth")
-		other.fails("PUT", "/v1/node", `{"path":"/mine"}`, 403, "NoAuth")
-		other.fails("PUT", "/v1/acl", `{"path":"/mine","acl":[{"perms":"cdrwa","scheme":"world","id":"anyone"}]}`, 403, "NoAuth")
-	}
-	var n node
-	if alice.ask("GET", "/v1/acl?path=/mine", "", &n); len(n.ACL) != 1 || n.ACL[0].Scheme != "digest" || n.ACL[0].Perms != "cdrwa" {
-		t.Errorf("%+v", n)
-	}
-	alice.fails("PUT", "/v1/acl", `{"path":"/mine","acl":[{"perms":"r","scheme":"world","id":"anyone"}],"version":4}`, 412, "BadVersion")
-	alice.fails("PUT", "/v1/acl", `{"path":"/mine","acl":[{"perms":"rx","scheme":"world","id":"anyone"}]}`, 400, "BadArguments")
-	alice.fails("PUT", "/v1/acl", `{"path":"/mine","acl":[]}`, 400, "InvalidACL")
-	alice.ask("PUT", "/v1/acl", `{"path":"/mine","acl":[{"perms":"r","scheme":"world","id":"anyone"}],"version":0}`, nil)
-	bob.ask("GET", "/v1/node?path=/mine", "", nil)
-	a.as("super", "admin").ask("PUT", "/v1/node", `{"path":"/mine","data":"y"}`, nil)
+	simtest.Run(t, func(t *testing.T) {
+		a := serve(t, open(t, core.Config{}), http.Config{})
+		alice, bob := a.as("alice", "secret"), a.as("bob", "secret")
+		alice.ask("POST", "/v1/node", `{"path":"/mine","data":"x","acl":[{"perms":"cdrwa","scheme":"auth","id":""}]}`, nil)
+		alice.ask("GET", "/v1/node?path=/mine", "", nil)
+		for _, other := range []*api{a, bob, a.as("alice", "wrong")} {
+			other.fails("GET", "/v1/node?path=/mine", "", 403, "NoAuth")
+			other.fails("PUT", "/v1/node", `{"path":"/mine"}`, 403, "NoAuth")
+			other.fails("PUT", "/v1/acl", `{"path":"/mine","acl":[{"perms":"cdrwa","scheme":"world","id":"anyone"}]}`, 403, "NoAuth")
+		}
+		var n node
+		if alice.ask("GET", "/v1/acl?path=/mine", "", &n); len(n.ACL) != 1 || n.ACL[0].Scheme != "digest" || n.ACL[0].Perms != "cdrwa" {
+			t.Errorf("%+v", n)
+		}
+		alice.fails("PUT", "/v1/acl", `{"path":"/mine","acl":[{"perms":"r","scheme":"world","id":"anyone"}],"version":4}`, 412, "BadVersion")
+		alice.fails("PUT", "/v1/acl", `{"path":"/mine","acl":[{"perms":"rx","scheme":"world","id":"anyone"}]}`, 400, "BadArguments")
+		alice.fails("PUT", "/v1/acl", `{"path":"/mine","acl":[]}`, 400, "InvalidACL")
+		alice.ask("PUT", "/v1/acl", `{"path":"/mine","acl":[{"perms":"r","scheme":"world","id":"anyone"}],"version":0}`, nil)
+		bob.ask("GET", "/v1/node?path=/mine", "", nil)
+		a.as("super", "admin").ask("PUT", "/v1/node", `{"path":"/mine","data":"y"}`, nil)
+	})
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/http"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
 // snapshot returns the zxid of a snapshot, and its nodes as PATH=DATA.
@@ -33,43 +34,47 @@ func (a *api) snapshot(path string) (zxid int64, nodes []string) {
 }
 
 func TestSnapshotShowsWhatTheCallerMayReadAndAWatchContinuesIt(t *testing.T) {
-	a := serve(t, open(t, core.Config{}), http.Config{})
-	ann := a.as("ann", "secret")
-	a.ask("POST", "/v1/node", `{"path":"/s","data":"top"}`, nil)
-	a.ask("POST", "/v1/node", `{"path":"/s/bytes","data_base64":"/w=="}`, nil)
-	ann.ask("POST", "/v1/node", `{"path":"/s/hers","data":"secret",`+onlyCreator+`}`, nil)
-	a.ask("POST", "/v1/node", `{"path":"/sibling"}`, nil)
-	public := []string{"/s/bytes=/w==", "/s/hers=secret", "/s=top"}
-	for caller, want := range map[*api][]string{
-		a: {public[0], public[2]}, a.as("ann", "wrong"): {public[0], public[2]}, ann: public, a.as("super", "admin"): public,
-	} {
-		if _, got := caller.snapshot("/s"); !slices.Equal(got, want) {
-			t.Errorf("%q with %q gets %q, want %q", caller.user, caller.password, got, want)
+	simtest.Run(t, func(t *testing.T) {
+		a := serve(t, open(t, core.Config{}), http.Config{})
+		ann := a.as("ann", "secret")
+		a.ask("POST", "/v1/node", `{"path":"/s","data":"top"}`, nil)
+		a.ask("POST", "/v1/node", `{"path":"/s/bytes","data_base64":"/w=="}`, nil)
+		ann.ask("POST", "/v1/node", `{"path":"/s/hers","data":"secret",`+onlyCreator+`}`, nil)
+		a.ask("POST", "/v1/node", `{"path":"/sibling"}`, nil)
+		public := []string{"/s/bytes=/w==", "/s/hers=secret", "/s=top"}
+		for caller, want := range map[*api][]string{
+			a: {public[0], public[2]}, a.as("ann", "wrong"): {public[0], public[2]}, ann: public, a.as("super", "admin"): public,
+		} {
+			if _, got := caller.snapshot("/s"); !slices.Equal(got, want) {
+				t.Errorf("%q with %q gets %q, want %q", caller.user, caller.password, got, want)
+			}
 		}
-	}
-	zxid, nodes := a.snapshot("/later")
-	if len(nodes) > 0 {
-		t.Errorf("a missing path has %q", nodes)
-	}
-	a.ask("POST", "/v1/node", `{"path":"/later"}`, nil)
-	s := a.watch(fmt.Sprint("since=", zxid), "")
-	s.want("ready", "")
-	s.want("change", "created /later")
-	for _, query := range []string{"", "path=s", "path=/grove", "path=/grove/validators"} {
-		a.fails("GET", "/v1/snapshot?"+query, "", 400, "BadArguments")
-	}
+		zxid, nodes := a.snapshot("/later")
+		if len(nodes) > 0 {
+			t.Errorf("a missing path has %q", nodes)
+		}
+		a.ask("POST", "/v1/node", `{"path":"/later"}`, nil)
+		s := a.watch(fmt.Sprint("since=", zxid), "")
+		s.want("ready", "")
+		s.want("change", "created /later")
+		for _, query := range []string{"", "path=s", "path=/grove", "path=/grove/validators"} {
+			a.fails("GET", "/v1/snapshot?"+query, "", 400, "BadArguments")
+		}
+	})
 }
 
 func TestSnapshotOfManyBatchesIsWhole(t *testing.T) {
-	a := serve(t, open(t, core.Config{}), http.Config{})
-	var ops []string
-	for i := range 600 {
-		ops = append(ops, fmt.Sprintf(`{"op":"put","path":"/s/%d","data":"%s"}`, i, strings.Repeat("x", 500)))
-	}
-	a.ask("POST", "/v1/multi", `{"ops":[`+strings.Join(ops, ",")+`]}`, nil)
-	if _, nodes := a.snapshot("/s"); len(slices.Compact(nodes)) != 601 {
-		t.Errorf("%d nodes, want 601", len(nodes))
-	}
+	simtest.Run(t, func(t *testing.T) {
+		a := serve(t, open(t, core.Config{}), http.Config{})
+		var ops []string
+		for i := range 600 {
+			ops = append(ops, fmt.Sprintf(`{"op":"put","path":"/s/%d","data":"%s"}`, i, strings.Repeat("x", 500)))
+		}
+		a.ask("POST", "/v1/multi", `{"ops":[`+strings.Join(ops, ",")+`]}`, nil)
+		if _, nodes := a.snapshot("/s"); len(slices.Compact(nodes)) != 601 {
+			t.Errorf("%d nodes, want 601", len(nodes))
+		}
+	})
 }
 
 // breaking is a host whose snapshots fail instead of ending.
@@ -91,14 +96,16 @@ func (s brokenSnapshot) Next(ctx context.Context, dst []sdk.Change) (int, error)
 }
 
 func TestSnapshotThatBreaksOffIsAnErrorForTheClient(t *testing.T) {
-	a := serve(t, breaking{open(t, core.Config{})}, http.Config{})
-	a.ask("POST", "/v1/node", `{"path":"/s","data":"`+strings.Repeat("x", 100_000)+`"}`, nil)
-	response, err := a.client.Get(a.url + "/v1/snapshot?path=/s")
-	if err == nil {
-		defer response.Body.Close()
-		_, err = io.Copy(io.Discard, response.Body)
-	}
-	if err == nil {
-		t.Error("the client has read a part without an error")
-	}
+	simtest.Run(t, func(t *testing.T) {
+		a := serve(t, breaking{open(t, core.Config{})}, http.Config{})
+		a.ask("POST", "/v1/node", `{"path":"/s","data":"`+strings.Repeat("x", 100_000)+`"}`, nil)
+		response, err := a.client.Get(a.url + "/v1/snapshot?path=/s")
+		if err == nil {
+			defer response.Body.Close()
+			_, err = io.Copy(io.Discard, response.Body)
+		}
+		if err == nil {
+			t.Error("the client has read a part without an error")
+		}
+	})
 }

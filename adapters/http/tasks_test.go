@@ -10,6 +10,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/http"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
 // tasks implements http.Subtrees and http.Rules. It reads /private as the caller, and notes what it was asked for.
@@ -58,34 +59,36 @@ func (f tasks) SetMode(ctx context.Context, c http.Caller, name, mode string) er
 
 // TestTasks: a task gets the request and the identities of its sender, and the answers are as described.
 func TestTasks(t *testing.T) {
-	host, f := open(t, core.Config{}), tasks{make(chan string, 1)}
-	a, without := serve(t, host, http.Config{Subtrees: f, Rules: f}), serve(t, host, http.Config{})
-	ann := a.as("ann", "x")
-	ann.ask("POST", "/v1/node", `{"path":"/private",`+ownACL+`}`, nil)
-	for _, test := range [][4]string{
-		{"GET", "/v1/export?path=/a&format=json&without_acl=true&sync=true", "", "export {/a true true}"},
-		{"POST", "/v1/import", `{"data":"[]","dry_run":true}`, "import [] false true"},
-		{"POST", "/v1/copy", `{"from":"/a","to":"/b","overwrite":true,"fingerprint":"f"}`, "copy /a /b true false f"},
-		{"POST", "/v1/validators/try", `{"paths":["/a"],"cel":"true"}`, "try [/a] true"},
-		{"POST", "/v1/validators", `{"name":"r","paths":["/a"],"schema":"{}"}`, "install r {}"},
-		{"PUT", "/v1/validators", `{"name":"r","paths":["/a"],"cel":"false"}`, "rewrite r false"},
-		{"PUT", "/v1/validators", `{"name":"r","mode":"off"}`, "mode r off"},
-	} {
-		ann.ask(test[0], test[1], test[2], nil)
-		if got := <-f.asked; got != test[3]+"\n" {
-			t.Errorf("%v: %s", test, got)
+	simtest.Run(t, func(t *testing.T) {
+		host, f := open(t, core.Config{}), tasks{make(chan string, 1)}
+		a, without := serve(t, host, http.Config{Subtrees: f, Rules: f}), serve(t, host, http.Config{})
+		ann := a.as("ann", "x")
+		ann.ask("POST", "/v1/node", `{"path":"/private",`+ownACL+`}`, nil)
+		for _, test := range [][4]string{
+			{"GET", "/v1/export?path=/a&format=json&without_acl=true&sync=true", "", "export {/a true true}"},
+			{"POST", "/v1/import", `{"data":"[]","dry_run":true}`, "import [] false true"},
+			{"POST", "/v1/copy", `{"from":"/a","to":"/b","overwrite":true,"fingerprint":"f"}`, "copy /a /b true false f"},
+			{"POST", "/v1/validators/try", `{"paths":["/a"],"cel":"true"}`, "try [/a] true"},
+			{"POST", "/v1/validators", `{"name":"r","paths":["/a"],"schema":"{}"}`, "install r {}"},
+			{"PUT", "/v1/validators", `{"name":"r","paths":["/a"],"cel":"false"}`, "rewrite r false"},
+			{"PUT", "/v1/validators", `{"name":"r","mode":"off"}`, "mode r off"},
+		} {
+			ann.ask(test[0], test[1], test[2], nil)
+			if got := <-f.asked; got != test[3]+"\n" {
+				t.Errorf("%v: %s", test, got)
+			}
+			a.fails(test[0], test[1], test[2], 403, "NoAuth")
+			without.fails(test[0], test[1], test[2], 501, "Unimplemented")
 		}
-		a.fails(test[0], test[1], test[2], 403, "NoAuth")
-		without.fails(test[0], test[1], test[2], 501, "Unimplemented")
-	}
-	for _, test := range [][3]string{
-		{"GET", "/v1/export?path=/a&format=xml"}, {"POST", "/v1/import", `{}`}, {"POST", "/v1/copy", `{"from":"/a","to":"/a"}`},
-		{"POST", "/v1/copy", `{"from":"/a","to":"b"}`}, {"PUT", "/v1/validators", `{"name":"r","mode":"on"}`},
-		{"PUT", "/v1/validators", `{"name":"r","mode":"off","cel":"true"}`}, {"POST", "/v1/validators", `{"name":"r","mode":"enforce"}`},
-	} {
-		ann.fails(test[0], test[1], test[2], 400, "BadArguments")
-	}
-	ann.fails("POST", "/v1/import", `{"data":"`+string(slices.Repeat([]byte("x"), http.MaxFile+1))+`"}`, 413, "TooLarge")
-	without.ask("GET", "/v1/counters", "", nil)
-	without.ask("GET", "/v1/frontends", "", nil)
+		for _, test := range [][3]string{
+			{"GET", "/v1/export?path=/a&format=xml"}, {"POST", "/v1/import", `{}`}, {"POST", "/v1/copy", `{"from":"/a","to":"/a"}`},
+			{"POST", "/v1/copy", `{"from":"/a","to":"b"}`}, {"PUT", "/v1/validators", `{"name":"r","mode":"on"}`},
+			{"PUT", "/v1/validators", `{"name":"r","mode":"off","cel":"true"}`}, {"POST", "/v1/validators", `{"name":"r","mode":"enforce"}`},
+		} {
+			ann.fails(test[0], test[1], test[2], 400, "BadArguments")
+		}
+		ann.fails("POST", "/v1/import", `{"data":"`+string(slices.Repeat([]byte("x"), http.MaxFile+1))+`"}`, 413, "TooLarge")
+		without.ask("GET", "/v1/counters", "", nil)
+		without.ask("GET", "/v1/frontends", "", nil)
+	})
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/http"
 	"github.com/grove-coordination/grove/core"
+	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
 // selfSigned is a certificate for a server at 127.0.0.1, or a client, that is its own authority.
@@ -44,32 +45,35 @@ func selfSigned(t *testing.T, name string) (tls.Certificate, *x509.CertPool) {
 
 // TestClientCertificate: the subject of a verified certificate is an identity of the scheme x509.
 func TestClientCertificate(t *testing.T) {
-	server, servers := selfSigned(t, "server")
-	alice, clients := selfSigned(t, "alice")
-	a := serve(t, open(t, core.Config{}), http.Config{
-		TLS:     &tls.Config{GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return &server, nil }, ClientCAs: clients, ClientAuth: tls.VerifyClientCertIfGiven},
-		Require: []string{"x509"},
-		Subject: func(raw []byte) string {
-			if string(raw) != string(alice.Leaf.RawSubject) {
-				return "another"
-			}
-			return "CN=alice"
-		},
+	simtest.Run(t, func(t *testing.T) {
+		server, servers := selfSigned(t, "server")
+		alice, clients := selfSigned(t, "alice")
+		a := serve(t, open(t, core.Config{}), http.Config{
+			TLS:     &tls.Config{GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return &server, nil }, ClientCAs: clients, ClientAuth: tls.VerifyClientCertIfGiven},
+			Require: []string{"x509"},
+			Subject: func(raw []byte) string {
+				if string(raw) != string(alice.Leaf.RawSubject) {
+					return "another"
+				}
+				return "CN=alice"
+			},
+		})
+		a.url = strings.Replace(a.url, "http:", "https:", 1)
+		as := func(certificates ...tls.Certificate) *api {
+			other := *a
+			transport := &nethttp.Transport{TLSClientConfig: &tls.Config{RootCAs: servers, Certificates: certificates}, ForceAttemptHTTP2: true}
+			transport.DialContext = simtest.NetworkOf(t).DialContext
+			t.Cleanup(transport.CloseIdleConnections)
+			other.client = &nethttp.Client{Transport: transport}
+			return &other
+		}
+		if got := as(alice).send("GET", "/v1/whoami", ""); !strings.Contains(got.text, `"x509:CN=alice"`) {
+			t.Error(got.text)
+		}
+		as().fails("GET", "/v1/whoami", "", 401, "AuthRequired")
+		s := as(alice).watch("", "")
+		s.want("ready", "")
+		as(alice).ask("POST", "/v1/node", `{"path":"/over-http-2"}`, nil)
+		s.want("change", "created /over-http-2")
 	})
-	a.url = strings.Replace(a.url, "http:", "https:", 1)
-	as := func(certificates ...tls.Certificate) *api {
-		other := *a
-		transport := &nethttp.Transport{TLSClientConfig: &tls.Config{RootCAs: servers, Certificates: certificates}, ForceAttemptHTTP2: true}
-		t.Cleanup(transport.CloseIdleConnections)
-		other.client = &nethttp.Client{Transport: transport}
-		return &other
-	}
-	if got := as(alice).send("GET", "/v1/whoami", ""); !strings.Contains(got.text, `"x509:CN=alice"`) {
-		t.Error(got.text)
-	}
-	as().fails("GET", "/v1/whoami", "", 401, "AuthRequired")
-	s := as(alice).watch("", "")
-	s.want("ready", "")
-	as(alice).ask("POST", "/v1/node", `{"path":"/over-http-2"}`, nil)
-	s.want("change", "created /over-http-2")
 }

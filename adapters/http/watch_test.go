@@ -15,6 +15,7 @@ import (
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/digest"
+	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
 // event is one server-sent event.
@@ -108,64 +109,70 @@ func (s *stream) want(name, changes string) event {
 
 // TestWatch: a client that comes back with the id of its last event misses nothing and sees nothing twice.
 func TestWatch(t *testing.T) {
-	a := serve(t, open(t, core.Config{}), http.Config{})
-	s := a.watch("pattern=/w/**&pattern=/v", "")
-	s.want("ready", "")
-	a.ask("POST", "/v1/node", `{"path":"/other"}`, nil)
-	a.ask("POST", "/v1/multi", `{"ops":[{"op":"create","path":"/w"},{"op":"create","path":"/x"},{"op":"create","path":"/w/1"}]}`, nil)
-	last := s.want("change", "created /w, created /w/1")
-	s.leave()
-	a.ask("PUT", "/v1/node", `{"path":"/w/1"}`, nil)
-	a.ask("PUT", "/v1/acl", `{"path":"/w","acl":[{"perms":"cdrwa","scheme":"world","id":"anyone"}]}`, nil)
-	s = a.watch("pattern=/w/**&pattern=/v&since=0", last.id)
-	if ready := s.want("ready", ""); ready.id != last.id {
-		t.Errorf("it begins at %s, not %s", ready.id, last.id)
-	}
-	s.want("change", "changed /w/1")
-	s.want("change", "acl /w")
-	a.ask("DELETE", "/v1/node?path=/w/1", "", nil)
-	s.want("change", "deleted /w/1")
+	simtest.Run(t, func(t *testing.T) {
+		a := serve(t, open(t, core.Config{}), http.Config{})
+		s := a.watch("pattern=/w/**&pattern=/v", "")
+		s.want("ready", "")
+		a.ask("POST", "/v1/node", `{"path":"/other"}`, nil)
+		a.ask("POST", "/v1/multi", `{"ops":[{"op":"create","path":"/w"},{"op":"create","path":"/x"},{"op":"create","path":"/w/1"}]}`, nil)
+		last := s.want("change", "created /w, created /w/1")
+		s.leave()
+		a.ask("PUT", "/v1/node", `{"path":"/w/1"}`, nil)
+		a.ask("PUT", "/v1/acl", `{"path":"/w","acl":[{"perms":"cdrwa","scheme":"world","id":"anyone"}]}`, nil)
+		s = a.watch("pattern=/w/**&pattern=/v&since=0", last.id)
+		if ready := s.want("ready", ""); ready.id != last.id {
+			t.Errorf("it begins at %s, not %s", ready.id, last.id)
+		}
+		s.want("change", "changed /w/1")
+		s.want("change", "acl /w")
+		a.ask("DELETE", "/v1/node?path=/w/1", "", nil)
+		s.want("change", "deleted /w/1")
+	})
 }
 
 // TestGap: a client learns that changes are missing, and then gets those that follow.
 func TestGap(t *testing.T) {
-	a := serve(t, open(t, core.Config{Feed: feed.Limits{Bytes: 4 << 10, Age: feed.Default().Age}}), http.Config{})
-	a.ask("POST", "/v1/node", `{"path":"/g"}`, nil)
-	for range 20 {
-		a.ask("PUT", "/v1/node", `{"path":"/g","data":"`+strings.Repeat("x", 1000)+`"}`, nil)
-	}
-	for _, since := range []string{"0", "99999999999999999"} {
-		s := a.watch("since="+since, "")
-		s.want("gap", "")
-		a.ask("PUT", "/v1/node", `{"path":"/g"}`, nil)
-		s.want("change", "changed /g")
-	}
+	simtest.Run(t, func(t *testing.T) {
+		a := serve(t, open(t, core.Config{Feed: feed.Limits{Bytes: 4 << 10, Age: feed.Default().Age}}), http.Config{})
+		a.ask("POST", "/v1/node", `{"path":"/g"}`, nil)
+		for range 20 {
+			a.ask("PUT", "/v1/node", `{"path":"/g","data":"`+strings.Repeat("x", 1000)+`"}`, nil)
+		}
+		for _, since := range []string{"0", "99999999999999999"} {
+			s := a.watch("since="+since, "")
+			s.want("gap", "")
+			a.ask("PUT", "/v1/node", `{"path":"/g"}`, nil)
+			s.want("change", "changed /g")
+		}
+	})
 }
 
 // TestSlowReader: the server holds nothing for a client that does not read, and later tells it that changes are missing.
 func TestSlowReader(t *testing.T) {
-	a := serve(t, open(t, core.Config{Feed: feed.Limits{Bytes: 2 << 20, Age: feed.Default().Age}}), http.Config{})
-	s := a.watch("", "")
-	s.want("ready", "")
-	var ops []string
-	for i := range 100 {
-		path := fmt.Sprintf("/%s%d", strings.Repeat("n", 4000), i)
-		ops = append(ops, `{"op":"create","path":"`+path+`"},{"op":"delete","path":"`+path+`"}`)
-	}
-	for range 16 { // more than the connection holds
-		a.ask("POST", "/v1/multi", `{"ops":[`+strings.Join(ops, ",")+`]}`, nil)
-	}
-	for {
-		if e := s.next(); e.name == "gap" {
-			break
+	simtest.Run(t, func(t *testing.T) {
+		a := serve(t, open(t, core.Config{Feed: feed.Limits{Bytes: 2 << 20, Age: feed.Default().Age}}), http.Config{})
+		s := a.watch("", "")
+		s.want("ready", "")
+		var ops []string
+		for i := range 100 {
+			path := fmt.Sprintf("/%s%d", strings.Repeat("n", 4000), i)
+			ops = append(ops, `{"op":"create","path":"`+path+`"},{"op":"delete","path":"`+path+`"}`)
 		}
-	}
-	a.ask("POST", "/v1/node", `{"path":"/after"}`, nil)
-	for e := s.next(); e.changes() != "created /after"; e = s.next() {
-		if e.name == "ready" {
-			t.Fatalf("%+v", e)
+		for range 16 { // more than the connection holds
+			a.ask("POST", "/v1/multi", `{"ops":[`+strings.Join(ops, ",")+`]}`, nil)
 		}
-	}
+		for {
+			if e := s.next(); e.name == "gap" {
+				break
+			}
+		}
+		a.ask("POST", "/v1/node", `{"path":"/after"}`, nil)
+		for e := s.next(); e.changes() != "created /after"; e = s.next() {
+			if e.name == "ready" {
+				t.Fatalf("%+v", e)
+			}
+		}
+	})
 }
 
 // TestPrivateChanges: a caller learns of the nodes that it can read, whatever hashes the passwords, and also from a host
@@ -175,8 +182,12 @@ func TestPrivateChanges(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Run("node", func(t *testing.T) { privateChanges(t, open(t, core.Config{Digest: sha256})) })
-	t.Run("wrapped", func(t *testing.T) { privateChanges(t, &ailing{Host: open(t, core.Config{})}) })
+	t.Run("node", func(t *testing.T) {
+		simtest.Run(t, func(t *testing.T) { privateChanges(t, open(t, core.Config{Digest: sha256})) })
+	})
+	t.Run("wrapped", func(t *testing.T) {
+		simtest.Run(t, func(t *testing.T) { privateChanges(t, &ailing{Host: open(t, core.Config{})}) })
+	})
 }
 
 func privateChanges(t *testing.T, host sdk.Host) {
@@ -198,27 +209,31 @@ func privateChanges(t *testing.T, host sdk.Host) {
 
 // An owner that comes back learns of a private subtree that was created and deleted meanwhile.
 func TestOwnerResumesOverDeletedPrivateNodes(t *testing.T) {
-	a := serve(t, open(t, core.Config{}), http.Config{})
-	alice := a.as("alice", "secret")
-	last := alice.watch("", "").want("ready", "")
-	alice.ask("POST", "/v1/node", `{"path":"/mine",`+onlyCreator+`}`, nil)
-	alice.ask("POST", "/v1/node", `{"path":"/mine/a",`+onlyCreator+`}`, nil)
-	alice.ask("DELETE", "/v1/node?path=/mine&recursive=true", "", nil)
-	a.ask("POST", "/v1/node", `{"path":"/open"}`, nil)
-	hers, others := alice.watch("", last.id), a.as("alice", "wrong").watch("", last.id)
-	hers.want("ready", "")
-	for _, changes := range []string{"created /mine", "created /mine/a", "deleted /mine/a, deleted /mine", "created /open"} {
-		hers.want("change", changes)
-	}
-	others.want("ready", "")
-	others.want("change", "created /open")
+	simtest.Run(t, func(t *testing.T) {
+		a := serve(t, open(t, core.Config{}), http.Config{})
+		alice := a.as("alice", "secret")
+		last := alice.watch("", "").want("ready", "")
+		alice.ask("POST", "/v1/node", `{"path":"/mine",`+onlyCreator+`}`, nil)
+		alice.ask("POST", "/v1/node", `{"path":"/mine/a",`+onlyCreator+`}`, nil)
+		alice.ask("DELETE", "/v1/node?path=/mine&recursive=true", "", nil)
+		a.ask("POST", "/v1/node", `{"path":"/open"}`, nil)
+		hers, others := alice.watch("", last.id), a.as("alice", "wrong").watch("", last.id)
+		hers.want("ready", "")
+		for _, changes := range []string{"created /mine", "created /mine/a", "deleted /mine/a, deleted /mine", "created /open"} {
+			hers.want("change", changes)
+		}
+		others.want("ready", "")
+		others.want("change", "created /open")
+	})
 }
 
 func TestWatchRefuses(t *testing.T) {
-	a := serve(t, open(t, core.Config{}), http.Config{})
-	for _, query := range []string{"pattern=app", "pattern=/grove/**", "since=x", "since=-4", "path=/a", "since=1&since=2"} {
-		a.fails("GET", "/v1/watch?"+query, "", 400, "BadArguments")
-	}
+	simtest.Run(t, func(t *testing.T) {
+		a := serve(t, open(t, core.Config{}), http.Config{})
+		for _, query := range []string{"pattern=app", "pattern=/grove/**", "since=x", "since=-4", "path=/a", "since=1&since=2"} {
+			a.fails("GET", "/v1/watch?"+query, "", 400, "BadArguments")
+		}
+	})
 }
 
 // ailing is a host that fails with an error for as long as it has one.
@@ -237,25 +252,27 @@ func (h *ailing) Status(ctx context.Context) (sdk.Status, error) {
 // An EventSource gives up after any status but 200. It gets that status during every temporary failure, keeps its place, and
 // continues there. Other clients get the status of the failure, and so does a request that can never succeed.
 func TestEventSourceOutlastsTemporaryFailures(t *testing.T) {
-	host := &ailing{Host: open(t, core.Config{})}
-	a := serve(t, host, http.Config{})
-	last := a.watch("", "").want("ready", "")
-	a.ask("POST", "/v1/node", `{"path":"/meanwhile"}`, nil)
-	browser := a.with("Accept", "text/event-stream").with("Last-Event-ID", last.id)
-	for err, status := range map[error]int{sdk.ErrNotServing: 503, context.DeadlineExceeded: 504, sdk.CodeSystemError: 500} {
-		host.err.Store(&err)
-		got := browser.send("GET", "/v1/watch", "")
-		if got.status != 200 || got.header.Get("Content-Type") != "text/event-stream" ||
-			!strings.HasPrefix(got.text, "retry: 1000\nid: "+last.id+"\nevent: unavailable\ndata: {\"error\":") {
-			t.Errorf("%v: an EventSource gets %+v", err, got)
+	simtest.Run(t, func(t *testing.T) {
+		host := &ailing{Host: open(t, core.Config{})}
+		a := serve(t, host, http.Config{})
+		last := a.watch("", "").want("ready", "")
+		a.ask("POST", "/v1/node", `{"path":"/meanwhile"}`, nil)
+		browser := a.with("Accept", "text/event-stream").with("Last-Event-ID", last.id)
+		for err, status := range map[error]int{sdk.ErrNotServing: 503, context.DeadlineExceeded: 504, sdk.CodeSystemError: 500} {
+			host.err.Store(&err)
+			got := browser.send("GET", "/v1/watch", "")
+			if got.status != 200 || got.header.Get("Content-Type") != "text/event-stream" ||
+				!strings.HasPrefix(got.text, "retry: 1000\nid: "+last.id+"\nevent: unavailable\ndata: {\"error\":") {
+				t.Errorf("%v: an EventSource gets %+v", err, got)
+			}
+			if got := a.send("GET", "/v1/watch", ""); got.status != status {
+				t.Errorf("%v: another client gets %+v", err, got)
+			}
 		}
-		if got := a.send("GET", "/v1/watch", ""); got.status != status {
-			t.Errorf("%v: another client gets %+v", err, got)
-		}
-	}
-	browser.fails("GET", "/v1/watch?pattern=app", "", 400, "BadArguments")
-	host.err.Store(nil)
-	s := a.watch("", last.id)
-	s.want("ready", "")
-	s.want("change", "created /meanwhile")
+		browser.fails("GET", "/v1/watch?pattern=app", "", 400, "BadArguments")
+		host.err.Store(nil)
+		s := a.watch("", last.id)
+		s.want("ready", "")
+		s.want("change", "created /meanwhile")
+	})
 }

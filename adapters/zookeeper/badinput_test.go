@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"net"
 	"testing"
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/simtest"
 	"github.com/grove-coordination/grove/sdk/wire"
 )
 
@@ -41,42 +41,40 @@ func noise(n int) []byte {
 
 // TestStrangers: whatever a connection begins with, nobody else notices.
 func TestStrangers(t *testing.T) {
-	address, _ := start(t, newFakeHost(), zookeeper.Config{})
-	bystander := connected(t, address)
 	for what, first := range strangers {
 		t.Run(what, func(t *testing.T) {
-			c := dial(t, address)
-			c.write(first)
-			if tcp := c.socket.(*net.TCPConn); what == "noise in a frame of 64 KiB" {
-				_ = tcp.CloseWrite()
-			}
-			if what == "a TLS hello" {
-				if text, err := io.ReadAll(c.socket); err != nil || string(text) != "This port does not speak TLS.\n" {
-					t.Errorf("answered with %q, %v", text, err)
+			simtest.Run(t, func(t *testing.T) {
+				address, _ := start(t, newFakeHost(), zookeeper.Config{})
+				bystander := connected(t, address)
+				defer bystander.events() // pings
+				c := dial(t, address)
+				c.write(first)
+				if tcp := c.socket.(interface{ CloseWrite() error }); what == "noise in a frame of 64 KiB" {
+					_ = tcp.CloseWrite()
 				}
-				return
-			}
-			if frame, err := c.frames.Next(); err == nil {
-				// Noise can be a handshake with a session nobody knows.
-				var r wire.ConnectResponse
-				if wire.DecodeConnectResponse(frame, &r) != nil || r.SessionID != 0 {
-					t.Errorf("answered with %x", frame)
+				if what == "a TLS hello" {
+					if text, err := io.ReadAll(c.socket); err != nil || string(text) != "This port does not speak TLS.\n" {
+						t.Errorf("answered with %q, %v", text, err)
+					}
+					return
 				}
-				return
-			} else {
-				c.isEnd(err)
-			}
+				if frame, err := c.frames.Next(); err == nil {
+					// Noise can be a handshake with a session nobody knows.
+					var r wire.ConnectResponse
+					if wire.DecodeConnectResponse(frame, &r) != nil || r.SessionID != 0 {
+						t.Errorf("answered with %x", frame)
+					}
+					return
+				} else {
+					c.isEnd(err)
+				}
+			})
 		})
-		bystander.ask(wire.XidPing, sdk.Op{Kind: sdk.OpPing})
-		bystander.expectAnswer(wire.XidPing, sdk.OK)
 	}
 }
 
 // TestBadFrames: what a client with a session sends ends its own connection and no other.
 func TestBadFrames(t *testing.T) {
-	host := newFakeHost()
-	address, _ := start(t, host, zookeeper.Config{FrameLimit: 1 << 10})
-	bystander := connected(t, address)
 	for what, bad := range map[string][]byte{
 		"over twice the limit": {0, 0, 8, 1},
 		"negative":             {0xff, 0xff, 0xff, 0xfe},
@@ -84,14 +82,17 @@ func TestBadFrames(t *testing.T) {
 		"empty":                {0, 0, 0, 0},
 	} {
 		t.Run(what, func(t *testing.T) {
-			c := connected(t, address)
-			c.ask(1, sdk.Op{Kind: sdk.OpExists, Path: "/none"})
-			c.expectAnswer(1, sdk.CodeNoNode)
-			c.write(bad)
-			c.expectClosed()
+			simtest.Run(t, func(t *testing.T) {
+				address, _ := start(t, newFakeHost(), zookeeper.Config{FrameLimit: 1 << 10})
+				bystander, c := connected(t, address), connected(t, address)
+				c.ask(1, sdk.Op{Kind: sdk.OpExists, Path: "/none"})
+				c.expectAnswer(1, sdk.CodeNoNode)
+				c.write(bad)
+				c.expectClosed()
+				bystander.ask(1, sdk.Op{Kind: sdk.OpPing})
+				bystander.expectAnswer(wire.XidPing, sdk.OK)
+			})
 		})
-		bystander.ask(1, sdk.Op{Kind: sdk.OpPing})
-		bystander.expectAnswer(wire.XidPing, sdk.OK)
 	}
 }
 
@@ -100,18 +101,20 @@ func TestBadFrames(t *testing.T) {
 func TestOversized(t *testing.T) {
 	for _, cut := range []bool{false, true} {
 		t.Run(fmt.Sprintf("cut=%t", cut), func(t *testing.T) {
-			address, _ := start(t, newFakeHost(), zookeeper.Config{FrameLimit: 1 << 10, CutOversized: cut})
-			c := connected(t, address)
-			c.ask(1, sdk.Op{Kind: sdk.OpCreate, Path: "/a", Data: make([]byte, 1<<10)})
-			if cut {
+			simtest.Run(t, func(t *testing.T) {
+				address, _ := start(t, newFakeHost(), zookeeper.Config{FrameLimit: 1 << 10, CutOversized: cut})
+				c := connected(t, address)
+				c.ask(1, sdk.Op{Kind: sdk.OpCreate, Path: "/a", Data: make([]byte, 1<<10)})
+				if cut {
+					c.expectClosed()
+					return
+				}
+				c.expectAnswer(1, sdk.CodeBadArguments)
+				c.ask(2, sdk.Op{Kind: sdk.OpExists, Path: "/a"})
+				c.expectAnswer(2, sdk.CodeNoNode)
+				c.ask(3, sdk.Op{Kind: sdk.OpCreate, Path: "/a", Data: make([]byte, 2<<10)})
 				c.expectClosed()
-				return
-			}
-			c.expectAnswer(1, sdk.CodeBadArguments)
-			c.ask(2, sdk.Op{Kind: sdk.OpExists, Path: "/a"})
-			c.expectAnswer(2, sdk.CodeNoNode)
-			c.ask(3, sdk.Op{Kind: sdk.OpCreate, Path: "/a", Data: make([]byte, 2<<10)})
-			c.expectClosed()
+			})
 		})
 	}
 }
@@ -128,25 +131,27 @@ func TestUnheededFailures(t *testing.T) {
 				continue // they have a limit of their own
 			}
 			t.Run(fmt.Sprint(kind, " ", what), func(t *testing.T) {
-				host := newFakeHost()
-				address, stop := start(t, host, zookeeper.Config{FrameLimit: 1 << 10})
-				c := connected(t, address)
-				frames := binary.BigEndian.AppendUint32(nil, uint32(8+length))
-				frames = binary.BigEndian.AppendUint32(frames, uint32(0xfffffff8))
-				frames = append(binary.BigEndian.AppendUint32(frames, uint32(kind)), make([]byte, length)...)
-				frames, err := wire.AppendRequest(frames, 2, &sdk.Op{Kind: sdk.OpCreate, Path: "/b"})
-				if err != nil {
-					t.Fatal(err)
-				}
-				c.write(frames)
-				if h, _ := c.answer(); h.Code == sdk.OK {
-					t.Errorf("got %+v", h)
-				}
-				c.expectClosed()
-				stop()
-				if _, ok := host.nodes["/b"]; ok {
-					t.Error("the request behind was carried out")
-				}
+				simtest.Run(t, func(t *testing.T) {
+					host := newFakeHost()
+					address, stop := start(t, host, zookeeper.Config{FrameLimit: 1 << 10})
+					c := connected(t, address)
+					frames := binary.BigEndian.AppendUint32(nil, uint32(8+length))
+					frames = binary.BigEndian.AppendUint32(frames, uint32(0xfffffff8))
+					frames = append(binary.BigEndian.AppendUint32(frames, uint32(kind)), make([]byte, length)...)
+					frames, err := wire.AppendRequest(frames, 2, &sdk.Op{Kind: sdk.OpCreate, Path: "/b"})
+					if err != nil {
+						t.Fatal(err)
+					}
+					c.write(frames)
+					if h, _ := c.answer(); h.Code == sdk.OK {
+						t.Errorf("got %+v", h)
+					}
+					c.expectClosed()
+					stop()
+					if _, ok := host.nodes["/b"]; ok {
+						t.Error("the request behind was carried out")
+					}
+				})
 			})
 		}
 	}
@@ -154,52 +159,58 @@ func TestUnheededFailures(t *testing.T) {
 
 // TestFrameOfTheLimit: the limit itself is allowed.
 func TestFrameOfTheLimit(t *testing.T) {
-	address, _ := start(t, newFakeHost(), zookeeper.Config{})
-	c := connected(t, address)
-	frame, err := wire.AppendRequest(nil, 1, &sdk.Op{Kind: sdk.OpCreate, Path: "/a", Data: make([]byte, wire.DefaultFrameLimit-26)})
-	if err != nil || len(frame) != 4+wire.DefaultFrameLimit {
-		t.Fatalf("%d bytes, %v", len(frame), err)
-	}
-	c.write(frame)
-	c.expectAnswer(1, sdk.OK)
-	c.ask(2, sdk.Op{Kind: sdk.OpGetData, Path: "/a"})
-	c.expectAnswer(2, sdk.OK)
+	simtest.Run(t, func(t *testing.T) {
+		address, _ := start(t, newFakeHost(), zookeeper.Config{})
+		c := connected(t, address)
+		frame, err := wire.AppendRequest(nil, 1, &sdk.Op{Kind: sdk.OpCreate, Path: "/a", Data: make([]byte, wire.DefaultFrameLimit-26)})
+		if err != nil || len(frame) != 4+wire.DefaultFrameLimit {
+			t.Fatalf("%d bytes, %v", len(frame), err)
+		}
+		c.write(frame)
+		c.expectAnswer(1, sdk.OK)
+		c.ask(2, sdk.Op{Kind: sdk.OpGetData, Path: "/a"})
+		c.expectAnswer(2, sdk.OK)
+	})
 }
 
 // TestHalfAHandshake: a client that goes away in the middle, and one that stays and says nothing more.
 func TestHalfAHandshake(t *testing.T) {
-	host := newFakeHost()
-	address, stop := start(t, host, zookeeper.Config{HandshakeTimeout: 50 * time.Millisecond})
-	whole := wire.AppendConnectRequest(nil, &wire.ConnectRequest{})
-	for n := range whole {
+	simtest.Run(t, func(t *testing.T) {
+		host := newFakeHost()
+		address, stop := start(t, host, zookeeper.Config{HandshakeTimeout: 50 * time.Millisecond})
+		whole := wire.AppendConnectRequest(nil, &wire.ConnectRequest{})
+		for n := range whole {
+			c := dial(t, address)
+			c.write(whole[:n])
+			c.socket.Close()
+		}
 		c := dial(t, address)
-		c.write(whole[:n])
-		c.socket.Close()
-	}
-	c := dial(t, address)
-	c.write(whole[:20])
-	c.expectClosed()
-	stop()
-	if len(host.opened) != 0 {
-		t.Errorf("%d sessions opened", len(host.opened))
-	}
+		c.write(whole[:20])
+		c.expectClosed()
+		stop()
+		if len(host.opened) != 0 {
+			t.Errorf("%d sessions opened", len(host.opened))
+		}
+	})
 }
 
 // TestLastRequestIsTheLast: requests behind one that closes the connection have no effect.
 func TestLastRequestIsTheLast(t *testing.T) {
-	host := newFakeHost()
-	address, stop := start(t, host, zookeeper.Config{})
-	c := connected(t, address)
-	frames := []byte{0, 0, 0, 8, 0, 0, 0, 1, 0, 0, 0, 99}
-	frames, err := wire.AppendRequest(frames, 2, &sdk.Op{Kind: sdk.OpCreate, Path: "/b"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	c.write(frames)
-	c.expectAnswer(1, sdk.CodeUnimplemented)
-	c.expectClosed()
-	stop()
-	if _, ok := host.nodes["/b"]; ok {
-		t.Error("the request behind was carried out")
-	}
+	simtest.Run(t, func(t *testing.T) {
+		host := newFakeHost()
+		address, stop := start(t, host, zookeeper.Config{})
+		c := connected(t, address)
+		frames := []byte{0, 0, 0, 8, 0, 0, 0, 1, 0, 0, 0, 99}
+		frames, err := wire.AppendRequest(frames, 2, &sdk.Op{Kind: sdk.OpCreate, Path: "/b"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.write(frames)
+		c.expectAnswer(1, sdk.CodeUnimplemented)
+		c.expectClosed()
+		stop()
+		if _, ok := host.nodes["/b"]; ok {
+			t.Error("the request behind was carried out")
+		}
+	})
 }

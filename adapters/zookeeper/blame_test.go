@@ -9,6 +9,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
 // TestRefusalNamesSetting: the warning about a refused connection or request has the key that an operator can change. A
@@ -58,15 +59,17 @@ func TestRefusalNamesSetting(t *testing.T) {
 		{"", zookeeper.Config{TLS: server}, func(t *testing.T, address string) { dial(t, address).socket.Close() }},
 	} {
 		t.Run(test.setting, func(t *testing.T) {
-			lines := &lineCounter{}
-			test.cfg.Logger = slog.New(slog.NewTextHandler(lines, nil))
-			address, stop := start(t, newFakeHost(), test.cfg)
-			test.client(t, address)
-			stop()
-			text := lines.String()
-			if test.setting == "" && text != "" || !strings.HasSuffix(text, " setting="+test.setting+"\n") && test.setting != "" {
-				t.Errorf("want one line with setting=%s, got\n%s", test.setting, text)
-			}
+			simtest.Run(t, func(t *testing.T) {
+				lines := &lineCounter{}
+				test.cfg.Logger = slog.New(slog.NewTextHandler(lines, nil))
+				address, stop := start(t, newFakeHost(), test.cfg)
+				test.client(t, address)
+				stop()
+				text := lines.String()
+				if test.setting == "" && text != "" || !strings.HasSuffix(text, " setting="+test.setting+"\n") && test.setting != "" {
+					t.Errorf("want one line with setting=%s, got\n%s", test.setting, text)
+				}
+			})
 		})
 	}
 }

@@ -16,6 +16,9 @@ const (
 // closedWithoutReset reports whether the other end has acknowledged everything that was written, has closed the connection,
 // and has not reset it. The end of the connection has been read.
 func closedWithoutReset(socket net.Conn) (closed bool) {
+	if memory, ok := bare(socket).(interface{ ClosedWithoutReset() bool }); ok { // a connection of sdk/simtest
+		return memory.ClosedWithoutReset()
+	}
 	tcp, ok := bare(socket).(syscall.Conn)
 	if !ok {
 		return false

@@ -7,11 +7,18 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/simtest"
 	"github.com/grove-coordination/grove/sdk/wire"
 )
 
 // bothWays runs a test with sessions that can be polled, and with ones that can only be waited for.
 func bothWays(t *testing.T, test func(t *testing.T, host *fakeHost)) {
+	bothWaysOnRealTime(t, func(t *testing.T, host *fakeHost) {
+		simtest.Run(t, func(t *testing.T) { test(t, host) })
+	})
+}
+
+func bothWaysOnRealTime(t *testing.T, test func(t *testing.T, host *fakeHost)) {
 	for name, plain := range map[string]bool{"poll": false, "next": true} {
 		t.Run(name, func(t *testing.T) {
 			host := newFakeHost()
@@ -91,10 +98,12 @@ func TestOrderUnderLoad(t *testing.T) {
 
 // TestPing is answered as -2 by whatever number it was asked.
 func TestPing(t *testing.T) {
-	address, _ := start(t, newFakeHost(), zookeeper.Config{})
-	c := connected(t, address)
-	c.ask(5, sdk.Op{Kind: sdk.OpPing})
-	c.expectAnswer(wire.XidPing, sdk.OK)
+	simtest.Run(t, func(t *testing.T) {
+		address, _ := start(t, newFakeHost(), zookeeper.Config{})
+		c := connected(t, address)
+		c.ask(5, sdk.Op{Kind: sdk.OpPing})
+		c.expectAnswer(wire.XidPing, sdk.OK)
+	})
 }
 
 // TestClientGoesAway: the session is let go of, and not ended.
@@ -132,20 +141,23 @@ func TestSessionEnds(t *testing.T) {
 
 // TestStopWhileSubmitWaits: a server stops although a session takes nothing more.
 func TestStopWhileSubmitWaits(t *testing.T) {
-	host := newFakeHost()
-	address, stop := start(t, host, zookeeper.Config{})
-	c := connected(t, address)
-	host.mu.Lock()
-	host.stuck = make(chan struct{})
-	host.mu.Unlock()
-	c.ask(1, sdk.Op{Kind: sdk.OpExists, Path: "/a"})
-	stop()
-	c.expectClosed()
+	simtest.Run(t, func(t *testing.T) {
+		host := newFakeHost()
+		address, stop := start(t, host, zookeeper.Config{})
+		c := connected(t, address)
+		host.mu.Lock()
+		host.stuck = make(chan struct{})
+		host.mu.Unlock()
+		c.ask(1, sdk.Op{Kind: sdk.OpExists, Path: "/a"})
+		stop()
+		c.expectClosed()
+	})
 }
 
 // TestDeafClient: one that does not read is cut off, and others do not wait for it.
 func TestDeafClient(t *testing.T) {
-	bothWays(t, func(t *testing.T, host *fakeHost) {
+	// On real sockets: the server holds a mutex while it waits for the client, which stops virtual time.
+	bothWaysOnRealTime(t, func(t *testing.T, host *fakeHost) {
 		address, _ := start(t, host, zookeeper.Config{WriteTimeout: 100 * time.Millisecond})
 		host.mu.Lock()
 		host.nodes["/big"] = make([]byte, 1<<20)

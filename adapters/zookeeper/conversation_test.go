@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/datadriven"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
+	"github.com/grove-coordination/grove/sdk/simtest"
 	"github.com/grove-coordination/grove/sdk/wire"
 )
 
@@ -18,12 +19,14 @@ import (
 func TestConversations(t *testing.T) {
 	for _, plain := range []bool{false, true} {
 		t.Run(map[bool]string{false: "poll", true: "next"}[plain], func(t *testing.T) {
-			datadriven.RunTest(t, "testdata/conversations.txt", func(t *testing.T, d *datadriven.TestData) string {
-				host := newFakeHost()
-				host.plain = plain
-				address, stop := start(t, host, zookeeper.Config{})
-				defer stop()
-				return converse(t, dial(t, address), d.Input)
+			simtest.Run(t, func(t *testing.T) {
+				datadriven.RunTest(t, "testdata/conversations.txt", func(t *testing.T, d *datadriven.TestData) string {
+					host := newFakeHost()
+					host.plain = plain
+					address, stop := start(t, host, zookeeper.Config{})
+					defer stop()
+					return converse(t, dial(t, address), d.Input)
+				})
 			})
 		})
 	}

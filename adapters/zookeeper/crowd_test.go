@@ -22,7 +22,9 @@ import (
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/replica/cluster"
+	"github.com/grove-coordination/grove/core/replica/simnet"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/simtest"
 	"github.com/grove-coordination/grove/sdk/wire"
 )
 
@@ -30,13 +32,19 @@ var crowdSize = flag.Int("crowd", 100_000, "sessions of BenchmarkFailoverOfACrow
 
 // Many clients have an ephemeral node and ten watches each, and the leader dies. All resume their sessions at once.
 // Afterwards every ephemeral node exists, and every client gets an event for a watch that it has set again.
-func TestFailoverOfACrowd(t *testing.T) { failOver(t, 300) }
+func TestFailoverOfACrowd(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) { failOver(t, 300, crowdInMemory) })
+}
 
 // BenchmarkFailoverOfACrowd reports the time from the leader's death until the last client has its session and watches
 // again. Each server is a process. Few systems allow a process that many sockets, so the connections to a server share one.
 func BenchmarkFailoverOfACrowd(b *testing.B) {
+	if config := os.Getenv("CROWD_SERVER"); config != "" {
+		serveCrowd(b, config)
+		return
+	}
 	for b.Loop() {
-		b.ReportMetric(failOver(b, *crowdSize).Seconds(), "s/failover")
+		b.ReportMetric(failOver(b, *crowdSize, crowdInProcesses).Seconds(), "s/failover")
 	}
 }
 
@@ -50,18 +58,18 @@ type crowd struct {
 	resumed, told chan struct{} // one token from each client
 }
 
-// crowdServer is a process that runs TestCrowdServer.
+// crowdServer is one of the servers of a crowd.
 type crowdServer struct {
-	process *os.Process
-	streams *streams
+	kill func()
+	dial func() (net.Conn, error)
 }
 
-// TestCrowdServer is a server for failOver, which passes it the peer port and the connection of the clients. It ends with
-// that connection.
-func TestCrowdServer(t *testing.T) {
+// serveCrowd runs a server for crowdInProcesses, which passes it the peer port and the connection of the clients. It ends
+// with that connection.
+func serveCrowd(t testing.TB, config string) {
 	var cfg core.Config
-	if json.Unmarshal([]byte(os.Getenv("CROWD_SERVER")), &cfg) != nil {
-		t.Skip("only failOver starts this server")
+	if err := json.Unmarshal([]byte(config), &cfg); err != nil {
+		t.Fatal(err)
 	}
 	cfg.Logger = slog.Default().With("node", cfg.ID)
 	cfg.PeerListener = need(net.FileListener(os.NewFile(3, "peers")))
@@ -79,19 +87,39 @@ func need[T any](v T, err error) T {
 	return v
 }
 
-func (c *crowd) start(t testing.TB) {
+// crowdInMemory starts the servers on a simulated network. A killed server reaches no other one, so it hands nothing over.
+func crowdInMemory(t testing.TB) (servers [3]crowdServer) {
+	peers := simnet.New(1)
+	var members []cluster.Member
+	for _, id := range []string{"n1", "n2", "n3"} {
+		members = append(members, cluster.Member{ID: id, Addr: simnet.Addr(id)})
+	}
+	for i, m := range members {
+		port := peers.Listen(m.ID)
+		node, _ := open(t, core.Config{ID: m.ID, Members: members, PeerListener: port})
+		address, stop := serve(t, node, zookeeper.Config{MaxPerAddress: -1})
+		servers[i] = crowdServer{
+			kill: func() { port.Kill(); stop() },
+			dial: func() (net.Conn, error) { return simtest.NetworkOf(t).DialContext(t.Context(), "tcp", address) },
+		}
+	}
+	return servers
+}
+
+// crowdInProcesses starts each server as a process.
+func crowdInProcesses(t testing.TB) (servers [3]crowdServer) {
 	var members []cluster.Member
 	var peers []*os.File
 	for _, id := range []string{"n1", "n2", "n3"} {
-		l := listen(t)
+		l := simtest.Listen(t)
 		members, peers = append(members, cluster.Member{ID: id, Addr: l.Addr().String()}), append(peers, need(l.(*net.TCPListener).File()))
 		l.Close()
 	}
-	door := listen(t)
+	door := simtest.Listen(t)
 	defer door.Close()
 	for i, m := range members {
 		near, far := need(net.Dial("tcp", door.Addr().String())), need(door.Accept())
-		cmd := exec.Command(os.Args[0], "-test.run=^TestCrowdServer$")
+		cmd := exec.Command(os.Args[0], "-test.run=^$", "-test.bench=^BenchmarkFailoverOfACrowd$", "-test.benchtime=1x")
 		cmd.Env = append(os.Environ(), "CROWD_SERVER="+string(need(json.Marshal(map[string]any{"ID": m.ID, "Dir": t.TempDir(), "Members": members}))))
 		if testing.Verbose() {
 			cmd.Stderr = os.Stderr
@@ -100,15 +128,17 @@ func (c *crowd) start(t testing.TB) {
 		if err := errors.Join(cmd.Start(), far.Close(), cmd.ExtraFiles[0].Close(), cmd.ExtraFiles[1].Close()); err != nil {
 			t.Fatal(err)
 		}
-		c.servers[i] = crowdServer{cmd.Process, newStreams(near)}
-		t.Cleanup(func() { _, _, _ = cmd.Process.Kill(), cmd.Wait(), c.servers[i].streams.Close() })
+		streams := newStreams(near)
+		servers[i] = crowdServer{kill: func() { _ = cmd.Process.Kill() }, dial: streams.Open}
+		t.Cleanup(func() { _, _, _ = cmd.Process.Kill(), cmd.Wait(), streams.Close() })
 	}
+	return servers
 }
 
 // leader asks the servers in turn until one leads.
 func (c *crowd) leader() int {
 	for i := 0; ; i = (i + 1) % 3 {
-		stream := need(c.servers[i].streams.Open())
+		stream := need(c.servers[i].dial())
 		need(io.WriteString(stream, "srvr"))
 		answer, _ := io.ReadAll(stream)
 		if stream.Close(); strings.Contains(string(answer), "Mode: leader") {
@@ -130,13 +160,13 @@ func (c *crowd) await(t testing.TB, what string, tokens chan struct{}, count int
 	}
 }
 
-func failOver(t testing.TB, size int) time.Duration {
+func failOver(t testing.TB, size int, start func(testing.TB) [3]crowdServer) time.Duration {
 	var clients sync.WaitGroup
 	t.Cleanup(clients.Wait) // after the servers have closed the connections
 	ctx, fail := context.WithCancelCause(t.Context())
 	defer fail(nil)
 	c := &crowd{ctx: ctx, resumed: make(chan struct{}, size), told: make(chan struct{}, size)}
-	c.start(t)
+	c.servers = start(t)
 	const together = 100
 	joined := make(chan struct{}, size)
 	for first := 0; first < size; first += together {
@@ -148,12 +178,10 @@ func failOver(t testing.TB, size int) time.Duration {
 	leader := c.leader()
 	began := time.Now()
 	c.killed.Store(true)
-	if err := c.servers[leader].process.Kill(); err != nil {
-		t.Fatal(err)
-	}
+	c.servers[leader].kill()
 	c.await(t, "have resumed", c.resumed, size)
 	took := time.Since(began)
-	observer := newClient(t, need(c.servers[(leader+1)%3].streams.Open()))
+	observer := newClient(t, need(c.servers[(leader+1)%3].dial()))
 	observer.greet()
 	if got := observer.must(sdk.OK, sdk.Op{Kind: sdk.OpGetAllChildrenNumber, Path: "/crowd"}).Result.Count; int(got) != size {
 		t.Errorf("%d ephemeral nodes are left of %d", got, size)
@@ -184,7 +212,7 @@ func (c *crowdClient) run(joined chan struct{}) error {
 	owns, counted := false, false
 	for server := c.number; c.ctx.Err() == nil; server += 1 + c.number%2 {
 		afterDeath := c.killed.Load()
-		err := c.connect(c.servers[server%3].streams)
+		err := c.connect(c.servers[server%3])
 		if err == nil {
 			err = c.do(sdk.Op{Kind: sdk.OpSetWatches, Watches: &sdk.Watches{RelativeZxid: c.seen, Exist: watched}})
 		}
@@ -209,14 +237,14 @@ func (c *crowdClient) run(joined chan struct{}) error {
 			return err
 		}
 		if err != nil {
-			<-time.After(time.Duration(c.number%1000) * time.Millisecond) // Java's client waits up to a second
+			<-time.After(time.Duration(1+c.number%1000) * time.Millisecond) // Java's client waits up to a second
 		}
 	}
 	return nil
 }
 
-func (c *crowdClient) connect(streams *streams) error {
-	near, err := streams.Open()
+func (c *crowdClient) connect(server crowdServer) error {
+	near, err := server.dial()
 	if err != nil {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/simtest"
 	"github.com/grove-coordination/grove/sdk/wire"
 )
 
@@ -28,7 +29,7 @@ func newEnsemble(t *testing.T, cfg core.Config) *ensemble {
 	var members []cluster.Member
 	var peers []net.Listener
 	for i := range e.nodes {
-		peers = append(peers, listen(t))
+		peers = append(peers, simtest.Listen(t))
 		members = append(members, cluster.Member{ID: "n" + strconv.Itoa(i+1), Addr: peers[i].Addr().String()})
 	}
 	for i, m := range members {
@@ -74,7 +75,7 @@ func (e *ensemble) comeBack(i int, of *wire.ConnectResponse) wire.ConnectRespons
 }
 
 func (e *ensemble) tryBack(i int, of *wire.ConnectResponse) (response wire.ConnectResponse, err error) {
-	socket, err := net.Dial("tcp", e.addresses[i])
+	socket, err := simtest.NetworkOf(e.t).DialContext(e.t.Context(), "tcp", e.addresses[i])
 	if err != nil {
 		return response, err
 	}

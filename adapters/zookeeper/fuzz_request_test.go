@@ -35,7 +35,7 @@ func FuzzRequest(f *testing.F) {
 	f.Fuzz(func(t *testing.T, number int32, body []byte) {
 		kind := sdk.OpKind(number)
 		if kind == sdk.OpPing || len(body) > 1<<16 {
-			t.Skip("a ping has no turn, and long frames are tried elsewhere")
+			return // a ping has no turn, and long frames are tried elsewhere
 		}
 		c := pipes.connect(t, 10_000)
 		defer c.socket.Close()

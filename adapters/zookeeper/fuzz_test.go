@@ -41,13 +41,13 @@ func FuzzConnection(f *testing.F) {
 		f.Add(bytes.Repeat(frame, 3))
 	}
 	pipes := &pipeListener{conns: make(chan net.Conn), closed: make(chan struct{})}
-	serving(f, core.Config{MinTimeout: 200 * time.Millisecond}, zookeeper.Config{Listener: pipes, Users: bob})
+	serving(f, core.Config{}, zookeeper.Config{Listener: pipes, Users: bob})
 	other := pipes.connect(f, 40_000)
 	other.must(sdk.OK, sdk.Op{Kind: sdk.OpAuth, Scheme: "digest", Data: []byte("owner:secret")})
 	other.must(sdk.OK, sdk.Op{Kind: sdk.OpCreate, Path: "/mine", Data: []byte("mine"), ACL: []sdk.ACL{{Perms: sdk.PermAll, Identity: sdk.Identity{Scheme: "auth"}}}})
 	runs := 0
 	f.Fuzz(func(t *testing.T, sent []byte) {
-		c := pipes.connect(t, 200)
+		c := pipes.connect(t, 4000)
 		go func() {
 			c.write(sent)
 			c.socket.Close()

@@ -8,6 +8,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/simtest"
 	"github.com/grove-coordination/grove/sdk/wire"
 )
 
@@ -19,27 +20,30 @@ func TestLimits(t *testing.T) {
 		"the smaller":      {MaxConnections: 9, MaxPerAddress: 2},
 	} {
 		t.Run(what, func(t *testing.T) {
-			var open, refused meter
-			cfg.Metrics = zookeeper.Metrics{Connections: &open, Refused: &refused}
-			address, _ := start(t, newFakeHost(), cfg)
-			first, _ := connected(t, address), connected(t, address)
-			dial(t, address).expectClosed()
-			if refused.Load() != 1 || open.Load() != 2 {
-				t.Errorf("%d refused, %d open", refused.Load(), open.Load())
-			}
-			first.ask(1, sdk.Op{Kind: sdk.OpCloseSession})
-			first.expectAnswer(1, sdk.OK)
-			first.expectClosed()
-			for open.Load() == 2 { // it leaves after it has hung up
-				runtime.Gosched()
-			}
-			connected(t, address)
+			simtest.Run(t, func(t *testing.T) {
+				var open, refused meter
+				cfg.Metrics = zookeeper.Metrics{Connections: &open, Refused: &refused}
+				address, _ := start(t, newFakeHost(), cfg)
+				first, _ := connected(t, address), connected(t, address)
+				dial(t, address).expectClosed()
+				if refused.Load() != 1 || open.Load() != 2 {
+					t.Errorf("%d refused, %d open", refused.Load(), open.Load())
+				}
+				first.ask(1, sdk.Op{Kind: sdk.OpCloseSession})
+				first.expectAnswer(1, sdk.OK)
+				first.expectClosed()
+				for open.Load() == 2 { // it leaves after it has hung up
+					runtime.Gosched()
+				}
+				connected(t, address)
+			})
 		})
 	}
 }
 
 // TestMetricsOfTrouble: what ends a connection is counted by its kind.
 func TestMetricsOfTrouble(t *testing.T) {
+	// On real sockets: the server holds a mutex while it waits for the client, which stops virtual time.
 	host := newFakeHost()
 	var malformed, slow meter
 	address, stop := start(t, host, zookeeper.Config{WriteTimeout: 100 * time.Millisecond,
@@ -68,24 +72,26 @@ func TestMetricsOfTrouble(t *testing.T) {
 
 // TestLatency: what a request waited for its answer is told in seconds, once for the replies that go out together.
 func TestLatency(t *testing.T) {
-	var latency observer
-	address, stop := start(t, newFakeHost(), zookeeper.Config{Metrics: zookeeper.Metrics{Latency: &latency}})
-	c := connected(t, address)
-	began := time.Now()
-	for xid := range int32(3) {
-		c.ask(xid, sdk.Op{Kind: sdk.OpExists, Path: "/a"})
-		c.expectAnswer(xid, sdk.CodeNoNode)
-	}
-	most := time.Since(began).Seconds()
-	stop()
-	if len(latency.values) != 3 {
-		t.Fatalf("told %d times", len(latency.values))
-	}
-	for _, took := range latency.values {
-		if took < 0 || took > most {
-			t.Errorf("told %v s, want up to %v", took, most)
+	simtest.Run(t, func(t *testing.T) {
+		var latency observer
+		address, stop := start(t, newFakeHost(), zookeeper.Config{Metrics: zookeeper.Metrics{Latency: &latency}})
+		c := connected(t, address)
+		began := time.Now()
+		for xid := range int32(3) {
+			c.ask(xid, sdk.Op{Kind: sdk.OpExists, Path: "/a"})
+			c.expectAnswer(xid, sdk.CodeNoNode)
 		}
-	}
+		most := time.Since(began).Seconds()
+		stop()
+		if len(latency.values) != 3 {
+			t.Fatalf("told %d times", len(latency.values))
+		}
+		for _, took := range latency.values {
+			if took < 0 || took > most {
+				t.Errorf("told %v s, want up to %v", took, most)
+			}
+		}
+	})
 }
 
 // observer keeps what it is told.

@@ -13,6 +13,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/zookeeper/sasl"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/simtest"
 	"github.com/grove-coordination/grove/sdk/wire"
 )
 
@@ -52,25 +53,27 @@ func (c *client) who() []sdk.Identity {
 
 // TestSASL: who knows the password is who it says, on this connection and for ACLs.
 func TestSASL(t *testing.T) {
-	address := serving(t, core.Config{}, zookeeper.Config{Users: bob})
-	c := connected(t, address)
-	if reply := c.logIn("bob", "secret"); reply.Code != sdk.OK || len(reply.Result.Data) == 0 {
-		t.Fatalf("got %+v", reply)
-	}
-	me := sdk.Identity{Scheme: "sasl", ID: "bob"}
-	if who := c.who(); !slices.Contains(who, me) {
-		t.Errorf("it is %v", who)
-	}
-	c.must(sdk.OK, sdk.Op{Kind: sdk.OpCreate, Path: "/mine", ACL: []sdk.ACL{{Perms: sdk.PermAll, Identity: sdk.Identity{Scheme: "auth"}}}})
-	acl := c.must(sdk.OK, sdk.Op{Kind: sdk.OpGetACL, Path: "/mine"}).Result.ACL
-	if len(acl) != 1 || acl[0].Identity != me {
-		t.Errorf("auth stands for %v", acl)
-	}
-	other := connected(t, address)
-	other.must(sdk.CodeNoAuth, sdk.Op{Kind: sdk.OpGetData, Path: "/mine"})
-	if who := other.who(); slices.Contains(who, me) {
-		t.Errorf("another connection is %v", who)
-	}
+	simtest.Run(t, func(t *testing.T) {
+		address := serving(t, core.Config{}, zookeeper.Config{Users: bob})
+		c := connected(t, address)
+		if reply := c.logIn("bob", "secret"); reply.Code != sdk.OK || len(reply.Result.Data) == 0 {
+			t.Fatalf("got %+v", reply)
+		}
+		me := sdk.Identity{Scheme: "sasl", ID: "bob"}
+		if who := c.who(); !slices.Contains(who, me) {
+			t.Errorf("it is %v", who)
+		}
+		c.must(sdk.OK, sdk.Op{Kind: sdk.OpCreate, Path: "/mine", ACL: []sdk.ACL{{Perms: sdk.PermAll, Identity: sdk.Identity{Scheme: "auth"}}}})
+		acl := c.must(sdk.OK, sdk.Op{Kind: sdk.OpGetACL, Path: "/mine"}).Result.ACL
+		if len(acl) != 1 || acl[0].Identity != me {
+			t.Errorf("auth stands for %v", acl)
+		}
+		other := connected(t, address)
+		other.must(sdk.CodeNoAuth, sdk.Op{Kind: sdk.OpGetData, Path: "/mine"})
+		if who := other.who(); slices.Contains(who, me) {
+			t.Errorf("another connection is %v", who)
+		}
+	})
 }
 
 // TestSASLFails: the answer has the code and a null token, then the connection is closed; the session lives on.
@@ -85,80 +88,85 @@ func TestSASLFails(t *testing.T) {
 		"and digest would do": {zookeeper.Config{Users: bob, Require: []string{"digest"}, AllowFailedSASL: true}, sdk.CodeAuthFailed},
 	} {
 		t.Run(what, func(t *testing.T) {
-			address := serving(t, core.Config{}, test.cfg)
-			c := connected(t, address)
-			c.must(sdk.OK, sdk.Op{Kind: sdk.OpSASL})
-			c.ask(2, sdk.Op{Kind: sdk.OpSASL, Data: []byte("username=bob")})
-			h, body := c.answer()
-			if h != (wire.ReplyHeader{Xid: 2, Code: test.code}) || string(body) != "\xff\xff\xff\xff" {
-				t.Errorf("got %+v, %x", h, body)
-			}
-			c.expectClosed()
-			if again := resumed(t, address, &c.session, 0); again.session.SessionID != c.session.SessionID {
-				t.Error("the session is gone")
-			}
+			simtest.Run(t, func(t *testing.T) {
+				address := serving(t, core.Config{}, test.cfg)
+				c := connected(t, address)
+				c.must(sdk.OK, sdk.Op{Kind: sdk.OpSASL})
+				c.ask(2, sdk.Op{Kind: sdk.OpSASL, Data: []byte("username=bob")})
+				h, body := c.answer()
+				if h != (wire.ReplyHeader{Xid: 2, Code: test.code}) || string(body) != "\xff\xff\xff\xff" {
+					t.Errorf("got %+v, %x", h, body)
+				}
+				c.expectClosed()
+				if again := resumed(t, address, &c.session, 0); again.session.SessionID != c.session.SessionID {
+					t.Error("the session is gone")
+				}
+			})
 		})
 	}
 }
 
 // TestSASLMayFail: a client that failed goes on as nobody.
 func TestSASLMayFail(t *testing.T) {
-	c := connected(t, serving(t, core.Config{}, zookeeper.Config{Users: bob, AllowFailedSASL: true}))
-	if reply := c.logIn("bob", "wrong"); reply.Code != sdk.OK || reply.Result.Data != nil {
-		t.Errorf("got %+v", reply)
-	}
-	if who := c.who(); len(who) != 1 {
-		t.Errorf("it is %v", who)
-	}
+	simtest.Run(t, func(t *testing.T) {
+		c := connected(t, serving(t, core.Config{}, zookeeper.Config{Users: bob, AllowFailedSASL: true}))
+		if reply := c.logIn("bob", "wrong"); reply.Code != sdk.OK || reply.Result.Data != nil {
+			t.Errorf("got %+v", reply)
+		}
+		if who := c.who(); len(who) != 1 {
+			t.Errorf("it is %v", who)
+		}
+	})
 }
 
 // TestRequire: before one of the schemes is proved nothing is done.
 func TestRequire(t *testing.T) {
-	address := serving(t, core.Config{}, zookeeper.Config{Users: bob, Require: []string{"sasl", "digest"}})
-	for what, op := range map[string]sdk.Op{
-		"a read": {Kind: sdk.OpExists, Path: "/"}, "a write": {Kind: sdk.OpCreate, Path: "/a", ACL: sdk.OpenACL()}, "a ping": {Kind: sdk.OpPing},
-		"the address is no proof": {Kind: sdk.OpWhoAmI},
-	} {
-		t.Run(what, func(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		address := serving(t, core.Config{}, zookeeper.Config{Users: bob, Require: []string{"sasl", "digest"}})
+		for what, op := range map[string]sdk.Op{
+			"a read": {Kind: sdk.OpExists, Path: "/"}, "a write": {Kind: sdk.OpCreate, Path: "/a", ACL: sdk.OpenACL()}, "a ping": {Kind: sdk.OpPing},
+			"the address is no proof": {Kind: sdk.OpWhoAmI},
+		} {
 			c := connected(t, address)
 			c.must(sdk.OK, sdk.Op{Kind: sdk.OpAuth, Scheme: "ip", Data: []byte("x")})
 			c.ask(7, op)
 			if h, body := c.answer(); h.Code != -124 || len(body) != 0 {
-				t.Errorf("got %+v, %x", h, body)
+				t.Errorf("%s: got %+v, %x", what, h, body)
 			}
 			c.expectClosed()
-		})
-	}
-	c := connected(t, address)
-	c.must(sdk.OK, sdk.Op{Kind: sdk.OpAuth, Scheme: "digest", Data: []byte("u:p")})
-	c.must(sdk.CodeNoNode, sdk.Op{Kind: sdk.OpExists, Path: "/a"})
-	c = connected(t, address)
-	c.logIn("bob", "secret")
-	c.must(sdk.CodeNoNode, sdk.Op{Kind: sdk.OpExists, Path: "/a"})
+		}
+		c := connected(t, address)
+		c.must(sdk.OK, sdk.Op{Kind: sdk.OpAuth, Scheme: "digest", Data: []byte("u:p")})
+		c.must(sdk.CodeNoNode, sdk.Op{Kind: sdk.OpExists, Path: "/a"})
+		c = connected(t, address)
+		c.logIn("bob", "secret")
+		c.must(sdk.CodeNoNode, sdk.Op{Kind: sdk.OpExists, Path: "/a"})
+	})
 }
 
 // The frontend refuses these requests itself, and the audit log still has them.
 func TestRequestsWithoutALoginAreAudited(t *testing.T) {
-	audited := make(chan *core.Audited, 2)
-	address := serving(t, core.Config{Audit: func(a *core.Audited) { audited <- a }}, zookeeper.Config{Require: []string{"digest"}})
-	backup := core.BackupRequest{Do: "begin"}.Reshape()
-	for _, op := range []sdk.Op{{Kind: sdk.OpExists, Path: "/"}, {Kind: sdk.OpDelete, Path: "/a"}, {Kind: sdk.OpReconfig, Members: &backup}} {
-		c := connected(t, address)
-		c.ask(7, op)
-		c.answer()
-	}
-	if len(audited) != 2 {
-		t.Fatalf("%d lines, want one for the delete and one for the backup", len(audited))
-	}
-	if deleted, backedUp := <-audited, <-audited; deleted.Op.Path != "/a" || backedUp.Operation != "backup" ||
-		deleted.Reply.Code != sdk.CodeAuthRequired || backedUp.Reply.Code != sdk.CodeAuthRequired {
-		t.Errorf("audited %+v and %+v", deleted, backedUp)
-	}
+	simtest.Run(t, func(t *testing.T) {
+		audited := make(chan *core.Audited, 2)
+		address := serving(t, core.Config{Audit: func(a *core.Audited) { audited <- a }}, zookeeper.Config{Require: []string{"digest"}})
+		backup := core.BackupRequest{Do: "begin"}.Reshape()
+		for _, op := range []sdk.Op{{Kind: sdk.OpExists, Path: "/"}, {Kind: sdk.OpDelete, Path: "/a"}, {Kind: sdk.OpReconfig, Members: &backup}} {
+			c := connected(t, address)
+			c.ask(7, op)
+			c.answer()
+		}
+		if len(audited) != 2 {
+			t.Fatalf("%d lines, want one for the delete and one for the backup", len(audited))
+		}
+		if deleted, backedUp := <-audited, <-audited; deleted.Op.Path != "/a" || backedUp.Operation != "backup" ||
+			deleted.Reply.Code != sdk.CodeAuthRequired || backedUp.Reply.Code != sdk.CodeAuthRequired {
+			t.Errorf("audited %+v and %+v", deleted, backedUp)
+		}
+	})
 }
 
 // TestNothingBehindAFailedLogin: what came in the same breath is not done.
 func TestNothingBehindAFailedLogin(t *testing.T) {
-	address := serving(t, core.Config{}, zookeeper.Config{})
 	auth, _ := wire.AppendRequest(nil, 1, &sdk.Op{Kind: sdk.OpAuth, Scheme: "nonesuch"})
 	sasl, _ := wire.AppendRequest(nil, 1, &sdk.Op{Kind: sdk.OpSASL, Data: []byte("x")})
 	for what, login := range map[string]struct {
@@ -169,28 +177,26 @@ func TestNothingBehindAFailedLogin(t *testing.T) {
 		"sasl": {sasl, sdk.CodeAuthFailed}, "half-a-sasl": {framed(1, sdk.OpSASL, []byte{0, 0}), sdk.CodeMarshallingError},
 	} {
 		t.Run(what, func(t *testing.T) {
-			c := connected(t, address)
-			frames, _ := wire.AppendRequest(nil, 0, &sdk.Op{Kind: sdk.OpCreate, Path: "/before-" + what, ACL: sdk.OpenACL()})
-			frames, _ = wire.AppendRequest(append(frames, login.frame...), 2, &sdk.Op{Kind: sdk.OpCreate, Path: "/behind-" + what, ACL: sdk.OpenACL()})
-			c.write(frames)
-			c.expectAnswer(0, sdk.OK)
-			c.expectAnswer(1, login.code)
-			c.expectClosed()
-			other := connected(t, address)
-			other.must(sdk.OK, sdk.Op{Kind: sdk.OpSync, Path: "/"})
-			other.must(sdk.OK, sdk.Op{Kind: sdk.OpExists, Path: "/before-" + what})
-			other.must(sdk.CodeNoNode, sdk.Op{Kind: sdk.OpExists, Path: "/behind-" + what})
+			simtest.Run(t, func(t *testing.T) {
+				address := serving(t, core.Config{}, zookeeper.Config{})
+				c := connected(t, address)
+				frames, _ := wire.AppendRequest(nil, 0, &sdk.Op{Kind: sdk.OpCreate, Path: "/before-" + what, ACL: sdk.OpenACL()})
+				frames, _ = wire.AppendRequest(append(frames, login.frame...), 2, &sdk.Op{Kind: sdk.OpCreate, Path: "/behind-" + what, ACL: sdk.OpenACL()})
+				c.write(frames)
+				c.expectAnswer(0, sdk.OK)
+				c.expectAnswer(1, login.code)
+				c.expectClosed()
+				other := connected(t, address)
+				other.must(sdk.OK, sdk.Op{Kind: sdk.OpSync, Path: "/"})
+				other.must(sdk.OK, sdk.Op{Kind: sdk.OpExists, Path: "/before-" + what})
+				other.must(sdk.CodeNoNode, sdk.Op{Kind: sdk.OpExists, Path: "/behind-" + what})
+			})
 		})
 	}
 }
 
 // TestSuper: a credential that is configured opens everything, whoever else is kept out.
 func TestSuper(t *testing.T) {
-	const hash = "super:gG7s8t3oDEtIqF6DM9LlI/R+9Ss=" // of super:super
-	address := serving(t, core.Config{Super: []sdk.Identity{{Scheme: "digest", ID: hash}, {Scheme: "sasl", ID: "bob"}}}, zookeeper.Config{Users: bob})
-	owner := connected(t, address)
-	owner.must(sdk.OK, sdk.Op{Kind: sdk.OpCreate, Path: "/closed", ACL: []sdk.ACL{{Perms: sdk.PermRead, Identity: sdk.Identity{Scheme: "ip", ID: "10.0.0.1"}}}})
-	owner.must(sdk.CodeNoAuth, sdk.Op{Kind: sdk.OpSetData, Path: "/closed", Version: sdk.AnyVersion})
 	for what, logIn := range map[string]func(c *client){
 		"digest": func(c *client) {
 			c.must(sdk.OK, sdk.Op{Kind: sdk.OpAuth, Scheme: "digest", Data: []byte("super:super")})
@@ -198,10 +204,17 @@ func TestSuper(t *testing.T) {
 		"sasl": func(c *client) { c.logIn("bob", "secret") },
 	} {
 		t.Run(what, func(t *testing.T) {
-			c := connected(t, address)
-			logIn(c)
-			c.must(sdk.OK, sdk.Op{Kind: sdk.OpSetData, Path: "/closed", Version: sdk.AnyVersion})
-			c.must(sdk.OK, sdk.Op{Kind: sdk.OpGetACL, Path: "/closed"})
+			simtest.Run(t, func(t *testing.T) {
+				const hash = "super:gG7s8t3oDEtIqF6DM9LlI/R+9Ss=" // of super:super
+				address := serving(t, core.Config{Super: []sdk.Identity{{Scheme: "digest", ID: hash}, {Scheme: "sasl", ID: "bob"}}}, zookeeper.Config{Users: bob})
+				owner := connected(t, address)
+				owner.must(sdk.OK, sdk.Op{Kind: sdk.OpCreate, Path: "/closed", ACL: []sdk.ACL{{Perms: sdk.PermRead, Identity: sdk.Identity{Scheme: "ip", ID: "10.0.0.1"}}}})
+				owner.must(sdk.CodeNoAuth, sdk.Op{Kind: sdk.OpSetData, Path: "/closed", Version: sdk.AnyVersion})
+				c := connected(t, address)
+				logIn(c)
+				c.must(sdk.OK, sdk.Op{Kind: sdk.OpSetData, Path: "/closed", Version: sdk.AnyVersion})
+				c.must(sdk.OK, sdk.Op{Kind: sdk.OpGetACL, Path: "/closed"})
+			})
 		})
 	}
 }
@@ -222,17 +235,19 @@ func (g refusingGuard) AdmitPassword(ctx context.Context, attempt sdk.LoginAttem
 
 // A client whose login the guard refuses cannot tell a right password from a wrong one, and keeps its session.
 func TestRefusedLoginGetsNoAnswer(t *testing.T) {
-	address := serving(t, core.Config{}, zookeeper.Config{Users: bob, Logins: refusingGuard{}})
-	for _, password := range []string{"secret", "wrong"} {
-		c := connected(t, address)
-		c.ask(2, c.respondToChallenge("bob", password))
-		c.expectClosed()
+	simtest.Run(t, func(t *testing.T) {
+		address := serving(t, core.Config{}, zookeeper.Config{Users: bob, Logins: refusingGuard{}})
+		for _, password := range []string{"secret", "wrong"} {
+			c := connected(t, address)
+			c.ask(2, c.respondToChallenge("bob", password))
+			c.expectClosed()
 
-		c = resumed(t, address, &c.session, 0)
-		c.must(sdk.OK, sdk.Op{Kind: sdk.OpAuth, Scheme: "digest", Data: []byte("ann:" + password)})
-		c.ask(wire.XidAuth, sdk.Op{Kind: sdk.OpAuth, Scheme: "digest", Data: []byte("bob:" + password)})
-		c.expectClosed()
-	}
+			c = resumed(t, address, &c.session, 0)
+			c.must(sdk.OK, sdk.Op{Kind: sdk.OpAuth, Scheme: "digest", Data: []byte("ann:" + password)})
+			c.ask(wire.XidAuth, sdk.Op{Kind: sdk.OpAuth, Scheme: "digest", Data: []byte("bob:" + password)})
+			c.expectClosed()
+		}
+	})
 }
 
 // tellingGuard admits every login, and passes on those that the frontend has checked.
@@ -248,20 +263,22 @@ func (g tellingGuard) Admit(_ context.Context, attempt sdk.LoginAttempt, _ error
 
 // The guard learns which logins it must not refuse, and which belong to a session that is in use.
 func TestWhatTheGuardLearns(t *testing.T) {
-	for _, optional := range []bool{false, true} {
-		guard := tellingGuard{attempts: make(chan sdk.LoginAttempt, 1)}
-		address := serving(t, core.Config{}, zookeeper.Config{Users: bob, AllowFailedSASL: optional, Logins: guard})
-		expect := func(c *client, resumed bool) {
-			t.Helper()
-			c.logIn("bob", "secret")
-			if got := <-guard.attempts; got.User != "bob" || got.Optional != optional || got.Resumed != resumed {
-				t.Errorf("got %+v, want Optional %v and Resumed %v", got, optional, resumed)
+	simtest.Run(t, func(t *testing.T) {
+		for _, optional := range []bool{false, true} {
+			guard := tellingGuard{attempts: make(chan sdk.LoginAttempt, 1)}
+			address := serving(t, core.Config{}, zookeeper.Config{Users: bob, AllowFailedSASL: optional, Logins: guard})
+			expect := func(c *client, resumed bool) {
+				t.Helper()
+				c.logIn("bob", "secret")
+				if got := <-guard.attempts; got.User != "bob" || got.Optional != optional || got.Resumed != resumed {
+					t.Errorf("got %+v, want Optional %v and Resumed %v", got, optional, resumed)
+				}
 			}
+			first := connected(t, address)
+			expect(first, false)
+			created, _ := first.do(9, sdk.Op{Kind: sdk.OpCreate, Path: "/lock", ACL: sdk.OpenACL()})
+			expect(resumed(t, address, &first.session, 0), false)
+			expect(resumed(t, address, &first.session, created.Zxid), true)
 		}
-		first := connected(t, address)
-		expect(first, false)
-		created, _ := first.do(9, sdk.Op{Kind: sdk.OpCreate, Path: "/lock", ACL: sdk.OpenACL()})
-		expect(resumed(t, address, &first.session, 0), false)
-		expect(resumed(t, address, &first.session, created.Zxid), true)
-	}
+	})
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/simtest"
 	"github.com/grove-coordination/grove/sdk/wire"
 )
 
@@ -35,28 +36,30 @@ func patientClient(t *testing.T, address string) *client {
 // A client sets 9,000 watches again in one request of 1.4 or 3.6 MB, more often than the port reads such requests at a time.
 // The first watch and the last one fire.
 func TestLongSetWatches(t *testing.T) {
-	for cut, lengths := range map[bool][]int{false: {150, 400, 400, 400, 400, 400}, true: {150}} {
-		address := serving(t, patientCore, zookeeper.Config{CutOversized: cut})
-		writer := patientClient(t, address)
-		for round, length := range lengths {
-			paths := make([]string, 9000)
-			for i := range paths {
-				paths[i] = fmt.Sprintf("/%d-%d-%s", round, i, strings.Repeat("x", length))
-			}
-			op := sdk.Op{Kind: sdk.OpSetWatches, Watches: &sdk.Watches{Exist: paths}}
-			if round%2 == 1 {
-				op = sdk.Op{Kind: sdk.OpSetWatches2, Watches: &sdk.Watches{Exist: paths[:4000], Recursive: paths[4000:]}}
-			}
-			c := patientClient(t, address)
-			if reply, _ := c.do(wire.XidSetWatches, op); reply.Code != sdk.OK {
-				t.Fatalf("round %d: %v", round, reply.Code)
-			}
-			want := []string{writer.create(paths[0], sdk.ModePersistent), writer.create(paths[8999], sdk.ModePersistent)}
-			if got := c.events(); !slices.EqualFunc(got, want, func(e sdk.Event, path string) bool { return e.Path == path }) {
-				t.Errorf("round %d: %d events", round, len(got))
+	simtest.Run(t, func(t *testing.T) {
+		for cut, lengths := range map[bool][]int{false: {150, 400, 400, 400, 400, 400}, true: {150}} {
+			address := serving(t, patientCore, zookeeper.Config{CutOversized: cut})
+			writer := patientClient(t, address)
+			for round, length := range lengths {
+				paths := make([]string, 9000)
+				for i := range paths {
+					paths[i] = fmt.Sprintf("/%d-%d-%s", round, i, strings.Repeat("x", length))
+				}
+				op := sdk.Op{Kind: sdk.OpSetWatches, Watches: &sdk.Watches{Exist: paths}}
+				if round%2 == 1 {
+					op = sdk.Op{Kind: sdk.OpSetWatches2, Watches: &sdk.Watches{Exist: paths[:4000], Recursive: paths[4000:]}}
+				}
+				c := patientClient(t, address)
+				if reply, _ := c.do(wire.XidSetWatches, op); reply.Code != sdk.OK {
+					t.Fatalf("round %d: %v", round, reply.Code)
+				}
+				want := []string{writer.create(paths[0], sdk.ModePersistent), writer.create(paths[8999], sdk.ModePersistent)}
+				if got := c.events(); !slices.EqualFunc(got, want, func(e sdk.Event, path string) bool { return e.Path == path }) {
+					t.Errorf("round %d: %d events", round, len(got))
+				}
 			}
 		}
-	}
+	})
 }
 
 // The server closes the connection after the header of these requests, and does not wait for the rest.
@@ -70,36 +73,42 @@ func TestOnlySetWatchesMayBeLong(t *testing.T) {
 		"before the login": {[]string{"sasl"}, frameStart(3<<20, sdk.OpSetWatches)},
 	} {
 		t.Run(name, func(t *testing.T) {
-			address := serving(t, patientCore, zookeeper.Config{Require: test.require})
-			c := connected(t, address)
-			c.write(test.start)
-			c.expectClosed()
+			simtest.Run(t, func(t *testing.T) {
+				address := serving(t, patientCore, zookeeper.Config{Require: test.require})
+				c := connected(t, address)
+				c.write(test.start)
+				c.expectClosed()
+			})
 		})
 	}
 }
 
 // Short paths take many times their length in memory, so a long request has a limit for their number too.
 func TestLongSetWatchesLimitsItsPaths(t *testing.T) {
-	c := patientClient(t, serving(t, patientCore, zookeeper.Config{}))
-	half := slices.Repeat([]string{"/a"}, 1<<17)
-	if reply, _ := c.do(wire.XidSetWatches, sdk.Op{Kind: sdk.OpSetWatches2, Watches: &sdk.Watches{Exist: half, Persistent: half}}); reply.Code != sdk.OK {
-		t.Fatal(reply.Code)
-	}
-	c.ask(wire.XidSetWatches, sdk.Op{Kind: sdk.OpSetWatches2, Watches: &sdk.Watches{Exist: half, Persistent: half, Recursive: half[:1]}})
-	c.expectAnswer(wire.XidSetWatches, sdk.CodeBadArguments)
-	c.expectClosed()
+	simtest.Run(t, func(t *testing.T) {
+		c := patientClient(t, serving(t, patientCore, zookeeper.Config{}))
+		half := slices.Repeat([]string{"/a"}, 1<<17)
+		if reply, _ := c.do(wire.XidSetWatches, sdk.Op{Kind: sdk.OpSetWatches2, Watches: &sdk.Watches{Exist: half, Persistent: half}}); reply.Code != sdk.OK {
+			t.Fatal(reply.Code)
+		}
+		c.ask(wire.XidSetWatches, sdk.Op{Kind: sdk.OpSetWatches2, Watches: &sdk.Watches{Exist: half, Persistent: half, Recursive: half[:1]}})
+		c.expectAnswer(wire.XidSetWatches, sdk.CodeBadArguments)
+		c.expectClosed()
+	})
 }
 
 // Clients that die in the middle of a long request free their places.
 func TestUnfinishedLongSetWatches(t *testing.T) {
-	address := serving(t, patientCore, zookeeper.Config{})
-	for range 8 {
-		c := connected(t, address)
-		c.write(frameStart(3<<20, sdk.OpSetWatches))
-		c.socket.Close()
-	}
-	long := &sdk.Watches{Exist: slices.Repeat([]string{"/" + strings.Repeat("x", 1000)}, 3000)}
-	if reply, _ := patientClient(t, address).do(wire.XidSetWatches, sdk.Op{Kind: sdk.OpSetWatches, Watches: long}); reply.Code != sdk.OK {
-		t.Error(reply.Code)
-	}
+	simtest.Run(t, func(t *testing.T) {
+		address := serving(t, patientCore, zookeeper.Config{})
+		for range 8 {
+			c := connected(t, address)
+			c.write(frameStart(3<<20, sdk.OpSetWatches))
+			c.socket.Close()
+		}
+		long := &sdk.Watches{Exist: slices.Repeat([]string{"/" + strings.Repeat("x", 1000)}, 3000)}
+		if reply, _ := patientClient(t, address).do(wire.XidSetWatches, sdk.Op{Kind: sdk.OpSetWatches, Watches: long}); reply.Code != sdk.OK {
+			t.Error(reply.Code)
+		}
+	})
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/simtest"
 	"github.com/grove-coordination/grove/sdk/wire"
 )
 
@@ -106,27 +107,31 @@ func reads(t testing.TB, n int) (frames []byte, replies int) {
 
 // TestReadsDoNotAllocate: a read that is answered from memory costs the collector nothing, from its frame to its reply.
 func TestReadsDoNotAllocate(t *testing.T) {
-	l := looped(t)
-	const window = 1000
-	frames, replies := reads(t, window)
-	l.exchange(frames, replies) // which makes room
-	got := testing.AllocsPerRun(20, func() { l.exchange(frames, replies) })
-	if got > window/10 { // what pools lose, more of it with the race detector
-		t.Errorf("%v allocations for %d reads", got, window)
-	}
+	simtest.Run(t, func(t *testing.T) {
+		l := looped(t)
+		const window = 1000
+		frames, replies := reads(t, window)
+		l.exchange(frames, replies) // which makes room
+		got := testing.AllocsPerRun(20, func() { l.exchange(frames, replies) })
+		if got > window/10 { // what pools lose, more of it with the race detector
+			t.Errorf("%v allocations for %d reads", got, window)
+		}
+	})
 }
 
 // TestManyRepliesOneWrite: what was asked together is answered together.
 func TestManyRepliesOneWrite(t *testing.T) {
-	l := looped(t)
-	const window = 1024
-	frames, replies := reads(t, window)
-	l.exchange(frames, replies)
-	before := l.writes.Load()
-	l.exchange(frames, replies)
-	if got := l.writes.Load() - before; got > window/64 {
-		t.Errorf("%d writes for %d replies", got, window)
-	}
+	simtest.Run(t, func(t *testing.T) {
+		l := looped(t)
+		const window = 1024
+		frames, replies := reads(t, window)
+		l.exchange(frames, replies)
+		before := l.writes.Load()
+		l.exchange(frames, replies)
+		if got := l.writes.Load() - before; got > window/64 {
+			t.Errorf("%d writes for %d replies", got, window)
+		}
+	})
 }
 
 // BenchmarkPath is a read from its frame to its reply on a node as it is, without a network.

@@ -10,7 +10,9 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/core"
+	"github.com/grove-coordination/grove/core/replica/disk/disktest"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/simtest"
 	"github.com/grove-coordination/grove/sdk/wire"
 )
 
@@ -27,10 +29,10 @@ func open(t testing.TB, cfg core.Config) (node *core.Node, stop func()) {
 	t.Helper()
 	cfg.ID = cmp.Or(cfg.ID, "n1")
 	if cfg.Dir == "" {
-		cfg.Dir = t.TempDir()
+		cfg.Dir, cfg.Disk, cfg.SegmentSize = t.TempDir(), disktest.New(), 1<<20
 	}
 	if cfg.PeerListener == nil {
-		cfg.PeerListener = listen(t)
+		cfg.PeerListener = simtest.Listen(t)
 	}
 	node, err := core.Open(cfg)
 	if err != nil {
@@ -64,7 +66,7 @@ func awaitServing(t testing.TB, node sdk.Host) {
 func serve(t testing.TB, host sdk.Host, cfg zookeeper.Config) (address string, stop func()) {
 	t.Helper()
 	if cfg.Listener == nil {
-		cfg.Listener = listen(t)
+		cfg.Listener = simtest.Listen(t)
 	}
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)

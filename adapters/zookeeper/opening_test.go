@@ -9,6 +9,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/simtest"
 	"github.com/grove-coordination/grove/sdk/wire"
 )
 
@@ -57,39 +58,43 @@ func (c *watchedConn) Read(p []byte) (int, error) {
 func TestSlowOpening(t *testing.T) {
 	for _, requests := range []int32{0, 3, 1000} {
 		t.Run(fmt.Sprint(requests), func(t *testing.T) {
-			reads := make(chan struct{})
-			host := slowHost{newFakeHost(), make(chan context.Context, 1), make(chan struct{})}
-			address, _ := serve(t, host, zookeeper.Config{Listener: watchedListener{listen(t), reads}})
-			c := dial(t, address)
-			c.write(wire.AppendConnectRequest(nil, &wire.ConnectRequest{}))
-			<-host.asked
-			for xid := range requests {
-				c.ask(xid, sdk.Op{Kind: sdk.OpExists, Path: "/a"})
-			}
-			<-reads // the server reads ahead
-			host.opens <- struct{}{}
-			if _, err := c.frames.Next(); err != nil {
-				t.Fatal(err)
-			}
-			for xid := range requests {
-				c.expectAnswer(xid, sdk.CodeNoNode)
-			}
-			c.ask(requests, sdk.Op{Kind: sdk.OpExists, Path: "/a"})
-			c.expectAnswer(requests, sdk.CodeNoNode)
+			simtest.Run(t, func(t *testing.T) {
+				reads := make(chan struct{})
+				host := slowHost{newFakeHost(), make(chan context.Context, 1), make(chan struct{})}
+				address, _ := serve(t, host, zookeeper.Config{Listener: watchedListener{simtest.Listen(t), reads}})
+				c := dial(t, address)
+				c.write(wire.AppendConnectRequest(nil, &wire.ConnectRequest{}))
+				<-host.asked
+				for xid := range requests {
+					c.ask(xid, sdk.Op{Kind: sdk.OpExists, Path: "/a"})
+				}
+				<-reads // the server reads ahead
+				host.opens <- struct{}{}
+				if _, err := c.frames.Next(); err != nil {
+					t.Fatal(err)
+				}
+				for xid := range requests {
+					c.expectAnswer(xid, sdk.CodeNoNode)
+				}
+				c.ask(requests, sdk.Op{Kind: sdk.OpExists, Path: "/a"})
+				c.expectAnswer(requests, sdk.CodeNoNode)
+			})
 		})
 	}
 }
 
 // TestSlowOpeningEnds: a client that has gone gets no session.
 func TestSlowOpeningEnds(t *testing.T) {
-	host := slowHost{newFakeHost(), make(chan context.Context, 1), make(chan struct{})}
-	address, _ := serve(t, host, zookeeper.Config{})
-	c := dial(t, address)
-	c.write(wire.AppendConnectRequest(nil, &wire.ConnectRequest{}))
-	opening := <-host.asked
-	c.socket.Close()
-	<-opening.Done()
-	if cause := opening.Err(); !errors.Is(cause, context.Canceled) {
-		t.Errorf("ended by %v", cause)
-	}
+	simtest.Run(t, func(t *testing.T) {
+		host := slowHost{newFakeHost(), make(chan context.Context, 1), make(chan struct{})}
+		address, _ := serve(t, host, zookeeper.Config{})
+		c := dial(t, address)
+		c.write(wire.AppendConnectRequest(nil, &wire.ConnectRequest{}))
+		opening := <-host.asked
+		c.socket.Close()
+		<-opening.Done()
+		if cause := opening.Err(); !errors.Is(cause, context.Canceled) {
+			t.Errorf("ended by %v", cause)
+		}
+	})
 }

@@ -13,18 +13,19 @@ import (
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/simtest"
 	"github.com/grove-coordination/grove/sdk/wire"
 )
 
 func TestMain(m *testing.M) {
-	replica.SlowDown(4) // a busy machine causes no election, and no disk that seems to hang
+	replica.SlowDown(4) // for the tests of real sockets, whose disk must not seem to hang on a busy machine
 	goleak.VerifyTestMain(m)
 }
 
 // patience bounds how long a test waits for what must come. It is shorter than a session, whose end closes connections too.
 const patience = 35 * time.Second
 
-// shortSession is the timeout of sessions in tests that let it pass. A busy machine can stall a test for a second.
+// shortSession is the timeout of sessions in tests that let it pass.
 const shortSession = 3 * time.Second
 
 // start serves host on a free port of loopback until the test ends, and then checks that every session was let go of.
@@ -41,15 +42,6 @@ func start(t testing.TB, host *fakeHost, cfg zookeeper.Config) (address string, 
 	return address, stop
 }
 
-func listen(t testing.TB) net.Listener {
-	t.Helper()
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	return listener
-}
-
 // client is a raw end of a connection.
 type client struct {
 	t       testing.TB
@@ -61,11 +53,7 @@ type client struct {
 
 func dial(t testing.TB, address string) *client {
 	t.Helper()
-	socket, err := net.Dial("tcp", address)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return newClient(t, socket)
+	return newClient(t, simtest.Dial(t, address))
 }
 
 func newClient(t testing.TB, socket net.Conn) *client {

@@ -20,6 +20,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
 // authority signs certificates for a test.
@@ -47,7 +48,7 @@ func newKey(t testing.TB) *ecdsa.PrivateKey {
 
 func (a *authority) sign(template *x509.Certificate, key *ecdsa.PrivateKey) *x509.Certificate {
 	a.t.Helper()
-	template.NotBefore, template.NotAfter = time.Now().Add(-time.Hour), time.Now().Add(time.Hour)
+	template.NotBefore, template.NotAfter = time.Unix(0, 0), time.Now().Add(time.Hour) // virtual time begins in 2000
 	parent := a.cert
 	if parent == nil {
 		parent = template
@@ -100,8 +101,8 @@ func write(t testing.TB, name string, content []byte) {
 func dialTLS(t *testing.T, address string, cfg *tls.Config) (*client, *tls.Conn) {
 	t.Helper()
 	cfg.ServerName = "localhost"
-	socket, err := tls.Dial("tcp", address, cfg)
-	if err != nil {
+	socket := tls.Client(simtest.Dial(t, address), cfg)
+	if err := socket.Handshake(); err != nil {
 		t.Fatal(err)
 	}
 	return newClient(t, socket), socket
@@ -128,65 +129,69 @@ func TestClientCertificate(t *testing.T) {
 		{"not asked", tls.NoClientCert, []tls.Certificate{ours.issue(2, name)}, true, nil},
 	} {
 		t.Run(test.what, func(t *testing.T) {
-			host := newFakeHost()
-			address, stop := start(t, host, zookeeper.Config{TLS: &tls.Config{ClientAuth: test.auth, ClientCAs: ours.pool(),
-				Certificates: []tls.Certificate{ours.issue(3, pkix.Name{CommonName: "server"})}}})
-			// The certificate is shown whether the server would take it or not.
-			show := func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
-				if len(test.shown) == 0 {
-					return new(tls.Certificate), nil
+			simtest.Run(t, func(t *testing.T) {
+				host := newFakeHost()
+				address, stop := start(t, host, zookeeper.Config{TLS: &tls.Config{ClientAuth: test.auth, ClientCAs: ours.pool(),
+					Certificates: []tls.Certificate{ours.issue(3, pkix.Name{CommonName: "server"})}}})
+				// The certificate is shown whether the server would take it or not.
+				show := func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+					if len(test.shown) == 0 {
+						return new(tls.Certificate), nil
+					}
+					return &test.shown[0], nil
 				}
-				return &test.shown[0], nil
-			}
-			c, _ := dialTLS(t, address, &tls.Config{RootCAs: ours.pool(), GetClientCertificate: show})
-			if !test.served {
-				if _, err := c.frames.Next(); err == nil {
-					t.Error("served")
+				c, _ := dialTLS(t, address, &tls.Config{RootCAs: ours.pool(), GetClientCertificate: show})
+				if !test.served {
+					if _, err := c.frames.Next(); err == nil {
+						t.Error("served")
+					}
+					return
 				}
-				return
-			}
-			c.greet()
-			stop()
-			want := append([]sdk.Identity{{Scheme: "ip", ID: "127.0.0.1"}}, test.who...)
-			if got := host.opened[0].Identities; !slices.Equal(got, want) {
-				t.Errorf("got %v, want %v", got, want)
-			}
+				c.greet()
+				stop()
+				want := append([]sdk.Identity{{Scheme: "ip", ID: "127.0.0.1"}}, test.who...)
+				if got := host.opened[0].Identities; !slices.Equal(got, want) {
+					t.Errorf("got %v, want %v", got, want)
+				}
+			})
 		})
 	}
 }
 
 // TestCertificateFiles: a new pair is used from the next connection on; a bad one changes nothing.
 func TestCertificateFiles(t *testing.T) {
-	ours, dir := newAuthority(t), t.TempDir()
-	certFile, keyFile := ours.store(dir, ours.issue(10, pkix.Name{CommonName: "first"}))
-	get, err := zookeeper.CertificateFiles(certFile, keyFile, slog.New(slog.DiscardHandler))
-	if err != nil {
-		t.Fatal(err)
-	}
-	address, _ := start(t, newFakeHost(), zookeeper.Config{TLS: &tls.Config{GetCertificate: get}})
-	served := func() string {
-		t.Helper()
-		c, socket := dialTLS(t, address, &tls.Config{RootCAs: ours.pool()})
-		c.greet()
-		return socket.ConnectionState().PeerCertificates[0].Subject.CommonName
-	}
-	expect := func(name string) {
-		t.Helper()
-		if got := served(); got != name {
-			t.Errorf("%s is served, want %s", got, name)
+	simtest.Run(t, func(t *testing.T) {
+		ours, dir := newAuthority(t), t.TempDir()
+		certFile, keyFile := ours.store(dir, ours.issue(10, pkix.Name{CommonName: "first"}))
+		get, err := zookeeper.CertificateFiles(certFile, keyFile, slog.New(slog.DiscardHandler))
+		if err != nil {
+			t.Fatal(err)
 		}
-	}
-	expect("first")
-	ours.store(dir, ours.issue(11, pkix.Name{CommonName: "second"}))
-	expect("second")
-	write(t, keyFile, []byte("half a key"))
-	expect("second")
-	if err := os.Remove(certFile); err != nil {
-		t.Fatal(err)
-	}
-	expect("second")
-	ours.store(dir, ours.issue(12, pkix.Name{CommonName: "third"}))
-	expect("third")
+		address, _ := start(t, newFakeHost(), zookeeper.Config{TLS: &tls.Config{GetCertificate: get}})
+		served := func() string {
+			t.Helper()
+			c, socket := dialTLS(t, address, &tls.Config{RootCAs: ours.pool()})
+			c.greet()
+			return socket.ConnectionState().PeerCertificates[0].Subject.CommonName
+		}
+		expect := func(name string) {
+			t.Helper()
+			if got := served(); got != name {
+				t.Errorf("%s is served, want %s", got, name)
+			}
+		}
+		expect("first")
+		ours.store(dir, ours.issue(11, pkix.Name{CommonName: "second"}))
+		expect("second")
+		write(t, keyFile, []byte("half a key"))
+		expect("second")
+		if err := os.Remove(certFile); err != nil {
+			t.Fatal(err)
+		}
+		expect("second")
+		ours.store(dir, ours.issue(12, pkix.Name{CommonName: "third"}))
+		expect("third")
+	})
 }
 
 func TestCertificateFilesMissing(t *testing.T) {

@@ -10,12 +10,14 @@ import (
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
 // TestTop: while somebody asks, requests are counted by client and by path. The paths of a multi count, too.
 func TestTop(t *testing.T) {
+	// On real time: on virtual time every latency is 0.
 	host, _ := open(t, core.Config{})
-	server := zookeeper.New(zookeeper.Config{Listener: listen(t)})
+	server := zookeeper.New(zookeeper.Config{Listener: simtest.Listen(t)})
 	ctx, stop := context.WithCancel(t.Context())
 	served := make(chan error, 1)
 	go func() { served <- server.Serve(ctx, host) }()

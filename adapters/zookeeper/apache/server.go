@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"net"
 	"os"
 	"os/exec"
@@ -87,15 +88,23 @@ func Start(t *testing.T, classPath, addr, config string, options ...string) (sto
 	return stop
 }
 
-// FreeAddress is an address on this machine that was free a moment ago.
+// FreeAddress returns a free address of this machine for a server that starts later. Its port is none of those that the
+// system chooses, and no other call returns it until the test ends, also in another process.
 func FreeAddress(t *testing.T) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
+	for range 1000 {
+		address := fmt.Sprintf("127.0.0.1:%d", 4_800+rand.IntN(2_200)) // see .ci/ports
+		claim, err := net.ListenPacket("udp", address)
+		if err != nil {
+			continue
+		}
+		t.Cleanup(func() { _ = claim.Close() })
+		if l, err := net.Listen("tcp", address); err == nil && l.Close() == nil {
+			return address
+		}
 	}
-	defer l.Close()
-	return l.Addr().String()
+	t.Fatal("no address is free")
+	return ""
 }
 
 // AwaitService waits until a server says that it serves. It is not asked for a session: ZooKeeper may never answer who asks

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
 // voters is a configuration with three voting servers, of which some run.
@@ -14,10 +16,7 @@ func voters(t *testing.T, running int) []byte {
 	for i := range 3 {
 		address := closed(t)
 		if i < running {
-			l, err := net.Listen("tcp", "127.0.0.1:0")
-			if err != nil {
-				t.Fatal(err)
-			}
+			l := simtest.Listen(t)
 			t.Cleanup(func() { l.Close() })
 			address = l.Addr().String()
 		}
@@ -41,27 +40,29 @@ func TestStopped(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			configuration := voters(t, test.running)
-			server := lead(t, func(p *peer) {
-				p.greet(epoch)
-				p.say(packet{kind: typeDiff, zxid: epoch}, packet{kind: typeNewLeader, zxid: epoch, data: configuration})
-				p.expect(typeAck, epoch)
-				if test.ready {
-					p.say(packet{kind: typeUpToDate, zxid: -1})
+			simtest.Run(t, func(t *testing.T) {
+				configuration := voters(t, test.running)
+				server := lead(t, func(p *peer) {
+					p.greet(epoch)
+					p.say(packet{kind: typeDiff, zxid: epoch}, packet{kind: typeNewLeader, zxid: epoch, data: configuration})
 					p.expect(typeAck, epoch)
+					if test.ready {
+						p.say(packet{kind: typeUpToDate, zxid: -1})
+						p.expect(typeAck, epoch)
+					}
+				})
+				e := Ensemble{fakeNetwork: loopbackOf(t), pace: &pace{lively: time.Hour, election: time.Minute}}
+				if test.running > 1 {
+					e.pace.election = 50 * time.Millisecond
+				}
+				n := new(notes)
+				if err := e.Observe(t.Context(), []string{server}, epoch, n); err == nil {
+					t.Error("a connection without a leader goes on")
+				}
+				if got := slices.Contains(n.list, "stopped"); got != test.want {
+					t.Errorf("the ensemble has stopped: %v instead of %v\n%q", got, test.want, n.list)
 				}
 			})
-			e := Ensemble{pace: &pace{lively: time.Hour, election: time.Minute}}
-			if test.running > 1 {
-				e.pace.election = 50 * time.Millisecond
-			}
-			n := new(notes)
-			if err := e.Observe(t.Context(), []string{server}, epoch, n); err == nil {
-				t.Error("a connection without a leader goes on")
-			}
-			if got := slices.Contains(n.list, "stopped"); got != test.want {
-				t.Errorf("the ensemble has stopped: %v instead of %v\n%q", got, test.want, n.list)
-			}
 		})
 	}
 }

@@ -65,7 +65,7 @@ func Servers(list string) (servers []string, err error) {
 // dial connects to a quorum port, and logs in. Only that of the leader is open.
 func (e *Ensemble) dial(ctx context.Context, server string, silence time.Duration) (*session, error) {
 	address, secured := strings.CutPrefix(server, secure)
-	socket, err := (&net.Dialer{Timeout: dialTime}).DialContext(ctx, "tcp", address)
+	socket, err := e.network().DialContext(ctx, "tcp", address)
 	if err != nil {
 		return nil, err
 	}

@@ -7,7 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
+	"net/netip"
 	"slices"
 	"strings"
 	"testing"
@@ -16,6 +16,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/zookeeper/sasl"
 	"github.com/grove-coordination/grove/adapters/zookeeper/zkdata"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
 // notes are Events that write down what they are told.
@@ -51,13 +52,21 @@ func (n *notes) Idle() error {
 	return nil
 }
 
+// loopback is the network of a test. It resolves no name.
+type loopback struct{ simtest.Network }
+
+func (loopback) LookupNetIP(ctx context.Context, network, host string) ([]netip.Addr, error) {
+	return new(machines).LookupNetIP(ctx, network, host)
+}
+
+func loopbackOf(t *testing.T) network { return loopback{simtest.NetworkOf(t)} }
+
+func ensembleOf(t *testing.T) *Ensemble { return &Ensemble{fakeNetwork: loopbackOf(t)} }
+
 // lead plays the leader of an ensemble, on one connection after the other, and returns its address.
 func lead(t *testing.T, connections ...func(*peer)) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := simtest.Listen(t)
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
@@ -134,72 +143,75 @@ func copyOf(t *testing.T) []byte {
 }
 
 func TestObserve(t *testing.T) {
-	tree := copyOf(t)
-	server := lead(t, func(p *peer) {
-		p.greet(0)
-		p.say(packet{kind: typeSnap, zxid: epoch + 3})
-		_, _ = p.socket.Write(tree)
-		p.say(
-			packet{kind: typeProposal, zxid: epoch + 4, data: create(epoch+4, "/b")},
-			packet{kind: typeCommit, zxid: epoch + 4},
-			packet{kind: typeProposal, zxid: epoch + 5, data: create(epoch+5, "/without-majority")},
-			packet{kind: typeNewLeader, zxid: epoch, data: []byte("server.1=zk1:2888:3888:participant;0.0.0.0:2181\nversion=0")},
-			packet{kind: typePing, zxid: epoch + 5},
-		)
-		p.expect(typeAck, epoch)
-		p.expect(typePing, epoch+5)
-		p.say(packet{kind: typeInform, zxid: epoch + 5, data: create(epoch+5, "/c")}, packet{kind: typeUpToDate, zxid: -1})
-		p.expect(typeAck, epoch)
+	simtest.Run(t, func(t *testing.T) {
+		tree := copyOf(t)
+		server := lead(t, func(p *peer) {
+			p.greet(0)
+			p.say(packet{kind: typeSnap, zxid: epoch + 3})
+			_, _ = p.socket.Write(tree)
+			p.say(
+				packet{kind: typeProposal, zxid: epoch + 4, data: create(epoch+4, "/b")},
+				packet{kind: typeCommit, zxid: epoch + 4},
+				packet{kind: typeProposal, zxid: epoch + 5, data: create(epoch+5, "/without-majority")},
+				packet{kind: typeNewLeader, zxid: epoch, data: []byte("server.1=zk1:2888:3888:participant;0.0.0.0:2181\nversion=0")},
+				packet{kind: typePing, zxid: epoch + 5},
+			)
+			p.expect(typeAck, epoch)
+			p.expect(typePing, epoch+5)
+			p.say(packet{kind: typeInform, zxid: epoch + 5, data: create(epoch+5, "/c")}, packet{kind: typeUpToDate, zxid: -1})
+			p.expect(typeAck, epoch)
+		})
+		n := notes{end: "idle"}
+		err := ensembleOf(t).Observe(t.Context(), []string{closed(t), server}, 0, &n)
+		want := []string{
+			"leader 0x700000000", "begin 0x700000003", "session 0x5", `node / ""`, `node /a "x"`, "txn 0x700000004 /b",
+			"voters [zk1:3888]", "newest 0x700000005", "txn 0x700000005 /c", "ready",
+		}
+		if !errors.Is(err, errEnough) || !slices.Equal(n.list, want) {
+			t.Errorf("%v\n%q", err, n.list)
+		}
 	})
-	n := notes{end: "idle"}
-	err := (&Ensemble{fakeNetwork: new(machines)}).Observe(t.Context(), []string{closed(t), server}, 0, &n)
-	want := []string{
-		"leader 0x700000000", "begin 0x700000003", "session 0x5", `node / ""`, `node /a "x"`, "txn 0x700000004 /b",
-		"voters [zk1:3888]", "newest 0x700000005", "txn 0x700000005 /c", "ready",
-	}
-	if !errors.Is(err, errEnough) || !slices.Equal(n.list, want) {
-		t.Errorf("%v\n%q", err, n.list)
-	}
 }
 
 // closed is an address at which nobody listens.
 func closed(t *testing.T) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := simtest.Listen(t)
 	defer l.Close()
 	return l.Addr().String()
 }
 
 // An observer that has more than the ensemble copies everything again.
 func TestTruncate(t *testing.T) {
-	server := lead(t, func(p *peer) {
-		p.greet(epoch + 9)
-		p.say(packet{kind: typeTrunc, zxid: epoch + 8})
-	}, func(p *peer) {
-		p.greet(0)
-		p.say(packet{kind: typeDiff, zxid: epoch + 8})
+	simtest.Run(t, func(t *testing.T) {
+		server := lead(t, func(p *peer) {
+			p.greet(epoch + 9)
+			p.say(packet{kind: typeTrunc, zxid: epoch + 8})
+		}, func(p *peer) {
+			p.greet(0)
+			p.say(packet{kind: typeDiff, zxid: epoch + 8})
+		})
+		n := notes{end: "begin 0x0"}
+		if err := ensembleOf(t).Observe(t.Context(), []string{server}, epoch+9, &n); !errors.Is(err, errEnough) {
+			t.Errorf("%v\n%q", err, n.list)
+		}
 	})
-	n := notes{end: "begin 0x0"}
-	if err := new(Ensemble).Observe(t.Context(), []string{server}, epoch+9, &n); !errors.Is(err, errEnough) {
-		t.Errorf("%v\n%q", err, n.list)
-	}
 }
 
 // The leader would not notice that these observers have more than it has, so they ask for everything.
 func TestZxidThatTheLeaderCannotCheck(t *testing.T) {
-	for _, has := range []int64{epoch + 1<<32 + 5, epoch - 1<<32} {
-		server := lead(t, func(p *peer) {
-			p.greet(0)
-			p.say(packet{kind: typeDiff})
-		})
-		n := notes{end: "begin 0x0"}
-		if err := new(Ensemble).Observe(t.Context(), []string{server}, has, &n); !errors.Is(err, errEnough) {
-			t.Errorf("%#x: %v\n%q", has, err, n.list)
+	simtest.Run(t, func(t *testing.T) {
+		for _, has := range []int64{epoch + 1<<32 + 5, epoch - 1<<32} {
+			server := lead(t, func(p *peer) {
+				p.greet(0)
+				p.say(packet{kind: typeDiff})
+			})
+			n := notes{end: "begin 0x0"}
+			if err := ensembleOf(t).Observe(t.Context(), []string{server}, has, &n); !errors.Is(err, errEnough) {
+				t.Errorf("%#x: %v\n%q", has, err, n.list)
+			}
 		}
-	}
+	})
 }
 
 func TestObserveRefuses(t *testing.T) {
@@ -219,10 +231,12 @@ func TestObserveRefuses(t *testing.T) {
 		"an unknown commit": {func(p *peer) { p.greet(0); p.say(packet{kind: typeDiff}, packet{kind: typeCommit, zxid: 5}) }, "has not proposed"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			err := new(Ensemble).Observe(t.Context(), []string{lead(t, test.play)}, 0, new(notes))
-			if err == nil || !strings.Contains(err.Error(), test.want) {
-				t.Errorf("%v", err)
-			}
+			simtest.Run(t, func(t *testing.T) {
+				err := ensembleOf(t).Observe(t.Context(), []string{lead(t, test.play)}, 0, new(notes))
+				if err == nil || !strings.Contains(err.Error(), test.want) {
+					t.Errorf("%v", err)
+				}
+			})
 		})
 	}
 }
@@ -230,37 +244,41 @@ func TestObserveRefuses(t *testing.T) {
 // A leader that sends nothing any more is given up.
 func TestSilence(t *testing.T) {
 	t.Parallel()
-	quiet, enough := context.WithCancel(t.Context())
-	defer enough()
-	server := lead(t, func(p *peer) {
-		p.greet(epoch)
-		p.say(packet{kind: typeDiff, zxid: epoch})
-		<-quiet.Done()
+	simtest.Run(t, func(t *testing.T) {
+		quiet, enough := context.WithCancel(t.Context())
+		defer enough()
+		server := lead(t, func(p *peer) {
+			p.greet(epoch)
+			p.say(packet{kind: typeDiff, zxid: epoch})
+			<-quiet.Done()
+		})
+		e := Ensemble{fakeNetwork: loopbackOf(t), Silence: 2 * time.Second} // also limits the greeting
+		if err := e.Observe(t.Context(), []string{server}, epoch, new(notes)); err == nil || !strings.Contains(err.Error(), "timeout") {
+			t.Errorf("%v", err)
+		}
 	})
-	e := Ensemble{Silence: 2 * time.Second} // also limits the greeting
-	if err := e.Observe(t.Context(), []string{server}, epoch, new(notes)); err == nil || !strings.Contains(err.Error(), "timeout") {
-		t.Errorf("%v", err)
-	}
 }
 
 func TestLeader(t *testing.T) {
-	e, gone, proxy := new(Ensemble), closed(t), lead(t, func(*peer) {})
-	if leader, err := e.Leader(t.Context(), []string{gone, proxy}); leader != "" || err != nil {
-		t.Errorf("%q leads stopped servers: %v", leader, err)
-	}
-	other := func() string {
-		return lead(t, func(p *peer) { _, _ = io.WriteString(p.socket, "HTTP/1.1 400 Bad Request\r\n\r\n") })
-	}
-	if leader, err := e.Leader(t.Context(), []string{other(), gone}); leader != "" || err == nil {
-		t.Errorf("a server that cannot be understood does not lead: %q", leader)
-	}
-	leads := lead(t, func(p *peer) {
-		p.expect(typeObserverInfo, 0)
-		p.say(packet{kind: typeLeaderInfo, zxid: epoch, data: []byte{0, 1, 0, 0}})
+	simtest.Run(t, func(t *testing.T) {
+		e, gone, proxy := ensembleOf(t), closed(t), lead(t, func(*peer) {})
+		if leader, err := e.Leader(t.Context(), []string{gone, proxy}); leader != "" || err != nil {
+			t.Errorf("%q leads stopped servers: %v", leader, err)
+		}
+		other := func() string {
+			return lead(t, func(p *peer) { _, _ = io.WriteString(p.socket, "HTTP/1.1 400 Bad Request\r\n\r\n") })
+		}
+		if leader, err := e.Leader(t.Context(), []string{other(), gone}); leader != "" || err == nil {
+			t.Errorf("a server that cannot be understood does not lead: %q", leader)
+		}
+		leads := lead(t, func(p *peer) {
+			p.expect(typeObserverInfo, 0)
+			p.say(packet{kind: typeLeaderInfo, zxid: epoch, data: []byte{0, 1, 0, 0}})
+		})
+		if leader, err := e.Leader(t.Context(), []string{gone, other(), leads}); leader != leads || err != nil {
+			t.Errorf("%q leads, and not %s: %v", leader, leads, err)
+		}
 	})
-	if leader, err := e.Leader(t.Context(), []string{gone, other(), leads}); leader != leads || err != nil {
-		t.Errorf("%q leads, and not %s: %v", leader, leads, err)
-	}
 }
 
 func TestServers(t *testing.T) {
@@ -275,43 +293,43 @@ func TestServers(t *testing.T) {
 }
 
 func TestVoters(t *testing.T) {
-	got := Quorum{voters: votersIn("server.1=zk1:2888:3888:participant;0.0.0.0:2181\nserver.2=[::1]:2888:3888\nserver.3=zk3:2888:3888:observer\n" +
-		"server.4=a:2888:3888|b:2888:3888\nserver.5=broken\nversion=100000000")}.electionAddresses()
-	if want := []string{"zk1:3888", "[::1]:3888", "a:3888"}; !slices.Equal(got, want) {
-		t.Errorf("%q", got)
-	}
-	runs := lead(t, func(*peer) {})
-	if running, err := new(Ensemble).Running(t.Context(), []string{closed(t), runs, closed(t)}); running != 1 || err != nil {
-		t.Errorf("%d servers run: %v", running, err)
-	}
+	simtest.Run(t, func(t *testing.T) {
+		got := Quorum{voters: votersIn("server.1=zk1:2888:3888:participant;0.0.0.0:2181\nserver.2=[::1]:2888:3888\nserver.3=zk3:2888:3888:observer\n" +
+			"server.4=a:2888:3888|b:2888:3888\nserver.5=broken\nversion=100000000")}.electionAddresses()
+		if want := []string{"zk1:3888", "[::1]:3888", "a:3888"}; !slices.Equal(got, want) {
+			t.Errorf("%q", got)
+		}
+		runs := lead(t, func(*peer) {})
+		if running, err := ensembleOf(t).Running(t.Context(), []string{closed(t), runs, closed(t)}); running != 1 || err != nil {
+			t.Errorf("%d servers run: %v", running, err)
+		}
+	})
 }
 
 // A server that accepts connections and never answers does not hold up a node that is being closed.
 func TestSilentServer(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	e := &Ensemble{Login: func() (sasl.User, error) { return sasl.User{Name: "grove", Password: "x"}, nil }}
-	for name, ask := range map[string]func(context.Context, *Ensemble) error{
-		"observe": func(ctx context.Context, e *Ensemble) error {
-			return e.Observe(ctx, []string{l.Addr().String()}, 0, new(notes))
-		},
-		"leader": func(ctx context.Context, e *Ensemble) error {
-			_, err := e.Leader(ctx, []string{l.Addr().String()})
-			return err
-		},
-		"leader without login": func(ctx context.Context, _ *Ensemble) error {
-			_, err := new(Ensemble).Leader(ctx, []string{l.Addr().String()})
-			return err
-		},
-	} {
-		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-		defer cancel()
-		begin := time.Now()
-		if err := ask(ctx, e); err == nil || time.Since(begin) > probeTime/2 {
-			t.Errorf("%s: %v after %v", name, err, time.Since(begin))
+	simtest.Run(t, func(t *testing.T) {
+		l := simtest.Listen(t)
+		e := &Ensemble{fakeNetwork: loopbackOf(t), Login: func() (sasl.User, error) { return sasl.User{Name: "grove", Password: "x"}, nil }}
+		for name, ask := range map[string]func(context.Context, *Ensemble) error{
+			"observe": func(ctx context.Context, e *Ensemble) error {
+				return e.Observe(ctx, []string{l.Addr().String()}, 0, new(notes))
+			},
+			"leader": func(ctx context.Context, e *Ensemble) error {
+				_, err := e.Leader(ctx, []string{l.Addr().String()})
+				return err
+			},
+			"leader without login": func(ctx context.Context, _ *Ensemble) error {
+				_, err := ensembleOf(t).Leader(ctx, []string{l.Addr().String()})
+				return err
+			},
+		} {
+			ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+			defer cancel()
+			begin := time.Now()
+			if err := ask(ctx, e); err == nil || time.Since(begin) > probeTime/2 {
+				t.Errorf("%s: %v after %v", name, err, time.Since(begin))
+			}
 		}
-	}
+	})
 }

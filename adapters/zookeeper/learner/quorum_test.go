@@ -19,6 +19,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/zookeeper/zkdata"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
 // machines is a network in which the name zkN has the address 10.0.0.N. The state of machine N is letter N of a text:
@@ -207,40 +208,44 @@ func TestEndOfTheConnection(t *testing.T) {
 
 // A reconfiguration hands the ensemble to a server that the operator has not named.
 func TestNewLeaderAfterReconfiguration(t *testing.T) {
-	added := lead(t, func(p *peer) { p.greet(epoch + 1) }, func(p *peer) {
-		p.expect(typeObserverInfo, 0)
-		p.say(packet{kind: typeLeaderInfo, zxid: epoch})
-	})
-	line := func(id int, quorum string) string { return fmt.Sprintf("server.%d=%s:1\n", id, quorum) }
-	old := lead(t, func(p *peer) {
-		p.synchronize(line(1, p.socket.LocalAddr().String()))
-		change, err := zkdata.AppendTxn(make([]byte, 8), &zkdata.Txn{Zxid: epoch + 1, Op: zkdata.Op{Type: sdk.OpReconfig, Data: []byte(line(2, added))}})
-		if err != nil {
+	simtest.Run(t, func(t *testing.T) {
+		added := lead(t, func(p *peer) { p.greet(epoch + 1) }, func(p *peer) {
+			p.expect(typeObserverInfo, 0)
+			p.say(packet{kind: typeLeaderInfo, zxid: epoch})
+		})
+		line := func(id int, quorum string) string { return fmt.Sprintf("server.%d=%s:1\n", id, quorum) }
+		old := lead(t, func(p *peer) {
+			p.synchronize(line(1, p.socket.LocalAddr().String()))
+			change, err := zkdata.AppendTxn(make([]byte, 8), &zkdata.Txn{Zxid: epoch + 1, Op: zkdata.Op{Type: sdk.OpReconfig, Data: []byte(line(2, added))}})
+			if err != nil {
+				t.Error(err)
+			}
+			p.say(packet{kind: typeInformAndActivate, zxid: epoch + 1, data: change})
+		})
+		e, n := ensembleOf(t), new(quorumNotes)
+		_ = e.Observe(t.Context(), []string{old}, epoch, n) // each connection ends with an error
+		n.list = nil
+		gone := []string{closed(t)}
+		if err := e.Observe(t.Context(), gone, epoch+1, n); !slices.Contains(n.list, "leader 0x700000000") {
+			t.Errorf("the observer has not found the new leader: %v", err)
+		}
+		if err := e.CheckStopped(t.Context(), gone, n.quorum, nil); err == nil || !strings.HasPrefix(err.Error(), added+" leads") {
 			t.Error(err)
 		}
-		p.say(packet{kind: typeInformAndActivate, zxid: epoch + 1, data: change})
 	})
-	e, n := Ensemble{fakeNetwork: new(machines)}, new(quorumNotes)
-	_ = e.Observe(t.Context(), []string{old}, epoch, n) // each connection ends with an error
-	n.list = nil
-	gone := []string{closed(t)}
-	if err := e.Observe(t.Context(), gone, epoch+1, n); !slices.Contains(n.list, "leader 0x700000000") {
-		t.Errorf("the observer has not found the new leader: %v", err)
-	}
-	if err := e.CheckStopped(t.Context(), gone, n.quorum, nil); err == nil || !strings.HasPrefix(err.Error(), added+" leads") {
-		t.Error(err)
-	}
 }
 
 // Behind a port mapping the addresses in the configuration may lead anywhere. Then the observer does not follow them, and
 // the addresses that the operator gave must answer.
 func TestIndirectEnsemble(t *testing.T) {
-	q, e := learnt(t, servers(3)), Ensemble{fakeNetwork: &machines{states: "sss"}}
-	if given := []string{"proxy:1"}; !slices.Equal(q.extend(given), given) {
-		t.Errorf("the observer tries %q", q.extend(given))
-	}
-	odd := lead(t, func(p *peer) { p.expect(typeObserverInfo, 0); p.say(packet{kind: typePing}) })
-	if err := e.CheckStopped(t.Context(), []string{odd}, q, nil); err == nil || !strings.Contains(err.Error(), "may lead") {
-		t.Error(err)
-	}
+	simtest.Run(t, func(t *testing.T) {
+		q, e := learnt(t, servers(3)), Ensemble{fakeNetwork: &machines{states: "sss"}}
+		if given := []string{"proxy:1"}; !slices.Equal(q.extend(given), given) {
+			t.Errorf("the observer tries %q", q.extend(given))
+		}
+		odd := lead(t, func(p *peer) { p.expect(typeObserverInfo, 0); p.say(packet{kind: typePing}) })
+		if err := e.CheckStopped(t.Context(), []string{odd}, q, nil); err == nil || !strings.Contains(err.Error(), "may lead") {
+			t.Error(err)
+		}
+	})
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/http/internal/lock"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/clienttest"
+	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
 // session is a lock.Session for requests that do not wait. Before its next transaction it calls meanwhile.
@@ -76,52 +77,62 @@ func (s *story) withdraw(r *lock.Request, token int64, waiting int) {
 }
 
 func TestRequestGivesBackALockThatNobodyWasToldOf(t *testing.T) {
-	s := begin(t)
-	abandoned, _ := s.try(s.ann, nil)
-	s.withdraw(abandoned, 0, 0)
+	simtest.Run(t, func(t *testing.T) {
+		s := begin(t)
+		abandoned, _ := s.try(s.ann, nil)
+		s.withdraw(abandoned, 0, 0)
+	})
 }
 
 func TestLateRepetitionDoesNotGiveBackTheLock(t *testing.T) {
-	s := begin(t)
-	_, token := s.try(s.ann, nil)
-	for range 2 {
-		late, _ := s.try(s.ann, nil)
-		s.withdraw(late, token, 0)
-	}
+	simtest.Run(t, func(t *testing.T) {
+		s := begin(t)
+		_, token := s.try(s.ann, nil)
+		for range 2 {
+			late, _ := s.try(s.ann, nil)
+			s.withdraw(late, token, 0)
+		}
+	})
 }
 
 func TestOnlyTheLastRequestWithdrawsAWaiter(t *testing.T) {
-	s := begin(t)
-	_, token := s.try(s.ann, nil)
-	abandoned, _ := s.try(s.ben, lock.ErrTaken)
-	repeated, _ := s.try(s.ben, lock.ErrTaken)
-	s.withdraw(abandoned, token, 1)
-	s.withdraw(repeated, token, 0)
+	simtest.Run(t, func(t *testing.T) {
+		s := begin(t)
+		_, token := s.try(s.ann, nil)
+		abandoned, _ := s.try(s.ben, lock.ErrTaken)
+		repeated, _ := s.try(s.ben, lock.ErrTaken)
+		s.withdraw(abandoned, token, 1)
+		s.withdraw(repeated, token, 0)
+	})
 }
 
 // A member stands still when it is about to withdraw a request. The caller gets the lock at another member.
 func TestSlowWithdrawalDoesNotTakeTheLockAway(t *testing.T) {
-	s := begin(t)
-	_, token := s.try(s.ann, nil)
-	abandoned, _ := s.try(s.ben, lock.ErrTaken)
-	s.session.meanwhile = func() {
-		if _, err := s.ann.Release(t.Context(), s.session, token); err != nil {
+	simtest.Run(t, func(t *testing.T) {
+		s := begin(t)
+		_, token := s.try(s.ann, nil)
+		abandoned, _ := s.try(s.ben, lock.ErrTaken)
+		s.session.meanwhile = func() {
+			if _, err := s.ann.Release(t.Context(), s.session, token); err != nil {
+				t.Fatal(err)
+			}
+			_, token = s.try(s.ben, nil)
+		}
+		if err := abandoned.Withdraw(t.Context(), s.session); err != nil {
 			t.Fatal(err)
 		}
-		_, token = s.try(s.ben, nil)
-	}
-	if err := abandoned.Withdraw(t.Context(), s.session); err != nil {
-		t.Fatal(err)
-	}
-	s.withdraw(abandoned, token, 0)
+		s.withdraw(abandoned, token, 0)
+	})
 }
 
 // Two members have both seen that the lease is not in the queue.
 func TestSimultaneousRequestsQueueOnce(t *testing.T) {
-	s := begin(t)
-	var token int64
-	s.session.meanwhile = func() { _, token = s.try(s.ann, nil) }
-	if _, again := s.try(s.ann, nil); again != token {
-		t.Errorf("the tokens are %d and %d", token, again)
-	}
+	simtest.Run(t, func(t *testing.T) {
+		s := begin(t)
+		var token int64
+		s.session.meanwhile = func() { _, token = s.try(s.ann, nil) }
+		if _, again := s.try(s.ann, nil); again != token {
+			t.Errorf("the tokens are %d and %d", token, again)
+		}
+	})
 }
