@@ -15,34 +15,36 @@ import (
 
 // TestAudit: a node tells of the writes of its clients and, when a session ends, of the ephemeral nodes that end with it.
 func TestAudit(t *testing.T) {
-	var mu sync.Mutex // guards told
-	var told []*Audited
-	n := openNode(t, Config{ID: "n1", Audit: func(a *Audited) {
+	simulate(t, func(t *testing.T) {
+		var mu sync.Mutex // guards told
+		var told []*Audited
+		n := openNode(t, Config{ID: "n1", Audit: func(a *Audited) {
+			mu.Lock()
+			defer mu.Unlock()
+			told = append(told, a)
+		}})
+		ann := sdk.Identity{Scheme: "ip", ID: "10.0.0.7"}
+		c := openClient(t, n, sdk.Login{Identities: []sdk.Identity{ann}})
+		c.must(sdk.Op{Kind: sdk.OpCreate, Path: "/e", Data: []byte("secret"), Mode: sdk.ModeEphemeral, ACL: sdk.OpenACL()})
+		c.ask(sdk.Op{Kind: sdk.OpDelete, Path: "/none", Version: sdk.AnyVersion})
+		c.must(sdk.Op{Kind: sdk.OpCloseSession})
 		mu.Lock()
 		defer mu.Unlock()
-		told = append(told, a)
-	}})
-	ann := sdk.Identity{Scheme: "ip", ID: "10.0.0.7"}
-	c := openClient(t, n, sdk.Login{Identities: []sdk.Identity{ann}})
-	c.must(sdk.Op{Kind: sdk.OpCreate, Path: "/e", Data: []byte("secret"), Mode: sdk.ModeEphemeral, ACL: sdk.OpenACL()})
-	c.ask(sdk.Op{Kind: sdk.OpDelete, Path: "/none", Version: sdk.AnyVersion})
-	c.must(sdk.Op{Kind: sdk.OpCloseSession})
-	mu.Lock()
-	defer mu.Unlock()
-	if len(told) != 3 {
-		t.Fatalf("told of %d writes, want 3", len(told))
-	}
-	for _, a := range told {
-		if a.Session != c.Info().ID || !slices.Contains(a.Who, ann) || a.Reply.Zxid == 0 || a.Op.Data != nil {
-			t.Errorf("told %+v", a)
+		if len(told) != 3 {
+			t.Fatalf("told of %d writes, want 3", len(told))
 		}
-	}
-	if told[0].Op.Path != "/e" || told[0].Reply.Code != sdk.OK || told[1].Reply.Code != sdk.CodeNoNode {
-		t.Errorf("told %+v and %+v", told[0], told[1])
-	}
-	if !slices.Equal(told[2].Ended, []string{"/e"}) {
-		t.Errorf("the session ended with %q", told[2].Ended)
-	}
+		for _, a := range told {
+			if a.Session != c.Info().ID || !slices.Contains(a.Who, ann) || a.Reply.Zxid == 0 || a.Op.Data != nil {
+				t.Errorf("told %+v", a)
+			}
+		}
+		if told[0].Op.Path != "/e" || told[0].Reply.Code != sdk.OK || told[1].Reply.Code != sdk.CodeNoNode {
+			t.Errorf("told %+v and %+v", told[0], told[1])
+		}
+		if !slices.Equal(told[2].Ended, []string{"/e"}) {
+			t.Errorf("the session ended with %q", told[2].Ended)
+		}
+	})
 }
 
 // auditLog collects the operators' requests that a server audits, as lines.
@@ -80,60 +82,64 @@ func (l *auditLog) expect(t *testing.T, want ...string) {
 
 // Every request of an operator leaves exactly one line with the operator's name, whether it is done, refused or fails.
 func TestOperatorsRequestsAreAudited(t *testing.T) {
-	audit := new(auditLog)
-	n := openNode(t, Config{ID: "n1", Super: []sdk.Identity{boss}, Audit: audit.add})
-	awaitLevel(t, n)
-	noAuth := fmt.Sprintf("failed %d", sdk.CodeNoAuth)
-	for _, test := range []struct {
-		request           sdk.Reshape
-		line, boss, other string
-	}{
-		{sdk.Reshape{Joining: "server.n2=h2:1:observer", Version: -1}, "reconfig add server.n2=h2:1:observer", "done", noAuth},
-		{sdk.Reshape{Leaving: "n2", Version: 1}, "reconfig remove n2", "failed -103", "failed -103"},
-		{sdk.Reshape{Members: "backup={", Version: -1}, "reconfig set backup={", "failed -8", "failed -8"},
-		{sdk.Reshape{Members: "level=2", Version: -1}, "raiseLevel 2", "done", noAuth},
-		{MigrationRequest{Do: "status"}.Reshape(), "migrate status", "done", noAuth},
-		{MigrationRequest{Do: "finish", Force: true}.Reshape(), "migrate finish force", "failed 0", noAuth},
-		{BackupRequest{Do: "begin"}.Reshape(), "backup begin", "done", noAuth},
-		{BackupRequest{Do: "read", ID: 1}.Reshape(), "backup read", "failed 0", noAuth},
-	} {
-		other, own := test.request, test.request
-		openClient(t, n, sdk.Login{}).ask(sdk.Op{Kind: sdk.OpReconfig, Members: &other})
-		openClient(t, n, sdk.Login{}).asBoss().ask(sdk.Op{Kind: sdk.OpReconfig, Members: &own})
-		audit.expect(t, "anybody: "+test.line+": "+test.other, "boss: "+test.line+": "+test.boss)
-	}
+	simulate(t, func(t *testing.T) {
+		audit := new(auditLog)
+		n := openNode(t, Config{ID: "n1", Super: []sdk.Identity{boss}, Audit: audit.add})
+		awaitLevel(t, n)
+		noAuth := fmt.Sprintf("failed %d", sdk.CodeNoAuth)
+		for _, test := range []struct {
+			request           sdk.Reshape
+			line, boss, other string
+		}{
+			{sdk.Reshape{Joining: "server.n2=h2:1:observer", Version: -1}, "reconfig add server.n2=h2:1:observer", "done", noAuth},
+			{sdk.Reshape{Leaving: "n2", Version: 1}, "reconfig remove n2", "failed -103", "failed -103"},
+			{sdk.Reshape{Members: "backup={", Version: -1}, "reconfig set backup={", "failed -8", "failed -8"},
+			{sdk.Reshape{Members: "level=2", Version: -1}, "raiseLevel 2", "done", noAuth},
+			{MigrationRequest{Do: "status"}.Reshape(), "migrate status", "done", noAuth},
+			{MigrationRequest{Do: "finish", Force: true}.Reshape(), "migrate finish force", "failed 0", noAuth},
+			{BackupRequest{Do: "begin"}.Reshape(), "backup begin", "done", noAuth},
+			{BackupRequest{Do: "read", ID: 1}.Reshape(), "backup read", "failed 0", noAuth},
+		} {
+			other, own := test.request, test.request
+			openClient(t, n, sdk.Login{}).ask(sdk.Op{Kind: sdk.OpReconfig, Members: &other})
+			openClient(t, n, sdk.Login{}).asBoss().ask(sdk.Op{Kind: sdk.OpReconfig, Members: &own})
+			audit.expect(t, "anybody: "+test.line+": "+test.other, "boss: "+test.line+": "+test.boss)
+		}
 
-	id := openClient(t, n, sdk.Login{}).Info().ID
-	for _, who := range [][]sdk.Identity{nil, {boss}, {boss}} {
-		_ = n.EndSessionAs(within(t), sdk.Operator{Identities: who}, id) // the lines show the outcomes
-	}
-	line := fmt.Sprintf("endSession %#x: ", id)
-	audit.expect(t, "anybody: "+line+noAuth, "boss: "+line+"done", fmt.Sprintf("boss: %sfailed %d", line, sdk.CodeSessionExpired))
+		id := openClient(t, n, sdk.Login{}).Info().ID
+		for _, who := range [][]sdk.Identity{nil, {boss}, {boss}} {
+			_ = n.EndSessionAs(within(t), sdk.Operator{Identities: who}, id) // the lines show the outcomes
+		}
+		line := fmt.Sprintf("endSession %#x: ", id)
+		audit.expect(t, "anybody: "+line+noAuth, "boss: "+line+"done", fmt.Sprintf("boss: %sfailed %d", line, sdk.CodeSessionExpired))
 
-	want := []OperatorCount{
-		{Operation: "reconfig", Succeeded: 1, Failed: 5}, {Operation: "raiseLevel", Succeeded: 1, Failed: 1},
-		{Operation: "migrate", Succeeded: 1, Failed: 3}, {Operation: "backup", Succeeded: 1, Failed: 3},
-		{Operation: "endSession", Succeeded: 1, Failed: 2}, {Operation: "join"}, {Operation: "frontend"},
-	}
-	if got := n.OperatorRequests(); !slices.Equal(got, want) {
-		t.Errorf("counted %+v", got)
-	}
+		want := []OperatorCount{
+			{Operation: "reconfig", Succeeded: 1, Failed: 5}, {Operation: "raiseLevel", Succeeded: 1, Failed: 1},
+			{Operation: "migrate", Succeeded: 1, Failed: 3}, {Operation: "backup", Succeeded: 1, Failed: 3},
+			{Operation: "endSession", Succeeded: 1, Failed: 2}, {Operation: "join"}, {Operation: "frontend"},
+		}
+		if got := n.OperatorRequests(); !slices.Equal(got, want) {
+			t.Errorf("counted %+v", got)
+		}
+	})
 }
 
 // A backup takes many requests, and following the changes never ends. Each gets one line.
 func TestBackupHasOneAuditLine(t *testing.T) {
-	audit := new(auditLog)
-	n := openNode(t, Config{ID: "n1", Super: []sdk.Identity{boss}, Audit: audit.add})
-	c := openClient(t, n, sdk.Login{}).asBoss()
-	for range 2 {
-		begun := c.askBackup(BackupRequest{Do: "begin"})
-		for !c.askBackup(BackupRequest{Do: "read", ID: begun.ID}).End {
+	simulate(t, func(t *testing.T) {
+		audit := new(auditLog)
+		n := openNode(t, Config{ID: "n1", Super: []sdk.Identity{boss}, Audit: audit.add})
+		c := openClient(t, n, sdk.Login{}).asBoss()
+		for range 2 {
+			begun := c.askBackup(BackupRequest{Do: "begin"})
+			for !c.askBackup(BackupRequest{Do: "read", ID: begun.ID}).End {
+			}
+			for range 3 {
+				c.askBackup(BackupRequest{Do: "changes", Cluster: begun.Cluster, Index: begun.Index, Term: begun.Term})
+			}
 		}
-		for range 3 {
-			c.askBackup(BackupRequest{Do: "changes", Cluster: begun.Cluster, Index: begun.Index, Term: begun.Term})
-		}
-	}
-	audit.expect(t, "boss: backup begin: done", "boss: backup changes: done", "boss: backup begin: done")
+		audit.expect(t, "boss: backup begin: done", "boss: backup changes: done", "boss: backup begin: done")
+	})
 }
 
 // A read-only session cannot make an operator's request or a write, and the audit log has both refusals.
@@ -156,19 +162,21 @@ func TestRefusalsOfReadOnlySessionsAreAudited(t *testing.T) {
 
 // Starting and finishing a migration end the operator's session. The audit log still has that they succeeded.
 func TestMigrationStepsAreAuditedWithTheirOutcome(t *testing.T) {
-	audit := new(auditLog)
-	n := openNode(t, Config{ID: "n1", Super: []sdk.Identity{boss}, Ensemble: newFakeEnsemble(1), Audit: audit.add})
-	awaitLevel(t, n)
-	for i, request := range []MigrationRequest{{Do: "start", From: "zk1:2888"}, {Do: "finish", Force: true}} {
-		change := request.Reshape()
-		_, _ = openClient(t, n, sdk.Login{ReadOnly: true}).asBoss().try(sdk.Op{Kind: sdk.OpReconfig, Members: &change}) // no reply comes
-		await(t, "the step is done", func() bool {
-			audit.mu.Lock()
-			defer audit.mu.Unlock()
-			return len(audit.lines) > i && n.store.Migration().Phase >= fsm.PhaseFollowing
-		})
-	}
-	audit.expect(t, "boss: migrate start zk1:2888: done", "boss: migrate finish force: done")
+	simulate(t, func(t *testing.T) {
+		audit := new(auditLog)
+		n := openNode(t, Config{ID: "n1", Super: []sdk.Identity{boss}, Ensemble: newFakeEnsemble(1), Audit: audit.add})
+		awaitLevel(t, n)
+		for i, request := range []MigrationRequest{{Do: "start", From: "zk1:2888"}, {Do: "finish", Force: true}} {
+			change := request.Reshape()
+			_, _ = openClient(t, n, sdk.Login{ReadOnly: true}).asBoss().try(sdk.Op{Kind: sdk.OpReconfig, Members: &change}) // no reply comes
+			await(t, "the step is done", func() bool {
+				audit.mu.Lock()
+				defer audit.mu.Unlock()
+				return len(audit.lines) > i && n.store.Migration().Phase >= fsm.PhaseFollowing
+			})
+		}
+		audit.expect(t, "boss: migrate start zk1:2888: done", "boss: migrate finish force: done")
+	})
 }
 
 // forgetfulLog supports every level, and loses every record.
@@ -189,12 +197,14 @@ func TestLostRaiseIsAuditedAsAFailure(t *testing.T) {
 
 // A server that joins needs no operator's login, but the leader's audit log has it, and has a refused one.
 func TestJoinsAreAudited(t *testing.T) {
-	audit := new(auditLog)
-	leader := openNode(t, Config{ID: "n1", Audit: audit.add})
-	joined := openNode(t, Config{ID: "n2", Join: []string{peer(leader)}, Observer: true})
-	other := listen(t)
-	if _, err := Open(Config{ID: "n1", Dir: t.TempDir(), Join: []string{peer(leader)}, PeerListener: other}); err == nil {
-		t.Fatal("a second n1 has joined")
-	}
-	audit.expect(t, "anybody: join n2="+peer(joined)+": done", "anybody: join n1="+other.Addr().String()+": failed 0")
+	simulate(t, func(t *testing.T) {
+		audit := new(auditLog)
+		leader := openNode(t, Config{ID: "n1", Audit: audit.add})
+		joined := openNode(t, Config{ID: "n2", Join: []string{peer(leader)}, Observer: true})
+		other := listen(t)
+		if _, err := Open(Config{ID: "n1", Dir: t.TempDir(), Join: []string{peer(leader)}, PeerListener: other}); err == nil {
+			t.Fatal("a second n1 has joined")
+		}
+		audit.expect(t, "anybody: join n2="+peer(joined)+": done", "anybody: join n1="+other.Addr().String()+": failed 0")
+	})
 }

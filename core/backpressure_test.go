@@ -35,74 +35,80 @@ func flood(t *testing.T, n *Node, path string, writes int) {
 // Clients of two members write many times the size of the change log, and a reader at the third takes one transaction at a
 // time, with a round through the log for each. The writers never get far ahead of it, and it misses nothing.
 func TestWritersWaitForAReaderAtAnotherMember(t *testing.T) {
-	const writes = 240
-	c := openClusterWith(t, Config{Feed: feed.Limits{Bytes: 1 << 20}})
-	reader := openClient(t, c.nodes[0], sdk.Login{})
-	from := reader.must(create("/a", "")).Zxid
-	changes, err := c.nodes[0].Follow(t.Context(), sdk.Following{From: from, Backpressure: true})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer changes.Close()
-	var writers sync.WaitGroup
-	defer writers.Wait()
-	for _, n := range c.nodes[1:] {
-		writers.Go(func() { flood(t, n, "/a", writes) })
-	}
-	got, furthest := make([]sdk.Transaction, 1), int32(0)
-	for version := int32(1); version <= 2*writes; version++ {
-		if _, err := changes.Next(within(t), got); err != nil || got[0].Changes[0].Version != version {
-			t.Fatalf("instead of version %d: %v", version, err)
+	simulate(t, func(t *testing.T) {
+		const writes = 240
+		c := openClusterWith(t, Config{Feed: feed.Limits{Bytes: 1 << 20}})
+		reader := openClient(t, c.nodes[0], sdk.Login{})
+		from := reader.must(create("/a", "")).Zxid
+		changes, err := c.nodes[0].Follow(t.Context(), sdk.Following{From: from, Backpressure: true})
+		if err != nil {
+			t.Fatal(err)
 		}
-		reader.must(sdk.Op{Kind: sdk.OpSync, Path: "/"})
-		furthest = max(furthest, reader.must(sdk.Op{Kind: sdk.OpExists, Path: "/a"}).Result.Stat.Version-version)
-	}
-	if furthest > writes {
-		t.Errorf("the writers were %d writes ahead of the reader", furthest)
-	}
+		defer changes.Close()
+		var writers sync.WaitGroup
+		defer writers.Wait()
+		for _, n := range c.nodes[1:] {
+			writers.Go(func() { flood(t, n, "/a", writes) })
+		}
+		got, furthest := make([]sdk.Transaction, 1), int32(0)
+		for version := int32(1); version <= 2*writes; version++ {
+			if _, err := changes.Next(within(t), got); err != nil || got[0].Changes[0].Version != version {
+				t.Fatalf("instead of version %d: %v", version, err)
+			}
+			reader.must(sdk.Op{Kind: sdk.OpSync, Path: "/"})
+			furthest = max(furthest, reader.must(sdk.Op{Kind: sdk.OpExists, Path: "/a"}).Result.Stat.Version-version)
+		}
+		if furthest > writes {
+			t.Errorf("the writers were %d writes ahead of the reader", furthest)
+		}
+	})
 }
 
 // A reader that takes nothing delays writes only briefly. When the server can retain no more, the reader gets an error.
 func TestStalledReaderStopsNoWrites(t *testing.T) {
-	n := openNode(t, Config{ID: "n1", Feed: feed.Limits{Bytes: 1 << 20}})
-	from := openClient(t, n, sdk.Login{}).must(create("/a", "")).Zxid
-	changes, err := n.Follow(t.Context(), sdk.Following{From: from, Backpressure: true})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer changes.Close()
-	flood(t, n, "/a", 600)
-	if _, err := changes.Next(within(t), make([]sdk.Transaction, 1)); !errors.As(err, new(*sdk.CompactedError)) {
-		t.Errorf("the reader gets %v", err)
-	}
+	simulate(t, func(t *testing.T) {
+		n := openNode(t, Config{ID: "n1", Feed: feed.Limits{Bytes: 1 << 20}})
+		from := openClient(t, n, sdk.Login{}).must(create("/a", "")).Zxid
+		changes, err := n.Follow(t.Context(), sdk.Following{From: from, Backpressure: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer changes.Close()
+		flood(t, n, "/a", 600)
+		if _, err := changes.Next(within(t), make([]sdk.Transaction, 1)); !errors.As(err, new(*sdk.CompactedError)) {
+			t.Errorf("the reader gets %v", err)
+		}
+	})
 }
 
 // While a write waits for the reader, its session gets answers to its pings, and other clients read and write what the
 // reader does not follow.
 func TestOnlyFollowedWritesWait(t *testing.T) {
-	n := openNode(t, Config{ID: "n1"})
-	c := openClient(t, n, sdk.Login{})
-	held := openClient(t, n, sdk.Login{Timeout: time.Nanosecond})
-	grant := func(at time.Time) {
-		n.backpressure.Receive([]byte(`{"reader":"n9/1","bytes":0,"paths":["/app/**"]}`), at)
-	}
-	grant(time.Now().Add(time.Hour)) // this permit does not expire by itself
-	write := create("/app", "")
-	if err := held.Submit(within(t), 2, &write); err != nil {
-		t.Fatal(err)
-	}
-	if m := held.ask(sdk.Op{Kind: sdk.OpPing}); m.Kind != sdk.OpPing {
-		t.Fatalf("the write was answered before the ping: %+v", m)
-	}
-	c.must(create("/other", ""))
-	if m := c.ask(get("/app")); m.Code != sdk.CodeNoNode {
-		t.Errorf("the write has not waited: %v", m.Code)
-	}
-	grant(time.Now())
-	await(t, "the permit has expired", func() bool { return c.ask(get("/app")).Code == sdk.OK })
-	if slowed := n.Counts().Slowed; slowed != 1 {
-		t.Errorf("%d writes count as slowed", slowed)
-	}
+	simulate(t, func(t *testing.T) {
+		n := openNode(t, Config{ID: "n1"})
+		c := openClient(t, n, sdk.Login{})
+		held := openClient(t, n, sdk.Login{Timeout: time.Nanosecond})
+		grant := func(at time.Time) {
+			n.backpressure.Receive([]byte(`{"reader":"n9/1","bytes":0,"paths":["/app/**"]}`), at)
+		}
+		grant(time.Now().Add(time.Hour)) // this permit does not expire by itself
+		write := create("/app", "")
+		if err := held.Submit(within(t), 2, &write); err != nil {
+			t.Fatal(err)
+		}
+		if m := held.ask(sdk.Op{Kind: sdk.OpPing}); m.Kind != sdk.OpPing {
+			t.Fatalf("the write was answered before the ping: %+v", m)
+		}
+		c.must(create("/other", ""))
+		if m := c.ask(get("/app")); m.Code != sdk.CodeNoNode {
+			t.Errorf("the write has not waited: %v", m.Code)
+		}
+		grant(time.Now())
+		await(t, "the permit has expired", func() bool { return c.ask(get("/app")).Code == sdk.OK })
+		if slowed := n.Counts().Slowed; slowed != 1 {
+			t.Errorf("%d writes count as slowed", slowed)
+		}
+	})
 }
 
 // A change after a pause comes at once. Those that follow it come together when the reader has lingered.

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -45,39 +46,42 @@ func TestGoingBackReusesNoZxid(t *testing.T) {
 		"begun again": func(*testing.T, string, string) {},
 	} {
 		t.Run(name, func(t *testing.T) {
-			dir, copied := filepath.Join(t.TempDir(), "data"), filepath.Join(t.TempDir(), "copy")
-			before := live(t, dir, sdk.Login{}, 3)
-			if err := os.CopyFS(copied, os.DirFS(dir)); err != nil {
-				t.Fatal(err)
-			}
-			n := openNode(t, Config{ID: "n1", Dir: dir})
-			c := openClient(t, n, sdk.Login{SessionID: before.session.ID, Password: before.session.Password[:], LastZxid: before.last})
-			c.must(sdk.Op{Kind: sdk.OpCreate, Path: "/lock", Mode: sdk.ModeEphemeral, ACL: sdk.OpenACL()})
-			lost := c.must(create("/lost", "")).Zxid
-			if err := errors.Join(n.Close(), os.RemoveAll(dir)); err != nil {
-				t.Fatal(err)
-			}
-			back(t, dir, copied)
-
-			n = openNode(t, Config{ID: "n1", Dir: dir})
-			awaitLevel(t, n)
-			await(t, "clients that have seen more can connect", func() bool { return n.store.Zxid() > lost })
-			if _, err := n.Open(within(t), sdk.Login{SessionID: before.session.ID, Password: before.session.Password[:], LastZxid: lost}); !errors.Is(err, sdk.ErrNoSession) {
-				t.Errorf("a session of the replaced history: %v, want %v", err, sdk.ErrNoSession)
-			}
-			await(t, "the session has ended", func() bool { s, _ := n.Status(t.Context()); return s.Sessions == 0 })
-			c = openClient(t, n, sdk.Login{LastZxid: lost})
-			if made := c.must(create("/again", "")).Zxid; made <= lost {
-				t.Errorf("a change after going back has zxid %#x, and clients have seen %#x", made, lost)
-			}
-			if _, err := n.Follow(t.Context(), sdk.Following{From: lost}); !errors.Is(err, sdk.ErrCompacted) {
-				t.Errorf("follow from the replaced history: %v, want %v", err, sdk.ErrCompacted)
-			}
-			if name == "copied folder" {
-				if _, err := n.Follow(t.Context(), sdk.Following{From: before.last}); err != nil {
-					t.Errorf("follow from a zxid that both histories have: %v", err)
+			simulate(t, func(t *testing.T) {
+				dir, copied := filepath.Join(t.TempDir(), "data"), filepath.Join(t.TempDir(), "copy")
+				before := live(t, dir, sdk.Login{}, 3)
+				if err := os.CopyFS(copied, os.DirFS(dir)); err != nil {
+					t.Fatal(err)
 				}
-			}
+				n := openNode(t, Config{ID: "n1", Dir: dir})
+				c := openClient(t, n, sdk.Login{SessionID: before.session.ID, Password: before.session.Password[:], LastZxid: before.last})
+				c.must(sdk.Op{Kind: sdk.OpCreate, Path: "/lock", Mode: sdk.ModeEphemeral, ACL: sdk.OpenACL()})
+				lost := c.must(create("/lost", "")).Zxid
+				if err := errors.Join(n.Close(), os.RemoveAll(dir)); err != nil {
+					t.Fatal(err)
+				}
+				back(t, dir, copied)
+				time.Sleep(time.Second) // the next epoch comes from the clock
+
+				n = openNode(t, Config{ID: "n1", Dir: dir})
+				awaitLevel(t, n)
+				await(t, "clients that have seen more can connect", func() bool { return n.store.Zxid() > lost })
+				if _, err := n.Open(within(t), sdk.Login{SessionID: before.session.ID, Password: before.session.Password[:], LastZxid: lost}); !errors.Is(err, sdk.ErrNoSession) {
+					t.Errorf("a session of the replaced history: %v, want %v", err, sdk.ErrNoSession)
+				}
+				await(t, "the session has ended", func() bool { s, _ := n.Status(t.Context()); return s.Sessions == 0 })
+				c = openClient(t, n, sdk.Login{LastZxid: lost})
+				if made := c.must(create("/again", "")).Zxid; made <= lost {
+					t.Errorf("a change after going back has zxid %#x, and clients have seen %#x", made, lost)
+				}
+				if _, err := n.Follow(t.Context(), sdk.Following{From: lost}); !errors.Is(err, sdk.ErrCompacted) {
+					t.Errorf("follow from the replaced history: %v, want %v", err, sdk.ErrCompacted)
+				}
+				if name == "copied folder" {
+					if _, err := n.Follow(t.Context(), sdk.Following{From: before.last}); err != nil {
+						t.Errorf("follow from a zxid that both histories have: %v", err)
+					}
+				}
+			})
 		})
 	}
 }

@@ -28,23 +28,25 @@ func (l *logLines) Write(p []byte) (int, error) {
 func TestExpiryIsLogged(t *testing.T) {
 	for _, leaves := range []bool{true, false} {
 		t.Run(fmt.Sprintf("leaves=%v", leaves), func(t *testing.T) {
-			out := &logLines{"expired", make(chan string, 9)}
-			n := openNode(t, Config{ID: "n1", MinTimeout: 20 * time.Millisecond, Tick: 5 * time.Millisecond,
-				Logger: slog.New(slog.NewTextHandler(out, nil))})
-			c := openClient(t, n, sdk.Login{Timeout: 50 * time.Millisecond, Identities: []sdk.Identity{
-				{Scheme: "ip", ID: "192.0.2.7"}, {Scheme: "digest", ID: "ann:c2VjcmV0"}, {Scheme: "x509", ID: "CN=ann"}}})
-			if leaves {
-				_ = c.Close()
-			}
-			want := fmt.Sprintf(`msg="session expired" room=core session=%#x timeout=50ms client=192.0.2.7 user="digest:ann x509:CN=ann"`+"\n", c.Info().ID)
-			select {
-			case line := <-out.lines:
-				if !strings.HasSuffix(line, want) {
-					t.Errorf("logged %s\nwant %s", line, want)
+			simulate(t, func(t *testing.T) {
+				out := &logLines{"expired", make(chan string, 9)}
+				n := openNode(t, Config{ID: "n1", MinTimeout: 20 * time.Millisecond, Tick: 5 * time.Millisecond,
+					Logger: slog.New(slog.NewTextHandler(out, nil))})
+				c := openClient(t, n, sdk.Login{Timeout: 50 * time.Millisecond, Identities: []sdk.Identity{
+					{Scheme: "ip", ID: "192.0.2.7"}, {Scheme: "digest", ID: "ann:c2VjcmV0"}, {Scheme: "x509", ID: "CN=ann"}}})
+				if leaves {
+					_ = c.Close()
 				}
-			case <-within(t).Done():
-				t.Error("nothing is logged")
-			}
+				want := fmt.Sprintf(`msg="session expired" room=core session=%#x timeout=50ms client=192.0.2.7 user="digest:ann x509:CN=ann"`+"\n", c.Info().ID)
+				select {
+				case line := <-out.lines:
+					if !strings.HasSuffix(line, want) {
+						t.Errorf("logged %s\nwant %s", line, want)
+					}
+				case <-within(t).Done():
+					t.Error("nothing is logged")
+				}
+			})
 		})
 	}
 }

@@ -47,54 +47,56 @@ func atoi(data []byte) int {
 // One session sends growing numbers without waiting, and each is judged by the one before it. Then many sessions write
 // at random, and still the number only grows.
 func TestOldIsWhatTheWriteMeets(t *testing.T) {
-	c := openCluster(t, judge(growing))
-	first := openClient(t, c.nodes[1], sdk.Login{})
-	first.must(create("/n", "0"))
-	first.enforce("/n", "old")
-	for i := range 50 {
-		op := set("/n", strconv.Itoa(i+1))
-		if err := first.Submit(within(t), uint64(i), &op); err != nil {
-			t.Fatal(err)
-		}
-	}
-	for dst, due := make([]sdk.Message, 64), 50; due > 0; {
-		n, err := first.Next(within(t), dst)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, m := range dst[:n] {
-			if due--; m.Code != sdk.OK {
-				t.Errorf("write %d: %v", m.Cookie, m.Code)
+	simulate(t, func(t *testing.T) {
+		c := openCluster(t, judge(growing))
+		first := openClient(t, c.nodes[1], sdk.Login{})
+		first.must(create("/n", "0"))
+		first.enforce("/n", "old")
+		for i := range 50 {
+			op := set("/n", strconv.Itoa(i+1))
+			if err := first.Submit(within(t), uint64(i), &op); err != nil {
+				t.Fatal(err)
 			}
 		}
-	}
-	done := make(chan error)
-	for i, node := range c.nodes {
-		writer, random := openClient(t, node, sdk.Login{}), rand.New(rand.NewPCG(uint64(i), 2))
-		go func() {
-			done <- scramble(writer, 100, func() sdk.Op { return set("/n", strconv.Itoa(random.IntN(1000))) }, new(atomic.Int64))
-		}()
-	}
-	for range c.nodes {
-		if err := <-done; err != nil {
-			t.Fatal(err)
-		}
-	}
-	first.must(create("/end", ""))
-	c.agree()
-	last := -1
-	c.replay(func(change sdk.Change) {
-		if change.Path == "/n" {
-			if n := atoi(change.Data); n <= last {
-				t.Errorf("%d after %d", n, last)
-			} else {
-				last = n
+		for dst, due := make([]sdk.Message, 64), 50; due > 0; {
+			n, err := first.Next(within(t), dst)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, m := range dst[:n] {
+				if due--; m.Code != sdk.OK {
+					t.Errorf("write %d: %v", m.Cookie, m.Code)
+				}
 			}
 		}
-	}, func(int64) {})
-	if last < 50 {
-		t.Errorf("the last number is %d", last)
-	}
+		done := make(chan error)
+		for i, node := range c.nodes {
+			writer, random := openClient(t, node, sdk.Login{}), rand.New(rand.NewPCG(uint64(i), 2))
+			go func() {
+				done <- scramble(writer, 100, func() sdk.Op { return set("/n", strconv.Itoa(random.IntN(1000))) }, new(atomic.Int64))
+			}()
+		}
+		for range c.nodes {
+			if err := <-done; err != nil {
+				t.Fatal(err)
+			}
+		}
+		first.must(create("/end", ""))
+		c.agree()
+		last := -1
+		c.replay(func(change sdk.Change) {
+			if change.Path == "/n" {
+				if n := atoi(change.Data); n <= last {
+					t.Errorf("%d after %d", n, last)
+				} else {
+					last = n
+				}
+			}
+		}, func(int64) {})
+		if last < 50 {
+			t.Errorf("the last number is %d", last)
+		}
+	})
 }
 
 // references lets a node below /routes only name an existing node below /services.
@@ -118,36 +120,38 @@ func references(w sdk.Write) error {
 // Sessions on all nodes make and delete services and routes as they like, a few names between them. After every
 // transaction, as the feed tells them, each route names a service that is there.
 func TestReferencesHoldAtEveryZxid(t *testing.T) {
-	c := openCluster(t, judge(references))
-	first := openClient(t, c.nodes[0], sdk.Login{})
-	first.must(create("/services", ""))
-	first.must(create("/routes", ""))
-	first.enforce("/*/*", "tree")
-	done := make(chan error)
-	var applied atomic.Int64
-	for i := range 6 {
-		writer := openClient(t, c.nodes[i%3], sdk.Login{})
-		writer.must(sdk.Op{Kind: sdk.OpSync, Path: "/"})
-		random := rand.New(rand.NewPCG(uint64(i), 1))
-		go func() { done <- scramble(writer, 150, func() sdk.Op { return anyReference(random) }, &applied) }()
-	}
-	for range 6 {
-		if err := <-done; err != nil {
-			t.Fatal(err)
+	simulate(t, func(t *testing.T) {
+		c := openCluster(t, judge(references))
+		first := openClient(t, c.nodes[0], sdk.Login{})
+		first.must(create("/services", ""))
+		first.must(create("/routes", ""))
+		first.enforce("/*/*", "tree")
+		done := make(chan error)
+		var applied atomic.Int64
+		for i := range 6 {
+			writer := openClient(t, c.nodes[i%3], sdk.Login{})
+			writer.must(sdk.Op{Kind: sdk.OpSync, Path: "/"})
+			random := rand.New(rand.NewPCG(uint64(i), 1))
+			go func() { done <- scramble(writer, 150, func() sdk.Op { return anyReference(random) }, &applied) }()
 		}
-	}
-	if applied.Load() < 50 {
-		t.Errorf("only %d writes went through", applied.Load())
-	}
-	first.must(create("/end", ""))
-	c.agree()
-	services, routes := map[string]bool{}, map[string]string{}
-	c.replay(func(change sdk.Change) { follow(services, routes, change) }, func(zxid int64) {
-		for route, service := range routes {
-			if !services[service] {
-				t.Fatalf("zxid %#x: %s names %q, which is not there", zxid, route, service)
+		for range 6 {
+			if err := <-done; err != nil {
+				t.Fatal(err)
 			}
 		}
+		if applied.Load() < 50 {
+			t.Errorf("only %d writes went through", applied.Load())
+		}
+		first.must(create("/end", ""))
+		c.agree()
+		services, routes := map[string]bool{}, map[string]string{}
+		c.replay(func(change sdk.Change) { follow(services, routes, change) }, func(zxid int64) {
+			for route, service := range routes {
+				if !services[service] {
+					t.Fatalf("zxid %#x: %s names %q, which is not there", zxid, route, service)
+				}
+			}
+		})
 	})
 }
 

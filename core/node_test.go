@@ -14,17 +14,15 @@ import (
 
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/core/internal/fsm"
-	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/core/replica/cluster"
+	"github.com/grove-coordination/grove/core/replica/disk/disktest"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/sdktest"
+	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
 // patience bounds every wait of these tests; none is meant to last.
 const patience = time.Minute
-
-// steady is the leaderTimeout of these tests, with which a cluster keeps its leader when a busy machine stalls.
-const steady = 3 * time.Second
 
 func within(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
@@ -43,12 +41,12 @@ func openNode(t *testing.T, cfg Config) *Node {
 func openQuiet(t *testing.T, cfg Config) *Node {
 	t.Helper()
 	if cfg.Dir == "" {
-		cfg.Dir = t.TempDir()
+		cfg.Dir, cfg.Disk = t.TempDir(), disktest.New()
 	}
 	if cfg.PeerListener == nil {
 		cfg.PeerListener = listen(t)
 	}
-	cfg.leaderTimeout, cfg.MaxTimeout = cmp.Or(cfg.leaderTimeout, steady), cmp.Or(cfg.MaxTimeout, time.Hour)
+	cfg.MaxTimeout, cfg.SegmentSize = cmp.Or(cfg.MaxTimeout, time.Hour), cmp.Or(cfg.SegmentSize, 1<<20)
 	n, err := Open(cfg)
 	if err != nil {
 		t.Fatal(err)
@@ -60,15 +58,6 @@ func openQuiet(t *testing.T, cfg Config) *Node {
 		_ = n.Close()
 	})
 	return n
-}
-
-func listen(t *testing.T) net.Listener {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	return l
 }
 
 // await asks again and again whether something has come about.
@@ -87,19 +76,12 @@ func await(t *testing.T, what string, come func() bool) {
 
 func awaitServing(t *testing.T, n *Node) {
 	t.Helper()
-	await(t, n.cfg.ID+" serves", func() bool {
-		n.log.log.(*replica.Log).Hurry()
-		return n.leadership.NotServing() == nil
-	})
+	await(t, n.cfg.ID+" serves", func() bool { return n.leadership.NotServing() == nil })
 }
 
-// awaitNewCluster waits until all nodes of a new cluster serve. It hurries the first election only after all of them have
-// bootstrapped. A node that finds a leader earlier joins as if it had lost its data, and at first serves without a vote.
+// awaitNewCluster waits until all nodes of a new cluster serve.
 func awaitNewCluster(t *testing.T, nodes []*Node) {
 	t.Helper()
-	for _, n := range nodes {
-		await(t, n.cfg.ID+" bootstraps", func() bool { return len(n.log.Status().Members) > 0 })
-	}
 	for _, n := range nodes {
 		awaitServing(t, n)
 	}
@@ -171,118 +153,131 @@ func (c *client) must(op sdk.Op) sdk.Message {
 }
 
 func TestNodeIsAHost(t *testing.T) {
-	sdktest.TestHost(t, func(t *testing.T) sdk.Host { return openNode(t, Config{ID: "n1"}) })
+	// The suite has subtests, which cannot run on virtual time.
+	sdktest.TestHost(t, func(t *testing.T) sdk.Host { return openNode(t, Config{ID: "n1", PeerListener: simtest.Listen(t)}) })
 }
 
 func TestRestartKeepsWhatWasAcknowledged(t *testing.T) {
-	dir := t.TempDir()
-	n := openNode(t, Config{ID: "n1", Dir: dir})
-	c := openClient(t, n, sdk.Login{})
-	for i := range 100 {
-		c.must(create(fmt.Sprintf("/n%d", i), "x"))
-	}
-	owned := c.must(sdk.Op{Kind: sdk.OpCreate2, Path: "/own", Mode: sdk.ModeEphemeral, ACL: sdk.OpenACL()})
-	if err := n.Close(); err != nil {
-		t.Fatal(err)
-	}
-	n = openNode(t, Config{ID: "n1", Dir: dir})
-	info := c.Info()
-	again := openClient(t, n, sdk.Login{SessionID: info.ID, Password: info.Password[:], LastZxid: owned.Zxid})
-	if children := again.must(sdk.Op{Kind: sdk.OpGetChildren, Path: "/"}).Result.Children; len(children) != 102 {
-		t.Errorf("%d children of / after the restart, want 102", len(children))
-	}
-	if stat := again.must(sdk.Op{Kind: sdk.OpExists, Path: "/own"}).Result.Stat; stat != owned.Result.Stat {
-		t.Errorf("ephemeral node is %+v, was %+v", stat, owned.Result.Stat)
-	}
-	again.must(set("/n0", "written in the new epoch"))
+	simulate(t, func(t *testing.T) {
+		dir := t.TempDir()
+		n := openNode(t, Config{ID: "n1", Dir: dir})
+		c := openClient(t, n, sdk.Login{})
+		for i := range 100 {
+			c.must(create(fmt.Sprintf("/n%d", i), "x"))
+		}
+		owned := c.must(sdk.Op{Kind: sdk.OpCreate2, Path: "/own", Mode: sdk.ModeEphemeral, ACL: sdk.OpenACL()})
+		if err := n.Close(); err != nil {
+			t.Fatal(err)
+		}
+		n = openNode(t, Config{ID: "n1", Dir: dir})
+		info := c.Info()
+		again := openClient(t, n, sdk.Login{SessionID: info.ID, Password: info.Password[:], LastZxid: owned.Zxid})
+		if children := again.must(sdk.Op{Kind: sdk.OpGetChildren, Path: "/"}).Result.Children; len(children) != 102 {
+			t.Errorf("%d children of / after the restart, want 102", len(children))
+		}
+		if stat := again.must(sdk.Op{Kind: sdk.OpExists, Path: "/own"}).Result.Stat; stat != owned.Result.Stat {
+			t.Errorf("ephemeral node is %+v, was %+v", stat, owned.Result.Stat)
+		}
+		again.must(set("/n0", "written in the new epoch"))
+	})
 }
 
 func TestSilentSessionExpires(t *testing.T) {
-	n := openNode(t, Config{ID: "n1", MinTimeout: 20 * time.Millisecond, Tick: 5 * time.Millisecond})
-	silent := openClient(t, n, sdk.Login{})
-	silent.must(sdk.Op{Kind: sdk.OpCreate, Path: "/own", Mode: sdk.ModeEphemeral, ACL: sdk.OpenACL()})
-	watcher := openClient(t, n, sdk.Login{})
-	watcher.must(sdk.Op{Kind: sdk.OpExists, Path: "/own", Watch: true})
-	info := silent.Info() // the timeout becomes short only now, or the session could expire before the watch is set
-	silent = openClient(t, n, sdk.Login{SessionID: info.ID, Password: info.Password[:], Timeout: 50 * time.Millisecond})
-	dst := make([]sdk.Message, 1)
-	if _, err := watcher.Next(within(t), dst); err != nil || dst[0].Event == nil || dst[0].Event.Kind != sdk.EventDeleted {
-		t.Fatalf("%+v, %v; want the deletion of /own", dst[0], err)
-	}
-	if _, err := silent.try(get("/")); !errors.Is(err, sdk.ErrSessionClosed) {
-		t.Errorf("expired session: %v", err)
-	}
-	if _, err := n.Open(within(t), sdk.Login{SessionID: info.ID, Password: info.Password[:]}); !errors.Is(err, sdk.ErrNoSession) {
-		t.Errorf("resuming it: %v", err)
-	}
+	simulate(t, func(t *testing.T) {
+		n := openNode(t, Config{ID: "n1", MinTimeout: 20 * time.Millisecond, Tick: 5 * time.Millisecond})
+		silent := openClient(t, n, sdk.Login{})
+		silent.must(sdk.Op{Kind: sdk.OpCreate, Path: "/own", Mode: sdk.ModeEphemeral, ACL: sdk.OpenACL()})
+		watcher := openClient(t, n, sdk.Login{})
+		watcher.must(sdk.Op{Kind: sdk.OpExists, Path: "/own", Watch: true})
+		info := silent.Info() // the timeout becomes short only now, or the session could expire before the watch is set
+		silent = openClient(t, n, sdk.Login{SessionID: info.ID, Password: info.Password[:], Timeout: 50 * time.Millisecond})
+		dst := make([]sdk.Message, 1)
+		if _, err := watcher.Next(within(t), dst); err != nil || dst[0].Event == nil || dst[0].Event.Kind != sdk.EventDeleted {
+			t.Fatalf("%+v, %v; want the deletion of /own", dst[0], err)
+		}
+		if _, err := silent.try(get("/")); !errors.Is(err, sdk.ErrSessionClosed) {
+			t.Errorf("expired session: %v", err)
+		}
+		if _, err := n.Open(within(t), sdk.Login{SessionID: info.ID, Password: info.Password[:]}); !errors.Is(err, sdk.ErrNoSession) {
+			t.Errorf("resuming it: %v", err)
+		}
+	})
 }
 
 // A wrong password does not disturb the session's present connection; the right one takes its place.
 func TestResumeReplacesConnection(t *testing.T) {
-	n := openNode(t, Config{ID: "n1"})
-	c := openClient(t, n, sdk.Login{})
-	info := c.Info()
-	if _, err := n.Open(within(t), sdk.Login{SessionID: info.ID, Password: make([]byte, sdk.PasswordLen)}); !errors.Is(err, sdk.ErrNoSession) {
-		t.Fatalf("wrong password: %v", err)
-	}
-	c.must(create("/a", ""))
-	again := openClient(t, n, sdk.Login{SessionID: info.ID, Password: info.Password[:]})
-	if _, err := c.try(create("/b", "")); !errors.Is(err, sdk.ErrSessionClosed) {
-		t.Errorf("old connection: %v", err)
-	}
-	again.must(create("/c", ""))
+	simulate(t, func(t *testing.T) {
+		n := openNode(t, Config{ID: "n1"})
+		c := openClient(t, n, sdk.Login{})
+		info := c.Info()
+		if _, err := n.Open(within(t), sdk.Login{SessionID: info.ID, Password: make([]byte, sdk.PasswordLen)}); !errors.Is(err, sdk.ErrNoSession) {
+			t.Fatalf("wrong password: %v", err)
+		}
+		c.must(create("/a", ""))
+		again := openClient(t, n, sdk.Login{SessionID: info.ID, Password: info.Password[:]})
+		if _, err := c.try(create("/b", "")); !errors.Is(err, sdk.ErrSessionClosed) {
+			t.Errorf("old connection: %v", err)
+		}
+		again.must(create("/c", ""))
+	})
 }
 
 func TestClientFromTheFutureIsRefused(t *testing.T) {
-	n := openNode(t, Config{ID: "n1"})
-	if _, err := n.Open(within(t), sdk.Login{LastZxid: 1 << 62}); !errors.Is(err, sdk.ErrAhead) {
-		t.Errorf("%v, want %v", err, sdk.ErrAhead)
-	}
+	simulate(t, func(t *testing.T) {
+		n := openNode(t, Config{ID: "n1"})
+		if _, err := n.Open(within(t), sdk.Login{LastZxid: 1 << 62}); !errors.Is(err, sdk.ErrAhead) {
+			t.Errorf("%v, want %v", err, sdk.ErrAhead)
+		}
+	})
 }
 
 func TestDataFolderIsOneNodesAlone(t *testing.T) {
-	dir := t.TempDir()
-	n := openNode(t, Config{ID: "n1", Dir: dir})
-	if _, err := Open(Config{ID: "n1", Dir: dir, PeerListener: listen(t)}); err == nil || !strings.Contains(err.Error(), "held by another process") {
-		t.Errorf("opened twice: %v", err)
-	}
-	if err := n.Close(); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := Open(Config{ID: "n2", Dir: dir, PeerListener: listen(t)}); err == nil || !strings.Contains(err.Error(), `belongs to node "n1"`) {
-		t.Errorf("opened as another node: %v", err)
-	}
+	simulate(t, func(t *testing.T) {
+		dir := t.TempDir()
+		n := openNode(t, Config{ID: "n1", Dir: dir})
+		if _, err := Open(Config{ID: "n1", Dir: dir, PeerListener: listen(t)}); err == nil || !strings.Contains(err.Error(), "held by another process") {
+			t.Errorf("opened twice: %v", err)
+		}
+		if err := n.Close(); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := Open(Config{ID: "n2", Dir: dir, PeerListener: listen(t)}); err == nil || !strings.Contains(err.Error(), `belongs to node "n1"`) {
+			t.Errorf("opened as another node: %v", err)
+		}
+	})
 }
 
 func TestSnapshotRestoresTheSameState(t *testing.T) {
-	n := openNode(t, Config{ID: "n1"})
-	awaitLevel(t, n)
-	c := openClient(t, n, sdk.Login{})
-	for i := range 50 {
-		c.must(create(fmt.Sprintf("/n%02d", i), strings.Repeat("x", i)))
-	}
-	c.must(sdk.Op{Kind: sdk.OpDelete, Path: "/n07", Version: sdk.AnyVersion})
-	before := capture(t, n)
-	other := openNode(t, Config{ID: "n2"})
-	awaitLevel(t, other)
-	bystander := openClient(t, other, sdk.Login{})
-	if err := (machine{other}).Restore(bytes.NewReader(before)); err != nil {
-		t.Fatal(err)
-	}
-	if after := capture(t, other); !bytes.Equal(before, after) {
-		t.Error("the restored state encodes differently")
-	}
-	if _, err := bystander.try(get("/")); !errors.Is(err, sdk.ErrSessionClosed) {
-		t.Errorf("a client of the node that was restored: %v", err)
-	}
-	for _, damaged := range [][]byte{nil, before[:len(before)-1], append([]byte("x"), before[1:]...), flip(before, len(before)/2)} {
-		if err := (machine{other}).Restore(bytes.NewReader(damaged)); err == nil {
-			t.Error("a damaged snapshot was restored")
+	simulate(t, func(t *testing.T) {
+		n := openNode(t, Config{ID: "n1"})
+		awaitLevel(t, n)
+		c := openClient(t, n, sdk.Login{})
+		for i := range 50 {
+			c.must(create(fmt.Sprintf("/n%02d", i), strings.Repeat("x", i)))
 		}
-	}
-	if after := capture(t, other); !bytes.Equal(before, after) {
-		t.Error("a damaged snapshot has changed the state")
-	}
+		c.must(sdk.Op{Kind: sdk.OpDelete, Path: "/n07", Version: sdk.AnyVersion})
+		before := capture(t, n)
+		other := openNode(t, Config{ID: "n2"})
+		awaitLevel(t, other)
+		bystander := openClient(t, other, sdk.Login{})
+		if err := (machine{other}).Restore(bytes.NewReader(before)); err != nil {
+			t.Fatal(err)
+		}
+		if after := capture(t, other); !bytes.Equal(before, after) {
+			t.Error("the restored state encodes differently")
+		}
+		if _, err := bystander.try(get("/")); !errors.Is(err, sdk.ErrSessionClosed) {
+			t.Errorf("a client of the node that was restored: %v", err)
+		}
+		for _, damaged := range [][]byte{nil, before[:len(before)-1], append([]byte("x"), before[1:]...), flip(before, len(before)/2)} {
+			if err := (machine{other}).Restore(bytes.NewReader(damaged)); err == nil {
+				t.Error("a damaged snapshot was restored")
+			}
+		}
+		if after := capture(t, other); !bytes.Equal(before, after) {
+			t.Error("a damaged snapshot has changed the state")
+		}
+	})
 }
 
 func capture(t *testing.T, n *Node) []byte {
@@ -317,49 +312,53 @@ func members(t *testing.T, ids ...string) ([]net.Listener, []cluster.Member) {
 }
 
 func TestLeasesAreSwept(t *testing.T) {
-	n := openNode(t, Config{ID: "n1", Sweep: 5 * time.Millisecond})
-	c := openClient(t, n, sdk.Login{})
-	c.must(sdk.Op{Kind: sdk.OpCreateContainer, Path: "/box", Mode: sdk.ModeContainer, ACL: sdk.OpenACL()})
-	c.must(sdk.Op{Kind: sdk.OpCreateTTL, Path: "/brief", Mode: sdk.ModeTTL, TTL: 20, ACL: sdk.OpenACL()})
-	c.must(sdk.Op{Kind: sdk.OpCreateTTL, Path: "/long", Mode: sdk.ModeTTL, TTL: 1<<40 - 1, ACL: sdk.OpenACL()})
-	c.must(create("/box/last", ""))
-	c.must(sdk.Op{Kind: sdk.OpDelete, Path: "/box/last", Version: sdk.AnyVersion})
-	await(t, "the container and the short-lived node are gone", func() bool {
-		return n.Counts().Swept == 2
-	})
-	for path, want := range map[string]sdk.Code{"/box": sdk.CodeNoNode, "/brief": sdk.CodeNoNode, "/long": sdk.OK} {
-		if m := c.ask(sdk.Op{Kind: sdk.OpExists, Path: path}); m.Code != want {
-			t.Errorf("%s: %v, want %v", path, m.Code, want)
+	simulate(t, func(t *testing.T) {
+		n := openNode(t, Config{ID: "n1", Sweep: 5 * time.Millisecond})
+		c := openClient(t, n, sdk.Login{})
+		c.must(sdk.Op{Kind: sdk.OpCreateContainer, Path: "/box", Mode: sdk.ModeContainer, ACL: sdk.OpenACL()})
+		c.must(sdk.Op{Kind: sdk.OpCreateTTL, Path: "/brief", Mode: sdk.ModeTTL, TTL: 20, ACL: sdk.OpenACL()})
+		c.must(sdk.Op{Kind: sdk.OpCreateTTL, Path: "/long", Mode: sdk.ModeTTL, TTL: 1<<40 - 1, ACL: sdk.OpenACL()})
+		c.must(create("/box/last", ""))
+		c.must(sdk.Op{Kind: sdk.OpDelete, Path: "/box/last", Version: sdk.AnyVersion})
+		await(t, "the container and the short-lived node are gone", func() bool {
+			return n.Counts().Swept == 2
+		})
+		for path, want := range map[string]sdk.Code{"/box": sdk.CodeNoNode, "/brief": sdk.CodeNoNode, "/long": sdk.OK} {
+			if m := c.ask(sdk.Op{Kind: sdk.OpExists, Path: path}); m.Code != want {
+				t.Errorf("%s: %v, want %v", path, m.Code, want)
+			}
 		}
-	}
+	})
 }
 
 // Writes go on while a snapshot is being written, and what it holds is the state as it was captured.
 func TestSnapshotIsOfOneMoment(t *testing.T) {
-	n := openNode(t, Config{ID: "n1"})
-	awaitLevel(t, n)
-	c := openClient(t, n, sdk.Login{})
-	for i := range 200 {
-		c.must(create(fmt.Sprintf("/n%03d", i), "before"))
-	}
-	want := capture(t, n)
-	s, err := machine{n}.Snapshot()
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer s.Release()
-	for i := range 200 {
-		c.must(set(fmt.Sprintf("/n%03d", i), "after"))
-	}
-	c.must(sdk.Op{Kind: sdk.OpDelete, Path: "/n007", Version: sdk.AnyVersion})
-	c.must(create("/new", ""))
-	var got bytes.Buffer
-	if _, err := s.WriteTo(&got); err != nil {
-		t.Fatal(err)
-	}
-	if !bytes.Equal(got.Bytes(), want) {
-		t.Error("the snapshot holds something of what came after it")
-	}
+	simulate(t, func(t *testing.T) {
+		n := openNode(t, Config{ID: "n1"})
+		awaitLevel(t, n)
+		c := openClient(t, n, sdk.Login{})
+		for i := range 200 {
+			c.must(create(fmt.Sprintf("/n%03d", i), "before"))
+		}
+		want := capture(t, n)
+		s, err := machine{n}.Snapshot()
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer s.Release()
+		for i := range 200 {
+			c.must(set(fmt.Sprintf("/n%03d", i), "after"))
+		}
+		c.must(sdk.Op{Kind: sdk.OpDelete, Path: "/n007", Version: sdk.AnyVersion})
+		c.must(create("/new", ""))
+		var got bytes.Buffer
+		if _, err := s.WriteTo(&got); err != nil {
+			t.Fatal(err)
+		}
+		if !bytes.Equal(got.Bytes(), want) {
+			t.Error("the snapshot holds something of what came after it")
+		}
+	})
 }
 
 // wired returns a server whose parts are connected to a log, but do not run.

@@ -26,16 +26,15 @@ func TestPartingIsAnswered(t *testing.T) {
 		"a follower is asked to take out another":        {2, 1},
 		"a follower is asked to take out itself, and is": {1, 1},
 	} {
-		t.Run(what, func(t *testing.T) { part(t, test.asked, test.removed) })
+		t.Run(what, func(t *testing.T) {
+			simulate(t, func(t *testing.T) { part(t, test.asked, test.removed) })
+		})
 	}
 }
 
 func part(t *testing.T, asked, removed int) {
 	listeners, list := members(t, "n1", "n2", "n3", "n4", "n5")
 	cfg := Config{Members: list, Super: []sdk.Identity{boss}}
-	if asked != 0 && removed%3 == 0 { // the leader does not hand over, and the session waits only some seconds for the election
-		cfg.leaderTimeout = 750 * time.Millisecond
-	}
 	var nodes []*Node
 	for i, m := range list {
 		cfg.ID, cfg.PeerListener = m.ID, listeners[i]
@@ -154,25 +153,29 @@ func removeOwnServer(t *testing.T, rank int, leaveTime time.Duration) (removed *
 func TestRemovedNodeServesItsSessions(t *testing.T) {
 	for rank, role := range []string{"leader", "follower"} {
 		t.Run(role, func(t *testing.T) {
-			n, c, line := removeOwnServer(t, rank, time.Hour)
-			c.must(sdk.Op{Kind: sdk.OpCreate, Path: "/after", ACL: sdk.OpenACL()})
-			if _, err := n.Open(within(t), sdk.Login{}); !errors.Is(err, sdk.ErrNotServing) {
-				t.Errorf("a new session: %v", err)
-			}
-			if s, _ := n.Status(t.Context()); s.Serving || !strings.Contains(s.Why, "was removed") {
-				t.Errorf("serving: %v, because %q", s.Serving, s.Why)
-			}
-			if m := c.reconfig(line, "", -1); m.Code != sdk.OK {
-				t.Fatalf("added again: %v", m.Code)
-			}
-			openClient(t, n, sdk.Login{}).must(sdk.Op{Kind: sdk.OpGetData, Path: "/after"})
+			simulate(t, func(t *testing.T) {
+				n, c, line := removeOwnServer(t, rank, time.Hour)
+				c.must(sdk.Op{Kind: sdk.OpCreate, Path: "/after", ACL: sdk.OpenACL()})
+				if _, err := n.Open(within(t), sdk.Login{}); !errors.Is(err, sdk.ErrNotServing) {
+					t.Errorf("a new session: %v", err)
+				}
+				if s, _ := n.Status(t.Context()); s.Serving || !strings.Contains(s.Why, "was removed") {
+					t.Errorf("serving: %v, because %q", s.Serving, s.Why)
+				}
+				if m := c.reconfig(line, "", -1); m.Code != sdk.OK {
+					t.Fatalf("added again: %v", m.Code)
+				}
+				openClient(t, n, sdk.Login{}).must(sdk.Op{Kind: sdk.OpGetData, Path: "/after"})
+			})
 		})
 	}
 }
 
 func TestRemovedNodeEndsItsSessionsAfterLeaveTime(t *testing.T) {
-	n, _, _ := removeOwnServer(t, 1, 50*time.Millisecond)
-	await(t, "the sessions have ended", func() bool {
-		return n.leadership.NotServing() != nil && !slices.ContainsFunc(n.connections.list(), func(s *session.Served) bool { return !s.Ended() })
+	simulate(t, func(t *testing.T) {
+		n, _, _ := removeOwnServer(t, 1, 50*time.Millisecond)
+		await(t, "the sessions have ended", func() bool {
+			return n.leadership.NotServing() != nil && !slices.ContainsFunc(n.connections.list(), func(s *session.Served) bool { return !s.Ended() })
+		})
 	})
 }

@@ -55,59 +55,63 @@ func (c *client) install(name, word, path string) sdk.Message {
 }
 
 func TestRuleHoldsOnEveryNode(t *testing.T) {
-	c := openCluster(t, &wordEngine{})
-	var clients []*client
-	for _, n := range c.nodes {
-		clients = append(clients, openClient(t, n, sdk.Login{}))
-	}
-	clients[0].must(create("/config", ""))
-	if m := clients[0].install("polite", "damn", "/config/**"); m.Code != sdk.OK {
-		t.Fatal(m.Code)
-	}
-	for i, each := range clients {
-		each.must(sdk.Op{Kind: sdk.OpSync, Path: "/"})
-		each.must(create(fmt.Sprintf("/config/good%d", i), "hello"))
-		if m := each.ask(create(fmt.Sprintf("/config/bad%d", i), "damn it")); m.Code != sdk.CodeBadArguments {
-			t.Errorf("on %s: %v", c.nodes[i].cfg.ID, m.Code)
+	simulate(t, func(t *testing.T) {
+		c := openCluster(t, &wordEngine{})
+		var clients []*client
+		for _, n := range c.nodes {
+			clients = append(clients, openClient(t, n, sdk.Login{}))
 		}
-		each.must(create(fmt.Sprintf("/elsewhere%d", i), "damn it"))
-	}
-	clients[1].must(sdk.Op{Kind: sdk.OpDelete, Path: admit.RulesRoot + "/polite", Version: sdk.AnyVersion})
-	clients[1].must(create("/config/bad", "damn it"))
-	c.agree()
+		clients[0].must(create("/config", ""))
+		if m := clients[0].install("polite", "damn", "/config/**"); m.Code != sdk.OK {
+			t.Fatal(m.Code)
+		}
+		for i, each := range clients {
+			each.must(sdk.Op{Kind: sdk.OpSync, Path: "/"})
+			each.must(create(fmt.Sprintf("/config/good%d", i), "hello"))
+			if m := each.ask(create(fmt.Sprintf("/config/bad%d", i), "damn it")); m.Code != sdk.CodeBadArguments {
+				t.Errorf("on %s: %v", c.nodes[i].cfg.ID, m.Code)
+			}
+			each.must(create(fmt.Sprintf("/elsewhere%d", i), "damn it"))
+		}
+		clients[1].must(sdk.Op{Kind: sdk.OpDelete, Path: admit.RulesRoot + "/polite", Version: sdk.AnyVersion})
+		clients[1].must(create("/config/bad", "damn it"))
+		c.agree()
+	})
 }
 
 // Writers pipeline while the rule changes again and again on another node. Whatever was applied after a rule came into
 // force, as the feed tells, that rule had admitted.
 func TestNoWriteSlipsPastARule(t *testing.T) {
-	c := openCluster(t, &wordEngine{})
-	setter := openClient(t, c.nodes[0], sdk.Login{})
-	setter.must(create("/config", ""))
-	setter.must(create("/config/x", ""))
-	setter.install("polite", "w0", "/config/**")
-	words := 6
-	ctx, stop := context.WithCancel(within(t))
-	defer stop()
-	writer := openClient(t, c.nodes[1], sdk.Login{})
-	done := make(chan error, 1)
-	go func() { done <- pipeline(ctx, writer, words) }()
-	// In force from the zxid on: the word that is refused.
-	forbidden := map[int64]string{}
-	for i := range 30 {
-		word := fmt.Sprintf("w%d", i%words)
-		forbidden[setter.install("polite", word, "/config/**").Zxid] = word
-	}
-	stop()
-	if err := <-done; err != nil {
-		t.Fatal(err)
-	}
-	setter.must(create("/end", ""))
-	c.agree()
-	feed, err := c.nodes[2].Follow(within(t), sdk.Following{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	checkAgainstRules(t, feed, forbidden)
+	simulate(t, func(t *testing.T) {
+		c := openCluster(t, &wordEngine{})
+		setter := openClient(t, c.nodes[0], sdk.Login{})
+		setter.must(create("/config", ""))
+		setter.must(create("/config/x", ""))
+		setter.install("polite", "w0", "/config/**")
+		words := 6
+		ctx, stop := context.WithCancel(within(t))
+		defer stop()
+		writer := openClient(t, c.nodes[1], sdk.Login{})
+		done := make(chan error, 1)
+		go func() { done <- pipeline(ctx, writer, words) }()
+		// In force from the zxid on: the word that is refused.
+		forbidden := map[int64]string{}
+		for i := range 30 {
+			word := fmt.Sprintf("w%d", i%words)
+			forbidden[setter.install("polite", word, "/config/**").Zxid] = word
+		}
+		stop()
+		if err := <-done; err != nil {
+			t.Fatal(err)
+		}
+		setter.must(create("/end", ""))
+		c.agree()
+		feed, err := c.nodes[2].Follow(within(t), sdk.Following{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		checkAgainstRules(t, feed, forbidden)
+	})
 }
 
 // pipeline keeps writes in flight until ctx ends, and then takes the replies that are due.

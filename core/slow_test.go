@@ -8,12 +8,13 @@ import (
 
 	"github.com/grove-coordination/grove/core/session"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
 // TestSlowWritesAreLogged: a line has the path, the client and the parts of the time. Many have one line a second.
 func TestSlowWritesAreLogged(t *testing.T) {
 	out := &logLines{"slow write", make(chan string, 1000)}
-	n := openNode(t, Config{ID: "n1", SlowWrite: time.Nanosecond, Logger: slog.New(slog.NewTextHandler(out, nil))})
+	n := openNode(t, Config{ID: "n1", PeerListener: simtest.Listen(t), SlowWrite: time.Nanosecond, Logger: slog.New(slog.NewTextHandler(out, nil))})
 	began := time.Now()
 	c := openClient(t, n, sdk.Login{Identities: []sdk.Identity{{Scheme: "ip", ID: "192.0.2.7"}}})
 	const writes = 100
@@ -39,7 +40,7 @@ func TestSlowWritesAreLogged(t *testing.T) {
 // TestSlowReadsAreLogged: a slow read has a line even right after that of a slow write.
 func TestSlowReadsAreLogged(t *testing.T) {
 	out := &logLines{"slow read", make(chan string, 10)}
-	n := openNode(t, Config{ID: "n1", SlowWrite: time.Nanosecond, Logger: slog.New(slog.NewTextHandler(out, nil))})
+	n := openNode(t, Config{ID: "n1", PeerListener: simtest.Listen(t), SlowWrite: time.Nanosecond, Logger: slog.New(slog.NewTextHandler(out, nil))})
 	c := openClient(t, n, sdk.Login{Identities: []sdk.Identity{{Scheme: "ip", ID: "192.0.2.7"}}})
 	c.must(sdk.Op{Kind: sdk.OpSync, Path: "/"})
 	c.must(sdk.Op{Kind: sdk.OpGetChildren, Path: "/zookeeper"})

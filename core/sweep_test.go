@@ -81,15 +81,17 @@ func TestSweepGoesOnUntilAllAreGone(t *testing.T) {
 
 // TestSweepOfARunningNode: what one stretch does not see comes with the next.
 func TestSweepOfARunningNode(t *testing.T) {
-	n := openNode(t, Config{ID: "n1", Sweep: 5 * time.Millisecond})
-	multi := sdk.Op{Kind: sdk.OpMulti}
-	for i := range 3 * maxSweep {
-		multi.Ops = append(multi.Ops, sdk.Op{
-			Kind: sdk.OpCreateTTL, Path: fmt.Sprintf("/n%d", i), Mode: sdk.ModeTTL, TTL: 1, ACL: sdk.OpenACL(),
-		})
-	}
-	openClient(t, n, sdk.Login{}).must(multi)
-	await(t, "all are gone", func() bool { return n.Counts().Swept == 3*maxSweep })
+	simulate(t, func(t *testing.T) {
+		n := openNode(t, Config{ID: "n1", Sweep: 5 * time.Millisecond})
+		multi := sdk.Op{Kind: sdk.OpMulti}
+		for i := range 3 * maxSweep {
+			multi.Ops = append(multi.Ops, sdk.Op{
+				Kind: sdk.OpCreateTTL, Path: fmt.Sprintf("/n%d", i), Mode: sdk.ModeTTL, TTL: 1, ACL: sdk.OpenACL(),
+			})
+		}
+		openClient(t, n, sdk.Login{}).must(multi)
+		await(t, "all are gone", func() bool { return n.Counts().Swept == 3*maxSweep })
+	})
 }
 
 // TestSweepOfWhatIsNotDue looks through all, a stretch at a time.

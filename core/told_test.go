@@ -34,55 +34,59 @@ func (c *client) backAt(n *Node, seen int64) (back *client, told []string) {
 
 // TestConfirmedEventsAreNotTold: what the client has read, and no more, is left out when it comes back.
 func TestConfirmedEventsAreNotTold(t *testing.T) {
-	n := openNode(t, Config{ID: "n1"})
-	c, seen := watchingApp(t, n)
-	writer := openClient(t, n, sdk.Login{})
-	first := writer.must(create("/app/a", "")).Zxid
-	writer.must(create("/app/b", ""))
-	c.ask(sdk.Op{Kind: sdk.OpPing})
-	writer.must(create("/app/c", "")) // stays in the outbox
-	c.leave(math.MaxInt64)
-	c, told := c.backAt(n, seen)
-	if want := []string{"NodeCreated /app/c"}; !slices.Equal(told, want) {
-		t.Errorf("told of %v, want %v", told, want)
-	}
-	c.leave(first) // which came before it had set its watches again, and says nothing
-	c, told = c.backAt(n, seen)
-	if want := []string{"NodeCreated /app/c"}; !slices.Equal(told, want) {
-		t.Errorf("told of %v, want %v", told, want)
-	}
-	_ = c.Close()
+	simulate(t, func(t *testing.T) {
+		n := openNode(t, Config{ID: "n1"})
+		c, seen := watchingApp(t, n)
+		writer := openClient(t, n, sdk.Login{})
+		first := writer.must(create("/app/a", "")).Zxid
+		writer.must(create("/app/b", ""))
+		c.ask(sdk.Op{Kind: sdk.OpPing})
+		writer.must(create("/app/c", "")) // stays in the outbox
+		c.leave(math.MaxInt64)
+		c, told := c.backAt(n, seen)
+		if want := []string{"NodeCreated /app/c"}; !slices.Equal(told, want) {
+			t.Errorf("told of %v, want %v", told, want)
+		}
+		c.leave(first) // which came before it had set its watches again, and says nothing
+		c, told = c.backAt(n, seen)
+		if want := []string{"NodeCreated /app/c"}; !slices.Equal(told, want) {
+			t.Errorf("told of %v, want %v", told, want)
+		}
+		_ = c.Close()
+	})
 }
 
 // TestOtherNodesKnowWhatWasRead: a client that moves through the cluster is told of each change once, also when the node
 // that it has left stops.
 func TestOtherNodesKnowWhatWasRead(t *testing.T) {
-	usual := question.Timeout // a member that gets no answer in time tells the changes again
-	t.Cleanup(func() { question.Timeout = usual })
-	question.Timeout = 10 * time.Second
-	cluster := openCluster(t, nil)
-	leader, followers := cluster.leader()
-	c, seen := watchingApp(t, cluster.nodes[followers[0]])
-	writer := openClient(t, cluster.nodes[leader], sdk.Login{})
-	for i, step := range []struct {
-		path string
-		at   int
-	}{{"/app/a", leader}, {"/app/b", followers[1]}, {"/app/c", followers[0]}, {"/app/d", leader}} {
-		path := step.path
-		writer.must(create(path, ""))
-		dst := make([]sdk.Message, 1)
-		if _, err := c.Next(within(t), dst); err != nil || dst[0].Event == nil {
-			t.Fatalf("got %+v, %v", dst[0], err)
+	simulate(t, func(t *testing.T) {
+		usual := question.Timeout // a member that gets no answer in time tells the changes again
+		t.Cleanup(func() { question.Timeout = usual })
+		question.Timeout = 10 * time.Second
+		cluster := openCluster(t, nil)
+		leader, followers := cluster.leader()
+		c, seen := watchingApp(t, cluster.nodes[followers[0]])
+		writer := openClient(t, cluster.nodes[leader], sdk.Login{})
+		for i, step := range []struct {
+			path string
+			at   int
+		}{{"/app/a", leader}, {"/app/b", followers[1]}, {"/app/c", followers[0]}, {"/app/d", leader}} {
+			path := step.path
+			writer.must(create(path, ""))
+			dst := make([]sdk.Message, 1)
+			if _, err := c.Next(within(t), dst); err != nil || dst[0].Event == nil {
+				t.Fatalf("got %+v, %v", dst[0], err)
+			}
+			c.leave(math.MaxInt64)
+			writer.must(create(path+"/away", ""))
+			if i == 3 {
+				cluster.stop(followers[0])
+			}
+			var told []string
+			c, told = c.backAt(cluster.nodes[step.at], seen)
+			if want := []string{"NodeCreated " + path + "/away"}; !slices.Equal(told, want) {
+				t.Errorf("told of %v, want %v", told, want)
+			}
 		}
-		c.leave(math.MaxInt64)
-		writer.must(create(path+"/away", ""))
-		if i == 3 {
-			cluster.stop(followers[0])
-		}
-		var told []string
-		c, told = c.backAt(cluster.nodes[step.at], seen)
-		if want := []string{"NodeCreated " + path + "/away"}; !slices.Equal(told, want) {
-			t.Errorf("told of %v, want %v", told, want)
-		}
-	}
+	})
 }

@@ -11,15 +11,17 @@ import (
 
 // For a moment after its death the followers still name the leader. The survey must not.
 func TestDeadLeaderDoesNotLead(t *testing.T) {
-	c := openCluster(t, nil)
-	leader, followers := c.leader()
-	n := c.nodes[followers[0]]
-	id := c.nodes[leader].cfg.ID
-	for _, m := range (&Node{log: &lateLog{silentMember{n.log, id}}, store: n.store}).MemberStates(within(t)) {
-		if m.ID == id && (m.Leads || m.Problem == "") {
-			t.Errorf("%+v", m)
+	simulate(t, func(t *testing.T) {
+		c := openCluster(t, nil)
+		leader, followers := c.leader()
+		n := c.nodes[followers[0]]
+		id := c.nodes[leader].cfg.ID
+		for _, m := range (&Node{log: &lateLog{silentMember{n.log, id}}, store: n.store}).MemberStates(within(t)) {
+			if m.ID == id && (m.Leads || m.Problem == "") {
+				t.Errorf("%+v", m)
+			}
 		}
-	}
+	})
 }
 
 // silentMember is a log whose survey gets no answer from one member.

@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"testing"
 	"time"
 
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
 // node is a core of one node and a session that writes.
@@ -25,10 +25,7 @@ func openNode(t testing.TB, limits feed.Limits) *node {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	t.Cleanup(cancel)
-	peer, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	peer := simtest.Listen(t)
 	opened, err := core.Open(core.Config{ID: "n1", Dir: t.TempDir(), PeerListener: peer, Feed: limits})
 	if err != nil {
 		t.Fatal(err)
@@ -85,82 +82,88 @@ func (n *node) next(f sdk.Feed) (sdk.Transaction, error) {
 // limits, and each learns with its next call that changes are gone: none goes on behind them (etcd issue 17535). A filter
 // that would have shown none of those makes no difference.
 func TestSlowFollowersAreTold(t *testing.T) {
-	n := openNode(t, feed.Limits{Bytes: 2000})
-	first := n.create("/a")
-	var slow []sdk.Feed
-	for i := range 100 {
-		want := sdk.Following{}
-		if i%2 == 1 {
-			want.Paths, want.Kinds = []string{"/a"}, []sdk.ChangeKind{sdk.Created}
+	simtest.Run(t, func(t *testing.T) {
+		n := openNode(t, feed.Limits{Bytes: 2000})
+		first := n.create("/a")
+		var slow []sdk.Feed
+		for i := range 100 {
+			want := sdk.Following{}
+			if i%2 == 1 {
+				want.Paths, want.Kinds = []string{"/a"}, []sdk.ChangeKind{sdk.Created}
+			}
+			f := n.follow(want)
+			if got, err := n.next(f); err != nil || got.Zxid != first {
+				t.Fatalf("%+v, %v", got, err)
+			}
+			slow = append(slow, f)
 		}
-		f := n.follow(want)
-		if got, err := n.next(f); err != nil || got.Zxid != first {
-			t.Fatalf("%+v, %v", got, err)
+		for range 100 {
+			n.set("/a")
 		}
-		slow = append(slow, f)
-	}
-	for range 100 {
-		n.set("/a")
-	}
-	status, err := n.Status(n.ctx)
-	if err != nil || status.Floor <= first {
-		t.Fatalf("floor %d, %v", status.Floor, err)
-	}
-	for i, f := range slow {
-		got, err := n.next(f)
-		compacted, ok := errors.AsType[*sdk.CompactedError](err)
-		if !ok || compacted.Floor != status.Floor || got.Zxid != 0 {
-			t.Errorf("follower %d: %+v, %v", i, got, err)
+		status, err := n.Status(n.ctx)
+		if err != nil || status.Floor <= first {
+			t.Fatalf("floor %d, %v", status.Floor, err)
 		}
-	}
+		for i, f := range slow {
+			got, err := n.next(f)
+			compacted, ok := errors.AsType[*sdk.CompactedError](err)
+			if !ok || compacted.Floor != status.Floor || got.Zxid != 0 {
+				t.Errorf("follower %d: %+v, %v", i, got, err)
+			}
+		}
+	})
 }
 
 // TestDeletionAtTheBorder: a deletion that is the first the feed still has is given to who follows from the floor, and who
 // follows from before it is told (etcd issues 18089, 19179).
 func TestDeletionAtTheBorder(t *testing.T) {
-	n := openNode(t, feed.Limits{Bytes: 300})
-	n.create("/a")
-	n.create("/b")
-	for range 10 {
-		n.set("/b")
-	}
-	gone := n.delete("/a")
-	status, err := n.Status(n.ctx)
-	for ; err == nil && status.Floor < gone-1; status, err = n.Status(n.ctx) {
-		n.set("/b") // until the deletion is the oldest there is
-	}
-	if err != nil || status.Floor != gone-1 {
-		t.Fatalf("floor %d, deleted at %d, %v", status.Floor, gone, err)
-	}
-	for _, paths := range [][]string{nil, {"/a"}} {
-		got, err := n.next(n.follow(sdk.Following{From: status.Floor, Paths: paths}))
-		if err != nil || got.Zxid != gone || len(got.Changes) != 1 || got.Changes[0].Kind != sdk.Deleted {
-			t.Errorf("of %q: %+v, %v", paths, got, err)
+	simtest.Run(t, func(t *testing.T) {
+		n := openNode(t, feed.Limits{Bytes: 300})
+		n.create("/a")
+		n.create("/b")
+		for range 10 {
+			n.set("/b")
 		}
-		if _, err := n.Follow(n.ctx, sdk.Following{From: status.Floor - 1, Paths: paths}); !errors.Is(err, sdk.ErrCompacted) {
-			t.Errorf("of %q from before the floor: %v", paths, err)
+		gone := n.delete("/a")
+		status, err := n.Status(n.ctx)
+		for ; err == nil && status.Floor < gone-1; status, err = n.Status(n.ctx) {
+			n.set("/b") // until the deletion is the oldest there is
 		}
-	}
+		if err != nil || status.Floor != gone-1 {
+			t.Fatalf("floor %d, deleted at %d, %v", status.Floor, gone, err)
+		}
+		for _, paths := range [][]string{nil, {"/a"}} {
+			got, err := n.next(n.follow(sdk.Following{From: status.Floor, Paths: paths}))
+			if err != nil || got.Zxid != gone || len(got.Changes) != 1 || got.Changes[0].Kind != sdk.Deleted {
+				t.Errorf("of %q: %+v, %v", paths, got, err)
+			}
+			if _, err := n.Follow(n.ctx, sdk.Following{From: status.Floor - 1, Paths: paths}); !errors.Is(err, sdk.ErrCompacted) {
+				t.Errorf("of %q from before the floor: %v", paths, err)
+			}
+		}
+	})
 }
 
 // TestFilterTellsHowFarItHasCome: a follower whose filter lets nothing through does not stay behind.
 func TestFilterTellsHowFarItHasCome(t *testing.T) {
-	n := openNode(t, feed.Limits{Bytes: 500})
-	n.create("/a")
-	f := n.follow(sdk.Following{Paths: []string{"/quiet/**"}})
-	for range 50 {
-		last := n.set("/a")
-		for got := (sdk.Transaction{}); got.Zxid < last; {
-			var err error
-			if got, err = n.next(f); err != nil || len(got.Changes) > 0 {
-				t.Fatalf("%+v, %v", got, err)
+	simtest.Run(t, func(t *testing.T) {
+		n := openNode(t, feed.Limits{Bytes: 500})
+		n.create("/a")
+		f := n.follow(sdk.Following{Paths: []string{"/quiet/**"}})
+		for range 50 {
+			last := n.set("/a")
+			for got := (sdk.Transaction{}); got.Zxid < last; {
+				var err error
+				if got, err = n.next(f); err != nil || len(got.Changes) > 0 {
+					t.Fatalf("%+v, %v", got, err)
+				}
 			}
 		}
-	}
-	n.create("/quiet")
-	if got, err := n.next(f); err != nil || len(got.Changes) != 1 || got.Changes[0].Path != "/quiet" {
-		t.Errorf("%+v, %v", got, err)
-	}
+		n.create("/quiet")
+		if got, err := n.next(f); err != nil || len(got.Changes) != 1 || got.Changes[0].Path != "/quiet" {
+			t.Errorf("%+v, %v", got, err)
+		}
+	})
 }
 
 // BenchmarkWriteBesideFollowers shows what a write costs while followers do not read on: as much as without.

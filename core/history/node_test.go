@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
 	"testing"
 	"time"
@@ -12,6 +11,7 @@ import (
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/history"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
 // client is a session of a node.
@@ -24,10 +24,7 @@ type client struct {
 // open opens the node in dir, and a session.
 func open(t *testing.T, dir string) (*core.Node, *client) {
 	t.Helper()
-	peer, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	peer := simtest.Listen(t)
 	node, err := core.Open(core.Config{ID: "n1", Dir: dir, PeerListener: peer, SnapshotEntries: 8, SnapshotInterval: 10 * time.Millisecond})
 	if err != nil {
 		t.Fatal(err)
@@ -62,33 +59,35 @@ func (c *client) do(op sdk.Op) sdk.Result {
 // TestNodeKeepsHistory: what a node keeps is there after a restart from its snapshots, and goes on within its bounds;
 // none of it is in the feed.
 func TestNodeKeepsHistory(t *testing.T) {
-	dir := t.TempDir()
-	node, c := open(t, dir)
-	for _, path := range []string{"/grove", history.Root, history.PoliciesRoot, "/a"} {
-		c.do(sdk.Op{Kind: sdk.OpCreate, Path: path})
-	}
-	c.do(sdk.Op{Kind: sdk.OpCreate, Path: history.PolicyPath("/a"), Data: []byte(`{"keep":3}`)})
-	for i := range 60 {
-		if i%20 == 19 {
-			if err := node.Close(); err != nil {
-				t.Fatal(err)
+	simtest.Run(t, func(t *testing.T) {
+		dir := t.TempDir()
+		node, c := open(t, dir)
+		for _, path := range []string{"/grove", history.Root, history.PoliciesRoot, "/a"} {
+			c.do(sdk.Op{Kind: sdk.OpCreate, Path: path})
+		}
+		c.do(sdk.Op{Kind: sdk.OpCreate, Path: history.PolicyPath("/a"), Data: []byte(`{"keep":3}`)})
+		for i := range 60 {
+			if i%20 == 19 {
+				if err := node.Close(); err != nil {
+					t.Fatal(err)
+				}
+				node, c = open(t, dir)
 			}
-			node, c = open(t, dir)
+			c.do(sdk.Op{Kind: sdk.OpSetData, Path: "/a", Data: fmt.Append(nil, i)})
 		}
-		c.do(sdk.Op{Kind: sdk.OpSetData, Path: "/a", Data: fmt.Append(nil, i)})
-	}
-	names := c.do(sdk.Op{Kind: sdk.OpGetChildren, Path: history.EntriesPath("/a")}).Children
-	if !slices.Equal(names, []string{"0000000058", "0000000059", "0000000060"}) {
-		t.Fatalf("entries %q", names)
-	}
-	for i, name := range names {
-		result := c.do(sdk.Op{Kind: sdk.OpGetData, Path: history.EntriesPath("/a") + "/" + name})
-		e, err := history.ParseEntry(result.Data)
-		if err != nil || string(e.Data) != fmt.Sprint(57+i) || e.From != "10.0.0.1" || e.Version != int32(58+i) || e.Zxid != result.Stat.Czxid {
-			t.Errorf("%s: %+v, %v", name, e, err)
+		names := c.do(sdk.Op{Kind: sdk.OpGetChildren, Path: history.EntriesPath("/a")}).Children
+		if !slices.Equal(names, []string{"0000000058", "0000000059", "0000000060"}) {
+			t.Fatalf("entries %q", names)
 		}
-	}
-	checkFeed(t, node)
+		for i, name := range names {
+			result := c.do(sdk.Op{Kind: sdk.OpGetData, Path: history.EntriesPath("/a") + "/" + name})
+			e, err := history.ParseEntry(result.Data)
+			if err != nil || string(e.Data) != fmt.Sprint(57+i) || e.From != "10.0.0.1" || e.Version != int32(58+i) || e.Zxid != result.Stat.Czxid {
+				t.Errorf("%s: %+v, %v", name, e, err)
+			}
+		}
+		checkFeed(t, node)
+	})
 }
 
 func checkFeed(t *testing.T, node *core.Node) {
