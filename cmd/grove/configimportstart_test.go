@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -16,6 +15,8 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/cli/clitest"
 	"github.com/grove-coordination/grove/cmd/internal/cli/data"
 	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/cmd/internal/network"
+	"github.com/grove-coordination/grove/cmd/internal/network/networktest"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 )
@@ -23,48 +24,48 @@ import (
 // TestImportedEnsembleStarts imports the zoo.cfg of three servers and an observer, as the official image for Docker writes
 // them: in its own file, each server has the address 0.0.0.0. The test starts the imported configurations unchanged.
 func TestImportedEnsembleStarts(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts four servers")
-	}
-	var peers, elections, clients []string
-	for range 4 {
-		peers, elections, clients = append(peers, port(t)), append(elections, port(t)), append(clients, port(t))
-	}
-	for id := 1; id <= 4; id++ {
-		dir := t.TempDir()
-		text := fmt.Sprintf("dataDir=DIR\nadmin.enableServer=false\nclientPort=%s\nclientPortAddress=127.0.0.1\n", clients[id-1])
-		for i, peer := range peers {
-			host, role := "127.0.0.1", "participant"
-			if i+1 == id {
-				host = "0.0.0.0"
-			}
-			if i == 3 {
-				role = "observer"
-			}
-			text += fmt.Sprintf("server.%d=%s:%s:%s:%s\n", i+1, host, peer, elections[i], role)
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		var peers, elections, clients []string
+		for range 4 {
+			peers, elections, clients = append(peers, port(t)), append(elections, port(t)), append(clients, port(t))
 		}
-		clitest.WriteFile(t, dir, "zoo.cfg", text)
-		clitest.WriteFile(t, dir, "myid", fmt.Sprint(id))
-		startImported(t, dir, "-Xmx2g -Dzookeeper.maxCnxns=500")
-	}
-	last := "127.0.0.1:" + clients[3]
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	var k *client.Client
-	for k == nil {
-		var err error
-		if k, err = client.Dial(ctx, client.Config{Servers: []string{last}}); err != nil {
-			select {
-			case <-ctx.Done():
-				t.Fatal(err)
-			case <-time.After(5 * time.Millisecond):
+		for id := 1; id <= 4; id++ {
+			dir := t.TempDir()
+			text := fmt.Sprintf("dataDir=DIR\nadmin.enableServer=false\nclientPort=%s\nclientPortAddress=127.0.0.1\n", clients[id-1])
+			for i, peer := range peers {
+				host, role := "127.0.0.1", "participant"
+				if i+1 == id {
+					host = "0.0.0.0"
+				}
+				if i == 3 {
+					role = "observer"
+				}
+				text += fmt.Sprintf("server.%d=%s:%s:%s:%s\n", i+1, host, peer, elections[i], role)
+			}
+			clitest.WriteFile(t, dir, "zoo.cfg", text)
+			clitest.WriteFile(t, dir, "myid", fmt.Sprint(id))
+			startImported(t, dir, "-Xmx2g -Dzookeeper.maxCnxns=500")
+		}
+		last := "127.0.0.1:" + clients[3]
+		ctx, cancel := context.WithTimeout(networktest.Context(t), time.Minute)
+		defer cancel()
+		var k *client.Client
+		for k == nil {
+			var err error
+			if k, err = network.DialSession(ctx, client.Config{Servers: []string{last}}); err != nil {
+				select {
+				case <-ctx.Done():
+					t.Fatal(err)
+				case <-time.After(5 * time.Millisecond):
+				}
 			}
 		}
-	}
-	defer k.Close()
-	if _, err := k.Create(ctx, "/through-the-observer", nil, sdk.ModePersistent, nil); err != nil {
-		t.Error(err)
-	}
+		defer k.Close()
+		if _, err := k.Create(ctx, "/through-the-observer", nil, sdk.ModePersistent, nil); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 // port is a free one of 127.0.0.1.
@@ -82,21 +83,16 @@ func port(t *testing.T) string {
 func startImported(t *testing.T, dir, options string) {
 	t.Helper()
 	config := filepath.Join(dir, "grove.yaml")
-	if out, err := exec.Command("grove", "config", "import", filepath.Join(dir, "zoo.cfg"), options, "-o", config).CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
+	if _, errs, status := runGrove(t, "config", "import", filepath.Join(dir, "zoo.cfg"), options, "-o", config); status != 0 {
+		t.Fatal(errs)
 	}
-	var log bytes.Buffer
-	server := exec.Command("grove", "serve", "--config", config)
-	server.Dir, server.Stdout, server.Stderr = dir, &log, &log
-	if err := server.Start(); err != nil {
-		t.Fatal(err)
-	}
+	var log logBuffer
+	kill := startSimulated(t, []string{"serve", "--config", config}, &log)
 	t.Cleanup(func() {
-		_ = server.Process.Signal(os.Interrupt)
-		_ = server.Wait()
+		kill()
 		if t.Failed() {
 			text, _ := os.ReadFile(config)
-			t.Logf("%s\n%s", text, log.String())
+			t.Logf("%s\n%s", text, log.text.String())
 		}
 	})
 }

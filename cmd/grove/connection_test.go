@@ -23,6 +23,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/cli/clitest"
 	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/cmd/internal/network/networktest"
 	"github.com/grove-coordination/grove/cmd/internal/server"
 )
 
@@ -55,7 +56,7 @@ func only(t *testing.T, change func(*config.Config)) {
 	cfg.Listen = config.Listen{Admin: "127.0.0.1:0", Peer: "127.0.0.1:0"}
 	cfg.NATS.Enabled = false
 	change(&cfg)
-	ctx, cancel := context.WithCancel(t.Context())
+	ctx, cancel := context.WithCancel(networktest.Context(t))
 	told, out := io.Pipe()
 	done := make(chan error, 1)
 	go func() {
@@ -83,55 +84,57 @@ func only(t *testing.T, change func(*config.Config)) {
 // TestCommandsSpeakTLS: on a server with a TLS port alone that needs certificates, every command works that a profile or the
 // environment gives what it needs, and a command without that says at once what is missing.
 func TestCommandsSpeakTLS(t *testing.T) {
-	dir, address := t.TempDir(), freeAddress(t)
-	pair(t, dir, "server")
-	pair(t, dir, "alice")
-	file := func(name string) string { return filepath.Join(dir, name) }
-	only(t, func(c *config.Config) {
-		c.Listen.ZooKeeperTLS = address
-		c.TLS = config.TLS{Certificate: file("server.pem"), Key: file("server.key"), ClientCA: file("alice.pem"), ClientAuth: "need"}
-		c.SASL.Users = []sasl.User{{Name: "bob", Password: "secret"}}
+	simulate(t, func(t *testing.T) {
+		dir, address := t.TempDir(), freeAddress(t)
+		pair(t, dir, "server")
+		pair(t, dir, "alice")
+		file := func(name string) string { return filepath.Join(dir, name) }
+		only(t, func(c *config.Config) {
+			c.Listen.ZooKeeperTLS = address
+			c.TLS = config.TLS{Certificate: file("server.pem"), Key: file("server.key"), ClientCA: file("alice.pem"), ClientAuth: "need"}
+			c.SASL.Users = []sasl.User{{Name: "bob", Password: "secret"}}
+		})
+		clitest.WriteFile(t, dir, "profile.yaml", "server: "+address+"\ntls-ca: server.pem\ntls-cert: alice.pem\ntls-key: alice.key\n")
+		clitest.WriteFile(t, dir, "bob", "bob:secret\n")
+
+		works := func(want string, args ...string) {
+			t.Helper()
+			if out, err := command(t, args...); err != nil || !strings.Contains(out, want) {
+				t.Errorf("%v: %s, %v", args, out, err)
+			}
+		}
+		t.Setenv("GROVE_PROFILE", file("profile.yaml"))
+		works("/a\n", "create", "/a", "x")
+		works("voter", "member", "list")
+		works("operations", "bench", "get", "--count", "10", "--sessions", "1", "--keys", "1")
+		works("NAME", "validator", "status") // from the admin port, which the server tells
+		works("/b\n", "create", "/b", "--sasl", "@"+file("bob"))
+		t.Setenv("GROVE_PROFILE", os.DevNull)
+		t.Setenv("GROVE_SERVER", address)
+		t.Setenv("GROVE_TLS_CA", file("server.pem"))
+		t.Setenv("GROVE_TLS_CERT", file("alice.pem"))
+		t.Setenv("GROVE_TLS_KEY", file("alice.key"))
+		works("x\n", "get", "/a")
+
+		fails := func(want string, args ...string) {
+			t.Helper()
+			began := time.Now()
+			if out, err := command(t, args...); err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("%v: %s, %v; want %s", args, out, err, want)
+			}
+			if took := time.Since(began); took > 5*time.Second {
+				t.Errorf("%v took %v", args, took)
+			}
+		}
+		fails("authentication failed", "get", "/a", "--sasl", "bob:wrong")
+		t.Setenv("GROVE_TLS_CERT", "")
+		fails("--tls-key needs --tls-cert", "get", "/a")
+		t.Setenv("GROVE_TLS_KEY", "")
+		fails("add --tls-cert and --tls-key", "get", "/a")
+		t.Setenv("GROVE_TLS_CA", "")
+		fails("add --tls-ca FILE", "get", "/a", "--tls")
+		fails("the server speaks TLS at this port; add --tls", "get", "/a")
 	})
-	clitest.WriteFile(t, dir, "profile.yaml", "server: "+address+"\ntls-ca: server.pem\ntls-cert: alice.pem\ntls-key: alice.key\n")
-	clitest.WriteFile(t, dir, "bob", "bob:secret\n")
-
-	works := func(want string, args ...string) {
-		t.Helper()
-		if out, err := command(t, args...); err != nil || !strings.Contains(out, want) {
-			t.Errorf("%v: %s, %v", args, out, err)
-		}
-	}
-	t.Setenv("GROVE_PROFILE", file("profile.yaml"))
-	works("/a\n", "create", "/a", "x")
-	works("voter", "member", "list")
-	works("operations", "bench", "get", "--count", "10", "--sessions", "1", "--keys", "1")
-	works("NAME", "validator", "status") // from the admin port, which the server tells
-	works("/b\n", "create", "/b", "--sasl", "@"+file("bob"))
-	t.Setenv("GROVE_PROFILE", os.DevNull)
-	t.Setenv("GROVE_SERVER", address)
-	t.Setenv("GROVE_TLS_CA", file("server.pem"))
-	t.Setenv("GROVE_TLS_CERT", file("alice.pem"))
-	t.Setenv("GROVE_TLS_KEY", file("alice.key"))
-	works("x\n", "get", "/a")
-
-	fails := func(want string, args ...string) {
-		t.Helper()
-		began := time.Now()
-		if out, err := command(t, args...); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%v: %s, %v; want %s", args, out, err, want)
-		}
-		if took := time.Since(began); took > 5*time.Second {
-			t.Errorf("%v took %v", args, took)
-		}
-	}
-	fails("authentication failed", "get", "/a", "--sasl", "bob:wrong")
-	t.Setenv("GROVE_TLS_CERT", "")
-	fails("--tls-key needs --tls-cert", "get", "/a")
-	t.Setenv("GROVE_TLS_KEY", "")
-	fails("add --tls-cert and --tls-key", "get", "/a")
-	t.Setenv("GROVE_TLS_CA", "")
-	fails("add --tls-ca FILE", "get", "/a", "--tls")
-	fails("the server speaks TLS at this port; add --tls", "get", "/a")
 }
 
 // TestServeIgnoresClientVariables: a shell has both kinds of variables, and the server does not take one for a key.
@@ -151,6 +154,6 @@ func command(t *testing.T, args ...string) (string, error) {
 	var out bytes.Buffer
 	root := newRoot(cli.NewEnv(strings.NewReader(""), &out, io.Discard))
 	root.SetArgs(args)
-	err := root.ExecuteContext(t.Context())
+	err := root.ExecuteContext(networktest.Context(t))
 	return out.String(), err
 }

@@ -11,7 +11,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strconv"
@@ -84,111 +83,118 @@ func awaitFindings(t *testing.T, ask func() string, patterns ...string) {
 // certificate of n2 until it is replaced, and of members that die.
 func TestDoctorOfSecuredCluster(t *testing.T) {
 	t.Parallel()
-	const day = 24 * time.Hour
-	dir, api := t.TempDir(), &serverProcess{admin: freeAddress(t)}
-	peers, clients := filepath.Join(dir, "peers.pem"), filepath.Join(dir, "clients.pem")
-	peersEnd := writeSelfSigned(t, peers, 400*day)
-	writeSelfSigned(t, clients, 10*day+time.Hour)
-	e := newEnsembleWith(t, func(id string) []string {
-		return append(map[string][]string{
-			"n1": {"--listen.http=" + api.admin},
-			"n2": {"--listen.http=off", "--listen.admin=127.0.0.1:0", "--listen.zookeeper=off", "--listen.zookeeper_tls=127.0.0.1:0", "--tls.certificate=" + clients, "--tls.key=" + clients},
-			"n3": {"--listen.http=off"},
-		}[id], superFlag, "--data.min_free=80MiB", "--tls.peer_certificate="+peers, "--tls.peer_key="+peers, "--tls.peer_ca="+peers)
-	})
-	n1 := e.servers[0]
-	command := func() string {
-		out, _ := exec.Command("grove", "doctor", "--json", "--server", n1.zookeeper).Output() // warnings give a status
-		return `{"findings":` + string(out) + "}"
-	}
-	stranger := func() string { _, text := api.page("/v1/doctor"); return text }
-	super := func() string {
-		_, text := (&serverProcess{admin: "super:secret@" + api.admin}).page("/v1/doctor")
-		return text
-	}
-
-	const soon = "warning certificates n2: tls.certificate: the certificate of CN=private-name ends in 10 days"
-	awaitFindings(t, command, soon, "ok members all members run", "ok backup no backup is known yet", "ok access .*")
-	awaitFindings(t, super, soon, "ok members all members run", "ok backup no backup is known yet", "ok access .*")
-	awaitFindings(t, stranger, "warning certificates n2: tls.certificate: the certificate ends in 10 days")
-	for _, setting := range []string{"tls.peer_certificate", "tls.peer_ca"} {
-		if got := n1.metric(`grove_certificate_expiry_timestamp_seconds{setting="` + setting + `"}`); got != peersEnd.Unix() {
-			t.Errorf("%s ends at %d, and not at %d", setting, got, peersEnd.Unix())
+	simulate(t, func(t *testing.T) {
+		const day = 24 * time.Hour
+		dir, api := t.TempDir(), &serverProcess{admin: freeAddress(t), http: httpClient(t)}
+		peers, clients := filepath.Join(dir, "peers.pem"), filepath.Join(dir, "clients.pem")
+		peersEnd := writeSelfSigned(t, peers, 400*day)
+		writeSelfSigned(t, clients, 10*day+time.Hour)
+		e := newEnsembleWith(t, func(id string) []string {
+			return append(map[string][]string{
+				"n1": {"--listen.http=" + api.admin},
+				"n2": {"--listen.http=off", "--listen.admin=127.0.0.1:0", "--listen.zookeeper=off", "--listen.zookeeper_tls=127.0.0.1:0", "--tls.certificate=" + clients, "--tls.key=" + clients},
+				"n3": {"--listen.http=off"},
+			}[id], superFlag, "--data.min_free=80MiB", "--tls.peer_certificate="+peers, "--tls.peer_key="+peers, "--tls.peer_ca="+peers)
+		})
+		n1 := e.servers[0]
+		command := func() string {
+			out, _, _ := runGrove(t, "doctor", "--json", "--server", n1.zookeeper) // warnings give a status
+			return `{"findings":` + out + "}"
 		}
-	}
-	if _, text := n1.page("/metrics"); n1.metric("grove_disk_free_bytes") <= 0 || !strings.Contains(text, `grove_build_info{version="`) {
-		t.Errorf("the free space or the version is missing:\n%s", text)
-	}
-	end := writeSelfSigned(t, clients, 100*day)
-	awaitFindings(t, command, "ok certificates the next certificate ends on "+end.UTC().Format(time.DateOnly))
+		stranger := func() string { _, text := api.page("/v1/doctor"); return text }
+		super := func() string {
+			_, text := (&serverProcess{admin: "super:secret@" + api.admin, http: api.http}).page("/v1/doctor")
+			return text
+		}
 
-	members := func() string { _, text := api.page("/v1/members"); return text }
-	well := regexp.MustCompile(`"up_to_date":true,"version":"[^"]+","disk_free_bytes":[1-9]`)
-	eventually(t, "all members are up to date", func() bool { return len(well.FindAllString(members(), -1)) == 3 })
-	e.kill(e.servers[1])
-	awaitFindings(t, stranger, "warning members n2 is down: .*", "warning quorum only 2 of 3 voters run.*")
-	e.kill(e.servers[2])
-	awaitFindings(t, stranger, "problem server n1 does not serve clients: .*", "problem quorum only 1 of 3 voters run.*")
+		const soon = "warning certificates n2: tls.certificate: the certificate of CN=private-name ends in 10 days"
+		awaitFindings(t, command, soon, "ok members all members run", "ok backup no backup is known yet", "ok access .*")
+		awaitFindings(t, super, soon, "ok members all members run", "ok backup no backup is known yet", "ok access .*")
+		awaitFindings(t, stranger, "warning certificates n2: tls.certificate: the certificate ends in 10 days")
+		for _, setting := range []string{"tls.peer_certificate", "tls.peer_ca"} {
+			if got := n1.metric(`grove_certificate_expiry_timestamp_seconds{setting="` + setting + `"}`); got != peersEnd.Unix() {
+				t.Errorf("%s ends at %d, and not at %d", setting, got, peersEnd.Unix())
+			}
+		}
+		if _, text := n1.page("/metrics"); n1.metric("grove_disk_free_bytes") <= 0 || !strings.Contains(text, `grove_build_info{version="`) {
+			t.Errorf("the free space or the version is missing:\n%s", text)
+		}
+		end := writeSelfSigned(t, clients, 100*day)
+		awaitFindings(t, command, "ok certificates the next certificate ends on "+end.UTC().Format(time.DateOnly))
+
+		members := func() string { _, text := api.page("/v1/members"); return text }
+		well := regexp.MustCompile(`"up_to_date":true,"version":"[^"]+","disk_free_bytes":[1-9]`)
+		eventually(t, "all members are up to date", func() bool { return len(well.FindAllString(members(), -1)) == 3 })
+		e.kill(e.servers[1])
+		awaitFindings(t, stranger, "warning members n2 is down: .*", "warning quorum only 2 of 3 voters run.*")
+		e.kill(e.servers[2])
+		awaitFindings(t, stranger, "problem server n1 does not serve clients: .*", "problem quorum only 1 of 3 voters run.*")
+	})
 }
 
 // Every member knows the time of a backup, also one that was down, and still knows it after a restart without the others.
 func TestTimeOfTheLastBackup(t *testing.T) {
 	t.Parallel()
-	const name = "grove_last_backup_timestamp_seconds"
-	e := newEnsembleWith(t, func(string) []string { return []string{superFlag, "--listen.http=off"} })
-	e.leader()
-	serving, other, away := e.servers[0], e.servers[1], e.servers[2]
-	e.kill(away)
-	save := func(file string) error {
-		return exec.Command("grove", "backup", "save", file, "--server", serving.zookeeper, "--auth", "super:secret").Run()
-	}
-	e.leader()
-	if _, err := os.Stat("/dev/full"); err == nil && save("/dev/full") == nil {
-		t.Fatal("a full disk took the backup")
-	}
-	if got := serving.metric(name); got != 0 {
-		t.Fatalf("a backup that was not stored counts: %d", got)
-	}
-	before := time.Now().Unix()
-	eventually(t, "the backup is saved", func() bool { return save(filepath.Join(t.TempDir(), "b")) == nil && serving.metric(name) > 0 })
-	saved := serving.metric(name)
-	if saved < before || saved > time.Now().Unix() {
-		t.Fatalf("the backup began at %d, and the server says %d", before, saved)
-	}
-	eventually(t, "the other member knows the backup", func() bool { return other.metric(name) == saved })
+	simulate(t, func(t *testing.T) {
+		const name = "grove_last_backup_timestamp_seconds"
+		e := newEnsembleWith(t, func(string) []string { return []string{superFlag, "--listen.http=off"} })
+		e.leader()
+		serving, other, away := e.servers[0], e.servers[1], e.servers[2]
+		e.kill(away)
+		save := func(file string) bool {
+			_, _, status := runGrove(t, "backup", "save", file, "--server", serving.zookeeper, "--auth", "super:secret")
+			return status == 0
+		}
+		e.leader()
+		if _, err := os.Stat("/dev/full"); err == nil && save("/dev/full") {
+			t.Fatal("a full disk took the backup")
+		}
+		if got := serving.metric(name); got != 0 {
+			t.Fatalf("a backup that was not stored counts: %d", got)
+		}
+		before := time.Now().Unix()
+		eventually(t, "the backup is saved", func() bool { return save(filepath.Join(t.TempDir(), "b")) && serving.metric(name) > 0 })
+		saved := serving.metric(name)
+		if saved < before || saved > time.Now().Unix() {
+			t.Fatalf("the backup began at %d, and the server says %d", before, saved)
+		}
+		eventually(t, "the other member knows the backup", func() bool { return other.metric(name) == saved })
 
-	e.kill(serving)
-	e.kill(other)
-	e.start(serving)
-	eventually(t, "the restarted member knows the backup", func() bool { return serving.metric(name) == saved })
-	e.start(away)
-	eventually(t, "the member that was away knows the backup", func() bool { return away.metric(name) == saved })
+		e.kill(serving)
+		e.kill(other)
+		e.start(serving)
+		eventually(t, "the restarted member knows the backup", func() bool { return serving.metric(name) == saved })
+		e.start(away)
+		eventually(t, "the member that was away knows the backup", func() bool { return away.metric(name) == saved })
+	})
 }
 
 // The doctor warns when the certificate in --tls-cert ends, and names it as the cause when the server refuses it.
 func TestDoctorChecksItsOwnCertificate(t *testing.T) {
 	t.Parallel()
-	const day = 24 * time.Hour
-	dir, secure := t.TempDir(), freeAddress(t)
-	server, ending, ended := filepath.Join(dir, "server.pem"), filepath.Join(dir, "ending.pem"), filepath.Join(dir, "ended.pem")
-	writeSelfSigned(t, server, 400*day)
-	writeSelfSigned(t, ending, 10*day+time.Hour)
-	writeSelfSigned(t, ended, -time.Minute)
-	s := &serverProcess{id: "n1", zookeeper: "off", admin: freeAddress(t), peer: freeAddress(t), log: &logBuffer{}, flags: []string{
-		"--listen.http=off", "--listen.zookeeper_tls=" + secure, "--data.min_free=80MiB",
-		"--tls.certificate=" + server, "--tls.key=" + server, "--tls.client_ca=" + ending, "--tls.client_auth=need",
-	}}
-	e := &ensemble{t: t, dir: dir, members: "n1=" + s.peer, servers: []*serverProcess{s}}
-	e.start(s)
-	t.Cleanup(e.stop)
-	e.leader()
-	for file, want := range map[string]string{
-		ending: `(?s)warning +certificates +--tls-cert: the certificate of CN=private-name ends in 10 days.*n1 serves clients`,
-		ended:  `(?s)problem +certificates +--tls-cert: the certificate of CN=private-name has ended on .*grove: connect to`,
-	} {
-		out, err := exec.Command("grove", "doctor", "--timeout=2m", "--server", secure, "--tls-ca", server, "--tls-cert", file).CombinedOutput()
-		if err == nil || !regexp.MustCompile(want).Match(out) {
-			t.Errorf("%s: %v\n%s", file, err, out)
+	simulate(t, func(t *testing.T) {
+		const day = 24 * time.Hour
+		dir, secure := t.TempDir(), freeAddress(t)
+		server, ending, ended := filepath.Join(dir, "server.pem"), filepath.Join(dir, "ending.pem"), filepath.Join(dir, "ended.pem")
+		writeSelfSigned(t, server, 400*day)
+		writeSelfSigned(t, ending, 10*day+time.Hour)
+		writeSelfSigned(t, ended, -time.Minute)
+		s := &serverProcess{id: "n1", zookeeper: "off", admin: freeAddress(t), peer: freeAddress(t), log: &logBuffer{}, flags: []string{
+			"--listen.http=off", "--listen.zookeeper_tls=" + secure, "--data.min_free=80MiB",
+			"--tls.certificate=" + server, "--tls.key=" + server, "--tls.client_ca=" + ending, "--tls.client_auth=need",
+		}}
+		e := &ensemble{t: t, dir: dir, members: "n1=" + s.peer, servers: []*serverProcess{s}}
+		e.start(s)
+		t.Cleanup(e.stop)
+		e.leader()
+		for file, want := range map[string]string{
+			ending: `(?s)warning +certificates +--tls-cert: the certificate of CN=private-name ends in 10 days.*n1 serves clients`,
+			ended:  `(?s)problem +certificates +--tls-cert: the certificate of CN=private-name has ended on .*grove: connect to`,
+		} {
+			out, errs, status := runGrove(t, "doctor", "--server", secure, "--tls-ca", server, "--tls-cert", file)
+			if status == 0 || !regexp.MustCompile(want).MatchString(out+errs) {
+				t.Errorf("%s: status %d\n%s", file, status, out+errs)
+			}
 		}
-	}
+	})
 }

@@ -18,11 +18,12 @@ import (
 	"github.com/go-zookeeper/zk"
 
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
-// ensemble is three servers, each a process of its own, on loopback.
+// ensemble is three servers on loopback, each a process of its own. Inside of simulate they run in this process.
 type ensemble struct {
-	t       *testing.T
+	t       testing.TB
 	dir     string
 	members string
 	servers []*serverProcess
@@ -32,7 +33,9 @@ type ensemble struct {
 // serverProcess is one of them. Its addresses stay the same over restarts.
 type serverProcess struct {
 	id, zookeeper, admin, peer string
-	process                    *exec.Cmd
+	process                    *exec.Cmd // nil for a simulated server
+	kill                       func()    // nil while the server does not run
+	http                       *http.Client
 	log                        *logBuffer
 	flags                      []string // more flags of "grove serve"
 }
@@ -50,12 +53,12 @@ func (b *logBuffer) Write(p []byte) (int, error) {
 	return b.text.Write(p)
 }
 
-func newEnsemble(t *testing.T) *ensemble {
+func newEnsemble(t testing.TB) *ensemble {
 	return newEnsembleWith(t, func(string) []string { return nil })
 }
 
 // newEnsembleWith starts each server with the flags that a function returns for its ID.
-func newEnsembleWith(t *testing.T, flags func(id string) []string) *ensemble {
+func newEnsembleWith(t testing.TB, flags func(id string) []string) *ensemble {
 	return (&ensemble{t: t}).open(flags)
 }
 
@@ -63,7 +66,7 @@ func newEnsembleWith(t *testing.T, flags func(id string) []string) *ensemble {
 const steadyVariable = "TEST_STEADY_LEADER"
 
 // newSteadyEnsemble starts servers that keep their leader when a busy machine stalls. Their first election takes seconds.
-func newSteadyEnsemble(t *testing.T) *ensemble {
+func newSteadyEnsemble(t testing.TB) *ensemble {
 	return (&ensemble{t: t, steady: true}).open(func(string) []string { return nil })
 }
 
@@ -87,13 +90,20 @@ func (e *ensemble) open(flags func(id string) []string) *ensemble {
 
 // freeAddress is one that nobody listened on a moment ago, and that this does not give twice. Its port is none of those that
 // the system gives to whoever asks for any, which may be somebody else's before it is used.
-func freeAddress(t *testing.T) string {
+func freeAddress(t testing.TB) string {
 	t.Helper()
+	if isSimulated(t) {
+		l := simtest.Listen(t)
+		defer l.Close()
+		return l.Addr().String()
+	}
 	for range 1000 {
 		address := fmt.Sprintf("127.0.0.1:%d", 4_800+rand.IntN(2_200)) // see .ci/ports
-		if _, taken := given.LoadOrStore(address, true); taken {
+		claim, err := net.ListenPacket("udp", address)                 // keeps other tests away, also those of another process
+		if err != nil {
 			continue
 		}
+		t.Cleanup(func() { _ = claim.Close() })
 		if l, err := net.Listen("tcp", address); err == nil {
 			l.Close()
 			return address
@@ -103,14 +113,17 @@ func freeAddress(t *testing.T) string {
 	return ""
 }
 
-var given sync.Map // addresses of freeAddress
-
 func (e *ensemble) start(s *serverProcess) {
 	e.t.Helper()
-	s.process = exec.Command("grove", "serve", "--nats.enabled=false",
-		"--node.id="+s.id, "--data.dir="+filepath.Join(e.dir, s.id), "--cluster.members="+e.members,
-		"--listen.zookeeper="+s.zookeeper, "--listen.admin="+s.admin, "--listen.peer="+s.peer)
-	s.process.Args = append(s.process.Args, s.flags...)
+	args := append([]string{"serve", "--nats.enabled=false",
+		"--node.id=" + s.id, "--data.dir=" + filepath.Join(e.dir, s.id), "--cluster.members=" + e.members,
+		"--listen.zookeeper=" + s.zookeeper, "--listen.admin=" + s.admin, "--listen.peer=" + s.peer}, s.flags...)
+	s.http = httpClient(e.t)
+	if isSimulated(e.t) {
+		s.kill = startSimulated(e.t, args, s.log)
+		return
+	}
+	s.process = exec.Command("grove", args...)
 	s.process.Dir = e.dir
 	if e.steady {
 		s.process.Env = append(s.process.Environ(), steadyVariable+"=1")
@@ -119,23 +132,19 @@ func (e *ensemble) start(s *serverProcess) {
 	if err := s.process.Start(); err != nil {
 		e.t.Fatal(err)
 	}
+	s.kill = func() { _, _ = s.process.Process.Kill(), s.process.Wait() } // Wait says that it was killed
 }
 
 // kill ends a server as a power cut of the process would.
 func (e *ensemble) kill(s *serverProcess) {
-	e.t.Helper()
-	if err := s.process.Process.Kill(); err != nil {
-		e.t.Fatal(err)
-	}
-	_ = s.process.Wait() // says that it was killed
-	s.process = nil
+	s.kill()
+	s.process, s.kill = nil, nil
 }
 
 func (e *ensemble) stop() {
 	for _, s := range e.servers {
-		if s.process != nil {
-			_ = s.process.Process.Kill()
-			_ = s.process.Wait()
+		if s.kill != nil {
+			e.kill(s)
 		}
 		if e.t.Failed() {
 			e.t.Logf("--- %s\n%s", s.id, s.log.text.String())
@@ -145,8 +154,7 @@ func (e *ensemble) stop() {
 
 // status asks a server how it is; one that does not answer is not serving.
 func (s *serverProcess) status() (status sdk.Status) {
-	client := http.Client{Timeout: time.Second}
-	answer, err := client.Get("http://" + s.admin + "/status")
+	answer, err := s.http.Get("http://" + s.admin + "/status")
 	if err != nil {
 		return sdk.Status{}
 	}
@@ -162,7 +170,7 @@ func (e *ensemble) leader() *serverProcess {
 	eventually(e.t, "the cluster serves", func() bool {
 		leader = nil
 		for _, s := range e.servers {
-			if s.process == nil {
+			if s.kill == nil {
 				continue
 			}
 			status := s.status()
@@ -178,7 +186,7 @@ func (e *ensemble) leader() *serverProcess {
 	return leader
 }
 
-func eventually(t *testing.T, what string, holds func() bool) {
+func eventually(t testing.TB, what string, holds func() bool) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
@@ -196,11 +204,19 @@ func eventually(t *testing.T, what string, holds func() bool) {
 // connect opens a session of an ordinary ZooKeeper client.
 func connect(t *testing.T, servers ...string) *zk.Conn {
 	t.Helper()
-	conn, events, err := zk.Connect(servers, 10*time.Second, zk.WithLogger(silent{}))
+	loopback := simtest.NetworkOf(t)
+	dial := func(network, address string, _ time.Duration) (net.Conn, error) {
+		return loopback.DialContext(context.Background(), network, address)
+	}
+	conn, events, err := zk.Connect(servers, 40*time.Second, zk.WithLogger(silent{}), zk.WithDialer(dial))
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(conn.Close)
+	t.Cleanup(func() {
+		conn.Close()
+		for range events { // until the client has ended
+		}
+	})
 	deadline := time.After(time.Minute)
 	for {
 		select {
@@ -248,9 +264,7 @@ func TestKillingTheLeaderLosesNothing(t *testing.T) {
 	total := 0
 	for _, s := range e.servers {
 		reader := connect(t, s.zookeeper)
-		if _, err := reader.Sync("/"); err != nil {
-			t.Fatal(err)
-		}
+		eventually(t, s.id+" is up to date", func() bool { _, err := reader.Sync("/"); return err == nil })
 		for _, w := range writers {
 			total += w.check(t, s.id, reader)
 		}
@@ -269,9 +283,10 @@ type writer struct {
 
 func (w *writer) begin(t *testing.T) {
 	t.Helper()
-	if _, err := w.conn.Create(w.root, nil, 0, zk.WorldACL(zk.PermAll)); err != nil {
-		t.Fatal(err)
-	}
+	eventually(t, w.root+" is created", func() bool {
+		_, err := w.conn.Create(w.root, nil, 0, zk.WorldACL(zk.PermAll))
+		return err == nil || errors.Is(err, zk.ErrNodeExists)
+	})
 }
 
 func (w *writer) run(ctx context.Context) {
@@ -306,7 +321,13 @@ func (w *writer) check(t *testing.T, id string, reader *zk.Conn) int {
 	t.Helper()
 	var last int64
 	for _, name := range w.acknowledged {
-		data, stat, err := reader.Get(w.root + "/" + name)
+		var data []byte
+		var stat *zk.Stat
+		var err error
+		eventually(t, id+" answers", func() bool { // an election closes the connection
+			data, stat, err = reader.Get(w.root + "/" + name)
+			return !errors.Is(err, zk.ErrConnectionClosed) && !errors.Is(err, zk.ErrNoServer)
+		})
 		switch {
 		case errors.Is(err, zk.ErrNoNode):
 			t.Errorf("%s: %s/%s was acknowledged and is lost", id, w.root, name)

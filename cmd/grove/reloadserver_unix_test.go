@@ -71,7 +71,7 @@ func (s *reloadable) start(flags ...string) {
 		s.cmd.Args = append(s.cmd.Args, "--"+key, "127.0.0.1:0")
 	}
 	s.cmd.Args = append(s.cmd.Args, flags...)
-	s.cmd.Env = append(os.Environ(), "RUNTIME_DIRECTORY=.") // the whole path may be too long for a socket
+	s.cmd.Env = append(os.Environ(), steadyVariable+"=1", "RUNTIME_DIRECTORY=.") // the whole path may be too long for a socket
 	output, in, err := os.Pipe()
 	s.must(err)
 	defer in.Close()

@@ -10,7 +10,6 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"os/exec"
 	"reflect"
 	"regexp"
 	"strings"
@@ -18,6 +17,8 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/cmd/internal/network"
+	"github.com/grove-coordination/grove/cmd/internal/network/networktest"
 	"github.com/grove-coordination/grove/cmd/internal/server"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
@@ -118,46 +119,43 @@ var rollbackCases = []rollbackCase{
 // TestRollbackByCommandAndHTTP prepares each case twice, restores one copy with the command and the other over HTTP, and
 // expects the same nodes and the same reason. Before that, both must list the same changes.
 func TestRollbackByCommandAndHTTP(t *testing.T) {
-	s := startWithHTTP(t)
-	alice, super := s.dial("alice"), s.dial("super")
-	s.mustRun("history", "on", "/t", "--keep", "5")
-	s.mustRun("create", "/t")
-	copies := make([][2]*subtree, len(rollbackCases))
-	for i, c := range rollbackCases {
-		for j := range copies[i] {
-			tree := &subtree{t: t, root: fmt.Sprintf("/t/%02d-%d", i, j), client: alice}
-			c.prepare(tree.create("", nil))
-			copies[i][j] = tree
-		}
-	}
-	s.mustRun("validator", "install", "schema", "--cel", "new != null", "--kind", "create,set", "--path", "/t/*/json/**")
-
-	for i, c := range rollbackCases {
+	t.Parallel()
+	for _, c := range rollbackCases {
 		t.Run(c.name, func(t *testing.T) {
-			s := s.in(t)
-			path := c.path
-			if path == "" {
-				path = "/n"
-			}
-			byCommand, byHTTP := copies[i][0].root, copies[i][1].root
-			s.expectSameChanges(c.user, byCommand+path)
+			simulate(t, func(t *testing.T) {
+				s := startWithHTTP(t)
+				alice, super := s.dial("alice"), s.dial("super")
+				s.mustRun("history", "on", "/t", "--keep", "5")
+				s.mustRun("create", "/t")
+				const byCommand, byHTTP = "/t/command", "/t/http"
+				for _, root := range []string{byCommand, byHTTP} {
+					c.prepare((&subtree{t: t, root: root, client: alice}).create("", nil))
+				}
+				s.mustRun("validator", "install", "schema", "--cel", "new != null", "--kind", "create,set", "--path", "/t/*/json/**")
 
-			_, commandErr := s.run(c.user, "rollback", byCommand+path, "--to", "0")
-			body, _ := json.Marshal(map[string]any{"path": byHTTP + path, "to": 0})
-			_, httpErr := s.request(c.user, http.MethodPost, "/v1/rollback", body)
-			if (commandErr == nil) != (c.reason == "") || (httpErr == nil) != (c.reason == "") {
-				t.Errorf("command: %v; HTTP: %v; want %q", commandErr, httpErr, c.reason)
-			} else if c.reason != "" {
-				_, rest, found := strings.Cut(strings.ReplaceAll(httpErr.Error(), byHTTP, byCommand), c.reason)
-				if !found || !strings.Contains(commandErr.Error(), c.reason+rest) {
-					t.Errorf("command: %v; HTTP: %v; want %q and the same text after it", commandErr, httpErr, c.reason)
+				path := c.path
+				if path == "" {
+					path = "/n"
 				}
-			}
-			for _, root := range []string{byCommand, byHTTP} {
-				if got := strings.Join((&subtree{t: t, root: root, client: super}).describe(""), "; "); got != c.nodes {
-					t.Errorf("%s:\n got %s\nwant %s", root, got, c.nodes)
+				s.expectSameChanges(c.user, byCommand+path)
+
+				_, commandErr := s.run(c.user, "rollback", byCommand+path, "--to", "0")
+				body, _ := json.Marshal(map[string]any{"path": byHTTP + path, "to": 0})
+				_, httpErr := s.request(c.user, http.MethodPost, "/v1/rollback", body)
+				if (commandErr == nil) != (c.reason == "") || (httpErr == nil) != (c.reason == "") {
+					t.Errorf("command: %v; HTTP: %v; want %q", commandErr, httpErr, c.reason)
+				} else if c.reason != "" {
+					_, rest, found := strings.Cut(strings.ReplaceAll(httpErr.Error(), byHTTP, byCommand), c.reason)
+					if !found || !strings.Contains(commandErr.Error(), c.reason+rest) {
+						t.Errorf("command: %v; HTTP: %v; want %q and the same text after it", commandErr, httpErr, c.reason)
+					}
 				}
-			}
+				for _, root := range []string{byCommand, byHTTP} {
+					if got := strings.Join((&subtree{t: t, root: root, client: super}).describe(""), "; "); got != c.nodes {
+						t.Errorf("%s:\n got %s\nwant %s", root, got, c.nodes)
+					}
+				}
+			})
 		})
 	}
 }
@@ -246,7 +244,7 @@ func startWithHTTP(t *testing.T) httpServer {
 	cfg.Listen = config.Listen{ZooKeeper: "127.0.0.1:0", Admin: "127.0.0.1:0", Peer: "127.0.0.1:0", HTTP: "127.0.0.1:0"}
 	cfg.NATS.Enabled = false
 	cfg.Super = []sdk.Identity{digest.Identity([]byte("super:secret"))}
-	ctx, cancel := context.WithCancel(context.Background())
+	ctx, cancel := context.WithCancel(context.WithoutCancel(networktest.Context(t)))
 	printed, out := io.Pipe()
 	done := make(chan error, 1)
 	go func() {
@@ -273,15 +271,9 @@ func startWithHTTP(t *testing.T) httpServer {
 	return httpServer{t, addresses["ZooKeeper clients"], addresses["admin"], addresses["HTTP API"]}
 }
 
-// in returns the same server for a subtest.
-func (s httpServer) in(t *testing.T) httpServer {
-	s.t = t
-	return s
-}
-
 func (s httpServer) dial(user string) *client.Client {
 	login := client.Credential{Scheme: sdk.SchemeDigest, Secret: []byte(user + ":secret")}
-	c, err := client.Dial(s.t.Context(), client.Config{Servers: []string{s.zookeeper}, Auth: []client.Credential{login}})
+	c, err := network.DialSession(networktest.Context(s.t), client.Config{Servers: []string{s.zookeeper}, Auth: []client.Credential{login}})
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -291,15 +283,15 @@ func (s httpServer) dial(user string) *client.Client {
 
 // run runs the program, and returns what it has printed. The error has its message.
 func (s httpServer) run(user string, args ...string) ([]byte, error) {
-	args = append(args, "--server", s.zookeeper, "--admin", s.admin, "--timeout", "2m")
+	args = append(args, "--server", s.zookeeper, "--admin", s.admin)
 	if user != "" {
 		args = append(args, "--auth", user+":secret")
 	}
-	out, err := exec.CommandContext(s.t.Context(), "grove", args...).Output()
-	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
-		err = errors.New(string(exit.Stderr))
+	out, errs, status := runGrove(s.t, args...)
+	if status != 0 {
+		return nil, errors.New(errs)
 	}
-	return out, err
+	return []byte(out), nil
 }
 
 func (s httpServer) mustRun(args ...string) {
@@ -319,7 +311,7 @@ func (s httpServer) request(user, method, path string, body []byte) ([]byte, err
 	if user != "" {
 		request.SetBasicAuth(user, "secret")
 	}
-	response, err := http.DefaultClient.Do(request)
+	response, err := httpClient(s.t).Do(request)
 	if err != nil {
 		s.t.Fatal(err)
 	}

@@ -22,7 +22,7 @@ func (e *ensemble) end(s *serverProcess) {
 	if err := s.process.Wait(); err != nil {
 		e.t.Fatalf("%s did not end well: %v", s.id, err)
 	}
-	s.process = nil
+	s.process, s.kill = nil, nil
 }
 
 // steady is a client with one session that writes one thing after the other.

@@ -15,7 +15,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/grove-coordination/grove/cmd/internal/network"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/simtest"
 	"github.com/grove-coordination/grove/sdk/wire"
 )
 
@@ -27,6 +29,7 @@ var (
 // crowd is a great many sessions that do nothing but stay.
 type crowd struct {
 	servers   []string
+	network   network.Network
 	connected atomic.Int64
 	again     atomic.Int64 // connections that took a session up
 	expired   atomic.Int64
@@ -64,7 +67,7 @@ var errExpired = errors.New("session expired")
 // connect opens the session, or takes it up.
 func (i *idler) connect(ctx context.Context) (net.Conn, error) {
 	server := i.crowd.servers[rand.IntN(len(i.crowd.servers))]
-	nc, err := (&net.Dialer{Timeout: 5 * time.Second}).DialContext(ctx, "tcp", server)
+	nc, err := i.crowd.network.DialContext(ctx, "tcp", server)
 	if err != nil {
 		return nil, errors.New("refused") // by whatever port
 	}
@@ -117,7 +120,7 @@ func (i *idler) stay(ctx context.Context, nc net.Conn) {
 }
 
 // usage is the resident memory and the processor time of a server.
-func (s *serverProcess) usage(t *testing.T) (resident int64, spent time.Duration) {
+func (s *serverProcess) usage(t testing.TB) (resident int64, spent time.Duration) {
 	t.Helper()
 	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", s.process.Process.Pid))
 	if err != nil {
@@ -142,10 +145,21 @@ func (e *ensemble) total() (resident int64, spent time.Duration) {
 // A great many sessions do nothing, on three servers, and the leader is killed: all of them come back to the two that are
 // left, at the same time, and none expires, then or later.
 func TestStormOfReconnects(t *testing.T) {
-	t.Setenv("GROVE_ZOOKEEPER__MAX_PER_ADDRESS", "0")
-	e := newEnsemble(t)
+	t.Parallel()
+	simulate(t, func(t *testing.T) { storm(t) })
+}
+
+// BenchmarkStormOfReconnects does the same with processes, and logs what the sessions cost.
+func BenchmarkStormOfReconnects(b *testing.B) {
+	for b.Loop() {
+		storm(b)
+	}
+}
+
+func storm(t testing.TB) {
+	e := newEnsembleWith(t, func(string) []string { return []string{"--zookeeper.max_per_address=0"} })
 	e.leader()
-	c := &crowd{}
+	c := &crowd{network: simtest.NetworkOf(t)}
 	for _, s := range e.servers {
 		c.servers = append(c.servers, s.zookeeper)
 	}
@@ -188,7 +202,7 @@ func TestStormOfReconnects(t *testing.T) {
 }
 
 // beat waits until every one has been answered so many pings more.
-func beat(t *testing.T, idlers []*idler, pings int64) {
+func beat(t testing.TB, idlers []*idler, pings int64) {
 	t.Helper()
 	want := make([]int64, len(idlers))
 	for n, i := range idlers {

@@ -1,7 +1,10 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
+	"errors"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -14,8 +17,8 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"github.com/grove-coordination/grove/cmd/internal/cli/clitest"
 	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/cmd/internal/network"
 	"github.com/grove-coordination/grove/cmd/internal/server"
 	"github.com/grove-coordination/grove/cmd/internal/server/servertest"
 	"github.com/grove-coordination/grove/core/replica"
@@ -30,6 +33,7 @@ func TestMain(m *testing.M) {
 			os.Unsetenv(config.ClientVariable(flag))
 		}
 		os.Setenv(config.ClientVariable("profile"), os.DevNull)
+		os.Unsetenv("RUNTIME_DIRECTORY") // or a simulated server would open a real socket
 	}
 	if os.Getenv(steadyVariable) != "" {
 		replica.SlowDown(6)
@@ -42,29 +46,42 @@ func TestMain(m *testing.M) {
 
 // TestScript runs the stories of testdata/script: what a user types, and what he sees.
 func TestScript(t *testing.T) {
-	testscript.Run(t, testscript.Params{Dir: "testdata/script", RequireExplicitExec: true})
+	t.Parallel()
+	testscript.Run(t, testscript.Params{Dir: "testdata/script", RequireExplicitExec: true, Setup: lengthenTimeouts})
 }
 
 // TestServerScript runs the stories of testdata/server, each beside a server of its own: $ZK, $ADMIN and $PEER are
-// its addresses, $MODULES a folder with validators; super:secret may do everything.
+// its addresses; super:secret may do everything. These stories need processes, signals or a shell.
 func TestServerScript(t *testing.T) {
-	modules := clitest.BuildValidators(t, "typed")
+	t.Parallel()
 	testscript.Run(t, testscript.Params{
-		Dir:                 "testdata/server",
-		RequireExplicitExec: true,
-		Cmds:                map[string]func(*testscript.TestScript, bool, []string){"watches": awaitWatches, "members": awaitMembers, "audited": awaitAudited, "metric": awaitMetric},
+		Dir: "testdata/server", RequireExplicitExec: true, Cmds: serverCommands(t.Context()),
 		Setup: func(env *testscript.Env) error {
-			env.Setenv("MODULES", modules)
-			return startServer(env)
+			return errors.Join(lengthenTimeouts(env), startServer(t.Context(), env))
 		},
 	})
 }
 
+// lengthenTimeouts gives the programs of a story timeouts that only a hang reaches.
+func lengthenTimeouts(env *testscript.Env) error {
+	env.Setenv(config.ClientVariable("timeout"), "2m")
+	env.Setenv(steadyVariable, "1")
+	return nil
+}
+
+type scriptCommands = map[string]func(ts *testscript.TestScript, negated bool, args []string)
+
+// serverCommands returns the commands with which a story waits for its server.
+func serverCommands(ctx context.Context) scriptCommands {
+	admin := storyAdmin{network.HTTPClient(ctx, nil)}
+	return scriptCommands{"watches": admin.awaitWatches, "members": admin.awaitMembers, "audited": awaitAudited, "metric": awaitMetric}
+}
+
 // startServer runs a server in this process for as long as a story lasts, on free ports.
-func startServer(env *testscript.Env) error {
+func startServer(ctx context.Context, env *testscript.Env) error {
 	cfg := servertest.Config(filepath.Join(env.WorkDir, ".data"))
 	cfg.Log.Audit = auditFile(env.WorkDir)
-	s, err := servertest.Start(cfg, server.Options{Version: version().Version, Reload: reloadFrom(env.WorkDir)})
+	s, err := servertest.Start(ctx, cfg, server.Options{Version: version().Version, Reload: reloadFrom(env.WorkDir)})
 	if err != nil {
 		return err
 	}
@@ -73,19 +90,23 @@ func startServer(env *testscript.Env) error {
 			env.T().Log("server:", err)
 		}
 	})
-	env.Vars = append(env.Vars, "ZK="+s.ZooKeeper, "ADMIN="+s.Admin, "PEER="+s.Peer)
+	_, peerPort, _ := net.SplitHostPort(s.Peer)
+	env.Vars = append(env.Vars, "ZK="+s.ZooKeeper, "ADMIN="+s.Admin, "PEER="+s.Peer, "PEER_PORT="+peerPort)
 	return nil
 }
 
+// storyAdmin reads the admin port of the server of a story.
+type storyAdmin struct{ client *http.Client }
+
 // awaitWatches is the command "watches N": it waits until the server holds so many.
-func awaitWatches(ts *testscript.TestScript, _ bool, args []string) {
-	awaitStatus(ts, args, func(s *statusPage) []string { return []string{strconv.FormatInt(s.Watches, 10)} })
+func (a storyAdmin) awaitWatches(ts *testscript.TestScript, _ bool, args []string) {
+	a.awaitStatus(ts, args, func(s *statusPage) []string { return []string{strconv.FormatInt(s.Watches, 10)} })
 }
 
 // awaitMembers is the command "members ID...": it waits until these, an observer with a star, belong to the cluster and
 // have told where they listen.
-func awaitMembers(ts *testscript.TestScript, _ bool, args []string) {
-	awaitStatus(ts, args, func(s *statusPage) (ids []string) {
+func (a storyAdmin) awaitMembers(ts *testscript.TestScript, _ bool, args []string) {
+	a.awaitStatus(ts, args, func(s *statusPage) (ids []string) {
 		for _, m := range s.Members {
 			if m.Observer {
 				m.ID += "*"
@@ -105,9 +126,9 @@ type statusPage struct {
 	}
 }
 
-func awaitStatus(ts *testscript.TestScript, want []string, have func(*statusPage) []string) {
-	for deadline := time.Now().Add(time.Minute); ; {
-		resp, err := http.Get("http://" + ts.Getenv("ADMIN") + "/status")
+func (a storyAdmin) awaitStatus(ts *testscript.TestScript, want []string, have func(*statusPage) []string) {
+	for deadline := time.Now().Add(time.Minute); ; <-time.After(5 * time.Millisecond) {
+		resp, err := a.client.Get("http://" + ts.Getenv("ADMIN") + "/status")
 		ts.Check(err)
 		var status statusPage
 		err = json.NewDecoder(resp.Body).Decode(&status)

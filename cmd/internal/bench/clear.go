@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/grove-coordination/grove/cmd/internal/network"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 )
@@ -14,10 +15,10 @@ import (
 const tidying = time.Minute
 
 // clear deletes the root and everything below it. It has a separate time limit, because the time of the run may be over.
-func (f *field) clear() error {
-	ctx, cancel := context.WithTimeout(context.Background(), tidying)
+func (f *field) clear(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), tidying)
 	defer cancel()
-	c, err := client.Dial(ctx, client.Config{Servers: f.config.Servers, TLS: f.config.TLS})
+	c, err := network.DialSession(ctx, client.Config{Servers: f.config.Servers, TLS: f.config.TLS})
 	if err != nil {
 		return f.remains(err)
 	}

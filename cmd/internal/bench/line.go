@@ -7,6 +7,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/grove-coordination/grove/cmd/internal/network"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/wire"
 )
@@ -36,12 +37,9 @@ type line struct {
 
 // dial opens a session.
 func dial(ctx context.Context, server string, secure *tls.Config) (*line, error) {
-	plain := &net.Dialer{Timeout: patience}
-	connect := plain.DialContext
-	if secure != nil {
-		connect = (&tls.Dialer{NetDialer: plain, Config: secure}).DialContext
-	}
-	nc, err := connect(ctx, "tcp", server)
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	nc, err := network.Dial(ctx, server, secure)
 	if err != nil {
 		return nil, err
 	}

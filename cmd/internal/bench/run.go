@@ -38,7 +38,7 @@ func Run(ctx context.Context, config Config) (*Report, error) {
 	if err == nil {
 		report, err = newRun(&config, field).measure(ctx)
 	}
-	return report, errors.Join(err, field.clear())
+	return report, errors.Join(err, field.clear(ctx))
 }
 
 func newRun(config *Config, field *field) *run {

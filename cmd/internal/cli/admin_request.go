@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
+	"github.com/grove-coordination/grove/cmd/internal/network"
 )
 
 // secureScheme starts the address of an admin port that speaks TLS. The address of a plain one is only HOST:PORT.
@@ -46,13 +47,13 @@ func (a *AdminClient) GetJSON(ctx context.Context, address, path string, v any) 
 }
 
 func (a *AdminClient) get(ctx context.Context, address, path string, login []byte) (*http.Response, error) {
-	client, url := http.DefaultClient, "http://"+address+path
+	client, url := network.HTTPClient(ctx, nil), "http://"+address+path
 	if strings.HasPrefix(address, secureScheme) {
 		config, err := a.conn.TLSConfig()
 		if err != nil {
 			return nil, err
 		}
-		client, url = &http.Client{Transport: &http.Transport{TLSClientConfig: config, DisableKeepAlives: true}}, address+path
+		client, url = network.HTTPClient(ctx, config), address+path
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {

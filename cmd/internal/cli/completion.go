@@ -35,7 +35,7 @@ func (e *Env) completePath(cmd *cobra.Command, args []string, typed string) ([]c
 	if !strings.HasPrefix(typed, "/") {
 		return []cobra.Completion{"/"}, directive
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), completionTimeout)
+	ctx, cancel := context.WithTimeout(cmd.Context(), completionTimeout)
 	defer cancel()
 	parent := cmp.Or(typed[:strings.LastIndexByte(typed, '/')], "/")
 	var found []cobra.Completion

@@ -4,9 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"net"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -14,28 +12,25 @@ import (
 	"github.com/grove-coordination/grove/sdk/client"
 
 	"github.com/spf13/cobra"
+
+	"github.com/grove-coordination/grove/cmd/internal/network/networktest"
+	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
 // statusServer starts an admin port whose page /status has this text.
 func statusServer(t *testing.T, text string) (address string) {
 	t.Helper()
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	return networktest.ServeHTTP(t, func(w http.ResponseWriter, r *http.Request) {
 		if fmt.Fprint(w, text); r.URL.Path != "/status" {
 			t.Error("asked for", r.URL.Path)
 		}
-	}))
-	t.Cleanup(server.Close)
-	return strings.TrimPrefix(server.URL, "http://")
+	})
 }
 
 // muteServer starts a server that accepts connections, reads the request, and opens no session.
 func muteServer(t *testing.T) (address string) {
 	t.Helper()
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { ln.Close() })
+	ln := simtest.Listen(t)
 	go func() {
 		for nc, err := ln.Accept(); err == nil; nc, err = ln.Accept() {
 			_, _ = nc.Read(make([]byte, 1<<10)) // closing with unread data would reset the connection
@@ -52,39 +47,43 @@ const (
 
 // TestSilenceHasAReason: a command that gets no session prints the reason that the admin port has.
 func TestSilenceHasAReason(t *testing.T) {
-	for _, c := range []struct{ admin, want string }{
-		{statusServer(t, leaderless), ": no session: EOF; n1 says: server is not serving: the cluster has no leader\n"},
-		{statusServer(t, lowOnDisk), ": no session: EOF\n"},
-		{muteServer(t), ": no session: EOF; the server's admin port tells why: name it with --admin HOST:PORT\n"},
-	} {
-		env := loadEnv(t, "--server", muteServer(t), "--admin", c.admin, "--timeout", "2s") // enough for one attempt on a busy machine
-		cmd := new(cobra.Command)
-		cmd.SetContext(t.Context())
-		err := env.Action(func(context.Context, *client.Client, []string) error { return nil })(cmd, nil)
-		if text := fmt.Sprintln(err); ExitStatus(err) != ExitFailed || !strings.HasPrefix(text, "no answer in time (--timeout); ") || !strings.HasSuffix(text, c.want) {
-			t.Errorf("%d, %s", ExitStatus(err), text)
+	simtest.Run(t, func(t *testing.T) {
+		for _, c := range []struct{ admin, want string }{
+			{statusServer(t, leaderless), ": no session: EOF; n1 says: server is not serving: the cluster has no leader\n"},
+			{statusServer(t, lowOnDisk), ": no session: EOF\n"},
+			{muteServer(t), ": no session: EOF; the server's admin port tells why: name it with --admin HOST:PORT\n"},
+		} {
+			env := loadEnv(t, "--server", muteServer(t), "--admin", c.admin, "--timeout", "2s")
+			cmd := new(cobra.Command)
+			cmd.SetContext(networktest.Context(t))
+			err := env.Action(func(context.Context, *client.Client, []string) error { return nil })(cmd, nil)
+			if text := fmt.Sprintln(err); ExitStatus(err) != ExitFailed || !strings.HasPrefix(text, "no answer in time (--timeout); ") || !strings.HasSuffix(text, c.want) {
+				t.Errorf("%d, %s", ExitStatus(err), text)
+			}
 		}
-	}
+	})
 }
 
 // TestExplainFailure checks which errors get a reason, and which reason.
 func TestExplainFailure(t *testing.T) {
-	for _, c := range []struct {
-		err   error
-		admin string
-		want  string
-	}{
-		{sdk.CodeSystemError, lowOnDisk, "system error; n1 says: only 3 MiB of the disk are free: the cluster accepts only deletes until there is more"},
-		{sdk.CodeSystemError, leaderless, "system error"},
-		{sdk.CodeConnectionLoss, leaderless, "connection loss; n1 says: server is not serving: the cluster has no leader"},
-		{context.Canceled, leaderless, "context canceled"},
-		{sdk.CodeNoNode, lowOnDisk, sdk.CodeNoNode.Error()},
-	} {
-		got := adminClient("a:1", statusServer(t, c.admin)).ExplainFailure(t.Context(), c.err).Error()
-		if got != c.want {
-			t.Errorf("got %s, want %s", got, c.want)
+	simtest.Run(t, func(t *testing.T) {
+		for _, c := range []struct {
+			err   error
+			admin string
+			want  string
+		}{
+			{sdk.CodeSystemError, lowOnDisk, "system error; n1 says: only 3 MiB of the disk are free: the cluster accepts only deletes until there is more"},
+			{sdk.CodeSystemError, leaderless, "system error"},
+			{sdk.CodeConnectionLoss, leaderless, "connection loss; n1 says: server is not serving: the cluster has no leader"},
+			{context.Canceled, leaderless, "context canceled"},
+			{sdk.CodeNoNode, lowOnDisk, sdk.CodeNoNode.Error()},
+		} {
+			got := adminClient("a:1", statusServer(t, c.admin)).ExplainFailure(networktest.Context(t), c.err).Error()
+			if got != c.want {
+				t.Errorf("got %s, want %s", got, c.want)
+			}
 		}
-	}
+	})
 }
 
 // TestIsSameServer checks that a command never reports the reason of another server, unless the user names its admin port.

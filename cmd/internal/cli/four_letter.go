@@ -2,15 +2,14 @@ package cli
 
 import (
 	"context"
-	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"strings"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
+	"github.com/grove-coordination/grove/cmd/internal/network"
 	"github.com/grove-coordination/grove/sdk/client"
 )
 
@@ -19,7 +18,7 @@ const maxWordReply = 1 << 20
 
 // FourLetterWord sends a four-letter word to a server and returns the reply.
 func FourLetterWord(ctx context.Context, config client.Config, server, word string) (string, error) {
-	conn, err := DialRaw(ctx, config, server)
+	conn, err := network.Dial(ctx, server, config.TLS)
 	if err != nil {
 		return "", err
 	}
@@ -33,14 +32,6 @@ func FourLetterWord(ctx context.Context, config client.Config, server, word stri
 		err = nil // a partial reply is good enough
 	}
 	return string(reply), err
-}
-
-// DialRaw connects to a server, with TLS if config has it, and opens no session.
-func DialRaw(ctx context.Context, config client.Config, server string) (net.Conn, error) {
-	if config.TLS == nil {
-		return new(net.Dialer).DialContext(ctx, "tcp", server)
-	}
-	return (&tls.Dialer{Config: config.TLS}).DialContext(ctx, "tcp", server)
 }
 
 // errNoReport means that a server does not know the four-letter word memb: it runs Grove 0.1.0 or Apache ZooKeeper.

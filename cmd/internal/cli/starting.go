@@ -6,6 +6,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/grove-coordination/grove/cmd/internal/network"
 	"github.com/grove-coordination/grove/sdk/client"
 )
 
@@ -33,7 +34,7 @@ func (c *Connection) AwaitStart(ctx context.Context, starting func(error) bool, 
 // Dial opens a session. With --retry it waits for servers that do not listen yet.
 func (c *Connection) Dial(ctx context.Context, config client.Config) (session *client.Client, err error) {
 	err = c.AwaitStart(ctx, IsUnreachable, func() (err error) {
-		session, err = client.Dial(ctx, config)
+		session, err = network.DialSession(ctx, config)
 		return err
 	})
 	return session, err

@@ -17,6 +17,7 @@ import (
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
 // selfSigned returns a configuration for both ends that has a self-signed certificate, and trusts only that.
@@ -43,16 +44,6 @@ func selfSigned(t *testing.T, commonName string, alternatives ...string) *tls.Co
 	}
 }
 
-func listen(t *testing.T) net.Listener {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { l.Close() })
-	return l
-}
-
 func TestQuorumPort(t *testing.T) {
 	for name, test := range map[string]struct {
 		host             string
@@ -68,7 +59,7 @@ func TestQuorumPort(t *testing.T) {
 		"other alternative name": {"localhost", selfSigned(t, "localhost", "zk9"), true, false, "valid for zk9"},
 		"another authority":      {"localhost", selfSigned(t, "localhost"), true, true, "unknown authority"},
 	} {
-		l, own := listen(t), test.server.Clone()
+		l, own := simtest.Listen(t), test.server.Clone()
 		go func() { // it ends with the connection or the listener
 			if socket, err := l.Accept(); err == nil {
 				encrypted := tls.Server(socket, test.server)
@@ -92,32 +83,34 @@ func TestQuorumPort(t *testing.T) {
 
 // Members that have taken over the certificates of an ensemble form a cluster.
 func TestMembers(t *testing.T) {
-	config, ports := selfSigned(t, "127.0.0.1"), []net.Listener{listen(t), listen(t)}
-	accept(config)
-	members := []cluster.Member{{ID: "n1", Addr: ports[0].Addr().String()}, {ID: "n2", Addr: ports[1].Addr().String()}}
-	var node *core.Node
-	for i, m := range members {
-		n, err := core.Open(core.Config{
-			ID: m.ID, Dir: t.TempDir(), Members: members, PeerListener: ports[i], PeerTLS: config, Logger: slog.New(slog.DiscardHandler),
-		})
-		if err != nil {
-			t.Fatal(err)
+	simtest.Run(t, func(t *testing.T) {
+		config, ports := selfSigned(t, "127.0.0.1"), []net.Listener{simtest.Listen(t), simtest.Listen(t)}
+		accept(config)
+		members := []cluster.Member{{ID: "n1", Addr: ports[0].Addr().String()}, {ID: "n2", Addr: ports[1].Addr().String()}}
+		var node *core.Node
+		for i, m := range members {
+			n, err := core.Open(core.Config{
+				ID: m.ID, Dir: t.TempDir(), Members: members, PeerListener: ports[i], PeerTLS: config, Logger: slog.New(slog.DiscardHandler),
+			})
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer n.Close()
+			node = n
 		}
-		defer n.Close()
-		node = n
-	}
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
-	for end := time.Now().Add(time.Minute); ; <-tick.C {
-		s, err := node.Open(t.Context(), sdk.Login{Timeout: time.Minute})
-		if err == nil {
-			s.Close()
-			return
+		tick := time.NewTicker(10 * time.Millisecond)
+		defer tick.Stop()
+		for end := time.Now().Add(time.Minute); ; <-tick.C {
+			s, err := node.Open(t.Context(), sdk.Login{Timeout: time.Minute})
+			if err == nil {
+				s.Close()
+				return
+			}
+			if time.Now().After(end) {
+				t.Fatal(err)
+			}
 		}
-		if time.Now().After(end) {
-			t.Fatal(err)
-		}
-	}
+	})
 }
 
 // accept makes a configuration accept common names of the servers to which it connects.

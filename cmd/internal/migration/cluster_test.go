@@ -14,6 +14,7 @@ import (
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
 // said is a log that can be read while it is written.
@@ -52,10 +53,7 @@ func restored(t *testing.T, sources ...string) (nodes []*core.Node, logs []*said
 	var members []cluster.Member
 	var peers []net.Listener
 	for i := range sources {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
+		l := simtest.Listen(t)
 		peers = append(peers, l)
 		members = append(members, cluster.Member{ID: "n" + string(rune('1'+i)), Addr: l.Addr().String()})
 	}
@@ -94,26 +92,30 @@ func resume(n *core.Node) error {
 
 // TestRestoredCluster starts three members from copies of the files of one server.
 func TestRestoredCluster(t *testing.T) {
-	source := t.TempDir()
-	snapshotAt(t, source, 5, []zkdata.Session{{ID: owner, Timeout: 60000}}, zkdata.Node{Path: "/"}, zkdata.Node{Path: "/a"})
-	nodes, _ := restored(t, source, source, source)
-	for _, n := range nodes {
-		await(t, "a client has its session", func() bool { return resume(n) == nil })
-	}
+	simtest.Run(t, func(t *testing.T) {
+		source := t.TempDir()
+		snapshotAt(t, source, 5, []zkdata.Session{{ID: owner, Timeout: 60000}}, zkdata.Node{Path: "/"}, zkdata.Node{Path: "/a"})
+		nodes, _ := restored(t, source, source, source)
+		for _, n := range nodes {
+			await(t, "a client has its session", func() bool { return resume(n) == nil })
+		}
+	})
 }
 
 // TestRestoredStranger starts a member from other files than the others. They form a cluster without it, and it says why.
 func TestRestoredStranger(t *testing.T) {
-	source, other := t.TempDir(), t.TempDir()
-	sessions := []zkdata.Session{{ID: owner, Timeout: 60000}}
-	snapshotAt(t, source, 5, sessions, zkdata.Node{Path: "/"}, zkdata.Node{Path: "/a"})
-	snapshotAt(t, other, 5, sessions, zkdata.Node{Path: "/"})
-	nodes, logs := restored(t, source, source, other)
-	for _, n := range nodes[:2] {
-		await(t, "a client has its session", func() bool { return resume(n) == nil })
-	}
-	await(t, "the stranger says why it is alone", func() bool { return logs[2].has("a node of another cluster was refused") })
-	if err := resume(nodes[2]); err == nil {
-		t.Error("a member with other data serves clients")
-	}
+	simtest.Run(t, func(t *testing.T) {
+		source, other := t.TempDir(), t.TempDir()
+		sessions := []zkdata.Session{{ID: owner, Timeout: 60000}}
+		snapshotAt(t, source, 5, sessions, zkdata.Node{Path: "/"}, zkdata.Node{Path: "/a"})
+		snapshotAt(t, other, 5, sessions, zkdata.Node{Path: "/"})
+		nodes, logs := restored(t, source, source, other)
+		for _, n := range nodes[:2] {
+			await(t, "a client has its session", func() bool { return resume(n) == nil })
+		}
+		await(t, "the stranger says why it is alone", func() bool { return logs[2].has("a node of another cluster was refused") })
+		if err := resume(nodes[2]); err == nil {
+			t.Error("a member with other data serves clients")
+		}
+	})
 }

@@ -10,6 +10,7 @@ import (
 	"syscall"
 
 	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/cmd/internal/network"
 )
 
 // listeners holds the open ports of a server. Each of them but peer is nil if its port is switched off.
@@ -23,9 +24,6 @@ type listeners struct {
 // listen opens all ports, or none. The only exception is the default HTTP port: if it is in use, the server
 // starts without it, because the user did not ask for that port.
 func listen(ctx context.Context, addresses config.Listen, log *slog.Logger) (*listeners, error) {
-	var tcp net.ListenConfig
-	tcp.SetMultipathTCP(false) // with Go's default, the kernel sets up MPTCP for every connection and drops it again
-
 	l := &listeners{}
 	for _, port := range []struct {
 		key, address string
@@ -41,7 +39,7 @@ func listen(ctx context.Context, addresses config.Listen, log *slog.Logger) (*li
 		if port.address == "" {
 			continue
 		}
-		listener, err := tcp.Listen(ctx, "tcp", port.address)
+		listener, err := network.Listen(ctx, port.address)
 		switch {
 		case err == nil:
 			*port.into = listener

@@ -9,6 +9,8 @@ import (
 	"net"
 	"sync"
 	"time"
+
+	"github.com/grove-coordination/grove/cmd/internal/network"
 )
 
 // Config says where to stand, and how to print.
@@ -72,7 +74,7 @@ func (p *proxy) serve(ctx context.Context, number int, client net.Conn) {
 	defer client.Close()
 	said := newConversation(p.scribe, number, p.Data)
 	said.note("open from %s", client.RemoteAddr())
-	server, err := p.dial(ctx)
+	server, err := network.Dial(ctx, p.To, p.TLS)
 	if err != nil {
 		said.note("cannot connect to the server: %v", err)
 		return
@@ -86,14 +88,6 @@ func (p *proxy) serve(ctx context.Context, number int, client net.Conn) {
 	})
 	p.pass(ctx, server, client, said, fromClient, said.heardClient)
 	back.Wait()
-}
-
-// dial connects to the server.
-func (p *proxy) dial(ctx context.Context) (net.Conn, error) {
-	if p.TLS == nil {
-		return new(net.Dialer).DialContext(ctx, "tcp", p.To)
-	}
-	return (&tls.Dialer{Config: p.TLS}).DialContext(ctx, "tcp", p.To)
 }
 
 // pass copies one direction until its source ends, and tells the other side that it did. When something is wrong both

@@ -7,17 +7,10 @@ import (
 	"net"
 	"sync"
 	"testing"
-)
 
-func listen(t *testing.T) net.Listener {
-	t.Helper()
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { ln.Close() })
-	return ln
-}
+	"github.com/grove-coordination/grove/cmd/internal/network/networktest"
+	"github.com/grove-coordination/grove/sdk/simtest"
+)
 
 // echo sends back what one client says until it has said all.
 func echo(ln net.Listener) {
@@ -32,8 +25,8 @@ func echo(ln net.Listener) {
 // proxied runs a proxy; done ends it.
 func proxied(t *testing.T, config Config) (address string, done func() error) {
 	t.Helper()
-	config.Listener = listen(t)
-	ctx, cancel := context.WithCancel(t.Context())
+	config.Listener = simtest.Listen(t)
+	ctx, cancel := context.WithCancel(networktest.Context(t))
 	ended := make(chan error, 1)
 	go func() { ended <- Run(ctx, config) }()
 	return config.Listener.Addr().String(), func() error {

@@ -5,14 +5,15 @@ import (
 	"encoding/hex"
 	"errors"
 	"io"
-	"net"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/cockroachdb/datadriven"
 
+	"github.com/grove-coordination/grove/cmd/internal/network/networktest"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/simtest"
 	"github.com/grove-coordination/grove/sdk/wire"
 )
 
@@ -129,57 +130,55 @@ func FuzzCut(f *testing.F) {
 
 // TestProxy: what a client and a server say through it arrives as it was said, and is printed.
 func TestProxy(t *testing.T) {
-	server := listen(t)
-	go echo(server)
-	out := &lockedBuffer{}
-	address, done := proxied(t, Config{To: server.Addr().String(), Out: out})
-	client, err := net.Dial("tcp", address)
-	if err != nil {
-		t.Fatal(err)
-	}
-	hello := wire.AppendConnectRequest(nil, &wire.ConnectRequest{Password: []byte("secret")})
-	ask, err := wire.AppendRequest(nil, 1, &sdk.Op{Kind: sdk.OpGetData, Path: "/a"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	sent := append(hello, ask...)
-	if _, err := client.Write(sent); err != nil {
-		t.Fatal(err)
-	}
-	client.(*net.TCPConn).CloseWrite()
-	if got, err := io.ReadAll(client); err != nil || !bytes.Equal(got, sent) {
-		t.Errorf("%x came back of %x, %v", got, sent, err)
-	}
-	client.Close()
-	if err := done(); err != nil {
-		t.Error(err)
-	}
-	text := out.String()
-	for _, want := range []string{"#1 open from 127.0.0.1:", "#1 > connect ", "#1 > getData xid=1 /a watch=false", "#1 client closed", "#1 server closed"} {
-		if !strings.Contains(text, want) {
-			t.Errorf("no %q in\n%s", want, text)
+	simtest.Run(t, func(t *testing.T) {
+		server := simtest.Listen(t)
+		go echo(server)
+		out := &lockedBuffer{}
+		address, done := proxied(t, Config{To: server.Addr().String(), Out: out})
+		client := simtest.Dial(t, address)
+		hello := wire.AppendConnectRequest(nil, &wire.ConnectRequest{Password: []byte("secret")})
+		ask, err := wire.AppendRequest(nil, 1, &sdk.Op{Kind: sdk.OpGetData, Path: "/a"})
+		if err != nil {
+			t.Fatal(err)
 		}
-	}
-	if strings.Contains(text, hex.EncodeToString([]byte("secret"))) {
-		t.Errorf("a password is shown:\n%s", text)
-	}
+		sent := append(hello, ask...)
+		if _, err := client.Write(sent); err != nil {
+			t.Fatal(err)
+		}
+		client.(interface{ CloseWrite() error }).CloseWrite()
+		if got, err := io.ReadAll(client); err != nil || !bytes.Equal(got, sent) {
+			t.Errorf("%x came back of %x, %v", got, sent, err)
+		}
+		client.Close()
+		if err := done(); err != nil {
+			t.Error(err)
+		}
+		text := out.String()
+		for _, want := range []string{"#1 open from 127.0.0.1:", "#1 > connect ", "#1 > getData xid=1 /a watch=false", "#1 client closed", "#1 server closed"} {
+			if !strings.Contains(text, want) {
+				t.Errorf("no %q in\n%s", want, text)
+			}
+		}
+		if strings.Contains(text, hex.EncodeToString([]byte("secret"))) {
+			t.Errorf("a password is shown:\n%s", text)
+		}
+	})
 }
 
 func TestProxyWithoutServer(t *testing.T) {
-	server := listen(t)
-	server.Close()
-	out := &lockedBuffer{}
-	address, done := proxied(t, Config{To: server.Addr().String(), Out: out})
-	client, err := net.Dial("tcp", address)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if n, _ := client.Read(make([]byte, 1)); n != 0 {
-		t.Error("somebody answers")
-	}
-	if err := done(); err != nil || !strings.Contains(out.String(), "#1 cannot connect to the server: ") {
-		t.Errorf("%v\n%s", err, out.String())
-	}
+	simtest.Run(t, func(t *testing.T) {
+		server := simtest.Listen(t)
+		server.Close()
+		out := &lockedBuffer{}
+		address, done := proxied(t, Config{To: server.Addr().String(), Out: out})
+		client := simtest.Dial(t, address)
+		if n, _ := client.Read(make([]byte, 1)); n != 0 {
+			t.Error("somebody answers")
+		}
+		if err := done(); err != nil || !strings.Contains(out.String(), "#1 cannot connect to the server: ") {
+			t.Errorf("%v\n%s", err, out.String())
+		}
+	})
 }
 
 var errFull = errors.New("disk is full")
@@ -190,17 +189,17 @@ func (full) Write([]byte) (int, error) { return 0, errFull }
 
 // TestProxyEndsWithItsOutput: the proxy ends when its output is closed.
 func TestProxyEndsWithItsOutput(t *testing.T) {
-	server := listen(t)
-	go echo(server)
-	ln := listen(t)
-	done := make(chan error, 1)
-	go func() { done <- Run(t.Context(), Config{Listener: ln, To: server.Addr().String(), Out: full{}}) }()
-	client, err := net.Dial("tcp", ln.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer client.Close()
-	if err := <-done; !errors.Is(err, errFull) {
-		t.Errorf("ended with %v", err)
-	}
+	simtest.Run(t, func(t *testing.T) {
+		server := simtest.Listen(t)
+		go echo(server)
+		ln := simtest.Listen(t)
+		done := make(chan error, 1)
+		go func() {
+			done <- Run(networktest.Context(t), Config{Listener: ln, To: server.Addr().String(), Out: full{}})
+		}()
+		simtest.Dial(t, ln.Addr().String())
+		if err := <-done; !errors.Is(err, errFull) {
+			t.Errorf("ended with %v", err)
+		}
+	})
 }

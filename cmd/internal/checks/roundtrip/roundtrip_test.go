@@ -18,12 +18,15 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/cli/clitest"
 	"github.com/grove-coordination/grove/cmd/internal/cli/data"
 	"github.com/grove-coordination/grove/cmd/internal/cli/nodes"
+	"github.com/grove-coordination/grove/cmd/internal/network"
+	"github.com/grove-coordination/grove/cmd/internal/network/networktest"
 	"github.com/grove-coordination/grove/cmd/internal/server"
 	"github.com/grove-coordination/grove/cmd/internal/server/servertest"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/digest"
+	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
 const tripSeeds = 12
@@ -31,38 +34,40 @@ const tripSeeds = 12
 // Random trees leave a cluster by every way, and come back with their data, ACLs, kinds and counters. Their owner is an
 // ordinary user, whom some ACLs allow no creates.
 func TestRoundTrips(t *testing.T) {
-	dir := t.TempDir()
-	s := startTripServer(t, dir)
-	var trees []*randomTree
-	for seed := range uint64(tripSeeds) {
-		trees = append(trees, growTree(s, seed))
-	}
-	file := filepath.Join(t.TempDir(), "backup")
-	s.run("super", "", "backup", "save", file)
-	for _, tree := range trees {
-		tree.expect(s, "as it was grown", true)
-		for _, format := range []string{"--json=false", "--json"} {
-			text := s.run("alice", "", "export", format, tree.root)
-			s.deleteTree(tree.root)
-			s.tryAndRun(tree.root, text, "import", "-")
-			tree.expect(s, "after export "+format, true)
+	simtest.Run(t, func(t *testing.T) {
+		dir := t.TempDir()
+		s := startTripServer(t, dir)
+		var trees []*randomTree
+		for seed := range uint64(tripSeeds) {
+			trees = append(trees, growTree(s, seed))
 		}
-		s.deleteTree(tree.root)
-		s.tryAndRun(tree.root, "", "backup", "restore", file, "--path", tree.root)
-		tree.expect(s, "after restore --path", true)
-	}
+		file := filepath.Join(t.TempDir(), "backup")
+		s.run("super", "", "backup", "save", file)
+		for _, tree := range trees {
+			tree.expect(s, "as it was grown", true)
+			for _, format := range []string{"--json=false", "--json"} {
+				text := s.run("alice", "", "export", format, tree.root)
+				s.deleteTree(tree.root)
+				s.tryAndRun(tree.root, text, "import", "-")
+				tree.expect(s, "after export "+format, true)
+			}
+			s.deleteTree(tree.root)
+			s.tryAndRun(tree.root, "", "backup", "restore", file, "--path", tree.root)
+			tree.expect(s, "after restore --path", true)
+		}
 
-	s.stop()
-	zookeeper, restored := t.TempDir(), t.TempDir()
-	s.run("super", "", "snapshot", "export", "--data", dir, "--zookeeper", zookeeper)
-	s.run("super", "", "snapshot", "restore", "--data", restored, "--zookeeper", zookeeper)
-	s = startTripServer(t, restored)
-	for _, tree := range trees {
-		tree.expect(s, "after ZooKeeper's files", true)
-		tree.damage(s)
-		s.tryAndRun(tree.root, "", "backup", "restore", file, "--path", tree.root, "--delete")
-		tree.expect(s, "after restore --path over a damaged tree", false)
-	}
+		s.stop()
+		zookeeper, restored := t.TempDir(), t.TempDir()
+		s.run("super", "", "snapshot", "export", "--data", dir, "--zookeeper", zookeeper)
+		s.run("super", "", "snapshot", "restore", "--data", restored, "--zookeeper", zookeeper)
+		s = startTripServer(t, restored)
+		for _, tree := range trees {
+			tree.expect(s, "after ZooKeeper's files", true)
+			tree.damage(s)
+			s.tryAndRun(tree.root, "", "backup", "restore", file, "--path", tree.root, "--delete")
+			tree.expect(s, "after restore --path over a damaged tree", false)
+		}
+	})
 }
 
 // tripServer is a server in this process, with a session of the superuser.
@@ -76,7 +81,7 @@ type tripServer struct {
 func startTripServer(t *testing.T, dir string) *tripServer {
 	cfg := servertest.Config(dir)
 	cfg.Sweep = time.Hour // empty containers must stay
-	running, err := servertest.Start(cfg, server.Options{})
+	running, err := servertest.Start(networktest.Context(t), cfg, server.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -91,7 +96,7 @@ func startTripServer(t *testing.T, dir string) *tripServer {
 	})
 	t.Cleanup(s.stop)
 	login := client.Credential{Scheme: "digest", Secret: []byte("super:secret")}
-	if s.super, err = client.Dial(t.Context(), client.Config{Servers: []string{s.address}, Auth: []client.Credential{login}}); err != nil {
+	if s.super, err = network.DialSession(networktest.Context(t), client.Config{Servers: []string{s.address}, Auth: []client.Credential{login}}); err != nil {
 		t.Fatal(err)
 	}
 	for deadline := time.Now().Add(time.Minute); ; <-time.After(20 * time.Millisecond) {
@@ -111,7 +116,7 @@ func (s *tripServer) run(user, stdin string, args ...string) string {
 	var stderr bytes.Buffer
 	commands := func(env *cli.Env) []*cobra.Command { return append(nodes.Commands(env), data.Commands(env, "test")...) }
 	all := append([]string{"--server", s.address, "--auth", user + ":secret", "--timeout", "1m"}, args...)
-	stdout, err := clitest.RunWithInput(s.t.Context(), commands, stdin, &stderr, all...)
+	stdout, err := clitest.RunWithInput(networktest.Context(s.t), commands, stdin, &stderr, all...)
 	if err != nil {
 		s.t.Fatalf("%q: %v: %s", args, err, &stderr)
 	}

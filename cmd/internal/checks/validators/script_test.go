@@ -41,7 +41,7 @@ func grove() {
 func TestScript(t *testing.T) {
 	modules := clitest.BuildValidators(t, "typed", "loop", "references")
 	testscript.Run(t, testscript.Params{Dir: "testdata", RequireExplicitExec: true, Setup: func(env *testscript.Env) error {
-		s, err := servertest.Start(servertest.Config(filepath.Join(env.WorkDir, ".data")), server.Options{})
+		s, err := servertest.Start(t.Context(), servertest.Config(filepath.Join(env.WorkDir, ".data")), server.Options{})
 		if err != nil {
 			return err
 		}

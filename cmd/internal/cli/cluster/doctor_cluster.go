@@ -16,6 +16,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/doctor"
+	"github.com/grove-coordination/grove/cmd/internal/network"
 )
 
 // A server serves clients before its frontends do, and that is no problem. These times limit the wait for a frontend that is
@@ -59,7 +60,7 @@ func checkServedCertificates(ctx context.Context, conn *cli.Connection, found *d
 	if err != nil || config.TLS == nil {
 		return err
 	}
-	raw, err := cli.DialRaw(ctx, config, server)
+	raw, err := network.Dial(ctx, server, config.TLS)
 	if err != nil {
 		return err
 	}

@@ -7,13 +7,14 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/network/networktest"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
 func TestNewerDenials(t *testing.T) {
@@ -41,27 +42,28 @@ func TestNewerDenials(t *testing.T) {
 
 // TestFollowDenials polls a server that has one more denial each time, and interrupts the command after three answers.
 func TestFollowDenials(t *testing.T) {
-	ctx, cancel := context.WithCancel(t.Context())
-	var all []sdk.Denial
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if len(all) == 3 {
-			cancel()
+	simtest.Run(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(networktest.Context(t))
+		var all []sdk.Denial
+		address := networktest.ServeHTTP(t, func(w http.ResponseWriter, r *http.Request) {
+			if len(all) == 3 {
+				cancel()
+			}
+			all = append(all, sdk.Denial{Validator: "v", Op: "create", Path: fmt.Sprintf("/%d", len(all)), Reason: "no"})
+			if err := json.NewEncoder(w).Encode(sdk.ClusterDenials{Denials: all}); err != nil || r.URL.Path != "/validators/denials/cluster" {
+				t.Errorf("%s: %v", r.URL.Path, err)
+			}
+		})
+		var out bytes.Buffer
+		env := cli.NewEnv(nil, &out, io.Discard)
+		env.Admin.Address, env.Conn.Timeout = address, time.Minute
+		if err := followDenials(ctx, env); err != nil {
+			t.Error(err)
 		}
-		all = append(all, sdk.Denial{Validator: "v", Op: "create", Path: fmt.Sprintf("/%d", len(all)), Reason: "no"})
-		if err := json.NewEncoder(w).Encode(sdk.ClusterDenials{Denials: all}); err != nil || r.URL.Path != "/validators/denials/cluster" {
-			t.Errorf("%s: %v", r.URL.Path, err)
+		for i := range 3 {
+			if line := fmt.Sprintf(" v create /%d  no\n", i); strings.Count(out.String(), line) != 1 {
+				t.Errorf("%q is not there once in\n%s", line, out.String())
+			}
 		}
-	}))
-	defer server.Close()
-	var out bytes.Buffer
-	env := cli.NewEnv(nil, &out, io.Discard)
-	env.Admin.Address, env.Conn.Timeout = strings.TrimPrefix(server.URL, "http://"), time.Minute
-	if err := followDenials(ctx, env); err != nil {
-		t.Error(err)
-	}
-	for i := range 3 {
-		if line := fmt.Sprintf(" v create /%d  no\n", i); strings.Count(out.String(), line) != 1 {
-			t.Errorf("%q is not there once in\n%s", line, out.String())
-		}
-	}
+	})
 }

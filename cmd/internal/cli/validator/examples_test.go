@@ -19,9 +19,12 @@ func TestExampleValidators(t *testing.T) {
 	if err != nil || len(programs) != len(examples) {
 		t.Errorf("%d validators in Go, %d are tried; %v", len(programs), len(examples), err)
 	}
-	modules := clitest.BuildValidators(t, examples...)
 	for _, name := range examples {
 		t.Run(name, func(t *testing.T) {
+			if testing.Short() {
+				t.Skip("with the race detector each module takes long to compile, and TestUnexpectedCases runs the same command")
+			}
+			modules := clitest.BuildValidators(t, name)
 			out, err := command(t, "validator", "test", filepath.Join(modules, name+".wasm"), "../../../../examples/validators/"+name+"/cases.yaml")
 			if err != nil || !strings.Contains(out, "as expected") {
 				t.Errorf("%v\n%s", err, out)

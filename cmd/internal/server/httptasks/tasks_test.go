@@ -13,6 +13,7 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/clienttest"
+	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
 // caller implements http.Caller with a client.
@@ -49,24 +50,26 @@ func (c caller) export(path string) string {
 }
 
 func TestCopy(t *testing.T) {
-	c, ctx := start(t), t.Context()
-	const file = "- path: /a\n  data: one\n- path: /a/bin\n  data_base64: /wA=\n  acl: ['world:anyone:ra']\n- path: /a/q\n  sequence: 7\n"
-	c.load(file)
-	plan, err := Subtrees{}.Copy(ctx, c, "/a", "/b", http.WriteOptions{DryRun: true})
-	if err != nil || plan.Problem != "" || !slices.Contains(plan.Steps, http.Step{Do: "create", Path: "/b/bin"}) || !strings.Contains(c.export("/b"), "/b: ") {
-		t.Fatalf("dry run: %+v, %v, then %s", plan, err, c.export("/b"))
-	}
-	if _, err := (Subtrees{}).Copy(ctx, c, "/a", "/b", http.WriteOptions{}); err != nil || c.export("/b") != strings.ReplaceAll(file, "path: /a", "path: /b") {
-		t.Fatalf("%v:\n%s", err, c.export("/b"))
-	}
-	for to, want := range map[string]sdk.Code{"/b": sdk.CodeNodeExists, "/none/b": sdk.CodeNoNode} {
-		if _, err := (Subtrees{}).Copy(ctx, c, "/a", to, http.WriteOptions{}); !errors.Is(err, want) {
-			t.Errorf("to %s: %v", to, err)
+	simtest.Run(t, func(t *testing.T) {
+		c, ctx := start(t), t.Context()
+		const file = "- path: /a\n  data: one\n- path: /a/bin\n  data_base64: /wA=\n  acl: ['world:anyone:ra']\n- path: /a/q\n  sequence: 7\n"
+		c.load(file)
+		plan, err := Subtrees{}.Copy(ctx, c, "/a", "/b", http.WriteOptions{DryRun: true})
+		if err != nil || plan.Problem != "" || !slices.Contains(plan.Steps, http.Step{Do: "create", Path: "/b/bin"}) || !strings.Contains(c.export("/b"), "/b: ") {
+			t.Fatalf("dry run: %+v, %v, then %s", plan, err, c.export("/b"))
 		}
-	}
-	if plan, err := (Subtrees{}).Copy(ctx, c, "/a", "/a/bin/c", http.WriteOptions{DryRun: true}); err != nil || !strings.Contains(plan.Problem, "/a/bin/c: ") {
-		t.Errorf("below a node that allows no children: %+v, %v", plan, err)
-	}
+		if _, err := (Subtrees{}).Copy(ctx, c, "/a", "/b", http.WriteOptions{}); err != nil || c.export("/b") != strings.ReplaceAll(file, "path: /a", "path: /b") {
+			t.Fatalf("%v:\n%s", err, c.export("/b"))
+		}
+		for to, want := range map[string]sdk.Code{"/b": sdk.CodeNodeExists, "/none/b": sdk.CodeNoNode} {
+			if _, err := (Subtrees{}).Copy(ctx, c, "/a", to, http.WriteOptions{}); !errors.Is(err, want) {
+				t.Errorf("to %s: %v", to, err)
+			}
+		}
+		if plan, err := (Subtrees{}).Copy(ctx, c, "/a", "/a/bin/c", http.WriteOptions{DryRun: true}); err != nil || !strings.Contains(plan.Problem, "/a/bin/c: ") {
+			t.Errorf("below a node that allows no children: %+v, %v", plan, err)
+		}
+	})
 }
 
 // rival is a caller before whose first write of data another client does something.
@@ -86,147 +89,155 @@ func (r *rival) Do(ctx context.Context, op sdk.Op) (sdk.Result, error) {
 
 // TestOverwrite: a preview shows what is overwritten, and a later write of another client is never lost.
 func TestOverwrite(t *testing.T) {
-	c, ctx := start(t), t.Context()
-	c.load("- {path: /from, data: new, sequence: 7, acl: ['world:anyone:cdrwa', 'sasl:ann:r']}\n- {path: /to, data: old}")
-	must := func(_ any, err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
+	simtest.Run(t, func(t *testing.T) {
+		c, ctx := start(t), t.Context()
+		c.load("- {path: /from, data: new, sequence: 7, acl: ['world:anyone:cdrwa', 'sasl:ann:r']}\n- {path: /to, data: old}")
+		must := func(_ any, err error) {
+			t.Helper()
+			if err != nil {
+				t.Fatal(err)
+			}
 		}
-	}
-	preview := func() (*http.Plan, http.WriteOptions) {
-		t.Helper()
-		plan, err := Subtrees{}.Copy(ctx, c, "/from", "/to", http.WriteOptions{Overwrite: true, DryRun: true})
-		if must(nil, err); plan.Problem != "" {
-			t.Fatal(plan.Problem)
+		preview := func() (*http.Plan, http.WriteOptions) {
+			t.Helper()
+			plan, err := Subtrees{}.Copy(ctx, c, "/from", "/to", http.WriteOptions{Overwrite: true, DryRun: true})
+			if must(nil, err); plan.Problem != "" {
+				t.Fatal(plan.Problem)
+			}
+			return plan, http.WriteOptions{Overwrite: true, Fingerprint: &plan.Fingerprint}
 		}
-		return plan, http.WriteOptions{Overwrite: true, Fingerprint: &plan.Fingerprint}
-	}
-	plan, _ := preview()
-	shown, _ := json.Marshal(plan.Steps)
-	for _, want := range []string{`"before":"old","after":"new"`, "child gets the number 7", "sasl:ann:r; now it is world:anyone:cdrwa"} {
-		if !strings.Contains(string(shown), want) {
-			t.Errorf("the preview lacks %s: %s", want, shown)
+		plan, _ := preview()
+		shown, _ := json.Marshal(plan.Steps)
+		for _, want := range []string{`"before":"old","after":"new"`, "child gets the number 7", "sasl:ann:r; now it is world:anyone:cdrwa"} {
+			if !strings.Contains(string(shown), want) {
+				t.Errorf("the preview lacks %s: %s", want, shown)
+			}
 		}
-	}
 
-	recreate := func() { // the version is 0 each time
-		must(c.Multi(ctx, sdk.Op{Kind: sdk.OpDelete, Path: "/to", Version: sdk.AnyVersion},
-			sdk.Op{Kind: sdk.OpCreate, Path: "/to", Data: []byte("theirs"), ACL: sdk.OpenACL()}))
-	}
-	set := func(path, data string) func() {
-		return func() { must(c.Set(ctx, path, []byte(data), sdk.AnyVersion)) }
-	}
-	for _, test := range []struct {
-		name           string
-		before, during func()
-	}{
-		{"created again after the preview", recreate, nil}, {"created again during the write", func() {}, recreate},
-		{"set after the preview", set("/to", "theirs"), nil}, {"set during the write", func() {}, set("/to", "theirs")},
-		{"the original is set", set("/from", "newer"), nil},
-	} {
-		_, options := preview()
-		test.before()
-		_, err := Subtrees{}.Copy(ctx, &rival{c, test.during}, "/from", "/to", options)
-		if !errors.Is(err, sdk.CodeBadVersion) || !strings.Contains(err.Error(), "changed") || !strings.Contains(c.export("/to"), "theirs") {
-			t.Errorf("%s: %v, then %s", test.name, err, c.export("/to"))
+		recreate := func() { // the version is 0 each time
+			must(c.Multi(ctx, sdk.Op{Kind: sdk.OpDelete, Path: "/to", Version: sdk.AnyVersion},
+				sdk.Op{Kind: sdk.OpCreate, Path: "/to", Data: []byte("theirs"), ACL: sdk.OpenACL()}))
 		}
-	}
-	_, options := preview()
-	if must(Subtrees{}.Copy(ctx, c, "/from", "/to", options)); c.export("/to") != strings.Replace(c.export("/from"), "/from", "/to", 1) {
-		t.Errorf("without a rival: %s", c.export("/to"))
-	}
+		set := func(path, data string) func() {
+			return func() { must(c.Set(ctx, path, []byte(data), sdk.AnyVersion)) }
+		}
+		for _, test := range []struct {
+			name           string
+			before, during func()
+		}{
+			{"created again after the preview", recreate, nil}, {"created again during the write", func() {}, recreate},
+			{"set after the preview", set("/to", "theirs"), nil}, {"set during the write", func() {}, set("/to", "theirs")},
+			{"the original is set", set("/from", "newer"), nil},
+		} {
+			_, options := preview()
+			test.before()
+			_, err := Subtrees{}.Copy(ctx, &rival{c, test.during}, "/from", "/to", options)
+			if !errors.Is(err, sdk.CodeBadVersion) || !strings.Contains(err.Error(), "changed") || !strings.Contains(c.export("/to"), "theirs") {
+				t.Errorf("%s: %v, then %s", test.name, err, c.export("/to"))
+			}
+		}
+		_, options := preview()
+		if must(Subtrees{}.Copy(ctx, c, "/from", "/to", options)); c.export("/to") != strings.Replace(c.export("/from"), "/from", "/to", 1) {
+			t.Errorf("without a rival: %s", c.export("/to"))
+		}
+	})
 }
 
 // TestKeepsPrivate: new parents are as private as the node above them, and a plan warns of a node that is more open.
 func TestKeepsPrivate(t *testing.T) {
-	c, ctx := start(t), t.Context()
-	c.load("- {path: /open/child}\n- {path: /closed, acl: ['world:anyone:cr', 'sasl:ann:cdrwa']}\n" +
-		"- {path: /hashed, acl: ['digest:ann:xQJmxLMiHGwaqBvst5y6rkB6HQs=:cdrwa', 'world:anyone:cr']}")
-	for _, test := range [][3]string{
-		{"/open", "/closed/copy", "/closed/copy is more open than its parent: it allows every client what /closed does not"},
-		{"/open", "/twin", ""}, {"/closed", "/open/copy", ""},
-	} {
-		plan, err := Subtrees{}.Copy(ctx, c, test[0], test[1], http.WriteOptions{DryRun: true})
-		if err != nil || strings.Join(plan.Warnings, "") != test[2] {
-			t.Errorf("%v: %+v, %v", test, plan, err)
+	simtest.Run(t, func(t *testing.T) {
+		c, ctx := start(t), t.Context()
+		c.load("- {path: /open/child}\n- {path: /closed, acl: ['world:anyone:cr', 'sasl:ann:cdrwa']}\n" +
+			"- {path: /hashed, acl: ['digest:ann:xQJmxLMiHGwaqBvst5y6rkB6HQs=:cdrwa', 'world:anyone:cr']}")
+		for _, test := range [][3]string{
+			{"/open", "/closed/copy", "/closed/copy is more open than its parent: it allows every client what /closed does not"},
+			{"/open", "/twin", ""}, {"/closed", "/open/copy", ""},
+		} {
+			plan, err := Subtrees{}.Copy(ctx, c, test[0], test[1], http.WriteOptions{DryRun: true})
+			if err != nil || strings.Join(plan.Warnings, "") != test[2] {
+				t.Errorf("%v: %+v, %v", test, plan, err)
+			}
 		}
-	}
-	plan, err := Subtrees{}.Import(ctx, c, []byte("- path: /closed/a/b/c"), http.WriteOptions{})
-	if err != nil || !strings.HasPrefix(strings.Join(plan.Warnings, ""), "/closed/a/b/c is more open") {
-		t.Fatalf("%+v, %v", plan, err)
-	}
-	if got := c.export("/closed/a"); strings.Count(got, "sasl:ann:cdrwa") != 2 {
-		t.Errorf("the parents are open:\n%s", got)
-	}
-	if _, err := (Subtrees{}).Import(ctx, c, []byte("- path: /hashed/a/b"), http.WriteOptions{}); !errors.Is(err, sdk.CodeNoAuth) {
-		t.Errorf("below an ACL that cannot be copied: %v", err)
-	}
+		plan, err := Subtrees{}.Import(ctx, c, []byte("- path: /closed/a/b/c"), http.WriteOptions{})
+		if err != nil || !strings.HasPrefix(strings.Join(plan.Warnings, ""), "/closed/a/b/c is more open") {
+			t.Fatalf("%+v, %v", plan, err)
+		}
+		if got := c.export("/closed/a"); strings.Count(got, "sasl:ann:cdrwa") != 2 {
+			t.Errorf("the parents are open:\n%s", got)
+		}
+		if _, err := (Subtrees{}).Import(ctx, c, []byte("- path: /hashed/a/b"), http.WriteOptions{}); !errors.Is(err, sdk.CodeNoAuth) {
+			t.Errorf("below an ACL that cannot be copied: %v", err)
+		}
+	})
 }
 
 func TestLimits(t *testing.T) {
-	c, ctx := start(t), t.Context()
-	var many, aliases strings.Builder
-	for i := range maxNodes {
-		fmt.Fprintf(&many, "- path: /m/%d\n", i)
-	}
-	aliases.WriteString("- {path: /a, data: &big " + strings.Repeat("x", 500_000) + "}\n")
-	for i := range 9 {
-		fmt.Fprintf(&aliases, "- {path: /a%d, data: *big}\n", i)
-	}
-	for name, file := range map[string]string{
-		"aliases": aliases.String(), "parents": "- path: " + strings.Repeat("/a", 5000), "nodes": many.String() + strings.ReplaceAll(many.String(), "/m/", "/n/"),
-	} {
-		if _, err := (Subtrees{}).Import(ctx, c, []byte(file), http.WriteOptions{}); !errors.Is(err, sdk.CodeTooLarge) {
-			t.Errorf("%s: %v", name, err)
+	simtest.Run(t, func(t *testing.T) {
+		c, ctx := start(t), t.Context()
+		var many, aliases strings.Builder
+		for i := range maxNodes {
+			fmt.Fprintf(&many, "- path: /m/%d\n", i)
 		}
-	}
-	c.load(many.String())
-	if got := c.export("/m"); got != errTooLarge.Error() {
-		t.Errorf("export: %.100s", got)
-	}
-	for i := range 5 {
-		c.load(fmt.Sprintf("- {path: /big/%d, data: %s}", i, strings.Repeat("x", 900_000)))
-	}
-	if got := c.export("/big"); got != errTooLarge.Error() {
-		t.Errorf("export of large nodes: %.100s", got)
-	}
+		aliases.WriteString("- {path: /a, data: &big " + strings.Repeat("x", 500_000) + "}\n")
+		for i := range 9 {
+			fmt.Fprintf(&aliases, "- {path: /a%d, data: *big}\n", i)
+		}
+		for name, file := range map[string]string{
+			"aliases": aliases.String(), "parents": "- path: " + strings.Repeat("/a", 5000), "nodes": many.String() + strings.ReplaceAll(many.String(), "/m/", "/n/"),
+		} {
+			if _, err := (Subtrees{}).Import(ctx, c, []byte(file), http.WriteOptions{}); !errors.Is(err, sdk.CodeTooLarge) {
+				t.Errorf("%s: %v", name, err)
+			}
+		}
+		c.load(many.String())
+		if got := c.export("/m"); got != errTooLarge.Error() {
+			t.Errorf("export: %.100s", got)
+		}
+		for i := range 5 {
+			c.load(fmt.Sprintf("- {path: /big/%d, data: %s}", i, strings.Repeat("x", 900_000)))
+		}
+		if got := c.export("/big"); got != errTooLarge.Error() {
+			t.Errorf("export of large nodes: %.100s", got)
+		}
+	})
 }
 
 func TestRules(t *testing.T) {
-	c, ctx := start(t), t.Context()
-	c.load(`[{"path": "/c/good", "data": "{\"n\": 1}"}, {"path": "/c/bad", "data": "{\"n\": 9}"}, {"path": "/other", "data": "x"},
+	simtest.Run(t, func(t *testing.T) {
+		c, ctx := start(t), t.Context()
+		c.load(`[{"path": "/c/good", "data": "{\"n\": 1}"}, {"path": "/c/bad", "data": "{\"n\": 9}"}, {"path": "/other", "data": "x"},
 		{"path": "/c"}, {"path": "/c/private", "acl": ["sasl:ann:cdrwa"]}]`)
-	schema := &http.Rule{Name: "r", Paths: []string{"/c/*", "/c/bad", "/none/**"}, Schema: `{"properties": {"n": {"maximum": 5}}}`}
-	cel := &http.Rule{Name: "r", Paths: []string{"/c/*"}, CEL: "new.n <= 5", Message: "too many"}
-	for _, rule := range []*http.Rule{schema, cel} {
-		got, err := Rules{}.Try(ctx, c, rule)
-		if err != nil || got.Judged != 2 || got.Refused != 1 || got.Private != 1 || !got.Complete || got.Findings[0].Path != "/c/bad" {
-			t.Errorf("%+v: %+v, %v", rule, got, err)
+		schema := &http.Rule{Name: "r", Paths: []string{"/c/*", "/c/bad", "/none/**"}, Schema: `{"properties": {"n": {"maximum": 5}}}`}
+		cel := &http.Rule{Name: "r", Paths: []string{"/c/*"}, CEL: "new.n <= 5", Message: "too many"}
+		for _, rule := range []*http.Rule{schema, cel} {
+			got, err := Rules{}.Try(ctx, c, rule)
+			if err != nil || got.Judged != 2 || got.Refused != 1 || got.Private != 1 || !got.Complete || got.Findings[0].Path != "/c/bad" {
+				t.Errorf("%+v: %+v, %v", rule, got, err)
+			}
 		}
-	}
-	for _, wrong := range []http.Rule{{Paths: cel.Paths}, {Paths: cel.Paths, Schema: "{"}, {Paths: cel.Paths, CEL: "new.("}, {Paths: []string{"c"}, CEL: "true"}} {
-		if got, err := (Rules{}).Try(ctx, c, &wrong); err == nil {
-			t.Errorf("%+v: %+v", wrong, got)
+		for _, wrong := range []http.Rule{{Paths: cel.Paths}, {Paths: cel.Paths, Schema: "{"}, {Paths: cel.Paths, CEL: "new.("}, {Paths: []string{"c"}, CEL: "true"}} {
+			if got, err := (Rules{}).Try(ctx, c, &wrong); err == nil {
+				t.Errorf("%+v: %+v", wrong, got)
+			}
 		}
-	}
-	write := func() error {
-		_, err := c.Set(ctx, "/c/bad", []byte(`{"n": 8}`), sdk.AnyVersion)
-		return err
-	}
-	if err := errors.Join(Rules{}.Install(ctx, c, schema), write()); err != nil {
-		t.Fatalf("in the mode audit: %v", err)
-	}
-	if err := (Rules{}).Install(ctx, c, cel); !errors.Is(err, sdk.CodeNodeExists) {
-		t.Errorf("a second rule with the name: %v", err)
-	}
-	if err := errors.Join(Rules{}.SetMode(ctx, c, "r", "enforce"), Rules{}.Rewrite(ctx, c, cel)); err != nil {
-		t.Fatal(err)
-	}
-	if err := write(); err == nil || !strings.Contains(err.Error(), "too many") {
-		t.Errorf("a rewritten rule stays enforced: %v", err)
-	}
-	if err := (Rules{}).SetMode(ctx, c, "../r", "off"); err == nil || !strings.HasPrefix(err.Error(), "name: ") {
-		t.Errorf("a path as the name: %v", err)
-	}
+		write := func() error {
+			_, err := c.Set(ctx, "/c/bad", []byte(`{"n": 8}`), sdk.AnyVersion)
+			return err
+		}
+		if err := errors.Join(Rules{}.Install(ctx, c, schema), write()); err != nil {
+			t.Fatalf("in the mode audit: %v", err)
+		}
+		if err := (Rules{}).Install(ctx, c, cel); !errors.Is(err, sdk.CodeNodeExists) {
+			t.Errorf("a second rule with the name: %v", err)
+		}
+		if err := errors.Join(Rules{}.SetMode(ctx, c, "r", "enforce"), Rules{}.Rewrite(ctx, c, cel)); err != nil {
+			t.Fatal(err)
+		}
+		if err := write(); err == nil || !strings.Contains(err.Error(), "too many") {
+			t.Errorf("a rewritten rule stays enforced: %v", err)
+		}
+		if err := (Rules{}).SetMode(ctx, c, "../r", "off"); err == nil || !strings.HasPrefix(err.Error(), "name: ") {
+			t.Errorf("a path as the name: %v", err)
+		}
+	})
 }

@@ -35,8 +35,9 @@ type Server struct {
 var announced = regexp.MustCompile(`(ZooKeeper clients|admin|other nodes) +(?:http://)?(\S+)`)
 
 // Start starts a server, and returns when it has printed its three addresses. It discards the server's output and log.
-func Start(cfg config.Config, opts server.Options) (*Server, error) {
-	ctx, cancel := context.WithCancel(context.Background())
+// It takes the network from ctx, and runs until Stop.
+func Start(ctx context.Context, cfg config.Config, opts server.Options) (*Server, error) {
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	printed, out := io.Pipe()
 	opts.Out, opts.Log = out, io.Discard
 	done := make(chan error, 1)
