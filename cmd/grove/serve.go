@@ -66,10 +66,13 @@ func serveCommand(out *cli.Output) *cobra.Command {
 	return cmd
 }
 
+// brokenPipes takes SIGPIPE, and has no reader. A channel that a test has made on virtual time could not take a signal.
+var brokenPipes = make(chan os.Signal, 1)
+
 // catchHangups keeps SIGHUP from ending the process, also while the server starts or stops, and returns a channel with these
 // signals. It does the same for SIGPIPE: a terminal that closes also ends a program such as tee that reads the log.
 func catchHangups() <-chan os.Signal {
-	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // plugins would inherit signal.Ignore
+	signal.Notify(brokenPipes, syscall.SIGPIPE) // plugins would inherit signal.Ignore
 	hangups := make(chan os.Signal, 1)
 	signal.Notify(hangups, syscall.SIGHUP)
 	return hangups
