@@ -23,7 +23,7 @@ import (
 type Config struct {
 	ID       string           // of this node in its cluster
 	Dir      string           // for everything the node keeps; made when missing, held by one process at a time
-	Peer     string           // host:port for the other nodes
+	Peer     string           // host:port for the other nodes; default: a free port of 127.0.0.1
 	PeerTLS  *tls.Config      // nil: plain
 	Members  []cluster.Member // of a new cluster; empty: this node alone
 	Join     []string         // instead of Members: peer ports of members of a cluster that lets this node in

@@ -113,7 +113,7 @@ func Open(cfg Config) (*Node, error) {
 	n.dir, n.stop = dir, stop
 	n.lastBackup.Load()
 	opened, err := replica.Open(replica.Config{
-		ID: cfg.ID, Listen: cmp.Or(cfg.Peer, ":0"), Listener: cfg.PeerListener, Dir: cfg.Dir, TLS: cfg.PeerTLS,
+		ID: cfg.ID, Listen: cmp.Or(cfg.Peer, "127.0.0.1:0"), Listener: cfg.PeerListener, Dir: cfg.Dir, TLS: cfg.PeerTLS,
 		Members: cfg.Members, Join: cfg.Join, Observer: cfg.Observer, GiveUp: cfg.GiveUp, Level: FeatureLevel, Serves: cfg.Serves,
 		LowSpace: cfg.MinFree, OtherShortage: n.memory.stopsOlder, SnapshotBytes: cfg.SnapshotBytes, LeaveTime: cfg.LeaveTime,
 		SnapshotThreshold: cfg.SnapshotEntries, SnapshotInterval: cfg.SnapshotInterval, TrailingLogs: cfg.SnapshotTrailing,
