@@ -1,3 +1,5 @@
+//go:build upgrade
+
 package upgrade
 
 import (
@@ -19,7 +21,7 @@ const (
 // compiles. The test builds no program, so it is quick when it runs alone.
 func TestPackages(t *testing.T) {
 	t.Parallel()
-	release, today := sources(t)
+	release, today := *sourceOfRelease, sourceOfToday
 	tool := t.TempDir()
 	run(t, tool, "env", "GOBIN="+tool, "go", "install", apidiff)
 	tool = filepath.Join(tool, "apidiff")
@@ -32,7 +34,7 @@ func TestPackages(t *testing.T) {
 	changes = append(changes, incompatible(t, forWasm, module+"/sdk/guest", module+"/sdk/guest", release, today)...)
 
 	var accepted []string
-	if *older {
+	if firstRelease() {
 		accepted = changedInLaterReleases(t)
 	}
 	for _, change := range changes {

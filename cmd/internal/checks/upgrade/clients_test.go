@@ -1,6 +1,9 @@
+//go:build upgrade
+
 package upgrade
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -68,23 +71,19 @@ func openSessions(t *testing.T, s *server, release, today *version, validator st
 		{c.bob, "/bob", []byte("is here"), sdk.ModeEphemeral, nil},
 		{c.ann, "/private/ann", nil, sdk.ModeEphemeralSequential, annsOwn},
 	} {
-		if _, err := node.k.Create(t.Context(), node.path, node.data, node.mode, node.acl); err != nil {
-			t.Fatal(err)
-		}
+		create := func() error { return errorOf(node.k.Create(t.Context(), node.path, node.data, node.mode, node.acl)) }
+		must(t, answered(t, create, sdk.CodeNodeExists))
 	}
-	if _, err := c.ann.SetACL(t.Context(), "/private", append(sdk.OpenACL()[:0:0], annsOwn...), 0); err != nil {
-		t.Fatal(err)
+	must(t, answered(t, func() error { return errorOf(c.ann.SetACL(t.Context(), "/private", annsOwn, 0)) }, sdk.CodeBadVersion))
+	multi := []sdk.Op{
+		{Kind: sdk.OpCreateTTL, Path: "/lasting", ACL: sdk.OpenACL(), Mode: sdk.ModeTTL, TTL: time.Hour.Milliseconds()},
+		{Kind: sdk.OpCreate, Path: "/multi", Data: []byte("1"), ACL: sdk.OpenACL()},
+		{Kind: sdk.OpSetData, Path: "/multi", Data: []byte("2"), Version: 0},
+		{Kind: sdk.OpCheck, Path: "/multi", Version: 1},
+		{Kind: sdk.OpDelete, Path: "/container/child", Version: 0},
+		{Kind: sdk.OpCreate, Path: "/container/other", ACL: sdk.OpenACL()},
 	}
-	_, err := c.bob.Multi(t.Context(),
-		sdk.Op{Kind: sdk.OpCreateTTL, Path: "/lasting", ACL: sdk.OpenACL(), Mode: sdk.ModeTTL, TTL: time.Hour.Milliseconds()},
-		sdk.Op{Kind: sdk.OpCreate, Path: "/multi", Data: []byte("1"), ACL: sdk.OpenACL()},
-		sdk.Op{Kind: sdk.OpSetData, Path: "/multi", Data: []byte("2"), Version: 0},
-		sdk.Op{Kind: sdk.OpCheck, Path: "/multi", Version: 1},
-		sdk.Op{Kind: sdk.OpDelete, Path: "/container/child", Version: 0},
-		sdk.Op{Kind: sdk.OpCreate, Path: "/container/other", ACL: sdk.OpenACL()})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, answered(t, func() error { return errorOf(c.bob.Multi(t.Context(), multi...)) }, sdk.CodeNodeExists))
 	return c
 }
 
@@ -92,7 +91,8 @@ func openSessions(t *testing.T, s *server, release, today *version, validator st
 func (c *clients) goOn() {
 	c.t.Helper()
 	c.rounds++
-	ctx := c.t.Context()
+	ctx, cancel := context.WithTimeout(c.t.Context(), 2*patience)
+	defer cancel()
 
 	// Sessions and their nodes, and a watch.
 	for path, owner := range map[string]*client.Client{"/bob": c.bob, "/private/ann0000000000": c.ann} {
@@ -105,23 +105,34 @@ func (c *clients) goOn() {
 	// Permissions.
 	_, _, err = c.bob.Get(ctx, "/private")
 	c.want("bob cannot read what is ann's", errors.Is(err, sdk.CodeNoAuth), err)
-	_, err = c.ann.Set(ctx, "/private", fmt.Append(nil, c.rounds), sdk.AnyVersion)
+	err = set(c.t, c.ann, "/private", fmt.Append(nil, c.rounds), sdk.AnyVersion)
 	c.want("ann writes what is hers", err == nil, err)
 
 	// Counters of sequential nodes.
-	name, err := c.bob.Create(ctx, "/queue/job-", nil, sdk.ModePersistentSequential, nil)
-	c.want("the next job", err == nil && name == fmt.Sprintf("/queue/job-%010d", c.rounds-1), name, err)
+	var jobs []string
+	eventually(c.t, "the queue has another job", func() bool {
+		if _, err := c.bob.Create(ctx, "/queue/job-", nil, sdk.ModePersistentSequential, nil); !errors.Is(err, client.ErrUnknownOutcome) {
+			must(c.t, err)
+		}
+		catchUp(c.t, c.bob)
+		jobs, _, err = c.bob.Children(ctx, "/queue")
+		must(c.t, err)
+		return len(jobs) >= c.rounds
+	})
+	c.want("the next job", slices.Max(jobs) == fmt.Sprintf("job-%010d", c.rounds-1), jobs)
 
 	// The validator.
-	_, err = c.bob.CreateParents(ctx, "/refused/data", []byte("1"), sdk.ModePersistent, nil)
+	err = answered(c.t, func() error {
+		return errorOf(c.bob.CreateParents(ctx, "/refused/data", []byte("1"), sdk.ModePersistent, nil))
+	})
 	c.want("the validator refuses data", errors.Is(err, sdk.CodeBadArguments), err)
 
 	// Quotas.
-	_, err = c.bob.Set(ctx, "/limited", make([]byte, 101), sdk.AnyVersion)
+	err = set(c.t, c.bob, "/limited", make([]byte, 101), sdk.AnyVersion)
 	c.want("the quota is enforced", errors.Is(err, sdk.CodeQuotaExceeded), err)
 
 	// History, as the programs of both versions read it.
-	_, err = c.bob.Set(ctx, "/config/app", fmt.Appendf(nil, `{"round": %d}`, c.rounds), int32(c.rounds-1))
+	err = set(c.t, c.bob, "/config/app", fmt.Appendf(nil, `{"round": %d}`, c.rounds), int32(c.rounds-1))
 	c.want("the next version of /config/app", err == nil, err)
 	for _, v := range []*version{c.release, c.today} {
 		changes := strings.Count(c.server.command(v, "history", "--json", "/config/app"), `"kind":`)
@@ -131,10 +142,11 @@ func (c *clients) goOn() {
 	}
 
 	// The watch, and a subscriber of NATS that was away.
-	_, err = c.bob.Set(ctx, "/watched", fmt.Append(nil, c.rounds), sdk.AnyVersion)
+	err = set(c.t, c.bob, "/watched", fmt.Append(nil, c.rounds), int32(c.rounds-1))
 	c.want("/watched is written", err == nil, err)
 	event, ok := <-watch.Event()
 	c.want("the watch fires", ok && event.Path == "/watched", event)
+	c.server.awaitStream(1)
 	out, err := exec.CommandContext(ctx, c.release.program("nats-worker"), "-url", "nats://"+c.server.nats(), "-n", "1", "grove.changed.watched").Output()
 	c.want("the subscriber gets what it has not had", err == nil && strings.HasSuffix(string(out), fmt.Sprintf("%q\n", fmt.Sprint(c.rounds))), string(out), err)
 }

@@ -1,3 +1,5 @@
+//go:build upgrade
+
 package upgrade
 
 import (
@@ -16,10 +18,10 @@ func TestCommandsAndFlags(t *testing.T) {
 	t.Parallel()
 	release, today := programs(t)
 	commands := 0
-	for command, before := range release.commands(t) {
+	for command, text := range release.commands(t) {
 		commands++
-		args := slices.Clone(command)
-		for name, value := range flags(before) {
+		args, before := slices.Clone(command), flags(text)
+		for name, value := range before {
 			switch {
 			case value == "[]": // an empty map, which a user cannot type
 				value = "key=value"
@@ -30,7 +32,7 @@ func TestCommandsAndFlags(t *testing.T) {
 		}
 		now := today.help(t, args...) // refuses a flag that it does not know, or whose value has another form
 		for name, value := range flags(now) {
-			if was, ok := flags(before)[name]; ok && was != value {
+			if was, ok := before[name]; ok && was != value {
 				t.Errorf("grove %s: the default of %s is %q, and was %q", strings.Join(command, " "), name, value, was)
 			}
 		}
@@ -58,6 +60,7 @@ grove() {
 	[ $? = 2 ] || { echo "grove $*"; cat errors; } >&3
 }
 command_not_found_handle() { :; } # the user's own programs
+ssh() { :; }
 SOURCE=. NOW=2026-01-01T00:00:00Z MEMBERS=n1=127.0.0.1:2888 i=1
 `
 	shell := exec.CommandContext(t.Context(), "unshare", "--map-root-user", "--net", "bash", "-c", "exec 3>&1\n"+wrapper+strings.Join(lines, "\n")+"\nwait\necho done >&3")
@@ -78,7 +81,7 @@ func (v *version) help(t *testing.T, args ...string) string {
 }
 
 var (
-	listed   = regexp.MustCompile(`(?m)^Available Commands:\n((?:  .*\n)+)`)
+	section  = regexp.MustCompile(`(?m)^(\S.*):\n((?:  .*\n)+)`)
 	flagLine = regexp.MustCompile(`(?m)^ +(?:(-\w), )?(--[\w.-]+)(?:[ \[].*?)?(?:\(default (.+)\))?$`)
 )
 
@@ -89,8 +92,12 @@ func (v *version) commands(t *testing.T, command ...string) func(yield func([]st
 		if !yield(command, text) {
 			return
 		}
-		if m := listed.FindStringSubmatch(text); m != nil {
-			for line := range strings.Lines(m[1]) {
+		_, lists, _ := strings.Cut(text, "\nUsage:\n")
+		for _, m := range section.FindAllStringSubmatch(lists, -1) {
+			if slices.Contains([]string{"Aliases", "Examples", "Flags", "Global Flags"}, m[1]) {
+				continue // every other section lists commands
+			}
+			for line := range strings.Lines(m[2]) {
 				for inner, text := range v.commands(t, append(slices.Clone(command), strings.Fields(line)[0])...) {
 					if !yield(inner, text) {
 						return

@@ -1,3 +1,5 @@
+//go:build upgrade
+
 package upgrade
 
 import (
@@ -21,7 +23,7 @@ func TestDataFolder(t *testing.T) {
 	c.goOn() // what this writes is in the log behind the snapshot
 	offered := c.surface()
 	steps, guest := []*version{today, release, today}, release
-	if *older {
+	if firstRelease() {
 		steps, guest = steps[:1], today
 	}
 	for i, v := range steps {
@@ -41,7 +43,7 @@ func TestDataFolder(t *testing.T) {
 			offered.missing(t, c.surface())
 		}
 	}
-	if before := tree(t, c.super); !*older {
+	if before := tree(t, c.super); !firstRelease() {
 		s.stop()
 		restoreBackup(t, s, release, today, before)
 	}
@@ -52,9 +54,7 @@ func (s *server) awaitSnapshots() {
 	s.t.Helper()
 	before, k := s.snapshots(), s.dial()
 	eventually(s.t, s.id+" writes snapshots", func() bool {
-		if _, err := k.Set(s.t.Context(), "/", nil, sdk.AnyVersion); err != nil {
-			s.t.Fatal(err)
-		}
+		must(s.t, set(s.t, k, "/", nil, sdk.AnyVersion))
 		now := s.snapshots()
 		return len(now) > 0 && !slices.ContainsFunc(now, func(name string) bool { return slices.Contains(before, name) })
 	})

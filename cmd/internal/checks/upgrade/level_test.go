@@ -1,3 +1,5 @@
+//go:build upgrade
+
 package upgrade
 
 import (
@@ -16,7 +18,7 @@ var featureLevel = regexp.MustCompile(`(?m)^featureLevel=(\d+)$`)
 // newRecord matches the reasons why the release stops at a record, or at an entry of the log, that it does not know.
 const newRecord = `was it written by a newer version\?|envelope version \d+ is not known|a newer version of Grove wrote it`
 
-// level is the feature level of the cluster. The server runs this version.
+// level is the feature level of the cluster. The first release does not tell it.
 func (s *server) level() string {
 	s.t.Helper()
 	m := featureLevel.FindStringSubmatch(s.word("conf"))
@@ -47,7 +49,11 @@ func (c *clients) confirm(nodes []*server, follower *server) {
 	}
 	before := c.server.level()
 	c.server.command(c.today, "member", "upgrade")
-	if c.server.level() != before {
+	if after := c.server.level(); after != fmt.Sprint(core.FeatureLevel) {
+		c.t.Fatalf("the feature level is %s after the confirmation", after)
+	} else if after != before {
+		// The follower's log must have the record that the release cannot read.
+		eventually(c.t, follower.id+" has the new level", func() bool { return follower.level() == after })
 		follower.stop()
 		follower.refuses(c.release, newRecord)
 		c.goOn()
@@ -69,7 +75,7 @@ func TestConfirmedUpgrade(t *testing.T) {
 	before := s.level()
 	s.command(today, "member", "upgrade")
 	if s.level() == before {
-		t.Skip("this version adds no feature level to that of the release")
+		t.Fatalf("the feature level stays %s", before)
 	}
 	for _, reason := range []string{newRecord, "no snapshot can be read|the snapshot has feature level"} {
 		nodes := tree(t, s.dial(super))

@@ -1,3 +1,5 @@
+//go:build upgrade
+
 package upgrade
 
 import (
@@ -84,7 +86,7 @@ func converse(t *testing.T, address string, texts ...string) {
 }
 
 // Validators of the release answer the requests of this version as its own validators do: the modules that the release kept,
-// and those that its libraries make in all languages whose compilers are installed.
+// and those that its libraries make in all languages.
 func TestValidators(t *testing.T) {
 	t.Parallel()
 	release, today := programs(t)
@@ -96,7 +98,7 @@ func testValidators(t *testing.T, today *version, source, tests string) {
 	t.Helper()
 	program := filepath.Join(t.TempDir(), "guest.test")
 	run(t, today.source, "go", "test", "-c", "-o", program, "./sdk/guest")
-	out := run(t, filepath.Join(source, "sdk", "guest"), program, "-test.v", "-test.run", tests)
+	out := run(t, filepath.Join(source, "sdk", "guest"), "env", "GROVE_GUESTS=require", program, "-test.v", "-test.run", tests)
 	if !strings.Contains(out, "--- PASS: TestVectors/go ") {
 		t.Errorf("no module was tested:\n%s", out)
 	}
@@ -131,6 +133,7 @@ func TestSources(t *testing.T) {
 	run(t, dir, "go", "mod", "edit", "-module", programs, "-require", grove+"@v0.0.0", "-replace", grove+"="+source)
 	run(t, dir, "sh", "-c", "grep -rl "+grove+"/examples/ --include=*.go . | xargs sed -i s#"+grove+"/examples/#"+programs+"/examples/#")
 	run(t, dir, "go", "vet", "./...")
+	run(t, dir, "redis-cli", "--version") // without it, an example leaves out a test
 	run(t, dir, "go", "test", "./...")
 	testValidators(t, today, dir, "^TestVectors$")
 	conform(t, today, `{"listen": "127.0.0.1:0"}`, python(t, dir))
@@ -139,9 +142,7 @@ func TestSources(t *testing.T) {
 // python is the example of a frontend in Python.
 func python(t *testing.T, source string) string {
 	t.Helper()
-	if exec.Command("/usr/bin/python3", "-c", "import grpc").Run() != nil {
-		t.Skip("needs python3-grpcio")
-	}
+	run(t, source, "/usr/bin/python3", "-c", "import grpc") // of python3-grpcio
 	return "/usr/bin/python3 " + filepath.Join(source, "examples", "frontend-python", "frontend.py")
 }
 

@@ -1,19 +1,42 @@
+//go:build upgrade
+
 package upgrade
 
 import (
 	"errors"
 	"flag"
+	"log"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
+
+	"github.com/grove-coordination/grove/core"
 )
 
 var (
 	sourceOfRelease = flag.String("release", "", "`FOLDER` with the source of an earlier release")
-	older           = flag.Bool("older", false, "there are later releases: do not go back to this one, and run no cluster with it")
+	levelOfRelease  = flag.Int("level", 0, "the newest feature `LEVEL` that the release supports")
 )
+
+// firstRelease reports whether the release is 0.1.0. This version runs in no cluster with it, and has no way back to it.
+func firstRelease() bool { return *levelOfRelease == 1 }
+
+// notApplicable returns patterns of the tests that do not apply to the release.
+func notApplicable() (tests []string) {
+	if firstRelease() {
+		tests = append(tests, "^TestRollingUpgrade$", "^TestMixedCluster$")
+	}
+	if *levelOfRelease < 3 {
+		tests = append(tests, "^TestLevel3")
+	}
+	if *levelOfRelease == core.FeatureLevel {
+		tests = append(tests, "^TestConfirmedUpgrade$")
+	}
+	return tests
+}
 
 var sourceOfToday = filepath.Join("..", "..", "..", "..")
 
@@ -43,6 +66,16 @@ var built string
 
 func TestMain(m *testing.M) {
 	flag.Parse()
+	if flag.Lookup("test.list").Value.String() == "" && (*sourceOfRelease == "" || *levelOfRelease == 0) {
+		log.Fatal("these tests need the flags -release and -level: run .ci/upgrade")
+	}
+	leftOut := notApplicable()
+	if byUser := flag.Lookup("test.skip").Value.String(); byUser != "" {
+		leftOut = append(leftOut, byUser)
+	}
+	if err := flag.Set("test.skip", strings.Join(leftOut, "|")); err != nil {
+		log.Fatal(err)
+	}
 	status := m.Run()
 	if built != "" {
 		_ = os.RemoveAll(built) // a temporary folder
@@ -60,8 +93,8 @@ var versions = sync.OnceValues(func() (both [2]*version, err error) {
 		return both, err
 	}
 	release := &version{name: "the release", source: source, bin: filepath.Join(source, "bin")}
-	today := &version{name: "this version", source: sourceOfToday, bin: built, flags: []string{"--cluster.compare=100ms"}}
-	if !*older { // 0.1.0 does not compare the data of members
+	today := &version{name: "this version", source: sourceOfToday, bin: built, flags: []string{"--cluster.compare=100ms", "--listen.http=127.0.0.1:0"}}
+	if !firstRelease() { // 0.1.0 does not compare the data of members, and has no HTTP port
 		release.flags = today.flags
 	}
 	return [2]*version{release, today}, errors.Join(
@@ -70,28 +103,9 @@ var versions = sync.OnceValues(func() (both [2]*version, err error) {
 		today.build(nil, "", "./cmd/grove"))
 })
 
-// adjacentPrograms gives both versions to a test that mixes them. Only the latest release promises that.
-func adjacentPrograms(t *testing.T) (release, today *version) {
-	t.Helper()
-	if *older {
-		t.Skip("there is a later release")
-	}
-	return programs(t)
-}
-
-// sources returns the folders of both versions. It skips the test when no release is named.
-func sources(t *testing.T) (release, today string) {
-	t.Helper()
-	if *sourceOfRelease == "" {
-		t.Skip("needs the flag -release, see .ci/upgrade")
-	}
-	return *sourceOfRelease, sourceOfToday
-}
-
 // programs gives both versions.
 func programs(t *testing.T) (release, today *version) {
 	t.Helper()
-	sources(t)
 	both, err := versions()
 	if err != nil {
 		t.Fatal("build: ", err)

@@ -1,8 +1,11 @@
+//go:build upgrade
+
 package upgrade
 
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -21,8 +24,11 @@ import (
 	"github.com/grove-coordination/grove/sdk/digest"
 )
 
-// patience bounds every wait.
-const patience = time.Minute
+// patience ends a wait that hangs.
+const patience = 3 * time.Minute
+
+// sessionTime is the timeout of the sessions that must outlast a test.
+const sessionTime = 20 * time.Minute
 
 // server is a node of a cluster. Any version of the program can run it; addresses and data folder stay the same.
 type server struct {
@@ -61,6 +67,7 @@ func (s *server) zookeeper() string { return s.host + ":2181" }
 func (s *server) admin() string     { return s.host + ":9180" }
 func (s *server) peer() string      { return s.host + ":2888" }
 func (s *server) nats() string      { return s.host + ":4222" }
+func (s *server) etcd() string      { return s.host + ":2379" }
 
 // launch starts the server with a program. It may not serve yet.
 func (s *server) launch(v *version, more ...string) {
@@ -74,7 +81,7 @@ func (s *server) launch(v *version, more ...string) {
 	s.version = v
 	s.process = exec.Command(v.grove(), append([]string{"serve", "--node.id=" + s.id, "--data.dir=" + s.dir,
 		"--listen.zookeeper=" + s.zookeeper(), "--listen.admin=" + s.admin(), "--listen.peer=" + s.peer(), "--nats.listen=" + s.nats(),
-		"--auth.super=digest:" + digest.Identity(super.Secret).ID}, slices.Concat(s.settings, v.flags, more)...)...)
+		"--session.max_timeout=" + sessionTime.String(), "--auth.super=digest:" + digest.Identity(super.Secret).ID}, slices.Concat(s.settings, v.flags, more)...)...)
 	s.process.Dir, s.process.Stdout, s.process.Stderr = filepath.Dir(s.dir), log, log
 	if err := s.process.Start(); err != nil {
 		s.process = nil
@@ -138,7 +145,7 @@ func (s *server) dial(as ...client.Credential) *client.Client {
 	s.t.Helper()
 	ctx, cancel := context.WithTimeout(s.t.Context(), patience)
 	defer cancel()
-	k, err := client.Dial(ctx, client.Config{Servers: []string{s.zookeeper()}, Timeout: 30 * time.Second, Auth: as})
+	k, err := client.Dial(ctx, client.Config{Servers: []string{s.zookeeper()}, Timeout: sessionTime, Auth: as})
 	if err != nil {
 		s.t.Fatalf("%s: %v", s.id, err)
 	}
@@ -203,6 +210,68 @@ func (s *server) try(v *version, args ...string) (string, error) {
 		return out.String(), fmt.Errorf("%w: %s", err, errs.String())
 	}
 	return out.String(), nil
+}
+
+// answered sends a write until it gets an answer, because an election on a busy machine breaks connections. The errors in
+// applied mean success if they answer a repeated write.
+func answered(t *testing.T, write func() error, applied ...error) (err error) {
+	t.Helper()
+	attempts := 0
+	eventually(t, "a write gets an answer", func() bool {
+		attempts++
+		err = write()
+		return !errors.Is(err, client.ErrUnknownOutcome) && !errors.Is(err, sdk.CodeConnectionLoss)
+	})
+	if attempts > 1 && slices.ContainsFunc(applied, func(sign error) bool { return errors.Is(err, sign) }) {
+		return nil
+	}
+	return err
+}
+
+// do sends an operation until it gets an answer, as answered does.
+func do(t *testing.T, k *client.Client, op sdk.Op, applied ...error) error {
+	t.Helper()
+	return answered(t, func() error { return errorOf(k.Do(t.Context(), op)) }, applied...)
+}
+
+// set writes a node. With a version, it does so exactly once.
+func set(t *testing.T, k *client.Client, path string, data []byte, version int32) error {
+	t.Helper()
+	return answered(t, func() error { return errorOf(k.Set(t.Context(), path, data, version)) }, sdk.CodeBadVersion)
+}
+
+// catchUp waits until the server of a session has applied all acknowledged writes.
+func catchUp(t *testing.T, k *client.Client) {
+	t.Helper()
+	must(t, answered(t, func() error { return k.Sync(t.Context(), "/") }))
+}
+
+func errorOf[T any](_ T, err error) error { return err }
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// succeeds repeats a request until it has no error. Each attempt gets more time than the one before: NATS does not answer a
+// request that meets an election.
+func succeeds(t *testing.T, what string, request func(context.Context) error) {
+	t.Helper()
+	var err error
+	defer func() {
+		if err != nil {
+			t.Log("the last attempt:", err)
+		}
+	}()
+	start := time.Now()
+	eventually(t, what, func() bool {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second+time.Since(start)/2)
+		defer cancel()
+		err = request(ctx)
+		return err == nil
+	})
 }
 
 func eventually(t *testing.T, what string, holds func() bool) {

@@ -1,3 +1,5 @@
+//go:build upgrade
+
 package upgrade
 
 import (
@@ -11,7 +13,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 )
 
 // surface is what programs can read from a server and from the commands: the pages of the admin port, metrics with their
@@ -125,7 +126,7 @@ func (all surface) addLines(from, text string) {
 // word sends a four-letter word.
 func (s *server) word(word string) string {
 	s.t.Helper()
-	conn, err := net.DialTimeout("tcp", s.zookeeper(), 10*time.Second)
+	conn, err := net.DialTimeout("tcp", s.zookeeper(), patience)
 	if err != nil {
 		s.t.Fatal(err)
 	}
