@@ -51,7 +51,7 @@ func TestRelayHoldsOneDirectionAndLeadsElsewhere(t *testing.T) {
 	}
 	c.nodes[0].pid.Store(int64(os.Getpid()))
 	if err := checkRelay(); err != nil {
-		t.Skip(err)
+		t.Fatal(err)
 	}
 	if err := c.startRelay(); err != nil {
 		t.Fatal(err)

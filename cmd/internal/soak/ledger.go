@@ -51,6 +51,13 @@ func (l *ledger) acknowledged(zxid int64, w write) {
 	}
 }
 
+// hasWrites reports whether a server has acknowledged a write.
+func (l *ledger) hasWrites() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.counts.Writes > 0
+}
+
 // see records a message. A message with unreadable headers matches no write.
 func (l *ledger) see(header nats.Header) {
 	number := func(key string) int64 {

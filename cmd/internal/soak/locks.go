@@ -188,6 +188,13 @@ func (c *contender) write(s *lockSession, h *hold) error {
 	return err
 }
 
+// wereHeld reports whether a hold has been recorded.
+func (l *locks) wereHeld() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.holds) > 0
+}
+
 // record keeps a hold for the check, unless older data were restored meanwhile.
 func (l *locks) record(h *hold) {
 	l.mu.Lock()

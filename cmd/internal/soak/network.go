@@ -7,7 +7,6 @@ import (
 	"net"
 	"os"
 	"os/exec"
-	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -15,10 +14,10 @@ import (
 
 // network gives every node an address to listen on, and separates nodes that have a network namespace each.
 type network struct {
-	name  string   // of the namespaces, as far as they are the same; "" for loopback without any
-	hosts []string // one for each node
-	own   string   // the address at which the nodes reach this process
-	given []string // ports of freePort
+	name   string           // of the namespaces, as far as they are the same; "" for loopback without any
+	hosts  []string         // one for each node
+	own    string           // the address at which the nodes reach this process
+	claims []net.PacketConn // one for each port of freePort
 }
 
 // loopback is a network whose nodes cannot be separated.
@@ -102,8 +101,11 @@ func (n *network) command(node int, name string, args ...string) *exec.Cmd {
 	return exec.Command("ip", append([]string{"netns", "exec", n.space(node), name}, args...)...)
 }
 
-// close takes the namespaces away. Nothing runs there any more.
+// close gives up the ports and takes the namespaces away. Nothing runs there any more.
 func (n *network) close() {
+	for _, claim := range n.claims {
+		_ = claim.Close()
+	}
 	if n.name == "" {
 		return
 	}
@@ -115,20 +117,25 @@ func (n *network) close() {
 
 // freePort returns a port that was free a moment ago, outside the range from which the system chooses ports itself. A node
 // with a separate namespace can use every port.
+//
+// The network holds the UDP port of the same number, so that no run picks the port again while its node is down.
 func (n *network) freePort(node int) (string, error) {
 	if n.name != "" {
 		return "0", nil
 	}
 	for {
 		port := strconv.Itoa(20_000 + rand.IntN(12_000))
-		l, err := net.Listen("tcp", net.JoinHostPort(n.hosts[node], port))
-		switch {
-		case err == nil && !slices.Contains(n.given, port):
-			n.given = append(n.given, port)
-			return port, l.Close()
-		case err == nil:
-			l.Close()
-		case !errors.Is(err, syscall.EADDRINUSE):
+		address := net.JoinHostPort(n.hosts[node], port)
+		claim, err := net.ListenPacket("udp", address)
+		if err == nil {
+			var l net.Listener
+			if l, err = net.Listen("tcp", address); err == nil {
+				n.claims = append(n.claims, claim)
+				return port, l.Close()
+			}
+			_ = claim.Close()
+		}
+		if !errors.Is(err, syscall.EADDRINUSE) {
 			return "", err
 		}
 	}

@@ -136,7 +136,8 @@ func (t *trial) run(ctx context.Context) (Summary, error) {
 			}
 		}
 	}
-	err := t.disturb(ctx, start.Add(t.cfg.Duration))
+	eventually(patience, func() bool { return ctx.Err() != nil || t.clientsWork() }) // the summary names what never worked
+	err := t.disturb(ctx, time.Now().Add(t.cfg.Duration))
 	stop()
 	clients.Wait()
 	t.registers.close()
@@ -153,6 +154,13 @@ func (t *trial) run(ctx context.Context) (Summary, error) {
 		s.NotChecked = append(s.NotChecked, "the data at the end, because the run has failed")
 	}
 	return s, err
+}
+
+// clientsWork reports whether the clients have had a first write, lock and NATS message. The time of a run counts from then,
+// so that a short run has something to check on a slow machine too.
+func (t *trial) clientsWork() bool {
+	return t.counters[0].writes.Load() > 0 && t.locks.wereHeld() && (t.events == nil || t.events.reached() > 0) &&
+		(t.load == nil || t.load.ledgers[0].hasWrites())
 }
 
 // disturb does to the cluster what its clients must not notice, until the time is over.

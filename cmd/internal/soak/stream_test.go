@@ -68,7 +68,7 @@ func TestStreamCheckRepeatsALostRequest(t *testing.T) {
 	if !s.ReadyForConnections(patience) {
 		t.Fatal("the NATS server does not serve")
 	}
-	conn, err := nats.Connect(s.ClientURL())
+	conn, err := nats.Connect(s.ClientURL(), nats.Timeout(patience))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -82,7 +82,7 @@ func TestStreamCheckRepeatsALostRequest(t *testing.T) {
 		} else if asked.Add(1) == 2 {
 			stop()
 		}
-	}); err != nil || conn.Flush() != nil {
+	}); err != nil || conn.FlushTimeout(patience) != nil {
 		t.Fatal(err, conn.LastError())
 	}
 	if _, err := (&streamCheck{events: &events{servers: s.ClientURL()}, changes: 1}).run(ctx); asked.Load() < 2 {

@@ -16,7 +16,7 @@ func build(t *testing.T, tags string) string {
 	t.Helper()
 	dependOnSource()
 	program := filepath.Join(t.TempDir(), "grove")
-	if out, err := exec.Command("go", "build", "-buildvcs=false", "-tags", tags, "-o", program, source+"/cmd/grove").CombinedOutput(); err != nil {
+	if out, err := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-s -w", "-tags", tags, "-o", program, source+"/cmd/grove").CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	return program

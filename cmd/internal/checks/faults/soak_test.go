@@ -3,17 +3,23 @@ package faults
 import (
 	"errors"
 	"os"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/grove-coordination/grove/cmd/internal/soak"
 )
 
-// TestSoak builds the program once. Its parts run one after the other, because each keeps a small machine busy.
+// TestSoak builds the program once. Its longest part, which has few clients, runs beside the others.
 func TestSoak(t *testing.T) {
+	t.Parallel()
 	binary := build(t, "")
+	var longest sync.WaitGroup
+	defer longest.Wait()
+	longest.Go(func() {
+		t.Run("ConsumersMissNothingUnderFaults", func(t *testing.T) { consumersMissNothingUnderFaults(t, binary) })
+	})
 	t.Run("NothingIsLostUnderFaults", func(t *testing.T) { nothingIsLostUnderFaults(t, binary) })
-	t.Run("ConsumersMissNothingUnderFaults", func(t *testing.T) { consumersMissNothingUnderFaults(t, binary) })
 	t.Run("ConsumersMissNothingUnderLoad", func(t *testing.T) { consumersMissNothingUnderLoad(t, binary) })
 }
 
@@ -48,19 +54,16 @@ func consumersMissNothingUnderFaults(t *testing.T, binary string) {
 }
 
 // A server that acknowledges a write before it is committed is caught.
+// Its reply has no new version of the node, so the first write of a counter shows the fault.
 func TestEarlyAcknowledgementIsCaught(t *testing.T) {
-	planted := build(t, "planted_early")
-	for range 20 { // a leader must be killed between an acknowledgement and its write
-		summary, err := soak.Run(t.Context(), soak.Config{Binary: planted, Dir: t.TempDir(), Duration: 8 * time.Second, Every: time.Second})
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Log(summary.String())
-		if errors.Is(summary.Err(), soak.ErrLost) {
-			return
-		}
+	t.Parallel()
+	summary, err := soak.Run(t.Context(), soak.Config{
+		Binary: build(t, "planted_early"), Dir: t.TempDir(), Duration: time.Second, Every: time.Second, Faults: []string{"kill"},
+	})
+	t.Log(summary.String(), err) // after a loss, the run gives the nodes only a few seconds to answer
+	if !errors.Is(summary.Err(), soak.ErrLost) {
+		t.Error("writes were acknowledged early, and nobody saw it")
 	}
-	t.Error("writes were acknowledged early, and nobody saw it")
 }
 
 // Under a full write load and without faults, durable consumers receive every acknowledged write, and no gap.
