@@ -18,6 +18,7 @@ import (
 // A follower behind a slow line copies a log, or a snapshot, that takes minutes to send: no message is too large for its
 // time limit.
 func TestFollowerCatchesUpOverASlowLine(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("takes minutes with the race detector")
 	}
@@ -66,6 +67,7 @@ func TestFollowerCatchesUpOverASlowLine(t *testing.T) {
 
 // A follower that was down for seconds or minutes has what it missed two seconds of virtual time after its return.
 func TestFollowerCatchesUpSoonAfterItsReturn(t *testing.T) {
+	t.Parallel()
 	for name, snapshot := range map[string]bool{"from the log": false, "from a snapshot": true} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, 3, func(c *Config) { c.TrailingLogs = 1 }, func(t *testing.T, c *testNodes) {
@@ -100,6 +102,7 @@ func TestFollowerCatchesUpSoonAfterItsReturn(t *testing.T) {
 
 // A follower dies while it copies a snapshot, and stays down until raft's pauses are at their longest.
 func TestFollowerThatDiedDuringASnapshotCatchesUpSoon(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 1, func(c *Config) { c.TrailingLogs = 1 }, func(t *testing.T, c *testNodes) {
 		leader, _ := c.leader()
 		away := c.joinObserver("n2", leader)
@@ -131,6 +134,7 @@ func TestFollowerThatDiedDuringASnapshotCatchesUpSoon(t *testing.T) {
 // A follower was sent two entries by a leader that died. The others have other entries in their place, and the leader has a
 // snapshot that ends exactly there. The follower drops its entries and catches up.
 func TestFollowerWithOtherEntriesWhereTheSnapshotEnds(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 3, func(c *Config) { c.TrailingLogs = 1 }, func(t *testing.T, c *testNodes) {
 		c.makeLeader(c.nodes[0])
 		c.nodes[0].propose(t, "one")

@@ -37,6 +37,7 @@ func keepNoLog(c *Config) { c.TrailingLogs = 1 }
 // A node whose log or snapshots are missing or damaged does not start, also not at the second attempt, and says what to do:
 // with less than it acknowledged, its vote could make the cluster lose records.
 func TestDamagedDataIsRefused(t *testing.T) {
+	t.Parallel()
 	remove := func(pattern string) func(string) error {
 		return func(dir string) error {
 			names, _ := filepath.Glob(filepath.Join(dir, pattern))
@@ -84,6 +85,7 @@ func TestDamagedDataIsRefused(t *testing.T) {
 
 // A node starts from its snapshot and the log behind it.
 func TestRestartFromASnapshot(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 1, keepNoLog, func(t *testing.T, c *testNodes) {
 		n := stoppedNode(t, c)
 		want := n.state()
@@ -96,6 +98,7 @@ func TestRestartFromASnapshot(t *testing.T) {
 
 // A log that grows by a number of bytes makes a snapshot, long before raft counts enough entries, and becomes short.
 func TestBytesMakeASnapshot(t *testing.T) {
+	t.Parallel()
 	const records, size = 64, 16 << 10
 	tune := func(c *Config) {
 		c.SnapshotInterval, c.SnapshotBytes, c.SegmentSize, c.MaxEntry = time.Hour, 8*size, 64<<10, size
@@ -148,6 +151,7 @@ type failures struct {
 // When any part of the disk of a single node fails, it applies nothing more, reports the error, and after a restart has
 // everything that it had applied.
 func TestDiskOfASingleNodeFails(t *testing.T) {
+	t.Parallel()
 	for name, fail := range map[string]func(failures){
 		"a sync fails":               func(f failures) { f.disk.Fail(disktest.Sync) },
 		"the disk is full":           func(f failures) { f.disk.Fail(disktest.Write) },
@@ -185,6 +189,7 @@ func TestDiskOfASingleNodeFails(t *testing.T) {
 // The disk fails while a committed entry waits for a busy machine. Raft may forget that entry; the machine still hears that
 // there is no leader, and the log can be closed.
 func TestDiskFailsWhileTheMachineIsBusy(t *testing.T) {
+	t.Parallel()
 	for range 5 {
 		fake := disktest.New()
 		inBubble(t, 1, func(c *Config) { c.Disk = fake }, func(t *testing.T, c *testNodes) {

@@ -17,6 +17,7 @@ import (
 // The disk of n3 needs a second for a write, those of n1 and n2 a millisecond. A client of n1 or n2 waits for two disks, and
 // then finds its writes at n3, even the second one, which n3 has not even begun to write.
 func TestFollowerWithASlowDiskIsFresh(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 3, func(c *Config) { c.Disk = disktest.New() }, func(t *testing.T, c *testNodes) {
 		c.makeLeader(c.nodes[0])
 		c.nodes[0].propose(t, "before")
@@ -41,6 +42,7 @@ func TestFollowerWithASlowDiskIsFresh(t *testing.T) {
 // The disk of n3 needs ten times as long as those of the others, and there is always something to write. n3 writes many
 // entries at once, and so keeps up.
 func TestFollowerWithASlowDiskKeepsUp(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 3, func(c *Config) { c.Disk, c.SegmentSize = disktest.New(), 1<<20 }, func(t *testing.T, c *testNodes) {
 		c.makeLeader(c.nodes[0])
 		for i, sync := range []time.Duration{time.Millisecond, time.Millisecond, 10 * time.Millisecond} {
@@ -62,6 +64,7 @@ func TestFollowerWithASlowDiskKeepsUp(t *testing.T) {
 // The network to a follower is cut. The leader continues to answer the clients, however large the entries are: the commit
 // notices, some of which have entries, do not block it.
 func TestLeaderDoesNotWaitForAFollowerThatIsCutOff(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 3, func(c *Config) { c.SegmentSize = 1 << 20 }, func(t *testing.T, c *testNodes) {
 		leader := c.nodes[0]
 		c.makeLeader(leader)
@@ -199,6 +202,7 @@ func TestReadWaitsForEntriesThatAreAppliedEarly(t *testing.T) {
 // A client can know of a write before this follower knows that it is committed. A read waits for the notice, but not for
 // long, and only once for what may never be committed.
 func TestReadWaitsForTheCommitNotice(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f, m, send := follower()
 		f.ApplyBatch([]*raft.Log{entry(1, "a")})
@@ -232,6 +236,7 @@ func TestReadWaitsForTheCommitNotice(t *testing.T) {
 // n3 is removed while its slow disk lags 300 entries behind. Raft sends it one last message, which has 64. The leader sends
 // the rest itself, so n3 learns of its removal.
 func TestRemovedNodeThatLagsLearnsOfIt(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 3, func(c *Config) { c.Disk, c.SegmentSize, c.SnapshotThreshold = disktest.New(), 1<<20, 1000 }, func(t *testing.T, c *testNodes) {
 		leader, n3 := c.nodes[0], c.nodes[2]
 		c.makeLeader(leader)
@@ -254,6 +259,7 @@ func TestRemovedNodeThatLagsLearnsOfIt(t *testing.T) {
 // A client of n1 writes without a pause, and one of n2 reads all the time. n2 applies every write at once. n3 has no
 // clients, and learns of each commit with the next entry. Its first read finds the last write all the same.
 func TestReadsAreFreshInASeriesOfWrites(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 3, func(c *Config) { c.Disk, c.SegmentSize = disktest.New(), 1<<20 }, func(t *testing.T, c *testNodes) {
 		c.makeLeader(c.nodes[0])
 		c.settle()

@@ -45,6 +45,7 @@ func (m *slowTerms) SetStable(key, value []byte) error {
 
 // A member that has missed the election of term 11 gets that leader's heartbeat while it stores term 12 for a candidate.
 func TestHeartbeatDoesNotSetTheTermBack(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 3, func(c *Config) { c.metaStore = newSlowTerms(10 * time.Millisecond) }, func(t *testing.T, c *testNodes) {
 		sender, others := c.leader()
 		late := others[0]
@@ -77,13 +78,14 @@ func TestHeartbeatDoesNotSetTheTermBack(t *testing.T) {
 // The old leader has an entry that no other member has. The first write of the next leader is slow, so its raft sends a
 // message without entries that has a newer commit index.
 func TestFollowerCommitsOnlyWhatTheLeaderHasCompared(t *testing.T) {
+	t.Parallel()
 	writes := []time.Duration{500 * time.Millisecond, 200 * time.Millisecond, 100 * time.Millisecond, 30 * time.Millisecond}
 	if testing.Short() {
 		writes = writes[:1]
 	}
 	for _, slow := range writes {
 		for _, back := range []time.Duration{slow * 9 / 10, slow, slow * 11 / 10, slow * 13 / 10} {
-			inBubble(t, 3, withDisks, func(t *testing.T, c *testNodes) {
+			inBubble(t, 3, func(c *Config) { withDisks(c); defaultCommitTimeout(c) }, func(t *testing.T, c *testNodes) {
 				old, others := c.leader()
 				old.proposeInTurn(t, "a")
 				for _, n := range others {
@@ -111,6 +113,7 @@ func TestFollowerCommitsOnlyWhatTheLeaderHasCompared(t *testing.T) {
 
 // A leader of an earlier release does not lower the commit index of its messages, so the follower does.
 func TestFollowerCommitsNothingBehindAMessage(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 3, nil, func(t *testing.T, c *testNodes) {
 		old, others := c.leader()
 		old.proposeInTurn(t, "a")
@@ -140,6 +143,7 @@ func TestFollowerCommitsNothingBehindAMessage(t *testing.T) {
 
 // The leader of two voters removes the other one, and loses power before that entry is on its own disk.
 func TestTwoVotersElectAfterAPowerCutInARemoval(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 2, withDisks, func(t *testing.T, c *testNodes) {
 		leader, others := c.leader()
 		leader.proposeInTurn(t, "a", "b")

@@ -24,6 +24,7 @@ func (olderMachine) Restore(io.Reader) error {
 // An older version of the program does not start with the snapshots of a newer one. It names the cause, and does not say
 // that the folder is damaged. The newer version opens the folder afterwards.
 func TestSnapshotOfANewerVersion(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 1, nil, func(t *testing.T, c *testNodes) {
 		n := c.nodes[0]
 		n.propose(t, "a", "b")
@@ -62,6 +63,7 @@ func (m *secondSnapshotOnly) Restore(r io.Reader) error {
 // The older version can read the older snapshot, but the log behind it is deleted. It must not say that the folder is
 // damaged: the operator would delete good data.
 func TestOnlyTheOlderSnapshotCanBeRead(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 1, keepNoLog, func(t *testing.T, c *testNodes) {
 		n := c.nodes[0]
 		for range 3 {
@@ -84,6 +86,7 @@ func TestOnlyTheOlderSnapshotCanBeRead(t *testing.T) {
 
 // After a repair, raft installs a snapshot that is older than the copied one. The entries between the two are applied.
 func TestOlderSnapshotAfterARepair(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 1, nil, func(t *testing.T, c *testNodes) {
 		n := c.nodes[0]
 		n.propose(t, "a")
@@ -116,6 +119,7 @@ func TestOlderSnapshotAfterARepair(t *testing.T) {
 // Two nodes cannot read an entry, and one of them leads. They transfer the leadership to the third node, and
 // not to each other again and again.
 func TestHaltedNodesLeaveTheLeadershipToAnother(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 3, nil, func(t *testing.T, c *testNodes) {
 		c.makeLeader(c.nodes[0])
 		for _, n := range c.nodes {

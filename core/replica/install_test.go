@@ -35,6 +35,7 @@ func (n *testNode) restores() int { return read(n.testMachine, func() int { retu
 // A follower has installed a snapshot and gets the next entry, but its reply is lost. The leader resends the entry, and the
 // follower accepts it. The cluster needs that, because the third node dies.
 func TestReplyIsLostAfterASnapshot(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 3, shortLog, func(t *testing.T, c *testNodes) {
 		leader, followers := c.leader()
 		follower := followers[0]
@@ -61,6 +62,7 @@ func TestReplyIsLostAfterASnapshot(t *testing.T) {
 // A follower has entries of a dead leader up to the end of the new leader's snapshot, or further. It installs the snapshot
 // once, and takes the entries behind it.
 func TestSnapshotReplacesEntriesOfAnotherTerm(t *testing.T) {
+	t.Parallel()
 	for name, further := range map[string]int{"up to its end": 0, "beyond its end": 3} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, 3, shortLog, func(t *testing.T, c *testNodes) {
@@ -117,6 +119,7 @@ func (n *testNode) header() raft.RPCHeader {
 
 // A snapshot arrives when the follower is past it, and has a newer member list. The follower keeps its state and that list.
 func TestLateSnapshotIsNotInstalled(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 3, nil, func(t *testing.T, c *testNodes) {
 		leader, followers := c.leader()
 		follower := followers[0]
@@ -135,6 +138,7 @@ func TestLateSnapshotIsNotInstalled(t *testing.T) {
 // A follower installs a snapshot while it still writes an older one of its own. Later it leads, and brings a new member up
 // to date.
 func TestOwnSnapshotEndsAfterAnInstalledOne(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 3, shortLog, func(t *testing.T, c *testNodes) {
 		leader, followers := c.leader()
 		slow := followers[0]

@@ -35,6 +35,7 @@ func lastOf(n *testNode, count int) []string {
 // When the leader dies, a follower that has proposed records learns, in this order, that they may be lost, that there is no
 // leader, and then of the next leader. One that has proposed none learns of no loss.
 func TestMachineHearsOfALostLeader(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 3, nil, func(t *testing.T, c *testNodes) {
 		leader, followers := c.leader()
 		followers[0].propose(t, "before")
@@ -56,6 +57,7 @@ func TestMachineHearsOfALostLeader(t *testing.T) {
 
 // A leader that has lost its majority gives up, and says that its records may be lost.
 func TestLeaderWithoutMajorityGivesUp(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 3, nil, func(t *testing.T, c *testNodes) {
 		leader, followers := c.leader()
 		for _, n := range followers {
@@ -74,6 +76,7 @@ func TestLeaderWithoutMajorityGivesUp(t *testing.T) {
 
 // When only the stream to a leader breaks, the follower hears once of a loss, and follows the same leader again.
 func TestBrokenStream(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 3, nil, func(t *testing.T, c *testNodes) {
 		leader, followers := c.leader()
 		n := followers[0]
@@ -98,6 +101,7 @@ func TestBrokenStream(t *testing.T) {
 // One node after the other is stopped in order and started again. Leadership is handed over each time, nothing is lost, and
 // the records of each node stay in their order.
 func TestRollingRestart(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 3, nil, func(t *testing.T, c *testNodes) {
 		c.endElections()
 		var want []string
@@ -126,6 +130,7 @@ func TestRollingRestart(t *testing.T) {
 
 // A leader that is closed while it writes a snapshot hands leadership over first.
 func TestLeaderIsClosedWhileItWritesASnapshot(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 3, nil, func(t *testing.T, c *testNodes) {
 		c.endElections()
 		leader, followers := c.leader()
@@ -153,6 +158,7 @@ func TestLeaderIsClosedWhileItWritesASnapshot(t *testing.T) {
 
 // An idle follower applies a record at once, although raft would tell it of the commit only after an hour.
 func TestFollowersLearnOfCommitsAtOnce(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 2, func(c *Config) { c.CommitTimeout = time.Hour }, func(t *testing.T, c *testNodes) {
 		leader, followers := c.leader()
 		leader.propose(t, "a")
@@ -166,6 +172,7 @@ func TestFollowersLearnOfCommitsAtOnce(t *testing.T) {
 // Entries that are sent early get lost, arrive twice, or arrive after newer ones, and leaders die meanwhile. All nodes apply
 // the same, and nothing that was applied is taken back.
 func TestEarlyEntriesOnABadNetwork(t *testing.T) {
+	t.Parallel()
 	tune := func(c *Config) { c.wrapAppend, c.CommitTimeout = badNetwork(uint64(c.ID[1])), 10*time.Millisecond }
 	inBubble(t, 3, tune, func(t *testing.T, c *testNodes) {
 		var kept []string

@@ -25,6 +25,7 @@ func inBubble(t *testing.T, size int, tune func(*Config), test func(t *testing.T
 
 // A single node leads at once, tells its status, and after a restart has all records again before it hears that it leads.
 func TestSingleNode(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 1, nil, func(t *testing.T, c *testNodes) {
 		n := c.nodes[0]
 		for i := range 1000 {
@@ -55,6 +56,7 @@ func TestSingleNode(t *testing.T) {
 // Records that all nodes propose at once are applied in one order everywhere, those of one node in its order, and packed
 // into few entries.
 func TestEveryNodeAppliesInOneOrder(t *testing.T) {
+	t.Parallel()
 	const each = 5000
 	inBubble(t, 3, func(c *Config) { c.MaxEntry = 4 << 10 }, func(t *testing.T, c *testNodes) {
 		for _, n := range c.nodes {
@@ -82,6 +84,7 @@ func TestEveryNodeAppliesInOneOrder(t *testing.T) {
 }
 
 func TestLargeRecords(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 3, func(c *Config) { c.MaxEntry, c.SegmentSize = 1<<10, 8<<20 }, func(t *testing.T, c *testNodes) {
 		_, followers := c.leader()
 		large := strings.Repeat("x", 3<<20)
@@ -97,6 +100,7 @@ func TestLargeRecords(t *testing.T) {
 
 // The disk writes the next entry while the machine is busy with the last one.
 func TestDiskWorksWhileTheMachineIsBusy(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 1, nil, func(t *testing.T, c *testNodes) {
 		n, busy := c.nodes[0], make(chan struct{})
 		read(n.testMachine, func() bool { n.onApply = func(Entry) { <-busy }; return true })
@@ -115,6 +119,7 @@ func TestDiskWorksWhileTheMachineIsBusy(t *testing.T) {
 
 // Only the leader of a term gets a record in with ProposeIn, and its loss is not reported.
 func TestProposeIn(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 3, nil, func(t *testing.T, c *testNodes) {
 		leader, followers := c.leader()
 		term := leader.log.Status().Term
@@ -142,6 +147,7 @@ func TestProposeIn(t *testing.T) {
 
 // The reports of a node reach the machine of the leader, with the node's id.
 func TestReports(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 3, nil, func(t *testing.T, c *testNodes) {
 		leader, _ := c.leader()
 		for _, n := range c.nodes {
@@ -207,6 +213,7 @@ func TestFailedOpenReleasesEverything(t *testing.T) {
 
 // Two goroutines that change raft's settings at the same time both get what they want.
 func TestSettingsOfRaft(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 1, nil, func(t *testing.T, c *testNodes) {
 		log := c.nodes[0].log
 		before, done := log.raft.ReloadableConfig(), make(chan struct{})

@@ -72,6 +72,7 @@ func (c *testNodes) wantSettled() {
 // All members stop, and start at other addresses with a list of these. They keep their data, and the log gets the addresses.
 // Then they go back to the first addresses and the first list.
 func TestMembersChangeTheirAddressesAtOnce(t *testing.T) {
+	t.Parallel()
 	changes := []string{"a", "n2 n3 n1", "a b", "n2 n1", "a b c", "n2 n1 n3", "n2 a n1", "n2 n3 n4 n5 n1", "n2 n1 n4 n3 a"}
 	if testing.Short() {
 		changes = changes[:2]
@@ -101,6 +102,7 @@ func TestMembersChangeTheirAddressesAtOnce(t *testing.T) {
 
 // A single node without a member list starts at another address. A node that joins at the old one finds it.
 func TestSingleNodeTakesItsNewAddress(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 1, nil, func(t *testing.T, c *testNodes) {
 		c.relocate("a")
 		c.nodes[0].cfg.Members = nil
@@ -116,6 +118,7 @@ func TestSingleNodeTakesItsNewAddress(t *testing.T) {
 // A cluster has grown from one node, and has an observer. All addresses change; the observer swaps with a voter, and starts
 // before the voters or after them.
 func TestGrownClusterWithObserverChangesItsAddresses(t *testing.T) {
+	t.Parallel()
 	for _, order := range [][]int{{3, 0, 1, 2}, {0, 1, 3, 2}} {
 		inBubble(t, 1, nil, func(t *testing.T, c *testNodes) {
 			c.start(c.joining("n2", c.nodes[0]))
@@ -134,6 +137,7 @@ func TestGrownClusterWithObserverChangesItsAddresses(t *testing.T) {
 // Three members rotate their addresses, and n3 starts late. The two others serve meanwhile, also after a restart, although
 // the log still has the new address of n2 for n3.
 func TestMajorityMovesWithoutTheRest(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 3, nil, func(t *testing.T, c *testNodes) {
 		c.relocate("n2 n3 n1")
 		for start := range 2 {
@@ -159,6 +163,7 @@ func TestMajorityMovesWithoutTheRest(t *testing.T) {
 // A list that has not changed does not undo a later move, whether it is the first list or a later one. That holds also while
 // the member is down, and a copy of it runs with the old configuration at the old address.
 func TestOldMemberListUndoesNoMove(t *testing.T) {
+	t.Parallel()
 	for _, hosts := range []string{"n1 n2 n3", "a b c"} {
 		inBubble(t, 3, nil, func(t *testing.T, c *testNodes) {
 			c.relocate(hosts)
@@ -189,6 +194,7 @@ func TestOldMemberListUndoesNoMove(t *testing.T) {
 // Two members have swapped their addresses. Then all get the first list again by mistake, and stay where they are. The log
 // keeps the right addresses, the cluster serves, and the two say what is wrong.
 func TestListWithWrongAddressesChangesNothing(t *testing.T) {
+	t.Parallel()
 	var logged logOutput
 	inBubble(t, 3, logged.to, func(t *testing.T, c *testNodes) {
 		first := c.nodes[0].cfg.Members
@@ -208,6 +214,7 @@ func TestListWithWrongAddressesChangesNothing(t *testing.T) {
 
 // A copy of n3 starts at another address with a list that says so. The leader refuses the move while n3 runs.
 func TestCopyOfARunningMemberIsNotMoved(t *testing.T) {
+	t.Parallel()
 	var logged logOutput
 	inBubble(t, 3, logged.to, func(t *testing.T, c *testNodes) {
 		n3 := c.nodes[2]
@@ -228,6 +235,7 @@ func TestCopyOfARunningMemberIsNotMoved(t *testing.T) {
 // Two candidates ask for a vote in one term from the same address, as after a swap. Only the first gets it. The requests are
 // those of an earlier release, which have no id.
 func TestCandidatesWithOneAddressGetOneVote(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 3, nil, func(t *testing.T, c *testNodes) {
 		leader, followers := c.leader()
 		voter, term := leader.place().Server(), leader.log.Status().Term+1

@@ -11,6 +11,7 @@ import (
 // The address of a dead member leads to a follower, or to the leader. Then two more members die. The two of five that are
 // left commit nothing. Until then the leader stays, and names the cause.
 func TestMemberAtTwoAddressesCountsOnce(t *testing.T) {
+	t.Parallel()
 	for _, reached := range []string{"follower", "leader"} {
 		t.Run(reached, func(t *testing.T) {
 			inBubble(t, 5, nil, func(t *testing.T, c *testNodes) {
@@ -41,6 +42,7 @@ func TestMemberAtTwoAddressesCountsOnce(t *testing.T) {
 
 // Two of five members are left, and the addresses of the dead ones lead to them. Neither wins an election.
 func TestVoterAtTwoAddressesVotesOnce(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 5, nil, func(t *testing.T, c *testNodes) {
 		leader, followers := c.leader()
 		term := leader.log.Status().Term

@@ -45,6 +45,7 @@ func (l *logOutput) to(c *Config) { c.Logger = slog.New(slog.NewTextHandler(l, n
 // A member is removed, once while it runs and once while it is down. Both times it learns that it was removed, and logs it
 // once. When it is a member again, it has a leader and no such reason any more.
 func TestRemovedNodeLearnsWhyItHasNoLeader(t *testing.T) {
+	t.Parallel()
 	var logged logOutput
 	inBubble(t, 3, logged.to, func(t *testing.T, c *testNodes) {
 		leader, followers := c.leader()
@@ -86,6 +87,7 @@ func TestRemovedNodeLearnsWhyItHasNoLeader(t *testing.T) {
 // The member list has a wrong address for a member, so the leader does not reach it. After some seconds the member learns
 // both addresses. When no other node runs, it does not believe that it was removed.
 func TestMemberWithAWrongAddressLearnsIt(t *testing.T) {
+	t.Parallel()
 	var logged logOutput
 	inBubble(t, 3, logged.to, func(t *testing.T, c *testNodes) {
 		leader, followers := c.leader()
@@ -117,6 +119,7 @@ func TestMemberWithAWrongAddressLearnsIt(t *testing.T) {
 
 // A node without data has another address of n2 in its list than the cluster. It waits, and says what to do.
 func TestNewNodeWithAnotherMemberList(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 2, nil, func(t *testing.T, c *testNodes) {
 		n3 := c.add("n3")
 		n3.cfg.Members = []cluster.Member{memberAt("n1", "n1"), memberAt("n2", "other"), memberAt("n3", "n3")}
@@ -132,6 +135,7 @@ func TestNewNodeWithAnotherMemberList(t *testing.T) {
 // While n3 was down, n1 and n2 lost their data folders and started as a new cluster of two. n3 has the log of the old one,
 // and says what to do.
 func TestMemberOfAClusterThatWasReplaced(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 3, nil, func(t *testing.T, c *testNodes) {
 		for i, n := range c.nodes {
 			c.kill(n)
@@ -154,6 +158,7 @@ func TestMemberOfAClusterThatWasReplaced(t *testing.T) {
 // A node asks at four addresses to be added, and no member answers there. Open fails after thirty seconds, or when the
 // caller gives up. The log, and then the error, say what is wrong at each address.
 func TestJoinNamesWhatIsWrongAtEachAddress(t *testing.T) {
+	t.Parallel()
 	for _, giveUp := range []time.Duration{0, 10 * time.Second} {
 		var logged logOutput
 		inBubble(t, 1, logged.to, func(t *testing.T, c *testNodes) {
@@ -197,6 +202,7 @@ func TestJoinNamesWhatIsWrongAtEachAddress(t *testing.T) {
 
 // A node with the data of one cluster cannot join another.
 func TestNodeOfAnotherClusterCannotJoin(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 1, nil, func(t *testing.T, c *testNodes) {
 		other := c.add("x1")
 		c.start(other)

@@ -61,6 +61,7 @@ func createFrom(from, dir string, members []cluster.Member) (err error) {
 // A cluster of two is restored from the snapshot and the log of a stopped node. It has all the records, its own members and
 // a new cluster id, and accepts new records.
 func TestRestoredCluster(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 1, keepNoLog, func(t *testing.T, c *testNodes) {
 		old := c.nodes[0]
 		oldCluster := old.log.Status().Cluster
@@ -84,6 +85,7 @@ func TestRestoredCluster(t *testing.T) {
 }
 
 func TestConfiguredMembersAfterAChange(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 2, nil, func(t *testing.T, c *testNodes) { checkConfiguredMembers(t, c, c.nodes[0]) })
 }
 
@@ -108,6 +110,7 @@ func checkConfiguredMembers(t *testing.T, c *testNodes, n *testNode) {
 // The backup has no snapshot. The machine gets all entries, with the old member list in its place, because it may have used
 // that list.
 func TestRestoreAWholeLog(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 1, nil, func(t *testing.T, c *testNodes) {
 		old := c.nodes[0]
 		old.propose(t, "record")

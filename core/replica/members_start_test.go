@@ -32,6 +32,7 @@ func (n *testNode) inStore(t testing.TB, change func(*disk.Store) error) {
 // Nodes were killed while they bootstrapped a cluster: they have the first term and no log. They bootstrap it when they
 // start again.
 func TestKilledWhileBootstrapping(t *testing.T) {
+	t.Parallel()
 	for _, size := range []int{1, 3} {
 		inBubble(t, size, nil, func(t *testing.T, c *testNodes) {
 			for _, n := range c.nodes {
@@ -55,6 +56,7 @@ func TestKilledWhileBootstrapping(t *testing.T) {
 // n1 reaches all members of a new cluster and bootstraps it, long before n2 and n3 reach each other. It has no data that
 // they could have lost, so they bootstrap the cluster too.
 func TestMembersBootstrapOneAfterTheOther(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 3, nil, func(t *testing.T, c *testNodes) {
 		for _, n := range c.nodes {
 			c.kill(n)
@@ -84,6 +86,7 @@ func TestMembersBootstrapOneAfterTheOther(t *testing.T) {
 
 // A follower lost its data. The leader takes it back as an observer, it copies the log, and gets its vote back.
 func TestVoterWithoutDataIsTakenBack(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 3, nil, func(t *testing.T, c *testNodes) {
 		_, followers := c.leader()
 		n := followers[0]
@@ -103,6 +106,7 @@ func TestVoterWithoutDataIsTakenBack(t *testing.T) {
 // A node that was taken back without data is killed when it has begun to copy the log, and before it has its vote. It gets
 // the vote when it starts again, and asks for none at the next start.
 func TestPendingVoteIsGivenAfterARestart(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 3, nil, func(t *testing.T, c *testNodes) {
 		leader, followers := c.leader()
 		n := followers[0]
@@ -127,6 +131,7 @@ func TestPendingVoteIsGivenAfterARestart(t *testing.T) {
 
 // However a node became a voter, it notices later that its log was deleted, and does not start like a new node.
 func TestVoterNoticesThatItsLogWasDeleted(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 3, nil, func(t *testing.T, c *testNodes) {
 		leader, followers := c.leader()
 		joined := c.joining("n4", leader)
@@ -151,6 +156,7 @@ func TestVoterNoticesThatItsLogWasDeleted(t *testing.T) {
 // node without data asks it, and may have voted in the same election before it lost its data. So n1 must reply that it has
 // data.
 func TestVoteCountsAsData(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 2, nil, func(t *testing.T, c *testNodes) {
 		n1, n2 := c.nodes[0], c.nodes[1]
 		hasData := func() uint64 {
@@ -185,6 +191,7 @@ func TestVoteCountsAsData(t *testing.T) {
 // A request reaches another node than it is meant for, because an address is wrong. The node does not answer for the other
 // one.
 func TestNodeDoesNotAnswerForAnother(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 1, nil, func(t *testing.T, c *testNodes) {
 		for _, kind := range []peer.RequestKind{peer.RequestProgress, peer.RequestHasData} {
 			reply := c.nodes[0].log.members.Answer(soon(t), peer.Request{Kind: kind, Member: cluster.Member{ID: "n2"}})
@@ -198,6 +205,7 @@ func TestNodeDoesNotAnswerForAnother(t *testing.T) {
 // A cluster was stopped. The node that had joined it starts first, while the member that it joined is down, and finds its
 // cluster in its log.
 func TestNodeThatJoinedStartsFirst(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 1, nil, func(t *testing.T, c *testNodes) {
 		n1 := c.nodes[0]
 		n2 := c.joining("n2", n1)
@@ -219,6 +227,7 @@ func TestNodeThatJoinedStartsFirst(t *testing.T) {
 // Both followers were killed, and one lost its data. It asks the leader to take it back before the leader has noticed that
 // it has no majority. The leader refuses: it would use the new member list at once, and could not commit it.
 func TestNodeIsNotTakenBackWithoutAMajority(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 3, nil, func(t *testing.T, c *testNodes) {
 		leader, followers := c.leader()
 		n := followers[0]
@@ -240,6 +249,7 @@ func TestNodeIsNotTakenBackWithoutAMajority(t *testing.T) {
 // A member that lost its data may have voted in the current term, for another candidate. A candidate of this term asks for
 // its vote and does not get it, also after a restart. One of the next term gets it.
 func TestNoVoteInForgottenTerms(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 3, nil, func(t *testing.T, c *testNodes) {
 		leader, followers := c.leader()
 		n, candidate := followers[0], followers[1]
@@ -279,6 +289,7 @@ func TestNoVoteInForgottenTerms(t *testing.T) {
 // A node asks the leader to take it back without data. The leader refuses when a member of this name still runs with its
 // log, also when that is the leader, when the address is another, and when the node is no member.
 func TestRejoinIsRefused(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 3, nil, func(t *testing.T, c *testNodes) {
 		leader, followers := c.leader()
 		id := followers[0].cfg.ID

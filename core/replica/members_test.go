@@ -87,6 +87,7 @@ func withObserver(n *testNode) string { return strings.Replace("n1 n2 n3", n.cfg
 // A node joins as a voter, and another as an observer. The observer is restarted and is still an observer, copies what it
 // has missed, and learns of a new record at once: raft would tell it after three seconds.
 func TestObserverIsRestarted(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 1, func(c *Config) { c.CommitTimeout = 3 * time.Second }, func(t *testing.T, c *testNodes) {
 		n1 := c.nodes[0]
 		n2 := c.joining("n2", n1)
@@ -118,6 +119,7 @@ func TestObserverIsRestarted(t *testing.T) {
 // The members change while records are written. The machine of every node gets each member list at the same place among the
 // entries, and again after a restart.
 func TestMachineGetsMemberListsInTheirPlace(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 1, nil, func(t *testing.T, c *testNodes) {
 		n1 := c.nodes[0]
 		n2 := c.joinObserver("n2", n1)
@@ -151,6 +153,7 @@ func TestMachineGetsMemberListsInTheirPlace(t *testing.T) {
 // A follower is removed, and then the leader. The machines of both learn of the removal from the log, although no leader
 // sends them entries any more.
 func TestRemovedNodeAppliesItsRemoval(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 4, nil, func(t *testing.T, c *testNodes) {
 		leader, followers := c.leader()
 		for _, n := range []*testNode{followers[0], leader} {
@@ -169,6 +172,7 @@ func TestRemovedNodeAppliesItsRemoval(t *testing.T) {
 // A change names the member list on which it rests. When another change came first, it is refused on every node. The index
 // of the new list allows the next change.
 func TestChangeRestsOnTheNewestMemberList(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 3, nil, func(t *testing.T, c *testNodes) {
 		_, followers := c.leader()
 		n := followers[0].log
@@ -202,6 +206,7 @@ func TestChangeRestsOnTheNewestMemberList(t *testing.T) {
 
 // A node that starts with a snapshot, its own or that of the leader, knows the index of the member list in it.
 func TestSnapshotHasTheIndexOfTheMemberList(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 1, keepNoLog, func(t *testing.T, c *testNodes) {
 		n1 := c.nodes[0]
 		want, err := n1.log.AddObserver(soon(t), memberAt("n2", "n2"), 0)
@@ -225,6 +230,7 @@ func TestSnapshotHasTheIndexOfTheMemberList(t *testing.T) {
 
 // Leadership moves, and a follower that does not know it yet is asked for a change. The old leader names the new one to it.
 func TestChangeFindsTheNewLeader(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 3, nil, func(t *testing.T, c *testNodes) {
 		for attempt := 0; ; attempt++ {
 			leader, followers := c.leader()
@@ -253,6 +259,7 @@ func TestChangeFindsTheNewLeader(t *testing.T) {
 // A leader that has just lost its majority still believes that it leads. It must not say that a change is done when the
 // member list in its log needs none: another leader may have changed it.
 func TestNothingIsDoneWithoutAMajority(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 3, nil, func(t *testing.T, c *testNodes) {
 		leader, followers := c.leader()
 		for _, n := range followers {
@@ -277,6 +284,7 @@ func TestNothingIsDoneWithoutAMajority(t *testing.T) {
 
 // Changes that make no sense are refused with a reason, and change nothing.
 func TestRefusedChanges(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 1, nil, func(t *testing.T, c *testNodes) {
 		n := c.nodes[0]
 		for want, m := range map[string]cluster.Member{
@@ -297,6 +305,7 @@ func TestRefusedChanges(t *testing.T) {
 // The leader sends entries to the voters while it still writes them. It does so too for a voter that has joined, and for one
 // that comes back at another address.
 func TestNewVoterGetsEntriesEarly(t *testing.T) {
+	t.Parallel()
 	var early atomic.Int64 // entries that n3 got
 	count := func(to raft.ServerID, send peer.Append) peer.Append {
 		return func(req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {

@@ -19,6 +19,7 @@ import (
 
 // An observer gets its vote when it lacks at most 64 entries of the leader's log. The test plays the observer.
 func TestObserverIsPromotedWhenItHasNearlyAllOfTheLog(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 2, nil, func(t *testing.T, c *testNodes) {
 		leader, _ := c.leader()
 		for range 100 {
@@ -56,6 +57,7 @@ func TestObserverIsPromotedWhenItHasNearlyAllOfTheLog(t *testing.T) {
 // A member lost its data and starts again. Until the leader has taken it back it does not count, so no other voter can be
 // removed.
 func TestVoterWithoutDataDoesNotCount(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 3, nil, func(t *testing.T, c *testNodes) {
 		leader, followers := c.leader()
 		c.kill(followers[0])
@@ -74,6 +76,7 @@ func TestVoterWithoutDataDoesNotCount(t *testing.T) {
 // n1 to n4 are voters, and one of them is down. Two others are to be removed at the same time. Without either of them the
 // remaining voters have a majority, without both they have none, so one removal is refused.
 func TestRemovalsAtTheSameTimeLeaveAMajority(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 4, nil, func(t *testing.T, c *testNodes) {
 		leader, followers := c.leader()
 		c.kill(followers[0])
@@ -95,6 +98,7 @@ func TestRemovalsAtTheSameTimeLeaveAMajority(t *testing.T) {
 // A voter moves to another address. The leader accepts an address only when the voter runs there: the majority may need it.
 // Entries that it has missed meanwhile do not matter.
 func TestVoterMoves(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 3, nil, func(t *testing.T, c *testNodes) {
 		leader, followers := c.leader()
 		n, other := followers[0], followers[1]
@@ -130,6 +134,7 @@ func TestVoterMoves(t *testing.T) {
 // copy is refused; the leader does not rely on the word of the copy. When the member has been stopped, the copy takes its
 // place.
 func TestCopyOfAMemberIsRefusedWhileTheMemberRuns(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 3, nil, func(t *testing.T, c *testNodes) {
 		leader, followers := c.leader()
 		var twin *testNode

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"log/slog"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -60,7 +61,7 @@ func startNodes(t testing.TB, size int, tune func(*Config)) *testNodes {
 // add makes a node that does not run yet.
 func (c *testNodes) add(id string) *testNode {
 	n := &testNode{cfg: Config{ID: id, Dir: filepath.Join(c.t.TempDir(), id), Logger: slog.New(slog.DiscardHandler), SegmentSize: 16 << 10}}
-	if testing.Short() { // the messages of an idle leader take most of the time, which the race detector multiplies
+	if os.Getenv("GROVE_LONG") == "" { // with the default, the messages of an idle leader take most of the time
 		n.cfg.CommitTimeout = 200 * time.Millisecond
 	}
 	if c.tune != nil {
@@ -69,6 +70,9 @@ func (c *testNodes) add(id string) *testNode {
 	c.nodes = append(c.nodes, n)
 	return n
 }
+
+// defaultCommitTimeout lets an idle leader send as often as that of a server does.
+func defaultCommitTimeout(c *Config) { c.CommitTimeout = 0 }
 
 // open starts a node, with the data that it has.
 func (c *testNodes) open(n *testNode) error {

@@ -72,6 +72,7 @@ func (p *proposer) committed() {
 
 // Records that arrive while an entry is on its way are packed into the next one.
 func TestRecordsArePackedWhileAnEntryIsOnItsWay(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		p, r := testProposer()
 		mustPropose(t, p, "a", "b", "c", "d")
@@ -87,6 +88,7 @@ func TestRecordsArePackedWhileAnEntryIsOnItsWay(t *testing.T) {
 
 // Raft gets the next entry when the last one is committed, while that is applied, and no third one.
 func TestNextEntryIsWrittenWhileTheLastIsApplied(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		p, r := testProposer()
 		mustPropose(t, p, "a", "b")
@@ -108,6 +110,7 @@ func TestNextEntryIsWrittenWhileTheLastIsApplied(t *testing.T) {
 
 // After an entry that may be lost, raft gets no other, Propose fails, and the streams of followers are closed.
 func TestNothingFollowsALostEntry(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		p, r := testProposer()
 		follower := p.connect(t, "n2")
@@ -129,6 +132,7 @@ func TestNothingFollowsALostEntry(t *testing.T) {
 
 // The loss of an entry that was submitted while the one before was applied is noticed too.
 func TestLostEntryBehindOneThatIsApplied(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		p, r := testProposer()
 		mustPropose(t, p, "applied", "lost")
@@ -149,6 +153,7 @@ func TestLostEntryBehindOneThatIsApplied(t *testing.T) {
 
 // Close waits for the outcome of every entry that raft has got.
 func TestCloseWaitsForEntriesInFlight(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		p, r := testProposer()
 		mustPropose(t, p, "applied", "on its way")
@@ -179,6 +184,7 @@ func (p *proposer) connect(t *testing.T, id string) net.Conn {
 
 // A follower that connects again first has its older stream closed: what it still sends there is not read.
 func TestNewStreamClosesTheOldOne(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		p, r := testProposer()
 		old := p.connect(t, "n2")
@@ -219,6 +225,7 @@ func fill(t *testing.T, p route) {
 
 // A caller that got ErrBusy is told to try again when half of the queue is free, or when waiting is of no use.
 func TestBusyCallersAreToldToTryAgain(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		p, r := testProposer()
 		if !isClosed(p.Room()) {
@@ -250,6 +257,7 @@ func TestBusyCallersAreToldToTryAgain(t *testing.T) {
 // While records that are proposed on the leader fill its queue, those of followers still get in, up to a limit, and more
 // when some of these are applied.
 func TestFollowersGetInWhileTheLeaderIsBusy(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		p, r := testProposer()
 		fill(t, p)
@@ -310,6 +318,7 @@ func TestShare(t *testing.T) {
 
 // A new stream to a leader is delayed more and more while streams break at once, and not after one that lasted.
 func TestStreamsThatBreakAtOnceAreDelayed(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s, took := newLeaderState(), time.Duration(0)
 		defer s.stop()

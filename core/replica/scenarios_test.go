@@ -41,6 +41,7 @@ import (
 // An error is printed before the state. go test ./core/replica -run Scenarios -rewrite writes the results of changed
 // scenarios; read the difference.
 func TestScenarios(t *testing.T) {
+	t.Parallel()
 	datadriven.Walk(t, "testdata/scenarios", func(t *testing.T, path string) {
 		synctest.Test(t, func(t *testing.T) {
 			s := &scenario{t: t}

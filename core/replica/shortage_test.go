@@ -28,6 +28,7 @@ func (f *fullTable) Create(dir, name string, size uint64) (types.WritableFile, e
 
 // A node whose log has no descriptor for the next file, and gets none, says that its process has to be restarted.
 func TestLastingShortageAsksForRestart(t *testing.T) {
+	t.Parallel()
 	d, asked := &fullTable{Disk: disktest.New()}, make(chan error, 2)
 	tune := func(c *Config) { c.Disk, c.OnShortage = d, func(err error) { asked <- err } }
 	inBubble(t, 1, tune, func(t *testing.T, c *testNodes) {

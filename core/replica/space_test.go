@@ -20,6 +20,7 @@ func (c *testNodes) checkSpace(low bool) {
 
 // Little space on the disk of one voter is known on all nodes, also under the next leader, until that disk has enough.
 func TestLittleSpaceOnOneNodeConcernsAll(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 3, func(c *Config) { c.LowSpace = 1 }, func(t *testing.T, c *testNodes) {
 		c.checkSpace(false)
 		leader, followers := c.leader()

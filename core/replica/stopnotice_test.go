@@ -8,6 +8,7 @@ import (
 // The logs have no warning about members that were stopped on purpose, whether they led or followed, and however long they
 // are away. Once a member is back, its death is a warning again.
 func TestStopOnPurposeIsNoWarning(t *testing.T) {
+	t.Parallel()
 	var logged logOutput
 	inBubble(t, 3, logged.to, func(t *testing.T, c *testNodes) {
 		c.same()

@@ -18,6 +18,7 @@ func (n *testNode) proposeInTurn(t *testing.T, records ...string) {
 }
 
 func TestOnlyVoterAppliesNothingThatIsNotOnItsDisk(t *testing.T) {
+	t.Parallel()
 	disk := disktest.New()
 	inBubble(t, 1, func(c *Config) { c.Disk = disk }, func(t *testing.T, c *testNodes) {
 		n := c.nodes[0]
@@ -37,6 +38,7 @@ func TestOnlyVoterAppliesNothingThatIsNotOnItsDisk(t *testing.T) {
 
 // An observer counts for no majority. When it gets a vote, the leader's own disk is no longer enough.
 func TestLeaderNeedsTheAckOfANewVoter(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 1, nil, func(t *testing.T, c *testNodes) {
 		leader := c.nodes[0]
 		c.joinObserver("n2", leader)
@@ -153,6 +155,7 @@ func TestEntryThatAFollowerHasCommittedOutlivesTheLeader(t *testing.T) {
 
 // The follower has written the entry, but the leader's write fails. One disk is no majority.
 func TestFollowerAppliesNothingThatTheLeaderFailedToWrite(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 2, func(c *Config) { c.Disk = disktest.New() }, func(t *testing.T, c *testNodes) {
 		leader, origin := c.nodes[0], c.nodes[1]
 		c.makeLeader(leader)

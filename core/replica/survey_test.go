@@ -11,6 +11,7 @@ import (
 
 // TestSurvey: every member tells which ones are down and which are behind, and by how much.
 func TestSurvey(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := startNodes(t, 5, func(cfg *Config) { cfg.Serves = cfg.ID + ":2181" })
 		n1, n2, n5 := c.nodes[0], c.nodes[1], c.nodes[4]

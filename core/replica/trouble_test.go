@@ -29,9 +29,12 @@ func (e *errorLog) Write(p []byte) (int, error) {
 }
 
 // withErrorLogs runs a story on a cluster with simulated disks. errorsOf returns the states of a node's ERROR lines.
-func withErrorLogs(t *testing.T, size int, story func(t *testing.T, c *testNodes, errorsOf func(*testNode) string)) {
+func withErrorLogs(t *testing.T, size int, story func(t *testing.T, c *testNodes, errorsOf func(*testNode) string), more ...func(*Config)) {
 	logs := make(map[string]*errorLog)
 	tune := func(c *Config) {
+		for _, tune := range more {
+			tune(c)
+		}
 		logs[c.ID] = new(errorLog)
 		c.Disk, c.Logger = disktest.New(), slog.New(slog.NewTextHandler(logs[c.ID], &slog.HandlerOptions{Level: slog.LevelError}))
 	}
@@ -77,6 +80,7 @@ func (c *testNodes) wantWell(t *testing.T) {
 }
 
 func TestOthersWriteWhileTheLeadersDiskHangs(t *testing.T) {
+	t.Parallel()
 	withErrorLogs(t, 3, func(t *testing.T, c *testNodes, errorsOf func(*testNode) string) {
 		leader, others := c.leader()
 		leader.disk().Slow(20 * time.Second)
@@ -99,6 +103,7 @@ func TestOthersWriteWhileTheLeadersDiskHangs(t *testing.T) {
 }
 
 func TestFollowerWhoseDiskHangsStopsServing(t *testing.T) {
+	t.Parallel()
 	withErrorLogs(t, 3, func(t *testing.T, c *testNodes, errorsOf func(*testNode) string) {
 		leader, others := c.leader()
 		term := leader.log.Status().Term
@@ -115,6 +120,7 @@ func TestFollowerWhoseDiskHangsStopsServing(t *testing.T) {
 
 // The followers answer heartbeats with a refusal, so the leader steps down and says that it has no quorum.
 func TestLeaderStepsDownWhenTheDisksOfItsFollowersHang(t *testing.T) {
+	t.Parallel()
 	withErrorLogs(t, 3, func(t *testing.T, c *testNodes, errorsOf func(*testNode) string) {
 		leader, others := c.leader()
 		for _, n := range others {
@@ -132,6 +138,7 @@ func TestLeaderStepsDownWhenTheDisksOfItsFollowersHang(t *testing.T) {
 
 // No other node can take over, so the only voter keeps its clients until it has made no commit for the longer timeout.
 func TestOnlyVoterWhoseDiskHangs(t *testing.T) {
+	t.Parallel()
 	withErrorLogs(t, 1, func(t *testing.T, c *testNodes, errorsOf func(*testNode) string) {
 		n := c.nodes[0]
 		n.disk().Slow(10 * time.Second)
@@ -147,6 +154,7 @@ func TestOnlyVoterWhoseDiskHangs(t *testing.T) {
 }
 
 func TestSlowDisksCauseNoElection(t *testing.T) {
+	t.Parallel()
 	withErrorLogs(t, 3, func(t *testing.T, c *testNodes, errorsOf func(*testNode) string) {
 		leader, others := c.leader()
 		term := leader.log.Status().Term
@@ -165,6 +173,7 @@ func TestSlowDisksCauseNoElection(t *testing.T) {
 
 // Each sync takes half a second, so the term and the vote take a second each, at the candidate and at the voter.
 func TestSlowDisksElectALeader(t *testing.T) {
+	t.Parallel()
 	for _, slow := range []int{1, 2} {
 		inBubble(t, 3, func(c *Config) { c.Disk, c.metaStore = disktest.New(), newSlowTerms(0) }, func(t *testing.T, c *testNodes) {
 			leader, others := c.leader()
@@ -187,6 +196,7 @@ func TestSlowDisksElectALeader(t *testing.T) {
 }
 
 func TestNodeWithoutAMajoritySaysSoOnce(t *testing.T) {
+	t.Parallel()
 	withErrorLogs(t, 3, func(t *testing.T, c *testNodes, errorsOf func(*testNode) string) {
 		leader, others := c.leader()
 		c.kill(others[0])
@@ -200,6 +210,7 @@ func TestNodeWithoutAMajoritySaysSoOnce(t *testing.T) {
 
 // A leader that is cut off confirms nothing, although raft takes a moment to notice.
 func TestLeaderWithoutAMajorityConfirmsNothing(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 3, nil, func(t *testing.T, c *testNodes) {
 		leader, others := c.leader()
 		c.net.Cut(leader.cfg.ID, others[0].cfg.ID)
@@ -213,6 +224,7 @@ func TestLeaderWithoutAMajorityConfirmsNothing(t *testing.T) {
 }
 
 func TestFollowerThatCannotReachTheLeaderStopsServing(t *testing.T) {
+	t.Parallel()
 	withErrorLogs(t, 3, func(t *testing.T, c *testNodes, errorsOf func(*testNode) string) {
 		leader, others := c.leader()
 		c.net.CutDialed(others[0].cfg.ID, leader.cfg.ID)
@@ -230,6 +242,7 @@ func TestFollowerThatCannotReachTheLeaderStopsServing(t *testing.T) {
 }
 
 func TestLeaderThatNobodyCanReachResigns(t *testing.T) {
+	t.Parallel()
 	withErrorLogs(t, 3, func(t *testing.T, c *testNodes, errorsOf func(*testNode) string) {
 		leader, others := c.leader()
 		for _, n := range others {
@@ -248,9 +261,7 @@ func TestLeaderThatNobodyCanReachResigns(t *testing.T) {
 
 // The follower gets heartbeats and confirmations, and writes fewer entries than the others commit.
 func TestFollowerThatIsBehindStopsServing(t *testing.T) {
-	if testing.Short() {
-		t.Skip("needs the default CommitTimeout")
-	}
+	t.Parallel()
 	withErrorLogs(t, 3, func(t *testing.T, c *testNodes, errorsOf func(*testNode) string) {
 		leader, others := c.leader()
 		slow := others[0]
@@ -265,11 +276,12 @@ func TestFollowerThatIsBehindStopsServing(t *testing.T) {
 		}
 		slow.disk().Slow(0)
 		c.wantWell(t)
-	})
+	}, defaultCommitTimeout)
 }
 
 // The only stream that is dead is the one for records, as after a firewall has forgotten an idle connection.
 func TestFollowerReplacesADeadStreamOfRecords(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 3, nil, func(t *testing.T, c *testNodes) {
 		leader, others := c.leader()
 		p, before := leader.log.proposer.Load(), *others[0].log.route.Load()
@@ -293,6 +305,7 @@ func deadStream() *peer.FollowerStream {
 
 // The member has nearly all of the log, but a list of it and the leader could commit nothing.
 func TestMemberWhoseDiskHangsCountsForNoRemoval(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 3, withDisks, func(t *testing.T, c *testNodes) {
 		leader, others := c.leader()
 		others[0].disk().Slow(10 * time.Second)
@@ -308,6 +321,7 @@ func TestMemberWhoseDiskHangsCountsForNoRemoval(t *testing.T) {
 
 // The leader is told to stop right after its disk has begun to hang, as when its volume is detached.
 func TestOthersElectWhileAHungLeaderCloses(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 3, withDisks, func(t *testing.T, c *testNodes) {
 		leader, others := c.leader()
 		leader.disk().Slow(20 * time.Second)
@@ -325,6 +339,7 @@ func TestOthersElectWhileAHungLeaderCloses(t *testing.T) {
 
 // The leader's entries are committed, and its state machine does not return from one of them.
 func TestLeaderThatAppliesNothingResigns(t *testing.T) {
+	t.Parallel()
 	withErrorLogs(t, 3, func(t *testing.T, c *testNodes, errorsOf func(*testNode) string) {
 		leader, others := c.leader()
 		free := make(chan struct{})

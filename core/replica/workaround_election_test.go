@@ -10,6 +10,7 @@ import (
 // The leader dies while the followers write its last entry. Raft takes the end of that write for the last contact. A new
 // leader is elected one heartbeat timeout later all the same, and not at raft's next random check.
 func TestLeaderThatDiesDuringAWriteIsReplacedSoon(t *testing.T) {
+	t.Parallel()
 	late := 0
 	for range 8 {
 		inBubble(t, 3, func(c *Config) { c.Disk = disktest.New() }, func(t *testing.T, c *testNodes) {

@@ -11,6 +11,7 @@ import (
 // The leader of two voters removes itself. It writes the member list, and loses its leadership before the other voter has
 // the list. It is elected once more and commits the list, and the other voter then leads alone.
 func TestLeaderOfTwoFinishesItsOwnRemoval(t *testing.T) {
+	t.Parallel()
 	for name, restart := range map[string]bool{"after a partition": false, "after a restart": true} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, 2, nil, func(t *testing.T, c *testNodes) {

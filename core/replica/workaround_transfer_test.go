@@ -8,6 +8,7 @@ import (
 // A leader is stopped while the first voter in the member list is down, cut off or halted, and was sent as much of the log
 // as the others. The next voter gets the leadership: elections would take an hour here.
 func TestStoppedLeaderFindsASuccessor(t *testing.T) {
+	t.Parallel()
 	for name, harm := range map[string]func(c *testNodes, n *testNode){
 		"down":    (*testNodes).kill,
 		"cut off": func(c *testNodes, n *testNode) { c.net.Cut(n.cfg.ID, "n5") },
@@ -32,6 +33,7 @@ func TestStoppedLeaderFindsASuccessor(t *testing.T) {
 
 // A leader that is stopped prefers a voter that has nearly all of the log to one that comes first in the member list.
 func TestSuccessorHasTheLog(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 3, nil, func(t *testing.T, c *testNodes) {
 		c.makeLeader(c.nodes[2])
 		c.kill(c.nodes[0])
@@ -50,6 +52,7 @@ func TestSuccessorHasTheLog(t *testing.T) {
 
 // A leader that is removed has the next voter begin an election. The others would begin one only after an hour here.
 func TestRemovedLeaderHasASuccessor(t *testing.T) {
+	t.Parallel()
 	inBubble(t, 4, nil, func(t *testing.T, c *testNodes) {
 		c.makeLeader(c.nodes[3])
 		c.endElections()

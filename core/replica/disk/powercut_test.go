@@ -1,3 +1,5 @@
+//go:build powercut
+
 package disk
 
 import (
@@ -23,7 +25,7 @@ var (
 func openOnCutDisk(t *testing.T) *Store {
 	t.Helper()
 	if *cutDir == "" {
-		t.Skip(".ci/powercut runs this test")
+		t.Fatal("-powercut.dir is missing: .ci/powercut runs this test")
 	}
 	return mustOpen(t, Config{Dir: *cutDir, SegmentSize: 512 << 10})
 }

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
 
 	"github.com/hashicorp/raft-wal/types"
 
@@ -53,23 +54,25 @@ func TestShortagePasses(t *testing.T) {
 		{"broken disk", syscall.EIO, 1, false, true, false},
 	} {
 		t.Run(test.what, func(t *testing.T) {
-			d := &scarce{Disk: disktest.New(), err: test.err, leftover: test.leftover}
-			s := mustOpen(t, Config{Dir: t.TempDir(), FileSystem: d})
-			mustStore(t, s, 1, 1)
-			files, last := len(d.Files()), uint64(1)
-			d.failing.Store(test.attempts)
-			for ; len(d.Files()) == files && s.Err() == nil && last < 10_000; last++ {
-				if s.StoreLogs(entries(last+1, last+1)) != nil {
-					break
+			synctest.Test(t, func(t *testing.T) {
+				d := &scarce{Disk: disktest.New(), err: test.err, leftover: test.leftover}
+				s := mustOpen(t, Config{Dir: t.TempDir(), FileSystem: d})
+				mustStore(t, s, 1, 1)
+				files, last := len(d.Files()), uint64(1)
+				d.failing.Store(test.attempts)
+				for ; len(d.Files()) == files && s.Err() == nil && last < 10_000; last++ {
+					if s.StoreLogs(entries(last+1, last+1)) != nil {
+						break
+					}
 				}
-			}
-			err := s.Err()
-			if (err != nil) != test.fails || IsShortage(err) != test.shortage || test.fails && !errors.Is(err, test.err) {
-				t.Errorf("after %d entries: %v", last, err)
-			}
-			if err := s.Close(); err != nil {
-				t.Error(err)
-			}
+				err := s.Err()
+				if (err != nil) != test.fails || IsShortage(err) != test.shortage || test.fails && !errors.Is(err, test.err) {
+					t.Errorf("after %d entries: %v", last, err)
+				}
+				if err := s.Close(); err != nil {
+					t.Error(err)
+				}
+			})
 		})
 	}
 }

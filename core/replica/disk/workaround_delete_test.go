@@ -7,7 +7,7 @@ import (
 	"github.com/grove-coordination/grove/core/replica/disk/disktest"
 )
 
-// slowDelete is a disk that deletes files only when proceed is closed, or after ten seconds.
+// slowDelete is a disk that deletes files only when proceed is closed, or after a minute.
 type slowDelete struct {
 	*disktest.Disk
 	proceed chan struct{}
@@ -16,7 +16,7 @@ type slowDelete struct {
 func (d slowDelete) Delete(dir, name string) error {
 	select {
 	case <-d.proceed:
-	case <-time.After(10 * time.Second):
+	case <-time.After(time.Minute):
 	}
 	return d.Disk.Delete(dir, name)
 }
