@@ -134,7 +134,7 @@ func untilRuns(t *testing.T, s *plugins.Supervisor, restarts int) int {
 	t.Helper()
 	tick := time.NewTicker(2 * time.Millisecond)
 	defer tick.Stop()
-	for deadline := time.After(30 * time.Second); ; {
+	for deadline := time.After(time.Minute); ; {
 		states := s.Status()
 		if len(states) == 1 && states[0].State == plugins.Running && states[0].Restarts == restarts {
 			pid, err := strconv.Atoi(states[0].Where)

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// raiseParallelLimit lets all parallel tests start at once, unless the command line has -parallel. The tests of NATS clusters
-// mostly wait, because an election of nats-server takes up to 9 seconds. All other tests call Parallel, which has a limit.
+// raiseParallelLimit lets all parallel tests start at once, unless the command line has -parallel. The tests of NATS
+// clusters mostly wait, because an election takes up to 9 seconds. Most others call Parallel, which has a limit.
 func raiseParallelLimit() {
 	if err := flag.Set("test.parallel", "1000"); err != nil {
 		panic(err)

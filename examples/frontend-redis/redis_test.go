@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core"
+	"github.com/grove-coordination/grove/core/replica/disk/disktest"
 	redis "github.com/grove-coordination/grove/examples/frontend-redis"
 	"github.com/grove-coordination/grove/plugins"
 	"github.com/grove-coordination/grove/sdk"
@@ -37,7 +38,9 @@ func openCore(t *testing.T) *core.Node {
 	if err != nil {
 		t.Fatal(err)
 	}
-	node, err := core.Open(core.Config{ID: "n1", Dir: t.TempDir(), PeerListener: peer})
+	node, err := core.Open(core.Config{
+		ID: "n1", Dir: t.TempDir(), PeerListener: peer, Disk: disktest.New(), SegmentSize: 1 << 20, MinTimeout: time.Minute, MaxTimeout: time.Hour,
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -75,7 +78,7 @@ func await(t *testing.T, done func() bool) {
 	t.Helper()
 	tick := time.NewTicker(2 * time.Millisecond)
 	defer tick.Stop()
-	for deadline := time.After(20 * time.Second); !done(); {
+	for deadline := time.After(time.Minute); !done(); {
 		select {
 		case <-tick.C:
 		case <-deadline:

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/simtest"
 	"github.com/grove-coordination/grove/sdk/wire"
 )
 
@@ -62,166 +63,187 @@ func TestOperations(t *testing.T) {
 			return nil, c.Sync(ctx, "/a")
 		}, sdk.Op{Kind: sdk.OpSync, Path: "/a"}, sdk.Result{Path: "/a"}, nil},
 	}
-	_, p, c := connected(t)
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			done := later(func() (any, error) { return test.call(t.Context(), c) })
-			xid, op := p.expect(test.want.Kind)
-			op.ACL, op.Ops = slices.Clip(op.ACL), nil
-			if len(op.ACL) == 0 {
-				op.ACL = nil
-			}
-			if !reflect.DeepEqual(op, test.want) {
-				t.Errorf("sent %+v, want %+v", op, test.want)
-			}
-			p.reply(xid, sdk.Message{Kind: op.Kind, Zxid: 9, Result: test.reply})
-			if value, err := done(); err != nil || !reflect.DeepEqual(value, test.value) {
-				t.Errorf("got %v, %v, want %v", value, err, test.value)
-			}
+			simtest.Run(t, func(t *testing.T) {
+				_, p, c := connected(t)
+				done := later(func() (any, error) { return test.call(t.Context(), c) })
+				xid, op := p.expect(test.want.Kind)
+				op.ACL, op.Ops = slices.Clip(op.ACL), nil
+				if len(op.ACL) == 0 {
+					op.ACL = nil
+				}
+				if !reflect.DeepEqual(op, test.want) {
+					t.Errorf("sent %+v, want %+v", op, test.want)
+				}
+				p.reply(xid, sdk.Message{Kind: op.Kind, Zxid: 9, Result: test.reply})
+				if value, err := done(); err != nil || !reflect.DeepEqual(value, test.value) {
+					t.Errorf("got %v, %v, want %v", value, err, test.value)
+				}
+			})
 		})
 	}
 }
 
 func TestErrorsNameOperationAndPath(t *testing.T) {
-	_, p, c := connected(t)
-	done := later(func() (string, error) { return c.Create(t.Context(), "/a/b", nil, 0, nil) })
-	xid, op := p.expect(sdk.OpCreate)
-	if op.Data != nil || !slices.Equal(op.ACL, sdk.OpenACL()) {
-		t.Errorf("sent data %q and ACL %v, want none and the open one", op.Data, op.ACL)
-	}
-	p.reply(xid, sdk.Message{Kind: op.Kind, Code: sdk.CodeNoNode})
-	_, err := done()
-	if !errors.Is(err, sdk.CodeNoNode) || err.Error() != "create /a/b: node does not exist" {
-		t.Errorf("error %v", err)
-	}
+	simtest.Run(t, func(t *testing.T) {
+		_, p, c := connected(t)
+		done := later(func() (string, error) { return c.Create(t.Context(), "/a/b", nil, 0, nil) })
+		xid, op := p.expect(sdk.OpCreate)
+		if op.Data != nil || !slices.Equal(op.ACL, sdk.OpenACL()) {
+			t.Errorf("sent data %q and ACL %v, want none and the open one", op.Data, op.ACL)
+		}
+		p.reply(xid, sdk.Message{Kind: op.Kind, Code: sdk.CodeNoNode})
+		_, err := done()
+		if !errors.Is(err, sdk.CodeNoNode) || err.Error() != "create /a/b: node does not exist" {
+			t.Errorf("error %v", err)
+		}
+	})
 }
 
 func TestAbsenceIsNoError(t *testing.T) {
-	_, p, c := connected(t)
-	done := later(func() (bool, error) {
-		_, ok, err := c.Exists(t.Context(), "/a")
-		return ok, err
+	simtest.Run(t, func(t *testing.T) {
+		_, p, c := connected(t)
+		done := later(func() (bool, error) {
+			_, ok, err := c.Exists(t.Context(), "/a")
+			return ok, err
+		})
+		xid, _ := p.expect(sdk.OpExists)
+		p.reply(xid, sdk.Message{Kind: sdk.OpExists, Code: sdk.CodeNoNode})
+		if ok, err := done(); ok || err != nil {
+			t.Errorf("exists: %v, %v", ok, err)
+		}
 	})
-	xid, _ := p.expect(sdk.OpExists)
-	p.reply(xid, sdk.Message{Kind: sdk.OpExists, Code: sdk.CodeNoNode})
-	if ok, err := done(); ok || err != nil {
-		t.Errorf("exists: %v, %v", ok, err)
-	}
 }
 
 func TestMultiNamesTheOperationThatFailed(t *testing.T) {
-	_, p, c := connected(t)
-	done := later(func() ([]sdk.OpResult, error) {
-		return c.Multi(t.Context(),
-			sdk.Op{Kind: sdk.OpCreate, Path: "/a", ACL: sdk.OpenACL()},
-			sdk.Op{Kind: sdk.OpDelete, Path: "/gone", Version: -1},
-			sdk.Op{Kind: sdk.OpSetData, Path: "/c", Version: -1})
+	simtest.Run(t, func(t *testing.T) {
+		_, p, c := connected(t)
+		done := later(func() ([]sdk.OpResult, error) {
+			return c.Multi(t.Context(),
+				sdk.Op{Kind: sdk.OpCreate, Path: "/a", ACL: sdk.OpenACL()},
+				sdk.Op{Kind: sdk.OpDelete, Path: "/gone", Version: -1},
+				sdk.Op{Kind: sdk.OpSetData, Path: "/c", Version: -1})
+		})
+		xid, op := p.expect(sdk.OpMulti)
+		if len(op.Ops) != 3 {
+			t.Fatalf("%d operations sent", len(op.Ops))
+		}
+		p.reply(xid, sdk.Message{Kind: sdk.OpMulti, Result: sdk.Result{Multi: []sdk.OpResult{
+			{Kind: sdk.OpError}, {Kind: sdk.OpError, Code: sdk.CodeNoNode},
+			{Kind: sdk.OpError, Code: sdk.CodeRuntimeInconsistency},
+		}}})
+		results, err := done()
+		if !errors.Is(err, sdk.CodeNoNode) || err.Error() != "multi: operation 2: delete /gone: node does not exist" {
+			t.Errorf("error %v", err)
+		}
+		if len(results) != 3 {
+			t.Errorf("results %v", results)
+		}
 	})
-	xid, op := p.expect(sdk.OpMulti)
-	if len(op.Ops) != 3 {
-		t.Fatalf("%d operations sent", len(op.Ops))
-	}
-	p.reply(xid, sdk.Message{Kind: sdk.OpMulti, Result: sdk.Result{Multi: []sdk.OpResult{
-		{Kind: sdk.OpError}, {Kind: sdk.OpError, Code: sdk.CodeNoNode},
-		{Kind: sdk.OpError, Code: sdk.CodeRuntimeInconsistency},
-	}}})
-	results, err := done()
-	if !errors.Is(err, sdk.CodeNoNode) || err.Error() != "multi: operation 2: delete /gone: node does not exist" {
-		t.Errorf("error %v", err)
-	}
-	if len(results) != 3 {
-		t.Errorf("results %v", results)
-	}
 }
 
 func TestCreateParents(t *testing.T) {
-	_, p, c := connected(t)
-	done := later(func() (string, error) { return c.CreateParents(t.Context(), "/a/b", []byte("x"), 0, nil) })
-	for _, step := range []struct {
-		path string
-		code sdk.Code
-	}{{"/a/b", sdk.CodeNoNode}, {"/a", sdk.CodeNodeExists}, {"/a/b", sdk.OK}} {
-		xid, op := p.expect(sdk.OpCreate)
-		if op.Path != step.path || (op.Data == nil) != (step.path == "/a") {
-			t.Fatalf("create %s with %q", op.Path, op.Data)
+	simtest.Run(t, func(t *testing.T) {
+		_, p, c := connected(t)
+		done := later(func() (string, error) { return c.CreateParents(t.Context(), "/a/b", []byte("x"), 0, nil) })
+		for _, step := range []struct {
+			path string
+			code sdk.Code
+		}{{"/a/b", sdk.CodeNoNode}, {"/a", sdk.CodeNodeExists}, {"/a/b", sdk.OK}} {
+			xid, op := p.expect(sdk.OpCreate)
+			if op.Path != step.path || (op.Data == nil) != (step.path == "/a") {
+				t.Fatalf("create %s with %q", op.Path, op.Data)
+			}
+			p.reply(xid, sdk.Message{Kind: op.Kind, Code: step.code, Result: sdk.Result{Path: op.Path}})
 		}
-		p.reply(xid, sdk.Message{Kind: op.Kind, Code: step.code, Result: sdk.Result{Path: op.Path}})
-	}
-	if name, err := done(); name != "/a/b" || err != nil {
-		t.Errorf("got %s, %v", name, err)
-	}
+		if name, err := done(); name != "/a/b" || err != nil {
+			t.Errorf("got %s, %v", name, err)
+		}
+	})
 }
 
 func TestCallsArePipelined(t *testing.T) {
-	_, p, c := connected(t)
-	first := later(func() (string, error) { return c.Create(t.Context(), "/1", nil, 0, nil) })
-	xid1, _ := p.expect(sdk.OpCreate)
-	second := later(func() (string, error) { return c.Create(t.Context(), "/2", nil, 0, nil) })
-	xid2, _ := p.expect(sdk.OpCreate) // though the first has no answer
-	p.reply(xid1, sdk.Message{Kind: sdk.OpCreate, Result: sdk.Result{Path: "/1"}})
-	p.reply(xid2, sdk.Message{Kind: sdk.OpCreate, Result: sdk.Result{Path: "/2"}})
-	if name, err := first(); name != "/1" || err != nil {
-		t.Errorf("first: %s, %v", name, err)
-	}
-	if name, err := second(); name != "/2" || err != nil {
-		t.Errorf("second: %s, %v", name, err)
-	}
+	simtest.Run(t, func(t *testing.T) {
+		_, p, c := connected(t)
+		first := later(func() (string, error) { return c.Create(t.Context(), "/1", nil, 0, nil) })
+		xid1, _ := p.expect(sdk.OpCreate)
+		second := later(func() (string, error) { return c.Create(t.Context(), "/2", nil, 0, nil) })
+		xid2, _ := p.expect(sdk.OpCreate) // though the first has no answer
+		p.reply(xid1, sdk.Message{Kind: sdk.OpCreate, Result: sdk.Result{Path: "/1"}})
+		p.reply(xid2, sdk.Message{Kind: sdk.OpCreate, Result: sdk.Result{Path: "/2"}})
+		if name, err := first(); name != "/1" || err != nil {
+			t.Errorf("first: %s, %v", name, err)
+		}
+		if name, err := second(); name != "/2" || err != nil {
+			t.Errorf("second: %s, %v", name, err)
+		}
+	})
 }
 
 func TestContextEndsACall(t *testing.T) {
-	_, p, c := connected(t)
-	ctx, cancel := context.WithCancel(t.Context())
-	first := later(func() (string, error) { return c.Create(ctx, "/a", nil, 0, nil) })
-	xid1, _ := p.expect(sdk.OpCreate)
-	cancel()
-	if _, err := first(); !errors.Is(err, context.Canceled) {
-		t.Errorf("error %v", err)
-	}
-	done := later(func() (string, error) { return c.Create(t.Context(), "/b", nil, 0, nil) })
-	xid2, _ := p.expect(sdk.OpCreate)
-	p.reply(xid1, sdk.Message{Kind: sdk.OpCreate, Result: sdk.Result{Path: "/a"}}) // nobody waits for it
-	p.reply(xid2, sdk.Message{Kind: sdk.OpCreate, Result: sdk.Result{Path: "/b"}})
-	if name, err := done(); name != "/b" || err != nil {
-		t.Errorf("got %s, %v", name, err)
-	}
+	simtest.Run(t, func(t *testing.T) {
+		_, p, c := connected(t)
+		ctx, cancel := context.WithCancel(t.Context())
+		first := later(func() (string, error) { return c.Create(ctx, "/a", nil, 0, nil) })
+		xid1, _ := p.expect(sdk.OpCreate)
+		cancel()
+		if _, err := first(); !errors.Is(err, context.Canceled) {
+			t.Errorf("error %v", err)
+		}
+		done := later(func() (string, error) { return c.Create(t.Context(), "/b", nil, 0, nil) })
+		xid2, _ := p.expect(sdk.OpCreate)
+		p.reply(xid1, sdk.Message{Kind: sdk.OpCreate, Result: sdk.Result{Path: "/a"}}) // nobody waits for it
+		p.reply(xid2, sdk.Message{Kind: sdk.OpCreate, Result: sdk.Result{Path: "/b"}})
+		if name, err := done(); name != "/b" || err != nil {
+			t.Errorf("got %s, %v", name, err)
+		}
+	})
 }
 
 func TestTooLongRequestIsNotSent(t *testing.T) {
-	_, p, c := connected(t)
-	_, err := c.Set(t.Context(), "/a", bytes.Repeat([]byte("x"), requestLimit), -1)
-	if !errors.Is(err, sdk.CodeBadArguments) {
-		t.Errorf("error %v", err)
-	}
-	done := later(func() (any, error) { return nil, c.Delete(t.Context(), "/a", -1) })
-	xid, _ := p.expect(sdk.OpDelete) // the connection is as good as before
-	p.reply(xid, sdk.Message{Kind: sdk.OpDelete})
-	if _, err := done(); err != nil {
-		t.Error(err)
-	}
+	simtest.Run(t, func(t *testing.T) {
+		_, p, c := connected(t)
+		_, err := c.Set(t.Context(), "/a", bytes.Repeat([]byte("x"), requestLimit), -1)
+		if !errors.Is(err, sdk.CodeBadArguments) {
+			t.Errorf("error %v", err)
+		}
+		done := later(func() (any, error) { return nil, c.Delete(t.Context(), "/a", -1) })
+		xid, _ := p.expect(sdk.OpDelete) // the connection is as good as before
+		p.reply(xid, sdk.Message{Kind: sdk.OpDelete})
+		if _, err := done(); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 func TestClose(t *testing.T) {
-	_, p, c := connected(t)
-	done := later(func() (any, error) { return nil, c.Close() })
-	xid, _ := p.expect(sdk.OpCloseSession)
-	if _, _, err := c.Get(t.Context(), "/a"); !errors.Is(err, ErrClosed) {
-		t.Errorf("call while closing: %v", err)
-	}
-	p.reply(xid, sdk.Message{Kind: sdk.OpCloseSession})
-	p.gone()
-	if _, err := done(); err != nil {
-		t.Error(err)
-	}
-	if err := c.Close(); err != nil || !errors.Is(c.Err(), ErrClosed) {
-		t.Errorf("closed again: %v, %v", err, c.Err())
-	}
+	simtest.Run(t, func(t *testing.T) {
+		_, p, c := connected(t)
+		done := later(func() (any, error) { return nil, c.Close() })
+		xid, _ := p.expect(sdk.OpCloseSession)
+		if _, _, err := c.Get(t.Context(), "/a"); !errors.Is(err, ErrClosed) {
+			t.Errorf("call while closing: %v", err)
+		}
+		p.reply(xid, sdk.Message{Kind: sdk.OpCloseSession})
+		p.gone()
+		if _, err := done(); err != nil {
+			t.Error(err)
+		}
+		if err := c.Close(); err != nil || !errors.Is(c.Err(), ErrClosed) {
+			t.Errorf("closed again: %v, %v", err, c.Err())
+		}
+	})
 }
 
 func TestDialGivesUpWhenNobodyListens(t *testing.T) {
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	ln := simtest.Listen(t) // a real port
+	simtest.Dial(t, ln.Addr().String())
+	held, err := ln.Accept() // keeps the system from giving the port to another listener
 	if err != nil {
 		t.Fatal(err)
 	}
+	defer held.Close()
 	ln.Close()
 	_, err = Dial(t.Context(), Config{Servers: []string{ln.Addr().String()}})
 	if err == nil {
@@ -233,43 +255,49 @@ func TestDialGivesUpWhenNobodyListens(t *testing.T) {
 }
 
 func TestDialTriesUntilThereIsASession(t *testing.T) {
-	s := newServer(t)
-	ready := dial(t, Config{Servers: []string{s.addr()}})
-	p, _ := s.accept()
-	p.nc.Close() // no quorum
-	p, hello := s.accept()
-	if hello.SessionID != 0 || hello.TimeoutMillis != 10_000 {
-		t.Errorf("asked for session %d with %d ms", hello.SessionID, hello.TimeoutMillis)
-	}
-	p.welcome(time.Minute)
-	if c := <-ready; c.SessionID() != 7 {
-		t.Errorf("session %d", c.SessionID())
-	}
+	simtest.Run(t, func(t *testing.T) {
+		s := newServer(t)
+		ready := dial(t, Config{Servers: []string{s.addr()}})
+		p, _ := s.accept()
+		p.nc.Close() // no quorum
+		p, hello := s.accept()
+		if hello.SessionID != 0 || hello.TimeoutMillis != 10_000 {
+			t.Errorf("asked for session %d with %d ms", hello.SessionID, hello.TimeoutMillis)
+		}
+		p.welcome(time.Minute)
+		if c := <-ready; c.SessionID() != 7 {
+			t.Errorf("session %d", c.SessionID())
+		}
+	})
 }
 
 // The attempt that the end of the context cuts short does not hide why the earlier ones have failed.
 func TestDialKeepsTheReasonOfItsFailure(t *testing.T) {
-	s := newServer(t)
-	ctx, cancel := context.WithCancel(t.Context())
-	done := later(func() (*Client, error) { return Dial(ctx, Config{Servers: []string{s.addr()}}) })
-	first, _ := s.accept()
-	first.nc.Close()
-	s.accept()
-	cancel()
-	if _, err := done(); !errors.Is(err, context.Canceled) || !errors.Is(err, io.EOF) {
-		t.Errorf("error %v", err)
-	}
+	simtest.Run(t, func(t *testing.T) {
+		s := newServer(t)
+		ctx, cancel := context.WithCancel(t.Context())
+		done := later(func() (*Client, error) { return Dial(ctx, s.config()) })
+		first, _ := s.accept()
+		first.nc.Close()
+		s.accept()
+		cancel()
+		if _, err := done(); !errors.Is(err, context.Canceled) || !errors.Is(err, io.EOF) {
+			t.Errorf("error %v", err)
+		}
+	})
 }
 
 func TestDialEndsWithItsContext(t *testing.T) {
-	s := newServer(t)
-	ctx, cancel := context.WithCancel(t.Context())
-	done := later(func() (*Client, error) { return Dial(ctx, Config{Servers: []string{s.addr()}}) })
-	s.accept() // and says nothing
-	cancel()
-	if _, err := done(); !errors.Is(err, context.Canceled) {
-		t.Errorf("error %v", err)
-	}
+	simtest.Run(t, func(t *testing.T) {
+		s := newServer(t)
+		ctx, cancel := context.WithCancel(t.Context())
+		done := later(func() (*Client, error) { return Dial(ctx, s.config()) })
+		s.accept() // and says nothing
+		cancel()
+		if _, err := done(); !errors.Is(err, context.Canceled) {
+			t.Errorf("error %v", err)
+		}
+	})
 }
 
 func FuzzServer(f *testing.F) {

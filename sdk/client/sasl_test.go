@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
 // TestProof compares with values that Python's hashlib calculated by RFC 2831, section 2.1.2.1.
@@ -37,20 +38,22 @@ func TestDirectives(t *testing.T) {
 
 // TestSASLComesFirst: the login is over before the client asks for anything else, and a refused one ends Dial.
 func TestSASLComesFirst(t *testing.T) {
-	s := newServer(t)
-	dialed := later(func() (*Client, error) {
-		return Dial(t.Context(), Config{Servers: []string{s.addr()}, Auth: []Credential{{Scheme: "sasl", Secret: []byte("bob:wrong")}}})
+	simtest.Run(t, func(t *testing.T) {
+		s := newServer(t)
+		dialed := later(func() (*Client, error) {
+			return Dial(t.Context(), s.config(Credential{Scheme: "sasl", Secret: []byte("bob:wrong")}))
+		})
+		p, _ := s.accept()
+		p.welcome(time.Minute)
+		xid, op := p.expect(sdk.OpSASL)
+		if len(op.Data) != 0 {
+			t.Errorf("the first token is %q, and must be empty", op.Data)
+		}
+		p.reply(xid, sdk.Message{Kind: sdk.OpSASL, Result: sdk.Result{Data: []byte(`realm="zk-sasl-md5",nonce="1"`)}})
+		xid, _ = p.expect(sdk.OpSASL)
+		p.reply(xid, sdk.Message{Kind: sdk.OpSASL, Code: sdk.CodeAuthFailed})
+		if _, err := dialed(); !errors.Is(err, sdk.CodeAuthFailed) {
+			t.Errorf("error %v", err)
+		}
 	})
-	p, _ := s.accept()
-	p.welcome(time.Minute)
-	xid, op := p.expect(sdk.OpSASL)
-	if len(op.Data) != 0 {
-		t.Errorf("the first token is %q, and must be empty", op.Data)
-	}
-	p.reply(xid, sdk.Message{Kind: sdk.OpSASL, Result: sdk.Result{Data: []byte(`realm="zk-sasl-md5",nonce="1"`)}})
-	xid, _ = p.expect(sdk.OpSASL)
-	p.reply(xid, sdk.Message{Kind: sdk.OpSASL, Code: sdk.CodeAuthFailed})
-	if _, err := dialed(); !errors.Is(err, sdk.CodeAuthFailed) {
-		t.Errorf("error %v", err)
-	}
 }

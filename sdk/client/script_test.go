@@ -10,6 +10,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/simtest"
 	"github.com/grove-coordination/grove/sdk/wire"
 )
 
@@ -23,15 +24,15 @@ type server struct {
 }
 
 func newServer(t *testing.T) *server {
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { ln.Close() })
-	return &server{t: t, ln: ln}
+	return &server{t: t, ln: simtest.Listen(t)}
 }
 
 func (s *server) addr() string { return s.ln.Addr().String() }
+
+// config returns the settings of a client of this server.
+func (s *server) config(auth ...Credential) Config {
+	return Config{Servers: []string{s.addr()}, Dial: simtest.NetworkOf(s.t).DialContext, Auth: auth}
+}
 
 // accept waits for the next connection and its handshake.
 func (s *server) accept() (*peer, wire.ConnectRequest) {
@@ -122,6 +123,7 @@ func (p *peer) gone() {
 // dial starts a client of servers. Its end is not part of the test: no server confirms it.
 func dial(t *testing.T, config Config) <-chan *Client {
 	t.Helper()
+	config.Dial = simtest.NetworkOf(t).DialContext
 	ready := make(chan *Client, 1)
 	go func() {
 		defer close(ready)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -26,15 +27,17 @@ type user struct {
 func overBothClients(t *testing.T, test func(t *testing.T, login func(name string) user)) {
 	for kind, connect := range map[string]func(*testing.T, *clienttest.Server, string) history.Client{"client": dial, "caller": open} {
 		t.Run(kind, func(t *testing.T) {
-			server := clienttest.Start(t)
-			login := func(name string) user { return user{connect(t, server, name), t} }
-			u := login("")
-			for _, path := range []string{"/grove", "/grove/history", "/grove/history/on"} {
-				_, _ = u.Do(t.Context(), sdk.Op{Kind: sdk.OpCreate, Path: path, ACL: sdk.OpenACL()}) // it may exist
-			}
-			u.create("/grove/history/on/%2Fh", []byte(`{"keep":20}`))
-			u.create("/h", nil)
-			test(t, login)
+			synctest.Test(t, func(t *testing.T) {
+				server := clienttest.Start(t)
+				login := func(name string) user { return user{connect(t, server, name), t} }
+				u := login("")
+				for _, path := range []string{"/grove", "/grove/history", "/grove/history/on"} {
+					_, _ = u.Do(t.Context(), sdk.Op{Kind: sdk.OpCreate, Path: path, ACL: sdk.OpenACL()}) // it may exist
+				}
+				u.create("/grove/history/on/%2Fh", []byte(`{"keep":20}`))
+				u.create("/h", nil)
+				test(t, login)
+			})
 		})
 	}
 }

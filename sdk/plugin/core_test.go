@@ -62,7 +62,7 @@ func openNode(t testing.TB) *core.Node {
 	if err != nil {
 		t.Fatal(err)
 	}
-	node, err := core.Open(core.Config{ID: "n1", Dir: t.TempDir(), PeerListener: peer})
+	node, err := core.Open(core.Config{ID: "n1", Dir: t.TempDir(), PeerListener: peer, MaxTimeout: time.Hour})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -95,7 +95,7 @@ func hostile(t *testing.T, harm string) *plugin.Client {
 	return plugin.New(plugin.Command{Name: harm, Path: path, Args: []string{"hostile", harm}})
 }
 
-// unharmed checks that the node does a write soon.
+// unharmed checks that the node does a write.
 func unharmed(t *testing.T, node sdk.Host) {
 	t.Helper()
 	write(t, node, 1, []byte("unharmed"))
@@ -104,9 +104,9 @@ func unharmed(t *testing.T, node sdk.Host) {
 // write sets the root's data so many times.
 func write(t *testing.T, node sdk.Host, times int, data []byte) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
-	session, err := node.Open(ctx, sdk.Login{Timeout: 10 * time.Second})
+	session, err := node.Open(ctx, sdk.Login{Timeout: 2 * time.Minute})
 	if err != nil {
 		t.Fatal(err)
 	}

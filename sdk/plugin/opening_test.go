@@ -17,6 +17,7 @@ import (
 
 // Whatever a command does instead of shaking hands is said in one line that names it.
 func TestWhatIsNoPluginIsSaid(t *testing.T) {
+	t.Parallel()
 	for name, test := range map[string]struct{ script, want string }{
 		"noise":    {"echo listening on port 80; sleep 60", `wrote "listening on port 80" to standard output before the handshake`},
 		"silent":   {"exit 3", "ended before the handshake: is it a plugin? (exit status 3)"},

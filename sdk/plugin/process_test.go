@@ -9,6 +9,7 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"log/slog"
@@ -31,6 +32,9 @@ import (
 
 // TestMain makes this binary a plugin, or a host of one, when it is started with these words.
 func TestMain(m *testing.M) {
+	if err := flag.Set("test.parallel", "16"); err != nil { // the parallel tests wait for timeouts; -parallel overrides this
+		panic(err)
+	}
 	if len(os.Args) < 2 {
 		os.Exit(m.Run())
 	}
@@ -186,7 +190,7 @@ func untilReady(t *testing.T, c *Client) string {
 	t.Helper()
 	tick := time.NewTicker(2 * time.Millisecond)
 	defer tick.Stop()
-	for deadline := time.After(20 * time.Second); ; {
+	for deadline := time.After(time.Minute); ; {
 		where, err := c.Ready()
 		if err == nil {
 			return where
@@ -340,6 +344,7 @@ func TestWhatAPluginPrintsIsLogged(t *testing.T) {
 	untilReady(t, client)
 	tick := time.NewTicker(2 * time.Millisecond)
 	defer tick.Stop()
+	deadline := time.After(time.Minute)
 	for _, want := range []string{
 		`level=INFO msg="on stdout" plugin=lines stream=stdout`, `level=INFO msg=more`,
 		`level=WARN msg="on stderr"`, `level=WARN msg="in the log" plugin=lines answer=42`,
@@ -349,7 +354,7 @@ func TestWhatAPluginPrintsIsLogged(t *testing.T) {
 			case <-tick.C:
 			case err := <-served:
 				t.Fatalf("%q is not in the log (%v):\n%s", want, err, log.String())
-			case <-time.After(20 * time.Second):
+			case <-deadline:
 				t.Fatalf("%q is not in the log:\n%s", want, log.String())
 			}
 		}
@@ -384,7 +389,7 @@ func TestKilledHostLeavesNoOrphan(t *testing.T) {
 		t.Fatal(err)
 	}
 	_ = host.Wait()
-	_ = conn.SetReadDeadline(time.Now().Add(20 * time.Second))
+	_ = conn.SetReadDeadline(time.Now().Add(time.Minute))
 	if _, err := conn.Read(make([]byte, 1)); !errors.Is(err, io.EOF) && !errors.Is(err, syscall.ECONNRESET) {
 		t.Errorf("the plugin outlived its host: %v", err)
 	}

@@ -6,9 +6,12 @@ import (
 	"net"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/grove-coordination/grove/core"
+	"github.com/grove-coordination/grove/core/replica/disk/disktest"
+	"github.com/grove-coordination/grove/core/replica/simnet"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/sdktest"
 )
@@ -16,11 +19,9 @@ import (
 // openCore opens a core of its own for the test, and waits until it serves.
 func openCore(t *testing.T) *core.Node {
 	t.Helper()
-	peer, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	node, err := core.Open(core.Config{ID: "n1", Dir: t.TempDir(), PeerListener: peer})
+	node, err := core.Open(core.Config{
+		ID: "n1", Dir: t.TempDir(), PeerListener: simnet.New(1).Listen("n1"), Disk: disktest.New(), SegmentSize: 1 << 20, MaxTimeout: time.Hour,
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -38,9 +39,16 @@ func TestHostWithoutFaultsKeepsItsPromises(t *testing.T) {
 	sdktest.TestHost(t, func(t *testing.T) sdk.Host { return sdktest.NewFaults(openCore(t)) })
 }
 
+// TestHost checks polling only for a host that offers it, so this test makes sure that a core does.
+func TestSessionsOfACoreArePollers(t *testing.T) {
+	if _, ok := open(t, openCore(t)).(sdk.Poller); !ok {
+		t.Error("the session is no sdk.Poller")
+	}
+}
+
 func open(t *testing.T, host sdk.Host) sdk.Session {
 	t.Helper()
-	session, err := host.Open(t.Context(), sdk.Login{Timeout: 10 * time.Second})
+	session, err := host.Open(t.Context(), sdk.Login{Timeout: time.Minute})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -61,70 +69,72 @@ func write(t *testing.T, session sdk.Session) int64 {
 }
 
 func TestFaults(t *testing.T) {
-	node := openCore(t)
-	host := sdktest.NewFaults(node)
-	session := open(t, host)
-	zxid := write(t, session)
-	feed, err := host.Follow(t.Context(), sdk.Following{From: zxid})
-	if err != nil {
-		t.Fatal(err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		node := openCore(t)
+		host := sdktest.NewFaults(node)
+		session := open(t, host)
+		zxid := write(t, session)
+		feed, err := host.Follow(t.Context(), sdk.Following{From: zxid})
+		if err != nil {
+			t.Fatal(err)
+		}
 
-	release := host.Hold()
-	given := make(chan int64, 1)
-	go func() {
-		got := make([]sdk.Transaction, 4)
-		_, _ = feed.Next(t.Context(), got)
-		given <- got[0].Zxid
-	}()
-	second := write(t, open(t, node))
-	select {
-	case <-given:
-		t.Error("something was given while all is held")
-	case <-time.After(10 * time.Millisecond):
-	}
-	release()
-	if got := <-given; got != second {
-		t.Errorf("given %#x, want %#x", got, second)
-	}
+		release := host.Hold()
+		given := make(chan int64, 1)
+		go func() {
+			got := make([]sdk.Transaction, 4)
+			_, _ = feed.Next(t.Context(), got)
+			given <- got[0].Zxid
+		}()
+		second := write(t, open(t, node))
+		select {
+		case <-given:
+			t.Error("something was given while all is held")
+		case <-time.After(10 * time.Millisecond):
+		}
+		release()
+		if got := <-given; got != second {
+			t.Errorf("given %#x, want %#x", got, second)
+		}
 
-	host.Delay(time.Millisecond)
-	write(t, open(t, node))
-	write(t, open(t, node))
-	if n, err := feed.Next(t.Context(), make([]sdk.Transaction, 4)); n != 1 || err != nil {
-		t.Errorf("late: %d transactions, %v", n, err)
-	}
-	host.Delay(0)
+		host.Delay(time.Millisecond)
+		write(t, open(t, node))
+		write(t, open(t, node))
+		if n, err := feed.Next(t.Context(), make([]sdk.Transaction, 4)); n != 1 || err != nil {
+			t.Errorf("late: %d transactions, %v", n, err)
+		}
+		host.Delay(0)
 
-	host.Compact(second + 1)
-	if _, err := feed.Next(t.Context(), make([]sdk.Transaction, 4)); !errors.Is(err, sdk.ErrCompacted) {
-		t.Errorf("feed after compaction: %v", err)
-	}
-	_, err = host.Follow(t.Context(), sdk.Following{From: second})
-	if compacted, ok := errors.AsType[*sdk.CompactedError](err); !ok || compacted.Floor != second+1 {
-		t.Errorf("follow from before the floor: %v", err)
-	}
-	write(t, session) // which is none of a session's business
+		host.Compact(second + 1)
+		if _, err := feed.Next(t.Context(), make([]sdk.Transaction, 4)); !errors.Is(err, sdk.ErrCompacted) {
+			t.Errorf("feed after compaction: %v", err)
+		}
+		_, err = host.Follow(t.Context(), sdk.Following{From: second})
+		if compacted, ok := errors.AsType[*sdk.CompactedError](err); !ok || compacted.Floor != second+1 {
+			t.Errorf("follow from before the floor: %v", err)
+		}
+		write(t, session) // which is none of a session's business
 
-	elected := host.ChangeLeader()
-	if err := session.Submit(t.Context(), 1, &sdk.Op{Kind: sdk.OpPing}); !errors.Is(err, sdk.ErrSessionClosed) {
-		t.Errorf("submit without a leader: %v", err)
-	}
-	if _, err := host.Open(t.Context(), sdk.Login{}); !errors.Is(err, sdk.ErrNotServing) {
-		t.Errorf("open without a leader: %v", err)
-	}
-	elected()
-	login := sdk.Login{Timeout: 10 * time.Second, SessionID: session.Info().ID}
-	password := session.Info().Password
-	login.Password = password[:]
-	again, err := host.Open(t.Context(), login)
-	if err != nil {
-		t.Fatalf("take up the session: %v", err)
-	}
-	write(t, again)
-	if c := host.Counts(); c.Sessions != 2 || c.Feeds != 1 || c.Opened != 2 || c.Followed != 2 || c.From[1] != second {
-		t.Errorf("counts %+v", c)
-	}
+		elected := host.ChangeLeader()
+		if err := session.Submit(t.Context(), 1, &sdk.Op{Kind: sdk.OpPing}); !errors.Is(err, sdk.ErrSessionClosed) {
+			t.Errorf("submit without a leader: %v", err)
+		}
+		if _, err := host.Open(t.Context(), sdk.Login{}); !errors.Is(err, sdk.ErrNotServing) {
+			t.Errorf("open without a leader: %v", err)
+		}
+		elected()
+		login := sdk.Login{Timeout: time.Minute, SessionID: session.Info().ID}
+		password := session.Info().Password
+		login.Password = password[:]
+		again, err := host.Open(t.Context(), login)
+		if err != nil {
+			t.Fatalf("take up the session: %v", err)
+		}
+		write(t, again)
+		if c := host.Counts(); c.Sessions != 2 || c.Feeds != 1 || c.Opened != 2 || c.Followed != 2 || c.From[1] != second {
+			t.Errorf("counts %+v", c)
+		}
+	})
 }
 
 // echo is a frontend with a session for each connection.
@@ -163,7 +173,7 @@ func (e *echo) Serve(ctx context.Context, host sdk.Host) error {
 		all.Go(func() {
 			defer conn.Close()
 			defer context.AfterFunc(ctx, func() { conn.Close() })()
-			if session, err := host.Open(ctx, sdk.Login{Timeout: 10 * time.Second}); err == nil {
+			if session, err := host.Open(ctx, sdk.Login{Timeout: time.Minute}); err == nil {
 				defer session.Close()
 				_, _ = conn.Read(make([]byte, 1))
 			}

@@ -120,7 +120,8 @@ func hasName(h *house) {
 func refusesUnknown(h *house) {
 	configurer, ok := h.frontend.(sdk.Configurer)
 	if !ok {
-		h.Skip("the frontend takes no settings")
+		h.Log("the frontend takes no settings")
+		return
 	}
 	if configurer.Configure([]byte(`{"no_such_key": true}`)) == nil {
 		h.Error("Configure accepts the unknown setting no_such_key")

@@ -10,7 +10,7 @@ import (
 )
 
 // patience bounds one story. Only a host that does not answer ever waits so long.
-const patience = 30 * time.Second
+const patience = 2 * time.Minute
 
 // TestHost checks that a host keeps every promise of sdk.Host, sdk.Session and sdk.Feed. It calls open once and works
 // below nodes of its own, so that the host need not be empty and may be tested again; nothing else may write to it

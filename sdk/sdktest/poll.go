@@ -2,12 +2,12 @@ package sdktest
 
 import "github.com/grove-coordination/grove/sdk"
 
-// poller is the session of c as one that can be polled; the story is skipped when it is not.
+// poller is the session of c as one that can be polled; it is nil if the host lacks this optional interface.
 func (c *client) poller() sdk.Poller {
 	c.Helper()
 	p, ok := c.session.(sdk.Poller)
 	if !ok {
-		c.Skip("the sessions of this host are not pollers")
+		c.Log("the sessions of this host are not pollers")
 	}
 	return p
 }
@@ -36,6 +36,9 @@ func (c *client) poll(p sdk.Poller, wake <-chan struct{}) (sdk.Message, bool) {
 func polls(s *stage) {
 	c := s.dial()
 	p := c.poller()
+	if p == nil {
+		return
+	}
 	wake := p.Wake()
 	for _, op := range []sdk.Op{create(s.path("a"), "one"), watching(get(s.path("a"))), {Kind: sdk.OpPing}} {
 		cookie := c.submit(op)
@@ -61,6 +64,9 @@ func pollMakesRoom(s *stage) {
 	const pings = 10_000
 	c := s.dial()
 	p := c.poller()
+	if p == nil {
+		return
+	}
 	wake := p.Wake()
 	sent := make(chan error, 1)
 	go func() { sent <- c.submitPings(pings) }()
