@@ -50,6 +50,7 @@ func TestAdvice(t *testing.T) {
 
 // A validator in Go that was built without the flag is no library.
 func TestGoGuestWithoutBuildMode(t *testing.T) {
+	t.Parallel()
 	out := filepath.Join(t.TempDir(), "guest.wasm")
 	build := exec.CommandContext(t.Context(), "go", "build", "-o", out, typedGuest)
 	build.Env = append(os.Environ(), "GOOS=wasip1", "GOARCH=wasm")

@@ -13,6 +13,7 @@ import (
 // A module in Go parses the largest node with the default limits. With little fuel, its garbage collector changes no
 // verdict.
 func TestAGuestWithAGarbageCollectorAlwaysAcceptsValidData(t *testing.T) {
+	t.Parallel()
 	e, err := New(Config{Logger: slog.New(slog.DiscardHandler), Instances: 1})
 	if err != nil {
 		t.Fatal(err)

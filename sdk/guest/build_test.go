@@ -29,11 +29,13 @@ var toolchains = []toolchain{
 		`clang --target=wasm32 -O2 -nostdlib -Wl,--no-entry,--stack-first,--strip-all -I c -o "$OUT/probe.wasm" testdata/probe/probe.c c/grove.c`},
 }
 
-// everyProbe runs a test with the probe of each kit: compiled anew where there are the tools for it, and, for those
-// that are small, as it is kept in testdata. With GROVE_GUESTS=require a tool that is not there is an error.
+// everyProbe runs a test with the probe of each kit. It compiles that of Go, and takes the others from testdata. With
+// GROVE_GUESTS=require it also compiles those, and a missing compiler is an error.
 func everyProbe(t *testing.T, test func(t *testing.T, code []byte)) {
 	for _, chain := range toolchains {
-		t.Run(chain.language, func(t *testing.T) { test(t, chain.compile(t)) })
+		if os.Getenv("GROVE_GUESTS") == "require" || chain.language == "go" {
+			t.Run(chain.language, func(t *testing.T) { test(t, chain.compile(t)) })
+		}
 		if kept, err := os.ReadFile(filepath.Join("testdata", "probe."+chain.language+".wasm")); err == nil {
 			t.Run(chain.language+" as it is kept", func(t *testing.T) { test(t, kept) })
 		} else if chain.language != "go" {
@@ -51,7 +53,7 @@ func (c toolchain) compile(t testing.TB) []byte {
 		if os.Getenv("GROVE_GUESTS") == "require" {
 			t.Fatalf("no tools for %s: %s", c.language, c.needs)
 		}
-		t.Skipf("no tools for %s here (%s): only the kept module is tried", c.language, c.needs)
+		t.Skipf("no tools for %s here (%s)", c.language, c.needs)
 	}
 	once, _ := compiled.LoadOrStore(c.language, sync.OnceValues(c.run))
 	code, err := once.(func() ([]byte, error))()

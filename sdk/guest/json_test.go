@@ -1,3 +1,5 @@
+//go:build guests
+
 package guest_test
 
 import (
@@ -15,7 +17,7 @@ import (
 	"github.com/grove-coordination/grove/wasm"
 )
 
-// The validators in testdata/json read JSON with the library of their language.
+// The validators in testdata/json read JSON with the library of their language. .ci/guests has their compilers.
 var jsonReaders = []toolchain{
 	{"json in rust", toolchains[1].needs, `cargo build -q --offline --release --target wasm32-unknown-unknown --target-dir "$OUT" --manifest-path testdata/json/rust/Cargo.toml &&
 		cp "$OUT/wasm32-unknown-unknown/release/json.wasm" "$OUT/probe.wasm"`},

@@ -4,7 +4,9 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/grove-coordination/grove/wasm/fuel"
 	. "github.com/grove-coordination/grove/wasm/wasmtest"
 )
 
@@ -42,10 +44,11 @@ func TestCollectorGetsItsTurn(t *testing.T) {
 				{Export: "run", Sig: "i:i", Body: Code(I32(started), 0x10, 0, 0x1a, I32(60), 0x10, 2)},
 				{Sig: "i:i", Body: test.Code},
 			}}.Encode())
+			p.fill(200_000_000_000) // lasts for about a minute
 			ended := make(chan struct{})
 			go func() {
 				defer close(ended)
-				if _, _, err := p.run(t, 1_500_000_000, 0); err == nil || !p.exhausted() {
+				if _, err := p.ExportedFunction("run").Call(t.Context(), 0); err == nil || !strings.Contains(err.Error(), "unreachable") {
 					t.Errorf("ended by %v", err)
 				}
 			}()
@@ -58,7 +61,14 @@ func TestCollectorGetsItsTurn(t *testing.T) {
 				t.Error("the collector had to wait for the guest")
 			default:
 			}
-			<-ended
+			for { // takes the fuel away, until the guest has not written over that
+				p.global(fuel.Reserve).Set(0)
+				select {
+				case <-ended:
+					return
+				case <-time.After(time.Millisecond):
+				}
+			}
 		})
 	}
 }
