@@ -99,8 +99,10 @@ func testValidators(t *testing.T, today *version, source, tests string) {
 	program := filepath.Join(t.TempDir(), "guest.test")
 	run(t, today.source, "go", "test", "-c", "-o", program, "./sdk/guest")
 	out := run(t, filepath.Join(source, "sdk", "guest"), "env", "GROVE_GUESTS=require", program, "-test.v", "-test.run", tests)
-	if !strings.Contains(out, "--- PASS: TestVectors/go ") {
-		t.Errorf("no module was tested:\n%s", out)
+	for _, language := range []string{"go", "rust", "assemblyscript", "c"} {
+		if !strings.Contains(out, "--- PASS: TestVectors/"+language+" ") {
+			t.Fatalf("no module was compiled from %s:\n%s", language, out)
+		}
 	}
 }
 
