@@ -102,7 +102,6 @@ func (d *description) check(channel string, header client.Header, body []byte) {
 
 // In every body format, a running server sends a message on each channel of the description, and each message fits it.
 func TestAsyncAPIDescribesRealMessages(t *testing.T) {
-	parallel(t)
 	for _, body := range message.Bodies {
 		t.Run(body, func(t *testing.T) {
 			d := describe(t, nats.Settings{Subject: "my.tree", Body: body, Service: "ask", Snapshot: true, Requests: true})

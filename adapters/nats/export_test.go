@@ -20,6 +20,7 @@ func Signature(stream string, sequence uint64, header nats.Header) string {
 
 // SetHealthTimeout makes the adapters that a test creates report a fault after this time. The test must not be parallel.
 func SetHealthTimeout(t *testing.T, timeout time.Duration) {
+	t.Setenv("GROVE_NOT_PARALLEL", "1") // panics in a parallel test
 	before := healthTimeout
 	healthTimeout = timeout
 	t.Cleanup(func() { healthTimeout = before })
@@ -28,6 +29,7 @@ func SetHealthTimeout(t *testing.T, timeout time.Duration) {
 // SetProgressInterval makes the adapters that a test creates publish progress markers this often. The test must not be
 // parallel.
 func SetProgressInterval(t *testing.T, interval time.Duration) {
+	t.Setenv("GROVE_NOT_PARALLEL", "1") // panics in a parallel test
 	before := progressInterval
 	progressInterval = interval
 	t.Cleanup(func() { progressInterval = before })

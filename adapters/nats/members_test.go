@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -125,6 +126,23 @@ func TestStreamSurvivesChangesOfMembers(t *testing.T) {
 	}
 }
 
+// noted has "consumer=NAME by=MEMBER" for each ordered consumer that an adapter has logged.
+var noted sync.Map
+
+// notingLog is the log of all adapters. It fills noted, and discards everything else.
+type notingLog struct{}
+
+func (notingLog) Write(line []byte) (int, error) {
+	if text := string(line); strings.Contains(text, "an ordered consumer is noted") {
+		noted.Store(strings.TrimSpace(text[strings.Index(text, "consumer="):]), true)
+	}
+	return len(line), nil
+}
+
+func init() {
+	slog.SetDefault(slog.New(slog.NewTextHandler(notingLog{}, &slog.HandlerOptions{Level: slog.LevelDebug})))
+}
+
 // When the server of an ordered consumer is killed, the client hears that the consumer is gone, and its new one works.
 func TestOrderedConsumerOfKilledServerIsDeleted(t *testing.T) {
 	t.Parallel()
@@ -143,6 +161,12 @@ func TestOrderedConsumerOfKilledServerIsDeleted(t *testing.T) {
 		return err
 	})
 	f.verify()
+	for id := range f.adapters {
+		until(t, id+" has noted the consumer", func() bool {
+			_, ok := noted.Load("consumer=" + ordered.Name + " by=" + id)
+			return ok
+		})
+	}
 	f.kill(ordered.Cluster.Leader)
 	f.await(func(ctx context.Context, js jetstream.JetStream) error {
 		if _, err := js.Consumer(ctx, "GROVE", ordered.Name); !errors.Is(err, jetstream.ErrConsumerNotFound) {

@@ -5,7 +5,6 @@ package nats
 import (
 	"context"
 	"encoding/json"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -25,7 +24,6 @@ func TestMain(m *testing.M) {
 		}
 		plugin.Serve(New())
 	}
-	slog.SetDefault(quiet)
 	raiseParallelLimit()
 	os.Exit(m.Run())
 }
