@@ -207,7 +207,6 @@ func heard(t testing.TB, sub *client.Subscription) *client.Msg {
 // Of two copies one publishes, and when it ends the other. Plain NATS has no fence: whatever two copies published would
 // be heard twice.
 func TestOneCopyPublishes(t *testing.T) {
-	parallel(t)
 	node, ns := openNode(t, feed.Limits{}), startServer(t, func(o *server.Options) { o.JetStream = false })
 	settings := map[string]any{"url": ns.ClientURL(), "jetstream": false}
 	conn := connect(t, ns.ClientURL())

@@ -18,6 +18,7 @@ func raiseParallelLimit() {
 var busy = make(chan struct{}, 4)
 
 // Parallel runs a test that needs the processor beside a few others of its kind. Its subtests must not be parallel.
+// A test that fails when a timeout of the adapter expires runs alone.
 func Parallel(t *testing.T) {
 	t.Parallel()
 	busy <- struct{}{}

@@ -33,7 +33,6 @@ func ask(t *testing.T, conn *client.Conn, subject, body string) (reply map[strin
 }
 
 func TestRequests(t *testing.T) {
-	parallel(t)
 	node, ns := openNode(t, feed.Limits{}), startServer(t, nil)
 	w := openWriter(t, node)
 	w.create("/app", "hello")
@@ -95,7 +94,6 @@ func TestRequests(t *testing.T) {
 }
 
 func TestRequestsAreOffUnlessAskedFor(t *testing.T) {
-	parallel(t)
 	node, ns := openNode(t, feed.Limits{}), startServer(t, nil)
 	a := start(t, node, []string{"feed", "read"}, map[string]any{"url": ns.ClientURL(), "elect": false})
 	defer a.stop()
@@ -109,7 +107,6 @@ func TestRequestsAreOffUnlessAskedFor(t *testing.T) {
 
 // How far behind the adapter is can be asked of the adapter, and of NATS.
 func TestMetrics(t *testing.T) {
-	parallel(t)
 	node, ns := openNode(t, feed.Limits{}), startServer(t, nil)
 	a := start(t, node, grants, map[string]any{"url": ns.ClientURL()})
 	defer a.stop()
@@ -140,7 +137,6 @@ func TestMetrics(t *testing.T) {
 }
 
 func TestServiceSettings(t *testing.T) {
-	parallel(t)
 	for settings, want := range map[string]string{
 		`{"url":"x","service":"grove.api"}`:                "is a subject of the changes",
 		`{"url":"x","service":"grove"}`:                    "is a subject of the changes",

@@ -11,7 +11,6 @@ import (
 
 // A request to write, for which the server has no memory, fails with the reason.
 func TestShortageIsExplained(t *testing.T) {
-	parallel(t)
 	peer, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

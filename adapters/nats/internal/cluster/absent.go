@@ -124,8 +124,8 @@ func (f *failover) requestDelete(c consumerName) error {
 	return conn.PublishRequest(fmt.Sprintf(server.JSApiConsumerDeleteT, c.stream, c.name), conn.NewInbox(), nil)
 }
 
-// confirmDeleted forgets the deleted consumers that are gone or answer again. It repeats the request for the first other one,
-// because the NATS cluster drops requests while its leader changes.
+// confirmDeleted forgets the deleted consumers that are gone or answer again. It repeats the request for the first other
+// one, because the NATS cluster drops requests while its leader changes.
 func (f *failover) confirmDeleted(ctx context.Context) error {
 	for c := range f.deleted {
 		err := f.ask(ctx, c)

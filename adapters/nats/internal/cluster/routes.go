@@ -205,9 +205,13 @@ func (r *routes) isMember(id string) bool {
 
 // Check implements server.Authentication: a route must come through admit, from a nats-server that knows its password.
 func (r *routes) Check(c server.ClientAuthentication) bool {
+	from := c.RemoteAddress()
+	if from == nil { // nats-server has closed the connection meanwhile
+		return false
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	password, ok := r.expected[c.RemoteAddress().String()]
+	password, ok := r.expected[from.String()]
 	if !ok {
 		password = r.password // the server's route to itself, or that of its companion
 	}
