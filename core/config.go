@@ -106,8 +106,6 @@ type Config struct {
 	Feed   feed.Limits
 	Engine sdk.Engine // runs validators; nil: none
 	Logger *slog.Logger
-
-	leaderTimeout time.Duration // replaces the timeouts that end a leader's term, in tests that must not see an election
 }
 
 // Timings are functions that a node calls with the time that something took. They must not wait. Nil: not called.

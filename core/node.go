@@ -119,7 +119,6 @@ func Open(cfg Config) (*Node, error) {
 		SnapshotThreshold: cfg.SnapshotEntries, SnapshotInterval: cfg.SnapshotInterval, TrailingLogs: cfg.SnapshotTrailing,
 		SegmentSize: cfg.SegmentSize, Disk: cfg.Disk, Now: cfg.Now, Stamp: n.store.ClockRecord, Answer: n.answer, Link: cfg.Link,
 		Clients: n.connections.tellClients, OnShortage: cfg.OnShortage, OnSync: cfg.Timings.Sync, OnSnapshot: cfg.Timings.Snapshot,
-		HeartbeatTimeout: cfg.leaderTimeout, ElectionTimeout: cfg.leaderTimeout, LeaseTimeout: cfg.leaderTimeout,
 		Denials: func() []byte { return encodeDenials(n.door) }, Frontends: n.frontends.Answer, Vitals: cfg.Vitals,
 		OnJoin: n.control.Joined, Logger: cfg.Logger.With("room", "replica"),
 	}, machine{n})
