@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -190,13 +191,11 @@ func eventually(t testing.TB, what string, holds func() bool) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for !holds() {
+	for pause := 10 * time.Millisecond; !holds(); pause += pause / 8 {
 		select {
 		case <-ctx.Done():
 			t.Fatal("waited in vain until ", what)
-		case <-tick.C:
+		case <-time.After(pause):
 		}
 	}
 }
@@ -253,6 +252,10 @@ func TestKillingTheLeaderLosesNothing(t *testing.T) {
 	for range 2 {
 		progress(t, writers)
 		leader := e.leader()
+		for _, w := range writers {
+			w.pace.hurry()
+		}
+		progress(t, writers[:1])
 		e.kill(leader)
 		progress(t, writers)
 		e.start(leader)
@@ -272,10 +275,22 @@ func TestKillingTheLeaderLosesNothing(t *testing.T) {
 	t.Logf("%d acknowledged writes found on %d servers, none lost", total/len(e.servers), len(e.servers))
 }
 
+// pace lets a client write at full speed around a fault, and slowly while the test only waits.
+type pace struct{ quickWrites atomic.Int64 }
+
+func (p *pace) hurry() { p.quickWrites.Store(300) }
+
+func (p *pace) wait() {
+	if p.quickWrites.Add(-1) < 0 {
+		<-time.After(10 * time.Millisecond)
+	}
+}
+
 // writer creates numbered nodes, one after the other.
 type writer struct {
 	conn *zk.Conn
 	root string
+	pace pace
 
 	mu           sync.Mutex // guards acknowledged
 	acknowledged []string
@@ -291,6 +306,7 @@ func (w *writer) begin(t *testing.T) {
 
 func (w *writer) run(ctx context.Context) {
 	for number := 0; ctx.Err() == nil; number++ {
+		w.pace.wait()
 		name := fmt.Sprintf("%06d", number)
 		if _, err := w.conn.Create(w.root+"/"+name, []byte(name), 0, zk.WorldACL(zk.PermAll)); err != nil {
 			continue // not acknowledged; it may be there or not
@@ -310,9 +326,12 @@ func (w *writer) count() int {
 // progress waits until every writer has had more writes acknowledged.
 func progress(t *testing.T, writers []*writer) {
 	t.Helper()
-	for _, w := range writers {
-		before := w.count()
-		eventually(t, w.root+" is written", func() bool { return w.count() >= before+20 })
+	before := make([]int, len(writers))
+	for i, w := range writers {
+		before[i] = w.count()
+	}
+	for i, w := range writers {
+		eventually(t, w.root+" is written", func() bool { return w.count() >= before[i]+20 })
 	}
 }
 

@@ -29,12 +29,13 @@ func (e *ensemble) end(s *serverProcess) {
 type steady struct {
 	client *client.Client
 	path   string
+	pace   pace
 	wrote  atomic.Int64
 	failed atomic.Int64
 }
 
 func (s *steady) run(ctx context.Context) {
-	for ctx.Err() == nil {
+	for ; ctx.Err() == nil; s.pace.wait() {
 		if _, err := s.client.Set(context.WithoutCancel(ctx), s.path, nil, sdk.AnyVersion); err != nil {
 			s.failed.Add(1)
 		} else {
@@ -67,6 +68,10 @@ func TestRollingRestart(t *testing.T) {
 	}
 	leader := e.leader()
 	for _, s := range append(others(e.servers, leader), leader) {
+		for _, c := range clients {
+			c.pace.hurry()
+		}
+		goOn(t, clients[:1])
 		e.end(s)
 		goOn(t, clients)
 		e.start(s)
@@ -95,8 +100,11 @@ func others(servers []*serverProcess, one *serverProcess) (list []*serverProcess
 // goOn waits until every client has written some more.
 func goOn(t *testing.T, clients []*steady) {
 	t.Helper()
-	for _, c := range clients {
-		before := c.wrote.Load()
-		eventually(t, c.path+" is written", func() bool { return c.wrote.Load() >= before+20 })
+	before := make([]int64, len(clients))
+	for i, c := range clients {
+		before[i] = c.wrote.Load()
+	}
+	for i, c := range clients {
+		eventually(t, c.path+" is written", func() bool { return c.wrote.Load() >= before[i]+20 })
 	}
 }

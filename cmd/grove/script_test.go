@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"flag"
 	"net"
 	"net/http"
 	"os"
@@ -33,7 +34,8 @@ func TestMain(m *testing.M) {
 			os.Unsetenv(config.ClientVariable(flag))
 		}
 		os.Setenv(config.ClientVariable("profile"), os.DevNull)
-		os.Unsetenv("RUNTIME_DIRECTORY") // or a simulated server would open a real socket
+		_ = flag.Set("test.parallel", "6") // the tests with processes mostly wait; the command line overrides this
+		os.Unsetenv("RUNTIME_DIRECTORY")   // or a simulated server would open a real socket
 	}
 	if os.Getenv(steadyVariable) != "" {
 		replica.SlowDown(6)
