@@ -6,7 +6,7 @@
 set -euo pipefail
 release=$(realpath "$1")
 cd "$(dirname "$0")/../.."
-.ci/release.d/needs.sh libarchive-tools jq
+.ci/packages libarchive-tools jq
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 

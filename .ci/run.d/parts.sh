@@ -1,0 +1,106 @@
+#!/usr/bin/env bash
+# The parts of .ci/run. Each is a function, and installs what it needs.
+
+# The longest parts come first, so that no row has to wait long for the other.
+short_tier=(race tests manual simulation last-release lint short-oracle builds)
+long_tier=(etcd long-tests suites upgrade race install etcd-robust tests manual simulation oracle migration fuzz console
+  frontends clients guests nats nats-stories lint model soak powercut arm64 builds)
+export short_tier long_tier
+
+# once COMMAND...: runs a command that gets no second attempt.
+once() { .ci/step 3600 "$@"; }
+
+# repeatable COMMAND...: runs a command that downloads its tools, and once more if it only hangs.
+repeatable() { .ci/step --repeat 1800 "$@"; }
+
+need_java() { once .ci/packages default-jdk-headless maven zookeeper; }
+
+part_tests() {
+  once .ci/packages nats-server redis-tools strace
+  once grep -qx '    go test \./\.\.\.' README.md
+  once .ci/gotest -count=1 ./...
+  once env -C examples/benchmark ../../.ci/gotest -count=1 .
+  once /usr/bin/python3 -B -m unittest discover .ci/run.d
+}
+
+part_nats-stories() { once env GROVE_LONG=1 .ci/gotest -count=1 -timeout 20m -run TestStreamSurvives ./adapters/nats; }
+
+part_long-tests() {
+  once env GROVE_LONG=1 .ci/gotest -count=1 -timeout 30m ./core/admit ./core/replica
+  once env GROVE_LONG=1 .ci/gotest -count=1 -timeout 30m -run TestSoak/ConsumersMissNothingUnderLoad ./cmd/internal/checks/faults
+}
+
+part_race() {
+  once .ci/packages nats-server
+  once .ci/race
+}
+
+part_lint() {
+  once sh -c '! gofmt -l . | grep .'
+  once go vet ./...
+  once go vet -tags planted,powercut ./core/...
+  once go vet -tags guests,oracle,upgrade ./sdk/guest ./adapters/zookeeper/oracle ./cmd/internal/migration ./cmd/internal/checks/upgrade
+  once go -C examples/benchmark vet .
+  repeatable .ci/lint
+}
+
+part_builds() {
+  once env GOOS=windows go build -o /dev/null ./cmd/grove
+  once .ci/licences
+  once .ci/packages prometheus
+  once env -C examples/monitoring promtool check config prometheus.yaml
+  once env -C examples/monitoring promtool test rules alerts_test.yaml
+}
+
+part_short-oracle() {
+  need_java
+  once .ci/gotest -tags oracle -count=1 -timeout 20m -parallel 4 ./adapters/zookeeper/oracle -seeds 4
+}
+
+part_oracle() {
+  need_java
+  once .ci/gotest -tags oracle -count=1 -timeout 20m -parallel 4 ./adapters/zookeeper/oracle ./cmd/internal/migration
+}
+
+part_migration() {
+  need_java
+  once .ci/packages python3-kazoo python3-pure-sasl
+  once .ci/migration
+  once .ci/migration secured
+  once .ci/migration failures
+}
+
+part_suites() {
+  need_java
+  once .ci/suites
+  once .ci/suites-curator
+}
+
+part_clients() {
+  need_java
+  once .ci/packages python3-kazoo python3-pure-sasl
+  once .ci/with-server .ci/clients
+  once .ci/with-server .ci/recipes
+  once .ci/with-server .ci/scenarios
+}
+
+part_arm64() {
+  once .ci/packages qemu-user
+  once env CGO_ENABLED=0 GOARCH=arm64 .ci/gotest -exec qemu-aarch64 -run 'Remainder|SameBehaviour' ./wasm ./wasm/fuel
+}
+
+part_console() { repeatable .ci/console; }
+part_etcd() { once .ci/etcd judges; }
+part_etcd-robust() { once .ci/etcd-robust; }
+part_frontends() { repeatable .ci/frontends; }
+part_fuzz() { once .ci/fuzz; }
+part_guests() { once .ci/guests; }
+part_install() { repeatable .ci/install; }
+part_last-release() { once .ci/upgrade last; }
+part_manual() { once .ci/manual; }
+part_model() { once .ci/model; }
+part_nats() { once .ci/nats; }
+part_powercut() { once .ci/powercut; }
+part_simulation() { once .ci/simulation; }
+part_soak() { once .ci/soak; }
+part_upgrade() { once .ci/upgrade; }
