@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"bytes"
 	"encoding/binary"
 	"hash/crc32"
 
@@ -83,7 +84,7 @@ func hasBatchAfter(data []byte, end int) bool {
 	if isBatch(data, unreadable.end+frameHeaderSize) {
 		return true
 	}
-	for pos := end; pos+frameHeaderSize <= len(data); pos += frameHeaderSize {
+	for pos, used := end, len(trimZeros(data)); pos < used; pos += frameHeaderSize {
 		if kind, next, _ := readFrame(data, pos); kind == segment.FrameCommit && isBatch(data, next) {
 			return true
 		}
@@ -96,4 +97,13 @@ func hasBatchAfter(data []byte, end int) bool {
 func isBatch(data []byte, pos int) bool {
 	b, ok := readBatch(data, pos, pos)
 	return ok && b.end > pos+frameHeaderSize
+}
+
+// trimZeros returns data without the zeros at its end. It compares whole blocks, because most of a new log file is zeros.
+func trimZeros(data []byte) []byte {
+	var zeros [4096]byte
+	for bytes.HasSuffix(data, zeros[:]) {
+		data = data[:len(data)-len(zeros)]
+	}
+	return bytes.TrimRight(data, "\x00")
 }

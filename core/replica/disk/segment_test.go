@@ -53,3 +53,16 @@ func FuzzReadBatches(f *testing.F) {
 		hasBatchAfter(data, last.end)
 	})
 }
+
+func TestTrimZerosKeepsTheLastUsedByte(t *testing.T) {
+	const size = 3*4096 + 5
+	for _, used := range []int{0, 1, 5, 6, size - 4097, size - 4096, size - 4095, size} {
+		data := make([]byte, size)
+		if used > 0 {
+			data[used-1] = 1
+		}
+		if got := len(trimZeros(data)); got != used {
+			t.Errorf("%d bytes are left, want %d", got, used)
+		}
+	}
+}

@@ -1,7 +1,6 @@
 package disk
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"os"
@@ -48,7 +47,7 @@ func (c *checker) repairLast(state types.PersistentState, info types.SegmentInfo
 // rewriteEnd writes the last batch again, and zeros over an unfinished write behind it.
 func (c *checker) rewriteEnd(name string, last fileBatch) error {
 	data := c.buf.Bytes()
-	unfinished := bytes.TrimRight(data[last.end:], "\x00")
+	unfinished := trimZeros(data[last.end:])
 	clear(unfinished)
 	if last.end+len(unfinished) == 0 || planted.Is("start-without-sync") && len(unfinished) == 0 {
 		return nil
