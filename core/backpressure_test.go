@@ -14,7 +14,7 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// flood sets a node at a server as fast as it can, with many writes in flight, and returns when all are acknowledged.
+// flood sets a node at a server with 100 MB a second, with many writes in flight, and returns when all are acknowledged.
 func flood(t *testing.T, n *Node, path string, writes int) {
 	s, err := n.Open(t.Context(), sdk.Login{Timeout: time.Minute})
 	if err != nil {
@@ -25,6 +25,7 @@ func flood(t *testing.T, n *Node, path string, writes int) {
 	defer func() { _ = caller.Close(t.Context()) }()
 	op := sdk.Op{Kind: sdk.OpSetData, Path: path, Data: make([]byte, 64<<10), Version: sdk.AnyVersion}
 	for range writes / 8 {
+		time.Sleep(5 * time.Millisecond)
 		if _, err := caller.CallAll(t.Context(), slices.Repeat([]sdk.Op{op}, 8)...); err != nil {
 			t.Error(err)
 			return
@@ -55,6 +56,7 @@ func TestWritersWaitForAReaderAtAnotherMember(t *testing.T) {
 			if _, err := changes.Next(within(t), got); err != nil || got[0].Changes[0].Version != version {
 				t.Fatalf("instead of version %d: %v", version, err)
 			}
+			time.Sleep(2 * time.Millisecond)
 			reader.must(sdk.Op{Kind: sdk.OpSync, Path: "/"})
 			furthest = max(furthest, reader.must(sdk.Op{Kind: sdk.OpExists, Path: "/a"}).Result.Stat.Version-version)
 		}

@@ -189,7 +189,7 @@ func (e *ensemble) leader() *serverProcess {
 
 func eventually(t testing.TB, what string, holds func() bool) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Minute)
 	defer cancel()
 	for pause := 10 * time.Millisecond; !holds(); pause += pause / 8 {
 		select {

@@ -48,6 +48,9 @@ func TestMain(m *testing.M) {
 
 // TestScript runs the stories of testdata/script: what a user types, and what he sees.
 func TestScript(t *testing.T) {
+	if testing.Short() {
+		t.Skip("with the race detector each of its many commands takes long to start")
+	}
 	t.Parallel()
 	testscript.Run(t, testscript.Params{Dir: "testdata/script", RequireExplicitExec: true, Setup: lengthenTimeouts})
 }

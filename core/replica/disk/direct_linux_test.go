@@ -15,18 +15,23 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// directFolder makes a folder whose log files get direct writes, or skips the test.
+// directFolder makes a folder whose log files get direct writes, or skips the test. Many systems keep /tmp in memory.
 func directFolder(t *testing.T) string {
 	t.Helper()
-	dir := t.TempDir()
-	var system unix.Statfs_t
-	if err := unix.Statfs(dir, &system); err != nil {
-		t.Fatal(err)
+	for _, parent := range []string{os.TempDir(), "/var/tmp"} {
+		var system unix.Statfs_t
+		if unix.Statfs(parent, &system) != nil || system.Type != unix.EXT4_SUPER_MAGIC && system.Type != unix.XFS_SUPER_MAGIC {
+			continue
+		}
+		dir, err := os.MkdirTemp(parent, "grove-direct-")
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = os.RemoveAll(dir) })
+		return dir
 	}
-	if system.Type != unix.EXT4_SUPER_MAGIC && system.Type != unix.XFS_SUPER_MAGIC {
-		t.Skip("the folder for temporary files is not on ext4 or XFS")
-	}
-	return dir
+	t.Skip("no folder for temporary files is on ext4 or XFS")
+	return ""
 }
 
 func TestDirectWritesAreSyncedAndGoToTheOpenFile(t *testing.T) {
