@@ -4,7 +4,7 @@
 # The longest parts come first, so that no row has to wait long for the other.
 short_tier=(race tests manual simulation last-release lint short-oracle builds)
 long_tier=(etcd long-tests suites upgrade race install etcd-robust tests manual simulation oracle migration fuzz console
-  frontends clients guests nats nats-stories lint model soak powercut arm64 builds)
+  frontends clients guests nats nats-stories measurements long-race lint model soak powercut arm64 builds)
 export short_tier long_tier
 
 # once COMMAND...: runs a command that gets no second attempt.
@@ -34,6 +34,8 @@ part_race() {
   once .ci/packages nats-server
   once .ci/race
 }
+
+part_long-race() { once .ci/race ./cmd/internal/checks/{faults,httplocks,roundtrip,validators}; }
 
 part_lint() {
   once sh -c '! gofmt -l . | grep .'
@@ -98,6 +100,7 @@ part_guests() { once .ci/guests; }
 part_install() { repeatable .ci/install; }
 part_last-release() { once .ci/upgrade last; }
 part_manual() { once .ci/manual; }
+part_measurements() { once .ci/manual .ci/manual.d/measurements.md; }
 part_model() { once .ci/model; }
 part_nats() { once .ci/nats; }
 part_powercut() { once .ci/powercut; }

@@ -31,7 +31,7 @@ type Network interface {
 // networks maps each test that is inside of Run to its Network.
 var networks sync.Map
 
-// Run runs a test in synctest.Test, with a network of its own. Call t.Run and t.Parallel outside of it.
+// Run runs a test in synctest.Test, with a new network. Call t.Run and t.Parallel outside of it.
 func Run(t *testing.T, test func(t *testing.T)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
