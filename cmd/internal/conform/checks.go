@@ -57,7 +57,7 @@ func ready(ctx context.Context, t *trial) error { return t.untilReady(ctx) }
 // lifeCycle: sessions for clients that come, and none more left when they have gone than after the first, for whom one
 // may have been opened that all share.
 func lifeCycle(ctx context.Context, t *trial) error {
-	opened := t.witness.opened
+	opened := t.witness.everOpened()
 	if err := t.visit(ctx, 1); err != nil {
 		return err
 	}
@@ -69,7 +69,7 @@ func lifeCycle(ctx context.Context, t *trial) error {
 	switch {
 	case err != nil:
 		return fmt.Errorf("%d sessions are open %v after the last client has disconnected, and %d after the first client", t.witness.sessions(), t.timeout, before)
-	case t.witness.opened == opened && before == 0:
+	case t.witness.everOpened() == opened && before == 0:
 		return none("the program opened no session for its clients")
 	}
 	return t.alive()

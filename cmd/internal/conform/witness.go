@@ -72,6 +72,13 @@ func (w *witness) count() (sessions, feeds int) {
 func (w *witness) sessions() int { n, _ := w.count(); return n }
 func (w *witness) feeds() int    { _, n := w.count(); return n }
 
+// everOpened returns the number of sessions that the program has opened.
+func (w *witness) everOpened() int {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.opened
+}
+
 // cutAll ends everything that is open, as a change of the leader may.
 func (w *witness) cutAll(why error) {
 	w.mu.Lock()
