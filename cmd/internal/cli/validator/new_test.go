@@ -13,6 +13,9 @@ import (
 
 // The files for Go compile and pass their cases. .ci/guests compiles those for the other languages.
 func TestScaffold(t *testing.T) {
+	if testing.Short() {
+		t.Skip("with the race detector a module takes long to compile")
+	}
 	here, err := filepath.Abs("../../../..")
 	if err != nil {
 		t.Fatal(err)
