@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
-	"testing/synctest"
 
 	"github.com/hashicorp/raft-wal/types"
 
@@ -37,6 +36,7 @@ func (s *scarce) Create(dir, name string, size uint64) (types.WritableFile, erro
 
 // TestShortagePasses: when the log cannot open its next file because descriptors or memory are short, it retries. When
 // the shortage lasts, the log fails with an error that says what it is. A disk that is broken fails at once.
+// It runs on real time, because raft-wal holds a mutex during the pauses between the attempts.
 func TestShortagePasses(t *testing.T) {
 	for _, test := range []struct {
 		what     string
@@ -54,25 +54,23 @@ func TestShortagePasses(t *testing.T) {
 		{"broken disk", syscall.EIO, 1, false, true, false},
 	} {
 		t.Run(test.what, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				d := &scarce{Disk: disktest.New(), err: test.err, leftover: test.leftover}
-				s := mustOpen(t, Config{Dir: t.TempDir(), FileSystem: d})
-				mustStore(t, s, 1, 1)
-				files, last := len(d.Files()), uint64(1)
-				d.failing.Store(test.attempts)
-				for ; len(d.Files()) == files && s.Err() == nil && last < 10_000; last++ {
-					if s.StoreLogs(entries(last+1, last+1)) != nil {
-						break
-					}
+			d := &scarce{Disk: disktest.New(), err: test.err, leftover: test.leftover}
+			s := mustOpen(t, Config{Dir: t.TempDir(), FileSystem: d})
+			mustStore(t, s, 1, 1)
+			files, last := len(d.Files()), uint64(1)
+			d.failing.Store(test.attempts)
+			for ; len(d.Files()) == files && s.Err() == nil && last < 10_000; last++ {
+				if s.StoreLogs(entries(last+1, last+1)) != nil {
+					break
 				}
-				err := s.Err()
-				if (err != nil) != test.fails || IsShortage(err) != test.shortage || test.fails && !errors.Is(err, test.err) {
-					t.Errorf("after %d entries: %v", last, err)
-				}
-				if err := s.Close(); err != nil {
-					t.Error(err)
-				}
-			})
+			}
+			err := s.Err()
+			if (err != nil) != test.fails || IsShortage(err) != test.shortage || test.fails && !errors.Is(err, test.err) {
+				t.Errorf("after %d entries: %v", last, err)
+			}
+			if err := s.Close(); err != nil {
+				t.Error(err)
+			}
 		})
 	}
 }
