@@ -76,7 +76,9 @@ func (l *lines) Serve(ctx context.Context, host sdk.Host) error {
 	}
 	l.tell("lines://" + listener.Addr().String())
 	defer l.tell("")
-	defer context.AfterFunc(ctx, func() { _ = listener.Close() })()
+	closePort := sync.OnceFunc(func() { _ = listener.Close() }) // a second call waits until the port is closed
+	defer closePort()
+	defer context.AfterFunc(ctx, closePort)()
 
 	var clients sync.WaitGroup
 	defer clients.Wait()

@@ -83,7 +83,9 @@ func (r *Redis) Serve(ctx context.Context, host sdk.Host) error {
 	}
 	r.tell("redis://" + listener.Addr().String())
 	defer r.tell("")
-	defer context.AfterFunc(ctx, func() { _ = listener.Close() })()
+	closePort := sync.OnceFunc(func() { _ = listener.Close() }) // a second call waits until the port is closed
+	defer closePort()
+	defer context.AfterFunc(ctx, closePort)()
 
 	var clients sync.WaitGroup
 	defer clients.Wait()

@@ -35,8 +35,9 @@ func (l *Listener) ListenAndServe(ctx context.Context, scheme, address string, h
 	defer handlers.Wait()
 	serving, stop := context.WithCancel(ctx)
 	defer stop()
-	defer listener.Close()
-	context.AfterFunc(serving, func() { _ = listener.Close() })
+	closePort := sync.OnceFunc(func() { _ = listener.Close() }) // a second call waits until the port is closed
+	defer closePort()
+	context.AfterFunc(serving, closePort)
 	l.where.Store(new(scheme + "://" + listener.Addr().String()))
 	defer l.where.Store(nil)
 	for {
