@@ -3,12 +3,21 @@ package faults
 import (
 	"errors"
 	"os"
+	"path/filepath"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/grove-coordination/grove/cmd/internal/soak"
 )
+
+// long selects the long form of the tests.
+var long = os.Getenv("GROVE_LONG") != ""
+
+func TestMain(m *testing.M) {
+	os.Unsetenv("GROVE_LONG") // a server would refuse it as an unknown key
+	m.Run()
+}
 
 // TestSoak builds the program once. Its longest part, which has few clients, runs beside the others.
 func TestSoak(t *testing.T) {
@@ -26,7 +35,7 @@ func TestSoak(t *testing.T) {
 // Nothing is lost and nothing out of order, whatever is done to three servers for a while. grove soak does it for longer.
 func nothingIsLostUnderFaults(t *testing.T, binary string) {
 	summary, err := soak.Run(t.Context(), soak.Config{
-		Binary: binary, Dir: t.TempDir(), Duration: 8 * time.Second, Every: 2 * time.Second, Seed: uint64(time.Now().UnixNano()),
+		Binary: binary, Dir: folder(t), Duration: 8 * time.Second, Every: 2 * time.Second, Seed: uint64(time.Now().UnixNano()),
 		Out: t.Output(),
 	})
 	t.Log(summary.String())
@@ -41,7 +50,7 @@ func nothingIsLostUnderFaults(t *testing.T, binary string) {
 // A durable NATS consumer sees every change in order, whatever is done to the servers and to the processes of NATS.
 func consumersMissNothingUnderFaults(t *testing.T, binary string) {
 	summary, err := soak.Run(t.Context(), soak.Config{
-		Binary: binary, Dir: t.TempDir(), Duration: 12 * time.Second, Every: 4 * time.Second, Writers: 1, NATS: true, Seed: uint64(time.Now().UnixNano()),
+		Binary: binary, Dir: folder(t), Duration: 12 * time.Second, Every: 4 * time.Second, Writers: 1, NATS: true, Seed: uint64(time.Now().UnixNano()),
 		Out: t.Output(),
 	})
 	t.Log(summary.String())
@@ -58,7 +67,7 @@ func consumersMissNothingUnderFaults(t *testing.T, binary string) {
 func TestEarlyAcknowledgementIsCaught(t *testing.T) {
 	t.Parallel()
 	summary, err := soak.Run(t.Context(), soak.Config{
-		Binary: build(t, "planted_early"), Dir: t.TempDir(), Duration: time.Second, Every: time.Second, Faults: []string{"kill"},
+		Binary: build(t, "planted_early"), Dir: folder(t), Duration: time.Second, Every: time.Second, Faults: []string{"kill"},
 	})
 	t.Log(summary.String(), err) // after a loss, the run gives the nodes only a few seconds to answer
 	if !errors.Is(summary.Err(), soak.ErrLost) {
@@ -68,8 +77,8 @@ func TestEarlyAcknowledgementIsCaught(t *testing.T) {
 
 // Under a full write load and without faults, durable consumers receive every acknowledged write, and no gap.
 func consumersMissNothingUnderLoad(t *testing.T, binary string) {
-	config := soak.Config{Binary: binary, Dir: t.TempDir(), Nodes: 1, Duration: 3 * time.Second, Every: time.Hour, Writers: 1, NATS: true, Load: true}
-	if os.Getenv("GROVE_LONG") != "" {
+	config := soak.Config{Binary: binary, Dir: folder(t), Nodes: 1, Duration: 3 * time.Second, Every: time.Hour, Writers: 1, NATS: true, Load: true}
+	if long {
 		config.Nodes, config.Duration = 3, time.Minute
 	}
 	summary, err := soak.Run(t.Context(), config)
@@ -79,4 +88,20 @@ func consumersMissNothingUnderLoad(t *testing.T, binary string) {
 	if t.Log(summary.String()); !summary.Good() || summary.Load.Writes == 0 {
 		t.Error("a consumer has missed a write, the stream has a gap, or nothing was written")
 	}
+}
+
+// folder returns a folder for a run. If the test fails, it prints the end of each server's log before the folder is deleted.
+func folder(t *testing.T) string {
+	dir := t.TempDir()
+	t.Cleanup(func() {
+		if !t.Failed() {
+			return
+		}
+		logs, _ := filepath.Glob(filepath.Join(dir, "*.log")) // the pattern is valid
+		for _, name := range logs {
+			text, _ := os.ReadFile(name) // the test has failed already
+			t.Logf("--- %s\n%s", filepath.Base(name), text[max(0, len(text)-16<<10):])
+		}
+	})
+	return dir
 }
