@@ -1,7 +1,6 @@
 package plugin
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"net"
@@ -25,9 +24,9 @@ func (l *Listener) Ready() (where string, err error) {
 
 // ListenAndServe calls handle in a new goroutine for each connection to address. It closes a connection when handle returns,
 // and all of them when ctx ends. It returns after the last handler, with nil if ctx has ended. Ready reports the address as
-// scheme://host:port. An empty address means a free port of 127.0.0.1.
+// scheme://host:port.
 func (l *Listener) ListenAndServe(ctx context.Context, scheme, address string, handle func(context.Context, net.Conn)) error {
-	listener, err := net.Listen("tcp", cmp.Or(address, "127.0.0.1:0"))
+	listener, err := net.Listen("tcp", address)
 	if err != nil {
 		return err
 	}
