@@ -49,7 +49,7 @@ func (e *Engine) compileCached(ctx context.Context, module []byte, folder string
 		if err := seal(folder); err != nil {
 			e.config.Logger.Debug("a compiled module is not kept", "room", "wasm", "error", err)
 		}
-		e.tidyCache()
+		e.tidyCache(folder)
 	}
 	return env, nil
 }
@@ -105,12 +105,32 @@ func digestOf(folder string) ([]byte, error) {
 
 // tidyCache takes the oldest compiled modules out of the cache folder when it holds too much: those of earlier versions
 // of rules, of the server and of the engine. One that is taken while it is needed is compiled again at the next start.
-func (e *Engine) tidyCache() {
+// tidyCache leaves a sixteenth of the cache free, and lists all its files again only when added modules have filled that.
+func (e *Engine) tidyCache(added string) {
 	e.tidying.Lock()
 	defer e.tidying.Unlock()
-	if err := trim(e.config.CacheDir, maxCacheFiles, maxCacheBytes); err != nil {
+	if e.cacheRoom.take(added) {
+		return
+	}
+	e.cacheRoom = room{maxCacheFiles / 16, maxCacheBytes / 16}
+	if err := trim(e.config.CacheDir, maxCacheFiles-e.cacheRoom.files, maxCacheBytes-e.cacheRoom.bytes); err != nil {
 		e.config.Logger.Warn("cannot delete old files in the cache of compiled modules", "room", "wasm", "error", err)
 	}
+}
+
+// room holds what is known to be free in the cache folder.
+type room struct {
+	files int
+	bytes int64
+}
+
+// take subtracts the files of a folder, and reports whether they fit.
+func (r *room) take(folder string) bool {
+	list, err := cachedFiles(folder)
+	for _, file := range list {
+		r.files, r.bytes = r.files-1, r.bytes-file.size
+	}
+	return err == nil && r.files >= 0 && r.bytes >= 0
 }
 
 // cached is a file in the cache folder.

@@ -18,7 +18,8 @@ var _ sdk.Engine = (*Engine)(nil)
 // Engine compiles modules and holds what their instances share.
 type Engine struct {
 	config    Config
-	tidying   sync.Mutex     // held by who looks through the cache folder
+	tidying   sync.Mutex // guards cacheRoom, and is held while the cache folder is trimmed
+	cacheRoom room
 	compiling [16]sync.Mutex // held by who compiles a module; which one depends on the module
 
 	mu           sync.Mutex // guards environments and their users
