@@ -66,9 +66,13 @@ func (n *loopback) DialContext(ctx context.Context, _, address string) (net.Conn
 	return client, nil
 }
 
-// choosePort returns the next port of the range. The caller holds mu.
+// choosePort returns the next port of the range without a listener, if there is one. The caller holds mu.
 func (n *loopback) choosePort() int {
-	n.chosen++
+	for range portCount {
+		if n.chosen++; n.listeners[firstPort+n.chosen%portCount] == nil {
+			break
+		}
+	}
 	return firstPort + n.chosen%portCount
 }
 

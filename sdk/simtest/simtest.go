@@ -28,15 +28,15 @@ type Network interface {
 	DialContext(ctx context.Context, network, address string) (net.Conn, error)
 }
 
-// networks maps each test that is inside of Run to its Network.
+// networks maps the context of each test inside of Run to its Network. A type that wraps the test has the same context.
 var networks sync.Map
 
 // Run runs a test in synctest.Test, with a new network. Call t.Run and t.Parallel outside of it.
 func Run(t *testing.T, test func(t *testing.T)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		networks.Store(t, newLoopback())
-		t.Cleanup(func() { networks.Delete(t) })
+		networks.Store(t.Context(), newLoopback())
+		t.Cleanup(func() { networks.Delete(t.Context()) })
 		test(t)
 	})
 }
@@ -44,7 +44,7 @@ func Run(t *testing.T, test func(t *testing.T)) {
 // NetworkOf returns the network of a test that Run has started. For any other test it returns that of the operating system,
 // so that benchmarks and tests of real sockets can use the same helpers.
 func NetworkOf(t testing.TB) Network {
-	if network, ok := networks.Load(t); ok {
+	if network, ok := networks.Load(t.Context()); ok {
 		return network.(Network)
 	}
 	return new(system)

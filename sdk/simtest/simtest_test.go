@@ -110,3 +110,12 @@ func TestDeadlinesPassOnVirtualTime(t *testing.T) {
 		}
 	})
 }
+
+func TestWrappedTestGetsAFreePortOfItsNetwork(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		if _, err := simtest.NetworkOf(t).Listen(t.Context(), "tcp", "127.0.0.1:32769"); err != nil {
+			t.Fatal(err)
+		}
+		simtest.Dial(t, simtest.Listen(struct{ *testing.T }{t}).Addr().String())
+	})
+}
