@@ -39,6 +39,7 @@ class GoTests(unittest.TestCase):
             ("-run Passes|Fails", 1, "a wrong answer"),
             ("-run Passes|Dies", 1, "last words"),
             ("-run Renamed", 1, "no test has run"),
+            ("-run Passes/renamed", 1, "no test has run"),
         ]:
             with self.subTest(flags):
                 status, text = self.command(CI / "gotest", *flags.split())

@@ -40,9 +40,6 @@ jobs:
         with:
           init-shell: none
 
-      - name: Allow unshare to make user namespaces
-        run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
-
       # The checks run as root, with the tools and caches of the runner's user.
       - name: Run the checks
         run: |
