@@ -48,7 +48,9 @@ func TestMetricsOfTrouble(t *testing.T) {
 	var malformed, slow meter
 	address, stop := start(t, host, zookeeper.Config{WriteTimeout: 100 * time.Millisecond,
 		Metrics: zookeeper.Metrics{Malformed: &malformed, Slow: &slow}})
-	dial(t, address).write([]byte{0xff, 0xff, 0xff, 0xff})
+	long := dial(t, address)
+	long.write([]byte{0xff, 0xff, 0xff, 0xff})
+	long.expectClosed()
 	short := connected(t, address)
 	short.write([]byte{0, 0, 0, 1, 0})
 	short.expectClosed()
@@ -61,8 +63,8 @@ func TestMetricsOfTrouble(t *testing.T) {
 		frames, _ = wire.AppendRequest(frames, xid, &sdk.Op{Kind: sdk.OpGetData, Path: "/big"})
 	}
 	deaf.write(frames)
-	for slow.Load() == 0 {
-		runtime.Gosched()
+	for tick, end := time.Tick(time.Millisecond), time.Now().Add(time.Minute); slow.Load() == 0 && time.Now().Before(end); {
+		<-tick
 	}
 	stop()
 	if malformed.Load() != 2 || slow.Load() != 1 {

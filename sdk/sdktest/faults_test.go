@@ -162,7 +162,9 @@ func (e *echo) Serve(ctx context.Context, host sdk.Host) error {
 	e.mu.Lock()
 	e.where = listener.Addr().String()
 	e.mu.Unlock()
-	defer context.AfterFunc(ctx, func() { listener.Close() })()
+	closePort := sync.OnceFunc(func() { listener.Close() })
+	defer closePort()
+	defer context.AfterFunc(ctx, closePort)()
 	var all sync.WaitGroup
 	defer all.Wait()
 	for {

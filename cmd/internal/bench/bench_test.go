@@ -21,6 +21,13 @@ import (
 // server runs a node of one for as long as the test lasts.
 func server(t *testing.T) (address string) {
 	t.Helper()
+	address, _ = serverAndNode(t)
+	return address
+}
+
+// serverAndNode works like server, and returns the node too.
+func serverAndNode(t *testing.T) (address string, node *core.Node) {
+	t.Helper()
 	peer, clients := listen(t), listen(t)
 	node, err := core.Open(core.Config{ID: "n1", Dir: t.TempDir(), PeerListener: peer})
 	if err != nil {
@@ -46,7 +53,7 @@ func server(t *testing.T) (address string) {
 	if err := c.Close(); err != nil {
 		t.Fatal(err)
 	}
-	return clients.Addr().String()
+	return clients.Addr().String(), node
 }
 
 func listen(t *testing.T) net.Listener {
@@ -109,13 +116,25 @@ func TestLoads(t *testing.T) {
 
 // TestInterruptedRunReports: what was measured until then is told, and nothing stays behind.
 func TestInterruptedRunReports(t *testing.T) {
-	address := server(t)
+	address, node := serverAndNode(t)
+	zxid := func() int64 {
+		status, _ := node.Status(t.Context())
+		return status.Zxid
+	}
 	for _, load := range []string{"set", "watch", "connect"} {
 		ctx, cancel := context.WithCancel(t.Context())
-		time.AfterFunc(100*time.Millisecond, cancel)
+		go func() {
+			defer cancel()
+			// The preparation of a run has fewer than 30 transactions.
+			for last, seen, tick := zxid(), 0, time.Tick(time.Millisecond); seen < 30 && ctx.Err() == nil; <-tick {
+				if now := zxid(); now != last {
+					last, seen = now, seen+1
+				}
+			}
+		}()
 		config := Config{Servers: []string{address}, Load: load, Sessions: 2, Depth: 1, Keys: 1, Duration: time.Hour}
 		report, err := Run(ctx, config)
-		if err != nil && ctx.Err() == nil || report != nil && len(report.Errors) > 0 {
+		if err != nil || report.Latency.Max <= 0 || len(report.Errors) > 0 {
 			t.Errorf("%s: %+v, %v", load, report, err)
 		}
 		if names := left(t, address); len(names) > 0 {

@@ -95,8 +95,8 @@ const (
 	mostMemory   = 256 << 20
 )
 
-// pressure: while the program is paused, the server continues, and keeps at most a window of messages for it. Then the
-// program catches up, without using much more memory.
+// pressure pauses the program while the server writes many changes. The program must then catch up, without using much more
+// memory.
 func pressure(ctx context.Context, t *trial) error {
 	pid, err := t.pid(ctx)
 	if err != nil {
