@@ -56,10 +56,15 @@ func Dial(ctx context.Context, address string, secure *tls.Config) (net.Conn, er
 
 // DialSession opens a session, as client.Dial does.
 func DialSession(ctx context.Context, config client.Config) (*client.Client, error) {
+	return client.Dial(ctx, WithDialer(ctx, config))
+}
+
+// WithDialer returns config with the dialer of the network in ctx, if it has one.
+func WithDialer(ctx context.Context, config client.Config) client.Config {
 	if n, ok := ctx.Value(key{}).(Network); ok {
 		config.Dial = n.DialContext
 	}
-	return client.Dial(ctx, config)
+	return config
 }
 
 // HTTPClient returns a client for HTTP. secure is its configuration for HTTPS, or nil.

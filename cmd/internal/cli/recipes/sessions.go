@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/network"
 	"github.com/grove-coordination/grove/sdk/client"
 )
 
@@ -22,7 +23,7 @@ func runSessions(ctx context.Context, env *cli.Env, sessionTimeout time.Duration
 	connecting, cancel := cli.WithTimeout(ctx, env.Conn.Timeout)
 	defer cancel()
 	served := false
-	err = client.Run(connecting, config, func(ctx context.Context, c *client.Client) error {
+	err = client.Run(connecting, network.WithDialer(ctx, config), func(ctx context.Context, c *client.Client) error {
 		if !served {
 			served = true
 			cli.PauseTimeout(ctx) // the timeout never resumes
