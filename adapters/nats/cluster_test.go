@@ -167,8 +167,9 @@ func durable(t *testing.T, urls, name string) (*nats.Conn, jetstream.Consumer) {
 		t.Fatal(err)
 	}
 	var consumer jetstream.Consumer
+	began := time.Now()
 	until(t, "consumer "+name, func() bool {
-		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), attemptTimeout(5*time.Second, began))
 		defer cancel()
 		if consumer, err = js.Consumer(ctx, "GROVE", name); err != nil {
 			consumer, err = js.CreateConsumer(ctx, "GROVE", jetstream.ConsumerConfig{
@@ -193,8 +194,9 @@ func take(t *testing.T, consumer jetstream.Consumer, n int) (subjects []string) 
 		}
 	}()
 	for len(subjects) < n {
+		began := time.Now()
 		until(t, fmt.Sprintf("change %d of %d", len(subjects)+1, n), func() bool {
-			msg, err := consumer.Next(jetstream.FetchMaxWait(time.Second))
+			msg, err := consumer.Next(jetstream.FetchMaxWait(attemptTimeout(time.Second, began)))
 			if err != nil {
 				return false
 			}
@@ -205,7 +207,7 @@ func take(t *testing.T, consumer jetstream.Consumer, n int) (subjects []string) 
 				subjects = append(subjects, msg.Subject())
 			}
 			until(t, "acknowledgement of "+id, func() bool { // otherwise the next call of take would get the message again
-				ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+				ctx, cancel := context.WithTimeout(t.Context(), attemptTimeout(5*time.Second, began))
 				defer cancel()
 				return msg.DoubleAck(ctx) == nil
 			})
@@ -293,12 +295,13 @@ func TestGroupFollowsTheMembers(t *testing.T) {
 	conn, consumer := durable(t, first, "mine")
 	c.write("a", 10)
 	same(t, "alone", take(t, consumer, 5), written("a", 0, 5))
+	began := time.Now()
 	copies := func() int {
 		js, err := jetstream.New(conn)
 		if err != nil {
 			t.Fatal(err)
 		}
-		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), attemptTimeout(time.Second, began))
 		defer cancel()
 		stream, err := js.Stream(ctx, "GROVE")
 		if err != nil {

@@ -273,12 +273,26 @@ func (a *adapter) stop(t *testing.T) {
 	}
 }
 
+// hangTimeout returns how long a test may wait: until shortly before the -timeout of go test, so that it can still say why.
+func hangTimeout(t *testing.T) time.Duration {
+	if end, ok := t.Deadline(); ok {
+		return time.Until(end) * 9 / 10
+	}
+	return time.Hour
+}
+
+// attemptTimeout returns the timeout of a request that NATS may drop, and that the test has repeated since began. It grows,
+// because with a fixed one no answer would ever come in time on a slow machine.
+func attemptTimeout(first time.Duration, began time.Time) time.Duration {
+	return max(first, time.Since(began)/4)
+}
+
 // until waits for something that others bring about.
 func until(t *testing.T, what string, done func() bool) {
 	t.Helper()
 	tick := time.NewTicker(10 * time.Millisecond)
 	defer tick.Stop()
-	for deadline := time.After(3 * time.Minute); !done(); {
+	for deadline := time.After(hangTimeout(t)); !done(); {
 		select {
 		case <-tick.C:
 		case <-deadline:

@@ -162,7 +162,8 @@ func (f *fleet) await(ask func(ctx context.Context, js jetstream.JetStream) erro
 	id := f.members[slices.IndexFunc(f.members, func(id string) bool { return f.adapters[id] != nil })]
 	tick := time.NewTicker(200 * time.Millisecond)
 	defer tick.Stop()
-	for deadline := time.Now().Add(2 * time.Minute); ; <-tick.C {
+	began := time.Now()
+	for deadline := began.Add(hangTimeout(f.t)); ; <-tick.C {
 		for id, a := range f.adapters {
 			if len(a.done) > 0 {
 				f.t.Fatalf("%s has ended", id) // the cleanup says why
@@ -170,7 +171,7 @@ func (f *fleet) await(ask func(ctx context.Context, js jetstream.JetStream) erro
 		}
 		js, err := f.connect(id)
 		if err == nil {
-			ctx, cancel := context.WithTimeout(f.t.Context(), 4*time.Second)
+			ctx, cancel := context.WithTimeout(f.t.Context(), attemptTimeout(4*time.Second, began))
 			err = ask(ctx, js)
 			cancel()
 			js.Conn().Close()
@@ -212,7 +213,8 @@ func (f *fleet) consume() {
 		}
 		for err == nil && f.taken < f.written {
 			var msg jetstream.Msg
-			if msg, err = consumer.Next(jetstream.FetchMaxWait(time.Second)); err != nil {
+			end, _ := ctx.Deadline()
+			if msg, err = consumer.Next(jetstream.FetchMaxWait(max(time.Second, time.Until(end)/4))); err != nil {
 				break
 			}
 			switch want := fmt.Sprintf("grove.created.c%03d", f.taken); {

@@ -183,9 +183,8 @@ func newUpheaval(t *testing.T, strip ...string) *upheaval {
 }
 
 // TestEveryChangeOnceThroughUpheaval: whatever happens to NATS, to the adapters and to the leader, the stream holds every
-// change once, in order, none missing.
+// change once, in order, none missing. It runs alone, because its writers leave little processor time to other tests.
 func TestEveryChangeOnceThroughUpheaval(t *testing.T) {
-	t.Parallel()
 	u := newUpheaval(t, message.HeaderID, jetstream.ExpectedLastMsgIDHeader)
 	got, want := u.run(30_000, 30)
 	t.Logf("%d changes, %d messages, %v", len(want), len(got), u.count)
