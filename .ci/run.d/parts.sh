@@ -3,8 +3,8 @@
 
 # The longest parts come first, so that no row has to wait long for the other.
 short_tier=(race tests manual simulation last-release lint short-oracle builds)
-long_tier=(etcd upgrade install etcd-robust suites fuzz long-race race tests long-tests manual simulation oracle migration
-  console frontends clients guests nats nats-stories measurements lint model soak powercut arm64 builds)
+long_tier=(race tests etcd upgrade etcd-robust suites fuzz long-race long-tests measurements install oracle migration lint
+  console guests simulation manual nats-stories arm64 clients nats frontends soak model builds powercut)
 export short_tier long_tier
 
 # once COMMAND...: runs a command that gets no second attempt.
