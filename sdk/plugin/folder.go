@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 )
 
 // folder is a private folder for a plugin's socket and temporary files. It is marked as in use for as long as this
@@ -46,9 +47,12 @@ func newFolder(spare string, log *slog.Logger) (*folder, error) {
 	return &folder{path: path, mark: mark}, nil
 }
 
-// folderBase is where the folders are. A socket's path has about a hundred bytes, which some TMPDIRs use up alone.
+// maxBase is the length of the longest path below which that of a plugin's socket fits. go-plugin adds the last two names.
+const maxBase = len(syscall.RawSockaddrUnix{}.Path) - len("/"+folderPrefix+"4294967295/plugin-dir4294967295/plugin4294967295\x00")
+
+// folderBase returns the parent of the folders.
 func folderBase() string {
-	if base := os.TempDir(); len(base) <= 48 {
+	if base := os.TempDir(); len(base) <= maxBase {
 		return base
 	}
 	return "/tmp"

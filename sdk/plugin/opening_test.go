@@ -55,7 +55,7 @@ func TestNoiseAfterTheHandshakeIsLogged(t *testing.T) {
 // TestSweepRemovesWhatIsDeadAndOwn makes folders as hosts leave them, and looks which are left.
 func TestSweepRemovesWhatIsDeadAndOwn(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
-	if len(os.TempDir()) > 48 {
+	if len(os.TempDir()) > maxBase {
 		dir, err := os.MkdirTemp("/tmp", "sweep-")
 		if err != nil {
 			t.Fatal(err)
@@ -164,5 +164,26 @@ func TestWithoutATemporaryFolder(t *testing.T) {
 	}
 	if err := f.remove(); err != nil {
 		t.Error(err)
+	}
+}
+
+// The path of the socket fits its limit, or the server takes another folder.
+func TestPluginStartsWithATemporaryFolderOfAnyLength(t *testing.T) {
+	dir, err := os.MkdirTemp("/tmp", "long-")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	for length := 40; length <= 50; length++ {
+		base := filepath.Join(dir, strings.Repeat("x", length-len(dir)-1))
+		if err := os.Mkdir(base, 0o700); err != nil {
+			t.Fatal(err)
+		}
+		t.Setenv("TMPDIR", base)
+		r, err := launch(t.Context(), command(t, "plugin", settings{}), quiet)
+		if err != nil {
+			t.Fatalf("TMPDIR has %d bytes: %v", length, err)
+		}
+		r.stop()
 	}
 }
