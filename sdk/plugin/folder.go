@@ -7,8 +7,8 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
-	"syscall"
 )
 
 // folder is a private folder for a plugin's socket and temporary files. It is marked as in use for as long as this
@@ -47,12 +47,18 @@ func newFolder(spare string, log *slog.Logger) (*folder, error) {
 	return &folder{path: path, mark: mark}, nil
 }
 
-// maxBase is the length of the longest path below which that of a plugin's socket fits. go-plugin adds the last two names.
-const maxBase = len(syscall.RawSockaddrUnix{}.Path) - len("/"+folderPrefix+"4294967295/plugin-dir4294967295/plugin4294967295\x00")
+// maxBase returns the length of the longest path below which that of a plugin's socket fits.
+func maxBase() int {
+	const below = len("/" + folderPrefix + "4294967295/plugin-dir4294967295/plugin4294967295") // go-plugin adds the last two names
+	if runtime.GOOS == "linux" {
+		return 107 - below
+	}
+	return 103 - below
+}
 
 // folderBase returns the parent of the folders.
 func folderBase() string {
-	if base := os.TempDir(); len(base) <= maxBase {
+	if base := os.TempDir(); len(base) <= maxBase() {
 		return base
 	}
 	return "/tmp"

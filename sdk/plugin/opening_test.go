@@ -55,7 +55,7 @@ func TestNoiseAfterTheHandshakeIsLogged(t *testing.T) {
 // TestSweepRemovesWhatIsDeadAndOwn makes folders as hosts leave them, and looks which are left.
 func TestSweepRemovesWhatIsDeadAndOwn(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
-	if len(os.TempDir()) > maxBase {
+	if len(os.TempDir()) > maxBase() {
 		dir, err := os.MkdirTemp("/tmp", "sweep-")
 		if err != nil {
 			t.Fatal(err)
