@@ -45,6 +45,13 @@ class Steps(InFolder):
                 self.assertEqual(self.step(failure), (1, 1))
         self.assertEqual(self.notes.read_text().count("FAILED with status"), 4)
 
+    def test_the_notes_have_the_cause_of_a_failure(self) -> None:
+        self.step("seq 100; echo got 7; echo --- FAIL: TestSet; seq 100; exit 1")
+        self.step("seq 100; echo no such file; exit 1")
+        self.assertIn("  | got 7\n  | --- FAIL: TestSet\n", self.notes.read_text())
+        self.assertIn("  | no such file\n", self.notes.read_text())
+        self.assertNotIn("  | 50\n", self.notes.read_text())
+
     def test_a_step_that_reaches_its_limit_runs_once_more_and_is_named(self) -> None:
         self.assertEqual(self.step(f"echo 25 passed, 0 failed; {HANG}"), (0, 2))
         self.assertRegex(self.notes.read_text(), "^repeated after a timeout of 2 s: sh -c")
