@@ -9,12 +9,7 @@ import (
 )
 
 // contents is what one server has below /soak, all of it, as text that can be compared.
-func contents(ctx context.Context, server string) (string, error) {
-	k, err := client.Dial(ctx, client.Config{Servers: []string{server}, Timeout: sessionTime})
-	if err != nil {
-		return "", err
-	}
-	defer func() { _ = k.Close() }() // the session ends, now or by its time-out
+func contents(ctx context.Context, k *client.Client) (string, error) {
 	if err := k.Sync(ctx, "/soak"); err != nil {
 		return "", err
 	}

@@ -107,15 +107,12 @@ func (c *counter) read(ctx context.Context, k *client.Client) (int64, error) {
 
 // lost reports whether a number that was acknowledged is gone, now that nobody counts any more.
 func (c *counter) lost(ctx context.Context, servers []string) (bool, error) {
-	link := &link{servers: servers}
-	defer link.close()
-	k, err := link.client(ctx)
-	if err != nil {
-		return false, err
-	}
-	if err := k.Sync(ctx, c.path); err != nil {
-		return false, err
-	}
-	now, err := c.read(ctx, k)
+	var now int64
+	err := readAtEnd(ctx, servers, func(k *client.Client) (err error) {
+		if err = k.Sync(ctx, c.path); err == nil {
+			now, err = c.read(ctx, k)
+		}
+		return err
+	})
 	return now < c.told.Load(), err
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/client"
 )
 
 const (
@@ -143,13 +144,11 @@ func (e *events) see(header nats.Header) error {
 
 // finish waits until the consumer has seen the last change, and then compares the stream with the node.
 func (e *events) finish(ctx context.Context, servers []string, s *Summary) error {
-	link := &link{servers: servers}
-	defer link.close()
-	k, err := link.client(ctx)
-	if err != nil {
+	var stat sdk.Stat
+	err := readAtEnd(ctx, servers, func(k *client.Client) (err error) {
+		_, stat, err = k.Get(ctx, eventsPath)
 		return err
-	}
-	_, stat, err := k.Get(ctx, eventsPath)
+	})
 	if err != nil {
 		return fmt.Errorf("%s: %w", eventsPath, err)
 	}

@@ -55,3 +55,22 @@ func (l *link) close() {
 		l.open = nil
 	}
 }
+
+// readAtEnd calls read with a new session, and again if the session does not open or is lost, until ctx ends. A busy
+// machine causes elections also after the last fault.
+func readAtEnd(ctx context.Context, servers []string, read func(*client.Client) error) error {
+	link := &link{servers: servers}
+	for {
+		k, err := link.client(ctx)
+		if err == nil {
+			err = read(k)
+			link.close()
+			if !errors.Is(err, sdk.CodeConnectionLoss) && !errors.Is(err, sdk.CodeSessionExpired) {
+				return err
+			}
+		}
+		if ctx.Err() != nil {
+			return err
+		}
+	}
+}

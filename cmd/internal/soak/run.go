@@ -11,6 +11,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/grove-coordination/grove/sdk/client"
 )
 
 // Run runs a cluster under load and faults until the time is over or ctx ends, and then checks the data. An error means that
@@ -235,7 +237,11 @@ func (t *trial) look(ctx context.Context, s *Summary) (err error) {
 func (t *trial) differ(ctx context.Context) (string, error) {
 	first := ""
 	for i, n := range t.nodes {
-		have, err := contents(ctx, n.zookeeper)
+		var have string
+		err := readAtEnd(ctx, []string{n.zookeeper}, func(k *client.Client) (err error) {
+			have, err = contents(ctx, k)
+			return err
+		})
 		switch {
 		case err != nil:
 			return "", fmt.Errorf("%s cannot be read after the test: %w", n.id, err)
