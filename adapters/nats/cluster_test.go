@@ -96,7 +96,7 @@ func (c *cell) run(i int, grouped bool) {
 }
 
 func (c *cell) runWith(i int, settings map[string]any) {
-	settings["store_dir"], settings["listen"] = c.stores[i], "127.0.0.1:0"
+	settings["store_dir"], settings["listen"] = c.stores[i], ReserveAddress(c.t)
 	c.adapters[i] = run(c.t, configured(c.t, settings), partOf{c.host(i), &c.size})
 }
 
@@ -116,6 +116,20 @@ func (c *cell) url(i int) (url string) {
 		return err == nil && url != ""
 	})
 	return url
+}
+
+// holds reports whether a stream or a consumer has a current replica on each of the first n members, and no other.
+func (c *cell) holds(n int, group *jetstream.ClusterInfo) bool {
+	if group == nil || group.Name == "" {
+		return n == 1 // the server is standalone
+	}
+	for _, m := range c.members[:n] {
+		current := slices.ContainsFunc(group.Replicas, func(p *jetstream.PeerInfo) bool { return p.Name == m.ID && p.Current })
+		if m.ID != group.Leader && !current {
+			return false
+		}
+	}
+	return len(group.Replicas) == n-1
 }
 
 // write creates nodes /PREFIX0, /PREFIX1 and so on.
@@ -209,7 +223,12 @@ func take(t *testing.T, consumer jetstream.Consumer, n int) (subjects []string) 
 			until(t, "acknowledgement of "+id, func() bool { // otherwise the next call of take would get the message again
 				ctx, cancel := context.WithTimeout(t.Context(), attemptTimeout(5*time.Second, began))
 				defer cancel()
-				return msg.DoubleAck(ctx) == nil
+				err := msg.DoubleAck(ctx)
+				if err != nil {
+					// A new leader ignores the acknowledgement of a message that it has not delivered. It resends what Next takes.
+					_, _ = consumer.Next(jetstream.FetchMaxWait(time.Second))
+				}
+				return err == nil
 			})
 			return !again
 		})
@@ -307,7 +326,11 @@ func TestGroupFollowsTheMembers(t *testing.T) {
 		if err != nil {
 			return 0
 		}
-		return stream.CachedInfo().Config.Replicas
+		wanted := stream.CachedInfo().Config.Replicas
+		if info, err := consumer.Info(ctx); err != nil || !c.holds(wanted, stream.CachedInfo().Cluster) || !c.holds(wanted, info.Cluster) {
+			return 0
+		}
+		return wanted
 	}
 	c.size.Store(3)
 	c.run(1, true)

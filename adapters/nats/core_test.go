@@ -289,6 +289,7 @@ func stream(t *testing.T, url string, n uint64) (list []jetstream.Msg) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	defer func() { _ = js.DeleteConsumer(t.Context(), "GROVE", consumer.CachedInfo().Name) }()
 	batch, err := consumer.Fetch(int(has), jetstream.FetchMaxWait(patience))
 	if err != nil {
 		t.Fatal(err)

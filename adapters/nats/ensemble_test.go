@@ -61,7 +61,7 @@ func (e *ensemble) open(i int, l net.Listener) {
 	e.t.Helper()
 	node, err := core.Open(core.Config{
 		ID: e.members[i].ID, Dir: filepath.Join(e.dir, e.members[i].ID), Members: e.members, PeerListener: l,
-		Feed: feed.Limits{}, Logger: quiet, Disk: e.disks[i], SegmentSize: 1 << 20,
+		Feed: feed.Limits{Bytes: 1 << 30, Age: time.Hour}, Logger: quiet, Disk: e.disks[i], SegmentSize: 1 << 20,
 	})
 	if err != nil {
 		e.t.Fatal(err)

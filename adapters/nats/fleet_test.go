@@ -114,7 +114,7 @@ func (f *fleet) start(id string) {
 	f.mu.Lock()
 	f.relays[id] = relay
 	f.mu.Unlock()
-	settings := map[string]any{"relay": relay.Setting(), "form": f.form, "store_dir": filepath.Join(f.dir, id), "listen": "127.0.0.1:0"}
+	settings := map[string]any{"relay": relay.Setting(), "form": f.form, "store_dir": filepath.Join(f.dir, id), "listen": ReserveAddress(f.t)}
 	f.adapters[id] = run(f.t, configured(f.t, settings), fleetHost{f.tree, f, id})
 }
 

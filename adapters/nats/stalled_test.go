@@ -48,7 +48,7 @@ func TestEmbeddedServerContinuesAfterWriteErrors(t *testing.T) {
 		return
 	}
 	tree := newTree()
-	f := configured(t, map[string]any{"store_dir": t.TempDir(), "listen": "127.0.0.1:0", "kv": "tree"})
+	f := configured(t, map[string]any{"store_dir": t.TempDir(), "listen": ReserveAddress(t), "kv": "tree"})
 	f.stallTimeout = 0
 	a := run(t, f, tree)
 	until(t, "ready", func() bool { _, err := a.Ready(); return err == nil })

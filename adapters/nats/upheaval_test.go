@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -125,6 +126,12 @@ func (u *upheaval) run(changes, strikes int) (got, want []string) {
 	until(u.t, "the writers come to their end", func() bool { return int(done.Load()) >= changes })
 	cancel()
 	scribes.Wait()
+	for i := range u.cluster.nodes {
+		until(u.t, "a session opens behind the abandoned writes", func() bool {
+			session, err := u.cluster.host(i).Open(u.t.Context(), sdk.Login{Timeout: 30 * time.Second})
+			return err == nil && session.Close() == nil
+		})
+	}
 	u.doors[0].open()
 	u.doors[1].open()
 	until(u.t, "all is stored, of feeds that are equal", func() bool {

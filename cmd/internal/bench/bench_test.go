@@ -14,9 +14,15 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/core"
+	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/wire"
 )
+
+func TestMain(m *testing.M) {
+	replica.SlowDown(6)
+	m.Run()
+}
 
 // server runs a node of one for as long as the test lasts.
 func server(t *testing.T) (address string) {
@@ -171,7 +177,7 @@ func TestAllSessionsLost(t *testing.T) {
 		lost        bool
 	}{
 		{load: "get", first: 2, last: 4, limit: 4 << 10, lost: true},
-		{load: "get", first: 2, last: 3, limit: 4 << 10, count: 10_000},
+		{load: "get", first: 2, last: 3, limit: 100, count: 10_000},
 		{load: "watch", first: 2, last: 4, limit: 4 << 10, lost: true},
 		{load: "watch", first: 5, last: 5, limit: 4 << 10, lost: true},
 		{load: "connect", first: 2, last: 4, lost: true},
@@ -189,7 +195,7 @@ func TestAllSessionsLost(t *testing.T) {
 // the two among the errors, but not the third, whose connection the run closes at its end.
 func TestLostWatchers(t *testing.T) {
 	through := shaky(t, server(t), 2, 3, 4<<10)
-	config := Config{Servers: []string{through}, Load: "watch", Sessions: 3, Depth: 1, Keys: 1, Duration: time.Minute, Count: 1000}
+	config := Config{Servers: []string{through}, Load: "watch", Sessions: 3, Depth: 1, Keys: 1, Duration: time.Hour, Count: 1000}
 	report, err := Run(t.Context(), config)
 	if err != nil {
 		t.Fatal(err)

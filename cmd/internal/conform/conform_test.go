@@ -21,6 +21,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/plugin"
 )
@@ -32,6 +33,7 @@ func TestMain(m *testing.M) {
 		program(os.Args[2])
 	}
 	patience = time.Minute
+	replica.SlowDown(6)
 	if err := flag.Set("test.parallel", "32"); err != nil { // the tests mostly wait; -parallel overrides this
 		panic(err)
 	}

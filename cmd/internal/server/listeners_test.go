@@ -2,36 +2,41 @@ package server
 
 import (
 	"bytes"
-	"context"
 	"log/slog"
-	"net"
 	"strings"
 	"testing"
 
 	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/cmd/internal/network/networktest"
+	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
 // A server starts although the default HTTP port is in use. It does not start if the user chose the port.
 func TestTakenHTTPPort(t *testing.T) {
-	if other, err := new(net.ListenConfig).Listen(t.Context(), "tcp", config.DefaultHTTP); err == nil {
+	simtest.Run(t, func(t *testing.T) {
+		ctx := networktest.Context(t)
+		other, err := simtest.NetworkOf(t).Listen(ctx, "tcp", config.DefaultHTTP)
+		if err != nil {
+			t.Fatal(err)
+		}
 		defer other.Close()
-	} // otherwise another program has it already
-	var out bytes.Buffer
-	log := slog.New(slog.NewTextHandler(&out, nil))
-	addresses := config.Listen{ZooKeeper: "127.0.0.1:0", Peer: "127.0.0.1:0", HTTP: config.DefaultHTTP}
-	l, err := listen(t.Context(), addresses, log)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if l.http != nil || !strings.Contains(out.String(), "listen.http") {
-		t.Errorf("%v is open, and the log has %s", l.http, &out)
-	}
-	addresses.HTTP = l.zookeeper.Addr().String()
-	_, err = listen(context.Background(), addresses, log)
-	if err == nil || !strings.HasPrefix(err.Error(), "listen.http: ") {
-		t.Errorf("at a chosen port: %v", err)
-	}
-	l.close()
+		var out bytes.Buffer
+		log := slog.New(slog.NewTextHandler(&out, nil))
+		addresses := config.Listen{ZooKeeper: "127.0.0.1:0", Peer: "127.0.0.1:0", HTTP: config.DefaultHTTP}
+		l, err := listen(ctx, addresses, log)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if l.http != nil || !strings.Contains(out.String(), "listen.http") {
+			t.Errorf("%v is open, and the log has %s", l.http, &out)
+		}
+		addresses.HTTP = l.zookeeper.Addr().String()
+		_, err = listen(ctx, addresses, log)
+		if err == nil || !strings.HasPrefix(err.Error(), "listen.http: ") {
+			t.Errorf("at a chosen port: %v", err)
+		}
+		l.close()
+	})
 }
 
 // A server that serves only TLS opens no plain port for ZooKeeper clients.

@@ -35,7 +35,7 @@ func TestSoak(t *testing.T) {
 // Nothing is lost and nothing out of order, whatever is done to three servers for a while. grove soak does it for longer.
 func nothingIsLostUnderFaults(t *testing.T, binary string) {
 	summary, err := soak.Run(t.Context(), soak.Config{
-		Binary: binary, Dir: folder(t), Duration: 8 * time.Second, Every: 2 * time.Second, Seed: uint64(time.Now().UnixNano()),
+		Binary: binary, Dir: folder(t), Duration: 8 * time.Second, Every: 2 * time.Second, Seed: seed(t),
 		Out: t.Output(),
 	})
 	t.Log(summary.String())
@@ -50,7 +50,7 @@ func nothingIsLostUnderFaults(t *testing.T, binary string) {
 // A durable NATS consumer sees every change in order, whatever is done to the servers and to the processes of NATS.
 func consumersMissNothingUnderFaults(t *testing.T, binary string) {
 	summary, err := soak.Run(t.Context(), soak.Config{
-		Binary: binary, Dir: folder(t), Duration: 12 * time.Second, Every: 4 * time.Second, Writers: 1, NATS: true, Seed: uint64(time.Now().UnixNano()),
+		Binary: binary, Dir: folder(t), Duration: 12 * time.Second, Every: 4 * time.Second, Writers: 1, NATS: true, Seed: seed(t),
 		Out: t.Output(),
 	})
 	t.Log(summary.String())
@@ -88,6 +88,13 @@ func consumersMissNothingUnderLoad(t *testing.T, binary string) {
 	if t.Log(summary.String()); !summary.Good() || summary.Load.Writes == 0 {
 		t.Error("a consumer has missed a write, the stream has a gap, or nothing was written")
 	}
+}
+
+// seed returns a random seed, and logs it.
+func seed(t *testing.T) uint64 {
+	seed := uint64(time.Now().UnixNano())
+	t.Log("seed", seed)
+	return seed
 }
 
 // folder returns a folder for a run. If the test fails, it prints the end of each server's log before the folder is deleted.

@@ -18,11 +18,15 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/cli/validator"
 	"github.com/grove-coordination/grove/cmd/internal/server"
 	"github.com/grove-coordination/grove/cmd/internal/server/servertest"
+	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/wasm"
 )
 
-func TestMain(m *testing.M) { testscript.Main(m, map[string]func(){"grove": grove}) }
+func TestMain(m *testing.M) {
+	replica.SlowDown(6)
+	testscript.Main(m, map[string]func(){"grove": grove})
+}
 
 // grove is the program with only the commands for nodes and validators.
 func grove() {
