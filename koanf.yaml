@@ -14,6 +14,10 @@ data:
   # Least free space on the disk of data.dir. While a voting member has less, the whole cluster accepts only deletes; an
   # observer that has less does so only for its own clients. A node warns below twice this size. At least 80MiB.
   min_free: 512MiB
+  # File with the keys that encrypt the data folder; 'grove key new FILE' makes one. Empty: no encryption.
+  key_file: ""
+  # In place of key_file: a command that prints such a file. A text is a line for the shell, a list is a program and its arguments.
+  key_command: ""
 
 memory:
   # Memory for the server and its frontends, at least 64MiB. The limit of its cgroup, GOMEMLIMIT and the memory of the machine

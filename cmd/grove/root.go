@@ -7,6 +7,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/cli/cluster"
 	"github.com/grove-coordination/grove/cmd/internal/cli/data"
 	"github.com/grove-coordination/grove/cmd/internal/cli/etcd"
+	"github.com/grove-coordination/grove/cmd/internal/cli/keys"
 	"github.com/grove-coordination/grove/cmd/internal/cli/nats"
 	"github.com/grove-coordination/grove/cmd/internal/cli/nodes"
 	"github.com/grove-coordination/grove/cmd/internal/cli/recipes"
@@ -34,7 +35,7 @@ func newRoot(env *cli.Env) *cobra.Command {
 			env.LoadSettings(cmd.Flags())
 		}
 	}
-	addGroup(root, "servers", "Servers and clusters:", append(cluster.Commands(env), serveCommand(env.Out), setup.Command(env.Out))...)
+	addGroup(root, "servers", "Servers and clusters:", append(cluster.Commands(env), serveCommand(env.Out), setup.Command(env.Out), keys.Command(env))...)
 	addGroup(root, "nodes", "Nodes and their history:", nodes.Commands(env)...)
 	addGroup(root, "recipes", "Locks, elections and service discovery:", recipes.Commands(env)...)
 	addGroup(root, "extensions", "Validators and NATS:", append(validator.Commands(env), nats.Commands(env)...)...)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/zookeeper/kerberos"
 	"github.com/grove-coordination/grove/adapters/zookeeper/sasl"
+	"github.com/grove-coordination/grove/cmd/internal/datakey"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/digest"
 )
@@ -16,6 +17,8 @@ type Config struct {
 	MinFree     int64         // with fewer bytes of free disk space, the cluster accepts only deletes
 	MemoryLimit int64         // bytes for the server and its frontends, or MemoryAuto, or MemoryOff
 	Sweep       time.Duration // time between two searches for empty containers
+
+	Keys datakey.Source // of the encryption at rest
 
 	Listen  Listen
 	Members []Member // all members of a new cluster, including this server; empty for a single server

@@ -14,6 +14,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/zookeeper/kerberos"
 	"github.com/grove-coordination/grove/adapters/zookeeper/sasl"
+	"github.com/grove-coordination/grove/cmd/internal/datakey"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/digest"
 )
@@ -170,6 +171,8 @@ func TestEveryKindOfValue(t *testing.T) {
 		"zookeeper.max_per_address": "0", "tls.certificate": "s.pem", "tls.key": "sk.pem", "tls.client_ca": "cca.pem",
 		"tls.client_auth": "need", "sweep.interval": "2m", "log.level": "debug", "log.format": "json", "log.audit": "audit.log", "log.slow": "2s",
 	}
+	want.Keys.Command = datakey.Shell("cat a, b")
+	values["data.key_file"], values["data.key_command"] = "", "cat a, b" // they exclude each other: see TestKeySettings
 	for _, s := range settings {
 		if _, ok := values[s.key]; !ok {
 			t.Errorf("%s is not tried", s.key)

@@ -15,6 +15,9 @@ func (c *Config) conflict() (key string, err error) {
 		return "session.max_timeout", fmt.Errorf("%s is less than session.min_timeout, %s",
 			c.Session.MaxTimeout, c.Session.MinTimeout)
 	}
+	if c.Keys.File != "" && len(c.Keys.Command) > 0 {
+		return "data.key_command", errors.New("set this key or data.key_file, not both")
+	}
 	self := func(m Member) bool { return m.ID == c.NodeID }
 	if len(c.Members) > 0 && !slices.ContainsFunc(c.Members, self) {
 		return "cluster.members", fmt.Errorf("node.id %q is not in this list", c.NodeID)

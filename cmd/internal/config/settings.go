@@ -40,6 +40,10 @@ var settings = []setting{
 		into(func(c *Config) *string { return &c.DataDir }, parseDataFolder)},
 	{"data.min_free", "512MiB", "least free disk space: with less, the cluster accepts only deletes",
 		into(func(c *Config) *int64 { return &c.MinFree }, parseMinFree)},
+	{"data.key_file", "", "file with the keys that encrypt the data folder; empty: no encryption",
+		into(func(c *Config) *string { return &c.Keys.File }, parseKeyFile)},
+	{"data.key_command", "", "command that prints such a file, in place of data.key_file",
+		into(func(c *Config) *[]string { return &c.Keys.Command }, parseKeyCommand)},
 	{"memory.limit", "", "memory for the server and its frontends; empty: that of its cgroup or machine; off: no limit",
 		into(func(c *Config) *int64 { return &c.MemoryLimit }, parseMemoryLimit)},
 

@@ -15,6 +15,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/zookeeper/learner"
 	"github.com/grove-coordination/grove/cmd/internal/audit"
 	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/cmd/internal/datakey"
 	"github.com/grove-coordination/grove/cmd/internal/migration"
 	"github.com/grove-coordination/grove/cmd/internal/server/credentials"
 	"github.com/grove-coordination/grove/cmd/internal/server/gcpacer"
@@ -57,6 +58,7 @@ type backendOptions struct {
 	vitals  func() []byte // see core.Config
 
 	credentials *credentials.Store
+	keys        *datakey.Keyring // nil for none
 }
 
 // openBackend opens the data folder and starts the core. A server that joins a cluster waits here until it is admitted

@@ -51,6 +51,10 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 	if err != nil {
 		return err
 	}
+	keys, err := loadKeys(ctx, &cfg)
+	if err != nil {
+		return err
+	}
 	known := credentials.NewStore(first)
 	guard := newLoginGuard(known, log)
 
@@ -75,7 +79,7 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 	defer stop(nil)
 	backend, err := openBackend(ctx, &cfg, backendOptions{
 		ports: ports, memory: memory, pacer: pacer, metrics: meters, log: log, exit: stop, plugins: control, credentials: known,
-		vitals: checkup.reporter.Encode,
+		vitals: checkup.reporter.Encode, keys: keys,
 	})
 	if err != nil {
 		return err

@@ -1,0 +1,14 @@
+//go:build !unix
+
+package datakey
+
+import (
+	"os"
+	"os/exec"
+)
+
+func killChildrenToo(*exec.Cmd) {}
+
+func copyAccess(*os.File, os.FileInfo) error { return nil }
+
+func syncDir(string) error { return nil }
