@@ -31,7 +31,7 @@ type levelRaiser struct {
 	proposer   *proposer
 	leadership *leadership
 	running    context.Context // ends when the server stops
-	founded    signal          // this node leads a new cluster
+	elected    signal          // this node has a new leader, which may be itself
 }
 
 // raiseTimeout limits the wait until this server has applied a new level.
@@ -60,21 +60,30 @@ func (r *levelRaiser) raise(ctx context.Context, level feature.Level) error {
 	return nil
 }
 
-// raiseNewCluster gives a new cluster the newest level that all its members support. It runs until ctx ends.
+// leaderFirst is how long a follower leaves it to the leader to raise the level of a new cluster.
+const leaderFirst = 2 * time.Second
+
+// raiseNewCluster gives a new cluster the level that all its founders support. It runs until ctx ends.
+//
+// A proposal is lost only with the leader, so it is repeated after each election until the cluster has the level. Followers
+// propose it too, because the leader may have an earlier release, or may have come too late to be a founder.
 func (r *levelRaiser) raiseNewCluster(ctx context.Context) {
+	var later <-chan time.Time
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-r.founded:
+		case <-r.elected:
+			if r.leadership.OwnTerm() == 0 {
+				later = time.After(leaderFirst)
+				continue
+			}
+		case <-later:
 		}
-		lowest := uint64(FeatureLevel)
-		for _, supported := range r.log.Levels(ctx) {
-			lowest = min(lowest, supported)
-		}
-		if feature.Level(lowest).Has(feature.LevelRecords) {
-			// If the record is lost, the operator can raise the level.
-			_ = r.proposer.TryInTerm(r.leadership.OwnTerm(), txn.Txn{Kind: txn.Raise, Level: lowest})
+		later = nil
+		level := r.log.FoundingLevel()
+		if feature.Level(level) > r.store.Level() && r.proposer.try(txn.Txn{Kind: txn.Raise, Level: level}) != nil {
+			later = time.After(leaderFirst)
 		}
 	}
 }

@@ -155,9 +155,6 @@ func (n machine) Lead(term uint64) {
 	n.store.Update(func(m *fsm.Machine) {
 		n.chores.expirer.tracker.Reset()
 		n.leadership.ownTerm.Store(term)
-		if m.Zxid == 0 {
-			n.levels.founded.send()
-		}
 		n.chores.expirer.trackAll(&m.State)
 		n.resumeServing(&m.State)
 		n.logger.Info("serving clients as the leader", "term", term, "sessions", m.Sessions.Len())
@@ -202,6 +199,7 @@ func (n machine) resumeServing(state *fsm.State) {
 func (n machine) leaderElected(term uint64) {
 	n.reconfig.LeaderElected()
 	n.leadership.noteLeader(term)
+	n.levels.elected.send()
 	n.chores.nudged.send()
 }
 

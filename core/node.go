@@ -42,6 +42,7 @@ type log interface {
 	ProposeIn(term uint64, record []byte) error
 	Trouble() replica.Trouble
 	Levels(ctx context.Context) map[string]uint64
+	FoundingLevel() uint64
 	Survey(ctx context.Context, within time.Duration) []membership.State
 	Link(ctx context.Context, id string) (net.Conn, error)
 	Clients(ctx context.Context, id string) ([]byte, error)

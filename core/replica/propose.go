@@ -132,6 +132,9 @@ func (l *Log) Remove(ctx context.Context, id string, after uint64) (index uint64
 // Levels asks every member for its Config.Level; see membership.Node.Levels.
 func (l *Log) Levels(ctx context.Context) map[string]uint64 { return l.members.Levels(ctx) }
 
+// FoundingLevel returns the feature level with which the cluster is to begin; see membership.Node.FoundingLevel.
+func (l *Log) FoundingLevel() uint64 { return l.members.FoundingLevel() }
+
 // Survey asks every member for its state; see membership.Node.Survey.
 func (l *Log) Survey(ctx context.Context, within time.Duration) []membership.State {
 	return l.members.Survey(ctx, within)

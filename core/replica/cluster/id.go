@@ -15,8 +15,8 @@ type ID uint64
 // String gives the id as logs and commands print it.
 func (id ID) String() string { return fmt.Sprintf("%016x", uint64(id)) }
 
-// NewID makes the id of a new cluster. The nodes of a cluster of several compute it independently and must agree, so it is
-// a hash of the member list; a single node takes a random id.
+// NewID returns a random id for a single node, and the hash of a list of several members. Releases up to 0.3.0 take that
+// hash as the id of a new cluster; later ones agree on a RandomID.
 func NewID(members []Member) ID {
 	if len(members) < 2 {
 		var random [8]byte
@@ -29,6 +29,17 @@ func NewID(members []Member) ID {
 	}
 	return ID(binary.BigEndian.Uint64(sum.Sum(nil)) | 1)
 }
+
+// The id of a cluster that several members found has 40 random bits, followed by the last 24 bits of the hash of their list.
+// So every member can tell the first list from a wrong one, also a member that has joined later. If a founder has a release
+// up to 0.3.0, the id is the whole hash.
+const listBits ID = 1<<24 - 1
+
+// RandomID returns an id for a new cluster whose member list has the given hash.
+func RandomID(list ID) ID { return NewID(nil)&^listBits | list&listBits }
+
+// Fits reports whether a cluster with this id has begun with the member list that has the given hash.
+func (id ID) Fits(list ID) bool { return id != 0 && id&listBits == list&listBits }
 
 // RestoredID makes the id of a cluster that is restored from a backup. Members that restore the same backup, named by its
 // checksum, compute the same id, and it differs from that of the cluster that was saved.

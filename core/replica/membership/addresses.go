@@ -39,7 +39,7 @@ func (n *Node) planAddresses(inLog []cluster.Member, begunAs []cluster.ID) error
 		return err
 	}
 	list := listID(n.Config.Members)
-	if changed := list != last && (last != 0 || !slices.Contains(begunAs, list)); changed {
+	if changed := list != last && (last != 0 || !anyFits(begunAs, list)); changed {
 		pending = list != noList
 		if err := n.Store.SetMemberList(list, pending); err != nil {
 			return err
@@ -128,7 +128,7 @@ func (n *Node) settleAddress(m cluster.Member) (settled bool, err error) {
 func (n *Node) findAndAskLeader(r peer.Request) (reply peer.Reply, err error) {
 	ctx, cancel := context.WithTimeout(n.ctx, peer.LeaderReply)
 	defer cancel()
-	r.Cluster = n.cluster
+	r.Cluster = n.Cluster()
 	if reply = n.Answer(ctx, r); reply.Kind == peer.NotLeader {
 		nodes := n.otherNodes()
 		if reply.Text != "" {

@@ -16,7 +16,7 @@ func (n *Node) Ask(ctx context.Context, id, question string, within time.Duratio
 	if err != nil {
 		return "", err
 	}
-	request := peer.Request{Kind: peer.RequestAsk, Cluster: n.cluster, Member: cluster.Member{ID: id, Addr: question}}
+	request := peer.Request{Kind: peer.RequestAsk, Cluster: n.Cluster(), Member: cluster.Member{ID: id, Addr: question}}
 	reply, err := n.Port.AskMember(ctx, m, request, within)
 	if err == nil {
 		err = errOf(reply)

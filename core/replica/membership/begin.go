@@ -27,7 +27,10 @@ func (n *Node) Begin(conf *raft.Config) error {
 	if err != nil {
 		return err
 	}
-	n.cluster = id
+	n.Port.SetCluster(id)
+	if err := n.readFoundingLevel(); err != nil {
+		return err
+	}
 	if len(n.Join) == 0 && !hasLog && len(n.Config.Members) > 1 {
 		return n.prepareBootstrap()
 	}
@@ -38,18 +41,18 @@ func (n *Node) Begin(conf *raft.Config) error {
 	case hasLog:
 		return nil
 	}
-	if err := n.setCluster(cluster.NewID(n.Config.Members)); err != nil {
+	if err := n.found(cluster.NewID(n.Config.Members), n.Config.Level); err != nil {
 		return err
 	}
 	first := cluster.Voters([]cluster.Member{n.Self})
 	if err := n.Store.Bootstrap(conf, n.Transport, first); err != nil {
 		return err
 	}
-	return n.Store.Mark(n.cluster)
+	return n.Store.Mark(n.Cluster())
 }
 
 func (n *Node) setCluster(id cluster.ID) error {
-	n.cluster = id
+	n.Port.SetCluster(id)
 	return n.Store.SetCluster(id)
 }
 
@@ -65,7 +68,7 @@ func (n *Node) join(hasLog bool) error {
 		case <-ctx.Done():
 		}
 	}()
-	request := peer.Request{Kind: peer.RequestJoin, Cluster: n.cluster, Member: n.Self}
+	request := peer.Request{Kind: peer.RequestJoin, Cluster: n.Cluster(), Member: n.Self}
 	var reasons error // of the last attempt that the end of ctx did not cut short
 	for warned := (time.Time{}); ; {
 		reply, err := n.askAny(ctx, n.joinTargets(), request)
@@ -73,7 +76,7 @@ func (n *Node) join(hasLog bool) error {
 			reasons = err
 		}
 		switch {
-		case reply.Kind == peer.Done && n.cluster == 0:
+		case reply.Kind == peer.Done && n.Cluster() == 0:
 			return n.setCluster(cluster.ID(reply.Value))
 		case reply.Kind == peer.Done:
 			return nil
@@ -150,22 +153,27 @@ func (n *Node) CheckConfiguration(inLog []cluster.Member) error {
 	if err != nil {
 		return err
 	}
-	if err := checkConfiguration(n.Config.Members, inLog, len(n.Join) > 0, n.cluster, restoredFrom, last); err != nil {
+	if err := checkConfiguration(n.Config.Members, inLog, len(n.Join) > 0, n.Cluster(), restoredFrom, last); err != nil {
 		return err
 	}
-	return n.planAddresses(inLog, []cluster.ID{n.cluster, restoredFrom})
+	return n.planAddresses(inLog, []cluster.ID{n.Cluster(), restoredFrom})
 }
 
 func checkConfiguration(configured, inLog []cluster.Member, joined bool, knownLists ...cluster.ID) error {
 	configured = slices.SortedFunc(slices.Values(configured), cluster.ByID)
 	switch {
 	case len(configured) == 0, joined:
-	case len(configured) > 1 && (namesMembers(configured, inLog) || slices.Contains(knownLists, cluster.NewID(configured))):
+	case len(configured) > 1 && (namesMembers(configured, inLog) || anyFits(knownLists, cluster.NewID(configured))):
 	case len(configured) == 1 && len(inLog) == 1 && configured[0].ID == inLog[0].ID:
 	default:
 		return fmt.Errorf("the log has the members %v, and cluster.members is %v. %s", inLog, configured, sameMembersHint)
 	}
 	return nil
+}
+
+// anyFits reports whether one of the ids stands for the member list with the given hash.
+func anyFits(ids []cluster.ID, list cluster.ID) bool {
+	return slices.ContainsFunc(ids, func(id cluster.ID) bool { return id.Fits(list) })
 }
 
 // namesMembers reports whether a list has the ids of the members in the log, and no others. It may leave out observers. Both

@@ -1,7 +1,7 @@
 package membership
 
 import (
-	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -17,6 +17,14 @@ import (
 // So such a node takes no part in raft until it has asked every other member whether it has data. When none has, all of them
 // bootstrap the cluster, each in its own log. When one has, this node returns to its cluster (rejoin.go). A member that does
 // not answer may be the one that has data, so a new cluster needs all its members once.
+//
+// The members of a new cluster also agree on its id. Each proposes one, in memory, and changes its proposal as it learns of
+// the others (answers.go). A node bootstraps with an id only if it has proposed it first, and has then heard the same from
+// all others; from then on it keeps the id. So two nodes never bootstrap with different ids, whichever nodes crash or lose
+// their folders: the one that proposed its id later would have heard the other's.
+
+// quickRounds is how often a node asks again at once when only the agreement on the id is missing.
+const quickRounds = 50
 
 // quietTime is how long a node waits for the others before it says what it waits for.
 const quietTime = time.Second
@@ -27,7 +35,7 @@ const firstIndex, firstTerm = 1, 1
 // prepareBootstrap is called before raft starts. A node that was killed while it bootstrapped has a term and no log; raft
 // would refuse to bootstrap it.
 func (n *Node) prepareBootstrap() error {
-	n.cluster = cluster.NewID(n.Config.Members)
+	n.Port.SetCluster(listID(n.Config.Members))
 	term, err := n.Store.CurrentTerm()
 	if err == nil && term <= firstTerm {
 		err = n.Store.ResetTerm()
@@ -50,15 +58,20 @@ func (n *Node) becomeMember() {
 	}
 }
 
+// errNoAgreement means that all members of a new cluster answer, and that they do not all propose the same id yet.
+var errNoAgreement = errors.New("this node has no data, and the members of the new cluster have not agreed on its id")
+
 // bootstrapOrRejoin asks the other members until the node is part of the cluster.
 func (n *Node) bootstrapOrRejoin() {
-	start := time.Now()
+	start, quick := time.Now(), quickRounds
 	for pause := peer.MinPause; ; pause = min(2*pause, peer.MaxPause) {
 		err := n.tryBootstrapOrRejoin()
 		if err == nil {
 			return
 		}
-		if time.Since(start) > quietTime && n.ctx.Err() == nil {
+		if errors.Is(err, errNoAgreement) && quick > 0 {
+			pause, quick = 2*peer.MinPause, quick-1
+		} else if time.Since(start) > quietTime && n.ctx.Err() == nil {
 			n.noLeader.Store(&err)
 			n.Logger.WarnSometimes("bootstrap", err.Error())
 		}
@@ -69,66 +82,34 @@ func (n *Node) bootstrapOrRejoin() {
 }
 
 func (n *Node) tryBootstrapOrRejoin() error {
-	switch others, all := n.askForData(), len(n.Config.Members); {
-	case others.haveData:
-		return n.rejoin()
-	case others.empty+1 == all:
-		return n.bootstrap()
-	default:
-		return fmt.Errorf("this node has no data, and a new cluster starts when all its members are up: %d of %d are: %w",
-			others.empty+1, all, others.err)
-	}
-}
-
-// survey is what the other members say about their data.
-type survey struct {
-	empty    int   // how many have none
-	haveData bool  // one has some
-	err      error // of those that did not answer; nil: all did
-}
-
-// askForData asks all other members at once, and returns early when one has data.
-func (n *Node) askForData() (sum survey) {
-	ctx, cancel := context.WithCancel(n.ctx)
-	defer cancel()
-	answers := make(chan survey, len(n.Config.Members))
-	asked := 0
-	for _, m := range n.Config.Members {
-		if m.ID != n.Self.ID {
-			asked++
-			go func() { answers <- n.askOneForData(ctx, m) }() // ends with ctx
+	others := n.askOthers()
+	if others.haveData() {
+		n.proposal.Store(uint64(others.decided()[0].id)) // for likelyCluster
+		id, err := others.clusterToRejoin()
+		if err != nil {
+			return waitsForLeader(err)
 		}
+		return n.rejoin(id)
 	}
-	for ; asked > 0 && !sum.haveData; asked-- {
-		sum = sum.plus(<-answers)
+	proposed := cluster.ID(n.proposal.Load())
+	id := others.proposal(n.Self.ID, listID(n.Config.Members), proposed)
+	n.proposal.Store(uint64(id))
+	if err := others.errors(); err != nil {
+		return fmt.Errorf("this node has no data, and a new cluster starts when all its members are up: %d of %d are: %w",
+			others.answered()+1, len(n.Config.Members), err)
 	}
-	return sum
+	if id == 0 || id != proposed || others.count(id) < len(others) {
+		return fmt.Errorf("%w: %v", errNoAgreement, others)
+	}
+	return n.bootstrap(id, others.lowestLevel(n.Config.Level))
 }
 
-func (n *Node) askOneForData(ctx context.Context, m cluster.Member) survey {
-	request := peer.Request{Kind: peer.RequestHasData, Cluster: n.cluster, Member: cluster.Member{ID: m.ID}}
-	reply, err := n.Port.AskAt(ctx, m, request, peer.QuickReply)
-	if err == nil {
-		err = errOfMember(reply)
+// likelyCluster returns the id of the cluster, or the one that a node without data expects it to have.
+func (n *Node) likelyCluster() cluster.ID {
+	if proposed := cluster.ID(n.proposal.Load()); proposed != 0 && !n.Port.RaftAllowed() {
+		return proposed
 	}
-	switch {
-	case err != nil:
-		return survey{err: explainOtherCluster(err)}
-	case reply.Value != 0:
-		return survey{haveData: true}
-	}
-	return survey{empty: 1}
-}
-
-func (s survey) plus(o survey) survey {
-	sum := survey{empty: s.empty + o.empty, haveData: s.haveData || o.haveData, err: s.err}
-	switch {
-	case s.err == nil:
-		sum.err = o.err
-	case o.err != nil:
-		sum.err = fmt.Errorf("%w; %w", s.err, o.err)
-	}
-	return sum
+	return n.Cluster()
 }
 
 // explainOtherCluster adds to the refusal by another cluster what the operator of a node without data can do.
@@ -145,15 +126,32 @@ func (n *Node) answerHasData(r peer.Request) peer.Reply {
 	if reply, ok := n.refuseOtherNode(r.Member.ID); ok {
 		return reply
 	}
-	if n.raft.LastIndex() > firstIndex || n.raft.CurrentTerm() > firstTerm {
+	if n.hasData() {
 		return peer.Reply{Kind: peer.Done, Value: 1}
 	}
 	return peer.Reply{Kind: peer.Done}
 }
 
+// hasData reports whether this node has more than the first configuration, or may have voted.
+func (n *Node) hasData() bool {
+	return n.raft.LastIndex() > firstIndex || n.raft.CurrentTerm() > firstTerm
+}
+
+// noteFirstList notes the configured list, so that release 0.3.0 still accepts it when the members have changed. That
+// release does not find the list in a random id.
+func (n *Node) noteFirstList() error {
+	if list := listID(n.Config.Members); list != n.Cluster() {
+		return n.Store.SetMemberList(list, false)
+	}
+	return nil
+}
+
 // bootstrap writes the first configuration of a new cluster. The other members do the same.
-func (n *Node) bootstrap() error {
-	if err := n.Store.SetCluster(n.cluster); err != nil {
+func (n *Node) bootstrap(id cluster.ID, level uint64) error {
+	if err := n.found(id, level); err != nil {
+		return err
+	}
+	if err := n.noteFirstList(); err != nil {
 		return err
 	}
 	if err := n.raft.BootstrapCluster(cluster.Voters(n.Config.Members)).Error(); err != nil {
@@ -172,7 +170,7 @@ func (n *Node) takePart() {
 
 // mark writes the file that protects against a lost log. If that fails, the next start does it.
 func (n *Node) mark() {
-	if err := n.Store.Mark(n.cluster); err != nil {
+	if err := n.Store.Mark(n.Cluster()); err != nil {
 		n.log.Warn("cannot write cluster.id: if the log is lost, this node will not notice", "error", err)
 	}
 }

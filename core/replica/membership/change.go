@@ -60,7 +60,7 @@ const (
 
 // AskLeader has the leader carry out a request, whether that is this node or another, and gives the value of the reply.
 func (n *Node) AskLeader(ctx context.Context, r peer.Request) (value uint64, err error) {
-	r.Cluster = n.cluster
+	r.Cluster = n.Cluster()
 	reply := n.Answer(ctx, r)
 	for range 3 { // leadership may move while the request is on its way
 		if reply.Kind != peer.NotLeader || reply.Text == "" {
@@ -78,14 +78,16 @@ func (n *Node) AskLeader(ctx context.Context, r peer.Request) (value uint64, err
 
 // Answer answers a request of this or another node.
 func (n *Node) Answer(ctx context.Context, r peer.Request) peer.Reply {
-	if r.Cluster != 0 && r.Cluster != n.cluster {
-		return refuseOtherCluster(r.Cluster, n.cluster)
+	if r.Cluster != 0 && !n.Port.MayBelongTo(r.Cluster) {
+		return refuseOtherCluster(r.Cluster, n.Cluster())
 	}
 	switch r.Kind {
 	case peer.RequestProgress:
 		return n.answerProgress(r.Member.ID)
 	case peer.RequestHasData:
 		return n.answerHasData(r)
+	case peer.RequestStanding:
+		return n.answerStanding(r)
 	case peer.RequestLevel:
 		return n.answerLevel(r.Member.ID)
 	case peer.RequestState:
@@ -164,7 +166,7 @@ func (n *Node) answerAsLeader(ctx context.Context, r peer.Request) peer.Reply {
 	}
 	switch r.Kind {
 	case peer.RequestJoin:
-		return peer.Reply{Kind: peer.Done, Value: uint64(n.cluster)}
+		return peer.Reply{Kind: peer.Done, Value: uint64(n.Cluster())}
 	case peer.RequestRejoin:
 		return peer.Reply{Kind: peer.Done, Value: n.raft.CurrentTerm()}
 	}

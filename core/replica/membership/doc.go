@@ -9,8 +9,9 @@
 //
 //   - With a log, it continues as the member that it was, perhaps at a new address (addresses.go).
 //   - Without a log and alone, it bootstraps a cluster of one.
-//   - Without a log and with a list of members, it asks all of them whether they have data. If none has, all of them
-//     bootstrap the cluster together. If one has, this node lost its data folder, and the leader takes it back (rejoin.go).
+//   - Without a log and with a list of members, it asks all of them whether they have data. If none has, they agree on
+//     a random id and bootstrap the cluster together (bootstrap.go). If one has, this node lost its data folder: it learns
+//     the id from the others, and the leader takes it back (rejoin.go).
 //   - With addresses to join, it asks those members to add it.
 //
 // A node that is added is an observer first and gets its vote when it has copied nearly all of the log. Otherwise a majority

@@ -71,7 +71,7 @@ func (n *Node) isUpToDate(ctx context.Context, m cluster.Member) bool {
 
 // progress asks a member for the last index of its log. It is an error when no node answers at its address, or another one.
 func (n *Node) progress(ctx context.Context, m cluster.Member) (lastIndex uint64, err error) {
-	request := peer.Request{Kind: peer.RequestProgress, Cluster: n.cluster, Member: cluster.Member{ID: m.ID}}
+	request := peer.Request{Kind: peer.RequestProgress, Cluster: n.Cluster(), Member: cluster.Member{ID: m.ID}}
 	reply, err := n.Port.AskAt(ctx, m, request, countTimeout)
 	if err != nil {
 		return 0, err

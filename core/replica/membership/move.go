@@ -46,7 +46,7 @@ func (n *Node) checkMoved(ctx context.Context, m cluster.Member, addr string) er
 	if _, err := n.progress(ctx, cluster.Member{ID: m.ID, Addr: addr}); err != nil {
 		return fmt.Errorf("the leader does not reach %s at %s: %w", m.ID, addr, err)
 	}
-	reply, err := n.Port.AskAt(ctx, m, peer.Request{Kind: peer.RequestAddress, Cluster: n.cluster}, oldAddressTimeout)
+	reply, err := n.Port.AskAt(ctx, m, peer.Request{Kind: peer.RequestAddress, Cluster: n.Cluster()}, oldAddressTimeout)
 	if err == nil && reply.Text != addr && !isOtherCluster(errOf(reply)) {
 		return errRunsTwice(m)
 	}

@@ -56,8 +56,10 @@ type Node struct {
 	log  *slog.Logger // for messages
 	raft *raft.Raft   // set by Start
 
-	cluster cluster.ID    // set by Begin
-	change  chan struct{} // of capacity one: held on the leader while a change runs
+	change chan struct{} // of capacity one: held on the leader while a change runs
+
+	proposal atomic.Uint64 // the id that this node proposes for a new cluster, see bootstrap.go; 0: none
+	founding atomic.Uint64 // what keyFounding holds, see level.go
 
 	directory directory
 	unsettled []cluster.Member // addresses that the log may lack; set by CheckConfiguration, then owned by settleAddresses
@@ -79,8 +81,8 @@ func New(cfg Config) *Node {
 	return n
 }
 
-// Cluster is the id of the cluster.
-func (n *Node) Cluster() cluster.ID { return n.cluster }
+// Cluster returns the id of the cluster. A node that does not know it yet returns the hash of its member list.
+func (n *Node) Cluster() cluster.ID { return n.Port.Cluster() }
 
 // Start gives the node its raft and starts its goroutines: one brings the node into the cluster and to its vote, one asks,
 // while there is no leader, whether this node is still a member, and one brings new addresses into the log.

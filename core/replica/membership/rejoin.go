@@ -14,9 +14,9 @@ import (
 // the other members must commit; a leader of an older term could not commit that any more. The member votes in no term up to
 // that of the leader, because it may have voted there before. It gets its vote back when it has copied the log.
 
-// rejoin asks the leader to take this node back, and then for its vote.
-func (n *Node) rejoin() error {
-	request := peer.Request{Kind: peer.RequestRejoin, Cluster: n.cluster, Member: n.Self}
+// rejoin asks the leader of a cluster to take this node back, and then for its vote.
+func (n *Node) rejoin(id cluster.ID) error {
+	request := peer.Request{Kind: peer.RequestRejoin, Cluster: id, Member: n.Self}
 	reply, err := n.askAny(n.ctx, n.otherNodes(), request)
 	if err == nil {
 		err = explainOtherCluster(errOf(reply))
@@ -25,18 +25,25 @@ func (n *Node) rejoin() error {
 		err = n.Store.RefuseVotes(reply.Value)
 	}
 	if err == nil {
-		err = n.Store.SetCluster(n.cluster)
+		err = n.setCluster(id)
+	}
+	if err == nil {
+		err = n.noteFirstList()
 	}
 	if err == nil {
 		err = n.Store.SetVotePending(true)
 	}
 	if err != nil {
-		return fmt.Errorf("this node has no data, and other members have: it waits until their leader takes it back: %w", err)
+		return waitsForLeader(err)
 	}
 	n.log.Info("the leader has taken this node back without data: it votes again when it has copied the log")
 	n.takePart()
 	n.awaitVote()
 	return nil
+}
+
+func waitsForLeader(why error) error {
+	return fmt.Errorf("this node has no data, and other members have: it waits until their leader takes it back: %w", why)
 }
 
 // awaitVote asks the leader to promote this node until it votes. The leader is asked in any case: the log of this node may

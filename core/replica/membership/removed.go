@@ -31,7 +31,7 @@ func (n *Node) watchMembership() {
 // askAboutSelf notes why this node has no leader, if another node knows. A leader that has only just reached this node again
 // gets some seconds before the node reports that it is not reached.
 func (n *Node) askAboutSelf(waited bool) {
-	request := peer.Request{Kind: peer.RequestIsMember, Cluster: n.cluster, Member: cluster.Member{ID: n.Self.ID}}
+	request := peer.Request{Kind: peer.RequestIsMember, Cluster: n.Cluster(), Member: cluster.Member{ID: n.Self.ID}}
 	reply, err := n.askAny(n.ctx, n.otherNodes(), request)
 	switch refused := errOf(reply); {
 	case err == nil && errors.Is(refused, ErrOtherCluster):

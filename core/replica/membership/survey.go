@@ -89,7 +89,7 @@ func (n *Node) stateOf(ctx context.Context, m cluster.Member, within time.Durati
 
 // askMember asks a member about itself, which may be this node.
 func (n *Node) askMember(ctx context.Context, m cluster.Member, kind peer.RequestKind) (peer.Reply, error) {
-	request := peer.Request{Kind: kind, Cluster: n.cluster, Member: cluster.Member{ID: m.ID}}
+	request := peer.Request{Kind: kind, Cluster: n.likelyCluster(), Member: cluster.Member{ID: m.ID}}
 	if m.ID == n.Self.ID {
 		return n.Answer(ctx, request), nil
 	}

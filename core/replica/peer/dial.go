@@ -98,7 +98,7 @@ func (p *Port) dialAt(ctx context.Context, kind byte, to cluster.Member, timeout
 
 // sendKind sends the greeting of a connection without names.
 func (p *Port) sendKind(conn net.Conn, kind byte) error {
-	_, err := conn.Write(greeting(kind, p.cluster))
+	_, err := conn.Write(greeting(kind, p.Cluster()))
 	return err
 }
 

@@ -65,7 +65,7 @@ func (p *Port) readGreeting(conn net.Conn) (kind byte, err error) {
 	if _, err := io.ReadFull(conn, head[1:]); err != nil {
 		return 0, err
 	}
-	if id := cluster.ID(binary.BigEndian.Uint64(head[1:])); id != p.cluster {
+	if id := cluster.ID(binary.BigEndian.Uint64(head[1:])); id != p.Cluster() {
 		p.warnOtherCluster(conn, id)
 		return 0, errOtherCluster
 	}
@@ -85,5 +85,5 @@ func (p *Port) warnUnknown(conn net.Conn, err error) {
 // warnOtherCluster logs that a node of another cluster connected: an address, or a data folder, is wrong somewhere.
 func (p *Port) warnOtherCluster(conn net.Conn, id cluster.ID) {
 	p.logger.WarnSometimes("other cluster", "a node of another cluster was refused", "from", conn.RemoteAddr(), "its_cluster", id,
-		"this_cluster", p.cluster, "hint", "is cluster.members the same on every node?")
+		"this_cluster", p.Cluster(), "hint", "is cluster.members the same on every node?")
 }

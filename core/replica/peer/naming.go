@@ -62,7 +62,10 @@ func (p *Port) self() string {
 
 // sendNames sends the greeting of a named connection, and returns nil when the receiver has accepted it.
 func (p *Port) sendNames(conn net.Conn, kind byte, to cluster.Member) error {
-	names := Request{Kind: RequestHasData, Cluster: p.cluster, After: namingMark | uint64(kind), Member: cluster.Member{ID: to.ID, Addr: p.self()}}
+	names := Request{Kind: RequestHasData, Cluster: p.Cluster(), After: namingMark | uint64(kind), Member: cluster.Member{ID: to.ID, Addr: p.self()}}
+	if kind == kindRequest && !p.RaftAllowed() {
+		names.Cluster = 0 // this node does not know its cluster yet; the request says which one it means
+	}
 	if _, err := conn.Write(appendRequest(greeting(kindRequest, 0), names)); err != nil {
 		return err
 	}
@@ -101,13 +104,15 @@ func (p *Port) acceptNames(conn net.Conn, names Request) (kind byte, ok bool) {
 func (p *Port) checkNames(conn net.Conn, kind byte, names Request) (refusal string) {
 	sender, receiver := names.Member.Addr, names.Member.ID
 	switch self := p.self(); {
-	case names.Cluster != p.cluster && (kind != kindRequest || names.Cluster != 0):
+	case !p.MayBelongTo(names.Cluster) && (kind != kindRequest || names.Cluster != 0):
 		p.warnOtherCluster(conn, names.Cluster)
-		return fmt.Sprintf(otherClusterText+"%v, and not %v", p.cluster, names.Cluster)
+		return fmt.Sprintf(otherClusterText+"%v, and not %v", p.Cluster(), names.Cluster)
 	case self != "" && receiver != self:
 		p.logger.WarnSometimes("meant for another", "a connection for another member was refused: its address leads to this node",
 			"meant_for", receiver, "sender", sender, "from", conn.RemoteAddr())
 		return fmt.Sprintf("this node is %s, and not %s", self, receiver)
+	case kind != kindRequest && names.Cluster != p.Cluster(): // the sender may be of another installation
+		return "this node has no data, and does not belong to the cluster yet"
 	case !isKind(kind):
 		p.warnUnknown(conn, errNotGrove)
 		return "this release does not know the kind of connection"

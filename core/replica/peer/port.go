@@ -43,8 +43,8 @@ type Port struct {
 	tls      *tls.Config // nil: plain
 	handlers Handlers
 	logger   *raftlog.Logger
-	cluster  cluster.ID // set by SetCluster
 
+	cluster     atomic.Uint64             // set by SetCluster
 	transport   atomic.Pointer[Transport] // serves append streams; set by NewTransport
 	directory   atomic.Pointer[Directory] // set by SetDirectory
 	raftConns   chan net.Conn             // accepted connections of raft
@@ -75,8 +75,17 @@ func NewPort(listener net.Listener, config *tls.Config, handlers Handlers, logge
 // Addr is the address on which the port listens.
 func (p *Port) Addr() string { return p.listener.Addr().String() }
 
-// SetCluster sets the id that connections begin with. It is called once, before raft starts and before Start.
-func (p *Port) SetCluster(id cluster.ID) { p.cluster = id }
+// SetCluster sets the id that connections begin with. It is not called after Start and AllowRaft.
+func (p *Port) SetCluster(id cluster.ID) { p.cluster.Store(uint64(id)) }
+
+// Cluster returns the id that connections begin with.
+func (p *Port) Cluster() cluster.ID { return cluster.ID(p.cluster.Load()) }
+
+// MayBelongTo reports whether this node belongs to a cluster, or has no data and may turn out to belong to it.
+func (p *Port) MayBelongTo(id cluster.ID) bool {
+	undecided := !p.RaftAllowed()
+	return id == p.Cluster() || undecided && id.Fits(p.Cluster())
+}
 
 // Start accepts connections.
 func (p *Port) Start() { p.running.Go(p.accept) }

@@ -45,6 +45,8 @@ const (
 
 	RequestMove    RequestKind = 20 // the sender is a member, and runs at this address now. Earlier releases refuse it and the next
 	RequestAddress RequestKind = 21 // text: the address that the node has in its configuration
+
+	RequestStanding RequestKind = 30 // a node without data asks for the cluster's id; see membership/standing.go. Not up to 0.3.0
 )
 
 // Request is a question to another node.

@@ -106,7 +106,7 @@ func (p *Port) serveRequest(conn net.Conn) {
 
 // answer has the handler answer a request, and sends the reply.
 func (p *Port) answer(conn net.Conn, r Request) {
-	if r.Cluster != 0 && r.Cluster != p.cluster {
+	if r.Cluster != 0 && !p.MayBelongTo(r.Cluster) {
 		p.warnOtherCluster(conn, r.Cluster)
 	}
 	ctx, cancel := context.WithTimeout(p.ctx, answerTimeout)

@@ -1,0 +1,134 @@
+package membership
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/grove-coordination/grove/core/replica/cluster"
+	"github.com/grove-coordination/grove/core/replica/peer"
+)
+
+// A node without data does not know the id of its cluster, so it asks the others on connections without names:
+//
+//	request  RequestStanding, of no cluster; After is the hash of the sender's member list; the id is that of the receiver,
+//	         and the address is the id of the sender
+//	reply    Done: the value is standing.id, and the text has standingFormat, perhaps with more behind it
+const standingFormat = "%d %d %t" // stage, level and sameVoters
+
+// stage says how far a member has come. The numbers are part of the protocol.
+type stage int
+
+const (
+	undecided stage = 1 // it has no log, and only proposes an id
+	decided   stage = 2 // it keeps its id, and has nothing that the others could lack
+	withData  stage = 3 // it has entries, or may have voted
+)
+
+// standing is what a member tells a node without data.
+type standing struct {
+	member     string
+	err        error // why the member has not answered; all below is then zero
+	stage      stage
+	id         cluster.ID // of its cluster, or the one that it proposes; 0: none yet
+	level      uint64     // the feature level that it supports; not needed of a member with data
+	sameVoters bool       // its log has the members of the asker's list, and all but the asker vote
+}
+
+// String describes the answer for a message.
+func (s standing) String() string { return fmt.Sprintf("%s has %v", s.member, s.id) }
+
+// answerStanding answers RequestStanding.
+func (n *Node) answerStanding(r peer.Request) peer.Reply {
+	list, asker := cluster.ID(r.After), r.Member.Addr
+	stage, id := undecided, cluster.ID(n.proposal.Load())
+	if n.Port.RaftAllowed() {
+		stage, id = decided, n.Cluster()
+		if n.hasData() {
+			stage = withData
+		}
+	}
+	if !n.Cluster().Fits(list) {
+		return refuseOtherCluster(list, n.Cluster())
+	}
+	if reply, refused := n.refuseOtherNode(r.Member.ID); refused {
+		return reply
+	}
+	members := n.Members()
+	sameVoters := listID(members) == list && !slices.ContainsFunc(members, func(m cluster.Member) bool { return m.Observer && m.ID != asker })
+	return peer.Reply{Kind: peer.Done, Value: uint64(id), Text: fmt.Sprintf(standingFormat, stage, n.Config.Level, sameVoters)}
+}
+
+// askOthers asks all other members of the configuration at once. The answers are sorted by member.
+func (n *Node) askOthers() answers {
+	members := slices.SortedFunc(slices.Values(n.Config.Members), cluster.ByID)
+	members = slices.DeleteFunc(members, func(m cluster.Member) bool { return m.ID == n.Self.ID })
+	all := make(answers, len(members))
+	var asking sync.WaitGroup
+	for i, m := range members {
+		asking.Go(func() {
+			s, err := n.askStanding(m)
+			if err != nil {
+				s = standing{err: explainOtherCluster(err)}
+			}
+			s.member = m.ID
+			all[i] = s
+		})
+	}
+	asking.Wait()
+	return all
+}
+
+func (n *Node) askStanding(m cluster.Member) (s standing, err error) {
+	request := peer.Request{Kind: peer.RequestStanding, After: uint64(listID(n.Config.Members)), Member: cluster.Member{ID: m.ID, Addr: n.Self.ID}}
+	reply, err := n.Port.Ask(n.ctx, m.Addr, request, peer.QuickReply)
+	if err != nil {
+		return s, err
+	}
+	if reply.Kind != peer.Done { // a member that refuses for a reason of its own refuses the older question too
+		return n.askEarlierRelease(m)
+	}
+	s.id = cluster.ID(reply.Value)
+	if _, err := fmt.Sscanf(reply.Text, standingFormat, &s.stage, &s.level, &s.sameVoters); err != nil {
+		return s, fmt.Errorf("%s gives the unknown answer %q", m.Addr, reply.Text)
+	}
+	return s, nil
+}
+
+// levelOfRandomIDs is the feature level of the first release that makes random ids.
+const levelOfRandomIDs = 3
+
+// askEarlierRelease asks a member of a release up to 0.3.0. Such a member takes the hash of the list as the id, unless it
+// has gone back from a later release. Then its refusal names the id.
+func (n *Node) askEarlierRelease(m cluster.Member) (s standing, err error) {
+	list := listID(n.Config.Members)
+	request := peer.Request{Kind: peer.RequestHasData, Cluster: list, Member: cluster.Member{ID: m.ID}}
+	reply, err := n.Port.AskAt(n.ctx, m, request, peer.QuickReply)
+	if its := refusingCluster(reply); err == nil && its.Fits(list) {
+		request.Cluster = its
+		reply, err = n.Port.AskAt(n.ctx, m, request, peer.QuickReply)
+	}
+	if err == nil {
+		err = errOfMember(reply)
+	}
+	s = standing{stage: decided, id: request.Cluster}
+	switch {
+	case err != nil:
+	case reply.Value != 0:
+		s.stage = withData
+	case s.id != list:
+		s.level = levelOfRandomIDs
+	default:
+		s.level, err = n.askLevel(n.ctx, m)
+	}
+	return s, err
+}
+
+// refusingCluster returns the id that a refusal by another cluster names, or 0 for any other reply.
+func refusingCluster(reply peer.Reply) cluster.ID {
+	var id uint64
+	if _, err := fmt.Sscanf(reply.Text, otherClusterText+"%x,", &id); err != nil || reply.Kind != peer.Refused {
+		return 0
+	}
+	return cluster.ID(id)
+}
