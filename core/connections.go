@@ -111,7 +111,7 @@ func (c *connections) leave(s *session.Served) {
 	defer c.mu.Unlock()
 	info, id := s.Info(), watch.ID(s.Watch())
 	lives := !info.ReadOnly && c.state.Sessions.Get(info.ID) != nil
-	if upTo != 0 && lives {
+	if upTo != 0 && lives && c.byID[id] == s { // after a reset the state has changes of which the connection got no events
 		persistent, recursive := c.watch.Stays(id)
 		c.resume.Record(info.ID, resume.Progress{Zxid: upTo, Persistent: persistent, Recursive: recursive, Complete: all})
 	}
