@@ -71,7 +71,7 @@ type frontend struct {
 }
 
 // serve starts a frontend with the grant that the server gives it. Several on one node are like those of several members.
-func serve(t testing.TB, node *core.Node, settings map[string]any) *frontend {
+func serve(t testing.TB, node sdk.Host, settings map[string]any) *frontend {
 	t.Helper()
 	all := map[string]any{"listen": "127.0.0.1:0", "root": "/etcd"}
 	maps.Copy(all, settings)

@@ -1,6 +1,5 @@
 // Package coretest runs clusters of real nodes in one process, with simulated time, network and disks. It makes connections,
-// disks and nodes fail, and checks what clients saw. It is for tests inside testing/synctest, and no other package imports
-// it.
+// disks and nodes fail, and checks what clients saw. It is for tests inside testing/synctest, and only tests import it.
 //
 //	Network   connections that can be slow, stall in one or both directions, and break
 //	Disk      where the nodes write their logs: real files, from which a power cut removes what was not synced

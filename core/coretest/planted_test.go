@@ -38,7 +38,7 @@ func TestPlantedBugsAreFound(t *testing.T) {
 	for _, bug := range plantedBugs {
 		t.Run(bug.name, func(t *testing.T) {
 			t.Parallel()
-			line, seeds := simulateUntil(t, bug.name, regexp.MustCompile(bug.failure))
+			line, seeds := runUntil(t, bug.name, regexp.MustCompile(bug.failure), os.Args[0], simulation("^TestSimulation$")...)
 			if line == "" {
 				t.Fatalf("%d seeds ran, and none failed with %q", seeds, bug.failure)
 			}
@@ -47,12 +47,17 @@ func TestPlantedBugsAreFound(t *testing.T) {
 	}
 }
 
-// simulateUntil runs the simulation with a bug until it prints a failure. It returns that line, or "", and how many seeds began.
-func simulateUntil(t *testing.T, bug string, failure *regexp.Regexp) (line string, seeds int) {
+// simulation returns the arguments with which this package's program runs some tests for plantedSeeds.
+func simulation(tests string) []string {
+	return []string{"-test.run=" + tests, fmt.Sprint("-seed=", *first), fmt.Sprint("-seeds=", plantedSeeds)}
+}
+
+// runUntil runs a test program with a bug until it prints a failure. It returns that line, or "", and how many seeds or stories
+// began.
+func runUntil(t *testing.T, bug string, failure *regexp.Regexp, program string, args ...string) (line string, seeds int) {
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
-	cmd := exec.CommandContext(ctx, os.Args[0], "-test.run=^TestSimulation$", "-test.v", "-test.parallel=1", "-test.timeout=10m",
-		fmt.Sprint("-seed=", *first), fmt.Sprint("-seeds=", plantedSeeds))
+	cmd := exec.CommandContext(ctx, program, append(args, "-test.v", "-test.parallel=1", "-test.timeout=10m")...)
 	cmd.Env = append(os.Environ(), "GROVE_PLANTED="+bug, folderVariable+"="+folder(t))
 	cmd.Stderr = t.Output()
 	out, err := cmd.StdoutPipe()

@@ -240,7 +240,7 @@ func (s *story) jumpClocks() {
 }
 
 // installSnapshot lets a follower skip changes that a client watches. The client closes its connection only afterwards, and
-// gets the events from another node.
+// gets the events when it comes back.
 func (s *story) installSnapshot() {
 	leader := s.leaderOr(0)
 	follower := s.others(leader)[0]
@@ -264,7 +264,8 @@ func (s *story) installSnapshot() {
 	}
 	w.confirmAll()
 	w.hangUp()
-	if !w.comeBack(s.ctx, leader) {
-		s.t.Fatal("the leader does not take the watches")
+	must(s.t, s.Serve(s.ctx))
+	if !w.comeBack(s.ctx, follower) {
+		s.t.Fatal("the follower does not take the watches")
 	}
 }

@@ -1,0 +1,124 @@
+//go:build planted
+
+package coretest
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// patch is a bug that the test writes into a copy of a source file. The replicated state and the adapters must not import
+// package planted.
+type patch struct {
+	name         string
+	file         string // from the root of the module
+	right, wrong string // in wrong, BUG is true while the bug is on
+	failure      string
+}
+
+var patches = []patch{
+	{
+		"expiry-ignores-resume", "core/internal/fsm/sessions.go",
+		"registration.Epoch != t.Epoch", "!BUG && registration.Epoch != t.Epoch", "a session ends too early",
+	},
+	{
+		"new-leader-forgets-epoch", "core/expired.go",
+		"e.track(id, s.Sessions.Get(id))", "r := *s.Sessions.Get(id); if BUG { r.Epoch = 0 }; e.track(id, &r)",
+		"an abandoned session or lease does not end",
+	},
+	{
+		"sweep-ignores-renewal", "core/tree/lease.go",
+		"if !ok || !t.ended(", "if !ok || !(BUG && l.ttl > 0) && !t.ended(", "a lease ends too early",
+	},
+	{
+		"lease-grace-from-start", "core/sweep.go",
+		"s.leads, s.since = term, time.Now()", "if s.leads = term; !BUG { s.since = time.Now() }", "a lease ends too early",
+	},
+	{
+		"child-watch-compares-data", "core/watch/missedevent.go",
+		"stat.Pzxid > relativeZxid", "!BUG && stat.Pzxid > relativeZxid || BUG && stat.Mzxid > relativeZxid", "an event is lost",
+	},
+	{
+		"outbox-counts-as-read", "core/session/confirm.go",
+		"if m.Event != nil && m.Event.Zxid > 0 {", "if !BUG && m.Event != nil && m.Event.Zxid > 0 {", "an event is lost",
+	},
+	{
+		"position-after-snapshot", "core/connections.go",
+		"lives && c.byID[id] == s", "lives && (BUG || c.byID[id] == s)", "an event is lost",
+	},
+	{
+		"etcd-read-skips-wait", "adapters/etcd/internal/store/store.go",
+		"s.barrier.wait(ctx)\n\tif err == nil {", "s.barrier.wait(ctx)\n\tif !BUG && err == nil {", "a response is stale",
+	},
+}
+
+// The stories and the simulations find each patched bug. One build has all of them, and GROVE_PLANTED switches one on.
+func TestPatchedBugsAreFound(t *testing.T) {
+	t.Parallel()
+	overlay := writeOverlay(t)
+	core, etcd := buildTests(t, overlay, "core/coretest"), buildTests(t, overlay, "adapters/etcd")
+	for _, bug := range patches {
+		t.Run(bug.name, func(t *testing.T) {
+			t.Parallel()
+			program, args := core, append(simulation("^TestStories$"), "-test.count=100")
+			if strings.HasPrefix(bug.file, "adapters/etcd/") {
+				program, args = etcd, []string{"-test.run=^TestSimulation$", "-test.count=100"}
+			}
+			line, _ := runUntil(t, bug.name, regexp.MustCompile(bug.failure), program, args...)
+			if line == "" {
+				t.Fatalf("no run failed with %q", bug.failure)
+			}
+			t.Logf("found: %s", strings.TrimSpace(line))
+		})
+	}
+}
+
+// moduleRoot is the root of the module, seen from this package.
+const moduleRoot = "../.."
+
+// writeOverlay writes the patched copies, and returns the file that names them for go's flag -overlay.
+func writeOverlay(t *testing.T) string {
+	sources := make(map[string]string)
+	for i, bug := range patches {
+		path, err := filepath.Abs(filepath.Join(moduleRoot, bug.file))
+		must(t, err)
+		if sources[path] == "" {
+			text, err := os.ReadFile(path)
+			must(t, err)
+			sources[path] = string(text)
+		}
+		if count := strings.Count(sources[path], bug.right); count != 1 {
+			t.Fatalf("%s: %s has %q %d times, want once", bug.name, bug.file, bug.right, count)
+		}
+		isOn, dir := fmt.Sprint("bug", i), filepath.Dir(path)
+		sources[path] = strings.Replace(sources[path], bug.right, strings.ReplaceAll(bug.wrong, "BUG", isOn), 1)
+		sources[filepath.Join(dir, isOn+".go")] = fmt.Sprintf("package %s\nimport \"os\"\nvar %s = os.Getenv(\"GROVE_PLANTED\") == %q\n",
+			filepath.Base(dir), isOn, bug.name)
+	}
+	dir, copies := t.TempDir(), make(map[string]string)
+	for path, text := range sources {
+		copies[path] = filepath.Join(dir, fmt.Sprint(len(copies), ".go"))
+		must(t, os.WriteFile(copies[path], []byte(text), 0o600))
+	}
+	text, err := json.Marshal(map[string]any{"Replace": copies})
+	overlay := filepath.Join(dir, "overlay.json")
+	must(t, err, os.WriteFile(overlay, text, 0o600))
+	return overlay
+}
+
+// buildTests builds the tests of a package with an overlay, and returns the program.
+func buildTests(t *testing.T, overlay, pkg string) string {
+	program := filepath.Join(t.TempDir(), "tests")
+	cmd := exec.CommandContext(t.Context(), "go", "test", "-c", "-vet=off", "-ldflags=-w", "-overlay", overlay, "-o", program, "./"+pkg)
+	cmd.Dir = moduleRoot
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("build %s: %v\n%s", pkg, err, out)
+	}
+	return program
+}
