@@ -11,8 +11,8 @@ import (
 
 // This file runs on the virtual time of testing/synctest.
 
-// marksRoot has one node for each session of a visitor and for each lease of a lessee: its mark. The cluster deletes the mark
-// when the session or the lease ends.
+// marksRoot has one node for each session of a visitor and for each lease of a lessee: its mark. The cluster deletes the
+// mark when the session or the lease ends.
 const marksRoot = "/marks"
 
 // forbiddenMark is the node that a visitor tries to create on a connection that it has replaced.
@@ -36,8 +36,8 @@ type life struct {
 
 // lives checks that no session and no lease ends before the time that a reply has promised, and that all end at last.
 //
-// It learns of an end at the moment at which the first server deletes the mark. A promise counts from the moment at which the
-// client sent its request, so no delay of the request or the reply can cause a false alarm.
+// It learns of an end at the moment at which the first server deletes the mark. A promise counts from the moment at which
+// the client sent its request, so no delay of the request or the reply can cause a false alarm.
 type lives struct {
 	violated func(error)
 
@@ -201,8 +201,8 @@ func (l *lives) awaitEnd(ctx context.Context, c *Cluster, within time.Duration) 
 	return fmt.Errorf("an abandoned session or lease does not end: after %v %s", within, left)
 }
 
-// lateness is how long after its timeout a healthy cluster may end a session or a lease: a tick for the report, the tick that
-// the leader adds, a tick until the leader looks, and one for the log.
+// lateness is how long after its timeout a healthy cluster may end a session or a lease: a tick for the report, the tick
+// that the leader adds, a tick until the leader looks, and one for the log.
 const lateness = 4 * tick
 
 // checkPunctual reports the lives that have outlasted their timeout, although the cluster has been healthy since a time.

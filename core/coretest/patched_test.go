@@ -13,64 +13,75 @@ import (
 	"testing"
 )
 
-// patch is a bug that the test writes into a copy of a source file. The replicated state and the adapters must not import
-// package planted.
-type patch struct {
+// patchedBug is a bug that the test writes into a copy of a source file. The replicated state and the adapters must not
+// import package planted.
+type patchedBug struct {
 	name         string
 	file         string // from the root of the module
 	right, wrong string // in wrong, BUG is true while the bug is on
+	test         string // that finds it soonest, as a pattern of -run
 	failure      string
 }
 
-var patches = []patch{
+var patchedBugs = []patchedBug{
 	{
 		"expiry-ignores-resume", "core/internal/fsm/sessions.go",
-		"registration.Epoch != t.Epoch", "!BUG && registration.Epoch != t.Epoch", "a session ends too early",
+		"registration.Epoch != t.Epoch", "!BUG && registration.Epoch != t.Epoch",
+		"TestStories/last_moment", "a session ends too early",
 	},
 	{
 		"new-leader-forgets-epoch", "core/expired.go",
 		"e.track(id, s.Sessions.Get(id))", "r := *s.Sessions.Get(id); if BUG { r.Epoch = 0 }; e.track(id, &r)",
-		"an abandoned session or lease does not end",
+		"TestStories/leader_crashes", "an abandoned session or lease does not end",
 	},
 	{
 		"sweep-ignores-renewal", "core/tree/lease.go",
-		"if !ok || !t.ended(", "if !ok || !(BUG && l.ttl > 0) && !t.ended(", "a lease ends too early",
+		"if !ok || !t.ended(", "if !ok || !(BUG && l.ttl > 0) && !t.ended(",
+		"TestStories/last_moment", "a lease ends too early",
 	},
 	{
 		"lease-grace-from-start", "core/sweep.go",
-		"s.leads, s.since = term, time.Now()", "if s.leads = term; !BUG { s.since = time.Now() }", "a lease ends too early",
+		"s.leads, s.since = term, time.Now()", "if s.leads = term; !BUG { s.since = time.Now() }",
+		"TestStories/leader_crashes", "a lease ends too early",
 	},
 	{
 		"child-watch-compares-data", "core/watch/missedevent.go",
-		"stat.Pzxid > relativeZxid", "!BUG && stat.Pzxid > relativeZxid || BUG && stat.Mzxid > relativeZxid", "an event is lost",
+		"stat.Pzxid > relativeZxid", "!BUG && stat.Pzxid > relativeZxid || BUG && stat.Mzxid > relativeZxid",
+		"TestStories", "an event is lost",
 	},
 	{
 		"outbox-counts-as-read", "core/session/confirm.go",
-		"if m.Event != nil && m.Event.Zxid > 0 {", "if !BUG && m.Event != nil && m.Event.Zxid > 0 {", "an event is lost",
+		"if m.Event != nil && m.Event.Zxid > 0 {", "if !BUG && m.Event != nil && m.Event.Zxid > 0 {",
+		"TestStories", "an event is lost",
 	},
 	{
 		"position-after-snapshot", "core/connections.go",
-		"lives && c.byID[id] == s", "lives && (BUG || c.byID[id] == s)", "an event is lost",
+		"lives && c.byID[id] == s", "lives && (BUG || c.byID[id] == s)",
+		"TestStories/installs", "an event is lost",
 	},
 	{
 		"etcd-read-skips-wait", "adapters/etcd/internal/store/store.go",
-		"s.barrier.wait(ctx)\n\tif err == nil {", "s.barrier.wait(ctx)\n\tif !BUG && err == nil {", "a response is stale",
+		"s.barrier.wait(ctx)\n\tif err == nil {", "s.barrier.wait(ctx)\n\tif !BUG && err == nil {",
+		"TestSimulation", "a response is stale",
 	},
 }
 
-// The stories and the simulations find each patched bug. One build has all of them, and GROVE_PLANTED switches one on.
+// patchedRuns is how often the tests run for each bug. They stop at the first find, which mostly comes in the first run.
+const patchedRuns = 50
+
+// The stories and the simulation of etcd's clients find each patched bug.
+// One build has all of them, and GROVE_PLANTED switches one on.
 func TestPatchedBugsAreFound(t *testing.T) {
-	t.Parallel()
 	overlay := writeOverlay(t)
 	core, etcd := buildTests(t, overlay, "core/coretest"), buildTests(t, overlay, "adapters/etcd")
-	for _, bug := range patches {
+	for _, bug := range patchedBugs {
 		t.Run(bug.name, func(t *testing.T) {
 			t.Parallel()
-			program, args := core, append(simulation("^TestStories$"), "-test.count=100")
+			program := core
 			if strings.HasPrefix(bug.file, "adapters/etcd/") {
-				program, args = etcd, []string{"-test.run=^TestSimulation$", "-test.count=100"}
+				program = etcd
 			}
-			line, _ := runUntil(t, bug.name, regexp.MustCompile(bug.failure), program, args...)
+			line, _ := runUntil(t, bug.name, regexp.MustCompile(bug.failure), program, "-test.run="+bug.test, fmt.Sprint("-test.count=", patchedRuns))
 			if line == "" {
 				t.Fatalf("no run failed with %q", bug.failure)
 			}
@@ -85,7 +96,7 @@ const moduleRoot = "../.."
 // writeOverlay writes the patched copies, and returns the file that names them for go's flag -overlay.
 func writeOverlay(t *testing.T) string {
 	sources := make(map[string]string)
-	for i, bug := range patches {
+	for i, bug := range patchedBugs {
 		path, err := filepath.Abs(filepath.Join(moduleRoot, bug.file))
 		must(t, err)
 		if sources[path] == "" {

@@ -13,7 +13,8 @@ import (
 	"testing"
 )
 
-// plantedSeeds is how many seeds the simulation gets for each bug. It stops at the first find, which mostly comes within fifty.
+// plantedSeeds is how many seeds the simulation gets for each bug. It stops at the first find, which mostly comes within
+// fifty.
 const plantedSeeds = 1000
 
 // plantedBugs names the bugs that planted.Is switches on, each with the failure by which the simulation must report it.
@@ -38,7 +39,8 @@ func TestPlantedBugsAreFound(t *testing.T) {
 	for _, bug := range plantedBugs {
 		t.Run(bug.name, func(t *testing.T) {
 			t.Parallel()
-			line, seeds := runUntil(t, bug.name, regexp.MustCompile(bug.failure), os.Args[0], simulation("^TestSimulation$")...)
+			line, seeds := runUntil(t, bug.name, regexp.MustCompile(bug.failure), os.Args[0], "-test.run=^TestSimulation$",
+				fmt.Sprint("-seed=", *first), fmt.Sprint("-seeds=", plantedSeeds))
 			if line == "" {
 				t.Fatalf("%d seeds ran, and none failed with %q", seeds, bug.failure)
 			}
@@ -47,13 +49,7 @@ func TestPlantedBugsAreFound(t *testing.T) {
 	}
 }
 
-// simulation returns the arguments with which this package's program runs some tests for plantedSeeds.
-func simulation(tests string) []string {
-	return []string{"-test.run=" + tests, fmt.Sprint("-seed=", *first), fmt.Sprint("-seeds=", plantedSeeds)}
-}
-
-// runUntil runs a test program with a bug until it prints a failure. It returns that line, or "", and how many seeds or stories
-// began.
+// runUntil runs a test program with a bug until it prints a failure. It returns that line, or "", and how many seeds began.
 func runUntil(t *testing.T, bug string, failure *regexp.Regexp, program string, args ...string) (line string, seeds int) {
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()

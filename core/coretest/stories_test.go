@@ -117,8 +117,8 @@ func (s *story) leaveBehind(nodes []int) {
 	}
 }
 
-// fallSilent lets clients live on one kind of request for longer than their timeout, and then send nothing. A healthy cluster
-// gives them the whole timeout, and then closes their connections.
+// fallSilent lets clients live on one kind of request for longer than their timeout, and then send nothing. A healthy
+// cluster gives them the whole timeout, and then closes their connections.
 func (s *story) fallSilent() {
 	s.leaveBehind(s.voters)
 	var clients sync.WaitGroup

@@ -188,7 +188,8 @@ func (w *watcher) remember(r received) {
 	maps.DeleteFunc(w.watches, func(key watchKey, _ bool) bool { return key.list < persistentList && key.matches(*r.Event) })
 }
 
-// leave closes the connection after a time in which it reads nothing. Mostly it says how far it has read, as a frontend does.
+// leave closes the connection after a time in which it reads nothing. Mostly it says how far it has read, as a frontend
+// does.
 func (w *watcher) leave(ctx context.Context, unread time.Duration) {
 	pause(ctx, unread)
 	lossless := !w.conn.process.pausedSince(w.connected) && !w.conn.process.dead() // otherwise Next may have dropped messages
