@@ -121,7 +121,7 @@ func TestRestoreWithDamage(t *testing.T) {
 			case !lacksEnd && reached.Zxid < zxids[2]:
 				t.Errorf("%v: the state is of zxid %#x, before %#x", test.edits, reached.Zxid, zxids[2])
 			}
-			if report, err := offline.InspectSeries(dir); err != nil || offline.IsDamage(report.Whole()) == test.verified {
+			if report, err := (offline.Source{Name: dir}).InspectSeries(); err != nil || offline.IsDamage(report.Whole()) == test.verified {
 				t.Errorf("%v: verify says %v, %v", test.edits, report.Whole(), err)
 			}
 		}
@@ -199,7 +199,7 @@ func TestRestoreOnlyCoveredMoments(t *testing.T) {
 				}
 			}
 		}
-		report, err := offline.InspectSeries(cfg.Dir)
+		report, err := (offline.Source{Name: cfg.Dir}).InspectSeries()
 		if err != nil || len(report.Spans) != 2 || report.Spans[0].Changes > 10 {
 			t.Fatalf("%+v, %v", report, err)
 		}

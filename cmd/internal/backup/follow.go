@@ -7,6 +7,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/grove-coordination/grove/cmd/internal/backupkey"
 	"github.com/grove-coordination/grove/cmd/internal/offline"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/replica/disk"
@@ -17,6 +18,7 @@ import (
 type Following struct {
 	Dir     string
 	Release string
+	Keys    backupkey.Keys
 	Connect func(ctx context.Context, body func(Server) error) error // its error is that of body, or has ErrServer
 
 	Pause   time.Duration // between two questions for changes, when there were none
@@ -48,10 +50,10 @@ func Follow(ctx context.Context, cfg Following) (err error) {
 	}
 	defer func() { err = errors.Join(err, lock.Close()) }()
 	f := &follower{Following: cfg}
+	defer func() { err = errors.Join(err, f.closeChanges()) }()
 	if err := f.resume(); err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, f.closeChanges()) }()
 	for told := ""; ; {
 		err := cfg.Connect(ctx, func(s Server) error { return f.run(ctx, s, func() { told = "" }) })
 		switch {
@@ -162,7 +164,7 @@ func (f *follower) run(ctx context.Context, server Server, well func()) error {
 
 // beginBase has the server capture its data, and fetches them while the changes are followed.
 func (f *follower) beginBase(ctx context.Context, server Server) error {
-	reply, err := begin(ctx, server)
+	reply, err := begin(ctx, server, f.Keys)
 	if err != nil {
 		return err
 	}
@@ -179,7 +181,7 @@ func (f *follower) beginBase(ctx context.Context, server Server) error {
 	done, name := make(chan error, 1), offline.BaseName(f.Dir, f.numberOfNext())
 	f.fetched = done
 	go func() {
-		_, err := fetch(ctx, server, &reply, offline.Target{Name: name}, f.Release, nil)
+		_, err := fetch(ctx, server, &reply, offline.Target{Name: name, Keys: f.Keys}, f.Release, nil)
 		done <- err
 	}()
 	return nil
@@ -195,12 +197,16 @@ func (f *follower) numberOfNext() int {
 
 // turn begins the changes behind the next base.
 func (f *follower) turn() error {
+	return f.turnAt(offline.ChangesHead{Cluster: f.next.Cluster, Index: f.next.Index, Term: f.next.Term})
+}
+
+// turnAt begins the changes of the next number, behind an entry.
+func (f *follower) turnAt(head offline.ChangesHead) error {
 	err := f.closeChanges()
 	if err != nil {
 		return err
 	}
-	head := offline.ChangesHead{Cluster: f.next.Cluster, Index: f.next.Index, Term: f.next.Term}
-	f.changes, err = offline.CreateChanges(offline.ChangesName(f.Dir, f.number+1), head)
+	f.changes, err = offline.CreateChanges(offline.ChangesName(f.Dir, f.number+1), head, f.Keys)
 	if err == nil {
 		f.number, f.next, f.based = f.number+1, nil, false
 	}
@@ -233,7 +239,7 @@ func (f *follower) abandon() {
 // fetchChanges writes the next changes to disk. It reports whether there were any.
 func (f *follower) fetchChanges(ctx context.Context, server Server) (more bool, err error) {
 	last := f.changes.ChangesHead
-	reply, err := server(ctx, core.BackupRequest{Do: "changes", Cluster: last.Cluster, Index: last.Index, Term: last.Term})
+	reply, err := server(ctx, core.BackupRequest{Do: "changes", Cluster: last.Cluster, Index: last.Index, Term: last.Term, Decided: f.Keys.Decided()})
 	if err == nil && reply.Gap {
 		f.Note("changes are missing: %s: a new base follows", reply.Error)
 		return true, errors.Join(f.closeChanges(), fmt.Errorf("%w: %s", errGap, reply.Error))

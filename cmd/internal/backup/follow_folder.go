@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/grove-coordination/grove/cmd/internal/backupkey"
 	"github.com/grove-coordination/grove/cmd/internal/offline"
 )
 
@@ -16,18 +17,24 @@ func (f *follower) resume() error {
 	if err != nil {
 		return err
 	}
+	if err := f.refuseClearText(bases); err != nil {
+		return err
+	}
 	f.number = slices.Max(slices.Concat(bases, changes, []int{0}))
 	if len(changes) == 0 {
 		return nil
 	}
 	newest := slices.Max(changes)
-	f.changes, err = offline.ContinueChanges(offline.ChangesName(f.Dir, newest))
+	f.changes, err = offline.ContinueChanges(offline.ChangesName(f.Dir, newest), f.Keys)
 	if offline.IsDamage(err) {
 		f.Note("%v: a new base follows", err)
 		return nil
 	}
 	if err != nil {
 		return err
+	}
+	if f.changes.Encrypted && !f.Keys.Decided() {
+		return backupkey.Refusal(offline.ChangesName(f.Dir, newest))
 	}
 	if f.number > newest { // the newest base has no changes
 		base, err := offline.CheckFile(offline.BaseName(f.Dir, f.number))
@@ -40,11 +47,30 @@ func (f *follower) resume() error {
 		}
 		f.number = newest
 	}
-	_, err = offline.CheckFile(offline.BaseName(f.Dir, newest))
+	base, err := offline.CheckFile(offline.BaseName(f.Dir, newest))
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		f.Note("%v: a new base follows", err)
 	}
 	f.based, f.rooted = err == nil, err == nil
+	if f.based && base.Encrypted != f.Keys.Name() {
+		f.based = false
+		f.Note("the encryption has changed: a new base follows, and the older files stay as they are")
+	}
+	if f.changes.Encrypted != (f.Keys.Name() != "") { // no file has both encrypted and clear blocks
+		return f.turnAt(f.changes.ChangesHead)
+	}
+	return nil
+}
+
+// refuseClearText returns an error if the newest base is encrypted, and the operator has not said how to go on.
+func (f *follower) refuseClearText(bases []int) error {
+	if len(bases) == 0 || f.Keys.Decided() {
+		return nil
+	}
+	name := offline.BaseName(f.Dir, slices.Max(bases))
+	if head, err := offline.ReadHead(name); err == nil && head.Encrypted != "" {
+		return backupkey.Refusal(name)
+	}
 	return nil
 }
 

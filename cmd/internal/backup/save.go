@@ -7,6 +7,7 @@ import (
 	"io"
 	"time"
 
+	"github.com/grove-coordination/grove/cmd/internal/backupkey"
 	"github.com/grove-coordination/grove/cmd/internal/offline"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/replica/disk"
@@ -27,7 +28,7 @@ type Progress func(done, total int64)
 
 // Save writes the present data of a server to a target.
 func Save(ctx context.Context, server Server, to offline.Target, release string, progress Progress) (offline.Saved, error) {
-	reply, err := begin(ctx, server)
+	reply, err := begin(ctx, server, to.Keys)
 	if err != nil {
 		return offline.Saved{}, err
 	}
@@ -45,12 +46,15 @@ func reportSaved(ctx context.Context, server Server) {
 }
 
 // begin has the server capture its data.
-func begin(ctx context.Context, server Server) (core.BackupReply, error) {
-	reply, err := server(ctx, core.BackupRequest{Do: "begin"})
+func begin(ctx context.Context, server Server, keys backupkey.Keys) (core.BackupReply, error) {
+	reply, err := server(ctx, core.BackupRequest{Do: "begin", Decided: keys.Decided()})
 	return reply, failure(err, &reply)
 }
 
 func failure(err error, reply *core.BackupReply) error {
+	if err == nil && reply.NeedsKey {
+		return backupkey.Refusal("the server's data folder")
+	}
 	if err == nil && reply.Error != "" {
 		err = errors.New(reply.Error)
 	}

@@ -24,8 +24,8 @@ var (
 	errChanged = errors.New("the encrypted data were changed")
 )
 
-// Keyring holds the keys of a key file: at most one that encrypts, and any number that only decrypt. It never changes, and any
-// goroutine may call it. A nil Keyring has no keys.
+// Keyring holds the keys of a key file: at most one that encrypts, and any number that only decrypt. It never changes, and
+// any goroutine may call it. A nil Keyring has no keys.
 type Keyring struct {
 	current *ciphers // nil if no key encrypts
 	older   []*ciphers
@@ -85,8 +85,8 @@ func (r *Keyring) HasKey(id string) bool { return slices.Contains(r.IDs(), id) }
 // String returns the IDs, so that a Keyring in a message shows no key.
 func (r *Keyring) String() string { return strings.Join(r.IDs(), ", ") }
 
-// Secret derives a text for a purpose from the key that encrypts. It returns "" if no key encrypts. The text has 256 bits, and
-// reveals neither the key nor the text for another purpose.
+// Secret derives a text for a purpose from the key that encrypts. It returns "" if no key encrypts. The text has 256 bits,
+// and reveals neither the key nor the text for another purpose.
 func (r *Keyring) Secret(purpose string) string {
 	if r.KeyID() == "" {
 		return ""

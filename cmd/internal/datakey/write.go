@@ -24,8 +24,8 @@ func Create(name string, content []byte) error {
 	return syncDir(filepath.Dir(name))
 }
 
-// Update replaces the content of a key file by what change returns for it, and returns the new content. A crash leaves the old
-// or the new file. The owner, the mode and a symbolic link to the file stay.
+// Update replaces the content of a key file by what change returns for it, and returns the new content. A crash leaves the
+// old or the new file. The owner, the mode and a symbolic link to the file stay.
 func Update(name string, change func(name string, content []byte) ([]byte, error)) ([]byte, error) {
 	if err := CheckName(name); err != nil {
 		return nil, err

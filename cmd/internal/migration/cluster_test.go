@@ -59,7 +59,7 @@ func restored(t *testing.T, sources ...string) (nodes []*core.Node, logs []*said
 	}
 	for i, source := range sources {
 		dir, log := t.TempDir(), new(said)
-		if _, err := Restore(Source{Data: source}, dir, members[i].ID, members); err != nil {
+		if _, err := Restore(Source{Data: source}, dir, members[i].ID, members, nil); err != nil {
 			t.Fatal(err)
 		}
 		n, err := core.Open(core.Config{

@@ -16,6 +16,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/zookeeper/apache"
 	"github.com/grove-coordination/grove/adapters/zookeeper/zkdata"
+	"github.com/grove-coordination/grove/cmd/internal/backupkey"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
@@ -223,7 +224,7 @@ func moveThereAndBack(t *testing.T, release string) {
 	putBack()
 	everySnapshot(t, filepath.Join(data, "version-2"))
 
-	taken, err := Restore(Source{Data: data}, node, "n1", []cluster.Member{{ID: "n1", Addr: "127.0.0.1:2881"}})
+	taken, err := Restore(Source{Data: data}, node, "n1", []cluster.Member{{ID: "n1", Addr: "127.0.0.1:2881"}}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -234,7 +235,7 @@ func moveThereAndBack(t *testing.T, release string) {
 	after := look(t, c)
 	stop()
 
-	given, err := Export(node, back)
+	given, err := Export(node, back, backupkey.Keys{})
 	if err != nil {
 		t.Fatal(err)
 	}

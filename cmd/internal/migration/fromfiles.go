@@ -34,7 +34,8 @@ type Taken struct {
 
 // Restore makes the data folder of a node of a new cluster from the files of a stopped ZooKeeper server: of this node
 // alone, or of members, who are all restored from files with the same contents. The folder must be missing or empty.
-func Restore(from Source, dir, node string, members []cluster.Member) (taken Taken, err error) {
+// cipher encrypts it, unless it is nil.
+func Restore(from Source, dir, node string, members []cluster.Member, cipher disk.Cipher) (taken Taken, err error) {
 	if err := offline.Vacant(dir); err != nil {
 		return taken, err
 	}

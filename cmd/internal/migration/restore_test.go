@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper/zkdata"
+	"github.com/grove-coordination/grove/cmd/internal/backupkey"
 	"github.com/grove-coordination/grove/cmd/internal/offline"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/txn"
@@ -158,7 +159,7 @@ func TestBadFiles(t *testing.T) {
 			prepare(t, source)
 			missing := filepath.Join(target, "missing")
 			for _, dir := range []string{missing, target} {
-				_, err := Restore(Source{Data: source}, dir, "n1", alone)
+				_, err := Restore(Source{Data: source}, dir, "n1", alone, nil)
 				if err == nil || !strings.HasPrefix(err.Error(), strings.ReplaceAll(want, "DIR", source)) || strings.Contains(err.Error(), "\n") {
 					t.Errorf("%v", err)
 				}
@@ -174,18 +175,18 @@ func TestBadFiles(t *testing.T) {
 func TestTargets(t *testing.T) {
 	source, used := t.TempDir(), t.TempDir()
 	snapshotAt(t, source, 5, nil, zkdata.Node{Path: "/"})
-	if _, err := Restore(Source{Data: source}, source, "n1", alone); err == nil || !strings.Contains(err.Error(), "is not empty") {
+	if _, err := Restore(Source{Data: source}, source, "n1", alone, nil); err == nil || !strings.Contains(err.Error(), "is not empty") {
 		t.Error(err)
 	}
 	node := filepath.Join(used, "node")
-	if _, err := Restore(Source{Data: source}, node, "n1", alone); err != nil {
+	if _, err := Restore(Source{Data: source}, node, "n1", alone, nil); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Export(node, source); err == nil || !strings.Contains(err.Error(), "is not empty") {
+	if _, err := Export(node, source, backupkey.Keys{}); err == nil || !strings.Contains(err.Error(), "is not empty") {
 		t.Error(err)
 	}
 	back := filepath.Join(used, "back")
-	if _, err := Export(source, back); err == nil {
+	if _, err := Export(source, back, backupkey.Keys{}); err == nil {
 		t.Error("a folder of ZooKeeper is exported as one of Grove")
 	}
 	if _, err := os.Stat(back); !errors.Is(err, os.ErrNotExist) {
@@ -200,7 +201,7 @@ func TestMembers(t *testing.T) {
 	id := func(nodes ...zkdata.Node) string {
 		source, dir := t.TempDir(), t.TempDir()
 		snapshotAt(t, source, 5, []zkdata.Session{{ID: owner, Timeout: 9000}, {ID: gone, Timeout: 4000}}, nodes...)
-		if _, err := Restore(Source{Data: source}, dir, "n2", members); err != nil {
+		if _, err := Restore(Source{Data: source}, dir, "n2", members, nil); err != nil {
 			t.Fatal(err)
 		}
 		report, err := offline.Inspect(dir)

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper/zkdata"
+	"github.com/grove-coordination/grove/cmd/internal/backupkey"
 	"github.com/grove-coordination/grove/cmd/internal/offline"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/replica/disk"
@@ -110,7 +111,7 @@ func TestLogWithoutSnapshot(t *testing.T) {
 	for first, whole := range map[int64]bool{1: true, 1<<32 + 1: true, 2: false, 2<<32 + 1: false} {
 		dir := emptyFolder(t)
 		logAt(t, dir, first, create("/a"), create("/a/b"))
-		taken, err := Restore(Source{Data: dir}, t.TempDir(), "n1", alone)
+		taken, err := Restore(Source{Data: dir}, t.TempDir(), "n1", alone, nil)
 		if whole && (err != nil || taken.Nodes != 4+2 || taken.Warning != "") {
 			t.Errorf("%#x: %+v, %v", first, taken, err)
 		}
@@ -139,11 +140,11 @@ func TestExportCountsWhatNeedsSettings(t *testing.T) {
 	source, node := emptyFolder(t), t.TempDir()
 	snapshotAt(t, source, 5, nil, zkdata.Node{Path: "/"}, zkdata.Node{Path: "/a", Data: make([]byte, 1000), Stat: zkdata.Stat{Owner: -1<<56 | 60000}},
 		zkdata.Node{Path: "/zookeeper/quota/a"}, zkdata.Node{Path: "/zookeeper/quota/a/zookeeper_limits", Data: []byte("count=-1,bytes=-1=;countHardLimit=7")})
-	if _, err := Restore(Source{Data: source}, node, "n1", alone); err != nil {
+	if _, err := Restore(Source{Data: source}, node, "n1", alone, nil); err != nil {
 		t.Fatal(err)
 	}
 	target := filepath.Join(t.TempDir(), "version-2")
-	given, err := Export(node, target)
+	given, err := Export(node, target, backupkey.Keys{})
 	if err != nil || given.TTL != 1 || given.HardQuotas != 1 || given.Buffer != 1088 || filepath.Dir(given.Snapshot) != target {
 		t.Errorf("%+v, %v", given, err)
 	}
@@ -160,7 +161,7 @@ func TestExportRefusesPartOfACopy(t *testing.T) {
 	if err := offline.Create(node, "n1", alone, backup); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Export(node, t.TempDir()); err == nil || !strings.Contains(err.Error(), "still copying") {
+	if _, err := Export(node, t.TempDir(), backupkey.Keys{}); err == nil || !strings.Contains(err.Error(), "still copying") {
 		t.Error(err)
 	}
 }

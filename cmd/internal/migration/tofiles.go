@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper/zkdata"
+	"github.com/grove-coordination/grove/cmd/internal/backupkey"
 	"github.com/grove-coordination/grove/cmd/internal/offline"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/replica/disk"
@@ -36,7 +37,7 @@ type Given struct {
 
 // Export writes a snapshot with which ZooKeeper 3.8 and later start, into the folder version-2 of a dataDir. It reads the
 // data folder of a stopped node, or a saved file. The folder version-2 must be missing or empty.
-func Export(from, dataDir string) (given Given, err error) {
+func Export(from, dataDir string, keys backupkey.Keys) (given Given, err error) {
 	folder := filepath.Dir(zkdata.SnapshotPath(dataDir, 0))
 	if filepath.Base(dataDir) == filepath.Base(folder) { // the operator has named version-2 itself, as for a restore
 		folder = filepath.Clean(dataDir)
@@ -45,7 +46,7 @@ func Export(from, dataDir string) (given Given, err error) {
 	if there, err := os.ReadDir(folder); len(there) > 0 || err != nil && !errors.Is(err, os.ErrNotExist) {
 		return given, cmp.Or(err, fmt.Errorf("%s is not empty", folder))
 	}
-	state, err := offline.Load(from)
+	state, err := offline.Load(from, keys)
 	if err != nil {
 		return given, err
 	}

@@ -2,7 +2,6 @@ package offline
 
 import (
 	"bufio"
-	"bytes"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
+	"github.com/grove-coordination/grove/cmd/internal/backupkey"
 	"github.com/grove-coordination/grove/core/replica/disk"
 )
 
@@ -31,13 +31,15 @@ func isTorn(err error) bool { return errors.Is(err, errIncomplete) || errors.Is(
 // block is a part of a file of changes.
 type block struct {
 	number  int
-	end     int64 // offset in the file
-	head    ChangesHead
+	end     int64       // offset in the file
+	head    ChangesHead // in an encrypted file, the position after this block; otherwise that of the first block
 	content []byte
+
+	encrypted bool // the file is
 }
 
-// readBlocks reads a file of changes up to the first error.
-func readBlocks(name string) iter.Seq2[block, error] {
+// readBlocks reads a file of changes up to the first error. Without keys, the blocks of an encrypted file have no content.
+func readBlocks(name string, keys *backupkey.Keys) iter.Seq2[block, error] {
 	return func(yield func(block, error) bool) {
 		var b block
 		f, closer, err := Source{Name: name}.content()
@@ -46,7 +48,7 @@ func readBlocks(name string) iter.Seq2[block, error] {
 			return
 		}
 		defer closer.Close()
-		if err := checkBegin(f, changesMagic, changesVersion); err != nil {
+		if b.encrypted, err = checkBegin(f, changesMagic); err != nil {
 			yield(b, fmt.Errorf("%s: %w", name, err))
 			return
 		}
@@ -56,11 +58,12 @@ func readBlocks(name string) iter.Seq2[block, error] {
 			return
 		}
 		defer z.Close()
+		decrypter := &blockDecrypter{keys: keys}
 		for b.end = changesBegin; b.end < f.Size() || b.number == 0; b.number++ {
-			err := b.next(f, z)
+			err := b.next(f, z, decrypter)
 			if isTorn(err) && b.number == 0 {
 				err = fmt.Errorf("%s: %w: it has no head", name, errFile)
-			} else if isTorn(err) {
+			} else if isTorn(err) || IsKeyError(err) {
 				err = fmt.Errorf("%s: from byte %d on: %w", name, b.end, err)
 			} else if err != nil {
 				err = fmt.Errorf("%s: %w: from byte %d on: %w", name, errFile, b.end, err)
@@ -72,20 +75,21 @@ func readBlocks(name string) iter.Seq2[block, error] {
 	}
 }
 
-// checkBegin reads what a file begins with.
-func checkBegin(r io.Reader, magic string, version uint32) error {
+// checkBegin reads what a file begins with, and reports whether the file is encrypted.
+func checkBegin(r io.Reader, magic string) (encrypted bool, err error) {
 	begin := make([]byte, len(magic)+4)
 	if n, err := io.ReadFull(r, begin); err != nil || string(begin[:len(magic)]) != magic {
-		return fmt.Errorf("%w: it begins with %.8q", errFile, begin[:n])
+		return false, fmt.Errorf("%w: it begins with %.8q", errFile, begin[:n])
 	}
-	if got := binary.BigEndian.Uint32(begin[len(magic):]); got != version {
-		return fmt.Errorf("%w: unknown format version %d", errFile, got)
+	version := binary.BigEndian.Uint32(begin[len(magic):])
+	if version != clearVersion && version != encryptedVersion {
+		return false, fmt.Errorf("%w: unknown format version %d", errFile, version)
 	}
-	return nil
+	return version == encryptedVersion, nil
 }
 
 // next reads the block that begins where b ends.
-func (b *block) next(f *io.SectionReader, z *zstd.Decoder) error {
+func (b *block) next(f *io.SectionReader, z *zstd.Decoder, decrypter *blockDecrypter) error {
 	packed, err := readPacked(f, b.end)
 	if isTorn(err) && hasBlockAfter(f, b.end) {
 		return errors.New("the length of a block is wrong")
@@ -93,11 +97,17 @@ func (b *block) next(f *io.SectionReader, z *zstd.Decoder) error {
 	if err != nil {
 		return err
 	}
+	length := int64(len(packed))
+	if b.encrypted && b.number > 0 {
+		if packed, err = decrypter.read(packed, &b.head); err != nil {
+			return err
+		}
+	}
 	if b.content, err = z.DecodeAll(packed, nil); err == nil && b.number == 0 {
 		err = json.Unmarshal(b.content, &b.head)
 	}
 	if err == nil {
-		b.end += blockHead + int64(len(packed))
+		b.end += blockHead + length
 	}
 	return err
 }
@@ -128,8 +138,8 @@ func readPacked(f *io.SectionReader, at int64) ([]byte, error) {
 	return nil, errors.New("the checksum does not match")
 }
 
-// zstdMagic begins the compressed bytes of every block.
-var zstdMagic = []byte{0x28, 0xb5, 0x2f, 0xfd}
+// zstdMagic begins compressed bytes.
+const zstdMagic = "\x28\xb5\x2f\xfd"
 
 // hasBlockAfter reports whether a whole block begins anywhere after an offset. A crash leaves none behind a torn one.
 func hasBlockAfter(f *io.SectionReader, at int64) bool {
@@ -139,7 +149,7 @@ func hasBlockAfter(f *io.SectionReader, at int64) bool {
 		if err != nil {
 			return false
 		}
-		if bytes.HasSuffix(head, zstdMagic) {
+		if mark := string(head[blockHead:]); mark == zstdMagic || mark == labelMark || mark == encryptedMark {
 			if _, err := readPacked(f, at); err == nil {
 				return true
 			}

@@ -3,6 +3,7 @@ package offline
 import (
 	"bufio"
 	"crypto/sha256"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -37,14 +38,23 @@ func (s Source) Diagnose() string {
 	case err != nil:
 		return fmt.Sprintf("the file ends at byte %d", f.Size())
 	}
-	return locate(f, f.Size())
+	in := &counter{r: io.NewSectionReader(f, 0, f.Size())}
+	if binary.BigEndian.Uint32(begin[len(fileMagic):]) != encryptedVersion {
+		in.r, in.n = f, int64(len(begin))
+		return locate(in, in, f.Size())
+	}
+	in.r = io.LimitReader(in.r, f.Size()-sha256.Size)
+	frames, _, err := openFrames(in, s.Keys)
+	if err != nil {
+		return ""
+	}
+	return locate(frames, in, f.Size())
 }
 
 // locate reads the frames of a file as far as they can be read. A section of the file ends with a checksum, so the damage is
-// in the section that cannot be read to its end.
-func locate(f io.Reader, size int64) string {
-	in := &counter{r: f}
-	z, err := zstd.NewReader(bufio.NewReaderSize(in, 4<<10), zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(maxWindow))
+// in the section that cannot be read to its end. in counts the bytes that frames has taken from the file.
+func locate(frames io.Reader, in *counter, size int64) string {
+	z, err := zstd.NewReader(bufio.NewReaderSize(frames, 4<<10), zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(maxWindow))
 	if err != nil {
 		return ""
 	}
@@ -53,8 +63,7 @@ func locate(f io.Reader, size int64) string {
 	for err = p.next(); err == nil && p.kind != frameEnd; {
 		err = p.next()
 	}
-	const head = int64(len(fileMagic) + 4)
-	at := head + in.n
+	at := in.n
 	switch {
 	case err == nil:
 		return fmt.Sprintf("the damage is in the last %d bytes", size-min(at, size-sha256.Size))

@@ -3,7 +3,7 @@
 // it applies the log to a core.Detached. cmd/grove/manual/backup.md describes them for operators.
 //
 // The format of the log belongs to core/replica, that of the state in a snapshot to core/internal/fsm, and that of a record
-// to core/txn. The format of a backup file is in file.go.
+// to core/txn. The format of a backup file is in file.go, and that of an encrypted one in encrypted.go.
 //
 // A function that opens a data folder locks it as a server does.
 package offline

@@ -26,8 +26,8 @@ type Line struct {
 
 // Dump prints the log of a data folder, entries from and to and all between; to 0 is its end. One line for each entry and
 // one for each of its records, or an entry in one line of JSON. If the log lacks some of them, it notes what it holds.
-func Dump(w, notes io.Writer, dir string, from, to uint64, asJSON bool) (err error) {
-	f, err := openLog(dir)
+func (s Source) Dump(w, notes io.Writer, from, to uint64, asJSON bool) (err error) {
+	f, err := openLog(s.Name, s.Keys)
 	if err != nil {
 		return err
 	}

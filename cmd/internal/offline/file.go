@@ -16,6 +16,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
+	"github.com/grove-coordination/grove/cmd/internal/backupkey"
 	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/core/replica/disk"
 )
@@ -23,7 +24,7 @@ import (
 // A saved file is, integers big-endian:
 //
 //	8   "GROVEBAK"
-//	4   version, 1
+//	4   version, 1; encrypted.go describes version 2
 //	    a zstd stream of frames: kind, 1 byte; length, 4 bytes; bytes
 //	32  SHA-256 of everything before
 //
@@ -32,8 +33,8 @@ import (
 //	3  entry  index, term, time in ns since 1970 or 0, 8 bytes each; kind, 1 byte; data
 //	4  end    the last frame
 const (
-	fileMagic   = "GROVEBAK"
-	fileVersion = 1
+	fileMagic    = "GROVEBAK"
+	clearVersion = 1 // also of a file of changes
 
 	frameHead, frameState, frameEntry, frameEnd = 1, 2, 3, 4
 
@@ -53,31 +54,43 @@ type Head struct {
 	Term    uint64    `json:"term"`
 	Release string    `json:"release,omitempty"` // of the program that saved it
 
+	Encrypted string `json:"encrypted,omitempty"` // for which key, as backupkey.Keys.Name says; "" for clear text
+
 	// Of the last transaction in the state. Only backups of a running server have them here.
 	Zxid int64     `json:"zxid,omitempty"`
 	Time time.Time `json:"time,omitzero"`
 }
 
 // write writes p as a saved file.
-func write(w io.Writer, p point) error {
+func write(w io.Writer, p point, keys backupkey.Keys) error {
+	version, content := uint32(clearVersion), writeCompressed
+	if keys.Name() != "" {
+		version, content = encryptedVersion, func(w io.Writer, p point) error { return writeEncrypted(w, p, keys) }
+	}
 	sum := sha256.New()
 	out := io.MultiWriter(w, sum)
-	if _, err := out.Write(binary.BigEndian.AppendUint32([]byte(fileMagic), fileVersion)); err != nil {
+	if _, err := out.Write(binary.BigEndian.AppendUint32([]byte(fileMagic), version)); err != nil {
 		return err
 	}
-	z, err := newSections(out)
-	if err != nil {
+	if err := content(out, p); err != nil {
 		return err
 	}
-	if err := cmp.Or(writeFrames(z, p), z.Close()); err != nil { // Close repeats the error of a write
-		return err
-	}
-	_, err = w.Write(sum.Sum(nil))
+	_, err := w.Write(sum.Sum(nil))
 	return err
 }
 
+func writeCompressed(w io.Writer, p point) error {
+	z, err := newSections(w)
+	if err != nil {
+		return err
+	}
+	return cmp.Or(writeFrames(z, p), z.Close()) // Close repeats the error of a write
+}
+
 func writeFrames(w io.Writer, p point) error {
-	head, err := json.Marshal(p.about())
+	about := p.about()
+	about.Encrypted = "" // that of a data folder says nothing about this file
+	head, err := json.Marshal(about)
 	if err == nil {
 		err = writeFrame(w, frameHead, head)
 	}
@@ -138,31 +151,73 @@ type file struct {
 	data   []byte
 }
 
-// readFile compares the checksum of a saved file and reads its head.
-func readFile(f io.ReaderAt, size int64) (*file, error) {
-	const begin = int64(len(fileMagic) + 4)
-	if size < begin+sha256.Size {
-		return nil, errFile
+// checkSum compares the checksum of a saved file. It returns the checksum in hex, and the bytes that it covers.
+func checkSum(f io.ReaderAt, size int64) (string, io.Reader, error) {
+	if size < int64(len(fileMagic))+4+sha256.Size {
+		return "", nil, errFile
 	}
 	sum, want := sha256.New(), make([]byte, sha256.Size)
 	if _, err := io.Copy(sum, io.NewSectionReader(f, 0, size-sha256.Size)); err != nil {
-		return nil, err
+		return "", nil, err
 	}
 	if _, err := f.ReadAt(want, size-sha256.Size); err != nil {
-		return nil, err
+		return "", nil, err
 	}
 	if !bytes.Equal(sum.Sum(nil), want) {
-		return nil, fmt.Errorf("%w: the checksum does not match", errFile)
+		return "", nil, fmt.Errorf("%w: the checksum does not match", errFile)
 	}
-	var magic [begin]byte
-	if _, err := f.ReadAt(magic[:], 0); err != nil || string(magic[:len(fileMagic)]) != fileMagic {
-		return nil, errors.Join(errFile, err)
+	return hex.EncodeToString(want), io.NewSectionReader(f, 0, size-sha256.Size), nil
+}
+
+// readFile compares the checksum of a saved file and reads its head.
+func readFile(f io.ReaderAt, size int64, keys backupkey.Keys) (*file, error) {
+	sum, r, err := checkSum(f, size)
+	if err != nil {
+		return nil, err
 	}
-	if version := binary.BigEndian.Uint32(magic[len(fileMagic):]); version != fileVersion {
-		return nil, fmt.Errorf("%w: unknown format version %d", errFile, version)
+	r, encrypted, err := openFrames(r, keys)
+	if IsKeyError(err) {
+		return nil, fmt.Errorf("its checksum is right, but %w", err)
 	}
-	p := &file{sum: hex.EncodeToString(want)}
-	return p, p.begin(io.NewSectionReader(f, begin, size-begin-sha256.Size))
+	if err != nil {
+		return nil, err
+	}
+	p := &file{sum: sum}
+	err = p.begin(r)
+	p.head.Encrypted = encrypted
+	return p, err
+}
+
+// openFrames returns the zstd stream of a saved file, and for which key it was encrypted.
+func openFrames(r io.Reader, keys backupkey.Keys) (frames io.Reader, encrypted string, err error) {
+	if isEncrypted, err := checkBegin(r, fileMagic); err != nil || !isEncrypted {
+		return r, "", err
+	}
+	c, err := readCover(r)
+	if err != nil {
+		return nil, "", err
+	}
+	frames, err = c.decrypt(r, keys)
+	return frames, c.Label.Name, err
+}
+
+// readHead reads the head of a saved file, and needs no key.
+func readHead(r io.Reader) (Head, error) {
+	encrypted, err := checkBegin(r, fileMagic)
+	if err != nil {
+		return Head{}, err
+	}
+	if encrypted {
+		c, err := readCover(r)
+		return c.Head, err
+	}
+	p := new(file)
+	if err := p.begin(r); err != nil {
+		return Head{}, err
+	}
+	p.z.Close()
+	p.head.Encrypted = ""
+	return p.head, nil
 }
 
 func (p *file) begin(r io.Reader) (err error) {

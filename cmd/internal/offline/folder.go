@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/grove-coordination/grove/cmd/internal/backupkey"
 	"github.com/grove-coordination/grove/core/replica/disk"
 )
 
@@ -34,8 +35,8 @@ type folder struct {
 }
 
 // openFolder opens a folder at its newest snapshot that is whole.
-func openFolder(dir string) (*folder, error) {
-	f, err := openLog(dir)
+func openFolder(dir string, keys backupkey.Keys) (*folder, error) {
+	f, err := openLog(dir, keys)
 	if err != nil {
 		return nil, err
 	}
@@ -46,7 +47,7 @@ func openFolder(dir string) (*folder, error) {
 }
 
 // openLog opens a folder of which only the log is looked at.
-func openLog(dir string) (*folder, error) {
+func openLog(dir string, keys backupkey.Keys) (*folder, error) {
 	lock, err := hold(dir, 0)
 	if err != nil {
 		return nil, err

@@ -177,6 +177,9 @@ func (r Report) Print(w io.Writer) error {
 			l.First, l.Last, l.LastTerm, l.LastTime.Format(time.RFC3339), l.Records, l.Bytes)
 	}
 	_, err := fmt.Fprintf(w, "cluster   %s\nnode      %s\nsnapshot  %s\nlog       %s\n", r.Cluster, r.Node, state, log)
+	if r.Encrypted != "" && err == nil {
+		_, err = fmt.Fprintf(w, "encrypted for %s\n", r.Encrypted)
+	}
 	if r.Release != "" && err == nil {
 		_, err = fmt.Fprintf(w, "saved     %s by grove %s\n", r.Saved.Format(time.RFC3339), r.Release)
 	}

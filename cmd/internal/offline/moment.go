@@ -61,7 +61,7 @@ func (s Source) StateAt(until Moment) (state *core.Detached, reached Reached, er
 func (s Source) openUntil(end *Reached) (p point, sum string, err error) {
 	first := s
 	if end != nil && end.base > 0 {
-		first = Source{Name: BaseName(s.Name, end.base)}
+		first = s.base(end.base)
 	}
 	f, err := first.openFile()
 	switch {
@@ -70,7 +70,7 @@ func (s Source) openUntil(end *Reached) (p point, sum string, err error) {
 	case end == nil:
 		return f, f.sum, nil
 	case end.base > 0:
-		return ending{&series{file: f, dir: s.Name, number: end.base}, end}, f.sum, nil
+		return ending{&series{file: f, dir: s.Name, keys: s.Keys, number: end.base}, end}, f.sum, nil
 	}
 	return ending{f, end}, f.sum, nil
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
+	"github.com/grove-coordination/grove/cmd/internal/backupkey"
 	"github.com/grove-coordination/grove/core/replica/disk"
 	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
@@ -54,7 +55,7 @@ func (made) Close() error { return nil }
 func saved(t testing.TB, m made) []byte {
 	t.Helper()
 	var out bytes.Buffer
-	if err := write(&out, m); err != nil {
+	if err := write(&out, m, backupkey.Keys{}); err != nil {
 		t.Fatal(err)
 	}
 	return out.Bytes()
@@ -70,7 +71,7 @@ func TestSavedFile(t *testing.T) {
 			m.head.Index = 7
 		}
 		data := saved(t, m)
-		p, err := readFile(bytes.NewReader(data), int64(len(data)))
+		p, err := readFile(bytes.NewReader(data), int64(len(data)), backupkey.Keys{})
 		if err != nil || p.about() != m.head {
 			t.Fatalf("%+v, %v", p.about(), err)
 		}
@@ -99,7 +100,7 @@ func TestSavedFile(t *testing.T) {
 func TestTallied(t *testing.T) {
 	log := []disk.Stored{{Index: 8, Term: 3, Kind: disk.KindNoop}, {Index: 9, Term: 3}}
 	p := &tallied{point: made{log: log}}
-	if err := write(io.Discard, p); err != nil || p.count != 2 || p.last != 9 {
+	if err := write(io.Discard, p, backupkey.Keys{}); err != nil || p.count != 2 || p.last != 9 {
 		t.Errorf("%d entries up to %d, %v", p.count, p.last, err)
 	}
 }
@@ -125,7 +126,7 @@ func TestSavedFileDamaged(t *testing.T) {
 		bad := bytes.Clone(data)
 		bad[i] ^= 0x20
 		for what, bad := range map[string][]byte{"changed": bad, "cut off": data[:i]} {
-			if _, err := readFile(bytes.NewReader(bad), int64(len(bad))); !errors.Is(err, errFile) {
+			if _, err := readFile(bytes.NewReader(bad), int64(len(bad)), backupkey.Keys{}); !errors.Is(err, errFile) {
 				t.Errorf("%s at byte %d: %v", what, i, err)
 			}
 		}
@@ -144,7 +145,7 @@ func TestHeld(t *testing.T) {
 	}
 	defer lock.Close()
 	_, err = Target{Name: filepath.Join(t.TempDir(), "f")}.SaveFolder(dir)
-	for what, err := range map[string]error{"save": err, "dump": Dump(io.Discard, io.Discard, dir, 0, 0, false)} {
+	for what, err := range map[string]error{"save": err, "dump": Source{Name: dir}.Dump(io.Discard, io.Discard, 0, 0, false)} {
 		if err == nil || !strings.Contains(err.Error(), "held by a server") {
 			t.Errorf("%s: %v", what, err)
 		}
@@ -213,12 +214,12 @@ func FuzzFrames(f *testing.F) {
 	f.Add(good.Bytes())
 	f.Add([]byte{frameHead, 0, 0, 0, 2, '{', '}', frameState, 0xff, 0xff, 0xff, 0xff})
 	f.Fuzz(func(t *testing.T, frames []byte) {
-		data := binary.BigEndian.AppendUint32([]byte(fileMagic), fileVersion)
+		data := binary.BigEndian.AppendUint32([]byte(fileMagic), clearVersion)
 		z, _ := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1))
 		data = z.EncodeAll(frames, data)
 		sum := sha256.Sum256(data)
 		data = append(data, sum[:]...)
-		p, err := readFile(bytes.NewReader(data), int64(len(data)))
+		p, err := readFile(bytes.NewReader(data), int64(len(data)), backupkey.Keys{})
 		if err != nil {
 			return
 		}

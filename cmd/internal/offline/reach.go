@@ -14,7 +14,7 @@ import (
 // up to that moment: by an entry of the log that is not older.
 func (s Source) reach(until Moment) (Reached, error) {
 	if s.IsFolder() {
-		return reachInSeries(s.Name, until)
+		return reachInSeries(s, until)
 	}
 	f, err := s.openFile()
 	if err != nil {
@@ -32,8 +32,9 @@ func (s Source) reach(until Moment) (Reached, error) {
 }
 
 // reachInSeries does the work of reach for a folder that 'grove backup follow' writes.
-func reachInSeries(dir string, until Moment) (Reached, error) {
-	s, err := openSeries(dir, until)
+func reachInSeries(from Source, until Moment) (Reached, error) {
+	dir := from.Name
+	s, err := openSeries(from, until)
 	if err != nil {
 		return Reached{}, err
 	}
@@ -42,8 +43,8 @@ func reachInSeries(dir string, until Moment) (Reached, error) {
 	err = r.run(s)
 	var warnings []string
 	switch {
-	case r.covers() && (err == nil || IsDamage(err)):
-		err = nil // damage after the moment does not matter
+	case r.covers() && (err == nil || IsDamage(err) || IsKeyError(err)):
+		err = nil // what comes after the moment does not matter
 	case err != nil:
 	case until == Moment{}:
 		warnings, err = s.checkEnd()

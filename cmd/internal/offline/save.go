@@ -44,7 +44,7 @@ func (t Target) SaveFolder(dir string) (saved Saved, err error) {
 	if err := t.check(); err != nil {
 		return saved, err
 	}
-	p, err := openFolder(dir)
+	p, err := openFolder(dir, t.Keys)
 	if err != nil {
 		return saved, err
 	}

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/grove-coordination/grove/cmd/internal/backupkey"
 	"github.com/grove-coordination/grove/core/replica/disk"
 )
 
@@ -45,6 +46,7 @@ func Series(dir string) (bases, changes []int, err error) {
 type series struct {
 	*file
 	dir    string
+	keys   backupkey.Keys
 	number int // of the base
 
 	newestBase, newestChanges int      // the highest numbers in the folder
@@ -57,7 +59,8 @@ type series struct {
 }
 
 // openSeries opens a folder at the newest base that is whole and not newer than a moment.
-func openSeries(dir string, until Moment) (*series, error) {
+func openSeries(from Source, until Moment) (*series, error) {
+	dir := from.Name
 	bases, changes, err := Series(dir)
 	if err != nil {
 		return nil, err
@@ -65,7 +68,7 @@ func openSeries(dir string, until Moment) (*series, error) {
 	if len(bases) == 0 {
 		return nil, errNoBase(dir)
 	}
-	s := &series{dir: dir, newestBase: slices.Max(bases), newestChanges: slices.Max(append(changes, 0))}
+	s := &series{dir: dir, keys: from.Keys, newestBase: slices.Max(bases), newestChanges: slices.Max(append(changes, 0))}
 	var damage error
 	for _, s.number = range slices.Backward(bases) {
 		head, err := ReadHead(BaseName(dir, s.number))
@@ -74,10 +77,13 @@ func openSeries(dir string, until Moment) (*series, error) {
 			continue
 		}
 		if err == nil {
-			s.file, err = Source{Name: BaseName(dir, s.number)}.openFile()
+			s.file, err = from.base(s.number).openFile()
 		}
 		if err == nil {
 			return s, nil
+		}
+		if IsKeyError(err) {
+			return nil, err
 		}
 		damage = errors.Join(damage, err)
 		s.skipped = append(s.skipped, err.Error())
@@ -90,31 +96,35 @@ func openSeries(dir string, until Moment) (*series, error) {
 
 func errNoBase(dir string) error { return fmt.Errorf("%s has no complete backup yet", dir) }
 
-// CheckFile compares the checksum of a saved file, and returns its head.
-func CheckFile(name string) (Head, error) {
-	f, err := Source{Name: name}.openFile()
+// CheckFile compares the checksum of a saved file, and returns its head. It needs no key.
+func CheckFile(name string) (head Head, err error) {
+	f, closer, err := Source{Name: name}.content()
 	if err != nil {
-		return Head{}, err
+		return head, err
 	}
-	return f.head, f.Close()
+	defer closer.Close()
+	_, r, err := checkSum(f, f.Size())
+	if err == nil {
+		head, err = readHead(r)
+	}
+	if err != nil {
+		return head, fmt.Errorf("%s: %w", name, err)
+	}
+	return head, nil
 }
 
-// ReadHead reads the head of a saved file, and not the rest.
+// ReadHead reads the head of a saved file, and not the rest. It needs no key.
 func ReadHead(name string) (Head, error) {
 	f, err := os.Open(name)
 	if err != nil {
 		return Head{}, err
 	}
 	defer f.Close()
-	if err := checkBegin(f, fileMagic, fileVersion); err != nil {
+	head, err := readHead(f)
+	if err != nil {
 		return Head{}, fmt.Errorf("%s: %w", name, err)
 	}
-	p := new(file)
-	if err := p.begin(f); err != nil {
-		return Head{}, fmt.Errorf("%s: %w", name, err)
-	}
-	p.z.Close()
-	return p.head, nil
+	return head, nil
 }
 
 // errMissing is in the error after which the changes of a number do not continue those of the number before.
@@ -129,7 +139,7 @@ func (s *series) entries() iter.Seq2[disk.Stored, error] {
 		last := s.head.Position()
 		for s.ended = s.number - 1; ; s.ended++ {
 			var torn error
-			for e, err := range follow(ChangesName(s.dir, s.ended+1), last) {
+			for e, err := range follow(ChangesName(s.dir, s.ended+1), last, s.keys) {
 				if errors.Is(err, errMissing) || errors.Is(err, os.ErrNotExist) {
 					s.stop = err
 					return
@@ -186,10 +196,13 @@ func (s *series) errSkipped() error {
 func (h Head) Position() ChangesHead { return ChangesHead{h.Cluster, h.Index, h.Term} }
 
 // follow reads the entries of a file that continue after the last one.
-func follow(name string, last ChangesHead) iter.Seq2[disk.Stored, error] {
+func follow(name string, last ChangesHead, keys backupkey.Keys) iter.Seq2[disk.Stored, error] {
 	return func(yield func(disk.Stored, error) bool) {
-		for b, err := range readBlocks(name) {
+		for b, err := range readBlocks(name, &keys) {
 			if err == nil && b.number == 0 {
+				if !b.encrypted {
+					noteClearText(keys, name)
+				}
 				if b.head == last {
 					continue
 				}

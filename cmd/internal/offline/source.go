@@ -8,6 +8,8 @@ import (
 	"os"
 
 	"github.com/mattn/go-isatty"
+
+	"github.com/grove-coordination/grove/cmd/internal/backupkey"
 )
 
 // standardStream means standard input or standard output in place of a file name.
@@ -16,6 +18,7 @@ const standardStream = "-"
 // Source names what a command reads: a saved file, a folder, or a backup that came through a pipe.
 type Source struct {
 	Name string
+	Keys backupkey.Keys
 
 	piped []byte // the whole backup, because readers go through it several times; nil for a file or a folder
 }
@@ -102,18 +105,30 @@ func (s Source) openFile() (*file, error) {
 	if err != nil {
 		return nil, err
 	}
-	p, err := readFile(content, content.Size())
+	p, err := readFile(content, content.Size(), s.Keys)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("%s: %w", s.Name, err), closer.Close())
+	}
+	if p.head.Encrypted == "" {
+		noteClearText(s.Keys, s.Name)
 	}
 	p.closer = closer
 	return p, nil
 }
 
+func noteClearText(keys backupkey.Keys, file string) {
+	if keys.OnClearText != nil {
+		keys.OnClearText(file)
+	}
+}
+
+// base returns the base of a number in a folder of 'grove backup follow'.
+func (s Source) base(number int) Source { return Source{Name: BaseName(s.Name, number), Keys: s.Keys} }
+
 // open opens a data folder, or a saved file.
 func (s Source) open() (point, error) {
 	if s.IsFolder() {
-		return openFolder(s.Name)
+		return openFolder(s.Name, s.Keys)
 	}
 	return s.openFile()
 }

@@ -5,17 +5,19 @@ import (
 	"fmt"
 	"os"
 
+	"github.com/grove-coordination/grove/cmd/internal/backupkey"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/replica/disk"
 )
 
 // Load reads the state that a node would have which starts with a data folder, or with what is restored from a saved
 // file. In a cluster, the last entries of the log may never have been acknowledged.
-func Load(path string) (state *core.Detached, err error) {
+func Load(path string, keys backupkey.Keys) (state *core.Detached, err error) {
 	from, err := OpenSource(path, os.Stdin)
 	if err != nil {
 		return nil, err
 	}
+	from.Keys = keys
 	p, err := from.open()
 	if err != nil {
 		return nil, err

@@ -6,11 +6,14 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+
+	"github.com/grove-coordination/grove/cmd/internal/backupkey"
 )
 
 // Target names where a backup goes: a new file, or a pipe.
 type Target struct {
 	Name string
+	Keys backupkey.Keys
 
 	pipe   io.Writer // nil for a new file
 	opened *os.File  // the pipe, unless it is standard output
@@ -68,14 +71,16 @@ func (t Target) check() error {
 // that no reader accepts its bytes.
 func (t Target) save(p point) (saved Saved, err error) {
 	counted := &tallied{point: p, last: p.about().Index}
-	content := func(w io.Writer) error { return write(w, counted) }
+	content := func(w io.Writer) error { return write(w, counted, t.Keys) }
 	var size int64
 	if t.IsPipe() {
 		size, err = writePipe(t.pipe, content)
 	} else {
 		size, err = writeNew(t.Name, content)
 	}
-	return Saved{Head: p.about(), Entries: counted.count, Last: counted.last, Bytes: size}, err
+	saved = Saved{Head: p.about(), Entries: counted.count, Last: counted.last, Bytes: size}
+	saved.Encrypted = t.Keys.Name()
+	return saved, err
 }
 
 // writePipe calls write with a pipe. If that is a file, as after the shell's >, the bytes are on disk when it returns.

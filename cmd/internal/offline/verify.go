@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 	"time"
+
+	"github.com/grove-coordination/grove/cmd/internal/backupkey"
 )
 
 // SeriesReport is what a folder of 'grove backup follow' holds.
@@ -40,8 +42,10 @@ func (s Source) IsSeries() bool {
 	return err == nil && len(bases)+len(changes) > 0
 }
 
-// InspectSeries reads all of such a folder, and finds all damage in it. [SeriesReport.Whole] returns the damage.
-func InspectSeries(dir string) (report SeriesReport, err error) {
+// InspectSeries reads all of such a folder, and finds all damage in it. [SeriesReport.Whole] returns the damage. A missing
+// key is an error.
+func (s Source) InspectSeries() (report SeriesReport, err error) {
+	dir := s.Name
 	bases, changes, err := Series(dir)
 	if err != nil {
 		return report, err
@@ -54,10 +58,16 @@ func InspectSeries(dir string) (report SeriesReport, err error) {
 	for i, number := range numbers {
 		spans := len(report.Spans)
 		if slices.Contains(bases, number) {
-			report.damage = errors.Join(report.damage, report.addBase(BaseName(dir, number)))
+			err := report.addBase(s.base(number))
+			if IsKeyError(err) {
+				return report, err
+			}
+			report.damage = errors.Join(report.damage, err)
 		}
 		name, newest := ChangesName(dir, number), i == len(numbers)-1
-		switch err := report.addChanges(name); {
+		switch err := report.addChanges(name, s.Keys); {
+		case IsKeyError(err):
+			return report, err
 		case newest && errors.Is(err, errIncomplete):
 			report.Warnings = append(report.Warnings, err.Error())
 		case errors.Is(err, errMissing) && !slices.Contains(bases, number):
@@ -84,9 +94,9 @@ func (r *SeriesReport) addSize(name string) {
 }
 
 // addBase begins a span, unless the last one continues to this base.
-func (r *SeriesReport) addBase(name string) error {
-	r.addSize(name)
-	base, err := Inspect(name)
+func (r *SeriesReport) addBase(from Source) error {
+	r.addSize(from.Name)
+	base, err := from.Inspect()
 	if err != nil {
 		return err
 	}
@@ -97,13 +107,13 @@ func (r *SeriesReport) addBase(name string) error {
 }
 
 // addChanges adds the changes in a file to the last span, if they continue it. Otherwise they are of no use.
-func (r *SeriesReport) addChanges(name string) error {
+func (r *SeriesReport) addChanges(name string, keys backupkey.Keys) error {
 	r.addSize(name)
 	span := new(Span)
 	if len(r.Spans) > 0 {
 		span = &r.Spans[len(r.Spans)-1]
 	}
-	for s, err := range follow(name, span.last) {
+	for s, err := range follow(name, span.last, keys) {
 		if err != nil {
 			return err
 		}

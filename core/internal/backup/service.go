@@ -45,6 +45,8 @@ type Config struct {
 	Store  *store.Store
 	Serves func(session int64) bool // reports whether a session is connected to the server
 	Last   *Last
+
+	Encrypted bool // the server encrypts its data folder
 }
 
 // Service serves the backups of one server. Many goroutines may use it at once.
@@ -61,6 +63,10 @@ func New(cfg Config) *Service { return &Service{cfg: cfg, streams: make(map[uint
 
 // Handle carries out one step for a session. The reply reports a failure.
 func (s *Service) Handle(ctx context.Context, session int64, r control.BackupRequest) (reply control.BackupReply) {
+	if s.cfg.Encrypted && !r.Decided && (r.Do == control.BackupBegin || r.Do == control.BackupChanges) {
+		// Only a program of an earlier release shows the text.
+		return control.BackupReply{NeedsKey: true, Error: "the server encrypts its data, and this release of grove cannot encrypt a backup"}
+	}
 	var err error
 	switch r.Do {
 	case control.BackupBegin:

@@ -27,6 +27,10 @@ type BackupRequest struct {
 	Cluster string `json:"cluster,omitempty"` // for changes: the cluster of the backup
 	Index   uint64 `json:"index,omitempty"`   // for changes: the last log entry that the caller has
 	Term    uint64 `json:"term,omitempty"`    // for changes: the term of that entry
+
+	// Decided says, for begin and changes, that the caller encrypts the data, or that the operator has asked for clear text.
+	// A server that encrypts its data folder refuses other callers.
+	Decided bool `json:"decided,omitempty"`
 }
 
 // Reshape returns the request in its wire form.
@@ -40,6 +44,8 @@ func (r BackupRequest) describe() (operation, details string) { return opBackup,
 type BackupReply struct {
 	Error string `json:"error,omitempty"` // why the request failed
 	Gap   bool   `json:"gap,omitempty"`   // for changes: the log no longer has them, so only a new backup helps
+
+	NeedsKey bool `json:"needs_key,omitempty"` // the request failed because it was not Decided
 
 	ID       uint64 `json:"id,omitempty"` // for begin: identifies the backup in read and end
 	Cluster  string `json:"cluster,omitempty"`

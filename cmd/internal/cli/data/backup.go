@@ -22,11 +22,12 @@ const (
 	exitRefused = 4 // the login is not that of a superuser
 	exitFile    = 5 // the file cannot be read or written, or lacks the moment
 	exitDamaged = 6 // the file is damaged, or is not a backup
+	exitKey     = 7 // a key is wrong or missing
 )
 
 const exitStatusHelp = `Exit status: 0 done, 2 wrong usage, 3 the server did not answer to the end (try again), 4 the login is not that of
 a superuser, 5 a file cannot be read or written, or lacks the moment of --until, 6 a file is damaged or no backup,
-1 anything else.`
+7 a key is wrong or missing, 1 anything else.`
 
 func backupCommand(env *cli.Env, version string) *cobra.Command {
 	return cli.Parent(&cobra.Command{
@@ -34,16 +35,22 @@ func backupCommand(env *cli.Env, version string) *cobra.Command {
 		Short: "Save, check and restore the data of a cluster or of a stopped server",
 		Long: "Save the data of a running cluster or of a stopped server, check such a backup, and make a new cluster of it.\n\n" +
 			"Only a user of auth.super can read a backup: give its name and password with --auth. The file has all nodes with their\n" +
-			"ACLs and history, the validators and the sessions, in clear text.\n\n" + exitStatusHelp,
+			"ACLs and history, the validators and the sessions. 'grove manual encryption' shows how to encrypt it.\n\n" + exitStatusHelp,
 	}, backupSaveCommand(env, version), backupFollowCommand(env, version), backupVerifyCommand(env), backupRestoreCommand(env))
 }
 
 // pipeHelp explains how a command reads a backup from a pipe.
 const pipeHelp = "FILE can be a pipe, or - for standard input; the command then keeps the backup in memory."
 
-// openSource opens the backup or folder that an argument names.
-func openSource(ctx context.Context, env *cli.Env, name string) (offline.Source, error) {
-	return cli.UntilInterrupt(ctx, func() (offline.Source, error) { return offline.OpenSource(name, env.Stdin) })
+// openSource opens the backup or folder that an argument names, with the keys of the flags.
+func openSource(ctx context.Context, env *cli.Env, name string, flags *keyFlags) (offline.Source, error) {
+	keys, err := flags.load(ctx, env.Out)
+	if err != nil {
+		return offline.Source{}, err
+	}
+	from, err := cli.UntilInterrupt(ctx, func() (offline.Source, error) { return offline.OpenSource(name, env.Stdin) })
+	from.Keys = keys
+	return from, err
 }
 
 // printWarnings prints each warning on a line of standard error.
@@ -105,6 +112,8 @@ func backupError(err error, fallback int) error {
 		return &cli.ExitError{Err: fmt.Errorf("only a user of auth.super can read a backup: add --auth USER:PASSWORD (%w)", sdk.CodeNoAuth), Status: exitRefused}
 	case errors.Is(err, context.Canceled):
 		return &cli.ExitError{Err: errors.New("the backup was interrupted"), Status: cli.ExitFailed}
+	case offline.IsKeyError(err):
+		status = exitKey
 	case errors.Is(err, backup.ErrServer):
 		status = exitServer
 	case errors.Is(err, os.ErrNotExist), errors.Is(err, os.ErrExist), errors.Is(err, os.ErrPermission):

@@ -23,6 +23,7 @@ func backupFollowCommand(env *cli.Env, version string) *cobra.Command {
 	}
 	cfg := backup.Following{Release: version, Connect: connect, Pause: followPause}
 	var maxSize string
+	var keys *keyFlags
 	cmd := &cobra.Command{
 		Use: "follow FOLDER", Short: "Keep a backup and all changes since, to restore any moment", Args: cli.RangeArgs(1, 1),
 		Long: "Keep a base, which is a backup, and all changes since in a folder, until the command is ended. 'grove backup restore\n" +
@@ -40,7 +41,10 @@ func backupFollowCommand(env *cli.Env, version string) *cobra.Command {
 			cfg.MaxSize = bytes
 			return nil
 		},
-		RunE: func(cmd *cobra.Command, args []string) error {
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if cfg.Keys, err = keys.loadForServer(cmd.Context()); err != nil {
+				return backupError(err, exitKey)
+			}
 			cfg.Dir = args[0]
 			cfg.Note = func(format string, values ...any) {
 				fmt.Fprintln(env.Out.Stderr, strings.ReplaceAll(fmt.Sprintf(format, values...), "\n", "; "))
@@ -51,5 +55,6 @@ func backupFollowCommand(env *cli.Env, version string) *cobra.Command {
 	cmd.Flags().StringVar(&maxSize, "max-size", "256MiB", "save a new base when the changes take more than `SIZE` on disk")
 	cmd.Flags().IntVar(&cfg.Keep, "keep", 3, "keep at least this `NUMBER` of bases, with the changes behind them")
 	cmd.Flags().DurationVar(&cfg.KeepFor, "keep-for", 0, "keep also what is needed to restore any moment of this last `TIME`, such as 168h")
+	keys = addKeyFlags(cmd).toSave()
 	return cmd
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/grove-coordination/grove/cmd/internal/backup"
+	"github.com/grove-coordination/grove/cmd/internal/backupkey"
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/offline"
 	"github.com/grove-coordination/grove/core"
@@ -22,11 +23,12 @@ func backupRestoreCommand(env *cli.Env) *cobra.Command {
 	var subtree subtreeFlags
 	var members []cluster.Member
 	var moment offline.Moment
+	var keys *keyFlags
 	cmd := &cobra.Command{
 		Use: "restore FILE|FOLDER", Short: "Make the data folder of a new cluster from a backup", Args: cli.RangeArgs(1, 1),
 		Long: "Make the data folder of a new cluster from a backup, or from a folder of 'grove backup follow'. The server that starts\n" +
 			"with the data folder is a cluster alone. The command fails if the backup does not cover the moment of --until.\n\n" +
-			pipeHelp + "\n\n" +
+			"The key file decrypts the backup, and encrypts the data folder.\n\n" + pipeHelp + "\n\n" +
 			"To restore a cluster, restore the same backup on each member, with the same --members and --until, and start them with\n" +
 			"the same list in cluster.members.\n\n" +
 			"With --path, bring one subtree into the running cluster at --server instead, with ordinary writes: create the nodes that are\n" +
@@ -46,9 +48,9 @@ func backupRestoreCommand(env *cli.Env) *cobra.Command {
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if subtree.path != "" {
-				return restoreSubtree(cmd.Context(), env, args[0], moment, &subtree)
+				return restoreSubtree(cmd.Context(), env, args[0], moment, &subtree, keys)
 			}
-			from, reached, err := restoreFolder(cmd.Context(), env, args[0], moment, dir, node, members)
+			from, reached, err := restoreFolder(cmd.Context(), env, args[0], moment, dir, node, members, keys)
 			if err != nil {
 				return explainDamage(from, err)
 			}
@@ -64,15 +66,19 @@ func backupRestoreCommand(env *cli.Env) *cobra.Command {
 	cmd.Flags().StringVar(&subtree.path, "path", "", "restore only the node `PATH` and those below it, into the running cluster at --server")
 	cmd.Flags().BoolVar(&subtree.remove, "delete", false, "with --path: delete the nodes below it that the backup does not have")
 	cmd.Flags().BoolVar(&subtree.dryRun, "dry-run", false, "with --path: print what would change, let the server judge it, and change nothing")
+	keys = addKeyFlags(cmd).toRestore()
 	return cmd
 }
 
 // restoreFolder makes a data folder from the backup that an argument names. It returns the state that it has reached, or
 // nil if it has copied a whole file.
-func restoreFolder(ctx context.Context, env *cli.Env, name string, until offline.Moment, dir, node string, members []cluster.Member) (offline.Source, *offline.Reached, error) {
-	from, err := openSource(ctx, env, name)
+func restoreFolder(ctx context.Context, env *cli.Env, name string, until offline.Moment, dir, node string, members []cluster.Member, keys *keyFlags) (offline.Source, *offline.Reached, error) {
+	from, err := openSource(ctx, env, name, keys)
 	if err != nil {
 		return from, nil, err
+	}
+	if len(from.Keys.Identities) > 0 && !from.Keys.Decided() {
+		return from, nil, backupkey.Error("the data folder would not be encrypted: add --key-file or --config, or else --clear-text")
 	}
 	if !from.IsFolder() && until == (offline.Moment{}) {
 		return from, nil, from.Restore(dir, node, members)
@@ -85,8 +91,8 @@ func restoreFolder(ctx context.Context, env *cli.Env, name string, until offline
 }
 
 // readState returns the state at a moment of the backup that an argument names. Its error has an exit status.
-func readState(ctx context.Context, env *cli.Env, name string, until offline.Moment) (*core.Detached, error) {
-	from, err := openSource(ctx, env, name)
+func readState(ctx context.Context, env *cli.Env, name string, until offline.Moment, keys *keyFlags) (*core.Detached, error) {
+	from, err := openSource(ctx, env, name, keys)
 	if err != nil {
 		return nil, backupError(err, exitFile)
 	}
@@ -125,7 +131,7 @@ func (s *subtreeFlags) check(flags *pflag.FlagSet) error {
 	if s.path == "" && (s.remove || s.dryRun) {
 		return errors.New("restore: --delete and --dry-run need --path")
 	}
-	for _, name := range []string{"data", "node", "members"} {
+	for _, name := range []string{"data", "node", "members", "clear-text"} {
 		if s.path != "" && flags.Changed(name) {
 			return fmt.Errorf("restore: --%s is for a new cluster, and --path for one that runs", name)
 		}
@@ -134,8 +140,8 @@ func (s *subtreeFlags) check(flags *pflag.FlagSet) error {
 }
 
 // restoreSubtree writes a subtree of a backup into a running cluster.
-func restoreSubtree(ctx context.Context, env *cli.Env, name string, until offline.Moment, flags *subtreeFlags) error {
-	state, err := readState(ctx, env, name, until)
+func restoreSubtree(ctx context.Context, env *cli.Env, name string, until offline.Moment, flags *subtreeFlags, keys *keyFlags) error {
+	state, err := readState(ctx, env, name, until, keys)
 	if err != nil {
 		return err
 	}

@@ -12,17 +12,20 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/grove-coordination/grove/cmd/internal/backup"
+	"github.com/grove-coordination/grove/cmd/internal/backupkey"
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/offline"
 )
 
 func backupSaveCommand(env *cli.Env, version string) *cobra.Command {
 	var dir string
+	var keys *keyFlags
 	cmd := &cobra.Command{
 		Use: "save FILE", Short: "Save the data of a running or stopped server into a new file or a pipe", Args: cli.RangeArgs(1, 1),
 		Long: "Save the data of the server at --server, as of one moment, while clients continue to write. The file appears when it is\n" +
 			"complete. --timeout is the time for each answer of the server, and not for the backup.\n\n" +
 			"With --data, save the data folder of a stopped server instead.\n\n" +
+			"--key-file, --key-command, --config or --recipient encrypt the backup. Encrypted data need one of them, or --clear-text.\n\n" +
 			"FILE can be a pipe, or - for standard output; messages then go to standard error.\n\n" + exitStatusHelp,
 		Example: "  grove backup save monday.grove --auth @admin.login\n  grove backup save - --data /var/lib/grove | ssh vault 'cat >stopped.grove'",
 		PreRunE: func(cmd *cobra.Command, _ []string) error {
@@ -33,18 +36,23 @@ func backupSaveCommand(env *cli.Env, version string) *cobra.Command {
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if dir != "" {
-				return backupError(saveFolder(cmd.Context(), env, dir, args[0]), exitFile)
+				return backupError(saveFolder(cmd.Context(), env, dir, args[0], keys), exitFile)
 			}
-			return backupError(saveServer(cmd.Context(), env, args[0], version), exitFile)
+			return backupError(saveServer(cmd.Context(), env, args[0], version, keys), exitFile)
 		},
 	}
 	cmd.Flags().StringVar(&dir, "data", "", "save this data `FOLDER` of a stopped server")
+	keys = addKeyFlags(cmd).toSave()
 	return cmd
 }
 
 // saveServer saves the data of the server at --server.
-func saveServer(ctx context.Context, env *cli.Env, name, version string) error {
-	return saveTo(ctx, env.Out, name, func(to offline.Target) (saved offline.Saved, err error) {
+func saveServer(ctx context.Context, env *cli.Env, name, version string, flags *keyFlags) error {
+	keys, err := flags.loadForServer(ctx)
+	if err != nil {
+		return err
+	}
+	return saveTo(ctx, env.Out, name, keys, func(to offline.Target) (saved offline.Saved, err error) {
 		err = withBackupServer(ctx, env, func(server backup.Server) (err error) {
 			saved, err = backup.Save(ctx, server, to, version, progressPrinter(env.Out))
 			return err
@@ -54,16 +62,21 @@ func saveServer(ctx context.Context, env *cli.Env, name, version string) error {
 }
 
 // saveFolder saves the data folder of a stopped server.
-func saveFolder(ctx context.Context, env *cli.Env, dir, name string) error {
-	return saveTo(ctx, env.Out, name, func(to offline.Target) (offline.Saved, error) { return to.SaveFolder(dir) })
+func saveFolder(ctx context.Context, env *cli.Env, dir, name string, flags *keyFlags) error {
+	keys, err := flags.load(ctx, env.Out)
+	if err != nil {
+		return err
+	}
+	return saveTo(ctx, env.Out, name, keys, func(to offline.Target) (offline.Saved, error) { return to.SaveFolder(dir) })
 }
 
 // saveTo opens the file or pipe that an argument names, calls save, and prints what the backup has.
-func saveTo(ctx context.Context, out *cli.Output, name string, save func(offline.Target) (offline.Saved, error)) error {
+func saveTo(ctx context.Context, out *cli.Output, name string, keys backupkey.Keys, save func(offline.Target) (offline.Saved, error)) error {
 	to, err := cli.UntilInterrupt(ctx, func() (offline.Target, error) { return offline.OpenTarget(name, out.Stdout) })
 	if err != nil {
 		return err
 	}
+	to.Keys = keys
 	var saved offline.Saved
 	if to.IsPipe() {
 		signal.Ignore(syscall.SIGPIPE) // it would end the process without a message
@@ -80,7 +93,11 @@ func saveTo(ctx context.Context, out *cli.Output, name string, save func(offline
 	if saved.Zxid == 0 { // of a data folder
 		end = fmt.Sprintf("up to log entry %d", saved.Last)
 	}
-	return out.Print(fmt.Sprintf("%s has the data of node %s %s, %d bytes", to.Name, saved.Node, end, saved.Bytes), saved)
+	line := fmt.Sprintf("%s has the data of node %s %s, %d bytes", to.Name, saved.Node, end, saved.Bytes)
+	if saved.Encrypted != "" {
+		line += ", encrypted for " + saved.Encrypted
+	}
+	return out.Print(line, saved)
 }
 
 // progressPrinter returns a function that prints the progress of a backup, or nil if standard error is not a terminal.

@@ -8,12 +8,13 @@ import (
 )
 
 func backupVerifyCommand(env *cli.Env) *cobra.Command {
-	return &cobra.Command{
+	var keys *keyFlags
+	cmd := &cobra.Command{
 		Use: "verify FILE|FOLDER", Short: "Read a whole backup, and print what is in it or where it is damaged", Args: cli.RangeArgs(1, 1),
 		Long: "Read a whole backup, a folder of 'grove backup follow' or the data folder of a stopped server, and print what is in it\n" +
 			"or where it is damaged.\n\n" + pipeHelp + "\n\n" + exitStatusHelp,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			from, err := openSource(cmd.Context(), env, args[0])
+			from, err := openSource(cmd.Context(), env, args[0], keys)
 			if err != nil {
 				return backupError(err, exitFile)
 			}
@@ -24,13 +25,15 @@ func backupVerifyCommand(env *cli.Env) *cobra.Command {
 			return explainDamage(from, err)
 		},
 	}
+	keys = addKeyFlags(cmd).toRead()
+	return cmd
 }
 
 // inspect reads all of a backup or a folder, and prints what is in it. It returns damage that did not keep it from that
 // apart from other errors.
 func inspect(out *cli.Output, from offline.Source) (damage, err error) {
 	if from.IsSeries() {
-		return inspectSeries(out, from.Name)
+		return inspectSeries(out, from)
 	}
 	report, err := from.Inspect()
 	switch {
@@ -43,8 +46,8 @@ func inspect(out *cli.Output, from offline.Source) (damage, err error) {
 }
 
 // inspectSeries does the work of inspect for a folder of 'grove backup follow'.
-func inspectSeries(out *cli.Output, dir string) (damage, err error) {
-	report, err := offline.InspectSeries(dir)
+func inspectSeries(out *cli.Output, from offline.Source) (damage, err error) {
+	report, err := from.InspectSeries()
 	if err != nil {
 		return nil, err
 	}
@@ -52,5 +55,5 @@ func inspectSeries(out *cli.Output, dir string) (damage, err error) {
 	if out.JSON {
 		return report.Whole(), out.PrintJSON(report)
 	}
-	return report.Whole(), report.Print(out.Stdout, dir)
+	return report.Whole(), report.Print(out.Stdout, from.Name)
 }

@@ -28,13 +28,15 @@ func snapshotCommand(env *cli.Env) *cobra.Command {
 
 func snapshotSaveCommand(env *cli.Env) *cobra.Command {
 	var dir string
+	var keys *keyFlags
 	cmd := &cobra.Command{
 		Use: "save FILE", Short: "Save the data folder of a stopped server, as 'grove backup save --data' does", Args: cli.RangeArgs(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return cli.Fail(saveFolder(cmd.Context(), env, dir, args[0]))
+			return cli.Fail(saveFolder(cmd.Context(), env, dir, args[0], keys))
 		},
 	}
 	dataFlag(cmd, &dir, stoppedFolderUsage)
+	keys = addKeyFlags(cmd).toSave()
 	return cmd
 }
 
@@ -46,23 +48,27 @@ func dataFlag(cmd *cobra.Command, dir *string, usage string) {
 }
 
 func snapshotInspectCommand(env *cli.Env) *cobra.Command {
-	return &cobra.Command{
+	var keys *keyFlags
+	cmd := &cobra.Command{
 		Use: "inspect FILE|FOLDER", Short: "Print what is in a backup or a data folder, as 'grove backup verify' does", Args: cli.RangeArgs(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			from, err := openSource(cmd.Context(), env, args[0])
+			from, err := openSource(cmd.Context(), env, args[0], keys)
 			if err != nil {
 				return cli.Fail(err)
 			}
 			return cli.Fail(errors.Join(inspect(env.Out, from)))
 		},
 	}
+	keys = addKeyFlags(cmd).toRead()
+	return cmd
 }
 
 func snapshotVerifyCommand(env *cli.Env) *cobra.Command {
-	return &cobra.Command{
+	var keys *keyFlags
+	cmd := &cobra.Command{
 		Use: "verify FILE|FOLDER", Short: "Check a backup or a data folder for damage, and print one line", Args: cli.RangeArgs(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			from, err := openSource(cmd.Context(), env, args[0])
+			from, err := openSource(cmd.Context(), env, args[0], keys)
 			if err != nil {
 				return cli.Fail(err)
 			}
@@ -76,6 +82,8 @@ func snapshotVerifyCommand(env *cli.Env) *cobra.Command {
 			return cli.Fail(env.Out.Print(from.Name+" is not damaged: "+report.Summary(), report))
 		},
 	}
+	keys = addKeyFlags(cmd).toRead()
+	return cmd
 }
 
 func snapshotRestoreCommand(env *cli.Env) *cobra.Command {
@@ -83,6 +91,7 @@ func snapshotRestoreCommand(env *cli.Env) *cobra.Command {
 	var dir, node, list string
 	var members []cluster.Member
 	var from migration.Source
+	var keys *keyFlags
 	cmd := &cobra.Command{
 		Use: "restore FILE | --zookeeper FOLDER", Short: "Restore a saved file, or the files of a ZooKeeper server, into an empty data folder",
 		Long: "Restore a saved file into an empty data folder. The server that starts with the folder is a new cluster alone.\n\n" +
@@ -106,15 +115,16 @@ func snapshotRestoreCommand(env *cli.Env) *cobra.Command {
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if from.Data != "" {
-				return cli.Fail(restoreZooKeeper(out, from, dir, node, members))
+				return cli.Fail(restoreZooKeeper(cmd.Context(), out, from, dir, node, members, keys))
 			}
-			_, _, err := restoreFolder(cmd.Context(), env, args[0], offline.Moment{}, dir, node, members)
+			_, _, err := restoreFolder(cmd.Context(), env, args[0], offline.Moment{}, dir, node, members, keys)
 			return cli.Fail(err)
 		},
 	}
 	cmd.Flags().StringVar(&from.Data, "zookeeper", "", "`FOLDER` with the snapshots of a stopped ZooKeeper server (its dataDir)")
 	cmd.Flags().StringVar(&from.Logs, "zookeeper-logs", "", "`FOLDER` with its logs (dataLogDir), if that is another one")
 	restoreFlags(cmd, &dir, &node, &list)
+	keys = addKeyFlags(cmd).toRestore()
 	return cmd
 }
 

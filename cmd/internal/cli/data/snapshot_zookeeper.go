@@ -1,6 +1,7 @@
 package data
 
 import (
+	"context"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -12,8 +13,12 @@ import (
 )
 
 // restoreZooKeeper creates a data folder from the files of a ZooKeeper server.
-func restoreZooKeeper(out *cli.Output, from migration.Source, dir, node string, members []cluster.Member) error {
-	restored, err := migration.Restore(from, dir, node, members)
+func restoreZooKeeper(ctx context.Context, out *cli.Output, from migration.Source, dir, node string, members []cluster.Member, flags *keyFlags) error {
+	keys, err := flags.load(ctx, out)
+	if err != nil {
+		return err
+	}
+	restored, err := migration.Restore(from, dir, node, members, keys.FolderCipher())
 	if err != nil {
 		return err
 	}
@@ -42,31 +47,37 @@ func restoreZooKeeper(out *cli.Output, from migration.Source, dir, node string, 
 
 func snapshotExportCommand(out *cli.Output) *cobra.Command {
 	var dir, target string
+	var keys *keyFlags
 	cmd := &cobra.Command{
 		Use: "export --zookeeper FOLDER [FILE]", Short: "Write the data for a ZooKeeper server", Args: cli.RangeArgs(0, 1),
 		Long: "Write a snapshot with which ZooKeeper 3.8 and later start: all nodes except those below /grove, and the sessions.\n" +
-			"The data come from a stopped server, or from a file that 'grove backup save' wrote.",
+			"The data come from a stopped server, or from a file that 'grove backup save' wrote. The snapshot is never encrypted.",
 		PreRunE: func(*cobra.Command, []string) error {
 			if target == "" {
 				return fmt.Errorf("export: --zookeeper is missing, the folder to write to")
 			}
 			return nil
 		},
-		RunE: func(_ *cobra.Command, args []string) error {
+		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
 				dir = args[0]
 			}
-			return cli.Fail(exportZooKeeper(out, dir, target))
+			return cli.Fail(exportZooKeeper(cmd.Context(), out, dir, target, keys))
 		},
 	}
 	dataFlag(cmd, &dir, stoppedFolderUsage)
 	cmd.Flags().StringVar(&target, "zookeeper", "", "dataDir of the ZooKeeper server, a `FOLDER` without data")
+	keys = addKeyFlags(cmd).toRead()
 	return cmd
 }
 
 // exportZooKeeper converts a data folder or a saved file into a snapshot for a ZooKeeper server.
-func exportZooKeeper(out *cli.Output, from, target string) error {
-	exported, err := migration.Export(from, target)
+func exportZooKeeper(ctx context.Context, out *cli.Output, from, target string, flags *keyFlags) error {
+	keys, err := flags.load(ctx, out)
+	if err != nil {
+		return err
+	}
+	exported, err := migration.Export(from, target, keys)
 	if err != nil {
 		return err
 	}

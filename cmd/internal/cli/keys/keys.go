@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/grove-coordination/grove/cmd/internal/backupkey"
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/datakey"
 )
@@ -29,13 +30,18 @@ func Command(env *cli.Env) *cobra.Command {
 }
 
 func newCommand(out *cli.Output) *cobra.Command {
-	return &cobra.Command{
+	var identity bool
+	cmd := &cobra.Command{
 		Use:   "new FILE",
 		Short: "Write a key file with a new key",
 		Long: "Write a key file with a new key, for data.key_file. Only its owner can read it. The command never overwrites a file.\n\n" +
+			"With --identity, write a private key of age instead, and print its public key, for 'grove backup save --recipient'.\n\n" +
 			"The FILE - means standard output.",
 		Args: cli.RangeArgs(1, 1),
 		RunE: func(_ *cobra.Command, args []string) error {
+			if identity {
+				return cli.Fail(newIdentity(out, args[0]))
+			}
 			content := datakey.Generate()
 			if args[0] == standardStream {
 				_, err := out.Stdout.Write(content)
@@ -47,6 +53,24 @@ func newCommand(out *cli.Output) *cobra.Command {
 			return cli.Fail(printKeys(out, args[0], content, "Keep a copy of the file in a safe place: without it, the data cannot be read."))
 		},
 	}
+	cmd.Flags().BoolVar(&identity, "identity", false, "make a private key for backups, and print its public key")
+	return cmd
+}
+
+// newIdentity writes a new private key of age, and prints its public key.
+func newIdentity(out *cli.Output, file string) error {
+	content, recipient, err := backupkey.GenerateIdentity()
+	if err != nil {
+		return err
+	}
+	if file == standardStream { // a comment in it has the public key
+		_, err := out.Stdout.Write(content)
+		return err
+	}
+	if err := datakey.Create(file, content); err != nil {
+		return err
+	}
+	return out.Print(recipient, map[string]string{"recipient": recipient})
 }
 
 func listCommand(env *cli.Env) *cobra.Command {

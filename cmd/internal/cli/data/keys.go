@@ -1,0 +1,137 @@
+package data
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/grove-coordination/grove/cmd/internal/backupkey"
+	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/cmd/internal/datakey"
+)
+
+// keyFlags holds the flags with which a command gets its keys.
+type keyFlags struct {
+	flags *pflag.FlagSet
+
+	file, command, config  string
+	recipients, identities []string
+	clearText              bool
+}
+
+// addKeyFlags defines the flags that name a key file.
+func addKeyFlags(cmd *cobra.Command) *keyFlags {
+	k := &keyFlags{flags: cmd.Flags()}
+	k.flags.StringVar(&k.file, "key-file", "", "`FILE` with the keys, as for data.key_file; default: GROVE_DATA__KEY_FILE")
+	k.flags.StringVar(&k.command, "key-command", "", "`COMMAND` that prints such a file; default: GROVE_DATA__KEY_COMMAND")
+	k.flags.StringVar(&k.config, "config", "", "use the keys that this `FILE` with the settings of a server names")
+	cmd.MarkFlagsMutuallyExclusive("key-file", "key-command", "config")
+	return k
+}
+
+// toRead adds the flag of a command that reads backups.
+func (k *keyFlags) toRead() *keyFlags {
+	k.flags.StringArrayVar(&k.identities, "identity", nil, "`FILE` with the private key of a backup that was saved with --recipient")
+	return k
+}
+
+// toSave adds the flags of a command that writes backups.
+func (k *keyFlags) toSave() *keyFlags {
+	k.flags.StringArrayVar(&k.recipients, "recipient", nil, "encrypt for this public `KEY` of age, and not with the key file; @FILE reads keys from a file; can be repeated")
+	k.flags.BoolVar(&k.clearText, "clear-text", false, "do not encrypt the backup, even if the data are encrypted")
+	return k
+}
+
+// toRestore adds the flags of a command that writes a data folder.
+func (k *keyFlags) toRestore() *keyFlags {
+	k.flags.BoolVar(&k.clearText, "clear-text", false, "do not encrypt the data folder, even if the backup is encrypted")
+	return k.toRead()
+}
+
+// load reads all keys.
+func (k *keyFlags) load(ctx context.Context, out *cli.Output) (keys backupkey.Keys, err error) {
+	if keys, err = k.loadForServer(ctx); err != nil || !keys.ClearText && len(keys.Recipients) == 0 {
+		return withWarning(keys, out), err
+	}
+	keys.Ring, err = k.loadRing(ctx) // to read a data folder or a backup
+	return withWarning(keys, out), err
+}
+
+// loadForServer reads the keys for a backup of a running server. It leaves the key file alone unless that encrypts the
+// backup.
+func (k *keyFlags) loadForServer(ctx context.Context) (keys backupkey.Keys, err error) {
+	for _, name := range []string{"key-file", "key-command", "config"} {
+		if flag := k.flags.Lookup(name); flag.Changed && flag.Value.String() == "" { // a variable of a script is not set
+			return keys, cli.UsageError(fmt.Errorf("--%s is empty", name))
+		}
+	}
+	if keys.ClearText = k.clearText; k.clearText && len(k.recipients) > 0 {
+		return keys, cli.UsageError(errors.New("give --recipient or --clear-text, not both"))
+	}
+	for _, value := range k.recipients {
+		found, err := backupkey.ParseRecipients(value)
+		if err != nil {
+			return keys, keyError("--recipient", err)
+		}
+		keys.Recipients = append(keys.Recipients, found...)
+	}
+	for _, name := range k.identities {
+		found, err := backupkey.ReadIdentities(name)
+		if err != nil {
+			return keys, keyError("--identity", err)
+		}
+		keys.Identities = append(keys.Identities, found...)
+	}
+	if len(keys.Recipients) > 0 {
+		_, _, err := keys.NewCipher() // age refuses some mixtures of keys
+		return keys, keyError("--recipient", err)
+	}
+	if !keys.ClearText {
+		keys.Ring, err = k.loadRing(ctx)
+	}
+	return keys, err
+}
+
+// loadRing reads the key file of the flags, or else of the environment. It returns nil if there is none.
+func (k *keyFlags) loadRing(ctx context.Context) (ring *datakey.Keyring, err error) {
+	source, origin := datakey.Source{File: k.file}, "--key-file"
+	switch {
+	case k.command != "":
+		source.Command, origin = datakey.Shell(k.command), "--key-command"
+	case k.file == "":
+		if source, err = config.LoadKeySource(k.config, os.Environ()); err != nil {
+			return nil, cli.UsageError(err)
+		}
+		origin = source.Setting()
+	}
+	ring, err = cli.UntilInterrupt(ctx, func() (*datakey.Keyring, error) { return source.Load(ctx) })
+	return ring, keyError(origin, err)
+}
+
+// keyError returns the error for keys that cannot be read, or nil for nil.
+func keyError(origin string, err error) error {
+	if err == nil {
+		return nil
+	}
+	return backupkey.Error(origin + ": " + err.Error())
+}
+
+// withWarning makes keys warn of each backup in clear text: anyone could have put it in the place of an encrypted one.
+func withWarning(keys backupkey.Keys, out *cli.Output) backupkey.Keys {
+	if keys.Ring.KeyID() == "" && len(keys.Identities) == 0 {
+		return keys
+	}
+	warned := make(map[string]bool)
+	keys.OnClearText = func(file string) {
+		if !warned[file] {
+			warned[file] = true
+			printWarnings(out, []string{file + " is not encrypted, so no key vouches for it"})
+		}
+	}
+	return keys
+}
