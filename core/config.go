@@ -53,8 +53,8 @@ type Config struct {
 	// goroutines may call it at once. Nil: the node has no plugins.
 	Frontends func(FrontendRequest) MemberFrontends
 
-	// Vitals describes the health of this server to a member that calls Node.VitalsOf. Many goroutines may call it at once, also
-	// before Open has returned. Nil: the answer is empty.
+	// Vitals describes the health of this server to a member that calls Node.VitalsOf. Many goroutines may call it at once,
+	// also before Open has returned. Nil: the answer is empty.
 	Vitals func() []byte
 
 	FixedMembers bool           // refuse reconfigurations
@@ -105,6 +105,9 @@ type Config struct {
 
 	Feed   feed.Limits
 	Engine sdk.Engine // runs validators; nil: none
+
+	// Logger gets the log; nil: there is none. The node calls it while it holds locks, and from the goroutines of raft, so
+	// its handler must not wait. One that writes to a pipe or a disk needs a queue that drops lines when it is full.
 	Logger *slog.Logger
 }
 

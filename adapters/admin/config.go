@@ -44,6 +44,9 @@ type Config struct {
 	// Vitals returns what the members say about their health, shown as JSON in /vitals; nil: there is no such page.
 	Vitals func(ctx context.Context) any
 
+	// Remarks returns lines for /readyz about faults that do not keep the node from serving; nil: there are none.
+	Remarks func() []string
+
 	Commands Commands // /commands; nil: there are none
 
 	// Top counts for a while what clients do, for /top; nil: there is no such page. With paths it counts requests by path,

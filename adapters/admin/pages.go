@@ -18,7 +18,7 @@ import (
 func (s *Server) pages(host sdk.Host) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "ok") })
-	mux.HandleFunc("GET /readyz", ready(host))
+	mux.HandleFunc("GET /readyz", s.ready(host))
 	mux.Handle("GET /metrics", promhttp.HandlerFor(s.cfg.Metrics, promhttp.HandlerOpts{}))
 	mux.HandleFunc("GET /status", s.status(host))
 	if s.cfg.Vitals != nil {
@@ -43,7 +43,7 @@ func (s *Server) pages(host sdk.Host) http.Handler {
 	return mux
 }
 
-func ready(host sdk.Host) http.HandlerFunc {
+func (s *Server) ready(host sdk.Host) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		status, err := host.Status(r.Context())
 		switch {
@@ -56,6 +56,11 @@ func ready(host sdk.Host) http.HandlerFunc {
 			http.Error(w, "this member serves clients, and has no vote", http.StatusServiceUnavailable)
 		default:
 			fmt.Fprintln(w, "ok")
+		}
+		if s.cfg.Remarks != nil {
+			for _, remark := range s.cfg.Remarks() {
+				fmt.Fprintln(w, remark)
+			}
 		}
 		if len(status.Members) != 1 {
 			tellMembers(r.Context(), w, host)

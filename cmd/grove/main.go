@@ -11,6 +11,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/cli/data"
 	"github.com/grove-coordination/grove/cmd/internal/cli/nodes"
+	"github.com/grove-coordination/grove/cmd/internal/spool"
 )
 
 func main() {
@@ -25,9 +26,14 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	root.SetArgs(nodes.RewriteZkCliFlags(data.RewriteJavaFlags(root, args)))
 	help := &checkedWriter{to: stdout}
 	root.SetOut(help)
-	err := root.ExecuteContext(ctx)
+	cmd, err := root.ExecuteContextC(ctx)
 	if help.err != nil {
 		err = cli.Fail(help.err)
+	}
+	if err != nil && cmd.Name() == serveName { // a server must exit, to be restarted, even if nobody reads why
+		last := spool.New(stderr, nil)
+		defer last.Close()
+		stderr = last
 	}
 	if err != nil {
 		fmt.Fprintln(stderr, "grove:", err)

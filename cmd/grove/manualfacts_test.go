@@ -78,6 +78,7 @@ func metricNames(t *testing.T) (names []string) {
 	all.Observe(nil, nil, zookeeper.AdminServer{})
 	all.ObserveVitals(nil, "", nil)
 	all.ObserveLogins(nil, nil)
+	all.ObserveLogs(nil)
 	described := make(chan *prometheus.Desc, 1000)
 	all.Registry.Describe(described)
 	plugins.New(nil, nil).Describe(described)

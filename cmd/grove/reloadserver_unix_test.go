@@ -39,6 +39,7 @@ type reloadable struct {
 	dir    string
 	cmd    *exec.Cmd
 	output *os.File // the test's end of the server's stdout and stderr
+	stderr *os.File // takes the server's stderr instead, unless it is nil
 
 	mu  sync.Mutex // guards log
 	log string
@@ -76,6 +77,9 @@ func (s *reloadable) start(flags ...string) {
 	s.must(err)
 	defer in.Close()
 	s.output, s.cmd.Dir, s.cmd.Stdout, s.cmd.Stderr, s.cmd.SysProcAttr = output, s.dir, in, in, &syscall.SysProcAttr{Setpgid: true}
+	if s.stderr != nil {
+		s.cmd.Stderr = s.stderr
+	}
 	s.must(s.cmd.Start())
 	var reading sync.WaitGroup
 	reading.Go(func() {

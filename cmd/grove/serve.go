@@ -17,11 +17,13 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/server/reloadsocket"
 )
 
+const serveName = "serve"
+
 func serveCommand(out *cli.Output) *cobra.Command {
 	var file string
 	flags := config.Flags()
 	cmd := &cobra.Command{
-		Use:   "serve",
+		Use:   serveName,
 		Short: "Run a server",
 		Long: "Run a server until it receives SIGINT or SIGTERM. SIGHUP reloads users, certificates, the log level and frontends.\n\n" +
 			"The server reads its settings from these sources. A later one overrides an earlier one:\n" +
@@ -50,7 +52,7 @@ func serveCommand(out *cli.Output) *cobra.Command {
 			build := version()
 			return cli.Fail(server.Run(cmd.Context(), cfg, server.Options{
 				Out: out.Stdout, Log: out.Stderr, Version: build.Version, Built: build.built, Reload: load, Hangups: hangups,
-				ReloadSocket: reloadsocket.Path(os.Getpid()),
+				ReloadSocket: reloadsocket.Path(os.Getpid()), OwnsProcess: out.Stderr == os.Stderr,
 			}))
 		},
 	}

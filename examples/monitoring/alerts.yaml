@@ -129,6 +129,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has refused its new configuration, and may not start again with it"
           action: "Look for 'the reload has failed' in its log, correct the cause, and run 'systemctl reload grove'"
+      - alert: GroveLogLosesLines
+        expr: grove_log_blocked == 1 or increase(grove_log_dropped_total[10m]) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot write all of its {{ $labels.log }} log"
+          action: "Check the program or the disk that takes this log; 'grove doctor' names the cause"
       - alert: GroveLoginsFail
         expr: sum by (job, instance, frontend) (rate(grove_login_failures_total[5m])) * 60 > 5
         for: 10m

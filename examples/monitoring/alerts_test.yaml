@@ -235,6 +235,24 @@ tests:
               summary: "a:9180 has refused its new configuration, and may not start again with it"
               action: "Look for 'the reload has failed' in its log, correct the cause, and run 'systemctl reload grove'"
       - {eval_time: 12m, alertname: GroveReloadFailed}
+  - name: the log of a is blocked for five minutes, and the audit log of b drops lines once
+    interval: 1m
+    input_series:
+      - {series: 'grove_log_blocked{job="grove", instance="a:9180", log="server"}', values: 0 1x4 0x15}
+      - {series: 'grove_log_dropped_total{job="grove", instance="b:9180", log="audit"}', values: 0 0 7x19}
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: GroveLogLosesLines
+        exp_alerts:
+          - exp_labels: {severity: warning, job: grove, instance: "a:9180", log: server}
+            exp_annotations:
+              summary: "a:9180 cannot write all of its server log"
+              action: "Check the program or the disk that takes this log; 'grove doctor' names the cause"
+          - exp_labels: {severity: warning, job: grove, instance: "b:9180", log: audit}
+            exp_annotations:
+              summary: "b:9180 cannot write all of its audit log"
+              action: "Check the program or the disk that takes this log; 'grove doctor' names the cause"
+      - {eval_time: 15m, alertname: GroveLogLosesLines}
   - name: logins keep failing at one frontend; another has one burst of failures, and a third one failure a minute
     interval: 1m
     input_series:

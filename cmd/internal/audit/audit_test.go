@@ -92,12 +92,12 @@ func TestOperatorsRequests(t *testing.T) {
 	)
 }
 
-// alarm is closed by the first message.
+// alarm is signalled by each message.
 type alarm chan struct{}
 
 // Write implements io.Writer.
 func (a alarm) Write(p []byte) (int, error) {
-	close(a)
+	a <- struct{}{}
 	return len(p), nil
 }
 
@@ -110,7 +110,7 @@ func TestAFullDisk(t *testing.T) {
 	if err := os.Symlink("/dev/full", name); err != nil {
 		t.Fatal(err)
 	}
-	complained := make(alarm)
+	complained := make(alarm, 2)
 	l, err := Open(name, slog.New(slog.NewTextHandler(complained, nil)))
 	if err != nil {
 		t.Fatal(err)

@@ -37,6 +37,7 @@ func checkProbes(found *Findings, probes []Probe) {
 		checkFrontends(found, p, JustStarted(probes))
 		checkAccess(found, p)
 		checkReload(found, p)
+		checkLogs(found, p)
 	}
 	if least != nil && most.ClockOffset-least.ClockOffset > maxClockDrift {
 		found.warn("clocks", "timedatectl, on both", "the clock of %s is %v ahead of that of %s", most.ID, (most.ClockOffset - least.ClockOffset).Round(time.Second), least.ID)

@@ -27,6 +27,7 @@ type Vitals struct {
 	Rules        []Rule        `json:"rules,omitempty"`        // the validators; those that work may be missing
 	Frontends    []Frontend    `json:"frontends,omitempty"`
 	Reload       Reload        `json:"reload,omitzero"`
+	Logs         Logs          `json:"logs,omitzero"`
 }
 
 // Reload holds the outcome of the last reload of the configuration. It lacks the error, which can quote a password.

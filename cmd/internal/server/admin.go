@@ -25,6 +25,7 @@ func (f *frontends) addAdmin(opts frontendOptions) {
 			return opts.node.ClusterDenials(ctx, opts.credentials.WithLogin(opts.credentials.SASLIdentity(user, password), user, password))
 		},
 		Vitals:   func(ctx context.Context) any { return f.examiner.Probes(ctx) },
+		Remarks:  func() []string { return opts.logs().Problems() },
 		Commands: f.commands,
 		Top: func(ctx context.Context, during time.Duration, paths bool) any {
 			return f.commands.Top(ctx, during, paths)

@@ -21,8 +21,9 @@ func (c *checkup) start(cfg *config.Config, instance string, opts frontendOption
 	c.reporter.Start(health.Server{
 		Node: opts.node, Version: opts.version, Instance: instance, Exposed: health.Exposed(cfg, ports),
 		Certificates: &c.certificates, Plugins: opts.pluginStates, FileUsage: metrics.FileUsage,
-		EtcdExposed: cfg.Etcd.Exposed(), EtcdRoot: cfg.Etcd.ServedRoot(),
+		EtcdExposed: cfg.Etcd.Exposed(), EtcdRoot: cfg.Etcd.ServedRoot(), Logs: opts.logs,
 	})
 	opts.metrics.ObserveVitals(opts.node, opts.version, c.certificates.List)
+	opts.metrics.ObserveLogs(opts.logs)
 	return health.NewExaminer(opts.node, c.reporter.Vitals)
 }

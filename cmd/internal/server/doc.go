@@ -10,6 +10,8 @@
 //     (frontends.go). NATS and the frontends of the configuration run as plugin processes (plugins.go, nats.go).
 //  5. The banner, which prints the addresses once the server serves clients (banner.go).
 //
+// The log and the banner go through package spool, so that no goroutine of the server waits for their readers (logger.go).
+//
 // At SIGHUP the server reads its configuration again (reload.go). Package credentials holds the users and certificates.
 //
 // The package only connects these parts, and handles no request itself: a write goes from a frontend in adapters directly to

@@ -9,6 +9,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/cmd/internal/doctor"
 	"github.com/grove-coordination/grove/cmd/internal/server/credentials"
 	"github.com/grove-coordination/grove/cmd/internal/server/health"
 	"github.com/grove-coordination/grove/cmd/internal/server/metrics"
@@ -37,6 +38,7 @@ type frontendOptions struct {
 	version      string
 	built        time.Time
 	checkup      *checkup
+	logs         func() doctor.Logs
 }
 
 // newFrontends creates the built-in frontends. They accept no connections until their tasks run.

@@ -1,10 +1,15 @@
 package server
 
 import (
+	"context"
 	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
 	"log/slog"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/grove-coordination/grove/cmd/internal/config"
 )
@@ -21,5 +26,37 @@ func TestLogger(t *testing.T) {
 	var message struct{ Level, Msg string }
 	if err := json.Unmarshal([]byte(object.String()), &message); err != nil || message.Level != "DEBUG" || message.Msg != "all" {
 		t.Errorf("json: %q, %v", object.String(), err)
+	}
+}
+
+// The notice about dropped lines has the format of the log, and appears at every level.
+func TestNoticeOfDroppedLines(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		reader, pipe := io.Pipe()
+		out := spoolLog(config.Log{Level: "error", Format: "json"}, pipe)
+		defer out.Close()
+		defer reader.Close()
+		for range 3 {
+			fmt.Fprintf(out, "{%s}\n", strings.Repeat(" ", 1<<20))
+			synctest.Wait()
+		}
+		var line struct {
+			Level, Msg string
+			Count      int
+		}
+		lines := json.NewDecoder(reader)
+		if err := errors.Join(lines.Decode(&line), lines.Decode(&line)); err != nil || line.Count != 1 || !strings.Contains(line.Msg, "dropped") {
+			t.Errorf("the second line is %+v: %v", line, err)
+		}
+	})
+}
+
+// Nobody reads the banner or the log. The server stops all the same.
+func TestServerStopsWithoutReaders(t *testing.T) {
+	ctx, stop := context.WithCancel(t.Context())
+	blocked := writerFunc(func(string) { <-t.Context().Done() })
+	banner := writerFunc(func(text string) { stop(); blocked(text) })
+	if err := Run(ctx, testConfig(t), Options{Out: banner, Log: blocked}); err != nil {
+		t.Error(err)
 	}
 }

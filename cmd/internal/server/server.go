@@ -14,6 +14,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/server/gcpacer"
 	"github.com/grove-coordination/grove/cmd/internal/server/metrics"
 	"github.com/grove-coordination/grove/cmd/internal/server/reloadsocket"
+	"github.com/grove-coordination/grove/cmd/internal/spool"
 	"github.com/grove-coordination/grove/plugins"
 )
 
@@ -23,6 +24,9 @@ type Options struct {
 	Log     io.Writer // receives the log
 	Version string    // the program's version, which the four-letter words report
 	Built   time.Time // the time of the program's revision, or zero if it is unknown
+
+	// OwnsProcess says that the server is all that its process does. What libraries log then goes to Log too.
+	OwnsProcess bool
 
 	// Reload reads the configuration again, for Hangups and "grove frontend reload". Nil: the keys never change.
 	Reload func() (config.Config, error)
@@ -34,9 +38,17 @@ type Options struct {
 
 // Run runs a server until ctx is canceled, and then returns nil. It returns an error if the server cannot start, if a
 // built-in frontend fails, or if the core needs a restart. It closes everything that it opened before it returns.
+//
+// The server never waits for Out or Log. If one of them is blocked, a write to it may still be under way after Run.
 func Run(ctx context.Context, cfg config.Config, opts Options) error {
 	level := new(slog.LevelVar)
-	log := newLogger(cfg.Log, level, opts.Log)
+	out, logOut := spool.New(opts.Out, nil), spoolLog(cfg.Log, opts.Log)
+	defer logOut.Close()
+	defer out.Close()
+	log := newLogger(cfg.Log, level, logOut)
+	if opts.OwnsProcess {
+		captureLibraries(log)
+	}
 	warnAboutNames(&cfg, log)
 	if opts.Reload == nil {
 		opts.Reload = func() (config.Config, error) { return cfg, nil }
@@ -102,7 +114,7 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 	builtin := newFrontends(&cfg, frontendOptions{
 		node: backend.node, ports: ports, metrics: meters, log: log, credentials: known, logins: guard,
 		pluginStates: supervisor.Status, version: opts.Version, built: opts.Built,
-		checkup: checkup,
+		checkup: checkup, logs: logStates(logOut, backend.audit),
 	})
 	meters.Observe(backend.node, memory.watcher, builtin.commands)
 	meters.ObserveLogins(guard, supervisor.Reported)
@@ -112,7 +124,7 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 		checkup: checkup, turn: &control.turn, memory: memory, etcd: settingsOf(specs, config.EtcdName),
 	}
 
-	banner := banner{out: opts.Out, ports: ports, host: backend.node, pluginStates: supervisor.Status, pluginCount: len(specs)}
+	banner := banner{out: out, ports: ports, host: backend.node, pluginStates: supervisor.Status, pluginCount: len(specs)}
 	return runAll(serving, append(builtin.tasks(backend.node),
 		func(ctx context.Context) error { return supervisor.Run(ctx, pluginHost{backend.node, guard}, specs) },
 		func(ctx context.Context) error { return reloader.run(ctx, opts.Hangups, socket) },

@@ -26,7 +26,8 @@ type Server struct {
 	EtcdRoot     string // empty without etcd.listen
 	Certificates *Certificates
 	Plugins      func() []plugins.State
-	FileUsage    func() float64 // returns the open files as a fraction of the limit
+	FileUsage    func() float64     // returns the open files as a fraction of the limit
+	Logs         func() doctor.Logs // nil: they have no problems
 
 	started time.Time // set by Reporter.Start
 }
@@ -68,6 +69,9 @@ func (r *Reporter) Vitals() doctor.Vitals {
 	}
 	if last := r.reload.Load(); last != nil {
 		v.Reload = *last
+	}
+	if s.Logs != nil {
+		v.Logs = s.Logs()
 	}
 	if measured.DiskKnown {
 		v.DiskFree = &measured.DiskFree

@@ -1,0 +1,167 @@
+package audit
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/grove-coordination/grove/core"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// line is one line of the log.
+type line struct {
+	Time      string `json:"time"`
+	Zxid      string `json:"zxid,omitempty"`
+	Session   string `json:"session"`
+	User      string `json:"user,omitempty"`
+	IP        string `json:"ip,omitempty"`
+	Frontend  string `json:"frontend,omitempty"` // the plugin through which the client came
+	Operation string `json:"operation"`
+	Request   string `json:"request,omitempty"` // what exactly an operator asked for
+	Path      string `json:"znode,omitempty"`
+	Type      string `json:"znode_type,omitempty"`
+	ACL       string `json:"acl,omitempty"`
+	Multi     bool   `json:"multi,omitempty"` // a part of a multi
+	Result    string `json:"result"`          // success or failure
+	Error     string `json:"error,omitempty"`
+	Lease     int64  `json:"lease,omitempty"`
+	Reason    string `json:"reason,omitempty"` // why a validator or this server refused the write
+}
+
+var operations = map[sdk.OpKind]string{
+	sdk.OpCreate: "create", sdk.OpCreate2: "create", sdk.OpCreateContainer: "create", sdk.OpCreateTTL: "create",
+	sdk.OpDelete: "delete", sdk.OpSetData: "setData", sdk.OpSetACL: "setAcl", sdk.OpCheck: "check", sdk.OpReconfig: "reconfig",
+	sdk.OpMulti: "multiOperation",
+}
+
+var types = map[sdk.CreateMode]string{
+	sdk.ModePersistent: "persistent", sdk.ModeEphemeral: "ephemeral", sdk.ModePersistentSequential: "persistent_sequential",
+	sdk.ModeEphemeralSequential: "ephemeral_sequential", sdk.ModeContainer: "container", sdk.ModeTTL: "persistent_with_ttl",
+	sdk.ModeTTLSequential: "persistent_sequential_with_ttl",
+}
+
+// appendLines adds the lines of a write: one for each operation of a multi, and for each ephemeral node that ended with its
+// session.
+func appendLines(text []byte, e entry) []byte {
+	common := line{Time: now(e.at), Session: fmt.Sprintf("%#x", uint64(e.Session)), Frontend: e.Frontend, Reason: e.Reason}
+	if e.Reply.Zxid != 0 {
+		common.Zxid = fmt.Sprintf("%#x", uint64(e.Reply.Zxid))
+	}
+	common.User, common.IP = people(e.Who)
+	if e.Operation != "" {
+		return appendLine(text, common.ofOperator(e.Audited))
+	}
+	for _, path := range e.Ended {
+		ended := common
+		ended.Operation, ended.Path, ended.Type, ended.Result = "ephemeralZNodeDeletionOnSessionCloseOrExpire", path, "ephemeral", "success"
+		text = appendLine(text, &ended)
+	}
+	if e.Ended != nil {
+		return text
+	}
+	if e.Op.Kind != sdk.OpMulti || e.Reply.Code != sdk.OK || len(e.Reply.Result.Multi) != len(e.Op.Ops) {
+		if granted := e.Reply.Result.Attributes; granted != nil {
+			common.Lease = granted.Lease
+		}
+		return appendLine(text, common.of(&e.Op, e.Reply.Code, e.Reply.Result.Path))
+	}
+	common.Multi = true
+	for i := range e.Op.Ops {
+		result := &e.Reply.Result.Multi[i]
+		code := result.Code
+		if code == sdk.OK && result.Kind == sdk.OpError { // another operation has failed
+			code = sdk.CodeRuntimeInconsistency
+		}
+		text = appendLine(text, common.of(&e.Op.Ops[i], code, result.Path))
+	}
+	return text
+}
+
+// of is the line of one operation. made is the path of a node that was created.
+func (l line) of(op *sdk.Op, code sdk.Code, made string) *line {
+	l.Operation, l.Path, l.Result = cmp.Or(operations[op.Kind], op.Kind.String()), op.Path, "success"
+	if op.Lease > 0 {
+		l.Lease = op.Lease
+	}
+	switch op.Kind {
+	case sdk.OpPut:
+		l.Path, l.ACL = cmp.Or(made, op.Path), acl(op.ACL)
+	case sdk.OpCreate, sdk.OpCreate2, sdk.OpCreateContainer, sdk.OpCreateTTL:
+		l.Type = types[op.Mode]
+		if made != "" {
+			l.Path = made
+		}
+		l.ACL = acl(op.ACL)
+	case sdk.OpSetACL:
+		l.ACL = acl(op.ACL)
+	}
+	if code != sdk.OK {
+		l.Result, l.Error = "failure", code.Error()
+	}
+	return &l
+}
+
+// ofOperator returns the line of an operator's request.
+func (l line) ofOperator(a *core.Audited) *line {
+	l.Operation, l.Request, l.Result = a.Operation, a.Request, "success"
+	if a.Reason != "" {
+		l.Result = "failure"
+	}
+	if a.Reply.Code != sdk.OK {
+		l.Error = a.Reply.Code.Error()
+		l.Reason = strings.TrimPrefix(strings.TrimPrefix(l.Reason, l.Error), ": ")
+	}
+	return &l
+}
+
+func appendLine(text []byte, l *line) []byte {
+	encoded, err := json.Marshal(l)
+	if err != nil {
+		panic(err) // it has texts only
+	}
+	return append(append(text, encoded...), '\n')
+}
+
+func now(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000Z") }
+
+// people are the users of a connection, separated by commas, and its address. Hashes of passwords are left out.
+func people(who []sdk.Identity) (users, address string) {
+	var list []string
+	for _, id := range who {
+		switch shown := id.Shown(); {
+		case id.Scheme == "ip":
+			address = id.ID
+		case id == sdk.Anyone:
+		case shown.ID == "":
+			list = append(list, shown.Scheme)
+		default:
+			list = append(list, shown.Scheme+":"+shown.ID)
+		}
+	}
+	return strings.Join(list, ","), address
+}
+
+func acl(list []sdk.ACL) string {
+	entries := make([]string, len(list))
+	for i, entry := range list {
+		id := entry.Masked()
+		entries[i] = id.Scheme + ":" + id.ID + ":" + permissions(entry.Perms)
+	}
+	return strings.Join(entries, ",")
+}
+
+func permissions(p sdk.Perm) string {
+	var text strings.Builder
+	for _, one := range []struct {
+		perm   sdk.Perm
+		letter byte
+	}{{sdk.PermCreate, 'c'}, {sdk.PermDelete, 'd'}, {sdk.PermRead, 'r'}, {sdk.PermWrite, 'w'}, {sdk.PermAdmin, 'a'}} {
+		if p&one.perm != 0 {
+			text.WriteByte(one.letter)
+		}
+	}
+	return text.String()
+}
