@@ -94,10 +94,11 @@ type Config struct {
 	Disk disk.FileSystem  // optional: what the files of the log are written to; see replica
 	Now  func() time.Time // the wall clock, by which transactions are stamped; default time.Now. Sessions are timed by what was heard
 
-	MinFree uint64 // bytes of free disk space below which only deletes are taken; default 512 MiB
+	MinFree uint64 // bytes of free disk space below which the node is short of space; default 512 MiB
 
 	// Memory returns for how much data the node has memory, when its data takes so many bytes now. The node calls it several
-	// times a second, and takes only deletes while its data exceeds the capacity of itself or of a voter. Nil: no limit.
+	// times a second, and pauses while the data exceeds its capacity. When no majority of the voters has room, the cluster
+	// takes only deletes. Nil: no limit.
 	Memory func(data int64) MemoryBudget
 
 	MaxData  int      // bytes of data that a client can read or write, for the report of a migration; 0: no limit

@@ -86,7 +86,7 @@ var errRestored = fmt.Errorf("%w: %w: it has replaced its data with a snapshot o
 
 // Restore implements replica.Machine. The state is replaced only when the whole snapshot could be read.
 func (n machine) Restore(r io.Reader) error {
-	restored, err := fsm.ReadSnapshot(r, n.cfg.Feed, prefault.New().Allocate)
+	restored, err := fsm.ReadSnapshotWithin(r, n.cfg.Feed, prefault.New().Allocate, n.memory.treeLimit())
 	if err != nil {
 		return err
 	}

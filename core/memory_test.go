@@ -1,13 +1,11 @@
 package core
 
 import (
-	"context"
 	"fmt"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
@@ -88,7 +86,7 @@ func TestLittleMemoryLeavesDeletes(t *testing.T) {
 
 // A client has its reply before the rest of the batch is applied. The gate is closed by then.
 func TestGateClosesBeforeTheReply(t *testing.T) {
-	g := wired(t, Config{Memory: roomFor(1 << 20)}, olderMembers{}).memory
+	g := wired(t, Config{Memory: roomFor(1 << 20)}, nil).memory
 	data := tree.New()
 	for i := range 10 {
 		if g.refusal() != "" {
@@ -136,56 +134,6 @@ func TestBulkLoadStopsAtTheCapacity(t *testing.T) {
 			t.Errorf("%+v", use)
 		}
 	})
-}
-
-// withMemory opens three nodes, each with a capacity.
-func withMemory(t *testing.T, capacities ...int64) *testCluster {
-	listeners, list := members(t, "n1", "n2", "n3")
-	c := &testCluster{t: t, list: list}
-	for i, m := range list {
-		c.nodes = append(c.nodes, openQuiet(t, Config{ID: m.ID, Members: list, PeerListener: listeners[i], Memory: roomFor(capacities[i])}))
-	}
-	awaitNewCluster(t, c.nodes)
-	return c
-}
-
-// The voter with the least memory stops the writes through the others.
-func TestSmallestVoterCounts(t *testing.T) {
-	simulate(t, func(t *testing.T) {
-		c := withMemory(t, 1<<30, 1<<30, 1<<20)
-		large := c.nodes[0]
-		await(t, "n1 knows the capacity of n3", func() bool { return large.MemoryUse().Capacity == 1<<20 })
-		client := openClient(t, large, sdk.Login{})
-		if created, reason := client.fill(), statusOf(t, large).Shortage(); created != 10 || !strings.Contains(reason, "n3 has room for 1 MiB") {
-			t.Errorf("%d nodes were created, and the reason is %q", created, reason)
-		}
-		client.must(remove("/n0"))
-		client.must(create("/again", ""))
-	})
-}
-
-// olderMembers is a log whose other members do not know the question about memory.
-type olderMembers struct{ log }
-
-func (olderMembers) Ask(context.Context, string, string, time.Duration) (string, error) {
-	return "", nil
-}
-
-// A member of an earlier release has no limit. It is told of a full disk while the memory is full, and only then.
-func TestOlderMemberIsStoppedLikeForTheDisk(t *testing.T) {
-	n := wired(t, Config{Memory: roomFor(1 << 20)}, olderMembers{})
-	n.sessions.state.Roster.Enrol([]sdk.Member{{ID: "n1"}, {ID: "n2"}})
-	g := n.memory
-	g.gate.SetData(2 << 20)
-	if g.stopsOlder() {
-		t.Error("it reports a full disk before it knows of an older member")
-	}
-	if g.exchangeAll(t.Context(), make(map[string]*exchange)); !g.stopsOlder() {
-		t.Error("it reports no full disk")
-	}
-	if g.gate.SetData(0); g.stopsOlder() {
-		t.Error("it reports a full disk after the deletes")
-	}
 }
 
 // A cluster without memory for the data of an ensemble stops copying it, and says so.

@@ -71,6 +71,7 @@ type Node struct {
 	leadership *leadership
 	proposer   *proposer
 	memory     *memoryGuard
+	room       *roomWatcher
 	door       *admit.Door
 	counts     counts
 
@@ -116,7 +117,7 @@ func Open(cfg Config) (*Node, error) {
 	opened, err := replica.Open(replica.Config{
 		ID: cfg.ID, Listen: cmp.Or(cfg.Peer, "127.0.0.1:0"), Listener: cfg.PeerListener, Dir: cfg.Dir, TLS: cfg.PeerTLS,
 		Members: cfg.Members, Join: cfg.Join, Observer: cfg.Observer, GiveUp: cfg.GiveUp, Level: FeatureLevel, Serves: cfg.Serves,
-		LowSpace: cfg.MinFree, OtherShortage: n.memory.stopsOlder, SnapshotBytes: cfg.SnapshotBytes, LeaveTime: cfg.LeaveTime,
+		LowSpace: cfg.MinFree, OtherShortage: n.room.stopsOlder, Pause: n.room.pause, SnapshotBytes: cfg.SnapshotBytes, LeaveTime: cfg.LeaveTime,
 		SnapshotThreshold: cfg.SnapshotEntries, SnapshotInterval: cfg.SnapshotInterval, TrailingLogs: cfg.SnapshotTrailing,
 		SegmentSize: cfg.SegmentSize, Disk: cfg.Disk, Now: cfg.Now, Stamp: n.store.ClockRecord, Answer: n.answer, Link: cfg.Link,
 		Clients: n.connections.tellClients, OnShortage: cfg.OnShortage, OnSync: cfg.Timings.Sync, OnSnapshot: cfg.Timings.Snapshot,
@@ -129,6 +130,7 @@ func Open(cfg Config) (*Node, error) {
 		return nil, errors.Join(fmt.Errorf("open node %s: %w", cfg.ID, err), dir.close())
 	}
 	n.log.log = opened
+	n.room.look(ctx) // before the first write
 	n.start(ctx)
 	return n, nil
 }
@@ -136,7 +138,7 @@ func Open(cfg Config) (*Node, error) {
 // start begins the goroutines of the parts, which run until ctx ends.
 func (n *Node) start(ctx context.Context) {
 	for _, run := range []func(context.Context){
-		n.opener.leases.Run, n.chores.run, n.levels.raiseNewCluster, n.migration.Run, n.reconfig.GiveVotes, n.memory.run,
+		n.opener.leases.Run, n.chores.run, n.levels.raiseNewCluster, n.migration.Run, n.reconfig.GiveVotes, n.room.run,
 		n.backpressure.Run, n.natsNodes.Run, n.lastBackup.Run,
 	} {
 		n.background.Go(func() { run(ctx) })
@@ -177,7 +179,9 @@ func (n *Node) answer(ctx context.Context, text string) string {
 	case question.LastBackup:
 		return n.lastBackup.Answer(body)
 	case question.Memory:
-		return n.memory.answer(body)
+		return n.room.answerOlder(body)
+	case question.Room:
+		return n.room.answer(body)
 	}
 	return ""
 }

@@ -60,7 +60,7 @@ func (o *opener) open(ctx context.Context, login sdk.Login) (sdk.Session, error)
 
 func (o *opener) tryOpen(ctx context.Context, login sdk.Login) (sdk.Session, error) {
 	if err := o.leadership.NotServing(); err != nil {
-		if login.ReadOnly && o.cfg.ReadOnly && o.leadership.leaderless() >= readOnlyWait {
+		if login.ReadOnly && o.cfg.ReadOnly && o.leadership.leaderless() >= readOnlyWait && !isPause(o.proposer.log.Trouble()) {
 			return o.openReader(login, err)
 		}
 		return nil, err

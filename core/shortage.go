@@ -1,11 +1,13 @@
 package core
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/grove-coordination/grove/core/internal/capacity"
 	"github.com/grove-coordination/grove/core/internal/migrate"
 	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/sdk"
@@ -23,7 +25,7 @@ func (s shortage) reason() string {
 	if reason := s.memory.refusal(); reason != "" {
 		return reason
 	}
-	if s.log.LowSpace() {
+	if s.lowSpace() {
 		return "little disk space: " + sdk.OnlyDeletes
 	}
 	return ""
@@ -34,19 +36,37 @@ func (s shortage) stopsFollowing() error {
 	if reason := s.memory.refusal(); reason != "" {
 		return errors.New(strings.TrimSuffix(reason, sdk.OnlyDeletes) + "the cluster follows the ensemble again when there is more")
 	}
-	if s.log.LowSpace() {
+	if s.lowSpace() {
 		return migrate.ErrNoSpace
 	}
 	return nil
 }
 
-// warnings returns the warnings about the disk and the memory.
-func (s shortage) warnings(log replica.Status) []string {
-	warnings := s.spaceWarning(log)
-	if s.memory.stopsOlder() && !log.LowSpace { // this node reports a full disk only to stop older members
-		warnings = nil
+// lowSpace reports whether no majority has disk space, or a voter that cannot pause has none.
+func (s shortage) lowSpace() bool { return s.memory.gate.LowDisk() || s.log.LowSpace() }
+
+// isPause reports whether a trouble is a shortage.
+func isPause(t replica.Trouble) bool { return t == replica.LittleSpace || t == replica.LittleMemory }
+
+// pauseReason returns why the node has paused.
+func (s shortage) pauseReason(t replica.Trouble, log replica.Status) string {
+	if t == replica.LittleSpace {
+		return fmt.Sprintf("little disk space: %d MiB are free, and it needs %d MiB: %s", log.FreeBytes>>20, (s.minFree+s.minFree/16)>>20, sdk.Paused)
 	}
-	if warning := s.memory.gate.State().Warning(); warning != "" {
+	gate := &s.memory.gate
+	return s.memory.ownState(cmp.Or(gate.Pause().ClusterData, gate.Data())).Facts() + ": " + sdk.Paused
+}
+
+// warnings returns the warnings about the disk and the memory.
+func (s shortage) warnings(t replica.Trouble, log replica.Status) []string {
+	if isPause(t) {
+		return []string{s.pauseReason(t, log)}
+	}
+	warnings, state := s.spaceWarning(log), s.memory.gate.State()
+	if own := s.memory.ownState(state.Data); state.Level == capacity.Enough && own.Limit > 0 && own.Data >= own.Capacity/5*4 {
+		return append(warnings, own.Facts()+": beyond that this server pauses")
+	}
+	if warning := state.Warning(); warning != "" {
 		warnings = append(warnings, warning)
 	}
 	return warnings
@@ -67,11 +87,15 @@ func grows(op *sdk.Op) bool {
 
 // spaceWarning tells when the disk will be too full, and when it is.
 func (s shortage) spaceWarning(log replica.Status) []string {
-	switch free, least := log.FreeBytes, s.minFree; {
-	case !log.LowSpace && s.log.LowSpace():
-		return []string{"another member has little disk space: " + sdk.OnlyDeletes}
-	case log.LowSpace:
+	switch free, least, low := log.FreeBytes, s.minFree, s.memory.gate.State().LowDisk; {
+	case log.LowSpace && s.lowSpace():
 		return []string{fmt.Sprintf("only %d MiB of the disk are free: %s", free>>20, sdk.OnlyDeletes)}
+	case low != "":
+		return []string{low + " has little disk space, and no majority has enough: " + sdk.OnlyDeletes}
+	case s.log.LowSpace() && !s.memory.gate.Full(): // full memory is reported as a full disk, to stop older members
+		return []string{"another member has little disk space: " + sdk.OnlyDeletes}
+	case free > 0 && free < 2*least && len(log.Members) > 2:
+		return []string{fmt.Sprintf("only %d MiB of the disk are free: below %d MiB this server pauses", free>>20, least>>20)}
 	case free > 0 && free < 2*least:
 		return []string{fmt.Sprintf("only %d MiB of the disk are free: below %d MiB the cluster accepts only deletes", free>>20, least>>20)}
 	}

@@ -30,7 +30,8 @@ func wire(ctx context.Context, cfg Config) *Node {
 	n := &Node{cfg: cfg, logger: cfg.Logger.With("room", "core"), log: new(lateLog), store: store.New(cfg.Feed)}
 	n.leadership = newLeadership(cfg.Timings.Election)
 	n.store.Leads = func() bool { return n.leadership.OwnTerm() != 0 }
-	n.memory = newMemoryGuard(&n.cfg, n.log, n.store, n.logger)
+	n.memory = newMemoryGuard(&n.cfg, n.store, n.logger)
+	n.room = newRoomWatcher(cfg.ID, n.log, n.memory, n.leadership, n.logger)
 	n.proposer = &proposer{id: cfg.ID, log: n.log, window: &n.memory.window}
 	n.door = admit.New(admit.Config{Engine: cfg.Engine, Nodes: nodes{n.store}, Frontends: plugins, Logger: cfg.Logger.With("room", "admit")})
 	n.connections = newConnections(n.store, cfg.MaxWatches)

@@ -16,11 +16,27 @@ var ErrCorrupt = errors.New("the change log in the snapshot is damaged, or has a
 // Load reads a window that Save wrote, and not a byte more. It is as it was saved, even when that is more than the
 // limits allow: the next Append trims it. Memory is taken only for bytes that were read. Load reads in small pieces,
 // so in should be buffered.
-func Load(in io.Reader, l Limits) (*Window, error) {
+func Load(in io.Reader, l Limits) (*Window, error) { return load(in, l, 0) }
+
+// LoadNewest is Load, and drops the oldest transactions while it reads when they take over a MiB more than the limits allow.
+// So a small server can load the window of a large one.
+func LoadNewest(in io.Reader, l Limits) (*Window, error) {
+	if l.Bytes <= 0 {
+		return Load(in, l)
+	}
+	return load(in, l, l.Bytes+1<<20)
+}
+
+// load keeps at most so many bytes, or with 0 all.
+func load(in io.Reader, l Limits, most int64) (*Window, error) {
 	d := decoder{in: in}
 	w, count := d.header(l)
 	for i := uint64(0); i < count && d.err == nil; i++ {
 		d.transaction(w)
+		for most > 0 && w.bytes > most && w.kept.count > 1 {
+			w.floor = w.kept.head(0).zxid
+			w.dropOldest()
+		}
 	}
 	d.trailer()
 	if d.err != nil {

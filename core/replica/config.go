@@ -50,9 +50,13 @@ type Config struct {
 	// be nil.
 	OnJoin func(cluster.Member, error)
 
-	// OtherShortage reports whether the node tells the leader that its disk has little space, although it has enough.
-	// Members of releases that know no other shortage then accept only deletes. Nil: never.
+	// OtherShortage reports whether the node tells the leader that its disk has little space. That is the only way to make
+	// members of releases up to 0.3.0 accept only deletes; see Log.LowSpace. Nil: never.
 	OtherShortage func() bool
+
+	// Pause returns how the node protects itself from a lack of disk space or memory. It is called before each batch of
+	// entries, also while Open runs, and must not wait. Nil: the node never pauses.
+	Pause func() Pause
 
 	// OnSync and OnSnapshot are called with the time that a sync of the log took, or the writing of a snapshot. Nil: not
 	// called.
@@ -93,7 +97,7 @@ type Config struct {
 
 	SegmentSize int              // bytes of a log file, which is allocated whole; default 64 MiB
 	MaxEntry    int              // bytes of a raft entry; a larger record gets an entry alone; default 512 KiB
-	LowSpace    uint64           // free bytes of the disk of Dir below which the cluster accepts only deletes; default 512 MiB, or two log files
+	LowSpace    uint64           // free bytes of the disk of Dir below which Status.LowSpace is set; default 512 MiB, or two log files
 	Now         func() time.Time // the clock that stamps entries; default time.Now
 
 	// Stamp makes a record that the leader adds to an entry, behind all others, when it proposes the entry. Nil, or a nil
@@ -143,6 +147,9 @@ func (c *Config) applyDefaultsAndValidate() error {
 	c.LowSpace = cmp.Or(c.LowSpace, disk.DefaultLowSpace(c.SegmentSize))
 	if c.OnShortage == nil {
 		c.OnShortage = func(error) {}
+	}
+	if c.Pause == nil {
+		c.Pause = func() Pause { return Pause{} }
 	}
 	if c.OnSnapshot == nil {
 		c.OnSnapshot = func(time.Duration) {}

@@ -13,6 +13,7 @@ type symptoms struct {
 
 	diskStalls bool // a write is under way, and no write has begun or ended since the last look
 	onlyVoter  bool
+	pause      Pause
 
 	// On the leader:
 	accepting      bool          // it accepts the streams of followers
@@ -66,13 +67,15 @@ func (d *diagnosis) next(now time.Time, s symptoms) verdict {
 	resetUnless(&d.diskWorked, s.diskStalls)
 	resetUnless(&d.committed, s.commitStalls)
 	resetUnless(&d.hadLeader, leaderless)
-	resetUnless(&d.hopeful, follows && d.last.trouble != DiskHangs)
+	resetUnless(&d.hopeful, follows && d.last.trouble != DiskHangs && !d.last.trouble.pauses())
 	resetUnless(&d.serving, s.accepting)
 	cannotCommit := now.Sub(d.committed) >= commitTimeout+s.entryTime || d.lasts(CannotCommit, s.commitStalls)
 	switch {
 	case now.Sub(d.diskWorked) >= hangTimeout || d.lasts(DiskHangs, s.diskStalls):
 		// No other node can take over from the only voter, so it keeps its clients a little longer.
 		d.last = verdict{DiskHangs, !s.onlyVoter || cannotCommit, peer.Condition{Silent: !s.onlyVoter, DiskHangs: true}}
+	case s.pause.Why != "":
+		d.last = verdict{s.pause.Why, true, peer.Condition{Paused: s.pause.Spare}}
 	case now.Sub(d.resigned) < silenceTime && !follows:
 		d.last = verdict{d.why, true, peer.Condition{Silent: true}}
 	case cannotCommit:
@@ -109,6 +112,8 @@ func (d *diagnosis) judgeFollower(now time.Time, s symptoms) verdict {
 	switch was := d.last.trouble; {
 	case age < staleTimeout/2:
 		return verdict{}
+	case was.pauses():
+		return verdict{trouble: Behind, stops: true}
 	case was != CannotReachLeader && was != Behind && min(age, now.Sub(d.hopeful)) < staleTimeout:
 		return verdict{}
 	case now.Sub(s.confirmed) >= staleTimeout/2:

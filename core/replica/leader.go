@@ -113,6 +113,10 @@ func (l *Log) updateRoute() {
 		l.stopServing(v.trouble)
 		return
 	}
+	if v.trouble.pauses() && l.raft.State() == raft.Leader {
+		l.leaveLeadership(v.trouble)
+		return
+	}
 	now := l.currentLeader()
 	if s.route != nil {
 		if err := s.route.Err(); err != nil {

@@ -51,8 +51,8 @@ type Machine interface {
 	// Snapshot captures the state as of the last Apply. It must be quick: nothing is applied meanwhile.
 	Snapshot() (Snapshot, error)
 
-	// Restore replaces the whole state with what a Snapshot wrote. The checksum of the bytes is right. After an error the state
-	// is unusable.
+	// Restore replaces the whole state with what a Snapshot wrote. The checksum of the bytes is right. After an error other than
+	// ErrNoMemory the state is unusable.
 	Restore(r io.Reader) error
 }
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -41,7 +42,10 @@ func (l *Log) repairState() {
 }
 
 // copyState copies a snapshot of the leader and loads it.
-func (l *Log) copyState() error {
+func (l *Log) copyState() error { return l.copyStateUpTo(math.MaxInt64) }
+
+// copyStateUpTo is copyState for a snapshot of at most so many bytes.
+func (l *Log) copyStateUpTo(bytes int64) error {
 	addr, id := l.raft.LeaderWithID()
 	if id == "" || string(id) == l.cfg.ID {
 		return peer.ErrNoLeader
@@ -51,6 +55,12 @@ func (l *Log) copyState() error {
 		return err
 	}
 	defer content.Close()
+	if meta.Size > bytes {
+		return fmt.Errorf("the snapshot of %s has %d bytes, more than %d", id, meta.Size, bytes)
+	}
+	if err := l.checkSnapshotFits(meta.Size); err != nil {
+		return err
+	}
 	if err := l.storeSnapshot(meta, content); err != nil {
 		return fmt.Errorf("copy the snapshot of %s: %w", id, err)
 	}
@@ -88,7 +98,12 @@ func (f *fsm) reload(snapshots raft.SnapshotStore, index uint64, read func(index
 	}
 	f.halt.covered = index
 	f.halt.set(nil)
-	for next := index + 1; next <= f.halt.last; next++ {
+	return f.replay(index+1, read)
+}
+
+// replay applies the entries from an index on that raft has passed on already. halt.mu is held.
+func (f *fsm) replay(from uint64, read func(index uint64, entry *raft.Log) error) error {
+	for next := from; next <= f.halt.last && f.halt.err() == nil; next++ {
 		entry := new(raft.Log)
 		if err := read(next, entry); err != nil {
 			err = fmt.Errorf("%w: entry %d: %w", ErrStateDiffers, next, err)

@@ -11,14 +11,15 @@ import (
 	"github.com/grove-coordination/grove/core/replica/peer"
 )
 
-// Every node writes what any node accepts, so little space on one disk concerns all nodes. After each measurement a node
-// tells the leader whether its own disk has enough space, and learns in the reply whether the disk of any voter has not. A
-// new leader knows after the next measurements.
+// Members of releases up to 0.3.0 cannot pause. Each tells the leader whether its disk has enough space, and learns in the
+// reply whether the disk of any voter has not. Then all refuse writes. A newer member takes part, so that it spares their
+// disks and can stop their clients; see Config.OtherShortage. A new leader knows after the next reports.
 
 const (
-	measureInterval = 5 * time.Second
-	reportTimeout   = 2 * time.Second
-	reportExpires   = 3 * measureInterval // how long the leader counts a member that reported little space and then nothing more
+	measureInterval     = time.Second
+	spaceReportInterval = 5 * time.Second
+	reportTimeout       = 2 * time.Second
+	reportExpires       = 3 * spaceReportInterval // how long the leader counts a member that reported little space and then nothing more
 )
 
 // space is what this node knows of the disks of the cluster.
@@ -30,26 +31,32 @@ type space struct {
 	low map[string]time.Time // on the leader: members that reported little space, and when
 }
 
-// LowSpace reports whether the disk of this node, or of any voter, has less free space than Config.LowSpace. The leader
-// knows the others with a delay of some seconds. The call is cheap.
-func (l *Log) LowSpace() bool { return l.space.Low() || l.space.anyVoterLow.Load() }
+// LowSpace reports whether a voter has asked the leader, some seconds ago, that the cluster accept only deletes. The call is
+// cheap. Status.LowSpace tells of this node's disk.
+func (l *Log) LowSpace() bool { return l.space.anyVoterLow.Load() }
 
-// watchSpace measures the free space and reports it. It ends when the log is closed.
+// watchSpace measures the free space. It ends when the log is closed.
 func (l *Log) watchSpace() {
 	for peer.Sleep(l.leader.ctx, measureInterval) {
 		if err := l.space.Measure(); err != nil {
 			l.raftlog.WarnSometimes("space", "cannot measure the free disk space", "error", err)
 		}
-		l.reportSpace()
 	}
 }
 
-// reportSpace tells the leader about this node's disk. Without a leader, its last answer stays.
+// reportSpace sends the reports of this node. It ends when the log is closed.
 func (l *Log) reportSpace() {
+	for peer.Sleep(l.leader.ctx, spaceReportInterval) {
+		l.tellLeaderOfSpace()
+	}
+}
+
+// tellLeaderOfSpace sends one report. Without a leader, its last answer stays.
+func (l *Log) tellLeaderOfSpace() {
 	ctx, cancel := context.WithTimeout(l.leader.ctx, reportTimeout)
 	defer cancel()
 	kind := peer.RequestSpaceOK
-	if l.space.Low() || l.cfg.OtherShortage != nil && l.cfg.OtherShortage() {
+	if l.cfg.OtherShortage != nil && l.cfg.OtherShortage() {
 		kind = peer.RequestSpaceLow
 	}
 	if low, err := l.members.AskLeader(ctx, peer.Request{Kind: kind, Member: cluster.Member{ID: l.cfg.ID}}); err == nil {
@@ -65,7 +72,7 @@ func (l *Log) answerSpace(r peer.Request) peer.Reply {
 	now, low := time.Now(), r.Kind == peer.RequestSpaceLow
 	if l.space.note(r.Member.ID, low, now) {
 		if low {
-			l.logger.Warn("a member has little disk space: if it is a voter, the cluster accepts only deletes until it has more", "member", r.Member.ID)
+			l.logger.Warn("a member reports little disk space: if it is a voter, the cluster accepts only deletes until it has more", "member", r.Member.ID)
 		} else {
 			l.logger.Info("a member has enough disk space again", "member", r.Member.ID)
 		}

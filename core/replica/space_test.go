@@ -18,19 +18,19 @@ func (c *testNodes) checkSpace(low bool) {
 	}
 }
 
-// Little space on the disk of one voter is known on all nodes, also under the next leader, until that disk has enough.
-func TestLittleSpaceOnOneNodeConcernsAll(t *testing.T) {
+// A voter that cannot pause reports little space. All nodes know that, also under the next leader, until it has enough.
+func TestReportOfLittleSpaceConcernsAll(t *testing.T) {
 	t.Parallel()
 	inBubble(t, 3, func(c *Config) { c.LowSpace = 1 }, func(t *testing.T, c *testNodes) {
 		c.checkSpace(false)
 		leader, followers := c.leader()
 		full := followers[0]
-		restart := func(threshold uint64) {
+		restart := func(low bool) {
 			c.stop(full)
-			full.cfg.LowSpace = threshold
+			full.cfg.OtherShortage = func() bool { return low }
 			c.start(full)
 		}
-		restart(1 << 62)
+		restart(true)
 		c.checkSpace(true)
 		if leader.log.Status().LowSpace {
 			t.Error("the leader takes the space of another node for its own")
@@ -38,7 +38,7 @@ func TestLittleSpaceOnOneNodeConcernsAll(t *testing.T) {
 		c.stop(leader)
 		c.checkSpace(true)
 		c.start(leader)
-		restart(1)
+		restart(false)
 		c.checkSpace(false)
 	})
 }

@@ -22,7 +22,7 @@ type Status struct {
 	Followers    []string // on the leader: the members that have a stream to it, sorted
 	MembersIndex uint64   // index of the member list that the machine has got; 0: none yet
 	FreeBytes    uint64   // on the disk of the log, measured some seconds ago
-	LowSpace     bool     // that is less than Config.LowSpace, on this node; see Log.LowSpace
+	LowSpace     bool     // that is less than Config.LowSpace, on this node
 	DiskError    error    // a write has failed: this node takes no part until it is restarted; nil: none
 	Halted       error    // why this node applies nothing and does not serve, see halt.go; nil: it does
 	NoLeader     error    // why this node has no leader, such as membership.ErrRemoved; nil: it has one, or the reason is not known

@@ -1,6 +1,10 @@
 package replica
 
-import "time"
+import (
+	"time"
+
+	"github.com/grove-coordination/grove/sdk"
+)
 
 // Trouble is a state in which a node runs and cannot serve clients. Its value is a name for metrics; "" means none.
 type Trouble string
@@ -13,12 +17,17 @@ const (
 	CannotReachLeader Trouble = "cannot_reach_leader"
 	Behind            Trouble = "behind"
 	NoQuorum          Trouble = "no_quorum"
+	LittleSpace       Trouble = "little_disk_space"
+	LittleMemory      Trouble = "little_memory"
 )
 
 // Troubles returns all troubles.
 func Troubles() []Trouble {
-	return []Trouble{DiskHangs, CannotCommit, NotReachable, CannotReachLeader, Behind, NoQuorum}
+	return []Trouble{DiskHangs, CannotCommit, NotReachable, CannotReachLeader, Behind, NoQuorum, LittleSpace, LittleMemory}
 }
+
+// pauses reports whether the trouble is a shortage, see pause.go.
+func (t Trouble) pauses() bool { return t == LittleSpace || t == LittleMemory }
 
 // How long a symptom lasts before it is a trouble.
 var (
@@ -43,6 +52,10 @@ func (t Trouble) Error() string {
 		return "the data are old: this server is more than " + staleTimeout.String() + " behind the leader"
 	case NoQuorum:
 		return "no quorum: the cluster has no leader, or this server is cut off from it"
+	case LittleSpace:
+		return "little disk space: " + sdk.Paused
+	case LittleMemory:
+		return "little memory: " + sdk.Paused
 	}
 	return string(t)
 }

@@ -16,7 +16,7 @@ import (
 const (
 	watchInterval = 100 * time.Millisecond
 	pauseTime     = time.Second      // a look that is so late shows that the process was paused
-	startTime     = 30 * time.Second // for which a node that has not served yet logs no trouble but that of its disk
+	startTime     = 30 * time.Second // for which a node that has not served yet logs no trouble but that of its disk, and a pause
 )
 
 // watchdog finds the troubles of a node, and acts on them. It waits neither for raft nor for the disk.
@@ -66,7 +66,7 @@ func (w *watchdog) run() {
 		case serves:
 			l.logger.Info("this server serves clients again", "was", string(logged))
 			logged = ""
-		case trouble != "" && (served || trouble == DiskHangs || time.Since(started) >= startTime):
+		case trouble != "" && (served || trouble == DiskHangs || trouble.pauses() || time.Since(started) >= startTime):
 			l.logger.Error("this server serves no clients", "state", string(trouble), "reason", trouble.Error())
 			logged = trouble
 		}
@@ -94,7 +94,7 @@ func (w *watchdog) look() Trouble {
 // symptoms collects the symptoms of the node. The caller holds mu.
 func (w *watchdog) symptoms(now time.Time) symptoms {
 	l, servers := w.log, w.log.servers()
-	s := symptoms{leader: l.currentLeader(), onlyVoter: areMajority(servers, l.cfg.ID)}
+	s := symptoms{leader: l.currentLeader(), onlyVoter: areMajority(servers, l.cfg.ID), pause: l.pauser.current()}
 	s.absent = l.store.Err() != nil || l.fsm.halt.err() != nil || errors.Is(l.members.NoLeaderReason(), membership.ErrRemoved) ||
 		len(servers) > 0 && !hasServer(servers, l.cfg.ID)
 	s.confirmed, s.recent = l.reporter.times()

@@ -57,11 +57,12 @@ func checkProbes(found *Findings, probes []Probe) {
 	confirmAccess(found, probes)
 }
 
-// checkShortages reports a lack of disk space or memory. It is a problem once the cluster refuses writes.
+// checkShortages reports a lack of disk space or memory. It is a problem once the cluster refuses writes, or the member
+// pauses.
 func checkShortages(found *Findings, p *Probe) {
 	for _, warning := range p.Warnings {
 		report := found.warn
-		if strings.HasSuffix(warning, sdk.OnlyDeletes) {
+		if strings.HasSuffix(warning, sdk.OnlyDeletes) || strings.HasSuffix(warning, sdk.Paused) {
 			report = found.fail
 		}
 		if strings.HasPrefix(warning, "little memory") {

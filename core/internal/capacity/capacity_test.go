@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"testing"
 	"time"
-
-	"github.com/grove-coordination/grove/sdk"
 )
 
 // The data grows and shrinks. Each level ends a little below where it begins.
@@ -14,7 +12,7 @@ func TestLevels(t *testing.T) {
 	if g.SetData(1 << 40); g.Full() {
 		t.Error("the gate is closed without a limit")
 	}
-	g.SetReport("n1", Report{Limit: 4000, Now: 1000, Steady: 1000}, time.Now())
+	g.SetCondition("n1", Condition{Report: Report{Limit: 4000, Now: 1000, Steady: 1000}})
 	for _, step := range []struct {
 		data int64
 		want Level
@@ -24,30 +22,6 @@ func TestLevels(t *testing.T) {
 			t.Errorf("%+v: %+v, full %v, warning %q", step, s, g.Full(), s.Warning())
 		}
 	}
-}
-
-// This member and the voters count. A silent voter counts with its steady capacity, until it is removed.
-func TestWhoseCapacityCounts(t *testing.T) {
-	g, now := Gate{Self: "self"}, time.Now()
-	want := func(member string, capacity int64) {
-		t.Helper()
-		if s := g.State(); s.Member != member || s.Capacity != capacity {
-			t.Errorf("%+v, want %d of %s", s, capacity, member)
-		}
-	}
-	members := []sdk.Member{{ID: "self", Observer: true}, {ID: "observer", Observer: true}, {ID: "unlimited"}, {ID: "voter"}}
-	g.SetMembers(members, now)
-	g.SetReport("self", Report{900, 300, 300}, now)
-	g.SetReport("observer", Report{30, 10, 10}, now)
-	g.SetReport("stranger", Report{30, 10, 10}, now)
-	g.SetReport("unlimited", Report{}, now)
-	want("self", 300)
-	g.SetReport("voter", Report{600, 100, 200}, now)
-	want("voter", 100)
-	g.SetMembers(members, now.Add(Fresh))
-	want("voter", 200)
-	g.SetMembers(members[:3], now.Add(Fresh))
-	want("self", 300)
 }
 
 func TestReportIsParsed(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"math"
 
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/core/internal/feature"
@@ -19,10 +20,15 @@ import (
 // ReadSnapshot reads a snapshot as a stream, so that its bytes are never in memory all at once. It returns the state only if
 // the checksum matches. The tree gets its memory from allocate, which behaves like make([]byte, size).
 func ReadSnapshot(r io.Reader, feedLimits feed.Limits, allocate func(size int) []byte) (*State, error) {
+	return ReadSnapshotWithin(r, feedLimits, allocate, TreeLimit{Bytes: math.MaxInt64})
+}
+
+// ReadSnapshotWithin is ReadSnapshot for a server, whose memory has a limit. It also keeps the change log within its limits.
+func ReadSnapshotWithin(r io.Reader, feedLimits feed.Limits, allocate func(size int) []byte, limit TreeLimit) (*State, error) {
 	in := &checksumReader{from: bufio.NewReader(r)} // the large chunks of the tree bypass the small buffer
 	s, err := ReadHead(in)
 	if err == nil {
-		err = s.readBody(in, feedLimits, allocate)
+		err = s.readBody(in, feedLimits, allocate, limit)
 	}
 	if err == nil {
 		err = in.verify()
@@ -86,8 +92,8 @@ func (s *State) readLevelAndClocks(r io.Reader) error {
 }
 
 // readBody reads everything between the head and the checksum.
-func (s *State) readBody(r io.Reader, feedLimits feed.Limits, allocate func(int) []byte) (err error) {
-	if s.Tree, err = tree.LoadWith(r, allocate); err != nil {
+func (s *State) readBody(r io.Reader, feedLimits feed.Limits, allocate func(int) []byte, limit TreeLimit) (err error) {
+	if s.Tree, err = limit.load(r, allocate); err != nil {
 		return err
 	}
 	if s.Sessions, err = sessiontable.LoadTable(r); err != nil {
@@ -104,7 +110,11 @@ func (s *State) readBody(r io.Reader, feedLimits feed.Limits, allocate func(int)
 			return err
 		}
 	}
-	if s.Feed, err = feed.Load(r, feedLimits); err == nil && !s.Level.Has(feature.PrivateChanges) {
+	loadFeed := feed.Load
+	if limit.Exceeded != nil {
+		loadFeed = feed.LoadNewest
+	}
+	if s.Feed, err = loadFeed(r, feedLimits); err == nil && !s.Level.Has(feature.PrivateChanges) {
 		s.inferPrivate()
 	}
 	return err

@@ -7,8 +7,8 @@ import (
 )
 
 // Space watches the free space of a disk. When the log cannot make its next file, the node stops. Below the threshold the
-// cluster therefore refuses writes that need more space: what is left is for deletes, and for the snapshot after which the
-// log deletes its old files.
+// node therefore pauses, or the cluster refuses writes that need more space: what is left is for deletes, and for the
+// snapshot after which the log deletes its old files.
 type Space struct {
 	dir       string
 	threshold uint64
@@ -28,6 +28,15 @@ func NewSpace(dir string, threshold uint64, logger *slog.Logger) *Space {
 	return &Space{dir: dir, threshold: threshold, measure: freeBytes, logger: logger}
 }
 
+// Use makes a simulated file system tell the free space, if it can. The caller calls it before Measure.
+func (s *Space) Use(files FileSystem) {
+	if simulated, ok := files.(interface {
+		FreeBytes(dir string) (uint64, error)
+	}); ok {
+		s.measure = simulated.FreeBytes
+	}
+}
+
 // Measure reads the free space, and logs when it crossed the threshold. After an error the last result stays.
 func (s *Space) Measure() error {
 	free, err := s.measure(s.dir)
@@ -37,7 +46,7 @@ func (s *Space) Measure() error {
 	s.free.Store(free)
 	switch low := free < s.threshold; {
 	case low && !s.low.Swap(true):
-		s.logger.Warn("little disk space: the cluster accepts only deletes until there is more", "folder", s.dir, "free", free, "needed", s.threshold)
+		s.logger.Warn("little disk space", "folder", s.dir, "free", free, "needed", s.threshold)
 	case !low && s.low.Swap(false):
 		s.logger.Info("enough disk space again", "folder", s.dir, "free", free)
 	}

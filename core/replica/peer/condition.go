@@ -6,6 +6,7 @@ import "errors"
 type Condition struct {
 	Silent    bool // the node sends no heartbeats and asks for no votes, so that the others elect a leader among themselves
 	DiskHangs bool // the node refuses heartbeats, so that the leader does not count on it
+	Paused    bool // the node refuses entries, snapshots and heartbeats, see paused.go
 	CutOff    bool // the node cannot reach the leader, and says so in its replies to heartbeats
 }
 

@@ -11,13 +11,14 @@ import (
 type local struct {
 	*raft.Raft
 	log        raft.LogStore
-	installing atomic.Int32 // snapshots that raft has got and not answered
+	fits       func(bytes int64) error // Transport.SnapshotFits
+	installing atomic.Int32            // snapshots that raft has got and not answered
 }
 
 // Attach gives the transport the raft that uses it, and that raft's log. The caller attaches them once, before it starts the
 // port. Attach starts a goroutine that ends with Close.
 func (t *Transport) Attach(r *raft.Raft, log raft.LogStore) {
-	l := &local{Raft: r, log: log}
+	l := &local{Raft: r, log: log, fits: t.SnapshotFits}
 	t.local.Store(l)
 	t.running.Go(func() { t.campaignWhileRemoved(l) })
 }

@@ -34,6 +34,9 @@ func (t *Transport) answerHeartbeat(heartbeat raft.RPC) {
 		heartbeat.Respond(new(raft.AppendEntriesResponse), errDiskHangs)
 		return
 	}
+	if t.refuseWhilePaused(heartbeat, req) {
+		return
+	}
 	if l == nil || l.CurrentTerm() != req.Term {
 		select {
 		case t.messages <- heartbeat:

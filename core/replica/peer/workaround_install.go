@@ -77,5 +77,5 @@ func (l *local) needsSnapshot(req *raft.InstallSnapshotRequest) error {
 	if req.LastLogIndex <= l.AppliedIndex() || l.termAt(req.LastLogIndex) == req.LastLogTerm {
 		return errHasSnapshot
 	}
-	return nil
+	return l.fits(req.Size)
 }

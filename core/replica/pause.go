@@ -1,0 +1,137 @@
+package replica
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/grove-coordination/grove/core/replica/peer"
+)
+
+// A node that is short of disk space or memory pauses when its owner says so: it neither serves nor leads, and it keeps its
+// vote. See "A member without room pauses" in DESIGN.md.
+
+// Pause says how a node protects itself from a shortage. The zero value means that it needs no protection.
+type Pause struct {
+	Why      Trouble // LittleSpace, LittleMemory, or "" if the node has room for the data of the cluster
+	Spare    bool    // the others are a majority without this node, so it may refuse entries and snapshots
+	Overfull bool    // the state of this node takes too much memory to apply another entry
+
+	// Bytes of data at this node and at the others; 0: not known.
+	OwnData, ClusterData int64
+}
+
+// ErrNoMemory is returned by Machine.Restore for a snapshot that does not fit into memory. The state is as it was. The node
+// keeps the snapshot on its disk, and halts until it has memory for the data.
+var ErrNoMemory = errors.New("this server has no memory for the data of the cluster")
+
+const (
+	pauseInterval = 250 * time.Millisecond
+	resumeDelay   = 2 * time.Second // before each attempt to load the data, so that the node's owner has heard from the others
+	tooLargeDelay = time.Minute     // after the leader's snapshot did not fit
+)
+
+// pauser halts a node that has no memory, and gets a paused node the smaller data of the leader.
+type pauser struct {
+	log *Log
+
+	// The goroutine of run owns these.
+	notBefore time.Time // the next attempt to load the data
+	nextCopy  time.Time // the next attempt to free disk space
+	shrunkAt  int64     // bytes of data that the snapshots on the disk have; 0: not paused for the disk
+}
+
+// current returns the pause of the node. A node that has halted for lack of memory stays paused until it has loaded the data.
+func (p *pauser) current() Pause {
+	pause := p.log.cfg.Pause()
+	if p.halted() {
+		pause.Why = LittleMemory
+	}
+	return pause
+}
+
+func (p *pauser) halted() bool { return errors.Is(p.log.fsm.halt.err(), ErrNoMemory) }
+
+// run acts on the pause until the log is closed.
+func (p *pauser) run() {
+	l := p.log
+	for peer.Sleep(l.leader.ctx, pauseInterval) {
+		switch pause := l.cfg.Pause(); {
+		case pause.Why == LittleMemory:
+			l.fsm.stopApplying()
+			p.notBefore = time.Time{}
+		case !p.halted():
+			p.notBefore = time.Time{}
+			p.freeSpace(pause)
+		case p.notBefore.IsZero():
+			p.notBefore = time.Now().Add(resumeDelay)
+		case !time.Now().Before(p.notBefore):
+			p.notBefore = time.Now().Add(p.resume())
+		}
+	}
+}
+
+// resume loads the data again, and returns how long to wait before another attempt. It prefers a new snapshot of the leader:
+// the way through the log, or through an older snapshot, may lead through the data that did not fit.
+func (p *pauser) resume() time.Duration {
+	l := p.log
+	err := l.copyState()
+	if errors.Is(err, ErrNoMemory) {
+		return tooLargeDelay
+	}
+	if err != nil && l.leader.ctx.Err() == nil && l.fsm.continueFromDisk(l.store.Snapshots(), l.store.GetLog) != nil {
+		l.raftlog.WarnSometimes("resume", "this node has not loaded the data of the cluster yet", "error", err)
+	}
+	return resumeDelay
+}
+
+// freeSpace replaces the snapshots of a node that is paused for its disk when the cluster has deleted a quarter of the data.
+// The node does not apply those deletes, so they would never free its disk.
+func (p *pauser) freeSpace(pause Pause) {
+	l := p.log
+	if pause.Why != LittleSpace || !pause.Spare {
+		p.shrunkAt = 0
+		return
+	}
+	if p.shrunkAt == 0 {
+		p.shrunkAt = max(pause.OwnData, p.largestSnapshot())
+	}
+	if pause.ClusterData == 0 || pause.ClusterData > p.shrunkAt/4*3 || time.Now().Before(p.nextCopy) {
+		return
+	}
+	if p.nextCopy = time.Now().Add(tooLargeDelay); p.largestSnapshot() == 0 {
+		return
+	}
+	var err error
+	for range l.cfg.SnapshotRetain { // each copy makes the store delete the oldest snapshot
+		if err == nil {
+			err = l.copyStateUpTo(p.largestSnapshot() - 1)
+		}
+	}
+	if err == nil {
+		p.shrunkAt = pause.ClusterData
+		l.logger.Info("this node has replaced its snapshots with a smaller one of the leader")
+	} else if l.leader.ctx.Err() == nil {
+		l.logger.Info("the deletes of the cluster have not freed the disk of this node", "error", err)
+	}
+}
+
+// largestSnapshot returns the size of the largest snapshot on the disk, or 0.
+func (p *pauser) largestSnapshot() (bytes int64) {
+	list, _ := p.log.store.Snapshots().List() // without a list there is nothing to replace
+	for _, meta := range list {
+		bytes = max(bytes, meta.Size)
+	}
+	return bytes
+}
+
+// checkSnapshotFits returns an error if a snapshot of another node would leave the log no room for its next file.
+func (l *Log) checkSnapshotFits(bytes int64) error {
+	if err := l.space.Measure(); err != nil {
+		return nil // watchSpace logs that
+	}
+	if free := l.space.Free(); uint64(bytes)+uint64(l.cfg.SegmentSize) > free {
+		return fmt.Errorf("the snapshot of the leader has %d MiB, and only %d MiB of the disk of %s are free", bytes>>20, free>>20, l.cfg.ID)
+	}
+	return nil
+}

@@ -1,0 +1,227 @@
+package core
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/grove-coordination/grove/core/internal/capacity"
+	"github.com/grove-coordination/grove/core/internal/question"
+	"github.com/grove-coordination/grove/core/replica"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+const (
+	roomTick      = 250 * time.Millisecond
+	exchangeEvery = 5 * time.Second // with a member that answers, while all have room
+	exchangeSoon  = time.Second     // otherwise
+	downAfter     = 2               // exchanges in a row that fail, until a member counts as down
+	troubledAfter = 3 * time.Second // without a leader, so that an ordinary election ends no pause
+)
+
+// roomWatcher keeps the gate informed of the disk space and the memory of all members, and tells the log when this node
+// pauses. See "Members without room" in core/DESIGN.md.
+type roomWatcher struct {
+	id         string
+	log        log
+	memory     *memoryGuard
+	gate       *capacity.Gate
+	leadership *leadership
+	logger     *slog.Logger
+
+	own     atomic.Pointer[capacity.Condition] // never nil
+	members atomic.Pointer[[]sdk.Member]       // of the log: the state of a paused node may have none. Never nil
+	older   atomic.Bool                        // a member runs a release that cannot pause
+	unknown atomic.Bool                        // a member has not answered yet, so it may run such a release
+}
+
+func newRoomWatcher(id string, l log, memory *memoryGuard, leadership *leadership, logger *slog.Logger) *roomWatcher {
+	w := &roomWatcher{id: id, log: l, memory: memory, gate: &memory.gate, leadership: leadership, logger: logger}
+	w.own.Store(&capacity.Condition{Report: *memory.own.Load(), Troubled: true})
+	w.members.Store(new([]sdk.Member))
+	return w
+}
+
+// run watches this node and, on a second goroutine, exchanges conditions with the others, until ctx ends.
+func (w *roomWatcher) run(ctx context.Context) {
+	var exchanging sync.WaitGroup
+	exchanges := make(map[string]*exchange)
+	exchanging.Go(func() { everyRoomTick(ctx, func() { w.exchangeAll(ctx, exchanges) }) })
+	everyRoomTick(ctx, func() { w.look(ctx) })
+	exchanging.Wait()
+}
+
+func everyRoomTick(ctx context.Context, do func()) {
+	tick := time.NewTicker(roomTick)
+	defer tick.Stop()
+	for {
+		do()
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+	}
+}
+
+// look gives the gate the members and the condition of this node.
+func (w *roomWatcher) look(ctx context.Context) {
+	w.memory.watch(ctx)
+	status := w.log.Status()
+	members, own := sdkMembers(status.Members), w.condition(status)
+	w.members.Store(&members)
+	w.own.Store(&own)
+	w.gate.SetMembers(members)
+	w.gate.SetCondition(w.id, own)
+}
+
+// condition returns the condition of this node.
+func (w *roomWatcher) condition(status replica.Status) capacity.Condition {
+	trouble, serves := w.log.Trouble(), w.leadership.NotServing() == nil
+	c := capacity.Condition{
+		Report: *w.memory.own.Load(), DiskLow: status.LowSpace, Paused: isPause(trouble), Halted: trouble == replica.LittleMemory,
+	}
+	if least := w.memory.cfg.MinFree; trouble == replica.LittleSpace && status.FreeBytes-least < least/16 {
+		c.DiskLow = true // or the first entries would make it pause again
+	}
+	if serves {
+		c.Data = w.gate.Data()
+	}
+	switch {
+	case status.DiskError != nil:
+		c.Troubled = true
+	case c.Paused, trouble == replica.Behind && c.DiskLow: // the others need it, and must not call on the next one meanwhile
+	case !serves:
+		c.Troubled = trouble != "" || !w.leadership.hadLeader.Load() || w.leadership.leaderless() >= troubledAfter
+	}
+	return c
+}
+
+// pause implements replica.Config.Pause.
+func (w *roomWatcher) pause() replica.Pause {
+	p, data := w.gate.Pause(), w.gate.Data()
+	pause := replica.Pause{Spare: p.Spare, Overfull: p.Memory || data >= p.StopAt, OwnData: data, ClusterData: p.ClusterData}
+	if p.Memory {
+		pause.Why = replica.LittleMemory
+	} else if p.Disk {
+		pause.Why = replica.LittleSpace
+	}
+	return pause
+}
+
+// exchange is the last exchange of conditions with one member.
+type exchange struct {
+	told     capacity.Condition
+	at       time.Time
+	failures int  // in a row
+	answered bool // ever
+	older    bool // the member runs a release that does not know question.Room
+}
+
+// exchangeAll exchanges conditions with each other member for which that is due, and waits for the answers.
+func (w *roomWatcher) exchangeAll(ctx context.Context, exchanges map[string]*exchange) {
+	members, watchful := *w.members.Load(), w.gate.Watchful()
+	var asking sync.WaitGroup
+	for _, m := range members {
+		if m.ID == w.id {
+			continue
+		}
+		if exchanges[m.ID] == nil {
+			exchanges[m.ID] = new(exchange)
+		}
+		e, own, every := exchanges[m.ID], w.conditionFor(m.ID), exchangeEvery
+		if watchful || e.failures > 0 {
+			every = exchangeSoon
+		}
+		if own.Differs(e.told) || time.Since(e.at) >= every {
+			asking.Go(func() { w.exchange(ctx, m.ID, own, e) })
+		}
+	}
+	asking.Wait()
+	older, unknown := false, false
+	for id, e := range exchanges {
+		if slices.ContainsFunc(members, func(m sdk.Member) bool { return m.ID == id }) {
+			older, unknown = older || e.older, unknown || !e.answered
+		} else {
+			delete(exchanges, id)
+		}
+	}
+	w.older.Store(older)
+	w.unknown.Store(unknown)
+}
+
+// conditionFor returns what this node tells a member.
+func (w *roomWatcher) conditionFor(member string) capacity.Condition {
+	c := *w.own.Load()
+	c.Spare = w.leadership.OwnTerm() != 0 && w.gate.Spares(member)
+	return c
+}
+
+func (w *roomWatcher) exchange(ctx context.Context, member string, own capacity.Condition, e *exchange) {
+	e.told, e.at = own, time.Now()
+	answer, err := question.Ask(ctx, w.log, member, question.Room, append(own.Append(nil), w.id...))
+	theirs, _, known := capacity.ParseCondition([]byte(answer))
+	if err == nil && !known {
+		answer, err = question.Ask(ctx, w.log, member, question.Memory, append(w.reportForOlder().Append(nil), w.id...))
+		theirs.Report, _, _ = capacity.Parse([]byte(answer)) // releases before 0.3.0 have no limit
+		theirs.Older = true
+	}
+	if err != nil {
+		if e.failures++; e.failures >= downAfter {
+			w.gate.SetDown(member)
+		}
+		return
+	}
+	e.failures, e.answered, e.older = 0, true, theirs.Older
+	w.learn(member, theirs)
+}
+
+// learn takes the condition of another member, and logs when its pause begins or ends.
+func (w *roomWatcher) learn(member string, c capacity.Condition) {
+	if member == w.id || !slices.ContainsFunc(*w.members.Load(), func(m sdk.Member) bool { return m.ID == member }) {
+		return
+	}
+	switch before := w.gate.SetCondition(member, c); {
+	case c.Paused && !before.Paused:
+		w.logger.Warn("a member pauses for lack of disk space or memory", "member", member)
+	case before.Paused && !c.Paused:
+		w.logger.Info("a member has ended its pause", "member", member)
+	}
+}
+
+// answer answers question.Room. The body has the capacity.Condition of another member and its id, and the answer has the
+// condition of this node.
+func (w *roomWatcher) answer(body []byte) string {
+	theirs, member, ok := capacity.ParseCondition(body)
+	if ok {
+		w.learn(string(member), theirs)
+	}
+	return string(w.conditionFor(string(member)).Append(nil))
+}
+
+// answerOlder answers question.Memory in the same way, with a capacity.Report.
+func (w *roomWatcher) answerOlder(body []byte) string {
+	if report, member, ok := capacity.Parse(body); ok {
+		w.learn(string(member), capacity.Condition{Report: report, Older: true})
+	}
+	return string(w.reportForOlder().Append(nil))
+}
+
+// reportForOlder returns the report for a member of release 0.3.0, which refuses writes at the smallest capacity of a voter.
+// A node that may pause reports the capacity of the cluster.
+func (w *roomWatcher) reportForOlder() capacity.Report {
+	own, s := w.own.Load().Report, w.gate.State()
+	if own.Limit == 0 || s.Member != "" && s.Capacity <= own.Now {
+		return own
+	}
+	return capacity.Report{Limit: s.Limit, Now: s.Capacity, Steady: s.Capacity}
+}
+
+// stopsOlder reports whether members of an earlier release must be told that a disk is full. That is the only way to make
+// them refuse the writes of their clients.
+func (w *roomWatcher) stopsOlder() bool {
+	return w.older.Load() && w.gate.Full() || (w.older.Load() || w.unknown.Load()) && w.gate.LowDisk()
+}
