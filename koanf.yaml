@@ -11,8 +11,8 @@ node:
 data:
   # Folder for everything that this server keeps: log, snapshots, the streams of the embedded NATS server.
   dir: ./grove-data
-  # Least free space on the disk of data.dir. While a voting member has less, the whole cluster accepts only deletes; an
-  # observer that has less does so only for its own clients. A node warns below twice this size. At least 80MiB.
+  # Least free space on the disk of data.dir. A server that has less pauses. While no majority of the voters has that
+  # much, the cluster accepts only deletes. A node warns below twice this size. At least 80MiB.
   min_free: 512MiB
   # File with the keys that encrypt the data folder; 'grove key new FILE' makes one. Empty: no encryption.
   key_file: ""
@@ -21,8 +21,8 @@ data:
 
 memory:
   # Memory for the server and its frontends, at least 64MiB. The limit of its cgroup, GOMEMLIMIT and the memory of the machine
-  # count too, and the smallest wins; empty: only those. When the data fills its share of the limit on a voting member, the whole
-  # cluster accepts only deletes. off: this server has no limit.
+  # count too, and the smallest wins; empty: only those. When the data fills its share of the limit, the server pauses. While no
+  # majority of the voters has room, the cluster accepts only deletes. off: this server has no limit.
   limit: ""
 
 listen:

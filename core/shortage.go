@@ -53,8 +53,12 @@ func (s shortage) pauseReason(t replica.Trouble, log replica.Status) string {
 	if t == replica.LittleSpace {
 		return fmt.Sprintf("little disk space: %d MiB are free, and it needs %d MiB: %s", log.FreeBytes>>20, (s.minFree+s.minFree/16)>>20, sdk.Paused)
 	}
-	gate := &s.memory.gate
-	return s.memory.ownState(cmp.Or(gate.Pause().ClusterData, gate.Data())).Facts() + ": " + sdk.Paused
+	pause := s.memory.gate.Pause()
+	facts := s.memory.ownState(cmp.Or(pause.ClusterData, s.memory.gate.Data())).Facts()
+	if !pause.Spare { // the others need this node, and so its frontends keep running too
+		return facts + ": it stores entries without applying them, and " + sdk.OnlyDeletes
+	}
+	return facts + ": " + sdk.Paused
 }
 
 // warnings returns the warnings about the disk and the memory.

@@ -23,7 +23,7 @@ type ensemble struct {
 	t       *testing.T
 	dir     string
 	members []cluster.Member
-	disks   [3]*disktest.Disk
+	disks   [3]*fillableDisk
 
 	mu    sync.Mutex // guards what follows
 	nodes [3]*core.Node
@@ -31,12 +31,25 @@ type ensemble struct {
 	ends  [3]context.CancelFunc
 }
 
+// fillableDisk is a disk that a test can declare full.
+type fillableDisk struct {
+	*disktest.Disk
+	full atomic.Bool
+}
+
+func (d *fillableDisk) FreeBytes(string) (uint64, error) {
+	if d.full.Load() {
+		return 100 << 20, nil
+	}
+	return 1 << 40, nil
+}
+
 func openEnsemble(t *testing.T) *ensemble {
 	t.Helper()
 	e := &ensemble{t: t, dir: t.TempDir()}
 	var listeners [3]net.Listener
 	for i := range e.nodes {
-		e.disks[i] = disktest.New()
+		e.disks[i] = &fillableDisk{Disk: disktest.New()}
 		var err error
 		if listeners[i], err = net.Listen("tcp", ReserveAddress(t)); err != nil {
 			t.Fatal(err)

@@ -138,10 +138,12 @@ func (f *Frontend) Serve(ctx context.Context, host sdk.Host) error {
 		defer member.Close()
 	}
 	for {
-		err := f.serve(ctx, host, member)
+		err := f.serveUntilPause(ctx, host, member)
 		switch {
 		case ctx.Err() != nil:
 			return nil
+		case errors.Is(err, errPaused):
+			f.log.Warn("NATS is stopped on this member until its pause ends", "reason", err)
 		case errors.Is(err, embedded.ErrStalled):
 			f.log.Warn("the embedded NATS server is restarted, because it does not store messages", "error", err)
 		case errors.Is(err, errOutdated):

@@ -285,3 +285,18 @@ func TestCloneIsSavedBeside(t *testing.T) {
 		t.Errorf("the window ends at %d, want %d", w.Last(), zxid)
 	}
 }
+
+// A small server loads the window of a large one. It keeps the newest transactions, and knows that the others are gone.
+func TestLoadNewestKeepsWithinTheLimits(t *testing.T) {
+	large := feed.New(feed.Limits{})
+	for zxid := int64(1); zxid <= 50; zxid++ {
+		large.Append(plain(zxid, 100<<10))
+	}
+	w, err := feed.LoadNewest(bytes.NewReader(save(t, large)), feed.Limits{Bytes: 1 << 20})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if w.Len() != 20 || w.Floor() != 30 || w.Last() != 50 {
+		t.Errorf("%d transactions from %d to %d", w.Len(), w.Floor(), w.Last())
+	}
+}

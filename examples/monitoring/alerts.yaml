@@ -94,7 +94,7 @@ groups:
         expr: grove_disk_free_bytes < grove_disk_min_free_bytes
         labels: {severity: critical}
         annotations:
-          summary: "The disk of {{ $labels.instance }} is full: the cluster accepts only deletes"
+          summary: "The disk of {{ $labels.instance }} is full: it pauses, or the cluster accepts only deletes"
           action: "Free space on the disk of the data folder, or delete nodes"
       - alert: GroveCertificateEnds
         expr: (grove_certificate_expiry_timestamp_seconds - time()) / 86400 < 30 >= 7

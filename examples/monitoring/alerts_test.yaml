@@ -172,7 +172,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: grove, instance: "a:9180"}
             exp_annotations:
-              summary: "The disk of a:9180 is full: the cluster accepts only deletes"
+              summary: "The disk of a:9180 is full: it pauses, or the cluster accepts only deletes"
               action: "Free space on the disk of the data folder, or delete nodes"
   - name: a certificate has 20 days left, then 2, and is renewed; the authority has a year
     interval: 1m

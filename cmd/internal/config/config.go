@@ -14,7 +14,7 @@ import (
 type Config struct {
 	NodeID      string
 	DataDir     string
-	MinFree     int64         // with fewer bytes of free disk space, the cluster accepts only deletes
+	MinFree     int64         // with fewer bytes of free disk space, the server pauses or the cluster accepts only deletes
 	MemoryLimit int64         // bytes for the server and its frontends, or MemoryAuto, or MemoryOff
 	Sweep       time.Duration // time between two searches for empty containers
 

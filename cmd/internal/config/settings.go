@@ -38,7 +38,7 @@ var settings = []setting{
 		into(func(c *Config) *string { return &c.NodeID }, parse.Name)},
 	{"data.dir", "./grove-data", "folder for everything that this server keeps",
 		into(func(c *Config) *string { return &c.DataDir }, parseDataFolder)},
-	{"data.min_free", "512MiB", "least free disk space: with less, the cluster accepts only deletes",
+	{"data.min_free", "512MiB", "least free disk space: with less, the server pauses or the cluster accepts only deletes",
 		into(func(c *Config) *int64 { return &c.MinFree }, parseMinFree)},
 	{"data.key_file", "", "file with the keys that encrypt the data folder; empty: no encryption",
 		into(func(c *Config) *string { return &c.Keys.File }, parseKeyFile)},

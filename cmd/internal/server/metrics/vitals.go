@@ -13,7 +13,7 @@ var (
 	certificateMetric = prometheus.NewDesc("grove_certificate_expiry_timestamp_seconds",
 		"Unix time at which the next certificate of a setting ends.", []string{"setting"}, nil)
 	diskFreeMetric = prometheus.NewDesc("grove_disk_free_bytes", "Free space on the disk of the data folder.", nil, nil)
-	diskMinMetric  = prometheus.NewDesc("grove_disk_min_free_bytes", "Free space below which the cluster accepts only deletes.", nil, nil)
+	diskMinMetric  = prometheus.NewDesc("grove_disk_min_free_bytes", "Free space below which this server pauses, or the cluster accepts only deletes.", nil, nil)
 	backupMetric   = prometheus.NewDesc("grove_last_backup_timestamp_seconds",
 		"Unix time of the last backup from any member; 0: none is known.", nil, nil)
 )

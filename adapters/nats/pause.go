@@ -1,0 +1,63 @@
+package nats
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/grove-coordination/grove/adapters/nats/internal/cluster"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// The adapter stops while its Grove server pauses for lack of disk space or memory. Its copy of the stream would otherwise
+// fill the disk, and it would get requests that it cannot answer. To the other members it is a server that was stopped.
+
+// pauseInterval is how often the adapter asks whether its server has paused.
+const pauseInterval = time.Second
+
+var errPaused = errors.New("the Grove server has paused for lack of disk space or memory")
+
+// serveUntilPause waits for the end of a pause, and calls serve. It returns errPaused when the next pause has ended serve.
+func (f *Frontend) serveUntilPause(ctx context.Context, host sdk.Host, member *cluster.Member) error {
+	if isPaused(ctx, host) {
+		f.setReady("", errPaused)
+		if !awaitPaused(ctx, host, false) {
+			return context.Cause(ctx)
+		}
+	}
+	serving, stop := context.WithCancelCause(ctx)
+	watched := make(chan struct{})
+	go func() { // ends with serving
+		defer close(watched)
+		if awaitPaused(serving, host, true) {
+			stop(errPaused)
+		}
+	}()
+	err := f.serve(serving, host, member)
+	stop(nil)
+	<-watched
+	if errors.Is(context.Cause(serving), errPaused) {
+		return errPaused
+	}
+	return err
+}
+
+// awaitPaused waits until the server has paused, or has not. It returns false if ctx ends first.
+func awaitPaused(ctx context.Context, host sdk.Host, want bool) bool {
+	for {
+		select {
+		case <-ctx.Done():
+			return false
+		case <-time.After(pauseInterval):
+		}
+		if isPaused(ctx, host) == want {
+			return true
+		}
+	}
+}
+
+func isPaused(ctx context.Context, host sdk.Host) bool {
+	status, err := host.Status(ctx)
+	return err == nil && strings.HasSuffix(status.Why, sdk.Paused)
+}
