@@ -212,8 +212,8 @@ func withEachLack(t *testing.T, size int, story func(t *testing.T, c *roomCluste
 	}
 }
 
-// A follower gets short. It sends its client away, whose lock ends, and stores nothing while the others write more than their
-// log holds. It stays paused after a restart, and catches up when it has room.
+// A follower gets short. It sends its client away, whose lock ends, and stores nothing while the others write more than
+// their log holds. It stays paused after a restart, and catches up when it has room.
 func TestShortFollowerPauses(t *testing.T) {
 	withEachLack(t, 3, func(t *testing.T, c *roomCluster, l lack) {
 		leader, others := c.roles()

@@ -55,7 +55,7 @@ func (s shortage) pauseReason(t replica.Trouble, log replica.Status) string {
 	}
 	pause := s.memory.gate.Pause()
 	facts := s.memory.ownState(cmp.Or(pause.ClusterData, s.memory.gate.Data())).Facts()
-	if !pause.Spare { // the others need this node, and so its frontends keep running too
+	if !pause.Spare {
 		return facts + ": it stores entries without applying them, and " + sdk.OnlyDeletes
 	}
 	return facts + ": " + sdk.Paused

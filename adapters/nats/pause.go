@@ -20,9 +20,9 @@ var errPaused = errors.New("the Grove server has paused for lack of disk space o
 
 // serveUntilPause waits for the end of a pause, and calls serve. It returns errPaused when the next pause has ended serve.
 func (f *Frontend) serveUntilPause(ctx context.Context, host sdk.Host, member *cluster.Member) error {
-	if isPaused(ctx, host) {
+	if status, err := host.Status(ctx); err == nil && isPaused(status) {
 		f.setReady("", errPaused)
-		if !awaitPaused(ctx, host, false) {
+		if !awaitStatus(ctx, host, hasRoom) {
 			return context.Cause(ctx)
 		}
 	}
@@ -30,7 +30,7 @@ func (f *Frontend) serveUntilPause(ctx context.Context, host sdk.Host, member *c
 	watched := make(chan struct{})
 	go func() { // ends with serving
 		defer close(watched)
-		if awaitPaused(serving, host, true) {
+		if awaitStatus(serving, host, isPaused) {
 			stop(errPaused)
 		}
 	}()
@@ -43,21 +43,21 @@ func (f *Frontend) serveUntilPause(ctx context.Context, host sdk.Host, member *c
 	return err
 }
 
-// awaitPaused waits until the server has paused, or has not. It returns false if ctx ends first.
-func awaitPaused(ctx context.Context, host sdk.Host, want bool) bool {
+// awaitStatus waits until the status of the server is as wanted. It returns false if ctx ends first.
+func awaitStatus(ctx context.Context, host sdk.Host, wanted func(sdk.Status) bool) bool {
 	for {
 		select {
 		case <-ctx.Done():
 			return false
 		case <-time.After(pauseInterval):
 		}
-		if isPaused(ctx, host) == want {
+		if status, err := host.Status(ctx); err == nil && wanted(status) {
 			return true
 		}
 	}
 }
 
-func isPaused(ctx context.Context, host sdk.Host) bool {
-	status, err := host.Status(ctx)
-	return err == nil && strings.HasSuffix(status.Why, sdk.Paused)
-}
+func isPaused(status sdk.Status) bool { return strings.HasSuffix(status.Why, sdk.Paused) }
+
+// hasRoom reports whether a pause is over. A server that only helps with deletes needs its last space for the log.
+func hasRoom(status sdk.Status) bool { return status.Serving && status.Shortage() == "" }

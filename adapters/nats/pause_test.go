@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// The disk of a member gets full. It stops its embedded server, the others go on publishing, and it has its copy of the
+// The disk of a member gets full. It stops its embedded server, the others keep publishing, and it has its copy of the
 // stream again when it has room.
 func TestPausedMemberLeavesTheStreamToTheOthers(t *testing.T) {
 	t.Parallel()

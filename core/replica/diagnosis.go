@@ -112,7 +112,7 @@ func (d *diagnosis) judgeFollower(now time.Time, s symptoms) verdict {
 	switch was := d.last.trouble; {
 	case age < staleTimeout/2:
 		return verdict{}
-	case was.pauses():
+	case was.pauses(), was == Behind && now.Sub(d.hopeful) < staleTimeout/2: // it has had no time for a report yet
 		return verdict{trouble: Behind, stops: true}
 	case was != CannotReachLeader && was != Behind && min(age, now.Sub(d.hopeful)) < staleTimeout:
 		return verdict{}

@@ -41,7 +41,7 @@ type pauser struct {
 	shrunkAt  int64     // bytes of data that the snapshots on the disk have; 0: not paused for the disk
 }
 
-// current returns the pause of the node. A node that has halted for lack of memory stays paused until it has loaded the data.
+// current returns the pause of the node. After a halt for lack of memory, it lasts until the node has loaded the data.
 func (p *pauser) current() Pause {
 	pause := p.log.cfg.Pause()
 	if p.halted() {

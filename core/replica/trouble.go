@@ -1,10 +1,6 @@
 package replica
 
-import (
-	"time"
-
-	"github.com/grove-coordination/grove/sdk"
-)
+import "time"
 
 // Trouble is a state in which a node runs and cannot serve clients. Its value is a name for metrics; "" means none.
 type Trouble string
@@ -37,6 +33,9 @@ var (
 	staleTimeout  = 3 * time.Second * slowdown  // no leader, no confirmation of the leader, or the age of the applied data
 )
 
+// pauses is sdk.Paused, by which operators' tools recognize a pause.
+const pauses = "this server pauses until there is more"
+
 // Error returns the trouble as a sentence for operators.
 func (t Trouble) Error() string {
 	switch t {
@@ -53,9 +52,9 @@ func (t Trouble) Error() string {
 	case NoQuorum:
 		return "no quorum: the cluster has no leader, or this server is cut off from it"
 	case LittleSpace:
-		return "little disk space: " + sdk.Paused
+		return "little disk space: " + pauses
 	case LittleMemory:
-		return "little memory: " + sdk.Paused
+		return "little memory: " + pauses
 	}
 	return string(t)
 }

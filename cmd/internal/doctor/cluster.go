@@ -1,7 +1,10 @@
 package doctor
 
 import (
+	"strings"
+
 	"github.com/grove-coordination/grove/adapters/zookeeper"
+	"github.com/grove-coordination/grove/sdk"
 )
 
 // maxLag is the number of log entries that a member may lack without a warning.
@@ -35,6 +38,9 @@ func checkMembers(found *Findings, report *zookeeper.ClusterReport) {
 			}
 		}
 		switch {
+		case strings.HasSuffix(m.Problem, sdk.Paused):
+			found.warn("members", help, "%s has paused", m.ID)
+			checkShortages(found, &Probe{ID: m.ID, Vitals: Vitals{Warnings: []string{m.Problem}}})
 		case m.Problem != "":
 			found.warn("members", help, "%s is down: %s", m.ID, m.Problem)
 		case m.Behind > maxLag:

@@ -18,6 +18,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -49,6 +50,10 @@ func TestDoctorMembers(t *testing.T) {
 		}},
 		{[]zookeeper.MemberReport{leader, {ID: "o", Observer: true, Behind: 5000}}, []string{
 			"warning lag o is 5000 log entries behind", "ok quorum n1 leads, and 1 of 1 voters run", "ok members all members run",
+		}},
+		{[]zookeeper.MemberReport{leader, {ID: "o", Observer: true, Problem: replica.LittleMemory.Error()}}, []string{
+			"warning members o has paused", "problem memory o: little memory: " + sdk.Paused,
+			"ok quorum n1 leads, and 1 of 1 voters run", "ok lag no member is far behind",
 		}},
 		{[]zookeeper.MemberReport{follower}, []string{"problem quorum this server knows no leader", "ok members all members run", "ok lag no member is far behind"}},
 	} {

@@ -35,8 +35,8 @@ type majority struct {
 	works  bool // they are a majority, and none of them is in trouble. So the cluster needs no other member
 }
 
-// bestMajority returns the majority of the working voters that has the most room. If no majority works, it returns all voters
-// that answer. It adds the voters that cannot pause.
+// bestMajority returns the majority of the working voters that has the most room. If no majority works, it returns all
+// voters that answer. It adds the voters that cannot pause.
 func bestMajority(members []member, data int64) majority {
 	var up, working []member
 	voters := 0

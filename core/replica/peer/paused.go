@@ -7,8 +7,8 @@ import (
 )
 
 // A paused node answers every AppendEntries message with an error, heartbeats too. So a leader of any release does not count
-// on it, sends it no snapshot, and continues at once when a heartbeat succeeds again (workaround_backoff.go). Raft still gets
-// the heartbeats, so the node knows the leader and begins no election.
+// on it, sends it no snapshot, and continues at once when a heartbeat succeeds again (workaround_backoff.go). Raft still
+// gets the heartbeats, so the node knows the leader and begins no election.
 
 var errPaused = errors.New("it has paused for lack of disk space or memory")
 
