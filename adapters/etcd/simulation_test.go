@@ -86,7 +86,7 @@ type read struct {
 	keys     string
 }
 
-// run lets all clients work until the lease has ended.
+// run lets all clients work until holdLease has ended.
 func (s *simulation) run() {
 	s.first = must(s.frontends[0].Range(s.t.Context(), allRange())).Header.Revision
 	ctx, stop := context.WithCancel(s.t.Context())
@@ -98,6 +98,7 @@ func (s *simulation) run() {
 		}
 	}
 	clients.Go(func() { s.watch(ctx) })
+	clients.Go(func() { s.revokeLeases(ctx) })
 	s.holdLease()
 	stop()
 	clients.Wait()
@@ -199,9 +200,36 @@ func (s *simulation) watchAt(ctx context.Context, f *frontend, next int64) int64
 			s.mu.Unlock()
 			next = response.Events[len(response.Events)-1].Kv.ModRevision + 1
 			s.learn(next - 1)
-		case !response.Created:
-			next = max(next, response.Header.Revision+1)
+		case response.Created:
+		case response.Header.Revision+1 < next:
+			s.t.Errorf("a watch goes back: it has got revision %d, and its progress is %d", next-1, response.Header.Revision)
+		default:
+			next = response.Header.Revision + 1
 		}
+	}
+}
+
+// revokeLeases grants, reads and revokes leases, each step at any frontend.
+func (s *simulation) revokeLeases(ctx context.Context) {
+	anywhere := func() *frontend { return s.frontends[rand.N(len(s.frontends))] }
+	for ctx.Err() == nil {
+		lease := anywhere().grant()
+		written := anywhere().put("revoked", "", lease)
+		s.learn(written)
+		s.linearizable("a lease's time to live", func() *pb.ResponseHeader {
+			response := must(anywhere().LeaseTimeToLive(s.t.Context(), &pb.LeaseTimeToLiveRequest{ID: lease, Keys: true}))
+			if len(response.Keys) != 1 {
+				s.t.Errorf("a response is stale: a lease has the keys %q, want one", response.Keys)
+			}
+			return response.Header
+		})
+		s.linearizable("revoking a lease", func() *pb.ResponseHeader {
+			header := must(anywhere().LeaseRevoke(s.t.Context(), &pb.LeaseRevokeRequest{ID: lease})).Header
+			if header.Revision <= written {
+				s.t.Errorf("a response is stale: revoking a lease gives revision %d, and its key has %d", header.Revision, written)
+			}
+			return header
+		})
 	}
 }
 

@@ -103,7 +103,7 @@ func (l *lives) grantAll(elected time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, one := range l.byMark {
-		if one.promised.After(elected) { // otherwise the earlier leader may have ended it
+		if one.promised.After(elected.Add(tick)) { // otherwise the earlier leader may have ended it before it handed over
 			one.extend(elected.Add(one.timeout), "an election")
 			l.check(one)
 		}

@@ -22,9 +22,11 @@ var stories = []struct {
 }{
 	{"clients keep in touch and fall silent", true, (*story).fallSilent},
 	{"clients return at the last moment", false, (*story).returnLate},
+	{"clients move from and to a follower that is behind", false, (*story).moveBehind},
 	{"the leader crashes", false, func(s *story) { s.elect(func(leader int) { s.Crash(leader); s.Start(leader) }) }},
 	{"the leader stops", false, func(s *story) { s.elect(func(leader int) { s.Stop(leader); s.Start(leader) }) }},
 	{"the leader is cut off", false, func(s *story) { s.elect(func(leader int) { s.separate(s.Cut, leader) }) }},
+	{"the leader is elected again", false, func(s *story) { s.elect(s.electAgain) }},
 	{"all start from snapshots", false, func(s *story) { s.elect(s.restartAll) }},
 	{"the clocks jump", true, (*story).jumpClocks},
 	{"a follower installs a snapshot", false, (*story).installSnapshot},
@@ -128,6 +130,14 @@ func (s *story) fallSilent() {
 			v := s.arrive(node, timeout)
 			clients.Go(func() { s.keepInTouch(v, op) })
 		}
+		writer := s.arrive(node, timeout)
+		clients.Go(func() { // it leaves before its server has reported it
+			defer writer.hangUp()
+			time.Sleep(timeout / 3)
+			if sent := time.Now(); writer.call(s.ctx, set(watchedRoot, "")) != nil {
+				s.lives.promise(writer.life, sent.Add(timeout), "a write in a healthy cluster")
+			}
+		})
 		l := s.lease(s.arrive(node, timeout), leaseTTL)
 		clients.Go(func() {
 			defer l.hangUp()
@@ -193,6 +203,32 @@ func (s *story) returnLate() {
 	s.Heal()
 }
 
+// moveBehind moves sessions while a follower is cut off for a moment. The follower passes on a write of a session that has
+// left it, and is asked for a session of which it does not know yet.
+func (s *story) moveBehind() {
+	leader := s.leaderOr(0)
+	follower := s.others(leader)[0]
+	fresh, used := s.arrive(leader, timeout), s.arrive(follower, timeout)
+	defer fresh.hangUp()
+	defer used.hangUp()
+	s.resume(fresh, follower) // the first write of its old connection has the number that the new one would use
+	s.separate(s.Cut, follower)
+	replaced := []*connection{fresh.move(s.ctx, leader), used.move(s.ctx, leader)}
+	unknown := s.arrive(leader, timeout)
+	defer unknown.hangUp()
+	unknown.seen = 0 // as for a client that has had no reply yet
+	time.AfterFunc(50*time.Millisecond, s.Heal)
+	unknown.connect(s.ctx, follower)
+	ctx, cancel := context.WithTimeout(s.ctx, timeout/2)
+	defer cancel()
+	for _, old := range replaced {
+		if _, err := old.Next(ctx, make([]sdk.Message, 1)); !errors.Is(err, sdk.ErrSessionClosed) {
+			s.t.Errorf("a replaced connection is still open: session %#x", old.Info().ID)
+		}
+		_ = old.Close() // never fails
+	}
+}
+
 // elect lets the cluster lose its leader while sessions and leases have some of their time left. Nobody could renew them
 // during the election, so the next leader gives them their whole timeout, and then ends them.
 func (s *story) elect(fail func(leader int)) {
@@ -205,6 +241,20 @@ func (s *story) elect(fail func(leader int)) {
 	}
 	s.lives.grantAll(before)
 	time.Sleep(timeout)
+}
+
+// electAgain separates all nodes until the leader has given up. It then joins the leader, which has the longest log, with one
+// follower.
+func (s *story) electAgain(leader int) {
+	conn := s.open(leader)
+	for _, node := range s.voters {
+		s.separate(s.Cut, node)
+	}
+	s.writeUnnoticed(conn, 50*time.Millisecond)
+	for end := time.Now().Add(timeout); s.leaderOr(-1) >= 0 && time.Now().Before(end); {
+		time.Sleep(50 * time.Millisecond)
+	}
+	s.Rejoin(s.Name(leader), s.other(leader))
 }
 
 // restartAll crashes all nodes when their snapshots have the sessions and leases, and starts them again.

@@ -54,9 +54,9 @@ func (v *visitor) connect(ctx context.Context, node int) bool {
 	}
 	v.life = v.lives.begin("session", v.info.ID)
 	v.lives.grant(v.life, sent, v.timeout, "opening it")
-	mark := create(v.life.mark)
-	mark.Mode = sdk.ModeEphemeral
-	return v.call(ctx, mark) != nil
+	mark, second := create(v.life.mark), create(v.life.mark+"-") // no node of the session may stay
+	mark.Mode, second.Mode = sdk.ModeEphemeral, sdk.ModeEphemeralSequential
+	return v.call(ctx, sdk.Op{Kind: sdk.OpMulti, Ops: []sdk.Op{mark, second}}) != nil
 }
 
 // connectAnywhere connects to a random node, unless the visitor has a connection. It pauses after a failure.
@@ -118,14 +118,15 @@ func (v *visitor) closeSession(ctx context.Context) {
 }
 
 // move resumes the session at a node while its connection is open. A write on the old connection must then have no effect.
-func (v *visitor) move(ctx context.Context, node int) {
-	old := v.conn
-	defer old.Close()
+// The caller closes that connection.
+func (v *visitor) move(ctx context.Context, node int) (old *connection) {
+	old = v.conn
 	if v.conn = nil; v.connect(ctx, node) {
 		ctx, cancel := context.WithTimeout(ctx, 20*time.Millisecond)
 		defer cancel()
 		exchange(ctx, old, []sdk.Op{create(forbiddenMark)})
 	}
+	return old
 }
 
 // guessPassword tries to resume the session with a wrong password.
@@ -153,7 +154,7 @@ func (v *visitor) run(ctx context.Context) {
 		case 1:
 			v.abandon()
 		case 2, 3:
-			v.move(ctx, node)
+			_ = v.move(ctx, node).Close() // never fails
 		case 4:
 			v.guessPassword(ctx, node)
 		case 5:

@@ -72,29 +72,39 @@ func lists(w *sdk.Watches) []*[]string {
 func (w *watcher) run(ctx context.Context) {
 	defer w.hangUp()
 	for ctx.Err() == nil {
-		if w.conn == nil && !w.comeBack(ctx, w.rand.IntN(w.cluster.Size())) {
+		node := w.rand.IntN(w.cluster.Size())
+		if w.conn == nil && !w.comeBack(ctx, node) {
 			time.Sleep(50 * time.Millisecond)
 			continue
 		}
-		switch w.rand.IntN(24) {
-		case 0:
-			w.leave(ctx, upTo(w.rand, 100*time.Millisecond))
+		switch choice := w.rand.IntN(24); {
+		case choice < 2:
+			w.listen(ctx, upTo(w.rand, 200*time.Millisecond))
+			w.leave(ctx, time.Duration(choice)*upTo(w.rand, 200*time.Millisecond))
 			pause(ctx, upTo(w.rand, 200*time.Millisecond))
-		case 1:
+		case choice == 2:
+			w.overlap(ctx, node)
+		case choice == 3:
 			w.leave(ctx, 0)
-		case 2:
-			w.addLasting(ctx)
-		default:
-			if !w.ask(ctx, w.draw(), w.draw()) {
-				w.leave(ctx, upTo(w.rand, 500*time.Millisecond))
+			if w.open(ctx, node) { // it loses this connection before it has set its watches
+				pause(ctx, upTo(w.rand, 200*time.Millisecond))
+				w.confirm()
+				w.current().complete = false
+				w.hangUp()
 			}
+		case choice < 10 && !w.lasting:
+			w.addLasting(ctx)
+		case !w.ask(ctx, w.draw(), w.draw()):
+			w.leave(ctx, upTo(w.rand, 500*time.Millisecond))
 		}
 		pause(ctx, upTo(w.rand, 120*time.Millisecond))
 	}
 }
 
-// comeBack connects to a node, and sets the watches again if the session has lasted.
-func (w *watcher) comeBack(ctx context.Context, node int) bool {
+func (w *watcher) current() *transcript { return w.transcripts[len(w.transcripts)-1] }
+
+// open connects to a node, and begins a transcript.
+func (w *watcher) open(ctx context.Context, node int) bool {
 	if w.life == nil {
 		w.watches, w.lasting = make(map[watchKey]bool), false
 	}
@@ -102,6 +112,27 @@ func (w *watcher) comeBack(ctx context.Context, node int) bool {
 		return false
 	}
 	w.transcripts, w.connected = append(w.transcripts, &transcript{session: w.info.ID}), time.Now()
+	return true
+}
+
+// overlap resumes the session at a node before the old server has noticed that the client has left.
+func (w *watcher) overlap(ctx context.Context, node int) {
+	w.confirm()
+	old := w.conn
+	w.conn = nil
+	opened := w.open(ctx, node)
+	pause(ctx, upTo(w.rand, 200*time.Millisecond))
+	if _ = old.Close(); opened { // never fails
+		w.setWatches(ctx)
+	}
+}
+
+// comeBack connects to a node, and sets the watches again if the session has lasted.
+func (w *watcher) comeBack(ctx context.Context, node int) bool {
+	return w.open(ctx, node) && w.setWatches(ctx)
+}
+
+func (w *watcher) setWatches(ctx context.Context) bool {
 	again := &sdk.Watches{RelativeZxid: w.seen}
 	for key := range w.watches {
 		list := lists(again)[key.list]
@@ -117,9 +148,6 @@ func (w *watcher) comeBack(ctx context.Context, node int) bool {
 // addLasting asks for persistent and recursive watches, once in a session. They hide a missing event of a one-shot watch on
 // the same node, so they cover only some nodes.
 func (w *watcher) addLasting(ctx context.Context) {
-	if w.lasting {
-		return
-	}
 	w.lasting = true
 	if !w.ask(ctx, sdk.Op{Kind: sdk.OpAddWatch, Type: sdk.WatchPersistent, Path: w.pick(watchedPaths)},
 		sdk.Op{Kind: sdk.OpAddWatch, Type: sdk.WatchRecursive, Path: w.pick([]string{marksRoot, writtenPaths[0], "/register-0"})}) {
@@ -159,24 +187,39 @@ func (w *watcher) ask(ctx context.Context, ops ...sdk.Op) bool {
 			return false
 		}
 	}
-	current := w.transcripts[len(w.transcripts)-1]
-	for replies, batch := 0, make([]sdk.Message, 16); replies < len(ops); {
-		count, err := w.conn.Next(ctx, batch)
-		if err != nil {
+	for replies := 0; replies < len(ops); {
+		count, err := w.receive(ctx, sent, ops)
+		if replies += count; err != nil {
 			return false
-		}
-		for _, m := range batch[:count] {
-			r := received{Message: m}
-			if m.Event == nil {
-				r.op = ops[m.Cookie]
-				w.answered(sent, m)
-				replies++
-			}
-			current.received = append(current.received, r)
-			w.remember(r)
 		}
 	}
 	return true
+}
+
+// listen reads events for a time.
+func (w *watcher) listen(ctx context.Context, d time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, d)
+	defer cancel()
+	for err := error(nil); err == nil; {
+		_, err = w.receive(ctx, time.Time{}, nil)
+	}
+}
+
+// receive records the next messages, and returns how many of them are replies to the requests.
+func (w *watcher) receive(ctx context.Context, sent time.Time, ops []sdk.Op) (replies int, err error) {
+	var batch [4]sdk.Message
+	count, err := w.conn.Next(ctx, batch[:1+w.rand.IntN(len(batch))])
+	for _, m := range batch[:count] {
+		r := received{Message: m}
+		if m.Event == nil {
+			r.op = ops[m.Cookie]
+			w.answered(sent, m)
+			replies++
+		}
+		w.current().received = append(w.current().received, r)
+		w.remember(r)
+	}
+	return replies, err
 }
 
 // remember keeps the list of watches up to date.
@@ -188,10 +231,15 @@ func (w *watcher) remember(r received) {
 	maps.DeleteFunc(w.watches, func(key watchKey, _ bool) bool { return key.list < persistentList && key.matches(*r.Event) })
 }
 
-// leave closes the connection after a time in which it reads nothing. Mostly it says how far it has read, as a frontend
-// does.
+// leave closes the connection after a time in which it reads nothing.
 func (w *watcher) leave(ctx context.Context, unread time.Duration) {
 	pause(ctx, unread)
+	w.confirm()
+	w.hangUp()
+}
+
+// confirm mostly tells the server how far the client has read, as a frontend does.
+func (w *watcher) confirm() {
 	lossless := !w.conn.process.pausedSince(w.connected) && !w.conn.process.dead() // otherwise Next may have dropped messages
 	switch choice := w.rand.IntN(6); {
 	case choice > 1 && lossless:
@@ -199,11 +247,10 @@ func (w *watcher) leave(ctx context.Context, unread time.Duration) {
 	case choice > 0:
 		w.conn.Session.(sdk.Confirmer).Confirm(w.seen)
 	}
-	w.hangUp()
 }
 
 // confirmAll tells the server that the client has read all that Next has returned.
 func (w *watcher) confirmAll() {
 	w.conn.Session.(sdk.Confirmer).Confirm(math.MaxInt64)
-	w.transcripts[len(w.transcripts)-1].complete = true
+	w.current().complete = true
 }
