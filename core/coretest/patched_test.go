@@ -47,12 +47,12 @@ var patchedBugs = []patchedBug{
 	{
 		"child-watch-compares-data", "core/watch/missedevent.go",
 		"stat.Pzxid > relativeZxid", "!BUG && stat.Pzxid > relativeZxid || BUG && stat.Mzxid > relativeZxid",
-		"TestStories", "an event is lost",
+		"TestStories/fall_silent", "an event is lost",
 	},
 	{
 		"outbox-counts-as-read", "core/session/confirm.go",
 		"if m.Event != nil && m.Event.Zxid > 0 {", "if !BUG && m.Event != nil && m.Event.Zxid > 0 {",
-		"TestStories", "an event is lost",
+		"TestStories/fall_silent", "an event is lost",
 	},
 	{
 		"position-after-snapshot", "core/connections.go",
@@ -66,7 +66,7 @@ var patchedBugs = []patchedBug{
 	},
 }
 
-// patchedRuns is how often the tests run for each bug. They stop at the first find, which mostly comes in the first run.
+// patchedRuns is how often the tests run for each bug. They stop at the first find, which at least half of the runs give.
 const patchedRuns = 50
 
 // The stories and the simulation of etcd's clients find each patched bug.

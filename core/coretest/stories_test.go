@@ -236,8 +236,10 @@ func (s *story) elect(fail func(leader int)) {
 	time.Sleep(timeout / 4)
 	elections, before := s.Said("election won"), time.Now()
 	fail(s.leaderOr(0))
-	for end := before.Add(time.Minute); s.Said("election won") == elections && before.Before(end); time.Sleep(10 * time.Millisecond) {
-		before = time.Now()
+	for end := before.Add(time.Minute); s.Said("election won") == elections; time.Sleep(10 * time.Millisecond) {
+		if before = time.Now(); before.After(end) {
+			s.t.Fatal("the cluster has stopped: it elects no leader")
+		}
 	}
 	s.lives.grantAll(before)
 	time.Sleep(timeout)
@@ -246,6 +248,7 @@ func (s *story) elect(fail func(leader int)) {
 // electAgain separates all nodes until the leader has given up. It then joins the leader, which has the longest log, with one
 // follower.
 func (s *story) electAgain(leader int) {
+	time.Sleep(timeout / 2)
 	conn := s.open(leader)
 	for _, node := range s.voters {
 		s.separate(s.Cut, node)
