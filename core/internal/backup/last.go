@@ -3,6 +3,8 @@ package backup
 import (
 	"context"
 	"errors"
+	"fmt"
+	"hash/crc32"
 	"io/fs"
 	"log/slog"
 	"os"
@@ -16,7 +18,7 @@ import (
 )
 
 const (
-	lastFile      = "last-backup"    // in the data folder; it has one line with a time in the format of RFC 3339
+	lastFile      = "last-backup"    // in the data folder; see formatLast
 	shareInterval = 15 * time.Second // between two exchanges with the other members
 	maxAhead      = 5 * time.Minute  // a time further in the future comes from a wrong clock, and would hide missing backups
 )
@@ -51,7 +53,7 @@ func NewLast(cfg LastConfig) *Last { return &Last{cfg: cfg, changed: make(chan s
 func (l *Last) Load() {
 	text, err := os.ReadFile(filepath.Join(l.cfg.Dir, lastFile))
 	if err == nil {
-		l.written, err = time.Parse(time.RFC3339, strings.TrimSpace(string(text)))
+		l.written, err = parseLast(strings.TrimSpace(string(text)))
 		l.advance(l.written)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -146,9 +148,25 @@ func (l *Last) write() {
 	if at.Equal(l.written) {
 		return
 	}
-	if err := disk.WriteFile(filepath.Join(l.cfg.Dir, lastFile), at.Format(time.RFC3339)+"\n"); err != nil {
+	if err := disk.WriteFile(filepath.Join(l.cfg.Dir, lastFile), formatLast(at)+"\n"); err != nil {
 		l.cfg.Logger.Warn("cannot write the time of the last backup", "error", err)
 		return
 	}
 	l.written = at
+}
+
+// formatLast returns the line of the file: a time in the format of RFC 3339. Its fraction of a second is a checksum, so that
+// earlier releases can read it. A damaged time would spread to the other members, and could hide missing backups.
+func formatLast(at time.Time) string {
+	seconds := at.UTC().Format("2006-01-02T15:04:05")
+	return fmt.Sprintf("%s.%09dZ", seconds, crc32.ChecksumIEEE([]byte(seconds))%1e9)
+}
+
+// parseLast returns the time in the line of the file. Earlier releases write no fraction.
+func parseLast(line string) (time.Time, error) {
+	at, err := time.Parse(time.RFC3339, line)
+	if err == nil && strings.ContainsAny(line, ".,") && line != formatLast(at) {
+		return time.Time{}, errors.New("the file is damaged: its checksum is wrong")
+	}
+	return at.Truncate(time.Second), err
 }

@@ -36,3 +36,19 @@ func TestLastKeepsTheNewestPlausibleTime(t *testing.T) {
 		}
 	})
 }
+
+func TestLastNoticesEveryChangedBit(t *testing.T) {
+	want := time.Date(2026, 5, 14, 12, 30, 45, 0, time.UTC)
+	for _, line := range []string{formatLast(want), "2026-05-14T12:30:45Z"} {
+		if got, err := parseLast(line); err != nil || !got.Equal(want) {
+			t.Errorf("%s: %v, %v", line, got, err)
+		}
+	}
+	for bit := range 8 * len(formatLast(want)) {
+		line := []byte(formatLast(want))
+		line[bit/8] ^= 1 << (bit % 8)
+		if got, err := parseLast(string(line)); err == nil {
+			t.Errorf("%q is taken for %v", line, got)
+		}
+	}
+}
