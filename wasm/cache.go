@@ -30,7 +30,13 @@ const sealName = "seal"
 // compileCached compiles a module with a folder that keeps its machine code. An error may be that of the module or of the
 // folder. A folder that has no valid seal is made anew.
 func (e *Engine) compileCached(ctx context.Context, module []byte, folder string) (*environment, error) {
-	sealed := isSealed(folder)
+	sealed, damaged := checkSeal(folder)
+	if damaged {
+		e.config.Logger.Warn("a compiled module was damaged: it is compiled again", "room", "wasm", "folder", folder)
+		if e.config.OnDamage != nil {
+			e.config.OnDamage()
+		}
+	}
 	if !sealed {
 		if err := os.RemoveAll(folder); err != nil {
 			return nil, cacheError{err}
@@ -65,14 +71,16 @@ func isOfCache(err error) bool {
 	return ofFolder || ofFile || ofRename || strings.HasPrefix(err.Error(), "compilationcache: ")
 }
 
-// isSealed reports whether a folder has exactly the file that was sealed.
-func isSealed(folder string) bool {
+// checkSeal reports whether a folder has exactly the file that was sealed. It is damaged if it has a whole seal and one
+// file, and they differ. A crash or another version of wazero leaves other numbers of files and bytes.
+func checkSeal(folder string) (sealed, damaged bool) {
 	want, err := os.ReadFile(filepath.Join(folder, sealName))
-	if err != nil {
-		return false
+	if err != nil || len(want) != sha256.Size {
+		return false, false
 	}
 	got, err := digestOf(folder)
-	return err == nil && string(got) == string(want)
+	sealed = err == nil && string(got) == string(want)
+	return sealed, err == nil && !sealed
 }
 
 // seal notes the digest of the file that wazero has written. A seal that was cut off by a crash is not valid.

@@ -104,6 +104,25 @@ func TestCacheOnlyCostsTime(t *testing.T) {
 	}
 }
 
+// Only a file that differs from its seal counts as damage, and only once.
+func TestDamagedCacheIsReported(t *testing.T) {
+	code, damaged := refusing(sdk.Rejection{Reason: "no"}), 0
+	config := Config{CacheDir: t.TempDir(), OnDamage: func() { damaged++ }}
+	start := func(want int) []cached {
+		t.Helper()
+		refuses(t, load(t, newEngine(t, config), sdk.Module{Code: code}))
+		files, err := cachedFiles(config.CacheDir)
+		if err != nil || damaged != want {
+			t.Fatalf("%d modules were damaged, want %d; %v", damaged, want, err)
+		}
+		return files
+	}
+	write(t, start(0)[0].path, nil) // a crash has left an empty seal
+	changeAll(t, start(0)[1:], func(data []byte) []byte { data[len(data)/2] ^= 1; return data })
+	start(1)
+	start(1)
+}
+
 // A second engine reads what the first has compiled, and writes nothing.
 func TestCacheIsUsed(t *testing.T) {
 	folder := t.TempDir()

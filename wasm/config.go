@@ -13,6 +13,7 @@ import (
 type Config struct {
 	Logger   *slog.Logger // nil: slog.Default()
 	CacheDir string       // keeps compiled code between starts; "" for none
+	OnDamage func()       // is called when a file in CacheDir is damaged, and its module is compiled again; may be nil
 
 	Fuel        uint64 // of one call, when the module does not say: 10 million
 	FuelPerByte uint64 // added to Fuel for each byte of the request: 5,000; none if Fuel is set

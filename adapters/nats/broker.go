@@ -45,6 +45,9 @@ func (f *Frontend) connect(ctx context.Context, member *cluster.Member) (*broker
 
 // embed starts the embedded server, through the member if there is one, and opens both connections to it.
 func (f *Frontend) embed(ctx context.Context, member *cluster.Member) (_ *broker, err error) {
+	if err := f.prepareStore(); err != nil {
+		return nil, err
+	}
 	b := &broker{embedded: true}
 	var server *embedded.Server
 	if member != nil {
@@ -63,6 +66,7 @@ func (f *Frontend) embed(ctx context.Context, member *cluster.Member) (_ *broker
 		if b.cluster != nil {
 			b.cluster.Close()
 		}
+		f.keepSpares()
 	}
 	if b.conn, err = server.ConnectAsPublisher(f.options(slog.LevelWarn)...); err == nil {
 		b.serviceConn, err = server.ConnectAsService(f.options(slog.LevelDebug)...)

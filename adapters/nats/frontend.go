@@ -19,6 +19,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/kv"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
+	"github.com/grove-coordination/grove/adapters/nats/internal/store"
 	"github.com/grove-coordination/grove/adapters/nats/internal/treeclient"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -36,6 +37,7 @@ type Frontend struct {
 	settings   Settings
 	filter     publisher.Filter    // set by Configure
 	access     *embedded.Access    // set by Configure; nil with an external server
+	store      *store.Store        // set by Configure; nil unless an embedded server has streams
 	guard      sdk.LoginGuard      // see GuardLogins
 	visibility message.Visibility  // set by Serve
 	log        *slog.Logger        // set by Serve
@@ -52,6 +54,7 @@ type Frontend struct {
 	monitor        health.Monitor
 	eraser         eraser.Eraser
 	standby        atomic.Bool // another server publishes
+	repairDue      chan error  // gets the damage for which the embedded server must stop
 	warnNoElection sync.Once
 
 	mu       sync.Mutex // guards the results of Ready
@@ -69,7 +72,7 @@ var (
 func New() *Frontend {
 	return &Frontend{
 		settings: defaults(), notReady: errStopped, progressInterval: progressInterval, stallTimeout: embedded.StallTimeout,
-		healthTimeout: healthTimeout,
+		healthTimeout: healthTimeout, repairDue: make(chan error, 1),
 	}
 }
 
@@ -85,6 +88,9 @@ func (f *Frontend) Configure(settings []byte) (err error) {
 		if f.access, err = embedded.NewAccess(f.settings.embeddedConfig()); err != nil {
 			return err
 		}
+	}
+	if f.store, err = f.settings.newStore(store.ScrubPause); err != nil {
+		return err
 	}
 	f.filter, err = publisher.ParseFilter(f.settings.Paths, f.settings.Kinds)
 	return err
@@ -138,7 +144,7 @@ func (f *Frontend) Serve(ctx context.Context, host sdk.Host) error {
 		defer member.Close()
 	}
 	for {
-		err := f.serveUntilPause(ctx, host, member)
+		err := f.unlessStuck(func() error { return f.serveUntilPause(ctx, host, member) })
 		switch {
 		case ctx.Err() != nil:
 			return nil
@@ -148,6 +154,8 @@ func (f *Frontend) Serve(ctx context.Context, host sdk.Host) error {
 			f.log.Warn("the embedded NATS server is restarted, because it does not store messages", "error", err)
 		case errors.Is(err, errOutdated):
 			f.log.Info("the embedded NATS server is restarted", "reason", err)
+		case errors.Is(err, store.ErrDamaged):
+			f.log.Warn("the embedded NATS server is restarted to repair its files", "reason", err)
 		case cluster.IsRepair(err):
 			f.log.Warn("the embedded NATS server is restarted, and fetches a broken copy from the other members", "reason", err)
 		case cluster.IsJoin(err):
@@ -172,6 +180,8 @@ func (f *Frontend) serve(ctx context.Context, host sdk.Host, member *cluster.Mem
 	}
 	ctx, stopWaiting := b.untilOutdated(ctx)
 	defer stopWaiting()
+	ctx, stopScrub := f.untilDamaged(ctx)
+	defer stopScrub()
 	stopService, err := f.startService(ctx, host, b.serviceConn)
 	if err != nil {
 		return err
@@ -179,6 +189,9 @@ func (f *Frontend) serve(ctx context.Context, host sdk.Host, member *cluster.Mem
 	defer stopService()
 	if f.settings.JetStream {
 		if b.signer, err = f.settings.signer(b.cluster != nil); err != nil {
+			return err
+		}
+		if err := f.checkSignerKey(); err != nil {
 			return err
 		}
 		if b.js, err = jetstream.New(b.conn); err != nil {
@@ -239,6 +252,9 @@ func (f *Frontend) publish(ctx context.Context, host sdk.Host, member *cluster.M
 		return 0, err
 	}
 	defer release()
+	if err := f.noteOwedGap(ctx, b); err != nil {
+		return 0, err
+	}
 	var resign func()
 	if b.cluster != nil { // in a NATS cluster, only the elected server creates the stream
 		if ctx, resign, err = f.elect(ctx, f.own, b); err != nil {
@@ -248,6 +264,11 @@ func (f *Frontend) publish(ctx context.Context, host sdk.Host, member *cluster.M
 		if err := member.MayCreateStream(ctx, b.js, f.settings.Stream); err != nil {
 			return 0, err
 		}
+		var stopWaiting func()
+		if ctx, stopWaiting, err = publisher.UntilOwed(ctx, b.js, f.settings.Stream); err != nil {
+			return 0, err
+		}
+		defer stopWaiting()
 	}
 	var target publisher.Target
 	if f.settings.JetStream {

@@ -14,13 +14,18 @@ import (
 
 var _ sdk.Warner = (*Frontend)(nil)
 
-// Warning implements sdk.Warner. It says which copies of the stream are behind, or why the bucket is.
+// Warning implements sdk.Warner. It says which copies of the stream are behind, why the bucket is, or which file
+// was damaged.
 func (f *Frontend) Warning() string {
 	bucket := ""
 	if err := f.mirror.Err(); err != nil && !f.standby.Load() {
 		bucket = "the bucket is behind: " + err.Error()
 	}
-	return cmp.Or(f.monitor.Report().Copies, bucket)
+	damage := ""
+	if f.store != nil {
+		damage = f.store.Warning()
+	}
+	return cmp.Or(f.monitor.Report().Copies, bucket, damage)
 }
 
 // startMonitor starts to check the stream of a broker.

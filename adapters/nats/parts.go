@@ -21,13 +21,16 @@ import (
 func (s Settings) embeddedConfig() embedded.Config {
 	return embedded.Config{
 		Listen: s.Listen, JetStream: s.JetStream, StoreDir: s.StoreDir, Subject: s.Subject, Users: s.Users, UsersFile: s.UsersFile,
-		TLSCert: s.TLSCert, TLSKey: s.TLSKey, TLSCA: s.TLSCA,
+		TLSCert: s.TLSCert, TLSKey: s.TLSKey, TLSCA: s.TLSCA, Key: s.StoreKey,
 	}
 }
 
 func (f *Frontend) serverConfig() embedded.Config {
 	c := f.settings.embeddedConfig()
 	c.Access, c.Guard = f.access, f.guard
+	if f.store != nil {
+		c.Shortened = f.store.Shortened
+	}
 	return c
 }
 
@@ -82,10 +85,14 @@ func (f *Frontend) publisherConfig(host sdk.Host, b *broker) publisher.Config {
 	}
 }
 
+func (s Settings) streamSpec(owned bool) publisher.StreamSpec {
+	return publisher.StreamSpec{Name: s.Stream, Prefix: s.Subject, MaxBytes: s.MaxBytes, Replicas: s.Replicas, Owned: owned}
+}
+
 // openStream returns the stream to publish to, and creates it if it is missing.
 func (f *Frontend) openStream(ctx context.Context, b *broker) (publisher.Target, error) {
 	s := f.settings
-	spec := publisher.StreamSpec{Name: s.Stream, Prefix: s.Subject, MaxBytes: s.MaxBytes, Replicas: s.Replicas, Owned: b.embedded}
+	spec := s.streamSpec(b.embedded)
 	if b.cluster != nil {
 		spec.ChooseReplicas = b.cluster.ChooseReplicas
 	}

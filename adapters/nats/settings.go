@@ -28,6 +28,9 @@ type Settings struct {
 	MinFree  int64  `json:"min_free"`  // embedded: bytes of the disk that the stream leaves free
 	Replicas int    `json:"replicas"`  // of a stream that is created
 
+	StoreKey     string   `json:"store_key"`      // embedded: encrypts its streams; empty: they are in clear text
+	OldStoreKeys []string `json:"old_store_keys"` // embedded: with which its streams may still be encrypted
+
 	JetStream bool     `json:"jetstream"` // false: plain NATS, without a stream
 	Body      string   `json:"body"`      // raw, json, cloudevents or cloudevents-binary
 	Data      string   `json:"data"`      // public: only that of nodes that everybody may read; open: the same, even if a login is required; or all

@@ -190,7 +190,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} finds that a copy of the NATS stream, or the bucket, is behind"
+          summary: "{{ $labels.instance }} finds that a copy of the NATS stream, or the bucket, is behind or was damaged"
           action: "Find it with 'grove nats status', and read the log of that server"
       - alert: GroveFrontendLate
         expr: grove_plugin_feed_lag_seconds > 60

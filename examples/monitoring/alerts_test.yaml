@@ -132,7 +132,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: grove, instance: "b:9180", plugin: nats}
             exp_annotations:
-              summary: "b:9180 finds that a copy of the NATS stream, or the bucket, is behind"
+              summary: "b:9180 finds that a copy of the NATS stream, or the bucket, is behind or was damaged"
               action: "Find it with 'grove nats status', and read the log of that server"
       - eval_time: 12m
         alertname: GroveNATSNotPublishing

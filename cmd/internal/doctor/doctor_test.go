@@ -79,13 +79,14 @@ func TestDoctorReportsSettingsThatAreNotInForce(t *testing.T) {
 func TestDoctorProbes(t *testing.T) {
 	var found Findings
 	checkProbes(&found, []Probe{
-		{ID: "n1", ClockOffset: -2 * time.Second, Vitals: Vitals{FileUsage: 0.9}},
+		{ID: "n1", ClockOffset: -2 * time.Second, Vitals: Vitals{FileUsage: 0.9, DamagedModule: true}},
 		{ID: "n2", ClockOffset: time.Second, Vitals: Vitals{
 			Warnings: []string{"little space", "little memory: much data"}, Rules: []Rule{{Name: "ok"}, {Name: "bad", Quarantined: 1, LastFault: "trap"}},
 		}},
 		{ID: "n3", Error: "refused"},
 	})
-	expect(t, found, "warning files n1 has 90 % of its files open", "warning disk n2: little space", "warning memory n2: little memory: much data",
+	expect(t, found, "warning files n1 has 90 % of its files open", "warning validators n1: a compiled validator was damaged, and is compiled again",
+		"warning disk n2: little space", "warning memory n2: little memory: much data",
 		"problem validators n2: the validator bad is quarantined: trap", "warning admin n3 does not tell more: refused",
 		"warning clocks the clock of n2 is 3s ahead of that of n1")
 	if found.Worst() != Problem || found[:2].Worst() != Warning || (Findings{}).Worst() != OK {

@@ -89,6 +89,9 @@ func confirmDisks(found *Findings, probes []Probe) {
 }
 
 func checkRules(found *Findings, p *Probe) {
+	if p.DamagedModule {
+		found.warn("validators", "check the disk of this member", "%s: a compiled validator was damaged, and is compiled again", p.ID)
+	}
 	for _, rule := range p.Rules {
 		name, help := "the validator "+rule.Name, "grove validator status "+rule.Name
 		if rule.Name == "" {

@@ -19,6 +19,8 @@ type Vitals struct {
 	FileUsage  float64   `json:"file_usage"`                // open files as a fraction of the limit
 	LastBackup time.Time `json:"last_backup,omitzero"`
 
+	DamagedModule bool `json:"damaged_module,omitempty"` // a compiled validator was damaged in the last hour
+
 	Certificates []Certificate `json:"certificates,omitempty"`
 	Exposed      []string      `json:"exposed,omitempty"`      // the keys of the ports that accept strangers from other machines
 	EtcdExposed  bool          `json:"etcd_exposed,omitempty"` // etcd.listen does, which ACLs cannot make up for

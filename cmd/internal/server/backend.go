@@ -30,6 +30,9 @@ import (
 // leaveTime is the time that the clients of a removed member have to move to another member.
 const leaveTime = 10 * time.Second
 
+// moduleCache is the folder of the compiled validators in the data folder.
+const moduleCache = "wasm-cache"
+
 // backend holds the core and the parts that the core calls: the validator engine, the audit log and the NATS relay.
 type backend struct {
 	node  *core.Node
@@ -56,6 +59,8 @@ type backendOptions struct {
 	exit    func(cause error) // stops the server
 	plugins *pluginControl
 	vitals  func() []byte // see core.Config
+
+	damagedModule func() // counts one
 
 	credentials *credentials.Store
 	keys        *datakey.Keyring // nil for none
@@ -84,7 +89,7 @@ func openBackend(ctx context.Context, cfg *config.Config, opts backendOptions) (
 		opts.metrics.Timings.Snapshot(took)
 		opts.pacer.SnapshotDone()
 	}
-	if err := b.openEngine(&conf); err != nil {
+	if err := b.openEngine(&conf, opts); err != nil {
 		return nil, err
 	}
 	conf.PeerTLS, conf.IsSuper = opts.credentials.PeerTLS(), opts.credentials.IsSuper
@@ -101,6 +106,11 @@ func openBackend(ctx context.Context, cfg *config.Config, opts backendOptions) (
 		return nil, err
 	}
 	b.closeLater("node", b.node)
+	if opts.keys.KeyID() != "" { // only now, because the core has accepted the key and locked the folder
+		if err := os.RemoveAll(filepath.Join(conf.Dir, moduleCache)); err != nil {
+			return nil, fmt.Errorf("data.dir: the compiled validators in clear text cannot be deleted: %w", err)
+		}
+	}
 	opts.pacer.Loaded(func() bool { return b.node.Activity().Snapshot })
 	b.startRelay()
 	return b, nil
@@ -159,9 +169,14 @@ func coreConfig(cfg *config.Config, ports *listeners, log *slog.Logger) core.Con
 	}
 }
 
-// openEngine gives the core the engine that runs validators.
-func (b *backend) openEngine(conf *core.Config) error {
-	engine, err := wasm.New(wasm.Config{Logger: b.log, CacheDir: filepath.Join(conf.Dir, "wasm-cache")})
+// openEngine gives the core the engine that runs validators. Wazero can only keep compiled modules in clear text, so a
+// server that encrypts has no cache.
+func (b *backend) openEngine(conf *core.Config, opts backendOptions) error {
+	settings := wasm.Config{Logger: b.log, OnDamage: opts.damagedModule}
+	if opts.keys.KeyID() == "" {
+		settings.CacheDir = filepath.Join(conf.Dir, moduleCache)
+	}
+	engine, err := wasm.New(settings)
 	if err != nil {
 		return err
 	}

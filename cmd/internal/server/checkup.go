@@ -10,6 +10,7 @@ import (
 type checkup struct {
 	reporter     health.Reporter
 	certificates health.Certificates
+	modules      health.DamagedModules
 }
 
 // start connects the parts to the running core and to the metrics. It returns the examiner for the frontends.
@@ -21,9 +22,10 @@ func (c *checkup) start(cfg *config.Config, instance string, opts frontendOption
 	c.reporter.Start(health.Server{
 		Node: opts.node, Version: opts.version, Instance: instance, Exposed: health.Exposed(cfg, ports),
 		Certificates: &c.certificates, Plugins: opts.pluginStates, FileUsage: metrics.FileUsage,
-		EtcdExposed: cfg.Etcd.Exposed(), EtcdRoot: cfg.Etcd.ServedRoot(), Logs: opts.logs,
+		EtcdExposed: cfg.Etcd.Exposed(), EtcdRoot: cfg.Etcd.ServedRoot(), Logs: opts.logs, Modules: &c.modules,
 	})
 	opts.metrics.ObserveVitals(opts.node, opts.version, c.certificates.List)
 	opts.metrics.ObserveLogs(opts.logs)
+	opts.metrics.ObserveDamagedModules(c.modules.Count)
 	return health.NewExaminer(opts.node, c.reporter.Vitals)
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/nats"
 	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/cmd/internal/datakey"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/plugins"
 	"github.com/grove-coordination/grove/sdk"
@@ -20,6 +21,9 @@ import (
 
 // natsName is the name of the built-in NATS frontend among the plugins.
 const natsName = "nats"
+
+// natsKeyPurpose derives the keys of the embedded NATS server from the data keys. With another text, no store would open.
+const natsKeyPurpose = "nats store"
 
 // natsGrant lets the NATS frontend follow the change log, read the tree after a gap, and hold the node that names the
 // member that publishes.
@@ -76,9 +80,9 @@ func checkNATSLevel(node *core.Node) error {
 	return nil
 }
 
-// natsSpec describes the process of the NATS frontend, which is this executable again. relay may be nil. memory is the
-// process's share of the memory limit in bytes, or 0 for no limit.
-func natsSpec(cfg *config.Config, relay *nats.Relay, memory int64) (plugins.Spec, error) {
+// natsSpec describes the process of the NATS frontend, which is this executable again. relay and keys may be nil. memory
+// is the process's share of the memory limit in bytes, or 0 for no limit.
+func natsSpec(cfg *config.Config, relay *nats.Relay, keys *datakey.Keyring, memory int64) (plugins.Spec, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return plugins.Spec{}, fmt.Errorf("nats: %w", err)
@@ -97,6 +101,7 @@ func natsSpec(cfg *config.Config, relay *nats.Relay, memory int64) (plugins.Spec
 	}
 	settings := natsSettings(&cfg.NATS, relay)
 	settings["store_dir"], settings["min_free"] = storeDir, cfg.MinFree
+	settings["store_key"], settings["old_store_keys"] = keys.Secret(natsKeyPurpose), keys.OlderSecrets(natsKeyPurpose)
 	spec, err := pluginSpec(config.Frontend{Name: natsName, Command: self, Args: args, Grant: grant, Config: settings})
 	spec.Linger = natsLinger
 	spec.Backpressure = cfg.NATS.Backpressure == "true" || cfg.NATS.Backpressure == "auto" && cfg.NATS.URL == ""

@@ -14,7 +14,7 @@ import (
 // Every setting of the publisher is a key of the server, and gets its value.
 func TestPublisherSettingsAreKeys(t *testing.T) {
 	cfg := config.Default()
-	spec, err := natsSpec(&cfg, nil, 0)
+	spec, err := natsSpec(&cfg, nil, nil, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -25,7 +25,7 @@ func TestPublisherSettingsAreKeys(t *testing.T) {
 	if err := nats.New().Configure(spec.Settings); err != nil {
 		t.Errorf("the publisher refuses the defaults: %v", err)
 	}
-	elsewhere := []string{"min_free", "relay", "form"} // from data.min_free and nats.replicated
+	elsewhere := []string{"min_free", "relay", "form", "store_key", "old_store_keys"} // from nats.replicated and data.*
 	for field := range reflect.TypeFor[nats.Settings]().Fields() {
 		name := field.Tag.Get("json")
 		if _, ok := given[name]; !ok {
@@ -43,7 +43,7 @@ func TestPublisherGetsItsSettings(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	spec, err := natsSpec(&cfg, nil, 0)
+	spec, err := natsSpec(&cfg, nil, nil, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -69,7 +69,7 @@ func parsed(t *testing.T, args ...string) config.Sources {
 func TestPublisherGetsItsShareOfTheMemory(t *testing.T) {
 	cfg := config.Default()
 	for memory, want := range map[int64]string{0: "frontend nats", 1 << 20: "frontend nats --memory 1048576"} {
-		specs, err := pluginSpecs(&cfg, nil, memory, memoryBudget{})
+		specs, err := pluginSpecs(&cfg, nil, nil, memory, memoryBudget{})
 		if err != nil {
 			t.Fatal(err)
 		}

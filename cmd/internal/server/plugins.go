@@ -7,15 +7,16 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/nats"
 	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/cmd/internal/datakey"
 	"github.com/grove-coordination/grove/plugins"
 )
 
 // pluginSpecs describes the plugin processes of a server: the built-in frontends, then those of the configuration.
-// relay and natsMemory are passed on to natsSpec, and memory to etcdSpec.
-func pluginSpecs(cfg *config.Config, relay *nats.Relay, natsMemory int64, memory memoryBudget) ([]plugins.Spec, error) {
+// relay, keys and natsMemory are passed on to natsSpec, and memory to etcdSpec.
+func pluginSpecs(cfg *config.Config, relay *nats.Relay, keys *datakey.Keyring, natsMemory int64, memory memoryBudget) ([]plugins.Spec, error) {
 	var specs []plugins.Spec
 	if cfg.NATS.Enabled {
-		spec, err := natsSpec(cfg, relay, natsMemory)
+		spec, err := natsSpec(cfg, relay, keys, natsMemory)
 		if err != nil {
 			return nil, err
 		}

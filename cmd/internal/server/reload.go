@@ -14,6 +14,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/audit"
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
+	"github.com/grove-coordination/grove/cmd/internal/datakey"
 	"github.com/grove-coordination/grove/cmd/internal/doctor"
 	"github.com/grove-coordination/grove/cmd/internal/server/credentials"
 	"github.com/grove-coordination/grove/cmd/internal/server/metrics"
@@ -45,6 +46,7 @@ type reloader struct {
 	supervisor *plugins.Supervisor
 	specsOf    func(*config.Config) ([]plugins.Spec, error) // the plugins with the frontends of a configuration
 	relay      *nats.Relay
+	keys       *datakey.Keyring // nil for none; a frontend that restarts gets the settings of the last reload
 	memory     memoryBudget
 }
 
@@ -133,7 +135,7 @@ func (r *reloader) prepare() (*change, error) {
 	if !next.config.NATS.Embedded() {
 		return next, nil
 	}
-	spec, err := natsSpec(&next.config, r.relay, 0)
+	spec, err := natsSpec(&next.config, r.relay, r.keys, 0)
 	if err != nil {
 		return nil, err
 	}

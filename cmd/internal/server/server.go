@@ -91,14 +91,14 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 	defer stop(nil)
 	backend, err := openBackend(ctx, &cfg, backendOptions{
 		ports: ports, memory: memory, pacer: pacer, metrics: meters, log: log, exit: stop, plugins: control, credentials: known,
-		vitals: checkup.reporter.Encode, keys: keys,
+		vitals: checkup.reporter.Encode, keys: keys, damagedModule: checkup.modules.Add,
 	})
 	if err != nil {
 		return err
 	}
 	defer backend.close()
 
-	specs, err := pluginSpecs(&cfg, backend.relay, memory.watcher.NATSLimit(), memory)
+	specs, err := pluginSpecs(&cfg, backend.relay, keys, memory.watcher.NATSLimit(), memory)
 	if err != nil {
 		return err
 	}
@@ -121,7 +121,7 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 	reloader := &reloader{
 		running: cfg, load: opts.Reload, log: log, level: level, metrics: meters.Reloads,
 		credentials: known, frontends: builtin, audit: backend.audit, supervisor: supervisor, specsOf: specsOf, relay: backend.relay,
-		checkup: checkup, turn: &control.turn, memory: memory, etcd: settingsOf(specs, config.EtcdName),
+		checkup: checkup, turn: &control.turn, memory: memory, etcd: settingsOf(specs, config.EtcdName), keys: keys,
 	}
 
 	banner := banner{out: out, ports: ports, host: backend.node, pluginStates: supervisor.Status, pluginCount: len(specs)}

@@ -12,6 +12,14 @@ import (
 // the NATS cluster.
 type dirs string
 
+// Roots returns the folders in which the servers of a member may keep streams and raft logs.
+func Roots(storeDir string) []string {
+	d := dirs(storeDir)
+	return []string{
+		d.standalone(), filepath.Join(d.clustered(), server.JetStreamStoreDir), filepath.Join(d.forming().clustered(), server.JetStreamStoreDir),
+	}
+}
+
 // standalone returns the folder of the streams that the server has as a standalone server.
 func (d dirs) standalone() string { return filepath.Join(string(d), server.JetStreamStoreDir) }
 

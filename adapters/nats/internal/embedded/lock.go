@@ -9,6 +9,15 @@ import (
 	"github.com/gofrs/flock"
 )
 
+// WhileLocked calls do while no server can use a folder.
+func WhileLocked(dir string, do func() error) error {
+	lock, err := lockDir(dir)
+	if err != nil {
+		return err
+	}
+	return errors.Join(do(), lock.Close())
+}
+
 // lockDir creates the folder of a server if it is missing, and locks it against a second server. The lock lasts until Close
 // or until the process ends.
 func lockDir(dir string) (*flock.Flock, error) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -19,13 +20,17 @@ import (
 // refuses to connect to a broadcast address, so nothing is sent. The log shows these failures only at the level debug.
 const UnreachableAddress = "255.255.255.255:1"
 
+// badRecord matches the warning of nats-server before it cuts a block of messages, and captures the name of the file.
+var badRecord = regexp.MustCompile(`^Filestore \[\S+\] indexCacheBuf corrupt record state in (.+\.blk): `)
+
 // serverLog passes the log lines of nats-server to slog, and its fatal errors to Start.
 type serverLog struct {
 	log         *slog.Logger
 	fatal       chan<- string
-	guard       sdk.LoginGuard // may be nil
-	lastWarning atomic.Int64   // when the last warning or error was logged, in Unix nanoseconds
-	writeFailed atomic.Bool    // the server has logged a write error
+	guard       sdk.LoginGuard    // may be nil
+	shortened   func(file string) // may be nil
+	lastWarning atomic.Int64      // when the last warning or error was logged, in Unix nanoseconds
+	writeFailed atomic.Bool       // the server has logged a write error
 }
 
 var _ server.Logger = (*serverLog)(nil)
@@ -37,6 +42,11 @@ func (l *serverLog) write(level slog.Level, format string, v []any) {
 	}
 	if level >= slog.LevelWarn && strings.Contains(text, writeError) {
 		l.writeFailed.Store(true)
+	}
+	if level >= slog.LevelWarn && l.shortened != nil {
+		if found := badRecord.FindStringSubmatch(text); found != nil {
+			l.shortened(found[1])
+		}
 	}
 	if level >= slog.LevelWarn && (l.leaveToGuard(text) || harmless(text) || !l.mayWarn(time.Now())) {
 		level = slog.LevelDebug

@@ -30,6 +30,9 @@ type Config struct {
 	StoreDir  string // the folder of the streams
 	Subject   string // the prefix of the subjects to which only the adapter may publish
 
+	Key       string            // encrypts the streams; "" for none. All files in StoreDir must have this key.
+	Shortened func(file string) // is called when the server cuts a block of messages at a damaged record; may be nil
+
 	Users         []string // each is name:password
 	UsersFile     string   // more users and their permissions, in the format of nats-server
 	SystemAccount bool     // enables [Server.ConnectAsSystem]
@@ -93,7 +96,7 @@ func Start(c Config, log *slog.Logger, adjust func(*server.Options) error) (*Ser
 	// NewServer ignores the users if it finds an authenticator, and would then refuse a client that omits CONNECT.
 	options.CustomClientAuthentication = authenticator{s}
 	fatal := make(chan string, 1)
-	s.log = &serverLog{log: log.With("part", "server"), fatal: fatal, guard: c.Guard}
+	s.log = &serverLog{log: log.With("part", "server"), fatal: fatal, guard: c.Guard, shortened: c.Shortened}
 	ns.SetLoggerV2(s.log, false, false, false)
 	s.Server, s.lock = ns, lock
 	c.Access.attach(s, rules)
@@ -164,7 +167,7 @@ func (c Config) options() (*server.Options, error) {
 	options := &server.Options{
 		ServerName: "grove", Host: host, Port: int(port), NoSigs: true, MaxPayload: maxPayload,
 		JetStream: c.JetStream, StoreDir: c.StoreDir, SyncInterval: syncInterval, DisableJetStreamBanner: true,
-		JetStreamMaxStore: noStoreLimit,
+		JetStreamMaxStore: noStoreLimit, JetStreamKey: c.Key, JetStreamCipher: server.ChaCha,
 	}
 	if port == 0 {
 		options.Port = server.RANDOM_PORT

@@ -94,10 +94,13 @@ func ClusterSigner(stream string) Signer {
 	return s
 }
 
+// KeyFile returns the file in which [StoredSigner] keeps its key.
+func KeyFile(dir string) string { return filepath.Join(dir, keyFile) }
+
 // StoredSigner returns the signer for a standalone embedded server. It keeps a random key in the server's folder, and
 // creates the key if it is missing. The caller must hold the lock of the folder.
 func StoredSigner(dir string) (Signer, error) {
-	file := filepath.Join(dir, keyFile)
+	file := KeyFile(dir)
 	key, err := os.ReadFile(file)
 	if errors.Is(err, os.ErrNotExist) {
 		key = make([]byte, keyBytes)

@@ -34,6 +34,11 @@
 // power cut can leave the same picture. If the publisher cannot rule that out, it repeats the changes without outdated data
 // (doubt.go).
 //
+// # Damaged messages
+//
+// Package store cuts a damaged stream, so that it is a prefix again. If the NATS server was running with the damage, a
+// subscriber may have been given the next message instead. The publisher then adds a gap and a snapshot (owed.go).
+//
 // # Foreign messages
 //
 // A foreign message is one that another program has published to the stream. The adapter's status counts them as "strays".

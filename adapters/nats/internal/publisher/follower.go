@@ -32,6 +32,7 @@ type follower struct {
 	position message.Position // of the last published message
 	lastSent time.Time
 	doubt    doubt
+	owed     *Target // the stream, if its subscribers are owed a gap (owed.go)
 
 	// refreshLimit returns the current size limit of a message. It is nil if the limit cannot change.
 	refreshLimit func(ctx context.Context, previous int) int

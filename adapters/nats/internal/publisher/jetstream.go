@@ -55,6 +55,9 @@ func (p *Publisher) RunStream(ctx context.Context, c Config, t Target) (stored i
 				c.Log.Warn("the replicated stream takes one message at a time, which is slow: allow fast batches, see 'grove manual nats'", "stream", name)
 			})
 		}
+		if !original.Shared && isOwed(t.Stream.CachedInfo()) {
+			f.owed = &original
+		}
 		n, failure := runPipeline(ctx, f, a, removalAt(end, original, c.Filter))
 		a.close()
 		stored += n
@@ -80,7 +83,10 @@ func runPipeline(ctx context.Context, f *follower, a *appender, removed removal)
 	defer fail(nil)
 	pipe := newPipeline(a, f.counters, fail)
 	f.sink = pipe
-	if err = f.handleRemoval(ctx, removed); err == nil {
+	if err = f.handleRemoval(ctx, removed); err == nil && f.owed != nil {
+		err = f.publishOwedGap(ctx, *f.owed)
+	}
+	if err == nil {
 		err = f.run(ctx)
 	}
 	pipe.close()

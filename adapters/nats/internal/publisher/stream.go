@@ -31,7 +31,7 @@ func EnsureStream(ctx context.Context, js jetstream.JetStream, s StreamSpec) (je
 	stream, err := js.Stream(ctx, s.Name)
 	if errors.Is(err, jetstream.ErrStreamNotFound) {
 		create := func(replicas int) (err error) {
-			config := s.config(replicas)
+			config := s.Config(replicas)
 			config.AllowBatchPublish = hasFastBatches(js.Conn().ConnectedServerVersion())
 			stream, err = js.CreateStream(ctx, config)
 			return err
@@ -62,9 +62,9 @@ func hasFastBatches(version string) bool {
 	return err == nil && (major > 2 || major == 2 && minor >= 14)
 }
 
-// config returns the configuration of a new stream. It limits the size and never the age, because the position would be lost
+// Config returns the configuration of a new stream. It limits the size and never the age, because the position would be lost
 // with the last message.
-func (s StreamSpec) config(replicas int) jetstream.StreamConfig {
+func (s StreamSpec) Config(replicas int) jetstream.StreamConfig {
 	return jetstream.StreamConfig{
 		Name:        s.Name,
 		Description: "every change of the Grove tree, in order",

@@ -58,7 +58,12 @@ func frontendNATSCommand() *cobra.Command {
 // guardedNATS is the NATS frontend with a guard for its logins, whose counts it reports to the server.
 type guardedNATS struct {
 	*nats.Frontend
-	sdk.Meter
+	guard sdk.Meter
+}
+
+// Metrics implements sdk.Meter.
+func (g guardedNATS) Metrics() []sdk.Metric {
+	return append(g.Frontend.Metrics(), g.guard.Metrics()...)
 }
 
 func newGuardedNATS() guardedNATS {

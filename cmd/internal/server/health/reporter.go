@@ -25,6 +25,7 @@ type Server struct {
 	EtcdExposed  bool
 	EtcdRoot     string // empty without etcd.listen
 	Certificates *Certificates
+	Modules      *DamagedModules
 	Plugins      func() []plugins.State
 	FileUsage    func() float64     // returns the open files as a fraction of the limit
 	Logs         func() doctor.Logs // nil: they have no problems
@@ -65,7 +66,7 @@ func (r *Reporter) Vitals() doctor.Vitals {
 	v := doctor.Vitals{
 		Version: s.Version, Instance: s.Instance, Started: s.started, Serving: status.Serving, Warnings: status.Warnings,
 		FileUsage: s.FileUsage(), LastBackup: measured.LastBackup, Certificates: s.Certificates.List(), Exposed: s.Exposed,
-		EtcdExposed: s.EtcdExposed, EtcdRoot: s.EtcdRoot,
+		EtcdExposed: s.EtcdExposed, EtcdRoot: s.EtcdRoot, DamagedModule: s.Modules.isRecent(),
 	}
 	if last := r.reload.Load(); last != nil {
 		v.Reload = *last

@@ -6,6 +6,13 @@ import (
 	"github.com/grove-coordination/grove/core/admit"
 )
 
+// ObserveDamagedModules registers the count of the damaged files in the cache of compiled validators.
+func (m *Metrics) ObserveDamagedModules(count func() int64) {
+	m.Registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{
+		Name: "grove_damaged_modules_total", Help: "Compiled validators that were damaged on disk, and were compiled again.",
+	}, func() float64 { return float64(count()) }))
+}
+
 // ruleMetric describes one metric of a validator, and computes its value from the status of the validator's rule.
 type ruleMetric struct {
 	desc  *prometheus.Desc

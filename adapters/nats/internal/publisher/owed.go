@@ -1,0 +1,115 @@
+package publisher
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+
+	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
+	"github.com/grove-coordination/grove/adapters/nats/internal/treeclient"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// A running nats-server skips a damaged message when it delivers. So a subscriber may have missed a change although the
+// repaired stream is complete, and Grove owes it a gap. The member that has found the damage notes that in the stream's
+// metadata, because another member may be the publisher.
+const metadataOwed = "grove.gap"
+
+var errOwed = errors.New("the subscribers must be told of a gap")
+
+// OweGap makes the publisher of an embedded stream publish a gap and a snapshot after the changes that exist.
+func OweGap(ctx context.Context, js jetstream.JetStream, stream string) error {
+	return setOwed(ctx, js, stream, true)
+}
+
+func setOwed(ctx context.Context, js jetstream.JetStream, name string, owed bool) error {
+	ctx, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
+	defer cancel()
+	stream, err := js.Stream(ctx, name)
+	if err != nil {
+		return fmt.Errorf("stream %s: %w", name, err)
+	}
+	config := stream.CachedInfo().Config
+	config.Metadata = map[string]string{}
+	maps.Copy(config.Metadata, stream.CachedInfo().Config.Metadata)
+	if delete(config.Metadata, metadataOwed); owed {
+		config.Metadata[metadataOwed] = "owed"
+	}
+	if _, err := js.UpdateStream(ctx, config); err != nil {
+		return fmt.Errorf("stream %s: %w", name, err)
+	}
+	return nil
+}
+
+func isOwed(info *jetstream.StreamInfo) bool { return info.Config.Metadata[metadataOwed] != "" }
+
+// UntilOwed returns a context that ends when another member calls [OweGap]. The next attempt then publishes the gap. The
+// caller opens the stream afterwards.
+func UntilOwed(ctx context.Context, js jetstream.JetStream, name string) (_ context.Context, stop func(), err error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	updates, err := js.Conn().Subscribe(server.JSAdvisoryStreamUpdatedPre+"."+name, func(*nats.Msg) {
+		asking, done := context.WithTimeout(ctx, jsapi.RequestTimeout)
+		defer done()
+		if stream, err := js.Stream(asking, name); err == nil && isOwed(stream.CachedInfo()) {
+			cancel(errOwed)
+		}
+	})
+	if err != nil {
+		cancel(nil)
+		return nil, nil, err
+	}
+	return ctx, func() { cancel(nil); _ = updates.Unsubscribe() }, nil // it fails only if the connection is closed
+}
+
+// publishOwedGap catches up with the change log, and publishes a gap and a snapshot. Catching up comes first, so that the
+// gap follows the last message that a subscriber can have seen before the repair.
+func (f *follower) publishOwedGap(ctx context.Context, t Target) error {
+	status, err := f.Host.Status(ctx)
+	if err == nil {
+		err = f.finishSnapshot(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	want := f.Filter.following(f.position.ResumeAfter())
+	want.Details = f.Format.Details
+	var failure error
+	err = treeclient.ReadLog(ctx, f.Host, want, status.Last, func(txn *sdk.Transaction) bool {
+		if failure = f.publishTransaction(ctx, txn); failure == nil {
+			failure = f.sink.checkpoint(ctx, f.position)
+		}
+		return failure == nil
+	})
+	f.audience = nil
+	if compacted, ok := errors.AsType[*sdk.CompactedError](err); ok {
+		err = f.bridgeGap(ctx, compacted.Floor)
+	} else if err = errors.Join(err, failure); err == nil {
+		err = f.repeatAll(ctx)
+	}
+	if err == nil {
+		err = f.awaitStored(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	js, err := jetstream.New(t.Conn)
+	if err != nil {
+		return err
+	}
+	return setOwed(ctx, js, t.Stream.CachedInfo().Config.Name, false)
+}
+
+// repeatAll publishes a gap from 0 to the follower's position, and announces a snapshot.
+func (f *follower) repeatAll(ctx context.Context) error {
+	f.findAudience(ctx)
+	zxid := f.position.Zxid
+	f.counters.gaps.Add(1)
+	f.Log.Warn("subscribers may have missed a damaged message: the stream gets a gap", "to", zxid, "snapshot", f.Snapshots)
+	f.position.Zxid = 0
+	return f.sendGap(ctx, zxid, f.Snapshots)
+}

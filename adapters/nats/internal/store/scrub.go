@@ -1,0 +1,110 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+)
+
+// ScrubPause is the usual value of [Config.ScrubPause].
+const ScrubPause = 10 * time.Second
+
+const (
+	scrubRate = 1 << 20 // bytes a second
+
+	// The server may be replacing a file while the scrub reads it. So a fault counts only if these checks all find it again.
+	rechecks     = 3
+	recheckPause = 200 * time.Millisecond
+)
+
+// ErrDamaged means that the server must stop, so that [Store.Prepare] can repair a file.
+var ErrDamaged = errors.New("a file is damaged")
+
+// ErrSkippable is an ErrDamaged about messages of the stream of changes. The server may have skipped them for a subscriber.
+var ErrSkippable = fmt.Errorf("%w, and has changes in it", ErrDamaged)
+
+// Scrub checks the files of the running server again and again. It returns [ErrDamaged] with the name of a file, or the
+// cause of the end of ctx.
+func (s *Store) Scrub(ctx context.Context) error {
+	for {
+		if err := s.wait(ctx, s.config.ScrubPause); err != nil {
+			return err
+		}
+		for _, root := range s.config.Roots {
+			assets, _ := listAssets(root) // the server reports a folder that cannot be read
+			for _, a := range assets {
+				if err := s.scrubAsset(ctx, a); err != nil {
+					return err
+				}
+			}
+		}
+	}
+}
+
+func (s *Store) scrubAsset(ctx context.Context, a asset) error {
+	c := s.checker()
+	var stop error
+	c.pace = func(bytes int) error {
+		stop = s.wait(ctx, time.Duration(bytes)*time.Second/scrubRate)
+		return stop
+	}
+	faults, _ := c.check(a) // after an error, the next pass tries again
+	c.pace = nil
+	for range rechecks {
+		faults = slices.DeleteFunc(faults, func(f fault) bool { return f.torn })
+		if stop != nil || len(faults) == 0 {
+			return stop
+		}
+		stop = s.wait(ctx, recheckPause)
+		again, _ := c.check(a)
+		faults = slices.DeleteFunc(faults, func(f fault) bool { return !slices.Contains(again, f) })
+	}
+	if len(faults) == 0 {
+		return stop
+	}
+	f := faults[len(faults)-1] // that of the blocks is the last
+	return s.damage(f.file, f.part == inBlock)
+}
+
+// damage returns the error of Scrub for a file.
+func (s *Store) damage(file string, isBlock bool) error {
+	if isBlock && strings.HasSuffix(filepath.Dir(file), filepath.Join("streams", s.config.Stream, messagesDir)) {
+		return fmt.Errorf("%w: %s", ErrSkippable, file)
+	}
+	return fmt.Errorf("%w: %s", ErrDamaged, file)
+}
+
+// wait returns nil after a time, unless ctx ends or the server has met damage before.
+func (s *Store) wait(ctx context.Context, d time.Duration) error {
+	select {
+	case <-time.After(d):
+		return nil
+	case file := <-s.suspect:
+		return s.damage(file, true)
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+// Shortened records that the running server has cut a block at a damaged record. The rest looks intact, but the stream
+// has a hole. Scrub returns at once.
+func (s *Store) Shortened(file string) {
+	s.mu.Lock()
+	s.shortened[file] = true
+	s.mu.Unlock()
+	select {
+	case s.suspect <- file:
+	default:
+	}
+}
+
+func (s *Store) checker() checker {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return checker{keys: s.config.Keys, shortened: maps.Clone(s.shortened)}
+}
