@@ -98,7 +98,11 @@ func (g *memoryGuard) ownState(data int64) capacity.State {
 // treeLimit returns the size from which the node gives up loading a snapshot. It is generous, because the load counts the
 // memory less exactly than the tree does.
 func (g *memoryGuard) treeLimit() fsm.TreeLimit {
-	return fsm.TreeLimit{Bytes: min(g.gate.Pause().StopAt, math.MaxInt64/2)/2*3 + 1<<20, Exceeded: replica.ErrNoMemory}
+	limit := fsm.TreeLimit{Exceeded: replica.ErrNoMemory}
+	if pause := g.gate.Pause(); !pause.Memory { // otherwise the node knows that the data does not fit
+		limit.Bytes = min(pause.StopAt, math.MaxInt64/2)/4*5 + 1<<20
+	}
+	return limit
 }
 
 func (g *memoryGuard) logLevel(s capacity.State) {

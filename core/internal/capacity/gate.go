@@ -193,7 +193,7 @@ func (g *Gate) lineUp() (self member, others []member) {
 func (g *Gate) choose() {
 	self, others := g.lineUp()
 	data := g.state.Data
-	if theirs := clusterData(others); self.Data == 0 && theirs > 0 {
+	if theirs := clusterData(others, g.Pause().ClusterData); self.Data == 0 && theirs > 0 {
 		data = theirs
 	}
 	g.best = bestMajority(append(slices.Clip(others), self), data)

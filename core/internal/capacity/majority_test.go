@@ -151,3 +151,12 @@ func TestConditionIsParsed(t *testing.T) {
 		}
 	}
 }
+
+// During an election no member tells the size of the data. A paused member does not take that for room.
+func TestPauseOutlastsAnElection(t *testing.T) {
+	g := gateOf(1000, "100 halted, ok, ok")
+	g.SetDown("n2")
+	if g.SetCondition("n3", Condition{}); !g.Pause().Memory {
+		t.Errorf("%+v", g.Pause())
+	}
+}

@@ -1,6 +1,7 @@
 package capacity
 
 import (
+	"cmp"
 	"math"
 	"slices"
 )
@@ -13,24 +14,31 @@ type Pause struct {
 	ClusterData  int64 // bytes of data at the other members; 0: not known
 }
 
-// clusterData returns the size of the data at the other members that are up to date, or 0.
-func clusterData(others []member) (bytes int64) {
+// clusterData returns the size of the data at the other members that are up to date. While none is, as during an election,
+// the last size stays. It returns 0 if a member that does not tell its size may have changed the data.
+func clusterData(others []member, last int64) (bytes int64) {
 	for _, m := range others {
 		if m.up {
 			bytes = max(bytes, m.Data)
 		}
+		if m.up && m.Older {
+			last = 0
+		}
 	}
-	return bytes
+	return cmp.Or(bytes, last)
 }
 
 // nextPause returns the pause of a member that had another one before.
 func nextPause(before Pause, self member, others []member, best majority) Pause {
-	p := Pause{ClusterData: clusterData(others)}
+	p := Pause{ClusterData: clusterData(others, before.ClusterData)}
 	p.Spare = best.spares(self) || slices.ContainsFunc(others, func(m member) bool { return m.up && m.Spare })
 	p.Disk = p.Spare && self.DiskLow
 	stopAt, resumeAt := memoryBounds(self, others, p.Spare)
 	if p.StopAt = stopAt; before.Memory {
 		stopAt = resumeAt
+	}
+	if self.Data > 0 && clusterData(others, 0) == 0 { // only this member is up to date
+		p.ClusterData = self.Data
 	}
 	p.Memory = p.ClusterData >= stopAt
 	return p
