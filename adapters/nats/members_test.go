@@ -33,6 +33,8 @@ func stories() []story {
 		{"a copy loses its messages", "add 123, ok, stop 3, damage 3, start 3, ok", false},
 		{"a killed copy loses its messages", "add 123, ok, stop 3, start 3, ok, sync 3, kill 3, revert 3, damage 3, start 3, ok", false},
 		{"a copy loses its messages while all are down", "add 123, ok, stop 123, damage 1, start 123, ok", false},
+		{"a raft log is damaged", "add 123, ok, stop 3, flip 3, start 3, ok", false},
+		{"the raft log of the last server is damaged", "add 123, ok, remove 23, kill 23, ok, stop 1, flip 1, forget, start 1, ok", false},
 		{"one grows to five", "add 1, ok, add 23, ok, add 4, ok, add 5, ok", false},
 		{"five shrink one by one", "add 12345, ok, remove 1, kill 1, ok, remove 2, stop 2, ok, remove 3, kill 3, ok, remove 4, kill 4, ok", false},
 		{"five shrink to two", "add 12345, ok, remove 123, kill 123, ok", false},
@@ -84,6 +86,14 @@ func (f *fleet) play(step string) {
 		each(func(id string) { f.must(os.RemoveAll(store(id))) })
 	case "damage":
 		each(func(id string) { f.must(os.RemoveAll(filepath.Dir(f.messageFiles(id)[0]))) })
+	case "flip": // in the raft group that lists the streams, and without a spare copy
+		each(func(id string) {
+			root := filepath.Join(store(id), "cluster/jetstream")
+			f.must(os.RemoveAll(filepath.Join(root, ".snap-staging")))
+			damageFile(f.t, filepath.Join(root, "$SYS/_js_/_meta_/meta.inf"), 20, 1)
+		})
+	case "forget": // the durable consumer is lost, and its client starts again
+		f.taken = 0
 	case "sync": // notes what a power cut will leave
 		each(func(id string) {
 			until(f.t, "a copy of the folder", func() bool { // fails if the server renames a file meanwhile

@@ -35,6 +35,15 @@ func (d dirs) hasJoined() bool {
 	return err == nil
 }
 
+// leaveIfEmpty makes a server standalone that has no data in the NATS cluster, as after a repair. The last server could never
+// elect a leader without them.
+func (d dirs) leaveIfEmpty() error {
+	if _, err := os.Stat(filepath.Join(d.clustered(), server.JetStreamStoreDir)); !errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	return os.RemoveAll(d.clustered())
+}
+
 // hasStandaloneStreams reports whether the server has streams that are not in the NATS cluster.
 func (d dirs) hasStandaloneStreams() bool {
 	_, err := os.Stat(d.standalone())

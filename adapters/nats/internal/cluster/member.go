@@ -89,7 +89,7 @@ func (m *Member) Start(ctx context.Context, listen string) (*embedded.Server, *C
 }
 
 // findPeers reports whether the server belongs to the NATS cluster, and returns the ids of this member and the others. A
-// server that has joined stays in the NATS cluster, even as the last one.
+// server that has joined stays in the NATS cluster, even as the last one, unless it has lost its data.
 func (m *Member) findPeers(ctx context.Context) (self string, others []string, clustered bool, err error) {
 	if m.config.Form && !m.dirs.hasJoined() {
 		return "", nil, false, nil
@@ -100,7 +100,10 @@ func (m *Member) findPeers(ctx context.Context) (self string, others []string, c
 			return "", nil, false, err
 		}
 		if others, ok := otherMembers(status); ok {
-			return status.NodeID, others, len(others) > 0 || m.dirs.hasJoined(), nil
+			if len(others) == 0 {
+				err = m.dirs.leaveIfEmpty()
+			}
+			return status.NodeID, others, len(others) > 0 || m.dirs.hasJoined(), err
 		}
 		select { // the Grove server does not know its members yet
 		case <-time.After(retryDelay):
