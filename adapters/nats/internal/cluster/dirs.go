@@ -35,8 +35,8 @@ func (d dirs) hasJoined() bool {
 	return err == nil
 }
 
-// leaveIfEmpty makes a server standalone that has no data in the NATS cluster, as after a repair. The last server could never
-// elect a leader without them.
+// leaveIfEmpty makes a server standalone that has no data in the NATS cluster, as after a repair. The last server
+// could never elect a leader without them.
 func (d dirs) leaveIfEmpty() error {
 	if _, err := os.Stat(filepath.Join(d.clustered(), server.JetStreamStoreDir)); !errors.Is(err, os.ErrNotExist) {
 		return nil
