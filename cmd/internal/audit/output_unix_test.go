@@ -103,7 +103,7 @@ func TestLogRecoversByItself(t *testing.T) {
 	})
 }
 
-// A reload does not wait for ever for a disk that hangs.
+// A reload fails when the disk hangs.
 func TestOpenHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		hang := make(chan struct{})

@@ -33,7 +33,7 @@ func spoolLog(c config.Log, out io.Writer) *spool.Writer {
 	})
 }
 
-// captureLibraries gives the log the lines that libraries would write to standard error, where they could wait for ever. It
+// captureLibraries gives the log the lines that libraries would write to standard error, where they could block. It
 // must be called before the process uses gRPC.
 func captureLibraries(log *slog.Logger) {
 	slog.SetDefault(log) // also for package log

@@ -171,7 +171,7 @@ func checkConfiguration(configured, inLog []cluster.Member, joined bool, knownLi
 	return nil
 }
 
-// anyFits reports whether one of the ids stands for the member list with the given hash.
+// anyFits reports whether one of the ids fits the member list with the given hash.
 func anyFits(ids []cluster.ID, list cluster.ID) bool {
 	return slices.ContainsFunc(ids, func(id cluster.ID) bool { return id.Fits(list) })
 }

@@ -27,7 +27,7 @@ func firstRelease() bool { return *levelOfRelease == 1 }
 // notApplicable returns patterns of the tests that do not apply to the release.
 func notApplicable() (tests []string) {
 	if firstRelease() {
-		tests = append(tests, "^TestRollingUpgrade$", "^TestMixedCluster$")
+		tests = append(tests, "^TestRollingUpgrade$", "^TestMixedCluster$", "^TestLevelOfMixedFounders$")
 	}
 	if *levelOfRelease < 3 {
 		tests = append(tests, "^TestLevel3")
