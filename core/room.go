@@ -19,6 +19,7 @@ const (
 	exchangeEvery = 5 * time.Second // with a member that answers, while all have room
 	exchangeSoon  = time.Second     // otherwise
 	downAfter     = 2               // exchanges in a row that fail, until a member counts as down
+	diskGrace     = 2 * time.Second // before a pause, in which the others measure disks that fill up together with this one
 	troubledAfter = 3 * time.Second // without a leader, so that an ordinary election ends no pause
 )
 
@@ -32,16 +33,18 @@ type roomWatcher struct {
 	leadership *leadership
 	logger     *slog.Logger
 
-	own     atomic.Pointer[capacity.Condition] // never nil
-	members atomic.Pointer[[]sdk.Member]       // of the log: the state of a paused node may have none. Never nil
-	older   atomic.Bool                        // a member runs a release that cannot pause
-	unknown atomic.Bool                        // a member has not answered yet, so it may run such a release
+	own      atomic.Pointer[capacity.Condition] // never nil
+	members  atomic.Pointer[[]sdk.Member]       // of the log: the state of a paused node may have none. Never nil
+	hadSpace atomic.Pointer[time.Time]          // when the disk last had enough space; never nil
+	older    atomic.Bool                        // a member runs a release that cannot pause
+	unknown  atomic.Bool                        // a member has not answered yet, so it may run such a release
 }
 
 func newRoomWatcher(id string, l log, memory *memoryGuard, leadership *leadership, logger *slog.Logger) *roomWatcher {
 	w := &roomWatcher{id: id, log: l, memory: memory, gate: &memory.gate, leadership: leadership, logger: logger}
 	w.own.Store(&capacity.Condition{Report: *memory.own.Load(), Troubled: true})
 	w.members.Store(new([]sdk.Member))
+	w.hadSpace.Store(new(time.Time))
 	return w
 }
 
@@ -72,6 +75,9 @@ func (w *roomWatcher) look(ctx context.Context) {
 	w.memory.watch(ctx)
 	status := w.log.Status()
 	members, own := sdkMembers(status.Members), w.condition(status)
+	if now := time.Now(); !own.DiskLow {
+		w.hadSpace.Store(&now)
+	}
 	w.members.Store(&members)
 	w.own.Store(&own)
 	w.gate.SetMembers(members)
@@ -106,7 +112,7 @@ func (w *roomWatcher) pause() replica.Pause {
 	pause := replica.Pause{Spare: p.Spare, Overfull: p.Memory || data >= p.StopAt, OwnData: data, ClusterData: p.ClusterData}
 	if p.Memory {
 		pause.Why = replica.LittleMemory
-	} else if p.Disk {
+	} else if p.Disk && time.Since(*w.hadSpace.Load()) >= diskGrace {
 		pause.Why = replica.LittleSpace
 	}
 	return pause

@@ -221,7 +221,7 @@ func TestShortFollowerPauses(t *testing.T) {
 		holder := openClient(t, sick.Node, sdk.Login{Timeout: 6 * time.Second})
 		holder.must(sdk.Op{Kind: sdk.OpCreate, Path: "/lock", Mode: sdk.ModeEphemeral, ACL: sdk.OpenACL()})
 		l.set(sick, l.little)
-		time.Sleep(2 * time.Second)
+		time.Sleep(4 * time.Second)
 		if _, err := holder.try(get("/lock")); err == nil {
 			t.Error("the member answers its client")
 		}
@@ -306,6 +306,22 @@ func TestSecondShortMemberLeavesDeletes(t *testing.T) {
 		c.grow(leader, 19, 25)
 		settle()
 		c.wantPaused(others[1], l.trouble)
+	})
+}
+
+// The disks fill up within a second of each other. No member pauses, so clients can delete through each.
+func TestDisksFillUpTogether(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		c := openRoomCluster(t, 3)
+		settle()
+		c.hosts[0].disk.Store(minFree - 1)
+		time.Sleep(time.Second)
+		c.hosts[1].disk.Store(minFree - 1)
+		lackOfDisk.begin(c.hosts[2])
+		for _, h := range c.hosts {
+			c.wantOnlyDeletes(h, "disk")
+		}
 	})
 }
 
