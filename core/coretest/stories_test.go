@@ -229,8 +229,8 @@ func (s *story) moveBehind() {
 	}
 }
 
-// elect lets the cluster lose its leader while sessions and leases have some of their time left. No client could renew them
-// during the election, so the next leader gives them their whole timeout, and then ends them.
+// elect lets the cluster lose its leader while sessions and leases have some of their time left. No client could renew
+// them during the election, so the next leader gives them their whole timeout, and then ends them.
 func (s *story) elect(fail func(leader int)) {
 	s.leaveBehind(s.voters)
 	time.Sleep(timeout / 4)
