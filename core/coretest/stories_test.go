@@ -245,8 +245,8 @@ func (s *story) elect(fail func(leader int)) {
 	time.Sleep(timeout)
 }
 
-// electAgain separates all nodes until the leader has given up. It then joins the leader, which has the longest log, with one
-// follower.
+// electAgain separates all nodes until the leader has given up. It then joins the leader, which has the longest log,
+// with one follower.
 func (s *story) electAgain(leader int) {
 	time.Sleep(timeout / 2)
 	conn := s.open(leader)
