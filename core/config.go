@@ -37,6 +37,9 @@ type Config struct {
 
 	OnShortage func(error) // called once when only a restart of the process helps, see replica.Config; nil: not called
 
+	Cipher        disk.Cipher   // encrypts the log and the snapshots; nil: none
+	ScrubInterval time.Duration // between two checks of the log and the snapshots; default 1h; negative: never
+
 	Timings Timings
 
 	// Audit is called with every write and every operator's request of a client of this node, and when ephemeral nodes end
@@ -155,8 +158,8 @@ func (c *Config) applyDefaultsAndValidate() error {
 	return nil
 }
 
-// everywhere puts an address that means all interfaces as ZooKeeper does, 0.0.0.0:PORT. For that, clients take the host that
-// stands in front in /zookeeper/config; some cannot read [::]:PORT.
+// everywhere puts an address that means all interfaces as ZooKeeper does, 0.0.0.0:PORT. For that, clients take the host
+// that stands in front in /zookeeper/config; some cannot read [::]:PORT.
 func everywhere(address string) string {
 	host, port, err := net.SplitHostPort(address)
 	if ip := net.ParseIP(host); err != nil || host != "" && (ip == nil || !ip.IsUnspecified()) {

@@ -47,7 +47,7 @@ func (d *dataDir) claim(id string) error {
 		}
 	case err != nil:
 		return fmt.Errorf("data folder: %w", err)
-	case strings.TrimSpace(string(have)) != id:
+	case strings.TrimSpace(string(have)) != id && !disk.HasLogOf(d.path, id):
 		return fmt.Errorf("data folder %s belongs to node %q, and this is node %q: correct node.id or data.dir",
 			d.path, strings.TrimSpace(string(have)), id)
 	}

@@ -24,6 +24,7 @@ import (
 	"github.com/grove-coordination/grove/core/internal/resume"
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/core/replica"
+	"github.com/grove-coordination/grove/core/replica/disk"
 	"github.com/grove-coordination/grove/core/replica/membership"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -49,6 +50,7 @@ type log interface {
 	Denials(ctx context.Context, id string) ([]byte, error)
 	Vitals(ctx context.Context, id string) ([]byte, error)
 	AskFrontends(ctx context.Context, id string, request []byte) ([]byte, error)
+	Integrity() disk.Integrity
 	LowSpace() bool
 	Written(index uint64) time.Duration
 	Close() error
@@ -59,8 +61,8 @@ type lateLog struct{ log }
 
 var _ sdk.Host = (*Node)(nil)
 
-// Node is one member of a Grove cluster. It implements sdk.Host. It only wires the parts, starts and stops their goroutines,
-// and passes each call to the part that has the job.
+// Node is one member of a Grove cluster. It implements sdk.Host. It only wires the parts, starts and stops their
+// goroutines, and passes each call to the part that has the job.
 type Node struct {
 	cfg    Config
 	logger *slog.Logger
@@ -122,7 +124,7 @@ func Open(cfg Config) (*Node, error) {
 		SegmentSize: cfg.SegmentSize, Disk: cfg.Disk, Now: cfg.Now, Stamp: n.store.ClockRecord, Answer: n.answer, Link: cfg.Link,
 		Clients: n.connections.tellClients, OnShortage: cfg.OnShortage, OnSync: cfg.Timings.Sync, OnSnapshot: cfg.Timings.Snapshot,
 		Denials: func() []byte { return encodeDenials(n.door) }, Frontends: n.frontends.Answer, Vitals: cfg.Vitals,
-		OnJoin: n.control.Joined, Logger: cfg.Logger.With("room", "replica"),
+		Cipher: cfg.Cipher, ScrubInterval: cfg.ScrubInterval, OnJoin: n.control.Joined, Logger: cfg.Logger.With("room", "replica"),
 	}, machine{n})
 	if err != nil {
 		stop()

@@ -216,8 +216,8 @@ func (w *roomWatcher) answerOlder(body []byte) string {
 	return string(w.reportForOlder().Append(nil))
 }
 
-// reportForOlder returns the report for a member of release 0.3.0, which refuses writes at the smallest capacity of a voter.
-// A node that may pause reports the capacity of the cluster.
+// reportForOlder returns the report for a member of release 0.3.0, which refuses writes at the smallest capacity of a
+// voter. A node that may pause reports the capacity of the cluster.
 func (w *roomWatcher) reportForOlder() capacity.Report {
 	own, s := w.own.Load().Report, w.gate.State()
 	if own.Limit == 0 || s.Member != "" && s.Capacity <= own.Now {

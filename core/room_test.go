@@ -446,7 +446,8 @@ func (o *olderMembers) Ask(_ context.Context, _, text string, _ time.Duration) (
 	return "", nil
 }
 
-// Members of release 0.3.0 refuse writes when any voter reports a shortage. So a member reports one only if it cannot pause.
+// Members of release 0.3.0 refuse writes when any voter reports a shortage. So a member reports one only if it cannot
+// pause.
 func TestWhatOlderMembersAreTold(t *testing.T) {
 	for size, stops := range map[int]bool{2: true, 3: false} {
 		older := new(olderMembers)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/store"
+	"github.com/grove-coordination/grove/core/replica/disk"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -25,6 +26,9 @@ func (n *Node) Vitals() Vitals {
 		DiskKnown: log.FreeBytes > 0 || log.LowSpace, DiskFree: log.FreeBytes, DiskMinFree: n.cfg.MinFree, LastBackup: n.lastBackup.Time(),
 	}
 }
+
+// Integrity says which damage this node has found in its log and its snapshots since it was opened.
+func (n *Node) Integrity() disk.Integrity { return n.log.Integrity() }
 
 // VitalsOf returns the result of Config.Vitals on another member. A member of release 0.2.0 or before answers nothing.
 func (n *Node) VitalsOf(ctx context.Context, member string) ([]byte, error) {

@@ -43,7 +43,8 @@ type Config struct {
 	Serves string // address where this node listens for clients, which it tells others; see Log.Survey
 
 	// OnShortage is called once when this node leaves the cluster because it had no file descriptor or memory left to write
-	// its log. A restart of the process ends that. It must not wait for Close. Nil: nothing is called.
+	// its log, or cannot read an entry that it needs. A restart of the process ends that. It must not wait for Close. Nil:
+	// nothing is called.
 	OnShortage func(error)
 
 	// OnJoin is called on the leader when a server has asked to join or to move, with the outcome. It must not wait. It may
@@ -95,6 +96,9 @@ type Config struct {
 	SnapshotRetain    int           // snapshots that are kept; default 2
 	TrailingLogs      uint64        // entries kept behind a snapshot for slow followers, of about SnapshotBytes at most; default 8192
 
+	ScrubInterval time.Duration // between two checks of all files; default 1h; negative: never
+	Cipher        disk.Cipher   // encrypts the log and the snapshots; nil: none
+
 	SegmentSize int              // bytes of a log file, which is allocated whole; default 64 MiB
 	MaxEntry    int              // bytes of a raft entry; a larger record gets an entry alone; default 512 KiB
 	LowSpace    uint64           // free bytes of the disk of Dir below which Status.LowSpace is set; default 512 MiB, or two log files
@@ -142,6 +146,7 @@ func (c *Config) applyDefaultsAndValidate() error {
 	c.SnapshotBytes = cmp.Or(c.SnapshotBytes, 64<<20)
 	c.SnapshotRetain = cmp.Or(c.SnapshotRetain, 2)
 	c.TrailingLogs = cmp.Or(c.TrailingLogs, 8192)
+	c.ScrubInterval = cmp.Or(c.ScrubInterval, time.Hour)
 	c.SegmentSize = cmp.Or(c.SegmentSize, 64<<20)
 	c.MaxEntry = cmp.Or(c.MaxEntry, 512<<10)
 	c.LowSpace = cmp.Or(c.LowSpace, disk.DefaultLowSpace(c.SegmentSize))

@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/grove-coordination/grove/core/replica/disk"
+	"github.com/grove-coordination/grove/core/replica/internal/entrysum"
 )
 
 // ErrCompacted is returned by Log.Entries when this node no longer has the entries that follow on the given one.
@@ -56,6 +57,9 @@ func (l *Log) Entries(after Position, size int) (list []disk.Stored, err error) 
 		case errors.Is(err, raft.ErrLogNotFound):
 			return list, nil
 		case err != nil:
+			return nil, err
+		}
+		if err := entrysum.Check(entry); err != nil {
 			return nil, err
 		}
 		list = append(list, disk.Stored{Index: entry.Index, Term: entry.Term, Kind: disk.Kind(entry.Type), At: entry.AppendedAt, Data: entry.Data})

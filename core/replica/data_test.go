@@ -59,13 +59,11 @@ func TestDamagedDataIsRefused(t *testing.T) {
 		}
 	}
 	for name, damage := range map[string]func(dir string) error{
-		"the log is missing":                       remove("wal"),
-		"the list of log files is missing":         remove("wal/wal-meta.db"),
-		"the log behind the snapshot is damaged":   overwrite("wal/*.wal", 2000),
-		"no snapshot, and the log begins later":    remove("snapshots"),
-		"the only snapshot is damaged":             overwrite("snapshots/*/state.bin", 20),
-		"the description of the snapshot is cut":   overwrite("snapshots/*/meta.json", 0),
-		"the file that names the cluster is wrong": func(dir string) error { return os.WriteFile(filepath.Join(dir, "cluster.id"), []byte("x"), 0o600) },
+		"the log is missing":                     remove("wal"),
+		"the log behind the snapshot is damaged": overwrite("wal/*.wal", 8000),
+		"no snapshot, and the log begins later":  remove("snapshots"),
+		"the only snapshot is damaged":           overwrite("snapshots/*/state.bin", 20),
+		"the description of the snapshot is cut": overwrite("snapshots/*/meta.json", 0),
 	} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, 1, keepNoLog, func(t *testing.T, c *testNodes) {

@@ -1,6 +1,6 @@
-// Package replica is a replicated log on hashicorp/raft and raft-wal: every node applies the records that any node proposes,
-// in one order. It does not know what the records mean. Its only caller is the node in package core, which implements
-// [Machine].
+// Package replica is a replicated log on hashicorp/raft and raft-wal: every node applies the records that any node
+// proposes, in one order. It does not know what the records mean. Its only caller is the node in package core, which
+// implements [Machine].
 //
 //	package             job
 //	replica             propose, order, apply, and follow changes of the leader
@@ -9,6 +9,7 @@
 //	replica/disk        the log and the snapshots on disk: open, check, repair, read a stopped node's folder
 //	replica/batch       the records in one raft entry
 //	replica/cluster     members, and the id of a cluster
+//	replica/internal    the checksum of an entry
 //	replica/raftlog     the log messages of hashicorp/raft
 //	replica/model       no Go code: a model of the commit rules for spin
 //
@@ -28,12 +29,14 @@
 //
 // # Order and loss
 //
-// The records of one node enter the log in the order in which the node proposed them, and none is skipped. To ensure that, a
-// node sends them along one [route] at a time, which belongs to one leader and one term. When any part of a route fails, the
-// route takes no more records, and Machine.Lost is called before the node uses another route. Three rules keep the order:
+// The records of one node enter the log in the order in which the node proposed them, and none is skipped. To ensure that,
+// a node sends them along one [route] at a time, which belongs to one leader and one term. When any part of a route fails,
+// the route takes no more records, and Machine.Lost is called before the node uses another route. Three rules keep the
+// order:
 //
 //   - The proposer gives raft an entry only when the entry before it is committed, and stops at the first error.
-//   - A leader closes the older stream of a follower, and processes what it has received of it, before it accepts a new one.
+//   - A leader closes the older stream of a follower, and processes what it has received of it, before it accepts a new
+//     one.
 //   - The records of an entry take effect only in the term in which they were packed (package batch).
 //
 // A record that Machine.Lost reported may still be applied later, because it can be in the logs of other nodes. A caller
@@ -44,12 +47,17 @@
 // After the first write that fails, the node writes nothing more, leaves raft, and reports the error in its [Status]. The
 // other nodes continue without it. It takes part again after a restart.
 //
+// # Damage
+//
+// A running node repairs damaged files from its state in memory (scrub.go). A node that starts and has lost entries gets
+// them from the leader (lost.go).
+//
 // # Trouble
 //
-// A heartbeat does not prove that a node is well. So every node has the leader confirm a report twice a second (reporter.go,
-// confirm.go), and a watchdog looks at the disk, the commits and these confirmations (watchdog.go, diagnosis.go). A node
-// with a [Trouble] drops its route, which makes the machine close the connections of its clients. A leader also falls
-// silent, so that the others elect another one.
+// A heartbeat does not prove that a node is well. So every node has the leader confirm a report twice a second
+// (reporter.go, confirm.go), and a watchdog looks at the disk, the commits and these confirmations (watchdog.go,
+// diagnosis.go). A node with a [Trouble] drops its route, which makes the machine close the connections of its clients. A
+// leader also falls silent, so that the others elect another one.
 //
 // # Data that cannot be applied
 //
@@ -59,8 +67,8 @@
 // # Goroutines
 //
 // One follows changes of the leader (leader.go): only it makes and closes routes, and calls Machine.Lead, Follow and
-// Lost. One applies entries early. One takes a snapshot when the log has grown. One replaces a wrong state. One measures
-// the free disk space. One is the watchdog, and one sends reports.
+// Lost. One applies entries early. One takes a snapshot when the log has grown. One replaces a wrong state. Two look for
+// damage and repair it. One measures the free disk space. One is the watchdog, and one sends reports.
 // Those of the other packages are described there. [Log.Close] ends all of them, except for one
 // that waits for an entry that raft has forgotten after a disk failure (hashicorp/raft, issue 498).
 //

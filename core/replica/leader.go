@@ -53,8 +53,8 @@ func (s *leaderState) recheck() {
 	}
 }
 
-// nextPause is how long to wait before the next stream to a leader is started: longer each time when the last stream did not
-// last a second. Two nodes with the same id would otherwise close each other's streams in a fast loop.
+// nextPause is how long to wait before the next stream to a leader is started: longer each time when the last stream did
+// not last a second. Two nodes with the same id would otherwise close each other's streams in a fast loop.
 func (s *leaderState) nextPause() time.Duration {
 	if time.Since(s.connected) > time.Second {
 		s.pause = 0
@@ -167,10 +167,14 @@ func (l *Log) leaveAfterDiskFailure(cause error) {
 	}
 	if !l.leader.diskFailed {
 		l.leader.diskFailed = true
-		if disk.IsShortage(cause) {
+		switch {
+		case errors.Is(cause, disk.ErrDamaged):
+			l.logger.Error("an entry that this node has yet to apply is damaged: the node has to be restarted to repair it", "error", cause)
+			l.cfg.OnShortage(cause)
+		case disk.IsShortage(cause):
 			l.logger.Error("the log cannot be written for lack of file descriptors or memory: this node has to be restarted", "error", cause)
 			l.cfg.OnShortage(cause)
-		} else {
+		default:
 			l.logger.Error("the disk has failed: this node takes no part in the cluster until it is restarted", "error", cause)
 		}
 	}
@@ -242,8 +246,8 @@ func (l *Log) startFollowing() {
 	l.machine.Follow(s.info.id, s.info.term)
 }
 
-// dropRoute closes the route and tells the machine in this order: no more proposals are taken, records may be lost, there is
-// no leader.
+// dropRoute closes the route and tells the machine in this order: no more proposals are taken, records may be lost, there
+// is no leader.
 func (l *Log) dropRoute(cause error) {
 	s := &l.leader
 	if s.route == nil {

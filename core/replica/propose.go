@@ -170,6 +170,9 @@ func (l *Log) AskFrontends(ctx context.Context, id string, request []byte) ([]by
 
 // answer answers a request of another node.
 func (l *Log) answer(ctx context.Context, r peer.Request) peer.Reply {
+	if r.Kind == peer.RequestLogEnd {
+		return l.answerLogEnd(r)
+	}
 	if r.Kind == peer.RequestStops || r.Kind == peer.RequestStarted {
 		return l.answerNotice(r)
 	}

@@ -40,6 +40,9 @@ func (l *Log) Status() Status {
 		Members: l.members.Members(), MembersIndex: l.fsm.membersIndex.Load(),
 		FreeBytes: l.space.Free(), LowSpace: l.space.Low(), DiskError: l.store.Err(), Halted: l.fsm.halt.err(), NoLeader: l.members.NoLeaderReason(),
 	}
+	if s.NoLeader == nil && leader == "" {
+		s.NoLeader = l.lacksEntries()
+	}
 	if p := l.proposer.Load(); p != nil {
 		s.Followers = slices.DeleteFunc(p.followers(), func(id string) bool { return !l.isOtherMember(id) })
 	}

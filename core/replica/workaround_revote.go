@@ -9,12 +9,15 @@ import "github.com/hashicorp/raft"
 // A candidate asks only once in a term, so this node never needs to grant a vote again. Delete this file when raft records
 // the id of the candidate. See also peer/workaround_votes.go, which protects voters of earlier releases.
 
+// lastVoteKey is the key under which raft stores the candidate.
+const lastVoteKey = "LastVoteCand"
+
 // singleVotes hides from raft for whom this node has voted. Raft then refuses every further request of that term.
 type singleVotes struct{ raft.StableStore }
 
 // Get implements raft.StableStore.
 func (s singleVotes) Get(key []byte) ([]byte, error) {
-	if string(key) == "LastVoteCand" {
+	if string(key) == lastVoteKey {
 		return []byte{}, nil // nil would mean that there was no vote
 	}
 	return s.StableStore.Get(key)

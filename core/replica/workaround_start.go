@@ -16,7 +16,7 @@ import (
 // errors that can be compared.
 
 // startRaft starts raft. Both cases become disk.ErrDamaged.
-func (l *Log) startRaft(conf *raft.Config) (r *raft.Raft, err error) {
+func (l *Log) startRaft(conf *raft.Config) (err error) {
 	defer func() {
 		if cause := recover(); cause != nil { // raft has started no goroutine yet
 			err = fmt.Errorf("%w: entries behind the newest readable snapshot are missing: %v. %s", disk.ErrDamaged, cause, disk.RecoveryAdvice)
@@ -25,9 +25,12 @@ func (l *Log) startRaft(conf *raft.Config) (r *raft.Raft, err error) {
 			err = l.fsm.halt.newer
 		}
 	}()
-	r, err = raft.NewRaft(conf, l.fsm, l.store, singleVotes{l.store}, l.store.Snapshots(), l.transport)
+	entries := &neededEntries{Store: l.store, log: l}
+	votes := noOwnVote{singleVotes{l.store}, l.transport.EncodePeer(conf.LocalID, l.transport.LocalAddr()), l.lacksEntries}
+	l.raft, err = raft.NewRaft(conf, l.fsm, entries, votes, l.store.Snapshots(), l.transport)
+	entries.raft.Store(l.raft)
 	if err != nil && strings.Contains(err.Error(), "existing snapshots") {
 		err = fmt.Errorf("%w: no snapshot can be read. %s", disk.ErrDamaged, disk.RecoveryAdvice)
 	}
-	return r, err
+	return err
 }

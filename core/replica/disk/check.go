@@ -5,18 +5,19 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"math"
 	"os"
 	"path/filepath"
-	"runtime/debug"
+	"slices"
 
-	"github.com/hashicorp/raft-wal/metadb"
+	"github.com/hashicorp/raft"
 	"github.com/hashicorp/raft-wal/segment"
 	"github.com/hashicorp/raft-wal/types"
 )
 
 // ErrDamaged is in the error of Open when the log has lost entries that this node acknowledged. The node must not start
-// again under its name with fewer.
+// again under its name with fewer. It is also in the error of every read that finds damage.
 var ErrDamaged = errors.New("log is damaged")
 
 // RecoveryAdvice tells the operator of a node with a damaged log what to do.
@@ -24,103 +25,130 @@ const RecoveryAdvice = "A node must not continue without entries that it acknowl
 	"remove', move its data folder away, and start it with --cluster.join. A single node: restore a backup with 'grove snapshot " +
 	"restore'. 'grove snapshot verify' and 'grove log dump' show what can still be read"
 
-// checker reads all files of the log before raft-wal opens them. raft-wal looks at the last batch only, and takes the
+// checker reads the files of the log before raft-wal opens them. raft-wal looks at the last batch only, and takes the
 // first frame that makes no sense for the end of the log. After a write that a crash cut off, that is right: only the
-// last batch can be incomplete. But a damaged sector in the middle would silently remove all entries behind it, which
-// this node has acknowledged. So the checker reads every batch and refuses a log with damage in the middle. Damage to the
-// last batch itself looks like a crash, and is not noticed.
+// last batch can be incomplete. But a damaged sector would silently remove all entries behind it, which this node has
+// acknowledged. So the checker reads every batch, and compares the end with its note (endnote.go).
 type checker struct {
 	vfs         types.VFS
 	meta        types.MetaStore
 	dir         string
-	segmentSize uint32       // of the next file
-	filled      uint64       // the newest log file that has entries, see noteFilled. load sets it
-	buf         bytes.Buffer // the file that was read last
+	segmentSize uint32 // of the next file
+
+	// load sets these
+	state     types.PersistentState
+	filled    uint64 // the newest log file that has entries, see noteFilled
+	end       logEnd
+	endDamage error
+
+	buf bytes.Buffer // the file that was read last
 }
 
-// repair checks every file that the meta store lists, and repairs the end of the last one.
-func (c *checker) repair() error {
-	state, err := c.load()
+// logFile is what the checker has found in one file.
+type logFile struct {
+	info    types.SegmentInfo
+	data    []byte    // valid until the checker reads the next file
+	missing bool      // the file does not exist
+	last    fileBatch // the last valid batch before anything invalid
+	count   int       // of the entries up to its end
+	upTo    uint64    // the last entry that is known to have been durable; later ones belong to an unfinished write
+	damage  error     // nil: the file has all that was durable
+	cut     bool      // the damage may have taken entries at the end without a trace
+}
+
+// load reads the list of log files, and what is known about their end.
+func (c *checker) load() (err error) {
+	if c.state, err = c.meta.Load(c.dir); err != nil {
+		return err
+	}
+	c.state.Segments = slices.Clone(c.state.Segments) // seal changes it
+	if c.filled, err = readNumber(c.meta, keyFilled); err != nil {
+		return err
+	}
+	if c.end, err = readEnd(c.dir); errors.Is(err, ErrDamaged) {
+		c.endDamage, err = err, nil
+	}
+	return err
+}
+
+// read reads and checks a file. Damage is no error.
+func (c *checker) read(info types.SegmentInfo) (logFile, error) {
+	err := c.fill(info)
+	if err != nil && !isLost(err) {
+		return logFile{}, fmt.Errorf("log: read %s: %w", c.path(info), err)
+	}
+	f := logFile{info: info, data: c.buf.Bytes(), missing: errors.Is(err, os.ErrNotExist)}
+	f.last, f.count = readBatches(f.data)
+	sealed, noted, next := !info.SealTime.IsZero(), c.end.file == fileNumber(&info), info.BaseIndex+uint64(f.count)
+	hadEntries := sealed || noted || c.filled == fileNumber(&info)
+	switch {
+	case f.missing && !hadEntries: // listed, and the crash came before its name was durable
+	case f.missing:
+		f.damage, f.cut = damagef("%s is missing", c.path(info)), true
+	case err != nil:
+		f.damage, f.cut = damagef("%s cannot be read from byte %d on: %v", c.path(info), len(f.data), err), true
+	case !sealed && f.tooShort() && (hadEntries || f.count > 0):
+		f.damage, f.cut = damagef("%s has %d bytes and was made with %d", c.path(info), len(f.data), info.SizeLimit), true
+	case hadEntries && f.count == 0, nextBatch(f.data, f.last.end) > 0,
+		sealed && (next <= info.MaxIndex || f.last.index == 0), !sealed && noted && next <= c.end.index:
+		f.damage = damagef("%s cannot be read from byte %d on, where entry %d begins", c.path(info), f.last.end, next)
+		f.cut = !noted && f.count == 0
+	}
+	if f.upTo = next - 1; f.damage != nil {
+		f.upTo = c.lastIndex(info)
+		for e, inBatch := range intactEntries(f.data, info.BaseIndex) {
+			if inBatch {
+				f.upTo = max(f.upTo, e.Index)
+			}
+		}
+	}
+	return f, nil
+}
+
+// fill reads a file into buf.
+func (c *checker) fill(info types.SegmentInfo) error {
+	c.buf.Reset()
+	f, err := c.vfs.OpenReader(c.dir, segment.FileName(info))
 	if err != nil {
 		return err
 	}
-	for _, info := range state.Segments {
-		if info.SealTime.IsZero() {
-			return c.repairLast(state, info) // only the last file is not sealed
-		}
-		if _, _, err := c.read(info); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// load reads the list of log files, and which of them have entries, from the meta store. Bolt, which keeps it, panics or
-// faults when its file is damaged or empty; here that is an ordinary error.
-func (c *checker) load() (state types.PersistentState, err error) {
-	name := filepath.Join(c.dir, metadb.FileName)
-	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
-	defer func() {
-		if cause := recover(); cause != nil {
-			err = metaStoreDamaged(name, fmt.Sprint(cause))
-		}
-	}()
-	info, missing := os.Stat(name)
-	if missing == nil && info.Size() == 0 {
-		return state, metaStoreDamaged(name, "it is empty")
-	}
-	if state, err = c.meta.Load(c.dir); err == nil {
-		c.filled, err = readNumber(c.meta, keyFilled)
-	}
-	switch {
-	case err != nil && missing == nil && !errors.Is(err, os.ErrPermission):
-		return state, metaStoreDamaged(name, err.Error())
-	case err != nil:
-		return state, fmt.Errorf("log in %s: %w", c.dir, err)
-	}
-	return state, nil
-}
-
-func metaStoreDamaged(name, cause string) error {
-	return fmt.Errorf("%w: %s, the list of the log's files: %s. %s", ErrDamaged, name, cause, RecoveryAdvice)
-}
-
-// read reads a file into buf. It gives the last valid batch before anything invalid, and the number of entries up to its
-// end. The error is ErrDamaged when the file has lost entries that this node acknowledged.
-func (c *checker) read(info types.SegmentInfo) (last fileBatch, entries int, err error) {
-	c.buf.Reset()
-	sealed := !info.SealTime.IsZero()
-	hadEntries := sealed || c.filled == fileNumber(&info)
-	f, err := c.vfs.OpenReader(c.dir, segment.FileName(info))
-	switch {
-	case errors.Is(err, os.ErrNotExist) && hadEntries:
-		return last, 0, fmt.Errorf("%w: %s is missing. %s", ErrDamaged, c.path(info), RecoveryAdvice)
-	case err != nil:
-		return last, 0, fmt.Errorf("log: %w", err)
-	}
 	defer f.Close()
 	c.buf.Grow(int(info.SizeLimit+info.SizeLimit/16) + bytes.MinRead) // the last batch and the index of a full file exceed its size
-	if _, err := c.buf.ReadFrom(io.NewSectionReader(f, 0, math.MaxInt64)); err != nil {
-		return last, 0, fmt.Errorf("log: read %s: %w", c.path(info), err)
-	}
-	last, entries = readBatches(c.buf.Bytes())
-	switch {
-	case !sealed && c.tooShort(info) && (hadEntries || entries > 0):
-		err = fmt.Errorf("%w: %s has %d bytes and was made with %d. %s", ErrDamaged, c.path(info), c.buf.Len(), info.SizeLimit, RecoveryAdvice)
-	case hasBatchAfter(c.buf.Bytes(), last.end),
-		hadEntries && entries == 0,
-		sealed && info.BaseIndex+uint64(entries) <= info.MaxIndex:
-		err = fmt.Errorf("%w: %s cannot be read from byte %d on, where entry %d begins. %s",
-			ErrDamaged, c.path(info), last.end, info.BaseIndex+uint64(entries), RecoveryAdvice)
-	}
-	return last, entries, err
-}
-
-// tooShort reports whether the file in buf is smaller than it was made.
-func (c *checker) tooShort(info types.SegmentInfo) bool {
-	return uint64(c.buf.Len()) < uint64(info.SizeLimit)
+	_, err = c.buf.ReadFrom(io.NewSectionReader(f, 0, math.MaxInt64))
+	return err
 }
 
 func (c *checker) path(info types.SegmentInfo) string {
 	return filepath.Join(c.dir, segment.FileName(info))
+}
+
+// tooShort reports whether the file is smaller than it was made.
+func (f logFile) tooShort() bool { return uint64(len(f.data)) < uint64(f.info.SizeLimit) }
+
+// entries returns the intact entries of the file that raft has not deleted, in their stored form. They share the file's
+// data.
+func (f logFile) entries() iter.Seq[*raft.Log] {
+	data := f.data
+	if f.damage == nil {
+		data = data[:f.last.end]
+	}
+	return func(yield func(*raft.Log) bool) {
+		for e := range intactEntries(data, f.info.BaseIndex) {
+			deleted := e.Index < f.info.MinIndex || e.Index > f.upTo || !f.info.SealTime.IsZero() && e.Index > f.info.MaxIndex
+			if !deleted && !yield(e) {
+				return
+			}
+		}
+	}
+}
+
+// lastIndex returns the index up to which the file is known to have had entries that raft has not deleted; 0 for none.
+func (c *checker) lastIndex(info types.SegmentInfo) uint64 {
+	switch {
+	case !info.SealTime.IsZero():
+		return info.MaxIndex
+	case c.end.file == fileNumber(&info):
+		return c.end.index
+	}
+	return 0
 }

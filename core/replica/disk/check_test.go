@@ -9,47 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/hashicorp/raft-wal/metadb"
-
 	"github.com/grove-coordination/grove/core/replica/disk/disktest"
 )
-
-// A log has a full file and one that is still written. The test damages one byte after the other: in the full file
-// anywhere, in the other before its last batch. The store refuses each of these logs and names the file. Only the last
-// batch can be the rest of a write that a crash cut off; this node acknowledged everything before it.
-func TestDamageBeforeTheLastBatchIsNotCutOff(t *testing.T) {
-	d := disktest.New()
-	cfg := Config{Dir: t.TempDir(), FileSystem: d, SegmentSize: 512}
-	s := mustOpen(t, cfg)
-	last := fillFile(t, s, d)
-	for range 3 {
-		mustStore(t, s, last+1, last+2)
-		last += 2
-	}
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
-	full, current := d.Files()[0], d.Files()[1]
-	lastOfFull, _ := readBatches(readFile(t, d, full))
-	lastOfCurrent, _ := readBatches(readFile(t, d, current))
-	for name, size := range map[string]int{full: lastOfFull.end, current: lastOfCurrent.start} {
-		if size < 200 {
-			t.Errorf("the test damages only %d bytes of %s", size, name)
-		}
-		for offset := range size {
-			d.Damage(name, offset)
-			s, err := open(cfg)
-			if !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), name) {
-				t.Errorf("byte %d of %s is damaged: error %v, want ErrDamaged with the name of the file", offset, name, err)
-			}
-			if err == nil {
-				_ = s.Close()
-			}
-			d.Damage(name, offset)
-		}
-	}
-	checkEntries(t, mustOpen(t, cfg), 1, last)
-}
 
 // readFile reads a file of the fake disk.
 func readFile(t *testing.T, d *disktest.Disk, name string) []byte {
@@ -103,17 +64,16 @@ func identify(cfg Config) error {
 	return errors.Join(err, s.Close())
 }
 
-// A node has acknowledged an entry, and then its log, or a part of it, is deleted or cut short. The node must not start as a
-// new one: it could vote for a leader that lacks the entry. It is refused each time it starts, with advice for the operator.
-// Nor can its folder be read as one that is intact.
+// A node has acknowledged an entry, and then its log, or a part of it, is deleted or cut short. The node must not start as
+// a new one: it could vote for a leader that lacks the entry. It is refused each time it starts, with advice for the
+// operator. Nor can its folder be read as one that is intact.
 func TestLostLogIsNotANewLog(t *testing.T) {
 	for name, harm := range map[string]func(walDir, file string) error{
-		"the log is deleted":               func(walDir, _ string) error { return os.RemoveAll(walDir) },
-		"the list of its files is deleted": func(walDir, _ string) error { return os.Remove(filepath.Join(walDir, metadb.FileName)) },
-		"its file is deleted":              func(_, file string) error { return os.Remove(file) },
-		"its file is empty":                func(_, file string) error { return os.Truncate(file, 0) },
-		"its file is cut short":            func(_, file string) error { return os.Truncate(file, 2000) },
-		"its file has only zeros":          func(_, file string) error { return os.WriteFile(file, make([]byte, 4<<10), 0o600) },
+		"the log is deleted":      func(walDir, _ string) error { return os.RemoveAll(walDir) },
+		"its file is deleted":     func(_, file string) error { return os.Remove(file) },
+		"its file is empty":       func(_, file string) error { return os.Truncate(file, 0) },
+		"its file is cut short":   func(_, file string) error { return os.Truncate(file, 2000) },
+		"its file has only zeros": func(_, file string) error { return os.WriteFile(file, make([]byte, 4<<10), 0o600) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			cfg := Config{Dir: t.TempDir()}
@@ -137,36 +97,6 @@ func TestLostLogIsNotANewLog(t *testing.T) {
 				}
 			}
 		})
-	}
-}
-
-// The list of the log's files, which bolt keeps, is damaged. Bolt panics at some of these files; the store returns an error
-// with the name of the file.
-func TestDamagedListOfFilesIsAnError(t *testing.T) {
-	cfg := Config{Dir: t.TempDir()}
-	s := mustOpen(t, cfg)
-	mustStore(t, s, 1, 3)
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
-	name := filepath.Join(logDir(cfg.Dir), metadb.FileName)
-	intact, err := os.ReadFile(name)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for damage, data := range map[string][]byte{
-		"empty":     {},
-		"two pages": intact[:2*4096],
-		"one page":  intact[:4096],
-		"zeros":     make([]byte, len(intact)),
-		"garbage":   []byte(strings.Repeat("garbage", 4096)),
-	} {
-		if err := errors.Join(os.Remove(name), os.WriteFile(name, data, 0o600)); err != nil { // bolt keeps its lock when it panics
-			t.Fatal(err)
-		}
-		if _, err := open(cfg); !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), name) {
-			t.Errorf("%s: error %v, want ErrDamaged with the name of the file", damage, err)
-		}
 	}
 }
 

@@ -4,14 +4,9 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"iter"
-	"os"
 	"time"
 
 	"github.com/hashicorp/raft"
-	wal "github.com/hashicorp/raft-wal"
-	"github.com/hashicorp/raft-wal/segment"
-	"github.com/hashicorp/raft-wal/types"
 
 	"github.com/grove-coordination/grove/core/replica/batch"
 	"github.com/grove-coordination/grove/core/replica/cluster"
@@ -51,6 +46,8 @@ type Stored struct {
 	Data        []byte    // a batch of records, or raft's encoding of the members
 }
 
+func storedOf(e *raft.Log) Stored { return Stored{e.Index, e.Term, Kind(e.Type), e.AppendedAt, e.Data} }
+
 // Entry gives the records as the state machine gets them: none when the entry is of another kind, and none when the batch
 // was packed in another term.
 func (s Stored) Entry() (batch.Entry, error) {
@@ -76,55 +73,6 @@ func (s Stored) Members() (members []cluster.Member, err error) {
 		}
 	}()
 	return cluster.Members(raft.DecodeConfiguration(s.Data)), nil
-}
-
-// Entries gives the entries of the log from an index on. At damage it ends with ErrDamaged.
-func (f *Folder) Entries(from uint64) iter.Seq2[Stored, error] {
-	return func(yield func(Stored, error) bool) {
-		for _, info := range f.state.Segments {
-			if !info.SealTime.IsZero() && info.MaxIndex < from {
-				continue
-			}
-			last, _, err := f.check.read(info)
-			if errors.Is(err, os.ErrNotExist) {
-				return // listed, and not made yet
-			}
-			if !f.yieldFile(info, last.end, from, yield) {
-				return
-			}
-			if err != nil {
-				yield(Stored{}, err)
-				return
-			}
-		}
-	}
-}
-
-// yieldFile yields the entries of the file that the checker has read, up to the byte end.
-func (f *Folder) yieldFile(info types.SegmentInfo, end int, from uint64, yield func(Stored, error) bool) bool {
-	data, index := f.check.buf.Bytes(), info.BaseIndex
-	for pos := fileHeaderSize; pos < end; {
-		kind, next, _ := readFrame(data, pos)
-		if kind == segment.FrameEntry {
-			deleted := index < info.MinIndex || !info.SealTime.IsZero() && index > info.MaxIndex
-			if !deleted && index >= from && !yield(decodeFrame(data, pos)) {
-				return false
-			}
-			index++
-		}
-		pos = next
-	}
-	return true
-}
-
-// decodeFrame reads the entry in the frame at pos.
-func decodeFrame(data []byte, pos int) (Stored, error) {
-	var e raft.Log
-	size := int(binary.LittleEndian.Uint32(data[pos+4:]))
-	if err := new(wal.BinaryCodec).Decode(data[pos+frameHeaderSize:pos+frameHeaderSize+size], &e); err != nil {
-		return Stored{}, fmt.Errorf("log: byte %d: %w", pos, err)
-	}
-	return Stored{e.Index, e.Term, Kind(e.Type), e.AppendedAt, e.Data}, nil
 }
 
 // storedHead is the length of what Append writes before the data: index, term, time in ns since 1970 or 0, 8 bytes each,

@@ -21,8 +21,8 @@ var (
 // FileSystem is a file system as raft-wal uses it.
 type FileSystem = types.VFS
 
-// files is the file system below the log. It notes every failed write, also those that raft-wal only logs, such as a failure
-// to make the next file.
+// files is the file system below the log. It notes every failed write, also those that raft-wal only logs, such as a
+// failure to make the next file.
 type files struct {
 	types.VFS
 	failure *failure
@@ -105,28 +105,24 @@ func (f *file) Close() error { return errors.Join(f.direct.stop(), f.WritableFil
 type metaStore struct {
 	types.MetaStore
 	failure *failure
-	newest  atomic.Pointer[types.SegmentInfo] // the log file to which raft-wal writes, or is about to
+	list    atomic.Pointer[[]types.SegmentInfo] // see files
 }
 
 // Load implements types.MetaStore.
 func (m *metaStore) Load(dir string) (types.PersistentState, error) {
 	state, err := m.MetaStore.Load(dir)
-	m.setNewest(state)
+	m.list.Store(&state.Segments)
 	return state, err
 }
 
 // CommitState implements types.MetaStore.
 func (m *metaStore) CommitState(state types.PersistentState) error {
-	m.setNewest(state)
+	m.list.Store(&state.Segments)
 	return m.failure.do("write the list of log files", func() error { return m.MetaStore.CommitState(state) })
 }
 
-func (m *metaStore) setNewest(state types.PersistentState) {
-	if n := len(state.Segments); n > 0 {
-		newest := state.Segments[n-1]
-		m.newest.Store(&newest)
-	}
-}
+// files returns the files of the log. raft-wal writes to the last one, or is about to.
+func (m *metaStore) files() []types.SegmentInfo { return *m.list.Load() }
 
 // SetStable implements types.MetaStore.
 func (m *metaStore) SetStable(key, value []byte) error {

@@ -1,36 +1,31 @@
 package disk
 
 import (
-	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"iter"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
-	"github.com/hashicorp/go-hclog"
-	"github.com/hashicorp/raft"
 	"github.com/hashicorp/raft-wal/fs"
-	"github.com/hashicorp/raft-wal/metadb"
-	"github.com/hashicorp/raft-wal/types"
 
 	"github.com/grove-coordination/grove/core/replica/cluster"
 )
 
-// Folder reads the log and the snapshots of a stopped node and changes nothing. The caller locks the data folder, and is the
-// only one to use the Folder.
+// Folder reads the log and the snapshots of a stopped node and changes nothing. The caller locks the data folder, and is
+// the only one to use the Folder.
 type Folder struct {
 	Cluster cluster.ID // 0 before the node belonged to a cluster
 	Term    uint64     // the newest that this node has seen
 
-	dir       string
-	meta      types.MetaStore
-	state     types.PersistentState
+	meta      *metaFiles
+	labels    labels
 	check     checker
-	snapshots raft.SnapshotStore
+	snapshots snapshotFolder
+	survey    *survey // nil until it is needed
 }
 
 // Snapshot describes a snapshot in a folder.
@@ -42,44 +37,35 @@ type Snapshot struct {
 	Err         error // it is damaged and cannot be used; Index and Term are those of its name. nil: it is valid
 }
 
-// manySnapshots is more than any node retains, so that raft's store deletes none.
-const manySnapshots = 1 << 10
-
 // ErrNoLog is in the error of OpenFolder when the folder does not hold the log of a node.
 var ErrNoLog = errors.New("the folder holds no log of a node")
 
 // OpenFolder opens the data folder of a stopped node. It must be closed.
-func OpenFolder(dir string) (*Folder, error) {
-	in := logDir(dir)
-	for _, name := range []string{in, filepath.Join(in, metadb.FileName), filepath.Join(dir, snapshotDir)} {
-		if _, err := os.Stat(name); err != nil {
-			return nil, fmt.Errorf("%s: %w: %w", dir, ErrNoLog, err)
-		}
-	}
-	if _, err := readMarker(dir); err != nil {
+func OpenFolder(dir string) (*Folder, error) { return OpenEncryptedFolder(dir, nil) }
+
+// OpenEncryptedFolder is OpenFolder for a folder that may be encrypted. The cipher may be nil.
+func OpenEncryptedFolder(dir string, cipher Cipher) (_ *Folder, err error) {
+	f := new(Folder)
+	if f.meta, err = loadMeta(logDir(dir), nil); err != nil {
 		return nil, err
 	}
-	f := &Folder{meta: new(metadb.BoltMetaDB), dir: dir}
-	var err error
-	if f.snapshots, err = raft.NewFileSnapshotStoreWithLogger(dir, manySnapshots, hclog.NewNullLogger()); err != nil {
-		return nil, fmt.Errorf("snapshots: %w", err)
+	if f.meta.content.Load().Tx == 0 {
+		return nil, fmt.Errorf("%s: %w: %w", dir, ErrNoLog, os.ErrNotExist)
 	}
-	if err = f.load(in); err != nil {
-		return nil, errors.Join(err, f.Close())
+	f.snapshots.dir = filepath.Join(dir, snapshotDir)
+	if f.snapshots.encryption, err = readEncryption(f.meta, cipher, dir); err != nil {
+		return nil, err
+	}
+	f.labels.dir, f.labels.meta = dir, f.meta
+	f.check = checker{vfs: fs.New(), meta: f.meta, dir: logDir(dir)}
+	_, labelErr := f.labels.read()
+	id, idErr := readNumber(f.meta, keyCluster)
+	f.Cluster = cluster.ID(id)
+	f.Term, err = readNumber(f.meta, keyCurrentTerm)
+	if err = errors.Join(err, labelErr, idErr, f.check.load()); err != nil {
+		return nil, err
 	}
 	return f, nil
-}
-
-func (f *Folder) load(in string) (err error) {
-	f.check = checker{vfs: fs.New(), meta: f.meta, dir: in}
-	if f.state, err = f.check.load(); err != nil {
-		return err
-	}
-	id, err := readNumber(f.meta, keyCluster)
-	if f.Cluster = cluster.ID(id); err == nil {
-		f.Term, err = readNumber(f.meta, keyCurrentTerm)
-	}
-	return err
 }
 
 // Close closes the files.
@@ -87,58 +73,78 @@ func (f *Folder) Close() error { return f.meta.Close() }
 
 // Snapshots lists the snapshots, newest first. Damaged ones have an Err.
 func (f *Folder) Snapshots() (list []Snapshot, err error) {
-	found, err := os.ReadDir(filepath.Join(f.dir, snapshotDir))
-	if err != nil {
-		return nil, fmt.Errorf("snapshots: %w", err)
-	}
-	for _, d := range found {
-		if d.IsDir() && !strings.HasSuffix(d.Name(), ".tmp") { // unfinished
-			list = append(list, f.describe(d.Name()))
+	found, err := f.snapshots.list()
+	for _, l := range found {
+		s := Snapshot{ID: l.id, Index: l.last.index, Term: l.last.term, Err: l.damage}
+		if s.Err == nil {
+			s.Err = f.snapshots.check(l.id, nil)
 		}
+		if s.Err == nil {
+			s.Size, s.Members = l.meta.Size, cluster.Members(l.meta.Configuration)
+		}
+		list = append(list, s)
 	}
-	slices.SortFunc(list, func(a, b Snapshot) int {
-		return cmp.Or(cmp.Compare(b.Term, a.Term), cmp.Compare(b.Index, a.Index), cmp.Compare(b.ID, a.ID))
-	})
-	return list, nil
-}
-
-func (f *Folder) describe(id string) Snapshot {
-	s := Snapshot{ID: id}
-	_, _ = fmt.Sscanf(id, "%d-%d-", &s.Term, &s.Index) // another name leaves them 0
-	meta, r, err := f.snapshots.Open(id)
-	if err == nil && (meta.Version < raft.SnapshotVersionMin || meta.Version > raft.SnapshotVersionMax) {
-		err = errors.Join(fmt.Errorf("this release cannot read version %d", meta.Version), r.Close())
-	}
-	if err != nil {
-		s.Err = fmt.Errorf("snapshot %s: %s: %w", id, f.damagedFile(id), err)
-		return s
-	}
-	_ = r.Close()
-	return Snapshot{id, meta.Index, meta.Term, meta.Size, cluster.Members(meta.Configuration), nil}
-}
-
-// damagedFile names the file of a damaged snapshot that cannot be read.
-func (f *Folder) damagedFile(id string) string {
-	const name = "meta.json"
-	text, err := os.ReadFile(filepath.Join(f.dir, snapshotDir, id, name))
-	if err != nil || json.Unmarshal(text, new(raft.SnapshotMeta)) != nil {
-		return name
-	}
-	return "state.bin"
+	return list, err
 }
 
 // OpenSnapshot gives the bytes that the state machine wrote, after comparing the checksum of all of them. The caller closes
 // the reader.
 func (f *Folder) OpenSnapshot(id string) (io.ReadCloser, error) {
-	_, r, err := f.snapshots.Open(id)
+	_, r, err := f.snapshots.open(id, nil)
 	if err != nil {
-		return nil, fmt.Errorf("snapshot %s: %w", id, err)
+		return nil, err
 	}
 	content, err := DecompressSnapshot(r)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("snapshot %s: %w", id, err), r.Close())
 	}
 	return readCloser{content, r}, nil
+}
+
+// Entries gives the entries of the log from an index on. It leaves out a damaged part that the newest intact snapshot
+// covers, and all before it. At other damage it ends with ErrDamaged.
+func (f *Folder) Entries(from uint64) iter.Seq2[Stored, error] {
+	return func(yield func(Stored, error) bool) {
+		if err := f.look(); err != nil {
+			yield(Stored{}, err)
+			return
+		}
+		for entry, err := range f.check.decrypted(max(from, f.survey.kept.first), f.snapshots.encryption) {
+			if err != nil {
+				yield(Stored{}, err)
+				return
+			}
+			if entry.Data = slices.Clone(entry.Data); !yield(storedOf(entry), nil) {
+				return
+			}
+		}
+		if f.survey.loss != nil {
+			yield(Stored{}, refusal(f.survey.loss))
+		}
+	}
+}
+
+// Damage returns the damage outside the snapshots that has cost no data. A node repairs it when it starts.
+func (f *Folder) Damage() (list []error, err error) {
+	wrong, err := f.labels.compare()
+	if err = errors.Join(err, f.look()); err != nil {
+		return nil, err
+	}
+	list = []error{f.meta.damage, f.check.endDamage}
+	if f.survey.loss == nil {
+		list = append(list, f.survey.logDamage)
+	}
+	for _, name := range slices.Sorted(maps.Keys(wrong)) {
+		list = append(list, labelDamage(name, wrong[name]))
+	}
+	return slices.DeleteFunc(list, func(err error) bool { return err == nil }), nil
+}
+
+func (f *Folder) look() (err error) {
+	if f.survey == nil {
+		f.survey, err = takeSurvey(&f.check, &f.snapshots)
+	}
+	return err
 }
 
 // readCloser closes a reader and the file below it.

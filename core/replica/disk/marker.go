@@ -42,7 +42,7 @@ func (s *Store) Mark(id cluster.ID) error {
 	if hasLog, err := s.hasLog(); err != nil || !hasLog {
 		return err
 	}
-	if err := WriteFile(filepath.Join(s.cfg.Dir, markerName), fmt.Sprintln(id)); err != nil {
+	if err := s.labels.mark(id); err != nil {
 		return fmt.Errorf("log: %w", err)
 	}
 	s.marked = id
@@ -75,9 +75,7 @@ func (s *Store) hasLog() (bool, error) {
 	if err != nil {
 		return false, fmt.Errorf("log: %w", err)
 	}
-	snapshots, err := s.snapshots.List()
-	if err != nil {
-		return false, fmt.Errorf("snapshots: %w", err)
-	}
-	return last > 0 || len(snapshots) > 0, nil
+	snapshots, err := s.snapshots.list()
+	_, _, lost := s.LostEntries()
+	return last > 0 || len(snapshots) > 0 || lost, err
 }

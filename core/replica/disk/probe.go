@@ -12,10 +12,14 @@ import (
 
 // walAppend appends entries to raft-wal's log.
 func (s *Store) walAppend(entries []*raft.Log) error {
-	if s.probe != nil {
-		return s.probe.Append(entries, s.WAL.StoreLogs)
+	stored, err := s.encryption.encrypt(entries)
+	if err != nil {
+		return err
 	}
-	return s.WAL.StoreLogs(entries)
+	if s.probe != nil {
+		return s.probe.Append(entries, func([]*raft.Log) error { return s.WAL.StoreLogs(stored) })
+	}
+	return s.WAL.StoreLogs(stored)
 }
 
 // walDelete deletes a range of raft-wal's log.

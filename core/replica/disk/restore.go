@@ -37,12 +37,19 @@ const (
 // finds the backup there when it starts, followed by an entry with the members. Create does not touch a folder that already
 // has a log. After an error the folder may be incomplete.
 func Create(dir string, members []cluster.Member, backup Backup) error {
+	return CreateEncrypted(dir, members, backup, nil)
+}
+
+// CreateEncrypted is Create for a folder that a cipher encrypts. The cipher may be nil.
+func CreateEncrypted(dir string, members []cluster.Member, backup Backup, cipher Cipher) error {
 	for _, name := range []string{logDir(dir), filepath.Join(dir, snapshotDir)} {
 		if _, err := os.Lstat(name); !errors.Is(err, os.ErrNotExist) {
 			return fmt.Errorf("%s already has a log: %w", dir, errors.Join(err, os.ErrExist))
 		}
 	}
-	s, err := Open(Config{Dir: dir, SegmentSize: defaultSegmentSize, SnapshotRetain: 1, Logger: raftlog.New(slog.Default())})
+	s, err := Open(Config{
+		Dir: dir, SegmentSize: defaultSegmentSize, SnapshotRetain: 1, Cipher: cipher, Logger: raftlog.New(slog.Default()),
+	})
 	if err != nil {
 		return err
 	}
@@ -106,8 +113,7 @@ func entryAfter(last *raft.Log, s Stored) (*raft.Log, error) {
 }
 
 func (s *Store) writeSnapshot(members raft.Configuration, backup Backup) error {
-	_, transport := raft.NewInmemTransport("") // raft asks it how to encode an address
-	sink, err := s.snapshots.Create(1, backup.Index, backup.Term, members, backup.Index, transport)
+	sink, err := s.snapshots.Create(1, backup.Index, backup.Term, members, backup.Index, nil)
 	if err != nil {
 		return err
 	}

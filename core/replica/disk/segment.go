@@ -2,15 +2,20 @@ package disk
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"hash/crc32"
+	"iter"
 
+	"github.com/hashicorp/raft"
 	"github.com/hashicorp/raft-wal/segment"
+
+	"github.com/grove-coordination/grove/core/replica/internal/entrysum"
 )
 
 // A log file as raft-wal writes it is a header and then batches. A batch is what one fdatasync makes durable: frames of
-// entries, perhaps a frame with the file's index, and a commit frame with the checksum of everything since the batch before.
-// The checksum of the first batch covers the header too.
+// entries, perhaps a frame with the file's index, and a commit frame with the checksum of everything since the batch
+// before. The checksum of the first batch covers the header too.
 //
 //	frame   kind, 1 byte: 1 entry, 2 index, 3 commit; 3 bytes of 0; 4 bytes, little endian: the length, or the checksum of a
 //	        commit; data; zeros up to a multiple of 8
@@ -74,26 +79,84 @@ func readBatches(data []byte) (last fileBatch, entries int) {
 	}
 }
 
-// hasBatchAfter reports whether a valid batch begins anywhere after end. If so, the data between was damaged later and is
-// not an unfinished write: raft-wal writes a batch only when the one before is durable.
+// nextBatch returns where the first valid batch after end begins; 0 if there is none. If there is one, the data between was
+// damaged later and is not an unfinished write: raft-wal writes a batch only when the one before is durable.
 //
-// A batch begins behind a commit frame. So hasBatchAfter looks behind every commit frame that follows, and behind the first
-// frame that cannot be read, which may have been one.
-func hasBatchAfter(data []byte, end int) bool {
+// A batch begins behind a commit frame. So nextBatch looks behind the first frame that cannot be read, which may have been
+// one, and behind every commit frame that follows.
+func nextBatch(data []byte, end int) int {
 	unreadable, _ := readBatch(data, end, max(end, fileHeaderSize))
-	if isBatch(data, unreadable.end+frameHeaderSize) {
-		return true
-	}
 	for pos, used := end, len(trimZeros(data)); pos < used; pos += frameHeaderSize {
-		if kind, next, _ := readFrame(data, pos); kind == segment.FrameCommit && isBatch(data, next) {
-			return true
+		if kind, _, _ := readFrame(data, pos); (kind == segment.FrameCommit || pos == unreadable.end) && isBatch(data, pos+frameHeaderSize) {
+			return pos + frameHeaderSize
 		}
 	}
-	return false
+	return 0
 }
 
-// isBatch reports whether a valid batch begins at pos. A commit frame alone is none: eight bytes in the data of an entry can
-// look like it.
+// intactEntries returns the entries of a log file that are as they were written, by ascending index from first on: those in
+// valid batches, and between these batches those whose own checksum is right. The second value says which of the two it is.
+// The entries share the data.
+func intactEntries(data []byte, first uint64) iter.Seq2[*raft.Log, bool] {
+	return func(yield func(e *raft.Log, inBatch bool) bool) {
+		for start, pos := 0, fileHeaderSize; pos < len(data); start = pos {
+			b, valid := readBatch(data, start, pos)
+			if !valid {
+				b.end = cmp.Or(nextBatch(data, start), len(data))
+			}
+			for pos < b.end {
+				e, end := entryAt(data, pos)
+				if e == nil || e.Index < first || !valid && !entrysum.Is(e, entrysum.Plain) && !entrysum.Is(e, entrysum.Encrypted) {
+					pos += frameHeaderSize
+					if valid {
+						pos = end
+					}
+					continue
+				}
+				if first, pos = e.Index+1, end; !yield(e, valid) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// entryAt returns the entry in the frame at pos, or nil if there is none, and the end of the frame.
+func entryAt(data []byte, pos int) (*raft.Log, int) {
+	kind, end, _ := readFrame(data, pos)
+	if kind != segment.FrameEntry {
+		return nil, end
+	}
+	return decodeEntry(data[pos+frameHeaderSize:][:binary.LittleEndian.Uint32(data[pos+4:])]), end
+}
+
+// decodeEntry reads an entry as raft-wal's BinaryCodec writes it, without copying its data; nil if it makes no sense. The
+// format is index, term, type, length of the data, data, length of the extensions, extensions, and the time. Numbers are
+// uvarints.
+func decodeEntry(b []byte) *raft.Log {
+	ok := true
+	number := func() uint64 {
+		value, n := binary.Uvarint(b)
+		b, ok = b[max(n, 0):], ok && n > 0
+		return value
+	}
+	field := func() (value []byte) {
+		if n := number(); n > uint64(len(b)) {
+			ok = false
+		} else if n > 0 {
+			value, b = b[:n:n], b[n:]
+		}
+		return value
+	}
+	e := &raft.Log{Index: number(), Term: number(), Type: raft.LogType(number()), Data: field(), Extensions: field()}
+	if !ok || e.AppendedAt.UnmarshalBinary(b) != nil {
+		return nil
+	}
+	return e
+}
+
+// isBatch reports whether a valid batch begins at pos. A commit frame alone is none: eight bytes in the data of an entry
+// can look like it.
 func isBatch(data []byte, pos int) bool {
 	b, ok := readBatch(data, pos, pos)
 	return ok && b.end > pos+frameHeaderSize

@@ -21,11 +21,11 @@ func twoBatches() []byte {
 
 func TestReadBatches(t *testing.T) {
 	data := twoBatches()
-	if last, entries := readBatches(data); entries != 2 || last.end != len(data) || hasBatchAfter(data, last.end) {
+	if last, entries := readBatches(data); entries != 2 || last.end != len(data) || nextBatch(data, last.end) > 0 {
 		t.Errorf("%d entries up to byte %d, want 2 up to byte %d and no batch after them", entries, last.end, len(data))
 	}
 	data[fileHeaderSize+frameHeaderSize]++
-	if last, entries := readBatches(data); entries != 0 || last.end != 0 || !hasBatchAfter(data, 0) {
+	if last, entries := readBatches(data); entries != 0 || last.end != 0 || nextBatch(data, 0) == 0 {
 		t.Errorf("damaged first entry: %d entries up to byte %d, want none and a batch after them", entries, last.end)
 	}
 }
@@ -37,7 +37,7 @@ func TestDataThatLooksLikeCommitsIsNoBatch(t *testing.T) {
 	data := append(twoBatches(), segment.FrameEntry, 0, 0, 0, 64, 0, 0, 0)
 	data = append(append(append(data, commit...), commit...), make([]byte, 64)...)
 	last, entries := readBatches(data)
-	if entries != 2 || hasBatchAfter(data, last.end) {
+	if entries != 2 || nextBatch(data, last.end) > 0 {
 		t.Errorf("%d entries, and the numbers count as a batch, want 2 entries and no batch", entries)
 	}
 }
@@ -50,7 +50,11 @@ func FuzzReadBatches(f *testing.F) {
 		if last.end > len(data) || last.start > last.end || entries > len(data)/frameHeaderSize {
 			t.Errorf("%d bytes: %+v, %d entries", len(data), last, entries)
 		}
-		hasBatchAfter(data, last.end)
+		for e := range intactEntries(data, 1) {
+			if len(e.Data) > len(data) {
+				t.Errorf("an entry of %d bytes in %d", len(e.Data), len(data))
+			}
+		}
 	})
 }
 

@@ -8,8 +8,8 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// A snapshot file is a magic text, a version, and the bytes of the state machine as a zstd stream. raft's snapshot store
-// keeps a checksum of the file and compares it each time it opens a snapshot, before anything is restored.
+// A snapshot file is a magic text, a version, and the bytes of the state machine as a zstd stream. The store compares a
+// checksum of the file each time it opens a snapshot. The checksum at the end of the stream travels to other nodes.
 const (
 	snapshotMagic   = "grovsnp"
 	snapshotVersion = 2
@@ -22,6 +22,11 @@ var errSnapshotFormat = errors.New("this is not a snapshot that this release can
 
 // CompressSnapshot starts a snapshot file. Closing the writer that it returns does not close w.
 func CompressSnapshot(w io.Writer) (io.WriteCloser, error) {
+	if ordered, ok := w.(*orderedSink); ok {
+		if sink, ok := ordered.SnapshotSink.(*snapshotSink); ok {
+			sink.isOwn = true
+		}
+	}
 	if _, err := w.Write(append([]byte(snapshotMagic), snapshotVersion)); err != nil {
 		return nil, err
 	}
@@ -42,7 +47,7 @@ func DecompressSnapshot(r io.Reader) (io.ReadCloser, error) {
 	}
 	file := openedFile(r) != nil
 	z, err := zstd.NewReader(r, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(!file), zstd.WithDecoderMaxWindow(maxWindow),
-		zstd.IgnoreChecksum(file)) // raft has checked the file
+		zstd.IgnoreChecksum(file)) // the store has checked the file
 	if err != nil {
 		return nil, err
 	}

@@ -20,6 +20,10 @@ var (
 	keyNoVote      = []byte("GroveVoteFloor") // see RefuseVotes
 	keyVotePending = []byte("GroveVoteOwed")  // see SetVotePending
 	keyVote        = []byte("GroveVote")      // see storeVote
+	keyEmptiedAt   = []byte("GroveEmptiedAt") // the position of the snapshot that last replaced the whole log
+	keyLost        = []byte("GroveLost")      // see lostEntries
+	keyMarked      = []byte("GroveMarked")    // the id in the file cluster.id
+	keyNode        = []byte("GroveNode")      // the name in the file node.id
 
 	keyLastVoteTerm = []byte("LastVoteTerm") // raft's
 )
@@ -103,6 +107,8 @@ func readNumber(meta types.MetaStore, key []byte) (uint64, error) {
 	return binary.LittleEndian.Uint64(raw), nil
 }
 
+func numberValue(number uint64) []byte { return binary.LittleEndian.AppendUint64(nil, number) }
+
 func (s *Store) setNumber(key []byte, value uint64) error {
 	if err := s.SetUint64(key, value); err != nil {
 		return fmt.Errorf("log: write %s: %w", key, err)
@@ -125,7 +131,8 @@ func (s *Store) Bootstrap(conf *raft.Config, transport raft.Transport, first raf
 // raft acknowledges them. From the first entry on the file must exist when the node starts. Before that a power cut may
 // take it: raft-wal makes each file in advance, and syncs its name with the first entry.
 func (s *Store) noteFilled(last uint64) error {
-	newest := s.meta.newest.Load()
+	files := s.meta.files()
+	newest := &files[len(files)-1]
 	if number := fileNumber(newest); newest.BaseIndex <= last && number != s.filled {
 		s.filled = number
 		return errors.Join(s.setNumber(keyFilled, number), s.clearEmptied())

@@ -32,13 +32,16 @@ func (o *snapshotOrder) track(sink raft.SnapshotSink, index uint64) raft.Snapsho
 	return &orderedSink{SnapshotSink: sink, order: o, index: index}
 }
 
-// end notes the end of a snapshot, and returns the index of the newest one that was finished.
-func (o *snapshotOrder) end(s *orderedSink, finished bool) (newest uint64) {
+// note notes a finished snapshot.
+func (o *snapshotOrder) note(index uint64) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if finished {
-		o.newest = max(o.newest, s.index)
-	}
+	o.newest = max(o.newest, index)
+}
+
+func (o *snapshotOrder) newestIndex() uint64 {
+	o.mu.Lock()
+	defer o.mu.Unlock()
 	return o.newest
 }
 
@@ -46,7 +49,10 @@ func (o *snapshotOrder) end(s *orderedSink, finished bool) (newest uint64) {
 // on the disk, where it does no harm: raft sorts snapshots by their last entry.
 func (s *orderedSink) Close() error {
 	err := s.SnapshotSink.Close()
-	if newer := s.order.end(s, err == nil); newer > s.index {
+	if err == nil {
+		s.order.note(s.index)
+	}
+	if newer := s.order.newestIndex(); newer > s.index {
 		return errors.Join(err, fmt.Errorf("the snapshot up to entry %d is not used: one up to entry %d has arrived", s.index, newer))
 	}
 	return err

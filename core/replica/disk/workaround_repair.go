@@ -3,7 +3,6 @@ package disk
 import (
 	"errors"
 	"fmt"
-	"os"
 	"time"
 
 	"github.com/hashicorp/raft-wal/segment"
@@ -24,29 +23,25 @@ import (
 // Without it a node that was killed at a bad moment cannot start, or can lose acknowledged entries. Delete this file when
 // raft-wal does these three things; the simulation of power cuts in core/coretest fails if it does not.
 
-// repairLast checks and repairs the file to which the log is written.
-func (c *checker) repairLast(state types.PersistentState, info types.SegmentInfo) error {
-	last, entries, err := c.read(info)
+// repairLast repairs the file to which the log is written. The checker has read it last, and has found no damage.
+func (c *checker) repairLast(f logFile) error {
 	switch {
-	case errors.Is(err, os.ErrNotExist):
-		return nil // listed, and the crash came before its name was durable: raft-wal makes it
-	case err != nil:
-		return err
-	case c.tooShort(info): // the crash came before its size was durable: raft-wal makes a missing file again, but does not enlarge one
-		return c.vfs.Delete(c.dir, segment.FileName(info))
+	case f.missing:
+		return nil // raft-wal makes it
+	case f.tooShort(): // the crash came before its size was durable: raft-wal makes a missing file again, but does not enlarge one
+		return c.vfs.Delete(c.dir, segment.FileName(f.info))
 	}
-	if err := c.rewriteEnd(segment.FileName(info), last); err != nil {
-		return fmt.Errorf("log: repair %s: %w", c.path(info), err)
+	if err := c.rewriteEnd(segment.FileName(f.info), f.data, f.last); err != nil {
+		return fmt.Errorf("log: repair %s: %w", c.path(f.info), err)
 	}
-	if last.index == 0 {
+	if f.last.index == 0 {
 		return nil
 	}
-	return c.seal(state, info, last, entries)
+	return c.seal(c.state, f.info, f.last, f.count)
 }
 
 // rewriteEnd writes the last batch again, and zeros over an unfinished write behind it.
-func (c *checker) rewriteEnd(name string, last fileBatch) error {
-	data := c.buf.Bytes()
+func (c *checker) rewriteEnd(name string, data []byte, last fileBatch) error {
 	unfinished := trimZeros(data[last.end:])
 	clear(unfinished)
 	if last.end+len(unfinished) == 0 || planted.Is("start-without-sync") && len(unfinished) == 0 {

@@ -2,7 +2,6 @@ package disk
 
 import (
 	"errors"
-	"fmt"
 
 	"github.com/hashicorp/raft"
 )
@@ -17,22 +16,17 @@ import (
 // dropLogBehindSnapshot deletes all entries of a log that ends before the newest snapshot, or has an entry of another term
 // where that snapshot ends. Each of them is either in the snapshot or was never committed.
 func (s *Store) dropLogBehindSnapshot() error {
-	list, err := s.snapshots.List()
+	list, err := s.snapshots.intact()
 	last, lastErr := s.LastIndex()
 	first, firstErr := s.FirstIndex()
-	if err = errors.Join(err, lastErr, firstErr); err != nil || len(list) == 0 || last == 0 || first > list[0].Index {
+	if err = errors.Join(err, lastErr, firstErr); err != nil || len(list) == 0 || last == 0 || first > list[0].last.index {
 		return err
 	}
-	if last >= list[0].Index {
+	if end := list[0].last; last >= end.index {
 		var entry raft.Log
-		if err := s.GetLog(list[0].Index, &entry); err != nil || entry.Term == list[0].Term {
+		if err := s.GetLog(end.index, &entry); err != nil || entry.Term == end.term {
 			return err
 		}
 	}
-	_, r, err := s.snapshots.Open(list[0].ID) // compares the checksum
-	if err != nil {
-		return fmt.Errorf("%w: it ends with entry %d, and snapshot %s, which has more, cannot be read: %w. %s",
-			ErrDamaged, last, list[0].ID, err, RecoveryAdvice)
-	}
-	return errors.Join(r.Close(), s.DeleteRange(first, last))
+	return s.DeleteRange(first, last)
 }

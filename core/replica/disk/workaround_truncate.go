@@ -2,7 +2,6 @@ package disk
 
 import (
 	"errors"
-	"fmt"
 
 	"github.com/hashicorp/raft"
 )
@@ -14,20 +13,24 @@ import (
 // such a snapshot (peer/workaround_snapshot.go); this file covers entries that arrive while the snapshot is on its way.
 // Delete it when raft keeps the entries behind an installed snapshot.
 
-// keepAcknowledged is called before raft deletes the whole log, and says up to which index it may. When the log has the last
-// entry of the newest snapshot and more, the entries from there on stay.
+// keepAcknowledged is called before raft deletes the whole log, and says up to which index it may. When the log has the
+// last entry of the newest snapshot and more, the entries from there on stay.
 func (s *Store) keepAcknowledged(last uint64) (to uint64, err error) {
-	list, err := s.snapshots.List()
+	list, err := s.snapshots.intact()
 	if err != nil {
-		return 0, fmt.Errorf("snapshots: %w", err)
+		return 0, err
 	}
-	if len(list) > 0 && list[0].Index < last && s.hasEntry(list[0].Index, list[0].Term) {
-		return list[0].Index - 1, nil
+	if len(list) == 0 {
+		return last, s.setNumber(keyEmptied, 1)
 	}
-	if len(list) > 0 && list[0].Index < last {
-		s.dropped.set(list[0].Index+1, last)
+	end := list[0].last
+	if end.index < last && s.hasEntry(end.index, end.term) {
+		return end.index - 1, nil
 	}
-	return last, s.setNumber(keyEmptied, 1)
+	if end.index < last {
+		s.dropped.set(end.index+1, last)
+	}
+	return last, errors.Join(s.meta.SetStable(keyEmptiedAt, end.encode()), s.setNumber(keyEmptied, 1))
 }
 
 func (s *Store) hasEntry(index, term uint64) bool {
@@ -47,6 +50,7 @@ func (s *Store) DeleteRange(from, to uint64) error {
 		if err != nil {
 			return err
 		}
+		defer s.unchecked.forget(from, to)
 		return s.walDelete(from, to)
 	})
 }

@@ -140,9 +140,9 @@ func (n *Node) askAt(ctx context.Context, m cluster.Member, r peer.Request) (pee
 const sameMembersHint = "cluster.members must be the same, to the letter, on every node. A node that has never served starts anew, with the " +
 	"right list, when its data folder is deleted"
 
-// CheckConfiguration compares cluster.members with the members in the log. Nodes of the same names that believe in different
-// clusters would overwrite each other's logs. The configuration may still have the list with which the cluster began, or
-// that of the last start. If it has other addresses for the members, CheckConfiguration notes them for Start; see
+// CheckConfiguration compares cluster.members with the members in the log. Nodes of the same names that believe in
+// different clusters would overwrite each other's logs. The configuration may still have the list with which the cluster
+// began, or that of the last start. If it has other addresses for the members, CheckConfiguration notes them for Start; see
 // addresses.go.
 func (n *Node) CheckConfiguration(inLog []cluster.Member) error {
 	restoredFrom, err := n.Store.RestoredFrom()
@@ -176,8 +176,8 @@ func anyFits(ids []cluster.ID, list cluster.ID) bool {
 	return slices.ContainsFunc(ids, func(id cluster.ID) bool { return id.Fits(list) })
 }
 
-// namesMembers reports whether a list has the ids of the members in the log, and no others. It may leave out observers. Both
-// lists are sorted.
+// namesMembers reports whether a list has the ids of the members in the log, and no others. It may leave out observers.
+// Both lists are sorted.
 func namesMembers(configured, inLog []cluster.Member) bool {
 	needed := slices.DeleteFunc(slices.Clone(inLog), func(m cluster.Member) bool {
 		_, listed := slices.BinarySearchFunc(configured, m, cluster.ByID)

@@ -3,6 +3,7 @@ package peer
 import (
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"io"
 	"slices"
 
@@ -10,6 +11,7 @@ import (
 
 	"github.com/grove-coordination/grove/core/replica/batch"
 	"github.com/grove-coordination/grove/core/replica/disk"
+	"github.com/grove-coordination/grove/core/replica/internal/entrysum"
 )
 
 // An append stream carries the early appends and commit notices of one term to one follower. Numbers have 8 bytes unless
@@ -17,12 +19,12 @@ import (
 //
 //	hello     as on a forwarding stream, with the leader's id; length of the leader's address, 1 byte; the address
 //	messages  index and term of the entry before; commit index; length of the entries, 4 bytes; the entries, as
-//	          disk.AppendFramed writes them. A message without entries is a commit notice. The two highest bits
-//	          of the length are flags: flagDeferred, flagStored
+//	          disk.AppendFramed writes them. A message without entries is a commit notice. The three highest
+//	          bits of the length are flags: flagDeferred, flagStored, flagSums
 //
 // The follower does not reply to notices, and may reply to several other messages at once:
 //
-//	ack       index and term of the last entry; the follower's term; 1 byte of flags: ackStored, ackIdle, ackExtended
+//	ack       index and term of the last entry; the follower's term; 1 byte of flags: ackStored, ackIdle, ackExtended, ackSums
 const (
 	messageHead = 3*8 + 4
 	ackSize     = 3*8 + 1
@@ -32,11 +34,13 @@ const (
 	ackStored   = 1 // the entries are on the follower's disk
 	ackIdle     = 2 // see ack.idle
 	ackExtended = 4 // the follower knows the flags of a message; the leader sets none before it has read this
+	ackSums     = 8 // the follower knows flagSums too
 )
 
 const (
 	flagDeferred = 1 << 31 // a leader of release 0.2.0 allows a later write; the follower writes at once all the same
 	flagStored   = 1 << 30 // the message has no entries and is a stored notice, see stored_notices.go
+	flagSums     = 1 << 29 // each entry is followed by its checksum (package entrysum)
 )
 
 // maxStreamed is the length of the entries of one message at most. The leader leaves entries with more than
@@ -55,13 +59,19 @@ func appendNumbers(dst []byte, numbers ...uint64) []byte {
 // number is the i-th number in b.
 func number(b []byte, i int) uint64 { return binary.BigEndian.Uint64(b[8*i:]) }
 
-func appendMessage(dst []byte, req *raft.AppendEntriesRequest) []byte {
+func appendMessage(dst []byte, req *raft.AppendEntriesRequest, withSums bool) []byte {
 	dst = append(appendNumbers(dst, req.PrevLogEntry, req.PrevLogTerm, req.LeaderCommitIndex), 0, 0, 0, 0)
 	start := len(dst)
 	for _, e := range req.Entries {
 		dst = disk.AppendFramed(dst, disk.Stored{Index: e.Index, Term: e.Term, Kind: disk.Kind(e.Type), At: e.AppendedAt, Data: e.Data})
+		if withSums {
+			dst = append(dst, e.Extensions...)
+		}
 	}
 	length := uint32(len(dst) - start)
+	if withSums && length > 0 {
+		length |= flagSums
+	}
 	if hasMark(req, storedMark) {
 		length |= flagStored
 	}
@@ -83,6 +93,10 @@ func readMessage(from *frameReader, header raft.AppendEntriesRequest) (*raft.App
 	if length > flagDeferred {
 		length -= flagDeferred
 	}
+	sumSize := 0
+	if length&flagSums != 0 {
+		length, sumSize = length-flagSums, entrysum.Size
+	}
 	if length > maxStreamed {
 		return nil, errMessage
 	}
@@ -91,11 +105,16 @@ func readMessage(from *frameReader, header raft.AppendEntriesRequest) (*raft.App
 	}
 	for data := slices.Clone(from.buf); len(data) > 0; {
 		e, rest, err := disk.DecodeFramed(data)
-		if err != nil || e.Term != req.Term || e.Index != req.PrevLogEntry+1+uint64(len(req.Entries)) {
+		if err != nil || len(rest) < sumSize || e.Term != req.Term || e.Index != req.PrevLogEntry+1+uint64(len(req.Entries)) {
 			return nil, errMessage
 		}
-		req.Entries = append(req.Entries, &raft.Log{Index: e.Index, Term: e.Term, Type: raft.LogType(e.Kind), AppendedAt: e.At, Data: e.Data})
-		data = rest
+		req.Entries = append(req.Entries, &raft.Log{
+			Index: e.Index, Term: e.Term, Type: raft.LogType(e.Kind), AppendedAt: e.At, Data: e.Data, Extensions: rest[:sumSize:sumSize],
+		})
+		data = rest[sumSize:]
+	}
+	if err := entrysum.Receive(req.Entries); err != nil {
+		return nil, fmt.Errorf("%w: %w", errMessage, err)
 	}
 	return req, nil
 }
@@ -111,6 +130,9 @@ func appendAck(dst []byte, a ack) []byte {
 	if a.extended {
 		flags |= ackExtended
 	}
+	if a.sums {
+		flags |= ackSums
+	}
 	return append(appendNumbers(dst, a.end.index, a.end.term, a.term), flags)
 }
 
@@ -120,6 +142,6 @@ func readAck(from io.Reader) (ack, error) {
 	flags := b[ackSize-1]
 	return ack{
 		end: position{number(b, 0), number(b, 1)}, term: number(b, 2),
-		success: flags&ackStored != 0, idle: flags&ackIdle != 0, extended: flags&ackExtended != 0,
+		success: flags&ackStored != 0, idle: flags&ackIdle != 0, extended: flags&ackExtended != 0, sums: flags&ackSums != 0,
 	}, err
 }

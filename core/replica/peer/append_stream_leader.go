@@ -5,6 +5,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -22,6 +23,7 @@ const (
 type appendStream struct {
 	conn   net.Conn
 	filled chan struct{} // of capacity one: the goroutine that writes has work
+	sums   atomic.Bool   // the follower takes checksums, see ackSums
 
 	mu      sync.Mutex // guards all below
 	queue   []byte     // messages that are not written yet
@@ -48,11 +50,11 @@ func (s *appendStream) send(req *raft.AppendEntriesRequest) {
 	defer s.mu.Unlock()
 	notice := len(req.Entries) == 0 && !hasMark(req, storedMark)
 	if s.notice && notice {
-		s.queue = appendMessage(s.queue[:len(s.queue)-messageHead], req) // the newer notice replaces the one that waits
+		s.queue = appendMessage(s.queue[:len(s.queue)-messageHead], req, false) // the newer notice replaces the one that waits
 		return
 	}
 	before := len(s.queue)
-	s.queue = appendMessage(s.queue, req)
+	s.queue = appendMessage(s.queue, req, s.sums.Load() && !slices.ContainsFunc(req.Entries, lacksSum))
 	s.sent += int64(len(s.queue)-before) + messageOverhead
 	if len(req.Entries) > 0 {
 		if s.unacked = append(s.unacked, sentAppend{endOf(req.Entries).index, s.sent}); len(s.unacked) == 1 {
@@ -67,6 +69,8 @@ func (s *appendStream) send(req *raft.AppendEntriesRequest) {
 	s.write(s.queue)
 	s.queue = s.queue[:0]
 }
+
+func lacksSum(entry *raft.Log) bool { return len(entry.Extensions) == 0 }
 
 // dueAfter is when a follower behind the slowest line must have read and acknowledged a number of bytes.
 func dueAfter(bytes int64) time.Time {
@@ -100,6 +104,7 @@ func (s *appendStream) run(ctx context.Context, replied func(ack)) {
 		if err != nil {
 			return
 		}
+		s.sums.Store(a.sums)
 		s.noteAck(a.end.index)
 		replied(a)
 	}

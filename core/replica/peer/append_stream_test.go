@@ -72,16 +72,16 @@ func TestFollowerJoinsWhatArrivesWhileItWrites(t *testing.T) {
 		conn := n.connect(t, "n2")
 		mustWrite(t, conn, streamHello+streamAppend)
 		written := accept(t, follower.Consumer(), 4, 6)
-		mustWrite(t, conn, string(appendMessage(appendMessage([]byte(streamNotice), earlyMessage(7, nil)), earlyMessage(8, nil))))
+		mustWrite(t, conn, string(appendMessage(appendMessage([]byte(streamNotice), earlyMessage(7, nil), false), earlyMessage(8, nil), false)))
 		settle()
 		if got := follower.Received.Committed(5); len(got) != 1 || string(got[0].Data) != "abc" {
 			t.Errorf("the follower can apply %+v, want entry 6", got)
 		}
 		follower.NoteClient() // the next ack says so, and the one after it is that of an idle follower
 		written()
-		wantRead(t, conn, streamAck[:ackSize-1]+"\x05")
+		wantRead(t, conn, streamAck[:ackSize-1]+"\x0d")
 		accept(t, follower.Consumer(), 6, 7, 8)()
-		wantRead(t, conn, zeros+"\x08"+zeros+"\x01"+zeros+"\x01"+"\x07")
+		wantRead(t, conn, zeros+"\x08"+zeros+"\x01"+zeros+"\x01"+"\x0f")
 		_ = follower.Close()
 		wantClosed(t, conn, 0)
 	})
@@ -188,7 +188,7 @@ func FuzzAppendStream(f *testing.F) {
 			data = slices.Clone(data)
 			data[messageHead-4] &^= flagDeferred >> 24 // the follower ignores this flag
 		}
-		if err == nil && !bytes.HasPrefix(data, appendMessage(nil, req)) {
+		if err == nil && !bytes.HasPrefix(data, appendMessage(nil, req, false)) && !bytes.HasPrefix(data, appendMessage(nil, req, true)) {
 			t.Errorf("%q was read as %+v", data, req)
 		}
 	})
@@ -196,7 +196,7 @@ func FuzzAppendStream(f *testing.F) {
 
 func TestFollowerReadsADeferredAppendAsAnOrdinaryOne(t *testing.T) {
 	req, err := readMessage(&frameReader{r: bufio.NewReader(strings.NewReader(streamDeferred))}, markEarly(raft.AppendEntriesRequest{Term: 1}))
-	if err != nil || string(appendMessage(nil, req)) != streamAppend || !isAnnounced(req) {
+	if err != nil || string(appendMessage(nil, req, false)) != streamAppend || !isAnnounced(req) {
 		t.Errorf("the follower has read %+v: %v", req, err)
 	}
 }

@@ -15,8 +15,8 @@ type local struct {
 	installing atomic.Int32            // snapshots that raft has got and not answered
 }
 
-// Attach gives the transport the raft that uses it, and that raft's log. The caller attaches them once, before it starts the
-// port. Attach starts a goroutine that ends with Close.
+// Attach gives the transport the raft that uses it, and that raft's log. The caller attaches them once, before it starts
+// the port. Attach starts a goroutine that ends with Close.
 func (t *Transport) Attach(r *raft.Raft, log raft.LogStore) {
 	l := &local{Raft: r, log: log, fits: t.SnapshotFits}
 	t.local.Store(l)
@@ -29,6 +29,9 @@ func (t *Transport) screen(message *raft.RPC) (pass bool) {
 	l := t.local.Load()
 	if l == nil {
 		return true
+	}
+	if l.refuseAfterLoss(message) {
+		return false
 	}
 	switch req := message.Command.(type) {
 	case *raft.AppendEntriesRequest:

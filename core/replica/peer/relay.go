@@ -18,6 +18,7 @@ type ack struct {
 	term     uint64 // of the follower; 0 when the message or its reply was lost
 	idle     bool   // no client of the follower has read or written since its last ack
 	extended bool   // see ackExtended
+	sums     bool   // see ackSums
 }
 
 // relay passes the early appends and commit notices of one leader to the raft of a follower, one message at a time. It

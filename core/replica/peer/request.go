@@ -47,6 +47,7 @@ const (
 	RequestAddress RequestKind = 21 // text: the address that the node has in its configuration
 
 	RequestStanding RequestKind = 30 // a node without data asks for the cluster's id; see membership/standing.go. Not up to 0.3.0
+	RequestLogEnd   RequestKind = 31 // value: the index of the node's last entry; text: its term, and whether the node leads
 )
 
 // Request is a question to another node.

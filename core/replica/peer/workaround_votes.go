@@ -2,10 +2,10 @@ package peer
 
 import "github.com/hashicorp/raft"
 
-// Workaround: a server of hashicorp/raft gives no vote to a candidate that is not in its own member list (since pull request
-// 526 of hashicorp/raft). Raft's safety does not need that check (Ongaro's thesis, 4.1), and it can leave a cluster without
-// a leader although a majority is up: the leader gives n4 a vote and dies; n4 has the longest log and needs the vote of n3;
-// n3 has not received the new member list and refuses, forever.
+// Workaround: a server of hashicorp/raft gives no vote to a candidate that is not in its own member list (since pull
+// request 526 of hashicorp/raft). Raft's safety does not need that check (Ongaro's thesis, 4.1), and it can leave a
+// cluster without a leader although a majority is up: the leader gives n4 a vote and dies; n4 has the longest log and
+// needs the vote of n3; n3 has not received the new member list and refuses, forever.
 //
 // Without it such a cluster needs an operator. Delete this file when raft grants a vote by the log alone. The check needs
 // the id of the candidate, so the id is left out or replaced.
@@ -32,6 +32,9 @@ func (t *Transport) RequestPreVote(
 ) error {
 	if t.ownCondition().Silent {
 		return errSilent
+	}
+	if t.local.Load().hasLostEntries() {
+		return errLostEntries
 	}
 	if err := t.named.RequestPreVote(id, to, req, resp); err != nil || resp.Granted || resp.Term > req.Term {
 		return err

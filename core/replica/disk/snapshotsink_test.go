@@ -10,7 +10,6 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// The test also fails if raft gives its unfinished file another name.
 func TestLargeSnapshotIsSyncedWhileItGrows(t *testing.T) {
 	must := func(err error) {
 		t.Helper()
@@ -28,7 +27,7 @@ func TestLargeSnapshotIsSyncedWhileItGrows(t *testing.T) {
 	_, _ = rand.NewChaCha8([32]byte{}).Read(state)
 	_, err = w.Write(state)
 	must(errors.Join(err, w.Close()))
-	if got := sink.(*syncingSink).unsynced; got >= syncEvery {
+	if got := sink.(*orderedSink).SnapshotSink.(*snapshotSink).file.unsynced; got >= syncEvery {
 		t.Errorf("%d bytes are not synced", got)
 	}
 	must(sink.Close())

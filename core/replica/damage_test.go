@@ -1,0 +1,328 @@
+package replica
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/grove-coordination/grove/core/replica/disk"
+	"github.com/grove-coordination/grove/core/replica/internal/entrysum"
+	"github.com/grove-coordination/grove/core/replica/simnet"
+)
+
+// harm damages a data folder.
+type harm func(dir string) error
+
+// flip changes a bit at the end of a text, wherever a file of a pattern has it.
+func flip(pattern, text string) harm {
+	return func(dir string) error {
+		names, err := filepath.Glob(filepath.Join(dir, pattern))
+		missing := fmt.Errorf("no file named %s has %q", pattern, text)
+		for _, name := range names {
+			data, _ := os.ReadFile(name)
+			if !bytes.Contains(data, []byte(text)) {
+				continue
+			}
+			changed := []byte(text)
+			changed[len(text)-1] ^= 1
+			file, _ := os.OpenFile(name, os.O_WRONLY, 0) // the node may run, so the file keeps its length
+			_, writeErr := file.Write(bytes.ReplaceAll(data, []byte(text), changed))
+			err, missing = errors.Join(err, writeErr, file.Close()), nil
+		}
+		return errors.Join(err, missing)
+	}
+}
+
+func removeAll(pattern string) harm {
+	return func(dir string) error {
+		names, err := filepath.Glob(filepath.Join(dir, pattern))
+		for _, name := range names {
+			err = errors.Join(err, os.RemoveAll(name))
+		}
+		return err
+	}
+}
+
+// harms are the kinds of damage to a folder that fillNodes has made. After some a stopped node lacks records.
+var harms = map[string]struct {
+	harm
+	loses bool
+}{
+	"an entry in the snapshot":    {flip("wal/*.wal", "record 05"), false},
+	"an entry after the snapshot": {flip("wal/*.wal", "record 12"), true},
+	"the last entry":              {flip("wal/*.wal", "record 15"), true},
+	"the state":                   {flip("snapshots/*/state.bin", "grovsnp"), true},
+	"the metadata":                {flip("snapshots/*/meta.json", `"Index":1`), true},
+	"all snapshots":               {removeAll("snapshots"), true},
+	"the term":                    {flip("wal/wal-meta.db", "CurrentTerm"), false},
+	"the vote's copy":             {flip("wal/wal-meta.copy", "GroveVote"), false},
+	"the cluster's id":            {func(dir string) error { return os.WriteFile(filepath.Join(dir, "cluster.id"), []byte("x"), 0o600) }, false},
+}
+
+func keepSomeLog(c *Config) { c.TrailingLogs, c.ScrubInterval = 7, time.Minute }
+
+// fillNodes gives all running nodes a snapshot of 10 records, and 5 more in the log.
+func fillNodes(t *testing.T, c *testNodes) []string {
+	t.Helper()
+	leader, _ := c.leader()
+	for i := 1; i <= 15; i++ {
+		leader.propose(t, fmt.Sprintf("record %02d", i))
+		pass(time.Second) // an entry for each
+		for _, n := range c.running() {
+			if i == 10 {
+				must(t, n.log.Snapshot())
+			}
+		}
+	}
+	return c.same()
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func checkRepaired(t *testing.T, n *testNode) {
+	t.Helper()
+	if report := n.log.Integrity(); report.Found == 0 || len(report.Unrepaired) > 0 {
+		t.Errorf("%s: %+v, want damage that is repaired", n.cfg.ID, report)
+	}
+}
+
+func checkRecords(t *testing.T, c *testNodes, want []string) {
+	t.Helper()
+	if got := c.same(); !slices.Equal(got, want) {
+		t.Errorf("%s, want %s", summary(got), summary(want))
+	}
+}
+
+// A single node is killed, and its folder is damaged. It starts with all records, or refuses and says how to go on.
+func TestStoppedSingleNodeIsDamaged(t *testing.T) {
+	t.Parallel()
+	for name, test := range harms {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, 1, keepSomeLog, func(t *testing.T, c *testNodes) {
+				want, n := fillNodes(t, c), c.nodes[0]
+				c.kill(n)
+				must(t, test.harm(n.cfg.Dir))
+				switch err := c.open(n); {
+				case test.loses != (err != nil):
+					t.Fatalf("opened with %v", err)
+				case err == nil:
+					checkRecords(t, c, want)
+					checkRepaired(t, n)
+				case !errors.Is(err, disk.ErrDamaged) || !strings.Contains(err.Error(), "--salvage"):
+					t.Errorf("refused with %v", err)
+				}
+			})
+		})
+	}
+}
+
+// A follower is killed, and its folder is damaged. The leader is killed too. The follower starts, gives its vote to the
+// third node, gets the records from it, and can lead later.
+func TestStoppedMemberIsDamaged(t *testing.T) {
+	t.Parallel()
+	for name, test := range harms {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, 3, keepSomeLog, func(t *testing.T, c *testNodes) {
+				want := fillNodes(t, c)
+				leader, followers := c.leader()
+				n := followers[0]
+				c.kill(n)
+				c.kill(leader)
+				must(t, test.harm(n.cfg.Dir))
+				c.start(n)
+				checkRecords(t, c, want)
+				checkRepaired(t, n)
+				c.makeLeader(n)
+			})
+		})
+	}
+}
+
+// A follower has lost all its log files, so it cannot tell what it had. The leader's log is the measure then.
+func TestMemberWithoutLogFilesAsksTheLeader(t *testing.T) {
+	t.Parallel()
+	inBubble(t, 3, keepSomeLog, func(t *testing.T, c *testNodes) {
+		want := fillNodes(t, c)
+		_, followers := c.leader()
+		c.kill(followers[0])
+		must(t, removeAll("wal/*.wal")(followers[0].cfg.Dir))
+		c.start(followers[0])
+		checkRecords(t, c, want)
+		checkRepaired(t, followers[0])
+	})
+}
+
+// The folder of a running node is damaged. The scrub finds it, and the node repairs it: after a kill it starts alone.
+func TestScrubRepairsARunningNode(t *testing.T) {
+	t.Parallel()
+	for name, test := range harms {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, 1, keepSomeLog, func(t *testing.T, c *testNodes) {
+				want, n := fillNodes(t, c), c.nodes[0]
+				must(t, test.harm(n.cfg.Dir))
+				pass(2 * time.Minute)
+				checkRepaired(t, n)
+				c.kill(n)
+				c.start(n)
+				checkRecords(t, c, want)
+			})
+		})
+	}
+}
+
+// A follower is away while the leader's folder is damaged. It gets the right records, and no scrub has helped.
+func TestLeaderPassesNoDamageOn(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		harm
+		trailing uint64
+		fileSize int
+	}{
+		"an entry":     {flip("wal/*.wal", "record 12"), 100, 16 << 10},
+		"the state":    {harms["the state"].harm, 1, 256},
+		"the metadata": {harms["the metadata"].harm, 1, 256},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, 3, func(c *Config) { c.TrailingLogs, c.SegmentSize = test.trailing, test.fileSize }, func(t *testing.T, c *testNodes) {
+				_, followers := c.leader()
+				c.kill(followers[0])
+				want := fillNodes(t, c)
+				leader, _ := c.leader()
+				must(t, leader.log.store.DeleteRange(0, 0)) // deletes nothing, and empties the cache
+				must(t, test.harm(leader.cfg.Dir))
+				c.start(followers[0])
+				checkRecords(t, c, want)
+				checkRepaired(t, leader)
+			})
+		})
+	}
+}
+
+// Only the leader and one follower have a committed record, and the follower loses it. While the leader is down, the
+// follower refuses to start and keeps its folder. It starts when the leader is back, and is cut off before it has copied
+// anything. It must not help the third node to win then, also not after a restart.
+func TestDamagedMemberElectsNoLeaderThatLacksItsEntries(t *testing.T) {
+	t.Parallel()
+	inBubble(t, 3, nil, func(t *testing.T, c *testNodes) {
+		leader, followers := c.leader()
+		damaged, behind := followers[0], followers[1]
+		c.kill(behind)
+		leader.propose(t, "acknowledged")
+		want := c.same()
+		c.kill(damaged)
+		c.kill(leader)
+		must(t, flip("wal/*.wal", "acknowledged")(damaged.cfg.Dir))
+		c.start(behind)
+		if err := c.open(damaged); !errors.Is(err, disk.ErrDamaged) || !strings.Contains(err.Error(), "no other voter") {
+			t.Fatalf("opened with %v", err)
+		}
+		c.kill(behind)
+		c.start(leader)
+		c.net.CutDialed(leader.cfg.ID, damaged.cfg.ID)
+		c.start(damaged)
+		c.kill(leader)
+		c.kill(damaged)
+		c.start(damaged)
+		c.start(behind)
+		c.settle()
+		if got := c.describe(); strings.Contains(got, "has a leader") || !strings.Contains(got, errLostEntries.Error()) {
+			t.Fatal(got)
+		}
+		c.net.Heal()
+		c.start(leader)
+		checkRecords(t, c, want)
+		c.makeLeader(damaged)
+	})
+}
+
+// The founder of a cluster that has grown loses the entries from the first record on. What is left names it as the only
+// voter. It does not elect itself by that list.
+func TestDamagedFounderDoesNotLeadAlone(t *testing.T) {
+	t.Parallel()
+	inBubble(t, 1, nil, func(t *testing.T, c *testNodes) {
+		founder := c.nodes[0]
+		founder.propose(t, "alone")
+		for _, id := range []string{"n2", "n3"} {
+			n := c.add(id)
+			n.cfg.Join = []string{simnet.Addr("n1")}
+			c.start(n)
+			c.settle()
+		}
+		c.stop(founder)
+		c.settle()
+		leader, _ := c.leader()
+		term := leader.log.Status().Term
+		must(t, flip("wal/*.wal", "alone")(founder.cfg.Dir))
+		c.net.CutDialed(leader.cfg.ID, "n1")
+		c.start(founder)
+		c.settle()
+		c.net.Heal()
+		checkRecords(t, c, []string{"alone"})
+		if now := founder.log.Status().Term; now != term {
+			t.Errorf("the founder has disturbed the leader: term %d, and before %d", now, term)
+		}
+	})
+}
+
+// An entry is damaged between the start of a node and its commit. The node applies nothing wrong and asks for a restart,
+// which repairs it.
+func TestDamagedEntryBeforeApplyAsksForARestart(t *testing.T) {
+	t.Parallel()
+	inBubble(t, 3, keepSomeLog, func(t *testing.T, c *testNodes) {
+		want := fillNodes(t, c)
+		_, followers := c.leader()
+		n, asked := followers[0], make(chan error, 1)
+		c.kill(n)
+		n.cfg.OnShortage = func(err error) { asked <- err }
+		for _, other := range c.running() {
+			c.net.Cut(n.cfg.ID, other.cfg.ID)
+		}
+		c.start(n)
+		must(t, flip("wal/*.wal", "record 12")(n.cfg.Dir))
+		c.net.Heal()
+		c.settle()
+		if got := n.state(); len(asked) == 0 || !errors.Is(<-asked, disk.ErrDamaged) || len(got) > 11 {
+			t.Fatalf("the node has %s, and %v", summary(got), n.log.Status().DiskError)
+		}
+		c.kill(n)
+		c.start(n)
+		checkRecords(t, c, want)
+	})
+}
+
+// A bit of an entry changes in a follower's memory after it has arrived. The follower writes and applies nothing wrong.
+func TestEntryThatChangesInMemoryIsNotUsed(t *testing.T) {
+	t.Parallel()
+	entry := &raft.Log{Index: 1, Term: 1, Data: []byte("data")}
+	entrysum.Add(entry, entrysum.Plain)
+	entry.Data[0] ^= 1
+	if _, err := new(fsm).unpack(entry); !errors.Is(err, ErrStateDiffers) {
+		t.Errorf("before Apply: %v", err)
+	}
+	inBubble(t, 3, nil, func(t *testing.T, c *testNodes) {
+		leader, followers := c.leader()
+		to, status := followers[0].cfg.ID, leader.log.Status()
+		entry.Index, entry.Term = status.LastIndex+1, status.Term
+		request := raft.AppendEntriesRequest{
+			RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}, Term: status.Term,
+			PrevLogEntry: status.LastIndex, PrevLogTerm: status.Term, Entries: []*raft.Log{entry},
+		}
+		err := leader.log.transport.AppendEntries(raft.ServerID(to), raft.ServerAddress(simnet.Addr(to)), &request, new(raft.AppendEntriesResponse))
+		if got := followers[0].log.Status(); err == nil || got.LastIndex != status.LastIndex || got.DiskError != nil {
+			t.Errorf("the follower has answered %v, and has the status %+v", err, got)
+		}
+	})
+}

@@ -1,0 +1,402 @@
+package disk
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"math"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/hashicorp/raft"
+	wal "github.com/hashicorp/raft-wal"
+	"github.com/hashicorp/raft-wal/metadb"
+)
+
+// quickDir returns a new folder, in memory if it can be: these tests open thousands of stores, and need no durable one.
+func quickDir(t *testing.T) string {
+	t.Helper()
+	dir, err := os.MkdirTemp("/dev/shm", "grove-disk-")
+	if err != nil {
+		return t.TempDir()
+	}
+	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	return dir
+}
+
+func must(t *testing.T, errs ...error) {
+	t.Helper()
+	if err := errors.Join(errs...); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// votedNode makes the folder of the node n1 of cluster 7. It has a snapshot up to entry 6, the entries 3 to 12 in two
+// files, and has voted for n2 in term 3.
+func votedNode(t *testing.T, cipher Cipher) Config {
+	t.Helper()
+	cfg := Config{Dir: quickDir(t), SegmentSize: 640, Node: "n1", Cipher: cipher}
+	s := mustOpen(t, cfg)
+	must(t, WriteFile(filepath.Join(cfg.Dir, nodeName), "n1\n"), s.SetCluster(7), s.SetUint64(keyCurrentTerm, 2))
+	for i := uint64(1); i < 12; i += 2 {
+		mustStore(t, s, i, i+1)
+	}
+	mustSnapshot(t, s, 6, "state 6")
+	must(t, s.DeleteRange(1, 2), s.Mark(7), s.SetUint64(keyCurrentTerm, 3))
+	must(t, s.SetUint64(keyLastVoteTerm, 3), s.Set(keyLastVoteCandidate, []byte("n2")))
+	must(t, s.WAL.Close(), s.Close()) // as after a kill: the vote is the last write
+	return cfg
+}
+
+// checkVotedNode checks that a store has all that votedNode has acknowledged.
+func checkVotedNode(t *testing.T, s *Store) {
+	t.Helper()
+	first, err := s.FirstIndex()
+	must(t, err)
+	checkEntries(t, s, min(first, 7), 12)
+	list, err := s.Snapshots().List()
+	if err != nil || len(list) != 1 || list[0].Index != 6 || list[0].Term != 1 || len(list[0].Configuration.Servers) != 2 {
+		t.Fatalf("snapshots %+v, %v", list, err)
+	}
+	_, file, err := s.Snapshots().Open(list[0].ID)
+	must(t, err)
+	defer file.Close()
+	content, err := DecompressSnapshot(file)
+	must(t, err)
+	defer content.Close()
+	if state, err := io.ReadAll(content); err != nil || string(state) != "state 6" {
+		t.Fatalf("the snapshot has %q, %v", state, err)
+	}
+	checkVote(t, s)
+}
+
+func checkVote(t *testing.T, s *Store) {
+	t.Helper()
+	id, _, err := s.Identity()
+	term, termErr := s.CurrentTerm()
+	node, nodeErr := os.ReadFile(filepath.Join(s.cfg.Dir, nodeName))
+	marked, markErr := readMarker(s.cfg.Dir)
+	must(t, err, termErr, nodeErr, markErr)
+	got := fmt.Sprintf("%s of %d/%d in term %d voted for %s in %d", bytes.TrimSpace(node), id, marked, term, s.vote.candidate, s.vote.term)
+	if got != "n1 of 7/7 in term 3 voted for n2 in 3" {
+		t.Fatal(got)
+	}
+}
+
+// folderFiles are the files of a folder, by their relative names.
+type folderFiles map[string][]byte
+
+func readFiles(t *testing.T, dir string) folderFiles {
+	t.Helper()
+	files := make(folderFiles)
+	must(t, fs.WalkDir(os.DirFS(dir), ".", func(name string, d fs.DirEntry, err error) error {
+		if err == nil && !d.IsDir() {
+			files[name], err = os.ReadFile(filepath.Join(dir, name))
+		}
+		return err
+	}))
+	return files
+}
+
+func (f folderFiles) write(t *testing.T, dir string) {
+	t.Helper()
+	must(t, os.RemoveAll(dir))
+	for name, data := range f {
+		must(t, os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o700), os.WriteFile(filepath.Join(dir, name), data, 0o600))
+	}
+}
+
+func (f folderFiles) equal(other folderFiles) bool { return maps.EqualFunc(f, other, bytes.Equal) }
+
+// flipped returns the files with one other bit.
+func (f folderFiles) flipped(name string, offset int) folderFiles {
+	damaged := maps.Clone(f)
+	damaged[name] = slices.Clone(f[name])
+	damaged[name][offset] ^= 1 << (offset % 7)
+	return damaged
+}
+
+// places returns the offsets in a file that a test changes. It leaves out most unused zeros, and takes a sample of bolt's
+// large file, and with -short of all.
+func places(data []byte) (offsets []int) {
+	for i := range data {
+		used := len(trimZeros(data[max(i-4, 0):min(i+4, len(data))])) > 0
+		sampled := len(data) > 4<<10 && i%5 != 0 || testing.Short() && i%11 != 0
+		if (used || i%499 == 0) && !sampled {
+			offsets = append(offsets, i)
+		}
+	}
+	return offsets
+}
+
+// One bit changes in the folder of a stopped node, in each byte of each file in turn. The node then either starts with all
+// that it had, or refuses, names the file, and changes nothing. It has to refuse only for the snapshot and the entries
+// after it.
+func TestEveryByteOfAStoppedNodeIsChecked(t *testing.T) {
+	t.Parallel()
+	cfg := votedNode(t, nil)
+	intact := readFiles(t, cfg.Dir)
+	for name, data := range intact {
+		refused := 0
+		for _, offset := range places(data) {
+			damaged := intact.flipped(name, offset)
+			damaged.write(t, cfg.Dir)
+			s, err := open(cfg)
+			if err == nil {
+				checkVotedNode(t, s)
+				must(t, s.Close())
+				continue
+			}
+			refused++
+			loss, isLoss := errors.AsType[*Loss](err)
+			if !isLoss || !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), filepath.Base(name)) {
+				t.Fatalf("byte %d of %s: %v, want a Loss with the name of the file", offset, name, err)
+			}
+			if loss.Term != 1 || loss.Index != 12 || !damaged.equal(readFiles(t, cfg.Dir)) {
+				t.Fatalf("byte %d of %s: the node had entry %d of term %d, want 12 of 1, or it has changed its files", offset, name, loss.Index, loss.Term)
+			}
+		}
+		if needed := strings.HasSuffix(name, ".wal") || strings.HasPrefix(name, snapshotDir); refused > 0 && !needed {
+			t.Errorf("%s has a copy, and the node refuses %d changes of it", name, refused)
+		}
+	}
+}
+
+// The same happens while the node runs. No read returns anything wrong. After a scrub, a new snapshot and the repair, the
+// node reports no damage, and can start again.
+func TestEveryByteOfARunningNodeIsChecked(t *testing.T) {
+	t.Parallel()
+	cfg := votedNode(t, nil)
+	intact := readFiles(t, cfg.Dir)
+	for name, data := range intact {
+		found := uint64(0)
+		for i, offset := range places(data) {
+			if i%3 != 0 && len(data) > 100 {
+				continue
+			}
+			intact.write(t, cfg.Dir)
+			s, err := open(cfg)
+			must(t, err)
+			file, err := os.OpenFile(filepath.Join(cfg.Dir, name), os.O_WRONLY, 0)
+			must(t, err)
+			_, err = file.WriteAt(intact.flipped(name, offset)[name][offset:][:1], int64(offset))
+			must(t, err, file.Close())
+			for _, want := range entries(3, 12) {
+				var got raft.Log
+				if err := s.GetLog(want.Index, &got); !errors.Is(err, ErrDamaged) && (err != nil || got.Term != 1 || !bytes.Equal(got.Data, want.Data)) {
+					t.Fatalf("byte %d of %s: entry %d is %+v, %v", offset, name, want.Index, got, err)
+				}
+			}
+			must(t, s.Upkeep().Scrub(func(int) error { return nil }))
+			mustSnapshot(t, s, 12, "state 12")
+			done, err := s.Upkeep().Repair(12)
+			report := s.Upkeep().Integrity()
+			if !done || err != nil || len(report.Unrepaired) > 0 {
+				t.Fatalf("byte %d of %s: repaired %v, %v, %+v", offset, name, done, err, report)
+			}
+			found += report.Found
+			must(t, s.Close())
+			s, err = open(cfg)
+			must(t, err)
+			checkVote(t, s)
+			must(t, s.Close())
+		}
+		if found == 0 && !testing.Short() {
+			t.Errorf("the scrub finds no change of %s", name)
+		}
+	}
+}
+
+// lastLogFile returns the name of the newest log file that has entries, and the offset of its last record.
+func lastLogFile(files folderFiles) (name string, offset int) {
+	for _, n := range slices.Sorted(maps.Keys(files)) {
+		if at := bytes.Index(files[n], []byte("record 12")); at >= 0 {
+			name, offset = n, at
+		}
+	}
+	return name, offset
+}
+
+// The same bytes at the end of the log are damage if the write was durable, and an unfinished write if the note of the end
+// has not got so far.
+func TestDamagedLastWriteIsToldFromAnUnfinishedOne(t *testing.T) {
+	cfg := Config{Dir: quickDir(t)}
+	s := mustOpen(t, cfg)
+	mustStore(t, s, 1, 11)
+	note := filepath.Join("wal", endName)
+	before := readFiles(t, cfg.Dir)[note]
+	mustStore(t, s, 12, 12)
+	files := readFiles(t, cfg.Dir) // as a kill leaves them
+	must(t, s.Close())
+	files = files.flipped(lastLogFile(files))
+	files.write(t, cfg.Dir)
+	if _, err := open(cfg); !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "where entry 12 begins") {
+		t.Errorf("the write was durable: %v", err)
+	}
+	files[note] = before
+	files.write(t, cfg.Dir)
+	checkEntries(t, mustOpen(t, cfg), 1, 11)
+}
+
+// A running node has repaired a damaged entry, whose bytes stay in the file. Later a power cut tears a write of three
+// entries in the middle. The whole entries of that write are no sign of a loss.
+func TestUnfinishedWriteAfterRepairedDamageIsNoLoss(t *testing.T) {
+	cfg := Config{Dir: quickDir(t)}
+	s := mustOpen(t, cfg)
+	mustStore(t, s, 1, 10)
+	mustSnapshot(t, s, 6, "state 6")
+	must(t, s.DeleteRange(1, 5))
+	note := filepath.Join("wal", endName)
+	before := readFiles(t, cfg.Dir)[note]
+	mustStore(t, s, 11, 13)
+	must(t, s.Close())
+	files := readFiles(t, cfg.Dir)
+	name, torn := lastLogFile(files)
+	files = files.flipped(name, torn).flipped(name, bytes.Index(files[name], []byte("record 5")))
+	files[note] = before
+	files.write(t, cfg.Dir)
+	checkEntries(t, mustOpen(t, cfg), 6, 10)
+}
+
+// A node has lost entry 12, and another member has it. The node drops the entry, and keeps its vote. It remembers what it
+// had, also over a restart, until it has the entry again.
+func TestAcceptedLossIsRememberedUntilItIsMadeUp(t *testing.T) {
+	cfg := votedNode(t, nil)
+	files := readFiles(t, cfg.Dir)
+	files.flipped(lastLogFile(files)).write(t, cfg.Dir)
+	_, err := open(cfg)
+	accepting := cfg
+	if accepting.Accept, _ = errors.AsType[*Loss](err); accepting.Accept == nil || !slices.Equal(accepting.Accept.Members, members) {
+		t.Fatalf("error %#v, want a Loss with the members", err)
+	}
+	must(t, mustOpen(t, accepting).Close())
+	s := mustOpen(t, cfg)
+	checkEntries(t, s, 3, 11)
+	checkVote(t, s)
+	if term, index, lost := s.LostEntries(); !lost || term != 1 || index != 12 {
+		t.Errorf("lost %v, up to entry %d of term %d", lost, index, term)
+	}
+	mustStore(t, s, 12, 12)
+	must(t, s.Close())
+	if _, _, lost := mustOpen(t, cfg).LostEntries(); lost {
+		t.Error("the node has the entry again, and still misses it")
+	}
+}
+
+// Without the last file nothing says where the log ended.
+func TestEndOfAMissingFileIsUnknown(t *testing.T) {
+	cfg := Config{Dir: quickDir(t)}
+	s := mustOpen(t, cfg)
+	must(t, s.SetUint64(keyCurrentTerm, 3), s.StoreLogs(entries(1, 12)), s.Close())
+	name, _ := lastLogFile(readFiles(t, cfg.Dir))
+	must(t, os.Remove(filepath.Join(cfg.Dir, name)))
+	_, err := open(cfg)
+	if loss, _ := errors.AsType[*Loss](err); loss == nil || loss.Term != 3 || loss.Index != math.MaxUint64 {
+		t.Errorf("error %#v, want a Loss of any entry up to term 3", err)
+	}
+}
+
+// An earlier release runs in the folder, votes, and appends an entry without a checksum. This release then uses that vote
+// and not its outdated copy, and checks the entry whenever it reads it.
+func TestWritesOfAnEarlierReleaseAreKeptAndChecked(t *testing.T) {
+	cfg := votedNode(t, nil)
+	earlier, err := wal.Open(logDir(cfg.Dir), wal.WithSegmentSize(4<<10))
+	must(t, err)
+	must(t, earlier.SetUint64(keyCurrentTerm, 4), earlier.StoreLogs(entries(13, 13)), earlier.Close())
+	s := mustOpen(t, cfg)
+	checkEntries(t, s, 3, 13)
+	if term, err := s.CurrentTerm(); term != 4 || err != nil || s.Upkeep().Integrity().Found > 0 {
+		t.Errorf("term %d, %v, and %+v", term, err, s.Upkeep().Integrity())
+	}
+	for name, data := range readFiles(t, cfg.Dir) {
+		if at := bytes.Index(data, []byte("record 13")); at >= 0 {
+			invertByte(t, filepath.Join(cfg.Dir, name), at)
+		}
+	}
+	if err := s.GetLog(13, new(raft.Log)); !errors.Is(err, ErrDamaged) {
+		t.Errorf("the damaged entry is read with %v", err)
+	}
+}
+
+// The metadata of a snapshot of an earlier release have no checksum. The store compares them with the snapshot's name, and
+// then adds one.
+func TestSnapshotOfAnEarlierReleaseIsChecked(t *testing.T) {
+	cfg := votedNode(t, nil)
+	files := readFiles(t, cfg.Dir)
+	var name string
+	for name = range files {
+		if filepath.Base(name) == metaName {
+			break
+		}
+	}
+	fields, _, _ := strings.Cut(string(files[name]), `,"Checksum"`)
+	files[name] = []byte(strings.Replace(fields, `"Index":6`, `"Index":7`, 1) + "}")
+	files.write(t, cfg.Dir)
+	if _, err := open(cfg); !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), metaName) {
+		t.Errorf("another index: %v", err)
+	}
+	files[name] = []byte(fields + "}")
+	files.write(t, cfg.Dir)
+	checkVotedNode(t, mustOpen(t, cfg))
+	if text := readFiles(t, cfg.Dir)[name]; !bytes.Contains(text, []byte("Checksum")) {
+		t.Errorf("%s has no checksum: %s", name, text)
+	}
+}
+
+// Bolt's file is lost or useless. The store makes it again from the copy. Without the copy it refuses, and names the file.
+func TestTermAndVoteSurviveTheLossOfOneFile(t *testing.T) {
+	cfg := votedNode(t, nil)
+	intact, name := readFiles(t, cfg.Dir), filepath.Join("wal", metadb.FileName)
+	for damage, data := range map[string][]byte{
+		"missing":   nil,
+		"empty":     {},
+		"two pages": intact[name][:2*4096],
+		"one page":  intact[name][:4096],
+		"zeros":     make([]byte, len(intact[name])),
+		"garbage":   []byte(strings.Repeat("garbage", 4096)),
+	} {
+		files := maps.Clone(intact)
+		if files[name] = data; data == nil {
+			delete(files, name)
+		}
+		files.write(t, cfg.Dir)
+		s := mustOpen(t, cfg)
+		checkVotedNode(t, s)
+		if report := s.Upkeep().Integrity(); report.Found != 1 || !strings.Contains(report.Last, name) {
+			t.Errorf("%s: %+v", damage, report)
+		}
+		must(t, s.Close())
+		delete(files, filepath.Join("wal", metaCopyName))
+		files.write(t, cfg.Dir)
+		if _, err := open(cfg); !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), name) {
+			t.Errorf("%s, without the copy: error %v, want ErrDamaged with the name of the file", damage, err)
+		}
+	}
+}
+
+// A bit of a snapshot changes on its way from the leader. The follower does not keep it.
+func TestDamagedCopyOfASnapshotIsNotKept(t *testing.T) {
+	var file bytes.Buffer
+	w, err := CompressSnapshot(&file)
+	must(t, err)
+	_, err = io.WriteString(w, "the state of the leader")
+	must(t, err, w.Close())
+	file.Bytes()[bytes.Index(file.Bytes(), []byte("leader"))] ^= 1
+	s := mustOpen(t, Config{Dir: quickDir(t)})
+	sink, err := s.Snapshots().Create(1, 5, 1, raft.Configuration{}, 1, nil)
+	must(t, err)
+	_, err = sink.Write(file.Bytes())
+	must(t, err)
+	if err := sink.Close(); err == nil {
+		t.Error("the snapshot is accepted")
+	}
+	if left, _ := os.ReadDir(s.snapshots.dir); len(left) > 0 {
+		t.Errorf("left: %v", left)
+	}
+}

@@ -1,0 +1,145 @@
+package disk
+
+import (
+	"bytes"
+	"crypto/aes"
+	"crypto/cipher"
+	"crypto/sha256"
+	"errors"
+	"io"
+	"slices"
+	"testing"
+
+	"github.com/hashicorp/raft"
+	wal "github.com/hashicorp/raft-wal"
+
+	"github.com/grove-coordination/grove/core/replica/disk/disktest"
+	"github.com/grove-coordination/grove/core/replica/internal/entrysum"
+)
+
+// testKeys is a Cipher whose keys are their names. The first one encrypts.
+type testKeys []string
+
+func aeadOf(key string) cipher.AEAD {
+	sum := sha256.Sum256([]byte(key))
+	block, _ := aes.NewCipher(sum[:])
+	aead, _ := cipher.NewGCMWithRandomNonce(block)
+	return aead
+}
+
+func (k testKeys) KeyID() string         { return k[0] }
+func (k testKeys) HasKey(id string) bool { return slices.Contains(k, id) }
+
+func (k testKeys) Encrypt(plain, context []byte) ([]byte, error) {
+	return aeadOf(k[0]).Seal(nil, nil, plain, context), nil
+}
+
+func (k testKeys) Decrypt(encrypted, context []byte) (plain []byte, err error) {
+	for _, key := range k {
+		if plain, err = aeadOf(key).Open(nil, nil, encrypted, context); err == nil {
+			break
+		}
+	}
+	return plain, err
+}
+
+type testStream struct {
+	bytes.Buffer
+	close func([]byte) error
+}
+
+func (s *testStream) Close() error { return s.close(s.Bytes()) }
+
+func (k testKeys) EncryptStream(w io.Writer, context []byte) (io.WriteCloser, error) {
+	return &testStream{close: func(plain []byte) error {
+		_, err := w.Write(aeadOf(k[0]).Seal(nil, nil, plain, context))
+		return err
+	}}, nil
+}
+
+func (k testKeys) DecryptStream(r io.Reader, context []byte) (io.Reader, error) {
+	encrypted, err := io.ReadAll(r)
+	plain, wrong := k.Decrypt(encrypted, context)
+	return bytes.NewReader(plain), errors.Join(err, wrong)
+}
+
+func (f folderFiles) haveClearText() bool {
+	for _, data := range f {
+		if bytes.Contains(data, []byte("record ")) || bytes.Contains(data, []byte("state 6")) {
+			return true
+		}
+	}
+	return false
+}
+
+// An operator turns encryption on, replaces the key, and turns it off. After each start only the new key is needed, and a
+// start without it changes nothing.
+func TestKeyIsChangedAtTheStart(t *testing.T) {
+	cfg := votedNode(t, nil)
+	for _, keys := range []testKeys{{"a"}, {"b", "a"}, {"b"}, {"", "b"}, {""}} {
+		cfg.Cipher = keys
+		s := mustOpen(t, cfg)
+		checkVotedNode(t, s)
+		must(t, s.Close())
+		files := readFiles(t, cfg.Dir)
+		if files.haveClearText() != (keys[0] == "") || s.Upkeep().Integrity().Found > 0 {
+			t.Errorf("keys %q: clear text %v, and %+v", keys, files.haveClearText(), s.Upkeep().Integrity())
+		}
+		f, err := OpenEncryptedFolder(cfg.Dir, keys[:1])
+		must(t, err)
+		if got, err := texts(f.Entries(1)); err != nil || !slices.Equal(got, records(3, 12)) {
+			t.Errorf("keys %q: the folder has %q, %v", keys, got, err)
+		}
+		must(t, f.Close())
+		for _, wrong := range []Cipher{nil, testKeys{"c"}} {
+			if cfg.Cipher = wrong; keys[0] == "" {
+				break
+			}
+			_, folderErr := OpenEncryptedFolder(cfg.Dir, wrong)
+			if _, err := open(cfg); !errors.Is(err, ErrKey) || !errors.Is(folderErr, ErrKey) || !files.equal(readFiles(t, cfg.Dir)) {
+				t.Errorf("keys %q in place of %q: %v, %v, or the files have changed", wrong, keys, err, folderErr)
+			}
+		}
+	}
+}
+
+// The disk fails while the log is rewritten with a key. The next start finishes the work.
+func TestInterruptedChangeOfTheKeyIsFinished(t *testing.T) {
+	d := disktest.New()
+	cfg := Config{Dir: quickDir(t), FileSystem: d, SegmentSize: 512}
+	s := mustOpen(t, cfg)
+	last := fillFile(t, s, d)
+	must(t, s.Close())
+	cfg.Cipher = testKeys{"a"}
+	d.Fail(disktest.Sync)
+	if _, err := open(cfg); !errors.Is(err, disktest.ErrFailed) {
+		t.Fatalf("opened with %v", err)
+	}
+	d.PowerCut(0)
+	checkEntries(t, mustOpen(t, cfg), 1, last)
+	for _, name := range d.Files() {
+		if bytes.Contains(readFile(t, d, name), []byte("record ")) {
+			t.Errorf("%s has clear text", name)
+		}
+	}
+}
+
+// Someone without the key appends an entry, with right checksums: in clear text, or as a copy of an encrypted one.
+func TestForgedEntryIsNotRead(t *testing.T) {
+	for _, copied := range []bool{false, true} {
+		cfg := votedNode(t, testKeys{"a"})
+		forger, err := wal.Open(logDir(cfg.Dir), wal.WithSegmentSize(4<<10))
+		must(t, err)
+		forged := entries(13, 13)[0]
+		if copied {
+			must(t, forger.GetLog(12, forged))
+			forged.Index = 13
+			sum := entrysum.Of(forged, entrysum.Encrypted)
+			forged.Extensions = sum[:]
+		}
+		must(t, forger.StoreLog(forged), forger.Close())
+		if err := mustOpen(t, cfg).GetLog(13, new(raft.Log)); !errors.Is(err, ErrDamaged) {
+			t.Errorf("copied %v: the entry is read with %v", copied, err)
+		}
+	}
+}

@@ -1,0 +1,147 @@
+package disk
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+
+	"github.com/hashicorp/raft-wal/types"
+
+	"github.com/grove-coordination/grove/core/replica/cluster"
+)
+
+// nodeName is the file with the name of the node to which a data folder belongs. Package core writes it.
+const nodeName = "node.id"
+
+// labels guards the files cluster.id and node.id. People and earlier releases read them, so they have no checksum. The meta
+// store has their content instead, from the moment at which the log holds something.
+type labels struct {
+	dir      string
+	node     string // Config.Node
+	meta     types.MetaStore
+	repaired func(damage error)
+
+	mu sync.Mutex // held while the files are compared or written
+}
+
+// read returns the cluster that the marker names, or named before it was damaged; 0 if there is no marker. It refuses the
+// log of another node.
+func (l *labels) read() (cluster.ID, error) {
+	node, err := l.meta.GetStable(keyNode)
+	if len(node) > 0 && l.node != "" && string(node) != l.node {
+		return 0, fmt.Errorf("the log in %s belongs to node %q, and this is node %q: correct node.id or data.dir", l.dir, node, l.node)
+	}
+	noted, notedErr := readNumber(l.meta, keyMarked)
+	if err = errors.Join(err, notedErr); err != nil {
+		return 0, err
+	}
+	id, err := readMarker(l.dir)
+	if noted != 0 && (errors.Is(err, ErrDamaged) || err == nil && resembles(id.String(), cluster.ID(noted).String())) {
+		return cluster.ID(noted), nil
+	}
+	return id, err
+}
+
+// resembles reports whether two ids differ in so few digits that one is a damaged form of the other, and not the id of
+// another cluster.
+func resembles(a, b string) bool {
+	differ := 0
+	for i := range min(len(a), len(b)) {
+		if a[i] != b[i] {
+			differ++
+		}
+	}
+	return len(a) == len(b) && differ <= 2 && strings.Trim(a, "0") != ""
+}
+
+// mark writes the marker of a cluster.
+func (l *labels) mark(id cluster.ID) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if err := WriteFile(filepath.Join(l.dir, markerName), fmt.Sprintln(id)); err != nil {
+		return err
+	}
+	return l.note(id)
+}
+
+// note puts the labels into the meta store, unless they are there. The caller holds mu.
+func (l *labels) note(id cluster.ID) error {
+	for _, label := range [][2][]byte{{keyMarked, numberValue(uint64(id))}, {keyNode, []byte(l.node)}} {
+		have, err := l.meta.GetStable(label[0])
+		if err == nil && len(label[1]) > 0 && !bytes.Equal(have, label[1]) {
+			err = l.meta.SetStable(label[0], label[1])
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// repair notes the labels of a node that read has found to be marked, and writes the damaged files again.
+func (l *labels) repair(marked cluster.ID) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if marked == 0 {
+		return nil
+	}
+	if err := l.note(marked); err != nil {
+		return err
+	}
+	return l.rewrite()
+}
+
+// scrub writes the damaged files again.
+func (l *labels) scrub() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.rewrite()
+}
+
+// rewrite writes the damaged files again. The caller holds mu.
+func (l *labels) rewrite() error {
+	wrong, err := l.compare()
+	for name, text := range wrong {
+		if err = errors.Join(err, WriteFile(name, text+"\n")); err == nil {
+			l.repaired(labelDamage(name, text))
+		}
+	}
+	return err
+}
+
+// compare returns the files that differ from the meta store, with their right content.
+func (l *labels) compare() (wrong map[string]string, err error) {
+	id, err := readNumber(l.meta, keyMarked)
+	node, nodeErr := l.meta.GetStable(keyNode)
+	if err = errors.Join(err, nodeErr); err != nil || id == 0 {
+		return nil, err
+	}
+	wrong = make(map[string]string)
+	for name, want := range map[string]string{markerName: cluster.ID(id).String(), nodeName: string(node)} {
+		text, err := os.ReadFile(filepath.Join(l.dir, name))
+		if err != nil && !isLost(err) {
+			return nil, err
+		}
+		if name == nodeName && errors.Is(err, os.ErrNotExist) {
+			continue // package core writes it at the next start
+		}
+		if want != "" && strings.TrimSpace(string(text)) != want {
+			wrong[filepath.Join(l.dir, name)] = want
+		}
+	}
+	return wrong, nil
+}
+
+func labelDamage(name, want string) error {
+	return damagef("%s is damaged or missing: it should say %q", name, want)
+}
+
+// HasLogOf reports whether the log in a data folder is known to belong to a node. Open then repairs the file node.id.
+func HasLogOf(dir, node string) bool {
+	found, err := readMeta(logDir(dir))
+	return err == nil && string(found.Stable[string(keyNode)]) == node
+}

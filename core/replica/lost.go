@@ -1,0 +1,173 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/grove-coordination/grove/core/replica/cluster"
+	"github.com/grove-coordination/grove/core/replica/disk"
+	"github.com/grove-coordination/grove/core/replica/peer"
+)
+
+// A node that starts and has lost entries to damage first looks for a voter that has them. Until it has found one it
+// changes nothing, because its damaged folder may be the best copy. Then it drops the damaged part, and the leader sends
+// it the rest as to any follower that is behind. Meanwhile it votes as if it still had the entries (peer/lost.go).
+
+const (
+	sourceTimeout = 30 * time.Second // for which a node looks for such a voter
+	sourcePause   = 200 * time.Millisecond
+)
+
+// openStore opens the store, and accepts a loss if another member can make up for it.
+func (l *Log) openStore(cfg disk.Config) (*disk.Store, error) {
+	store, err := disk.Open(cfg)
+	loss, lost := errors.AsType[*disk.Loss](err)
+	if !lost {
+		return store, err
+	}
+	search := sourceSearch{port: l.port, loss: loss, others: otherMembers(&l.cfg, loss.Members)}
+	if len(search.others) == 0 {
+		return nil, fmt.Errorf("%w. %s", err, salvageAdvice)
+	}
+	l.logger.Error("the data folder is damaged: this node looks for a member that has the lost entries", "error", loss.Cause)
+	if cfg.Accept = search.run(l.cfg.GiveUp); cfg.Accept == nil {
+		return nil, fmt.Errorf("no other voter has said within %v that it has the entries which this node has lost: "+
+			"start the others, and then this node again. %w. %s", sourceTimeout, err, salvageAdvice)
+	}
+	return disk.Open(cfg)
+}
+
+const salvageAdvice = "'grove backup save --salvage' makes a backup of what lies before the damage"
+
+// otherMembers returns all nodes that may be members, by the log and by the configuration.
+func otherMembers(cfg *Config, inLog []cluster.Member) []cluster.Member {
+	others := slices.Concat(inLog, cfg.Members)
+	for _, addr := range cfg.Join {
+		others = append(others, cluster.Member{Addr: addr})
+	}
+	return slices.DeleteFunc(others, func(m cluster.Member) bool { return m.ID == cfg.ID })
+}
+
+// sourceSearch looks for a voter that has the entries which this node has lost.
+type sourceSearch struct {
+	port   *peer.Port
+	loss   *disk.Loss
+	others []cluster.Member
+}
+
+// run asks all other members until one has the entries, and returns the loss with a known index. It returns nil after
+// sourceTimeout, or when giveUp is closed.
+func (s *sourceSearch) run(giveUp <-chan struct{}) *disk.Loss {
+	var asking sync.WaitGroup
+	defer asking.Wait()
+	ctx, cancel := context.WithTimeout(context.Background(), sourceTimeout*slowdown)
+	defer cancel()
+	s.port.SetCluster(s.loss.Cluster)
+	found := make(chan *disk.Loss, len(s.others))
+	for _, m := range s.others {
+		asking.Go(func() {
+			for pause := time.Duration(0); peer.Sleep(ctx, pause); pause = sourcePause {
+				if loss := s.ask(ctx, m); loss != nil {
+					found <- loss
+					return
+				}
+			}
+		})
+	}
+	select {
+	case loss := <-found:
+		return loss
+	case <-giveUp:
+	case <-ctx.Done():
+	}
+	return nil
+}
+
+// ask returns the loss with a known index if a member has the entries, and else nil.
+func (s *sourceSearch) ask(ctx context.Context, m cluster.Member) *disk.Loss {
+	end, err := s.endOf(ctx, m)
+	loss := *s.loss
+	switch {
+	case err != nil:
+		return nil
+	case loss.Index == math.MaxUint64 && end.leads && end.term >= loss.Term:
+		loss.Index = end.index // every entry that the leader needs this node to have
+	case end.term < loss.Term || end.term == loss.Term && end.index < loss.Index:
+		return nil
+	}
+	return &loss
+}
+
+// logEnd is the last entry of a voter.
+type logEnd struct {
+	term, index uint64
+	leads       bool
+}
+
+// logEndFormat is the text of a reply to peer.RequestLogEnd.
+const logEndFormat = "%d %t"
+
+// endOf asks a member where its log ends. A member of an earlier release does not tell the term. It counts only if it
+// leads, which it shows by refusing the request: the others name the leader.
+func (s *sourceSearch) endOf(ctx context.Context, m cluster.Member) (end logEnd, err error) {
+	request := peer.Request{Kind: peer.RequestLogEnd, Cluster: s.loss.Cluster, Member: cluster.Member{ID: m.ID}}
+	reply, err := s.port.AskAt(ctx, m, request, peer.QuickReply)
+	switch {
+	case err != nil:
+		return end, err
+	case reply.Kind == peer.Done:
+		end.index = reply.Value
+		_, err = fmt.Sscanf(reply.Text, logEndFormat, &end.term, &end.leads)
+		return end, err
+	case reply.Kind == peer.Refused:
+		request.Kind = peer.RequestProgress
+		if reply, err = s.port.AskAt(ctx, m, request, peer.QuickReply); err == nil && reply.Kind == peer.Done && reply.Value > 0 {
+			return logEnd{term: s.loss.Term + 1, index: reply.Value, leads: true}, nil
+		}
+	}
+	return end, errors.Join(err, peer.ErrNoLeader)
+}
+
+// answerLogEnd answers peer.RequestLogEnd. A node that cannot help a leader to be elected reports an empty log.
+func (l *Log) answerLogEnd(r peer.Request) peer.Reply {
+	var end logEnd
+	isVoter := func(s raft.Server) bool { return string(s.ID) == l.cfg.ID && s.Suffrage == raft.Voter }
+	if r.Cluster == l.members.Cluster() && l.store.Err() == nil && slices.ContainsFunc(l.servers(), isVoter) {
+		end.leads = l.proposer.Load() != nil
+		end.term, end.index = l.store.End()
+	}
+	return peer.Reply{Kind: peer.Done, Value: end.index, Text: fmt.Sprintf(logEndFormat, end.term, end.leads)}
+}
+
+// errLostEntries is why a node does not campaign.
+var errLostEntries = errors.New("this node has lost entries to damage, and waits for a leader that has them")
+
+// lacksEntries returns errLostEntries until the node has copied the entries that it has lost.
+func (l *Log) lacksEntries() error {
+	if _, _, lost := l.store.LostEntries(); lost {
+		return errLostEntries
+	}
+	return nil
+}
+
+// noOwnVote keeps a node that has lost entries from voting for itself. Raft then gives up its campaign.
+type noOwnVote struct {
+	raft.StableStore
+	self []byte // as raft names this node in a vote
+	lost func() error
+}
+
+// Set implements raft.StableStore.
+func (s noOwnVote) Set(key, value []byte) error {
+	if err := s.lost(); err != nil && string(key) == lastVoteKey && slices.Equal(value, s.self) {
+		return err
+	}
+	return s.StableStore.Set(key, value)
+}
