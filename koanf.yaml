@@ -14,6 +14,8 @@ data:
   # Least free space on the disk of data.dir. A server that has less pauses. While no majority of the voters has that
   # much, the cluster accepts only deletes. A node warns below twice this size. At least 80MiB.
   min_free: 512MiB
+  # How often the server reads its log and snapshots from the disk, to find and repair damage before they are needed. 0s: never.
+  scrub: 1h
   # File with the keys that encrypt the data folder; 'grove key new FILE' makes one. Empty: no encryption.
   key_file: ""
   # In place of key_file: a command that prints such a file. A text is a line for the shell, a list is a program and its arguments.

@@ -77,6 +77,7 @@ func metricNames(t *testing.T) (names []string) {
 	all := metrics.New()
 	all.Observe(nil, nil, zookeeper.AdminServer{})
 	all.ObserveVitals(nil, "", nil)
+	all.ObserveIntegrity(nil)
 	all.ObserveLogins(nil, nil)
 	all.ObserveLogs(nil)
 	described := make(chan *prometheus.Desc, 1000)

@@ -56,6 +56,20 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.instance }} needs more than 50 ms for each sync of the log"
           action: "Give the data folder a disk of its own, or a faster one. Look for other programs that write to it"
+      - alert: GroveDataDamaged
+        expr: grove_data_damage_unrepaired > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot repair the damage in its data folder"
+          action: "'grove doctor' names the file. Save a backup, and see 'grove manual integrity'"
+      - alert: GroveDamageFound
+        # A server that repairs its folder when it starts has a count from its first scrape on.
+        expr: grove_data_damage_total > 0 unless grove_data_damage_total == grove_data_damage_total offset 1d
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has found damage in its data folder within the last day"
+          action: "Check its disk and its memory; 'grove doctor' names the file"
       - alert: GroveSlowWrites
         expr: rate(updatelatency_sum[5m]) / rate(updatelatency_count[5m]) > 100
         for: 5m

@@ -268,3 +268,26 @@ tests:
             exp_annotations:
               summary: "More than five logins a minute fail at the frontend zookeeper of a:9180"
               action: "Look for 'login refused' in its log: it names the user, the address and the reason"
+  - name: a has repaired damage when it started, b cannot repair its damage, and c has none
+    interval: 1m
+    input_series:
+      - {series: 'grove_data_damage_total{job="grove", instance="a:9180"}', values: 1x1500}
+      - {series: 'grove_data_damage_unrepaired{job="grove", instance="a:9180"}', values: 0x20}
+      - {series: 'grove_data_damage_unrepaired{job="grove", instance="b:9180"}', values: 1x20}
+      - {series: 'grove_data_damage_total{job="grove", instance="c:9180"}', values: 0x1500}
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: GroveDamageFound
+        exp_alerts:
+          - exp_labels: {severity: warning, job: grove, instance: "a:9180"}
+            exp_annotations:
+              summary: "a:9180 has found damage in its data folder within the last day"
+              action: "Check its disk and its memory; 'grove doctor' names the file"
+      - {eval_time: 1450m, alertname: GroveDamageFound}
+      - eval_time: 10m
+        alertname: GroveDataDamaged
+        exp_alerts:
+          - exp_labels: {severity: critical, job: grove, instance: "b:9180"}
+            exp_annotations:
+              summary: "b:9180 cannot repair the damage in its data folder"
+              action: "'grove doctor' names the file. Save a backup, and see 'grove manual integrity'"

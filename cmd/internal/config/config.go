@@ -10,12 +10,14 @@ import (
 	"github.com/grove-coordination/grove/sdk/digest"
 )
 
-// Config holds the checked settings of one server. The table in settings.go maps each key to a field, and has its help text.
+// Config holds the checked settings of one server. The table in settings.go maps each key to a field, and has its help
+// text.
 type Config struct {
 	NodeID      string
 	DataDir     string
 	MinFree     int64         // with fewer bytes of free disk space, the server pauses or the cluster accepts only deletes
 	MemoryLimit int64         // bytes for the server and its frontends, or MemoryAuto, or MemoryOff
+	Scrub       time.Duration // time between two checks of the log and the snapshots; 0 means never
 	Sweep       time.Duration // time between two searches for empty containers
 
 	Keys datakey.Source // of the encryption at rest

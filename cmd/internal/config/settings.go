@@ -40,6 +40,8 @@ var settings = []setting{
 		into(func(c *Config) *string { return &c.DataDir }, parseDataFolder)},
 	{"data.min_free", "512MiB", "least free disk space: with less, the server pauses or the cluster accepts only deletes",
 		into(func(c *Config) *int64 { return &c.MinFree }, parseMinFree)},
+	{"data.scrub", "1h", "how often the server reads its log and snapshots to find damage; 0s: never",
+		into(func(c *Config) *time.Duration { return &c.Scrub }, parse.DurationOrZero)},
 	{"data.key_file", "", "file with the keys that encrypt the data folder; empty: no encryption",
 		into(func(c *Config) *string { return &c.Keys.File }, parseKeyFile)},
 	{"data.key_command", "", "command that prints such a file, in place of data.key_file",

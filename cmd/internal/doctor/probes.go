@@ -30,6 +30,7 @@ func checkProbes(found *Findings, probes []Probe) {
 			most = p
 		}
 		checkShortages(found, p)
+		checkIntegrity(found, p)
 		if p.FileUsage > maxFileUsage {
 			found.warn("files", "raise the limit of open files (ulimit -n, LimitNOFILE)", "%s has %.0f %% of its files open", p.ID, 100*p.FileUsage)
 		}
@@ -47,6 +48,7 @@ func checkProbes(found *Findings, probes []Probe) {
 	}
 	found.okIfNone("clocks", "the clocks agree")
 	confirmDisks(found, probes)
+	confirmIntegrity(found, probes)
 	found.okIfNone("memory", "there is memory for more data")
 	found.okIfNone("files", "there is room for more connections")
 	found.okIfNone("validators", "no validator fails")

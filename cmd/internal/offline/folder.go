@@ -31,7 +31,7 @@ type folder struct {
 	head Head
 	id   string // of its newest snapshot that is whole; "" for none
 
-	damaged []error // its other snapshots, newest first
+	damaged []error // its other snapshots, newest first, and then the other damage that has cost no data
 }
 
 // openFolder opens a folder at its newest snapshot that is whole.
@@ -92,7 +92,9 @@ func (f *folder) look(dir string) error {
 			f.id, f.head.Index, f.head.Term = k.ID, k.Index, k.Term
 		}
 	}
-	return err
+	other, otherErr := f.Damage()
+	f.damaged = append(f.damaged, other...)
+	return errors.Join(err, otherErr)
 }
 
 func (f *folder) about() Head { return f.head }
@@ -114,7 +116,8 @@ func (f *folder) joined(entries iter.Seq2[disk.Stored, error]) iter.Seq2[disk.St
 		begun := false
 		for s, err := range entries {
 			if !begun && err == nil && s.Index > f.head.Index+1 {
-				err = fmt.Errorf("%sthe log begins with entry %d, and what is whole before it ends with %d. %s", f.complaints(), s.Index, f.head.Index, disk.RecoveryAdvice)
+				err = fmt.Errorf("%w: %sthe log begins with entry %d, and what is whole before it ends with %d. %s",
+					disk.ErrDamaged, f.complaints(), s.Index, f.head.Index, disk.RecoveryAdvice)
 			}
 			begun = true
 			if !yield(s, err) || err != nil {
@@ -132,13 +135,13 @@ func (f *folder) complaints() (all string) {
 	return all
 }
 
-// whole is an error when a snapshot is damaged that nothing depends on.
+// whole is an error when something is damaged that nothing depends on.
 func (f *folder) whole() error {
 	switch {
 	case f.damaged == nil:
 		return nil
 	case f.id == "":
-		return fmt.Errorf("%sthe log has everything: move what is damaged away, and a server begins with that", f.complaints())
+		return fmt.Errorf("%sthe log has everything: nothing is lost, and a server begins with that", f.complaints())
 	}
 	return fmt.Errorf("%ssnapshot %s is whole, and the log has what came after it: nothing is lost, and a server begins with that", f.complaints(), f.id)
 }

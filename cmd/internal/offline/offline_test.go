@@ -164,7 +164,7 @@ func TestDamagedSnapshots(t *testing.T) {
 		{5, 3, "snapshot 2-9-1: broken; snapshot 2-7-1: torn; snapshot 2-5-1 is whole", ""},
 		{5, 6, "nothing is lost", ""},
 		{5, 7, "", "snapshot 2-9-1: broken; snapshot 2-7-1: torn; the log begins with entry 7, and what is whole before it ends with 5. A node must not"},
-		{0, 1, "torn; the log has everything: move what is damaged away", ""},
+		{0, 1, "torn; the log has everything: nothing is lost", ""},
 		{0, 2, "", "ends with 0. A node must not"},
 	} {
 		f := &folder{damaged: bad, head: Head{Index: test.whole}}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"strings"
 
 	"github.com/grove-coordination/grove/core/replica/disk"
 )
@@ -40,7 +41,34 @@ func (t *tallied) entries() iter.Seq2[disk.Stored, error] {
 
 // SaveFolder writes a backup with the newest snapshot of a data folder and the log after it. In a cluster, the last entries
 // may never have been acknowledged.
-func (t Target) SaveFolder(dir string) (saved Saved, err error) {
+func (t Target) SaveFolder(dir string) (Saved, error) { return t.saveFolder(dir, false) }
+
+// SalvageFolder is SaveFolder for a folder that may have lost data. The backup ends before the damage, and has a warning
+// then.
+func (t Target) SalvageFolder(dir string) (Saved, error) { return t.saveFolder(dir, true) }
+
+// salvaged is a folder whose entries end before the damage.
+type salvaged struct {
+	*folder
+	damage error // nil: there was none
+}
+
+func (s *salvaged) entries() iter.Seq2[disk.Stored, error] {
+	return func(yield func(disk.Stored, error) bool) {
+		empty := s.id == ""
+		for entry, err := range s.folder.entries() {
+			if errors.Is(err, disk.ErrDamaged) && !empty {
+				s.damage = err
+				return
+			}
+			if empty = false; !yield(entry, err) {
+				return
+			}
+		}
+	}
+}
+
+func (t Target) saveFolder(dir string, salvage bool) (saved Saved, err error) {
 	if err := t.check(); err != nil {
 		return saved, err
 	}
@@ -49,10 +77,17 @@ func (t Target) SaveFolder(dir string) (saved Saved, err error) {
 		return saved, err
 	}
 	defer func() { err = errors.Join(err, p.Close()) }()
-	if saved, err = t.save(p); err != nil {
+	from, part := point(p), &salvaged{folder: p}
+	if salvage {
+		from = part
+	}
+	if saved, err = t.save(from); err != nil {
 		return saved, fmt.Errorf("save %s: %w", dir, err)
 	}
-	if spare := p.whole(); spare != nil {
+	if part.damage != nil {
+		cause := strings.TrimSuffix(part.damage.Error(), ". "+disk.RecoveryAdvice)
+		saved.Warnings = []string{fmt.Sprintf("the backup lacks all writes after log entry %d: %s", saved.Last, cause)}
+	} else if spare := p.whole(); spare != nil {
 		saved.Warnings = []string{spare.Error()}
 	}
 	return saved, nil

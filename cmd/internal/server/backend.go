@@ -161,6 +161,7 @@ func coreConfig(cfg *config.Config, ports *listeners, log *slog.Logger) core.Con
 		MaxData:       cfg.ZooKeeper.MaxFrame,
 
 		MinFree:          uint64(cfg.MinFree),
+		ScrubInterval:    cmp.Or(cfg.Scrub, -1),
 		Sweep:            cfg.Sweep,
 		SlowWrite:        cfg.Log.Slow,
 		SnapshotEntries:  cfg.Snapshot.Entries,

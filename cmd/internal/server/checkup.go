@@ -25,6 +25,7 @@ func (c *checkup) start(cfg *config.Config, instance string, opts frontendOption
 		EtcdExposed: cfg.Etcd.Exposed(), EtcdRoot: cfg.Etcd.ServedRoot(), Logs: opts.logs, Modules: &c.modules,
 	})
 	opts.metrics.ObserveVitals(opts.node, opts.version, c.certificates.List)
+	opts.metrics.ObserveIntegrity(opts.node)
 	opts.metrics.ObserveLogs(opts.logs)
 	opts.metrics.ObserveDamagedModules(c.modules.Count)
 	return health.NewExaminer(opts.node, c.reporter.Vitals)

@@ -19,12 +19,14 @@ import (
 
 func backupSaveCommand(env *cli.Env, version string) *cobra.Command {
 	var dir string
+	var salvage bool
 	var keys *keyFlags
 	cmd := &cobra.Command{
 		Use: "save FILE", Short: "Save the data of a running or stopped server into a new file or a pipe", Args: cli.RangeArgs(1, 1),
 		Long: "Save the data of the server at --server, as of one moment, while clients continue to write. The file appears when it is\n" +
 			"complete. --timeout is the time for each answer of the server, and not for the backup.\n\n" +
-			"With --data, save the data folder of a stopped server instead.\n\n" +
+			"With --data, save the data folder of a stopped server instead. That fails if damage has cost data, unless --salvage\n" +
+			"is given: the backup then ends before the damage.\n\n" +
 			"--key-file, --key-command, --config or --recipient encrypt the backup. Encrypted data need one of them, or --clear-text.\n\n" +
 			"FILE can be a pipe, or - for standard output; messages then go to standard error.\n\n" + exitStatusHelp,
 		Example: "  grove backup save monday.grove --auth @admin.login\n  grove backup save - --data /var/lib/grove | ssh vault 'cat >stopped.grove'",
@@ -32,16 +34,20 @@ func backupSaveCommand(env *cli.Env, version string) *cobra.Command {
 			if cmd.Flags().Changed("data") && dir == "" {
 				return errors.New("save: --data is empty: name the data folder of a stopped server")
 			}
+			if salvage && dir == "" {
+				return errors.New("save: --salvage needs --data")
+			}
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if dir != "" {
-				return backupError(saveFolder(cmd.Context(), env, dir, args[0], keys), exitFile)
+				return backupError(saveFolder(cmd.Context(), env, dir, args[0], keys, salvage), exitFile)
 			}
 			return backupError(saveServer(cmd.Context(), env, args[0], version, keys), exitFile)
 		},
 	}
 	cmd.Flags().StringVar(&dir, "data", "", "save this data `FOLDER` of a stopped server")
+	cmd.Flags().BoolVar(&salvage, "salvage", false, "with --data: save what lies before the damage, and drop the later writes")
 	keys = addKeyFlags(cmd).toSave()
 	return cmd
 }
@@ -62,12 +68,17 @@ func saveServer(ctx context.Context, env *cli.Env, name, version string, flags *
 }
 
 // saveFolder saves the data folder of a stopped server.
-func saveFolder(ctx context.Context, env *cli.Env, dir, name string, flags *keyFlags) error {
+func saveFolder(ctx context.Context, env *cli.Env, dir, name string, flags *keyFlags, salvage bool) error {
 	keys, err := flags.load(ctx, env.Out)
 	if err != nil {
 		return err
 	}
-	return saveTo(ctx, env.Out, name, keys, func(to offline.Target) (offline.Saved, error) { return to.SaveFolder(dir) })
+	return saveTo(ctx, env.Out, name, keys, func(to offline.Target) (offline.Saved, error) {
+		if salvage {
+			return to.SalvageFolder(dir)
+		}
+		return to.SaveFolder(dir)
+	})
 }
 
 // saveTo opens the file or pipe that an argument names, calls save, and prints what the backup has.

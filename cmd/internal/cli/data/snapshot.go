@@ -32,7 +32,7 @@ func snapshotSaveCommand(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "save FILE", Short: "Save the data folder of a stopped server, as 'grove backup save --data' does", Args: cli.RangeArgs(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return cli.Fail(saveFolder(cmd.Context(), env, dir, args[0], keys))
+			return cli.Fail(saveFolder(cmd.Context(), env, dir, args[0], keys, false))
 		},
 	}
 	dataFlag(cmd, &dir, stoppedFolderUsage)

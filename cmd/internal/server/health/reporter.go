@@ -68,6 +68,8 @@ func (r *Reporter) Vitals() doctor.Vitals {
 		FileUsage: s.FileUsage(), LastBackup: measured.LastBackup, Certificates: s.Certificates.List(), Exposed: s.Exposed,
 		EtcdExposed: s.EtcdExposed, EtcdRoot: s.EtcdRoot, DamagedModule: s.Modules.isRecent(),
 	}
+	damage := s.Node.Integrity()
+	v.Integrity = &doctor.Integrity{Found: damage.Found, Last: damage.Last, Unrepaired: damage.Unrepaired}
 	if last := r.reload.Load(); last != nil {
 		v.Reload = *last
 	}

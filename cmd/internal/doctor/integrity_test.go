@@ -1,0 +1,27 @@
+package doctor
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestDamageIsAProblemUntilItIsRepaired(t *testing.T) {
+	for _, test := range []struct {
+		damage *Integrity
+		want   string
+	}{
+		{nil, "[]"}, // an earlier release
+		{&Integrity{}, "no member has found damage"},
+		{&Integrity{Found: 2, Last: "entry 7 is damaged"}, "n1 has repaired damage in its data folder (2 since its start): entry 7"},
+		{&Integrity{Found: 1, Unrepaired: []string{"entry 7 is damaged"}}, "n1 has not repaired its data folder yet: entry 7"},
+	} {
+		var found Findings
+		probes := []Probe{{ID: "n1", Vitals: Vitals{Integrity: test.damage}}}
+		checkIntegrity(&found, &probes[0])
+		confirmIntegrity(&found, probes)
+		if got := fmt.Sprint(found); !strings.Contains(got, test.want) || strings.Count(got, "integrity ") > 1 {
+			t.Errorf("%+v: %s", test.damage, got)
+		}
+	}
+}
