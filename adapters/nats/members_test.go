@@ -109,8 +109,8 @@ func (f *fleet) play(step string) {
 	}
 }
 
-// Through every change of members and every order of restarts, each member ends up with a complete copy of the stream, and a
-// durable consumer misses no change.
+// Through every change of members and every order of restarts, each member ends up with a complete copy of the stream, and
+// a durable consumer misses no change.
 func TestStreamSurvivesChangesOfMembers(t *testing.T) {
 	t.Parallel()
 	long := os.Getenv("GROVE_LONG") != ""

@@ -49,6 +49,8 @@ type seat struct {
 	node     *core.Node   // nil while it does not run
 	join     []string     // of one that came later
 	gone     bool         // for good
+
+	giveUp <-chan struct{} // core.Config.GiveUp of the next start
 }
 
 // segment is small, so that files of the log cost little, and end in the middle of things.
@@ -118,7 +120,7 @@ func (c *Cluster) start(s *seat) error {
 	cfg := core.Config{
 		ID: s.ID, Dir: s.dir, Members: c.founders, PeerListener: s.listener, Super: []sdk.Identity{Boss},
 		SegmentSize: segment, Disk: s.disk, Now: s.now, LeaveTime: 2 * time.Second,
-		Logger: slog.New(ear{c.heard, p}),
+		Logger: slog.New(ear{c.heard, p}), GiveUp: s.giveUp,
 	}
 	if len(c.founders) == 1 && !first {
 		cfg.Members = nil // a single server that has got other members refuses a list with itself alone

@@ -47,6 +47,9 @@ var faults = []fault{
 	{"replace a voter", 6, 1, true, (*script).replaceVoter},
 	{"hung leader", 2, 3, true, (*script).hangLeader},
 	{"stalling disks", 1, 1, true, (*script).stallDisks},
+	{"damage while stopped", 3, 1, true, (*script).damageStopped},
+	{"damage while running", 3, 1, true, (*script).damageRunning},
+	{"damage beside laggards", 3, 3, true, (*script).damageBesideLaggards},
 }
 
 func reversed(cut func(from, to string)) func(to, from string) {
@@ -104,8 +107,8 @@ func (s *script) loseData(i int) {
 	}
 }
 
-// crashDuringSync kills a node that has written entries and not synced them. It finds them in the page cache when it starts.
-// Only one other node can have them too.
+// crashDuringSync kills a node that has written entries and not synced them. It finds them in the page cache when it
+// starts. Only one other node can have them too.
 func (s *script) crashDuringSync(i int) {
 	leader := s.leaderOr(i)
 	if len(s.voters) > 1 {
@@ -130,8 +133,8 @@ func (s *script) lateHeartbeat(i int) {
 	s.sleep(time.Millisecond, 100*time.Millisecond)
 }
 
-// oldLeaderReturns kills a leader that has entries which no other node has. It starts again at about the moment at which the
-// slow first write of the next leader ends.
+// oldLeaderReturns kills a leader that has entries which no other node has. It starts again at about the moment at which
+// the slow first write of the next leader ends.
 func (s *script) oldLeaderReturns(i int) {
 	old := s.leaderOr(i)
 	conn := s.open(old)

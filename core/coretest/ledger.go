@@ -23,6 +23,7 @@ type ledger struct {
 	lost       map[string]*record // disks that nodes have lost: an entry on them counted when it was committed
 	written    map[position]entry
 	applied    map[uint64]entry
+	damaged    string   // the node that may lack entries at its next start
 	voters     []string // of the newest member list that was applied
 	leaders    Terms
 	twoLeaders error
@@ -33,6 +34,7 @@ type ledger struct {
 // record is what one node has on its disk.
 type record struct {
 	durable   map[uint64]entry // by index
+	ruined    map[uint64]entry // durable entries that damage has taken: the node votes as if it had them
 	unsynced  []entry
 	hadLog    bool
 	term      uint64
@@ -104,7 +106,7 @@ func (l *ledger) report(to func(error)) {
 // disk returns the record of a node. The caller holds mu.
 func (l *ledger) disk(node string) *record {
 	if l.disks[node] == nil {
-		l.disks[node] = &record{durable: make(map[uint64]entry)}
+		l.disks[node] = &record{durable: make(map[uint64]entry), ruined: make(map[uint64]entry)}
 	}
 	return l.disks[node]
 }
@@ -115,6 +117,13 @@ func (l *ledger) forget(node string) {
 	defer l.mu.Unlock()
 	l.lost[node] = l.disks[node]
 	delete(l.disks, node)
+}
+
+// damages notes that the files of a node are damaged; "" for those of none.
+func (l *ledger) damages(node string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.damaged = node
 }
 
 // opened notes the log with which a node starts. It may have more entries than were synced.
@@ -131,7 +140,11 @@ func (l *ledger) opened(node string, log []*raft.Log, synced bool) {
 			r.unsynced = append(r.unsynced, e)
 		}
 	}
-	if len(missing) > 0 {
+	if l.damaged == node {
+		l.damaged = ""
+		maps.Copy(r.ruined, missing)
+		maps.DeleteFunc(r.durable, func(index uint64, _ entry) bool { return missing[index].index != 0 })
+	} else if len(missing) > 0 {
 		l.violated("a durable entry is lost: %s starts without the entries %v", node, slices.Sorted(maps.Keys(missing)))
 	}
 	if synced {
@@ -200,7 +213,7 @@ func (l *ledger) applies(node string, log *raft.Log) {
 // holders returns the nodes on whose disks an entry is durable. The caller holds mu.
 func (l *ledger) holders(e entry) (nodes []string) {
 	for node, r := range l.disks {
-		if r.has(e) || l.lost[node].has(e) {
+		if r.has(e) || r.ruined[e.index].equals(e) || l.lost[node].has(e) {
 			nodes = append(nodes, node)
 		}
 	}

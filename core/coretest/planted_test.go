@@ -32,6 +32,7 @@ var plantedBugs = []struct{ name, failure string }{
 	{"snapshot-ahead", "a snapshot has the wrong index"},
 	{"log-without-sync", "applied without a majority"},
 	{"start-without-sync", "applied without a majority"},
+	{"vote-after-damage", "two entries for one index"},
 }
 
 // The simulation finds each planted bug. A bug is on for a whole process, so the test starts its own program again.

@@ -47,7 +47,7 @@ func (f fault) word() string { return strings.Fields(f.name)[0] }
 // choosable are the faults that Config.Faults can name.
 var choosable = slices.Concat(faults,
 	atBoth(fault{name: "long-pause", do: (*cluster).suspend, undo: (*cluster).resume, lasts: pastSessions}),
-	diskFaults, linkFaults, memberFaults)
+	diskFaults, damageFaults, linkFaults, memberFaults)
 
 // choose returns the faults of the names that a cluster of that size can have. Each name must stand for at least one.
 func choose(names []string, nodes int) ([]fault, error) {

@@ -159,6 +159,9 @@ func (c *cluster) launch(n *node, membership ...string) error {
 	if n.binary == c.cfg.Binary { // release 0.1.0 does not know the flag
 		args = append(args, "--listen.http="+n.http)
 	}
+	if n.binary == c.cfg.Binary && slices.ContainsFunc(c.cfg.asked, needsOwnRelease) {
+		args = append(args, "--data.scrub="+scrubInterval.String())
+	}
 	if c.spare != nil {
 		args = append(args, "--auth.super="+superHash)
 	}

@@ -19,6 +19,7 @@ type fault struct {
 	// The needs of the fault.
 	nodes                  int
 	strace, relay, members bool
+	ownRelease             bool // the node must run this release
 }
 
 func needsStrace(f fault) bool  { return f.strace }
@@ -112,8 +113,8 @@ func (c *cluster) kinds() []fault {
 	return kinds
 }
 
-// torment makes one fault after the other until the schedule or ctx ends, and leaves the cluster whole. It counts the faults
-// that had an effect.
+// torment makes one fault after the other until the schedule or ctx ends, and leaves the cluster whole. It counts the
+// faults that had an effect.
 func (t *trial) torment(ctx context.Context, until time.Time) error {
 	plan := &schedule{kinds: t.kinds(), asked: t.cfg.asked, until: until, random: t.order, tried: make(map[string]int), made: t.faults}
 	if len(plan.asked) == 0 { // the end of the time cuts the last fault short
@@ -152,6 +153,9 @@ func (t *trial) aim(kind fault) (n *node, lasts time.Duration) {
 		n = t.anyBut(t.leader())
 	case kind.at == atLeader, leads:
 		n = t.leader()
+	}
+	if own := slices.IndexFunc(t.nodes, func(n *node) bool { return !n.previous.Load() }); kind.ownRelease && n.previous.Load() && own >= 0 {
+		n = t.nodes[own]
 	}
 	if kind.lasts == (durations{}) {
 		return n, time.Duration(t.order.Int64N(int64(t.cfg.Every) / 2))

@@ -25,6 +25,8 @@ a name with * to make the fault only there. The run lasts until each fault was m
   slow-log *, hung-log *       delay the disk writes of a node
   slow-term *, hung-term *     delay its writes of the term and the vote, and cause an election
   hung-log-isolated            hang the disk of the leader, and cut it off
+  damage-stopped *             kill a node, and change a bit in its data folder (3 nodes or more)
+  damage-running *             change the bit while the node runs, and restart it later
   no-send *, no-receive *      hold back what a node sends to the others, or what they send to it
   no-connect *, no-accept *    hold back the connections that a node opens, or those that it accepts
   wrong-address *              lead the address of a node to another member
