@@ -4,5 +4,5 @@
 set -eu
 file=$(date +%Y-%m-%dT%H%M%S).grove
 grove backup save "$file" "$@"
-grove backup verify "$file" >/dev/null
+grove backup verify "$file" >/dev/null || [ $? = 7 ] # 7: whole, and encrypted for a key that is elsewhere
 find . -maxdepth 1 -type f -name '????-??-??T??????.grove*' -mtime "+${KEEP_DAYS:-14}" -delete

@@ -62,7 +62,7 @@ func (f *follower) resume() error {
 	return nil
 }
 
-// refuseClearText returns an error if the newest base is encrypted, and the operator has not said how to go on.
+// refuseClearText returns an error if the newest base is encrypted, and the operator has named no key.
 func (f *follower) refuseClearText(bases []int) error {
 	if len(bases) == 0 || f.Keys.Decided() {
 		return nil

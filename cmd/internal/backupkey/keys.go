@@ -24,7 +24,7 @@ type Error string
 // Error implements error.
 func (e Error) Error() string { return string(e) }
 
-// Refusal returns the error for encrypted data that a command would write in clear text, although nobody has asked for that.
+// Refusal returns the error for encrypted data that a command would write in clear text without --clear-text.
 func Refusal(what string) error {
 	return Error(what + " is encrypted, and the backup would not be: add --key-file, --config or --recipient, or else --clear-text")
 }

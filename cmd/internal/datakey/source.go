@@ -39,7 +39,7 @@ func Shell(line string) []string {
 // IsSet reports whether s names a file or a command.
 func (s Source) IsSet() bool { return s.File != "" || len(s.Command) > 0 }
 
-// Setting returns the key of the configuration that s stands for.
+// Setting returns the key of the configuration that sets s.
 func (s Source) Setting() string {
 	if len(s.Command) > 0 {
 		return "data.key_command"

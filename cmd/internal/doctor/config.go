@@ -20,6 +20,7 @@ func CheckConfig(found *Findings, file string) {
 		return
 	}
 	checkIneffective(found, &cfg)
+	checkKeys(found, &cfg)
 	checkEtcd(found, &cfg.Etcd)
 	checkNATSUsers(found, &cfg.NATS)
 	for _, f := range CertificateFiles(&cfg) {

@@ -56,6 +56,7 @@ func checkProbes(found *Findings, probes []Probe) {
 	confirmFrontends(found, probes)
 	checkMemberCertificates(found, probes)
 	checkBackup(found, probes)
+	checkEncryption(found, probes)
 	confirmAccess(found, probes)
 }
 

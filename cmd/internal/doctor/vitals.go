@@ -31,6 +31,7 @@ type Vitals struct {
 	Frontends    []Frontend    `json:"frontends,omitempty"`
 	Reload       Reload        `json:"reload,omitzero"`
 	Logs         Logs          `json:"logs,omitzero"`
+	Encryption   Encryption    `json:"encryption,omitzero"`
 }
 
 // Reload holds the outcome of the last reload of the configuration. It lacks the error, which can quote a password.

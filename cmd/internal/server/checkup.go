@@ -2,6 +2,7 @@ package server
 
 import (
 	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/cmd/internal/doctor"
 	"github.com/grove-coordination/grove/cmd/internal/server/health"
 	"github.com/grove-coordination/grove/cmd/internal/server/metrics"
 )
@@ -11,6 +12,7 @@ type checkup struct {
 	reporter     health.Reporter
 	certificates health.Certificates
 	modules      health.DamagedModules
+	keyID        string // of the key that encrypts the data folder; "" for none
 }
 
 // start connects the parts to the running core and to the metrics. It returns the examiner for the frontends.
@@ -23,6 +25,7 @@ func (c *checkup) start(cfg *config.Config, instance string, opts frontendOption
 		Node: opts.node, Version: opts.version, Instance: instance, Exposed: health.Exposed(cfg, ports),
 		Certificates: &c.certificates, Plugins: opts.pluginStates, FileUsage: metrics.FileUsage,
 		EtcdExposed: cfg.Etcd.Exposed(), EtcdRoot: cfg.Etcd.ServedRoot(), Logs: opts.logs, Modules: &c.modules,
+		Encryption: func() doctor.Encryption { return doctor.ExamineKeyFile(c.keyID, cfg.Keys.File, cfg.DataDir) },
 	})
 	opts.metrics.ObserveVitals(opts.node, opts.version, c.certificates.List)
 	opts.metrics.ObserveIntegrity(opts.node)

@@ -86,7 +86,7 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 	meters := metrics.New()
 	supervisor := plugins.New(log, meters.Registry)
 	control := &pluginControl{supervisor: supervisor}
-	checkup := new(checkup)
+	checkup := &checkup{keyID: keys.KeyID()}
 	serving, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	backend, err := openBackend(ctx, &cfg, backendOptions{

@@ -29,6 +29,7 @@ type Server struct {
 	Plugins      func() []plugins.State
 	FileUsage    func() float64     // returns the open files as a fraction of the limit
 	Logs         func() doctor.Logs // nil: they have no problems
+	Encryption   func() doctor.Encryption
 
 	started time.Time // set by Reporter.Start
 }
