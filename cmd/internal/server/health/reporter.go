@@ -27,9 +27,9 @@ type Server struct {
 	Certificates *Certificates
 	Modules      *DamagedModules
 	Plugins      func() []plugins.State
-	FileUsage    func() float64     // returns the open files as a fraction of the limit
-	Logs         func() doctor.Logs // nil: they have no problems
-	Encryption   func() doctor.Encryption
+	FileUsage    func() float64           // returns the open files as a fraction of the limit
+	Logs         func() doctor.Logs       // nil: they have no problems
+	Encryption   func() doctor.Encryption // nil: none
 
 	started time.Time // set by Reporter.Start
 }
@@ -68,6 +68,9 @@ func (r *Reporter) Vitals() doctor.Vitals {
 		Version: s.Version, Instance: s.Instance, Started: s.started, Serving: status.Serving, Warnings: status.Warnings,
 		FileUsage: s.FileUsage(), LastBackup: measured.LastBackup, Certificates: s.Certificates.List(), Exposed: s.Exposed,
 		EtcdExposed: s.EtcdExposed, EtcdRoot: s.EtcdRoot, DamagedModule: s.Modules.isRecent(),
+	}
+	if s.Encryption != nil {
+		v.Encryption = s.Encryption()
 	}
 	damage := s.Node.Integrity()
 	v.Integrity = &doctor.Integrity{Found: damage.Found, Last: damage.Last, Unrepaired: damage.Unrepaired}

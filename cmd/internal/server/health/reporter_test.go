@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/grove-coordination/grove/cmd/internal/doctor"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/plugins"
 	"github.com/grove-coordination/grove/sdk"
@@ -24,8 +23,7 @@ func TestReporterNamesTheOpenNodes(t *testing.T) {
 		if len(r.Encode()) != 0 {
 			t.Error("a reporter without a server has an answer")
 		}
-		r.Start(Server{Node: node, Certificates: new(Certificates), Plugins: func() []plugins.State { return nil }, FileUsage: func() float64 { return 0 },
-			Encryption: func() doctor.Encryption { return doctor.Encryption{} }})
+		r.Start(Server{Node: node, Certificates: new(Certificates), Plugins: func() []plugins.State { return nil }, FileUsage: func() float64 { return 0 }})
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		login := sdk.Login{Identities: []sdk.Identity{sdk.Super}, Timeout: time.Minute}
