@@ -83,7 +83,10 @@ func (n *Node) wireOperators(ctx context.Context, space shortage) {
 		return ids
 	}
 	n.lastBackup = backup.NewLast(backup.LastConfig{ID: cfg.ID, Dir: cfg.Dir, Peers: n.log, Members: memberIDs, Logger: n.logger})
-	n.backups = backup.New(backup.Config{ID: cfg.ID, Log: n.log, Store: n.store, Serves: n.connections.serves, Last: n.lastBackup})
+	n.backups = backup.New(backup.Config{
+		ID: cfg.ID, Log: n.log, Store: n.store, Serves: n.connections.serves, Last: n.lastBackup,
+		Encrypted: cfg.Cipher != nil && cfg.Cipher.KeyID() != "",
+	})
 	n.levels = &levelRaiser{
 		log: n.log, store: n.store, proposer: n.proposer, leadership: n.leadership, running: ctx, elected: make(signal, 1),
 	}

@@ -14,18 +14,21 @@ import (
 	"github.com/grove-coordination/grove/core/replica/disk"
 )
 
-// CheckFolder checks the data folder of a stopped server.
-func CheckFolder(found *Findings, dir string) {
+// CheckFolder checks the data folder of a stopped server. The environment or the configuration file, which may be "", names
+// its keys.
+func CheckFolder(found *Findings, dir, configFile string) {
 	if _, err := os.Stat(dir); err != nil {
 		found.fail("data", "check the path", "%w", err)
 		return
 	}
-	report, err := offline.Inspect(dir)
+	report, err := offline.Source{Name: dir, Keys: folderKeys(found, configFile)}.Inspect()
 	if errors.Is(err, offline.ErrHeld) { // the server's temporary files are in use and are not leftovers
 		found.fail("data", "run 'grove doctor' without --data", "a running server uses %s", dir)
 		return
 	}
-	if err := cmp.Or(err, report.Whole()); err != nil {
+	if offline.IsKeyError(err) {
+		found.fail("data", "grove manual encryption", "%w", err)
+	} else if err := cmp.Or(err, report.Whole()); err != nil {
 		found.fail("data", "grove manual troubleshooting", "%w", err)
 	} else {
 		found.ok("data", "%s is not damaged: %s", dir, report.Summary())

@@ -24,7 +24,7 @@ func TestDoctorLeavesFolderOfRunningServer(t *testing.T) {
 			t.Fatal(err)
 		}
 		var found Findings
-		CheckFolder(&found, dir)
+		CheckFolder(&found, dir, "")
 		if got := fmt.Sprint(found); strings.Contains(got, "rm -r") || !strings.Contains(got, "without --data") {
 			t.Error(got)
 		}

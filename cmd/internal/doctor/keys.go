@@ -7,6 +7,7 @@ import (
 	"runtime"
 	"strings"
 
+	"github.com/grove-coordination/grove/cmd/internal/backupkey"
 	"github.com/grove-coordination/grove/cmd/internal/config"
 )
 
@@ -67,6 +68,18 @@ func checkKeys(found *Findings, cfg *config.Config) {
 	if keys.KeyID() != "" {
 		found.okIfNone("encryption", "key %s encrypts", keys.KeyID())
 	}
+}
+
+// folderKeys returns the keys that the environment or a configuration file names.
+func folderKeys(found *Findings, configFile string) (keys backupkey.Keys) {
+	source, err := config.LoadKeySource(configFile, os.Environ())
+	if err == nil {
+		keys.Ring, err = source.Load(context.Background())
+	}
+	if err != nil && configFile == "" { // otherwise CheckConfig has reported it
+		found.fail("encryption", "grove manual encryption", "%s: %w", source.Setting(), err)
+	}
+	return keys
 }
 
 // checkEncryption names the key of each member, and warns if only some members encrypt.

@@ -57,7 +57,7 @@ func Restore(from Source, dir, node string, members []cluster.Member, cipher dis
 		Snapshot: snapshot, Index: 1, Term: 1, Name: hex.EncodeToString(sum.Sum(nil)),
 		Entries: func(func(disk.Stored, error) bool) {},
 	}
-	return taken, errors.Join(offline.Create(dir, node, members, backup), snapshot.Close())
+	return taken, errors.Join(offline.Create(dir, node, members, backup, cipher), snapshot.Close())
 }
 
 // read reads the newest snapshot that is whole, and the logs after it. Logs that begin with the first transaction need no

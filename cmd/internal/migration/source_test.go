@@ -158,7 +158,7 @@ func TestExportRefusesPartOfACopy(t *testing.T) {
 	}
 	node := t.TempDir()
 	backup := disk.Backup{Snapshot: io.NopCloser(&snapshot), Index: 1, Term: 1, Name: "part", Entries: func(func(disk.Stored, error) bool) {}}
-	if err := offline.Create(node, "n1", alone, backup); err != nil {
+	if err := offline.Create(node, "n1", alone, backup, nil); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := Export(node, t.TempDir(), backupkey.Keys{}); err == nil || !strings.Contains(err.Error(), "still copying") {

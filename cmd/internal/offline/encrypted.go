@@ -37,7 +37,15 @@ type cover struct {
 // IsKeyError reports whether an error means that a key is wrong or missing.
 func IsKeyError(err error) bool {
 	_, ok := errors.AsType[backupkey.Error](err)
-	return ok
+	return ok || errors.Is(err, disk.ErrKey)
+}
+
+// adviseKeyFlags adds to the error about an encrypted data folder how a command gets the keys, if it has none.
+func adviseKeyFlags(err error, keys backupkey.Keys) error {
+	if errors.Is(err, disk.ErrKey) && keys.Ring == nil {
+		return fmt.Errorf("%w, and name that configuration with --config", err)
+	}
+	return err
 }
 
 // writeEncrypted writes the cover of a saved file and its encrypted frames.

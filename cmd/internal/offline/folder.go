@@ -53,8 +53,8 @@ func openLog(dir string, keys backupkey.Keys) (*folder, error) {
 		return nil, err
 	}
 	f := &folder{lock: lock}
-	if f.Folder, err = disk.OpenFolder(dir); err != nil {
-		return nil, errors.Join(err, lock.Close())
+	if f.Folder, err = disk.OpenEncryptedFolder(dir, keys.Ring.Cipher()); err != nil {
+		return nil, errors.Join(adviseKeyFlags(err, keys), lock.Close())
 	}
 	return f, nil
 }

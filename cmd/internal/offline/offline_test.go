@@ -317,7 +317,7 @@ func TestFailedRestoreKeepsLostAndFound(t *testing.T) {
 	if err := os.Mkdir(filepath.Join(dir, "lost+found"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if err := Create(dir, "n1", nil, disk.Backup{Entries: made{}.entries()}); err == nil || !strings.Contains(err.Error(), "the backup is empty") {
+	if err := Create(dir, "n1", nil, disk.Backup{Entries: made{}.entries()}, nil); err == nil || !strings.Contains(err.Error(), "the backup is empty") {
 		t.Errorf("an empty backup: %v", err)
 	}
 	if left, err := os.ReadDir(dir); err != nil || len(left) != 1 || !IsLostAndFound(left[0]) {

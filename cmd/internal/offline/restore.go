@@ -51,7 +51,7 @@ func (s Source) restore(dir, node string, members []cluster.Member, end *Reached
 		backup.Snapshot = state
 	}
 	if backup, err = core.MarkRestored(backup); err == nil {
-		err = Create(dir, node, members, backup)
+		err = Create(dir, node, members, backup, s.Keys.FolderCipher())
 	}
 	if err != nil {
 		return fmt.Errorf("restore %s: %w", s.Name, err)
@@ -60,8 +60,8 @@ func (s Source) restore(dir, node string, members []cluster.Member, end *Reached
 }
 
 // Create makes the data folder of a node of a new cluster with these members, from a backup. The folder must be
-// missing or empty, and is so again after an error.
-func Create(dir, node string, members []cluster.Member, backup disk.Backup) (err error) {
+// missing or empty, and is so again after an error. cipher encrypts it, unless it is nil.
+func Create(dir, node string, members []cluster.Member, backup disk.Backup, cipher disk.Cipher) (err error) {
 	if err := Vacant(dir); err != nil {
 		return err
 	}
@@ -73,7 +73,7 @@ func Create(dir, node string, members []cluster.Member, backup disk.Backup) (err
 	if err != nil {
 		return err
 	}
-	err = disk.Create(dir, members, backup)
+	err = disk.CreateEncrypted(dir, members, backup, cipher)
 	if err == nil {
 		err = os.WriteFile(filepath.Join(dir, "node.id"), []byte(node+"\n"), 0o600)
 	}

@@ -83,6 +83,7 @@ func openBackend(ctx context.Context, cfg *config.Config, opts backendOptions) (
 	conf.GiveUp = ctx.Done()
 	conf.Frontends = opts.plugins.handle
 	conf.Vitals = opts.vitals
+	conf.Cipher = opts.keys.Cipher()
 	conf.OnShortage = func(err error) { opts.exit(fmt.Errorf("exits to be restarted: %w", err)) }
 	conf.Timings = opts.metrics.Timings
 	conf.Timings.Snapshot = func(took time.Duration) {

@@ -40,7 +40,7 @@ func doctorCommand(env *cli.Env) *cobra.Command {
 				}
 			}
 			if data != "" {
-				doctor.CheckFolder(&found, data)
+				doctor.CheckFolder(&found, data, config)
 			}
 			if err := printFindings(env.Out, found); err != nil {
 				return cli.Fail(err)
