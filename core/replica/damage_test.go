@@ -226,7 +226,7 @@ func TestDamagedMemberElectsNoLeaderThatLacksItsEntries(t *testing.T) {
 		c.kill(leader)
 		must(t, flip("wal/*.wal", "acknowledged")(damaged.cfg.Dir))
 		c.start(behind)
-		if err := c.open(damaged); !errors.Is(err, disk.ErrDamaged) || !strings.Contains(err.Error(), "no other voter") {
+		if err := c.open(damaged); !errors.Is(err, disk.ErrDamaged) || !strings.Contains(err.Error(), "no other member") {
 			t.Fatalf("opened with %v", err)
 		}
 		c.kill(behind)
@@ -246,6 +246,33 @@ func TestDamagedMemberElectsNoLeaderThatLacksItsEntries(t *testing.T) {
 		checkRecords(t, c, want)
 		c.makeLeader(damaged)
 	})
+}
+
+// All members are killed, and each loses another entry. They start at the same time, and fill each other's gaps. If all
+// have lost the same entry, all refuse.
+func TestMembersFillEachOthersGaps(t *testing.T) {
+	t.Parallel()
+	for _, lost := range [][]int{{11, 13, 15}, {12, 12, 13}, {14, 14, 14}} {
+		inBubble(t, 3, keepSomeLog, func(t *testing.T, c *testNodes) {
+			want := fillNodes(t, c)
+			for _, n := range c.nodes {
+				c.kill(n)
+			}
+			refusals := make(chan error)
+			for i, n := range c.nodes {
+				must(t, flip("wal/*.wal", fmt.Sprint("record ", lost[i]))(n.cfg.Dir))
+				go func() { refusals <- c.open(n) }()
+			}
+			for range c.nodes {
+				if err := <-refusals; errors.Is(err, disk.ErrDamaged) != (lost[0] == lost[2]) {
+					t.Errorf("entries %v are lost: opened with %v", lost, err)
+				}
+			}
+			if lost[0] != lost[2] {
+				checkRecords(t, c, want)
+			}
+		})
+	}
 }
 
 // The founder of a cluster that has grown loses the entries from the first record on. What is left names it as the only

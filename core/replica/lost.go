@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -16,12 +18,16 @@ import (
 	"github.com/grove-coordination/grove/core/replica/peer"
 )
 
-// A node that starts and has lost entries to damage first looks for a voter that has them. Until it has found one it
-// changes nothing, because its damaged folder may be the best copy. Then it drops the damaged part, and the leader sends
-// it the rest as to any follower that is behind. Meanwhile it votes as if it still had the entries (peer/lost.go).
+// A node that starts and has lost entries to damage looks for them at the other members. Until it has found them it changes
+// nothing, because its damaged folder may be the best copy. There are two ways out:
+//
+//   - A voter has a log that is at least as up to date as this one was. The node drops the damaged part, and the leader
+//     sends it the rest as to any follower that is behind. Meanwhile it votes as if it still had the entries
+//     (peer/lost.go).
+//   - Members with shorter or damaged logs fill the gaps, and the node has its whole log again.
 
 const (
-	sourceTimeout = 30 * time.Second // for which a node looks for such a voter
+	sourceTimeout = 30 * time.Second // for which a node looks for its entries
 	sourcePause   = 200 * time.Millisecond
 )
 
@@ -37,8 +43,11 @@ func (l *Log) openStore(cfg disk.Config) (*disk.Store, error) {
 		return nil, fmt.Errorf("%w. %s", err, salvageAdvice)
 	}
 	l.logger.Error("the data folder is damaged: this node looks for a member that has the lost entries", "error", loss.Cause)
+	l.donor.offer(loss.Remains.From)
+	l.port.SetCluster(loss.Cluster)
+	l.port.ServeOnlyEntries()
 	if cfg.Accept = search.run(l.cfg.GiveUp); cfg.Accept == nil {
-		return nil, fmt.Errorf("no other voter has said within %v that it has the entries which this node has lost: "+
+		return nil, fmt.Errorf("within %v no other member has had the entries that this node has lost: "+
 			"start the others, and then this node again. %w. %s", sourceTimeout, err, salvageAdvice)
 	}
 	return disk.Open(cfg)
@@ -55,7 +64,7 @@ func otherMembers(cfg *Config, inLog []cluster.Member) []cluster.Member {
 	return slices.DeleteFunc(others, func(m cluster.Member) bool { return m.ID == cfg.ID })
 }
 
-// sourceSearch looks for a voter that has the entries which this node has lost.
+// sourceSearch looks for the entries that this node has lost.
 type sourceSearch struct {
 	port   *peer.Port
 	loss   *disk.Loss
@@ -69,13 +78,16 @@ func (s *sourceSearch) run(giveUp <-chan struct{}) *disk.Loss {
 	defer asking.Wait()
 	ctx, cancel := context.WithTimeout(context.Background(), sourceTimeout*slowdown)
 	defer cancel()
-	s.port.SetCluster(s.loss.Cluster)
 	found := make(chan *disk.Loss, len(s.others))
 	for _, m := range s.others {
 		asking.Go(func() {
 			for pause := time.Duration(0); peer.Sleep(ctx, pause); pause = sourcePause {
 				if loss := s.ask(ctx, m); loss != nil {
 					found <- loss
+					return
+				}
+				if s.fillGaps(ctx, m) {
+					found <- s.loss
 					return
 				}
 			}
@@ -103,6 +115,46 @@ func (s *sourceSearch) ask(ctx context.Context, m cluster.Member) *disk.Loss {
 		return nil
 	}
 	return &loss
+}
+
+// fillGaps asks a member for the missing entries, and reports whether the log is whole now.
+func (s *sourceSearch) fillGaps(ctx context.Context, m cluster.Member) (whole bool) {
+	gaps, _ := s.loss.Remains.Gaps()
+	for _, gap := range gaps {
+		s.loss.Remains.Fill(s.port.EntriesAt(ctx, m.Addr, gap[0], gap[1]))
+	}
+	_, whole = s.loss.Remains.Gaps()
+	return whole
+}
+
+// donor gives entries to members that have lost theirs.
+type donor struct {
+	source atomic.Pointer[func(from uint64) iter.Seq[*raft.Log]] // set before the port accepts connections
+}
+
+func (d *donor) offer(source func(from uint64) iter.Seq[*raft.Log]) { d.source.Store(&source) }
+
+func (d *donor) entries(from uint64) iter.Seq[*raft.Log] { return (*d.source.Load())(from) }
+
+// storedEntries returns the source of an open log. It ends where raft has replaced entries meanwhile, because all that it
+// returns must be of one log.
+func storedEntries(store *disk.Store) func(from uint64) iter.Seq[*raft.Log] {
+	return func(from uint64) iter.Seq[*raft.Log] {
+		return func(yield func(*raft.Log) bool) {
+			first, _ := store.FirstIndex()
+			before := new(raft.Log)
+			for index := max(from, first); ; index++ {
+				entry, again := new(raft.Log), new(raft.Log)
+				if store.GetLog(index, entry) != nil || entry.Term == 0 {
+					return
+				}
+				if before.Index > 0 && (store.GetLog(before.Index, again) != nil || again.Term != before.Term) || !yield(entry) {
+					return
+				}
+				before = entry
+			}
+		}
+	}
 }
 
 // logEnd is the last entry of a voter.

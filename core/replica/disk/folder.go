@@ -114,7 +114,7 @@ func (f *Folder) Entries(from uint64) iter.Seq2[Stored, error] {
 				yield(Stored{}, err)
 				return
 			}
-			if entry.Data = slices.Clone(entry.Data); !yield(storedOf(entry), nil) {
+			if !yield(storedOf(detached(entry)), nil) {
 				return
 			}
 		}

@@ -15,6 +15,7 @@ type Loss struct {
 	Cause   error // names the file and the place
 	Cluster cluster.ID
 	Members []cluster.Member // the newest list that can be read; nil: none can
+	Remains *Remains         // if the caller fills their gaps, the store keeps the whole log
 
 	// Term and Index are those of the last entry that the node had. If that is not known, Term is the newest that the node has
 	// seen, and Index is math.MaxUint64.

@@ -18,7 +18,7 @@ import (
 // rebuild replaces the log by one that has the entries of a run, with the present key. It writes new files beside the old
 // ones, and then changes the list of files in one step, so a crash leaves the old log or the new one. raft-wal deletes the
 // files of the other when it opens the log.
-func (c *checker) rebuild(kept run, e *encryption) error {
+func (c *checker) rebuild(kept run, entries iter.Seq2[*raft.Log, error], e *encryption) error {
 	if err := c.deleteUnlisted(); err != nil {
 		return err
 	}
@@ -31,7 +31,7 @@ func (c *checker) rebuild(kept run, e *encryption) error {
 	if err != nil {
 		return err
 	}
-	err = c.copyRun(kept, e, log)
+	err = c.copyRun(kept, entries, e, log)
 	// DeleteRange deletes nothing here. It waits until raft-wal has made the next file.
 	if err = errors.Join(err, log.DeleteRange(kept.last.index+1, kept.last.index+1), log.Close()); err != nil {
 		return err
@@ -54,18 +54,17 @@ func (c *checker) deleteUnlisted() error {
 	return err
 }
 
-func (c *checker) copyRun(kept run, e *encryption, to raft.LogStore) error {
+func (c *checker) copyRun(kept run, entries iter.Seq2[*raft.Log, error], e *encryption, to raft.LogStore) error {
 	var pending []*raft.Log
 	size, next := 0, kept.first
-	for entry, err := range c.decrypted(kept.first, e) {
+	for entry, err := range entries {
 		if next > kept.last.index || kept.first == 0 {
 			break
 		}
 		if err != nil {
 			return err
 		}
-		entry.Data, entry.Extensions = slices.Clone(entry.Data), slices.Clone(entry.Extensions)
-		pending, size, next = append(pending, entry), size+len(entry.Data)+entryOverhead, next+1
+		pending, size, next = append(pending, detached(entry)), size+len(entry.Data)+entryOverhead, next+1
 		if size < min(writeSize, int(c.segmentSize)) && next <= kept.last.index {
 			continue
 		}

@@ -20,8 +20,9 @@ import (
 // damaged, brings the rest to the present key, and hands the log to raft-wal.
 type start struct {
 	*Store
-	check  checker
-	survey *survey
+	check    checker
+	survey   *survey
+	filledIn *Remains // replaces the log; nil: no other member has filled its gaps
 }
 
 func (s *start) run() error {
@@ -86,7 +87,14 @@ func (s *start) decide() error {
 	if accept == nil || accept.Cause.Error() != found.loss.Error() {
 		id, err := readNumber(s.meta, keyCluster)
 		loss := &Loss{Cause: found.loss, Cluster: cluster.ID(id), Members: found.knownMembers(), Term: found.had.term, Index: found.had.index}
+		if err == nil {
+			loss.Remains, err = s.check.readRemains(found, s.encryption)
+		}
 		return cmp.Or[error](err, loss)
+	}
+	if accept.Remains.isWhole() {
+		s.filledIn, found.kept = accept.Remains, run{first: accept.Remains.base + 1, last: accept.Remains.end}
+		return nil
 	}
 	found.had = position{accept.Term, accept.Index}
 	// Raft makes the only voter of its member list the leader without asking anyone. The list may be outdated now.
@@ -111,7 +119,7 @@ func (s *start) repairSmallFiles() error {
 // repairData leaves snapshots and a log that are intact, fit together, and have the present key.
 func (s *start) repairData() error {
 	found, key := s.survey, s.encryption.key()
-	if found.loss != nil {
+	if found.loss != nil && s.filledIn == nil {
 		if err := errors.Join(s.lost.raise(found.had), s.meta.SetStable(keyEmptiedAt, nil)); err != nil {
 			return err
 		}
@@ -123,6 +131,11 @@ func (s *start) repairData() error {
 	}
 	if err := errors.Join(s.repairLog(), s.repairSnapshots()); err != nil {
 		return err
+	}
+	if s.filledIn != nil {
+		s.findings.note(found.loss)
+		s.findings.logger.Warn("the data folder was damaged: other members have filled the gaps in its log", "error", found.loss)
+		return nil
 	}
 	if found.loss != nil {
 		s.findings.note(found.loss)
@@ -146,7 +159,11 @@ func (s *start) repairLog() (err error) {
 			"file", s.check.path(found.tail.info), "at", found.tail.last.end, "bytes", unfinished)
 	}
 	if found.loss != nil || found.logDamage != nil || !s.encryption.isCurrent() {
-		if err := s.check.rebuild(found.kept, s.encryption); err != nil {
+		entries := s.check.decrypted(found.kept.first, s.encryption)
+		if s.filledIn != nil {
+			entries = s.filledIn.needed()
+		}
+		if err := s.check.rebuild(found.kept, entries, s.encryption); err != nil {
 			return fmt.Errorf("rewrite the log in %s: %w", s.check.dir, err)
 		}
 		found.unchecked = nil

@@ -21,8 +21,9 @@ type survey struct {
 	logDamage error    // the first damage in the log; nil: none
 	tail      logFile  // the last file
 
-	had  position // the node had entries up to here. The index is unknownIndex if only the term is known
-	loss error    // why it no longer has all of them; nil: it has
+	logEnd position // of the log before the damage, as had
+	had    position // the node had entries up to here. The index is unknownIndex if only the term is known
+	loss   error    // why it no longer has all of them; nil: it has
 
 	unchecked map[uint64][entrysum.Size]byte // for the entries of earlier releases, which have no checksum of their own
 }
@@ -44,8 +45,11 @@ func takeSurvey(c *checker, snapshots *snapshotFolder) (*survey, error) {
 		return nil, err
 	}
 	base := s.snapshot.last
+	if s.logEnd = s.had; s.had.term < base.term { // the snapshot has replaced this log
+		s.had = base
+	}
 	for _, r := range s.runs {
-		if r.first <= base.index+1 && r.last.index >= base.index {
+		if r.first <= base.index+1 && !r.last.before(base) && r.last.index >= base.index {
 			s.kept = r
 		}
 	}

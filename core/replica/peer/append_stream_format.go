@@ -59,11 +59,19 @@ func appendNumbers(dst []byte, numbers ...uint64) []byte {
 // number is the i-th number in b.
 func number(b []byte, i int) uint64 { return binary.BigEndian.Uint64(b[8*i:]) }
 
+func appendEntry(dst []byte, e *raft.Log) []byte {
+	return disk.AppendFramed(dst, disk.Stored{Index: e.Index, Term: e.Term, Kind: disk.Kind(e.Type), At: e.AppendedAt, Data: e.Data})
+}
+
+func entryOf(s disk.Stored, sum []byte) *raft.Log {
+	return &raft.Log{Index: s.Index, Term: s.Term, Type: raft.LogType(s.Kind), AppendedAt: s.At, Data: s.Data, Extensions: sum}
+}
+
 func appendMessage(dst []byte, req *raft.AppendEntriesRequest, withSums bool) []byte {
 	dst = append(appendNumbers(dst, req.PrevLogEntry, req.PrevLogTerm, req.LeaderCommitIndex), 0, 0, 0, 0)
 	start := len(dst)
 	for _, e := range req.Entries {
-		dst = disk.AppendFramed(dst, disk.Stored{Index: e.Index, Term: e.Term, Kind: disk.Kind(e.Type), At: e.AppendedAt, Data: e.Data})
+		dst = appendEntry(dst, e)
 		if withSums {
 			dst = append(dst, e.Extensions...)
 		}
@@ -108,9 +116,7 @@ func readMessage(from *frameReader, header raft.AppendEntriesRequest) (*raft.App
 		if err != nil || len(rest) < sumSize || e.Term != req.Term || e.Index != req.PrevLogEntry+1+uint64(len(req.Entries)) {
 			return nil, errMessage
 		}
-		req.Entries = append(req.Entries, &raft.Log{
-			Index: e.Index, Term: e.Term, Type: raft.LogType(e.Kind), AppendedAt: e.At, Data: e.Data, Extensions: rest[:sumSize:sumSize],
-		})
+		req.Entries = append(req.Entries, entryOf(e, rest[:sumSize:sumSize]))
 		data = rest[sumSize:]
 	}
 	if err := entrysum.Receive(req.Entries); err != nil {

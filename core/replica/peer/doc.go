@@ -1,4 +1,4 @@
-// Package peer carries all messages between the members of a cluster. One listener takes eight kinds of connections, told
+// Package peer carries all messages between the members of a cluster. One listener takes several kinds of connections, told
 // apart by their first byte:
 //
 //   - raft's own messages ([Transport], with hashicorp/raft's NetworkTransport);
@@ -8,6 +8,7 @@
 //   - report streams: the leader confirms what a follower reports about its clients ([ReportStream]);
 //   - requests, one question and one answer each: join, change the members, report progress ([Port.AskMember]);
 //   - snapshots of the leader for a node whose state is wrong ([Port.SnapshotOf]);
+//   - entries for a node whose log is damaged ([Port.EntriesAt]);
 //   - links, which the frontends of two nodes use as they like ([Port.LinkTo]);
 //   - lists of a node's clients, for people ([Port.ClientsOf]).
 //

@@ -26,6 +26,7 @@ const (
 	kindDenials   = 0xA9 // releases up to 0.2.0 refuse it
 	kindFrontends = 0xAA // likewise
 	kindVitals    = 0xAB // likewise
+	kindEntries   = 0xAC // releases up to 0.3.0 refuse it
 
 	firstByteOfTLS = 0x16 // RFC 8446, 5.1
 )
@@ -40,7 +41,7 @@ var (
 )
 
 // isKind reports whether this release knows a kind of connection.
-func isKind(kind byte) bool { return kind >= kindRaft && kind <= kindVitals }
+func isKind(kind byte) bool { return kind >= kindRaft && kind <= kindEntries }
 
 // greeting is the beginning of a connection without names.
 func greeting(kind byte, id cluster.ID) []byte {

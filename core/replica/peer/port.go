@@ -3,10 +3,13 @@ package peer
 import (
 	"context"
 	"crypto/tls"
+	"iter"
 	"net"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/hashicorp/raft"
 
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/raftlog"
@@ -32,6 +35,9 @@ type Handlers struct {
 
 	Frontends func(request []byte) []byte // answers Port.AskFrontends; nil: the connection is closed
 
+	// Entries returns the intact entries of this node from an index on, for Port.EntriesAt; nil: it has none.
+	Entries func(from uint64) iter.Seq[*raft.Log]
+
 	// Confirm confirms the report of a follower, which it may not keep. An error, or nil, closes the report stream.
 	Confirm func(ctx context.Context, from string, term uint64, report []byte) (Confirmation, error)
 }
@@ -49,6 +55,8 @@ type Port struct {
 	directory   atomic.Pointer[Directory] // set by SetDirectory
 	raftConns   chan net.Conn             // accepted connections of raft
 	raftAllowed chan struct{}             // closed by AllowRaft
+	accepting   sync.Once                 // starts accept
+	onlyEntries atomic.Bool               // see ServeOnlyEntries
 
 	ctx    context.Context // ends with Close
 	cancel context.CancelFunc
@@ -88,7 +96,10 @@ func (p *Port) MayBelongTo(id cluster.ID) bool {
 }
 
 // Start accepts connections.
-func (p *Port) Start() { p.running.Go(p.accept) }
+func (p *Port) Start() {
+	p.onlyEntries.Store(false)
+	p.accepting.Do(func() { p.running.Go(p.accept) })
+}
 
 // AllowRaft lets raft's connections in; until then they are closed. A node without data calls it once it knows whether it
 // is part of a new cluster or returns to an old one. It is called once.

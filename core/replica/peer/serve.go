@@ -19,6 +19,8 @@ func (p *Port) serve(raw *portConn) {
 	case err != nil:
 		p.warnUnknown(conn, err)
 		_ = raw.Close()
+	case kind != kindEntries && p.onlyEntries.Load():
+		_ = raw.Close()
 	case (kind == kindRaft || kind == kindAppends) && p.closeIfForAnother(raw):
 	case kind == kindRequest:
 		p.serveRequestOrNames(conn)
@@ -65,6 +67,8 @@ func (p *Port) handOver(conn net.Conn, kind byte) {
 		serveList(conn, p.handlers.Denials)
 	case kindVitals:
 		serveList(conn, p.handlers.Vitals)
+	case kindEntries:
+		serveEntries(conn, p.handlers.Entries)
 	case kindFrontends:
 		serveFrontends(conn, p.handlers.Frontends)
 	default:
