@@ -62,6 +62,7 @@ var harms = map[string]struct {
 	"the state":                   {flip("snapshots/*/state.bin", "grovsnp"), true},
 	"the metadata":                {flip("snapshots/*/meta.json", `"Index":1`), true},
 	"all snapshots":               {removeAll("snapshots"), true},
+	"all log files":               {removeAll("wal/*.wal"), true},
 	"the term":                    {flip("wal/wal-meta.db", "CurrentTerm"), false},
 	"the vote's copy":             {flip("wal/wal-meta.copy", "GroveVote"), false},
 	"the cluster's id":            {func(dir string) error { return os.WriteFile(filepath.Join(dir, "cluster.id"), []byte("x"), 0o600) }, false},
@@ -140,7 +141,9 @@ func TestStoppedMemberIsDamaged(t *testing.T) {
 				leader, followers := c.leader()
 				n := followers[0]
 				c.kill(n)
-				c.kill(leader)
+				if name != "all log files" { // without them it cannot tell what it had, and asks the leader
+					c.kill(leader)
+				}
 				must(t, test.harm(n.cfg.Dir))
 				c.start(n)
 				checkRecords(t, c, want)
@@ -149,20 +152,6 @@ func TestStoppedMemberIsDamaged(t *testing.T) {
 			})
 		})
 	}
-}
-
-// A follower has lost all its log files, so it cannot tell what it had. The leader's log is the measure then.
-func TestMemberWithoutLogFilesAsksTheLeader(t *testing.T) {
-	t.Parallel()
-	inBubble(t, 3, keepSomeLog, func(t *testing.T, c *testNodes) {
-		want := fillNodes(t, c)
-		_, followers := c.leader()
-		c.kill(followers[0])
-		must(t, removeAll("wal/*.wal")(followers[0].cfg.Dir))
-		c.start(followers[0])
-		checkRecords(t, c, want)
-		checkRepaired(t, followers[0])
-	})
 }
 
 // The folder of a running node is damaged. The scrub finds it, and the node repairs it: after a kill it starts alone.

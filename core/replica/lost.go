@@ -192,8 +192,9 @@ func (l *Log) answerLogEnd(r peer.Request) peer.Reply {
 	var end logEnd
 	isVoter := func(s raft.Server) bool { return string(s.ID) == l.cfg.ID && s.Suffrage == raft.Voter }
 	if r.Cluster == l.members.Cluster() && l.store.Err() == nil && slices.ContainsFunc(l.servers(), isVoter) {
-		end.leads = l.proposer.Load() != nil
+		_, writes := l.store.Writes() // a follower can have acknowledged an entry that the leader still writes
 		end.term, end.index = l.store.End()
+		end.leads = l.proposer.Load() != nil && !writes
 	}
 	return peer.Reply{Kind: peer.Done, Value: end.index, Text: fmt.Sprintf(logEndFormat, end.term, end.leads)}
 }

@@ -92,7 +92,7 @@ func (c *checker) read(info types.SegmentInfo) (logFile, error) {
 	case hadEntries && f.count == 0, nextBatch(f.data, f.last.end) > 0,
 		sealed && (next <= info.MaxIndex || f.last.index == 0), !sealed && noted && next <= c.end.index:
 		f.damage = damagef("%s cannot be read from byte %d on, where entry %d begins", c.path(info), f.last.end, next)
-		f.cut = !noted && f.count == 0
+		f.cut = !noted && f.count == 0 && nextBatch(f.data, 0) == 0
 	}
 	if f.upTo = next - 1; f.damage != nil {
 		f.upTo = c.lastIndex(info)

@@ -41,10 +41,10 @@ type Integrity struct {
 // finding is damage that a newer snapshot repairs.
 type finding struct {
 	cause error
-	index uint64 // the snapshot must reach this entry
+	index uint64 // the snapshot must reach this entry; 0 for a missing file of the log, which must become obsolete
 }
 
-// theLog names the log among the findings. The other names are those of snapshots.
+// theLog names the log among the findings. The other names are those of snapshots, and of missing files of the log.
 const theLog = ""
 
 // findings collects and logs the damage in a data folder.

@@ -187,10 +187,18 @@ func TestEveryByteOfARunningNodeIsChecked(t *testing.T) {
 			must(t, err)
 			_, err = file.WriteAt(intact.flipped(name, offset)[name][offset:][:1], int64(offset))
 			must(t, err, file.Close())
+			scrubbed := i%2 == 0
+			if scrubbed {
+				must(t, s.Upkeep().Scrub(func(int) error { return nil }))
+			}
 			for _, want := range entries(3, 12) {
+				before := s.Upkeep().Integrity().Found
 				var got raft.Log
 				if err := s.GetLog(want.Index, &got); !errors.Is(err, ErrDamaged) && (err != nil || got.Term != 1 || !bytes.Equal(got.Data, want.Data)) {
 					t.Fatalf("byte %d of %s: entry %d is %+v, %v", offset, name, want.Index, got, err)
+				}
+				if scrubbed && s.Upkeep().Integrity().Found > before {
+					t.Fatalf("byte %d of %s: the scrub has missed the damage of entry %d", offset, name, want.Index)
 				}
 			}
 			must(t, s.Upkeep().Scrub(func(int) error { return nil }))
@@ -204,7 +212,9 @@ func TestEveryByteOfARunningNodeIsChecked(t *testing.T) {
 			must(t, s.Close())
 			s, err = open(cfg)
 			must(t, err)
-			checkVote(t, s)
+			if checkVote(t, s); fmt.Sprint(s.End()) != "1 12" {
+				t.Fatalf("byte %d of %s: the data end at %s", offset, name, fmt.Sprint(s.End()))
+			}
 			must(t, s.Close())
 		}
 		if found == 0 && !testing.Short() {
@@ -321,6 +331,51 @@ func TestWritesOfAnEarlierReleaseAreKeptAndChecked(t *testing.T) {
 	}
 	if err := s.GetLog(13, new(raft.Log)); !errors.Is(err, ErrDamaged) {
 		t.Errorf("the damaged entry is read with %v", err)
+	}
+}
+
+// An earlier release votes and appends. Bolt's file is then destroyed, and the copy knows nothing of that vote.
+func TestOutdatedCopyRepairsNothing(t *testing.T) {
+	cfg := votedNode(t, nil)
+	earlier, err := wal.Open(logDir(cfg.Dir), wal.WithSegmentSize(4<<10))
+	must(t, err)
+	must(t, earlier.SetUint64(keyCurrentTerm, 4), earlier.StoreLogs(entries(13, 13)), earlier.Close())
+	must(t, os.Truncate(filepath.Join(logDir(cfg.Dir), metadb.FileName), 0))
+	if _, err := open(cfg); !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "its copy is outdated") {
+		t.Errorf("opened with %v", err)
+	}
+}
+
+// An earlier release changes the term. The next starts all end after they have made bolt's file anew, and before the copy.
+func TestInterruptedStartsKeepTheTermOfAnEarlierRelease(t *testing.T) {
+	cfg := votedNode(t, nil)
+	copyName := filepath.Join(logDir(cfg.Dir), metaCopyName)
+	outdated, err := os.ReadFile(copyName)
+	earlier, openErr := wal.Open(logDir(cfg.Dir))
+	must(t, err, openErr)
+	must(t, earlier.SetUint64(keyCurrentTerm, 9), earlier.Close())
+	for start := range 4 {
+		s := mustOpen(t, cfg)
+		if term, err := s.CurrentTerm(); term != 9 || err != nil {
+			t.Fatalf("start %d: term %d, %v", start, term, err)
+		}
+		must(t, s.Close(), os.WriteFile(copyName, outdated, 0o600))
+	}
+}
+
+// A snapshot of the leader arrives, and the entry at which it ends is damaged. The store cannot tell whether the entries
+// behind it are the leader's. It drops them, and remembers that it had them.
+func TestSnapshotAtADamagedEntryIsALoss(t *testing.T) {
+	cfg := Config{Dir: quickDir(t)}
+	s := mustOpen(t, cfg)
+	mustStore(t, s, 1, 12)
+	files := readFiles(t, cfg.Dir)
+	name, _ := lastLogFile(files)
+	invertByte(t, filepath.Join(cfg.Dir, name), bytes.Index(files[name], []byte("record 6")))
+	mustSnapshot(t, s, 6, "state 6")
+	must(t, s.DeleteRange(1, 12))
+	if term, index, lost := s.LostEntries(); !lost || term != 1 || index != 12 {
+		t.Errorf("lost %v, up to entry %d of term %d", lost, index, term)
 	}
 }
 

@@ -103,23 +103,48 @@ func TestKeyIsChangedAtTheStart(t *testing.T) {
 	}
 }
 
-// The disk fails while the log is rewritten with a key. The next start finishes the work.
-func TestInterruptedChangeOfTheKeyIsFinished(t *testing.T) {
+// The disk is full while the log is rewritten with a key. The folder is as it was, and opens without the key.
+func TestFailedChangeOfTheKeyLeavesTheFolder(t *testing.T) {
 	d := disktest.New()
 	cfg := Config{Dir: quickDir(t), FileSystem: d, SegmentSize: 512}
 	s := mustOpen(t, cfg)
 	last := fillFile(t, s, d)
 	must(t, s.Close())
-	cfg.Cipher = testKeys{"a"}
-	d.Fail(disktest.Sync)
-	if _, err := open(cfg); !errors.Is(err, disktest.ErrFailed) {
-		t.Fatalf("opened with %v", err)
+	before, withKey := d.Files(), cfg
+	withKey.Cipher = testKeys{"a"}
+	d.Fail(disktest.Write)
+	if _, err := open(withKey); !errors.Is(err, disktest.ErrFailed) || !slices.Equal(d.Files(), before) {
+		t.Fatalf("opened with %v, and the files are %q", err, d.Files())
 	}
-	d.PowerCut(0)
+	d.StopFailing()
 	checkEntries(t, mustOpen(t, cfg), 1, last)
-	for _, name := range d.Files() {
-		if bytes.Contains(readFile(t, d, name), []byte("record ")) {
-			t.Errorf("%s has clear text", name)
+}
+
+// failingStreams is a Cipher that cannot write a snapshot.
+type failingStreams struct{ testKeys }
+
+func (failingStreams) EncryptStream(io.Writer, []byte) (io.WriteCloser, error) {
+	return nil, disktest.ErrFailed
+}
+
+// A start ends when the log has the new key and the snapshot the old one. The next start needs both, and finishes the work.
+func TestInterruptedChangeOfTheKeyIsFinished(t *testing.T) {
+	cfg := votedNode(t, testKeys{"a"})
+	for _, step := range []struct {
+		keys Cipher
+		want error
+	}{
+		{failingStreams{testKeys{"b", "a"}}, disktest.ErrFailed}, {testKeys{"a"}, ErrKey}, {testKeys{"b"}, ErrKey},
+		{testKeys{"b", "a"}, nil}, {testKeys{"b"}, nil},
+	} {
+		cfg.Cipher = step.keys
+		s, err := open(cfg)
+		if !errors.Is(err, step.want) {
+			t.Fatalf("keys %v: opened with %v, want %v", step.keys, err, step.want)
+		}
+		if err == nil {
+			checkVotedNode(t, s)
+			must(t, s.Close())
 		}
 	}
 }

@@ -96,6 +96,12 @@ func (n *endNote) reopen() error {
 	return n.write()
 }
 
+func (n *endNote) get() logEnd {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.end
+}
+
 func (n *endNote) set(end logEnd) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()

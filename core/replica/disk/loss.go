@@ -89,7 +89,10 @@ func (s *Store) End() (term, index uint64) {
 		end = list[0].last
 	}
 	var entry raft.Log
-	if last, _ := s.LastIndex(); last > 0 && s.GetLog(last, &entry) == nil {
+	if last, _ := s.LastIndex(); last > 0 {
+		if s.GetLog(last, &entry) != nil {
+			return 0, 0
+		}
 		end = later(end, position{entry.Term, entry.Index})
 	}
 	return end.term, end.index

@@ -55,8 +55,9 @@ func (c *metaContent) sum() []byte {
 // foundMeta is the outcome of readMeta.
 type foundMeta struct {
 	metaContent
-	inOrder bool  // both files are as this release has left them
-	damage  error // of the file that was not used; nil: none
+	inOrder  bool  // both files are as this release has left them
+	fromCopy bool  // the database is damaged, and nothing says whether an earlier release has changed it since the copy
+	damage   error // of the file that was not used; nil: none
 }
 
 // readMeta reads the two files in the folder of a log, and changes nothing. Without either it returns an empty content.
@@ -85,15 +86,15 @@ func readMeta(dir string) (foundMeta, error) {
 	case err != nil && (!hasCopy || isNewer):
 		return foundMeta{}, metaStoreDamaged(name, err.Error())
 	case !hasCopy && len(record) > 0:
-		return foundMeta{metaContent: stored, damage: damagef("%s is damaged: its checksum is wrong", copyName)}, nil
-	case err == nil && (!hasCopy || isNewer || stored.Generation == copied.Generation+1):
+		return foundMeta{metaContent: stored, damage: damagef("%s is damaged, or a power cut has torn it", copyName)}, nil
+	case err == nil && (!hasCopy || isNewer || stored.Generation > copied.Generation):
 		return foundMeta{metaContent: stored}, nil
 	case err == nil && bytes.Equal(stored.sum(), copied.sum()): // a crash has cut off a transaction, or an unused byte differs
 		return foundMeta{metaContent: copied}, nil
 	case err == nil:
 		err = errors.New("it lacks its last change")
 	}
-	return foundMeta{metaContent: copied, damage: damagef("%s is damaged: %v", name, err)}, nil
+	return foundMeta{metaContent: copied, fromCopy: true, damage: damagef("%s is damaged: %v", name, err)}, nil
 }
 
 func metaStoreDamaged(name, cause string) error {

@@ -26,6 +26,7 @@ var _ types.MetaStore = (*metaFiles)(nil)
 type metaFiles struct {
 	dir      string
 	repaired func(damage error)
+	fromCopy bool                        // see foundMeta
 	content  atomic.Pointer[metaContent] // never changed: a write replaces it
 
 	mu       sync.Mutex // held during a write; guards all below
@@ -43,7 +44,7 @@ func loadMeta(dir string, repaired func(damage error)) (*metaFiles, error) {
 	if err != nil {
 		return nil, err
 	}
-	m := &metaFiles{dir: dir, repaired: repaired, inOrder: found.inOrder, damage: found.damage}
+	m := &metaFiles{dir: dir, repaired: repaired, fromCopy: found.fromCopy, inOrder: found.inOrder, damage: found.damage}
 	m.content.Store(&found.metaContent)
 	return m, nil
 }

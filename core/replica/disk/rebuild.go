@@ -18,7 +18,7 @@ import (
 // rebuild replaces the log by one that has the entries of a run, with the present key. It writes new files beside the old
 // ones, and then changes the list of files in one step, so a crash leaves the old log or the new one. raft-wal deletes the
 // files of the other when it opens the log.
-func (c *checker) rebuild(kept run, entries iter.Seq2[*raft.Log, error], e *encryption) error {
+func (c *checker) rebuild(kept run, entries iter.Seq2[*raft.Log, error], e *encryption, beforeChange func() error) error {
 	if err := c.deleteUnlisted(); err != nil {
 		return err
 	}
@@ -34,6 +34,9 @@ func (c *checker) rebuild(kept run, entries iter.Seq2[*raft.Log, error], e *encr
 	err = c.copyRun(kept, entries, e, log)
 	// DeleteRange deletes nothing here. It waits until raft-wal has made the next file.
 	if err = errors.Join(err, log.DeleteRange(kept.last.index+1, kept.last.index+1), log.Close()); err != nil {
+		return errors.Join(err, c.deleteUnlisted()) // the disk may be full
+	}
+	if err := beforeChange(); err != nil {
 		return err
 	}
 	if err := c.meta.CommitState(draft.state); err != nil {

@@ -68,7 +68,7 @@ func (s *snapshotStore) List() (metas []*raft.SnapshotMeta, err error) {
 		return nil, err
 	}
 	for name, f := range s.findings.unrepaired() {
-		if name != theLog && (len(list) == 0 || list[0].last.index < f.index) {
+		if name != theLog && f.index > 0 && (len(list) == 0 || list[0].last.index < f.index) {
 			return nil, f.cause
 		}
 	}

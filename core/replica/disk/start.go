@@ -26,7 +26,7 @@ type start struct {
 }
 
 func (s *start) run() error {
-	for _, step := range []func() error{s.read, s.decide, s.repairSmallFiles, s.repairData, s.openLog, s.finish} {
+	for _, step := range []func() error{s.read, s.checkCopy, s.decide, s.repairSmallFiles, s.repairData, s.openLog, s.finish} {
 		if err := step(); err != nil {
 			return err
 		}
@@ -50,9 +50,6 @@ func (s *start) read() (err error) {
 	if len(s.check.state.Segments) == 0 && s.marked != 0 {
 		return metaStoreDamaged(filepath.Join(dir, metadb.FileName), "it is missing")
 	}
-	if err := s.checkCopy(); err != nil {
-		return err
-	}
 	s.snapshots = &snapshotStore{
 		snapshotFolder: snapshotFolder{dir: filepath.Join(s.cfg.Dir, snapshotDir), encryption: s.encryption},
 		retain:         max(s.cfg.SnapshotRetain, 1), findings: s.findings, deletes: s.deletes, finished: s.noteDurable,
@@ -63,19 +60,23 @@ func (s *start) read() (err error) {
 	return s.lost.load(s.meta)
 }
 
-// checkCopy refuses to repair the meta store from its copy if the log has files that the copy does not know. An earlier
-// release has run then, and the copy lacks its votes too.
+// checkCopy refuses to repair the meta store from its copy if an earlier release has written to the log since. The copy
+// may lack its votes then.
 func (s *start) checkCopy() error {
-	if s.metaFiles == nil || s.metaFiles.damage == nil {
+	if s.metaFiles == nil || !s.metaFiles.fromCopy {
 		return nil
 	}
+	_, outdated := s.survey.unchecked[s.survey.logEnd.index]
+	outdated = outdated && s.check.end.position != s.survey.logEnd
 	files, err := segment.NewFiler(s.check.dir, s.check.vfs).List()
 	for id := range files {
-		if id >= s.check.state.NextSegmentID {
-			return refusal(damagef("%v, and its copy is outdated", s.metaFiles.damage))
-		}
+		outdated = outdated || id >= s.check.state.NextSegmentID
 	}
-	return err
+	term, termErr := readNumber(s.meta, keyCurrentTerm)
+	if outdated || s.survey.logEnd.term > term {
+		return refusal(damagef("%v, and its copy is outdated", s.metaFiles.damage))
+	}
+	return errors.Join(err, termErr)
 }
 
 // decide returns a Loss if the node has lost entries, unless the caller accepts that.
@@ -118,19 +119,16 @@ func (s *start) repairSmallFiles() error {
 
 // repairData leaves snapshots and a log that are intact, fit together, and have the present key.
 func (s *start) repairData() error {
-	found, key := s.survey, s.encryption.key()
+	found := s.survey
 	if found.loss != nil && s.filledIn == nil {
 		if err := errors.Join(s.lost.raise(found.had), s.meta.SetStable(keyEmptiedAt, nil)); err != nil {
 			return err
 		}
 	}
-	if !s.encryption.accepts(key) {
-		if err := s.encryption.setKeys(s.meta, append(s.encryption.keys, key)...); err != nil {
+	for _, step := range []func() error{s.repairLog, s.allowKey, s.repairSnapshots} {
+		if err := step(); err != nil {
 			return err
 		}
-	}
-	if err := errors.Join(s.repairLog(), s.repairSnapshots()); err != nil {
-		return err
 	}
 	if s.filledIn != nil {
 		s.findings.note(found.loss)
@@ -149,6 +147,14 @@ func (s *start) repairData() error {
 	return nil
 }
 
+// allowKey notes that the folder needs the present key from now on.
+func (s *start) allowKey() error {
+	if key := s.encryption.key(); !s.encryption.accepts(key) {
+		return s.encryption.setKeys(s.meta, append(s.encryption.keys, key)...)
+	}
+	return nil
+}
+
 func (s *start) repairLog() (err error) {
 	found := s.survey
 	if len(s.check.state.Segments) == 0 {
@@ -163,7 +169,7 @@ func (s *start) repairLog() (err error) {
 		if s.filledIn != nil {
 			entries = s.filledIn.needed()
 		}
-		if err := s.check.rebuild(found.kept, entries, s.encryption); err != nil {
+		if err := s.check.rebuild(found.kept, entries, s.encryption, s.allowKey); err != nil {
 			return fmt.Errorf("rewrite the log in %s: %w", s.check.dir, err)
 		}
 		found.unchecked = nil

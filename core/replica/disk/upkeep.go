@@ -3,11 +3,14 @@ package disk
 import (
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/hashicorp/raft"
 	"github.com/hashicorp/raft-wal/segment"
+	"github.com/hashicorp/raft-wal/types"
 )
 
 // Upkeep finds and removes damage while a store is open. Any goroutine may call it, until the store is closed.
@@ -40,6 +43,10 @@ func (u Upkeep) Repair(applied uint64) (done bool, err error) {
 		switch {
 		case f.index > list[0].last.index, name == theLog && f.index > applied:
 			continue
+		case f.index == 0:
+			if err = s.DeleteRange(1, min(list[0].last.index, applied)); err == nil && u.isListed(name) {
+				continue
+			}
 		case name == theLog:
 			err = s.DeleteRange(1, f.index)
 		default:
@@ -51,6 +58,11 @@ func (u Upkeep) Repair(applied uint64) (done bool, err error) {
 		s.findings.resolve(name, f)
 	}
 	return len(s.findings.unrepaired()) == 0, nil
+}
+
+// isListed reports whether a file is part of the log.
+func (u Upkeep) isListed(name string) bool {
+	return slices.ContainsFunc(u.store.meta.files(), func(info types.SegmentInfo) bool { return segment.FileName(info) == name })
 }
 
 // GiveUp makes the store fail as after a failed write, because raft cannot do without a damaged entry.
@@ -97,6 +109,25 @@ func (u Upkeep) scrubSnapshots(pause func(bytes int) error) error {
 // readCost is what a scrub counts for the read of an entry, beside its data.
 const readCost = 4 << 10
 
+// lookUp checks that a file with entries is in the folder and has its size, because raft-wal would go on using a deleted
+// one. It makes the next reads come from the disk.
+func (u Upkeep) lookUp(info types.SegmentInfo) {
+	s, name := u.store, segment.FileName(info)
+	file, err := s.deletes.OpenReader(logDir(s.cfg.Dir), name)
+	if err == nil {
+		if real, ok := file.(*os.File); ok {
+			dropCached(real)
+		}
+		if info.SealTime.IsZero() {
+			_, err = file.ReadAt(make([]byte, 1), int64(info.SizeLimit)-1)
+		}
+		_ = file.Close() // nothing was written
+	}
+	if (isLost(err) || errors.Is(err, io.EOF)) && u.isListed(name) {
+		s.findings.add(name, damagef("%s is missing or cut short", filepath.Join(logDir(s.cfg.Dir), name)), 0)
+	}
+}
+
 func (u Upkeep) scrubLog(pause func(bytes int) error) error {
 	s := u.store
 	first, err := s.FirstIndex()
@@ -105,9 +136,8 @@ func (u Upkeep) scrubLog(pause func(bytes int) error) error {
 		return err
 	}
 	for _, info := range s.meta.files() {
-		if file, err := os.Open(filepath.Join(logDir(s.cfg.Dir), segment.FileName(info))); err == nil {
-			dropCached(file)
-			_ = file.Close() // nothing was written
+		if info.BaseIndex <= last {
+			u.lookUp(info)
 		}
 	}
 	for index := first; index <= last; index++ {

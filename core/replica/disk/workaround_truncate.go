@@ -24,18 +24,19 @@ func (s *Store) keepAcknowledged(last uint64) (to uint64, err error) {
 		return last, s.setNumber(keyEmptied, 1)
 	}
 	end := list[0].last
-	if end.index < last && s.hasEntry(end.index, end.term) {
-		return end.index - 1, nil
-	}
 	if end.index < last {
+		var entry raft.Log
+		switch err := s.GetLog(end.index, &entry); {
+		case err == nil && entry.Term == end.term:
+			return end.index - 1, nil
+		case errors.Is(err, ErrDamaged): // the entries behind it may be those of the leader
+			if err := s.lost.raise(s.end.get().position); err != nil {
+				return 0, err
+			}
+		}
 		s.dropped.set(end.index+1, last)
 	}
 	return last, errors.Join(s.meta.SetStable(keyEmptiedAt, end.encode()), s.setNumber(keyEmptied, 1))
-}
-
-func (s *Store) hasEntry(index, term uint64) bool {
-	var entry raft.Log
-	return s.GetLog(index, &entry) == nil && entry.Term == term
 }
 
 // DeleteRange implements raft.LogStore.
