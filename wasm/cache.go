@@ -33,8 +33,8 @@ func (e *Engine) compileCached(ctx context.Context, module []byte, folder string
 	sealed, damaged := checkSeal(folder)
 	if damaged {
 		e.config.Logger.Warn("a compiled module was damaged: it is compiled again", "room", "wasm", "folder", folder)
-		if e.config.OnDamage != nil {
-			e.config.OnDamage()
+		if e.config.Damaged != nil {
+			e.config.Damaged.Add()
 		}
 	}
 	if !sealed {

@@ -104,15 +104,19 @@ func TestCacheOnlyCostsTime(t *testing.T) {
 	}
 }
 
+type damageCount int
+
+func (c *damageCount) Add() { *c++ }
+
 // Only a file that differs from its seal counts as damage, and only once.
 func TestDamagedCacheIsReported(t *testing.T) {
-	code, damaged := refusing(sdk.Rejection{Reason: "no"}), 0
-	config := Config{CacheDir: t.TempDir(), OnDamage: func() { damaged++ }}
+	code, damaged := refusing(sdk.Rejection{Reason: "no"}), damageCount(0)
+	config := Config{CacheDir: t.TempDir(), Damaged: &damaged}
 	start := func(want int) []cached {
 		t.Helper()
 		refuses(t, load(t, newEngine(t, config), sdk.Module{Code: code}))
 		files, err := cachedFiles(config.CacheDir)
-		if err != nil || damaged != want {
+		if err != nil || int(damaged) != want {
 			t.Fatalf("%d modules were damaged, want %d; %v", damaged, want, err)
 		}
 		return files

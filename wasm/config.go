@@ -11,9 +11,9 @@ import (
 
 // Config says what modules may use. Zero values mean the defaults named here.
 type Config struct {
-	Logger   *slog.Logger // nil: slog.Default()
-	CacheDir string       // keeps compiled code between starts; "" for none
-	OnDamage func()       // is called when a file in CacheDir is damaged, and its module is compiled again; may be nil
+	Logger   *slog.Logger       // nil: slog.Default()
+	CacheDir string             // keeps compiled code between starts; "" for none
+	Damaged  interface{ Add() } // counts each damaged file in CacheDir, whose module is compiled again; may be nil
 
 	Fuel        uint64 // of one call, when the module does not say: 10 million
 	FuelPerByte uint64 // added to Fuel for each byte of the request: 5,000; none if Fuel is set

@@ -60,7 +60,7 @@ type backendOptions struct {
 	plugins *pluginControl
 	vitals  func() []byte // see core.Config
 
-	damagedModule func() // counts one
+	damagedModules interface{ Add() }
 
 	credentials *credentials.Store
 	keys        *datakey.Keyring // nil for none
@@ -174,7 +174,7 @@ func coreConfig(cfg *config.Config, ports *listeners, log *slog.Logger) core.Con
 // openEngine gives the core the engine that runs validators. Wazero can only keep compiled modules in clear text, so a
 // server that encrypts has no cache.
 func (b *backend) openEngine(conf *core.Config, opts backendOptions) error {
-	settings := wasm.Config{Logger: b.log, OnDamage: opts.damagedModule}
+	settings := wasm.Config{Logger: b.log, Damaged: opts.damagedModules}
 	if opts.keys.KeyID() == "" {
 		settings.CacheDir = filepath.Join(conf.Dir, moduleCache)
 	}

@@ -91,7 +91,7 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 	defer stop(nil)
 	backend, err := openBackend(ctx, &cfg, backendOptions{
 		ports: ports, memory: memory, pacer: pacer, metrics: meters, log: log, exit: stop, plugins: control, credentials: known,
-		vitals: checkup.reporter.Encode, keys: keys, damagedModule: checkup.modules.Add,
+		vitals: checkup.reporter.Encode, keys: keys, damagedModules: &checkup.modules,
 	})
 	if err != nil {
 		return err
