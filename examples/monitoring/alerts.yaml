@@ -65,10 +65,10 @@ groups:
           action: "'grove doctor' names the file. Save a backup, and see 'grove manual integrity'"
       - alert: GroveDamageFound
         # A server that repairs its folder when it starts has a count from its first scrape on.
-        expr: grove_data_damage_total > 0 unless grove_data_damage_total == grove_data_damage_total offset 1d
+        expr: grove_data_damage_total > 0 unless grove_data_damage_total == grove_data_damage_total offset 1h
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has found damage in its data folder within the last day"
+          summary: "{{ $labels.instance }} has found damage in its data folder within the last hour"
           action: "Check its disk and its memory; 'grove doctor' names the file"
       - alert: GroveSlowWrites
         expr: rate(updatelatency_sum[5m]) / rate(updatelatency_count[5m]) > 100

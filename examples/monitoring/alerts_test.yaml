@@ -271,19 +271,19 @@ tests:
   - name: a has repaired damage when it started, b cannot repair its damage, and c has none
     interval: 1m
     input_series:
-      - {series: 'grove_data_damage_total{job="grove", instance="a:9180"}', values: 1x1500}
+      - {series: 'grove_data_damage_total{job="grove", instance="a:9180"}', values: 1x70}
       - {series: 'grove_data_damage_unrepaired{job="grove", instance="a:9180"}', values: 0x20}
       - {series: 'grove_data_damage_unrepaired{job="grove", instance="b:9180"}', values: 1x20}
-      - {series: 'grove_data_damage_total{job="grove", instance="c:9180"}', values: 0x1500}
+      - {series: 'grove_data_damage_total{job="grove", instance="c:9180"}', values: 0x70}
     alert_rule_test:
       - eval_time: 10m
         alertname: GroveDamageFound
         exp_alerts:
           - exp_labels: {severity: warning, job: grove, instance: "a:9180"}
             exp_annotations:
-              summary: "a:9180 has found damage in its data folder within the last day"
+              summary: "a:9180 has found damage in its data folder within the last hour"
               action: "Check its disk and its memory; 'grove doctor' names the file"
-      - {eval_time: 1450m, alertname: GroveDamageFound}
+      - {eval_time: 65m, alertname: GroveDamageFound}
       - eval_time: 10m
         alertname: GroveDataDamaged
         exp_alerts:
