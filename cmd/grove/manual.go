@@ -21,7 +21,7 @@ var manual embed.FS
 // contents is the order in which the pages are listed: getting started, running a server, using it, and looking things up.
 var contents = []string{
 	"tutorial", "concepts", "compare",
-	"install", "configuration", "cluster", "backup", "upgrade", "monitoring", "security", "encryption",
+	"install", "configuration", "cluster", "backup", "integrity", "upgrade", "monitoring", "security", "encryption",
 	"commands", "zookeeper", "etcd", "http", "migration", "validators", "modules", "frontends", "nats", "history", "recipes",
 	"troubleshooting", "limits", "benchmarks", "design", "contributing",
 }

@@ -79,7 +79,7 @@ func (s *script) startDamaged(i int, undo func()) {
 // awaitRepair waits until a node knows of no more damage. The next fault may take the only other copy.
 func (s *script) awaitRepair(i int) {
 	s.Heal()
-	for end := time.Now().Add(time.Minute); len(s.Node(i).Integrity().Unrepaired) > 0; time.Sleep(50 * time.Millisecond) {
+	for end := time.Now().Add(time.Minute); len(s.Node(i).Integrity().Unrepaired) > 0; s.sleep(0, 100*time.Millisecond) {
 		if time.Now().After(end) {
 			s.t.Fatalf("%s does not repair its folder: %q", s.Name(i), s.Node(i).Integrity().Unrepaired)
 		}

@@ -113,16 +113,22 @@ func (f *folder) entries() iter.Seq2[disk.Stored, error] {
 // joined are entries, or an error when they do not begin where the snapshot that is whole ends.
 func (f *folder) joined(entries iter.Seq2[disk.Stored, error]) iter.Seq2[disk.Stored, error] {
 	return func(yield func(disk.Stored, error) bool) {
+		var gap error
 		begun := false
 		for s, err := range entries {
 			if !begun && err == nil && s.Index > f.head.Index+1 {
-				err = fmt.Errorf("%w: %sthe log begins with entry %d, and what is whole before it ends with %d. %s",
+				gap = fmt.Errorf("%w: %sthe log begins with entry %d, and what is whole before it ends with %d. %s",
 					disk.ErrDamaged, f.complaints(), s.Index, f.head.Index, disk.RecoveryAdvice)
 			}
-			begun = true
+			if begun = true; gap != nil && err == nil {
+				continue // the error at the end names the file
+			}
 			if !yield(s, err) || err != nil {
 				return
 			}
+		}
+		if gap != nil {
+			yield(disk.Stored{}, gap)
 		}
 	}
 }

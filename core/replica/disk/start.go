@@ -250,7 +250,9 @@ func (s *start) finish() error {
 		if err := s.encryption.setKeys(s.meta, s.encryption.key()); err != nil {
 			return err
 		}
-		s.findings.logger.Info("the log and the snapshots have the present key", "key", cmp.Or(s.encryption.key(), "none"))
+		if len(s.check.state.Segments) > 0 { // the folder is not new
+			s.findings.logger.Info("the log and the snapshots are rewritten", "key", cmp.Or(s.encryption.key(), "none"))
+		}
 	}
 	return s.noteDurable(later(s.survey.snapshot.last, s.survey.kept.last))
 }
