@@ -93,6 +93,7 @@ func (w *roomWatcher) condition(status replica.Status) capacity.Condition {
 	if least := w.memory.cfg.MinFree; trouble == replica.LittleSpace && status.FreeBytes-least < least/16 {
 		c.DiskLow = true // or the first entries would make it pause again
 	}
+	c.Broken = status.DiskError != nil || trouble == replica.DiskHangs
 	if serves {
 		c.Data = w.gate.Data()
 	}

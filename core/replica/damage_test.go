@@ -237,6 +237,30 @@ func TestDamagedMemberElectsNoLeaderThatLacksItsEntries(t *testing.T) {
 	})
 }
 
+// A member has lost entries, and copies the leader's state beside raft, as a paused member does. Raft still has the short
+// log, so the member goes on voting by what it had.
+func TestCopiedStateEndsNoLoss(t *testing.T) {
+	t.Parallel()
+	inBubble(t, 3, keepSomeLog, func(t *testing.T, c *testNodes) {
+		fillNodes(t, c)
+		leader, followers := c.leader()
+		n := followers[0]
+		c.kill(n)
+		must(t, harms["the last entry"].harm(n.cfg.Dir))
+		c.net.CutDialed(leader.cfg.ID, n.cfg.ID)
+		c.start(n)
+		must(t, leader.log.Snapshot())
+		list, err := leader.log.store.Snapshots().List()
+		must(t, err)
+		meta, content, err := leader.log.store.Snapshots().Open(list[0].ID)
+		must(t, err)
+		must(t, errors.Join(n.log.storeSnapshot(meta, content), content.Close()))
+		if n.log.lacksEntries() == nil {
+			t.Error("the member has forgotten its loss")
+		}
+	})
+}
+
 // All members are killed, and each loses another entry. They start at the same time, and fill each other's gaps. If all
 // have lost the same entry, all refuse.
 func TestMembersFillEachOthersGaps(t *testing.T) {

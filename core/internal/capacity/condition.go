@@ -11,11 +11,12 @@ type Condition struct {
 	Paused   bool  // it serves no clients because of a shortage
 	Halted   bool  // and applies no entries, for lack of memory
 	Spare    bool  // it leads, and does not need the member that it tells
+	Broken   bool  // its disk has failed or hangs, so it applies nothing, however much memory it has
 	Older    bool  // it runs a release that cannot pause, and has told only its Report. This is not sent
 }
 
 func (c *Condition) flags() []*bool {
-	return []*bool{&c.DiskLow, &c.Troubled, &c.Paused, &c.Halted, &c.Spare}
+	return []*bool{&c.DiskLow, &c.Troubled, &c.Paused, &c.Halted, &c.Spare, &c.Broken}
 }
 
 // Append appends the report, the size of the data, and a byte with the flags from its lowest bit.

@@ -160,3 +160,20 @@ func TestPauseOutlastsAnElection(t *testing.T) {
 		t.Errorf("%+v", g.Pause())
 	}
 }
+
+// Two small members have stopped applying, and the disk of the large one fails. One of the small ones has to apply the
+// deletes.
+func TestLargeMemberWithAFailedDiskHaltsNoOther(t *testing.T) {
+	small, large := Report{Limit: 400, Now: 100, Steady: 100}, Report{Limit: 4000, Now: 1000, Steady: 1000}
+	g := &Gate{Self: "b"}
+	g.SetMembers([]sdk.Member{{ID: "a"}, {ID: "b"}, {ID: "c"}})
+	g.SetCondition("a", Condition{Report: large, Data: 130})
+	g.SetCondition("b", Condition{Report: small, Paused: true, Halted: true})
+	g.SetCondition("c", Condition{Report: small, Paused: true, Halted: true})
+	if !g.Pause().Memory {
+		t.Fatal("b applies entries beside a larger member")
+	}
+	if g.SetCondition("a", Condition{Report: large, Troubled: true, Broken: true}); g.Pause().Memory {
+		t.Error("no member applies entries")
+	}
+}

@@ -52,7 +52,7 @@ func memoryBounds(self member, others []member, spare bool) (stopAt, resumeAt in
 		if m.observer {
 			continue
 		}
-		if voters++; m.up {
+		if voters++; m.up && !m.Broken {
 			up++
 			larger = larger || isLarger(m, self)
 		}

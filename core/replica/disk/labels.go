@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 
 	"github.com/hashicorp/raft-wal/types"
 
@@ -24,8 +23,6 @@ type labels struct {
 	node     string // Config.Node
 	meta     types.MetaStore
 	repaired func(damage error)
-
-	mu sync.Mutex // held while the files are compared or written
 }
 
 // read returns the cluster that the marker names, or named before it was damaged; 0 if there is no marker. It refuses the
@@ -60,15 +57,13 @@ func resembles(a, b string) bool {
 
 // mark writes the marker of a cluster.
 func (l *labels) mark(id cluster.ID) error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
 	if err := WriteFile(filepath.Join(l.dir, markerName), fmt.Sprintln(id)); err != nil {
 		return err
 	}
 	return l.note(id)
 }
 
-// note puts the labels into the meta store, unless they are there. The caller holds mu.
+// note puts the labels into the meta store, unless they are there.
 func (l *labels) note(id cluster.ID) error {
 	for _, label := range [][2][]byte{{keyMarked, numberValue(uint64(id))}, {keyNode, []byte(l.node)}} {
 		have, err := l.meta.GetStable(label[0])
@@ -84,8 +79,6 @@ func (l *labels) note(id cluster.ID) error {
 
 // repair notes the labels of a node that read has found to be marked, and writes the damaged files again.
 func (l *labels) repair(marked cluster.ID) error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
 	if marked == 0 {
 		return nil
 	}
@@ -95,14 +88,7 @@ func (l *labels) repair(marked cluster.ID) error {
 	return l.rewrite()
 }
 
-// scrub writes the damaged files again.
-func (l *labels) scrub() error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.rewrite()
-}
-
-// rewrite writes the damaged files again. The caller holds mu.
+// rewrite writes the damaged files again.
 func (l *labels) rewrite() error {
 	wrong, err := l.compare()
 	for name, text := range wrong {

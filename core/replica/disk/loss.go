@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"io"
 	"sync/atomic"
 
 	"github.com/hashicorp/raft"
@@ -73,7 +74,15 @@ func (s *Store) LostEntries() (term, index uint64, lost bool) {
 	return 0, 0, false
 }
 
-// noteDurable is called when the node has the entries up to a position on its disk.
+// Installed is called when raft continues from a snapshot that [Store.Snapshots] has opened. That can make up for lost
+// entries. A snapshot that is only stored cannot, because raft would vote by its log.
+func (s *Store) Installed(snapshot io.Reader) {
+	if file := openedFile(snapshot); file != nil {
+		_ = s.noteDurable(file.last) // the store has noted its failure
+	}
+}
+
+// noteDurable is called when raft has the entries up to a position on the disk.
 func (s *Store) noteDurable(has position) error {
 	ended, err := s.lost.regain(has)
 	if ended {

@@ -110,7 +110,7 @@ func (f *snapshotFolder) open(id string, pause func(bytes int) error) (*snapshot
 	if err != nil {
 		return nil, nil, errors.Join(err, file.Close())
 	}
-	return meta, &snapshotReader{content, file, meta.ConfigurationIndex}, nil
+	return meta, &snapshotReader{content, file, meta.ConfigurationIndex, position{meta.Term, meta.Index}}, nil
 }
 
 func (f *snapshotFolder) decrypted(meta *snapshotMeta, file io.Reader) (io.Reader, error) {
@@ -152,6 +152,7 @@ type snapshotReader struct {
 	io.Reader
 	io.Closer
 	membersIndex uint64
+	last         position
 }
 
 // MembersIndex is the index of the entry with the member list of a snapshot that [Store.Snapshots] opened; 0 for any other

@@ -116,7 +116,7 @@ func (s *snapshotSink) Close() error {
 	if err := s.finish(); err != nil {
 		return err
 	}
-	return errors.Join(s.store.finished(position{s.meta.Term, s.meta.Index}), s.store.trim())
+	return s.store.trim()
 }
 
 // finish makes the snapshot durable, or deletes it.

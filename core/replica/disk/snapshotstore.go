@@ -21,7 +21,6 @@ type snapshotStore struct {
 	findings *findings
 	deletes  *backgroundDelete
 	order    snapshotOrder
-	finished func(last position) error // called when a new snapshot is durable
 }
 
 // prepare makes the folder, and deletes the snapshots that the node was writing or deleting when it was killed.

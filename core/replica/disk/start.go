@@ -26,6 +26,7 @@ type start struct {
 }
 
 func (s *start) run() error {
+	defer func() { s.cfg.Accept = nil }() // it holds the whole log
 	for _, step := range []func() error{s.read, s.checkCopy, s.decide, s.repairSmallFiles, s.repairData, s.openLog, s.finish} {
 		if err := step(); err != nil {
 			return err
@@ -52,7 +53,7 @@ func (s *start) read() (err error) {
 	}
 	s.snapshots = &snapshotStore{
 		snapshotFolder: snapshotFolder{dir: filepath.Join(s.cfg.Dir, snapshotDir), encryption: s.encryption},
-		retain:         max(s.cfg.SnapshotRetain, 1), findings: s.findings, deletes: s.deletes, finished: s.noteDurable,
+		retain:         max(s.cfg.SnapshotRetain, 1), findings: s.findings, deletes: s.deletes,
 	}
 	if s.survey, err = takeSurvey(&s.check, &s.snapshots.snapshotFolder); err != nil {
 		return err

@@ -91,7 +91,7 @@ func (u Upkeep) scrubSmallFiles() error {
 	if s.metaFiles != nil {
 		err = errors.Join(err, s.metaFiles.scrub())
 	}
-	return errors.Join(err, s.labels.scrub())
+	return errors.Join(err, s.labels.rewrite())
 }
 
 func (u Upkeep) scrubSnapshots(pause func(bytes int) error) error {
