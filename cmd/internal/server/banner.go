@@ -63,7 +63,8 @@ func (b *banner) awaitPlugins(ctx context.Context) []plugins.State {
 
 // printAddresses prints a table of the open ports and the plugins.
 func (b *banner) printAddresses(states []plugins.State) {
-	table := tabwriter.NewWriter(b.out, 0, 0, 3, ' ', 0)
+	var text strings.Builder // one write, so that no line of the log gets into a row
+	table := tabwriter.NewWriter(&text, 0, 0, 3, ' ', 0)
 	row := func(port net.Listener, format string) {
 		if port != nil {
 			fmt.Fprintf(table, format, port.Addr())
@@ -84,7 +85,7 @@ func (b *banner) printAddresses(states []plugins.State) {
 		fmt.Fprintf(table, "  %s (plugin)\t%s\n", p.Name, describePlugin(p))
 	}
 	_ = table.Flush()
-	fmt.Fprintln(b.out)
+	fmt.Fprintln(b.out, text.String())
 }
 
 // printCommands prints commands that work with this server. They have no --server if it listens on the default address.

@@ -26,7 +26,7 @@ type fault struct {
 	file  string
 	block block // for inBlock
 	at    int   // for inBlock: the bytes before the damage
-	torn  bool  // for inBlock: the last write has not ended, which is no damage
+	torn  bool  // a crash has cut a write off, which is no damage
 }
 
 // checker finds the faults of assets. It changes no file.
@@ -67,7 +67,10 @@ func (k Keys) readSmall(a asset, name string) (content, stored []byte, err error
 func (c checker) checkMeta(a asset) (*fault, error) {
 	content, stored, err := c.keys.readSmall(a, metaFile)
 	if errors.Is(err, errUnreadable) || err == nil && !json.Valid(content) {
-		return &fault{part: inMeta, file: a.file(metaFile)}, nil
+		// nats-server does not sync the first files of a raft group.
+		unwritten := len(bytes.Trim(stored, "\x00")) == 0 || c.keys.Current != "" && !a.key().isWritten()
+		torn := unwritten && a.kind == group && a.name != metaGroup
+		return &fault{part: inMeta, file: a.file(metaFile), torn: torn}, nil
 	}
 	if err != nil {
 		return nil, unlessMissing(err)
@@ -76,10 +79,19 @@ func (c checker) checkMeta(a asset) (*fault, error) {
 	switch want := a.metaSum(stored); {
 	case err != nil || bytes.Equal(sum, want):
 		return nil, unlessMissing(err)
+	case a.kind == consumer && isNewer(a.file(metaFile), a.file(sumFile)): // a crash came between the two writes of an update
+		return &fault{part: inMetaSum, file: a.file(sumFile), torn: true}, nil
 	case exists(a.key().file) || len(sum) != len(want) || resemble(sum, want): // decryption has authenticated the file
 		return &fault{part: inMetaSum, file: a.file(sumFile)}, nil
 	}
 	return &fault{part: inMeta, file: a.file(metaFile)}, nil
+}
+
+// isNewer reports whether a file was written later than another one. Damage does not change that time.
+func isNewer(name, other string) bool {
+	a, err := os.Stat(name)
+	b, otherErr := os.Stat(other)
+	return err == nil && otherErr == nil && a.ModTime().After(b.ModTime())
 }
 
 // resemble reports whether two checksums of one length agree in most digits. Those of different data do not.

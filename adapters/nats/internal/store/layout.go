@@ -25,6 +25,8 @@ const (
 	stateFile = "o.dat"    // the place of a consumer
 	indexFile = "index.db" // beside the blocks; nats-server rebuilds it from them
 
+	metaGroup = "_meta_" // the raft group with the list of streams and consumers
+
 	messagesDir = "msgs"
 	purgedDir   = "__new_msgs__" // replaces messagesDir at the end of a purge
 )

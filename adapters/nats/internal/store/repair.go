@@ -31,14 +31,19 @@ type repairer struct {
 func (r repairer) repair(f fault) (done string, err error) {
 	a := f.asset
 	switch {
-	case f.torn:
+	case f.torn && f.part == inMeta:
+		return unfinished, os.RemoveAll(a.dir)
+	case f.torn && f.part == inBlock:
 		return unfinished, f.block.cut(f.at)
 	case f.part == inMetaSum:
 		stored, err := os.ReadFile(a.file(metaFile))
 		if err != nil {
 			return "", err
 		}
-		return rewritten, writeFile(a.file(sumFile), a.metaSum(stored))
+		if done = rewritten; f.torn {
+			done = unfinished
+		}
+		return done, writeFile(a.file(sumFile), a.metaSum(stored))
 	case a.kind == group:
 		return refetched, r.removeCopy(r.subjectOf(a), false)
 	case len(r.groupsOf(a.subject(), false)) > 0:

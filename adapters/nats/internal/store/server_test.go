@@ -162,6 +162,9 @@ func flip(t *testing.T, file string, at int, bits byte) {
 	t.Helper()
 	content, err := os.ReadFile(file)
 	check(t, err)
+	before, err := os.Stat(file)
+	check(t, err)
 	content[(at+len(content))%len(content)] ^= bits
 	check(t, os.WriteFile(file, content, 0o600))
+	check(t, os.Chtimes(file, time.Time{}, before.ModTime())) // a disk changes no time
 }

@@ -40,6 +40,9 @@ func keepSpares(root string) error {
 	}
 	spares := map[string][]byte{}
 	for _, file := range files {
+		if exists(file + ".tmp") { // nats-server has not waited for this write, which may still replace the file
+			continue
+		}
 		if content, err := os.ReadFile(file); err == nil {
 			name, _ := filepath.Rel(root, file) // both paths begin alike
 			spares[name] = content
