@@ -130,7 +130,7 @@ func TestStoppedSingleNodeIsDamaged(t *testing.T) {
 	}
 }
 
-// A follower is killed, and its folder is damaged. The leader is killed too. The follower starts, gives its vote to the
+// A follower is stopped, and its folder is damaged. The leader is killed. The follower starts, gives its vote to the
 // third node, gets the records from it, and can lead later.
 func TestStoppedMemberIsDamaged(t *testing.T) {
 	t.Parallel()
@@ -140,10 +140,8 @@ func TestStoppedMemberIsDamaged(t *testing.T) {
 				want := fillNodes(t, c)
 				leader, followers := c.leader()
 				n := followers[0]
-				c.kill(n)
-				if name != "all log files" { // without them it cannot tell what it had, and asks the leader
-					c.kill(leader)
-				}
+				c.stop(n)
+				c.kill(leader)
 				must(t, test.harm(n.cfg.Dir))
 				c.start(n)
 				checkRecords(t, c, want)
@@ -152,6 +150,22 @@ func TestStoppedMemberIsDamaged(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A follower has lost its log files and the note of their end, so it cannot tell what it had. The leader's log is the
+// measure.
+func TestMemberThatKnowsNoEndAsksTheLeader(t *testing.T) {
+	t.Parallel()
+	inBubble(t, 3, keepSomeLog, func(t *testing.T, c *testNodes) {
+		want := fillNodes(t, c)
+		_, followers := c.leader()
+		n := followers[0]
+		c.kill(n)
+		must(t, errors.Join(removeAll("wal/*.wal")(n.cfg.Dir), removeAll("wal/wal-end")(n.cfg.Dir)))
+		c.start(n)
+		checkRecords(t, c, want)
+		checkRepaired(t, n)
+	})
 }
 
 // The folder of a running node is damaged. The scrub finds it, and the node repairs it: after a kill it starts alone.

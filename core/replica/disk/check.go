@@ -65,10 +65,17 @@ func (c *checker) load() (err error) {
 	if c.filled, err = readNumber(c.meta, keyFilled); err != nil {
 		return err
 	}
-	if c.end, err = readEnd(c.dir); errors.Is(err, ErrDamaged) {
-		c.endDamage, err = err, nil
+	if c.end, err = readEnd(c.dir); !errors.Is(err, ErrDamaged) {
+		return err
 	}
-	return err
+	marked, markErr := readNumber(c.meta, keyMarked)
+	if marked != 0 { // only a release that writes the note writes that key
+		c.endDamage = err
+	}
+	atStop, err := c.meta.GetStable(keyEndAtStop)
+	c.end = decodeEnd(atStop)
+	c.end.boot = 0 // the node may have run since
+	return errors.Join(err, markErr)
 }
 
 // read reads and checks a file. Damage is no error.
@@ -92,7 +99,10 @@ func (c *checker) read(info types.SegmentInfo) (logFile, error) {
 	case hadEntries && f.count == 0, nextBatch(f.data, f.last.end) > 0,
 		sealed && (next <= info.MaxIndex || f.last.index == 0), !sealed && noted && next <= c.end.index:
 		f.damage = damagef("%s cannot be read from byte %d on, where entry %d begins", c.path(info), f.last.end, next)
-		f.cut = !noted && f.count == 0 && nextBatch(f.data, 0) == 0
+		f.cut = f.count == 0 && nextBatch(f.data, 0) == 0
+	}
+	if noted && c.end.isExact() && next <= c.end.index+1 { // the note says what the file had
+		f.cut = false
 	}
 	if f.upTo = next - 1; f.damage != nil {
 		f.upTo = c.lastIndex(info)

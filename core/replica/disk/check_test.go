@@ -72,7 +72,7 @@ func TestLostLogIsNotANewLog(t *testing.T) {
 		"the log is deleted":      func(walDir, _ string) error { return os.RemoveAll(walDir) },
 		"its file is deleted":     func(_, file string) error { return os.Remove(file) },
 		"its file is empty":       func(_, file string) error { return os.Truncate(file, 0) },
-		"its file is cut short":   func(_, file string) error { return os.Truncate(file, 2000) },
+		"its file is cut short":   func(_, file string) error { return os.Truncate(file, 60) },
 		"its file has only zeros": func(_, file string) error { return os.WriteFile(file, make([]byte, 4<<10), 0o600) },
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -299,16 +299,63 @@ func TestAcceptedLossIsRememberedUntilItIsMadeUp(t *testing.T) {
 	}
 }
 
-// Without the last file nothing says where the log ended.
-func TestEndOfAMissingFileIsUnknown(t *testing.T) {
+// The last file of the log is gone. The note says where the log ended, unless a power cut may have left it behind.
+func TestEndOfAMissingFile(t *testing.T) {
 	cfg := Config{Dir: quickDir(t)}
 	s := mustOpen(t, cfg)
 	must(t, s.SetUint64(keyCurrentTerm, 3), s.StoreLogs(entries(1, 12)), s.Close())
 	name, _ := lastLogFile(readFiles(t, cfg.Dir))
-	must(t, os.Remove(filepath.Join(cfg.Dir, name)))
-	_, err := open(cfg)
-	if loss, _ := errors.AsType[*Loss](err); loss == nil || loss.Term != 3 || loss.Index != math.MaxUint64 {
-		t.Errorf("error %#v, want a Loss of any entry up to term 3", err)
+	end, err := readEnd(logDir(cfg.Dir))
+	must(t, err, os.Remove(filepath.Join(cfg.Dir, name)))
+	for boot, want := range map[uint64]position{end.boot: {1, 12}, thisBoot() + 1: {3, math.MaxUint64}} {
+		end.boot = boot
+		must(t, os.WriteFile(filepath.Join(logDir(cfg.Dir), endName), encodeRecord(end.encode()), 0o600))
+		_, err = open(cfg)
+		if loss, _ := errors.AsType[*Loss](err); loss == nil || (position{loss.Term, loss.Index}) != want {
+			t.Errorf("error %#v, want a Loss up to %v", err, want)
+		}
+	}
+}
+
+// Each file of a stopped node is cut short, at several places, or deleted. The node starts with all that it had, or
+// refuses.
+func TestCutFilesOfAStoppedNode(t *testing.T) {
+	cfg := votedNode(t, nil)
+	intact := readFiles(t, cfg.Dir)
+	for name, data := range intact {
+		for _, size := range []int{-1, 0, 1, len(data) / 2, len(data) - 2} {
+			files := maps.Clone(intact)
+			if files[name] = data[:max(size, 0)]; size < 0 {
+				delete(files, name)
+			}
+			files.write(t, cfg.Dir)
+			s, err := open(cfg)
+			if needed := strings.HasSuffix(name, ".wal") || strings.HasPrefix(name, snapshotDir); needed && errors.Is(err, ErrDamaged) {
+				continue
+			}
+			if must(t, err); name != nodeName || size >= 0 { // package core writes a missing node.id
+				checkVotedNode(t, s)
+			}
+			must(t, s.Close())
+		}
+	}
+}
+
+// The last write of a stopped node is wiped, and so is the note of the end. The meta store still knows of the write.
+func TestEndOfAStoppedNodeIsNotedTwice(t *testing.T) {
+	cfg := Config{Dir: quickDir(t)}
+	s := mustOpen(t, cfg)
+	mustStore(t, s, 1, 11)
+	before := readFiles(t, cfg.Dir)
+	mustStore(t, s, 12, 12)
+	must(t, s.Close())
+	files := readFiles(t, cfg.Dir)
+	name, _ := lastLogFile(files)
+	files[name] = before[name]
+	delete(files, filepath.Join("wal", endName))
+	files.write(t, cfg.Dir)
+	if _, err := open(cfg); !errors.Is(err, ErrDamaged) {
+		t.Errorf("opened with %v", err)
 	}
 }
 

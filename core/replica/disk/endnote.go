@@ -3,6 +3,8 @@ package disk
 import (
 	"encoding/binary"
 	"errors"
+	"hash/crc64"
+	"math"
 	"os"
 	"path/filepath"
 	"sync"
@@ -32,7 +34,7 @@ func later(a, b position) position {
 }
 
 func (p position) encode() []byte {
-	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(make([]byte, 0, 24), p.term), p.index)
+	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(make([]byte, 0, 32), p.term), p.index)
 }
 
 // decodePosition returns the zero position for a value that is too short.
@@ -48,22 +50,45 @@ func decodePosition(value []byte) position {
 type logEnd struct {
 	position
 	file uint64 // see fileNumber; 0: nothing is known
+	boot uint64 // thisBoot of the process that wrote the note, or afterStop
 }
 
-// readEnd reads the note in the folder of the log. The error is ErrDamaged if the note cannot be used.
+// afterStop marks a note that a store has written and synced when it was closed.
+const afterStop = math.MaxUint64
+
+// thisBoot returns a number that changes when the machine starts; 0 if the system has none.
+var thisBoot = sync.OnceValue(func() uint64 {
+	id, _ := os.ReadFile("/proc/sys/kernel/random/boot_id")
+	return crc64.Checksum(id, crc64Table)
+})
+
+// isExact reports whether no power cut can have left the note behind.
+func (e logEnd) isExact() bool { return e.boot == afterStop || e.boot != 0 && e.boot == thisBoot() }
+
+func (e logEnd) encode() []byte {
+	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(e.position.encode(), e.file), e.boot)
+}
+
+// decodeEnd returns the zero value if value has another length than encode gives it.
+func decodeEnd(value []byte) logEnd {
+	if len(value) != 32 {
+		return logEnd{}
+	}
+	return logEnd{decodePosition(value), binary.LittleEndian.Uint64(value[16:]), binary.LittleEndian.Uint64(value[24:])}
+}
+
+// readEnd reads the note in the folder of the log. The error is ErrDamaged if the note is damaged or missing.
 func readEnd(dir string) (logEnd, error) {
 	name := filepath.Join(dir, endName)
 	record, err := os.ReadFile(name)
 	value := decodeRecord(record)
 	switch {
-	case errors.Is(err, os.ErrNotExist), err == nil && len(trimZeros(record)) == 0: // a power cut can take a new note
-		return logEnd{}, nil
 	case err != nil && !isLost(err):
 		return logEnd{}, err
-	case len(value) != 24:
-		return logEnd{}, damagef("%s is damaged: its checksum is wrong", name)
+	case value == nil:
+		return logEnd{}, damagef("%s is damaged or missing", name)
 	}
-	return logEnd{decodePosition(value), binary.LittleEndian.Uint64(value[16:])}, nil
+	return decodeEnd(value), nil
 }
 
 // endNote writes the note.
@@ -79,7 +104,7 @@ type endNote struct {
 func (n *endNote) open(end logEnd) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.end = end
+	n.end = logEnd{end.position, end.file, thisBoot()}
 	return n.reopen()
 }
 
@@ -93,7 +118,7 @@ func (n *endNote) reopen() error {
 		_ = n.file.Close() // the note is written again
 	}
 	n.file = file
-	return n.write()
+	return errors.Join(n.write(), file.Sync()) // a power cut must not bring back the note of the last stop
 }
 
 func (n *endNote) get() logEnd {
@@ -105,13 +130,13 @@ func (n *endNote) get() logEnd {
 func (n *endNote) set(end logEnd) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.end = end
+	n.end = logEnd{end.position, end.file, thisBoot()}
 	return n.write()
 }
 
 // write writes the note. The caller holds mu.
 func (n *endNote) write() error {
-	_, err := n.file.WriteAt(encodeRecord(binary.LittleEndian.AppendUint64(n.end.encode(), n.end.file)), 0)
+	_, err := n.file.WriteAt(encodeRecord(n.end.encode()), 0)
 	return err
 }
 
@@ -129,9 +154,11 @@ func (n *endNote) scrub() (damage, err error) {
 func (n *endNote) close() error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	file := n.file
-	if n.file = nil; file == nil {
+	if n.file == nil {
 		return nil
 	}
-	return errors.Join(file.Sync(), file.Close())
+	n.end.boot = afterStop
+	err := errors.Join(n.write(), n.file.Sync(), n.file.Close())
+	n.file = nil
+	return err
 }

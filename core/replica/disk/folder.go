@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"github.com/hashicorp/raft-wal/fs"
+	"github.com/hashicorp/raft-wal/metadb"
 
 	"github.com/grove-coordination/grove/core/replica/cluster"
 )
@@ -50,6 +51,9 @@ func OpenEncryptedFolder(dir string, cipher Cipher) (_ *Folder, err error) {
 		return nil, err
 	}
 	if f.meta.content.Load().Tx == 0 {
+		if id, _ := readMarker(dir); id != 0 {
+			return nil, metaStoreDamaged(filepath.Join(logDir(dir), metadb.FileName), "it is missing")
+		}
 		return nil, fmt.Errorf("%s: %w: %w", dir, ErrNoLog, os.ErrNotExist)
 	}
 	f.snapshots.dir = filepath.Join(dir, snapshotDir)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 
 	"github.com/hashicorp/raft-wal/types"
@@ -36,23 +37,28 @@ func (l *labels) read() (cluster.ID, error) {
 	if err = errors.Join(err, notedErr); err != nil {
 		return 0, err
 	}
-	id, err := readMarker(l.dir)
-	if noted != 0 && (errors.Is(err, ErrDamaged) || err == nil && resembles(id.String(), cluster.ID(noted).String())) {
-		return cluster.ID(noted), nil
+	if noted == 0 {
+		return readMarker(l.dir)
 	}
-	return id, err
+	id, name := cluster.ID(noted), filepath.Join(l.dir, markerName)
+	if text, _ := os.ReadFile(name); isOtherID(strings.TrimSpace(string(text)), id.String()) { // compare reports an error
+		return 0, refusal(damagef("%s names the cluster %s, and the log belongs to cluster %v", name, bytes.TrimSpace(text), id))
+	}
+	return id, nil
 }
 
-// resembles reports whether two ids differ in so few digits that one is a damaged form of the other, and not the id of
-// another cluster.
-func resembles(a, b string) bool {
+// isOtherID reports whether a text is the id of another cluster, and not a damaged form of this one.
+func isOtherID(text, id string) bool {
+	if number, err := strconv.ParseUint(text, 16, 64); err != nil || number == 0 || len(text) != len(id) {
+		return false
+	}
 	differ := 0
-	for i := range min(len(a), len(b)) {
-		if a[i] != b[i] {
+	for i := range len(id) {
+		if text[i] != id[i] {
 			differ++
 		}
 	}
-	return len(a) == len(b) && differ <= 2 && strings.Trim(a, "0") != ""
+	return differ > 4
 }
 
 // mark writes the marker of a cluster.

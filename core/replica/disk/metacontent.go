@@ -153,7 +153,7 @@ func guarded(call func() error) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
 		if cause := recover(); cause != nil {
-			err = damagef("%v", cause)
+			err = damagef("its structure is broken (%v)", cause)
 		}
 	}()
 	return call()

@@ -21,6 +21,7 @@ var (
 	keyVotePending = []byte("GroveVoteOwed")  // see SetVotePending
 	keyVote        = []byte("GroveVote")      // see storeVote
 	keyEmptiedAt   = []byte("GroveEmptiedAt") // the position of the snapshot that last replaced the whole log
+	keyEndAtStop   = []byte("GroveEndAtStop") // the logEnd of the last orderly stop, in case its file is damaged
 	keyLost        = []byte("GroveLost")      // see lostEntries
 	keyMarked      = []byte("GroveMarked")    // the id in the file cluster.id
 	keyNode        = []byte("GroveNode")      // the name in the file node.id

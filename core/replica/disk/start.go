@@ -109,7 +109,10 @@ func (s *start) decide() error {
 }
 
 func (s *start) repairSmallFiles() error {
-	s.findings.repaired(s.check.endDamage)
+	if damage := s.check.endDamage; damage != nil {
+		s.findings.note(damage)
+		s.findings.logger.Warn("the note of the log's end is written again: damage to the last writes may have gone unnoticed", "error", damage)
+	}
 	if s.metaFiles != nil {
 		if err := s.metaFiles.settle(); err != nil {
 			return fmt.Errorf("log in %s: %w", s.check.dir, err)
@@ -236,7 +239,7 @@ func (s *start) endOfLog() logEnd {
 		end = logEnd{}
 	}
 	for entry := range s.survey.tail.entries() {
-		end = logEnd{position{entry.Term, entry.Index}, fileNumber(&s.survey.tail.info)}
+		end = logEnd{position: position{entry.Term, entry.Index}, file: fileNumber(&s.survey.tail.info)}
 	}
 	return end
 }

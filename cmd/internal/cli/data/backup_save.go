@@ -41,7 +41,11 @@ func backupSaveCommand(env *cli.Env, version string) *cobra.Command {
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if dir != "" {
-				return backupError(saveFolder(cmd.Context(), env, dir, args[0], keys, salvage), exitFile)
+				err := saveFolder(cmd.Context(), env, dir, args[0], keys, salvage)
+				if offline.IsDamage(err) {
+					return backupError(err, exitDamaged)
+				}
+				return backupError(err, exitFile)
 			}
 			return backupError(saveServer(cmd.Context(), env, args[0], version, keys), exitFile)
 		},
