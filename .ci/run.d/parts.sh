@@ -16,7 +16,7 @@ repeatable() { .ci/step --repeat 1800 "$@"; }
 need_java() { once .ci/packages default-jdk-headless maven zookeeper; }
 
 part_tests() {
-  once .ci/packages nats-server redis-tools strace
+  once .ci/packages nats-server redis-tools strace python3-kazoo python3-pytest python3-pytest-timeout
   once grep -qx '    go test \./\.\.\.' README.md
   once .ci/gotest -count=1 ./...
   once env -C examples/benchmark ../../.ci/gotest -count=1 .
