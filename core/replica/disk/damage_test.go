@@ -341,6 +341,20 @@ func TestCutFilesOfAStoppedNode(t *testing.T) {
 	}
 }
 
+// A member that has joined has no marker until its next start. Its name is protected all the same.
+func TestNameOfAnUnmarkedNodeIsRepaired(t *testing.T) {
+	cfg := Config{Dir: quickDir(t), Node: "n4"}
+	name := filepath.Join(cfg.Dir, nodeName)
+	must(t, mustOpen(t, cfg).Close(), WriteFile(name, "n5\n"))
+	if !HasLogOf(cfg.Dir, "n4") || HasLogOf(cfg.Dir, "n5") {
+		t.Error("the log is not known to be that of n4")
+	}
+	must(t, mustOpen(t, cfg).Close())
+	if text, err := os.ReadFile(name); err != nil || string(text) != "n4\n" {
+		t.Errorf("%s has %q, %v", nodeName, text, err)
+	}
+}
+
 // The last write of a stopped node is wiped, and so is the note of the end. The meta store still knows of the write.
 func TestEndOfAStoppedNodeIsNotedTwice(t *testing.T) {
 	cfg := Config{Dir: quickDir(t)}

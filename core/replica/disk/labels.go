@@ -18,7 +18,7 @@ import (
 const nodeName = "node.id"
 
 // labels guards the files cluster.id and node.id. People and earlier releases read them, so they have no checksum. The meta
-// store has their content instead, from the moment at which the log holds something.
+// store has their content instead.
 type labels struct {
 	dir      string
 	node     string // Config.Node
@@ -30,12 +30,12 @@ type labels struct {
 // log of another node.
 func (l *labels) read() (cluster.ID, error) {
 	node, err := l.meta.GetStable(keyNode)
-	if len(node) > 0 && l.node != "" && string(node) != l.node {
-		return 0, fmt.Errorf("the log in %s belongs to node %q, and this is node %q: correct node.id or data.dir", l.dir, node, l.node)
-	}
 	noted, notedErr := readNumber(l.meta, keyMarked)
 	if err = errors.Join(err, notedErr); err != nil {
 		return 0, err
+	}
+	if noted != 0 && len(node) > 0 && l.node != "" && string(node) != l.node {
+		return 0, fmt.Errorf("the log in %s belongs to node %q, and this is node %q: correct node.id or data.dir", l.dir, node, l.node)
 	}
 	if noted == 0 {
 		return readMarker(l.dir)
@@ -71,7 +71,11 @@ func (l *labels) mark(id cluster.ID) error {
 
 // note puts the labels into the meta store, unless they are there.
 func (l *labels) note(id cluster.ID) error {
-	for _, label := range [][2][]byte{{keyMarked, numberValue(uint64(id))}, {keyNode, []byte(l.node)}} {
+	var marked []byte
+	if id != 0 {
+		marked = numberValue(uint64(id))
+	}
+	for _, label := range [][2][]byte{{keyMarked, marked}, {keyNode, []byte(l.node)}} {
 		have, err := l.meta.GetStable(label[0])
 		if err == nil && len(label[1]) > 0 && !bytes.Equal(have, label[1]) {
 			err = l.meta.SetStable(label[0], label[1])
@@ -83,11 +87,8 @@ func (l *labels) note(id cluster.ID) error {
 	return nil
 }
 
-// repair notes the labels of a node that read has found to be marked, and writes the damaged files again.
+// repair notes the labels that read has found, and writes the damaged files again.
 func (l *labels) repair(marked cluster.ID) error {
-	if marked == 0 {
-		return nil
-	}
 	if err := l.note(marked); err != nil {
 		return err
 	}
@@ -109,11 +110,14 @@ func (l *labels) rewrite() error {
 func (l *labels) compare() (wrong map[string]string, err error) {
 	id, err := readNumber(l.meta, keyMarked)
 	node, nodeErr := l.meta.GetStable(keyNode)
-	if err = errors.Join(err, nodeErr); err != nil || id == 0 {
+	if err = errors.Join(err, nodeErr); err != nil {
 		return nil, err
 	}
-	wrong = make(map[string]string)
-	for name, want := range map[string]string{markerName: cluster.ID(id).String(), nodeName: string(node)} {
+	wrong, labels := make(map[string]string), map[string]string{nodeName: string(node)}
+	if id != 0 {
+		labels[markerName] = cluster.ID(id).String()
+	}
+	for name, want := range labels {
 		text, err := os.ReadFile(filepath.Join(l.dir, name))
 		if err != nil && !isLost(err) {
 			return nil, err
