@@ -52,7 +52,8 @@ func (s *script) damage(i int) (undo func()) {
 			at, bit := s.rand.IntN(used), byte(1)<<s.rand.IntN(8)
 			s.note("byte %d of %s changes", at, strings.TrimPrefix(name, s.dir))
 			s.flipBit(name, at, bit)
-			return func() { s.flipBit(name, at, bit) }
+			file := strings.TrimPrefix(name, s.seat(i).dir) // a crash gives the node a copy of its folder
+			return func() { s.flipBit(s.seat(i).dir+file, at, bit) }
 		}
 	}
 	return func() {}
