@@ -23,6 +23,7 @@ type start struct {
 	check    checker
 	survey   *survey
 	filledIn *Remains // replaces the log; nil: no other member has filled its gaps
+	rebuilt  bool     // the log has new files
 }
 
 func (s *start) run() error {
@@ -176,7 +177,7 @@ func (s *start) repairLog() (err error) {
 		if err := s.check.rebuild(found.kept, entries, s.encryption, s.allowKey); err != nil {
 			return fmt.Errorf("rewrite the log in %s: %w", s.check.dir, err)
 		}
-		found.unchecked = nil
+		found.unchecked, s.rebuilt = nil, true
 		if found.tail, err = s.check.read(s.check.state.Segments[len(s.check.state.Segments)-1]); err != nil {
 			return err
 		}
@@ -249,8 +250,10 @@ func (s *start) finish() error {
 	if err := errors.Join(s.readVote(), s.dropLogBehindSnapshot()); err != nil {
 		return err
 	}
+	if s.rebuilt {
+		s.deletes.wait() // the old files have damage, or the earlier key
+	}
 	if !s.encryption.isCurrent() {
-		s.deletes.wait() // the files with the earlier key
 		if err := s.encryption.setKeys(s.meta, s.encryption.key()); err != nil {
 			return err
 		}
