@@ -3,6 +3,7 @@ package coretest
 import (
 	"bytes"
 	"errors"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -31,9 +32,12 @@ func (s *script) flipBit(name string, at int, bit byte) {
 	}
 	must(s.t, err)
 	b := make([]byte, 1)
-	if _, err = file.ReadAt(b, int64(at)); err == nil {
+	switch _, err = file.ReadAt(b, int64(at)); {
+	case err == nil:
 		b[0] ^= bit
 		_, err = file.WriteAt(b, int64(at))
+	case errors.Is(err, io.EOF): // the node has only begun the file
+		err = nil
 	}
 	must(s.t, err, file.Close())
 }
