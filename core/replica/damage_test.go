@@ -137,9 +137,10 @@ func TestStoppedMemberIsDamaged(t *testing.T) {
 	for name, test := range harms {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, 3, keepSomeLog, func(t *testing.T, c *testNodes) {
+				n, others := c.leader() // only a node that has led is sure to have stored a vote
+				leader := others[0]
+				c.makeLeader(leader)
 				want := fillNodes(t, c)
-				leader, followers := c.leader()
-				n := followers[0]
 				c.stop(n)
 				c.kill(leader)
 				must(t, test.harm(n.cfg.Dir))
