@@ -6,6 +6,7 @@
 //	plan.go      the loads
 //	phase.go     runs one part of the plan on all systems, round by round
 //	table.go     turns the numbers of several rounds into tables
+//	fairness.go  measures how much a client that pipelines writes delays another
 //	publisher.go waits until Grove has published the changes of a load to NATS
 //	events.go, subscriber.go   measure what NATS subscribers get, and what that costs
 //	process.go   reads the memory and processor time of a server in /proc

@@ -61,6 +61,19 @@ func (e *etcd) write(ctx context.Context, server string) error {
 	})
 }
 
+// writer implements protocol.
+func (e *etcd) writer(ctx context.Context, server string) (writer, error) {
+	c, err := e.connect(ctx, server)
+	if err != nil {
+		return writer{}, err
+	}
+	write := func() error {
+		_, err := c.Put(ctx, "/", string(value))
+		return err
+	}
+	return writer{write: write, close: func() { _ = c.Close() }}, write() // the first write connects
+}
+
 // leads implements protocol.
 func (e *etcd) leads(ctx context.Context, server string) (leads bool) {
 	err := e.with(ctx, server, func(c *clientv3.Client) error {

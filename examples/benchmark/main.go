@@ -37,11 +37,11 @@ func main() {
 // rivalsCommand makes this program one of those that lock and lead, see rivals.go.
 const rivalsCommand = "rivals"
 
-// The names that --parts accepts. The parts "writes", "events", "rules", "plugin" and "etcd" are rows of the parts "one"
-// and "three".
+// The names that --parts accepts. The parts "writes", "fairness", "events", "rules", "plugin" and "etcd" are rows of the
+// parts "one" and "three".
 const (
 	defaultParts = "one,three,locks,full"
-	allParts     = defaultParts + ",writes,events,rules,plugin,etcd,keys"
+	allParts     = defaultParts + ",writes,fairness,events,rules,plugin,etcd,keys"
 )
 
 // run does all there is to do, and prints what was measured even when not all could be.
@@ -58,7 +58,7 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	duration := flags.Duration("duration", 0, "of a steady load; default 1.5s")
 	nodes := flags.Int("nodes", 0, "that a server is filled with; default a million")
 	parts := flags.String("parts", defaultParts,
-		"what to do: one server, three, locks on three, and one that is full; or only the writes, events, rules, plugin or etcd "+
+		"what to do: one server, three, locks on three, and one that is full; or only the writes, fairness, events, rules, plugin or etcd "+
 			"of one and three; keys fills one server by etcd's client")
 	validator := flags.String("validator", "size.wasm", "the module built from examples/validators/size")
 	redis := flags.String("redis", "frontend-redis", "the program built from examples/frontend-redis")

@@ -157,6 +157,7 @@ func ofOne(s sizes) []task {
 		s.writes(oneServer, 256, 1, ""),
 		s.writes(oneServer, 1024, 1, ""),
 		s.writes(oneServer, 64, 16, ""),
+		fairness(s, "one server"),
 		watched(s.watchers, true).also(floorName),
 		watched(s.watchers, false).also(floorName),
 	}, slices.Concat(eventTasks(s, 1), ruleTasks(s), pluginTasks(s), etcdTasks(s, "one server"))...)
@@ -175,6 +176,7 @@ func ofThree(s sizes) []task {
 		s.writes(threeServers, 256, 1, ""),
 		s.writes(threeServers, 48, 16, "").also(withoutNATS),
 		steady(threeServers, "90% reads, 24 × 16", s.load("mixed", 24, 16), ""),
+		fairness(s, "three servers"),
 	}, eventTasks(s, 3), etcdTasks(s, "three servers"), []task{
 		handOver(100).in("locks"),
 		election,

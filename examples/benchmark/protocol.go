@@ -36,6 +36,8 @@ type protocol interface {
 	// read and write do so once, on a connection of their own.
 	read(ctx context.Context, server string) error
 	write(ctx context.Context, server string) error
+	// writer connects a client that writes one node again and again.
+	writer(ctx context.Context, server string) (writer, error)
 	// leads reports whether a server leads its cluster. One that does not serve does not.
 	leads(ctx context.Context, server string) bool
 }

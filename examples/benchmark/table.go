@@ -27,6 +27,7 @@ var (
 	threeServers = table{"Three servers", "per second (p99, ms)", rate, p99}
 	waits        = table{"Waiting times", "median, ms (p99)", p50, p99}
 	memory       = table{"Memory", "per second (MB afterwards)", rate, bytes}
+	fairShare    = table{heading: "Fairness", main: ofIdle}
 	ruleCost     = table{heading: "Rules", main: rate}
 	pluginCost   = table{heading: "A frontend as a plugin", main: rate}
 	etcdRates    = table{"etcd's clients", "per second (p99, ms)", rate, p99}
@@ -157,7 +158,7 @@ func printTables(w io.Writer, outcomes []*outcome) error {
 				t.heading, t.unit, rows.String())
 		}
 	}
-	text.WriteString(eventsTable(outcomes) + rulesTable(outcomes) + pluginTable(outcomes))
+	text.WriteString(fairnessTable(outcomes) + eventsTable(outcomes) + rulesTable(outcomes) + pluginTable(outcomes))
 	text.WriteString(etcdTable(outcomes, etcdRates) + etcdTable(outcomes, etcdMemory))
 	for _, o := range outcomes {
 		for _, kind := range slices.Sorted(maps.Keys(o.failures)) {

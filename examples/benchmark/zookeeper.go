@@ -118,6 +118,16 @@ func (jute) write(ctx context.Context, server string) error {
 	return once(ctx, server, &sdk.Op{Kind: sdk.OpSetData, Path: "/", Data: value, Version: sdk.AnyVersion})
 }
 
+// writer implements protocol.
+func (jute) writer(ctx context.Context, server string) (writer, error) {
+	l, err := dial(ctx, server)
+	if err != nil {
+		return writer{}, err
+	}
+	op := &sdk.Op{Kind: sdk.OpSetData, Path: "/", Data: value, Version: sdk.AnyVersion}
+	return writer{write: func() error { return l.do(ctx, op) }, close: func() { l.close(ctx) }}, nil
+}
+
 // once leaves its session to time out: what is measured does not wait for its end.
 func once(ctx context.Context, server string, op *sdk.Op) error {
 	l, err := dial(ctx, server)
