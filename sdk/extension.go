@@ -63,12 +63,12 @@ const (
 )
 
 // IsExtension reports whether only Grove has the operation.
-func (k OpKind) IsExtension() bool { return k >= OpGetNode && k <= OpSetRevision }
+func (k OpKind) IsExtension() bool { return k >= OpGetNode && k.Info().Name != "" }
 
 // HasIgnoredFields reports whether a put or a deleteTree has a Version or a TTL. It would have no effect, so a server
 // answers CodeBadArguments. Use a check in a multi, or a lease.
 func (op *Op) HasIgnoredFields() bool {
-	return (op.Kind == OpPut || op.Kind == OpDeleteTree) && (op.Version > 0 || op.TTL != 0)
+	return op.Kind.Info().Compound && (op.Version > 0 || op.TTL != 0)
 }
 
 // KeepLease as the Lease of a put leaves the node attached as it is.

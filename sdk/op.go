@@ -37,45 +37,18 @@ const (
 	OpError                OpKind = -1 // only as the kind of a failed result in a multi
 )
 
-// OpPut and the other operations that only Grove has are in extension.go and revision.go.
-
-var opNames = map[OpKind]string{
-	OpCreate: "create", OpDelete: "delete", OpExists: "exists", OpGetData: "getData", OpSetData: "setData",
-	OpGetACL: "getACL", OpSetACL: "setACL", OpGetChildren: "getChildren", OpSync: "sync", OpPing: "ping",
-	OpGetChildren2: "getChildren2", OpCheck: "check", OpMulti: "multi", OpCreate2: "create2", OpAuth: "auth",
-	OpSetWatches: "setWatches", OpCloseSession: "closeSession", OpError: "error", OpCheckWatches: "checkWatches",
-	OpRemoveWatches: "removeWatches", OpCreateContainer: "createContainer", OpCreateTTL: "createTTL",
-	OpMultiRead: "multiRead", OpGetEphemerals: "getEphemerals", OpGetAllChildrenNumber: "getAllChildrenNumber",
-	OpSetWatches2: "setWatches2", OpAddWatch: "addWatch", OpWhoAmI: "whoAmI", OpReconfig: "reconfig", OpSASL: "sasl",
-	OpGetNode: "getNode", OpRaiseSequence: "raiseSequence", OpPut: "put", OpDeleteTree: "deleteTree",
-	OpListChildren: "listChildren", OpCheckZxid: "checkZxid", OpCheckAbsent: "checkAbsent", OpCheckBelow: "checkBelow",
-	OpGrantLease: "grantLease", OpRenewLease: "renewLease", OpRevokeLease: "revokeLease", OpGetLease: "getLease",
-	OpCountRevisions: "countRevisions", OpCheckRevision: "checkRevision", OpSetRevision: "setRevision",
-}
+// OpPut and the other operations that only Grove has are in extension.go and revision.go. Each operation has a row in
+// optable.go.
 
 // String is ZooKeeper's name of the operation, or "" for one Grove does not know.
-func (k OpKind) String() string { return opNames[k] }
+func (k OpKind) String() string { return k.Info().Name }
 
 // Writes reports whether the operation goes through the log. Sync does too: its place in the log is what proves
 // that everything committed before it has been applied here. The end of a session does as well.
-func (k OpKind) Writes() bool {
-	switch k {
-	case OpCreate, OpCreate2, OpCreateContainer, OpCreateTTL, OpDelete, OpSetData, OpSetACL, OpMulti, OpReconfig, OpSync, OpCloseSession,
-		OpPut, OpDeleteTree, OpGrantLease, OpRenewLease, OpRevokeLease, OpCountRevisions:
-		return true
-	}
-	return false
-}
+func (k OpKind) Writes() bool { return k.Info().Writes }
 
 // InMulti reports whether an operation of this kind may stand in a multi.
-func (k OpKind) InMulti() bool {
-	switch k {
-	case OpCreate, OpCreate2, OpCreateContainer, OpCreateTTL, OpDelete, OpSetData, OpCheck,
-		OpRaiseSequence, OpPut, OpDeleteTree, OpCheckZxid, OpCheckAbsent, OpCheckBelow, OpCheckRevision, OpSetRevision:
-		return true
-	}
-	return false
-}
+func (k OpKind) InMulti() bool { return k.Info().InMulti }
 
 // CreateMode says what kind of znode a create makes (org.apache.zookeeper.CreateMode flags).
 type CreateMode int32
