@@ -37,6 +37,10 @@ type Login struct {
 
 	// Frontend names the plugin that asks, for the audit log and the list of denials. The server sets it; a plugin cannot.
 	Frontend string
+
+	// Client, from [Admit], is charged with the memory of the session. The session ends when the gate gives the client up. Nil:
+	// the session is a client of its own. It does not cross the border of a plugin.
+	Client Client
 }
 
 // SessionInfo is what a client is told about its session. Timeout is the one that was agreed. A session that is ReadOnly

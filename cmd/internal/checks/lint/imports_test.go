@@ -37,7 +37,7 @@ var impure = []string{
 var rules = []rule{
 	{rooms: []string{"sdk", "sdk/textfile", "sdk/onethread", "sdk/simtest"}},
 	{rooms: []string{"sdk/pemfile"}, ours: []string{"sdk/textfile"}},
-	{rooms: []string{"sdk/wire", "sdk/abi", "sdk/digest"}, ours: []string{"sdk"}},
+	{rooms: []string{"sdk/wire", "sdk/abi", "sdk/digest", "sdk/budget"}, ours: []string{"sdk"}},
 	{rooms: []string{"sdk/guest/..."}, ours: []string{"sdk", "sdk/abi", "sdk/guest/..."}},
 	{rooms: []string{"sdk/validators"}, ours: []string{"sdk", "sdk/guest"}},
 	{rooms: []string{"sdk/validators/schema"}, ours: []string{"sdk", "sdk/validators"}, others: everything},
@@ -53,7 +53,7 @@ var rules = []rule{
 	{rooms: []string{"core/internal/fsm"}, ours: replicated, never: impure},
 	{rooms: []string{"core/replica/..."}, ours: []string{"core/internal/planted", "core/internal/probe", "core/replica/..."}, others: everything},
 	{rooms: []string{"core/internal/native/..."}, ours: []string{"sdk", "sdk/validators/...", "core/internal/native/..."}, others: everything},
-	{rooms: []string{"core/..."}, ours: []string{"sdk", "sdk/digest", "core/..."}, others: everything},
+	{rooms: []string{"core/..."}, ours: []string{"sdk", "sdk/budget", "sdk/digest", "core/..."}, others: everything},
 
 	{rooms: []string{"wasm/wasmtest"}, ours: []string{"sdk/...", "wasm/..."}, others: everything},
 	{rooms: []string{"wasm/..."}, ours: []string{"sdk", "sdk/abi", "wasm/..."}, others: []string{"github.com/tetratelabs/wazero/..."}},

@@ -1,0 +1,215 @@
+package budget
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// Exceeded says why a budget has refused or disconnected a client. It wraps sdk.ErrOverwhelmed.
+type Exceeded struct {
+	Use   sdk.MemoryUse
+	Bytes int64 // that the client holds, or has asked for
+	Limit int64 // of one client, or of all if Total is set
+	Total bool
+}
+
+// Error names the use, the size and the limit.
+func (e *Exceeded) Error() string {
+	what := [...]string{
+		"a request that it has not finished", "its requests", "replies and events that it has not read", "its watches and identities",
+	}[e.Use]
+	limit := "one client may take"
+	if e.Total {
+		limit = "all clients together have reached"
+	}
+	return fmt.Sprintf("%v: it takes %d KiB of memory for %s, and %s %d KiB", sdk.ErrOverwhelmed, e.Bytes>>10, what, limit, e.Limit>>10)
+}
+
+// Unwrap returns sdk.ErrOverwhelmed.
+func (e *Exceeded) Unwrap() error { return sdk.ErrOverwhelmed }
+
+var errClosed = errors.New("the client's connection has ended")
+
+// Account is the part of a budget that one client holds. Many goroutines may use it at once.
+type Account struct {
+	budget     *Budget
+	address    string
+	disconnect func(error)
+
+	// The budget's lock guards the rest.
+	held    usage
+	waiting int       // calls of Set
+	since   time.Time // from when the client has had the time to free the bytes in due
+	due     int64     // bytes in transit that it has to free before since moves on
+	err     error     // why the account is closed
+}
+
+// Open returns an account for a client at an address, which may be "". Run calls disconnect at most once, with an *Exceeded,
+// after it has closed the account. That function must not wait.
+func (b *Budget) Open(address string, disconnect func(why error)) *Account {
+	return &Account{budget: b, address: address, disconnect: disconnect}
+}
+
+// Close frees all holds of the account. They count nothing afterwards.
+func (a *Account) Close() {
+	a.budget.mu.Lock()
+	defer a.budget.mu.Unlock()
+	a.close(errClosed)
+}
+
+// close is Close for a caller that holds the budget's lock, as for the methods below.
+func (a *Account) close(why error) {
+	if a.err != nil {
+		return
+	}
+	b := a.budget
+	if a.err = why; a.waiting == 0 && a.held == (usage{}) {
+		return
+	}
+	for use, bytes := range a.held {
+		a.add(sdk.MemoryUse(use), -bytes)
+	}
+	if b.overdraft != nil && b.overdraft.account == a {
+		b.overdraft = nil
+	}
+	b.wake()
+}
+
+// add changes the bytes of one use.
+func (a *Account) add(use sdk.MemoryUse, bytes int64) {
+	b, before := a.budget, a.held.inTransit()
+	a.held[use] += bytes
+	b.used[use] += bytes
+	now := a.held.inTransit()
+	if a.due -= max(before-now, 0); a.due <= 0 && now > 0 {
+		a.since, a.due = time.Now(), now
+	}
+	if a.held == (usage{}) {
+		delete(b.holders, a)
+	} else {
+		b.holders[a] = struct{}{}
+	}
+	usedUp := b.used.total() >= b.limit
+	b.usedUp.Store(usedUp)
+	if bytes > 0 && (usedUp || a.held.total() > b.ClientLimit() || b.used[sdk.ForState] > b.stateLimit()) {
+		b.press()
+	}
+}
+
+// stalled reports whether the client has kept a request or replies too long. A client that waits for the budget has not.
+func (a *Account) stalled(now time.Time) bool {
+	return a.held.inTransit() > 0 && a.waiting == 0 && now.Sub(a.since) >= stallTime
+}
+
+// Hold is one piece of memory of an account. One goroutine uses it at a time.
+type Hold struct {
+	account *Account
+	use     sdk.MemoryUse
+	bytes   int64
+}
+
+var _ sdk.Hold = (*Hold)(nil)
+
+// Hold returns a new, empty hold.
+func (a *Account) Hold() *Hold { return &Hold{account: a} }
+
+// has rounds a size to whole units, and reports whether the hold has that size and use already.
+func (h *Hold) has(use sdk.MemoryUse, size int) (bytes int64, same bool) {
+	bytes = int64(size) &^ (unit - 1)
+	return bytes, bytes == h.bytes && (use == h.use || bytes == 0)
+}
+
+// Note is Set for memory that is allocated already. It neither waits nor fails, so the caller may hold locks.
+func (h *Hold) Note(use sdk.MemoryUse, size int) {
+	if bytes, same := h.has(use, size); !same {
+		h.account.budget.mu.Lock()
+		defer h.account.budget.mu.Unlock()
+		h.change(use, bytes)
+	}
+}
+
+// Set implements sdk.Hold.
+func (h *Hold) Set(ctx context.Context, use sdk.MemoryUse, size int) error {
+	bytes, same := h.has(use, size)
+	if same {
+		return nil
+	}
+	a, b := h.account, h.account.budget
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if bytes > h.bytes && bytes > b.ClientLimit() {
+		return &Exceeded{Use: use, Bytes: bytes, Limit: b.ClientLimit()}
+	}
+	for bytes > h.bytes {
+		if a.err != nil {
+			return a.err
+		}
+		if h.mayGrow(bytes) {
+			break
+		}
+		if err := h.wait(ctx); err != nil {
+			return err
+		}
+	}
+	h.change(use, bytes)
+	return nil
+}
+
+// mayGrow reports whether the hold may grow to a size now, and gives it the overdraft if it needs that. The caller holds the
+// budget's lock, as for the methods below.
+func (h *Hold) mayGrow(bytes int64) bool {
+	b := h.account.budget
+	if bytes <= small || b.used.total()+bytes-h.bytes <= b.limit {
+		return true
+	}
+	if b.overdraft == nil {
+		b.overdraft = h
+	}
+	return b.overdraft.account == h.account // its reply must not wait for its own request
+}
+
+// wait releases the budget's lock until memory is freed or ctx ends.
+func (h *Hold) wait(ctx context.Context) error {
+	a, b := h.account, h.account.budget
+	if b.freed == nil {
+		b.freed = make(chan struct{})
+	}
+	freed := b.freed
+	a.waiting++
+	b.waiting++
+	b.press()
+	b.mu.Unlock()
+	select {
+	case <-freed:
+	case <-ctx.Done():
+	}
+	b.mu.Lock()
+	a.waiting--
+	b.waiting--
+	a.since = time.Now() // the wait was not the client's fault
+	return ctx.Err()
+}
+
+func (h *Hold) change(use sdk.MemoryUse, bytes int64) {
+	a, b := h.account, h.account.budget
+	if a.err == nil {
+		if use == h.use {
+			a.add(use, bytes-h.bytes)
+		} else {
+			a.add(h.use, -h.bytes)
+			a.add(use, bytes)
+		}
+	}
+	switch {
+	case b.overdraft == h && (bytes <= small || use == sdk.ForState || !b.UsedUp()):
+		b.overdraft = nil
+		b.wake()
+	case bytes < h.bytes && !b.UsedUp():
+		b.wake()
+	}
+	h.use, h.bytes = use, bytes
+}

@@ -1,0 +1,112 @@
+// Package budget bounds the memory that a server holds for its clients, for each client and in total. The core's gate has one
+// budget for all frontends in its process. A frontend in a process of its own can make another.
+//
+// A client has an [Account], and the account has a [Hold] for each piece of memory. These rules keep one client from harming
+// another:
+//
+//   - One client may hold half of the budget.
+//   - A hold of at most 64 KiB never waits. So pings, renewals and ordinary requests always pass.
+//   - A larger hold waits while the budget is used up. One hold at a time may exceed it, because otherwise requests that have
+//     half arrived could wait for each other for ever.
+//   - While the budget is used up, it disconnects clients that have stalled: they have kept a request or replies for a second.
+//   - Watches and identities may take three quarters of the budget. Beyond that it disconnects clients too.
+//
+// Among the clients that it may disconnect, the budget chooses the address that holds most, and there the client that holds
+// most. So a client gains nothing by opening many connections.
+//
+// Holds count in whole units of 16 KiB, rounded down. Most clients therefore never take the budget's lock.
+package budget
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/grove-coordination/grove/sdk"
+)
+
+const (
+	unit  = 16 << 10 // bytes in which holds count
+	small = 64 << 10 // bytes of the largest hold that never waits
+
+	stallTime     = time.Second            // after which a client that keeps a request or replies has stalled
+	reclaimPeriod = 100 * time.Millisecond // between two searches for clients to disconnect
+)
+
+// usage has the bytes of each sdk.MemoryUse.
+type usage [sdk.ForState + 1]int64
+
+func (u *usage) total() int64 { return u.inTransit() + u[sdk.ForWork] + u[sdk.ForState] }
+
+// inTransit returns the bytes that only the client can free, by sending or by reading.
+func (u *usage) inTransit() int64 { return u[sdk.ForRequest] + u[sdk.ForReply] }
+
+// Budget is the memory for all clients. Many goroutines may use it at once.
+type Budget struct {
+	limit   int64
+	usedUp  atomic.Bool
+	pressed chan struct{} // tells Run that it may have to disconnect a client
+
+	mu        sync.Mutex // guards the fields below, and those of the accounts; no other lock is taken under it
+	used      usage
+	holders   map[*Account]struct{} // the accounts that hold something
+	overdraft *Hold                 // the hold that may exceed the budget; nil: none
+	waiting   int                   // calls of Set
+	freed     chan struct{}         // closed when these should try again; nil: none waits for it
+}
+
+// New returns a budget of so many bytes. It disconnects clients only while Run runs.
+func New(limit int64) *Budget {
+	return &Budget{limit: limit, pressed: make(chan struct{}, 1), holders: make(map[*Account]struct{})}
+}
+
+// Limit returns the bytes that all clients together may hold.
+func (b *Budget) Limit() int64 { return b.limit }
+
+// ClientLimit returns the bytes that one client may hold.
+func (b *Budget) ClientLimit() int64 { return b.limit / 2 }
+
+func (b *Budget) stateLimit() int64 { return b.limit / 4 * 3 }
+
+// Used returns the bytes that all clients hold for one use.
+func (b *Budget) Used(use sdk.MemoryUse) int64 {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.used[use]
+}
+
+// UsedUp reports whether the clients hold the whole budget. The call is cheap.
+func (b *Budget) UsedUp() bool { return b.usedUp.Load() }
+
+// Run disconnects clients when that is necessary, until ctx ends.
+func (b *Budget) Run(ctx context.Context) {
+	var again <-chan time.Time
+	for pressed := b.pressed; ; {
+		select {
+		case <-pressed:
+		case <-again:
+		case <-ctx.Done():
+			return
+		}
+		if pressed, again = b.pressed, nil; b.reclaim(time.Now()) {
+			pressed, again = nil, time.After(reclaimPeriod)
+		}
+	}
+}
+
+// press wakes Run.
+func (b *Budget) press() {
+	select {
+	case b.pressed <- struct{}{}:
+	default:
+	}
+}
+
+// wake lets the calls of Set that wait try again. The caller holds mu.
+func (b *Budget) wake() {
+	if b.freed != nil {
+		close(b.freed)
+		b.freed = nil
+	}
+}

@@ -1,0 +1,84 @@
+package sdk
+
+import "context"
+
+// Gate is a Host that limits what each client can take, so that no client harms another. Every operation of a session passes
+// the gate without the frontend's help. A frontend only has to report the memory that it holds for a client itself.
+type Gate interface {
+	// Admit returns the gate's record of one connection or request. The address is the client's, without a port, or "". The
+	// gate calls disconnect at most once, when it gives the client up; the error wraps ErrOverwhelmed. That function may be
+	// nil, and must not wait.
+	Admit(frontend, address string, disconnect func(why error)) Client
+}
+
+// Client is one client at the gate. Many goroutines may use it at once.
+type Client interface {
+	// Hold returns a new, empty hold.
+	Hold() Hold
+	// MaxWrite returns the largest [Op.Size] of a write, or 0 if there is no limit.
+	MaxWrite() int
+	// RefuseLarge records that the frontend has left a request unread because of its length, and returns the rejection that
+	// the gate gives to a write that is too large. Op needs only its kind and path.
+	RefuseLarge(who []Identity, op *Op) *Rejection
+	// Close frees all holds.
+	Close()
+}
+
+// Hold is memory that counts against the budget of one client. One goroutine uses it at a time.
+type Hold interface {
+	// Set states the use and the size of the memory from now on; 0 frees it. Before a hold grows beyond 64 KiB, Set waits
+	// until the budget has room. The error is that of ctx, or wraps ErrOverwhelmed; the hold is unchanged then.
+	Set(ctx context.Context, use MemoryUse, bytes int) error
+}
+
+// MemoryUse says why a server holds memory for a client.
+type MemoryUse uint8
+
+// The uses of memory. The client decides how long the server holds a request or a reply, so it can be disconnected for them.
+const (
+	ForRequest MemoryUse = iota // a request that has partly arrived
+	ForWork                     // a request on which the server works
+	ForReply                    // replies and events that the client has not read
+	ForState                    // watches and identities
+)
+
+// String returns the word for the use in metrics.
+func (u MemoryUse) String() string { return [...]string{"request", "work", "reply", "state"}[u] }
+
+// ReasonTooLarge begins the reason with which the gate refuses a write for its size.
+const ReasonTooLarge = "the request is too large"
+
+// MaxIdentity is the length of the longest identity that a client can have, in bytes.
+const MaxIdentity = 4 << 10
+
+// Size returns the bytes of the paths, data and ACL names of an operation and its parts.
+func (op *Op) Size() int {
+	size := len(op.Path) + len(op.Data)
+	for i := range op.ACL {
+		size += len(op.ACL[i].Identity.Scheme) + len(op.ACL[i].Identity.ID)
+	}
+	for i := range op.Ops {
+		size += op.Ops[i].Size()
+	}
+	return size
+}
+
+// Admit calls [Gate.Admit] of a host. For a host without a gate it returns a client that has no limits.
+func Admit(host Host, frontend, address string, disconnect func(why error)) Client {
+	if gate, ok := host.(Gate); ok {
+		return gate.Admit(frontend, address, disconnect)
+	}
+	return unlimited{}
+}
+
+// unlimited is the client of a host without a gate, and its hold.
+type unlimited struct{}
+
+func (unlimited) Hold() Hold                                { return unlimited{} }
+func (unlimited) Set(context.Context, MemoryUse, int) error { return nil }
+func (unlimited) MaxWrite() int                             { return 0 }
+func (unlimited) Close()                                    {}
+
+func (unlimited) RefuseLarge([]Identity, *Op) *Rejection {
+	return &Rejection{Op: -1, Code: CodeBadArguments, Reason: ReasonTooLarge}
+}
