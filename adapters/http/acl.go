@@ -2,14 +2,7 @@ package http
 
 import "github.com/grove-coordination/grove/sdk"
 
-func (c *call) getACL() (any, error) {
-	if err := c.parameters("path", "sync"); err != nil {
-		return nil, err
-	}
-	path, err := c.path()
-	if err != nil {
-		return nil, err
-	}
+func (n nodes) getACL(c *call, path string) (any, error) {
 	m, err := c.do(sdk.Op{Kind: sdk.OpGetACL, Path: path})
 	if err != nil {
 		return nil, err
@@ -28,11 +21,7 @@ type permissions struct {
 	Version *int32  `json:"version"` // of the ACL, which the Stat calls aversion; none or -1: any
 }
 
-func (c *call) setACL() (any, error) {
-	var p permissions
-	if err := c.body(&p); err != nil {
-		return nil, err
-	}
+func (n nodes) setACL(c *call, p *permissions) (any, error) {
 	acl, err := aclOf(p.ACL)
 	if err != nil {
 		return nil, err
@@ -44,5 +33,5 @@ func (c *call) setACL() (any, error) {
 	if err := validPath(p.Path); err != nil {
 		return nil, err
 	}
-	return c.put(op)
+	return put(c, op)
 }

@@ -2,6 +2,7 @@ package http
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
@@ -14,10 +15,6 @@ import (
 	"time"
 	"unicode/utf8"
 )
-
-// bodyLimit is the longest body of a request, in bytes. Data in base64 takes a third more, and escaped text can take more
-// than that.
-func (s *Server) bodyLimit() int64 { return 2*int64(s.cfg.MaxData) + 64<<10 }
 
 // read returns the whole body.
 func (c *call) read(limit int64) ([]byte, error) {
@@ -36,16 +33,22 @@ func (c *call) read(limit int64) ([]byte, error) {
 // answer for one that has gone.
 func (c *call) takeTime() { _ = http.NewResponseController(c.w).SetReadDeadline(time.Time{}) }
 
-// decode reads the body, a JSON object, into a struct.
-func (c *call) decode(into any) error { return c.decodeUpTo(c.bodyLimit(), into) }
-
-// decodeUpTo decodes a body of at most so many bytes.
-func (c *call) decodeUpTo(limit int64, into any) error {
+// decode reads the body, a JSON object of at most so many bytes, into a struct.
+func (c *call) decode(limit int64, into any) error {
 	if kind, _, err := mime.ParseMediaType(c.r.Header.Get("Content-Type")); err != nil || kind != "application/json" {
 		return &failure{http.StatusUnsupportedMediaType, "UnsupportedMediaType", "the request needs the header Content-Type: application/json"}
 	}
 	body, err := c.read(limit)
 	if err != nil {
+		return err
+	}
+	return decodeJSON(body, into)
+}
+
+// optionalBody decodes the body of a request that has its arguments in the query, if there is a body.
+func (c *call) optionalBody(into any) error {
+	body, err := c.read(c.maxBody)
+	if body = bytes.TrimSpace(body); err != nil || len(body) == 0 || string(body) == "null" {
 		return err
 	}
 	return decodeJSON(body, into)
@@ -94,7 +97,7 @@ func check(d *json.Decoder, t reflect.Type, at string) error {
 		return nil
 	}
 	if _, opens := token.(json.Delim); opens || kindOf(token) != words[kind] {
-		return bad("%s must be %s", or(at, "the body"), words[kind])
+		return bad("%s must be %s", cmp.Or(at, "the body"), words[kind])
 	}
 	return nil
 }
@@ -208,11 +211,4 @@ func surrogate(digits []byte) byte {
 		return 'l'
 	}
 	return 0
-}
-
-func or(text, otherwise string) string {
-	if text == "" {
-		return otherwise
-	}
-	return text
 }

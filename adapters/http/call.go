@@ -3,30 +3,27 @@ package http
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/http"
-	"net/url"
 	"path"
 	"slices"
-	"strconv"
-	"strings"
 
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// call is one request, with the identity of the client that has sent it.
+// call is one request, with its caller and its reply. The handlers of the routes use it.
 type call struct {
-	*Server
+	log     *slog.Logger
 	w       http.ResponseWriter
 	r       *http.Request
 	ctx     context.Context
-	host    sdk.Host
 	callers *callers
 	login   login
 	who     []sdk.Identity
-	query   url.Values
+	query   query
+	maxBody int64           // in bytes, of JSON
 	stopped context.Context // ends when the server stops
 }
 
@@ -101,7 +98,7 @@ func (c *call) refused(m *sdk.Message) error {
 		return errLevel
 	}
 	if code := m.Code; code == sdk.CodeSystemError {
-		if status, err := c.host.Status(c.ctx); err == nil && status.Shortage() != "" {
+		if status, err := c.callers.host.Status(c.ctx); err == nil && status.Shortage() != "" {
 			o := outcomes[code]
 			return &failure{o.status, o.name, code.Error() + ": " + status.Shortage()}
 		}
@@ -117,84 +114,27 @@ func (c *call) refused(m *sdk.Message) error {
 	return refusal{&failure{o.status, o.name, message}, r}
 }
 
-// parameters reads the query. It refuses other names than these, and a name that is repeated.
-func (c *call) parameters(names ...string) error {
-	var err error
-	if c.query, err = url.ParseQuery(c.r.URL.RawQuery); err != nil {
-		return bad("the query of the address cannot be read: %v", err)
-	}
-	for name, values := range c.query {
-		switch {
-		case len(names) == 0:
-			return bad("the parameter %q is not known here; this request has no parameters in its address", name)
-		case !slices.Contains(names, name):
-			return bad("the parameter %q is not known here; known are: %s", name, strings.Join(names, ", "))
-		case len(values) > 1 && name != "pattern":
-			return bad("the parameter %q appears %d times", name, len(values))
+// isSuper reports whether the caller passes every check.
+func (c *call) isSuper() (super bool, err error) {
+	err = c.as(func(s *caller) error {
+		super = sdk.IsSuper(s.who)
+		return nil
+	})
+	return super, err
+}
+
+// mayLearn reports whether the caller may know of a private node: it can read the node, or the node is gone and it can list
+// the children of its parent.
+func (c *call) mayLearn(path string) (may bool, err error) {
+	ctx, cancel := context.WithTimeout(c.r.Context(), answerTimeout)
+	defer cancel()
+	err = c.until(ctx).as(func(s *caller) error {
+		m, err := s.do(ctx, &sdk.Op{Kind: sdk.OpGetData, Path: path})
+		if parent, _ := sdk.SplitPath(path); err == nil && m.Code == sdk.CodeNoNode && parent != "" {
+			m, err = s.do(ctx, &sdk.Op{Kind: sdk.OpGetData, Path: parent})
 		}
-	}
-	_, err = c.flag("sync")
-	return err
-}
-
-// flag reads a parameter that is true or false; without it, false.
-func (c *call) flag(name string) (bool, error) {
-	value := c.query.Get(name)
-	if c.query.Has(name) && value != "true" && value != "false" {
-		return false, bad("%s: %q is neither true nor false", name, value)
-	}
-	return value == "true", nil
-}
-
-// body reads the JSON of a request that has no parameters.
-func (c *call) body(into any) error {
-	if err := c.parameters(); err != nil {
+		may = err == nil && m.Code == sdk.OK
 		return err
-	}
-	return c.decode(into)
-}
-
-// path returns the parameter path, and an error without one.
-func (c *call) path() (string, error) {
-	if !c.query.Has("path") {
-		return "", bad("the parameter path is missing, as in %s?path=/app", c.r.URL.Path)
-	}
-	return c.query.Get("path"), validPath(c.query.Get("path"))
-}
-
-func validPath(path string) error {
-	if err := sdk.ValidatePath(path); err != nil {
-		return bad("%v", err)
-	}
-	return nil
-}
-
-// number reads a parameter that is a number from least to most; without it, the number is initial.
-func (c *call) number(name string, initial, least, most int64) (int64, error) {
-	if !c.query.Has(name) {
-		return initial, nil
-	}
-	digits, base := c.query.Get(name), 10
-	if rest, ok := strings.CutPrefix(digits, "0x"); ok { // as the commands and the logs print a zxid
-		digits, base = rest, 16
-	}
-	n, err := strconv.ParseInt(digits, base, 64)
-	if err != nil || n < least || n > most {
-		return 0, bad("%s: %q is not a number from %d to %d", name, c.query.Get(name), least, most)
-	}
-	return n, nil
-}
-
-// reply writes an answer as JSON.
-func (c *call) reply(status int, v any) {
-	text, err := json.Marshal(v)
-	if err != nil {
-		c.log.Error("an answer cannot be written as JSON", "address", c.r.URL.Path, "error", err)
-		status, text = http.StatusInternalServerError, []byte(`{"error":"SystemError","message":"the log of the server has the reason"}`)
-	}
-	c.w.Header().Set("Content-Type", "application/json")
-	c.w.WriteHeader(status)
-	if _, err := c.w.Write(append(text, '\n')); err != nil {
-		c.log.Debug("the client did not read the whole answer", "error", err)
-	}
+	})
+	return may, err
 }

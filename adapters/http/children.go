@@ -23,26 +23,19 @@ type children struct {
 
 // getChildren answers with a page of names. The next page begins after the last name of this one. So a child that exists
 // from the first request to the last is in exactly one page, also when other children are created or deleted.
-func (c *call) getChildren() (any, error) {
-	if err := c.parameters("path", "after", "limit", "stat", "data", "sync"); err != nil {
-		return nil, err
-	}
-	path, err := c.path()
+func (n nodes) getChildren(c *call, path string) (any, error) {
+	withStats, err := c.query.flag("stat")
 	if err != nil {
 		return nil, err
 	}
-	withStats, err := c.flag("stat")
-	if err != nil {
-		return nil, err
-	}
-	withData, err := c.flag("data")
+	withData, err := c.query.flag("data")
 	if err != nil {
 		return nil, err
 	}
 	if withData {
-		return c.getChildNodes(path, withStats)
+		return n.getChildNodes(c, path, withStats)
 	}
-	limit, err := c.number("limit", usualPage, 1, mostPage)
+	limit, err := c.query.number("limit", usualPage, 1, mostPage)
 	if err != nil {
 		return nil, err
 	}
@@ -59,7 +52,7 @@ func (c *call) getChildren() (any, error) {
 		page.Next = page.Children[len(page.Children)-1]
 	}
 	if withStats {
-		page.Stats, err = c.statsOf(path, page.Children)
+		page.Stats, err = statsOf(c, path, page.Children)
 	}
 	return page, err
 }
@@ -73,8 +66,8 @@ type child struct {
 }
 
 // getChildNodes answers with a page of children and their data, all as they were at one zxid.
-func (c *call) getChildNodes(path string, withStats bool) (any, error) {
-	limit, err := c.number("limit", sdk.MaxPage, 1, sdk.MaxPage)
+func (n nodes) getChildNodes(c *call, path string, withStats bool) (any, error) {
+	limit, err := c.query.number("limit", sdk.MaxPage, 1, sdk.MaxPage)
 	if err != nil {
 		return nil, err
 	}
@@ -106,7 +99,7 @@ func (c *call) getChildNodes(path string, withStats bool) (any, error) {
 }
 
 // statsOf returns the Stats of children, and nil for those that the caller cannot read.
-func (c *call) statsOf(parent string, names []string) ([]*stat, error) {
+func statsOf(c *call, parent string, names []string) ([]*stat, error) {
 	stats := make([]*stat, len(names))
 	err := c.as(func(s *caller) error {
 		for i, name := range names {
@@ -115,8 +108,7 @@ func (c *call) statsOf(parent string, names []string) ([]*stat, error) {
 			case err != nil:
 				return err
 			case m.Code == sdk.OK:
-				one := statOf(&m.Result.Stat)
-				stats[i] = &one
+				stats[i] = new(statOf(&m.Result.Stat))
 			case m.Code != sdk.CodeNoNode && m.Code != sdk.CodeNoAuth:
 				return answered(m.Code, sdk.JoinPath(parent, name))
 			}

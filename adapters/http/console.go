@@ -23,7 +23,7 @@ var kindsOfFiles = map[string]string{
 
 // sendConsole answers with a file of the page, and reports whether there is one at this address. All
 // callers get the same files, so these need no login, and other sites may link to them.
-func (c *call) sendConsole() bool {
+func sendConsole(c *call) bool {
 	name := strings.TrimPrefix(c.r.URL.Path, "/")
 	if name == "" {
 		name = "console/index.html"
@@ -32,11 +32,15 @@ func (c *call) sendConsole() bool {
 	if err != nil || c.r.Method != http.MethodGet && c.r.Method != http.MethodHead {
 		return false
 	}
-	header := c.w.Header()
-	header.Set("Content-Type", kindsOfFiles[path.Ext(name)])
-	header.Set("Content-Security-Policy", consolePolicy)
-	if _, err := c.w.Write(text); err != nil {
-		c.log.Debug("the client did not read the whole page", "error", err)
-	}
+	c.w.Header().Set("Content-Security-Policy", consolePolicy)
+	c.send(http.StatusOK, kindsOfFiles[path.Ext(name)], text)
 	return true
+}
+
+//go:embed openapi.json
+var description []byte
+
+func describe(c *call) (any, error) {
+	c.send(http.StatusOK, "application/json", description)
+	return nil, nil
 }

@@ -21,21 +21,13 @@ type Latency struct {
 }
 
 // getCounters needs no session, like getStatus.
-func (c *call) getCounters() (any, error) {
-	if err := c.parameters(); err != nil {
-		return nil, err
-	}
-	return c.cfg.Counters(), nil
-}
+func (h members) getCounters(*call) (any, error) { return h.counters(), nil }
 
 // getFrontends answers with the plugin processes of this server, if the caller may see the members.
-func (c *call) getFrontends() (any, error) {
-	if err := c.parameters(); err != nil {
-		return nil, err
-	}
+func (h members) getFrontends(c *call) (any, error) {
 	if _, err := c.do(sdk.Op{Kind: sdk.OpGetData, Path: membersPath}); err != nil {
 		return nil, err
 	}
 	super, err := c.isSuper()
-	return map[string]any{"frontends": c.cfg.Frontends(super)}, err
+	return map[string]any{"frontends": h.frontends(super)}, err
 }

@@ -7,6 +7,12 @@
 //
 // This package is meant for Grove's own use. It is importable only so that programs for earlier releases keep working.
 //
+// # Requests
+//
+// The router checks who has sent a request and finds its route. The routes belong to handlers, one for each job: nodes, locks,
+// histories, rules, members, sessions, subtrees and watches. A handler gets a call, which has the request, the caller and the
+// reply, and turns it into operations of the caller's session.
+//
 // # Sessions
 //
 // Every operation needs a session of the host, and opening one is a write. So requests with the same address and the same

@@ -40,24 +40,21 @@ type Vitals struct {
 }
 
 // getDoctor answers also while the server serves no sessions, when an operator needs it most.
-func (c *call) getDoctor() (any, error) {
-	if err := c.parameters(); err != nil {
-		return nil, err
-	}
-	if c.cfg.Doctor == nil {
+func (h members) getDoctor(c *call) (any, error) {
+	if h.doctor == nil {
 		return nil, answered(sdk.CodeUnimplemented, "")
 	}
-	audience, err := c.audience()
+	audience, err := h.audience(c)
 	if err != nil {
 		return nil, err
 	}
-	return map[string]any{"findings": append([]Finding{}, c.cfg.Doctor.Findings(c.ctx, audience)...)}, nil
+	return map[string]any{"findings": append([]Finding{}, h.doctor.Findings(c.ctx, audience)...)}, nil
 }
 
 // audience returns how much the caller may learn, or an error if it may not read the members. A server that opens no session
 // cannot check that permission, so it treats every caller as the audience Public.
-func (c *call) audience() (Audience, error) {
-	if !c.serving() {
+func (h members) audience(c *call) (Audience, error) {
+	if !h.serving(c) {
 		return Public, nil
 	}
 	super := false
@@ -66,7 +63,7 @@ func (c *call) audience() (Audience, error) {
 		super, err = c.isSuper()
 	}
 	switch {
-	case err != nil && c.serving():
+	case err != nil && h.serving(c):
 		return Public, err
 	case err != nil:
 		return Public, nil
@@ -76,7 +73,7 @@ func (c *call) audience() (Audience, error) {
 	return Reader, nil
 }
 
-func (c *call) serving() bool {
-	status, err := c.host.Status(c.ctx)
+func (h members) serving(c *call) bool {
+	status, err := h.host.Status(c.ctx)
 	return err == nil && status.Serving
 }

@@ -13,7 +13,7 @@ import (
 const reconnectDelay = time.Second
 
 // sendsEvents reports whether an address answers with server-sent events.
-func sendsEvents(path string) bool { return path == watchPath || path == observePath }
+func sendsEvents(path string) bool { return path == "/v1/watch" || path == "/v1/election/observe" }
 
 // beginEvents sets the headers of an answer with events.
 func (c *call) beginEvents() {

@@ -18,6 +18,11 @@ type failure struct {
 
 func (f *failure) Error() string { return f.message }
 
+// saying returns the same failure with another message.
+func (f *failure) saying(format string, args ...any) *failure {
+	return &failure{f.status, f.name, fmt.Sprintf(format, args...)}
+}
+
 // refusal is the failure of a write that a validator has refused.
 type refusal struct {
 	*failure

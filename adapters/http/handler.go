@@ -2,111 +2,80 @@ package http
 
 import (
 	"context"
-	"errors"
+	"log/slog"
 	"net/http"
 	"slices"
 	"strings"
-
-	"github.com/grove-coordination/grove/sdk"
 )
 
-// route is what answers a method of an address: with the body of the answer as JSON, or nil if it has written the answer.
-type route struct {
-	method, path string
-	answer       func(*call) (any, error)
+// router answers all requests: it checks who has sent one, finds its route, and waits for a place.
+type router struct {
+	sites  sites
+	logins *logins
+	routes []route
+	places map[class]chan struct{} // each request under way has one
+	turns  *turns                  // of the callers that want to run a task
+	blank  call                    // has what all calls share
 }
 
-// routes are all addresses of the API, as openapi.json describes them.
-var routes = []route{
-	{http.MethodGet, "/v1/node", (*call).getNode},
-	{http.MethodPost, "/v1/node", (*call).createNode},
-	{http.MethodPut, "/v1/node", (*call).setNode},
-	{http.MethodDelete, "/v1/node", (*call).deleteNode},
-	{http.MethodGet, "/v1/data", (*call).getData},
-	{http.MethodPut, "/v1/data", (*call).putData},
-	{http.MethodGet, "/v1/children", (*call).getChildren},
-	{http.MethodGet, "/v1/acl", (*call).getACL},
-	{http.MethodPut, "/v1/acl", (*call).setACL},
-	{http.MethodPost, "/v1/multi", (*call).multi},
-	{http.MethodGet, watchPath, (*call).watch},
-	{http.MethodGet, snapshotPath, (*call).getSnapshot},
-	{http.MethodPost, "/v1/lease", (*call).grantLease},
-	{http.MethodPut, "/v1/lease", (*call).renewLease},
-	{http.MethodDelete, "/v1/lease", (*call).revokeLease},
-	{http.MethodGet, "/v1/lease", (*call).getLease},
-	{http.MethodPost, lockPath, (*call).acquire},
-	{http.MethodDelete, lockPath, (*call).release},
-	{http.MethodGet, lockPath, (*call).getHolder},
-	{http.MethodPost, electionPath, (*call).acquire},
-	{http.MethodPut, electionPath, (*call).proclaim},
-	{http.MethodDelete, electionPath, (*call).release},
-	{http.MethodGet, electionPath, (*call).getHolder},
-	{http.MethodGet, observePath, (*call).observe},
-	{http.MethodGet, "/v1/history", (*call).getHistory},
-	{http.MethodGet, "/v1/version", (*call).getVersion},
-	{http.MethodGet, "/v1/diff", (*call).getDiff},
-	{http.MethodPost, "/v1/rollback", (*call).rollBack},
-	{http.MethodGet, "/v1/search", (*call).search},
-	{http.MethodGet, "/v1/export", (*call).exportTree},
-	{http.MethodPost, importPath, (*call).importTree},
-	{http.MethodPost, "/v1/copy", (*call).copyTree},
-	{http.MethodGet, "/v1/locks", (*call).getLocks},
-	{http.MethodGet, "/v1/counters", (*call).getCounters},
-	{http.MethodGet, "/v1/frontends", (*call).getFrontends},
-	{http.MethodGet, "/v1/sessions", (*call).getSessions},
-	{http.MethodDelete, "/v1/sessions", (*call).endSession},
-	{http.MethodGet, "/v1/watches", (*call).getWatches},
-	{http.MethodGet, "/v1/validators", (*call).getValidators},
-	{http.MethodPost, "/v1/validators", (*call).installRule},
-	{http.MethodPut, "/v1/validators", (*call).changeRule},
-	{http.MethodPost, "/v1/validators/try", (*call).tryRule},
-	{http.MethodGet, "/v1/denials", (*call).getDenials},
-	{http.MethodGet, "/v1/members", (*call).getMembers},
-	{http.MethodGet, "/v1/doctor", (*call).getDoctor},
-	{http.MethodGet, "/v1/status", (*call).getStatus},
-	{http.MethodGet, "/v1/whoami", (*call).whoAmI},
-	{http.MethodGet, "/v1/openapi.json", (*call).describe},
+// newRouter gives each handler its part of the configuration. The requests that last end with stopping.
+func newRouter(cfg *Config, log *slog.Logger, callers *callers, stopping context.Context) *router {
+	host, requests := callers.host, make(chan struct{}, maxRequests)
+	logins := &logins{cfg.Require, cfg.Subject, cfg.Login, cfg.WrongPassword, cfg.Edition, cfg.Logins}
+	sessions := &sessions{host: host, showAddresses: cfg.ShowAddresses, listing: make(chan struct{}, 1)}
+	tasks := &tasks{maxData: cfg.MaxData, running: make(chan struct{}, 1)}
+	return &router{
+		sites: cfg.Hosts, logins: logins, turns: &turns{busy: make(map[login]chan struct{})},
+		routes: slices.Concat(
+			nodes{cfg.MaxData}.routes(), watches{host}.routes(), locks{cfg.MaxData, sessions}.routes(), histories{}.routes(),
+			subtrees{cfg.Subtrees, tasks}.routes(), sessions.routes(), logins.routes(),
+			rules{cfg.Validators, cfg.ClusterDenials, cfg.Rules, tasks}.routes(),
+			members{host, cfg.Doctor, cfg.Counters, cfg.Frontends}.routes(), []route{{"GET /v1/openapi.json", "*", plain, describe}},
+		),
+		places: map[class]chan struct{}{
+			plain: requests, working: requests, streaming: make(chan struct{}, maxWatches), waiting: make(chan struct{}, maxWaits),
+			snapshotted: make(chan struct{}, maxSnapshots), importing: make(chan struct{}, maxImports),
+		},
+		// Data in base64 takes a third more, and escaped text can take more than that.
+		blank: call{log: log, callers: callers, stopped: stopping, maxBody: 2*int64(cfg.MaxData) + 64<<10},
+	}
 }
 
-// created is the body of an answer with the status 201.
-type created struct{ body any }
-
-// handler answers all requests.
-func (s *Server) handler(host sdk.Host, callers *callers, stopping context.Context) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		header := w.Header()
-		header.Set("X-Content-Type-Options", "nosniff")
-		header.Set("Cache-Control", "no-store")
-		header.Set("Content-Security-Policy", "default-src 'none'; frame-ancestors 'none'; sandbox")
-		header.Set("Referrer-Policy", "no-referrer")
-		ctx, cancel := context.WithTimeout(r.Context(), answerTimeout)
-		defer cancel()
-		c := &call{Server: s, w: w, r: r, ctx: ctx, host: host, callers: callers, stopped: stopping}
-		if err := c.serve(); err != nil {
-			c.fail(err)
-		}
-	})
+// ServeHTTP implements http.Handler.
+func (h *router) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	header := w.Header()
+	header.Set("X-Content-Type-Options", "nosniff")
+	header.Set("Cache-Control", "no-store")
+	header.Set("Content-Security-Policy", "default-src 'none'; frame-ancestors 'none'; sandbox")
+	header.Set("Referrer-Policy", "no-referrer")
+	ctx, cancel := context.WithTimeout(r.Context(), answerTimeout)
+	defer cancel()
+	c := h.blank.until(ctx)
+	c.w, c.r = w, r
+	if err := h.serve(c); err != nil {
+		c.fail(err, h.logins.mentionPassword(c, explained(err)))
+	}
 }
 
 // serve finds the route of a request and answers.
-func (c *call) serve() error {
-	if err := c.checkHost(c.r); err != nil {
+func (h *router) serve(c *call) error {
+	if err := h.sites.checkHost(c.r); err != nil {
 		return err
 	}
-	if c.sendConsole() {
+	if sendConsole(c) {
 		return nil
 	}
-	if err := c.checkOrigin(c.r); err != nil {
+	if err := h.sites.checkOrigin(c.r); err != nil {
 		return err
 	}
 	var methods []string
-	for _, route := range routes {
-		switch {
-		case route.path != c.r.URL.Path:
-		case route.method == c.r.Method:
-			return c.take(route)
+	for _, route := range h.routes {
+		switch method, path, _ := strings.Cut(route.address, " "); {
+		case path != c.r.URL.Path:
+		case method == c.r.Method:
+			return h.take(c, route)
 		default:
-			methods = append(methods, route.method)
+			methods = append(methods, method)
 		}
 	}
 	if len(methods) > 0 {
@@ -117,46 +86,36 @@ func (c *call) serve() error {
 }
 
 // take answers a request when it has a place among the others.
-func (c *call) take(route route) (err error) {
-	if c.login, err = c.loginOf(c.r); err != nil {
-		return err
-	}
-	c.who = c.identities(&c.login)
-	if err := c.guardLogin(c.admit(&c.login, c.who)); err != nil {
+func (h *router) take(c *call, route route) error {
+	if err := h.logins.identify(c); err != nil {
 		return err
 	}
 	if err := refuseConditionHeaders(c.r); err != nil {
 		return err
 	}
-	if route.runsTask() {
-		release, err := c.turns.take(c.ctx, c.login)
+	if route.class == working || route.class == importing {
+		release, err := h.turns.take(c.ctx, c.login)
 		if err != nil {
 			return err
 		}
 		defer release()
 	}
-	places := c.requests
-	switch {
-	case route.path == snapshotPath:
-		places = c.snapshots
-	case route.path == importPath:
-		places = c.imports
-	case sendsEvents(route.path):
-		places = c.watches
-	case route.method == http.MethodPost && (route.path == lockPath || route.path == electionPath):
-		places = c.waits
-	}
 	select {
-	case places <- struct{}{}:
-		defer func() { <-places }()
+	case h.places[route.class] <- struct{}{}:
+		defer func() { <-h.places[route.class] }()
 	case <-c.ctx.Done():
 		return errBusy
 	}
 	switch {
-	case route.method == http.MethodGet:
+	case c.r.Method == http.MethodGet:
 		c.takeTime()
-	case route.method == http.MethodDelete && route.path != "/v1/node":
-		if err := c.noBody(); err != nil {
+	case c.r.Method == http.MethodDelete && route.address != "DELETE /v1/node", route.address == "PUT /v1/lease":
+		if err := c.optionalBody(&struct{}{}); err != nil { // the client may mean a key as a condition
+			return err
+		}
+	}
+	if route.parameters != "*" {
+		if err := c.query.read(c.r.URL.RawQuery, strings.Fields(route.parameters)); err != nil {
 			return err
 		}
 	}
@@ -170,33 +129,4 @@ func (c *call) take(route route) (err error) {
 		c.reply(http.StatusOK, body)
 	}
 	return nil
-}
-
-// fail answers with an error.
-func (c *call) fail(err error) {
-	f := c.mentionPassword(explained(err))
-	if f.status >= http.StatusInternalServerError && isEventSource(c.r) {
-		c.askToReconnect(f)
-		return
-	}
-	if f.status == http.StatusUnauthorized && c.r.Header.Get("Sec-Fetch-Mode") == "" { // a page asks for the password itself
-		c.w.Header().Set("WWW-Authenticate", `Basic realm="grove", charset="UTF-8"`)
-	}
-	if slices.Contains([]string{"ConnectionLoss", "Busy"}, f.name) {
-		c.w.Header().Set("Retry-After", "1")
-	}
-	if r, refused := errors.AsType[refusal](err); refused {
-		c.reply(f.status, struct {
-			problem
-			Refusal *sdk.Refusal `json:"refusal"`
-		}{problem{f.name, f.message}, r.details})
-		return
-	}
-	c.reply(f.status, problem{f.name, f.message})
-}
-
-// problem is how an error looks in JSON.
-type problem struct {
-	Error   string `json:"error"`
-	Message string `json:"message"`
 }

@@ -9,6 +9,18 @@ import (
 	"github.com/grove-coordination/grove/sdk/history"
 )
 
+// histories reads and restores earlier versions of nodes.
+type histories struct{}
+
+func (h histories) routes() []route {
+	return []route{
+		{"GET /v1/history", "path", plain, onPath(h.getHistory)},
+		{"GET /v1/version", "path version", plain, onPath(h.getVersion)},
+		{"GET /v1/diff", "path from to", plain, onPath(h.getDiff)},
+		{"POST /v1/rollback", "", plain, withBody(h.rollBack)},
+	}
+}
+
 // historyClient lets sdk/history work with the session of a request.
 type historyClient struct{ call *call }
 
@@ -62,14 +74,7 @@ func pastOf(change history.Change) past {
 	return p
 }
 
-func (c *call) getHistory() (any, error) {
-	if err := c.parameters("path"); err != nil {
-		return nil, err
-	}
-	path, err := c.path()
-	if err != nil {
-		return nil, err
-	}
+func (h histories) getHistory(c *call, path string) (any, error) {
 	changes, err := history.Changes(c.ctx, historyClient{c}, path)
 	list := make([]past, len(changes))
 	for i, change := range changes {
@@ -81,8 +86,8 @@ func (c *call) getHistory() (any, error) {
 	}{path, list}, historyFailure(err, path)
 }
 
-func (c *call) getVersion() (any, error) {
-	path, version, err := c.pathAndVersion()
+func (h histories) getVersion(c *call, path string) (any, error) {
+	version, err := c.query.version()
 	if err != nil {
 		return nil, err
 	}
@@ -101,17 +106,11 @@ func (c *call) getVersion() (any, error) {
 
 // getDiff compares two versions of the data: text line by line, in the unified format. Of other data it only says whether it
 // is equal.
-func (c *call) getDiff() (any, error) {
-	if err := c.parameters("path", "from", "to"); err != nil {
-		return nil, err
-	}
-	path, err := c.path()
-	if err != nil {
-		return nil, err
-	}
+func (h histories) getDiff(c *call, path string) (any, error) {
 	var numbers [2]int64
+	var err error
 	for i, name := range []string{"from", "to"} {
-		if numbers[i], err = c.number(name, -1, 0, 1<<31-1); err == nil && numbers[i] < 0 {
+		if numbers[i], err = c.query.number(name, -1, 0, 1<<31-1); err == nil && numbers[i] < 0 {
 			err = bad("the parameter %s is missing: a version such as 3", name)
 		}
 		if err != nil {
@@ -133,4 +132,32 @@ func (c *call) getDiff() (any, error) {
 		body.Diff = &compared.Diff
 	}
 	return body, nil
+}
+
+// restoring is the body of a request that restores the data of an earlier version.
+type restoring struct {
+	Path string `json:"path"`
+	To   *int32 `json:"to"`
+}
+
+// rolledBack is the answer to a rollback.
+type rolledBack struct {
+	written
+	Open []string `json:"open,omitempty"` // the recreated nodes that every client can change
+}
+
+// rollBack writes the data of an earlier version as a new one. If another client changes the node at the same time, nothing
+// is changed. A deleted node is created again, with its missing parents.
+func (h histories) rollBack(c *call, r *restoring) (any, error) {
+	if err := validPath(r.Path); err != nil {
+		return nil, err
+	}
+	if r.To == nil || *r.To < 0 {
+		return nil, bad("to is missing: the version to restore, such as 3")
+	}
+	restored, err := history.Restore(c.ctx, historyClient{c}, r.Path, *r.To)
+	if err != nil {
+		return nil, historyFailure(err, r.Path)
+	}
+	return &rolledBack{written{Path: r.Path, Zxid: restored.Stat.Mzxid, Stat: new(statOf(&restored.Stat))}, restored.Open}, nil
 }

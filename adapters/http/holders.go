@@ -30,21 +30,10 @@ func stateOf(path string, h lock.Holder) lockState {
 	return lockState{Path: path, Holder: &holder{h.Node, h.Token, leaseID(h.Lease), show(h.Data, false)}}
 }
 
-// onlyPath returns the path in a request that reads a lock.
-func (c *call) onlyPath() (string, error) {
-	if err := c.parameters("path", "sync"); err != nil { // such a read always includes every acknowledged write
-		return "", err
-	}
-	return c.path()
-}
-
-func (c *call) getHolder() (any, error) {
-	path, err := c.onlyPath()
-	if err != nil {
-		return nil, err
-	}
+// getHolder includes every acknowledged write, also without the parameter sync.
+func (l locks) getHolder(c *call, path string) (any, error) {
 	var h lock.Holder
-	err = c.onLock(lock.Contender{Path: path}, func(s lock.Session) (err error) {
+	err := onLock(c, lock.Contender{Path: path}, func(s lock.Session) (err error) {
 		h, err = lock.Read(c.ctx, s, path)
 		return err
 	})
@@ -55,15 +44,11 @@ func (c *call) getHolder() (any, error) {
 
 // observe sends the leader as a server-sent event, and again whenever the leader or its data has changed. When the server
 // can no longer know the leader, it sends the event unavailable and ends the stream.
-func (c *call) observe() (any, error) {
-	path, err := c.onlyPath()
-	if err != nil {
-		return nil, err
-	}
+func (l locks) observe(c *call, path string) (any, error) {
 	ctx, leave := c.lasting()
 	defer leave()
 	var last []byte // the data of the last event
-	err = c.until(ctx).onLock(lock.Contender{Path: path}, func(s lock.Session) error {
+	err := onLock(c.until(ctx), lock.Contender{Path: path}, func(s lock.Session) error {
 		return lock.Observe(ctx, s, path, heartbeat, func(h lock.Holder) error {
 			if last == nil {
 				c.beginEvents()

@@ -42,14 +42,13 @@ func parseAttachment(text *string) (int64, error) {
 	return parseLease(*text)
 }
 
-func (c *call) grantLease() (any, error) {
-	var wanted struct {
-		TTL int64   `json:"ttl"`
-		ACL []entry `json:"acl"`
-	}
-	if err := c.body(&wanted); err != nil {
-		return nil, err
-	}
+// grant is the body of a request for a lease.
+type grant struct {
+	TTL int64   `json:"ttl"`
+	ACL []entry `json:"acl"`
+}
+
+func (l locks) grantLease(c *call, wanted *grant) (any, error) {
 	if wanted.TTL < sdk.MinLeaseTTL || wanted.TTL > sdk.MaxLeaseTTL {
 		return nil, bad("ttl: %d is not a number of milliseconds from %d to %d", wanted.TTL, sdk.MinLeaseTTL, int64(sdk.MaxLeaseTTL))
 	}
@@ -65,10 +64,7 @@ func (c *call) grantLease() (any, error) {
 }
 
 // useLease carries out an operation on the lease that the parameter names.
-func (c *call) useLease(kind sdk.OpKind) (sdk.Message, error) {
-	if err := c.parameters("lease"); err != nil {
-		return sdk.Message{}, err
-	}
+func useLease(c *call, kind sdk.OpKind) (sdk.Message, error) {
 	id, err := parseLease(c.query.Get("lease"))
 	if err != nil {
 		return sdk.Message{}, err
@@ -80,24 +76,21 @@ func (c *call) useLease(kind sdk.OpKind) (sdk.Message, error) {
 }
 
 // renewLease has no body: a page of another site cannot send PUT without asking first.
-func (c *call) renewLease() (any, error) {
-	if err := c.noBody(); err != nil {
-		return nil, err
-	}
-	m, err := c.useLease(sdk.OpRenewLease)
+func (l locks) renewLease(c *call) (any, error) {
+	m, err := useLease(c, sdk.OpRenewLease)
 	if err != nil {
 		return nil, err
 	}
 	return leaseOf(m.Result.Attributes), nil
 }
 
-func (c *call) revokeLease() (any, error) {
-	m, err := c.useLease(sdk.OpRevokeLease)
+func (l locks) revokeLease(c *call) (any, error) {
+	m, err := useLease(c, sdk.OpRevokeLease)
 	return map[string]any{"lease": c.query.Get("lease"), "zxid": m.Zxid}, err
 }
 
-func (c *call) getLease() (any, error) {
-	m, err := c.useLease(sdk.OpGetLease)
+func (l locks) getLease(c *call) (any, error) {
+	m, err := useLease(c, sdk.OpGetLease)
 	if m.Code == sdk.CodeNoLease { // a read works at every feature level, so only a check shows that the cluster has no leases yet
 		probe := sdk.Op{Kind: sdk.OpMulti, Ops: []sdk.Op{{Kind: sdk.OpCheckAbsent, Path: sdk.LeasesRoot}}}
 		if _, low := c.do(probe); low == errLevel {

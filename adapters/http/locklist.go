@@ -1,6 +1,7 @@
 package http
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strconv"
@@ -41,18 +42,15 @@ type lockList struct {
 }
 
 // getLocks answers with the nodes below which sessions or leases have numbered nodes.
-func (c *call) getLocks() (any, error) {
-	if err := c.parameters("sync"); err != nil {
-		return nil, err
-	}
+func (l locks) getLocks(c *call) (any, error) {
 	if err := c.syncOnce(); err != nil {
 		return nil, err
 	}
-	owned, complete, err := c.leasedNodes()
+	owned, complete, err := leasedNodes(c)
 	if err != nil {
 		return nil, err
 	}
-	sessions, err := c.sessions()
+	sessions, err := l.sessions.all(c.ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -62,7 +60,7 @@ func (c *call) getLocks() (any, error) {
 	parents := make(map[string]bool)
 	for _, path := range owned {
 		if parent, name := sdk.SplitPath(path); lock.MayContend(name) {
-			parents[or(parent, "/")] = true
+			parents[cmp.Or(parent, "/")] = true
 		}
 	}
 	list := lockList{Locks: []queue{}, Complete: complete && len(parents) <= mostLocks}
@@ -75,7 +73,7 @@ func (c *call) getLocks() (any, error) {
 		if err != nil {
 			return nil, err
 		}
-		q, err := c.queueOf(path, lock.Queue(m.Result.Children))
+		q, err := queueOf(c, path, lock.Queue(m.Result.Children))
 		if err != nil {
 			return nil, err
 		}
@@ -91,7 +89,7 @@ func isHiddenOrGone(code sdk.Code) bool {
 }
 
 // leasedNodes returns the paths that are attached to the leases which the caller may use, and whether these are all leases.
-func (c *call) leasedNodes() (paths []string, complete bool, err error) {
+func leasedNodes(c *call) (paths []string, complete bool, err error) {
 	all, err := c.do(sdk.Op{Kind: sdk.OpGetChildren, Path: sdk.LeasesRoot})
 	if isHiddenOrGone(all.Code) {
 		return nil, all.Code != sdk.CodeNoAuth, nil
@@ -110,7 +108,7 @@ func (c *call) leasedNodes() (paths []string, complete bool, err error) {
 }
 
 // queueOf counts the contenders of a lock, and finds the owners of the first ones.
-func (c *call) queueOf(path string, entries []lock.Entry) (queue, error) {
+func queueOf(c *call, path string, entries []lock.Entry) (queue, error) {
 	q := queue{Path: path}
 	for i, e := range entries {
 		if e.Holds {

@@ -12,13 +12,33 @@ import (
 )
 
 const (
-	lockPath     = "/v1/lock"
-	electionPath = "/v1/election"
-	observePath  = "/v1/election/observe"
-
 	longestWait   = time.Hour              // of one request for a lock
 	withdrawPause = 250 * time.Millisecond // between two attempts to withdraw a contender
 )
+
+// locks serves leases, and the locks and elections that they hold.
+type locks struct {
+	maxData  int
+	sessions *sessions // for the list of locks
+}
+
+func (l locks) routes() []route {
+	return []route{
+		{"POST /v1/lease", "", plain, withBody(l.grantLease)},
+		{"PUT /v1/lease", "lease", plain, l.renewLease},
+		{"DELETE /v1/lease", "lease", plain, l.revokeLease},
+		{"GET /v1/lease", "lease", plain, l.getLease},
+		{"POST /v1/lock", "", waiting, withBody(l.acquire)},
+		{"DELETE /v1/lock", "path lease token", plain, onPath(l.release)},
+		{"GET /v1/lock", "path sync", plain, onPath(l.getHolder)},
+		{"POST /v1/election", "", waiting, withBody(l.acquire)},
+		{"PUT /v1/election", "", plain, withBody(l.proclaim)},
+		{"DELETE /v1/election", "path lease token", plain, onPath(l.release)},
+		{"GET /v1/election", "path sync", plain, onPath(l.getHolder)},
+		{"GET /v1/election/observe", "path sync", streaming, onPath(l.observe)},
+		{"GET /v1/locks", "sync", plain, l.getLocks},
+	}
+}
 
 // lockSession lets package lock use the session of a request.
 type lockSession struct {
@@ -44,7 +64,7 @@ func (s lockSession) Notify(path string, wake func()) (stop func()) {
 }
 
 // onLock runs f with the session of the caller, and converts the errors of package lock.
-func (c *call) onLock(who lock.Contender, f func(lock.Session) error) error {
+func onLock(c *call, who lock.Contender, f func(lock.Session) error) error {
 	err := c.as(func(s *caller) error { return f(lockSession{c, s}) })
 	if code, ok := errors.AsType[sdk.Code](err); ok {
 		return answered(code, subject(&sdk.Op{Path: who.Path, Lease: who.Lease}, code))
@@ -64,6 +84,18 @@ func (c *call) onLock(who lock.Contender, f func(lock.Session) error) error {
 
 func errNotHolder(message string) *failure {
 	return &failure{http.StatusPreconditionFailed, "NotHolder", message}
+}
+
+// campaign is the body of a request that waits for a lock.
+type campaign struct {
+	candidate
+	Wait int64 `json:"wait"`
+}
+
+// proclamation is the body of a request that replaces the data of a leader.
+type proclamation struct {
+	candidate
+	Token int64 `json:"token"`
 }
 
 // candidate has the keys that the bodies of requests for locks share.
@@ -98,15 +130,8 @@ type held struct {
 }
 
 // acquire waits for a lock or a leadership. If the caller does not get it, the lease leaves the queue.
-func (c *call) acquire() (any, error) {
-	var body struct {
-		candidate
-		Wait int64 `json:"wait"`
-	}
-	if err := c.body(&body); err != nil {
-		return nil, err
-	}
-	who, data, err := body.parse(c.cfg.MaxData)
+func (l locks) acquire(c *call, body *campaign) (any, error) {
+	who, data, err := body.parse(l.maxData)
 	if err != nil {
 		return nil, err
 	}
@@ -120,7 +145,7 @@ func (c *call) acquire() (any, error) {
 	ctx, cancel := context.WithTimeout(lasting, wait+answerTimeout)
 	defer cancel()
 	request, answer := lock.NewRequest(who, data, wait), held{Path: who.Path, Lease: leaseID(who.Lease)}
-	err = c.until(ctx).onLock(who, func(s lock.Session) (err error) {
+	err = onLock(c.until(ctx), who, func(s lock.Session) (err error) {
 		answer.Node, answer.Token, err = request.Acquire(ctx, s)
 		return err
 	})
@@ -128,21 +153,21 @@ func (c *call) acquire() (any, error) {
 		err = errStopping
 	}
 	if err != nil {
-		return nil, c.withdraw(request, err)
+		return nil, withdraw(c, request, err)
 	}
 	return answer, nil
 }
 
 // withdraw takes the contender of a failed request out of the queue, and returns the error for the caller. If that fails
 // too, a caller that is still there is told so. For a caller that has gone, the server keeps trying.
-func (c *call) withdraw(request *lock.Request, cause error) error {
+func withdraw(c *call, request *lock.Request, cause error) error {
 	if !request.Wrote() {
 		return cause
 	}
 	ctx, cancel := context.WithTimeout(c.callers.ctx, answerTimeout)
 	defer cancel()
 	for {
-		err := c.until(ctx).onLock(request.Contender, func(s lock.Session) error { return request.Withdraw(ctx, s) })
+		err := onLock(c.until(ctx), request.Contender, func(s lock.Session) error { return request.Withdraw(ctx, s) })
 		if err == nil {
 			return cause
 		}
@@ -155,29 +180,22 @@ func (c *call) withdraw(request *lock.Request, cause error) error {
 			}
 		}
 		c.log.Warn("a lease may stay in the queue of a lock until it ends", "path", request.Path, "lease", request.Lease, "error", err)
-		return &failure{f.status, f.name, f.message + "; the lease may still be in the queue: repeat the request, or revoke the lease"}
+		return f.saying("%v; the lease may still be in the queue: repeat the request, or revoke the lease", f)
 	}
 }
 
 // release ends a hold, or takes a lease out of the queue. It succeeds also if there is nothing to release.
-func (c *call) release() (any, error) {
-	if err := c.parameters("path", "lease", "token"); err != nil {
-		return nil, err
-	}
-	path, err := c.path()
-	if err != nil {
-		return nil, err
-	}
+func (l locks) release(c *call, path string) (any, error) {
 	id, err := parseLease(c.query.Get("lease"))
 	if err != nil {
 		return nil, err
 	}
-	token, err := c.number("token", 0, 1, 1<<63-1)
+	token, err := c.query.number("token", 0, 1, 1<<63-1)
 	if err != nil {
 		return nil, err
 	}
 	who, released := lock.Contender{Path: path, Lease: id}, false
-	err = c.onLock(who, func(s lock.Session) (err error) {
+	err = onLock(c, who, func(s lock.Session) (err error) {
 		released, err = who.Release(c.ctx, s, token)
 		return err
 	})
@@ -185,15 +203,8 @@ func (c *call) release() (any, error) {
 }
 
 // proclaim replaces the data of a leader.
-func (c *call) proclaim() (any, error) {
-	var body struct {
-		candidate
-		Token int64 `json:"token"`
-	}
-	if err := c.body(&body); err != nil {
-		return nil, err
-	}
-	who, data, err := body.parse(c.cfg.MaxData)
+func (l locks) proclaim(c *call, body *proclamation) (any, error) {
+	who, data, err := body.parse(l.maxData)
 	if err != nil {
 		return nil, err
 	}
@@ -201,7 +212,7 @@ func (c *call) proclaim() (any, error) {
 		return nil, bad("token is missing: the number in the answer to the campaign")
 	}
 	answer := held{Path: who.Path, Token: body.Token, Lease: leaseID(who.Lease)}
-	err = c.onLock(who, func(s lock.Session) (err error) {
+	err = onLock(c, who, func(s lock.Session) (err error) {
 		answer.Node, err = who.Proclaim(c.ctx, s, body.Token, data)
 		return err
 	})

@@ -1,13 +1,27 @@
 package http
 
-import (
-	_ "embed" // for the description
-
-	"github.com/grove-coordination/grove/sdk"
-)
+import "github.com/grove-coordination/grove/sdk"
 
 // membersPath is the node that has the members. A caller that can read it can see their state.
 const membersPath = sdk.ZooKeeperRoot + "/config"
+
+// members shows the state of the cluster and of this server. Config describes the last three fields.
+type members struct {
+	host      sdk.Host
+	doctor    Doctor
+	counters  func() Counters
+	frontends func(super bool) any
+}
+
+func (h members) routes() []route {
+	return []route{
+		{"GET /v1/members", "", plain, h.getMembers},
+		{"GET /v1/doctor", "", plain, h.getDoctor},
+		{"GET /v1/status", "", plain, h.getStatus},
+		{"GET /v1/counters", "", plain, h.getCounters},
+		{"GET /v1/frontends", "", plain, h.getFrontends},
+	}
+}
 
 // member is a member of the cluster as this server sees it.
 type member struct {
@@ -26,20 +40,17 @@ type member struct {
 	DiskFree *uint64 `json:"disk_free_bytes,omitempty"`
 }
 
-func (c *call) getMembers() (any, error) {
-	if err := c.parameters(); err != nil {
-		return nil, err
-	}
+func (h members) getMembers(c *call) (any, error) {
 	if _, err := c.do(sdk.Op{Kind: sdk.OpGetData, Path: membersPath}); err != nil {
 		return nil, err
 	}
-	surveyor, ok := c.host.(sdk.Surveyor)
+	surveyor, ok := h.host.(sdk.Surveyor)
 	if !ok {
 		return nil, answered(sdk.CodeUnimplemented, "")
 	}
 	var vitals map[string]Vitals
-	if c.cfg.Doctor != nil {
-		vitals = c.cfg.Doctor.Vitals(c.ctx)
+	if h.doctor != nil {
+		vitals = h.doctor.Vitals(c.ctx)
 	}
 	members := []member{}
 	for _, m := range surveyor.MemberStates(c.ctx) {
@@ -56,11 +67,8 @@ func (c *call) getMembers() (any, error) {
 }
 
 // getStatus answers also while the server serves no sessions, so that the caller learns why.
-func (c *call) getStatus() (any, error) {
-	if err := c.parameters(); err != nil {
-		return nil, err
-	}
-	s, err := c.host.Status(c.ctx)
+func (h members) getStatus(c *call) (any, error) {
+	s, err := h.host.Status(c.ctx)
 	return struct {
 		Node       string   `json:"node"`
 		Role       sdk.Role `json:"role"`
@@ -78,15 +86,4 @@ func (c *call) getStatus() (any, error) {
 		s.NodeID, s.Role, s.Leader, s.Serving, s.Why, append([]string{}, s.Warnings...), s.Zxid, s.Nodes, s.Ephemerals, s.DataSize,
 		s.Sessions, s.Watches,
 	}, err
-}
-
-//go:embed openapi.json
-var description []byte
-
-func (c *call) describe() (any, error) {
-	c.w.Header().Set("Content-Type", "application/json")
-	if _, err := c.w.Write(description); err != nil {
-		c.log.Debug("the client did not read the whole answer", "error", err)
-	}
-	return nil, nil
 }

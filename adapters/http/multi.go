@@ -1,7 +1,7 @@
 package http
 
 import (
-	"fmt"
+	"cmp"
 
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -17,24 +17,19 @@ var kinds = map[string]sdk.OpKind{
 	"put": sdk.OpPut, "delete_tree": sdk.OpDeleteTree,
 }
 
-func (c *call) multi() (any, error) {
-	var t transaction
-	if err := c.body(&t); err != nil {
-		return nil, err
-	}
+func (n nodes) multi(c *call, t *transaction) (any, error) {
 	multi, size := sdk.Op{Kind: sdk.OpMulti}, 0
 	for i := range t.Ops {
 		kind, known := kinds[t.Ops[i].Op]
 		if !known {
 			return nil, bad("ops[%d].op: %q is none of create, set, delete, check, put, delete_tree", i, t.Ops[i].Op)
 		}
-		op, err := c.op(kind, &t.Ops[i])
+		op, err := n.op(kind, &t.Ops[i])
 		if err != nil {
-			f := explained(err)
-			return nil, &failure{f.status, f.name, fmt.Sprintf("ops[%d]: %s", i, f.message)}
+			return nil, explained(err).saying("ops[%d]: %v", i, err)
 		}
-		if size += len(op.Path) + len(op.Data); size > c.cfg.MaxData {
-			return nil, errLong(c.cfg.MaxData)
+		if size += len(op.Path) + len(op.Data); size > n.maxData {
+			return nil, errLong(n.maxData)
 		}
 		multi.Ops = append(multi.Ops, op)
 	}
@@ -55,12 +50,11 @@ func (t *transaction) results(m *sdk.Message, ops []sdk.Op) (any, error) {
 		r := &m.Result.Multi[i]
 		if r.Code != sdk.OK && r.Code != sdk.CodeRuntimeInconsistency {
 			f := t.Ops[i].failure(r.Code, &ops[i])
-			return nil, &failure{f.status, f.name, fmt.Sprintf("ops[%d]: %s; nothing was changed", i, f.message)}
+			return nil, f.saying("ops[%d]: %v; nothing was changed", i, f)
 		}
-		done.Results[i].Path = or(r.Path, ops[i].Path)
+		done.Results[i].Path = cmp.Or(r.Path, ops[i].Path)
 		if r.Stat != (sdk.Stat{}) {
-			s := statOf(&r.Stat)
-			done.Results[i].Stat = &s
+			done.Results[i].Stat = new(statOf(&r.Stat))
 		}
 	}
 	return done, nil

@@ -1,20 +1,33 @@
 package http
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/grove-coordination/grove/sdk"
 )
 
+// nodes reads and writes nodes.
+type nodes struct{ maxData int }
+
+func (n nodes) routes() []route {
+	return []route{
+		{"GET /v1/node", "path encoding sync", plain, onPath(n.getNode)},
+		{"POST /v1/node", "", plain, withBody(n.createNode)},
+		{"PUT /v1/node", "", plain, withBody(n.setNode)},
+		{"DELETE /v1/node", "path version recursive", plain, onPath(n.deleteNode)},
+		{"GET /v1/data", "path sync", plain, onPath(n.getData)},
+		{"PUT /v1/data", "path version lease create", plain, onPath(n.putData)},
+		{"GET /v1/children", "path after limit stat data sync", plain, onPath(n.getChildren)},
+		{"GET /v1/acl", "path sync", plain, onPath(n.getACL)},
+		{"PUT /v1/acl", "", plain, withBody(n.setACL)},
+		{"POST /v1/multi", "", plain, withBody(n.multi)},
+		{"GET /v1/search", "path name data after limit leases sync", plain, onPath(n.search)},
+	}
+}
+
 // getNode answers with the data and the Stat of a node.
-func (c *call) getNode() (any, error) {
-	if err := c.parameters("path", "encoding", "sync"); err != nil {
-		return nil, err
-	}
-	path, err := c.path()
-	if err != nil {
-		return nil, err
-	}
+func (n nodes) getNode(c *call, path string) (any, error) {
 	encoding := c.query.Get("encoding")
 	if c.query.Has("encoding") && encoding != "base64" {
 		return nil, bad("encoding: %q is not base64; without this parameter, data that is text is sent as text", encoding)
@@ -52,7 +65,7 @@ var modes = map[string]sdk.CreateMode{
 }
 
 // op makes an operation of a change. Keys that do not belong to the kind are an error.
-func (c *call) op(kind sdk.OpKind, ch *change) (op sdk.Op, err error) {
+func (n nodes) op(kind sdk.OpKind, ch *change) (op sdk.Op, err error) {
 	if ch.Create && kind == sdk.OpSetData {
 		kind = sdk.OpPut
 	}
@@ -78,8 +91,8 @@ func (c *call) op(kind sdk.OpKind, ch *change) (op sdk.Op, err error) {
 		return op, bad("%s: a node that is created has no version yet", ch.Path)
 	case !creates && kind != sdk.OpSetData && op.Data != nil:
 		return op, bad("%s: data is for a node that is created or set", ch.Path)
-	case len(ch.Path)+len(op.Data) > c.cfg.MaxData:
-		return op, errLong(c.cfg.MaxData)
+	case len(ch.Path)+len(op.Data) > n.maxData:
+		return op, errLong(n.maxData)
 	case kind == sdk.OpPut:
 		return op, putting(&op, ch)
 	case creates:
@@ -151,52 +164,47 @@ type written struct {
 	Stat *stat  `json:"stat,omitempty"`
 }
 
-// write decodes the body and carries out the operation.
-func (c *call) write(kind sdk.OpKind) (*written, error) {
-	var ch change
-	if err := c.body(&ch); err != nil {
-		return nil, err
-	}
+// write carries out the change in the body of a request.
+func (n nodes) write(c *call, kind sdk.OpKind, ch *change) (*written, error) {
 	if ch.Op != "" {
 		return nil, bad(`the key "op" is for /v1/multi`)
 	}
-	op, err := c.op(kind, &ch)
+	op, err := n.op(kind, ch)
 	if err != nil {
 		return nil, err
 	}
-	return c.put(op)
+	return put(c, op)
 }
 
 // put carries out a write that returns a Stat.
-func (c *call) put(op sdk.Op) (*written, error) {
+func put(c *call, op sdk.Op) (*written, error) {
 	m, err := c.do(op)
 	if err != nil {
 		return nil, err
 	}
-	done := statOf(&m.Result.Stat)
-	return &written{Path: or(m.Result.Path, op.Path), Zxid: m.Zxid, Stat: &done}, nil
+	return &written{Path: cmp.Or(m.Result.Path, op.Path), Zxid: m.Zxid, Stat: new(statOf(&m.Result.Stat))}, nil
 }
 
-func (c *call) createNode() (any, error) {
-	done, err := c.write(sdk.OpCreate2)
+func (n nodes) createNode(c *call, ch *change) (any, error) {
+	done, err := n.write(c, sdk.OpCreate2, ch)
 	return created{done}, err
 }
 
-func (c *call) setNode() (any, error) { return c.write(sdk.OpSetData) }
+func (n nodes) setNode(c *call, ch *change) (any, error) { return n.write(c, sdk.OpSetData, ch) }
 
-func (c *call) deleteNode() (any, error) {
-	ch, recursive, err := c.changeInQuery("recursive")
+func (n nodes) deleteNode(c *call, path string) (any, error) {
+	ch, recursive, err := changeInQuery(c.query, path, "recursive")
 	if err != nil {
 		return nil, err
 	}
-	if err := c.versionInBody(ch); err != nil {
+	if err := versionInBody(c, ch); err != nil {
 		return nil, err
 	}
 	kind := sdk.OpDelete
 	if recursive {
 		kind = sdk.OpDeleteTree
 	}
-	op, err := c.op(kind, ch)
+	op, err := n.op(kind, ch)
 	if err != nil {
 		return nil, err
 	}
@@ -204,28 +212,15 @@ func (c *call) deleteNode() (any, error) {
 	return written{Path: ch.Path, Zxid: m.Zxid}, err
 }
 
-// pathAndVersion reads the parameters of a request without a JSON body, which may have others too.
-func (c *call) pathAndVersion(others ...string) (string, int32, error) {
-	if err := c.parameters(append([]string{"path", "version"}, others...)...); err != nil {
-		return "", 0, err
-	}
-	path, err := c.path()
-	if err != nil {
-		return "", 0, err
-	}
-	version, err := c.number("version", -1, -1, 1<<31-1)
-	return path, int32(version), err
-}
-
-// changeInQuery reads a change and a flag from the parameters.
-func (c *call) changeInQuery(flag string, others ...string) (ch *change, on bool, err error) {
-	path, version, err := c.pathAndVersion(append(others, flag)...)
+// changeInQuery reads the change of a node and a flag from the parameters.
+func changeInQuery(q query, path, flag string) (ch *change, on bool, err error) {
+	version, err := q.version()
 	if err != nil {
 		return nil, false, err
 	}
 	if ch = (&change{Path: path}); version != sdk.AnyVersion {
 		ch.Version = &version
 	}
-	on, err = c.flag(flag)
+	on, err = q.flag(flag)
 	return ch, on, err
 }

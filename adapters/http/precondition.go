@@ -1,9 +1,6 @@
 package http
 
-import (
-	"bytes"
-	"net/http"
-)
+import "net/http"
 
 // conditionHeaders are the headers with which a client may expect to make a request depend on a version.
 var conditionHeaders = []string{"If-Match", "If-None-Match", "If-Unmodified-Since", "If", "Grove-Version"}
@@ -21,20 +18,8 @@ func refuseConditionHeaders(r *http.Request) error {
 	return nil
 }
 
-// optionalBody decodes the body of a request that has its arguments in the query, if there is a body.
-func (c *call) optionalBody(into any) error {
-	body, err := c.read(c.bodyLimit())
-	if body = bytes.TrimSpace(body); err != nil || len(body) == 0 || string(body) == "null" {
-		return err
-	}
-	return decodeJSON(body, into)
-}
-
-// noBody returns an error if the body of a request has a key. The client may mean that key as a condition.
-func (c *call) noBody() error { return c.optionalBody(&struct{}{}) }
-
 // versionInBody adds the version in the body of a DELETE to a change. The body may repeat the path and the version.
-func (c *call) versionInBody(ch *change) error {
+func versionInBody(c *call, ch *change) error {
 	var body struct {
 		Path    *string `json:"path"`
 		Version *int32  `json:"version"`

@@ -19,8 +19,8 @@ func TestRoutesAreDescribed(t *testing.T) {
 			described = append(described, strings.ToUpper(method)+" "+path)
 		}
 	}
-	for _, route := range routes {
-		served = append(served, route.method+" "+route.path)
+	for _, route := range newRouter(&Config{}, nil, &callers{}, t.Context()).routes {
+		served = append(served, route.address)
 	}
 	slices.Sort(described)
 	slices.Sort(served)

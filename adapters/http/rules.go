@@ -1,6 +1,7 @@
 package http
 
 import (
+	"context"
 	"maps"
 	"slices"
 
@@ -10,11 +11,26 @@ import (
 // rulesRoot is the node whose children are the rules of validators.
 const rulesRoot = sdk.GroveRoot + "/validators"
 
-// getValidators answers with the rules and their counters on this node, if the caller can list the rules.
-func (c *call) getValidators() (any, error) {
-	if err := c.parameters(); err != nil {
-		return nil, err
+// rules lists, tries and writes the rules of validators. Config describes the first three fields.
+type rules struct {
+	list    func(super bool) any
+	denials func(ctx context.Context, who []sdk.Identity, user, password string) sdk.ClusterDenials
+	work    Rules
+	tasks   *tasks
+}
+
+func (h rules) routes() []route {
+	return []route{
+		{"GET /v1/validators", "", plain, h.getValidators},
+		{"POST /v1/validators", "", working, withBody(h.installRule)},
+		{"PUT /v1/validators", "", working, withBody(h.changeRule)},
+		{"POST /v1/validators/try", "", working, withBody(h.tryRule)},
+		{"GET /v1/denials", "", plain, h.getDenials},
 	}
+}
+
+// getValidators answers with the rules and their counters on this node, if the caller can list the rules.
+func (h rules) getValidators(c *call) (any, error) {
 	_, err := c.do(sdk.Op{Kind: sdk.OpGetChildren, Path: rulesRoot})
 	if err != nil && explained(err).name != "NoNode" {
 		return nil, err
@@ -23,7 +39,7 @@ func (c *call) getValidators() (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return map[string]any{"validators": c.cfg.Validators(super)}, nil
+	return map[string]any{"validators": h.list(super)}, nil
 }
 
 // denial is a write that a validator has refused.
@@ -41,17 +57,14 @@ type denial struct {
 
 // getDenials answers with the last refused writes, the newest first. The reason can quote data, so a caller sees those to
 // nodes that it can read.
-func (c *call) getDenials() (any, error) {
-	if err := c.parameters(); err != nil {
-		return nil, err
-	}
+func (h rules) getDenials(c *call) (any, error) {
 	super, err := c.isSuper()
 	if err != nil {
 		return nil, err
 	}
 	list := []denial{}
 	may := make(map[string]bool)
-	all := c.cfg.ClusterDenials(c.ctx, c.who, c.login.user, c.login.password)
+	all := h.denials(c.ctx, c.who, c.login.user, c.login.password)
 	denials := all.Denials
 	for i := len(denials) - 1; i >= 0; i-- {
 		d := &denials[i]
@@ -72,15 +85,6 @@ func (c *call) getDenials() (any, error) {
 		list = append(list, shown)
 	}
 	return map[string]any{"denials": list, "missing": append([]string{}, slices.Sorted(maps.Keys(all.Missing))...)}, nil
-}
-
-// isSuper reports whether the caller passes every check.
-func (c *call) isSuper() (super bool, err error) {
-	err = c.as(func(s *caller) error {
-		super = sdk.IsSuper(s.who)
-		return nil
-	})
-	return super, err
 }
 
 // names are identities as scheme:id, without what would help to guess a password.

@@ -45,54 +45,45 @@ type ruleWritten struct {
 	Name string `json:"name"`
 }
 
-func (c *call) tryRule() (any, error) {
-	var rule Rule
-	if err := c.body(&rule); err != nil {
-		return nil, err
-	}
-	return c.ruleTask(true, func(ctx context.Context, caller Caller) (any, error) {
-		return c.cfg.Rules.Try(ctx, caller, &rule)
+func (h rules) tryRule(c *call, rule *Rule) (any, error) {
+	return h.ruleTask(c, true, func(ctx context.Context, caller Caller) (any, error) {
+		return h.work.Try(ctx, caller, rule)
 	})
 }
 
-func (c *call) installRule() (any, error) {
-	var rule Rule
-	if err := c.body(&rule); err != nil {
-		return nil, err
-	}
-	return c.ruleTask(false, func(ctx context.Context, caller Caller) (any, error) {
-		return created{ruleWritten{rule.Name}}, c.cfg.Rules.Install(ctx, caller, &rule)
+func (h rules) installRule(c *call, rule *Rule) (any, error) {
+	return h.ruleTask(c, false, func(ctx context.Context, caller Caller) (any, error) {
+		return created{ruleWritten{rule.Name}}, h.work.Install(ctx, caller, rule)
 	})
+}
+
+// ruleChange is the body of a request that changes a rule.
+type ruleChange struct {
+	Rule
+	Mode string `json:"mode"`
 }
 
 // changeRule sets the mode of a rule, or rewrites it.
-func (c *call) changeRule() (any, error) {
-	var wanted struct {
-		Rule
-		Mode string `json:"mode"`
-	}
-	if err := c.body(&wanted); err != nil {
-		return nil, err
-	}
+func (h rules) changeRule(c *call, wanted *ruleChange) (any, error) {
 	done := ruleWritten{wanted.Name}
 	switch {
 	case wanted.Mode == "":
-		return c.ruleTask(false, func(ctx context.Context, caller Caller) (any, error) {
-			return done, c.cfg.Rules.Rewrite(ctx, caller, &wanted.Rule)
+		return h.ruleTask(c, false, func(ctx context.Context, caller Caller) (any, error) {
+			return done, h.work.Rewrite(ctx, caller, &wanted.Rule)
 		})
 	case !slices.Contains([]string{"enforce", "audit", "off"}, wanted.Mode):
 		return nil, bad("mode: %q is none of enforce, audit, off", wanted.Mode)
 	case !reflect.DeepEqual(wanted.Rule, Rule{Name: wanted.Name}):
 		return nil, bad("a request with mode has only the name beside it")
 	}
-	return c.ruleTask(false, func(ctx context.Context, caller Caller) (any, error) {
-		return done, c.cfg.Rules.SetMode(ctx, caller, wanted.Name, wanted.Mode)
+	return h.ruleTask(c, false, func(ctx context.Context, caller Caller) (any, error) {
+		return done, h.work.SetMode(ctx, caller, wanted.Name, wanted.Mode)
 	})
 }
 
-func (c *call) ruleTask(onlyReads bool, work taskFunc) (any, error) {
-	if c.cfg.Rules == nil {
+func (h rules) ruleTask(c *call, onlyReads bool, work taskFunc) (any, error) {
+	if h.work == nil {
 		return nil, errNoTask
 	}
-	return c.task(onlyReads, work)
+	return h.tasks.run(c, onlyReads, work)
 }

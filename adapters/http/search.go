@@ -2,6 +2,7 @@ package http
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"strings"
 
@@ -46,15 +47,8 @@ type searcher struct {
 var errPageFull = errors.New("the page is full")
 
 // search answers with the nodes from a path down whose paths and data contain some texts, in any case of letters.
-func (c *call) search() (any, error) {
-	if err := c.parameters("path", "name", "data", "after", "limit", "leases", "sync"); err != nil {
-		return nil, err
-	}
-	root, err := c.path()
-	if err != nil {
-		return nil, err
-	}
-	limit, err := c.number("limit", usualMatches, 1, searchNodes)
+func (n nodes) search(c *call, root string) (any, error) {
+	limit, err := c.query.number("limit", usualMatches, 1, searchNodes)
 	if err != nil {
 		return nil, err
 	}
@@ -88,10 +82,10 @@ func (c *call) search() (any, error) {
 
 // readLeases fills leased if the request asks for that.
 func (s *searcher) readLeases() error {
-	if wanted, err := s.call.flag("leases"); !wanted {
+	if wanted, err := s.call.query.flag("leases"); !wanted {
 		return err
 	}
-	paths, _, err := s.call.leasedNodes()
+	paths, _, err := leasedNodes(s.call)
 	s.leased = make(map[string]bool, len(paths))
 	for _, path := range paths {
 		s.leased[path] = true
@@ -104,7 +98,7 @@ func (s *searcher) resume(root, node string) error {
 	err := s.walk(node, "")
 	for err == nil && node != root {
 		parent, name := sdk.SplitPath(node)
-		node = or(parent, "/")
+		node = cmp.Or(parent, "/")
 		err = s.walk(node, name)
 	}
 	return err

@@ -2,6 +2,7 @@ package http
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -19,16 +20,8 @@ var (
 
 // Server is the HTTP frontend. Make it with New.
 type Server struct {
-	cfg       Config
-	log       *slog.Logger
-	requests  chan struct{} // one place for each request under way
-	watches   chan struct{} // one for each request for changes
-	waits     chan struct{} // one for each request for a lock, so that those that wait leave room for renewals and releases
-	snapshots chan struct{} // one for each request for a snapshot
-	imports   chan struct{} // one for each request for an import
-	listing   chan struct{} // the request that lists sessions has the only place
-	working   chan struct{} // likewise the request that copies a subtree or tries a rule
-	turns     *turns        // of the callers that want that place
+	cfg Config
+	log *slog.Logger
 
 	mu    sync.Mutex // guards where
 	where string     // what it listens on; "" for not (any more)
@@ -37,17 +30,14 @@ type Server struct {
 // New makes a Server; it takes no connections before Serve.
 func New(cfg Config) *Server {
 	cfg = cfg.withDefaults()
-	return &Server{
-		cfg: cfg, log: cfg.Logger.With("room", "adapters/http"),
-		requests: make(chan struct{}, maxRequests), watches: make(chan struct{}, maxWatches),
-		waits: make(chan struct{}, maxWaits), snapshots: make(chan struct{}, maxSnapshots),
-		imports: make(chan struct{}, maxImports), listing: make(chan struct{}, 1), working: make(chan struct{}, 1),
-		turns: &turns{busy: make(map[login]chan struct{})},
-	}
+	return &Server{cfg: cfg, log: cfg.Logger.With("room", "adapters/http")}
 }
 
+// frontend is the name of this frontend.
+const frontend = "http"
+
 // Name is "http".
-func (s *Server) Name() string { return "http" }
+func (s *Server) Name() string { return frontend }
 
 // Ready implements sdk.Readier. Where is a URL.
 func (s *Server) Ready() (where string, err error) {
@@ -73,7 +63,7 @@ func (s *Server) Serve(ctx context.Context, host sdk.Host) error {
 	defer end()
 	callers := newCallers(serving, host)
 	server := &http.Server{
-		Handler:           s.handler(host, callers, stopping),
+		Handler:           newRouter(&s.cfg, s.log, callers, stopping),
 		TLSConfig:         s.cfg.TLS,
 		ConnState:         s.reportCertificate,
 		ReadHeaderTimeout: headerTimeout,
@@ -128,4 +118,11 @@ func name(host string) string {
 		return h
 	}
 	return host
+}
+
+// reportCertificate tells Config.Logins about a connection that has ended because of the client's certificate.
+func (s *Server) reportCertificate(conn net.Conn, state http.ConnState) {
+	if secure, ok := conn.(*tls.Conn); ok && state == http.StateClosed { // Handshake returns the past result
+		sdk.ReportCertificate(s.cfg.Logins, s.Name(), name(conn.RemoteAddr().String()), secure.Handshake())
+	}
 }

@@ -18,6 +18,21 @@ const (
 	mostEphemerals = 100
 )
 
+// sessions lists the sessions of the cluster and their watches, and ends a session.
+type sessions struct {
+	host          sdk.Host
+	showAddresses bool          // to every caller; otherwise only to super
+	listing       chan struct{} // the request that lists sessions has the only place
+}
+
+func (h *sessions) routes() []route {
+	return []route{
+		{"GET /v1/sessions", "after limit", plain, h.getSessions},
+		{"DELETE /v1/sessions", "id", plain, h.endSession},
+		{"GET /v1/watches", "", plain, h.getWatches},
+	}
+}
+
 // session is a session of the cluster. What is not known is left out.
 type session struct {
 	ID             string   `json:"id"`
@@ -33,11 +48,8 @@ type session struct {
 }
 
 // getSessions answers with a page of the sessions, by id.
-func (c *call) getSessions() (any, error) {
-	if err := c.parameters("after", "limit"); err != nil {
-		return nil, err
-	}
-	limit, err := c.number("limit", mostSessions, 1, mostSessions)
+func (h *sessions) getSessions(c *call) (any, error) {
+	limit, err := c.query.number("limit", mostSessions, 1, mostSessions)
 	if err != nil {
 		return nil, err
 	}
@@ -47,7 +59,7 @@ func (c *call) getSessions() (any, error) {
 			return nil, err
 		}
 	}
-	all, err := c.sessions()
+	all, err := h.all(c.ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -60,8 +72,8 @@ func (c *call) getSessions() (any, error) {
 		all = all[:limit]
 		page.Next = sessionID(all[limit-1].ID)
 	}
-	seer, err := c.newSeer()
-	if locator, ok := c.host.(sdk.Locator); ok && err == nil {
+	seer, err := h.newSeer(c)
+	if locator, ok := h.host.(sdk.Locator); ok && err == nil {
 		seer.clients = locator.Clients(c.ctx)
 	}
 	for i := range all {
@@ -74,19 +86,19 @@ func (c *call) getSessions() (any, error) {
 	return page, err
 }
 
-// sessions are all sessions of the cluster, by id. One caller at a time gets them, because a long list takes much time.
-func (c *call) sessions() ([]sdk.SessionState, error) {
-	inspector, ok := c.host.(sdk.Inspector)
+// all returns all sessions of the cluster, by id. One caller at a time gets them, because a long list takes much time.
+func (h *sessions) all(ctx context.Context) ([]sdk.SessionState, error) {
+	inspector, ok := h.host.(sdk.Inspector)
 	if !ok {
 		return nil, answered(sdk.CodeUnimplemented, "")
 	}
 	select {
-	case c.listing <- struct{}{}:
-		defer func() { <-c.listing }()
-	case <-c.ctx.Done():
+	case h.listing <- struct{}{}:
+		defer func() { <-h.listing }()
+	case <-ctx.Done():
 		return nil, errBusy
 	}
-	return inspector.Sessions(c.ctx)
+	return inspector.Sessions(ctx)
 }
 
 // first is the index of the first session after an id.
@@ -108,16 +120,17 @@ func parseID(text string) (int64, error) {
 
 // seer shows sessions as far as a caller may know of them.
 type seer struct {
-	*call
-	super bool
-	own   int64
-	lists map[string]bool // parents whose children the caller may list
+	call          *call
+	showAddresses bool
+	super         bool
+	own           int64
+	lists         map[string]bool // parents whose children the caller may list
 
 	clients map[int64]sdk.ClientState // by session
 }
 
-func (c *call) newSeer() (*seer, error) {
-	s := &seer{call: c, lists: make(map[string]bool)}
+func (h *sessions) newSeer(c *call) (*seer, error) {
+	s := &seer{call: c, showAddresses: h.showAddresses, lists: make(map[string]bool)}
 	err := c.as(func(own *caller) error {
 		s.super, s.own = sdk.IsSuper(own.who), own.session.Info().ID
 		return nil
@@ -133,16 +146,16 @@ func (s *seer) show(state *sdk.SessionState) (session, error) {
 	if !state.Opened.IsZero() {
 		shown.Opened = state.Opened.UnixMilli()
 	}
-	client, connected := s.clients[state.ID]
+	conn, connected := s.clients[state.ID]
 	if connected {
-		shown.Member, shown.Connected = client.Member, client.Connected.UnixMilli()
+		shown.Member, shown.Connected = conn.Member, conn.Connected.UnixMilli()
 	}
 	known := s.super || state.ID == s.own
-	for _, id := range client.Who {
+	for _, id := range conn.Who {
 		switch {
 		case id.Scheme != "ip" && known:
 			shown.Who = append(shown.Who, names([]sdk.Identity{id})...)
-		case id.Scheme == "ip" && (known || s.cfg.ShowAddresses):
+		case id.Scheme == "ip" && (known || s.showAddresses):
 			shown.Address = id.ID
 		}
 	}
@@ -168,8 +181,8 @@ func (s *seer) mayList(path string) (bool, error) {
 	if known || s.super {
 		return may || s.super, nil
 	}
-	err := s.as(func(own *caller) error {
-		m, err := own.do(s.ctx, &sdk.Op{Kind: sdk.OpGetData, Path: parent})
+	err := s.call.as(func(own *caller) error {
+		m, err := own.do(s.call.ctx, &sdk.Op{Kind: sdk.OpGetData, Path: parent})
 		may = m.Code == sdk.OK
 		return err
 	})
@@ -178,10 +191,7 @@ func (s *seer) mayList(path string) (bool, error) {
 }
 
 // endSession ends a session, for super only.
-func (c *call) endSession() (any, error) {
-	if err := c.parameters("id"); err != nil {
-		return nil, err
-	}
+func (h *sessions) endSession(c *call) (any, error) {
 	id, err := parseID(c.query.Get("id"))
 	if err != nil {
 		return nil, err
@@ -194,7 +204,7 @@ func (c *call) endSession() (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	switch err = endSessionAs(c.ctx, c.host, by, id); {
+	switch err = endSessionAs(c.ctx, h.host, by, id); {
 	case errors.Is(err, sdk.CodeNoAuth):
 		return nil, &failure{http.StatusForbidden, "NoAuth", "only a user of auth.super can end the sessions of others"}
 	case errors.Is(err, sdk.ErrNoSession):

@@ -13,7 +13,6 @@ import (
 )
 
 const (
-	snapshotPath  = "/v1/snapshot"
 	snapshotBatch = 256      // nodes that are taken from the host at a time
 	snapshotChunk = 64 << 10 // bytes that are collected before they are sent
 )
@@ -26,22 +25,15 @@ type snapshotNode struct {
 }
 
 // getSnapshot answers with the nodes of a subtree that the caller may read, as they were at one zxid.
-func (c *call) getSnapshot() (any, error) {
-	if err := c.parameters("path", "sync"); err != nil {
-		return nil, err
-	}
-	path, err := c.path()
-	if err != nil {
-		return nil, err
-	}
+func (h watches) getSnapshot(c *call, path string) (any, error) {
 	if strings.HasPrefix(path+"/", sdk.GroveRoot+"/") {
 		return nil, bad("path: snapshots leave out the nodes below %s", sdk.GroveRoot)
 	}
-	host, ok := c.host.(sdk.IdentityReader)
+	host, ok := h.host.(sdk.IdentityReader)
 	if !ok {
 		return nil, answered(sdk.CodeUnimplemented, "snapshot")
 	}
-	_, proved, err := c.newest()
+	_, proved, err := h.newest(c)
 	if err != nil {
 		return nil, err
 	}
@@ -49,11 +41,11 @@ func (c *call) getSnapshot() (any, error) {
 	defer leave()
 	snapshot, err := host.SnapshotAs(ctx, proved, path)
 	if err != nil { // too many snapshots are open, or a migration is copying the tree
-		return nil, &failure{errBusy.status, errBusy.name, err.Error()}
+		return nil, errBusy.saying("%v", err)
 	}
 	defer snapshot.Close()
 	c.w.Header().Set("Content-Type", "application/json")
-	if err := c.sendSnapshot(ctx, snapshot); err != nil {
+	if err := sendSnapshot(ctx, c, snapshot); err != nil {
 		c.log.Debug("a snapshot was not sent whole", "error", err)
 		panic(http.ErrAbortHandler) // closes the connection, so that the client does not take a part for the whole
 	}
@@ -61,7 +53,7 @@ func (c *call) getSnapshot() (any, error) {
 }
 
 // sendSnapshot writes a JSON object with one node on each line. It never holds more than a chunk and a node.
-func (c *call) sendSnapshot(ctx context.Context, snapshot sdk.Snapshot) error {
+func sendSnapshot(ctx context.Context, c *call, snapshot sdk.Snapshot) error {
 	var chunk strings.Builder
 	fmt.Fprintf(&chunk, `{"zxid":%d,"nodes":[`, snapshot.Zxid())
 	separator, batch := "\n", make([]sdk.Change, snapshotBatch)

@@ -1,14 +1,13 @@
 package http
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
 
 	"github.com/grove-coordination/grove/sdk"
 )
-
-const importPath = "/v1/import"
 
 // MaxFile limits the bytes of a file that the API exports or imports.
 const MaxFile = 4 << 20
@@ -62,39 +61,43 @@ type Step struct {
 	After  *string `json:"after,omitempty"`
 }
 
-func (c *call) exportTree() (any, error) {
-	if err := c.parameters("path", "format", "without_acl", "sync"); err != nil {
-		return nil, err
+// subtrees exports, imports and copies subtrees.
+type subtrees struct {
+	work  Subtrees
+	tasks *tasks
+}
+
+func (s subtrees) routes() []route {
+	return []route{
+		{"GET /v1/export", "path format without_acl sync", working, onPath(s.exportTree)},
+		{"POST /v1/import", "", importing, s.importTree},
+		{"POST /v1/copy", "", working, withBody(s.copyTree)},
 	}
-	path, err := c.path()
+}
+
+func (s subtrees) exportTree(c *call, path string) (any, error) {
+	withoutACL, err := c.query.flag("without_acl")
 	if err != nil {
 		return nil, err
 	}
-	withoutACL, err := c.flag("without_acl")
-	if err != nil {
-		return nil, err
-	}
-	format := or(c.query.Get("format"), "yaml")
+	format := cmp.Or(c.query.Get("format"), "yaml")
 	if format != "yaml" && format != "json" {
 		return nil, bad("format: %q is neither yaml nor json", format)
 	}
 	if err := c.syncOnce(); err != nil {
 		return nil, err
 	}
-	return c.subtreeTask(true, func(ctx context.Context, caller Caller) (any, error) {
-		return c.cfg.Subtrees.Export(ctx, caller, ExportOptions{Path: path, JSON: format == "json", WithoutACL: withoutACL})
+	return s.subtreeTask(c, true, func(ctx context.Context, caller Caller) (any, error) {
+		return s.work.Export(ctx, caller, ExportOptions{Path: path, JSON: format == "json", WithoutACL: withoutACL})
 	})
 }
 
-func (c *call) importTree() (any, error) {
+func (s subtrees) importTree(c *call) (any, error) {
 	var wanted struct {
 		content
 		WriteOptions
 	}
-	if err := c.parameters(); err != nil {
-		return nil, err
-	}
-	if err := c.decodeUpTo(2*MaxFile, &wanted); err != nil {
+	if err := c.decode(2*MaxFile, &wanted); err != nil {
 		return nil, err
 	}
 	file, err := wanted.bytes()
@@ -104,20 +107,19 @@ func (c *call) importTree() (any, error) {
 	if len(file) > MaxFile {
 		return nil, &failure{http.StatusRequestEntityTooLarge, "TooLarge", fmt.Sprintf("the file has more than %d MiB; use 'grove import'", MaxFile>>20)}
 	}
-	return c.subtreeTask(wanted.DryRun, func(ctx context.Context, caller Caller) (any, error) {
-		return c.cfg.Subtrees.Import(ctx, caller, file, wanted.WriteOptions)
+	return s.subtreeTask(c, wanted.DryRun, func(ctx context.Context, caller Caller) (any, error) {
+		return s.work.Import(ctx, caller, file, wanted.WriteOptions)
 	})
 }
 
-func (c *call) copyTree() (any, error) {
-	var wanted struct {
-		From string `json:"from"`
-		To   string `json:"to"`
-		WriteOptions
-	}
-	if err := c.body(&wanted); err != nil {
-		return nil, err
-	}
+// copying is the body of a request for a copy.
+type copying struct {
+	From string `json:"from"`
+	To   string `json:"to"`
+	WriteOptions
+}
+
+func (s subtrees) copyTree(c *call, wanted *copying) (any, error) {
 	for key, path := range map[string]string{"from": wanted.From, "to": wanted.To} {
 		if err := sdk.ValidatePath(path); err != nil {
 			return nil, bad("%s: %v", key, err)
@@ -126,14 +128,14 @@ func (c *call) copyTree() (any, error) {
 	if wanted.From == wanted.To {
 		return nil, bad("%s cannot be copied onto itself", wanted.From)
 	}
-	return c.subtreeTask(wanted.DryRun, func(ctx context.Context, caller Caller) (any, error) {
-		return c.cfg.Subtrees.Copy(ctx, caller, wanted.From, wanted.To, wanted.WriteOptions)
+	return s.subtreeTask(c, wanted.DryRun, func(ctx context.Context, caller Caller) (any, error) {
+		return s.work.Copy(ctx, caller, wanted.From, wanted.To, wanted.WriteOptions)
 	})
 }
 
-func (c *call) subtreeTask(onlyReads bool, work taskFunc) (any, error) {
-	if c.cfg.Subtrees == nil {
+func (s subtrees) subtreeTask(c *call, onlyReads bool, work taskFunc) (any, error) {
+	if s.work == nil {
 		return nil, errNoTask
 	}
-	return c.task(onlyReads, work)
+	return s.tasks.run(c, onlyReads, work)
 }

@@ -19,7 +19,10 @@ type Caller interface {
 }
 
 // taskCaller implements Caller with the session of a request.
-type taskCaller struct{ call *call }
+type taskCaller struct {
+	call    *call
+	maxData int
+}
 
 // Do implements Caller.
 func (t taskCaller) Do(ctx context.Context, op sdk.Op) (sdk.Result, error) {
@@ -29,8 +32,8 @@ func (t taskCaller) Do(ctx context.Context, op sdk.Op) (sdk.Result, error) {
 	for i := range op.Ops {
 		size += len(op.Ops[i].Path) + len(op.Ops[i].Data)
 	}
-	if size > t.call.cfg.MaxData {
-		return sdk.Result{}, errLong(t.call.cfg.MaxData)
+	if size > t.maxData {
+		return sdk.Result{}, errLong(t.maxData)
 	}
 	var m sdk.Message
 	err := t.call.until(ctx).as(func(s *caller) (err error) {
@@ -72,22 +75,18 @@ var errSlowTask = &failure{http.StatusGatewayTimeout, "OperationTimeout", fmt.Sp
 // taskFunc does the work of a task, and returns the body of the answer.
 type taskFunc func(context.Context, Caller) (any, error)
 
-// runsTask reports whether the requests of a route call task.
-func (r route) runsTask() bool {
-	switch r.path {
-	case "/v1/export", importPath, "/v1/copy", "/v1/validators/try":
-		return true
-	}
-	return r.path == "/v1/validators" && r.method != http.MethodGet
+// tasks runs work of many operations. One runs at a time, because it can take much memory.
+type tasks struct {
+	maxData int
+	running chan struct{} // the task that runs has the only place
 }
 
-// task runs work of many operations. One runs at a time, because it can take much memory. The sdk.Code in its error selects
-// the status, and an error without one is a fault of the request. Only a task that reads gets the shorter timeout, because
-// one that writes would end half done.
-func (c *call) task(onlyReads bool, work taskFunc) (any, error) {
+// run runs a task. The sdk.Code in its error selects the status, and an error without one is a fault of the request. Only a
+// task that reads gets the shorter timeout, because one that writes would end half done.
+func (t *tasks) run(c *call, onlyReads bool, work taskFunc) (any, error) {
 	select {
-	case c.working <- struct{}{}:
-		defer func() { <-c.working }()
+	case t.running <- struct{}{}:
+		defer func() { <-t.running }()
 	case <-c.ctx.Done():
 		return nil, errBusy
 	}
@@ -97,7 +96,7 @@ func (c *call) task(onlyReads bool, work taskFunc) (any, error) {
 		ctx, cancel = context.WithTimeoutCause(ctx, readingTaskTimeout, errSlowTask)
 		defer cancel()
 	}
-	body, err := work(ctx, taskCaller{c})
+	body, err := work(ctx, taskCaller{c, t.maxData})
 	if errors.Is(context.Cause(ctx), errSlowTask) { // a dry run may have taken it for a problem of the plan
 		return nil, errSlowTask
 	}
@@ -109,5 +108,5 @@ func (c *call) task(onlyReads bool, work taskFunc) (any, error) {
 	if _, known := errors.AsType[*failure](err); !known && !coded && f.status == http.StatusInternalServerError {
 		return nil, bad("%v", err)
 	}
-	return nil, &failure{f.status, f.name, err.Error()}
+	return nil, f.saying("%v", err)
 }

@@ -2,6 +2,7 @@ package http
 
 import (
 	"context"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -24,11 +25,11 @@ func (endless) Export(ctx context.Context, _ Caller, options ExportOptions) (*Ex
 // TestTurns: however many slow requests a caller sends, another caller waits for one of them, which has a timeout.
 func TestTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		server := New(Config{Subtrees: endless{}})
+		server := newRouter(new(Config{Subtrees: endless{}}.withDefaults()), slog.Default(), &callers{}, t.Context())
 		export := func(user, path string) *httptest.ResponseRecorder {
 			w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "http://localhost/v1/export?path="+path, nil)
 			r.SetBasicAuth(user, "x")
-			server.handler(nil, nil, t.Context()).ServeHTTP(w, r)
+			server.ServeHTTP(w, r)
 			return w
 		}
 		var running sync.WaitGroup

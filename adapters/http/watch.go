@@ -13,15 +13,25 @@ import (
 )
 
 const (
-	watchPath  = "/v1/watch"
 	watchBatch = 64               // transactions that are taken from the host at a time
 	heartbeat  = 15 * time.Second // a watch in which nothing happens sends its place so often
 )
 
+// watches sends the changes of nodes, and snapshots to begin from.
+type watches struct{ host sdk.Host }
+
+func (h watches) routes() []route {
+	return []route{
+		{"GET /v1/watch", "pattern since data", streaming, h.watch},
+		{"GET /v1/snapshot", "path sync", snapshotted, onPath(h.getSnapshot)},
+	}
+}
+
 // watching is one answer of server-sent events. Each transaction is one event, and its zxid the id. So a client that comes
 // back with the id of its last event has seen either all of a transaction or nothing.
 type watching struct {
-	*call
+	call *call
+	host sdk.Host
 	ctx  context.Context
 	want sdk.Following // From is the place in the change log
 	data bool          // the caller wants the data
@@ -39,12 +49,17 @@ type changed struct {
 	Changes []changeSeen `json:"changes"`
 }
 
+// changeSeen is what has happened to one node.
+type changeSeen struct {
+	Kind    string `json:"kind"`
+	Path    string `json:"path"`
+	Version int32  `json:"version"`
+	shown
+}
+
 // watch answers with the changes of nodes, until the client leaves.
-func (c *call) watch() (any, error) {
-	if err := c.parameters("pattern", "since", "data"); err != nil {
-		return nil, err
-	}
-	for _, pattern := range c.query["pattern"] {
+func (h watches) watch(c *call) (any, error) {
+	for _, pattern := range c.query.Values["pattern"] {
 		if _, err := sdk.ParseGlob(pattern); err != nil {
 			return nil, bad("%v", err)
 		}
@@ -55,23 +70,23 @@ func (c *call) watch() (any, error) {
 	if last := c.r.Header.Get("Last-Event-ID"); last != "" { // of a browser that connects again
 		c.query.Set("since", last)
 	}
-	since, err := c.number("since", -1, 0, 1<<63-1)
+	since, err := c.query.number("since", -1, 0, 1<<63-1)
 	if err != nil {
 		return nil, err
 	}
-	data, err := c.flag("data")
+	data, err := c.query.flag("data")
 	if err != nil {
 		return nil, err
 	}
-	newest, proved, err := c.newest()
+	newest, proved, err := h.newest(c)
 	if err != nil {
 		return nil, err
 	}
 	ctx, leave := c.lasting()
 	defer leave()
 	w := &watching{
-		call: c, ctx: ctx, data: data, proved: proved,
-		want: sdk.Following{From: since, Paths: c.query["pattern"]}, out: http.NewResponseController(c.w),
+		call: c, host: h.host, ctx: ctx, data: data, proved: proved,
+		want: sdk.Following{From: since, Paths: c.query.Values["pattern"]}, out: http.NewResponseController(c.w),
 	}
 	c.beginEvents()
 	if err := w.run(newest); err != nil && ctx.Err() == nil {
@@ -81,7 +96,7 @@ func (c *call) watch() (any, error) {
 }
 
 // newest returns the zxid of the last transaction, after all that are committed by now, and the identities of the caller.
-func (c *call) newest() (zxid int64, proved []sdk.Identity, err error) {
+func (h watches) newest(c *call) (zxid int64, proved []sdk.Identity, err error) {
 	if err := c.as(func(s *caller) error {
 		proved = s.proved
 		_, err := s.ask(c.ctx, &sdk.Op{Kind: sdk.OpSync, Path: "/"})
@@ -89,7 +104,7 @@ func (c *call) newest() (zxid int64, proved []sdk.Identity, err error) {
 	}); err != nil {
 		return 0, nil, err
 	}
-	status, err := c.host.Status(c.ctx)
+	status, err := h.host.Status(c.ctx)
 	return status.Zxid, proved, err
 }
 
@@ -190,7 +205,7 @@ func (w *watching) tell(batch []sdk.Transaction) error {
 		}
 	}
 	if !sent {
-		if err := w.writeEvent("id: " + strconv.FormatInt(w.want.From, 10) + "\n\n"); err != nil {
+		if err := w.call.writeEvent("id: " + strconv.FormatInt(w.want.From, 10) + "\n\n"); err != nil {
 			return err
 		}
 	}
@@ -202,5 +217,28 @@ func (w *watching) send(event string, id int64, v any) error {
 	if err != nil {
 		return err
 	}
-	return w.writeEvent(fmt.Sprintf("id: %d\nevent: %s\ndata: %s\n\n", id, event, text))
+	return w.call.writeEvent(fmt.Sprintf("id: %d\nevent: %s\ndata: %s\n\n", id, event, text))
+}
+
+// seen returns the changes that the caller may learn of, with the data if it wants that.
+func (w *watching) seen(t *sdk.Transaction) (list []changeSeen, err error) {
+	for i := range t.Changes {
+		change := &t.Changes[i]
+		unchecked := change.Private && !w.filtered // a program has wrapped the host in a type that is no sdk.IdentityReader
+		if unchecked {
+			may, err := w.call.mayLearn(change.Path)
+			if err != nil {
+				return nil, err
+			}
+			if !may {
+				continue
+			}
+		}
+		seen := changeSeen{Kind: change.Kind.String(), Path: change.Path, Version: change.Version}
+		if w.data && !unchecked && (change.Kind == sdk.Created || change.Kind == sdk.Changed) {
+			seen.shown = show(change.Data, false)
+		}
+		list = append(list, seen)
+	}
+	return list, nil
 }

@@ -23,21 +23,17 @@ type identity struct {
 // whoAmI answers with the identities of the caller. The scheme digest accepts every password, so with the parameter path it
 // also lists the nodes near that path which prove the password. One request does this, so that a wrong password counts as
 // one failed login.
-func (c *call) whoAmI() (any, error) {
-	if err := c.parameters("path"); err != nil {
-		return nil, err
-	}
+func (g *logins) whoAmI(c *call) (any, error) {
 	m, err := c.do(sdk.Op{Kind: sdk.OpWhoAmI})
-	me := identity{Who: names(m.Result.Who), Super: sdk.IsSuper(m.Result.Who)}
-	me.WrongPassword = c.login.basic && c.cfg.WrongPassword != nil && c.cfg.WrongPassword(sdk.MechanismBasic, c.login.user, c.login.password)
+	me := identity{Who: names(m.Result.Who), Super: sdk.IsSuper(m.Result.Who), WrongPassword: g.isWrong(&c.login)}
 	if err != nil || !c.query.Has("path") {
 		return me, err
 	}
-	path, err := c.path()
-	if err != nil || me.Super || !c.login.basic {
+	path := c.query.Get("path")
+	if err := validPath(path); err != nil || me.Super || !c.login.basic {
 		return me, err
 	}
-	for _, near := range c.nodesNear(path) {
+	for _, near := range nodesNear(c, path) {
 		node, err := c.do(sdk.Op{Kind: sdk.OpGetACL, Path: near})
 		if err != nil && !isHiddenOrGone(node.Code) {
 			return nil, err
@@ -50,7 +46,7 @@ func (c *call) whoAmI() (any, error) {
 }
 
 // nodesNear returns a path, its parents, and the first children of it and of the root that the caller can list.
-func (c *call) nodesNear(path string) []string {
+func nodesNear(c *call, path string) []string {
 	paths := []string{"/"}
 	for at := path; at != "/" && at != "" && len(paths) <= mostProbed; at, _ = sdk.SplitPath(at) {
 		paths = append(paths, at)

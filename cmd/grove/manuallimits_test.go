@@ -103,7 +103,7 @@ var fixedLimits = []struct{ text, number, file, source string }{
 	{"failures of a module in a row", "2 s", "core/admit/breaker.go", "turnWait = 2 * time.Second"},
 	{"repeated judgement", "100", "core/session/rejudge.go", "maxStale = 100"},
 	{"refused writes that a server remembers", "256", "core/admit/denials.go", "keepDenials = 256"},
-	{"body of a request in JSON", "64 KiB", "adapters/http/body.go", "2*int64(s.cfg.MaxData) + 64<<10"},
+	{"body of a request in JSON", "64 KiB", "adapters/http/handler.go", "2*int64(cfg.MaxData) + 64<<10"},
 	{"names in a page", "10,000", "adapters/http/children.go", "mostPage = 10_000"},
 	{"nodes that one request of a search", "5,000", "adapters/http/search.go", "searchNodes = 5000"},
 	{"nodes that one request of a search", "16 MiB", "adapters/http/search.go", "searchBytes = 16 << 20"},

@@ -24,11 +24,8 @@ var watchTypes = map[sdk.WatchType]string{
 }
 
 // getWatches lists the watches of the clients of this server, by path, as far as the caller may know of the nodes.
-func (c *call) getWatches() (any, error) {
-	if err := c.parameters(); err != nil {
-		return nil, err
-	}
-	sessions, err := c.sessions()
+func (h *sessions) getWatches(c *call) (any, error) {
+	sessions, err := h.all(c.ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -43,7 +40,7 @@ func (c *call) getWatches() (any, error) {
 		Total   int       `json:"total"`
 		Watches []watched `json:"watches"`
 	}{len(all), []watched{}}
-	seer, err := c.newSeer()
+	seer, err := h.newSeer(c)
 	if err != nil {
 		return nil, err
 	}

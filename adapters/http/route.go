@@ -1,0 +1,48 @@
+package http
+
+// answerFunc answers a request. It returns the body of the answer, which is sent as JSON, or nil if it has written the answer.
+type answerFunc func(*call) (any, error)
+
+// route is one method of an address. openapi.json describes all.
+type route struct {
+	address    string // the method and the path, as in "GET /v1/node"
+	parameters string // the names that the query may have, separated by blanks; "*" leaves the query unread
+	class      class
+	answer     answerFunc
+}
+
+// class says which requests share places.
+type class int
+
+const (
+	plain       class = iota
+	streaming         // sends events until the client leaves
+	waiting           // waits for a lock; its own places leave room for renewals and releases
+	snapshotted       // sends a snapshot
+	working           // runs a task
+	importing         // runs a task, and holds its file while it waits
+)
+
+// onPath makes an answerFunc of a function that needs the parameter path.
+func onPath(answer func(c *call, path string) (any, error)) answerFunc {
+	return func(c *call) (any, error) {
+		if !c.query.Has("path") {
+			return nil, bad("the parameter path is missing, as in %s?path=/app", c.r.URL.Path)
+		}
+		if err := validPath(c.query.Get("path")); err != nil {
+			return nil, err
+		}
+		return answer(c, c.query.Get("path"))
+	}
+}
+
+// withBody makes an answerFunc of a function that needs a body in JSON.
+func withBody[T any](answer func(c *call, body *T) (any, error)) answerFunc {
+	return func(c *call) (any, error) {
+		body := new(T)
+		if err := c.decode(c.maxBody, body); err != nil {
+			return nil, err
+		}
+		return answer(c, body)
+	}
+}
