@@ -36,7 +36,7 @@ func TestRaiseSequence(t *testing.T) {
 	if err := image.Save(&snapshot, new(sync.Mutex)); err != nil {
 		t.Fatal(err)
 	}
-	if old, err := Load(&snapshot); err != nil || old.attributes(old.find("/q")).Sequence != 0 {
+	if old, err := Load(&snapshot); err != nil || (reader{tree: old}).attributes(old.nodes.find("/q")).Sequence != 0 {
 		t.Errorf("the image sees the counter: %v", err)
 	}
 	if got := multi(raise("/q", 5), job)[1].Path; got != "/q/0000000070" {

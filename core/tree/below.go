@@ -15,32 +15,16 @@ func (b *Budget) Spend(nodes, text int64) bool {
 	return b.nodes <= sdk.MaxTransactionNodes && b.text <= sdk.MaxTransactionPaths
 }
 
-// eachBelow calls visit for a node and all below it, in an order that may differ between servers, until visit returns false.
-func (t *Tree) eachBelow(root number, visit func(at number) bool) {
-	for stack := []number{root}; len(stack) > 0; {
-		at := stack[len(stack)-1]
-		if stack = stack[:len(stack)-1]; !visit(at) {
-			return
-		}
-		if family := t.nodes.at(at).family; family != 0 {
-			for child := t.families.at(family).first; child != 0; child = t.nodes.at(child).next {
-				stack = append(stack, child)
-			}
-		}
-	}
-}
-
 // Subtree returns the paths at and below a path, children before their parents. The code is CodeNoNode or CodeTooLarge if
 // a deleteTree would fail so.
 func (t *Tree) Subtree(path string, budget *Budget) (paths []string, code sdk.Code) {
-	root := t.find(path)
+	root := t.nodes.find(path)
 	if root == 0 {
 		return nil, sdk.CodeNoNode
 	}
-	nodes, _ := t.extent(t.nodes.at(root))
-	within := budget.Spend(nodes, 0) // if not, the walk ends at its first node
-	t.eachBelow(root, func(at number) bool {
-		paths = append(paths, t.path(at))
+	within := budget.Spend(t.nodes.extent(root).nodes, 0) // if not, the walk ends at its first node
+	t.nodes.eachBelow(root, func(at number) bool {
+		paths = append(paths, t.nodes.path(at))
 		within = budget.Spend(0, int64(len(paths[len(paths)-1])))
 		return within
 	})
@@ -55,14 +39,11 @@ func (t *Tree) Subtree(path string, budget *Budget) (paths []string, code sdk.Co
 // ChangedBelow reports whether a node below a path was created, set or deleted after a zxid, or the node itself was created
 // or is missing. It also reports true for more than sdk.MaxTransactionNodes nodes, without looking at them.
 func (t *Tree) ChangedBelow(path string, zxid int64) (changed bool) {
-	root := t.find(path)
-	if root == 0 {
+	root := t.nodes.find(path)
+	if root == 0 || t.nodes.extent(root).nodes > sdk.MaxTransactionNodes {
 		return true
 	}
-	if nodes, _ := t.extent(t.nodes.at(root)); nodes > sdk.MaxTransactionNodes {
-		return true
-	}
-	t.eachBelow(root, func(at number) bool {
+	t.nodes.eachBelow(root, func(at number) bool {
 		v := t.view(at)
 		changed = v.pzxid > zxid || v.czxid > zxid || v.mzxid > zxid && at != root
 		return !changed
@@ -70,18 +51,12 @@ func (t *Tree) ChangedBelow(path string, zxid int64) (changed bool) {
 	return changed
 }
 
-// cover counts a subtree towards the limit of the transaction, and reports whether it is within it.
-func (w *write) cover(root number) bool {
-	nodes, _ := w.tree.extent(w.tree.nodes.at(root))
-	return w.budget.Spend(nodes, 0)
-}
-
 // deleteTree deletes a subtree with ordinary deletes. It needs the journal.
 func (w *write) deleteTree(op *sdk.Op) sdk.Code {
 	if sdk.ValidatePath(op.Path) != nil || reserved(op.Path) {
 		return sdk.CodeBadArguments
 	}
-	root := w.tree.find(op.Path)
+	root := w.tree.nodes.find(op.Path)
 	switch {
 	case root == 0:
 		return sdk.CodeNoNode
@@ -105,9 +80,9 @@ func (w *write) checkExactly(op *sdk.Op) sdk.Code {
 		return code
 	case op.Kind == sdk.OpCheckAbsent:
 		return sdk.CodeNodeExists
-	case op.Kind == sdk.OpCheckZxid && w.tree.held(w.tree.nodes.at(at)).Zxid != op.Zxid:
+	case op.Kind == sdk.OpCheckZxid && w.tree.nodes.held(w.tree.nodes.at(at)).Zxid != op.Zxid:
 		return sdk.CodeBadVersion
-	case op.Kind == sdk.OpCheckBelow && !w.cover(at):
+	case op.Kind == sdk.OpCheckBelow && !w.budget.Spend(w.tree.nodes.extent(at).nodes, 0):
 		return sdk.CodeTooLarge
 	case op.Kind == sdk.OpCheckBelow && w.tree.ChangedBelow(op.Path, op.Zxid):
 		return sdk.CodeBadVersion

@@ -99,13 +99,13 @@ func (w *write) countRevisions(op *sdk.Op) sdk.Code {
 	switch {
 	case ends, t.nodes.at(at).owner != 0, t.holders.of(at) != 0:
 		return sdk.CodeBadArguments
-	case at == t.root, sdk.Below(op.Path, systemPath), sdk.Below(op.Path, sdk.GroveRoot):
+	case at == t.nodes.root, sdk.Below(op.Path, systemPath), sdk.Below(op.Path, sdk.GroveRoot):
 		return sdk.CodeBadArguments
 	case len(c.roots) >= sdk.MaxCountedSubtrees:
 		return sdk.CodeTooLarge
 	}
-	t.eachBelow(at, func(node number) bool {
-		if t.layers.touch(t, node); t.data(t.nodes.at(node)) != nil {
+	t.nodes.eachBelow(at, func(node number) bool {
+		if t.layers.touch(t, node); t.nodes.data(t.nodes.at(node)) != nil {
 			c.set(node, sdk.Revisions{Created: 1, Modified: 1, Writes: 1})
 		}
 		return true

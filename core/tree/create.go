@@ -23,7 +23,7 @@ func (w *write) create(op *sdk.Op) (sdk.Result, sdk.Code) {
 	if !ok {
 		return sdk.Result{}, sdk.CodeInvalidACL
 	}
-	parent := w.tree.find(above)
+	parent := w.tree.nodes.find(above)
 	if parent == 0 {
 		return sdk.Result{}, sdk.CodeNoNode
 	}
@@ -32,7 +32,7 @@ func (w *write) create(op *sdk.Op) (sdk.Result, sdk.Code) {
 		return sdk.Result{}, code
 	}
 	if w.tree.counters.rootOf(above) != 0 && slices.Equal(acl, sdk.OpenACL()) { // most clients send it by default
-		acl = w.tree.entries(w.tree.nodes.at(parent))
+		acl = w.tree.nodes.entries(w.tree.nodes.at(parent))
 	}
 	at := w.make(parent, path, op, acl)
 	return sdk.Result{Path: path, Stat: w.tree.stat(at)}, sdk.OK
@@ -66,12 +66,12 @@ func (w *write) place(at number, op *sdk.Op) (path string, code sdk.Code) {
 	}
 	path = op.Path
 	if op.Mode.Sequential() {
-		path = fmt.Sprintf("%s%010d", path, w.tree.creations(parent))
+		path = fmt.Sprintf("%s%010d", path, w.tree.nodes.creations(parent))
 	}
 	if sdk.ValidatePath(path) != nil {
 		return "", sdk.CodeBadArguments
 	}
-	if _, name := sdk.SplitPath(path); path == rootPath || w.tree.child(at, name) != 0 {
+	if _, name := sdk.SplitPath(path); path == rootPath || w.tree.nodes.child(at, name) != 0 {
 		return "", sdk.CodeNodeExists
 	}
 	if parent.owner != 0 {
@@ -90,10 +90,10 @@ func (w *write) make(parent number, path string, op *sdk.Op, acl []sdk.ACL) numb
 		owner = t.owners.acquire(w.who.Session)
 	}
 	_, name := sdk.SplitPath(path)
-	at := t.make(parent, name, op.Data, revision{}, t.acls.acquire(acl), owner)
+	at := t.nodes.make(parent, name, op.Data, revision{}, t.nodes.acls.acquire(acl), owner)
 	n := t.nodes.at(at)
 	n.czxid, n.ctime = w.at.Zxid, w.at.Time
-	family := t.household(t.nodes.at(parent))
+	family := t.nodes.household(t.nodes.at(parent))
 	w.note(undo{kind: sdk.Created, path: path, node: at, pzxid: family.pzxid})
 	t.link(at, path, false)
 	if l, ok := leaseOf(op); ok {
@@ -101,7 +101,7 @@ func (w *write) make(parent number, path string, op *sdk.Op, acl []sdk.ACL) numb
 	}
 	family.creations++
 	family.pzxid = w.at.Zxid
-	w.tell(sdk.Change{Kind: sdk.Created, Path: path, Data: t.data(n)}, n, Version{})
+	w.tell(sdk.Change{Kind: sdk.Created, Path: path, Data: t.nodes.data(n)}, n, Version{})
 	w.track(at, 0)
 	return at
 }

@@ -13,21 +13,21 @@ func (w *write) delete(op *sdk.Op) sdk.Code {
 	if !ok || reserved(op.Path) {
 		return sdk.CodeBadArguments
 	}
-	parent := w.tree.find(above)
+	parent := w.tree.nodes.find(above)
 	if parent == 0 {
 		return sdk.CodeNoNode
 	}
 	if !w.may(w.tree.nodes.at(parent), sdk.PermDelete) {
 		return sdk.CodeNoAuth
 	}
-	at := w.tree.find(op.Path)
+	at := w.tree.nodes.find(op.Path)
 	if at == 0 {
 		return sdk.CodeNoNode
 	}
 	switch n := w.tree.nodes.at(at); {
-	case !matches(op.Version, w.tree.revision(n).version):
+	case !matches(op.Version, w.tree.nodes.revision(n).version):
 		return sdk.CodeBadVersion
-	case w.tree.children(n) > 0:
+	case w.tree.nodes.children(n) > 0:
 		return sdk.CodeNotEmpty
 	}
 	w.remove(op.Path, at)
@@ -38,7 +38,7 @@ func (w *write) delete(op *sdk.Op) sdk.Code {
 func (w *write) remove(path string, at number) {
 	t, n := w.tree, w.tree.nodes.at(at)
 	l, leased := t.leases.of(at)
-	family := t.household(t.nodes.at(n.parent))
+	family := t.nodes.household(t.nodes.at(n.parent))
 	holder := t.holders.of(at)
 	w.note(undo{kind: sdk.Deleted, path: path, node: at, lease: l, leased: leased, holder: holder, pzxid: family.pzxid})
 	t.unlink(at, path)
@@ -46,7 +46,7 @@ func (w *write) remove(path string, at number) {
 		t.limbo = append(t.limbo, at)
 	}
 	family.pzxid = w.at.Zxid
-	last := t.held(n)
+	last := t.nodes.held(n)
 	w.tell(sdk.Change{Kind: sdk.Deleted, Path: path, Version: last.Number}, n, last)
 	w.track(at, holder)
 }

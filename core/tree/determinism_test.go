@@ -156,10 +156,10 @@ func randomQuota(r *rand.Rand, op *sdk.Op) {
 // checkQuotas holds what the tree knows of its quotas against what stands in it.
 func checkQuotas(t *testing.T, tree *Tree) (quotas, stats int) {
 	t.Helper()
-	if loaded := saveAndLoad(t, tree); !reflect.DeepEqual(loaded.quotas, tree.quotas) {
-		t.Errorf("quotas %v, and once loaded %v", tree.quotas, loaded.quotas)
+	if loaded := saveAndLoad(t, tree); !reflect.DeepEqual(loaded.quotas.byPath, tree.quotas.byPath) {
+		t.Errorf("quotas %v, and once loaded %v", tree.quotas.byPath, loaded.quotas.byPath)
 	}
-	for governed := range tree.quotas {
+	for governed := range tree.quotas.byPath {
 		data, _, _, ok := tree.Get(quotaPath + governed + "/" + statsName)
 		if !ok {
 			continue
@@ -170,5 +170,5 @@ func checkQuotas(t *testing.T, tree *Tree) (quotas, stats int) {
 		}
 		stats++
 	}
-	return len(tree.quotas), stats
+	return len(tree.quotas.byPath), stats
 }

@@ -22,6 +22,20 @@
 //
 // This package is meant for Grove's own use. It is importable only so that programs for earlier releases keep working.
 //
+// # Parts
+//
+// A Tree is a set of tables, and keeps them in step when a node comes, changes or goes (tree.go).
+//
+//   - nodeTable has the nodes and their hierarchy (nodetable.go, family.go).
+//   - ownerTable has the ephemeral nodes of each session (owners.go).
+//   - leaseTable has the containers and the times to live (lease.go), and holderTable the nodes of each lease (holder.go).
+//   - counterTable has the revisions of counted subtrees (counter.go), and quotaTable the limits (quota.go).
+//   - layers has the earlier states that images need (layer.go).
+//
+// Each kind of request has a type that lives as long as the request: reader (read.go), write (write.go), replay for the
+// transactions of a ZooKeeper ensemble (foreign.go), lister for long lists of children (prepare.go), and encoder and decoder
+// for snapshots (snapshot.go, load.go).
+//
 // # Memory
 //
 // A million nodes must need little memory and almost no work in a garbage collection. So a node is 48 bytes without a

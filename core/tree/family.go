@@ -8,10 +8,9 @@ import "sync/atomic"
 type family struct {
 	first     number // of the children, the latest first
 	children  int64
-	listed    int64 // bytes of their names in a reply, each with its length
-	nodes     int64 // below, at any depth
-	bytes     int64 // of data, in all of those
-	creations int64 // of children, ever
+	listed    int64  // bytes of their names in a reply, each with its length
+	below     amount // at any depth
+	creations int64  // of children, ever
 	pzxid     int64
 
 	// sorted holds the names once somebody has asked for them. Readers, of which many run at once, put the list here; two
@@ -19,14 +18,13 @@ type family struct {
 	sorted atomic.Pointer[list]
 }
 
-// count adds to what is below.
-func (f *family) count(nodes, bytes int64) {
-	f.nodes += nodes
-	f.bytes += bytes
-}
+// amount is a number of nodes and of bytes of their data.
+type amount struct{ nodes, bytes int64 }
+
+func (a *amount) add(b amount) { a.nodes, a.bytes = a.nodes+b.nodes, a.bytes+b.bytes }
 
 // household is the family of a node, made if it has none.
-func (t *Tree) household(n *node) *family {
+func (t *nodeTable) household(n *node) *family {
 	if n.family == 0 {
 		n.family = t.families.put()
 		t.families.at(n.family).pzxid = n.czxid
@@ -35,7 +33,7 @@ func (t *Tree) household(n *node) *family {
 }
 
 // children is how many a node has.
-func (t *Tree) children(n *node) int64 {
+func (t *nodeTable) children(n *node) int64 {
 	if n.family == 0 {
 		return 0
 	}
@@ -43,7 +41,7 @@ func (t *Tree) children(n *node) int64 {
 }
 
 // creations is how many children a node ever had: the number of the next sequential one.
-func (t *Tree) creations(n *node) int64 {
+func (t *nodeTable) creations(n *node) int64 {
 	if n.family == 0 {
 		return 0
 	}
@@ -51,67 +49,67 @@ func (t *Tree) creations(n *node) int64 {
 }
 
 // child is the one of this name, or 0.
-func (t *Tree) child(parent number, name string) number {
-	if t.nodes.at(parent).family == 0 {
+func (t *nodeTable) child(parent number, name string) number {
+	if t.at(parent).family == 0 {
 		return 0
 	}
 	return t.index.find(t.index.hash(parent, name), func(at number) bool {
-		n := t.nodes.at(at)
+		n := t.at(at)
 		return n.parent == parent && t.name(n) == name
 	})
 }
 
 // adopt makes child, which knows its parent, one of its children: the first of them, or where it was when it left. That
 // is still there as long as what came and went after it is taken back before it.
-func (t *Tree) adopt(at number, back bool) {
-	n := t.nodes.at(at)
-	f := t.household(t.nodes.at(n.parent))
+func (t *nodeTable) adopt(at number, pathLength int, back bool) {
+	n := t.at(at)
+	f := t.household(t.at(n.parent))
 	if !back {
 		n.prev, n.next = 0, f.first
 	}
-	t.enlist(f, at, n, t.name(n))
+	t.enlist(f, at, n, t.name(n), pathLength)
 }
 
 // enlist puts a node between the siblings that it points to, and into the index.
-func (t *Tree) enlist(f *family, at number, n *node, name string) {
+func (t *nodeTable) enlist(f *family, at number, n *node, name string, pathLength int) {
 	if n.prev == 0 {
 		f.first = at
 	} else {
-		t.nodes.at(n.prev).next = at
+		t.at(n.prev).next = at
 	}
 	if n.next != 0 {
-		t.nodes.at(n.next).prev = at
+		t.at(n.next).prev = at
 	}
 	f.children++
 	f.listed += 4 + int64(len(name))
-	t.nameBytes += int64(len(name))
+	t.count, t.text, t.nameBytes = t.count+1, t.text+int64(pathLength), t.nameBytes+int64(len(name))
 	f.changed(name, false)
 	t.index.add(t.index.hash(n.parent, name), at)
 }
 
 // disinherit is the opposite of adopt. The child goes on knowing its parent, and the children it stood between.
-func (t *Tree) disinherit(at number) {
-	n := t.nodes.at(at)
-	f := t.families.at(t.nodes.at(n.parent).family)
+func (t *nodeTable) disinherit(at number, pathLength int) {
+	n := t.at(at)
+	f := t.families.at(t.at(n.parent).family)
 	if n.prev == 0 {
 		f.first = n.next
 	} else {
-		t.nodes.at(n.prev).next = n.next
+		t.at(n.prev).next = n.next
 	}
 	if n.next != 0 {
-		t.nodes.at(n.next).prev = n.prev
+		t.at(n.next).prev = n.prev
 	}
 	f.children--
 	name := t.name(n)
 	f.listed -= 4 + int64(len(name))
-	t.nameBytes -= int64(len(name))
+	t.count, t.text, t.nameBytes = t.count-1, t.text-int64(pathLength), t.nameBytes-int64(len(name))
 	f.changed(name, true)
 	t.index.drop(t.index.hash(n.parent, name), at)
 }
 
 // names lists the children in ascending order; it is never nil. The list is shared with everyone who asks until a child
 // comes or goes: it must not be changed.
-func (t *Tree) names(n *node) []string {
+func (t *nodeTable) names(n *node) []string {
 	if n.family == 0 {
 		return []string{}
 	}
@@ -136,23 +134,43 @@ func (f *family) changed(name string, gone bool) {
 	}
 }
 
-// grow counts, in every node above, what has come below it.
-func (t *Tree) grow(n *node, nodes, bytes int64) {
-	for at := n.parent; ; at = n.parent {
-		if t.nodes.at(at) == n {
+// crowd is the family of a node if it is large, else nil.
+func (t *nodeTable) crowd(at number) *family {
+	if at == 0 || t.children(t.at(at)) < longList {
+		return nil
+	}
+	return t.families.at(t.at(at).family)
+}
+
+// eachBelow calls visit for a node and all below it, in an order that may differ between servers, until visit returns false.
+func (t *nodeTable) eachBelow(root number, visit func(at number) bool) {
+	for stack := []number{root}; len(stack) > 0; {
+		at := stack[len(stack)-1]
+		if stack = stack[:len(stack)-1]; !visit(at) {
 			return
 		}
-		n = t.nodes.at(at)
-		t.families.at(n.family).count(nodes, bytes)
+		if family := t.at(at).family; family != 0 {
+			for child := t.families.at(family).first; child != 0; child = t.at(child).next {
+				stack = append(stack, child)
+			}
+		}
 	}
 }
 
-// extent is how many nodes there are at n and below it, and how many bytes of data they have.
-func (t *Tree) extent(n *node) (nodes, bytes int64) {
-	nodes, bytes = 1, int64(len(t.data(n)))
-	if n.family != 0 {
-		f := t.families.at(n.family)
-		nodes, bytes = nodes+f.nodes, bytes+f.bytes
+// grow counts, in every node above, what has come below it.
+func (t *nodeTable) grow(n *node, growth amount) {
+	for above := t.at(n.parent); above != n; n, above = above, t.at(above.parent) {
+		t.families.at(above.family).below.add(growth)
 	}
-	return nodes, bytes
+}
+
+// extent returns how much there is at a node and below it. For the node 0 that is nothing.
+func (t *nodeTable) extent(at number) (there amount) {
+	if at != 0 {
+		n := t.at(at)
+		if there = (amount{1, int64(len(t.data(n)))}); n.family != 0 {
+			there.add(t.families.at(n.family).below)
+		}
+	}
+	return there
 }

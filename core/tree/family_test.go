@@ -18,34 +18,34 @@ func checkFamilies(t *testing.T, tree *Tree) {
 	walk = func(path string, at number) (nodes, bytes int64) {
 		n := tree.nodes.at(at)
 		paths += len(path)
-		if tree.path(at) != path {
-			t.Errorf("%q believes it is %q", path, tree.path(at))
+		if tree.nodes.path(at) != path {
+			t.Errorf("%q believes it is %q", path, tree.nodes.path(at))
 		}
-		nodes, bytes = 1, int64(len(tree.data(n)))
-		for _, name := range tree.names(n) {
-			child := tree.child(at, name)
+		nodes, bytes = 1, int64(len(tree.nodes.data(n)))
+		for _, name := range tree.nodes.names(n) {
+			child := tree.nodes.child(at, name)
 			if child == 0 || tree.nodes.at(child).parent != at {
 				t.Fatalf("%q is not found, or does not know its parent", sdk.JoinPath(path, name))
 			}
 			below, size := walk(sdk.JoinPath(path, name), child)
 			nodes, bytes = nodes+below, bytes+size
 		}
-		if gotNodes, gotBytes := tree.extent(n); gotNodes != nodes || gotBytes != bytes {
-			t.Errorf("%q extends over %d nodes and %d bytes, want %d and %d", path, gotNodes, gotBytes, nodes, bytes)
+		if got := tree.nodes.extent(at); got.nodes != nodes || got.bytes != bytes {
+			t.Errorf("%q extends over %d nodes and %d bytes, want %d and %d", path, got.nodes, got.bytes, nodes, bytes)
 		}
-		if n.family != 0 && !slices.Equal(tree.names(n), tree.order(tree.families.at(n.family)).names) {
-			t.Errorf("%q holds old names %q", path, tree.names(n))
+		if n.family != 0 && !slices.Equal(tree.nodes.names(n), tree.nodes.order(tree.nodes.families.at(n.family)).names) {
+			t.Errorf("%q holds old names %q", path, tree.nodes.names(n))
 		}
-		if tree.children(n) != int64(len(tree.names(n))) {
-			t.Errorf("%q has %d children, and names %q", path, tree.children(n), tree.names(n))
+		if tree.nodes.children(n) != int64(len(tree.nodes.names(n))) {
+			t.Errorf("%q has %d children, and names %q", path, tree.nodes.children(n), tree.nodes.names(n))
 		}
 		return nodes, bytes
 	}
-	if nodes, _ := walk(rootPath, tree.root); nodes != tree.Len() {
+	if nodes, _ := walk(rootPath, tree.nodes.root); nodes != tree.Len() {
 		t.Errorf("%d nodes, and Len is %d", nodes, tree.Len())
 	}
-	if tree.text != int64(paths) {
-		t.Errorf("paths of %d bytes, want %d", tree.text, paths)
+	if tree.nodes.text != int64(paths) {
+		t.Errorf("paths of %d bytes, want %d", tree.nodes.text, paths)
 	}
 }
 
@@ -85,7 +85,7 @@ func TestListsOfManyChanges(t *testing.T) {
 	r, tree := rand.New(rand.NewPCG(8, 8)), New()
 	for i := range 5_000 {
 		path := fmt.Sprintf("/n%d", r.IntN(300))
-		if tree.find(path) == 0 {
+		if tree.nodes.find(path) == 0 {
 			mustWrite(t, tree, Actor{}, sdk.Op{Kind: sdk.OpCreate, Path: path})
 		} else {
 			mustWrite(t, tree, Actor{}, sdk.Op{Kind: sdk.OpDelete, Path: path, Version: sdk.AnyVersion})
@@ -93,8 +93,8 @@ func TestListsOfManyChanges(t *testing.T) {
 		if i%7 != 0 && (i%100 > 20 || r.IntN(2) == 0) {
 			continue
 		}
-		f := tree.families.at(tree.nodes.at(tree.root).family)
-		if got, want := tree.Children(rootPath), tree.order(f).names; !slices.Equal(got, want) || cap(got) != len(want) {
+		f := tree.nodes.families.at(tree.nodes.at(tree.nodes.root).family)
+		if got, want := tree.Children(rootPath), tree.nodes.order(f).names; !slices.Equal(got, want) || cap(got) != len(want) {
 			t.Fatalf("after %d changes: %d names with room for %d, want %d:\n%q\n%q", i, len(got), cap(got), len(want), got, want)
 		}
 		if held := f.sorted.Load(); held.spent > 64+len(held.names) {

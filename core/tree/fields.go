@@ -54,7 +54,7 @@ func (d *decoder) acl() number {
 	if given > 0 {
 		return d.lists[given-1]
 	}
-	list := d.tree.acls.acquire(d.entries())
+	list := d.tree.nodes.acls.acquire(d.entries())
 	d.lists = append(d.lists, list)
 	return list
 }

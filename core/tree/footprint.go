@@ -14,9 +14,9 @@ const (
 // Footprint estimates the bytes of memory that the tree needs. It leaves out what only images keep, and the waste in blocks.
 // So it falls with every delete, and is about the same on all members and after a restart. It takes constant time.
 func (t *Tree) Footprint() int64 {
-	_, data := t.extent(t.nodes.at(t.root))
-	families := int64(t.families.next) - int64(len(t.families.free))
-	return data + t.nameBytes + t.acls.bytes + nodeBytes*t.count + familyBytes*families +
+	data := t.nodes.extent(t.nodes.root).bytes
+	families := int64(t.nodes.families.next) - int64(len(t.nodes.families.free))
+	return data + t.nodes.nameBytes + t.nodes.acls.bytes + nodeBytes*t.nodes.count + familyBytes*families +
 		leaseBytes*int64(len(t.leases.byNode)+len(t.holders.byNode)) + ephemeralBytes*t.EphemeralCount()
 }
 

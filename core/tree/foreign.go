@@ -1,10 +1,6 @@
 package tree
 
-import (
-	"slices"
-
-	"github.com/grove-coordination/grove/sdk"
-)
+import "github.com/grove-coordination/grove/sdk"
 
 // Foreign is a node as a ZooKeeper ensemble has it.
 type Foreign struct {
@@ -26,63 +22,35 @@ func (t *Tree) Plant(f *Foreign) bool {
 	if sdk.ValidatePath(f.Path) != nil || f.Path == configPath {
 		return f.Path == configPath // which has the members of this cluster
 	}
-	acl := f.ACL
-	if len(acl) == 0 {
-		acl = sdk.OpenACL() // ZooKeeper takes an empty list for that
-	}
+	acl := orOpen(f.ACL)
 	rev := revision{f.Stat.Mzxid - f.Stat.Czxid, f.Stat.Mtime - f.Stat.Ctime, f.Stat.Version, f.Stat.Aversion}
-	at := t.find(f.Path)
+	at := t.nodes.find(f.Path)
 	if at == 0 {
 		above, name := sdk.SplitPath(f.Path)
-		parent := t.find(above)
+		parent := t.nodes.find(above)
 		if parent == 0 {
 			return false
 		}
-		at = t.make(parent, name, f.Data, rev, t.acls.acquire(acl), t.owners.acquire(f.Stat.EphemeralOwner))
+		at = t.nodes.make(parent, name, f.Data, rev, t.nodes.acls.acquire(acl), t.owners.acquire(f.Stat.EphemeralOwner))
 		t.link(at, f.Path, false)
 		if f.TTL > 0 || f.Container {
 			t.leases.give(at, lease{ttl: f.TTL}, false)
 		}
 	} else {
 		t.setData(at, f.Data, rev)
-		t.setList(t.nodes.at(at), acl)
+		t.nodes.setList(t.nodes.at(at), acl)
 	}
-	t.stamp(at, &f.Stat)
-	if governed, ok := quotaNode(f.Path); ok {
-		t.govern(governed)
-	}
-	if f.Path == settingPath {
-		t.relent()
-	}
+	t.nodes.stamp(at, &f.Stat)
+	t.quotas.reload(f.Path)
 	return true
 }
 
-// Owners returns the sessions that have ephemeral nodes, in ascending order.
-func (t *Tree) Owners() (sessions []int64) {
-	for id, n := range t.owners.byID {
-		if len(t.owners.owners.at(n).nodes) > 0 {
-			sessions = append(sessions, id)
-		}
+// orOpen returns the ACL, or the open one for an empty list, as ZooKeeper understands it.
+func orOpen(acl []sdk.ACL) []sdk.ACL {
+	if len(acl) == 0 {
+		return sdk.OpenACL()
 	}
-	slices.Sort(sessions)
-	return sessions
-}
-
-// stamp gives a node the numbers of another one, except its revision.
-func (t *Tree) stamp(at number, s *sdk.Stat) {
-	n := t.nodes.at(at)
-	n.czxid, n.ctime = s.Czxid, s.Ctime
-	if created := int64(uint32(s.Cversion)); n.family != 0 || created != 0 || s.Pzxid != s.Czxid {
-		f := t.household(n)
-		f.creations, f.pzxid = created, s.Pzxid
-	}
-}
-
-// setList gives a node another ACL.
-func (t *Tree) setList(n *node, acl []sdk.ACL) {
-	old := n.acl
-	n.acl = t.acls.acquire(acl)
-	t.acls.release(old)
+	return acl
 }
 
 // Follow does again what a transaction of an ensemble has done, and appends the effects to dst. It judges nothing, neither
@@ -94,15 +62,17 @@ func (t *Tree) setList(n *node, acl []sdk.ACL) {
 // writing while it sends a copy of its tree, and then sends every transaction since the beginning of the copy. So Follow
 // leaves alone what is newer. After the last of these transactions the tree is that of the ensemble.
 func (t *Tree) Follow(at Stamp, session int64, ops []sdk.Op, dst []Effect) []Effect {
-	w := write{tree: t, at: at, who: Actor{Session: session}, effects: dst, told: len(dst)}
+	w := replay{begin(t, at, Actor{Session: session}, dst)}
 	for i := range ops {
 		w.follow(&ops[i])
 	}
-	w.settle()
-	return w.effects
+	return w.settle()
 }
 
-func (w *write) follow(op *sdk.Op) {
+// replay repeats a transaction of an ensemble. Of a write it uses only the steps that check nothing.
+type replay struct{ *write }
+
+func (w replay) follow(op *sdk.Op) {
 	if op.Path == configPath {
 		return
 	}
@@ -123,15 +93,15 @@ func (w *write) follow(op *sdk.Op) {
 }
 
 // existing is the node at path, or 0 if there is none or only one that was created later than the transaction.
-func (w *write) existing(path string) number {
-	at := w.tree.find(path)
+func (w replay) existing(path string) number {
+	at := w.tree.nodes.find(path)
 	if at != 0 && w.tree.nodes.at(at).czxid > w.at.Zxid {
 		return 0
 	}
 	return at
 }
 
-func (w *write) followCreate(op *sdk.Op) {
+func (w replay) followCreate(op *sdk.Op) {
 	t := w.tree
 	above, name := sdk.SplitPath(op.Path)
 	parent := w.existing(above)
@@ -139,17 +109,14 @@ func (w *write) followCreate(op *sdk.Op) {
 		return
 	}
 	t.layers.touch(t, parent)
-	f := t.household(t.nodes.at(parent))
+	f := t.nodes.household(t.nodes.at(parent))
 	created, pzxid := f.creations, f.pzxid
-	acl := op.ACL
-	if len(acl) == 0 {
-		acl = sdk.OpenACL()
-	}
-	if at := t.child(parent, name); at == 0 {
+	acl := orOpen(op.ACL)
+	if at := t.nodes.child(parent, name); at == 0 {
 		w.make(parent, op.Path, op, acl)
 	} else if n := t.nodes.at(at); n.czxid == w.at.Zxid { // the copy may lack the list that it had
 		t.layers.touch(t, at)
-		t.setList(n, acl)
+		t.nodes.setList(n, acl)
 	}
 	if now := int64(uint32(op.Version)); op.Version == -1 { // ZooKeeper 3.3 did not write it
 		created, pzxid = created+1, w.at.Zxid
@@ -159,7 +126,7 @@ func (w *write) followCreate(op *sdk.Op) {
 	f.creations, f.pzxid = created, pzxid
 }
 
-func (w *write) followDelete(path string) {
+func (w replay) followDelete(path string) {
 	t := w.tree
 	above, name := sdk.SplitPath(path)
 	parent := w.existing(above)
@@ -167,9 +134,9 @@ func (w *write) followDelete(path string) {
 		return
 	}
 	t.layers.touch(t, parent)
-	f := t.household(t.nodes.at(parent))
+	f := t.nodes.household(t.nodes.at(parent))
 	pzxid := max(f.pzxid, w.at.Zxid)
-	if at := t.child(parent, name); at != 0 && t.nodes.at(at).czxid <= w.at.Zxid {
+	if at := t.nodes.child(parent, name); at != 0 && t.nodes.at(at).czxid <= w.at.Zxid {
 		w.fell(at)
 	}
 	f.pzxid = pzxid
@@ -177,45 +144,75 @@ func (w *write) followDelete(path string) {
 
 // fell removes a node. Only in a copy that is newer than the transaction is there anything below it, and later transactions
 // bring that back.
-func (w *write) fell(at number) {
+func (w replay) fell(at number) {
 	t := w.tree
 	for {
 		leaf := at
-		for t.children(t.nodes.at(leaf)) > 0 {
-			leaf = t.families.at(t.nodes.at(leaf).family).first
+		for t.nodes.children(t.nodes.at(leaf)) > 0 {
+			leaf = t.nodes.families.at(t.nodes.at(leaf).family).first
 		}
-		w.remove(t.path(leaf), leaf)
+		w.remove(t.nodes.path(leaf), leaf)
 		if leaf == at {
 			return
 		}
 	}
 }
 
-func (w *write) followSetData(op *sdk.Op) {
+func (w replay) followSetData(op *sdk.Op) {
 	t, at := w.tree, w.existing(op.Path)
-	if at == 0 || t.held(t.nodes.at(at)).Zxid > w.at.Zxid {
+	if at == 0 || t.nodes.held(t.nodes.at(at)).Zxid > w.at.Zxid {
 		return
 	}
 	n := t.nodes.at(at)
-	old := t.held(n)
-	t.setData(at, op.Data, t.revision(n).written(n, w.at, op.Version))
-	w.tell(sdk.Change{Kind: sdk.Changed, Path: op.Path, Data: t.data(n), Version: op.Version}, n, old)
+	old := t.nodes.held(n)
+	t.setData(at, op.Data, t.nodes.revision(n).written(n, w.at, op.Version))
+	w.tell(sdk.Change{Kind: sdk.Changed, Path: op.Path, Data: t.nodes.data(n), Version: op.Version}, n, old)
 }
 
-func (w *write) followSetACL(op *sdk.Op) {
+func (w replay) followSetACL(op *sdk.Op) {
 	t, at := w.tree, w.existing(op.Path)
 	if at == 0 {
 		return
 	}
 	n := t.nodes.at(at)
 	t.layers.touch(t, at)
-	acl := op.ACL
-	if len(acl) == 0 {
-		acl = sdk.OpenACL()
-	}
-	t.setList(n, acl)
-	rev := t.revision(n)
+	t.nodes.setList(n, orOpen(op.ACL))
+	rev := t.nodes.revision(n)
 	rev.aversion = op.Version
 	t.revise(at, rev)
-	w.tell(sdk.Change{Kind: sdk.ACLChanged, Path: op.Path, Version: op.Version}, n, t.held(n))
+	w.tell(sdk.Change{Kind: sdk.ACLChanged, Path: op.Path, Version: op.Version}, n, t.nodes.held(n))
+}
+
+// Export calls visit for every node, as a ZooKeeper ensemble would have it: each node after its parent, children in
+// ascending order of their names. The data and the ACL are shared and must not be changed; the rest is only lent. The
+// tree must not change meanwhile. An error that visit returns ends the walk.
+func (t *Tree) Export(visit func(*Foreign) error) error {
+	w := walk{image: still(t)}
+	if err := w.export(t.nodes.root, visit); err != nil {
+		return err
+	}
+	for !w.done() {
+		w.sort()
+		for at, _, ok := w.next(); ok; at, _, ok = w.next() {
+			if err := w.export(at, visit); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// export passes on the node at hand, whose children come next.
+func (w *walk) export(at number, visit func(*Foreign) error) error {
+	v := w.image.view(at)
+	f := Foreign{Path: rootPath, Data: v.data, ACL: v.acl.entries, Stat: v.stat()}
+	if len(w.path) > 0 {
+		f.Path = string(w.path)
+	}
+	f.Stat.Cversion, f.Sequence, f.Lease = int32(v.creations), v.creations, v.holder
+	if l, ok := w.image.lease(at); ok && v.owner == 0 { // ZooKeeper has no ephemeral nodes with a time to live
+		f.TTL, f.Container = l.ttl, l.ttl == 0
+	}
+	w.enter(at, &v)
+	return visit(&f)
 }

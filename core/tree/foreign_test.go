@@ -88,7 +88,7 @@ func (e *ensemble) multi(at Stamp, who Actor, ops []sdk.Op) (done []sdk.Op) {
 			op.Version = result.Stat.Version
 		} else if op.Kind != sdk.OpDelete {
 			above, _ := sdk.SplitPath(op.Path)
-			op.Version = int32(e.creations(e.nodes.at(e.find(above))))
+			op.Version = int32(e.nodes.creations(e.nodes.at(e.nodes.find(above))))
 		}
 		done = append(done, op)
 	}
@@ -109,7 +109,7 @@ func (c *copier) step(t *testing.T) bool {
 	}
 	path := c.left[len(c.left)-1]
 	c.left = c.left[:len(c.left)-1]
-	at := c.from.find(path)
+	at := c.from.nodes.find(path)
 	if at == 0 {
 		return true // it was deleted meanwhile
 	}

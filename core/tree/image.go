@@ -25,7 +25,7 @@ type Locker interface {
 // Capture makes an image of the tree. It takes no time, needs the tree for itself, and must be released. There may be any
 // number of images at the same time.
 func (t *Tree) Capture() *Image {
-	i := t.still()
+	i := still(t)
 	i.layer, i.capture = t.layers.capture()
 	return i
 }
@@ -33,8 +33,8 @@ func (t *Tree) Capture() *Image {
 // Captured reports whether the tree has an image that is not released.
 func (t *Tree) Captured() bool { return t.layers.oldest != nil }
 
-// still is an image for as long as nobody writes.
-func (t *Tree) still() *Image { return &Image{tree: t, count: t.count, ahead: encodeAhead} }
+// still returns an image for as long as nobody writes.
+func still(t *Tree) *Image { return &Image{tree: t, count: t.nodes.count, ahead: encodeAhead} }
 
 // Release lets go of the image, which is of no use any more. It takes no time, and needs the tree for itself. A second call
 // does nothing.
@@ -95,9 +95,9 @@ func (i *Image) lease(at number) (lease, bool) {
 // find is the node that the image has at path, or 0. It takes the lock for one short stretch after the other.
 func (i *Image) find(path string, lock Locker) number {
 	if path == rootPath {
-		return i.tree.root
+		return i.tree.nodes.root
 	}
-	at := i.tree.root
+	at := i.tree.nodes.root
 	for name := range strings.SplitSeq(strings.TrimPrefix(path, rootPath), "/") {
 		if at = i.child(at, name, lock); at == 0 {
 			return 0
@@ -111,7 +111,7 @@ func (i *Image) find(path string, lock Locker) number {
 func (i *Image) child(parent number, name string, lock Locker) (found number) {
 	gone := i.left(parent)
 	locked(lock, func() {
-		if found = i.tree.child(parent, name); found != 0 && !i.has(found) {
+		if found = i.tree.nodes.child(parent, name); found != 0 && !i.has(found) {
 			found = 0
 		}
 	})
@@ -128,7 +128,7 @@ func (i *Image) search(gone *leavers, name string) number {
 		if at == 0 {
 			break
 		}
-		if i.has(at) && i.tree.name(i.tree.nodes.at(at)) == name {
+		if i.has(at) && i.tree.nodes.name(i.tree.nodes.at(at)) == name {
 			return at
 		}
 	}

@@ -11,6 +11,7 @@ type index struct {
 	segments []*segment // by the highest bits of the hash; a shallow segment stands here several times
 	depth    uint8      // bits that choose a segment
 	later    *backlog   // entries that settle is to add; nil when they are added at once
+	loaded   int        // has no meaning; it keeps the compiler from dropping the loads of Prefetch
 }
 
 // segment is an open table: an entry stands at the place its hash gives it, or as soon as possible after it.
@@ -132,4 +133,28 @@ func (x *index) drop(hash uint32, n number) {
 		}
 	}
 	s.slots[i] = slot{}
+}
+
+// largeTree is the number of nodes from which the index is too large for the processor's caches.
+const largeTree = 1 << 18
+
+// Prefetch loads the index entries of paths into the processor's cache, for writes that follow. In a large tree, each write
+// would wait for the main memory; here these waits overlap. It changes no node, and needs the tree for itself.
+func (t *Tree) Prefetch(paths []string) {
+	if t.nodes.count < largeTree || len(paths) < 2 {
+		return
+	}
+	hashes := make([]uint32, 0, 64)
+	last, parent := "", t.nodes.root
+	for _, path := range paths {
+		above, name, _ := cut(path)
+		if above != last {
+			last, parent = above, t.nodes.find(above)
+		}
+		hashes = append(hashes, t.nodes.index.hash(parent, name))
+	}
+	for _, hash := range hashes {
+		s := t.nodes.index.segment(hash)
+		t.nodes.index.loaded += s.used + int(s.slots[hash%segmentSlots].node)
+	}
 }

@@ -86,7 +86,7 @@ func TestImageOfManyThatLeft(t *testing.T) {
 		mustWrite(t, tree, Actor{}, sdk.Op{Kind: sdk.OpDelete, Path: path, Version: sdk.AnyVersion})
 	}
 	for name, look := range map[string]func(Locker){
-		"names": func(lock Locker) { image.names(tree.root, lock) },
+		"names": func(lock Locker) { image.names(tree.nodes.root, lock) },
 		"walk":  func(lock Locker) { image.Walk("/none", lock) },
 		"found": func(lock Locker) { image.Walk(paths[n-1], lock) },
 	} {

@@ -14,6 +14,9 @@ type lease struct {
 // leaseTable holds the leases of the nodes that are there. Each has a place from which it does not move, so that a look
 // through all of them may be broken off and go on later.
 type leaseTable struct {
+	nodes     *nodeTable
+	counters  *counterTable
+	calendar  *Calendar // for the ages of nodes; nil: their times are steady
 	places    pages[leasehold]
 	byNode    map[number]number
 	ephemeral int // nodes with a lease that are ephemeral too
@@ -77,20 +80,20 @@ func leaseOf(op *sdk.Op) (l lease, ok bool) {
 // ended reports whether the node should go: it has no children, and it is a container that once had some, or its time to
 // live has passed since it was last written. A child that comes or goes does not count as writing.
 // A container that has a value of a counted subtree stays.
-func (t *Tree) ended(l lease, at number, now int64) bool {
+func (t *leaseTable) ended(l lease, at number, now int64) bool {
 	n := t.nodes.at(at)
-	if t.children(n) > 0 {
+	if t.nodes.children(n) > 0 {
 		return false
 	}
 	if l.ttl == 0 {
-		return t.creations(n) > 0 && t.counters.of(at).Writes == 0
+		return t.nodes.creations(n) > 0 && t.counters.of(at).Writes == 0
 	}
-	written := t.held(n)
+	written := t.nodes.held(n)
 	return now-t.calendar.Steady(written.Zxid, written.Time) > l.ttl
 }
 
 // SetCalendar has the tree measure times to live with a calendar, which the caller may change like the tree.
-func (t *Tree) SetCalendar(c *Calendar) { t.calendar = c }
+func (t *Tree) SetCalendar(c *Calendar) { t.leases.calendar = c }
 
 // Leases is the number of containers and nodes with a time to live.
 func (t *Tree) Leases() int { return len(t.leases.byNode) }
@@ -127,19 +130,23 @@ func (t *Tree) Sweepable(now int64, from, limit int) (paths []string, next int) 
 
 // Due works like Sweepable. It leaves out a client's lease until the leader has led for its time to live, or for leaseGrace.
 func (t *Tree) Due(s Sweeping, from, limit int) (paths []string, next int) {
-	leases := t.find(sdk.LeasesRoot)
-	text, end := 0, min(from+sweepLooks, int(t.leases.places.next))
+	return t.leases.due(s, from, limit)
+}
+
+func (t *leaseTable) due(s Sweeping, from, limit int) (paths []string, next int) {
+	leases := t.nodes.find(sdk.LeasesRoot)
+	text, end := 0, min(from+sweepLooks, int(t.places.next))
 	for next = from; next < end && text < sweepText && len(paths) < limit; next++ {
-		l := t.leases.places.at(number(next))
+		l := t.places.at(number(next))
 		if l.node == 0 || l.ttl == 0 && !s.Containers {
 			continue
 		}
 		if n := t.nodes.at(l.node); t.ended(l.lease, l.node, s.Now) && (n.parent != leases || s.Led >= min(l.ttl, leaseGrace)) {
-			paths = append(paths, t.path(l.node))
+			paths = append(paths, t.nodes.path(l.node))
 			text += len(paths[len(paths)-1])
 		}
 	}
-	if next >= int(t.leases.places.next) {
+	if next >= int(t.places.next) {
 		next = 0
 	}
 	return paths, next
@@ -149,26 +156,39 @@ func (t *Tree) Due(s Sweeping, from, limit int) (paths []string, next int) {
 // did to dst. It reports whether it did: what was true when somebody asked need not be when the log comes to it. Nobody's
 // permission is asked.
 func (t *Tree) Sweep(at Stamp, path string, dst []Effect) ([]Effect, bool) {
-	return t.sweep(at, path, dst, false)
+	return begin(t, at, Actor{}, dst).sweep(path, false)
 }
 
 // SweepWithLeases is Sweep for feature level 3, at which the node may be a client's lease. Its nodes are deleted with it.
 func (t *Tree) SweepWithLeases(at Stamp, path string, dst []Effect) ([]Effect, bool) {
-	return t.sweep(at, path, dst, true)
+	return begin(t, at, Actor{}, dst).sweep(path, true)
 }
 
-func (t *Tree) sweep(at Stamp, path string, dst []Effect, leases bool) ([]Effect, bool) {
-	n := t.find(path)
-	l, ok := t.leases.of(n)
-	if !ok || !t.ended(l, n, t.calendar.Steady(at.Zxid, at.Time)) {
-		return dst, false
+func (w *write) sweep(path string, leases bool) ([]Effect, bool) {
+	t := &w.tree.leases
+	n := t.nodes.find(path)
+	l, ok := t.of(n)
+	if !ok || !t.ended(l, n, t.calendar.Steady(w.at.Zxid, w.at.Time)) {
+		return w.effects, false
 	}
-	w := write{tree: t, at: at, effects: dst, told: len(dst)}
 	if id, ok := leaseID(path); ok && leases {
 		w.endLease(id, n)
 	} else {
 		w.remove(path, n)
 	}
-	w.settle()
-	return w.effects, true
+	return w.settle(), true
+}
+
+// ofClient returns the node of a lease that a client may use. Before feature level 3 a client could create a node with
+// such a path, which is no lease unless it has a time to live, no children and no owner.
+func (t *leaseTable) ofClient(who []sdk.Identity, id int64) (number, sdk.Code) {
+	at := t.nodes.find(leasePath(id))
+	l, _ := t.of(at)
+	switch {
+	case id <= 0 || l.ttl == 0 || t.nodes.children(t.nodes.at(at)) > 0 || t.nodes.at(at).owner != 0:
+		return 0, sdk.CodeNoLease
+	case !Permits(t.nodes.entries(t.nodes.at(at)), who, sdk.PermWrite):
+		return 0, sdk.CodeNoAuth
+	}
+	return at, sdk.OK
 }

@@ -27,7 +27,7 @@ func (d *decoder) leaves() {
 	if parent.family == 0 || d.version < 2 || above.path+shortName > maxPath || bytes.HasPrefix(d.path[:above.path], []byte(systemPath)) {
 		return
 	}
-	f, last := t.families.at(parent.family), lent(above.last)
+	f, last := t.nodes.families.at(parent.family), lent(above.last)
 	for l := new(leaf); above.left > 1; above.left-- {
 		size := l.parse(d.left)
 		if size == 0 || int(l.acl) > len(d.lists) || !plainName(l.name) || l.name <= last {
@@ -37,12 +37,10 @@ func (d *decoder) leaves() {
 		at := t.nodes.put()
 		n := t.nodes.at(at)
 		n.czxid, n.ctime, n.acl, n.parent, n.next = l.czxid, l.ctime, d.lists[l.acl-1], above.node, f.first
-		n.record = t.records.add(at, l.name, l.data, l.revision)
-		t.acls.hold(n.acl)
-		t.enlist(f, at, n, l.name)
-		f.count(1, int64(len(l.data)))
-		t.count++
-		t.text += int64(above.path + 1 + len(l.name))
+		n.record = t.nodes.records.add(at, l.name, l.data, l.revision)
+		t.nodes.acls.hold(n.acl)
+		t.nodes.enlist(f, at, n, l.name, above.path+1+len(l.name))
+		f.below.add(amount{1, int64(len(l.data))})
 	}
 	above.last = append(above.last[:0], last...)
 }

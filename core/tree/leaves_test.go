@@ -52,7 +52,7 @@ func TestLoadRefusesABadLeafAmongGoodOnes(t *testing.T) {
 		mustWrite(t, tree, Actor{}, sdk.Op{Kind: sdk.OpCreate, Path: fmt.Sprintf("/n%02d-", i)})
 	}
 	var good bytes.Buffer
-	tree.encode(&good)
+	still(tree).encode(&good, unlocked{})
 	const original = "n50-\x00\x00\x01" // no children, no data, the first ACL
 	for _, bad := range []string{"n49-", "n10-", "n60-", "n50/", "n50-\x00\x00\x09"} {
 		payload := bytes.Replace(good.Bytes(), []byte(original[:len(bad)]), []byte(bad), 1)
@@ -65,10 +65,10 @@ func TestLoadRefusesABadLeafAmongGoodOnes(t *testing.T) {
 // Prefetch gets the paths of writes before they are checked.
 func TestPrefetchTakesAnyPathAndChangesNothing(t *testing.T) {
 	tree := New()
-	tree.count = largeTree
+	tree.nodes.count = largeTree
 	before := tree.Hash()
 	tree.Prefetch([]string{"", "/", "a", "a/b", "//", "/missing/child", "/\x00", quotaPath})
-	if tree.Hash() != before || tree.prefetched == 0 {
+	if tree.Hash() != before || tree.nodes.index.loaded == 0 {
 		t.Error("Prefetch has changed the tree, or has read nothing")
 	}
 }

@@ -30,17 +30,6 @@ func (l *list) note(name string, gone bool) (ok bool) {
 	return l.pending || len(l.changes) <= 16+len(l.names)/4
 }
 
-// order makes a list of the children of a family. It has the names in memory of its own, so that a list that is held for
-// long holds no block.
-func (t *Tree) order(f *family) *list {
-	names := make([]string, 0, f.children)
-	for at := f.first; at != 0; at = t.nodes.at(at).next {
-		names = append(names, t.name(t.nodes.at(at)))
-	}
-	slices.Sort(names)
-	return &list{names: owned(names)}
-}
-
 // merge makes a list, with room for so many names, of what has become of the children with some of the changes, the
 // earliest. It may be done while more of them are noted.
 func (l *list) merge(changes []arrival, room int64) *list {
@@ -98,4 +87,15 @@ func owned(names []string) []string {
 		names[i] = lent(text[len(text)-len(name):])
 	}
 	return names
+}
+
+// order makes a list of the children of a family. It has the names in memory of its own, so that a list that is held for
+// long holds no block.
+func (t *nodeTable) order(f *family) *list {
+	names := make([]string, 0, f.children)
+	for at := f.first; at != 0; at = t.at(at).next {
+		names = append(names, t.name(t.at(at)))
+	}
+	slices.Sort(names)
+	return &list{names: owned(names)}
 }

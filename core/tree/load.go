@@ -19,40 +19,41 @@ func LoadWith(r io.Reader, memory Allocator) (*Tree, error) {
 		d.fail("version %d is not known", d.version)
 	}
 	nodes := d.uvarint()
-	d.tree.nodes.memory, d.tree.records.memory = memory, memory
-	d.tree.index.hold(memory)
+	d.tree.nodes.memory, d.tree.nodes.records.memory = memory, memory
+	d.tree.nodes.index.hold(memory)
 	d.root()
 	for len(d.open) > 0 && d.err == nil {
 		d.leaves()
 		d.child()
 	}
-	if d.err == nil && nodes != uint64(d.tree.count) {
-		d.fail("it has %d nodes, and not %d", d.tree.count, nodes)
+	if d.err == nil && nodes != uint64(d.tree.nodes.count) {
+		d.fail("it has %d nodes, and not %d", d.tree.nodes.count, nodes)
 	}
 	if err := d.close(); err != nil {
 		return nil, err
 	}
-	d.tree.index.settle()
-	d.tree.nodes.memory, d.tree.records.memory = nil, nil
+	d.tree.nodes.index.settle()
+	d.tree.nodes.memory, d.tree.nodes.records.memory = nil, nil
 	if d.reserved(); d.err != nil {
 		return nil, d.err
 	}
 	for _, list := range d.lists {
-		d.tree.acls.release(list) // a node has it now
+		d.tree.nodes.acls.release(list) // a node has it now
 	}
-	d.tree.relent()
+	d.tree.quotas.reload(settingPath)
 	if d.version < 3 {
-		d.tree.fillReserved()
+		d.fillReserved()
 	}
 	return d.tree, nil
 }
 
 // fillReserved gives empty data to the nodes that every tree has, where it is null and nobody has made it so.
-func (t *Tree) fillReserved() {
+func (d *decoder) fillReserved() {
+	t := d.tree
 	for _, path := range reservedPaths {
-		at := t.find(path)
-		if n := t.nodes.at(at); t.held(n).Zxid == 0 && t.data(n) == nil {
-			t.write(at, n, t.name(n), []byte{}, t.revision(n))
+		at := t.nodes.find(path)
+		if n := t.nodes.at(at); t.nodes.held(n).Zxid == 0 && t.nodes.data(n) == nil {
+			t.nodes.records.write(at, n, t.nodes.name(n), []byte{}, t.nodes.revision(n))
 		}
 	}
 }
@@ -60,7 +61,7 @@ func (t *Tree) fillReserved() {
 // reserved refuses a tree that lacks a node that every tree has, or has one that could go, with its session or its lease.
 func (d *decoder) reserved() {
 	for _, path := range reservedPaths {
-		at := d.tree.find(path)
+		at := d.tree.nodes.find(path)
 		if at == 0 {
 			d.fail("the node %s is missing", path)
 			return
@@ -119,7 +120,7 @@ func (d *decoder) root() {
 		return
 	}
 	at := d.make(0, &r)
-	d.tree.enthrone(at)
+	d.tree.nodes.enthrone(at)
 	d.push(at, r.children)
 }
 
@@ -136,8 +137,9 @@ func (d *decoder) child() {
 	above.left--
 	above.last = append(above.last[:0], r.name...)
 	at := d.make(above.node, &r)
-	d.tree.attach(at, int64(len(d.path)), false)
-	d.tree.families.at(d.tree.nodes.at(above.node).family).count(1, int64(len(r.data)))
+	d.tree.nodes.adopt(at, len(d.path), false)
+	d.tree.owners.own(d.tree.nodes.at(at).owner, at)
+	d.tree.nodes.families.at(d.tree.nodes.at(above.node).family).below.add(amount{1, int64(len(r.data))})
 	if r.lease > 0 {
 		d.tree.leases.give(at, lease{ttl: r.lease - 1}, r.session != 0)
 	}
@@ -147,7 +149,7 @@ func (d *decoder) child() {
 	}
 	if bytes.HasPrefix(d.path, []byte(quotaPath)) {
 		if governed, ok := quotaNode(string(d.path)); ok && r.name == limitsName {
-			d.tree.quotas[governed] = parseQuota(r.data)
+			d.tree.quotas.byPath[governed], _ = parseQuota(r.data)
 		}
 	}
 	d.push(at, r.children)
@@ -170,12 +172,12 @@ func (d *decoder) count(at number, entry sdk.Revisions) {
 func (d *decoder) make(parent number, r *entry) number {
 	t := d.tree
 	rev := revision{r.mzxid - r.czxid, r.mtime - r.ctime, r.version, r.aversion}
-	at := t.make(parent, r.name, r.data, rev, r.acl, t.owners.acquire(r.session))
-	t.acls.hold(r.acl)
+	at := t.nodes.make(parent, r.name, r.data, rev, r.acl, t.owners.acquire(r.session))
+	t.nodes.acls.hold(r.acl)
 	n := t.nodes.at(at)
 	n.czxid, n.ctime = r.czxid, r.ctime
 	if r.creations != 0 || r.pzxid != r.czxid {
-		f := t.household(n)
+		f := t.nodes.household(n)
 		f.creations, f.pzxid = r.creations, r.pzxid
 	}
 	return at
@@ -224,8 +226,7 @@ func (d *decoder) push(at number, children uint64) {
 	for len(d.open) > 0 && d.open[len(d.open)-1].left == 0 {
 		n := t.nodes.at(d.open[len(d.open)-1].node)
 		if d.open = d.open[:len(d.open)-1]; len(d.open) > 0 {
-			f := t.families.at(n.family)
-			t.families.at(t.nodes.at(n.parent).family).count(f.nodes, f.bytes)
+			t.nodes.families.at(t.nodes.at(n.parent).family).below.add(t.nodes.families.at(n.family).below)
 		}
 	}
 }

@@ -41,7 +41,7 @@ func TestLoadWithReadsNodesOfEveryShape(t *testing.T) {
 	}
 	taken = 0
 	for _, path := range paths {
-		if loaded.find(path) == 0 {
+		if loaded.nodes.find(path) == 0 {
 			t.Fatalf("%s is not found", path)
 		}
 		mustWrite(t, loaded, Actor{}, sdk.Op{Kind: sdk.OpCreate, Path: path + "-new"})

@@ -103,7 +103,7 @@ func (w *write) rollBack() {
 		case sdk.Created:
 			t.unlink(u.node, u.path)
 			t.limbo = append(t.limbo, u.node)
-			family := t.household(t.nodes.at(n.parent))
+			family := t.nodes.household(t.nodes.at(n.parent))
 			family.creations, family.pzxid = family.creations-1, u.pzxid
 		case sdk.Deleted:
 			t.link(u.node, u.path, true)
@@ -111,12 +111,12 @@ func (w *write) rollBack() {
 			if u.leased {
 				t.leases.give(u.node, u.lease, n.owner != 0)
 			}
-			t.household(t.nodes.at(n.parent)).pzxid = u.pzxid
+			t.nodes.household(t.nodes.at(n.parent)).pzxid = u.pzxid
 		case sdk.Changed:
 			t.setData(u.node, u.data, u.before)
 			t.hold(u.node, u.holder)
 		case counterRaised:
-			t.household(n).creations = u.creations
+			t.nodes.household(n).creations = u.creations
 		}
 	}
 	t.bury(len(w.journal))

@@ -35,22 +35,6 @@ type view struct {
 	revisions sdk.Revisions // see counterTable
 }
 
-// view gathers what there is of a node.
-func (t *Tree) view(at number) (v view) {
-	n := t.nodes.at(at)
-	name, encoded, data := t.records.at(n.record)
-	r := parseRevision(encoded)
-	v.czxid, v.mzxid, v.ctime, v.mtime = n.czxid, n.czxid+r.zxids, n.ctime, n.ctime+r.millis
-	v.version, v.aversion, v.name, v.data = r.version, r.aversion, name, data
-	v.acl, v.owner, v.pzxid = t.acls.at(n.acl), t.owners.session(n.owner), n.czxid
-	v.holder, v.revisions = t.holders.of(at), t.counters.of(at)
-	if n.family != 0 {
-		f := t.families.at(n.family)
-		v.creations, v.pzxid, v.children = f.creations, f.pzxid, f.children
-	}
-	return v
-}
-
 // stat is what clients are told of the node.
 func (v *view) stat() sdk.Stat {
 	return sdk.Stat{
@@ -66,50 +50,6 @@ func (v *view) stat() sdk.Stat {
 		NumChildren:    int32(v.children),
 		Pzxid:          v.pzxid,
 	}
-}
-
-// stat is what clients are told of the node.
-func (t *Tree) stat(at number) sdk.Stat {
-	v := t.view(at)
-	return v.stat()
-}
-
-// entries is the ACL of a node, shared.
-func (t *Tree) entries(n *node) []sdk.ACL { return t.acls.at(n.acl).entries }
-
-// data is that of a node, shared.
-func (t *Tree) data(n *node) []byte {
-	_, _, data := t.records.at(n.record)
-	return data
-}
-
-// held is the version of its data that a node holds.
-func (t *Tree) held(n *node) Version {
-	_, encoded, data := t.records.at(n.record)
-	r := parseRevision(encoded)
-	return Version{Stamp: r.stamp(n), Number: r.version, Data: data}
-}
-
-// name is that of a node, shared.
-func (t *Tree) name(n *node) string { return t.records.name(n.record) }
-
-// path is where a node stands. It is written from its end, in one piece: a node may stand very deep.
-func (t *Tree) path(at number) string {
-	if at == t.root {
-		return rootPath
-	}
-	length := 0
-	for n := t.nodes.at(at); n != t.nodes.at(t.root); n = t.nodes.at(n.parent) {
-		length += 1 + len(t.name(n))
-	}
-	path := make([]byte, length)
-	for n := t.nodes.at(at); length > 0; n = t.nodes.at(n.parent) {
-		name := t.name(n)
-		copy(path[length-len(name):], name)
-		length -= 1 + len(name)
-		path[length] = '/'
-	}
-	return string(path)
 }
 
 // next is the version after v: it wraps around at the end of 32 bits and leaves out -1, which means any version.

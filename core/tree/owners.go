@@ -4,7 +4,7 @@ package tree
 type ownerTable struct {
 	owners pages[owner]
 	byID   map[int64]number
-	nodes  int64 // that are owned
+	count  int64 // of the nodes that are owned
 }
 
 // owner is a session. It exists while a node has its number, be it one that is gone and still remembered.
@@ -50,14 +50,26 @@ func (o *ownerTable) release(n number) {
 	o.owners.drop(n)
 }
 
-// own enters a node under its owner.
+// own enters a node under its owner, if it has one.
 func (o *ownerTable) own(n, node number) {
-	o.owners.at(n).nodes[node] = struct{}{}
-	o.nodes++
+	if n != 0 {
+		o.owners.at(n).nodes[node] = struct{}{}
+		o.count++
+	}
 }
 
 // disown is the opposite of own.
 func (o *ownerTable) disown(n, node number) {
-	delete(o.owners.at(n).nodes, node)
-	o.nodes--
+	if n != 0 {
+		delete(o.owners.at(n).nodes, node)
+		o.count--
+	}
+}
+
+// of returns the ephemeral nodes of a session.
+func (o *ownerTable) of(session int64) map[number]struct{} {
+	if n := o.byID[session]; n != 0 {
+		return o.owners.at(n).nodes
+	}
+	return nil
 }

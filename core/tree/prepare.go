@@ -7,7 +7,7 @@ const longList = 4096
 
 // Ready reports whether a read of the children at path takes little time: there are not many, or their names are at hand.
 func (t *Tree) Ready(path string) bool {
-	f := t.crowd(t.find(path))
+	f := t.nodes.crowd(t.nodes.find(path))
 	if f == nil || f.listed > maxListed { // such a read is refused
 		return true
 	}
@@ -15,51 +15,52 @@ func (t *Tree) Ready(path string) bool {
 	return !held.missing() && len(held.changes) == 0
 }
 
-// crowd is the family of a node if it is large, else nil.
-func (t *Tree) crowd(at number) *family {
-	if at == 0 || t.children(t.nodes.at(at)) < longList {
-		return nil
-	}
-	return t.families.at(t.nodes.at(at).family)
-}
-
 // Prepare makes the names of the children at path ready for reads to come, without keeping anyone waiting for long: it
 // takes the locks for one short stretch after the other. Alone is held by who needs the tree for himself, shared by
 // readers. What changes meanwhile is brought in too, but twice at most: where children never rest the reader does the rest.
 // One call at a time, please: who comes second finds nothing to do.
 func (t *Tree) Prepare(path string, alone, shared Locker) {
-	if t.unlisted(path, shared) {
-		t.compile(path, alone, shared)
+	l := lister{&t.nodes, t.Capture, path, alone, shared}
+	var f *family
+	if locked(shared, func() { f = l.unlisted() }); f != nil {
+		l.compile()
 	}
-	t.update(path, shared)
+	l.update()
 }
 
-// unlisted reports whether there are many children at path, and no list of them.
-func (t *Tree) unlisted(path string, shared Locker) (unlisted bool) {
-	locked(shared, func() {
-		f := t.crowd(t.find(path))
-		unlisted = f != nil && f.sorted.Load().missing()
-	})
-	return unlisted
+// lister makes the list of the many children of one node while writes continue.
+type lister struct {
+	nodes         *nodeTable
+	capture       func() *Image
+	path          string
+	alone, shared Locker
 }
 
-// compile makes a list of the children at path if they are many and there is none.
-func (t *Tree) compile(path string, alone, shared Locker) {
+// unlisted returns the family if it is large and has no list, else nil. The caller holds a lock.
+func (l lister) unlisted() *family {
+	if f := l.nodes.crowd(l.nodes.find(l.path)); f != nil && f.sorted.Load().missing() {
+		return f
+	}
+	return nil
+}
+
+// compile makes a list of the children if they are many and there is none.
+func (l lister) compile() {
 	var image *Image
 	var f *family
 	at, pending := number(0), &list{pending: true}
-	locked(alone, func() {
-		at = t.find(path)
-		if f = t.crowd(at); f != nil && f.sorted.Load().missing() {
-			image = t.Capture()
+	locked(l.alone, func() {
+		at = l.nodes.find(l.path)
+		if f = l.unlisted(); f != nil {
+			image = l.capture()
 			f.sorted.Store(pending)
 		}
 	})
 	if image == nil {
 		return
 	}
-	names := image.names(at, shared)
-	locked(alone, func() {
+	names := image.names(at, l.shared)
+	locked(l.alone, func() {
 		if f.sorted.Load() == pending {
 			f.sorted.Store(&list{names: names, changes: pending.changes})
 		}
@@ -67,12 +68,12 @@ func (t *Tree) compile(path string, alone, shared Locker) {
 	})
 }
 
-// update brings what has changed into the list of the children at path, if they are many and there is one.
-func (t *Tree) update(path string, shared Locker) {
+// update brings what has changed into the list of the children, if they are many and there is one.
+func (l lister) update() {
 	u := renewal{}
 	room := int64(fewChanges)
-	locked(shared, func() {
-		if u.family = t.crowd(t.find(path)); u.family != nil && !u.family.sorted.Load().missing() {
+	locked(l.shared, func() {
+		if u.family = l.nodes.crowd(l.nodes.find(l.path)); u.family != nil && !u.family.sorted.Load().missing() {
 			u.held = u.family.sorted.Load()
 			u.changes, room = u.held.changes, room+u.family.children
 		}
@@ -82,7 +83,7 @@ func (t *Tree) update(path string, shared Locker) {
 	}
 	u.list = u.held.merge(u.changes, room)
 	for patches := maxPatches; ; patches-- {
-		rest := u.publish(shared, patches > 0)
+		rest := u.publish(l.shared, patches > 0)
 		if len(rest) == 0 {
 			return
 		}

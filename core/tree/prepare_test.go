@@ -23,7 +23,7 @@ func crowded(t testing.TB) *Tree {
 // flip creates or deletes one of the children of crowded.
 func flip(t testing.TB, r *rand.Rand, tree *Tree) {
 	path := fmt.Sprintf("/n%d", r.IntN(3*longList))
-	if tree.find(path) == 0 {
+	if tree.nodes.find(path) == 0 {
 		mustWrite(t, tree, Actor{}, sdk.Op{Kind: sdk.OpCreate, Path: path})
 	} else {
 		mustWrite(t, tree, Actor{}, sdk.Op{Kind: sdk.OpDelete, Path: path, Version: sdk.AnyVersion})
@@ -48,7 +48,7 @@ func TestPrepareWhileChildrenChange(t *testing.T) {
 			}
 		}
 		tree.Prepare(rootPath, &lock, &lock)
-		f := tree.families.at(tree.nodes.at(tree.root).family)
+		f := tree.nodes.families.at(tree.nodes.at(tree.nodes.root).family)
 		if f.sorted.Load().missing() || tree.layers.oldest != nil {
 			t.Fatal("there is no list, or an image is left")
 		}
@@ -58,7 +58,7 @@ func TestPrepareWhileChildrenChange(t *testing.T) {
 		if held := f.sorted.Load(); len(held.names) == 0 || len(held.changes) == 0 {
 			t.Errorf("%d names and %d changes were held", len(held.names), len(held.changes))
 		}
-		if got, want := tree.Children(rootPath), tree.order(f).names; !slices.Equal(got, want) {
+		if got, want := tree.Children(rootPath), tree.nodes.order(f).names; !slices.Equal(got, want) {
 			t.Fatalf("%d names, want %d", len(got), len(want))
 		}
 	}
@@ -98,7 +98,7 @@ func TestPrepareWhereChildrenNeverRest(t *testing.T) {
 		if tree.Prepare(rootPath, forbidden{t}, &lock); lock.times != want {
 			t.Errorf("the lock was taken %d times, want %d", lock.times, want)
 		}
-		held := tree.families.at(tree.nodes.at(tree.root).family).sorted.Load()
+		held := tree.nodes.families.at(tree.nodes.at(tree.nodes.root).family).sorted.Load()
 		if len(held.changes) != int(1+seed) || &held.names[0] == &first[0] || cap(held.names) > len(held.names) {
 			t.Errorf("%d changes are still to come", len(held.changes))
 		}
@@ -191,7 +191,7 @@ func BenchmarkPrepare(b *testing.B) {
 		mustWrite(b, tree, Actor{}, sdk.Op{Kind: sdk.OpCreate, Path: fmt.Sprintf("/n%d", i)})
 	}
 	var lock stopwatch
-	f := tree.families.at(tree.nodes.at(tree.root).family)
+	f := tree.nodes.families.at(tree.nodes.at(tree.nodes.root).family)
 	for b.Loop() {
 		f.sorted.Store(nil)
 		tree.Prepare(rootPath, &lock, &lock)

@@ -13,13 +13,13 @@ func (w *write) put(op *sdk.Op) (result sdk.Result, code sdk.Code) {
 	}
 	t := w.tree
 	if op.Lease > 0 {
-		if _, code = t.findLease(w.who.Identities, op.Lease); code != sdk.OK {
+		if _, code = t.leases.ofClient(w.who.Identities, op.Lease); code != sdk.OK {
 			return result, code
 		}
 	}
 	at := number(0)
 	if !op.Mode.Sequential() {
-		at = t.find(op.Path)
+		at = t.nodes.find(op.Path)
 	}
 	changes := op.Lease != sdk.KeepLease && op.Lease != t.holders.of(at)
 	if changes && op.Lease > 0 && (len(t.holders.byLease[op.Lease]) >= sdk.MaxLeaseNodes || len(op.Path) > sdk.MaxLeasedPath) {
@@ -28,7 +28,7 @@ func (w *write) put(op *sdk.Op) (result sdk.Result, code sdk.Code) {
 	switch {
 	case at == 0:
 		result, code = w.createWithParents(op)
-		at = t.find(result.Path)
+		at = t.nodes.find(result.Path)
 	case changes && (t.nodes.at(at).owner != 0 || reserved(op.Path)):
 		code = sdk.CodeBadArguments
 	case changes && !w.may(t.nodes.at(t.nodes.at(at).parent), sdk.PermDelete):
@@ -58,19 +58,19 @@ func ValidPut(op *sdk.Op) bool {
 
 func (w *write) createWithParents(op *sdk.Op) (result sdk.Result, code sdk.Code) {
 	t := w.tree
-	parent, end := t.root, 0 // the deepest parent that exists, and where its path ends
+	parent, end := t.nodes.root, 0 // the deepest parent that exists, and where its path ends
 	for {
 		length := strings.IndexByte(op.Path[end+1:], '/')
 		if length < 0 {
 			break
 		}
-		child := t.child(parent, op.Path[end+1:end+1+length])
+		child := t.nodes.child(parent, op.Path[end+1:end+1+length])
 		if child == 0 {
 			break
 		}
 		parent, end = child, end+1+length
 	}
-	creates, ok := PutCreates(op, end, t.entries(t.nodes.at(parent)), &w.budget)
+	creates, ok := PutCreates(op, end, t.nodes.entries(t.nodes.at(parent)), &w.budget)
 	if !ok {
 		return result, sdk.CodeTooLarge
 	}

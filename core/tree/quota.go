@@ -24,10 +24,7 @@ const (
 	hardSetting = "hard" // the same as no data
 )
 
-// amount is a number of nodes and of bytes of their data; of a limit, a negative number is none.
-type amount struct{ nodes, bytes int64 }
-
-// quota is what the text of a limits node asks for.
+// quota is what the text of a limits node asks for. A negative number is no limit.
 type quota struct {
 	soft amount // may be passed, which is counted
 	hard amount // may not
@@ -36,24 +33,35 @@ type quota struct {
 // maxLimits bounds the text of a limits node; ZooKeeper's clients write less than a hundred bytes.
 const maxLimits = 1 << 10
 
-// parseQuota reads a text such as "count=5,bytes=-1=;byteHardLimit=1000;countHardLimit=7". Anybody may write anything
-// there: what cannot be read is no limit.
-func parseQuota(data []byte) quota {
-	q := quota{soft: amount{-1, -1}, hard: amount{-1, -1}}
+// parseQuota reads a text such as "count=5,bytes=-1=;byteHardLimit=1000;countHardLimit=7". What it cannot read is no limit;
+// the error names the first such part.
+func parseQuota(data []byte) (q quota, first error) {
+	q = quota{soft: amount{-1, -1}, hard: amount{-1, -1}}
 	if len(data) > maxLimits {
-		return q
+		return q, fmt.Errorf("the limits of a quota are longer than %d bytes", maxLimits)
 	}
 	limits := map[string]*int64{
 		"count": &q.soft.nodes, "bytes": &q.soft.bytes, "countHardLimit": &q.hard.nodes, "byteHardLimit": &q.hard.bytes,
 	}
+	seen := map[string]bool{}
 	for pair := range strings.FieldsFuncSeq(string(data), func(r rune) bool { return r == ',' || r == ';' }) {
 		key, value, _ := strings.Cut(pair, "=")
-		limit, known := limits[key]
-		if n, err := strconv.ParseInt(strings.TrimSuffix(value, "="), 10, 64); known && err == nil {
-			*limit = n
+		value = strings.TrimSuffix(value, "=")
+		n, err := strconv.ParseInt(value, 10, 64)
+		switch {
+		case first != nil:
+		case limits[key] == nil:
+			first = fmt.Errorf("a quota has no limit %.40q, only count, bytes, countHardLimit and byteHardLimit", key)
+		case seen[key]:
+			first = fmt.Errorf("the limit %s is there twice", key)
+		case value != "" && err != nil:
+			first = fmt.Errorf("%s: %.40q is not a number", key, value)
+		}
+		if seen[key] = true; limits[key] != nil && err == nil {
+			*limits[key] = n
 		}
 	}
-	return q
+	return q, first
 }
 
 // CheckSetting returns an error if a write to path would put data there that the tree does not understand: limits that
@@ -69,25 +77,8 @@ func CheckSetting(path string, data []byte) error {
 	if _, ok := quotaNode(path); !ok || !strings.HasSuffix(path, "/"+limitsName) {
 		return nil
 	}
-	if len(data) > maxLimits {
-		return fmt.Errorf("the limits of a quota are longer than %d bytes", maxLimits)
-	}
-	seen := map[string]bool{"count": false, "bytes": false, "countHardLimit": false, "byteHardLimit": false}
-	for pair := range strings.FieldsFuncSeq(string(data), func(r rune) bool { return r == ',' || r == ';' }) {
-		key, value, _ := strings.Cut(pair, "=")
-		twice, known := seen[key]
-		value = strings.TrimSuffix(value, "=")
-		switch _, err := strconv.ParseInt(value, 10, 64); {
-		case !known:
-			return fmt.Errorf("a quota has no limit %.40q, only count, bytes, countHardLimit and byteHardLimit", key)
-		case twice:
-			return fmt.Errorf("the limit %s is there twice", key)
-		case value != "" && err != nil:
-			return fmt.Errorf("%s: %.40q is not a number", key, value)
-		}
-		seen[key] = true
-	}
-	return nil
+	_, err := parseQuota(data)
+	return err
 }
 
 // passed reports whether growth takes what is there beyond the limit. What does not grow passes nothing.
@@ -96,27 +87,36 @@ func (limit amount) passed(there, growth amount) bool {
 		growth.bytes > 0 && limit.bytes >= 0 && there.bytes+growth.bytes > limit.bytes
 }
 
-// affords reports whether all quotas on path and above it have room for what the write would add there, and counts those
-// whose limits it would pass and may. Without quotas it costs nothing. Quotas stop clients, and not what the server itself
-// writes as super, such as history, which has bounds of its own and would end unseen.
+// quotaTable holds what the limits nodes and the setting say. It is no part of a snapshot, because the nodes are.
+type quotaTable struct {
+	nodes   *nodeTable
+	byPath  map[string]quota // by the path that they limit
+	lenient bool             // hard limits are soft ones
+	passed  int64            // see Tree.SoftQuotaPassed
+}
+
+// affords reports whether the quotas allow a write. They stop clients, and not what the server itself writes as super, such
+// as history, which has bounds of its own and would end unseen.
 func (w *write) affords(path string, growth amount) bool {
-	t := w.tree
-	if len(t.quotas) == 0 || w.who.Session == 0 && sdk.IsSuper(w.who.Identities) {
-		return true
-	}
+	quotas := &w.tree.quotas
+	return len(quotas.byPath) == 0 || w.who.Session == 0 && sdk.IsSuper(w.who.Identities) || quotas.allow(path, growth, &w.passed)
+}
+
+// allow reports whether all quotas on path and above it have room for the growth. It counts in passed those whose limits
+// the growth exceeds and may exceed.
+func (t *quotaTable) allow(path string, growth amount, passed *int64) bool {
 	for governed := range line(path) {
-		q, ok := t.quotas[governed]
+		q, ok := t.byPath[governed]
 		if !ok {
 			continue
 		}
-		var there amount
-		there.nodes, there.bytes = t.Extent(governed)
+		there := t.nodes.extent(t.nodes.find(governed))
 		hard := q.hard.passed(there, growth)
 		if hard && !t.lenient {
 			return false
 		}
 		if hard || q.soft.passed(there, growth) {
-			w.passed++
+			*passed++
 		}
 	}
 	return true
@@ -137,7 +137,7 @@ func line(path string) iter.Seq[string] {
 // SoftQuotaPassed is how often a write that was done has gone beyond a soft limit, or a hard one while those are not
 // enforced, since the tree was made or loaded: once for each op and each quota. It is for those who watch over the server,
 // and no part of the state.
-func (t *Tree) SoftQuotaPassed() int64 { return t.overSoft }
+func (t *Tree) SoftQuotaPassed() int64 { return t.quotas.passed }
 
 // quotaNode is the path that a limits or stats node is for. The root has no quota, and the tree's own nodes have none, or
 // somebody could lock up what limits are written with.
@@ -153,64 +153,45 @@ func quotaNode(path string) (governed string, ok bool) {
 	return governed, name == limitsName || name == statsName
 }
 
-// settle updates the revisions, the limits, their setting and the stats after a transaction has done all it does. So a
-// transaction that fails leaves no trace in them, and limits hold from the next one on.
-func (w *write) settle() {
-	w.prune()
-	t, done := w.tree, w.effects[w.told:]
-	w.tally.settle(t, w.effects)
-	t.bury(buryAtOnce + 2*len(done))
-	if len(done) > 0 {
-		t.overSoft += w.passed
-	}
-	for i := range done {
-		if governed, ok := quotaNode(done[i].Path); ok {
-			t.govern(governed)
-		}
-		if done[i].Path == settingPath {
-			t.relent()
+// reload reads the limits or the setting again, if path is their node.
+func (t *quotaTable) reload(path string) {
+	if path == settingPath {
+		at := t.nodes.find(path)
+		t.lenient = at != 0 && string(t.nodes.data(t.nodes.at(at))) == softSetting
+	} else if governed, ok := quotaNode(path); ok {
+		if at := t.nodes.find(quotaPath + governed + "/" + limitsName); at != 0 {
+			t.byPath[strings.Clone(governed)], _ = parseQuota(t.nodes.data(t.nodes.at(at)))
+		} else {
+			delete(t.byPath, governed)
 		}
 	}
-	if len(t.quotas) == 0 {
+}
+
+// settle reloads the limits that a transaction has changed, and calls set for each stats node that it has outdated. That is
+// no write of a client: only the data changes, and no watch fires.
+func (t *quotaTable) settle(effects []Effect, set func(at number, data []byte, rev revision)) {
+	for i := range effects {
+		t.reload(effects[i].Path)
+	}
+	if len(t.byPath) == 0 {
 		return
 	}
 	touched := map[string]struct{}{}
-	for i := range done {
-		path := done[i].Path
+	for i := range effects {
+		path := effects[i].Path
 		if governed, ok := quotaNode(path); ok {
 			path = governed // whatever was written into its stats does not stay
 		}
 		for above := range line(path) {
-			if _, ok := t.quotas[above]; ok {
+			if _, ok := t.byPath[above]; ok {
 				touched[above] = struct{}{}
 			}
 		}
 	}
 	for governed := range touched {
-		t.report(governed)
-	}
-}
-
-// relent takes over what the setting says now.
-func (t *Tree) relent() {
-	at := t.find(settingPath)
-	t.lenient = at != 0 && string(t.data(t.nodes.at(at))) == softSetting
-}
-
-// govern takes over what the limits node of a path says now, or that there is none.
-func (t *Tree) govern(governed string) {
-	if at := t.find(quotaPath + governed + "/" + limitsName); at != 0 {
-		t.quotas[strings.Clone(governed)] = parseQuota(t.data(t.nodes.at(at)))
-	} else {
-		delete(t.quotas, governed)
-	}
-}
-
-// report writes what is used into the stats node of a path, if there is one. That is no write of a client: nothing but the
-// data moves, and nobody is told.
-func (t *Tree) report(governed string) {
-	if at := t.find(quotaPath + governed + "/" + statsName); at != 0 {
-		nodes, bytes := t.Extent(governed)
-		t.setData(at, fmt.Appendf(nil, "count=%d,bytes=%d", nodes, bytes), t.revision(t.nodes.at(at)))
+		if at := t.nodes.find(quotaPath + governed + "/" + statsName); at != 0 {
+			there := t.nodes.extent(t.nodes.find(governed))
+			set(at, fmt.Appendf(nil, "count=%d,bytes=%d", there.nodes, there.bytes), t.nodes.revision(t.nodes.at(at)))
+		}
 	}
 }

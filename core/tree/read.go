@@ -1,7 +1,9 @@
 package tree
 
 import (
+	"cmp"
 	"math"
+	"slices"
 	"strings"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -12,13 +14,20 @@ import (
 // Paths are not validated: a bad one has no node, save that "" is the root, and that exists refuses a NUL. It does not
 // allocate for exists and getData, nor for a list of children that was asked for since it last changed.
 func (t *Tree) Read(who []sdk.Identity, op *sdk.Op) (sdk.Result, sdk.Code) {
-	if op.Kind == sdk.OpMultiRead {
-		return t.multiRead(who, op.Ops)
+	r := reader{t, who}
+	switch op.Kind {
+	case sdk.OpMultiRead:
+		return r.multiRead(op.Ops)
+	case sdk.OpGetLease:
+		return r.lease(op.Lease)
 	}
-	if op.Kind == sdk.OpGetLease {
-		return t.getLease(who, op.Lease)
-	}
-	return t.read(who, op)
+	return r.read(op)
+}
+
+// reader answers the reads of one client, and checks its permissions.
+type reader struct {
+	tree *Tree
+	who  []sdk.Identity
 }
 
 // maxMultiRead bounds what a multiRead gives, in bytes of data and names: a request of one frame could ask for the largest
@@ -27,7 +36,7 @@ const maxMultiRead = 64 << 20
 
 // multiRead answers getData and getChildren, each for itself; one that fails stands as an error among the others. What would
 // give more than maxMultiRead is refused as what cannot be written down.
-func (t *Tree) multiRead(who []sdk.Identity, ops []sdk.Op) (sdk.Result, sdk.Code) {
+func (r reader) multiRead(ops []sdk.Op) (sdk.Result, sdk.Code) {
 	for i := range ops {
 		if kind := ops[i].Kind; kind != sdk.OpGetData && kind != sdk.OpGetChildren {
 			return sdk.Result{}, sdk.CodeMarshallingError
@@ -36,11 +45,11 @@ func (t *Tree) multiRead(who []sdk.Identity, ops []sdk.Op) (sdk.Result, sdk.Code
 	results := make([]sdk.OpResult, len(ops))
 	size := 0
 	for i := range ops {
-		r, code := t.read(who, &ops[i])
-		if size += sizeOf(&r); size > maxMultiRead {
+		one, code := r.read(&ops[i])
+		if size += sizeOf(&one); size > maxMultiRead {
 			return sdk.Result{}, sdk.CodeMarshallingError
 		}
-		results[i] = sdk.OpResult{Kind: ops[i].Kind, Stat: r.Stat, Data: r.Data, Children: r.Children}
+		results[i] = sdk.OpResult{Kind: ops[i].Kind, Stat: one.Stat, Data: one.Data, Children: one.Children}
 		if code != sdk.OK {
 			results[i] = sdk.OpResult{Kind: sdk.OpError, Code: code}
 		}
@@ -63,7 +72,8 @@ func sizeOf(r *sdk.Result) int {
 const maxListed = math.MaxInt32 - 128
 
 // read is Read of one op.
-func (t *Tree) read(who []sdk.Identity, op *sdk.Op) (sdk.Result, sdk.Code) {
+func (r reader) read(op *sdk.Op) (sdk.Result, sdk.Code) {
+	t := r.tree
 	perm := readPerm(op.Kind)
 	if perm == 0 {
 		return sdk.Result{}, sdk.CodeUnimplemented
@@ -71,21 +81,21 @@ func (t *Tree) read(who []sdk.Identity, op *sdk.Op) (sdk.Result, sdk.Code) {
 	if op.Kind == sdk.OpExists && strings.IndexByte(op.Path, 0) >= 0 {
 		return sdk.Result{}, sdk.CodeBadArguments
 	}
-	at := t.find(op.Path)
+	at := t.nodes.find(op.Path)
 	if at == 0 {
 		return sdk.Result{}, sdk.CodeNoNode
 	}
-	if !Permits(t.entries(t.nodes.at(at)), who, perm) {
+	if !Permits(t.nodes.entries(t.nodes.at(at)), r.who, perm) {
 		return sdk.Result{}, sdk.CodeNoAuth
 	}
 	if f := t.nodes.at(at).family; f != 0 && (op.Kind == sdk.OpGetChildren || op.Kind == sdk.OpGetChildren2) &&
-		t.families.at(f).listed > maxListed {
+		t.nodes.families.at(f).listed > maxListed {
 		return sdk.Result{}, sdk.CodeMarshallingError
 	}
 	if op.Kind == sdk.OpListChildren {
-		return t.page(at, who, op)
+		return r.page(at, op)
 	}
-	return t.answer(at, who, op.Kind), sdk.OK
+	return r.answer(at, op.Kind), sdk.OK
 }
 
 // readPerm is what a reader needs, any of several bits; 0 for what is no read.
@@ -100,64 +110,73 @@ func readPerm(kind sdk.OpKind) sdk.Perm {
 	return 0
 }
 
-func (t *Tree) answer(at number, who []sdk.Identity, kind sdk.OpKind) sdk.Result {
+func (r reader) answer(at number, kind sdk.OpKind) sdk.Result {
+	t := r.tree
 	v := t.view(at)
 	result := sdk.Result{Stat: v.stat()}
 	switch kind {
 	case sdk.OpGetData:
 		result.Data = v.data
 	case sdk.OpGetChildren, sdk.OpGetChildren2:
-		result.Children = t.names(t.nodes.at(at))
+		result.Children = t.nodes.names(t.nodes.at(at))
 	case sdk.OpGetAllChildrenNumber:
-		nodes, _ := t.extent(t.nodes.at(at))
-		result.Count = int32(min(nodes-1, math.MaxInt32))
+		result.Count = int32(min(t.nodes.extent(at).nodes-1, math.MaxInt32))
 	case sdk.OpGetNode:
-		result.Data, result.Attributes = v.data, t.attributes(at)
+		result.Data, result.Attributes = v.data, r.attributes(at)
 		fallthrough
 	case sdk.OpGetACL:
 		result.ACL = v.acl.entries
-		if !Permits(v.acl.entries, who, sdk.PermAdmin) {
+		if !Permits(v.acl.entries, r.who, sdk.PermAdmin) {
 			result.ACL = masked(v.acl.entries)
 		}
 	}
 	return result
 }
 
-// Stat is the stat of the node at path, if there is one, without asking for permission.
-func (t *Tree) Stat(path string) (sdk.Stat, bool) {
-	at := t.find(path)
-	if at == 0 {
-		return sdk.Stat{}, false
+// page answers listChildren for a node that the reader may read.
+func (r reader) page(at number, op *sdk.Op) (sdk.Result, sdk.Code) {
+	t := r.tree
+	if op.Limit < 0 {
+		return sdk.Result{}, sdk.CodeBadArguments
 	}
-	return t.stat(at), true
+	names := t.nodes.names(t.nodes.at(at))
+	first, found := slices.BinarySearch(names, op.After[strings.LastIndexByte(op.After, '/')+1:])
+	if found {
+		first++
+	}
+	names = names[first:]
+	limit := min(int(cmp.Or(op.Limit, sdk.MaxPage)), sdk.MaxPage, len(names))
+	page, parent := make([]sdk.OpResult, 0, limit), cmp.Or(op.Path, rootPath)
+	for size := 0; len(page) < limit && size < sdk.MaxPageBytes; {
+		name := names[len(page)]
+		child := sdk.OpResult{Kind: sdk.OpGetData, Code: sdk.CodeNoAuth, Path: sdk.JoinPath(parent, name)}
+		if v := t.view(t.nodes.child(at, name)); Permits(v.acl.entries, r.who, sdk.PermRead) {
+			child.Code, child.Stat, child.Data = sdk.OK, v.stat(), v.data
+		}
+		page, size = append(page, child), size+len(child.Path)+len(child.Data)
+	}
+	return sdk.Result{Stat: t.stat(at), Multi: page, Count: int32(min(len(names)-len(page), math.MaxInt32))}, sdk.OK
 }
 
-// Get is all there is of the node at path, if there is one, without asking for permission. Data and ACL are shared.
-func (t *Tree) Get(path string) (data []byte, acl []sdk.ACL, stat sdk.Stat, ok bool) {
-	at := t.find(path)
-	if at == 0 {
-		return nil, nil, sdk.Stat{}, false
+// lease answers getLease.
+func (r reader) lease(id int64) (sdk.Result, sdk.Code) {
+	t := r.tree
+	at, code := t.leases.ofClient(r.who, id)
+	if code != sdk.OK {
+		return sdk.Result{}, code
 	}
-	v := t.view(at)
-	return v.data, v.acl.entries, v.stat(), true
+	result := leaseResult(t, at, id)
+	result.Children = t.holders.attached(&t.nodes, id)
+	return result, sdk.OK
 }
 
-// Extent is how many nodes there are at path and below it, and how many bytes of data they have, without asking for
-// permission; nothing when there is no node. It costs no more than Stat, however much there is.
-func (t *Tree) Extent(path string) (nodes, bytes int64) {
-	at := t.find(path)
-	if at == 0 {
-		return 0, 0
+// attributes returns what the Stat of a node does not show.
+func (r reader) attributes(at number) *sdk.Attributes {
+	t := r.tree
+	l, leased := t.leases.of(at)
+	a := &sdk.Attributes{Sequence: t.nodes.creations(t.nodes.at(at)), TTL: l.ttl, Lease: t.holders.of(at), Container: leased && l.ttl == 0}
+	if entry := t.counters.of(at); entry.Writes == 0 {
+		a.Revision = entry.Modified
 	}
-	return t.extent(t.nodes.at(at))
-}
-
-// Children lists the names of the node's children in ascending order, without asking for permission. It is nil when there
-// is no node, and not nil but empty when there is one without children. The list is shared and must not be changed.
-func (t *Tree) Children(path string) []string {
-	at := t.find(path)
-	if at == 0 {
-		return nil
-	}
-	return t.names(t.nodes.at(at))
+	return a
 }

@@ -22,7 +22,8 @@ type records struct {
 	fresh  uint32   // the block that writes append to
 	moved  uint32   // the block that moves append to: what was moved once will stay, and what is fresh is held by others too
 
-	memory Allocator // nil unless a tree is being loaded
+	nodes  *pages[node] // whose addresses change when records move
+	memory Allocator    // nil unless a tree is being loaded
 }
 
 // block is a piece of memory, and how much of it nobody has any more.
@@ -136,13 +137,6 @@ func uvarintAt(b []byte, at int) (v uint64, end int) {
 // lent is b as a string that is good until b changes.
 func lent(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
-// kill counts a record that nobody has any more.
-func (r *records) kill(a address) {
-	b := &r.blocks[a.block]
-	_, _, _, size := parseRecord(b.bytes[a.offset:])
-	b.dead += size
-}
-
 // wasted reports whether a block holds so little that it should be emptied: a third of it is dead. One that is still
 // appended to is not, nor one that holds nothing.
 func (r *records) wasted(i uint32) bool {
@@ -150,55 +144,47 @@ func (r *records) wasted(i uint32) bool {
 	return i != r.fresh && i != r.moved && len(b.bytes) > 0 && 3*b.dead >= len(b.bytes)
 }
 
-// drop lets go of a block. Who still holds something out of it keeps all of it from being collected.
-func (r *records) drop(i uint32) {
-	r.blocks[i] = block{}
-	r.free = append(r.free, i)
-}
-
-// add writes the record of a node, which has none meanwhile. The block that is full with it may have died while it was
+// store writes the record of a node, which has none meanwhile. The block that is full with it may have died while it was
 // open: nobody looks at it again when nothing else dies there.
-func (t *Tree) add(at number, name string, data []byte, rev revision) address {
-	open := t.records.fresh
-	a := t.records.add(at, name, data, rev)
-	t.tidy(open)
+func (r *records) store(at number, name string, data []byte, rev revision) address {
+	open := r.fresh
+	a := r.add(at, name, data, rev)
+	r.tidy(open)
 	return a
 }
 
 // write gives a node another record.
-func (t *Tree) write(at number, n *node, name string, data []byte, rev revision) {
+func (r *records) write(at number, n *node, name string, data []byte, rev revision) {
 	old := n.record
 	n.record = address{}
-	t.discard(old)
-	n.record = t.add(at, name, data, rev)
+	r.discard(old)
+	n.record = r.store(at, name, data, rev)
 }
 
 // discard counts a record dead.
-func (t *Tree) discard(a address) {
-	t.records.kill(a)
-	t.tidy(a.block)
+func (r *records) discard(a address) {
+	b := &r.blocks[a.block]
+	_, _, _, size := parseRecord(b.bytes[a.offset:])
+	b.dead += size
+	r.tidy(a.block)
 }
 
-// tidy empties a block that is worth it: at most two bytes move for each that has died, so many moves cost no more than
-// the writes before them.
-func (t *Tree) tidy(block uint32) {
-	if t.records.wasted(block) {
-		t.evacuate(block)
+// tidy moves what lives in a wasted block to another, and then tidies the one that is full with it. At most two bytes move
+// for each that has died, so many moves cost no more than the writes before them.
+func (r *records) tidy(i uint32) {
+	if !r.wasted(i) {
+		return
 	}
-}
-
-// evacuate moves what lives in a block to another, and then what lives in the one that is full with it, if that is wasted.
-func (t *Tree) evacuate(block uint32) {
-	open := t.records.moved
-	bytes := t.records.blocks[block].bytes
+	open := r.moved
+	bytes := r.blocks[i].bytes
 	for at := 0; at < len(bytes); {
 		of := number(binary.LittleEndian.Uint32(bytes[at:]))
 		_, _, _, size := parseRecord(bytes[at:])
-		if n := t.nodes.at(of); n.record == (address{block, uint32(at)}) {
-			n.record = t.records.move(bytes[at : at+size])
+		if n := r.nodes.at(of); n.record == (address{i, uint32(at)}) {
+			n.record = r.move(bytes[at : at+size])
 		}
 		at += size
 	}
-	t.records.drop(block)
-	t.tidy(open)
+	r.blocks[i], r.free = block{}, append(r.free, i) // a reader that holds a part keeps all of it in memory
+	r.tidy(open)
 }

@@ -115,17 +115,17 @@ func checkBlocks(t *testing.T, tree *Tree) {
 	live := map[uint32]int{}
 	for at := number(1); at < tree.nodes.next; at++ {
 		if n := tree.nodes.at(at); n.record != (address{}) {
-			_, _, _, size := parseRecord(tree.records.blocks[n.record.block].bytes[n.record.offset:])
+			_, _, _, size := parseRecord(tree.nodes.records.blocks[n.record.block].bytes[n.record.offset:])
 			live[n.record.block] += size
 		}
 	}
 	total, alive := 0, 0
-	for i := range tree.records.blocks {
-		b := &tree.records.blocks[i]
+	for i := range tree.nodes.records.blocks {
+		b := &tree.nodes.records.blocks[i]
 		if len(b.bytes)-b.dead != live[uint32(i)] {
 			t.Errorf("block %d has %d bytes, %d of them dead and %d alive", i, len(b.bytes), b.dead, live[uint32(i)])
 		}
-		if tree.records.wasted(uint32(i)) {
+		if tree.nodes.records.wasted(uint32(i)) {
 			t.Errorf("block %d has %d bytes, %d of them dead, and nobody looks at it", i, len(b.bytes), b.dead)
 		}
 		total, alive = total+cap(b.bytes), alive+live[uint32(i)]

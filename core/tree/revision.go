@@ -44,10 +44,7 @@ func parseRevision(b []byte) revision {
 }
 
 // revision is that of a node.
-func (t *Tree) revision(n *node) revision {
+func (t *nodeTable) revision(n *node) revision {
 	_, encoded, _ := t.records.at(n.record)
 	return parseRevision(encoded)
 }
-
-// revise gives a node another revision, and keeps its data.
-func (t *Tree) revise(at number, r revision) { t.setData(at, t.data(t.nodes.at(at)), r) }

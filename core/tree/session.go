@@ -7,12 +7,11 @@ import (
 
 // EndSession deletes the ephemerals of a session, in ascending order of their paths, and appends what it did to dst.
 func (t *Tree) EndSession(at Stamp, session int64, dst []Effect) []Effect {
-	w := write{tree: t, at: at, effects: dst, told: len(dst)}
+	w := begin(t, at, Actor{}, dst)
 	for _, path := range t.Ephemerals(session) {
-		w.remove(path, t.find(path))
+		w.remove(path, t.nodes.find(path))
 	}
-	w.settle()
-	return w.effects
+	return w.settle()
 }
 
 // Ephemerals lists the paths of the session's ephemerals in ascending order, nil when there are none.
@@ -31,11 +30,10 @@ type Owned number
 
 // Owned lists the session's ephemerals in any order. That is quick; their paths are not, see OwnedPaths.
 func (t *Tree) Owned(session int64) []Owned {
-	at := t.owners.byID[session]
-	if at == 0 {
+	nodes := t.owners.of(session)
+	if nodes == nil {
 		return nil
 	}
-	nodes := t.owners.owners.at(at).nodes
 	owned := make([]Owned, 0, len(nodes))
 	for node := range nodes {
 		owned = append(owned, Owned(node))
@@ -45,21 +43,17 @@ func (t *Tree) Owned(session int64) []Owned {
 
 // OwnedPaths appends to dst the paths of those nodes that are ephemerals of the session by now.
 func (t *Tree) OwnedPaths(dst []string, session int64, owned []Owned) []string {
-	at := t.owners.byID[session]
-	if at == 0 {
-		return dst
-	}
-	nodes := t.owners.owners.at(at).nodes
+	nodes := t.owners.of(session)
 	for _, node := range owned {
 		if _, ok := nodes[number(node)]; ok {
-			dst = append(dst, t.path(number(node)))
+			dst = append(dst, t.nodes.path(number(node)))
 		}
 	}
 	return dst
 }
 
 // EphemeralCount is how many ephemerals there are, of all sessions.
-func (t *Tree) EphemeralCount() int64 { return t.owners.nodes }
+func (t *Tree) EphemeralCount() int64 { return t.owners.count }
 
 // EphemeralsBelow lists the paths of the session's ephemerals that begin with prefix, in ascending order; all of them when
 // prefix is blank or "/". The prefix is of the text: "/a" is one of "/ab".
@@ -69,4 +63,15 @@ func (t *Tree) EphemeralsBelow(session int64, prefix string) []string {
 		return paths
 	}
 	return slices.DeleteFunc(paths, func(path string) bool { return !strings.HasPrefix(path, prefix) })
+}
+
+// Owners returns the sessions that have ephemeral nodes, in ascending order.
+func (t *Tree) Owners() (sessions []int64) {
+	for id := range t.owners.byID {
+		if len(t.owners.of(id)) > 0 {
+			sessions = append(sessions, id)
+		}
+	}
+	slices.Sort(sessions)
+	return sessions
 }

@@ -9,7 +9,7 @@ func (w *write) setData(op *sdk.Op) (sdk.Result, sdk.Code) {
 		return sdk.Result{}, code
 	}
 	t, n := w.tree, w.tree.nodes.at(at)
-	_, encoded, data := t.records.at(n.record)
+	_, encoded, data := t.nodes.records.at(n.record)
 	rev := parseRevision(encoded)
 	old := Version{Stamp: rev.stamp(n), Number: rev.version, Data: data}
 	if !w.affords(op.Path, amount{0, int64(len(op.Data) - len(old.Data))}) {
@@ -35,11 +35,11 @@ func (w *write) rewrite(at number, path string, data []byte, rev revision, old V
 // Unversion gives a node the data version -1, which ZooKeeper's /zookeeper/config always has. effects are those of the write
 // before, which say so too.
 func (t *Tree) Unversion(path string, effects []Effect) {
-	at := t.find(path)
+	at := t.nodes.find(path)
 	if at == 0 {
 		return
 	}
-	rev := t.revision(t.nodes.at(at))
+	rev := t.nodes.revision(t.nodes.at(at))
 	rev.version = sdk.AnyVersion
 	t.revise(at, rev)
 	for i := range effects {
@@ -63,15 +63,15 @@ func (w *write) setACL(op *sdk.Op) (sdk.Result, sdk.Code) {
 		return sdk.Result{}, code
 	}
 	t, n := w.tree, w.tree.nodes.at(at)
-	rev := t.revision(n)
+	rev := t.nodes.revision(n)
 	if !matches(op.Version, rev.aversion) {
 		return sdk.Result{}, sdk.CodeBadVersion
 	}
 	rev.aversion = next(rev.aversion)
 	t.revise(at, rev)
-	former := t.entries(n)
-	t.setList(n, acl)
-	w.tell(sdk.Change{Kind: sdk.ACLChanged, Path: op.Path, Version: rev.aversion}, n, t.held(n))
+	former := t.nodes.entries(n)
+	t.nodes.setList(n, acl)
+	w.tell(sdk.Change{Kind: sdk.ACLChanged, Path: op.Path, Version: rev.aversion}, n, t.nodes.held(n))
 	w.effects[len(w.effects)-1].FormerACL = former
 	return sdk.Result{Stat: t.stat(at)}, sdk.OK
 }
@@ -79,7 +79,7 @@ func (w *write) setACL(op *sdk.Op) (sdk.Result, sdk.Code) {
 // check compares the version of a node and changes nothing.
 func (w *write) check(op *sdk.Op) sdk.Code {
 	at, code := w.target(op.Path, sdk.PermRead)
-	if code == sdk.OK && !matches(op.Version, w.tree.revision(w.tree.nodes.at(at)).version) {
+	if code == sdk.OK && !matches(op.Version, w.tree.nodes.revision(w.tree.nodes.at(at)).version) {
 		return sdk.CodeBadVersion
 	}
 	return code
@@ -90,7 +90,7 @@ func (w *write) target(path string, perm sdk.Perm) (number, sdk.Code) {
 	if sdk.ValidatePath(path) != nil {
 		return 0, sdk.CodeBadArguments
 	}
-	at := w.tree.find(path)
+	at := w.tree.nodes.find(path)
 	switch {
 	case at == 0:
 		return 0, sdk.CodeNoNode
@@ -98,4 +98,26 @@ func (w *write) target(path string, perm sdk.Perm) (number, sdk.Code) {
 		return 0, sdk.CodeNoAuth
 	}
 	return at, sdk.OK
+}
+
+// raiseSequence raises the counter of a node, as if children had been created and deleted. It moves no stamp, and fires no
+// watch. The counter never goes down, because a number that was given out may be a fencing token.
+func (w *write) raiseSequence(op *sdk.Op) sdk.Code {
+	if op.Sequence < 0 || op.Sequence > sdk.MaxSequence {
+		return sdk.CodeBadArguments
+	}
+	at, code := w.target(op.Path, sdk.PermCreate)
+	if code != sdk.OK {
+		return code
+	}
+	t, n := w.tree, w.tree.nodes.at(at)
+	if n.owner != 0 {
+		return sdk.CodeNoChildrenForEphemerals
+	}
+	if before := t.nodes.creations(n); before < op.Sequence {
+		w.note(undo{kind: counterRaised, node: at, creations: before})
+		t.layers.touch(t, at)
+		t.nodes.household(n).creations = op.Sequence
+	}
+	return sdk.OK
 }

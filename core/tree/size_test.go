@@ -80,7 +80,7 @@ func TestCostOfManyChildrenIsLinear(t *testing.T) {
 
 func TestListLongerThanAFrameIsRefused(t *testing.T) {
 	tree := New()
-	tree.families.at(tree.nodes.at(tree.root).family).listed = maxListed - 4 - int64(len("a"))
+	tree.nodes.families.at(tree.nodes.at(tree.nodes.root).family).listed = maxListed - 4 - int64(len("a"))
 	for _, step := range []struct {
 		op   sdk.Op
 		want sdk.Code

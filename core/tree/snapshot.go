@@ -3,6 +3,7 @@ package tree
 import (
 	"encoding/binary"
 	"errors"
+	"hash/fnv"
 	"io"
 )
 
@@ -36,14 +37,15 @@ const (
 var ErrCorrupt = errors.New("the tree in the snapshot is damaged, or has another format")
 
 // Save writes the tree. The tree must not change meanwhile. The error is that of w.
-func (t *Tree) Save(w io.Writer) error {
-	chunks := newChunkWriter(w)
-	t.encode(chunks)
-	return chunks.close()
-}
+func (t *Tree) Save(w io.Writer) error { return still(t).Save(w, unlocked{}) }
 
-// encode writes the snapshot without cutting it, of a tree that stands still.
-func (t *Tree) encode(w io.Writer) { t.still().encode(w, unlocked{}) }
+// Hash is a number made of all there is in the tree, the same on every machine and in every version that writes the same
+// snapshots: equal trees have equal hashes. It walks the whole tree.
+func (t *Tree) Hash() uint64 {
+	h := fnv.New64a()
+	still(t).encode(h, unlocked{})
+	return h.Sum64()
+}
 
 type unlocked struct{}
 
@@ -55,7 +57,7 @@ func (i *Image) encode(w io.Writer, lock Locker) {
 	e := encoder{walk: walk{image: i}, lists: map[*aclList]uint64{}}
 	e.buf = binary.AppendUvarint(e.buf, snapshotVersion)
 	e.buf = binary.AppendUvarint(e.buf, uint64(i.count))
-	locked(lock, func() { e.node("", i.tree.root) })
+	locked(lock, func() { e.node("", i.tree.nodes.root) })
 	for !e.done() {
 		e.sort()
 		locked(lock, e.nodes)

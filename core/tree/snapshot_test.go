@@ -137,7 +137,7 @@ func TestNullThatSomebodyWroteStays(t *testing.T) {
 	tree := New()
 	mustWrite(t, tree, Actor{}, sdk.Op{Kind: sdk.OpSetData, Path: rootPath, Version: sdk.AnyVersion})
 	var payload bytes.Buffer
-	tree.encode(&payload)
+	still(tree).encode(&payload, unlocked{})
 	payload.Bytes()[0] = 2
 	loaded, err := Load(bytes.NewReader(framed(payload.Bytes())))
 	if err != nil {
@@ -269,28 +269,28 @@ func TestLoadRefuses(t *testing.T) {
 
 func TestHashSeesEverything(t *testing.T) {
 	fresh := New().Hash()
-	family := func(tree *Tree, n *node) *family { return tree.families.at(n.family) }
+	family := func(tree *Tree, n *node) *family { return tree.nodes.families.at(n.family) }
 	changes := map[string]func(*Tree, *node){
-		"data": func(tree *Tree, _ *node) { tree.setData(tree.root, []byte("data"), revision{}) },
+		"data": func(tree *Tree, _ *node) { tree.setData(tree.nodes.root, []byte("data"), revision{}) },
 		"null": func(tree *Tree, _ *node) {
-			tree.setData(tree.root, other(tree.data(tree.nodes.at(tree.root))), revision{})
+			tree.setData(tree.nodes.root, other(tree.nodes.data(tree.nodes.at(tree.nodes.root))), revision{})
 		},
-		"children": func(tree *Tree, _ *node) { tree.unlink(tree.find(configPath), configPath) },
-		"czxid":    func(tree *Tree, n *node) { n.czxid++; tree.revise(tree.root, revision{zxids: -1}) },
-		"mzxid":    func(tree *Tree, _ *node) { tree.revise(tree.root, revision{zxids: 1}) },
+		"children": func(tree *Tree, _ *node) { tree.unlink(tree.nodes.find(configPath), configPath) },
+		"czxid":    func(tree *Tree, n *node) { n.czxid++; tree.revise(tree.nodes.root, revision{zxids: -1}) },
+		"mzxid":    func(tree *Tree, _ *node) { tree.revise(tree.nodes.root, revision{zxids: 1}) },
 		"pzxid":    func(tree *Tree, n *node) { family(tree, n).pzxid++ },
-		"ctime":    func(tree *Tree, n *node) { n.ctime++; tree.revise(tree.root, revision{millis: -1}) },
-		"mtime":    func(tree *Tree, _ *node) { tree.revise(tree.root, revision{millis: 1}) },
-		"lease":    func(tree *Tree, _ *node) { tree.leases.give(tree.root, lease{}, false) },
+		"ctime":    func(tree *Tree, n *node) { n.ctime++; tree.revise(tree.nodes.root, revision{millis: -1}) },
+		"mtime":    func(tree *Tree, _ *node) { tree.revise(tree.nodes.root, revision{millis: 1}) },
+		"lease":    func(tree *Tree, _ *node) { tree.leases.give(tree.nodes.root, lease{}, false) },
 		"owner":    func(tree *Tree, n *node) { n.owner = tree.owners.acquire(1) },
 		"counter":  func(tree *Tree, n *node) { family(tree, n).creations++ },
-		"version":  func(tree *Tree, _ *node) { tree.revise(tree.root, revision{version: 1}) },
-		"aversion": func(tree *Tree, _ *node) { tree.revise(tree.root, revision{aversion: 1}) },
-		"acl":      func(tree *Tree, n *node) { n.acl = tree.acls.acquire([]sdk.ACL{{Identity: sdk.Anyone}}) },
+		"version":  func(tree *Tree, _ *node) { tree.revise(tree.nodes.root, revision{version: 1}) },
+		"aversion": func(tree *Tree, _ *node) { tree.revise(tree.nodes.root, revision{aversion: 1}) },
+		"acl":      func(tree *Tree, n *node) { n.acl = tree.nodes.acls.acquire([]sdk.ACL{{Identity: sdk.Anyone}}) },
 	}
 	for name, change := range changes {
 		tree := New()
-		change(tree, tree.nodes.at(tree.root))
+		change(tree, tree.nodes.at(tree.nodes.root))
 		if tree.Hash() == fresh {
 			t.Errorf("the hash does not see %s", name)
 		}
@@ -308,7 +308,7 @@ func other(data []byte) []byte {
 // FuzzLoad tries the bytes as a section, and as the payload of one whose checksums are right.
 func FuzzLoad(f *testing.F) {
 	var payload bytes.Buffer
-	New().encode(&payload)
+	still(New()).encode(&payload, unlocked{})
 	f.Add(payload.Bytes())
 	tree := New()
 	r := rand.New(rand.NewPCG(7, 8))
@@ -316,7 +316,7 @@ func FuzzLoad(f *testing.F) {
 		randomWrite(r, tree, i)
 	}
 	payload.Reset()
-	tree.encode(&payload)
+	still(tree).encode(&payload, unlocked{})
 	f.Add(payload.Bytes())
 	for _, op := range []sdk.Op{
 		{Kind: sdk.OpCreateTTL, Path: "/ttl", Mode: sdk.ModeTTL, TTL: 7},

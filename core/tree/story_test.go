@@ -108,8 +108,8 @@ func (s *story) line(t *testing.T, w []string) {
 		}
 		s.printf("%q", s.tree.EphemeralsBelow(integer(t, w[1]), prefix))
 	case "quotas":
-		for _, path := range slices.Sorted(maps.Keys(s.tree.quotas)) {
-			s.printf("%s %+v", path, s.tree.quotas[path])
+		for _, path := range slices.Sorted(maps.Keys(s.tree.quotas.byPath)) {
+			s.printf("%s %+v", path, s.tree.quotas.byPath[path])
 		}
 		s.printf("soft limits passed: %d", s.tree.SoftQuotaPassed())
 	case "sweepable":
@@ -120,8 +120,8 @@ func (s *story) line(t *testing.T, w []string) {
 		s.printf("%t", swept)
 		s.effects(effects)
 	case "creations":
-		n := s.tree.nodes.at(s.tree.find(w[1]))
-		s.tree.families.at(n.family).creations = integer(t, w[2])
+		n := s.tree.nodes.at(s.tree.nodes.find(w[1]))
+		s.tree.nodes.families.at(n.family).creations = integer(t, w[2])
 	case "owners":
 		for _, session := range slices.Sorted(maps.Keys(s.tree.owners.byID)) {
 			if paths := s.tree.Ephemerals(session); paths != nil {

@@ -72,7 +72,7 @@ func (w *write) prune() {
 		} else if e.Kind == sdk.Created || e.Data != nil {
 			continue
 		}
-		at := t.find(path)
+		at := t.nodes.find(path)
 		if at == 0 || !IsCounted(t, path) {
 			continue
 		}

@@ -1,10 +1,6 @@
 package tree
 
-import (
-	"strings"
-
-	"github.com/grove-coordination/grove/sdk"
-)
+import "github.com/grove-coordination/grove/sdk"
 
 // Stamp is the zxid of a transaction and its time, milliseconds since the Unix epoch.
 type Stamp struct{ Zxid, Time int64 }
@@ -35,27 +31,14 @@ type Version struct {
 
 // Tree is the znode tree. See the package comment for what may be called at the same time.
 type Tree struct {
-	nodes    pages[node]
-	families pages[family]
-	records  records
-	index    index
-	acls     aclTable
-	owners   ownerTable
-	root     number
-	count    int64            // nodes, root included
-	text     int64            // bytes of their paths
-	leases   leaseTable       // of containers and nodes with a time to live
-	holders  holderTable      // the nodes that are attached to the leases of clients
-	counters counterTable     // the revisions of counted subtrees
-	quotas   map[string]quota // by the path they are on: what the limits nodes say
-	lenient  bool             // hard limits are soft ones
-	calendar *Calendar        // for the ages of leases; nil: their times are steady
-	overSoft int64
+	nodes    nodeTable
+	owners   ownerTable   // the ephemeral nodes of sessions
+	leases   leaseTable   // containers and nodes with a time to live
+	holders  holderTable  // the nodes that are attached to the leases of clients
+	counters counterTable // the revisions of counted subtrees
+	quotas   quotaTable
 	layers   layers   // what images need
 	limbo    []number // nodes that are unlinked for good and not let go of yet: an image may want them
-
-	nameBytes  int64 // of the names of all nodes
-	prefetched int   // has no meaning; it keeps the compiler from dropping the loads of Prefetch
 }
 
 // The nodes every tree is born with; they cannot be deleted.
@@ -69,67 +52,30 @@ const (
 // reservedPaths are all of them.
 var reservedPaths = []string{rootPath, systemPath, configPath, quotaPath}
 
-// New is a tree as a fresh server has it: "/", "/zookeeper", "/zookeeper/config" (which everyone may read and nobody but
-// super may change) and "/zookeeper/quota", all of them with empty data. Nobody created them: they count in no counter.
+// New returns a tree as a fresh server has it: "/", "/zookeeper", "/zookeeper/config" (which everyone may read and nobody
+// but super may change) and "/zookeeper/quota", all of them with empty data. Nobody created them: they count in no counter.
 func New() *Tree {
 	t := empty()
-	t.born(0, rootPath, "", sdk.OpenACL())
-	system := t.born(t.root, systemPath, "zookeeper", sdk.OpenACL())
-	readable := []sdk.ACL{{Perms: sdk.PermRead, Identity: sdk.Anyone}}
-	t.revise(t.born(system, configPath, "config", readable), revision{aversion: -1})
-	t.born(system, quotaPath, "quota", sdk.OpenACL())
+	t.nodes.enthrone(t.nodes.make(0, "", []byte{}, revision{}, t.nodes.acls.acquire(sdk.OpenACL()), 0))
+	for _, path := range reservedPaths[1:] {
+		acl, rev := sdk.OpenACL(), revision{}
+		if path == configPath {
+			acl, rev.aversion = []sdk.ACL{readable}, -1
+		}
+		above, name := sdk.SplitPath(path)
+		t.link(t.nodes.make(t.nodes.find(above), name, []byte{}, rev, t.nodes.acls.acquire(acl), 0), path, false)
+	}
 	return t
 }
 
-// empty is a tree without even a root.
+// empty returns a tree without even a root.
 func empty() *Tree {
-	return &Tree{
-		acls: newACLTable(), index: newIndex(), owners: ownerTable{byID: map[int64]number{}},
-		leases: leaseTable{byNode: map[number]number{}}, quotas: map[string]quota{},
-	}
-}
-
-// born makes one of the nodes that every tree has.
-func (t *Tree) born(parent number, path, name string, acl []sdk.ACL) number {
-	at := t.make(parent, name, []byte{}, revision{}, t.acls.acquire(acl), 0)
-	if parent == 0 {
-		t.enthrone(at)
-	} else {
-		t.link(at, path, false)
-	}
-	return at
-}
-
-// make is a node that is not linked yet. Of the ACL and the owner, it takes over what was acquired.
-func (t *Tree) make(parent number, name string, data []byte, rev revision, acl, owner number) number {
-	at := t.nodes.put()
-	*t.nodes.at(at) = node{parent: parent, acl: acl, owner: owner, record: t.add(at, name, data, rev)}
-	return at
-}
-
-// enthrone makes a node the root.
-func (t *Tree) enthrone(at number) {
-	t.root, t.nodes.at(at).parent = at, at
-	t.count++
-	t.text += int64(len(rootPath))
-}
-
-// find is the node at path, or 0. Paths are not validated: a bad one finds nothing, and "" finds the root, as in
-// ZooKeeper.
-func (t *Tree) find(path string) number {
-	if path == "" || path == rootPath {
-		return t.root
-	}
-	if path[0] != '/' {
-		return 0
-	}
-	at := t.root
-	for rest, more := path[1:], true; more && at != 0; {
-		var name string
-		name, rest, more = strings.Cut(rest, "/")
-		at = t.child(at, name)
-	}
-	return at
+	t := &Tree{nodes: nodeTable{acls: newACLTable(), index: newIndex()}}
+	t.nodes.records.nodes = &t.nodes.pages
+	t.owners = ownerTable{byID: map[int64]number{}}
+	t.leases = leaseTable{nodes: &t.nodes, counters: &t.counters, byNode: map[number]number{}}
+	t.quotas = quotaTable{nodes: &t.nodes, byPath: map[string]quota{}}
+	return t
 }
 
 // link puts a node below its parent, or back there. It touches no counter or stamp of the parent: it is as much a part of
@@ -137,18 +83,9 @@ func (t *Tree) find(path string) number {
 func (t *Tree) link(at number, path string, back bool) {
 	n := t.nodes.at(at)
 	t.layers.arriving(t, at, back)
-	t.attach(at, int64(len(path)), back)
-	t.grow(n, 1, int64(len(t.data(n))))
-}
-
-// attach is link, of a node whose path has that length, without the counts above, for one who counts by himself.
-func (t *Tree) attach(at number, length int64, back bool) {
-	t.adopt(at, back)
-	t.count++
-	t.text += length
-	if n := t.nodes.at(at); n.owner != 0 {
-		t.owners.own(n.owner, at)
-	}
+	t.nodes.adopt(at, len(path), back)
+	t.owners.own(n.owner, at)
+	t.nodes.grow(n, amount{1, int64(len(t.nodes.data(n)))})
 }
 
 // unlink is the opposite of link, of a node without children, and ends its lease and its attachment. The node keeps
@@ -156,24 +93,53 @@ func (t *Tree) attach(at number, length int64, back bool) {
 func (t *Tree) unlink(at number, path string) {
 	n := t.nodes.at(at)
 	t.layers.leaving(t, at)
-	t.grow(n, -1, -int64(len(t.data(n))))
-	t.disinherit(at)
+	t.nodes.grow(n, amount{-1, -int64(len(t.nodes.data(n)))})
+	t.nodes.disinherit(at, len(path))
 	t.leases.end(at)
 	t.hold(at, 0)
-	t.count--
-	t.text -= int64(len(path))
-	if n.owner != 0 {
-		t.owners.disown(n.owner, at)
-	}
+	t.owners.disown(n.owner, at)
 }
 
 // setData gives the node other data, which is copied, and another revision.
 func (t *Tree) setData(at number, data []byte, rev revision) {
 	t.layers.touch(t, at)
 	n := t.nodes.at(at)
-	name, _, old := t.records.at(n.record)
-	t.grow(n, 0, int64(len(data))-int64(len(old)))
-	t.write(at, n, name, data, rev)
+	name, _, old := t.nodes.records.at(n.record)
+	t.nodes.grow(n, amount{bytes: int64(len(data) - len(old))})
+	t.nodes.records.write(at, n, name, data, rev)
+}
+
+// revise gives a node another revision, and keeps its data.
+func (t *Tree) revise(at number, r revision) { t.setData(at, t.nodes.data(t.nodes.at(at)), r) }
+
+// view gathers what there is of a node.
+func (t *Tree) view(at number) (v view) {
+	n := t.nodes.at(at)
+	name, encoded, data := t.nodes.records.at(n.record)
+	r := parseRevision(encoded)
+	v.czxid, v.mzxid, v.ctime, v.mtime = n.czxid, n.czxid+r.zxids, n.ctime, n.ctime+r.millis
+	v.version, v.aversion, v.name, v.data = r.version, r.aversion, name, data
+	v.acl, v.owner, v.pzxid = t.nodes.acls.at(n.acl), t.owners.session(n.owner), n.czxid
+	v.holder, v.revisions = t.holders.of(at), t.counters.of(at)
+	if n.family != 0 {
+		f := t.nodes.families.at(n.family)
+		v.creations, v.pzxid, v.children = f.creations, f.pzxid, f.children
+	}
+	return v
+}
+
+// stat is what clients are told of the node.
+func (t *Tree) stat(at number) sdk.Stat {
+	v := t.view(at)
+	return v.stat()
+}
+
+// hold attaches a node to a lease, or with 0 detaches it.
+func (t *Tree) hold(at number, id int64) {
+	if t.holders.of(at) != id {
+		t.layers.touch(t, at)
+		t.holders.set(at, id)
+	}
 }
 
 // buryAtOnce is how many nodes in limbo a write lets go of besides twice what it sends there: a write that comes after the
@@ -187,29 +153,8 @@ func (t *Tree) bury(limit int) {
 	}
 	for ; limit > 0 && len(t.limbo) > 0; limit-- {
 		last := len(t.limbo) - 1
-		t.free(t.limbo[last])
+		t.owners.release(t.nodes.at(t.limbo[last]).owner)
+		t.nodes.forget(t.limbo[last])
 		t.limbo = t.limbo[:last]
 	}
-}
-
-// free lets go of a node and of all it had.
-func (t *Tree) free(at number) {
-	n := *t.nodes.at(at)
-	t.nodes.drop(at)
-	t.discard(n.record)
-	t.acls.release(n.acl)
-	t.owners.release(n.owner)
-	if n.family != 0 {
-		t.families.drop(n.family)
-	}
-}
-
-// Len is the number of nodes, root included.
-func (t *Tree) Len() int64 { return t.count }
-
-// DataSize is how many bytes the paths of all nodes have together with their data: what ZooKeeper calls the approximate
-// data size. It costs nothing to ask.
-func (t *Tree) DataSize() int64 {
-	_, bytes := t.extent(t.nodes.at(t.root))
-	return t.text + bytes
 }

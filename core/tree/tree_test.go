@@ -30,7 +30,7 @@ func TestVersionsWrapAroundAnyVersion(t *testing.T) {
 	for version, want := range map[int32]int32{0: 1, math.MaxInt32: math.MinInt32, -2: 0, -1: 0, -3: -2} {
 		tree := New()
 		mustWrite(t, tree, Actor{}, sdk.Op{Kind: sdk.OpCreate, Path: "/a"})
-		tree.revise(tree.find("/a"), revision{version: version, aversion: version})
+		tree.revise(tree.nodes.find("/a"), revision{version: version, aversion: version})
 		mustWrite(t, tree, Actor{}, sdk.Op{Kind: sdk.OpSetData, Path: "/a", Version: sdk.AnyVersion})
 		mustWrite(t, tree, Actor{}, sdk.Op{Kind: sdk.OpSetACL, Path: "/a", Version: sdk.AnyVersion})
 		if stat, _ := tree.Stat("/a"); stat.Version != want || stat.Aversion != want {
@@ -41,7 +41,7 @@ func TestVersionsWrapAroundAnyVersion(t *testing.T) {
 
 func TestSequenceGoesOnPast32Bits(t *testing.T) {
 	tree := New()
-	tree.families.at(tree.nodes.at(tree.root).family).creations = math.MaxInt32
+	tree.nodes.families.at(tree.nodes.at(tree.nodes.root).family).creations = math.MaxInt32
 	for _, want := range []string{"/q2147483647", "/q2147483648"} {
 		op := sdk.Op{Kind: sdk.OpCreate, Path: "/q", Mode: sdk.ModePersistentSequential}
 		if got := mustWrite(t, tree, Actor{}, op).Path; got != want {
@@ -117,7 +117,7 @@ func TestMissingNodes(t *testing.T) {
 
 func TestACLTableForgetsWhatNoNodeHas(t *testing.T) {
 	tree := New()
-	lists := len(tree.acls.byText)
+	lists := len(tree.nodes.acls.byText)
 	r := rand.New(rand.NewPCG(1, 2))
 	for range 300 {
 		randomWrite(r, tree, 1)
@@ -125,7 +125,7 @@ func TestACLTableForgetsWhatNoNodeHas(t *testing.T) {
 	tree.EndSession(Stamp{}, 1, nil)
 	tree.EndSession(Stamp{}, 2, nil)
 	removeAll(t, tree, rootPath)
-	if got := len(tree.acls.byText); got != lists {
+	if got := len(tree.nodes.acls.byText); got != lists {
 		t.Errorf("%d lists for a fresh tree, want %d", got, lists)
 	}
 	if tree.Len() != 4 {
@@ -214,7 +214,7 @@ func TestLimitsOfEverySizeAreRead(t *testing.T) {
 		strings.Repeat(",", maxLimits-7) + "count=3": {soft: amount{3, -1}, hard: amount{-1, -1}},
 		strings.Repeat(",", maxLimits-6) + "count=3": none,
 	} {
-		if got := parseQuota([]byte(text)); got != want {
+		if got, _ := parseQuota([]byte(text)); got != want {
 			t.Errorf("%.50s: %+v", text, got)
 		}
 	}

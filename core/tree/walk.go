@@ -38,7 +38,7 @@ func (w *walk) enter(at number, v *view) {
 	}
 	d.fresh, d.first, w.spare = w.spare, w.spare, nil
 	if family := w.image.tree.nodes.at(at).family; family != 0 {
-		d.next = w.image.tree.families.at(family).first
+		d.next = w.image.tree.nodes.families.at(family).first
 	}
 	w.open = append(w.open, d)
 }
@@ -91,7 +91,7 @@ func (w *walk) gather(d *dir) {
 			return
 		}
 		if w.image.has(at) {
-			d.fresh = append(d.fresh, kid{w.image.tree.name(w.image.tree.nodes.at(at)), at})
+			d.fresh = append(d.fresh, kid{w.image.tree.nodes.name(w.image.tree.nodes.at(at)), at})
 		}
 	}
 }

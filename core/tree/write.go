@@ -14,7 +14,7 @@ import (
 // Nothing of op and who is kept: names, data and ACLs are copied, so that a node does not hold the log entry it came in.
 // The path in results and effects may share memory with op. That the session of an ephemeral lives is the caller's to check.
 func (t *Tree) Write(at Stamp, who Actor, op *sdk.Op, dst []Effect) (sdk.Result, sdk.Code, []Effect) {
-	w := write{tree: t, at: at, who: who, effects: dst, told: len(dst)}
+	w := begin(t, at, who, dst)
 	var result sdk.Result
 	var code sdk.Code
 	switch op.Kind {
@@ -33,8 +33,7 @@ func (t *Tree) Write(at Stamp, who Actor, op *sdk.Op, dst []Effect) (sdk.Result,
 	default:
 		result, code = w.apply(op)
 	}
-	w.settle()
-	return result, code, w.effects
+	return result, code, w.settle()
 }
 
 // write is one transaction under way. Each op first finds out whether it may go on and only then changes anything, so
@@ -51,6 +50,25 @@ type write struct {
 	keep     bool // the journal is kept: this is a multi
 	journal  []undo
 	tally    tally
+}
+
+// begin starts a transaction that appends its effects to dst.
+func begin(t *Tree, at Stamp, who Actor, dst []Effect) *write {
+	return &write{tree: t, at: at, who: who, effects: dst, told: len(dst)}
+}
+
+// settle ends a transaction and returns the effects. Only now do revisions and quotas change, so a transaction that fails
+// leaves no trace in them, and limits hold from the next one on.
+func (w *write) settle() []Effect {
+	w.prune()
+	t, done := w.tree, w.effects[w.told:]
+	w.tally.settle(t, w.effects)
+	t.bury(buryAtOnce + 2*len(done))
+	if len(done) > 0 {
+		t.quotas.passed += w.passed
+	}
+	t.quotas.settle(done, t.setData)
+	return w.effects
 }
 
 // apply does one op that is not a multi.
@@ -84,7 +102,7 @@ func (w *write) apply(op *sdk.Op) (sdk.Result, sdk.Code) {
 
 // may reports whether the writer has the permission on n.
 func (w *write) may(n *node, perm sdk.Perm) bool {
-	return Permits(w.tree.entries(n), w.who.Identities, perm)
+	return Permits(w.tree.nodes.entries(n), w.who.Identities, perm)
 }
 
 // tell appends an effect. The change comes without what is the same for every kind.
@@ -92,7 +110,7 @@ func (w *write) tell(change sdk.Change, n *node, before Version) {
 	t := w.tree
 	change.Owner = t.owners.session(n.owner)
 	w.effects = append(w.effects, Effect{
-		Change: change, ACL: t.entries(n), ParentACL: t.entries(t.nodes.at(n.parent)), Before: before,
+		Change: change, ACL: t.nodes.entries(n), ParentACL: t.nodes.entries(t.nodes.at(n.parent)), Before: before,
 	})
 }
 
