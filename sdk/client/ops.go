@@ -5,13 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// Create makes a node and returns its name, which for a sequential one ends in its number. A nil ACL is the open one;
-// nil and empty data are different.
+// Create makes a node and returns its name, which for a sequential one ends in its number. A nil ACL is the open one,
+// as in ZooKeeper's clients; [Client.CreateParents] inherits an ACL. Nil and empty data are different.
 func (c *Client) Create(ctx context.Context, path string, data []byte, mode sdk.CreateMode, acl []sdk.ACL) (string, error) {
 	op := createOp(path, data, mode, acl)
 	if op.Kind == sdk.OpCreate2 {
@@ -60,18 +61,31 @@ func createOp(path string, data []byte, mode sdk.CreateMode, acl []sdk.ACL) *sdk
 	return &sdk.Op{Kind: kind, Path: path, Data: data, Mode: mode, ACL: acl}
 }
 
-// CreateParents is Create, and makes the parents that are missing as persistent nodes without data, open to all. What
-// it has made stays when it fails later.
+// CreateParents is Create, and makes the parents that are missing as persistent nodes without data. They get the ACL of the
+// nearest parent that exists, as [sdk.DoInheriting] describes, and so does the node if acl is nil. The parents stay when a
+// later step fails.
 func (c *Client) CreateParents(ctx context.Context, path string, data []byte, mode sdk.CreateMode, acl []sdk.ACL) (string, error) {
+	op := createOp(path, data, mode, acl)
+	if op.ACL = acl; op.Kind == sdk.OpCreate2 {
+		op.Kind = sdk.OpCreate
+	}
 	for {
-		name, err := c.Create(ctx, path, data, mode, acl)
-		parent, _ := sdk.SplitPath(path)
-		if !errors.Is(err, sdk.CodeNoNode) || parent == "" || parent == "/" {
-			return name, err
+		result, err := sdk.DoInheriting(ctx, c, *op)
+		if !errors.Is(err, sdk.CodeNoNode) || strings.LastIndexByte(path, '/') <= 0 {
+			return result.Path, err
 		}
-		_, err = c.CreateParents(ctx, parent, nil, sdk.ModePersistent, nil)
-		if err != nil && !errors.Is(err, sdk.CodeNodeExists) {
+		missing, err := sdk.MissingParents(ctx, c, path)
+		if err != nil {
 			return "", err
+		}
+		for _, parent := range missing {
+			_, err := sdk.DoInheriting(ctx, c, sdk.Op{Kind: sdk.OpCreate, Path: parent})
+			if errors.Is(err, sdk.CodeNoNode) { // another client has deleted a parent meanwhile
+				break
+			}
+			if err != nil && !errors.Is(err, sdk.CodeNodeExists) {
+				return "", err
+			}
 		}
 	}
 }

@@ -1,0 +1,138 @@
+package sdk
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sort"
+)
+
+// Doer carries out one operation, as [Caller] and the client of sdk/client do. A multi that fails is no error.
+type Doer interface {
+	Do(ctx context.Context, op Op) (Result, error)
+}
+
+// HiddenACLError means that a client cannot copy the ACL of a parent, because the server hides all of it, or the password
+// hashes of other users. It wraps [CodeNoAuth].
+type HiddenACLError struct {
+	Parent string
+	Shown  []ACL // as the server shows it; nil if the client may not read the parent
+}
+
+// Error names the parent, and says what helps.
+func (e *HiddenACLError) Error() string {
+	return "you may not see the whole ACL of " + e.Parent + ", so a new node below it cannot get that ACL; give the node an ACL"
+}
+
+// Unwrap returns CodeNoAuth.
+func (e *HiddenACLError) Unwrap() error { return CodeNoAuth }
+
+// MissingParents returns the parents of a path that do not exist, from the top down. The number of its requests grows with
+// the logarithm of the depth.
+func MissingParents(ctx context.Context, c Doer, path string) (missing []string, err error) {
+	if _, err := c.Do(ctx, Op{Kind: OpSync, Path: "/"}); err != nil { // this server may not have a new parent yet
+		return nil, err
+	}
+	var parents []string
+	for i := 1; i < len(path); i++ {
+		if path[i] == '/' {
+			parents = append(parents, path[:i])
+		}
+	}
+	first := sort.Search(len(parents), func(i int) bool {
+		if err != nil {
+			return true
+		}
+		_, failed := c.Do(ctx, Op{Kind: OpGetACL, Path: parents[i]})
+		if failed != nil && !errors.Is(failed, CodeNoNode) && !errors.Is(failed, CodeNoAuth) {
+			err = failed
+		}
+		return errors.Is(failed, CodeNoNode)
+	})
+	return parents[first:], err
+}
+
+// InheritedACL returns the ACL for a node that a client creates at path without choosing one: that of the nearest parent
+// that exists. The scheme auth replaces the client's own password hash if the server hides it. If the server hides more, the
+// error is a [HiddenACLError]; [DoInheriting] can create a persistent node even then.
+func InheritedACL(ctx context.Context, c Doer, path string) ([]ACL, error) {
+	above, err := nearestParent(ctx, c, path)
+	if err != nil {
+		return nil, err
+	}
+	return above.copyFor(ctx, c)
+}
+
+// parentACL holds the ACL of a parent as the server shows it.
+type parentACL struct {
+	path  string
+	shown []ACL // nil if the client may not read it
+	gap   bool  // parents are missing between it and the new node
+}
+
+// parentOfNew returns the parent of a node that is to be created. The path of a sequential one may end with a slash.
+func parentOfNew(path string) string {
+	parent, _ := SplitPath(path + "0")
+	return parent
+}
+
+// nearestParent reads the ACL of the nearest parent that exists. For an invalid path it returns the open ACL, so that the
+// server refuses the create in its own words.
+func nearestParent(ctx context.Context, c Doer, path string) (parentACL, error) {
+	if ValidatePath(path+"0") != nil {
+		return parentACL{shown: OpenACL()}, nil
+	}
+	for parent := parentOfNew(path); ; {
+		result, err := c.Do(ctx, Op{Kind: OpGetACL, Path: parent})
+		if errors.Is(err, CodeNoAuth) {
+			result.ACL, err = nil, nil
+		}
+		if !errors.Is(err, CodeNoNode) || parent == "/" {
+			return parentACL{path: parent, shown: result.ACL, gap: parent != parentOfNew(path)}, err
+		}
+		missing, err := MissingParents(ctx, c, path)
+		if err != nil {
+			return parentACL{}, err
+		}
+		parent = parentOfNew(append(missing, path)[0])
+	}
+}
+
+// isWhole reports whether the server shows all of the ACL.
+func (p parentACL) isWhole() bool {
+	visible, _ := WithoutHidden(p.shown)
+	return p.shown != nil && len(visible) == len(p.shown)
+}
+
+// copyFor returns the ACL as a client can send it.
+func (p parentACL) copyFor(ctx context.Context, c Doer) ([]ACL, error) {
+	if p.isWhole() {
+		return p.shown, nil
+	}
+	me, err := optional(ctx, c, Op{Kind: OpWhoAmI})
+	if err != nil && !errors.Is(err, CodeUnimplemented) { // ZooKeeper knows whoAmI from 3.7 on
+		return nil, err
+	}
+	acl := slices.Clone(p.shown)
+	for i, entry := range acl {
+		if _, hidden := WithoutHidden(acl[i : i+1]); hidden != "" && slices.Contains(me.Who, entry.Shown()) {
+			acl[i].Identity = Identity{Scheme: "auth"}
+		}
+	}
+	if _, other := WithoutHidden(acl); acl == nil || other != "" {
+		return nil, &HiddenACLError{Parent: p.path, Shown: p.shown}
+	}
+	return acl, nil
+}
+
+// optional sends a read that the server may not know. Such a server closes the connection, so optional waits for the next
+// one, lest a write is sent on the old one.
+func optional(ctx context.Context, c Doer, op Op) (Result, error) {
+	result, err := c.Do(ctx, op)
+	if errors.Is(err, CodeUnimplemented) {
+		if _, lost := c.Do(ctx, Op{Kind: OpGetACL, Path: "/"}); lost != nil && !errors.Is(lost, CodeNoAuth) {
+			return result, lost
+		}
+	}
+	return result, err
+}
