@@ -2,8 +2,8 @@ package sdk
 
 import "context"
 
-// Gate is a Host that limits what each client can take, so that no client harms another. Every operation of a session passes
-// the gate without the frontend's help. A frontend only has to report the memory that it holds for a client itself.
+// Gate is a Host that limits what each client can take, so that no client harms another. Every operation of a session
+// passes the gate without the frontend's help. A frontend only has to report the memory that it holds for a client itself.
 type Gate interface {
 	// Admit returns the gate's record of one connection or request. The address is the client's, without a port, or "". The
 	// gate calls disconnect at most once, when it gives the client up; the error wraps ErrOverwhelmed. That function may be
@@ -34,7 +34,8 @@ type Hold interface {
 // MemoryUse says why a server holds memory for a client.
 type MemoryUse uint8
 
-// The uses of memory. The client decides how long the server holds a request or a reply, so it can be disconnected for them.
+// The uses of memory. The client decides how long the server holds a request or a reply, so it can be disconnected for
+// them.
 const (
 	ForRequest MemoryUse = iota // a request that has partly arrived
 	ForWork                     // a request on which the server works

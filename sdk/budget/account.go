@@ -48,8 +48,8 @@ type Account struct {
 	err     error     // why the account is closed
 }
 
-// Open returns an account for a client at an address, which may be "". Run calls disconnect at most once, with an *Exceeded,
-// after it has closed the account. That function must not wait.
+// Open returns an account for a client at an address, which may be "". Run calls disconnect at most once, with an
+// *Exceeded, after it has closed the account. That function must not wait.
 func (b *Budget) Open(address string, disconnect func(why error)) *Account {
 	return &Account{budget: b, address: address, disconnect: disconnect}
 }
@@ -95,8 +95,12 @@ func (a *Account) add(use sdk.MemoryUse, bytes int64) {
 	}
 	usedUp := b.used.total() >= b.limit
 	b.usedUp.Store(usedUp)
-	if bytes > 0 && (usedUp || a.held.total() > b.ClientLimit() || b.used[sdk.ForState] > b.stateLimit()) {
-		b.press()
+	switch {
+	case bytes <= 0:
+	case a.held[sdk.ForState] > b.ClientLimit() || b.used[sdk.ForState] > b.stateLimit():
+		b.crowded.send()
+	case usedUp || a.held.total() > b.ClientLimit():
+		b.pressed.send()
 	}
 }
 
@@ -159,8 +163,8 @@ func (h *Hold) Set(ctx context.Context, use sdk.MemoryUse, size int) error {
 	return nil
 }
 
-// mayGrow reports whether the hold may grow to a size now, and gives it the overdraft if it needs that. The caller holds the
-// budget's lock, as for the methods below.
+// mayGrow reports whether the hold may grow to a size now, and gives it the overdraft if it needs that. The caller holds
+// the budget's lock, as for the methods below.
 func (h *Hold) mayGrow(bytes int64) bool {
 	b := h.account.budget
 	if bytes <= small || b.used.total()+bytes-h.bytes <= b.limit {
@@ -181,7 +185,7 @@ func (h *Hold) wait(ctx context.Context) error {
 	freed := b.freed
 	a.waiting++
 	b.waiting++
-	b.press()
+	b.pressed.send()
 	b.mu.Unlock()
 	select {
 	case <-freed:

@@ -1,14 +1,15 @@
-// Package budget bounds the memory that a server holds for its clients, for each client and in total. The core's gate has one
-// budget for all frontends in its process. A frontend in a process of its own can make another.
+// Package budget bounds the memory that a server holds for its clients, for each client and in total. The core's gate has
+// one budget for all frontends in its process. A frontend in a process of its own can make another.
 //
-// A client has an [Account], and the account has a [Hold] for each piece of memory. These rules keep one client from harming
-// another:
+// A client has an [Account], and the account has a [Hold] for each piece of memory. These rules keep one client from
+// harming another:
 //
 //   - One client may hold half of the budget.
 //   - A hold of at most 64 KiB never waits. So pings, renewals and ordinary requests always pass.
-//   - A larger hold waits while the budget is used up. One hold at a time may exceed it, because otherwise requests that have
-//     half arrived could wait for each other for ever.
-//   - While the budget is used up, it disconnects clients that have stalled: they have kept a request or replies for a second.
+//   - A larger hold waits while the budget is used up. One hold at a time may exceed it, because otherwise requests that
+//     have half arrived could wait for each other for ever.
+//   - While the budget is used up, it disconnects clients that have stalled: they have kept a request or replies for a
+//     second.
 //   - Watches and identities may take three quarters of the budget. Beyond that it disconnects clients too.
 //
 // Among the clients that it may disconnect, the budget chooses the address that holds most, and there the client that holds
@@ -46,7 +47,8 @@ func (u *usage) inTransit() int64 { return u[sdk.ForRequest] + u[sdk.ForReply] }
 type Budget struct {
 	limit   int64
 	usedUp  atomic.Bool
-	pressed chan struct{} // tells Run that it may have to disconnect a client
+	pressed signal // tells Run that it may have to disconnect a client that stalls
+	crowded signal // tells Run that watches and identities take too much
 
 	mu        sync.Mutex // guards the fields below, and those of the accounts; no other lock is taken under it
 	used      usage
@@ -58,7 +60,7 @@ type Budget struct {
 
 // New returns a budget of so many bytes. It disconnects clients only while Run runs.
 func New(limit int64) *Budget {
-	return &Budget{limit: limit, pressed: make(chan struct{}, 1), holders: make(map[*Account]struct{})}
+	return &Budget{limit: limit, pressed: make(signal, 1), crowded: make(signal, 1), holders: make(map[*Account]struct{})}
 }
 
 // Limit returns the bytes that all clients together may hold.
@@ -85,6 +87,7 @@ func (b *Budget) Run(ctx context.Context) {
 	for pressed := b.pressed; ; {
 		select {
 		case <-pressed:
+		case <-b.crowded:
 		case <-again:
 		case <-ctx.Done():
 			return
@@ -95,10 +98,12 @@ func (b *Budget) Run(ctx context.Context) {
 	}
 }
 
-// press wakes Run.
-func (b *Budget) press() {
+// signal is a channel of capacity one that wakes Run.
+type signal chan struct{}
+
+func (s signal) send() {
 	select {
-	case b.pressed <- struct{}{}:
+	case s <- struct{}{}:
 	default:
 	}
 }

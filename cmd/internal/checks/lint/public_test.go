@@ -14,7 +14,7 @@ import (
 var publicAPI = []string{
 	"sdk", "sdk/client", "sdk/clienttest", "sdk/digest", "sdk/history", "sdk/recipes", "sdk/wire", // for clients
 	"sdk/abi", "sdk/guest", "sdk/validators", "sdk/validators/schema", // for validators
-	"sdk/plugin", "sdk/plugin/pluginpb", "sdk/sdktest", "sdk/simtest", // for frontends
+	"sdk/budget", "sdk/plugin", "sdk/plugin/pluginpb", "sdk/sdktest", "sdk/simtest", // for frontends
 	"core", "plugins", // to embed a server, as the test of a frontend does
 	"adapters/zookeeper", "adapters/zookeeper/kerberos", "adapters/zookeeper/sasl", // ZooKeeper's protocol for any host
 	"adapters/etcd", // etcd's protocol, likewise
