@@ -269,8 +269,8 @@ func TestCopiedStateEndsNoLoss(t *testing.T) {
 		must(t, err)
 		meta, content, err := leader.log.store.Snapshots().Open(list[0].ID)
 		must(t, err)
-		must(t, errors.Join(n.log.storeSnapshot(meta, content), content.Close()))
-		if n.log.lacksEntries() == nil {
+		must(t, errors.Join(n.log.copier.storeSnapshot(meta, content), content.Close()))
+		if lacksEntries(n.log.store) == nil {
 			t.Error("the member has forgotten its loss")
 		}
 	})

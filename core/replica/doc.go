@@ -15,10 +15,30 @@
 //
 // This package is meant for Grove's own use. It is importable only so that programs for earlier releases keep working.
 //
+// # The parts of a Log
+//
+// [Log] opens and closes its parts, and passes each call to one of them. No part knows the Log.
+//
+//	type        file           job
+//	proposals   propose.go     pass the records of this node to its route
+//	router      router.go      make and close routes as the leader changes
+//	proposer    proposer.go    on the leader: pack records into entries
+//	leadership  leadership.go  on the leader: take the streams of the followers, and confirm their reports
+//	raftNode    raftnode.go    start, tune and end hashicorp/raft
+//	fsm         fsm.go         apply committed entries to the machine
+//	reporter    reporter.go    have the leader confirm reports
+//	watchdog    watchdog.go    find troubles
+//	copier      repair.go      copy the state of the leader
+//	pauser      pause.go       halt and resume a node without room
+//	space       space.go       measure the disk, and tell the leader
+//	scrubber    scrub.go       find and repair damage
+//	donor       lost.go        give entries to a member that has lost its own
+//	notices     stopnotice.go  tell the other members of a stop and a start
+//
 // # How a record is written
 //
 //  1. [Log.Propose] takes the record. On the leader it goes to the [proposer]. On a follower it goes to a peer.Forwarder,
-//     which sends it to the leader, where streams.go passes it to the same proposer.
+//     which sends it to the leader, where [leadership] passes it to the same proposer.
 //  2. The proposer packs all records that arrive while an entry is being written into the next entry, and gives it to raft.
 //  3. Raft appends the entry to the log (disk.Store). At the same time peer.Transport sends it to the followers
 //     (peer/early_append.go).
@@ -55,7 +75,7 @@
 // # Trouble
 //
 // A heartbeat does not prove that a node is well. So every node has the leader confirm a report twice a second
-// (reporter.go, confirm.go), and a watchdog looks at the disk, the commits and these confirmations (watchdog.go,
+// (reporter.go, leadership.go), and a watchdog looks at the disk, the commits and these confirmations (watchdog.go,
 // diagnosis.go). A node with a [Trouble] drops its route, which makes the machine close the connections of its clients. A
 // leader also falls silent, so that the others elect another one.
 //
@@ -66,9 +86,8 @@
 //
 // # Goroutines
 //
-// One follows changes of the leader (leader.go): only it makes and closes routes, and calls Machine.Lead, Follow and
-// Lost. One applies entries early. One takes a snapshot when the log has grown. One replaces a wrong state. Two look for
-// damage and repair it. One measures the free disk space. One is the watchdog, and one sends reports.
+// The router, the reporter, the watchdog, the copier and the pauser have one each; space and the scrubber have two. Only the
+// router's calls Machine.Lead, Follow and Lost. One more applies entries early, and one takes a snapshot when the log has grown.
 // Those of the other packages are described there. [Log.Close] ends all of them, except for one
 // that waits for an entry that raft has forgotten after a disk failure (hashicorp/raft, issue 498).
 //

@@ -151,13 +151,13 @@ func TestTwoVotersElectAfterAPowerCutInARemoval(t *testing.T) {
 		if _, err := leader.log.Remove(soon(t), others[0].cfg.ID, 0); err == nil {
 			t.Fatal("the leader has removed a member without its disk")
 		}
-		if pass(10 * time.Millisecond); len(others[0].log.servers()) != 2 {
+		if pass(10 * time.Millisecond); len(others[0].log.raft.servers()) != 2 {
 			t.Error("the follower has a member list that the leader has not written")
 		}
 		c.kill(leader)
 		leader.disk().PowerCut(0)
 		c.start(leader)
-		if c.settle(); leader.log.route.Load() == nil {
+		if c.settle(); leader.log.proposals.current() == nil {
 			t.Errorf("both members run:\n%s", c.describe())
 		}
 	})

@@ -105,7 +105,7 @@ func TestOlderSnapshotAfterARepair(t *testing.T) {
 		}
 		defer snapshot.Close()
 		m := new(testMachine)
-		f := &fsm{machine: m, logger: n.log.logger, transport: new(peer.Transport), halt: halt{covered: meta.Index + 2, changed: func(error) {}}}
+		f := &fsm{machine: m, logger: n.log.cfg.Logger, transport: new(peer.Transport), halt: halt{covered: meta.Index + 2, changed: func(error) {}}}
 		if err := f.Restore(snapshot); err != nil {
 			t.Fatal(err)
 		}

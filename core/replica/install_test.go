@@ -129,7 +129,7 @@ func TestLateSnapshotIsNotInstalled(t *testing.T) {
 		c.same()
 		leader.sendSnapshotTo(t, follower)
 		c.settle()
-		if members := len(follower.log.servers()); members != 4 || follower.restores() != 0 {
+		if members := len(follower.log.raft.servers()); members != 4 || follower.restores() != 0 {
 			t.Errorf("the follower has %d members and has restored %d snapshots, want 4 and none", members, follower.restores())
 		}
 	})

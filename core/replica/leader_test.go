@@ -19,7 +19,7 @@ import (
 func (c *testNodes) endElections() {
 	for _, n := range c.nodes {
 		n.cfg.HeartbeatTimeout, n.cfg.ElectionTimeout = time.Hour, time.Hour
-		err := n.log.tuneRaft(func(r *raft.ReloadableConfig) { r.HeartbeatTimeout, r.ElectionTimeout = time.Hour, time.Hour })
+		err := n.log.raft.tune(func(r *raft.ReloadableConfig) { r.HeartbeatTimeout, r.ElectionTimeout = time.Hour, time.Hour })
 		if err != nil {
 			c.t.Fatal(err)
 		}

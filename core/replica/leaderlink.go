@@ -13,7 +13,7 @@ var errRecordsStuck = errors.New("the leader confirms reports, and gets nothing 
 
 // leaderLink carries the reports of a follower to the leader of one term, for as long as the follower has one route.
 type leaderLink struct {
-	log     *Log
+	port    *peer.Port
 	leader  cluster.Member
 	term    uint64
 	records *peer.Forwarder
@@ -27,8 +27,8 @@ type leaderLink struct {
 	moved          time.Time          // when the stream of records was last seen to work
 }
 
-func newLeaderLink(l *Log, leader leaderInfo, records *peer.Forwarder) *leaderLink {
-	k := &leaderLink{log: l, leader: cluster.Member{ID: leader.id, Addr: leader.addr}, term: leader.term, records: records}
+func newLeaderLink(port *peer.Port, leader leaderInfo, records *peer.Forwarder) *leaderLink {
+	k := &leaderLink{port: port, leader: cluster.Member{ID: leader.id, Addr: leader.addr}, term: leader.term, records: records}
 	k.ctx, k.cancel = context.WithCancel(context.Background())
 	k.turn = make(chan struct{}, 1)
 	return k
@@ -63,7 +63,7 @@ func (k *leaderLink) confirm(ctx context.Context, report []byte) (index uint64, 
 		return 0, false, ErrNoLeader
 	}
 	if k.stream == nil && !k.earlierRelease {
-		k.stream, err = k.log.port.DialReports(ctx, k.leader, k.term)
+		k.stream, err = k.port.DialReports(ctx, k.leader, k.term)
 		k.earlierRelease = errors.Is(err, peer.ErrNoReportStreams)
 	}
 	switch {
@@ -99,8 +99,8 @@ func (k *leaderLink) askEarlierRelease(ctx context.Context, report []byte) (inde
 	if len(report) > 0 && !k.records.Report(report) {
 		return 0, ErrNoLeader
 	}
-	question := peer.Request{Kind: peer.RequestProgress, Cluster: k.log.members.Cluster(), Member: cluster.Member{ID: k.leader.ID}}
-	reply, err := k.log.port.AskMember(ctx, k.leader, question, peer.QuickReply)
+	question := peer.Request{Kind: peer.RequestProgress, Cluster: k.port.Cluster(), Member: cluster.Member{ID: k.leader.ID}}
+	reply, err := k.port.AskMember(ctx, k.leader, question, peer.QuickReply)
 	if err == nil && reply.Kind != peer.Done {
 		err = errors.New(reply.Text)
 	}

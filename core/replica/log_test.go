@@ -220,11 +220,11 @@ func TestSettingsOfRaft(t *testing.T) {
 		go func() {
 			defer close(done)
 			for range 2000 {
-				log.checkHeartbeat()
+				log.raft.checkHeartbeat()
 			}
 		}()
 		for i := range uint64(2000) {
-			if err := log.tuneRaft(func(r *raft.ReloadableConfig) { r.TrailingLogs = i }); err != nil {
+			if err := log.raft.tune(func(r *raft.ReloadableConfig) { r.TrailingLogs = i }); err != nil {
 				t.Fatal(err)
 			}
 			if got := log.raft.ReloadableConfig().TrailingLogs; got != i {

@@ -32,21 +32,21 @@ const (
 )
 
 // openStore opens the store, and accepts a loss if another member can make up for it.
-func (l *Log) openStore(cfg disk.Config) (*disk.Store, error) {
+func openStore(node *Config, port *peer.Port, donor *donor, cfg disk.Config) (*disk.Store, error) {
 	store, err := disk.Open(cfg)
 	loss, lost := errors.AsType[*disk.Loss](err)
 	if !lost {
 		return store, err
 	}
-	search := sourceSearch{port: l.port, loss: loss, others: otherMembers(&l.cfg, loss.Members)}
+	search := sourceSearch{port: port, loss: loss, others: otherMembers(node, loss.Members)}
 	if len(search.others) == 0 {
 		return nil, fmt.Errorf("%w. %s", err, salvageAdvice)
 	}
-	l.logger.Error("the data folder is damaged: this node looks for a member that has the lost entries", "error", loss.Cause)
-	l.donor.offer(loss.Remains.From)
-	l.port.SetCluster(loss.Cluster)
-	l.port.ServeOnlyEntries()
-	if cfg.Accept = search.run(l.cfg.GiveUp); cfg.Accept == nil {
+	node.Logger.Error("the data folder is damaged: this node looks for a member that has the lost entries", "error", loss.Cause)
+	donor.offer(loss.Remains.From)
+	port.SetCluster(loss.Cluster)
+	port.ServeOnlyEntries()
+	if cfg.Accept = search.run(node.GiveUp); cfg.Accept == nil {
 		return nil, fmt.Errorf("within %v no other member has had the entries that this node has lost: "+
 			"start the others, and then this node again. %w. %s", sourceTimeout, err, salvageAdvice)
 	}
@@ -187,24 +187,12 @@ func (s *sourceSearch) endOf(ctx context.Context, m cluster.Member) (end logEnd,
 	return end, errors.Join(err, peer.ErrNoLeader)
 }
 
-// answerLogEnd answers peer.RequestLogEnd. A node that cannot help a leader to be elected reports an empty log.
-func (l *Log) answerLogEnd(r peer.Request) peer.Reply {
-	var end logEnd
-	isVoter := func(s raft.Server) bool { return string(s.ID) == l.cfg.ID && s.Suffrage == raft.Voter }
-	if r.Cluster == l.members.Cluster() && l.store.Err() == nil && slices.ContainsFunc(l.servers(), isVoter) {
-		_, writes := l.store.Writes() // a follower can have acknowledged an entry that the leader still writes
-		end.term, end.index = l.store.End()
-		end.leads = l.proposer.Load() != nil && !writes
-	}
-	return peer.Reply{Kind: peer.Done, Value: end.index, Text: fmt.Sprintf(logEndFormat, end.term, end.leads)}
-}
-
 // errLostEntries is why a node does not campaign.
 var errLostEntries = errors.New("this node has lost entries to damage, and waits for a leader that has them")
 
 // lacksEntries returns errLostEntries until the node has copied the entries that it has lost.
-func (l *Log) lacksEntries() error {
-	if _, _, lost := l.store.LostEntries(); lost {
+func lacksEntries(store *disk.Store) error {
+	if _, _, lost := store.LostEntries(); lost {
 		return errLostEntries
 	}
 	return nil

@@ -97,7 +97,7 @@ func TestMemberWithAWrongAddressLearnsIt(t *testing.T) {
 		if err := leader.log.raft.AddVoter(raft.ServerID(n.cfg.ID), "wrong:2888", 0, time.Second).Error(); err != nil {
 			t.Fatal(err)
 		}
-		leader.log.leader.recheck() // as every change of the members does
+		leader.log.changed.send() // as every change of the members does
 		c.start(n)
 		pass(4 * time.Second)
 		if why := n.log.Status().NoLeader; why != nil {

@@ -241,9 +241,9 @@ func TestChangeFindsTheNewLeader(t *testing.T) {
 				t.Fatal(err)
 			}
 			c.until("the old leader follows the new one", func() bool {
-				return leader.log.currentLeader().id == next.cfg.ID && next.log.proposer.Load() != nil
+				return leader.log.raft.currentLeader().id == next.cfg.ID && next.log.leadership.proposer.Load() != nil
 			})
-			if asked.log.currentLeader().id != leader.cfg.ID && attempt < 20 {
+			if asked.log.raft.currentLeader().id != leader.cfg.ID && attempt < 20 {
 				c.net.Heal()
 				c.settle()
 				continue // the follower has heard of the election too early

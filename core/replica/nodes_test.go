@@ -156,7 +156,7 @@ func pass(d time.Duration) {
 func (c *testNodes) leader() (leader *testNode, followers []*testNode) {
 	c.t.Helper()
 	for _, n := range c.running() {
-		if n.log.proposer.Load() != nil {
+		if n.log.leadership.proposer.Load() != nil {
 			leader = n
 		} else {
 			followers = append(followers, n)
@@ -222,7 +222,7 @@ func (c *testNodes) describe() string {
 	for _, n := range c.running() {
 		s := n.log.Status()
 		leader := "has a leader"
-		if n.log.route.Load() == nil {
+		if n.log.proposals.current() == nil {
 			leader = "has no leader"
 		}
 		if s.NoLeader != nil {

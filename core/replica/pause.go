@@ -1,11 +1,14 @@
 package replica
 
 import (
+	"context"
 	"errors"
-	"fmt"
+	"math"
 	"time"
 
+	"github.com/grove-coordination/grove/core/replica/disk"
 	"github.com/grove-coordination/grove/core/replica/peer"
+	"github.com/grove-coordination/grove/core/replica/raftlog"
 )
 
 // A node that is short of disk space or memory pauses when its owner says so: it neither serves nor leads, and it keeps its
@@ -33,7 +36,11 @@ const (
 
 // pauser halts a node that has no memory, and gets a paused node the smaller data of the leader.
 type pauser struct {
-	log *Log
+	cfg     *Config
+	raftlog *raftlog.Logger
+	store   *disk.Store
+	fsm     *fsm
+	copier  *copier
 
 	// The goroutine of run owns these.
 	notBefore time.Time // the next attempt to load the data
@@ -43,52 +50,49 @@ type pauser struct {
 
 // current returns the pause of the node. After a halt for lack of memory, it lasts until the node has loaded the data.
 func (p *pauser) current() Pause {
-	pause := p.log.cfg.Pause()
+	pause := p.cfg.Pause()
 	if p.halted() {
 		pause.Why = LittleMemory
 	}
 	return pause
 }
 
-func (p *pauser) halted() bool { return errors.Is(p.log.fsm.halt.err(), ErrNoMemory) }
+func (p *pauser) halted() bool { return errors.Is(p.fsm.halt.err(), ErrNoMemory) }
 
-// run acts on the pause until the log is closed.
-func (p *pauser) run() {
-	l := p.log
-	for peer.Sleep(l.leader.ctx, pauseInterval) {
-		switch pause := l.cfg.Pause(); {
+// run acts on the pause until ctx ends.
+func (p *pauser) run(ctx context.Context) {
+	for peer.Sleep(ctx, pauseInterval) {
+		switch pause := p.cfg.Pause(); {
 		case pause.Why == LittleMemory:
-			l.fsm.stopApplying()
+			p.fsm.stopApplying()
 			p.notBefore = time.Time{}
 		case !p.halted():
 			p.notBefore = time.Time{}
-			p.freeSpace(pause)
+			p.freeSpace(ctx, pause)
 		case p.notBefore.IsZero():
 			p.notBefore = time.Now().Add(resumeDelay)
 		case !time.Now().Before(p.notBefore):
-			p.notBefore = time.Now().Add(p.resume())
+			p.notBefore = time.Now().Add(p.resume(ctx))
 		}
 	}
 }
 
 // resume loads the data again, and returns how long to wait before another attempt. It prefers a new snapshot of the leader:
 // the way through the log, or through an older snapshot, may lead through the data that did not fit.
-func (p *pauser) resume() time.Duration {
-	l := p.log
-	err := l.copyState()
+func (p *pauser) resume(ctx context.Context) time.Duration {
+	err := p.copier.copyState(ctx, math.MaxInt64)
 	if errors.Is(err, ErrNoMemory) {
 		return tooLargeDelay
 	}
-	if err != nil && l.leader.ctx.Err() == nil && l.fsm.continueFromDisk(l.store.Snapshots(), l.store.GetLog) != nil {
-		l.raftlog.WarnSometimes("resume", "this node has not loaded the data of the cluster yet", "error", err)
+	if err != nil && ctx.Err() == nil && p.fsm.continueFromDisk(p.store.Snapshots(), p.store.GetLog) != nil {
+		p.raftlog.WarnSometimes("resume", "this node has not loaded the data of the cluster yet", "error", err)
 	}
 	return resumeDelay
 }
 
 // freeSpace replaces the snapshots of a node that is paused for its disk when the cluster has deleted a quarter of the data.
 // The node does not apply those deletes, so they would never free its disk.
-func (p *pauser) freeSpace(pause Pause) {
-	l := p.log
+func (p *pauser) freeSpace(ctx context.Context, pause Pause) {
 	if pause.Why != LittleSpace || !pause.Spare {
 		p.shrunkAt = 0
 		return
@@ -103,35 +107,24 @@ func (p *pauser) freeSpace(pause Pause) {
 		return
 	}
 	var err error
-	for range l.cfg.SnapshotRetain { // each copy makes the store delete the oldest snapshot
+	for range p.cfg.SnapshotRetain { // each copy makes the store delete the oldest snapshot
 		if err == nil {
-			err = l.copyStateUpTo(p.largestSnapshot() - 1)
+			err = p.copier.copyState(ctx, p.largestSnapshot()-1)
 		}
 	}
 	if err == nil {
 		p.shrunkAt = pause.ClusterData
-		l.logger.Info("this node has replaced its snapshots with a smaller one of the leader")
-	} else if l.leader.ctx.Err() == nil {
-		l.logger.Info("the deletes of the cluster have not freed the disk of this node", "error", err)
+		p.cfg.Logger.Info("this node has replaced its snapshots with a smaller one of the leader")
+	} else if ctx.Err() == nil {
+		p.cfg.Logger.Info("the deletes of the cluster have not freed the disk of this node", "error", err)
 	}
 }
 
 // largestSnapshot returns the size of the largest snapshot on the disk, or 0.
 func (p *pauser) largestSnapshot() (bytes int64) {
-	list, _ := p.log.store.Snapshots().List() // without a list there is nothing to replace
+	list, _ := p.store.Snapshots().List() // without a list there is nothing to replace
 	for _, meta := range list {
 		bytes = max(bytes, meta.Size)
 	}
 	return bytes
-}
-
-// checkSnapshotFits returns an error if a snapshot of another node would leave the log no room for its next file.
-func (l *Log) checkSnapshotFits(bytes int64) error {
-	if err := l.space.Measure(); err != nil {
-		return nil // watchSpace logs that
-	}
-	if free := l.space.Free(); uint64(bytes)+uint64(l.cfg.SegmentSize) > free {
-		return fmt.Errorf("the snapshot of the leader has %d MiB, and only %d MiB of the disk of %s are free", bytes>>20, free>>20, l.cfg.ID)
-	}
-	return nil
 }

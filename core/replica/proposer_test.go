@@ -320,8 +320,7 @@ func TestShare(t *testing.T) {
 func TestStreamsThatBreakAtOnceAreDelayed(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s, took := newLeaderState(), time.Duration(0)
-		defer s.stop()
+		s, took := new(router), time.Duration(0)
 		for range 100 {
 			pause := s.nextPause()
 			time.Sleep(pause)

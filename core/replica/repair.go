@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -10,7 +11,9 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/grove-coordination/grove/core/replica/cluster"
+	"github.com/grove-coordination/grove/core/replica/disk"
 	"github.com/grove-coordination/grove/core/replica/peer"
+	"github.com/grove-coordination/grove/core/replica/raftlog"
 )
 
 // A node whose state differs from that of the others copies a snapshot of the leader to its own disk, loads it, and applies
@@ -20,37 +23,48 @@ import (
 // retryRepair is the pause between two attempts to copy the state.
 const retryRepair = time.Second
 
-// repairState replaces the state whenever the node has halted because of it. It ends when the log is closed.
-func (l *Log) repairState() {
+// copier copies the state of the leader to this node. On the leader it serves the copiers of the others.
+type copier struct {
+	raftlog    *raftlog.Logger
+	raft       *raftNode
+	port       *peer.Port
+	transport  *peer.Transport
+	store      *disk.Store
+	fsm        *fsm
+	space      *space
+	leadership *leadership
+
+	wanted signal // the state is wrong
+}
+
+// run replaces the state whenever the node has halted because of it, until ctx ends.
+func (c *copier) run(ctx context.Context) {
 	for {
 		select {
-		case <-l.leader.ctx.Done():
+		case <-ctx.Done():
 			return
-		case <-l.repairs:
+		case <-c.wanted:
 		}
-		for errors.Is(l.fsm.halt.err(), ErrStateDiffers) {
-			err := l.copyState()
+		for errors.Is(c.fsm.halt.err(), ErrStateDiffers) {
+			err := c.copyState(ctx, math.MaxInt64)
 			if err == nil {
 				break
 			}
-			l.raftlog.WarnSometimes("repair", "this node has not copied the data of the leader yet", "error", err)
-			if !peer.Sleep(l.leader.ctx, retryRepair) {
+			c.raftlog.WarnSometimes("repair", "this node has not copied the data of the leader yet", "error", err)
+			if !peer.Sleep(ctx, retryRepair) {
 				return
 			}
 		}
 	}
 }
 
-// copyState copies a snapshot of the leader and loads it.
-func (l *Log) copyState() error { return l.copyStateUpTo(math.MaxInt64) }
-
-// copyStateUpTo is copyState for a snapshot of at most so many bytes.
-func (l *Log) copyStateUpTo(bytes int64) error {
-	addr, id := l.raft.LeaderWithID()
-	if id == "" || string(id) == l.cfg.ID {
+// copyState copies a snapshot of the leader that has at most so many bytes, and loads it.
+func (c *copier) copyState(ctx context.Context, bytes int64) error {
+	addr, id := c.raft.LeaderWithID()
+	if id == "" || string(id) == c.raft.id {
 		return peer.ErrNoLeader
 	}
-	meta, content, err := l.port.SnapshotOf(l.leader.ctx, cluster.Member{ID: string(id), Addr: string(addr)})
+	meta, content, err := c.port.SnapshotOf(ctx, cluster.Member{ID: string(id), Addr: string(addr)})
 	if err != nil {
 		return err
 	}
@@ -58,18 +72,18 @@ func (l *Log) copyStateUpTo(bytes int64) error {
 	if meta.Size > bytes {
 		return fmt.Errorf("the snapshot of %s has %d bytes, more than %d", id, meta.Size, bytes)
 	}
-	if err := l.checkSnapshotFits(meta.Size); err != nil {
+	if err := c.space.checkSnapshotFits(meta.Size); err != nil {
 		return err
 	}
-	if err := l.storeSnapshot(meta, content); err != nil {
+	if err := c.storeSnapshot(meta, content); err != nil {
 		return fmt.Errorf("copy the snapshot of %s: %w", id, err)
 	}
-	return l.fsm.reload(l.store.Snapshots(), meta.Index, l.store.GetLog)
+	return c.fsm.reload(c.store.Snapshots(), meta.Index, c.store.GetLog)
 }
 
 // storeSnapshot adds a snapshot to those on disk. A restart loads it from there.
-func (l *Log) storeSnapshot(meta *raft.SnapshotMeta, content io.Reader) error {
-	sink, err := l.store.Snapshots().Create(meta.Version, meta.Index, meta.Term, meta.Configuration, meta.ConfigurationIndex, l.transport)
+func (c *copier) storeSnapshot(meta *raft.SnapshotMeta, content io.Reader) error {
+	sink, err := c.store.Snapshots().Create(meta.Version, meta.Index, meta.Term, meta.Configuration, meta.ConfigurationIndex, c.transport)
 	if err != nil {
 		return err
 	}
@@ -118,25 +132,25 @@ func (f *fsm) replay(from uint64, read func(index uint64, entry *raft.Log) error
 }
 
 // serveSnapshot answers a node that asks for a snapshot.
-func (l *Log) serveSnapshot(r *peer.SnapshotRequest) {
-	if err := l.sendSnapshot(r); err != nil {
-		l.logger.Warn("a node asked for a snapshot and did not get it", "from", r.From(), "error", err)
+func (c *copier) serveSnapshot(r *peer.SnapshotRequest) {
+	if err := c.sendSnapshot(r); err != nil {
+		c.raftlog.Logger.Warn("a node asked for a snapshot and did not get it", "from", r.From(), "error", err)
 	}
 }
 
 // sendSnapshot writes a snapshot on the leader, and sends it to a node whose state is wrong.
-func (l *Log) sendSnapshot(to *peer.SnapshotRequest) error {
-	if l.proposer.Load() == nil {
+func (c *copier) sendSnapshot(to *peer.SnapshotRequest) error {
+	if !c.leadership.leads() {
 		return peer.ErrNoLeader
 	}
-	if err := l.Snapshot(); err != nil {
+	if err := c.raft.writeSnapshot(); err != nil {
 		return err
 	}
-	list, err := l.store.Snapshots().List()
+	list, err := c.store.Snapshots().List()
 	if err != nil || len(list) == 0 {
 		return errors.Join(errors.New("there is no snapshot"), err)
 	}
-	meta, content, err := l.store.Snapshots().Open(list[0].ID)
+	meta, content, err := c.store.Snapshots().Open(list[0].ID)
 	if err != nil {
 		return err
 	}

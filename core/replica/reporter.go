@@ -15,9 +15,13 @@ const reportInterval = 500 * time.Millisecond
 
 // reporter sends the reports of this node to the leader, and learns from the confirmations how recent its data are.
 type reporter struct {
-	log    *Log
-	link   atomic.Pointer[leaderLink] // nil unless this node has a route to another one. Set by keepRoute
-	wanted chan struct{}              // of capacity one: a new route needs a confirmation
+	raft       *raftNode
+	port       *peer.Port
+	fsm        *fsm
+	leadership *leadership
+
+	link   atomic.Pointer[leaderLink] // nil unless this node has a route to another one. Only the router sets it
+	wanted signal                     // a new route needs a confirmation
 
 	mu        sync.Mutex // guards all below
 	confirmed time.Time  // when the last confirmed report was sent
@@ -32,9 +36,26 @@ type target struct {
 	ofRaft bool // it may be one of raft's own entries, which the state machine never gets
 }
 
-// run sends an empty report when the machine sends none, until the log is closed.
-func (r *reporter) run() {
-	ctx, ticker := r.log.leader.ctx, time.NewTicker(reportInterval)
+// Confirm passes a report to Machine.Report of the leader, unless it is empty. It returns nil when the leader has got the
+// report, and no other node was elected before the call. It gives up after a few seconds.
+//
+// A leader of an earlier release confirms nothing. Confirm then only checks that it answers, and returns earlierRelease.
+func (l *Log) Confirm(ctx context.Context, report []byte) (earlierRelease bool, err error) {
+	if len(report) > MaxRecord {
+		return false, ErrTooLarge
+	}
+	return l.reporter.confirm(ctx, report)
+}
+
+// IsRecent reports whether this node has applied everything that the leader had applied 3 s ago.
+func (l *Log) IsRecent() bool {
+	_, recent := l.reporter.times()
+	return time.Since(recent) < staleTimeout
+}
+
+// run sends an empty report when the machine sends none, until ctx ends.
+func (r *reporter) run(ctx context.Context) {
+	ticker := time.NewTicker(reportInterval)
 	defer ticker.Stop()
 	for {
 		select {
@@ -50,19 +71,11 @@ func (r *reporter) run() {
 	}
 }
 
-// hurry makes run send a report now.
-func (r *reporter) hurry() {
-	select {
-	case r.wanted <- struct{}{}:
-	default:
-	}
-}
-
 // confirm implements Log.Confirm.
 func (r *reporter) confirm(ctx context.Context, report []byte) (earlierRelease bool, err error) {
-	l, t := r.log, target{at: time.Now()}
-	if p := l.proposer.Load(); p != nil {
-		_, err = l.confirmReport(ctx, l.cfg.ID, p.term, report)
+	t := target{at: time.Now()}
+	if p := r.leadership.proposer.Load(); p != nil {
+		_, err = r.leadership.confirmReport(ctx, r.raft.id, p.term, report)
 	} else if link := r.link.Load(); link != nil {
 		t.index, t.ofRaft, err = link.confirm(ctx, report)
 	} else {
@@ -89,9 +102,9 @@ func (r *reporter) note(t target) {
 // passTargets removes the targets that this node has reached. The caller holds mu.
 func (r *reporter) passTargets() {
 	r.targets = slices.DeleteFunc(r.targets, func(t target) bool {
-		applied := r.log.fsm.newest.Load()
+		applied := r.fsm.newest.Load()
 		if applied == 0 || t.ofRaft { // 0: the state is that of a snapshot
-			applied = max(applied, r.log.raft.AppliedIndex())
+			applied = max(applied, r.raft.AppliedIndex())
 		}
 		if applied >= t.index && t.at.After(r.recent) {
 			r.recent = t.at
@@ -108,12 +121,6 @@ func (r *reporter) times() (confirmed, recent time.Time) {
 	return r.confirmed, r.recent
 }
 
-// isRecent implements Log.IsRecent.
-func (r *reporter) isRecent() bool {
-	_, recent := r.times()
-	return time.Since(recent) < staleTimeout
-}
-
 // wasRecent reports whether this node has caught up with a leader since its start.
 func (r *reporter) wasRecent() bool {
 	_, recent := r.times()
@@ -124,7 +131,7 @@ func (r *reporter) wasRecent() bool {
 func (r *reporter) follow(leader leaderInfo, records *peer.Forwarder) {
 	var link *leaderLink
 	if records != nil {
-		link = newLeaderLink(r.log, leader, records)
+		link = newLeaderLink(r.port, leader, records)
 	}
 	if old := r.link.Swap(link); old != nil {
 		old.close()

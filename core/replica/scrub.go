@@ -11,6 +11,7 @@ import (
 
 	"github.com/grove-coordination/grove/core/replica/disk"
 	"github.com/grove-coordination/grove/core/replica/peer"
+	"github.com/grove-coordination/grove/core/replica/raftlog"
 )
 
 // A running node has everything that it has applied in memory. So it repairs a damaged snapshot or entry by itself: it
@@ -25,8 +26,10 @@ const (
 
 // scrubber looks for damage in the data folder, and repairs it. Its two goroutines end when the log is closed.
 type scrubber struct {
-	log    *Log
-	upkeep disk.Upkeep
+	interval time.Duration // between two scrubs; 0: none
+	raftlog  *raftlog.Logger
+	raft     *raftNode
+	upkeep   disk.Upkeep
 }
 
 // scrub reads the whole folder at intervals.
@@ -39,9 +42,9 @@ func (s scrubber) scrub(ctx context.Context) {
 		}
 		return ctx.Err()
 	}
-	for s.log.cfg.ScrubInterval > 0 && peer.Sleep(ctx, s.log.cfg.ScrubInterval) {
+	for s.interval > 0 && peer.Sleep(ctx, s.interval) {
 		if err := s.upkeep.Scrub(pause); err != nil && ctx.Err() == nil {
-			s.log.logger.Warn("the scrub has not read the whole data folder", "error", err)
+			s.raftlog.Logger.Warn("the scrub has not read the whole data folder", "error", err)
 		}
 	}
 }
@@ -64,15 +67,14 @@ func (s scrubber) repair(ctx context.Context) {
 
 // tryRepair writes a snapshot unless the newest one is enough, and reports whether all damage is gone.
 func (s scrubber) tryRepair(ctx context.Context) bool {
-	l := s.log
-	done, err := s.upkeep.Repair(l.raft.AppliedIndex())
+	done, err := s.upkeep.Repair(s.raft.AppliedIndex())
 	if !done && err == nil {
-		if err = l.Snapshot(); err == nil {
-			done, err = s.upkeep.Repair(l.raft.AppliedIndex())
+		if err = s.raft.writeSnapshot(); err == nil {
+			done, err = s.upkeep.Repair(s.raft.AppliedIndex())
 		}
 	}
 	if err != nil && ctx.Err() == nil {
-		l.raftlog.WarnSometimes("scrub", "the damage in the data folder is not repaired yet", "error", err)
+		s.raftlog.WarnSometimes("scrub", "the damage in the data folder is not repaired yet", "error", err)
 	}
 	return done
 }
@@ -84,7 +86,7 @@ func (l *Log) Integrity() disk.Integrity { return l.store.Upkeep().Integrity() }
 // raft would panic on it. So the node leaves the cluster, and repairs the log when it starts again.
 type neededEntries struct {
 	*disk.Store
-	log  *Log
+	end  func() raft.Future        // tells raft to shut down
 	raft atomic.Pointer[raft.Raft] // nil while raft starts
 }
 
@@ -93,7 +95,7 @@ func (n *neededEntries) GetLog(index uint64, entry *raft.Log) error {
 	err := n.Store.GetLog(index, entry)
 	if r := n.raft.Load(); errors.Is(err, disk.ErrDamaged) && r != nil && index > r.AppliedIndex() {
 		n.Upkeep().GiveUp(err)
-		n.log.endRaft()
+		n.end()
 		runtime.Goexit()
 	}
 	return err

@@ -2,13 +2,16 @@ package replica
 
 import (
 	"context"
+	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/disk"
+	"github.com/grove-coordination/grove/core/replica/membership"
 	"github.com/grove-coordination/grove/core/replica/peer"
+	"github.com/grove-coordination/grove/core/replica/raftlog"
 )
 
 // Members of releases up to 0.3.0 cannot pause. Each tells the leader whether its disk has enough space, and learns in the
@@ -22,9 +25,13 @@ const (
 	reportExpires       = 3 * spaceReportInterval // how long the leader counts a member that reported little space and then nothing more
 )
 
-// space is what this node knows of the disks of the cluster.
+// space is what this node knows of the disks of the cluster. Log.Close ends its two goroutines, watch and report.
 type space struct {
-	*disk.Space             // of this node
+	*disk.Space // of this node
+	cfg         *Config
+	raftlog     *raftlog.Logger
+	members     *membership.Node
+
 	anyVoterLow atomic.Bool // as the leader said last; on the leader, as it knows
 
 	mu  sync.Mutex           // guards low
@@ -35,50 +42,50 @@ type space struct {
 // cheap. Status.LowSpace tells of this node's disk.
 func (l *Log) LowSpace() bool { return l.space.anyVoterLow.Load() }
 
-// watchSpace measures the free space. It ends when the log is closed.
-func (l *Log) watchSpace() {
-	for peer.Sleep(l.leader.ctx, measureInterval) {
-		if err := l.space.Measure(); err != nil {
-			l.raftlog.WarnSometimes("space", "cannot measure the free disk space", "error", err)
+// watch measures the free space until ctx ends.
+func (s *space) watch(ctx context.Context) {
+	for peer.Sleep(ctx, measureInterval) {
+		if err := s.Measure(); err != nil {
+			s.raftlog.WarnSometimes("space", "cannot measure the free disk space", "error", err)
 		}
 	}
 }
 
-// reportSpace sends the reports of this node. It ends when the log is closed.
-func (l *Log) reportSpace() {
-	for peer.Sleep(l.leader.ctx, spaceReportInterval) {
-		l.tellLeaderOfSpace()
+// report sends the reports of this node until ctx ends.
+func (s *space) report(ctx context.Context) {
+	for peer.Sleep(ctx, spaceReportInterval) {
+		s.tellLeader(ctx)
 	}
 }
 
-// tellLeaderOfSpace sends one report. Without a leader, its last answer stays.
-func (l *Log) tellLeaderOfSpace() {
-	ctx, cancel := context.WithTimeout(l.leader.ctx, reportTimeout)
+// tellLeader sends one report. Without a leader, its last answer stays.
+func (s *space) tellLeader(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
 	kind := peer.RequestSpaceOK
-	if l.cfg.OtherShortage != nil && l.cfg.OtherShortage() {
+	if s.cfg.OtherShortage != nil && s.cfg.OtherShortage() {
 		kind = peer.RequestSpaceLow
 	}
-	if low, err := l.members.AskLeader(ctx, peer.Request{Kind: kind, Member: cluster.Member{ID: l.cfg.ID}}); err == nil {
-		l.space.anyVoterLow.Store(low != 0)
+	if low, err := s.members.AskLeader(ctx, peer.Request{Kind: kind, Member: cluster.Member{ID: s.cfg.ID}}); err == nil {
+		s.anyVoterLow.Store(low != 0)
 	}
 }
 
-// answerSpace answers such a report on the leader.
-func (l *Log) answerSpace(r peer.Request) peer.Reply {
+// answer answers such a report on the leader.
+func (s *space) answer(r peer.Request) peer.Reply {
 	if r.Kind != peer.RequestSpaceLow && r.Kind != peer.RequestSpaceOK {
 		return peer.Reply{Kind: peer.Refused, Text: "this release does not know the request"}
 	}
 	now, low := time.Now(), r.Kind == peer.RequestSpaceLow
-	if l.space.note(r.Member.ID, low, now) {
+	if s.note(r.Member.ID, low, now) {
 		if low {
-			l.logger.Warn("a member reports little disk space: if it is a voter, the cluster accepts only deletes until it has more", "member", r.Member.ID)
+			s.cfg.Logger.Warn("a member reports little disk space: if it is a voter, the cluster accepts only deletes until it has more", "member", r.Member.ID)
 		} else {
-			l.logger.Info("a member has enough disk space again", "member", r.Member.ID)
+			s.cfg.Logger.Info("a member has enough disk space again", "member", r.Member.ID)
 		}
 	}
-	anyLow := l.space.isAnyVoterLow(l.members.Members(), now)
-	l.space.anyVoterLow.Store(anyLow)
+	anyLow := s.isAnyVoterLow(s.members.Members(), now)
+	s.anyVoterLow.Store(anyLow)
 	if anyLow {
 		return peer.Reply{Kind: peer.Done, Value: 1}
 	}
@@ -111,4 +118,15 @@ func (s *space) isAnyVoterLow(members []cluster.Member, now time.Time) bool {
 		}
 	}
 	return false
+}
+
+// checkSnapshotFits returns an error if a snapshot of another node would leave the log no room for its next file.
+func (s *space) checkSnapshotFits(bytes int64) error {
+	if err := s.Measure(); err != nil {
+		return nil // watch logs that
+	}
+	if free := s.Free(); uint64(bytes)+uint64(s.cfg.SegmentSize) > free {
+		return fmt.Errorf("the snapshot of the leader has %d MiB, and only %d MiB of the disk of %s are free", bytes>>20, free>>20, s.cfg.ID)
+	}
+	return nil
 }

@@ -1,11 +1,15 @@
 package replica
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/grove-coordination/grove/core/replica/cluster"
+	"github.com/grove-coordination/grove/core/replica/peer"
 )
 
 // Status is the state of a log at one moment. The indexes are raft's: the machine may have applied later entries early.
@@ -41,10 +45,10 @@ func (l *Log) Status() Status {
 		FreeBytes: l.space.Free(), LowSpace: l.space.Low(), DiskError: l.store.Err(), Halted: l.fsm.halt.err(), NoLeader: l.members.NoLeaderReason(),
 	}
 	if s.NoLeader == nil && leader == "" {
-		s.NoLeader = l.lacksEntries()
+		s.NoLeader = lacksEntries(l.store)
 	}
-	if p := l.proposer.Load(); p != nil {
-		s.Followers = slices.DeleteFunc(p.followers(), func(id string) bool { return !l.isOtherMember(id) })
+	if p := l.leadership.proposer.Load(); p != nil {
+		s.Followers = slices.DeleteFunc(p.followers(), func(id string) bool { return !l.raft.isOtherMember(id) })
 	}
 	if s.Role == "leader" && l.watchdog.verdict().stops {
 		s.Role, s.Leader = "follower", "" // raft steps down only when its disk answers
@@ -53,4 +57,16 @@ func (l *Log) Status() Status {
 		s.Role, s.Leader = "shutdown", "" // raft may still report its last state
 	}
 	return s
+}
+
+// answerLogEnd answers peer.RequestLogEnd. A node that cannot help a leader to be elected reports an empty log.
+func (l *Log) answerLogEnd(r peer.Request) peer.Reply {
+	var end logEnd
+	isVoter := func(s raft.Server) bool { return string(s.ID) == l.cfg.ID && s.Suffrage == raft.Voter }
+	if r.Cluster == l.members.Cluster() && l.store.Err() == nil && slices.ContainsFunc(l.raft.servers(), isVoter) {
+		_, writes := l.store.Writes() // a follower can have acknowledged an entry that the leader still writes
+		end.term, end.index = l.store.End()
+		end.leads = l.leadership.leads() && !writes
+	}
+	return peer.Reply{Kind: peer.Done, Value: end.index, Text: fmt.Sprintf(logEndFormat, end.term, end.leads)}
 }

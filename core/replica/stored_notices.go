@@ -16,12 +16,12 @@ const maxStoredNotice = 4 << 10
 // peer/stored_notices.go. It sends none while more records wait, because that would delay their write.
 //
 // Raft's main goroutine calls it when entries are on this node's disk, so the members cannot change meanwhile.
-func (l *Log) afterAppend(entries []*raft.Log) {
+func (l *leadership) afterAppend(entries []*raft.Log) {
 	entry, p := entries[0], l.proposer.Load()
 	if p == nil || entry.Type != raft.LogCommand || len(entry.Data) > maxStoredNotice || p.hasQueued() || l.raft.State() != raft.Leader {
 		return
 	}
-	if origin := p.lastFollower(); origin != "" && (areMajority(l.servers(), l.cfg.ID, origin) || planted.Is("notice-to-anyone")) {
+	if origin := p.lastFollower(); origin != "" && (areMajority(l.raft.servers(), l.cfg.ID, origin) || planted.Is("notice-to-anyone")) {
 		l.transport.AnnounceStored(entry, origin)
 	}
 }

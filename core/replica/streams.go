@@ -5,8 +5,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/hashicorp/raft"
-
 	"github.com/grove-coordination/grove/core/replica/peer"
 )
 
@@ -14,29 +12,6 @@ import (
 type registeredStream struct {
 	*peer.FollowerStream
 	done chan struct{} // closed when everything that came through it is processed
-}
-
-// serveFollower serves a follower's stream until it ends. The leader refuses it, and the follower tries again, when this
-// node does not lead in the term that the follower expects.
-func (l *Log) serveFollower(s *peer.FollowerStream) {
-	p := l.proposer.Load()
-	if p == nil || p.term != s.Term || !l.mayForward(s.From) {
-		l.logger.Debug("refused the stream of a follower", "follower", s.From, "term", s.Term)
-		return
-	}
-	err := p.serve(s, func(data []byte) { l.machine.Report(s.From, data) })
-	l.logger.Debug("the stream of a follower ended", "follower", s.From, "term", s.Term, "error", err)
-}
-
-// mayForward reports whether the leader accepts the stream of a node.
-func (l *Log) mayForward(id string) bool { return l.isOtherMember(id) || l.members.IsLeaving(id) }
-
-func (l *Log) isOtherMember(id string) bool {
-	return id != l.cfg.ID && hasServer(l.servers(), id)
-}
-
-func hasServer(servers []raft.Server, id string) bool {
-	return slices.ContainsFunc(servers, func(s raft.Server) bool { return s.ID == raft.ServerID(id) })
 }
 
 // serve takes records and reports from a follower until the stream breaks.

@@ -54,7 +54,7 @@ func withErrorLogs(t *testing.T, size int, story func(t *testing.T, c *testNodes
 	})
 }
 
-func (n *testNode) serves() bool { return n.log.route.Load() != nil }
+func (n *testNode) serves() bool { return n.log.proposals.current() != nil }
 
 // wantTrouble checks that a node has a trouble, does not serve, and has logged just that.
 func (n *testNode) wantTrouble(t *testing.T, want Trouble, logged string) {
@@ -284,7 +284,7 @@ func TestFollowerReplacesADeadStreamOfRecords(t *testing.T) {
 	t.Parallel()
 	inBubble(t, 3, nil, func(t *testing.T, c *testNodes) {
 		leader, others := c.leader()
-		p, before := leader.log.proposer.Load(), *others[0].log.route.Load()
+		p, before := leader.log.leadership.proposer.Load(), others[0].log.proposals.current()
 		p.mu.Lock()
 		dead := p.streams[others[0].cfg.ID]
 		p.streams[others[0].cfg.ID] = &registeredStream{FollowerStream: deadStream(), done: dead.done}

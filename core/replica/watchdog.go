@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/grove-coordination/grove/core/internal/planted"
+	"github.com/grove-coordination/grove/core/replica/disk"
 	"github.com/grove-coordination/grove/core/replica/membership"
 	"github.com/grove-coordination/grove/core/replica/peer"
 )
@@ -21,7 +22,18 @@ const (
 
 // watchdog finds the troubles of a node, and acts on them. It waits neither for raft nor for the disk.
 type watchdog struct {
-	log        *Log
+	cfg        *Config
+	raft       *raftNode
+	transport  *peer.Transport
+	store      *disk.Store
+	members    *membership.Node
+	fsm        *fsm
+	proposals  *proposals
+	leadership *leadership
+	reporter   *reporter
+	pauser     *pauser
+	changed    signal // the router's
+
 	current    atomic.Pointer[verdict]
 	entryBytes atomic.Int64 // of the last records that this node has appended
 
@@ -50,34 +62,34 @@ func (w *watchdog) noteAppend(entries []*raft.Log) {
 
 // run looks at the node and logs each trouble once, until raft is told to shut down.
 func (w *watchdog) run() {
-	l, started, served := w.log, time.Now(), false
-	backoff := electionBackoff{log: l, leaderTerm: l.raft.CurrentTerm()}
+	started, served := time.Now(), false
+	backoff := electionBackoff{raft: w.raft, store: w.store, setting: w.cfg.ElectionTimeout, leaderTerm: w.raft.CurrentTerm()}
 	for logged := Trouble(""); ; {
 		select {
 		case <-time.After(watchInterval):
-		case <-l.raftEnds:
+		case <-w.raft.ends:
 			return
 		}
 		trouble := w.look()
 		backoff.update()
-		serves := trouble == "" && l.route.Load() != nil
-		switch served = served || l.reporter.wasRecent(); {
+		serves := trouble == "" && w.proposals.current() != nil
+		switch served = served || w.reporter.wasRecent(); {
 		case trouble == logged:
 		case serves:
-			l.logger.Info("this server serves clients again", "was", string(logged))
+			w.cfg.Logger.Info("this server serves clients again", "was", string(logged))
 			logged = ""
 		case trouble != "" && (served || trouble == DiskHangs || trouble.pauses() || time.Since(started) >= startTime):
-			l.logger.Error("this server serves no clients", "state", string(trouble), "reason", trouble.Error())
+			w.cfg.Logger.Error("this server serves no clients", "state", string(trouble), "reason", trouble.Error())
 			logged = trouble
 		}
 	}
 }
 
-// look makes a new verdict, and has the transport and keepRoute follow it.
+// look makes a new verdict, and has the transport and the router follow it.
 func (w *watchdog) look() Trouble {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	l, now := w.log, time.Now()
+	now := time.Now()
 	if now.Sub(w.looked) > pauseTime {
 		w.diagnosis.restart(now)
 	}
@@ -85,24 +97,24 @@ func (w *watchdog) look() Trouble {
 	v := w.diagnosis.next(now, w.symptoms(now))
 	if v != w.verdict() && !planted.Is("pings-without-lease") {
 		w.current.Store(&v)
-		l.transport.SetCondition(v.condition)
-		l.leader.recheck()
+		w.transport.SetCondition(v.condition)
+		w.changed.send()
 	}
 	return v.trouble
 }
 
 // symptoms collects the symptoms of the node. The caller holds mu.
 func (w *watchdog) symptoms(now time.Time) symptoms {
-	l, servers := w.log, w.log.servers()
-	s := symptoms{leader: l.currentLeader(), onlyVoter: areMajority(servers, l.cfg.ID), pause: l.pauser.current()}
-	s.absent = l.store.Err() != nil || l.fsm.halt.err() != nil || errors.Is(l.members.NoLeaderReason(), membership.ErrRemoved) ||
-		len(servers) > 0 && !hasServer(servers, l.cfg.ID)
-	s.confirmed, s.recent = l.reporter.times()
+	servers := w.raft.servers()
+	s := symptoms{leader: w.raft.currentLeader(), onlyVoter: areMajority(servers, w.cfg.ID), pause: w.pauser.current()}
+	s.absent = w.store.Err() != nil || w.fsm.halt.err() != nil || errors.Is(w.members.NoLeaderReason(), membership.ErrRemoved) ||
+		len(servers) > 0 && !hasServer(servers, w.cfg.ID)
+	s.confirmed, s.recent = w.reporter.times()
 
-	writes, underWay := l.store.Writes()
-	commit, applied, p := l.raft.CommitIndex(), l.fsm.newest.Load(), l.proposer.Load()
+	writes, underWay := w.store.Writes()
+	commit, applied, p := w.raft.CommitIndex(), w.fsm.newest.Load(), w.leadership.proposer.Load()
 	s.diskStalls = underWay && writes == w.writes
-	uncommitted := s.leader.isSelf && (s.diskStalls || l.raft.LastIndex() > commit)
+	uncommitted := s.leader.isSelf && (s.diskStalls || w.raft.LastIndex() > commit)
 	s.commitStalls = commit == w.commit && applied == w.applied && (uncommitted || p != nil && p.hasInFlight())
 	w.writes, w.commit, w.applied = writes, commit, applied
 	if !s.leader.isSelf {
@@ -114,9 +126,9 @@ func (w *watchdog) symptoms(now time.Time) symptoms {
 		s.entryTime = peer.TimeToSend(int(w.entryBytes.Load()))
 	}
 	var answer []string
-	reach := []string{l.cfg.ID}
+	reach := []string{w.cfg.ID}
 	for _, m := range servers {
-		if c := l.transport.Contacts.Of(m.ID); c.Term == s.leader.term && now.Sub(c.Sent) < l.cfg.HeartbeatTimeout {
+		if c := w.transport.Contacts.Of(m.ID); c.Term == s.leader.term && now.Sub(c.Sent) < w.cfg.HeartbeatTimeout {
 			if answer = append(answer, string(m.ID)); !c.CutOff {
 				reach = append(reach, string(m.ID))
 			}

@@ -26,43 +26,43 @@ import (
 const candidateStep = 25 * time.Millisecond
 
 // electSooner has raft check for a lost leader. Its goroutine ends after that, or when the log is closed.
-func (l *Log) electSooner(lost leaderInfo) {
+func (r *router) electSooner(lost leaderInfo) {
 	var voters []string
-	for _, s := range l.servers() {
+	for _, s := range r.raft.servers() {
 		if s.Suffrage == raft.Voter && string(s.ID) != lost.id {
 			voters = append(voters, string(s.ID))
 		}
 	}
 	slices.Sort(voters)
-	place := slices.Index(voters, l.cfg.ID)
+	place := slices.Index(voters, r.cfg.ID)
 	if place < 0 {
 		return
 	}
-	l.running.Go(func() {
-		silence := l.cfg.HeartbeatTimeout + time.Duration(place)*candidateStep
-		if !peer.Sleep(l.leader.ctx, silence) {
+	r.helpers.Go(func() {
+		silence := r.cfg.HeartbeatTimeout + time.Duration(place)*candidateStep
+		if !peer.Sleep(r.ctx, silence) {
 			return
 		}
 		// Raft counts the end of its last disk write as contact with the leader, and that can be after the stream broke.
-		if rest := silence - time.Since(l.raft.LastContact()); rest > 0 && !peer.Sleep(l.leader.ctx, rest) {
+		if rest := silence - time.Since(r.raft.LastContact()); rest > 0 && !peer.Sleep(r.ctx, rest) {
 			return
 		}
-		if l.currentLeader() == lost {
-			l.checkHeartbeat()
+		if r.raft.currentLeader() == lost {
+			r.raft.checkHeartbeat()
 		}
 	})
 }
 
 // checkHeartbeat has raft compare the time since the last message of the leader with the heartbeat timeout now. Raft does
 // that when the timeout becomes shorter, so it is made longer first; the election timeout is never the shorter of the two.
-func (l *Log) checkHeartbeat() {
+func (r *raftNode) checkHeartbeat() {
 	for _, change := range []time.Duration{time.Millisecond, -time.Millisecond} {
-		err := l.tuneRaft(func(r *raft.ReloadableConfig) {
-			r.HeartbeatTimeout += change
-			r.ElectionTimeout += change
+		err := r.tune(func(c *raft.ReloadableConfig) {
+			c.HeartbeatTimeout += change
+			c.ElectionTimeout += change
 		})
 		if err != nil {
-			l.logger.Warn("cannot change raft's timeouts", "error", err)
+			r.logger.Warn("cannot change raft's timeouts", "error", err)
 		}
 	}
 }
@@ -70,14 +70,14 @@ func (l *Log) checkHeartbeat() {
 // Hurry makes a follower that knows no leader check its heartbeat timeout now. Tests with long timeouts call it, so that the
 // first election of a cluster does not wait for them.
 func (l *Log) Hurry() {
-	if l.raft.State() == raft.Follower && l.currentLeader().id == "" && len(l.servers()) > 1 {
-		l.checkHeartbeat()
+	if l.raft.State() == raft.Follower && l.raft.currentLeader().id == "" && len(l.raft.servers()) > 1 {
+		l.raft.checkHeartbeat()
 	}
 }
 
 // electSingleNode makes the only node of a cluster lead at once, and not after a heartbeat timeout.
-func (l *Log) electSingleNode() {
-	if servers := l.servers(); len(servers) == 1 && servers[0].ID == raft.ServerID(l.cfg.ID) {
-		l.checkHeartbeat()
+func (r *raftNode) electSingleNode() {
+	if servers := r.servers(); len(servers) == 1 && servers[0].ID == raft.ServerID(r.id) {
+		r.checkHeartbeat()
 	}
 }

@@ -22,7 +22,7 @@ func TestLeaderThatDiesDuringAWriteIsReplacedSoon(t *testing.T) {
 			}
 			leader.propose(t, "b")
 			pass(time.Millisecond)
-			leader.log.endRaft() // or closing the log would wait for the commit
+			leader.log.raft.end() // or closing the log would wait for the commit
 			c.kill(leader)
 			pass(followers[0].log.cfg.HeartbeatTimeout + 4*candidateStep)
 			if followers[0].log.Status().Role != "leader" && followers[1].log.Status().Role != "leader" {

@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/grove-coordination/grove/core/replica/disk"
 )
 
 // Workaround: raft's election timeout includes four writes that follow each other: the term and the vote of the candidate,
@@ -22,23 +24,25 @@ const (
 // fails after the first also makes the timeout four times as long. A node that is cut off counts none, because its pre-votes
 // fail and its term stays. The goroutine of the watchdog owns it.
 type electionBackoff struct {
-	log        *Log
-	leaderTerm uint64 // in which the node has known a leader last, or has started
+	raft       *raftNode
+	store      *disk.Store
+	setting    time.Duration // Config.ElectionTimeout
+	leaderTerm uint64        // in which the node has known a leader last, or has started
 }
 
 // update sets the timeout that raft reads at the beginning of its next election.
 func (b *electionBackoff) update() {
-	l, now := b.log, b.log.currentLeader()
+	now := b.raft.currentLeader()
 	if now.isSelf || now.id != "" {
 		b.leaderTerm = now.term
 	}
 	failed := max(now.term-b.leaderTerm, 1)
-	want := l.cfg.ElectionTimeout * time.Duration(1<<min(2*(failed-1), maxDoublings))
-	want = min(max(want, writesInElection*l.store.WriteTime()), l.cfg.ElectionTimeout<<maxDoublings)
-	if l.raft.ReloadableConfig().ElectionTimeout == want {
+	want := b.setting * time.Duration(1<<min(2*(failed-1), maxDoublings))
+	want = min(max(want, writesInElection*b.store.WriteTime()), b.setting<<maxDoublings)
+	if b.raft.ReloadableConfig().ElectionTimeout == want {
 		return
 	}
-	if err := l.tuneRaft(func(r *raft.ReloadableConfig) { r.ElectionTimeout = max(want, r.HeartbeatTimeout) }); err != nil {
-		l.logger.Warn("cannot change raft's timeouts", "error", err)
+	if err := b.raft.tune(func(r *raft.ReloadableConfig) { r.ElectionTimeout = max(want, r.HeartbeatTimeout) }); err != nil {
+		b.raft.logger.Warn("cannot change raft's timeouts", "error", err)
 	}
 }

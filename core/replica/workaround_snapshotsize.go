@@ -1,6 +1,10 @@
 package replica
 
-import "github.com/hashicorp/raft"
+import (
+	"context"
+
+	"github.com/hashicorp/raft"
+)
 
 // Workaround: raft takes a snapshot after a number of entries. Grove packs records, so 8192 entries can have a few kilobytes
 // or several gigabytes.
@@ -40,34 +44,21 @@ func (s *logSize) add(index uint64, bytes int) {
 	}
 }
 
-// snapshotByBytes writes a snapshot whenever the log has grown by its limit, and keeps about as much log behind it. It ends
-// when the log is closed.
-func (l *Log) snapshotByBytes() {
+// snapshotByBytes writes a snapshot whenever the log has grown by its limit, and keeps about as much log behind it, but no
+// more entries than trailing. It runs until ctx ends.
+func (r *raftNode) snapshotByBytes(ctx context.Context, f *fsm, trailing uint64) {
 	for {
 		select {
-		case <-l.leader.ctx.Done():
+		case <-ctx.Done():
 			return
-		case <-l.fsm.early.caughtUp:
-			if err := l.Snapshot(); err != nil && l.leader.ctx.Err() == nil {
-				l.logger.Warn("no snapshot was written, so the log keeps growing", "error", err)
-			}
-		case entries := <-l.fsm.size.due:
-			err := l.tuneRaft(func(r *raft.ReloadableConfig) { r.TrailingLogs = min(entries, l.cfg.TrailingLogs) })
-			if err != nil {
-				l.logger.Warn("the log is kept longer than necessary", "error", err)
-			}
-			if err := l.Snapshot(); err != nil && l.leader.ctx.Err() == nil {
-				l.logger.Warn("no snapshot was written, so the log keeps growing", "error", err)
+		case <-f.early.caughtUp:
+		case entries := <-f.size.due:
+			if err := r.tune(func(c *raft.ReloadableConfig) { c.TrailingLogs = min(entries, trailing) }); err != nil {
+				r.logger.Warn("the log is kept longer than necessary", "error", err)
 			}
 		}
+		if err := r.writeSnapshot(); err != nil && ctx.Err() == nil {
+			r.logger.Warn("no snapshot was written, so the log keeps growing", "error", err)
+		}
 	}
-}
-
-// tuneRaft changes raft's settings while it runs.
-func (l *Log) tuneRaft(change func(*raft.ReloadableConfig)) error {
-	l.tuning.Lock()
-	defer l.tuning.Unlock()
-	settings := l.raft.ReloadableConfig()
-	change(&settings)
-	return l.raft.ReloadConfig(settings)
 }

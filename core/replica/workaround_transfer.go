@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/grove-coordination/grove/core/replica/membership"
 )
 
 // Workaround: raft.LeadershipTransfer picks the voter to which the leader has sent most of the log. That can be a voter that
@@ -20,11 +22,13 @@ const answerTime = 300 * time.Millisecond
 var errNoSuccessor = errors.New("no other voter answers and applies entries")
 
 // HandOver transfers the leadership to a voter that answers and has the log. If it does not take it, the next one gets it.
-func (l *Log) HandOver(ctx context.Context) error {
+func (l *Log) HandOver(ctx context.Context) error { return l.raft.handOver(ctx, l.members) }
+
+func (r *raftNode) handOver(ctx context.Context, members *membership.Node) error {
 	err := errNoSuccessor
-	for _, m := range l.members.Successors(ctx, answerTime) {
+	for _, m := range members.Successors(ctx, answerTime) {
 		to := m.Server()
-		if err = l.raft.LeadershipTransferToServer(to.ID, to.Address).Error(); err == nil || l.raft.State() != raft.Leader {
+		if err = r.LeadershipTransferToServer(to.ID, to.Address).Error(); err == nil || r.State() != raft.Leader {
 			return nil
 		}
 	}

@@ -1,0 +1,79 @@
+package replica
+
+import (
+	"context"
+	"net"
+	"time"
+
+	"github.com/grove-coordination/grove/core/replica/cluster"
+	"github.com/grove-coordination/grove/core/replica/membership"
+)
+
+// AddObserver adds a member without a vote, or gives a member another address; see membership.Node.AddObserver.
+func (l *Log) AddObserver(ctx context.Context, m cluster.Member, after uint64) (index uint64, err error) {
+	return l.members.AddObserver(ctx, m, after)
+}
+
+// CheckRuns is nil when a new member answers; see membership.Node.CheckRuns.
+func (l *Log) CheckRuns(ctx context.Context, m cluster.Member) error {
+	return l.members.CheckRuns(ctx, m)
+}
+
+// HaveMajority reports whether a majority of new voters has the log; see membership.Node.HaveMajority.
+func (l *Log) HaveMajority(ctx context.Context, voters []cluster.Member) bool {
+	return l.members.HaveMajority(ctx, voters)
+}
+
+// GiveVote gives an observer a vote if it has the log; see membership.Node.GiveVote.
+func (l *Log) GiveVote(ctx context.Context, m cluster.Member, after uint64) (index uint64, err error) {
+	return l.members.GiveVote(ctx, m, after)
+}
+
+// Promote gives an observer a vote; see membership.Node.Promote.
+func (l *Log) Promote(ctx context.Context, id string, after uint64) (index uint64, err error) {
+	return l.members.Promote(ctx, id, after)
+}
+
+// Remove removes a member; see membership.Node.Remove.
+func (l *Log) Remove(ctx context.Context, id string, after uint64) (index uint64, err error) {
+	return l.members.Remove(ctx, id, after)
+}
+
+// Levels asks every member for its Config.Level; see membership.Node.Levels.
+func (l *Log) Levels(ctx context.Context) map[string]uint64 { return l.members.Levels(ctx) }
+
+// FoundingLevel returns the feature level with which the cluster is to begin; see membership.Node.FoundingLevel.
+func (l *Log) FoundingLevel() uint64 { return l.members.FoundingLevel() }
+
+// Survey asks every member for its state; see membership.Node.Survey.
+func (l *Log) Survey(ctx context.Context, within time.Duration) []membership.State {
+	return l.members.Survey(ctx, within)
+}
+
+// Ask puts a question to Config.Answer of another member; see membership.Node.Ask. Releases without it refuse.
+func (l *Log) Ask(ctx context.Context, id, question string, within time.Duration) (answer string, err error) {
+	return l.members.Ask(ctx, id, question, within)
+}
+
+// Link opens a connection to Config.Link of another member; see membership.Node.Link. Releases without it close it.
+func (l *Log) Link(ctx context.Context, id string) (net.Conn, error) { return l.members.Link(ctx, id) }
+
+// Clients asks another member for its Config.Clients. Releases without it answer nothing.
+func (l *Log) Clients(ctx context.Context, id string) ([]byte, error) {
+	return l.members.Clients(ctx, id)
+}
+
+// Denials asks another member for its Config.Denials. Releases without it answer nothing.
+func (l *Log) Denials(ctx context.Context, id string) ([]byte, error) {
+	return l.members.Denials(ctx, id)
+}
+
+// Vitals asks another member for its Config.Vitals. Releases without it answer nothing.
+func (l *Log) Vitals(ctx context.Context, id string) ([]byte, error) {
+	return l.members.Vitals(ctx, id)
+}
+
+// AskFrontends passes a request to Config.Frontends of another member. Releases without it answer nothing.
+func (l *Log) AskFrontends(ctx context.Context, id string, request []byte) ([]byte, error) {
+	return l.members.AskFrontends(ctx, id, request)
+}
