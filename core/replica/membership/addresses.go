@@ -1,7 +1,6 @@
 package membership
 
 import (
-	"context"
 	"errors"
 	"net"
 	"slices"
@@ -28,29 +27,38 @@ const (
 	pauseAfterRefusal   = 10 * time.Second // the leader changes no other member while it checks an address
 )
 
+// addressBook brings the configured addresses into the log, and has the port use them meanwhile.
+type addressBook struct {
+	*local
+	ask *asker
+
+	directory directory
+	unsettled []cluster.Member // addresses that the log may lack; set by planAddresses, then owned by settleAddresses
+}
+
 // planAddresses finds the members whose configured addresses the log may lack. begunAs has the ids of the cluster's first
 // list.
-func (n *Node) planAddresses(inLog []cluster.Member, begunAs []cluster.ID) error {
+func (b *addressBook) planAddresses(inLog []cluster.Member, begunAs []cluster.ID) error {
 	if len(inLog) == 0 {
 		return nil // this node has no data yet
 	}
-	last, pending, err := n.Store.MemberList()
+	last, pending, err := b.Store.MemberList()
 	if err != nil {
 		return err
 	}
-	list := listID(n.Config.Members)
+	list := listID(b.Members)
 	if changed := list != last && (last != 0 || !anyFits(begunAs, list)); changed {
 		pending = list != noList
-		if err := n.Store.SetMemberList(list, pending); err != nil {
+		if err := b.Store.SetMemberList(list, pending); err != nil {
 			return err
 		}
 	}
 	switch {
 	case list != noList && pending:
-		n.unsettled = slices.Clone(n.Config.Members)
-		n.directory.prefer(n.Config.Members)
-	case len(n.Join) > 0, len(inLog) == 1 && inLog[0].ID == n.Self.ID && !n.AnyPort && replaces(n.Self.Addr, inLog[0].Addr):
-		n.unsettled = []cluster.Member{n.Self}
+		b.unsettled = slices.Clone(b.Members)
+		b.directory.prefer(b.Members)
+	case len(b.Join) > 0, len(inLog) == 1 && inLog[0].ID == b.Self.ID && !b.AnyPort && replaces(b.Self.Addr, inLog[0].Addr):
+		b.unsettled = []cluster.Member{b.Self}
 	}
 	return nil
 }
@@ -74,69 +82,52 @@ func replaces(own, inLog string) bool {
 }
 
 // settleAddresses runs until the log has the addresses that planAddresses has found, or until Stop.
-func (n *Node) settleAddresses() {
-	if len(n.unsettled) == 0 {
+func (b *addressBook) settleAddresses() {
+	if len(b.unsettled) == 0 {
 		return
 	}
 	for start := time.Now(); ; {
 		refused := false
-		n.unsettled = slices.DeleteFunc(n.unsettled, func(m cluster.Member) bool {
-			settled, err := n.settleAddress(m)
+		b.unsettled = slices.DeleteFunc(b.unsettled, func(m cluster.Member) bool {
+			settled, err := b.settleAddress(m)
 			if errors.Is(err, ErrRefused) {
 				refused = true
-				n.log.Warn("the member list does not have the address of this node yet", "address", m.Addr, "error", err)
+				b.log.Warn("the member list does not have the address of this node yet", "address", m.Addr, "error", err)
 			}
 			return settled
 		})
-		if len(n.unsettled) == 0 {
+		if len(b.unsettled) == 0 {
 			break
 		}
 		pause := min(peer.MinPause+time.Since(start)/20, longestAddressPause)
 		if refused {
 			pause = pauseAfterRefusal
 		}
-		if !peer.Sleep(n.ctx, pause) {
+		if !peer.Sleep(b.ctx, pause) {
 			return
 		}
 	}
-	if list := listID(n.Config.Members); list != noList {
-		if err := n.Store.SetMemberList(list, false); err != nil {
-			n.log.Warn("cannot note that the log has the addresses of cluster.members", "error", err)
+	if list := listID(b.Members); list != noList {
+		if err := b.Store.SetMemberList(list, false); err != nil {
+			b.log.Warn("cannot note that the log has the addresses of cluster.members", "error", err)
 		}
 	}
 }
 
 // settleAddress reports whether the leader and this node list a member at its configured address, or the leader does not
 // list it any more. If the member is this node, it asks the leader for the change.
-func (n *Node) settleAddress(m cluster.Member) (settled bool, err error) {
-	listed, err := n.findAndAskLeader(peer.Request{Kind: peer.RequestIsMember, Member: cluster.Member{ID: m.ID}})
+func (b *addressBook) settleAddress(m cluster.Member) (settled bool, err error) {
+	listed, err := b.ask.findAndAskLeader(peer.Request{Kind: peer.RequestIsMember, Member: cluster.Member{ID: m.ID}})
 	if err != nil {
-		n.log.Debug("no leader tells the address of a member", "member", m.ID, "error", err)
+		b.log.Debug("no leader tells the address of a member", "member", m.ID, "error", err)
 		return false, nil
 	}
-	if here, _ := n.find(m.ID); listed.Value == 0 || listed.Text == m.Addr && here.Addr == m.Addr {
-		n.directory.forget(m.ID)
+	if here, _ := b.find(m.ID); listed.Value == 0 || listed.Text == m.Addr && here.Addr == m.Addr {
+		b.directory.forget(m.ID)
 		return true, nil
 	}
-	if m.ID == n.Self.ID && listed.Text != m.Addr {
-		_, err = n.findAndAskLeader(peer.Request{Kind: peer.RequestMove, Member: m})
+	if m.ID == b.Self.ID && listed.Text != m.Addr {
+		_, err = b.ask.findAndAskLeader(peer.Request{Kind: peer.RequestMove, Member: m})
 	}
 	return false, err
-}
-
-// findAndAskLeader sends a request to the leader, also when the leader does not reach this node.
-func (n *Node) findAndAskLeader(r peer.Request) (reply peer.Reply, err error) {
-	ctx, cancel := context.WithTimeout(n.ctx, peer.LeaderReply)
-	defer cancel()
-	r.Cluster = n.Cluster()
-	if reply = n.Answer(ctx, r); reply.Kind == peer.NotLeader {
-		nodes := n.otherNodes()
-		if reply.Text != "" {
-			nodes = slices.Insert(nodes, 0, n.leaderAt(reply.Text))
-		}
-		if reply, err = n.askAny(ctx, nodes, r); err != nil {
-			return reply, err
-		}
-	}
-	return reply, errOf(reply)
 }

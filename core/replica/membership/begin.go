@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -19,121 +20,95 @@ const (
 	joinWarnings = 5 * time.Second // between two warnings about it
 )
 
+// joiner brings this node into its cluster, and to its vote: it joins, bootstraps (bootstrap.go) or returns (rejoin.go).
+// The caller of Node.Begin runs the first part, and the goroutine of becomeMember the rest. Only they change the fields.
+type joiner struct {
+	*local
+	ask     *asker
+	watch   *leaderWatch
+	promote func(ctx context.Context, id string, after uint64) (uint64, error) // Node.Promote
+
+	proposal atomic.Uint64 // the id that this node proposes for a new cluster, see bootstrap.go; 0: none
+	founding atomic.Uint64 // what keyFounding holds, see level.go
+}
+
 // Begin finds out to which cluster this node belongs: the one of its log, the one that it joins, or a new one. A node
 // without data in a new cluster of several does not know that yet: its port keeps raft's connections out until becomeMember
 // knows.
-func (n *Node) Begin(conf *raft.Config) error {
-	id, hasLog, err := n.Store.Identity()
+func (n *Node) Begin(conf *raft.Config) error { return n.joiner.begin(conf) }
+
+func (j *joiner) begin(conf *raft.Config) error {
+	id, hasLog, err := j.Store.Identity()
 	if err != nil {
 		return err
 	}
-	n.Port.SetCluster(id)
-	if err := n.readFoundingLevel(); err != nil {
+	j.Port.SetCluster(id)
+	if err := j.readFoundingLevel(); err != nil {
 		return err
 	}
-	if len(n.Join) == 0 && !hasLog && len(n.Config.Members) > 1 {
-		return n.prepareBootstrap()
+	if len(j.Join) == 0 && !hasLog && len(j.Members) > 1 {
+		return j.prepareBootstrap()
 	}
-	n.Port.AllowRaft()
+	j.Port.AllowRaft()
 	switch {
-	case len(n.Join) > 0:
-		return n.join(hasLog)
+	case len(j.Join) > 0:
+		return j.join(hasLog)
 	case hasLog:
 		return nil
 	}
-	if err := n.found(cluster.NewID(n.Config.Members), n.Config.Level); err != nil {
+	if err := j.found(cluster.NewID(j.Members), j.Level); err != nil {
 		return err
 	}
-	first := cluster.Voters([]cluster.Member{n.Self})
-	if err := n.Store.Bootstrap(conf, n.Transport, first); err != nil {
+	first := cluster.Voters([]cluster.Member{j.Self})
+	if err := j.Store.Bootstrap(conf, j.Transport, first); err != nil {
 		return err
 	}
-	return n.Store.Mark(n.Cluster())
+	return j.Store.Mark(j.Port.Cluster())
 }
 
-func (n *Node) setCluster(id cluster.ID) error {
-	n.Port.SetCluster(id)
-	return n.Store.SetCluster(id)
+func (j *joiner) setCluster(id cluster.ID) error {
+	j.Port.SetCluster(id)
+	return j.Store.SetCluster(id)
 }
 
 // join asks the members in Config.Join to add this node. A node that has a log was added before: it only checks that it
 // belongs to their cluster, and starts without an answer when none of them is up yet.
-func (n *Node) join(hasLog bool) error {
-	ctx, cancel := context.WithTimeout(n.ctx, joinTimeout)
+func (j *joiner) join(hasLog bool) error {
+	ctx, cancel := context.WithTimeout(j.ctx, joinTimeout)
 	defer cancel()
 	go func() { // ends with ctx
 		select {
-		case <-n.GiveUp:
+		case <-j.GiveUp:
 			cancel()
 		case <-ctx.Done():
 		}
 	}()
-	request := peer.Request{Kind: peer.RequestJoin, Cluster: n.Cluster(), Member: n.Self}
+	request := peer.Request{Kind: peer.RequestJoin, Cluster: j.Port.Cluster(), Member: j.Self}
 	var reasons error // of the last attempt that the end of ctx did not cut short
 	for warned := (time.Time{}); ; {
-		reply, err := n.askAny(ctx, n.joinTargets(), request)
+		reply, err := j.ask.askAny(ctx, j.joinTargets(), request)
 		if reasons == nil || ctx.Err() == nil {
 			reasons = err
 		}
 		switch {
-		case reply.Kind == peer.Done && n.Cluster() == 0:
-			return n.setCluster(cluster.ID(reply.Value))
+		case reply.Kind == peer.Done && j.Port.Cluster() == 0:
+			return j.setCluster(cluster.ID(reply.Value))
 		case reply.Kind == peer.Done:
 			return nil
 		case reply.Kind == peer.Refused:
 			return fmt.Errorf("join the cluster: %w", errOf(reply))
 		case hasLog:
-			n.log.Info("no member of cluster.join answers: this node starts with the cluster of its log", "error", err)
+			j.log.Info("no member of cluster.join answers: this node starts with the cluster of its log", "error", err)
 			return nil
 		}
 		if time.Since(warned) > joinWarnings {
 			warned = time.Now()
-			n.log.Warn("this node has not joined the cluster yet", "error", err)
+			j.log.Warn("this node has not joined the cluster yet", "error", err)
 		}
 		if !peer.Sleep(ctx, joinPause) {
 			return fmt.Errorf("join the cluster: %w", reasons)
 		}
 	}
-}
-
-// joinTargets lists the nodes of Config.Join. Their ids are not known.
-func (n *Node) joinTargets() (nodes []cluster.Member) {
-	for _, addr := range n.Join {
-		nodes = append(nodes, cluster.Member{Addr: addr})
-	}
-	return nodes
-}
-
-// askAny asks one node after the other until one leads to an answer. The error has the reason for every node.
-func (n *Node) askAny(ctx context.Context, nodes []cluster.Member, r peer.Request) (peer.Reply, error) {
-	var all error
-	for _, m := range nodes {
-		reply, err := n.askAt(ctx, m, r)
-		if err == nil {
-			return reply, nil
-		}
-		if all == nil {
-			all = err
-		} else {
-			all = fmt.Errorf("%w; %w", all, err)
-		}
-	}
-	if all == nil {
-		all = peer.ErrNoLeader
-	}
-	return peer.Reply{}, all
-}
-
-// askAt asks a node, and the leader if that node names one.
-func (n *Node) askAt(ctx context.Context, m cluster.Member, r peer.Request) (peer.Reply, error) {
-	reply, err := n.Port.AskMember(ctx, m, r, peer.QuickReply)
-	if err == nil && reply.Kind == peer.NotLeader && reply.Text != "" {
-		reply, err = n.Port.Ask(ctx, reply.Text, r, peer.QuickReply)
-	}
-	if err == nil && reply.Kind == peer.NotLeader {
-		return reply, fmt.Errorf("%s: %w", m.Addr, peer.ErrNoLeader)
-	}
-	return reply, err
 }
 
 // sameMembersHint is added to errors that a wrong list of members can cause.
@@ -156,7 +131,7 @@ func (n *Node) CheckConfiguration(inLog []cluster.Member) error {
 	if err := checkConfiguration(n.Config.Members, inLog, len(n.Join) > 0, n.Cluster(), restoredFrom, last); err != nil {
 		return err
 	}
-	return n.planAddresses(inLog, []cluster.ID{n.Cluster(), restoredFrom})
+	return n.addresses.planAddresses(inLog, []cluster.ID{n.Cluster(), restoredFrom})
 }
 
 func checkConfiguration(configured, inLog []cluster.Member, joined bool, knownLists ...cluster.ID) error {

@@ -34,27 +34,27 @@ const firstIndex, firstTerm = 1, 1
 
 // prepareBootstrap is called before raft starts. A node that was killed while it bootstrapped has a term and no log; raft
 // would refuse to bootstrap it.
-func (n *Node) prepareBootstrap() error {
-	n.Port.SetCluster(listID(n.Config.Members))
-	term, err := n.Store.CurrentTerm()
+func (j *joiner) prepareBootstrap() error {
+	j.Port.SetCluster(listID(j.Members))
+	term, err := j.Store.CurrentTerm()
 	if err == nil && term <= firstTerm {
-		err = n.Store.ResetTerm()
+		err = j.Store.ResetTerm()
 	}
 	return err
 }
 
 // becomeMember brings this node into its cluster, if it is not there yet, and to its vote. It ends then, or with Stop.
-func (n *Node) becomeMember() {
-	if !n.Port.RaftAllowed() {
-		n.bootstrapOrRejoin()
+func (j *joiner) becomeMember() {
+	if !j.Port.RaftAllowed() {
+		j.bootstrapOrRejoin()
 		return
 	}
-	pending, err := n.Store.VotePending()
+	pending, err := j.Store.VotePending()
 	if err != nil {
-		n.log.Warn("cannot read whether this node is to become a voter", "error", err)
+		j.log.Warn("cannot read whether this node is to become a voter", "error", err)
 	}
-	if pending || len(n.Join) > 0 && !n.Observer {
-		n.awaitVote()
+	if pending || len(j.Join) > 0 && !j.Observer {
+		j.awaitVote()
 	}
 }
 
@@ -62,54 +62,54 @@ func (n *Node) becomeMember() {
 var errNoAgreement = errors.New("this node has no data, and the members of the new cluster have not agreed on its id")
 
 // bootstrapOrRejoin asks the other members until the node is part of the cluster.
-func (n *Node) bootstrapOrRejoin() {
+func (j *joiner) bootstrapOrRejoin() {
 	start, quick := time.Now(), quickRounds
 	for pause := peer.MinPause; ; pause = min(2*pause, peer.MaxPause) {
-		err := n.tryBootstrapOrRejoin()
+		err := j.tryBootstrapOrRejoin()
 		if err == nil {
 			return
 		}
 		if errors.Is(err, errNoAgreement) && quick > 0 {
 			pause, quick = 2*peer.MinPause, quick-1
-		} else if time.Since(start) > quietTime && n.ctx.Err() == nil {
-			n.noLeader.Store(&err)
-			n.Logger.WarnSometimes("bootstrap", err.Error())
+		} else if time.Since(start) > quietTime && j.ctx.Err() == nil {
+			j.watch.noLeader.Store(&err)
+			j.Logger.WarnSometimes("bootstrap", err.Error())
 		}
-		if !peer.Sleep(n.ctx, pause) {
+		if !peer.Sleep(j.ctx, pause) {
 			return
 		}
 	}
 }
 
-func (n *Node) tryBootstrapOrRejoin() error {
-	others := n.askOthers()
+func (j *joiner) tryBootstrapOrRejoin() error {
+	others := j.askOthers()
 	if others.haveData() {
-		n.proposal.Store(uint64(others.decided()[0].id)) // for likelyCluster
+		j.proposal.Store(uint64(others.decided()[0].id)) // for likelyCluster
 		id, err := others.clusterToRejoin()
 		if err != nil {
 			return waitsForLeader(err)
 		}
-		return n.rejoin(id)
+		return j.rejoin(id)
 	}
-	proposed := cluster.ID(n.proposal.Load())
-	id := others.proposal(n.Self.ID, listID(n.Config.Members), proposed)
-	n.proposal.Store(uint64(id))
+	proposed := cluster.ID(j.proposal.Load())
+	id := others.proposal(j.Self.ID, listID(j.Members), proposed)
+	j.proposal.Store(uint64(id))
 	if err := others.errors(); err != nil {
 		return fmt.Errorf("this node has no data, and a new cluster starts when all its members are up: %d of %d are: %w",
-			others.answered()+1, len(n.Config.Members), err)
+			others.answered()+1, len(j.Members), err)
 	}
 	if id == 0 || id != proposed || others.count(id) < len(others) {
 		return fmt.Errorf("%w: %v", errNoAgreement, others)
 	}
-	return n.bootstrap(id, others.lowestLevel(n.Config.Level))
+	return j.bootstrap(id, others.lowestLevel(j.Level))
 }
 
 // likelyCluster returns the id of the cluster, or the one that a node without data expects it to have.
-func (n *Node) likelyCluster() cluster.ID {
-	if proposed := cluster.ID(n.proposal.Load()); proposed != 0 && !n.Port.RaftAllowed() {
+func (j *joiner) likelyCluster() cluster.ID {
+	if proposed := cluster.ID(j.proposal.Load()); proposed != 0 && !j.Port.RaftAllowed() {
 		return proposed
 	}
-	return n.Cluster()
+	return j.Port.Cluster()
 }
 
 // explainOtherCluster adds to the refusal by another cluster what the operator of a node without data can do.
@@ -121,56 +121,40 @@ func explainOtherCluster(err error) error {
 	return err
 }
 
-// answerHasData answers RequestHasData.
-func (n *Node) answerHasData(r peer.Request) peer.Reply {
-	if reply, ok := n.refuseOtherNode(r.Member.ID); ok {
-		return reply
-	}
-	if n.hasData() {
-		return peer.Reply{Kind: peer.Done, Value: 1}
-	}
-	return peer.Reply{Kind: peer.Done}
-}
-
-// hasData reports whether this node has more than the first configuration, or may have voted.
-func (n *Node) hasData() bool {
-	return n.raft.LastIndex() > firstIndex || n.raft.CurrentTerm() > firstTerm
-}
-
 // noteFirstList notes the configured list, so that release 0.3.0 still accepts it when the members have changed. That
 // release does not find the list in a random id.
-func (n *Node) noteFirstList() error {
-	if list := listID(n.Config.Members); list != n.Cluster() {
-		return n.Store.SetMemberList(list, false)
+func (j *joiner) noteFirstList() error {
+	if list := listID(j.Members); list != j.Port.Cluster() {
+		return j.Store.SetMemberList(list, false)
 	}
 	return nil
 }
 
 // bootstrap writes the first configuration of a new cluster. The other members do the same.
-func (n *Node) bootstrap(id cluster.ID, level uint64) error {
-	if err := n.found(id, level); err != nil {
+func (j *joiner) bootstrap(id cluster.ID, level uint64) error {
+	if err := j.found(id, level); err != nil {
 		return err
 	}
-	if err := n.noteFirstList(); err != nil {
+	if err := j.noteFirstList(); err != nil {
 		return err
 	}
-	if err := n.raft.BootstrapCluster(cluster.Voters(n.Config.Members)).Error(); err != nil {
+	if err := j.raft.BootstrapCluster(cluster.Voters(j.Members)).Error(); err != nil {
 		return fmt.Errorf("write the first configuration: %w", err)
 	}
-	n.mark()
-	n.takePart()
+	j.mark()
+	j.takePart()
 	return nil
 }
 
 // takePart lets raft's connections in: this node knows its cluster.
-func (n *Node) takePart() {
-	n.Port.AllowRaft()
-	n.noLeader.Store(nil)
+func (j *joiner) takePart() {
+	j.Port.AllowRaft()
+	j.watch.noLeader.Store(nil)
 }
 
 // mark writes the file that protects against a lost log. If that fails, the next start does it.
-func (n *Node) mark() {
-	if err := n.Store.Mark(n.Cluster()); err != nil {
-		n.log.Warn("cannot write cluster.id: if the log is lost, this node will not notice", "error", err)
+func (j *joiner) mark() {
+	if err := j.Store.Mark(j.Port.Cluster()); err != nil {
+		j.log.Warn("cannot write cluster.id: if the log is lost, this node will not notice", "error", err)
 	}
 }

@@ -17,5 +17,18 @@
 // A node that is added is an observer first and gets its vote when it has copied nearly all of the log. Otherwise a majority
 // could need a voter that is still copying, and nothing would be committed meanwhile.
 //
+// [Node] passes each call to one of its parts:
+//
+//	type         file          job
+//	local        local.go      know the configuration and the member list, and answer questions about this node
+//	asker        asker.go      ask the other members, and find the leader
+//	joiner       begin.go      join, bootstrap or return, and get the vote
+//	changer      change.go     on the leader: change the members, one change at a time
+//	leavers      leaving.go    on the leader: keep removed members up to date for a while
+//	addressBook  addresses.go  bring new addresses into the log
+//	leaderWatch  removed.go    find out why this node has no leader
+//
+// The joiner, the address book and the watch each have a goroutine from [Node.Start] until [Node.Stop] at the latest.
+//
 // This package is meant for Grove's own use. It is importable only so that programs for earlier releases keep working.
 package membership

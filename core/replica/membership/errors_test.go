@@ -44,7 +44,7 @@ func TestTextOfAnotherCluster(t *testing.T) {
 // Only the refusals above have a meaning for the node that asked. A node whose id begins with "cluster" belongs to the same
 // cluster: both releases must see a refusal and no more, whichever of them sends it.
 func TestOtherRefusals(t *testing.T) {
-	this := &Node{Config: Config{Self: cluster.Member{ID: "cluster-1"}}}
+	this := &local{Config: &Config{Self: cluster.Member{ID: "cluster-1"}}}
 	wrongNode, refused := this.refuseOtherNode("n2")
 	if want := "this node is cluster-1, and not n2"; !refused || wrongNode.Text != want {
 		t.Errorf("cluster-1 replies %+v to a request for n2, want %q", wrongNode, want)

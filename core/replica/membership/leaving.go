@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -19,40 +20,50 @@ const (
 	leavingHeartbeat = 50 * time.Millisecond // longest time between two messages
 	leavingEntries   = 64                    // in one message
 	leavingBytes     = 1 << 20               // a message takes no further entry once it has so much data
+
+	removalNotices = 100 // that the leader sends at most, within removalTime
+	removalTime    = time.Second
 )
+
+// leavers looks after the members that this node has removed as the leader.
+type leavers struct {
+	*local
+	leaving sync.Map       // by id, the *cluster.Member of those for which IsLeaving is true
+	running sync.WaitGroup // one goroutine for each removal. It ends with Node.Stop, or with the port if it waits for an answer
+}
 
 // IsLeaving reports, on the leader, whether it still accepts the proposals of a member that it has removed.
 func (n *Node) IsLeaving(id string) bool {
-	_, ok := n.leaving.Load(id)
+	_, ok := n.leavers.leaving.Load(id)
 	return ok
 }
 
 // markLeaving makes IsLeaving true for a member until the caller calls end.
-func (n *Node) markLeaving(m cluster.Member) (end func()) {
-	if n.LeaveTime == 0 || m.ID == n.Self.ID {
+func (l *leavers) markLeaving(m cluster.Member) (end func()) {
+	if l.LeaveTime == 0 || m.ID == l.Self.ID {
 		return func() {}
 	}
-	n.leaving.Store(m.ID, &m)
+	l.leaving.Store(m.ID, &m)
 	return func() {
-		n.leaving.CompareAndDelete(m.ID, &m) // a later removal of the same member has its own mark
-		n.OnChange()
+		l.leaving.CompareAndDelete(m.ID, &m) // a later removal of the same member has its own mark
+		l.OnChange()
 	}
 }
 
 // replicateToLeaving sends a removed member the committed entries after index, which it has. It ends after Config.LeaveTime,
 // at the first failure, when the member is added again, or when the term is over.
-func (n *Node) replicateToLeaving(term uint64, m cluster.Member, index uint64) {
+func (l *leavers) replicateToLeaving(term uint64, m cluster.Member, index uint64) {
 	began := time.Now()
-	for sent := began; time.Since(began) < n.LeaveTime && peer.Sleep(n.ctx, leavingPoll); {
-		entries, err := n.committedAfter(index)
-		if _, isMember := n.find(m.ID); err != nil || isMember || n.raft.State() != raft.Leader || n.raft.CurrentTerm() != term {
+	for sent := began; time.Since(began) < l.LeaveTime && peer.Sleep(l.ctx, leavingPoll); {
+		entries, err := l.committedAfter(index)
+		if _, isMember := l.find(m.ID); err != nil || isMember || l.raft.State() != raft.Leader || l.raft.CurrentTerm() != term {
 			return
 		}
 		if len(entries) == 0 && time.Since(sent) < leavingHeartbeat {
 			continue
 		}
-		if taken, err := n.Transport.SendCommitted(term, m.Server(), index, entries); !taken || err != nil {
-			n.log.Debug("a removed member takes no more entries", "member", m, "error", err)
+		if taken, err := l.Transport.SendCommitted(term, m.Server(), index, entries); !taken || err != nil {
+			l.log.Debug("a removed member takes no more entries", "member", m, "error", err)
 			return
 		}
 		probe.Count(probe.LeavingMember)
@@ -61,25 +72,48 @@ func (n *Node) replicateToLeaving(term uint64, m cluster.Member, index uint64) {
 }
 
 // sendMissing sends a removed member one message with the committed entries behind its last one.
-func (n *Node) sendMissing(term uint64, m cluster.Member, last uint64) (taken bool) {
+func (l *leavers) sendMissing(term uint64, m cluster.Member, last uint64) (taken bool) {
 	var before raft.Log
-	entries, err := n.committedAfter(last)
-	if err != nil || len(entries) == 0 || n.Store.GetLog(last, &before) != nil || n.raft.CurrentTerm() != term {
+	entries, err := l.committedAfter(last)
+	if err != nil || len(entries) == 0 || l.Store.GetLog(last, &before) != nil || l.raft.CurrentTerm() != term {
 		return false
 	}
-	taken, _, err = n.Transport.SendBehind(term, m.Server(), &before, entries)
+	taken, _, err = l.Transport.SendBehind(term, m.Server(), &before, entries)
 	return taken && err == nil
 }
 
 // committedAfter reads the entries of one message.
-func (n *Node) committedAfter(index uint64) (entries []*raft.Log, err error) {
-	last := min(n.raft.CommitIndex(), index+leavingEntries)
+func (l *leavers) committedAfter(index uint64) (entries []*raft.Log, err error) {
+	last := min(l.raft.CommitIndex(), index+leavingEntries)
 	for size := 0; index < last && size < leavingBytes; index++ {
 		entry := new(raft.Log)
-		if err := n.Store.GetLog(index+1, entry); err != nil {
+		if err := l.Store.GetLog(index+1, entry); err != nil {
 			return nil, err
 		}
 		entries, size = append(entries, entry), size+len(entry.Data)
 	}
 	return entries, nil
+}
+
+// electNow has a voter begin an election, when this node was the leader and has removed itself. Without that the others
+// would wait for a heartbeat timeout.
+func (l *leavers) electNow(term uint64, successor cluster.Member) {
+	if err := l.Transport.ElectNow(term, successor.Server()); err != nil {
+		l.log.Debug("the next leader was not told to begin an election", "member", successor, "error", err)
+	}
+}
+
+// notifyRemoved tells a removed member that its removal is committed; raft sends it nothing any more. For a second, the
+// leader sends it the entries that it lacks. A member that does not answer gets no second notice.
+func (l *leavers) notifyRemoved(term uint64, m cluster.Member, index uint64) (knows bool) {
+	for range removalNotices {
+		taken, last, err := l.Transport.SendBehind(term, m.Server(), &raft.Log{Index: index, Term: term}, nil)
+		if taken || err != nil {
+			return err == nil
+		}
+		if !l.sendMissing(term, m, last) && !peer.Sleep(l.ctx, removalTime/removalNotices) {
+			return false
+		}
+	}
+	return false
 }

@@ -6,7 +6,6 @@ import (
 	"sync"
 
 	"github.com/grove-coordination/grove/core/replica/cluster"
-	"github.com/grove-coordination/grove/core/replica/peer"
 )
 
 // firstLevel is the feature level of the first release, commit 6535163, which does not know the question.
@@ -21,7 +20,7 @@ func (n *Node) Levels(ctx context.Context) map[string]uint64 {
 		asked.Go(func() {
 			level := n.Config.Level
 			if m.ID != n.Self.ID {
-				level, _ = n.askLevel(ctx, m) // the caller names the member that does not answer
+				level, _ = n.ask.askLevel(ctx, m) // the caller names the member that does not answer
 			}
 			mu.Lock()
 			defer mu.Unlock()
@@ -30,26 +29,6 @@ func (n *Node) Levels(ctx context.Context) map[string]uint64 {
 	}
 	asked.Wait()
 	return levels
-}
-
-// askLevel returns the feature level of another member, or 0 and an error.
-func (n *Node) askLevel(ctx context.Context, m cluster.Member) (uint64, error) {
-	request := peer.Request{Kind: peer.RequestLevel, Cluster: n.Cluster(), Member: m}
-	switch reply, err := n.Port.AskMember(ctx, m, request, peer.QuickReply); {
-	case err != nil:
-		return 0, err
-	case reply.Kind == peer.Done:
-		return reply.Value, nil
-	}
-	return firstLevel, nil
-}
-
-// answerLevel tells the feature level of this node.
-func (n *Node) answerLevel(id string) peer.Reply {
-	if reply, ok := n.refuseOtherNode(id); ok {
-		return reply
-	}
-	return peer.Reply{Kind: peer.Done, Value: n.Config.Level}
 }
 
 // keyFounding is the key in the meta store for the founding level. Its value is the id of the cluster with the level in
@@ -61,27 +40,27 @@ const levelBits = 0xFF
 // FoundingLevel returns the lowest feature level of the members that founded the cluster. It returns 0 unless this node was
 // one of them, and had a release after 0.3.0 then.
 func (n *Node) FoundingLevel() uint64 {
-	if stored := n.founding.Load(); stored&^levelBits == uint64(n.Cluster())&^levelBits {
+	if stored := n.joiner.founding.Load(); stored&^levelBits == uint64(n.Cluster())&^levelBits {
 		return stored & levelBits
 	}
 	return 0
 }
 
 // found stores the id and the founding level of a new cluster. It is called before the log gets its first entry.
-func (n *Node) found(id cluster.ID, level uint64) error {
+func (j *joiner) found(id cluster.ID, level uint64) error {
 	stored := uint64(id)&^levelBits | min(level, levelBits)
-	if err := n.Store.SetUint64(keyFounding, stored); err != nil {
+	if err := j.Store.SetUint64(keyFounding, stored); err != nil {
 		return fmt.Errorf("log: write %s: %w", keyFounding, err)
 	}
-	n.founding.Store(stored)
-	return n.setCluster(id)
+	j.founding.Store(stored)
+	return j.setCluster(id)
 }
 
-func (n *Node) readFoundingLevel() error {
-	stored, err := n.Store.GetUint64(keyFounding)
+func (j *joiner) readFoundingLevel() error {
+	stored, err := j.Store.GetUint64(keyFounding)
 	if err != nil {
 		return fmt.Errorf("log: read %s: %w", keyFounding, err)
 	}
-	n.founding.Store(stored)
+	j.founding.Store(stored)
 	return nil
 }

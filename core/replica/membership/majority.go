@@ -18,9 +18,9 @@ const countTimeout = 2 * time.Second
 
 // checkMajorityWithout is an error, mostly ErrNoMajority, when the voters other than m are no working majority among
 // themselves. A member without a vote can always go.
-func (n *Node) checkMajorityWithout(ctx context.Context, m cluster.Member) error {
+func (c *changer) checkMajorityWithout(ctx context.Context, m cluster.Member) error {
 	var voters []cluster.Member
-	for _, other := range n.Members() {
+	for _, other := range c.members() {
 		if !other.Observer && other.ID != m.ID {
 			voters = append(voters, other)
 		}
@@ -31,7 +31,7 @@ func (n *Node) checkMajorityWithout(ctx context.Context, m cluster.Member) error
 	case len(voters) == 0:
 		return fmt.Errorf("%s is the only voter", m.ID)
 	}
-	if !n.HaveMajority(ctx, voters) {
+	if !c.ask.haveMajority(ctx, voters) {
 		return fmt.Errorf("%w: %d would remain", ErrNoMajority, len(voters))
 	}
 	return nil
@@ -39,13 +39,17 @@ func (n *Node) checkMajorityWithout(ctx context.Context, m cluster.Member) error
 
 // HaveMajority asks all voters at once and returns when more than half of them are up to date. Any node may ask.
 func (n *Node) HaveMajority(ctx context.Context, voters []cluster.Member) bool {
+	return n.ask.haveMajority(ctx, voters)
+}
+
+func (a *asker) haveMajority(ctx context.Context, voters []cluster.Member) bool {
 	ctx, cancel := context.WithTimeout(ctx, countTimeout)
 	var asking sync.WaitGroup
 	defer asking.Wait()
 	defer cancel()
 	answers := make(chan bool, len(voters))
 	for _, m := range voters {
-		asking.Go(func() { answers <- m.ID == n.Self.ID || n.isUpToDate(ctx, m) })
+		asking.Go(func() { answers <- m.ID == a.Self.ID || a.isUpToDate(ctx, m) })
 	}
 	working := 0
 	for range voters {
@@ -59,29 +63,9 @@ func (n *Node) HaveMajority(ctx context.Context, voters []cluster.Member) bool {
 	return false
 }
 
-// isUpToDate reports whether a member answers and has nearly all of the log. A member without any entry takes no part yet.
-func (n *Node) isUpToDate(ctx context.Context, m cluster.Member) bool {
-	has, err := n.progress(ctx, m)
-	if err != nil || has == 0 || has+nearlyAll < n.raft.LastIndex() {
-		n.log.Debug("a member is not up to date", "member", m, "last_index", has, "error", err)
-		return false
-	}
-	return true
-}
-
-// progress asks a member for the last index of its log. It is an error when no node answers at its address, or another one.
-func (n *Node) progress(ctx context.Context, m cluster.Member) (lastIndex uint64, err error) {
-	request := peer.Request{Kind: peer.RequestProgress, Cluster: n.Cluster(), Member: cluster.Member{ID: m.ID}}
-	reply, err := n.Port.AskAt(ctx, m, request, countTimeout)
-	if err != nil {
-		return 0, err
-	}
-	return reply.Value, errOfMember(reply)
-}
-
 // checkRunsAt is nil when a voter runs at its new address: the majority may need it there.
-func (n *Node) checkRunsAt(ctx context.Context, m cluster.Member) error {
-	if _, err := n.progress(ctx, m); err != nil {
+func (c *changer) checkRunsAt(ctx context.Context, m cluster.Member) error {
+	if _, err := c.ask.progress(ctx, m); err != nil {
 		return fmt.Errorf("%s is a voter and does not run at %s: start it there first: %w", m.ID, m.Addr, err)
 	}
 	return nil
@@ -95,7 +79,7 @@ func (n *Node) CheckRuns(ctx context.Context, m cluster.Member) error {
 	ctx, cancel := context.WithTimeout(ctx, startTime)
 	defer cancel()
 	for {
-		_, err := n.progress(ctx, m)
+		_, err := n.ask.progress(ctx, m)
 		if err == nil || !peer.Sleep(ctx, startTime/10) {
 			return err
 		}
@@ -104,9 +88,9 @@ func (n *Node) CheckRuns(ctx context.Context, m cluster.Member) error {
 
 // checkStopped is nil when a member that joins from another address does not run at its old one any more. Two nodes of one
 // name would disturb each other.
-func (n *Node) checkStopped(ctx context.Context, m cluster.Member) error {
-	if m.ID != n.Self.ID {
-		if _, err := n.progress(ctx, m); err != nil {
+func (c *changer) checkStopped(ctx context.Context, m cluster.Member) error {
+	if m.ID != c.Self.ID {
+		if _, err := c.ask.progress(ctx, m); err != nil {
 			return nil
 		}
 	}

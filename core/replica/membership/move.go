@@ -22,31 +22,31 @@ import (
 const oldAddressTimeout = time.Second
 
 // move gives the member m the address at which it runs now.
-func (n *Node) move(ctx context.Context, m cluster.Member, addr string) error {
+func (c *changer) move(ctx context.Context, m cluster.Member, addr string) error {
 	moved := m
-	moved.Addr = n.unusedSpelling(m.ID, addr)
+	moved.Addr = c.unusedSpelling(m.ID, addr)
 	if moved.Addr == m.Addr {
 		return nil
 	}
-	if len(n.Members()) > 1 {
-		if err := n.checkMoved(ctx, m, addr); err != nil {
+	if len(c.members()) > 1 {
+		if err := c.checkMoved(ctx, m, addr); err != nil {
 			return err
 		}
 	}
-	if err := n.writeMember(moved, !m.Observer, 0); err != nil {
+	if err := c.writeMember(moved, !m.Observer, 0); err != nil {
 		return err
 	}
-	n.log.Info("a member has a new address", "member", m.ID, "address", addr, "old_address", m.Addr)
-	return n.removeZeros()
+	c.log.Info("a member has a new address", "member", m.ID, "address", addr, "old_address", m.Addr)
+	return c.removeZeros()
 }
 
 // checkMoved is nil when the member m runs at addr, and no second node with its id runs at its old address. One node may
 // answer at both.
-func (n *Node) checkMoved(ctx context.Context, m cluster.Member, addr string) error {
-	if _, err := n.progress(ctx, cluster.Member{ID: m.ID, Addr: addr}); err != nil {
+func (c *changer) checkMoved(ctx context.Context, m cluster.Member, addr string) error {
+	if _, err := c.ask.progress(ctx, cluster.Member{ID: m.ID, Addr: addr}); err != nil {
 		return fmt.Errorf("the leader does not reach %s at %s: %w", m.ID, addr, err)
 	}
-	reply, err := n.Port.AskAt(ctx, m, peer.Request{Kind: peer.RequestAddress, Cluster: n.Cluster()}, oldAddressTimeout)
+	reply, err := c.Port.AskAt(ctx, m, peer.Request{Kind: peer.RequestAddress, Cluster: c.Port.Cluster()}, oldAddressTimeout)
 	if err == nil && reply.Text != addr && !isOtherCluster(errOf(reply)) {
 		return errRunsTwice(m)
 	}
@@ -54,13 +54,13 @@ func (n *Node) checkMoved(ctx context.Context, m cluster.Member, addr string) er
 }
 
 // isAddressOfOther reports whether the member list has an address for another member than id.
-func (n *Node) isAddressOfOther(id, addr string) bool {
-	return slices.ContainsFunc(n.Members(), func(m cluster.Member) bool { return m.ID != id && m.Addr == addr })
+func (c *changer) isAddressOfOther(id, addr string) bool {
+	return slices.ContainsFunc(c.members(), func(m cluster.Member) bool { return m.ID != id && m.Addr == addr })
 }
 
 // unusedSpelling returns the address with as many zeros before its port as make it differ from those of the other members.
-func (n *Node) unusedSpelling(id, addr string) string {
-	for n.isAddressOfOther(id, addr) {
+func (c *changer) unusedSpelling(id, addr string) string {
+	for c.isAddressOfOther(id, addr) {
 		port := strings.LastIndexByte(addr, ':') + 1
 		addr = addr[:port] + "0" + addr[port:]
 	}
@@ -68,14 +68,14 @@ func (n *Node) unusedSpelling(id, addr string) string {
 }
 
 // removeZeros takes the zeros out of every address that no longer needs them.
-func (n *Node) removeZeros() error {
-	for _, m := range n.Members() {
+func (c *changer) removeZeros() error {
+	for _, m := range c.members() {
 		host, port, err := net.SplitHostPort(m.Addr)
 		if err != nil || !strings.HasPrefix(port, "0") {
 			continue
 		}
-		if m.Addr = net.JoinHostPort(host, strings.TrimLeft(port, "0")); !n.isAddressOfOther(m.ID, m.Addr) {
-			if err := n.writeMember(m, !m.Observer, 0); err != nil {
+		if m.Addr = net.JoinHostPort(host, strings.TrimLeft(port, "0")); !c.isAddressOfOther(m.ID, m.Addr) {
+			if err := c.writeMember(m, !m.Observer, 0); err != nil {
 				return err
 			}
 		}

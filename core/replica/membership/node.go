@@ -2,10 +2,7 @@ package membership
 
 import (
 	"context"
-	"log/slog"
-	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -50,34 +47,34 @@ type Config struct {
 	Halted         func() error                         // why this node applies nothing; nil: it does
 }
 
-// Node is this node as a member of its cluster. Its methods may be called by any goroutine.
+// Node is this node as a member of its cluster. Its methods may be called by any goroutine. It passes the work to its parts,
+// which the comment of the package lists.
 type Node struct {
 	Config
-	log  *slog.Logger // for messages
-	raft *raft.Raft   // set by Start
+	local     *local
+	ask       *asker
+	joiner    *joiner
+	changer   *changer
+	leavers   *leavers
+	addresses *addressBook
+	watch     *leaderWatch
 
-	change chan struct{} // of capacity one: held on the leader while a change runs
-
-	proposal atomic.Uint64 // the id that this node proposes for a new cluster, see bootstrap.go; 0: none
-	founding atomic.Uint64 // what keyFounding holds, see level.go
-
-	directory directory
-	unsettled []cluster.Member // addresses that the log may lack; set by CheckConfiguration, then owned by settleAddresses
-
-	noLeader atomic.Pointer[error] // why this node has no leader, as far as it knows; see NoLeaderReason
-	leaving  sync.Map              // by id, the *cluster.Member of those for which IsLeaving is true
-
-	ctx     context.Context // ends with Stop
 	stop    context.CancelFunc
 	running sync.WaitGroup // becomeMember, watchMembership and settleAddresses
-	notices sync.WaitGroup // notifyRemoved and replicateToLeaving, which may wait for a member that does not answer
 }
 
 // New makes a node that does nothing yet. First comes Begin, then raft is started, then Start is called.
 func New(cfg Config) *Node {
-	n := &Node{Config: cfg, log: cfg.Logger.Logger, change: make(chan struct{}, 1)}
-	n.directory.members = n.Members
-	n.ctx, n.stop = context.WithCancel(context.Background())
+	n := &Node{Config: cfg}
+	n.local = &local{Config: &n.Config, log: cfg.Logger.Logger}
+	n.local.ctx, n.stop = context.WithCancel(context.Background())
+	n.ask = &asker{local: n.local, answer: n.Answer}
+	n.watch = &leaderWatch{local: n.local, ask: n.ask}
+	n.joiner = &joiner{local: n.local, ask: n.ask, watch: n.watch, promote: n.Promote}
+	n.ask.likelyCluster = n.joiner.likelyCluster
+	n.leavers = &leavers{local: n.local}
+	n.changer = &changer{local: n.local, ask: n.ask, leavers: n.leavers, turn: make(chan struct{}, 1)}
+	n.addresses = &addressBook{local: n.local, ask: n.ask, directory: directory{members: n.local.members}}
 	return n
 }
 
@@ -87,11 +84,11 @@ func (n *Node) Cluster() cluster.ID { return n.Port.Cluster() }
 // Start gives the node its raft and starts its goroutines: one brings the node into the cluster and to its vote, one asks,
 // while there is no leader, whether this node is still a member, and one brings new addresses into the log.
 func (n *Node) Start(r *raft.Raft) {
-	n.raft = r
-	n.Port.SetDirectory(&n.directory)
-	n.running.Go(n.becomeMember)
-	n.running.Go(n.watchMembership)
-	n.running.Go(n.settleAddresses)
+	n.local.raft = r
+	n.Port.SetDirectory(&n.addresses.directory)
+	n.running.Go(n.joiner.becomeMember)
+	n.running.Go(n.watch.watchMembership)
+	n.running.Go(n.addresses.settleAddresses)
 }
 
 // Stop ends the goroutines and waits for them, except for those that tell removed members of their removal.
@@ -101,25 +98,38 @@ func (n *Node) Stop() {
 }
 
 // Wait returns when these have ended too. The port must be closed.
-func (n *Node) Wait() { n.notices.Wait() }
+func (n *Node) Wait() { n.leavers.running.Wait() }
 
 // Members lists the members of the newest configuration in the log, committed or not.
-func (n *Node) Members() []cluster.Member {
-	return cluster.Members(n.raft.GetConfiguration().Configuration())
-}
-
-func (n *Node) find(id string) (m cluster.Member, isMember bool) {
-	members := n.Members()
-	if i := slices.IndexFunc(members, func(m cluster.Member) bool { return m.ID == id }); i >= 0 {
-		return members[i], true
-	}
-	return m, false
-}
+func (n *Node) Members() []cluster.Member { return n.local.members() }
 
 // NoLeaderReason says why this node has no leader; nil when it has one, or does not know.
 func (n *Node) NoLeaderReason() error {
-	if why := n.noLeader.Load(); why != nil && !n.HasLeader() {
+	if why := n.watch.noLeader.Load(); why != nil && !n.HasLeader() {
 		return *why
 	}
 	return nil
+}
+
+// Answer answers a request of this or another node.
+func (n *Node) Answer(ctx context.Context, r peer.Request) peer.Reply {
+	if r.Cluster != 0 && !n.Port.MayBelongTo(r.Cluster) {
+		return refuseOtherCluster(r.Cluster, n.Cluster())
+	}
+	switch r.Kind {
+	case peer.RequestProgress, peer.RequestHasData, peer.RequestLevel, peer.RequestState, peer.RequestAsk:
+		return n.local.answerAboutSelf(ctx, r)
+	case peer.RequestStanding:
+		return n.joiner.answerStanding(r)
+	case peer.RequestAddress:
+		return peer.Reply{Kind: peer.Done, Text: n.Self.Addr}
+	}
+	if !n.IsLeader() {
+		return n.local.redirect()
+	}
+	switch r.Kind {
+	case peer.RequestJoin, peer.RequestAdd, peer.RequestPromote, peer.RequestRemove, peer.RequestRejoin, peer.RequestIsMember, peer.RequestMove:
+		return n.changer.answerAsLeader(ctx, r)
+	}
+	return n.AnswerOther(r)
 }

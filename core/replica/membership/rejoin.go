@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/hashicorp/raft"
-
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/peer"
 )
@@ -15,30 +13,30 @@ import (
 // that of the leader, because it may have voted there before. It gets its vote back when it has copied the log.
 
 // rejoin asks the leader of a cluster to take this node back, and then for its vote.
-func (n *Node) rejoin(id cluster.ID) error {
-	request := peer.Request{Kind: peer.RequestRejoin, Cluster: id, Member: n.Self}
-	reply, err := n.askAny(n.ctx, n.otherNodes(), request)
+func (j *joiner) rejoin(id cluster.ID) error {
+	request := peer.Request{Kind: peer.RequestRejoin, Cluster: id, Member: j.Self}
+	reply, err := j.ask.askAny(j.ctx, j.otherNodes(), request)
 	if err == nil {
 		err = explainOtherCluster(errOf(reply))
 	}
 	if err == nil {
-		err = n.Store.RefuseVotes(reply.Value)
+		err = j.Store.RefuseVotes(reply.Value)
 	}
 	if err == nil {
-		err = n.setCluster(id)
+		err = j.setCluster(id)
 	}
 	if err == nil {
-		err = n.noteFirstList()
+		err = j.noteFirstList()
 	}
 	if err == nil {
-		err = n.Store.SetVotePending(true)
+		err = j.Store.SetVotePending(true)
 	}
 	if err != nil {
 		return waitsForLeader(err)
 	}
-	n.log.Info("the leader has taken this node back without data: it votes again when it has copied the log")
-	n.takePart()
-	n.awaitVote()
+	j.log.Info("the leader has taken this node back without data: it votes again when it has copied the log")
+	j.takePart()
+	j.awaitVote()
 	return nil
 }
 
@@ -48,46 +46,21 @@ func waitsForLeader(why error) error {
 
 // awaitVote asks the leader to promote this node until it votes. The leader is asked in any case: the log of this node may
 // be old.
-func (n *Node) awaitVote() {
+func (j *joiner) awaitVote() {
 	for {
-		ctx, cancel := context.WithTimeout(n.ctx, peer.LeaderReply)
-		_, err := n.Promote(ctx, n.Self.ID, 0)
+		ctx, cancel := context.WithTimeout(j.ctx, peer.LeaderReply)
+		_, err := j.promote(ctx, j.Self.ID, 0)
 		cancel()
 		if err == nil {
-			err = n.Store.SetVotePending(false)
+			err = j.Store.SetVotePending(false)
 		}
 		if err == nil {
-			n.mark()
+			j.mark()
 			return
 		}
-		n.log.Debug("this node has no vote yet", "error", err)
-		if !peer.Sleep(n.ctx, joinPause) {
+		j.log.Debug("this node has no vote yet", "error", err)
+		if !peer.Sleep(j.ctx, joinPause) {
 			return
 		}
 	}
-}
-
-// takeBack makes a member that lost its data an observer, on the leader.
-func (n *Node) takeBack(ctx context.Context, m cluster.Member, r peer.Request) error {
-	if m.Addr != r.Member.Addr {
-		return fmt.Errorf("%s is a member at %s, and not at %s: remove it, and start it with cluster.join", m.ID, m.Addr, r.Member.Addr)
-	}
-	if m.Observer {
-		return n.confirmMembers()
-	}
-	switch has, err := n.progress(ctx, m); {
-	case err != nil:
-		return fmt.Errorf("the leader does not reach %s at %s: %w", m.ID, m.Addr, err)
-	case has > 0:
-		return fmt.Errorf("%s runs at %s and has a log", m.ID, m.Addr)
-	}
-	if err := n.checkMajorityWithout(ctx, m); err != nil {
-		return err
-	}
-	if err := n.await(n.raft.DemoteVoter(raft.ServerID(m.ID), r.After, changeTimeout)); err != nil {
-		return fmt.Errorf("make %v an observer: %w", m, err)
-	}
-	n.OnChange()
-	n.log.Info("a member has lost its data: it votes again when it has copied the log", "member", m)
-	return nil
 }

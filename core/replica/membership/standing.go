@@ -39,35 +39,35 @@ type standing struct {
 func (s standing) String() string { return fmt.Sprintf("%s has %v", s.member, s.id) }
 
 // answerStanding answers RequestStanding.
-func (n *Node) answerStanding(r peer.Request) peer.Reply {
+func (j *joiner) answerStanding(r peer.Request) peer.Reply {
 	list, asker := cluster.ID(r.After), r.Member.Addr
-	stage, id := undecided, cluster.ID(n.proposal.Load())
-	if n.Port.RaftAllowed() {
-		stage, id = decided, n.Cluster()
-		if n.hasData() {
+	stage, id := undecided, cluster.ID(j.proposal.Load())
+	if j.Port.RaftAllowed() {
+		stage, id = decided, j.Port.Cluster()
+		if j.hasData() {
 			stage = withData
 		}
 	}
-	if !n.Cluster().Fits(list) {
-		return refuseOtherCluster(list, n.Cluster())
+	if !j.Port.Cluster().Fits(list) {
+		return refuseOtherCluster(list, j.Port.Cluster())
 	}
-	if reply, refused := n.refuseOtherNode(r.Member.ID); refused {
+	if reply, refused := j.refuseOtherNode(r.Member.ID); refused {
 		return reply
 	}
-	members := n.Members()
+	members := j.members()
 	sameVoters := listID(members) == list && !slices.ContainsFunc(members, func(m cluster.Member) bool { return m.Observer && m.ID != asker })
-	return peer.Reply{Kind: peer.Done, Value: uint64(id), Text: fmt.Sprintf(standingFormat, stage, n.Config.Level, sameVoters)}
+	return peer.Reply{Kind: peer.Done, Value: uint64(id), Text: fmt.Sprintf(standingFormat, stage, j.Level, sameVoters)}
 }
 
 // askOthers asks all other members of the configuration at once. The answers are sorted by member.
-func (n *Node) askOthers() answers {
-	members := slices.SortedFunc(slices.Values(n.Config.Members), cluster.ByID)
-	members = slices.DeleteFunc(members, func(m cluster.Member) bool { return m.ID == n.Self.ID })
+func (j *joiner) askOthers() answers {
+	members := slices.SortedFunc(slices.Values(j.Members), cluster.ByID)
+	members = slices.DeleteFunc(members, func(m cluster.Member) bool { return m.ID == j.Self.ID })
 	all := make(answers, len(members))
 	var asking sync.WaitGroup
 	for i, m := range members {
 		asking.Go(func() {
-			s, err := n.askStanding(m)
+			s, err := j.askStanding(m)
 			if err != nil {
 				s = standing{err: explainOtherCluster(err)}
 			}
@@ -79,14 +79,14 @@ func (n *Node) askOthers() answers {
 	return all
 }
 
-func (n *Node) askStanding(m cluster.Member) (s standing, err error) {
-	request := peer.Request{Kind: peer.RequestStanding, After: uint64(listID(n.Config.Members)), Member: cluster.Member{ID: m.ID, Addr: n.Self.ID}}
-	reply, err := n.Port.Ask(n.ctx, m.Addr, request, peer.QuickReply)
+func (j *joiner) askStanding(m cluster.Member) (s standing, err error) {
+	request := peer.Request{Kind: peer.RequestStanding, After: uint64(listID(j.Members)), Member: cluster.Member{ID: m.ID, Addr: j.Self.ID}}
+	reply, err := j.Port.Ask(j.ctx, m.Addr, request, peer.QuickReply)
 	if err != nil {
 		return s, err
 	}
 	if reply.Kind != peer.Done { // a member that refuses for a reason of its own refuses the older question too
-		return n.askEarlierRelease(m)
+		return j.askEarlierRelease(m)
 	}
 	s.id = cluster.ID(reply.Value)
 	if _, err := fmt.Sscanf(reply.Text, standingFormat, &s.stage, &s.level, &s.sameVoters); err != nil {
@@ -100,13 +100,13 @@ const levelOfRandomIDs = 3
 
 // askEarlierRelease asks a member of a release up to 0.3.0. Such a member takes the hash of the list as the id, unless it
 // has gone back from a later release. Then its refusal names the id.
-func (n *Node) askEarlierRelease(m cluster.Member) (s standing, err error) {
-	list := listID(n.Config.Members)
+func (j *joiner) askEarlierRelease(m cluster.Member) (s standing, err error) {
+	list := listID(j.Members)
 	request := peer.Request{Kind: peer.RequestHasData, Cluster: list, Member: cluster.Member{ID: m.ID}}
-	reply, err := n.Port.AskAt(n.ctx, m, request, peer.QuickReply)
+	reply, err := j.Port.AskAt(j.ctx, m, request, peer.QuickReply)
 	if its := refusingCluster(reply); err == nil && its.Fits(list) {
 		request.Cluster = its
-		reply, err = n.Port.AskAt(n.ctx, m, request, peer.QuickReply)
+		reply, err = j.Port.AskAt(j.ctx, m, request, peer.QuickReply)
 	}
 	if err == nil {
 		err = errOfMember(reply)
@@ -119,7 +119,7 @@ func (n *Node) askEarlierRelease(m cluster.Member) (s standing, err error) {
 	case s.id != list:
 		s.level = levelOfRandomIDs
 	default:
-		s.level, err = n.askLevel(n.ctx, m)
+		s.level, err = j.ask.askLevel(j.ctx, m)
 	}
 	return s, err
 }

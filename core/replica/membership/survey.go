@@ -30,14 +30,14 @@ func (n *Node) Survey(ctx context.Context, within time.Duration) []State {
 		members = n.Config.Members
 	}
 	states := make([]State, len(members))
-	n.askStates(ctx, within, states, func(i int) (cluster.Member, bool) { return members[i], true })
+	n.ask.askStates(ctx, within, states, func(i int) (cluster.Member, bool) { return members[i], true })
 	newest := uint64(0)
 	for _, s := range states {
 		newest = max(newest, s.LastIndex)
 	}
 	// The members did not answer at the same moment. A member that has less than another one is asked again: by
 	// then it has the rest, unless it is behind.
-	n.askStates(ctx, within, states, func(i int) (cluster.Member, bool) {
+	n.ask.askStates(ctx, within, states, func(i int) (cluster.Member, bool) {
 		return members[i], states[i].Err == nil && states[i].LastIndex < newest
 	})
 	for i := range states {
@@ -49,23 +49,23 @@ func (n *Node) Survey(ctx context.Context, within time.Duration) []State {
 }
 
 // askStates asks those members at once that which names, and puts their answers into states.
-func (n *Node) askStates(ctx context.Context, within time.Duration, states []State, which func(i int) (cluster.Member, bool)) {
+func (a *asker) askStates(ctx context.Context, within time.Duration, states []State, which func(i int) (cluster.Member, bool)) {
 	var asked sync.WaitGroup
 	defer asked.Wait()
 	for i := range states {
 		if m, ask := which(i); ask {
-			asked.Go(func() { states[i] = n.stateOf(ctx, m, within) })
+			asked.Go(func() { states[i] = a.stateOf(ctx, m, within) })
 		}
 	}
 }
 
-func (n *Node) stateOf(ctx context.Context, m cluster.Member, within time.Duration) State {
+func (a *asker) stateOf(ctx context.Context, m cluster.Member, within time.Duration) State {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
 	s := State{Member: m}
-	reply, err := n.askMember(ctx, m, peer.RequestState)
+	reply, err := a.askMember(ctx, m, peer.RequestState)
 	if err == nil && reply.Kind != peer.Done { // perhaps of the first release, which knows only the other question
-		reply, err = n.askMember(ctx, m, peer.RequestProgress)
+		reply, err = a.askMember(ctx, m, peer.RequestProgress)
 	}
 	if err == nil {
 		err = errOfMember(reply)
@@ -88,27 +88,10 @@ func (n *Node) stateOf(ctx context.Context, m cluster.Member, within time.Durati
 }
 
 // askMember asks a member about itself, which may be this node.
-func (n *Node) askMember(ctx context.Context, m cluster.Member, kind peer.RequestKind) (peer.Reply, error) {
-	request := peer.Request{Kind: kind, Cluster: n.likelyCluster(), Member: cluster.Member{ID: m.ID}}
-	if m.ID == n.Self.ID {
-		return n.Answer(ctx, request), nil
+func (a *asker) askMember(ctx context.Context, m cluster.Member, kind peer.RequestKind) (peer.Reply, error) {
+	request := peer.Request{Kind: kind, Cluster: a.likelyCluster(), Member: cluster.Member{ID: m.ID}}
+	if m.ID == a.Self.ID {
+		return a.answer(ctx, request), nil
 	}
-	return n.Port.AskMember(ctx, m, request, peer.QuickReply)
-}
-
-// haltedMark begins the text of a reply to peer.RequestState when the text says why the node applies nothing. No address
-// begins with it.
-const haltedMark = "!"
-
-// answerState tells how long the log of this node is, and where it listens for clients.
-func (n *Node) answerState(id string) peer.Reply {
-	reply := n.answerProgress(id)
-	if reply.Kind != peer.Done {
-		return reply
-	}
-	reply.Text = n.Serves
-	if err := n.Halted(); err != nil {
-		reply.Text = haltedMark + err.Error()
-	}
-	return reply
+	return a.Port.AskMember(ctx, m, request, peer.QuickReply)
 }

@@ -10,13 +10,13 @@ import "github.com/hashicorp/raft"
 
 // await waits for the outcome of a change, or until this node stops. The goroutine of a future that raft has forgotten stays
 // until the process ends.
-func (n *Node) await(f raft.Future) error {
+func (c *changer) await(f raft.Future) error {
 	outcome := make(chan error, 1)
 	go func() { outcome <- f.Error() }()
 	select {
 	case err := <-outcome:
 		return err
-	case <-n.RaftEnds:
+	case <-c.RaftEnds:
 		return raft.ErrRaftShutdown
 	}
 }

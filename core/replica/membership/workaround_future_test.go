@@ -16,7 +16,7 @@ func (o outcome) Error() error { return <-o }
 // The disk of the leader fails during a change. raft shuts down and never tells the outcome. The change ends all the same.
 func TestChangeEndsWhenRaftForgetsIt(t *testing.T) {
 	ends := make(chan struct{})
-	n := &Node{Config: Config{RaftEnds: ends}}
+	n := &changer{local: &local{Config: &Config{RaftEnds: ends}}}
 	done, forgotten := make(outcome, 1), make(outcome)
 	done <- raft.ErrNotLeader
 	if err := n.await(done); !errors.Is(err, raft.ErrNotLeader) {

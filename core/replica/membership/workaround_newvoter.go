@@ -16,8 +16,8 @@ import (
 const voteAckTimeout = 250 * time.Millisecond
 
 // awaitVoter works like await for a change that adds a voter.
-func (n *Node) awaitVoter(f raft.Future) error {
-	late := time.AfterFunc(voteAckTimeout, func() { n.raft.Barrier(changeTimeout) }) // f tells the outcome
+func (c *changer) awaitVoter(f raft.Future) error {
+	late := time.AfterFunc(voteAckTimeout, func() { c.raft.Barrier(changeTimeout) }) // f tells the outcome
 	defer late.Stop()
-	return n.await(f)
+	return c.await(f)
 }

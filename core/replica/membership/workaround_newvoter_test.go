@@ -40,7 +40,7 @@ func TestANewVoterWhoseAckIsLostGetsAnotherEntry(t *testing.T) {
 		ends := make(chan struct{})
 		limit := time.AfterFunc(changeTimeout, func() { close(ends) })
 		defer limit.Stop()
-		if err := (&Node{Config: Config{RaftEnds: ends}, raft: leader}).awaitVoter(store.change); err != nil {
+		if err := (&changer{local: &local{Config: &Config{RaftEnds: ends}, raft: leader}}).awaitVoter(store.change); err != nil {
 			t.Errorf("the change ends with %v", err)
 			store.change <- nil // lets the goroutine of await end
 		}
