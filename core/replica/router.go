@@ -260,7 +260,7 @@ func (r *router) leaveLeadership(cause error) {
 	}
 }
 
-// hasLeader is called when this node leads or follows. The first time, it tells the other members that this node has started.
+// hasLeader is called when this node leads or follows. The first time, it tells the other members of the start.
 func (r *router) hasLeader() {
 	r.watchdog.look() // the node has a quorum from now on, and not from the next look
 	if !r.known {

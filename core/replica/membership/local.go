@@ -11,7 +11,7 @@ import (
 	"github.com/grove-coordination/grove/core/replica/peer"
 )
 
-// local is what this node knows by itself: its configuration, its log and its member list. Every part of a Node has it, and
+// local has the configuration, the log and the member list of this node, and asks nobody. Every part of a Node has it, and
 // any goroutine may call it.
 type local struct {
 	*Config
