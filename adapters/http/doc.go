@@ -9,9 +9,9 @@
 //
 // # Requests
 //
-// The router checks who has sent a request and finds its route. The routes belong to handlers, one for each job: nodes, locks,
-// histories, rules, members, sessions, subtrees and watches. A handler gets a call, which has the request, the caller and the
-// reply, and turns it into operations of the caller's session.
+// The router checks who has sent a request and finds its route. The routes belong to handlers, one for each job: nodes,
+// locks, histories, rules, members, sessions, subtrees and watches. A handler gets a call, which has the request, the
+// caller and the reply, and turns it into operations of the caller's session.
 //
 // # Sessions
 //

@@ -1,6 +1,6 @@
 package http
 
-// answerFunc answers a request. It returns the body of the answer, which is sent as JSON, or nil if it has written the answer.
+// answerFunc answers a request. It returns the body of the answer, which is sent as JSON, or nil if it has sent one.
 type answerFunc func(*call) (any, error)
 
 // route is one method of an address. openapi.json describes all.
