@@ -53,9 +53,7 @@ func (audit auditor) write(t *txn.Txn, reply *sdk.Message) {
 	}
 }
 
-func isAudited(kind sdk.OpKind) bool {
-	return kind.Writes() && kind != sdk.OpSync && kind != sdk.OpCloseSession && kind != sdk.OpReconfig && kind != sdk.OpRenewLease
-}
+func isAudited(kind sdk.OpKind) bool { return kind.Writes() && kind.Info().Audit != "" }
 
 // refusal reports a write that was refused before it came to the log. It ignores a nil refusal.
 func (audit auditor) refusal(session int64, who []sdk.Identity, op *sdk.Op, refusal *sdk.Rejection) {

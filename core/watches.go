@@ -15,7 +15,7 @@ const (
 )
 
 func watchKind(kind sdk.OpKind) watch.Kind {
-	if kind == sdk.OpGetChildren || kind == sdk.OpGetChildren2 || kind == sdk.OpListChildren {
+	if kind.Info().Lists {
 		return watch.Child
 	}
 	return watch.Data

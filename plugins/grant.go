@@ -93,35 +93,28 @@ func (g Grant) op(op *sdk.Op) sdk.Code {
 	if op.Who != (sdk.Identity{}) && !g.mayBe(op.Who) || op.Lease > 0 && !g.mayLease() {
 		return sdk.CodeNoAuth
 	}
-	switch op.Kind {
-	case sdk.OpPing, sdk.OpCloseSession, sdk.OpAuth, sdk.OpWhoAmI:
-		return sdk.OK // it concerns the client's own session, and a credential speaks for itself
-	case sdk.OpExists, sdk.OpGetData, sdk.OpGetACL, sdk.OpGetChildren, sdk.OpGetChildren2, sdk.OpSync, sdk.OpCheck,
-		sdk.OpCheckWatches, sdk.OpRemoveWatches, sdk.OpGetEphemerals, sdk.OpGetNode, sdk.OpCheckZxid, sdk.OpCheckAbsent,
-		sdk.OpCheckRevision:
-		return allow(g.read, op.Path)
-	case sdk.OpListChildren, sdk.OpCheckBelow:
-		return allowBelow(g.read, op.Path)
-	case sdk.OpPut:
-		return allow(g.write, written(op)) // and its missing parents, which get no data
-	case sdk.OpRaiseSequence, sdk.OpDeleteTree, sdk.OpCountRevisions, sdk.OpSetRevision:
-		return allowBelow(g.write, op.Path)
-	case sdk.OpGrantLease, sdk.OpRenewLease, sdk.OpRevokeLease, sdk.OpGetLease:
+	info := op.Kind.Info()
+	globs := g.read
+	if info.Modifies {
+		globs = g.write
+	}
+	switch has := &info.Request; {
+	case info.Subtree, op.Kind == sdk.OpAddWatch && op.Type == sdk.WatchRecursive:
+		return allowBelow(globs, op.Path)
+	case has.Path:
+		return allow(globs, written(op)) // a put also creates its missing parents, which get no data
+	case has.Lease:
 		return granted(g.mayLease())
-	case sdk.OpAddWatch:
-		return g.watch(op)
-	case sdk.OpGetAllChildrenNumber:
-		return allowBelow(g.read, op.Path)
-	case sdk.OpCreate, sdk.OpCreate2, sdk.OpCreateContainer, sdk.OpCreateTTL, sdk.OpSetData, sdk.OpDelete, sdk.OpSetACL:
-		return allow(g.write, written(op))
-	case sdk.OpSetWatches, sdk.OpSetWatches2:
+	case has.Watches:
 		return g.watches(op.Watches)
-	case sdk.OpMulti, sdk.OpMultiRead:
+	case has.Ops:
 		return g.all(op.Ops)
-	case sdk.OpSASL:
-		return granted(len(g.as) > 0) // a dialogue is for those who may come to an identity by it
-	case sdk.OpReconfig:
+	case has.Members:
 		return granted(g.reconfig)
+	case op.Kind == sdk.OpSASL:
+		return granted(len(g.as) > 0) // a dialogue is for those who may come to an identity by it
+	case op.Kind == sdk.OpPing, op.Kind == sdk.OpCloseSession, op.Kind == sdk.OpAuth, op.Kind == sdk.OpWhoAmI:
+		return sdk.OK // it concerns the client's own session, and a credential speaks for itself
 	}
 	return sdk.CodeUnimplemented
 }
@@ -132,7 +125,7 @@ func (g Grant) mayLease() bool { return g.leases || allowBelow(g.write, "/") == 
 // written is the path that a write is judged by. Of a node that gets a number it is one that it might get, so that
 // a glob for the name without one does not cover it.
 func written(op *sdk.Op) string {
-	if op.Kind != sdk.OpSetData && op.Kind != sdk.OpDelete && op.Kind != sdk.OpSetACL && op.Mode.Sequential() {
+	if op.Kind.Info().Request.Mode && op.Mode.Sequential() {
 		return op.Path + "0000000000"
 	}
 	return op.Path
@@ -146,13 +139,6 @@ func (g Grant) all(ops []sdk.Op) sdk.Code {
 		}
 	}
 	return sdk.OK
-}
-
-func (g Grant) watch(op *sdk.Op) sdk.Code {
-	if op.Type == sdk.WatchRecursive {
-		return allowBelow(g.read, op.Path)
-	}
-	return allow(g.read, op.Path)
 }
 
 func (g Grant) watches(w *sdk.Watches) sdk.Code {

@@ -42,7 +42,7 @@ func (t *targets) eachACL(op *sdk.Op, at []int, visit func(i int, acl []sdk.ACL)
 			visit(i, t.ofData(each))
 			i++
 		}
-		if kindNames[each.Kind] == "create" && i < len(at) {
+		if each.Kind.Info().Change == sdk.Created && i < len(at) {
 			if t.changed == nil {
 				t.changed = make(map[string][]sdk.ACL)
 			}
@@ -91,16 +91,12 @@ func (t *targets) requested(acl []sdk.ACL) []sdk.ACL {
 // obstacle returns the code with which the tree would refuse an operation at the moment, because of an ACL or because a node
 // does or does not exist. Exists has the nodes that earlier operations of the multi have created or deleted.
 func (t *targets) obstacle(op *sdk.Op, exists map[string]bool) sdk.Code {
-	path, perm, kind := op.Path, sdk.PermWrite, kindNames[op.Kind]
-	switch kind {
-	case "create":
-		path, perm = footprint.Parent(op.Path), sdk.PermCreate
-	case "delete":
-		path, perm = footprint.Parent(op.Path), sdk.PermDelete
-	case "acl":
-		perm = sdk.PermAdmin
-	case "":
+	info, path := op.Kind.Info(), op.Path
+	if info.Change == 0 {
 		return sdk.OK
+	}
+	if info.OnParent {
+		path = footprint.Parent(path)
 	}
 	if exists[path] {
 		return sdk.OK // the client has chosen its ACL
@@ -108,10 +104,10 @@ func (t *targets) obstacle(op *sdk.Op, exists map[string]bool) sdk.Code {
 	switch node, acl := t.current(path); {
 	case !node.Present:
 		return sdk.CodeNoNode
-	case !tree.Permits(acl, t.who, perm):
+	case !tree.Permits(acl, t.who, info.Perm):
 		return sdk.CodeNoAuth
 	}
-	if _, changed := exists[op.Path]; kind == "create" && !op.Mode.Sequential() && !changed {
+	if _, changed := exists[op.Path]; info.Change == sdk.Created && !op.Mode.Sequential() && !changed {
 		if node, _ := t.current(op.Path); node.Present {
 			return sdk.CodeNodeExists
 		}
@@ -127,8 +123,8 @@ func (t *targets) firstObstacle(write *sdk.Op) *sdk.Rejection {
 		if code := t.obstacle(op, exists); code != sdk.OK {
 			return &sdk.Rejection{Op: place, Code: code}
 		}
-		if kind := kindNames[op.Kind]; kind == "delete" || kind == "create" && !op.Mode.Sequential() {
-			exists[op.Path] = kind == "create"
+		if kind := op.Kind.Info().Change; kind == sdk.Deleted || kind == sdk.Created && !op.Mode.Sequential() {
+			exists[op.Path] = kind == sdk.Created
 		}
 	}
 	return nil

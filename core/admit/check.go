@@ -52,21 +52,18 @@ func anyMakesRule(ops []sdk.Op) bool {
 }
 
 // makesRule reports whether op may make or change a node below RulesRoot, whatever its name will be.
-func makesRule(op *sdk.Op) bool {
-	switch op.Kind {
-	case sdk.OpCreate, sdk.OpCreate2, sdk.OpCreateContainer, sdk.OpCreateTTL, sdk.OpSetData:
-		return strings.HasPrefix(op.Path, RulesRoot+"/")
-	}
-	return false
+func makesRule(op *sdk.Op) bool { return storesData(op) && strings.HasPrefix(op.Path, RulesRoot+"/") }
+
+// storesData reports whether op is a create or a setData.
+func storesData(op *sdk.Op) bool {
+	change := op.Kind.Info().Change
+	return change == sdk.Created || change == sdk.Changed
 }
 
 // dropsModule reports whether op may take away a part of a module.
 func dropsModule(op *sdk.Op) bool {
-	switch op.Kind {
-	case sdk.OpDelete, sdk.OpSetData:
-		return strings.HasPrefix(op.Path, ModuleRoot+"/")
-	}
-	return false
+	change := op.Kind.Info().Change
+	return (change == sdk.Deleted || change == sdk.Changed) && strings.HasPrefix(op.Path, ModuleRoot+"/")
 }
 
 // maxRules is how many rules there may be: each has an instance of its module in memory, and a say in every write.
@@ -131,8 +128,7 @@ func (d *Door) checkOp(ctx context.Context, set *ruleset, session int64, who []s
 // checkText refuses settings that a person wrote into a node and that would have no effect: policies of the history, and
 // quotas.
 func checkText(op *sdk.Op) error {
-	switch op.Kind {
-	case sdk.OpCreate, sdk.OpCreate2, sdk.OpCreateContainer, sdk.OpCreateTTL, sdk.OpSetData:
+	if storesData(op) {
 		return cmp.Or(history.CheckPolicyNode(op.Path, op.Data), tree.CheckSetting(op.Path, op.Data))
 	}
 	return nil

@@ -70,11 +70,8 @@ type Rule struct {
 // maxPatterns is how many patterns a rule may have: every write is compared with them.
 const maxPatterns = 32
 
-// kindNames are the words a rule uses for operations.
-var kindNames = map[sdk.OpKind]string{
-	sdk.OpCreate: "create", sdk.OpCreate2: "create", sdk.OpCreateContainer: "create", sdk.OpCreateTTL: "create",
-	sdk.OpSetData: "set", sdk.OpDelete: "delete", sdk.OpSetACL: "acl",
-}
+// kindNames has a rule's word for each kind of change.
+var kindNames = [...]string{sdk.Created: "create", sdk.Changed: "set", sdk.Deleted: "delete", sdk.ACLChanged: "acl"}
 
 // ParseRule reads the content of rule node name. An unknown key or a bad value is an error that names it.
 func ParseRule(name string, data []byte) (*Rule, error) {
@@ -196,8 +193,8 @@ func oneOf(key, value string, allowed ...string) error {
 
 // matches reports whether the rule wants to see an operation.
 func (r *Rule) matches(op *sdk.Op) bool {
-	kind, ok := kindNames[op.Kind]
-	if !ok || r.Mode == Off || (len(r.Kinds) > 0 && !slices.Contains(r.Kinds, kind)) {
+	kind := kindNames[op.Kind.Info().Change]
+	if kind == "" || r.Mode == Off || (len(r.Kinds) > 0 && !slices.Contains(r.Kinds, kind)) {
 		return false
 	}
 	sequential := op.Mode.Sequential()

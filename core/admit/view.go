@@ -207,12 +207,12 @@ func mayBeMade(path string, prefixes map[string]bool) bool {
 
 // after is what an operation makes of the node it meets. One that fails fails the multi, and then nothing was met.
 func after(node sdk.Node, op *sdk.Op) sdk.Node {
-	switch kindNames[op.Kind] {
-	case "create":
+	switch op.Kind.Info().Change {
+	case sdk.Created:
 		return sdk.Node{Present: true, Data: op.Data, Stat: sdk.Stat{DataLength: int32(len(op.Data))}}
-	case "delete":
+	case sdk.Deleted:
 		return sdk.Node{}
-	case "set":
+	case sdk.Changed:
 		node.Data, node.Stat.DataLength = op.Data, int32(len(op.Data))
 		node.Stat.Version++
 		node.Stat.Mzxid, node.Stat.Mtime = 0, 0

@@ -104,44 +104,44 @@ func appendGuard(dst []byte, g *Guard) []byte {
 
 func appendOp(dst []byte, op *sdk.Op) []byte {
 	dst = binary.AppendVarint(dst, int64(op.Kind))
-	has := layoutOf(op.Kind)
-	if has&hasPath != 0 {
+	has := &op.Kind.Info().Request
+	if has.Path {
 		dst = appendString(dst, op.Path)
 	}
-	if has&hasData != 0 {
+	if has.Data {
 		dst = appendData(dst, op.Data)
 	}
-	if has&hasACL != 0 {
+	if has.ACL {
 		dst = appendACL(dst, op.ACL)
 	}
-	if has&hasMode != 0 {
+	if has.Mode {
 		dst = binary.AppendVarint(dst, int64(op.Mode))
 	}
-	if has&hasTTL != 0 {
+	if has.TTL {
 		dst = binary.AppendVarint(dst, op.TTL)
 	}
-	if has&hasVersion != 0 {
+	if has.Version {
 		dst = binary.AppendVarint(dst, int64(op.Version))
 	}
-	if has&hasOps != 0 {
+	if has.Ops {
 		dst = appendOps(dst, op.Ops)
 	}
-	if has&hasMembers != 0 {
+	if has.Members {
 		dst = appendReshape(dst, op.Members)
 	}
-	if has&hasSequence != 0 {
+	if has.Sequence {
 		dst = binary.AppendVarint(dst, op.Sequence)
 	}
-	if has&hasZxid != 0 {
+	if has.Zxid {
 		dst = binary.AppendVarint(dst, op.Zxid)
 	}
-	if has&hasLease != 0 {
+	if has.Lease {
 		dst = binary.AppendVarint(dst, op.Lease)
 	}
-	if has&hasParents != 0 {
+	if has.Parents {
 		dst = binary.AppendVarint(dst, int64(op.Parents))
 	}
-	if has&hasRevisions != 0 {
+	if has.Revisions {
 		r := op.Revisions
 		dst = binary.AppendVarint(binary.AppendVarint(binary.AppendVarint(dst, r.Created), r.Modified), r.Writes)
 	}

@@ -174,47 +174,48 @@ func readGuard(r *reader) Guard {
 
 func readOp(r *reader) sdk.Op {
 	op := sdk.Op{Kind: sdk.OpKind(r.int32())}
-	has := layoutOf(op.Kind)
-	if has == 0 {
+	if !op.Kind.Writes() && !op.Kind.InMulti() {
 		r.fail("an operation has the unknown kind %d", op.Kind)
+		return op
 	}
-	if has&hasPath != 0 {
+	has := &op.Kind.Info().Request
+	if has.Path {
 		op.Path = r.string()
 	}
-	if has&hasData != 0 {
+	if has.Data {
 		op.Data = r.data()
 	}
-	if has&hasACL != 0 {
+	if has.ACL {
 		op.ACL = r.acl.read(r, minACL, readACL)
 	}
-	if has&hasMode != 0 {
+	if has.Mode {
 		op.Mode = sdk.CreateMode(r.int32())
 	}
-	if has&hasTTL != 0 {
+	if has.TTL {
 		op.TTL = r.varint()
 	}
-	if has&hasVersion != 0 {
+	if has.Version {
 		op.Version = r.int32()
 	}
-	if has&hasOps != 0 {
+	if has.Ops {
 		op.Ops = readList(r, minOp, readSubOp)
 	}
-	if has&hasMembers != 0 {
+	if has.Members {
 		op.Members = readReshape(r)
 	}
-	if has&hasSequence != 0 {
+	if has.Sequence {
 		op.Sequence = r.varint()
 	}
-	if has&hasZxid != 0 {
+	if has.Zxid {
 		op.Zxid = r.varint()
 	}
-	if has&hasLease != 0 {
+	if has.Lease {
 		op.Lease = r.varint()
 	}
-	if has&hasParents != 0 {
+	if has.Parents {
 		op.Parents = sdk.CreateMode(r.int32())
 	}
-	if has&hasRevisions != 0 {
+	if has.Revisions {
 		op.Revisions = sdk.Revisions{Created: r.varint(), Modified: r.varint(), Writes: r.varint()}
 	}
 	return op

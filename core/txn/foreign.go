@@ -168,7 +168,7 @@ func appendFollowed(dst []byte, t *Followed) []byte {
 	for i := range t.Ops {
 		op := &t.Ops[i]
 		dst = appendOp(dst, op)
-		if layoutOf(op.Kind)&hasVersion == 0 {
+		if !op.Kind.Info().Request.Version {
 			dst = binary.AppendVarint(dst, int64(op.Version))
 		}
 	}
@@ -179,12 +179,12 @@ func readFollowed(r *reader) Followed {
 	t := Followed{Zxid: r.varint(), Time: r.varint(), Session: int64(r.uint64()), Timeout: r.varint()}
 	t.Ops = readList(r, minFollowedOp, func(r *reader) sdk.Op {
 		ahead := *r
-		if kind := sdk.OpKind(ahead.int32()); layoutOf(kind)&(hasOps|hasMembers) != 0 {
+		if kind := sdk.OpKind(ahead.int32()); kind.Info().Request.Ops || kind.Info().Request.Members {
 			r.fail("an operation of kind %d cannot be followed", kind)
 			return sdk.Op{}
 		}
 		op := readOp(r)
-		if layoutOf(op.Kind)&hasVersion == 0 {
+		if !op.Kind.Info().Request.Version {
 			op.Version = r.int32()
 		}
 		return op

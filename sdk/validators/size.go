@@ -140,10 +140,10 @@ func (list limits) children(tree sdk.Tree, op *sdk.WriteOp, growth map[string]in
 
 // change is by how many nodes an operation makes its parent's children more.
 func change(op *sdk.WriteOp) int {
-	switch op.Kind {
-	case sdk.OpCreate, sdk.OpCreate2, sdk.OpCreateContainer, sdk.OpCreateTTL:
+	switch op.Kind.Info().Change {
+	case sdk.Created:
 		return 1
-	case sdk.OpDelete:
+	case sdk.Deleted:
 		return -1
 	}
 	return 0

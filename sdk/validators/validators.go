@@ -67,10 +67,4 @@ func hasWord(settings []byte, wanted string) (bool, error) {
 	return settings != nil, nil
 }
 
-func creates(op *sdk.WriteOp) bool {
-	switch op.Kind {
-	case sdk.OpCreate, sdk.OpCreate2, sdk.OpCreateContainer, sdk.OpCreateTTL:
-		return true
-	}
-	return false
-}
+func creates(op *sdk.WriteOp) bool { return op.Kind.Info().Change == sdk.Created }

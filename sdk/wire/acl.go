@@ -35,14 +35,3 @@ func (d *decoder) acl(into []sdk.ACL) []sdk.ACL {
 }
 
 func looksAtID(scheme string) bool { return scheme == "world" || scheme == "digest" || scheme == "ip" }
-
-// appendSetACL is path, acl, version.
-func appendSetACL(dst []byte, op *sdk.Op) []byte {
-	return appendInt(appendACL(appendString(dst, op.Path), op.ACL), op.Version)
-}
-
-func (d *decoder) setACL(op *sdk.Op) {
-	op.Path = d.string()
-	op.ACL = d.acl(op.ACL)
-	op.Version = d.int()
-}

@@ -30,22 +30,22 @@ func (d *decoder) multiHeader() multiHeader {
 
 func appendMulti(dst []byte, op *sdk.Op) ([]byte, error) {
 	for i := range op.Ops {
-		ok, inner := true, &op.Ops[i]
-		dst = appendMultiHeader(dst, multiHeader{kind: inner.Kind, code: noError})
-		if op.Kind == sdk.OpMulti {
-			dst, ok = appendWrite(dst, inner)
-		} else if ok = readsInMulti(inner.Kind); ok {
-			dst = appendRead(dst, inner)
-		}
-		if !ok {
+		inner := &op.Ops[i]
+		if !holds(op.Kind, inner.Kind) {
 			return nil, fmt.Errorf("operation %d of a %v, of kind %d: %w", i, op.Kind, inner.Kind, sdk.CodeUnimplemented)
 		}
+		dst = appendFields(appendMultiHeader(dst, multiHeader{kind: inner.Kind, code: noError}), inner)
 	}
 	return appendMultiEnd(dst), nil
 }
 
-// readsInMulti reports whether a multiRead may hold the kind.
-func readsInMulti(kind sdk.OpKind) bool { return kind == sdk.OpGetData || kind == sdk.OpGetChildren }
+// holds reports whether a multi or a multiRead may hold an operation of a kind.
+func holds(outer, kind sdk.OpKind) bool {
+	if outer == sdk.OpMulti {
+		return kind.Info().InMulti
+	}
+	return kind.Info().InMultiRead
+}
 
 // multi reads the operations of a multi or a multiRead until the closing header.
 func (d *decoder) multi(op *sdk.Op) error {
@@ -68,14 +68,11 @@ func (d *decoder) multi(op *sdk.Op) error {
 // inMulti reads one operation, and reports whether it is one that may be there. As ZooKeeper does, it refuses flags that no
 // create has already here, and not as the outcome of one operation.
 func (d *decoder) inMulti(outer sdk.OpKind, op *sdk.Op) bool {
-	if outer == sdk.OpMulti {
-		return d.write(op) && (op.Kind == sdk.OpCreateTTL || op.Mode >= 0 && op.Mode <= sdk.ModeContainer)
+	if !holds(outer, op.Kind) {
+		return false
 	}
-	if readsInMulti(op.Kind) {
-		d.read(op)
-		return true
-	}
-	return false
+	d.fields(op)
+	return op.Kind == sdk.OpCreateTTL || op.Mode >= 0 && op.Mode <= sdk.ModeContainer
 }
 
 // nextOp makes the list one longer. The op it returns may be one of a former request: the room of its lists is good.
@@ -102,20 +99,10 @@ func appendMultiResult(dst []byte, results []sdk.OpResult) []byte {
 		r := &results[i]
 		kind := resultKind(r.Kind)
 		dst = appendMultiHeader(dst, multiHeader{kind: kind, code: r.Code})
-		switch kind {
-		case sdk.OpCreate:
-			dst = appendString(dst, r.Path)
-		case sdk.OpCreate2, sdk.OpPut:
-			dst = appendStat(appendString(dst, r.Path), &r.Stat)
-		case sdk.OpGetData:
-			dst = appendStat(appendBuffer(dst, r.Data), &r.Stat)
-		case sdk.OpGetChildren:
-			dst = appendStrings(dst, r.Children)
-		case sdk.OpSetData:
-			dst = appendStat(dst, &r.Stat)
-		case sdk.OpError:
+		if kind == sdk.OpError {
 			dst = appendInt(dst, int32(r.Code))
 		}
+		dst = appendResult(dst, kind, &sdk.Result{Path: r.Path, Data: r.Data, Children: r.Children, Stat: r.Stat})
 	}
 	return appendMultiEnd(dst)
 }
@@ -128,27 +115,15 @@ func (d *decoder) multiResult() (results []sdk.OpResult) {
 		if d.bad || h.done {
 			return results
 		}
-		r := sdk.OpResult{Kind: h.kind, Code: h.code}
-		switch h.kind {
-		case sdk.OpCreate:
-			r.Path = d.string()
-		case sdk.OpCreate2, sdk.OpPut:
-			r.Path = d.string()
-			d.stat(&r.Stat)
-		case sdk.OpSetData:
-			d.stat(&r.Stat)
-		case sdk.OpGetData:
-			r.Data = d.buffer()
-			d.stat(&r.Stat)
-		case sdk.OpGetChildren:
-			r.Children = d.strings()
-		case sdk.OpError:
-			r.Code = sdk.Code(d.int())
-		case sdk.OpDelete, sdk.OpCheck, sdk.OpRaiseSequence, sdk.OpDeleteTree, sdk.OpCheckZxid, sdk.OpCheckAbsent, sdk.OpCheckBelow,
-			sdk.OpCheckRevision, sdk.OpSetRevision:
+		var r sdk.Result
+		switch info := h.kind.Info(); {
+		case h.kind == sdk.OpError:
+			h.code = sdk.Code(d.int())
+		case info.InMultiRead, info.InMulti && resultKind(h.kind) == h.kind:
+			d.result(h.kind, &r)
 		default:
 			d.fail()
 		}
-		results = append(results, r)
+		results = append(results, sdk.OpResult{Kind: h.kind, Code: h.code, Path: r.Path, Data: r.Data, Children: r.Children, Stat: r.Stat})
 	}
 }

@@ -24,34 +24,57 @@ func AppendReply(dst []byte, xid int32, m *sdk.Message) []byte {
 	return finish(dst, at)
 }
 
+// appendResult appends the fields that the table of operations gives the reply to a kind.
 func appendResult(dst []byte, kind sdk.OpKind, r *sdk.Result) []byte {
-	switch kind {
-	case sdk.OpCreate, sdk.OpSync:
-		return appendString(dst, r.Path)
-	case sdk.OpCreate2, sdk.OpCreateContainer, sdk.OpCreateTTL:
-		return appendStat(appendString(dst, r.Path), &r.Stat)
-	case sdk.OpExists, sdk.OpSetData, sdk.OpSetACL:
-		return appendStat(dst, &r.Stat)
-	case sdk.OpGetData, sdk.OpReconfig:
-		return appendStat(appendBuffer(dst, r.Data), &r.Stat)
-	case sdk.OpSASL:
-		return appendBuffer(dst, r.Data)
-	case sdk.OpGetACL:
-		return appendStat(appendACL(dst, r.ACL), &r.Stat)
-	case sdk.OpGetChildren, sdk.OpGetEphemerals:
-		return appendStrings(dst, r.Children)
-	case sdk.OpGetChildren2:
-		return appendStat(appendStrings(dst, r.Children), &r.Stat)
-	case sdk.OpMulti, sdk.OpMultiRead:
-		return appendMultiResult(dst, r.Multi)
-	case sdk.OpGetAllChildrenNumber:
-		return appendInt(dst, r.Count)
-	case sdk.OpAddWatch:
-		return appendInt(dst, int32(sdk.OK))
-	case sdk.OpWhoAmI:
-		return appendWho(dst, r.Who)
+	has := &kind.Info().Reply
+	if has.Path {
+		dst = appendString(dst, r.Path)
 	}
-	return appendExtensionResult(dst, kind, r)
+	if has.Data {
+		dst = appendBuffer(dst, r.Data)
+	}
+	if has.ACL {
+		dst = appendACL(dst, r.ACL)
+	}
+	if has.Children {
+		dst = appendStrings(dst, r.Children)
+	}
+	if has.Stat {
+		dst = appendStat(dst, &r.Stat)
+	}
+	if has.Attributes {
+		dst = appendAttributes(dst, r.Attributes)
+	}
+	if has.Count {
+		dst = appendInt(dst, r.Count)
+	}
+	switch {
+	case has.Page:
+		return appendPage(dst, r.Multi)
+	case has.Multi:
+		return appendMultiResult(dst, r.Multi)
+	case has.Who:
+		return appendWho(dst, r.Who)
+	case kind == sdk.OpAddWatch: // an error record that says the same as the header
+		return appendInt(dst, int32(sdk.OK))
+	}
+	return dst
+}
+
+func appendAttributes(dst []byte, a *sdk.Attributes) []byte {
+	if a == nil {
+		a = new(sdk.Attributes)
+	}
+	return appendBool(appendLong(appendLong(appendLong(appendLong(dst, a.Sequence), a.TTL), a.Lease), a.Revision), a.Container)
+}
+
+func appendPage(dst []byte, page []sdk.OpResult) []byte {
+	dst = appendInt(dst, int32(len(page)))
+	for i := range page {
+		child := &page[i]
+		dst = appendStat(appendBuffer(appendString(appendInt(dst, int32(child.Code)), child.Path), child.Data), &child.Stat)
+	}
+	return dst
 }
 
 // DecodeReply reads the reply behind header h, to a request of kind, into m; Cookie is left as it was. The body is
@@ -62,58 +85,59 @@ func DecodeReply(h ReplyHeader, kind sdk.OpKind, body []byte, m *sdk.Message) er
 		return nil
 	}
 	d := decoder{rest: body}
+	if has := &kind.Info().Reply; has.Path || has.Data || has.ACL || has.Children || has.Page || has.Multi || has.Who {
+		d.own()
+	}
 	d.result(kind, &m.Result)
-	if d.bad {
+	if d.bad || !isRequest(kind) || kind == sdk.OpCheck {
 		return fmt.Errorf("%v reply: %w", kind, ErrMalformed)
 	}
 	return nil
 }
 
+// result reads what appendResult appends.
 func (d *decoder) result(kind sdk.OpKind, r *sdk.Result) {
-	switch kind {
-	case sdk.OpExists, sdk.OpSetData, sdk.OpSetACL:
-		d.stat(&r.Stat)
-		return
-	case sdk.OpGetAllChildrenNumber:
-		r.Count = d.int()
-		return
-	case sdk.OpAddWatch: // an error record that says the same as the header
-		d.int()
-		return
-	case sdk.OpDelete, sdk.OpPing, sdk.OpAuth, sdk.OpSetWatches, sdk.OpSetWatches2, sdk.OpCheckWatches, sdk.OpRemoveWatches,
-		sdk.OpCloseSession:
-		return
+	has := &kind.Info().Reply
+	if has.Path {
+		r.Path = d.string()
 	}
-	d.own()
-	switch kind {
-	case sdk.OpCreate, sdk.OpSync:
-		r.Path = d.string()
-	case sdk.OpCreate2, sdk.OpCreateContainer, sdk.OpCreateTTL:
-		r.Path = d.string()
-		d.stat(&r.Stat)
-	case sdk.OpGetData, sdk.OpReconfig:
+	if has.Data {
 		r.Data = d.buffer()
-		d.stat(&r.Stat)
-	case sdk.OpSASL:
-		r.Data = d.buffer()
-	case sdk.OpGetACL:
+	}
+	if has.ACL {
 		r.ACL = d.acl(nil)
-		d.stat(&r.Stat)
-	case sdk.OpGetChildren, sdk.OpGetEphemerals:
-		r.Children = d.strings()
-	case sdk.OpGetChildren2:
-		r.Children = d.strings()
-		d.stat(&r.Stat)
-	case sdk.OpMulti, sdk.OpMultiRead:
-		r.Multi = d.multiResult()
-	case sdk.OpWhoAmI:
-		r.Who = d.who()
-	default:
-		if !kind.IsExtension() {
-			d.fail()
-		}
-		d.extensionResult(kind, r)
 	}
+	if has.Children {
+		r.Children = d.strings()
+	}
+	if has.Stat {
+		d.stat(&r.Stat)
+	}
+	if has.Attributes {
+		r.Attributes = &sdk.Attributes{Sequence: d.long(), TTL: d.long(), Lease: d.long(), Revision: d.long(), Container: d.bool()}
+	}
+	if has.Count {
+		r.Count = d.int()
+	}
+	switch {
+	case has.Page:
+		r.Multi = d.page()
+	case has.Multi:
+		r.Multi = d.multiResult()
+	case has.Who:
+		r.Who = d.who()
+	case kind == sdk.OpAddWatch:
+		d.int()
+	}
+}
+
+func (d *decoder) page() (page []sdk.OpResult) {
+	for left := d.int(); left > 0 && !d.bad; left-- {
+		child := sdk.OpResult{Kind: sdk.OpGetData, Code: sdk.Code(d.int()), Path: d.string(), Data: d.buffer()}
+		d.stat(&child.Stat)
+		page = append(page, child)
+	}
+	return page
 }
 
 // own copies what is left, in one piece, so that the fields that refer to it may be kept.

@@ -16,42 +16,17 @@ func AppendRequest(dst []byte, xid int32, op *sdk.Op) ([]byte, error) {
 	if op.HasIgnoredFields() || slices.ContainsFunc(op.Ops, func(part sdk.Op) bool { return part.HasIgnoredFields() }) {
 		return dst, fmt.Errorf("put and deleteTree take no version and no time to live: %w", sdk.CodeBadArguments)
 	}
+	if !isRequest(op.Kind) {
+		return dst, fmt.Errorf("request of kind %d: %w", op.Kind, sdk.CodeUnimplemented)
+	}
 	frame, at := begin(dst)
 	frame = appendRequestHeader(frame, xid, op.Kind)
-	switch op.Kind {
-	case sdk.OpMulti, sdk.OpMultiRead:
-		var err error
-		if frame, err = appendMulti(frame, op); err != nil {
-			return dst, err
-		}
-	case sdk.OpExists, sdk.OpGetData, sdk.OpGetChildren, sdk.OpGetChildren2:
-		frame = appendRead(frame, op)
-	case sdk.OpSetACL:
-		frame = appendSetACL(frame, op)
-	case sdk.OpGetACL, sdk.OpSync, sdk.OpGetEphemerals, sdk.OpGetAllChildrenNumber:
-		frame = appendString(frame, op.Path)
-	case sdk.OpReconfig:
-		frame = appendReconfig(frame, op.Members)
-	case sdk.OpAuth:
-		frame = appendAuth(frame, op)
-	case sdk.OpSASL:
-		frame = appendBuffer(frame, op.Data)
-	case sdk.OpSetWatches:
-		frame = appendSetWatches(frame, op.Watches)
-	case sdk.OpSetWatches2:
-		frame = appendSetWatches2(frame, op.Watches)
-	case sdk.OpAddWatch:
-		frame = appendAddWatch(frame, op)
-	case sdk.OpCheckWatches, sdk.OpRemoveWatches:
-		frame = appendWatchType(frame, op)
-	case sdk.OpPing, sdk.OpWhoAmI, sdk.OpCloseSession:
-	default:
-		var ok bool
-		if op.Kind.IsExtension() {
-			frame = appendExtension(frame, op)
-		} else if frame, ok = appendWrite(frame, op); !ok {
-			return dst, fmt.Errorf("request of kind %d: %w", op.Kind, sdk.CodeUnimplemented)
-		}
+	if !op.Kind.Info().Request.Ops {
+		return finish(appendFields(frame, op), at), nil
+	}
+	frame, err := appendMulti(frame, op)
+	if err != nil {
+		return dst, err
 	}
 	return finish(frame, at), nil
 }
@@ -66,42 +41,13 @@ func AppendRequest(dst []byte, xid int32, op *sdk.Op) ([]byte, error) {
 func DecodeRequest(kind sdk.OpKind, body []byte, op *sdk.Op) error {
 	*op = sdk.Op{Kind: kind, ACL: reuse(op.ACL), Ops: reuse(op.Ops)}
 	d := decoder{rest: body}
-	switch kind {
-	case sdk.OpMulti, sdk.OpMultiRead:
+	switch info := kind.Info(); {
+	case !isRequest(kind), info.InMulti && !info.Writes:
+		return refuse(kind)
+	case info.Request.Ops:
 		return d.multi(op)
-	case sdk.OpExists, sdk.OpGetData, sdk.OpGetChildren, sdk.OpGetChildren2:
-		d.read(op)
-	case sdk.OpSetACL:
-		d.setACL(op)
-	case sdk.OpGetACL, sdk.OpGetAllChildrenNumber:
-		op.Path = d.notNull()
-	case sdk.OpSync, sdk.OpGetEphemerals:
-		op.Path = d.string()
-	case sdk.OpReconfig:
-		op.Members = d.reconfig()
-	case sdk.OpAuth:
-		d.auth(op)
-	case sdk.OpSASL:
-		op.Data = d.buffer()
-	case sdk.OpSetWatches:
-		op.Watches = d.setWatches()
-	case sdk.OpSetWatches2:
-		op.Watches = d.setWatches2()
-	case sdk.OpAddWatch:
-		d.addWatch(op)
-	case sdk.OpCheckWatches, sdk.OpRemoveWatches:
-		d.watchType(op)
-	case sdk.OpPing, sdk.OpWhoAmI, sdk.OpCloseSession:
-	default:
-		switch {
-		case kind.InMulti() && !kind.Writes():
-			return refuse(kind)
-		case kind.IsExtension():
-			d.extension(op)
-		case !d.write(op):
-			return refuse(kind)
-		}
 	}
+	d.fields(op)
 	return d.requestErr(kind)
 }
 

@@ -4,72 +4,45 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// appendSetWatches is relativeZxid and three lists of paths; nil asks for nothing.
-func appendSetWatches(dst []byte, w *sdk.Watches) []byte {
+// appendWatches appends relativeZxid and three lists of paths, and for setWatches2 two more, of the watches that stay.
+func appendWatches(dst []byte, op *sdk.Op) []byte {
+	w := op.Watches
 	if w == nil {
 		w = &sdk.Watches{}
 	}
-	dst = appendLong(dst, w.RelativeZxid)
-	dst = appendStrings(dst, w.Data)
-	dst = appendStrings(dst, w.Exist)
-	return appendStrings(dst, w.Child)
-}
-
-func (d *decoder) setWatches() *sdk.Watches {
-	return &sdk.Watches{
-		RelativeZxid: d.long(),
-		Data:         d.strings(),
-		Exist:        d.strings(),
-		Child:        d.strings(),
+	dst = appendStrings(appendStrings(appendStrings(appendLong(dst, w.RelativeZxid), w.Data), w.Exist), w.Child)
+	if op.Kind == sdk.OpSetWatches2 {
+		dst = appendStrings(appendStrings(dst, w.Persistent), w.Recursive)
 	}
+	return dst
 }
 
-// appendSetWatches2 is setWatches and two lists more, of the watches that stay.
-func appendSetWatches2(dst []byte, w *sdk.Watches) []byte {
-	if w == nil {
-		w = &sdk.Watches{}
+func (d *decoder) watches(kind sdk.OpKind) *sdk.Watches {
+	w := &sdk.Watches{RelativeZxid: d.long(), Data: d.strings(), Exist: d.strings(), Child: d.strings()}
+	if kind == sdk.OpSetWatches2 {
+		w.Persistent, w.Recursive = d.strings(), d.strings()
 	}
-	dst = appendSetWatches(dst, w)
-	dst = appendStrings(dst, w.Persistent)
-	return appendStrings(dst, w.Recursive)
-}
-
-func (d *decoder) setWatches2() *sdk.Watches {
-	w := d.setWatches()
-	w.Persistent = d.strings()
-	w.Recursive = d.strings()
 	return w
 }
 
-// appendAddWatch is path, mode: 0 for sdk.WatchPersistent, 1 for sdk.WatchRecursive.
-func appendAddWatch(dst []byte, op *sdk.Op) []byte {
-	return appendInt(appendString(dst, op.Path), int32(op.Type-sdk.WatchPersistent))
-}
-
-func (d *decoder) addWatch(op *sdk.Op) {
-	op.Path = d.notNull()
-	op.Type = sdk.WatchPersistent + sdk.WatchType(d.int())
-	if op.Type != sdk.WatchPersistent && op.Type != sdk.WatchRecursive {
-		d.fail()
-	}
-}
-
-// appendWatchType is checkWatches and removeWatches: path, type.
+// appendWatchType appends the type of a watch. In an addWatch, 0 is sdk.WatchPersistent and 1 is sdk.WatchRecursive.
 func appendWatchType(dst []byte, op *sdk.Op) []byte {
-	return appendInt(appendString(dst, op.Path), int32(op.Type))
+	if op.Kind == sdk.OpAddWatch {
+		return appendInt(dst, int32(op.Type-sdk.WatchPersistent))
+	}
+	return appendInt(dst, int32(op.Type))
 }
 
-// watchType refuses types that nobody knows. A null path is not watched by anybody: removeWatches may say so, while
-// checkWatches is refused.
-func (d *decoder) watchType(op *sdk.Op) {
-	if op.Kind == sdk.OpCheckWatches {
-		op.Path = d.notNull()
-	} else {
-		op.Path = d.string()
+// watchType reads what appendWatchType appends, and refuses a type that the operation does not have.
+func (d *decoder) watchType(kind sdk.OpKind) sdk.WatchType {
+	read, lowest := sdk.WatchType(d.int()), sdk.WatchChildren
+	if kind == sdk.OpAddWatch {
+		read, lowest = read+sdk.WatchPersistent, sdk.WatchPersistent
 	}
-	if op.Type = sdk.WatchType(d.int()); op.Type < sdk.WatchChildren || op.Type > sdk.WatchRecursive {
+	if read < lowest || read > sdk.WatchRecursive {
 		d.fail()
 	}
+	return read
 }
 
 // stateConnected is the only state a server puts into an event (KeeperState.SyncConnected).

@@ -21,22 +21,8 @@ type words struct {
 // op is a request in words, each with a space in front.
 func (w *words) op(op *sdk.Op) string {
 	switch op.Kind {
-	case sdk.OpCreate, sdk.OpCreate2, sdk.OpCreateContainer:
-		return fmt.Sprintf(" %s data=%s acl=%s flags=%d", word(op.Path), w.data(op.Data), w.acl(op.ACL), op.Mode)
-	case sdk.OpCreateTTL:
-		return fmt.Sprintf(" %s data=%s acl=%s flags=%d ttl=%d", word(op.Path), w.data(op.Data), w.acl(op.ACL), op.Mode, op.TTL)
-	case sdk.OpSetData:
-		return fmt.Sprintf(" %s data=%s version=%d", word(op.Path), w.data(op.Data), op.Version)
-	case sdk.OpDelete, sdk.OpCheck:
-		return fmt.Sprintf(" %s version=%d", word(op.Path), op.Version)
-	case sdk.OpExists, sdk.OpGetData, sdk.OpGetChildren, sdk.OpGetChildren2:
-		return fmt.Sprintf(" %s watch=%t", word(op.Path), op.Watch)
-	case sdk.OpSetACL:
-		return fmt.Sprintf(" %s acl=%s version=%d", word(op.Path), w.acl(op.ACL), op.Version)
-	case sdk.OpGetACL, sdk.OpSync, sdk.OpGetEphemerals, sdk.OpGetAllChildrenNumber:
-		return " " + word(op.Path)
-	case sdk.OpAddWatch, sdk.OpCheckWatches, sdk.OpRemoveWatches:
-		return fmt.Sprintf(" %s type=%s", word(op.Path), watchWords[op.Type])
+	case sdk.OpGrantLease:
+		return fmt.Sprintf(" lease=%d ttl=%d acl=%s", op.Lease, op.TTL, w.acl(op.ACL))
 	case sdk.OpReconfig:
 		return reshape(op.Members)
 	case sdk.OpSASL:
@@ -54,10 +40,21 @@ func (w *words) op(op *sdk.Op) string {
 		}
 		return b.String()
 	}
-	if op.Kind.IsExtension() {
-		return w.extension(op)
+	has := &op.Kind.Info().Request
+	return field(has.Path, "%s", word(op.Path)) + field(has.Data, "data=%s", w.data(op.Data)) + field(has.ACL, "acl=%s", w.acl(op.ACL)) +
+		field(has.Mode, "flags=%d", op.Mode) + field(has.TTL, "ttl=%d", op.TTL) + field(has.Version, "version=%d", op.Version) +
+		field(has.Type, "type=%s", watchWords[op.Type]) + field(has.Sequence, "sequence=%d", op.Sequence) +
+		field(has.Zxid, "zxid=%s", w.zxid(op.Zxid)) + field(has.Revisions, "%+v", op.Revisions) +
+		field(has.Page, "after=%s limit=%d", word(op.After), op.Limit) + field(has.Watch, "watch=%t", op.Watch) +
+		field(has.Lease, "lease=%d", op.Lease)
+}
+
+// field returns a field in words with a space in front, or "" if the record does not have it.
+func field(has bool, format string, values ...any) string {
+	if !has {
+		return ""
 	}
-	return ""
+	return " " + fmt.Sprintf(format, values...)
 }
 
 func (w *words) watches(list *sdk.Watches) string {
@@ -75,32 +72,20 @@ var watchWords = map[sdk.WatchType]string{
 
 // result is the body of a reply in words, each with a space in front.
 func (w *words) result(m *sdk.Message) string {
-	r := &m.Result
-	switch m.Kind {
-	case sdk.OpCreate, sdk.OpSync:
-		return " " + word(r.Path)
-	case sdk.OpCreate2, sdk.OpCreateContainer, sdk.OpCreateTTL:
-		return fmt.Sprintf(" %s %s", word(r.Path), w.stat(&r.Stat))
-	case sdk.OpExists, sdk.OpSetData, sdk.OpSetACL:
-		return " " + w.stat(&r.Stat)
-	case sdk.OpGetData, sdk.OpReconfig:
-		return fmt.Sprintf(" data=%s %s", w.data(r.Data), w.stat(&r.Stat))
-	case sdk.OpSASL:
+	r, has := &m.Result, &m.Kind.Info().Reply
+	switch {
+	case m.Kind == sdk.OpSASL:
 		return " token=" + token(r.Data)
-	case sdk.OpGetACL:
-		return fmt.Sprintf(" acl=%s %s", w.acl(r.ACL), w.stat(&r.Stat))
-	case sdk.OpGetChildren, sdk.OpGetEphemerals:
-		return fmt.Sprintf(" %q", r.Children)
-	case sdk.OpGetChildren2:
-		return fmt.Sprintf(" %q %s", r.Children, w.stat(&r.Stat))
-	case sdk.OpMulti, sdk.OpMultiRead:
+	case has.Multi:
 		return w.multi(r.Multi)
-	case sdk.OpGetAllChildrenNumber:
-		return fmt.Sprintf(" %d", r.Count)
-	case sdk.OpWhoAmI:
-		return " " + identities(r.Who)
+	case has.Page:
+		return fmt.Sprintf(" children=%d more=%d", len(r.Multi), r.Count)
+	case has.Attributes && has.Children: // a lease
+		return fmt.Sprintf(" %+v %q", r.Attributes, r.Children)
 	}
-	return w.extensionResult(m.Kind, r)
+	return field(has.Path, "%s", word(r.Path)) + field(has.Data, "data=%s", w.data(r.Data)) + field(has.ACL, "acl=%s", w.acl(r.ACL)) +
+		field(has.Children, "%q", r.Children) + field(has.Stat, "%s", w.stat(&r.Stat)) + field(has.Attributes, "%+v", r.Attributes) +
+		field(has.Count, "%d", r.Count) + field(has.Who, "%s", identities(r.Who))
 }
 
 func (w *words) multi(results []sdk.OpResult) string {

@@ -31,12 +31,6 @@ type line struct {
 	Reason    string `json:"reason,omitempty"` // why a validator or this server refused the write
 }
 
-var operations = map[sdk.OpKind]string{
-	sdk.OpCreate: "create", sdk.OpCreate2: "create", sdk.OpCreateContainer: "create", sdk.OpCreateTTL: "create",
-	sdk.OpDelete: "delete", sdk.OpSetData: "setData", sdk.OpSetACL: "setAcl", sdk.OpCheck: "check", sdk.OpReconfig: "reconfig",
-	sdk.OpMulti: "multiOperation",
-}
-
 var types = map[sdk.CreateMode]string{
 	sdk.ModePersistent: "persistent", sdk.ModeEphemeral: "ephemeral", sdk.ModePersistentSequential: "persistent_sequential",
 	sdk.ModeEphemeralSequential: "ephemeral_sequential", sdk.ModeContainer: "container", sdk.ModeTTL: "persistent_with_ttl",
@@ -82,20 +76,18 @@ func appendLines(text []byte, e entry) []byte {
 
 // of is the line of one operation. made is the path of a node that was created.
 func (l line) of(op *sdk.Op, code sdk.Code, made string) *line {
-	l.Operation, l.Path, l.Result = cmp.Or(operations[op.Kind], op.Kind.String()), op.Path, "success"
+	info := op.Kind.Info()
+	l.Operation, l.Path, l.Result = cmp.Or(info.Audit, info.Name), op.Path, "success"
 	if op.Lease > 0 {
 		l.Lease = op.Lease
 	}
-	switch op.Kind {
-	case sdk.OpPut:
-		l.Path, l.ACL = cmp.Or(made, op.Path), acl(op.ACL)
-	case sdk.OpCreate, sdk.OpCreate2, sdk.OpCreateContainer, sdk.OpCreateTTL:
+	if info.Request.Mode {
+		l.Path = cmp.Or(made, op.Path)
+	}
+	if info.Change == sdk.Created {
 		l.Type = types[op.Mode]
-		if made != "" {
-			l.Path = made
-		}
-		l.ACL = acl(op.ACL)
-	case sdk.OpSetACL:
+	}
+	if info.Request.Path && info.Request.ACL {
 		l.ACL = acl(op.ACL)
 	}
 	if code != sdk.OK {

@@ -119,31 +119,23 @@ func (g *gate) holding(op *sdk.Op) <-chan struct{} {
 
 // reaches reports whether a reader with a filter would receive a change of an operation.
 func reaches(op *sdk.Op, filter *feed.Filter) bool {
-	change := sdk.Change{Path: op.Path}
-	switch op.Kind {
-	case sdk.OpCreate, sdk.OpCreate2, sdk.OpCreateContainer, sdk.OpCreateTTL:
-		if change.Kind = sdk.Created; op.Mode.Sequential() {
-			change.Path += "0000000000"
-		}
-	case sdk.OpSetData:
-		change.Kind = sdk.Changed
-	case sdk.OpDelete:
-		change.Kind = sdk.Deleted
-	case sdk.OpSetACL:
-		change.Kind = sdk.ACLChanged
-	case sdk.OpPut:
-		return reaches(&sdk.Op{Kind: sdk.OpCreate, Path: op.Path, Mode: op.Mode}, filter) || reaches(&sdk.Op{Kind: sdk.OpSetData, Path: op.Path}, filter)
-	case sdk.OpDeleteTree:
-		return true // the nodes below it are not known here
-	case sdk.OpMulti:
+	info := op.Kind.Info()
+	switch {
+	case info.Request.Ops:
 		for i := range op.Ops {
 			if reaches(&op.Ops[i], filter) {
 				return true
 			}
 		}
 		return false
-	default:
-		return false
+	case info.Compound && info.Subtree:
+		return true // the nodes below it are not known here
+	case info.Compound:
+		return reaches(&sdk.Op{Kind: sdk.OpCreate, Path: op.Path, Mode: op.Mode}, filter) || reaches(&sdk.Op{Kind: sdk.OpSetData, Path: op.Path}, filter)
 	}
-	return !feed.Skip(change.Path) && filter.Fits(&change)
+	change := sdk.Change{Kind: info.Change, Path: op.Path}
+	if info.Change == sdk.Created && op.Mode.Sequential() {
+		change.Path += "0000000000"
+	}
+	return info.Change != 0 && !feed.Skip(change.Path) && filter.Fits(&change)
 }

@@ -66,7 +66,7 @@ func (a Admission) Judge(ctx context.Context, session int64, who []sdk.Identity,
 }
 
 func isCompound(op *sdk.Op) bool {
-	return op.Kind == sdk.OpPut || op.Kind == sdk.OpDeleteTree || slices.ContainsFunc(op.Ops, func(part sdk.Op) bool { return isCompound(&part) })
+	return op.Kind.Info().Compound || slices.ContainsFunc(op.Ops, func(part sdk.Op) bool { return isCompound(&part) })
 }
 
 // judgeExpanded judges the plain operations that result from a write. It reports false with a refusal that rests on nodes

@@ -73,15 +73,15 @@ func expand(state *fsm.State, write *sdk.Op) *expansion {
 // add appends a plain operation, and notes what it creates or deletes.
 func (e *expansion) add(op sdk.Op) {
 	e.ops, e.origins = append(e.ops, op), append(e.origins, e.origin)
-	switch op.Kind {
-	case sdk.OpCreate, sdk.OpCreate2, sdk.OpCreateContainer, sdk.OpCreateTTL:
+	switch op.Kind.Info().Change {
+	case sdk.Created:
 		if op.Mode.Sequential() {
 			e.prefixes = append(e.prefixes, op.Path)
 		} else {
 			e.known[op.Path] = node{exists: true, acl: op.ACL}
 			e.created = append(e.created, op.Path)
 		}
-	case sdk.OpDelete:
+	case sdk.Deleted:
 		e.known[op.Path] = node{}
 	}
 }

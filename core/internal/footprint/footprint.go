@@ -35,18 +35,18 @@ type Pending interface {
 
 // Append appends the keys that a write may change. They share memory with the write.
 func Append(keys []Key, op *sdk.Op) []Key {
-	switch op.Kind {
-	case sdk.OpMulti:
+	switch info := op.Kind.Info(); {
+	case info.Request.Ops:
 		for i := range op.Ops {
 			keys = Append(keys, &op.Ops[i])
 		}
-	case sdk.OpSetData:
-		keys = append(keys, Key{op.Path, Data})
-	case sdk.OpPut, sdk.OpDeleteTree, sdk.OpRevokeLease:
+	case info.Compound, info.Modifies && !info.Request.Path:
 		keys = append(keys, Key{Aspect: Anything})
-	case sdk.OpSetACL:
+	case info.Change == sdk.Changed:
+		keys = append(keys, Key{op.Path, Data})
+	case info.Change == sdk.ACLChanged:
 		keys = append(keys, Key{op.Path, ACL})
-	case sdk.OpCreate, sdk.OpCreate2, sdk.OpCreateContainer, sdk.OpCreateTTL, sdk.OpDelete:
+	case info.Change == sdk.Created, info.Change == sdk.Deleted:
 		keys = append(keys, Key{Parent(op.Path), Children})
 		if op.Mode.Sequential() {
 			return append(keys, Key{Parent(op.Path), Numbered})
