@@ -31,7 +31,8 @@ func (n systemNode) checkOne(who []sdk.Identity, op *sdk.Op, index int) *sdk.Rej
 	if op.HasIgnoredFields() {
 		return &sdk.Rejection{Op: index, Code: sdk.CodeBadArguments, Reason: op.Kind.String() + " takes no version and no time to live"}
 	}
-	if (op.Kind == sdk.OpPut || op.Kind == sdk.OpDeleteTree) && isServersOwn(op.Path) {
+	info := op.Kind.Info()
+	if info.Compound && isServersOwn(op.Path) {
 		return &sdk.Rejection{Op: index, Code: sdk.CodeBadArguments, Reason: op.Kind.String() + " cannot change the nodes of the server itself"}
 	}
 	if !strings.HasPrefix(op.Path, sdk.ZooKeeperRoot) {
@@ -42,20 +43,12 @@ func (n systemNode) checkOne(who []sdk.Identity, op *sdk.Op, index int) *sdk.Rej
 			return &sdk.Rejection{Op: index, Code: sdk.CodeNoAuth}
 		}
 	}
-	parent, _ := sdk.SplitPath(op.Path)
-	decides, perm := parent, sdk.PermCreate // the node whose ACL decides
-	switch op.Kind {
-	case sdk.OpCreate, sdk.OpCreate2, sdk.OpCreateContainer, sdk.OpCreateTTL:
-	case sdk.OpDelete:
-		perm = sdk.PermDelete
-	case sdk.OpSetData:
-		decides, perm = op.Path, sdk.PermWrite
-	case sdk.OpRaiseSequence:
-		decides = op.Path
-	case sdk.OpSetACL:
-		decides, perm = op.Path, sdk.PermAdmin
-	default:
+	if info.Change == 0 && op.Kind != sdk.OpRaiseSequence {
 		return nil
+	}
+	decides, perm := op.Path, info.Perm // the node whose ACL decides
+	if info.OnParent {
+		decides, _ = sdk.SplitPath(op.Path)
 	}
 	if decides != sdk.ZooKeeperRoot || store.Get(n.store, func(s *fsm.State) bool {
 		_, own, _, _ := s.Tree.Get(sdk.ZooKeeperRoot)
