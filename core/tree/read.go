@@ -38,7 +38,7 @@ const maxMultiRead = 64 << 20
 // give more than maxMultiRead is refused as what cannot be written down.
 func (r reader) multiRead(ops []sdk.Op) (sdk.Result, sdk.Code) {
 	for i := range ops {
-		if kind := ops[i].Kind; kind != sdk.OpGetData && kind != sdk.OpGetChildren {
+		if !ops[i].Kind.Info().InMultiRead {
 			return sdk.Result{}, sdk.CodeMarshallingError
 		}
 	}
@@ -74,8 +74,8 @@ const maxListed = math.MaxInt32 - 128
 // read is Read of one op.
 func (r reader) read(op *sdk.Op) (sdk.Result, sdk.Code) {
 	t := r.tree
-	perm := readPerm(op.Kind)
-	if perm == 0 {
+	info := op.Kind.Info()
+	if !info.Reads || info.Perm == 0 {
 		return sdk.Result{}, sdk.CodeUnimplemented
 	}
 	if op.Kind == sdk.OpExists && strings.IndexByte(op.Path, 0) >= 0 {
@@ -85,7 +85,7 @@ func (r reader) read(op *sdk.Op) (sdk.Result, sdk.Code) {
 	if at == 0 {
 		return sdk.Result{}, sdk.CodeNoNode
 	}
-	if !Permits(t.nodes.entries(t.nodes.at(at)), r.who, perm) {
+	if !Permits(t.nodes.entries(t.nodes.at(at)), r.who, info.Perm) {
 		return sdk.Result{}, sdk.CodeNoAuth
 	}
 	if f := t.nodes.at(at).family; f != 0 && (op.Kind == sdk.OpGetChildren || op.Kind == sdk.OpGetChildren2) &&
@@ -96,18 +96,6 @@ func (r reader) read(op *sdk.Op) (sdk.Result, sdk.Code) {
 		return r.page(at, op)
 	}
 	return r.answer(at, op.Kind), sdk.OK
-}
-
-// readPerm is what a reader needs, any of several bits; 0 for what is no read.
-func readPerm(kind sdk.OpKind) sdk.Perm {
-	switch kind {
-	case sdk.OpExists, sdk.OpGetData, sdk.OpGetChildren, sdk.OpGetChildren2, sdk.OpGetAllChildrenNumber, sdk.OpGetNode,
-		sdk.OpListChildren:
-		return sdk.PermRead
-	case sdk.OpGetACL:
-		return sdk.PermRead | sdk.PermAdmin
-	}
-	return 0
 }
 
 func (r reader) answer(at number, kind sdk.OpKind) sdk.Result {

@@ -17,19 +17,13 @@ func (t *Tree) Write(at Stamp, who Actor, op *sdk.Op, dst []Effect) (sdk.Result,
 	w := begin(t, at, who, dst)
 	var result sdk.Result
 	var code sdk.Code
-	switch op.Kind {
-	case sdk.OpMulti:
-		result, code = w.multi(op.Ops)
-	case sdk.OpCheck, sdk.OpRaiseSequence, sdk.OpCheckZxid, sdk.OpCheckAbsent, sdk.OpCheckBelow, sdk.OpCheckRevision, sdk.OpSetRevision:
+	switch info := op.Kind.Info(); {
+	case !info.Writes:
 		code = sdk.CodeUnimplemented
-	case sdk.OpCountRevisions:
-		code = w.countRevisions(op)
-	case sdk.OpPut, sdk.OpDeleteTree:
+	case info.Request.Ops:
+		result, code = w.multi(op.Ops)
+	case info.Compound:
 		result, code = w.compound(op)
-	case sdk.OpGrantLease:
-		result, code = w.grantLease(op)
-	case sdk.OpRenewLease, sdk.OpRevokeLease:
-		result, code = w.useLease(op)
 	default:
 		result, code = w.apply(op)
 	}
@@ -92,6 +86,12 @@ func (w *write) apply(op *sdk.Op) (sdk.Result, sdk.Code) {
 		return sdk.Result{}, w.checkRevision(op)
 	case sdk.OpSetRevision:
 		return sdk.Result{}, w.setRevision(op)
+	case sdk.OpCountRevisions:
+		return sdk.Result{}, w.countRevisions(op)
+	case sdk.OpGrantLease:
+		return w.grantLease(op)
+	case sdk.OpRenewLease, sdk.OpRevokeLease:
+		return w.useLease(op)
 	case sdk.OpPut:
 		return w.put(op)
 	case sdk.OpDeleteTree:
