@@ -146,16 +146,20 @@ func TestMultiNamesTheOperationThatFailed(t *testing.T) {
 func TestCreateParents(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		_, p, c := connected(t)
-		done := later(func() (string, error) { return c.CreateParents(t.Context(), "/a/b", []byte("x"), 0, nil) })
+		done := later(func() (string, error) { return c.CreateParents(t.Context(), "/a/b", []byte("x"), 0, sdk.OpenACL()) })
 		for _, step := range []struct {
+			kind sdk.OpKind
 			path string
 			code sdk.Code
-		}{{"/a/b", sdk.CodeNoNode}, {"/a", sdk.CodeNodeExists}, {"/a/b", sdk.OK}} {
-			xid, op := p.expect(sdk.OpCreate)
-			if op.Path != step.path || (op.Data == nil) != (step.path == "/a") {
-				t.Fatalf("create %s with %q", op.Path, op.Data)
+		}{
+			{sdk.OpCreate, "/a/b", sdk.CodeNoNode}, {sdk.OpSync, "/", sdk.OK}, {sdk.OpGetACL, "/a", sdk.CodeNoNode},
+			{sdk.OpGetACL, "/", sdk.OK}, {sdk.OpCreate, "/a", sdk.CodeNodeExists}, {sdk.OpCreate, "/a/b", sdk.OK},
+		} {
+			xid, op := p.expect(step.kind)
+			if op.Path != step.path || (op.Data != nil) != (step.path == "/a/b") {
+				t.Fatalf("%v %s with %q", op.Kind, op.Path, op.Data)
 			}
-			p.reply(xid, sdk.Message{Kind: op.Kind, Code: step.code, Result: sdk.Result{Path: op.Path}})
+			p.reply(xid, sdk.Message{Kind: op.Kind, Code: step.code, Result: sdk.Result{Path: op.Path, ACL: sdk.OpenACL()}})
 		}
 		if name, err := done(); name != "/a/b" || err != nil {
 			t.Errorf("got %s, %v", name, err)
