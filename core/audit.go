@@ -1,8 +1,6 @@
 package core
 
 import (
-	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -85,19 +83,6 @@ func (audit auditor) operator(o control.Outcome) {
 			Reason: o.Failure, Operation: o.Operation, Request: o.Details,
 		})
 	}
-}
-
-// AuditRefusal reports a write or an operator's request that was refused before Judge.
-func (c *sessionCore) AuditRefusal(id int64, who []sdk.Identity, op *sdk.Op, refusal *sdk.Rejection) {
-	if op.Kind != sdk.OpReconfig {
-		c.audit.refusal(id, who, op, refusal)
-		return
-	}
-	var why error = refusal.Code
-	if refusal.Reason != "" {
-		why = fmt.Errorf("%w: %s", why, refusal.Reason)
-	}
-	c.control.Refuse(sdk.Operator{Session: id, Identities: who}, control.Decode(cmp.Or(op.Members, new(sdk.Reshape))), why)
 }
 
 // ownACL gives an operation a copy of its ACL.

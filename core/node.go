@@ -16,6 +16,7 @@ import (
 	"github.com/grove-coordination/grove/core/internal/control"
 	"github.com/grove-coordination/grove/core/internal/frontends"
 	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/gate"
 	"github.com/grove-coordination/grove/core/internal/lease"
 	"github.com/grove-coordination/grove/core/internal/migrate"
 	"github.com/grove-coordination/grove/core/internal/natsnodes"
@@ -74,10 +75,12 @@ type Node struct {
 	proposer   *proposer
 	memory     *memoryGuard
 	room       *roomWatcher
+	shortage   shortage
 	door       *admit.Door
 	counts     counts
 
 	// for clients
+	gate         *gate.Gate
 	opener       *opener
 	connections  *connections
 	sessions     *sessionCore

@@ -9,6 +9,7 @@ import (
 
 	"github.com/grove-coordination/grove/core/internal/frontends"
 	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/gate"
 	"github.com/grove-coordination/grove/core/internal/lease"
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/core/replica/membership"
@@ -26,6 +27,7 @@ type opener struct {
 	proposer    *proposer
 	connections *connections
 	sessions    *sessionCore
+	gate        *gate.Gate
 	leases      *lease.Keeper
 	stopwatch   *session.Stopwatch // nil: requests are not timed. The state guards what it says of entries
 	stopped     <-chan struct{}    // closed when the server stops
@@ -163,8 +165,12 @@ func (o *opener) complete(request uint64, id int64, registered *session.Registra
 func (o *opener) serve(id int64, registered *session.Registration, who []sdk.Identity) *session.Served {
 	info := sdk.SessionInfo{ID: id, Password: registered.Password, Timeout: registered.After()}
 	return o.connections.add(func(watcher uint64) *session.Served {
-		s := session.NewServed(o.sessions, info, registered.Epoch, watcher, o.cfg.MaxUnanswered, who)
+		s := session.NewServed(o.coreFor(info), info, registered.Epoch, watcher, o.cfg.MaxUnanswered, who)
 		s.Time(o.stopwatch)
 		return s
 	})
+}
+
+func (o *opener) coreFor(info sdk.SessionInfo) gatedCore {
+	return gatedCore{o.sessions, o.gate.Open(info)}
 }

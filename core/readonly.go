@@ -1,14 +1,11 @@
 package core
 
 import (
-	"context"
 	"crypto/rand"
 	"encoding/binary"
 	"errors"
 	"fmt"
 
-	"github.com/grove-coordination/grove/core/internal/control"
-	"github.com/grove-coordination/grove/core/internal/footprint"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/session"
 	"github.com/grove-coordination/grove/sdk"
@@ -17,45 +14,6 @@ import (
 // errServesAgain ends the sessions that only read.
 var errServesAgain = fmt.Errorf("%w: the cluster has a leader again", sdk.ErrSessionClosed)
 
-// readOnlyCore is the node for sessions that can only read. It refuses every write.
-type readOnlyCore struct{ *sessionCore }
-
-var _ session.Core = readOnlyCore{}
-
-// Judge implements session.Core. It refuses every write except closeSession, which ends a session that only this node knows.
-// Of the operators' requests it accepts those of a migration, during which all sessions are read-only, and those about
-// frontends, which need no leader.
-func (n readOnlyCore) Judge(ctx context.Context, id int64, who []sdk.Identity, op *sdk.Op) session.Verdict {
-	refusal := &sdk.Rejection{Op: -1, Code: sdk.CodeNotReadOnly, Reason: "the cluster has no leader, and this session can only read"}
-	switch op.Kind {
-	case sdk.OpCloseSession:
-		refusal.Code = sdk.OK
-	case sdk.OpReconfig:
-		switch control.Decode(op.Members).(type) {
-		case MigrationRequest, FrontendRequest:
-			return n.sessionCore.Judge(ctx, id, who, op)
-		}
-	}
-	n.AuditRefusal(id, who, op, refusal)
-	return session.Verdict{Refusal: refusal}
-}
-
-// JudgeEagerly hides that of sessionCore, which would admit writes.
-func (n readOnlyCore) JudgeEagerly(ctx context.Context, id int64, who []sdk.Identity, op *sdk.Op, _ footprint.Pending) session.Verdict {
-	return n.Judge(ctx, id, who, op)
-}
-
-// JudgeLater implements session.Core.
-func (n readOnlyCore) JudgeLater(op *sdk.Op) bool { return op.Kind == sdk.OpReconfig }
-
-// Read implements session.Core. There is nothing to read while the cluster copies the data of an ensemble.
-func (n readOnlyCore) Read(s *session.Served, who []sdk.Identity, op *sdk.Op) (sdk.Result, sdk.Code) {
-	if n.state.Migration.Phase == fsm.PhaseCopying {
-		return sdk.Result{}, sdk.CodeSystemError
-	}
-	return n.sessionCore.Read(s, who, op)
-}
-
 // openReader opens a session that reads what this node last applied, while there is no quorum; why says that there is
 // none. A session the node knows is shown as it is and lives on; any other ends with its connection.
 func (o *opener) openReader(login sdk.Login, why error) (s sdk.Session, err error) {
@@ -63,7 +21,7 @@ func (o *opener) openReader(login sdk.Login, why error) (s sdk.Session, err erro
 		var info sdk.SessionInfo
 		if info, err = o.readerInfo(&m.State, login, why); err == nil {
 			s = o.connections.add(func(id uint64) *session.Served {
-				return session.NewServed(readOnlyCore{o.sessions}, info, 0, id, o.cfg.MaxUnanswered, login.Identities)
+				return session.NewServed(o.coreFor(info), info, 0, id, o.cfg.MaxUnanswered, login.Identities)
 			})
 		}
 	})

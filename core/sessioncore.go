@@ -1,18 +1,13 @@
 package core
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"sync"
 
-	"github.com/grove-coordination/grove/core/admit"
-	"github.com/grove-coordination/grove/core/internal/backpressure"
-	"github.com/grove-coordination/grove/core/internal/compound"
 	"github.com/grove-coordination/grove/core/internal/contention"
-	"github.com/grove-coordination/grove/core/internal/control"
-	"github.com/grove-coordination/grove/core/internal/footprint"
 	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/gate"
 	"github.com/grove-coordination/grove/core/internal/resume"
 	"github.com/grove-coordination/grove/core/session"
 	"github.com/grove-coordination/grove/core/tree"
@@ -20,31 +15,28 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// sessionCore answers the reads of the sessions that this server serves, and admits their writes. The interfaces in
+// sessionCore answers the reads of the sessions that this server serves, and proposes their writes. The interfaces in
 // core/session say what each method promises.
 type sessionCore struct {
-	cfg          *Config
-	state        *fsm.State
-	lock         *sync.RWMutex // of the state
-	connections  *connections
-	resume       *resume.Service
-	door         *admit.Door
-	compounds    compound.Admission
-	control      *control.Controller
-	proposer     *proposer
-	backpressure *backpressure.Service
-	contention   *contention.Queue
-	shortage     shortage
-	levelGate    levelGate
-	systemNode   systemNode
-	audit        auditor
-	counts       *counts
+	cfg         *Config
+	state       *fsm.State
+	lock        *sync.RWMutex // of the state
+	connections *connections
+	resume      *resume.Service
+	proposer    *proposer
+	contention  *contention.Queue
+	audit       auditor
+	counts      *counts
 
 	listing sync.Mutex     // held while a long list of children is prepared; taken before the state
 	judging sync.WaitGroup // what sessions have judged beside their connections; none begins once all are ended
 }
 
-var _ session.Core = (*sessionCore)(nil)
+// gatedCore is the session.Core of one connection.
+type gatedCore struct {
+	*sessionCore
+	*gate.Session
+}
 
 // RLock implements session.State.
 func (c *sessionCore) RLock() { c.lock.RLock() }
@@ -101,6 +93,9 @@ func (c *sessionCore) Weigh(op *sdk.Op) (data, names int) {
 
 // Read implements session.Reader. A read that fails sets no watch, except exists on a node that does not exist.
 func (c *sessionCore) Read(s *session.Served, who []sdk.Identity, op *sdk.Op) (sdk.Result, sdk.Code) {
+	if c.state.Migration.Phase == fsm.PhaseCopying { // the tree has only a part of the ensemble's data
+		return sdk.Result{}, sdk.CodeSystemError
+	}
 	c.counts.reads.Add(1)
 	if op.Kind == sdk.OpGetEphemerals {
 		return sdk.Result{Children: c.state.Tree.EphemeralsBelow(s.Info().ID, op.Path)}, sdk.OK
@@ -134,58 +129,6 @@ func (c *sessionCore) ResumeWatches(ctx context.Context, s *session.Served, who 
 			replay.Deliver(c.state, tell)
 		}
 	}
-}
-
-// JudgeLater implements session.Writer.
-func (c *sessionCore) JudgeLater(op *sdk.Op) bool {
-	return op.Kind == sdk.OpReconfig || c.door.Slow(op) || c.backpressure.Holds(op) || c.contention.Holds(op) ||
-		c.compounds.Judged(op)
-}
-
-// Pace waits until a slow reader of the feed has room for a write, and until the write has its turn at a contended node.
-// JudgeLater has moved the write off its connection, so that pings are still answered.
-func (c *sessionCore) Pace(ctx context.Context, id int64, op *sdk.Op) {
-	c.backpressure.Wait(ctx, op)
-	c.contention.Wait(ctx, id, op)
-}
-
-// Judge implements session.Writer.
-func (c *sessionCore) Judge(ctx context.Context, id int64, who []sdk.Identity, op *sdk.Op) session.Verdict {
-	return c.JudgeEagerly(ctx, id, who, op, nil)
-}
-
-// JudgeEagerly judges a write beside the pending writes of its session. A reconfig carries an operator's request, which is
-// decoded here and goes to the controller.
-func (c *sessionCore) JudgeEagerly(ctx context.Context, id int64, who []sdk.Identity, op *sdk.Op, pending footprint.Pending) session.Verdict {
-	if op.Kind == sdk.OpReconfig {
-		verdict, _ := c.control.Handle(ctx, sdk.Operator{Session: id, Identities: who}, control.Decode(op.Members)) // it has the error
-		return verdict
-	}
-	if refusal := c.Shortage(id, who, op); refusal != nil {
-		return session.Verdict{Refusal: refusal}
-	}
-	if refusal := cmp.Or(c.levelGate.check(op), c.systemNode.check(who, op)); refusal != nil {
-		c.audit.refusal(id, who, op, refusal)
-		return session.Verdict{Refusal: refusal}
-	}
-	v := c.compounds.Judge(ctx, id, who, op, pending)
-	c.audit.refusal(id, who, op, v.Refusal)
-	if v.Refusal != nil || len(v.Guards) == 0 && !v.Early {
-		c.contention.Done(id)
-	}
-	return session.Verdict{Rules: v.Rules, Guards: v.Guards, Refusal: v.Refusal, Early: v.Early}
-}
-
-// Shortage refuses a write that adds data while disk space or memory is short. A session asks again after its write
-// has waited.
-func (c *sessionCore) Shortage(id int64, who []sdk.Identity, op *sdk.Op) *sdk.Rejection {
-	reason := c.shortage.reason()
-	if reason == "" || !grows(op) {
-		return nil
-	}
-	refusal := &sdk.Rejection{Op: -1, Code: sdk.CodeSystemError, Reason: reason}
-	c.audit.refusal(id, who, op, refusal)
-	return refusal
 }
 
 // Propose implements session.Writer.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/grove-coordination/grove/core/internal/capacity"
@@ -74,19 +73,6 @@ func (s shortage) warnings(t replica.Trouble, log replica.Status) []string {
 		warnings = append(warnings, warning)
 	}
 	return warnings
-}
-
-// grows reports whether a write needs more disk space or memory for good. Deletes do not: they end a shortage.
-func grows(op *sdk.Op) bool {
-	switch op.Kind {
-	case sdk.OpDelete, sdk.OpSync, sdk.OpCloseSession, sdk.OpCheck,
-		sdk.OpDeleteTree, sdk.OpCheckZxid, sdk.OpCheckAbsent, sdk.OpCheckBelow, sdk.OpRenewLease, sdk.OpRevokeLease,
-		sdk.OpCheckRevision:
-		return false
-	case sdk.OpMulti:
-		return slices.ContainsFunc(op.Ops, func(sub sdk.Op) bool { return grows(&sub) })
-	}
-	return true
 }
 
 // spaceWarning tells when the disk will be too full, and when it is.

@@ -53,7 +53,7 @@ func (n *Node) Status(context.Context) (sdk.Status, error) {
 	case log.DiskError != nil:
 		status.Why = log.DiskError.Error()
 	case isPause(trouble):
-		status.Why = n.sessions.shortage.pauseReason(trouble, log)
+		status.Why = n.shortage.pauseReason(trouble, log)
 	case log.Halted != nil:
 		status.Why = log.Halted.Error()
 	case trouble != "" && trouble != replica.NoQuorum:
@@ -69,7 +69,7 @@ func (n *Node) Status(context.Context) (sdk.Status, error) {
 	default:
 		status.Serving = true
 	}
-	status.Warnings = n.sessions.shortage.warnings(n.log.Trouble(), log)
+	status.Warnings = n.shortage.warnings(n.log.Trouble(), log)
 	c, s := n.connections, n.connections.state
 	c.view(func() {
 		if why := s.Migration.Refusal(); why != nil && status.Serving {

@@ -7,11 +7,11 @@ import (
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/core/internal/backpressure"
 	"github.com/grove-coordination/grove/core/internal/backup"
-	"github.com/grove-coordination/grove/core/internal/compound"
 	"github.com/grove-coordination/grove/core/internal/contention"
 	"github.com/grove-coordination/grove/core/internal/control"
 	"github.com/grove-coordination/grove/core/internal/frontends"
 	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/gate"
 	"github.com/grove-coordination/grove/core/internal/lease"
 	"github.com/grove-coordination/grove/core/internal/migrate"
 	"github.com/grove-coordination/grove/core/internal/natsnodes"
@@ -39,20 +39,23 @@ func wire(ctx context.Context, cfg Config) *Node {
 	n.connections.resume = n.resume
 	n.backpressure = backpressure.New(backpressure.Config{ID: cfg.ID, Peers: n.log, Store: n.store, FeedBytes: cfg.Feed.Bytes})
 	n.feeds, n.subtrees = newFeedReaders(n.store), newSubtrees(n.store)
-	space := shortage{log: n.log, memory: n.memory, minFree: cfg.MinFree}
-	n.wireOperators(ctx, space)
+	n.shortage = shortage{log: n.log, memory: n.memory, minFree: cfg.MinFree}
+	n.wireOperators(ctx)
 
 	state, lock := n.store.Shared()
 	n.sessions = &sessionCore{
-		cfg: &n.cfg, state: state, lock: lock, connections: n.connections, resume: n.resume, door: n.door, control: n.control,
-		proposer: n.proposer, backpressure: n.backpressure, shortage: space, audit: auditor(cfg.Audit), counts: &n.counts,
-		compounds: compound.Admission{Door: n.door, Store: n.store},
-		levelGate: levelGate{n.store}, systemNode: systemNode{n.store}, contention: new(contention.Queue),
+		cfg: &n.cfg, state: state, lock: lock, connections: n.connections, resume: n.resume, proposer: n.proposer,
+		audit: auditor(cfg.Audit), counts: &n.counts, contention: new(contention.Queue),
 	}
+	n.gate = gate.New(gate.Config{
+		Store: n.store, Validators: n.door, Operators: n.control, Backpressure: n.backpressure, Contention: n.sessions.contention,
+		Shortage: n.shortage.reason, Audit: n.sessions.audit.refusal,
+	})
 	n.opener = &opener{
 		cfg: &n.cfg, logger: n.logger, store: n.store, leadership: n.leadership, proposer: n.proposer, connections: n.connections,
 		sessions: n.sessions, leases: lease.NewKeeper(n.log, cfg.Tick), turns: make(chan struct{}, maxOpening), stopped: ctx.Done(),
 		stopwatch: newStopwatch(cfg.SlowWrite, n.log, n.leadership, n.logger), pending: newPendingOpens(), plugins: plugins,
+		gate: n.gate,
 	}
 	if cfg.CloseRoot {
 		n.opener.root = &rootCloser{store: n.store, logger: n.logger, open: n.opener.openAsSuperuser, turn: make(chan struct{}, 1)}
@@ -66,7 +69,7 @@ func wire(ctx context.Context, cfg Config) *Node {
 }
 
 // wireOperators makes the services for operators' requests, and the controller in front of them.
-func (n *Node) wireOperators(ctx context.Context, space shortage) {
+func (n *Node) wireOperators(ctx context.Context) {
 	cfg := &n.cfg
 	n.reconfig = reconfig.New(reconfig.Config{
 		ID: cfg.ID, Disabled: cfg.FixedMembers, JoinTimeout: cfg.JoinTime, HandOver: cfg.LeaveTime > 0, Log: n.log,
@@ -74,7 +77,7 @@ func (n *Node) wireOperators(ctx context.Context, space shortage) {
 	})
 	n.migration = migrate.New(ctx, migrate.Config{
 		ID: cfg.ID, Ensemble: cfg.Ensemble, MaxData: cfg.MaxData, Log: n.log, Proposer: n.proposer, Store: n.store,
-		OwnTerm: n.leadership.OwnTerm, Shortage: space.stopsFollowing, Logger: n.logger,
+		OwnTerm: n.leadership.OwnTerm, Shortage: n.shortage.stopsFollowing, Logger: n.logger,
 	})
 	memberIDs := func() (ids []string) {
 		for _, member := range store.Get(n.store, func(s *fsm.State) []sdk.Member { return s.Roster.Members() }) {

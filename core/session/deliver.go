@@ -19,8 +19,8 @@ func (s *Served) put(m sdk.Message) {
 		s.outbox.push(m)
 		return
 	}
-	if m.Event != nil && s.untold == 0 {
-		s.untold = m.Event.Zxid
+	if m.Event != nil && s.receipts.untold == 0 {
+		s.receipts.untold = m.Event.Zxid
 	}
 }
 
@@ -75,23 +75,17 @@ func (s *Served) Poll(dst []sdk.Message) int {
 
 // take moves messages out of the outbox; with none left it gives the reason why the session has ended, if it has.
 func (s *Served) take(dst []sdk.Message) (int, error) {
-	n, slow, err := s.takeTimed(dst)
-	if slow != nil {
-		s.report(slow)
-	}
-	return n, err
-}
-
-// takeTimed is take, and returns the slow requests among what was taken.
-func (s *Served) takeTimed(dst []sdk.Message) (int, []*Slow, error) {
+	var slow []*Slow
+	defer func() { s.timer.report(slow) }() // without the lock
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	n, replies := s.outbox.take(dst)
 	if n == 0 {
-		return 0, nil, s.err
+		return 0, s.err
 	}
 	s.lease.NoteDelivery()
 	s.unanswered -= replies
 	signal(s.room) // for events alone too: Submit may wait for them
-	return n, s.timeTaken(dst[:n]), nil
+	slow = s.timer.taken(dst[:n])
+	return n, nil
 }

@@ -13,16 +13,16 @@
 //
 // A client gets the replies to its operations in the order in which it sent them, and gets an event before any reply that
 // shows the change. Two rules ensure this. A read is answered at once, under the read lock of the node's state, if no
-// operation of its session waits; else it joins the queue. Everything that is answered later is answered by Apply, under the
-// write lock, in the order of the queue.
+// operation of its session waits; else it joins the queue. Everything that is answered later is answered by Apply, under
+// the write lock, in the order of the queue.
 //
 // # Limits of a session
 //
 // Submit waits while a session has too many unanswered operations, or too many bytes in waiting operations and their
 // replies. One more operation may be of any size. The size of a read's reply is estimated when the read joins the queue.
 // Reads whose reply cannot be estimated do not join it: Submit waits until no earlier operation is left. If the log has no
-// room for a write, Submit waits for that too, without holding a lock, and the write keeps its place. While Submit waits for
-// the log or for a write of the session, and not for the client to take its replies, the session counts as heard.
+// room for a write, Submit waits for that too, without holding a lock, and the write keeps its place. While Submit waits
+// for the log or for a write of the session, and not for the client to take its replies, the session counts as heard.
 //
 // # Lease
 //
@@ -37,8 +37,8 @@
 // # Goroutines
 //
 // A Served starts one goroutine at most. It judges the writes that must be judged again, or that take long to judge (see
-// [Core].JudgeLater), and ends with the last of them or with the session. A write that it is judging at that moment is given
-// up. The node waits for the goroutine when it closes.
+// [Core].JudgeLater), and ends with the last of them or with the session. A write that it is judging at that moment is
+// given up. The node waits for the goroutine when it closes.
 //
 // Locks are taken in this order: the state of the node, then Served.mu, then Tracker.mu. No lock is taken under Tracker.mu.
 package session

@@ -70,8 +70,8 @@ func (n *historian) ResumeWatches(
 	return n.fakeNode.ResumeWatches(ctx, s, who, w)
 }
 
-// TestSilentWhileItWaitsForTheClient: who has to wait because he does not take what he is sent is not heard of, even while a
-// write of his is open.
+// TestSilentWhileItWaitsForTheClient: who has to wait because he does not take what he is sent is not heard of, even while
+// a write of his is open.
 func TestSilentWhileItWaitsForTheClient(t *testing.T) {
 	get := sdk.Op{Kind: sdk.OpGetData, Path: "/mega"}
 	synctest.Test(t, func(t *testing.T) {

@@ -15,10 +15,11 @@ import (
 // reading is a node whose validator reads the old data of every write.
 type reading struct {
 	*fakeNode
+	session.OpenGate
 	seen []string
 }
 
-func (n *reading) JudgeEagerly(_ context.Context, _ int64, _ []sdk.Identity, op *sdk.Op, pending footprint.Pending) session.Verdict {
+func (n *reading) JudgeEagerly(_ context.Context, _ []sdk.Identity, op *sdk.Op, pending footprint.Pending) session.Verdict {
 	if pending.Changes(footprint.Key{Path: op.Path}) {
 		return session.Verdict{Early: true}
 	}

@@ -18,8 +18,8 @@ func (s *Served) lifetime() context.Context {
 }
 
 // End ends the session here: what is in the outbox can still be taken, what waits is not answered, and what is being
-// judged is given up. why wraps sdk.ErrSessionClosed. The frontend's Close does the rest. It may be called at any time, from
-// anywhere.
+// judged is given up. why wraps sdk.ErrSessionClosed. The frontend's Close does the rest. It may be called at any time,
+// from anywhere.
 func (s *Served) End(why error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -32,7 +32,9 @@ func (s *Served) end(why error) {
 	}
 	s.err = why
 	s.lease.Release()
-	s.timeEnd()
+	if slow := s.timer.end(&s.waiting); len(slow) > 0 {
+		s.core.Go(func() { s.timer.report(slow) })
+	}
 	s.waiting = queue{}
 	if s.over != nil {
 		s.over()

@@ -32,11 +32,11 @@ func (s *Served) Applied(seq uint64, reply sdk.Message) {
 		panic(fmt.Sprintf("session %#x: write %d was applied out of order", s.info.ID, seq))
 	}
 	s.nextSeq = seq + 1
-	s.timeApplied(head)
+	s.timer.applied(head)
 	s.waiting.set(head, decided)
-	s.untrack(head)
+	s.waiting.untrack(head)
 	s.decide(head, reply)
-	s.resume()
+	s.rejudger.resume()
 }
 
 // answerFront answers the operations at the front of the queue, up to the first write whose outcome is open. The caller
@@ -45,13 +45,13 @@ func (s *Served) answerFront() {
 	defer signal(s.room)
 	var now time.Duration // one reading of the clock for all reads
 	if s.waiting.count(asked) > 0 {
-		now = s.stamp()
+		now = s.timer.stamp()
 	}
 	for p := s.waiting.front(); p != nil; p = s.waiting.front() {
 		switch p.state {
 		case asked:
 			s.answerRead(p.cookie, p.kind, p.op, p.who)
-			s.timeQueuedRead(p, now)
+			s.timer.queuedRead(p, now)
 		case decided:
 			if plantedReplySent(p) {
 				break
@@ -93,8 +93,8 @@ func (s *Served) NotApplied(seq uint64) {
 		return
 	}
 	s.waiting.set(p, unjudged)
-	s.untrack(p)
+	s.waiting.untrack(p)
 	p.stale++
-	s.cameBack = true
-	s.resume()
+	s.rejudger.cameBack = true
+	s.rejudger.resume()
 }

@@ -27,7 +27,8 @@ func (n *slow) Judge(ctx context.Context, _ int64, _ []sdk.Identity, _ *sdk.Op) 
 	return session.Verdict{Refusal: &sdk.Rejection{Op: -1, Code: sdk.CodeBadArguments}}
 }
 
-// TestPingBehindReconfiguration: a ping is answered in its turn, but in time for a client that would give the connection up.
+// TestPingBehindReconfiguration: a ping is answered in its turn, but in time for a client that would give the connection
+// up.
 func TestPingBehindReconfiguration(t *testing.T) {
 	for takes, want := range map[time.Duration][]uint64{time.Second: {1, 2, 3}, time.Minute: {2, 1, 3}} {
 		synctest.Test(t, func(t *testing.T) {

@@ -4,8 +4,8 @@ package session
 
 import "github.com/grove-coordination/grove/sdk"
 
-// plantedEarlyAnswer is a bug that tests plant with the build tag planted_early: the session answers a setData when it proposes
-// it, and not when Apply has applied it. A test that looks for lost writes must find it.
+// plantedEarlyAnswer is a bug that tests plant with the build tag planted_early: the session answers a setData when it
+// proposes it, and not when Apply has applied it. A test that looks for lost writes must find it.
 func (s *Served) plantedEarlyAnswer(p *pending) {
 	if p.kind == sdk.OpSetData {
 		s.put(sdk.Message{Cookie: p.cookie, Kind: p.kind})

@@ -44,10 +44,11 @@ type pending struct {
 
 // queue holds the pending operations of a session, oldest first. Pointers into it are good until the next push.
 type queue struct {
-	items  []pending
-	head   int
-	counts [answered + 1]int // of the items in each state
-	weight int               // of all items
+	items   []pending
+	head    int
+	counts  [answered + 1]int // of the items in each state
+	weight  int               // of all items
+	changes changeSet         // of the proposed writes
 }
 
 func (q *queue) empty() bool { return q.head == len(q.items) }
@@ -130,6 +131,30 @@ func (q *queue) find(s state) *pending {
 		}
 	}
 	return nil
+}
+
+// ready returns the first unjudged write if it can be judged, or nil. It is nil in these cases:
+//
+//   - no write is unjudged;
+//   - a write behind it is in the log's hands: Apply will return that one too (NotApplied), and the order must stay;
+//   - its verdict depends on the state, and a write before it is not applied yet.
+func (q *queue) ready() *pending {
+	if q.count(unjudged) == 0 {
+		return nil
+	}
+	var first *pending
+	for p := range q.all() {
+		switch {
+		case p.state == unjudged && first == nil:
+			first = p
+		case p.state == proposed && first != nil:
+			return nil
+		}
+	}
+	if first.rests && q.count(proposed) > 0 {
+		return nil
+	}
+	return first
 }
 
 // cloneRead copies a borrowed read so that it can wait.

@@ -22,14 +22,14 @@ func (s *Served) mayKnowMore(now time.Duration) bool {
 // submitRead answers at once when nothing of the session waits, else it queues.
 func (s *Served) submitRead(ctx context.Context, cookie uint64, op *sdk.Op) error {
 	var clock readClock
-	if costly(op.Kind) {
+	if op.Kind.Info().Costly {
 		clock.start()
 	}
-	switch op.Kind {
-	case sdk.OpGetChildren, sdk.OpGetChildren2, sdk.OpListChildren:
+	switch {
+	case op.Kind.Info().Lists:
 		s.core.Prepare(s.Identities(), op)
 		clock.prepared = Elapsed()
-	case sdk.OpSetWatches, sdk.OpSetWatches2:
+	case op.Kind == sdk.OpSetWatches, op.Kind == sdk.OpSetWatches2:
 		return s.submitWatches(ctx, cookie, op, &clock)
 	}
 	idle := op.Kind != sdk.OpPing && s.idle()
@@ -37,7 +37,7 @@ func (s *Served) submitRead(ctx context.Context, cookie uint64, op *sdk.Op) erro
 		clock.start()
 		s.core.CatchUp(s.mayKnowMore(clock.prepared))
 	}
-	s.lockState(&clock)
+	clock.lock(s.core)
 	defer s.core.RUnlock()
 	if idle {
 		s.readAt.Store(int64(clock.locked))
@@ -48,10 +48,10 @@ func (s *Served) submitRead(ctx context.Context, cookie uint64, op *sdk.Op) erro
 		return s.err
 	}
 	s.unanswered++
-	s.pinged = s.pinged || op.Kind == sdk.OpPing
+	s.receipts.pinged = s.receipts.pinged || op.Kind == sdk.OpPing
 	if s.waiting.empty() {
-		s.answerRead(cookie, op.Kind, op, s.who)
-		s.timeRead(&clock, cookie, op)
+		s.answerRead(cookie, op.Kind, op, s.login.who)
+		s.timer.read(&clock, cookie, s.login.who, op)
 		if !s.frontendPolls {
 			s.wakeFrontend()
 		}
@@ -60,10 +60,10 @@ func (s *Served) submitRead(ctx context.Context, cookie uint64, op *sdk.Op) erro
 	kind := op.Kind
 	switch kind { // who somebody is counts for what is submitted after it, though the answer comes in its turn
 	case sdk.OpAuth:
-		proved, code := s.authenticate(op)
+		proved, code := s.login.authenticate(op)
 		op = &sdk.Op{Kind: sdk.OpError, Version: int32(code), Who: proved}
 	case sdk.OpSASL:
-		if code := s.vouch(op); code != sdk.OK {
+		if code := s.login.vouch(op); code != sdk.OK {
 			op = &sdk.Op{Kind: sdk.OpError, Version: int32(code)}
 		} else {
 			op = &sdk.Op{Kind: sdk.OpSASL, Data: op.Data}
@@ -72,7 +72,7 @@ func (s *Served) submitRead(ctx context.Context, cookie uint64, op *sdk.Op) erro
 	data, names := s.core.Weigh(op)
 	weight := opBytes + len(op.Path) + len(op.Data) + data + nameBytes*names
 	clock.start()
-	s.waiting.push(pending{cookie: cookie, kind: kind, state: asked, op: cloneRead(op), who: s.who, weight: weight, came: clock.came})
+	s.waiting.push(pending{cookie: cookie, kind: kind, state: asked, op: cloneRead(op), who: s.login.who, weight: weight, came: clock.came})
 	if kind == sdk.OpPing {
 		time.AfterFunc(s.info.Timeout/6, s.answerPings)
 	}
@@ -89,8 +89,8 @@ func (s *Served) idle() bool {
 
 // answerPings answers the pings that wait, if a write in front of them waits for its verdict. A ping is answered in its
 // turn, so that the client of a cluster that is stuck notices. But a verdict may take long in a healthy cluster, above all
-// that of a reconfiguration, and clients close a connection on which nothing arrives for two thirds of the session time-out.
-// They ping after one third.
+// that of a reconfiguration, and clients close a connection on which nothing arrives for two thirds of the session
+// time-out. They ping after one third.
 func (s *Served) answerPings() {
 	s.core.RLock()
 	defer s.core.RUnlock()
@@ -116,25 +116,24 @@ func (s *Served) answerPings() {
 func (s *Served) answerRead(cookie uint64, kind sdk.OpKind, op *sdk.Op, who []sdk.Identity) {
 	reply := sdk.Message{Cookie: cookie, Kind: kind, Zxid: s.core.Zxid()}
 	switch op.Kind {
-	case sdk.OpExists, sdk.OpGetData, sdk.OpGetACL, sdk.OpGetChildren, sdk.OpGetChildren2,
-		sdk.OpMultiRead, sdk.OpGetEphemerals, sdk.OpGetAllChildrenNumber, sdk.OpGetNode, sdk.OpListChildren, sdk.OpGetLease:
-		reply.Result, reply.Code = s.core.Read(s, who, op)
-		s.refusals.answer(op, &reply)
 	case sdk.OpAddWatch, sdk.OpCheckWatches, sdk.OpRemoveWatches:
 		reply.Code = s.core.Watch(s, op)
 	case sdk.OpWhoAmI:
 		reply.Result.Who = shown(who)
 	case sdk.OpAuth:
-		proved, code := s.authenticate(op)
+		proved, code := s.login.authenticate(op)
 		answerLogin(&reply, proved, code)
 	case sdk.OpSASL:
-		reply.Code = s.vouch(op)
+		reply.Code = s.login.vouch(op)
 		reply.Result.Data = slices.Clone(op.Data)
 	case sdk.OpError:
 		answerLogin(&reply, op.Who, sdk.Code(op.Version)) // only a login that has waited for its turn has an identity
 	case sdk.OpPing:
 	default:
-		reply.Code = sdk.CodeUnimplemented
+		if reply.Code = sdk.CodeUnimplemented; op.Kind.Info().Reads {
+			reply.Result, reply.Code = s.core.Read(s, who, op)
+			s.refusals.answer(op, &reply)
+		}
 	}
 	s.put(reply)
 }
@@ -149,7 +148,7 @@ func (s *Served) submitWatches(ctx context.Context, cookie uint64, op *sdk.Op, c
 		return err
 	}
 	clock.prepared = Elapsed()
-	s.lockState(clock)
+	clock.lock(s.core)
 	defer s.core.RUnlock()
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -157,13 +156,13 @@ func (s *Served) submitWatches(ctx context.Context, cookie uint64, op *sdk.Op, c
 		return s.err
 	}
 	s.unanswered++
-	s.watchesSet = s.core.Zxid()
+	s.receipts.watchesSet = s.core.Zxid()
 	catchUp(func(event *sdk.Event) {
 		s.outbox.push(sdk.Message{Zxid: event.Zxid, Event: event})
 		s.outbox.spared++
 	})
 	s.put(sdk.Message{Cookie: cookie, Kind: op.Kind, Zxid: s.core.Zxid()})
-	s.timeRead(clock, cookie, op)
+	s.timer.read(clock, cookie, s.login.who, op)
 	if !s.frontendPolls {
 		s.wakeFrontend()
 	}

@@ -21,96 +21,70 @@ const maxStale = 100
 // errNotMember ends a session after its last reply, because this node is no longer a member of the cluster.
 var errNotMember = fmt.Errorf("%w: this server is no longer a member of the cluster", sdk.ErrSessionClosed)
 
-// resume starts rejudge if a write is ready and rejudge does not run. The caller holds mu.
-func (s *Served) resume() {
-	if !s.judging && s.ready() != nil {
-		s.judging = true
-		life := s.lifetime()
-		s.core.Go(func() { s.rejudge(life) })
+// rejudger judges the writes of a session that could not be judged when they were submitted, or that Apply has returned.
+// Served.mu guards its flags.
+type rejudger struct {
+	s        *Served
+	running  bool // a goroutine is in run
+	cameBack bool // Apply has returned a write since that goroutine took its current one
+}
+
+// resume starts the goroutine if a write is ready. The caller holds Served.mu.
+func (r *rejudger) resume() {
+	if !r.running && r.s.waiting.ready() != nil {
+		r.running = true
+		life := r.s.lifetime()
+		r.s.core.Go(func() { r.run(life) })
 	}
 }
 
-// ready returns the first unjudged write if it can be judged, or nil. It is nil in these cases:
-//
-//   - no write is unjudged;
-//   - a write behind it is in the log's hands: Apply will return that one too (NotApplied), and the order must stay;
-//   - its verdict depends on the state, and a write before it is not applied yet.
-//
-// The caller holds mu.
-func (s *Served) ready() *pending {
-	if s.waiting.count(unjudged) == 0 {
-		return nil
-	}
-	var first *pending
-	for p := range s.waiting.all() {
-		switch {
-		case p.state == unjudged && first == nil:
-			first = p
-		case p.state == proposed && first != nil:
-			return nil
-		}
-	}
-	if first.rests && s.waiting.count(proposed) > 0 {
-		return nil
-	}
-	return first
-}
-
-// rejudge judges and proposes one ready write after the other, until none is ready. It ends with the session.
-func (s *Served) rejudge(life context.Context) {
+// run judges and proposes one ready write after the other, until none is ready. It ends with the session.
+func (r *rejudger) run(life context.Context) {
 	for {
-		s.mu.Lock()
-		p := s.ready()
+		r.s.mu.Lock()
+		p := r.s.waiting.ready()
 		if p == nil {
-			s.judging = false
-			s.mu.Unlock()
+			r.running = false
+			r.s.mu.Unlock()
 			return
 		}
 		record, who := p.record, p.who
-		s.cameBack = false
-		s.mu.Unlock()
-		s.rejudgeOne(life, record, who)
+		r.cameBack = false
+		r.s.mu.Unlock()
+		r.judgeOne(life, record, who)
 	}
 }
 
-// rejudgeOne judges the ready write, which has the given record, and acts on the verdict.
+// judgeOne judges the ready write, which has the given record, and acts on the verdict.
 //
-// If the log is full, rejudgeOne waits for room and keeps the verdict. It must not judge a reconfiguration twice, because
+// If the log is full, judgeOne waits for room and keeps the verdict. It must not judge a reconfiguration twice, because
 // judging it carries it out. Only a verdict that depends on the state is made again: the state changes while the log is
 // full, and Apply would return the write. Apply checks every verdict.
-func (s *Served) rejudgeOne(life context.Context, record []byte, who []sdk.Identity) {
-	t := s.decode(record)
-	verdict := s.judgeAside(life, who, &t.Op)
+func (r *rejudger) judgeOne(life context.Context, record []byte, who []sdk.Identity) {
+	t := decode(record)
+	verdict := r.judgeAside(life, who, &t.Op)
 	for {
-		room := s.actOnVerdict(record, &t.Op, &verdict)
+		room := r.actOnVerdict(record, &t.Op, &verdict)
 		if room == nil {
 			return
 		}
-		_ = s.awaitLog(life, room) // when life ends nothing is ready any more
+		_ = r.s.awaitLog(life, room) // when life ends nothing is ready any more
 		if len(verdict.Guards) > 0 {
 			return
 		}
-		s.checkShortage(&verdict, who, &t.Op)
+		verdict.Refusal = r.s.gate.Shortage(who, &t.Op)
 	}
 }
 
-// pacer is a Core that slows down some writes. Its JudgeLater returns true for them.
-type pacer interface {
-	// Pace returns when a write may be judged, or when ctx ends. The caller holds no lock.
-	Pace(ctx context.Context, session int64, op *sdk.Op)
-}
-
-func (s *Served) judgeAside(life context.Context, who []sdk.Identity, op *sdk.Op) Verdict {
-	if p, ok := s.core.(pacer); ok {
-		p.Pace(life, s.info.ID, op)
-	}
+func (r *rejudger) judgeAside(life context.Context, who []sdk.Identity, op *sdk.Op) Verdict {
+	r.s.gate.Pace(life, op)
 	timeout := asideTime
 	if op.Kind == sdk.OpReconfig {
 		timeout = reconfigTime
 	}
 	ctx, cancel := context.WithTimeout(life, timeout)
 	defer cancel()
-	return s.judgeNow(ctx, who, op, beforeReady{s})
+	return r.s.gate.JudgeEagerly(ctx, who, op, beforeReady{r.s})
 }
 
 // actOnVerdict proposes or answers the ready write, which has the given record. The write is still in the queue, because
@@ -119,14 +93,14 @@ func (s *Served) judgeAside(life context.Context, who []sdk.Identity, op *sdk.Op
 //   - An earlier write has come back meanwhile, so another write is ready: the verdict is dropped.
 //   - The verdict is early: the write is judged again when the writes before it are applied.
 //   - The verdict has the reply, or the write has come back too often: the write is answered.
-//   - The write is admitted: it is proposed. If the log is full, actOnVerdict changes nothing, and returns a channel that is
-//     closed when there is room.
-func (s *Served) actOnVerdict(record []byte, op *sdk.Op, verdict *Verdict) (room <-chan struct{}) {
-	s.core.RLock()
-	defer s.core.RUnlock()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	p := s.ready()
+//   - The write is admitted: it is proposed. If the log is full, actOnVerdict changes nothing, and returns a channel that
+//     is closed when there is room.
+func (r *rejudger) actOnVerdict(record []byte, op *sdk.Op, verdict *Verdict) (room <-chan struct{}) {
+	r.s.core.RLock()
+	defer r.s.core.RUnlock()
+	r.s.mu.Lock()
+	defer r.s.mu.Unlock()
+	p := r.s.waiting.ready()
 	if p == nil || &p.record[0] != &record[0] {
 		return nil
 	}
@@ -134,28 +108,21 @@ func (s *Served) actOnVerdict(record []byte, op *sdk.Op, verdict *Verdict) (room
 	case verdict.Early:
 		p.rests = true
 	case verdict.Refusal != nil:
-		s.decide(p, refused(op, verdict.Refusal))
+		r.s.decide(p, refused(op, verdict.Refusal))
 	case verdict.Answer != nil:
-		s.decide(p, *verdict.Answer)
+		r.s.decide(p, *verdict.Answer)
 	case verdict.Last != nil:
-		s.decide(p, *verdict.Last)
+		r.s.decide(p, *verdict.Last)
 		if verdict.Stays == nil || !verdict.Stays() {
-			s.end(errNotMember)
+			r.s.end(errNotMember)
 		}
 	case len(verdict.Guards) > 0 && p.stale >= maxStale:
-		s.decide(p, sdk.Message{Code: sdk.CodeOperationTimeout})
+		r.s.decide(p, sdk.Message{Code: sdk.CodeOperationTimeout})
 	default:
-		room, _ = s.propose(p, verdict, op, nil) // a failure has ended the session, which is how its client learns
+		room, _ = r.s.propose(p, verdict, op, nil) // a failure has ended the session, which is how its client learns
 		if room != nil {
 			p.record = record // by which it is known
 		}
 	}
 	return room
-}
-
-// inFlight is the number of the session's writes in the log's hands.
-func (s *Served) inFlight() int {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.waiting.count(proposed)
 }

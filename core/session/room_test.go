@@ -107,8 +107,8 @@ func TestHeavyReadsTakeTurns(t *testing.T) {
 	})
 }
 
-// TestSubmitGoesOnBehindEvents: where so many events have piled up that Submit waits, it goes on when they are taken, though
-// there is no answer among them.
+// TestSubmitGoesOnBehindEvents: where so many events have piled up that Submit waits, it goes on when they are taken,
+// though there is no answer among them.
 func TestSubmitGoesOnBehindEvents(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := newFakeNode()

@@ -33,6 +33,7 @@ var (
 // sdk.Confirmer.
 type Served struct {
 	core  Core
+	gate  gate
 	info  sdk.SessionInfo
 	epoch uint32
 	watch uint64 // who it is in the watch table
@@ -43,30 +44,24 @@ type Served struct {
 	waitsForNode atomic.Bool  // Submit waits for this node, and not for the client: Heard counts that as heard
 	full         atomic.Bool  // it watches more than it may
 	lease        *lease.Lease // nil: the session needs none
-	stopwatch    *Stopwatch   // nil: requests are not timed
 	readAt       atomic.Int64 // by Elapsed, the last read that found nothing waiting
 
 	wake chan struct{} // signalled: the outbox has something; closed by end, with mu held
 	room chan struct{} // signalled: something was taken, an operation waits no more, or the session has ended
 
 	mu            sync.Mutex // guards all below; taken after the node's state
-	who           []sdk.Identity
+	login         login
 	waiting       queue
 	unanswered    int // submitted and not yet taken out of the outbox
 	outbox        outbox
 	frontendPolls bool   // the frontend polls after each Submit, so nobody has to wake it for what Submit itself answers
 	notify        func() // see Notify
-	judging       bool   // a goroutine judges the waiting writes anew
-	cameBack      bool   // Apply has returned a write since that goroutine took its current one
-	changes       changeSet
+	rejudger      rejudger
 	refusals      refusals
-	nextSeq       uint64  // Seq of the next write that Apply will accept
-	err           error   // why it has ended
-	untold        int64   // zxid of the first event that came after the end
-	confirmed     int64   // see Confirm; 0 for nothing
-	watchesSet    int64   // zxid at which the client has last set watches again
-	pinged        bool    // a ping has come
-	slow          []*Slow // requests that took long, whose replies are in the outbox
+	receipts      receipts
+	timer         timer
+	nextSeq       uint64 // Seq of the next write that Apply will accept
+	err           error  // why it has ended
 
 	life context.Context    // see lifetime; nil while nobody has asked for it
 	over context.CancelFunc // ends life
@@ -75,10 +70,16 @@ type Served struct {
 // NewServed begins to serve a session in one epoch. watch is its number in the node's watch table, used by no
 // other; Submit waits while window operations are unanswered. It is called from Apply.
 func NewServed(core Core, info sdk.SessionInfo, epoch uint32, watch uint64, window int, who []sdk.Identity) *Served {
-	return &Served{
-		core: core, info: info, epoch: epoch, watch: watch, since: time.Now(), window: window, who: who,
+	s := &Served{
+		core: core, info: info, epoch: epoch, watch: watch, since: time.Now(), window: window,
+		login: login{core: core, who: who}, timer: timer{session: info.ID},
 		wake: make(chan struct{}, 1), room: make(chan struct{}, 1), notify: func() {},
 	}
+	s.rejudger.s, s.gate = s, openGate{s}
+	if g, ok := core.(gate); ok {
+		s.gate = g
+	}
+	return s
 }
 
 // Info is what the client was told of its session.
@@ -97,7 +98,7 @@ func (s *Served) Since() time.Time { return s.since }
 func (s *Served) Identities() []sdk.Identity {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.who
+	return s.login.who
 }
 
 // WatchesTooMuch says that a watch could not be registered; the session's service ends instead of its reply. It may be
@@ -129,7 +130,7 @@ func (s *Served) Submit(ctx context.Context, cookie uint64, op *sdk.Op) error {
 // roomFor reports whether the session may take one more operation. mu is held.
 func (s *Served) roomFor(op *sdk.Op) bool {
 	return s.unanswered < s.window && s.waiting.weight+s.outbox.bytes < maxBytes && s.outbox.len() < maxOutbox/2 &&
-		(s.waiting.empty() || !heavy(op.Kind))
+		(s.waiting.empty() || !op.Kind.Info().Heavy)
 }
 
 // blockedByNode reports whether Submit waits for this node, and not for the client: a write of the session is not answered

@@ -48,51 +48,58 @@ var start = time.Now()
 func Elapsed() time.Duration { return time.Since(start) }
 
 // Time has the requests of the session timed. It is called before the first one.
-func (s *Served) Time(by *Stopwatch) { s.stopwatch = by }
+func (s *Served) Time(by *Stopwatch) { s.timer.stopwatch = by }
+
+// timer finds the slow requests of one session. Served.mu guards it.
+type timer struct {
+	stopwatch *Stopwatch // nil: requests are not timed
+	session   int64
+	slow      []*Slow // requests that took long, whose replies are in the outbox
+}
 
 // stamp is the time now, if requests are timed.
-func (s *Served) stamp() time.Duration {
-	if s.stopwatch == nil {
+func (t *timer) stamp() time.Duration {
+	if t.stopwatch == nil {
 		return 0
 	}
 	return Elapsed()
 }
 
-// timeApplied looks at a write that was just applied. The caller holds the state and mu.
-func (s *Served) timeApplied(p *pending) {
-	if s.stopwatch == nil {
+// applied looks at a write that was just applied. The caller holds the state.
+func (t *timer) applied(p *pending) {
+	if t.stopwatch == nil {
 		return
 	}
 	now := Elapsed()
-	if now-p.came < s.stopwatch.Limit {
+	if now-p.came < t.stopwatch.Limit {
 		return
 	}
-	w := s.slowWrite(p)
-	w.Index, w.done = s.stopwatch.Index, now
-	arrived := max(p.sent, s.stopwatch.Arrived)
+	w := t.slowWrite(p)
+	w.Index, w.done = t.stopwatch.Index, now
+	arrived := max(p.sent, t.stopwatch.Arrived)
 	w.Queue, w.Log, w.Apply = p.sent-p.came, arrived-p.sent, now-arrived
-	s.slow = append(s.slow, w)
+	t.slow = append(t.slow, w)
 }
 
-func (s *Served) slowWrite(p *pending) *Slow {
-	w := &Slow{Session: s.info.ID, Who: p.who, Kind: p.kind, cookie: p.cookie}
-	if t, err := txn.Decode(p.record); err == nil {
-		if w.Path = t.Op.Path; len(t.Op.Ops) > 0 {
-			w.Path = t.Op.Ops[0].Path
+func (t *timer) slowWrite(p *pending) *Slow {
+	w := &Slow{Session: t.session, Who: p.who, Kind: p.kind, cookie: p.cookie}
+	if write, err := txn.Decode(p.record); err == nil {
+		if w.Path = write.Op.Path; len(write.Op.Ops) > 0 {
+			w.Path = write.Op.Ops[0].Path
 		}
 		w.Path = strings.Clone(w.Path)
 	}
 	return w
 }
 
-// timeTaken returns the slow requests whose replies are among the messages that the frontend has taken. The caller holds mu.
-func (s *Served) timeTaken(taken []sdk.Message) (done []*Slow) {
-	if len(s.slow) == 0 {
+// taken returns the slow requests whose replies are among the messages that the frontend has taken.
+func (t *timer) taken(messages []sdk.Message) (done []*Slow) {
+	if len(t.slow) == 0 {
 		return nil
 	}
 	now := Elapsed()
-	s.slow = slices.DeleteFunc(s.slow, func(w *Slow) bool {
-		given := slices.ContainsFunc(taken, func(m sdk.Message) bool { return m.Event == nil && m.Cookie == w.cookie })
+	t.slow = slices.DeleteFunc(t.slow, func(w *Slow) bool {
+		given := slices.ContainsFunc(messages, func(m sdk.Message) bool { return m.Event == nil && m.Cookie == w.cookie })
 		if given {
 			w.Reply, w.Given = now-w.done, true
 			done = append(done, w)
@@ -102,23 +109,23 @@ func (s *Served) timeTaken(taken []sdk.Message) (done []*Slow) {
 	return done
 }
 
-// timeEnd reports the slow requests whose replies nobody takes any more, and the first write that is not applied, if it has
-// waited long: a client that gives up may be the only sign of it. The caller holds mu.
-func (s *Served) timeEnd() {
-	if s.stopwatch == nil {
-		return
+// end returns the slow requests whose replies nobody takes any more, and the first write that is not applied, if it has
+// waited long: a client that gives up may be the only sign of it.
+func (t *timer) end(waiting *queue) []*Slow {
+	if t.stopwatch == nil {
+		return nil
 	}
-	now, left := Elapsed(), s.slow
-	s.slow = nil
+	now, left := Elapsed(), t.slow
+	t.slow = nil
 	for _, w := range left {
 		w.Reply = now - w.done
 	}
-	for p := range s.waiting.all() {
+	for p := range waiting.all() {
 		if p.state != proposed && p.state != unjudged {
 			continue
 		}
-		if now-p.came >= s.stopwatch.Limit {
-			w := s.slowWrite(p)
+		if now-p.came >= t.stopwatch.Limit {
+			w := t.slowWrite(p)
 			w.Queue = now - p.came
 			if p.state == proposed {
 				w.Queue, w.Log = p.sent-p.came, now-p.sent
@@ -127,14 +134,12 @@ func (s *Served) timeEnd() {
 		}
 		break
 	}
-	if len(left) > 0 {
-		s.core.Go(func() { s.report(left) })
-	}
+	return left
 }
 
 // report passes slow requests on. The caller holds no lock.
-func (s *Served) report(list []*Slow) {
+func (t *timer) report(list []*Slow) {
 	for _, w := range list {
-		s.stopwatch.Report(w)
+		t.stopwatch.Report(w)
 	}
 }

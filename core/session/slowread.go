@@ -26,47 +26,41 @@ func (c *readClock) start() {
 	}
 }
 
-// costly reports whether the work for a read grows with the tree or with the request.
-func costly(kind sdk.OpKind) bool {
-	return kind == sdk.OpGetChildren || kind == sdk.OpGetChildren2 || kind == sdk.OpGetAllChildrenNumber || heavy(kind) ||
-		kind == sdk.OpListChildren
-}
-
-// lockState takes the state for a read.
-func (s *Served) lockState(c *readClock) {
-	if !s.core.TryRLock() {
+// lock takes the state for a read.
+func (c *readClock) lock(state State) {
+	if !state.TryRLock() {
 		c.start()
-		s.core.RLock()
+		state.RLock()
 	}
 	if c.runs {
 		c.locked = Elapsed()
 	}
 }
 
-// timeRead looks at a read that was answered without joining the queue. The caller holds mu.
-func (s *Served) timeRead(c *readClock, cookie uint64, op *sdk.Op) {
-	if !c.runs || s.stopwatch == nil {
+// read looks at a read that was answered without joining the queue.
+func (t *timer) read(c *readClock, cookie uint64, who []sdk.Identity, op *sdk.Op) {
+	if !c.runs || t.stopwatch == nil {
 		return
 	}
 	done := c.locked
-	if costly(op.Kind) {
+	if op.Kind.Info().Costly {
 		done = Elapsed()
 	}
-	if done-c.came >= s.stopwatch.Limit {
+	if done-c.came >= t.stopwatch.Limit {
 		wait := c.locked - c.prepared
-		s.noteSlowRead(&Slow{Kind: op.Kind, State: wait, Read: done - c.came - wait, cookie: cookie, done: done}, op)
+		t.noteSlowRead(&Slow{Kind: op.Kind, State: wait, Read: done - c.came - wait, cookie: cookie, done: done}, who, op)
 	}
 }
 
-// timeQueuedRead looks at a read that was answered after the writes before it. The caller holds mu.
-func (s *Served) timeQueuedRead(p *pending, now time.Duration) {
-	if s.stopwatch != nil && now-p.came >= s.stopwatch.Limit {
-		s.noteSlowRead(&Slow{Kind: p.kind, Queue: now - p.came, cookie: p.cookie, done: now}, p.op)
+// queuedRead looks at a read that was answered after the writes before it.
+func (t *timer) queuedRead(p *pending, now time.Duration) {
+	if t.stopwatch != nil && now-p.came >= t.stopwatch.Limit {
+		t.noteSlowRead(&Slow{Kind: p.kind, Queue: now - p.came, cookie: p.cookie, done: now}, p.who, p.op)
 	}
 }
 
-// noteSlowRead keeps a slow read until the frontend takes its reply. The caller holds mu.
-func (s *Served) noteSlowRead(r *Slow, op *sdk.Op) {
+// noteSlowRead keeps a slow read until the frontend takes its reply.
+func (t *timer) noteSlowRead(r *Slow, who []sdk.Identity, op *sdk.Op) {
 	switch r.Kind {
 	case sdk.OpPing, sdk.OpAuth, sdk.OpSASL, sdk.OpError: // they read nothing
 		return
@@ -74,6 +68,6 @@ func (s *Served) noteSlowRead(r *Slow, op *sdk.Op) {
 	if len(op.Ops) > 0 {
 		op = &op.Ops[0]
 	}
-	r.Session, r.Who, r.Path = s.info.ID, s.who, strings.Clone(op.Path)
-	s.slow = append(s.slow, r)
+	r.Session, r.Who, r.Path = t.session, who, strings.Clone(op.Path)
+	t.slow = append(t.slow, r)
 }

@@ -22,13 +22,3 @@ func size(m *sdk.Message) int {
 
 // weight is about how much a write that waits keeps alive: its record, and the outcomes of its operations.
 func weight(record []byte, ops int) int { return opBytes + len(record) + resultBytes*ops }
-
-// heavy reports whether what a read is answered with cannot be told before: it may be so much that few of them may be
-// answered together. Such a read does not join the queue, but holds up what is submitted after it.
-func heavy(kind sdk.OpKind) bool {
-	switch kind {
-	case sdk.OpMultiRead, sdk.OpGetEphemerals, sdk.OpSetWatches, sdk.OpSetWatches2, sdk.OpGetLease:
-		return true
-	}
-	return false
-}

@@ -14,9 +14,9 @@ import (
 func (s *Served) submitWrite(ctx context.Context, cookie uint64, op *sdk.Op) error {
 	op = txn.WithoutStrayModes(op)
 	s.mu.Lock()
-	who, behindUnjudged := s.who, s.waiting.count(unjudged) > 0
+	who, behindUnjudged := s.login.who, s.waiting.count(unjudged) > 0
 	s.mu.Unlock()
-	write := pending{cookie: cookie, kind: op.Kind, who: who, state: unjudged, came: s.stamp()}
+	write := pending{cookie: cookie, kind: op.Kind, who: who, state: unjudged, came: s.timer.stamp()}
 	var verdict Verdict
 	switch {
 	case !txn.Carries(op): // it cannot have been read right
@@ -24,7 +24,7 @@ func (s *Served) submitWrite(ctx context.Context, cookie uint64, op *sdk.Op) err
 	case s.core.JudgeLater(op):
 		verdict.Early = true
 	case !behindUnjudged:
-		verdict = s.judgeNow(ctx, who, op, beforeNew{s})
+		verdict = s.gate.JudgeEagerly(ctx, who, op, beforeNew{s})
 	}
 	for {
 		room, err := s.enter(&write, behindUnjudged || verdict.Early, &verdict, op)
@@ -37,7 +37,7 @@ func (s *Served) submitWrite(ctx context.Context, cookie uint64, op *sdk.Op) err
 		if err != nil {
 			return err
 		}
-		s.checkShortage(&verdict, write.who, op)
+		verdict.Refusal = s.gate.Shortage(who, op) // or each waiting session could add one more write to the data
 	}
 }
 
@@ -58,10 +58,10 @@ func (s *Served) enter(write *pending, aside bool, verdict *Verdict, op *sdk.Op)
 	switch {
 	case verdict.Refusal != nil:
 		s.decide(p, refused(op, verdict.Refusal))
-	case aside: // rejudge judges it
+	case aside: // the rejudger judges it
 		s.encode(p, verdict, op, p.record)
 		p.rests = verdict.Early
-		s.resume()
+		s.rejudger.resume()
 	case s.waiting.count(unjudged) > 1:
 		s.encode(p, verdict, op, p.record) // it must not overtake those that are judged anew
 	default:
@@ -109,9 +109,9 @@ func (s *Served) propose(p *pending, verdict *Verdict, op *sdk.Op, spare []byte)
 		s.end(fmt.Errorf("%w: %w", sdk.ErrSessionClosed, err))
 		return nil, s.err
 	case room == nil:
-		p.sent = s.stamp()
+		p.sent = s.timer.stamp()
 		s.waiting.set(p, proposed)
-		s.changes.add(p, op)
+		s.waiting.changes.add(p, op)
 		s.plantedEarlyAnswer(p)
 	}
 	return room, nil

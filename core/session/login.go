@@ -10,16 +10,21 @@ import (
 // maxIdentities is how many a connection may prove: each is carried by every write and compared with every ACL.
 const maxIdentities = 64
 
+// login has what the client of a connection has proved to be. Served.mu guards it.
+type login struct {
+	core Core
+	who  []sdk.Identity // never changed: a new identity replaces the list
+}
+
 // authenticate adds and returns the identity that a credential proves, if any. Identities end with the connection.
-// mu is held.
-func (s *Served) authenticate(op *sdk.Op) (proved sdk.Identity, code sdk.Code) {
+func (l *login) authenticate(op *sdk.Op) (proved sdk.Identity, code sdk.Code) {
 	switch op.Scheme {
 	case "digest":
 		if op.Data == nil {
 			return proved, sdk.CodeAuthFailed // empty is a user without a name; null is nothing
 		}
-		proved = s.core.Digest(op.Data)
-		return proved, s.identify(proved)
+		proved = l.core.Digest(op.Data)
+		return proved, l.identify(proved)
 	case "ip": // the address is known from the connection, whatever the client says
 		return proved, sdk.OK
 	}
@@ -33,24 +38,24 @@ func answerLogin(reply *sdk.Message, proved sdk.Identity, code sdk.Code) {
 	}
 }
 
-// vouch adds what the frontend has proved itself, if anything. mu is held.
-func (s *Served) vouch(op *sdk.Op) sdk.Code {
+// vouch adds what the frontend has proved itself, if anything.
+func (l *login) vouch(op *sdk.Op) sdk.Code {
 	if op.Who == (sdk.Identity{}) {
 		return sdk.OK
 	}
-	return s.identify(sdk.Identity{Scheme: strings.Clone(op.Who.Scheme), ID: strings.Clone(op.Who.ID)})
+	return l.identify(sdk.Identity{Scheme: strings.Clone(op.Who.Scheme), ID: strings.Clone(op.Who.ID)})
 }
 
-// identify adds what the connection has proved to be, and what comes with it. mu is held.
-func (s *Served) identify(identity sdk.Identity) sdk.Code {
-	who := Recognized(s.core, append(slices.Clip(s.who), identity))
+// identify adds what the connection has proved to be, and what comes with it.
+func (l *login) identify(identity sdk.Identity) sdk.Code {
+	who := Recognized(l.core, append(slices.Clip(l.who), identity))
 	switch {
-	case slices.Contains(s.who, identity):
+	case slices.Contains(l.who, identity):
 		return sdk.OK
 	case len(who) > maxIdentities:
 		return sdk.CodeAuthFailed
 	}
-	s.who = who
+	l.who = who
 	return sdk.OK
 }
 

@@ -1,4 +1,4 @@
-package core
+package gate
 
 import (
 	"strings"
@@ -38,7 +38,7 @@ func (n systemNode) checkOne(who []sdk.Identity, op *sdk.Op, index int) *sdk.Rej
 	if !strings.HasPrefix(op.Path, sdk.ZooKeeperRoot) {
 		return nil
 	}
-	if grows(op) || op.Kind == sdk.OpDelete {
+	if op.Kind.Info().Grows || op.Kind == sdk.OpDelete {
 		if sdk.Below(op.Path, fsm.AuthorsRoot) || sdk.Below(op.Path, sdk.LeasesRoot) {
 			return &sdk.Rejection{Op: index, Code: sdk.CodeNoAuth}
 		}

@@ -1,0 +1,110 @@
+package gate
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/grove-coordination/grove/core/internal/compound"
+	"github.com/grove-coordination/grove/core/internal/control"
+	"github.com/grove-coordination/grove/core/internal/footprint"
+	"github.com/grove-coordination/grove/core/session"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// JudgeEagerly decides whether a write enters the log. The earlier writes of the session may still be pending. It may take
+// a while; the caller holds no lock.
+func (s *Session) JudgeEagerly(ctx context.Context, who []sdk.Identity, op *sdk.Op, pending footprint.Pending) session.Verdict {
+	refusal := s.checkReadOnly(op)
+	if refusal == nil && op.Kind == sdk.OpReconfig {
+		verdict, _ := s.cfg.Operators.Handle(ctx, sdk.Operator{Session: s.id, Identities: who}, control.Decode(op.Members))
+		return verdict // it has the error
+	}
+	if refusal = cmp.Or(refusal, s.checkRoom(op), checkLevel(s.cfg.Store, op), systemNode{s.cfg.Store}.check(who, op)); refusal != nil {
+		s.AuditRefusal(who, op, refusal)
+		return session.Verdict{Refusal: refusal}
+	}
+	v := s.validators().Judge(ctx, s.id, who, op, pending)
+	if v.Refusal != nil {
+		s.AuditRefusal(who, op, v.Refusal)
+	}
+	if v.Refusal != nil || len(v.Guards) == 0 && !v.Early {
+		s.cfg.Contention.Done(s.id)
+	}
+	return session.Verdict{Rules: v.Rules, Guards: v.Guards, Refusal: v.Refusal, Early: v.Early}
+}
+
+// Judge implements session.Writer.
+func (s *Session) Judge(ctx context.Context, _ int64, who []sdk.Identity, op *sdk.Op) session.Verdict {
+	return s.JudgeEagerly(ctx, who, op, nil)
+}
+
+// JudgeLater implements session.Writer.
+func (s *Session) JudgeLater(op *sdk.Op) bool {
+	return op.Kind == sdk.OpReconfig || !s.readOnly &&
+		(s.cfg.Validators.Slow(op) || s.cfg.Backpressure.Holds(op) || s.cfg.Contention.Holds(op) || s.validators().Judged(op))
+}
+
+// Pace waits until a slow reader of the feed has room for a write, and until the write has its turn at a contended node.
+// JudgeLater has moved the write off its connection, so that pings are still answered.
+func (s *Session) Pace(ctx context.Context, op *sdk.Op) {
+	s.cfg.Backpressure.Wait(ctx, op)
+	s.cfg.Contention.Wait(ctx, s.id, op)
+}
+
+func (g *Gate) validators() compound.Admission {
+	return compound.Admission{Door: g.cfg.Validators, Store: g.cfg.Store}
+}
+
+// checkReadOnly refuses the writes of a session that can only read. It lets the operators' requests pass that need no
+// leader: those of a migration, during which all sessions are read-only, and those about frontends. Only this server knows
+// the session, so closeSession succeeds without the log.
+func (s *Session) checkReadOnly(op *sdk.Op) *sdk.Rejection {
+	if !s.readOnly {
+		return nil
+	}
+	refusal := &sdk.Rejection{Op: -1, Code: sdk.CodeNotReadOnly, Reason: "the cluster has no leader, and this session can only read"}
+	switch op.Kind {
+	case sdk.OpCloseSession:
+		refusal.Code = sdk.OK
+	case sdk.OpReconfig:
+		switch control.Decode(op.Members).(type) {
+		case control.MigrationRequest, control.FrontendRequest:
+			return nil
+		}
+	}
+	return refusal
+}
+
+// checkRoom refuses a write that adds data while disk space or memory is short. Deletes pass, because they end a shortage.
+func (g *Gate) checkRoom(op *sdk.Op) *sdk.Rejection {
+	reason := g.cfg.Shortage()
+	if reason == "" || !op.Kind.Info().Grows && !slices.ContainsFunc(op.Ops, func(part sdk.Op) bool { return part.Kind.Info().Grows }) {
+		return nil
+	}
+	return &sdk.Rejection{Op: -1, Code: sdk.CodeSystemError, Reason: reason}
+}
+
+// Shortage checks the room again, for an admitted write that has waited for the log.
+func (s *Session) Shortage(who []sdk.Identity, op *sdk.Op) *sdk.Rejection {
+	refusal := s.checkRoom(op)
+	if refusal == nil || op.Kind == sdk.OpReconfig { // judging a reconfiguration has carried it out
+		return nil
+	}
+	s.AuditRefusal(who, op, refusal)
+	return refusal
+}
+
+// AuditRefusal reports a write or an operator's request that does not reach the log.
+func (s *Session) AuditRefusal(who []sdk.Identity, op *sdk.Op, refusal *sdk.Rejection) {
+	if op.Kind != sdk.OpReconfig {
+		s.cfg.Audit(s.id, who, op, refusal)
+		return
+	}
+	var why error = refusal.Code
+	if refusal.Reason != "" {
+		why = fmt.Errorf("%w: %s", why, refusal.Reason)
+	}
+	s.cfg.Operators.Refuse(sdk.Operator{Session: s.id, Identities: who}, control.Decode(cmp.Or(op.Members, new(sdk.Reshape))), why)
+}
