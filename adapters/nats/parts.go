@@ -142,7 +142,7 @@ func (f *Frontend) startService(ctx context.Context, host sdk.Host, conn *nats.C
 		return func() {}, nil
 	}
 	return service.Start(ctx, conn, service.Config{
-		Prefix: s.Service, Requests: s.Requests, Host: host, Visibility: f.visibility, Log: f.log,
+		Prefix: s.Service, Requests: s.Requests, Host: host, Visibility: f.visibility,
 		Metadata: map[string]string{"cluster": s.Cluster, "subject": s.Subject, "stream": s.Stream},
 		Status:   func(ctx context.Context) any { return f.metrics(ctx, host) },
 	})

@@ -194,6 +194,9 @@ func TestSnapshotsOnRequestAreBounded(t *testing.T) {
 			t.Errorf("request %d: %+v", i, p)
 		}
 	}
+	if p := askPage(t, connect(t, conn.ConnectedUrl()), snapshotSubject, `{"path":"/large"}`); p.Next == "" {
+		t.Errorf("another client gets no place: %+v", p)
+	}
 	if snapshot, err := node.Snapshot(t.Context(), "/"); err != nil || snapshot.Close() != nil {
 		t.Errorf("the core has no snapshot left: %v", err)
 	}

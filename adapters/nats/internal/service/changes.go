@@ -8,8 +8,6 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/nats-io/nats.go/micro"
-
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -62,8 +60,6 @@ func (c *change) op() (sdk.Op, error) {
 		return op, errors.New("version cannot be used with create, recursive, mzxid or absent")
 	case c.Version != nil:
 		op.Version = *c.Version
-	case kind == sdk.OpCreate2:
-		op.ACL = sdk.OpenACL()
 	case c.Recursive:
 		op.Kind = sdk.OpDeleteTree
 	case c.Mzxid != nil:
@@ -78,70 +74,64 @@ func (c *change) op() (sdk.Op, error) {
 	return op, cmp.Or(c.content.check(), sdk.ValidatePath(c.Path))
 }
 
-// parse returns the operation of a change, or the code and the cause for which the service refuses it.
-func (h *handler) parse(c *change) (sdk.Op, sdk.Code, error) {
+// parse returns the operation of a change, or why the service refuses it.
+func (h *handler) parse(c *change) (sdk.Op, *failure) {
 	op, err := c.op()
 	switch {
 	case err != nil:
-		return op, sdk.CodeBadArguments, err
+		return op, &failure{sdk.CodeBadArguments, err.Error()}
 	case c.Op == "check" && h.visibility == message.ShowNone:
-		return op, sdk.CodeAuthRequired, errors.New(hiddenData)
+		return op, &failure{sdk.CodeAuthRequired, hiddenData}
 	case c.Op != "check" && (c.Path == sdk.GroveRoot || sdk.Below(c.Path, sdk.FrontendsRoot)): // granted for the adapter's own nodes
-		return op, sdk.CodeNoAuth, sdk.CodeNoAuth
+		return op, h.failureOf(sdk.CodeNoAuth)
 	}
-	return op, sdk.OK, nil
+	return op, nil
 }
 
-func (h *handler) delete(m micro.Request) {
+func (h *handler) delete(body []byte) (any, *failure) {
 	c := change{Op: "delete"}
-	if err := decode(m.Data(), &c.deletion); err != nil {
-		respondError(m, sdk.CodeBadArguments, err.Error())
-		return
+	if err := decode(body, &c.deletion); err != nil {
+		return nil, &failure{sdk.CodeBadArguments, err.Error()}
 	}
-	op, code, err := h.parse(&c)
-	if err != nil {
-		respondError(m, code, err.Error())
-		return
+	op, failed := h.parse(&c)
+	if failed != nil {
+		return nil, failed
 	}
-	if reply, err := h.session.call(h.ctx, op); !h.failed(m, &reply, err) {
-		respond(m, changed{reply.Zxid, []outcome{{Path: c.Path}}})
-	}
+	_, err := h.session.Do(h.ctx, op)
+	return changed{h.session.last.Zxid, []outcome{{Path: c.Path}}}, h.failureOf(err)
 }
 
-func (h *handler) multi(m micro.Request) {
+func (h *handler) multi(body []byte) (any, *failure) {
 	var q struct {
 		Ops []change `json:"ops"`
 	}
-	if err := decode(m.Data(), &q); err != nil {
-		respondError(m, sdk.CodeBadArguments, err.Error())
-		return
+	if err := decode(body, &q); err != nil {
+		return nil, &failure{sdk.CodeBadArguments, err.Error()}
 	}
-	fail := func(i int, code sdk.Code, why string) {
-		respondError(m, code, fmt.Sprintf("ops[%d]: %s; nothing was changed", i, why))
+	at := func(i int, f *failure) *failure {
+		return &failure{f.Code, fmt.Sprintf("ops[%d]: %s; nothing was changed", i, f.Text)}
 	}
 	multi := sdk.Op{Kind: sdk.OpMulti}
 	for i := range q.Ops {
-		op, code, err := h.parse(&q.Ops[i])
-		if err != nil {
-			fail(i, code, err.Error())
-			return
+		op, failed := h.parse(&q.Ops[i])
+		if failed != nil {
+			return nil, at(i, failed)
 		}
 		multi.Ops = append(multi.Ops, op)
 	}
-	reply, err := h.session.call(h.ctx, multi)
-	results := reply.Result.Multi
-	if i := slices.IndexFunc(results, func(r sdk.OpResult) bool { return r.Code != sdk.OK }); i >= 0 {
-		fail(i, results[i].Code, h.explain(results[i].Code, reply.Result.Refusal))
-		return
+	result, err := sdk.DoInheriting(h.ctx, h.session, multi)
+	results := result.Multi
+	switch i := slices.IndexFunc(results, func(r sdk.OpResult) bool { return r.Code != sdk.OK }); {
+	case i >= 0 && result.Refusal != nil:
+		return nil, at(i, &failure{results[i].Code, result.Refusal.Error()})
+	case i >= 0:
+		return nil, at(i, h.failureOf(results[i].Code))
 	}
-	if h.failed(m, &reply, err) {
-		return
-	}
-	done := changed{reply.Zxid, make([]outcome, len(results))}
+	done := changed{h.session.last.Zxid, make([]outcome, len(results))}
 	for i := range results {
 		if done.Results[i].Path = q.Ops[i].Path; results[i].Stat.Mzxid != 0 {
 			done.Results[i].Version = &results[i].Stat.Version
 		}
 	}
-	respond(m, done)
+	return done, h.failureOf(err)
 }

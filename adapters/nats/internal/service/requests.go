@@ -9,17 +9,15 @@ import (
 	"io"
 	"unicode/utf8"
 
-	"github.com/nats-io/nats.go/micro"
-
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// handler serves the endpoints that read and write nodes.
+// handler answers one request.
 type handler struct {
-	ctx        context.Context // ends the running operations when the adapter stops
+	ctx        context.Context // of the request
 	host       sdk.Host
-	session    *sharedSession
+	session    *session
 	visibility message.Visibility
 }
 
@@ -97,86 +95,64 @@ func (c *content) data() []byte {
 	return c.Base64
 }
 
-func (h *handler) get(m micro.Request) {
-	h.serve(m, sdk.OpGetData, func(q request, result *sdk.Result) response {
-		a := newResponse(q.Path, result.Stat)
-		switch {
-		case result.Data == nil:
-		case utf8.Valid(result.Data):
-			text := string(result.Data)
-			a.Data = &text
-		default:
-			a.Base64 = result.Data
-		}
-		return a
-	})
+func (h *handler) get(body []byte) (any, *failure) {
+	a, result, failed := h.serve(body, sdk.OpGetData)
+	switch {
+	case result.Data == nil:
+	case utf8.Valid(result.Data):
+		a.Data = new(string(result.Data))
+	default:
+		a.Base64 = result.Data
+	}
+	return a, failed
 }
 
-func (h *handler) list(m micro.Request) {
-	h.serve(m, sdk.OpGetChildren2, func(q request, result *sdk.Result) response {
-		a := newResponse(q.Path, result.Stat)
-		names := append([]string{}, result.Children...)
-		a.Children = &names
-		return a
-	})
+func (h *handler) list(body []byte) (any, *failure) {
+	a, result, failed := h.serve(body, sdk.OpGetChildren2)
+	a.Children = new(append([]string{}, result.Children...))
+	return a, failed
 }
 
-func (h *handler) set(m micro.Request) {
-	h.serve(m, sdk.OpSetData, func(q request, result *sdk.Result) response { return newResponse(q.Path, result.Stat) })
+func (h *handler) set(body []byte) (any, *failure) {
+	a, _, failed := h.serve(body, sdk.OpSetData)
+	return a, failed
 }
 
-// serve carries out one request as an operation of the given kind, and replies with the formatted result.
-func (h *handler) serve(m micro.Request, kind sdk.OpKind, format func(request, *sdk.Result) response) {
-	q, err := parseRequest(m.Data())
+// serve carries out one request as an operation of the given kind.
+func (h *handler) serve(body []byte, kind sdk.OpKind) (a response, result sdk.Result, failed *failure) {
+	q, err := parseRequest(body)
 	if err != nil {
-		respondError(m, sdk.CodeBadArguments, err.Error())
-		return
+		return a, result, &failure{sdk.CodeBadArguments, err.Error()}
 	}
 	if kind != sdk.OpSetData && h.visibility == message.ShowNone {
-		respondError(m, sdk.CodeAuthRequired, hiddenData)
-		return
+		return a, result, &failure{sdk.CodeAuthRequired, hiddenData}
 	}
 	op := sdk.Op{Kind: kind, Path: q.Path, Data: q.data(), Version: sdk.AnyVersion}
 	if q.Version != nil {
 		op.Version = *q.Version
 	}
-	reply, err := h.session.call(h.ctx, op)
-	if err == nil && reply.Code == sdk.CodeNoNode && kind == sdk.OpSetData && q.Create {
-		reply, err = h.session.call(h.ctx, sdk.Op{Kind: sdk.OpCreate2, Path: q.Path, Data: q.data(), ACL: sdk.OpenACL()})
+	result, err = h.session.Do(h.ctx, op)
+	if errors.Is(err, sdk.CodeNoNode) && kind == sdk.OpSetData && q.Create {
+		result, err = sdk.DoInheriting(h.ctx, h.session, sdk.Op{Kind: sdk.OpCreate2, Path: q.Path, Data: op.Data})
 	}
-	if !h.failed(m, &reply, err) {
-		respond(m, format(q, &reply.Result))
-	}
+	return newResponse(q.Path, result.Stat), result, h.failureOf(err)
 }
 
-// failed reports whether an operation has failed, and then replies with the error.
-func (h *handler) failed(m micro.Request, reply *sdk.Message, err error) bool {
+// failureOf returns the reply for the error of an operation, or nil for nil. The text has the reason: that of a validator or
+// the gate, the feature level, or a lack of disk space or memory.
+func (h *handler) failureOf(err error) *failure {
+	code, answered := errors.AsType[sdk.Code](err)
 	switch {
-	case err != nil:
-		respondError(m, sdk.CodeConnectionLoss, err.Error())
-	case reply.Code != sdk.OK:
-		respondError(m, reply.Code, h.explain(reply.Code, reply.Result.Refusal))
-	default:
-		return false
-	}
-	return true
-}
-
-// explain returns the text of an error, with the reason: that of a validator, the feature level, or a lack of disk space or
-// memory.
-func (h *handler) explain(code sdk.Code, refusal *sdk.Refusal) string {
-	switch {
-	case refusal != nil:
-		return refusal.Error()
+	case err == nil:
+		return nil
+	case !answered:
+		return &failure{sdk.CodeConnectionLoss, err.Error()}
 	case code == sdk.CodeUnimplemented:
-		return "the request needs feature level 3, which 'grove member upgrade' turns on"
-	case code != sdk.CodeSystemError:
-		return code.Error()
+		return &failure{code, "the request needs feature level 3, which 'grove member upgrade' turns on"}
+	case code == sdk.CodeSystemError:
+		if status, failed := h.host.Status(h.ctx); failed == nil && status.Shortage() != "" {
+			return &failure{code, code.Error() + ": " + status.Shortage()}
+		}
 	}
-	ctx, cancel := context.WithTimeout(h.ctx, requestTimeout)
-	defer cancel()
-	if status, err := h.host.Status(ctx); err == nil && status.Shortage() != "" {
-		return code.Error() + ": " + status.Shortage()
-	}
-	return code.Error()
+	return &failure{code, err.Error()}
 }

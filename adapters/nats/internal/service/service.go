@@ -4,25 +4,26 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"log/slog"
 	"strconv"
 	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/micro"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
+	"github.com/grove-coordination/grove/adapters/nats/internal/queue"
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// Clients find the service under this name with $SRV.PING, $SRV.INFO and $SRV.STATS.
 const (
-	serviceName    = "grove"
-	serviceVersion = "1.0.0" // the version of the format of requests and replies
+	requestTimeout = 5 * time.Second // for the Grove server to answer
+	sessionTimeout = 6 * time.Second
+	maxWaiting     = 16 << 20 // bytes of the waiting requests of all clients
+	maxDecoded     = 8 << 20  // bytes of the large requests that are being served
+	smallRequest   = 64 << 10 // bytes
+	maxServed      = 8        // clients at a time, each with a session
 )
-
-// requestTimeout is how long the Grove server may take to answer.
-const requestTimeout = 5 * time.Second
 
 // Config describes the service.
 type Config struct {
@@ -33,45 +34,66 @@ type Config struct {
 	Requests   bool // enables get, list, set, delete and multi
 	Host       sdk.Host
 	Visibility message.Visibility
+}
 
-	Log *slog.Logger
+// endpoint answers the body of a request. The reply must marshal to JSON.
+type endpoint func(h *handler, body []byte) (reply any, failed *failure)
+
+// failure is the reply to a request that has failed: ZooKeeper's error code, and a text.
+type failure struct {
+	Code sdk.Code `json:"code"`
+	Text string   `json:"text"`
+}
+
+func (f *failure) Error() string { return fmt.Sprintf("%d:%s", f.Code, f.Text) }
+
+// service holds the waiting requests and the sessions.
+type service struct {
+	Config
+	directory *directory
+	requests  *queue.Queue
+	decoded   *semaphore.Weighted // see maxDecoded
+	sessions  *sdk.CallerPool
 }
 
 // Start answers requests on a connection, also after it has reconnected, until stop is called.
 func Start(ctx context.Context, conn *nats.Conn, c Config) (stop func(), err error) {
-	status := func() any {
+	ctx, cancel := context.WithCancel(ctx)
+	s := &service{
+		Config: c, requests: queue.New(maxWaiting, maxServed), decoded: semaphore.NewWeighted(maxDecoded),
+		sessions: sdk.NewCallerPool(c.Host, sdk.Login{Timeout: sessionTimeout}, maxServed),
+	}
+	s.directory = newDirectory(c.Metadata, func() any {
 		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 		defer cancel()
 		return c.Status(ctx)
-	}
-	service, err := micro.AddService(conn, micro.Config{
-		Name: serviceName, Version: serviceVersion, Description: "changes of the Grove tree on NATS", Metadata: c.Metadata,
-		StatsHandler: func(e *micro.Endpoint) any {
-			if e.Name == "status" {
-				return status()
-			}
-			return nil
-		},
-		ErrorHandler: func(_ micro.Service, e *micro.NATSError) {
-			c.Log.Warn("error of the NATS service", "subject", e.Subject, "error", e.Description)
-		},
 	})
-	if err != nil {
-		return nil, fmt.Errorf("service: %w", err)
-	}
-	endpoints := map[string]micro.HandlerFunc{"status": func(r micro.Request) { respond(r, status()) }}
-	session := &sharedSession{host: c.Host}
-	if c.Requests {
-		h := &handler{ctx: ctx, host: c.Host, session: session, visibility: c.Visibility}
-		endpoints["get"], endpoints["list"], endpoints["set"] = h.get, h.list, h.set
-		endpoints["delete"], endpoints["multi"] = h.delete, h.multi
-	}
-	for name, handler := range endpoints {
-		if err = service.AddEndpoint(name, handler, micro.WithEndpointSubject(c.Prefix+"."+name)); err != nil {
-			break
+	var subscriptions []*nats.Subscription
+	keep := func(subscription *nats.Subscription, failed error) {
+		if subscriptions = append(subscriptions, subscription); err == nil {
+			err = failed
 		}
 	}
-	stop = func() { _ = service.Stop(); session.close(ctx) }
+	endpoints := map[string]endpoint{"status": func(h *handler, _ []byte) (any, *failure) { return c.Status(h.ctx), nil }}
+	if c.Requests {
+		endpoints["get"], endpoints["list"], endpoints["set"] = (*handler).get, (*handler).list, (*handler).set
+		endpoints["delete"], endpoints["multi"] = (*handler).delete, (*handler).multi
+	}
+	handlers, err := s.directory.handlers()
+	for name, answer := range endpoints {
+		keep(conn.QueueSubscribe(c.Prefix+"."+name, micro.DefaultQueueGroup, s.receiver(ctx, name, answer)))
+	}
+	for subject, handler := range handlers {
+		keep(conn.Subscribe(subject, handler))
+	}
+	stop = func() {
+		for _, subscription := range subscriptions {
+			_ = subscription.Unsubscribe() // fails only for nil, and on a closed connection
+		}
+		cancel()
+		s.requests.Close()
+		s.sessions.Close()
+	}
 	if err != nil {
 		stop()
 		return nil, fmt.Errorf("service: %w", err)
@@ -79,40 +101,62 @@ func Start(ctx context.Context, conn *nats.Conn, c Config) (stop func(), err err
 	return stop, nil
 }
 
-// respond sends a reply as JSON. If NATS rejects the reply, it sends an error instead.
-func respond(r micro.Request, reply any) {
-	body, err := json.Marshal(reply)
-	if err != nil {
-		panic(fmt.Sprintf("nats: cannot write a reply as JSON: %v", err))
-	}
-	if err := r.Respond(body); err != nil {
-		respondError(r, sdk.CodeSystemError, fmt.Sprintf("cannot send a reply of %d bytes: %v", len(body), err))
+// receiver returns the function that queues the requests for an endpoint.
+func (s *service) receiver(ctx context.Context, name string, answer endpoint) nats.MsgHandler {
+	count := s.directory.add(name, s.Prefix+"."+name)
+	return func(m *nats.Msg) {
+		serve := func() {
+			started := time.Now()
+			reply, failed := s.serve(ctx, m, answer)
+			err := respond(m, reply, failed)
+			count(time.Since(started), err)
+		}
+		refuse := func() { count(0, respond(m, nil, &failure{sdk.CodeSystemError, queue.ErrFull.Error()})) }
+		s.requests.Add(queue.Request{Msg: m, Serve: serve, Refuse: refuse})
 	}
 }
 
-// respondError sends ZooKeeper's error code and a text, both in the error headers of NATS and in the body.
-func respondError(r micro.Request, code sdk.Code, text string) {
-	_ = r.Error(strconv.FormatInt(int64(code), 10), text, errorBody(code, text)) // the client may have gone
+// serve answers a request in the session of its client.
+func (s *service) serve(ctx context.Context, m *nats.Msg, answer endpoint) (any, *failure) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	if size := int64(min(len(m.Data), maxDecoded)); size > smallRequest {
+		if err := s.decoded.Acquire(ctx, size); err != nil {
+			return nil, &failure{sdk.CodeSystemError, "large requests of other clients take too long; nothing was changed"}
+		}
+		defer s.decoded.Release(size)
+	}
+	callers, giveBack := s.sessions.Borrow(queue.ClientOf(m))
+	defer giveBack()
+	return answer(&handler{ctx: ctx, host: s.Host, session: &session{callers: callers}, visibility: s.Visibility}, m.Data)
 }
 
-// ErrorReply returns the reply that the service sends for an error, for an endpoint that has its own subscription.
+// respond sends a failure, or else a reply as JSON. If NATS rejects the reply, it sends that as a failure. It returns the
+// failure that it has sent.
+func respond(m *nats.Msg, reply any, failed *failure) error {
+	if failed == nil {
+		body := mustMarshal(reply)
+		err := m.Respond(body)
+		if err == nil {
+			return nil
+		}
+		failed = &failure{sdk.CodeSystemError, fmt.Sprintf("cannot send a reply of %d bytes: %v", len(body), err)}
+	}
+	_ = m.RespondMsg(ErrorReply(failed.Code, failed.Text)) // the client may have gone
+	return failed
+}
+
+// ErrorReply returns the reply for an error. It has the code and the text both in the error headers of NATS and in the body.
 func ErrorReply(code sdk.Code, text string) *nats.Msg {
-	return &nats.Msg{Data: errorBody(code, text), Header: nats.Header{
+	return &nats.Msg{Data: mustMarshal(map[string]failure{"error": {code, text}}), Header: nats.Header{
 		micro.ErrorCodeHeader: {strconv.FormatInt(int64(code), 10)}, micro.ErrorHeader: {text},
 	}}
 }
 
-func errorBody(code sdk.Code, text string) []byte {
-	var reply struct {
-		Error struct {
-			Code sdk.Code `json:"code"`
-			Text string   `json:"text"`
-		} `json:"error"`
-	}
-	reply.Error.Code, reply.Error.Text = code, text
+func mustMarshal(reply any) []byte {
 	body, err := json.Marshal(reply)
 	if err != nil {
-		panic(fmt.Sprintf("nats: cannot write an error as JSON: %v", err))
+		panic(fmt.Sprintf("nats: cannot write a reply as JSON: %v", err))
 	}
 	return body
 }

@@ -2,50 +2,27 @@ package service
 
 import (
 	"context"
-	"sync"
 
-	"github.com/grove-coordination/grove/adapters/nats/internal/treeclient"
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// sharedSession carries the operations of all requests, one at a time. It opens a session for the first operation, and a new
-// one after that session has failed.
-type sharedSession struct {
-	host sdk.Host
-
-	mu      sync.Mutex          // guards the fields below, and is held during a call
-	session *treeclient.Session // nil if none is open
-	closed  bool
+// session carries the operations of one request. It is an [sdk.Doer] that keeps the last reply, for its zxid.
+type session struct {
+	callers *sdk.ReopeningCaller
+	last    sdk.Message
 }
 
-// call carries out one operation. After an error it is unknown whether a write was applied.
-func (s *sharedSession) call(ctx context.Context, op sdk.Op) (reply sdk.Message, err error) {
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.closed { // nothing would close a new session
-		return reply, sdk.ErrSessionClosed
+// Do implements sdk.Doer. After an error that is no [sdk.Code] it is unknown whether a write was applied.
+func (s *session) Do(ctx context.Context, op sdk.Op) (sdk.Result, error) {
+	caller, err := s.callers.Current(ctx)
+	if err == nil {
+		s.last, err = caller.Call(ctx, op)
 	}
-	if s.session == nil || s.session.Err() != nil {
-		if s.session, err = treeclient.Open(ctx, s.host); err != nil {
-			return reply, err
-		}
+	switch {
+	case err != nil:
+		return sdk.Result{}, err
+	case s.last.Code != sdk.OK && s.last.Result.Refusal != nil:
+		return s.last.Result, s.last.Result.Refusal
 	}
-	if reply, err = s.session.Call(ctx, op); err != nil {
-		s.session.Abandon()
-		s.session = nil
-	}
-	return reply, err
-}
-
-// close ends the session, if one is open. Later calls fail.
-func (s *sharedSession) close(ctx context.Context) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.closed = true
-	if s.session != nil {
-		s.session.Close(ctx)
-		s.session = nil
-	}
+	return s.last.Result, s.last.Code.Err()
 }

@@ -15,5 +15,6 @@
 //
 // # Goroutines
 //
-// One goroutine answers all requests and owns the open snapshots. The function that [Start] returns ends it.
+// One goroutine answers all requests and owns the open snapshots. A queue hands it the requests of the clients in turn.
+// The function that [Start] returns ends both.
 package snapshot

@@ -46,6 +46,7 @@ type reader struct {
 	head       page // what all pages have in common
 	includes   func(path string) bool
 	visibility message.Visibility
+	client     string    // see queue.ClientOf
 	expires    time.Time // when the server closes the snapshot, unless the client asks for a page
 
 	unsent []sdk.Change // read from the source, and not yet on a page

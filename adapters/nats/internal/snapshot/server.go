@@ -1,17 +1,20 @@
 package snapshot
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/micro"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
+	"github.com/grove-coordination/grove/adapters/nats/internal/queue"
 	"github.com/grove-coordination/grove/adapters/nats/internal/service"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -23,7 +26,7 @@ const (
 
 	idleTimeout  = 10 * time.Second // between two pages
 	pageTimeout  = 5 * time.Second  // to read a page from the core
-	maxWaiting   = 256              // requests in each queue; the NATS client drops further ones
+	maxWaiting   = 1 << 20          // bytes of the requests of all clients
 	maxRequest   = 64 << 10         // bytes
 	replyReserve = 64               // bytes for the key and the token of the next page
 )
@@ -42,7 +45,7 @@ type Config struct {
 	Stream    string
 }
 
-// server answers the requests. Only the goroutine of run uses it.
+// server answers the requests. Only the goroutine of run uses its readers.
 type server struct {
 	Config
 	conn    *nats.Conn
@@ -53,38 +56,51 @@ type server struct {
 // Start answers requests on a connection, also after it has reconnected, until stop is called.
 func Start(ctx context.Context, conn *nats.Conn, c Config) (stop func(), err error) {
 	s := &server{Config: c, conn: conn, pages: c.Subject + "." + rand.Text() + ".", readers: map[string]*reader{}}
-	first, next := make(chan *nats.Msg, maxWaiting), make(chan *nats.Msg, maxWaiting)
-	firstPages, err := conn.ChanQueueSubscribe(c.Subject, micro.DefaultQueueGroup, first)
-	if err != nil {
+	ctx, cancel := context.WithCancel(ctx)
+	waiting, requests := queue.New(maxWaiting, 1), make(chan *nats.Msg)
+	receive := func(request *nats.Msg) {
+		switch {
+		case !s.mayAnswer(request):
+		case len(request.Data) > maxRequest:
+			s.refuse(request, sdk.CodeBadArguments, fmt.Errorf("the request has more than %d bytes", maxRequest))
+		default:
+			waiting.Add(queue.Request{Msg: request, Refuse: func() { s.refuse(request, sdk.CodeSystemError, queue.ErrFull) }, Serve: func() {
+				select {
+				case requests <- request:
+				case <-ctx.Done():
+				}
+			}})
+		}
+	}
+	var running sync.WaitGroup
+	running.Go(func() { s.run(ctx, requests) })
+	firstPages, err := conn.QueueSubscribe(c.Subject, micro.DefaultQueueGroup, receive)
+	nextPages, nextErr := conn.Subscribe(s.pages+"*", receive)
+	stop = func() {
+		_, _ = firstPages.Unsubscribe(), nextPages.Unsubscribe() // these fail only for nil, and on a closed connection
+		cancel()
+		waiting.Close()
+		running.Wait()
+	}
+	if err = cmp.Or(err, nextErr); err != nil {
+		stop()
 		return nil, fmt.Errorf("subscribe to %s: %w", c.Subject, err)
 	}
-	nextPages, err := conn.ChanSubscribe(s.pages+"*", next)
-	if err != nil {
-		return nil, errors.Join(fmt.Errorf("subscribe to %s*: %w", s.pages, err), firstPages.Unsubscribe())
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		s.run(ctx, first, next)
-	}()
-	return func() {
-		_, _ = firstPages.Unsubscribe(), nextPages.Unsubscribe() // these fail only on a closed connection
-		cancel()
-		<-done
-	}, nil
+	return stop, nil
 }
 
 // run answers one request at a time until ctx ends.
-func (s *server) run(ctx context.Context, first, next <-chan *nats.Msg) {
+func (s *server) run(ctx context.Context, requests <-chan *nats.Msg) {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	for {
 		select {
-		case request := <-first:
-			s.begin(ctx, request)
-		case request := <-next:
-			s.resume(ctx, request)
+		case request := <-requests:
+			if request.Subject == s.Subject {
+				s.begin(ctx, request)
+			} else {
+				s.resume(ctx, request)
+			}
 		case now := <-tick.C:
 			s.expire(now)
 		case <-ctx.Done():
@@ -106,13 +122,6 @@ func (s *server) expire(now time.Time) {
 
 // begin takes a snapshot and sends its first page.
 func (s *server) begin(ctx context.Context, request *nats.Msg) {
-	if !s.mayAnswer(request) {
-		return
-	}
-	if len(request.Data) > maxRequest {
-		s.refuse(request, sdk.CodeBadArguments, fmt.Errorf("the request has more than %d bytes", maxRequest))
-		return
-	}
 	path, err := parseRequest(request.Data)
 	if err != nil {
 		s.refuse(request, sdk.CodeBadArguments, err)
@@ -127,21 +136,41 @@ func (s *server) begin(ctx context.Context, request *nats.Msg) {
 		s.refuse(request, code, err)
 		return
 	}
+	r.client = queue.ClientOf(request)
 	s.sendPage(ctx, request, r)
 }
 
 // resume sends the next page of a snapshot. Each subject works once, so a client that has lost a reply cannot skip a page.
 func (s *server) resume(ctx context.Context, request *nats.Msg) {
 	r, ok := s.readers[request.Subject]
-	switch {
-	case !s.mayAnswer(request):
-	case !ok:
+	if !ok {
 		s.refuse(request, sdk.CodeConnectionLoss,
-			fmt.Errorf("this page was already sent, or not requested within %v: ask for a new snapshot", idleTimeout))
-	default:
-		delete(s.readers, request.Subject)
-		s.sendPage(ctx, request, r)
+			fmt.Errorf("this page was already sent, or not requested within %v, or its client had several snapshots open: ask for a new snapshot", idleTimeout))
+		return
 	}
+	delete(s.readers, request.Subject)
+	s.sendPage(ctx, request, r)
+}
+
+// makeRoom reports whether a client may keep a snapshot open. If all places are taken and the client has none, it closes one
+// of a client that has several.
+func (s *server) makeRoom(client string) bool {
+	if len(s.readers) < maxOpen {
+		return true
+	}
+	open, spare := map[string]bool{}, ""
+	for subject, r := range s.readers {
+		if open[r.client] {
+			spare = subject
+		}
+		open[r.client] = true
+	}
+	if spare == "" || open[client] {
+		return false
+	}
+	_ = s.readers[spare].source.Close() // its client learns of it when it asks for the next page
+	delete(s.readers, spare)
+	return true
 }
 
 // sendPage sends a page, and keeps the snapshot open if it has more. It then pauses for as long as it has worked, so that
@@ -154,7 +183,7 @@ func (s *server) sendPage(ctx context.Context, request *nats.Msg, r *reader) {
 	switch {
 	case err != nil || r.done():
 		_ = r.source.Close() // the page is complete, or err says why not
-	case len(s.readers) >= maxOpen:
+	case !s.makeRoom(r.client):
 		_ = r.source.Close()
 		err = fmt.Errorf("%d other clients are reading snapshots of several pages, which is the limit: ask again", maxOpen)
 	default:
