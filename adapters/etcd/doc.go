@@ -8,6 +8,7 @@
 //   - internal/mirror holds the keys and their history; internal/store fills it, and has the sessions.
 //   - internal/kv, internal/watch, internal/lease, internal/contest and internal/cluster are the services.
 //   - internal/gateway offers them as JSON, and internal/port serves both protocols at one address.
+//   - internal/client bounds the memory and the writes of each connection.
 //   - internal/copier is the client that copies another etcd.
 //
 // A program can run this frontend beside an embedded core, or as a plugin with [Grant]. The services are internal.

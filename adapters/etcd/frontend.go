@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/grove-coordination/grove/adapters/etcd/internal/client"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/keypath"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
 	"github.com/grove-coordination/grove/sdk"
@@ -32,6 +33,7 @@ type Frontend struct {
 	guard    sdk.LoginGuard // may be nil
 	tls      atomic.Pointer[tls.Config]
 	requests requestCounts
+	clients  *client.Clients
 	listen   func(ctx context.Context, network, address string) (net.Listener, error)
 
 	mu       sync.Mutex // guards the fields below
@@ -50,7 +52,10 @@ var (
 // New returns a frontend with the default settings. It tells the guard, which may be nil, of certificates that it refuses.
 func New(guard sdk.LoginGuard) *Frontend {
 	settings, _ := parseSettings(nil) // the defaults are valid
-	return &Frontend{settings: settings, guard: guard, listen: new(net.ListenConfig).Listen, notReady: errNotLoaded}
+	return &Frontend{
+		settings: settings, guard: guard, clients: client.New(settings.MaxClientMemory), listen: new(net.ListenConfig).Listen,
+		notReady: errNotLoaded,
+	}
 }
 
 // Name implements sdk.Frontend.
@@ -61,6 +66,7 @@ func (f *Frontend) Configure(text []byte) (err error) {
 	if f.settings, err = parseSettings(text); err != nil {
 		return err
 	}
+	f.clients = client.New(f.settings.MaxClientMemory)
 	return f.Reconfigure(text)
 }
 

@@ -41,6 +41,7 @@ func (f *Frontend) Metrics() (metrics []sdk.Metric) {
 	if s == nil {
 		return metrics
 	}
+	metrics = append(metrics, s.frontend.clients.Metrics()...)
 	s.keys.Mirror.Read(func(view mirror.View) {
 		usage := view.Usage()
 		for name, value := range map[string]int64{

@@ -23,6 +23,7 @@ import (
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/status"
 
+	"github.com/grove-coordination/grove/adapters/etcd/internal/client"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/cluster"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/contest"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/gateway"
@@ -35,9 +36,6 @@ import (
 )
 
 const (
-	// maxMessage has room for the largest revision that a copy brings. A request that is only a little too large reaches the
-	// service, and gets etcd's own error.
-	maxMessage = 8 << 20
 	// minPingInterval is the shortest time between two pings of a gRPC client, as in etcd.
 	minPingInterval = 5 * time.Second
 	// checkInterval is the time between two looks at the root, for the warning.
@@ -88,20 +86,19 @@ func (s *server) run(ctx context.Context) error {
 
 func (s *server) port() port.Port {
 	calls := interceptor{monitor: s.monitor, counts: &s.frontend.requests}
-	rpc := grpc.NewServer(
-		grpc.UnaryInterceptor(calls.unary), grpc.StreamInterceptor(calls.stream), grpc.WaitForHandlers(true),
-		grpc.MaxRecvMsgSize(maxMessage), grpc.MaxSendMsgSize(math.MaxInt32),
-		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: minPingInterval, PermitWithoutStream: true}),
-	)
-	grpc_health_v1.RegisterHealthServer(rpc, health.NewServer())
-	kv.RegisterReceiver(rpc, s.keys)
+	clients, tooLarge := s.frontend.clients, func() { s.keys.RefuseLarge("") }
+	rpc := grpc.NewServer(append(clients.ServerOptions(), grpc.WaitForHandlers(true), grpc.MaxSendMsgSize(math.MaxInt32),
+		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: minPingInterval, PermitWithoutStream: true}))...)
+	counted := client.Registrar{Server: rpc, Unary: calls.unary, Stream: calls.stream, TooLarge: tooLarge}
+	grpc_health_v1.RegisterHealthServer(counted, health.NewServer())
+	kv.RegisterReceiver(counted, s.keys)
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /version", serveVersion)
 	for _, path := range []string{"/health", "/readyz", "/livez"} {
 		mux.HandleFunc("GET "+path, s.serveHealth)
 	}
-	s.register(rpc, &gateway.Gateway{Mux: mux, Unary: calls.unary, Stream: calls.stream})
-	p := port.Port{GRPC: rpc, HTTP: http.NewCrossOriginProtection().Handler(mux), Bad: s.reportHandshake, Log: slog.Default()}
+	s.register(counted, &gateway.Gateway{Mux: mux, Unary: calls.unary, Stream: calls.stream, TooLarge: tooLarge})
+	p := port.Port{GRPC: rpc, HTTP: http.NewCrossOriginProtection().Handler(mux), Bad: s.reportHandshake, Log: slog.Default(), Clients: clients}
 	if s.frontend.settings.TLSCert != "" {
 		p.TLS = &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return s.frontend.tls.Load(), nil }}
 	}

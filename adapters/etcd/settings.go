@@ -22,6 +22,8 @@ type Settings struct {
 	MaxHistory int64  `json:"max_history"` // bytes of earlier values in memory
 	Progress   string `json:"progress"`    // the time between two progress messages, such as "5s"
 
+	MaxClientMemory int64 `json:"max_client_memory"` // bytes for the requests, replies and watchers of all clients
+
 	TLSCert string   `json:"tls_cert"` // "" for no TLS
 	TLSKey  string   `json:"tls_key"`
 	TLSCA   string   `json:"tls_ca"`  // the authorities of the clients' certificates; "" if clients need none
@@ -64,7 +66,7 @@ func CheckURL(text string) error {
 }
 
 func parseSettings(text []byte) (Settings, error) {
-	s := Settings{Listen: "127.0.0.1:2379", Root: "/etcd", MaxHistory: 256 << 20, Progress: "5s"}
+	s := Settings{Listen: "127.0.0.1:2379", Root: "/etcd", MaxHistory: 256 << 20, MaxClientMemory: 1 << 30, Progress: "5s"}
 	if len(text) > 0 {
 		if err := plugin.DecodeSettings(text, &s); err != nil {
 			return s, err
@@ -85,6 +87,8 @@ func parseSettings(text []byte) (Settings, error) {
 		return s, fmt.Errorf("progress: %q is not a time such as 5s", s.Progress)
 	case s.MaxHistory <= 0:
 		return s, errors.New("max_history: must be a number of bytes above 0")
+	case s.MaxClientMemory < 1<<20:
+		return s, errors.New("max_client_memory: must be at least 1048576 bytes")
 	case (s.TLSCert == "") != (s.TLSKey == ""), s.TLSCert == "" && s.TLSCA != "":
 		return s, errors.New("tls_cert: TLS needs both tls_cert and tls_key")
 	case len(s.Clients) > 0 && s.TLSCA == "":

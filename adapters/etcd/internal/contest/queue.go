@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/grove-coordination/grove/adapters/etcd/internal/client"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/cluster"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/mirror"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
@@ -39,6 +40,9 @@ func prefixOf(name []byte) string { return string(name) + "/" }
 // win creates or updates the key of a contender, and waits until it is the oldest. If the client gives up, win deletes the
 // key.
 func (q *Queue) win(ctx context.Context, name []byte, lease int64, value []byte) (place, *pb.ResponseHeader, error) {
+	if err := client.CallOf(ctx).Linger(); err != nil {
+		return place{}, nil, err
+	}
 	if lease == 0 {
 		granted, err := q.Leases.LeaseGrant(ctx, &pb.LeaseGrantRequest{TTL: defaultTTL})
 		if err != nil {

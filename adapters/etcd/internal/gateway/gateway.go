@@ -3,9 +3,10 @@
 package gateway
 
 import (
+	"context"
 	"encoding/json"
-	"errors"
 	"io"
+	"net"
 	"net/http"
 	"strings"
 
@@ -19,10 +20,12 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
+
+	"github.com/grove-coordination/grove/adapters/etcd/internal/client"
 )
 
-// maxMessage limits the JSON of one request. It has room for the largest request in base64.
-const maxMessage = 4 << 20
+// jsonGrowth is about how many times its size in gRPC a message takes while it is encoded.
+const jsonGrowth = 3
 
 var (
 	encoding = protojson.MarshalOptions{UseProtoNames: true}
@@ -34,25 +37,28 @@ type Gateway struct {
 	Mux    *http.ServeMux
 	Unary  grpc.UnaryServerInterceptor
 	Stream grpc.StreamServerInterceptor
+
+	TooLarge func() // is told of each request that is refused unread
 }
 
 // RegisterService adds the routes that the service's .proto file names.
 func (g *Gateway) RegisterService(description *grpc.ServiceDesc, service any) {
 	for _, method := range description.Methods {
 		g.handle(description.ServiceName+"."+method.MethodName, func(w http.ResponseWriter, r *http.Request) {
-			response, err := method.Handler(service, r.Context(), newDecoder(r.Body).decodeOne, g.Unary)
+			response, err := method.Handler(service, r.Context(), newDecoder(r, g.TooLarge).decodeOne, g.Unary)
+			if err == nil {
+				err = write(r.Context(), w, "", response, "")
+			}
 			if err != nil {
 				writeError(w, err)
-				return
 			}
-			_, _ = w.Write(encode(response)) // fails only if the client is gone
 		})
 	}
 	for _, method := range description.Streams {
 		name := "/" + description.ServiceName + "/" + method.StreamName
 		info := &grpc.StreamServerInfo{FullMethod: name, IsClientStream: method.ClientStreams, IsServerStream: true}
 		g.handle(description.ServiceName+"."+method.StreamName, func(w http.ResponseWriter, r *http.Request) {
-			s := newStream(w, r, method.ClientStreams)
+			s := newStream(w, r, newDecoder(r, g.TooLarge), method.ClientStreams)
 			s.finish(g.Stream(service, s, info, method.Handler))
 		})
 	}
@@ -66,10 +72,16 @@ func (g *Gateway) handle(method string, handler http.HandlerFunc) {
 	}
 	withMetadata := func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
-		if value := r.Header.Get("Grpc-Metadata-" + rpctypes.MetadataRequireLeaderKey); value != "" {
-			r = r.WithContext(metadata.NewIncomingContext(r.Context(), metadata.Pairs(rpctypes.MetadataRequireLeaderKey, value)))
+		ctx, call, err := client.Begin(r.Context())
+		if err != nil {
+			writeError(w, err)
+			return
 		}
-		handler(w, r)
+		defer call.End()
+		if value := r.Header.Get("Grpc-Metadata-" + rpctypes.MetadataRequireLeaderKey); value != "" {
+			ctx = metadata.NewIncomingContext(ctx, metadata.Pairs(rpctypes.MetadataRequireLeaderKey, value))
+		}
+		handler(w, r.WithContext(ctx))
 	}
 	main, _ := proto.GetExtension(descriptor.Options(), annotations.E_Http).(*annotations.HttpRule)
 	for _, rule := range append([]*annotations.HttpRule{main}, main.GetAdditionalBindings()...) {
@@ -80,51 +92,22 @@ func (g *Gateway) handle(method string, handler http.HandlerFunc) {
 	}
 }
 
+// write waits until there is room for the JSON of a message, and writes it between two texts.
+func write(ctx context.Context, w io.Writer, before string, message any, after string) error {
+	sent, err := client.CallOf(ctx).Reply(ctx, proto.Size(message.(proto.Message))*jsonGrowth)
+	if err != nil {
+		return err
+	}
+	defer sent()
+	_, err = (&net.Buffers{[]byte(before), encode(message), []byte(after)}).WriteTo(w)
+	return err
+}
+
 // encode returns the JSON of a message on one line, without the blanks that protojson adds at random.
 func encode(message any) []byte {
 	text, _ := encoding.Marshal(message.(proto.Message)) // fails only for invalid UTF-8 in a string, which no response has
 	compact, _ := json.Marshal(json.RawMessage(text))
 	return compact
-}
-
-// decoder reads the requests in a body.
-type decoder struct {
-	limit *io.LimitedReader
-	json  *json.Decoder
-}
-
-func newDecoder(body io.Reader) decoder {
-	limit := &io.LimitedReader{R: body}
-	return decoder{limit, json.NewDecoder(limit)}
-}
-
-// decode reads the next request. It returns io.EOF after the last.
-func (d decoder) decode(message any) error {
-	var text json.RawMessage
-	d.limit.N = maxMessage
-	err := d.json.Decode(&text)
-	switch {
-	case err != nil && d.limit.N == 0:
-		return rpctypes.ErrGRPCRequestTooLarge
-	case errors.Is(err, io.EOF):
-		return io.EOF
-	case err == nil:
-		err = decoding.Unmarshal(text, message.(proto.Message))
-	}
-	if err != nil {
-		return status.Error(codes.InvalidArgument, err.Error())
-	}
-	return nil
-}
-
-// decodeOne reads the only request of a body, which may be empty. It reads the body to its end, because only then does the
-// HTTP server notice a client that gives up.
-func (d decoder) decodeOne(message any) error {
-	if err := d.decode(message); !errors.Is(err, io.EOF) && err != nil {
-		return err
-	}
-	_, _ = io.Copy(io.Discard, d.limit)
-	return nil
 }
 
 // failure has the fields of all releases of etcd's gateway, because clients read different ones.

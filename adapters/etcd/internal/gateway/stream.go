@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
-	"slices"
 	"sync"
 	"time"
 
@@ -21,12 +20,12 @@ type stream struct {
 	begun   bool // the status was sent
 
 	mu       sync.Mutex // guards the fields below, and is held while a goroutine reads the body
-	decoder  decoder
+	decoder  *decoder
 	finished bool
 }
 
-func newStream(w http.ResponseWriter, r *http.Request, many bool) *stream {
-	s := &stream{ctx: r.Context(), w: w, control: http.NewResponseController(w), many: many, decoder: newDecoder(r.Body)}
+func newStream(w http.ResponseWriter, r *http.Request, requests *decoder, many bool) *stream {
+	s := &stream{ctx: r.Context(), w: w, control: http.NewResponseController(w), many: many, decoder: requests}
 	_ = s.control.EnableFullDuplex() // the server of HTTP/1 supports this
 	return s
 }
@@ -43,14 +42,17 @@ func (s *stream) RecvMsg(message any) error {
 	case s.finished:
 		return io.EOF
 	case s.many:
-		return s.decoder.decode(message)
+		return s.decoder.decodeNext(message)
 	}
-	return s.decoder.decodeOne(message)
+	if err := s.decoder.decodeOne(message); err != nil {
+		return err
+	}
+	return s.decoder.call.Linger()
 }
 
 func (s *stream) SendMsg(message any) error {
 	s.begun = true
-	if _, err := s.w.Write(slices.Concat([]byte(`{"result":`), encode(message), []byte("}\n"))); err != nil {
+	if err := write(s.ctx, s.w, `{"result":`, message, "}\n"); err != nil {
 		return err
 	}
 	return s.control.Flush()

@@ -5,7 +5,6 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/grove-coordination/grove/adapters/etcd/internal/mirror"
 	"github.com/grove-coordination/grove/sdk"
@@ -20,14 +19,19 @@ const (
 
 // checkRequest returns etcd's error for a transaction that is wrong whatever the keys are.
 func checkRequest(r *pb.TxnRequest) error {
-	if proto.Size(r) > MaxRequestBytes {
-		return rpctypes.ErrGRPCRequestTooLarge
-	}
 	if err := checkTxn(r, MaxTxnOps); err != nil {
 		return err
 	}
 	_, err := writesOf(r)
 	return err
+}
+
+// firstPut returns the key of the first put of a transaction, or "".
+func firstPut(r *pb.TxnRequest) string {
+	if i := slices.IndexFunc(r.GetSuccess(), func(op *pb.RequestOp) bool { return op.GetRequestPut() != nil }); i >= 0 {
+		return string(r.GetSuccess()[i].GetRequestPut().GetKey())
+	}
+	return ""
 }
 
 func checkTxn(r *pb.TxnRequest, limit int) error {

@@ -24,6 +24,7 @@ type evaluation struct {
 	order   []string                 // the keys of written, as it writes them
 	deletes int
 	bytes   int64 // of the values that it writes, replaces and deletes
+	memory  int   // about the bytes of its plan and its reply
 	depends []dependency
 	oldest  int64 // the first of the earlier revisions that it reads, which another member may have compacted; 0 for none
 	err     error
@@ -33,7 +34,7 @@ type evaluation struct {
 type mode int
 
 const (
-	planning  mode = iota // to find its writes; ranges are not read
+	planning  mode = iota // to find its writes, and the size of its reply
 	answering             // to answer it, if it writes nothing
 	replaying             // to answer it after the cluster has applied its writes
 )
@@ -131,10 +132,14 @@ func (e *evaluation) read(r *pb.RangeRequest) *pb.RangeResponse {
 	if e.mode != replaying {
 		e.err = cmp.Or(e.err, checkRevision(e.view, r.GetRevision()))
 	}
-	if e.mode == planning || e.err != nil {
+	if e.err != nil {
 		return nil
 	}
 	span := mirror.NewSpan(r.GetKey(), r.GetRangeEnd())
+	if e.mode == planning {
+		e.memory += selectValues(r, e.view.Values(span, cmp.Or(max(r.GetRevision(), 0), e.base))).size(r)
+		return nil
+	}
 	values := e.current(span)
 	if r.GetRevision() > 0 {
 		values = e.view.Values(span, r.GetRevision())
@@ -196,8 +201,8 @@ func (e *evaluation) put(r *pb.PutRequest) *pb.PutResponse {
 	e.write(key, v)
 	e.bytes += int64(len(key) + len(v.Data))
 	response := &pb.PutResponse{Header: e.header()}
-	if r.GetPrevKv() {
-		response.PrevKv = old.Message()
+	if r.GetPrevKv() && old != nil {
+		response.PrevKv, e.memory = old.Message(), e.memory+len(old.Data)
 	}
 	return response
 }
@@ -215,6 +220,9 @@ func (e *evaluation) delete(r *pb.DeleteRangeRequest) *pb.DeleteRangeResponse {
 		}
 		e.write(v.Key, nil)
 		e.bytes += int64(len(v.Key) + len(v.Data))
+		if e.memory += keyBytes + len(v.Key); r.GetPrevKv() {
+			e.memory += len(v.Data)
+		}
 		if response.Deleted++; r.GetPrevKv() && e.mode != planning {
 			response.PrevKvs = append(response.PrevKvs, v.Message())
 		}

@@ -48,6 +48,22 @@ func within(revision, least, most int64) bool {
 	return revision >= least && (most == 0 || revision <= most)
 }
 
+// keyBytes is about the memory that a key takes in a reply or a plan, beside its name and its value.
+const keyBytes = 160
+
+// size returns about the memory that the response takes. With a limit, it assumes values of the average size.
+func (s selection) size(r *pb.RangeRequest) (bytes int) {
+	for _, v := range s.values {
+		if bytes += keyBytes + len(v.Key); !r.GetKeysOnly() {
+			bytes += len(v.Data)
+		}
+	}
+	if limit := r.GetLimit(); limit > 0 && limit < int64(len(s.values)) {
+		return bytes / len(s.values) * int(limit)
+	}
+	return bytes
+}
+
 // response sorts and limits the values.
 func (s selection) response(r *pb.RangeRequest) *pb.RangeResponse {
 	if order := orderOf(r.GetSortTarget()); r.GetSortOrder() == pb.RangeRequest_DESCEND {

@@ -27,7 +27,7 @@ var ErrOtherRevision = status.Error(codes.FailedPrecondition, "another client ha
 const markerName = "%copy"
 
 // RegisterReceiver offers ReceiveMethod.
-func RegisterReceiver(server *grpc.Server, s *store.Store) {
+func RegisterReceiver(server grpc.ServiceRegistrar, s *store.Store) {
 	handle := func(_ any, ctx context.Context, decode func(any) error, _ grpc.UnaryServerInterceptor) (any, error) {
 		request := new(pb.WatchResponse)
 		if err := decode(request); err != nil {

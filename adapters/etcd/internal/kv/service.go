@@ -7,28 +7,22 @@ package kv
 
 import (
 	"context"
-	"sync"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	"golang.org/x/sync/semaphore"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
+	"github.com/grove-coordination/grove/adapters/etcd/internal/client"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/cluster"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/mirror"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
 )
 
 const (
-	maxAttempts = 100 // of one write
-	// Every exclusiveEvery conflicts, a write holds back the others of this member for one attempt. So it cannot starve
-	// behind them, and they lose little if the conflicts come from another member.
-	exclusiveEvery = 4
-	// maxInFlight limits the bytes of the new and the previous values in the writes that the mirror does not have yet.
-	// Without it, a burst of large values would push changes out of the feed before the mirrors have read them.
-	maxInFlight = 8 << 20
+	maxAttempts = 100     // of one write
 	chunkBytes  = 1 << 20 // of the values in one message of RangeStream
 )
 
@@ -39,13 +33,12 @@ type Service struct {
 	pb.UnimplementedKVServer
 	store   *store.Store
 	cluster *cluster.Monitor
-	writing sync.RWMutex        // guards no data; see exclusiveEvery
-	room    *semaphore.Weighted // see maxInFlight
+	traffic traffic
 }
 
 // New returns the service for a store.
 func New(s *store.Store, monitor *cluster.Monitor) *Service {
-	return &Service{store: s, cluster: monitor, room: semaphore.NewWeighted(maxInFlight)}
+	return &Service{store: s, cluster: monitor, traffic: newTraffic()}
 }
 
 // Range implements pb.KVServer.
@@ -59,17 +52,27 @@ func (s *Service) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeRespo
 	}
 	var selected selection
 	var newest int64
-	s.store.Mirror.Read(func(view mirror.View) {
-		at := r.GetRevision()
-		if newest = view.Revision(); at <= 0 {
-			at = newest
+	for call := client.CallOf(ctx); ; {
+		s.store.Mirror.Read(func(view mirror.View) {
+			at := r.GetRevision()
+			if newest = view.Revision(); at <= 0 {
+				at = newest
+			}
+			if err = checkRevision(view, at); err == nil {
+				selected = selectValues(r, view.Values(mirror.NewSpan(r.GetKey(), r.GetRangeEnd()), at))
+			}
+		})
+		if err != nil {
+			return nil, err
 		}
-		if err = checkRevision(view, at); err == nil {
-			selected = selectValues(r, view.Values(mirror.NewSpan(r.GetKey(), r.GetRangeEnd()), at))
+		size := selected.size(r)
+		if call.TryReserve(size) {
+			break
 		}
-	})
-	if err != nil {
-		return nil, err
+		selected = selection{} // a call that waits holds nothing
+		if err := call.Reserve(ctx, size); err != nil {
+			return nil, err
+		}
 	}
 	response := selected.response(r)
 	response.Header = s.cluster.Header(newest)
@@ -126,18 +129,18 @@ func (s *Service) DeleteRange(ctx context.Context, r *pb.DeleteRangeRequest) (*p
 
 // Txn implements pb.KVServer.
 func (s *Service) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, error) {
+	if proto.Size(r) > MaxRequestBytes {
+		s.store.RefuseLarge(firstPut(r))
+		return nil, rpctypes.ErrGRPCRequestTooLarge
+	}
 	if err := checkRequest(r); err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, store.Timeout)
 	defer cancel()
-	t := transaction{request: r, room: s.room, planner: planner{store: s.store}, current: isSerializable(r)}
+	t := transaction{request: r, call: client.CallOf(ctx), traffic: s.traffic, planner: planner{store: s.store}, current: isSerializable(r)}
 	for attempt := range maxAttempts {
-		lock := s.writing.RLocker()
-		if t.conflicts%exclusiveEvery == exclusiveEvery-1 {
-			lock = &s.writing
-		}
-		response, err := t.attempt(ctx, lock, attempt > 0)
+		response, err := t.attempt(ctx, attempt > 0)
 		if err != nil {
 			return nil, err
 		}

@@ -3,11 +3,10 @@ package kv
 import (
 	"context"
 	"slices"
-	"sync"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"golang.org/x/sync/semaphore"
 
+	"github.com/grove-coordination/grove/adapters/etcd/internal/client"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/mirror"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
 	"github.com/grove-coordination/grove/sdk"
@@ -17,20 +16,28 @@ import (
 type transaction struct {
 	planner
 	request   *pb.TxnRequest
-	current   bool                // the mirror is new enough to answer without a write
-	conflicts int                 // multis that have failed
-	room      *semaphore.Weighted // see maxInFlight
+	current   bool // the mirror is new enough to answer without a write
+	conflicts int  // multis that have failed
+	call      *client.Call
+	traffic   traffic
+	memory    int // that the last plan and its reply need
 
 	// Validators judge a multi before its checks run. So their refusal counts only if what it rested on was up to date.
 	refusal error
 	depends []dependency // of the last multi
 }
 
-// attempt tries the request once, and holds the lock while it does. With refresh it brings the mirror up to date first. It
-// returns neither a response nor an error if another attempt is needed.
-func (t *transaction) attempt(ctx context.Context, lock sync.Locker, refresh bool) (response *pb.TxnResponse, err error) {
-	lock.Lock()
-	defer lock.Unlock()
+// attempt tries the request once. With refresh it brings the mirror up to date first. It returns neither a response nor an
+// error if another attempt is needed.
+func (t *transaction) attempt(ctx context.Context, refresh bool) (response *pb.TxnResponse, err error) {
+	if err := t.call.Reserve(ctx, t.memory); err != nil {
+		return nil, err
+	}
+	leave, err := t.traffic.enter(ctx, t.call.Client, t.conflicts)
+	if err != nil {
+		return nil, store.Failure(err)
+	}
+	defer leave()
 	if refresh {
 		if _, err := t.store.Sync(ctx); err != nil {
 			return nil, err
@@ -40,10 +47,12 @@ func (t *transaction) attempt(ctx context.Context, lock sync.Locker, refresh boo
 	var plan evaluation
 	var pin mirror.Pin
 	var zxid int64
+	var fits bool
 	t.store.Mirror.Read(func(view mirror.View) {
 		plan, zxid = evaluation{view: view, base: view.Revision()}, view.Zxid()
 		plan.txn(t.request)
-		if pin = view.Pin(plan.oldest); plan.err == nil && !plan.writes() && t.current {
+		t.memory, fits = plan.memory, t.call.TryReserve(plan.memory)
+		if pin = view.Pin(plan.oldest); fits && plan.err == nil && !plan.writes() && t.current {
 			response = answer(t.request, &evaluation{view: view, base: plan.base, mode: answering})
 		}
 	})
@@ -53,14 +62,16 @@ func (t *transaction) attempt(ctx context.Context, lock sync.Locker, refresh boo
 		return nil, nil
 	case plan.err != nil || response != nil:
 		return response, plan.err
+	case !fits:
+		return nil, nil
 	case t.refusal != nil && slices.Equal(t.depends, plan.depends):
 		return nil, t.refusal
 	}
-	weight := min(plan.bytes, maxInFlight)
-	if err := t.room.Acquire(ctx, weight); err != nil {
+	done, err := t.traffic.send(ctx, t.call.Client, plan.bytes)
+	if err != nil {
 		return nil, store.Failure(err)
 	}
-	defer t.room.Release(weight)
+	defer done()
 	t.refusal, t.depends = nil, plan.depends
 	return t.commit(ctx, t.multi(&plan, zxid), pin)
 }

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/grove-coordination/grove/adapters/etcd/internal/client"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/cluster"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/mirror"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
@@ -28,6 +29,8 @@ const (
 	MinTTL = 2
 	// maxRenewals limits the renewals of one stream that wait for the cluster.
 	maxRenewals = 256
+	// renewalBytes is about the memory that each of them takes.
+	renewalBytes = 4 << 10
 )
 
 // Service implements pb.LeaseServer.
@@ -118,15 +121,18 @@ func (s *Service) receive(
 	ctx context.Context, stream grpc.BidiStreamingServer[pb.LeaseKeepAliveRequest, pb.LeaseKeepAliveResponse],
 	renewing *sync.WaitGroup, responses chan<- *pb.LeaseKeepAliveResponse, fail context.CancelCauseFunc,
 ) error {
-	places := make(chan struct{}, maxRenewals)
+	places, call := make(chan struct{}, maxRenewals), client.CallOf(ctx)
 	for ctx.Err() == nil {
 		request, err := stream.Recv()
 		if err != nil {
 			return err
 		}
 		places <- struct{}{}
+		if err := call.Keep(renewalBytes); err != nil {
+			return err
+		}
 		renewing.Go(func() {
-			defer func() { <-places }()
+			defer func() { _ = call.Keep(-renewalBytes); <-places }()
 			response, err := s.renew(ctx, request.GetID())
 			if err != nil {
 				fail(err)
@@ -145,7 +151,7 @@ func (s *Service) receive(
 func (s *Service) renew(ctx context.Context, id int64) (*pb.LeaseKeepAliveResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, store.Timeout)
 	defer cancel()
-	replies, err := s.Store.Read(ctx, sdk.Op{Kind: sdk.OpRenewLease, Lease: id})
+	replies, err := s.Store.Renew(ctx, id)
 	if err != nil {
 		return nil, err
 	}

@@ -1,7 +1,7 @@
 // Package port serves gRPC and HTTP/1 at one address, with or without TLS, as etcd does.
 //
-// Serve has a goroutine for each server, one that accepts, and one for each connection until its protocol is known. They all
-// end before it returns.
+// Serve has a goroutine for each server, one for the budget, one that accepts, and one for each connection until its protocol
+// is known. They all end before it returns.
 package port
 
 import (
@@ -16,6 +16,9 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/peer"
+
+	"github.com/grove-coordination/grove/adapters/etcd/internal/client"
 )
 
 const (
@@ -34,6 +37,8 @@ type Port struct {
 	TLS  *tls.Config                  // nil for none
 	Bad  func(from net.Addr, _ error) // is told of each TLS handshake that fails
 	Log  *slog.Logger
+
+	Clients *client.Clients // admits each connection
 }
 
 // Serve accepts connections until ctx ends. It then closes the listener and all connections.
@@ -43,6 +48,10 @@ func (p Port) Serve(ctx context.Context, listener net.Listener) {
 	requests, cancelRequests := context.WithCancel(context.WithoutCancel(ctx))
 	web := &http.Server{
 		Handler: p.HTTP, ReadHeaderTimeout: handshakeTimeout, BaseContext: func(net.Listener) context.Context { return requests },
+		MaxHeaderBytes: client.MaxHeaders,
+		ConnContext: func(ctx context.Context, conn net.Conn) context.Context {
+			return peer.NewContext(ctx, &peer.Peer{Addr: conn.RemoteAddr()})
+		},
 		ErrorLog: slog.NewLogLogger(p.Log.Handler(), slog.LevelDebug),
 		ConnState: func(_ net.Conn, state http.ConnState) {
 			switch state {
@@ -55,6 +64,7 @@ func (p Port) Serve(ctx context.Context, listener net.Listener) {
 	}
 	running.Go(func() { _ = p.GRPC.Serve(forGRPC) }) // ends with Stop
 	running.Go(func() { _ = web.Serve(forHTTP) })    // ends with Close
+	running.Go(func() { p.Clients.Run(ctx) })
 	running.Go(func() {
 		for {
 			conn, err := listener.Accept()
@@ -100,10 +110,11 @@ func (p Port) dispatch(ctx context.Context, raw net.Conn, forGRPC, forHTTP *queu
 	if string(first) == http2Preface {
 		to = forGRPC
 	}
+	conn = p.Clients.Admit(peeked{conn, in})
 	select {
-	case to.conns <- peeked{conn, in}:
+	case to.conns <- conn:
 	case <-ctx.Done():
-		_ = raw.Close()
+		_, _ = raw.Close(), conn.Close()
 	}
 }
 

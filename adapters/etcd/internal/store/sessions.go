@@ -3,12 +3,12 @@ package store
 import (
 	"context"
 	"errors"
-	"sync"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/grove-coordination/grove/adapters/etcd/internal/client"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/mirror"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -40,13 +40,11 @@ func call(ctx context.Context, sessions *sdk.ReopeningCaller, ops []sdk.Op, repe
 	}
 }
 
-// closeAll closes sessions at the same time, because each may wait for a cluster that does not answer.
-func closeAll(all []*sdk.ReopeningCaller) {
-	var closing sync.WaitGroup
-	for _, sessions := range all {
-		closing.Go(sessions.Close)
-	}
-	closing.Wait()
+// callInPool works like call, in the session that a pool lends to the client in ctx.
+func callInPool(ctx context.Context, pool *sdk.CallerPool, ops []sdk.Op, repeatable bool) ([]sdk.Message, error) {
+	sessions, giveBack := pool.Borrow(client.Of(ctx))
+	defer giveBack()
+	return call(ctx, sessions, ops, repeatable)
 }
 
 // Failure returns etcd's error for a request that got no answer from the cluster, or nil for nil.

@@ -13,6 +13,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 
+	"github.com/grove-coordination/grove/adapters/etcd/internal/client"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/cluster"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/mirror"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
@@ -36,7 +37,7 @@ func (s *Service) Watch(connection grpc.BidiStreamingServer[pb.WatchRequest, pb.
 			fail(err)
 		}
 	}()
-	w := newStream(s, connection.Send)
+	w := newStream(s, client.CallOf(ctx), connection.Send)
 	defer w.subscriber.Close()
 	tick := time.NewTicker(s.Progress)
 	defer tick.Stop()

@@ -1,21 +1,22 @@
 package watch
 
 import (
-	"fmt"
 	"slices"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/grove-coordination/grove/adapters/etcd/internal/client"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/kv"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/mirror"
 )
 
 const (
-	// MaxWatchers limits the watchers of all clients of a frontend.
-	MaxWatchers = 1 << 20
+	// watcherBytes is about the memory that a watcher takes beside its keys.
+	watcherBytes = 640
 	// noID is the id in a response for the whole stream, and for a watcher that was refused.
 	noID = -1
 )
@@ -23,6 +24,7 @@ const (
 // stream holds the watchers of one client.
 type stream struct {
 	*Service
+	call       *client.Call
 	send       func(*pb.WatchResponse) error
 	subscriber *mirror.Subscriber
 	byID       map[int64]*mirror.Watcher
@@ -37,9 +39,9 @@ type watcher struct {
 	active  bool // it has got events since the last tick
 }
 
-func newStream(s *Service, send func(*pb.WatchResponse) error) *stream {
+func newStream(s *Service, call *client.Call, send func(*pb.WatchResponse) error) *stream {
 	return &stream{
-		Service: s, send: send, subscriber: s.Mirror.Subscribe(),
+		Service: s, call: call, send: send, subscriber: s.Mirror.Subscribe(),
 		byID: map[int64]*mirror.Watcher{}, watchers: map[*mirror.Watcher]*watcher{},
 	}
 }
@@ -81,10 +83,9 @@ func (s *stream) create(r *pb.WatchCreateRequest) error {
 	return s.send(&pb.WatchResponse{Header: s.Cluster.Header(revision), WatchId: id, Created: true})
 }
 
-// objection returns the reason to refuse a watcher, in etcd's words if it has any, or "".
+// objection returns the reason to refuse a watcher, in etcd's words if it has any. Otherwise it counts the watcher's memory,
+// and returns "".
 func (s *stream) objection(r *pb.WatchCreateRequest, span mirror.Span) string {
-	var watchers int64
-	s.Mirror.Read(func(view mirror.View) { watchers = view.Usage().Watchers })
 	switch {
 	case r.GetStartRevision() < 0:
 		return rpctypes.ErrCompacted.Error()
@@ -92,13 +93,18 @@ func (s *stream) objection(r *pb.WatchCreateRequest, span mirror.Span) string {
 		return "mvcc: watcher range is empty"
 	case r.GetWatchId() != 0 && s.byID[r.GetWatchId()] != nil:
 		return "mvcc: duplicate watch ID provided on the WatchStream"
-	case watchers >= MaxWatchers:
-		return fmt.Sprintf("etcdserver: this member has %d watchers, which is the limit", MaxWatchers)
+	}
+	if err := s.call.Keep(memoryOf(r)); err != nil {
+		return status.Convert(err).Message()
 	}
 	return ""
 }
 
+// memoryOf returns about the bytes that a watcher takes. Both its request and its span have the keys.
+func memoryOf(r *pb.WatchCreateRequest) int { return watcherBytes + 2*proto.Size(r) }
+
 func (s *stream) remove(id int64) {
+	_ = s.call.Keep(-memoryOf(s.watchers[s.byID[id]].request))
 	s.subscriber.Cancel(s.byID[id])
 	delete(s.watchers, s.byID[id])
 	delete(s.byID, id)

@@ -1,0 +1,208 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"sync"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/peer"
+	"google.golang.org/grpc/status"
+
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// streamBuffers is what gRPC or TCP hold in both directions of a stream before its sender has to wait, in bytes.
+const streamBuffers = 128 << 10
+
+// Call is the memory of one request or stream. One goroutine may receive while another answers.
+type Call struct {
+	*Client
+
+	mu       sync.Mutex // guards the fields below
+	kept     int        // its part of the client's
+	request  *piece     // nil if it is small
+	received int        // bytes of the request
+	reply    *piece     // reserved for the next one; nil if it is small
+	reserved int        // bytes of that
+	ended    bool
+}
+
+type callKey struct{}
+
+// Begin starts a call, and returns a context that has it. The peer in ctx must have the remote address of a connection from
+// [Clients.Admit]. The call must be ended. The errors here and below are those of gRPC.
+func Begin(ctx context.Context) (context.Context, *Call, error) {
+	from, _ := peer.FromContext(ctx)
+	c := &Call{Client: from.Addr.(address).client}
+	if err := c.Keep(callBytes); err != nil {
+		return ctx, nil, err
+	}
+	return context.WithValue(ctx, callKey{}, c), c, nil
+}
+
+// CallOf returns the call in a context, or nil for the frontend's own work.
+func CallOf(ctx context.Context) *Call {
+	c, _ := ctx.Value(callKey{}).(*Call)
+	return c
+}
+
+// Of returns the client of the call in a context, or nil.
+func Of(ctx context.Context) *Client {
+	if c := CallOf(ctx); c != nil {
+		return c.Client
+	}
+	return nil
+}
+
+// End frees all but the replies that are on their way.
+func (c *Call) End() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.Client.kept.add(-c.kept)
+	c.request.free()
+	c.reply.free()
+	c.ended = true
+}
+
+// Keep counts bytes until the call ends, or frees them if they are negative. It fails beyond the client's limit.
+func (c *Call) Keep(bytes int) error {
+	limit := c.all.budget.ClientLimit() / 2
+	if bytes > 0 && c.Client.kept.bytes.Load()+c.unread.bytes.Load()+int64(bytes) > limit {
+		c.all.refused.Add(1)
+		return status.Errorf(codes.ResourceExhausted,
+			"etcdserver: too many requests: the calls, watchers and unread replies of one connection may take %d KiB", limit>>10)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.ended {
+		c.kept += bytes
+		c.Client.kept.add(bytes)
+	}
+	return nil
+}
+
+// Receive waits until there is room for the rest of a large request, of which the frontend has read [Small] bytes.
+func (c *Call) Receive(ctx context.Context, size int) error {
+	p := c.requests.try(sdk.ForRequest, size)
+	if p == nil {
+		err := c.Keep(streamBuffers)
+		if err != nil {
+			return err
+		}
+		p, err = c.requests.take(ctx, sdk.ForRequest, size)
+		if _ = c.Keep(-streamBuffers); err != nil {
+			return failure(err)
+		}
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.request = p; c.ended {
+		p.free()
+	}
+	return nil
+}
+
+// Received counts the only request of a call until that ends.
+func (c *Call) Received(size int) error {
+	c.mu.Lock()
+	large := c.request
+	c.received = size
+	c.mu.Unlock()
+	if large.note(sdk.ForWork, size); large != nil {
+		return nil
+	}
+	return c.Keep(size)
+}
+
+// Forget frees a large request, and returns its size. The handler of a stream of requests keeps what it needs of each.
+func (c *Call) Forget() (size int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.request != nil {
+		c.request.free()
+		c.request, size = nil, c.received
+	}
+	return size
+}
+
+// Linger makes way for the client's other large requests, because this call may wait for ever.
+func (c *Call) Linger() error { return c.Keep(c.Forget()) }
+
+// TryReserve reports whether the handler may build a reply of about a size now. If not, it calls Reserve and looks again.
+func (c *Call) TryReserve(size int) bool {
+	if size <= Small {
+		return true
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if size <= 2*c.reserved { // the keys may have grown while the call has waited
+		c.reply.note(sdk.ForWork, size)
+		return true
+	}
+	if c.reply.free(); c.checkReply(size) != nil {
+		return false
+	}
+	if c.reply, c.reserved = c.replies.try(sdk.ForWork, size), 0; c.reply != nil {
+		c.reserved = size
+	}
+	return c.reply != nil
+}
+
+// Reserve waits until there is room for a reply.
+func (c *Call) Reserve(ctx context.Context, size int) error {
+	if c.TryReserve(size) {
+		return nil
+	}
+	if err := c.checkReply(size); err != nil {
+		c.all.refused.Add(1)
+		return err
+	}
+	p, err := c.replies.take(ctx, sdk.ForWork, size)
+	if err != nil {
+		return failure(err)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.reply, c.reserved = p, size
+	return nil
+}
+
+// checkReply refuses a reply that is larger than all keys together can be. A transaction can ask for them many times.
+func (c *Call) checkReply(size int) error {
+	if limit := 4 * c.all.budget.Limit(); int64(size) > limit {
+		return status.Errorf(codes.ResourceExhausted, "etcdserver: the reply would take %d MiB, and the limit is %d MiB", size>>20, limit>>20)
+	}
+	return nil
+}
+
+// Reply waits until there is room for a reply, and counts it as unread until the first call of sent.
+func (c *Call) Reply(ctx context.Context, size int) (sent func(), err error) {
+	if size <= Small {
+		c.unread.add(size)
+		return sync.OnceFunc(func() { c.unread.add(-size) }), nil
+	}
+	if err := c.Reserve(ctx, size); err != nil {
+		return nil, err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	p := c.reply
+	c.reply, c.reserved = nil, 0
+	p.note(sdk.ForReply, size)
+	return p.free, nil
+}
+
+// Send calls a function that sends a message of a stream. While that waits, the stream's buffers are full and unread.
+func (c *Call) Send(send func() error) error {
+	c.blocked.add(streamBuffers)
+	defer c.blocked.add(-streamBuffers)
+	return send()
+}
+
+func failure(err error) error {
+	if errors.Is(err, sdk.ErrOverwhelmed) {
+		return status.Error(codes.ResourceExhausted, "etcdserver: "+err.Error())
+	}
+	return status.FromContextError(err).Err()
+}

@@ -1,0 +1,123 @@
+package client
+
+import (
+	"context"
+	"log/slog"
+	"net"
+	"sync"
+	"sync/atomic"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/budget"
+)
+
+// The sizes in bytes with which a client's memory is estimated.
+const (
+	// Small is the size up to which a request or a reply never waits.
+	Small = 60 << 10
+
+	connectionBytes = 32 << 10 // goroutines and buffers
+	callBytes       = 10 << 10 // goroutines and headers
+)
+
+// What the writes of one client may have in flight. Another client's write shares the log with no more than this.
+const (
+	maxWrites = 256
+	// MaxWriteBytes limits their new and previous values.
+	MaxWriteBytes = 4 << 20
+)
+
+// Clients has the budget of all clients of a frontend.
+type Clients struct {
+	budget                *budget.Budget
+	refused, disconnected atomic.Int64
+}
+
+// New returns a budget of so many bytes.
+func New(bytes int64) *Clients { return &Clients{budget: budget.New(bytes)} }
+
+// Run disconnects clients when that is necessary, until ctx ends.
+func (all *Clients) Run(ctx context.Context) { all.budget.Run(ctx) }
+
+// Metrics returns the memory in use, and how often clients have met a limit.
+func (all *Clients) Metrics() []sdk.Metric {
+	limited := func(result string, count *atomic.Int64) sdk.Metric {
+		return sdk.Metric{Name: "etcd_limited_total", Labels: map[string]string{"result": result}, Value: float64(count.Load())}
+	}
+	metrics := []sdk.Metric{limited("refused", &all.refused), limited("disconnected", &all.disconnected)}
+	for use := range sdk.ForState + 1 {
+		labels := map[string]string{"use": use.String()}
+		metrics = append(metrics, sdk.Metric{Name: "etcd_client_bytes", Labels: labels, Value: float64(all.budget.Used(use))})
+	}
+	return metrics
+}
+
+// Client is one connection. Many goroutines may use it at once.
+type Client struct {
+	// Writes counts the client's writes in flight, WriteBytes their values, and Exclusive the one that may hold back others.
+	Writes, WriteBytes, Exclusive *semaphore.Weighted
+
+	all               *Clients
+	account           *budget.Account
+	kept              tally // the connection, calls, watchers and small requests
+	unread            tally // small replies
+	blocked           tally // the buffers of streams that the client does not read
+	requests, replies room
+}
+
+// Admit returns a connection that is a client until it is closed. Its remote address leads to the client; see [Begin].
+func (all *Clients) Admit(raw net.Conn) net.Conn {
+	remote := raw.RemoteAddr()
+	host, _, _ := net.SplitHostPort(remote.String())
+	account := all.budget.Open(host, func(why error) {
+		all.disconnected.Add(1)
+		slog.Warn("one of etcd's clients is disconnected", "remote", remote, "reason", why)
+		go raw.Close() // TLS may wait to say goodbye
+	})
+	share := all.budget.ClientLimit() / 4
+	c := &Client{
+		Writes: semaphore.NewWeighted(maxWrites), WriteBytes: semaphore.NewWeighted(MaxWriteBytes), Exclusive: semaphore.NewWeighted(1),
+		all: all, account: account, requests: newRoom(account, share), replies: newRoom(account, share),
+		kept:    tally{use: sdk.ForState, hold: account.Hold()},
+		unread:  tally{use: sdk.ForReply, hold: account.Hold()},
+		blocked: tally{use: sdk.ForReply, hold: account.Hold()},
+	}
+	c.kept.add(connectionBytes)
+	return conn{raw, address{remote, c}}
+}
+
+// conn is the connection of a client.
+type conn struct {
+	net.Conn
+	remote address
+}
+
+// address is the only value that gRPC hands from a connection to its calls.
+type address struct {
+	net.Addr
+	client *Client
+}
+
+func (c conn) RemoteAddr() net.Addr { return c.remote }
+
+func (c conn) Close() error {
+	c.remote.client.account.Close()
+	return c.Conn.Close()
+}
+
+// tally adds up many small pieces of memory, each of which the budget would round down to nothing.
+type tally struct {
+	use   sdk.MemoryUse
+	bytes atomic.Int64
+
+	mu   sync.Mutex // guards hold, and changes of bytes
+	hold *budget.Hold
+}
+
+func (t *tally) add(bytes int) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.hold.Note(t.use, int(t.bytes.Add(int64(bytes))))
+}

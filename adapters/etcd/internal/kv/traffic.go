@@ -1,0 +1,71 @@
+package kv
+
+import (
+	"context"
+	"math"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/grove-coordination/grove/adapters/etcd/internal/client"
+)
+
+const (
+	// Every exclusiveEvery conflicts, a write holds back the others of this member for one attempt. So it cannot starve
+	// behind them, and they lose little if the conflicts come from another member.
+	exclusiveEvery = 4
+	// A write waits no longer for that, because the gate may slow down the client that is in the way.
+	maxHoldBack = 250 * time.Millisecond
+	allWrites   = math.MaxInt32 // the weight of a write that holds back the others
+
+	// maxInFlight limits the bytes of the new and the previous values in the writes that the mirror does not have yet.
+	// Without it, a burst of large values would push changes out of the feed before the mirrors have read them.
+	maxInFlight = 8 << 20
+	smallWrite  = 4 << 10 // bytes of a write that need not wait for that, such as the release of a lock
+)
+
+// traffic decides when the attempts of writes may start. A write waits for its own client's share first, so that one client
+// never has many writes waiting for what all share.
+type traffic struct {
+	writing *semaphore.Weighted // see exclusiveEvery
+	room    *semaphore.Weighted // see maxInFlight
+}
+
+func newTraffic() traffic {
+	return traffic{writing: semaphore.NewWeighted(allWrites), room: semaphore.NewWeighted(maxInFlight)}
+}
+
+// enter waits until a write may make an attempt after so many conflicts. The caller must call leave, unless there is an error.
+func (t traffic) enter(ctx context.Context, own *client.Client, conflicts int) (leave func(), err error) {
+	share, weight := own.Writes, int64(1)
+	if conflicts%exclusiveEvery == exclusiveEvery-1 {
+		share, weight = own.Exclusive, allWrites
+	}
+	if err := share.Acquire(ctx, 1); err != nil {
+		return nil, err
+	}
+	if !t.writing.TryAcquire(weight) {
+		ctx, cancel := context.WithTimeout(ctx, maxHoldBack)
+		defer cancel()
+		if t.writing.Acquire(ctx, weight) != nil {
+			weight = 0
+		}
+	}
+	return func() { t.writing.Release(weight); share.Release(1) }, nil
+}
+
+// send waits until there is room for the values of a write. The caller must call done, unless there is an error.
+func (t traffic) send(ctx context.Context, own *client.Client, bytes int64) (done func(), err error) {
+	if bytes <= smallWrite {
+		return func() {}, nil
+	}
+	share, weight := min(bytes, client.MaxWriteBytes), min(bytes, maxInFlight)
+	if err := own.WriteBytes.Acquire(ctx, share); err != nil {
+		return nil, err
+	}
+	if err := t.room.Acquire(ctx, weight); err != nil {
+		own.WriteBytes.Release(share)
+		return nil, err
+	}
+	return func() { t.room.Release(weight); own.WriteBytes.Release(share) }, nil
+}
