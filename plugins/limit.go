@@ -1,6 +1,7 @@
 package plugins
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -34,6 +35,9 @@ func (l *limited) Open(ctx context.Context, login sdk.Login) (sdk.Session, error
 		return nil, err
 	}
 	login.Frontend = l.name
+	if client, ok := login.Client.(limitedClient); ok {
+		login.Client = client.Client // the core needs its own
+	}
 	for _, id := range login.Identities {
 		if id.Scheme == sdk.SchemeFrontend {
 			return l.openOwn(ctx, login, id)
@@ -44,6 +48,25 @@ func (l *limited) Open(ctx context.Context, login sdk.Login) (sdk.Session, error
 		return nil, err
 	}
 	return &limitedSession{Session: session, check: l.grant.op}, nil
+}
+
+// Admit implements sdk.Gate. A plugin's clients appear under its name.
+func (l *limited) Admit(frontend, address string, disconnect func(why error)) sdk.Client {
+	return limitedClient{sdk.Admit(l.Host, cmp.Or(l.name, frontend), address, disconnect), l.grant}
+}
+
+// limitedClient is a client that reports refusals only for the identities that are granted.
+type limitedClient struct {
+	sdk.Client
+	grant Grant
+}
+
+// RefuseLarge implements sdk.Client.
+func (c limitedClient) RefuseLarge(who []sdk.Identity, op *sdk.Op) *sdk.Rejection {
+	if c.grant.login(sdk.Login{Identities: who}) != nil {
+		who = nil
+	}
+	return c.Client.RefuseLarge(who, op)
 }
 
 // Follow implements sdk.Host.

@@ -29,6 +29,8 @@ type Hold interface {
 	// Set states the use and the size of the memory from now on; 0 frees it. Before a hold grows beyond 64 KiB, Set waits
 	// until the budget has room. The error is that of ctx, or wraps ErrOverwhelmed; the hold is unchanged then.
 	Set(ctx context.Context, use MemoryUse, bytes int) error
+	// Note is Set for memory that is allocated already. It neither waits nor fails.
+	Note(use MemoryUse, bytes int)
 }
 
 // MemoryUse says why a server holds memory for a client.
@@ -77,6 +79,7 @@ type unlimited struct{}
 
 func (unlimited) Hold() Hold                                { return unlimited{} }
 func (unlimited) Set(context.Context, MemoryUse, int) error { return nil }
+func (unlimited) Note(MemoryUse, int)                       {}
 func (unlimited) MaxWrite() int                             { return 0 }
 func (unlimited) Close()                                    {}
 

@@ -10,12 +10,17 @@ import (
 	"github.com/grove-coordination/grove/sdk/plugin/pluginpb"
 )
 
+// gateName is the frontend as which the border comes to the gate. Package plugins replaces it with the plugin's name.
+const gateName = "plugin"
+
 // border is the host's end of an Attach stream: it does with the core what the plugin asks for.
 type border struct {
 	link    *link
 	host    sdk.Host
 	ready   func(where, whyNot string)
 	traffic *traffic
+	abort   func(why error) // ends the stream
+	plugin  sdk.Client      // the process at the gate; each of its sessions is a client of its own
 
 	serving sync.WaitGroup // one for each id in open
 	held    atomic.Int64   // bytes in the inboxes of all of them
@@ -33,19 +38,23 @@ type served struct {
 	down *window // what may be sent to the plugin
 	up   *inbox  // what the plugin submits
 
-	unused unused // of a feed
+	unused unused   // of a feed
+	unsent sdk.Hold // of a session: the messages that have left the core, and wait for the window
 }
 
 func newBorder(p packets, host sdk.Host, t *traffic, ready func(where, whyNot string)) *border {
 	l := newLink(p)
 	l.received, l.sent = &t.received, &t.sent
-	return &border{link: l, host: host, ready: ready, traffic: t, open: make(map[uint64]*served)}
+	return &border{link: l, host: host, ready: ready, traffic: t, abort: l.close, open: make(map[uint64]*served)}
 }
 
 // run serves the plugin until the stream ends, and returns once everything the plugin had opened is closed. The
 // caller must then end the stream, which is what the writer may still be waiting for.
 func (b *border) run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
+	b.plugin = sdk.Admit(b.host, gateName, "", b.abort)
+	defer b.plugin.Close()
+	b.link.whole.hold = b.plugin.Hold()
 	go func() {
 		// A stream that cannot be written cannot be read either; read reports it.
 		_ = b.link.write()
@@ -89,6 +98,9 @@ func (b *border) handle(ctx context.Context, d delivery) error {
 		if s := b.find(id); s != nil {
 			s.end(sdk.ErrSessionClosed)
 		}
+	case *pluginpb.Frame_TooLarge:
+		refused := body.TooLarge
+		b.plugin.RefuseLarge(each(refused.GetIdentities(), identityOf), &sdk.Op{Kind: sdk.OpKind(refused.GetKind()), Path: string(refused.GetPath())})
 	case *pluginpb.Frame_Ready:
 		b.warning.Store(body.Ready.GetWarning())
 		b.ready(body.Ready.GetWhere(), body.Ready.GetWhyNot())

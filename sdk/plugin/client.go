@@ -167,6 +167,7 @@ func (c *Client) attach(ctx context.Context, running *running, host sdk.Host) er
 	})
 
 	border := newBorder(followChoice(stream, running.socket), host, &c.traffic, c.said)
+	border.abort = end
 	c.attached(border)
 	defer c.attached(nil)
 	err = border.run(life)

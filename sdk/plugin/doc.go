@@ -31,6 +31,12 @@
 // read. Everything else stays in the core's outbox and feed, which have their own bounds. A session gives back
 // its windows a quarter at a time, so a sender must keep sending while its window has any room.
 //
+// # The gate
+//
+// Each session is a client of the server's [sdk.Gate], which is charged with the operations that wait at the border and the
+// messages that wait for the window. The process is one more client, charged with a frame that has partly arrived. When the
+// gate gives a session up, that session ends; when it gives the process up, the stream ends.
+//
 // # Start and end
 //
 // When the stream ends, for any reason, the host closes the sessions and feeds of the plugin and kills its process group.

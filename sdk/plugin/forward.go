@@ -1,6 +1,10 @@
 package plugin
 
-import "context"
+import (
+	"context"
+
+	"github.com/grove-coordination/grove/sdk"
+)
 
 // cargo is how a list of something goes to the plugin: in frames, each of which is counted when it is sent.
 type cargo[T any] struct {
@@ -25,23 +29,37 @@ func forwardAll[T any](ctx context.Context, b *border, s *served, next func(cont
 		if err != nil {
 			return because(ctx, err)
 		}
-		clear(got[:n])
 	}
 }
 
-// sendAll sends a list in frames of about frameGoal, each of which waits for room in the plugin's window.
+// sendAll sends a list in frames of about frameGoal, each of which waits for room in the plugin's window before it is
+// encoded. So a feed that is not read holds only references to the change log, and a session is charged with the rest.
 func sendAll[T any](ctx context.Context, b *border, s *served, list []T, c cargo[T]) error {
+	unsent := 0
+	if s.unsent != nil {
+		for i := range list {
+			unsent += c.size(&list[i])
+		}
+		defer s.unsent.Note(sdk.ForReply, 0)
+	}
 	for len(list) > 0 {
+		if s.unsent != nil {
+			s.unsent.Note(sdk.ForReply, unsent)
+		}
 		n, total := 0, 0
 		for n < len(list) && total < frameGoal {
 			total += c.size(&list[n])
 			n++
 		}
-		encoded, err := c.encode(s.id, list[:n])
+		err := s.down.wait(ctx)
+		if err == nil && total >= largeFrame {
+			err = b.link.awaitRoom(ctx)
+		}
 		if err != nil {
 			return err
 		}
-		if err := s.down.wait(ctx); err != nil {
+		encoded, err := c.encode(s.id, list[:n])
+		if err != nil {
 			return err
 		}
 		s.down.take(len(encoded))
@@ -49,7 +67,8 @@ func sendAll[T any](ctx context.Context, b *border, s *served, list []T, c cargo
 		if err := b.link.send(ctx, encoded); err != nil {
 			return err
 		}
-		list = list[n:]
+		clear(list[:n])
+		list, unsent = list[n:], unsent-total
 	}
 	return nil
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 	"sync"
+
+	"github.com/grove-coordination/grove/sdk"
 )
 
 // inbox is what has come for one session, feed or request. The stream's reader puts without ever waiting, one
@@ -16,15 +18,31 @@ type inbox struct {
 	taken int // so many at the front of held are gone
 	cost  int // of all that is held
 	err   error
+	hold  sdk.Hold // has the cost; nil in a plugin
 }
 
 func newInbox() *inbox { return &inbox{wake: make(chan struct{}, 1)} }
+
+// charge makes the inbox keep a hold at its cost.
+func (b *inbox) charge(hold sdk.Hold) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.hold = hold
+	b.addCost(0)
+}
+
+// addCost changes the cost. The caller holds mu.
+func (b *inbox) addCost(bytes int) {
+	if b.cost += bytes; b.hold != nil {
+		b.hold.Note(sdk.ForRequest, b.cost)
+	}
+}
 
 // put adds a delivery and returns the cost of all that is held.
 func (b *inbox) put(d delivery) int {
 	b.mu.Lock()
 	b.held = append(b.held, d)
-	b.cost += d.cost
+	b.addCost(d.cost)
 	cost := b.cost
 	b.mu.Unlock()
 	nudge(b.wake)
@@ -75,6 +93,6 @@ func (b *inbox) poll() (d delivery, ok bool, err error) {
 	if len(b.held) == 0 && cap(b.held) > batch {
 		b.held = nil // an idle session does not keep the array of a burst
 	}
-	b.cost -= d.cost
+	b.addCost(-d.cost)
 	return d, true, nil
 }

@@ -15,6 +15,7 @@ const (
 	maxOpen       = 1 << 14   // sessions, feeds, snapshots and requests of one plugin at a time
 	maxHeld       = 128 << 20 // submitted by all sessions of one plugin and not taken by the core yet
 	batch         = 64        // messages or transactions taken from the core at once
+	largeFrame    = 1 << 10   // a frame of this size is encoded only when the queue has room
 	frameGoal     = 64 << 10  // a frame of several messages or transactions ends when it has reached this
 )
 

@@ -19,6 +19,7 @@ type packets interface {
 type link struct {
 	packets packets
 	wake    chan struct{} // holds a token when queue or err has changed
+	whole   assembly      // used by the reader alone
 
 	received, sent *atomic.Int64 // bytes of frames
 
@@ -42,6 +43,23 @@ func (l *link) send(ctx context.Context, encoded []byte) error {
 		room, err := l.put(encoded)
 		if room == nil || err != nil {
 			return err
+		}
+		select {
+		case <-room:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+}
+
+// awaitRoom waits while the queue is full, so that a large frame is not encoded only to wait. Its error is that of ctx.
+func (l *link) awaitRoom(ctx context.Context) error {
+	for {
+		l.mu.Lock()
+		full, room := l.queued >= maxQueued && l.err == nil, l.room
+		l.mu.Unlock()
+		if !full {
+			return nil
 		}
 		select {
 		case <-room:
@@ -125,13 +143,12 @@ func (l *link) write() error {
 
 // read hands every frame to handle, which must not wait, until the stream ends or handle finds a fault in it.
 func (l *link) read(handle func(delivery) error) error {
-	var whole assembly
 	for {
 		packet, err := l.packets.Recv()
 		if err != nil {
 			return err
 		}
-		if err := whole.add(packet, func(encoded []byte) error {
+		if err := l.whole.add(packet, func(encoded []byte) error {
 			l.received.Add(int64(len(encoded)))
 			d, err := decode(encoded)
 			if err != nil {

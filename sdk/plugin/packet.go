@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"iter"
 
+	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/plugin/pluginpb"
 )
 
@@ -34,7 +35,16 @@ func pack(frames [][]byte) iter.Seq[*pluginpb.Packet] {
 }
 
 // assembly puts cut frames together again.
-type assembly struct{ part []byte }
+type assembly struct {
+	part []byte
+	hold sdk.Hold // has the size of part; nil in a plugin
+}
+
+func (a *assembly) keep(part []byte) {
+	if a.part = part; a.hold != nil {
+		a.hold.Note(sdk.ForRequest, len(part))
+	}
+}
 
 // add calls handle with every frame that the packet completes.
 func (a *assembly) add(packet *pluginpb.Packet, handle func(encoded []byte) error) error {
@@ -43,11 +53,12 @@ func (a *assembly) add(packet *pluginpb.Packet, handle func(encoded []byte) erro
 			return fmt.Errorf("frame of more than %d bytes", maxFrame)
 		}
 		if packet.GetMore() && i == len(packet.GetFrames())-1 {
-			a.part = append(a.part, element...)
+			a.keep(append(a.part, element...))
 			return nil
 		}
 		if len(a.part) > 0 {
-			element, a.part = append(a.part, element...), nil
+			element = append(a.part, element...)
+			a.keep(nil)
 		}
 		if err := handle(element); err != nil {
 			return err

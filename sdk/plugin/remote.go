@@ -23,6 +23,7 @@ type remote struct {
 
 var (
 	_ sdk.Host           = (*remote)(nil)
+	_ sdk.Gate           = (*remote)(nil)
 	_ sdk.Snapshotter    = (*remote)(nil)
 	_ sdk.IdentityReader = (*remote)(nil)
 )

@@ -697,7 +697,7 @@ func (x Fault_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Fault_Kind.Descriptor instead.
 func (Fault_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{27, 0}
+	return file_frontend_proto_rawDescGZIP(), []int{28, 0}
 }
 
 type DescribeRequest struct {
@@ -1161,6 +1161,7 @@ type Frame struct {
 	//	*Frame_Snapshot
 	//	*Frame_Snapshotted
 	//	*Frame_Changes
+	//	*Frame_TooLarge
 	Body          isFrame_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1354,6 +1355,15 @@ func (x *Frame) GetChanges() *Changes {
 	return nil
 }
 
+func (x *Frame) GetTooLarge() *TooLarge {
+	if x != nil {
+		if x, ok := x.Body.(*Frame_TooLarge); ok {
+			return x.TooLarge
+		}
+	}
+	return nil
+}
+
 type isFrame_Body interface {
 	isFrame_Body()
 }
@@ -1426,6 +1436,11 @@ type Frame_Changes struct {
 	Changes *Changes `protobuf:"bytes,17,opt,name=changes,proto3,oneof"`
 }
 
+type Frame_TooLarge struct {
+	// From the plugin, with id 0. It has no answer, and releases up to 0.3.0 ignore it.
+	TooLarge *TooLarge `protobuf:"bytes,18,opt,name=too_large,json=tooLarge,proto3,oneof"`
+}
+
 func (*Frame_Open) isFrame_Body() {}
 
 func (*Frame_Submit) isFrame_Body() {}
@@ -1457,6 +1472,8 @@ func (*Frame_Snapshot) isFrame_Body() {}
 func (*Frame_Snapshotted) isFrame_Body() {}
 
 func (*Frame_Changes) isFrame_Body() {}
+
+func (*Frame_TooLarge) isFrame_Body() {}
 
 type Open struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2280,6 +2297,67 @@ func (x *Ready) GetWarning() string {
 	return ""
 }
 
+// The plugin has refused a request for its size, without submitting it. The server audits and counts that.
+type TooLarge struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Identities    []*Identity            `protobuf:"bytes,1,rep,name=identities,proto3" json:"identities,omitempty"` // of the client; they need the same grant as in Open
+	Kind          int32                  `protobuf:"varint,2,opt,name=kind,proto3" json:"kind,omitempty"`            // an OpKind
+	Path          []byte                 `protobuf:"bytes,3,opt,name=path,proto3" json:"path,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TooLarge) Reset() {
+	*x = TooLarge{}
+	mi := &file_frontend_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TooLarge) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TooLarge) ProtoMessage() {}
+
+func (x *TooLarge) ProtoReflect() protoreflect.Message {
+	mi := &file_frontend_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TooLarge.ProtoReflect.Descriptor instead.
+func (*TooLarge) Descriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{26}
+}
+
+func (x *TooLarge) GetIdentities() []*Identity {
+	if x != nil {
+		return x.Identities
+	}
+	return nil
+}
+
+func (x *TooLarge) GetKind() int32 {
+	if x != nil {
+		return x.Kind
+	}
+	return 0
+}
+
+func (x *TooLarge) GetPath() []byte {
+	if x != nil {
+		return x.Path
+	}
+	return nil
+}
+
 type Ended struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Fault         *Fault                 `protobuf:"bytes,1,opt,name=fault,proto3" json:"fault,omitempty"`
@@ -2289,7 +2367,7 @@ type Ended struct {
 
 func (x *Ended) Reset() {
 	*x = Ended{}
-	mi := &file_frontend_proto_msgTypes[26]
+	mi := &file_frontend_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2301,7 +2379,7 @@ func (x *Ended) String() string {
 func (*Ended) ProtoMessage() {}
 
 func (x *Ended) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[26]
+	mi := &file_frontend_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2314,7 +2392,7 @@ func (x *Ended) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ended.ProtoReflect.Descriptor instead.
 func (*Ended) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{26}
+	return file_frontend_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Ended) GetFault() *Fault {
@@ -2337,7 +2415,7 @@ type Fault struct {
 
 func (x *Fault) Reset() {
 	*x = Fault{}
-	mi := &file_frontend_proto_msgTypes[27]
+	mi := &file_frontend_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2349,7 +2427,7 @@ func (x *Fault) String() string {
 func (*Fault) ProtoMessage() {}
 
 func (x *Fault) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[27]
+	mi := &file_frontend_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2362,7 +2440,7 @@ func (x *Fault) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fault.ProtoReflect.Descriptor instead.
 func (*Fault) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{27}
+	return file_frontend_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Fault) GetText() string {
@@ -2403,7 +2481,7 @@ type Identity struct {
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_frontend_proto_msgTypes[28]
+	mi := &file_frontend_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2415,7 +2493,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[28]
+	mi := &file_frontend_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2428,7 +2506,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{28}
+	return file_frontend_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Identity) GetScheme() []byte {
@@ -2455,7 +2533,7 @@ type ACL struct {
 
 func (x *ACL) Reset() {
 	*x = ACL{}
-	mi := &file_frontend_proto_msgTypes[29]
+	mi := &file_frontend_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2467,7 +2545,7 @@ func (x *ACL) String() string {
 func (*ACL) ProtoMessage() {}
 
 func (x *ACL) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[29]
+	mi := &file_frontend_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2480,7 +2558,7 @@ func (x *ACL) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ACL.ProtoReflect.Descriptor instead.
 func (*ACL) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{29}
+	return file_frontend_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ACL) GetPerms() int32 {
@@ -2511,7 +2589,7 @@ type Watches struct {
 
 func (x *Watches) Reset() {
 	*x = Watches{}
-	mi := &file_frontend_proto_msgTypes[30]
+	mi := &file_frontend_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2523,7 +2601,7 @@ func (x *Watches) String() string {
 func (*Watches) ProtoMessage() {}
 
 func (x *Watches) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[30]
+	mi := &file_frontend_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2536,7 +2614,7 @@ func (x *Watches) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watches.ProtoReflect.Descriptor instead.
 func (*Watches) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{30}
+	return file_frontend_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Watches) GetRelativeZxid() int64 {
@@ -2610,7 +2688,7 @@ type Op struct {
 
 func (x *Op) Reset() {
 	*x = Op{}
-	mi := &file_frontend_proto_msgTypes[31]
+	mi := &file_frontend_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2622,7 +2700,7 @@ func (x *Op) String() string {
 func (*Op) ProtoMessage() {}
 
 func (x *Op) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[31]
+	mi := &file_frontend_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2635,7 +2713,7 @@ func (x *Op) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Op.ProtoReflect.Descriptor instead.
 func (*Op) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{31}
+	return file_frontend_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Op) GetKind() int32 {
@@ -2797,7 +2875,7 @@ type Revisions struct {
 
 func (x *Revisions) Reset() {
 	*x = Revisions{}
-	mi := &file_frontend_proto_msgTypes[32]
+	mi := &file_frontend_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2809,7 +2887,7 @@ func (x *Revisions) String() string {
 func (*Revisions) ProtoMessage() {}
 
 func (x *Revisions) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[32]
+	mi := &file_frontend_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2822,7 +2900,7 @@ func (x *Revisions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Revisions.ProtoReflect.Descriptor instead.
 func (*Revisions) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{32}
+	return file_frontend_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Revisions) GetCreated() int64 {
@@ -2858,7 +2936,7 @@ type Reshape struct {
 
 func (x *Reshape) Reset() {
 	*x = Reshape{}
-	mi := &file_frontend_proto_msgTypes[33]
+	mi := &file_frontend_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2870,7 +2948,7 @@ func (x *Reshape) String() string {
 func (*Reshape) ProtoMessage() {}
 
 func (x *Reshape) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[33]
+	mi := &file_frontend_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2883,7 +2961,7 @@ func (x *Reshape) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reshape.ProtoReflect.Descriptor instead.
 func (*Reshape) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{33}
+	return file_frontend_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Reshape) GetJoining() []byte {
@@ -2928,7 +3006,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_frontend_proto_msgTypes[34]
+	mi := &file_frontend_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2940,7 +3018,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[34]
+	mi := &file_frontend_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2953,7 +3031,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{34}
+	return file_frontend_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Message) GetCookie() uint64 {
@@ -3016,7 +3094,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_frontend_proto_msgTypes[35]
+	mi := &file_frontend_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3028,7 +3106,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[35]
+	mi := &file_frontend_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3041,7 +3119,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{35}
+	return file_frontend_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Result) GetPath() []byte {
@@ -3127,7 +3205,7 @@ type Attributes struct {
 
 func (x *Attributes) Reset() {
 	*x = Attributes{}
-	mi := &file_frontend_proto_msgTypes[36]
+	mi := &file_frontend_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3139,7 +3217,7 @@ func (x *Attributes) String() string {
 func (*Attributes) ProtoMessage() {}
 
 func (x *Attributes) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[36]
+	mi := &file_frontend_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3152,7 +3230,7 @@ func (x *Attributes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attributes.ProtoReflect.Descriptor instead.
 func (*Attributes) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{36}
+	return file_frontend_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Attributes) GetSequence() int64 {
@@ -3203,7 +3281,7 @@ type Refusal struct {
 
 func (x *Refusal) Reset() {
 	*x = Refusal{}
-	mi := &file_frontend_proto_msgTypes[37]
+	mi := &file_frontend_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3215,7 +3293,7 @@ func (x *Refusal) String() string {
 func (*Refusal) ProtoMessage() {}
 
 func (x *Refusal) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[37]
+	mi := &file_frontend_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3228,7 +3306,7 @@ func (x *Refusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusal.ProtoReflect.Descriptor instead.
 func (*Refusal) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{37}
+	return file_frontend_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Refusal) GetValidator() []byte {
@@ -3280,7 +3358,7 @@ type OpResult struct {
 
 func (x *OpResult) Reset() {
 	*x = OpResult{}
-	mi := &file_frontend_proto_msgTypes[38]
+	mi := &file_frontend_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3292,7 +3370,7 @@ func (x *OpResult) String() string {
 func (*OpResult) ProtoMessage() {}
 
 func (x *OpResult) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[38]
+	mi := &file_frontend_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3305,7 +3383,7 @@ func (x *OpResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpResult.ProtoReflect.Descriptor instead.
 func (*OpResult) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{38}
+	return file_frontend_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *OpResult) GetKind() int32 {
@@ -3361,7 +3439,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_frontend_proto_msgTypes[39]
+	mi := &file_frontend_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3373,7 +3451,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[39]
+	mi := &file_frontend_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3386,7 +3464,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{39}
+	return file_frontend_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Event) GetKind() int32 {
@@ -3429,7 +3507,7 @@ type Stat struct {
 
 func (x *Stat) Reset() {
 	*x = Stat{}
-	mi := &file_frontend_proto_msgTypes[40]
+	mi := &file_frontend_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3441,7 +3519,7 @@ func (x *Stat) String() string {
 func (*Stat) ProtoMessage() {}
 
 func (x *Stat) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[40]
+	mi := &file_frontend_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3454,7 +3532,7 @@ func (x *Stat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stat.ProtoReflect.Descriptor instead.
 func (*Stat) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{40}
+	return file_frontend_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Stat) GetCzxid() int64 {
@@ -3547,7 +3625,7 @@ type Transaction struct {
 
 func (x *Transaction) Reset() {
 	*x = Transaction{}
-	mi := &file_frontend_proto_msgTypes[41]
+	mi := &file_frontend_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3559,7 +3637,7 @@ func (x *Transaction) String() string {
 func (*Transaction) ProtoMessage() {}
 
 func (x *Transaction) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[41]
+	mi := &file_frontend_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3572,7 +3650,7 @@ func (x *Transaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Transaction.ProtoReflect.Descriptor instead.
 func (*Transaction) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{41}
+	return file_frontend_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Transaction) GetZxid() int64 {
@@ -3621,7 +3699,7 @@ type Writer struct {
 
 func (x *Writer) Reset() {
 	*x = Writer{}
-	mi := &file_frontend_proto_msgTypes[42]
+	mi := &file_frontend_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3633,7 +3711,7 @@ func (x *Writer) String() string {
 func (*Writer) ProtoMessage() {}
 
 func (x *Writer) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[42]
+	mi := &file_frontend_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3646,7 +3724,7 @@ func (x *Writer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Writer.ProtoReflect.Descriptor instead.
 func (*Writer) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{42}
+	return file_frontend_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Writer) GetUsers() [][]byte {
@@ -3679,7 +3757,7 @@ type Change struct {
 
 func (x *Change) Reset() {
 	*x = Change{}
-	mi := &file_frontend_proto_msgTypes[43]
+	mi := &file_frontend_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3691,7 +3769,7 @@ func (x *Change) String() string {
 func (*Change) ProtoMessage() {}
 
 func (x *Change) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[43]
+	mi := &file_frontend_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3704,7 +3782,7 @@ func (x *Change) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Change.ProtoReflect.Descriptor instead.
 func (*Change) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{43}
+	return file_frontend_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Change) GetKind() int32 {
@@ -3776,7 +3854,7 @@ type Counted struct {
 
 func (x *Counted) Reset() {
 	*x = Counted{}
-	mi := &file_frontend_proto_msgTypes[44]
+	mi := &file_frontend_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3788,7 +3866,7 @@ func (x *Counted) String() string {
 func (*Counted) ProtoMessage() {}
 
 func (x *Counted) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[44]
+	mi := &file_frontend_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3801,7 +3879,7 @@ func (x *Counted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Counted.ProtoReflect.Descriptor instead.
 func (*Counted) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{44}
+	return file_frontend_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Counted) GetRevision() int64 {
@@ -3848,7 +3926,7 @@ type Previous struct {
 
 func (x *Previous) Reset() {
 	*x = Previous{}
-	mi := &file_frontend_proto_msgTypes[45]
+	mi := &file_frontend_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3860,7 +3938,7 @@ func (x *Previous) String() string {
 func (*Previous) ProtoMessage() {}
 
 func (x *Previous) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[45]
+	mi := &file_frontend_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3873,7 +3951,7 @@ func (x *Previous) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Previous.ProtoReflect.Descriptor instead.
 func (*Previous) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{45}
+	return file_frontend_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Previous) GetData() []byte {
@@ -3910,7 +3988,7 @@ type Status struct {
 
 func (x *Status) Reset() {
 	*x = Status{}
-	mi := &file_frontend_proto_msgTypes[46]
+	mi := &file_frontend_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3922,7 +4000,7 @@ func (x *Status) String() string {
 func (*Status) ProtoMessage() {}
 
 func (x *Status) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[46]
+	mi := &file_frontend_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3935,7 +4013,7 @@ func (x *Status) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Status.ProtoReflect.Descriptor instead.
 func (*Status) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{46}
+	return file_frontend_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Status) GetNodeId() string {
@@ -4083,7 +4161,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_frontend_proto_msgTypes[47]
+	mi := &file_frontend_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4095,7 +4173,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[47]
+	mi := &file_frontend_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4108,7 +4186,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{47}
+	return file_frontend_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Member) GetId() string {
@@ -4166,7 +4244,7 @@ const file_frontend_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"4\n" +
 	"\x06Packet\x12\x16\n" +
 	"\x06frames\x18\x01 \x03(\fR\x06frames\x12\x12\n" +
-	"\x04more\x18\x02 \x01(\bR\x04more\"\xac\a\n" +
+	"\x04more\x18\x02 \x01(\bR\x04more\"\xe8\a\n" +
 	"\x05Frame\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12-\n" +
 	"\x04open\x18\x02 \x01(\v2\x17.grove.frontend.v1.OpenH\x00R\x04open\x123\n" +
@@ -4185,7 +4263,8 @@ const file_frontend_proto_rawDesc = "" +
 	"\x05ended\x18\x0e \x01(\v2\x18.grove.frontend.v1.EndedH\x00R\x05ended\x129\n" +
 	"\bsnapshot\x18\x0f \x01(\v2\x1b.grove.frontend.v1.SnapshotH\x00R\bsnapshot\x12B\n" +
 	"\vsnapshotted\x18\x10 \x01(\v2\x1e.grove.frontend.v1.SnapshottedH\x00R\vsnapshotted\x126\n" +
-	"\achanges\x18\x11 \x01(\v2\x1a.grove.frontend.v1.ChangesH\x00R\achangesB\x06\n" +
+	"\achanges\x18\x11 \x01(\v2\x1a.grove.frontend.v1.ChangesH\x00R\achanges\x12:\n" +
+	"\ttoo_large\x18\x12 \x01(\v2\x1b.grove.frontend.v1.TooLargeH\x00R\btooLargeB\x06\n" +
 	"\x04body\"\xf5\x01\n" +
 	"\x04Open\x12\x1d\n" +
 	"\n" +
@@ -4244,7 +4323,13 @@ const file_frontend_proto_rawDesc = "" +
 	"\x05Ready\x12\x14\n" +
 	"\x05where\x18\x01 \x01(\tR\x05where\x12\x17\n" +
 	"\awhy_not\x18\x02 \x01(\tR\x06whyNot\x12\x18\n" +
-	"\awarning\x18\x03 \x01(\tR\awarning\"7\n" +
+	"\awarning\x18\x03 \x01(\tR\awarning\"o\n" +
+	"\bTooLarge\x12;\n" +
+	"\n" +
+	"identities\x18\x01 \x03(\v2\x1b.grove.frontend.v1.IdentityR\n" +
+	"identities\x12\x12\n" +
+	"\x04kind\x18\x02 \x01(\x05R\x04kind\x12\x12\n" +
+	"\x04path\x18\x03 \x01(\fR\x04path\"7\n" +
 	"\x05Ended\x12.\n" +
 	"\x05fault\x18\x01 \x01(\v2\x18.grove.frontend.v1.FaultR\x05fault\"\x83\x02\n" +
 	"\x05Fault\x12\x12\n" +
@@ -4569,7 +4654,7 @@ func file_frontend_proto_rawDescGZIP() []byte {
 }
 
 var file_frontend_proto_enumTypes = make([]protoimpl.EnumInfo, 8)
-var file_frontend_proto_msgTypes = make([]protoimpl.MessageInfo, 49)
+var file_frontend_proto_msgTypes = make([]protoimpl.MessageInfo, 50)
 var file_frontend_proto_goTypes = []any{
 	(OpKind)(0),              // 0: grove.frontend.v1.OpKind
 	(CreateMode)(0),          // 1: grove.frontend.v1.CreateMode
@@ -4605,33 +4690,34 @@ var file_frontend_proto_goTypes = []any{
 	(*Close)(nil),            // 31: grove.frontend.v1.Close
 	(*Credit)(nil),           // 32: grove.frontend.v1.Credit
 	(*Ready)(nil),            // 33: grove.frontend.v1.Ready
-	(*Ended)(nil),            // 34: grove.frontend.v1.Ended
-	(*Fault)(nil),            // 35: grove.frontend.v1.Fault
-	(*Identity)(nil),         // 36: grove.frontend.v1.Identity
-	(*ACL)(nil),              // 37: grove.frontend.v1.ACL
-	(*Watches)(nil),          // 38: grove.frontend.v1.Watches
-	(*Op)(nil),               // 39: grove.frontend.v1.Op
-	(*Revisions)(nil),        // 40: grove.frontend.v1.Revisions
-	(*Reshape)(nil),          // 41: grove.frontend.v1.Reshape
-	(*Message)(nil),          // 42: grove.frontend.v1.Message
-	(*Result)(nil),           // 43: grove.frontend.v1.Result
-	(*Attributes)(nil),       // 44: grove.frontend.v1.Attributes
-	(*Refusal)(nil),          // 45: grove.frontend.v1.Refusal
-	(*OpResult)(nil),         // 46: grove.frontend.v1.OpResult
-	(*Event)(nil),            // 47: grove.frontend.v1.Event
-	(*Stat)(nil),             // 48: grove.frontend.v1.Stat
-	(*Transaction)(nil),      // 49: grove.frontend.v1.Transaction
-	(*Writer)(nil),           // 50: grove.frontend.v1.Writer
-	(*Change)(nil),           // 51: grove.frontend.v1.Change
-	(*Counted)(nil),          // 52: grove.frontend.v1.Counted
-	(*Previous)(nil),         // 53: grove.frontend.v1.Previous
-	(*Status)(nil),           // 54: grove.frontend.v1.Status
-	(*Member)(nil),           // 55: grove.frontend.v1.Member
-	nil,                      // 56: grove.frontend.v1.Metric.LabelsEntry
+	(*TooLarge)(nil),         // 34: grove.frontend.v1.TooLarge
+	(*Ended)(nil),            // 35: grove.frontend.v1.Ended
+	(*Fault)(nil),            // 36: grove.frontend.v1.Fault
+	(*Identity)(nil),         // 37: grove.frontend.v1.Identity
+	(*ACL)(nil),              // 38: grove.frontend.v1.ACL
+	(*Watches)(nil),          // 39: grove.frontend.v1.Watches
+	(*Op)(nil),               // 40: grove.frontend.v1.Op
+	(*Revisions)(nil),        // 41: grove.frontend.v1.Revisions
+	(*Reshape)(nil),          // 42: grove.frontend.v1.Reshape
+	(*Message)(nil),          // 43: grove.frontend.v1.Message
+	(*Result)(nil),           // 44: grove.frontend.v1.Result
+	(*Attributes)(nil),       // 45: grove.frontend.v1.Attributes
+	(*Refusal)(nil),          // 46: grove.frontend.v1.Refusal
+	(*OpResult)(nil),         // 47: grove.frontend.v1.OpResult
+	(*Event)(nil),            // 48: grove.frontend.v1.Event
+	(*Stat)(nil),             // 49: grove.frontend.v1.Stat
+	(*Transaction)(nil),      // 50: grove.frontend.v1.Transaction
+	(*Writer)(nil),           // 51: grove.frontend.v1.Writer
+	(*Change)(nil),           // 52: grove.frontend.v1.Change
+	(*Counted)(nil),          // 53: grove.frontend.v1.Counted
+	(*Previous)(nil),         // 54: grove.frontend.v1.Previous
+	(*Status)(nil),           // 55: grove.frontend.v1.Status
+	(*Member)(nil),           // 56: grove.frontend.v1.Member
+	nil,                      // 57: grove.frontend.v1.Metric.LabelsEntry
 }
 var file_frontend_proto_depIdxs = []int32{
 	16, // 0: grove.frontend.v1.ReportReply.metrics:type_name -> grove.frontend.v1.Metric
-	56, // 1: grove.frontend.v1.Metric.labels:type_name -> grove.frontend.v1.Metric.LabelsEntry
+	57, // 1: grove.frontend.v1.Metric.labels:type_name -> grove.frontend.v1.Metric.LabelsEntry
 	19, // 2: grove.frontend.v1.Frame.open:type_name -> grove.frontend.v1.Open
 	21, // 3: grove.frontend.v1.Frame.submit:type_name -> grove.frontend.v1.Submit
 	23, // 4: grove.frontend.v1.Frame.follow:type_name -> grove.frontend.v1.Follow
@@ -4643,59 +4729,61 @@ var file_frontend_proto_depIdxs = []int32{
 	22, // 10: grove.frontend.v1.Frame.messages:type_name -> grove.frontend.v1.Messages
 	25, // 11: grove.frontend.v1.Frame.followed:type_name -> grove.frontend.v1.Followed
 	26, // 12: grove.frontend.v1.Frame.transactions:type_name -> grove.frontend.v1.Transactions
-	54, // 13: grove.frontend.v1.Frame.status:type_name -> grove.frontend.v1.Status
-	34, // 14: grove.frontend.v1.Frame.ended:type_name -> grove.frontend.v1.Ended
+	55, // 13: grove.frontend.v1.Frame.status:type_name -> grove.frontend.v1.Status
+	35, // 14: grove.frontend.v1.Frame.ended:type_name -> grove.frontend.v1.Ended
 	27, // 15: grove.frontend.v1.Frame.snapshot:type_name -> grove.frontend.v1.Snapshot
 	28, // 16: grove.frontend.v1.Frame.snapshotted:type_name -> grove.frontend.v1.Snapshotted
 	29, // 17: grove.frontend.v1.Frame.changes:type_name -> grove.frontend.v1.Changes
-	36, // 18: grove.frontend.v1.Open.identities:type_name -> grove.frontend.v1.Identity
-	39, // 19: grove.frontend.v1.Submit.op:type_name -> grove.frontend.v1.Op
-	42, // 20: grove.frontend.v1.Messages.messages:type_name -> grove.frontend.v1.Message
-	24, // 21: grove.frontend.v1.Follow.reader:type_name -> grove.frontend.v1.Reader
-	36, // 22: grove.frontend.v1.Reader.identities:type_name -> grove.frontend.v1.Identity
-	49, // 23: grove.frontend.v1.Transactions.transactions:type_name -> grove.frontend.v1.Transaction
-	24, // 24: grove.frontend.v1.Snapshot.reader:type_name -> grove.frontend.v1.Reader
-	51, // 25: grove.frontend.v1.Changes.changes:type_name -> grove.frontend.v1.Change
-	35, // 26: grove.frontend.v1.Ended.fault:type_name -> grove.frontend.v1.Fault
-	7,  // 27: grove.frontend.v1.Fault.kinds:type_name -> grove.frontend.v1.Fault.Kind
-	36, // 28: grove.frontend.v1.ACL.identity:type_name -> grove.frontend.v1.Identity
-	37, // 29: grove.frontend.v1.Op.acl:type_name -> grove.frontend.v1.ACL
-	38, // 30: grove.frontend.v1.Op.watches:type_name -> grove.frontend.v1.Watches
-	39, // 31: grove.frontend.v1.Op.ops:type_name -> grove.frontend.v1.Op
-	36, // 32: grove.frontend.v1.Op.who:type_name -> grove.frontend.v1.Identity
-	41, // 33: grove.frontend.v1.Op.members:type_name -> grove.frontend.v1.Reshape
-	40, // 34: grove.frontend.v1.Op.revisions:type_name -> grove.frontend.v1.Revisions
-	43, // 35: grove.frontend.v1.Message.result:type_name -> grove.frontend.v1.Result
-	47, // 36: grove.frontend.v1.Message.event:type_name -> grove.frontend.v1.Event
-	48, // 37: grove.frontend.v1.Result.stat:type_name -> grove.frontend.v1.Stat
-	37, // 38: grove.frontend.v1.Result.acl:type_name -> grove.frontend.v1.ACL
-	46, // 39: grove.frontend.v1.Result.multi:type_name -> grove.frontend.v1.OpResult
-	36, // 40: grove.frontend.v1.Result.who:type_name -> grove.frontend.v1.Identity
-	45, // 41: grove.frontend.v1.Result.refusal:type_name -> grove.frontend.v1.Refusal
-	44, // 42: grove.frontend.v1.Result.attributes:type_name -> grove.frontend.v1.Attributes
-	48, // 43: grove.frontend.v1.OpResult.stat:type_name -> grove.frontend.v1.Stat
-	51, // 44: grove.frontend.v1.Transaction.changes:type_name -> grove.frontend.v1.Change
-	50, // 45: grove.frontend.v1.Transaction.writer:type_name -> grove.frontend.v1.Writer
-	53, // 46: grove.frontend.v1.Change.previous:type_name -> grove.frontend.v1.Previous
-	52, // 47: grove.frontend.v1.Change.counted:type_name -> grove.frontend.v1.Counted
-	40, // 48: grove.frontend.v1.Counted.before:type_name -> grove.frontend.v1.Revisions
-	40, // 49: grove.frontend.v1.Counted.after:type_name -> grove.frontend.v1.Revisions
-	55, // 50: grove.frontend.v1.Status.members:type_name -> grove.frontend.v1.Member
-	8,  // 51: grove.frontend.v1.Frontend.Describe:input_type -> grove.frontend.v1.DescribeRequest
-	10, // 52: grove.frontend.v1.Frontend.Configure:input_type -> grove.frontend.v1.ConfigureRequest
-	17, // 53: grove.frontend.v1.Frontend.Attach:input_type -> grove.frontend.v1.Packet
-	12, // 54: grove.frontend.v1.Frontend.Drain:input_type -> grove.frontend.v1.DrainRequest
-	14, // 55: grove.frontend.v1.Monitor.Report:input_type -> grove.frontend.v1.ReportRequest
-	9,  // 56: grove.frontend.v1.Frontend.Describe:output_type -> grove.frontend.v1.DescribeReply
-	11, // 57: grove.frontend.v1.Frontend.Configure:output_type -> grove.frontend.v1.ConfigureReply
-	17, // 58: grove.frontend.v1.Frontend.Attach:output_type -> grove.frontend.v1.Packet
-	13, // 59: grove.frontend.v1.Frontend.Drain:output_type -> grove.frontend.v1.DrainReply
-	15, // 60: grove.frontend.v1.Monitor.Report:output_type -> grove.frontend.v1.ReportReply
-	56, // [56:61] is the sub-list for method output_type
-	51, // [51:56] is the sub-list for method input_type
-	51, // [51:51] is the sub-list for extension type_name
-	51, // [51:51] is the sub-list for extension extendee
-	0,  // [0:51] is the sub-list for field type_name
+	34, // 18: grove.frontend.v1.Frame.too_large:type_name -> grove.frontend.v1.TooLarge
+	37, // 19: grove.frontend.v1.Open.identities:type_name -> grove.frontend.v1.Identity
+	40, // 20: grove.frontend.v1.Submit.op:type_name -> grove.frontend.v1.Op
+	43, // 21: grove.frontend.v1.Messages.messages:type_name -> grove.frontend.v1.Message
+	24, // 22: grove.frontend.v1.Follow.reader:type_name -> grove.frontend.v1.Reader
+	37, // 23: grove.frontend.v1.Reader.identities:type_name -> grove.frontend.v1.Identity
+	50, // 24: grove.frontend.v1.Transactions.transactions:type_name -> grove.frontend.v1.Transaction
+	24, // 25: grove.frontend.v1.Snapshot.reader:type_name -> grove.frontend.v1.Reader
+	52, // 26: grove.frontend.v1.Changes.changes:type_name -> grove.frontend.v1.Change
+	37, // 27: grove.frontend.v1.TooLarge.identities:type_name -> grove.frontend.v1.Identity
+	36, // 28: grove.frontend.v1.Ended.fault:type_name -> grove.frontend.v1.Fault
+	7,  // 29: grove.frontend.v1.Fault.kinds:type_name -> grove.frontend.v1.Fault.Kind
+	37, // 30: grove.frontend.v1.ACL.identity:type_name -> grove.frontend.v1.Identity
+	38, // 31: grove.frontend.v1.Op.acl:type_name -> grove.frontend.v1.ACL
+	39, // 32: grove.frontend.v1.Op.watches:type_name -> grove.frontend.v1.Watches
+	40, // 33: grove.frontend.v1.Op.ops:type_name -> grove.frontend.v1.Op
+	37, // 34: grove.frontend.v1.Op.who:type_name -> grove.frontend.v1.Identity
+	42, // 35: grove.frontend.v1.Op.members:type_name -> grove.frontend.v1.Reshape
+	41, // 36: grove.frontend.v1.Op.revisions:type_name -> grove.frontend.v1.Revisions
+	44, // 37: grove.frontend.v1.Message.result:type_name -> grove.frontend.v1.Result
+	48, // 38: grove.frontend.v1.Message.event:type_name -> grove.frontend.v1.Event
+	49, // 39: grove.frontend.v1.Result.stat:type_name -> grove.frontend.v1.Stat
+	38, // 40: grove.frontend.v1.Result.acl:type_name -> grove.frontend.v1.ACL
+	47, // 41: grove.frontend.v1.Result.multi:type_name -> grove.frontend.v1.OpResult
+	37, // 42: grove.frontend.v1.Result.who:type_name -> grove.frontend.v1.Identity
+	46, // 43: grove.frontend.v1.Result.refusal:type_name -> grove.frontend.v1.Refusal
+	45, // 44: grove.frontend.v1.Result.attributes:type_name -> grove.frontend.v1.Attributes
+	49, // 45: grove.frontend.v1.OpResult.stat:type_name -> grove.frontend.v1.Stat
+	52, // 46: grove.frontend.v1.Transaction.changes:type_name -> grove.frontend.v1.Change
+	51, // 47: grove.frontend.v1.Transaction.writer:type_name -> grove.frontend.v1.Writer
+	54, // 48: grove.frontend.v1.Change.previous:type_name -> grove.frontend.v1.Previous
+	53, // 49: grove.frontend.v1.Change.counted:type_name -> grove.frontend.v1.Counted
+	41, // 50: grove.frontend.v1.Counted.before:type_name -> grove.frontend.v1.Revisions
+	41, // 51: grove.frontend.v1.Counted.after:type_name -> grove.frontend.v1.Revisions
+	56, // 52: grove.frontend.v1.Status.members:type_name -> grove.frontend.v1.Member
+	8,  // 53: grove.frontend.v1.Frontend.Describe:input_type -> grove.frontend.v1.DescribeRequest
+	10, // 54: grove.frontend.v1.Frontend.Configure:input_type -> grove.frontend.v1.ConfigureRequest
+	17, // 55: grove.frontend.v1.Frontend.Attach:input_type -> grove.frontend.v1.Packet
+	12, // 56: grove.frontend.v1.Frontend.Drain:input_type -> grove.frontend.v1.DrainRequest
+	14, // 57: grove.frontend.v1.Monitor.Report:input_type -> grove.frontend.v1.ReportRequest
+	9,  // 58: grove.frontend.v1.Frontend.Describe:output_type -> grove.frontend.v1.DescribeReply
+	11, // 59: grove.frontend.v1.Frontend.Configure:output_type -> grove.frontend.v1.ConfigureReply
+	17, // 60: grove.frontend.v1.Frontend.Attach:output_type -> grove.frontend.v1.Packet
+	13, // 61: grove.frontend.v1.Frontend.Drain:output_type -> grove.frontend.v1.DrainReply
+	15, // 62: grove.frontend.v1.Monitor.Report:output_type -> grove.frontend.v1.ReportReply
+	58, // [58:63] is the sub-list for method output_type
+	53, // [53:58] is the sub-list for method input_type
+	53, // [53:53] is the sub-list for extension type_name
+	53, // [53:53] is the sub-list for extension extendee
+	0,  // [0:53] is the sub-list for field type_name
 }
 
 func init() { file_frontend_proto_init() }
@@ -4720,20 +4808,21 @@ func file_frontend_proto_init() {
 		(*Frame_Snapshot)(nil),
 		(*Frame_Snapshotted)(nil),
 		(*Frame_Changes)(nil),
+		(*Frame_TooLarge)(nil),
 	}
-	file_frontend_proto_msgTypes[27].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[31].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[35].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[38].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[43].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[45].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[28].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[32].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[36].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[39].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[44].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[46].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_frontend_proto_rawDesc), len(file_frontend_proto_rawDesc)),
 			NumEnums:      8,
-			NumMessages:   49,
+			NumMessages:   50,
 			NumExtensions: 0,
 			NumServices:   2,
 		},
