@@ -13,17 +13,27 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
+// checks are the rules that a write must pass before the validators see it, in their order. Each returns nil or the
+// refusal.
+var checks = [...]func(*Session, []sdk.Identity, *sdk.Op) *sdk.Rejection{
+	(*Session).checkReadOnly,
+	(*Session).checkRoom,
+	(*Session).checkLevel,
+	(*Session).checkSystemNodes,
+}
+
 // JudgeEagerly decides whether a write enters the log. The earlier writes of the session may still be pending. It may take
 // a while; the caller holds no lock.
 func (s *Session) JudgeEagerly(ctx context.Context, who []sdk.Identity, op *sdk.Op, pending footprint.Pending) session.Verdict {
-	refusal := s.checkReadOnly(op)
-	if refusal == nil && op.Kind == sdk.OpReconfig {
+	for _, check := range checks {
+		if refusal := check(s, who, op); refusal != nil {
+			s.AuditRefusal(who, op, refusal)
+			return session.Verdict{Refusal: refusal}
+		}
+	}
+	if op.Kind == sdk.OpReconfig {
 		verdict, _ := s.cfg.Operators.Handle(ctx, sdk.Operator{Session: s.id, Identities: who}, control.Decode(op.Members))
 		return verdict // it has the error
-	}
-	if refusal = cmp.Or(refusal, s.checkRoom(op), checkLevel(s.cfg.Store, op), systemNode{s.cfg.Store}.check(who, op)); refusal != nil {
-		s.AuditRefusal(who, op, refusal)
-		return session.Verdict{Refusal: refusal}
 	}
 	v := s.validators().Judge(ctx, s.id, who, op, pending)
 	if v.Refusal != nil {
@@ -60,7 +70,7 @@ func (g *Gate) validators() compound.Admission {
 // checkReadOnly refuses the writes of a session that can only read. It lets the operators' requests pass that need no
 // leader: those of a migration, during which all sessions are read-only, and those about frontends. Only this server knows
 // the session, so closeSession succeeds without the log.
-func (s *Session) checkReadOnly(op *sdk.Op) *sdk.Rejection {
+func (s *Session) checkReadOnly(_ []sdk.Identity, op *sdk.Op) *sdk.Rejection {
 	if !s.readOnly {
 		return nil
 	}
@@ -78,21 +88,23 @@ func (s *Session) checkReadOnly(op *sdk.Op) *sdk.Rejection {
 }
 
 // checkRoom refuses a write that adds data while disk space or memory is short. Deletes pass, because they end a shortage.
-func (g *Gate) checkRoom(op *sdk.Op) *sdk.Rejection {
-	reason := g.cfg.Shortage()
-	if reason == "" || !op.Kind.Info().Grows && !slices.ContainsFunc(op.Ops, func(part sdk.Op) bool { return part.Kind.Info().Grows }) {
+func (s *Session) checkRoom(_ []sdk.Identity, op *sdk.Op) *sdk.Rejection {
+	grows := op.Kind.Info().Grows || slices.ContainsFunc(op.Ops, func(part sdk.Op) bool { return part.Kind.Info().Grows })
+	if !grows || op.Kind == sdk.OpReconfig { // the controller decides about an operator's request
 		return nil
 	}
-	return &sdk.Rejection{Op: -1, Code: sdk.CodeSystemError, Reason: reason}
+	if reason := s.cfg.Shortage(); reason != "" {
+		return &sdk.Rejection{Op: -1, Code: sdk.CodeSystemError, Reason: reason}
+	}
+	return nil
 }
 
 // Shortage checks the room again, for an admitted write that has waited for the log.
 func (s *Session) Shortage(who []sdk.Identity, op *sdk.Op) *sdk.Rejection {
-	refusal := s.checkRoom(op)
-	if refusal == nil || op.Kind == sdk.OpReconfig { // judging a reconfiguration has carried it out
-		return nil
+	refusal := s.checkRoom(who, op)
+	if refusal != nil {
+		s.AuditRefusal(who, op, refusal)
 	}
-	s.AuditRefusal(who, op, refusal)
 	return refusal
 }
 

@@ -5,15 +5,14 @@ import (
 	"slices"
 
 	"github.com/grove-coordination/grove/core/internal/feature"
-	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/sdk"
 )
 
 // checkLevel keeps operations out of the log that members of an earlier release could not decode. The feature level never
 // goes down, so an operation that has passed is still allowed when it is applied.
-func checkLevel(state *store.Store, op *sdk.Op) *sdk.Rejection {
+func (s *Session) checkLevel(_ []sdk.Identity, op *sdk.Op) *sdk.Rejection {
 	at := slices.IndexFunc(op.Ops, func(part sdk.Op) bool { return part.Kind.IsExtension() })
-	if at < 0 && !op.Kind.IsExtension() || state.Level().Has(feature.Extensions) {
+	if at < 0 && !op.Kind.IsExtension() || s.cfg.Store.Level().Has(feature.Extensions) {
 		return nil
 	}
 	reason := fmt.Sprintf("the operation needs feature level %d, which 'grove member upgrade' turns on", feature.Extensions)

@@ -9,25 +9,23 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// systemNode closes /zookeeper together with the root. Every tree starts with an open /zookeeper, which an operator who
-// closes the root does not think of. The check precedes the log, so members of all releases apply the same records.
-type systemNode struct{ store *store.Store }
-
-// check refuses a write that the ACL of /zookeeper allows to everybody, if the ACL of the root does not allow it to the
-// writer. It also refuses every write to the authors of the rules and to the nodes of the leases.
-func (n systemNode) check(who []sdk.Identity, op *sdk.Op) *sdk.Rejection {
+// checkSystemNodes refuses a write that the ACL of /zookeeper allows to everybody, if the ACL of the root does not allow it
+// to the writer. Every tree starts with an open /zookeeper, which an operator who closes the root does not think of. It
+// also refuses every write to the authors of the rules and to the nodes of the leases. The check precedes the log, so
+// members of all releases apply the same records.
+func (s *Session) checkSystemNodes(who []sdk.Identity, op *sdk.Op) *sdk.Rejection {
 	if op.Kind != sdk.OpMulti {
-		return n.checkOne(who, op, -1)
+		return checkSystemNode(s.cfg.Store, who, op, -1)
 	}
 	for i := range op.Ops {
-		if refusal := n.checkOne(who, &op.Ops[i], i); refusal != nil {
+		if refusal := checkSystemNode(s.cfg.Store, who, &op.Ops[i], i); refusal != nil {
 			return refusal
 		}
 	}
 	return nil
 }
 
-func (n systemNode) checkOne(who []sdk.Identity, op *sdk.Op, index int) *sdk.Rejection {
+func checkSystemNode(state *store.Store, who []sdk.Identity, op *sdk.Op, index int) *sdk.Rejection {
 	if op.HasIgnoredFields() {
 		return &sdk.Rejection{Op: index, Code: sdk.CodeBadArguments, Reason: op.Kind.String() + " takes no version and no time to live"}
 	}
@@ -50,7 +48,7 @@ func (n systemNode) checkOne(who []sdk.Identity, op *sdk.Op, index int) *sdk.Rej
 	if info.OnParent {
 		decides, _ = sdk.SplitPath(op.Path)
 	}
-	if decides != sdk.ZooKeeperRoot || store.Get(n.store, func(s *fsm.State) bool {
+	if decides != sdk.ZooKeeperRoot || store.Get(state, func(s *fsm.State) bool {
 		_, own, _, _ := s.Tree.Get(sdk.ZooKeeperRoot)
 		_, root, _, _ := s.Tree.Get("/")
 		return !tree.Permits(own, nil, perm) || tree.Permits(root, who, perm)
