@@ -1,214 +1,65 @@
 package http
 
 import (
-	"bytes"
-	"cmp"
-	"encoding/base64"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
-	"mime"
 	"net/http"
-	"reflect"
-	"strings"
 	"time"
-	"unicode/utf8"
+
+	"github.com/grove-coordination/grove/sdk"
 )
 
-// read returns the whole body.
-func (c *call) read(limit int64) ([]byte, error) {
-	body, err := io.ReadAll(http.MaxBytesReader(c.w, c.r.Body, limit))
-	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
-		return nil, &failure{http.StatusRequestEntityTooLarge, "TooLarge", fmt.Sprintf("the body of the request has more than %d bytes", limit)}
-	}
-	if err != nil {
-		return nil, bad("the body of the request cannot be read: %v", err)
-	}
-	c.takeTime()
-	return body, nil
-}
+const (
+	firstBuffer = 4 << 10  // bytes for a body before any of it has arrived
+	mostSkipped = 16 << 20 // bytes of a body that the server reads only to drop them
+)
 
-// takeTime ends the time limit for the request, which has been read. Otherwise net/http takes a client that waits for the
-// answer for one that has gone.
-func (c *call) takeTime() { _ = http.NewResponseController(c.w).SetReadDeadline(time.Time{}) }
-
-// decode reads the body, a JSON object of at most so many bytes, into a struct.
-func (c *call) decode(limit int64, into any) error {
-	if kind, _, err := mime.ParseMediaType(c.r.Header.Get("Content-Type")); err != nil || kind != "application/json" {
-		return &failure{http.StatusUnsupportedMediaType, "UnsupportedMediaType", "the request needs the header Content-Type: application/json"}
+// receive reads the whole body. It pays for the bytes as they arrive, whatever length the client has announced.
+func (c *call) receive(limit int) error {
+	size := limit
+	if c.r.ContentLength > int64(limit) {
+		return c.refuseBody(limit, c.r.Header.Get("Expect") == "")
+	} else if c.r.ContentLength >= 0 {
+		size = int(c.r.ContentLength)
 	}
-	body, err := c.read(limit)
-	if err != nil {
-		return err
-	}
-	return decodeJSON(body, into)
-}
-
-// optionalBody decodes the body of a request that has its arguments in the query, if there is a body.
-func (c *call) optionalBody(into any) error {
-	body, err := c.read(c.maxBody)
-	if body = bytes.TrimSpace(body); err != nil || len(body) == 0 || string(body) == "null" {
-		return err
-	}
-	return decodeJSON(body, into)
-}
-
-// decodeJSON decodes a JSON object into a struct. It is stricter than encoding/json, which lets the last of several equal
-// keys win, finds keys in any case of letters, and replaces what is no Unicode.
-func decodeJSON(body []byte, into any) error {
-	if !utf8.Valid(body) || loneSurrogate(body) {
-		return bad("the body is not valid Unicode; data that is no text can be sent as data_base64")
-	}
-	d := json.NewDecoder(bytes.NewReader(body))
-	d.UseNumber()
-	if err := check(d, reflect.TypeOf(into).Elem(), ""); err != nil {
-		return err
-	}
-	if err := json.Unmarshal(body, into); err != nil {
-		return badJSON(err)
-	}
-	return nil
-}
-
-// check compares the keys of a JSON value with a type.
-func check(d *json.Decoder, t reflect.Type, at string) error {
-	if t.Kind() == reflect.Pointer {
-		t = t.Elem()
-	}
-	kind := t.Kind()
-	if t == reflect.TypeFor[[]byte]() { // base64
-		kind = reflect.String
-	}
-	token, err := d.Token()
-	switch {
-	case err != nil:
-		return badJSON(err)
-	case token == json.Delim('{') && kind == reflect.Struct:
-		return checkKeys(d, t, at)
-	case token == json.Delim('[') && kind == reflect.Slice:
-		for i := 0; d.More(); i++ {
-			if err := check(d, t.Elem(), fmt.Sprintf("%s[%d]", at, i)); err != nil {
+	for body := []byte{}; ; {
+		if len(body) == cap(body) {
+			room := min(max(2*len(body), firstBuffer), size+1) // one more byte shows where the body ends
+			if err := c.account.charge(c.ctx, sdk.ForRequest, room); err != nil {
 				return err
 			}
+			body = append(make([]byte, 0, room), body...)
 		}
-		return closes(d)
-	case token == nil && at != "" && t != reflect.TypeFor[expected]():
-		return nil
-	}
-	if _, opens := token.(json.Delim); opens || kindOf(token) != words[kind] {
-		return bad("%s must be %s", cmp.Or(at, "the body"), words[kind])
-	}
-	return nil
-}
-
-func checkKeys(d *json.Decoder, t reflect.Type, at string) error {
-	seen := make(map[string]bool)
-	for d.More() {
-		token, err := d.Token()
-		if err != nil {
-			return badJSON(err)
-		}
-		key, _ := token.(string)
-		full := strings.TrimPrefix(at+"."+key, ".")
-		field, known := fieldOf(t, key)
-		switch {
-		case !known:
-			return bad("the key %q is not known here", full)
-		case seen[key]:
-			return bad("the key %q appears twice", full)
-		}
-		seen[key] = true
-		if err := check(d, field, full); err != nil {
-			return err
+		n, err := c.r.Body.Read(body[len(body):cap(body)])
+		switch body = body[:len(body)+n]; {
+		case len(body) > size:
+			return c.refuseBody(limit, true)
+		case err == io.EOF:
+			// Without this, net/http takes a client that waits long for the answer for one that has gone.
+			_ = http.NewResponseController(c.w).SetReadDeadline(time.Time{})
+			c.body = body
+			return c.account.keep(c.ctx, sdk.ForRequest, cap(body))
+		case err != nil:
+			return bad("the body of the request cannot be read: %v", err)
 		}
 	}
-	return closes(d)
 }
 
-// closes reads the end of an object or a list.
-func closes(d *json.Decoder) error {
-	if _, err := d.Token(); err != nil {
-		return badJSON(err)
-	}
-	return nil
+// writeKinds has the operation of each route whose body is one write. The gate records such a body that is too long.
+var writeKinds = map[string]sdk.OpKind{
+	"POST /v1/node": sdk.OpCreate2, "PUT /v1/node": sdk.OpSetData, "PUT /v1/data": sdk.OpSetData, "PUT /v1/acl": sdk.OpSetACL,
+	"POST /v1/multi": sdk.OpMulti, "POST /v1/lock": sdk.OpMulti, "POST /v1/election": sdk.OpMulti, "PUT /v1/election": sdk.OpMulti,
 }
 
-// fieldOf is the type of a field, by its key in JSON.
-func fieldOf(t reflect.Type, key string) (reflect.Type, bool) {
-	for _, f := range reflect.VisibleFields(t) {
-		if name, _, _ := strings.Cut(f.Tag.Get("json"), ","); name == key && name != "" {
-			return f.Type, true
-		}
+// refuseBody returns the error for a body that is too long. If the body is on its way, refuseBody drops it first, because
+// many clients read no answer until they have sent all.
+func (c *call) refuseBody(limit int, onItsWay bool) error {
+	reason := fmt.Sprintf("the body of the request has more than %d bytes", limit)
+	if kind, isWrite := writeKinds[c.r.Method+" "+c.r.URL.Path]; isWrite {
+		reason = c.account.client.RefuseLarge(c.who, &sdk.Op{Kind: kind, Path: c.r.URL.Query().Get("path")}).Reason + "; " + reason
 	}
-	return nil, false
-}
-
-// words say what a value must be.
-var words = map[reflect.Kind]string{
-	reflect.Struct: "an object", reflect.Slice: "a list", reflect.String: "a text", reflect.Bool: "true or false",
-	reflect.Int32: "a number", reflect.Int64: "a number",
-}
-
-func kindOf(token json.Token) string {
-	switch token.(type) {
-	case string:
-		return words[reflect.String]
-	case bool:
-		return words[reflect.Bool]
-	case json.Number:
-		return words[reflect.Int64]
+	if onItsWay && c.account.charge(c.ctx, sdk.ForRequest, 0) == nil {
+		_, _ = io.CopyN(io.Discard, c.r.Body, mostSkipped) // the answer is the same after an error
 	}
-	return ""
-}
-
-func badJSON(err error) error {
-	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		return bad("%s: %s is not a whole number in the range of %s", wrong.Field, strings.TrimPrefix(wrong.Value, "number "), wrong.Type)
-	}
-	if wrong, ok := errors.AsType[base64.CorruptInputError](err); ok {
-		return bad("data_base64: %v", wrong)
-	}
-	// Go 1.27 reports the end of the text as a syntax error.
-	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || err.Error() == "unexpected end of JSON input" {
-		return bad("the body is not a whole JSON object")
-	}
-	return bad("the body is not JSON: %v", err)
-}
-
-// loneSurrogate reports whether an escape such as \ud800 stands without its other half.
-func loneSurrogate(body []byte) bool {
-	for i := 0; i+1 < len(body); i++ {
-		if body[i] != '\\' {
-			continue
-		}
-		i++
-		if body[i] != 'u' {
-			continue
-		}
-		switch half := surrogate(body[i+1:]); half {
-		case 'h':
-			if rest := body[i+5:]; len(rest) < 2 || rest[0] != '\\' || rest[1] != 'u' || surrogate(rest[2:]) != 'l' {
-				return true
-			}
-			i += 10
-		case 'l':
-			return true
-		}
-	}
-	return false
-}
-
-// surrogate tells of four hexadecimal digits whether they are the high or the low half of a pair.
-func surrogate(digits []byte) byte {
-	if len(digits) < 4 || digits[0]|0x20 != 'd' {
-		return 0
-	}
-	switch digits[1] | 0x20 {
-	case '8', '9', 'a', 'b':
-		return 'h'
-	case 'c', 'd', 'e', 'f':
-		return 'l'
-	}
-	return 0
+	return errTooLarge(reason)
 }

@@ -23,7 +23,8 @@ type call struct {
 	login   login
 	who     []sdk.Identity
 	query   query
-	maxBody int64           // in bytes, of JSON
+	body    []byte // all of it has arrived before a handler gets the call
+	account *account
 	stopped context.Context // ends when the server stops
 }
 
@@ -78,6 +79,9 @@ func (c *call) do(op sdk.Op) (m sdk.Message, err error) {
 		}
 		return answered(m.Code, subject(&op, m.Code))
 	})
+	if err == nil && !op.Kind.Writes() {
+		err = c.account.work(c.ctx, replyFactor*resultSize(&m.Result))
+	}
 	return m, err
 }
 
@@ -106,6 +110,9 @@ func (c *call) refused(m *sdk.Message) error {
 	r := m.Result.Refusal
 	if r == nil {
 		return nil
+	}
+	if isTooLarge(r) {
+		return errTooLarge(r.Reason)
 	}
 	o, message := outcomes[r.Code], r.Path+": refused by the validator "+cmp.Or(r.Validator, path.Base(r.Path))+": "+r.Reason
 	if m.Kind == sdk.OpMulti {

@@ -10,11 +10,15 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
+// sessionCost is what a session takes without its login, in bytes. Most of it is the stacks of its goroutines.
+const sessionCost = 32 << 10
+
 // caller is the session of one login, which all its requests share.
 type caller struct {
-	login login
-	ctx   context.Context // ends when the session is to be closed
-	stop  context.CancelFunc
+	login   login
+	maxData int             // see Config.MaxData; 0 once the gate is known to allow no more
+	ctx     context.Context // ends when the session is to be closed
+	stop    context.CancelFunc
 
 	users int  // requests that use it; guarded by callers.mu
 	used  bool // since idle was last asked; likewise
@@ -28,16 +32,18 @@ type caller struct {
 	proved  []sdk.Identity // likewise: as ACLs name them
 }
 
-func newCaller(ctx context.Context, l login) *caller {
+func newCaller(ctx context.Context, l login, maxData int) *caller {
 	ctx, stop := context.WithCancel(ctx)
-	return &caller{login: l, ctx: ctx, stop: stop, ready: make(chan struct{})}
+	return &caller{login: l, maxData: maxData, ctx: ctx, stop: stop, ready: make(chan struct{})}
 }
 
 // run opens the session and passes on its events. It closes the session after a while without requests, or when
 // the server stops.
 func (c *caller) run(p *callers, who []sdk.Identity) {
 	defer c.stop()
-	if c.failed = c.start(p.host, who); c.failed != nil {
+	client := sdk.Admit(p.host, frontend, c.login.address, func(error) { p.forget(c); c.stop() })
+	defer client.Close()
+	if c.failed = c.start(p.host, client, who); c.failed != nil {
 		p.forget(c) // before others are told, so that they do not meet it again
 		close(c.ready)
 		return
@@ -65,10 +71,16 @@ func (c *caller) run(p *callers, who []sdk.Identity) {
 }
 
 // start opens the session and logs in.
-func (c *caller) start(host sdk.Host, who []sdk.Identity) error {
+func (c *caller) start(host sdk.Host, client sdk.Client, who []sdk.Identity) error {
 	ctx, cancel := context.WithTimeout(c.ctx, openTimeout)
 	defer cancel()
-	session, err := host.Open(ctx, sdk.Login{Timeout: sessionTimeout, Identities: who})
+	if err := client.Hold().Set(ctx, sdk.ForState, sessionCost+len(c.login.user)+len(c.login.password)); err != nil {
+		return err
+	}
+	if most := client.MaxWrite(); most > 0 && most <= c.maxData {
+		c.maxData = 0
+	}
+	session, err := host.Open(ctx, sdk.Login{Timeout: sessionTimeout, Identities: who, Client: client})
 	if err != nil {
 		return err
 	}
@@ -100,6 +112,9 @@ func (c *caller) end() {
 
 // do carries out an operation and waits for the reply. errNotSent says that the operation had no effect.
 func (c *caller) do(ctx context.Context, op *sdk.Op) (sdk.Message, error) {
+	if c.maxData > 0 && op.Kind.Writes() && op.Size() > c.maxData {
+		return sdk.Message{}, errTooLarge(fmt.Sprintf("%s: it has more than %d bytes", sdk.ReasonTooLarge, c.maxData))
+	}
 	m, err := c.session.Call(ctx, *op)
 	sent := !errors.Is(err, sdk.ErrNotSent)
 	switch {

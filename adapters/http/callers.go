@@ -17,6 +17,8 @@ const (
 // callers are the sessions of all logins that have sent something lately.
 type callers struct {
 	host    sdk.Host
+	maxData int             // see Config.MaxData
+	urgent  bool            // its limits make it close idle sessions, but refuse none; the places of its requests limit the rest
 	ctx     context.Context // ends with the server
 	running sync.WaitGroup
 
@@ -25,8 +27,8 @@ type callers struct {
 	each map[string]int // callers from each address
 }
 
-func newCallers(ctx context.Context, host sdk.Host) *callers {
-	return &callers{host: host, ctx: ctx, open: make(map[login]*caller), each: make(map[string]int)}
+func newCallers(ctx context.Context, host sdk.Host, maxData int, urgent bool) *callers {
+	return &callers{host: host, maxData: maxData, urgent: urgent, ctx: ctx, open: make(map[login]*caller), each: make(map[string]int)}
 }
 
 // close waits until the sessions are closed. The context of the server has ended, or the server has failed.
@@ -66,10 +68,10 @@ func (p *callers) take(l login, who []sdk.Identity) (*caller, error) {
 		c.users, c.used = c.users+1, true
 		return c, nil
 	}
-	if len(p.open) >= maxCallers || p.each[l.address] >= maxPerAddress || p.ctx.Err() != nil {
+	if p.ctx.Err() != nil || !p.makeRoom(l.address) && !p.urgent {
 		return nil, errBusy
 	}
-	c := newCaller(p.ctx, l)
+	c := newCaller(p.ctx, l, p.maxData)
 	c.users, c.used = 1, true
 	p.open[l] = c
 	p.each[l.address]++
@@ -78,6 +80,26 @@ func (p *callers) take(l login, who []sdk.Identity) (*caller, error) {
 		c.run(p, who)
 	})
 	return c, nil
+}
+
+// makeRoom reports whether an address may open another session. At a limit it closes an idle one: of this address if that has
+// reached its own limit, and otherwise of the address that has most. The caller holds mu.
+func (p *callers) makeRoom(address string) bool {
+	ownLimit := p.each[address] >= maxPerAddress
+	if !ownLimit && len(p.open) < maxCallers {
+		return true
+	}
+	var idle *caller
+	for l, c := range p.open {
+		if c.users == 0 && (!ownLimit || l.address == address) && (idle == nil || p.each[l.address] > p.each[idle.login.address]) {
+			idle = c
+		}
+	}
+	if idle != nil {
+		p.drop(idle)
+		idle.stop()
+	}
+	return idle != nil
 }
 
 func (p *callers) leave(c *caller) {

@@ -67,7 +67,7 @@ func TestIdleSessions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
 		host := &echo{}
-		p := newCallers(ctx, host)
+		p := newCallers(ctx, host, 0, false)
 		use := func() {
 			c, err := p.enter(t.Context(), login{address: "a"}, nil)
 			if err != nil {
@@ -109,7 +109,7 @@ func TestIdleSessions(t *testing.T) {
 // TestFailureToOpen: the next request tries again.
 func TestFailureToOpen(t *testing.T) {
 	host := &echo{fails: sdk.ErrNotServing}
-	p := newCallers(t.Context(), host)
+	p := newCallers(t.Context(), host, 0, false)
 	if _, err := p.enter(t.Context(), login{}, nil); !errors.Is(err, sdk.ErrNotServing) {
 		t.Errorf("%v", err)
 	}

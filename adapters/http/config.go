@@ -23,14 +23,17 @@ const (
 
 	readingTaskTimeout = 30 * time.Second // for an export, a dry run or the trial of a rule, once it has its turn
 
-	answerTimeout = time.Minute // for an operation; a validator that is compiled can take as long
-	maxRequests   = 256         // at a time; more wait
-	maxWatches    = 256         // requests for changes at a time
-	maxWaits      = 1024        // requests for locks at a time
-	maxSnapshots  = 2           // requests for snapshots at a time
-	maxImports    = 2           // requests for imports at a time, each of which holds its file while it waits
-	maxCallers    = 1024        // sessions at a time
-	maxPerAddress = 60          // of them from one address
+	answerTimeout = time.Minute     // for an operation; a validator that is compiled can take as long
+	stallTime     = 2 * time.Second // after which a snapshot that is not read gives its place to a request that waits
+
+	// The places for requests at a time; more wait. One client gets half of them, rounded up.
+	maxRequests  = 256  // likewise for renewals, and for releases
+	maxWatches   = 512  // requests for changes
+	maxWaits     = 2048 // requests for locks
+	maxSnapshots = 3
+
+	maxCallers    = 1024 // sessions at a time
+	maxPerAddress = 60   // of them from one address
 )
 
 // Config is how a Server serves. All fields but Listener are optional. The functions may be called by many goroutines at
@@ -53,7 +56,7 @@ type Config struct {
 	Edition func() uint64
 	Logins  sdk.LoginGuard // logs, counts and slows down failed logins
 
-	MaxData       int  // longest path and data of a write, in bytes; wire.DefaultFrameLimit
+	MaxData       int  // largest sdk.Op.Size of a write, if the host allows more; wire.DefaultFrameLimit
 	ShowAddresses bool // show the addresses of clients to every caller; otherwise only to super
 
 	// Validators returns a list of rules, shown as JSON. Only super may see writes and data in it.

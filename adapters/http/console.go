@@ -21,26 +21,22 @@ var kindsOfFiles = map[string]string{
 	".html": "text/html; charset=utf-8", ".css": "text/css; charset=utf-8", ".js": "text/javascript; charset=utf-8", ".svg": "image/svg+xml",
 }
 
-// sendConsole answers with a file of the page, and reports whether there is one at this address. All
+// consoleFile returns a file of the page, and reports whether there is one at this address. All
 // callers get the same files, so these need no login, and other sites may link to them.
-func sendConsole(c *call) bool {
+func consoleFile(c *call) (raw, bool) {
 	name := strings.TrimPrefix(c.r.URL.Path, "/")
 	if name == "" {
 		name = "console/index.html"
 	}
 	text, err := console.ReadFile(name)
 	if err != nil || c.r.Method != http.MethodGet && c.r.Method != http.MethodHead {
-		return false
+		return raw{}, false
 	}
 	c.w.Header().Set("Content-Security-Policy", consolePolicy)
-	c.send(http.StatusOK, kindsOfFiles[path.Ext(name)], text)
-	return true
+	return raw{kindsOfFiles[path.Ext(name)], text}, true
 }
 
 //go:embed openapi.json
 var description []byte
 
-func describe(c *call) (any, error) {
-	c.send(http.StatusOK, "application/json", description)
-	return nil, nil
-}
+func describe(*call) (any, error) { return raw{"application/json", description}, nil }

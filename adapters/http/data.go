@@ -1,16 +1,10 @@
 package http
 
 import (
-	"fmt"
-	"net/http"
 	"strconv"
 
 	"github.com/grove-coordination/grove/sdk"
 )
-
-func errLong(limit int) error {
-	return &failure{http.StatusRequestEntityTooLarge, "TooLarge", fmt.Sprintf("path and data together have more than %d bytes (zookeeper.max_frame)", limit)}
-}
 
 // getData answers with the data of a node as it is. The content type keeps browsers from showing it as a page.
 func (n nodes) getData(c *call, path string) (any, error) {
@@ -20,10 +14,8 @@ func (n nodes) getData(c *call, path string) (any, error) {
 	}
 	header := c.w.Header()
 	header.Set("Content-Disposition", "attachment")
-	header.Set("Content-Length", strconv.Itoa(len(m.Result.Data)))
 	header.Set("Grove-Version", strconv.Itoa(int(m.Result.Stat.Version)))
-	c.send(http.StatusOK, "application/octet-stream", m.Result.Data)
-	return nil, nil
+	return raw{"application/octet-stream", m.Result.Data}, nil
 }
 
 // putData writes the body of the request to a node as it is. It takes any content type: a page of another site cannot send
@@ -36,10 +28,8 @@ func (n nodes) putData(c *call, path string) (any, error) {
 	if ch.Create = create; c.query.Has("lease") {
 		ch.Lease = new(c.query.Get("lease"))
 	}
-	if ch.Base64, err = c.read(int64(n.maxData)); err != nil {
-		return nil, err
-	}
-	op, err := n.op(sdk.OpSetData, ch)
+	ch.Base64 = c.body
+	op, err := opOf(sdk.OpSetData, ch)
 	if err != nil {
 		return nil, err
 	}

@@ -13,17 +13,22 @@
 // locks, histories, rules, members, sessions, subtrees and watches. A handler gets a call, which has the request, the
 // caller and the reply, and turns it into operations of the caller's session.
 //
+// A request gets one of the places of its class only when all of it has arrived, and gives the place back before its reply
+// is sent. So a client that stalls holds only memory. The connection and then the request's account charge that to the budget
+// of the host's gate, which slows or disconnects the client. The gate also limits the size and the rate of writes. Package
+// internal/places keeps one client from taking all places.
+//
 // # Sessions
 //
 // Every operation needs a session of the host, and opening one is a write. So requests with the same address and the same
 // login share a session. It has two goroutines: one passes the replies on to the requests, the other one sends pings while
 // the session is in use, and closes it afterwards. A server without requests has no session and no goroutine except those of
-// net/http.
+// net/http. A session answers in order, so a login has a second one for its renewals, and a third for its releases.
 //
 // # Watches
 //
-// A request for changes reads the change log of the host, and remembers only its place there. So a slow reader needs no
-// memory, and is told when changes that it has not read are no longer kept.
+// A request for changes reads the change log of the host, and remembers only its place there. So a slow reader holds
+// only a few changes, and is told when changes that it has not read are no longer kept.
 //
 // # Locks
 //

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/grove-coordination/grove/sdk"
 )
 
 // reconnectDelay is how long an EventSource waits after a temporary failure.
@@ -21,13 +23,19 @@ func (c *call) beginEvents() {
 	c.w.Header().Set("X-Accel-Buffering", "no") // a proxy must not hold events back
 }
 
-// writeEvent gives the client a limited time to read.
-func (c *call) writeEvent(text string) error {
-	if err := http.NewResponseController(c.w).SetWriteDeadline(time.Now().Add(writeTimeout)); err != nil {
+// eventChunk is how many bytes of events or of a snapshot are collected before they are sent.
+const eventChunk = 16 << 10
+
+// writeEvents sends a part of an answer that lasts, and gives the client a limited time to read it.
+func (c *call) writeEvents(text []byte) error {
+	if err := c.account.charge(c.r.Context(), sdk.ForReply, len(text)); err != nil {
 		return err
 	}
-	_, err := c.w.Write([]byte(text))
-	return err
+	c.account.allowWriting(writeTimeout)
+	if err := c.write(text); err != nil {
+		return err
+	}
+	return c.account.charge(c.r.Context(), sdk.ForState, 0)
 }
 
 // isEventSource reports whether a request for changes comes from a browser's EventSource, or a client like it.
@@ -44,9 +52,9 @@ func (c *call) askToReconnect(f *failure) {
 	if last, err := strconv.ParseInt(c.r.Header.Get("Last-Event-ID"), 10, 64); err == nil {
 		id = fmt.Sprintf("id: %d\n", last)
 	}
-	text, _ := json.Marshal(problem{f.name, f.message}) // strings always marshal
+	text, _ := json.Marshal(problem{Error: f.name, Message: f.message}) // strings always marshal
 	c.beginEvents()
-	if err := c.writeEvent(fmt.Sprintf("retry: %d\n%sevent: unavailable\ndata: %s\n\n", reconnectDelay.Milliseconds(), id, text)); err != nil {
+	if err := c.writeEvents(fmt.Appendf(nil, "retry: %d\n%sevent: unavailable\ndata: %s\n\n", reconnectDelay.Milliseconds(), id, text)); err != nil {
 		c.log.Debug("a client that watches is gone", "error", err)
 	}
 }

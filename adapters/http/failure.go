@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -91,6 +92,15 @@ func bad(format string, args ...any) error {
 	return &failure{http.StatusBadRequest, "BadArguments", fmt.Sprintf(format, args...)}
 }
 
+func errTooLarge(reason string) error {
+	return &failure{http.StatusRequestEntityTooLarge, "TooLarge", reason}
+}
+
+// isTooLarge reports whether the gate has refused a write for its size.
+func isTooLarge(r *sdk.Refusal) bool {
+	return r != nil && r.Validator == "" && strings.HasPrefix(r.Reason, sdk.ReasonTooLarge)
+}
+
 // Why an operation has no outcome.
 var (
 	errLost = &failure{http.StatusServiceUnavailable, "ConnectionLoss",
@@ -111,6 +121,8 @@ func explained(err error) *failure {
 	switch f, ok := errors.AsType[*failure](err); {
 	case ok:
 		return f
+	case errors.Is(err, sdk.ErrOverwhelmed):
+		return errBusy.saying("%v", err)
 	case errors.As(err, &code):
 		return answered(code, "").(*failure)
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):

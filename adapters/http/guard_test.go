@@ -80,7 +80,8 @@ func TestRequire(t *testing.T) {
 	})
 }
 
-// TestManyCallers: one address cannot take all sessions, and requests with one login share a session.
+// TestManyCallers: one address cannot take all sessions, and requests with one login share a session. Renewals pass
+// beyond the limit.
 func TestManyCallers(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		host := open(t, core.Config{MinTimeout: time.Hour, MaxTimeout: time.Hour}) // no session is closed as idle
@@ -92,10 +93,18 @@ func TestManyCallers(t *testing.T) {
 		if status, _ := host.Status(t.Context()); status.Sessions != 60 {
 			t.Errorf("%d sessions", status.Sessions)
 		}
+		for i := range 60 { // each takes the place of an idle session, and keeps its own in use
+			a.as(fmt.Sprint("observer", i), "x").events("/v1/election/observe?path=/l", "").want("leader", "")
+		}
+		time.Sleep(time.Second)
+		if status, _ := host.Status(t.Context()); status.Sessions != 60 {
+			t.Errorf("%d sessions", status.Sessions)
+		}
+		a.as("one-more", "x").fails("PUT", "/v1/lease?lease=1", "", 404, "NoLease")
 		if got := a.as("one-more", "x").send("GET", "/v1/whoami", ""); got.status != nethttp.StatusServiceUnavailable || got.header.Get("Retry-After") == "" {
 			t.Errorf("%d %s", got.status, got.text)
 		}
-		a.as("u1", "x").ask("GET", "/v1/whoami", "", nil)
+		a.as("observer1", "x").ask("GET", "/v1/whoami", "", nil)
 	})
 }
 

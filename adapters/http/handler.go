@@ -6,38 +6,53 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+
+	"github.com/grove-coordination/grove/adapters/http/internal/places"
+	"github.com/grove-coordination/grove/sdk"
 )
 
-// router answers all requests: it checks who has sent one, finds its route, and waits for a place.
+// router answers all requests. It finds the route and the sender of a request, receives the body, waits for a place, lets the
+// handler work, and sends the reply. So a request has a place only while the server works on it, except one that lasts.
 type router struct {
-	sites  sites
-	logins *logins
-	routes []route
-	places map[class]chan struct{} // each request under way has one
-	turns  *turns                  // of the callers that want to run a task
-	blank  call                    // has what all calls share
+	sites   sites
+	logins  *logins
+	routes  []route
+	places  map[class]*places.Pool
+	callers map[class]*callers // the other classes use those of plain
+	maxBody int                // in bytes
+	blank   call               // has what all calls share
 }
 
-// newRouter gives each handler its part of the configuration. The requests that last end with stopping.
-func newRouter(cfg *Config, log *slog.Logger, callers *callers, stopping context.Context) *router {
-	host, requests := callers.host, make(chan struct{}, maxRequests)
+// newRouter gives each handler its part of the configuration. The sessions end with serving, and the requests that last with
+// stopping.
+func newRouter(cfg *Config, log *slog.Logger, host sdk.Host, serving, stopping context.Context) *router {
 	logins := &logins{cfg.Require, cfg.Subject, cfg.Login, cfg.WrongPassword, cfg.Edition, cfg.Logins}
-	sessions := &sessions{host: host, showAddresses: cfg.ShowAddresses, listing: make(chan struct{}, 1)}
-	tasks := &tasks{maxData: cfg.MaxData, running: make(chan struct{}, 1)}
+	sessions := &sessions{host: host, showAddresses: cfg.ShowAddresses, listing: places.New(1)}
+	snapshots, shared := places.New(maxSnapshots), newCallers(serving, host, cfg.MaxData, false)
 	return &router{
-		sites: cfg.Hosts, logins: logins, turns: &turns{busy: make(map[login]chan struct{})},
+		sites: cfg.Hosts, logins: logins,
 		routes: slices.Concat(
-			nodes{cfg.MaxData}.routes(), watches{host}.routes(), locks{cfg.MaxData, sessions}.routes(), histories{}.routes(),
-			subtrees{cfg.Subtrees, tasks}.routes(), sessions.routes(), logins.routes(),
-			rules{cfg.Validators, cfg.ClusterDenials, cfg.Rules, tasks}.routes(),
+			nodes{}.routes(), watches{host, snapshots}.routes(), locks{sessions}.routes(), histories{}.routes(),
+			subtrees{cfg.Subtrees}.routes(), sessions.routes(), logins.routes(),
+			rules{cfg.Validators, cfg.ClusterDenials, cfg.Rules}.routes(),
 			members{host, cfg.Doctor, cfg.Counters, cfg.Frontends}.routes(), []route{{"GET /v1/openapi.json", "*", plain, describe}},
 		),
-		places: map[class]chan struct{}{
-			plain: requests, working: requests, streaming: make(chan struct{}, maxWatches), waiting: make(chan struct{}, maxWaits),
-			snapshotted: make(chan struct{}, maxSnapshots), importing: make(chan struct{}, maxImports),
+		places: map[class]*places.Pool{
+			plain: places.New(maxRequests), renewing: places.New(maxRequests), releasing: places.New(maxRequests),
+			streaming: places.New(maxWatches), waiting: places.New(maxWaits), snapshotted: snapshots, working: places.New(1),
 		},
-		// Data in base64 takes a third more, and escaped text can take more than that.
-		blank: call{log: log, callers: callers, stopped: stopping, maxBody: 2*int64(cfg.MaxData) + 64<<10},
+		callers: map[class]*callers{
+			plain: shared, renewing: newCallers(serving, host, cfg.MaxData, true), releasing: newCallers(serving, host, cfg.MaxData, true),
+		},
+		maxBody: 2*cfg.MaxData + 64<<10, // data in base64 takes a third more, and escaped text can take more than that
+		blank:   call{log: log, callers: shared, stopped: stopping},
+	}
+}
+
+// close waits until the sessions are closed.
+func (h *router) close() {
+	for _, callers := range h.callers {
+		callers.close()
 	}
 }
 
@@ -48,25 +63,32 @@ func (h *router) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	header.Set("Cache-Control", "no-store")
 	header.Set("Content-Security-Policy", "default-src 'none'; frame-ancestors 'none'; sandbox")
 	header.Set("Referrer-Policy", "no-referrer")
-	ctx, cancel := context.WithTimeout(r.Context(), answerTimeout)
+	account := openAccount(h.blank.callers.host, w, r)
+	defer account.close()
+	ctx, cancel := context.WithTimeout(account.ctx, answerTimeout)
 	defer cancel()
 	c := h.blank.until(ctx)
-	c.w, c.r = w, r
-	if err := h.serve(c); err != nil {
+	c.w, c.r, c.account = w, r.WithContext(account.ctx), account
+	switch reply, err := h.serve(c); {
+	case err != nil && err != errLate && account.givenUp() != nil:
+		c.fail(err, account.givenUp())
+	case err != nil:
 		c.fail(err, h.logins.mentionPassword(c, explained(err)))
+	case reply != nil:
+		c.send(reply)
 	}
 }
 
-// serve finds the route of a request and answers.
-func (h *router) serve(c *call) error {
+// serve finds the route of a request, and returns the reply, or nil if the handler has sent its answer.
+func (h *router) serve(c *call) (*reply, error) {
 	if err := h.sites.checkHost(c.r); err != nil {
-		return err
+		return nil, err
 	}
-	if sendConsole(c) {
-		return nil
+	if file, is := consoleFile(c); is {
+		return c.prepare(http.StatusOK, file)
 	}
 	if err := h.sites.checkOrigin(c.r); err != nil {
-		return err
+		return nil, err
 	}
 	var methods []string
 	for _, route := range h.routes {
@@ -80,53 +102,63 @@ func (h *router) serve(c *call) error {
 	}
 	if len(methods) > 0 {
 		c.w.Header().Set("Allow", strings.Join(methods, ", "))
-		return &failure{http.StatusMethodNotAllowed, "MethodNotAllowed", c.r.URL.Path + " answers only " + strings.Join(methods, ", ")}
+		return nil, &failure{http.StatusMethodNotAllowed, "MethodNotAllowed", c.r.URL.Path + " answers only " + strings.Join(methods, ", ")}
 	}
-	return &failure{http.StatusNotFound, "NotFound", "this server has no such address; /v1/openapi.json describes all"}
+	return nil, &failure{http.StatusNotFound, "NotFound", "this server has no such address; /v1/openapi.json describes all"}
 }
 
-// take answers a request when it has a place among the others.
-func (h *router) take(c *call, route route) error {
+// take lets the handler answer a request when that has arrived and has a place among the others.
+func (h *router) take(c *call, route route) (*reply, error) {
+	if err := h.accept(c, route); err != nil {
+		return nil, err
+	}
+	client := struct {
+		login
+		lease string // clients that share a login still have their own leases
+	}{login: c.login}
+	if own := h.callers[route.class]; route.class != plain && own != nil {
+		c.callers, client.lease = own, c.query.Get("lease")
+	}
+	release, err := h.places[route.class].Take(c.ctx, c.login.address, client)
+	if err != nil {
+		return nil, errBusy
+	}
+	defer release()
+	if err := c.account.charge(c.ctx, sdk.ForWork, 0); err != nil {
+		return nil, err
+	}
+	body, err := route.answer(c)
+	if err != nil || body == nil {
+		return nil, err
+	}
+	return c.prepare(http.StatusOK, body)
+}
+
+// accept reads the sender, the body and the query of a request.
+func (h *router) accept(c *call, route route) error {
+	if err := c.account.charge(c.ctx, sdk.ForRequest, 0); err != nil {
+		return err
+	}
 	if err := h.logins.identify(c); err != nil {
 		return err
 	}
 	if err := refuseConditionHeaders(c.r); err != nil {
 		return err
 	}
-	if route.class == working || route.class == importing {
-		release, err := h.turns.take(c.ctx, c.login)
-		if err != nil {
-			return err
-		}
-		defer release()
+	limit := h.maxBody
+	if route.address == "POST /v1/import" {
+		limit = 2 * MaxFile
 	}
-	select {
-	case h.places[route.class] <- struct{}{}:
-		defer func() { <-h.places[route.class] }()
-	case <-c.ctx.Done():
-		return errBusy
+	if err := c.receive(limit); err != nil {
+		return err
 	}
-	switch {
-	case c.r.Method == http.MethodGet:
-		c.takeTime()
-	case c.r.Method == http.MethodDelete && route.address != "DELETE /v1/node", route.address == "PUT /v1/lease":
+	if c.r.Method == http.MethodDelete && route.address != "DELETE /v1/node" || route.class == renewing {
 		if err := c.optionalBody(&struct{}{}); err != nil { // the client may mean a key as a condition
 			return err
 		}
 	}
-	if route.parameters != "*" {
-		if err := c.query.read(c.r.URL.RawQuery, strings.Fields(route.parameters)); err != nil {
-			return err
-		}
+	if route.parameters == "*" {
+		return nil
 	}
-	body, err := route.answer(c)
-	switch made, isNew := body.(created); {
-	case err != nil:
-		return err
-	case isNew:
-		c.reply(http.StatusCreated, made.body)
-	case body != nil:
-		c.reply(http.StatusOK, body)
-	}
-	return nil
+	return c.query.read(c.r.URL.RawQuery, strings.Fields(route.parameters))
 }

@@ -3,9 +3,9 @@ package http
 import (
 	"bytes"
 	"encoding/json"
-	"net/http"
 
 	"github.com/grove-coordination/grove/adapters/http/internal/lock"
+	"github.com/grove-coordination/grove/sdk"
 )
 
 // holder is the holder of a lock, or the leader of an election, in an answer.
@@ -50,18 +50,21 @@ func (l locks) observe(c *call, path string) (any, error) {
 	var last []byte // the data of the last event
 	err := onLock(c.until(ctx), lock.Contender{Path: path}, func(s lock.Session) error {
 		return lock.Observe(ctx, s, path, heartbeat, func(h lock.Holder) error {
+			if err := c.account.charge(ctx, sdk.ForWork, replyFactor*len(h.Data)); err != nil {
+				return err
+			}
 			if last == nil {
 				c.beginEvents()
 			}
 			state, _ := json.Marshal(stateOf(path, h)) // texts and numbers always marshal
 			event := ":\n\n"                           // a comment keeps the connection in use
 			if !bytes.Equal(state, last) {
+				if err := c.account.keep(ctx, sdk.ForWork, len(state)-len(last)); err != nil {
+					return err
+				}
 				event, last = "event: leader\ndata: "+string(state)+"\n\n", state
 			}
-			if err := c.writeEvent(event); err != nil {
-				return err
-			}
-			return http.NewResponseController(c.w).Flush()
+			return c.writeEvents([]byte(event))
 		})
 	})
 	if ctx.Err() != nil {

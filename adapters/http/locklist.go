@@ -50,7 +50,7 @@ func (l locks) getLocks(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	sessions, err := l.sessions.all(c.ctx)
+	sessions, err := l.sessions.all(c)
 	if err != nil {
 		return nil, err
 	}

@@ -3,7 +3,6 @@ package http
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"time"
 
@@ -18,22 +17,21 @@ const (
 
 // locks serves leases, and the locks and elections that they hold.
 type locks struct {
-	maxData  int
 	sessions *sessions // for the list of locks
 }
 
 func (l locks) routes() []route {
 	return []route{
 		{"POST /v1/lease", "", plain, withBody(l.grantLease)},
-		{"PUT /v1/lease", "lease", plain, l.renewLease},
-		{"DELETE /v1/lease", "lease", plain, l.revokeLease},
+		{"PUT /v1/lease", "lease", renewing, l.renewLease},
+		{"DELETE /v1/lease", "lease", releasing, l.revokeLease},
 		{"GET /v1/lease", "lease", plain, l.getLease},
 		{"POST /v1/lock", "", waiting, withBody(l.acquire)},
-		{"DELETE /v1/lock", "path lease token", plain, onPath(l.release)},
+		{"DELETE /v1/lock", "path lease token", releasing, onPath(l.release)},
 		{"GET /v1/lock", "path sync", plain, onPath(l.getHolder)},
 		{"POST /v1/election", "", waiting, withBody(l.acquire)},
 		{"PUT /v1/election", "", plain, withBody(l.proclaim)},
-		{"DELETE /v1/election", "path lease token", plain, onPath(l.release)},
+		{"DELETE /v1/election", "path lease token", releasing, onPath(l.release)},
 		{"GET /v1/election", "path sync", plain, onPath(l.getHolder)},
 		{"GET /v1/election/observe", "path sync", streaming, onPath(l.observe)},
 		{"GET /v1/locks", "sync", plain, l.getLocks},
@@ -106,16 +104,12 @@ type candidate struct {
 }
 
 // parse returns the contender and its data.
-func (b *candidate) parse(maxData int) (who lock.Contender, data []byte, err error) {
+func (b *candidate) parse() (who lock.Contender, data []byte, err error) {
 	if err := validPath(b.Path); err != nil {
 		return who, nil, err
 	}
 	if data, err = b.bytes(); err != nil {
 		return who, nil, err
-	}
-	if len(b.Path)+len(data) > maxData/lock.Copies {
-		return who, nil, &failure{http.StatusRequestEntityTooLarge, "TooLarge",
-			fmt.Sprintf("path and data of a lock together have more than %d bytes", maxData/lock.Copies)}
 	}
 	id, err := parseLease(b.Lease)
 	return lock.Contender{Path: b.Path, Lease: id}, data, err
@@ -131,7 +125,7 @@ type held struct {
 
 // acquire waits for a lock or a leadership. If the caller does not get it, the lease leaves the queue.
 func (l locks) acquire(c *call, body *campaign) (any, error) {
-	who, data, err := body.parse(l.maxData)
+	who, data, err := body.parse()
 	if err != nil {
 		return nil, err
 	}
@@ -139,7 +133,10 @@ func (l locks) acquire(c *call, body *campaign) (any, error) {
 		return nil, bad("wait: %d is not a number of milliseconds from 0 to %d", body.Wait, longestWait.Milliseconds())
 	}
 	wait := time.Duration(body.Wait) * time.Millisecond
-	_ = http.NewResponseController(c.w).SetWriteDeadline(time.Now().Add(wait + 2*answerTimeout + writeTimeout)) // or the client is gone
+	c.account.allowWriting(wait + 2*answerTimeout + writeTimeout)
+	if err := c.account.charge(c.ctx, sdk.ForState, 0); err != nil {
+		return nil, err
+	}
 	lasting, leave := c.lasting()
 	defer leave()
 	ctx, cancel := context.WithTimeout(lasting, wait+answerTimeout)
@@ -204,7 +201,7 @@ func (l locks) release(c *call, path string) (any, error) {
 
 // proclaim replaces the data of a leader.
 func (l locks) proclaim(c *call, body *proclamation) (any, error) {
-	who, data, err := body.parse(l.maxData)
+	who, data, err := body.parse()
 	if err != nil {
 		return nil, err
 	}

@@ -18,18 +18,15 @@ var kinds = map[string]sdk.OpKind{
 }
 
 func (n nodes) multi(c *call, t *transaction) (any, error) {
-	multi, size := sdk.Op{Kind: sdk.OpMulti}, 0
+	multi := sdk.Op{Kind: sdk.OpMulti}
 	for i := range t.Ops {
 		kind, known := kinds[t.Ops[i].Op]
 		if !known {
 			return nil, bad("ops[%d].op: %q is none of create, set, delete, check, put, delete_tree", i, t.Ops[i].Op)
 		}
-		op, err := n.op(kind, &t.Ops[i])
+		op, err := opOf(kind, &t.Ops[i])
 		if err != nil {
 			return nil, explained(err).saying("ops[%d]: %v", i, err)
-		}
-		if size += len(op.Path) + len(op.Data); size > n.maxData {
-			return nil, errLong(n.maxData)
 		}
 		multi.Ops = append(multi.Ops, op)
 	}

@@ -8,7 +8,7 @@ import (
 )
 
 // nodes reads and writes nodes.
-type nodes struct{ maxData int }
+type nodes struct{}
 
 func (n nodes) routes() []route {
 	return []route{
@@ -64,8 +64,8 @@ var modes = map[string]sdk.CreateMode{
 	"container": sdk.ModeContainer, "ttl": sdk.ModeTTL, "ttl_sequential": sdk.ModeTTLSequential,
 }
 
-// op makes an operation of a change. Keys that do not belong to the kind are an error.
-func (n nodes) op(kind sdk.OpKind, ch *change) (op sdk.Op, err error) {
+// opOf makes an operation of a change. Keys that do not belong to the kind are an error.
+func opOf(kind sdk.OpKind, ch *change) (op sdk.Op, err error) {
 	if ch.Create && kind == sdk.OpSetData {
 		kind = sdk.OpPut
 	}
@@ -91,8 +91,6 @@ func (n nodes) op(kind sdk.OpKind, ch *change) (op sdk.Op, err error) {
 		return op, bad("%s: a node that is created has no version yet", ch.Path)
 	case !creates && kind != sdk.OpSetData && op.Data != nil:
 		return op, bad("%s: data is for a node that is created or set", ch.Path)
-	case len(ch.Path)+len(op.Data) > n.maxData:
-		return op, errLong(n.maxData)
 	case kind == sdk.OpPut:
 		return op, putting(&op, ch)
 	case creates:
@@ -169,7 +167,7 @@ func (n nodes) write(c *call, kind sdk.OpKind, ch *change) (*written, error) {
 	if ch.Op != "" {
 		return nil, bad(`the key "op" is for /v1/multi`)
 	}
-	op, err := n.op(kind, ch)
+	op, err := opOf(kind, ch)
 	if err != nil {
 		return nil, err
 	}
@@ -204,7 +202,7 @@ func (n nodes) deleteNode(c *call, path string) (any, error) {
 	if recursive {
 		kind = sdk.OpDeleteTree
 	}
-	op, err := n.op(kind, ch)
+	op, err := opOf(kind, ch)
 	if err != nil {
 		return nil, err
 	}

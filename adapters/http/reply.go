@@ -1,10 +1,13 @@
 package http
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"net/http"
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -14,28 +17,80 @@ type created struct{ body any }
 
 // problem is how an error looks in JSON.
 type problem struct {
-	Error   string `json:"error"`
-	Message string `json:"message"`
+	Error   string       `json:"error"`
+	Message string       `json:"message"`
+	Refusal *sdk.Refusal `json:"refusal,omitempty"`
 }
 
-// reply writes an answer as JSON.
-func (c *call) reply(status int, v any) {
-	text, err := json.Marshal(v)
+// raw is the body of an answer that is not made into JSON.
+type raw struct {
+	contentType string
+	body        []byte
+}
+
+// replyFactor is how many bytes a request is charged for each byte that it has read, until its reply is encoded.
+const replyFactor = 3
+
+// reply is an answer that is ready to be sent.
+type reply struct {
+	status int
+	raw
+}
+
+// encode makes the reply of what a handler has returned.
+func (c *call) encode(status int, body any) *reply {
+	switch body := body.(type) {
+	case created:
+		return c.encode(http.StatusCreated, body.body)
+	case raw:
+		return &reply{status, body}
+	}
+	text, err := json.Marshal(body)
 	if err != nil {
 		c.log.Error("an answer cannot be written as JSON", "address", c.r.URL.Path, "error", err)
 		status, text = http.StatusInternalServerError, []byte(`{"error":"SystemError","message":"the log of the server has the reason"}`)
 	}
-	c.send(status, "application/json", append(text, '\n'))
+	return &reply{status, raw{"application/json", append(text, '\n')}}
 }
 
-// send writes an answer.
-func (c *call) send(status int, contentType string, body []byte) {
-	c.w.Header().Set("Content-Type", contentType)
-	c.w.WriteHeader(status)
-	if _, err := c.w.Write(body); err != nil {
+// prepare encodes an answer, and waits until the budget has room for it. Without room a read fails. The answer to another
+// request says what that has changed, so it is sent anyway.
+func (c *call) prepare(status int, body any) (*reply, error) {
+	r := c.encode(status, body)
+	c.body = nil
+	ctx, cancel := context.WithTimeout(c.account.ctx, writeTimeout)
+	defer cancel()
+	if err := c.account.finish(ctx, len(r.body)); err != nil && c.r.Method == http.MethodGet {
+		return nil, err
+	}
+	return r, nil
+}
+
+// send writes a reply to the end, so that net/http does not wait for the client after the account is closed.
+func (c *call) send(r *reply) {
+	c.w.Header().Set("Content-Type", r.contentType)
+	c.w.Header().Set("Content-Length", strconv.Itoa(len(r.body)))
+	if c.account.givenUp() != nil {
+		if c.account.allowWriting(farewellTime); c.r.ProtoMajor == 1 {
+			c.w.Header().Set("Connection", "close")
+		}
+	}
+	c.w.WriteHeader(r.status)
+	if err := c.write(r.body); err != nil {
 		c.log.Debug("the client did not read the whole answer", "error", err)
 	}
 }
+
+// write sends bytes of the answer at once.
+func (c *call) write(part []byte) error {
+	if _, err := c.w.Write(part); err != nil {
+		return err
+	}
+	return http.NewResponseController(c.w).Flush()
+}
+
+// mostMessage limits the bytes of the message of an error, which can quote a long part of the request.
+const mostMessage = 8 << 10
 
 // fail answers with an error, as f explains it.
 func (c *call) fail(err error, f *failure) {
@@ -49,12 +104,16 @@ func (c *call) fail(err error, f *failure) {
 	if slices.Contains([]string{"ConnectionLoss", "Busy"}, f.name) {
 		c.w.Header().Set("Retry-After", "1")
 	}
-	if r, refused := errors.AsType[refusal](err); refused {
-		c.reply(f.status, struct {
-			problem
-			Refusal *sdk.Refusal `json:"refusal"`
-		}{problem{f.name, f.message}, r.details})
-		return
+	if half := mostMessage / 2; len(f.message) > mostMessage { // the cause is often at the end
+		f = f.saying("%s…%s", strings.ToValidUTF8(f.message[:half], ""), strings.ToValidUTF8(f.message[len(f.message)-half:], ""))
 	}
-	c.reply(f.status, problem{f.name, f.message})
+	body := problem{Error: f.name, Message: f.message}
+	if r, refused := errors.AsType[refusal](err); refused {
+		body.Refusal = r.details
+	}
+	r, err := c.prepare(f.status, body)
+	if err != nil {
+		r = c.encode(f.status, body)
+	}
+	c.send(r)
 }

@@ -11,16 +11,18 @@ type route struct {
 	answer     answerFunc
 }
 
-// class says which requests share places.
+// class says which requests share places. Renewals and releases also have sessions of their own, so they wait for no other
+// kind of request.
 type class int
 
 const (
 	plain       class = iota
+	renewing          // renews a lease
+	releasing         // releases a lock, or revokes a lease
 	streaming         // sends events until the client leaves
-	waiting           // waits for a lock; its own places leave room for renewals and releases
+	waiting           // waits for a lock
 	snapshotted       // sends a snapshot
-	working           // runs a task
-	importing         // runs a task, and holds its file while it waits
+	working           // runs a task; one runs at a time, because it can take much memory
 )
 
 // onPath makes an answerFunc of a function that needs the parameter path.
@@ -40,7 +42,7 @@ func onPath(answer func(c *call, path string) (any, error)) answerFunc {
 func withBody[T any](answer func(c *call, body *T) (any, error)) answerFunc {
 	return func(c *call) (any, error) {
 		body := new(T)
-		if err := c.decode(c.maxBody, body); err != nil {
+		if err := c.decode(body); err != nil {
 			return nil, err
 		}
 		return answer(c, body)

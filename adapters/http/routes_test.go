@@ -19,7 +19,7 @@ func TestRoutesAreDescribed(t *testing.T) {
 			described = append(described, strings.ToUpper(method)+" "+path)
 		}
 	}
-	for _, route := range newRouter(&Config{}, nil, &callers{}, t.Context()).routes {
+	for _, route := range newRouter(&Config{}, nil, nil, t.Context(), t.Context()).routes {
 		served = append(served, route.address)
 	}
 	slices.Sort(described)

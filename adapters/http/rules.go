@@ -16,7 +16,6 @@ type rules struct {
 	list    func(super bool) any
 	denials func(ctx context.Context, who []sdk.Identity, user, password string) sdk.ClusterDenials
 	work    Rules
-	tasks   *tasks
 }
 
 func (h rules) routes() []route {

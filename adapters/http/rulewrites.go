@@ -4,6 +4,8 @@ import (
 	"context"
 	"reflect"
 	"slices"
+
+	"github.com/grove-coordination/grove/sdk"
 )
 
 // Rules tries and installs rules with a schema or an expression, as 'grove validator' does.
@@ -85,5 +87,8 @@ func (h rules) ruleTask(c *call, onlyReads bool, work taskFunc) (any, error) {
 	if h.work == nil {
 		return nil, errNoTask
 	}
-	return h.tasks.run(c, onlyReads, work)
+	if err := c.account.keep(c.ctx, sdk.ForWork, parsedFactor*len(c.body)); err != nil {
+		return nil, err
+	}
+	return runTask(taskCaller{call: c}, onlyReads, work)
 }

@@ -61,11 +61,12 @@ func (s *Server) Serve(ctx context.Context, host sdk.Host) error {
 	defer stop()
 	serving, end := context.WithCancel(context.WithoutCancel(ctx)) // the requests that wait for locks need sessions to leave
 	defer end()
-	callers := newCallers(serving, host)
+	router := newRouter(&s.cfg, s.log, host, serving, stopping)
 	server := &http.Server{
-		Handler:           newRouter(&s.cfg, s.log, callers, stopping),
+		Handler:           router,
 		TLSConfig:         s.cfg.TLS,
-		ConnState:         s.reportCertificate,
+		ConnState:         s.changeState,
+		HTTP2:             &http.HTTP2Config{MaxReadFrameSize: 16 << 10, MaxReceiveBufferPerConnection: 256 << 10}, // the budget does not see these buffers
 		ReadHeaderTimeout: headerTimeout,
 		ReadTimeout:       readTimeout,
 		WriteTimeout:      answerTimeout + writeTimeout,
@@ -78,7 +79,7 @@ func (s *Server) Serve(ctx context.Context, host sdk.Host) error {
 		defer close(ended)
 		s.end(server)
 	})
-	err := s.run(server)
+	err := s.run(server, listener{s.cfg.Listener, host})
 	if leave() { // nobody asked for the end
 		err = errors.Join(fmt.Errorf("http: %w", err), server.Close())
 	} else {
@@ -87,20 +88,20 @@ func (s *Server) Serve(ctx context.Context, host sdk.Host) error {
 	}
 	stop()
 	end()
-	callers.close()
+	router.close()
 	return err
 }
 
 // run takes connections until the server is closed.
-func (s *Server) run(server *http.Server) error {
+func (s *Server) run(server *http.Server, l net.Listener) error {
 	defer s.listens("")
 	address := s.cfg.Listener.Addr().String()
 	if s.cfg.TLS == nil {
 		s.listens("http://" + address)
-		return server.Serve(s.cfg.Listener)
+		return server.Serve(l)
 	}
 	s.listens("https://" + address)
-	return server.ServeTLS(s.cfg.Listener, "", "")
+	return server.ServeTLS(l, "", "")
 }
 
 // end lets answers under way finish, but not for ever.
@@ -120,9 +121,13 @@ func name(host string) string {
 	return host
 }
 
-// reportCertificate tells Config.Logins about a connection that has ended because of the client's certificate.
-func (s *Server) reportCertificate(conn net.Conn, state http.ConnState) {
-	if secure, ok := conn.(*tls.Conn); ok && state == http.StateClosed { // Handshake returns the past result
-		sdk.ReportCertificate(s.cfg.Logins, s.Name(), name(conn.RemoteAddr().String()), secure.Handshake())
+// changeState passes a new state on to a connection. It tells Config.Logins about one that has ended because of the client's
+// certificate.
+func (s *Server) changeState(conn net.Conn, state http.ConnState) {
+	if secure, ok := conn.(*tls.Conn); ok {
+		if conn = secure.NetConn(); state == http.StateClosed { // Handshake returns the past result
+			sdk.ReportCertificate(s.cfg.Logins, frontend, name(conn.RemoteAddr().String()), secure.Handshake())
+		}
 	}
+	conn.(*connection).changeState(state)
 }

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/grove-coordination/grove/adapters/http/internal/places"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -21,8 +22,8 @@ const (
 // sessions lists the sessions of the cluster and their watches, and ends a session.
 type sessions struct {
 	host          sdk.Host
-	showAddresses bool          // to every caller; otherwise only to super
-	listing       chan struct{} // the request that lists sessions has the only place
+	showAddresses bool         // to every caller; otherwise only to super
+	listing       *places.Pool // the request that lists sessions has the only place
 }
 
 func (h *sessions) routes() []route {
@@ -59,7 +60,7 @@ func (h *sessions) getSessions(c *call) (any, error) {
 			return nil, err
 		}
 	}
-	all, err := h.all(c.ctx)
+	all, err := h.all(c)
 	if err != nil {
 		return nil, err
 	}
@@ -87,18 +88,25 @@ func (h *sessions) getSessions(c *call) (any, error) {
 }
 
 // all returns all sessions of the cluster, by id. One caller at a time gets them, because a long list takes much time.
-func (h *sessions) all(ctx context.Context) ([]sdk.SessionState, error) {
+func (h *sessions) all(c *call) ([]sdk.SessionState, error) {
 	inspector, ok := h.host.(sdk.Inspector)
 	if !ok {
 		return nil, answered(sdk.CodeUnimplemented, "")
 	}
-	select {
-	case h.listing <- struct{}{}:
-		defer func() { <-h.listing }()
-	case <-ctx.Done():
+	release, err := h.listing.Take(c.ctx, c.login.address, c.login)
+	if err != nil {
 		return nil, errBusy
 	}
-	return inspector.Sessions(ctx)
+	defer release()
+	all, err := inspector.Sessions(c.ctx)
+	if err != nil {
+		return nil, err
+	}
+	size := 0
+	for i := range all {
+		size += 128 + 16*len(all[i].Ephemerals) + 80*len(all[i].Watches)
+	}
+	return all, c.account.keep(c.ctx, sdk.ForWork, size)
 }
 
 // first is the index of the first session after an id.

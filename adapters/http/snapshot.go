@@ -1,6 +1,7 @@
 package http
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -8,13 +9,13 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"time"
 
 	"github.com/grove-coordination/grove/sdk"
 )
 
 const (
-	snapshotBatch = 256      // nodes that are taken from the host at a time
-	snapshotChunk = 64 << 10 // bytes that are collected before they are sent
+	snapshotBatch = 256 // nodes that are taken from the host at a time
 )
 
 // snapshotNode is one node in a snapshot.
@@ -45,22 +46,42 @@ func (h watches) getSnapshot(c *call, path string) (any, error) {
 	}
 	defer snapshot.Close()
 	c.w.Header().Set("Content-Type", "application/json")
-	if err := sendSnapshot(ctx, c, snapshot); err != nil {
+	if err := sendSnapshot(ctx, snapshot, func(chunk []byte) error { return h.sendChunk(c, chunk) }); err != nil {
 		c.log.Debug("a snapshot was not sent whole", "error", err)
 		panic(http.ErrAbortHandler) // closes the connection, so that the client does not take a part for the whole
 	}
 	return nil, nil
 }
 
+var errStalled = fmt.Errorf("%w: it does not read its snapshot while other requests wait for one", sdk.ErrOverwhelmed)
+
+// sendChunk sends a part of a snapshot. It gives up a client that stalls while a request waits for its place.
+func (h watches) sendChunk(c *call, chunk []byte) error {
+	sent := make(chan struct{})
+	defer close(sent)
+	watchdog := time.AfterFunc(stallTime, func() { // its goroutine ends when the chunk is sent
+		for !h.snapshots.Wanted() {
+			select {
+			case <-sent:
+				return
+			case <-time.After(stallTime / 4):
+			}
+		}
+		c.account.giveUp(errStalled)
+	})
+	defer watchdog.Stop()
+	return c.writeEvents(chunk)
+}
+
 // sendSnapshot writes a JSON object with one node on each line. It never holds more than a chunk and a node.
-func sendSnapshot(ctx context.Context, c *call, snapshot sdk.Snapshot) error {
-	var chunk strings.Builder
+func sendSnapshot(ctx context.Context, snapshot sdk.Snapshot, send func([]byte) error) error {
+	var chunk bytes.Buffer
 	fmt.Fprintf(&chunk, `{"zxid":%d,"nodes":[`, snapshot.Zxid())
 	separator, batch := "\n", make([]sdk.Change, snapshotBatch)
 	for {
 		n, err := snapshot.Next(ctx, batch)
 		if errors.Is(err, io.EOF) {
-			return c.writeEvent(chunk.String() + "\n]}\n")
+			return send(append(chunk.Bytes(), "\n]}\n"...))
 		}
 		if err != nil {
 			return err
@@ -73,8 +94,8 @@ func sendSnapshot(ctx context.Context, c *call, snapshot sdk.Snapshot) error {
 			chunk.WriteString(separator)
 			chunk.Write(line)
 			separator = ",\n"
-			if chunk.Len() >= snapshotChunk {
-				if err := c.writeEvent(chunk.String()); err != nil {
+			if chunk.Len() >= eventChunk {
+				if err := send(chunk.Bytes()); err != nil {
 					return err
 				}
 				chunk.Reset()

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net/http"
 
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -62,15 +61,12 @@ type Step struct {
 }
 
 // subtrees exports, imports and copies subtrees.
-type subtrees struct {
-	work  Subtrees
-	tasks *tasks
-}
+type subtrees struct{ work Subtrees }
 
 func (s subtrees) routes() []route {
 	return []route{
 		{"GET /v1/export", "path format without_acl sync", working, onPath(s.exportTree)},
-		{"POST /v1/import", "", importing, s.importTree},
+		{"POST /v1/import", "", working, s.importTree},
 		{"POST /v1/copy", "", working, withBody(s.copyTree)},
 	}
 }
@@ -97,7 +93,7 @@ func (s subtrees) importTree(c *call) (any, error) {
 		content
 		WriteOptions
 	}
-	if err := c.decode(2*MaxFile, &wanted); err != nil {
+	if err := c.decode(&wanted); err != nil {
 		return nil, err
 	}
 	file, err := wanted.bytes()
@@ -105,7 +101,10 @@ func (s subtrees) importTree(c *call) (any, error) {
 		return nil, err
 	}
 	if len(file) > MaxFile {
-		return nil, &failure{http.StatusRequestEntityTooLarge, "TooLarge", fmt.Sprintf("the file has more than %d MiB; use 'grove import'", MaxFile>>20)}
+		return nil, errTooLarge(fmt.Sprintf("the file has more than %d MiB; use 'grove import'", MaxFile>>20))
+	}
+	if err := c.account.keep(c.ctx, sdk.ForWork, parsedFactor*len(file)); err != nil {
+		return nil, err
 	}
 	return s.subtreeTask(c, wanted.DryRun, func(ctx context.Context, caller Caller) (any, error) {
 		return s.work.Import(ctx, caller, file, wanted.WriteOptions)
@@ -137,5 +136,5 @@ func (s subtrees) subtreeTask(c *call, onlyReads bool, work taskFunc) (any, erro
 	if s.work == nil {
 		return nil, errNoTask
 	}
-	return s.tasks.run(c, onlyReads, work)
+	return runTask(taskCaller{call: c, keepsData: true}, onlyReads, work)
 }

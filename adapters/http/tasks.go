@@ -20,26 +20,22 @@ type Caller interface {
 
 // taskCaller implements Caller with the session of a request.
 type taskCaller struct {
-	call    *call
-	maxData int
+	call      *call
+	keepsData bool // the task keeps the data that it reads, and not only the names
 }
 
 // Do implements Caller.
 func (t taskCaller) Do(ctx context.Context, op sdk.Op) (sdk.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
-	size := len(op.Path) + len(op.Data)
-	for i := range op.Ops {
-		size += len(op.Ops[i].Path) + len(op.Ops[i].Data)
-	}
-	if size > t.maxData {
-		return sdk.Result{}, errLong(t.maxData)
-	}
 	var m sdk.Message
 	err := t.call.until(ctx).as(func(s *caller) (err error) {
 		m, err = s.do(ctx, &op)
 		return err
 	})
+	if err == nil && !op.Kind.Writes() {
+		err = t.pay(ctx, op.Path, &m.Result)
+	}
 	switch {
 	case errors.Is(err, errLost):
 		return m.Result, fmt.Errorf("%w: %w", sdk.CodeConnectionLoss, client.ErrUnknownOutcome)
@@ -47,6 +43,8 @@ func (t taskCaller) Do(ctx context.Context, op sdk.Op) (sdk.Result, error) {
 		return m.Result, fmt.Errorf("%w: %w", sdk.CodeOperationTimeout, client.ErrUnknownOutcome)
 	case err != nil:
 		return m.Result, err
+	case isTooLarge(m.Result.Refusal):
+		return sdk.Result{}, errTooLarge(m.Result.Refusal.Reason)
 	case m.Code != sdk.OK && m.Result.Refusal != nil:
 		return m.Result, m.Result.Refusal
 	case m.Code == sdk.CodeSystemError:
@@ -55,6 +53,15 @@ func (t taskCaller) Do(ctx context.Context, op sdk.Op) (sdk.Result, error) {
 		}
 	}
 	return m.Result, m.Code.Err()
+}
+
+// pay charges what a task has read. It keeps the children of a node with their whole paths.
+func (t taskCaller) pay(ctx context.Context, path string, r *sdk.Result) error {
+	size := resultSize(r) + len(path)*len(r.Children)
+	if !t.keepsData {
+		size -= len(r.Data)
+	}
+	return t.call.account.keep(ctx, sdk.ForWork, size)
 }
 
 // Credentials implements Caller.
@@ -72,31 +79,22 @@ var errSlowTask = &failure{http.StatusGatewayTimeout, "OperationTimeout", fmt.Sp
 	"the request has reached its limit of %v, and has changed nothing; 'grove export', 'grove import' and 'grove validator scan' have none",
 	readingTaskTimeout)}
 
+// parsedFactor is how many bytes a task is charged for each byte of a file or a rule that it parses.
+const parsedFactor = 4
+
 // taskFunc does the work of a task, and returns the body of the answer.
 type taskFunc func(context.Context, Caller) (any, error)
 
-// tasks runs work of many operations. One runs at a time, because it can take much memory.
-type tasks struct {
-	maxData int
-	running chan struct{} // the task that runs has the only place
-}
-
-// run runs a task. The sdk.Code in its error selects the status, and an error without one is a fault of the request. Only a
-// task that reads gets the shorter timeout, because one that writes would end half done.
-func (t *tasks) run(c *call, onlyReads bool, work taskFunc) (any, error) {
-	select {
-	case t.running <- struct{}{}:
-		defer func() { <-t.running }()
-	case <-c.ctx.Done():
-		return nil, errBusy
-	}
-	ctx := c.ctx
+// runTask runs a task. The sdk.Code in its error selects the status, and an error without one is a fault of the request. Only
+// a task that reads gets the shorter timeout, because one that writes would end half done.
+func runTask(caller taskCaller, onlyReads bool, work taskFunc) (any, error) {
+	ctx := caller.call.ctx
 	if onlyReads {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeoutCause(ctx, readingTaskTimeout, errSlowTask)
 		defer cancel()
 	}
-	body, err := work(ctx, taskCaller{c, t.maxData})
+	body, err := work(ctx, caller)
 	if errors.Is(context.Cause(ctx), errSlowTask) { // a dry run may have taken it for a problem of the plan
 		return nil, errSlowTask
 	}

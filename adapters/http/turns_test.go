@@ -25,7 +25,7 @@ func (endless) Export(ctx context.Context, _ Caller, options ExportOptions) (*Ex
 // TestTurns: however many slow requests a caller sends, another caller waits for one of them, which has a timeout.
 func TestTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		server := newRouter(new(Config{Subtrees: endless{}}.withDefaults()), slog.Default(), &callers{}, t.Context())
+		server := newRouter(new(Config{Subtrees: endless{}}.withDefaults()), slog.Default(), nil, t.Context(), t.Context())
 		export := func(user, path string) *httptest.ResponseRecorder {
 			w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "http://localhost/v1/export?path="+path, nil)
 			r.SetBasicAuth(user, "x")
@@ -45,9 +45,6 @@ func TestTurns(t *testing.T) {
 		running.Wait()
 		if w := answers[0]; w.Code != http.StatusGatewayTimeout || !strings.Contains(w.Body.String(), "limit of 30s") {
 			t.Errorf("the slow request: %d %s", w.Code, w.Body)
-		}
-		if len(server.turns.busy) != 0 {
-			t.Errorf("turns are left: %v", server.turns.busy)
 		}
 	})
 }

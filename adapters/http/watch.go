@@ -5,20 +5,22 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
-	"strconv"
 	"time"
 
+	"github.com/grove-coordination/grove/adapters/http/internal/places"
 	"github.com/grove-coordination/grove/sdk"
 )
 
 const (
-	watchBatch = 64               // transactions that are taken from the host at a time
+	watchBatch = 16               // transactions that are taken from the host at a time
 	heartbeat  = 15 * time.Second // a watch in which nothing happens sends its place so often
 )
 
 // watches sends the changes of nodes, and snapshots to begin from.
-type watches struct{ host sdk.Host }
+type watches struct {
+	host      sdk.Host
+	snapshots *places.Pool // the places of the requests for snapshots
+}
 
 func (h watches) routes() []route {
 	return []route{
@@ -35,7 +37,7 @@ type watching struct {
 	ctx  context.Context
 	want sdk.Following // From is the place in the change log
 	data bool          // the caller wants the data
-	out  *http.ResponseController
+	out  []byte        // events that are not sent yet
 
 	proved   []sdk.Identity // of the caller
 	filtered bool           // the host leaves out what they may not read
@@ -86,11 +88,14 @@ func (h watches) watch(c *call) (any, error) {
 	defer leave()
 	w := &watching{
 		call: c, host: h.host, ctx: ctx, data: data, proved: proved,
-		want: sdk.Following{From: since, Paths: c.query.Values["pattern"]}, out: http.NewResponseController(c.w),
+		want: sdk.Following{From: since, Paths: c.query.Values["pattern"]},
 	}
 	c.beginEvents()
 	if err := w.run(newest); err != nil && ctx.Err() == nil {
 		c.log.Debug("a client that watches is gone", "error", err)
+		if f, refused := errors.AsType[*failure](err); refused {
+			c.askToReconnect(f)
+		}
 	}
 	return nil, nil
 }
@@ -160,7 +165,7 @@ func (w *watching) afterGap(newest int64) error {
 // follow sends what the feed has, and its own place when it has nothing for a while.
 func (w *watching) follow(feed sdk.Feed) error {
 	defer feed.Close()
-	if err := w.out.Flush(); err != nil {
+	if err := w.flush(); err != nil {
 		return err
 	}
 	batch := make([]sdk.Transaction, watchBatch)
@@ -193,6 +198,9 @@ func (w *watching) tell(batch []sdk.Transaction) error {
 	for i := range batch {
 		t := &batch[i]
 		w.want.From = t.Zxid
+		if err := w.call.account.charge(w.ctx, sdk.ForWork, w.cost(t)); err != nil {
+			return err
+		}
 		seen, err := w.seen(t)
 		if err != nil {
 			return err
@@ -205,11 +213,9 @@ func (w *watching) tell(batch []sdk.Transaction) error {
 		}
 	}
 	if !sent {
-		if err := w.call.writeEvent("id: " + strconv.FormatInt(w.want.From, 10) + "\n\n"); err != nil {
-			return err
-		}
+		w.out = fmt.Appendf(w.out, "id: %d\n\n", w.want.From)
 	}
-	return w.out.Flush()
+	return w.flush()
 }
 
 func (w *watching) send(event string, id int64, v any) error {
@@ -217,7 +223,27 @@ func (w *watching) send(event string, id int64, v any) error {
 	if err != nil {
 		return err
 	}
-	return w.call.writeEvent(fmt.Sprintf("id: %d\nevent: %s\ndata: %s\n\n", id, event, text))
+	if w.out = fmt.Appendf(w.out, "id: %d\nevent: %s\ndata: %s\n\n", id, event, text); len(w.out) < eventChunk {
+		return nil
+	}
+	return w.flush()
+}
+
+// flush sends the events that send has collected.
+func (w *watching) flush() error {
+	out := w.out
+	w.out = nil
+	return w.call.writeEvents(out)
+}
+
+// cost returns the bytes that it takes to encode a transaction.
+func (w *watching) cost(t *sdk.Transaction) (size int) {
+	for i := range t.Changes {
+		if size += 64 + len(t.Changes[i].Path); w.data {
+			size += len(t.Changes[i].Data)
+		}
+	}
+	return replyFactor * size
 }
 
 // seen returns the changes that the caller may learn of, with the data if it wants that.

@@ -25,7 +25,7 @@ var watchTypes = map[sdk.WatchType]string{
 
 // getWatches lists the watches of the clients of this server, by path, as far as the caller may know of the nodes.
 func (h *sessions) getWatches(c *call) (any, error) {
-	sessions, err := h.all(c.ctx)
+	sessions, err := h.all(c)
 	if err != nil {
 		return nil, err
 	}

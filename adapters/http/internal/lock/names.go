@@ -22,9 +22,6 @@ var (
 	allMarkers = append([]string{curatorRead, kazooRead}, ownMarkers...)
 )
 
-// Copies is how many nodes have the data of a contender.
-const Copies = 4
-
 // protected begins the names of a contender that has an id. Recipes count all nodes with the same id as one contender.
 const protected = "_c_"
 
