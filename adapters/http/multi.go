@@ -30,7 +30,7 @@ func (n nodes) multi(c *call, t *transaction) (any, error) {
 		}
 		multi.Ops = append(multi.Ops, op)
 	}
-	m, err := c.do(multi)
+	m, err := doInheriting(c, multi)
 	if err != nil {
 		return nil, err
 	}

@@ -91,16 +91,22 @@ func opOf(kind sdk.OpKind, ch *change) (op sdk.Op, err error) {
 		return op, bad("%s: a node that is created has no version yet", ch.Path)
 	case !creates && kind != sdk.OpSetData && op.Data != nil:
 		return op, bad("%s: data is for a node that is created or set", ch.Path)
-	case kind == sdk.OpPut:
-		return op, putting(&op, ch)
-	case creates:
-		return op, creation(&op, ch)
+	case !creates:
+		return op, validPath(ch.Path)
+	case ch.ACL != nil && len(ch.ACL) == 0: // without the key, new nodes get the ACL of their parent
+		return op, answered(sdk.CodeInvalidACL, ch.Path)
 	}
-	return op, validPath(ch.Path)
+	if op.ACL, err = aclOf(ch.ACL); err != nil {
+		return op, err
+	}
+	if kind == sdk.OpPut {
+		return op, putting(&op, ch)
+	}
+	return op, creation(&op, ch)
 }
 
 // creation adds what only a create has.
-func creation(op *sdk.Op, ch *change) (err error) {
+func creation(op *sdk.Op, ch *change) error {
 	mode, known := modes[ch.Mode]
 	switch {
 	case strings.HasPrefix(ch.Mode, "ephemeral"):
@@ -119,26 +125,14 @@ func creation(op *sdk.Op, ch *change) (err error) {
 	case mode == sdk.ModeContainer:
 		op.Kind = sdk.OpCreateContainer
 	}
-	op.ACL = sdk.OpenACL()
-	if ch.ACL != nil {
-		if op.ACL, err = aclOf(ch.ACL); err != nil {
-			return err
-		}
-	}
 	return validNewPath(op)
 }
 
-// putting adds what only a put has. Without an ACL, new nodes get that of their parent.
+// putting adds what only a put has.
 func putting(op *sdk.Op, ch *change) (err error) {
 	mode, known := modes[ch.Mode]
 	if !known || mode != sdk.ModePersistent && mode != sdk.ModePersistentSequential || ch.TTL != nil {
 		return bad("%s: a put has the mode persistent or sequential, and no ttl; a lease can end the node", ch.Path)
-	}
-	if ch.ACL != nil && len(ch.ACL) == 0 {
-		return answered(sdk.CodeInvalidACL, ch.Path)
-	}
-	if op.ACL, err = aclOf(ch.ACL); err != nil {
-		return err
 	}
 	if op.Lease, err = parseAttachment(ch.Lease); err != nil {
 		return err
@@ -176,7 +170,7 @@ func (n nodes) write(c *call, kind sdk.OpKind, ch *change) (*written, error) {
 
 // put carries out a write that returns a Stat.
 func put(c *call, op sdk.Op) (*written, error) {
-	m, err := c.do(op)
+	m, err := doInheriting(c, op)
 	if err != nil {
 		return nil, err
 	}
