@@ -82,8 +82,8 @@ func (p *callers) take(l login, who []sdk.Identity) (*caller, error) {
 	return c, nil
 }
 
-// makeRoom reports whether an address may open another session. At a limit it closes an idle one: of this address if that has
-// reached its own limit, and otherwise of the address that has most. The caller holds mu.
+// makeRoom reports whether an address may open another session. At a limit it closes an idle one: of this address if that
+// has reached its own limit, and otherwise of the address that has most. The caller holds mu.
 func (p *callers) makeRoom(address string) bool {
 	ownLimit := p.each[address] >= maxPerAddress
 	if !ownLimit && len(p.open) < maxCallers {

@@ -39,8 +39,8 @@ func (c *call) optionalBody(into any) error {
 	return c.decodeAnyType(into)
 }
 
-// decodeAnyType decodes the body whatever its content type. It is stricter than encoding/json, which lets the last of several
-// equal keys win, finds keys in any case of letters, and replaces what is no Unicode.
+// decodeAnyType decodes the body whatever its content type. It is stricter than encoding/json, which lets the last of
+// several equal keys win, finds keys in any case of letters, and replaces what is no Unicode.
 func (c *call) decodeAnyType(into any) error {
 	if !utf8.Valid(c.body) || loneSurrogate(c.body) {
 		return bad("the body is not valid Unicode; data that is no text can be sent as data_base64")

@@ -11,8 +11,8 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// router answers all requests. It finds the route and the sender of a request, receives the body, waits for a place, lets the
-// handler work, and sends the reply. So a request has a place only while the server works on it, except one that lasts.
+// router answers all requests. It finds the route and the sender of a request, receives the body, waits for a place, lets
+// the handler work, and sends the reply. So a request has a place only while the server works on it, except one that lasts.
 type router struct {
 	sites   sites
 	logins  *logins

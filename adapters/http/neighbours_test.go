@@ -150,7 +150,8 @@ func TestRenewalsPassWrites(t *testing.T) {
 	})
 }
 
-// TestBudget: whatever a client leaves half done counts against the budget, and the server frees it when the budget is used up.
+// TestBudget: whatever a client leaves half done counts against the budget, and the server frees it when the budget is used
+// up.
 func TestBudget(t *testing.T) {
 	const limit = 8 << 20
 	for name, test := range map[string]struct {

@@ -85,8 +85,8 @@ const parsedFactor = 4
 // taskFunc does the work of a task, and returns the body of the answer.
 type taskFunc func(context.Context, Caller) (any, error)
 
-// runTask runs a task. The sdk.Code in its error selects the status, and an error without one is a fault of the request. Only
-// a task that reads gets the shorter timeout, because one that writes would end half done.
+// runTask runs a task. The sdk.Code in its error selects the status, and an error without one is a fault of the request.
+// Only a task that reads gets the shorter timeout, because one that writes would end half done.
 func runTask(caller taskCaller, onlyReads bool, work taskFunc) (any, error) {
 	ctx := caller.call.ctx
 	if onlyReads {
