@@ -10,6 +10,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/cli/keys"
 	"github.com/grove-coordination/grove/cmd/internal/cli/nats"
 	"github.com/grove-coordination/grove/cmd/internal/cli/nodes"
+	"github.com/grove-coordination/grove/cmd/internal/cli/quota"
 	"github.com/grove-coordination/grove/cmd/internal/cli/recipes"
 	"github.com/grove-coordination/grove/cmd/internal/cli/setup"
 	"github.com/grove-coordination/grove/cmd/internal/cli/tools"
@@ -36,7 +37,7 @@ func newRoot(env *cli.Env) *cobra.Command {
 		}
 	}
 	addGroup(root, "servers", "Servers and clusters:", append(cluster.Commands(env), serveCommand(env.Out), setup.Command(env.Out), keys.Command(env))...)
-	addGroup(root, "nodes", "Nodes and their history:", nodes.Commands(env)...)
+	addGroup(root, "nodes", "Nodes and their history:", append(nodes.Commands(env), quota.Command(env))...)
 	addGroup(root, "recipes", "Locks, elections and service discovery:", recipes.Commands(env)...)
 	addGroup(root, "extensions", "Validators and NATS:", append(validator.Commands(env), nats.Commands(env)...)...)
 	addGroup(root, "data", "Backups and migration:", append(data.Commands(env, version().Version), etcd.Commands(env)...)...)

@@ -23,6 +23,9 @@
 // The oldest entries beyond a limit are deleted. Only a change below the policy's path deletes entries that are too old, and
 // only a change of a node deletes entries because the node has too many.
 //
+// An entry counts with its data and 256 bytes. From feature level 4 on, its path and ACL count in place of the 256 if they
+// are longer.
+//
 // A change deletes at most 100 entries of its node, and a transaction at most 1000 others, so that no transaction takes
 // long. After a policy was reduced or deleted, later transactions delete the rest. Creating and deleting a policy takes time
 // in proportion to the entries that move from or to another policy. The time of any other write below [Root] does not depend

@@ -20,6 +20,9 @@ var _ Tree = (*tree.Tree)(nil)
 type Keeper struct {
 	Calendar *tree.Calendar // for the ages of entries; nil: their times are steady
 
+	// CountsNames lets a long path or ACL of an entry count in the bytes of its policy. Call Load after changing it.
+	CountsNames bool
+
 	policies map[string]*ledger // by the path they are for
 	orphans  ledger             // entries that no policy is for any more; it keeps nothing
 	text     []byte             // of the entry written last, to be written over
@@ -27,7 +30,7 @@ type Keeper struct {
 
 // Load makes the keeper that of this tree, whose history it may not have written. It takes as long as there are entries.
 func (k *Keeper) Load(t Tree) {
-	*k = Keeper{Calendar: k.Calendar}
+	*k = Keeper{Calendar: k.Calendar, CountsNames: k.CountsNames}
 	for _, name := range t.Children(PoliciesRoot) {
 		if path, policy, ok := parsePolicyNode(t, name); ok {
 			k.set(path, policy)
@@ -47,7 +50,7 @@ func (k *Keeper) loadEntries(t Tree, name string) {
 	for _, number := range t.Children(EntriesRoot + "/" + name) {
 		path := EntriesRoot + "/" + name + "/" + number
 		stat, _ := t.Stat(path)
-		l.enter(lineOf(path, stat))
+		l.enter(lineOf(path, stat), k.sizeAt(t, path))
 	}
 }
 

@@ -31,7 +31,7 @@ func (r *replica) reload(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	*r = replica{tree: loaded}
+	*r = replica{tree: loaded, keeper: Keeper{CountsNames: r.keeper.CountsNames}}
 	r.keeper.Load(loaded)
 }
 
@@ -43,6 +43,7 @@ var (
 	}
 	lists = [][]sdk.ACL{
 		sdk.OpenACL(), {{Perms: sdk.PermAll, Identity: sdk.Identity{Scheme: "digest", ID: "u:h"}}},
+		{{Perms: sdk.PermAll, Identity: sdk.Identity{Scheme: "sasl", ID: string(bytes.Repeat([]byte("u"), 300))}}},
 	}
 )
 
@@ -80,7 +81,9 @@ func entryOp(r *rand.Rand, t Tree) sdk.Op {
 	write := sdk.Op{Kind: sdk.OpSetData, Path: path, Data: make([]byte, r.IntN(400)), Version: sdk.AnyVersion}
 	forge := sdk.Op{Kind: sdk.OpCreate, Path: path, Data: write.Data, ACL: sdk.OpenACL()}
 	multi := []sdk.Op{write, remove, forge, write, remove, forge}
-	switch r.IntN(5) {
+	switch r.IntN(6) {
+	case 5:
+		return sdk.Op{Kind: sdk.OpSetACL, Path: path, ACL: lists[r.IntN(len(lists))], Version: sdk.AnyVersion}
 	case 0:
 		return remove
 	case 1:
@@ -96,8 +99,15 @@ func entryOp(r *rand.Rand, t Tree) sdk.Op {
 // TestDeterminism: a node that is restored from snapshots again and again has the same history as one that never was, and
 // its keeper knows what the tree says.
 func TestDeterminism(t *testing.T) {
+	for _, countsNames := range []bool{false, true} {
+		t.Run(fmt.Sprint("names=", countsNames), func(t *testing.T) { testDeterminism(t, countsNames) })
+	}
+}
+
+func testDeterminism(t *testing.T, countsNames bool) {
 	random := rand.New(rand.NewPCG(5, 6))
 	straight, travelled := &replica{tree: tree.New()}, &replica{tree: tree.New()}
+	straight.keeper.CountsNames, travelled.keeper.CountsNames = countsNames, countsNames
 	super := tree.Actor{Session: 3, Identities: []sdk.Identity{sdk.Super}}
 	ops := []sdk.Op{}
 	for _, path := range []string{sdk.GroveRoot, Root, PoliciesRoot} {

@@ -25,7 +25,6 @@ type ledger struct {
 type line struct {
 	zxid, time int64
 	path       string
-	bytes      int64
 }
 
 func compareLines(a, b line) int {
@@ -34,20 +33,34 @@ func compareLines(a, b line) int {
 
 // lineOf is what the ledger says of the entry at path.
 func lineOf(path string, stat sdk.Stat) line {
-	return line{zxid: stat.Czxid, time: stat.Ctime, path: path, bytes: int64(stat.DataLength) + entryCost}
+	return line{zxid: stat.Czxid, time: stat.Ctime, path: path}
+}
+
+// size returns what an entry counts in the bytes of its policy.
+func (k *Keeper) size(path string, data []byte, acl []sdk.ACL) int64 {
+	if !k.CountsNames {
+		return int64(len(data)) + entryCost
+	}
+	return int64(len(data)) + max(entryCost, int64(len(path))+tree.ACLBytes(acl))
+}
+
+// sizeAt returns the size of the entry that the tree has at a path.
+func (k *Keeper) sizeAt(t Tree, path string) int64 {
+	data, acl, _, _ := t.Get(path)
+	return k.size(path, data, acl)
 }
 
 // enter adds an entry. Those of one transaction are put in order by sort.
-func (l *ledger) enter(added line) {
+func (l *ledger) enter(added line, bytes int64) {
 	l.lines = append(l.lines, added)
 	l.count++
-	l.bytes += added.bytes
+	l.bytes += bytes
 }
 
 // strike takes out an entry that is being removed. Its line is dropped when it is met.
-func (l *ledger) strike(removed line) {
+func (l *ledger) strike(bytes int64) {
 	l.count--
-	l.bytes -= removed.bytes
+	l.bytes -= bytes
 }
 
 // sort puts what was entered since the last time, which is newer than the rest, into order, and drops the lines of entries
@@ -68,7 +81,7 @@ func (e line) there(t Tree) bool {
 	return ok && stat.Czxid == e.zxid
 }
 
-// excess takes out and returns the oldest entry when the policy does not let it stay.
+// excess takes out and returns the line of the oldest entry when the policy does not let it stay. The caller strikes it.
 func (l *ledger) excess(t Tree, at tree.Stamp, times *tree.Calendar) (line, bool) {
 	for len(l.lines) > 0 && !l.lines[0].there(t) {
 		l.lines = l.lines[1:]
@@ -83,6 +96,5 @@ func (l *ledger) excess(t Tree, at tree.Stamp, times *tree.Calendar) (line, bool
 		return line{}, false
 	}
 	l.lines = l.lines[1:]
-	l.strike(oldest)
 	return oldest, true
 }

@@ -40,25 +40,25 @@ func (k *Keeper) amend(effects []tree.Effect) {
 		case e.Kind == sdk.Created:
 			created[e.Path] = true
 		case sdk.Below(e.Path, EntriesRoot) && !created[e.Path]:
-			k.ledgerOf(e.Path).amend(e)
+			k.amendEntry(k.ledgerOf(e.Path), e)
 		}
 	}
 }
 
-// amend strikes an entry that was deleted, and measures one anew that was written. Of several lines with its path the
+// amendEntry strikes an entry that was deleted, and measures one anew that was written. Of several lines with its path the
 // last is of the entry that was there.
-func (l *ledger) amend(e *tree.Effect) {
+func (k *Keeper) amendEntry(l *ledger, e *tree.Effect) {
 	for i := range slices.Backward(l.lines) {
 		if l.lines[i].path != e.Path {
 			continue
 		}
-		switch line := &l.lines[i]; e.Kind {
+		switch e.Kind {
 		case sdk.Changed:
-			l.bytes -= line.bytes
-			line.bytes = int64(len(e.Data)) + entryCost
-			l.bytes += line.bytes
+			l.bytes += int64(len(e.Data) - len(e.Before.Data))
+		case sdk.ACLChanged:
+			l.bytes += k.size(e.Path, nil, e.ACL) - k.size(e.Path, nil, e.FormerACL)
 		case sdk.Deleted:
-			l.strike(*line)
+			l.strike(k.size(e.Path, e.Before.Data, e.ACL))
 			l.lines = slices.Delete(l.lines, i, i+1)
 		}
 		return
@@ -111,9 +111,10 @@ func (k *Keeper) move(t Tree, from, to *ledger) {
 		if k.ledgerOf(e.path) != to {
 			return false
 		}
-		if e.there(t) {
-			from.strike(e)
-			to.enter(e)
+		if data, acl, stat, ok := t.Get(e.path); ok && stat.Czxid == e.zxid {
+			size := k.size(e.path, data, acl)
+			from.strike(size)
+			to.enter(e, size)
 		}
 		return true
 	})

@@ -60,7 +60,7 @@ func (r *recording) touch(l *ledger) {
 // the first change that history knows of.
 func (r *recording) note(l *ledger, e *tree.Effect) {
 	above, may := EntriesPath(e.Path), readers(e.ACL)
-	if r.prepare(above, may) && e.Kind != sdk.Created && l.Keep > 1 {
+	if r.prepare(l, above, may) && e.Kind != sdk.Created && l.Keep > 1 {
 		r.put(l, above, may, beforeEntry(&e.Before))
 	}
 	r.put(l, above, may, newEntry(r.at, r.by, &e.Change))
@@ -77,7 +77,7 @@ func (r *recording) put(l *ledger, above string, may []sdk.ACL, entry Entry) {
 	}
 	path := r.effects[made].Path
 	stat, _ := r.tree.Stat(path)
-	l.enter(lineOf(path, stat))
+	l.enter(lineOf(path, stat), r.sizeAt(r.tree, path))
 }
 
 // shorten removes the oldest entries of one node until no more are left than are kept, or enough is done for now. Which
@@ -89,16 +89,13 @@ func (r *recording) shorten(l *ledger, above string) {
 		return
 	}
 	for _, number := range r.tree.Children(above)[:excess] {
-		path := above + "/" + number
-		entry, _ := r.tree.Stat(path)
-		l.strike(lineOf(path, entry))
-		r.remove(path)
+		r.remove(l, above+"/"+number)
 	}
 }
 
 // prepare makes the node above the entries, or, when the readers are others than the last time, takes the entries from
 // those who are not among them any more. It reports whether it made it.
-func (r *recording) prepare(above string, may []sdk.ACL) bool {
+func (r *recording) prepare(l *ledger, above string, may []sdk.ACL) bool {
 	_, acl, _, ok := r.tree.Get(above)
 	switch {
 	case !ok:
@@ -110,8 +107,9 @@ func (r *recording) prepare(above string, may []sdk.ACL) bool {
 	case !slices.Equal(acl, may):
 		for _, number := range r.tree.Children(above) {
 			path := above + "/" + number
-			_, acl, _, _ := r.tree.Get(path)
+			data, acl, _, _ := r.tree.Get(path)
 			r.restrict(path, both(acl, may))
+			l.bytes += r.sizeAt(r.tree, path) - r.size(path, data, acl)
 		}
 		r.restrict(above, may)
 	}
@@ -150,13 +148,14 @@ func (r *recording) trim() {
 			if !ok {
 				break
 			}
-			r.remove(oldest.path)
+			r.remove(l.ledger, oldest.path)
 		}
 	}
 }
 
 // remove deletes an entry, and the node above it with the last one.
-func (r *recording) remove(path string) {
+func (r *recording) remove(l *ledger, path string) {
+	l.strike(r.sizeAt(r.tree, path))
 	r.write(sdk.Op{Kind: sdk.OpDelete, Path: path, Version: sdk.AnyVersion})
 	above, _ := sdk.SplitPath(path)
 	if stat, ok := r.tree.Stat(above); ok && stat.NumChildren == 0 {

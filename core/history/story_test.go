@@ -125,7 +125,7 @@ func (s *story) check(t *testing.T) {
 }
 
 func equal(t *tree.Tree, k *Keeper) error {
-	var fresh Keeper
+	fresh := Keeper{CountsNames: k.CountsNames}
 	fresh.Load(t)
 	if len(fresh.policies) != len(k.policies) {
 		return fmt.Errorf("%d policies, and %d in the tree", len(k.policies), len(fresh.policies))

@@ -11,7 +11,16 @@ import (
 type aclList struct {
 	entries []sdk.ACL // never changed
 	key     string    // the entries as text, equal for equal lists
+	text    int64     // see ACLBytes
 	uses    int64     // nodes that have it, those included that are gone and still remembered
+}
+
+// ACLBytes returns what an ACL counts in a limit: the bytes of its schemes and ids.
+func ACLBytes(acl []sdk.ACL) (bytes int64) {
+	for i := range acl {
+		bytes += int64(len(acl[i].Scheme) + len(acl[i].ID))
+	}
+	return bytes
 }
 
 // aclTable holds each list that some node has, once. A million nodes rarely have more than a handful.
@@ -43,7 +52,7 @@ func (t *aclTable) acquire(entries []sdk.ACL) number {
 }
 
 func (t *aclTable) add(entries []sdk.ACL, key string) number {
-	list := &aclList{entries: make([]sdk.ACL, len(entries)), key: key}
+	list := &aclList{entries: make([]sdk.ACL, len(entries)), key: key, text: ACLBytes(entries)}
 	for i, entry := range entries {
 		id := sdk.Identity{Scheme: strings.Clone(entry.Scheme), ID: strings.Clone(entry.ID)}
 		list.entries[i] = sdk.ACL{Perms: entry.Perms, Identity: id}

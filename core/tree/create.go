@@ -27,12 +27,13 @@ func (w *write) create(op *sdk.Op) (sdk.Result, sdk.Code) {
 	if parent == 0 {
 		return sdk.Result{}, sdk.CodeNoNode
 	}
-	path, code := w.place(parent, op)
-	if code != sdk.OK {
-		return sdk.Result{}, code
-	}
 	if w.tree.counters.rootOf(above) != 0 && slices.Equal(acl, sdk.OpenACL()) { // most clients send it by default
 		acl = w.tree.nodes.entries(w.tree.nodes.at(parent))
+	}
+	acl = w.tree.quotas.aclFor(above, w.who.Identities, acl)
+	path, code := w.place(parent, op, acl)
+	if code != sdk.OK {
+		return sdk.Result{}, code
 	}
 	at := w.make(parent, path, op, acl)
 	return sdk.Result{Path: path, Stat: w.tree.stat(at)}, sdk.OK
@@ -59,7 +60,7 @@ func (w *write) checkMode(op *sdk.Op) sdk.Code {
 func ephemeral(op *sdk.Op) bool { return op.Mode.Ephemeral() && op.Kind != sdk.OpCreateContainer }
 
 // place finds out under which path the node may stand below its parent.
-func (w *write) place(at number, op *sdk.Op) (path string, code sdk.Code) {
+func (w *write) place(at number, op *sdk.Op, acl []sdk.ACL) (path string, code sdk.Code) {
 	parent := w.tree.nodes.at(at)
 	if !w.may(parent, sdk.PermCreate) {
 		return "", sdk.CodeNoAuth
@@ -71,13 +72,14 @@ func (w *write) place(at number, op *sdk.Op) (path string, code sdk.Code) {
 	if sdk.ValidatePath(path) != nil {
 		return "", sdk.CodeBadArguments
 	}
-	if _, name := sdk.SplitPath(path); path == rootPath || w.tree.nodes.child(at, name) != 0 {
+	_, name := sdk.SplitPath(path)
+	if path == rootPath || w.tree.nodes.child(at, name) != 0 {
 		return "", sdk.CodeNodeExists
 	}
 	if parent.owner != 0 {
 		return "", sdk.CodeNoChildrenForEphemerals
 	}
-	if !w.affords(path, amount{1, int64(len(op.Data))}) {
+	if meta := int64(len(name)) + ACLBytes(acl); !w.affords(path, growth{amount{1, int64(len(op.Data)), meta}, meta}) {
 		return "", sdk.CodeQuotaExceeded
 	}
 	return path, sdk.OK

@@ -89,4 +89,13 @@
 //   - Quotas limit clients, and not what the server itself writes as super.
 //   - The root, and all nodes below /zookeeper, cannot have a quota.
 //   - A limit that cannot be parsed is no limit.
+//   - An open ACL below /zookeeper/quota leaves the decision to the nodes above (MayChangeQuotas).
+//
+// Each parent also counts the names and ACLs below it, which Load computes again. CountEverything lets these counts decide,
+// from feature level 4 on (limits.go):
+//
+//   - totalHardLimit limits data, names and ACLs together, and the stats node then has that total too.
+//   - Without it, byteHardLimit also bounds names and ACLs that are unusually long.
+//   - The ACL of a lease has a limit in bytes.
+//   - Where every client may set quotas, those of a superuser are read-only for others (quotaaccess.go).
 package tree

@@ -7,7 +7,7 @@ import "sync/atomic"
 // to know its size.
 type family struct {
 	first     number // of the children, the latest first
-	children  int64
+	children  uint32
 	listed    int64  // bytes of their names in a reply, each with its length
 	below     amount // at any depth
 	creations int64  // of children, ever
@@ -18,10 +18,20 @@ type family struct {
 	sorted atomic.Pointer[list]
 }
 
-// amount is a number of nodes and of bytes of their data.
-type amount struct{ nodes, bytes int64 }
+// amount is a number of nodes, the bytes of their data, and the bytes of their names and ACLs.
+type amount struct{ nodes, bytes, meta int64 }
 
-func (a *amount) add(b amount) { a.nodes, a.bytes = a.nodes+b.nodes, a.bytes+b.bytes }
+func (a *amount) add(b amount) {
+	a.nodes, a.bytes, a.meta = a.nodes+b.nodes, a.bytes+b.bytes, a.meta+b.meta
+}
+
+func (a amount) negated() amount { return amount{-a.nodes, -a.bytes, -a.meta} }
+
+// size returns the amount of a node alone. An ACL counts for each node that has it.
+func (t *nodeTable) size(n *node) amount {
+	name, _, data := t.records.at(n.record)
+	return amount{1, int64(len(data)), int64(len(name)) + t.acls.at(n.acl).text}
+}
 
 // household is the family of a node, made if it has none.
 func (t *nodeTable) household(n *node) *family {
@@ -37,7 +47,7 @@ func (t *nodeTable) children(n *node) int64 {
 	if n.family == 0 {
 		return 0
 	}
-	return t.families.at(n.family).children
+	return int64(t.families.at(n.family).children)
 }
 
 // creations is how many children a node ever had: the number of the next sequential one.
@@ -119,7 +129,7 @@ func (t *nodeTable) names(n *node) []string {
 	case held.missing():
 		held = t.order(f)
 	case len(held.changes) > 0:
-		held = held.merge(held.changes, f.children)
+		held = held.merge(held.changes, int64(f.children))
 	default:
 		return held.names
 	}
@@ -168,7 +178,7 @@ func (t *nodeTable) grow(n *node, growth amount) {
 func (t *nodeTable) extent(at number) (there amount) {
 	if at != 0 {
 		n := t.at(at)
-		if there = (amount{1, int64(len(t.data(n)))}); n.family != 0 {
+		if there = t.size(n); n.family != 0 {
 			there.add(t.families.at(n.family).below)
 		}
 	}

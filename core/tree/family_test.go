@@ -33,6 +33,13 @@ func checkFamilies(t *testing.T, tree *Tree) {
 		if got := tree.nodes.extent(at); got.nodes != nodes || got.bytes != bytes {
 			t.Errorf("%q extends over %d nodes and %d bytes, want %d and %d", path, got.nodes, got.bytes, nodes, bytes)
 		}
+		meta := int64(len(tree.nodes.name(n))) + ACLBytes(tree.nodes.entries(n))
+		for _, name := range tree.nodes.names(n) {
+			meta += tree.nodes.extent(tree.nodes.child(at, name)).meta
+		}
+		if got := tree.nodes.extent(at).meta; got != meta {
+			t.Errorf("%q has %d bytes of names and ACLs, want %d", path, got, meta)
+		}
 		if n.family != 0 && !slices.Equal(tree.nodes.names(n), tree.nodes.order(tree.nodes.families.at(n.family)).names) {
 			t.Errorf("%q holds old names %q", path, tree.nodes.names(n))
 		}

@@ -71,6 +71,9 @@ func leaseResult(t *Tree, at number, id int64) sdk.Result {
 // readable lets programs that walk the whole tree read the nodes of the leases.
 var readable = sdk.ACL{Perms: sdk.PermRead, Identity: sdk.Anyone}
 
+// maxLeaseACLBytes limits the ACL of a lease from feature level 4 on, because no quota covers the node of a lease.
+const maxLeaseACLBytes = 4 << 10
+
 // grantLease creates the node of a lease. A new id is the zxid of the transaction, so it is never given out twice.
 func (w *write) grantLease(op *sdk.Op) (sdk.Result, sdk.Code) {
 	if op.TTL < sdk.MinLeaseTTL || op.TTL > sdk.MaxLeaseTTL || op.Lease < 0 {
@@ -83,7 +86,7 @@ func (w *write) grantLease(op *sdk.Op) (sdk.Result, sdk.Code) {
 		}
 	}
 	acl, ok := resolveACL(append(slices.Clip(users), readable), w.who.Identities)
-	if !ok || len(op.ACL) > sdk.MaxLeaseACL {
+	if !ok || len(op.ACL) > sdk.MaxLeaseACL || w.tree.quotas.complete && ACLBytes(acl) > maxLeaseACLBytes {
 		return sdk.Result{}, sdk.CodeInvalidACL
 	}
 	t, id := w.tree, op.Lease

@@ -40,7 +40,7 @@ func (d *decoder) leaves() {
 		n.record = t.nodes.records.add(at, l.name, l.data, l.revision)
 		t.nodes.acls.hold(n.acl)
 		t.nodes.enlist(f, at, n, l.name, above.path+1+len(l.name))
-		f.below.add(amount{1, int64(len(l.data))})
+		f.below.add(amount{1, int64(len(l.data)), int64(len(l.name)) + t.nodes.acls.at(n.acl).text})
 	}
 	above.last = append(above.last[:0], last...)
 }

@@ -139,7 +139,7 @@ func (d *decoder) child() {
 	at := d.make(above.node, &r)
 	d.tree.nodes.adopt(at, len(d.path), false)
 	d.tree.owners.own(d.tree.nodes.at(at).owner, at)
-	d.tree.nodes.families.at(d.tree.nodes.at(above.node).family).below.add(amount{1, int64(len(r.data))})
+	d.tree.nodes.families.at(d.tree.nodes.at(above.node).family).below.add(d.tree.nodes.size(d.tree.nodes.at(at)))
 	if r.lease > 0 {
 		d.tree.leases.give(at, lease{ttl: r.lease - 1}, r.session != 0)
 	}

@@ -103,6 +103,7 @@ func (t *nodeTable) stamp(at number, s *sdk.Stat) {
 func (t *nodeTable) setList(n *node, acl []sdk.ACL) {
 	old := n.acl
 	n.acl = t.acls.acquire(acl)
+	t.grow(n, amount{meta: t.acls.at(n.acl).text - t.acls.at(old).text})
 	t.acls.release(old)
 }
 

@@ -75,7 +75,7 @@ func (l lister) update() {
 	locked(l.shared, func() {
 		if u.family = l.nodes.crowd(l.nodes.find(l.path)); u.family != nil && !u.family.sorted.Load().missing() {
 			u.held = u.family.sorted.Load()
-			u.changes, room = u.held.changes, room+u.family.children
+			u.changes, room = u.held.changes, room+int64(u.family.children)
 		}
 	})
 	if len(u.changes) == 0 {

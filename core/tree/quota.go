@@ -3,7 +3,6 @@ package tree
 import (
 	"fmt"
 	"iter"
-	"strconv"
 	"strings"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -24,98 +23,40 @@ const (
 	hardSetting = "hard" // the same as no data
 )
 
-// quota is what the text of a limits node asks for. A negative number is no limit.
-type quota struct {
-	soft amount // may be passed, which is counted
-	hard amount // may not
-}
-
-// maxLimits bounds the text of a limits node; ZooKeeper's clients write less than a hundred bytes.
-const maxLimits = 1 << 10
-
-// parseQuota reads a text such as "count=5,bytes=-1=;byteHardLimit=1000;countHardLimit=7". What it cannot read is no limit;
-// the error names the first such part.
-func parseQuota(data []byte) (q quota, first error) {
-	q = quota{soft: amount{-1, -1}, hard: amount{-1, -1}}
-	if len(data) > maxLimits {
-		return q, fmt.Errorf("the limits of a quota are longer than %d bytes", maxLimits)
-	}
-	limits := map[string]*int64{
-		"count": &q.soft.nodes, "bytes": &q.soft.bytes, "countHardLimit": &q.hard.nodes, "byteHardLimit": &q.hard.bytes,
-	}
-	seen := map[string]bool{}
-	for pair := range strings.FieldsFuncSeq(string(data), func(r rune) bool { return r == ',' || r == ';' }) {
-		key, value, _ := strings.Cut(pair, "=")
-		value = strings.TrimSuffix(value, "=")
-		n, err := strconv.ParseInt(value, 10, 64)
-		switch {
-		case first != nil:
-		case limits[key] == nil:
-			first = fmt.Errorf("a quota has no limit %.40q, only count, bytes, countHardLimit and byteHardLimit", key)
-		case seen[key]:
-			first = fmt.Errorf("the limit %s is there twice", key)
-		case value != "" && err != nil:
-			first = fmt.Errorf("%s: %.40q is not a number", key, value)
-		}
-		if seen[key] = true; limits[key] != nil && err == nil {
-			*limits[key] = n
-		}
-	}
-	return q, first
-}
-
-// CheckSetting returns an error if a write to path would put data there that the tree does not understand: limits that
-// are none, or a word for the setting of quotas that has no meaning. For all other nodes it returns nil. The tree itself
-// accepts such data, without effect, because what is in the log cannot be refused.
-func CheckSetting(path string, data []byte) error {
-	if path == settingPath {
-		if word := string(data); word != "" && word != softSetting && word != hardSetting {
-			return fmt.Errorf("%.40q is neither %s nor %s", word, softSetting, hardSetting)
-		}
-		return nil
-	}
-	if _, ok := quotaNode(path); !ok || !strings.HasSuffix(path, "/"+limitsName) {
-		return nil
-	}
-	_, err := parseQuota(data)
-	return err
-}
-
-// passed reports whether growth takes what is there beyond the limit. What does not grow passes nothing.
-func (limit amount) passed(there, growth amount) bool {
-	return growth.nodes > 0 && limit.nodes >= 0 && there.nodes+growth.nodes > limit.nodes ||
-		growth.bytes > 0 && limit.bytes >= 0 && there.bytes+growth.bytes > limit.bytes
-}
-
 // quotaTable holds what the limits nodes and the setting say. It is no part of a snapshot, because the nodes are.
 type quotaTable struct {
-	nodes   *nodeTable
-	byPath  map[string]quota // by the path that they limit
-	lenient bool             // hard limits are soft ones
-	passed  int64            // see Tree.SoftQuotaPassed
+	nodes    *nodeTable
+	byPath   map[string]quota // by the path that they limit
+	lenient  bool             // hard limits are soft ones
+	complete bool             // see CountEverything
+	passed   int64            // see Tree.SoftQuotaPassed
 }
+
+// CountEverything turns on what feature level 4 adds to quotas; see the package comment. A snapshot does not record that, so
+// the caller repeats the call for a tree that it has loaded.
+func CountEverything(t *Tree) { t.quotas.complete = true }
 
 // affords reports whether the quotas allow a write. They stop clients, and not what the server itself writes as super, such
 // as history, which has bounds of its own and would end unseen.
-func (w *write) affords(path string, growth amount) bool {
+func (w *write) affords(path string, g growth) bool {
 	quotas := &w.tree.quotas
-	return len(quotas.byPath) == 0 || w.who.Session == 0 && sdk.IsSuper(w.who.Identities) || quotas.allow(path, growth, &w.passed)
+	return len(quotas.byPath) == 0 || w.who.Session == 0 && sdk.IsSuper(w.who.Identities) || quotas.allow(path, g, &w.passed)
 }
 
 // allow reports whether all quotas on path and above it have room for the growth. It counts in passed those whose limits
 // the growth exceeds and may exceed.
-func (t *quotaTable) allow(path string, growth amount, passed *int64) bool {
+func (t *quotaTable) allow(path string, g growth, passed *int64) bool {
 	for governed := range line(path) {
 		q, ok := t.byPath[governed]
 		if !ok {
 			continue
 		}
 		there := t.nodes.extent(t.nodes.find(governed))
-		hard := q.hard.passed(there, growth)
+		hard := q.hard.passed(there, g) || t.complete && q.totalPassed(there, g)
 		if hard && !t.lenient {
 			return false
 		}
-		if hard || q.soft.passed(there, growth) {
+		if hard || q.soft.passed(there, g) {
 			*passed++
 		}
 	}
@@ -191,7 +132,11 @@ func (t *quotaTable) settle(effects []Effect, set func(at number, data []byte, r
 	for governed := range touched {
 		if at := t.nodes.find(quotaPath + governed + "/" + statsName); at != 0 {
 			there := t.nodes.extent(t.nodes.find(governed))
-			set(at, fmt.Appendf(nil, "count=%d,bytes=%d", there.nodes, there.bytes), t.nodes.revision(t.nodes.at(at)))
+			text := fmt.Appendf(nil, "count=%d,bytes=%d", there.nodes, there.bytes)
+			if t.complete && t.byPath[governed].total >= 0 {
+				text = fmt.Appendf(text, "=;total=%d", there.total()) // ZooKeeper adds keys so, for its older clients
+			}
+			set(at, text, t.nodes.revision(t.nodes.at(at)))
 		}
 	}
 }

@@ -12,7 +12,7 @@ func (w *write) setData(op *sdk.Op) (sdk.Result, sdk.Code) {
 	_, encoded, data := t.nodes.records.at(n.record)
 	rev := parseRevision(encoded)
 	old := Version{Stamp: rev.stamp(n), Number: rev.version, Data: data}
-	if !w.affords(op.Path, amount{0, int64(len(op.Data) - len(old.Data))}) {
+	if !w.affords(op.Path, growth{amount: amount{bytes: int64(len(op.Data) - len(old.Data))}}) {
 		return sdk.Result{}, sdk.CodeQuotaExceeded
 	}
 	if !matches(op.Version, rev.version) {
@@ -66,6 +66,10 @@ func (w *write) setACL(op *sdk.Op) (sdk.Result, sdk.Code) {
 	rev := t.nodes.revision(n)
 	if !matches(op.Version, rev.aversion) {
 		return sdk.Result{}, sdk.CodeBadVersion
+	}
+	more := ACLBytes(acl) - ACLBytes(t.nodes.entries(n))
+	if !w.affords(op.Path, growth{amount{meta: more}, t.nodes.size(n).meta + more}) {
+		return sdk.Result{}, sdk.CodeQuotaExceeded
 	}
 	rev.aversion = next(rev.aversion)
 	t.revise(at, rev)

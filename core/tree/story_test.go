@@ -109,7 +109,8 @@ func (s *story) line(t *testing.T, w []string) {
 		s.printf("%q", s.tree.EphemeralsBelow(integer(t, w[1]), prefix))
 	case "quotas":
 		for _, path := range slices.Sorted(maps.Keys(s.tree.quotas.byPath)) {
-			s.printf("%s %+v", path, s.tree.quotas.byPath[path])
+			q := s.tree.quotas.byPath[path]
+			s.printf("%s {soft:%+v hard:%+v}", path, q.soft, q.hard)
 		}
 		s.printf("soft limits passed: %d", s.tree.SoftQuotaPassed())
 	case "sweepable":

@@ -85,7 +85,7 @@ func (t *Tree) link(at number, path string, back bool) {
 	t.layers.arriving(t, at, back)
 	t.nodes.adopt(at, len(path), back)
 	t.owners.own(n.owner, at)
-	t.nodes.grow(n, amount{1, int64(len(t.nodes.data(n)))})
+	t.nodes.grow(n, t.nodes.size(n))
 }
 
 // unlink is the opposite of link, of a node without children, and ends its lease and its attachment. The node keeps
@@ -93,7 +93,7 @@ func (t *Tree) link(at number, path string, back bool) {
 func (t *Tree) unlink(at number, path string) {
 	n := t.nodes.at(at)
 	t.layers.leaving(t, at)
-	t.nodes.grow(n, amount{-1, -int64(len(t.nodes.data(n)))})
+	t.nodes.grow(n, t.nodes.size(n).negated())
 	t.nodes.disinherit(at, len(path))
 	t.leases.end(at)
 	t.hold(at, 0)
@@ -123,7 +123,7 @@ func (t *Tree) view(at number) (v view) {
 	v.holder, v.revisions = t.holders.of(at), t.counters.of(at)
 	if n.family != 0 {
 		f := t.nodes.families.at(n.family)
-		v.creations, v.pzxid, v.children = f.creations, f.pzxid, f.children
+		v.creations, v.pzxid, v.children = f.creations, f.pzxid, int64(f.children)
 	}
 	return v
 }

@@ -205,13 +205,14 @@ func TestQuotasCostNothingWhereThereAreNone(t *testing.T) {
 }
 
 func TestLimitsOfEverySizeAreRead(t *testing.T) {
-	none := quota{soft: amount{-1, -1}, hard: amount{-1, -1}}
+	none := quota{soft: limit{-1, -1}, hard: limit{-1, -1}, total: -1}
 	for text, want := range map[string]quota{
-		"count=3,bytes=4":                            {soft: amount{3, 4}, hard: amount{-1, -1}},
-		"count=-1,bytes=-1=;countHardLimit=2":        {soft: amount{-1, -1}, hard: amount{2, -1}},
-		"byteHardLimit=9223372036854775807":          {soft: amount{-1, -1}, hard: amount{-1, math.MaxInt64}},
+		"count=3,bytes=4":                            {soft: limit{3, 4}, hard: limit{-1, -1}, total: -1},
+		"count=-1,bytes=-1=;countHardLimit=2":        {soft: limit{-1, -1}, hard: limit{2, -1}, total: -1},
+		"byteHardLimit=9223372036854775807":          {soft: limit{-1, -1}, hard: limit{-1, math.MaxInt64}, total: -1},
+		"count=-1,bytes=-1=;totalHardLimit=9":        {soft: none.soft, hard: none.hard, total: 9},
 		"byteHardLimit=9223372036854775808":          none,
-		strings.Repeat(",", maxLimits-7) + "count=3": {soft: amount{3, -1}, hard: amount{-1, -1}},
+		strings.Repeat(",", maxLimits-7) + "count=3": {soft: limit{3, -1}, hard: limit{-1, -1}, total: -1},
 		strings.Repeat(",", maxLimits-6) + "count=3": none,
 	} {
 		if got, _ := parseQuota([]byte(text)); got != want {

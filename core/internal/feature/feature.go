@@ -13,7 +13,7 @@ const (
 	First = 1
 	// Newest is the newest level that this release supports. A release that adds a kind of record, or changes the format of
 	// snapshots, needs a new one.
-	Newest = 3
+	Newest = 4
 )
 
 // Feature is a behaviour that all members of a cluster must share. Its value is the level that introduced it.
@@ -36,12 +36,17 @@ const (
 	Migration        Feature = 2 // the cluster can follow a ZooKeeper ensemble
 )
 
-// The features of level 3.
+// The features of level 3, which release 0.3.0 introduced.
 const (
 	RuleKinds   Feature = 3 // a rule can be a schema, an expression or a built-in validator, and can keep the rule before it
 	RuleAuthors Feature = 3 // the tree records who wrote each rule
 	Extensions  Feature = 3 // the writes and checks that only Grove has, such as put, and leases
 	Restores    Feature = 3 // the log of a restored cluster says where the backup has ended
+)
+
+// The features of level 4.
+const (
+	StoredBytes Feature = 4 // quotas, the history and leases limit names and ACLs, and a superuser's quota is read-only
 )
 
 // Has reports whether a cluster at this level uses a feature.

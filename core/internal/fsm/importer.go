@@ -22,6 +22,7 @@ type Importer struct {
 // ones.
 func NewImporter(m *Machine, zxid int64) *Importer {
 	m.Level, m.Zxid, m.Migration.Phase = feature.Newest, zxid, PhaseCopying
+	m.adoptLevel()
 	return &Importer{machine: m, missingACL: make(map[string]struct{})}
 }
 

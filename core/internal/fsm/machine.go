@@ -45,6 +45,14 @@ func (m *Machine) Replace(s *State) {
 	m.Feed.SetCalendar(m.Calendar)
 	m.Roster.SetLevel(uint64(m.Level))
 	m.history.Calendar = m.Calendar
+	m.adoptLevel()
+}
+
+// adoptLevel tells the tree and the history which features the level has, and loads the history.
+func (m *Machine) adoptLevel() {
+	if m.history.CountsNames = m.Level.Has(feature.StoredBytes); m.history.CountsNames {
+		tree.CountEverything(m.Tree)
+	}
 	m.history.Load(m.Tree)
 }
 
@@ -127,7 +135,9 @@ func (m *Machine) applyRaise(level feature.Level) {
 	if !m.Level.Has(feature.AtomicMemberList) {
 		m.Tree.Unversion(MembersPath, nil)
 	}
-	m.Level = level
+	if m.Level = level; level.Has(feature.StoredBytes) {
+		m.adoptLevel()
+	}
 	if m.Roster.SetLevel(uint64(level)) {
 		m.writeMemberList()
 	}

@@ -116,3 +116,40 @@ func TestSnapshotHasTheWholeState(t *testing.T) {
 		restored.Replace(state)
 	}
 }
+
+// A quota limits names from the record that raises the level to 4, and also on a machine that starts from a snapshot.
+func TestQuotaCountsNamesFromLevel4(t *testing.T) {
+	m, seq := New(feed.Default()), uint64(0)
+	creates := func(path, data string) bool {
+		record := create(seq, path)
+		record.Op.Mode, record.Op.Data = sdk.ModePersistent, []byte(data)
+		seq++
+		apply(t, m, 1000, record)
+		_, exists := m.Tree.Stat(path)
+		return exists
+	}
+	apply(t, m, 1000, open, txn.Txn{Kind: txn.Raise, Level: 3})
+	creates("/team", "")
+	creates("/zookeeper/quota/team", "")
+	creates("/zookeeper/quota/team/zookeeper_limits", "byteHardLimit=10")
+	long := "/team/" + string(bytes.Repeat([]byte("n"), 30_000))
+	if !creates(long+"a", "") {
+		t.Error("level 3 refuses a long name")
+	}
+	apply(t, m, 1000, txn.Txn{Kind: txn.Raise, Level: 4})
+	if creates(long+"b", "") {
+		t.Error("level 4 accepts a long name")
+	}
+	var saved bytes.Buffer
+	err := m.Tree.Save(&saved)
+	state := m.State
+	if err == nil {
+		state.Tree, err = tree.Load(&saved)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	if m.Replace(&state); creates(long+"c", "") || !creates("/team/short", "") {
+		t.Error("the loaded tree has another quota")
+	}
+}

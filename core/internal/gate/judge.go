@@ -20,6 +20,7 @@ var checks = [...]func(*Session, []sdk.Identity, *sdk.Op) *sdk.Rejection{
 	(*Session).checkRoom,
 	(*Session).checkLevel,
 	(*Session).checkSystemNodes,
+	(*Session).checkQuotas,
 }
 
 // JudgeEagerly decides whether a write enters the log. The earlier writes of the session may still be pending. It may take

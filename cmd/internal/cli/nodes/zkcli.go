@@ -36,7 +36,7 @@ var zkCliAdvice = map[string]string{
 
 const (
 	noShellAdvice = "there is no shell: each command of grove opens a session and closes it"
-	quotaAdvice   = "a quota is a node below /zookeeper/quota: see 'grove manual zookeeper'"
+	quotaAdvice   = "type 'grove quota', which sets, lists and deletes quotas"
 )
 
 // zkCliCommands returns a hidden command for each entry of zkCliAdvice. It fails with that advice.

@@ -1,0 +1,104 @@
+package quota
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/config/parse"
+	"github.com/grove-coordination/grove/cmd/internal/own"
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/client"
+)
+
+func setCommand(env *cli.Env) *cobra.Command {
+	changes := numbers{} // a negative number removes a limit
+	cmd := &cobra.Command{
+		Use:   "set PATH",
+		Short: "Set hard limits for a node and everything below it",
+		Long: "Set hard limits for a node and everything below it. The server refuses a write that would exceed one. Limits\n" +
+			"without a flag stay as they are, and the value none removes one.",
+		Example: "  grove quota set /team --total 100MiB --nodes 50000",
+		Args:    checkPath,
+		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
+			if err := set(ctx, c, args[0], changes); err != nil {
+				return err
+			}
+			return warn(ctx, env.Out, c, args[0])
+		}),
+	}
+	limit := func(flag, key, usage string, read func(string) (int64, error)) {
+		cmd.Flags().Func(flag, usage, func(value string) (err error) {
+			if changes[key] = -1; value != "none" {
+				changes[key], err = read(value)
+			}
+			return err
+		})
+	}
+	limit("total", "totalHardLimit", "`SIZE` of all that is stored: data, names, ACLs, and 64 bytes for each node", readSize)
+	limit("data", "byteHardLimit", "`SIZE` of the data alone, as ZooKeeper counts it", readSize)
+	limit("nodes", "countHardLimit", "`NUMBER` of nodes, with PATH itself", readCount)
+	cmd.MarkFlagsOneRequired("total", "data", "nodes")
+	return cmd
+}
+
+func readSize(text string) (int64, error) { return parse.Size(text) }
+
+func readCount(text string) (int64, error) {
+	n, err := strconv.ParseInt(text, 10, 64)
+	if err != nil || n < 0 {
+		return 0, errors.New("give a number such as 1000, or none")
+	}
+	return n, nil
+}
+
+// set changes some limits of a quota, and creates its missing nodes, in one transaction.
+func set(ctx context.Context, c *client.Client, path string, changes numbers) error {
+	node := root + path + "/" + limitsName
+	text, stat, err := c.Get(ctx, node)
+	write := sdk.Op{Kind: sdk.OpSetData, Path: node, Version: stat.Version}
+	if errors.Is(err, sdk.CodeNoNode) {
+		write = sdk.Op{Kind: sdk.OpCreate, Path: node, ACL: sdk.OpenACL()}
+	} else if err != nil {
+		return err
+	}
+	limits := parseNumbers(text)
+	maps.Copy(limits, changes)
+	maps.DeleteFunc(limits, func(_ string, limit int64) bool { return limit < 0 })
+	write.Data = limits.text()
+
+	var ops []sdk.Op
+	for missing := root + path + "/" + statsName; missing != root; missing, _ = sdk.SplitPath(missing) {
+		_, exists, err := c.Exists(ctx, missing)
+		if err != nil {
+			return err
+		} else if exists {
+			break
+		}
+		ops = append([]sdk.Op{{Kind: sdk.OpCreate, Path: missing, ACL: sdk.OpenACL()}}, ops...)
+	}
+	_, err = c.Multi(ctx, append(ops, write)...)
+	return err
+}
+
+// warn prints a warning if a quota is for a node that does not exist, or if every client can lift it.
+func warn(ctx context.Context, out *cli.Output, c *client.Client, path string) error {
+	if _, exists, err := c.Exists(ctx, path); err == nil && !exists {
+		fmt.Fprintf(out.Stderr, "warning: %s does not exist yet\n", path)
+	}
+	for node := root + path + "/" + limitsName; node != ""; node, _ = sdk.SplitPath(node) {
+		open, err := own.Open(ctx, c, node)
+		if errors.Is(err, sdk.CodeNoAuth) || err == nil && open == "" {
+			return nil
+		} else if err != nil {
+			return err
+		}
+	}
+	fmt.Fprintf(out.Stderr, "warning: every client can change the quota of %s; 'grove manual security' says how to protect it\n", path)
+	return nil
+}

@@ -1,0 +1,37 @@
+package gate
+
+import (
+	"fmt"
+
+	"github.com/grove-coordination/grove/core/internal/feature"
+	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/store"
+	"github.com/grove-coordination/grove/core/tree"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// checkQuotas refuses a change of a quota that the writer may not make, and a limit that the cluster would not enforce yet.
+// The check precedes the log, so members of all releases apply the same records.
+func (s *Session) checkQuotas(who []sdk.Identity, op *sdk.Op) *sdk.Rejection {
+	if op.Kind != sdk.OpMulti {
+		return checkQuota(s.cfg.Store, who, op, -1)
+	}
+	for i := range op.Ops {
+		if refusal := checkQuota(s.cfg.Store, who, &op.Ops[i], i); refusal != nil {
+			return refusal
+		}
+	}
+	return nil
+}
+
+func checkQuota(st *store.Store, who []sdk.Identity, op *sdk.Op, index int) *sdk.Rejection {
+	switch {
+	case !tree.ConcernsQuotas(op.Path):
+	case !store.Get(st, func(s *fsm.State) bool { return tree.MayChangeQuotas(s.Tree, who, op) }):
+		return &sdk.Rejection{Op: index, Code: sdk.CodeNoAuth}
+	case tree.SetsTotal(op.Path, op.Data) && !st.Level().Has(feature.StoredBytes):
+		reason := fmt.Sprintf("a limit of all stored bytes needs feature level %d, which 'grove member upgrade' turns on", feature.StoredBytes)
+		return &sdk.Rejection{Op: index, Code: sdk.CodeBadArguments, Reason: reason}
+	}
+	return nil
+}

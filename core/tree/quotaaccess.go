@@ -1,0 +1,60 @@
+package tree
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// ZooKeeper's setquota gives the nodes of a quota the open ACL, with which the client that it limits could lift it. So the
+// open ACL has another meaning there: the nearest node above that is not open decides.
+
+// MayChangeQuotas reports whether a client may make one write, as far as the write concerns quotas or their setting. The
+// server asks before the write enters the log. Write still checks the ACL of the node itself.
+func MayChangeQuotas(t *Tree, who []sdk.Identity, op *sdk.Op) bool {
+	switch info := op.Kind.Info(); {
+	case !info.Modifies || !ConcernsQuotas(op.Path):
+		return true
+	case op.Path == settingPath:
+	case info.OnParent:
+		parent, _ := sdk.SplitPath(op.Path)
+		return t.quotas.permits(parent, who, info.Perm)
+	default:
+		return t.quotas.permits(op.Path, who, info.Perm)
+	}
+	for governed := range t.quotas.byPath { // the setting can lift all of them
+		if !t.quotas.permits(quotaPath+governed+"/"+limitsName, who, sdk.PermWrite) {
+			return false
+		}
+	}
+	return t.quotas.permits(quotaPath, who, sdk.PermWrite)
+}
+
+// ConcernsQuotas reports whether a path is at or below /zookeeper/quota, or is that of the setting for all quotas.
+func ConcernsQuotas(path string) bool { return path == settingPath || sdk.Below(path, quotaPath) }
+
+// permits asks the deepest node on the way to path whose ACL does not give the permission to everybody.
+func (t *quotaTable) permits(path string, who []sdk.Identity, perm sdk.Perm) bool {
+	at := t.nodes.root
+	decisive := t.nodes.entries(t.nodes.at(at))
+	for name := range strings.SplitSeq(path[1:], "/") {
+		if at = t.nodes.child(at, name); at == 0 {
+			break
+		}
+		if acl := t.nodes.entries(t.nodes.at(at)); !Permits(acl, nil, perm) {
+			decisive = acl
+		}
+	}
+	return Permits(decisive, who, perm)
+}
+
+// aclFor returns the ACL that a new child of parent gets. Where every client may set quotas, no node above can protect the
+// quota of a superuser, so its nodes become read-only instead of open.
+func (t *quotaTable) aclFor(parent string, who []sdk.Identity, acl []sdk.ACL) []sdk.ACL {
+	if t.complete && sdk.Below(parent, quotaPath) && sdk.IsSuper(who) && slices.Equal(acl, sdk.OpenACL()) &&
+		t.permits(quotaPath, nil, sdk.PermWrite) {
+		return []sdk.ACL{readable}
+	}
+	return acl
+}
