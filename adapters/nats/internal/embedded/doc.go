@@ -2,7 +2,7 @@
 //
 // [Start] starts a [Server] with its users, its TLS and a lock on its folder. Only the adapter may publish changes or alter
 // streams on that server. [Disk] keeps the stream within the free disk space, and [StallDetector] tells when the server has
-// stopped storing messages and needs a restart.
+// stopped storing messages and needs a restart. A goroutine of the server disconnects clients that leave too much unread.
 //
 // The package publishes nothing and knows nothing of the tree or of other members. Package nats starts a standalone server
 // with it. Package cluster starts servers that belong to a NATS cluster.

@@ -1,6 +1,7 @@
 package embedded
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -48,15 +49,16 @@ type Config struct {
 // messages of the last seconds may be missing, and the publisher sends them again.
 type Server struct {
 	*server.Server
-	keys     ownKeys
-	access   *Access
-	guard    sdk.LoginGuard // may be nil
-	denied   forbidden
-	greeting greeting
-	log      *serverLog
-	outdated chan struct{} // see Outdated
-	outdate  func()        // closes it
-	lock     io.Closer     // holds the lock of StoreDir
+	keys         ownKeys
+	access       *Access
+	guard        sdk.LoginGuard // may be nil
+	denied       forbidden
+	greeting     greeting
+	log          *serverLog
+	outdated     chan struct{} // see Outdated
+	outdate      func()        // closes it
+	stopWatching func()        // ends the goroutine of limitUnread
+	lock         io.Closer     // holds the lock of StoreDir
 }
 
 // Start starts a server and waits until it accepts connections. If adjust is not nil, it may change the options first.
@@ -100,6 +102,10 @@ func Start(c Config, log *slog.Logger, adjust func(*server.Options) error) (*Ser
 	ns.SetLoggerV2(s.log, false, false, false)
 	s.Server, s.lock = ns, lock
 	c.Access.attach(s, rules)
+	var watching sync.WaitGroup
+	life, end := context.WithCancel(context.Background())
+	watching.Go(func() { s.limitUnread(life) })
+	s.stopWatching = func() { end(); watching.Wait() }
 	if err := s.run(fatal); err != nil {
 		s.Stop()
 		return nil, fmt.Errorf("embedded server: %w", err)
@@ -124,6 +130,7 @@ func (s *Server) run(fatal <-chan string) error {
 
 // Stop shuts the server down and unlocks its folder. When it returns, all stored messages are on disk.
 func (s *Server) Stop() {
+	s.stopWatching()
 	s.Shutdown()
 	s.WaitForShutdown()
 	_ = s.lock.Close()

@@ -1,0 +1,43 @@
+package embedded
+
+import (
+	"bufio"
+	"fmt"
+	"log/slog"
+	"net"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+)
+
+func TestOnlyTheClientThatDoesNotReadIsDisconnected(t *testing.T) {
+	s, err := Start(Config{Listen: "127.0.0.1:0", Subject: "grove"}, slog.New(slog.DiscardHandler), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Stop()
+	deaf, err := net.Dial("tcp", s.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer deaf.Close()
+	fmt.Fprint(deaf, "CONNECT {\"verbose\":false}\r\nSUB news 1\r\nPING\r\n")
+	for lines := bufio.NewScanner(deaf); lines.Scan() && lines.Text() != "PONG"; {
+	}
+	good, err := nats.Connect(s.ClientURL(), nats.NoReconnect(), nats.Timeout(time.Minute))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer good.Close()
+	for sent := 0; s.NumClients() == 2; sent++ { // the kernel takes the first megabytes
+		if sent == minUnread>>20 {
+			t.Fatal("the client is still connected")
+		}
+		_, _ = good.Publish("news", make([]byte, 1<<20)), good.FlushTimeout(time.Minute)
+		s.dropUnread(1 << 20)
+	}
+	if err := good.FlushTimeout(time.Minute); err != nil {
+		t.Errorf("the client that reads: %v", err)
+	}
+}
