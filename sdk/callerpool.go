@@ -2,9 +2,9 @@ package sdk
 
 import "sync"
 
-// A CallerPool lends sessions to the clients of a frontend whose clients all have the same identities. A client has a session
-// to itself while it has calls in flight. So it waits behind no other client, and the gate can slow it down alone. Clients
-// share a session only while all are in use. Many goroutines may use the pool at once.
+// A CallerPool lends sessions to the clients of a frontend whose clients all have the same identities. A client has a
+// session to itself while it has calls in flight. So it waits behind no other client, and the gate can slow it down alone.
+// Clients share a session only while all are in use. Many goroutines may use the pool at once.
 type CallerPool struct {
 	mu    sync.Mutex // guards the fields below
 	slots []poolSlot

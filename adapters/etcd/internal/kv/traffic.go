@@ -35,7 +35,7 @@ func newTraffic() traffic {
 	return traffic{writing: semaphore.NewWeighted(allWrites), room: semaphore.NewWeighted(maxInFlight)}
 }
 
-// enter waits until a write may make an attempt after so many conflicts. The caller must call leave, unless there is an error.
+// enter waits until a write may make an attempt after so many conflicts. The caller must call leave afterwards.
 func (t traffic) enter(ctx context.Context, own *client.Client, conflicts int) (leave func(), err error) {
 	share, weight := own.Writes, int64(1)
 	if conflicts%exclusiveEvery == exclusiveEvery-1 {

@@ -1,7 +1,7 @@
 // Package port serves gRPC and HTTP/1 at one address, with or without TLS, as etcd does.
 //
-// Serve has a goroutine for each server, one for the budget, one that accepts, and one for each connection until its protocol
-// is known. They all end before it returns.
+// Serve has a goroutine for each server, one for the budget, one that accepts, and one for each connection until its
+// protocol is known. They all end before it returns.
 package port
 
 import (

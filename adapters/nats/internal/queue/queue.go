@@ -1,7 +1,8 @@
 // Package queue lets the requests of NATS clients wait within a limit of memory, and serves the clients in turn.
 //
 // NATS does not say who has sent a request, so [ClientOf] tells clients apart by their inboxes. The requests of one client
-// keep their order. Nothing can slow a sender down, so a full queue refuses the newest requests of the client that holds most.
+// keep their order. Nothing can slow a sender down, so a full queue refuses the newest requests of the client that
+// holds most.
 //
 // Each worker is a goroutine, which ends with [Queue.Close].
 package queue
