@@ -60,7 +60,7 @@ var harms = map[string]struct {
 	"an entry after the snapshot": {flip("wal/*.wal", "record 12"), true},
 	"the last entry":              {flip("wal/*.wal", "record 15"), true},
 	"the state":                   {flip("snapshots/*/state.bin", "grovsnp"), true},
-	"the metadata":                {flip("snapshots/*/meta.json", `"Index":1`), true},
+	"the metadata":                {flip("snapshots/*/meta.json", `"ConfigurationIndex":1`), true},
 	"all snapshots":               {removeAll("snapshots"), true},
 	"all log files":               {removeAll("wal/*.wal"), true},
 	"the term":                    {flip("wal/wal-meta.db", "CurrentTerm"), false},
@@ -97,6 +97,15 @@ func checkRepaired(t *testing.T, n *testNode) {
 	t.Helper()
 	if report := n.log.Integrity(); report.Found == 0 || len(report.Unrepaired) > 0 {
 		t.Errorf("%s: %+v, want damage that is repaired", n.cfg.ID, report)
+	}
+}
+
+// checkCanLead hands the leadership to a node. Raft reports success as soon as the old leader has stepped down.
+func checkCanLead(t *testing.T, c *testNodes, n *testNode) {
+	t.Helper()
+	c.makeLeader(n)
+	if leader, _ := c.leader(); leader != n {
+		t.Fatalf("%s leads, want %s", leader.cfg.ID, n.cfg.ID)
 	}
 }
 
@@ -139,7 +148,7 @@ func TestStoppedMemberIsDamaged(t *testing.T) {
 			inBubble(t, 3, keepSomeLog, func(t *testing.T, c *testNodes) {
 				n, others := c.leader() // only a node that has led is sure to have stored a vote
 				leader := others[0]
-				c.makeLeader(leader)
+				checkCanLead(t, c, leader)
 				want := fillNodes(t, c)
 				c.stop(n)
 				c.kill(leader)
@@ -147,7 +156,7 @@ func TestStoppedMemberIsDamaged(t *testing.T) {
 				c.start(n)
 				checkRecords(t, c, want)
 				checkRepaired(t, n)
-				c.makeLeader(n)
+				checkCanLead(t, c, n)
 			})
 		})
 	}
@@ -248,7 +257,7 @@ func TestDamagedMemberElectsNoLeaderThatLacksItsEntries(t *testing.T) {
 		c.net.Heal()
 		c.start(leader)
 		checkRecords(t, c, want)
-		c.makeLeader(damaged)
+		checkCanLead(t, c, damaged)
 	})
 }
 
@@ -291,12 +300,16 @@ func TestMembersFillEachOthersGaps(t *testing.T) {
 				must(t, flip("wal/*.wal", fmt.Sprint("record ", lost[i]))(n.cfg.Dir))
 				go func() { refusals <- c.open(n) }()
 			}
+			var refusal error
+			if lost[0] == lost[2] {
+				refusal = disk.ErrDamaged
+			}
 			for range c.nodes {
-				if err := <-refusals; errors.Is(err, disk.ErrDamaged) != (lost[0] == lost[2]) {
+				if err := <-refusals; !errors.Is(err, refusal) {
 					t.Errorf("entries %v are lost: opened with %v", lost, err)
 				}
 			}
-			if lost[0] != lost[2] {
+			if refusal == nil {
 				checkRecords(t, c, want)
 			}
 		})
