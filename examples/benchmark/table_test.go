@@ -153,7 +153,9 @@ func TestEventsTable(t *testing.T) {
 }
 
 func TestPartsChooseTasks(t *testing.T) {
-	for parts, want := range map[string]int{"one": 0, "locks": 2, "events": 4, "writes,events": 10, "etcd": 4, "three": 16, defaultParts: 18} {
+	for parts, want := range map[string]int{
+		"one": 0, "locks": 2, "events": 4, "writes,events": 10, "etcd": 4, "fairness": 1, "three": 17, defaultParts: 19,
+	} {
 		if got := choose(ofThree(quick), "three", strings.Split(parts, ",")); len(got) != 1+want {
 			t.Errorf("--parts %s runs %d tasks on three servers after the warm-up, want %d", parts, len(got)-1, want)
 		}
