@@ -11,17 +11,27 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// Audited is a write or an operator's request that a client of this node has asked for, and what came of it.
+// Audited is a write or an operator's request that a client of this node has asked for, and what came of it. Or it
+// lists nodes that the server has deleted.
 type Audited struct {
 	Session int64
-	Who     []sdk.Identity // what the connection has proved to be, its address included
+	Who     []sdk.Identity // the identities of the connection, its address included
+	Claimed []sdk.Identity // those of Who that the server has not verified: digest logins, and what a plugin asserts
 	Op      sdk.Op         // without data; it must not be changed
 	Reply   sdk.Message    // of a write that was refused before it came to the log, without a zxid
-	Reason  string         // why it was refused; "" if it was not, or if the code says everything
+	Reason  string         // why it was refused; "" if it was not, or if the code says everything; it quotes no data
+
+	Validator string // the rule that refused the write
 
 	Frontend string // the plugin through which the client came; "" for a built-in frontend
 
 	Ended []string // instead of Op: the ephemeral nodes that were deleted with the session
+
+	// Cause is set instead of an Op when the server has deleted nodes: leaseExpired or leaseRevoked, with the id in Op.Lease,
+	// nodeExpired for a container or a node with a time to live, or moduleUnused.
+	Cause   string
+	Deleted []string
+	Cleared []string // the nodes of the lease that have only lost their data, because they have other children
 
 	// Operation is set for an operator's request: reconfig, raiseLevel, migrate, backup, endSession, join or frontend.
 	// Op then has only the kind of the operation that carried it, Reply has the server's last zxid, and the request
@@ -33,15 +43,33 @@ type Audited struct {
 // auditor reports to Config.Audit, which may be nil.
 type auditor func(*Audited)
 
-// naming returns an auditor that adds the name of each session's plugin.
-func (audit auditor) naming(plugins *frontends.Names) auditor {
+// naming returns an auditor that adds the name of each session's plugin, and what is only claimed.
+func (audit auditor) naming(plugins *frontends.Names, isSuper func(sdk.Identity) bool) auditor {
 	if audit == nil {
 		return nil
 	}
 	return func(a *Audited) {
 		a.Frontend = plugins.Of(a.Session)
+		a.Claimed = claimed(a.Who, a.Frontend, isSuper)
 		audit(a)
 	}
+}
+
+// claimed returns the identities that the server has not verified. Any password gives a digest identity, and the server
+// knows the right one only for a superuser. Of a plugin's session it otherwise knows only which plugin has opened it.
+func claimed(who []sdk.Identity, plugin string, isSuper func(sdk.Identity) bool) (list []sdk.Identity) {
+	verified := func(id sdk.Identity) bool {
+		if id.Scheme == sdk.SchemeDigest {
+			return isSuper(id)
+		}
+		return plugin == "" || id == sdk.Identity{Scheme: sdk.SchemeFrontend, ID: plugin}
+	}
+	for _, id := range who {
+		if !verified(id) && (id != sdk.Super || !slices.ContainsFunc(who, verified)) { // the server adds super for those
+			list = append(list, id)
+		}
+	}
+	return list
 }
 
 // write reports a write that was applied. The controller has already reported a reconfig.
@@ -53,6 +81,9 @@ func (audit auditor) write(t *txn.Txn, reply *sdk.Message) {
 
 func isAudited(kind sdk.OpKind) bool { return kind.Writes() && kind.Info().Audit != "" }
 
+// hiddenReason replaces a reason that may quote the data of the write, or of nodes that a validator has read.
+const hiddenReason = "the reason may quote data: 'grove validator denials' shows it"
+
 // refusal reports a write that was refused before it came to the log. It ignores a nil refusal.
 func (audit auditor) refusal(session int64, who []sdk.Identity, op *sdk.Op, refusal *sdk.Rejection) {
 	if audit == nil || refusal == nil || !isAudited(op.Kind) {
@@ -61,18 +92,11 @@ func (audit auditor) refusal(session int64, who []sdk.Identity, op *sdk.Op, refu
 	copied := withoutData(op)
 	fsm.ClonePaths(&copied) // op is lent
 	ownACL(&copied)
-	audit(&Audited{Session: session, Who: who, Op: copied, Reply: sdk.Message{Code: refusal.Code}, Reason: refusal.Reason})
-}
-
-// end reports the ephemeral nodes that end with a session, if this server knows its client. The caller holds the state, and
-// the session is still there.
-func (audit auditor) end(state *fsm.State, session int64, who []sdk.Identity) {
-	if audit == nil || who == nil {
-		return
+	a := &Audited{Session: session, Who: who, Op: copied, Reply: sdk.Message{Code: refusal.Code}, Reason: refusal.Reason}
+	if a.Validator = refusal.Validator; a.Validator != "" || refusal.Private {
+		a.Reason = hiddenReason
 	}
-	if paths := state.Tree.Ephemerals(session); len(paths) > 0 {
-		audit(&Audited{Session: session, Who: who, Ended: paths, Reply: sdk.Message{Zxid: state.Zxid}})
-	}
+	audit(a)
 }
 
 // operator reports an operator's request.

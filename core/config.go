@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -42,8 +43,8 @@ type Config struct {
 
 	Timings Timings
 
-	// Audit is called with every write and every operator's request of a client of this node, and when ephemeral nodes end
-	// with a session. It must not wait. Nil: not called.
+	// Audit is called with every write and every operator's request of a client of this node, and when the server deletes
+	// nodes; for those, one member of the cluster calls it as a rule. It must not wait. Nil: not called.
 	Audit func(*Audited)
 
 	SlowWrite time.Duration // a client's write or read that takes longer is logged; 0: none is
@@ -173,4 +174,12 @@ func setDefault[T comparable](v *T, to T) {
 	if *v == zero {
 		*v = to
 	}
+}
+
+// isSuper reports whether an identity is that of a superuser.
+func (c *Config) isSuper(identity sdk.Identity) bool {
+	if c.IsSuper != nil {
+		return c.IsSuper(identity)
+	}
+	return slices.Contains(c.Super, identity)
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/grove-coordination/grove/core/internal/frontends"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/resume"
 	"github.com/grove-coordination/grove/core/internal/store"
@@ -23,6 +24,7 @@ type connections struct {
 	state      *fsm.State
 	stateLock  *sync.RWMutex
 	resume     *resume.Service
+	plugins    *frontends.Names
 	maxWatches int // of one session
 
 	mu      sync.Mutex
@@ -91,14 +93,20 @@ func (c *connections) writer(t *txn.Txn) *session.Served {
 	return nil
 }
 
-// takeOwner returns the client of a session that ends, or nil if another server has served it last. The caller holds the
-// state.
-func (c *connections) takeOwner(id int64) []sdk.Identity {
-	who := c.owners[id]
-	delete(c.owners, id)
+// client returns the client of a session. It reports false if another server has served the session last, or if this one
+// has restarted since. The caller holds the state.
+func (c *connections) client(id int64) (who []sdk.Identity, known bool) {
 	if served := c.served[id]; served != nil {
-		return served.Identities()
+		return served.Identities(), true
 	}
+	who, known = c.owners[id]
+	return who, known
+}
+
+// takeOwner returns the client of a session that ends, or nil if this server does not know it. The caller holds the state.
+func (c *connections) takeOwner(id int64) []sdk.Identity {
+	who, _ := c.client(id)
+	delete(c.owners, id)
 	return who
 }
 
@@ -117,6 +125,9 @@ func (c *connections) leave(s *session.Served) {
 	}
 	c.resume.Disconnected(s)
 	delete(c.readers, s)
+	if info.ReadOnly && c.state.Sessions.Get(info.ID) == nil { // no record will end this session
+		c.plugins.Set(info.ID, "")
+	}
 	if c.served[info.ID] == s {
 		delete(c.served, info.ID)
 		if lives {

@@ -129,6 +129,9 @@ func (n machine) Notify(notice fsm.Notice) error {
 		}
 	case fsm.NodeSwept:
 		n.counts.swept.Add(1)
+		n.ends.nodes(notice)
+	case fsm.LeaseRevoked:
+		n.ends.nodes(notice)
 	case fsm.SweepApplied:
 		n.chores.sweeper.applied(notice.Record.Op.Path)
 	case fsm.CompareRequested:

@@ -100,6 +100,7 @@ type Node struct {
 	lastBackup *backup.Last
 
 	chores *chores
+	ends   *endAuditor
 
 	stop       context.CancelFunc
 	background sync.WaitGroup // the goroutines that start begins; stop ends them
@@ -144,7 +145,7 @@ func Open(cfg Config) (*Node, error) {
 func (n *Node) start(ctx context.Context) {
 	for _, run := range []func(context.Context){
 		n.opener.leases.Run, n.chores.run, n.levels.raiseNewCluster, n.migration.Run, n.reconfig.GiveVotes, n.room.run,
-		n.backpressure.Run, n.natsNodes.Run, n.lastBackup.Run,
+		n.backpressure.Run, n.natsNodes.Run, n.lastBackup.Run, n.ends.chooser.Run,
 	} {
 		n.background.Go(func() { run(ctx) })
 	}
@@ -185,6 +186,8 @@ func (n *Node) answer(ctx context.Context, text string) string {
 		return n.lastBackup.Answer(body)
 	case question.Memory:
 		return n.room.answerOlder(body)
+	case question.Audited:
+		return n.ends.chooser.Answer(body)
 	case question.Room:
 		return n.room.answer(body)
 	}

@@ -20,6 +20,9 @@ func (o *opener) openReader(login sdk.Login, why error) (s sdk.Session, err erro
 	o.store.Update(func(m *fsm.Machine) {
 		var info sdk.SessionInfo
 		if info, err = o.readerInfo(&m.State, login, why); err == nil {
+			if login.Frontend != "" {
+				o.plugins.Set(info.ID, login.Frontend)
+			}
 			s = o.connections.add(func(id uint64) *session.Served {
 				return session.NewServed(o.coreFor(info), info, 0, id, o.cfg.MaxUnanswered, login.Identities)
 			})

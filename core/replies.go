@@ -40,6 +40,9 @@ func (n replies) Written(t *txn.Txn, reply sdk.Message) {
 	n.sessions.contention.Done(t.Session)
 	served := n.connections.writer(t)
 	if served == nil {
+		if _, own := n.connections.owners[t.Session]; own { // the client has left before the reply
+			n.sessions.audit.write(t, &reply)
+		}
 		return
 	}
 	n.memory.beforeReply(n.sessions.state.Tree)
@@ -63,12 +66,12 @@ func (n replies) Skipped(t *txn.Txn) {
 
 // Ending implements fsm.Clients.
 func (n replies) Ending(id int64, expired bool) {
+	n.ends.session(id)
 	state, who := n.sessions.state, n.connections.takeOwner(id)
 	if expired {
 		n.counts.expired.Add(1)
 		n.chores.expirer.noteExpiry(id, state.Sessions.Get(id), who)
 	}
-	n.sessions.audit.end(state, id, who)
 	n.opener.plugins.Set(id, "")
 	n.chores.expirer.tracker.Forget(id)
 }

@@ -2,7 +2,6 @@ package core
 
 import (
 	"context"
-	"slices"
 	"sync"
 
 	"github.com/grove-coordination/grove/core/internal/contention"
@@ -140,12 +139,7 @@ func (c *sessionCore) Propose(record []byte) (room <-chan struct{}, err error) {
 func (c *sessionCore) Go(f func()) { c.judging.Go(f) }
 
 // Super implements session.Core.
-func (c *sessionCore) Super(identity sdk.Identity) bool {
-	if c.cfg.IsSuper != nil {
-		return c.cfg.IsSuper(identity)
-	}
-	return slices.Contains(c.cfg.Super, identity)
-}
+func (c *sessionCore) Super(identity sdk.Identity) bool { return c.cfg.isSuper(identity) }
 
 // Digest implements session.Core.
 func (c *sessionCore) Digest(credential []byte) sdk.Identity {

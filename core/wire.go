@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core/admit"
+	"github.com/grove-coordination/grove/core/internal/auditonce"
 	"github.com/grove-coordination/grove/core/internal/backpressure"
 	"github.com/grove-coordination/grove/core/internal/backup"
 	"github.com/grove-coordination/grove/core/internal/contention"
@@ -26,7 +27,7 @@ import (
 // server stops.
 func wire(ctx context.Context, cfg Config) *Node {
 	plugins := new(frontends.Names)
-	cfg.Audit = auditor(cfg.Audit).naming(plugins)
+	cfg.Audit = auditor(cfg.Audit).naming(plugins, cfg.isSuper)
 	n := &Node{cfg: cfg, logger: cfg.Logger.With("room", "core"), log: new(lateLog), store: store.New(cfg.Feed)}
 	n.leadership = newLeadership(cfg.Timings.Election)
 	n.store.Leads = func() bool { return n.leadership.OwnTerm() != 0 }
@@ -36,7 +37,7 @@ func wire(ctx context.Context, cfg Config) *Node {
 	n.door = admit.New(admit.Config{Engine: cfg.Engine, Nodes: nodes{n.store}, Frontends: plugins, Logger: cfg.Logger.With("room", "admit")})
 	n.connections = newConnections(n.store, cfg.MaxWatches)
 	n.resume = resume.New(ctx, resume.Config{ID: cfg.ID, Peers: n.log, Store: n.store, WithConnection: n.connections.with})
-	n.connections.resume = n.resume
+	n.connections.resume, n.connections.plugins = n.resume, plugins
 	n.backpressure = backpressure.New(backpressure.Config{ID: cfg.ID, Peers: n.log, Store: n.store, FeedBytes: cfg.Feed.Bytes})
 	n.feeds, n.subtrees = newFeedReaders(n.store), newSubtrees(n.store)
 	n.shortage = shortage{log: n.log, memory: n.memory, minFree: cfg.MinFree}
@@ -64,6 +65,7 @@ func wire(ctx context.Context, cfg Config) *Node {
 		ID: cfg.ID, Peers: n.log, Store: n.store, Leads: func() bool { return n.leadership.OwnTerm() != 0 }, Open: n.Open, Logger: n.logger,
 	})
 	n.wireChores(ctx)
+	n.wireEnds(state)
 	n.store.Update(func(m *fsm.Machine) { m.Observe(replies{n}, machine{n}) })
 	return n
 }
@@ -104,6 +106,19 @@ func (n *Node) wireOperators(ctx context.Context) {
 		Members: n.reconfig, RaiseLevel: n.levels.raise, Migrate: n.migration.Handle, Backup: n.backups.Handle, Frontends: n.frontends.Handle,
 		EndSession: func(ctx context.Context, id int64) error { return n.opener.endSession(ctx, id) },
 	}, auditor(cfg.Audit).operator, n.logger)
+}
+
+// wireEnds makes the auditor of the nodes that the server deletes.
+func (n *Node) wireEnds(state *fsm.State) {
+	now := n.cfg.Now
+	if now == nil {
+		now = time.Now
+	}
+	n.ends = &endAuditor{audit: n.cfg.Audit, connections: n.connections, leadership: n.leadership, state: state}
+	n.ends.chooser = auditonce.New(auditonce.Config{
+		Peers: n.log, Others: func() []string { return n.store.OtherMembers(n.cfg.ID) }, Zxid: n.store.Zxid,
+		Leadership: n.leadership, Started: now(),
+	})
 }
 
 // wireChores makes the parts that work at intervals.

@@ -15,7 +15,7 @@ type OpInfo struct {
 	InMultiRead bool
 	Level       int // the feature level that the log needs for it; 0 for any
 
-	// What it does.
+	// Its effects.
 	Reads      bool       // the server answers it from the tree, without the log
 	Lists      bool       // it reads the names of the children, and its watch is one for the children
 	Modifies   bool       // it may change nodes, their counters or their ACLs
@@ -31,7 +31,7 @@ type OpInfo struct {
 	Perm     Perm
 	OnParent bool
 
-	// What a read costs.
+	// The cost of a read.
 	Costly bool // the work grows with the tree or with the request
 	Heavy  bool // the size of the reply cannot be told before, so a session answers only one at a time
 

@@ -60,6 +60,7 @@ type Rejection struct {
 	Reason string
 
 	Validator string // the name of the rule; the server sets it
+	Private   bool   // the reason may quote data, although no rule gave it, so no log gets it; the server sets it
 }
 
 // Error is the reason.

@@ -148,7 +148,7 @@ func (set *ruleset) user(path string) *active {
 func (d *Door) refuse(session int64, who []sdk.Identity, op *sdk.Op, at int, why error) *sdk.Rejection {
 	_, name := sdk.SplitPath(op.Path)
 	d.deny(newRecord(name, session, who, op, "", why.Error()))
-	return &sdk.Rejection{Op: at, Code: sdk.CodeBadArguments, Reason: excerpt(why.Error())}
+	return &sdk.Rejection{Op: at, Code: sdk.CodeBadArguments, Reason: excerpt(why.Error()), Private: true}
 }
 
 // NeedsLevel begins the reason for a rule that the feature level of the cluster does not allow.

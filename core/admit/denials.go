@@ -88,7 +88,7 @@ func (d *Door) deny(record Record) {
 	d.ring.add(record)
 	d.mu.Unlock()
 	denial := &record.Denial
-	d.cfg.Logger.Debug("write refused", "validator", denial.Validator, "path", denial.Path, "op", denial.Op, "reason", denial.Reason)
+	d.cfg.Logger.Debug("write refused", "validator", denial.Validator, "path", denial.Path, "op", denial.Op) // the reason may quote data
 }
 
 // maxExcerpt is how many bytes of a text from a client are kept.

@@ -1,5 +1,8 @@
 // Package audit writes the audit log: a line of JSON for each write and each operator's request of a client of this server.
 // Fields and operations that Apache ZooKeeper's audit log also has keep their names.
+//
+// A line keeps the names that the server has verified apart from those that a client only claims. It has no data of a node,
+// no password and no hash of one.
 package audit
 
 import (
@@ -24,6 +27,7 @@ const retryPause = time.Second
 // a write that hangs then returns.
 type Log struct {
 	log   *slog.Logger
+	namer namer
 	gauge spool.Gauge
 	ended chan struct{}
 	some  chan struct{} // signalled: there are entries, or the log is closed
@@ -53,7 +57,7 @@ func Open(name string, log *slog.Logger) (*Log, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &Log{log: log, file: output{File: file}, ended: make(chan struct{}), some: make(chan struct{}, 1)}
+	l := &Log{log: log, namer: newNamer(), file: output{File: file}, ended: make(chan struct{}), some: make(chan struct{}, 1)}
 	go l.run()
 	return l, nil
 }
@@ -149,7 +153,7 @@ func (l *Log) write(batch []entry) {
 	var text []byte
 	ends := make([]int, len(batch)) // where the lines of each write end in text
 	for i, one := range batch {
-		text = appendLines(text, one)
+		text = appendLines(text, one, l.namer)
 		ends[i] = len(text)
 	}
 	if l.missing > 0 {

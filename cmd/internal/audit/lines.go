@@ -16,8 +16,9 @@ type line struct {
 	Time      string `json:"time"`
 	Zxid      string `json:"zxid,omitempty"`
 	Session   string `json:"session"`
-	User      string `json:"user,omitempty"`
+	User      string `json:"user,omitempty"` // what the server has verified
 	IP        string `json:"ip,omitempty"`
+	Claimed   string `json:"claimed,omitempty"`  // what only the client or its plugin says
 	Frontend  string `json:"frontend,omitempty"` // the plugin through which the client came
 	Operation string `json:"operation"`
 	Request   string `json:"request,omitempty"` // what exactly an operator asked for
@@ -25,10 +26,12 @@ type line struct {
 	Type      string `json:"znode_type,omitempty"`
 	ACL       string `json:"acl,omitempty"`
 	Multi     bool   `json:"multi,omitempty"` // a part of a multi
+	Cause     string `json:"cause,omitempty"` // why the server itself has changed the node
 	Result    string `json:"result"`          // success or failure
 	Error     string `json:"error,omitempty"`
 	Lease     int64  `json:"lease,omitempty"`
-	Reason    string `json:"reason,omitempty"` // why a validator or this server refused the write
+	Validator string `json:"validator,omitempty"` // the rule that refused the write
+	Reason    string `json:"reason,omitempty"`    // why this server refused the write
 }
 
 var types = map[sdk.CreateMode]string{
@@ -37,14 +40,14 @@ var types = map[sdk.CreateMode]string{
 	sdk.ModeTTLSequential: "persistent_sequential_with_ttl",
 }
 
-// appendLines adds the lines of a write: one for each operation of a multi, and for each ephemeral node that ended with its
-// session.
-func appendLines(text []byte, e entry) []byte {
-	common := line{Time: now(e.at), Session: fmt.Sprintf("%#x", uint64(e.Session)), Frontend: e.Frontend, Reason: e.Reason}
+// appendLines adds the lines of a write: one for each operation of a multi, and for each node that the server has deleted.
+func appendLines(text []byte, e entry, n namer) []byte {
+	common := line{Time: now(e.at), Session: fmt.Sprintf("%#x", uint64(e.Session)), Frontend: e.Frontend}
+	common.Cause, common.Validator, common.Reason = e.Cause, e.Validator, e.Reason
 	if e.Reply.Zxid != 0 {
 		common.Zxid = fmt.Sprintf("%#x", uint64(e.Reply.Zxid))
 	}
-	common.User, common.IP = people(e.Who)
+	common.User, common.IP, common.Claimed = n.client(e.Audited)
 	if e.Operation != "" {
 		return appendLine(text, common.ofOperator(e.Audited))
 	}
@@ -53,7 +56,13 @@ func appendLines(text []byte, e entry) []byte {
 		ended.Operation, ended.Path, ended.Type, ended.Result = "ephemeralZNodeDeletionOnSessionCloseOrExpire", path, "ephemeral", "success"
 		text = appendLine(text, &ended)
 	}
-	if e.Ended != nil {
+	for _, path := range e.Deleted {
+		text = appendLine(text, common.of(&sdk.Op{Kind: sdk.OpDelete, Path: path, Lease: e.Op.Lease}, sdk.OK, ""))
+	}
+	for _, path := range e.Cleared {
+		text = appendLine(text, common.of(&sdk.Op{Kind: sdk.OpSetData, Path: path, Lease: e.Op.Lease}, sdk.OK, ""))
+	}
+	if e.Ended != nil || e.Cause != "" {
 		return text
 	}
 	if e.Op.Kind != sdk.OpMulti || e.Reply.Code != sdk.OK || len(e.Reply.Result.Multi) != len(e.Op.Ops) {
@@ -118,42 +127,3 @@ func appendLine(text []byte, l *line) []byte {
 }
 
 func now(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000Z") }
-
-// people are the users of a connection, separated by commas, and its address. Hashes of passwords are left out.
-func people(who []sdk.Identity) (users, address string) {
-	var list []string
-	for _, id := range who {
-		switch shown := id.Shown(); {
-		case id.Scheme == "ip":
-			address = id.ID
-		case id == sdk.Anyone:
-		case shown.ID == "":
-			list = append(list, shown.Scheme)
-		default:
-			list = append(list, shown.Scheme+":"+shown.ID)
-		}
-	}
-	return strings.Join(list, ","), address
-}
-
-func acl(list []sdk.ACL) string {
-	entries := make([]string, len(list))
-	for i, entry := range list {
-		id := entry.Masked()
-		entries[i] = id.Scheme + ":" + id.ID + ":" + permissions(entry.Perms)
-	}
-	return strings.Join(entries, ",")
-}
-
-func permissions(p sdk.Perm) string {
-	var text strings.Builder
-	for _, one := range []struct {
-		perm   sdk.Perm
-		letter byte
-	}{{sdk.PermCreate, 'c'}, {sdk.PermDelete, 'd'}, {sdk.PermRead, 'r'}, {sdk.PermWrite, 'w'}, {sdk.PermAdmin, 'a'}} {
-		if p&one.perm != 0 {
-			text.WriteByte(one.letter)
-		}
-	}
-	return text.String()
-}

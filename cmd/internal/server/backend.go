@@ -196,6 +196,9 @@ func (b *backend) openAuditLog(conf *core.Config, file string) error {
 	if err != nil {
 		return fmt.Errorf("log.audit: %w", err)
 	}
+	if err := auditLog.UseKey(filepath.Join(conf.Dir, "audit.key"), conf.Digest); err != nil {
+		b.log.Warn("the tags of logins in the audit log will change at the next start", "error", err)
+	}
 	b.closeLater("audit log", auditLog)
 	b.audit, conf.Audit = auditLog, auditLog.Add
 	return nil

@@ -34,6 +34,8 @@ type Notice struct {
 	Kind   NoticeKind
 	Record *txn.Txn // for the kinds that name it
 	Index  uint64   // for CompareRequested: of the log entry
+
+	Effects []tree.Effect // for NodeSwept and LeaseRevoked: of the transaction
 }
 
 // NoticeKind says what a Notice reports.
@@ -44,13 +46,14 @@ const (
 	RulesChanged      NoticeKind = iota + 1 // State.Rules has changed
 	ModulesChanged                          // a node below ModuleRoot has changed, and the rules have not
 	SessionExpired                          // the session of Record has expired, and its ephemeral nodes are deleted
-	NodeSwept                               // a container, a node with a time to live or an unused module was deleted
+	NodeSwept                               // Record has deleted a container, a node with a time to live, a lease or an unused module
 	SweepApplied                            // the Sweep in Record was applied, whether it deleted its node or not
 	CompareRequested                        // the leader asks for a digest of the state as it is now
 	DigestReceived                          // Record has the digest of a member
 	MigrationAdvanced                       // a record of a migration was applied
 	MigrationCopies                         // a migration has replaced the state by an empty one
 	MigrationFinished                       // the cluster no longer follows the ensemble, and serves clients
+	LeaseRevoked                            // the write in Record has ended a lease
 )
 
 // unobserved implements Clients and Server for a Machine without a server.

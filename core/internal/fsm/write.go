@@ -78,6 +78,9 @@ func (m *Machine) perform(t *txn.Txn) sdk.Message {
 	}
 	by := tree.Actor{Session: t.Session, Identities: t.Identities}
 	result, code, effects := m.Tree.Write(m.stamp(), by, &t.Op, m.effects[:0])
+	if t.Op.Kind == sdk.OpRevokeLease && code == sdk.OK {
+		_ = m.server.Notify(Notice{Kind: LeaseRevoked, Record: t, Effects: effects})
+	}
 	m.publish(by, m.recordAuthors(t.Identities, effects))
 	return sdk.Message{Zxid: m.Zxid, Code: code, Result: result}
 }
@@ -106,7 +109,7 @@ func (m *Machine) applySweep(t *txn.Txn) {
 	m.effects = effects
 	if swept {
 		m.Zxid = at.Zxid
-		m.notify(NodeSwept, nil)
+		_ = m.server.Notify(Notice{Kind: NodeSwept, Record: t, Effects: effects})
 		m.publish(tree.Actor{}, effects)
 	}
 	m.notify(SweepApplied, t)
@@ -122,7 +125,7 @@ func (m *Machine) applyDiscard(t *txn.Txn) {
 	_, code, effects := m.Tree.Write(m.stamp(), superuser, &op, m.effects[:0])
 	m.effects = effects
 	if code == sdk.OK { // the delete fails if the node has got a child
-		m.notify(NodeSwept, nil)
+		_ = m.server.Notify(Notice{Kind: NodeSwept, Record: t, Effects: effects})
 		m.publish(tree.Actor{}, effects)
 	}
 }

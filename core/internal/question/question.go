@@ -23,6 +23,7 @@ const (
 	FrontendIdentities Kind = 6 // whether the member gives its frontends identities; see package natsnodes
 	LastBackup         Kind = 7 // exchanges the time of the last backup that two members know; see package backup
 	Room               Kind = 8 // exchanges the capacity.Condition of two members
+	Audited            Kind = 9 // for which of some transactions the member has written lines of the audit log; see package auditonce
 )
 
 // Timeout limits the wait for one answer. A test may make it longer.
