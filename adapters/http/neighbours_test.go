@@ -69,7 +69,7 @@ func (b budgeted) Open(ctx context.Context, login sdk.Login) (sdk.Session, error
 func serveWithBudget(t *testing.T, limit int64) (*api, *budget.Budget) {
 	host := budgeted{open(t, core.Config{}), budget.New(limit)}
 	go host.Budget.Run(t.Context())
-	return serve(t, host, http.Config{}), host.Budget
+	return serve(t, host, http.Config{Subtrees: emptyExport{}}), host.Budget
 }
 
 // TestStalledUploads: requests whose bodies do not arrive take no place of any kind, even from their own login.
@@ -224,7 +224,7 @@ func TestUploadPaysAsItArrives(t *testing.T) {
 	})
 }
 
-// TestLongLists: the items of a body count before they are decoded, and an error quotes only a part of a long request.
+// TestLongLists: the items of a body or a file count before they are decoded, and an error quotes only part of a request.
 func TestLongLists(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		a, _ := serveWithBudget(t, 8<<20)
@@ -233,6 +233,7 @@ func TestLongLists(t *testing.T) {
 		if message := a.fails("POST", "/v1/multi", ops(20_000), 503, "Busy"); !strings.Contains(message, "one client may take 4096 KiB") {
 			t.Error(message)
 		}
+		a.fails("POST", "/v1/import", `{"data":"[`+strings.Repeat("a,", 50_000)+`]"}`, 503, "Busy")
 		if message := a.fails("POST", "/v1/node", `{"path":"`+strings.Repeat("/a", 100_000)+`/"}`, 400, "BadArguments"); len(message) > 9000 {
 			t.Errorf("the message has %d bytes", len(message))
 		}

@@ -83,11 +83,14 @@ func (h rules) changeRule(c *call, wanted *ruleChange) (any, error) {
 	})
 }
 
+// compilingFactor is how many times more memory it takes to compile a rule than to parse it.
+const compilingFactor = 8
+
 func (h rules) ruleTask(c *call, onlyReads bool, work taskFunc) (any, error) {
 	if h.work == nil {
 		return nil, errNoTask
 	}
-	if err := c.account.keep(c.ctx, sdk.ForWork, parsedFactor*len(c.body)); err != nil {
+	if err := c.account.keep(c.ctx, sdk.ForWork, compilingFactor*parsingCost(c.body)); err != nil {
 		return nil, err
 	}
 	return runTask(taskCaller{call: c}, onlyReads, work)

@@ -103,7 +103,7 @@ func (s subtrees) importTree(c *call) (any, error) {
 	if len(file) > MaxFile {
 		return nil, errTooLarge(fmt.Sprintf("the file has more than %d MiB; use 'grove import'", MaxFile>>20))
 	}
-	if err := c.account.keep(c.ctx, sdk.ForWork, parsedFactor*len(file)); err != nil {
+	if err := c.account.keep(c.ctx, sdk.ForWork, parsingCost(file)); err != nil {
 		return nil, err
 	}
 	return s.subtreeTask(c, wanted.DryRun, func(ctx context.Context, caller Caller) (any, error) {

@@ -1,6 +1,7 @@
 package http
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -79,8 +80,11 @@ var errSlowTask = &failure{http.StatusGatewayTimeout, "OperationTimeout", fmt.Sp
 	"the request has reached its limit of %v, and has changed nothing; 'grove export', 'grove import' and 'grove validator scan' have none",
 	readingTaskTimeout)}
 
-// parsedFactor is how many bytes a task is charged for each byte of a file or a rule that it parses.
-const parsedFactor = 4
+// parsingCost estimates the bytes that a task needs to parse a file or a rule. A value takes far more than its text, and
+// most values end with a comma or a line.
+func parsingCost(text []byte) int {
+	return 4*len(text) + 128*(bytes.Count(text, []byte(","))+bytes.Count(text, []byte("\n")))
+}
 
 // taskFunc does the work of a task, and returns the body of the answer.
 type taskFunc func(context.Context, Caller) (any, error)
