@@ -3,8 +3,10 @@ package http
 import (
 	"context"
 	"errors"
+	"net"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -27,6 +29,8 @@ type account struct {
 	hold     sdk.Hold
 	kept     int // bytes that the request keeps until it has its answer
 	extra    int // bytes beside them in the last charge
+
+	writing atomic.Bool // the request waits until the client has read
 
 	mu   sync.Mutex               // guards conn
 	conn *http.ResponseController // nil once the request has ended
@@ -91,7 +95,12 @@ func (a *account) set(ctx context.Context, use sdk.MemoryUse, kept, extra int) e
 // giveUp ends the request. The error wraps sdk.ErrOverwhelmed. It does not wait.
 func (a *account) giveUp(why error) {
 	a.cancel(why)
-	go a.allowWriting(farewellTime) // ends by itself
+	go a.allowWriting(farewellTime) // ends at once
+	time.AfterFunc(2*farewellTime, func() {
+		if conn, ok := a.ctx.Value(connectionKey{}).(net.Conn); ok && a.writing.Load() {
+			_ = conn.Close() // HTTP/2 cannot end a stream while nobody reads its connection
+		}
+	})
 }
 
 // givenUp returns the failure of a request that was given up, or nil.

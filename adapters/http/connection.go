@@ -2,6 +2,7 @@ package http
 
 import (
 	"context"
+	"crypto/tls"
 	"net"
 	"net/http"
 	"sync"
@@ -41,6 +42,17 @@ type connection struct {
 	hold    sdk.Hold
 	active  bool // a request is under way
 	arrived int  // bytes since the last one
+}
+
+// connectionKey finds the connection in the context of a request.
+type connectionKey struct{}
+
+// withConnection is the server's ConnContext.
+func withConnection(ctx context.Context, conn net.Conn) context.Context {
+	if secure, ok := conn.(*tls.Conn); ok {
+		conn = secure.NetConn()
+	}
+	return context.WithValue(ctx, connectionKey{}, conn)
 }
 
 // Read implements net.Conn. It pays for a long header before net/http parses it.

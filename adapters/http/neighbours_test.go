@@ -3,10 +3,13 @@ package http_test
 import (
 	"bufio"
 	"context"
+	"crypto/tls"
+	"errors"
 	"fmt"
 	"io"
 	"net"
 	nethttp "net/http"
+	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -236,6 +239,53 @@ func TestLongLists(t *testing.T) {
 		a.fails("POST", "/v1/import", `{"data":"[`+strings.Repeat("a,", 50_000)+`]"}`, 503, "Busy")
 		if message := a.fails("POST", "/v1/node", `{"path":"`+strings.Repeat("/a", 100_000)+`/"}`, 400, "BadArguments"); len(message) > 9000 {
 			t.Errorf("the message has %d bytes", len(message))
+		}
+	})
+}
+
+// deaf is a connection that reads nothing more after so many bytes, until the test ends.
+type deaf struct {
+	net.Conn
+	left  int
+	ended <-chan struct{}
+}
+
+func (d *deaf) Read(into []byte) (int, error) {
+	if d.left <= 0 {
+		<-d.ended
+	}
+	n, err := d.Conn.Read(into)
+	d.left -= n
+	return n, err
+}
+
+// TestUnreadStreams: the server closes an HTTP/2 connection whose requests it gives up, because only that frees their
+// replies.
+func TestUnreadStreams(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		certificate, authority := selfSigned(t, "server")
+		host := budgeted{open(t, core.Config{}), budget.New(8 << 20)}
+		go host.Budget.Run(t.Context())
+		serve(t, host, http.Config{}).ask("PUT", "/v1/data?create=true&path=/big", strings.Repeat("x", 900_000), nil)
+		a := serve(t, host, http.Config{TLS: &tls.Config{Certificates: []tls.Certificate{certificate}}})
+		conn := a.begin("")
+		client := &nethttp.Client{Transport: &nethttp.Transport{
+			TLSClientConfig: &tls.Config{RootCAs: authority}, ForceAttemptHTTP2: true, MaxConnsPerHost: 1,
+			DialContext: func(context.Context, string, string) (net.Conn, error) {
+				return &deaf{conn, 50_000, t.Context().Done()}, nil
+			},
+		}}
+		for range 12 {
+			go func() { // ends with the test
+				request, _ := nethttp.NewRequestWithContext(t.Context(), "GET", "https"+a.url[4:]+"/v1/data?path=/big", nil)
+				_, _ = client.Do(request)
+			}()
+			synctest.Wait()
+		}
+		time.Sleep(5 * time.Second)
+		_ = conn.SetReadDeadline(time.Now().Add(time.Second))
+		if _, err := io.Copy(io.Discard, conn); errors.Is(err, os.ErrDeadlineExceeded) {
+			t.Error("the connection is still open")
 		}
 	})
 }

@@ -83,6 +83,8 @@ func (c *call) send(r *reply) {
 
 // write sends bytes of the answer at once.
 func (c *call) write(part []byte) error {
+	c.account.writing.Store(true)
+	defer c.account.writing.Store(false)
 	if _, err := c.w.Write(part); err != nil {
 		return err
 	}

@@ -66,13 +66,16 @@ func (s *Server) Serve(ctx context.Context, host sdk.Host) error {
 		Handler:           router,
 		TLSConfig:         s.cfg.TLS,
 		ConnState:         s.changeState,
-		HTTP2:             &http.HTTP2Config{MaxReadFrameSize: 16 << 10, MaxReceiveBufferPerConnection: 256 << 10}, // the budget does not see these buffers
+		ConnContext:       withConnection,
 		ReadHeaderTimeout: headerTimeout,
 		ReadTimeout:       readTimeout,
 		WriteTimeout:      answerTimeout + writeTimeout,
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    headerLimit,
 		ErrorLog:          slog.NewLogLogger(s.log.Handler(), slog.LevelDebug),
+
+		// The budget does not see these buffers, so they are small.
+		HTTP2: &http.HTTP2Config{MaxReadFrameSize: 16 << 10, MaxReceiveBufferPerConnection: 256 << 10, WriteByteTimeout: writeTimeout},
 	}
 	ended := make(chan struct{})
 	leave := context.AfterFunc(ctx, func() {
