@@ -38,13 +38,13 @@ func (e *HiddenReaderError) Unwrap() error { return sdk.CodeNoAuth }
 // it is, and the error wraps [sdk.CodeBadVersion], [sdk.CodeNoNode] or [sdk.CodeNodeExists].
 //
 // Restore creates a deleted node again, under the same name. The history keeps neither modes nor ACLs, but it keeps who
-// could read a node. So the new node is persistent. If every client could read the old node, the new one is open. Otherwise
-// the same clients can read it; see also [HiddenReaderError]. The restoring client can do everything, and so can each reader
-// that has all permissions on the parent.
+// could read a node. So the new node is persistent. If every client could read the old node, the new one gets the ACL of
+// its parent. Otherwise the same clients can read it; see also [HiddenReaderError]. The restoring client can then do
+// everything, and so can each reader that has all permissions on the parent.
 //
 // Restore also creates the missing parents. They have no data, or {} if a validator refuses that. Each gets its ACL from
-// its own history by the same rule, or else the ACL of the restored node. It is open if the client cannot give it that ACL.
-// Parents that Restore has created stay if a later step fails.
+// its own history by the same rule, or else the ACL of the restored node. If the client cannot give it that ACL, it
+// gets that of the node above. Parents that Restore has created stay if a later step fails.
 func Restore(ctx context.Context, c Client, path string, version int32) (Restored, error) {
 	current, err := readCurrent(ctx, c, path)
 	if err != nil {
@@ -71,13 +71,14 @@ func Restore(ctx context.Context, c Client, path string, version int32) (Restore
 }
 
 // formerACL returns the ACL for a node that is created again. The readers of a node's history are the node's last readers.
+// It returns nil if every client was one.
 func formerACL(ctx context.Context, c Client, path string) ([]sdk.ACL, error) {
 	kept, err := c.Do(ctx, sdk.Op{Kind: sdk.OpGetACL, Path: changesPath(path)})
 	if err != nil {
 		return nil, err
 	}
 	if slices.ContainsFunc(kept.ACL, func(a sdk.ACL) bool { return a.Identity == sdk.Anyone && a.Perms&sdk.PermRead != 0 }) {
-		return sdk.OpenACL(), nil
+		return nil, nil
 	}
 	me, err := c.Do(ctx, sdk.Op{Kind: sdk.OpWhoAmI})
 	if err != nil {
@@ -106,16 +107,11 @@ func formerACL(ctx context.Context, c Client, path string) ([]sdk.ACL, error) {
 
 // aclAbove returns the ACL of the nearest node above a path that exists, or nil if the client may not read it.
 func aclAbove(ctx context.Context, c Client, path string) ([]sdk.ACL, error) {
-	for path, _ = sdk.SplitPath(path); path != ""; path, _ = sdk.SplitPath(path) {
-		result, err := c.Do(ctx, sdk.Op{Kind: sdk.OpGetACL, Path: path})
-		if errors.Is(err, sdk.CodeNoAuth) {
-			break
-		}
-		if !errors.Is(err, sdk.CodeNoNode) {
-			return result.ACL, err
-		}
+	acl, err := sdk.InheritedACL(ctx, c, path)
+	if hidden, ok := errors.AsType[*sdk.HiddenACLError](err); ok {
+		return hidden.Shown, nil
 	}
-	return nil, nil
+	return acl, err
 }
 
 // recreator creates a node and its missing parents.
@@ -125,27 +121,39 @@ type recreator struct {
 	done   Restored  // the paths of the nodes that it has created, and the Stat of the last
 }
 
-// create creates one persistent node.
+// create creates one persistent node. Without an ACL it gets that of its parent.
 func (r *recreator) create(ctx context.Context, path string, data []byte, acl []sdk.ACL) error {
-	result, err := r.client.Do(ctx, sdk.Op{Kind: sdk.OpCreate2, Path: path, Data: data, ACL: acl})
+	open := false
+	if acl == nil {
+		above, err := aclAbove(ctx, r.client, path)
+		if err != nil {
+			return err
+		}
+		open = slices.Equal(above, sdk.OpenACL())
+	}
+	result, err := sdk.DoInheriting(ctx, r.client, sdk.Op{Kind: sdk.OpCreate2, Path: path, Data: data, ACL: acl})
 	if err == nil {
 		r.done = Restored{Stat: result.Stat, Created: append(r.done.Created, path), Open: r.done.Open}
-		if slices.Equal(acl, sdk.OpenACL()) {
+		if open {
 			r.done.Open = append(r.done.Open, path)
 		}
 	}
 	return err
 }
 
-// withParents calls create, which creates path. If the parent is missing, it creates the parent and calls create again.
+// withParents calls create, which creates path. If parents are missing, it creates them and calls create again.
 func (r *recreator) withParents(ctx context.Context, path string, create func() error) error {
-	parent, _ := sdk.SplitPath(path)
 	for {
-		if err := create(); !errors.Is(err, sdk.CodeNoNode) || parent == "" || parent == "/" {
+		if err := create(); !errors.Is(err, sdk.CodeNoNode) {
 			return err
 		}
-		err := r.withParents(ctx, parent, func() error { return r.createParent(ctx, parent) })
-		if err != nil && !errors.Is(err, sdk.CodeNodeExists) { // another client may be faster
+		missing, err := sdk.MissingParents(ctx, r.client, path)
+		for i := 0; i < len(missing) && err == nil; i++ {
+			if err = r.createParent(ctx, missing[i]); errors.Is(err, sdk.CodeNodeExists) { // another client was faster
+				err = nil
+			}
+		}
+		if err != nil && !errors.Is(err, sdk.CodeNoNode) {
 			return err
 		}
 	}
@@ -162,7 +170,7 @@ func (r *recreator) createParent(ctx context.Context, path string) error {
 	}
 	err = r.create(ctx, path, nil, acl)
 	if errors.Is(err, sdk.CodeInvalidACL) { // the client has no login for which "auth" could stand
-		acl = sdk.OpenACL()
+		acl = nil
 		err = r.create(ctx, path, nil, acl)
 	}
 	if errors.Is(err, sdk.CodeBadArguments) {

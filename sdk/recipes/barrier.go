@@ -21,8 +21,8 @@ type Barrier struct {
 // Set sets the barrier, if it is not set.
 func (b *Barrier) Set(ctx context.Context) error {
 	for {
-		err := withParents(ctx, b.Client, b.Path, func() error {
-			_, err := b.Client.Create(ctx, b.Path, nil, sdk.ModePersistent, nil)
+		err := withParents(ctx, b.Client, b.Path, sdk.ModeContainer, func() error {
+			_, err := create(ctx, b.Client, b.Path, nil, sdk.ModePersistent, nil)
 			return err
 		})
 		switch {
@@ -71,7 +71,7 @@ type DoubleBarrier struct {
 	Path   string    // the node below which those who are there have theirs; made when missing
 	Count  int       // how many begin together; more may come later
 	Data   []byte    // tells others who is there
-	ACL    []sdk.ACL // of the nodes; nil: open to all
+	ACL    []sdk.ACL // of the nodes; nil: that of the parent
 }
 
 // readyName is the child that tells that enough have been there.

@@ -81,7 +81,7 @@ func (n *Counter) write(ctx context.Context, value int64, version int32) error {
 		data = strconv.AppendInt(nil, value, 10)
 	}
 	if version == missing {
-		_, err := n.Client.CreateParents(ctx, n.Path, data, sdk.ModePersistent, nil)
+		_, err := createWithParents(ctx, n.Client, n.Path, data, sdk.ModePersistent, nil)
 		return err
 	}
 	_, err := n.Client.Set(ctx, n.Path, data, version)

@@ -17,7 +17,7 @@ type Letter struct {
 
 // bury makes an entry a dead letter. The caller has the lease on it.
 func (q *Queue) bury(ctx context.Context, name string, data []byte, count int32) error {
-	_, err := q.Client.CreateParents(ctx, q.Path+"/dead", nil, sdk.ModePersistent, q.ACL)
+	_, err := createWithParents(ctx, q.Client, q.Path+"/dead", nil, sdk.ModePersistent, q.ACL)
 	if err != nil && !errors.Is(err, sdk.CodeNodeExists) && !errors.Is(err, client.ErrUnknownOutcome) {
 		return err
 	}
@@ -29,11 +29,7 @@ func (q *Queue) bury(ctx context.Context, name string, data []byte, count int32)
 }
 
 func (q *Queue) create(kind, name string, data []byte) sdk.Op {
-	acl := q.ACL
-	if acl == nil {
-		acl = sdk.OpenACL()
-	}
-	return sdk.Op{Kind: sdk.OpCreate, Path: q.node(kind, name), Data: data, ACL: acl}
+	return sdk.Op{Kind: sdk.OpCreate, Path: q.node(kind, name), Data: data, ACL: q.ACL}
 }
 
 // DeadLetters are the entries that were given out too often, sorted by name.
@@ -59,8 +55,7 @@ func (q *Queue) DeadLetters(ctx context.Context) ([]Letter, error) {
 
 // Revive puts a dead letter back into the queue, with its old name and place, and counts its attempts anew.
 func (q *Queue) Revive(ctx context.Context, letter Letter) error {
-	_, err := q.Client.Multi(ctx,
+	return multi(ctx, q.Client,
 		sdk.Op{Kind: sdk.OpDelete, Path: q.node("dead", letter.Name), Version: sdk.AnyVersion},
 		q.create("entries", letter.Name, letter.Data))
-	return err
 }

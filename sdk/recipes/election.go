@@ -17,7 +17,7 @@ type Election struct {
 	Client *client.Client
 	Path   string    // the node below which the candidates have theirs; made when missing
 	Data   []byte    // tells others who the candidate is, as its address
-	ACL    []sdk.ACL // of the node; nil: open to all
+	ACL    []sdk.ACL // of the node; nil: that of the parent
 	Layout Layout
 
 	// Warn is called when the recipe finds a contender of another layout: see [Lock].

@@ -19,7 +19,7 @@ import (
 type Group struct {
 	Client *client.Client
 	Path   string    // the node that has a child for each member; made when missing
-	ACL    []sdk.ACL // of the members; nil: open to all
+	ACL    []sdk.ACL // of the members; nil: that of the parent
 }
 
 // Member is a program in a group.
@@ -35,8 +35,8 @@ func (g *Group) Join(ctx context.Context, name string, data []byte) (*Hold, erro
 	path := sdk.JoinPath(g.Path, name)
 	for sent := false; ; {
 		var stat sdk.Stat
-		err := withParents(ctx, g.Client, path, func() (err error) {
-			_, stat, err = g.Client.CreateStat(ctx, path, data, sdk.ModeEphemeral, g.ACL)
+		err := withParents(ctx, g.Client, path, sdk.ModeContainer, func() (err error) {
+			stat, err = createEphemeral(ctx, g.Client, path, data, g.ACL)
 			return err
 		})
 		switch {

@@ -46,7 +46,7 @@ func (q *Queue) finish(ctx context.Context, name string, count int32, more ...sd
 		{Kind: sdk.OpDelete, Path: q.node("entries", name), Version: sdk.AnyVersion},
 	}, more...)
 	for {
-		_, err := q.Client.Multi(ctx, ops...)
+		err := multi(ctx, q.Client, ops...)
 		switch {
 		case errors.Is(err, sdk.CodeNoNode), errors.Is(err, sdk.CodeBadVersion):
 			return fmt.Errorf("%w: another worker may have the entry", ErrLost)
@@ -63,7 +63,7 @@ func (q *Queue) finish(ctx context.Context, name string, count int32, more ...sd
 func (q *Queue) lease(ctx context.Context, node string) (int64, error) {
 	id := rand.Text() // two workers may share a session
 	for sent := false; ; sent = true {
-		_, stat, err := q.Client.CreateStat(ctx, node, []byte(id), sdk.ModeEphemeral, q.ACL)
+		stat, err := createEphemeral(ctx, q.Client, node, []byte(id), q.ACL)
 		switch {
 		case errors.Is(err, sdk.CodeNodeExists) && sent:
 			data, stat, err := q.Client.Get(ctx, node)
@@ -109,7 +109,7 @@ func (q *Queue) open(ctx context.Context, name string) (*Job, error) {
 	counter := q.node("attempts", name)
 	text, stat, err := q.Client.Get(ctx, counter)
 	if errors.Is(err, sdk.CodeNoNode) {
-		if _, err := q.Client.CreateParents(ctx, counter, []byte("1"), sdk.ModePersistent, q.ACL); err != nil {
+		if _, err := createWithParents(ctx, q.Client, counter, []byte("1"), sdk.ModePersistent, q.ACL); err != nil {
 			return nil, err
 		}
 		return &Job{Name: name, Data: data, Tries: 1, queue: q}, nil

@@ -24,7 +24,7 @@ type Lock struct {
 	Client *client.Client
 	Path   string    // the node below which those who want the lock have theirs; made when missing
 	Data   []byte    // tells others who wants the lock, as a host name
-	ACL    []sdk.ACL // of the node; nil: open to all
+	ACL    []sdk.ACL // of the node; nil: that of the parent
 	Layout Layout
 
 	// Warn is called at most once in an acquisition, when it finds a contender of another layout. If Warn is set, the holder
@@ -71,8 +71,11 @@ func (l *Lock) enter(ctx context.Context, wait bool) (*Hold, error) {
 // createIn makes a protected sequential ephemeral node below path.
 func createIn(ctx context.Context, c *client.Client, path, name string, data []byte, acl []sdk.ACL) (node string, stat sdk.Stat, err error) {
 	wanted := sdk.JoinPath(path, name)
-	err = withParents(ctx, c, wanted, func() (err error) {
-		node, stat, err = c.CreateProtected(ctx, wanted, data, sdk.ModeEphemeralSequential, acl)
+	err = withParents(ctx, c, wanted, sdk.ModeContainer, func() error {
+		acl, err := aclFor(ctx, c, wanted, sdk.ModeEphemeralSequential, acl)
+		if err == nil {
+			node, stat, err = c.CreateProtected(ctx, wanted, data, sdk.ModeEphemeralSequential, acl)
+		}
 		return err
 	})
 	return node, stat, err

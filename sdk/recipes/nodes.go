@@ -10,26 +10,6 @@ import (
 	"github.com/grove-coordination/grove/sdk/client"
 )
 
-// withParents calls create, and makes the parents of path as containers when they are missing, as Curator does. The
-// server removes a container some time after its last child.
-func withParents(ctx context.Context, c *client.Client, path string, create func() error) error {
-	for {
-		err := create()
-		parent, _ := sdk.SplitPath(path)
-		if !errors.Is(err, sdk.CodeNoNode) || parent == "/" || parent == "" {
-			return err
-		}
-		err = withParents(ctx, c, parent, func() error {
-			_, err := c.Create(ctx, parent, nil, sdk.ModeContainer, nil)
-			return err
-		})
-		// After an unknown outcome the next create tells whether the parent is there.
-		if err != nil && !errors.Is(err, sdk.CodeNodeExists) && (!errors.Is(err, client.ErrUnknownOutcome) || ctx.Err() != nil) {
-			return err
-		}
-	}
-}
-
 // over reports whether an error says that the session is over, and with it the ephemeral nodes.
 func over(err error) bool {
 	return errors.Is(err, sdk.CodeSessionExpired) || errors.Is(err, client.ErrClosed)

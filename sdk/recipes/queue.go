@@ -25,7 +25,7 @@ type Queue struct {
 	Path     string        // the node of the queue; made when missing
 	Lease    time.Duration // how long a worker may keep an entry; 0: while its session lives
 	Attempts int           // how often an entry is given out before it is a dead letter; 0: without limit
-	ACL      []sdk.ACL     // of the nodes; nil: open to all
+	ACL      []sdk.ACL     // of the nodes; nil: that of the parent
 }
 
 // The nodes of a queue. Entry NAME is in entries/NAME, or dead/NAME; taken/NAME is its lease, and attempts/NAME counts.
@@ -45,7 +45,7 @@ func (q *Queue) PutPriority(ctx context.Context, data []byte, priority int) (str
 	if priority < 0 || priority > 999 {
 		return "", fmt.Errorf("put into %s: the priority is %d, and must be from 0 to 999", q.Path, priority)
 	}
-	node, err := q.Client.CreateParents(ctx, q.node("entries", fmt.Sprintf("entry-%03d-", priority)), data, sdk.ModePersistentSequential, q.ACL)
+	node, err := createWithParents(ctx, q.Client, q.node("entries", fmt.Sprintf("entry-%03d-", priority)), data, sdk.ModePersistentSequential, q.ACL)
 	_, name := sdk.SplitPath(node)
 	return name, err
 }
@@ -86,7 +86,7 @@ func (q *Queue) list(ctx context.Context, kind string) ([]string, *client.Watch,
 	for {
 		names, _, w, err := q.Client.ChildrenW(ctx, path)
 		if errors.Is(err, sdk.CodeNoNode) {
-			_, err = q.Client.CreateParents(ctx, path, nil, sdk.ModePersistent, nil)
+			_, err = createWithParents(ctx, q.Client, path, nil, sdk.ModePersistent, nil)
 			if err == nil || errors.Is(err, sdk.CodeNodeExists) || errors.Is(err, client.ErrUnknownOutcome) && ctx.Err() == nil {
 				continue
 			}

@@ -32,7 +32,7 @@ func (r rollout) reaches(instance, name string) bool {
 type Publisher struct {
 	Client *client.Client
 	Path   string    // the node that has a child for each value; made when missing
-	ACL    []sdk.ACL // of the values; nil: open to all
+	ACL    []sdk.ACL // of the values; nil: that of the parent
 }
 
 // Set gives a value to all programs, but to those to which another one is being rolled out.
@@ -93,7 +93,7 @@ func (p *Publisher) write(ctx context.Context, path string, data []byte) error {
 	for {
 		_, err := p.Client.Set(ctx, path, data, sdk.AnyVersion)
 		if errors.Is(err, sdk.CodeNoNode) {
-			_, err = p.Client.CreateParents(ctx, path, data, sdk.ModePersistent, p.ACL)
+			_, err = createWithParents(ctx, p.Client, path, data, sdk.ModePersistent, p.ACL)
 		}
 		again := errors.Is(err, client.ErrUnknownOutcome) || errors.Is(err, sdk.CodeNodeExists)
 		if !again || ctx.Err() != nil {

@@ -24,7 +24,7 @@ type Semaphore struct {
 	Path   string    // the node of the semaphore; made when missing
 	Limit  int       // leases at the same time
 	Data   []byte    // tells others who has a lease
-	ACL    []sdk.ACL // of the nodes; nil: open to all
+	ACL    []sdk.ACL // of the nodes; nil: that of the parent
 	Layout Layout
 
 	// Warn is called at most once in an acquisition, when it finds a lease of the other layout. If it is nil, the warning goes
@@ -111,7 +111,7 @@ func (s *Semaphore) await(ctx context.Context, node string, created int64, wait 
 // agree writes the limit into the node of the semaphore, or compares it. A node that Curator's layout has made has none.
 func (s *Semaphore) agree(ctx context.Context) error {
 	limit := strconv.Itoa(s.Limit)
-	_, err := s.Client.CreateParents(ctx, s.Path, []byte(limit), sdk.ModePersistent, s.ACL)
+	_, err := createWithParents(ctx, s.Client, s.Path, []byte(limit), sdk.ModePersistent, s.ACL)
 	if err != nil && !errors.Is(err, sdk.CodeNodeExists) && !errors.Is(err, client.ErrUnknownOutcome) {
 		return err
 	}

@@ -147,16 +147,16 @@ func (t *ticket) requeue(ctx context.Context, added scheme) error {
 	for _, node := range t.nodes() {
 		ops = append(ops, sdk.Op{Kind: sdk.OpDelete, Path: node, Version: sdk.AnyVersion})
 	}
-	acl := t.lock.ACL
-	if acl == nil {
-		acl = sdk.OpenACL()
+	acl, err := aclFor(ctx, t.lock.Client, t.path(t.own.id), sdk.ModeEphemeralSequential, t.lock.ACL)
+	if err != nil {
+		return err
 	}
 	for _, s := range append(slices.Clone(t.own.schemes), added) {
 		name := t.own.id + s.marker(t.own.shared)
 		ops = append(ops, sdk.Op{Kind: sdk.OpCreate, Path: t.path(name), Data: t.lock.Data, Mode: sdk.ModeEphemeralSequential, ACL: acl})
 	}
 	t.requeued = true
-	_, err := t.lock.Client.Multi(ctx, ops...)
+	_, err = t.lock.Client.Multi(ctx, ops...)
 	if errors.Is(err, client.ErrUnknownOutcome) || errors.Is(err, sdk.CodeNoNode) {
 		return t.lock.Client.Sync(ctx, t.lock.Path)
 	}

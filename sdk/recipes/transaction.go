@@ -38,7 +38,7 @@ const (
 type Transactions struct {
 	Client *client.Client
 	Path   string    // the node that has a child for each transaction; made when missing
-	ACL    []sdk.ACL // of the transactions; nil: open to all
+	ACL    []sdk.ACL // of the transactions; nil: that of the parent
 }
 
 // Transaction is the state of a transaction.
@@ -69,8 +69,8 @@ func (t *Transactions) Begin(ctx context.Context, id string, data any, participa
 	}
 	path := sdk.JoinPath(t.Path, id)
 	for {
-		err := withParents(ctx, t.Client, path, func() error {
-			_, err := t.Client.Create(ctx, path, text, sdk.ModePersistent, t.ACL)
+		err := withParents(ctx, t.Client, path, sdk.ModeContainer, func() error {
+			_, err := create(ctx, t.Client, path, text, sdk.ModePersistent, t.ACL)
 			return err
 		})
 		if errors.Is(err, client.ErrUnknownOutcome) && ctx.Err() == nil {

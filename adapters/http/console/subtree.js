@@ -134,7 +134,7 @@ export function importTree() {
   const dialog = new Dialog("Import", "Preview", [
     field("A file of Export or of “grove export”, in YAML or JSON", "file", { type: "file", required: true }),
     checkbox("Overwrite nodes that exist", "overwrite"),
-    say("quiet", "The nodes get the paths that the file has. New nodes for which it has no permissions are open to all. " +
+    say("quiet", "The nodes get the paths that the file has. New nodes for which it has no permissions get those of their parent. " +
       "Missing parents get the permissions of a private node in the file, or else those of the node above them."),
   ], { wide: true });
   return planAndWrite(dialog, "Import", async (options) =>

@@ -62,7 +62,7 @@ func (p *pair) finalACL() []sdk.ACL {
 	case p.live != nil:
 		return p.live.ACL
 	}
-	return sdk.OpenACL()
+	return nil // a put creates it
 }
 
 // sees has the permissions with which a client can read a node: an administrator can give itself the other one.

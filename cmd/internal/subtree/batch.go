@@ -83,9 +83,13 @@ func failedOp(results []sdk.OpResult) int {
 
 // useFallback gives a create that a validator has refused the fallback data of its node. It reports whether it did.
 func (s *Step) useFallback() bool {
-	if s.Do != "create" || s.node.copied.Fallback == nil || s.ops[0].Data != nil {
+	if !s.hasFallback() {
 		return false
 	}
-	s.ops[0].Data = s.node.copied.Fallback
+	s.ops[len(s.ops)-1].Data = s.node.copied.Fallback
 	return true
+}
+
+func (s *Step) hasFallback() bool {
+	return s.Do == "create" && s.node.copied.Fallback != nil && s.ops[len(s.ops)-1].Data == nil
 }

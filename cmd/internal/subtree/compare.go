@@ -21,7 +21,7 @@ type Options struct {
 	Delete  bool     // the plan deletes those nodes
 
 	Guarded     bool // a write fails if another client has written, or deleted and created, the node since the plan has read it
-	KeepPrivate bool // a missing parent without an ACL gets that of the node above it, and the plan warns of more open nodes
+	KeepPrivate bool // the plan warns of new nodes that are more open than their parents
 }
 
 // ExistsError is the path of a node that exists, although the options allow only new ones.
@@ -64,6 +64,9 @@ type pair struct {
 	removed int32    // children that it deletes
 	implied int64    // the counter that the names of its children in the copy need
 	blocked bool     // it has a child that stays, so it cannot be deleted
+
+	model *pair // whose ACL its new children get if the copy has none for them
+	byPut bool  // a put creates it, so that the server copies an ACL which it hides
 
 	narrowed []sdk.ACL // suits both its old and its new data; it may be empty
 	written  outcome   // of the steps that Write has sent for its data
@@ -139,11 +142,6 @@ func (c *comparison) decide(p *pair, tellsKinds bool, plan *Plan) error {
 		if p.parent != nil && p.parent.live != nil && p.parent.live.Stat.EphemeralOwner != 0 {
 			return fmt.Errorf("%s is an ephemeral node now, so %s cannot be created; nothing is written", p.parent.path, p.path)
 		}
-		if c.KeepPrivate {
-			if err := p.inheritACL(); err != nil {
-				return err
-			}
-		}
 	case n.Above:
 	case c.OnlyNew:
 		return ExistsError(p.path)
@@ -157,7 +155,7 @@ func (c *comparison) decide(p *pair, tellsKinds bool, plan *Plan) error {
 		if live.Stat.EphemeralOwner != 0 || live.Lease != 0 {
 			plan.warn("%s belongs to a session or a lease, and is deleted when that ends", p.path)
 		}
-		if n.ACL == nil && !slices.Equal(live.ACL, sdk.OpenACL()) {
+		if n.ACL == nil && !isOpen(live.ACL) && (p.parent == nil || isOpen(p.parent.laterACL())) {
 			plan.warn("%s keeps its ACL, and does not become open to all clients", p.path)
 		}
 		if tellsKinds && (c.Exact || n.TTL > 0 || n.Container) && (n.TTL != live.TTL || n.Container != live.Container) {

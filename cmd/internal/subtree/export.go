@@ -1,10 +1,11 @@
 package subtree
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"time"
 
@@ -45,12 +46,16 @@ func (c *Cluster) Export(ctx context.Context, root string, withoutACL bool) (*Ex
 		return nil, fmt.Errorf("get %s: %w", root, sdk.CodeNoNode)
 	}
 	implied := impliedSequences(paths, live)
+	open, err := c.openNodes(ctx, root, paths, live)
+	if err != nil {
+		return nil, err
+	}
 	export := &Export{root: root}
 	for i, n := range live {
 		if n != nil && n.IsTransient() {
 			export.Ephemerals = append(export.Ephemerals, paths[i])
 		} else if n != nil {
-			node, err := exported(paths[i], n, withoutACL, implied[paths[i]])
+			node, err := exported(paths[i], n, withoutACL || open[paths[i]] && open[parentOf(paths[i])], implied[paths[i]])
 			if err != nil {
 				return nil, err
 			}
@@ -58,6 +63,22 @@ func (c *Cluster) Export(ctx context.Context, root string, withoutACL bool) (*Ex
 		}
 	}
 	return export, nil
+}
+
+// openNodes returns the paths that have the open ACL, in a subtree and directly above it. A file needs no ACL for an open
+// node below an open parent.
+func (c *Cluster) openNodes(ctx context.Context, root string, paths []string, live []*Live) (map[string]bool, error) {
+	open, above := make(map[string]bool), cmp.Or(parentOf(root), "/")
+	for i, n := range live {
+		open[paths[i]] = n != nil && isOpen(n.ACL)
+	}
+	return open, cli.RunStep(ctx, func(ctx context.Context) error {
+		acl, _, err := c.client.GetACL(ctx, above)
+		if open[above] = isOpen(acl); errors.Is(err, sdk.CodeNoAuth) || errors.Is(err, sdk.CodeNoNode) {
+			return nil
+		}
+		return err
+	})
 }
 
 // Len returns the number of nodes in the file.
@@ -81,6 +102,9 @@ func (e *Export) MovedTo(root string) ([]Node, error) {
 		var err error
 		if nodes[i], err = n.decode(); err != nil {
 			return nil, fmt.Errorf("%s: %w", n.Path, err)
+		}
+		if n.Path == root && isOpen(nodes[i].ACL) { // the new place decides
+			nodes[i].ACL = nil
 		}
 	}
 	return nodes, nil
@@ -111,7 +135,7 @@ func exported(path string, live *Live, withoutACL bool, impliedSequence int64) (
 	if live.Sequence != impliedSequence {
 		n.Sequence = new(min(live.Sequence, sdk.MaxSequence))
 	}
-	if withoutACL || slices.Equal(live.ACL, sdk.OpenACL()) {
+	if withoutACL {
 		return n, nil
 	}
 	if HidesHashes(live.ACL) {

@@ -1,6 +1,7 @@
 package subtree
 
 import (
+	"errors"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,7 +17,7 @@ const SequenceUnknown = -1
 type Node struct {
 	Path string
 	Data []byte
-	ACL  []sdk.ACL // nil: a new node is open to all clients, and an existing one keeps its ACL
+	ACL  []sdk.ACL // nil: a new node gets the ACL of its parent, and an existing one keeps its ACL
 	sdk.Attributes
 
 	Above    bool   // the node is only a parent of the subtree: it is created if it is missing, and otherwise stays as it is
@@ -75,6 +76,13 @@ func parentOf(path string) string {
 	return "/"
 }
 
+// MaxParentBytes limits the paths of the missing parents that a command creates. Their length grows with the square of the
+// depth.
+const MaxParentBytes = 256 << 20
+
+// ErrTooDeep says that the missing parents exceed MaxParentBytes.
+var ErrTooDeep = errors.New("the path is too deep: the paths of the missing parents have more than 256 MiB together")
+
 // WithParents adds the parents that a copy lacks, and sorts the nodes so that parents come first. Such a parent gets the ACL
 // of the first node below it that is not open, so that strangers cannot delete that node. A limit above 0 bounds the bytes
 // of the added paths.
@@ -84,7 +92,7 @@ func WithParents(nodes []Node, limit int) ([]Node, error) {
 		index[nodes[i].Path] = i
 	}
 	for _, node := range nodes { // only those of the copy
-		private := node.ACL != nil && !slices.Equal(node.ACL, sdk.OpenACL())
+		private := node.ACL != nil && !isOpen(node.ACL)
 		for path := parentOf(node.Path); path != ""; path = parentOf(path) {
 			i, known := index[path]
 			if known && (!nodes[i].Above || nodes[i].ACL != nil || !private) {
@@ -93,6 +101,8 @@ func WithParents(nodes []Node, limit int) ([]Node, error) {
 			if !known {
 				if size += len(path); limit > 0 && size > limit {
 					return nil, ErrTooLarge
+				} else if size > MaxParentBytes {
+					return nil, ErrTooDeep
 				}
 				i, index[path] = len(nodes), len(nodes)
 				nodes = append(nodes, Node{Path: path, Above: true, Fallback: []byte("{}"), Attributes: sdk.Attributes{Sequence: SequenceUnknown}})

@@ -74,6 +74,9 @@ func (c *Cluster) Plan(ctx context.Context, nodes []Node, options Options) (*Pla
 			return nil, err
 		}
 	}
+	if err := plan.inheritACLs(ctx, all.pairs[:len(nodes)]); err != nil {
+		return nil, err
+	}
 	if options.KeepPrivate {
 		plan.warnOfOpenNodes(all.pairs[:len(nodes)])
 	}
@@ -125,7 +128,10 @@ func (p *Plan) planNode(n *pair, exact bool) (deletes []Step) {
 		if fillsLater {
 			createOp.Data = nil
 		}
-		if n.change == create {
+		if n.byPut {
+			createOp.Kind = sdk.OpPut
+			p.batched = append(p.batched, step("create", sdk.Op{Kind: sdk.OpCheckAbsent, Path: n.path}, createOp))
+		} else if n.change == create {
 			p.batched = append(p.batched, step("create", createOp))
 		} else {
 			p.batched = append(p.batched, step("replace", append(checks, deleteOp, createOp)...))

@@ -15,20 +15,6 @@ func (p *pair) laterACL() []sdk.ACL {
 	return p.live.ACL
 }
 
-// inheritACL gives a missing parent for which the copy has no ACL that of the node above it.
-func (p *pair) inheritACL() error {
-	if !p.copied.Above || p.copied.ACL != nil || p.parent == nil {
-		return nil
-	}
-	acl := p.parent.laterACL()
-	if acl == nil || HidesHashes(acl) {
-		return fmt.Errorf("create %s first, which would get the ACL of its parent: %w", p.path, HiddenACLError(p.parent.path))
-	}
-	heir := *p.copied
-	heir.ACL, p.copied = acl, &heir
-	return nil
-}
-
 // publicPerms returns what an ACL allows to every client.
 func publicPerms(acl []sdk.ACL) (perms sdk.Perm) {
 	for _, entry := range acl {
@@ -43,7 +29,7 @@ func publicPerms(acl []sdk.ACL) (perms sdk.Perm) {
 // whose ACL is from the copy, because the original is so too.
 func (p *Plan) warnOfOpenNodes(pairs []*pair) {
 	open := slices.DeleteFunc(slices.Clone(pairs), func(n *pair) bool {
-		if n.change != create || n.parent == nil || !n.parent.copied.Above && n.parent.finalACL() != nil {
+		if n.change != create || n.parent == nil || n.byPut || !n.parent.copied.Above && n.parent.finalACL() != nil {
 			return true
 		}
 		return publicPerms(n.finalACL())&^publicPerms(n.parent.laterACL()) == 0

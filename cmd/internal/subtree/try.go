@@ -145,7 +145,7 @@ func (t *trial) canTry(s *Step, parents []*Step, size int) bool {
 		return false
 	}
 	// The stop must not be what makes a request too long for the default limit.
-	return size+opBytes <= wire.DefaultFrameLimit || len(s.Path)+len(s.ops[0].Data)+setBytes > wire.DefaultFrameLimit
+	return size+opBytes <= wire.DefaultFrameLimit || len(s.Path)+len(s.ops[len(s.ops)-1].Data)+setBytes > wire.DefaultFrameLimit
 }
 
 // flush sends the current transaction, and begins the next.

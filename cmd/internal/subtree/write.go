@@ -139,7 +139,10 @@ func (w *writer) cycleCounters(ctx context.Context) error {
 // sendSteps sends steps in one transaction. If that fails, it returns the step that has failed, or else the first.
 func (c *Cluster) sendSteps(ctx context.Context, steps []Step) (failed *Step, err error) {
 	slow := slices.ContainsFunc(steps, func(s Step) bool { return s.isRule() })
-	for {
+	for refusals := 0; ; refusals++ {
+		if refusals == maxResends {
+			c.chooseFallbacks(ctx, steps)
+		}
 		ops, owners := opsOf(steps)
 		results, err := c.send(ctx, ops, slow)
 		if err == nil {
@@ -150,6 +153,22 @@ func (c *Cluster) sendSteps(ctx context.Context, steps []Step) (failed *Step, er
 			return failed, explainLength(failed, err)
 		}
 	}
+}
+
+// maxResends is how often sendSteps sends a whole transaction again to find the next parent that needs its fallback data.
+const maxResends = 4
+
+// chooseFallbacks asks the validators about each parent by itself, in a transaction that fails at its end. It leaves errors
+// to the real transaction.
+func (c *Cluster) chooseFallbacks(ctx context.Context, steps []Step) {
+	parents := slices.DeleteFunc(slices.Clone(steps), func(s Step) bool { return !s.hasFallback() })
+	_, _ = cli.Parallel(ctx, parents, func(ctx context.Context, s Step) (none struct{}, _ error) {
+		results, err := c.client.Multi(ctx, slices.Concat(s.ops, stop.ops)...)
+		if errors.Is(err, sdk.CodeBadArguments) && failedOp(results) < len(s.ops) {
+			s.useFallback() // the copy of the step shares its operations
+		}
+		return none, ctx.Err()
+	})
 }
 
 // explainLength names the likely cause of an error for a large node. A server gives no reason for that.

@@ -65,7 +65,7 @@ func createCommand(env *cli.Env) *cobra.Command {
 	flags.BoolVarP(&opts.ephemeral, "ephemeral", "e", false, "keep the node until this command is interrupted, then delete it")
 	flags.BoolVarP(&opts.container, "container", "c", false, "let the server delete the node after its last child")
 	flags.VarP(&opts.ttl, "ttl", "t", "let the server delete the node when it has no children and was not written for this `TIME`, such as 30s; a number is in milliseconds")
-	flags.StringVar(&opts.aclText, "acl", "", "who may do what with the node; default: everybody everything")
+	flags.StringVar(&opts.aclText, "acl", "", "who may do what with the node; default: the ACL of its parent")
 	return cmd
 }
 
@@ -92,27 +92,17 @@ func (opts *createOptions) check() (err error) {
 
 // create creates the node and, with --parents, its missing parents.
 func (opts *createOptions) create(ctx context.Context, conn *cli.Connection, c *client.Client, path string, data []byte) (string, error) {
-	mode := sdk.ModePersistent
-	switch {
-	case opts.container:
-		mode = sdk.ModeContainer
-	case opts.ephemeral && opts.sequential:
-		mode = sdk.ModeEphemeralSequential
-	case opts.ephemeral:
-		mode = sdk.ModeEphemeral
-	case opts.sequential:
-		mode = sdk.ModePersistentSequential
-	}
-	creator := ttlCreator{c, path, time.Duration(opts.ttl)}
+	op := opts.op(path, data)
 	if !opts.parents {
-		return creator.Create(ctx, path, data, mode, opts.acl)
+		result, err := sdk.DoInheriting(ctx, c, op)
+		return result.Path, err
 	}
 	working, err := workingACL(ctx, conn, c, opts.acl, sdk.PermCreate)
 	if err != nil {
 		return "", err
 	}
-	parents := parentCreator{client: creator, acl: working}
-	name, err := parents.create(ctx, path, data, mode, opts.acl)
+	parents := parentCreator{client: c, acl: working}
+	name, err := parents.create(ctx, op)
 	if slices.Equal(working, opts.acl) {
 		return name, err
 	}
@@ -124,19 +114,24 @@ func (opts *createOptions) create(ctx context.Context, conn *cli.Connection, c *
 	return name, err
 }
 
-// ttlCreator creates the node at path with a time to live, and all other nodes without one.
-type ttlCreator struct {
-	*client.Client
-	path string
-	ttl  time.Duration // 0 means no time to live
-}
-
-func (m ttlCreator) Create(ctx context.Context, path string, data []byte, mode sdk.CreateMode, acl []sdk.ACL) (string, error) {
-	if m.ttl == 0 || path != m.path {
-		return m.Client.Create(ctx, path, data, mode, acl)
+// op returns the operation that creates the node.
+func (opts *createOptions) op(path string, data []byte) sdk.Op {
+	op := sdk.Op{Kind: sdk.OpCreate, Path: path, Data: data, ACL: opts.acl, TTL: time.Duration(opts.ttl).Milliseconds()}
+	plain, sequential := sdk.ModePersistent, sdk.ModePersistentSequential
+	switch {
+	case opts.container:
+		op.Kind, plain = sdk.OpCreateContainer, sdk.ModeContainer
+	case opts.ephemeral && opts.ttl != 0:
+		op.Kind, plain, sequential = sdk.OpCreateTTL, sdk.ModeEphemeralTTL, sdk.ModeEphemeralTTLSequential
+	case opts.ephemeral:
+		plain, sequential = sdk.ModeEphemeral, sdk.ModeEphemeralSequential
+	case opts.ttl != 0:
+		op.Kind, plain, sequential = sdk.OpCreateTTL, sdk.ModeTTL, sdk.ModeTTLSequential
 	}
-	name, _, err := m.CreateTTL(ctx, path, data, mode, m.ttl, acl)
-	return name, err
+	if op.Mode = plain; opts.sequential {
+		op.Mode = sequential
+	}
+	return op
 }
 
 // ttlFlag holds the value of --ttl.

@@ -18,7 +18,7 @@ func exportCommand(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "export PATH",
 		Short: "Print a node and all below it as YAML or JSON, for 'grove import'",
-		Long: "Print a node and all below it as YAML, or with --json as JSON: paths, data, the ACLs of nodes that are not open to everybody,\n" +
+		Long: "Print a node and all below it as YAML, or with --json as JSON: paths, data, ACLs (unless the node and its parent are open),\n" +
 			"containers, times to live, and the counters of sequential children.\n" +
 			"Ephemeral nodes are left out, and so are /, /grove and /zookeeper when PATH is /.\n\n" +
 			"The nodes are read one after the other, while other clients may write. 'grove backup' saves a state of one moment.",
@@ -35,7 +35,7 @@ func exportCommand(env *cli.Env) *cobra.Command {
 			return export.WriteYAML(env.Out.Stdout)
 		}),
 	}
-	cmd.Flags().BoolVar(&withoutACL, "without-acl", false, "leave out the ACLs: the import makes nodes that are open to everybody")
+	cmd.Flags().BoolVar(&withoutACL, "without-acl", false, "leave out the ACLs: the import gives new nodes the ACL of their parent")
 	return cmd
 }
 

@@ -22,7 +22,7 @@ func importCommand(env *cli.Env) *cobra.Command {
 		Use:   "import FILE",
 		Short: "Create the nodes that 'grove export' has printed",
 		Long: "Create the nodes that 'grove export' has printed as YAML or JSON. FILE - is standard input. Missing parents are created too,\n" +
-			"with the ACL of the first node below them that is not open.\n\n" +
+			"with the ACL of the first node below them that is not open. Other new nodes without an ACL get that of their parent.\n\n" +
 			"If one of the nodes exists, nothing is written, unless --overwrite is given. It replaces the data of the nodes that exist, and\n" +
 			"their ACLs and kinds if the file has them. Nodes that are not in the file stay as they are.\n\n" +
 			"Up to 512 KiB are written in one transaction. A larger file takes several, parents first. The error of a later one says how\n" +

@@ -3,44 +3,61 @@ package nodes
 import (
 	"context"
 	"errors"
+	"fmt"
+	"strings"
 
+	"github.com/grove-coordination/grove/cmd/internal/subtree"
 	"github.com/grove-coordination/grove/sdk"
 )
 
 // emptyObject becomes the data of a parent if a validator, such as one for JSON, refuses a node without data.
 const emptyObject = "{}"
 
-// nodeCreator creates nodes. *client.Client implements it.
-type nodeCreator interface {
-	Create(ctx context.Context, path string, data []byte, mode sdk.CreateMode, acl []sdk.ACL) (string, error)
-}
-
 // parentCreator creates a node and its missing parents.
 type parentCreator struct {
-	client  nodeCreator
-	acl     []sdk.ACL // of the parents; nil leaves them open
+	client  sdk.Doer
+	acl     []sdk.ACL // of the parents; nil gives them that of the node above
 	created []string  // the parents that it has created, from the top down
 }
 
-// create creates a node and its missing parents. The parents have no data, or an empty JSON object if a validator refuses a
-// node without data. Parents that it has created remain if a later step fails.
-func (p *parentCreator) create(ctx context.Context, path string, data []byte, mode sdk.CreateMode, acl []sdk.ACL) (string, error) {
+// create carries out a create, and creates the missing parents. They have no data, or an empty JSON object if a validator
+// refuses a node without data. Parents that it has created remain if a later step fails.
+func (p *parentCreator) create(ctx context.Context, op sdk.Op) (string, error) {
 	for {
-		name, err := p.client.Create(ctx, path, data, mode, acl)
-		parent, _ := sdk.SplitPath(path)
-		if !errors.Is(err, sdk.CodeNoNode) || parent == "" || parent == "/" {
-			return name, err
+		result, err := sdk.DoInheriting(ctx, p.client, op)
+		if !errors.Is(err, sdk.CodeNoNode) || strings.LastIndexByte(op.Path, '/') <= 0 {
+			return result.Path, err
 		}
-		if err := p.createParent(ctx, parent); err != nil {
+		missing, err := sdk.MissingParents(ctx, p.client, op.Path)
+		if err == nil {
+			err = checkParentBytes(missing)
+		}
+		for i := 0; i < len(missing) && err == nil; i++ {
+			err = p.createParent(ctx, missing[i])
+		}
+		if err != nil && !errors.Is(err, sdk.CodeNoNode) { // another client may have deleted a parent meanwhile
 			return "", err
 		}
 	}
 }
 
+// checkParentBytes refuses parents whose paths are too long together.
+func checkParentBytes(parents []string) error {
+	size := 0
+	for _, parent := range parents {
+		if size += len(parent); size > subtree.MaxParentBytes {
+			return fmt.Errorf("create: %w", subtree.ErrTooDeep)
+		}
+	}
+	return nil
+}
+
 func (p *parentCreator) createParent(ctx context.Context, path string) error {
-	_, err := p.create(ctx, path, nil, sdk.ModePersistent, p.acl)
+	op := sdk.Op{Kind: sdk.OpCreate, Path: path, ACL: p.acl}
+	_, err := sdk.DoInheriting(ctx, p.client, op)
 	if errors.Is(err, sdk.CodeBadArguments) {
-		if _, again := p.create(ctx, path, []byte(emptyObject), sdk.ModePersistent, p.acl); !errors.Is(again, sdk.CodeBadArguments) {
+		op.Data = []byte(emptyObject)
+		if _, again := sdk.DoInheriting(ctx, p.client, op); !errors.Is(again, sdk.CodeBadArguments) {
 			err = again
 		}
 	}

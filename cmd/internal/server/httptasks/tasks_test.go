@@ -147,10 +147,11 @@ func TestOverwrite(t *testing.T) {
 func TestKeepsPrivate(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		c, ctx := start(t), t.Context()
-		c.load("- {path: /open/child}\n- {path: /closed, acl: ['world:anyone:cr', 'sasl:ann:cdrwa']}\n" +
+		c.load("- {path: /open/child}\n- {path: /wide, acl: ['world:anyone:rw']}\n- {path: /closed, acl: ['world:anyone:cr', 'sasl:ann:cdrwa']}\n" +
 			"- {path: /hashed, acl: ['digest:ann:xQJmxLMiHGwaqBvst5y6rkB6HQs=:cdrwa', 'world:anyone:cr']}")
 		for _, test := range [][3]string{
-			{"/open", "/closed/copy", "/closed/copy is more open than its parent: it allows every client what /closed does not"},
+			{"/wide", "/closed/copy", "/closed/copy is more open than its parent: it allows every client what /closed does not"},
+			{"/open", "/closed/copy", ""},
 			{"/open", "/twin", ""}, {"/closed", "/open/copy", ""},
 		} {
 			plan, err := Subtrees{}.Copy(ctx, c, test[0], test[1], http.WriteOptions{DryRun: true})
@@ -159,13 +160,16 @@ func TestKeepsPrivate(t *testing.T) {
 			}
 		}
 		plan, err := Subtrees{}.Import(ctx, c, []byte("- path: /closed/a/b/c"), http.WriteOptions{})
-		if err != nil || !strings.HasPrefix(strings.Join(plan.Warnings, ""), "/closed/a/b/c is more open") {
+		if err != nil || len(plan.Warnings) > 0 {
 			t.Fatalf("%+v, %v", plan, err)
 		}
-		if got := c.export("/closed/a"); strings.Count(got, "sasl:ann:cdrwa") != 2 {
+		if got := c.export("/closed/a"); strings.Count(got, "sasl:ann:cdrwa") != 3 {
 			t.Errorf("the parents are open:\n%s", got)
 		}
-		if _, err := (Subtrees{}).Import(ctx, c, []byte("- path: /hashed/a/b"), http.WriteOptions{}); !errors.Is(err, sdk.CodeNoAuth) {
+		if _, err := (Subtrees{}).Import(ctx, c, []byte("- path: /hashed/a/b"), http.WriteOptions{}); err != nil {
+			t.Errorf("below an ACL that only the server can copy: %v", err)
+		}
+		if _, err := (Subtrees{}).Import(ctx, c, []byte("- {path: /hashed/c, container: true}"), http.WriteOptions{}); !errors.Is(err, sdk.CodeNoAuth) {
 			t.Errorf("below an ACL that cannot be copied: %v", err)
 		}
 	})
