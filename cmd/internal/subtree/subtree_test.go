@@ -203,7 +203,7 @@ func TestFailureInALaterTransaction(t *testing.T) {
 			nodes = append(nodes, Node{Path: fmt.Sprint("/a/b/", i), Data: large})
 		}
 		plan := s.plan(Options{}, append(nodes, Node{Path: "/z", Above: true}, Node{Path: "/z/a"})...)
-		if err := s.write(plan); !errors.Is(err, sdk.CodeNoAuth) || !strings.HasPrefix(err.Error(), "6 of 9 changes are made") {
+		if err := s.write(plan); !errors.Is(err, sdk.CodeNoAuth) || !strings.HasPrefix(err.Error(), "6 of 10 changes are made") {
 			t.Errorf("the error is %v", err)
 		}
 		if acl := s.node("/a").ACL; !slices.Equal(acl, readOnly) {
