@@ -21,7 +21,7 @@ type HiddenACLError struct {
 
 // Error names the parent, and says what helps.
 func (e *HiddenACLError) Error() string {
-	return "you may not see the whole ACL of " + e.Parent + ", so a new node below it cannot get that ACL; give the node an ACL"
+	return "not authorized to see the whole ACL of " + e.Parent + ", so a new node below it cannot get that ACL; give the node an ACL"
 }
 
 // Unwrap returns CodeNoAuth.

@@ -125,7 +125,8 @@ func (w *inheritingWrite) above(ctx context.Context, path string) (above parentA
 // inherit returns the operations that create a node with the ACL of its parent.
 func (w *inheritingWrite) inherit(ctx context.Context, op Op, above parentACL) (ops []Op, err error) {
 	persistent := (op.Kind == OpCreate || op.Kind == OpCreate2) && (op.Mode == ModePersistent || op.Mode == ModePersistentSequential)
-	if above.isWhole() || !persistent || !w.hasPut(ctx) {
+	serversOwn := Below(op.Path, GroveRoot) || Below(op.Path, ZooKeeperRoot) // a put cannot write there
+	if above.isWhole() || !persistent || serversOwn || !w.hasPut(ctx) {
 		op.ACL, err = above.copyFor(ctx, w.client)
 		return []Op{op}, err
 	}
