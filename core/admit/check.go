@@ -10,6 +10,7 @@ import (
 
 	"github.com/grove-coordination/grove/core/history"
 	"github.com/grove-coordination/grove/core/internal/feature"
+	"github.com/grove-coordination/grove/core/internal/native"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
@@ -174,6 +175,9 @@ func (d *Door) tryRule(ctx context.Context, op *sdk.Op) ([]txn.Guard, error) {
 			"upgrade all members, then run 'grove member upgrade'", NeedsLevel, feature.RuleKinds, level)
 	}
 	if rule.Module == "" {
+		if err := native.CheckNew(rule.native()); err != nil {
+			return nil, err
+		}
 		return nil, d.candidate(rule).await(ctx, checkWait)
 	}
 	guards := moduleGuards(d.cfg.Nodes, rule.Module)

@@ -84,13 +84,18 @@ func (d *Door) candidate(rule *Rule) *loading {
 	return l
 }
 
+// native returns the keys that describe a validator without a module.
+func (r *Rule) native() native.Rule {
+	return native.Rule{
+		Name: r.Name, Builtin: r.Builtin, Settings: r.settings(), Schema: r.Schema, Format: r.Format,
+		CEL: r.CEL, Message: r.Message, Fuel: r.Fuel,
+	}
+}
+
 // build makes the validator of a rule, out of the rule itself or out of its module's nodes.
 func (d *Door) build(ctx context.Context, rule *Rule) (sdk.Validator, error) {
 	if rule.Module == "" {
-		return native.Load(native.Rule{
-			Name: rule.Name, Builtin: rule.Builtin, Settings: rule.settings(), Schema: rule.Schema, Format: rule.Format,
-			CEL: rule.CEL, Message: rule.Message, Fuel: rule.Fuel,
-		})
+		return native.Load(rule.native())
 	}
 	if d.cfg.Engine == nil {
 		return nil, errors.New("this server runs no validators")

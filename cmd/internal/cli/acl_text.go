@@ -14,22 +14,24 @@ var aclEntry = regexp.MustCompile(`^([^:]+):(.*):([cdrwa]*)$`)
 
 // ParseACL parses entries of the form SCHEME:ID:PERMISSIONS, separated by commas.
 func ParseACL(typed string) (acl []sdk.ACL, err error) {
-	entry := ""
+	start, end, colons := 0, -1, 0 // of the entry so far
 	for part := range strings.SplitSeq(typed, ",") {
-		entry += part
-		m := aclEntry.FindStringSubmatch(entry)
-		if m == nil {
-			entry += ","
+		end, colons = end+1+len(part), colons+strings.Count(part, ":")
+		if colons < 2 || !strings.HasSuffix(strings.TrimRight(part, PermLetters), ":") {
 			continue
+		}
+		m := aclEntry.FindStringSubmatch(typed[start:end])
+		if m == nil {
+			break // more text would not mend it
 		}
 		a := sdk.ACL{Identity: sdk.Identity{Scheme: m[1], ID: m[2]}}
 		for _, letter := range m[3] {
 			a.Perms |= 1 << strings.IndexRune(PermLetters, letter)
 		}
-		acl, entry = append(acl, a), ""
+		acl, start, colons = append(acl, a), end+1, 0
 	}
-	if entry != "" {
-		return nil, fmt.Errorf("%q is no ACL: write SCHEME:ID:PERMISSIONS, such as world:anyone:cdrwa", strings.TrimSuffix(entry, ","))
+	if start <= len(typed) {
+		return nil, fmt.Errorf("%.200q is no ACL: write SCHEME:ID:PERMISSIONS, such as world:anyone:cdrwa", typed[start:])
 	}
 	return acl, nil
 }

@@ -119,11 +119,18 @@ func readProfile(named string) (file string, values map[string]string, err error
 	if err != nil {
 		return "", nil, fmt.Errorf("profile: %w", err)
 	}
+	var document yaml.Node
 	decoder := yaml.NewDecoder(strings.NewReader(text))
-	if err := decoder.Decode(&values); err != nil && !errors.Is(err, io.EOF) {
+	if err = decoder.Decode(&document); err == nil {
+		err = parse.NewYAMLBound(text).Prepare(&document)
+	}
+	if err == nil {
+		err = document.Decode(&values)
+	}
+	if err != nil && !errors.Is(err, io.EOF) {
 		return "", nil, fmt.Errorf("profile %s: %s", file, parse.OneLine(err))
 	}
-	if decoder.Decode(new(any)) == nil {
+	if decoder.Decode(new(yaml.Node)) == nil {
 		return "", nil, fmt.Errorf("profile %s: it has more than one YAML document", file)
 	}
 	for _, name := range slices.Sorted(maps.Keys(values)) {

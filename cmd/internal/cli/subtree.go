@@ -131,6 +131,10 @@ func DeleteTree(ctx context.Context, c *client.Client, root string) (err error) 
 
 // ComparePaths orders paths depth first: the nodes below /a come between /a and /a-b.
 func ComparePaths(a, b string) int {
+	const block = 64
+	for len(a) > block && len(b) > block && a[:block] == b[:block] { // deep paths share most of their bytes
+		a, b = a[block:], b[block:]
+	}
 	for i := range min(len(a), len(b)) {
 		switch {
 		case a[i] == b[i]:

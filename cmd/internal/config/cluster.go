@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -20,15 +19,16 @@ func ParseMembers(value any) ([]Member, error) {
 		return nil, err
 	}
 	var out []Member
+	ids, addresses := make(map[string]bool), make(map[string]bool)
 	for _, item := range items {
 		m, err := parseMember(strings.TrimSpace(item))
 		if err != nil {
 			return nil, err
 		}
-		if slices.ContainsFunc(out, func(o Member) bool { return o.ID == m.ID || o.Addr == m.Addr }) {
+		if ids[m.ID] || addresses[m.Addr] {
 			return nil, fmt.Errorf("%q has the ID or the address of another member", item)
 		}
-		out = append(out, m)
+		out, ids[m.ID], addresses[m.Addr] = append(out, m), true, true
 	}
 	return out, nil
 }

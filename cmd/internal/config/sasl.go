@@ -41,8 +41,12 @@ func (s SASL) AllUsers() ([]sasl.User, error) {
 	if err != nil {
 		return nil, fmt.Errorf("sasl.users_file: %s: %w", s.UsersFile, err)
 	}
+	listed := make(map[string]bool, len(s.Users))
+	for _, user := range s.Users {
+		listed[user.Name] = true
+	}
 	for _, user := range more {
-		if slices.ContainsFunc(s.Users, func(u sasl.User) bool { return u.Name == user.Name }) {
+		if listed[user.Name] {
 			return nil, fmt.Errorf("sasl.users_file: user %q is in sasl.users too", user.Name)
 		}
 	}

@@ -61,6 +61,9 @@ func isText(data []byte) bool {
 // maxTTL is the longest time to live that a server accepts.
 const maxTTL = (1<<40 - 1) * time.Millisecond
 
+// maxACL is the most entries that Grove accepts in an ACL. Each node that inherits a longer one would repeat it.
+const maxACL = 1024
+
 // decode validates a node of the file, and decodes its fields.
 func (n *exportedNode) decode() (node Node, err error) {
 	if n.Path == "" {
@@ -99,7 +102,9 @@ func (n *exportedNode) decode() (node Node, err error) {
 		if err != nil {
 			return node, err
 		}
-		node.ACL = append(node.ACL, acl...)
+		if node.ACL = append(node.ACL, acl...); len(node.ACL) > maxACL {
+			return node, fmt.Errorf("the ACL has more than %d entries", maxACL)
+		}
 	}
 	return node, nil
 }

@@ -167,7 +167,7 @@ var tabBlock = regexp.MustCompile(`(?m)^(  data: \|)([-+]?\r?\n    \t)`)
 // readYAML reads every document of a text.
 func (f *importFile) readYAML(text string) error {
 	decoder := yaml.NewDecoder(strings.NewReader(tabBlock.ReplaceAllString(text, "${1}2${2}")))
-	for lists := 0; ; {
+	for lists, bound := 0, parse.NewYAMLBound(text); ; {
 		var document yaml.Node
 		switch err := decoder.Decode(&document); {
 		case errors.Is(err, io.EOF) && lists == 0:
@@ -176,6 +176,9 @@ func (f *importFile) readYAML(text string) error {
 			return nil
 		case err != nil:
 			return syntaxError(text, err)
+		}
+		if err := bound.Prepare(&document); err != nil {
+			return err
 		}
 		switch list := document.Content[0]; {
 		case list.Kind == yaml.SequenceNode:

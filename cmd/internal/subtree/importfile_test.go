@@ -76,3 +76,15 @@ func FuzzExportedDataComesBack(f *testing.F) {
 		}
 	})
 }
+
+func TestCostlyFilesAreRefusedBeforeTheyGrow(t *testing.T) {
+	for want, text := range map[string]string{
+		"the path is too deep":   "- path: " + strings.Repeat("/a", 400_000),
+		"the aliases make":       "- {path: /a, data: &d " + strings.Repeat("x", 100_000) + "}\n" + strings.Repeat("- {path: /b, data: *d}\n", 1000),
+		"more than 1024 entries": "- {path: /a, acl: [" + strings.Repeat("'sasl:a:r',", 2000) + "]}",
+	} {
+		if _, err := ParseFile("f", []byte(text), 0); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %s", err, want)
+		}
+	}
+}

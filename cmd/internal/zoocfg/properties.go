@@ -27,10 +27,12 @@ func parseProperties(name, text string) (entries []entry, err error) {
 		if line == "" || line[0] == '#' || line[0] == '!' {
 			continue
 		}
-		for continued(line) && i+1 < len(lines) {
-			i++
-			line = line[:len(line)-1] + strings.TrimLeft(lines[i], blanks)
+		var joined strings.Builder
+		for ; continued(line) && i+1 < len(lines); i++ {
+			joined.WriteString(line[:len(line)-1])
+			line = strings.TrimLeft(lines[i+1], blanks)
 		}
+		line = joined.String() + line
 		e := entry{where: where}
 		if e.key, e.value, err = cutProperty(line); err != nil {
 			return nil, fmt.Errorf("%s: %w", where, err)

@@ -3,7 +3,6 @@ package zoocfg
 import (
 	"fmt"
 	"net/url"
-	"slices"
 	"strings"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper/sasl"
@@ -92,14 +91,15 @@ func (t *translation) kerberos(section []loginOption) bool {
 
 // userOptions are the users of all modules of a section. The last option counts for a user who is there twice.
 func userOptions(section []loginOption) (users []loginOption) {
+	places := make(map[string]int)
 	for _, option := range section {
 		if !strings.HasPrefix(option.key, userPrefix) {
 			continue
 		}
-		if i := slices.IndexFunc(users, func(o loginOption) bool { return o.key == option.key }); i >= 0 {
+		if i, twice := places[option.key]; twice {
 			users[i] = option
 		} else {
-			users = append(users, option)
+			places[option.key], users = len(users), append(users, option)
 		}
 	}
 	return users

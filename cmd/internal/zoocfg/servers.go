@@ -111,6 +111,7 @@ func splitHost(s string) []string {
 
 // readServers reads the lines of the members, in the order of their numbers.
 func readServers(s *Source) (list []*server, err error) {
+	keys := make(map[string]string) // by id
 	for _, e := range s.entries {
 		if last, _ := s.get(e.name); !strings.HasPrefix(e.name, serverPrefix) || last != e {
 			continue
@@ -119,10 +120,10 @@ func readServers(s *Source) (list []*server, err error) {
 		if err != nil {
 			return nil, err
 		}
-		if i := slices.IndexFunc(list, func(o *server) bool { return o.id == one.id }); i >= 0 {
-			return nil, fmt.Errorf("%s: %s: is the same server as %s", e.where, e.key, list[i].entry.key)
+		if key, twice := keys[one.id]; twice {
+			return nil, fmt.Errorf("%s: %s: is the same server as %s", e.where, e.key, key)
 		}
-		list = append(list, one)
+		list, keys[one.id] = append(list, one), e.key
 	}
 	slices.SortFunc(list, compare)
 	return list, nil

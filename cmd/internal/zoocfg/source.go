@@ -15,11 +15,12 @@ import (
 type Source struct {
 	name    string // of its file
 	entries []entry
-	id      string         // its number among the servers, "" for none
-	here    []netip.Prefix // networks of this machine, if it is the server; see readID
-	host    string         // by which the other servers connect, "" for the host of its own line
-	pemBase string         // how the names of converted key stores begin, "" for no conversion
-	aside   []Note         // about paths and options of Java
+	byName  map[string]entry // the entries that count
+	id      string           // its number among the servers, "" for none
+	here    []netip.Prefix   // networks of this machine, if it is the server; see readID
+	host    string           // by which the other servers connect, "" for the host of its own line
+	pemBase string           // how the names of converted key stores begin, "" for no conversion
+	aside   []Note           // about paths and options of Java
 }
 
 // Read collects the configuration file, the file of dynamicConfigFile, the number of the server from the file myid in its
@@ -27,12 +28,12 @@ type Source struct {
 // with a dash. An id that is not "" replaces the file myid. Relative paths start from the working folder, as for
 // ZooKeeper. The error names the file and the line.
 func Read(name string, java []string, id string) (*Source, error) {
-	s := &Source{name: filepath.Base(name)}
+	s := &Source{name: filepath.Base(name), byName: make(map[string]entry)}
 	static, err := readProperties(name)
 	if err != nil {
 		return nil, err
 	}
-	s.entries = static
+	s.add(static...)
 	if err := s.readDynamic(name); err != nil {
 		return nil, err
 	}
@@ -77,7 +78,7 @@ func (s *Source) readDynamic(name string) error {
 		return fmt.Errorf("%s: %.40q is not allowed here: the file of dynamicConfigFile can have only server.N, group.N and weight.N",
 			entries[i].where, entries[i].key)
 	}
-	s.entries = append(s.entries, entries...)
+	s.add(entries...)
 	return nil
 }
 
@@ -97,7 +98,7 @@ func (s *Source) readJava(argument string) {
 	if readsItself(key) {
 		name = "" // no system property
 	}
-	s.entries = append(s.entries, entry{key: key, value: value, name: name, where: "-D", java: true})
+	s.add(entry{key: key, value: value, name: name, where: "-D", java: true})
 }
 
 func optionReason(argument string) string {
@@ -162,14 +163,19 @@ func (s *Source) find(from entry, config, path string) string {
 	return beside
 }
 
-// get is the entry that counts for a name. An entry of a file overrides a property of the Java command line, because
-// ZooKeeper sets the property again. Otherwise, the last one counts.
-func (s *Source) get(name string) (entry, bool) {
-	var found entry
-	for _, e := range s.entries {
-		if e.name == name && (!e.java || found.name == "" || found.java) {
-			found = e
+// add appends entries. An entry of a file overrides a property of the Java command line, because ZooKeeper sets the property
+// again. Otherwise, the last one counts.
+func (s *Source) add(entries ...entry) {
+	s.entries = append(s.entries, entries...)
+	for _, e := range entries {
+		if earlier, found := s.byName[e.name]; e.name != "" && (!e.java || !found || earlier.java) {
+			s.byName[e.name] = e
 		}
 	}
-	return found, found.name != ""
+}
+
+// get returns the entry that counts for a name.
+func (s *Source) get(name string) (entry, bool) {
+	e, found := s.byName[name]
+	return e, found
 }

@@ -20,6 +20,8 @@ var keywords = map[string]string{
 	"dependencies": "keys", "definitions": "keys", "$defs": "keys", "$ref": "",
 }
 
+var sortedKeywords = slices.Sorted(maps.Keys(keywords))
+
 // misspelled returns an error for a keyword that is one letter away from one that JSON Schema has: "requierd" would restrict
 // nothing. Other unknown keywords are allowed, because a schema can have keywords of its own.
 func misspelled(schema any, place string) error {
@@ -59,8 +61,9 @@ func misspelled(schema any, place string) error {
 // nearest is the keyword that a word becomes with one letter more, less or another, with two neighbours exchanged, or in
 // other capitals; "" for none.
 func nearest(word string) string {
-	for _, keyword := range slices.Sorted(maps.Keys(keywords)) {
-		if len(keyword) >= 4 && near(strings.ToLower(word), strings.ToLower(keyword)) {
+	word = strings.ToLower(word)
+	for _, keyword := range sortedKeywords {
+		if len(keyword) >= 4 && near(word, strings.ToLower(keyword)) {
 			return keyword
 		}
 	}

@@ -68,8 +68,12 @@ func Compile(text []byte) (*Schema, error) {
 	if s.negation, err = compiler.Compile(negationURL); err != nil {
 		return nil, compileError(err)
 	}
-	if s.width, err = measureWidth(s.compiled, document); err != nil {
+	var reached map[subschema]bool
+	if s.width, reached, err = measureWidth(s.compiled, document); err != nil {
 		return nil, err
+	}
+	for each := range reached {
+		replaceComparisons(each)
 	}
 	return s, nil
 }

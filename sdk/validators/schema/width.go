@@ -27,14 +27,16 @@ type explorer struct {
 	root    subschema
 	anchors map[string]int // how often the document declares each dynamic anchor
 	numbers map[subschema]int
+	reached map[subschema]bool // those that apply to some value
 	seen    map[string]bool
 	todo    [][]subschema
 	effort  int
 }
 
-// measureWidth returns the width of a schema, or an error if it is too large or has no bound.
-func measureWidth(root subschema, document any) (width int, err error) {
-	e := &explorer{root: root, anchors: map[string]int{}, numbers: map[subschema]int{}, seen: map[string]bool{}}
+// measureWidth returns the width of a schema and the subschemas that it applies, or an error if the width is too large or has
+// no bound.
+func measureWidth(root subschema, document any) (width int, reached map[subschema]bool, err error) {
+	e := &explorer{root: root, anchors: map[string]int{}, numbers: map[subschema]int{}, reached: map[subschema]bool{}, seen: map[string]bool{}}
 	countAnchors(document, e.anchors)
 	for e.enqueue([]subschema{root}); len(e.todo) > 0; {
 		entered := e.todo[len(e.todo)-1]
@@ -42,17 +44,17 @@ func measureWidth(root subschema, document any) (width int, err error) {
 		var applied application
 		for _, s := range entered {
 			if err := e.apply(s, &applied, nil); err != nil {
-				return 0, fmt.Errorf("%s: %w", cmp.Or(strings.TrimPrefix(s.Location, schemaURL+"#"), "/"), err)
+				return 0, nil, fmt.Errorf("%s: %w", cmp.Or(strings.TrimPrefix(s.Location, schemaURL+"#"), "/"), err)
 			}
 		}
 		width = max(width, applied.steps)
 		e.enterProperties(applied.schemas)
 		e.enterItems(applied.schemas)
 		if e.effort > maxEffort {
-			return 0, errors.New("the schema is too complex to limit its cost: use fewer references")
+			return 0, nil, errors.New("the schema is too complex to limit its cost: use fewer references")
 		}
 	}
-	return width, nil
+	return width, e.reached, nil
 }
 
 func countAnchors(value any, counts map[string]int) {
@@ -100,6 +102,7 @@ func (e *explorer) apply(s subschema, to *application, outer []subschema) error 
 	if s == nil {
 		return nil
 	}
+	e.reached[s] = true
 	e.effort += 1 + len(outer)
 	to.schemas = append(to.schemas, s)
 	to.steps += 1 + len(s.PatternProperties) + len(s.Required)/enumPerStep

@@ -81,7 +81,8 @@ func readCases(file string) (*caseFile, error) {
 
 // parse decodes text, which must have at most one YAML document.
 func (c *caseFile) parse(text string) error {
-	if _, err := parse.YAMLDocument(text); err != nil {
+	text, err := parse.BoundedYAML(text)
+	if err != nil {
 		return err
 	}
 	decoder := yaml.NewDecoder(strings.NewReader(text))

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"slices"
 
 	"github.com/grove-coordination/grove/core/admit"
@@ -16,10 +15,31 @@ import (
 
 // harness judges writes as a server would, with one module and a tree that each test case sets up.
 type harness struct {
-	engine    *wasm.Engine
-	admission *admit.Door
-	module    *module // nil: the rule has none
-	nodes     map[string]sdk.Node
+	engine      *wasm.Engine
+	admission   *admit.Door
+	module      *module // nil: the rule has none
+	shared, own layer   // the nodes of all cases, and those that the current one adds or replaces
+}
+
+// layer holds nodes by their paths, and the names of the children of each path.
+type layer struct {
+	nodes    map[string]sdk.Node
+	children map[string][]string
+}
+
+func newLayer(tree map[string]string) layer {
+	l := layer{make(map[string]sdk.Node, len(tree)), make(map[string][]string)}
+	for path, data := range tree {
+		l.add(path, sdk.Node{Present: true, Data: []byte(data), Stat: sdk.Stat{DataLength: int32(len(data))}})
+	}
+	return l
+}
+
+// add adds a node, unless the layer has one at its path.
+func (l layer) add(path string, node sdk.Node) {
+	if parent, name := sdk.SplitPath(path); !l.nodes[path].Present {
+		l.nodes[path], l.children[parent] = node, append(l.children[parent], name)
+	}
 }
 
 var _ admit.Nodes = (*harness)(nil)
@@ -39,7 +59,12 @@ func openHarness(ctx context.Context, from *source, c *caseFile) (*harness, erro
 	if err != nil {
 		return nil, err
 	}
-	h := &harness{engine: engine, module: m}
+	h := &harness{engine: engine, module: m, shared: newLayer(c.Tree)}
+	h.shared.add("/", sdk.Node{Present: true})
+	if m != nil {
+		h.shared.add(m.path(), sdk.Node{Present: true, Data: fmt.Appendf(nil, `{"size":%d,"chunks":1}`, len(m.code))})
+		h.shared.add(sdk.JoinPath(m.path(), "0000"), sdk.Node{Present: true, Data: m.code})
+	}
 	h.admission = admit.New(admit.Config{Engine: engine, Nodes: h, Logger: logger})
 	if err := h.install(ctx, &r); err != nil {
 		return nil, errors.Join(err, h.close())
@@ -52,27 +77,12 @@ func (h *harness) install(ctx context.Context, r *admit.Rule) error {
 	if err != nil {
 		return err
 	}
-	h.resetTree(nil)
 	op := &sdk.Op{Kind: sdk.OpCreate, Path: sdk.JoinPath(rulesRoot, "test"), Data: rule}
 	if verdict := h.admission.Judge(ctx, 0, nil, op); verdict.Refusal != nil {
 		return errors.New(verdict.Refusal.Reason)
 	}
 	h.admission.Update(1, map[string][]byte{"test": rule})
 	return nil
-}
-
-// resetTree replaces the tree with the module's nodes and the nodes in lists.
-func (h *harness) resetTree(lists ...map[string]string) {
-	h.nodes = map[string]sdk.Node{"/": {Present: true}}
-	if m := h.module; m != nil {
-		h.nodes[m.path()] = sdk.Node{Present: true, Data: fmt.Appendf(nil, `{"size":%d,"chunks":1}`, len(m.code))}
-		h.nodes[sdk.JoinPath(m.path(), "0000")] = sdk.Node{Present: true, Data: m.code}
-	}
-	for _, list := range lists {
-		for path, data := range list {
-			h.nodes[path] = sdk.Node{Present: true, Data: []byte(data), Stat: sdk.Stat{DataLength: int32(len(data))}}
-		}
-	}
 }
 
 // judge runs the module on a write. It returns an error only if the module itself fails.
@@ -91,20 +101,21 @@ func (h *harness) close() error {
 }
 
 // Get implements admit.Nodes.
-func (h *harness) Get(path string) sdk.Node { return h.nodes[path] }
+func (h *harness) Get(path string) sdk.Node {
+	if node, ok := h.own.nodes[path]; ok {
+		return node
+	}
+	return h.shared.nodes[path]
+}
 
 // Children implements admit.Nodes.
 func (h *harness) Children(path string) ([]string, int64) {
-	if !h.nodes[path].Present {
+	if !h.Get(path).Present {
 		return nil, 0
 	}
-	names := []string{}
-	for _, node := range slices.Sorted(maps.Keys(h.nodes)) {
-		if parent, name := sdk.SplitPath(node); parent == path && node != "/" {
-			names = append(names, name)
-		}
-	}
-	return names, 0
+	names := append(append([]string{}, h.shared.children[path]...), h.own.children[path]...)
+	slices.Sort(names)
+	return slices.Compact(names), 0
 }
 
 // Allowed implements admit.Nodes.

@@ -76,7 +76,7 @@ func compareCases(ctx context.Context, out *cli.Output, h *harness, list *caseFi
 	mismatches := 0
 	for i := range list.Cases {
 		w := &list.Cases[i]
-		h.resetTree(list.Tree, w.Tree)
+		h.own = newLayer(w.Tree)
 		got, err := h.mismatch(ctx, w)
 		switch {
 		case err != nil:
@@ -133,7 +133,7 @@ func measureCases(ctx context.Context, out *cli.Output, h *harness, list *caseFi
 	return out.PrintTable("CASE\tCALLS\tTIME\tFUEL", func(row func(...any)) {
 		for i := range list.Cases {
 			w := &list.Cases[i]
-			h.resetTree(list.Tree, w.Tree)
+			h.own = newLayer(w.Tree)
 			if op, err := w.op(); err == nil { // readCases has already reported errors
 				calls, took, fuel := h.measure(ctx, w.identities(), op)
 				row(caseTitle(i, w), calls, took, fuel)

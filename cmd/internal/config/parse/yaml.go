@@ -10,8 +10,31 @@ import (
 )
 
 // YAMLDocument parses the only document of a YAML text, or returns nil if it has none. A second document is an error unless
-// it is empty.
+// it is empty. A [YAMLBound] has prepared the document.
 func YAMLDocument(text string) (*yaml.Node, error) {
+	document, err := onlyDocument(text)
+	if document == nil {
+		return nil, err
+	}
+	return document, NewYAMLBound(text).Prepare(document)
+}
+
+// BoundedYAML returns a text with the same document, which a yaml.Decoder reads in linear time. It has other line numbers
+// only if the document has a very large mapping.
+func BoundedYAML(text string) (string, error) {
+	document, err := onlyDocument(text)
+	if document == nil {
+		return text, err
+	}
+	bound := NewYAMLBound(text)
+	if err := bound.Prepare(document); err != nil || !bound.split {
+		return text, err
+	}
+	written, err := yaml.Marshal(document)
+	return string(written), err
+}
+
+func onlyDocument(text string) (*yaml.Node, error) {
 	var first *yaml.Node
 	for decoder := yaml.NewDecoder(strings.NewReader(text)); ; {
 		next := &yaml.Node{}

@@ -1,0 +1,33 @@
+package native
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestRulesThatCompileSlowlyAreRefused(t *testing.T) {
+	properties := func(n int, each string) []byte {
+		var all []string
+		for i := range n {
+			all = append(all, strings.ReplaceAll(`"pN": `+each, "N", fmt.Sprint(i)))
+		}
+		return []byte(`{"properties": {` + strings.Join(all, ",") + `}}`)
+	}
+	for i, test := range []struct {
+		rule Rule
+		want string
+	}{
+		{Rule{Schema: properties(5000, `{"$ref": "#/$defs/dN"}`)}, ""},
+		{Rule{Schema: properties(20_000, `{}`)}, "it has 20002 objects"},
+		{Rule{Builtin: "json-schema", Settings: properties(20_000, `true`)}, "it has 20002 objects"},
+		{Rule{Schema: properties(1000, `{"$ref": "#/x/dN"}`)}, "outside $defs"},
+		{Rule{CEL: `new.items.map(x, {x.name: [x.port]}).all(m, size(m) == 1)`}, ""},
+		{Rule{CEL: "[1]" + strings.Repeat(".map(x, {x: x})", 40) + " == []"}, "nested too deeply"},
+		{Rule{CEL: "optional.of(1)" + strings.Repeat(".optMap(x, {x: x})", 40) + ".hasValue()"}, "nested too deeply"},
+	} {
+		if err := CheckNew(test.rule); (err == nil) != (test.want == "") || err != nil && !strings.Contains(err.Error(), test.want) {
+			t.Errorf("rule %d: got %v, want %q", i, err, test.want)
+		}
+	}
+}
