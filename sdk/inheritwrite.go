@@ -8,8 +8,8 @@ import (
 )
 
 // DoInheriting is c.Do, except that a create without an ACL, alone or in a multi, gives the node the ACL of its parent, as
-// [OpPut] does. It reads that ACL first. If the server hides a part of it, DoInheriting creates a persistent node with a put,
-// which Grove has from feature level 3 on. For other nodes and servers it uses [InheritedACL], and fails as that does.
+// [OpPut] does. It reads that ACL first. If the server hides a part of it, DoInheriting creates a persistent node with a
+// put, which Grove has from feature level 3 on. For other nodes and servers it uses [InheritedACL], and fails as that does.
 func DoInheriting(ctx context.Context, c Doer, op Op) (Result, error) {
 	if !lacksACL(op) {
 		return c.Do(ctx, op)

@@ -16,7 +16,8 @@
 // A recipe without an ACL gives its nodes that of their parent, and so do all recipes for the parents that they create. In
 // that ACL, a client that may create and read may also write and delete. The server hides the entries of digest users from
 // a client without the admin permission: then every client that knows the name of an ephemeral node can read it. ZooKeeper,
-// and Grove below feature level 3, cannot copy such an ACL to the other nodes either: those are open, and slog gets a warning.
+// and Grove below feature level 3, cannot copy such an ACL to the other nodes either: those are open, and slog gets a
+// warning.
 //
 // The nodes have the names that Apache Curator and kazoo use, where these have the same recipe, so that programs in Go,
 // Java and Python coordinate with each other. [Layout] chooses between the two where they differ.

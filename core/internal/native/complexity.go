@@ -8,8 +8,8 @@ import (
 	"github.com/grove-coordination/grove/sdk/validators/schema"
 )
 
-// The compiler of schemas takes a time that grows with the square of the subschemas. It also copies a list of all of them for
-// each part that only a reference makes a subschema.
+// The compiler of schemas takes a time that grows with the square of the subschemas. It also copies a list of all of them
+// for each part that only a reference makes a subschema.
 const (
 	maxSchemaParts  = 10_000 // objects, lists and booleans
 	maxOtherTargets = 500    // of references that do not lead into $defs or definitions

@@ -24,7 +24,8 @@ func TestRulesThatCompileSlowlyAreRefused(t *testing.T) {
 		{Rule{Schema: properties(1000, `{"$ref": "#/x/dN"}`)}, "outside $defs"},
 		{Rule{CEL: `new.items.map(x, {x.name: [x.port]}).all(m, size(m) == 1)`}, ""},
 		{Rule{CEL: "[1]" + strings.Repeat(".map(x, {x: x})", 40) + " == []"}, "nested too deeply"},
-		{Rule{CEL: "optional.of(1)" + strings.Repeat(".optMap(x, {x: x})", 40) + ".hasValue()"}, "nested too deeply"},
+		{Rule{CEL: "optional.of(1)" + strings.Repeat(".optMap(x, {x: x})", 8) + ".hasValue()"}, "nested too deeply"},
+		{Rule{CEL: "optional.of(1)" + strings.Repeat(".optMap(x, x)", 12) + ".hasValue()"}, "macros expanded"},
 	} {
 		if err := CheckNew(test.rule); (err == nil) != (test.want == "") || err != nil && !strings.Contains(err.Error(), test.want) {
 			t.Errorf("rule %d: got %v, want %q", i, err, test.want)

@@ -33,8 +33,8 @@ type explorer struct {
 	effort  int
 }
 
-// measureWidth returns the width of a schema and the subschemas that it applies, or an error if the width is too large or has
-// no bound.
+// measureWidth returns the width of a schema and the subschemas that it applies, or an error if the width is too large or
+// has no bound.
 func measureWidth(root subschema, document any) (width int, reached map[subschema]bool, err error) {
 	e := &explorer{root: root, anchors: map[string]int{}, numbers: map[subschema]int{}, reached: map[subschema]bool{}, seen: map[string]bool{}}
 	countAnchors(document, e.anchors)

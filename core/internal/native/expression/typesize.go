@@ -7,9 +7,12 @@ import (
 	"cel.dev/cel-go/common/ast"
 )
 
-// maxTypeSize limits the parts of the type of one value. Each map({x: x}) doubles them, and with them the time of the library's
-// type check.
+// maxTypeSize limits the parts of the type of one value. Each map({x: x}) doubles them, and with them the time of the
+// library's type check.
 const maxTypeSize = 200
+
+// maxExpanded limits the parts of a parsed expression. Each optMap in a chain doubles them.
+const maxExpanded = 2 * maxText
 
 // CheckTypes refuses an expression whose types are too large to check. It leaves other mistakes to [Compile].
 func CheckTypes(text string) error {
@@ -17,7 +20,11 @@ func CheckTypes(text string) error {
 	if err != nil {
 		return err
 	}
-	if parsed, issues := env.Parse(text); issues.Err() == nil && typeSize(parsed.NativeRep().Expr(), map[string]int{}) > maxTypeSize {
+	switch parsed, issues := env.Parse(text); {
+	case issues.Err() != nil:
+	case ast.MaxID(parsed.NativeRep()) > maxExpanded:
+		return errors.New("the expression is too large with its macros expanded: chain fewer calls of optMap and optFlatMap")
+	case typeSize(parsed.NativeRep().Expr(), map[string]int{}) > maxTypeSize:
 		return errors.New("the expression builds maps and lists that are nested too deeply")
 	}
 	return nil
