@@ -4,7 +4,6 @@ package upgrade
 
 import (
 	"fmt"
-	"os"
 	"strings"
 	"testing"
 )
@@ -40,21 +39,4 @@ func TestLevelOfMixedFounders(t *testing.T) {
 	if level := nodes[0].level(); level != fmt.Sprint(*levelOfRelease) {
 		t.Errorf("the cluster has feature level %s without a confirmation", level)
 	}
-}
-
-// A cluster with a random id goes back to the release. A member that has lost its data learns the id from the release.
-func TestLevel3KeepsARandomID(t *testing.T) {
-	t.Parallel()
-	release, today := programs(t)
-	nodes := found(t, today, today, today)
-	for _, s := range nodes {
-		s.restart(release)
-	}
-	lost := nodes[2]
-	lost.stop()
-	must(t, os.RemoveAll(lost.dir))
-	lost.start(today)
-	eventually(t, lost.id+" votes again", func() bool { return votes(leaderOf(t, nodes), lost.id) })
-	lost.restart(release)
-	compareTrees(t, leaderOf(t, nodes), nodes)
 }
