@@ -4,10 +4,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
 	client "github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/micro"
 
 	"github.com/grove-coordination/grove/adapters/nats"
 	"github.com/grove-coordination/grove/core/feed"
@@ -90,6 +92,30 @@ func TestRequests(t *testing.T) {
 	}
 	if got := w.do(sdk.Op{Kind: sdk.OpGetData, Path: "/app/new"}).Result.Data; string(got) != "\x00\x01" {
 		t.Errorf("/app/new has %q", got)
+	}
+
+	private := []sdk.ACL{{Perms: sdk.PermCreate | sdk.PermWrite, Identity: sdk.Anyone}}
+	w.do(sdk.Op{Kind: sdk.OpCreate, Path: "/app/inbox", ACL: private})
+	for _, create := range []struct{ subject, body, path string }{
+		{"tree.set", `{"path":"/app/inbox/a","data":"x","create":true}`, "/app/inbox/a"},
+		{"tree.multi", `{"ops":[{"op":"create","path":"/app/inbox/b"},{"op":"create","path":"/app/inbox/b/c"}]}`, "/app/inbox/b/c"},
+	} {
+		reply, code := ask(t, conn, create.subject, create.body)
+		if _, read := ask(t, conn, "tree.get", `{"path":"`+create.path+`"}`); code != "" || read != "-102" {
+			t.Errorf("%s below a private parent: %v; a read gets the code %q", create.subject, reply, read)
+		}
+	}
+
+	var stats micro.Stats
+	await(t, "the service counts the errors of get", func() bool { // it counts after it has replied
+		reply, _ := ask(t, conn, "$SRV.STATS.grove", "")
+		text, _ := json.Marshal(reply)
+		return json.Unmarshal(text, &stats) == nil && slices.ContainsFunc(stats.Endpoints, func(e *micro.EndpointStats) bool {
+			return e.Subject == "tree.get" && e.NumRequests == 12 && e.NumErrors == 10 && e.LastError == "-102:not authorized"
+		})
+	})
+	if info, _ := ask(t, conn, "$SRV.INFO.grove."+stats.ID, ""); info["type"] != micro.InfoResponseType || len(info["endpoints"].([]any)) != 6 {
+		t.Errorf("info: %v", info)
 	}
 }
 

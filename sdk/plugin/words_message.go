@@ -125,6 +125,9 @@ func statOf(s *pluginpb.Stat) sdk.Stat {
 // messageSize is about what a message takes in a frame.
 func messageSize(m *sdk.Message) int {
 	size := 64 + len(m.Result.Path) + len(m.Result.Data) + namesSize(m.Result.Children)
+	if m.Event != nil {
+		size += len(m.Event.Path)
+	}
 	if r := m.Result.Refusal; r != nil {
 		size += len(r.Validator) + len(r.Reason) + len(r.Path)
 	}
