@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -29,6 +30,8 @@ type Caller struct {
 	turn    chan struct{}  // holds a token while a goroutine submits
 	events  chan Event
 	cookie  uint64 // of the last operation; guarded by turn
+
+	unanswered atomic.Int64 // operations, also those whose calls have given up
 
 	mu      sync.Mutex       // guards the fields below, and the calls in pending
 	pending map[uint64]*call // who waits for each reply, by cookie
@@ -155,7 +158,9 @@ func (c *Caller) submit(ctx context.Context, ops []Op) (k *call, sent int, err e
 	}
 	k = c.expect(len(ops))
 	for i := range ops {
+		c.unanswered.Add(1)
 		if err := c.session.Submit(ctx, k.first+uint64(i), &ops[i]); err != nil {
+			c.unanswered.Add(-1)
 			c.abandon(k, i, len(ops))
 			return k, i, err
 		}
@@ -177,6 +182,7 @@ func (c *Caller) expect(n int) *call {
 
 // deliver puts a reply into its call, unless that has given up.
 func (c *Caller) deliver(reply *Message) {
+	c.unanswered.Add(-1)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if k := c.pending[reply.Cookie]; k != nil {

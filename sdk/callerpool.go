@@ -1,6 +1,9 @@
 package sdk
 
-import "sync"
+import (
+	"math"
+	"sync"
+)
 
 // A CallerPool lends sessions to the clients of a frontend whose clients all have the same identities. A client has a
 // session to itself while it has calls in flight. So it waits behind no other client, and the gate can slow it down alone.
@@ -47,19 +50,20 @@ func (p *CallerPool) Borrow(client any) (caller *ReopeningCaller, giveBack func(
 	}
 }
 
-// choose returns the session that the client uses, or else the idle one that it has used last, or else the best. The caller
+// choose returns the session that the client uses, or else the free one that it has used last, or else the best. The caller
 // holds mu.
 func (p *CallerPool) choose(client any) *poolSlot {
-	best := &p.slots[0]
-	var own *poolSlot
+	var own, best *poolSlot
+	least := math.MaxInt
 	for i := range p.slots {
-		switch s := &p.slots[i]; {
+		s := &p.slots[i]
+		switch load := max(s.total, s.caller.unanswered()); { // calls that have given up leave their operations behind
 		case s.total > 0 && s.loans[client] > 0:
 			return s
 		case s.total == 0 && s.returned > 0 && s.last == client:
 			own = s
-		case s.total < best.total, s.total == best.total && s.returned > 0 && (best.returned == 0 || s.returned < best.returned):
-			best = s // an open session comes before a new one, and then the one that has rested longest
+		case load < least, load == least && s.returned > 0 && (best.returned == 0 || s.returned < best.returned):
+			best, least = s, load // an open session comes before a new one, and then the one that has rested longest
 		}
 	}
 	if own != nil {

@@ -3,6 +3,7 @@ package sdk
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"time"
 )
 
@@ -25,6 +26,8 @@ type ReopeningCaller struct {
 	turn   chan struct{} // holds a token while a goroutine uses the fields below
 	caller *Caller       // nil before the first call
 	closed bool
+
+	latest atomic.Pointer[Caller] // the last value of caller that was not nil
 }
 
 // NewReopeningCaller returns a caller that opens new sessions with the identities and the timeout of login. A timeout of
@@ -82,7 +85,18 @@ func (r *ReopeningCaller) replace(ctx context.Context, failed *Caller) (*Caller,
 		return nil, err
 	}
 	r.caller = NewCaller(session)
+	r.latest.Store(r.caller)
 	return r.caller, nil
+}
+
+// unanswered returns how many operations of the current session have no reply yet.
+func (r *ReopeningCaller) unanswered() int {
+	if c := r.latest.Load(); c != nil {
+		if n := c.unanswered.Load(); n > 0 && c.Err() == nil {
+			return int(n)
+		}
+	}
+	return 0
 }
 
 // Close ends the session, and makes later calls fail. If the server does not confirm that within 2 seconds, the session
