@@ -26,6 +26,9 @@ memory:
   # count too, and the smallest wins; empty: only those. When the data fills its share of the limit, the server pauses. While no
   # majority of the voters has room, the cluster accepts only deletes. off: this server has no limit.
   limit: ""
+  # Memory for all that clients make the server hold: requests, replies that they have not read, watches. One client may take
+  # half. Beyond that the server slows or disconnects the clients that hold most. Empty: a quarter of the limit, or 2GiB without.
+  clients: ""
 
 listen:
   # Address for ZooKeeper clients. Empty: none. Here and below, port 0 means any free port.
@@ -81,6 +84,8 @@ session:
   # Unanswered requests of one session. At this number the server reads no more from the connection until it has answered
   # some. At most 16384.
   max_unanswered: 1024
+  # Writes a second of one session. Further writes wait; renewals of leases and deletes do not. 0: no limit.
+  max_write_rate: 0
   # Watches of one session. The server closes a session that asks for more, or whose watched paths take more than 64 MiB.
   max_watches: 1048576
 

@@ -148,7 +148,7 @@ func TestRefusalsOfReadOnlySessionsAreAudited(t *testing.T) {
 	n := wired(t, Config{Audit: func(a *Audited) { audited = append(audited, a) }}, nil)
 	request := BackupRequest{Do: "begin"}.Reshape()
 	for _, op := range []sdk.Op{{Kind: sdk.OpReconfig, Members: &request}, create("/a", ""), {Kind: sdk.OpCloseSession}} {
-		n.opener.coreFor(sdk.SessionInfo{ID: 7, ReadOnly: true}).Judge(t.Context(), 7, []sdk.Identity{boss}, &op)
+		n.gate.Open(new(sdk.Login), sdk.SessionInfo{ID: 7, ReadOnly: true}).Judge(t.Context(), 7, []sdk.Identity{boss}, &op)
 	}
 	if len(audited) != 2 || audited[0].Operation != "backup" || audited[1].Op.Path != "/a" {
 		t.Fatalf("audited %+v", audited)

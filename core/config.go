@@ -84,6 +84,7 @@ type Config struct {
 	Tick       time.Duration // how often sessions are reported to the leader and looked through; default 500ms, or an eighth of MinTimeout
 
 	MaxUnanswered int // operations of one session before its frontend has to wait; default session.DefaultWindow, session.MaxWindow at most
+	MaxWriteRate  int // writes a second of one session; 0: no limit
 	MaxWatches    int // of one session, on the node that serves it; who asks for more is let go; default 1<<20
 
 	Sweep   time.Duration // how often the leader looks for empty containers; default 1m
@@ -105,7 +106,13 @@ type Config struct {
 	// takes only deletes. Nil: no limit.
 	Memory func(data int64) MemoryBudget
 
-	MaxData  int      // bytes of data that a client can read or write, for the report of a migration; 0: no limit
+	// ClientMemory is the budget, in bytes, for all that clients make the node hold besides the data. The default is a quarter
+	// of the memory limit, or 2 GiB without one.
+	ClientMemory int64
+
+	MaxData   int            // the largest sdk.Op.Size of a write, through any frontend; 0: no limit
+	MaxDataOf map[string]int // replaces MaxData for single frontends, by their names
+
 	Ensemble Ensemble // connects with a ZooKeeper ensemble for a migration; nil: there can be none
 
 	Feed   feed.Limits
@@ -149,6 +156,8 @@ func (c *Config) applyDefaultsAndValidate() error {
 		return fmt.Errorf("the limit of unanswered operations of a session is %d: it must be from 1 to %d", c.MaxUnanswered, session.MaxWindow)
 	case c.MaxWatches < 1:
 		return fmt.Errorf("the limit of watches of a session is %d: it must be at least 1", c.MaxWatches)
+	case c.MaxWriteRate < 0 || c.ClientMemory < 0:
+		return errors.New("the rate of writes and the memory for clients must not be negative")
 	case c.Dir == "":
 		return errors.New("the data folder is not set")
 	case c.MinTimeout > c.MaxTimeout:

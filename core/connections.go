@@ -8,6 +8,7 @@ import (
 
 	"github.com/grove-coordination/grove/core/internal/frontends"
 	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/gate"
 	"github.com/grove-coordination/grove/core/internal/resume"
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/core/session"
@@ -30,10 +31,16 @@ type connections struct {
 	mu      sync.Mutex
 	served  map[int64]*session.Served    // by session
 	readers map[*session.Served]struct{} // sessions that only read, which no other node knows
-	byID    map[watch.ID]*session.Served // both kinds
+	byID    map[watch.ID]connection      // both kinds
 	lastID  watch.ID
 	watch   *watch.Table
 	owners  map[int64][]sdk.Identity // whose the sessions are that this node has served last, and whose connection has ended
+}
+
+// connection is a served session with its gate.
+type connection struct {
+	*session.Served
+	gate *gate.Session
 }
 
 func newConnections(s *store.Store, maxWatches int) *connections {
@@ -49,7 +56,10 @@ func (c *connections) reset(why error) {
 		served.End(why)
 	}
 	c.endReaders(why)
-	c.served, c.byID = make(map[int64]*session.Served), make(map[watch.ID]*session.Served)
+	for _, old := range c.byID {
+		old.gate.Watches(0)
+	}
+	c.served, c.byID = make(map[int64]*session.Served), make(map[watch.ID]connection)
 	c.watch, c.owners = watch.New(), make(map[int64][]sdk.Identity)
 }
 
@@ -63,10 +73,10 @@ func (c *connections) view(read func()) {
 }
 
 // add registers the connection that connect makes for a new id. The caller holds the state.
-func (c *connections) add(connect func(id uint64) *session.Served) *session.Served {
+func (c *connections) add(gated *gate.Session, connect func(id uint64) *session.Served) *session.Served {
 	c.lastID++
 	s := connect(uint64(c.lastID))
-	c.byID[c.lastID] = s
+	c.byID[c.lastID] = connection{s, gated}
 	if info := s.Info(); info.ReadOnly {
 		c.readers[s] = struct{}{}
 	} else {
@@ -119,7 +129,7 @@ func (c *connections) leave(s *session.Served) {
 	defer c.mu.Unlock()
 	info, id := s.Info(), watch.ID(s.Watch())
 	lives := !info.ReadOnly && c.state.Sessions.Get(info.ID) != nil
-	if upTo != 0 && lives && c.byID[id] == s { // after a reset the state has changes of which the connection got no events
+	if upTo != 0 && lives && c.byID[id].Served == s { // after a reset the state has changes of which the connection got no events
 		persistent, recursive := c.watch.Stays(id)
 		c.resume.Record(info.ID, resume.Progress{Zxid: upTo, Persistent: persistent, Recursive: recursive, Complete: all})
 	}

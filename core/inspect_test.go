@@ -100,7 +100,7 @@ func BenchmarkSessions(b *testing.B) {
 	}
 	defer n.Close()
 	n.sessions.lock.Lock()
-	s := n.opener.serve(1, n.sessions.state.Sessions.Open(1, nil, 0), nil)
+	s := n.opener.serve(new(sdk.Login), sdk.SessionInfo{ID: 1}, n.sessions.state.Sessions.Open(1, nil, 0).Epoch)
 	n.sessions.lock.Unlock()
 	watchMuch(n, s.Info().ID, 1_000_000)
 	b.ReportAllocs()

@@ -81,6 +81,7 @@ type Node struct {
 
 	// for clients
 	gate         *gate.Gate
+	share        *gate.Share
 	opener       *opener
 	connections  *connections
 	sessions     *sessionCore
@@ -145,7 +146,7 @@ func Open(cfg Config) (*Node, error) {
 func (n *Node) start(ctx context.Context) {
 	for _, run := range []func(context.Context){
 		n.opener.leases.Run, n.chores.run, n.levels.raiseNewCluster, n.migration.Run, n.reconfig.GiveVotes, n.room.run,
-		n.backpressure.Run, n.natsNodes.Run, n.lastBackup.Run, n.ends.chooser.Run,
+		n.gate.Run, n.backpressure.Run, n.natsNodes.Run, n.lastBackup.Run, n.ends.chooser.Run,
 	} {
 		n.background.Go(func() { run(ctx) })
 	}
@@ -188,6 +189,8 @@ func (n *Node) answer(ctx context.Context, text string) string {
 		return n.room.answerOlder(body)
 	case question.Audited:
 		return n.ends.chooser.Answer(body)
+	case question.SingleWrites:
+		n.share.Receive()
 	case question.Room:
 		return n.room.answer(body)
 	}

@@ -47,6 +47,9 @@ func (n *Node) Open(ctx context.Context, login sdk.Login) (sdk.Session, error) {
 }
 
 func (o *opener) open(ctx context.Context, login sdk.Login) (sdk.Session, error) {
+	if err := gate.CheckLogin(&login); err != nil {
+		return nil, err
+	}
 	if err := o.awaitTurn(ctx); err != nil {
 		return nil, err
 	}
@@ -127,7 +130,7 @@ func (o *opener) mayResume(login sdk.Login) bool {
 
 // propose proposes the request and waits for its outcome.
 func (o *opener) propose(ctx context.Context, t txn.Txn, login *sdk.Login) (sdk.Session, error) {
-	outcome := o.pending.await(&t, login.Identities)
+	outcome := o.pending.await(&t, login)
 	defer o.pending.forget(t.Request)
 	if err := o.proposer.Propose(ctx, t); err != nil {
 		return nil, err
@@ -155,22 +158,19 @@ func (o *opener) complete(request uint64, id int64, registered *session.Registra
 		if registered == nil {
 			return opened{err: sdk.ErrNoSession}
 		}
-		s := o.serve(id, registered, w.who)
+		s := o.serve(w.login, sdk.SessionInfo{ID: id, Password: registered.Password, Timeout: registered.After()}, registered.Epoch)
 		s.SetLease(o.leases.Add(s, id, registered.After(), w.since))
 		return opened{session: s}
 	})
 }
 
 // serve connects a client to its session. The caller holds the state.
-func (o *opener) serve(id int64, registered *session.Registration, who []sdk.Identity) *session.Served {
-	info := sdk.SessionInfo{ID: id, Password: registered.Password, Timeout: registered.After()}
-	return o.connections.add(func(watcher uint64) *session.Served {
-		s := session.NewServed(o.coreFor(info), info, registered.Epoch, watcher, o.cfg.MaxUnanswered, who)
-		s.Time(o.stopwatch)
-		return s
+func (o *opener) serve(login *sdk.Login, info sdk.SessionInfo, epoch uint32) *session.Served {
+	gated := o.gate.Open(login, info)
+	s := o.connections.add(gated, func(watcher uint64) *session.Served {
+		return session.NewServed(gatedCore{o.sessions, gated}, info, epoch, watcher, o.cfg.MaxUnanswered, login.Identities)
 	})
-}
-
-func (o *opener) coreFor(info sdk.SessionInfo) gatedCore {
-	return gatedCore{o.sessions, o.gate.Open(info)}
+	s.Time(o.stopwatch)
+	gated.OnGiveUp(s.End)
+	return s
 }

@@ -18,7 +18,7 @@ type opened struct {
 // waiter is who waits for such an outcome, and whom it is for.
 type waiter struct {
 	outcome chan opened // of capacity one
-	who     []sdk.Identity
+	login   *sdk.Login
 	since   time.Time // before the request entered the log
 }
 
@@ -34,8 +34,8 @@ func newPendingOpens() *pendingOpens {
 }
 
 // await numbers a request and prepares for its outcome, of which there is at most one.
-func (p *pendingOpens) await(t *txn.Txn, who []sdk.Identity) <-chan opened {
-	w := waiter{outcome: make(chan opened, 1), who: who, since: time.Now()}
+func (p *pendingOpens) await(t *txn.Txn, login *sdk.Login) <-chan opened {
+	w := waiter{outcome: make(chan opened, 1), login: login, since: time.Now()}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.request++

@@ -7,7 +7,6 @@ import (
 	"fmt"
 
 	"github.com/grove-coordination/grove/core/internal/fsm"
-	"github.com/grove-coordination/grove/core/session"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -23,9 +22,7 @@ func (o *opener) openReader(login sdk.Login, why error) (s sdk.Session, err erro
 			if login.Frontend != "" {
 				o.plugins.Set(info.ID, login.Frontend)
 			}
-			s = o.connections.add(func(id uint64) *session.Served {
-				return session.NewServed(o.coreFor(info), info, 0, id, o.cfg.MaxUnanswered, login.Identities)
-			})
+			s = o.serve(&login, info, 0)
 		}
 	})
 	return s, err

@@ -116,7 +116,7 @@ func partFrom(t *testing.T, h *hustings) {
 	n := wired(t, Config{}, h)
 	machine{n}.Members([]cluster.Member{{ID: "n1", Addr: "h1:1"}, {ID: "n2", Addr: "h2:1"}, {ID: "n3", Addr: "h3:1"}})
 	machine{n}.Follow("n2", 5)
-	h.node, h.kept = n, n.opener.serve(7, &session.Registration{}, nil)
+	h.node, h.kept = n, n.opener.serve(new(sdk.Login), sdk.SessionInfo{ID: 7}, 0)
 
 	if _, err := n.reconfig.Change(t.Context(), 7, &sdk.Reshape{Leaving: "n2", Version: -1}); err != nil {
 		t.Fatal(err)

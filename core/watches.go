@@ -1,17 +1,16 @@
 package core
 
 import (
+	"github.com/grove-coordination/grove/core/internal/gate"
 	"github.com/grove-coordination/grove/core/session"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/core/watch"
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// Limits of the paths that clients watch on one node, in bytes, beside Config.MaxWatches. A session that asks for more is
-// closed.
 const (
-	maxWatchWeight = 64 << 20  // of one session
-	maxTotalWeight = 512 << 20 // of all sessions together
+	maxWatchWeight = 64 << 20 // bytes of the paths that one session may watch; a session that asks for more is closed
+	watchBytes     = 160      // memory of a watch besides its path
 )
 
 func watchKind(kind sdk.OpKind) watch.Kind {
@@ -25,14 +24,19 @@ func (c *connections) addWatch(s *session.Served, kind watch.Kind, path string) 
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	id := watch.ID(s.Watch())
-	if c.watch.Watching(id) >= c.maxWatches || c.watch.Weight(id)+len(path) > maxWatchWeight ||
-		c.watch.TotalWeight()+len(path) > maxTotalWeight {
-		if !c.watch.Holds(id, kind, path) {
-			s.WatchesTooMuch()
-		}
-		return
+	gated := c.byID[id].gate
+	count, weight := c.watch.Watching(id)+1, c.watch.Weight(id)+len(path)
+	if count <= c.maxWatches && weight <= maxWatchWeight && int64(weight+count*watchBytes) <= gated.MaxMemory() {
+		c.watch.Add(id, kind, path)
+		c.charge(id, gated)
+	} else if !c.watch.Holds(id, kind, path) {
+		s.WatchesTooMuch()
 	}
-	c.watch.Add(id, kind, path)
+}
+
+// charge tells the gate how much memory the watches of a connection take now. The caller holds mu or the state.
+func (c *connections) charge(id watch.ID, gated *gate.Session) {
+	gated.Watches(c.watch.Weight(id) + c.watch.Watching(id)*watchBytes)
 }
 
 // dropAtOnce is how many watches of a closed connection are dropped while writes wait.
@@ -46,6 +50,9 @@ func (c *connections) dropWatches(id watch.ID) {
 		c.stateLock.RUnlock()
 		c.stateLock.RLock()
 		c.mu.Lock()
+	}
+	if left, ok := c.byID[id]; ok {
+		left.gate.Watches(0)
 	}
 	delete(c.byID, id)
 }
@@ -90,9 +97,11 @@ func (c *connections) changeWatches(s *session.Served, op *sdk.Op) sdk.Code {
 	if op.Kind == sdk.OpRemoveWatches {
 		act = c.watch.Remove
 	}
-	if !act(watch.ID(s.Watch()), op.Path, op.Type) {
+	id := watch.ID(s.Watch())
+	if !act(id, op.Path, op.Type) {
 		return sdk.CodeNoWatcher
 	}
+	c.charge(id, c.byID[id].gate)
 	return sdk.OK
 }
 
@@ -106,7 +115,9 @@ func (c *connections) fire(e *tree.Effect) (sent int64) {
 			if parent {
 				acl = e.ParentACL
 			}
-			return tree.Permits(acl, c.byID[id].Identities(), sdk.PermRead)
+			watcher := c.byID[id]
+			c.charge(id, watcher.gate) // a one-shot watch is gone
+			return tree.Permits(acl, watcher.Identities(), sdk.PermRead)
 		},
 	}, func(id watch.ID, event *sdk.Event) {
 		sent++

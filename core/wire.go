@@ -12,7 +12,6 @@ import (
 	"github.com/grove-coordination/grove/core/internal/control"
 	"github.com/grove-coordination/grove/core/internal/frontends"
 	"github.com/grove-coordination/grove/core/internal/fsm"
-	"github.com/grove-coordination/grove/core/internal/gate"
 	"github.com/grove-coordination/grove/core/internal/lease"
 	"github.com/grove-coordination/grove/core/internal/migrate"
 	"github.com/grove-coordination/grove/core/internal/natsnodes"
@@ -48,10 +47,7 @@ func wire(ctx context.Context, cfg Config) *Node {
 		cfg: &n.cfg, state: state, lock: lock, connections: n.connections, resume: n.resume, proposer: n.proposer,
 		audit: auditor(cfg.Audit), counts: &n.counts, contention: new(contention.Queue),
 	}
-	n.gate = gate.New(gate.Config{
-		Store: n.store, Validators: n.door, Operators: n.control, Backpressure: n.backpressure, Contention: n.sessions.contention,
-		Shortage: n.shortage.reason, Audit: n.sessions.audit.refusal,
-	})
+	n.wireGate()
 	n.opener = &opener{
 		cfg: &n.cfg, logger: n.logger, store: n.store, leadership: n.leadership, proposer: n.proposer, connections: n.connections,
 		sessions: n.sessions, leases: lease.NewKeeper(n.log, cfg.Tick), turns: make(chan struct{}, maxOpening), stopped: ctx.Done(),

@@ -2,6 +2,7 @@ package zookeeper
 
 import (
 	"context"
+	"crypto/tls"
 	"fmt"
 	"io"
 	"net"
@@ -22,6 +23,7 @@ type conn struct {
 	server  *Server
 	socket  net.Conn
 	address string // of the client, without its port
+	client  sdk.Client
 	source  source
 	frames  *wire.Reader
 	gate    gate
@@ -31,7 +33,8 @@ type conn struct {
 	stats   *stats.Conn
 	timeout time.Duration // of the session
 	cover   cover
-	ended   atomic.Bool // the reader has read the end of the connection
+	givenUp atomic.Pointer[error] // why the gate has ended the connection
+	ended   atomic.Bool           // the reader has read the end of the connection
 
 	confirmer sdk.Confirmer // the session, or nil
 	leave     func()        // the connection does not count any more; called once or more
@@ -58,6 +61,10 @@ func newConn(s *Server, socket net.Conn) *conn {
 
 // serve runs the connection until it ends. The error says why it has ended, and is never nil.
 func (c *conn) serve(ctx context.Context, host sdk.Host) error {
+	c.client = sdk.Admit(host, c.server.Name(), c.address, c.giveUp)
+	defer c.client.Close()
+	c.source.ctx, c.source.memory = ctx, c.client.Hold()
+	c.out.ctx, c.out.encoded, c.out.taken = ctx, c.client.Hold(), c.client.Hold()
 	session, err := c.handshake(ctx, host)
 	if err != nil {
 		return err
@@ -89,7 +96,20 @@ func (c *conn) serve(ctx context.Context, host sdk.Host) error {
 	c.readLast(ctx, err)
 	letGo()
 	writer.Wait()
+	if why := c.givenUp.Load(); why != nil {
+		return *why
+	}
 	return fmt.Errorf("reader: %w; writer: %w", err, written)
+}
+
+// giveUp ends the connection of a client that holds too much memory. It does not wait, unlike Close of a socket with TLS.
+func (c *conn) giveUp(why error) {
+	c.givenUp.Store(&why)
+	socket := c.socket
+	if secure, ok := socket.(*tls.Conn); ok {
+		socket = secure.NetConn()
+	}
+	socket.Close()
 }
 
 // read decodes and submits requests. When it has submitted all requests that one read of the socket has returned, at most
@@ -99,29 +119,29 @@ func (c *conn) read(ctx context.Context, session sdk.Session) error {
 	var clock uint64 // when the batch came
 	for batch := 1; ; batch++ {
 		frame, err := c.frames.Next()
-		var done func() // nil unless the frame is a long one
 		if err != nil {
-			if frame, done, err = c.server.longFrames.read(ctx, c, err); err != nil {
+			if frame, err = c.readLong(session, err); err != nil {
 				return err
 			}
 		}
+		c.source.took(frame)
 		if batch == 1 {
 			clock = c.stats.Clock(time.Now())
 		}
 		next, err := c.submit(ctx, session, frame, clock, &op)
-		if done != nil {
-			op = sdk.Op{} // it refers to the frame
-			done()
-		}
 		if err != nil {
 			return err
 		}
-		if next == goOn && batch < maxBatch && c.frames.Buffered() {
+		if requestSize(frame, &op) > keptBuffer {
+			op = sdk.Op{}                                  // it refers to the frame, and may have many parts
+			c.source.memory.Note(sdk.ForReply, len(frame)) // the buffer stays until the client has taken the replies
+		} else if next == goOn && batch < maxBatch && c.frames.Buffered() {
 			continue
 		}
 		if err := c.answerBatch(ctx, batch, clock, next); err != nil {
 			return err
 		}
+		c.source.memory.Note(sdk.ForReply, 0)
 		batch = 0
 	}
 }

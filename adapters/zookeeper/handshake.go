@@ -26,7 +26,7 @@ func (c *conn) handshake(ctx context.Context, host sdk.Host) (sdk.Session, error
 	}
 	c.resumed = request.SessionID != 0 && request.LastZxidSeen > 0
 	response := wire.ConnectResponse{Short: request.Short}
-	session, err := c.open(ctx, host, login(request, c.identities()))
+	session, err := c.open(ctx, host, c.login(request))
 	switch {
 	case err == nil:
 		info := session.Info()
@@ -53,6 +53,7 @@ func (c *conn) greeting() (*wire.ConnectRequest, error) {
 	if err != nil {
 		return nil, err
 	}
+	c.source.took(frame)
 	request := new(wire.ConnectRequest)
 	if err := wire.DecodeConnectRequest(frame, request); err != nil {
 		return nil, err
@@ -60,13 +61,14 @@ func (c *conn) greeting() (*wire.ConnectRequest, error) {
 	return request, c.socket.SetDeadline(time.Time{})
 }
 
-func login(r *wire.ConnectRequest, who []sdk.Identity) sdk.Login {
+func (c *conn) login(r *wire.ConnectRequest) sdk.Login {
 	return sdk.Login{
 		SessionID:  r.SessionID,
 		Password:   bytes.Clone(r.Password),
 		Timeout:    time.Duration(r.TimeoutMillis) * time.Millisecond,
 		LastZxid:   r.LastZxidSeen,
-		Identities: who,
+		Identities: c.identities(),
+		Client:     c.client,
 		ReadOnly:   r.ReadOnly,
 	}
 }

@@ -1,7 +1,6 @@
 package zookeeper
 
 import (
-	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -16,7 +15,6 @@ import (
 const (
 	maxWatchesFrame = 16 << 20 // bytes of such a request
 	maxWatchesPaths = 1 << 18  // its paths; a request of the default limit can have as many, and each may cause an event
-	maxLongFrames   = 4        // such requests that a port reads at a time
 
 	requestHeaderSize = 8
 	headerTimeout     = time.Second // for the header of a frame that is too long for any other request
@@ -27,45 +25,29 @@ var errWatchesLate = errors.New("a long request to set watches was not read with
 
 func setsWatches(kind sdk.OpKind) bool { return kind == sdk.OpSetWatches || kind == sdk.OpSetWatches2 }
 
-// longFrames reads the requests that exceed the limit of a connection's reader. It has a token for each one in memory.
-type longFrames chan struct{}
-
-// read returns the frame that the connection's reader has refused with an error, if the frame sets watches and the client
-// has logged in as required. Otherwise it returns an error. The caller calls done when it no longer needs the frame.
-func (l longFrames) read(ctx context.Context, c *conn, refused error) (frame []byte, done func(), err error) {
+// readLong returns the frame that the connection's reader has refused with an error, if the frame sets watches and the
+// client has logged in as required. Otherwise it returns an error.
+func (c *conn) readLong(session sdk.Session, refused error) ([]byte, error) {
 	long, ok := errors.AsType[*wire.FrameError](refused)
 	if !ok || long.Length < requestHeaderSize || !c.gate.lets(sdk.OpSetWatches) {
-		return nil, nil, refused
+		return nil, refused
 	}
 	// A timer closes the socket, because the read deadline belongs to the end of the connection.
 	timer := time.AfterFunc(headerTimeout, func() { c.socket.Close() })
 	head, err := c.frames.Peek(requestHeaderSize)
 	if !timer.Stop() || err != nil {
-		return nil, nil, refused
+		return nil, refused
 	}
 	if h, _, err := wire.DecodeRequestHeader(head); err != nil || !setsWatches(h.Kind) {
-		return nil, nil, refused
+		c.auditLarge(session, h.Kind, nil)
+		return nil, refused
 	}
-
-	ctx, cancel := context.WithTimeoutCause(ctx, c.timeout, errWatchesLate)
-	defer cancel()
-	select {
-	case l <- struct{}{}:
-	case <-c.out.gone:
-		return nil, nil, sdk.ErrSessionClosed
-	case <-ctx.Done():
-		return nil, nil, context.Cause(ctx)
+	timer.Reset(c.timeout)
+	frame, err := c.frames.NextUpTo(maxWatchesFrame)
+	if !timer.Stop() {
+		return nil, errWatchesLate
 	}
-	stop := context.AfterFunc(ctx, func() { c.socket.Close() })
-	frame, err = c.frames.NextUpTo(maxWatchesFrame)
-	if !stop() {
-		err = context.Cause(ctx)
-	}
-	if err != nil {
-		<-l
-		return nil, nil, err
-	}
-	return frame, func() { <-l }, nil
+	return frame, err
 }
 
 // checkLength returns why a request is too long to be carried out, or nil.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -27,11 +28,13 @@ var (
 
 // outlet is the way from a session to its client, used by the reader and the writer of the connection.
 type outlet struct {
-	socket  net.Conn
-	atOnce  func([]byte) int // writes to the socket without waiting; nil if that is not possible
-	timeout time.Duration
-	metrics *Metrics
-	stats   *stats.Conn
+	socket         net.Conn
+	atOnce         func([]byte) int // writes to the socket without waiting; nil if that is not possible
+	timeout        time.Duration
+	metrics        *Metrics
+	stats          *stats.Conn
+	ctx            context.Context // of the connection; it ends the wait for the budget
+	encoded, taken sdk.Hold        // of the large message that is being written, and of those behind it; whoever writes uses them
 
 	poller sdk.Poller      // nil for a session that is none
 	wake   <-chan struct{} // of the poller
@@ -110,8 +113,8 @@ func (o *outlet) receive(ctx context.Context, session sdk.Session) error {
 	}
 }
 
-// writeReplies writes the replies and events that the session has ready. It does not wait for more. For a session that is no
-// sdk.Poller it does nothing. The error says why the outlet writes nothing any more.
+// writeReplies writes the replies and events that the session has ready. It does not wait for more. For a session that is
+// no sdk.Poller it does nothing. The error says why the outlet writes nothing any more.
 func (o *outlet) writeReplies() error {
 	if o.poller == nil {
 		return nil
@@ -146,6 +149,12 @@ func (o *outlet) write(b *batch, n int, flush func(*batch) error) error {
 	took := o.stats.CountMessages(b.messages[:n])
 	o.metrics.observe(&took)
 	for i := range b.messages[:n] {
+		size := encodedSize(b.messages[i : i+1])
+		if size > fullBatch {
+			if err := o.reserve(b, size, b.messages[i+1:n]); err != nil {
+				return err
+			}
+		}
 		last := b.append(&b.messages[i])
 		switch m := &b.messages[i]; {
 		case m.Event != nil:
@@ -155,7 +164,7 @@ func (o *outlet) write(b *batch, n int, flush func(*batch) error) error {
 		case m.Kind == sdk.OpAuth, m.Kind == sdk.OpSASL:
 			o.reportLogin(m.Code)
 		}
-		if !last && len(b.out) < fullBatch {
+		if !last && size <= fullBatch && len(b.out) < fullBatch {
 			continue
 		}
 		if err := flush(b); err != nil {
@@ -164,8 +173,49 @@ func (o *outlet) write(b *batch, n int, flush func(*batch) error) error {
 		if last {
 			return errLast
 		}
+		if size > fullBatch {
+			b.trim()
+			o.encoded.Note(sdk.ForReply, 0)
+			o.taken.Note(sdk.ForReply, 0)
+		}
 	}
 	return nil
+}
+
+// reserve waits until the budget has room to encode a large message. It also counts the messages behind that one, which the
+// session no longer does.
+func (o *outlet) reserve(b *batch, size int, behind []sdk.Message) error {
+	o.taken.Note(sdk.ForReply, encodedSize(behind))
+	if err := o.encoded.Set(o.ctx, sdk.ForReply, size); err != nil {
+		return err
+	}
+	b.out = slices.Grow(b.out, size)
+	return nil
+}
+
+// encodedSize returns about how many bytes messages take on the wire, and rather more.
+func encodedSize(messages []sdk.Message) (bytes int) {
+	const frame, text, stat = 128, 4, 96 // bytes besides the contents
+	names := func(list []string) {
+		for _, name := range list {
+			bytes += text + len(name)
+		}
+	}
+	for i := range messages {
+		r := &messages[i].Result
+		if bytes += frame + len(r.Path) + len(r.Data); messages[i].Event != nil {
+			bytes += len(messages[i].Event.Path)
+		}
+		names(r.Children)
+		for j := range r.ACL {
+			bytes += 3*text + len(r.ACL[j].Identity.Scheme) + len(r.ACL[j].Identity.ID)
+		}
+		for j := range r.Multi {
+			bytes += stat + len(r.Multi[j].Path) + len(r.Multi[j].Data)
+			names(r.Multi[j].Children)
+		}
+	}
+	return bytes
 }
 
 // reportLogin tells the reader the outcome of a login. The reader waits for one login at a time.
@@ -228,10 +278,15 @@ type batch struct {
 var batches = sync.Pool{New: func() any { return new(batch) }}
 
 func (b *batch) release() {
+	b.trim()
+	batches.Put(b)
+}
+
+// trim empties the buffer, and drops it if it is large.
+func (b *batch) trim() {
 	if b.out = b.out[:0]; cap(b.out) > 4*fullBatch {
 		b.out = nil
 	}
-	batches.Put(b)
 }
 
 // append encodes one message, and reports whether the client is to hear nothing after it.

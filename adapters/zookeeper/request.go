@@ -30,8 +30,15 @@ func (c *conn) submit(ctx context.Context, session sdk.Session, frame []byte, cl
 	if next == cutOff {
 		return hangUp, sdk.ErrTooManyLogins
 	}
-	if op.Kind == sdk.OpError && h.Kind.Writes() {
-		auditRefusal(session, h.Kind, body, sdk.Code(op.Version))
+	switch code := sdk.Code(op.Version); {
+	case op.Kind != sdk.OpError:
+	case code == sdk.CodeBadArguments && len(frame) > c.server.cfg.FrameLimit:
+		c.auditLarge(session, h.Kind, body)
+	default:
+		auditRefusal(session, h.Kind, body, sdk.Rejection{Op: -1, Code: code})
+	}
+	if size := requestSize(frame, op); size > keptBuffer {
+		c.source.memory.Note(sdk.ForWork, size)
 	}
 	c.server.stats.Paths.Count(op)
 	if next == hangUp {
@@ -44,15 +51,27 @@ func (c *conn) submit(ctx context.Context, session sdk.Session, frame []byte, cl
 	return next, session.Submit(ctx, cookie.New(h.Xid, flags, clock), op)
 }
 
+// requestSize returns about how much memory a decoded request takes.
+func requestSize(frame []byte, op *sdk.Op) int {
+	const part, entry = 256, 48 // bytes of a part of a multi, and of an entry of an ACL
+	return len(frame) + len(op.Ops)*part + len(op.ACL)*entry
+}
+
+// auditLarge reports a request that the frontend has refused for its length. The session writes the line for the audit log,
+// because only the session knows all identities of the client.
+func (c *conn) auditLarge(session sdk.Session, kind sdk.OpKind, body []byte) {
+	auditRefusal(session, kind, body, *c.client.RefuseLarge(nil, &sdk.Op{Kind: sdk.OpError}))
+}
+
 // auditRefusal reports a write or an operator's request that the frontend has refused. If the body cannot be decoded, the
 // audit log gets only the kind.
-func auditRefusal(session sdk.Session, kind sdk.OpKind, body []byte, code sdk.Code) {
-	if auditor, ok := session.(sdk.Auditor); ok {
+func auditRefusal(session sdk.Session, kind sdk.OpKind, body []byte, rejection sdk.Rejection) {
+	if auditor, ok := session.(sdk.Auditor); ok && kind.Writes() {
 		var op sdk.Op
 		if wire.DecodeRequest(kind, body, &op) != nil {
 			op = sdk.Op{Kind: kind}
 		}
-		auditor.AuditRefusal(&op, sdk.Rejection{Op: -1, Code: code})
+		auditor.AuditRefusal(&op, rejection)
 	}
 }
 
@@ -66,6 +85,9 @@ func (c *conn) admit(ctx context.Context, kind sdk.OpKind, length int, body []by
 	case tooLong != nil:
 		c.server.complain(ctx, c, "request refused", tooLong)
 		c.server.stats.Oversized.Add(1)
+		if limit := c.client.MaxWrite(); limit > 0 && kind.Writes() && wire.DecodeRequest(kind, body, op) == nil && op.Size() > limit {
+			return goOn, 0 // the gate refuses it, with a reason that the client can read
+		}
 		refuse(op, sdk.CodeBadArguments)
 		if unheeded(kind) {
 			return hangUp, 0

@@ -37,7 +37,6 @@ type Server struct {
 	writers    sharedWriters
 	opening    atomic.Int64  // clients that wait for their sessions
 	closing    chan struct{} // see paceClose
-	longFrames longFrames
 	complaints complaints
 	stats      stats.Port
 
@@ -53,7 +52,7 @@ func New(cfg Config) *Server {
 	cfg = cfg.withDefaults()
 	s := &Server{
 		cfg: cfg, log: cfg.Logger.With("room", "adapters/zookeeper"),
-		closing: make(chan struct{}, closeTogether), longFrames: make(longFrames, maxLongFrames),
+		closing: make(chan struct{}, closeTogether),
 	}
 	s.monitor = newMonitor(s)
 	s.SetUsers(cfg.Users, cfg.Kerberos)

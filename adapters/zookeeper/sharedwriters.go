@@ -6,8 +6,6 @@ import (
 	"runtime"
 	"sync"
 	"sync/atomic"
-
-	"github.com/grove-coordination/grove/sdk"
 )
 
 // Most connections have little to write, and their sockets take it at once. A few goroutines of the server write for all of
@@ -129,7 +127,7 @@ func (o *outlet) writeShared() {
 	}
 	b := batches.Get().(*batch)
 	n := o.poller.Poll(b.messages[:])
-	if n == len(b.messages) || large(b.messages[:n]) {
+	if n == len(b.messages) || encodedSize(b.messages[:n]) > fullBatch {
 		go o.finish(b, func() error { return cmp.Or(o.write(b, n, o.flush), o.flush(b)) })
 		return
 	}
@@ -145,17 +143,6 @@ func (o *outlet) writeShared() {
 	}
 	b.release()
 	o.mu.Unlock()
-}
-
-// large reports whether messages probably fill a batch.
-func large(messages []sdk.Message) bool {
-	const name, result = 32, 1 << 10 // estimated bytes
-	bytes := 0
-	for i := range messages {
-		r := &messages[i].Result
-		bytes += len(r.Data) + name*len(r.Children) + result*len(r.Multi)
-	}
-	return bytes > fullBatch
 }
 
 // takeToken empties the session's channel, so that its next message queues the outlet again. It is false when the session

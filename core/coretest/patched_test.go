@@ -56,7 +56,7 @@ var patchedBugs = []patchedBug{
 	},
 	{
 		"position-after-snapshot", "core/connections.go",
-		"lives && c.byID[id] == s", "lives && (BUG || c.byID[id] == s)",
+		"lives && c.byID[id].Served == s", "lives && (BUG || c.byID[id].Served == s)",
 		"TestStories/installs", "an event is lost",
 	},
 	{

@@ -12,11 +12,15 @@ func (s *Served) put(m sdk.Message) {
 	switch {
 	case s.err != nil:
 	case s.full.Load():
-		s.end(fmt.Errorf("%w: %w: it has more watches than session.max_watches, or too many bytes of their paths", sdk.ErrSessionClosed, sdk.ErrOverwhelmed))
+		s.gate.Exceeds(sdk.ForState)
+		s.end(fmt.Errorf("%w: %w: it has more watches than session.max_watches, or they take too much memory",
+			sdk.ErrSessionClosed, sdk.ErrOverwhelmed))
 	case s.outbox.len()-s.outbox.spared >= maxOutbox:
+		s.gate.Exceeds(sdk.ForReply)
 		s.end(fmt.Errorf("%w: %w: it has not read its last %d messages", sdk.ErrSessionClosed, sdk.ErrOverwhelmed, maxOutbox))
 	default:
 		s.outbox.push(m)
+		s.charge()
 		return
 	}
 	if m.Event != nil && s.receipts.untold == 0 {
@@ -85,6 +89,7 @@ func (s *Served) take(dst []sdk.Message) (int, error) {
 	}
 	s.lease.NoteDelivery()
 	s.unanswered -= replies
+	s.charge()
 	signal(s.room) // for events alone too: Submit may wait for them
 	slow = s.timer.taken(dst[:n])
 	return n, nil

@@ -2,6 +2,8 @@ package session
 
 import (
 	"context"
+	"math"
+	"time"
 
 	"github.com/grove-coordination/grove/core/internal/footprint"
 	"github.com/grove-coordination/grove/sdk"
@@ -10,10 +12,20 @@ import (
 // gate is what a session asks about each request. The Core of a server implements it through core/internal/gate.Session,
 // which describes the methods.
 type gate interface {
+	Identify(who []sdk.Identity) bool
+	Delay(op *sdk.Op) time.Duration
+	HasRoom(op *sdk.Op, work, replies int) bool
 	Pace(ctx context.Context, op *sdk.Op)
 	JudgeEagerly(ctx context.Context, who []sdk.Identity, op *sdk.Op, pending footprint.Pending) Verdict
 	Shortage(who []sdk.Identity, op *sdk.Op) *sdk.Rejection
 	AuditRefusal(who []sdk.Identity, op *sdk.Op, refusal *sdk.Rejection)
+	Applied(kind sdk.OpKind, took time.Duration, alone bool)
+	Answered(kind sdk.OpKind, code sdk.Code, refusal *sdk.Refusal, took time.Duration)
+
+	Holds(work, replies int)
+	MaxMemory() int64
+	Exceeds(use sdk.MemoryUse)
+	Release()
 }
 
 // openGate is the gate of a session whose Core has none. It only asks Core.Judge.
@@ -31,9 +43,27 @@ func (g openGate) JudgeEagerly(ctx context.Context, who []sdk.Identity, op *sdk.
 	return verdict
 }
 
-func (openGate) Pace(context.Context, *sdk.Op)                        {}
-func (openGate) Shortage([]sdk.Identity, *sdk.Op) *sdk.Rejection      { return nil }
-func (openGate) AuditRefusal([]sdk.Identity, *sdk.Op, *sdk.Rejection) {}
+func (openGate) Identify([]sdk.Identity) bool                               { return true }
+func (openGate) Delay(*sdk.Op) time.Duration                                { return 0 }
+func (openGate) HasRoom(*sdk.Op, int, int) bool                             { return true }
+func (openGate) Applied(sdk.OpKind, time.Duration, bool)                    {}
+func (openGate) Answered(sdk.OpKind, sdk.Code, *sdk.Refusal, time.Duration) {}
+func (openGate) Holds(int, int)                                             {}
+func (openGate) MaxMemory() int64                                           { return math.MaxInt64 }
+func (openGate) Exceeds(sdk.MemoryUse)                                      {}
+func (openGate) Release()                                                   {}
+func (openGate) Pace(context.Context, *sdk.Op)                              {}
+func (openGate) Shortage([]sdk.Identity, *sdk.Op) *sdk.Rejection            { return nil }
+func (openGate) AuditRefusal([]sdk.Identity, *sdk.Op, *sdk.Rejection)       {}
+
+// countReply passes the outcome of a request to the gate. That of a multi is the code of the first part that has failed.
+func (s *Served) countReply(kind sdk.OpKind, reply *sdk.Message, took time.Duration) {
+	code := reply.Code
+	for i := 0; code == sdk.OK && i < len(reply.Result.Multi); i++ {
+		code = reply.Result.Multi[i].Code
+	}
+	s.gate.Answered(kind, code, reply.Result.Refusal, took)
+}
 
 var _ sdk.Auditor = (*Served)(nil)
 

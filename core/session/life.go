@@ -36,6 +36,7 @@ func (s *Served) end(why error) {
 		s.core.Go(func() { s.timer.report(slow) })
 	}
 	s.waiting = queue{}
+	s.charge()
 	if s.over != nil {
 		s.over()
 	}
@@ -64,7 +65,10 @@ func (s *Served) EndWaiting(why error) {
 func (s *Served) Close() error {
 	s.core.RLock()
 	defer s.core.RUnlock()
-	s.End(sdk.ErrSessionClosed)
+	s.mu.Lock()
+	s.end(sdk.ErrSessionClosed)
+	s.gate.Release()
+	s.mu.Unlock()
 	s.core.Leave(s)
 	return nil
 }

@@ -13,6 +13,7 @@ const maxIdentities = 64
 // login has what the client of a connection has proved to be. Served.mu guards it.
 type login struct {
 	core Core
+	gate gate
 	who  []sdk.Identity // never changed: a new identity replaces the list
 }
 
@@ -52,7 +53,7 @@ func (l *login) identify(identity sdk.Identity) sdk.Code {
 	switch {
 	case slices.Contains(l.who, identity):
 		return sdk.OK
-	case len(who) > maxIdentities:
+	case len(who) > maxIdentities || !l.gate.Identify(who):
 		return sdk.CodeAuthFailed
 	}
 	l.who = who

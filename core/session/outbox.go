@@ -19,6 +19,9 @@ type outbox struct {
 
 func (o *outbox) len() int { return len(o.items) - o.head }
 
+// memory returns about how many bytes the messages keep alive.
+func (o *outbox) memory() int { return o.bytes + o.len()*messageBytes }
+
 func (o *outbox) push(m sdk.Message) {
 	if o.head > len(o.items)/2 && len(o.items) == cap(o.items) {
 		o.items = slices.Delete(o.items, 0, o.head)

@@ -12,10 +12,11 @@ var errLost = fmt.Errorf("%w: an earlier write of its client was lost", sdk.ErrS
 
 // decide notes the reply to a write, and answers it when everything before it is answered. The caller holds the state and
 // mu.
-func (s *Served) decide(p *pending, reply sdk.Message) {
+func (s *Served) decide(p *pending, reply sdk.Message, now time.Duration) {
 	s.waiting.set(p, decided)
 	s.waiting.weigh(p, p.weight+size(&reply))
 	p.reply = &reply
+	s.countReply(p.kind, p.reply, now-p.came)
 	s.answerFront()
 	s.wakeFrontend()
 }
@@ -32,10 +33,12 @@ func (s *Served) Applied(seq uint64, reply sdk.Message) {
 		panic(fmt.Sprintf("session %#x: write %d was applied out of order", s.info.ID, seq))
 	}
 	s.nextSeq = seq + 1
-	s.timer.applied(head)
+	now := Elapsed()
+	s.timer.applied(head, now)
+	s.gate.Applied(head.kind, now-head.came, head.alone && s.unanswered == 1)
 	s.waiting.set(head, decided)
 	s.waiting.untrack(head)
-	s.decide(head, reply)
+	s.decide(head, reply, now)
 	s.rejudger.resume()
 }
 
@@ -43,14 +46,15 @@ func (s *Served) Applied(seq uint64, reply sdk.Message) {
 // holds the state and mu.
 func (s *Served) answerFront() {
 	defer signal(s.room)
+	defer s.charge()
 	var now time.Duration // one reading of the clock for all reads
 	if s.waiting.count(asked) > 0 {
-		now = s.timer.stamp()
+		now = Elapsed()
 	}
 	for p := s.waiting.front(); p != nil; p = s.waiting.front() {
 		switch p.state {
 		case asked:
-			s.answerRead(p.cookie, p.kind, p.op, p.who)
+			s.answerRead(p.cookie, p.kind, p.op, p.who, now-p.came)
 			s.timer.queuedRead(p, now)
 		case decided:
 			if plantedReplySent(p) {

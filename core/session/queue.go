@@ -35,11 +35,12 @@ type pending struct {
 	seq    uint64          // of a write: its txn.Txn.Seq
 	rests  bool            // of a write: it is judged only when the writes before it are applied
 	keys   []footprint.Key // of a proposed write: what Served.changes counts for it
+	alone  bool            // of a write: the client had all earlier replies when it was submitted
 	stale  int             // of a write: how often it has come back
 	reply  *sdk.Message    // when decided
 	weight int             // about how many bytes it holds, or its answer will
 
-	came, sent time.Duration // by Elapsed, if requests are timed: when it was submitted, and a write given to the log
+	came, sent time.Duration // by Elapsed: when it was submitted, and, if requests are timed, when a write was given to the log
 }
 
 // queue holds the pending operations of a session, oldest first. Pointers into it are good until the next push.

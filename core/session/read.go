@@ -50,7 +50,7 @@ func (s *Served) submitRead(ctx context.Context, cookie uint64, op *sdk.Op) erro
 	s.unanswered++
 	s.receipts.pinged = s.receipts.pinged || op.Kind == sdk.OpPing
 	if s.waiting.empty() {
-		s.answerRead(cookie, op.Kind, op, s.login.who)
+		s.answerRead(cookie, op.Kind, op, s.login.who, clock.locked-clock.came)
 		s.timer.read(&clock, cookie, s.login.who, op)
 		if !s.frontendPolls {
 			s.wakeFrontend()
@@ -73,6 +73,7 @@ func (s *Served) submitRead(ctx context.Context, cookie uint64, op *sdk.Op) erro
 	weight := opBytes + len(op.Path) + len(op.Data) + data + nameBytes*names
 	clock.start()
 	s.waiting.push(pending{cookie: cookie, kind: kind, state: asked, op: cloneRead(op), who: s.login.who, weight: weight, came: clock.came})
+	s.charge()
 	if kind == sdk.OpPing {
 		time.AfterFunc(s.info.Timeout/6, s.answerPings)
 	}
@@ -102,7 +103,7 @@ func (s *Served) answerPings() {
 	for p := range s.waiting.all() {
 		if p.kind == sdk.OpPing && p.state == asked {
 			s.waiting.set(p, answered)
-			s.answerRead(p.cookie, p.kind, p.op, p.who)
+			s.answerRead(p.cookie, p.kind, p.op, p.who, 0)
 		}
 		if s.err != nil {
 			return // the outbox was full: nothing waits any more
@@ -113,7 +114,7 @@ func (s *Served) answerPings() {
 
 // answerRead puts the reply to anything but a write into the outbox; kind is what the client asked, which op may put
 // in other words. The state and mu are held.
-func (s *Served) answerRead(cookie uint64, kind sdk.OpKind, op *sdk.Op, who []sdk.Identity) {
+func (s *Served) answerRead(cookie uint64, kind sdk.OpKind, op *sdk.Op, who []sdk.Identity, waited time.Duration) {
 	reply := sdk.Message{Cookie: cookie, Kind: kind, Zxid: s.core.Zxid()}
 	switch op.Kind {
 	case sdk.OpAddWatch, sdk.OpCheckWatches, sdk.OpRemoveWatches:
@@ -135,6 +136,11 @@ func (s *Served) answerRead(cookie uint64, kind sdk.OpKind, op *sdk.Op, who []sd
 			s.refusals.answer(op, &reply)
 		}
 	}
+	if op.Kind == sdk.OpMultiRead && int64(size(&reply)) > s.gate.MaxMemory() {
+		s.gate.Exceeds(sdk.ForWork)
+		reply.Result, reply.Code = sdk.Result{}, sdk.CodeMarshallingError
+	}
+	s.countReply(kind, &reply, waited)
 	s.put(reply)
 }
 

@@ -108,16 +108,16 @@ func (r *rejudger) actOnVerdict(record []byte, op *sdk.Op, verdict *Verdict) (ro
 	case verdict.Early:
 		p.rests = true
 	case verdict.Refusal != nil:
-		r.s.decide(p, refused(op, verdict.Refusal))
+		r.s.decide(p, refused(op, verdict.Refusal), Elapsed())
 	case verdict.Answer != nil:
-		r.s.decide(p, *verdict.Answer)
+		r.s.decide(p, *verdict.Answer, Elapsed())
 	case verdict.Last != nil:
-		r.s.decide(p, *verdict.Last)
+		r.s.decide(p, *verdict.Last, Elapsed())
 		if verdict.Stays == nil || !verdict.Stays() {
 			r.s.end(errNotMember)
 		}
 	case len(verdict.Guards) > 0 && p.stale >= maxStale:
-		r.s.decide(p, sdk.Message{Code: sdk.CodeOperationTimeout})
+		r.s.decide(p, sdk.Message{Code: sdk.CodeOperationTimeout}, Elapsed())
 	default:
 		room, _ = r.s.propose(p, verdict, op, nil) // a failure has ended the session, which is how its client learns
 		if room != nil {

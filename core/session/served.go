@@ -72,13 +72,14 @@ type Served struct {
 func NewServed(core Core, info sdk.SessionInfo, epoch uint32, watch uint64, window int, who []sdk.Identity) *Served {
 	s := &Served{
 		core: core, info: info, epoch: epoch, watch: watch, since: time.Now(), window: window,
-		login: login{core: core, who: who}, timer: timer{session: info.ID},
-		wake: make(chan struct{}, 1), room: make(chan struct{}, 1), notify: func() {},
+		timer: timer{session: info.ID},
+		wake:  make(chan struct{}, 1), room: make(chan struct{}, 1), notify: func() {},
 	}
 	s.rejudger.s, s.gate = s, openGate{s}
 	if g, ok := core.(gate); ok {
 		s.gate = g
 	}
+	s.login = login{core: core, gate: s.gate, who: who}
 	return s
 }
 
@@ -121,16 +122,23 @@ func (s *Served) Submit(ctx context.Context, cookie uint64, op *sdk.Op) error {
 	if err := s.awaitLease(ctx, op); err != nil {
 		return err
 	}
-	if op.Kind.Writes() {
-		return s.submitWrite(ctx, cookie, op)
+	if !op.Kind.Writes() {
+		return s.submitRead(ctx, cookie, op)
 	}
-	return s.submitRead(ctx, cookie, op)
+	if delay := s.gate.Delay(op); delay > 0 {
+		over := make(chan struct{})
+		defer time.AfterFunc(delay, func() { close(over) }).Stop()
+		if err := s.awaitNode(ctx, over); err != nil {
+			return err
+		}
+	}
+	return s.submitWrite(ctx, cookie, op)
 }
 
 // roomFor reports whether the session may take one more operation. mu is held.
 func (s *Served) roomFor(op *sdk.Op) bool {
 	return s.unanswered < s.window && s.waiting.weight+s.outbox.bytes < maxBytes && s.outbox.len() < maxOutbox/2 &&
-		(s.waiting.empty() || !op.Kind.Info().Heavy)
+		(s.waiting.empty() || !op.Kind.Info().Heavy) && s.gate.HasRoom(op, s.waiting.weight, s.outbox.memory())
 }
 
 // blockedByNode reports whether Submit waits for this node, and not for the client: a write of the session is not answered
@@ -169,6 +177,9 @@ func (s *Served) look(op *sdk.Op) (error, bool) {
 	s.wakeFrontend()
 	return nil, false
 }
+
+// charge tells the gate how much memory the session holds now. The caller holds mu.
+func (s *Served) charge() { s.gate.Holds(s.waiting.weight, s.outbox.memory()) }
 
 // wakeFrontend signals that the outbox has messages. The caller holds mu.
 func (s *Served) wakeFrontend() {

@@ -66,12 +66,8 @@ func (t *timer) stamp() time.Duration {
 }
 
 // applied looks at a write that was just applied. The caller holds the state.
-func (t *timer) applied(p *pending) {
-	if t.stopwatch == nil {
-		return
-	}
-	now := Elapsed()
-	if now-p.came < t.stopwatch.Limit {
+func (t *timer) applied(p *pending, now time.Duration) {
+	if t.stopwatch == nil || now-p.came < t.stopwatch.Limit {
 		return
 	}
 	w := t.slowWrite(p)

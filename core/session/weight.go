@@ -4,18 +4,25 @@ import "github.com/grove-coordination/grove/sdk"
 
 // What things take on average, with what belongs to them, in bytes.
 const (
-	nameBytes   = 40  // a name in a list of children
-	entryBytes  = 64  // an entry of an ACL, or an identity
-	resultBytes = 160 // the outcome of one operation of a multi
-	opBytes     = 256 // an operation that waits
+	nameBytes    = 40  // a name in a list of children
+	entryBytes   = 64  // an entry of an ACL, or an identity
+	resultBytes  = 160 // the outcome of one operation of a multi
+	messageBytes = 320 // a message in the outbox
+	opBytes      = 256 // an operation that waits
 )
 
-// size is about how much memory a reply keeps alive: the data as it is, the rest by its number.
+// size returns about how much memory a message keeps alive: data and paths as they are, the rest by its number.
 func size(m *sdk.Message) int {
 	r := &m.Result
 	n := len(r.Data) + nameBytes*len(r.Children) + entryBytes*(len(r.ACL)+len(r.Who)) + resultBytes*len(r.Multi)
+	if n += len(r.Path); m.Event != nil {
+		n += len(m.Event.Path)
+	}
+	for i := range r.ACL {
+		n += len(r.ACL[i].Identity.ID)
+	}
 	for i := range r.Multi {
-		n += len(r.Multi[i].Data) + nameBytes*len(r.Multi[i].Children)
+		n += len(r.Multi[i].Path) + len(r.Multi[i].Data) + nameBytes*len(r.Multi[i].Children)
 	}
 	return n
 }

@@ -16,7 +16,7 @@ func (s *Served) submitWrite(ctx context.Context, cookie uint64, op *sdk.Op) err
 	s.mu.Lock()
 	who, behindUnjudged := s.login.who, s.waiting.count(unjudged) > 0
 	s.mu.Unlock()
-	write := pending{cookie: cookie, kind: op.Kind, who: who, state: unjudged, came: s.timer.stamp()}
+	write := pending{cookie: cookie, kind: op.Kind, who: who, state: unjudged, came: Elapsed()}
 	var verdict Verdict
 	switch {
 	case !txn.Carries(op): // it cannot have been read right
@@ -31,10 +31,7 @@ func (s *Served) submitWrite(ctx context.Context, cookie uint64, op *sdk.Op) err
 		if room == nil {
 			return err
 		}
-		s.waitsForNode.Store(true)
-		err = s.awaitLog(ctx, room)
-		s.waitsForNode.Store(false)
-		if err != nil {
+		if err := s.awaitNode(ctx, room); err != nil {
 			return err
 		}
 		verdict.Refusal = s.gate.Shortage(who, op) // or each waiting session could add one more write to the data
@@ -53,11 +50,13 @@ func (s *Served) enter(write *pending, aside bool, verdict *Verdict, op *sdk.Op)
 	if s.err != nil {
 		return nil, s.err
 	}
+	defer s.charge()
+	write.alone = s.unanswered == 0
 	s.unanswered++
 	p := s.waiting.push(*write)
 	switch {
 	case verdict.Refusal != nil:
-		s.decide(p, refused(op, verdict.Refusal))
+		s.decide(p, refused(op, verdict.Refusal), Elapsed())
 	case aside: // the rejudger judges it
 		s.encode(p, verdict, op, p.record)
 		p.rests = verdict.Early
@@ -71,6 +70,13 @@ func (s *Served) enter(write *pending, aside bool, verdict *Verdict, op *sdk.Op)
 		}
 	}
 	return room, err
+}
+
+// awaitNode is awaitLog for Submit: the session counts as heard meanwhile.
+func (s *Served) awaitNode(ctx context.Context, room <-chan struct{}) error {
+	s.waitsForNode.Store(true)
+	defer s.waitsForNode.Store(false)
+	return s.awaitLog(ctx, room)
 }
 
 // awaitLog waits for room in the log. It wakes the frontend first, because replies may be ready that nobody has signalled.

@@ -1,7 +1,6 @@
 package budget
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"time"
@@ -76,7 +75,7 @@ func (a *Account) close(why error) {
 	if b.overdraft != nil && b.overdraft.account == a {
 		b.overdraft = nil
 	}
-	b.wake()
+	b.admit()
 }
 
 // add changes the bytes of one use.
@@ -107,113 +106,4 @@ func (a *Account) add(use sdk.MemoryUse, bytes int64) {
 // stalled reports whether the client has kept a request or replies too long. A client that waits for the budget has not.
 func (a *Account) stalled(now time.Time) bool {
 	return a.held.inTransit() > 0 && a.waiting == 0 && now.Sub(a.since) >= stallTime
-}
-
-// Hold is one piece of memory of an account. One goroutine uses it at a time.
-type Hold struct {
-	account *Account
-	use     sdk.MemoryUse
-	bytes   int64
-}
-
-var _ sdk.Hold = (*Hold)(nil)
-
-// Hold returns a new, empty hold.
-func (a *Account) Hold() *Hold { return &Hold{account: a} }
-
-// has rounds a size to whole units, and reports whether the hold has that size and use already.
-func (h *Hold) has(use sdk.MemoryUse, size int) (bytes int64, same bool) {
-	bytes = int64(size) &^ (unit - 1)
-	return bytes, bytes == h.bytes && (use == h.use || bytes == 0)
-}
-
-// Note is Set for memory that is allocated already. It neither waits nor fails, so the caller may hold locks.
-func (h *Hold) Note(use sdk.MemoryUse, size int) {
-	if bytes, same := h.has(use, size); !same {
-		h.account.budget.mu.Lock()
-		defer h.account.budget.mu.Unlock()
-		h.change(use, bytes)
-	}
-}
-
-// Set implements sdk.Hold.
-func (h *Hold) Set(ctx context.Context, use sdk.MemoryUse, size int) error {
-	bytes, same := h.has(use, size)
-	if same {
-		return nil
-	}
-	a, b := h.account, h.account.budget
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if bytes > h.bytes && bytes > b.ClientLimit() {
-		return &Exceeded{Use: use, Bytes: bytes, Limit: b.ClientLimit()}
-	}
-	for bytes > h.bytes {
-		if a.err != nil {
-			return a.err
-		}
-		if h.mayGrow(bytes) {
-			break
-		}
-		if err := h.wait(ctx); err != nil {
-			return err
-		}
-	}
-	h.change(use, bytes)
-	return nil
-}
-
-// mayGrow reports whether the hold may grow to a size now, and gives it the overdraft if it needs that. The caller holds
-// the budget's lock, as for the methods below.
-func (h *Hold) mayGrow(bytes int64) bool {
-	b := h.account.budget
-	if bytes <= small || b.used.total()+bytes-h.bytes <= b.limit {
-		return true
-	}
-	if b.overdraft == nil {
-		b.overdraft = h
-	}
-	return b.overdraft.account == h.account // its reply must not wait for its own request
-}
-
-// wait releases the budget's lock until memory is freed or ctx ends.
-func (h *Hold) wait(ctx context.Context) error {
-	a, b := h.account, h.account.budget
-	if b.freed == nil {
-		b.freed = make(chan struct{})
-	}
-	freed := b.freed
-	a.waiting++
-	b.waiting++
-	b.pressed.send()
-	b.mu.Unlock()
-	select {
-	case <-freed:
-	case <-ctx.Done():
-	}
-	b.mu.Lock()
-	a.waiting--
-	b.waiting--
-	a.since = time.Now() // the wait was not the client's fault
-	return ctx.Err()
-}
-
-func (h *Hold) change(use sdk.MemoryUse, bytes int64) {
-	a, b := h.account, h.account.budget
-	if a.err == nil {
-		if use == h.use {
-			a.add(use, bytes-h.bytes)
-		} else {
-			a.add(h.use, -h.bytes)
-			a.add(use, bytes)
-		}
-	}
-	switch {
-	case b.overdraft == h && (bytes <= small || use == sdk.ForState || !b.UsedUp()):
-		b.overdraft = nil
-		b.wake()
-	case bytes < h.bytes && !b.UsedUp():
-		b.wake()
-	}
-	h.use, h.bytes = use, bytes
 }

@@ -6,8 +6,8 @@
 //
 //   - One client may hold half of the budget.
 //   - A hold of at most 64 KiB never waits. So pings, renewals and ordinary requests always pass.
-//   - A larger hold waits while the budget is used up. One hold at a time may exceed it, because otherwise requests that
-//     have half arrived could wait for each other for ever.
+//   - A larger hold waits while the budget is used up, and the smallest goes first. The oldest may exceed the budget,
+//     because otherwise requests that have half arrived could wait for each other for ever.
 //   - While the budget is used up, it disconnects clients that have stalled: they have kept a request or replies for a
 //     second.
 //   - Watches and identities may take three quarters of the budget. Beyond that it disconnects clients too.
@@ -54,8 +54,8 @@ type Budget struct {
 	used      usage
 	holders   map[*Account]struct{} // the accounts that hold something
 	overdraft *Hold                 // the hold that may exceed the budget; nil: none
-	waiting   int                   // calls of Set
-	freed     chan struct{}         // closed when these should try again; nil: none waits for it
+	waiters   []*waiter             // the smallest first; of equal ones the oldest
+	arrivals  uint64                // counts them
 }
 
 // New returns a budget of so many bytes. It disconnects clients only while Run runs.
@@ -105,13 +105,5 @@ func (s signal) send() {
 	select {
 	case s <- struct{}{}:
 	default:
-	}
-}
-
-// wake lets the calls of Set that wait try again. The caller holds mu.
-func (b *Budget) wake() {
-	if b.freed != nil {
-		close(b.freed)
-		b.freed = nil
 	}
 }

@@ -169,3 +169,17 @@ func TestSetFails(t *testing.T) {
 		}
 	})
 }
+
+// Many clients ask for large replies again and again, and never read them. A smaller reply does not queue behind them all.
+func TestSmallerHoldGoesFirst(t *testing.T) {
+	withBudget(t, func(t *testing.T, b *budget.Budget) {
+		for range 60 {
+			go connect(b, "a").Set(t.Context(), sdk.ForReply, 8*mib)
+		}
+		pass(time.Second / 2)
+		start := time.Now()
+		if connect(b, "a").mustSet(t, sdk.ForReply, mib); time.Since(start) > 2*time.Second {
+			t.Errorf("it has waited for %v", time.Since(start))
+		}
+	})
+}

@@ -30,7 +30,7 @@ func (b *Budget) reclaim(now time.Time) (again bool) {
 	for _, a := range b.largest(b.used[sdk.ForState]-b.stateLimit(), state) {
 		drop(a, sdk.ForState, b.stateLimit(), true)
 	}
-	if b.UsedUp() || b.waiting > 0 {
+	if b.UsedUp() || len(b.waiters) > 0 {
 		stalled := func(a *Account) int64 {
 			if a.stalled(now) {
 				return a.held.inTransit()
@@ -42,7 +42,7 @@ func (b *Budget) reclaim(now time.Time) (again bool) {
 			drop(a, a.stalledUse(), b.limit, true)
 		}
 	}
-	again = again || b.UsedUp() || b.waiting > 0
+	again = again || b.UsedUp() || len(b.waiters) > 0
 	b.mu.Unlock()
 	for _, a := range closed {
 		a.disconnect(a.err) // it never changes once it is set

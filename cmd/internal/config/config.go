@@ -13,12 +13,13 @@ import (
 // Config holds the checked settings of one server. The table in settings.go maps each key to a field, and has its help
 // text.
 type Config struct {
-	NodeID      string
-	DataDir     string
-	MinFree     int64         // with fewer bytes of free disk space, the server pauses or the cluster accepts only deletes
-	MemoryLimit int64         // bytes for the server and its frontends, or MemoryAuto, or MemoryOff
-	Scrub       time.Duration // time between two checks of the log and the snapshots; 0 means never
-	Sweep       time.Duration // time between two searches for empty containers
+	NodeID       string
+	DataDir      string
+	MinFree      int64         // with fewer bytes of free disk space, the server pauses or the cluster accepts only deletes
+	MemoryLimit  int64         // bytes for the server and its frontends, or MemoryAuto, or MemoryOff
+	ClientMemory int64         // bytes for requests, replies and watches; 0: a share of the limit
+	Scrub        time.Duration // time between two checks of the log and the snapshots; 0 means never
+	Sweep        time.Duration // time between two searches for empty containers
 
 	Keys datakey.Source // of the encryption at rest
 
@@ -118,6 +119,7 @@ type SessionLimits struct {
 	MinTimeout    time.Duration
 	MaxTimeout    time.Duration
 	MaxUnanswered int // with this many unanswered requests, the server reads no more of them
+	MaxWriteRate  int // writes a second; 0: no limit
 	MaxWatches    int // the server disconnects a client that asks for more watches
 }
 

@@ -111,12 +111,12 @@ func TestEveryKindOfValue(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := Config{
-		NodeID: "n2", DataDir: "/d", MinFree: 1 << 30, Scrub: time.Minute, MemoryLimit: 2 << 30, Listen: Listen{ZooKeeper: "0.0.0.0:0", ZooKeeperTLS: ":2281", HTTP: ":80", HTTPTLS: ":443", Admin: "[::1]:80", Peer: ":2888"},
+		NodeID: "n2", DataDir: "/d", MinFree: 1 << 30, Scrub: time.Minute, MemoryLimit: 2 << 30, ClientMemory: 1 << 30, Listen: Listen{ZooKeeper: "0.0.0.0:0", ZooKeeperTLS: ":2281", HTTP: ":80", HTTPTLS: ":443", Admin: "[::1]:80", Peer: ":2888"},
 		Members:  []Member{{"n2", "h2:2888"}},
 		Cluster:  Cluster{Join: []string{"10.0.0.1:2888", "[::1]:2888"}, Observer: true, Clients: "h2:2181", Reconfig: false, ReadOnly: true, Compare: time.Hour},
 		Super:    []sdk.Identity{{Scheme: "digest", ID: "super:wtZw1Um4mq1rRKbXqxHs8ueodBP35/JhtBP/nwJ62WY="}, {Scheme: "x509", ID: "CN=root,O=ours"}},
 		Digest:   sha256,
-		Session:  SessionLimits{MinTimeout: 500 * time.Millisecond, MaxTimeout: time.Minute, MaxUnanswered: 128, MaxWatches: 10_000},
+		Session:  SessionLimits{MinTimeout: 500 * time.Millisecond, MaxTimeout: time.Minute, MaxUnanswered: 128, MaxWriteRate: 500, MaxWatches: 10_000},
 		Snapshot: Snapshot{Entries: 10, Interval: time.Second},
 		Feed:     FeedLimits{MaxBytes: 2 << 30, MaxAge: 48 * time.Hour, Details: true},
 		Frontends: []Frontend{{Name: "lines", Command: "./lines", Args: []string{"-v", "2"},
@@ -142,7 +142,7 @@ func TestEveryKindOfValue(t *testing.T) {
 	frontend := "{name: lines, command: ./lines, args: [-v, 2], config: {listen: ':7000', deep: {n: 1}}, " +
 		"grant: [read, write], sha256: " + want.Frontends[0].SHA256 + "}"
 	values := map[string]string{
-		"node.id": "n2", "data.dir": "/d", "data.min_free": "1GiB", "data.scrub": "1m", "memory.limit": "2GiB", "listen.zookeeper": "0.0.0.0:0", "listen.admin": "[::1]:80", "listen.peer": ":2888",
+		"node.id": "n2", "data.dir": "/d", "data.min_free": "1GiB", "data.scrub": "1m", "memory.limit": "2GiB", "memory.clients": "1GiB", "listen.zookeeper": "0.0.0.0:0", "listen.admin": "[::1]:80", "listen.peer": ":2888",
 		"cluster.members": "n2=h2:2888", "cluster.join": "10.0.0.1:2888, [::1]:2888", "cluster.observer": "true",
 		"cluster.clients": "h2:2181", "cluster.reconfig": "false", "cluster.read_only": "true", "cluster.compare": "1h",
 		"auth.super":          "[digest:super:wtZw1Um4mq1rRKbXqxHs8ueodBP35/JhtBP/nwJ62WY=, 'x509:CN=root,O=ours']",
@@ -156,7 +156,7 @@ func TestEveryKindOfValue(t *testing.T) {
 		"kerberos.auth_to_local": "RULE:[1:$1] DEFAULT",
 		"tls.peer_certificate":   "p.pem", "tls.peer_key": "pk.pem", "tls.peer_ca": "pca.pem", "tls.peer_common_name": "true",
 		"session.min_timeout": "500ms", "session.max_timeout": "1m",
-		"session.max_unanswered": "128", "session.max_watches": "10000",
+		"session.max_unanswered": "128", "session.max_write_rate": "500", "session.max_watches": "10000",
 		"snapshot.entries": "10", "snapshot.interval": "1s", "feed.max_bytes": "2GiB", "feed.max_age": "48h",
 		"feed.details": "true", "nats.details": "true",
 		"frontends": "[" + frontend + "]", "nats.enabled": "false", "nats.url": "nats://a:4222,tls://u:p@b",

@@ -55,3 +55,15 @@ func parseMemoryLimit(value any) (int64, error) {
 	}
 	return n, err
 }
+
+// parseClientMemory parses memory.clients: a size, or nothing for a share of the memory limit.
+func parseClientMemory(value any) (int64, error) {
+	if value == nil || value == "" {
+		return 0, nil
+	}
+	n, err := parse.Size(value)
+	if err == nil && n < 16<<20 {
+		err = errors.New("must be empty, or at least 16MiB")
+	}
+	return n, err
+}

@@ -48,6 +48,8 @@ var settings = []setting{
 		into(func(c *Config) *[]string { return &c.Keys.Command }, parseKeyCommand)},
 	{"memory.limit", "", "memory for the server and its frontends; empty: that of its cgroup or machine; off: no limit",
 		into(func(c *Config) *int64 { return &c.MemoryLimit }, parseMemoryLimit)},
+	{"memory.clients", "", "memory for the requests, replies and watches of all clients; empty: a quarter of the memory limit",
+		into(func(c *Config) *int64 { return &c.ClientMemory }, parseClientMemory)},
 
 	{"listen.zookeeper", "127.0.0.1:2181", "address for ZooKeeper clients; off: only listen.zookeeper_tls",
 		into(func(c *Config) *string { return &c.Listen.ZooKeeper }, parse.OrOff(parse.Address))},
@@ -90,6 +92,8 @@ var settings = []setting{
 		into(func(c *Config) *time.Duration { return &c.Session.MaxTimeout }, parse.Duration)},
 	{"session.max_unanswered", "1024", "unanswered requests of a session, after which the server reads no more",
 		into(func(c *Config) *int { return &c.Session.MaxUnanswered }, parse.UpTo(session.MaxWindow))},
+	{"session.max_write_rate", "0", "writes a second of a session, beyond which they wait; 0: no limit",
+		into(func(c *Config) *int { return &c.Session.MaxWriteRate }, parse.Number)},
 	{"session.max_watches", "1048576", "watches that a session can have",
 		into(func(c *Config) *int { return &c.Session.MaxWatches }, parse.UpTo(1<<30))},
 

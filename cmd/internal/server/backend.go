@@ -158,6 +158,8 @@ func coreConfig(cfg *config.Config, ports *listeners, log *slog.Logger) core.Con
 		MinTimeout:    cfg.Session.MinTimeout,
 		MaxTimeout:    cfg.Session.MaxTimeout,
 		MaxUnanswered: cfg.Session.MaxUnanswered,
+		MaxWriteRate:  cfg.Session.MaxWriteRate,
+		ClientMemory:  cfg.ClientMemory,
 		MaxWatches:    cfg.Session.MaxWatches,
 		MaxData:       cfg.ZooKeeper.MaxFrame,
 

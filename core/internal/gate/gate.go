@@ -1,17 +1,46 @@
 // Package gate has the rules that hold for every request, whichever frontend it comes from. A frontend only translates.
+//
+// A frontend gets a [Client] for each connection, and each connection of a session gets a [Session]. A request meets these
+// rules, in this order:
+//
+//  1. Identity (session.go): the names of a client have a largest size.
+//  2. Rate and share (session.go, share.go): a write waits while its session is too fast, or has more than its share of the
+//     writes in flight. Any request waits while its session holds too much memory.
+//  3. Checks and validators (judge.go): a write is refused, or admitted to the log.
+//  4. Audit (judge.go): a refused write gets its line here. Apply decides about all others, and reports them.
+//  5. Counts (stats.go): the latency of each request, and each limit that a client meets, by frontend.
+//
+// All the while, the memory that the client makes the server hold counts against one budget (client.go, sdk/budget).
+//
+// # Goroutines
+//
+// Gate.Run has two: one disconnects the clients that the budget gives up, and one keeps the share up to date. They end with
+// its context.
 package gate
 
 import (
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/core/internal/backpressure"
 	"github.com/grove-coordination/grove/core/internal/contention"
 	"github.com/grove-coordination/grove/core/internal/control"
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/budget"
 )
 
 // Config connects a Gate to the other parts of its server.
 type Config struct {
+	MaxWrite     int            // see sdk.Client.MaxWrite
+	MaxWriteOf   map[string]int // the same for single frontends
+	MaxWriteRate int            // writes a second of one session; 0: no limit
+
+	Budget       *budget.Budget
+	Share        *Share
 	Store        *store.Store
 	Validators   *admit.Door
 	Operators    *control.Controller
@@ -20,24 +49,25 @@ type Config struct {
 
 	// Shortage returns why the cluster has no room for more data, or "".
 	Shortage func() string
-	// Audit reports a refused write. Apply reports the other writes.
-	Audit func(session int64, who []sdk.Identity, op *sdk.Op, refusal *sdk.Rejection)
+	// Audit reports a refused write.
+	Audit  func(session int64, who []sdk.Identity, op *sdk.Op, refusal *sdk.Rejection)
+	Logger *slog.Logger
 }
 
 // Gate is the gate of one server. Many goroutines may use it at once.
-type Gate struct{ cfg Config }
+type Gate struct {
+	cfg       Config
+	frontends sync.Map  // *frontend by name
+	warned    time.Time // of the last warning about a client; only the goroutine of the budget uses it
+}
 
 // New returns a gate.
 func New(cfg Config) *Gate { return &Gate{cfg: cfg} }
 
-// Session is the gate for one connection of a session.
-type Session struct {
-	*Gate
-	id       int64
-	readOnly bool
-}
-
-// Open returns the gate for a connection of a session.
-func (g *Gate) Open(info sdk.SessionInfo) *Session {
-	return &Session{Gate: g, id: info.ID, readOnly: info.ReadOnly}
+// Run runs the budget and the share until ctx ends.
+func (g *Gate) Run(ctx context.Context) {
+	var share sync.WaitGroup
+	share.Go(func() { g.cfg.Share.run(ctx) })
+	g.cfg.Budget.Run(ctx)
+	share.Wait()
 }

@@ -17,6 +17,7 @@ import (
 // refusal.
 var checks = [...]func(*Session, []sdk.Identity, *sdk.Op) *sdk.Rejection{
 	(*Session).checkReadOnly,
+	(*Session).checkSize,
 	(*Session).checkRoom,
 	(*Session).checkLevel,
 	(*Session).checkSystemNodes,
@@ -64,8 +65,8 @@ func (s *Session) Pace(ctx context.Context, op *sdk.Op) {
 	s.cfg.Contention.Wait(ctx, s.id, op)
 }
 
-func (g *Gate) validators() compound.Admission {
-	return compound.Admission{Door: g.cfg.Validators, Store: g.cfg.Store}
+func (s *Session) validators() compound.Admission {
+	return compound.Admission{Door: s.cfg.Validators, Store: s.cfg.Store}
 }
 
 // checkReadOnly refuses the writes of a session that can only read. It lets the operators' requests pass that need no
@@ -88,6 +89,16 @@ func (s *Session) checkReadOnly(_ []sdk.Identity, op *sdk.Op) *sdk.Rejection {
 	return refusal
 }
 
+// checkSize refuses a write that is larger than its frontend may send.
+func (s *Session) checkSize(who []sdk.Identity, op *sdk.Op) *sdk.Rejection {
+	limit, size := s.client.MaxWrite(), op.Size()
+	if limit == 0 || size <= limit ||
+		size <= ownWrite && slices.ContainsFunc(who, func(id sdk.Identity) bool { return id.Scheme == sdk.SchemeFrontend }) {
+		return nil
+	}
+	return s.client.frontend.refuseLarge()
+}
+
 // checkRoom refuses a write that adds data while disk space or memory is short. Deletes pass, because they end a shortage.
 func (s *Session) checkRoom(_ []sdk.Identity, op *sdk.Op) *sdk.Rejection {
 	grows := op.Kind.Info().Grows || slices.ContainsFunc(op.Ops, func(part sdk.Op) bool { return part.Kind.Info().Grows })
@@ -95,6 +106,7 @@ func (s *Session) checkRoom(_ []sdk.Identity, op *sdk.Op) *sdk.Rejection {
 		return nil
 	}
 	if reason := s.cfg.Shortage(); reason != "" {
+		s.client.frontend.limited[noRoom].Add(1)
 		return &sdk.Rejection{Op: -1, Code: sdk.CodeSystemError, Reason: reason}
 	}
 	return nil

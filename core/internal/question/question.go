@@ -15,15 +15,16 @@ type Kind byte
 
 // The kinds of questions.
 const (
-	GetPositions       Kind = 1 // which events the clients of some sessions have read; see package resume
-	StorePositions     Kind = 2 // the same information from a member that stops
-	EnsembleLink       Kind = 3 // how the leader is connected to a ZooKeeper ensemble; see package migrate
-	Memory             Kind = 4 // exchanges the capacity.Report of two members, one of them of release 0.3.0
-	Permit             Kind = 5 // how much a member may write before it waits for a slow reader of the feed; see package backpressure
-	FrontendIdentities Kind = 6 // whether the member gives its frontends identities; see package natsnodes
-	LastBackup         Kind = 7 // exchanges the time of the last backup that two members know; see package backup
-	Room               Kind = 8 // exchanges the capacity.Condition of two members
-	Audited            Kind = 9 // for which of some transactions the member has written lines of the audit log; see package auditonce
+	GetPositions       Kind = 1  // which events the clients of some sessions have read; see package resume
+	StorePositions     Kind = 2  // the same information from a member that stops
+	EnsembleLink       Kind = 3  // how the leader is connected to a ZooKeeper ensemble; see package migrate
+	Memory             Kind = 4  // exchanges the capacity.Report of two members, one of them of release 0.3.0
+	Permit             Kind = 5  // how much a member may write before it waits for a slow reader of the feed; see package backpressure
+	FrontendIdentities Kind = 6  // whether the member gives its frontends identities; see package natsnodes
+	LastBackup         Kind = 7  // exchanges the time of the last backup that two members know; see package backup
+	Room               Kind = 8  // exchanges the capacity.Condition of two members
+	Audited            Kind = 9  // for which of some transactions the member has written lines of the audit log; see package auditonce
+	SingleWrites       Kind = 10 // the member has clients that send one write at a time; see package gate
 )
 
 // Timeout limits the wait for one answer. A test may make it longer.

@@ -1,0 +1,37 @@
+package core
+
+import (
+	"cmp"
+
+	"github.com/grove-coordination/grove/core/internal/gate"
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/budget"
+)
+
+// unlimitedClientMemory is the budget for the clients of a node that has no memory limit, in bytes.
+const unlimitedClientMemory = 2 << 30
+
+var _ sdk.Gate = (*Node)(nil)
+
+// Admit implements sdk.Gate.
+func (n *Node) Admit(frontend, address string, disconnect func(why error)) sdk.Client {
+	return n.gate.Admit(frontend, address, disconnect)
+}
+
+// GateStats has the latencies of each frontend, the limits that its clients have met, and the memory that clients hold.
+type GateStats = gate.Stats
+
+// GateStats returns what the gate has counted since the node was opened.
+func (n *Node) GateStats() GateStats { return n.gate.Stats() }
+
+// wireGate makes the gate, which every request passes.
+func (n *Node) wireGate() {
+	cfg := &n.cfg
+	n.share = gate.NewShare(n.log, func() []string { return n.store.OtherMembers(cfg.ID) })
+	n.gate = gate.New(gate.Config{
+		MaxWrite: cfg.MaxData, MaxWriteOf: cfg.MaxDataOf, MaxWriteRate: cfg.MaxWriteRate,
+		Budget: budget.New(cmp.Or(cfg.ClientMemory, n.memory.own.Load().Limit/4, unlimitedClientMemory)), Share: n.share,
+		Store: n.store, Validators: n.door, Operators: n.control, Backpressure: n.backpressure, Contention: n.sessions.contention,
+		Shortage: n.shortage.reason, Audit: n.sessions.audit.refusal, Logger: n.logger,
+	})
+}

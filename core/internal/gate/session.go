@@ -1,0 +1,175 @@
+package gate
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/budget"
+)
+
+const (
+	// scarceBytes is how much a session may hold in requests and replies while the budget is used up, besides one more request.
+	scarceBytes = 16 << 10
+	// rateBurst is the time whose writes a session may send at once after a pause.
+	rateBurst = time.Second
+	// ownWrite is the size of a write that is never too large for a frontend that keeps its own nodes.
+	ownWrite = 1 << 20
+)
+
+// Session is the gate for one connection of a session. core/session calls it.
+type Session struct {
+	cfg      *Config
+	client   *Client
+	own      bool // the client ends with the session
+	id       int64
+	readOnly bool
+	end      func(why error)
+
+	nextWrite time.Time    // by the rate limit; only the goroutine that submits uses it
+	watches   *budget.Hold // the lock of the watch table guards it
+
+	// The lock of the session guards the rest.
+	work, replies, identities *budget.Hold
+	pipelines                 bool // the share counts the session
+	slowed                    bool // the last call of HasRoom has returned false
+	closed                    bool
+}
+
+// CheckLogin returns an error if a login has an identity that is too long.
+func CheckLogin(login *sdk.Login) error {
+	if slices.ContainsFunc(login.Identities, isTooLong) {
+		return fmt.Errorf("%w: an identity has more than %d bytes", sdk.CodeAuthFailed, sdk.MaxIdentity)
+	}
+	return nil
+}
+
+func isTooLong(identity sdk.Identity) bool {
+	return len(identity.Scheme)+len(identity.ID) > sdk.MaxIdentity
+}
+
+// Open returns the gate for a connection of a session. A login without a client of this gate gets one of its own.
+func (g *Gate) Open(login *sdk.Login, info sdk.SessionInfo) *Session {
+	c, given := login.Client.(*Client)
+	if given = given && c.gate == g; !given {
+		address := ""
+		if i := slices.IndexFunc(login.Identities, func(id sdk.Identity) bool { return id.Scheme == "ip" }); i >= 0 {
+			address = login.Identities[i].ID
+		}
+		c = g.Admit(cmp.Or(login.Frontend, "server"), address, nil)
+	}
+	s := &Session{
+		cfg: &g.cfg, client: c, own: !given, id: info.ID, readOnly: info.ReadOnly,
+		work: c.account.Hold(), replies: c.account.Hold(), identities: c.account.Hold(), watches: c.account.Hold(),
+	}
+	s.Identify(login.Identities)
+	return s
+}
+
+// OnGiveUp sets the function that ends the session when the budget gives its client up, which may have happened already.
+func (s *Session) OnGiveUp(end func(why error)) {
+	c := s.client
+	c.mu.Lock()
+	s.end, c.sessions = end, append(c.sessions, s)
+	why := c.why
+	c.mu.Unlock()
+	if why != nil {
+		end(fmt.Errorf("%w: %w", sdk.ErrSessionClosed, why))
+	}
+}
+
+// Release frees the memory of a session that its frontend has closed, except that of its watches. The caller holds the
+// lock of the session, as for the next four methods.
+func (s *Session) Release() {
+	s.Holds(0, 0)
+	s.Identify(nil)
+	s.closed = true
+	c := s.client
+	if s.own {
+		c.Close()
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.sessions = slices.DeleteFunc(c.sessions, func(other *Session) bool { return other == s })
+}
+
+// Identify reports whether the connection may have these identities, and then counts their memory.
+func (s *Session) Identify(who []sdk.Identity) bool {
+	if s.closed || slices.ContainsFunc(who, isTooLong) {
+		return false
+	}
+	bytes := 0
+	for _, identity := range who {
+		bytes += len(identity.ID)
+	}
+	s.identities.Note(sdk.ForState, bytes)
+	return true
+}
+
+// Holds notes the bytes of the session's operations that wait for their outcome, and of its outbox.
+func (s *Session) Holds(work, replies int) {
+	if s.closed {
+		return
+	}
+	s.work.Note(sdk.ForWork, work)
+	s.replies.Note(sdk.ForReply, replies)
+	if s.pipelines && work == 0 || !s.pipelines && work >= minShare {
+		s.pipelines = !s.pipelines
+		s.cfg.Share.count(s.pipelines)
+	}
+}
+
+// HasRoom reports whether a session that holds so many bytes may take one more operation. A session that holds nothing
+// always may, so it waits only for its own operations and its own client.
+func (s *Session) HasRoom(op *sdk.Op, work, replies int) bool {
+	room := work+replies < scarceBytes || !s.cfg.Budget.UsedUp()
+	if room && work >= minShare && op.Kind.Writes() {
+		room = s.cfg.Share.allows(work)
+	}
+	if !room && !s.slowed {
+		s.client.frontend.limited[tooFast].Add(1)
+	}
+	s.slowed = !room
+	return room
+}
+
+// Answered counts a reply, and the time since its request was submitted.
+func (s *Session) Answered(kind sdk.OpKind, code sdk.Code, refusal *sdk.Refusal, took time.Duration) {
+	s.client.frontend.answered(kind, code, refusal, took)
+}
+
+// Applied takes note of a write that came back from the log. Alone means that its client has sent nothing else meanwhile.
+func (s *Session) Applied(kind sdk.OpKind, took time.Duration, alone bool) {
+	s.cfg.Share.written(took, alone && !kind.Info().KeepsAlive && kind != sdk.OpCloseSession)
+}
+
+// Delay counts a write against the rate limit, and returns how long it has to wait. Renewals and releases never wait.
+func (s *Session) Delay(op *sdk.Op) time.Duration {
+	if s.cfg.MaxWriteRate == 0 {
+		return 0
+	}
+	if info := op.Kind.Info(); info.KeepsAlive || info.Releases || op.Kind == sdk.OpSync {
+		return 0
+	}
+	now := time.Now()
+	if earliest := now.Add(-rateBurst); s.nextWrite.Before(earliest) {
+		s.nextWrite = earliest
+	}
+	s.nextWrite = s.nextWrite.Add(time.Second / time.Duration(s.cfg.MaxWriteRate))
+	delay := max(s.nextWrite.Sub(now), 0)
+	if delay > 0 {
+		s.client.frontend.limited[tooFast].Add(1)
+	}
+	return delay
+}
+
+// MaxMemory returns the bytes that one client may hold.
+func (s *Session) MaxMemory() int64 { return s.cfg.Budget.ClientLimit() }
+
+// Watches notes the bytes of the session's watches.
+func (s *Session) Watches(bytes int) { s.watches.Note(sdk.ForState, bytes) }
+
+// Exceeds counts that the session has met a limit of its own for watches or for unread messages.
+func (s *Session) Exceeds(use sdk.MemoryUse) { s.client.count(&budget.Exceeded{Use: use}) }

@@ -1,0 +1,133 @@
+package gate
+
+import (
+	"context"
+	"math"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/grove-coordination/grove/core/internal/question"
+	"github.com/grove-coordination/grove/core/session"
+)
+
+// A session weighs a small write as about 500 bytes.
+const (
+	minShare  = 2 << 10  // bytes that a session may always have in flight, besides one more write
+	minShares = 8 << 10  // the same of all sessions together
+	shareRate = 16 << 20 // bytes a second that sessions may pipeline beside single writes
+
+	crowdedRecords, crowdedBytes = 4, 16 << 10 // an entry of the log with one of these sizes may come from a pipeline
+
+	sharePeriod  = time.Second // between two notices to the other members
+	sharePeriods = 3           // without a single write, after which pipelines run at full speed again
+)
+
+// Share divides the write path between the clients that pipeline writes and those that send one at a time.
+//
+// A write waits for the log entry before its own, and then for all other writes in its own. So a client with a thousand
+// writes in flight makes every other client ten times as slow, in whatever order the server takes them. Only small entries
+// help. While single writes arrive, the sessions that pipeline may therefore have only as much in flight as shareRate
+// gives in the time of the fastest write, and they divide that equally. A slow disk or a distant leader thus allows more.
+//
+// A member that answers a single write beside a crowded log tells the other members, because the pipeline may be there.
+type Share struct {
+	peers  question.Transport
+	others func() []string // returns the ids of the other members
+
+	active      atomic.Bool
+	here, there atomic.Bool   // a single write was answered in this period, by this member or by another
+	wake        chan struct{} // of capacity one: run has work
+	bytes       atomic.Int64  // that the sessions divide
+	sessions    atomic.Int64  // that pipeline now
+	fastest     atomic.Int64  // time.Duration of the fastest write of this period
+
+	crowded time.Duration // by session.Elapsed, when a crowded entry was last applied; the lock of the state guards it
+}
+
+// NewShare returns a share that limits nothing yet.
+func NewShare(peers question.Transport, others func() []string) *Share {
+	s := &Share{peers: peers, others: others, wake: make(chan struct{}, 1), crowded: math.MinInt64}
+	s.bytes.Store(minShares)
+	s.fastest.Store(math.MaxInt64)
+	return s
+}
+
+// allows reports whether a session with so many bytes in flight may add a write.
+func (s *Share) allows(inFlight int) bool {
+	return !s.active.Load() || int64(inFlight)*max(s.sessions.Load(), 1) < s.bytes.Load()
+}
+
+// count counts a session that begins or ends to pipeline.
+func (s *Share) count(begins bool) {
+	if begins {
+		s.sessions.Add(1)
+	} else {
+		s.sessions.Add(-1)
+	}
+}
+
+// Applying takes note of the records of an entry, which has arrived at a time of session.Elapsed. The caller holds the
+// state.
+func (s *Share) Applying(records [][]byte, arrived time.Duration) {
+	bytes := 0
+	for _, record := range records[:min(len(records), crowdedRecords)] {
+		bytes += len(record)
+	}
+	if len(records) >= crowdedRecords || bytes >= crowdedBytes {
+		s.crowded = arrived
+	}
+}
+
+// written takes note of a write that was applied. The caller holds the state.
+func (s *Share) written(took time.Duration, single bool) {
+	if int64(took) < s.fastest.Load() {
+		s.fastest.Store(int64(took))
+	}
+	if single && !s.here.Load() && s.crowded >= session.Elapsed()-took-sharePeriod {
+		s.begin(&s.here)
+	}
+}
+
+// Receive takes the notice of another member that it has single writes.
+func (s *Share) Receive() { s.begin(&s.there) }
+
+func (s *Share) begin(reason *atomic.Bool) {
+	reason.Store(true)
+	s.active.Store(true)
+	select {
+	case s.wake <- struct{}{}:
+	default:
+	}
+}
+
+// run sizes the share and tells the other members, once in a period while there are single writes. It ends with ctx.
+func (s *Share) run(ctx context.Context) {
+	var telling sync.WaitGroup // each notice ends within question.Timeout
+	defer telling.Wait()
+	for quiet := sharePeriods; ; quiet++ {
+		wake, period := s.wake, (<-chan time.Time)(nil)
+		if quiet < sharePeriods {
+			wake, period = nil, time.After(sharePeriod)
+		}
+		s.active.Store(quiet < sharePeriods)
+		select {
+		case <-wake:
+		case <-period:
+		case <-ctx.Done():
+			return
+		}
+		if fastest := time.Duration(s.fastest.Swap(math.MaxInt64)); fastest < math.MaxInt64 {
+			s.bytes.Store(max(int64(fastest.Seconds()*shareRate), minShares))
+		}
+		if s.there.Swap(false) {
+			quiet = -1
+		}
+		if s.here.Swap(false) {
+			quiet = -1
+			for _, member := range s.others() {
+				telling.Go(func() { _, _ = question.Ask(ctx, s.peers, member, question.SingleWrites, nil) }) // the next one follows soon
+			}
+		}
+	}
+}
