@@ -24,16 +24,17 @@ type conn struct {
 	socket  net.Conn
 	address string // of the client, without its port
 	client  sdk.Client
+	request sdk.Hold // the memory of a large request
 	source  source
 	frames  *wire.Reader
-	gate    gate
+	auth    authentication
 	resumed bool   // the client has returned to a session in which it has had answers
 	scheme  string // that the credential proves which is on its way to the session; "" for none to be noted
 	out     outlet
 	stats   *stats.Conn
 	timeout time.Duration // of the session
 	cover   cover
-	givenUp atomic.Pointer[error] // why the gate has ended the connection
+	givenUp atomic.Pointer[error] // see giveUp
 	ended   atomic.Bool           // the reader has read the end of the connection
 
 	confirmer sdk.Confirmer // the session, or nil
@@ -48,7 +49,7 @@ func newConn(s *Server, socket net.Conn) *conn {
 		socket:  socket,
 		address: from,
 		source:  source{socket: socket, count: &counters.BytesIn},
-		gate:    newGate(&s.cfg, &s.accounts, from),
+		auth:    newAuthentication(&s.cfg, &s.accounts, from),
 		out: outlet{
 			socket: socket, atOnce: withoutWaiting(socket), timeout: s.cfg.WriteTimeout, metrics: &s.cfg.Metrics, stats: counters,
 			logins: make(chan sdk.Code, 1), gone: make(chan struct{}),
@@ -63,7 +64,7 @@ func newConn(s *Server, socket net.Conn) *conn {
 func (c *conn) serve(ctx context.Context, host sdk.Host) error {
 	c.client = sdk.Admit(host, c.server.Name(), c.address, c.giveUp)
 	defer c.client.Close()
-	c.source.ctx, c.source.memory = ctx, c.client.Hold()
+	c.request = c.client.Hold()
 	c.out.ctx, c.out.encoded, c.out.taken = ctx, c.client.Hold(), c.client.Hold()
 	session, err := c.handshake(ctx, host)
 	if err != nil {
@@ -102,7 +103,7 @@ func (c *conn) serve(ctx context.Context, host sdk.Host) error {
 	return fmt.Errorf("reader: %w; writer: %w", err, written)
 }
 
-// giveUp ends the connection of a client that holds too much memory. It does not wait, unlike Close of a socket with TLS.
+// giveUp ends the connection of a client that holds memory too long. It does not wait, unlike Close of a socket with TLS.
 func (c *conn) giveUp(why error) {
 	c.givenUp.Store(&why)
 	socket := c.socket
@@ -118,13 +119,10 @@ func (c *conn) read(ctx context.Context, session sdk.Session) error {
 	var op sdk.Op
 	var clock uint64 // when the batch came
 	for batch := 1; ; batch++ {
-		frame, err := c.frames.Next()
+		frame, err := c.nextFrame(ctx, session)
 		if err != nil {
-			if frame, err = c.readLong(session, err); err != nil {
-				return err
-			}
+			return err
 		}
-		c.source.took(frame)
 		if batch == 1 {
 			clock = c.stats.Clock(time.Now())
 		}
@@ -133,15 +131,15 @@ func (c *conn) read(ctx context.Context, session sdk.Session) error {
 			return err
 		}
 		if requestSize(frame, &op) > keptBuffer {
-			op = sdk.Op{}                                  // it refers to the frame, and may have many parts
-			c.source.memory.Note(sdk.ForReply, len(frame)) // the buffer stays until the client has taken the replies
+			op = sdk.Op{}                            // it refers to the frame, and may have many parts
+			c.request.Note(sdk.ForReply, len(frame)) // the buffer stays until the client has taken the replies
 		} else if next == goOn && batch < maxBatch && c.frames.Buffered() {
 			continue
 		}
 		if err := c.answerBatch(ctx, batch, clock, next); err != nil {
 			return err
 		}
-		c.source.memory.Note(sdk.ForReply, 0)
+		c.request.Note(sdk.ForReply, 0)
 		batch = 0
 	}
 }

@@ -53,7 +53,6 @@ func (c *conn) greeting() (*wire.ConnectRequest, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.source.took(frame)
 	request := new(wire.ConnectRequest)
 	if err := wire.DecodeConnectRequest(frame, request); err != nil {
 		return nil, err

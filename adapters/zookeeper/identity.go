@@ -19,7 +19,7 @@ func (c *conn) identities() []sdk.Identity {
 		return who
 	}
 	if name := Subject(chains[0][0].RawSubject); name != "" {
-		c.gate.prove(schemeX509)
+		c.auth.prove(schemeX509)
 		who = append(who, sdk.Identity{Scheme: schemeX509, ID: name})
 	}
 	return who

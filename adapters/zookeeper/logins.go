@@ -38,9 +38,9 @@ func (c *conn) admitSASL(ctx context.Context, failure error) bool {
 	}
 	if guard := c.server.cfg.Logins; guard != nil {
 		attempt := sdk.LoginAttempt{
-			Frontend: c.server.Name(), Mechanism: sdk.MechanismKerberos, Address: c.address, Resumed: c.resumed, Optional: c.gate.lenient,
+			Frontend: c.server.Name(), Mechanism: sdk.MechanismKerberos, Address: c.address, Resumed: c.resumed, Optional: c.auth.lenient,
 		}
-		if password, ok := c.gate.login.(*sasl.Exchange); ok {
+		if password, ok := c.auth.login.(*sasl.Exchange); ok {
 			attempt.Mechanism, attempt.User = sdk.MechanismSASL, password.ClaimedUser()
 		}
 		return guard.Admit(ctx, attempt, failure) == nil

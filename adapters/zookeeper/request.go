@@ -38,7 +38,7 @@ func (c *conn) submit(ctx context.Context, session sdk.Session, frame []byte, cl
 		auditRefusal(session, h.Kind, body, sdk.Rejection{Op: -1, Code: code})
 	}
 	if size := requestSize(frame, op); size > keptBuffer {
-		c.source.memory.Note(sdk.ForWork, size)
+		c.request.Note(sdk.ForWork, size)
 	}
 	c.server.stats.Paths.Count(op)
 	if next == hangUp {
@@ -78,7 +78,7 @@ func auditRefusal(session sdk.Session, kind sdk.OpKind, body []byte, rejection s
 // admit is decode for a request that may be made by this client and at this length; of any other it makes a refusal.
 func (c *conn) admit(ctx context.Context, kind sdk.OpKind, length int, body []byte, op *sdk.Op) (next sequel, flags uint64) {
 	switch tooLong := checkLength(kind, length, body, c.server.cfg.FrameLimit); {
-	case !c.gate.lets(kind):
+	case !c.auth.lets(kind):
 		c.server.complain(ctx, c, "request refused", errAuthRequired)
 		refuse(op, sdk.CodeAuthRequired)
 		return hangUp, 0
@@ -136,7 +136,7 @@ func unheeded(kind sdk.OpKind) bool {
 // logIn carries a login by SASL on.
 func (c *conn) logIn(ctx context.Context, op *sdk.Op) (next sequel, flags uint64) {
 	c.scheme = ""
-	err := c.gate.step(op)
+	err := c.auth.step(op)
 	if over := err != nil || op.Who != (sdk.Identity{}); over && !c.admitSASL(ctx, err) {
 		return cutOff, 0
 	}
@@ -162,7 +162,7 @@ func (c *conn) awaitLogin(ctx context.Context) error {
 		if code != sdk.OK {
 			return c.ignore()
 		}
-		c.gate.prove(c.scheme)
+		c.auth.prove(c.scheme)
 		return nil
 	case <-c.out.gone:
 		return sdk.ErrSessionClosed

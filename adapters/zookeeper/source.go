@@ -1,34 +1,24 @@
 package zookeeper
 
 import (
-	"context"
 	"encoding/binary"
 	"net"
 	"sync/atomic"
 
-	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/wire"
 )
 
 // maxGreeting is the longest first frame of a client, in bytes; a handshake has 45.
 const maxGreeting = 8 << 10
 
-// keptBuffer is the size up to which a connection keeps its buffer for requests. A larger one counts against the budget.
-const keptBuffer = 64 << 10
-
-// source is what a connection is read from. It pays for a long request as the request arrives. It also looks at the length
-// of the first frame, so that thousands who begin a long one and never end it are told from clients at once, and hold
-// nothing. The reader alone uses it.
+// source is what a connection is read from. It looks at the length of the first frame, so that thousands who begin a
+// long one and never end it are told from clients at once, and hold nothing. The reader alone uses it.
 type source struct {
 	socket net.Conn
 	head   [4]byte       // the length of the first frame
 	have   int           // bytes of it
 	err    error         // why nothing more is read
 	count  *atomic.Int64 // of all bytes
-
-	ctx      context.Context // of the connection; it ends the wait for the budget
-	memory   sdk.Hold        // of the request that is read or submitted
-	buffered int             // bytes that were read, and are in no request yet
 }
 
 // Read implements io.Reader.
@@ -36,22 +26,13 @@ func (s *source) Read(p []byte) (int, error) {
 	if s.err != nil {
 		return 0, s.err
 	}
-	if buffer := s.buffered + len(p); buffer > keptBuffer {
-		if s.err = s.memory.Set(s.ctx, sdk.ForRequest, buffer); s.err != nil {
-			return 0, s.err
-		}
-	}
 	n, err := s.socket.Read(p)
-	s.buffered += n
 	s.count.Add(int64(n))
 	if s.have < len(s.head) {
 		s.look(p[:n])
 	}
 	return n, err
 }
-
-// took notes that the reader has taken a frame.
-func (s *source) took(frame []byte) { s.buffered -= len(s.head) + len(frame) }
 
 // look has the next Read fail when the first frame is too long for a handshake.
 func (s *source) look(p []byte) {

@@ -15,6 +15,8 @@
 // Among the clients that it may disconnect, the budget chooses the address that holds most, and there the client that holds
 // most. So a client gains nothing by opening many connections.
 //
+// A frontend that knows the length of a request should reserve all of it at once, after the first 64 KiB have arrived.
+//
 // Holds count in whole units of 16 KiB, rounded down. Most clients therefore never take the budget's lock.
 package budget
 

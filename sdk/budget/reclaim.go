@@ -31,8 +31,13 @@ func (b *Budget) reclaim(now time.Time) (again bool) {
 		drop(a, sdk.ForState, b.stateLimit(), true)
 	}
 	if b.UsedUp() || len(b.waiters) > 0 {
+		// The clients of an address that has stalled are not spared for waiting, or they would stall one after the other.
+		suspect := make(map[string]bool)
+		for a := range b.holders {
+			suspect[a.address] = suspect[a.address] || a.address != "" && a.stalled(now)
+		}
 		stalled := func(a *Account) int64 {
-			if a.stalled(now) {
+			if a.stalled(now) || suspect[a.address] && a.waiting > 0 {
 				return a.held.inTransit()
 			}
 			return 0

@@ -23,8 +23,8 @@ func Schemes() []string { return []string{schemeDigest, schemeSASL, schemeX509} 
 // errAuthRequired is why a connection ends that asked for something before it had proved who it is.
 var errAuthRequired = errors.New("the client did not authenticate")
 
-// gate is what a connection has to prove before it is served, and its login by SASL. The reader alone uses it.
-type gate struct {
+// authentication has what a connection has to prove before it is served, and its login by SASL. The reader alone uses it.
+type authentication struct {
 	require []string // schemes, of which one is enough; none: nothing has to be proved
 	proved  bool
 	lenient bool // a login by SASL that failed is as none
@@ -37,8 +37,8 @@ type exchange interface {
 	Step(token []byte) (answer []byte, user string, err error)
 }
 
-func newGate(cfg *Config, known *atomic.Pointer[accounts], address string) gate {
-	return gate{
+func newAuthentication(cfg *Config, known *atomic.Pointer[accounts], address string) authentication {
+	return authentication{
 		require: cfg.Require, proved: len(cfg.Require) == 0, lenient: cfg.AllowFailedSASL && len(cfg.Require) == 0,
 		begin: func(token []byte) exchange { return mechanism(known.Load(), address, token) },
 	}
@@ -64,29 +64,31 @@ type refusal struct{ why error }
 func (r refusal) Step([]byte) ([]byte, string, error) { return nil, "", r.why }
 
 // prove takes note that the connection has an identity of a scheme.
-func (g *gate) prove(scheme string) { g.proved = g.proved || slices.Contains(g.require, scheme) }
+func (a *authentication) prove(scheme string) {
+	a.proved = a.proved || slices.Contains(a.require, scheme)
+}
 
 // lets reports whether a request of this kind is served now. Logging in always is.
-func (g *gate) lets(kind sdk.OpKind) bool {
-	return g.proved || kind == sdk.OpAuth || kind == sdk.OpSASL
+func (a *authentication) lets(kind sdk.OpKind) bool {
+	return a.proved || kind == sdk.OpAuth || kind == sdk.OpSASL
 }
 
 // step carries a login by SASL on: from the client's token in op it makes what is to be submitted. The error says that
 // it has failed; op then is what ZooKeeper does about it.
-func (g *gate) step(op *sdk.Op) error {
-	if g.login == nil {
-		g.login = g.begin(op.Data)
+func (a *authentication) step(op *sdk.Op) error {
+	if a.login == nil {
+		a.login = a.begin(op.Data)
 	}
-	answer, user, err := g.login.Step(op.Data)
+	answer, user, err := a.login.Step(op.Data)
 	switch {
 	case err == nil && user == "":
 		*op = sdk.Op{Kind: sdk.OpSASL, Data: answer}
 	case err == nil:
 		*op = sdk.Op{Kind: sdk.OpSASL, Data: answer, Who: sdk.Identity{Scheme: schemeSASL, ID: user}}
-		g.prove(schemeSASL)
-	case g.lenient:
+		a.prove(schemeSASL)
+	case a.lenient:
 		*op = sdk.Op{Kind: sdk.OpSASL}
-	case slices.Contains(g.require, schemeSASL):
+	case slices.Contains(a.require, schemeSASL):
 		refuse(op, sdk.CodeAuthRequired)
 	default:
 		refuse(op, sdk.CodeAuthFailed)

@@ -1,6 +1,7 @@
 package zookeeper
 
 import (
+	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -25,29 +26,53 @@ var errWatchesLate = errors.New("a long request to set watches was not read with
 
 func setsWatches(kind sdk.OpKind) bool { return kind == sdk.OpSetWatches || kind == sdk.OpSetWatches2 }
 
-// readLong returns the frame that the connection's reader has refused with an error, if the frame sets watches and the
-// client has logged in as required. Otherwise it returns an error.
-func (c *conn) readLong(session sdk.Session, refused error) ([]byte, error) {
-	long, ok := errors.AsType[*wire.FrameError](refused)
-	if !ok || long.Length < requestHeaderSize || !c.gate.lets(sdk.OpSetWatches) {
-		return nil, refused
+// keptBuffer is the size up to which a connection keeps its buffer for requests. A larger request counts against the
+// budget.
+const keptBuffer = 64 << 10
+
+// nextFrame returns the next request. When the beginning of a large one has arrived, it waits until the budget has room
+// for all of it.
+func (c *conn) nextFrame(ctx context.Context, session sdk.Session) ([]byte, error) {
+	limit := c.server.cfg.readLimit()
+	frame, err := c.frames.NextUpTo(min(limit, keptBuffer))
+	long, ok := errors.AsType[*wire.FrameError](err)
+	if !ok {
+		return frame, err
 	}
-	// A timer closes the socket, because the read deadline belongs to the end of the connection.
+	length := int(long.Length)
+	if length < 0 || length > limit {
+		if limit = c.limitOfLong(session, length, limit); length < 0 || length > limit {
+			return nil, &wire.FrameError{Length: long.Length, Limit: limit}
+		}
+		// A timer closes the socket, because the read deadline belongs to the end of the connection.
+		defer time.AfterFunc(c.timeout, func() { c.giveUp(errWatchesLate) }).Stop()
+	}
+	if _, err := c.frames.Peek(min(length, keptBuffer/2)); err != nil {
+		return nil, err
+	}
+	if err := c.request.Set(ctx, sdk.ForRequest, length); err != nil {
+		return nil, err
+	}
+	return c.frames.NextUpTo(limit)
+}
+
+// limitOfLong reads the header of a frame that exceeds the usual limit. It returns a higher limit if the frame sets
+// watches, and the client has logged in as required.
+func (c *conn) limitOfLong(session sdk.Session, length, usual int) int {
+	if length < requestHeaderSize || !c.auth.lets(sdk.OpSetWatches) {
+		return usual
+	}
 	timer := time.AfterFunc(headerTimeout, func() { c.socket.Close() })
 	head, err := c.frames.Peek(requestHeaderSize)
 	if !timer.Stop() || err != nil {
-		return nil, refused
+		return usual
 	}
-	if h, _, err := wire.DecodeRequestHeader(head); err != nil || !setsWatches(h.Kind) {
-		c.auditLarge(session, h.Kind, nil)
-		return nil, refused
+	h, _, _ := wire.DecodeRequestHeader(head) // it has the right length
+	if setsWatches(h.Kind) {
+		return maxWatchesFrame
 	}
-	timer.Reset(c.timeout)
-	frame, err := c.frames.NextUpTo(maxWatchesFrame)
-	if !timer.Stop() {
-		return nil, errWatchesLate
-	}
-	return frame, err
+	c.auditLarge(session, h.Kind, nil)
+	return usual
 }
 
 // checkLength returns why a request is too long to be carried out, or nil.

@@ -1,0 +1,82 @@
+package zookeeper_test
+
+import (
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/grove-coordination/grove/adapters/zookeeper"
+	"github.com/grove-coordination/grove/core"
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/simtest"
+)
+
+// Clients stall in long requests, or do not read long replies, until the memory for clients is used up. Another client's
+// small requests do not wait. Its large ones pass when the server has disconnected some of the others.
+func TestCarelessClientsHarmNoOther(t *testing.T) {
+	read := sdk.Op{Kind: sdk.OpGetData, Path: "/large"}
+	for name, test := range map[string]struct {
+		reason  string
+		use     sdk.MemoryUse
+		misstep func(*client)
+	}{
+		"a write":      {"stalled", sdk.ForRequest, func(c *client) { c.write(append(frameStart(1e6, sdk.OpSetData), make([]byte, 9e5)...)) }},
+		"many watches": {"stalled", sdk.ForRequest, func(c *client) { c.write(append(frameStart(4e6, sdk.OpSetWatches), make([]byte, 3e6)...)) }},
+		"a reply":      {"unread", sdk.ForReply, func(c *client) { c.ask(1, sdk.Op{Kind: sdk.OpMultiRead, Ops: slices.Repeat([]sdk.Op{read}, 3)}) }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simtest.Run(t, func(t *testing.T) {
+				cfg := patientCore
+				cfg.ClientMemory = 16 << 20
+				node, _ := open(t, cfg)
+				address, _ := serve(t, node, zookeeper.Config{})
+				good := patientClient(t, address)
+				write := sdk.Op{Kind: sdk.OpSetData, Path: good.create("/large", sdk.ModePersistent), Data: make([]byte, 1e6), Version: sdk.AnyVersion}
+				good.must(sdk.OK, write)
+				for range 30 {
+					go test.misstep(patientClient(t, address))
+					synctest.Wait()
+				}
+				if held := node.GateStats().Memory[test.use] >> 20; held < 15 || held > 20 {
+					t.Errorf("the server holds %d MiB", held)
+				}
+				start := time.Now()
+				if good.create("/small", sdk.ModeEphemeral); time.Since(start) > 10*time.Millisecond {
+					t.Errorf("a small write has taken %v", time.Since(start))
+				}
+				good.must(sdk.OK, write)
+				if got := good.must(sdk.OK, read); len(got.Result.Data) != 1e6 || time.Since(start) > 4*time.Second {
+					t.Errorf("read %d bytes after %v", len(got.Result.Data), time.Since(start))
+				}
+				if limited := node.GateStats().Frontends["zookeeper"].Limited; limited[test.reason] == 0 {
+					t.Errorf("counted %v", limited)
+				}
+			})
+		})
+	}
+}
+
+// A client that has sent and read large messages holds nothing afterwards, so it is never taken for one that stalls.
+func TestIdleClientHoldsNoMemory(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		node, _ := open(t, core.Config{MaxData: 1e6})
+		address, _ := serve(t, node, zookeeper.Config{FrameLimit: 1e6})
+		c := connected(t, address)
+		write := sdk.Op{Kind: sdk.OpSetData, Path: c.create("/a", sdk.ModePersistent), Data: make([]byte, 9e5), Version: sdk.AnyVersion}
+		check := sdk.Op{Kind: sdk.OpCheck, Path: "/a", Version: sdk.AnyVersion}
+		for i, op := range []sdk.Op{
+			write, {Kind: sdk.OpGetData, Path: "/a"}, {Kind: sdk.OpMulti, Ops: slices.Repeat([]sdk.Op{check}, 1000)},
+			{Kind: sdk.OpSetData, Path: "/a", Data: make([]byte, 15e5)},
+		} {
+			c.do(int32(i+1), op)
+			synctest.Wait()
+			for use, bytes := range node.GateStats().Memory {
+				if bytes != 0 {
+					t.Errorf("after request %d the server holds %d bytes for %v", i, bytes, use)
+				}
+			}
+		}
+		c.must(sdk.OK, sdk.Op{Kind: sdk.OpGetData, Path: sdk.RefusalPath})
+	})
+}
