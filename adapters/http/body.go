@@ -11,10 +11,12 @@ import (
 
 const (
 	firstBuffer = 4 << 10  // bytes for a body before any of it has arrived
+	earnest     = 16 << 10 // bytes that must have arrived before the server reserves the announced length
 	mostSkipped = 16 << 20 // bytes of a body that the server reads only to drop them
 )
 
-// receive reads the whole body. It pays for the bytes as they arrive, whatever length the client has announced.
+// receive reads the whole body. It pays for the first bytes as they arrive, and then for all that are announced, because
+// bodies that grow step by step could wait for each other.
 func (c *call) receive(limit int) error {
 	size := limit
 	if c.r.ContentLength > int64(limit) {
@@ -25,6 +27,9 @@ func (c *call) receive(limit int) error {
 	for body := []byte{}; ; {
 		if len(body) == cap(body) {
 			room := min(max(2*len(body), firstBuffer), size+1) // one more byte shows where the body ends
+			if len(body) >= earnest && c.r.ContentLength > 0 {
+				room = size + 1
+			}
 			if err := c.account.charge(c.ctx, sdk.ForRequest, room); err != nil {
 				return err
 			}
