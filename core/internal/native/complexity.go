@@ -2,6 +2,7 @@ package native
 
 import (
 	"fmt"
+	"regexp/syntax"
 	"strings"
 
 	"github.com/grove-coordination/grove/core/internal/native/expression"
@@ -13,6 +14,12 @@ import (
 const (
 	maxSchemaParts  = 10_000 // objects, lists and booleans
 	maxOtherTargets = 500    // of references that do not lead into $defs or definitions
+)
+
+// The compiler also keeps the whole path of each part, and writes out the repeats of each regular expression.
+const (
+	maxPathBytes    = 2 << 20
+	maxPatternSteps = 200_000
 )
 
 // CheckNew refuses a rule that would take too long to compile. It is for new rules: those in force stay in force. It leaves
@@ -28,34 +35,77 @@ func CheckNew(r Rule) error {
 		text = r.Settings
 	}
 	document, _ := schema.ParseJSON(text)
-	targets := make(map[string]bool)
-	switch parts := countParts(document, targets); {
-	case parts > maxSchemaParts:
-		return fmt.Errorf("schema: it has %d objects, lists and booleans, and at most %d are allowed", parts, maxSchemaParts)
-	case len(targets) > maxOtherTargets:
+	size := schemaSize{targets: make(map[string]bool)}
+	switch size.add(document, 0); {
+	case size.parts > maxSchemaParts:
+		return fmt.Errorf("schema: it has %d objects, lists and booleans, and at most %d are allowed", size.parts, maxSchemaParts)
+	case len(size.targets) > maxOtherTargets:
 		return fmt.Errorf("schema: it refers to more than %d parts outside $defs: move them there", maxOtherTargets)
+	case size.pathBytes > maxPathBytes:
+		return fmt.Errorf("schema: the paths of its parts have more than %d MiB together: use shorter names", maxPathBytes>>20)
+	case size.patternSteps > maxPatternSteps:
+		return fmt.Errorf("schema: its regular expressions are longer than %d with their repeats written out: use maxLength", maxPatternSteps)
 	}
 	return nil
 }
 
-// countParts counts the objects, lists and booleans of a value, and adds the targets of its other references.
-func countParts(value any, targets map[string]bool) (parts int) {
+// schemaSize measures what makes a schema slow to compile.
+type schemaSize struct {
+	parts        int             // objects, lists and booleans
+	pathBytes    int             // of their paths
+	patternSteps int             // of its regular expressions
+	targets      map[string]bool // of references outside $defs and definitions
+}
+
+// add measures a value whose path has so many bytes.
+func (s *schemaSize) add(value any, path int) {
 	switch value := value.(type) {
 	case bool:
 	case []any:
 		for _, item := range value {
-			parts += countParts(item, targets)
+			s.add(item, path+2)
 		}
 	case map[string]any:
 		ref, _ := value["$ref"].(string)
 		if _, to, ok := strings.Cut(ref, "#/"); ok && !strings.HasPrefix(to, "$defs/") && !strings.HasPrefix(to, "definitions/") {
-			targets[ref] = true
+			s.targets[ref] = true
 		}
-		for _, item := range value {
-			parts += countParts(item, targets)
+		if pattern, ok := value["pattern"].(string); ok {
+			s.addPattern(pattern)
+		}
+		patterns, _ := value["patternProperties"].(map[string]any)
+		for pattern := range patterns {
+			s.addPattern(pattern)
+		}
+		for key, item := range value {
+			s.add(item, path+1+len(key))
 		}
 	default:
-		return 0
+		return
 	}
-	return parts + 1
+	s.parts, s.pathBytes = s.parts+1, s.pathBytes+path
+}
+
+func (s *schemaSize) addPattern(pattern string) {
+	if s.patternSteps > maxPatternSteps {
+		return
+	}
+	if parsed, err := syntax.Parse(pattern, syntax.Perl); err == nil {
+		s.patternSteps += steps(parsed)
+	}
+}
+
+// steps estimates the instructions of a compiled regular expression.
+func steps(re *syntax.Regexp) int {
+	n := 0
+	for _, part := range re.Sub {
+		n += steps(part)
+	}
+	switch re.Op {
+	case syntax.OpLiteral:
+		return len(re.Rune)
+	case syntax.OpRepeat:
+		return n * max(re.Min, re.Max, 1)
+	}
+	return n + 1
 }
