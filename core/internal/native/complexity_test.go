@@ -28,6 +28,7 @@ func TestRulesThatCompileSlowlyAreRefused(t *testing.T) {
 		{Rule{Schema: properties(500, `{"patternProperties": {"a{1000}": true}}`)}, "repeats written out"},
 		{Rule{CEL: `new.items.map(x, {x.name: [x.port]}).all(m, size(m) == 1)`}, ""},
 		{Rule{CEL: "[1]" + strings.Repeat(".map(x, {x: x})", 40) + " == []"}, "nested too deeply"},
+		{Rule{CEL: strings.Repeat("[", 60) + strings.Repeat("]", 60) + " == []"}, "nested too deeply"},
 		{Rule{CEL: "optional.of(1)" + strings.Repeat(".optMap(x, {x: x})", 8) + ".hasValue()"}, "nested too deeply"},
 		{Rule{CEL: "optional.of(1)" + strings.Repeat(".optMap(x, x)", 12) + ".hasValue()"}, "macros expanded"},
 	} {

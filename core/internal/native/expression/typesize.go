@@ -9,7 +9,7 @@ import (
 
 // maxTypeSize limits the parts of the type of one value. Each map({x: x}) doubles them, and with them the time of the
 // library's type check.
-const maxTypeSize = 200
+const maxTypeSize = 24
 
 // maxExpanded limits the parts of a parsed expression. Each optMap in a chain doubles them.
 const maxExpanded = 2 * maxText
