@@ -35,7 +35,7 @@ func (l *auditTrail) take() (all []*Audited) {
 // expectEnds lets every deadline pass, and checks the nodes that the servers have deleted since the last call.
 func (l *auditTrail) expectEnds(t *testing.T, want ...string) {
 	t.Helper()
-	time.Sleep(2 * time.Minute)
+	time.Sleep(30 * time.Second)
 	synctest.Wait()
 	var got []string
 	for _, a := range l.take() {
@@ -61,7 +61,7 @@ func TestTheNodesOfAnEndedSessionAreAuditedOnce(t *testing.T) {
 			})
 		}
 		holder := func(member int, path string) *client {
-			holder := openClient(t, c.nodes[member], sdk.Login{Timeout: 20 * time.Second, Identities: []sdk.Identity{auditedAddress}})
+			holder := openClient(t, c.nodes[member], sdk.Login{Timeout: 10 * time.Second, Identities: []sdk.Identity{auditedAddress}})
 			holder.must(sdk.Op{Kind: sdk.OpCreate, Path: path, Mode: sdk.ModeEphemeral, ACL: sdk.OpenACL()})
 			return holder
 		}
@@ -95,7 +95,7 @@ func TestTheNodesOfAnEndedSessionAreAuditedOnce(t *testing.T) {
 func TestTheNodesOfLeasesAndSweepsAreAuditedOnce(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		trail := new(auditTrail)
-		c := openClusterWith(t, Config{Audit: trail.add})
+		c := openClusterWith(t, Config{Audit: trail.add, Sweep: 10 * time.Second})
 		_, followers := c.leader()
 		client := openClient(t, c.nodes[followers[0]], sdk.Login{Identities: []sdk.Identity{auditedAddress}})
 		for _, op := range []sdk.Op{
