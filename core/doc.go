@@ -3,26 +3,36 @@
 //
 // # The way of a write
 //
-//	frontend ── Submit ──► session.Served ── Judge ──► checks for room, then admit.Door runs the validators
-//	                            │ Propose (the session encodes a txn.Txn)
-//	                            ▼
-//	                       replica.Log ──► committed, in the same order on every member
-//	                            │ Apply
-//	                            ▼
-//	                       fsm.Machine, under the lock of store.Store: checks the write's number,
-//	                       changes the tree, records the history, appends to the feed
-//	                            │ events, then the reply (replies.go)
-//	                            ▼
-//	                       session.Served ── Next ──► frontend
+// Each frontend turns a request into an [sdk.Op], and calls Submit of an [sdk.Session]:
+//
+//	ZooKeeper   adapters/zookeeper/request.go: conn.submit
+//	HTTP        adapters/http/data.go: nodes.putData, then call.do and caller.ask, with an sdk.Caller
+//	a plugin    sdk/plugin/remote_session.go sends it to the server's process, where border_session.go submits it to the
+//	            limitedSession of plugins/limit.go, which checks the grant
+//	etcd        adapters/etcd/internal/kv/transaction.go: transaction.commit, with an sdk.Caller; then as a plugin
+//	NATS        adapters/nats/internal/service/requests.go: handler.serve, with an sdk.Caller; then as a plugin
+//
+// From there all writes go one way:
+//
+//	session/served.go       Served.Submit waits while the gate says that the session has too much or is too fast
+//	session/write.go        Served.submitWrite asks for a verdict, at once or later (session/rejudge.go)
+//	internal/gate/judge.go  Session.JudgeEagerly runs the checks and the validators, and audits a refusal
+//	session/write.go        Served.propose numbers the write and encodes a txn.Txn
+//	proposer.go             proposer.offer gives it to replica.Log, which commits it on a majority
+//	machine.go              machine.Apply gets it on every member, and takes the lock of the state
+//	internal/fsm/write.go   Machine.applyWrite checks its number and verdict; tree.Tree.Write does the rest
+//	replies.go              replies.Changed sends the events; replies.Written audits the write and calls Served.Applied
+//	session/deliver.go      the frontend takes the reply with Served.Next or Served.Poll
 //
 // The outcome of a write is known only from Apply, on the leader and on followers.
 //
 // # The parts
 //
-// The packages in core/internal hold the replicated state (fsm, store) and the services. Package control receives every
+// The packages in core/internal hold the replicated state (fsm, store) and the services. Package gate has the rules for
+// every request. Package control receives every
 // operator's request, and passes it to reconfig, migrate or backup. Package resume finds the events that a returning client
-// has missed, and package backpressure slows down writes that NATS cannot keep up with. Package natsnodes keeps the nodes of
-// the NATS publishers open to members of earlier releases. This package has the parts that serve sessions (opener,
+// has missed, and package backpressure slows down writes that NATS cannot keep up with. Package natsnodes keeps the nodes
+// of the NATS publishers open to members of earlier releases. This package has the parts that serve sessions (opener,
 // connections, sessionCore), and the chores, such as expiring sessions and deleting empty containers. wire.go connects them
 // all.
 //

@@ -34,7 +34,7 @@
 //   - the client has seen a later state than this server has;
 //   - the server does not serve clients;
 //   - the first frame does not arrive in time;
-//   - the client does not read;
+//   - the client does not read, or the host's gate gives it up because it holds too much memory;
 //   - there are too many connections.
 //
 // If the session has expired, the server answers with an empty session, as ZooKeeper does, and then closes the

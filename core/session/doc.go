@@ -24,6 +24,8 @@
 // room for a write, Submit waits for that too, without holding a lock, and the write keeps its place. While Submit waits
 // for the log or for a write of the session, and not for the client to take its replies, the session counts as heard.
 //
+// The gate (core/internal/gate) can allow less, for the sake of other clients. The session tells it what it holds.
+//
 // # Lease
 //
 // Submit also waits while this node does not know that the session is alive in the cluster; see core/internal/lease.
