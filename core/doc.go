@@ -6,7 +6,7 @@
 // Each frontend turns a request into an [sdk.Op], and calls Submit of an [sdk.Session]:
 //
 //	ZooKeeper   adapters/zookeeper/request.go: conn.submit
-//	HTTP        adapters/http/data.go: nodes.putData, then call.do and caller.ask, with an sdk.Caller
+//	HTTP        adapters/http/data.go: nodes.putData, then call.do and caller.do, with an sdk.Caller
 //	a plugin    sdk/plugin/remote_session.go sends it to the server's process, where border_session.go submits it to the
 //	            limitedSession of plugins/limit.go, which checks the grant
 //	etcd        adapters/etcd/internal/kv/transaction.go: transaction.commit, with an sdk.Caller; then as a plugin
@@ -29,12 +29,11 @@
 // # The parts
 //
 // The packages in core/internal hold the replicated state (fsm, store) and the services. Package gate has the rules for
-// every request. Package control receives every
-// operator's request, and passes it to reconfig, migrate or backup. Package resume finds the events that a returning client
-// has missed, and package backpressure slows down writes that NATS cannot keep up with. Package natsnodes keeps the nodes
-// of the NATS publishers open to members of earlier releases. This package has the parts that serve sessions (opener,
-// connections, sessionCore), and the chores, such as expiring sessions and deleting empty containers. wire.go connects them
-// all.
+// every request. Package control receives every operator's request, and passes it to reconfig, migrate or backup. Package
+// resume finds the events that a returning client has missed, and package backpressure slows down writes that NATS cannot
+// keep up with. Package natsnodes keeps the nodes of the NATS publishers open to members of earlier releases. This package
+// has the parts that serve sessions (opener, connections, sessionCore), and the chores, such as expiring sessions and
+// deleting empty containers. wire.go connects them all.
 //
 // # Order
 //
