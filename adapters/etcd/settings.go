@@ -66,7 +66,7 @@ func CheckURL(text string) error {
 }
 
 func parseSettings(text []byte) (Settings, error) {
-	s := Settings{Listen: "127.0.0.1:2379", Root: "/etcd", MaxHistory: 256 << 20, MaxClientMemory: 1 << 30, Progress: "5s"}
+	s := Settings{Listen: "127.0.0.1:2379", Root: "/etcd", MaxHistory: 256 << 20, MaxClientMemory: 2 << 30, Progress: "5s"}
 	if len(text) > 0 {
 		if err := plugin.DecodeSettings(text, &s); err != nil {
 			return s, err

@@ -162,6 +162,7 @@ func coreConfig(cfg *config.Config, ports *listeners, log *slog.Logger) core.Con
 		ClientMemory:  cfg.ClientMemory,
 		MaxWatches:    cfg.Session.MaxWatches,
 		MaxData:       cfg.ZooKeeper.MaxFrame,
+		MaxDataOf:     maxDataOf(cfg),
 
 		MinFree:          uint64(cfg.MinFree),
 		ScrubInterval:    cmp.Or(cfg.Scrub, -1),

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 
@@ -8,6 +9,15 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/plugins"
 )
+
+// maxDataOf lifts the gate's limit of size for the built-in frontend for etcd's clients. That frontend checks etcd's limit
+// itself, because a short request can become a large write, as when it deletes many keys.
+func maxDataOf(cfg *config.Config) map[string]int {
+	if cfg.Etcd.Listen == "" {
+		return nil
+	}
+	return map[string]int{config.EtcdName: 0}
+}
 
 // etcdSpec describes the process of the frontend for etcd's clients, which is this executable again. It reads and checks
 // the files that the settings name.
@@ -20,6 +30,10 @@ func etcdSpec(cfg *config.Config, memory memoryBudget) (plugins.Spec, error) {
 	settings := map[string]any{
 		"listen": c.Listen, "advertise": c.Advertise, "root": c.Root, "progress": c.Progress.String(),
 		"max_history": memory.watcher.FitHistory(c.MaxHistory), "private": c.Private == "true" || c.Private == "auto" && c.TLS == "need",
+	}
+	// The process has a budget of its own, as large as the server's.
+	if limit, _ := memory.watcher.Limit(); limit > 0 || cfg.ClientMemory > 0 {
+		settings["max_client_memory"] = cmp.Or(cfg.ClientMemory, limit/4)
 	}
 	if c.TLS != "off" {
 		settings["tls_cert"], settings["tls_key"] = cfg.TLS.Certificate, cfg.TLS.Key
