@@ -17,7 +17,8 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// connections holds the sessions that this server serves, and their watches. They change together with the replicated state.
+// connections holds the sessions that this server serves, and their watches. They change together with the replicated
+// state.
 //
 // The write lock of the state guards all fields. Holders of the read lock also need mu, which is taken after the lock of a
 // session. Methods that say "the caller holds the state" mean the write lock, unless they take mu.
@@ -141,10 +142,22 @@ func (c *connections) leave(s *session.Served) {
 	if c.served[info.ID] == s {
 		delete(c.served, info.ID)
 		if lives {
-			c.owners[info.ID] = who
+			c.owners[info.ID] = firstIdentities(who)
 		}
 	}
 	c.dropWatches(id)
+}
+
+// firstIdentities returns the identities that fit into 2 KiB. A client can leave many sessions behind, and no budget
+// counts them.
+func firstIdentities(who []sdk.Identity) []sdk.Identity {
+	bytes := 0
+	for i, identity := range who {
+		if bytes += len(identity.ID); bytes > 2<<10 {
+			return slices.Clone(who[:i])
+		}
+	}
+	return who
 }
 
 // with calls use with the connection of a session, or with nil. use must not take the lock of the session.

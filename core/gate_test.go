@@ -79,6 +79,11 @@ func TestGateRefusesLongIdentities(t *testing.T) {
 				t.Errorf("%v: %v", op.Kind, m.Code)
 			}
 		}
+		for i, want := range []sdk.Code{sdk.OK, sdk.OK, sdk.OK, sdk.CodeAuthFailed} {
+			if m := c.ask(sdk.Op{Kind: sdk.OpAuth, Scheme: "digest", Data: fmt.Append(nil, i, long[:4000], ":password")}); m.Code != want {
+				t.Errorf("long name %d: %v", i, m.Code)
+			}
+		}
 	})
 }
 

@@ -34,9 +34,11 @@ const linger = time.Second
 func (c *conn) answer(ctx context.Context, host sdk.Host, text string) error {
 	reply := c.server.monitor.Answer(ctx, host, text, c.stats)
 	c.server.retire(c)
+	c.out.encoded.Note(sdk.ForReply, 2*len(reply)) // the text and its bytes
 	if err := c.out.send([]byte(reply)); err != nil {
 		return fmt.Errorf("%s: %w", text, err)
 	}
+	c.out.encoded.Note(sdk.ForReply, 0)
 	if half, ok := c.socket.(interface{ CloseWrite() error }); ok && half.CloseWrite() == nil {
 		_ = c.socket.SetReadDeadline(time.Now().Add(linger))
 		_, _ = io.CopyN(io.Discard, c.socket, int64(c.server.cfg.FrameLimit))

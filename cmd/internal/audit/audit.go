@@ -20,6 +20,9 @@ import (
 // mostWaiting is how many writes wait in memory for the disk. Beyond it they are only counted, and a line says how many.
 const mostWaiting = 100_000
 
+// mostBytes is how much memory their paths, ACLs, parts and identities may take.
+const mostBytes = 64 << 20
+
 // retryPause is the time after which a log that has failed tries to write how many lines it lacks.
 const retryPause = time.Second
 
@@ -34,6 +37,7 @@ type Log struct {
 
 	mu      sync.Mutex // guards all below
 	waiting []entry
+	bytes   int    // of these
 	dropped uint64 // writes for which waiting had no room, and that the goroutine does not know of yet
 	closed  bool
 	next    *os.File // see Switch
@@ -65,19 +69,30 @@ func Open(name string, log *slog.Logger) (*Log, error) {
 // Add notes a write. It does not wait for the disk.
 func (l *Log) Add(a *core.Audited) {
 	l.mu.Lock()
-	full := len(l.waiting) >= mostWaiting
+	full := len(l.waiting) >= mostWaiting || l.bytes >= mostBytes
 	if full {
 		l.dropped++
 		l.gauge.Drop(1)
 	} else {
 		l.waiting = append(l.waiting, entry{time.Now(), a})
+		l.bytes += sizeOf(a)
 	}
 	first := full && l.dropped == 1
 	l.mu.Unlock()
 	if first {
-		l.log.Error("the audit log drops lines: its disk or its reader is too slow", "waiting", mostWaiting)
+		l.log.Error("the audit log drops lines: its disk or its reader is too slow")
 	}
 	l.signal()
+}
+
+// sizeOf returns about how many bytes a client can add to an entry by its request.
+func sizeOf(a *core.Audited) int {
+	const part = 256
+	size := a.Op.Size() + part*len(a.Op.Ops)
+	for _, identity := range a.Who {
+		size += len(identity.ID)
+	}
+	return size
 }
 
 // State returns how the log fares. It counts each write that lacks its lines once.
@@ -133,7 +148,7 @@ func (l *Log) run() {
 		l.mu.Lock()
 		batch, closed, next := l.waiting, l.closed, l.next
 		l.missing += l.dropped
-		l.waiting, l.dropped, l.next = nil, 0, nil
+		l.waiting, l.bytes, l.dropped, l.next = nil, 0, 0, nil
 		l.mu.Unlock()
 		if next != nil {
 			l.file.replace(next)

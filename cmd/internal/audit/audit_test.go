@@ -153,3 +153,15 @@ func TestTheFileIsMovedAway(t *testing.T) {
 	same(t, operationsIn(t, name+".1"), line, line)
 	same(t, operationsIn(t, name), `"delete","znode":"/2","result":"success"}`)
 }
+
+// A client sends long paths while nothing is written. The log keeps as many as its memory allows, and counts the others.
+func TestLongPathsDoNotFillTheMemory(t *testing.T) {
+	l := &Log{log: slog.New(slog.DiscardHandler), some: make(chan struct{}, 1)}
+	long := &core.Audited{Op: sdk.Op{Kind: sdk.OpCreate, Path: string(make([]byte, 1<<20))}}
+	for range 100 {
+		l.Add(long)
+	}
+	if len(l.waiting) != 64 || l.dropped != 36 {
+		t.Errorf("%d wait, and %d are dropped", len(l.waiting), l.dropped)
+	}
+}

@@ -13,6 +13,9 @@ import (
 const (
 	// scarceBytes is how much a session may hold in requests and replies while the budget is used up, besides one more request.
 	scarceBytes = 16 << 10
+	// maxIdentityBytes is the size of all identities of a connection. Each write carries them, and the budget leaves so
+	// little uncounted.
+	maxIdentityBytes = 16 << 10
 	// rateBurst is the time whose writes a session may send at once after a pause.
 	rateBurst = time.Second
 	// ownWrite is the size of a write that is never too large for a frontend that keeps its own nodes.
@@ -32,22 +35,32 @@ type Session struct {
 	watches   *budget.Hold // the lock of the watch table guards it
 
 	// The lock of the session guards the rest.
-	work, replies, identities *budget.Hold
-	pipelines                 bool // the share counts the session
-	slowed                    bool // the last call of HasRoom has returned false
-	closed                    bool
+	work, replies *budget.Hold
+	pipelines     bool // the share counts the session
+	slowed        bool // the last call of HasRoom has returned false
+	closed        bool
 }
 
-// CheckLogin returns an error if a login has an identity that is too long.
+// CheckLogin returns an error if the identities of a login are too long.
 func CheckLogin(login *sdk.Login) error {
-	if slices.ContainsFunc(login.Identities, isTooLong) {
-		return fmt.Errorf("%w: an identity has more than %d bytes", sdk.CodeAuthFailed, sdk.MaxIdentity)
+	if !fit(login.Identities) {
+		return fmt.Errorf("%w: an identity may have %d bytes, and all together %d", sdk.CodeAuthFailed, sdk.MaxIdentity, maxIdentityBytes)
 	}
 	return nil
 }
 
-func isTooLong(identity sdk.Identity) bool {
-	return len(identity.Scheme)+len(identity.ID) > sdk.MaxIdentity
+// Identify reports whether the connection may have these identities.
+func (s *Session) Identify(who []sdk.Identity) bool { return fit(who) }
+
+func fit(who []sdk.Identity) bool {
+	total := 0
+	for _, identity := range who {
+		size := len(identity.Scheme) + len(identity.ID)
+		if total += size; size > sdk.MaxIdentity {
+			return false
+		}
+	}
+	return total <= maxIdentityBytes
 }
 
 // Open returns the gate for a connection of a session. A login without a client of this gate gets one of its own.
@@ -60,12 +73,10 @@ func (g *Gate) Open(login *sdk.Login, info sdk.SessionInfo) *Session {
 		}
 		c = g.Admit(cmp.Or(login.Frontend, "server"), address, nil)
 	}
-	s := &Session{
+	return &Session{
 		cfg: &g.cfg, client: c, own: !given, id: info.ID, readOnly: info.ReadOnly,
-		work: c.account.Hold(), replies: c.account.Hold(), identities: c.account.Hold(), watches: c.account.Hold(),
+		work: c.account.Hold(), replies: c.account.Hold(), watches: c.account.Hold(),
 	}
-	s.Identify(login.Identities)
-	return s
 }
 
 // OnGiveUp sets the function that ends the session when the budget gives its client up, which may have happened already.
@@ -81,10 +92,9 @@ func (s *Session) OnGiveUp(end func(why error)) {
 }
 
 // Release frees the memory of a session that its frontend has closed, except that of its watches. The caller holds the
-// lock of the session, as for the next four methods.
+// lock of the session, as for the next two methods.
 func (s *Session) Release() {
 	s.Holds(0, 0)
-	s.Identify(nil)
 	s.closed = true
 	c := s.client
 	if s.own {
@@ -93,19 +103,6 @@ func (s *Session) Release() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.sessions = slices.DeleteFunc(c.sessions, func(other *Session) bool { return other == s })
-}
-
-// Identify reports whether the connection may have these identities, and then counts their memory.
-func (s *Session) Identify(who []sdk.Identity) bool {
-	if s.closed || slices.ContainsFunc(who, isTooLong) {
-		return false
-	}
-	bytes := 0
-	for _, identity := range who {
-		bytes += len(identity.ID)
-	}
-	s.identities.Note(sdk.ForState, bytes)
-	return true
 }
 
 // Holds notes the bytes of the session's operations that wait for their outcome, and of its outbox.
