@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"sort"
+	"strings"
 )
 
 // Doer carries out one operation, as [Caller] and the client of sdk/client do. A multi that fails is no error.
@@ -100,8 +101,9 @@ func nearestParent(ctx context.Context, c Doer, path string) (parentACL, error) 
 
 // isWhole reports whether the server shows all of the ACL.
 func (p parentACL) isWhole() bool {
-	visible, _ := WithoutHidden(p.shown)
-	return p.shown != nil && len(visible) == len(p.shown)
+	return p.shown != nil && !slices.ContainsFunc(p.shown, func(entry ACL) bool {
+		return entry.Scheme == SchemeDigest && strings.HasSuffix(entry.ID, ":x")
+	})
 }
 
 // copyFor returns the ACL as a client can send it.
