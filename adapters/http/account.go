@@ -103,7 +103,7 @@ func (a *account) giveUp(why error) {
 	})
 }
 
-// givenUp returns the failure of a request that was given up, or nil.
+// givenUp returns the failure for the client after giveUp, and nil before.
 func (a *account) givenUp() *failure {
 	if why := context.Cause(a.ctx); errors.Is(why, sdk.ErrOverwhelmed) {
 		return errBusy.saying("%v", why)
@@ -111,7 +111,7 @@ func (a *account) givenUp() *failure {
 	return nil
 }
 
-// allowWriting sets the time in which the client must read. A request that was given up gets only farewellTime, and reads
+// allowWriting sets the time in which the client must read. After giveUp the request gets only farewellTime, and reads
 // no more.
 func (a *account) allowWriting(limit time.Duration) {
 	a.mu.Lock()

@@ -10,7 +10,8 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// What a connection costs between its requests, in bytes: its goroutine and buffers, and the header that has partly arrived.
+// Between its requests, a connection costs so many bytes for its goroutine, its buffers and a header that has partly
+// arrived.
 const (
 	connectionCost = 32 << 10 // with a header of usualHeader bytes
 	usualHeader    = 4 << 10
