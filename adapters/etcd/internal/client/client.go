@@ -73,7 +73,7 @@ func (all *Clients) Admit(raw net.Conn) net.Conn {
 	host, _, _ := net.SplitHostPort(remote.String())
 	account := all.budget.Open(host, func(why error) {
 		all.disconnected.Add(1)
-		slog.Warn("one of etcd's clients is disconnected", "remote", remote, "reason", why)
+		slog.Warn("one of etcd's clients is disconnected", "remote", remote.String(), "reason", why)
 		go raw.Close() // TLS may wait to say goodbye
 	})
 	share := all.budget.ClientLimit() / 4

@@ -21,6 +21,7 @@ const (
 	sessionTimeout = 6 * time.Second
 	maxWaiting     = 16 << 20 // bytes of the waiting requests of all clients
 	maxDecoded     = 8 << 20  // bytes of the large requests that are being served
+	maxBehind      = 256      // requests not queued yet, beyond which a refusal gets no reply: other clients wait behind them
 	smallRequest   = 64 << 10 // bytes
 	maxServed      = 8        // clients at a time, each with a session
 )
@@ -104,6 +105,8 @@ func Start(ctx context.Context, conn *nats.Conn, c Config) (stop func(), err err
 // receiver returns the function that queues the requests for an endpoint.
 func (s *service) receiver(ctx context.Context, name string, answer endpoint) nats.MsgHandler {
 	count := s.directory.add(name, s.Prefix+"."+name)
+	full := &failure{sdk.CodeSystemError, queue.ErrFull.Error()}
+	refusal := ErrorReply(full.Code, full.Text)
 	return func(m *nats.Msg) {
 		serve := func() {
 			started := time.Now()
@@ -111,7 +114,12 @@ func (s *service) receiver(ctx context.Context, name string, answer endpoint) na
 			err := respond(m, reply, failed)
 			count(time.Since(started), err)
 		}
-		refuse := func() { count(0, respond(m, nil, &failure{sdk.CodeSystemError, queue.ErrFull.Error()})) }
+		refuse := func() {
+			if behind, _, _ := m.Sub.Pending(); behind < maxBehind {
+				_ = m.RespondMsg(&nats.Msg{Header: refusal.Header, Data: refusal.Data}) // the client may have gone
+			}
+			count(0, full)
+		}
 		s.requests.Add(queue.Request{Msg: m, Serve: serve, Refuse: refuse})
 	}
 }
