@@ -47,14 +47,16 @@ func (s *reloadable) expect(got, pattern string) {
 	}
 }
 
-// etcdURL waits until the frontend for etcd's clients serves, and returns its URL.
-func (s *reloadable) etcdURL() (url string) {
+func (s *reloadable) etcdURL() string { return s.frontendURL("etcd") }
+
+// frontendURL waits until a frontend in a process of its own serves, and returns its URL.
+func (s *reloadable) frontendURL(name string) (url string) {
 	s.t.Helper()
-	s.until("etcd's port", func() bool {
+	s.until("the port of "+name, func() bool {
 		var page struct{ Frontends []plugins.State }
 		_, text := s.get(s.address("admin")+"/status", "")
 		s.must(json.Unmarshal([]byte(text), &page))
-		if i := slices.IndexFunc(page.Frontends, func(p plugins.State) bool { return p.Name == "etcd" }); i >= 0 {
+		if i := slices.IndexFunc(page.Frontends, func(p plugins.State) bool { return p.Name == name }); i >= 0 {
 			url = page.Frontends[i].Where
 		}
 		return url != ""

@@ -42,7 +42,8 @@ func TestMain(m *testing.M) {
 	}
 	testscript.Main(m, map[string]func(){
 		"grove": main, "grove-holder": holder,
-		"grove-writing": func() { plugin.Serve(new(writingFrontend)) }, "grove-guessing": func() { plugin.Serve(guessingFrontend{}) },
+		"grove-relaying": func() { plugin.Serve(new(relayingFrontend)) },
+		"grove-writing":  func() { plugin.Serve(new(writingFrontend)) }, "grove-guessing": func() { plugin.Serve(guessingFrontend{}) },
 	})
 }
 
