@@ -122,9 +122,18 @@ func (p parentACL) copyFor(ctx context.Context, c Doer) ([]ACL, error) {
 		}
 	}
 	if _, other := WithoutHidden(acl); acl == nil || other != "" {
+		if slices.ContainsFunc(acl, isPublic) {
+			return OpenACL(), nil
+		}
 		return nil, &HiddenACLError{Parent: p.path, Shown: p.shown}
 	}
 	return acl, nil
+}
+
+// isPublic reports whether an entry lets everybody read a node and create its children. Such a parent is not private.
+func isPublic(entry ACL) bool {
+	const shared = PermRead | PermCreate
+	return entry.Identity == Anyone && entry.Perms&shared == shared
 }
 
 // optional sends a read that the server may not know. Such a server closes the connection, so optional waits for the next
