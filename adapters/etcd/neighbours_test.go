@@ -209,7 +209,7 @@ func TestWatchersAndStreamsAreLimitedForEachClient(t *testing.T) {
 	})
 }
 
-// cloggedHost stops each session that submits a write to a key below /flood, as the gate does with a client that is too fast.
+// cloggedHost stops each session that writes below /flood, as the gate does with a client that is too fast.
 type cloggedHost struct{ *core.Node }
 
 type cloggedSession struct{ sdk.Session }
