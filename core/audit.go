@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -49,7 +50,7 @@ func (audit auditor) naming(plugins *frontends.Names, isSuper func(sdk.Identity)
 		return nil
 	}
 	return func(a *Audited) {
-		a.Frontend = plugins.Of(a.Session)
+		a.Frontend = cmp.Or(a.Frontend, plugins.Of(a.Session))
 		a.Claimed = claimed(a.Who, a.Frontend, isSuper)
 		audit(a)
 	}
@@ -85,14 +86,14 @@ func isAudited(kind sdk.OpKind) bool { return kind.Writes() && kind.Info().Audit
 const hiddenReason = "the reason may quote data: 'grove validator denials' shows it"
 
 // refusal reports a write that was refused before it came to the log. It ignores a nil refusal.
-func (audit auditor) refusal(session int64, who []sdk.Identity, op *sdk.Op, refusal *sdk.Rejection) {
+func (audit auditor) refusal(session int64, plugin string, who []sdk.Identity, op *sdk.Op, refusal *sdk.Rejection) {
 	if audit == nil || refusal == nil || !isAudited(op.Kind) {
 		return
 	}
 	copied := withoutData(op)
 	fsm.ClonePaths(&copied) // op is lent
 	ownACL(&copied)
-	a := &Audited{Session: session, Who: who, Op: copied, Reply: sdk.Message{Code: refusal.Code}, Reason: refusal.Reason}
+	a := &Audited{Session: session, Frontend: plugin, Who: who, Op: copied, Reply: sdk.Message{Code: refusal.Code}, Reason: refusal.Reason}
 	if a.Validator = refusal.Validator; a.Validator != "" || refusal.Private {
 		a.Reason = hiddenReason
 	}

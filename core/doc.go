@@ -3,14 +3,14 @@
 //
 // # The way of a write
 //
-// Each frontend turns a request into an [sdk.Op], and calls Submit of an [sdk.Session]:
+// Each frontend turns a request into an [sdk.Op], and calls Submit of an [sdk.Session], most through an [sdk.Caller]:
 //
 //	ZooKeeper   adapters/zookeeper/request.go: conn.submit
-//	HTTP        adapters/http/data.go: nodes.putData, then call.do and caller.do, with an sdk.Caller
+//	HTTP        adapters/http/data.go: nodes.putData, then put, doInheriting and caller.do
 //	a plugin    sdk/plugin/remote_session.go sends it to the server's process, where border_session.go submits it to the
 //	            limitedSession of plugins/limit.go, which checks the grant
-//	etcd        adapters/etcd/internal/kv/transaction.go: transaction.commit, with an sdk.Caller; then as a plugin
-//	NATS        adapters/nats/internal/service/requests.go: handler.serve, with an sdk.Caller; then as a plugin
+//	etcd        adapters/etcd/internal/kv/transaction.go: transaction.commit, then Store.Write; then as a plugin
+//	NATS        adapters/nats/internal/service/requests.go: handler.serve, then session.Do; then as a plugin
 //
 // From there all writes go one way:
 //

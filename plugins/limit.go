@@ -52,12 +52,13 @@ func (l *limited) Open(ctx context.Context, login sdk.Login) (sdk.Session, error
 
 // Admit implements sdk.Gate. A plugin's clients appear under its name.
 func (l *limited) Admit(frontend, address string, disconnect func(why error)) sdk.Client {
-	return limitedClient{sdk.Admit(l.Host, cmp.Or(l.name, frontend), address, disconnect), l.grant}
+	return limitedClient{sdk.Admit(l.Host, cmp.Or(l.name, frontend), address, disconnect), l.name, l.grant}
 }
 
 // limitedClient is a client that reports refusals only for the identities that are granted.
 type limitedClient struct {
 	sdk.Client
+	name  string // of the plugin
 	grant Grant
 }
 
@@ -65,6 +66,9 @@ type limitedClient struct {
 func (c limitedClient) RefuseLarge(who []sdk.Identity, op *sdk.Op) *sdk.Rejection {
 	if c.grant.login(sdk.Login{Identities: who}) != nil {
 		who = nil
+	}
+	if c.name != "" {
+		who = append([]sdk.Identity{{Scheme: sdk.SchemeFrontend, ID: c.name}}, who...)
 	}
 	return c.Client.RefuseLarge(who, op)
 }

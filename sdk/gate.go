@@ -18,7 +18,8 @@ type Client interface {
 	// MaxWrite returns the largest [Op.Size] of a write, or 0 if there is no limit.
 	MaxWrite() int
 	// RefuseLarge records that the frontend has left a request unread because of its length, and returns the rejection that
-	// the gate gives to a write that is too large. Op needs only its kind and path.
+	// the gate gives to a write that is too large. Op needs only its kind and path. If the first identity is of
+	// SchemeFrontend, it names the plugin that claims the others.
 	RefuseLarge(who []Identity, op *Op) *Rejection
 	// Close frees all holds.
 	Close()

@@ -10,6 +10,7 @@ import (
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/simtest"
+	"github.com/grove-coordination/grove/sdk/wire"
 )
 
 // Clients stall in long requests, or do not read long replies, until the memory for clients is used up. Another client's
@@ -78,5 +79,46 @@ func TestIdleClientHoldsNoMemory(t *testing.T) {
 			}
 		}
 		c.must(sdk.OK, sdk.Op{Kind: sdk.OpGetData, Path: sdk.RefusalPath})
+	})
+}
+
+// A client with a short timeout has to wait long for memory, because very many clients have stalled before it came. The
+// server cannot read its pings meanwhile, and keeps its session.
+func TestWaitForMemoryCostsNoLock(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		node, _ := open(t, core.Config{ClientMemory: 16 << 20, MaxTimeout: 4 * time.Second})
+		address, _ := serve(t, node, zookeeper.Config{})
+		for range 3 {
+			busy := node.Admit("other", "", nil)
+			t.Cleanup(busy.Close)
+			if err := busy.Hold().Set(t.Context(), sdk.ForWork, 8<<20); err != nil {
+				t.Fatal(err)
+			}
+		}
+		c := patientClient(t, address)
+		c.create("/lock", sdk.ModeEphemeral)
+		go c.write(append(frameStart(5e5, sdk.OpSetData), make([]byte, 4e5)...))
+		<-time.After(7 * time.Second)
+		connected(t, address).must(sdk.OK, sdk.Op{Kind: sdk.OpExists, Path: "/lock"})
+		c.expectClosed()
+	})
+}
+
+// Replies of moderate size count too, after the connection has taken them from its session.
+func TestUnreadSmallRepliesCount(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		node, _ := open(t, patientCore)
+		address, _ := serve(t, node, zookeeper.Config{})
+		c := patientClient(t, address)
+		c.must(sdk.OK, sdk.Op{Kind: sdk.OpSetData, Path: c.create("/a", sdk.ModePersistent), Data: make([]byte, 6e4), Version: sdk.AnyVersion})
+		read, err := wire.AppendRequest(nil, 1, &sdk.Op{Kind: sdk.OpGetData, Path: "/a"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.write(slices.Repeat(read, 60))
+		synctest.Wait()
+		if held := node.GateStats().Memory[sdk.ForReply]; held == 0 {
+			t.Error("the replies do not count")
+		}
 	})
 }

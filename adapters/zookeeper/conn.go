@@ -62,16 +62,20 @@ func newConn(s *Server, socket net.Conn) *conn {
 
 // serve runs the connection until it ends. The error says why it has ended, and is never nil.
 func (c *conn) serve(ctx context.Context, host sdk.Host) error {
+	wanted, stop := context.WithCancel(ctx)
+	defer stop()
+	c.out.wanted, c.out.stop = wanted, stop
 	c.client = sdk.Admit(host, c.server.Name(), c.address, c.giveUp)
 	defer c.client.Close()
 	c.request = c.client.Hold()
-	c.out.ctx, c.out.encoded, c.out.taken = ctx, c.client.Hold(), c.client.Hold()
+	c.out.encoded, c.out.taken = c.client.Hold(), c.client.Hold()
 	session, err := c.handshake(ctx, host)
 	if err != nil {
 		return err
 	}
 	c.confirmer, _ = session.(sdk.Confirmer)
 	c.timeout = session.Info().Timeout
+	c.out.maxWait = c.timeout
 	letGo := sync.OnceFunc(func() {
 		c.confirm()
 		session.Close()
@@ -83,6 +87,7 @@ func (c *conn) serve(ctx context.Context, host sdk.Host) error {
 	c.out.open(session, &c.server.writers, func() {
 		defer writer.Done()
 		written = c.out.run(ctx, session)
+		stop()
 		if c.part(partTime) {
 			close(c.out.gone)
 			return // the reader does the rest
@@ -106,6 +111,7 @@ func (c *conn) serve(ctx context.Context, host sdk.Host) error {
 // giveUp ends the connection of a client that holds memory too long. It does not wait, unlike Close of a socket with TLS.
 func (c *conn) giveUp(why error) {
 	c.givenUp.Store(&why)
+	c.out.stop()
 	socket := c.socket
 	if secure, ok := socket.(*tls.Conn); ok {
 		socket = secure.NetConn()
@@ -119,7 +125,7 @@ func (c *conn) read(ctx context.Context, session sdk.Session) error {
 	var op sdk.Op
 	var clock uint64 // when the batch came
 	for batch := 1; ; batch++ {
-		frame, err := c.nextFrame(ctx, session)
+		frame, err := c.nextFrame(session)
 		if err != nil {
 			return err
 		}

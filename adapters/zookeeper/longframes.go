@@ -1,7 +1,6 @@
 package zookeeper
 
 import (
-	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -32,7 +31,7 @@ const keptBuffer = 64 << 10
 
 // nextFrame returns the next request. When the beginning of a large one has arrived, it waits until the budget has room
 // for all of it.
-func (c *conn) nextFrame(ctx context.Context, session sdk.Session) ([]byte, error) {
+func (c *conn) nextFrame(session sdk.Session) ([]byte, error) {
 	limit := c.server.cfg.readLimit()
 	frame, err := c.frames.NextUpTo(min(limit, keptBuffer))
 	long, ok := errors.AsType[*wire.FrameError](err)
@@ -50,7 +49,7 @@ func (c *conn) nextFrame(ctx context.Context, session sdk.Session) ([]byte, erro
 	if _, err := c.frames.Peek(min(length, keptBuffer/2)); err != nil {
 		return nil, err
 	}
-	if err := c.request.Set(ctx, sdk.ForRequest, length); err != nil {
+	if err := c.out.await(c.request, sdk.ForRequest, length); err != nil {
 		return nil, err
 	}
 	return c.frames.NextUpTo(limit)

@@ -28,13 +28,16 @@ var (
 
 // outlet is the way from a session to its client, used by the reader and the writer of the connection.
 type outlet struct {
-	socket         net.Conn
-	atOnce         func([]byte) int // writes to the socket without waiting; nil if that is not possible
-	timeout        time.Duration
-	metrics        *Metrics
-	stats          *stats.Conn
-	ctx            context.Context // of the connection; it ends the wait for the budget
-	encoded, taken sdk.Hold        // of the large message that is being written, and of those behind it; whoever writes uses them
+	socket  net.Conn
+	atOnce  func([]byte) int // writes to the socket without waiting; nil if that is not possible
+	timeout time.Duration
+	metrics *Metrics
+	stats   *stats.Conn
+
+	encoded, taken sdk.Hold           // of the large message that is being written, and of the others in its batch; the writer uses them
+	wanted         context.Context    // ends with the connection, and so ends a wait for the budget
+	stop           context.CancelFunc // ends wanted
+	maxWait        time.Duration      // for the budget
 
 	poller sdk.Poller      // nil for a session that is none
 	wake   <-chan struct{} // of the poller
@@ -148,12 +151,18 @@ func (o *outlet) write(b *batch, n int, flush func(*batch) error) error {
 	o.metrics.Sent.Add(float64(n))
 	took := o.stats.CountMessages(b.messages[:n])
 	o.metrics.observe(&took)
+	left := encodedSize(b.messages[:n])
+	defer o.taken.Note(sdk.ForReply, 0)
 	for i := range b.messages[:n] {
 		size := encodedSize(b.messages[i : i+1])
+		if left -= size; size > fullBatch || len(b.out)+size >= fullBatch { // the session no longer counts the messages
+			o.taken.Note(sdk.ForReply, left+len(b.out)+min(size, fullBatch))
+		}
 		if size > fullBatch {
-			if err := o.reserve(b, size, b.messages[i+1:n]); err != nil {
+			if err := o.await(o.encoded, sdk.ForReply, size); err != nil {
 				return err
 			}
+			b.out = slices.Grow(b.out, size)
 		}
 		last := b.append(&b.messages[i])
 		switch m := &b.messages[i]; {
@@ -176,21 +185,16 @@ func (o *outlet) write(b *batch, n int, flush func(*batch) error) error {
 		if size > fullBatch {
 			b.trim()
 			o.encoded.Note(sdk.ForReply, 0)
-			o.taken.Note(sdk.ForReply, 0)
 		}
 	}
 	return nil
 }
 
-// reserve waits until the budget has room to encode a large message. It also counts the messages behind that one, which the
-// session no longer does.
-func (o *outlet) reserve(b *batch, size int, behind []sdk.Message) error {
-	o.taken.Note(sdk.ForReply, encodedSize(behind))
-	if err := o.encoded.Set(o.ctx, sdk.ForReply, size); err != nil {
-		return err
-	}
-	b.out = slices.Grow(b.out, size)
-	return nil
+// await waits until the budget has room for a large request or message. After the session timeout the client has given up.
+func (o *outlet) await(hold sdk.Hold, use sdk.MemoryUse, bytes int) error {
+	ctx, cancel := context.WithTimeout(o.wanted, o.maxWait)
+	defer cancel()
+	return hold.Set(ctx, use, bytes)
 }
 
 // encodedSize returns about how many bytes messages take on the wire, and rather more.

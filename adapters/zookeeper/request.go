@@ -53,8 +53,12 @@ func (c *conn) submit(ctx context.Context, session sdk.Session, frame []byte, cl
 
 // requestSize returns about how much memory a decoded request takes.
 func requestSize(frame []byte, op *sdk.Op) int {
-	const part, entry = 256, 48 // bytes of a part of a multi, and of an entry of an ACL
-	return len(frame) + len(op.Ops)*part + len(op.ACL)*entry
+	const part, entry = 256, 48 // bytes of a part of a multi, and of an entry of an ACL or a list of watches
+	size := len(frame) + len(op.Ops)*part + len(op.ACL)*entry
+	if w := op.Watches; w != nil { // the session copies them
+		size += len(frame) + (len(w.Data)+len(w.Exist)+len(w.Child)+len(w.Persistent)+len(w.Recursive))*entry
+	}
+	return size
 }
 
 // auditLarge reports a request that the frontend has refused for its length. The session writes the line for the audit log,

@@ -14,7 +14,9 @@ import (
 type gate interface {
 	Identify(who []sdk.Identity) bool
 	Delay(op *sdk.Op) time.Duration
-	HasRoom(op *sdk.Op, work, replies int) bool
+	HasRoom(op *sdk.Op, held, inLog int) bool
+	HasShare(inLog int) bool
+	Waits() bool
 	Pace(ctx context.Context, op *sdk.Op)
 	JudgeEagerly(ctx context.Context, who []sdk.Identity, op *sdk.Op, pending footprint.Pending) Verdict
 	Shortage(who []sdk.Identity, op *sdk.Op) *sdk.Rejection
@@ -22,7 +24,7 @@ type gate interface {
 	Applied(kind sdk.OpKind, took time.Duration, alone bool)
 	Answered(kind sdk.OpKind, code sdk.Code, refusal *sdk.Refusal, took time.Duration)
 
-	Holds(work, replies int)
+	Holds(work, inLog, replies int)
 	MaxMemory() int64
 	Exceeds(use sdk.MemoryUse)
 	Release()
@@ -46,9 +48,11 @@ func (g openGate) JudgeEagerly(ctx context.Context, who []sdk.Identity, op *sdk.
 func (openGate) Identify([]sdk.Identity) bool                               { return true }
 func (openGate) Delay(*sdk.Op) time.Duration                                { return 0 }
 func (openGate) HasRoom(*sdk.Op, int, int) bool                             { return true }
+func (openGate) HasShare(int) bool                                          { return true }
+func (openGate) Waits() bool                                                { return false }
 func (openGate) Applied(sdk.OpKind, time.Duration, bool)                    {}
 func (openGate) Answered(sdk.OpKind, sdk.Code, *sdk.Refusal, time.Duration) {}
-func (openGate) Holds(int, int)                                             {}
+func (openGate) Holds(int, int, int)                                        {}
 func (openGate) MaxMemory() int64                                           { return math.MaxInt64 }
 func (openGate) Exceeds(sdk.MemoryUse)                                      {}
 func (openGate) Release()                                                   {}

@@ -48,6 +48,7 @@ type queue struct {
 	items   []pending
 	head    int
 	counts  [answered + 1]int // of the items in each state
+	weights [answered + 1]int // of the same
 	weight  int               // of all items
 	changes changeSet         // of the proposed writes
 }
@@ -68,6 +69,7 @@ func (q *queue) push(p pending) *pending {
 	}
 	q.items = append(q.items, p)
 	q.counts[p.state]++
+	q.weights[p.state] += p.weight
 	q.weight += p.weight
 	return &q.items[len(q.items)-1]
 }
@@ -75,11 +77,14 @@ func (q *queue) push(p pending) *pending {
 func (q *queue) set(p *pending, s state) {
 	q.counts[p.state]--
 	q.counts[s]++
+	q.weights[p.state] -= p.weight
+	q.weights[s] += p.weight
 	p.state = s
 }
 
 // weigh gives an operation its weight.
 func (q *queue) weigh(p *pending, weight int) {
+	q.weights[p.state] += weight - p.weight
 	q.weight += weight - p.weight
 	p.weight = weight
 }
@@ -88,6 +93,7 @@ func (q *queue) count(s state) int { return q.counts[s] }
 
 func (q *queue) pop() {
 	q.counts[q.items[q.head].state]--
+	q.weights[q.items[q.head].state] -= q.items[q.head].weight
 	q.weight -= q.items[q.head].weight
 	q.items[q.head] = pending{}
 	if q.head++; q.empty() {
@@ -108,6 +114,7 @@ func (q *queue) unpush() (p pending) {
 	last := len(q.items) - 1
 	p = q.items[last]
 	q.counts[p.state]--
+	q.weights[p.state] -= p.weight
 	q.weight -= p.weight
 	q.items[last] = pending{}
 	q.items = q.items[:last]

@@ -29,9 +29,17 @@ type rejudger struct {
 	cameBack bool // Apply has returned a write since that goroutine took its current one
 }
 
+// next returns the ready write, unless the session has its share of the log already. The caller holds Served.mu.
+func (r *rejudger) next() *pending {
+	if r.s.waiting.count(unjudged) == 0 || !r.s.gate.HasShare(r.s.waiting.weights[proposed]) {
+		return nil
+	}
+	return r.s.waiting.ready()
+}
+
 // resume starts the goroutine if a write is ready. The caller holds Served.mu.
 func (r *rejudger) resume() {
-	if !r.running && r.s.waiting.ready() != nil {
+	if !r.running && r.next() != nil {
 		r.running = true
 		life := r.s.lifetime()
 		r.s.core.Go(func() { r.run(life) })
@@ -42,7 +50,7 @@ func (r *rejudger) resume() {
 func (r *rejudger) run(life context.Context) {
 	for {
 		r.s.mu.Lock()
-		p := r.s.waiting.ready()
+		p := r.next()
 		if p == nil {
 			r.running = false
 			r.s.mu.Unlock()
@@ -123,6 +131,7 @@ func (r *rejudger) actOnVerdict(record []byte, op *sdk.Op, verdict *Verdict) (ro
 		if room != nil {
 			p.record = record // by which it is known
 		}
+		r.s.charge()
 	}
 	return room
 }

@@ -107,8 +107,11 @@ func (s *Served) Identities() []sdk.Identity {
 func (s *Served) WatchesTooMuch() { s.full.Store(true) }
 
 // Heard reports whether anything was submitted since it was last asked, or is being submitted and waits for this node: for
-// room in the log, or for a write of the session that is open. Nobody can hear what the client sends behind that.
-func (s *Served) Heard() bool { return s.heard.Load() && s.heard.Swap(false) || s.waitsForNode.Load() }
+// memory, for room in the log, or for a write of the session that is open. Nobody can hear what the client sends behind
+// that.
+func (s *Served) Heard() bool {
+	return s.heard.Load() && s.heard.Swap(false) || s.waitsForNode.Load() || s.gate.Waits()
+}
 
 // HearAgain has Heard report true once more: what it said did not reach the leader.
 func (s *Served) HearAgain() { s.heard.Store(true) }
@@ -138,7 +141,7 @@ func (s *Served) Submit(ctx context.Context, cookie uint64, op *sdk.Op) error {
 // roomFor reports whether the session may take one more operation. mu is held.
 func (s *Served) roomFor(op *sdk.Op) bool {
 	return s.unanswered < s.window && s.waiting.weight+s.outbox.bytes < maxBytes && s.outbox.len() < maxOutbox/2 &&
-		(s.waiting.empty() || !op.Kind.Info().Heavy) && s.gate.HasRoom(op, s.waiting.weight, s.outbox.memory())
+		(s.waiting.empty() || !op.Kind.Info().Heavy) && s.gate.HasRoom(op, s.waiting.weight+s.outbox.memory(), s.waiting.weights[proposed])
 }
 
 // blockedByNode reports whether Submit waits for this node, and not for the client: a write of the session is not answered
@@ -179,7 +182,10 @@ func (s *Served) look(op *sdk.Op) (error, bool) {
 }
 
 // charge tells the gate how much memory the session holds now. The caller holds mu.
-func (s *Served) charge() { s.gate.Holds(s.waiting.weight, s.outbox.memory()) }
+func (s *Served) charge() {
+	spared := s.outbox.spared * messageBytes // they are the server's work, which is no reason to disconnect the client
+	s.gate.Holds(s.waiting.weight+spared, s.waiting.weights[proposed], s.outbox.memory()-spared)
+}
 
 // wakeFrontend signals that the outbox has messages. The caller holds mu.
 func (s *Served) wakeFrontend() {

@@ -36,6 +36,7 @@ var errClosed = errors.New("the client's connection has ended")
 // Account is the part of a budget that one client holds. Many goroutines may use it at once.
 type Account struct {
 	budget     *Budget
+	number     uint64 // older accounts have lower ones
 	address    string
 	disconnect func(error)
 
@@ -50,7 +51,7 @@ type Account struct {
 // Open returns an account for a client at an address, which may be "". Run calls disconnect at most once, with an
 // *Exceeded, after it has closed the account. That function must not wait.
 func (b *Budget) Open(address string, disconnect func(why error)) *Account {
-	return &Account{budget: b, address: address, disconnect: disconnect}
+	return &Account{budget: b, number: b.accounts.Add(1), address: address, disconnect: disconnect}
 }
 
 // Close frees all holds of the account. They count nothing afterwards.

@@ -6,8 +6,9 @@
 //
 //   - One client may hold half of the budget.
 //   - A hold of at most 64 KiB never waits. So pings, renewals and ordinary requests always pass.
-//   - A larger hold waits while the budget is used up, and the smallest goes first. The oldest may exceed the budget,
-//     because otherwise requests that have half arrived could wait for each other for ever.
+//   - A larger hold waits while the budget is used up. Addresses whose clients have stalled come last, and otherwise
+//     smaller holds and older clients come first.
+//   - One hold at a time may exceed the budget, because the clients that wait could hold all of it.
 //   - While the budget is used up, it disconnects clients that have stalled: they have kept a request or replies for a
 //     second.
 //   - Watches and identities may take three quarters of the budget. Beyond that it disconnects clients too.
@@ -47,22 +48,28 @@ func (u *usage) inTransit() int64 { return u[sdk.ForRequest] + u[sdk.ForReply] }
 
 // Budget is the memory for all clients. Many goroutines may use it at once.
 type Budget struct {
-	limit   int64
-	usedUp  atomic.Bool
-	pressed signal // tells Run that it may have to disconnect a client that stalls
-	crowded signal // tells Run that watches and identities take too much
+	limit    int64
+	accounts atomic.Uint64 // counts them
+	usedUp   atomic.Bool
+	pressed  signal // tells Run that it may have to disconnect a client that stalls
+	crowded  signal // tells Run that watches and identities take too much
 
 	mu        sync.Mutex // guards the fields below, and those of the accounts; no other lock is taken under it
 	used      usage
 	holders   map[*Account]struct{} // the accounts that hold something
 	overdraft *Hold                 // the hold that may exceed the budget; nil: none
-	waiters   []*waiter             // the smallest first; of equal ones the oldest
-	arrivals  uint64                // counts them
+	waiters   []*waiter             // in the order of compare
+	stalledAt map[string]bool       // the addresses of the clients that have stalled since the budget was last free
+	turns     uint64                // counts the overdrafts
+	arrivals  uint64                // counts the waiters
 }
 
 // New returns a budget of so many bytes. It disconnects clients only while Run runs.
 func New(limit int64) *Budget {
-	return &Budget{limit: limit, pressed: make(signal, 1), crowded: make(signal, 1), holders: make(map[*Account]struct{})}
+	return &Budget{
+		limit: limit, pressed: make(signal, 1), crowded: make(signal, 1),
+		holders: make(map[*Account]struct{}), stalledAt: make(map[string]bool),
+	}
 }
 
 // Limit returns the bytes that all clients together may hold.

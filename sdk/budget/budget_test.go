@@ -79,7 +79,7 @@ func TestStalledClientsMakeRoom(t *testing.T) {
 				gone++
 			}
 		}
-		if gone != 10 || reader.why.Load() != nil {
+		if gone != 5 || reader.why.Load() != nil {
 			t.Errorf("%d uploads are disconnected, and the reader with %v", gone, reader.why.Load())
 		}
 	})
@@ -180,6 +180,26 @@ func TestSmallerHoldGoesFirst(t *testing.T) {
 		start := time.Now()
 		if connect(b, "a").mustSet(t, sdk.ForReply, mib); time.Since(start) > 2*time.Second {
 			t.Errorf("it has waited for %v", time.Since(start))
+		}
+	})
+}
+
+// A crowd stalls again and again. Neither a client of another address nor an older client of its own waits behind it, and
+// the replies that wait for these clients are not held against them.
+func TestCrowdThatStallsComesLast(t *testing.T) {
+	withBudget(t, func(t *testing.T, b *budget.Budget) {
+		older := connect(b, "a")
+		for range 200 {
+			go connect(b, "a").Set(t.Context(), sdk.ForRequest, mib-32<<10)
+		}
+		pass(time.Second / 2)
+		for _, c := range []*client{older, connect(b, "b")} {
+			start, backlog := time.Now(), c.account.Hold()
+			backlog.Note(sdk.ForReply, 2*mib)
+			if c.mustSet(t, sdk.ForReply, mib); time.Since(start) > 2*time.Second || c.why.Load() != nil {
+				t.Errorf("it has waited for %v: %v", time.Since(start), c.why.Load())
+			}
+			c.account.Close()
 		}
 	})
 }

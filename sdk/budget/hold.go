@@ -3,6 +3,7 @@ package budget
 import (
 	"cmp"
 	"context"
+	"math/bits"
 	"slices"
 	"time"
 
@@ -53,9 +54,7 @@ func (h *Hold) Set(ctx context.Context, use sdk.MemoryUse, size int) error {
 	b.mu.Lock()
 	b.arrivals++
 	w.arrival = b.arrivals
-	at, _ := slices.BinarySearchFunc(b.waiters, w, func(x, y *waiter) int {
-		return cmp.Or(cmp.Compare(x.bytes, y.bytes), cmp.Compare(x.arrival, y.arrival))
-	})
+	at, _ := slices.BinarySearchFunc(b.waiters, w, b.compare)
 	b.waiters = slices.Insert(b.waiters, at, w)
 	a.waiting++
 	if b.admit(); len(w.done) == 0 {
@@ -116,8 +115,20 @@ func (w *waiter) finish(err error) {
 	w.done <- err
 }
 
-// admit finishes the waiters that fit, and those whose account has the overdraft or is closed. If no account has the
-// overdraft, the oldest of the other waiters gets it.
+// compare orders the waiters. A client that stalls is disconnected and returns as a new one, so age speaks for a client.
+func (b *Budget) compare(x, y *waiter) int {
+	rank := func(w *waiter) int {
+		size := bits.Len64(uint64(w.bytes - 1))
+		if b.stalledAt[w.hold.account.address] {
+			return 64 + size
+		}
+		return size
+	}
+	return cmp.Or(cmp.Compare(rank(x), rank(y)), cmp.Compare(x.hold.account.number, y.hold.account.number))
+}
+
+// admit finishes the waiters that fit, and those whose account has the overdraft or is closed. A free overdraft goes in
+// turn to the first waiter and to the one that has waited longest, so none waits for ever.
 func (b *Budget) admit() {
 	b.waiters = slices.DeleteFunc(b.waiters, func(w *waiter) bool {
 		a := w.hold.account
@@ -128,7 +139,11 @@ func (b *Budget) admit() {
 		return over
 	})
 	if b.overdraft == nil && len(b.waiters) > 0 {
-		b.overdraft = slices.MinFunc(b.waiters, func(x, y *waiter) int { return cmp.Compare(x.arrival, y.arrival) }).hold
+		next := b.waiters[0]
+		if b.turns++; b.turns%2 == 0 {
+			next = slices.MinFunc(b.waiters, func(x, y *waiter) int { return cmp.Compare(x.arrival, y.arrival) })
+		}
+		b.overdraft = next.hold
 		b.admit()
 	}
 }

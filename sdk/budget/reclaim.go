@@ -31,21 +31,26 @@ func (b *Budget) reclaim(now time.Time) (again bool) {
 		drop(a, sdk.ForState, b.stateLimit(), true)
 	}
 	if b.UsedUp() || len(b.waiters) > 0 {
-		// The clients of an address that has stalled are not spared for waiting, or they would stall one after the other.
-		suspect := make(map[string]bool)
-		for a := range b.holders {
-			suspect[a.address] = suspect[a.address] || a.address != "" && a.stalled(now)
-		}
 		stalled := func(a *Account) int64 {
-			if a.stalled(now) || suspect[a.address] && a.waiting > 0 {
+			if a.stalled(now) {
 				return a.held.inTransit()
 			}
 			return 0
 		}
-		// Half of the budget becomes free if possible, so that those who wait need not come one by one.
-		for _, a := range b.largest(b.used.total()-b.limit/2, stalled) {
+		wanted := b.used.total() - b.limit + b.limit/8
+		for _, w := range b.waiters {
+			wanted += w.bytes - w.hold.bytes
+		}
+		dropped := b.largest(wanted, stalled)
+		for _, a := range dropped {
+			b.stalledAt[a.address] = true
+		}
+		slices.SortStableFunc(b.waiters, b.compare)
+		for _, a := range dropped {
 			drop(a, a.stalledUse(), b.limit, true)
 		}
+	} else {
+		clear(b.stalledAt)
 	}
 	again = again || b.UsedUp() || len(b.waiters) > 0
 	b.mu.Unlock()

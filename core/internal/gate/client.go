@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -19,7 +20,8 @@ type Client struct {
 	frontend   *frontend
 	address    string
 	account    *budget.Account
-	disconnect func(error) // nil for none
+	disconnect func(error)  // nil for none
+	waiting    atomic.Int32 // calls of Set
 
 	mu       sync.Mutex // guards the fields below; no other lock is taken under it
 	sessions []*Session
@@ -66,7 +68,7 @@ func (c *Client) count(why error) {
 // Hold implements sdk.Client.
 func (c *Client) Hold() sdk.Hold { return countedHold{c.account.Hold(), c} }
 
-// countedHold counts the sizes that are beyond one client's limit.
+// countedHold counts the calls that wait, and the sizes that are beyond one client's limit.
 type countedHold struct {
 	*budget.Hold
 	client *Client
@@ -74,6 +76,8 @@ type countedHold struct {
 
 // Set implements sdk.Hold.
 func (h countedHold) Set(ctx context.Context, use sdk.MemoryUse, bytes int) error {
+	h.client.waiting.Add(1)
+	defer h.client.waiting.Add(-1)
 	err := h.Hold.Set(ctx, use, bytes)
 	if err != nil && int64(bytes) > h.client.gate.cfg.Budget.ClientLimit() {
 		h.client.frontend.limited[memory].Add(1)
@@ -86,8 +90,11 @@ func (c *Client) MaxWrite() int { return c.frontend.maxWrite }
 
 // RefuseLarge implements sdk.Client.
 func (c *Client) RefuseLarge(who []sdk.Identity, op *sdk.Op) *sdk.Rejection {
-	refusal := c.frontend.refuseLarge()
-	c.gate.cfg.Audit(0, who, op, refusal)
+	refusal, plugin := c.frontend.refuseLarge(), ""
+	if len(who) > 0 && who[0].Scheme == sdk.SchemeFrontend {
+		plugin, who = who[0].ID, who[1:]
+	}
+	c.gate.cfg.Audit(0, plugin, who, op, refusal)
 	return refusal
 }
 

@@ -50,7 +50,7 @@ type Config struct {
 	// Shortage returns why the cluster has no room for more data, or "".
 	Shortage func() string
 	// Audit reports a refused write.
-	Audit  func(session int64, who []sdk.Identity, op *sdk.Op, refusal *sdk.Rejection)
+	Audit  func(session int64, plugin string, who []sdk.Identity, op *sdk.Op, refusal *sdk.Rejection)
 	Logger *slog.Logger
 }
 

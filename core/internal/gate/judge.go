@@ -101,8 +101,7 @@ func (s *Session) checkSize(who []sdk.Identity, op *sdk.Op) *sdk.Rejection {
 
 // checkRoom refuses a write that adds data while disk space or memory is short. Deletes pass, because they end a shortage.
 func (s *Session) checkRoom(_ []sdk.Identity, op *sdk.Op) *sdk.Rejection {
-	grows := op.Kind.Info().Grows || slices.ContainsFunc(op.Ops, func(part sdk.Op) bool { return part.Kind.Info().Grows })
-	if !grows || op.Kind == sdk.OpReconfig { // the controller decides about an operator's request
+	if !grows(op) || op.Kind == sdk.OpReconfig { // the controller decides about an operator's request
 		return nil
 	}
 	if reason := s.cfg.Shortage(); reason != "" {
@@ -110,6 +109,11 @@ func (s *Session) checkRoom(_ []sdk.Identity, op *sdk.Op) *sdk.Rejection {
 		return &sdk.Rejection{Op: -1, Code: sdk.CodeSystemError, Reason: reason}
 	}
 	return nil
+}
+
+// grows reports whether a write may add data.
+func grows(op *sdk.Op) bool {
+	return op.Kind.Info().Grows || slices.ContainsFunc(op.Ops, func(part sdk.Op) bool { return part.Kind.Info().Grows })
 }
 
 // Shortage checks the room again, for an admitted write that has waited for the log.
@@ -124,7 +128,7 @@ func (s *Session) Shortage(who []sdk.Identity, op *sdk.Op) *sdk.Rejection {
 // AuditRefusal reports a write or an operator's request that does not reach the log.
 func (s *Session) AuditRefusal(who []sdk.Identity, op *sdk.Op, refusal *sdk.Rejection) {
 	if op.Kind != sdk.OpReconfig {
-		s.cfg.Audit(s.id, who, op, refusal)
+		s.cfg.Audit(s.id, s.plugin, who, op, refusal)
 		return
 	}
 	var why error = refusal.Code

@@ -28,6 +28,7 @@ type Session struct {
 	client   *Client
 	own      bool // the client ends with the session
 	id       int64
+	plugin   string // that has opened the session; "" for a built-in frontend
 	readOnly bool
 	end      func(why error)
 
@@ -74,7 +75,7 @@ func (g *Gate) Open(login *sdk.Login, info sdk.SessionInfo) *Session {
 		c = g.Admit(cmp.Or(login.Frontend, "server"), address, nil)
 	}
 	return &Session{
-		cfg: &g.cfg, client: c, own: !given, id: info.ID, readOnly: info.ReadOnly,
+		cfg: &g.cfg, client: c, own: !given, id: info.ID, plugin: login.Frontend, readOnly: info.ReadOnly,
 		work: c.account.Hold(), replies: c.account.Hold(), watches: c.account.Hold(),
 	}
 }
@@ -92,9 +93,9 @@ func (s *Session) OnGiveUp(end func(why error)) {
 }
 
 // Release frees the memory of a session that its frontend has closed, except that of its watches. The caller holds the
-// lock of the session, as for the next two methods.
+// lock of the session, as for the next three methods.
 func (s *Session) Release() {
-	s.Holds(0, 0)
+	s.Holds(0, 0, 0)
 	s.closed = true
 	c := s.client
 	if s.own {
@@ -105,14 +106,15 @@ func (s *Session) Release() {
 	c.sessions = slices.DeleteFunc(c.sessions, func(other *Session) bool { return other == s })
 }
 
-// Holds notes the bytes of the session's operations that wait for their outcome, and of its outbox.
-func (s *Session) Holds(work, replies int) {
+// Holds notes the bytes of the session's operations that wait for their outcome, of those among them that are in
+// the log, and of its outbox.
+func (s *Session) Holds(work, inLog, replies int) {
 	if s.closed {
 		return
 	}
 	s.work.Note(sdk.ForWork, work)
 	s.replies.Note(sdk.ForReply, replies)
-	if s.pipelines && work == 0 || !s.pipelines && work >= minShare {
+	if s.pipelines && inLog == 0 || !s.pipelines && inLog >= minShare {
 		s.pipelines = !s.pipelines
 		s.cfg.Share.count(s.pipelines)
 	}
@@ -120,17 +122,21 @@ func (s *Session) Holds(work, replies int) {
 
 // HasRoom reports whether a session that holds so many bytes may take one more operation. A session that holds nothing
 // always may, so it waits only for its own operations and its own client.
-func (s *Session) HasRoom(op *sdk.Op, work, replies int) bool {
-	room := work+replies < scarceBytes || !s.cfg.Budget.UsedUp()
-	if room && work >= minShare && op.Kind.Writes() {
-		room = s.cfg.Share.allows(work)
-	}
+func (s *Session) HasRoom(op *sdk.Op, held, inLog int) bool {
+	info := op.Kind.Info()
+	room := (held < scarceBytes || !s.cfg.Budget.UsedUp()) && (!info.Writes || info.KeepsAlive || s.HasShare(inLog))
 	if !room && !s.slowed {
 		s.client.frontend.limited[tooFast].Add(1)
 	}
 	s.slowed = !room
 	return room
 }
+
+// HasShare reports whether a session with so many bytes in the log may add a write.
+func (s *Session) HasShare(inLog int) bool { return inLog < minShare || s.cfg.Share.allows(inLog) }
+
+// Waits reports whether the session's frontend waits for the budget, and so cannot hear the client.
+func (s *Session) Waits() bool { return s.client.waiting.Load() > 0 }
 
 // Answered counts a reply, and the time since its request was submitted.
 func (s *Session) Answered(kind sdk.OpKind, code sdk.Code, refusal *sdk.Refusal, took time.Duration) {
@@ -142,12 +148,13 @@ func (s *Session) Applied(kind sdk.OpKind, took time.Duration, alone bool) {
 	s.cfg.Share.written(took, alone && !kind.Info().KeepsAlive && kind != sdk.OpCloseSession)
 }
 
-// Delay counts a write against the rate limit, and returns how long it has to wait. Renewals and releases never wait.
+// Delay counts a write against the rate limit, and returns how long it has to wait. Renewals, releases and other writes
+// that add no data never wait.
 func (s *Session) Delay(op *sdk.Op) time.Duration {
 	if s.cfg.MaxWriteRate == 0 {
 		return 0
 	}
-	if info := op.Kind.Info(); info.KeepsAlive || info.Releases || op.Kind == sdk.OpSync {
+	if !grows(op) {
 		return 0
 	}
 	now := time.Now()
