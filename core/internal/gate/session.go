@@ -16,6 +16,8 @@ const (
 	// maxIdentityBytes is the size of all identities of a connection. Each write carries them, and the budget leaves so
 	// little uncounted.
 	maxIdentityBytes = 16 << 10
+	// singleRun is how many writes in a row must come alone after a pipeline, in which one may do so by chance.
+	singleRun = 4
 	// rateBurst is the time whose writes a session may send at once after a pause.
 	rateBurst = time.Second
 	// ownWrite is the size of a write that is never too large for a frontend that keeps its own nodes.
@@ -38,6 +40,7 @@ type Session struct {
 	// The lock of the session guards the rest.
 	work, replies *budget.Hold
 	pipelines     bool // the share counts the session
+	unsure        int  // writes that must still come alone until the client counts as one that waits for each
 	slowed        bool // the last call of HasRoom has returned false
 	closed        bool
 }
@@ -144,8 +147,12 @@ func (s *Session) Answered(kind sdk.OpKind, code sdk.Code, refusal *sdk.Refusal,
 }
 
 // Applied takes note of a write that came back from the log. Alone means that its client has sent nothing else meanwhile.
+// The caller holds the state and the lock of the session.
 func (s *Session) Applied(kind sdk.OpKind, took time.Duration, alone bool) {
-	s.cfg.Share.written(took, alone && !kind.Info().KeepsAlive && kind != sdk.OpCloseSession)
+	if s.unsure = max(s.unsure-1, 0); !alone {
+		s.unsure = singleRun
+	}
+	s.cfg.Share.written(took, s.unsure == 0 && !kind.Info().KeepsAlive && kind != sdk.OpCloseSession)
 }
 
 // Delay counts a write against the rate limit, and returns how long it has to wait. Renewals, releases and other writes
