@@ -69,6 +69,9 @@ type Config struct {
 	// function must not wait.
 	IsSuper func(sdk.Identity) bool
 
+	// HasSuper reports whether the list of IsSuper has an entry now. The function must not wait. Nil: it has one.
+	HasSuper func() bool
+
 	// CloseRoot makes "/", /grove and /zookeeper read-only for all but superusers before this node opens a session, unless the
 	// ACL of "/" was ever set.
 	CloseRoot bool
@@ -183,6 +186,14 @@ func setDefault[T comparable](v *T, to T) {
 	if *v == zero {
 		*v = to
 	}
+}
+
+// hasSuper reports whether any identity is that of a superuser.
+func (c *Config) hasSuper() bool {
+	if c.IsSuper != nil {
+		return c.HasSuper == nil || c.HasSuper()
+	}
+	return len(c.Super) > 0
 }
 
 // isSuper reports whether an identity is that of a superuser.

@@ -113,6 +113,75 @@ func TestWhoElseChangesQuotas(t *testing.T) {
 	}
 }
 
+func setACLOf(path string, acl ...sdk.ACL) sdk.Op {
+	return sdk.Op{Kind: sdk.OpSetACL, Path: path, ACL: acl, Version: sdk.AnyVersion}
+}
+
+// The root is not closed, and the team prepares the tree before a superuser sets its quota. The quota holds all the same.
+func TestTeamCannotPrepareToLiftItsQuota(t *testing.T) {
+	anyone := func(perms sdk.Perm) sdk.ACL { return sdk.ACL{Perms: sdk.PermRead | perms, Identity: sdk.Anyone} }
+	for name, preparation := range map[string][]sdk.Op{
+		"root cdr":    {setACLOf("/", anyone(sdk.PermCreate|sdk.PermDelete))},
+		"root ra":     {setACLOf("/", anyone(sdk.PermAdmin))},
+		"root cr":     {{Kind: sdk.OpCreate, Path: teamQuota, ACL: private}, setACLOf("/", anyone(sdk.PermCreate))},
+		"own root":    {setACLOf("/", private...)},
+		"open parent": {create(teamQuota, "")},
+		"own quotas":  {setACLOf("/zookeeper/quota", private...)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(t *testing.T) {
+				n := openNode(t, Config{ID: "n1", Super: []sdk.Identity{boss}})
+				awaitLevel(t, n)
+				operator, team := openClient(t, n, sdk.Login{}).asBoss(), openClient(t, n, ann)
+				operator.ask(create("/grove", "")) // it may exist
+				operator.must(create("/grove/settings", ""))
+				operator.must(create("/team", ""))
+				for _, op := range preparation {
+					team.must(op)
+				}
+				soft := create("/grove/settings/quota", "soft")
+				if code := team.outcome(soft); code != sdk.CodeNoAuth {
+					t.Errorf("the setting, before there is a quota: %v", code)
+				}
+				operator.ask(create(teamQuota, "")) // it may exist
+				operator.must(create(teamLimits, "byteHardLimit=3"))
+				operator.must(create(teamStats, ""))
+				remove := sdk.Op{Kind: sdk.OpDelete, Path: teamLimits, Version: sdk.AnyVersion}
+				for _, op := range []sdk.Op{
+					soft, set(teamLimits, ""), setACLOf(teamLimits, private...), remove, {Kind: sdk.OpMulti, Ops: []sdk.Op{remove}},
+					{Kind: sdk.OpDelete, Path: teamStats, Version: sdk.AnyVersion},
+				} {
+					if code := team.outcome(op); code != sdk.CodeNoAuth {
+						t.Errorf("%v %s: %v", op.Kind, op.Path, code)
+					}
+				}
+				if code := team.outcome(set("/team", "four")); code != sdk.CodeQuotaExceeded {
+					t.Errorf("a write beyond the quota: %v", code)
+				}
+				operator.must(soft)
+				operator.must(remove)
+			})
+		})
+	}
+}
+
+// Without a superuser the parent alone decides about a delete, as in ZooKeeper. Otherwise nobody could delete this quota.
+func TestReadOnlyQuotaWithoutSuperuser(t *testing.T) {
+	for _, cfg := range []Config{
+		{ID: "n1"},
+		{ID: "n1", IsSuper: func(sdk.Identity) bool { return false }, HasSuper: func() bool { return false }},
+	} {
+		simulate(t, func(t *testing.T) {
+			n := openNode(t, cfg)
+			awaitLevel(t, n)
+			c := openClient(t, n, ann)
+			c.setQuota("byteHardLimit=3")
+			c.must(setACLOf(teamLimits, sdk.ACL{Perms: sdk.PermRead, Identity: sdk.Anyone}))
+			c.must(sdk.Op{Kind: sdk.OpDelete, Path: teamLimits, Version: sdk.AnyVersion})
+		})
+	}
+}
+
 func TestTotalNeedsItsLevel(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		n := openNode(t, Config{ID: "n1"})

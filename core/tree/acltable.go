@@ -15,10 +15,13 @@ type aclList struct {
 	uses    int64     // nodes that have it, those included that are gone and still remembered
 }
 
-// ACLBytes returns what an ACL counts in a limit: the bytes of its schemes and ids.
+// aclEntryCost is about what an entry takes in memory beside its text. It can change only with a feature level.
+const aclEntryCost = 48
+
+// ACLBytes returns what an ACL counts in a limit: the bytes of its schemes and ids, and aclEntryCost for each entry.
 func ACLBytes(acl []sdk.ACL) (bytes int64) {
 	for i := range acl {
-		bytes += int64(len(acl[i].Scheme) + len(acl[i].ID))
+		bytes += int64(aclEntryCost + len(acl[i].Scheme) + len(acl[i].ID))
 	}
 	return bytes
 }

@@ -97,5 +97,5 @@
 //   - totalHardLimit limits data, names and ACLs together, and the stats node then has that total too.
 //   - Without it, byteHardLimit also bounds names and ACLs that are unusually long.
 //   - The ACL of a lease has a limit in bytes.
-//   - Where every client may set quotas, those of a superuser are read-only for others (quotaaccess.go).
+//   - Unless the root is closed, a superuser's quotas and the setting are read-only for others (quotaaccess.go).
 package tree

@@ -26,7 +26,7 @@ func newACL(path string, acl ...sdk.ACL) sdk.Op {
 	return sdk.Op{Kind: sdk.OpSetACL, Path: path, ACL: acl, Version: sdk.AnyVersion}
 }
 
-// openWith returns the open ACL with one more entry, which counts so many bytes.
+// openWith returns the open ACL with one more entry, whose scheme and id have so many bytes.
 func openWith(bytes int) []sdk.ACL {
 	return append(sdk.OpenACL(), sdk.ACL{Perms: sdk.PermRead, Identity: sdk.Identity{Scheme: "sasl", ID: strings.Repeat("u", bytes-4)}})
 }
@@ -78,17 +78,31 @@ func TestQuotaCoversNamesAndACLs(t *testing.T) {
 	}
 }
 
+// An entry takes memory, however short its id is.
+func TestTotalCountsShortACLEntries(t *testing.T) {
+	g := newGrove(t)
+	CountEverything(g.Tree)
+	g.setQuota("totalHardLimit=40000")
+	acl := make([]sdk.ACL, 1024)
+	for i := range acl {
+		acl[i] = sdk.ACL{Perms: sdk.Perm(i), Identity: sdk.Identity{Scheme: "ip", ID: "::"}}
+	}
+	g.write(sdk.CodeQuotaExceeded, newNode("/team/a", acl...))
+	g.write(sdk.CodeQuotaExceeded, newACL("/team", acl...))
+	g.write(sdk.OK, newNode("/team/a", acl[:700]...))
+}
+
 func TestTotalIsExact(t *testing.T) {
 	g := newGrove(t)
-	g.setQuota("count=-1,bytes=-1=;totalHardLimit=200")
+	g.setQuota("count=-1,bytes=-1=;totalHardLimit=344")
 	g.expectStats("count=1,bytes=0") // as release 0.3.0 writes them
 	CountEverything(g.Tree)
 	g.write(sdk.OK, newNode("/team/a"))
-	g.expectStats("count=2,bytes=0=;total=155") // twice 64 and world:anyone, and the names team and a
+	g.expectStats("count=2,bytes=0=;total=251") // twice 64, 48 and world:anyone, and the names team and a
 	g.write(sdk.OK, newACL("/team/a", openWith(20)...))
 	g.write(sdk.CodeQuotaExceeded, newData("/team/a", strings.Repeat("x", 26)))
 	g.write(sdk.OK, newData("/team/a", strings.Repeat("x", 25)))
-	g.expectStats("count=2,bytes=25=;total=200")
+	g.expectStats("count=2,bytes=25=;total=344")
 
 	g.Tree = saveAndLoad(t, g.Tree)
 	CountEverything(g.Tree)
@@ -99,7 +113,7 @@ func TestTotalIsExact(t *testing.T) {
 	g.write(sdk.OK, newACL("/team/a", openWith(19)...))
 	g.write(sdk.OK, newData("/team/a", "x"))
 	g.write(sdk.OK, sdk.Op{Kind: sdk.OpDeleteTree, Path: "/team/a"})
-	g.expectStats("count=1,bytes=0=;total=79")
+	g.expectStats("count=1,bytes=0=;total=127")
 }
 
 // Under ZooKeeper's limit for data, a long name does not use up that limit, and never keeps ordinary nodes out.
@@ -109,7 +123,7 @@ func TestOrdinaryNodesPassTheBoundForNames(t *testing.T) {
 	g.write(sdk.OK, newNode("/team/"+strings.Repeat("n", 100_000))) // from before the upgrade
 	CountEverything(g.Tree)
 	for i := range 10 {
-		g.write(sdk.OK, newNode(fmt.Sprint("/team/", i), openWith(ordinaryMeta-len("0worldanyone"))...))
+		g.write(sdk.OK, newNode(fmt.Sprint("/team/", i), openWith(ordinaryMeta-2*aclEntryCost-len("0worldanyone"))...))
 	}
 	g.write(sdk.CodeQuotaExceeded, newNode("/team/a", openWith(ordinaryMeta)...))
 	g.write(sdk.OK, newACL("/team", openWith(1000)...))
@@ -126,7 +140,7 @@ func TestLeaseCannotStoreALongACL(t *testing.T) {
 	g.write(sdk.OK, grant)
 	CountEverything(g.Tree)
 	g.write(sdk.CodeInvalidACL, grant)
-	grant.ACL = openWith(maxLeaseACLBytes - 100)
+	grant.ACL = openWith(maxLeaseACLBytes - 200)
 	g.write(sdk.OK, grant)
 }
 

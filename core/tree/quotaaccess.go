@@ -31,6 +31,29 @@ func MayChangeQuotas(t *Tree, who []sdk.Identity, op *sdk.Op) bool {
 	return t.quotas.permits(quotaPath, who, sdk.PermWrite)
 }
 
+// BypassesSuperuser reports whether a write would lift a superuser's quota without the permission to write its nodes: it
+// deletes them through their parent, or it changes the setting while the root is not closed. Only a server that has a
+// superuser asks, because elsewhere nobody could make such a write.
+func BypassesSuperuser(t *Tree, who []sdk.Identity, op *sdk.Op) bool {
+	quotas := &t.quotas
+	switch {
+	case sdk.IsSuper(who) || !op.Kind.Info().Modifies:
+	case op.Path == settingPath:
+		return quotas.complete && !quotas.rootIsClosed()
+	case op.Kind == sdk.OpDelete: // the server refuses every deleteTree below /zookeeper
+		_, ok := quotaNode(op.Path)
+		return ok && t.nodes.find(op.Path) != 0 && !quotas.permits(op.Path, who, sdk.PermWrite)
+	}
+	return false
+}
+
+// rootIsClosed reports whether only superusers may do more than read "/". Otherwise a client may have given itself the
+// nodes below /zookeeper/quota, or the root itself, so their ACLs do not show whom a superuser trusts.
+func (t *quotaTable) rootIsClosed() bool {
+	acl := t.nodes.entries(t.nodes.at(t.nodes.root))
+	return len(acl) > 0 && !slices.ContainsFunc(acl, func(entry sdk.ACL) bool { return entry.Perms&^sdk.PermRead != 0 })
+}
+
 // ConcernsQuotas reports whether a path is at or below /zookeeper/quota, or is that of the setting for all quotas.
 func ConcernsQuotas(path string) bool { return path == settingPath || sdk.Below(path, quotaPath) }
 
@@ -49,11 +72,10 @@ func (t *quotaTable) permits(path string, who []sdk.Identity, perm sdk.Perm) boo
 	return Permits(decisive, who, perm)
 }
 
-// aclFor returns the ACL that a new child of parent gets. Where every client may set quotas, no node above can protect the
+// aclFor returns the ACL that a new child of parent gets. Unless the root is closed, no node above can protect the
 // quota of a superuser, so its nodes become read-only instead of open.
 func (t *quotaTable) aclFor(parent string, who []sdk.Identity, acl []sdk.ACL) []sdk.ACL {
-	if t.complete && sdk.Below(parent, quotaPath) && sdk.IsSuper(who) && slices.Equal(acl, sdk.OpenACL()) &&
-		t.permits(quotaPath, nil, sdk.PermWrite) {
+	if t.complete && sdk.Below(parent, quotaPath) && sdk.IsSuper(who) && slices.Equal(acl, sdk.OpenACL()) && !t.rootIsClosed() {
 		return []sdk.ACL{readable}
 	}
 	return acl

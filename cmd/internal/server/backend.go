@@ -93,7 +93,7 @@ func openBackend(ctx context.Context, cfg *config.Config, opts backendOptions) (
 	if err := b.openEngine(&conf, opts); err != nil {
 		return nil, err
 	}
-	conf.PeerTLS, conf.IsSuper = opts.credentials.PeerTLS(), opts.credentials.IsSuper
+	conf.PeerTLS, conf.IsSuper, conf.HasSuper = opts.credentials.PeerTLS(), opts.credentials.IsSuper, opts.credentials.HasSuper
 	conf.Ensemble = &migration.Ensemble{Ensemble: learner.Ensemble{TLS: conf.PeerTLS, Login: opts.credentials.EnsembleLogin}}
 	opts.memory.fitCore(&conf)
 	if err := b.openRelay(&conf, cfg.NATS); err != nil {

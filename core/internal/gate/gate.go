@@ -47,6 +47,8 @@ type Config struct {
 	Backpressure *backpressure.Service
 	Contention   *contention.Queue
 
+	// HasSuper reports whether this server has a superuser.
+	HasSuper func() bool
 	// Shortage returns why the cluster has no room for more data, or "".
 	Shortage func() string
 	// Audit reports a refused write.

@@ -14,20 +14,23 @@ import (
 // The check precedes the log, so members of all releases apply the same records.
 func (s *Session) checkQuotas(who []sdk.Identity, op *sdk.Op) *sdk.Rejection {
 	if op.Kind != sdk.OpMulti {
-		return checkQuota(s.cfg.Store, who, op, -1)
+		return s.checkQuota(who, op, -1)
 	}
 	for i := range op.Ops {
-		if refusal := checkQuota(s.cfg.Store, who, &op.Ops[i], i); refusal != nil {
+		if refusal := s.checkQuota(who, &op.Ops[i], i); refusal != nil {
 			return refusal
 		}
 	}
 	return nil
 }
 
-func checkQuota(st *store.Store, who []sdk.Identity, op *sdk.Op, index int) *sdk.Rejection {
+func (s *Session) checkQuota(who []sdk.Identity, op *sdk.Op, index int) *sdk.Rejection {
+	st := s.cfg.Store
 	switch {
 	case !tree.ConcernsQuotas(op.Path):
 	case !store.Get(st, func(s *fsm.State) bool { return tree.MayChangeQuotas(s.Tree, who, op) }):
+		return &sdk.Rejection{Op: index, Code: sdk.CodeNoAuth}
+	case s.cfg.HasSuper() && store.Get(st, func(s *fsm.State) bool { return tree.BypassesSuperuser(s.Tree, who, op) }):
 		return &sdk.Rejection{Op: index, Code: sdk.CodeNoAuth}
 	case tree.SetsTotal(op.Path, op.Data) && !st.Level().Has(feature.StoredBytes):
 		reason := fmt.Sprintf("a limit of all stored bytes needs feature level %d, which 'grove member upgrade' turns on", feature.StoredBytes)

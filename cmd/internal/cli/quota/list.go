@@ -56,6 +56,9 @@ func listCommand(env *cli.Env) *cobra.Command {
 		Use: "list", Short: "Print all quotas, and how much of each is used", Args: cli.RangeArgs(0, 0),
 		RunE: env.Action(func(ctx context.Context, c *client.Client, _ []string) error {
 			reports, err := list(ctx, c)
+			if err == nil {
+				err = warnIfSoft(ctx, env.Out, c)
+			}
 			switch {
 			case err != nil:
 				return err

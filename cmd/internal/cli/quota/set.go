@@ -3,7 +3,6 @@ package quota
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"strconv"
 
@@ -11,7 +10,6 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
-	"github.com/grove-coordination/grove/cmd/internal/own"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 )
@@ -40,7 +38,7 @@ func setCommand(env *cli.Env) *cobra.Command {
 			return err
 		})
 	}
-	limit("total", "totalHardLimit", "`SIZE` of all that is stored: data, names, ACLs, and 64 bytes for each node", readSize)
+	limit("total", "totalHardLimit", "`SIZE` of all that is stored: data, names and ACLs, with 64 bytes a node and 48 an ACL entry", readSize)
 	limit("data", "byteHardLimit", "`SIZE` of the data alone, as ZooKeeper counts it", readSize)
 	limit("nodes", "countHardLimit", "`NUMBER` of nodes, with PATH itself", readCount)
 	cmd.MarkFlagsOneRequired("total", "data", "nodes")
@@ -84,21 +82,4 @@ func set(ctx context.Context, c *client.Client, path string, changes numbers) er
 	}
 	_, err = c.Multi(ctx, append(ops, write)...)
 	return err
-}
-
-// warn prints a warning if a quota is for a node that does not exist, or if every client can lift it.
-func warn(ctx context.Context, out *cli.Output, c *client.Client, path string) error {
-	if _, exists, err := c.Exists(ctx, path); err == nil && !exists {
-		fmt.Fprintf(out.Stderr, "warning: %s does not exist yet\n", path)
-	}
-	for node := root + path + "/" + limitsName; node != ""; node, _ = sdk.SplitPath(node) {
-		open, err := own.Open(ctx, c, node)
-		if errors.Is(err, sdk.CodeNoAuth) || err == nil && open == "" {
-			return nil
-		} else if err != nil {
-			return err
-		}
-	}
-	fmt.Fprintf(out.Stderr, "warning: every client can change the quota of %s; 'grove manual security' says how to protect it\n", path)
-	return nil
 }

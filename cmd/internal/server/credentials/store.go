@@ -42,6 +42,9 @@ func (s *Store) IsSuper(identity sdk.Identity) bool {
 	return slices.Contains(s.Current().super, identity)
 }
 
+// HasSuper reports whether the configuration names a superuser.
+func (s *Store) HasSuper() bool { return len(s.Current().super) > 0 }
+
 // ProvesSuper reports whether a user and a password prove a superuser of the scheme digest or sasl.
 func (s *Store) ProvesSuper(user, password string) bool {
 	return s.Current().isSuperDigest(user, password) || slices.ContainsFunc(s.SASLIdentity(user, password), s.IsSuper)
