@@ -15,10 +15,9 @@ const (
 	statusInterval = 250 * time.Millisecond
 )
 
-// Session is a session that keeps itself alive until Close or Abandon. It has no login, unless its host is an [OwnHost].
+// Session is a session that keeps itself alive until Close. It has no login, unless its host is an [OwnHost].
 type Session struct {
 	*sdk.Caller
-	session sdk.Session
 }
 
 // Open opens a session.
@@ -29,7 +28,7 @@ func open(ctx context.Context, host sdk.Host, who ...sdk.Identity) (*Session, er
 	if err != nil {
 		return nil, fmt.Errorf("session: %w", err)
 	}
-	return &Session{Caller: sdk.NewCaller(session), session: session}, nil
+	return &Session{Caller: sdk.NewCaller(session)}, nil
 }
 
 // Close ends the session and so deletes its ephemeral nodes, even if ctx has ended.
@@ -38,9 +37,6 @@ func (s *Session) Close(ctx context.Context) {
 	defer cancel()
 	_ = s.Caller.Close(ctx) // after a failure the session expires
 }
-
-// Abandon releases the session without waiting for the server. The session then expires.
-func (s *Session) Abandon() { _ = s.session.Close() }
 
 // CreateParents creates the missing ancestors of a path, with the open ACL unless the host is an [OwnHost].
 func (s *Session) CreateParents(ctx context.Context, path string) error {
