@@ -16,38 +16,53 @@ const (
 	maxUnread = 256 << 20
 
 	unreadInterval = 250 * time.Millisecond // between two looks at them
+	unreadPatience = time.Second            // in which the backlog of a client that reads shrinks
 )
+
+// backlog is what one client had not read at the last look.
+type backlog struct {
+	bytes int
+	since time.Time // from when it has not shrunk
+}
 
 // limitUnread calls dropUnread again and again until ctx ends.
 func (s *Server) limitUnread(ctx context.Context) {
 	limit := int(min(max(debug.SetMemoryLimit(-1)/2, minUnread), maxUnread)) // -1 only reads it
 	tick := time.NewTicker(unreadInterval)
 	defer tick.Stop()
+	var backlogs map[uint64]backlog
 	for {
 		select {
 		case <-tick.C:
-			s.dropUnread(limit)
+			backlogs = s.dropUnread(limit, backlogs, time.Now())
 		case <-ctx.Done():
 			return
 		}
 	}
 }
 
-// dropUnread disconnects the clients with the most unread bytes, until the others have no more than limit.
-func (s *Server) dropUnread(limit int) {
+// dropUnread disconnects the clients with the most unread bytes, until the others have no more than limit. It spares
+// those whose backlog is new or has shrunk within unreadPatience. It returns the backlogs by client id, for the next call.
+func (s *Server) dropUnread(limit int, before map[uint64]backlog, now time.Time) map[uint64]backlog {
 	list, err := s.Connz(&server.ConnzOptions{Sort: server.ByPending, Limit: math.MaxInt32})
 	if err != nil {
-		return
+		return before
 	}
-	total := 0
+	total, backlogs := 0, map[uint64]backlog{}
 	for i := len(list.Conns) - 1; i >= 0; i-- { // from the smallest
 		c := list.Conns[i]
-		if c.IP == "" { // the adapter's own connections are in the process
+		if c.IP == "" || c.Pending == 0 { // the adapter's own connections are in the process
 			continue
 		}
-		if total += c.Pending; total > limit && s.DisconnectClientByID(c.Cid) == nil {
+		since := now
+		if last, known := before[c.Cid]; known && c.Pending >= last.bytes {
+			since = last.since
+		}
+		backlogs[c.Cid] = backlog{c.Pending, since}
+		if total += c.Pending; total > limit && now.Sub(since) >= unreadPatience && s.DisconnectClientByID(c.Cid) == nil {
 			s.log.log.Warn("a NATS client is disconnected, because it does not read its messages",
 				"address", c.IP, "unread", c.Pending, "limit_of_all", limit)
 		}
 	}
+	return backlogs
 }

@@ -30,12 +30,19 @@ func TestOnlyTheClientThatDoesNotReadIsDisconnected(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer good.Close()
+	var backlogs map[uint64]backlog
+	now := time.Now()
 	for sent := 0; s.NumClients() == 2; sent++ { // the kernel takes the first megabytes
-		if sent == minUnread>>20 {
+		if sent == 60 {
 			t.Fatal("the client is still connected")
 		}
+		if sent >= 16 { // until then no time passes, so it is a burst
+			now = now.Add(unreadPatience)
+		}
 		_, _ = good.Publish("news", make([]byte, 1<<20)), good.FlushTimeout(time.Minute)
-		s.dropUnread(1 << 20)
+		if backlogs = s.dropUnread(1<<20, backlogs, now); sent < 16 && s.NumClients() < 2 {
+			t.Fatal("a burst has disconnected the client")
+		}
 	}
 	if err := good.FlushTimeout(time.Minute); err != nil {
 		t.Errorf("the client that reads: %v", err)
