@@ -182,3 +182,25 @@ func TestServiceSettings(t *testing.T) {
 		}
 	}
 }
+
+// One connection writes without a reply subject, with an inbox for each request, and with its shared inbox.
+func TestWritesOfOneConnectionKeepTheirOrder(t *testing.T) {
+	node, ns := openNode(t, feed.Limits{}), startServer(t, nil)
+	openWriter(t, node).create("/app", "")
+	words := []string{"write:/app/**", "write:/grove/frontends/nats/**", "feed", "read:/app/**"}
+	defer start(t, node, words, map[string]any{"url": ns.ClientURL(), "service": "tree", "requests": true, "elect": false}).stop()
+	conn := connect(t, ns.ClientURL())
+	ask(t, conn, "tree.set", `{"path":"/app"}`)
+	for version := 1; version <= 40; version++ {
+		inbox := ""
+		if version > 20 {
+			inbox = fmt.Sprint("_INBOX.", version)
+		}
+		if err := conn.PublishRequest("tree.set", inbox, fmt.Appendf(nil, `{"path":"/app","version":%d}`, version)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if reply, code := ask(t, conn, "tree.set", `{"path":"/app","version":41}`); code != "" {
+		t.Errorf("a write has passed an earlier one: %v", reply)
+	}
+}

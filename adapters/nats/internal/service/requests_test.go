@@ -18,3 +18,15 @@ func FuzzParseRequest(f *testing.F) {
 		}
 	})
 }
+
+func TestTheScopeOfAWriteCoversItsPaths(t *testing.T) {
+	for body, want := range map[string]string{
+		`{"data":"x","path":"/a/b"}`: "/a/b", `{"path":"a"}`: "", `{`: "",
+		`{"ops":[{"path":"/a/b/c"},{"path":"/a/b"}]}`: "/a/b", `{"ops":[{"path":"/a/b"},{"path":"/a/bc"}]}`: "/a",
+		`{"ops":[{"path":"/a"},{"path":"/b"}]}`: "/",
+	} {
+		if got := scopeOf([]byte(body)); got != want {
+			t.Errorf("%s: %q, want %q", body, got, want)
+		}
+	}
+}

@@ -64,23 +64,25 @@ func Start(ctx context.Context, conn *nats.Conn, c Config) (stop func(), err err
 		Config: c, requests: queue.New(maxWaiting, maxServed), decoded: semaphore.NewWeighted(maxDecoded),
 		sessions: sdk.NewCallerPool(c.Host, sdk.Login{Timeout: sessionTimeout}, maxServed),
 	}
-	s.directory = newDirectory(c.Metadata, func() any {
+	status := func() any {
 		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 		defer cancel()
 		return c.Status(ctx)
-	})
+	}
+	s.directory = newDirectory(c.Metadata, status)
 	var subscriptions []*nats.Subscription
 	keep := func(subscription *nats.Subscription, failed error) {
 		if subscriptions = append(subscriptions, subscription); err == nil {
 			err = failed
 		}
 	}
-	endpoints := map[string]endpoint{"status": func(h *handler, _ []byte) (any, *failure) { return c.Status(h.ctx), nil }}
+	endpoints := map[string]endpoint{}
 	if c.Requests {
 		endpoints["get"], endpoints["list"], endpoints["set"] = (*handler).get, (*handler).list, (*handler).set
 		endpoints["delete"], endpoints["multi"] = (*handler).delete, (*handler).multi
 	}
 	handlers, err := s.directory.handlers()
+	keep(conn.QueueSubscribe(c.Prefix+".status", micro.DefaultQueueGroup, s.statusReceiver(status)))
 	for name, answer := range endpoints {
 		keep(conn.QueueSubscribe(c.Prefix+"."+name, micro.DefaultQueueGroup, s.receiver(ctx, name, answer)))
 	}
@@ -102,6 +104,17 @@ func Start(ctx context.Context, conn *nats.Conn, c Config) (stop func(), err err
 	return stop, nil
 }
 
+// statusReceiver returns the function that answers requests for the status. They skip the queue, which stands still while
+// the cluster does not answer.
+func (s *service) statusReceiver(status func() any) nats.MsgHandler {
+	count := s.directory.add("status", s.Prefix+".status")
+	return func(m *nats.Msg) {
+		started := time.Now()
+		err := respond(m, status(), nil)
+		count(time.Since(started), err)
+	}
+}
+
 // receiver returns the function that queues the requests for an endpoint.
 func (s *service) receiver(ctx context.Context, name string, answer endpoint) nats.MsgHandler {
 	count := s.directory.add(name, s.Prefix+"."+name)
@@ -120,7 +133,11 @@ func (s *service) receiver(ctx context.Context, name string, answer endpoint) na
 			}
 			count(0, full)
 		}
-		s.requests.Add(queue.Request{Msg: m, Serve: serve, Refuse: refuse})
+		r := queue.Request{Msg: m, Serve: serve, Refuse: refuse}
+		if name != "get" && name != "list" {
+			r.Scope = func() string { return scopeOf(m.Data) }
+		}
+		s.requests.Add(r)
 	}
 }
 
