@@ -74,6 +74,17 @@ func (a *account) work(ctx context.Context, extra int) error {
 	return a.set(ctx, sdk.ForWork, a.kept, max(a.extra, extra))
 }
 
+// standBack moves the charge to a new hold before the request waits for a place. The old hold may be the one that can
+// exceed the budget, and the requests that have the places may need that right to finish.
+func (a *account) standBack() {
+	a.charging.Lock()
+	defer a.charging.Unlock()
+	old := a.hold
+	a.hold = a.client.Hold()
+	a.hold.Note(sdk.ForWork, a.kept+a.extra)
+	old.Note(sdk.ForWork, 0)
+}
+
 // finish states that the request keeps nothing but a reply of so many bytes.
 func (a *account) finish(ctx context.Context, reply int) error {
 	a.charging.Lock()

@@ -43,7 +43,7 @@ func (c *call) receive(limit int) error {
 			// Without this, net/http takes a client that waits long for the answer for one that has gone.
 			_ = http.NewResponseController(c.w).SetReadDeadline(time.Time{})
 			c.body = body
-			return c.account.keep(c.ctx, sdk.ForRequest, cap(body))
+			return c.account.keep(c.ctx, sdk.ForWork, cap(body)) // the client has done its part
 		case err != nil:
 			return bad("the body of the request cannot be read: %v", err)
 		}

@@ -119,14 +119,11 @@ func (h *router) take(c *call, route route) (*reply, error) {
 	if own := h.callers[route.class]; route.class != plain && own != nil {
 		c.callers, client.lease = own, c.query.Get("lease")
 	}
-	release, err := h.places[route.class].Take(c.ctx, c.login.address, client)
+	release, err := h.places[route.class].TakeFor(c.ctx, c.login.address, client, cap(c.body), c.account.standBack)
 	if err != nil {
 		return nil, errBusy
 	}
 	defer release()
-	if err := c.account.charge(c.ctx, sdk.ForWork, 0); err != nil {
-		return nil, err
-	}
 	body, err := route.answer(c)
 	if err != nil || body == nil {
 		return nil, err
@@ -136,7 +133,7 @@ func (h *router) take(c *call, route route) (*reply, error) {
 
 // accept reads the sender, the body and the query of a request.
 func (h *router) accept(c *call, route route) error {
-	if err := c.account.charge(c.ctx, sdk.ForRequest, 0); err != nil {
+	if err := c.account.charge(c.ctx, sdk.ForWork, 0); err != nil { // a wait for the login guard is no stall
 		return err
 	}
 	if err := h.logins.identify(c); err != nil {

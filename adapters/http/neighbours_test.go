@@ -289,3 +289,74 @@ func TestUnreadStreams(t *testing.T) {
 		}
 	})
 }
+
+// slowExport is a Subtrees whose exports end when the channel is closed.
+type slowExport struct {
+	http.Subtrees
+	done chan struct{}
+}
+
+func (s slowExport) Export(context.Context, http.Caller, http.ExportOptions) (*http.Exported, error) {
+	<-s.done
+	return &http.Exported{}, nil
+}
+
+// slowGuard admits each login when the channel is closed.
+type slowGuard struct {
+	sdk.LoginGuard
+	done chan struct{}
+}
+
+func (s slowGuard) AdmitPassword(context.Context, sdk.LoginAttempt) error {
+	<-s.done
+	return nil
+}
+
+// TestWaitingIsNoStall: requests wait for a place and for the login guard while others use up the budget. They get their
+// answers, and none keeps the right to exceed the budget while it waits.
+func TestWaitingIsNoStall(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		host, done := budgeted{open(t, core.Config{}), budget.New(8 << 20)}, make(chan struct{})
+		go host.Budget.Run(t.Context())
+		a := serve(t, host, http.Config{Subtrees: slowExport{done: done}, Logins: slowGuard{done: done}})
+		a.begin(get, "/v1/export?path=/")
+		synctest.Wait()
+		waiting := []net.Conn{a.begin("GET /v1/node?path=/ HTTP/1.1\r\nHost: localhost\r\nAuthorization: Basic YTpi\r\n\r\n")}
+		synctest.Wait()
+		for range 2 {
+			host.Budget.Open("other", func(error) {}).Hold().Note(sdk.ForWork, 4<<20)
+		}
+		waiting = append(waiting, a.begin(upload, "GET /v1/export?path=/", strings.Repeat(" ", 1_000_000)))
+		time.Sleep(5 * time.Second)
+		within(t, time.Second, func() { a.ask("PUT", "/v1/data?create=true&path=/big", strings.Repeat("x", 200_000), nil) })
+		close(done)
+		for i, conn := range waiting {
+			if response, err := nethttp.ReadResponse(bufio.NewReader(conn), nil); err != nil || response.StatusCode != 200 {
+				t.Errorf("request %d: %v, %v", i, response, err)
+			}
+		}
+	})
+}
+
+// TestLargeTransactions: a watch gets a transaction that is larger than a client's memory, and a gap for one change that
+// is. It goes on behind both.
+func TestLargeTransactions(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		node := open(t, core.Config{})
+		writer, host := serve(t, node, http.Config{}), budgeted{node, budget.New(1 << 20)}
+		go host.Budget.Run(t.Context())
+		events := serve(t, host, http.Config{}).watch("data=true", "")
+		events.want("ready", "")
+		var ops, want []string
+		for i := range 300 {
+			ops = append(ops, fmt.Sprintf(`{"op":"create","path":"/%d","data":"%s"}`, i, strings.Repeat("x", 1000)))
+			want = append(want, fmt.Sprint("created /", i))
+		}
+		writer.ask("POST", "/v1/multi", `{"ops":[`+strings.Join(ops, ",")+`]}`, nil)
+		events.want("change", strings.Join(want, ", "))
+		writer.ask("PUT", "/v1/data?path=/0", strings.Repeat("x", 300_000), nil)
+		writer.ask("PUT", "/v1/data?path=/1", "x", nil)
+		events.want("gap", "")
+		events.want("change", "changed /1")
+	})
+}

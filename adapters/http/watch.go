@@ -1,6 +1,7 @@
 package http
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -39,17 +40,14 @@ type watching struct {
 	data bool          // the caller wants the data
 	out  []byte        // events that are not sent yet
 
+	partial bool // the client has only a part of an event, so no other can follow
+
 	proved   []sdk.Identity // of the caller
 	filtered bool           // the host leaves out what they may not read
 }
 
-// changed is one transaction in an event, with the changes that the caller may see.
-type changed struct {
-	Zxid    int64        `json:"zxid"`
-	Time    int64        `json:"time"`
-	Session string       `json:"session"`
-	Changes []changeSeen `json:"changes"`
-}
+// changeHead begins the event of a transaction. It takes the zxid, the time and the session; the list of changes follows.
+const changeHead = "id: %[1]d\nevent: change\ndata: " + `{"zxid":%[1]d,"time":%d,"session":%q,"changes":[`
 
 // changeSeen is what has happened to one node.
 type changeSeen struct {
@@ -93,7 +91,7 @@ func (h watches) watch(c *call) (any, error) {
 	c.beginEvents()
 	if err := w.run(newest); err != nil && ctx.Err() == nil {
 		c.log.Debug("a client that watches is gone", "error", err)
-		if f, refused := errors.AsType[*failure](err); refused {
+		if f, refused := errors.AsType[*failure](err); refused && !w.partial {
 			c.askToReconnect(f)
 		}
 	}
@@ -193,22 +191,11 @@ func (w *watching) follow(feed sdk.Feed) error {
 }
 
 // tell sends transactions. If the client sees no change of the last one, it gets the place.
-func (w *watching) tell(batch []sdk.Transaction) error {
+func (w *watching) tell(batch []sdk.Transaction) (err error) {
 	sent := false
 	for i := range batch {
-		t := &batch[i]
-		w.want.From = t.Zxid
-		if err := w.call.account.charge(w.ctx, sdk.ForWork, w.cost(t)); err != nil {
-			return err
-		}
-		seen, err := w.seen(t)
-		if err != nil {
-			return err
-		}
-		if sent = len(seen) > 0; !sent {
-			continue
-		}
-		if err := w.send("change", t.Zxid, changed{t.Zxid, t.Time, sessionID(t.Session), seen}); err != nil {
+		w.want.From = batch[i].Zxid
+		if sent, err = w.sendChanges(&batch[i]); err != nil {
 			return err
 		}
 	}
@@ -229,42 +216,85 @@ func (w *watching) send(event string, id int64, v any) error {
 	return w.flush()
 }
 
-// flush sends the events that send has collected.
+// sendChanges sends the event of a transaction, and reports whether there is one. It encodes one change at a time, so the
+// event can be larger than a client's memory. If even one change is too large for that, the client gets a gap.
+func (w *watching) sendChanges(t *sdk.Transaction) (sent bool, err error) {
+	cost := w.cost(t)
+	if err := w.call.account.charge(w.ctx, sdk.ForWork, cost); err != nil {
+		if w.ctx.Err() != nil {
+			return false, err
+		}
+		return true, w.send("gap", t.Zxid, place{t.Zxid})
+	}
+	for i := range t.Changes {
+		seen, may, err := w.seen(&t.Changes[i])
+		if err != nil {
+			return false, err
+		} else if !may {
+			continue
+		}
+		if sent {
+			w.out = append(w.out, ',')
+		} else {
+			w.out, sent = fmt.Appendf(w.out, changeHead, t.Zxid, t.Time, sessionID(t.Session)), true
+		}
+		text, _ := json.Marshal(seen) // strings, bytes and numbers always marshal
+		if w.out = append(w.out, text...); len(w.out) < eventChunk {
+			continue
+		}
+		if i == len(t.Changes)-1 { // the end of the event goes with it
+			break
+		}
+		if err := w.flush(); err != nil {
+			return false, err
+		}
+		if err := w.call.account.charge(w.ctx, sdk.ForWork, cost); err != nil {
+			return false, err
+		}
+	}
+	if sent {
+		w.out = append(w.out, "]}\n\n"...)
+	}
+	if len(w.out) >= eventChunk {
+		err = w.flush()
+	}
+	return sent, err
+}
+
+// flush sends what is collected.
 func (w *watching) flush() error {
 	out := w.out
 	w.out = nil
-	return w.call.writeEvents(out)
+	err := w.call.writeEvents(out)
+	if len(out) > 0 {
+		w.partial = !bytes.HasSuffix(out, []byte("\n\n")) || w.partial && err != nil
+	}
+	return err
 }
 
-// cost returns the bytes that it takes to encode a transaction.
-func (w *watching) cost(t *sdk.Transaction) (size int) {
+// cost returns the bytes that it takes to encode the largest change of a transaction.
+func (w *watching) cost(t *sdk.Transaction) (largest int) {
 	for i := range t.Changes {
-		if size += 64 + len(t.Changes[i].Path); w.data {
+		size := 64 + len(t.Changes[i].Path)
+		if w.data {
 			size += len(t.Changes[i].Data)
 		}
+		largest = max(largest, size)
 	}
-	return replyFactor * size
+	return replyFactor * largest
 }
 
-// seen returns the changes that the caller may learn of, with the data if it wants that.
-func (w *watching) seen(t *sdk.Transaction) (list []changeSeen, err error) {
-	for i := range t.Changes {
-		change := &t.Changes[i]
-		unchecked := change.Private && !w.filtered // a program has wrapped the host in a type that is no sdk.IdentityReader
-		if unchecked {
-			may, err := w.call.mayLearn(change.Path)
-			if err != nil {
-				return nil, err
-			}
-			if !may {
-				continue
-			}
+// seen returns a change, with the data if the caller wants that, and reports whether the caller may learn of it.
+func (w *watching) seen(change *sdk.Change) (seen changeSeen, may bool, err error) {
+	unchecked := change.Private && !w.filtered // a program has wrapped the host in a type that is no sdk.IdentityReader
+	if unchecked {
+		if may, err := w.call.mayLearn(change.Path); err != nil || !may {
+			return seen, false, err
 		}
-		seen := changeSeen{Kind: change.Kind.String(), Path: change.Path, Version: change.Version}
-		if w.data && !unchecked && (change.Kind == sdk.Created || change.Kind == sdk.Changed) {
-			seen.shown = show(change.Data, false)
-		}
-		list = append(list, seen)
 	}
-	return list, nil
+	seen = changeSeen{Kind: change.Kind.String(), Path: change.Path, Version: change.Version}
+	if w.data && !unchecked && (change.Kind == sdk.Created || change.Kind == sdk.Changed) {
+		seen.shown = show(change.Data, false)
+	}
+	return seen, true, nil
 }

@@ -11,8 +11,16 @@ import (
 	"cmp"
 	"container/list"
 	"context"
+	"errors"
 	"sync"
 )
+
+const (
+	maxWaiting = 8 << 20 // bytes of the waiting bodies of one client; an address may have twice as many
+	leastBody  = 8 << 10 // bytes with which a smaller body counts, which limits the number of requests
+)
+
+var errCrowded = errors.New("too many requests of this client wait")
 
 // Pool has a number of places. Many goroutines may use it at once.
 type Pool struct {
@@ -34,6 +42,7 @@ type share struct {
 	key
 	held     int
 	requests int    // that have or want a place
+	bytes    int    // of the bodies that wait
 	turn     uint64 // the clock when it came, or when it last gave a place back
 
 	ofAddress *share    // of a client
@@ -45,18 +54,24 @@ func New(size int) *Pool {
 	return &Pool{free: size, shares: make(map[key]*share), waiting: make(map[*share]struct{})}
 }
 
-// Take waits for a place, or returns the error of ctx. The login is a comparable value that is not nil. The request calls
-// release when it is done; further calls have no effect.
+// Take calls TakeFor for a request without a body.
 func (p *Pool) Take(ctx context.Context, address string, login any) (release func(), err error) {
+	return p.TakeFor(ctx, address, login, 0, func() {})
+}
+
+// TakeFor returns a place for a request whose body has so many bytes. If it has to wait, it calls waits first. It fails when
+// ctx ends, or at once if too much of the client or its address waits. The login is a comparable value that is not nil. The
+// request calls release when it is done; further calls have no effect.
+func (p *Pool) TakeFor(ctx context.Context, address string, login any, body int, waits func()) (release func(), err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	client := p.enter(key{address, login})
 	client.ofAddress = p.enter(key{address: address})
 	if p.mayTake(client) {
 		p.take(client)
-	} else if !p.wait(ctx, client) {
+	} else if err := p.wait(ctx, client, min(max(body, leastBody), maxWaiting), waits); err != nil {
 		p.leave(client)
-		return nil, ctx.Err()
+		return nil, err
 	}
 	return sync.OnceFunc(func() { p.release(client) }), nil
 }
@@ -113,23 +128,30 @@ func (p *Pool) take(client *share) {
 	client.ofAddress.held++
 }
 
-// wait releases mu until the request has a place or ctx ends, and reports whether it has one.
-func (p *Pool) wait(ctx context.Context, client *share) bool {
+// wait releases mu until the request has a place or ctx ends. It returns nil if the request has one.
+func (p *Pool) wait(ctx context.Context, client *share, bytes int, waits func()) error {
+	address := client.ofAddress
+	if client.bytes+bytes > maxWaiting || address.bytes+bytes > 2*maxWaiting {
+		return errCrowded
+	}
+	client.bytes, address.bytes = client.bytes+bytes, address.bytes+bytes
 	granted := make(chan struct{})
 	entry := client.queue.PushBack(granted)
 	p.waiting[client] = struct{}{}
 	p.mu.Unlock()
+	waits()
 	select {
 	case <-granted:
 	case <-ctx.Done():
 	}
 	p.mu.Lock()
+	client.bytes, address.bytes = client.bytes-bytes, address.bytes-bytes
 	select {
 	case <-granted:
-		return true
+		return nil
 	default:
 		p.dequeue(client, entry)
-		return false
+		return ctx.Err()
 	}
 }
 

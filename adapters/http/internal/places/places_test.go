@@ -63,3 +63,23 @@ func TestTurns(t *testing.T) {
 		}
 	})
 }
+
+// TestWaitingBodies: the bodies that wait are limited for a client and for its address.
+func TestWaitingBodies(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := New(1)
+		tryTake(p, "a", "ann")
+		var got []int
+		for _, client := range []string{"a/ann", "a/bob", "a/eve", "b/joe"} {
+			waiting := make(chan struct{}, 10)
+			for range cap(waiting) {
+				go func() { _, _ = p.TakeFor(t.Context(), client[:1], client[2:], 1<<20, func() { waiting <- struct{}{} }) }()
+			}
+			synctest.Wait()
+			got = append(got, len(waiting))
+		}
+		if !slices.Equal(got, []int{8, 8, 0, 8}) {
+			t.Errorf("%v requests wait", got)
+		}
+	})
+}
