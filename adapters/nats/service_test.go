@@ -192,11 +192,11 @@ func TestWritesOfOneConnectionKeepTheirOrder(t *testing.T) {
 	conn := connect(t, ns.ClientURL())
 	ask(t, conn, "tree.set", `{"path":"/app"}`)
 	for version := 1; version <= 40; version++ {
-		inbox := ""
+		inbox, body := "", fmt.Appendf(nil, `{"path":"/app","version":%d}`, version)
 		if version > 20 {
 			inbox = fmt.Sprint("_INBOX.", version)
 		}
-		if err := conn.PublishRequest("tree.set", inbox, fmt.Appendf(nil, `{"path":"/app","version":%d}`, version)); err != nil {
+		if err := conn.PublishMsg(&client.Msg{Subject: "tree.set", Reply: inbox, Data: body}); err != nil {
 			t.Fatal(err)
 		}
 	}
