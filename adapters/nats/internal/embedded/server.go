@@ -18,10 +18,11 @@ import (
 )
 
 const (
-	maxPayload   = 8 << 20 // larger than any node that the tree accepts, so that no body is truncated
-	syncInterval = 5 * time.Second
-	startTimeout = 10 * time.Second
-	loginTimeout = 10 * time.Second // for a client's TLS handshake, and then for its login; a busy machine can exceed the default of 2 s
+	maxPayload       = 8 << 20 // larger than any node that the tree accepts, so that no body is truncated
+	maxSubscriptions = 50_000  // of one connection
+	syncInterval     = 5 * time.Second
+	startTimeout     = 10 * time.Second
+	loginTimeout     = 10 * time.Second // for a client's TLS handshake, and then for its login; a busy machine can exceed the default of 2 s
 )
 
 // Config describes a server. Errors name its fields by their keys in the adapter's settings.
@@ -172,7 +173,7 @@ func (c Config) options() (*server.Options, error) {
 		return nil, fmt.Errorf("listen: %q has no port number", c.Listen)
 	}
 	options := &server.Options{
-		ServerName: "grove", Host: host, Port: int(port), NoSigs: true, MaxPayload: maxPayload,
+		ServerName: "grove", Host: host, Port: int(port), NoSigs: true, MaxSubs: maxSubscriptions, MaxPayload: maxPayload,
 		JetStream: c.JetStream, StoreDir: c.StoreDir, SyncInterval: syncInterval, DisableJetStreamBanner: true,
 		JetStreamMaxStore: noStoreLimit, JetStreamKey: c.Key, JetStreamCipher: server.ChaCha,
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"strings"
 	"testing"
 	"time"
 
@@ -46,5 +47,29 @@ func TestOnlyTheClientThatDoesNotReadIsDisconnected(t *testing.T) {
 	}
 	if err := good.FlushTimeout(time.Minute); err != nil {
 		t.Errorf("the client that reads: %v", err)
+	}
+}
+
+func TestTheSubscriptionsOfAConnectionAreLimited(t *testing.T) {
+	s, err := Start(Config{Listen: "127.0.0.1:0", Subject: "grove"}, slog.New(slog.DiscardHandler), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Stop()
+	conn, err := net.Dial("tcp", s.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	text := []byte("CONNECT {\"verbose\":false}\r\n")
+	for i := range maxSubscriptions + 1 {
+		text = fmt.Appendf(text, "SUB news %d\r\n", i)
+	}
+	fmt.Fprintf(conn, "%sPING\r\n", text)
+	lines := bufio.NewScanner(conn)
+	for lines.Scan() && lines.Text() != "PONG" && !strings.HasPrefix(lines.Text(), "-ERR") {
+	}
+	if !strings.Contains(lines.Text(), "maximum subscriptions exceeded") {
+		t.Errorf("the server answers %q", lines.Text())
 	}
 }
