@@ -63,33 +63,40 @@ func endOf(t *testing.T, session sdk.Session) error {
 }
 
 func TestTheGateEndsOnlyTheSessionThatHoldsTooMuchAtTheBorder(t *testing.T) {
-	for reason, ops := range map[string][]sdk.Op{
-		"replies and events that it has not read": {{Watch: true, Path: strings.Repeat("x", 1<<20), Version: 5 << 20}}, // the event fills the window
-		"a request that it has not finished":      {{}, {Data: make([]byte, 5<<20)}},
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			core := newGatedCore(t)
-			core.hold = make(chan struct{})
-			host, _ := connect(t, core)
-			greedy, other := openGated(t, host), openGated(t, host)
-			for i := range ops {
-				_ = greedy.Submit(t.Context(), 0, &ops[i])
-			}
-			if ops[0].Watch {
-				core.hold <- struct{}{}
-			}
-			time.Sleep(2 * time.Second)
-			if err := endOf(t, greedy); !errors.Is(err, sdk.ErrSessionClosed) || !strings.Contains(err.Error(), reason) {
-				t.Errorf("the session has ended with %q, want %q", err, reason)
-			}
-			close(core.hold)
-			_ = other.Submit(t.Context(), 0, &sdk.Op{Version: 1 << 20})
-			collect(t, 1, other.Next)
-			if synctest.Wait(); core.budget.Used(sdk.ForReply)+core.budget.Used(sdk.ForRequest) != 0 {
-				t.Error("the border still holds memory")
-			}
-		})
-	}
+	synctest.Test(t, func(t *testing.T) {
+		const reason = "replies and events that it has not read"
+		core := newGatedCore(t)
+		host, _ := connect(t, core)
+		greedy, other := openGated(t, host), openGated(t, host)
+		// The event fills the window.
+		_ = greedy.Submit(t.Context(), 0, &sdk.Op{Watch: true, Path: strings.Repeat("x", 1<<20), Version: 5 << 20})
+		time.Sleep(2 * time.Second)
+		if err := endOf(t, greedy); !errors.Is(err, sdk.ErrSessionClosed) || !strings.Contains(err.Error(), reason) {
+			t.Errorf("the session has ended with %q, want %q", err, reason)
+		}
+		_ = other.Submit(t.Context(), 0, &sdk.Op{Version: 1 << 20})
+		collect(t, 1, other.Next)
+		if synctest.Wait(); core.budget.Used(sdk.ForReply)+core.budget.Used(sdk.ForWork) != 0 {
+			t.Error("the border still holds memory")
+		}
+	})
+}
+
+func TestASessionThatTheServerDelaysHasNotStalled(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		core := newGatedCore(t)
+		core.hold = make(chan struct{})
+		host, _ := connect(t, core)
+		session := openGated(t, host)
+		_ = session.Submit(t.Context(), 0, &sdk.Op{})
+		_ = session.Submit(t.Context(), 0, &sdk.Op{Data: make([]byte, 5<<20)})
+		time.Sleep(5 * time.Second)
+		if held := core.budget.Used(sdk.ForWork); held != 5<<20 {
+			t.Errorf("the operation that waits counts with %d bytes", held)
+		}
+		close(core.hold)
+		collect(t, 2, session.Next)
+	})
 }
 
 func TestTheGateEndsAPluginThatStallsInALargeFrame(t *testing.T) {

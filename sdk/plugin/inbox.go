@@ -34,7 +34,7 @@ func (b *inbox) charge(hold sdk.Hold) {
 // addCost changes the cost. The caller holds mu.
 func (b *inbox) addCost(bytes int) {
 	if b.cost += bytes; b.hold != nil {
-		b.hold.Note(sdk.ForRequest, b.cost)
+		b.hold.Note(sdk.ForWork, b.cost) // the operations are complete, and wait for the server
 	}
 }
 
