@@ -122,3 +122,20 @@ func TestUnreadSmallRepliesCount(t *testing.T) {
 		}
 	})
 }
+
+// One reply that is just within the limit of a client may take its time while the server has memory left.
+func TestOneLargeReplyMayBeReadLate(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		cfg := patientCore
+		cfg.ClientMemory = 16 << 20
+		node, _ := open(t, cfg)
+		address, _ := serve(t, node, zookeeper.Config{})
+		c := patientClient(t, address)
+		c.must(sdk.OK, sdk.Op{Kind: sdk.OpSetData, Path: c.create("/a", sdk.ModePersistent), Data: make([]byte, 930_000), Version: sdk.AnyVersion})
+		c.ask(1, sdk.Op{Kind: sdk.OpMultiRead, Ops: slices.Repeat([]sdk.Op{{Kind: sdk.OpGetData, Path: "/a"}}, 9)})
+		<-time.After(3 * time.Second)
+		if held := node.GateStats().Memory[sdk.ForReply]; held>>20 != 7 {
+			t.Errorf("the server holds %d bytes, and has counted %v", held, node.GateStats().Frontends["zookeeper"].Limited)
+		}
+	})
+}

@@ -155,14 +155,14 @@ func (o *outlet) write(b *batch, n int, flush func(*batch) error) error {
 	defer o.taken.Note(sdk.ForReply, 0)
 	for i := range b.messages[:n] {
 		size := encodedSize(b.messages[i : i+1])
-		if left -= size; size > fullBatch || len(b.out)+size >= fullBatch { // the session no longer counts the messages
-			o.taken.Note(sdk.ForReply, left+len(b.out)+min(size, fullBatch))
-		}
-		if size > fullBatch {
+		if left -= size; size > fullBatch { // the session no longer counts the messages
+			o.taken.Note(sdk.ForReply, left+len(b.out))
 			if err := o.await(o.encoded, sdk.ForReply, size); err != nil {
 				return err
 			}
 			b.out = slices.Grow(b.out, size)
+		} else if len(b.out)+size >= fullBatch {
+			o.taken.Note(sdk.ForReply, left+len(b.out)+size)
 		}
 		last := b.append(&b.messages[i])
 		switch m := &b.messages[i]; {
