@@ -1,10 +1,13 @@
 package etcd_test
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"fmt"
+	"io"
 	"net"
+	"net/http"
 	"strings"
 	"sync"
 	"testing"
@@ -33,6 +36,7 @@ type neighbour struct {
 
 	mu     sync.Mutex // guards the fields below
 	deaf   bool
+	rate   int // bytes that it reads in a second; 0: no limit
 	toSend int // bytes until it stalls; negative: no limit
 	closed chan struct{}
 }
@@ -56,11 +60,15 @@ func (n *neighbour) stall(deaf bool, toSend int) {
 
 func (n *neighbour) Read(p []byte) (int, error) {
 	n.mu.Lock()
-	deaf := n.deaf
+	deaf, rate := n.deaf, n.rate
 	if n.mu.Unlock(); deaf {
 		<-n.closed
 	}
-	return n.Conn.Read(p)
+	read, err := n.Conn.Read(p)
+	if rate > 0 {
+		time.Sleep(time.Duration(read) * time.Second / time.Duration(rate))
+	}
+	return read, err
 }
 
 func (n *neighbour) Write(p []byte) (int, error) {
@@ -174,6 +182,51 @@ func TestAClientThatReadsGetsMoreThanItsShareInTurn(t *testing.T) {
 		expect(t, "asking for all keys five times", status.Convert(err).Message(), "etcdserver: the reply would take 40 MiB, and the limit is 32 MiB")
 		synctest.Wait()
 		expect(t, "bytes beside the connections", f.metric("etcd_client_bytes", "")-f.metric("etcd_client_bytes", "state"), 0)
+	})
+}
+
+func TestAClientThatReadsSteadilyGetsAReplyBeyondItsLimit(t *testing.T) {
+	for _, rate := range []int{3 << 20, 100 << 10} {
+		simtest.Run(t, func(t *testing.T) {
+			f := serve(t, openNode(t), smallBudget)
+			for i := range 5 {
+				f.put(fmt.Sprint(i), strings.Repeat("x", 1<<20), 0)
+			}
+			n := f.neighbour()
+			n.mu.Lock()
+			n.rate = rate
+			n.mu.Unlock()
+			expect(t, "keys", len(must(n.Range(t.Context(), &pb.RangeRequest{Key: allKeys, RangeEnd: allKeys})).Kvs), 5)
+
+			plain := &neighbour{rate: rate, Conn: simtest.Dial(t, strings.TrimPrefix(f.url, "http://"))}
+			const body = `{"key":"AA==","range_end":"AA=="}`
+			go fmt.Fprintf(plain.Conn, "POST /v3/kv/range HTTP/1.1\r\nHost: etcd\r\nContent-Length: %d\r\n\r\n%s", len(body), body)
+			reply := must(http.ReadResponse(bufio.NewReader(plain), nil))
+			expect(t, "MiB of JSON", must(io.Copy(io.Discard, reply.Body))>>20, 6)
+		})
+	}
+}
+
+func TestAClientAtItsLimitOfWatchersKeepsItsLeases(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		f := serve(t, openNode(t), map[string]any{"max_client_memory": 1 << 20})
+		n, lease := f.neighbour(), f.grant()
+		before, watches := must(n.LeaseKeepAlive(t.Context())), must(pb.NewWatchClient(n.conn).Watch(t.Context()))
+		create := &pb.WatchRequest_CreateRequest{CreateRequest: &pb.WatchCreateRequest{Key: []byte("k")}}
+		for full := false; !full; full = must(watches.Recv()).Canceled {
+			_ = watches.Send(&pb.WatchRequest{RequestUnion: create})
+		}
+		_, err := n.Range(t.Context(), &pb.RangeRequest{Key: []byte("k")})
+		expect(t, "the error of another call", status.Code(err), codes.ResourceExhausted)
+		for _, renewals := range []pb.Lease_LeaseKeepAliveClient{before, must(n.LeaseKeepAlive(t.Context()))} {
+			for range 100 { // more than the reserve has room for
+				_ = renewals.Send(&pb.LeaseKeepAliveRequest{ID: lease})
+			}
+			for range 100 {
+				expect(t, "the time to live", must(renewals.Recv()).TTL, 3600)
+			}
+		}
+		must(n.LeaseRevoke(t.Context(), &pb.LeaseRevokeRequest{ID: lease}))
 	})
 }
 

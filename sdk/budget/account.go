@@ -3,6 +3,7 @@ package budget
 import (
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -39,13 +40,15 @@ type Account struct {
 	number     uint64 // older accounts have lower ones
 	address    string
 	disconnect func(error)
+	sent       atomic.Int64 // see Sent
 
 	// The budget's lock guards the rest.
-	held    usage
-	waiting int       // calls of Set
-	since   time.Time // from when the client has had the time to free the bytes in due
-	due     int64     // bytes in transit that it has to free before since moves on
-	err     error     // why the account is closed
+	held       usage
+	waiting    int       // calls of Set
+	since      time.Time // from when the client has had the time to free the bytes in due
+	due        int64     // bytes in transit that it has to free before since moves on
+	sentBefore int64     // the value of sent when due was set
+	err        error     // why the account is closed
 }
 
 // Open returns an account for a client at an address, which may be "". Run calls disconnect at most once, with an
@@ -53,6 +56,10 @@ type Account struct {
 func (b *Budget) Open(address string, disconnect func(why error)) *Account {
 	return &Account{budget: b, number: b.accounts.Add(1), address: address, disconnect: disconnect}
 }
+
+// Sent notes that the client's connection has taken so many bytes. They give the client more time for a large reply, whose
+// memory is free only after its last byte. The call is cheap.
+func (a *Account) Sent(bytes int) { a.sent.Add(int64(bytes)) }
 
 // Close frees all holds of the account. They count nothing afterwards.
 func (a *Account) Close() {
@@ -86,7 +93,7 @@ func (a *Account) add(use sdk.MemoryUse, bytes int64) {
 	b.used[use] += bytes
 	now := a.held.inTransit()
 	if a.due -= max(before-now, 0); a.due <= 0 && now > 0 {
-		a.since, a.due = time.Now(), now
+		a.since, a.due, a.sentBefore = time.Now(), now, a.sent.Load()
 	}
 	if a.held == (usage{}) {
 		delete(b.holders, a)
@@ -106,5 +113,16 @@ func (a *Account) add(use sdk.MemoryUse, bytes int64) {
 
 // stalled reports whether the client has kept a request or replies too long. A client that waits for the budget has not.
 func (a *Account) stalled(now time.Time) bool {
-	return a.held.inTransit() > 0 && a.waiting == 0 && now.Sub(a.since) >= stallTime
+	return a.held.inTransit() > 0 && a.waiting == 0 && now.Sub(a.since) >= stallTime+a.readingTime()
+}
+
+// readingTime returns the time that the client has earned by reading. It earns less while others need the memory, and nothing
+// for more bytes than its replies have.
+func (a *Account) readingTime() time.Duration {
+	b, rate := a.budget, float64(slowRate)
+	if len(b.waiters) > 0 || b.used.total()-a.held.total() >= b.limit {
+		rate = fastRate
+	}
+	read := min(a.sent.Load()-a.sentBefore, a.held[sdk.ForReply])
+	return time.Duration(float64(read) / rate * float64(time.Second))
 }

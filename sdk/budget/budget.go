@@ -10,7 +10,7 @@
 //     smaller holds and older clients come first.
 //   - One hold at a time may exceed the budget, because the clients that wait could hold all of it.
 //   - While the budget is used up, it disconnects clients that have stalled: they have kept a request or replies for a
-//     second.
+//     second. A client that reads a large reply has longer; see [Account.Sent].
 //   - Watches and identities may take three quarters of the budget. Beyond that it disconnects clients too.
 //
 // Among the clients that it may disconnect, the budget chooses the address that holds most, and there the client that holds
@@ -33,6 +33,9 @@ import (
 const (
 	unit  = 16 << 10 // bytes in which holds count
 	small = 64 << 10 // bytes of the largest hold that never waits
+
+	slowRate = 32 << 10 // bytes with which a client that reads earns a second
+	fastRate = 4 << 20  // the same while others need the memory
 
 	stallTime     = time.Second            // after which a client that keeps a request or replies has stalled
 	reclaimPeriod = 100 * time.Millisecond // between two searches for clients to disconnect

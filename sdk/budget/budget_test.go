@@ -203,3 +203,25 @@ func TestCrowdThatStallsComesLast(t *testing.T) {
 		}
 	})
 }
+
+// A slow reader keeps a reply beyond its limit until another client has to wait for the memory.
+func TestReadingEarnsTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := budget.New(8 * mib)
+		go b.Run(t.Context())
+		account := b.Open("a", func(error) {})
+		account.Hold().Note(sdk.ForReply, 9*mib)
+		for range 20 {
+			account.Sent(32 << 10)
+			time.Sleep(time.Second / 2)
+		}
+		if b.Used(sdk.ForReply) == 0 {
+			t.Fatal("the reader is disconnected though nobody needs its memory")
+		}
+		start := time.Now()
+		connect(b, "b").mustSet(t, sdk.ForWork, mib) // takes the overdraft
+		if connect(b, "c").mustSet(t, sdk.ForWork, mib); time.Since(start) > time.Second {
+			t.Errorf("another client has waited %v", time.Since(start))
+		}
+	})
+}

@@ -18,6 +18,7 @@ const streamBuffers = 128 << 10
 // Call is the memory of one request or stream. One goroutine may receive while another answers.
 type Call struct {
 	*Client
+	urgent bool // it may use the client's reserve
 
 	mu       sync.Mutex // guards the fields below
 	kept     int        // its part of the client's
@@ -30,11 +31,14 @@ type Call struct {
 
 type callKey struct{}
 
-// Begin starts a call, and returns a context that has it. The peer in ctx must have the remote address of a connection from
-// [Clients.Admit]. The call must be ended. The errors here and below are those of gRPC.
-func Begin(ctx context.Context) (context.Context, *Call, error) {
+// urgentMethods keep or release leases and locks. A client has a reserve for them, which its other calls cannot take.
+var urgentMethods = map[string]bool{"LeaseKeepAlive": true, "LeaseRevoke": true, "Unlock": true, "Resign": true}
+
+// Begin starts a call of a method, and returns a context that has it. The peer in ctx must have the remote address of a
+// connection from [Clients.Admit]. The call must be ended. The errors here and below are those of gRPC.
+func Begin(ctx context.Context, method string) (context.Context, *Call, error) {
 	from, _ := peer.FromContext(ctx)
-	c := &Call{Client: from.Addr.(address).client}
+	c := &Call{Client: from.Addr.(address).client, urgent: urgentMethods[method]}
 	if err := c.Keep(callBytes); err != nil {
 		return ctx, nil, err
 	}
@@ -68,7 +72,10 @@ func (c *Call) End() {
 // Keep counts bytes until the call ends, or frees them if they are negative. It fails beyond the client's limit.
 func (c *Call) Keep(bytes int) error {
 	limit := c.all.budget.ClientLimit() / 2
-	if bytes > 0 && c.Client.kept.bytes.Load()+c.unread.bytes.Load()+int64(bytes) > limit {
+	if c.urgent {
+		limit += limit / 2
+	}
+	if bytes > 0 && c.held()+int64(bytes) > limit {
 		c.all.refused.Add(1)
 		return status.Errorf(codes.ResourceExhausted,
 			"etcdserver: too many requests: the calls, watchers and unread replies of one connection may take %d KiB", limit>>10)
@@ -81,6 +88,12 @@ func (c *Call) Keep(bytes int) error {
 	}
 	return nil
 }
+
+// Crowded reports whether the client has used half of its reserve. An urgent call then leaves the rest to the others.
+func (c *Call) Crowded() bool { return c.held() > c.all.budget.ClientLimit()/8*5 }
+
+// held returns the client's bytes that Keep limits.
+func (c *Call) held() int64 { return c.Client.kept.bytes.Load() + c.unread.bytes.Load() }
 
 // Receive waits until there is room for the rest of a large request, of which the frontend has read [Small] bytes.
 func (c *Call) Receive(ctx context.Context, size int) error {

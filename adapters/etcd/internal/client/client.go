@@ -4,8 +4,10 @@ import (
 	"context"
 	"log/slog"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"golang.org/x/sync/semaphore"
 
@@ -21,6 +23,9 @@ const (
 	connectionBytes = 32 << 10 // goroutines and buffers
 	callBytes       = 10 << 10 // goroutines and headers
 )
+
+// writeStep limits the bytes of one write to a connection.
+const writeStep = 32 << 10
 
 // What the writes of one client may have in flight. Another client's write shares the log with no more than this.
 const (
@@ -58,6 +63,8 @@ func (all *Clients) Metrics() []sdk.Metric {
 type Client struct {
 	// Writes counts the client's writes in flight, WriteBytes their values, and Exclusive the one that may hold back others.
 	Writes, WriteBytes, Exclusive *semaphore.Weighted
+	// NextExclusive is the time before which no write of the client may hold back others. Exclusive guards it.
+	NextExclusive time.Time
 
 	all               *Clients
 	account           *budget.Account
@@ -101,6 +108,18 @@ type address struct {
 }
 
 func (c conn) RemoteAddr() net.Addr { return c.remote }
+
+// Write writes in steps, so that the budget sees a client read a large reply.
+func (c conn) Write(p []byte) (written int, err error) {
+	for step := range slices.Chunk(p, writeStep) {
+		n, err := c.Conn.Write(step)
+		c.remote.client.account.Sent(n)
+		if written += n; err != nil {
+			return written, err
+		}
+	}
+	return written, nil
+}
 
 func (c conn) Close() error {
 	c.remote.client.account.Close()

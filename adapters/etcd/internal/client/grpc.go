@@ -53,7 +53,7 @@ func (r Registrar) RegisterService(description *grpc.ServiceDesc, service any) {
 	counted.Methods, counted.Streams = nil, nil
 	add := func(method grpc.StreamDesc, serve func(*stream) error) {
 		method.Handler = func(_ any, raw grpc.ServerStream) error {
-			ctx, call, err := Begin(raw.Context())
+			ctx, call, err := Begin(raw.Context(), method.StreamName)
 			if err != nil {
 				return err
 			}

@@ -72,7 +72,7 @@ func (g *Gateway) handle(method string, handler http.HandlerFunc) {
 	}
 	withMetadata := func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
-		ctx, call, err := client.Begin(r.Context())
+		ctx, call, err := client.Begin(r.Context(), string(descriptor.Name()))
 		if err != nil {
 			writeError(w, err)
 			return

@@ -16,7 +16,9 @@ const (
 	exclusiveEvery = 4
 	// A write waits no longer for that, because the gate may slow down the client that is in the way.
 	maxHoldBack = 250 * time.Millisecond
-	allWrites   = math.MaxInt32 // the weight of a write that holds back the others
+	// A client whose write has held back the others for so long may not do that again for exclusivePause.
+	exclusivePause = 5 * time.Second
+	allWrites      = math.MaxInt32 // the weight of a write that holds back the others
 
 	// maxInFlight limits the bytes of the new and the previous values in the writes that the mirror does not have yet.
 	// Without it, a burst of large values would push changes out of the feed before the mirrors have read them.
@@ -37,21 +39,46 @@ func newTraffic() traffic {
 
 // enter waits until a write may make an attempt after so many conflicts. The caller must call leave afterwards.
 func (t traffic) enter(ctx context.Context, own *client.Client, conflicts int) (leave func(), err error) {
-	share, weight := own.Writes, int64(1)
 	if conflicts%exclusiveEvery == exclusiveEvery-1 {
-		share, weight = own.Exclusive, allWrites
+		if err := own.Exclusive.Acquire(ctx, 1); err != nil {
+			return nil, err
+		}
+		if !time.Now().Before(own.NextExclusive) {
+			return t.holdBack(ctx, own), nil
+		}
+		own.Exclusive.Release(1)
 	}
-	if err := share.Acquire(ctx, 1); err != nil {
+	if err := own.Writes.Acquire(ctx, 1); err != nil {
 		return nil, err
 	}
-	if !t.writing.TryAcquire(weight) {
-		ctx, cancel := context.WithTimeout(ctx, maxHoldBack)
-		defer cancel()
-		if t.writing.Acquire(ctx, weight) != nil {
-			weight = 0
+	weight := t.acquire(ctx, 1)
+	return func() { t.writing.Release(weight); own.Writes.Release(1) }, nil
+}
+
+// holdBack is enter for a write that has acquired own.Exclusive.
+func (t traffic) holdBack(ctx context.Context, own *client.Client) (leave func()) {
+	start := time.Now()
+	weight := t.acquire(ctx, allWrites)
+	return func() {
+		if time.Since(start) >= maxHoldBack {
+			own.NextExclusive = time.Now().Add(exclusivePause)
 		}
+		t.writing.Release(weight)
+		own.Exclusive.Release(1)
 	}
-	return func() { t.writing.Release(weight); share.Release(1) }, nil
+}
+
+// acquire takes a weight of writing and returns it. It returns 0 if that takes longer than maxHoldBack.
+func (t traffic) acquire(ctx context.Context, weight int64) int64 {
+	if t.writing.TryAcquire(weight) {
+		return weight
+	}
+	ctx, cancel := context.WithTimeout(ctx, maxHoldBack)
+	defer cancel()
+	if t.writing.Acquire(ctx, weight) != nil {
+		return 0
+	}
+	return weight
 }
 
 // send waits until there is room for the values of a write. The caller must call done, unless there is an error.

@@ -128,6 +128,9 @@ func (s *Service) receive(
 			return err
 		}
 		places <- struct{}{}
+		if call.Crowded() {
+			renewing.Wait() // the earlier renewals make room
+		}
 		if err := call.Keep(renewalBytes); err != nil {
 			return err
 		}
