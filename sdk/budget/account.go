@@ -116,8 +116,8 @@ func (a *Account) stalled(now time.Time) bool {
 	return a.held.inTransit() > 0 && a.waiting == 0 && now.Sub(a.since) >= stallTime+a.readingTime()
 }
 
-// readingTime returns the time that the client has earned by reading. It earns less while others need the memory, and nothing
-// for more bytes than its replies have.
+// readingTime returns the time that the client has earned by reading. It earns less while others need the memory, and
+// nothing for more bytes than its replies have.
 func (a *Account) readingTime() time.Duration {
 	b, rate := a.budget, float64(slowRate)
 	if len(b.waiters) > 0 || b.used.total()-a.held.total() >= b.limit {
