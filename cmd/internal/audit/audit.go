@@ -85,12 +85,18 @@ func (l *Log) Add(a *core.Audited) {
 	l.signal()
 }
 
-// sizeOf returns about how many bytes a client can add to an entry by its request.
+// sizeOf returns about how many bytes a client can add to an entry by its request, or by the nodes that end with it.
 func sizeOf(a *core.Audited) int {
 	const part = 256
 	size := a.Op.Size() + part*len(a.Op.Ops)
 	for _, identity := range a.Who {
 		size += len(identity.ID)
+	}
+	const header = 16 // of a string
+	for _, paths := range [][]string{a.Ended, a.Deleted, a.Cleared} {
+		for _, path := range paths {
+			size += header + len(path)
+		}
 	}
 	return size
 }
@@ -165,29 +171,26 @@ func (l *Log) run() {
 
 // write writes the lines of a batch, and then how many writes the file lacks. It logs when that begins or ceases to fail.
 func (l *Log) write(batch []entry) {
-	var text []byte
-	ends := make([]int, len(batch)) // where the lines of each write end in text
-	for i, one := range batch {
-		text = appendLines(text, one, l.namer)
-		ends[i] = len(text)
+	out := chunks{write: func(text []byte) (int, error) { return l.file.append(text, &l.gauge) }}
+	for i := 0; i < len(batch) && out.err == nil; i++ {
+		writeLines(batch[i], l.namer, out.add)
+		out.endEntry()
 	}
 	if l.missing > 0 {
-		text = fmt.Appendf(text, "{\"time\":%q,\"missing\":%d}\n", now(time.Now()), l.missing)
+		out.text = fmt.Appendf(out.text, "{\"time\":%q,\"missing\":%d}\n", now(time.Now()), l.missing)
 	}
-	written, err := l.file.append(text, &l.gauge)
+	out.flush()
 	switch {
-	case err != nil && !l.failed:
-		l.log.Error("the audit log cannot be written", "error", err)
-	case err == nil && l.failed:
+	case out.err != nil && !l.failed:
+		l.log.Error("the audit log cannot be written", "error", out.err)
+	case out.err == nil && l.failed:
 		l.log.Info("the audit log is written again", "missing", l.missing)
 	}
-	if l.failed = err != nil; !l.failed {
+	if l.failed = out.err != nil; !l.failed {
 		l.missing = 0
 	}
-	for _, end := range ends {
-		if end > written {
-			l.missing++
-			l.gauge.Drop(1)
-		}
+	for range len(batch) - out.whole {
+		l.missing++
+		l.gauge.Drop(1)
 	}
 }

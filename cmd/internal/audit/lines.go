@@ -40,8 +40,8 @@ var types = map[sdk.CreateMode]string{
 	sdk.ModeTTLSequential: "persistent_sequential_with_ttl",
 }
 
-// appendLines adds the lines of a write: one for each operation of a multi, and for each node that the server has deleted.
-func appendLines(text []byte, e entry, n namer) []byte {
+// writeLines emits the lines of a write: one for each operation of a multi, and for each node that the server has deleted.
+func writeLines(e entry, n namer, emit func(*line)) {
 	common := line{Time: now(e.at), Session: fmt.Sprintf("%#x", uint64(e.Session)), Frontend: e.Frontend}
 	common.Cause, common.Validator, common.Reason = e.Cause, e.Validator, e.Reason
 	if e.Reply.Zxid != 0 {
@@ -49,27 +49,29 @@ func appendLines(text []byte, e entry, n namer) []byte {
 	}
 	common.User, common.IP, common.Claimed = n.client(e.Audited)
 	if e.Operation != "" {
-		return appendLine(text, common.ofOperator(e.Audited))
+		emit(common.ofOperator(e.Audited))
+		return
 	}
 	for _, path := range e.Ended {
 		ended := common
 		ended.Operation, ended.Path, ended.Type, ended.Result = "ephemeralZNodeDeletionOnSessionCloseOrExpire", path, "ephemeral", "success"
-		text = appendLine(text, &ended)
+		emit(&ended)
 	}
 	for _, path := range e.Deleted {
-		text = appendLine(text, common.of(&sdk.Op{Kind: sdk.OpDelete, Path: path, Lease: e.Op.Lease}, sdk.OK, ""))
+		emit(common.of(&sdk.Op{Kind: sdk.OpDelete, Path: path, Lease: e.Op.Lease}, sdk.OK, ""))
 	}
 	for _, path := range e.Cleared {
-		text = appendLine(text, common.of(&sdk.Op{Kind: sdk.OpSetData, Path: path, Lease: e.Op.Lease}, sdk.OK, ""))
+		emit(common.of(&sdk.Op{Kind: sdk.OpSetData, Path: path, Lease: e.Op.Lease}, sdk.OK, ""))
 	}
 	if e.Ended != nil || e.Cause != "" {
-		return text
+		return
 	}
 	if e.Op.Kind != sdk.OpMulti || e.Reply.Code != sdk.OK || len(e.Reply.Result.Multi) != len(e.Op.Ops) {
 		if granted := e.Reply.Result.Attributes; granted != nil {
 			common.Lease = granted.Lease
 		}
-		return appendLine(text, common.of(&e.Op, e.Reply.Code, e.Reply.Result.Path))
+		emit(common.of(&e.Op, e.Reply.Code, e.Reply.Result.Path))
+		return
 	}
 	common.Multi = true
 	for i := range e.Op.Ops {
@@ -78,9 +80,8 @@ func appendLines(text []byte, e entry, n namer) []byte {
 		if code == sdk.OK && result.Kind == sdk.OpError { // another operation has failed
 			code = sdk.CodeRuntimeInconsistency
 		}
-		text = appendLine(text, common.of(&e.Op.Ops[i], code, result.Path))
+		emit(common.of(&e.Op.Ops[i], code, result.Path))
 	}
-	return text
 }
 
 // of is the line of one operation. made is the path of a node that was created.
