@@ -18,11 +18,34 @@ type Doer interface {
 type HiddenACLError struct {
 	Parent string
 	Shown  []ACL // as the server shows it; nil if the client may not read the parent
+
+	// Usable is the part that the client can send: the visible entries, and its own with the scheme auth. If Shown is nil, it
+	// gives a client that has logged in all permissions. It may be empty.
+	Usable []ACL
+	// Omitted lists the entries of Shown whose users Usable leaves out.
+	Omitted []ACL
 }
 
 // Error names the parent, and says what helps.
 func (e *HiddenACLError) Error() string {
 	return "not authorized to see the whole ACL of " + e.Parent + ", so a new node below it cannot get that ACL; give the node an ACL"
+}
+
+// LeftOut names the users that Usable leaves out, for a warning.
+func (e *HiddenACLError) LeftOut() string {
+	if e.Shown == nil {
+		return "all other users"
+	}
+	var names []string
+	for _, entry := range e.Omitted {
+		name := entry.Scheme + ":" + entry.Shown().ID
+		if i := slices.Index(names, name); i >= 0 {
+			names[i] += " (who has several entries)"
+		} else {
+			names = append(names, name)
+		}
+	}
+	return strings.Join(names, ", ")
 }
 
 // Unwrap returns CodeNoAuth.
@@ -101,9 +124,7 @@ func nearestParent(ctx context.Context, c Doer, path string) (parentACL, error) 
 
 // isWhole reports whether the server shows all of the ACL.
 func (p parentACL) isWhole() bool {
-	return p.shown != nil && !slices.ContainsFunc(p.shown, func(entry ACL) bool {
-		return entry.Scheme == SchemeDigest && strings.HasSuffix(entry.ID, ":x")
-	})
+	return p.shown != nil && !slices.ContainsFunc(p.shown, hidesHash)
 }
 
 // copyFor returns the ACL as a client can send it.
@@ -115,19 +136,43 @@ func (p parentACL) copyFor(ctx context.Context, c Doer) ([]ACL, error) {
 	if err != nil && !errors.Is(err, CodeUnimplemented) { // ZooKeeper knows whoAmI from 3.7 on
 		return nil, err
 	}
-	acl := slices.Clone(p.shown)
-	for i, entry := range acl {
-		if _, hidden := WithoutHidden(acl[i : i+1]); hidden != "" && slices.Contains(me.Who, entry.Shown()) {
-			acl[i].Identity = Identity{Scheme: "auth"}
+	hidden := &HiddenACLError{Parent: p.path, Shown: p.shown}
+	if p.shown == nil && slices.ContainsFunc(me.Who, isLogin) {
+		hidden.Usable = []ACL{{Perms: PermAll, Identity: Identity{Scheme: "auth"}}}
+	}
+	entries := make(map[Identity]int)
+	for _, entry := range p.shown {
+		entries[entry.Identity]++
+	}
+	for _, entry := range p.shown {
+		if !hidesHash(entry) {
+			hidden.Usable = append(hidden.Usable, entry)
+			continue
+		}
+		own := slices.Contains(me.Who, entry.Shown())
+		if own {
+			hidden.Usable = append(hidden.Usable, ACL{Perms: entry.Perms, Identity: Identity{Scheme: "auth"}})
+		}
+		if !own || entries[entry.Identity] > 1 { // a second entry of the user may have another password
+			hidden.Omitted = append(hidden.Omitted, entry)
 		}
 	}
-	if _, other := WithoutHidden(acl); acl == nil || other != "" {
-		if slices.ContainsFunc(acl, isPublic) {
-			return OpenACL(), nil
-		}
-		return nil, &HiddenACLError{Parent: p.path, Shown: p.shown}
+	switch {
+	case p.shown != nil && hidden.Omitted == nil:
+		return hidden.Usable, nil
+	case slices.ContainsFunc(p.shown, isPublic):
+		return OpenACL(), nil
 	}
-	return acl, nil
+	return nil, hidden
+}
+
+func hidesHash(entry ACL) bool {
+	return entry.Scheme == SchemeDigest && strings.HasSuffix(entry.ID, ":x")
+}
+
+// isLogin reports whether the scheme auth stands for an identity.
+func isLogin(id Identity) bool {
+	return id.Scheme == SchemeDigest || id.Scheme == "sasl" || id.Scheme == "x509"
 }
 
 // isPublic reports whether an entry lets everybody read a node and create its children. Such a parent is not private.

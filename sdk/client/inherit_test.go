@@ -157,6 +157,20 @@ func TestInheritingWithoutPut(t *testing.T) {
 	})
 }
 
+// TestAUserWithTwoPasswords: the scheme auth stands for only one of them, so the other must not be dropped unnoticed.
+func TestAUserWithTwoPasswords(t *testing.T) {
+	next := sdk.ACL{Perms: parents["masked"], Identity: digest.Identity([]byte("alice:next"))}
+	withTeam(t, nil, func(s team) {
+		if _, err := s.owner.Create(s.Context(), "/own", nil, sdk.ModePersistent, []sdk.ACL{grant("alice", next.Perms), next}); err != nil {
+			s.Fatal(err)
+		}
+		acl, err := sdk.InheritedACL(s.Context(), s.alice, "/own/a")
+		if hidden, ok := errors.AsType[*sdk.HiddenACLError](err); !ok || hidden.LeftOut() != "digest:alice (who has several entries)" {
+			s.Errorf("got %v, %v", acl, err)
+		}
+	})
+}
+
 func TestMissingParentsOfADeepPathTakeFewRequests(t *testing.T) {
 	withTeam(t, nil, func(s team) {
 		server := &olderServer{Doer: s.alice}

@@ -21,7 +21,7 @@ type Barrier struct {
 // Set sets the barrier, if it is not set.
 func (b *Barrier) Set(ctx context.Context) error {
 	for {
-		err := withParents(ctx, b.Client, b.Path, sdk.ModeContainer, func() error {
+		err := withParents(ctx, b.Client, b.Path, sdk.ModeContainer, nil, func() error {
 			_, err := create(ctx, b.Client, b.Path, nil, sdk.ModePersistent, nil)
 			return err
 		})

@@ -4,67 +4,49 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 )
 
-// aclFor returns the chosen ACL of a new node, or the one that it inherits if that is nil. Those who may create and read
-// below the parent take part in the recipe, so they also get the permissions to write and delete.
-func aclFor(ctx context.Context, c *client.Client, path string, mode sdk.CreateMode, chosen []sdk.ACL) ([]sdk.ACL, error) {
-	if chosen != nil {
-		return chosen, nil
-	}
-	acl, err := sdk.InheritedACL(ctx, c, path)
-	if hidden, ok := errors.AsType[*sdk.HiddenACLError](err); ok && mode.Ephemeral() {
-		return substitute(hidden.Shown, sdk.PermRead), nil // others must watch it; only its parent lets them find or delete it
-	}
-	for i := range acl {
-		if acl[i].Perms&sdk.PermCreate != 0 && acl[i].Perms&sdk.PermRead != 0 {
-			acl[i].Perms |= sdk.PermWrite | sdk.PermDelete
-		}
-	}
-	return acl, err
-}
-
-// substitute returns an ACL in which every client gets some permissions in place of the users that the server hides.
-func substitute(shown []sdk.ACL, perms sdk.Perm) []sdk.ACL {
-	visible, _ := sdk.WithoutHidden(shown)
-	return append(visible, sdk.ACL{Perms: perms, Identity: sdk.Anyone})
-}
-
-// create creates a node, with the ACL of [aclFor]. It returns the path of the node.
+// create creates a node that is not ephemeral, and returns its path. Without a chosen ACL it inherits that of its parent.
 func create(ctx context.Context, c *client.Client, path string, data []byte, mode sdk.CreateMode, chosen []sdk.ACL) (string, error) {
-	acl, err := aclFor(ctx, c, path, mode, chosen)
-	if isHidden(err) {
-		var result sdk.Result
-		if result, err = createByPut(ctx, c, path, data, mode); !isHidden(err) {
-			return result.Path, err
-		}
-		acl, err = openInstead(err), nil
-	}
+	acl, hidden, err := aclFor(ctx, c, path, chosen)
 	if err != nil {
 		return "", err
 	}
-	return c.Create(ctx, path, data, mode, acl)
+	if hidden == nil {
+		return c.Create(ctx, path, data, mode, acl)
+	}
+	if copySuffices(hidden.Shown, mode) {
+		if result, err := createByPut(ctx, c, path, data, mode); asHidden(err) == nil {
+			return result.Path, err
+		}
+	}
+	node, err := c.Create(ctx, path, data, mode, substitute(hidden, takesPart))
+	if mayBeDone(err) {
+		warnOfACL(c, hidden, openToAll)
+	}
+	return node, err
 }
 
-func isHidden(err error) bool {
-	_, hidden := errors.AsType[*sdk.HiddenACLError](err)
-	return hidden
+// copySuffices reports whether a recipe can use a node with the very ACL of its parent, which a put cannot widen.
+func copySuffices(shown []sdk.ACL, mode sdk.CreateMode) bool {
+	if mode.Sequential() { // an entry of a queue, which workers only read
+		return true
+	}
+	needs := sdk.PermDelete
+	if mode != sdk.ModeContainer {
+		needs |= sdk.PermWrite
+	}
+	return shown != nil && slices.EqualFunc(shown, widened(shown), func(a, b sdk.ACL) bool { return a.Perms&needs == b.Perms&needs })
 }
 
-// openInstead warns, and returns the ACL of a node whose server neither shows nor copies that of the parent. Any other ACL
-// would lock the other users out of the recipe.
-func openInstead(err error) []sdk.ACL {
-	hidden, _ := errors.AsType[*sdk.HiddenACLError](err)
-	slog.Warn("a new node is open to all clients, because the server hides the ACL of its parent; the admin permission shows it",
-		"parent", hidden.Parent)
-	return substitute(hidden.Shown, sdk.PermAll&^sdk.PermAdmin)
-}
+// mayBeDone reports whether the server may have applied a write.
+func mayBeDone(err error) bool { return err == nil || errors.Is(err, client.ErrUnknownOutcome) }
 
 // createByPut lets the server copy the ACL of the parent. A put creates a container only as the parent of another node, so
 // the transaction creates and deletes a child.
@@ -73,7 +55,7 @@ func createByPut(ctx context.Context, c *client.Client, path string, data []byte
 		if _, err := c.Do(ctx, sdk.Op{Kind: sdk.OpGetNode, Path: path}); errors.Is(err, sdk.CodeNoNode) { // ZooKeeper has neither
 			child := sdk.JoinPath(path, ".grove-container")
 			_, err := c.Multi(ctx, sdk.Op{Kind: sdk.OpPut, Path: child, Parents: mode}, sdk.Op{Kind: sdk.OpDelete, Path: child, Version: sdk.AnyVersion})
-			if err == nil || errors.Is(err, client.ErrUnknownOutcome) {
+			if mayBeDone(err) {
 				return sdk.Result{Path: path}, err
 			}
 		}
@@ -85,8 +67,9 @@ func createByPut(ctx context.Context, c *client.Client, path string, data []byte
 // multi is c.Multi, and gives each create without an ACL that of its parent.
 func multi(ctx context.Context, c *client.Client, ops ...sdk.Op) error {
 	result, err := sdk.DoInheriting(ctx, c, sdk.Op{Kind: sdk.OpMulti, Ops: ops})
-	if isHidden(err) {
-		open := openInstead(err)
+	if hidden := asHidden(err); hidden != nil {
+		warnOfACL(c, hidden, openToAll)
+		open := substitute(hidden, takesPart)
 		ops = slices.Clone(ops)
 		for i := range ops {
 			if ops[i].Kind == sdk.OpCreate && ops[i].ACL == nil {
@@ -108,10 +91,15 @@ func multi(ctx context.Context, c *client.Client, ops ...sdk.Op) error {
 }
 
 // withParents calls try, which creates path, and creates the parents in a mode when they are missing. Locks use containers,
-// as Curator does: the server removes one some time after its last child.
-func withParents(ctx context.Context, c *client.Client, path string, mode sdk.CreateMode, try func() error) error {
+// as Curator does: the server removes one some time after its last child. The parents get the ACL of [folderACL].
+func withParents(ctx context.Context, c *client.Client, path string, mode sdk.CreateMode, chosen []sdk.ACL, try func() error) error {
+	folder := sync.OnceValues(func() ([]sdk.ACL, error) { return folderACL(ctx, c, chosen) })
 	for {
 		if err := try(); !errors.Is(err, sdk.CodeNoNode) || strings.LastIndexByte(path, '/') <= 0 {
+			return err
+		}
+		acl, err := folder()
+		if err != nil {
 			return err
 		}
 		missing, err := sdk.MissingParents(ctx, c, path)
@@ -119,7 +107,7 @@ func withParents(ctx context.Context, c *client.Client, path string, mode sdk.Cr
 			return err
 		}
 		for _, parent := range missing {
-			_, err := create(ctx, c, parent, nil, mode, nil)
+			_, err := create(ctx, c, parent, nil, mode, acl)
 			if errors.Is(err, sdk.CodeNoNode) || errors.Is(err, client.ErrUnknownOutcome) && ctx.Err() == nil {
 				break // the next try tells whether the parent is there
 			}
@@ -132,18 +120,54 @@ func withParents(ctx context.Context, c *client.Client, path string, mode sdk.Cr
 
 // createWithParents creates a node and its missing parents, which are persistent.
 func createWithParents(ctx context.Context, c *client.Client, path string, data []byte, mode sdk.CreateMode, chosen []sdk.ACL) (node string, err error) {
-	err = withParents(ctx, c, path, sdk.ModePersistent, func() (err error) {
+	err = withParents(ctx, c, path, sdk.ModePersistent, chosen, func() (err error) {
 		node, err = create(ctx, c, path, data, mode, chosen)
 		return err
 	})
 	return node, err
 }
 
-// createEphemeral creates an ephemeral node, with the ACL of [aclFor].
-func createEphemeral(ctx context.Context, c *client.Client, path string, data []byte, chosen []sdk.ACL) (stat sdk.Stat, err error) {
-	acl, err := aclFor(ctx, c, path, sdk.ModeEphemeral, chosen)
+// createFolder creates a persistent node for the children of a recipe, and its missing parents.
+func createFolder(ctx context.Context, c *client.Client, path string, data []byte, chosen []sdk.ACL) error {
+	acl, err := folderACL(ctx, c, chosen)
 	if err == nil {
-		_, stat, err = c.CreateStat(ctx, path, data, sdk.ModeEphemeral, acl)
+		_, err = createWithParents(ctx, c, path, data, sdk.ModePersistent, acl)
+	}
+	return err
+}
+
+// contenderACL returns the ACL of an ephemeral node with a random name, which all other contenders must be able to watch.
+func contenderACL(ctx context.Context, c *client.Client, path string, data []byte, chosen []sdk.ACL) ([]sdk.ACL, error) {
+	acl, hidden, err := aclFor(ctx, c, path, chosen)
+	if hidden == nil {
+		return acl, err
+	}
+	if len(data) > 0 && hidden.Shown != nil { // a client that cannot read the parent does not get the lock
+		warnOfACL(c, hidden, readableByAll)
+	}
+	return substitute(hidden, sdk.PermRead), nil
+}
+
+// createMember creates the ephemeral node of a group's member. If the server hides readers of the parent, the node is
+// readable by all, unless those are only its administrators.
+func createMember(ctx context.Context, c *client.Client, path string, data []byte, chosen []sdk.ACL) (sdk.Stat, error) {
+	acl, hidden, err := aclFor(ctx, c, path, chosen)
+	if err != nil {
+		return sdk.Stat{}, err
+	}
+	outcome := closedToSome
+	if hidden != nil {
+		isPeer := func(entry sdk.ACL) bool { return entry.Perms&(sdk.PermRead|sdk.PermAdmin) == sdk.PermRead }
+		switch acl = widened(hidden.Usable); {
+		case !grants(acl, sdk.PermWrite): // no entry can name this client
+			acl, outcome = substitute(hidden, sdk.PermRead|sdk.PermWrite), openToAll
+		case hidden.Shown == nil || slices.ContainsFunc(hidden.Omitted, isPeer):
+			acl, outcome = substitute(hidden, sdk.PermRead), readableByAll
+		}
+	}
+	_, stat, err := c.CreateStat(ctx, path, data, sdk.ModeEphemeral, acl)
+	if hidden != nil && mayBeDone(err) {
+		warnOfACL(c, hidden, outcome)
 	}
 	return stat, err
 }

@@ -17,7 +17,7 @@ type Letter struct {
 
 // bury makes an entry a dead letter. The caller has the lease on it.
 func (q *Queue) bury(ctx context.Context, name string, data []byte, count int32) error {
-	_, err := createWithParents(ctx, q.Client, q.Path+"/dead", nil, sdk.ModePersistent, q.ACL)
+	err := createFolder(ctx, q.Client, q.Path+"/dead", nil, q.ACL)
 	if err != nil && !errors.Is(err, sdk.CodeNodeExists) && !errors.Is(err, client.ErrUnknownOutcome) {
 		return err
 	}

@@ -13,11 +13,10 @@
 // A lost reply or connection does not make a second node, and leaves none behind: see [client.Client.CreateProtected]. A
 // program that wants to continue after its session has expired uses the recipes inside [client.Run].
 //
-// A recipe without an ACL gives its nodes that of their parent, and so do all recipes for the parents that they create. In
-// that ACL, a client that may create and read may also write and delete. The server hides the entries of digest users from
-// a client without the admin permission: then every client that knows the name of an ephemeral node can read it. ZooKeeper,
-// and Grove below feature level 3, cannot copy such an ACL to the other nodes either: those are open, and slog gets a
-// warning.
+// A recipe without an ACL gives its nodes that of their parent. Missing parents get the ACL of the recipe, or else that of
+// the node above. In these, a client that may create and read may also write and delete. The server hides the entries of
+// digest users from a client without the admin permission. If a node then cannot get its parent's ACL, slog gets a warning;
+// "ACLs of new nodes" in 'grove manual security' has the cases.
 //
 // The nodes have the names that Apache Curator and kazoo use, where these have the same recipe, so that programs in Go,
 // Java and Python coordinate with each other. [Layout] chooses between the two where they differ.

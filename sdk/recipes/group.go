@@ -35,8 +35,8 @@ func (g *Group) Join(ctx context.Context, name string, data []byte) (*Hold, erro
 	path := sdk.JoinPath(g.Path, name)
 	for sent := false; ; {
 		var stat sdk.Stat
-		err := withParents(ctx, g.Client, path, sdk.ModeContainer, func() (err error) {
-			stat, err = createEphemeral(ctx, g.Client, path, data, g.ACL)
+		err := withParents(ctx, g.Client, path, sdk.ModeContainer, g.ACL, func() (err error) {
+			stat, err = createMember(ctx, g.Client, path, data, g.ACL)
 			return err
 		})
 		switch {

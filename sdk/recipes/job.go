@@ -62,15 +62,25 @@ func (q *Queue) finish(ctx context.Context, name string, count int32, more ...sd
 // lease makes the node of a lease, and returns its token; 0 if another worker has it.
 func (q *Queue) lease(ctx context.Context, node string) (int64, error) {
 	id := rand.Text() // two workers may share a session
+	acl, hidden, err := aclFor(ctx, q.Client, node, q.ACL)
+	if err != nil {
+		return 0, err
+	}
+	if hidden != nil { // other workers only list the leases
+		if acl = widened(hidden.Usable); !grants(acl, sdk.PermRead) { // no entry can name this client
+			warnOfACL(q.Client, hidden, readableByAll)
+			acl = substitute(hidden, sdk.PermRead)
+		}
+	}
 	for sent := false; ; sent = true {
-		stat, err := createEphemeral(ctx, q.Client, node, []byte(id), q.ACL)
+		_, stat, err := q.Client.CreateStat(ctx, node, []byte(id), sdk.ModeEphemeral, acl)
 		switch {
 		case errors.Is(err, sdk.CodeNodeExists) && sent:
 			data, stat, err := q.Client.Get(ctx, node)
 			if string(data) == id {
 				return stat.Czxid, err
 			}
-			if errors.Is(err, sdk.CodeNoNode) {
+			if errors.Is(err, sdk.CodeNoNode) || errors.Is(err, sdk.CodeNoAuth) {
 				err = nil
 			}
 			return 0, err

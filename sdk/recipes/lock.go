@@ -71,8 +71,8 @@ func (l *Lock) enter(ctx context.Context, wait bool) (*Hold, error) {
 // createIn makes a protected sequential ephemeral node below path.
 func createIn(ctx context.Context, c *client.Client, path, name string, data []byte, acl []sdk.ACL) (node string, stat sdk.Stat, err error) {
 	wanted := sdk.JoinPath(path, name)
-	err = withParents(ctx, c, wanted, sdk.ModeContainer, func() error {
-		acl, err := aclFor(ctx, c, wanted, sdk.ModeEphemeralSequential, acl)
+	err = withParents(ctx, c, wanted, sdk.ModeContainer, acl, func() error {
+		acl, err := contenderACL(ctx, c, wanted, data, acl)
 		if err == nil {
 			node, stat, err = c.CreateProtected(ctx, wanted, data, sdk.ModeEphemeralSequential, acl)
 		}

@@ -86,7 +86,7 @@ func (q *Queue) list(ctx context.Context, kind string) ([]string, *client.Watch,
 	for {
 		names, _, w, err := q.Client.ChildrenW(ctx, path)
 		if errors.Is(err, sdk.CodeNoNode) {
-			_, err = createWithParents(ctx, q.Client, path, nil, sdk.ModePersistent, nil)
+			err = createFolder(ctx, q.Client, path, nil, q.ACL)
 			if err == nil || errors.Is(err, sdk.CodeNodeExists) || errors.Is(err, client.ErrUnknownOutcome) && ctx.Err() == nil {
 				continue
 			}

@@ -111,7 +111,7 @@ func (s *Semaphore) await(ctx context.Context, node string, created int64, wait 
 // agree writes the limit into the node of the semaphore, or compares it. A node that Curator's layout has made has none.
 func (s *Semaphore) agree(ctx context.Context) error {
 	limit := strconv.Itoa(s.Limit)
-	_, err := createWithParents(ctx, s.Client, s.Path, []byte(limit), sdk.ModePersistent, s.ACL)
+	err := createFolder(ctx, s.Client, s.Path, []byte(limit), s.ACL)
 	if err != nil && !errors.Is(err, sdk.CodeNodeExists) && !errors.Is(err, client.ErrUnknownOutcome) {
 		return err
 	}

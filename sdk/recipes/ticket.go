@@ -147,7 +147,7 @@ func (t *ticket) requeue(ctx context.Context, added scheme) error {
 	for _, node := range t.nodes() {
 		ops = append(ops, sdk.Op{Kind: sdk.OpDelete, Path: node, Version: sdk.AnyVersion})
 	}
-	acl, err := aclFor(ctx, t.lock.Client, t.path(t.own.id), sdk.ModeEphemeralSequential, t.lock.ACL)
+	acl, err := contenderACL(ctx, t.lock.Client, t.path(t.own.id), t.lock.Data, t.lock.ACL)
 	if err != nil {
 		return err
 	}

@@ -69,7 +69,7 @@ func (t *Transactions) Begin(ctx context.Context, id string, data any, participa
 	}
 	path := sdk.JoinPath(t.Path, id)
 	for {
-		err := withParents(ctx, t.Client, path, sdk.ModeContainer, func() error {
+		err := withParents(ctx, t.Client, path, sdk.ModeContainer, t.ACL, func() error {
 			_, err := create(ctx, t.Client, path, text, sdk.ModePersistent, t.ACL)
 			return err
 		})
