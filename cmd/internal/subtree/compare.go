@@ -20,6 +20,9 @@ type Options struct {
 	Skip    []string // subtrees in which it does not look for them
 	Delete  bool     // the plan deletes those nodes
 
+	FromFile bool      // the plan warns if nodes without an ACL inherit one that is not open
+	ACL      []sdk.ACL // of new nodes for which the copy has none; nil: that of their parent
+
 	Guarded     bool // a write fails if another client has written, or deleted and created, the node since the plan has read it
 	KeepPrivate bool // the plan warns of new nodes that are more open than their parents
 }

@@ -8,23 +8,39 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// inheritACLs gives each new node for which the copy has no ACL that of its parent. Parents come first.
-func (p *Plan) inheritACLs(ctx context.Context, pairs []*pair) error {
+// inheritACLs gives each new node for which the copy has no ACL that of the options, or of its parent. Parents come first.
+func (p *Plan) inheritACLs(ctx context.Context, pairs []*pair, options Options) error {
 	h := heirs{cluster: p.cluster, substitutes: make(map[*pair][]sdk.ACL)}
+	var closed []string // nodes of the copy that inherit an ACL that is not open
 	for _, n := range pairs {
 		if n.model = n; n.change != create || n.parent == nil {
 			continue
 		}
-		from := n.parent.model
-		if n.copied.ACL == nil {
+		switch from := n.parent.model; {
+		case n.copied.ACL == nil && options.ACL != nil:
+			n.setACL(options.ACL)
+		case n.copied.ACL == nil:
 			if err := h.inherit(ctx, n, from); err != nil {
 				return err
 			}
-		} else if n.copied.Above && !isOpen(from.laterACL()) {
+			if !n.copied.Above && !isOpen(n.copied.ACL) {
+				closed = append(closed, n.path)
+			}
+		case n.copied.Above && !isOpen(from.laterACL()):
 			n.model = from // n has the ACL of one node below it, which may admit more clients than the others should
 		}
 	}
+	if len(closed) > 0 && options.FromFile { // in a file of 0.3.0, a node without an ACL was open
+		p.warn("the file has no ACL for %s, such as %s, and the parent's ACL that applies instead is not open; "+
+			"'grove import --acl' sets another, such as world:anyone:cdrwa", count(len(closed), "new node"), closed[0])
+	}
 	return nil
+}
+
+// setACL gives a new node an ACL, and leaves the caller's copy as it is.
+func (p *pair) setACL(acl []sdk.ACL) {
+	node := *p.copied
+	node.ACL, p.copied = acl, &node
 }
 
 // heirs remembers what it has asked the server about the ACLs that it hides.
@@ -56,8 +72,7 @@ func (h *heirs) inherit(ctx context.Context, n, from *pair) (err error) {
 			h.substitutes[from] = acl
 		}
 	}
-	heir := *n.copied
-	heir.ACL, n.copied = acl, &heir
+	n.setACL(acl)
 	return nil
 }
 

@@ -74,7 +74,7 @@ func (c *Cluster) Plan(ctx context.Context, nodes []Node, options Options) (*Pla
 			return nil, err
 		}
 	}
-	if err := plan.inheritACLs(ctx, all.pairs[:len(nodes)]); err != nil {
+	if err := plan.inheritACLs(ctx, all.pairs[:len(nodes)], options); err != nil {
 		return nil, err
 	}
 	if options.KeepPrivate {

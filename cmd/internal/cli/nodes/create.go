@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strconv"
 	"time"
@@ -37,7 +38,7 @@ func createCommand(env *cli.Env) *cobra.Command {
 			"status 76 when the node was lost.\n\n" + aclHelp,
 		Example: "  grove create --ephemeral /workers/$(hostname) &",
 		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
-			path, err := opts.create(ctx, env.Conn, c, args[0], data.data)
+			path, err := opts.create(ctx, env, c, args[0], data.data)
 			if err != nil {
 				return err
 			}
@@ -91,17 +92,17 @@ func (opts *createOptions) check() (err error) {
 }
 
 // create creates the node and, with --parents, its missing parents.
-func (opts *createOptions) create(ctx context.Context, conn *cli.Connection, c *client.Client, path string, data []byte) (string, error) {
+func (opts *createOptions) create(ctx context.Context, env *cli.Env, c *client.Client, path string, data []byte) (string, error) {
 	op := opts.op(path, data)
 	if !opts.parents {
-		result, err := sdk.DoInheriting(ctx, c, op)
+		result, err := createNode(ctx, c, op, env.Out.Stderr)
 		return result.Path, err
 	}
-	working, err := workingACL(ctx, conn, c, opts.acl, sdk.PermCreate)
+	working, err := workingACL(ctx, env.Conn, c, opts.acl, sdk.PermCreate)
 	if err != nil {
 		return "", err
 	}
-	parents := parentCreator{client: c, acl: working}
+	parents := parentCreator{client: c, acl: working, notes: env.Out.Stderr}
 	name, err := parents.create(ctx, op)
 	if slices.Equal(working, opts.acl) {
 		return name, err
@@ -112,6 +113,22 @@ func (opts *createOptions) create(ctx context.Context, conn *cli.Connection, c *
 		}
 	}
 	return name, err
+}
+
+// createNode carries out a create. A node that cannot get the whole ACL of its parent gets the visible entries and the
+// client's own, and notes gets a warning.
+func createNode(ctx context.Context, c sdk.Doer, op sdk.Op, notes io.Writer) (sdk.Result, error) {
+	result, err := sdk.DoInheriting(ctx, c, op)
+	hidden, ok := errors.AsType[*sdk.HiddenACLError](err)
+	if !ok || len(hidden.Usable) == 0 {
+		return result, err
+	}
+	op.ACL = hidden.Usable
+	if result, err = c.Do(ctx, op); err == nil {
+		fmt.Fprintf(notes, "warning: the ACL of %s leaves out %s, whose entries in that of %s the server hides; --acl sets another\n",
+			result.Path, hidden.LeftOut(), hidden.Parent)
+	}
+	return result, err
 }
 
 // op returns the operation that creates the node.

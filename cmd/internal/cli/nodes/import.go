@@ -18,17 +18,26 @@ const maxImportFile = 1 << 30
 
 func importCommand(env *cli.Env) *cobra.Command {
 	var overwrite, dryRun bool
+	var aclText string
+	var acl []sdk.ACL
 	cmd := &cobra.Command{
 		Use:   "import FILE",
 		Short: "Create the nodes that 'grove export' has printed",
 		Long: "Create the nodes that 'grove export' has printed as YAML or JSON. FILE - is standard input. Missing parents are created too,\n" +
-			"with the ACL of the first node below them that is not open. Other new nodes without an ACL get that of their parent.\n\n" +
+			"with the ACL of the first node below them that is not open. Other new nodes without an ACL get that of their parent,\n" +
+			"or that of --acl.\n\n" +
 			"If one of the nodes exists, nothing is written, unless --overwrite is given. It replaces the data of the nodes that exist, and\n" +
 			"their ACLs and kinds if the file has them. Nodes that are not in the file stay as they are.\n\n" +
 			"Up to 512 KiB are written in one transaction. A larger file takes several, parents first. The error of a later one says how\n" +
 			"many changes are made, and --overwrite makes the rest. A file has at most 1 GiB.",
 		Example: "  grove export /config >config.yaml\n  grove --server 10.0.0.2:2181 import config.yaml",
 		Args:    cli.RangeArgs(1, 1),
+		PreRunE: func(*cobra.Command, []string) (err error) {
+			if aclText != "" {
+				acl, err = cli.ParseNewACL(aclText)
+			}
+			return err
+		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			text, err := readInput(cmd.Context(), env, args[0], maxImportFile, "the file is longer than 1 GiB; export and import its subtrees one by one")
 			if err != nil {
@@ -39,7 +48,7 @@ func importCommand(env *cli.Env) *cobra.Command {
 				return cli.Fail(fmt.Errorf("import: %w", err))
 			}
 			warnOfUselessEntries(env.Out.Stderr, nodes)
-			write := subtree.Command{Options: subtree.Options{OnlyNew: !overwrite}, Nodes: nodes, DryRun: dryRun, Quiet: true}
+			write := subtree.Command{Options: subtree.Options{OnlyNew: !overwrite, FromFile: true, ACL: acl}, Nodes: nodes, DryRun: dryRun, Quiet: true}
 			err = write.Run(cmd.Context(), env)
 			if _, exists := errors.AsType[subtree.ExistsError](err); exists {
 				err = fmt.Errorf("%w, so nothing is written; --overwrite replaces the data of existing nodes", err)
@@ -51,6 +60,7 @@ func importCommand(env *cli.Env) *cobra.Command {
 		},
 	}
 	cmd.Flags().BoolVar(&overwrite, "overwrite", false, "replace the data of nodes that exist")
+	cmd.Flags().StringVar(&aclText, "acl", "", "give this `ACL` to new nodes that have none in the file; default: that of their parent")
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "print what would change, let the server judge it, and change nothing")
 	return cmd
 }

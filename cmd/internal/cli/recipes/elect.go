@@ -41,7 +41,7 @@ func electCommand(env *cli.Env) *cobra.Command {
 			}
 			ctx, restore := withStopSignals(cmd.Context())
 			defer restore()
-			election := recipes.Election{Path: args[0], Data: []byte(name), Layout: h.layout.Layout, Warn: h.layout.warning(env.Out.Stderr)}
+			election := recipes.Election{Path: args[0], Data: []byte(name), ACL: h.acl, Layout: h.layout.Layout, Warn: h.layout.warning(env.Out.Stderr)}
 			return runAsLeader(ctx, h, election, args[1:])
 		},
 	}

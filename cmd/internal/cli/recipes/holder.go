@@ -12,6 +12,7 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/supervisor"
+	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/recipes"
 )
@@ -41,10 +42,13 @@ type holder struct {
 	runner
 	layout         layoutFlag
 	sessionTimeout time.Duration // value of --session-timeout
+	aclText        string
+	acl            []sdk.ACL
 }
 
 func (h *holder) addFlags(cmd *cobra.Command) {
 	h.runner.addFlags(cmd)
+	cmd.Flags().StringVar(&h.aclText, "acl", "", "give the node and its missing parents this `ACL`, as 'grove create' takes it; default: that of the parent")
 	cmd.Flags().Var(&h.layout, "layout", "name the nodes as this library does: "+layoutChoices)
 	cmd.Flags().DurationVar(&h.sessionTimeout, "session-timeout", 10*time.Second,
 		"ask the server to keep the session so long after this program falls silent")
@@ -52,6 +56,12 @@ func (h *holder) addFlags(cmd *cobra.Command) {
 
 // checkArgs refuses a bad path or a bad flag.
 func (h *holder) checkArgs(cmd *cobra.Command, args []string) error {
+	if h.aclText != "" {
+		var err error
+		if h.acl, err = cli.ParseNewACL(h.aclText); err != nil {
+			return err
+		}
+	}
 	if h.sessionTimeout <= 0 {
 		return fmt.Errorf("%s: --session-timeout must be above 0s", cmd.Name())
 	}

@@ -63,7 +63,7 @@ func runWithLock(ctx context.Context, h *holder, path string, wait time.Duration
 	}
 	defer func() { _ = c.Close() }() // closing the session also frees a lock whose release failed
 	host, _ := os.Hostname()
-	lock := &recipes.Lock{Client: c, Path: path, Data: []byte(host), Layout: h.layout.Layout, Warn: h.layout.warning(env.Out.Stderr)}
+	lock := &recipes.Lock{Client: c, Path: path, Data: []byte(host), ACL: h.acl, Layout: h.layout.Layout, Warn: h.layout.warning(env.Out.Stderr)}
 	hold, err := acquire(ctx, lock, wait)
 	if ctx.Err() != nil {
 		err = fmt.Errorf("lock %s: interrupted before the command started", path)

@@ -108,7 +108,7 @@ func (Subtrees) Import(ctx context.Context, c http.Caller, text []byte, options 
 	if err != nil {
 		return nil, explain(err)
 	}
-	return write(ctx, c, nodes, options)
+	return write(ctx, c, nodes, options, true)
 }
 
 // Copy implements http.Subtrees.
@@ -138,7 +138,7 @@ func (Subtrees) Copy(ctx context.Context, c http.Caller, from, to string, option
 	if nodes, err = subtree.WithParents(nodes, http.MaxFile); err != nil {
 		return nil, explain(err)
 	}
-	plan, err := write(ctx, c, nodes, options)
+	plan, err := write(ctx, c, nodes, options, false)
 	if left := export.Ephemerals; err == nil && len(left) > 0 {
 		plan.Warnings = append(plan.Warnings, fmt.Sprintf("ephemeral nodes are left out: %d, such as %s", len(left), left[0]))
 	}
@@ -146,7 +146,7 @@ func (Subtrees) Copy(ctx context.Context, c http.Caller, from, to string, option
 }
 
 // write writes or tries a copy.
-func write(ctx context.Context, c http.Caller, nodes []subtree.Node, options http.WriteOptions) (*http.Plan, error) {
+func write(ctx context.Context, c http.Caller, nodes []subtree.Node, options http.WriteOptions, fromFile bool) (*http.Plan, error) {
 	if len(nodes) > maxNodes+sdk.MaxPutParents { // the largest export fits with its parents
 		return nil, errTooLarge
 	}
@@ -154,7 +154,7 @@ func write(ctx context.Context, c http.Caller, nodes []subtree.Node, options htt
 	if err != nil {
 		return nil, err
 	}
-	plan, err := cluster.Plan(ctx, nodes, subtree.Options{OnlyNew: !options.Overwrite, Guarded: true, KeepPrivate: true})
+	plan, err := cluster.Plan(ctx, nodes, subtree.Options{OnlyNew: !options.Overwrite, Guarded: true, KeepPrivate: true, FromFile: fromFile})
 	if err != nil {
 		return nil, explain(err)
 	}

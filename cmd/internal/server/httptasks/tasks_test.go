@@ -160,7 +160,7 @@ func TestKeepsPrivate(t *testing.T) {
 			}
 		}
 		plan, err := Subtrees{}.Import(ctx, c, []byte("- path: /closed/a/b/c"), http.WriteOptions{})
-		if err != nil || len(plan.Warnings) > 0 {
+		if err != nil || len(plan.Warnings) != 1 || !strings.Contains(plan.Warnings[0], "no ACL for 1 new node") {
 			t.Fatalf("%+v, %v", plan, err)
 		}
 		if got := c.export("/closed/a"); strings.Count(got, "sasl:ann:cdrwa") != 3 {
