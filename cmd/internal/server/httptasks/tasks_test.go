@@ -169,7 +169,12 @@ func TestKeepsPrivate(t *testing.T) {
 		if _, err := (Subtrees{}).Import(ctx, c, []byte("- path: /hashed/a/b"), http.WriteOptions{}); err != nil {
 			t.Errorf("below an ACL that only the server can copy: %v", err)
 		}
-		if _, err := (Subtrees{}).Import(ctx, c, []byte("- {path: /hashed/c, container: true}"), http.WriteOptions{}); !errors.Is(err, sdk.CodeNoAuth) {
+		plan, err = Subtrees{}.Import(ctx, c, []byte("- {path: /hashed/c, container: true}"), http.WriteOptions{})
+		if err != nil || !strings.Contains(strings.Join(plan.Warnings, ""), "more open than its parent") {
+			t.Errorf("below a public parent: %+v, %v", plan, err)
+		}
+		c.load("- {path: /inbox, acl: ['digest:ann:xQJmxLMiHGwaqBvst5y6rkB6HQs=:cdrwa', 'world:anyone:c']}")
+		if _, err := (Subtrees{}).Import(ctx, c, []byte("- {path: /inbox/c, container: true}"), http.WriteOptions{}); !errors.Is(err, sdk.CodeNoAuth) {
 			t.Errorf("below an ACL that cannot be copied: %v", err)
 		}
 	})
