@@ -109,6 +109,10 @@ type Config struct {
 	// takes only deletes. Nil: no limit.
 	Memory func(data int64) MemoryBudget
 
+	// SharedWriteRate is how many small writes a second the sessions of this node may pipeline together while other clients
+	// wait for single writes. The default is 16,000; negative: no limit.
+	SharedWriteRate int
+
 	// ClientMemory is the budget, in bytes, for all that clients make the node hold besides the data. The default is a quarter
 	// of the memory limit, or 2 GiB without one.
 	ClientMemory int64
@@ -141,6 +145,7 @@ func (c *Config) applyDefaultsAndValidate() error {
 	setDefault(&c.Tick, min(500*time.Millisecond, c.MinTimeout/8))
 	setDefault(&c.MaxUnanswered, session.DefaultWindow)
 	setDefault(&c.MaxWatches, 1<<20)
+	setDefault(&c.SharedWriteRate, 16_000)
 	setDefault(&c.Sweep, time.Minute)
 	setDefault(&c.Compare, 10*time.Minute)
 	setDefault(&c.JoinTime, 30*time.Second)

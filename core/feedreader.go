@@ -8,6 +8,7 @@ import (
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/core/internal/backpressure"
 	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/gate"
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/core/session"
 	"github.com/grove-coordination/grove/sdk"
@@ -17,11 +18,10 @@ var _ sdk.Feed = (*feedReader)(nil)
 
 // feedReaders holds what all readers of the feed share.
 type feedReaders struct {
+	share *gate.Share
 	store *store.Store
 	grown change // a reader begins to wait while it holds the state, so it misses no batch
 }
-
-func newFeedReaders(s *store.Store) *feedReaders { return &feedReaders{store: s} }
 
 // wake wakes the readers that wait for the feed to grow. The caller holds the state.
 func (f *feedReaders) wake() { f.grown.signal() }
@@ -77,7 +77,10 @@ func (r *feedReader) Next(ctx context.Context, dst []sdk.Transaction) (int, erro
 	for {
 		count, moved, err := r.take(dst)
 		if count > 0 || err != nil {
-			r.linger.record(time.Now(), count, count < len(dst))
+			now := time.Now()
+			if r.linger.record(now, count, count < len(dst)); r.all.share.Active() {
+				r.linger.shorten(now)
+			}
 			return r.pick(dst[:count]), err
 		}
 		select {

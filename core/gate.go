@@ -27,7 +27,6 @@ func (n *Node) GateStats() GateStats { return n.gate.Stats() }
 // wireGate makes the gate, which every request passes.
 func (n *Node) wireGate() {
 	cfg := &n.cfg
-	n.share = gate.NewShare(n.log, func() []string { return n.store.OtherMembers(cfg.ID) })
 	n.gate = gate.New(gate.Config{
 		MaxWrite: cfg.MaxData, MaxWriteOf: cfg.MaxDataOf, MaxWriteRate: cfg.MaxWriteRate,
 		Budget: budget.New(cmp.Or(cfg.ClientMemory, n.memory.own.Load().Limit/4, unlimitedClientMemory)), Share: n.share,

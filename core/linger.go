@@ -8,8 +8,9 @@ const (
 	maxLingerFactor = 4
 )
 
-// linger decides how long a reader of the feed collects changes; see sdk.Following.Linger. The length grows with the rate of
-// writes, because a busy server needs its processors more than a subscriber needs a few milliseconds. One goroutine uses it.
+// linger decides how long a reader of the feed collects changes; see sdk.Following.Linger. The length grows with the rate
+// of writes, because a busy server needs its processors more than a subscriber needs a few milliseconds. One goroutine
+// uses it.
 type linger struct {
 	base  time.Duration
 	extra time.Duration // because of the rate in the last window
@@ -28,5 +29,13 @@ func (l *linger) record(now time.Time, count int, all bool) {
 	}
 	if all {
 		l.until = now.Add(l.base + l.extra)
+	}
+}
+
+// shorten ends the linger after its base length. A longer one gives the reader more to do at once, and on a small machine
+// that delays the clients that wait for single writes.
+func (l *linger) shorten(now time.Time) {
+	if end := now.Add(l.base); end.Before(l.until) {
+		l.until = end
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/grove-coordination/grove/core/internal/control"
 	"github.com/grove-coordination/grove/core/internal/frontends"
 	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/gate"
 	"github.com/grove-coordination/grove/core/internal/lease"
 	"github.com/grove-coordination/grove/core/internal/migrate"
 	"github.com/grove-coordination/grove/core/internal/natsnodes"
@@ -38,7 +39,8 @@ func wire(ctx context.Context, cfg Config) *Node {
 	n.resume = resume.New(ctx, resume.Config{ID: cfg.ID, Peers: n.log, Store: n.store, WithConnection: n.connections.with})
 	n.connections.resume, n.connections.plugins = n.resume, plugins
 	n.backpressure = backpressure.New(backpressure.Config{ID: cfg.ID, Peers: n.log, Store: n.store, FeedBytes: cfg.Feed.Bytes})
-	n.feeds, n.subtrees = newFeedReaders(n.store), newSubtrees(n.store)
+	n.share = gate.NewShare(max(cfg.SharedWriteRate, 0), n.log, func() []string { return n.store.OtherMembers(cfg.ID) })
+	n.feeds, n.subtrees = &feedReaders{store: n.store, share: n.share}, newSubtrees(n.store)
 	n.shortage = shortage{log: n.log, memory: n.memory, minFree: cfg.MinFree}
 	n.wireOperators(ctx)
 

@@ -116,11 +116,12 @@ func (t TLS) AdminClientAuth() string {
 
 // SessionLimits bounds the timeout that a client may ask for, and the resources of its session.
 type SessionLimits struct {
-	MinTimeout    time.Duration
-	MaxTimeout    time.Duration
-	MaxUnanswered int // with this many unanswered requests, the server reads no more of them
-	MaxWriteRate  int // writes a second; 0: no limit
-	MaxWatches    int // the server disconnects a client that asks for more watches
+	MinTimeout      time.Duration
+	MaxTimeout      time.Duration
+	MaxUnanswered   int // with this many unanswered requests, the server reads no more of them
+	MaxWriteRate    int // writes a second; 0: no limit
+	SharedWriteRate int // the same for all pipelines together, beside single writes
+	MaxWatches      int // the server disconnects a client that asks for more watches
 }
 
 // Snapshot says when the server writes a snapshot, which lets it shorten the log.

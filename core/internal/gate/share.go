@@ -11,11 +11,10 @@ import (
 	"github.com/grove-coordination/grove/core/session"
 )
 
-// A session weighs a small write as about 500 bytes.
 const (
-	minShare  = 2 << 10  // bytes that a session may always have in flight, besides one more write
-	minShares = 8 << 10  // the same of all sessions together
-	shareRate = 16 << 20 // bytes a second that sessions may pipeline beside single writes
+	smallWrite = 512     // bytes that a session counts for a small write, about
+	minShare   = 2 << 10 // bytes that a session may always have in flight, besides one more write
+	minShares  = 4 << 10 // the same of all sessions together
 
 	crowdedRecords, crowdedBytes = 4, 16 << 10 // an entry of the log with one of these sizes may come from a pipeline
 
@@ -27,11 +26,12 @@ const (
 //
 // A write waits for the log entry before its own, and then for all other writes in its own. So a client with a thousand
 // writes in flight makes every other client ten times as slow, in whatever order the server takes them. Only small entries
-// help. While single writes arrive, the sessions that pipeline may therefore have only as much in flight as shareRate
+// help. While single writes arrive, the sessions that pipeline may therefore have only as much in flight as a rate
 // gives in the time of the fastest write, and they divide that equally. A slow disk or a distant leader thus allows more.
 //
 // A member that answers a single write beside a crowded log tells the other members, because the pipeline may be there.
 type Share struct {
+	rate   float64 // bytes a second that sessions may pipeline beside single writes; 0: no limit
 	peers  question.Transport
 	others func() []string // returns the ids of the other members
 
@@ -45,17 +45,20 @@ type Share struct {
 	crowded time.Duration // by session.Elapsed, when a crowded entry was last applied; the lock of the state guards it
 }
 
-// NewShare returns a share that limits nothing yet.
-func NewShare(peers question.Transport, others func() []string) *Share {
-	s := &Share{peers: peers, others: others, wake: make(chan struct{}, 1), crowded: math.MinInt64}
+// NewShare returns a share for a rate of small writes a second. With 0 it never limits the sessions of this member.
+func NewShare(rate int, peers question.Transport, others func() []string) *Share {
+	s := &Share{rate: float64(rate) * smallWrite, peers: peers, others: others, wake: make(chan struct{}, 1), crowded: math.MinInt64}
 	s.bytes.Store(minShares)
 	s.fastest.Store(math.MaxInt64)
 	return s
 }
 
+// Active reports whether pipelines are limited now.
+func (s *Share) Active() bool { return s.active.Load() && s.rate > 0 }
+
 // allows reports whether a session with so many bytes in flight may add a write.
 func (s *Share) allows(inFlight int) bool {
-	return !s.active.Load() || int64(inFlight)*max(s.sessions.Load(), 1) < s.bytes.Load()
+	return !s.Active() || int64(inFlight)*max(s.sessions.Load(), 1) < s.bytes.Load()
 }
 
 // count counts a session that begins or ends to pipeline.
@@ -118,7 +121,7 @@ func (s *Share) run(ctx context.Context) {
 			return
 		}
 		if fastest := time.Duration(s.fastest.Swap(math.MaxInt64)); fastest < math.MaxInt64 {
-			s.bytes.Store(max(int64(fastest.Seconds()*shareRate), minShares))
+			s.bytes.Store(max(int64(fastest.Seconds()*s.rate), minShares))
 		}
 		if s.there.Swap(false) {
 			quiet = -1

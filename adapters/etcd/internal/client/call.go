@@ -181,9 +181,10 @@ func (c *Call) Reserve(ctx context.Context, size int) error {
 	return nil
 }
 
-// checkReply refuses a reply that is larger than all keys together can be. A transaction can ask for them many times.
+// checkReply refuses a reply that is larger than all keys together can be, by default. A transaction can ask for them many
+// times.
 func (c *Call) checkReply(size int) error {
-	if limit := 4 * c.all.budget.Limit(); int64(size) > limit {
+	if limit := 2 * c.all.budget.Limit(); int64(size) > limit {
 		return status.Errorf(codes.ResourceExhausted, "etcdserver: the reply would take %d MiB, and the limit is %d MiB", size>>20, limit>>20)
 	}
 	return nil
