@@ -246,11 +246,15 @@ func TestPipelineYieldsToSingleWrites(t *testing.T) {
 				single, _ := admitted(t, nodes[member], "single", "b")
 				bulk.must(create("/flood", ""))
 				single.must(get("/"))
-				pipeline := func() int64 { // on a disk that is slow enough to keep the number of writes small
+				pipeline := func(beside ...sdk.Op) int64 { // on a disk that is slow enough to keep the number of writes small
 					ctx, stop := context.WithTimeout(t.Context(), 10*time.Millisecond)
 					defer stop()
 					most := pipelineWrites(ctx, bulk)
-					letPass(20 * time.Millisecond)
+					for _, op := range beside {
+						letPass(3 * time.Millisecond)
+						single.must(op)
+					}
+					letPass(50 * time.Millisecond)
 					bulk.drain()
 					return most()
 				}
@@ -262,7 +266,10 @@ func TestPipelineYieldsToSingleWrites(t *testing.T) {
 					t.Errorf("alone, %d writes are in flight", most)
 				}
 				single.must(set("/flood", "y"))
-				letPass(10 * time.Millisecond)
+				if most := pipeline(); most < 1000 {
+					t.Errorf("after a write that met no pipeline, %d writes are in flight", most)
+				}
+				pipeline(set("/flood", "y"))
 				if most := pipeline(); most > 500 {
 					t.Errorf("beside single writes, %d writes are in flight", most)
 				}

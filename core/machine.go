@@ -42,7 +42,7 @@ func (n machine) Apply(batch []replica.Entry) error {
 			entry, own := &batch[i], records[:len(batch[i].Records)]
 			timeEntry(n.opener.stopwatch, entry.Index, arrived)
 			n.counts.activity.count(own)
-			n.share.Applying(entry.Records, arrived)
+			n.share.Applying(own, arrived)
 			if err = m.Apply(entry, own); err != nil {
 				return
 			}

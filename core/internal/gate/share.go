@@ -9,6 +9,7 @@ import (
 
 	"github.com/grove-coordination/grove/core/internal/question"
 	"github.com/grove-coordination/grove/core/session"
+	"github.com/grove-coordination/grove/core/txn"
 )
 
 const (
@@ -16,7 +17,7 @@ const (
 	minShare   = 2 << 10 // bytes that a session may always have in flight, besides one more write
 	minShares  = 4 << 10 // the same of all sessions together
 
-	crowdedRecords, crowdedBytes = 4, 16 << 10 // an entry of the log with one of these sizes may come from a pipeline
+	largeWrite = 16 << 10 // bytes of a write of which a limited pipeline has only one in flight
 
 	sharePeriod  = time.Second // between two notices to the other members
 	sharePeriods = 3           // without a single write, after which pipelines run at full speed again
@@ -29,7 +30,7 @@ const (
 // help. While single writes arrive, the sessions that pipeline may therefore have only as much in flight as a rate
 // gives in the time of the fastest write, and they divide that equally. A slow disk or a distant leader thus allows more.
 //
-// A member that answers a single write beside a crowded log tells the other members, because the pipeline may be there.
+// A member that answers a single write beside a pipeline tells the other members, because the pipeline may be there.
 type Share struct {
 	rate   float64 // bytes a second that sessions may pipeline beside single writes; 0: no limit
 	peers  question.Transport
@@ -42,7 +43,7 @@ type Share struct {
 	sessions    atomic.Int64  // that pipeline now
 	fastest     atomic.Int64  // time.Duration of the fastest write of this period
 
-	crowded time.Duration // by session.Elapsed, when a crowded entry was last applied; the lock of the state guards it
+	crowded time.Duration // by session.Elapsed, when writes of a pipeline were last applied; the lock of the state guards it
 }
 
 // NewShare returns a share for a rate of small writes a second. With 0 it never limits the sessions of this member.
@@ -70,15 +71,14 @@ func (s *Share) count(begins bool) {
 	}
 }
 
-// Applying takes note of the records of an entry, which has arrived at a time of session.Elapsed. The caller holds the
-// state.
-func (s *Share) Applying(records [][]byte, arrived time.Duration) {
-	bytes := 0
-	for _, record := range records[:min(len(records), crowdedRecords)] {
-		bytes += len(record)
-	}
-	if len(records) >= crowdedRecords || bytes >= crowdedBytes {
-		s.crowded = arrived
+// Applying takes note of the records of an entry, which has arrived at a time of session.Elapsed. Two writes of one
+// session in a row come from a pipeline, and a large one may. The caller holds the state.
+func (s *Share) Applying(records []txn.Txn, arrived time.Duration) {
+	for i := range records {
+		if t := &records[i]; t.Kind == txn.Write && (i > 0 && t.Session == records[i-1].Session || t.Op.Size() >= largeWrite) {
+			s.crowded = arrived
+			return
+		}
 	}
 }
 
@@ -87,7 +87,7 @@ func (s *Share) written(took time.Duration, single bool) {
 	if int64(took) < s.fastest.Load() {
 		s.fastest.Store(int64(took))
 	}
-	if single && !s.here.Load() && s.crowded >= session.Elapsed()-took-sharePeriod {
+	if single && !s.here.Load() && s.crowded >= session.Elapsed()-took {
 		s.begin(&s.here)
 	}
 }
