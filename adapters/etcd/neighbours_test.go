@@ -179,7 +179,7 @@ func TestAClientThatReadsGetsMoreThanItsShareInTurn(t *testing.T) {
 		calls.Wait()
 		read := &pb.RequestOp{Request: &pb.RequestOp_RequestRange{RequestRange: &pb.RangeRequest{Key: allKeys, RangeEnd: allKeys}}}
 		_, err := n.Txn(t.Context(), &pb.TxnRequest{Success: []*pb.RequestOp{read, read, read, read, read}})
-		expect(t, "asking for all keys five times", status.Convert(err).Message(), "etcdserver: the reply would take 40 MiB, and the limit is 32 MiB")
+		expect(t, "asking for all keys five times", status.Convert(err).Message(), "etcdserver: the reply would take 40 MiB, and the limit is 16 MiB")
 		synctest.Wait()
 		expect(t, "bytes beside the connections", f.metric("etcd_client_bytes", "")-f.metric("etcd_client_bytes", "state"), 0)
 	})
