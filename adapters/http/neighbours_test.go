@@ -163,7 +163,7 @@ func TestBudget(t *testing.T) {
 		count   int
 	}{
 		"connections": {sdk.ForRequest, "GET", 300},
-		"headers":     {sdk.ForRequest, "GET / HTTP/1.1\r\n" + strings.Repeat("A: b\r\n", 2500), 50},
+		"headers":     {sdk.ForRequest, "GET / HTTP/1.1\r\n" + strings.Repeat("A: "+strings.Repeat("b", 33)+"\r\n", 400), 50},
 		"bodies":      {sdk.ForRequest, fmt.Sprintf(upload, "PUT /v1/data?path=/a", strings.Repeat("x", 600_000)), 12},
 		"replies":     {sdk.ForReply, fmt.Sprintf(get, "/v1/node?path=/big&encoding=base64"), 8},
 		"events":      {sdk.ForReply, fmt.Sprintf(get, "/v1/watch?since=0&data=true"), 12},

@@ -3,10 +3,12 @@
 package main
 
 import (
+	"bufio"
 	"crypto/rand"
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"os"
 	"regexp"
@@ -201,7 +203,11 @@ func TestHangupClosesAnOpenNATSServer(t *testing.T) {
 	stranger, err := connectNATS(s.await(0, natsStarted))
 	s.must(err)
 	defer stranger.Close()
-	if stranger.AuthRequired() {
+	// The test reads the first INFO itself, because nats.go replaces it by a later one, in which nats-server always asks.
+	plain, err := net.Dial("tcp", stranger.ConnectedAddr())
+	s.must(err)
+	greeting, err := bufio.NewReader(plain).ReadString('\n')
+	if s.must(errors.Join(err, plain.Close())); strings.Contains(greeting, "auth_required") {
 		t.Error("the open server asks for a login")
 	}
 	from := len(s.logged())
