@@ -77,7 +77,7 @@ func TestEveryFrontendPassesTheSameGate(t *testing.T) {
 	s.write("koanf.yaml", withEtcd+`
 log.audit: audit.log
 zookeeper.max_frame: 1MiB
-session.max_write_rate: 4
+session.max_write_rate: 2
 memory: {limit: 384MiB, clients: 16MiB}
 nats: {requests: true, writes: ["/etcd/**"]}
 frontends: [{name: relaying, command: grove-relaying, grant: [read, write]}]`)
@@ -104,10 +104,10 @@ frontends: [{name: relaying, command: grove-relaying, grant: [read, write]}]`)
 	}
 	for _, r := range gateRequests {
 		s.inParallel(frontends, func(f gateFrontend) {
-			// Writes come a few at a time until the gate has slowed one down.
+			// Three times the rate comes at once, until the gate has slowed a write down.
 			path, times := "/etcd/"+f.name+"/"+r.node, 1
 			if r.reason == "too_fast" {
-				times = 3
+				times = 6
 			}
 			for again := true; again && s.ctx.Err() == nil; again = times > 1 && !s.shows(limited(f, r.reason)+"[1-9]") {
 				s.inParallel(slices.Repeat([]gateFrontend{f}, times), func(f gateFrontend) {
