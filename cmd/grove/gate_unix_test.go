@@ -262,8 +262,13 @@ func (s *reloadable) setByNATS() func(string, []byte) string {
 	}
 }
 
+// deafenNATS asks once, and subscribes to the reply many times. So the backlog is there at once, before nats-server's own
+// timeout ends the connection, however slowly the service answers.
 func (s *reloadable) deafenNATS(path string) {
 	inbox, body := nats.NewInbox(), `{"path":"`+path+`"}`
-	s.sendAndForget(s.frontendURL("nats"), []byte("CONNECT {\"verbose\":false}\r\nSUB "+inbox+" 1\r\n"),
-		fmt.Appendf(nil, "PUB grove-service.get %s %d\r\n%s\r\n", inbox, len(body), body))
+	script := []byte("CONNECT {\"verbose\":false}\r\n")
+	for id := range 16 {
+		script = fmt.Appendf(script, "SUB %s %d\r\n", inbox, id+1)
+	}
+	s.sendAndForget(s.frontendURL("nats"), fmt.Appendf(script, "PUB grove-service.get %s %d\r\n%s\r\n", inbox, len(body), body), nil)
 }
