@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/grove-coordination/grove/core/internal/accounts"
 	"github.com/grove-coordination/grove/core/internal/control"
 	"github.com/grove-coordination/grove/core/internal/frontends"
 	"github.com/grove-coordination/grove/core/internal/fsm"
@@ -34,7 +35,7 @@ type Audited struct {
 	Deleted []string
 	Cleared []string // the nodes of the lease that have only lost their data, because they have other children
 
-	// Operation is set for an operator's request: reconfig, raiseLevel, migrate, backup, endSession, join or frontend.
+	// Operation is set for an operator's request: reconfig, raiseLevel, migrate, backup, endSession, join, frontend or access.
 	// Op then has only the kind of the operation that carried it, Reply has the server's last zxid, and the request
 	// has failed if Reason is set.
 	Operation string
@@ -57,16 +58,21 @@ func (audit auditor) naming(plugins *frontends.Names, isSuper func(sdk.Identity)
 }
 
 // claimed returns the identities that the server has not verified. Any password gives a digest identity, and the server
-// knows the right one only for a superuser. Of a plugin's session it otherwise knows only which plugin has opened it.
+// knows the right one only for a superuser. Of a plugin's session it knows only the accounts, and which plugin it is.
 func claimed(who []sdk.Identity, plugin string, isSuper func(sdk.Identity) bool) (list []sdk.Identity) {
 	verified := func(id sdk.Identity) bool {
-		if id.Scheme == sdk.SchemeDigest {
+		switch {
+		case id.Scheme == sdk.SchemeDigest:
 			return isSuper(id)
+		case id.Scheme == sdk.SchemeCredential:
+			return true
+		case id.Scheme == sdk.SchemeSASL && accounts.LoggedIn(who, id.ID):
+			return true
 		}
 		return plugin == "" || id == sdk.Identity{Scheme: sdk.SchemeFrontend, ID: plugin}
 	}
 	for _, id := range who {
-		if !verified(id) && (id != sdk.Super || !slices.ContainsFunc(who, verified)) { // the server adds super for those
+		if !verified(id) && (id.Scheme != sdk.SchemeSuper || !slices.ContainsFunc(who, verified)) { // the server adds super for those
 			list = append(list, id)
 		}
 	}

@@ -116,7 +116,7 @@ func TestOperatorsRequestsAreAudited(t *testing.T) {
 		want := []OperatorCount{
 			{Operation: "reconfig", Succeeded: 1, Failed: 5}, {Operation: "raiseLevel", Succeeded: 1, Failed: 1},
 			{Operation: "migrate", Succeeded: 1, Failed: 3}, {Operation: "backup", Succeeded: 1, Failed: 3},
-			{Operation: "endSession", Succeeded: 1, Failed: 2}, {Operation: "join"}, {Operation: "frontend"},
+			{Operation: "endSession", Succeeded: 1, Failed: 2}, {Operation: "join"}, {Operation: "frontend"}, {Operation: "access"},
 		}
 		if got := n.OperatorRequests(); !slices.Equal(got, want) {
 			t.Errorf("counted %+v", got)

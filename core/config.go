@@ -1,6 +1,7 @@
 package core
 
 import (
+	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -71,6 +72,18 @@ type Config struct {
 
 	// HasSuper reports whether the list of IsSuper has an entry now. The function must not wait. Nil: it has one.
 	HasSuper func() bool
+
+	// FileUser returns the identities of a user of the configuration if the password is right. An account with the same name
+	// hides the user. HasFileUser reports whether there is such a user. The functions must not wait. Nil: there are none.
+	FileUser    func(user, password string) []sdk.Identity
+	HasFileUser func(user string) bool
+
+	// VerifyToken returns the user of an OpenID Connect provider's token. The node calls it for each login with such a token,
+	// from many goroutines. An error that wraps sdk.ErrNotServing is no failed login. Nil: there is no provider.
+	VerifyToken func(ctx context.Context, token string) (ProviderUser, error)
+
+	// Logins gets every login that the node checks itself. Nil: failures are neither logged nor slowed down.
+	Logins sdk.LoginGuard
 
 	// CloseRoot makes "/", /grove and /zookeeper read-only for all but superusers before this node opens a session, unless the
 	// ACL of "/" was ever set.
@@ -199,6 +212,14 @@ func (c *Config) hasSuper() bool {
 		return c.HasSuper == nil || c.HasSuper()
 	}
 	return len(c.Super) > 0
+}
+
+// now returns the time of the wall clock.
+func (c *Config) now() time.Time {
+	if c.Now != nil {
+		return c.Now()
+	}
+	return time.Now()
 }
 
 // isSuper reports whether an identity is that of a superuser.

@@ -114,6 +114,17 @@ func (c *connections) client(id int64) (who []sdk.Identity, known bool) {
 	return who, known
 }
 
+// sessionsOf returns the sessions whose clients match, of those that this server has served last. The caller holds the
+// state.
+func (c *connections) sessionsOf(match func(id int64, who []sdk.Identity) bool) (ids []int64) {
+	for _, id := range slices.Concat(slices.Collect(maps.Keys(c.served)), slices.Collect(maps.Keys(c.owners))) {
+		if who, _ := c.client(id); match(id, who) {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
 // takeOwner returns the client of a session that ends, or nil if this server does not know it. The caller holds the state.
 func (c *connections) takeOwner(id int64) []sdk.Identity {
 	who, _ := c.client(id)

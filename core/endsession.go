@@ -3,9 +3,11 @@ package core
 import (
 	"context"
 	"errors"
+	"fmt"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/grove-coordination/grove/core/internal/control"
-	"github.com/grove-coordination/grove/core/session"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -21,9 +23,29 @@ func (n *Node) EndSession(ctx context.Context, id int64) error {
 
 // EndSessionAs implements sdk.OperatorEnder.
 func (n *Node) EndSessionAs(ctx context.Context, by sdk.Operator, id int64) error {
-	by.Identities = session.Recognized(n.sessions, by.Identities)
+	by.Identities = n.logins.complete(by.Identities)
 	_, err := n.control.Handle(ctx, by, control.EndSession{ID: id})
 	return err
+}
+
+// endAtOnce is how many sessions endSessions ends at a time.
+const endAtOnce = 16
+
+// endSessions ends the sessions of an account that was removed. One that it cannot end expires unless its client returns.
+func (o *opener) endSessions(ctx context.Context, ids []int64) {
+	var ending errgroup.Group
+	ending.SetLimit(endAtOnce)
+	for _, id := range ids {
+		ending.Go(func() error {
+			ctx, cancel := context.WithTimeout(ctx, changeTimeout)
+			defer cancel()
+			if err := o.endSession(ctx, id); err != nil && !errors.Is(err, sdk.ErrNoSession) {
+				o.logger.Warn("a session of a removed account goes on: end it with 'grove session end'", "session", fmt.Sprintf("%#x", id), "error", err)
+			}
+			return nil
+		})
+	}
+	_ = ending.Wait() // no call fails
 }
 
 // endTries is how often a client can resume its session before the node has closed it.

@@ -10,7 +10,6 @@ import (
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/gate"
 	"github.com/grove-coordination/grove/core/internal/store"
-	"github.com/grove-coordination/grove/core/session"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -30,9 +29,9 @@ func (f *feedReaders) wake() { f.grown.signal() }
 type feedReader struct {
 	all    *feedReaders
 	filter feed.Filter
-	plain  bool           // the reader has not asked for details
-	last   int64          // zxid of the last transaction it has passed
-	who    []sdk.Identity // it shows only what these may read; nil: everything
+	plain  bool         // the reader has not asked for details
+	last   int64        // zxid of the last transaction it has passed
+	login  *readerLogin // it shows only what this may read; nil: everything
 
 	linger   linger
 	pressure *backpressure.Reader // nil without sdk.Following.Backpressure
@@ -45,19 +44,19 @@ func (n *Node) Follow(_ context.Context, want sdk.Following) (sdk.Feed, error) {
 
 // FollowAs implements sdk.IdentityReader.
 func (n *Node) FollowAs(_ context.Context, who []sdk.Identity, want sdk.Following) (sdk.Feed, error) {
-	return n.follow(session.Recognized(n.sessions, append([]sdk.Identity{}, who...)), want)
+	return n.follow(n.logins.newReader(who), want)
 }
 
-func (n *Node) follow(who []sdk.Identity, want sdk.Following) (sdk.Feed, error) {
+func (n *Node) follow(login *readerLogin, want sdk.Following) (sdk.Feed, error) {
 	filter, err := feed.NewFilter(want)
 	if err != nil {
 		return nil, fmt.Errorf("follow: %w", err)
 	}
-	r := &feedReader{all: n.feeds, who: who, filter: filter, last: want.From, linger: linger{base: want.Linger}, plain: !want.Details}
+	r := &feedReader{all: n.feeds, login: login, filter: filter, last: want.From, linger: linger{base: want.Linger}, plain: !want.Details}
 	if want.Backpressure {
 		r.pressure = n.backpressure.Add(want)
 	}
-	n.store.View(func(s *fsm.State) { _, err = r.read(s.Feed, nil) })
+	n.store.View(func(s *fsm.State) { _, err = r.read(s, nil) })
 	if err != nil {
 		_ = r.Close() // never fails
 		return nil, err
@@ -92,7 +91,13 @@ func (r *feedReader) Next(ctx context.Context, dst []sdk.Transaction) (int, erro
 }
 
 // read copies the next transactions of the feed to dst. The caller holds the state.
-func (r *feedReader) read(log *feed.Window, dst []sdk.Transaction) (int, error) {
+func (r *feedReader) read(s *fsm.State, dst []sdk.Transaction) (int, error) {
+	if r.login != nil {
+		if err := r.login.refresh(s); err != nil {
+			return 0, err
+		}
+	}
+	log := s.Feed
 	if r.pressure == nil {
 		return log.After(r.last, dst)
 	}
@@ -109,7 +114,7 @@ func (r *feedReader) pick(got []sdk.Transaction) int {
 	if r.plain {
 		feed.RemoveDetails(got)
 	}
-	if r.filter.Open() && r.who == nil {
+	if r.filter.Open() && r.login == nil {
 		return len(got)
 	}
 	kept := 0
@@ -126,7 +131,7 @@ func (r *feedReader) pick(got []sdk.Transaction) int {
 // feed has grown.
 func (r *feedReader) take(dst []sdk.Transaction) (count int, grown <-chan struct{}, err error) {
 	r.all.store.View(func(s *fsm.State) {
-		if count, err = r.read(s.Feed, dst); err == nil && r.who != nil {
+		if count, err = r.read(s, dst); err == nil && r.login != nil {
 			count, err = r.keepReadable(s, dst[:count])
 		}
 		switch {
@@ -142,12 +147,12 @@ func (r *feedReader) take(dst []sdk.Transaction) (count int, grown <-chan struct
 	return count, grown, err
 }
 
-// keepReadable removes what the reader's identities may not read. It returns the number of transactions before the first for
-// which the server cannot tell, or an error if that is the first.
+// keepReadable removes what the reader's identities may not read. It returns the number of transactions before the first
+// for which the server cannot tell, or an error if that is the first.
 func (r *feedReader) keepReadable(s *fsm.State, got []sdk.Transaction) (int, error) {
 	for i := range got {
 		switch {
-		case s.KeepReadable(&got[i], r.who):
+		case s.KeepReadable(&got[i], r.login.who):
 		case len(r.filter.Pick(got[i]).Changes) == 0:
 			got[i] = sdk.Transaction{Zxid: got[i].Zxid}
 		case i == 0:

@@ -31,6 +31,7 @@ func (n *Node) wireGate() {
 		MaxWrite: cfg.MaxData, MaxWriteOf: cfg.MaxDataOf, MaxWriteRate: cfg.MaxWriteRate,
 		Budget: budget.New(cmp.Or(cfg.ClientMemory, n.memory.own.Load().Limit/4, unlimitedClientMemory)), Share: n.share,
 		Store: n.store, Validators: n.door, Operators: n.control, Backpressure: n.backpressure, Contention: n.sessions.contention,
-		HasSuper: cfg.hasSuper, Shortage: n.shortage.reason, Audit: n.sessions.audit.refusal, Logger: n.logger,
+		Logins: n.logins.checker, IsSuper: cfg.isSuper, HasSuper: func() bool { return cfg.hasSuper() || n.AccountCounts().Admins > 0 },
+		Shortage: n.shortage.reason, Audit: n.sessions.audit.refusal, Logger: n.logger,
 	})
 }

@@ -104,6 +104,8 @@ func (n machine) stateReplaced(why error) {
 	state := n.sessions.state
 	n.connections.reset(why)
 	n.opener.pending.failAll(why)
+	n.accounts.failAll()
+	n.logins.changed.signal()
 	n.resume.Reset()
 	n.chores.comparer.reset()
 	n.migration.Wake()
@@ -133,6 +135,11 @@ func (n machine) Notify(notice fsm.Notice) error {
 		n.ends.nodes(notice)
 	case fsm.LeaseRevoked:
 		n.ends.nodes(notice)
+	case fsm.AccessApplied:
+		spared := n.accounts.applied(state, notice.Record, notice.Access)
+		if notice.Access.Reply.Error == "" {
+			n.logins.applied(state, notice.Access, spared)
+		}
 	case fsm.SweepApplied:
 		n.chores.sweeper.applied(notice.Record.Op.Path)
 	case fsm.CompareRequested:
@@ -180,6 +187,7 @@ func (n machine) Follow(leader string, term uint64) {
 		return
 	}
 	n.leadership.loseLeader()
+	n.accounts.failAll()
 	n.opener.pending.failAll(fmt.Errorf("%w: %w", sdk.ErrNotServing, errNoLeader))
 	why := fmt.Errorf("%w: %w", sdk.ErrSessionClosed, errNoLeader)
 	n.connections.endEach(func(s *session.Served) {

@@ -84,6 +84,7 @@ type Node struct {
 	share        *gate.Share
 	opener       *opener
 	connections  *connections
+	logins       *logins
 	sessions     *sessionCore
 	resume       *resume.Service
 	feeds        *feedReaders
@@ -92,6 +93,7 @@ type Node struct {
 	natsNodes    *natsnodes.Service
 
 	// for operators
+	accounts   *accountEditor
 	frontends  *frontends.Service
 	control    *control.Controller
 	reconfig   *reconfig.Service

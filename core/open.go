@@ -54,7 +54,9 @@ func (o *opener) open(ctx context.Context, login sdk.Login) (sdk.Session, error)
 		return nil, err
 	}
 	defer o.endTurn()
-	login.Identities = session.Recognized(o.sessions, login.Identities)
+	if !store.Get(o.store, func(s *fsm.State) bool { return s.Accounts.Valid(login.Identities) }) {
+		return nil, fmt.Errorf("%w: %w", sdk.CodeAuthFailed, sdk.ErrRevoked)
+	}
 	for {
 		s, err := o.tryOpen(ctx, login)
 		if err == nil || !o.leadership.awaitLeader(ctx, o.stopped, err) || ctx.Err() != nil {
@@ -167,10 +169,13 @@ func (o *opener) complete(request uint64, id int64, registered *session.Registra
 // serve connects a client to its session. The caller holds the state.
 func (o *opener) serve(login *sdk.Login, info sdk.SessionInfo, epoch uint32) *session.Served {
 	gated := o.gate.Open(login, info)
+	who, valid := gated.Identify(login.Identities)
 	s := o.connections.add(gated, func(watcher uint64) *session.Served {
-		return session.NewServed(gatedCore{o.sessions, gated}, info, epoch, watcher, o.cfg.MaxUnanswered, login.Identities)
+		return session.NewServed(gatedCore{o.sessions, gated}, info, epoch, watcher, o.cfg.MaxUnanswered, who)
 	})
 	s.Time(o.stopwatch)
-	gated.OnGiveUp(s.End)
+	if gated.OnGiveUp(s.End); !valid {
+		s.End(errRevoked)
+	}
 	return s
 }

@@ -46,6 +46,8 @@ func (n replies) Written(t *txn.Txn, reply sdk.Message) {
 		return
 	}
 	n.memory.beforeReply(n.sessions.state.Tree)
+	state := n.sessions.state
+	reply.Result.Refusal = state.Accounts.Explain(state.Tree, t.Identities, &t.Op, &reply.Result, reply.Code)
 	n.sessions.audit.write(t, &reply)
 	served.Applied(t.Seq, reply)
 	if t.Op.Kind == sdk.OpCloseSession {

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"context"
 	"sync"
 
@@ -9,7 +10,6 @@ import (
 	"github.com/grove-coordination/grove/core/internal/gate"
 	"github.com/grove-coordination/grove/core/internal/resume"
 	"github.com/grove-coordination/grove/core/session"
-	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/core/watch"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -61,7 +61,7 @@ func (c *sessionCore) Prepare(who []sdk.Identity, op *sdk.Op) {
 	c.lock.RLock()
 	tr := c.state.Tree // restoring a snapshot replaces it
 	_, acl, _, _ := tr.Get(op.Path)
-	ready := tr.Ready(op.Path) || !tree.Permits(acl, who, sdk.PermRead)
+	ready := tr.Ready(op.Path) || !c.state.Accounts.Permits(acl, who, cmp.Or(op.Path, "/"), sdk.PermRead)
 	c.lock.RUnlock()
 	if !ready {
 		c.listing.Lock()
@@ -100,6 +100,9 @@ func (c *sessionCore) Read(s *session.Served, who []sdk.Identity, op *sdk.Op) (s
 		return sdk.Result{Children: c.state.Tree.EphemeralsBelow(s.Info().ID, op.Path)}, sdk.OK
 	}
 	result, code := c.state.Tree.Read(who, op)
+	if code == sdk.CodeNoAuth {
+		result.Refusal = c.state.Accounts.Explain(c.state.Tree, who, op, &result, code)
+	}
 	if op.Watch && op.Kind != sdk.OpGetLease && (code == sdk.OK || op.Kind == sdk.OpExists && code == sdk.CodeNoNode) {
 		c.connections.addWatch(s, watchKind(op.Kind), op.Path)
 	}

@@ -12,7 +12,6 @@ import (
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/store"
-	"github.com/grove-coordination/grove/core/session"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -31,16 +30,16 @@ const (
 // Snapshot implements sdk.Snapshotter. As long as it is open the tree keeps aside what is written and what is deleted, so
 // there are few at a time, and none for long.
 func (n *Node) Snapshot(_ context.Context, path string) (sdk.Snapshot, error) {
-	return n.subtrees.show([]sdk.Identity{sdk.Super}, path, &n.subtrees.whole)
+	return n.subtrees.show(n.logins.newReader([]sdk.Identity{sdk.Super}), path, &n.subtrees.whole)
 }
 
 // SnapshotAs implements sdk.IdentityReader.
 func (n *Node) SnapshotAs(_ context.Context, who []sdk.Identity, path string) (sdk.Snapshot, error) {
-	return n.subtrees.show(session.Recognized(n.sessions, slices.Clone(who)), path, &n.subtrees.filtered)
+	return n.subtrees.show(n.logins.newReader(who), path, &n.subtrees.filtered)
 }
 
 // show opens a snapshot of what some identities may read at and below a path.
-func (all *subtrees) show(who []sdk.Identity, path string, from *snapshotPool) (sdk.Snapshot, error) {
+func (all *subtrees) show(login *readerLogin, path string, from *snapshotPool) (sdk.Snapshot, error) {
 	if err := sdk.ValidatePath(path); err != nil {
 		return nil, fmt.Errorf("snapshot of %q: %w", path, err)
 	}
@@ -48,7 +47,7 @@ func (all *subtrees) show(who []sdk.Identity, path string, from *snapshotPool) (
 	if err != nil {
 		return nil, fmt.Errorf("snapshot of %s: %w", path, err)
 	}
-	s.who = who
+	s.login = login
 	return s, nil
 }
 
@@ -107,9 +106,9 @@ type subtree struct {
 	pool  *snapshotPool
 	zxid  int64
 	until time.Time
-	who   []sdk.Identity // it shows only what these may read
 
-	mu    sync.Mutex // guards all below; taken before the state
+	mu    sync.Mutex   // guards all below; taken before the state
+	login *readerLogin // it shows only what this may read
 	image *tree.Image
 	walk  *tree.Walk // nil when closed
 	batch []tree.Node
@@ -136,28 +135,35 @@ func (s *subtree) Next(ctx context.Context, dst []sdk.Change) (int, error) {
 		case got == 0:
 			return 0, io.EOF
 		}
-		if kept := s.keep(s.batch[:got], dst); kept > 0 {
-			return kept, nil
+		var kept int
+		var err error
+		if s.all.store.View(func(state *fsm.State) { kept, err = s.keep(state, s.batch[:got], dst) }); kept > 0 || err != nil {
+			return kept, err
 		}
 	}
 	return 0, errSnapshotOver
 }
 
-// keep puts into dst what the feed would tell of.
-func (s *subtree) keep(nodes []tree.Node, dst []sdk.Change) (kept int) {
+// keep puts into dst what the feed would tell of. The caller holds the state.
+func (s *subtree) keep(state *fsm.State, nodes []tree.Node, dst []sdk.Change) (kept int, err error) {
+	defer clear(nodes) // the buffer must not keep data alive
+	if err := s.login.refresh(state); err != nil {
+		return 0, err
+	}
+	who := s.login.who
 	for i := range nodes {
 		node := &nodes[i]
-		if feed.Skip(node.Path) || !tree.Permits(node.ACL, s.who, sdk.PermRead) {
+		if feed.Skip(node.Path) || !state.Accounts.Permits(node.ACL, who, node.Path, sdk.PermRead) ||
+			state.Accounts.WasInSpace(node.Path, s.zxid+1) && !sdk.IsSuper(who) {
 			continue
 		}
 		dst[kept] = sdk.Change{
 			Kind: sdk.Created, Path: node.Path, Data: node.Data, Version: node.Stat.Version, Owner: node.Stat.EphemeralOwner,
-			Private: fsm.IsPrivate(node.ACL), Counted: node.Counted,
+			Private: fsm.IsPrivate(node.ACL) || state.InSpace(node.Path, s.zxid+1), Counted: node.Counted,
 		}
 		kept++
 	}
-	clear(nodes) // the buffer must not keep data alive
-	return kept
+	return kept, nil
 }
 
 // Close implements sdk.Snapshot.

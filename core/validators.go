@@ -4,7 +4,6 @@ import (
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/store"
-	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -37,10 +36,11 @@ func (n nodes) Allowed(who []sdk.Identity, op *sdk.Op) sdk.Code {
 		at, perm = admit.RulesRoot, sdk.PermCreate
 	}
 	return store.Get(n.store, func(s *fsm.State) sdk.Code {
+		most, _ := s.Accounts.Rights(who, op.Path)
 		switch _, acl, _, ok := s.Tree.Get(at); {
-		case !ok:
+		case !ok && most != 0:
 			return sdk.CodeNoNode
-		case !tree.Permits(acl, who, perm):
+		case !s.Accounts.Permits(acl, who, op.Path, perm):
 			return sdk.CodeNoAuth
 		}
 		return sdk.OK

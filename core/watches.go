@@ -77,7 +77,7 @@ func (c *connections) resumeList(
 	for _, path := range paths {
 		_, acl, stat, ok := c.state.Tree.Get(path)
 		if kind, missed := watch.MissedEvent(list, stat, ok, since); missed {
-			if !ok || tree.Permits(acl, who, sdk.PermRead) {
+			if c.state.Accounts.Permits(acl, who, path, sdk.PermRead) {
 				tell(&sdk.Event{Kind: kind, Path: path, Zxid: -1})
 			}
 			continue
@@ -111,13 +111,14 @@ func (c *connections) fire(e *tree.Effect) (sent int64) {
 	c.watch.Fire(watch.Firing{
 		Kind: e.Kind, Path: e.Path, Zxid: c.state.Zxid,
 		See: func(id watch.ID, parent bool) bool {
-			acl := e.ACL
+			acl, path := e.ACL, e.Path
 			if parent {
 				acl = e.ParentACL
+				path, _ = sdk.SplitPath(path)
 			}
 			watcher := c.byID[id]
 			c.charge(id, watcher.gate) // a one-shot watch is gone
-			return tree.Permits(acl, watcher.Identities(), sdk.PermRead)
+			return c.state.Accounts.Permits(acl, watcher.Identities(), path, sdk.PermRead)
 		},
 	}, func(id watch.ID, event *sdk.Event) {
 		sent++

@@ -14,6 +14,7 @@ import (
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/gate"
 	"github.com/grove-coordination/grove/core/internal/lease"
+	"github.com/grove-coordination/grove/core/internal/login"
 	"github.com/grove-coordination/grove/core/internal/migrate"
 	"github.com/grove-coordination/grove/core/internal/natsnodes"
 	"github.com/grove-coordination/grove/core/internal/reconfig"
@@ -42,6 +43,7 @@ func wire(ctx context.Context, cfg Config) *Node {
 	n.share = gate.NewShare(max(cfg.SharedWriteRate, 0), n.log, func() []string { return n.store.OtherMembers(cfg.ID) })
 	n.feeds, n.subtrees = &feedReaders{store: n.store, share: n.share}, newSubtrees(n.store)
 	n.shortage = shortage{log: n.log, memory: n.memory, minFree: cfg.MinFree}
+	n.wireAccounts(ctx)
 	n.wireOperators(ctx)
 
 	state, lock := n.store.Shared()
@@ -66,6 +68,23 @@ func wire(ctx context.Context, cfg Config) *Node {
 	n.wireEnds(state)
 	n.store.Update(func(m *fsm.Machine) { m.Observe(replies{n}, machine{n}) })
 	return n
+}
+
+// wireAccounts makes the parts that check logins, end them, and change the accounts.
+func (n *Node) wireAccounts(ctx context.Context) {
+	cfg := &n.cfg
+	n.accounts = &accountEditor{
+		cfg: cfg, store: n.store, proposer: n.proposer, leadership: n.leadership, catchUp: func(wait bool) { n.log.CatchUp(wait) },
+		waiting: make(map[uint64]changeWaiter), request: uint64(time.Now().UnixNano()),
+	}
+	n.logins = &logins{
+		cfg: cfg, store: n.store, connections: n.connections, revokedAt: make(map[sdk.Identity]uint64),
+		endSessions: func(ids []int64) { n.sessions.Go(func() { n.opener.endSessions(ctx, ids) }) },
+		checker: login.New(login.Config{
+			Store: n.store, Now: cfg.now, CatchUp: func() { n.log.CatchUp(true) }, Record: n.accounts.record,
+			Guard: cfg.Logins, FileUser: cfg.FileUser, VerifyToken: cfg.VerifyToken,
+		}),
+	}
 }
 
 // wireOperators makes the services for operators' requests, and the controller in front of them.
@@ -102,20 +121,17 @@ func (n *Node) wireOperators(ctx context.Context) {
 	}
 	n.control = control.New(n.store, control.Services{
 		Members: n.reconfig, RaiseLevel: n.levels.raise, Migrate: n.migration.Handle, Backup: n.backups.Handle, Frontends: n.frontends.Handle,
+		Access:     n.accounts.handle,
 		EndSession: func(ctx context.Context, id int64) error { return n.opener.endSession(ctx, id) },
 	}, auditor(cfg.Audit).operator, n.logger)
 }
 
 // wireEnds makes the auditor of the nodes that the server deletes.
 func (n *Node) wireEnds(state *fsm.State) {
-	now := n.cfg.Now
-	if now == nil {
-		now = time.Now
-	}
 	n.ends = &endAuditor{audit: n.cfg.Audit, connections: n.connections, leadership: n.leadership, state: state}
 	n.ends.chooser = auditonce.New(auditonce.Config{
 		Peers: n.log, Others: func() []string { return n.store.OtherMembers(n.cfg.ID) }, Zxid: n.store.Zxid,
-		Leadership: n.leadership, Started: now(),
+		Leadership: n.leadership, Started: n.cfg.now(),
 	})
 }
 
@@ -130,6 +146,7 @@ func (n *Node) wireChores(ctx context.Context) {
 		comparer:  &comparer{choreBase: shared, ctx: ctx},
 		eachTick: func(now time.Time) {
 			n.opener.confirmPasswords()
+			n.accounts.expire(n.cfg.now())
 			n.subtrees.takeBack(now)
 			n.resume.Prune(now)
 			n.reconfig.EndExpiredHold()

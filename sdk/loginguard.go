@@ -16,7 +16,8 @@ const (
 	MechanismKerberos    = "kerberos"    // GSSAPI
 	MechanismBasic       = "basic"       // HTTP's basic authentication
 	MechanismCertificate = "certificate" // a client certificate in a TLS handshake
-	MechanismPassword    = "password"    // a password of a NATS user
+	MechanismPassword    = "password"    // a password of an account, or of a NATS user
+	MechanismToken       = "token"       // a token of Grove, or of an OpenID Connect provider
 	MechanismNKey        = "nkey"        // a signature of a NATS user
 )
 

@@ -84,4 +84,5 @@ type Verdict struct {
 	Answer  *sdk.Message   // instead of an admission: the answer to a request that writes nothing
 	Last    *sdk.Message   // instead of an admission: the answer after which this node stops serving the session
 	Stays   func() bool    // with Last, optional: whether the session continues all the same. It takes no lock
+	Why     error          // with Last, optional: why the session ends; it wraps sdk.ErrSessionClosed
 }

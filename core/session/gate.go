@@ -12,7 +12,8 @@ import (
 // gate is what a session asks about each request. The Core of a server implements it through core/internal/gate.Session,
 // which describes the methods.
 type gate interface {
-	Identify(who []sdk.Identity) bool
+	LogIn(ctx context.Context, op *sdk.Op) ([]sdk.Identity, error)
+	Identify(who []sdk.Identity) ([]sdk.Identity, bool)
 	Delay(op *sdk.Op) time.Duration
 	HasRoom(op *sdk.Op, held, inLog int) bool
 	HasShare(inLog int) bool
@@ -45,7 +46,11 @@ func (g openGate) JudgeEagerly(ctx context.Context, who []sdk.Identity, op *sdk.
 	return verdict
 }
 
-func (openGate) Identify([]sdk.Identity) bool                               { return true }
+func (g openGate) Identify(who []sdk.Identity) ([]sdk.Identity, bool) {
+	return Recognized(g.s.core, who), true
+}
+
+func (openGate) LogIn(context.Context, *sdk.Op) ([]sdk.Identity, error)     { return nil, nil }
 func (openGate) Delay(*sdk.Op) time.Duration                                { return 0 }
 func (openGate) HasRoom(*sdk.Op, int, int) bool                             { return true }
 func (openGate) HasShare(int) bool                                          { return true }

@@ -1,10 +1,14 @@
 package session
 
 import (
+	"context"
+	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
 )
 
 // maxIdentities is how many a connection may prove: each is carried by every write and compared with every ACL.
@@ -12,34 +16,64 @@ const maxIdentities = 64
 
 // login has what the client of a connection has proved to be. Served.mu guards it.
 type login struct {
-	core Core
-	gate gate
-	who  []sdk.Identity // never changed: a new identity replaces the list
+	core    Core
+	gate    gate
+	who     []sdk.Identity // never changed: a new identity replaces the list
+	answers []proof        // to the OpAuths that wait for their turn, the oldest first
 }
 
-// authenticate adds and returns the identity that a credential proves, if any. Identities end with the connection.
-func (l *login) authenticate(op *sdk.Op) (proved sdk.Identity, code sdk.Code) {
-	switch op.Scheme {
-	case "digest":
-		if op.Data == nil {
-			return proved, sdk.CodeAuthFailed // empty is a user without a name; null is nothing
-		}
-		proved = l.core.Digest(op.Data)
-		return proved, l.identify(proved)
-	case "ip": // the address is known from the connection, whatever the client says
-		return proved, sdk.OK
+// proof is the outcome of an OpAuth.
+type proof struct {
+	proved []sdk.Identity
+	code   sdk.Code
+}
+
+// checkLogin returns what the credential in an OpAuth proves. It may take a while; the caller holds no lock. After an error
+// the connection has ended.
+func (s *Served) checkLogin(ctx context.Context, op *sdk.Op) (proof, error) {
+	switch {
+	case op.Scheme == "ip": // the address is known from the connection, whatever the client says
+		return proof{}, nil
+	case op.Scheme != sdk.SchemeDigest && op.Scheme != sdk.SchemeAccount, op.Data == nil: // empty is a user without a name
+		return proof{code: sdk.CodeAuthFailed}, nil
 	}
-	return proved, sdk.CodeAuthFailed
+	s.waitsForNode.Store(true)
+	proved, err := s.gate.LogIn(ctx, op)
+	s.waitsForNode.Store(false)
+	_, secret, _ := strings.Cut(string(op.Data), ":")
+	switch {
+	case errors.Is(err, sdk.ErrWrongLogin), err == nil && proved == nil && op.Scheme == sdk.SchemeAccount:
+		return proof{code: sdk.CodeAuthFailed}, nil
+	case err != nil:
+		err = fmt.Errorf("%w: %w", sdk.ErrSessionClosed, err)
+		s.End(err)
+		return proof{}, err
+	case op.Scheme == sdk.SchemeDigest && (proved == nil || !access.IsToken(secret)): // ACLs may name its hash
+		proved = append([]sdk.Identity{s.core.Digest(op.Data)}, proved...)
+	}
+	return proof{proved: proved}, nil
 }
 
-// answerLogin fills in the reply to a login. It names the identity, because the frontend may not know the hash algorithm.
-func answerLogin(reply *sdk.Message, proved sdk.Identity, code sdk.Code) {
-	if reply.Code = code; code == sdk.OK && proved != (sdk.Identity{}) {
-		reply.Result.Who = []sdk.Identity{proved}
+// authenticate adds the identities of a proof, which end with the connection. The caller holds the state.
+func (l *login) authenticate(p proof) {
+	if p.code == sdk.OK {
+		p.code = l.identify(p.proved...)
+	}
+	l.answers = append(l.answers, p)
+}
+
+// answer fills in the reply to the oldest OpAuth. It names the identities, because the frontend cannot know them.
+func (l *login) answer(reply *sdk.Message) {
+	p := l.answers[0]
+	if l.answers = l.answers[1:]; len(l.answers) == 0 {
+		l.answers = nil
+	}
+	if reply.Code = p.code; p.code == sdk.OK {
+		reply.Result.Who = p.proved
 	}
 }
 
-// vouch adds what the frontend has proved itself, if anything.
+// vouch adds what the frontend has proved itself, if anything. The caller holds the state.
 func (l *login) vouch(op *sdk.Op) sdk.Code {
 	if op.Who == (sdk.Identity{}) {
 		return sdk.OK
@@ -48,20 +82,25 @@ func (l *login) vouch(op *sdk.Op) sdk.Code {
 }
 
 // identify adds what the connection has proved to be, and what comes with it.
-func (l *login) identify(identity sdk.Identity) sdk.Code {
-	who := Recognized(l.core, append(slices.Clip(l.who), identity))
-	switch {
-	case slices.Contains(l.who, identity):
+func (l *login) identify(proved ...sdk.Identity) sdk.Code {
+	who := slices.Clip(l.who)
+	for _, identity := range proved {
+		if !slices.Contains(who, identity) {
+			who = append(who, identity)
+		}
+	}
+	if len(who) == len(l.who) {
 		return sdk.OK
-	case len(who) > maxIdentities || !l.gate.Identify(who):
+	}
+	who, ok := l.gate.Identify(who)
+	if !ok || len(who) > maxIdentities {
 		return sdk.CodeAuthFailed
 	}
 	l.who = who
 	return sdk.OK
 }
 
-// Recognized is who with the super identity behind, when one of them is to have it. It may be called by whoever opens a
-// session, for what is proved before there is one.
+// Recognized is who with the super identity behind, when one of them is to have it. It knows nothing of accounts.
 func Recognized(core interface{ Super(sdk.Identity) bool }, who []sdk.Identity) []sdk.Identity {
 	if slices.ContainsFunc(who, core.Super) && !slices.Contains(who, sdk.Super) {
 		return append(slices.Clip(who), sdk.Super)

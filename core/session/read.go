@@ -22,6 +22,7 @@ func (s *Served) mayKnowMore(now time.Duration) bool {
 // submitRead answers at once when nothing of the session waits, else it queues.
 func (s *Served) submitRead(ctx context.Context, cookie uint64, op *sdk.Op) error {
 	var clock readClock
+	var login proof
 	if op.Kind.Info().Costly {
 		clock.start()
 	}
@@ -31,6 +32,11 @@ func (s *Served) submitRead(ctx context.Context, cookie uint64, op *sdk.Op) erro
 		clock.prepared = Elapsed()
 	case op.Kind == sdk.OpSetWatches, op.Kind == sdk.OpSetWatches2:
 		return s.submitWatches(ctx, cookie, op, &clock)
+	case op.Kind == sdk.OpAuth:
+		var err error
+		if login, err = s.checkLogin(ctx, op); err != nil {
+			return err
+		}
 	}
 	idle := op.Kind != sdk.OpPing && s.idle()
 	if idle {
@@ -49,6 +55,9 @@ func (s *Served) submitRead(ctx context.Context, cookie uint64, op *sdk.Op) erro
 	}
 	s.unanswered++
 	s.receipts.pinged = s.receipts.pinged || op.Kind == sdk.OpPing
+	if op.Kind == sdk.OpAuth {
+		s.login.authenticate(login)
+	}
 	if s.waiting.empty() {
 		s.answerRead(cookie, op.Kind, op, s.login.who, clock.locked-clock.came)
 		s.timer.read(&clock, cookie, s.login.who, op)
@@ -60,8 +69,7 @@ func (s *Served) submitRead(ctx context.Context, cookie uint64, op *sdk.Op) erro
 	kind := op.Kind
 	switch kind { // who somebody is counts for what is submitted after it, though the answer comes in its turn
 	case sdk.OpAuth:
-		proved, code := s.login.authenticate(op)
-		op = &sdk.Op{Kind: sdk.OpError, Version: int32(code), Who: proved}
+		op = &sdk.Op{Kind: sdk.OpAuth}
 	case sdk.OpSASL:
 		if code := s.login.vouch(op); code != sdk.OK {
 			op = &sdk.Op{Kind: sdk.OpError, Version: int32(code)}
@@ -122,18 +130,18 @@ func (s *Served) answerRead(cookie uint64, kind sdk.OpKind, op *sdk.Op, who []sd
 	case sdk.OpWhoAmI:
 		reply.Result.Who = shown(who)
 	case sdk.OpAuth:
-		proved, code := s.login.authenticate(op)
-		answerLogin(&reply, proved, code)
+		s.login.answer(&reply)
 	case sdk.OpSASL:
 		reply.Code = s.login.vouch(op)
 		reply.Result.Data = slices.Clone(op.Data)
 	case sdk.OpError:
-		answerLogin(&reply, op.Who, sdk.Code(op.Version)) // only a login that has waited for its turn has an identity
+		reply.Code = sdk.Code(op.Version)
 	case sdk.OpPing:
 	default:
 		if reply.Code = sdk.CodeUnimplemented; op.Kind.Info().Reads {
 			reply.Result, reply.Code = s.core.Read(s, who, op)
 			s.refusals.answer(op, &reply)
+			s.refusals.add(&reply)
 		}
 	}
 	if op.Kind == sdk.OpMultiRead && int64(size(&reply)) > s.gate.MaxMemory() {

@@ -36,9 +36,10 @@ func (r *refusals) add(reply *sdk.Message) {
 	*r = append(*r, keptRefusal{uint32(reply.Cookie), reply.Result.Refusal})
 }
 
-// answer turns the reply that a node does not exist into the refusal that the read asks for, if there is one.
+// answer turns the reply that a node does not exist, or needs a role, into the refusal that the read asks for, if there is
+// one.
 func (r refusals) answer(op *sdk.Op, reply *sdk.Message) {
-	if len(r) == 0 || reply.Code != sdk.CodeNoNode || op.Kind != sdk.OpGetData && op.Kind != sdk.OpExists {
+	if len(r) == 0 || reply.Code != sdk.CodeNoNode && reply.Result.Refusal == nil || op.Kind != sdk.OpGetData && op.Kind != sdk.OpExists {
 		return
 	}
 	refusal := r.find(op.Path)

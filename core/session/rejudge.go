@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -122,7 +123,7 @@ func (r *rejudger) actOnVerdict(record []byte, op *sdk.Op, verdict *Verdict) (ro
 	case verdict.Last != nil:
 		r.s.decide(p, *verdict.Last, Elapsed())
 		if verdict.Stays == nil || !verdict.Stays() {
-			r.s.end(errNotMember)
+			r.s.end(cmp.Or(verdict.Why, errNotMember))
 		}
 	case len(verdict.Guards) > 0 && p.stale >= maxStale:
 		r.s.decide(p, sdk.Message{Code: sdk.CodeOperationTimeout}, Elapsed())

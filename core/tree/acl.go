@@ -73,6 +73,18 @@ func parseNetwork(id string) (netip.Prefix, bool) {
 	return netip.PrefixFrom(addr, addr.BitLen()), true
 }
 
+// resolveACL resolves a list for the writer. From feature level 4 on, auth does not stand for the hash of a password if the
+// server has verified the same name, because the hash would still open the node after the password was replaced.
+func (w *write) resolveACL(acl []sdk.ACL) ([]sdk.ACL, bool) {
+	who := w.who.Identities
+	if w.tree.quotas.complete && slices.ContainsFunc(acl, func(entry sdk.ACL) bool { return entry.Scheme == schemeAuth }) {
+		who = slices.DeleteFunc(slices.Clone(who), func(id sdk.Identity) bool {
+			return id.Scheme == sdk.SchemeDigest && slices.Contains(w.who.Identities, sdk.Identity{Scheme: schemeSASL, ID: id.Shown().ID})
+		})
+	}
+	return resolveACL(acl, who)
+}
+
 // resolveACL turns a list as a client sends it into one that a node may have: auth stands for what the writer has proved to
 // be, duplicates collapse. An empty list, one of more than maxACL entries, an unknown scheme or a malformed id spoil all of
 // it. What it returns may share memory with what it was given.
@@ -116,10 +128,10 @@ func expand(perms sdk.Perm, who []sdk.Identity, add func(sdk.ACL)) {
 func proved(who []sdk.Identity) bool { return slices.ContainsFunc(who, isProof) }
 
 // isProof reports whether the identity was proved by authentication, and so is one that auth stands for. An address is
-// not, and super is no scheme a list may have.
+// not, and super and a credential are no schemes that a list may have.
 func isProof(id sdk.Identity) bool {
 	switch id.Scheme {
-	case schemeWorld, schemeIP, sdk.SchemeSuper:
+	case schemeWorld, schemeIP, sdk.SchemeSuper, sdk.SchemeCredential:
 		return false
 	}
 	return true

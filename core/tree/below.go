@@ -60,7 +60,7 @@ func (w *write) deleteTree(op *sdk.Op) sdk.Code {
 	switch {
 	case root == 0:
 		return sdk.CodeNoNode
-	case !w.may(w.tree.nodes.at(w.tree.nodes.at(root).parent), sdk.PermDelete):
+	case !w.may(w.tree.nodes.at(w.tree.nodes.at(root).parent), op.Path, sdk.PermDelete):
 		return sdk.CodeNoAuth
 	}
 	paths, code := w.tree.Subtree(op.Path, &w.budget)

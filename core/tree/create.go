@@ -18,7 +18,7 @@ func (w *write) create(op *sdk.Op) (sdk.Result, sdk.Code) {
 	}
 	acl := op.ACL
 	if !w.inherits {
-		acl, ok = resolveACL(op.ACL, w.who.Identities)
+		acl, ok = w.resolveACL(op.ACL)
 	}
 	if !ok {
 		return sdk.Result{}, sdk.CodeInvalidACL
@@ -62,12 +62,12 @@ func ephemeral(op *sdk.Op) bool { return op.Mode.Ephemeral() && op.Kind != sdk.O
 // place finds out under which path the node may stand below its parent.
 func (w *write) place(at number, op *sdk.Op, acl []sdk.ACL) (path string, code sdk.Code) {
 	parent := w.tree.nodes.at(at)
-	if !w.may(parent, sdk.PermCreate) {
-		return "", sdk.CodeNoAuth
-	}
 	path = op.Path
 	if op.Mode.Sequential() {
 		path = fmt.Sprintf("%s%010d", path, w.tree.nodes.creations(parent))
+	}
+	if !w.may(parent, path, sdk.PermCreate) {
+		return "", sdk.CodeNoAuth
 	}
 	if sdk.ValidatePath(path) != nil {
 		return "", sdk.CodeBadArguments

@@ -17,7 +17,7 @@ func (w *write) delete(op *sdk.Op) sdk.Code {
 	if parent == 0 {
 		return sdk.CodeNoNode
 	}
-	if !w.may(w.tree.nodes.at(parent), sdk.PermDelete) {
+	if !w.may(w.tree.nodes.at(parent), op.Path, sdk.PermDelete) {
 		return sdk.CodeNoAuth
 	}
 	at := w.tree.nodes.find(op.Path)

@@ -1,23 +1,23 @@
 // Package tree stores the nodes in memory, with their data, stats, ACLs and owners. It answers reads and applies writes,
-// and checks the ACLs of both.
+// and checks the ACLs and roles of both (roles.go).
 //
 // It is pure: it has no goroutine, no clock, no input or output, and no randomness except in hashes, which no caller can
-// see. The zxid and the time of a transaction are arguments. So the same writes in the same order make the same tree and the
-// same effects on every server, and no result depends on the order of a map. The outcomes are those of ZooKeeper: which of
-// several errors is returned, how stats and counters change, and that a failed multi changes nothing. Sessions, validators
-// and watches are the business of other packages.
+// see. The zxid and the time of a transaction are arguments. So the same writes in the same order make the same tree and
+// the same effects on every server, and no result depends on the order of a map. The outcomes are those of ZooKeeper:
+// which of several errors is returned, how stats and counters change, and that a failed multi changes nothing. Sessions,
+// validators and watches are the business of other packages.
 //
 // The tree has no lock. Any number of goroutines may read at the same time (Read, Stat, Get, Extent, Children, Ephemerals,
 // EphemeralsBelow, EphemeralCount, Sweepable, SoftQuotaPassed, Ready, Len, DataSize, Hash, Save). Write, EndSession and
 // Sweep need the tree alone. core/internal/store has the lock for that.
 //
-// A caller that cannot stop all writes for as long as Save takes captures an Image. Capture and Release need the tree alone.
-// The caller then saves the image, or walks through it, while writes continue, and holds the lock of core only for short
-// moments.
+// A caller that cannot stop all writes for as long as Save takes captures an Image. Capture and Release need the tree
+// alone. The caller then saves the image, or walks through it, while writes continue, and holds the lock of core only for
+// short moments.
 //
 // Data, ACL lists and names of children that the tree returns are shared and never overwritten: a setData stores its bytes
-// in another place. So a reader may keep them after it has released the lock. The sorted names of a node's children are made
-// when a reader first asks for them, and are shared by all readers until a child is created or deleted. Then they are
+// in another place. So a reader may keep them after it has released the lock. The sorted names of a node's children are
+// made when a reader first asks for them, and are shared by all readers until a child is created or deleted. Then they are
 // updated, not made again. For a node with very many children, call Ready and Prepare before the read.
 //
 // This package is meant for Grove's own use. It is importable only so that programs for earlier releases keep working.
@@ -33,8 +33,8 @@
 //   - layers has the earlier states that images need (layer.go).
 //
 // Each kind of request has a type that lives as long as the request: reader (read.go), write (write.go), replay for the
-// transactions of a ZooKeeper ensemble (foreign.go), lister for long lists of children (prepare.go), and encoder and decoder
-// for snapshots (snapshot.go, load.go).
+// transactions of a ZooKeeper ensemble (foreign.go), lister for long lists of children (prepare.go), and encoder and
+// decoder for snapshots (snapshot.go, load.go).
 //
 // # Memory
 //
@@ -59,10 +59,10 @@
 // # Containers and times to live
 //
 // A container is deleted after its last child. A node with a time to live is deleted when it has no children and was not
-// written for that time. Both have no owner and may have children. The leader decides when to look for them (Sweepable), and
-// the tree checks again when the log says that one should be deleted (Sweep). CreateContainer makes a container whatever
-// mode the operation has. So does the container mode in create and create2, where ZooKeeper makes a persistent node:
-// ZooKeeper's own clients never send it, and a client that does can only mean a container.
+// written for that time. Both have no owner and may have children. The leader decides when to look for them (Sweepable),
+// and the tree checks again when the log says that one should be deleted (Sweep). CreateContainer makes a container
+// whatever mode the operation has. So does the container mode in create and create2, where ZooKeeper makes a persistent
+// node: ZooKeeper's own clients never send it, and a client that does can only mean a container.
 //
 // # Leases of clients
 //

@@ -85,7 +85,7 @@ func (w *write) grantLease(op *sdk.Op) (sdk.Result, sdk.Code) {
 			users[0].Identity = sdk.Identity{Scheme: schemeAuth}
 		}
 	}
-	acl, ok := resolveACL(append(slices.Clip(users), readable), w.who.Identities)
+	acl, ok := w.resolveACL(append(slices.Clip(users), readable))
 	if !ok || len(op.ACL) > sdk.MaxLeaseACL || w.tree.quotas.complete && ACLBytes(acl) > maxLeaseACLBytes {
 		return sdk.Result{}, sdk.CodeInvalidACL
 	}
@@ -118,6 +118,9 @@ func (w *write) useLease(op *sdk.Op) (sdk.Result, sdk.Code) {
 		return sdk.Result{}, code
 	}
 	if op.Kind == sdk.OpRevokeLease {
+		if !w.mayEndLease(op.Lease) {
+			return sdk.Result{}, sdk.CodeNoAuth
+		}
 		w.endLease(op.Lease, at)
 		return sdk.Result{}, sdk.OK
 	}

@@ -31,7 +31,7 @@ func (w *write) put(op *sdk.Op) (result sdk.Result, code sdk.Code) {
 		at = t.nodes.find(result.Path)
 	case changes && (t.nodes.at(at).owner != 0 || reserved(op.Path)):
 		code = sdk.CodeBadArguments
-	case changes && !w.may(t.nodes.at(t.nodes.at(at).parent), sdk.PermDelete):
+	case changes && !w.may(t.nodes.at(t.nodes.at(at).parent), op.Path, sdk.PermDelete):
 		code = sdk.CodeNoAuth
 	default:
 		result, code = w.setData(&sdk.Op{Path: op.Path, Data: op.Data, Version: sdk.AnyVersion})

@@ -32,15 +32,16 @@ type quotaTable struct {
 	passed   int64            // see Tree.SoftQuotaPassed
 }
 
-// CountEverything turns on what feature level 4 adds to quotas; see the package comment. A snapshot does not record that, so
-// the caller repeats the call for a tree that it has loaded.
+// CountEverything turns on what feature level 4 adds to quotas; see the package comment. A snapshot does not record that,
+// so the caller repeats the call for a tree that it has loaded.
 func CountEverything(t *Tree) { t.quotas.complete = true }
 
 // affords reports whether the quotas allow a write. They stop clients, and not what the server itself writes as super, such
 // as history, which has bounds of its own and would end unseen.
 func (w *write) affords(path string, g growth) bool {
 	quotas := &w.tree.quotas
-	return len(quotas.byPath) == 0 || w.who.Session == 0 && sdk.IsSuper(w.who.Identities) || quotas.allow(path, g, &w.passed)
+	return w.who.Session == 0 && sdk.IsSuper(w.who.Identities) ||
+		w.tree.spaceAffords(path, g) && (len(quotas.byPath) == 0 || quotas.allow(path, g, &w.passed))
 }
 
 // allow reports whether all quotas on path and above it have room for the growth. It counts in passed those whose limits

@@ -34,8 +34,8 @@ type reader struct {
 // node 40,000 times. No client takes a reply that long: theirs is the limit of a frame, a megabyte or a few.
 const maxMultiRead = 64 << 20
 
-// multiRead answers getData and getChildren, each for itself; one that fails stands as an error among the others. What would
-// give more than maxMultiRead is refused as what cannot be written down.
+// multiRead answers getData and getChildren, each for itself; one that fails stands as an error among the others. What
+// would give more than maxMultiRead is refused as what cannot be written down.
 func (r reader) multiRead(ops []sdk.Op) (sdk.Result, sdk.Code) {
 	for i := range ops {
 		if !ops[i].Kind.Info().InMultiRead {
@@ -81,11 +81,16 @@ func (r reader) read(op *sdk.Op) (sdk.Result, sdk.Code) {
 	if op.Kind == sdk.OpExists && strings.IndexByte(op.Path, 0) >= 0 {
 		return sdk.Result{}, sdk.CodeBadArguments
 	}
+	path := cmp.Or(op.Path, rootPath)
+	most, least := t.roles.Rights(r.who, path)
+	if op.Kind == sdk.OpExists && most&sdk.PermRead == 0 && t.roles.LeadsTo(r.who, path) { // clients look for missing parents so
+		most |= sdk.PermRead
+	}
 	at := t.nodes.find(op.Path)
-	if at == 0 {
+	if at == 0 && most != 0 { // a client without any right must not learn which nodes exist
 		return sdk.Result{}, sdk.CodeNoNode
 	}
-	if !Permits(t.nodes.entries(t.nodes.at(at)), r.who, info.Perm) {
+	if most == 0 || !allows(most, least, t.nodes.entries(t.nodes.at(at)), r.who, info.Perm) {
 		return sdk.Result{}, sdk.CodeNoAuth
 	}
 	if f := t.nodes.at(at).family; f != 0 && (op.Kind == sdk.OpGetChildren || op.Kind == sdk.OpGetChildren2) &&
@@ -95,10 +100,10 @@ func (r reader) read(op *sdk.Op) (sdk.Result, sdk.Code) {
 	if op.Kind == sdk.OpListChildren {
 		return r.page(at, op)
 	}
-	return r.answer(at, op.Kind), sdk.OK
+	return r.answer(at, path, op.Kind), sdk.OK
 }
 
-func (r reader) answer(at number, kind sdk.OpKind) sdk.Result {
+func (r reader) answer(at number, path string, kind sdk.OpKind) sdk.Result {
 	t := r.tree
 	v := t.view(at)
 	result := sdk.Result{Stat: v.stat()}
@@ -114,7 +119,7 @@ func (r reader) answer(at number, kind sdk.OpKind) sdk.Result {
 		fallthrough
 	case sdk.OpGetACL:
 		result.ACL = v.acl.entries
-		if !Permits(v.acl.entries, r.who, sdk.PermAdmin) {
+		if !Allows(t.roles, v.acl.entries, r.who, path, sdk.PermAdmin) {
 			result.ACL = masked(v.acl.entries)
 		}
 	}
@@ -138,7 +143,7 @@ func (r reader) page(at number, op *sdk.Op) (sdk.Result, sdk.Code) {
 	for size := 0; len(page) < limit && size < sdk.MaxPageBytes; {
 		name := names[len(page)]
 		child := sdk.OpResult{Kind: sdk.OpGetData, Code: sdk.CodeNoAuth, Path: sdk.JoinPath(parent, name)}
-		if v := t.view(t.nodes.child(at, name)); Permits(v.acl.entries, r.who, sdk.PermRead) {
+		if v := t.view(t.nodes.child(at, name)); Allows(t.roles, v.acl.entries, r.who, child.Path, sdk.PermRead) {
 			child.Code, child.Stat, child.Data = sdk.OK, v.stat(), v.data
 		}
 		page, size = append(page, child), size+len(child.Path)+len(child.Data)
@@ -154,7 +159,10 @@ func (r reader) lease(id int64) (sdk.Result, sdk.Code) {
 		return sdk.Result{}, code
 	}
 	result := leaseResult(t, at, id)
-	result.Children = t.holders.attached(&t.nodes, id)
+	result.Children = slices.DeleteFunc(t.holders.attached(&t.nodes, id), func(path string) bool {
+		most, _ := t.roles.Rights(r.who, path)
+		return most == 0
+	})
 	return result, sdk.OK
 }
 

@@ -32,8 +32,8 @@ func (w *write) rewrite(at number, path string, data []byte, rev revision, old V
 	return v.stat()
 }
 
-// Unversion gives a node the data version -1, which ZooKeeper's /zookeeper/config always has. effects are those of the write
-// before, which say so too.
+// Unversion gives a node the data version -1, which ZooKeeper's /zookeeper/config always has. effects are those of the
+// write before, which say so too.
 func (t *Tree) Unversion(path string, effects []Effect) {
 	at := t.nodes.find(path)
 	if at == 0 {
@@ -54,7 +54,7 @@ func (w *write) setACL(op *sdk.Op) (sdk.Result, sdk.Code) {
 	if sdk.ValidatePath(op.Path) != nil {
 		return sdk.Result{}, sdk.CodeBadArguments
 	}
-	acl, ok := resolveACL(op.ACL, w.who.Identities)
+	acl, ok := w.resolveACL(op.ACL)
 	if !ok {
 		return sdk.Result{}, sdk.CodeInvalidACL
 	}
@@ -98,7 +98,7 @@ func (w *write) target(path string, perm sdk.Perm) (number, sdk.Code) {
 	switch {
 	case at == 0:
 		return 0, sdk.CodeNoNode
-	case !w.may(w.tree.nodes.at(at), perm):
+	case !w.may(w.tree.nodes.at(at), path, perm):
 		return 0, sdk.CodeNoAuth
 	}
 	return at, sdk.OK

@@ -42,7 +42,7 @@ func (w *write) setRevision(op *sdk.Op) sdk.Code {
 	switch {
 	case root == 0:
 		return sdk.CodeNoNode
-	case !w.may(t.nodes.at(root), sdk.PermAdmin):
+	case !w.may(t.nodes.at(root), t.nodes.path(root), sdk.PermAdmin):
 		return sdk.CodeNoAuth
 	case wants.Modified > sdk.MaxRevision, wants.Writes < 0, wants.Writes > sdk.MaxRevision,
 		wants.Writes > 0 && (wants.Created < 1 || wants.Created > wants.Modified),

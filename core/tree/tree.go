@@ -37,6 +37,7 @@ type Tree struct {
 	holders  holderTable  // the nodes that are attached to the leases of clients
 	counters counterTable // the revisions of counted subtrees
 	quotas   quotaTable
+	roles    Roles
 	layers   layers   // what images need
 	limbo    []number // nodes that are unlinked for good and not let go of yet: an image may want them
 }
@@ -70,7 +71,7 @@ func New() *Tree {
 
 // empty returns a tree without even a root.
 func empty() *Tree {
-	t := &Tree{nodes: nodeTable{acls: newACLTable(), index: newIndex()}}
+	t := &Tree{nodes: nodeTable{acls: newACLTable(), index: newIndex()}, roles: noRoles{}}
 	t.nodes.records.nodes = &t.nodes.pages
 	t.owners = ownerTable{byID: map[int64]number{}}
 	t.leases = leaseTable{nodes: &t.nodes, counters: &t.counters, byNode: map[number]number{}}

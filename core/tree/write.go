@@ -12,7 +12,8 @@ import (
 // CodeMarshallingError. Any other kind gets CodeUnimplemented.
 //
 // Nothing of op and who is kept: names, data and ACLs are copied, so that a node does not hold the log entry it came in.
-// The path in results and effects may share memory with op. That the session of an ephemeral lives is the caller's to check.
+// The path in results and effects may share memory with op. That the session of an ephemeral lives is the caller's to
+// check.
 func (t *Tree) Write(at Stamp, who Actor, op *sdk.Op, dst []Effect) (sdk.Result, sdk.Code, []Effect) {
 	w := begin(t, at, who, dst)
 	var result sdk.Result
@@ -67,6 +68,9 @@ func (w *write) settle() []Effect {
 
 // apply does one op that is not a multi.
 func (w *write) apply(op *sdk.Op) (sdk.Result, sdk.Code) {
+	if w.hidden(op) {
+		return sdk.Result{}, sdk.CodeNoAuth
+	}
 	switch op.Kind {
 	case sdk.OpCreate, sdk.OpCreate2, sdk.OpCreateContainer, sdk.OpCreateTTL:
 		return w.create(op)
@@ -100,9 +104,9 @@ func (w *write) apply(op *sdk.Op) (sdk.Result, sdk.Code) {
 	return sdk.Result{}, sdk.CodeUnimplemented
 }
 
-// may reports whether the writer has the permission on n.
-func (w *write) may(n *node, perm sdk.Perm) bool {
-	return Permits(w.tree.nodes.entries(n), w.who.Identities, perm)
+// may reports whether the writer has the permission at a path, where the ACL of n decides.
+func (w *write) may(n *node, path string, perm sdk.Perm) bool {
+	return Allows(w.tree.roles, w.tree.nodes.entries(n), w.who.Identities, path, perm)
 }
 
 // tell appends an effect. The change comes without what is the same for every kind.

@@ -52,6 +52,8 @@ func Append(dst []byte, t *Txn) []byte {
 		return appendReshape(dst, t.Op.Members)
 	case Hold:
 		return binary.AppendVarint(dst, t.Timeout)
+	case Access:
+		return appendString(appendIdentities(binary.AppendUvarint(dst, t.Request), t.Identities), t.Access)
 	}
 	panic(fmt.Sprintf("txn: append: unknown kind %d", t.Kind))
 }
@@ -72,11 +74,15 @@ func appendWrite(dst []byte, t *Txn) []byte {
 	}
 	dst = binary.AppendUvarint(dst, t.Seq)
 	dst = binary.AppendVarint(dst, t.Rules)
-	dst = binary.AppendUvarint(dst, uint64(len(t.Identities)))
-	for i := range t.Identities {
-		dst = appendIdentity(dst, &t.Identities[i])
+	return appendOp(appendGuards(appendIdentities(dst, t.Identities), t.Guards), &t.Op)
+}
+
+func appendIdentities(dst []byte, who []sdk.Identity) []byte {
+	dst = binary.AppendUvarint(dst, uint64(len(who)))
+	for i := range who {
+		dst = appendIdentity(dst, &who[i])
 	}
-	return appendOp(appendGuards(dst, t.Guards), &t.Op)
+	return dst
 }
 
 func appendGuards(dst []byte, guards []Guard) []byte {

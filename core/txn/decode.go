@@ -93,6 +93,10 @@ func (t *Txn) read(r *reader) {
 		t.Op.Members = readReshape(r)
 	case Hold:
 		t.Timeout = r.varint()
+	case Access:
+		t.Request = r.uvarint()
+		t.Identities = readList(r, minIdentity, readIdentity)
+		t.Access = r.bytes()
 	default:
 		r.fail("its kind %d is unknown", t.Kind)
 	}

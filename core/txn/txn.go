@@ -26,6 +26,7 @@ const (
 	Hold                     // a reconfiguration begins or ends: /zookeeper/config is written once for all its steps
 	Clock                    // the steady time of the leader when it proposed the entry; the last record of the entry
 	Restore                  // the cluster has gone back to a backup, and counted subtrees skip revisions; of level 3
+	Access                   // a change of the accounts, roles, tokens or spaces; of level 4
 )
 
 // String is the kind in one word, for logs.
@@ -69,6 +70,8 @@ func (k Kind) String() string {
 		return "hold"
 	case Restore:
 		return "restore"
+	case Access:
+		return "access"
 	}
 	return "unknown"
 }
@@ -78,7 +81,7 @@ type Txn struct {
 	Kind   Kind
 	Origin string // id of the node that has proposed the record, and waits for its outcome when it is an Open or a Resume; empty for a Write
 
-	Request  uint64 // Open, Resume: number of the request at its origin
+	Request  uint64 // Open, Resume, Access: number of the request at its origin
 	Timeout  int64  // Open, Resume: agreed time-out of the session in milliseconds; Hold: for how long at most, 0 for the end
 	Password []byte // Open: the new secret; Resume: the one the client gave; Renew: the new one, or none
 
@@ -86,7 +89,7 @@ type Txn struct {
 	Epoch      uint32         // Write, Expire, Renew: how often the session had been resumed when the record was made
 	Seq        uint64         // Write: its number among the writes of the session in this epoch, from 0; without gaps
 	Rules      int64          // Write: version of the rules the write was judged by; Discard: for which nobody needs it
-	Identities []sdk.Identity // Write: who writes
+	Identities []sdk.Identity // Write, Access: who asks
 	Guards     []Guard        // Write: what the verdict has read; Discard: what must still be so
 	Clients    string         // Announce: host:port
 	Level      uint64         // Raise
@@ -94,6 +97,7 @@ type Txn struct {
 	Sum        uint64         // Digest
 	Steady     int64          // Clock: in milliseconds
 	Above      int64          // Continue: a zxid that clients may have seen; 0 for none but those of this cluster
+	Access     []byte         // Access: the change, as core/internal/accounts encodes it
 	Foreign    *Foreign       // Migrate, Import, Follow
 	Op         sdk.Op         // Write; of a Sweep and a Discard only the path, which is the node's; of an Invite only the members
 }

@@ -139,6 +139,8 @@ func words(record []byte) string {
 		said += fmt.Sprintf(" the password of session %#x, epoch %d", t.Session, t.Epoch)
 	case txn.Announce:
 		said += fmt.Sprintf(" %s for clients at %s", t.Origin, t.Clients)
+	case txn.Access:
+		said += ": a change of the accounts, roles, tokens or spaces"
 	case txn.Restore:
 		said += " from a backup"
 	default:

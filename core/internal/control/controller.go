@@ -11,8 +11,8 @@ import (
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/session"
-	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
 )
 
 // Members changes the members of the cluster. Its errors wrap the sdk.Code for the client.
@@ -31,6 +31,7 @@ type Services struct {
 	Backup     func(ctx context.Context, session int64, request BackupRequest) BackupReply
 	Frontends  func(ctx context.Context, request FrontendRequest) FrontendReply
 	EndSession func(ctx context.Context, id int64) error
+	Access     func(ctx context.Context, by sdk.Operator, request *access.Request) AccessResult
 }
 
 // Controller handles the operators' requests to one server. Many goroutines may use it at once.
@@ -46,9 +47,17 @@ func New(s *store.Store, services Services, audit func(Outcome), logger *slog.Lo
 	return &Controller{store: s, services: services, journal: journal{audit: audit}, logger: logger}
 }
 
-// Handle carries out a request if the operator may make it. The verdict tells a session how to answer the reconfig operation
-// that carried the request; after an error it is the refusal.
+// Handle carries out a request if the operator may make it. The verdict tells a session how to answer the reconfig
+// operation that carried the request; after an error it is the refusal.
 func (c *Controller) Handle(ctx context.Context, by sdk.Operator, request Request) (session.Verdict, error) {
+	if request, ok := request.(AccessRequest); ok {
+		result := c.Access(ctx, by, request)
+		answer := c.message(encodeJSON(result.Reply))
+		if result.Outdated {
+			return session.Verdict{Last: answer, Why: fmt.Errorf("%w: %w", sdk.ErrSessionClosed, sdk.ErrRevoked)}, nil
+		}
+		return session.Verdict{Answer: answer}, nil
+	}
 	var result result
 	err := c.authorize(by, request)
 	if err == nil {
@@ -59,6 +68,23 @@ func (c *Controller) Handle(ctx context.Context, by sdk.Operator, request Reques
 	}
 	c.journal.record(Outcome{By: by, Zxid: c.store.Zxid(), Failure: result.failure}, request)
 	return result.verdict, nil
+}
+
+// Access carries out a request about the accounts. The audit log gets every change, and the reads that were refused.
+func (c *Controller) Access(ctx context.Context, by sdk.Operator, request AccessRequest) (result AccessResult) {
+	if request.Unreadable != nil {
+		result.Reply = access.Reply{Code: sdk.CodeBadArguments, Error: shorten("the request cannot be read: " + request.Unreadable.Error())}
+	} else {
+		result = c.services.Access(ctx, by, &request.Request)
+	}
+	switch reply := &result.Reply; {
+	case request.Do.Reads() && reply.Code != sdk.CodeNoAuth, request.First && reply.Code == sdk.CodeNodeExists:
+	case reply.Error != "":
+		c.journal.record(Outcome{By: by, Code: reply.Code, Failure: reply.Error}, request)
+	default:
+		c.journal.record(Outcome{By: by, Zxid: c.store.Zxid()}, request)
+	}
+	return result
 }
 
 // Refuse records that a request was refused, and returns the verdict that says so. The client gets the sdk.Code that why
@@ -99,9 +125,9 @@ func (c *Controller) authorize(by sdk.Operator, request Request) error {
 			return nil
 		}
 	case BackupRequest:
-		return needSuper(by, "read a backup")
+		return c.needRight(by, access.RightBackup, "read a backup")
 	case EndSession:
-		return needSuper(by, "end the sessions of others")
+		return c.needRight(by, access.RightSessions, "end the sessions of others")
 	}
 	if c.permits(by, sdk.PermWrite) {
 		return nil
@@ -111,22 +137,30 @@ func (c *Controller) authorize(by sdk.Operator, request Request) error {
 			return err
 		}
 	}
-	return fmt.Errorf("%w: this needs the permission WRITE on %s", sdk.CodeNoAuth, fsm.MembersPath)
+	return fmt.Errorf("%w: this needs the permission WRITE on %s%s", sdk.CodeNoAuth, fsm.MembersPath, c.orRole(access.RightMembers))
 }
 
 // permits reports whether the operator has a permission on the node with the members.
 func (c *Controller) permits(by sdk.Operator, perm sdk.Perm) bool {
 	return store.Get(c.store, func(s *fsm.State) bool {
 		_, acl, _, _ := s.Tree.Get(fsm.MembersPath)
-		return tree.Permits(acl, by.Identities, perm)
+		return s.Accounts.HasRight(by.Identities, access.RightMembers) || s.Accounts.Permits(acl, by.Identities, fsm.MembersPath, perm)
 	})
 }
 
-func needSuper(by sdk.Operator, action string) error {
-	if sdk.IsSuper(by.Identities) {
+func (c *Controller) needRight(by sdk.Operator, right access.Right, action string) error {
+	if store.Get(c.store, func(s *fsm.State) bool { return s.Accounts.HasRight(by.Identities, right) }) {
 		return nil
 	}
-	return fmt.Errorf("%w: only a user of auth.super may %s", sdk.CodeNoAuth, action)
+	return fmt.Errorf("%w: only a user of auth.super%s may %s", sdk.CodeNoAuth, c.orRole(right), action)
+}
+
+// orRole returns the words that name a missing right, or "" in a cluster without accounts.
+func (c *Controller) orRole(right access.Right) string {
+	if store.Get(c.store, func(s *fsm.State) bool { return s.Accounts.Version() == 0 }) {
+		return ""
+	}
+	return " or a role with the right " + string(right)
 }
 
 // result is what a service made of a request that it did not refuse.

@@ -9,9 +9,11 @@ import (
 	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
 )
 
-// Request is one of ChangeMembers, RaiseLevel, MigrationRequest, BackupRequest, FrontendRequest and EndSession.
+// Request is one of ChangeMembers, RaiseLevel, MigrationRequest, BackupRequest, FrontendRequest, AccessRequest and
+// EndSession.
 type Request interface {
 	// describe returns the operation and the details under which the audit log lists the request.
 	describe() (operation, details string)
@@ -43,6 +45,9 @@ func Decode(change *sdk.Reshape) Request {
 	if request, ok := decodeJSON[FrontendRequest](change.Members, frontendPrefix); ok {
 		return request
 	}
+	if request, ok, err := access.Parse(change); ok {
+		return AccessRequest{request, err}
+	}
 	return ChangeMembers{change}
 }
 
@@ -70,6 +75,7 @@ const (
 	opEndSession = "endSession"
 	opJoin       = "join"
 	opFrontend   = "frontend"
+	opAccess     = "access"
 )
 
 // ChangeMembers asks to add, change or remove members.

@@ -47,6 +47,7 @@ const (
 // The features of level 4.
 const (
 	StoredBytes Feature = 4 // quotas, the history and leases limit names and ACLs, and a superuser's quota is read-only
+	Accounts    Feature = 4 // accounts, roles, tokens and spaces
 )
 
 // Has reports whether a cluster at this level uses a feature.

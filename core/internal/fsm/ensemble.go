@@ -95,12 +95,12 @@ func (m *Machine) applyStep(f *txn.Foreign) {
 	}
 }
 
-// beginCopy replaces the data by that of an empty ensemble at a zxid. The members stay.
+// beginCopy replaces the data by that of an empty ensemble at a zxid. The members and the accounts stay.
 func (m *Machine) beginCopy(zxid int64) {
 	m.Replace(&State{
 		Tree: tree.New(), Sessions: sessiontable.NewTable(), Roster: m.Roster, Feed: feed.NewAfter(m.feedLimits, zxid),
 		Calendar: tree.NewCalendar(m.Calendar.Ahead(m.Zxid + 1)), Zxid: zxid, Time: m.Time, Steady: m.Steady,
-		Level: m.Level, Term: m.Term, Migration: m.Migration,
+		Level: m.Level, Term: m.Term, Migration: m.Migration, Accounts: m.Accounts,
 	})
 	m.notify(MigrationCopies, nil)
 	m.writeMemberList()

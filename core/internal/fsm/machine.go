@@ -5,6 +5,7 @@ import (
 
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/core/history"
+	"github.com/grove-coordination/grove/core/internal/accounts"
 	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/sessiontable"
 	"github.com/grove-coordination/grove/core/replica/batch"
@@ -29,7 +30,7 @@ func New(feedLimits feed.Limits) *Machine {
 	m := &Machine{feedLimits: feedLimits, clients: unobserved{}, server: unobserved{}}
 	m.Replace(&State{
 		Tree: tree.New(), Sessions: sessiontable.NewTable(), Roster: new(roster.Roster), Feed: feed.New(feedLimits),
-		Calendar: new(tree.Calendar), Level: feature.First,
+		Accounts: accounts.New(), Calendar: new(tree.Calendar), Level: feature.First,
 	})
 	return m
 }
@@ -42,6 +43,7 @@ func (m *Machine) Replace(s *State) {
 	m.State = *s
 	m.lastPrivate, m.acls = m.Zxid, aclLog{after: m.Zxid}
 	m.Tree.SetCalendar(m.Calendar)
+	tree.SetRoles(m.Tree, m.Accounts)
 	m.Feed.SetCalendar(m.Calendar)
 	m.Roster.SetLevel(uint64(m.Level))
 	m.history.Calendar = m.Calendar
@@ -115,6 +117,8 @@ func (m *Machine) applyRecord(index uint64, t *txn.Txn) error {
 		if t.Above > m.Zxid {
 			m.beginEpoch(t.Above)
 		}
+	case txn.Access:
+		m.applyAccess(t)
 	case txn.Restore:
 		tree.SkipRevisions(m.Tree, restoreRevisions)
 	case txn.Migrate, txn.Import, txn.Follow:

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"github.com/grove-coordination/grove/core/internal/accounts"
 	"github.com/grove-coordination/grove/core/internal/sessiontable"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/core/txn"
@@ -36,6 +37,8 @@ type Notice struct {
 	Index  uint64   // for CompareRequested: of the log entry
 
 	Effects []tree.Effect // for NodeSwept and LeaseRevoked: of the transaction
+
+	Access *accounts.Outcome // for AccessApplied
 }
 
 // NoticeKind says what a Notice reports.
@@ -54,6 +57,7 @@ const (
 	MigrationCopies                         // a migration has replaced the state by an empty one
 	MigrationFinished                       // the cluster no longer follows the ensemble, and serves clients
 	LeaseRevoked                            // the write in Record has ended a lease
+	AccessApplied                           // Record has changed the accounts, or was refused
 )
 
 // unobserved implements Clients and Server for a Machine without a server.

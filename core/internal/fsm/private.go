@@ -22,18 +22,18 @@ func (s *State) notePrivate(e *tree.Effect) {
 	}
 }
 
-// MarkPrivate marks, in transactions from the feed, the changes of nodes that have become private since. It marks copies,
-// because the feed shares its changes with all readers.
+// MarkPrivate marks, in transactions from the feed, the changes of nodes that have become private since, and all
+// changes in spaces. It marks copies, because the feed shares its changes with all readers.
 func (s *State) MarkPrivate(transactions []sdk.Transaction) {
 	for i := range transactions {
 		t := &transactions[i]
-		if t.Zxid >= s.lastPrivate {
+		if t.Zxid >= s.lastPrivate && !s.Accounts.HasSpaces() {
 			return
 		}
 		copied := false
 		for j := range t.Changes {
 			c := &t.Changes[j]
-			if _, acl, _, ok := s.Tree.Get(c.Path); c.Private || !ok || !IsPrivate(acl) {
+			if c.Private || !s.InSpace(c.Path, t.Zxid) && (t.Zxid >= s.lastPrivate || !s.isPrivateNow(c.Path)) {
 				continue
 			}
 			if !copied {
@@ -42,6 +42,16 @@ func (s *State) MarkPrivate(transactions []sdk.Transaction) {
 			t.Changes[j].Private = true
 		}
 	}
+}
+
+func (s *State) isPrivateNow(path string) bool {
+	_, acl, _, ok := s.Tree.Get(path)
+	return ok && IsPrivate(acl)
+}
+
+// InSpace reports whether a change with a zxid belongs to a space, also to one that was removed since.
+func (s *State) InSpace(path string, zxid int64) bool {
+	return s.Accounts.SpaceOf(path) != nil || s.Accounts.WasInSpace(path, zxid)
 }
 
 // inferPrivate marks the changes in a feed that was saved without marks. A change is public only if its node is public and

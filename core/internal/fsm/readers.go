@@ -53,6 +53,13 @@ func (s *State) KeepReadable(t *sdk.Transaction, who []sdk.Identity) (known bool
 	}
 	var kept []sdk.Change
 	for i, c := range t.Changes {
+		most, least := s.Accounts.Rights(who, c.Path)
+		if most&sdk.PermRead == 0 || s.Accounts.WasInSpace(c.Path, t.Zxid) {
+			continue
+		} else if least&sdk.PermRead != 0 {
+			kept = append(kept, c)
+			continue
+		}
 		_, now, stat, exists := s.Tree.Get(c.Path)
 		var then []sdk.ACL // nil for a public change, and permits all
 		if c.Private {

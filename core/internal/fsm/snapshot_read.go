@@ -10,6 +10,7 @@ import (
 	"math"
 
 	"github.com/grove-coordination/grove/core/feed"
+	"github.com/grove-coordination/grove/core/internal/accounts"
 	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/sessiontable"
 	"github.com/grove-coordination/grove/core/replica/batch"
@@ -17,13 +18,14 @@ import (
 	"github.com/grove-coordination/grove/core/tree"
 )
 
-// ReadSnapshot reads a snapshot as a stream, so that its bytes are never in memory all at once. It returns the state only if
-// the checksum matches. The tree gets its memory from allocate, which behaves like make([]byte, size).
+// ReadSnapshot reads a snapshot as a stream, so that its bytes are never in memory all at once. It returns the state only
+// if the checksum matches. The tree gets its memory from allocate, which behaves like make([]byte, size).
 func ReadSnapshot(r io.Reader, feedLimits feed.Limits, allocate func(size int) []byte) (*State, error) {
 	return ReadSnapshotWithin(r, feedLimits, allocate, TreeLimit{Bytes: math.MaxInt64})
 }
 
-// ReadSnapshotWithin is ReadSnapshot for a server, whose memory has a limit. It also keeps the change log within its limits.
+// ReadSnapshotWithin is ReadSnapshot for a server, whose memory has a limit. It also keeps the change log within its
+// limits.
 func ReadSnapshotWithin(r io.Reader, feedLimits feed.Limits, allocate func(size int) []byte, limit TreeLimit) (*State, error) {
 	in := &checksumReader{from: bufio.NewReader(r)} // the large chunks of the tree bypass the small buffer
 	s, err := ReadHead(in)
@@ -50,7 +52,11 @@ func ReadHead(r io.Reader) (*State, error) {
 	s := &State{Zxid: numbers[0], Time: numbers[1], Steady: numbers[1], Rules: numbers[2], Level: feature.First, Calendar: new(tree.Calendar)}
 	switch version := binary.BigEndian.Uint32(start[len(snapshotMagic):]); version {
 	case versionWithoutLevel:
+		s.Accounts = accounts.New()
 	case versionWithLevel:
+		s.Accounts = accounts.New()
+		fallthrough
+	case versionWithAccounts: // readBody reads them
 		if err := s.readLevelAndClocks(r); err != nil {
 			return nil, err
 		}
@@ -107,6 +113,11 @@ func (s *State) readBody(r io.Reader, feedLimits feed.Limits, allocate func(int)
 			return fmt.Errorf("migration: %w", err)
 		}
 		if err = s.Sessions.LoadOpened(r); err != nil {
+			return err
+		}
+	}
+	if s.Accounts == nil {
+		if s.Accounts, err = accounts.Load(r); err != nil {
 			return err
 		}
 	}

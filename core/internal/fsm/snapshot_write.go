@@ -9,12 +9,13 @@ import (
 	"io"
 
 	"github.com/grove-coordination/grove/core/feed"
+	"github.com/grove-coordination/grove/core/internal/accounts"
 	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/tree"
 )
 
 // A snapshot has these parts. Integers are big-endian. Version 2 is that of feature level 1, and version 3 that of later
-// levels.
+// levels. Version 4 is version 3 with the accounts, for a cluster that has used them.
 //
 //	bytes   part
 //	8       "GROVESNP"
@@ -24,12 +25,14 @@ import (
 //	8 8 …   only in version 3: Steady, and the Calendar as a count and that many numbers of 8 bytes
 //	…       Tree, Sessions and Roster, each in its own versioned format
 //	…       only in version 3: Migration, and when each session was opened
+//	…       only in version 4: Accounts
 //	…       Feed, in its own versioned format
 //	4       CRC-32C of everything before
 const (
 	snapshotMagic       = "GROVESNP"
 	versionWithoutLevel = 2
 	versionWithLevel    = 3
+	versionWithAccounts = 4
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -40,10 +43,11 @@ type Image struct {
 	Nodes      int64 // the number of nodes
 	DataSize   int64 // the bytes of all paths and data
 
-	head  []byte // everything before the tree
-	tree  *tree.Image
-	small bytes.Buffer // everything between the tree and the feed
-	feed  *feed.Window // nil leaves the feed out
+	head     []byte // everything before the tree
+	tree     *tree.Image
+	small    bytes.Buffer    // everything between the tree and the accounts
+	accounts *accounts.Image // nil before version 4
+	feed     *feed.Window    // nil leaves the feed out
 }
 
 // Capture returns an image of the state, which the caller must release. It is quick: the tree keeps the old version of what
@@ -67,6 +71,9 @@ func (s *State) CaptureWithoutFeed() (*Image, error) {
 	if err != nil {
 		return nil, fmt.Errorf("capture snapshot: %w", err)
 	}
+	if s.Accounts.Version() > 0 {
+		i.accounts = s.Accounts.Capture()
+	}
 	i.tree = s.Tree.Capture()
 	return i, nil
 }
@@ -76,7 +83,11 @@ func (s *State) snapshotHead() []byte {
 	if !s.Level.Has(feature.LevelRecords) {
 		return appendNumbers(binary.BigEndian.AppendUint32([]byte(snapshotMagic), versionWithoutLevel), s.Zxid, s.Time, s.Rules)
 	}
-	head, calendar := binary.BigEndian.AppendUint32([]byte(snapshotMagic), versionWithLevel), s.Calendar.Numbers()
+	version := uint32(versionWithLevel)
+	if s.Accounts.Version() > 0 {
+		version = versionWithAccounts
+	}
+	head, calendar := binary.BigEndian.AppendUint32([]byte(snapshotMagic), version), s.Calendar.Numbers()
 	head = appendNumbers(head, s.Zxid, s.Time, s.Rules, int64(s.Level), int64(s.Term), s.HeldUntil, s.Steady, int64(len(calendar)))
 	return appendNumbers(head, calendar...)
 }
@@ -108,6 +119,9 @@ func (i *Image) Encode(w io.Writer, lock Locker) (int64, error) {
 	lock.Done()
 	_, more := out.Write(i.small.Bytes())
 	err = errors.Join(err, more)
+	if i.accounts != nil {
+		err = errors.Join(err, i.accounts.Save(out))
+	}
 	if i.feed != nil {
 		err = errors.Join(err, i.feed.Save(out))
 	}

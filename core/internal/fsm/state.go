@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/grove-coordination/grove/core/feed"
+	"github.com/grove-coordination/grove/core/internal/accounts"
 	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/sessiontable"
 	"github.com/grove-coordination/grove/core/roster"
@@ -14,6 +15,7 @@ import (
 type State struct {
 	Tree     *tree.Tree
 	Sessions *sessiontable.Table
+	Accounts *accounts.Table
 	Roster   *roster.Roster // the members of the cluster
 	Feed     *feed.Window   // the latest changes; each server limits it in its own way
 	Calendar *tree.Calendar // converts between the times that clients see and steady times

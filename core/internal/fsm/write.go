@@ -45,8 +45,8 @@ func (s *State) Holds(g *txn.Guard) bool {
 	return g.Holds(&stat, exists) && (g.Kind != txn.GuardBelow || !s.Tree.ChangedBelow(g.Path, g.Zxid))
 }
 
-// BrokenGuards returns what has changed since the validators judged a write that Apply has skipped. It returns nothing for a
-// write that was skipped because an earlier one is missing.
+// BrokenGuards returns what has changed since the validators judged a write that Apply has skipped. It returns nothing for
+// a write that was skipped because an earlier one is missing.
 func (s *State) BrokenGuards(t *txn.Txn) (changed []footprint.Key) {
 	if registration := s.Sessions.Get(t.Session); registration == nil || registration.NextSeq != t.Seq {
 		return nil
@@ -75,6 +75,9 @@ func (m *Machine) perform(t *txn.Txn) sdk.Message {
 	if t.Op.Kind == sdk.OpCloseSession {
 		m.endSession(t.Session, false)
 		return sdk.Message{Zxid: m.Zxid}
+	}
+	if m.Accounts.Version() > 0 && !m.Accounts.Valid(t.Identities) { // revoked after the write was proposed
+		return sdk.Message{Zxid: m.Zxid, Code: sdk.CodeNoAuth}
 	}
 	by := tree.Actor{Session: t.Session, Identities: t.Identities}
 	result, code, effects := m.Tree.Write(m.stamp(), by, &t.Op, m.effects[:0])

@@ -3,7 +3,7 @@
 // A frontend gets a [Client] for each connection, and each connection of a session gets a [Session]. A request meets these
 // rules, in this order:
 //
-//  1. Identity (session.go): the names of a client have a largest size.
+//  1. Identity (login.go): a password or a token logs in to an account, and the names of a client have a largest size.
 //  2. Rate and share (session.go, share.go): a write waits while its session is too fast, or has more than its share of the
 //     writes in flight. Any request waits while its session holds too much memory.
 //  3. Checks and validators (judge.go): a write is refused, or admitted to the log.
@@ -28,6 +28,7 @@ import (
 	"github.com/grove-coordination/grove/core/internal/backpressure"
 	"github.com/grove-coordination/grove/core/internal/contention"
 	"github.com/grove-coordination/grove/core/internal/control"
+	"github.com/grove-coordination/grove/core/internal/login"
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/budget"
@@ -42,11 +43,14 @@ type Config struct {
 	Budget       *budget.Budget
 	Share        *Share
 	Store        *store.Store
+	Logins       *login.Checker
 	Validators   *admit.Door
 	Operators    *control.Controller
 	Backpressure *backpressure.Service
 	Contention   *contention.Queue
 
+	// IsSuper reports whether the configuration makes an identity a superuser.
+	IsSuper func(sdk.Identity) bool
 	// HasSuper reports whether this server has a superuser.
 	HasSuper func() bool
 	// Shortage returns why the cluster has no room for more data, or "".

@@ -70,8 +70,8 @@ func (s *Session) validators() compound.Admission {
 }
 
 // checkReadOnly refuses the writes of a session that can only read. It lets the operators' requests pass that need no
-// leader: those of a migration, during which all sessions are read-only, and those about frontends. Only this server knows
-// the session, so closeSession succeeds without the log.
+// leader: those of a migration, during which all sessions are read-only, and those about frontends and accounts. Only this
+// server knows the session, so closeSession succeeds without the log.
 func (s *Session) checkReadOnly(_ []sdk.Identity, op *sdk.Op) *sdk.Rejection {
 	if !s.readOnly {
 		return nil
@@ -82,7 +82,7 @@ func (s *Session) checkReadOnly(_ []sdk.Identity, op *sdk.Op) *sdk.Rejection {
 		refusal.Code = sdk.OK
 	case sdk.OpReconfig:
 		switch control.Decode(op.Members).(type) {
-		case control.MigrationRequest, control.FrontendRequest:
+		case control.MigrationRequest, control.FrontendRequest, control.AccessRequest:
 			return nil
 		}
 	}

@@ -53,9 +53,6 @@ func CheckLogin(login *sdk.Login) error {
 	return nil
 }
 
-// Identify reports whether the connection may have these identities.
-func (s *Session) Identify(who []sdk.Identity) bool { return fit(who) }
-
 func fit(who []sdk.Identity) bool {
 	total := 0
 	for _, identity := range who {

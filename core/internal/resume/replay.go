@@ -67,8 +67,8 @@ func (r *Replay) search(s *store.Store, stop func() bool) {
 	}
 }
 
-// Deliver searches the transactions that the feed has got since Prepare, and passes all events to send. The caller holds the
-// lock of the state.
+// Deliver searches the transactions that the feed has got since Prepare, and passes all events to send. The caller holds
+// the lock of the state.
 func (r *Replay) Deliver(state *fsm.State, send func(*sdk.Event)) {
 	for batch := r.nextBatch(state); len(batch) > 0; batch = r.nextBatch(state) {
 		for i := range batch {
@@ -109,7 +109,7 @@ func (r *Replay) checkPermissions(state *fsm.State) {
 	var permitted bool
 	for _, e := range batch {
 		if e.Path != path {
-			path, permitted = e.Path, mayRead(state.Tree, r.who, e.Path)
+			path, permitted = e.Path, mayRead(state, r.who, e.Path)
 		}
 		if permitted {
 			r.events = append(r.events, e)
@@ -141,12 +141,7 @@ func (r *Replay) condense() {
 }
 
 // mayRead reports whether a client may read a node or, if it is deleted, its nearest ancestor.
-func mayRead(t *tree.Tree, who []sdk.Identity, path string) bool {
-	for path != "" {
-		if _, acl, _, ok := t.Get(path); ok {
-			return tree.Permits(acl, who, sdk.PermRead)
-		}
-		path, _ = sdk.SplitPath(path)
-	}
-	return false
+func mayRead(state *fsm.State, who []sdk.Identity, path string) bool {
+	_, acl, _, _ := state.Tree.Get(tree.NearestNode(state.Tree, path))
+	return state.Accounts.Permits(acl, who, path, sdk.PermRead)
 }

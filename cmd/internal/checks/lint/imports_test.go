@@ -38,6 +38,7 @@ var rules = []rule{
 	{rooms: []string{"sdk", "sdk/textfile", "sdk/onethread", "sdk/simtest"}},
 	{rooms: []string{"sdk/pemfile"}, ours: []string{"sdk/textfile"}},
 	{rooms: []string{"sdk/wire", "sdk/abi", "sdk/digest", "sdk/budget"}, ours: []string{"sdk"}},
+	{rooms: []string{"sdk/access"}, ours: []string{"sdk"}, others: []string{"golang.org/x/crypto/argon2"}},
 	{rooms: []string{"sdk/guest/..."}, ours: []string{"sdk", "sdk/abi", "sdk/guest/..."}},
 	{rooms: []string{"sdk/validators"}, ours: []string{"sdk", "sdk/guest"}},
 	{rooms: []string{"sdk/validators/schema"}, ours: []string{"sdk", "sdk/validators"}, others: everything},
@@ -50,10 +51,11 @@ var rules = []rule{
 
 	{rooms: []string{"core/tree", "core/txn", "core/watch"}, ours: []string{"sdk"}, never: impure},
 	{rooms: []string{"core/history"}, ours: []string{"sdk", "sdk/history", "core/..."}},
-	{rooms: []string{"core/internal/fsm"}, ours: replicated, never: impure},
+	{rooms: []string{"core/internal/fsm"}, ours: append([]string{"sdk/access"}, replicated...), never: impure},
+	{rooms: []string{"core/internal/accounts"}, ours: []string{"sdk", "sdk/access", "core/history", "core/tree"}, never: impure},
 	{rooms: []string{"core/replica/..."}, ours: []string{"core/internal/planted", "core/internal/probe", "core/replica/..."}, others: everything},
 	{rooms: []string{"core/internal/native/..."}, ours: []string{"sdk", "sdk/validators/...", "core/internal/native/..."}, others: everything},
-	{rooms: []string{"core/..."}, ours: []string{"sdk", "sdk/budget", "sdk/digest", "core/..."}, others: everything},
+	{rooms: []string{"core/..."}, ours: []string{"sdk", "sdk/access", "sdk/budget", "sdk/digest", "core/..."}, others: everything},
 
 	{rooms: []string{"wasm/wasmtest"}, ours: []string{"sdk/...", "wasm/..."}, others: everything},
 	{rooms: []string{"wasm/..."}, ours: []string{"sdk", "sdk/abi", "wasm/..."}, others: []string{"github.com/tetratelabs/wazero/..."}},

@@ -15,7 +15,7 @@ import (
 // replicated lists the packages that the replicated state machine, core/internal/fsm, may reach.
 var replicated = []string{
 	"sdk", "core/feed", "core/history", "core/internal/feature", "core/internal/footprint", "core/internal/fsm",
-	"core/internal/sessiontable",
+	"core/internal/sessiontable", "core/internal/accounts",
 	"core/replica/batch", "core/roster", "core/tree", "core/txn",
 }
 
@@ -24,13 +24,16 @@ var harmless = []string{
 	"history.ParseChange", "net.JoinHostPort", "net.SplitHostPort", "time.Duration", "time.Hour", "time.Millisecond", "time.ParseDuration",
 }
 
-// impurities returns what a file does that the replicated state must not do. Package sdk has goroutines only in its Caller.
+// impureOfOurs lists the functions of the SDK's packages that have goroutines, I/O or randomness.
+var impureOfOurs = []string{"sdk.NewCaller", "access.Do", "access.HashPassword", "access.NewToken"}
+
+// impurities returns what a file does that the replicated state must not do.
 func impurities(file *ast.File) (found []string) {
 	var imported []string
 	for _, spec := range file.Imports {
 		name, _ := strconv.Unquote(spec.Path.Value)
 		switch target, ours := room(name); {
-		case ours && slices.Contains(replicated, target):
+		case ours && slices.Contains(replicated, target), target == "sdk/access" && spec.Name == nil:
 		case target == "sdk/history" && spec.Name == nil:
 			imported = append(imported, "history")
 		case ours || !standard(name) || spec.Name != nil:
@@ -46,7 +49,7 @@ func impurities(file *ast.File) (found []string) {
 		case *ast.SelectorExpr:
 			if from, ok := node.X.(*ast.Ident); ok {
 				name := from.Name + "." + node.Sel.Name
-				if name == "sdk.NewCaller" || slices.Contains(imported, from.Name) && !slices.Contains(harmless, name) {
+				if slices.Contains(impureOfOurs, name) || slices.Contains(imported, from.Name) && !slices.Contains(harmless, name) {
 					found = append(found, "uses "+name)
 				}
 			}

@@ -1,0 +1,169 @@
+package core
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/grove-coordination/grove/core/internal/accounts"
+	"github.com/grove-coordination/grove/core/internal/control"
+	"github.com/grove-coordination/grove/core/internal/feature"
+	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/store"
+	"github.com/grove-coordination/grove/core/txn"
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
+)
+
+// AccountCounts says how many accounts, administrators, roles, tokens and spaces a cluster has.
+type AccountCounts = accounts.Counts
+
+// AccountCounts counts the entries as far as this node has applied its log.
+func (n *Node) AccountCounts() AccountCounts {
+	return store.Get(n.store, func(s *fsm.State) AccountCounts { return s.Accounts.Counts() })
+}
+
+// Access carries out a request about accounts, roles, tokens or spaces in the name of an operator, and audits it. A list
+// has one page. The error is that of the reply.
+func (n *Node) Access(ctx context.Context, by sdk.Operator, request access.Request) (access.Reply, error) {
+	by.Identities = n.logins.complete(by.Identities)
+	reply := n.control.Access(ctx, by, control.AccessRequest{Request: request}).Reply
+	return reply, reply.Err()
+}
+
+// changeTimeout limits the wait until this server has applied a change of the accounts.
+const changeTimeout = 10 * time.Second
+
+// accountEditor puts the changes of the accounts into the log, and answers requests about them.
+type accountEditor struct {
+	cfg        *Config
+	store      *store.Store
+	proposer   *proposer
+	leadership *leadership
+	catchUp    func(wait bool)
+
+	mu      sync.Mutex // guards the fields below; taken after the state
+	waiting map[uint64]changeWaiter
+	request uint64 // number of the last one; begins with the clock, for the log may hold those of an earlier run
+}
+
+// changeWaiter waits for the outcome of a change.
+type changeWaiter struct {
+	by     sdk.Operator
+	result chan control.AccessResult // of capacity one
+}
+
+// handle answers a request, or proposes it and waits for its outcome.
+func (e *accountEditor) handle(ctx context.Context, by sdk.Operator, request *access.Request) (result control.AccessResult) {
+	e.catchUp(true)
+	var refusal *access.Error
+	e.store.View(func(s *fsm.State) {
+		if request.Do.Reads() {
+			result.Reply = s.Accounts.Answer(s.Tree, by.Identities, request, e.cfg.isSuper)
+		} else {
+			refusal = accounts.Authorize(new(s.Accounts.Caller(by.Identities)), request)
+		}
+	})
+	switch {
+	case refusal != nil:
+		result.Reply = accounts.Failure(refusal)
+	case !request.Do.Reads():
+		result = e.propose(ctx, by, &accounts.Change{Request: request})
+		e.warnOfFileUser(request, &result.Reply)
+	}
+	return result
+}
+
+// warnOfFileUser warns when an account no longer hides a user of the configuration with the same name.
+func (e *accountEditor) warnOfFileUser(request *access.Request, reply *access.Reply) {
+	if request.Do == access.RemoveAccount && reply.Error == "" && e.cfg.HasFileUser != nil && e.cfg.HasFileUser(request.Name) {
+		reply.Warning = "the server's configuration also has a user " + request.Name + ", whose password works again: remove it there"
+	}
+}
+
+// record puts the token of a provider into the log.
+func (e *accountEditor) record(ctx context.Context, token *accounts.External) error {
+	reply := e.propose(ctx, sdk.Operator{}, &accounts.Change{External: token}).Reply
+	if reply.Code == sdk.CodeConnectionLoss || reply.Code == sdk.CodeNotReadOnly {
+		return fmt.Errorf("%w: %s", sdk.ErrNotServing, reply.Error)
+	}
+	return reply.Err()
+}
+
+// maxChange limits the bytes of a change in the log.
+const maxChange = 128 << 10
+
+// propose puts a change into the log, and waits until this server has applied it.
+func (e *accountEditor) propose(ctx context.Context, by sdk.Operator, change *accounts.Change) control.AccessResult {
+	failed := func(code sdk.Code, format string, args ...any) control.AccessResult {
+		return control.AccessResult{Reply: access.Reply{Code: code, Error: fmt.Sprintf(format, args...)}}
+	}
+	record := txn.Txn{Kind: txn.Access, Identities: by.Identities, Access: change.Encode()}
+	switch notServing := e.leadership.NotServing(); {
+	case notServing != nil:
+		return failed(sdk.CodeConnectionLoss, "%v", notServing)
+	case !e.store.Level().Has(feature.Accounts):
+		return failed(sdk.CodeUnimplemented, "accounts need feature level %d, which 'grove member upgrade' turns on", feature.Accounts)
+	case len(record.Access) > maxChange:
+		return failed(sdk.CodeBadArguments, "the request has %d bytes, and the limit is %d", len(record.Access), maxChange)
+	}
+	w := changeWaiter{by: by, result: make(chan control.AccessResult, 1)}
+	e.mu.Lock()
+	e.request++
+	record.Request, e.waiting[e.request] = e.request, w
+	e.mu.Unlock()
+
+	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
+	defer cancel()
+	if e.proposer.Propose(ctx, record) == nil {
+		select {
+		case result := <-w.result:
+			return result
+		case <-ctx.Done():
+		}
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if delete(e.waiting, record.Request); len(w.result) > 0 {
+		return <-w.result
+	}
+	return control.AccessResult{Reply: unknownOutcome}
+}
+
+var unknownOutcome = access.Reply{Code: sdk.CodeConnectionLoss, Error: "the cluster has not confirmed the change, which may still take effect"}
+
+// applied gives a change of this server its outcome. It returns the session that waits for it, or 0. That session ends
+// after its reply if its login is out of date. The caller holds the state.
+func (e *accountEditor) applied(state *fsm.State, t *txn.Txn, outcome *accounts.Outcome) (session int64) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	w, waits := e.waiting[t.Request]
+	if !waits || t.Origin != e.cfg.ID {
+		return 0
+	}
+	delete(e.waiting, t.Request)
+	outdated := !state.Accounts.Current(w.by.Identities) || hides(outcome, w.by.Identities)
+	if w.result <- (control.AccessResult{Reply: outcome.Reply, Outdated: outdated}); !outdated {
+		return 0
+	}
+	return w.by.Session
+}
+
+// failAll answers all changes that wait, because their records may be lost.
+func (e *accountEditor) failAll() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for request, w := range e.waiting {
+		delete(e.waiting, request)
+		w.result <- control.AccessResult{Reply: unknownOutcome}
+	}
+}
+
+// expire lets the leader propose to remove the passwords and tokens whose time is over. Apply checks that time again.
+func (e *accountEditor) expire(now time.Time) {
+	term := e.leadership.OwnTerm()
+	if term != 0 && store.Get(e.store, func(s *fsm.State) bool { return s.Accounts.NextExpiry() <= now.UnixMilli() && !s.Migration.Follows() }) {
+		_ = e.proposer.TryInTerm(term, txn.Txn{Kind: txn.Access, Access: (&accounts.Change{Expire: true}).Encode()}) // or at the next tick
+	}
+}

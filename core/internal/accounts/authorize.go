@@ -1,0 +1,84 @@
+package accounts
+
+import (
+	"slices"
+
+	"github.com/grove-coordination/grove/sdk/access"
+)
+
+// Authorize returns an error unless a client may ask for a change. A server calls it to spare the log, and Apply again.
+func Authorize(c *access.Caller, r *access.Request) *access.Error {
+	if c.Admin {
+		return nil
+	}
+	switch r.Do {
+	case access.ChangeAccount:
+		return authorizeAccount(c, r)
+	case access.AddRole, access.ChangeRole, access.RemoveRole:
+		return authorizeRoles(c, r.Name)
+	case access.AddToken:
+		return authorizeOwn(c, r.Name, "make tokens")
+	case access.RevokeToken:
+		if len(c.Accounts) > 0 {
+			return nil // edit.revokeToken knows whose it is
+		}
+	}
+	return needsAdmin(c, string(r.Do))
+}
+
+func needsAdmin(c *access.Caller, what string) *access.Error {
+	if c.Token != nil && c.Token.Limit != nil {
+		return refused("%s needs the role admin, and a token without a limit", what)
+	}
+	return refused("%s needs the role admin, or a user of auth.super", what)
+}
+
+// authorizeAccount lets a user change its own password, and the owners of a space give and take its roles.
+func authorizeAccount(c *access.Caller, r *access.Request) *access.Error {
+	if len(r.Identities)+len(r.RemoveIdentities) > 0 || r.NoPassword {
+		return needsAdmin(c, "changing how an account logs in")
+	}
+	roles := slices.Concat(r.Roles, r.RemoveRoles)
+	if err := authorizeRoles(c, roles...); err != nil {
+		return err
+	}
+	if r.Password != nil || r.DropOld || len(roles) == 0 {
+		return authorizeOwn(c, r.Name, "change passwords")
+	}
+	return nil
+}
+
+func authorizeRoles(c *access.Caller, roles ...string) *access.Error {
+	for _, role := range roles {
+		if space := spaceOfRole(role); space == "" {
+			return needsAdmin(c, "managing a role outside a space")
+		} else if !slices.Contains(c.Owns, space) {
+			return refused("managing the role %.200q needs the role %.200s or admin", role, access.OwnerRole(space))
+		}
+	}
+	return nil
+}
+
+// authorizeOwn lets a user manage its own secrets. It refuses a token, whose thief could otherwise outlast it.
+func authorizeOwn(c *access.Caller, account, what string) *access.Error {
+	switch {
+	case len(c.Accounts) == 0:
+		return refused("log in to an account to %s", what)
+	case account != "" && !slices.Contains(c.Accounts, account):
+		return refused("only the role admin can %s for others", what)
+	case c.Token != nil:
+		return refused("a token cannot %s: log in with a password or a certificate", what)
+	}
+	return nil
+}
+
+// ownName returns the account that a request names, or else the caller's.
+func ownName(c *access.Caller, name string) (string, *access.Error) {
+	switch {
+	case name != "":
+		return name, nil
+	case len(c.Accounts) != 1:
+		return "", invalid("name the account, because the caller has logged in to %d", len(c.Accounts))
+	}
+	return c.Accounts[0], nil
+}

@@ -1,0 +1,162 @@
+package accounts
+
+import (
+	"encoding/json"
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/grove-coordination/grove/core/tree"
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
+)
+
+// Change is the content of a record in the log. It has one of its fields.
+type Change struct {
+	Request  *access.Request `json:"request,omitempty"`
+	External *External       `json:"external,omitempty"`
+	Expire   bool            `json:"expire,omitempty"` // removes the passwords and tokens whose time is over
+}
+
+// External is a token of an OpenID Connect provider that a member has verified.
+type External struct {
+	Name    string   `json:"name"` // PROVIDER:USER
+	Hash    []byte   `json:"hash"`
+	Roles   []string `json:"roles,omitempty"` // sorted
+	Expires int64    `json:"expires"`
+}
+
+// Encode returns the change as a record carries it.
+func (c *Change) Encode() []byte {
+	text, _ := json.Marshal(c) // texts and numbers cannot fail
+	return text
+}
+
+// Place is where in the log a change is applied.
+type Place struct {
+	tree.Stamp
+	Nodes *tree.Tree // the change only reads it
+}
+
+// Outcome is the result of a change.
+type Outcome struct {
+	Reply access.Reply
+
+	Logins         bool   // the identities of open connections may be out of date
+	Added, Removed string // the name of an account
+	NewSpace       string // the path of a space, whose node the caller creates if it is missing
+}
+
+// edit is one change in progress. Each step first checks everything, and only then changes the table.
+type edit struct {
+	*Table
+	at     Place
+	who    []sdk.Identity
+	caller access.Caller
+	Outcome
+}
+
+// Apply carries out an encoded change for a client, completely or not at all.
+func (t *Table) Apply(at Place, who []sdk.Identity, encoded []byte) Outcome {
+	e := &edit{Table: t, at: at, who: who, caller: t.Caller(who)}
+	var change Change
+	var err *access.Error
+	switch {
+	case json.Unmarshal(encoded, &change) != nil:
+		err = invalid("the request cannot be read")
+	case !t.Valid(who):
+		err = refused("%v", sdk.ErrRevoked)
+	case change.Request != nil:
+		err = e.request(change.Request)
+	case change.External != nil:
+		err = e.addExternal(change.External)
+	case !e.expire():
+		return Outcome{}
+	}
+	if err != nil {
+		return Outcome{Reply: Failure(err)}
+	}
+	t.Changes++
+	return e.Outcome
+}
+
+func (e *edit) request(r *access.Request) *access.Error {
+	if err := Authorize(&e.caller, r); err != nil {
+		return err
+	}
+	switch r.Do {
+	case access.AddAccount, access.ChangeAccount:
+		return e.putAccount(r)
+	case access.RemoveAccount:
+		return e.removeAccount(r.Name)
+	case access.AddRole, access.ChangeRole:
+		return e.putRole(r)
+	case access.RemoveRole:
+		return e.removeRole(r.Name)
+	case access.AddToken:
+		return e.addToken(r)
+	case access.RevokeToken:
+		return e.revokeToken(r.Name)
+	case access.AddSpace, access.ChangeSpace:
+		return e.putSpace(r)
+	case access.RemoveSpace:
+		return e.removeSpace(r)
+	}
+	return invalid("%.40q is no change", r.Do)
+}
+
+// expire removes the passwords and tokens whose time is over, and reports whether there were any.
+func (e *edit) expire() bool {
+	e.nextExpiry = math.MaxInt64
+	over := func(expires int64) bool {
+		if expires > e.at.Time {
+			e.nextExpiry = min(e.nextExpiry, expires)
+		}
+		return expires != 0 && expires <= e.at.Time
+	}
+	for id, k := range e.tokens {
+		if over(k.Expires) {
+			e.dropToken(id)
+			e.Logins = true
+		}
+	}
+	for _, a := range e.accounts {
+		if last := len(a.Passwords) - 1; last > 0 && over(a.Passwords[last].Expires) {
+			changed := *a
+			changed.Passwords = slices.Clip(a.Passwords[:last])
+			e.Table.putAccount(&changed)
+			e.Logins = true
+		}
+	}
+	return e.Logins
+}
+
+// Failure returns the reply for an error.
+func Failure(err *access.Error) access.Reply { return access.Reply{Error: err.Message, Code: err.Code} }
+
+func failed(code sdk.Code, format string, args ...any) *access.Error {
+	return &access.Error{Code: code, Message: fmt.Sprintf(format, args...)}
+}
+
+func invalid(format string, args ...any) *access.Error {
+	return failed(sdk.CodeBadArguments, format, args...)
+}
+
+func refused(format string, args ...any) *access.Error {
+	return failed(sdk.CodeNoAuth, format, args...)
+}
+
+func missing(kind, name string) *access.Error {
+	return failed(sdk.CodeNoNode, "there is no %s %.300q", kind, name)
+}
+
+// checkPresence refuses to add an entry that exists, and to change one that does not.
+func checkPresence(adds, exists bool, kind, name string) *access.Error {
+	switch {
+	case adds && exists:
+		return failed(sdk.CodeNodeExists, "the %s %q exists already", kind, name)
+	case !adds && !exists:
+		return missing(kind, name)
+	}
+	return nil
+}

@@ -1,0 +1,184 @@
+package accounts
+
+import (
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
+)
+
+// putAccount adds or changes an account.
+func (e *edit) putAccount(r *access.Request) (err *access.Error) {
+	adds, a := r.Do == access.AddAccount, account{Name: r.Name, Created: e.at.Time}
+	if adds {
+		err = e.checkNewAccount(r)
+	} else {
+		a.Name, err = ownName(&e.caller, r.Name)
+	}
+	old := e.accounts[a.Name]
+	if err == nil {
+		err = checkPresence(adds, old != nil, "account", a.Name)
+	}
+	if old != nil {
+		a = *old
+	}
+	for _, step := range []func(*account, *access.Request) *access.Error{e.setPasswords, e.setRoles, e.setLinks} {
+		if err == nil {
+			err = step(&a, r)
+		}
+	}
+	if err == nil && !a.isLastingAdmin() {
+		err = e.keepAnAdmin(old)
+	}
+	if err != nil {
+		return err
+	}
+	e.Table.putAccount(&a)
+	if e.HadAccounts, e.Logins = true, true; adds {
+		e.Added = a.Name
+	}
+	e.Reply.Accounts = []access.Account{a.shownTo(&e.caller)}
+	return nil
+}
+
+func (e *edit) checkNewAccount(r *access.Request) *access.Error {
+	l, linked := e.links[sdk.Identity{Scheme: sdk.SchemeSASL, ID: r.Name}]
+	switch {
+	case r.First && e.HadAccounts:
+		return failed(sdk.CodeNodeExists, "the cluster has its first account already")
+	case r.Name == "" || len(r.Name) > access.MaxName:
+		return invalid("the name of an account has 1 to %d bytes", access.MaxName)
+	case !isPlain(r.Name) || strings.ContainsAny(r.Name, ":/,") || strings.Count(r.Name, "@") > 1 || strings.TrimSpace(r.Name) != r.Name:
+		return invalid("the name %q has a control character, a blank at an end, a second @, or one of : / ,", r.Name)
+	case linked:
+		return invalid("sasl:%s logs in to the account %s", r.Name, AccountOf(l.Credential))
+	case len(e.accounts) >= access.MaxAccounts:
+		return invalid("the cluster has %d accounts, which is the limit", access.MaxAccounts)
+	}
+	return nil
+}
+
+// isPlain reports whether a text is one line of UTF-8. It needs no table of Unicode, which differs between versions of Go.
+func isPlain(text string) bool {
+	return !strings.ContainsFunc(text, func(r rune) bool { return unicode.IsControl(r) || r == utf8.RuneError })
+}
+
+func (e *edit) setPasswords(a *account, r *access.Request) *access.Error {
+	switch {
+	case r.Password != nil && (r.NoPassword || !r.Password.Valid()):
+		return invalid("the password is no hash of access.HashPassword, or the request also removes it")
+	case r.KeepOld < 0 || r.KeepOld > access.MaxTTL:
+		return invalid("an old password can be kept for 10 years at most")
+	case r.KeepOld > 0 && (r.Password == nil || r.DropOld || len(a.Passwords) == 0):
+		return invalid("only a password that is replaced can be kept")
+	case r.KeepOld > 0 && len(a.Passwords) > 1:
+		return invalid("%s has two passwords already: drop the old one first", a.Name)
+	case r.NoPassword:
+		a.Passwords = nil
+	case r.Password != nil:
+		passwords := []Password{{Password: *r.Password, Credential: e.newCredential(a.Name, "password", 0), Created: e.at.Time}}
+		if r.KeepOld > 0 {
+			passwords = append(passwords, a.Passwords[0])
+			passwords[1].Expires = e.at.Time + r.KeepOld
+		}
+		if len(a.Passwords) > 0 && a.Passwords[0].SASL != nil && r.Password.SASL == nil {
+			e.Reply.Warning = "the old password worked with SASL, and the new one does not"
+		}
+		a.Passwords = passwords
+	case r.DropOld:
+		a.Passwords = a.Passwords[:min(len(a.Passwords), 1)]
+	}
+	return nil
+}
+
+func (e *edit) setRoles(a *account, r *access.Request) *access.Error {
+	if len(r.Roles)+len(r.RemoveRoles) > 2*access.MaxAccountRoles {
+		return invalid("an account can have %d roles", access.MaxAccountRoles)
+	}
+	for _, role := range slices.Concat(r.Roles, r.RemoveRoles) {
+		if e.roles[role] == nil && role != access.AdminRole {
+			return missing("role", role)
+		}
+	}
+	a.Roles = merged(a.Roles, r.Roles, r.RemoveRoles)
+	ofSpace := map[string]int{}
+	for _, role := range a.Roles {
+		if space := spaceOfRole(role); space != "" {
+			if ofSpace[space]++; ofSpace[space] > access.MaxAccountRoles/8 {
+				return invalid("an account can have %d roles of one space", access.MaxAccountRoles/8)
+			}
+		}
+	}
+	if len(a.Roles) > access.MaxAccountRoles {
+		return invalid("an account can have %d roles", access.MaxAccountRoles)
+	}
+	return nil
+}
+
+func (e *edit) setLinks(a *account, r *access.Request) *access.Error {
+	for _, id := range r.RemoveIdentities {
+		at := slices.IndexFunc(a.Links, func(l link) bool { return l.Identity == id })
+		if at < 0 {
+			return failed(sdk.CodeNoNode, "%.40s:%.300s does not log in to %s", id.Scheme, id.ID, a.Name)
+		}
+		a.Links = slices.Delete(slices.Clone(a.Links), at, at+1)
+	}
+	for i, id := range r.Identities {
+		l, linked := e.links[id]
+		switch {
+		case id.Scheme != "x509" && id.Scheme != sdk.SchemeSASL || id.ID == "" || len(id.ID) > 1024 || !isPlain(id.ID):
+			return invalid("only x509:SUBJECT and sasl:NAME of up to 1024 bytes can log in to an account")
+		case linked && AccountOf(l.Credential) != a.Name:
+			return invalid("%s:%s logs in to the account %s already", id.Scheme, id.ID, AccountOf(l.Credential))
+		case id.Scheme == sdk.SchemeSASL && id.ID != a.Name && e.accounts[id.ID] != nil:
+			return invalid("sasl:%s is the identity of another account", id.ID)
+		case slices.ContainsFunc(a.Links, func(l link) bool { return l.Identity == id }):
+		case len(a.Links) >= access.MaxAccountLinks:
+			return invalid("an account can have %d identities", access.MaxAccountLinks)
+		default:
+			a.Links = append(slices.Clip(a.Links), link{id, e.newCredential(a.Name, "identity", i)})
+		}
+	}
+	return nil
+}
+
+// keepAnAdmin returns an error if an account is the last administrator. A user of auth.super can still get in, and may go
+// on.
+func (e *edit) keepAnAdmin(a *account) *access.Error {
+	if !a.isLastingAdmin() || e.admins > 1 || slices.Contains(e.who, sdk.Super) && len(e.caller.Accounts) == 0 {
+		return nil
+	}
+	return invalid("%s is the last administrator who can log in: give the role admin to another account first", a.Name)
+}
+
+func (e *edit) removeAccount(name string) *access.Error {
+	if e.accounts[name] == nil {
+		return missing("account", name)
+	}
+	if err := e.keepAnAdmin(e.accounts[name]); err != nil {
+		return err
+	}
+	e.dropAccount(name)
+	e.Logins, e.Removed = true, name
+	return nil
+}
+
+// shownTo returns what a client may see of an account. Of another user, the owner of a space sees the roles of that space.
+func (a *account) shownTo(c *access.Caller) access.Account {
+	if !c.Admin && !slices.Contains(c.Accounts, a.Name) {
+		return access.Account{Name: a.Name, Roles: slices.DeleteFunc(slices.Clone(a.Roles), func(role string) bool {
+			return !slices.Contains(c.Owns, spaceOfRole(role))
+		})}
+	}
+	shown := access.Account{Name: a.Name, Roles: slices.Clone(a.Roles), Created: a.Created}
+	for _, l := range a.Links {
+		shown.Identities = append(shown.Identities, l.Identity)
+	}
+	for _, p := range a.Passwords {
+		shown.Passwords = append(shown.Passwords, access.PasswordInfo{Created: p.Created, Expires: p.Expires, SASL: p.SASL != nil})
+	}
+	return shown
+}

@@ -1,0 +1,109 @@
+package accounts
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/grove-coordination/grove/core/tree"
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
+)
+
+// putSpace adds a space with its owner role, or changes its settings.
+func (e *edit) putSpace(r *access.Request) *access.Error {
+	adds, old := r.Do == access.AddSpace, e.spaces.byName[r.Name]
+	if err := checkPresence(adds, old != nil, "space", r.Name); err != nil {
+		return err
+	}
+	if adds {
+		if err := cmp.Or(checkWord("space", r.Name), e.checkNewSpace(r.Path)); err != nil {
+			return err
+		}
+		old = &access.Space{Name: r.Name, Path: r.Path, Weight: 1}
+	}
+	s := *old
+	s.Weight, s.MaxNodes, s.MaxBytes = *cmp.Or(r.Weight, &s.Weight), *cmp.Or(r.MaxNodes, &s.MaxNodes), *cmp.Or(r.MaxBytes, &s.MaxBytes)
+	switch {
+	case r.Path != "" && r.Path != s.Path:
+		return invalid("the path of a space cannot be changed")
+	case s.Weight < 1 || s.Weight > access.MaxWeight:
+		return invalid("the weight of a space is from 1 to %d", access.MaxWeight)
+	case s.MaxNodes < 0 || s.MaxBytes < 0:
+		return invalid("a quota cannot be negative; 0 is no limit")
+	}
+	if e.spaces.put(&s); adds {
+		owner := &access.Role{Name: access.OwnerRole(s.Name), Grants: []access.Grant{{Path: s.Path, Perms: access.Perms(sdk.PermAll)}}}
+		e.roles[owner.Name], e.NewSpace = owner, s.Path
+		if _, acl, _, exists := e.at.Nodes.Get(s.Path); exists && !slices.Contains(acl, sdk.OpenACL()[0]) {
+			e.Reply.Warning = "the ACL of " + s.Path + " is not open, so it may refuse what roles allow"
+		}
+	}
+	e.Reply.Spaces = []access.Space{withUse(&s, e.at.Nodes)}
+	return nil
+}
+
+func (e *edit) checkNewSpace(path string) *access.Error {
+	if len(path) > access.MaxSpacePath || strings.Count(path, "/") > sdk.MaxPutParents {
+		return invalid("the path of a space can have %d bytes and %d parts", access.MaxSpacePath, sdk.MaxPutParents)
+	}
+	if err := sdk.ValidatePath(path); err != nil {
+		return invalid("%v", err)
+	}
+	nearest := tree.NearestNode(e.at.Nodes, path)
+	switch other := cmp.Or(e.SpaceOf(path), e.spaceBelow(path)); {
+	case path == "/" || sdk.Below(path, sdk.GroveRoot) || sdk.Below(path, sdk.ZooKeeperRoot) || path[len(path)-1] == '*':
+		return invalid("a space is a node of its own, such as /team, and not %s", path)
+	case other != nil:
+		return invalid("spaces cannot nest, and the space %s is at %s", other.Name, other.Path)
+	case isEphemeral(e.at.Nodes, nearest):
+		return invalid("%s is ephemeral, and cannot have children", nearest)
+	case len(e.spaces.byName) >= access.MaxSpaces:
+		return invalid("the cluster has %d spaces, which is the limit", access.MaxSpaces)
+	}
+	return nil
+}
+
+func isEphemeral(nodes *tree.Tree, path string) bool {
+	stat, _ := nodes.Stat(path)
+	return stat.EphemeralOwner != 0
+}
+
+// spaceBelow returns the first space by name that is at or below a path, or nil.
+func (t *Table) spaceBelow(path string) (first *access.Space) {
+	for _, s := range t.spaces.byName {
+		if sdk.Below(s.Path, path) && (first == nil || s.Name < first.Name) {
+			first = s
+		}
+	}
+	return first
+}
+
+// removeSpace removes a space, its roles, and the grants that other roles have in it. Its nodes stay.
+func (e *edit) removeSpace(r *access.Request) *access.Error {
+	s := e.spaces.byName[r.Name]
+	if s == nil {
+		return missing("space", r.Name)
+	}
+	if nodes, bytes := e.at.Nodes.Extent(s.Path); (nodes > 1 || bytes > 0) && !r.Force {
+		return failed(sdk.CodeNotEmpty, "%s has nodes or data, which only their ACLs would protect: delete them, or force the removal", s.Path)
+	}
+	for _, name := range e.rolesOfSpace(s.Name) {
+		e.dropRole(name)
+	}
+	inside := func(g access.Grant) bool { return sdk.Below(g.Path, s.Path) }
+	for name, role := range e.roles {
+		if slices.ContainsFunc(role.Grants, inside) {
+			e.roles[name] = &access.Role{Name: name, Grants: slices.DeleteFunc(slices.Clone(role.Grants), inside), Rights: role.Rights}
+		}
+	}
+	e.spaces.drop(s, e.at.Zxid)
+	return nil
+}
+
+// withUse returns a space with the nodes and bytes that it has.
+func withUse(s *access.Space, nodes *tree.Tree) access.Space {
+	used := *s
+	used.Nodes, used.Bytes = tree.Use(nodes, s.Path)
+	return used
+}

@@ -1,0 +1,182 @@
+package accounts
+
+import (
+	"encoding/binary"
+	"hash/fnv"
+	"slices"
+
+	"github.com/grove-coordination/grove/core/tree"
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
+)
+
+var _ tree.Roles = (*Table)(nil)
+
+// Rights implements tree.Roles. It does not allocate.
+func (t *Table) Rights(who []sdk.Identity, path string) (most, least sdk.Perm) {
+	if t.Changes == 0 {
+		return sdk.PermAll, 0
+	}
+	if sdk.Below(path, sdk.GroveRoot) || sdk.Below(path, sdk.ZooKeeperRoot) {
+		return t.rightsOnOwnNode(who, path)
+	}
+	return t.rightsOnData(who, path)
+}
+
+// rightsOnData is Rights without the rules for Grove's own nodes.
+func (t *Table) rightsOnData(who []sdk.Identity, path string) (most, least sdk.Perm) {
+	space, limit, granted := t.SpaceOf(path), sdk.PermAll, sdk.Perm(0)
+	for i := range who {
+		if who[i].Scheme == sdk.SchemeSuper {
+			granted = sdk.PermAll
+		}
+		if who[i].Scheme != sdk.SchemeCredential {
+			continue
+		}
+		c, ok := t.credentials[who[i].ID]
+		if !ok {
+			return 0, 0
+		}
+		if l := c.limit(); l != nil {
+			limit &= grantedBy(l.Grants, path)
+		} else if space == nil {
+			continue
+		}
+		for _, name := range t.rolesOf(c) {
+			if name == access.AdminRole {
+				granted, least = sdk.PermAll, sdk.PermAll
+			} else if role := t.roles[name]; role != nil && space != nil {
+				perms := grantedBy(role.Grants, path)
+				if granted |= perms; perms != 0 && isOwnerRole(name) {
+					least |= sdk.PermAdmin
+				}
+			}
+		}
+	}
+	if space != nil {
+		limit &= granted
+	}
+	return limit, least & limit
+}
+
+// grantedBy returns all permissions that some grants give at a path.
+func grantedBy(grants []access.Grant, path string) (perms sdk.Perm) {
+	for i := range grants {
+		if sdk.Below(path, grants[i].Path) {
+			perms |= sdk.Perm(grants[i].Perms)
+		}
+	}
+	return perms
+}
+
+// Permits reports whether a client has one of the permissions at a path, where acl decides. For a create or a delete, pass
+// the path of the node and the ACL of its parent.
+func (t *Table) Permits(acl []sdk.ACL, who []sdk.Identity, path string, perm sdk.Perm) bool {
+	return tree.Allows(t, acl, who, path, perm)
+}
+
+// LeadsTo implements tree.Roles.
+func (t *Table) LeadsTo(who []sdk.Identity, path string) bool {
+	return slices.ContainsFunc(t.grantedPaths(who), func(granted string) bool {
+		most, _ := t.Rights(who, granted)
+		return most != 0 && sdk.Below(granted, path)
+	})
+}
+
+// grantedPaths returns the paths in the roles and the limits of a client.
+func (t *Table) grantedPaths(who []sdk.Identity) (paths []string) {
+	add := func(grants []access.Grant) {
+		for _, g := range grants {
+			paths = append(paths, g.Path)
+		}
+	}
+	for _, c := range t.credentialsOf(who) {
+		if l := c.limit(); l != nil {
+			add(l.Grants)
+		}
+		for _, name := range t.rolesOf(c) {
+			if role := t.roles[name]; role != nil {
+				add(role.Grants)
+			}
+		}
+	}
+	return paths
+}
+
+// credentialsOf returns the credentials of a client that still hold.
+func (t *Table) credentialsOf(who []sdk.Identity) (list []credential) {
+	for _, id := range who {
+		if c, ok := t.credentials[id.ID]; ok && id.Scheme == sdk.SchemeCredential {
+			list = append(list, c)
+		}
+	}
+	return list
+}
+
+// AllRights returns what Rights says of every node outside Grove's own, in the shortest form.
+func (t *Table) AllRights(who []sdk.Identity) sdk.Rights {
+	paths := append(t.grantedPaths(who), "/")
+	for path := range t.spaces.byPath {
+		paths = append(paths, path)
+	}
+	slices.Sort(paths)
+	var all sdk.Rights
+	sum := fnv.New64a()
+	for _, path := range slices.Compact(paths) {
+		if most, _ := t.rightsOnData(who, path); path == "/" || most != all.At(path) {
+			all.Subtrees = append(all.Subtrees, sdk.SubtreePerm{Path: path, Perms: most})
+			sum.Write(binary.BigEndian.AppendUint32([]byte(path), uint32(most)))
+		}
+	}
+	all.Version = sum.Sum64() | 1
+	return all
+}
+
+// HasRight reports whether a client has a right of operators.
+func (t *Table) HasRight(who []sdk.Identity, right access.Right) bool {
+	return t.Valid(who) && (sdk.IsSuper(who) || t.roleWithRight(who, right) != "")
+}
+
+// roleWithRight returns the role that gives a client a right, or "" if none does or the limit of its token lacks the right.
+func (t *Table) roleWithRight(who []sdk.Identity, right access.Right) (found string) {
+	for _, c := range t.credentialsOf(who) {
+		if l := c.limit(); l != nil && !slices.Contains(l.Rights, right) {
+			return ""
+		}
+		for _, name := range t.rolesOf(c) {
+			if role := t.roles[name]; name == access.AdminRole || role != nil && slices.Contains(role.Rights, right) {
+				found = name
+			}
+		}
+	}
+	return found
+}
+
+// Caller describes a client. Its Rights are those that HasRight reports.
+func (t *Table) Caller(who []sdk.Identity) access.Caller {
+	var caller access.Caller
+	if !t.Valid(who) {
+		return caller
+	}
+	for _, c := range t.credentialsOf(who) {
+		caller.Accounts, caller.Roles = merged(caller.Accounts, []string{c.account}, nil), merged(caller.Roles, t.rolesOf(c), nil)
+		if c.token != nil && (caller.Token == nil || c.token.Limit != nil) {
+			caller.Token = &c.token.Token
+		}
+	}
+	for _, right := range access.AllRights() {
+		if t.HasRight(who, right) {
+			caller.Rights = append(caller.Rights, right)
+		}
+	}
+	if caller.Token != nil && caller.Token.Limit != nil {
+		return caller
+	}
+	caller.Admin = sdk.IsSuper(who)
+	for _, role := range caller.Roles {
+		if isOwnerRole(role) && t.roles[role] != nil {
+			caller.Owns = append(caller.Owns, spaceOfRole(role))
+		}
+	}
+	return caller
+}

@@ -1,0 +1,90 @@
+package accounts
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
+)
+
+// spaceTable holds the spaces, which do not nest.
+type spaceTable struct {
+	byName  map[string]*access.Space
+	former  []formerSpace // the newest last
+	byPath  map[string]*access.Space
+	longest int // no path is longer
+}
+
+// formerSpace is a space that was removed. The change log may still have its data.
+type formerSpace struct {
+	Path  string `json:"path"`
+	Until int64  `json:"until"` // the zxid of its removal
+}
+
+func newSpaceTable() spaceTable {
+	return spaceTable{byName: map[string]*access.Space{}, byPath: map[string]*access.Space{}}
+}
+
+func (t *spaceTable) put(s *access.Space) {
+	t.byName[s.Name], t.byPath[s.Path], t.longest = s, s, max(t.longest, len(s.Path))
+}
+
+func (t *spaceTable) drop(s *access.Space, zxid int64) {
+	delete(t.byName, s.Name)
+	delete(t.byPath, s.Path)
+	kept := t.former[max(len(t.former)+1-access.MaxSpaces, 0):]
+	t.former = append(slices.Clip(kept), formerSpace{s.Path, zxid})
+}
+
+// SpaceOf returns the space that has the node at a path, or nil. The space must not be changed.
+func (t *Table) SpaceOf(path string) *access.Space {
+	for end := 2; end <= min(len(path), t.spaces.longest); end++ {
+		if end == len(path) || path[end] == '/' {
+			if s := t.spaces.byPath[path[:end]]; s != nil {
+				return s
+			}
+		}
+	}
+	return nil
+}
+
+// Spaces returns the spaces in the order of their names. They must not be changed.
+func (t *Table) Spaces() []*access.Space {
+	return slices.SortedFunc(maps.Values(t.spaces.byName), func(a, b *access.Space) int { return strings.Compare(a.Name, b.Name) })
+}
+
+// HasSpaces reports whether the cluster has a space, or has had one.
+func (t *Table) HasSpaces() bool { return len(t.spaces.byName)+len(t.spaces.former) > 0 }
+
+// WasInSpace reports whether a change with a zxid belongs to a space that was removed since. Only superusers may read it.
+func (t *Table) WasInSpace(path string, zxid int64) bool {
+	for _, f := range slices.Backward(t.spaces.former) {
+		if f.Until < zxid {
+			break
+		}
+		if sdk.Below(path, f.Path) {
+			return true
+		}
+	}
+	return false
+}
+
+// Quota implements tree.Roles.
+func (t *Table) Quota(path string) (root string, nodes, bytes int64) {
+	if s := t.SpaceOf(path); s != nil {
+		return s.Path, s.MaxNodes, s.MaxBytes
+	}
+	return "", 0, 0
+}
+
+// spaceOfRole returns the name of the space to which a role belongs, or "".
+func spaceOfRole(role string) string {
+	if space, _, ok := strings.Cut(role, "."); ok {
+		return space
+	}
+	return ""
+}
+
+func isOwnerRole(role string) bool { return strings.HasSuffix(role, access.OwnerRole("")) }

@@ -1,0 +1,220 @@
+package accounts
+
+import (
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
+)
+
+// Table holds the accounts, roles, tokens and spaces of a cluster. Only Apply changes it.
+type Table struct {
+	head
+	accounts map[string]*account
+	roles    map[string]*access.Role
+	tokens   map[string]*token // by id
+	spaces   spaceTable
+
+	// The rest follows from the fields above.
+	credentials map[string]credential // by the ID of their identity
+	links       map[sdk.Identity]link
+	tokensOf    map[string]map[string]struct{} // the ids, by account
+	admins      int                            // accounts for which account.isLastingAdmin holds
+	nextExpiry  int64                          // no password or token expires before
+}
+
+// head has the fields of a table that are no entries.
+type head struct {
+	Changes     uint64 `json:"changes"` // counts them, and numbers the passwords and links
+	HadAccounts bool   `json:"had_accounts"`
+}
+
+type account struct {
+	Name      string     `json:"name"`
+	Roles     []string   `json:"roles,omitempty"` // sorted
+	Links     []link     `json:"links,omitempty"`
+	Passwords []Password `json:"passwords,omitempty"` // the current one comes first
+	Created   int64      `json:"created"`
+}
+
+// Password is a password of an account.
+type Password struct {
+	access.Password
+	Credential string `json:"credential"`
+	Created    int64  `json:"created"`
+	Expires    int64  `json:"expires,omitempty"`
+}
+
+// link lets a certificate or a Kerberos name log in to an account.
+type link struct {
+	Identity   sdk.Identity `json:"identity"`
+	Credential string       `json:"credential"`
+}
+
+type token struct {
+	access.Token
+	Hash   []byte `json:"hash"`
+	Parent string `json:"parent,omitempty"` // the credential with which a bound token ends
+}
+
+// credential is one way to log in to an account. Its ID is ACCOUNT/KIND-NUMBER.
+type credential struct {
+	account string
+	token   *token // nil for a password or a link
+}
+
+// New returns the table of a new cluster.
+func New() *Table {
+	return &Table{
+		accounts: map[string]*account{}, roles: map[string]*access.Role{}, tokens: map[string]*token{}, spaces: newSpaceTable(),
+		credentials: map[string]credential{}, links: map[sdk.Identity]link{}, tokensOf: map[string]map[string]struct{}{},
+		nextExpiry: math.MaxInt64,
+	}
+}
+
+// Version returns a number that grows with every change. It is 0 for a cluster that has never used the table.
+func (t *Table) Version() uint64 { return t.Changes }
+
+// Counts says how many entries a table has.
+type Counts struct{ Accounts, Admins, Roles, Tokens, Spaces int }
+
+// Counts returns the number of entries. It counts only the administrators who have a password or a link that does not
+// expire.
+func (t *Table) Counts() Counts {
+	return Counts{len(t.accounts), t.admins, len(t.roles), len(t.tokens), len(t.spaces.byName)}
+}
+
+// NextExpiry returns a time before which no password or token expires.
+func (t *Table) NextExpiry() int64 { return t.nextExpiry }
+
+// newCredential returns the ID for a password or a link that the current change adds. Index tells several apart.
+func (t *Table) newCredential(account, kind string, index int) string {
+	id := account + "/" + kind + "-" + strconv.FormatUint(t.Changes+1, 10)
+	if index > 0 {
+		id += "." + strconv.Itoa(index)
+	}
+	return id
+}
+
+// AccountOf returns the name in the ID of a credential, also of one that has ended.
+func AccountOf(credential string) string {
+	return credential[:max(strings.LastIndexByte(credential, '/'), 0)]
+}
+
+func (k *token) credential() string { return k.Account + "/token-" + k.ID }
+
+func (a *account) isLastingAdmin() bool {
+	return a != nil && slices.Contains(a.Roles, access.AdminRole) && len(a.Links)+len(a.Passwords) > 0
+}
+
+// putAccount adds or replaces an account, and ends the tokens that were bound to a credential that it no longer has.
+func (t *Table) putAccount(a *account) {
+	t.unindex(a.Name)
+	t.accounts[a.Name] = a
+	if a.isLastingAdmin() {
+		t.admins++
+	}
+	for _, p := range a.Passwords {
+		if t.credentials[p.Credential] = (credential{account: a.Name}); p.Expires != 0 {
+			t.nextExpiry = min(t.nextExpiry, p.Expires)
+		}
+	}
+	for _, l := range a.Links {
+		t.credentials[l.Credential], t.links[l.Identity] = credential{account: a.Name}, l
+	}
+	for id := range t.tokensOf[a.Name] {
+		if _, lasts := t.credentials[t.tokens[id].Parent]; t.tokens[id].Bound && !lasts {
+			t.dropToken(id)
+		}
+	}
+}
+
+// dropAccount removes an account and its tokens.
+func (t *Table) dropAccount(name string) {
+	t.unindex(name)
+	delete(t.accounts, name)
+	for id := range t.tokensOf[name] {
+		t.dropToken(id)
+	}
+}
+
+func (t *Table) unindex(name string) {
+	a := t.accounts[name]
+	if a == nil {
+		return
+	}
+	if a.isLastingAdmin() {
+		t.admins--
+	}
+	for _, p := range a.Passwords {
+		delete(t.credentials, p.Credential)
+	}
+	for _, l := range a.Links {
+		delete(t.credentials, l.Credential)
+		delete(t.links, l.Identity)
+	}
+}
+
+// putToken adds or replaces a token.
+func (t *Table) putToken(k *token) {
+	t.tokens[k.ID], t.nextExpiry = k, min(t.nextExpiry, k.Expires)
+	if t.tokensOf[k.Account] == nil {
+		t.tokensOf[k.Account] = map[string]struct{}{}
+	}
+	t.tokensOf[k.Account][k.ID] = struct{}{}
+	if t.credentials[k.credential()] = (credential{account: k.Account, token: k}); k.Revoked {
+		delete(t.credentials, k.credential())
+	}
+}
+
+func (t *Table) dropToken(id string) {
+	k := t.tokens[id]
+	delete(t.tokens, id)
+	delete(t.credentials, k.credential())
+	if delete(t.tokensOf[k.Account], id); len(t.tokensOf[k.Account]) == 0 {
+		delete(t.tokensOf, k.Account)
+	}
+}
+
+// dropRole removes a role, and takes it from the accounts that have it.
+func (t *Table) dropRole(name string) {
+	delete(t.roles, name)
+	for _, a := range t.accounts {
+		if slices.Contains(a.Roles, name) {
+			changed := *a
+			changed.Roles = without(a.Roles, []string{name})
+			t.accounts[a.Name] = &changed // its credentials stay
+		}
+	}
+}
+
+// rolesOf returns the names of the roles behind a credential.
+func (t *Table) rolesOf(c credential) []string {
+	if c.token != nil && c.token.External {
+		return c.token.Roles
+	}
+	return t.accounts[c.account].Roles
+}
+
+// limit returns the limit of a token, or nil.
+func (c credential) limit() *access.Limit {
+	if c.token == nil {
+		return nil
+	}
+	return c.token.Limit
+}
+
+// without returns a copy of a list without some of its entries.
+func without[T comparable](list, remove []T) []T {
+	return slices.DeleteFunc(slices.Clone(list), func(entry T) bool { return slices.Contains(remove, entry) })
+}
+
+// merged returns a sorted list of the entries of list and add that are not in remove.
+func merged[T ~string](list, add, remove []T) []T {
+	all := without(slices.Concat(list, add), remove)
+	slices.Sort(all)
+	return slices.Compact(all)
+}

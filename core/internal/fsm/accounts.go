@@ -1,0 +1,41 @@
+package fsm
+
+import (
+	"slices"
+
+	"github.com/grove-coordination/grove/core/internal/accounts"
+	"github.com/grove-coordination/grove/core/tree"
+	"github.com/grove-coordination/grove/core/txn"
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
+)
+
+// applyAccess changes the accounts, roles, tokens or spaces. A change that succeeds takes a zxid, so a client that has seen
+// it is not served by a member that lacks it.
+func (m *Machine) applyAccess(t *txn.Txn) {
+	outcome, before := accounts.Outcome{}, m.Accounts.Version()
+	if why := m.Migration.Refusal(); why != nil { // the ensemble gives out the zxids
+		outcome.Reply = access.Reply{Code: sdk.CodeNotReadOnly, Error: why.Error()}
+	} else {
+		outcome = m.Accounts.Apply(accounts.Place{Stamp: tree.Stamp{Zxid: m.Zxid + 1, Time: m.Time}, Nodes: m.Tree}, t.Identities, t.Access)
+	}
+	if m.Accounts.Version() != before {
+		m.Zxid++
+	}
+	if outcome.NewSpace != "" {
+		m.createSpaceRoot(t.Identities, outcome.NewSpace)
+		space := &outcome.Reply.Spaces[0]
+		space.Nodes, space.Bytes = tree.Use(m.Tree, space.Path)
+	}
+	_ = m.server.Notify(Notice{Kind: AccessApplied, Record: t, Access: &outcome})
+}
+
+// createSpaceRoot creates the node of a space with the open ACL, unless it exists. New ancestors inherit their ACL.
+func (m *Machine) createSpaceRoot(who []sdk.Identity, path string) {
+	by, effects := tree.Actor{Identities: slices.Clip(who)}, m.effects[:0]
+	if parent, _ := sdk.SplitPath(path); tree.NearestNode(m.Tree, parent) != parent {
+		_, _, effects = m.Tree.Write(m.stamp(), by, &sdk.Op{Kind: sdk.OpPut, Path: parent}, effects)
+	}
+	_, _, effects = m.Tree.Write(m.stamp(), by, &sdk.Op{Kind: sdk.OpCreate, Path: path, ACL: sdk.OpenACL()}, effects)
+	m.publish(by, effects)
+}

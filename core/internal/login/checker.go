@@ -1,0 +1,180 @@
+// Package login checks the passwords and tokens of all frontends against the accounts of the cluster.
+//
+// It has no goroutines: a login waits in the goroutine of its own connection.
+package login
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/grove-coordination/grove/core/internal/accounts"
+	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/store"
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
+)
+
+// ProviderUser is the user that the token of an OpenID Connect provider proves.
+type ProviderUser struct {
+	Name    string   // PROVIDER:USER; ACLs know it as sasl:PROVIDER:USER
+	Roles   []string // to which its claims are mapped
+	Expires time.Time
+}
+
+// Config connects a Checker to its server.
+type Config struct {
+	Store *store.Store
+	Now   func() time.Time
+	// CatchUp applies what the cluster has committed.
+	CatchUp func()
+	// Record puts the token of a provider into the log, and waits until it is applied.
+	Record func(ctx context.Context, token *accounts.External) error
+
+	// core.Config describes these three. Each may be nil.
+	Guard       sdk.LoginGuard
+	FileUser    func(user, password string) []sdk.Identity
+	VerifyToken func(ctx context.Context, token string) (ProviderUser, error)
+}
+
+// Checker checks logins. Many goroutines may use it at once.
+type Checker struct {
+	cfg    Config
+	hashes *hashCache
+}
+
+// New returns a checker.
+func New(cfg Config) *Checker { return &Checker{cfg: cfg, hashes: newHashCache()} }
+
+// LogIn works like sdk.Authenticator.LogIn. It returns only what the secret proves, without the super identity.
+func (c *Checker) LogIn(ctx context.Context, given sdk.Credentials) ([]sdk.Identity, error) {
+	who, err := c.check(ctx, &given)
+	if err != nil && !errors.Is(err, errTokenRefused) { // the account may be a moment old, and have come through another member
+		version := c.version()
+		if c.cfg.CatchUp(); c.version() != version {
+			who, err = c.check(ctx, &given)
+		}
+	}
+	if err != nil && !errors.Is(err, sdk.ErrWrongLogin) {
+		return nil, err
+	}
+	if c.cfg.Guard != nil {
+		attempt := sdk.LoginAttempt{
+			Frontend: given.Frontend, Mechanism: sdk.MechanismPassword, Address: given.Address, User: given.User, Password: given.Secret,
+		}
+		if isToken(&given) {
+			attempt.Mechanism = sdk.MechanismToken
+		}
+		if err := c.cfg.Guard.Admit(ctx, attempt, err); err != nil {
+			return nil, err
+		}
+	}
+	if err != nil {
+		return nil, sdk.ErrWrongLogin // only the log has the cause
+	}
+	return who, nil
+}
+
+func (c *Checker) version() uint64 {
+	return store.Get(c.cfg.Store, func(s *fsm.State) uint64 { return s.Accounts.Version() })
+}
+
+func isToken(given *sdk.Credentials) bool { return given.User == "" || access.IsToken(given.Secret) }
+
+func (c *Checker) check(ctx context.Context, given *sdk.Credentials) ([]sdk.Identity, error) {
+	switch {
+	case access.IsToken(given.Secret):
+		return c.checkToken(given)
+	case given.User == "":
+		return c.checkProviderToken(ctx, given.Secret)
+	}
+	var passwords []accounts.Password
+	var exists bool
+	c.cfg.Store.View(func(s *fsm.State) { passwords, exists = s.Accounts.Passwords(given.User) })
+	switch {
+	case !exists && given.AccountsOnly:
+		return nil, sdk.ErrNoAccount
+	case !exists && c.cfg.FileUser != nil:
+		if who := c.cfg.FileUser(given.User, given.Secret); len(who) > 0 {
+			return who, nil
+		}
+	}
+	for i := range passwords {
+		p := &passwords[i]
+		if c.expired(p.Expires) || len(given.Secret) > access.MaxPassword {
+			continue
+		}
+		if right, err := c.hashes.matches(ctx, &p.Password, given); err != nil {
+			return nil, err
+		} else if right {
+			return accounts.Proves(p.Credential), nil
+		}
+	}
+	return nil, sdk.ErrWrongLogin
+}
+
+func (c *Checker) expired(at int64) bool { return at != 0 && at <= c.cfg.Now().UnixMilli() }
+
+func (c *Checker) findToken(hash []byte) (token *access.Token, credential string) {
+	c.cfg.Store.View(func(s *fsm.State) { token, credential = s.Accounts.FindToken(hash) })
+	return token, credential
+}
+
+func (c *Checker) checkToken(given *sdk.Credentials) ([]sdk.Identity, error) {
+	hash := access.HashToken(given.Secret)
+	switch token, credential := c.findToken(hash); {
+	case token == nil || c.expired(token.Expires):
+		return nil, wrong{fmt.Errorf("the token %s is unknown, was revoked or has expired", access.TokenID(hash))}
+	case given.User != "" && given.User != token.Account:
+		return nil, wrong{fmt.Errorf("the token %s belongs to another account", token.ID)}
+	default:
+		return accounts.Proves(credential), nil
+	}
+}
+
+// wrong is sdk.ErrWrongLogin with a cause for the log.
+type wrong struct{ cause error }
+
+func (w wrong) Error() string   { return w.cause.Error() }
+func (w wrong) Unwrap() []error { return []error{sdk.ErrWrongLogin, w.cause} }
+
+var errTokenRefused = errors.New("the token is refused")
+
+// checkProviderToken verifies the token of a provider, and records it at its first use. From then on it is a token like the
+// others: the cluster lists it, can revoke it, and ends its connections when it expires.
+func (c *Checker) checkProviderToken(ctx context.Context, secret string) ([]sdk.Identity, error) {
+	if c.cfg.VerifyToken == nil || strings.Count(secret, ".") != 2 {
+		return nil, wrong{fmt.Errorf("%w: it is none of Grove, or of an OpenID Connect provider in the configuration", errTokenRefused)}
+	}
+	user, err := c.cfg.VerifyToken(ctx, secret)
+	switch {
+	case errors.Is(err, sdk.ErrNotServing), ctx.Err() != nil && err != nil:
+		return nil, err
+	case err != nil:
+		return nil, wrong{fmt.Errorf("%w: %w", errTokenRefused, err)}
+	case c.expired(user.Expires.UnixMilli()):
+		return nil, wrong{fmt.Errorf("%w: it has expired", errTokenRefused)}
+	}
+	// Base64 has several spellings for one signature, and a revoked token must not return in another.
+	signed := secret[:strings.LastIndexByte(secret, '.')]
+	want := &accounts.External{
+		Name: user.Name, Hash: access.HashToken(signed), Roles: slices.Compact(slices.Sorted(slices.Values(user.Roles))),
+		Expires: user.Expires.UnixMilli(),
+	}
+	token, credential := c.findToken(want.Hash)
+	if token == nil || !token.Revoked && (token.Account != want.Name || !slices.Equal(token.Roles, want.Roles)) {
+		if err := c.cfg.Record(ctx, want); errors.Is(err, sdk.ErrNotServing) || ctx.Err() != nil && err != nil {
+			return nil, err
+		} else if err != nil {
+			return nil, wrong{fmt.Errorf("%w: %w", errTokenRefused, err)}
+		}
+		token, credential = c.findToken(want.Hash)
+	}
+	if token == nil || token.Revoked || !token.External {
+		return nil, wrong{fmt.Errorf("%w: it was revoked", errTokenRefused)}
+	}
+	return accounts.Proves(credential), nil
+}

@@ -1,0 +1,169 @@
+package core
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/grove-coordination/grove/core/internal/accounts"
+	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/login"
+	"github.com/grove-coordination/grove/core/internal/store"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+var _ sdk.Authenticator = (*Node)(nil)
+
+// ProviderUser is the user that the token of an OpenID Connect provider proves; see Config.VerifyToken.
+type ProviderUser = login.ProviderUser
+
+// LogIn implements sdk.Authenticator.
+func (n *Node) LogIn(ctx context.Context, c sdk.Credentials) ([]sdk.Identity, error) {
+	return n.logins.checker.LogIn(ctx, c)
+}
+
+// AwaitRights implements sdk.Authenticator.
+func (n *Node) AwaitRights(ctx context.Context, who []sdk.Identity, known uint64) (rights sdk.Rights, err error) {
+	for reader := n.logins.newReader(who); ; {
+		changed := n.logins.changed.wait()
+		n.store.View(func(s *fsm.State) {
+			if err = reader.refresh(s); err == nil {
+				rights = s.Accounts.AllRights(reader.who)
+			}
+		})
+		if err != nil || rights.Version != known {
+			return rights, err
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return sdk.Rights{}, ctx.Err()
+		}
+	}
+}
+
+// SASLSecret is a secret of DIGEST-MD5, and the identity that it proves. A session that gets the identity in an OpSASL
+// also gets sasl:NAME.
+type SASLSecret struct {
+	Secret []byte // the MD5 hash of the user, the realm and the password
+	Proves sdk.Identity
+}
+
+// SASLSecrets returns the secrets of those passwords of an account that work with DIGEST-MD5, and whether the account
+// exists.
+func (n *Node) SASLSecrets(user string) (secrets []SASLSecret, exists bool) {
+	var passwords []accounts.Password
+	n.store.View(func(s *fsm.State) { passwords, exists = s.Accounts.Passwords(user) })
+	for _, p := range passwords {
+		if p.SASL != nil && (p.Expires == 0 || p.Expires > n.cfg.now().UnixMilli()) {
+			secrets = append(secrets, SASLSecret{p.SASL, sdk.Identity{Scheme: sdk.SchemeCredential, ID: p.Credential}})
+		}
+	}
+	return secrets, exists
+}
+
+// Revoke ends the connections, feeds and snapshots of this node that have one of these identities. Call it when the
+// configuration has changed what proves them. The sessions stay, and clients can log in again.
+func (n *Node) Revoke(identities []sdk.Identity) {
+	n.store.Update(func(m *fsm.Machine) {
+		n.logins.revoke(identities)
+		n.logins.disconnect(&m.State, 0, identities)
+		n.feeds.wake()
+	})
+}
+
+var errRevoked = fmt.Errorf("%w: %w", sdk.ErrSessionClosed, sdk.ErrRevoked)
+
+// logins takes away what a client has got by a login, when that login has ended. Apply and every read check the credentials
+// of accounts themselves. Ending the connections also stops what only ACLs protect, and tells the clients.
+type logins struct {
+	cfg         *Config
+	store       *store.Store
+	checker     *login.Checker
+	connections *connections
+	endSessions func(ids []int64) // does not wait
+	changed     change            // the accounts have changed, or an identity was revoked
+
+	// The lock of the state guards these. They are for the identities that no credential of an account backs.
+	revocations uint64
+	revokedAt   map[sdk.Identity]uint64 // the value of revocations after the last one of the identity
+}
+
+// complete returns the identities of a client with all that follows from them.
+func (l *logins) complete(who []sdk.Identity) []sdk.Identity {
+	return store.Get(l.store, func(s *fsm.State) []sdk.Identity { return s.Accounts.Complete(who, l.cfg.isSuper) })
+}
+
+// revoke makes the readers fail that have one of these identities now. The caller holds the state.
+func (l *logins) revoke(identities []sdk.Identity) {
+	l.revocations++
+	for _, id := range identities {
+		l.revokedAt[sdk.Identity{Scheme: id.Scheme, ID: strings.Clone(id.ID)}] = l.revocations
+	}
+	l.changed.signal()
+}
+
+// applied acts on a change of the accounts. It spares one session, which waits for its reply. The caller holds the state.
+func (l *logins) applied(state *fsm.State, outcome *accounts.Outcome, spared int64) {
+	var hidden []sdk.Identity
+	if outcome.Added != "" {
+		hidden = []sdk.Identity{{Scheme: sdk.SchemeSASL, ID: outcome.Added}}
+	}
+	if l.revoke(hidden); outcome.Logins {
+		l.disconnect(state, spared, hidden)
+	}
+	if outcome.Removed != "" { // its clients could otherwise return without a login, and keep their locks
+		l.endSessions(l.connections.sessionsOf(func(id int64, who []sdk.Identity) bool {
+			return id != spared && state.Accounts.LostAccount(who, outcome.Removed)
+		}))
+	}
+}
+
+// hides reports whether a change adds an account with a name that the client has proved in another way.
+func hides(outcome *accounts.Outcome, who []sdk.Identity) bool {
+	return outcome.Added != "" && slices.Contains(who, sdk.Identity{Scheme: sdk.SchemeSASL, ID: outcome.Added})
+}
+
+// disconnect ends the connections whose logins are out of date, or that have one of some identities. The caller holds the
+// state.
+func (l *logins) disconnect(state *fsm.State, spared int64, identities []sdk.Identity) {
+	revoked := make(map[sdk.Identity]bool, len(identities))
+	for _, id := range identities {
+		revoked[id] = true
+	}
+	for _, c := range l.connections.byID {
+		who := c.Identities()
+		if c.Info().ID != spared && (!state.Accounts.Current(who) || slices.ContainsFunc(who, func(id sdk.Identity) bool { return revoked[id] })) {
+			c.End(errRevoked)
+		}
+	}
+}
+
+// readerLogin has the identities of a feed or a snapshot. One goroutine uses it at a time.
+type readerLogin struct {
+	all   *logins
+	given []sdk.Identity
+	who   []sdk.Identity // given, and all that follows from it now; never nil after refresh
+	since uint64         // logins.revocations when the reader began
+	seen  [2]uint64      // that number and the version of the accounts at the last refresh
+}
+
+// newReader returns the login of a reader. It drops a super identity that rests on a role, and finds it again each time.
+func (l *logins) newReader(who []sdk.Identity) *readerLogin {
+	given := slices.DeleteFunc(slices.Clone(who), func(id sdk.Identity) bool { return id.Scheme == sdk.SchemeSuper && id != sdk.Super })
+	return &readerLogin{all: l, given: given, since: store.Get(l.store, func(*fsm.State) uint64 { return l.revocations })}
+}
+
+// refresh updates the reader's identities, and returns sdk.ErrRevoked if its login has ended. The caller holds the state.
+func (r *readerLogin) refresh(state *fsm.State) error {
+	now := [2]uint64{r.all.revocations, state.Accounts.Version()}
+	if r.who != nil && now == r.seen {
+		return nil
+	}
+	if !state.Accounts.Valid(r.given) || slices.ContainsFunc(r.given, func(id sdk.Identity) bool { return r.all.revokedAt[id] > r.since }) {
+		return sdk.ErrRevoked
+	}
+	r.who, r.seen = append([]sdk.Identity{}, state.Accounts.Complete(r.given, r.all.cfg.isSuper)...), now
+	return nil
+}

@@ -1,0 +1,103 @@
+package tree
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// Roles decides beside the ACLs. Its answers must be the same on every server.
+type Roles interface {
+	// Rights returns the most that a client may do to the node at a path, and what of that needs no ACL.
+	Rights(who []sdk.Identity, path string) (most, least sdk.Perm)
+	// LeadsTo reports whether a client has a right below a path, and so may know that the path exists.
+	LeadsTo(who []sdk.Identity, path string) bool
+	// Quota returns the subtree of the space that has a path, and its limits; 0 is no limit.
+	Quota(path string) (root string, nodes, bytes int64)
+}
+
+// noRoles leaves every decision to the ACLs.
+type noRoles struct{}
+
+func (noRoles) Rights([]sdk.Identity, string) (most, least sdk.Perm) { return sdk.PermAll, 0 }
+func (noRoles) LeadsTo([]sdk.Identity, string) bool                  { return true }
+func (noRoles) Quota(string) (root string, nodes, bytes int64)       { return "", 0, 0 }
+
+// SetRoles makes a tree ask the roles from now on. A snapshot of the tree does not record that.
+func SetRoles(t *Tree, roles Roles) { t.roles = roles }
+
+// Allows reports whether roles and an ACL give a client one of the permissions at a path. For a create or a delete, the
+// path is that of the node, and the ACL that of its parent.
+func Allows(roles Roles, acl []sdk.ACL, who []sdk.Identity, path string, perm sdk.Perm) bool {
+	most, least := roles.Rights(who, path)
+	return allows(most, least, acl, who, perm)
+}
+
+func allows(most, least sdk.Perm, acl []sdk.ACL, who []sdk.Identity, perm sdk.Perm) bool {
+	perm &= most
+	return perm&least != 0 || perm != 0 && Permits(acl, who, perm)
+}
+
+// TargetOf returns the path at which an operation needs its permission. For a sequential node, whose number is not known
+// yet, that is the path of a sibling.
+func TargetOf(op *sdk.Op) string {
+	if op.Kind.Info().Request.Mode && op.Mode.Sequential() {
+		return op.Path + "0"
+	}
+	return op.Path
+}
+
+// hidden reports whether the writer has no right at all at the path of an operation. Such a write fails before the tree is
+// searched, so its code does not tell which nodes exist.
+func (w *write) hidden(op *sdk.Op) bool {
+	if !op.Kind.Info().Request.Path {
+		return false
+	}
+	most, _ := w.tree.roles.Rights(w.who.Identities, op.Path)
+	if most == 0 && TargetOf(op) != op.Path {
+		most, _ = w.tree.roles.Rights(w.who.Identities, TargetOf(op))
+	}
+	return most == 0
+}
+
+// mayEndLease reports whether the writer's roles and token let it change every node of a lease.
+func (w *write) mayEndLease(id int64) bool {
+	return !slices.ContainsFunc(w.tree.holders.attached(&w.tree.nodes, id), func(path string) bool {
+		most, _ := w.tree.roles.Rights(w.who.Identities, path)
+		return most&(sdk.PermCreate|sdk.PermDelete) == 0
+	})
+}
+
+// spaceAffords reports whether the quota of a path's space has room for a growth.
+func (t *Tree) spaceAffords(path string, g growth) bool {
+	root, nodes, bytes := t.roles.Quota(path)
+	if nodes == 0 && bytes == 0 {
+		return true
+	}
+	there := t.nodes.extent(t.nodes.find(root))
+	there.add(g.amount)
+	return (nodes == 0 || g.nodes <= 0 || there.nodes <= nodes) && (bytes == 0 || g.total() <= 0 || there.total() <= bytes)
+}
+
+// Use returns the nodes at and below a path, and their bytes as the quota of a space counts them.
+func Use(t *Tree, path string) (nodes, bytes int64) {
+	there := t.nodes.extent(t.nodes.find(path))
+	return there.nodes, there.total()
+}
+
+// NearestNode returns a valid path if it has a node, and otherwise that of its nearest ancestor that has one.
+func NearestNode(t *Tree, path string) string {
+	at, end := t.nodes.root, 0
+	for end+1 < len(path) {
+		length := strings.IndexByte(path[end+1:], '/')
+		if length < 0 {
+			length = len(path) - end - 1
+		}
+		if at = t.nodes.child(at, path[end+1:end+1+length]); at == 0 {
+			break
+		}
+		end += 1 + length
+	}
+	return path[:max(end, 1)]
+}

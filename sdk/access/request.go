@@ -1,0 +1,163 @@
+package access
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// Action says what a request asks for.
+type Action string
+
+// The actions. Each comment names the fields of Request that the action takes besides Name.
+const (
+	AddAccount    Action = "add-account"    // Password, Roles, Identities, First
+	ChangeAccount Action = "change-account" // Password, KeepOld, DropOld, NoPassword, Roles, Identities and their removal
+	RemoveAccount Action = "remove-account"
+
+	AddRole    Action = "add-role"    // Grants, Rights
+	ChangeRole Action = "change-role" // Grants, Rights, RemoveRights
+	RemoveRole Action = "remove-role"
+
+	AddToken    Action = "add-token"    // Name is the account; TokenHash, TTL, Comment, Limit, Bound
+	RevokeToken Action = "revoke-token" // Name is the id
+
+	AddSpace    Action = "add-space"    // Path, Weight, MaxNodes, MaxBytes
+	ChangeSpace Action = "change-space" // Weight, MaxNodes, MaxBytes
+	RemoveSpace Action = "remove-space" // Force
+
+	// A list has what the caller may see. With a Name it has only that entry, or the tokens of that account.
+	ListAccounts Action = "list-accounts" // After
+	ListRoles    Action = "list-roles"    // After
+	ListTokens   Action = "list-tokens"   // After
+	ListSpaces   Action = "list-spaces"   // After
+
+	Can  Action = "can"  // Name is an account or SCHEME:ID, such as world:anyone; Operation, Path
+	Self Action = "self" // it takes no Name
+)
+
+// Reads reports whether an action changes nothing.
+func (a Action) Reads() bool { return a == Can || a == Self || strings.HasPrefix(string(a), "list-") }
+
+// Request asks for one change, which is made completely or not at all, or for information.
+type Request struct {
+	Do   Action `json:"do"`
+	Name string `json:"name,omitempty"` // for ChangeAccount, AddToken and Can, "" is the caller
+
+	Password         *Password      `json:"password,omitempty"`
+	KeepOld          int64          `json:"keep_old,omitempty"`    // how long the replaced password goes on working
+	DropOld          bool           `json:"drop_old,omitempty"`    // ends that time now
+	NoPassword       bool           `json:"no_password,omitempty"` // removes all passwords
+	Roles            []string       `json:"roles,omitempty"`       // to add
+	RemoveRoles      []string       `json:"remove_roles,omitempty"`
+	Identities       []sdk.Identity `json:"identities,omitempty"` // to add, of the schemes x509 and sasl
+	RemoveIdentities []sdk.Identity `json:"remove_identities,omitempty"`
+	First            bool           `json:"first,omitempty"` // fail with CodeNodeExists if the cluster has ever had an account
+
+	Grants       []Grant `json:"grants,omitempty"` // each replaces the role's grant on its path; one without permissions removes it
+	Rights       []Right `json:"rights,omitempty"` // to add
+	RemoveRights []Right `json:"remove_rights,omitempty"`
+
+	TokenHash []byte `json:"token_hash,omitempty"`
+	TTL       int64  `json:"ttl,omitempty"` // 0: DefaultTTL
+	Comment   string `json:"comment,omitempty"`
+	Limit     *Limit `json:"limit,omitempty"`
+	Bound     bool   `json:"bound,omitempty"` // see Token; at MaxAccountTokens a new bound token replaces the oldest
+
+	Path     string `json:"path,omitempty"`
+	Weight   *int64 `json:"weight,omitempty"` // nil leaves a setting as it is
+	MaxNodes *int64 `json:"max_nodes,omitempty"`
+	MaxBytes *int64 `json:"max_bytes,omitempty"`
+	Force    bool   `json:"force,omitempty"` // remove a space that has nodes, which only their ACLs protect afterwards
+
+	After     string `json:"after,omitempty"`     // Reply.Next of the page before
+	Operation string `json:"operation,omitempty"` // read, write, create, delete or admin with a Path, or a Right without
+}
+
+// Reply answers a request. After a change it has the entry as it is now.
+type Reply struct {
+	Error   string   `json:"error,omitempty"` // why the request failed
+	Code    sdk.Code `json:"code,omitempty"`  // CodeNoAuth, CodeNoNode, CodeNodeExists, CodeNotEmpty, CodeBadArguments or another
+	Warning string   `json:"warning,omitempty"`
+
+	Accounts []Account `json:"accounts,omitempty"`
+	Roles    []Role    `json:"roles,omitempty"`
+	Tokens   []Token   `json:"tokens,omitempty"`
+	Spaces   []Space   `json:"spaces,omitempty"`
+	Next     string    `json:"next,omitempty"` // the list goes on after this
+
+	Caller   *Caller   `json:"caller,omitempty"`
+	Decision *Decision `json:"decision,omitempty"`
+}
+
+// Error is the failure of a request. It wraps its code.
+type Error struct {
+	Code    sdk.Code
+	Message string
+}
+
+// Error returns the message.
+func (e *Error) Error() string { return e.Message }
+
+// Unwrap returns the code.
+func (e *Error) Unwrap() error { return e.Code }
+
+// Err returns the failure in a reply as an *Error, or nil.
+func (r *Reply) Err() error {
+	if r.Error == "" {
+		return nil
+	}
+	return &Error{Code: r.Code, Message: r.Error}
+}
+
+// prefix marks a request in the text of a reconfig.
+const prefix = "access="
+
+// Reshape returns the request as a reconfig carries it. The data of the answer is a Reply in JSON.
+func (r Request) Reshape() sdk.Reshape {
+	text, _ := json.Marshal(r) // texts and numbers cannot fail
+	return sdk.Reshape{Members: prefix + string(text), Version: -1}
+}
+
+// Parse is the reverse of [Request.Reshape]. It reports false for a reconfig that carries no request. A request with a
+// field that this release does not know gives an error, because ignoring a limit would allow too much.
+func Parse(change *sdk.Reshape) (r Request, ok bool, err error) {
+	text, ok := strings.CutPrefix(change.Members, prefix)
+	if ok {
+		decoder := json.NewDecoder(strings.NewReader(text))
+		decoder.DisallowUnknownFields()
+		err = decoder.Decode(&r)
+	}
+	return r, ok, err
+}
+
+// Conn sends a reconfig, as *client.Client does.
+type Conn interface {
+	// Reconfig returns the data of the answer.
+	Reconfig(ctx context.Context, change sdk.Reshape) (string, sdk.Stat, error)
+}
+
+// Do sends a request and returns the reply, with all pages of a list. If the server refuses it, the error is an *Error.
+func Do(ctx context.Context, conn Conn, request Request) (all Reply, err error) {
+	for {
+		text, _, err := conn.Reconfig(ctx, request.Reshape())
+		if errors.Is(err, sdk.CodeBadArguments) || errors.Is(err, sdk.CodeReconfigDisabled) {
+			return all, fmt.Errorf("the server has no accounts, or the request is too large for it: %w", err)
+		} else if err != nil {
+			return all, err
+		}
+		var page Reply
+		if err := json.Unmarshal([]byte(text), &page); err != nil {
+			return all, fmt.Errorf("read the server's reply: %w", err)
+		}
+		page.Accounts, page.Roles = append(all.Accounts, page.Accounts...), append(all.Roles, page.Roles...)
+		page.Tokens, page.Spaces = append(all.Tokens, page.Tokens...), append(all.Spaces, page.Spaces...)
+		if all, request.After = page, page.Next; page.Next == "" {
+			return all, all.Err()
+		}
+	}
+}

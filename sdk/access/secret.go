@@ -1,0 +1,121 @@
+package access
+
+import (
+	"crypto/md5"
+	"crypto/rand"
+	"crypto/sha256"
+	"crypto/subtle"
+	"encoding/base64"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"strings"
+
+	"golang.org/x/crypto/argon2"
+)
+
+// Password is what a cluster stores of a password.
+type Password struct {
+	Hash string `json:"hash"`           // Argon2id, in the PHC string format
+	SASL []byte `json:"sasl,omitempty"` // the secret of DIGEST-MD5, which is enough to log in with that mechanism
+}
+
+// MaxPassword is the length of the longest password, in bytes.
+const MaxPassword = 1024
+
+// The cost of a hash: OWASP's minimum for Argon2id, in the form that needs the least memory.
+const (
+	hashKiB    = 7168
+	hashPasses = 5
+	hashPrefix = "$argon2id$v=19$m=7168,t=5,p=1$"
+	saltBytes  = 16
+	keyBytes   = 32
+)
+
+// HashPassword returns the hash of a user's password, which takes about 20 ms and 7 MiB. With sasl the password also works
+// with ZooKeeper's DIGEST-MD5, which needs a fast hash.
+func HashPassword(user, password string, sasl bool) (*Password, error) {
+	switch {
+	case password == "":
+		return nil, errors.New("the password is empty")
+	case len(password) > MaxPassword:
+		return nil, fmt.Errorf("the password has %d bytes, and the limit is %d", len(password), MaxPassword)
+	case IsToken(password):
+		return nil, errors.New("the password has the form of a token")
+	case sasl && user == "":
+		return nil, errors.New("a password for SASL needs the name of its account")
+	}
+	salt := make([]byte, saltBytes)
+	rand.Read(salt)
+	encode := base64.RawStdEncoding.EncodeToString
+	p := &Password{Hash: hashPrefix + encode(salt) + "$" + encode(derive(password, salt))}
+	if sasl {
+		sum := md5.Sum([]byte(latin1(user) + ":zk-sasl-md5:" + latin1(password)))
+		p.SASL = sum[:]
+	}
+	return p, nil
+}
+
+func derive(password string, salt []byte) []byte {
+	return argon2.IDKey([]byte(password), salt, hashPasses, hashKiB, 1, keyBytes)
+}
+
+// latin1 returns a text in ISO 8859-1 if that can write it, as RFC 2831 hashes it.
+func latin1(text string) string {
+	out := make([]byte, 0, len(text))
+	for _, r := range text {
+		if r > 0xff {
+			return text
+		}
+		out = append(out, byte(r))
+	}
+	return string(out)
+}
+
+// Valid reports whether the password has the form that HashPassword gives it.
+func (p *Password) Valid() bool {
+	_, _, ok := p.split()
+	return ok && (len(p.SASL) == 0 || len(p.SASL) == md5.Size)
+}
+
+// Matches reports whether the hash is that of a password. It takes as long as HashPassword.
+func (p *Password) Matches(password string) bool {
+	salt, key, ok := p.split()
+	return ok && subtle.ConstantTimeCompare(derive(password, salt), key) == 1
+}
+
+func (p *Password) split() (salt, key []byte, ok bool) {
+	rest, ok := strings.CutPrefix(p.Hash, hashPrefix)
+	saltText, keyText, _ := strings.Cut(rest, "$")
+	salt, saltErr := base64.RawStdEncoding.DecodeString(saltText)
+	key, keyErr := base64.RawStdEncoding.DecodeString(keyText)
+	return salt, key, ok && saltErr == nil && keyErr == nil && len(salt) == saltBytes && len(key) == keyBytes &&
+		!strings.ContainsAny(rest, "\r\n")
+}
+
+const (
+	tokenPrefix = "grove_"
+	tokenBytes  = 32
+)
+
+// NewToken returns a random token, and its hash for Request.TokenHash. Only the caller ever has the token.
+func NewToken() (token string, hash []byte) {
+	random := make([]byte, tokenBytes)
+	rand.Read(random)
+	token = tokenPrefix + hex.EncodeToString(random)
+	return token, HashToken(token)
+}
+
+// IsToken reports whether a secret has the form of a token of Grove.
+func IsToken(secret string) bool {
+	return len(secret) == len(tokenPrefix)+2*tokenBytes && strings.HasPrefix(secret, tokenPrefix)
+}
+
+// HashToken returns the hash of a token. A fast one is enough, because nobody can guess a token.
+func HashToken(token string) []byte {
+	sum := sha256.Sum256([]byte(token))
+	return sum[:]
+}
+
+// TokenID returns the public id of the token with a hash.
+func TokenID(hash []byte) string { return hex.EncodeToString(hash[:min(len(hash), 8)]) }

@@ -1,0 +1,89 @@
+package sdk
+
+import (
+	"context"
+	"errors"
+	"fmt"
+)
+
+const (
+	// SchemeSASL is the scheme of a name that the server has verified. The account NAME proves sasl:NAME.
+	SchemeSASL = "sasl"
+	// SchemeCredential is the scheme of the identity that says with which password, token or certificate a client has logged
+	// in to an account. It carries the account's roles, and ends with that credential. No ACL can name it.
+	SchemeCredential = "grove-credential"
+	// SchemeAccount is a scheme of OpAuth. Its data is USER:SECRET, or a token alone. Unlike digest, it fails with
+	// CodeAuthFailed unless the secret is right.
+	SchemeAccount = "account"
+)
+
+// The errors of logins.
+var (
+	// ErrWrongLogin says that the user is unknown, or that the secret is wrong, has expired or was revoked.
+	ErrWrongLogin = fmt.Errorf("%w: the user is unknown, or the password or token is wrong", CodeAuthFailed)
+	// ErrNoAccount says that no account has the name; see Credentials.AccountsOnly.
+	ErrNoAccount = errors.New("no account has this name")
+	// ErrRevoked is in the error of a session, a feed or a snapshot whose login has ended or changed. The client must log in
+	// again.
+	ErrRevoked = errors.New("the login was revoked or has changed")
+)
+
+// Credentials are what a client sends to log in.
+type Credentials struct {
+	User   string // "" with a token, which names its account
+	Secret string // a password, a token of Grove, or a token of an OpenID Connect provider
+
+	Frontend string // for the log and the count of failed logins; the server sets it for a plugin
+	Address  string // of the client, without a port
+
+	// AccountsOnly is for a frontend that has users of its own. The server then ignores the users of its configuration, and
+	// answers ErrNoAccount for a password of an unknown name, without counting a failure.
+	AccountsOnly bool
+}
+
+// Authenticator is a Host that has accounts.
+type Authenticator interface {
+	// LogIn returns the identities that credentials prove. Pass them to Open, FollowAs and SnapshotAs, which end with
+	// ErrRevoked when the credentials do. The server logs, counts and delays a failure. The errors are ErrWrongLogin,
+	// ErrTooManyLogins, ErrNoAccount, ErrNotServing and that of ctx. A repeated login takes about a microsecond.
+	LogIn(ctx context.Context, c Credentials) ([]Identity, error)
+
+	// AwaitRights returns what roles allow these identities, as soon as its Version is another than known; pass 0 at first.
+	// The error wraps ErrRevoked when their login has ended. Only a frontend that answers from its own copy of the data, or
+	// that keeps connections without a session, needs it.
+	AwaitRights(ctx context.Context, who []Identity, known uint64) (Rights, error)
+}
+
+// LogIn calls [Authenticator.LogIn] of a host. A host without accounts knows no user.
+func LogIn(ctx context.Context, host Host, c Credentials) ([]Identity, error) {
+	if accounts, ok := host.(Authenticator); ok {
+		return accounts.LogIn(ctx, c)
+	}
+	if c.AccountsOnly && c.User != "" {
+		return nil, ErrNoAccount
+	}
+	return nil, ErrWrongLogin
+}
+
+// Rights are the most that roles and the limit of a token allow a client. ACLs may allow less.
+type Rights struct {
+	Version  uint64        // is never 0, and changes with the subtrees
+	Subtrees []SubtreePerm // in the order of their paths; the first is "/"
+}
+
+// SubtreePerm is the most that a client may do at a path, and below it down to the next entry.
+type SubtreePerm struct {
+	Path  string
+	Perms Perm
+}
+
+// At returns the most that the client may do to the node at a path. Create and delete count for that node, and not for its
+// children.
+func (r Rights) At(path string) Perm {
+	for i := len(r.Subtrees) - 1; i >= 0; i-- {
+		if Below(path, r.Subtrees[i].Path) {
+			return r.Subtrees[i].Perms
+		}
+	}
+	return PermAll
+}
