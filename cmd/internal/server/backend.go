@@ -24,6 +24,7 @@ import (
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 	"github.com/grove-coordination/grove/core/replica/disk"
+	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/wasm"
 )
 
@@ -63,6 +64,7 @@ type backendOptions struct {
 	damagedModules interface{ Add() }
 
 	credentials *credentials.Store
+	logins      sdk.LoginGuard
 	keys        *datakey.Keyring // nil for none
 }
 
@@ -94,6 +96,7 @@ func openBackend(ctx context.Context, cfg *config.Config, opts backendOptions) (
 		return nil, err
 	}
 	conf.PeerTLS, conf.IsSuper, conf.HasSuper = opts.credentials.PeerTLS(), opts.credentials.IsSuper, opts.credentials.HasSuper
+	conf.FileUser, conf.HasFileUser, conf.Logins = opts.credentials.FileUser, opts.credentials.HasFileUser, opts.logins
 	conf.Ensemble = &migration.Ensemble{Ensemble: learner.Ensemble{TLS: conf.PeerTLS, Login: opts.credentials.EnsembleLogin}}
 	opts.memory.fitCore(&conf)
 	if err := b.openRelay(&conf, cfg.NATS); err != nil {

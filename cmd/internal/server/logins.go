@@ -16,7 +16,26 @@ func newLoginGuard(known *credentials.Store, log *slog.Logger) *logins.Guard {
 	guard.Expect("zookeeper", sdk.MechanismDigest, sdk.MechanismSASL, sdk.MechanismKerberos, sdk.MechanismCertificate)
 	guard.Expect("http", sdk.MechanismBasic, sdk.MechanismCertificate)
 	guard.Expect("admin", sdk.MechanismBasic)
+	for _, frontend := range []string{"zookeeper", "http", "admin"} {
+		guard.Expect(frontend, sdk.MechanismPassword, sdk.MechanismToken)
+	}
 	return guard
+}
+
+// frontendGuard is the guard as the frontends get it. The core passes the logins of accounts through the guard itself.
+type frontendGuard struct {
+	sdk.LoginGuard
+	node *core.Node
+}
+
+// AdmitPassword implements sdk.LoginGuard. It leaves an OpAuth for an account to the core, so that it counts once.
+func (g frontendGuard) AdmitPassword(ctx context.Context, attempt sdk.LoginAttempt) error {
+	if attempt.Mechanism == sdk.MechanismDigest {
+		if _, isAccount := g.node.SASLSecrets(attempt.User); isAccount {
+			return nil
+		}
+	}
+	return g.LoginGuard.AdmitPassword(ctx, attempt)
 }
 
 // pluginHost is the core as the plugins get it: the passwords of their clients pass through the guard.

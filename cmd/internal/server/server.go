@@ -91,7 +91,7 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 	defer stop(nil)
 	backend, err := openBackend(ctx, &cfg, backendOptions{
 		ports: ports, memory: memory, pacer: pacer, metrics: meters, log: log, exit: stop, plugins: control, credentials: known,
-		vitals: checkup.reporter.Encode, keys: keys, damagedModules: &checkup.modules,
+		vitals: checkup.reporter.Encode, keys: keys, damagedModules: &checkup.modules, logins: guard,
 	})
 	if err != nil {
 		return err
@@ -111,8 +111,9 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 		return specsOf(&now)
 	}))
 
+	frontGuard := frontendGuard{guard, backend.node}
 	builtin := newFrontends(&cfg, frontendOptions{
-		node: backend.node, ports: ports, metrics: meters, log: log, credentials: known, logins: guard,
+		node: backend.node, ports: ports, metrics: meters, log: log, credentials: known, logins: frontGuard,
 		pluginStates: supervisor.Status, version: opts.Version, built: opts.Built,
 		checkup: checkup, logs: logStates(logOut, backend.audit),
 	})
@@ -126,7 +127,7 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 
 	banner := banner{out: out, ports: ports, host: backend.node, pluginStates: supervisor.Status, pluginCount: len(specs)}
 	return runAll(serving, append(builtin.tasks(backend.node),
-		func(ctx context.Context) error { return supervisor.Run(ctx, pluginHost{backend.node, guard}, specs) },
+		func(ctx context.Context) error { return supervisor.Run(ctx, pluginHost{backend.node, frontGuard}, specs) },
 		func(ctx context.Context) error { return reloader.run(ctx, opts.Hangups, socket) },
 		func(ctx context.Context) error { banner.print(ctx, &cfg); return nil },
 	))

@@ -75,14 +75,22 @@ func (s *Set) isSuperDigest(user, password string) bool {
 	return allowed == 1
 }
 
-// wrongPassword reports whether the set has a password for a user that a mechanism checks, and this is another one.
-func (s *Set) wrongPassword(mechanism, user, password string) bool {
-	known := slices.ContainsFunc(s.super, func(identity sdk.Identity) bool {
+func (s *Set) hasSASLUser(user string) bool {
+	return slices.ContainsFunc(s.Users, func(u sasl.User) bool { return u.Name == user })
+}
+
+func (s *Set) hasSuperDigest(user string) bool {
+	return slices.ContainsFunc(s.super, func(identity sdk.Identity) bool {
 		return identity.Scheme == sdk.SchemeDigest && strings.HasPrefix(identity.ID, user+":")
 	})
+}
+
+// wrongPassword reports whether the set has a password for a user that a mechanism checks, and this is another one.
+func (s *Set) wrongPassword(mechanism, user, password string) bool {
+	known := s.hasSuperDigest(user)
 	right := known && s.isSuperDigest(user, password)
 	if mechanism == sdk.MechanismBasic { // it also logs in the users of SASL
-		known = known || slices.ContainsFunc(s.Users, func(u sasl.User) bool { return u.Name == user })
+		known = known || s.hasSASLUser(user)
 		right = right || s.saslIdentity(user, password) != nil
 	}
 	return known && !right

@@ -55,6 +55,22 @@ func (s *Store) SASLIdentity(user, password string) []sdk.Identity {
 	return s.Current().saslIdentity(user, password)
 }
 
+// FileUser returns the identities that a password proves: that of a SASL user, and that of a superuser of the scheme digest.
+func (s *Store) FileUser(user, password string) []sdk.Identity {
+	set := s.Current()
+	who := set.saslIdentity(user, password)
+	if set.isSuperDigest(user, password) {
+		who = append(who, set.digestIdentity(user, password))
+	}
+	return who
+}
+
+// HasFileUser reports whether the configuration has a password for a user.
+func (s *Store) HasFileUser(user string) bool {
+	set := s.Current()
+	return set.hasSASLUser(user) || set.hasSuperDigest(user)
+}
+
 // WrongPassword reports whether the configuration has another password for a user that a mechanism checks.
 func (s *Store) WrongPassword(mechanism, user, password string) bool {
 	return s.Current().wrongPassword(mechanism, user, password)
