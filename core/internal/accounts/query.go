@@ -1,7 +1,6 @@
 package accounts
 
 import (
-	"cmp"
 	"encoding/json"
 	"maps"
 	"slices"
@@ -184,17 +183,24 @@ func (t *Table) withCredential(a *account, id string) *Table {
 }
 
 func (q *query) decideRight(who []sdk.Identity, right access.Right) access.Decision {
-	role := q.roleWithRight(who, right)
-	switch decides := map[access.Right]string{access.RightMembers: membersPath, access.RightRules: rulesRoot + "/NAME"}[right]; {
+	switch role := q.roleWithRight(who, right); {
 	case role != "":
 		return access.Decision{Allowed: true, Because: "the role " + role + " has the right " + string(right)}
 	case sdk.IsSuper(who):
 		return access.Decision{Allowed: true, Because: "auth.super makes the user a superuser"}
-	case decides != "":
-		perm := cmp.Or(map[access.Right]sdk.Perm{access.RightRules: sdk.PermCreate}[right], sdk.PermWrite)
-		if byACL := q.Decide(q.nodes, who, perm, decides); byACL.Allowed {
-			return byACL
-		}
 	}
-	return access.Decision{Because: "no role of the user has the right " + string(right) + ", or the limit of its token lacks it"}
+	var byACL access.Decision // these two rights were permissions on nodes before there were roles
+	switch right {
+	case access.RightMembers:
+		byACL = q.Decide(q.nodes, who, sdk.PermWrite, membersPath)
+	case access.RightRules:
+		byACL = q.Decide(q.nodes, who, sdk.PermCreate, rulesRoot+"/NAME")
+	}
+	switch token := q.Caller(who).Token; {
+	case byACL.Allowed:
+		return byACL
+	case token != nil && token.Limit != nil && !slices.Contains(token.Limit.Rights, right):
+		return access.Decision{Because: "the token " + token.ID + " does not have the right " + string(right)}
+	}
+	return access.Decision{Because: "no role of the user has the right " + string(right)}
 }
