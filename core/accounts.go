@@ -3,6 +3,7 @@ package core
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -77,7 +78,7 @@ func (e *accountEditor) handle(ctx context.Context, by sdk.Operator, request *ac
 
 // warnOfFileUser warns when an account no longer hides a user of the configuration with the same name.
 func (e *accountEditor) warnOfFileUser(request *access.Request, reply *access.Reply) {
-	if request.Do == access.RemoveAccount && reply.Error == "" && e.cfg.HasFileUser != nil && e.cfg.HasFileUser(request.Name) {
+	if request.Do == access.RemoveAccount && reply.Error == "" && e.cfg.hasFileUser(request.Name) {
 		reply.Warning = "the server's configuration also has a user " + request.Name + ", whose password works again: remove it there"
 	}
 }
@@ -135,7 +136,7 @@ var unknownOutcome = access.Reply{Code: sdk.CodeConnectionLoss, Error: "the clus
 
 // applied gives a change of this server its outcome. It returns the session that waits for it, or 0. That session ends
 // after its reply if its login is out of date. The caller holds the state.
-func (e *accountEditor) applied(state *fsm.State, t *txn.Txn, outcome *accounts.Outcome) (session int64) {
+func (e *accountEditor) applied(state *fsm.State, t *txn.Txn, outcome *accounts.Outcome, hidden []sdk.Identity) (session int64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	w, waits := e.waiting[t.Request]
@@ -143,7 +144,7 @@ func (e *accountEditor) applied(state *fsm.State, t *txn.Txn, outcome *accounts.
 		return 0
 	}
 	delete(e.waiting, t.Request)
-	outdated := !state.Accounts.Current(w.by.Identities) || hides(outcome, w.by.Identities)
+	outdated := !state.Accounts.Current(w.by.Identities) || len(hidden) > 0 && slices.Contains(w.by.Identities, hidden[0])
 	if w.result <- (control.AccessResult{Reply: outcome.Reply, Outdated: outdated}); !outdated {
 		return 0
 	}

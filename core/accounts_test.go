@@ -311,6 +311,10 @@ func TestCertificateLogsInToItsAccount(t *testing.T) {
 		if me := linked.manage(access.Request{Do: access.Self}).Caller; !me.Admin || !slices.Equal(me.Accounts, []string{"ann"}) {
 			t.Errorf("the certificate is %+v", me)
 		}
+		mustAccess(t, n, access.Request{Do: access.ChangeAccount, Name: "ann", RemoveRoles: []string{access.AdminRole}})
+		linked.isRevokedWithin(0)
+		linked = openClient(t, n, sdk.Login{Identities: subject})
+		linked.must(get("/team"))
 		mustAccess(t, n, access.Request{Do: access.ChangeAccount, Name: "ann", RemoveIdentities: subject})
 		linked.isRevokedWithin(0)
 		openClient(t, n, sdk.Login{Identities: subject}).isRefused(get("/team"), "needs a role")

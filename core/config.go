@@ -214,6 +214,8 @@ func (c *Config) hasSuper() bool {
 	return len(c.Super) > 0
 }
 
+func (c *Config) hasFileUser(name string) bool { return c.HasFileUser != nil && c.HasFileUser(name) }
+
 // now returns the time of the wall clock.
 func (c *Config) now() time.Time {
 	if c.Now != nil {

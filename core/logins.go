@@ -104,13 +104,17 @@ func (l *logins) revoke(identities []sdk.Identity) {
 	l.changed.signal()
 }
 
-// applied acts on a change of the accounts. It spares one session, which waits for its reply. The caller holds the state.
-func (l *logins) applied(state *fsm.State, outcome *accounts.Outcome, spared int64) {
-	var hidden []sdk.Identity
-	if outcome.Added != "" {
-		hidden = []sdk.Identity{{Scheme: sdk.SchemeSASL, ID: outcome.Added}}
+// hiddenBy returns the identity of the file user that a new account hides, if there is one.
+func (l *logins) hiddenBy(outcome *accounts.Outcome) []sdk.Identity {
+	if outcome.Added == "" || !l.cfg.hasFileUser(outcome.Added) {
+		return nil
 	}
-	if l.revoke(hidden); outcome.Logins {
+	return []sdk.Identity{{Scheme: sdk.SchemeSASL, ID: outcome.Added}}
+}
+
+// applied acts on a change of the accounts. It spares one session, which waits for its reply. The caller holds the state.
+func (l *logins) applied(state *fsm.State, outcome *accounts.Outcome, hidden []sdk.Identity, spared int64) {
+	if l.revoke(hidden); outcome.Logins || len(hidden) > 0 {
 		l.disconnect(state, spared, hidden)
 	}
 	if outcome.Removed != "" { // its clients could otherwise return without a login, and keep their locks
@@ -118,11 +122,6 @@ func (l *logins) applied(state *fsm.State, outcome *accounts.Outcome, spared int
 			return id != spared && state.Accounts.LostAccount(who, outcome.Removed)
 		}))
 	}
-}
-
-// hides reports whether a change adds an account with a name that the client has proved in another way.
-func hides(outcome *accounts.Outcome, who []sdk.Identity) bool {
-	return outcome.Added != "" && slices.Contains(who, sdk.Identity{Scheme: sdk.SchemeSASL, ID: outcome.Added})
 }
 
 // disconnect ends the connections whose logins are out of date, or that have one of some identities. The caller holds the

@@ -136,9 +136,9 @@ func (n machine) Notify(notice fsm.Notice) error {
 	case fsm.LeaseRevoked:
 		n.ends.nodes(notice)
 	case fsm.AccessApplied:
-		spared := n.accounts.applied(state, notice.Record, notice.Access)
-		if notice.Access.Reply.Error == "" {
-			n.logins.applied(state, notice.Access, spared)
+		hidden := n.logins.hiddenBy(notice.Access)
+		if spared := n.accounts.applied(state, notice.Record, notice.Access, hidden); notice.Access.Reply.Error == "" {
+			n.logins.applied(state, notice.Access, hidden, spared)
 		}
 	case fsm.SweepApplied:
 		n.chores.sweeper.applied(notice.Record.Op.Path)

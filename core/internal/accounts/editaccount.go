@@ -37,9 +37,11 @@ func (e *edit) putAccount(r *access.Request) (err *access.Error) {
 		return err
 	}
 	e.Table.putAccount(&a)
-	if e.HadAccounts, e.Logins = true, true; adds {
+	if e.HadAccounts = true; adds {
 		e.Added = a.Name
 	}
+	e.Logins = len(r.Identities)+len(r.RemoveIdentities) > 0 || !adds && (r.Password != nil || r.DropOld || r.NoPassword ||
+		slices.Contains(old.Roles, access.AdminRole) != slices.Contains(a.Roles, access.AdminRole))
 	e.Reply.Accounts = []access.Account{a.shownTo(&e.caller)}
 	return nil
 }

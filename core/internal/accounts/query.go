@@ -36,7 +36,7 @@ func (t *Table) Answer(nodes *tree.Tree, who []sdk.Identity, r *access.Request, 
 	case len(q.caller.Accounts) == 0 && !q.caller.Admin:
 		err = refused("log in to an account, or as a user of auth.super")
 	case r.Do == access.ListAccounts:
-		q.reply.Accounts, err = page(q, "account", t.accounts, q.account)
+		q.reply.Accounts, err = page(q, "account", q.visibleAccounts(), func(a *account) (access.Account, bool) { return a.shownTo(&q.caller), true })
 	case r.Do == access.ListRoles:
 		roles := maps.Clone(t.roles)
 		roles[access.AdminRole] = &access.Role{
@@ -80,9 +80,25 @@ func page[Entry, Shown any](q *query, kind string, all map[string]*Entry, show f
 	return list, nil
 }
 
-func (q *query) account(a *account) (access.Account, bool) {
-	shown := a.shownTo(&q.caller)
-	return shown, q.caller.Admin || len(shown.Roles) > 0 || slices.Contains(q.caller.Accounts, a.Name)
+// visibleAccounts returns the caller's own accounts, and those with a role of a space that it owns.
+func (q *query) visibleAccounts() map[string]*account {
+	if q.caller.Admin {
+		return q.accounts
+	}
+	visible := map[string]*account{}
+	for _, name := range q.caller.Accounts {
+		if a := q.accounts[name]; a != nil { // a provider's user has none
+			visible[name] = a
+		}
+	}
+	if len(q.caller.Owns) > 0 {
+		for name, a := range q.accounts {
+			if slices.ContainsFunc(a.Roles, func(role string) bool { return slices.Contains(q.caller.Owns, spaceOfRole(role)) }) {
+				visible[name] = a
+			}
+		}
+	}
+	return visible
 }
 
 func (q *query) role(r *access.Role) (access.Role, bool) {
