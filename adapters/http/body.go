@@ -61,7 +61,7 @@ var writeKinds = map[string]sdk.OpKind{
 func (c *call) refuseBody(limit int, onItsWay bool) error {
 	reason := fmt.Sprintf("the body of the request has more than %d bytes", limit)
 	if kind, isWrite := writeKinds[c.r.Method+" "+c.r.URL.Path]; isWrite {
-		reason = c.account.client.RefuseLarge(c.who, &sdk.Op{Kind: kind, Path: c.r.URL.Query().Get("path")}).Reason + "; " + reason
+		reason = c.account.client.RefuseLarge(c.proof.who, &sdk.Op{Kind: kind, Path: c.r.URL.Query().Get("path")}).Reason + "; " + reason
 	}
 	if onItsWay && c.account.charge(c.ctx, sdk.ForRequest, 0) == nil {
 		_, _ = io.CopyN(io.Discard, c.r.Body, mostSkipped) // the answer is the same after an error

@@ -21,7 +21,7 @@ type call struct {
 	ctx     context.Context
 	callers *callers
 	login   login
-	who     []sdk.Identity
+	proof   proof
 	query   query
 	body    []byte // all of it has arrived before a handler gets the call
 	account *account
@@ -42,15 +42,18 @@ func (c *call) lasting() (context.Context, context.CancelFunc) {
 	return ctx, func() { forget(); leave() }
 }
 
-// mostSessionsTried is how many sessions one request uses.
+// mostSessionsTried is how many sessions one request uses, beside those that the host ends for a change of the login.
 const mostSessionsTried = 3
 
-// as runs f with the session of the caller. If the session had ended before, as after a change of the leader, f runs again
-// with another one.
+// as runs f with the session of the caller. If the session had ended before, as after a change of the leader or of the
+// caller's roles, f runs again with another one. That session does not open if the login has ended.
 func (c *call) as(f func(*caller) error) error {
-	for range mostSessionsTried {
-		session, err := c.callers.enter(c.ctx, c.login, c.who)
-		if err != nil {
+	for tried := 0; tried < mostSessionsTried; {
+		session, err := c.callers.enter(c.ctx, c.login, &c.proof)
+		if errors.Is(err, errNotSent) {
+			tried++
+			continue
+		} else if err != nil {
 			return err
 		}
 		err = f(session)
@@ -58,7 +61,9 @@ func (c *call) as(f func(*caller) error) error {
 		if !errors.Is(err, errNotSent) {
 			return err
 		}
-		c.callers.forget(session)
+		if c.callers.forget(session); !errors.Is(err, sdk.ErrRevoked) {
+			tried++
+		}
 	}
 	return errEnded
 }
@@ -121,13 +126,20 @@ func (c *call) refused(m *sdk.Message) error {
 	return refusal{&failure{o.status, o.name, message}, r}
 }
 
-// isSuper reports whether the caller passes every check.
-func (c *call) isSuper() (super bool, err error) {
+// identities returns those of the caller's session, as whoAmI shows them.
+func (c *call) identities() (who []sdk.Identity, err error) {
 	err = c.as(func(s *caller) error {
-		super = sdk.IsSuper(s.who)
-		return nil
+		m, err := s.ask(c.ctx, &sdk.Op{Kind: sdk.OpWhoAmI}) // it fails if the session has just lost a right
+		who = m.Result.Who
+		return err
 	})
-	return super, err
+	return who, err
+}
+
+// isSuper reports whether the caller passes every check.
+func (c *call) isSuper() (bool, error) {
+	who, err := c.identities()
+	return sdk.IsSuper(who), err
 }
 
 // mayLearn reports whether the caller may know of a private node: it can read the node, or the node is gone and it can list

@@ -16,6 +16,7 @@ const sessionCost = 32 << 10
 // caller is the session of one login, which all its requests share.
 type caller struct {
 	login   login
+	proof   proof           // only until the session is open, because it can have a password
 	maxData int             // see Config.MaxData; 0 once the gate is known to allow no more
 	ctx     context.Context // ends when the session is to be closed
 	stop    context.CancelFunc
@@ -28,22 +29,21 @@ type caller struct {
 	ready   chan struct{}  // closed when the session is open, or has failed to open
 	failed  error          // why it has not opened; read it when ready is closed
 	session *sdk.Caller    // likewise
-	who     []sdk.Identity // likewise: as whoAmI shows them
-	proved  []sdk.Identity // likewise: as ACLs name them
+	proved  []sdk.Identity // likewise: as ACLs name them, without what the host derives from them
 }
 
-func newCaller(ctx context.Context, l login, maxData int) *caller {
+func newCaller(ctx context.Context, l login, p proof, maxData int) *caller {
 	ctx, stop := context.WithCancel(ctx)
-	return &caller{login: l, maxData: maxData, ctx: ctx, stop: stop, ready: make(chan struct{})}
+	return &caller{login: l, proof: p, maxData: maxData, ctx: ctx, stop: stop, ready: make(chan struct{})}
 }
 
 // run opens the session and passes on its events. It closes the session after a while without requests, or when
 // the server stops.
-func (c *caller) run(p *callers, who []sdk.Identity) {
+func (c *caller) run(p *callers) {
 	defer c.stop()
 	client := sdk.Admit(p.host, frontend, c.login.address, func(error) { p.forget(c); c.stop() })
 	defer client.Close()
-	if c.failed = c.start(p.host, client, who); c.failed != nil {
+	if c.failed = c.start(p.host, client); c.failed != nil {
 		p.forget(c) // before others are told, so that they do not meet it again
 		close(c.ready)
 		return
@@ -71,36 +71,34 @@ func (c *caller) run(p *callers, who []sdk.Identity) {
 }
 
 // start opens the session and logs in.
-func (c *caller) start(host sdk.Host, client sdk.Client, who []sdk.Identity) error {
+func (c *caller) start(host sdk.Host, client sdk.Client) error {
+	p := c.proof
+	c.proof = proof{}
 	ctx, cancel := context.WithTimeout(c.ctx, openTimeout)
 	defer cancel()
-	if err := client.Hold().Set(ctx, sdk.ForState, sessionCost+len(c.login.user)+len(c.login.password)); err != nil {
+	if err := client.Hold().Set(ctx, sdk.ForState, sessionCost+len(p.user)); err != nil {
 		return err
 	}
 	if most := client.MaxWrite(); most > 0 && most <= c.maxData {
 		c.maxData = 0
 	}
-	session, err := host.Open(ctx, sdk.Login{Timeout: sessionTimeout, Identities: who, Client: client})
+	session, err := host.Open(ctx, sdk.Login{Timeout: sessionTimeout, Identities: p.who, Client: client})
 	if err != nil {
 		return err
 	}
-	c.session, c.proved = sdk.NewCaller(session), who
-	if c.login.basic {
-		login := sdk.Op{Kind: sdk.OpAuth, Scheme: sdk.SchemeDigest, Data: []byte(c.login.user + ":" + c.login.password)}
-		m, err := c.ask(ctx, &login)
-		if err != nil {
-			c.end()
-			return err
-		}
-		c.proved = slices.Concat(who, m.Result.Who)
+	c.session, c.proved = sdk.NewCaller(session), p.who
+	if p.digest {
+		var m sdk.Message
+		m, err = c.ask(ctx, &sdk.Op{Kind: sdk.OpAuth, Scheme: sdk.SchemeDigest, Data: []byte(p.user + ":" + p.password)})
+		c.proved = slices.Concat(p.who, m.Result.Who)
 	}
-	m, err := c.ask(ctx, &sdk.Op{Kind: sdk.OpWhoAmI})
+	if err == nil && p.confirm != nil {
+		err = p.confirm(ctx)
+	}
 	if err != nil {
 		c.end()
-		return err
 	}
-	c.who = m.Result.Who
-	return nil
+	return err
 }
 
 // end closes the session. If the host does not answer, the session expires.
@@ -122,6 +120,10 @@ func (c *caller) do(ctx context.Context, op *sdk.Op) (sdk.Message, error) {
 		return m, nil
 	case sent && ctx.Err() != nil:
 		return m, errLate
+	case errors.Is(err, sdk.ErrRevoked) && (!sent || !op.Kind.Writes()):
+		return m, fmt.Errorf("%w: %w", errNotSent, err)
+	case errors.Is(err, sdk.ErrRevoked):
+		return m, errLoginChanged
 	case sent:
 		return m, errLost
 	case errors.Is(err, sdk.ErrSessionClosed), c.session.Err() != nil:

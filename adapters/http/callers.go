@@ -42,8 +42,8 @@ func (p *callers) close() {
 }
 
 // enter returns the session of a login, which it opens if there is none. The caller of enter must call leave.
-func (p *callers) enter(ctx context.Context, l login, who []sdk.Identity) (*caller, error) {
-	c, err := p.take(l, who)
+func (p *callers) enter(ctx context.Context, l login, proof *proof) (*caller, error) {
+	c, err := p.take(l, proof)
 	if err != nil {
 		return nil, err
 	}
@@ -61,7 +61,7 @@ func (p *callers) enter(ctx context.Context, l login, who []sdk.Identity) (*call
 }
 
 // take is enter without waiting until the session is open.
-func (p *callers) take(l login, who []sdk.Identity) (*caller, error) {
+func (p *callers) take(l login, proof *proof) (*caller, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if c := p.open[l]; c != nil {
@@ -71,13 +71,13 @@ func (p *callers) take(l login, who []sdk.Identity) (*caller, error) {
 	if p.ctx.Err() != nil || !p.makeRoom(l.address) && !p.urgent {
 		return nil, errBusy
 	}
-	c := newCaller(p.ctx, l, p.maxData)
+	c := newCaller(p.ctx, l, *proof, p.maxData)
 	c.users, c.used = 1, true
 	p.open[l] = c
 	p.each[l.address]++
 	p.running.Go(func() {
 		defer p.forget(c)
-		c.run(p, who)
+		c.run(p)
 	})
 	return c, nil
 }

@@ -69,7 +69,7 @@ func TestIdleSessions(t *testing.T) {
 		host := &echo{}
 		p := newCallers(ctx, host, 0, false)
 		use := func() {
-			c, err := p.enter(t.Context(), login{address: "a"}, nil)
+			c, err := p.enter(t.Context(), login{address: "a"}, &proof{})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -79,7 +79,7 @@ func TestIdleSessions(t *testing.T) {
 			use()
 			time.Sleep(sessionTimeout / 4)
 		}
-		long, err := p.enter(t.Context(), login{address: "a"}, nil) // as for a write that a validator judges
+		long, err := p.enter(t.Context(), login{address: "a"}, &proof{}) // as for a write that a validator judges
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -100,7 +100,7 @@ func TestIdleSessions(t *testing.T) {
 		if host.opened != 2 || host.closed != 2 {
 			t.Errorf("%d opened and %d closed after the end", host.opened, host.closed)
 		}
-		if _, err := p.enter(t.Context(), login{}, nil); err == nil {
+		if _, err := p.enter(t.Context(), login{}, &proof{}); err == nil {
 			t.Error("a session is opened after the end")
 		}
 	})
@@ -110,11 +110,11 @@ func TestIdleSessions(t *testing.T) {
 func TestFailureToOpen(t *testing.T) {
 	host := &echo{fails: sdk.ErrNotServing}
 	p := newCallers(t.Context(), host, 0, false)
-	if _, err := p.enter(t.Context(), login{}, nil); !errors.Is(err, sdk.ErrNotServing) {
+	if _, err := p.enter(t.Context(), login{}, &proof{}); !errors.Is(err, sdk.ErrNotServing) {
 		t.Errorf("%v", err)
 	}
 	host.fails = nil
-	c, err := p.enter(t.Context(), login{}, nil)
+	c, err := p.enter(t.Context(), login{}, &proof{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -105,6 +105,8 @@ func isTooLarge(r *sdk.Refusal) bool {
 var (
 	errLost = &failure{http.StatusServiceUnavailable, "ConnectionLoss",
 		"the server has lost its leader before the answer came; a write may have been applied"}
+	errLoginChanged = &failure{http.StatusServiceUnavailable, "ConnectionLoss",
+		"the login has ended or changed before the answer came; a write may have been applied"}
 	errLate = &failure{http.StatusGatewayTimeout, "OperationTimeout",
 		"there is no answer yet; a write may still be applied"}
 	errEnded = &failure{http.StatusServiceUnavailable, "ConnectionLoss", "the server has lost its leader; nothing was changed"}
@@ -123,6 +125,8 @@ func explained(err error) *failure {
 		return f
 	case errors.Is(err, sdk.ErrOverwhelmed):
 		return errBusy.saying("%v", err)
+	case errors.Is(err, sdk.ErrRevoked):
+		return errRevoked
 	case errors.As(err, &code):
 		return answered(code, "").(*failure)
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):

@@ -26,7 +26,7 @@ type router struct {
 // newRouter gives each handler its part of the configuration. The sessions end with serving, and the requests that last with
 // stopping.
 func newRouter(cfg *Config, log *slog.Logger, host sdk.Host, serving, stopping context.Context) *router {
-	logins := &logins{cfg.Require, cfg.Subject, cfg.Login, cfg.WrongPassword, cfg.Edition, cfg.Logins}
+	logins := newLogins(cfg, host)
 	sessions := &sessions{host: host, showAddresses: cfg.ShowAddresses, listing: places.New(1)}
 	snapshots, shared := places.New(maxSnapshots), newCallers(serving, host, cfg.MaxData, false)
 	return &router{
@@ -34,6 +34,7 @@ func newRouter(cfg *Config, log *slog.Logger, host sdk.Host, serving, stopping c
 		routes: slices.Concat(
 			nodes{}.routes(), watches{host, snapshots}.routes(), locks{sessions}.routes(), histories{}.routes(),
 			subtrees{cfg.Subtrees}.routes(), sessions.routes(), logins.routes(),
+			users{places.New(1)}.routes(), roles{}.routes(), tokens{}.routes(), spaces{}.routes(),
 			rules{cfg.Validators, cfg.ClusterDenials, cfg.Rules}.routes(),
 			members{host, cfg.Doctor, cfg.Counters, cfg.Frontends}.routes(), []route{{"GET /v1/openapi.json", "*", plain, describe}},
 		),

@@ -1,27 +1,53 @@
 package http
 
 import (
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
 	"errors"
 	"net/http"
 	"slices"
 	"strings"
 
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
 )
 
-var errTooManyLogins = &failure{http.StatusTooManyRequests, "Busy", sdk.ErrTooManyLogins.Error()}
+// Why a login fails.
+var (
+	errTooManyLogins = &failure{http.StatusTooManyRequests, "Busy", sdk.ErrTooManyLogins.Error()}
+	errWrongPassword = &failure{http.StatusUnauthorized, "AuthFailed", "the password is wrong, or has been replaced"}
+	errWrongToken    = &failure{http.StatusUnauthorized, "AuthFailed", "the token is wrong, has expired or was revoked"}
+	errRevoked       = &failure{http.StatusUnauthorized, "AuthFailed",
+		"the login has ended: its password was replaced, its token has expired or was revoked, or its user was removed"}
+)
 
-// login has the address and the credentials of a request. Requests with the same login share a session.
+// login tells the senders of requests apart. Requests with the same login share a session. It has no secret.
 type login struct {
-	address        string // without the port
-	subject        string // of the client certificate; "" for none
-	basic          bool   // with a user and a password
-	user, password string
-	edition        uint64 // see Config.Edition
+	address    string            // without the port
+	subject    string            // of the client certificate; "" for none
+	credential string            // names the password or the token of an account; "" for none
+	password   [sha256.Size]byte // a salted hash of a user and a password that belong to no account
+	edition    uint64            // see Config.Edition
 }
 
-// logins finds out who has sent a request. Config describes its fields.
+// proof has what a session needs to open for a login.
+type proof struct {
+	who []sdk.Identity // without that of the scheme digest, whose hash the session computes
+
+	digest         bool // the next two are set. A login to an account has no digest, which would put a fast hash into the log
+	user, password string
+
+	// confirm checks the password of a user of the configuration again, and is nil for other logins. The host ends only the
+	// sessions and feeds that are open at a reload, so call confirm after opening one.
+	confirm func(context.Context) error
+}
+
+// logins finds out who has sent a request. Config describes the fields after salt.
 type logins struct {
+	host sdk.Host
+	salt string // of login.password
+
 	require       []string
 	subject       func(rawSubject []byte) string
 	login         func(user, password string) []sdk.Identity
@@ -30,53 +56,124 @@ type logins struct {
 	guard         sdk.LoginGuard
 }
 
+func newLogins(cfg *Config, host sdk.Host) *logins {
+	return &logins{host, rand.Text(), cfg.Require, cfg.Subject, cfg.Login, cfg.WrongPassword, cfg.Edition, cfg.Logins}
+}
+
 func (g *logins) routes() []route { return []route{{"GET /v1/whoami", "path", plain, g.whoAmI}} }
 
-// identify sets the login of a call and the identities that it proves, except that of the scheme digest, whose hash the
-// session computes. It returns an error if the server does not serve this caller.
+// identify sets the login and the proof of a call. It returns an error if the server does not serve this caller.
 func (g *logins) identify(c *call) error {
-	l := &c.login
-	l.address = name(c.r.RemoteAddr)
+	c.login.address = name(c.r.RemoteAddr)
+	c.proof.who = []sdk.Identity{{Scheme: "ip", ID: c.login.address}}
 	if g.edition != nil {
-		l.edition = g.edition()
+		c.login.edition = g.edition()
 	}
 	if c.r.TLS != nil && len(c.r.TLS.VerifiedChains) > 0 {
-		l.subject = g.subject(c.r.TLS.VerifiedChains[0][0].RawSubject)
+		c.login.subject = g.subject(c.r.TLS.VerifiedChains[0][0].RawSubject)
 	}
-	l.user, l.password, l.basic = c.r.BasicAuth()
-	if c.r.Header.Get("Authorization") != "" && !l.basic {
-		return &failure{http.StatusUnauthorized, "AuthFailed", "the header Authorization is not one of basic authentication"}
+	if c.login.subject != "" {
+		c.proof.who = append(c.proof.who, sdk.Identity{Scheme: "x509", ID: c.login.subject})
 	}
-	c.who = []sdk.Identity{{Scheme: "ip", ID: l.address}}
-	if l.subject != "" {
-		c.who = append(c.who, sdk.Identity{Scheme: "x509", ID: l.subject})
+	if c.r.Header.Get("Authorization") == "" {
+		return g.admit(c)
 	}
-	if l.basic {
-		c.who = append(c.who, g.login(l.user, l.password)...)
+	user, secret, basic := c.r.BasicAuth()
+	if !basic {
+		if secret = bearerToken(c.r); secret == "" {
+			return errWrongToken.saying("the header Authorization has neither a user and a password (Basic) nor a token (Bearer)")
+		}
 	}
-	return g.guardLogin(c, g.admit(l, c.who))
+	if !basic || user != "" || access.IsToken(secret) { // the scheme digest also accepts a user without a name
+		if err := g.logInToAccount(c, user, secret); !errors.Is(err, sdk.ErrNoAccount) {
+			return err
+		}
+	}
+	g.acceptPassword(c, user, secret)
+	return g.guardLogin(c, g.admit(c))
+}
+
+// bearerToken returns the token in the header Authorization, or "".
+func bearerToken(r *http.Request) string {
+	if scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " "); strings.EqualFold(scheme, "Bearer") {
+		return strings.TrimSpace(token)
+	}
+	return ""
+}
+
+// logInToAccount lets the host check a secret. The host also counts and delays a failure.
+func (g *logins) logInToAccount(c *call, user, secret string) error {
+	who, err := g.ask(c.ctx, c.login.address, user, secret)
+	switch {
+	case errors.Is(err, sdk.ErrTooManyLogins):
+		return errTooManyLogins
+	case errors.Is(err, sdk.ErrWrongLogin) && (user == "" || access.IsToken(secret)):
+		return errWrongToken
+	case errors.Is(err, sdk.ErrWrongLogin):
+		return errWrongPassword
+	case err != nil:
+		return err
+	}
+	c.proof.who, c.login.credential = append(c.proof.who, who...), credentialIn(who)
+	return g.admit(c)
+}
+
+func (g *logins) ask(ctx context.Context, address, user, secret string) ([]sdk.Identity, error) {
+	return sdk.LogIn(ctx, g.host, sdk.Credentials{User: user, Secret: secret, Frontend: frontend, Address: address, AccountsOnly: true})
+}
+
+// credentialIn returns the ID of the first credential of an account among some identities, or "".
+func credentialIn(who []sdk.Identity) string {
+	for _, id := range who {
+		if id.Scheme == sdk.SchemeCredential {
+			return id.ID
+		}
+	}
+	return ""
+}
+
+// acceptPassword gives a call what the password of a name without an account proves.
+func (g *logins) acceptPassword(c *call, user, password string) {
+	known, address := g.login(user, password), c.login.address
+	c.login.password = sha256.Sum256([]byte(g.salt + user + ":" + password))
+	c.proof = proof{who: append(c.proof.who, known...), digest: true, user: user, password: password}
+	if len(known) == 0 {
+		return
+	}
+	c.proof.confirm = func(ctx context.Context) error {
+		if _, err := g.ask(ctx, address, user, password); !errors.Is(err, sdk.ErrNoAccount) || !slices.Equal(g.login(user, password), known) {
+			return errRevoked // a new account also hides the user
+		}
+		return nil
+	}
 }
 
 // admit refuses a caller that has not proved what Config.Require asks for.
-func (g *logins) admit(l *login, who []sdk.Identity) error {
+func (g *logins) admit(c *call) error {
 	proved := func(scheme string) bool {
-		return scheme == sdk.SchemeDigest && l.basic || slices.ContainsFunc(who, func(id sdk.Identity) bool { return id.Scheme == scheme })
+		return scheme == sdk.SchemeDigest && (c.proof.digest || c.login.credential != "") ||
+			slices.ContainsFunc(c.proof.who, func(id sdk.Identity) bool { return id.Scheme == scheme })
 	}
 	if len(g.require) == 0 || slices.ContainsFunc(g.require, proved) {
 		return nil
+	}
+	if c.login.subject != "" && slices.Contains(g.require, sdk.SchemeSASL) { // only a session learns of a link to an account
+		if who, err := c.identities(); err != nil || credentialIn(who) != "" {
+			return err
+		}
 	}
 	return &failure{http.StatusUnauthorized, "AuthRequired", "this server serves only callers that prove an identity of the scheme " +
 		strings.Join(g.require, " or ")}
 }
 
-// guardLogin passes the password of a request through Config.Logins. refusal is why the server does not serve the caller,
-// or nil. guardLogin returns it, unless the guard refuses the request for other reasons.
+// guardLogin passes a password that belongs to no account through Config.Logins. refusal is why the server does not serve
+// the caller, or nil. guardLogin returns it, unless the guard refuses the request for other reasons.
 func (g *logins) guardLogin(c *call, refusal error) error {
-	if g.guard == nil || !c.login.basic {
+	if g.guard == nil {
 		return refusal
 	}
 	attempt := sdk.LoginAttempt{
-		Frontend: frontend, Mechanism: sdk.MechanismBasic, Address: c.login.address, User: c.login.user, Password: c.login.password,
+		Frontend: frontend, Mechanism: sdk.MechanismBasic, Address: c.login.address, User: c.proof.user, Password: c.proof.password,
 	}
 	var err error
 	if refusal != nil {
@@ -90,20 +187,20 @@ func (g *logins) guardLogin(c *call, refusal error) error {
 	return refusal
 }
 
-// isWrong reports whether the configuration has another password for the user of a login.
-func (g *logins) isWrong(l *login) bool {
-	return l.basic && g.wrongPassword != nil && g.wrongPassword(sdk.MechanismBasic, l.user, l.password)
+// isWrong reports whether the configuration has another password for the user of a proof.
+func (g *logins) isWrong(p *proof) bool {
+	return p.digest && g.wrongPassword != nil && g.wrongPassword(sdk.MechanismBasic, p.user, p.password)
 }
 
 // mentionPassword adds a wrong password as the cause to a refusal that the caller would also get without a login. It cannot
 // tell that for a password that only ACLs know.
 func (g *logins) mentionPassword(c *call, f *failure) *failure {
 	switch {
-	case !c.login.basic || slices.ContainsFunc(c.who, func(id sdk.Identity) bool { return id.Scheme == "sasl" }):
-	case f.name == "AuthRequired" && slices.Contains(g.require, "sasl"):
-		return f.saying("the user %q is unknown, or the password is wrong; %s", c.login.user, f.message)
-	case f.name == "NoAuth" && g.isWrong(&c.login):
-		return f.saying("%s; the password of %q is wrong", f.message, c.login.user)
+	case !c.proof.digest || slices.ContainsFunc(c.proof.who, func(id sdk.Identity) bool { return id.Scheme == sdk.SchemeSASL }):
+	case f.name == "AuthRequired" && slices.Contains(g.require, sdk.SchemeSASL):
+		return f.saying("the user %q is unknown, or the password is wrong; %s", c.proof.user, f.message)
+	case f.name == "NoAuth" && g.isWrong(&c.proof):
+		return f.saying("%s; the password of %q is wrong", f.message, c.proof.user)
 	}
 	return f
 }

@@ -40,6 +40,22 @@ func (q query) flag(name string) (bool, error) {
 	return value == "true", nil
 }
 
+// required reads a parameter that must be there, and must not be empty.
+func (q query) required(name string) (string, error) {
+	if !q.Has(name) {
+		return "", bad("the parameter %s is missing", name)
+	}
+	return q.optional(name)
+}
+
+// optional reads a parameter that may be left out. It refuses an empty one, which a script sends for an unset variable.
+func (q query) optional(name string) (string, error) {
+	if q.Has(name) && q.Get(name) == "" {
+		return "", bad("the parameter %s is empty", name)
+	}
+	return q.Get(name), nil
+}
+
 func validPath(path string) error {
 	if err := sdk.ValidatePath(path); err != nil {
 		return bad("%v", err)

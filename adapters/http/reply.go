@@ -102,6 +102,9 @@ func (c *call) fail(err error, f *failure) {
 	}
 	if f.status == http.StatusUnauthorized && c.r.Header.Get("Sec-Fetch-Mode") == "" { // a page asks for the password itself
 		c.w.Header().Set("WWW-Authenticate", `Basic realm="grove", charset="UTF-8"`)
+		if bearerToken(c.r) != "" {
+			c.w.Header().Set("WWW-Authenticate", `Bearer realm="grove", error="invalid_token"`)
+		}
 	}
 	if slices.Contains([]string{"ConnectionLoss", "Busy"}, f.name) {
 		c.w.Header().Set("Retry-After", "1")

@@ -63,7 +63,7 @@ func (h rules) getDenials(c *call) (any, error) {
 	}
 	list := []denial{}
 	may := make(map[string]bool)
-	all := h.denials(c.ctx, c.who, c.login.user, c.login.password)
+	all := h.denials(c.ctx, c.proof.who, c.proof.user, c.proof.password)
 	denials := all.Denials
 	for i := len(denials) - 1; i >= 0; i-- {
 		d := &denials[i]
@@ -90,10 +90,11 @@ func (h rules) getDenials(c *call) (any, error) {
 func names(who []sdk.Identity) []string {
 	list := make([]string, 0, len(who))
 	for _, id := range who {
-		id = id.Shown()
-		if id.ID == "" {
+		switch id = id.Shown(); {
+		case id.Scheme == sdk.SchemeCredential:
+		case id.ID == "":
 			list = append(list, id.Scheme)
-		} else {
+		default:
 			list = append(list, id.Scheme+":"+id.ID)
 		}
 	}

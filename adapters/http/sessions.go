@@ -2,7 +2,6 @@ package http
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"net/http"
 	"slices"
@@ -140,9 +139,12 @@ type seer struct {
 func (h *sessions) newSeer(c *call) (*seer, error) {
 	s := &seer{call: c, showAddresses: h.showAddresses, lists: make(map[string]bool)}
 	err := c.as(func(own *caller) error {
-		s.super, s.own = sdk.IsSuper(own.who), own.session.Info().ID
+		s.own = own.session.Info().ID
 		return nil
 	})
+	if err == nil {
+		s.super, err = c.isSuper()
+	}
 	return s, err
 }
 
@@ -198,7 +200,7 @@ func (s *seer) mayList(path string) (bool, error) {
 	return may, err
 }
 
-// endSession ends a session, for super only.
+// endSession ends a session, for a caller with the right sessions.
 func (h *sessions) endSession(c *call) (any, error) {
 	id, err := parseID(c.query.Get("id"))
 	if err != nil {
@@ -206,15 +208,16 @@ func (h *sessions) endSession(c *call) (any, error) {
 	}
 	var by sdk.Operator
 	err = c.as(func(s *caller) error {
-		by = sdk.Operator{Session: s.session.Info().ID, Identities: s.who}
-		return nil
+		by = sdk.Operator{Session: s.session.Info().ID, Identities: s.proved}
+		_, err := s.ask(c.ctx, &sdk.Op{Kind: sdk.OpPing}) // it fails if the login has ended
+		return err
 	})
 	if err != nil {
 		return nil, err
 	}
-	switch err = endSessionAs(c.ctx, h.host, by, id); {
+	switch err = endSessionAs(c, h.host, by, id); {
 	case errors.Is(err, sdk.CodeNoAuth):
-		return nil, &failure{http.StatusForbidden, "NoAuth", "only a user of auth.super can end the sessions of others"}
+		return nil, &failure{http.StatusForbidden, "NoAuth", "ending a session needs the right sessions, or a user of auth.super"}
 	case errors.Is(err, sdk.ErrNoSession):
 		return nil, &failure{http.StatusNotFound, "NoSession", sessionID(id) + ": there is no such session"}
 	}
@@ -223,15 +226,15 @@ func (h *sessions) endSession(c *call) (any, error) {
 
 // endSessionAs leaves the permission and the audit log to the host. For a host that cannot do that, it checks the permission
 // itself.
-func endSessionAs(ctx context.Context, host sdk.Host, by sdk.Operator, id int64) error {
+func endSessionAs(c *call, host sdk.Host, by sdk.Operator, id int64) error {
 	if ender, ok := host.(sdk.OperatorEnder); ok {
-		return ender.EndSessionAs(ctx, by, id)
+		return ender.EndSessionAs(c.ctx, by, id)
 	}
-	if !sdk.IsSuper(by.Identities) {
-		return sdk.CodeNoAuth
+	if super, err := c.isSuper(); !super {
+		return cmp.Or[error](err, sdk.CodeNoAuth)
 	}
 	if ender, ok := host.(sdk.Ender); ok {
-		return ender.EndSession(ctx, id)
+		return ender.EndSession(c.ctx, id)
 	}
 	return answered(sdk.CodeUnimplemented, "")
 }

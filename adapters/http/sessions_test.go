@@ -88,7 +88,7 @@ func TestSessions(t *testing.T) {
 				t.Fatalf("no audit line with the code %v", want)
 			}
 			line := <-ended
-			named := slices.Contains(line.Who, sdk.Identity{Scheme: "digest", ID: "super"})
+			named := slices.Contains(line.Who, superuser[0])
 			if line.Reply.Code != want || line.Request != held.ID || named == (want == sdk.CodeNoAuth) || line.Who[0].Scheme != "ip" {
 				t.Errorf("audited %+v, want the code %v", line, want)
 			}

@@ -15,7 +15,7 @@ import (
 type Caller interface {
 	// Do is as [sdk.Caller.Do]. If a write may have been applied, the error wraps [client.ErrUnknownOutcome].
 	Do(ctx context.Context, op sdk.Op) (sdk.Result, error)
-	// Credentials returns the logins that the request has sent.
+	// Credentials returns the login of the scheme digest that the request has sent, if any.
 	Credentials() []client.Credential
 }
 
@@ -38,7 +38,7 @@ func (t taskCaller) Do(ctx context.Context, op sdk.Op) (sdk.Result, error) {
 		err = t.pay(ctx, op.Path, &m.Result)
 	}
 	switch {
-	case errors.Is(err, errLost):
+	case errors.Is(err, errLost), errors.Is(err, errLoginChanged):
 		return m.Result, fmt.Errorf("%w: %w", sdk.CodeConnectionLoss, client.ErrUnknownOutcome)
 	case errors.Is(err, errLate):
 		return m.Result, fmt.Errorf("%w: %w", sdk.CodeOperationTimeout, client.ErrUnknownOutcome)
@@ -67,8 +67,8 @@ func (t taskCaller) pay(ctx context.Context, path string, r *sdk.Result) error {
 
 // Credentials implements Caller.
 func (t taskCaller) Credentials() []client.Credential {
-	if l := t.call.login; l.basic {
-		return []client.Credential{{Scheme: sdk.SchemeDigest, Secret: []byte(l.user + ":" + l.password)}}
+	if p := &t.call.proof; p.digest {
+		return []client.Credential{{Scheme: sdk.SchemeDigest, Secret: []byte(p.user + ":" + p.password)}}
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
 )
 
 // mostProbed limits the parents of a node, and the children of each of two nodes, at which a password is tried.
@@ -18,6 +19,8 @@ type identity struct {
 	Opens []string `json:"opens,omitempty"` // those of them that it has opened
 
 	WrongPassword bool `json:"wrong_password,omitempty"` // the server's configuration has another one for the user
+
+	Account *access.Caller `json:"account,omitempty"` // only after a login to an account
 }
 
 // whoAmI answers with the identities of the caller. The scheme digest accepts every password, so with the parameter path it
@@ -25,12 +28,16 @@ type identity struct {
 // one failed login.
 func (g *logins) whoAmI(c *call) (any, error) {
 	m, err := c.do(sdk.Op{Kind: sdk.OpWhoAmI})
-	me := identity{Who: names(m.Result.Who), Super: sdk.IsSuper(m.Result.Who), WrongPassword: g.isWrong(&c.login)}
+	me := identity{Who: names(m.Result.Who), Super: sdk.IsSuper(m.Result.Who), WrongPassword: g.isWrong(&c.proof)}
+	if err == nil && credentialIn(m.Result.Who) != "" {
+		me.Account = new(access.Caller)
+		*me.Account, err = standingOf(c)
+	}
 	if err != nil || !c.query.Has("path") {
 		return me, err
 	}
 	path := c.query.Get("path")
-	if err := validPath(path); err != nil || me.Super || !c.login.basic {
+	if err := validPath(path); err != nil || me.Super || !c.proof.digest {
 		return me, err
 	}
 	for _, near := range nodesNear(c, path) {
