@@ -73,6 +73,18 @@ func (n *Node) Revoke(identities []sdk.Identity) {
 	})
 }
 
+// Revocations returns the number of the last revocation of one of these identities, or 0, and that of the last of all.
+// Whoever keeps a login without a credential compares them to learn that it has ended.
+func (n *Node) Revocations(who []sdk.Identity) (theirs, all uint64) {
+	n.store.View(func(*fsm.State) {
+		for _, id := range who {
+			theirs = max(theirs, n.logins.revokedAt[id])
+		}
+		all = n.logins.revocations
+	})
+	return theirs, all
+}
+
 var errRevoked = fmt.Errorf("%w: %w", sdk.ErrSessionClosed, sdk.ErrRevoked)
 
 // logins takes away what a client has got by a login, when that login has ended. Apply and every read check the credentials

@@ -50,6 +50,9 @@ func (g *Grant) add(word string) (err error) {
 		g.write, err = addGlob(g.write, word, rest)
 	case name == "as" && rest != "":
 		scheme, id, _ := strings.Cut(rest, ":")
+		if as := (sdk.Identity{Scheme: scheme, ID: id}); needsLogin(as) {
+			return fmt.Errorf("only a login proves such an identity")
+		}
 		g.as = append(g.as, sdk.Identity{Scheme: scheme, ID: id})
 	case word == "reconfig":
 		g.reconfig = true
@@ -69,17 +72,25 @@ func addGlob(globs []sdk.Glob, word, text string) ([]sdk.Glob, error) {
 	return append(globs, glob), err
 }
 
-// login reports whether a client may be said to be all that it is said to be.
-func (g Grant) login(login sdk.Login) error {
-	for _, id := range login.Identities {
-		if id != sdk.Anyone && !g.mayBe(id) {
+// login returns an error unless the plugin may claim each identity of a client that no login has proved.
+func (g Grant) login(who, proved []sdk.Identity) error {
+	for _, id := range who {
+		if id != sdk.Anyone && !g.mayBe(id) && !slices.Contains(proved, id) {
 			return fmt.Errorf("identity %s:%s is not granted to this plugin: %w", id.Scheme, id.ID, sdk.CodeNoAuth)
 		}
 	}
 	return nil
 }
 
+// needsLogin reports whether an identity is a credential, or the super identity that a role gives.
+func needsLogin(id sdk.Identity) bool {
+	return id.Scheme == sdk.SchemeCredential || id.Scheme == sdk.SchemeSuper && id != sdk.Super
+}
+
 func (g Grant) mayBe(id sdk.Identity) bool {
+	if needsLogin(id) {
+		return false
+	}
 	for _, as := range g.as {
 		if as.Scheme == id.Scheme && (as.ID == "" || as.ID == id.ID) {
 			return true

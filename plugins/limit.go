@@ -13,11 +13,16 @@ import (
 // Limit returns a host that does only what is granted. It stands on the host's side of the border, where a plugin
 // cannot get round it. An operation that is not granted is answered in its turn with CodeNoAuth, or CodeUnimplemented
 // for a kind that no grant speaks of, and has no effect.
-func Limit(host sdk.Host, grant Grant) sdk.Host { return &limited{Host: host, grant: grant} }
+func Limit(host sdk.Host, grant Grant) sdk.Host { return newLimited(host, "", grant, feedPace{}) }
+
+func newLimited(host sdk.Host, name string, grant Grant, pace feedPace) *limited {
+	return &limited{Host: host, logins: &logins{host: host, plugin: name}, name: name, grant: grant, pace: pace}
+}
 
 // limited is a host that does only what is granted.
 type limited struct {
 	sdk.Host
+	*logins
 	name  string // of the plugin
 	grant Grant
 	pace  feedPace
@@ -31,9 +36,16 @@ type feedPace struct {
 
 // Open implements sdk.Host.
 func (l *limited) Open(ctx context.Context, login sdk.Login) (sdk.Session, error) {
-	if err := l.grant.login(login); err != nil {
-		return nil, err
-	}
+	return openAs(l.logins, login.Identities, func(c claim) (sdk.Session, error) {
+		if err := l.grant.login(c.who, c.proved); err != nil {
+			return nil, err
+		}
+		login.Identities = c.who
+		return l.open(ctx, login)
+	})
+}
+
+func (l *limited) open(ctx context.Context, login sdk.Login) (sdk.Session, error) {
 	login.Frontend = l.name
 	if client, ok := login.Client.(limitedClient); ok {
 		login.Client = client.Client // the core needs its own
@@ -47,24 +59,26 @@ func (l *limited) Open(ctx context.Context, login sdk.Login) (sdk.Session, error
 	if err != nil {
 		return nil, err
 	}
-	return &limitedSession{Session: session, check: l.grant.op}, nil
+	return &limitedSession{Session: session, check: l.grant.op, logins: l.logins}, nil
 }
 
 // Admit implements sdk.Gate. A plugin's clients appear under its name.
 func (l *limited) Admit(frontend, address string, disconnect func(why error)) sdk.Client {
-	return limitedClient{sdk.Admit(l.Host, cmp.Or(l.name, frontend), address, disconnect), l.name, l.grant}
+	return limitedClient{sdk.Admit(l.Host, cmp.Or(l.name, frontend), address, disconnect), l.name, l.grant, l.logins}
 }
 
 // limitedClient is a client that reports refusals only for the identities that are granted.
 type limitedClient struct {
 	sdk.Client
-	name  string // of the plugin
-	grant Grant
+	name   string // of the plugin
+	grant  Grant
+	logins *logins
 }
 
 // RefuseLarge implements sdk.Client.
 func (c limitedClient) RefuseLarge(who []sdk.Identity, op *sdk.Op) *sdk.Rejection {
-	if c.grant.login(sdk.Login{Identities: who}) != nil {
+	claimed, err := c.logins.resolve(who)
+	if who = claimed.who; err != nil || c.grant.login(who, claimed.proved) != nil {
 		who = nil
 	}
 	if c.name != "" {
@@ -78,13 +92,16 @@ func (l *limited) Follow(ctx context.Context, want sdk.Following) (sdk.Feed, err
 	return l.follow(want, func(want sdk.Following) (sdk.Feed, error) { return l.Host.Follow(ctx, want) })
 }
 
-// FollowAs implements sdk.IdentityReader. The identities need no grant, because they only hide changes.
+// FollowAs implements sdk.IdentityReader. The identities need no grant, because they only hide changes. A credential
+// needs its login.
 func (l *limited) FollowAs(ctx context.Context, who []sdk.Identity, want sdk.Following) (sdk.Feed, error) {
 	host, ok := l.Host.(sdk.IdentityReader)
 	if !ok {
 		return nil, fmt.Errorf("feed for an identity: %w", sdk.CodeUnimplemented)
 	}
-	return l.follow(want, func(want sdk.Following) (sdk.Feed, error) { return host.FollowAs(ctx, who, want) })
+	return openAs(l.logins, who, func(c claim) (sdk.Feed, error) {
+		return l.follow(want, func(want sdk.Following) (sdk.Feed, error) { return host.FollowAs(ctx, c.who, want) })
+	})
 }
 
 func (l *limited) follow(want sdk.Following, open func(sdk.Following) (sdk.Feed, error)) (sdk.Feed, error) {
@@ -114,7 +131,7 @@ func (l *limited) SnapshotAs(ctx context.Context, who []sdk.Identity, path strin
 	if err := l.checkSnapshot(ok, path); err != nil {
 		return nil, err
 	}
-	return host.SnapshotAs(ctx, who, path)
+	return openAs(l.logins, who, func(c claim) (sdk.Snapshot, error) { return host.SnapshotAs(ctx, c.who, path) })
 }
 
 func (l *limited) checkSnapshot(hostCan bool, path string) error {
@@ -170,8 +187,23 @@ func (g Grant) changes(all []sdk.Change) []sdk.Change {
 // limitedSession is a session that does only what is granted.
 type limitedSession struct {
 	sdk.Session
-	check func(*sdk.Op) sdk.Code // returns OK for an operation that is granted
+	check  func(*sdk.Op) sdk.Code // returns OK for an operation that is granted
+	logins *logins
 }
+
+// Next implements sdk.Session. The plugin may use the identities in the reply to an OpAuth like those of LogIn.
+func (s *limitedSession) Next(ctx context.Context, dst []sdk.Message) (int, error) {
+	n, err := s.Session.Next(ctx, dst)
+	for i := range dst[:n] {
+		if m := &dst[i]; m.Kind == sdk.OpAuth && slices.ContainsFunc(m.Result.Who, isVerified) {
+			m.Result.Who = s.logins.remember(m.Result.Who)
+		}
+	}
+	return n, err
+}
+
+// isVerified reports whether an identity shows that the server has checked a password. Every password proves a digest.
+func isVerified(id sdk.Identity) bool { return id.Scheme != sdk.SchemeDigest }
 
 // Submit implements sdk.Session. In the place of an operation that is not granted goes one that makes the core give
 // the answer: so it comes in its turn, after the answers to what was submitted before.

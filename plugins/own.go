@@ -32,7 +32,7 @@ func (l *limited) openOwn(ctx context.Context, login sdk.Login, id sdk.Identity)
 	if err != nil {
 		return nil, err
 	}
-	return &limitedSession{Session: session, check: func(op *sdk.Op) sdk.Code {
+	return &limitedSession{Session: session, logins: l.logins, check: func(op *sdk.Op) sdk.Code {
 		return granted(op.Who == sdk.Identity{} && ownOp(id.ID, op))
 	}}, nil
 }

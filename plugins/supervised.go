@@ -37,7 +37,7 @@ func (p *supervised) start(ctx context.Context, host sdk.Host) {
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	p.halt = func() { cancel(); running.Wait() }
-	host = &limited{Host: host, name: p.spec.Name, grant: p.spec.Grant, pace: feedPace{p.spec.Linger, p.spec.Backpressure}}
+	host = newLimited(host, p.spec.Name, p.spec.Grant, feedPace{p.spec.Linger, p.spec.Backpressure})
 	running.Go(func() { p.keep(ctx, host) })
 }
 

@@ -26,9 +26,10 @@ type border struct {
 	held    atomic.Int64   // bytes in the inboxes of all of them
 	warning atomic.Value   // the string that the plugin has sent last
 
-	mu   sync.Mutex // guards what follows
-	open map[uint64]*served
-	last uint64 // id begun
+	mu                sync.Mutex // guards what follows
+	open              map[uint64]*served
+	last              uint64 // id begun
+	logins, loginCost int    // the ids in open that are calls of sdk.Authenticator, and their cost
 }
 
 // served is one session, feed or request of the plugin.
@@ -37,6 +38,8 @@ type served struct {
 	end  context.CancelCauseFunc
 	down *window // what may be sent to the plugin
 	up   *inbox  // what the plugin submits
+
+	loginCost int // of a call of sdk.Authenticator; otherwise 0
 
 	unused unused   // of a feed
 	unsent sdk.Hold // of a session: the messages that have left the core, and wait for the window
@@ -88,6 +91,10 @@ func (b *border) handle(ctx context.Context, d delivery) error {
 		})
 	case *pluginpb.Frame_StatusRequest:
 		return b.begin(ctx, id, 1, b.status)
+	case *pluginpb.Frame_LogIn:
+		return b.answer(ctx, d, func(ctx context.Context) (*pluginpb.Frame, error) { return answerLogIn(ctx, b.host, body.LogIn) })
+	case *pluginpb.Frame_AwaitRights:
+		return b.answer(ctx, d, func(ctx context.Context) (*pluginpb.Frame, error) { return answerRights(ctx, b.host, body.AwaitRights) })
 	case *pluginpb.Frame_Credit:
 		if s := b.find(id); s != nil {
 			bytes := int(min(body.Credit.GetBytes(), maxFrame))
@@ -125,8 +132,24 @@ func (b *border) submit(id uint64, d delivery) error {
 
 // begin starts serve for a new id. What serve returns is told to the plugin as the end of the id.
 func (b *border) begin(ctx context.Context, id uint64, size uint32, serve func(context.Context, *served) error) error {
+	return b.start(ctx, &served{id: id, down: newWindow(int(min(max(size, 1), maxWindow))), up: newInbox()}, serve)
+}
+
+// answer begins a call of sdk.Authenticator, which has one frame as its answer.
+func (b *border) answer(ctx context.Context, d delivery, ask func(context.Context) (*pluginpb.Frame, error)) error {
+	s := &served{id: d.id, down: newWindow(1), up: newInbox(), loginCost: loginOverhead + d.cost}
+	return b.start(ctx, s, func(ctx context.Context, s *served) error {
+		frame, err := ask(ctx)
+		if err != nil {
+			return err
+		}
+		return b.tell(ctx, s, frame)
+	})
+}
+
+func (b *border) start(ctx context.Context, s *served, serve func(context.Context, *served) error) error {
 	ctx, end := context.WithCancelCause(ctx)
-	s := &served{id: id, end: end, down: newWindow(int(min(max(size, 1), maxWindow))), up: newInbox()}
+	s.end = end
 	if err := b.enter(s); err != nil {
 		end(nil)
 		return err
@@ -150,7 +173,11 @@ func (b *border) enter(s *served) error {
 	switch {
 	case s.id <= b.last:
 		return fmt.Errorf("the plugin has used the id %d after the id %d", s.id, b.last)
-	case len(b.open) >= maxOpen:
+	case b.loginCost+s.loginCost > 2*maxLoginCost: // the plugin forgets a call a moment before the server does
+		return fmt.Errorf("the plugin has too many logins and requests for rights open: %d", b.logins)
+	case s.loginCost > 0:
+		b.logins, b.loginCost = b.logins+1, b.loginCost+s.loginCost
+	case len(b.open)-b.logins >= maxOpen:
 		return fmt.Errorf("the plugin has opened more than %d sessions, feeds and requests", maxOpen)
 	}
 	b.last = s.id
@@ -161,7 +188,9 @@ func (b *border) enter(s *served) error {
 func (b *border) leave(s *served) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	delete(b.open, s.id)
+	if delete(b.open, s.id); s.loginCost > 0 {
+		b.logins, b.loginCost = b.logins-1, b.loginCost-s.loginCost
+	}
 }
 
 func (b *border) find(id uint64) *served {
@@ -181,5 +210,7 @@ func (b *border) status(ctx context.Context, s *served) error {
 	if err != nil {
 		return err
 	}
-	return b.tell(ctx, s, &pluginpb.Frame{Body: &pluginpb.Frame_Status{Status: status(now)}})
+	answer := status(now)
+	answer.HasLogins = true
+	return b.tell(ctx, s, &pluginpb.Frame{Body: &pluginpb.Frame_Status{Status: answer}})
 }

@@ -16,6 +16,11 @@ var sentinels = map[pluginpb.Fault_Kind]error{
 	pluginpb.Fault_NOT_SERVING:    sdk.ErrNotServing,
 	pluginpb.Fault_SESSION_CLOSED: sdk.ErrSessionClosed,
 	pluginpb.Fault_DONE:           io.EOF,
+
+	pluginpb.Fault_WRONG_LOGIN:     sdk.ErrWrongLogin,
+	pluginpb.Fault_TOO_MANY_LOGINS: sdk.ErrTooManyLogins,
+	pluginpb.Fault_NO_ACCOUNT:      sdk.ErrNoAccount,
+	pluginpb.Fault_REVOKED:         sdk.ErrRevoked,
 }
 
 // crossed is an error that came over the border: the text it had there, and what it is.

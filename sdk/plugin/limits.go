@@ -19,6 +19,12 @@ const (
 	frameGoal     = 64 << 10  // a frame of several messages or transactions ends when it has reached this
 )
 
+// Open calls of LogIn and AwaitRights cost their frames and loginOverhead each, so about 60,000 fit.
+const (
+	loginOverhead = 1 << 10
+	maxLoginCost  = 64 << 20
+)
+
 // A session gives back its windows in portions of these sizes, so that an operation and its reply need no frames of credit.
 // The rest of a window is never held back, so a sender cannot deadlock. A feed gives back each frame: see Usage.Lag.
 const (

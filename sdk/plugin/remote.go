@@ -12,6 +12,7 @@ import (
 
 // remote is the plugin's end of an Attach stream: the core, as the frontend sees it.
 type remote struct {
+	*remoteLogins
 	link *link
 	life context.Context // of the stream
 
@@ -26,6 +27,7 @@ var (
 	_ sdk.Gate           = (*remote)(nil)
 	_ sdk.Snapshotter    = (*remote)(nil)
 	_ sdk.IdentityReader = (*remote)(nil)
+	_ sdk.Authenticator  = (*remote)(nil)
 )
 
 // call is one session, feed or request of this plugin.
@@ -36,7 +38,9 @@ type call struct {
 }
 
 func newRemote(life context.Context, l *link) *remote {
-	return &remote{link: l, life: life, calls: make(map[uint64]*call)}
+	r := &remote{link: l, life: life, calls: make(map[uint64]*call)}
+	r.remoteLogins = &remoteLogins{remote: r, asking: make(chan struct{}, 1), waits: make(map[string]*rightsWait)}
+	return r
 }
 
 // Open implements sdk.Host.
@@ -117,16 +121,29 @@ func (r *remote) snapshot(ctx context.Context, reader *pluginpb.Reader, path str
 
 // Status implements sdk.Host.
 func (r *remote) Status(ctx context.Context) (sdk.Status, error) {
-	request := &pluginpb.Frame_StatusRequest{StatusRequest: &pluginpb.StatusRequest{}}
-	c, frame, err := r.ask(ctx, &pluginpb.Frame{Body: request})
+	now, err := r.status(ctx)
 	if err != nil {
 		return sdk.Status{}, err
 	}
-	if frame.GetStatus() == nil {
-		return sdk.Status{}, r.odd(c, frame)
+	return statusOf(now), nil
+}
+
+func (r *remote) status(ctx context.Context) (*pluginpb.Status, error) {
+	request := &pluginpb.Frame_StatusRequest{StatusRequest: &pluginpb.StatusRequest{}}
+	return askOnce(ctx, r, &pluginpb.Frame{Body: request}, (*pluginpb.Frame).GetStatus)
+}
+
+// askOnce sends a request that has one answer, and returns the body that get finds in it.
+func askOnce[T any](ctx context.Context, r *remote, request *pluginpb.Frame, get func(*pluginpb.Frame) *T) (*T, error) {
+	c, frame, err := r.ask(ctx, request)
+	if err != nil {
+		return nil, err
+	}
+	if get(frame) == nil {
+		return nil, r.odd(c, frame)
 	}
 	r.drop(c)
-	return statusOf(frame.GetStatus()), nil
+	return get(frame), nil
 }
 
 // ask begins an id with a request and waits for its answer. When ctx ends first the id is closed, which undoes the

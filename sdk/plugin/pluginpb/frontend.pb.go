@@ -83,7 +83,7 @@ const (
 	OpKind_OP_CREATE_CONTAINER        OpKind = 19   // as OP_CREATE2, with MODE_CONTAINER
 	OpKind_OP_CREATE_TTL              OpKind = 21   // as OP_CREATE2, with ttl and a mode that has a time to live
 	OpKind_OP_MULTI_READ              OpKind = 22   // ops -> multi
-	OpKind_OP_AUTH                    OpKind = 100  // scheme, data -> who
+	OpKind_OP_AUTH                    OpKind = 100  // scheme, data -> who; "account" takes USER:SECRET or a token, and fails unless it is right
 	OpKind_OP_SET_WATCHES             OpKind = 101  // watches
 	OpKind_OP_SASL                    OpKind = 102  // who
 	OpKind_OP_GET_EPHEMERALS          OpKind = 103  // path -> children
@@ -645,12 +645,16 @@ func (Perm) EnumDescriptor() ([]byte, []int) {
 type Fault_Kind int32
 
 const (
-	Fault_OTHER          Fault_Kind = 0
-	Fault_NO_SESSION     Fault_Kind = 1
-	Fault_AHEAD          Fault_Kind = 2
-	Fault_NOT_SERVING    Fault_Kind = 3
-	Fault_SESSION_CLOSED Fault_Kind = 4
-	Fault_DONE           Fault_Kind = 5
+	Fault_OTHER           Fault_Kind = 0
+	Fault_NO_SESSION      Fault_Kind = 1
+	Fault_AHEAD           Fault_Kind = 2
+	Fault_NOT_SERVING     Fault_Kind = 3
+	Fault_SESSION_CLOSED  Fault_Kind = 4
+	Fault_DONE            Fault_Kind = 5
+	Fault_WRONG_LOGIN     Fault_Kind = 6
+	Fault_TOO_MANY_LOGINS Fault_Kind = 7
+	Fault_NO_ACCOUNT      Fault_Kind = 8
+	Fault_REVOKED         Fault_Kind = 9 // the client must log in again
 )
 
 // Enum value maps for Fault_Kind.
@@ -662,14 +666,22 @@ var (
 		3: "NOT_SERVING",
 		4: "SESSION_CLOSED",
 		5: "DONE",
+		6: "WRONG_LOGIN",
+		7: "TOO_MANY_LOGINS",
+		8: "NO_ACCOUNT",
+		9: "REVOKED",
 	}
 	Fault_Kind_value = map[string]int32{
-		"OTHER":          0,
-		"NO_SESSION":     1,
-		"AHEAD":          2,
-		"NOT_SERVING":    3,
-		"SESSION_CLOSED": 4,
-		"DONE":           5,
+		"OTHER":           0,
+		"NO_SESSION":      1,
+		"AHEAD":           2,
+		"NOT_SERVING":     3,
+		"SESSION_CLOSED":  4,
+		"DONE":            5,
+		"WRONG_LOGIN":     6,
+		"TOO_MANY_LOGINS": 7,
+		"NO_ACCOUNT":      8,
+		"REVOKED":         9,
 	}
 )
 
@@ -697,7 +709,7 @@ func (x Fault_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Fault_Kind.Descriptor instead.
 func (Fault_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{28, 0}
+	return file_frontend_proto_rawDescGZIP(), []int{33, 0}
 }
 
 type DescribeRequest struct {
@@ -1162,6 +1174,10 @@ type Frame struct {
 	//	*Frame_Snapshotted
 	//	*Frame_Changes
 	//	*Frame_TooLarge
+	//	*Frame_LogIn
+	//	*Frame_LoggedIn
+	//	*Frame_AwaitRights
+	//	*Frame_Rights
 	Body          isFrame_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1364,6 +1380,42 @@ func (x *Frame) GetTooLarge() *TooLarge {
 	return nil
 }
 
+func (x *Frame) GetLogIn() *LogIn {
+	if x != nil {
+		if x, ok := x.Body.(*Frame_LogIn); ok {
+			return x.LogIn
+		}
+	}
+	return nil
+}
+
+func (x *Frame) GetLoggedIn() *LoggedIn {
+	if x != nil {
+		if x, ok := x.Body.(*Frame_LoggedIn); ok {
+			return x.LoggedIn
+		}
+	}
+	return nil
+}
+
+func (x *Frame) GetAwaitRights() *AwaitRights {
+	if x != nil {
+		if x, ok := x.Body.(*Frame_AwaitRights); ok {
+			return x.AwaitRights
+		}
+	}
+	return nil
+}
+
+func (x *Frame) GetRights() *Rights {
+	if x != nil {
+		if x, ok := x.Body.(*Frame_Rights); ok {
+			return x.Rights
+		}
+	}
+	return nil
+}
+
 type isFrame_Body interface {
 	isFrame_Body()
 }
@@ -1441,6 +1493,23 @@ type Frame_TooLarge struct {
 	TooLarge *TooLarge `protobuf:"bytes,18,opt,name=too_large,json=tooLarge,proto3,oneof"`
 }
 
+type Frame_LogIn struct {
+	// From the plugin: each begins an id, which its one answer ends. Send them only if Status.has_logins is set.
+	LogIn *LogIn `protobuf:"bytes,19,opt,name=log_in,json=logIn,proto3,oneof"`
+}
+
+type Frame_LoggedIn struct {
+	LoggedIn *LoggedIn `protobuf:"bytes,20,opt,name=logged_in,json=loggedIn,proto3,oneof"`
+}
+
+type Frame_AwaitRights struct {
+	AwaitRights *AwaitRights `protobuf:"bytes,21,opt,name=await_rights,json=awaitRights,proto3,oneof"`
+}
+
+type Frame_Rights struct {
+	Rights *Rights `protobuf:"bytes,22,opt,name=rights,proto3,oneof"`
+}
+
 func (*Frame_Open) isFrame_Body() {}
 
 func (*Frame_Submit) isFrame_Body() {}
@@ -1474,6 +1543,14 @@ func (*Frame_Snapshotted) isFrame_Body() {}
 func (*Frame_Changes) isFrame_Body() {}
 
 func (*Frame_TooLarge) isFrame_Body() {}
+
+func (*Frame_LogIn) isFrame_Body() {}
+
+func (*Frame_LoggedIn) isFrame_Body() {}
+
+func (*Frame_AwaitRights) isFrame_Body() {}
+
+func (*Frame_Rights) isFrame_Body() {}
 
 type Open struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2358,6 +2435,277 @@ func (x *TooLarge) GetPath() []byte {
 	return nil
 }
 
+// LogIn checks a password or a token. The server logs, counts and delays a failure.
+type LogIn struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	User          []byte                 `protobuf:"bytes,1,opt,name=user,proto3" json:"user,omitempty"` // empty with a token
+	Secret        []byte                 `protobuf:"bytes,2,opt,name=secret,proto3" json:"secret,omitempty"`
+	Address       []byte                 `protobuf:"bytes,3,opt,name=address,proto3" json:"address,omitempty"`                                // of the client, without a port
+	AccountsOnly  bool                   `protobuf:"varint,4,opt,name=accounts_only,json=accountsOnly,proto3" json:"accounts_only,omitempty"` // ignores the users of the server's configuration; an unknown name gives NO_ACCOUNT
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LogIn) Reset() {
+	*x = LogIn{}
+	mi := &file_frontend_proto_msgTypes[27]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LogIn) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LogIn) ProtoMessage() {}
+
+func (x *LogIn) ProtoReflect() protoreflect.Message {
+	mi := &file_frontend_proto_msgTypes[27]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LogIn.ProtoReflect.Descriptor instead.
+func (*LogIn) Descriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{27}
+}
+
+func (x *LogIn) GetUser() []byte {
+	if x != nil {
+		return x.User
+	}
+	return nil
+}
+
+func (x *LogIn) GetSecret() []byte {
+	if x != nil {
+		return x.Secret
+	}
+	return nil
+}
+
+func (x *LogIn) GetAddress() []byte {
+	if x != nil {
+		return x.Address
+	}
+	return nil
+}
+
+func (x *LogIn) GetAccountsOnly() bool {
+	if x != nil {
+		return x.AccountsOnly
+	}
+	return false
+}
+
+// LoggedIn has the identities of the client. Together they need no grant in Open and Reader.
+type LoggedIn struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Identities    []*Identity            `protobuf:"bytes,1,rep,name=identities,proto3" json:"identities,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LoggedIn) Reset() {
+	*x = LoggedIn{}
+	mi := &file_frontend_proto_msgTypes[28]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LoggedIn) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LoggedIn) ProtoMessage() {}
+
+func (x *LoggedIn) ProtoReflect() protoreflect.Message {
+	mi := &file_frontend_proto_msgTypes[28]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LoggedIn.ProtoReflect.Descriptor instead.
+func (*LoggedIn) Descriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{28}
+}
+
+func (x *LoggedIn) GetIdentities() []*Identity {
+	if x != nil {
+		return x.Identities
+	}
+	return nil
+}
+
+// AwaitRights asks for what roles allow a client. The answer comes when its version is another than known.
+type AwaitRights struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Identities    []*Identity            `protobuf:"bytes,1,rep,name=identities,proto3" json:"identities,omitempty"`
+	Known         uint64                 `protobuf:"varint,2,opt,name=known,proto3" json:"known,omitempty"` // 0 at first
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AwaitRights) Reset() {
+	*x = AwaitRights{}
+	mi := &file_frontend_proto_msgTypes[29]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AwaitRights) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AwaitRights) ProtoMessage() {}
+
+func (x *AwaitRights) ProtoReflect() protoreflect.Message {
+	mi := &file_frontend_proto_msgTypes[29]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AwaitRights.ProtoReflect.Descriptor instead.
+func (*AwaitRights) Descriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{29}
+}
+
+func (x *AwaitRights) GetIdentities() []*Identity {
+	if x != nil {
+		return x.Identities
+	}
+	return nil
+}
+
+func (x *AwaitRights) GetKnown() uint64 {
+	if x != nil {
+		return x.Known
+	}
+	return 0
+}
+
+type Rights struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Version       uint64                 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"`
+	Subtrees      []*SubtreePerm         `protobuf:"bytes,2,rep,name=subtrees,proto3" json:"subtrees,omitempty"` // in the order of their paths; the last one that contains a node decides
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Rights) Reset() {
+	*x = Rights{}
+	mi := &file_frontend_proto_msgTypes[30]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Rights) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Rights) ProtoMessage() {}
+
+func (x *Rights) ProtoReflect() protoreflect.Message {
+	mi := &file_frontend_proto_msgTypes[30]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Rights.ProtoReflect.Descriptor instead.
+func (*Rights) Descriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{30}
+}
+
+func (x *Rights) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+func (x *Rights) GetSubtrees() []*SubtreePerm {
+	if x != nil {
+		return x.Subtrees
+	}
+	return nil
+}
+
+type SubtreePerm struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Path          []byte                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
+	Perms         int32                  `protobuf:"varint,2,opt,name=perms,proto3" json:"perms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SubtreePerm) Reset() {
+	*x = SubtreePerm{}
+	mi := &file_frontend_proto_msgTypes[31]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SubtreePerm) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SubtreePerm) ProtoMessage() {}
+
+func (x *SubtreePerm) ProtoReflect() protoreflect.Message {
+	mi := &file_frontend_proto_msgTypes[31]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SubtreePerm.ProtoReflect.Descriptor instead.
+func (*SubtreePerm) Descriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{31}
+}
+
+func (x *SubtreePerm) GetPath() []byte {
+	if x != nil {
+		return x.Path
+	}
+	return nil
+}
+
+func (x *SubtreePerm) GetPerms() int32 {
+	if x != nil {
+		return x.Perms
+	}
+	return 0
+}
+
 type Ended struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Fault         *Fault                 `protobuf:"bytes,1,opt,name=fault,proto3" json:"fault,omitempty"`
@@ -2367,7 +2715,7 @@ type Ended struct {
 
 func (x *Ended) Reset() {
 	*x = Ended{}
-	mi := &file_frontend_proto_msgTypes[27]
+	mi := &file_frontend_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2379,7 +2727,7 @@ func (x *Ended) String() string {
 func (*Ended) ProtoMessage() {}
 
 func (x *Ended) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[27]
+	mi := &file_frontend_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2392,7 +2740,7 @@ func (x *Ended) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ended.ProtoReflect.Descriptor instead.
 func (*Ended) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{27}
+	return file_frontend_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Ended) GetFault() *Fault {
@@ -2415,7 +2763,7 @@ type Fault struct {
 
 func (x *Fault) Reset() {
 	*x = Fault{}
-	mi := &file_frontend_proto_msgTypes[28]
+	mi := &file_frontend_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2427,7 +2775,7 @@ func (x *Fault) String() string {
 func (*Fault) ProtoMessage() {}
 
 func (x *Fault) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[28]
+	mi := &file_frontend_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2440,7 +2788,7 @@ func (x *Fault) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fault.ProtoReflect.Descriptor instead.
 func (*Fault) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{28}
+	return file_frontend_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Fault) GetText() string {
@@ -2481,7 +2829,7 @@ type Identity struct {
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_frontend_proto_msgTypes[29]
+	mi := &file_frontend_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2493,7 +2841,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[29]
+	mi := &file_frontend_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2506,7 +2854,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{29}
+	return file_frontend_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Identity) GetScheme() []byte {
@@ -2533,7 +2881,7 @@ type ACL struct {
 
 func (x *ACL) Reset() {
 	*x = ACL{}
-	mi := &file_frontend_proto_msgTypes[30]
+	mi := &file_frontend_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2545,7 +2893,7 @@ func (x *ACL) String() string {
 func (*ACL) ProtoMessage() {}
 
 func (x *ACL) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[30]
+	mi := &file_frontend_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2558,7 +2906,7 @@ func (x *ACL) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ACL.ProtoReflect.Descriptor instead.
 func (*ACL) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{30}
+	return file_frontend_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ACL) GetPerms() int32 {
@@ -2589,7 +2937,7 @@ type Watches struct {
 
 func (x *Watches) Reset() {
 	*x = Watches{}
-	mi := &file_frontend_proto_msgTypes[31]
+	mi := &file_frontend_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2601,7 +2949,7 @@ func (x *Watches) String() string {
 func (*Watches) ProtoMessage() {}
 
 func (x *Watches) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[31]
+	mi := &file_frontend_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2614,7 +2962,7 @@ func (x *Watches) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watches.ProtoReflect.Descriptor instead.
 func (*Watches) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{31}
+	return file_frontend_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Watches) GetRelativeZxid() int64 {
@@ -2688,7 +3036,7 @@ type Op struct {
 
 func (x *Op) Reset() {
 	*x = Op{}
-	mi := &file_frontend_proto_msgTypes[32]
+	mi := &file_frontend_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2700,7 +3048,7 @@ func (x *Op) String() string {
 func (*Op) ProtoMessage() {}
 
 func (x *Op) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[32]
+	mi := &file_frontend_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2713,7 +3061,7 @@ func (x *Op) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Op.ProtoReflect.Descriptor instead.
 func (*Op) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{32}
+	return file_frontend_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Op) GetKind() int32 {
@@ -2875,7 +3223,7 @@ type Revisions struct {
 
 func (x *Revisions) Reset() {
 	*x = Revisions{}
-	mi := &file_frontend_proto_msgTypes[33]
+	mi := &file_frontend_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2887,7 +3235,7 @@ func (x *Revisions) String() string {
 func (*Revisions) ProtoMessage() {}
 
 func (x *Revisions) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[33]
+	mi := &file_frontend_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2900,7 +3248,7 @@ func (x *Revisions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Revisions.ProtoReflect.Descriptor instead.
 func (*Revisions) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{33}
+	return file_frontend_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Revisions) GetCreated() int64 {
@@ -2936,7 +3284,7 @@ type Reshape struct {
 
 func (x *Reshape) Reset() {
 	*x = Reshape{}
-	mi := &file_frontend_proto_msgTypes[34]
+	mi := &file_frontend_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2948,7 +3296,7 @@ func (x *Reshape) String() string {
 func (*Reshape) ProtoMessage() {}
 
 func (x *Reshape) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[34]
+	mi := &file_frontend_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2961,7 +3309,7 @@ func (x *Reshape) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reshape.ProtoReflect.Descriptor instead.
 func (*Reshape) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{34}
+	return file_frontend_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Reshape) GetJoining() []byte {
@@ -3006,7 +3354,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_frontend_proto_msgTypes[35]
+	mi := &file_frontend_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3018,7 +3366,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[35]
+	mi := &file_frontend_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3031,7 +3379,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{35}
+	return file_frontend_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Message) GetCookie() uint64 {
@@ -3086,7 +3434,7 @@ type Result struct {
 	Multi         []*OpResult            `protobuf:"bytes,6,rep,name=multi,proto3" json:"multi,omitempty"`
 	Count         int32                  `protobuf:"varint,7,opt,name=count,proto3" json:"count,omitempty"`
 	Who           []*Identity            `protobuf:"bytes,8,rep,name=who,proto3" json:"who,omitempty"`
-	Refusal       *Refusal               `protobuf:"bytes,9,opt,name=refusal,proto3" json:"refusal,omitempty"`        // of a write that a validator refused, also a multi
+	Refusal       *Refusal               `protobuf:"bytes,9,opt,name=refusal,proto3" json:"refusal,omitempty"`        // why a rule or a missing right has refused the operation, also a multi
 	Attributes    *Attributes            `protobuf:"bytes,10,opt,name=attributes,proto3" json:"attributes,omitempty"` // getNode, grantLease, renewLease, getLease
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3094,7 +3442,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_frontend_proto_msgTypes[36]
+	mi := &file_frontend_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3106,7 +3454,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[36]
+	mi := &file_frontend_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3119,7 +3467,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{36}
+	return file_frontend_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Result) GetPath() []byte {
@@ -3205,7 +3553,7 @@ type Attributes struct {
 
 func (x *Attributes) Reset() {
 	*x = Attributes{}
-	mi := &file_frontend_proto_msgTypes[37]
+	mi := &file_frontend_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3217,7 +3565,7 @@ func (x *Attributes) String() string {
 func (*Attributes) ProtoMessage() {}
 
 func (x *Attributes) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[37]
+	mi := &file_frontend_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3230,7 +3578,7 @@ func (x *Attributes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attributes.ProtoReflect.Descriptor instead.
 func (*Attributes) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{37}
+	return file_frontend_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Attributes) GetSequence() int64 {
@@ -3281,7 +3629,7 @@ type Refusal struct {
 
 func (x *Refusal) Reset() {
 	*x = Refusal{}
-	mi := &file_frontend_proto_msgTypes[38]
+	mi := &file_frontend_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3293,7 +3641,7 @@ func (x *Refusal) String() string {
 func (*Refusal) ProtoMessage() {}
 
 func (x *Refusal) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[38]
+	mi := &file_frontend_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3306,7 +3654,7 @@ func (x *Refusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusal.ProtoReflect.Descriptor instead.
 func (*Refusal) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{38}
+	return file_frontend_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Refusal) GetValidator() []byte {
@@ -3358,7 +3706,7 @@ type OpResult struct {
 
 func (x *OpResult) Reset() {
 	*x = OpResult{}
-	mi := &file_frontend_proto_msgTypes[39]
+	mi := &file_frontend_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3370,7 +3718,7 @@ func (x *OpResult) String() string {
 func (*OpResult) ProtoMessage() {}
 
 func (x *OpResult) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[39]
+	mi := &file_frontend_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3383,7 +3731,7 @@ func (x *OpResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpResult.ProtoReflect.Descriptor instead.
 func (*OpResult) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{39}
+	return file_frontend_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *OpResult) GetKind() int32 {
@@ -3439,7 +3787,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_frontend_proto_msgTypes[40]
+	mi := &file_frontend_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3451,7 +3799,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[40]
+	mi := &file_frontend_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3464,7 +3812,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{40}
+	return file_frontend_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Event) GetKind() int32 {
@@ -3507,7 +3855,7 @@ type Stat struct {
 
 func (x *Stat) Reset() {
 	*x = Stat{}
-	mi := &file_frontend_proto_msgTypes[41]
+	mi := &file_frontend_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3519,7 +3867,7 @@ func (x *Stat) String() string {
 func (*Stat) ProtoMessage() {}
 
 func (x *Stat) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[41]
+	mi := &file_frontend_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3532,7 +3880,7 @@ func (x *Stat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stat.ProtoReflect.Descriptor instead.
 func (*Stat) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{41}
+	return file_frontend_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Stat) GetCzxid() int64 {
@@ -3625,7 +3973,7 @@ type Transaction struct {
 
 func (x *Transaction) Reset() {
 	*x = Transaction{}
-	mi := &file_frontend_proto_msgTypes[42]
+	mi := &file_frontend_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3637,7 +3985,7 @@ func (x *Transaction) String() string {
 func (*Transaction) ProtoMessage() {}
 
 func (x *Transaction) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[42]
+	mi := &file_frontend_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3650,7 +3998,7 @@ func (x *Transaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Transaction.ProtoReflect.Descriptor instead.
 func (*Transaction) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{42}
+	return file_frontend_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Transaction) GetZxid() int64 {
@@ -3699,7 +4047,7 @@ type Writer struct {
 
 func (x *Writer) Reset() {
 	*x = Writer{}
-	mi := &file_frontend_proto_msgTypes[43]
+	mi := &file_frontend_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3711,7 +4059,7 @@ func (x *Writer) String() string {
 func (*Writer) ProtoMessage() {}
 
 func (x *Writer) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[43]
+	mi := &file_frontend_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3724,7 +4072,7 @@ func (x *Writer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Writer.ProtoReflect.Descriptor instead.
 func (*Writer) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{43}
+	return file_frontend_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Writer) GetUsers() [][]byte {
@@ -3757,7 +4105,7 @@ type Change struct {
 
 func (x *Change) Reset() {
 	*x = Change{}
-	mi := &file_frontend_proto_msgTypes[44]
+	mi := &file_frontend_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3769,7 +4117,7 @@ func (x *Change) String() string {
 func (*Change) ProtoMessage() {}
 
 func (x *Change) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[44]
+	mi := &file_frontend_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3782,7 +4130,7 @@ func (x *Change) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Change.ProtoReflect.Descriptor instead.
 func (*Change) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{44}
+	return file_frontend_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Change) GetKind() int32 {
@@ -3854,7 +4202,7 @@ type Counted struct {
 
 func (x *Counted) Reset() {
 	*x = Counted{}
-	mi := &file_frontend_proto_msgTypes[45]
+	mi := &file_frontend_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3866,7 +4214,7 @@ func (x *Counted) String() string {
 func (*Counted) ProtoMessage() {}
 
 func (x *Counted) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[45]
+	mi := &file_frontend_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3879,7 +4227,7 @@ func (x *Counted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Counted.ProtoReflect.Descriptor instead.
 func (*Counted) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{45}
+	return file_frontend_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Counted) GetRevision() int64 {
@@ -3926,7 +4274,7 @@ type Previous struct {
 
 func (x *Previous) Reset() {
 	*x = Previous{}
-	mi := &file_frontend_proto_msgTypes[46]
+	mi := &file_frontend_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3938,7 +4286,7 @@ func (x *Previous) String() string {
 func (*Previous) ProtoMessage() {}
 
 func (x *Previous) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[46]
+	mi := &file_frontend_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3951,7 +4299,7 @@ func (x *Previous) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Previous.ProtoReflect.Descriptor instead.
 func (*Previous) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{46}
+	return file_frontend_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Previous) GetData() []byte {
@@ -3982,13 +4330,14 @@ type Status struct {
 	Last          int64                  `protobuf:"varint,17,opt,name=last,proto3" json:"last,omitempty"`
 	Learners      []string               `protobuf:"bytes,18,rep,name=learners,proto3" json:"learners,omitempty"`
 	LoginRequired bool                   `protobuf:"varint,19,opt,name=login_required,json=loginRequired,proto3" json:"login_required,omitempty"` // clients without a login can read nothing, whatever ACLs say
+	HasLogins     bool                   `protobuf:"varint,20,opt,name=has_logins,json=hasLogins,proto3" json:"has_logins,omitempty"`             // the server answers LogIn and AwaitRights; releases up to 0.3.0 ignore them
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Status) Reset() {
 	*x = Status{}
-	mi := &file_frontend_proto_msgTypes[47]
+	mi := &file_frontend_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4000,7 +4349,7 @@ func (x *Status) String() string {
 func (*Status) ProtoMessage() {}
 
 func (x *Status) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[47]
+	mi := &file_frontend_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4013,7 +4362,7 @@ func (x *Status) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Status.ProtoReflect.Descriptor instead.
 func (*Status) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{47}
+	return file_frontend_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Status) GetNodeId() string {
@@ -4149,6 +4498,13 @@ func (x *Status) GetLoginRequired() bool {
 	return false
 }
 
+func (x *Status) GetHasLogins() bool {
+	if x != nil {
+		return x.HasLogins
+	}
+	return false
+}
+
 type Member struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -4161,7 +4517,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_frontend_proto_msgTypes[48]
+	mi := &file_frontend_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4173,7 +4529,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[48]
+	mi := &file_frontend_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4186,7 +4542,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{48}
+	return file_frontend_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Member) GetId() string {
@@ -4244,7 +4600,7 @@ const file_frontend_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"4\n" +
 	"\x06Packet\x12\x16\n" +
 	"\x06frames\x18\x01 \x03(\fR\x06frames\x12\x12\n" +
-	"\x04more\x18\x02 \x01(\bR\x04more\"\xe8\a\n" +
+	"\x04more\x18\x02 \x01(\bR\x04more\"\xd1\t\n" +
 	"\x05Frame\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12-\n" +
 	"\x04open\x18\x02 \x01(\v2\x17.grove.frontend.v1.OpenH\x00R\x04open\x123\n" +
@@ -4264,7 +4620,11 @@ const file_frontend_proto_rawDesc = "" +
 	"\bsnapshot\x18\x0f \x01(\v2\x1b.grove.frontend.v1.SnapshotH\x00R\bsnapshot\x12B\n" +
 	"\vsnapshotted\x18\x10 \x01(\v2\x1e.grove.frontend.v1.SnapshottedH\x00R\vsnapshotted\x126\n" +
 	"\achanges\x18\x11 \x01(\v2\x1a.grove.frontend.v1.ChangesH\x00R\achanges\x12:\n" +
-	"\ttoo_large\x18\x12 \x01(\v2\x1b.grove.frontend.v1.TooLargeH\x00R\btooLargeB\x06\n" +
+	"\ttoo_large\x18\x12 \x01(\v2\x1b.grove.frontend.v1.TooLargeH\x00R\btooLarge\x121\n" +
+	"\x06log_in\x18\x13 \x01(\v2\x18.grove.frontend.v1.LogInH\x00R\x05logIn\x12:\n" +
+	"\tlogged_in\x18\x14 \x01(\v2\x1b.grove.frontend.v1.LoggedInH\x00R\bloggedIn\x12C\n" +
+	"\fawait_rights\x18\x15 \x01(\v2\x1e.grove.frontend.v1.AwaitRightsH\x00R\vawaitRights\x123\n" +
+	"\x06rights\x18\x16 \x01(\v2\x19.grove.frontend.v1.RightsH\x00R\x06rightsB\x06\n" +
 	"\x04body\"\xf5\x01\n" +
 	"\x04Open\x12\x1d\n" +
 	"\n" +
@@ -4329,14 +4689,34 @@ const file_frontend_proto_rawDesc = "" +
 	"identities\x18\x01 \x03(\v2\x1b.grove.frontend.v1.IdentityR\n" +
 	"identities\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\x05R\x04kind\x12\x12\n" +
-	"\x04path\x18\x03 \x01(\fR\x04path\"7\n" +
+	"\x04path\x18\x03 \x01(\fR\x04path\"r\n" +
+	"\x05LogIn\x12\x12\n" +
+	"\x04user\x18\x01 \x01(\fR\x04user\x12\x16\n" +
+	"\x06secret\x18\x02 \x01(\fR\x06secret\x12\x18\n" +
+	"\aaddress\x18\x03 \x01(\fR\aaddress\x12#\n" +
+	"\raccounts_only\x18\x04 \x01(\bR\faccountsOnly\"G\n" +
+	"\bLoggedIn\x12;\n" +
+	"\n" +
+	"identities\x18\x01 \x03(\v2\x1b.grove.frontend.v1.IdentityR\n" +
+	"identities\"`\n" +
+	"\vAwaitRights\x12;\n" +
+	"\n" +
+	"identities\x18\x01 \x03(\v2\x1b.grove.frontend.v1.IdentityR\n" +
+	"identities\x12\x14\n" +
+	"\x05known\x18\x02 \x01(\x04R\x05known\"^\n" +
+	"\x06Rights\x12\x18\n" +
+	"\aversion\x18\x01 \x01(\x04R\aversion\x12:\n" +
+	"\bsubtrees\x18\x02 \x03(\v2\x1e.grove.frontend.v1.SubtreePermR\bsubtrees\"7\n" +
+	"\vSubtreePerm\x12\x12\n" +
+	"\x04path\x18\x01 \x01(\fR\x04path\x12\x14\n" +
+	"\x05perms\x18\x02 \x01(\x05R\x05perms\"7\n" +
 	"\x05Ended\x12.\n" +
-	"\x05fault\x18\x01 \x01(\v2\x18.grove.frontend.v1.FaultR\x05fault\"\x83\x02\n" +
+	"\x05fault\x18\x01 \x01(\v2\x18.grove.frontend.v1.FaultR\x05fault\"\xc7\x02\n" +
 	"\x05Fault\x12\x12\n" +
 	"\x04text\x18\x01 \x01(\tR\x04text\x123\n" +
 	"\x05kinds\x18\x02 \x03(\x0e2\x1d.grove.frontend.v1.Fault.KindR\x05kinds\x12,\n" +
 	"\x0fcompacted_floor\x18\x03 \x01(\x03H\x00R\x0ecompactedFloor\x88\x01\x01\x12\x12\n" +
-	"\x04code\x18\x04 \x01(\x11R\x04code\"[\n" +
+	"\x04code\x18\x04 \x01(\x11R\x04code\"\x9e\x01\n" +
 	"\x04Kind\x12\t\n" +
 	"\x05OTHER\x10\x00\x12\x0e\n" +
 	"\n" +
@@ -4344,7 +4724,12 @@ const file_frontend_proto_rawDesc = "" +
 	"\x05AHEAD\x10\x02\x12\x0f\n" +
 	"\vNOT_SERVING\x10\x03\x12\x12\n" +
 	"\x0eSESSION_CLOSED\x10\x04\x12\b\n" +
-	"\x04DONE\x10\x05B\x12\n" +
+	"\x04DONE\x10\x05\x12\x0f\n" +
+	"\vWRONG_LOGIN\x10\x06\x12\x13\n" +
+	"\x0fTOO_MANY_LOGINS\x10\a\x12\x0e\n" +
+	"\n" +
+	"NO_ACCOUNT\x10\b\x12\v\n" +
+	"\aREVOKED\x10\tB\x12\n" +
 	"\x10_compacted_floor\"2\n" +
 	"\bIdentity\x12\x16\n" +
 	"\x06scheme\x18\x01 \x01(\fR\x06scheme\x12\x0e\n" +
@@ -4483,7 +4868,7 @@ const file_frontend_proto_rawDesc = "" +
 	"leaseAfter\",\n" +
 	"\bPrevious\x12\x17\n" +
 	"\x04data\x18\x01 \x01(\fH\x00R\x04data\x88\x01\x01B\a\n" +
-	"\x05_data\"\x8d\x04\n" +
+	"\x05_data\"\xac\x04\n" +
 	"\x06Status\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x16\n" +
@@ -4506,7 +4891,9 @@ const file_frontend_proto_rawDesc = "" +
 	"\rwatched_paths\x18\x10 \x01(\x03R\fwatchedPaths\x12\x12\n" +
 	"\x04last\x18\x11 \x01(\x03R\x04last\x12\x1a\n" +
 	"\blearners\x18\x12 \x03(\tR\blearners\x12%\n" +
-	"\x0elogin_required\x18\x13 \x01(\bR\rloginRequired\"b\n" +
+	"\x0elogin_required\x18\x13 \x01(\bR\rloginRequired\x12\x1d\n" +
+	"\n" +
+	"has_logins\x18\x14 \x01(\bR\thasLogins\"b\n" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04addr\x18\x02 \x01(\tR\x04addr\x12\x18\n" +
@@ -4654,7 +5041,7 @@ func file_frontend_proto_rawDescGZIP() []byte {
 }
 
 var file_frontend_proto_enumTypes = make([]protoimpl.EnumInfo, 8)
-var file_frontend_proto_msgTypes = make([]protoimpl.MessageInfo, 50)
+var file_frontend_proto_msgTypes = make([]protoimpl.MessageInfo, 55)
 var file_frontend_proto_goTypes = []any{
 	(OpKind)(0),              // 0: grove.frontend.v1.OpKind
 	(CreateMode)(0),          // 1: grove.frontend.v1.CreateMode
@@ -4691,33 +5078,38 @@ var file_frontend_proto_goTypes = []any{
 	(*Credit)(nil),           // 32: grove.frontend.v1.Credit
 	(*Ready)(nil),            // 33: grove.frontend.v1.Ready
 	(*TooLarge)(nil),         // 34: grove.frontend.v1.TooLarge
-	(*Ended)(nil),            // 35: grove.frontend.v1.Ended
-	(*Fault)(nil),            // 36: grove.frontend.v1.Fault
-	(*Identity)(nil),         // 37: grove.frontend.v1.Identity
-	(*ACL)(nil),              // 38: grove.frontend.v1.ACL
-	(*Watches)(nil),          // 39: grove.frontend.v1.Watches
-	(*Op)(nil),               // 40: grove.frontend.v1.Op
-	(*Revisions)(nil),        // 41: grove.frontend.v1.Revisions
-	(*Reshape)(nil),          // 42: grove.frontend.v1.Reshape
-	(*Message)(nil),          // 43: grove.frontend.v1.Message
-	(*Result)(nil),           // 44: grove.frontend.v1.Result
-	(*Attributes)(nil),       // 45: grove.frontend.v1.Attributes
-	(*Refusal)(nil),          // 46: grove.frontend.v1.Refusal
-	(*OpResult)(nil),         // 47: grove.frontend.v1.OpResult
-	(*Event)(nil),            // 48: grove.frontend.v1.Event
-	(*Stat)(nil),             // 49: grove.frontend.v1.Stat
-	(*Transaction)(nil),      // 50: grove.frontend.v1.Transaction
-	(*Writer)(nil),           // 51: grove.frontend.v1.Writer
-	(*Change)(nil),           // 52: grove.frontend.v1.Change
-	(*Counted)(nil),          // 53: grove.frontend.v1.Counted
-	(*Previous)(nil),         // 54: grove.frontend.v1.Previous
-	(*Status)(nil),           // 55: grove.frontend.v1.Status
-	(*Member)(nil),           // 56: grove.frontend.v1.Member
-	nil,                      // 57: grove.frontend.v1.Metric.LabelsEntry
+	(*LogIn)(nil),            // 35: grove.frontend.v1.LogIn
+	(*LoggedIn)(nil),         // 36: grove.frontend.v1.LoggedIn
+	(*AwaitRights)(nil),      // 37: grove.frontend.v1.AwaitRights
+	(*Rights)(nil),           // 38: grove.frontend.v1.Rights
+	(*SubtreePerm)(nil),      // 39: grove.frontend.v1.SubtreePerm
+	(*Ended)(nil),            // 40: grove.frontend.v1.Ended
+	(*Fault)(nil),            // 41: grove.frontend.v1.Fault
+	(*Identity)(nil),         // 42: grove.frontend.v1.Identity
+	(*ACL)(nil),              // 43: grove.frontend.v1.ACL
+	(*Watches)(nil),          // 44: grove.frontend.v1.Watches
+	(*Op)(nil),               // 45: grove.frontend.v1.Op
+	(*Revisions)(nil),        // 46: grove.frontend.v1.Revisions
+	(*Reshape)(nil),          // 47: grove.frontend.v1.Reshape
+	(*Message)(nil),          // 48: grove.frontend.v1.Message
+	(*Result)(nil),           // 49: grove.frontend.v1.Result
+	(*Attributes)(nil),       // 50: grove.frontend.v1.Attributes
+	(*Refusal)(nil),          // 51: grove.frontend.v1.Refusal
+	(*OpResult)(nil),         // 52: grove.frontend.v1.OpResult
+	(*Event)(nil),            // 53: grove.frontend.v1.Event
+	(*Stat)(nil),             // 54: grove.frontend.v1.Stat
+	(*Transaction)(nil),      // 55: grove.frontend.v1.Transaction
+	(*Writer)(nil),           // 56: grove.frontend.v1.Writer
+	(*Change)(nil),           // 57: grove.frontend.v1.Change
+	(*Counted)(nil),          // 58: grove.frontend.v1.Counted
+	(*Previous)(nil),         // 59: grove.frontend.v1.Previous
+	(*Status)(nil),           // 60: grove.frontend.v1.Status
+	(*Member)(nil),           // 61: grove.frontend.v1.Member
+	nil,                      // 62: grove.frontend.v1.Metric.LabelsEntry
 }
 var file_frontend_proto_depIdxs = []int32{
 	16, // 0: grove.frontend.v1.ReportReply.metrics:type_name -> grove.frontend.v1.Metric
-	57, // 1: grove.frontend.v1.Metric.labels:type_name -> grove.frontend.v1.Metric.LabelsEntry
+	62, // 1: grove.frontend.v1.Metric.labels:type_name -> grove.frontend.v1.Metric.LabelsEntry
 	19, // 2: grove.frontend.v1.Frame.open:type_name -> grove.frontend.v1.Open
 	21, // 3: grove.frontend.v1.Frame.submit:type_name -> grove.frontend.v1.Submit
 	23, // 4: grove.frontend.v1.Frame.follow:type_name -> grove.frontend.v1.Follow
@@ -4729,61 +5121,68 @@ var file_frontend_proto_depIdxs = []int32{
 	22, // 10: grove.frontend.v1.Frame.messages:type_name -> grove.frontend.v1.Messages
 	25, // 11: grove.frontend.v1.Frame.followed:type_name -> grove.frontend.v1.Followed
 	26, // 12: grove.frontend.v1.Frame.transactions:type_name -> grove.frontend.v1.Transactions
-	55, // 13: grove.frontend.v1.Frame.status:type_name -> grove.frontend.v1.Status
-	35, // 14: grove.frontend.v1.Frame.ended:type_name -> grove.frontend.v1.Ended
+	60, // 13: grove.frontend.v1.Frame.status:type_name -> grove.frontend.v1.Status
+	40, // 14: grove.frontend.v1.Frame.ended:type_name -> grove.frontend.v1.Ended
 	27, // 15: grove.frontend.v1.Frame.snapshot:type_name -> grove.frontend.v1.Snapshot
 	28, // 16: grove.frontend.v1.Frame.snapshotted:type_name -> grove.frontend.v1.Snapshotted
 	29, // 17: grove.frontend.v1.Frame.changes:type_name -> grove.frontend.v1.Changes
 	34, // 18: grove.frontend.v1.Frame.too_large:type_name -> grove.frontend.v1.TooLarge
-	37, // 19: grove.frontend.v1.Open.identities:type_name -> grove.frontend.v1.Identity
-	40, // 20: grove.frontend.v1.Submit.op:type_name -> grove.frontend.v1.Op
-	43, // 21: grove.frontend.v1.Messages.messages:type_name -> grove.frontend.v1.Message
-	24, // 22: grove.frontend.v1.Follow.reader:type_name -> grove.frontend.v1.Reader
-	37, // 23: grove.frontend.v1.Reader.identities:type_name -> grove.frontend.v1.Identity
-	50, // 24: grove.frontend.v1.Transactions.transactions:type_name -> grove.frontend.v1.Transaction
-	24, // 25: grove.frontend.v1.Snapshot.reader:type_name -> grove.frontend.v1.Reader
-	52, // 26: grove.frontend.v1.Changes.changes:type_name -> grove.frontend.v1.Change
-	37, // 27: grove.frontend.v1.TooLarge.identities:type_name -> grove.frontend.v1.Identity
-	36, // 28: grove.frontend.v1.Ended.fault:type_name -> grove.frontend.v1.Fault
-	7,  // 29: grove.frontend.v1.Fault.kinds:type_name -> grove.frontend.v1.Fault.Kind
-	37, // 30: grove.frontend.v1.ACL.identity:type_name -> grove.frontend.v1.Identity
-	38, // 31: grove.frontend.v1.Op.acl:type_name -> grove.frontend.v1.ACL
-	39, // 32: grove.frontend.v1.Op.watches:type_name -> grove.frontend.v1.Watches
-	40, // 33: grove.frontend.v1.Op.ops:type_name -> grove.frontend.v1.Op
-	37, // 34: grove.frontend.v1.Op.who:type_name -> grove.frontend.v1.Identity
-	42, // 35: grove.frontend.v1.Op.members:type_name -> grove.frontend.v1.Reshape
-	41, // 36: grove.frontend.v1.Op.revisions:type_name -> grove.frontend.v1.Revisions
-	44, // 37: grove.frontend.v1.Message.result:type_name -> grove.frontend.v1.Result
-	48, // 38: grove.frontend.v1.Message.event:type_name -> grove.frontend.v1.Event
-	49, // 39: grove.frontend.v1.Result.stat:type_name -> grove.frontend.v1.Stat
-	38, // 40: grove.frontend.v1.Result.acl:type_name -> grove.frontend.v1.ACL
-	47, // 41: grove.frontend.v1.Result.multi:type_name -> grove.frontend.v1.OpResult
-	37, // 42: grove.frontend.v1.Result.who:type_name -> grove.frontend.v1.Identity
-	46, // 43: grove.frontend.v1.Result.refusal:type_name -> grove.frontend.v1.Refusal
-	45, // 44: grove.frontend.v1.Result.attributes:type_name -> grove.frontend.v1.Attributes
-	49, // 45: grove.frontend.v1.OpResult.stat:type_name -> grove.frontend.v1.Stat
-	52, // 46: grove.frontend.v1.Transaction.changes:type_name -> grove.frontend.v1.Change
-	51, // 47: grove.frontend.v1.Transaction.writer:type_name -> grove.frontend.v1.Writer
-	54, // 48: grove.frontend.v1.Change.previous:type_name -> grove.frontend.v1.Previous
-	53, // 49: grove.frontend.v1.Change.counted:type_name -> grove.frontend.v1.Counted
-	41, // 50: grove.frontend.v1.Counted.before:type_name -> grove.frontend.v1.Revisions
-	41, // 51: grove.frontend.v1.Counted.after:type_name -> grove.frontend.v1.Revisions
-	56, // 52: grove.frontend.v1.Status.members:type_name -> grove.frontend.v1.Member
-	8,  // 53: grove.frontend.v1.Frontend.Describe:input_type -> grove.frontend.v1.DescribeRequest
-	10, // 54: grove.frontend.v1.Frontend.Configure:input_type -> grove.frontend.v1.ConfigureRequest
-	17, // 55: grove.frontend.v1.Frontend.Attach:input_type -> grove.frontend.v1.Packet
-	12, // 56: grove.frontend.v1.Frontend.Drain:input_type -> grove.frontend.v1.DrainRequest
-	14, // 57: grove.frontend.v1.Monitor.Report:input_type -> grove.frontend.v1.ReportRequest
-	9,  // 58: grove.frontend.v1.Frontend.Describe:output_type -> grove.frontend.v1.DescribeReply
-	11, // 59: grove.frontend.v1.Frontend.Configure:output_type -> grove.frontend.v1.ConfigureReply
-	17, // 60: grove.frontend.v1.Frontend.Attach:output_type -> grove.frontend.v1.Packet
-	13, // 61: grove.frontend.v1.Frontend.Drain:output_type -> grove.frontend.v1.DrainReply
-	15, // 62: grove.frontend.v1.Monitor.Report:output_type -> grove.frontend.v1.ReportReply
-	58, // [58:63] is the sub-list for method output_type
-	53, // [53:58] is the sub-list for method input_type
-	53, // [53:53] is the sub-list for extension type_name
-	53, // [53:53] is the sub-list for extension extendee
-	0,  // [0:53] is the sub-list for field type_name
+	35, // 19: grove.frontend.v1.Frame.log_in:type_name -> grove.frontend.v1.LogIn
+	36, // 20: grove.frontend.v1.Frame.logged_in:type_name -> grove.frontend.v1.LoggedIn
+	37, // 21: grove.frontend.v1.Frame.await_rights:type_name -> grove.frontend.v1.AwaitRights
+	38, // 22: grove.frontend.v1.Frame.rights:type_name -> grove.frontend.v1.Rights
+	42, // 23: grove.frontend.v1.Open.identities:type_name -> grove.frontend.v1.Identity
+	45, // 24: grove.frontend.v1.Submit.op:type_name -> grove.frontend.v1.Op
+	48, // 25: grove.frontend.v1.Messages.messages:type_name -> grove.frontend.v1.Message
+	24, // 26: grove.frontend.v1.Follow.reader:type_name -> grove.frontend.v1.Reader
+	42, // 27: grove.frontend.v1.Reader.identities:type_name -> grove.frontend.v1.Identity
+	55, // 28: grove.frontend.v1.Transactions.transactions:type_name -> grove.frontend.v1.Transaction
+	24, // 29: grove.frontend.v1.Snapshot.reader:type_name -> grove.frontend.v1.Reader
+	57, // 30: grove.frontend.v1.Changes.changes:type_name -> grove.frontend.v1.Change
+	42, // 31: grove.frontend.v1.TooLarge.identities:type_name -> grove.frontend.v1.Identity
+	42, // 32: grove.frontend.v1.LoggedIn.identities:type_name -> grove.frontend.v1.Identity
+	42, // 33: grove.frontend.v1.AwaitRights.identities:type_name -> grove.frontend.v1.Identity
+	39, // 34: grove.frontend.v1.Rights.subtrees:type_name -> grove.frontend.v1.SubtreePerm
+	41, // 35: grove.frontend.v1.Ended.fault:type_name -> grove.frontend.v1.Fault
+	7,  // 36: grove.frontend.v1.Fault.kinds:type_name -> grove.frontend.v1.Fault.Kind
+	42, // 37: grove.frontend.v1.ACL.identity:type_name -> grove.frontend.v1.Identity
+	43, // 38: grove.frontend.v1.Op.acl:type_name -> grove.frontend.v1.ACL
+	44, // 39: grove.frontend.v1.Op.watches:type_name -> grove.frontend.v1.Watches
+	45, // 40: grove.frontend.v1.Op.ops:type_name -> grove.frontend.v1.Op
+	42, // 41: grove.frontend.v1.Op.who:type_name -> grove.frontend.v1.Identity
+	47, // 42: grove.frontend.v1.Op.members:type_name -> grove.frontend.v1.Reshape
+	46, // 43: grove.frontend.v1.Op.revisions:type_name -> grove.frontend.v1.Revisions
+	49, // 44: grove.frontend.v1.Message.result:type_name -> grove.frontend.v1.Result
+	53, // 45: grove.frontend.v1.Message.event:type_name -> grove.frontend.v1.Event
+	54, // 46: grove.frontend.v1.Result.stat:type_name -> grove.frontend.v1.Stat
+	43, // 47: grove.frontend.v1.Result.acl:type_name -> grove.frontend.v1.ACL
+	52, // 48: grove.frontend.v1.Result.multi:type_name -> grove.frontend.v1.OpResult
+	42, // 49: grove.frontend.v1.Result.who:type_name -> grove.frontend.v1.Identity
+	51, // 50: grove.frontend.v1.Result.refusal:type_name -> grove.frontend.v1.Refusal
+	50, // 51: grove.frontend.v1.Result.attributes:type_name -> grove.frontend.v1.Attributes
+	54, // 52: grove.frontend.v1.OpResult.stat:type_name -> grove.frontend.v1.Stat
+	57, // 53: grove.frontend.v1.Transaction.changes:type_name -> grove.frontend.v1.Change
+	56, // 54: grove.frontend.v1.Transaction.writer:type_name -> grove.frontend.v1.Writer
+	59, // 55: grove.frontend.v1.Change.previous:type_name -> grove.frontend.v1.Previous
+	58, // 56: grove.frontend.v1.Change.counted:type_name -> grove.frontend.v1.Counted
+	46, // 57: grove.frontend.v1.Counted.before:type_name -> grove.frontend.v1.Revisions
+	46, // 58: grove.frontend.v1.Counted.after:type_name -> grove.frontend.v1.Revisions
+	61, // 59: grove.frontend.v1.Status.members:type_name -> grove.frontend.v1.Member
+	8,  // 60: grove.frontend.v1.Frontend.Describe:input_type -> grove.frontend.v1.DescribeRequest
+	10, // 61: grove.frontend.v1.Frontend.Configure:input_type -> grove.frontend.v1.ConfigureRequest
+	17, // 62: grove.frontend.v1.Frontend.Attach:input_type -> grove.frontend.v1.Packet
+	12, // 63: grove.frontend.v1.Frontend.Drain:input_type -> grove.frontend.v1.DrainRequest
+	14, // 64: grove.frontend.v1.Monitor.Report:input_type -> grove.frontend.v1.ReportRequest
+	9,  // 65: grove.frontend.v1.Frontend.Describe:output_type -> grove.frontend.v1.DescribeReply
+	11, // 66: grove.frontend.v1.Frontend.Configure:output_type -> grove.frontend.v1.ConfigureReply
+	17, // 67: grove.frontend.v1.Frontend.Attach:output_type -> grove.frontend.v1.Packet
+	13, // 68: grove.frontend.v1.Frontend.Drain:output_type -> grove.frontend.v1.DrainReply
+	15, // 69: grove.frontend.v1.Monitor.Report:output_type -> grove.frontend.v1.ReportReply
+	65, // [65:70] is the sub-list for method output_type
+	60, // [60:65] is the sub-list for method input_type
+	60, // [60:60] is the sub-list for extension type_name
+	60, // [60:60] is the sub-list for extension extendee
+	0,  // [0:60] is the sub-list for field type_name
 }
 
 func init() { file_frontend_proto_init() }
@@ -4809,20 +5208,24 @@ func file_frontend_proto_init() {
 		(*Frame_Snapshotted)(nil),
 		(*Frame_Changes)(nil),
 		(*Frame_TooLarge)(nil),
+		(*Frame_LogIn)(nil),
+		(*Frame_LoggedIn)(nil),
+		(*Frame_AwaitRights)(nil),
+		(*Frame_Rights)(nil),
 	}
-	file_frontend_proto_msgTypes[28].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[32].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[36].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[39].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[33].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[37].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[41].OneofWrappers = []any{}
 	file_frontend_proto_msgTypes[44].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[46].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[49].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[51].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_frontend_proto_rawDesc), len(file_frontend_proto_rawDesc)),
 			NumEnums:      8,
-			NumMessages:   50,
+			NumMessages:   55,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

@@ -1,0 +1,29 @@
+package plugin
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/plugin/pluginpb"
+)
+
+func answerLogIn(ctx context.Context, host sdk.Host, request *pluginpb.LogIn) (*pluginpb.Frame, error) {
+	who, err := sdk.LogIn(ctx, host, sdk.Credentials{
+		User: string(request.GetUser()), Secret: string(request.GetSecret()), Frontend: gateName,
+		Address: string(request.GetAddress()), AccountsOnly: request.GetAccountsOnly(),
+	})
+	return &pluginpb.Frame{Body: &pluginpb.Frame_LoggedIn{LoggedIn: &pluginpb.LoggedIn{Identities: each(who, identity)}}}, err
+}
+
+func answerRights(ctx context.Context, host sdk.Host, request *pluginpb.AwaitRights) (*pluginpb.Frame, error) {
+	accounts, ok := host.(sdk.Authenticator)
+	if !ok {
+		return nil, fmt.Errorf("rights: %w", sdk.CodeUnimplemented)
+	}
+	rights, err := accounts.AwaitRights(ctx, each(request.GetIdentities(), identityOf), request.GetKnown())
+	subtrees := each(rights.Subtrees, func(s sdk.SubtreePerm) *pluginpb.SubtreePerm {
+		return &pluginpb.SubtreePerm{Path: []byte(s.Path), Perms: int32(s.Perms)}
+	})
+	return &pluginpb.Frame{Body: &pluginpb.Frame_Rights{Rights: &pluginpb.Rights{Version: rights.Version, Subtrees: subtrees}}}, err
+}
