@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -35,7 +36,7 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 		defer last.Close()
 		stderr = last
 	}
-	if err != nil {
+	if err != nil && !errors.Is(err, cli.ErrPrinted) {
 		fmt.Fprintln(stderr, "grove:", err)
 	}
 	return cli.ExitStatus(err)

@@ -3,6 +3,8 @@ package access
 import (
 	"fmt"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -14,6 +16,20 @@ type Account struct {
 	Identities []sdk.Identity `json:"identities,omitempty"` // subjects of certificates and Kerberos names that log in to it
 	Passwords  []PasswordInfo `json:"passwords,omitempty"`  // the current one comes first
 	Created    int64          `json:"created,omitempty"`
+}
+
+// CheckName returns an error for a text that cannot be the name of an account.
+func CheckName(name string) error {
+	unfit := func(r rune) bool {
+		return unicode.IsControl(r) || r == utf8.RuneError || strings.ContainsRune(":/,", r)
+	}
+	switch {
+	case name == "" || len(name) > MaxName:
+		return fmt.Errorf("the name of an account has 1 to %d bytes", MaxName)
+	case strings.ContainsFunc(name, unfit) || strings.Count(name, "@") > 1 || strings.TrimSpace(name) != name:
+		return fmt.Errorf("the name %q has a control character, a blank at an end, a second @, a colon, a slash or a comma", name)
+	}
+	return nil
 }
 
 // PasswordInfo describes a password of an account.

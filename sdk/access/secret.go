@@ -35,14 +35,10 @@ const (
 // HashPassword returns the hash of a user's password, which takes about 20 ms and 7 MiB. With sasl the password also works
 // with ZooKeeper's DIGEST-MD5, which needs a fast hash.
 func HashPassword(user, password string, sasl bool) (*Password, error) {
-	switch {
-	case password == "":
-		return nil, errors.New("the password is empty")
-	case len(password) > MaxPassword:
-		return nil, fmt.Errorf("the password has %d bytes, and the limit is %d", len(password), MaxPassword)
-	case IsToken(password):
-		return nil, errors.New("the password has the form of a token")
-	case sasl && user == "":
+	if err := CheckPassword(password); err != nil {
+		return nil, err
+	}
+	if sasl && user == "" {
 		return nil, errors.New("a password for SASL needs the name of its account")
 	}
 	salt := make([]byte, saltBytes)
@@ -54,6 +50,19 @@ func HashPassword(user, password string, sasl bool) (*Password, error) {
 		p.SASL = sum[:]
 	}
 	return p, nil
+}
+
+// CheckPassword returns an error for a text that cannot be a password.
+func CheckPassword(password string) error {
+	switch {
+	case password == "":
+		return errors.New("the password is empty")
+	case len(password) > MaxPassword:
+		return fmt.Errorf("the password has %d bytes, and the limit is %d", len(password), MaxPassword)
+	case IsToken(password):
+		return errors.New("the password has the form of a token")
+	}
+	return nil
 }
 
 func derive(password string, salt []byte) []byte {

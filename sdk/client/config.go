@@ -43,6 +43,9 @@ type Config struct {
 
 // Credential proves an identity. For the schemes "digest" and "sasl" the secret is "user:password"; with "sasl" the
 // client logs in by SASL DIGEST-MD5, and does not send the password.
+//
+// For [sdk.SchemeAccount] the secret is "user:password" or a token, and Dial fails with [sdk.CodeAuthFailed] if it is wrong.
+// When the login is revoked, the client ends with an error that also wraps [sdk.ErrRevoked].
 type Credential struct {
 	Scheme string
 	Secret []byte

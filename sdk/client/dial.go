@@ -23,6 +23,8 @@ type dialer struct {
 	memory *memory
 	next   int // server to try
 
+	loggedIn bool // a server has accepted the credentials before
+
 	mu      sync.Mutex // guards session for those who ask its number
 	session sdk.SessionInfo
 }
@@ -158,15 +160,22 @@ func (d *dialer) login(ctx context.Context, nc net.Conn) (*conn, error) {
 		return nil, sdk.CodeSessionExpired
 	}
 	timeout := d.agree(&answer)
-	d.memory.confirm(asked, timeout)
+	line.limit = max(line.limit, timeout*2/3) // the server hashes a password, and delays a failure
 	for _, a := range d.config.Auth {
-		if a.Scheme != schemeSASL {
-			continue
+		switch a.Scheme {
+		case schemeSASL:
+			err = logInSASL(line, frames, a.Secret)
+		case sdk.SchemeAccount:
+			err = logInAccount(line, frames, a.Secret)
 		}
-		if err := logInSASL(line, frames, a.Secret); err != nil {
+		if d.loggedIn && errors.Is(err, sdk.CodeAuthFailed) {
+			return nil, fmt.Errorf("%w: %w", sdk.ErrRevoked, err)
+		} else if err != nil {
 			return nil, err
 		}
 	}
+	d.loggedIn = true
+	d.memory.confirm(asked, timeout) // only now, so a client that cannot log in does not count on its locks
 	line.limit = timeout * 2 / 3
 	c := newConn(line, frames, timeout)
 	c.limit = cmp.Or(max(d.config.RequestLimit, 0), c.limit)
@@ -199,7 +208,7 @@ func (d *dialer) agree(answer *wire.ConnectResponse) time.Duration {
 // prime puts in line what comes before any call: who we are, and what we watched on the connection before.
 func (d *dialer) prime(c *conn) *conn {
 	for _, a := range d.config.Auth {
-		if a.Scheme != schemeSASL { // login has done that
+		if a.Scheme != schemeSASL && a.Scheme != sdk.SchemeAccount { // login has done that
 			c.prime(wire.XidAuth, &sdk.Op{Kind: sdk.OpAuth, Scheme: a.Scheme, Data: a.Secret})
 		}
 	}

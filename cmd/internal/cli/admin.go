@@ -101,8 +101,8 @@ func (a *AdminClient) Denials(ctx context.Context) ([]sdk.Denial, error) {
 	return denials, err
 }
 
-// ClusterDenials returns the latest writes that the validators of all members refused. It has the reasons that the login of
-// --auth may see. A server of release 0.2.0 or before lists only its own.
+// ClusterDenials returns the latest writes that the validators of all members refused. It has the reasons that the
+// login may see. A server of release 0.2.0 or before lists only its own.
 func (a *AdminClient) ClusterDenials(ctx context.Context) (all sdk.ClusterDenials, err error) {
 	address, err := a.Locate(ctx)
 	if err != nil {

@@ -1,8 +1,10 @@
 package cli
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -20,21 +22,37 @@ const secureScheme = "https://"
 
 // Get requests a page of the admin port at address without a login. The caller closes the body of the response.
 func (a *AdminClient) Get(ctx context.Context, address, path string) (*http.Response, error) {
-	return a.get(ctx, address, path, nil)
+	return a.get(ctx, address, path, "")
 }
 
-// GetWithLogin requests a page with the login of --auth. Without that flag it sends the login of --sasl, but only over TLS,
-// because SASL never reveals a password. The caller closes the body of the response.
+// GetWithLogin requests a page with the login of --user, --token or else --auth. Without these flags it sends the login of
+// --sasl, but only over TLS, because SASL never reveals a password. The caller closes the body of the response.
 func (a *AdminClient) GetWithLogin(ctx context.Context, address, path string) (*http.Response, error) {
-	flag, value := "--auth", a.conn.auth
-	if value == "" && strings.HasPrefix(address, secureScheme) {
-		flag, value = "--sasl", a.conn.sasl
-	}
-	login, err := ReadSecret(flag, value)
+	authorization, err := a.authorization(strings.HasPrefix(address, secureScheme))
 	if err != nil {
 		return nil, err
 	}
-	return a.get(ctx, address, path, login)
+	return a.get(ctx, address, path, authorization)
+}
+
+// authorization returns the value of the header Authorization, or "" without a login.
+func (a *AdminClient) authorization(secure bool) (string, error) {
+	user, secret, err := a.conn.AccountLogin()
+	login := []byte(user + ":" + secret)
+	switch {
+	case err != nil:
+	case user != "":
+	case secret != "":
+		return "Bearer " + secret, nil
+	case a.conn.auth == "" && secure:
+		login, err = ReadSecret("--sasl", a.conn.sasl)
+	default:
+		login, err = ReadSecret("--auth", a.conn.auth)
+	}
+	if err != nil || !bytes.Contains(login, []byte(":")) {
+		return "", err
+	}
+	return "Basic " + base64.StdEncoding.EncodeToString(login), nil
 }
 
 // GetJSON decodes a page of the admin port at address into v.
@@ -46,7 +64,7 @@ func (a *AdminClient) GetJSON(ctx context.Context, address, path string, v any) 
 	return decodePage(resp, v)
 }
 
-func (a *AdminClient) get(ctx context.Context, address, path string, login []byte) (*http.Response, error) {
+func (a *AdminClient) get(ctx context.Context, address, path, authorization string) (*http.Response, error) {
 	client, url := network.HTTPClient(ctx, nil), "http://"+address+path
 	if strings.HasPrefix(address, secureScheme) {
 		config, err := a.conn.TLSConfig()
@@ -59,8 +77,8 @@ func (a *AdminClient) get(ctx context.Context, address, path string, login []byt
 	if err != nil {
 		return nil, err
 	}
-	if user, password, ok := strings.Cut(string(login), ":"); ok {
-		req.SetBasicAuth(user, password)
+	if authorization != "" {
+		req.Header.Set("Authorization", authorization)
 	}
 	resp, err := client.Do(req)
 	if err != nil {

@@ -20,13 +20,28 @@ const completionTimeout = 2 * time.Second
 func (e *Env) CompletePaths(commands ...*cobra.Command) {
 	for _, cmd := range commands {
 		if _, after, _ := strings.Cut(cmd.Use, " "); strings.HasPrefix(after, "PATH") {
-			cmd.ValidArgsFunction = e.completePath
+			cmd.ValidArgsFunction = e.CompletePath
 		}
 	}
 }
 
-// completePath returns the paths that begin with the typed text. It returns none if no server answers.
-func (e *Env) completePath(cmd *cobra.Command, args []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
+// CompleteNames returns a function that completes an argument with the names that list returns. It offers none if no server
+// answers.
+func (e *Env) CompleteNames(list func(ctx context.Context, c *client.Client, args []string) []string) cobra.CompletionFunc {
+	return func(cmd *cobra.Command, args []string, typed string) (found []cobra.Completion, _ cobra.ShellCompDirective) {
+		e.LoadSettings(cmd.Flags())
+		ctx, cancel := context.WithTimeout(cmd.Context(), completionTimeout)
+		defer cancel()
+		_ = e.Conn.withSession(ctx, func(c *client.Client) error {
+			found = slices.DeleteFunc(list(ctx, c, args), func(name string) bool { return !strings.HasPrefix(name, typed) })
+			return nil
+		})
+		return found, cobra.ShellCompDirectiveNoFileComp
+	}
+}
+
+// CompletePath returns the paths that begin with the typed text. It returns none if no server answers.
+func (e *Env) CompletePath(cmd *cobra.Command, args []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
 	const directive = cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveNoSpace
 	if len(args) > 0 {
 		return nil, cobra.ShellCompDirectiveDefault

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 )
 
@@ -17,6 +18,7 @@ type Connection struct {
 	RequestLimit int // see client.Config
 
 	auth, sasl  string // each USER:PASSWORD or @FILE; "" means no login
+	user, token string // the login to an account; see AccountLogin
 	tls         tlsFlags
 	readOnly    bool  // the command accepts a server that only reads
 	retry       bool  // the command waits for servers that are starting
@@ -41,7 +43,14 @@ func (c *Connection) ClientConfig() (config client.Config, err error) {
 			config.Auth = append(config.Auth, client.Credential{Scheme: login.scheme, Secret: secret})
 		}
 	}
-	return config, nil
+	user, secret, err := c.AccountLogin()
+	if user != "" {
+		secret = user + ":" + secret
+	}
+	if secret != "" {
+		config.Auth = append(config.Auth, client.Credential{Scheme: sdk.SchemeAccount, Secret: []byte(secret)})
+	}
+	return config, err
 }
 
 // TLSConfig returns the TLS configuration, or nil if the user gave no TLS flag.

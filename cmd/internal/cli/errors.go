@@ -27,6 +27,9 @@ func (e *ExitError) Error() string { return e.Err.Error() }
 // Unwrap returns the cause.
 func (e *ExitError) Unwrap() error { return e.Err }
 
+// ErrPrinted is the Err of an ExitError whose command has said everything in its output.
+var ErrPrinted = errors.New("see the output")
+
 // usageError marks an error that [Fail] must not turn into a failed operation.
 type usageError struct{ error }
 

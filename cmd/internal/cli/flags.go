@@ -40,6 +40,8 @@ func (e *Env) AddFlags(flags *pflag.FlagSet) {
 	conn := e.Conn
 	flags.StringVar(&conn.Servers, "server", DefaultServers, "connect to the server at `HOST:PORT`, or to one of several, separated by commas")
 	flags.StringVar(&e.Admin.Address, "admin", defaultAdmin, "admin port of the server at `HOST:PORT`, or https://HOST:PORT, which tells the reasons of errors and the state of validators; without this flag the server at --server says where it is")
+	flags.StringVar(&conn.user, "user", "", "log in to an account as `USER:PASSWORD`; @FILE reads both from a file")
+	flags.StringVar(&conn.token, "token", "", "log in to an account with a `TOKEN`; @FILE reads it from a file")
 	flags.StringVar(&conn.auth, "auth", "", "log in as `USER:PASSWORD` (scheme digest); @FILE reads both from a file")
 	flags.StringVar(&conn.sasl, "sasl", "", "log in as `USER:PASSWORD` by SASL; @FILE reads both from a file")
 	flags.BoolVar(&conn.tls.enabled, "tls", false, "speak TLS; each of the next four flags implies it")
@@ -65,9 +67,9 @@ func (e *Env) LoadSettings(flags *pflag.FlagSet) {
 }
 
 func setFromEnvironment(flags *pflag.FlagSet) error {
-	for _, name := range config.ClientFlags {
+	for _, name := range unsettled(flags, config.ClientFlags) {
 		value, _ := parse.Text(os.Getenv(config.ClientVariable(name))) // a string causes no error
-		if value == "" || flags.Changed(name) {
+		if value == "" {
 			continue
 		}
 		if err := flags.Set(name, value); err != nil {
@@ -82,9 +84,9 @@ func setFromProfile(flags *pflag.FlagSet, profile string) error {
 	if err != nil {
 		return err
 	}
-	for _, name := range config.ClientFlags {
+	for _, name := range unsettled(flags, config.ClientFlags) {
 		value, ok := values[name]
-		if !ok || flags.Changed(name) {
+		if !ok {
 			continue
 		}
 		if err := flags.Set(name, resolveProfilePath(file, name, value)); err != nil {
@@ -146,7 +148,7 @@ func readProfile(named string) (file string, values map[string]string, err error
 func resolveProfilePath(profile, flag, value string) string {
 	prefix := ""
 	switch flag {
-	case "auth", "sasl", NATSLoginKey:
+	case "user", "token", "auth", "sasl", NATSLoginKey:
 		file, ok := strings.CutPrefix(value, "@")
 		if !ok {
 			return value

@@ -1,9 +1,7 @@
 package cli
 
 import (
-	"errors"
 	"fmt"
-	"io/fs"
 	"strings"
 
 	"github.com/grove-coordination/grove/sdk/textfile"
@@ -16,12 +14,9 @@ func ReadSecret(flag, value string) ([]byte, error) {
 	if !ok {
 		return []byte(value), nil
 	}
-	secret, err := textfile.ReadValue(name)
-	if _, unreadable := errors.AsType[*fs.PathError](err); unreadable {
-		return nil, fmt.Errorf("%s: %w", flag, err)
-	}
+	secret, err := ReadValue(flag, value)
 	if err != nil {
-		return nil, UsageError(fmt.Errorf("%s: %w", flag, err))
+		return nil, err
 	}
 	user, password, _ := strings.Cut(secret, ":")
 	user, password = textfile.Trim(user), textfile.Trim(password)

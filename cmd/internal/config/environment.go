@@ -17,7 +17,10 @@ func isServiceLink(name, value string) bool {
 
 // ClientFlags lists the flags of the commands that connect to a server. Their environment variables have the same prefix as
 // the server's, so Load must know them to ignore them.
-var ClientFlags = []string{"server", "admin", "auth", "sasl", "tls", "tls-ca", "tls-cert", "tls-key", "tls-name", "read-only", "profile", "timeout", "retry", "json"}
+var ClientFlags = []string{
+	"server", "admin", "user", "token", "auth", "sasl", "tls", "tls-ca", "tls-cert", "tls-key", "tls-name", "read-only", "profile",
+	"timeout", "retry", "json",
+}
 
 // ClientVariable returns the environment variable for one of ClientFlags: GROVE_TLS_CA for tls-ca. The name never has the
 // double underscore that separates a section from a key.

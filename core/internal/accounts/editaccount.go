@@ -48,13 +48,11 @@ func (e *edit) putAccount(r *access.Request) (err *access.Error) {
 
 func (e *edit) checkNewAccount(r *access.Request) *access.Error {
 	l, linked := e.links[sdk.Identity{Scheme: sdk.SchemeSASL, ID: r.Name}]
-	switch {
+	switch unfit := access.CheckName(r.Name); {
 	case r.First && e.HadAccounts:
 		return failed(sdk.CodeNodeExists, "the cluster has its first account already")
-	case r.Name == "" || len(r.Name) > access.MaxName:
-		return invalid("the name of an account has 1 to %d bytes", access.MaxName)
-	case !isPlain(r.Name) || strings.ContainsAny(r.Name, ":/,") || strings.Count(r.Name, "@") > 1 || strings.TrimSpace(r.Name) != r.Name:
-		return invalid("the name %q has a control character, a blank at an end, a second @, or one of : / ,", r.Name)
+	case unfit != nil:
+		return invalid("%v", unfit)
 	case linked:
 		return invalid("sasl:%s logs in to the account %s", r.Name, AccountOf(l.Credential))
 	case len(e.accounts) >= access.MaxAccounts:

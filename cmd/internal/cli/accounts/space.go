@@ -1,0 +1,184 @@
+package accounts
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/config/parse"
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
+	"github.com/grove-coordination/grove/sdk/client"
+)
+
+func spaceCommand(env *cli.Env) *cobra.Command {
+	return cli.Parent(&cobra.Command{
+		Use: "space", Short: "Give teams subtrees with owners, quotas and shares of the writes",
+		Long: "Give teams subtrees with owners, quotas and shares of the writes. In a space, a role and the node's ACL must both allow\n" +
+			"a request. The role SPACE.owner may do everything there, and manages the roles named SPACE.NAME.",
+	}, addSpaceCommand(env), setSpaceCommand(env), removeSpaceCommand(env), listSpacesCommand(env), showSpaceCommand(env))
+}
+
+// addSettings defines the flags that set the quota and the weight of a space.
+func addSettings(cmd *cobra.Command, request *access.Request) {
+	quota := func(into **int64, read func(any) (int64, error)) func(string) error {
+		return func(text string) (err error) {
+			if *into = new(int64); text != "none" {
+				**into, err = read(text)
+			}
+			return err
+		}
+	}
+	count := func(text any) (int64, error) {
+		n, err := parse.Count(text)
+		return int64(n), err
+	}
+	cmd.Flags().Func("max-nodes", "`NUMBER` of nodes that it can have, or none", quota(&request.MaxNodes, count))
+	cmd.Flags().Func("max-bytes", "`SIZE` of its data, names and ACLs, or none", quota(&request.MaxBytes, parse.Size))
+	cmd.Flags().Func("weight", "its share of the writes of a busy cluster, a `NUMBER` relative to other spaces; at first 1", func(text string) error {
+		n, err := parse.UpTo(access.MaxWeight)(text)
+		request.Weight = new(int64(n))
+		return err
+	})
+}
+
+func addSpaceCommand(env *cli.Env) *cobra.Command {
+	request := access.Request{Do: access.AddSpace}
+	var owners []string
+	cmd := &cobra.Command{
+		Use: "add NAME PATH", Short: "Make a subtree a space", Args: names(2, 2), ValidArgsFunction: cobra.NoFileCompletions,
+		Long: "Make a subtree a space, and create its node if that is missing. From then on, clients need a role there. The command\n" +
+			"warns of existing nodes whose ACLs would refuse what roles allow.",
+		Example: "  grove space add team /team --owner alice --max-nodes 50000 --max-bytes 100MiB",
+		PreRunE: func(_ *cobra.Command, args []string) error {
+			request.Name, request.Path = args[0], args[1]
+			return sdk.ValidatePath(request.Path)
+		},
+		RunE: env.Action(func(ctx context.Context, c *client.Client, _ []string) error {
+			return addSpace(ctx, env.Out, c, request, owners)
+		}),
+	}
+	cmd.Flags().StringSliceVar(&owners, "owner", nil, "give the account of this `USER` the role NAME.owner; can be repeated")
+	addSettings(cmd, &request)
+	completeFlag(env, cmd, "owner", access.ListAccounts)
+	return cmd
+}
+
+// addSpace adds a space and its owners. It looks for the owners first, so that a misspelled one leaves no space behind.
+func addSpace(ctx context.Context, out *cli.Output, c *client.Client, request access.Request, owners []string) error {
+	for i, owner := range owners {
+		account, err := findAccount(ctx, c, owner)
+		if owners[i] = account.Name; err != nil {
+			return fmt.Errorf("--owner: %w", err)
+		}
+	}
+	reply, err := access.Do(ctx, c, request) // warnOfNodes says more than the warning of the reply
+	if err != nil {
+		return err
+	}
+	role := access.OwnerRole(request.Name)
+	for _, owner := range owners {
+		if _, err := send(ctx, out, c, access.Request{Do: access.ChangeAccount, Name: owner, Roles: []string{role}}); err != nil {
+			return fmt.Errorf("the space exists now, but 'grove user grant %s %s' has failed: %w", owner, role, err)
+		}
+	}
+	warnOfNodes(ctx, out, c, reply.Spaces[0])
+	warnIfOver(out, reply.Spaces[0])
+	if out.JSON {
+		return out.PrintJSON(reply.Spaces[0])
+	}
+	return nil
+}
+
+func setSpaceCommand(env *cli.Env) *cobra.Command {
+	request := access.Request{Do: access.ChangeSpace}
+	cmd := &cobra.Command{
+		Use: "set NAME", Short: "Change the quota or the weight of a space", Args: names(1, 1),
+		Example: "  grove space set team --max-bytes 1GiB --max-nodes none", ValidArgsFunction: complete(env, access.ListSpaces, ""),
+		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
+			request.Name = args[0]
+			reply, err := send(ctx, env.Out, c, request)
+			if err != nil {
+				return err
+			}
+			warnIfOver(env.Out, reply.Spaces[0])
+			return env.Out.PrintList(nil, reply.Spaces[0])
+		}),
+	}
+	addSettings(cmd, &request)
+	cmd.MarkFlagsOneRequired("max-nodes", "max-bytes", "weight")
+	return cmd
+}
+
+// warnIfOver prints a warning if a space has more than its quota.
+func warnIfOver(out *cli.Output, s access.Space) {
+	if s.MaxNodes > 0 && s.Nodes > s.MaxNodes || s.MaxBytes > 0 && s.Bytes > s.MaxBytes {
+		fmt.Fprintf(out.Stderr, "warning: %s is over its quota, and cannot grow: nodes %s, bytes %s\n",
+			s.Name, use(s.Nodes, s.MaxNodes), use(s.Bytes, s.MaxBytes))
+	}
+}
+
+func removeSpaceCommand(env *cli.Env) *cobra.Command {
+	request := access.Request{Do: access.RemoveSpace}
+	cmd := &cobra.Command{
+		Use: "remove NAME", Short: "Remove a space and its roles; its nodes stay", Args: names(1, 1),
+		ValidArgsFunction: complete(env, access.ListSpaces, ""),
+		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
+			request.Name = args[0]
+			return change(ctx, env.Out, c, request)
+		}),
+	}
+	cmd.Flags().BoolVar(&request.Force, "force", false, "also remove a space that has nodes or data, which only their ACLs protect afterwards")
+	return cmd
+}
+
+// use returns a text such as "12 of 100".
+func use(used, limit int64) string {
+	if limit == 0 {
+		return strconv.FormatInt(used, 10)
+	}
+	return fmt.Sprintf("%d of %d", used, limit)
+}
+
+func listSpacesCommand(env *cli.Env) *cobra.Command {
+	return &cobra.Command{
+		Use: "list", Short: "Print the spaces that you may see, and how much of its quota each uses", Args: names(0, 0),
+		RunE: env.Action(func(ctx context.Context, c *client.Client, _ []string) error {
+			reply, err := send(ctx, env.Out, c, access.Request{Do: access.ListSpaces})
+			if err != nil {
+				return err
+			}
+			return printTable(env.Out, reply.Spaces, "NAME\tPATH\tNODES\tBYTES\tWEIGHT", func(s access.Space) []any {
+				return []any{s.Name, s.Path, use(s.Nodes, s.MaxNodes), use(s.Bytes, s.MaxBytes), s.Weight}
+			})
+		}),
+	}
+}
+
+func showSpaceCommand(env *cli.Env) *cobra.Command {
+	return &cobra.Command{
+		Use: "show NAME", Short: "Print a space, and the owners that you may see", Args: names(1, 1),
+		ValidArgsFunction: complete(env, access.ListSpaces, ""),
+		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
+			reply, err := send(ctx, env.Out, c, access.Request{Do: access.ListSpaces, Name: args[0]})
+			if err != nil {
+				return err
+			}
+			s := reply.Spaces[0]
+			owners, err := usersWith(ctx, c, access.OwnerRole(s.Name))
+			if err != nil {
+				return err
+			}
+			return env.Out.PrintList([]string{
+				"name: " + s.Name, "path: " + s.Path, "nodes: " + use(s.Nodes, s.MaxNodes), "bytes: " + use(s.Bytes, s.MaxBytes),
+				fmt.Sprint("weight: ", s.Weight), "owners: " + cell(owners),
+			}, struct {
+				access.Space
+				Owners []string `json:"owners,omitempty"`
+			}{s, owners})
+		}),
+	}
+}

@@ -1,0 +1,50 @@
+package accounts
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
+	"github.com/grove-coordination/grove/sdk/client"
+)
+
+// warnOfNodes tells the user what a new space means for the nodes that it already has.
+func warnOfNodes(ctx context.Context, out *cli.Output, c *client.Client, s access.Space) {
+	if s.Nodes > 1 {
+		fmt.Fprintf(out.Stderr, "note: %s has %d nodes, and their clients need a role from now on\n", s.Path, s.Nodes)
+	}
+	closed, err := closedNodes(ctx, c, s.Path)
+	if err != nil {
+		fmt.Fprintf(out.Stderr, "warning: the ACLs in %s may refuse what roles allow, and could not be checked: %v\n", s.Path, cli.Fail(err))
+		return
+	}
+	if len(closed) == 0 {
+		return
+	}
+	which := "the ACL of " + closed[0] + " is"
+	if len(closed) > 1 {
+		which = fmt.Sprintf("the ACLs of %d nodes, such as %s, are", len(closed), closed[0])
+	}
+	fmt.Fprintf(out.Stderr, "warning: %s not open, and can refuse what roles allow; to let roles alone decide, run: "+
+		"grove setacl --recursive %s world:anyone:cdrwa\n", which, s.Path)
+}
+
+// closedNodes returns the nodes of a subtree whose ACLs do not give everybody all permissions.
+func closedNodes(ctx context.Context, c *client.Client, root string) ([]string, error) {
+	paths, err := cli.ListTree(ctx, c, root)
+	if err != nil {
+		return nil, err
+	}
+	closed, err := cli.Parallel(ctx, paths, func(ctx context.Context, path string) (string, error) {
+		acl, _, err := c.GetACL(ctx, path)
+		if errors.Is(err, sdk.CodeNoNode) || slices.Contains(acl, sdk.OpenACL()[0]) {
+			return "", nil
+		}
+		return path, err
+	})
+	return slices.DeleteFunc(closed, func(path string) bool { return path == "" }), err
+}
