@@ -126,6 +126,19 @@ sasl:
   # After a failed login the client continues without an identity. Otherwise the server closes the connection.
   allow_failed: false
 
+oidc:
+  # OpenID Connect providers whose tokens log in, such as Dex, Keycloak or Kubernetes. The same on every member. Example:
+  #   - name: corp                           # its users are called corp:USER
+  #     issuer: https://login.example.com
+  #     audience: grove                      # the client id
+  #     user_claim: email                    # sub if left out; email needs email_verified
+  #     roles: {groups=ops: admin, groups=shop: [shop.owner]}   # CLAIM=VALUE; a user has no other roles
+  #     console_scopes: [openid, email, groups]                 # if set, the console offers this provider
+  #     ca_file: ""                          # authorities of its certificate; empty: those of the system
+  #     token_file: ""                       # bearer token for fetching its keys, as Kubernetes wants one
+  #     keys_file: ""                        # its public keys (JWKS or PEM); the server then fetches nothing
+  providers: []
+
 kerberos:
   # Keytab with the keys of this server. With it, clients can log in by Kerberos (SASL GSSAPI). The server reads it again for
   # every login. Empty: none can.

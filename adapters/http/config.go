@@ -71,6 +71,8 @@ type Config struct {
 	Counters  func() Counters      // what this server has done since its start
 	Frontends func(super bool) any // lists the plugin processes, shown as JSON; only super may see their messages
 
+	Providers func() []Provider // that the console offers for logins; nil: none
+
 	Doctor Doctor // nil: /v1/doctor is not implemented, and /v1/members has no versions and disks
 
 	Logger *slog.Logger // slog.Default

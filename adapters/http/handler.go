@@ -21,6 +21,8 @@ type router struct {
 	callers map[class]*callers // the other classes use those of plain
 	maxBody int                // in bytes
 	blank   call               // has what all calls share
+
+	providers func() []Provider // may be nil
 }
 
 // newRouter gives each handler its part of the configuration. The sessions end with serving, and the requests that last with
@@ -47,6 +49,8 @@ func newRouter(cfg *Config, log *slog.Logger, host sdk.Host, serving, stopping c
 		},
 		maxBody: 2*cfg.MaxData + 64<<10, // data in base64 takes a third more, and escaped text can take more than that
 		blank:   call{log: log, callers: shared, stopped: stopping},
+
+		providers: cfg.Providers,
 	}
 }
 
@@ -85,7 +89,7 @@ func (h *router) serve(c *call) (*reply, error) {
 	if err := h.sites.checkHost(c.r); err != nil {
 		return nil, err
 	}
-	if file, is := consoleFile(c); is {
+	if file, is := consoleFile(c, h.providers); is {
 		return c.prepare(http.StatusOK, file)
 	}
 	if err := h.sites.checkOrigin(c.r); err != nil {

@@ -33,6 +33,8 @@ type Config struct {
 	Kerberos kerberos.Config // without a keytab, no client can log in by Kerberos
 	TLS      TLS
 
+	Providers []Provider // of OpenID Connect
+
 	CloseRoot bool // only superusers may change a root whose ACL was never set
 
 	Session  SessionLimits

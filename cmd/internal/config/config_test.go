@@ -171,6 +171,11 @@ func TestEveryKindOfValue(t *testing.T) {
 		"zookeeper.max_per_address": "0", "tls.certificate": "s.pem", "tls.key": "sk.pem", "tls.client_ca": "cca.pem",
 		"tls.client_auth": "need", "sweep.interval": "2m", "log.level": "debug", "log.format": "json", "log.audit": "audit.log", "log.slow": "2s",
 	}
+	want.Providers = []Provider{{Name: "corp", Issuer: "https://id.example", Audience: "grove", UserClaim: "email", CAFile: "id.pem",
+		TokenFile: "token", ConsoleScopes: []string{"openid", "email"},
+		Roles: []ClaimRoles{{"groups", "ops", []string{"admin"}}, {"kubernetes.io.namespace", "a:b=c", []string{"team.app", "b"}}}}}
+	values["oidc.providers"] = "[{name: corp, issuer: 'https://id.example', audience: grove, user_claim: email, ca_file: id.pem, token_file: token, " +
+		"console_scopes: [openid, email], roles: {groups=ops: admin, 'kubernetes.io.namespace=a:b=c': [team.app, b]}}]"
 	want.Keys.Command = datakey.Shell("cat a, b")
 	values["data.key_file"], values["data.key_command"] = "", "cat a, b" // they exclude each other: see TestKeySettings
 	for _, s := range settings {
@@ -183,7 +188,7 @@ func TestEveryKindOfValue(t *testing.T) {
 		args = append(args, "--"+key+"="+value)
 		environ = append(environ, "GROVE_"+strings.ToUpper(strings.ReplaceAll(key, ".", "__"))+"="+value)
 		switch key {
-		case "frontends", "snapshot.entries", "nats.enabled", "nats.jetstream", "zookeeper.max_connections":
+		case "frontends", "oidc.providers", "snapshot.entries", "nats.enabled", "nats.jetstream", "zookeeper.max_connections":
 			lines = append(lines, key+": "+value)
 		case "zookeeper.four_letter_words":
 			lines = append(lines, key+": [ruok, crst]")

@@ -79,8 +79,8 @@ func parseEnv(value any) (env []string, err error) {
 // reservedNames lists the built-in frontends, whose names a plugin must not use.
 var reservedNames = []string{"zookeeper", "admin", "nats"}
 
-// parseFrontends parses a YAML list of frontends, or a text that contains such a list.
-func parseFrontends(value any) ([]Frontend, error) {
+// sectionList returns the items of a YAML list, or of a text that contains one. Its error names the keys that each needs.
+func sectionList(value any, keys string) ([]any, error) {
 	if _, ok := value.(string); ok {
 		s, _ := parse.Text(value) // never fails for a string
 		value = nil
@@ -90,7 +90,16 @@ func parseFrontends(value any) ([]Frontend, error) {
 	}
 	items, ok := value.([]any)
 	if !ok && value != nil {
-		return nil, errors.New("must be a list of sections, each with name and command")
+		return nil, errors.New("must be a list of sections, each with " + keys)
+	}
+	return items, nil
+}
+
+// parseFrontends parses a YAML list of frontends, or a text that contains such a list.
+func parseFrontends(value any) ([]Frontend, error) {
+	items, err := sectionList(value, "name and command")
+	if err != nil {
+		return nil, err
 	}
 	var out []Frontend
 	for i, item := range items {

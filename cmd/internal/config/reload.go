@@ -8,7 +8,7 @@ import (
 
 // reloadable lists the keys that a running server always takes over.
 var reloadable = []string{
-	"auth.super", "sasl.users", "sasl.users_file", "sasl.ensemble_file",
+	"auth.super", "sasl.users", "sasl.users_file", "sasl.ensemble_file", "oidc.providers",
 	"kerberos.keytab", "kerberos.principal", "kerberos.remove_host", "kerberos.remove_realm", "kerberos.auth_to_local",
 	"tls.certificate", "tls.key", "tls.client_ca", "etcd.clients", "etcd.clients_file", "frontends", "log.level",
 }

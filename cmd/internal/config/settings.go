@@ -128,6 +128,9 @@ var settings = []setting{
 	{"sasl.allow_failed", "false", "clients continue without an identity after a failed login",
 		into(func(c *Config) *bool { return &c.SASL.AllowFailed }, parse.Bool)},
 
+	{"oidc.providers", "[]", "OpenID Connect providers whose tokens log in: a YAML list with name, issuer, audience, roles and more",
+		into(func(c *Config) *[]Provider { return &c.Providers }, parseProviders)},
+
 	{"kerberos.keytab", "", "keytab with this server's keys, for clients that log in by Kerberos; empty: none can",
 		into(func(c *Config) *string { return &c.Kerberos.Keytab }, parse.Text)},
 	{"kerberos.principal", "", "principal of this server, SERVICE/HOST@REALM; empty: all in the keytab",

@@ -21,6 +21,7 @@ func CheckConfig(found *Findings, file string) {
 	}
 	checkIneffective(found, &cfg)
 	checkKeys(found, &cfg)
+	checkProviderFiles(found, cfg.Providers)
 	checkEtcd(found, &cfg.Etcd)
 	checkNATSUsers(found, &cfg.NATS)
 	for _, f := range CertificateFiles(&cfg) {

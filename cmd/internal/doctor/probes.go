@@ -39,6 +39,7 @@ func checkProbes(found *Findings, probes []Probe) {
 		checkAccess(found, p)
 		checkReload(found, p)
 		checkLogs(found, p)
+		checkProviders(found, p)
 	}
 	if least != nil && most.ClockOffset-least.ClockOffset > maxClockDrift {
 		found.warn("clocks", "timedatectl, on both", "the clock of %s is %v ahead of that of %s", most.ID, (most.ClockOffset - least.ClockOffset).Round(time.Second), least.ID)
@@ -54,6 +55,7 @@ func checkProbes(found *Findings, probes []Probe) {
 	found.okIfNone("validators", "no validator fails")
 	checkEtcdRoots(found, probes)
 	confirmFrontends(found, probes)
+	confirmProviders(found, probes)
 	checkMemberCertificates(found, probes)
 	checkBackup(found, probes)
 	checkEncryption(found, probes)

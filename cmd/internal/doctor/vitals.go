@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/grove-coordination/grove/cmd/internal/openid"
 	"github.com/grove-coordination/grove/plugins"
 )
 
@@ -32,6 +33,8 @@ type Vitals struct {
 	Reload       Reload        `json:"reload,omitzero"`
 	Logs         Logs          `json:"logs,omitzero"`
 	Encryption   Encryption    `json:"encryption,omitzero"`
+
+	Providers []openid.State `json:"oidc_providers,omitempty"`
 }
 
 // Reload holds the outcome of the last reload of the configuration. It lacks the error, which can quote a password.
@@ -94,6 +97,10 @@ func (p Probe) Redacted() Probe {
 	}
 	for i := range p.Certificates {
 		p.Certificates[i].Subject = ""
+	}
+	p.Providers = slices.Clone(p.Providers)
+	for i := range p.Providers {
+		p.Providers[i].Problem = hide(p.Providers[i].Problem)
 	}
 	return p
 }

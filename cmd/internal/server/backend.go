@@ -17,6 +17,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/datakey"
 	"github.com/grove-coordination/grove/cmd/internal/migration"
+	"github.com/grove-coordination/grove/cmd/internal/openid"
 	"github.com/grove-coordination/grove/cmd/internal/server/credentials"
 	"github.com/grove-coordination/grove/cmd/internal/server/gcpacer"
 	"github.com/grove-coordination/grove/cmd/internal/server/metrics"
@@ -65,6 +66,7 @@ type backendOptions struct {
 
 	credentials *credentials.Store
 	logins      sdk.LoginGuard
+	providers   *openid.Verifier
 	keys        *datakey.Keyring // nil for none
 }
 
@@ -98,6 +100,7 @@ func openBackend(ctx context.Context, cfg *config.Config, opts backendOptions) (
 	conf.PeerTLS, conf.IsSuper, conf.HasSuper = opts.credentials.PeerTLS(), opts.credentials.IsSuper, opts.credentials.HasSuper
 	conf.FileUser, conf.HasFileUser, conf.Logins = opts.credentials.FileUser, opts.credentials.HasFileUser, opts.logins
 	conf.Ensemble = &migration.Ensemble{Ensemble: learner.Ensemble{TLS: conf.PeerTLS, Login: opts.credentials.EnsembleLogin}}
+	conf.VerifyToken = opts.providers.Verify
 	opts.memory.fitCore(&conf)
 	if err := b.openRelay(&conf, cfg.NATS); err != nil {
 		return nil, err

@@ -25,11 +25,13 @@ func (c *checkup) start(cfg *config.Config, instance string, opts frontendOption
 		Node: opts.node, Version: opts.version, Instance: instance, Exposed: health.Exposed(cfg, ports),
 		Certificates: &c.certificates, Plugins: opts.pluginStates, FileUsage: metrics.FileUsage,
 		EtcdExposed: cfg.Etcd.Exposed(), EtcdRoot: cfg.Etcd.ServedRoot(), Logs: opts.logs, Modules: &c.modules,
+		Providers:  opts.providers.States,
 		Encryption: func() doctor.Encryption { return doctor.ExamineKeyFile(c.keyID, cfg.Keys.File, cfg.DataDir) },
 	})
 	opts.metrics.ObserveVitals(opts.node, opts.version, c.certificates.List)
 	opts.metrics.ObserveIntegrity(opts.node)
 	opts.metrics.ObserveLogs(opts.logs)
+	opts.metrics.ObserveProviders(opts.providers.States)
 	opts.metrics.ObserveDamagedModules(c.modules.Count)
 	return health.NewExaminer(opts.node, c.reporter.Vitals)
 }

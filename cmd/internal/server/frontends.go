@@ -10,6 +10,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/doctor"
+	"github.com/grove-coordination/grove/cmd/internal/openid"
 	"github.com/grove-coordination/grove/cmd/internal/server/credentials"
 	"github.com/grove-coordination/grove/cmd/internal/server/health"
 	"github.com/grove-coordination/grove/cmd/internal/server/metrics"
@@ -39,6 +40,7 @@ type frontendOptions struct {
 	built        time.Time
 	checkup      *checkup
 	logs         func() doctor.Logs
+	providers    *openid.Verifier
 }
 
 // newFrontends creates the built-in frontends. They accept no connections until their tasks run.

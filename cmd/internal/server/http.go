@@ -37,6 +37,8 @@ func (f *frontends) addHTTP(cfg *config.Config, opts frontendOptions) {
 			return opts.node.ClusterDenials(ctx, opts.credentials.WithLogin(who, user, password))
 		},
 
+		Providers: opts.providers.ForConsole,
+
 		Subtrees:  httptasks.Subtrees{},
 		Rules:     httptasks.Rules{},
 		Counters:  opts.metrics.Counters(opts.node),

@@ -16,10 +16,12 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 	"github.com/grove-coordination/grove/cmd/internal/datakey"
 	"github.com/grove-coordination/grove/cmd/internal/doctor"
+	"github.com/grove-coordination/grove/cmd/internal/openid"
 	"github.com/grove-coordination/grove/cmd/internal/server/credentials"
 	"github.com/grove-coordination/grove/cmd/internal/server/metrics"
 	"github.com/grove-coordination/grove/cmd/internal/server/reloadsocket"
 	"github.com/grove-coordination/grove/plugins"
+	"github.com/grove-coordination/grove/sdk"
 )
 
 // The outcomes of a reload that has not applied everything.
@@ -39,6 +41,8 @@ type reloader struct {
 	level       *slog.LevelVar
 	metrics     *metrics.Reloads
 	credentials *credentials.Store
+	providers   *openid.Verifier
+	revoke      func([]sdk.Identity) // see core.Node.Revoke
 	checkup     *checkup
 	frontends   *frontends
 	audit       *audit.Log // nil for none
@@ -55,6 +59,7 @@ type change struct {
 	config      config.Config
 	needRestart []string
 	credentials *credentials.Set
+	providers   *openid.Set
 	specs       []plugins.Spec
 	nats        []byte // the settings of the NATS frontend; nil without an embedded server
 	etcd        []byte // those of the frontend for etcd's clients; nil if it is off
@@ -122,6 +127,9 @@ func (r *reloader) prepare() (*change, error) {
 	if next.credentials, err = credentials.Read(&next.config, r.log); err != nil {
 		return nil, err
 	}
+	if next.providers, err = openid.Read(next.config.Providers); err != nil {
+		return nil, err
+	}
 	if next.specs, err = r.specsOf(&next.config); err != nil {
 		return nil, err
 	}
@@ -165,6 +173,9 @@ func (r *reloader) apply(ctx context.Context, next *change) error {
 		r.audit.Switch(auditFile)
 	}
 	r.credentials.Replace(next.credentials)
+	if outdated := r.providers.Replace(next.providers); len(outdated) > 0 {
+		r.revoke(outdated)
+	}
 	r.checkup.certificates.Load(&next.config)
 	r.frontends.setUsers(next.credentials)
 	r.level.Set(levelOf(next.config.Log))

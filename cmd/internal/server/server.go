@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/cmd/internal/openid"
 	"github.com/grove-coordination/grove/cmd/internal/server/credentials"
 	"github.com/grove-coordination/grove/cmd/internal/server/gcpacer"
 	"github.com/grove-coordination/grove/cmd/internal/server/metrics"
@@ -63,6 +64,11 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 	if err != nil {
 		return err
 	}
+	firstProviders, err := openid.Read(cfg.Providers)
+	if err != nil {
+		return err
+	}
+	providers := openid.New(firstProviders, log)
 	keys, err := loadKeys(ctx, &cfg)
 	if err != nil {
 		return err
@@ -91,7 +97,7 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 	defer stop(nil)
 	backend, err := openBackend(ctx, &cfg, backendOptions{
 		ports: ports, memory: memory, pacer: pacer, metrics: meters, log: log, exit: stop, plugins: control, credentials: known,
-		vitals: checkup.reporter.Encode, keys: keys, damagedModules: &checkup.modules, logins: guard,
+		vitals: checkup.reporter.Encode, keys: keys, damagedModules: &checkup.modules, logins: guard, providers: providers,
 	})
 	if err != nil {
 		return err
@@ -115,7 +121,7 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 	builtin := newFrontends(&cfg, frontendOptions{
 		node: backend.node, ports: ports, metrics: meters, log: log, credentials: known, logins: frontGuard,
 		pluginStates: supervisor.Status, version: opts.Version, built: opts.Built,
-		checkup: checkup, logs: logStates(logOut, backend.audit),
+		checkup: checkup, logs: logStates(logOut, backend.audit), providers: providers,
 	})
 	meters.Observe(backend.node, memory.watcher, builtin.commands)
 	meters.ObserveLogins(guard, supervisor.Reported)
@@ -123,12 +129,16 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 		running: cfg, load: opts.Reload, log: log, level: level, metrics: meters.Reloads,
 		credentials: known, frontends: builtin, audit: backend.audit, supervisor: supervisor, specsOf: specsOf, relay: backend.relay,
 		checkup: checkup, turn: &control.turn, memory: memory, etcd: settingsOf(specs, config.EtcdName), keys: keys,
+		providers: providers, revoke: backend.node.Revoke,
 	}
 
 	banner := banner{out: out, ports: ports, host: backend.node, pluginStates: supervisor.Status, pluginCount: len(specs)}
 	return runAll(serving, append(builtin.tasks(backend.node),
-		func(ctx context.Context) error { return supervisor.Run(ctx, pluginHost{backend.node, frontGuard}, specs) },
+		func(ctx context.Context) error {
+			return supervisor.Run(ctx, pluginHost{backend.node, frontGuard}, specs)
+		},
 		func(ctx context.Context) error { return reloader.run(ctx, opts.Hangups, socket) },
+		func(ctx context.Context) error { providers.Run(ctx); return nil },
 		func(ctx context.Context) error { banner.print(ctx, &cfg); return nil },
 	))
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/doctor"
+	"github.com/grove-coordination/grove/cmd/internal/openid"
 	"github.com/grove-coordination/grove/cmd/internal/own"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/plugins"
@@ -30,6 +31,7 @@ type Server struct {
 	FileUsage    func() float64           // returns the open files as a fraction of the limit
 	Logs         func() doctor.Logs       // nil: they have no problems
 	Encryption   func() doctor.Encryption // nil: none
+	Providers    func() []openid.State    // nil: none
 
 	started time.Time // set by Reporter.Start
 }
@@ -71,6 +73,9 @@ func (r *Reporter) Vitals() doctor.Vitals {
 	}
 	if s.Encryption != nil {
 		v.Encryption = s.Encryption()
+	}
+	if s.Providers != nil {
+		v.Providers = s.Providers()
 	}
 	damage := s.Node.Integrity()
 	v.Integrity = &doctor.Integrity{Found: damage.Found, Last: damage.Last, Unrepaired: damage.Unrepaired}
