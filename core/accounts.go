@@ -11,6 +11,7 @@ import (
 	"github.com/grove-coordination/grove/core/internal/control"
 	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/gate"
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
@@ -43,6 +44,7 @@ type accountEditor struct {
 	proposer   *proposer
 	leadership *leadership
 	catchUp    func(wait bool)
+	use        *gate.SpaceUse
 
 	mu      sync.Mutex // guards the fields below; taken after the state
 	waiting map[uint64]changeWaiter
@@ -62,6 +64,7 @@ func (e *accountEditor) handle(ctx context.Context, by sdk.Operator, request *ac
 	e.store.View(func(s *fsm.State) {
 		if request.Do.Reads() {
 			result.Reply = s.Accounts.Answer(s.Tree, by.Identities, request, e.cfg.isSuper)
+			e.use.AddRates(result.Reply.Spaces)
 		} else {
 			refusal = accounts.Authorize(new(s.Accounts.Caller(by.Identities)), request)
 		}

@@ -124,6 +124,7 @@ type Config struct {
 
 	// SharedWriteRate is how many small writes a second the sessions of this node may pipeline together while other clients
 	// wait for single writes. The default is 16,000; negative: no limit.
+	// Spaces that compete divide the same rate, in the whole cluster.
 	SharedWriteRate int
 
 	// ClientMemory is the budget, in bytes, for all that clients make the node hold besides the data. The default is a quarter

@@ -106,6 +106,7 @@ func (n machine) stateReplaced(why error) {
 	n.opener.pending.failAll(why)
 	n.accounts.failAll()
 	n.logins.changed.signal()
+	n.spaceUse.Prune(state)
 	n.resume.Reset()
 	n.chores.comparer.reset()
 	n.migration.Wake()
@@ -139,6 +140,7 @@ func (n machine) Notify(notice fsm.Notice) error {
 		hidden := n.logins.hiddenBy(notice.Access)
 		if spared := n.accounts.applied(state, notice.Record, notice.Access, hidden); notice.Access.Reply.Error == "" {
 			n.logins.applied(state, notice.Access, hidden, spared)
+			n.spaceUse.Prune(state)
 		}
 	case fsm.SweepApplied:
 		n.chores.sweeper.applied(notice.Record.Op.Path)

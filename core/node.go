@@ -82,6 +82,8 @@ type Node struct {
 	// for clients
 	gate         *gate.Gate
 	share        *gate.Share
+	spaceShare   *gate.SpaceShare
+	spaceUse     *gate.SpaceUse
 	opener       *opener
 	connections  *connections
 	logins       *logins
@@ -193,6 +195,8 @@ func (n *Node) answer(ctx context.Context, text string) string {
 		return n.ends.chooser.Answer(body)
 	case question.SingleWrites:
 		n.share.Receive()
+	case question.Demands:
+		n.spaceShare.Receive(body)
 	case question.Room:
 		return n.room.answer(body)
 	}

@@ -36,6 +36,7 @@ func (n replies) Changed(effect *tree.Effect) {
 // Written implements fsm.Clients.
 func (n replies) Written(t *txn.Txn, reply sdk.Message) {
 	n.store.CountWrite()
+	n.spaceUse.Written(n.sessions.state, t, &reply)
 	n.chores.expirer.wrote(t.Session)
 	n.sessions.contention.Done(t.Session)
 	served := n.connections.writer(t)

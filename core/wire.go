@@ -12,7 +12,6 @@ import (
 	"github.com/grove-coordination/grove/core/internal/control"
 	"github.com/grove-coordination/grove/core/internal/frontends"
 	"github.com/grove-coordination/grove/core/internal/fsm"
-	"github.com/grove-coordination/grove/core/internal/gate"
 	"github.com/grove-coordination/grove/core/internal/lease"
 	"github.com/grove-coordination/grove/core/internal/login"
 	"github.com/grove-coordination/grove/core/internal/migrate"
@@ -40,7 +39,7 @@ func wire(ctx context.Context, cfg Config) *Node {
 	n.resume = resume.New(ctx, resume.Config{ID: cfg.ID, Peers: n.log, Store: n.store, WithConnection: n.connections.with})
 	n.connections.resume, n.connections.plugins = n.resume, plugins
 	n.backpressure = backpressure.New(backpressure.Config{ID: cfg.ID, Peers: n.log, Store: n.store, FeedBytes: cfg.Feed.Bytes})
-	n.share = gate.NewShare(max(cfg.SharedWriteRate, 0), n.log, func() []string { return n.store.OtherMembers(cfg.ID) })
+	n.wireShares()
 	n.feeds, n.subtrees = &feedReaders{store: n.store, share: n.share}, newSubtrees(n.store)
 	n.shortage = shortage{log: n.log, memory: n.memory, minFree: cfg.MinFree}
 	n.wireAccounts(ctx)
@@ -75,7 +74,7 @@ func (n *Node) wireAccounts(ctx context.Context) {
 	cfg := &n.cfg
 	n.accounts = &accountEditor{
 		cfg: cfg, store: n.store, proposer: n.proposer, leadership: n.leadership, catchUp: func(wait bool) { n.log.CatchUp(wait) },
-		waiting: make(map[uint64]changeWaiter), request: uint64(time.Now().UnixNano()),
+		use: n.spaceUse, waiting: make(map[uint64]changeWaiter), request: uint64(time.Now().UnixNano()),
 	}
 	n.logins = &logins{
 		cfg: cfg, store: n.store, connections: n.connections, revokedAt: make(map[sdk.Identity]uint64),

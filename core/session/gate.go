@@ -18,6 +18,8 @@ type gate interface {
 	HasRoom(op *sdk.Op, held, inLog int) bool
 	HasShare(inLog int) bool
 	Waits() bool
+	TryTurn(who []sdk.Identity, op *sdk.Op) (end func(applied bool), waits bool)
+	AwaitTurn(ctx context.Context, who []sdk.Identity, op *sdk.Op) (end func(applied bool))
 	Pace(ctx context.Context, op *sdk.Op)
 	JudgeEagerly(ctx context.Context, who []sdk.Identity, op *sdk.Op, pending footprint.Pending) Verdict
 	Shortage(who []sdk.Identity, op *sdk.Op) *sdk.Rejection
@@ -29,6 +31,23 @@ type gate interface {
 	MaxMemory() int64
 	Exceeds(use sdk.MemoryUse)
 	Release()
+}
+
+// turn is the place of a write in the share of its space. It is nil for a write that needs none.
+type turn func(applied bool)
+
+// end gives the turn back, if it is still held.
+func (t *turn) end(applied bool) {
+	if *t != nil {
+		(*t)(applied)
+		*t = nil
+	}
+}
+
+// take returns the turn, and leaves none.
+func (t *turn) take() (taken turn) {
+	taken, *t = *t, nil
+	return taken
 }
 
 // openGate is the gate of a session whose Core has none. It only asks Core.Judge.
@@ -50,20 +69,22 @@ func (g openGate) Identify(who []sdk.Identity) ([]sdk.Identity, bool) {
 	return Recognized(g.s.core, who), true
 }
 
-func (openGate) LogIn(context.Context, *sdk.Op) ([]sdk.Identity, error)     { return nil, nil }
-func (openGate) Delay(*sdk.Op) time.Duration                                { return 0 }
-func (openGate) HasRoom(*sdk.Op, int, int) bool                             { return true }
-func (openGate) HasShare(int) bool                                          { return true }
-func (openGate) Waits() bool                                                { return false }
-func (openGate) Applied(sdk.OpKind, time.Duration, bool)                    {}
-func (openGate) Answered(sdk.OpKind, sdk.Code, *sdk.Refusal, time.Duration) {}
-func (openGate) Holds(int, int, int)                                        {}
-func (openGate) MaxMemory() int64                                           { return math.MaxInt64 }
-func (openGate) Exceeds(sdk.MemoryUse)                                      {}
-func (openGate) Release()                                                   {}
-func (openGate) Pace(context.Context, *sdk.Op)                              {}
-func (openGate) Shortage([]sdk.Identity, *sdk.Op) *sdk.Rejection            { return nil }
-func (openGate) AuditRefusal([]sdk.Identity, *sdk.Op, *sdk.Rejection)       {}
+func (openGate) LogIn(context.Context, *sdk.Op) ([]sdk.Identity, error)        { return nil, nil }
+func (openGate) Delay(*sdk.Op) time.Duration                                   { return 0 }
+func (openGate) HasRoom(*sdk.Op, int, int) bool                                { return true }
+func (openGate) HasShare(int) bool                                             { return true }
+func (openGate) TryTurn([]sdk.Identity, *sdk.Op) (func(bool), bool)            { return nil, false }
+func (openGate) AwaitTurn(context.Context, []sdk.Identity, *sdk.Op) func(bool) { return nil }
+func (openGate) Waits() bool                                                   { return false }
+func (openGate) Applied(sdk.OpKind, time.Duration, bool)                       {}
+func (openGate) Answered(sdk.OpKind, sdk.Code, *sdk.Refusal, time.Duration)    {}
+func (openGate) Holds(int, int, int)                                           {}
+func (openGate) MaxMemory() int64                                              { return math.MaxInt64 }
+func (openGate) Exceeds(sdk.MemoryUse)                                         {}
+func (openGate) Release()                                                      {}
+func (openGate) Pace(context.Context, *sdk.Op)                                 {}
+func (openGate) Shortage([]sdk.Identity, *sdk.Op) *sdk.Rejection               { return nil }
+func (openGate) AuditRefusal([]sdk.Identity, *sdk.Op, *sdk.Rejection)          {}
 
 // countReply passes the outcome of a request to the gate. That of a multi is the code of the first part that has failed.
 func (s *Served) countReply(kind sdk.OpKind, reply *sdk.Message, took time.Duration) {

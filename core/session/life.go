@@ -35,6 +35,9 @@ func (s *Served) end(why error) {
 	if slow := s.timer.end(&s.waiting); len(slow) > 0 {
 		s.core.Go(func() { s.timer.report(slow) })
 	}
+	for p := range s.waiting.all() {
+		p.turn.end(false)
+	}
 	s.waiting = queue{}
 	s.charge()
 	if s.over != nil {

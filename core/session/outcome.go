@@ -35,6 +35,7 @@ func (s *Served) Applied(seq uint64, reply sdk.Message) {
 	s.nextSeq = seq + 1
 	now := Elapsed()
 	s.timer.applied(head, now)
+	head.turn.end(true)
 	s.gate.Applied(head.kind, now-head.came, head.alone && s.unanswered == 1)
 	s.waiting.set(head, decided)
 	s.waiting.untrack(head)
@@ -96,6 +97,7 @@ func (s *Served) NotApplied(seq uint64) {
 		s.end(errLost)
 		return
 	}
+	p.turn.end(false)
 	s.waiting.set(p, unjudged)
 	s.waiting.untrack(p)
 	p.stale++

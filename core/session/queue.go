@@ -35,6 +35,7 @@ type pending struct {
 	seq    uint64          // of a write: its txn.Txn.Seq
 	rests  bool            // of a write: it is judged only when the writes before it are applied
 	keys   []footprint.Key // of a proposed write: what Served.changes counts for it
+	turn   turn            // of a proposed write
 	alone  bool            // of a write: the client had all earlier replies when it was submitted
 	stale  int             // of a write: how often it has come back
 	reply  *sdk.Message    // when decided

@@ -71,9 +71,12 @@ func (r *rejudger) run(life context.Context) {
 // full, and Apply would return the write. Apply checks every verdict.
 func (r *rejudger) judgeOne(life context.Context, record []byte, who []sdk.Identity) {
 	t := decode(record)
+	r.s.gate.Pace(life, &t.Op)
+	held := turn(r.s.gate.AwaitTurn(life, who, &t.Op))
+	defer held.end(false)
 	verdict := r.judgeAside(life, who, &t.Op)
 	for {
-		room := r.actOnVerdict(record, &t.Op, &verdict)
+		room := r.actOnVerdict(record, &t.Op, &verdict, &held)
 		if room == nil {
 			return
 		}
@@ -86,7 +89,6 @@ func (r *rejudger) judgeOne(life context.Context, record []byte, who []sdk.Ident
 }
 
 func (r *rejudger) judgeAside(life context.Context, who []sdk.Identity, op *sdk.Op) Verdict {
-	r.s.gate.Pace(life, op)
 	timeout := asideTime
 	if op.Kind == sdk.OpReconfig {
 		timeout = reconfigTime
@@ -104,7 +106,7 @@ func (r *rejudger) judgeAside(life context.Context, who []sdk.Identity, op *sdk.
 //   - The verdict has the reply, or the write has come back too often: the write is answered.
 //   - The write is admitted: it is proposed. If the log is full, actOnVerdict changes nothing, and returns a channel that
 //     is closed when there is room.
-func (r *rejudger) actOnVerdict(record []byte, op *sdk.Op, verdict *Verdict) (room <-chan struct{}) {
+func (r *rejudger) actOnVerdict(record []byte, op *sdk.Op, verdict *Verdict, held *turn) (room <-chan struct{}) {
 	r.s.core.RLock()
 	defer r.s.core.RUnlock()
 	r.s.mu.Lock()
@@ -128,7 +130,7 @@ func (r *rejudger) actOnVerdict(record []byte, op *sdk.Op, verdict *Verdict) (ro
 	case len(verdict.Guards) > 0 && p.stale >= maxStale:
 		r.s.decide(p, sdk.Message{Code: sdk.CodeOperationTimeout}, Elapsed())
 	default:
-		room, _ = r.s.propose(p, verdict, op, nil) // a failure has ended the session, which is how its client learns
+		room, _ = r.s.propose(p, verdict, op, nil, held) // a failure has ended the session, which is how its client learns
 		if room != nil {
 			p.record = record // by which it is known
 		}

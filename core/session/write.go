@@ -18,16 +18,21 @@ func (s *Served) submitWrite(ctx context.Context, cookie uint64, op *sdk.Op) err
 	s.mu.Unlock()
 	write := pending{cookie: cookie, kind: op.Kind, who: who, state: unjudged, came: Elapsed()}
 	var verdict Verdict
+	var held turn // until the write is proposed
+	defer held.end(false)
+	aside := behindUnjudged
 	switch {
 	case !txn.Carries(op): // it cannot have been read right
 		verdict.Refusal = &sdk.Rejection{Op: -1, Code: sdk.CodeMarshallingError}
 	case s.core.JudgeLater(op):
 		verdict.Early = true
 	case !behindUnjudged:
-		verdict = s.gate.JudgeEagerly(ctx, who, op, beforeNew{s})
+		if held, aside = s.gate.TryTurn(who, op); !aside { // or it waits beside the connection, so that pings are answered
+			verdict = s.gate.JudgeEagerly(ctx, who, op, beforeNew{s})
+		}
 	}
 	for {
-		room, err := s.enter(&write, behindUnjudged || verdict.Early, &verdict, op)
+		room, err := s.enter(&write, aside || verdict.Early, &verdict, op, &held)
 		if room == nil {
 			return err
 		}
@@ -40,7 +45,7 @@ func (s *Served) submitWrite(ctx context.Context, cookie uint64, op *sdk.Op) err
 
 // enter adds a write to the queue, and answers or proposes it. If the log is full, enter undoes everything and returns a
 // channel that is closed when there is room.
-func (s *Served) enter(write *pending, aside bool, verdict *Verdict, op *sdk.Op) (room <-chan struct{}, err error) {
+func (s *Served) enter(write *pending, aside bool, verdict *Verdict, op *sdk.Op, held *turn) (room <-chan struct{}, err error) {
 	if verdict.Refusal != nil { // it may be answered at once; others are taken while writes are applied
 		s.core.RLock()
 		defer s.core.RUnlock()
@@ -64,7 +69,7 @@ func (s *Served) enter(write *pending, aside bool, verdict *Verdict, op *sdk.Op)
 	case s.waiting.count(unjudged) > 1:
 		s.encode(p, verdict, op, p.record) // it must not overtake those that are judged anew
 	default:
-		if room, err = s.propose(p, verdict, op, p.record); room != nil {
+		if room, err = s.propose(p, verdict, op, p.record, held); room != nil {
 			*write = s.waiting.unpush()
 			s.unanswered--
 		}
@@ -106,8 +111,9 @@ func (s *Served) encode(p *pending, verdict *Verdict, op *sdk.Op, spare []byte) 
 
 // propose gives an admitted write its number and passes it to the log. The number is that of the next write to be applied,
 // plus the number of writes in the log's hands. If the log is full, propose returns a channel that is closed when there is
-// room. If the log fails, for example because there is no leader, the session ends. The caller holds mu.
-func (s *Served) propose(p *pending, verdict *Verdict, op *sdk.Op, spare []byte) (room <-chan struct{}, err error) {
+// room. If the log fails, for example because there is no leader, the session ends. A proposed write takes over the
+// held turn. The caller holds mu.
+func (s *Served) propose(p *pending, verdict *Verdict, op *sdk.Op, spare []byte, held *turn) (room <-chan struct{}, err error) {
 	p.seq = s.nextSeq + uint64(s.waiting.count(proposed))
 	s.encode(p, verdict, op, spare)
 	switch room, err = s.core.Propose(p.record); {
@@ -115,7 +121,7 @@ func (s *Served) propose(p *pending, verdict *Verdict, op *sdk.Op, spare []byte)
 		s.end(fmt.Errorf("%w: %w", sdk.ErrSessionClosed, err))
 		return nil, s.err
 	case room == nil:
-		p.sent = s.timer.stamp()
+		p.sent, p.turn = s.timer.stamp(), held.take()
 		s.waiting.set(p, proposed)
 		s.waiting.changes.add(p, op)
 		s.plantedEarlyAnswer(p)

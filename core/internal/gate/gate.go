@@ -5,17 +5,19 @@
 //
 //  1. Identity (login.go): a password or a token logs in to an account, and the names of a client have a largest size.
 //  2. Rate and share (session.go, share.go): a write waits while its session is too fast, or has more than its share of the
-//     writes in flight. Any request waits while its session holds too much memory.
+//     writes in flight. While spaces compete, it waits for a turn of its space instead (turns.go, spaceshare.go).
+//     Any request waits while its session holds too much memory.
 //  3. Checks and validators (judge.go): a write is refused, or admitted to the log.
 //  4. Audit (judge.go): a refused write gets its line here. Apply decides about all others, and reports them.
-//  5. Counts (stats.go): the latency of each request, and each limit that a client meets, by frontend.
+//  5. Counts (stats.go): the latency of each request, and each limit that a client meets, by frontend. The writes of
+//     each space are counted too (spaceuse.go).
 //
 // All the while, the memory that the client makes the server hold counts against one budget (client.go, sdk/budget).
 //
 // # Goroutines
 //
-// Gate.Run has two: one disconnects the clients that the budget gives up, and one keeps the share up to date. They end with
-// its context.
+// Gate.Run has three: one disconnects the clients that the budget gives up, and two keep the shares up to date. They end
+// with its context.
 package gate
 
 import (
@@ -42,6 +44,8 @@ type Config struct {
 
 	Budget       *budget.Budget
 	Share        *Share
+	Spaces       *SpaceShare
+	Use          *SpaceUse
 	Store        *store.Store
 	Logins       *login.Checker
 	Validators   *admit.Door
@@ -70,10 +74,11 @@ type Gate struct {
 // New returns a gate.
 func New(cfg Config) *Gate { return &Gate{cfg: cfg} }
 
-// Run runs the budget and the share until ctx ends.
+// Run runs the budget and the shares until ctx ends.
 func (g *Gate) Run(ctx context.Context) {
 	var share sync.WaitGroup
 	share.Go(func() { g.cfg.Share.run(ctx) })
+	share.Go(func() { g.cfg.Spaces.run(ctx) })
 	g.cfg.Budget.Run(ctx)
 	share.Wait()
 }

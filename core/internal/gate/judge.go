@@ -55,13 +55,15 @@ func (s *Session) Judge(ctx context.Context, _ int64, who []sdk.Identity, op *sd
 // JudgeLater implements session.Writer.
 func (s *Session) JudgeLater(op *sdk.Op) bool {
 	return op.Kind == sdk.OpReconfig || !s.readOnly &&
-		(s.cfg.Validators.Slow(op) || s.cfg.Backpressure.Holds(op) || s.cfg.Contention.Holds(op) || s.validators().Judged(op))
+		(s.cfg.Validators.Slow(op) || s.waitsForReader(op) || s.cfg.Contention.Holds(op) || s.validators().Judged(op))
 }
 
 // Pace waits until a slow reader of the feed has room for a write, and until the write has its turn at a contended node.
 // JudgeLater has moved the write off its connection, so that pings are still answered.
 func (s *Session) Pace(ctx context.Context, op *sdk.Op) {
-	s.cfg.Backpressure.Wait(ctx, op)
+	if s.waitsForReader(op) {
+		s.cfg.Backpressure.Wait(ctx, op)
+	}
 	s.cfg.Contention.Wait(ctx, s.id, op)
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -35,6 +36,8 @@ type Session struct {
 	end      func(why error)
 
 	nextWrite time.Time    // by the rate limit; only the goroutine that submits uses it
+	throttled atomic.Bool  // its last write had to wait for a turn of its space
+	releases  atomic.Int32 // of locks, in flight without a turn
 	watches   *budget.Hold // the lock of the watch table guards it
 
 	// The lock of the session guards the rest.
@@ -124,7 +127,8 @@ func (s *Session) Holds(work, inLog, replies int) {
 // always may, so it waits only for its own operations and its own client.
 func (s *Session) HasRoom(op *sdk.Op, held, inLog int) bool {
 	info := op.Kind.Info()
-	room := (held < scarceBytes || !s.cfg.Budget.UsedUp()) && (!info.Writes || info.KeepsAlive || s.HasShare(inLog))
+	room := (held < scarceBytes || !s.cfg.Budget.UsedUp()) &&
+		(!info.Writes || info.KeepsAlive || s.HasShare(inLog) && !s.hasBacklog(held-inLog))
 	if !room && !s.slowed {
 		s.client.frontend.limited[tooFast].Add(1)
 	}
@@ -132,8 +136,11 @@ func (s *Session) HasRoom(op *sdk.Op, held, inLog int) bool {
 	return room
 }
 
-// HasShare reports whether a session with so many bytes in the log may add a write.
-func (s *Session) HasShare(inLog int) bool { return inLog < minShare || s.cfg.Share.allows(inLog) }
+// HasShare reports whether a session with so many bytes in the log may add a write. While spaces compete, their turns
+// decide instead: a share for each session would favour the space that has most of them.
+func (s *Session) HasShare(inLog int) bool {
+	return inLog < minShare || s.cfg.Spaces.active.Load() || s.cfg.Share.allows(inLog)
+}
 
 // Waits reports whether the session's frontend waits for the budget, and so cannot hear the client.
 func (s *Session) Waits() bool { return s.client.waiting.Load() > 0 }
