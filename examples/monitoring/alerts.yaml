@@ -220,3 +220,10 @@ groups:
         annotations:
           summary: "The validator {{ $labels.validator }} judges no writes: its setting on_error decides"
           action: "Read the reason with 'grove validator status {{ $labels.validator }}', and install a module that works"
+      - alert: GroveSpaceNearQuota
+        expr: max by (job, space) (grove_space_nodes / (grove_space_max_nodes > 0)) > 0.9 or max by (job, space) (grove_space_bytes / (grove_space_max_bytes > 0)) > 0.9
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The space {{ $labels.space }} uses more than 90 % of its quota"
+          action: "See its use with 'grove space show {{ $labels.space }}'. Delete nodes, or raise the quota with 'grove space set'"

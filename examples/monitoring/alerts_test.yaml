@@ -291,3 +291,30 @@ tests:
             exp_annotations:
               summary: "b:9180 cannot repair the damage in its data folder"
               action: "'grove doctor' names the file. Save a backup, and see 'grove manual integrity'"
+  - name: one space is near its quota of bytes, one near that of nodes, and one has no quota
+    interval: 1m
+    input_series:
+      - {series: 'grove_space_nodes{job="grove", instance="a:9180", space="a"}', values: 10x10}
+      - {series: 'grove_space_max_nodes{job="grove", instance="a:9180", space="a"}', values: 100x10}
+      - {series: 'grove_space_bytes{job="grove", instance="a:9180", space="a"}', values: 95x10}
+      - {series: 'grove_space_max_bytes{job="grove", instance="a:9180", space="a"}', values: 100x10}
+      - {series: 'grove_space_nodes{job="grove", instance="a:9180", space="b"}', values: 91x10}
+      - {series: 'grove_space_max_nodes{job="grove", instance="a:9180", space="b"}', values: 100x10}
+      - {series: 'grove_space_bytes{job="grove", instance="a:9180", space="b"}', values: 500x10}
+      - {series: 'grove_space_max_bytes{job="grove", instance="a:9180", space="b"}', values: 0x10}
+      - {series: 'grove_space_nodes{job="grove", instance="a:9180", space="c"}', values: 500x10}
+      - {series: 'grove_space_max_nodes{job="grove", instance="a:9180", space="c"}', values: 0x10}
+      - {series: 'grove_space_bytes{job="grove", instance="a:9180", space="c"}', values: 500x10}
+      - {series: 'grove_space_max_bytes{job="grove", instance="a:9180", space="c"}', values: 0x10}
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: GroveSpaceNearQuota
+        exp_alerts:
+          - exp_labels: {severity: warning, job: grove, space: a}
+            exp_annotations:
+              summary: "The space a uses more than 90 % of its quota"
+              action: "See its use with 'grove space show a'. Delete nodes, or raise the quota with 'grove space set'"
+          - exp_labels: {severity: warning, job: grove, space: b}
+            exp_annotations:
+              summary: "The space b uses more than 90 % of its quota"
+              action: "See its use with 'grove space show b'. Delete nodes, or raise the quota with 'grove space set'"

@@ -94,7 +94,7 @@ var settings = []setting{
 		into(func(c *Config) *int { return &c.Session.MaxUnanswered }, parse.UpTo(session.MaxWindow))},
 	{"session.max_write_rate", "0", "writes a second of a session, beyond which they wait; 0: no limit",
 		into(func(c *Config) *int { return &c.Session.MaxWriteRate }, parse.Number)},
-	{"session.shared_write_rate", "16000", "pipelined writes a second while other clients wait for single ones; 0: no limit",
+	{"session.shared_write_rate", "16000", "writes a second of pipelines beside single writes, and of spaces that compete; 0: no limit",
 		into(func(c *Config) *int { return &c.Session.SharedWriteRate }, parse.Number)},
 	{"session.max_watches", "1048576", "watches that a session can have",
 		into(func(c *Config) *int { return &c.Session.MaxWatches }, parse.UpTo(1<<30))},

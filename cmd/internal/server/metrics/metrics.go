@@ -31,7 +31,7 @@ func New() *Metrics {
 
 // Observe registers the metrics that are read from the running server at each scrape. It must be called only once.
 func (m *Metrics) Observe(node *core.Node, memory *memlimit.Watcher, commands zookeeper.AdminServer) {
-	m.Registry.MustRegister(coreCollector{node}, gateCollector{node}, mntrCollector{commands, node})
+	m.Registry.MustRegister(coreCollector{node}, gateCollector{node}, spaceCollector{node}, mntrCollector{commands, node})
 	m.Registry.MustRegister(memoryMetrics(node, memory)...)
 }
 
