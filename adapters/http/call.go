@@ -100,8 +100,8 @@ func (c *call) syncOnce() error {
 	return err
 }
 
-// refused returns why a write failed, if a validator has refused it, or the server for its feature level or for lack of disk
-// space or memory.
+// refused returns why an operation failed, if a validator has refused it, or the server: for a missing right, a quota, its
+// feature level, or lack of disk space or memory.
 func (c *call) refused(m *sdk.Message) error {
 	if m.Code == sdk.CodeUnimplemented || slices.ContainsFunc(m.Result.Multi, func(r sdk.OpResult) bool { return r.Code == sdk.CodeUnimplemented }) {
 		return errLevel
@@ -120,8 +120,17 @@ func (c *call) refused(m *sdk.Message) error {
 		return errTooLarge(r.Reason)
 	}
 	o, message := outcomes[r.Code], r.Path+": refused by the validator "+cmp.Or(r.Validator, path.Base(r.Path))+": "+r.Reason
+	ownCheck := r.Validator == "" && (r.Code == sdk.CodeNoAuth || r.Code == sdk.CodeQuotaExceeded)
+	if ownCheck {
+		if message = answered(r.Code, r.Path).Error(); r.Reason != r.Code.Error() {
+			message += ": " + r.Reason
+		}
+	}
 	if m.Kind == sdk.OpMulti {
 		message = fmt.Sprintf("ops[%d]: %s; nothing was changed", r.Op, message)
+	}
+	if ownCheck { // clients take the key refusal for a validator's
+		return &failure{o.status, o.name, message}
 	}
 	return refusal{&failure{o.status, o.name, message}, r}
 }
@@ -136,10 +145,26 @@ func (c *call) identities() (who []sdk.Identity, err error) {
 	return who, err
 }
 
-// isSuper reports whether the caller passes every check.
-func (c *call) isSuper() (bool, error) {
-	who, err := c.identities()
-	return sdk.IsSuper(who), err
+// proved returns the identities with which the caller reads without its session. They include the credential of a linked
+// certificate, so a feed ends with the link.
+func (c *call) proved() (who []sdk.Identity, err error) {
+	err = c.as(func(s *caller) error {
+		m, err := s.ask(c.ctx, &sdk.Op{Kind: sdk.OpWhoAmI})
+		who = withCredentials(s.proved, m.Result.Who)
+		return err
+	})
+	return who, err
+}
+
+// withCredentials returns a copy of who that also has the credentials among other identities. whoAmI does not mask these.
+func withCredentials(who, others []sdk.Identity) []sdk.Identity {
+	who = slices.Clone(who)
+	for _, id := range others {
+		if id.Scheme == sdk.SchemeCredential && !slices.Contains(who, id) {
+			who = append(who, id)
+		}
+	}
+	return who
 }
 
 // mayLearn reports whether the caller may know of a private node: it can read the node, or the node is gone and it can list

@@ -92,7 +92,7 @@ func (c *caller) start(host sdk.Host, client sdk.Client) error {
 		m, err = c.ask(ctx, &sdk.Op{Kind: sdk.OpAuth, Scheme: sdk.SchemeDigest, Data: []byte(p.user + ":" + p.password)})
 		c.proved = slices.Concat(p.who, m.Result.Who)
 	}
-	if err == nil && p.confirm != nil {
+	if err == nil {
 		err = p.confirm(ctx)
 	}
 	if err != nil {

@@ -57,11 +57,14 @@ type Config struct {
 	Logins  sdk.LoginGuard // logs, counts and slows down failed logins
 
 	MaxData       int  // largest sdk.Op.Size of a write, if the host allows more; wire.DefaultFrameLimit
-	ShowAddresses bool // show the addresses of clients to every caller; otherwise only to super
+	ShowAddresses bool // show the addresses of clients to every caller; otherwise only with the right sessions
 
 	// Validators returns a list of rules, shown as JSON. Only super may see writes and data in it.
 	Validators func(super bool) any
-	Denials    func() []sdk.Denial // refused writes, the newest last
+	// ValidatorsFor is used instead of Validators: it lists the rules that a caller with these identities may see. Only a
+	// trusted one, who has the right rules, may see writes and data. The identities of a superuser include sdk.Super.
+	ValidatorsFor func(who []sdk.Identity, trusted bool) any
+	Denials       func() []sdk.Denial // refused writes, the newest last
 	// ClusterDenials is used instead of Denials: it lists those of all members, with the reasons that a caller may see. The
 	// caller has these identities, and that of the scheme digest for the user and the password, which may be empty.
 	ClusterDenials func(ctx context.Context, who []sdk.Identity, user, password string) sdk.ClusterDenials
@@ -69,7 +72,7 @@ type Config struct {
 	Subtrees  Subtrees             // nil: no export, import and copy
 	Rules     Rules                // nil: rules can only be listed
 	Counters  func() Counters      // what this server has done since its start
-	Frontends func(super bool) any // lists the plugin processes, shown as JSON; only super may see their messages
+	Frontends func(super bool) any // lists the plugin processes, shown as JSON; super says that the caller has the right members
 
 	Providers func() []Provider // that the console offers for logins; nil: none
 
@@ -89,6 +92,9 @@ func (c Config) withDefaults() Config {
 	}
 	if c.Validators == nil {
 		c.Validators = func(bool) any { return []any{} }
+	}
+	if all := c.Validators; c.ValidatorsFor == nil {
+		c.ValidatorsFor = func(who []sdk.Identity, _ bool) any { return all(sdk.IsSuper(who)) }
 	}
 	if c.Counters == nil {
 		c.Counters = func() Counters { return Counters{} }

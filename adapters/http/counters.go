@@ -1,6 +1,9 @@
 package http
 
-import "github.com/grove-coordination/grove/sdk"
+import (
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
+)
 
 // Counters are what a server has done since its start. A client computes rates from two of them with the same Started.
 type Counters struct {
@@ -28,6 +31,6 @@ func (h members) getFrontends(c *call) (any, error) {
 	if _, err := c.do(sdk.Op{Kind: sdk.OpGetData, Path: membersPath}); err != nil {
 		return nil, err
 	}
-	super, err := c.isSuper()
-	return map[string]any{"frontends": h.frontends(super)}, err
+	trusted, err := hasRight(c, access.RightMembers)
+	return map[string]any{"frontends": h.frontends(trusted)}, err
 }

@@ -2,8 +2,10 @@ package http
 
 import (
 	"context"
+	"slices"
 
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
 )
 
 // Doctor examines the cluster. Many goroutines call it at once, and every open console does so every few seconds, so it
@@ -60,7 +62,7 @@ func (h members) audience(c *call) (Audience, error) {
 	super := false
 	_, err := c.do(sdk.Op{Kind: sdk.OpGetData, Path: membersPath})
 	if err == nil {
-		super, err = c.isSuper()
+		super, err = mayLearnAll(c)
 	}
 	switch {
 	case err != nil && h.serving(c):
@@ -71,6 +73,16 @@ func (h members) audience(c *call) (Audience, error) {
 		return Superuser, nil
 	}
 	return Reader, nil
+}
+
+// mayLearnAll reports whether the caller may read the messages of frontends and validators, which can quote any space.
+func mayLearnAll(c *call) (bool, error) {
+	me, err := standingOf(c)
+	if err != nil || !slices.Contains(me.Rights, access.RightMembers) || !slices.Contains(me.Rights, access.RightRules) {
+		return false, err
+	}
+	view, err := viewOf(c)
+	return !view.partial, err
 }
 
 func (h members) serving(c *call) bool {

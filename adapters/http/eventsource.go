@@ -43,7 +43,7 @@ func isEventSource(r *http.Request) bool {
 	return sendsEvents(r.URL.Path) && strings.Contains(strings.Join(r.Header.Values("Accept"), ","), "text/event-stream")
 }
 
-// askToReconnect reports a temporary failure to an EventSource. Such a client gives up after any status but 200, and
+// askToReconnect reports a failure to an EventSource. Such a client gives up after any status but 200, and
 // connects again when a stream ends. So the answer is a stream with one event.
 //
 // The event repeats the client's id, because some clients forget their place after an event without an id.

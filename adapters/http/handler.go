@@ -37,7 +37,7 @@ func newRouter(cfg *Config, log *slog.Logger, host sdk.Host, serving, stopping c
 			nodes{}.routes(), watches{host, snapshots}.routes(), locks{sessions}.routes(), histories{}.routes(),
 			subtrees{cfg.Subtrees}.routes(), sessions.routes(), logins.routes(),
 			users{places.New(1)}.routes(), roles{}.routes(), tokens{}.routes(), spaces{}.routes(),
-			rules{cfg.Validators, cfg.ClusterDenials, cfg.Rules}.routes(),
+			rules{cfg.ValidatorsFor, cfg.ClusterDenials, cfg.Rules}.routes(),
 			members{host, cfg.Doctor, cfg.Counters, cfg.Frontends}.routes(), []route{{"GET /v1/openapi.json", "*", plain, describe}},
 		),
 		places: map[class]*places.Pool{

@@ -38,7 +38,7 @@ type queue struct {
 // lockList is the answer with all locks.
 type lockList struct {
 	Locks    []queue `json:"locks"`
-	Complete bool    `json:"complete"` // false if the caller may not see some locks or leases, or a limit is reached
+	Complete bool    `json:"complete"` // false if ACLs hide some locks or leases, or a limit is reached
 }
 
 // getLocks answers with the nodes below which sessions or leases have numbered nodes.
@@ -57,9 +57,13 @@ func (l locks) getLocks(c *call) (any, error) {
 	for i := range sessions {
 		owned = append(owned, sessions[i].Ephemerals...)
 	}
+	view, err := viewOf(c)
+	if err != nil {
+		return nil, err
+	}
 	parents := make(map[string]bool)
 	for _, path := range owned {
-		if parent, name := sdk.SplitPath(path); lock.MayContend(name) {
+		if parent, name := sdk.SplitPath(path); lock.MayContend(name) && !view.hides(path) {
 			parents[cmp.Or(parent, "/")] = true
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/http/internal/lock"
@@ -49,12 +50,19 @@ func (s lockSession) Do(ctx context.Context, op sdk.Op) (sdk.Message, error) {
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
 	m, err := s.caller.do(ctx, &op)
+	if i := slices.IndexFunc(m.Result.Multi, isForbidden); i >= 0 && op.Kind == sdk.OpMultiRead {
+		if alone, _ := s.caller.do(ctx, &op.Ops[i]); alone.Code == sdk.CodeNoAuth { // only a single read names the missing right
+			m = alone
+		}
+	}
 	if err != nil {
 		return m, err
 	}
 	m.Kind = 0 // the caller has sent no multi, so an error must not name a place in one
 	return m, s.call.refused(&m)
 }
+
+func isForbidden(r sdk.OpResult) bool { return r.Code == sdk.CodeNoAuth }
 
 // Notify implements lock.Session.
 func (s lockSession) Notify(path string, wake func()) (stop func()) {
@@ -143,7 +151,9 @@ func (l locks) acquire(c *call, body *campaign) (any, error) {
 	defer cancel()
 	request, answer := lock.NewRequest(who, data, wait), held{Path: who.Path, Lease: leaseID(who.Lease)}
 	err = onLock(c.until(ctx), who, func(s lock.Session) (err error) {
-		answer.Node, answer.Token, err = request.Acquire(ctx, s)
+		if answer.Node, answer.Token, err = request.Acquire(ctx, s); errors.Is(err, errLoginChanged) {
+			return errNotSent // a repeated request never queues twice
+		}
 		return err
 	})
 	if lasting.Err() != nil { // the caller has gone, or the server stops

@@ -38,9 +38,16 @@ type proof struct {
 	digest         bool // the next two are set. A login to an account has no digest, which would put a fast hash into the log
 	user, password string
 
-	// confirm checks the password of a user of the configuration again, and is nil for other logins. The host ends only the
-	// sessions and feeds that are open at a reload, so call confirm after opening one.
-	confirm func(context.Context) error
+	holds func(context.Context) bool // checks the password of a user of the configuration again; nil for other logins
+}
+
+// confirm returns errRevoked if a reload or a new account has ended the login of a user of the configuration. The host ends
+// only the sessions, feeds and snapshots that are open at that moment, so call confirm after opening one.
+func (p *proof) confirm(ctx context.Context) error {
+	if p.holds != nil && !p.holds(ctx) {
+		return errRevoked
+	}
+	return nil
 }
 
 // logins finds out who has sent a request. Config describes the fields after salt.
@@ -140,11 +147,9 @@ func (g *logins) acceptPassword(c *call, user, password string) {
 	if len(known) == 0 {
 		return
 	}
-	c.proof.confirm = func(ctx context.Context) error {
-		if _, err := g.ask(ctx, address, user, password); !errors.Is(err, sdk.ErrNoAccount) || !slices.Equal(g.login(user, password), known) {
-			return errRevoked // a new account also hides the user
-		}
-		return nil
+	c.proof.holds = func(ctx context.Context) bool {
+		_, err := g.ask(ctx, address, user, password)
+		return errors.Is(err, sdk.ErrNoAccount) && slices.Equal(g.login(user, password), known)
 	}
 }
 
@@ -158,8 +163,13 @@ func (g *logins) admit(c *call) error {
 		return nil
 	}
 	if c.login.subject != "" && slices.Contains(g.require, sdk.SchemeSASL) { // only a session learns of a link to an account
-		if who, err := c.identities(); err != nil || credentialIn(who) != "" {
+		who, err := c.identities()
+		if err != nil {
 			return err
+		}
+		if c.login.credential = credentialIn(who); c.login.credential != "" { // a request that lasts then ends with the link
+			c.proof.who = withCredentials(c.proof.who, who)
+			return nil
 		}
 	}
 	return &failure{http.StatusUnauthorized, "AuthRequired", "this server serves only callers that prove an identity of the scheme " +

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
 )
 
 // rulesRoot is the node whose children are the rules of validators.
@@ -13,7 +14,7 @@ const rulesRoot = sdk.GroveRoot + "/validators"
 
 // rules lists, tries and writes the rules of validators. Config describes the first three fields.
 type rules struct {
-	list    func(super bool) any
+	list    func(who []sdk.Identity, trusted bool) any
 	denials func(ctx context.Context, who []sdk.Identity, user, password string) sdk.ClusterDenials
 	work    Rules
 }
@@ -34,11 +35,18 @@ func (h rules) getValidators(c *call) (any, error) {
 	if err != nil && explained(err).name != "NoNode" {
 		return nil, err
 	}
-	super, err := c.isSuper()
+	me, err := standingOf(c)
 	if err != nil {
 		return nil, err
 	}
-	return map[string]any{"validators": h.list(super)}, nil
+	who, err := c.proved()
+	if err != nil {
+		return nil, err
+	}
+	if me.Admin {
+		who = append(who, sdk.Super)
+	}
+	return map[string]any{"validators": h.list(who, slices.Contains(me.Rights, access.RightRules))}, nil
 }
 
 // denial is a write that a validator has refused.
@@ -50,14 +58,14 @@ type denial struct {
 	Reason    string   `json:"reason"`
 	Member    string   `json:"member,omitempty"`
 	Frontend  string   `json:"frontend,omitempty"`
-	Session   string   `json:"session,omitempty"` // only for super, like the next one
+	Session   string   `json:"session,omitempty"` // only with the right rules, like the next one
 	Who       []string `json:"who,omitempty"`
 }
 
 // getDenials answers with the last refused writes, the newest first. The reason can quote data, so a caller sees those to
 // nodes that it can read.
 func (h rules) getDenials(c *call) (any, error) {
-	super, err := c.isSuper()
+	me, err := standingOf(c)
 	if err != nil {
 		return nil, err
 	}
@@ -74,11 +82,11 @@ func (h rules) getDenials(c *call) (any, error) {
 			}
 			may[d.Path] = allowed
 		}
-		if !allowed && !super {
+		if !allowed && !me.Admin {
 			continue
 		}
 		shown := denial{Time: d.Time, Validator: d.Validator, Path: d.Path, Op: d.Op, Reason: d.Reason, Member: d.Member, Frontend: d.Frontend}
-		if super {
+		if slices.Contains(me.Rights, access.RightRules) {
 			shown.Session, shown.Who = sessionID(d.Session), names(d.Who)
 		}
 		list = append(list, shown)

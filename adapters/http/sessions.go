@@ -21,7 +21,7 @@ const (
 // sessions lists the sessions of the cluster and their watches, and ends a session.
 type sessions struct {
 	host          sdk.Host
-	showAddresses bool         // to every caller; otherwise only to super
+	showAddresses bool         // to every caller; otherwise only with the right sessions
 	listing       *places.Pool // the request that lists sessions has the only place
 }
 
@@ -63,7 +63,14 @@ func (h *sessions) getSessions(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	all = all[first(all, after):]
+	seer, err := h.newSeer(c)
+	if err != nil {
+		return nil, err
+	}
+	if locator, ok := h.host.(sdk.Locator); ok {
+		seer.clients = locator.Clients(c.ctx)
+	}
+	all = slices.DeleteFunc(all[first(all, after):], func(s sdk.SessionState) bool { return seer.hides(&s) })
 	page := struct {
 		Sessions []session `json:"sessions"`
 		Next     string    `json:"next,omitempty"` // what the next request has as after; "" after the last page
@@ -71,10 +78,6 @@ func (h *sessions) getSessions(c *call) (any, error) {
 	if len(all) > int(limit) {
 		all = all[:limit]
 		page.Next = sessionID(all[limit-1].ID)
-	}
-	seer, err := h.newSeer(c)
-	if locator, ok := h.host.(sdk.Locator); ok && err == nil {
-		seer.clients = locator.Clients(c.ctx)
 	}
 	for i := range all {
 		if err == nil {
@@ -125,81 +128,6 @@ func parseID(text string) (int64, error) {
 	return int64(id), nil
 }
 
-// seer shows sessions as far as a caller may know of them.
-type seer struct {
-	call          *call
-	showAddresses bool
-	super         bool
-	own           int64
-	lists         map[string]bool // parents whose children the caller may list
-
-	clients map[int64]sdk.ClientState // by session
-}
-
-func (h *sessions) newSeer(c *call) (*seer, error) {
-	s := &seer{call: c, showAddresses: h.showAddresses, lists: make(map[string]bool)}
-	err := c.as(func(own *caller) error {
-		s.own = own.session.Info().ID
-		return nil
-	})
-	if err == nil {
-		s.super, err = c.isSuper()
-	}
-	return s, err
-}
-
-func (s *seer) show(state *sdk.SessionState) (session, error) {
-	shown := session{
-		ID: sessionID(state.ID), Timeout: state.Timeout.Milliseconds(),
-		EphemeralCount: len(state.Ephemerals), Ephemerals: []string{}, Watches: len(state.Watches),
-	}
-	if !state.Opened.IsZero() {
-		shown.Opened = state.Opened.UnixMilli()
-	}
-	conn, connected := s.clients[state.ID]
-	if connected {
-		shown.Member, shown.Connected = conn.Member, conn.Connected.UnixMilli()
-	}
-	known := s.super || state.ID == s.own
-	for _, id := range conn.Who {
-		switch {
-		case id.Scheme != "ip" && known:
-			shown.Who = append(shown.Who, names([]sdk.Identity{id})...)
-		case id.Scheme == "ip" && (known || s.showAddresses):
-			shown.Address = id.ID
-		}
-	}
-	for _, path := range state.Ephemerals {
-		if len(shown.Ephemerals) == mostEphemerals {
-			break
-		}
-		may, err := s.mayList(path)
-		if err != nil {
-			return shown, err
-		}
-		if may {
-			shown.Ephemerals = append(shown.Ephemerals, path)
-		}
-	}
-	return shown, nil
-}
-
-// mayList reports whether the caller may list the children of a node's parent, and so know of the node.
-func (s *seer) mayList(path string) (bool, error) {
-	parent, _ := sdk.SplitPath(path)
-	may, known := s.lists[parent]
-	if known || s.super {
-		return may || s.super, nil
-	}
-	err := s.call.as(func(own *caller) error {
-		m, err := own.do(s.call.ctx, &sdk.Op{Kind: sdk.OpGetData, Path: parent})
-		may = m.Code == sdk.OK
-		return err
-	})
-	s.lists[parent] = may
-	return may, err
-}
-
 // endSession ends a session, for a caller with the right sessions.
 func (h *sessions) endSession(c *call) (any, error) {
 	id, err := parseID(c.query.Get("id"))
@@ -230,7 +158,7 @@ func endSessionAs(c *call, host sdk.Host, by sdk.Operator, id int64) error {
 	if ender, ok := host.(sdk.OperatorEnder); ok {
 		return ender.EndSessionAs(c.ctx, by, id)
 	}
-	if super, err := c.isSuper(); !super {
+	if who, err := c.identities(); !sdk.IsSuper(who) {
 		return cmp.Or[error](err, sdk.CodeNoAuth)
 	}
 	if ender, ok := host.(sdk.Ender); ok {

@@ -41,12 +41,24 @@ func (h watches) getSnapshot(c *call, path string) (any, error) {
 	ctx, leave := c.lasting()
 	defer leave()
 	snapshot, err := host.SnapshotAs(ctx, proved, path)
-	if err != nil { // too many snapshots are open, or a migration is copying the tree
+	if errors.Is(err, sdk.ErrRevoked) {
+		return nil, err
+	} else if err != nil { // too many snapshots are open, or a migration is copying the tree
 		return nil, errBusy.saying("%v", err)
 	}
 	defer snapshot.Close()
+	if err := c.proof.confirm(ctx); err != nil {
+		return nil, err
+	}
 	c.w.Header().Set("Content-Type", "application/json")
-	if err := sendSnapshot(ctx, snapshot, func(chunk []byte) error { return h.sendChunk(c, chunk) }); err != nil {
+	begun := false
+	err = sendSnapshot(ctx, snapshot, func(chunk []byte) error {
+		begun = true
+		return h.sendChunk(c, chunk)
+	})
+	if !begun && errors.Is(err, sdk.ErrRevoked) {
+		return nil, err
+	} else if err != nil {
 		c.log.Debug("a snapshot was not sent whole", "error", err)
 		panic(http.ErrAbortHandler) // closes the connection, so that the client does not take a part for the whole
 	}

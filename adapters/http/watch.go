@@ -40,6 +40,7 @@ type watching struct {
 	data bool          // the caller wants the data
 	out  []byte        // events that are not sent yet
 
+	begun   bool // the client has the status of the answer
 	partial bool // the client has only a part of an event, so no other can follow
 
 	proved   []sdk.Identity // of the caller
@@ -91,6 +92,12 @@ func (h watches) watch(c *call) (any, error) {
 	c.beginEvents()
 	if err := w.run(newest); err != nil && ctx.Err() == nil {
 		c.log.Debug("a client that watches is gone", "error", err)
+		if errors.Is(err, sdk.ErrRevoked) {
+			err = errRevoked
+		}
+		if err == errRevoked && !w.begun {
+			return nil, err
+		}
 		if f, refused := errors.AsType[*failure](err); refused && !w.partial {
 			c.askToReconnect(f)
 		}
@@ -100,11 +107,10 @@ func (h watches) watch(c *call) (any, error) {
 
 // newest returns the zxid of the last transaction, after all that are committed by now, and the identities of the caller.
 func (h watches) newest(c *call) (zxid int64, proved []sdk.Identity, err error) {
-	if err := c.as(func(s *caller) error {
-		proved = s.proved
-		_, err := s.ask(c.ctx, &sdk.Op{Kind: sdk.OpSync, Path: "/"})
-		return err
-	}); err != nil {
+	if _, err := c.do(sdk.Op{Kind: sdk.OpSync, Path: "/"}); err != nil {
+		return 0, nil, err
+	}
+	if proved, err = c.proved(); err != nil {
 		return 0, nil, err
 	}
 	status, err := h.host.Status(c.ctx)
@@ -112,12 +118,21 @@ func (h watches) newest(c *call) (zxid int64, proved []sdk.Identity, err error) 
 }
 
 // open returns the feed of the caller.
-func (w *watching) open() (sdk.Feed, error) {
+func (w *watching) open() (feed sdk.Feed, err error) {
 	if host, ok := w.host.(sdk.IdentityReader); ok {
 		w.filtered = true
-		return host.FollowAs(w.ctx, w.proved, w.want)
+		feed, err = host.FollowAs(w.ctx, w.proved, w.want)
+	} else {
+		feed, err = w.host.Follow(w.ctx, w.want)
 	}
-	return w.host.Follow(w.ctx, w.want)
+	if err != nil {
+		return nil, err
+	}
+	if err := w.call.proof.confirm(w.ctx); err != nil {
+		feed.Close()
+		return nil, err
+	}
+	return feed, nil
 }
 
 // run sends where the events begin, and then the events.
@@ -180,6 +195,12 @@ func (w *watching) follow(feed sdk.Feed) error {
 			return w.afterGap(status.Zxid)
 		case w.ctx.Err() != nil:
 			return w.ctx.Err()
+		case errors.Is(err, sdk.ErrRevoked) && credentialIn(w.proved) == "": // a reload may have changed only the superusers
+			next, err := w.open()
+			if err != nil {
+				return err
+			}
+			return w.follow(next)
 		case err != nil && !errors.Is(err, context.DeadlineExceeded):
 			return err
 		}
@@ -264,7 +285,7 @@ func (w *watching) sendChanges(t *sdk.Transaction) (sent bool, err error) {
 // flush sends what is collected.
 func (w *watching) flush() error {
 	out := w.out
-	w.out = nil
+	w.out, w.begun = nil, true
 	err := w.call.writeEvents(out)
 	if len(out) > 0 {
 		w.partial = !bytes.HasSuffix(out, []byte("\n\n")) || w.partial && err != nil

@@ -56,6 +56,9 @@ func (a *api) events(address string, last string) *stream {
 	if a.user != "" {
 		request.SetBasicAuth(a.user, a.password)
 	}
+	if token := a.header.Get("Authorization"); token != "" {
+		request.Header.Set("Authorization", token)
+	}
 	if last != "" {
 		request.Header.Set("Last-Event-ID", last)
 	}

@@ -29,10 +29,16 @@ func (h *sessions) getWatches(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	seer, err := h.newSeer(c)
+	if err != nil {
+		return nil, err
+	}
 	var all []watched
 	for i := range sessions {
 		for _, w := range sessions[i].Watches {
-			all = append(all, watched{w.Path, watchTypes[w.Type], sessionID(sessions[i].ID)})
+			if !seer.view.hides(w.Path) {
+				all = append(all, watched{w.Path, watchTypes[w.Type], sessionID(sessions[i].ID)})
+			}
 		}
 	}
 	slices.SortFunc(all, func(a, b watched) int { return cmp.Or(cmp.Compare(a.Path, b.Path), cmp.Compare(a.Session, b.Session)) })
@@ -40,19 +46,13 @@ func (h *sessions) getWatches(c *call) (any, error) {
 		Total   int       `json:"total"`
 		Watches []watched `json:"watches"`
 	}{len(all), []watched{}}
-	seer, err := h.newSeer(c)
-	if err != nil {
-		return nil, err
-	}
 	for _, w := range all {
-		if len(answer.Watches) == mostWatches || len(seer.lists) == mostParents {
+		if len(answer.Watches) == mostWatches || len(seer.answers) >= mostParents {
 			break
 		}
-		may := w.Path == "/"
-		if !may {
-			if may, err = seer.mayList(w.Path); err != nil {
-				return nil, err
-			}
+		may, err := seer.mayList(w.Path)
+		if err != nil {
+			return nil, err
 		}
 		if may {
 			answer.Watches = append(answer.Watches, w)

@@ -32,7 +32,7 @@ func (f *frontends) addHTTP(cfg *config.Config, opts frontendOptions) {
 
 		WrongPassword: opts.credentials.WrongPassword,
 		ShowAddresses: zookeeper.Config{Words: cfg.ZooKeeper.Words, Require: cfg.ZooKeeper.Require}.Answers("cons"),
-		Validators:    func(super bool) any { return visibleRules(opts.node.Rules(), super) },
+		ValidatorsFor: func(who []sdk.Identity, trusted bool) any { return visibleRules(opts.node.RulesFor(who), trusted) },
 		ClusterDenials: func(ctx context.Context, who []sdk.Identity, user, password string) sdk.ClusterDenials {
 			return opts.node.ClusterDenials(ctx, opts.credentials.WithLogin(who, user, password))
 		},
@@ -60,25 +60,25 @@ func (f *frontends) addHTTP(cfg *config.Config, opts frontendOptions) {
 	}
 }
 
-// visibleRules returns a copy of rules. Only a superuser gets the last denial and the last fault, which can quote paths and
-// data.
-func visibleRules(rules []admit.RuleStatus, super bool) []admit.RuleStatus {
+// visibleRules returns a copy of rules. Only a trusted caller gets the last denial and the last fault, which can quote paths
+// and data.
+func visibleRules(rules []admit.RuleStatus, trusted bool) []admit.RuleStatus {
 	visible := append([]admit.RuleStatus{}, rules...)
 	for i := range visible {
-		if !super {
+		if !trusted {
 			visible[i].LastDenial, visible[i].LastFault = nil, ""
 		}
 	}
 	return visible
 }
 
-// visibleFrontends returns a copy of states. Only a superuser gets the messages, which can quote paths and passwords.
+// visibleFrontends returns a copy of states. Only an operator gets the messages, which can quote paths and passwords.
 func visibleFrontends(states []plugins.State, super bool) []plugins.State {
 	visible := append([]plugins.State{}, states...)
 	for i := range visible {
 		for _, text := range []*string{&visible[i].LastError, &visible[i].Warning} {
 			if !super && *text != "" {
-				*text = "only a superuser can see the message"
+				*text = "only a user with the right members can see the message"
 			}
 		}
 	}

@@ -1,0 +1,58 @@
+package http
+
+import (
+	"slices"
+
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
+)
+
+// view says which subtrees the roles of a caller and the limit of its token let it read. A route needs it for the paths that
+// it gets without the caller's session. ACLs may allow less.
+type view struct {
+	readable map[string]bool // by the root of a subtree; the nearest one decides
+	partial  bool            // the caller may not read some subtree
+}
+
+// viewOf returns the view of the caller. A host without accounts hides nothing.
+func viewOf(c *call) (v view, err error) {
+	host, ok := c.callers.host.(sdk.Authenticator)
+	if !ok {
+		return v, nil
+	}
+	var rights sdk.Rights
+	err = c.as(func(s *caller) (err error) {
+		rights, err = host.AwaitRights(c.ctx, s.proved, 0)
+		return err
+	})
+	v.readable = make(map[string]bool, len(rights.Subtrees))
+	for _, subtree := range rights.Subtrees {
+		v.readable[subtree.Path] = subtree.Perms&sdk.PermRead != 0
+		v.partial = v.partial || !v.readable[subtree.Path]
+	}
+	return v, err
+}
+
+// hides reports whether the caller must not learn of a path.
+func (v view) hides(path string) bool {
+	if !v.partial {
+		return false
+	}
+	for ; len(path) > 1; path, _ = sdk.SplitPath(path) {
+		if readable, decides := v.readable[path]; decides {
+			return !readable
+		}
+	}
+	return !v.readable["/"]
+}
+
+// filter returns the paths that the view does not hide.
+func (v view) filter(paths []string) []string {
+	return slices.DeleteFunc(append([]string{}, paths...), v.hides)
+}
+
+// hasRight reports whether the caller has a right of operators, as every superuser does.
+func hasRight(c *call, right access.Right) (bool, error) {
+	me, err := standingOf(c)
+	return slices.Contains(me.Rights, right), err
+}
