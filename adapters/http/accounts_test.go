@@ -174,3 +174,40 @@ func TestBadManagement(t *testing.T) {
 		}
 	})
 }
+
+// TestRefusalsInASpace: an error names the missing right or the quota, and does not look like a validator's.
+func TestRefusalsInASpace(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		a := serve(t, open(t, core.Config{}), http.Config{})
+		a.admin().ask("POST", "/v1/spaces", `{"name":"shop","path":"/shop","max_nodes":2}`, nil)
+		a.admin().ask("POST", "/v1/roles", `{"name":"shop.reader","grants":[{"path":"/shop","perms":"r"}]}`, nil)
+		owner, reader, outsider := a.admin().addUser("ann", "shop.owner"), a.admin().addUser("bob", "shop.reader"), a.admin().addUser("eve")
+		owner.ask("POST", "/v1/node", `{"path":"/shop/cart"}`, nil)
+		const full = "quota exceeded: the space shop uses 2 of 2 nodes and "
+		for _, test := range []struct {
+			by            *api
+			request, body string
+			status        int
+			says          string
+		}{
+			{outsider, "GET /v1/node?path=/shop/none", "", 403, "/shop/none: not authorized: no role of eve grants read on /shop/none"},
+			{outsider, "POST /v1/node", `{"path":"/shop/new"}`, 403, "no role of eve grants"},
+			{outsider, "POST /v1/lock", `{"path":"/shop/lock","lease":"` + outsider.newLease() + `"}`, 403, "no role of eve grants read on /shop/lock"},
+			{a, "GET /v1/children?path=/shop", "", 403, "read on /shop needs a role"},
+			{reader, "PUT /v1/data?path=/shop/cart", "", 403, "no role of bob grants write on /shop/cart"},
+			{reader, "POST /v1/node", `{"path":"/shop/new"}`, 403, "no role of bob grants create on /shop/new"},
+			{
+				reader, "POST /v1/multi", `{"ops":[{"op":"create","path":"/free"},{"op":"delete","path":"/shop/cart"}]}`, 403,
+				"ops[1]: /shop/cart: not authorized: no role of bob grants delete on /shop/cart; nothing was changed",
+			},
+			{owner, "POST /v1/node", `{"path":"/shop/new"}`, 507, "/shop/new: " + full},
+			{owner, "POST /v1/multi", `{"ops":[{"op":"create","path":"/free"},{"op":"put","path":"/shop/new"}]}`, 507, "ops[1]: /shop/new: " + full},
+		} {
+			method, address, _ := strings.Cut(test.request, " ")
+			got := test.by.send(method, address, test.body)
+			if got.status != test.status || !strings.Contains(got.text, test.says) || strings.Contains(got.text, "refus") {
+				t.Errorf("%s %s: %d %s, want %q", test.request, test.body, got.status, got.text, test.says)
+			}
+		}
+	})
+}

@@ -90,8 +90,9 @@ func TestRevocation(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			simtest.Run(t, func(t *testing.T) {
-				node, file := open(t, core.Config{}), &usersFile{}
+				node, file := open(t, core.Config{HasFileUser: func(user string) bool { return user == "bob" }}), &usersFile{}
 				a := serve(t, node, http.Config{Login: file.login, Require: []string{"digest"}})
+				a.client.Timeout = 30 * time.Second
 				bob, end := logIn(setting{a, node, file})
 				waiter, _ := bob.waitBehind(a.admin())
 				watch, observer := bob.watch("pattern=/secret", ""), bob.events("/v1/election/observe?path=/leader", "")
@@ -164,7 +165,6 @@ func TestChangedRights(t *testing.T) {
 			a.admin().ask("PATCH", "/v1/users?name=bob", `{"roles":["admin"]}`, nil)
 			bob.says("GET", "/v1/whoami", "", `"super":true`)
 			synctest.Wait()
-			bob.ask("PATCH", "/v1/users", `{"roles":[]}`, nil)
 			a.admin().ask("PATCH", "/v1/users?name=bob", `{"remove_roles":["admin"]}`, nil)
 			bob.fails("DELETE", "/v1/sessions?id=0x1", "", 403, "NoAuth")
 			synctest.Wait()
@@ -205,6 +205,7 @@ func TestLinkedCertificate(t *testing.T) {
 			})
 			ann.url = strings.Replace(ann.url, "http:", "https:", 1)
 			ann.client.Transport.(*nethttp.Transport).TLSClientConfig = &tls.Config{RootCAs: servers, Certificates: []tls.Certificate{certificate}}
+			ann.client.Timeout = 30 * time.Second
 			if got := ann.send("GET", "/v1/whoami", ""); (got.status == 401) != (require != nil) || strings.Contains(got.text, "account") {
 				t.Errorf("before the link: %+v", got)
 			}
