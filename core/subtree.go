@@ -157,9 +157,10 @@ func (s *subtree) keep(state *fsm.State, nodes []tree.Node, dst []sdk.Change) (k
 			state.Accounts.WasInSpace(node.Path, s.zxid+1) && !sdk.IsSuper(who) {
 			continue
 		}
+		inSpace := state.InSpace(node.Path, s.zxid+1)
 		dst[kept] = sdk.Change{
 			Kind: sdk.Created, Path: node.Path, Data: node.Data, Version: node.Stat.Version, Owner: node.Stat.EphemeralOwner,
-			Private: fsm.IsPrivate(node.ACL) || state.InSpace(node.Path, s.zxid+1), Counted: node.Counted,
+			Private: fsm.IsPrivate(node.ACL) || inSpace, InSpace: inSpace, Counted: node.Counted,
 		}
 		kept++
 	}

@@ -34,6 +34,7 @@ type Change struct {
 	Data    []byte
 	Version int32
 	Private bool  // not everybody may read the data: the ACL gives no READ to world:anyone, or gave none when it changed
+	InSpace bool  // the node belongs to a space, or did at the change: only its team may see even the path; implies Private
 	Owner   int64 // the session of an ephemeral node, else 0
 
 	// Previous has the data that a changed or deleted node had before. It is nil if that is unknown; see Following.Details.

@@ -21,14 +21,14 @@ func transactionOf(t *pluginpb.Transaction) sdk.Transaction {
 func change(c sdk.Change) *pluginpb.Change {
 	return &pluginpb.Change{
 		Kind: int32(c.Kind), Path: []byte(c.Path), Data: c.Data, Version: c.Version, Owner: c.Owner, Private: c.Private,
-		Previous: previous(c.Previous), Counted: counted(c.Counted),
+		Previous: previous(c.Previous), Counted: counted(c.Counted), InSpace: c.InSpace,
 	}
 }
 
 func changeOf(c *pluginpb.Change) sdk.Change {
 	return sdk.Change{
 		Kind: sdk.ChangeKind(c.GetKind()), Path: string(c.GetPath()), Data: c.GetData(), Version: c.GetVersion(), Owner: c.GetOwner(),
-		Private: c.GetPrivate(), Previous: previousOf(c.GetPrevious()), Counted: countedOf(c.GetCounted()),
+		Private: c.GetPrivate(), Previous: previousOf(c.GetPrevious()), Counted: countedOf(c.GetCounted()), InSpace: c.GetInSpace(),
 	}
 }
 

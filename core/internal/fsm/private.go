@@ -33,13 +33,14 @@ func (s *State) MarkPrivate(transactions []sdk.Transaction) {
 		copied := false
 		for j := range t.Changes {
 			c := &t.Changes[j]
-			if c.Private || !s.InSpace(c.Path, t.Zxid) && (t.Zxid >= s.lastPrivate || !s.isPrivateNow(c.Path)) {
+			inSpace := s.InSpace(c.Path, t.Zxid)
+			if !inSpace && (c.Private || t.Zxid >= s.lastPrivate || !s.isPrivateNow(c.Path)) {
 				continue
 			}
 			if !copied {
 				t.Changes, copied = slices.Clone(t.Changes), true
 			}
-			t.Changes[j].Private = true
+			t.Changes[j].Private, t.Changes[j].InSpace = true, inSpace
 		}
 	}
 }

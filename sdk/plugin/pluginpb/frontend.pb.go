@@ -4096,9 +4096,10 @@ type Change struct {
 	Data          []byte                 `protobuf:"bytes,3,opt,name=data,proto3,oneof" json:"data,omitempty"` // absent and empty differ
 	Version       int32                  `protobuf:"varint,4,opt,name=version,proto3" json:"version,omitempty"`
 	Owner         int64                  `protobuf:"varint,5,opt,name=owner,proto3" json:"owner,omitempty"`
-	Private       bool                   `protobuf:"varint,6,opt,name=private,proto3" json:"private,omitempty"`  // not everybody may read the data: world:anyone has no READ on the node
-	Previous      *Previous              `protobuf:"bytes,7,opt,name=previous,proto3" json:"previous,omitempty"` // of a changed or deleted node, as private as data; absent: unknown, or not asked for
-	Counted       *Counted               `protobuf:"bytes,8,opt,name=counted,proto3" json:"counted,omitempty"`   // only of a value in a counted subtree, and of its root
+	Private       bool                   `protobuf:"varint,6,opt,name=private,proto3" json:"private,omitempty"`                // not everybody may read the data: world:anyone has no READ on the node
+	Previous      *Previous              `protobuf:"bytes,7,opt,name=previous,proto3" json:"previous,omitempty"`               // of a changed or deleted node, as private as data; absent: unknown, or not asked for
+	Counted       *Counted               `protobuf:"bytes,8,opt,name=counted,proto3" json:"counted,omitempty"`                 // only of a value in a counted subtree, and of its root
+	InSpace       bool                   `protobuf:"varint,9,opt,name=in_space,json=inSpace,proto3" json:"in_space,omitempty"` // the node belongs to a space, or did at the change: only its team may see even the path
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4187,6 +4188,13 @@ func (x *Change) GetCounted() *Counted {
 		return x.Counted
 	}
 	return nil
+}
+
+func (x *Change) GetInSpace() bool {
+	if x != nil {
+		return x.InSpace
+	}
+	return false
 }
 
 type Counted struct {
@@ -4848,7 +4856,7 @@ const file_frontend_proto_rawDesc = "" +
 	"\x06writer\x18\x05 \x01(\v2\x19.grove.frontend.v1.WriterR\x06writer\"8\n" +
 	"\x06Writer\x12\x14\n" +
 	"\x05users\x18\x01 \x03(\fR\x05users\x12\x18\n" +
-	"\aaddress\x18\x02 \x01(\fR\aaddress\"\x8b\x02\n" +
+	"\aaddress\x18\x02 \x01(\fR\aaddress\"\xa6\x02\n" +
 	"\x06Change\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\x05R\x04kind\x12\x12\n" +
 	"\x04path\x18\x02 \x01(\fR\x04path\x12\x17\n" +
@@ -4857,7 +4865,8 @@ const file_frontend_proto_rawDesc = "" +
 	"\x05owner\x18\x05 \x01(\x03R\x05owner\x12\x18\n" +
 	"\aprivate\x18\x06 \x01(\bR\aprivate\x127\n" +
 	"\bprevious\x18\a \x01(\v2\x1b.grove.frontend.v1.PreviousR\bprevious\x124\n" +
-	"\acounted\x18\b \x01(\v2\x1a.grove.frontend.v1.CountedR\acountedB\a\n" +
+	"\acounted\x18\b \x01(\v2\x1a.grove.frontend.v1.CountedR\acounted\x12\x19\n" +
+	"\bin_space\x18\t \x01(\bR\ainSpaceB\a\n" +
 	"\x05_data\"\xd3\x01\n" +
 	"\aCounted\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x03R\brevision\x124\n" +
