@@ -19,6 +19,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/kv"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
+	"github.com/grove-coordination/grove/adapters/nats/internal/spaces"
 	"github.com/grove-coordination/grove/adapters/nats/internal/store"
 	"github.com/grove-coordination/grove/adapters/nats/internal/treeclient"
 	"github.com/grove-coordination/grove/sdk"
@@ -41,6 +42,7 @@ type Frontend struct {
 	guard      sdk.LoginGuard      // see GuardLogins
 	visibility message.Visibility  // set by Serve
 	log        *slog.Logger        // set by Serve
+	whole      sdk.Host            // has the spaces too, unlike the host that the parts get; set by Serve
 	own        *treeclient.OwnHost // for the adapters' own nodes; set by Serve
 
 	// Only tests change these.
@@ -132,6 +134,7 @@ func (f *Frontend) report(err error) {
 // error when its own cannot start, or when the stream cannot be used.
 func (f *Frontend) Serve(ctx context.Context, host sdk.Host) error {
 	f.log = slog.Default().With("room", "nats")
+	f.whole, host = host, spaces.Hide(host)
 	var err error
 	if f.visibility, err = f.settings.visibility(ctx, host); err != nil {
 		return nil // ctx has ended

@@ -12,7 +12,9 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
 	"github.com/grove-coordination/grove/adapters/nats/internal/service"
+	"github.com/grove-coordination/grove/adapters/nats/internal/spaces"
 	"github.com/grove-coordination/grove/adapters/nats/internal/treeclient"
+	"github.com/grove-coordination/grove/adapters/nats/internal/views"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -20,14 +22,14 @@ import (
 
 func (s Settings) embeddedConfig() embedded.Config {
 	return embedded.Config{
-		Listen: s.Listen, JetStream: s.JetStream, StoreDir: s.StoreDir, Subject: s.Subject, Users: s.Users, UsersFile: s.UsersFile,
-		TLSCert: s.TLSCert, TLSKey: s.TLSKey, TLSCA: s.TLSCA, Key: s.StoreKey,
+		Listen: s.Listen, JetStream: s.JetStream, StoreDir: s.StoreDir, Subject: s.Subject, Service: s.Service,
+		Users: s.Users, UsersFile: s.UsersFile, TLSCert: s.TLSCert, TLSKey: s.TLSKey, TLSCA: s.TLSCA, Key: s.StoreKey,
 	}
 }
 
 func (f *Frontend) serverConfig() embedded.Config {
 	c := f.settings.embeddedConfig()
-	c.Access, c.Guard = f.access, f.guard
+	c.Access, c.Guard, c.Accounts = f.access, f.guard, f.newViews
 	if f.store != nil {
 		c.Shortened = f.store.Shortened
 	}
@@ -80,9 +82,25 @@ func (f *Frontend) publisherConfig(host sdk.Host, b *broker) publisher.Config {
 	s := f.settings
 	return publisher.Config{
 		Host: host, Filter: f.filter, Snapshots: s.Snapshot, ProgressInterval: f.progressInterval, Log: f.log,
-		Format: message.Format{Prefix: s.Subject, Cluster: s.Cluster, Body: s.Body, Visibility: f.visibility, Details: s.Details},
+		Format: s.format(f.visibility),
 		Ready:  func() { f.standby.Store(false); f.setReady(b.address(), nil) },
 	}
+}
+
+func (s Settings) format(visibility message.Visibility) message.Format {
+	return message.Format{Prefix: s.Subject, Cluster: s.Cluster, Body: s.Body, Visibility: visibility, Details: s.Details}
+}
+
+// newViews returns what serves the clients with accounts at an embedded server.
+func (f *Frontend) newViews(server *embedded.Server) embedded.Accounts {
+	s := f.settings
+	c := views.Config{
+		Host: f.whole, Following: f.filter.Following(0), Format: s.format(message.ShowAll), Service: s.Service, Requests: s.Requests, Log: f.log,
+	}
+	if c.Following.Details = s.Details; s.Snapshot {
+		c.Snapshots = new(f.snapshotConfig(nil, message.ShowAll))
+	}
+	return views.New(c, server)
 }
 
 func (s Settings) streamSpec(owned bool) publisher.StreamSpec {
@@ -117,22 +135,33 @@ func (f *Frontend) startMirror(ctx context.Context, host sdk.Host, b *broker) (w
 	if b.embedded {
 		ctx, stopWatching = embedded.WatchErrors(ctx, f.stallDetector(), f.mirror.Err)
 	}
-	stopMirror := f.mirror.Start(ctx, kv.Config{
+	c := kv.Config{
 		Host: host, Root: s.KVPath, Visibility: f.visibility, Conn: b.conn, JetStream: b.js, Bucket: s.KV, Replicas: s.Replicas, Log: f.log,
 		Owned: b.embedded,
-	})
+	}
+	// At each start the mirror compares the bucket with the tree, so the keys of a new space go.
+	stopMirror := spaces.Whenever(ctx, f.whole, func([]string) func() { return f.mirror.Start(ctx, c) })
 	return ctx, func() { stopMirror(); stopWatching() }
 }
 
-// startEraser starts to remove the old values of private nodes, if the stream is the embedded server's and hides their data.
+// startEraser starts to remove earlier messages from the embedded server's stream: those about spaces, and the values of
+// private nodes if the stream hides their data.
 func (f *Frontend) startEraser(ctx context.Context, host sdk.Host, b *broker) (stop func(), err error) {
-	if !b.embedded || f.visibility == message.ShowAll {
+	if !b.embedded {
 		return func() {}, nil
 	}
-	return f.eraser.Start(ctx, eraser.Config{
+	c := eraser.Config{
 		Host: host, JetStream: b.js, Stream: f.settings.Stream, Prefix: f.settings.Subject, Log: f.log,
 		Idle: func() bool { return f.publisher.Stats().Idle },
-	})
+	}
+	stopValues := func() {}
+	if f.visibility != message.ShowAll {
+		if stopValues, err = f.eraser.Start(ctx, c); err != nil {
+			return nil, err
+		}
+	}
+	stopSpaces := spaces.Whenever(ctx, f.whole, func(roots []string) func() { return eraser.StartSubtrees(ctx, c, roots) })
+	return func() { stopSpaces(); stopValues() }, nil
 }
 
 // startService starts to answer requests, if the settings name a prefix for them.

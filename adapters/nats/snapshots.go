@@ -17,13 +17,7 @@ func (f *Frontend) startSnapshots(ctx context.Context, host sdk.Host, b *broker)
 	if s.Service == "" || !s.Snapshot {
 		return func() {}, nil
 	}
-	c := snapshot.Config{
-		Subject: s.Service + ".snapshot", Prefix: s.Subject, Stream: s.Stream,
-		Host: host, Root: f.filter.Root(), Includes: f.filter.Includes, Visibility: f.visibility,
-	}
-	if !f.filter.Passes(sdk.Created) && !f.filter.Passes(sdk.Changed) { // no change shows data
-		c.Visibility = message.ShowNone
-	}
+	c := f.snapshotConfig(host, f.visibility)
 	if s.JetStream {
 		js, err := jetstream.New(b.serviceConn)
 		if err != nil {
@@ -38,4 +32,16 @@ func (f *Frontend) startSnapshots(ctx context.Context, host sdk.Host, b *broker)
 		}
 	}
 	return snapshot.Start(ctx, b.serviceConn, c)
+}
+
+// snapshotConfig describes snapshots that show what the messages show.
+func (f *Frontend) snapshotConfig(host sdk.Host, visibility message.Visibility) snapshot.Config {
+	if !f.filter.Passes(sdk.Created) && !f.filter.Passes(sdk.Changed) { // no change shows data
+		visibility = message.ShowNone
+	}
+	s := f.settings
+	return snapshot.Config{
+		Subject: s.Service + ".snapshot", Prefix: s.Subject, Stream: s.Stream,
+		Host: host, Root: f.filter.Root(), Includes: f.filter.Includes, Visibility: visibility,
+	}
 }

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"net"
 	"regexp"
+	"strings"
 
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats-server/v2/server"
@@ -33,8 +34,10 @@ type authenticator struct{ *Server }
 
 // Check implements server.Authentication. Only the publisher may publish changes, write to buckets and alter streams. The
 // other users may do everything else, unless their own permissions are narrower.
+//
+// A user of the settings comes before an account of the same name, because the two may have different passwords.
 func (a authenticator) Check(c server.ClientAuthentication) bool {
-	if c.Kind() != server.CLIENT {
+	if c.Kind() != server.CLIENT || a.accounts != nil && a.accounts.Has(c.GetID()) { // a second login would stay in the room
 		return false
 	}
 	if own := a.ownUser(c); own != nil {
@@ -43,6 +46,12 @@ func (a authenticator) Check(c server.ClientAuthentication) bool {
 	}
 	checked := a.access.current()
 	user, failure := checked.authenticate(c)
+	if errors.Is(failure, errWrongPassword) {
+		isUser := checked.users[c.GetOpts().Username] != nil // then the guard must count a guess of its password too
+		if err := a.admitAccount(c); err == nil || !isUser && !errors.Is(err, sdk.ErrNoAccount) {
+			return err == nil
+		}
+	}
 	if a.guard != nil && a.guard.Admit(context.Background(), attemptOf(c), failure) != nil || failure != nil {
 		return false
 	}
@@ -67,6 +76,13 @@ func (a authenticator) ownUser(c server.ClientAuthentication) (user *server.User
 	}
 	if user == nil || !hasSigned(c) {
 		return nil
+	}
+	if name := c.GetOpts().Name; strings.HasPrefix(name, RoomPrefix) {
+		room, err := a.LookupAccount(name)
+		if err != nil {
+			return nil
+		}
+		user.Account = room
 	}
 	return user
 }

@@ -31,6 +31,7 @@ type Config struct {
 	JetStream bool
 	StoreDir  string // the folder of the streams
 	Subject   string // the prefix of the subjects to which only the adapter may publish
+	Service   string // the prefix of the subjects on which the adapter answers; "" for none
 
 	Key       string            // encrypts the streams; "" for none. All files in StoreDir must have this key.
 	Shortened func(file string) // is called when the server cuts a block of messages at a damaged record; may be nil
@@ -44,6 +45,8 @@ type Config struct {
 
 	Access *Access        // what was read from the users and the TLS files; if it is nil, Start reads them
 	Guard  sdk.LoginGuard // logs, counts and slows down failed logins; may be nil
+
+	Accounts func(*Server) Accounts // is called once, before the server accepts clients; nil if none has an account
 }
 
 // Server is a running nats-server. A message that it has acknowledged survives a kill of the process. After a power cut the
@@ -53,6 +56,9 @@ type Server struct {
 	keys         ownKeys
 	access       *Access
 	guard        sdk.LoginGuard // may be nil
+	accounts     Accounts       // may be nil
+	rooms        rooms
+	life         context.Context // ends with Stop
 	denied       forbidden
 	greeting     greeting
 	log          *serverLog
@@ -106,6 +112,9 @@ func Start(c Config, log *slog.Logger, adjust func(*server.Options) error) (*Ser
 	var watching sync.WaitGroup
 	life, end := context.WithCancel(context.Background())
 	watching.Go(func() { s.limitUnread(life) })
+	if s.life, s.rooms.services = life, sharedServices(c); c.Accounts != nil {
+		s.accounts = c.Accounts(s)
+	}
 	s.stopWatching = func() { end(); watching.Wait() }
 	if err := s.run(fatal); err != nil {
 		s.Stop()
@@ -131,7 +140,9 @@ func (s *Server) run(fatal <-chan string) error {
 
 // Stop shuts the server down and unlocks its folder. When it returns, all stored messages are on disk.
 func (s *Server) Stop() {
-	s.stopWatching()
+	if s.stopWatching(); s.accounts != nil {
+		s.accounts.Close()
+	}
 	s.Shutdown()
 	s.WaitForShutdown()
 	_ = s.lock.Close()

@@ -4,6 +4,8 @@
 // eraser purges the node's earlier messages that have data. It stores nothing: after a start it reads the whole change log
 // again. If the stream is older than the change log, it also checks every private node of the tree.
 //
-// Package nats runs it beside the publisher, and only for the embedded server. It publishes nothing, and leaves the bucket
-// to package kv.
+// [StartSubtrees] purges every message about a subtree that has become a space, because even its names are secret.
+//
+// Package nats runs both beside the publisher, and only for the embedded server. They publish nothing, and leave the
+// bucket to package kv.
 package eraser

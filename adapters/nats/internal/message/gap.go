@@ -61,9 +61,8 @@ func SubtreeFilters(prefix, path string) []string {
 	if path == "/" {
 		return []string{prefix + ".>"}
 	}
-	long := prefix + ".*." + longToken + "."
-	filters := []string{prefix + "." + kindGap, prefix + "." + kindSkipped, long + "*"}
-	if root := Subject(prefix, "*", path); !strings.HasPrefix(root, long) {
+	filters := []string{prefix + "." + kindGap, prefix + "." + kindSkipped, LongFilter(prefix)}
+	if root := Subject(prefix, "*", path); !IsLong(prefix, root) {
 		filters = append(filters, root, root+".>")
 	}
 	return filters

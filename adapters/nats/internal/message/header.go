@@ -2,6 +2,7 @@ package message
 
 import (
 	"net/url"
+	"strings"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -53,4 +54,14 @@ func plainInHeader(c byte) bool { return c > ' ' && c < 0x7f && c != '%' }
 func PathOf(header nats.Header) (path string, ok bool) {
 	path, err := url.PathUnescape(header.Get(HeaderPath))
 	return path, err == nil && path != "" && header.Get(headerPathTruncated) == ""
+}
+
+// PathStart returns the path of the node that a message is about, or the start of a path that was truncated.
+func PathStart(header nats.Header) string {
+	escaped := header.Get(HeaderPath)
+	if cut := strings.LastIndexByte(escaped, '%'); cut >= 0 && cut+len("%XX") > len(escaped) {
+		escaped = escaped[:cut]
+	}
+	path, _ := url.PathUnescape(escaped) // "" for a foreign message
+	return path
 }

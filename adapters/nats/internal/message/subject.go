@@ -33,6 +33,14 @@ func Subject(prefix, kind, path string) string {
 	return string(out)
 }
 
+// LongFilter returns the filter for the subjects that have a digest in place of a path.
+func LongFilter(prefix string) string { return prefix + ".*." + longToken + ".*" }
+
+// IsLong reports whether a result of Subject for the kind * has a digest in place of the path.
+func IsLong(prefix, subject string) bool {
+	return strings.HasPrefix(subject, prefix+".*."+longToken+".")
+}
+
 func appendToken(out []byte, component string) []byte {
 	if component == "" {
 		return append(out, emptyToken...)

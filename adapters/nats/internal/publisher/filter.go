@@ -37,8 +37,8 @@ func ParseFilter(paths, kinds []string) (f Filter, err error) {
 	return f, nil
 }
 
-// following returns the request for the selected changes after the zxid from.
-func (f *Filter) following(from int64) sdk.Following {
+// Following returns the request for the selected changes after the zxid from.
+func (f *Filter) Following(from int64) sdk.Following {
 	want := sdk.Following{From: from, Kinds: f.kinds}
 	for _, glob := range f.globs {
 		want.Paths = append(want.Paths, glob.String())

@@ -10,6 +10,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
+	"github.com/grove-coordination/grove/adapters/nats/internal/spaces"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -53,7 +54,7 @@ func (f *follower) run(ctx context.Context) error {
 			return err
 		}
 		f.audience = nil
-		want := f.Filter.following(f.position.ResumeAfter())
+		want := f.Filter.Following(f.position.ResumeAfter())
 		want.Details, want.Backpressure = f.Format.Details, true
 		feed, err := f.Host.Follow(ctx, want)
 		if err == nil {
@@ -78,6 +79,15 @@ func (f *follower) publishFeed(ctx context.Context, feed sdk.Feed) error {
 		n, err := feed.Next(ctx, txns)
 		f.counters.waiting.Store(n == 0)
 		for i := range n {
+			if at := f.position; !at.EndsTransaction() && spaces.Shortened(feed, at.Zxid) &&
+				(txns[i].Zxid != at.Zxid || len(txns[i].Changes) != at.Size) {
+				if err := f.abandonTransaction(ctx); err != nil {
+					return err
+				}
+				if txns[i].Zxid == at.Zxid {
+					continue
+				}
+			}
 			if err := f.publishTransaction(ctx, &txns[i]); err != nil {
 				return err
 			}
@@ -90,6 +100,17 @@ func (f *follower) publishFeed(ctx context.Context, feed sdk.Feed) error {
 		}
 		clear(txns[:n])
 	}
+}
+
+// abandonTransaction publishes a gap for the transaction in which the stream ends. A new space has taken some of its changes,
+// so their indexes no longer say which ones the stream has.
+func (f *follower) abandonTransaction(ctx context.Context) error {
+	zxid := f.position.Zxid
+	f.position = message.After(zxid - 1)
+	f.findAudience(ctx)
+	err := f.sendGap(ctx, zxid, false)
+	f.audience = nil
+	return err
 }
 
 // publishTransaction publishes those changes of a transaction that the stream does not have yet.

@@ -82,7 +82,7 @@ func (o *Observer) search(ctx context.Context, from, last int64) (Unpublished, e
 	if from >= last {
 		return Unpublished{}, nil
 	}
-	feed, err := o.Host.Follow(ctx, o.Filter.following(from))
+	feed, err := o.Host.Follow(ctx, o.Filter.Following(from))
 	if err != nil {
 		return Unpublished{}, err
 	}

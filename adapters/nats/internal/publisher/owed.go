@@ -76,7 +76,7 @@ func (f *follower) publishOwedGap(ctx context.Context, t Target) error {
 	if err != nil {
 		return err
 	}
-	want := f.Filter.following(f.position.ResumeAfter())
+	want := f.Filter.Following(f.position.ResumeAfter())
 	want.Details = f.Format.Details
 	var failure error
 	err = treeclient.ReadLog(ctx, f.Host, want, status.Last, func(txn *sdk.Transaction) bool {

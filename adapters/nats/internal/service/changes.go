@@ -90,7 +90,7 @@ func (h *handler) parse(c *change) (sdk.Op, *failure) {
 
 func (h *handler) delete(body []byte) (any, *failure) {
 	c := change{Op: "delete"}
-	if err := decode(body, &c.deletion); err != nil {
+	if err := Decode(body, &c.deletion); err != nil {
 		return nil, &failure{sdk.CodeBadArguments, err.Error()}
 	}
 	op, failed := h.parse(&c)
@@ -105,7 +105,7 @@ func (h *handler) multi(body []byte) (any, *failure) {
 	var q struct {
 		Ops []change `json:"ops"`
 	}
-	if err := decode(body, &q); err != nil {
+	if err := Decode(body, &q); err != nil {
 		return nil, &failure{sdk.CodeBadArguments, err.Error()}
 	}
 	at := func(i int, f *failure) *failure {

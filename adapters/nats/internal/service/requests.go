@@ -19,6 +19,7 @@ type handler struct {
 	host       sdk.Host
 	session    *session
 	visibility message.Visibility
+	account    bool // the session has the login of an account
 }
 
 // request is the body of a request.
@@ -56,7 +57,7 @@ func newResponse(path string, stat sdk.Stat) response {
 
 // parseRequest decodes a request. It rejects unknown keys and invalid paths.
 func parseRequest(body []byte) (q request, err error) {
-	if err := decode(body, &q); err != nil {
+	if err := Decode(body, &q); err != nil {
 		return q, err
 	}
 	if err := q.check(); err != nil {
@@ -65,8 +66,8 @@ func parseRequest(body []byte) (q request, err error) {
 	return q, sdk.ValidatePath(q.Path)
 }
 
-// decode reads one JSON object, and rejects unknown keys.
-func decode(body []byte, into any) error {
+// Decode reads one JSON object, and rejects unknown keys.
+func Decode(body []byte, into any) error {
 	if !utf8.Valid(body) {
 		return errors.New("request: not UTF-8; data_base64 takes any data")
 	}
@@ -142,11 +143,14 @@ func (h *handler) serve(body []byte, kind sdk.OpKind) (a response, result sdk.Re
 // the gate, the feature level, or a lack of disk space or memory.
 func (h *handler) failureOf(err error) *failure {
 	code, answered := errors.AsType[sdk.Code](err)
+	_, explained := errors.AsType[*sdk.Refusal](err)
 	switch {
 	case err == nil:
 		return nil
 	case !answered:
 		return &failure{sdk.CodeConnectionLoss, err.Error()}
+	case h.account && code == sdk.CodeNoAuth && !explained: // the core says why it refuses an account, so the grant has refused
+		return &failure{code, code.Error() + ": NATS clients may write only within nats.writes, and outside Grove's own nodes"}
 	case code == sdk.CodeUnimplemented:
 		return &failure{code, "the request needs feature level 3, which 'grove member upgrade' turns on"}
 	case code == sdk.CodeSystemError:

@@ -24,6 +24,9 @@ const (
 	maxBehind      = 256      // requests not queued yet, beyond which a refusal gets no reply: other clients wait behind them
 	smallRequest   = 64 << 10 // bytes
 	maxServed      = 8        // clients at a time, each with a session
+
+	maxWaitingOfLogin = 10 << 20 // replaces maxWaiting with Config.OneLogin; the largest request fits
+	maxServedOfLogin  = 4
 )
 
 // Config describes the service.
@@ -35,6 +38,10 @@ type Config struct {
 	Requests   bool // enables get, list, set, delete and multi
 	Host       sdk.Host
 	Visibility message.Visibility
+
+	// OneLogin makes a small service for the clients of one login, which Host adds to the sessions. It leaves the status and
+	// $SRV to the service of all clients.
+	OneLogin bool
 }
 
 // endpoint answers the body of a request. The reply must marshal to JSON.
@@ -60,9 +67,13 @@ type service struct {
 // Start answers requests on a connection, also after it has reconnected, until stop is called.
 func Start(ctx context.Context, conn *nats.Conn, c Config) (stop func(), err error) {
 	ctx, cancel := context.WithCancel(ctx)
+	waiting, served := maxWaiting, maxServed
+	if c.OneLogin {
+		waiting, served = maxWaitingOfLogin, maxServedOfLogin
+	}
 	s := &service{
-		Config: c, requests: queue.New(maxWaiting, maxServed), decoded: semaphore.NewWeighted(maxDecoded),
-		sessions: sdk.NewCallerPool(c.Host, sdk.Login{Timeout: sessionTimeout}, maxServed),
+		Config: c, requests: queue.New(waiting, served), decoded: semaphore.NewWeighted(maxDecoded),
+		sessions: sdk.NewCallerPool(c.Host, sdk.Login{Timeout: sessionTimeout}, served),
 	}
 	status := func() any {
 		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
@@ -81,8 +92,11 @@ func Start(ctx context.Context, conn *nats.Conn, c Config) (stop func(), err err
 		endpoints["get"], endpoints["list"], endpoints["set"] = (*handler).get, (*handler).list, (*handler).set
 		endpoints["delete"], endpoints["multi"] = (*handler).delete, (*handler).multi
 	}
-	handlers, err := s.directory.handlers()
-	keep(conn.QueueSubscribe(c.Prefix+".status", micro.DefaultQueueGroup, s.statusReceiver(status)))
+	var handlers map[string]nats.MsgHandler
+	if !c.OneLogin {
+		handlers, err = s.directory.handlers()
+		keep(conn.QueueSubscribe(c.Prefix+".status", micro.DefaultQueueGroup, s.statusReceiver(status)))
+	}
 	for name, answer := range endpoints {
 		keep(conn.QueueSubscribe(c.Prefix+"."+name, micro.DefaultQueueGroup, s.receiver(ctx, name, answer)))
 	}
@@ -153,7 +167,7 @@ func (s *service) serve(ctx context.Context, m *nats.Msg, answer endpoint) (any,
 	}
 	callers, giveBack := s.sessions.Borrow(queue.ClientOf(m))
 	defer giveBack()
-	return answer(&handler{ctx: ctx, host: s.Host, session: &session{callers: callers}, visibility: s.Visibility}, m.Data)
+	return answer(&handler{ctx: ctx, host: s.Host, session: &session{callers: callers}, visibility: s.Visibility, account: s.OneLogin}, m.Data)
 }
 
 // respond sends a failure, or else a reply as JSON. If NATS rejects the reply, it sends that as a failure. It returns the

@@ -39,6 +39,7 @@ type Config struct {
 	Root       string                 // of the smallest subtree that has all published nodes
 	Includes   func(path string) bool // reports whether a node is published
 	Visibility message.Visibility
+	OneLogin   bool // the clients have one login, and may keep only one snapshot open, so that other logins get theirs
 
 	// StreamEnd returns the last sequence number of the stream named Stream, and the zxid there. It is nil without JetStream.
 	StreamEnd func(ctx context.Context) (sequence uint64, zxid int64, err error)
@@ -152,10 +153,18 @@ func (s *server) resume(ctx context.Context, request *nats.Msg) {
 	s.sendPage(ctx, request, r)
 }
 
+// places returns how many snapshots may be open.
+func (c *Config) places() int {
+	if c.OneLogin {
+		return 1
+	}
+	return maxOpen
+}
+
 // makeRoom reports whether a client may keep a snapshot open. If all places are taken and the client has none, it closes one
 // of a client that has several.
 func (s *server) makeRoom(client string) bool {
-	if len(s.readers) < maxOpen {
+	if len(s.readers) < s.places() {
 		return true
 	}
 	open, spare := map[string]bool{}, ""
@@ -185,7 +194,7 @@ func (s *server) sendPage(ctx context.Context, request *nats.Msg, r *reader) {
 		_ = r.source.Close() // the page is complete, or err says why not
 	case !s.makeRoom(r.client):
 		_ = r.source.Close()
-		err = fmt.Errorf("%d other clients are reading snapshots of several pages, which is the limit: ask again", maxOpen)
+		err = fmt.Errorf("%d other clients are reading snapshots of several pages, which is the limit: ask again", s.places())
 	default:
 		p.Next, r.expires = s.pages+rand.Text(), time.Now().Add(idleTimeout)
 		s.readers[p.Next] = r

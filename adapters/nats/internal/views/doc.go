@@ -1,0 +1,18 @@
+// Package views gives each NATS client with an account of Grove the nodes that this account may read.
+//
+// A view belongs to one login, which is a password or a token, and to one member. Its clients share a room of package
+// embedded, where the usual subjects show the login's own part of the tree:
+//
+//   - A relay publishes each change that the login may read, with its data (view.go).
+//   - The request follow returns those changes from any place in the change log (follow.go).
+//   - Packages service and snapshot answer their requests with the login's identities (host.go).
+//
+// The Grove server decides what a login may read, at each read. A view stores nothing, so no copy outlives a right. It starts
+// with the login's first client, and ends with the last one or with the login. The package knows nothing of the stream.
+//
+// # Goroutines
+//
+// Each view has one for its relay, one that waits for the end of its login, one for each waiting request to follow, and those
+// of its two connections and of packages service and snapshot. One more looks for unused views while there are any.
+// [Views.Close] ends them all.
+package views

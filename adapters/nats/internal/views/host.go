@@ -1,0 +1,85 @@
+package views
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+
+	"github.com/grove-coordination/grove/sdk"
+)
+
+var (
+	errNoAccounts    = fmt.Errorf("this server cannot read in the name of an account: %w", sdk.CodeUnimplemented)
+	errRightsChanged = errors.New("the rights of the account have changed: ask again")
+)
+
+// loginHost is a host whose sessions, feeds and snapshots have the identities of one login.
+type loginHost struct {
+	sdk.Host
+	who    []sdk.Identity
+	rights atomic.Uint64 // the last known sdk.Rights.Version
+}
+
+// awaitRights returns when the rights of the login differ from the known ones, and so at once at first.
+func (h *loginHost) awaitRights(ctx context.Context) error {
+	accounts, ok := h.Host.(sdk.Authenticator)
+	if !ok {
+		return errNoAccounts
+	}
+	rights, err := accounts.AwaitRights(ctx, h.who, h.rights.Load())
+	h.rights.Store(rights.Version)
+	return err
+}
+
+// followRights returns when the login or ctx ends.
+func (h *loginHost) followRights(ctx context.Context) (err error) {
+	for err == nil {
+		err = h.awaitRights(ctx)
+	}
+	return err
+}
+
+// Open implements sdk.Host.
+func (h *loginHost) Open(ctx context.Context, login sdk.Login) (sdk.Session, error) {
+	login.Identities = h.who
+	return h.Host.Open(ctx, login)
+}
+
+// Follow implements sdk.Host.
+func (h *loginHost) Follow(ctx context.Context, want sdk.Following) (sdk.Feed, error) {
+	host, ok := h.Host.(sdk.IdentityReader)
+	if !ok {
+		return nil, errNoAccounts
+	}
+	return host.FollowAs(ctx, h.who, want)
+}
+
+// Snapshot implements sdk.Snapshotter.
+func (h *loginHost) Snapshot(ctx context.Context, path string) (sdk.Snapshot, error) {
+	host, ok := h.Host.(sdk.IdentityReader)
+	if !ok {
+		return nil, errNoAccounts
+	}
+	rights := h.rights.Load()
+	s, err := host.SnapshotAs(ctx, h.who, path)
+	if err != nil {
+		return nil, err
+	}
+	return loginSnapshot{s, h, rights}, nil
+}
+
+// loginSnapshot fails after the rights of its login have changed, because a plugin reads ahead of a slow client.
+type loginSnapshot struct {
+	sdk.Snapshot
+	host   *loginHost
+	rights uint64
+}
+
+// Next implements sdk.Snapshot.
+func (s loginSnapshot) Next(ctx context.Context, dst []sdk.Change) (int, error) {
+	if s.host.rights.Load() != s.rights {
+		return 0, errRightsChanged
+	}
+	return s.Snapshot.Next(ctx, dst)
+}

@@ -1,0 +1,99 @@
+package views
+
+import (
+	"context"
+	"errors"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/grove-coordination/grove/adapters/nats/internal/message"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+const transactionBatch = 64 // how many transactions a reader takes from the change log at once
+
+// reader turns the change log into messages. One goroutine uses it.
+type reader struct {
+	host   sdk.Host
+	want   sdk.Following
+	format message.Format
+	at     message.Position // of the last message, or after the last transaction that had none
+
+	feed   sdk.Feed // nil while it is not open
+	buffer []sdk.Transaction
+	unread []sdk.Transaction // a part of buffer
+	failed error             // what the feed has returned with them
+}
+
+// newReader returns a reader of the changes after a position. The caller must close it.
+func (w *view) newReader(at message.Position) *reader {
+	return &reader{host: w.host, want: w.Following, format: w.Format, at: at, buffer: make([]sdk.Transaction, transactionBatch)}
+}
+
+// next waits for the next change and returns its message, or a gap for changes that are no longer known. It returns nil
+// if it has only moved past changes that the login may not read.
+func (r *reader) next(ctx context.Context) (*nats.Msg, error) {
+	for len(r.unread) == 0 {
+		err := r.fill(ctx)
+		if compacted, ok := errors.AsType[*sdk.CompactedError](err); ok && compacted.Floor > r.at.ResumeAfter() {
+			r.close()
+			return r.gap(compacted.Floor), nil
+		} else if err != nil {
+			return nil, err
+		}
+	}
+	txn, index := &r.unread[0], 0
+	switch at := r.at; {
+	case at.EndsTransaction() && txn.Zxid <= at.Zxid: // a gap has replaced it
+		r.unread = r.unread[1:]
+		return nil, nil
+	case at.EndsTransaction() && len(txn.Changes) == 0:
+		r.at, r.unread = message.After(txn.Zxid), r.unread[1:]
+		return nil, nil
+	case at.EndsTransaction():
+	case txn.Zxid != at.Zxid || len(txn.Changes) != at.Size: // the login's rights have changed between two parts of it
+		return r.gap(at.Zxid), nil
+	default:
+		index = at.Index + 1
+	}
+	if r.at = (message.Position{Zxid: txn.Zxid, Index: index, Size: len(txn.Changes)}); r.at.EndsTransaction() {
+		r.unread = r.unread[1:]
+	}
+	msg := r.format.Change(txn, index)
+	if size, fits := r.format.Fits(msg); !fits {
+		msg = r.format.SkippedChange(txn, index, size)
+	}
+	return msg, nil
+}
+
+// fill reads the next transactions. It returns an error of the feed after those that came with it.
+func (r *reader) fill(ctx context.Context) (err error) {
+	if r.failed != nil {
+		return r.failed
+	}
+	if r.feed == nil {
+		r.want.From = r.at.ResumeAfter()
+		if r.feed, err = r.host.Follow(ctx, r.want); err != nil {
+			return err
+		}
+	}
+	clear(r.buffer)
+	n, err := r.feed.Next(ctx, r.buffer)
+	r.unread, r.failed = r.buffer[:n], err
+	return nil
+}
+
+// gap returns the message for the changes up to zxid, and continues after them.
+func (r *reader) gap(zxid int64) *nats.Msg {
+	msg := r.format.Gap(r.at.ResumeAfter(), zxid, false)
+	r.at = message.After(zxid)
+	return msg
+}
+
+// close closes the feed. The reader opens a new one if it is used again.
+func (r *reader) close() {
+	if r.feed != nil {
+		_ = r.feed.Close() // nothing depends on it
+	}
+	r.feed, r.failed = nil, nil
+}

@@ -1,0 +1,159 @@
+package views
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
+	"github.com/grove-coordination/grove/adapters/nats/internal/message"
+	"github.com/grove-coordination/grove/adapters/nats/internal/service"
+	"github.com/grove-coordination/grove/adapters/nats/internal/snapshot"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+const servingInterval = 50 * time.Millisecond // between two looks at a member that does not serve yet
+
+// view serves the clients of one login.
+type view struct {
+	Config
+	host    *loginHost // replaces Config.Host
+	account string
+	life    context.Context
+	end     context.CancelCauseFunc
+	clients map[uint64]struct{} // Views.mu guards it
+
+	ready chan struct{}  // is closed when the relay follows the change log and requests are answered
+	room  *embedded.Room // is set before that
+	stops []func()       // end what start has begun, the last one first
+}
+
+func newView(ctx context.Context, c Config, who []sdk.Identity) *view {
+	w := &view{Config: c, host: &loginHost{Host: c.Host, who: who}, account: accountOf(who), clients: map[uint64]struct{}{}, ready: make(chan struct{})}
+	w.life, w.end = context.WithCancelCause(ctx)
+	return w
+}
+
+// run serves until the view ends. It then calls disconnect before anything else, because stopping the rest can take seconds.
+func (w *view) run(server *embedded.Server, disconnect func()) {
+	err := w.start(server)
+	if err != nil {
+		w.end(err)
+	} else {
+		close(w.ready)
+	}
+	<-w.life.Done()
+	disconnect()
+	if why := context.Cause(w.life); err == nil && !errors.Is(why, errUnused) && !errors.Is(why, errStopped) {
+		w.Log.Info("the NATS clients of a login are disconnected", "account", w.account, "reason", why)
+	}
+	for _, stop := range slices.Backward(w.stops) {
+		stop()
+	}
+}
+
+// start starts the relay and the requests in a new room.
+func (w *view) start(server *embedded.Server) error {
+	zxid, err := w.awaitServing()
+	if err != nil {
+		return err
+	}
+	if err := w.host.awaitRights(w.life); err != nil {
+		return err
+	}
+	if w.room, err = server.TakeRoom(); err != nil {
+		return err
+	}
+	w.stops = append(w.stops, w.room.GiveBack)
+	publishing, err := w.connect(w.room.ConnectAsPublisher)
+	if err != nil {
+		return err
+	}
+	w.Format.MaxPayload = int(publishing.MaxPayload())
+	var running sync.WaitGroup // its goroutines end with the view
+	w.stops = append(w.stops, running.Wait)
+	changes := w.newReader(message.After(zxid))
+	running.Go(func() { w.end(relay(w.life, changes, publishing)) })
+	running.Go(func() { w.end(w.host.followRights(w.life)) })
+	if w.Service == "" {
+		return nil
+	}
+	answering, err := w.connect(w.room.ConnectAsService)
+	if err != nil {
+		return err
+	}
+	if err := w.startRequests(answering); err != nil {
+		return err
+	}
+	return answering.FlushTimeout(time.Minute)
+}
+
+// awaitServing returns the member's zxid as soon as it serves. Before that it may not know of a revocation.
+func (w *view) awaitServing() (zxid int64, err error) {
+	for {
+		status, err := w.host.Status(w.life)
+		if err != nil || status.Serving {
+			return status.Zxid, err
+		}
+		select {
+		case <-time.After(servingInterval):
+		case <-w.life.Done():
+			return 0, context.Cause(w.life)
+		}
+	}
+}
+
+// connect opens a connection whose loss ends the view, so that no client misses a change without notice.
+func (w *view) connect(open func(...nats.Option) (*nats.Conn, error)) (*nats.Conn, error) {
+	conn, err := open(nats.NoReconnect(), nats.Timeout(time.Minute),
+		nats.ClosedHandler(func(*nats.Conn) { w.end(nats.ErrConnectionClosed) }),
+		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {
+			w.Log.Debug("error of a connection to NATS", "account", w.account, "error", err)
+		}))
+	if err != nil {
+		return nil, fmt.Errorf("connect: %w", err)
+	}
+	w.stops = append(w.stops, conn.Close)
+	return conn, nil
+}
+
+// startRequests starts to answer the requests that the settings allow.
+func (w *view) startRequests(conn *nats.Conn) error {
+	keep := func(stop func(), err error) error {
+		if err == nil {
+			w.stops = append(w.stops, stop)
+		}
+		return err
+	}
+	err := keep(w.startFollow(conn))
+	if err == nil && w.Requests {
+		err = keep(service.Start(w.life, conn, service.Config{
+			Prefix: w.Service, Requests: true, Host: w.host, Visibility: message.ShowAll, OneLogin: true,
+		}))
+	}
+	if err == nil && w.Snapshots != nil {
+		c := *w.Snapshots
+		c.Host, c.OneLogin = w.host, true
+		err = keep(snapshot.Start(w.life, conn, c))
+	}
+	return err
+}
+
+// relay publishes the messages of a reader until something fails. It never tries again, so it repeats nothing.
+func relay(ctx context.Context, changes *reader, conn *nats.Conn) error {
+	defer changes.close()
+	for {
+		msg, err := changes.next(ctx)
+		if msg != nil {
+			err = conn.PublishMsg(msg)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}

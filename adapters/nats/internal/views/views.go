@@ -1,0 +1,212 @@
+package views
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
+	"github.com/grove-coordination/grove/adapters/nats/internal/message"
+	"github.com/grove-coordination/grove/adapters/nats/internal/snapshot"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+const (
+	maxViews     = 1024 // of one member
+	maxOfAccount = 64   // of these for the passwords and tokens of one account
+
+	checkInterval = time.Second // between two looks for unused views
+	cutOffChecks  = 3           // after so many of them without a leader, the member may have missed a revocation
+)
+
+var (
+	errUnused  = errors.New("the last client of the login has gone")
+	errCutOff  = errors.New("this member does not serve")
+	errStopped = errors.New("the NATS server stops")
+)
+
+// Config says what views show.
+type Config struct {
+	Host      sdk.Host
+	Following sdk.Following  // the published paths and kinds, and whether details are wanted
+	Format    message.Format // may show all data, because the host gives only what a login may read
+
+	Service   string           // the prefix of the subjects of requests; "" for none
+	Requests  bool             // enables get, list, set, delete and multi
+	Snapshots *snapshot.Config // nil for none; a view sets Host
+
+	Log *slog.Logger
+}
+
+// Views holds the views of one embedded server. It implements [embedded.Accounts].
+type Views struct {
+	config  Config
+	server  *embedded.Server
+	life    context.Context // ends with Close
+	end     context.CancelCauseFunc
+	running sync.WaitGroup
+
+	mu       sync.Mutex       // guards the fields below, and the clients of each view
+	byLogin  map[string]*view // by their identities
+	byClient map[uint64]*view
+	checking bool // the goroutine of check runs
+}
+
+// New returns the views of a server. They cost nothing before the first client.
+func New(c Config, server *embedded.Server) *Views {
+	v := &Views{config: c, server: server, byLogin: map[string]*view{}, byClient: map[uint64]*view{}}
+	v.life, v.end = context.WithCancelCause(context.Background())
+	return v
+}
+
+// Admit implements embedded.Accounts. The client gets every change that its member applies after Admit has returned.
+func (v *Views) Admit(ctx context.Context, client uint64, c sdk.Credentials, enter func(*embedded.Room)) error {
+	who, err := sdk.LogIn(ctx, v.config.Host, c)
+	if errors.Is(err, sdk.CodeUnimplemented) {
+		return sdk.ErrNoAccount
+	} else if err != nil {
+		return err
+	}
+	w, err := v.join(who, client)
+	if err != nil {
+		return err
+	}
+	select {
+	case <-w.ready:
+	case <-w.life.Done():
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	v.mu.Lock() // so remove finds the client in the room, or the client never enters
+	defer v.mu.Unlock()
+	if w.life.Err() == nil {
+		enter(w.room)
+	}
+	return context.Cause(w.life)
+}
+
+// join adds a client to the view of a login, which it starts if there is none.
+func (v *Views) join(who []sdk.Identity, client uint64) (*view, error) {
+	login := fmt.Sprintf("%q", who)
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	w := v.byLogin[login]
+	if w == nil || w.life.Err() != nil {
+		if err := v.checkRoom(accountOf(who)); err != nil {
+			return nil, err
+		}
+		w = newView(v.life, v.config, who)
+		v.byLogin[login] = w
+		v.running.Go(func() { w.run(v.server, func() { v.remove(login, w) }) })
+		if !v.checking {
+			v.checking = true
+			v.running.Go(v.check)
+		}
+	}
+	w.clients[client], v.byClient[client] = struct{}{}, w
+	return w, nil
+}
+
+// checkRoom returns an error unless an account may have one more view. The caller holds mu.
+func (v *Views) checkRoom(account string) error {
+	own := 0
+	for _, w := range v.byLogin {
+		if w.account == account {
+			own++
+		}
+	}
+	switch {
+	case own >= maxOfAccount:
+		return fmt.Errorf("the account %s has clients with %d passwords and tokens at this member, which is the limit", account, maxOfAccount)
+	case len(v.byLogin) >= maxViews:
+		return fmt.Errorf("this member has clients with %d passwords and tokens, which is the limit", maxViews)
+	}
+	return context.Cause(v.life)
+}
+
+// accountOf returns the name of the account that some identities prove.
+func accountOf(who []sdk.Identity) string {
+	if i := slices.IndexFunc(who, func(id sdk.Identity) bool { return id.Scheme == sdk.SchemeSASL }); i >= 0 {
+		return who[i].ID
+	}
+	return ""
+}
+
+// remove disconnects the clients of a view that has ended, and forgets it.
+func (v *Views) remove(login string, w *view) {
+	v.mu.Lock()
+	if v.byLogin[login] == w {
+		delete(v.byLogin, login)
+	}
+	clients := slices.Collect(maps.Keys(w.clients))
+	v.mu.Unlock()
+	for _, client := range clients {
+		_ = v.server.DisconnectClientByID(client) // the client may have gone
+	}
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	for _, client := range clients {
+		delete(v.byClient, client)
+	}
+}
+
+// check ends the views without clients, and all views of a member that is cut off. It returns when none is left.
+func (v *Views) check() {
+	for failed := 0; ; {
+		select {
+		case <-time.After(checkInterval):
+		case <-v.life.Done():
+			return
+		}
+		ctx, cancel := context.WithTimeout(v.life, checkInterval)
+		if status, err := v.config.Host.Status(ctx); err == nil && status.Serving {
+			failed = 0
+		} else if err == nil { // a busy member answers late, and still applies revocations
+			failed++
+		}
+		if cancel(); !v.endUnused(failed >= cutOffChecks) {
+			return
+		}
+	}
+}
+
+// endUnused does one round of check, and reports whether another is needed.
+func (v *Views) endUnused(cutOff bool) bool {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	for client, w := range v.byClient {
+		if v.server.GetClient(client) == nil {
+			delete(w.clients, client)
+			delete(v.byClient, client)
+		}
+	}
+	for _, w := range v.byLogin {
+		if len(w.clients) == 0 {
+			w.end(errUnused)
+		} else if cutOff {
+			w.end(errCutOff)
+		}
+	}
+	v.checking = len(v.byLogin) > 0
+	return v.checking
+}
+
+// Has implements embedded.Accounts.
+func (v *Views) Has(client uint64) bool {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return v.byClient[client] != nil
+}
+
+// Close implements embedded.Accounts.
+func (v *Views) Close() {
+	v.mu.Lock() // join starts nothing afterwards
+	v.end(errStopped)
+	v.mu.Unlock()
+	v.running.Wait()
+}
