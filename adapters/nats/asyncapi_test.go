@@ -121,6 +121,15 @@ func TestAsyncAPIDescribesRealMessages(t *testing.T) {
 				}
 				d.check(request[0]+"Reply", reply.Header, reply.Data)
 			}
+			org := openTeams(t, map[string]any{"service": "ask", "body": body})
+			org.write("/blue/text", "text")
+			org.write("/blue/binary", "\xff")
+			d.check("followRequest", nil, []byte(`{"after":"0","subject":"grove.>","wait_ms":0}`))
+			reply, err := org.connect("ben").Request("ask.follow", []byte(`{"after":0}`), patience)
+			if err != nil || !bytes.Contains(reply.Data, []byte("/blue/binary")) {
+				t.Fatalf("follow: %+v, %v", reply, err)
+			}
+			d.check("followReply", reply.Header, reply.Data)
 			for name := range d.Channels {
 				if !d.seen[name] {
 					t.Errorf("the channel %s had no message", name)

@@ -90,7 +90,9 @@ func (e *ensemble) close(i int) {
 	node, end := e.nodes[i], e.ends[i]
 	e.nodes[i] = nil
 	e.mu.Unlock()
-	end()
+	if end(); node == nil {
+		return
+	}
 	if err := node.Close(); err != nil {
 		e.t.Errorf("close %d: %v", i, err)
 	}

@@ -20,7 +20,7 @@ type target struct{ url, login string }
 
 func (s *target) addFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&s.url, "url", nats.DefaultURL, "`URL` of the NATS server, or of several, separated by commas; in a profile: nats-url")
-	flags.StringVar(&s.login, "login", "", "log in to the NATS server as `USER:PASSWORD`; @FILE reads both from a file; in a profile: nats-login")
+	flags.StringVar(&s.login, "login", "", "log in to the NATS server as `USER:PASSWORD`, in place of --user; @FILE reads both from a file; in a profile: nats-login")
 	flags.Lookup("url").Annotations = map[string][]string{cli.ProfileKey: {cli.NATSURLKey}}
 	flags.Lookup("login").Annotations = map[string][]string{cli.ProfileKey: {cli.NATSLoginKey}}
 }
@@ -36,15 +36,11 @@ func connect(ctx context.Context, conn *cli.Connection, s target, options ...nat
 		o.TLSConfig = config
 		return nil
 	})
-	secret, err := cli.ReadSecret("--login", s.login)
+	login, err := s.loginOption(conn)
 	if err != nil {
 		return nil, err
 	}
-	if name, password, ok := strings.Cut(string(secret), ":"); ok {
-		options = append(options, nats.UserInfo(name, password))
-	} else if len(secret) > 0 {
-		return nil, cli.UsageError(errors.New("--login: it has no colon between USER and PASSWORD"))
-	}
+	options = append(options, login)
 	var nc *nats.Conn
 	if err := conn.AwaitStart(ctx, isDown, func() (err error) {
 		nc, err = nats.Connect(s.url, options...)
@@ -53,6 +49,23 @@ func connect(ctx context.Context, conn *cli.Connection, s target, options ...nat
 		return nil, fmt.Errorf("connect to %s: %w", redactURLs(s.url), err)
 	}
 	return nc, nil
+}
+
+// loginOption returns the login of --login, or else that of --user or --token.
+func (s target) loginOption(conn *cli.Connection) (nats.Option, error) {
+	if s.login == "" {
+		user, secret, err := conn.AccountLogin()
+		if user == "" {
+			return nats.Token(secret), err
+		}
+		return nats.UserInfo(user, secret), err
+	}
+	secret, err := cli.ReadSecret("--login", s.login)
+	name, password, ok := strings.Cut(string(secret), ":")
+	if err == nil && !ok && len(secret) > 0 {
+		err = cli.UsageError(errors.New("--login: it has no colon between USER and PASSWORD"))
+	}
+	return nats.UserInfo(name, password), err
 }
 
 // isDown reports whether no NATS server runs, or one has stopped while the client connected.

@@ -24,7 +24,9 @@ func tailCommand(env *cli.Env) *cobra.Command {
 			"'grove.deleted.>' all deletions.\n\n" +
 			"Without --from, the command prints only messages that arrive while it is connected. With --from, it reads the\n" +
 			"stream, which also has earlier messages, and misses none when the connection breaks. It then also says\n" +
-			"on standard error when changes are missing: at a gap, and if the stream has dropped the first ones.",
+			"on standard error when changes are missing: at a gap, and if the stream has dropped the first ones.\n\n" +
+			"With --user or --token, the command prints what that account may read, with private nodes and its spaces.\n" +
+			"--from then reads the change log in place of the stream.",
 		Example: "  grove nats tail 'grove.*.app.>'\n  grove nats tail --from all -n 10",
 		Args:    cli.RangeArgs(0, 1),
 		PreRunE: func(*cobra.Command, []string) (err error) {
@@ -49,6 +51,7 @@ func tailCommand(env *cli.Env) *cobra.Command {
 	t.target.addFlags(flags)
 	flags.IntVarP(&t.count, "number", "n", 0, "end after this number of messages; 0: never")
 	flags.StringVar(&from, "from", "", "begin with the changes of this `ZXID`, or with all that are in the stream")
+	flags.StringVar(&t.service, "service", "grove-service", "the server's nats.service, as the `PREFIX` of an account's requests")
 	return cmd
 }
 
@@ -69,9 +72,10 @@ type tail struct {
 	out  *cli.Output
 	conn *cli.Connection
 	target
-	count      int   // messages to print; 0: no limit
-	fromStream bool  // --from was given: read the stream, not only new messages
-	from       int64 // first zxid of the stream to print
+	count      int    // messages to print; 0: no limit
+	fromStream bool   // --from was given: read the stream, not only new messages
+	from       int64  // first zxid of the stream to print
+	service    string // prefix of the subjects of requests
 
 	gapSubject string // of the gaps, if the command reads them in addition to the selected messages
 }
@@ -84,7 +88,7 @@ func (t *tail) run(ctx context.Context, subject string) error {
 	}
 	defer conn.Close()
 	if t.fromStream {
-		err = t.printStream(ctx, conn, subject)
+		err = t.printEarlier(ctx, conn, subject)
 	} else {
 		err = t.printLive(ctx, conn, subject)
 	}
@@ -92,6 +96,17 @@ func (t *tail) run(ctx context.Context, subject string) error {
 		return nil // an interrupt is the normal end
 	}
 	return err
+}
+
+// printEarlier prints the messages from the zxid of --from on.
+func (t *tail) printEarlier(ctx context.Context, conn *nats.Conn, subject string) error {
+	switch account, err := t.hasAccount(ctx, conn); {
+	case err != nil:
+		return err
+	case account:
+		return t.printAccount(ctx, conn, subject)
+	}
+	return t.printStream(ctx, conn, subject)
 }
 
 // reportDisconnect prints that the connection was lost. The NATS client also calls it on a normal close, with a nil error.
@@ -114,6 +129,9 @@ func (t *tail) printLive(ctx context.Context, conn *nats.Conn, subject string) e
 		msg, err := subscription.NextMsgWithContext(ctx)
 		if errors.Is(err, nats.ErrSlowConsumer) {
 			return fmt.Errorf("%s: messages were lost because they arrived faster than they were printed; with --from none are lost", subject)
+		}
+		if errors.Is(err, nats.ErrConnectionClosed) && conn.LastError() != nil { // as after a revocation
+			return fmt.Errorf("the connection has ended: %w", conn.LastError())
 		}
 		if err != nil {
 			return fmt.Errorf("%s: %w", subject, err)

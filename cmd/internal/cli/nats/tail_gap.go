@@ -48,9 +48,14 @@ func (t *tail) reportGap(subject string, header nats.Header) bool {
 	if subject != t.gapSubject {
 		return false
 	}
+	t.printGap(header)
+	return true
+}
+
+// printGap prints the warning for the message of a gap.
+func (t *tail) printGap(header nats.Header) {
 	_, _ = fmt.Fprintf(t.out.Stderr, "gap: the changes after zxid %s through %s are missing; %s\n",
 		header.Get("Grove-Gap-From"), header.Get("Grove-Gap-To"), snapshotHint)
-	return true
 }
 
 // reportDropped prints a warning if the stream may have dropped changes that --from asks for.

@@ -1,0 +1,159 @@
+package nats_test
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	client "github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/grove-coordination/grove/core/feed"
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
+)
+
+// storedSubjects returns the subjects that the stream's information lists.
+func storedSubjects(t *testing.T, js jetstream.JetStream) []string {
+	t.Helper()
+	s, err := js.Stream(t.Context(), "GROVE")
+	if err != nil {
+		t.Fatal(err)
+	}
+	info, err := s.Info(t.Context(), jetstream.WithSubjectFilter(">"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return slices.Sorted(maps.Keys(info.State.Subjects))
+}
+
+func create(path, data string) sdk.Op {
+	return sdk.Op{Kind: sdk.OpCreate, Path: path, Data: []byte(data), ACL: sdk.OpenACL()}
+}
+
+// Neither a client without a login nor another team finds a name or a value of a space, whatever nats.data says.
+func TestNothingSharedShowsASpace(t *testing.T) {
+	parallel(t)
+	for _, data := range []string{"public", "all"} {
+		t.Run(data, func(t *testing.T) {
+			o := openTeams(t, map[string]any{"data": data, "kv": "tree", "requests": true, "details": true})
+			live := subscribe(t, o.connect(""), "grove.>")
+			o.write("/red/plan", "secret")
+			o.super.do(sdk.Op{Kind: sdk.OpMulti, Ops: []sdk.Op{create("/red/more", "secret"), create("/open", "shown")}})
+			if msg := heard(t, live); msg.Subject != "grove.created.open" || msg.Header.Get("Grove-Txn-Size") != "1" {
+				t.Errorf("a subscriber hears %s %v", msg.Subject, msg.Header)
+			}
+			stream(t, o.url, 1)
+			shows(t, o.url, map[string]string{"open": "shown"})
+			for _, login := range []string{"", "ben"} {
+				conn := o.connect(login)
+				if got := storedSubjects(t, jetStream(t, conn)); !slices.Equal(got, []string{"grove.created.open"}) {
+					t.Errorf("%q: the stream has %q", login, got)
+				}
+				for _, path := range []string{"/", "/red"} {
+					if got := fmt.Sprint(askPage(t, conn, snapshotSubject, `{"path":"`+path+`"}`).Nodes); strings.Contains(got, "/red") {
+						t.Errorf("%q: the snapshot of %s has %s", login, path, got)
+					}
+				}
+				for _, request := range []string{"get", "list"} {
+					if reply, code := ask(t, conn, "grove-service."+request, `{"path":"/red"}`); code != "-102" {
+						t.Errorf("%q: %s gives %v", login, request, reply)
+					}
+				}
+			}
+		})
+	}
+}
+
+// The stream and the bucket lose what they have of a subtree that becomes a space, and the publisher goes on after a restart.
+func TestNewSpaceLeavesTheStreamAndTheBucket(t *testing.T) {
+	parallel(t)
+	o, settings := openWithoutTeams(t, feed.Limits{}), map[string]any{"store_dir": t.TempDir(), "kv": "tree", "data": "all"}
+	o.serve(settings)
+	long := "/red/" + strings.Repeat("long", 600)
+	for _, path := range []string{"/redder", "/red", long, "/red/plan"} {
+		o.write(path, "x")
+	}
+	stream(t, o.url, 4)
+	shows(t, o.url, map[string]string{"redder": "x", "red": "x", "red.plan": "x"})
+	o.do(access.Request{Do: access.AddSpace, Name: "red", Path: "/red"})
+	js := jetStream(t, o.connect(""))
+	await(t, "the stream is purged", func() bool { return slices.Equal(storedSubjects(t, js), []string{"grove.created.redder"}) })
+	shows(t, o.url, map[string]string{"redder": "x"})
+
+	o.adapter.stop()
+	o.write("/red/later", "secret")
+	o.do(access.Request{Do: access.RemoveSpace, Name: "red", Force: true})
+	o.write("/last", "x")
+	o.serve(settings)
+	stream(t, o.url, 2)
+	if got := storedSubjects(t, jetStream(t, o.connect(""))); !slices.Equal(got, []string{"grove.created.last", "grove.created.redder"}) {
+		t.Errorf("the stream has %q", got)
+	}
+}
+
+// On one's own NATS server, the snapshot after a gap has no space either.
+func TestSnapshotAfterGapHasNoSpace(t *testing.T) {
+	parallel(t)
+	o, ns := openWithoutTeams(t, feed.Limits{Bytes: 1}), startServer(t, nil)
+	o.addTeam("ann", "red")
+	for i := range 40 {
+		o.write(fmt.Sprint("/red/", i), "secret")
+	}
+	o.write("/open", "shown")
+	start(t, o.node, grants, map[string]any{"url": ns.ClientURL(), "data": "all"})
+	conn := connect(t, ns.ClientURL())
+	stream(t, ns.ClientURL(), 1)
+	readUntil(t, newConsumer(t, conn, 1), "grove.snapshot")
+	got := storedSubjects(t, jetStream(t, conn))
+	if !slices.Contains(got, "grove.snapshot.open") || strings.Contains(fmt.Sprint(got), ".red") {
+		t.Errorf("the stream has %q", got)
+	}
+}
+
+// The stream ends inside a transaction, of which a new space then takes a part. The publisher marks that and goes on.
+func TestNewSpaceCutsTheLastTransaction(t *testing.T) {
+	parallel(t)
+	for name, ops := range map[string][]sdk.Op{
+		"a part": {create("/a", ""), create("/red/a", "")}, "all": {create("/red/a", ""), create("/red/b", "")},
+	} {
+		t.Run(name, func(t *testing.T) {
+			o, first, second := openWithoutTeams(t, feed.Limits{}), startServer(t, nil), startServer(t, nil)
+			o.write("/red", "")
+			o.super.do(sdk.Op{Kind: sdk.OpMulti, Ops: ops})
+			a := start(t, o.node, grants, map[string]any{"url": first.ClientURL()})
+			list := stream(t, first.ClientURL(), 3)
+			a.stop()
+			js := jetStream(t, connect(t, second.ClientURL()))
+			if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "GROVE", Subjects: []string{"grove.>"}}); err != nil {
+				t.Fatal(err)
+			}
+			for _, m := range list[:2] {
+				copyMessage(t, js, m)
+			}
+			o.do(access.Request{Do: access.AddSpace, Name: "red", Path: "/red"})
+			o.write("/last", "")
+			start(t, o.node, grants, map[string]any{"url": second.ClientURL()})
+			list = stream(t, second.ClientURL(), 4)
+			if list[2].Subject() != "grove.gap" || list[3].Subject() != "grove.created.last" {
+				t.Errorf("the stream continues with %s and %s", list[2].Subject(), list[3].Subject())
+			}
+		})
+	}
+}
+
+// copyMessage stores a message of another stream under the same sequence number, where its signature is valid too.
+func copyMessage(t *testing.T, js jetstream.JetStream, m jetstream.Msg) {
+	t.Helper()
+	msg := &client.Msg{Subject: m.Subject(), Data: m.Data(), Header: client.Header{"Nats-Msg-Id": m.Headers()["Nats-Msg-Id"]}}
+	for key, values := range m.Headers() {
+		if strings.HasPrefix(key, "Grove-") {
+			msg.Header[key] = values
+		}
+	}
+	if _, err := js.PublishMsg(t.Context(), msg); err != nil {
+		t.Fatal(err)
+	}
+}
