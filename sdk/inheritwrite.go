@@ -163,10 +163,16 @@ func (w *inheritingWrite) renumber(result *Result, parts []Op) {
 			*own = r
 			if asked := parts[w.origins[i]].Kind; r.Kind == OpPut {
 				own.Kind = asked
-			} else if r.Code == CodeNoAuth && w.ops[i].Kind == OpCheckAbsent && asked != OpCheckAbsent {
+			} else if r.Code == CodeNoAuth && w.ops[i].Kind == OpCheckAbsent && asked != OpCheckAbsent && !w.lacksRole(result, i) {
 				own.Code = CodeNodeExists // and the client may not read it
 			}
 		}
 	}
 	result.Multi = results
+}
+
+// lacksRole reports whether the server may have refused an operation for lack of a role, which it does for missing nodes too.
+// It then gives a reason, and has hidden the parent as well.
+func (w *inheritingWrite) lacksRole(result *Result, op int) bool {
+	return result.Refusal != nil && w.known[parentOfNew(w.ops[op].Path)].shown == nil
 }
