@@ -228,9 +228,9 @@ func TestRequestsRunAsTheAccount(t *testing.T) {
 		{"set", `{"path":"/red/a","data":"1","create":true}`, "version:0"},
 		{"get", `{"path":"/red/a"}`, "data:1"},
 		{"list", `{"path":"/red"}`, "children:[a]"},
-		{"get", `{"path":"/blue"}`, "read"},
-		{"set", `{"path":"/blue"}`, "write"},
-		{"multi", `{"ops":[{"op":"set","path":"/red/a"},{"op":"create","path":"/blue/a"}]}`, "create"},
+		{"get", `{"path":"/blue"}`, "no role of ann grants read"},
+		{"set", `{"path":"/blue"}`, "no role of ann grants write"},
+		{"multi", `{"ops":[{"op":"set","path":"/red/a"},{"op":"create","path":"/blue/a"}]}`, "ops[1]: refused: no role of ann grants"},
 		{"set", `{"path":"/elsewhere"}`, "only within nats.writes"},
 		{"delete", `{"path":"/red/a"}`, "results"},
 	} {
@@ -247,7 +247,7 @@ func TestAccountsReachWhatIsShared(t *testing.T) {
 	parallel(t)
 	o := openTeams(t, map[string]any{"kv": "tree"})
 	o.write("/open", "shown")
-	shows(t, o.url, map[string]string{"open": "shown"})
+	showsNodes(t, o.url, map[string]string{"open": "shown"})
 	ann := o.connect("ann")
 	js := jetStream(t, ann)
 	consumer, err := js.CreateConsumer(t.Context(), "GROVE", jetstream.ConsumerConfig{Durable: "worker"})
@@ -262,7 +262,7 @@ func TestAccountsReachWhatIsShared(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	watcher, err := bucket.WatchAll(t.Context()) // a push consumer
+	watcher, err := bucket.Watch(t.Context(), "open") // a push consumer
 	if err != nil {
 		t.Fatal(err)
 	}

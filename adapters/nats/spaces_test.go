@@ -29,6 +29,16 @@ func storedSubjects(t *testing.T, js jetstream.JetStream) []string {
 	return slices.Sorted(maps.Keys(info.State.Subjects))
 }
 
+// showsNodes waits until the bucket has these values, besides those of ZooKeeper's own nodes.
+func showsNodes(t *testing.T, url string, want map[string]string) {
+	t.Helper()
+	await(t, fmt.Sprint("the bucket has ", want), func() bool {
+		got := values(t, url, "tree")
+		maps.DeleteFunc(got, func(key, _ string) bool { return strings.HasPrefix(key, "zookeeper") })
+		return maps.Equal(got, want)
+	})
+}
+
 func create(path, data string) sdk.Op {
 	return sdk.Op{Kind: sdk.OpCreate, Path: path, Data: []byte(data), ACL: sdk.OpenACL()}
 }
@@ -46,7 +56,7 @@ func TestNothingSharedShowsASpace(t *testing.T) {
 				t.Errorf("a subscriber hears %s %v", msg.Subject, msg.Header)
 			}
 			stream(t, o.url, 1)
-			shows(t, o.url, map[string]string{"open": "shown"})
+			showsNodes(t, o.url, map[string]string{"open": "shown"})
 			for _, login := range []string{"", "ben"} {
 				conn := o.connect(login)
 				if got := storedSubjects(t, jetStream(t, conn)); !slices.Equal(got, []string{"grove.created.open"}) {
@@ -77,11 +87,11 @@ func TestNewSpaceLeavesTheStreamAndTheBucket(t *testing.T) {
 		o.write(path, "x")
 	}
 	stream(t, o.url, 4)
-	shows(t, o.url, map[string]string{"redder": "x", "red": "x", "red.plan": "x"})
+	showsNodes(t, o.url, map[string]string{"redder": "x", "red": "x", "red.plan": "x"})
 	o.do(access.Request{Do: access.AddSpace, Name: "red", Path: "/red"})
 	js := jetStream(t, o.connect(""))
 	await(t, "the stream is purged", func() bool { return slices.Equal(storedSubjects(t, js), []string{"grove.created.redder"}) })
-	shows(t, o.url, map[string]string{"redder": "x"})
+	showsNodes(t, o.url, map[string]string{"redder": "x"})
 
 	o.adapter.stop()
 	o.write("/red/later", "secret")
@@ -106,7 +116,7 @@ func TestSnapshotAfterGapHasNoSpace(t *testing.T) {
 	start(t, o.node, grants, map[string]any{"url": ns.ClientURL(), "data": "all"})
 	conn := connect(t, ns.ClientURL())
 	stream(t, ns.ClientURL(), 1)
-	readUntil(t, newConsumer(t, conn, 1), "grove.snapshot")
+	await(t, "the snapshot ends", func() bool { return slices.Contains(storedSubjects(t, jetStream(t, conn)), "grove.snapshot") })
 	got := storedSubjects(t, jetStream(t, conn))
 	if !slices.Contains(got, "grove.snapshot.open") || strings.Contains(fmt.Sprint(got), ".red") {
 		t.Errorf("the stream has %q", got)
