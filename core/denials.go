@@ -31,12 +31,12 @@ type denialLister struct {
 // ClusterDenials lists the last writes that validators refused on all members. A denial has its reason only if a client with
 // these identities wrote it, or may read the nodes that it concerns.
 func (n *Node) ClusterDenials(ctx context.Context, who []sdk.Identity) sdk.ClusterDenials {
-	return denialLister{n.cfg.ID, n.door, n.store, n.log}.list(ctx, who)
+	return denialLister{n.cfg.ID, n.door, n.store, n.log}.list(ctx, n.logins.complete(who))
 }
 
 // DenialsFor is ClusterDenials for this node alone.
 func (n *Node) DenialsFor(who []sdk.Identity) []sdk.Denial {
-	list := n.door.Show(n.door.Records(), who)
+	list := n.door.Show(n.door.Records(), n.logins.complete(who))
 	for i := range list {
 		list[i].Member = n.cfg.ID
 	}

@@ -110,7 +110,7 @@ func (n machine) stateReplaced(why error) {
 	n.resume.Reset()
 	n.chores.comparer.reset()
 	n.migration.Wake()
-	updateRules(n.door, state)
+	n.door.UpdateFrom(state)
 	n.memory.applied(nil, state.Tree)
 	n.proposer.ForgetPending()
 	n.feeds.wake()
@@ -122,10 +122,10 @@ var errTakenOver = fmt.Errorf("%w: the migration is finished, and the cluster se
 func (n machine) Notify(notice fsm.Notice) error {
 	switch state := n.sessions.state; notice.Kind {
 	case fsm.RulesChanged:
-		updateRules(n.door, state)
+		n.door.UpdateFrom(state)
 	case fsm.ModulesChanged:
 		if n.door.Failing() { // a module that was missing may be there now
-			updateRules(n.door, state)
+			n.door.UpdateFrom(state)
 		}
 	case fsm.SessionExpired:
 		if served := n.connections.served[notice.Record.Session]; served != nil {

@@ -3,6 +3,7 @@ package core
 import (
 	"cmp"
 	"context"
+	"slices"
 	"sync"
 
 	"github.com/grove-coordination/grove/core/internal/contention"
@@ -97,7 +98,10 @@ func (c *sessionCore) Read(s *session.Served, who []sdk.Identity, op *sdk.Op) (s
 	}
 	c.counts.reads.Add(1)
 	if op.Kind == sdk.OpGetEphemerals {
-		return sdk.Result{Children: c.state.Tree.EphemeralsBelow(s.Info().ID, op.Path)}, sdk.OK
+		return sdk.Result{Children: slices.DeleteFunc(c.state.Tree.EphemeralsBelow(s.Info().ID, op.Path), func(path string) bool {
+			most, _ := c.state.Accounts.Rights(who, path) // the session may have come back with another login
+			return most == 0
+		})}, sdk.OK
 	}
 	result, code := c.state.Tree.Read(who, op)
 	if code == sdk.CodeNoAuth {

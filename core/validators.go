@@ -2,6 +2,7 @@ package core
 
 import (
 	"github.com/grove-coordination/grove/core/admit"
+	"github.com/grove-coordination/grove/core/internal/accounts"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/sdk"
@@ -36,8 +37,9 @@ func (n nodes) Allowed(who []sdk.Identity, op *sdk.Op) sdk.Code {
 		at, perm = admit.RulesRoot, sdk.PermCreate
 	}
 	return store.Get(n.store, func(s *fsm.State) sdk.Code {
-		most, _ := s.Accounts.Rights(who, op.Path)
+		most, least := s.Accounts.Rights(who, op.Path)
 		switch _, acl, _, ok := s.Tree.Get(at); {
+		case least&perm&sdk.PermCreate != 0 && !sdk.IsSuper(who): // Apply creates a missing parent
 		case !ok && most != 0:
 			return sdk.CodeNoNode
 		case !s.Accounts.Permits(acl, who, op.Path, perm):
@@ -56,20 +58,18 @@ func (n nodes) GetWithACL(path string) (node sdk.Node, acl []sdk.ACL) {
 // FeatureLevel implements admit.Cluster.
 func (n nodes) FeatureLevel() int { return int(n.store.Level()) }
 
-// updateRules gives core/admit the rules as they are in a state. The caller holds the state.
-func updateRules(door *admit.Door, s *fsm.State) {
-	rules := make(map[string][]byte)
-	for _, name := range s.Tree.Children(admit.RulesRoot) {
-		rules[name], _, _, _ = s.Tree.Get(sdk.JoinPath(admit.RulesRoot, name))
-	}
-	door.UpdateWithAuthors(s.Rules, rules, s.Author)
+// ViewAccounts lets core/admit ask the roles.
+func (n nodes) ViewAccounts(read func(*accounts.Table)) {
+	n.store.View(func(s *fsm.State) { read(s.Accounts) })
 }
 
 // Denials lists the last writes that validators refused on this node, oldest first.
 func (n *Node) Denials() []sdk.Denial { return n.door.Denials() }
 
-// RulesFor is Rules without the reasons that a client with these identities may not see.
-func (n *Node) RulesFor(who []sdk.Identity) []admit.RuleStatus { return n.door.RulesFor(who) }
+// RulesFor is Rules without the rules and the reasons that a client with these identities may not see.
+func (n *Node) RulesFor(who []sdk.Identity) []admit.RuleStatus {
+	return n.door.RulesFor(n.logins.complete(who))
+}
 
 // Rules lists the rules in force and how they do on this node.
 func (n *Node) Rules() []admit.RuleStatus { return n.door.Rules() }

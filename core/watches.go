@@ -76,7 +76,9 @@ func (c *connections) resumeList(
 ) {
 	for _, path := range paths {
 		_, acl, stat, ok := c.state.Tree.Get(path)
-		if kind, missed := watch.MissedEvent(list, stat, ok, since); missed {
+		most, _ := c.state.Accounts.Rights(who, path)
+		// Without a role the watch is always set, or checkWatches would tell whether the node exists or has changed.
+		if kind, missed := watch.MissedEvent(list, stat, ok, since); missed && most&sdk.PermRead != 0 {
 			if c.state.Accounts.Permits(acl, who, path, sdk.PermRead) {
 				tell(&sdk.Event{Kind: kind, Path: path, Zxid: -1})
 			}

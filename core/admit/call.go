@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -17,6 +18,7 @@ type call struct {
 	write sdk.Write
 	at    []int // where in the client's write the operations of write stand
 	view  view
+	sight sight
 
 	failedOp int // the first operation of write on which the validator has failed
 }
@@ -41,6 +43,11 @@ func (c *call) run(ctx context.Context) error {
 	if err != nil && (ctx.Err() != nil || !c.rule.allowsOnError()) {
 		return err
 	}
+	scope := c.set.scopes[c.rule.space]
+	if err := scope.take(ctx); err != nil {
+		return err
+	}
+	defer scope.leave()
 	began := time.Now()
 	err = c.validate(ctx, c.write)
 	if failed(err) && c.rule.allowsOnError() && len(c.write.Ops) > 1 {
@@ -66,10 +73,10 @@ func failed(err error) bool {
 
 // prepare checks that the rule's author may read the data of the write, and adds what the rule reads.
 func (c *call) prepare() (err error) {
-	if !sdk.IsSuper(c.rule.author) {
+	if !sdk.IsSuper(c.rule.author.Who) {
 		t := targets{nodes: c.door.nodes, who: c.who, pending: c.pending}
 		t.eachACL(c.op, c.at, func(i int, acl []sdk.ACL) {
-			if err == nil && !mayRead(c.rule.author, acl) {
+			if err == nil && !c.sight.allows(tree.TargetOf(part(c.op, c.at[i])), acl) {
 				rejection := unreadable(c.write.Ops[i].Path)
 				rejection.Op, err = i, rejection
 			}
@@ -156,10 +163,32 @@ func (c *call) privateACLs() (acls [][]sdk.ACL, early bool) {
 	return acls, t.early
 }
 
+// maxRecordPaths limits the paths in one record.
+const maxRecordPaths = 16
+
+// quotedPaths returns the paths of the nodes whose data or names a reason can quote. Of many it returns the roots of their
+// spaces, and "/".
+func (c *call) quotedPaths() (paths []string) {
+	all := slices.Clip(c.view.shown)
+	for _, place := range c.at {
+		all = append(all, tree.TargetOf(part(c.op, place)))
+	}
+	for _, path := range all {
+		if len(all) > maxRecordPaths {
+			path = cmp.Or(c.set.scopes[c.set.spaces.of(path)].path, "/")
+		}
+		if path = excerpt(path); !slices.Contains(paths, path) {
+			paths = append(paths, path)
+		}
+	}
+	return paths
+}
+
 // instead returns the tree's refusal of a write that the client cannot make, if the rule has read a node that the client may
 // not read. The client gets that whatever the rule says, because even a verdict without a reason tells about the node.
 func (c *call) instead() (rejection *sdk.Rejection, early bool) {
-	if !slices.ContainsFunc(c.view.private, func(acl []sdk.ACL) bool { return !mayRead(c.who, acl) }) {
+	if !slices.ContainsFunc(c.view.private, func(acl []sdk.ACL) bool { return !mayRead(c.who, acl) }) &&
+		(len(c.set.spaces) == 0 || c.door.mayReadAll(c.who, c.view.shown...)) {
 		return nil, false
 	}
 	t := targets{nodes: c.door.nodes, who: c.who, pending: c.pending}

@@ -24,7 +24,7 @@ import (
 //   - a rule for the write has a validator that this node is still compiling;
 //   - a rule judges the write, and the write is large.
 func (d *Door) JudgeLater(op *sdk.Op) bool {
-	return d.Slow(op) || slices.ContainsFunc(d.rules.Load().rules, func(r *active) bool { return r.reads() != ReadsNone && r.touches(op) })
+	return d.Slow(op) || slices.ContainsFunc(d.rules.Load().concerning(op), func(r *active) bool { return r.reads() != ReadsNone && r.touches(op) })
 }
 
 // largeWrite is the size of data from which a verdict may take so long that the connection's pings must not wait for it.
@@ -40,7 +40,7 @@ func (d *Door) Slow(op *sdk.Op) bool {
 		size += opSize + len(op.Ops[i].Data)
 	}
 	return makesRule(op) || anyMakesRule(op.Ops) ||
-		slices.ContainsFunc(d.rules.Load().rules, func(r *active) bool { return (size > largeWrite || !r.done()) && r.touches(op) })
+		slices.ContainsFunc(d.rules.Load().concerning(op), func(r *active) bool { return (size > largeWrite || !r.done()) && r.touches(op) })
 }
 
 func anyMakesRule(ops []sdk.Op) bool {
@@ -67,7 +67,7 @@ func dropsModule(op *sdk.Op) bool {
 	return (change == sdk.Deleted || change == sdk.Changed) && strings.HasPrefix(op.Path, ModuleRoot+"/")
 }
 
-// maxRules is how many rules there may be: each has an instance of its module in memory, and a say in every write.
+// maxRules is how many rules there may be besides those of spaces: each takes memory, and has a say in every write.
 const maxRules = 64
 
 // checkRules refuses a write that would put a rule into force whose module is not whole, does not compile or does
@@ -79,13 +79,15 @@ func (d *Door) checkRules(ctx context.Context, set *ruleset, session int64, who 
 	}
 	var all []txn.Guard
 	rules := anyMakesRule(op.Ops)
-	for i, count := 0, len(set.rules); rules && i < len(op.Ops); i++ { // before any module is compiled
-		switch sub := &op.Ops[i]; {
+	for i, added := 0, map[string]int{}; rules && i < len(op.Ops); i++ { // before any module is compiled
+		sub := &op.Ops[i]
+		switch space := set.owner(sub.Path); {
 		case sub.Kind == sdk.OpDelete && parent(sub.Path) == RulesRoot:
-			count--
+			added[space]--
 		case makesRule(sub) && sub.Kind != sdk.OpSetData:
-			if count++; count > maxRules {
-				return nil, d.refuse(session, who, sub, i, fmt.Errorf("this transaction would make more than %d rules, which is the limit", maxRules))
+			added[space]++
+			if err := checkCount(set, space, added[space]); err != nil {
+				return nil, d.refuse(session, who, sub, i, err)
 			}
 		}
 	}
@@ -111,13 +113,14 @@ func (d *Door) checkOp(ctx context.Context, set *ruleset, session int64, who []s
 		if rule := set.user(op.Path); rule != nil {
 			return nil, d.refuse(session, who, op, at, fmt.Errorf("the rule %s uses this module: remove the rule first", rule.Name))
 		}
-	case makesRule(op) && op.Kind != sdk.OpSetData && len(set.rules) >= maxRules:
-		return nil, d.refuse(session, who, op, at, fmt.Errorf("there are %d rules, which is the limit: remove one first", maxRules))
 	case makesRule(op):
+		if err := checkCount(set, set.owner(op.Path), 1); err != nil && op.Kind != sdk.OpSetData {
+			return nil, d.refuse(session, who, op, at, err)
+		}
 		if code := d.cfg.Nodes.Allowed(who, op); code != sdk.OK {
 			return nil, &sdk.Rejection{Op: at, Code: code, Reason: code.Error()}
 		}
-		guards, err := d.tryRule(ctx, op)
+		guards, err := d.tryRule(ctx, set, who, op)
 		if err != nil {
 			return nil, d.refuse(session, who, op, at, err)
 		}
@@ -138,7 +141,7 @@ func checkText(op *sdk.Op) error {
 // user is a rule whose module path is a part of.
 func (set *ruleset) user(path string) *active {
 	for _, rule := range set.rules {
-		if rule.Module != "" && sdk.Below(path, sdk.JoinPath(ModuleRoot, rule.Module)) {
+		if rule.Module != "" && sdk.Below(path, rule.modulePath()) {
 			return rule
 		}
 	}
@@ -148,7 +151,9 @@ func (set *ruleset) user(path string) *active {
 // refuse remembers and makes the refusal of a write about rules or modules; it stands under the node's name.
 func (d *Door) refuse(session int64, who []sdk.Identity, op *sdk.Op, at int, why error) *sdk.Rejection {
 	_, name := sdk.SplitPath(op.Path)
-	d.deny(newRecord(name, session, who, op, "", why.Error()))
+	record := newRecord(name, session, who, op, "", why.Error())
+	record.Version, _ = d.Version()
+	d.deny(record)
 	return &sdk.Rejection{Op: at, Code: sdk.CodeBadArguments, Reason: excerpt(why.Error()), Private: true}
 }
 
@@ -157,7 +162,7 @@ const NeedsLevel = "this rule needs feature level"
 
 // tryRule parses a rule and loads its validator, as a candidate for being in force. A validator may be here from an
 // earlier try; its module must be in the tree all the same, and stay there.
-func (d *Door) tryRule(ctx context.Context, op *sdk.Op) ([]txn.Guard, error) {
+func (d *Door) tryRule(ctx context.Context, set *ruleset, who []sdk.Identity, op *sdk.Op) ([]txn.Guard, error) {
 	name := strings.Clone(strings.TrimPrefix(op.Path, RulesRoot+"/"))
 	lasting := op.Mode == sdk.ModePersistent && op.Kind != sdk.OpCreateContainer && op.Kind != sdk.OpCreateTTL
 	if name == "" || strings.Contains(name, "/") || !lasting {
@@ -167,7 +172,7 @@ func (d *Door) tryRule(ctx context.Context, op *sdk.Op) ([]txn.Guard, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := checkRuleText(op.Data); err != nil {
+	if err := cmp.Or(checkRuleText(op.Data), d.checkReach(set, who, rule)); err != nil {
 		return nil, fmt.Errorf("rule %s: %w", name, err)
 	}
 	if level := feature.Level(d.nodes.FeatureLevel()); (rule.Module == "" || rule.Before != nil) && !level.Has(feature.RuleKinds) {
@@ -180,8 +185,8 @@ func (d *Door) tryRule(ctx context.Context, op *sdk.Op) ([]txn.Guard, error) {
 		}
 		return nil, d.candidate(rule).await(ctx, checkWait)
 	}
-	guards := moduleGuards(d.cfg.Nodes, rule.Module)
-	if _, err := readModule(d.cfg.Nodes, rule.Module); err != nil {
+	guards := moduleGuards(d.cfg.Nodes, rule.modulePath())
+	if _, err := readModule(d.cfg.Nodes, rule.modulePath(), rule.Module); err != nil {
 		return nil, err
 	}
 	err = d.candidate(rule).await(ctx, checkWait)

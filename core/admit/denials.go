@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/accounts"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -22,6 +23,9 @@ const (
 // hiddenReason replaces a reason for a client that may not see it.
 const hiddenReason = "(hidden: the list of denials shows the reason to the writer, and to users who may read the node)"
 
+// hiddenFromWriter replaces a reason for a writer that may not read what the rule has read.
+const hiddenFromWriter = "(hidden: the rule has read a node that your roles do not let you read)"
+
 // Record is a denial together with what decides who may see its reason. It has password hashes, so it is for members only.
 type Record struct {
 	Denial sdk.Denial
@@ -29,6 +33,9 @@ type Record struct {
 	Writer []sdk.Identity // what the writer has proved with a login
 	ACLs   [][]sdk.ACL    // those of the private nodes that the reason may quote
 	Secret bool           // there were too many of them to keep
+
+	Paths   []string // on which a reader of the reason needs a role, if they are in a space
+	Version int64    // of the rules; removing a space changes it
 }
 
 // maxRecordEntries limits the entries of ACLs in one record.
@@ -104,6 +111,7 @@ func excerpt(text string) string {
 
 // shown is what a denial tells of who wrote.
 func shown(who []sdk.Identity) []sdk.Identity {
+	who = stable(who)
 	list := make([]sdk.Identity, len(who))
 	for i, identity := range who {
 		list[i] = identity.Shown()
@@ -113,7 +121,7 @@ func shown(who []sdk.Identity) []sdk.Identity {
 
 // logins returns the identities that stand for one user. An address can stand for many.
 func logins(who []sdk.Identity) []sdk.Identity {
-	return slices.DeleteFunc(slices.Clone(who), func(id sdk.Identity) bool { return id.Scheme == "ip" || id == sdk.Anyone })
+	return slices.DeleteFunc(slices.Clone(stable(who)), func(id sdk.Identity) bool { return id.Scheme == "ip" || id == sdk.Anyone })
 }
 
 // Records lists the last refusals of this node, oldest first.
@@ -126,15 +134,30 @@ func (d *Door) Records() []Record {
 // Denials lists the last refusals of this node with all their reasons, oldest first.
 func (d *Door) Denials() []sdk.Denial { return d.Show(d.Records(), []sdk.Identity{sdk.Super}) }
 
-// Show returns the denials of records, without the reasons that a client with these identities may not see.
+// Show returns the denials of records, without the reasons that a client with these identities may not see. It leaves out
+// the denials at paths that its roles do not let it read.
 func (d *Door) Show(records []Record, who []sdk.Identity) []sdk.Denial {
-	list := make([]sdk.Denial, len(records))
+	list := make([]sdk.Denial, 0, len(records))
 	for i := range records {
-		if list[i] = records[i].Denial; !d.maySee(&records[i], who) {
-			list[i].Reason = records[i].Mark + hiddenReason
+		r := &records[i]
+		var listed, quoted bool
+		d.roles.ViewAccounts(func(t *accounts.Table) {
+			listed, quoted = r.openTo(t, who, r.Denial.Path), r.openTo(t, who, r.Paths...)
+		})
+		if !listed {
+			continue
+		}
+		if list = append(list, r.Denial); !quoted || !d.maySee(r, who) {
+			list[len(list)-1].Reason = r.Mark + hiddenReason
 		}
 	}
 	return list
+}
+
+// openTo reports whether roles let a client read some paths of the record, and none was in a space that is gone.
+func (r *Record) openTo(t *accounts.Table, who []sdk.Identity, paths ...string) bool {
+	return readsAll(t, who, paths) &&
+		(sdk.IsSuper(who) || !slices.ContainsFunc(paths, func(path string) bool { return t.WasInSpace(path, r.Version+1) }))
 }
 
 // maySee reports whether a client made the write, or may read its nodes as they were then and its node as it is now.

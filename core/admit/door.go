@@ -3,13 +3,13 @@ package admit
 import (
 	"cmp"
 	"log/slog"
-	"reflect"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -35,31 +35,41 @@ type Config struct {
 type Door struct {
 	cfg     Config
 	nodes   Cluster
+	roles   roles
 	rules   atomic.Pointer[ruleset]
 	compile sync.WaitGroup // loading and releasing
 
-	forRules, forCandidates chan struct{} // of capacity one: who compiles
+	shared, ofSpaces slots
 
 	mu         sync.Mutex          // guards all below
 	loaded     map[string]*loading // by Rule.key: those of the rules in force, and the candidates
-	candidates []string            // keys of loaded rules that are not in force, oldest first
+	candidates map[string][]string // by space: keys of loaded rules that are not in force, oldest first
 	shut       bool
 	ring       denials
 }
 
-// ruleset is the rules of one version, in the order they run. It never changes.
-type ruleset struct {
-	version int64
-	rules   []*active
+// slots have capacity one, and say who compiles.
+type slots struct{ forRules, forCandidates chan struct{} }
+
+func newSlots() slots { return slots{make(chan struct{}, 1), make(chan struct{}, 1)} }
+
+// slotsOf returns the slots in which a rule is compiled. An operator's rule never waits for that of a team.
+func (d *Door) slotsOf(rule *Rule) slots {
+	if rule.space != "" {
+		return d.ofSpaces
+	}
+	return d.shared
 }
 
 // active is a rule in force and its validator on this node.
 type active struct {
 	*Rule
 	*loading
-	author  []sdk.Identity // the rule sees only what these may read
-	counts  counters
-	breaker *breaker
+	loadedAs string     // its key in Door.loaded; "" for a node that is no rule
+	zxid     int64      // of its node
+	author   fsm.Author // the rule sees only what the author may read
+	counts   counters
+	breaker  *breaker
 }
 
 // reader is a validator that says itself what it must see besides the write: none, old or tree.
@@ -79,59 +89,22 @@ func (r *active) reads() Reads {
 func New(cfg Config) *Door {
 	d := &Door{
 		cfg: cfg, loaded: make(map[string]*loading),
-		forRules: make(chan struct{}, 1), forCandidates: make(chan struct{}, 1),
+		candidates: make(map[string][]string), shared: newSlots(), ofSpaces: newSlots(), roles: noRoles{},
 	}
 	d.nodes = openCluster{cfg.Nodes}
 	if cluster, ok := cfg.Nodes.(Cluster); ok {
 		d.nodes = cluster
 	}
-	d.rules.Store(&ruleset{})
-	return d
-}
-
-// Update puts the rules of a version into force: rules maps names to the contents of their nodes. Validators that are
-// not there yet are compiled in the background. It is called from Apply and by nobody else, and does not wait.
-//
-// A node that is no rule, because a newer version of Grove wrote it, refuses everything under its paths, if they can
-// be read, and else is only logged.
-func (d *Door) Update(version int64, rules map[string][]byte) {
-	d.UpdateWithAuthors(version, rules, func(string) []sdk.Identity { return []sdk.Identity{sdk.Super} })
-}
-
-// UpdateWithAuthors is Update for rules that see only what their authors may read. Author returns the identities for a name.
-func (d *Door) UpdateWithAuthors(version int64, rules map[string][]byte, author func(rule string) []sdk.Identity) {
-	next := &ruleset{version: version}
-	keep := make(map[string]*loading)
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	for name, data := range rules {
-		rule, err := ParseRule(name, data)
-		var l *loading
-		switch {
-		case err == nil:
-			l = d.load(rule, d.forRules)
-			keep[rule.key()] = l
-		default:
-			d.cfg.Logger.Error("cannot read the rule of a validator: install it again, or upgrade this server", "error", err)
-			if rule = salvage(name, data); rule == nil {
-				continue
-			}
-			l = broken(err)
-		}
-		next.rules = append(next.rules, &active{Rule: rule, loading: l, author: author(name), breaker: new(breaker)})
+	if cluster, ok := cfg.Nodes.(roles); ok {
+		d.roles = cluster
 	}
-	slices.SortFunc(next.rules, func(a, b *active) int {
-		return cmp.Or(cmp.Compare(a.Order, b.Order), cmp.Compare(a.Name, b.Name))
-	})
-	d.inherit(next)
-	d.rules.Store(next)
-	d.candidates = nil
-	d.discard(keep)
+	d.rules.Store(newRuleset(0, nil))
+	return d
 }
 
 // Judges reports whether a rule in force judges a write or, of a multi, one of its operations.
 func (d *Door) Judges(op *sdk.Op) bool {
-	return slices.ContainsFunc(d.rules.Load().rules, func(r *active) bool { return r.touches(op) })
+	return slices.ContainsFunc(d.rules.Load().concerning(op), func(r *active) bool { return r.touches(op) })
 }
 
 // JudgesDeletesBelow reports whether a rule in force may judge the delete of a node at or below a path.
@@ -155,27 +128,12 @@ func (d *Door) Failing() bool {
 	return slices.ContainsFunc(d.rules.Load().rules, func(r *active) bool { return r.failed() })
 }
 
-// inherit carries the counts of rules that go on under their name, and the quarantine of those that have not changed.
-// mu is held.
-func (d *Door) inherit(next *ruleset) {
-	for _, rule := range next.rules {
-		for _, old := range d.rules.Load().rules {
-			if old.Name == rule.Name {
-				rule.counts.add(&old.counts)
-				if reflect.DeepEqual(rule.Rule, old.Rule) {
-					rule.breaker = old.breaker
-				}
-			}
-		}
-	}
-}
-
 // Close frees every validator; what is compiling is waited for. A write that is judged after it is refused where a
 // rule matches.
 func (d *Door) Close() {
 	d.mu.Lock()
 	d.shut = true
-	d.candidates = nil
+	clear(d.candidates)
 	d.discard(make(map[string]*loading))
 	d.mu.Unlock()
 	d.compile.Wait()

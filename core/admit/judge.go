@@ -41,14 +41,14 @@ func (d *Door) JudgeEagerly(ctx context.Context, session int64, who []sdk.Identi
 		guards, refusal := d.checkRules(ctx, set, session, who, op)
 		verdict := Verdict{Rules: set.version, Guards: guards, Refusal: refusal}
 		var j *judgement
-		if refusal == nil && slices.ContainsFunc(set.rules, func(r *active) bool { return r.touches(op) }) {
-			j = &judgement{door: d, session: session, who: who, op: op, pending: pending}
-			if j.askAll(ctx, set.rules, &verdict); verdict.Early {
+		if rules := set.concerning(op); refusal == nil && slices.ContainsFunc(rules, func(r *active) bool { return r.touches(op) }) {
+			j = &judgement{door: d, set: set, session: session, who: who, op: op, pending: pending}
+			if j.askAll(ctx, rules, &verdict); verdict.Early {
 				return Verdict{Early: true}
 			}
 		}
 		// If the rules changed meanwhile, the validator may have been closed: the new ones decide.
-		if d.rules.Load() == set && (verdict.Refusal == nil || looks >= maxSecondLooks || holds(d.nodes, verdict.Guards)) {
+		if set.sameFor(op, d.rules.Load()) && (verdict.Refusal == nil || looks >= maxSecondLooks || holds(d.nodes, verdict.Guards)) {
 			j.commit()
 			return verdict
 		}
@@ -58,6 +58,7 @@ func (d *Door) JudgeEagerly(ctx context.Context, session int64, who []sdk.Identi
 // judgement is the work of all rules on one write.
 type judgement struct {
 	door    *Door
+	set     *ruleset
 	session int64
 	who     []sdk.Identity
 	op      *sdk.Op
@@ -90,14 +91,15 @@ func (j *judgement) ask(ctx context.Context, rule *active) (rejection *sdk.Rejec
 	if !rule.touches(j.op) {
 		return nil, false
 	}
-	c := &call{judgement: j, rule: rule, write: sdk.Write{Session: j.session, Identities: j.who, Multi: j.op.Kind == sdk.OpMulti}}
+	c := &call{judgement: j, rule: rule, write: sdk.Write{Session: j.session, Identities: stable(j.who), Multi: j.op.Kind == sdk.OpMulti}}
 	c.at = rule.collect(j.op, &c.write, nil)
 	if rule.passes(j.who) {
 		j.bypass(rule, c.at)
 		return nil, false
 	}
 	c.write.Time = time.Now().UnixMilli()
-	c.view = view{nodes: j.door.nodes, author: rule.author, pending: j.pending, guards: &j.guards}
+	c.sight = sight{roles: j.door.roles, set: j.set, write: j.op, within: rule.within, author: &rule.author}
+	c.view = view{nodes: j.door.nodes, sight: &c.sight, pending: j.pending, guards: &j.guards}
 	if rule.Mode == Audit {
 		c.view.guards = new(guardSet) // what never refuses must not hold up either
 	}
@@ -141,9 +143,13 @@ func (c *call) conclude(ctx context.Context, err error, acls [][]sdk.ACL) *sdk.R
 	}
 	record := newRecord(c.rule.Name, c.session, c.who, part(c.op, rejection.Op), mark, reason)
 	record.protect(acls)
+	record.Paths = c.quotedPaths()
 	done.record, done.code = &record, rejection.Code
 	if c.results = append(c.results, done); mark != "" {
 		return nil
+	}
+	if !c.door.mayReadAll(c.who, c.view.shown...) {
+		rejection.Reason = hiddenFromWriter
 	}
 	return &rejection
 }
@@ -166,6 +172,7 @@ func (j *judgement) commit() {
 		if r.record == nil {
 			continue
 		}
+		r.record.Version = j.set.version
 		j.door.deny(*r.record)
 		counts.last.Store(r.record)
 		switch denial := &r.record.Denial; r.record.Mark {

@@ -65,19 +65,19 @@ func broken(err error) *loading {
 const maxCandidates = 4
 
 // candidate loads the validator of a rule that is being checked. Candidates give way to newer ones, and all of them
-// when the rules change.
+// when the rules of their scope change.
 func (d *Door) candidate(rule *Rule) *loading {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	key := rule.key()
 	known := d.loaded[key] != nil
-	l := d.load(rule, d.forCandidates)
-	if !known {
-		d.candidates = append(d.candidates, key)
+	l := d.load(rule, d.slotsOf(rule).forCandidates)
+	if !known && !d.shut {
+		d.candidates[rule.space] = append(d.candidates[rule.space], key)
 	}
-	if len(d.candidates) > maxCandidates {
-		oldest := d.candidates[0]
-		d.candidates = d.candidates[1:]
+	if keys := d.candidates[rule.space]; len(keys) > maxCandidates {
+		oldest := keys[0]
+		d.candidates[rule.space] = keys[1:]
 		d.release(d.loaded[oldest])
 		delete(d.loaded, oldest)
 	}
@@ -100,12 +100,16 @@ func (d *Door) build(ctx context.Context, rule *Rule) (sdk.Validator, error) {
 	if d.cfg.Engine == nil {
 		return nil, errors.New("this server runs no validators")
 	}
-	code, err := readModule(d.cfg.Nodes, rule.Module)
+	code, err := readModule(d.cfg.Nodes, rule.modulePath(), rule.Module)
 	if err != nil {
 		return nil, err
 	}
+	memory := rule.Memory
+	if rule.space != "" && memory == 0 {
+		memory = maxSpaceMemory
+	}
 	return d.cfg.Engine.Load(ctx, sdk.Module{
-		Name: rule.Name, Code: code, Settings: rule.settings(), Fuel: rule.Fuel, Memory: rule.Memory,
+		Name: rule.Name, Code: code, Settings: rule.settings(), Fuel: rule.Fuel, Memory: memory,
 	})
 }
 

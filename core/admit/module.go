@@ -32,9 +32,16 @@ const (
 	maxChunks = 256
 )
 
+// modulePath returns the node of the rule's module. A space has copies of its own, so nobody else depends on them.
+func (r *Rule) modulePath() string {
+	if r.space != "" {
+		return ModuleRoot + "/" + r.space + SpaceMark + r.Module
+	}
+	return sdk.JoinPath(ModuleRoot, r.Module)
+}
+
 // readModule puts a staged module together and checks it against its digest.
-func readModule(nodes Nodes, digest string) ([]byte, error) {
-	path := sdk.JoinPath(ModuleRoot, digest)
+func readModule(nodes Nodes, path, digest string) ([]byte, error) {
 	node := nodes.Get(path)
 	if !node.Present {
 		return nil, fmt.Errorf("module %.12s is not installed: there is no node %s", digest, path)
@@ -73,8 +80,7 @@ func joinChunks(nodes Nodes, path, digest string, chunks []string) ([]byte, erro
 
 // moduleGuards are what must still be so for a rule to come into force: its module is there, and nobody has touched it
 // since it was checked.
-func moduleGuards(nodes Nodes, digest string) []txn.Guard {
-	path := sdk.JoinPath(ModuleRoot, digest)
+func moduleGuards(nodes Nodes, path string) []txn.Guard {
 	chunks, pzxid := nodes.Children(path)
 	guards := []txn.Guard{
 		{Kind: txn.GuardNode, Path: path, Zxid: nodes.Get(path).Stat.Mzxid},

@@ -3,6 +3,7 @@ package admit
 import (
 	"encoding/json"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -24,18 +25,18 @@ func Orphans(nodes Nodes, now int64) []string {
 	}
 	var list []string
 	modules, _ := nodes.Children(ModuleRoot)
-	for _, digest := range modules {
-		if needed[digest] || !isDigest(digest) {
+	for _, name := range modules {
+		if needed[name] || !isDigest(name[strings.Index(name, SpaceMark)+1:]) {
 			continue
 		}
-		if paths, touched := walk(nodes, sdk.JoinPath(ModuleRoot, digest)); now-touched >= orphanAge.Milliseconds() {
+		if paths, touched := walk(nodes, sdk.JoinPath(ModuleRoot, name)); now-touched >= orphanAge.Milliseconds() {
 			list = append(list, paths...)
 		}
 	}
 	return list
 }
 
-// neededModules are the digests that rules name, unless one of them cannot be read.
+// neededModules are the names of the modules that rules need, unless one of them cannot be read.
 func neededModules(nodes Nodes) (needed map[string]bool, ok bool) {
 	needed = make(map[string]bool)
 	names, _ := nodes.Children(RulesRoot)
@@ -45,6 +46,8 @@ func neededModules(nodes Nodes) (needed map[string]bool, ok bool) {
 			return nil, false
 		}
 		needed[rule.Module], needed[rule.Previous] = true, true
+		space := name[:strings.Index(name, SpaceMark)+1] // with its mark
+		needed[space+rule.Module], needed[space+rule.Previous] = true, true
 	}
 	return needed, true
 }

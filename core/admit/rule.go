@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -65,6 +66,9 @@ type Rule struct {
 	Before  json.RawMessage `json:"before,omitempty"`  // the rule before this one, for a rollback
 
 	globs []sdk.Glob
+
+	space, within string     // the name and the path of the space to which the rule belongs, or ""
+	skips         spacePaths // in which it judges nothing
 }
 
 // maxPatterns is how many patterns a rule may have: every write is compared with them.
@@ -197,6 +201,9 @@ func (r *Rule) matches(op *sdk.Op) bool {
 	if kind == "" || r.Mode == Off || (len(r.Kinds) > 0 && !slices.Contains(r.Kinds, kind)) {
 		return false
 	}
+	if r.within != "" && !sdk.Below(tree.TargetOf(op), r.within) || len(r.skips) > 0 && r.skips.of(tree.TargetOf(op)) != "" {
+		return false
+	}
 	sequential := op.Mode.Sequential()
 	for i := range r.globs {
 		if sequential && r.globs[i].MatchNumbered(op.Path) || !sequential && r.globs[i].Match(op.Path) {
@@ -232,5 +239,6 @@ func (r *Rule) settings() []byte {
 
 // key tells compiled validators apart: two rules with the same key can share one.
 func (r *Rule) key() string {
-	return fmt.Sprintf("%q %s %d %d %q %q %q %q %q %s", r.Name, r.Module, r.Fuel, r.Memory, r.Builtin, r.Schema, r.CEL, r.Message, r.Format, r.settings())
+	return fmt.Sprintf("%q %s %d %d %q %q %q %q %q %s",
+		r.Name, r.modulePath(), r.Fuel, r.Memory, r.Builtin, r.Schema, r.CEL, r.Message, r.Format, r.settings())
 }

@@ -48,15 +48,23 @@ type sized interface {
 // Rules lists the rules in force and how they do here, in the order they run.
 func (d *Door) Rules() []RuleStatus { return d.RulesFor([]sdk.Identity{sdk.Super}) }
 
-// RulesFor is Rules without the reasons that a client with these identities may not see.
+// RulesFor is Rules without the rules and the reasons that a client with these identities may not see.
 func (d *Door) RulesFor(who []sdk.Identity) []RuleStatus {
 	list := []RuleStatus{}
 	set := d.rules.Load()
 	for _, r := range set.rules {
+		if len(set.spaces) > 0 && !d.mayReadAll(who, sdk.JoinPath(RulesRoot, r.Name)) {
+			continue
+		}
 		status := r.status(time.Now())
+		if r.space == "" && len(set.spaces) > 0 && !sdk.IsSuper(who) || r.space != "" && !d.mayReadAll(who, r.within) {
+			status.LastFault = "" // it may quote the data of a space
+		}
 		status.Version = set.version
 		if last := r.counts.last.Load(); last != nil {
-			status.LastDenial = &d.Show([]Record{*last}, who)[0]
+			if shown := d.Show([]Record{*last}, who); len(shown) > 0 {
+				status.LastDenial = &shown[0]
+			}
 		}
 		list = append(list, status)
 	}

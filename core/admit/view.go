@@ -56,10 +56,11 @@ var _ sdk.Tree = (*view)(nil)
 // newest state here; that all of them hold at once is what the guards are for. It ends with the call.
 type view struct {
 	nodes   Cluster
-	author  []sdk.Identity
+	sight   *sight
 	pending footprint.Pending // nil: none
 	guards  *guardSet
 	private [][]sdk.ACL // of the nodes that it has shown and that not everybody may read
+	shown   []string    // the paths of all that it has shown
 	err     error       // errEarly, or a *sdk.Rejection: why the module's verdict does not count
 }
 
@@ -116,10 +117,13 @@ func (v *view) keep(guard txn.Guard, acl []sdk.ACL, counts bool) bool {
 	switch {
 	case counts && (v.guards.reads > maxReads || v.guards.bytes > maxPaths):
 		v.err = refusal("the rule reads more than %d nodes for this write, or more than %d bytes of their paths", maxReads, maxPaths)
-	case !mayRead(v.author, acl):
-		v.err = unreadable(guard.Path)
+	case !v.sight.allows(guard.Path, acl):
+		v.err = v.sight.refusal(guard.Path)
 	case !mayRead(nil, acl):
 		v.private = append(v.private, acl)
+	}
+	if v.err == nil && !slices.Contains(v.shown[max(len(v.shown)-shortList, 0):], guard.Path) {
+		v.shown = append(v.shown, guard.Path)
 	}
 	return v.err == nil
 }

@@ -32,7 +32,7 @@ func Writer(by tree.Actor) (w sdk.Writer) {
 		switch id = id.Shown(); id.Scheme {
 		case "ip":
 			w.Address = id.ID
-		case "world":
+		case "world", sdk.SchemeCredential:
 		case sdk.SchemeSuper:
 			w.Users = append(w.Users, sdk.SchemeSuper)
 		default:

@@ -1,6 +1,8 @@
 package history
 
 import (
+	"cmp"
+
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -23,6 +25,11 @@ type Keeper struct {
 	// CountsNames lets a long path or ACL of an entry count in the bytes of its policy. Call Load after changing it.
 	CountsNames bool
 
+	// Spaces has the quotas of the spaces. A policy in a space keeps no more bytes than the space may have. It may be nil.
+	Spaces interface {
+		Quota(path string) (root string, nodes, bytes int64)
+	}
+
 	policies map[string]*ledger // by the path they are for
 	orphans  ledger             // entries that no policy is for any more; it keeps nothing
 	text     []byte             // of the entry written last, to be written over
@@ -30,7 +37,7 @@ type Keeper struct {
 
 // Load makes the keeper that of this tree, whose history it may not have written. It takes as long as there are entries.
 func (k *Keeper) Load(t Tree) {
-	*k = Keeper{Calendar: k.Calendar, CountsNames: k.CountsNames}
+	*k = Keeper{Calendar: k.Calendar, CountsNames: k.CountsNames, Spaces: k.Spaces}
 	for _, name := range t.Children(PoliciesRoot) {
 		if path, policy, ok := parsePolicyNode(t, name); ok {
 			k.set(path, policy)
@@ -99,4 +106,25 @@ func concernsHistory(effects []tree.Effect) bool {
 		}
 	}
 	return false
+}
+
+// Seal leaves the entries of the paths that match to the superusers, and returns the effects. It takes as long as there are
+// paths with a history, and entries of those that match.
+func (k *Keeper) Seal(t Tree, at tree.Stamp, matches func(path string) bool) []tree.Effect {
+	r := recording{Keeper: k, tree: t, at: at}
+	for _, name := range t.Children(EntriesRoot) {
+		if path, err := Path(name); err == nil && matches(path) {
+			r.prepare(k.ledger(path), EntriesPath(path), nobody)
+		}
+	}
+	return r.effects
+}
+
+// bound returns the bytes that a ledger may have, and whether its policy is in a space.
+func (k *Keeper) bound(l *ledger) (bytes int64, inSpace bool) {
+	if k.Spaces == nil {
+		return l.Bytes, false
+	}
+	root, _, quota := k.Spaces.Quota(l.path)
+	return min(l.Bytes, cmp.Or(quota, l.Bytes)), root != ""
 }

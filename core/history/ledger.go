@@ -16,6 +16,7 @@ const entryCost = 256
 // that the tree does not tell.
 type ledger struct {
 	Policy
+	path  string // that the policy is for
 	lines []line // some may be of entries that are gone
 	count int    // entries there are
 	bytes int64  // of those
@@ -82,7 +83,7 @@ func (e line) there(t Tree) bool {
 }
 
 // excess takes out and returns the line of the oldest entry when the policy does not let it stay. The caller strikes it.
-func (l *ledger) excess(t Tree, at tree.Stamp, times *tree.Calendar) (line, bool) {
+func (l *ledger) excess(t Tree, at tree.Stamp, times *tree.Calendar, bytes int64) (line, bool) {
 	for len(l.lines) > 0 && !l.lines[0].there(t) {
 		l.lines = l.lines[1:]
 	}
@@ -92,7 +93,7 @@ func (l *ledger) excess(t Tree, at tree.Stamp, times *tree.Calendar) (line, bool
 	oldest := l.lines[0]
 	age := times.Steady(at.Zxid, at.Time) - times.Steady(oldest.zxid, oldest.time)
 	old := l.Age > 0 && age > l.Age.Milliseconds()
-	if !old && l.count <= l.Entries && l.bytes <= l.Bytes {
+	if !old && l.count <= l.Entries && l.bytes <= bytes {
 		return line{}, false
 	}
 	l.lines = l.lines[1:]

@@ -91,7 +91,7 @@ func (k *Keeper) set(path string, policy Policy) {
 	if k.policies == nil {
 		k.policies = map[string]*ledger{}
 	}
-	k.policies[path] = &ledger{Policy: policy}
+	k.policies[path] = &ledger{Policy: policy, path: path}
 }
 
 // parsePolicyNode reads a policy in the tree; ok is false when there is none that can be read.

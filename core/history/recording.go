@@ -142,9 +142,13 @@ func (r *recording) trim() {
 		r.touch(&r.orphans)
 	}
 	for _, l := range r.touched {
+		bytes, inSpace := r.bound(l.ledger)
+		if inSpace { // or a team could add entries faster than they go
+			left += max(len(l.lines)-l.before, 0)
+		}
 		l.sort(r.tree, min(l.before, len(l.lines)))
 		for ; left > 0; left-- {
-			oldest, ok := l.excess(r.tree, r.at, r.Calendar)
+			oldest, ok := l.excess(r.tree, r.at, r.Calendar, bytes)
 			if !ok {
 				break
 			}

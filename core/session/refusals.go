@@ -70,7 +70,7 @@ func (r refusals) find(path string) *sdk.Refusal {
 
 // explanation returns what the client may learn about the rejection of its write, or nil if the code says everything.
 func explanation(op *sdk.Op, r *sdk.Rejection) *sdk.Refusal {
-	if r.Reason == "" || r.Validator == "" && r.Code != sdk.CodeBadArguments {
+	if r.Reason == "" || r.Validator == "" && r.Code != sdk.CodeBadArguments && !r.Private {
 		return nil
 	}
 	refusal := &sdk.Refusal{Validator: r.Validator, Reason: r.Reason, Path: op.Path, Code: r.Code}

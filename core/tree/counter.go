@@ -101,7 +101,7 @@ func (w *write) countRevisions(op *sdk.Op) sdk.Code {
 		return sdk.CodeBadArguments
 	case at == t.nodes.root, sdk.Below(op.Path, systemPath), sdk.Below(op.Path, sdk.GroveRoot):
 		return sdk.CodeBadArguments
-	case len(c.roots) >= sdk.MaxCountedSubtrees:
+	case len(c.roots) >= sdk.MaxCountedSubtrees, !w.spaceMayCount(op.Path):
 		return sdk.CodeTooLarge
 	}
 	t.nodes.eachBelow(at, func(node number) bool {

@@ -111,9 +111,9 @@ func (r reader) answer(at number, path string, kind sdk.OpKind) sdk.Result {
 	case sdk.OpGetData:
 		result.Data = v.data
 	case sdk.OpGetChildren, sdk.OpGetChildren2:
-		result.Children = t.nodes.names(t.nodes.at(at))
+		result.Children = r.visible(at, path)
 	case sdk.OpGetAllChildrenNumber:
-		result.Count = int32(min(t.nodes.extent(at).nodes-1, math.MaxInt32))
+		result.Count = int32(min(r.descendants(at, path), math.MaxInt32))
 	case sdk.OpGetNode:
 		result.Data, result.Attributes = v.data, r.attributes(at)
 		fallthrough
@@ -132,7 +132,7 @@ func (r reader) page(at number, op *sdk.Op) (sdk.Result, sdk.Code) {
 	if op.Limit < 0 {
 		return sdk.Result{}, sdk.CodeBadArguments
 	}
-	names := t.nodes.names(t.nodes.at(at))
+	names := r.visible(at, op.Path)
 	first, found := slices.BinarySearch(names, op.After[strings.LastIndexByte(op.After, '/')+1:])
 	if found {
 		first++

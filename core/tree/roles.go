@@ -15,6 +15,12 @@ type Roles interface {
 	LeadsTo(who []sdk.Identity, path string) bool
 	// Quota returns the subtree of the space that has a path, and its limits; 0 is no limit.
 	Quota(path string) (root string, nodes, bytes int64)
+	// Allowance returns the subtrees that share limits with a path in /grove, and those limits; 0 nodes is no limit.
+	Allowance(t *Tree, path string) (subtrees []string, nodes, bytes int64)
+	// Closed returns the roots of the subtrees below a path in which roles deny a client a permission.
+	Closed(who []sdk.Identity, path string, perm sdk.Perm) []string
+	// Filters reports whether a list of a node's children leaves out those on which the client has no right.
+	Filters(path string) bool
 }
 
 // noRoles leaves every decision to the ACLs.
@@ -23,6 +29,9 @@ type noRoles struct{}
 func (noRoles) Rights([]sdk.Identity, string) (most, least sdk.Perm) { return sdk.PermAll, 0 }
 func (noRoles) LeadsTo([]sdk.Identity, string) bool                  { return true }
 func (noRoles) Quota(string) (root string, nodes, bytes int64)       { return "", 0, 0 }
+func (noRoles) Allowance(*Tree, string) ([]string, int64, int64)     { return nil, 0, 0 }
+func (noRoles) Closed([]sdk.Identity, string, sdk.Perm) []string     { return nil }
+func (noRoles) Filters(string) bool                                  { return false }
 
 // SetRoles makes a tree ask the roles from now on. A snapshot of the tree does not record that.
 func SetRoles(t *Tree, roles Roles) { t.roles = roles }
@@ -58,7 +67,71 @@ func (w *write) hidden(op *sdk.Op) bool {
 	if most == 0 && TargetOf(op) != op.Path {
 		most, _ = w.tree.roles.Rights(w.who.Identities, TargetOf(op))
 	}
-	return most == 0
+	return most == 0 || reachesClosed(w.tree.roles, w.who.Identities, op)
+}
+
+// reachesClosed reports whether an operation on a whole subtree includes a space in which the client may not do that.
+func reachesClosed(roles Roles, who []sdk.Identity, op *sdk.Op) bool {
+	switch op.Kind {
+	case sdk.OpDeleteTree, sdk.OpCheckBelow, sdk.OpCountRevisions, sdk.OpSetRevision:
+		return len(roles.Closed(who, op.Path, op.Kind.Info().Perm)) > 0
+	}
+	return false
+}
+
+// RolesRefuse reports whether roles forbid one operation of a write, whatever nodes and ACLs the tree has.
+func RolesRefuse(roles Roles, who []sdk.Identity, op *sdk.Op) bool {
+	info := op.Kind.Info()
+	if !info.Request.Path || info.Perm == 0 {
+		return false
+	}
+	needs := info.Perm
+	if op.Kind == sdk.OpPut {
+		needs |= sdk.PermCreate
+	} else if !info.Modifies { // checkAbsent passes without a permission if the node is missing
+		needs = sdk.PermAll
+	}
+	most, _ := roles.Rights(who, TargetOf(op))
+	return most&needs == 0 || reachesClosed(roles, who, op)
+}
+
+// visible returns the names of a node's children that the reader may know.
+func (r reader) visible(at number, path string) []string {
+	names := r.tree.nodes.names(r.tree.nodes.at(at))
+	if !r.tree.roles.Filters(path) {
+		return names
+	}
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+		most, _ := r.tree.roles.Rights(r.who, sdk.JoinPath(path, name))
+		return most == 0
+	})
+}
+
+// descendants returns the number of nodes below a node, without those that are inside spaces which the reader may not read.
+func (r reader) descendants(at number, path string) int64 {
+	count := r.tree.nodes.extent(at).nodes - 1
+	for _, root := range r.tree.roles.Closed(r.who, path, sdk.PermRead) {
+		count -= max(r.tree.nodes.extent(r.tree.nodes.find(root)).nodes-1, 0)
+	}
+	return count
+}
+
+// maxCountedInSpace limits the counted subtrees of one space.
+const maxCountedInSpace = 2
+
+// spaceMayCount reports whether the writer may add a counted subtree at a path. All spaces together get half of those that a
+// cluster can have.
+func (w *write) spaceMayCount(path string) bool {
+	space, _, _ := w.tree.roles.Quota(path)
+	own, all := 0, 0
+	for _, root := range w.tree.counters.roots {
+		if other, _, _ := w.tree.roles.Quota(root.path); other != "" {
+			if all++; other == space {
+				own++
+			}
+		}
+	}
+	return space == "" || sdk.IsSuper(w.who.Identities) || own < maxCountedInSpace && all < sdk.MaxCountedSubtrees/2
 }
 
 // mayEndLease reports whether the writer's roles and token let it change every node of a lease.
@@ -72,11 +145,17 @@ func (w *write) mayEndLease(id int64) bool {
 // spaceAffords reports whether the quota of a path's space has room for a growth.
 func (t *Tree) spaceAffords(path string, g growth) bool {
 	root, nodes, bytes := t.roles.Quota(path)
+	subtrees := []string{root}
+	if root == "" {
+		subtrees, nodes, bytes = t.roles.Allowance(t, path)
+	}
 	if nodes == 0 && bytes == 0 {
 		return true
 	}
-	there := t.nodes.extent(t.nodes.find(root))
-	there.add(g.amount)
+	there := g.amount
+	for _, each := range subtrees {
+		there.add(t.nodes.extent(t.nodes.find(each)))
+	}
 	return (nodes == 0 || g.nodes <= 0 || there.nodes <= nodes) && (bytes == 0 || g.total() <= 0 || there.total() <= bytes)
 }
 

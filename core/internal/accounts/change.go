@@ -45,6 +45,8 @@ type Outcome struct {
 	Logins         bool   // the identities of open connections may be out of date
 	Added, Removed string // the name of an account
 	NewSpace       string // the path of a space, whose node the caller creates if it is missing
+
+	RemovedSpace *access.Space // the caller deletes its rules
 }
 
 // edit is one change in progress. Each step first checks everything, and only then changes the table.

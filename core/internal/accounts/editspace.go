@@ -17,7 +17,7 @@ func (e *edit) putSpace(r *access.Request) *access.Error {
 		return err
 	}
 	if adds {
-		if err := cmp.Or(checkWord("space", r.Name), e.checkNewSpace(r.Path)); err != nil {
+		if err := cmp.Or(checkWord("space", r.Name), e.checkNewSpace(r.Path), e.checkNameIsFree(r.Name)); err != nil {
 			return err
 		}
 		old = &access.Space{Name: r.Name, Path: r.Path, Weight: 1}
@@ -88,6 +88,9 @@ func (e *edit) removeSpace(r *access.Request) *access.Error {
 	if nodes, bytes := e.at.Nodes.Extent(s.Path); (nodes > 1 || bytes > 0) && !r.Force {
 		return failed(sdk.CodeNotEmpty, "%s has nodes or data, which only their ACLs would protect: delete them, or force the removal", s.Path)
 	}
+	if len(childrenWith(e.at.Nodes, rulesRoot, s.Name+SpaceMark)) > 0 && !r.Force {
+		return failed(sdk.CodeNotEmpty, "the space has rules: remove them, or force the removal, which deletes them")
+	}
 	for _, name := range e.rolesOfSpace(s.Name) {
 		e.dropRole(name)
 	}
@@ -98,6 +101,7 @@ func (e *edit) removeSpace(r *access.Request) *access.Error {
 		}
 	}
 	e.spaces.drop(s, e.at.Zxid)
+	e.RemovedSpace = s
 	return nil
 }
 

@@ -85,6 +85,8 @@ func (t *Table) whyNoRole(who []sdk.Identity, perm sdk.Perm, path string) string
 		return sdk.ErrRevoked.Error()
 	case caller.Token != nil && caller.Token.Limit != nil && grantedBy(caller.Token.Limit.Grants, path)&perm == 0:
 		return fmt.Sprintf("the token %s does not allow %s on %s", caller.Token.ID, name, path)
+	case t.whyNotOwnNode(who, path) != "":
+		return t.whyNotOwnNode(who, path)
 	case len(caller.Accounts) == 0:
 		return fmt.Sprintf("%s on %s needs a role, and the user has no account", name, path)
 	}

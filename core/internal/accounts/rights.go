@@ -12,7 +12,7 @@ import (
 
 var _ tree.Roles = (*Table)(nil)
 
-// Rights implements tree.Roles. It does not allocate.
+// Rights implements tree.Roles. It does not allocate, except for the nodes of the history and of quotas.
 func (t *Table) Rights(who []sdk.Identity, path string) (most, least sdk.Perm) {
 	if t.Changes == 0 {
 		return sdk.PermAll, 0

@@ -24,12 +24,16 @@ type Table struct {
 	tokensOf    map[string]map[string]struct{} // the ids, by account
 	admins      int                            // accounts for which account.isLastingAdmin holds
 	nextExpiry  int64                          // no password or token expires before
+
+	reserved []string // see Reserve
 }
 
 // head has the fields of a table that are no entries.
 type head struct {
 	Changes     uint64 `json:"changes"` // counts them, and numbers the passwords and links
 	HadAccounts bool   `json:"had_accounts"`
+
+	RuleVersions *ruleVersions `json:"rule_versions,omitempty"`
 }
 
 type account struct {

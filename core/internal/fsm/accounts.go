@@ -26,6 +26,13 @@ func (m *Machine) applyAccess(t *txn.Txn) {
 		m.createSpaceRoot(t.Identities, outcome.NewSpace)
 		space := &outcome.Reply.Spaces[0]
 		space.Nodes, space.Bytes = tree.Use(m.Tree, space.Path)
+		m.warnOfRules(&outcome.Reply)
+	}
+	if outcome.RemovedSpace != nil {
+		m.dropSettings(tree.Actor{Identities: t.Identities}, outcome.RemovedSpace)
+	}
+	if outcome.NewSpace != "" || outcome.RemovedSpace != nil { // the spaces decide which writes a rule judges
+		m.newRules(nil)
 	}
 	_ = m.server.Notify(Notice{Kind: AccessApplied, Record: t, Access: &outcome})
 }

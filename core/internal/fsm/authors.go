@@ -1,8 +1,10 @@
 package fsm
 
 import (
+	"encoding/json"
 	"slices"
 
+	"github.com/grove-coordination/grove/core/internal/accounts"
 	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
@@ -10,26 +12,33 @@ import (
 
 // AuthorsRoot has a child for each rule, which says who wrote the rule last. Only Apply writes there.
 //
-// The child's ACL names the author's identities, because getACL hides password hashes and getData would not. So every
-// client can read the child, and programs that walk the whole tree meet no error. Its data is superAuthor or empty.
+// The child's ACL names the author's identities, because getACL hides password hashes and getData would not. So the
+// ACL lets every client read the child. Its data is superAuthor, an accounts.Author as JSON, or empty.
 const AuthorsRoot = sdk.ZooKeeperRoot + "/validators"
 
 const superAuthor = "super"
 
 var readableByAll = sdk.ACL{Perms: sdk.PermRead, Identity: sdk.Anyone}
 
-// Author returns the identities of the client that wrote a rule last. A rule from before feature level 3 has no known
-// author, and keeps the rights of the super identity.
-func (s *State) Author(rule string) []sdk.Identity {
+// Author is the client that wrote a rule last.
+type Author struct {
+	accounts.Author
+	Who   []sdk.Identity // for ACLs
+	Known bool           // false for a rule from before feature level 3, which keeps the rights of the super identity
+}
+
+// Author returns the author of a rule.
+func (s *State) Author(rule string) Author {
 	data, acl, _, known := s.Tree.Get(sdk.JoinPath(AuthorsRoot, rule))
 	if !known || string(data) == superAuthor {
-		return []sdk.Identity{sdk.Super}
+		return Author{accounts.Author{Operator: true}, []sdk.Identity{sdk.Super}, known}
 	}
-	who := make([]sdk.Identity, len(acl))
+	a := Author{Who: make([]sdk.Identity, len(acl)), Known: true}
 	for i := range acl {
-		who[i] = acl[i].Identity
+		a.Who[i] = acl[i].Identity
 	}
-	return who
+	_ = json.Unmarshal(data, &a.Author) // a client without an account leaves no data
+	return a
 }
 
 // recordAuthors updates the authors of the rules that a write has changed, and appends the effects of that.
@@ -62,7 +71,10 @@ func (m *Machine) recordAuthor(rule string, who []sdk.Identity, effects []tree.E
 		return effects
 	}
 	write(sdk.Op{Kind: sdk.OpCreate, Path: AuthorsRoot, ACL: []sdk.ACL{readableByAll}})
-	if sdk.IsSuper(who) {
+	var data []byte
+	if author, ok := m.Accounts.AuthorOf(who); ok {
+		data, _ = json.Marshal(author) // texts cannot fail
+	} else if sdk.IsSuper(who) {
 		write(sdk.Op{Kind: sdk.OpCreate, Path: path, Data: []byte(superAuthor), ACL: []sdk.ACL{readableByAll}})
 		return effects
 	}
@@ -74,7 +86,7 @@ func (m *Machine) recordAuthor(rule string, who []sdk.Identity, effects []tree.E
 		}
 	}
 	for _, named := range [][]sdk.ACL{slices.Concat(login, addresses), login, addresses, nil} {
-		if write(sdk.Op{Kind: sdk.OpCreate, Path: path, ACL: append([]sdk.ACL{readableByAll}, named...)}) == sdk.OK {
+		if write(sdk.Op{Kind: sdk.OpCreate, Path: path, Data: data, ACL: append([]sdk.ACL{readableByAll}, named...)}) == sdk.OK {
 			break
 		}
 	}

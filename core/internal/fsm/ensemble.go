@@ -145,7 +145,9 @@ func (m *Machine) takeOver() {
 	m.skipEnsembleEpochs()
 	m.beginEpoch(0)
 	m.history.Load(m.Tree)
+	m.Accounts.NoteRules(nil, m.Rules, m.Zxid)
 	m.Rules = m.Zxid
+	m.reserveRules()
 	m.notify(RulesChanged, nil)
 	m.writeMemberList()
 	m.notify(MigrationFinished, nil)

@@ -46,7 +46,8 @@ func (m *Machine) Replace(s *State) {
 	tree.SetRoles(m.Tree, m.Accounts)
 	m.Feed.SetCalendar(m.Calendar)
 	m.Roster.SetLevel(uint64(m.Level))
-	m.history.Calendar = m.Calendar
+	m.history.Calendar, m.history.Spaces = m.Calendar, m.Accounts
+	m.reserveRules()
 	m.adoptLevel()
 }
 

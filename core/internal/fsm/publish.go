@@ -61,8 +61,7 @@ func (m *Machine) broadcast(time, session int64, known details, effects []tree.E
 		m.Feed.Append(sdk.Transaction{Zxid: m.Zxid, Time: time, Session: session, Changes: changes, Writer: known.writer})
 	}
 	if rulesChanged {
-		m.Rules = m.Zxid
-		m.notify(RulesChanged, nil)
+		m.newRules(m.spacesOfRules(effects))
 	} else if modulesChanged {
 		m.notify(ModulesChanged, nil)
 	}

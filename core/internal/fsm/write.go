@@ -28,7 +28,7 @@ func (s *State) stale(t *txn.Txn) bool {
 	case sdk.OpSync, sdk.OpCloseSession, sdk.OpReconfig:
 		return false // validators do not judge these
 	}
-	if t.Rules != s.Rules {
+	if t.Rules > s.Rules || t.Rules < s.Rules && !s.Accounts.SameRules(t.Rules, &t.Op) {
 		return true
 	}
 	for i := range t.Guards {
@@ -80,7 +80,11 @@ func (m *Machine) perform(t *txn.Txn) sdk.Message {
 		return sdk.Message{Zxid: m.Zxid, Code: sdk.CodeNoAuth}
 	}
 	by := tree.Actor{Session: t.Session, Identities: t.Identities}
-	result, code, effects := m.Tree.Write(m.stamp(), by, &t.Op, m.effects[:0])
+	effects := m.effects[:0]
+	if m.Accounts.Version() > 0 {
+		effects = m.createFolders(t.Identities, &t.Op, effects)
+	}
+	result, code, effects := m.Tree.Write(m.stamp(), by, &t.Op, effects)
 	if t.Op.Kind == sdk.OpRevokeLease && code == sdk.OK {
 		_ = m.server.Notify(Notice{Kind: LeaseRevoked, Record: t, Effects: effects})
 	}

@@ -20,6 +20,7 @@ var checks = [...]func(*Session, []sdk.Identity, *sdk.Op) *sdk.Rejection{
 	(*Session).checkSize,
 	(*Session).checkRoom,
 	(*Session).checkLevel,
+	(*Session).checkRoles,
 	(*Session).checkSystemNodes,
 	(*Session).checkQuotas,
 }

@@ -111,7 +111,7 @@ func (r *Replay) checkPermissions(state *fsm.State) {
 		if e.Path != path {
 			path, permitted = e.Path, mayRead(state, r.who, e.Path)
 		}
-		if permitted {
+		if permitted && (!state.Accounts.WasInSpace(e.Path, e.Zxid) || sdk.IsSuper(r.who)) {
 			r.events = append(r.events, e)
 		}
 	}
