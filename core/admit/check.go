@@ -172,7 +172,7 @@ func (d *Door) tryRule(ctx context.Context, set *ruleset, who []sdk.Identity, op
 	if err != nil {
 		return nil, err
 	}
-	if err := cmp.Or(checkRuleText(op.Data), d.checkReach(set, who, rule)); err != nil {
+	if err := cmp.Or(checkRuleText(op.Data), d.checkReach(set, who, rule, op.Kind != sdk.OpSetData)); err != nil {
 		return nil, fmt.Errorf("rule %s: %w", name, err)
 	}
 	if level := feature.Level(d.nodes.FeatureLevel()); (rule.Module == "" || rule.Before != nil) && !level.Has(feature.RuleKinds) {

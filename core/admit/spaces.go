@@ -102,10 +102,13 @@ func (s *sight) refusal(path string) *sdk.Rejection {
 
 // checkReach refuses the rule of a space that matches a path outside it or asks for too much, and any other rule that matches
 // a path in a space unless an operator writes it.
-func (d *Door) checkReach(set *ruleset, who []sdk.Identity, rule *Rule) error {
-	var operator bool
-	d.roles.ViewAccounts(func(t *accounts.Table) { operator = t.HasRight(who, access.RightRules) })
+func (d *Door) checkReach(set *ruleset, who []sdk.Identity, rule *Rule, creates bool) error {
+	var operator, hasAccounts bool
+	d.roles.ViewAccounts(func(t *accounts.Table) { operator, hasAccounts = t.HasRight(who, access.RightRules), t.Version() > 0 })
 	set.place(rule, operator)
+	if space, _, marked := strings.Cut(rule.Name, SpaceMark); marked && rule.space == "" && creates && hasAccounts {
+		return fmt.Errorf("a name with %q belongs to a space, and there is no space %.200q", SpaceMark, space)
+	}
 	for _, pattern := range rule.Paths {
 		if rule.space != "" && !sdk.Below(pattern, rule.within) {
 			return fmt.Errorf("the pattern %.200s must begin with %s, because the rule belongs to the space %s", pattern, rule.within, rule.space)

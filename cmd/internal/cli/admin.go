@@ -101,6 +101,15 @@ func (a *AdminClient) Denials(ctx context.Context) ([]sdk.Denial, error) {
 	return denials, err
 }
 
+// GetJSONWithLogin is GetJSON for a page that depends on the user.
+func (a *AdminClient) GetJSONWithLogin(ctx context.Context, address, path string, into any) error {
+	resp, err := a.GetWithLogin(ctx, address, path)
+	if err != nil {
+		return err
+	}
+	return decodePage(resp, into)
+}
+
 // ClusterDenials returns the latest writes that the validators of all members refused. It has the reasons that the
 // login may see. A server of release 0.2.0 or before lists only its own.
 func (a *AdminClient) ClusterDenials(ctx context.Context) (all sdk.ClusterDenials, err error) {

@@ -120,6 +120,8 @@ func (t *Table) rightsOnPolicy(who []sdk.Identity, subject string, most, least s
 	case subject == "":
 	case t.SpaceOf(subject) != nil:
 		return t.rightsOnSettings(who, subject)
+	case t.spaceBelow(subject) != nil && t.inTeam(who): // an owner needs it to make an exception
+		return sdk.PermRead, sdk.PermRead
 	case t.spaceBelow(subject) != nil:
 		return sdk.PermRead, 0
 	case t.SpaceOfSetting(subject) != nil:

@@ -38,7 +38,7 @@ func upgradeCommand(env *cli.Env) *cobra.Command {
 }
 
 func upgrade(ctx context.Context, c *client.Client, name string, wanted edits, m *module) error {
-	return withModule(ctx, c, m, func() (rule, error) { return changeRule(ctx, c, name, wanted.succeed) })
+	return withModule(ctx, c, name, m, func() (rule, error) { return changeRule(ctx, c, name, wanted.succeed) })
 }
 
 func rollbackCommand(env *cli.Env) *cobra.Command {
@@ -153,7 +153,11 @@ func ruleAction(env *cli.Env, body func(ctx context.Context, c *client.Client, n
 		ctx, cancel := cli.WithTimeout(cmd.Context(), env.Conn.Timeout)
 		defer cancel()
 		err := env.WithClient(ctx, func(c *client.Client) error {
-			return explainRule(ctx, env.Admin, c, body(ctx, c, args[0]))
+			name, err := fullName(ctx, c, args[0])
+			if err != nil {
+				return err
+			}
+			return explainRule(ctx, env.Admin, c, body(ctx, c, name))
 		})
 		if err != nil {
 			err = fmt.Errorf("validator %s %s: %w", cmd.Name(), args[0], err)

@@ -61,12 +61,17 @@ func removeCommand(env *cli.Env) *cobra.Command {
 		Short: "Remove a rule, and its modules if no other rule uses them",
 		Args:  cli.RangeArgs(1, 1),
 		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
-			r, err := readRule(ctx, c, args[0])
+			var r rule
+			name, err := fullName(ctx, c, args[0])
+			if err == nil {
+				r, err = readRule(ctx, c, name)
+			}
 			if err == nil {
 				err = c.Delete(ctx, r.path(), sdk.AnyVersion)
 			}
 			if err == nil {
-				err = errors.Join(deleteUnusedModule(ctx, c, r.Module), deleteUnusedModule(ctx, c, r.Previous))
+				space := spacePrefix(name)
+				err = errors.Join(deleteUnusedModule(ctx, c, space, r.Module), deleteUnusedModule(ctx, c, space, r.Previous))
 			}
 			if err != nil {
 				return fmt.Errorf("validator remove %s: %w", args[0], err)

@@ -30,7 +30,8 @@ func installCommand(env *cli.Env) *cobra.Command {
 			"All servers enforce the rule. A rule with the same name is replaced, and kept for a rollback.\n\n" +
 			"The rule sees only data that you may read, and refuses writes of other data.\n" +
 			"With --auth, only that user and auth.super can change the rule. Without --auth, every client can, and the\n" +
-			"command prints a warning. 'grove manual validators' explains rules.",
+			"command prints a warning. The rule SPACE:NAME belongs to the owners of that space; the owner of one space can\n" +
+			"leave out SPACE. 'grove manual validators' explains rules.",
 		Args: cli.RangeArgs(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			in.Name = args[0]
@@ -65,7 +66,7 @@ func installCommand(env *cli.Env) *cobra.Command {
 
 // check validates the flags that need no server.
 func (in *installation) check() error {
-	_, err := parse.Name(in.Name)
+	err := CheckName(in.Name)
 	kind, kindErr := in.source.kind()
 	if kind == "" {
 		kindErr = cmp.Or(kindErr, errNoValidator)
@@ -104,11 +105,17 @@ func install(ctx context.Context, env *cli.Env, in installation) error {
 		return err
 	}
 	return env.WithClient(ctx, func(c *client.Client) error {
+		if in.Name, err = fullName(ctx, c, in.Name); err != nil {
+			return err
+		}
 		// A new cluster raises its feature level a moment after it opens the first sessions.
 		if err := env.Conn.AwaitStart(ctx, needsLevel, func() error {
 			return cli.Retry(ctx, func() error { return in.install(ctx, c, m) })
 		}); err != nil {
 			return explainRule(ctx, env.Admin, c, err)
+		}
+		if spacePrefix(in.Name) != "" { // roles protect it, and no ACL
+			return nil
 		}
 		return cli.WarnIfOpen(ctx, env.Out, c, in.path(), rulesRoot)
 	})
@@ -131,13 +138,15 @@ func explainRule(ctx context.Context, admin *cli.AdminClient, c *client.Client, 
 }
 
 func (in *installation) install(ctx context.Context, c *client.Client, m *module) error {
-	return withModule(ctx, c, m, func() (rule, error) { return in.write(ctx, c) })
+	return withModule(ctx, c, in.Name, m, func() (rule, error) { return in.write(ctx, c) })
 }
 
 // withModule uploads a module, unless it is nil, and calls write, which changes a rule and returns it as it was. It then
 // deletes the modules that no rule uses any more: those of the replaced rule, or the new one if the write has failed.
-func withModule(ctx context.Context, c *client.Client, m *module, write func() (rule, error)) error {
+func withModule(ctx context.Context, c *client.Client, name string, m *module, write func() (rule, error)) error {
+	space := spacePrefix(name)
 	if m != nil {
+		m.space = space
 		if err := m.upload(ctx, c); err != nil {
 			return err
 		}
@@ -145,9 +154,9 @@ func withModule(ctx context.Context, c *client.Client, m *module, write func() (
 	was, err := write()
 	switch {
 	case err == nil:
-		return errors.Join(deleteUnusedModule(ctx, c, was.Module), deleteUnusedModule(ctx, c, was.Previous))
+		return errors.Join(deleteUnusedModule(ctx, c, space, was.Module), deleteUnusedModule(ctx, c, space, was.Previous))
 	case m != nil && !errors.Is(err, client.ErrUnknownOutcome):
-		_ = deleteUnusedModule(ctx, c, m.digest) // if this fails, the leader deletes the module after an hour
+		_ = deleteUnusedModule(ctx, c, space, m.digest) // if this fails, the leader deletes the module after an hour
 	}
 	return err
 }

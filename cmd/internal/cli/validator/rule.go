@@ -108,7 +108,7 @@ func readRules(ctx context.Context, c *client.Client) ([]rule, error) {
 		}
 	}
 	slices.SortFunc(rules, func(a, b rule) int {
-		return cmp.Or(cmp.Compare(a.Order, b.Order), cmp.Compare(a.Name, b.Name))
+		return cmp.Or(cmp.Compare(spacePrefix(a.Name), spacePrefix(b.Name)), cmp.Compare(a.Order, b.Order), cmp.Compare(a.Name, b.Name))
 	})
 	return rules, nil
 }

@@ -100,6 +100,10 @@ func (tr *dryRun) load(ctx context.Context, c *client.Client, fileOrRule string)
 }
 
 func loadInstalled(ctx context.Context, c *client.Client, name string) (rule, []byte, error) {
+	name, err := fullName(ctx, c, name)
+	if err != nil {
+		return rule{}, nil, err
+	}
 	r, err := readRule(ctx, c, name)
 	if errors.Is(err, sdk.CodeNoNode) {
 		return r, nil, errors.New("there is neither a file nor a rule with this name")
@@ -107,7 +111,7 @@ func loadInstalled(ctx context.Context, c *client.Client, name string) (rule, []
 	if err != nil || r.Module == "" {
 		return r, nil, err
 	}
-	code, err := downloadModule(ctx, c, r.Module)
+	code, err := downloadModule(ctx, c, spacePrefix(name), r.Module)
 	return r, code, err
 }
 

@@ -24,6 +24,7 @@ const chunkSize = 256 << 10
 type module struct {
 	digest string
 	code   []byte
+	space  string // see spacePrefix
 }
 
 func newModule(code []byte) module {
@@ -31,7 +32,7 @@ func newModule(code []byte) module {
 	return module{digest: hex.EncodeToString(sum[:]), code: code}
 }
 
-func (m module) path() string { return sdk.JoinPath(modulesRoot, m.digest) }
+func (m module) path() string { return sdk.JoinPath(modulesRoot, m.space+m.digest) }
 
 func (m module) manifest() []byte {
 	data, err := json.Marshal(struct {
@@ -87,7 +88,7 @@ func putNode(ctx context.Context, c *client.Client, path string, data []byte) er
 }
 
 // deleteUnusedModule deletes the module with this digest, unless the digest is empty or a rule still names it.
-func deleteUnusedModule(ctx context.Context, c *client.Client, digest string) error {
+func deleteUnusedModule(ctx context.Context, c *client.Client, space, digest string) error {
 	if digest == "" {
 		return nil
 	}
@@ -95,10 +96,10 @@ func deleteUnusedModule(ctx context.Context, c *client.Client, digest string) er
 	if err != nil {
 		return err
 	}
-	if slices.ContainsFunc(rules, func(r rule) bool { return r.usesModule(digest) }) {
+	if slices.ContainsFunc(rules, func(r rule) bool { return r.usesModule(digest) && spacePrefix(r.Name) == space }) {
 		return nil
 	}
-	err = cli.DeleteTree(ctx, c, sdk.JoinPath(modulesRoot, digest))
+	err = cli.DeleteTree(ctx, c, sdk.JoinPath(modulesRoot, space+digest))
 	if errors.Is(err, sdk.CodeNoNode) {
 		return nil
 	}
@@ -106,8 +107,8 @@ func deleteUnusedModule(ctx context.Context, c *client.Client, digest string) er
 }
 
 // downloadModule reads the chunks of a module, joins them, and checks the digest.
-func downloadModule(ctx context.Context, c *client.Client, digest string) ([]byte, error) {
-	path := sdk.JoinPath(modulesRoot, digest)
+func downloadModule(ctx context.Context, c *client.Client, space, digest string) ([]byte, error) {
+	path := sdk.JoinPath(modulesRoot, space+digest)
 	names, _, err := c.Children(ctx, path)
 	if err != nil {
 		return nil, err

@@ -50,10 +50,13 @@ func fetchRules(ctx context.Context, env *cli.Env, name ...string) ([]admit.Rule
 		return nil, err
 	}
 	rules := []admit.RuleStatus{}
-	if err := env.Admin.GetJSON(ctx, address, "/validators", &rules); err != nil || len(name) == 0 {
+	if err := env.Admin.GetJSONWithLogin(ctx, address, "/validators", &rules); err != nil || len(name) == 0 {
 		return rules, err
 	}
-	rules = slices.DeleteFunc(rules, func(r admit.RuleStatus) bool { return r.Name != name[0] })
+	exact := slices.ContainsFunc(rules, func(r admit.RuleStatus) bool { return r.Name == name[0] })
+	rules = slices.DeleteFunc(rules, func(r admit.RuleStatus) bool {
+		return r.Name != name[0] && (exact || r.Name != spacePrefix(r.Name)+name[0])
+	})
 	if len(rules) == 0 {
 		return nil, fmt.Errorf("validator status %s: the server at --admin has no such rule", name[0])
 	}

@@ -10,7 +10,6 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/http"
 	"github.com/grove-coordination/grove/cmd/internal/cli/validator"
-	"github.com/grove-coordination/grove/cmd/internal/config/parse"
 	"github.com/grove-coordination/grove/cmd/internal/own"
 	"github.com/grove-coordination/grove/cmd/internal/rehearse"
 	"github.com/grove-coordination/grove/core/admit"
@@ -38,7 +37,7 @@ func ruleOf(r *http.Rule) (admit.Rule, error) {
 }
 
 func checkName(name string) error {
-	if _, err := parse.Name(name); err != nil {
+	if err := validator.CheckName(name); err != nil {
 		return fmt.Errorf("name: %w", err)
 	}
 	return nil

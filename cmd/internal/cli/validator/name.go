@@ -1,0 +1,42 @@
+package validator
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/grove-coordination/grove/cmd/internal/config/parse"
+	"github.com/grove-coordination/grove/core/admit"
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
+	"github.com/grove-coordination/grove/sdk/client"
+)
+
+// CheckName returns an error unless a text is the name of a rule: NAME, or SPACE:NAME.
+func CheckName(name string) error {
+	space := spacePrefix(name)
+	if space == admit.SpaceMark || strings.Contains(space, "/") {
+		space = ""
+	}
+	_, err := parse.Name(name[len(space):])
+	return err
+}
+
+// spacePrefix returns the start of the name of a space's rule, which its modules share. It returns "" for other rules.
+func spacePrefix(name string) string { return name[:strings.Index(name, admit.SpaceMark)+1] }
+
+// fullName adds the space to the name of a rule, for a user who owns one space and may write no other rules.
+func fullName(ctx context.Context, c *client.Client, name string) (string, error) {
+	if spacePrefix(name) != "" {
+		return name, nil
+	}
+	me, err := c.Do(ctx, sdk.Op{Kind: sdk.OpWhoAmI})
+	if err != nil || !slices.ContainsFunc(me.Who, func(id sdk.Identity) bool { return id.Scheme == sdk.SchemeCredential }) {
+		return name, err
+	}
+	reply, err := access.Do(ctx, c, access.Request{Do: access.Self})
+	if err != nil || len(reply.Caller.Owns) != 1 || slices.Contains(reply.Caller.Rights, access.RightRules) {
+		return name, err
+	}
+	return reply.Caller.Owns[0] + admit.SpaceMark + name, nil
+}
