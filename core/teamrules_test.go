@@ -119,8 +119,8 @@ func TestRuleOutlastsItsAuthorsTokenButNotItsRole(t *testing.T) {
 	})
 }
 
-// scriptEngine has modules that refuse every write with the data of the node that their code names. The module "wait" accepts
-// a write when the channel lets it.
+// scriptEngine has modules that refuse every write with the data of the node that their code names. The module "wait"
+// accepts a write when the channel lets it.
 type scriptEngine struct {
 	started, proceed chan struct{}
 }

@@ -17,8 +17,8 @@ import (
 	"github.com/grove-coordination/grove/sdk/access"
 )
 
-// teams is a server with the spaces red and blue below /apps. Their owners are ruby and bill. Olga has the right rules, ada is
-// an administrator, and nora has no role.
+// teams is a server with the spaces red and blue below /apps. Their owners are ruby and bill. Olga has the right rules,
+// ada is an administrator, and nora has no role.
 type teams struct {
 	t    *testing.T
 	node *Node

@@ -118,7 +118,7 @@ func (d *Door) checkOp(ctx context.Context, set *ruleset, session int64, who []s
 			return nil, d.refuse(session, who, op, at, err)
 		}
 		if code := d.cfg.Nodes.Allowed(who, op); code != sdk.OK {
-			return nil, &sdk.Rejection{Op: at, Code: code, Reason: code.Error()}
+			return nil, &sdk.Rejection{Op: at, Code: code}
 		}
 		guards, err := d.tryRule(ctx, set, who, op)
 		if err != nil {

@@ -100,8 +100,8 @@ func (s *sight) refusal(path string) *sdk.Rejection {
 	return unreadable(path)
 }
 
-// checkReach refuses the rule of a space that matches a path outside it or asks for too much, and any other rule that matches
-// a path in a space unless an operator writes it.
+// checkReach refuses the rule of a space that matches a path outside it or asks for too much, and any other rule that
+// matches a path in a space unless an operator writes it.
 func (d *Door) checkReach(set *ruleset, who []sdk.Identity, rule *Rule, creates bool) error {
 	var operator, hasAccounts bool
 	d.roles.ViewAccounts(func(t *accounts.Table) { operator, hasAccounts = t.HasRight(who, access.RightRules), t.Version() > 0 })

@@ -130,8 +130,8 @@ func (t *Table) rightsOnPolicy(who []sdk.Identity, subject string, most, least s
 	return most, least
 }
 
-// rightsOnQuota returns the rights on a node below /zookeeper/quota, whose path continues with rest. Only superusers change a
-// quota that is in a space or includes one. Its use is for those who may read all that it counts.
+// rightsOnQuota returns the rights on a node below /zookeeper/quota, whose path continues with rest. Only superusers
+// change a quota that is in a space or includes one. Its use is for those who may read all that it counts.
 func (t *Table) rightsOnQuota(who []sdk.Identity, rest string, most sdk.Perm) sdk.Perm {
 	subject, name := sdk.SplitPath(rest)
 	if name != "zookeeper_limits" && name != "zookeeper_stats" {

@@ -29,7 +29,7 @@ func (s *Session) checkRoles(who []sdk.Identity, op *sdk.Op) *sdk.Rejection {
 			}
 			rejection := &sdk.Rejection{Op: i, Code: sdk.CodeNoAuth}
 			if why := state.Accounts.Explain(state.Tree, who, &parts[i], nil, sdk.CodeNoAuth); why != nil {
-				rejection.Reason, rejection.Private = why.Reason, true
+				rejection.Reason = why.Reason
 			}
 			return rejection
 		}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"net"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/openid"
 	"github.com/grove-coordination/grove/cmd/internal/own"
 	"github.com/grove-coordination/grove/core"
+	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/plugins"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -93,7 +95,13 @@ func (r *Reporter) Vitals() doctor.Vitals {
 			v.Open = append(v.Open, path)
 		}
 	}
-	for _, rule := range s.Node.RulesFor(nil) {
+	for _, rule := range s.Node.Rules() {
+		if s.Node.AccountCounts().Spaces > 0 && rule.LastFault != "" {
+			rule.LastFault = "'grove validator status' shows it to those who may read the data"
+		}
+		if rule.Error != "" && strings.Contains(rule.Name, admit.SpaceMark) {
+			rule.Error = "'grove validator status' shows the cause to the team"
+		}
 		if rule.Error != "" || rule.Quarantined != 0 {
 			v.Rules = append(v.Rules, doctor.Rule{Name: rule.Name, Error: rule.Error, Quarantined: rule.Quarantined, LastFault: rule.LastFault})
 		}
