@@ -61,7 +61,10 @@ func (w *inheritingWrite) do(ctx context.Context, op Op) (Result, error) {
 		return w.client.Do(ctx, w.ops[0])
 	}
 	result, err := w.client.Do(ctx, Op{Kind: OpMulti, Ops: w.ops})
-	w.renumber(&result, parts)
+	cause := w.causeOfCheck(ctx, &result, parts)
+	if w.renumber(&result, parts); cause != nil {
+		result.Multi[cause.Op].Code = cause.Code
+	}
 	if op.Kind == OpMulti || err != nil {
 		return result, err
 	}
@@ -147,6 +150,29 @@ func (w *inheritingWrite) hasPut(ctx context.Context) bool {
 		w.usesPut = !w.lacksPut
 	}
 	return w.usesPut
+}
+
+// causeOfCheck replaces the refusal of a check that inherit has added. A cluster with accounts refuses that check if the
+// node exists, but also if the client has no role there. So causeOfCheck asks with a create, in a multi that always fails.
+// It returns the refusal of that create, or nil.
+func (w *inheritingWrite) causeOfCheck(ctx context.Context, result *Result, parts []Op) *Refusal {
+	r := result.Refusal
+	if r == nil || r.Code != CodeNoAuth || r.Validator != "" || r.Op < 0 || r.Op >= len(w.ops) || len(result.Multi) != len(w.ops) {
+		return nil
+	}
+	check, asked := w.ops[r.Op], parts[w.origins[r.Op]]
+	if check.Kind != OpCheckAbsent || asked.Kind == OpCheckAbsent {
+		return nil
+	}
+	asked.ACL = OpenACL()
+	tried, err := w.client.Do(ctx, Op{Kind: OpMulti, Ops: []Op{asked, check}})
+	switch {
+	case err == nil && len(tried.Multi) == 2 && tried.Multi[0].Code == CodeNodeExists:
+		result.Refusal = nil
+	case tried.Refusal != nil && tried.Refusal.Op == 0 && tried.Refusal.Code == CodeNoAuth:
+		r.Validator, r.Reason = tried.Refusal.Validator, tried.Refusal.Reason
+	}
+	return result.Refusal
 }
 
 // renumber turns the result of the operations that were sent into that of the caller's.

@@ -25,6 +25,8 @@ import (
 //	status N grove ARGS  runs a command that must end with this status
 //	start grove ARGS     starts a command in the background
 //	interrupt            ends that command as SIGINT does; it must succeed
+//	ended N              waits for that command, which must end by itself with this status
+//	input STRING         gives the next command this standard input, with Go's escapes
 //	sleep DURATION       lets time pass
 //	text NAME STRING     sets a variable to a text with Go's escapes
 func TestSimulatedScript(t *testing.T) {
@@ -50,8 +52,10 @@ func TestSimulatedScript(t *testing.T) {
 // simulatedStory is the testscript.T of one story. It starts no subtest, because testing/synctest allows none.
 type simulatedStory struct {
 	*testing.T
-	ctx       context.Context
-	interrupt func() (status int) // ends the command in the background
+	ctx    context.Context
+	cancel func()              // ends the command in the background
+	wait   func() (status int) // waits for it
+	input  string
 }
 
 func (s *simulatedStory) Run(_ string, story func(testscript.T)) { story(s) }
@@ -73,10 +77,22 @@ func (s *simulatedStory) commands() scriptCommands {
 	commands["start"] = func(ts *testscript.TestScript, _ bool, args []string) {
 		ctx, cancel := context.WithCancel(s.ctx)
 		wait := s.start(ctx, ts, args)
-		s.interrupt = func() int { cancel(); return wait() }
+		s.cancel, s.wait = cancel, wait
+	}
+	commands["ended"] = func(ts *testscript.TestScript, _ bool, args []string) {
+		defer time.AfterFunc(time.Minute, func() { s.Error("the command goes on"); s.cancel() }).Stop()
+		if status := s.wait(); strconv.Itoa(status) != args[0] {
+			ts.Fatalf("the status is %d", status)
+		}
+	}
+	commands["input"] = func(ts *testscript.TestScript, _ bool, args []string) {
+		var err error
+		s.input, err = strconv.Unquote(`"` + args[0] + `"`)
+		ts.Check(err)
 	}
 	commands["interrupt"] = func(ts *testscript.TestScript, _ bool, _ []string) {
-		if status := s.interrupt(); status != 0 {
+		s.cancel()
+		if status := s.wait(); status != 0 {
 			ts.Fatalf("the status is %d", status)
 		}
 	}
@@ -105,7 +121,9 @@ func (s *simulatedStory) start(ctx context.Context, ts *testscript.TestScript, l
 	var stdout, stderr logBuffer
 	var status int
 	var running sync.WaitGroup
-	running.Go(func() { status = run(ctx, line[1:], strings.NewReader(""), &stdout, &stderr) })
+	stdin := strings.NewReader(s.input)
+	s.input = ""
+	running.Go(func() { status = run(ctx, line[1:], stdin, &stdout, &stderr) })
 	s.Cleanup(running.Wait)
 	return func() int {
 		running.Wait()

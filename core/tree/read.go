@@ -86,6 +86,9 @@ func (r reader) read(op *sdk.Op) (sdk.Result, sdk.Code) {
 	if op.Kind == sdk.OpExists && most&sdk.PermRead == 0 && t.roles.LeadsTo(r.who, path) { // clients look for missing parents so
 		most |= sdk.PermRead
 	}
+	if op.Kind == sdk.OpGetACL && most&sdk.PermRead == 0 && (most&sdk.PermCreate != 0 || t.roles.LeadsTo(r.who, path)) {
+		most |= sdk.PermRead // clients give a new node the ACL of its parent
+	}
 	at := t.nodes.find(op.Path)
 	if at == 0 && most != 0 { // a client without any right must not learn which nodes exist
 		return sdk.Result{}, sdk.CodeNoNode

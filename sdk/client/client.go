@@ -137,10 +137,14 @@ func (c *Client) do(ctx context.Context, op *sdk.Op, watch watcher) (sdk.Message
 			return sdk.Message{}, failure(op, err)
 		}
 		m, err := call.wait(ctx)
-		if !repeatable(op.Kind) && op.Kind != sdk.OpReconfig && mayBeRefusal(&m) {
-			if m.Result.Refusal = conn.refusalOf(ctx, call); m.Result.Refusal != nil && err != nil {
-				err = m.Result.Refusal
-			}
+		switch {
+		case op.Kind.Info().Reads && m.Code == sdk.CodeNoAuth:
+			m.Result.Refusal = conn.refusalOfRead(ctx, call)
+		case !repeatable(op.Kind) && op.Kind != sdk.OpReconfig && mayBeRefusal(&m):
+			m.Result.Refusal = conn.refusalOf(ctx, call)
+		}
+		if m.Result.Refusal != nil && err != nil {
+			err = m.Result.Refusal
 		}
 		switch {
 		case !call.lost(err):

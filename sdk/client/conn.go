@@ -7,6 +7,7 @@ import (
 	"math"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -24,6 +25,9 @@ type conn struct {
 	dead   chan struct{} // closed when the connection is broken
 
 	restoring int // requests that set watches again and have no reply yet; for the goroutine that reads
+
+	firstRefusal  sync.Once   // of a read; finds out explainsReads
+	explainsReads atomic.Bool // the server says why it has refused a read
 
 	mu     sync.Mutex // guards what follows
 	xid    int32

@@ -179,6 +179,7 @@ func (d *dialer) login(ctx context.Context, nc net.Conn) (*conn, error) {
 	line.limit = timeout * 2 / 3
 	c := newConn(line, frames, timeout)
 	c.limit = cmp.Or(max(d.config.RequestLimit, 0), c.limit)
+	c.explainsReads.Store(slices.ContainsFunc(d.config.Auth, func(a Credential) bool { return a.Scheme == sdk.SchemeAccount }))
 	return d.prime(c), nil
 }
 

@@ -15,10 +15,24 @@ func mayBeRefusal(m *sdk.Message) bool {
 	return refusing(m.Code) || slices.ContainsFunc(m.Result.Multi, func(r sdk.OpResult) bool { return refusing(r.Code) })
 }
 
-// refusalOf asks the server why it has refused a write. It returns nil if no validator has refused it, or if the server does
-// not say: ZooKeeper and earlier releases of Grove answer that there is no such node.
-func (c *conn) refusalOf(ctx context.Context, write *call) *sdk.Refusal {
-	call, err := c.send(&sdk.Op{Kind: sdk.OpGetData, Path: sdk.JoinPath(sdk.RefusalPath, strconv.Itoa(int(write.xid)))}, nil)
+// refusalOfRead is refusalOf for a read. Only a cluster with accounts explains those, so a connection that has no sign of
+// one asks only once.
+func (c *conn) refusalOfRead(ctx context.Context, read *call) *sdk.Refusal {
+	c.firstRefusal.Do(func() {
+		if !c.explainsReads.Load() {
+			c.explainsReads.Store(c.refusalOf(ctx, read) != nil)
+		}
+	})
+	if !c.explainsReads.Load() {
+		return nil
+	}
+	return c.refusalOf(ctx, read)
+}
+
+// refusalOf asks the server why it has refused a request. It returns nil if the server has no reason besides the code.
+// ZooKeeper and earlier releases of Grove answer that there is no such node.
+func (c *conn) refusalOf(ctx context.Context, refused *call) *sdk.Refusal {
+	call, err := c.send(&sdk.Op{Kind: sdk.OpGetData, Path: sdk.JoinPath(sdk.RefusalPath, strconv.Itoa(int(refused.xid)))}, nil)
 	if err != nil {
 		return nil
 	}

@@ -10,6 +10,11 @@ import (
 // Watch is a watch that was left with a read. It fires once.
 type Watch struct {
 	events chan sdk.Event // room for the only one
+
+	// These are set before the read returns.
+	path     string
+	children bool
+	stat     sdk.Stat // zero if there was no node
 }
 
 func newWatch() *Watch { return &Watch{events: make(chan sdk.Event, 1)} }
@@ -22,6 +27,7 @@ type watcher interface {
 // set implements watcher: the server has set the watch of an exists on a node or on its absence, and that of another read
 // when it succeeded.
 func (w *Watch) set(table *watchTable, call *call, code sdk.Code) {
+	w.path, w.children, w.stat = call.path, call.kind == sdk.OpGetChildren2, call.reply.Result.Stat
 	switch {
 	case code == sdk.CodeNoNode && call.kind == sdk.OpExists:
 		table.add(existWatch, call.path, w)

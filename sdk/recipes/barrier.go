@@ -117,18 +117,8 @@ func (b *DoubleBarrier) gather(ctx context.Context, entered int64, opened *clien
 		if opens {
 			return b.ready().Set(ctx)
 		}
-		select {
-		case _, ok := <-opened.Event():
-			if ok {
-				return nil
-			}
-			return fired(ctx, b.Client, opened)
-		case _, ok := <-changed.Event():
-			if !ok {
-				return fired(ctx, b.Client, changed)
-			}
-		case <-ctx.Done():
-			return ctx.Err()
+		if w, err := b.Client.AwaitWatch(ctx, opened, changed); w != changed {
+			return err
 		}
 	}
 }

@@ -99,6 +99,9 @@ func (h *Hold) guardSession() {
 	for {
 		state, changed := h.client.State()
 		switch left := h.Remaining(); {
+		case errors.Is(h.client.Err(), sdk.CodeAuthFailed):
+			h.end(fmt.Errorf("%w: %w", ErrLost, h.client.Err()))
+			return
 		case state == client.StateExpired, state == client.StateClosed:
 			h.end(fmt.Errorf("%w: the session is %v", ErrLost, state))
 			return
@@ -116,25 +119,20 @@ func (h *Hold) guardSession() {
 	}
 }
 
-// guardNode ends the hold when somebody has deleted one of its nodes. It ends with the hold, or with the session.
+// guardNode ends the hold when somebody has deleted one of its nodes, or has taken the role that reads it. It ends with the
+// hold, or with the session.
 func (h *Hold) guardNode(node string) {
-	for {
-		_, _, w, err := h.client.GetW(h.ctx, node)
-		switch {
-		case errors.Is(err, sdk.CodeNoNode):
-			h.end(fmt.Errorf("%w: somebody has deleted %s", ErrLost, node))
-			return
-		case err != nil: // also when the program may not read its own node
-			return
+	_, _, w, err := h.client.GetW(h.ctx, node)
+	couldRead := err == nil // a program need not be able to read its own node
+	for err == nil {
+		if err = fired(h.ctx, h.client, w); err == nil {
+			_, _, w, err = h.client.GetW(h.ctx, node)
 		}
-		select {
-		case _, fired := <-w.Event():
-			if !fired {
-				return
-			}
-		case <-h.ctx.Done():
-			return
-		}
+	}
+	if errors.Is(err, sdk.CodeNoNode) {
+		h.end(fmt.Errorf("%w: somebody has deleted %s", ErrLost, node))
+	} else if _, refused := errors.AsType[*sdk.Refusal](err); refused && couldRead { // it would not hear of a delete
+		h.end(fmt.Errorf("%w: %w", ErrLost, err))
 	}
 }
 

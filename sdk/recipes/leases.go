@@ -57,12 +57,7 @@ func (l leaseList) awaitChange(ctx context.Context, c *client.Client) error {
 	if l.curatorWatch == nil {
 		return fired(ctx, c, l.kazooWatch)
 	}
-	select { // if the session is over, the next request says so
-	case <-l.curatorWatch.Event():
-	case <-l.kazooWatch.Event():
-	case <-ctx.Done():
-	}
-	return ctx.Err()
+	return fired(ctx, c, l.curatorWatch, l.kazooWatch)
 }
 
 // countRivals counts the leases of the other layout, except those that wait for the lease which the zxid created has made.

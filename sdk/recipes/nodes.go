@@ -56,18 +56,10 @@ func gone(ctx context.Context, c *client.Client, node string) error {
 	return fired(ctx, c, w)
 }
 
-// fired waits for the event of a watch.
-func fired(ctx context.Context, c *client.Client, w *client.Watch) error {
-	select {
-	case _, ok := <-w.Event():
-		if !ok {
-			<-c.Done()
-			return c.Err()
-		}
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+// fired waits for the event of one of some watches.
+func fired(ctx context.Context, c *client.Client, watches ...*client.Watch) error {
+	_, err := c.AwaitWatch(ctx, watches...)
+	return err
 }
 
 // follow yields the children of a node, sorted by name, as they are and whenever they have changed. It ends with an

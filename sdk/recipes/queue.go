@@ -69,13 +69,8 @@ func (q *Queue) Take(ctx context.Context) (*Job, error) {
 				return job, err
 			}
 		}
-		select {
-		case <-entriesWatch.Event():
-		case <-takenWatch.Event():
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		case <-q.Client.Done():
-			return nil, q.Client.Err()
+		if err := fired(ctx, q.Client, entriesWatch, takenWatch); err != nil {
+			return nil, err
 		}
 	}
 }

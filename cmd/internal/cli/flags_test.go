@@ -88,3 +88,41 @@ func tempFile(t *testing.T, content string) string {
 	}
 	return name
 }
+
+// TestNearerLoginReplacesOthers checks that the superuser of a profile does not join a login that the user has typed.
+func TestNearerLoginReplacesOthers(t *testing.T) {
+	logins := func(profile string, args ...string) (text string) {
+		config, err := loadEnv(t, append(args, "--profile", tempFile(t, profile))...).Conn.ClientConfig()
+		if err != nil {
+			return err.Error()
+		}
+		for _, login := range config.Auth {
+			text += fmt.Sprintf("%s=%s;", login.Scheme, login.Secret)
+		}
+		return text
+	}
+	for _, c := range []struct{ got, want string }{
+		{logins("user: a:b\n"), "account=a:b;"},
+		{logins("user: a:b\nsasl: super:s\n"), "sasl=super:s;account=a:b;"},
+		{logins("user: a:b\nsasl: super:s\nauth: super:s\n", "--token", "t"), "account=t;"},
+		{logins("token: t\n", "--auth", "a:b"), "digest=a:b;"},
+		{logins("sasl: c:d\n", "--auth", "a:b"), "digest=a:b;sasl=c:d;"},
+		{logins("token: t\nuser: a:b\n"), "--user and --token are two logins: give only one"},
+	} {
+		if c.got != c.want {
+			t.Errorf("got %q, want %q", c.got, c.want)
+		}
+	}
+	t.Setenv("GROVE_TOKEN", "t")
+	if got := logins("user: a:b\n"); got != "account=t;" {
+		t.Errorf("a variable and a profile give %q", got)
+	}
+}
+
+func TestAdminPortGetsTheLogin(t *testing.T) {
+	for flag, want := range map[string]string{"--user=a:b": "Basic YTpi", "--auth=a:b": "Basic YTpi", "--token=t": "Bearer t", "--sasl=a:b": ""} {
+		if got, err := loadEnv(t, flag).Admin.authorization(false); got != want || err != nil {
+			t.Errorf("%s gives %q, %v", flag, got, err)
+		}
+	}
+}

@@ -65,6 +65,14 @@ func FormatTime(millis int64) string {
 	return time.UnixMilli(millis).UTC().Format("2006-01-02T15:04:05.000Z07:00")
 }
 
+// FormatUse returns a text such as "12 of 100", or "12" if the limit is 0.
+func FormatUse(used, limit int64) string {
+	if limit == 0 {
+		return fmt.Sprint(used)
+	}
+	return fmt.Sprintf("%d of %d", used, limit)
+}
+
 // IsRedirected reports whether a standard stream is a file or a pipe, and not a terminal or /dev/null.
 func IsRedirected(stream io.Reader) bool {
 	file, ok := stream.(*os.File)

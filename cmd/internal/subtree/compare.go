@@ -55,11 +55,12 @@ const (
 
 // pair is a node of the copy and the same node in the cluster. One of the two may be missing.
 type pair struct {
-	path   string
-	copied *Node
-	live   *Live
-	hidden bool // it exists, is above the subtree, and the client may not read it
-	parent *pair
+	path      string
+	copied    *Node
+	live      *Live
+	hidden    bool      // it exists, is above the subtree, and the client may not read it
+	hiddenACL []sdk.ACL // of such a node, if the server shows it
+	parent    *pair
 
 	change  change
 	needs   sdk.Perm // what the writes to it and to its children need from its ACL
@@ -108,6 +109,9 @@ func (c *comparison) read(ctx context.Context, cluster *Cluster) error {
 func readPairs(ctx context.Context, cluster *Cluster, pairs []*pair) error {
 	_, err := cli.Parallel(ctx, pairs, func(ctx context.Context, p *pair) (none struct{}, err error) {
 		if p.live, err = cluster.Get(ctx, p.path); errors.Is(err, sdk.CodeNoAuth) && p.copied != nil && p.copied.Above {
+			if _, explained := errors.AsType[*sdk.Refusal](err); explained { // a client with a role below may see the ACL
+				p.hiddenACL, _, _ = cluster.client.GetACL(ctx, p.path)
+			}
 			p.live, p.hidden, err = nil, true, nil
 		}
 		if p.live != nil && p.copied == nil {

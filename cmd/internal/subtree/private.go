@@ -9,8 +9,11 @@ import (
 
 // laterACL returns the ACL that a node has after the plan, or nil if the client may not read it.
 func (p *pair) laterACL() []sdk.ACL {
-	if acl := p.finalACL(); acl != nil || p.live == nil {
+	if acl := p.finalACL(); acl != nil {
 		return acl
+	}
+	if p.live == nil {
+		return p.hiddenACL
 	}
 	return p.live.ACL
 }

@@ -3,7 +3,6 @@ package accounts
 import (
 	"context"
 	"fmt"
-	"strconv"
 
 	"github.com/spf13/cobra"
 
@@ -117,7 +116,7 @@ func setSpaceCommand(env *cli.Env) *cobra.Command {
 func warnIfOver(out *cli.Output, s access.Space) {
 	if s.MaxNodes > 0 && s.Nodes > s.MaxNodes || s.MaxBytes > 0 && s.Bytes > s.MaxBytes {
 		fmt.Fprintf(out.Stderr, "warning: %s is over its quota, and cannot grow: nodes %s, bytes %s\n",
-			s.Name, use(s.Nodes, s.MaxNodes), use(s.Bytes, s.MaxBytes))
+			s.Name, cli.FormatUse(s.Nodes, s.MaxNodes), cli.FormatUse(s.Bytes, s.MaxBytes))
 	}
 }
 
@@ -135,14 +134,6 @@ func removeSpaceCommand(env *cli.Env) *cobra.Command {
 	return cmd
 }
 
-// use returns a text such as "12 of 100".
-func use(used, limit int64) string {
-	if limit == 0 {
-		return strconv.FormatInt(used, 10)
-	}
-	return fmt.Sprintf("%d of %d", used, limit)
-}
-
 func listSpacesCommand(env *cli.Env) *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "Print the spaces that you may see, and how much of its quota each uses", Args: names(0, 0),
@@ -152,7 +143,7 @@ func listSpacesCommand(env *cli.Env) *cobra.Command {
 				return err
 			}
 			return printTable(env.Out, reply.Spaces, "NAME\tPATH\tNODES\tBYTES\tWEIGHT", func(s access.Space) []any {
-				return []any{s.Name, s.Path, use(s.Nodes, s.MaxNodes), use(s.Bytes, s.MaxBytes), s.Weight}
+				return []any{s.Name, s.Path, cli.FormatUse(s.Nodes, s.MaxNodes), cli.FormatUse(s.Bytes, s.MaxBytes), s.Weight}
 			})
 		}),
 	}
@@ -173,7 +164,8 @@ func showSpaceCommand(env *cli.Env) *cobra.Command {
 				return err
 			}
 			return env.Out.PrintList([]string{
-				"name: " + s.Name, "path: " + s.Path, "nodes: " + use(s.Nodes, s.MaxNodes), "bytes: " + use(s.Bytes, s.MaxBytes),
+				"name: " + s.Name, "path: " + s.Path,
+				"nodes: " + cli.FormatUse(s.Nodes, s.MaxNodes), "bytes: " + cli.FormatUse(s.Bytes, s.MaxBytes),
 				fmt.Sprint("weight: ", s.Weight), "owners: " + cell(owners),
 			}, struct {
 				access.Space

@@ -43,7 +43,7 @@ func topCommand(env *cli.Env) *cobra.Command {
 		Use:   "top",
 		Short: "Show which clients and which paths keep the server busy, until interrupted",
 		Long: "Show which clients of the server at --server send the most requests, and which paths they read and write. The\n" +
-			"list is renewed until you interrupt the command. Only a user of auth.super sees the paths: add --auth.\n\n" +
+			"list is renewed until you interrupt the command. Only the role admin and users of auth.super see the paths.\n\n" +
 			"Requests over HTTP and of other frontends are not counted.",
 		Args: cli.RangeArgs(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -98,7 +98,7 @@ func fetchTop(ctx context.Context, env *cli.Env, address string, interval time.D
 		top := new(zookeeper.Top)
 		return top, json.NewDecoder(io.LimitReader(resp.Body, cli.MaxAdminReply)).Decode(top)
 	case http.StatusUnauthorized:
-		return nil, errors.New("only a user of auth.super can see the paths; without --auth the list has only clients")
+		return nil, errors.New("only a user of auth.super or with the role admin can see the paths; without a login the list has only clients")
 	case http.StatusNotFound:
 		return nil, errors.New("the server belongs to an earlier release, which cannot count requests")
 	}
@@ -143,7 +143,7 @@ func writeTop(out *cli.Output, top *zookeeper.Top, rows int) error {
 		return err
 	}
 	if top.Paths == nil {
-		fmt.Fprintln(out.Stdout, "\nTo see paths, add the --auth of a user of auth.super.")
+		fmt.Fprintln(out.Stdout, "\nTo see paths, log in as a user of auth.super or with the role admin.")
 		return nil
 	}
 	fmt.Fprintln(out.Stdout)

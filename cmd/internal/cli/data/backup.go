@@ -19,14 +19,14 @@ import (
 // 'grove backup' has these exit statuses besides those of all commands.
 const (
 	exitServer  = 3 // the server cannot be reached, or the connection broke
-	exitRefused = 4 // the login is not that of a superuser
+	exitRefused = 4 // the login may not read backups
 	exitFile    = 5 // the file cannot be read or written, or lacks the moment
 	exitDamaged = 6 // the file is damaged, or is not a backup
 	exitKey     = 7 // a key is wrong or missing
 )
 
-const exitStatusHelp = `Exit status: 0 done, 2 wrong usage, 3 the server did not answer to the end (try again), 4 the login is not that of
-a superuser, 5 a file cannot be read or written, or lacks the moment of --until, 6 a file is damaged or no backup,
+const exitStatusHelp = `Exit status: 0 done, 2 wrong usage, 3 the server did not answer to the end (try again), 4 the login may not
+read backups, 5 a file cannot be read or written, or lacks the moment of --until, 6 a file is damaged or no backup,
 7 a key is wrong or missing, 1 anything else.`
 
 func backupCommand(env *cli.Env, version string) *cobra.Command {
@@ -34,8 +34,8 @@ func backupCommand(env *cli.Env, version string) *cobra.Command {
 		Use:   "backup",
 		Short: "Save, check and restore the data of a cluster or of a stopped server",
 		Long: "Save the data of a running cluster or of a stopped server, check such a backup, and make a new cluster of it.\n\n" +
-			"Only a user of auth.super can read a backup: give its name and password with --auth. The file has all nodes with their\n" +
-			"ACLs and history, the validators and the sessions. 'grove manual encryption' shows how to encrypt it.\n\n" + exitStatusHelp,
+			"Only a user of auth.super, or an account with the right backup, can read a backup. The file has all nodes with their\n" +
+			"ACLs and history, the accounts, the validators and the sessions. 'grove manual encryption' shows how to encrypt it.\n\n" + exitStatusHelp,
 	}, backupSaveCommand(env, version), backupFollowCommand(env, version), backupVerifyCommand(env), backupRestoreCommand(env))
 }
 
@@ -109,7 +109,7 @@ func backupError(err error, fallback int) error {
 	status := fallback
 	switch {
 	case errors.Is(err, sdk.CodeNoAuth):
-		return &cli.ExitError{Err: fmt.Errorf("only a user of auth.super can read a backup: add --auth USER:PASSWORD (%w)", sdk.CodeNoAuth), Status: exitRefused}
+		return &cli.ExitError{Err: fmt.Errorf("only a user of auth.super or with the right backup can read a backup: add --user, --token or --auth (%w)", sdk.CodeNoAuth), Status: exitRefused}
 	case errors.Is(err, context.Canceled):
 		return &cli.ExitError{Err: errors.New("the backup was interrupted"), Status: cli.ExitFailed}
 	case offline.IsKeyError(err):

@@ -19,8 +19,8 @@ func migrateCommand(env *cli.Env) *cobra.Command {
 	return cli.Parent(&cobra.Command{
 		Use:   "migrate",
 		Short: "Move a live ZooKeeper ensemble to this cluster",
-		Long: "Move a live ZooKeeper ensemble to this cluster, which must be new and empty. Only a user of auth.super can do it: give\n" +
-			"its name and password with --auth.\n\n" +
+		Long: "Move a live ZooKeeper ensemble to this cluster, which must be new and empty. Only a user of auth.super, or an\n" +
+			"account with the right members, can do it.\n\n" +
 			"The cluster copies the data and the sessions of the ensemble, and then every transaction. When you stop the ensemble,\n" +
 			"it takes over, and clients keep their sessions. 'grove manual migration' shows all steps.",
 	}, migrateStartCommand(env), migrateStatusCommand(env), migrateFinishCommand(env), migrateCloseCommand(env))
@@ -123,7 +123,7 @@ func runMigrationStep(ctx context.Context, env *cli.Env, request core.MigrationR
 	})
 	switch {
 	case errors.Is(err, sdk.CodeNoAuth):
-		return cli.Fail(fmt.Errorf("%w: only a user of auth.super can migrate: add --auth USER:PASSWORD", err))
+		return cli.Fail(fmt.Errorf("%w: only a user of auth.super or with the right members can migrate: add --user, --token or --auth", err))
 	case err != nil:
 		return cli.Fail(err)
 	case reply.Error != "":

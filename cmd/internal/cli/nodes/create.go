@@ -182,9 +182,7 @@ func holdEphemeral(ctx context.Context, c *client.Client, path string) error {
 	for {
 		_, exists, w, err := c.ExistsW(ctx, path)
 		if err == nil && exists {
-			select {
-			case <-ctx.Done():
-			case <-w.Event():
+			if _, err = c.AwaitWatch(ctx, w); err == nil {
 				continue
 			}
 		}

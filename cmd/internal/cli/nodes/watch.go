@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -93,7 +94,7 @@ func (w *watcher) read(ctx context.Context) (stat sdk.Stat, err error) {
 	}
 }
 
-// wait returns when a watch has fired.
+// wait returns when a watch has fired, or after a while: the server sends no event to a client that has lost its role.
 func (w *watcher) wait(ctx context.Context) error {
 	var children <-chan sdk.Event // never ready without a watch
 	if w.children != nil {
@@ -104,6 +105,8 @@ func (w *watcher) wait(ctx context.Context) error {
 	select {
 	case <-ctx.Done():
 		return ctx.Err()
+	case <-time.After(w.client.SessionTimeout() / 3):
+		return nil
 	case e, fired = <-w.node.Event():
 		w.node = nil
 	case e, fired = <-children:

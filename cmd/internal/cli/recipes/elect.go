@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/client"
 	"github.com/grove-coordination/grove/sdk/recipes"
 )
@@ -23,9 +24,9 @@ func electCommand(env *cli.Env) *cobra.Command {
 			"and be a candidate again. This program ends when the command ends by itself. Programs that use LeaderSelector of Curator take\n" +
 			"part, or with --layout those that use its LeaderLatch or kazoo's Election.\n\n" +
 			"Without a command, print the name of the leader.\n\n" +
-			"The exit status is that of the command, or 75 if no server has answered or, without a command, if nobody leads, 127 if the\n" +
-			"command cannot be started, or 128 and the number of the signal that has ended the command. A candidate that is interrupted\n" +
-			"while it waits exits with 0.\n\n" +
+			"The exit status is that of the command, or 75 if no server has answered or, without a command, if nobody leads, 76 if the\n" +
+			"leader has lost its login or its role, 127 if the command cannot be started, or 128 and the number of the signal that has\n" +
+			"ended the command. A candidate that is interrupted while it waits exits with 0.\n\n" +
 			holderHelp,
 		Example: "  grove elect /leaders/scheduler -- scheduler --verbose",
 		Args: func(cmd *cobra.Command, args []string) error {
@@ -84,7 +85,8 @@ func runAsLeader(ctx context.Context, h *holder, election recipes.Election, comm
 			if err != nil {
 				return err
 			}
-			if err = h.runWhileHeld(ctx, c, hold, command); !errors.Is(err, errJobLost) || ctx.Err() != nil {
+			err = h.runWhileHeld(ctx, c, hold, command)
+			if !errors.Is(err, errJobLost) || ctx.Err() != nil || errors.Is(err, sdk.CodeAuthFailed) || errors.Is(err, sdk.CodeNoAuth) {
 				result = err
 				finish() // no new session may follow, even if this one has expired meanwhile
 				return nil

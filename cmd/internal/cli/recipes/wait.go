@@ -2,6 +2,7 @@ package recipes
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -73,10 +74,8 @@ func waitForNode(ctx context.Context, c *client.Client, path string, exists bool
 				return err
 			}
 		}
-		select {
-		case <-w.Event():
-		case <-ctx.Done():
-			return ctx.Err()
+		if _, err := c.AwaitWatch(ctx, w); err != nil {
+			return fmt.Errorf("wait %s: %w", path, cmp.Or(c.Err(), err))
 		}
 	}
 }

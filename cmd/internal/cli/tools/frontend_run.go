@@ -92,9 +92,9 @@ func askFrontends(ctx context.Context, c *client.Client, request core.FrontendRe
 	case errors.Is(err, sdk.CodeBadArguments), errors.Is(err, sdk.CodeReconfigDisabled), errors.Is(err, sdk.CodeUnimplemented):
 		err = errors.New("no member was asked, because the server runs release 0.2.0 or older: name a newer member with --server")
 	case errors.Is(err, sdk.CodeNoAuth) && request.Do == "list":
-		err = fmt.Errorf("%w: log in with --auth USER:PASSWORD, or name a member newer than release 0.2.0 with --server", err)
+		err = fmt.Errorf("%w: log in with --user, --token or --auth, or name a member newer than release 0.2.0 with --server", err)
 	case errors.Is(err, sdk.CodeNoAuth):
-		err = fmt.Errorf("%w: only a user of auth.super can do this: add --auth USER:PASSWORD", err)
+		err = fmt.Errorf("%w: only a user of auth.super or with the right members can do this: add --user, --token or --auth", err)
 	}
 	if err != nil {
 		return reply, fmt.Errorf("frontend %s: %w", request.Do, err)
