@@ -1,6 +1,6 @@
 """Uses the console as people do, checks the effects on the server, and makes pictures of it.
 
-browse.py GROVE FOLDER PICTURES: the server's program, a folder for its data, and one for the pictures
+browse.py GROVE DEX FOLDER PICTURES: the programs of the server and of Dex, a folder for their data, and one for the pictures
 """
 
 import pathlib
@@ -11,13 +11,15 @@ from typing import Any
 
 import behind_proxy
 import secured_cluster
+import view_access
 import view_lists
 import view_nodes
 import view_overview
 import view_search
 import view_subtrees
 import view_validators
-from grove_api import server
+import with_dex
+from grove_api import server, wait
 from page import PROXY_HOST, Page
 
 
@@ -41,10 +43,20 @@ def run_secured(grove: str, folder: pathlib.Path, page: Page) -> None:
         run([*secured_cluster.CHECKS, secured_cluster.shows_failures], page, members)
 
 
+def run_accounts(grove: str, dex: str, folder: pathlib.Path, page: Page) -> None:
+    """Checks a server with accounts, and one with a provider."""
+    with server(grove, folder / "accounts") as api:
+        wait(lambda: api.status("POST", "roles", {"name": "first"}) == 200, "the server has the feature level of accounts")
+        run(view_access.CHECKS, page, api)
+    with with_dex.prepared(grove, dex, folder / "provider") as provider:
+        run(with_dex.CHECKS, page, provider)
+
+
 def main() -> None:
-    grove, folder, pictures = sys.argv[1], pathlib.Path(sys.argv[2]), pathlib.Path(sys.argv[3])
+    grove, dex, folder, pictures = sys.argv[1], sys.argv[2], pathlib.Path(sys.argv[3]), pathlib.Path(sys.argv[4])
     page = Page(folder, pictures)
     try:
+        run_accounts(grove, dex, folder, page)
         flags = "--nats.enabled=true", "--nats.listen=127.0.0.1:0", f"--http.hosts={PROXY_HOST}"
         with server(grove, folder / "single", *flags) as api:
             view_nodes.fill(api)

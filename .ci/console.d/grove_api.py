@@ -35,7 +35,7 @@ def acl(*entries: str) -> list[dict[str, str]]:
 
 
 class Api:
-    """Talks to one server. Its requests have the login of the superuser, unless they name another."""
+    """Talks to one server. Its requests have the login of the superuser, unless they name another, or a token."""
 
     def __init__(self, grove: str, process: subprocess.Popen[bytes], log: pathlib.Path, tls: ssl.SSLContext | None) -> None:
         self.grove, self.process, self.log, self.tls = grove, process, log, tls
@@ -58,7 +58,9 @@ class Api:
 
     def send(self, method: str, path: str, body: object = None, login: str = SUPER_LOGIN) -> Any:
         headers = {"Content-Type": "application/json"}
-        if login:
+        if login and ":" not in login:
+            headers["Authorization"] = "Bearer " + login
+        elif login:
             headers["Authorization"] = "Basic " + base64.b64encode(login.encode()).decode()
         data = None if body is None else json.dumps(body).encode()
         request = urllib.request.Request(f"{self.url}/v1/{path}", method=method, headers=headers, data=data)

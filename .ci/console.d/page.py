@@ -20,7 +20,7 @@ PROXY_HOST = "grove.test"  # the browser takes it for 127.0.0.1, but not for a s
 # This script runs in every page. It notes the controls that the page has shown, and those that were used.
 CONTROLS = r"""
 window.controls = { shown: new Set(), used: new Set() };
-const all = "button, nav a, summary, input, textarea";
+const all = "button, nav a, summary, input, select, textarea";
 const nameOf = (one) => (one.id === "login" ? "account" : one.name || one.ariaLabel || one.textContent);
 const keyOf = (one) => (one.closest("dialog") ? "dialog: " : "") + nameOf(one).replace(/ \d.*/, " N");
 new MutationObserver(() => {

@@ -13,27 +13,30 @@ export class Failure extends Error {
   }
 }
 
-function basic(user, password) {
-  return user ? "Basic " + btoa(String.fromCharCode(...new TextEncoder().encode(user + ":" + password))) : "";
-}
+/** These make a login, which is the value of the header Authorization. */
+export const basic = (user, password) => "Basic " + btoa(String.fromCharCode(...new TextEncoder().encode(user + ":" + password)));
+export const bearer = (token) => "Bearer " + token;
 
-/** Logs in, or out if there is no user. onRefusal(error) is called when the server refuses this login. */
-export function setLogin(user, password, onRefusal) {
-  authorization = basic(user, password);
+/** Logs in, or out with "". onRefusal(error) is called when the server refuses this login. */
+export function setLogin(login, onRefusal) {
+  authorization = login;
   refused = onRefusal;
 }
 
 /** Asks what a login would gain near a path. It sends one request, because a server counts each with a wrong password. */
-export async function tryLogin(user, password, path) {
+export async function tryLogin(login, path) {
   try {
-    return await (await send("GET", "whoami", { path }, undefined, undefined, basic(user, password))).json();
+    return await (await send("GET", "whoami", { path }, undefined, undefined, login)).json();
   } catch (error) {
     if (error.status !== 400 || path === "/") throw error;
-    return tryLogin(user, password, "/"); // the address of the page has no valid path
+    return tryLogin(login, "/"); // the address of the page has no valid path
   }
 }
 
-async function send(method, path, query, body, signal, trial) {
+/** Lets a token revoke itself. The request outlasts the page. */
+export const revoke = (id, login) => send("DELETE", "tokens", { id }, undefined, undefined, login, true);
+
+async function send(method, path, query, body, signal, trial, keepalive = false) {
   const login = trial ?? authorization;
   const parameters = new URLSearchParams(Object.entries(query).filter(([, value]) => value !== undefined));
   const headers = { "Grove-Console": "1" }; // a page of another site cannot send it
@@ -42,7 +45,7 @@ async function send(method, path, query, body, signal, trial) {
   let response;
   try {
     response = await fetch(`${base}${path}?${parameters}`,
-      { method, headers, signal, credentials: "same-origin", body: body === undefined ? undefined : JSON.stringify(body) });
+      { method, headers, signal, keepalive, credentials: "same-origin", body: body === undefined ? undefined : JSON.stringify(body) });
   } catch (error) {
     if (error.name === "AbortError") throw error;
     throw new Failure(0, "NoAnswer", method === "GET" ? "the server does not answer" : "the server does not answer; the change may have been made");
@@ -50,13 +53,14 @@ async function send(method, path, query, body, signal, trial) {
   if (response.ok) return response;
   const problem = await response.json().catch(() => ({ error: "NoAnswer", message: `a proxy answers with status ${response.status}` }));
   const failure = new Failure(response.status, problem.error, problem.message);
-  const refusesLogin = failure.name === "AuthRequired" || failure.name === "Busy" && failure.status === 429;
+  const refusesLogin = failure.status === 401 || failure.name === "Busy" && failure.status === 429;
   if (refusesLogin && login && !trial && login === authorization) refused(failure);
   throw failure;
 }
 
 export const get = async (path, query = {}, signal = undefined) => (await send("GET", path, query, undefined, signal)).json();
-export const post = async (path, body) => (await send("POST", path, {}, body)).json();
+export const post = async (path, body, login = undefined) => (await send("POST", path, {}, body, undefined, login)).json();
+export const change = async (path, name, body, login = undefined) => (await send("PATCH", path, { name }, body, undefined, login)).json();
 export const put = async (path, body) => (await send("PUT", path, {}, body)).json();
 export const remove = async (path, query) => (await send("DELETE", path, query)).json();
 

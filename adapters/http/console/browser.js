@@ -14,7 +14,8 @@ export class Browser {
   constructor(account) {
     Object.assign(this, { news: [], drawing: false, watching: new AbortController() });
     // Where the user may not list a node, the view of the node says so.
-    this.tree = new Tree((path) => { location.hash = link(path); }, (error) => error.name !== "NoAuth" && fail(error));
+    this.tree = new Tree((path) => { location.hash = link(path); }, (error) => error.name !== "NoAuth" && fail(error),
+      () => account.granted);
     this.node = new NodeView(account, (path) => path.startsWith("/grove") && this.tree.reload(), // these nodes have no events
       (path) => this.tree.drop(path));
     this.goTo = element("input", { type: "search", placeholder: "Go to a path  ( / )", "aria-label": "Go to a path", id: "go", autocomplete: "off", spellcheck: "false" });

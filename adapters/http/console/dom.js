@@ -82,11 +82,20 @@ function patchChildren(old, made) {
 /** A time, in words such as "5 min ago". */
 export function ago(milliseconds) {
   if (!milliseconds) return "";
-  const seconds = Math.max(0, Math.round((Date.now() - milliseconds) / 1000));
+  return time(milliseconds, Date.now() - milliseconds, Math.floor, (span) => `${span} ago`);
+}
+
+/** A time to come, in words such as "in 5 min". */
+export function ahead(milliseconds) {
+  return time(milliseconds, milliseconds - Date.now(), Math.round, (span) => `in ${span}`);
+}
+
+function time(milliseconds, distance, round, phrase) {
+  const seconds = Math.max(0, Math.round(distance / 1000));
   const units = [[86400, "d"], [3600, "h"], [60, "min"], [1, "s"]];
   const [size, unit] = units.find(([size]) => seconds >= size) ?? [1, "s"];
   return element("time", { title: new Date(milliseconds).toLocaleString(), datetime: new Date(milliseconds).toISOString() },
-    `${Math.floor(seconds / size)} ${unit} ago`);
+    phrase(`${round(seconds / size)} ${unit}`));
 }
 
 /** A number of bytes. */

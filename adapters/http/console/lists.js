@@ -20,7 +20,7 @@ const locks = new Poll((signal) => api.get("locks", {}, signal), 3);
 const watches = new Poll((signal) => api.get("watches", {}, signal), 3);
 
 /** Says who is behind a session. */
-const client = (session) => [session.address, ...(session.who ?? []).filter((one) => one !== "super")].filter(Boolean).join(" ");
+const client = (session) => [session.address, ...(session.who ?? []).filter((one) => one !== "super" && !one.startsWith("grove-credential"))].filter(Boolean).join(" ");
 
 const list = (items) => element("ul", {}, items.filter(Boolean).map((item) => element("li", {}, item)));
 
@@ -31,6 +31,8 @@ function ending(label, subject, question, action, text, change) {
     for (const poll of [sessions, locks]) poll.expire();
   }), { class: "danger small", "data-of": subject });
 }
+
+const mayEnd = (caller) => caller.super || caller.account?.rights?.includes("sessions");
 
 const endButton = (id) => ending("End", id, `End session ${id}?`, "End the session",
   "Its ephemeral nodes are deleted, and with them its locks. Its client has to begin again.", () => api.remove("sessions", { id }));
@@ -48,7 +50,7 @@ export const sessionsView = {
         const more = session.ephemeral_count - session.ephemerals.length;
         return [element("code", {}, session.id), client(session) || "–", session.member ?? "–", ago(session.opened || session.connected) || "–",
           `${session.timeout / 1000} s`, session.ephemeral_count > 0 && list([...session.ephemerals.map((path) => nodeLink(path)), more > 0 && `${number(more)} not shown`]),
-          session.watches ? number(session.watches) : "", caller.super && endButton(session.id)];
+          session.watches ? number(session.watches) : "", mayEnd(caller) && endButton(session.id)];
       }))])],
 };
 
@@ -60,7 +62,7 @@ export const locksView = {
     const who = (one) => (one.lease ? `lease ${one.lease}` : one.session ? `${clients.get(one.session) ?? ""} session ${one.session}`.trim() : one.node.split("/").at(-1));
     const contender = (one) => [one.shared && [badge("quiet", "read"), " "], nodeLink(one.node, who(one)),
       one.since && element("span", { class: "quiet" }, " queued ", ago(one.since)), " ",
-      one.holds && (one.lease ? revokeButton(one.lease) : one.session && caller.super && endButton(one.session))];
+      one.holds && (one.lease ? revokeButton(one.lease) : one.session && mayEnd(caller) && endButton(one.session))];
     const side = (lock, holds, total) => {
       const shown = lock.contenders.filter((one) => one.holds === holds);
       return total > 0 && list([...shown.map(contender), total > shown.length && `${number(total - shown.length)} not shown`]);

@@ -1,10 +1,15 @@
 // Who uses the page. The scheme digest accepts every password, and a wrong one is merely another identity. So the page
-// asks what a login opens, and says so if it finds nothing.
+// asks what a login opens, and says so if it finds nothing. The password of an account is exchanged for a token at once.
 
 import * as api from "./api.js";
 import { Dialog } from "./dialog.js";
 import { button, count, element, field, fill, say } from "./dom.js";
 import { fail, inform } from "./notice.js";
+import { Poll } from "./poll.js";
+import { beginLogin, finishLogin, offeredProviders } from "./provider.js";
+
+const tokenLife = 3600_000; // milliseconds. A token cannot make another, so the page then asks for the password again
+const anonymous = { who: [], super: false };
 
 /** Says what a login has gained, from an answer of /v1/whoami with a path. */
 function gainOf(caller, user) {
@@ -18,22 +23,53 @@ function gainOf(caller, user) {
   };
 }
 
+/** Returns the grants in the roles of a caller, and in the limit of its token. The tree leads to their paths. */
+async function grantsOf({ account, super: all }, signal) {
+  if (!account || all) return [];
+  const grants = [...account.token?.limit?.grants ?? []];
+  for (let after, more = account.roles?.length > 0; more; more = after !== undefined) {
+    const page = await api.get("roles", { after }, signal);
+    grants.push(...page.roles.filter((role) => account.roles.includes(role.name)).flatMap((role) => role.grants ?? []));
+    after = page.next;
+  }
+  return grants;
+}
+
 export class Account {
-  /** path() is the node that the user looks at. changed() is called after a login or a logout. */
-  constructor(path, changed) {
-    Object.assign(this, { path, changed, caller: { who: [], super: false }, user: "", gain: null });
+  /** path() is the node that the user looks at. changed() is called after a login or a logout, rightsChanged() when roles have changed. */
+  constructor(path, changed, rightsChanged) {
+    Object.assign(this, { path, changed, rightsChanged, caller: anonymous, user: "", gain: null, grants: [], granted: [], asking: null });
+    this.login = ""; // see api.setLogin
+    this.ownToken = ""; // the id of the token, if the page has got it for itself
+    this.standing = new Poll((signal) => this.refresh(signal), 3);
+    this.arrival = finishLogin();
     this.view = document.getElementById("account");
     this.draw();
+    addEventListener("pagehide", () => this.dropToken().catch(() => {})); // otherwise it expires
   }
 
   /** Asks the server who the caller is, and asks the user for a login if the server demands one. */
   async identify() {
+    const { arrival, login } = this;
+    this.arrival = null;
     try {
-      this.caller = await api.get("whoami");
+      if (arrival) return await this.useToken(await arrival, true);
+      const caller = await api.get("whoami");
+      if (login === this.login) this.caller = caller;
       this.draw();
     } catch (error) {
-      if (error.status !== 401 || !await this.logIn(error.message)) fail(error);
+      if (error.status !== 401 && !arrival || !await this.logIn(error.message)) fail(error);
     }
+  }
+
+  /** Reads the roles of an account again. */
+  async refresh(signal) {
+    if (!this.caller.account) return;
+    const caller = await api.get("whoami", {}, signal), grants = await grantsOf(caller, signal);
+    if (signal.aborted || JSON.stringify([caller, grants]) === JSON.stringify([this.caller, this.grants])) return;
+    Object.assign(this, { caller, grants, granted: [...new Set(grants.map((grant) => grant.path))] });
+    this.draw();
+    this.rightsChanged();
   }
 
   /** Tries an unconfirmed password again at a node whose ACL names the user. */
@@ -47,48 +83,116 @@ export class Account {
   }
 
   draw() {
+    const { account } = this.caller;
     const proved = this.caller.who.filter((one) => !one.startsWith("ip:") && one !== "super");
-    const shown = proved.includes(`sasl:${this.user}`) ? proved.filter((one) => !one.startsWith("digest:")) : proved;
-    const mark = this.caller.super ? " (superuser)" : this.gain?.confirmed === false ? " (unconfirmed)" : "";
+    const shown = account?.accounts ?? (proved.includes(`sasl:${this.user}`) ? proved.filter((one) => !one.startsWith("digest:")) : proved);
+    const mark = this.caller.super ? " (superuser)" : account?.token?.limit ? " (limited)" : this.gain?.confirmed === false ? " (unconfirmed)" : "";
+    const title = account ? `Roles: ${account.roles?.join(", ") ?? "none"}` : this.gain?.text;
     fill(this.view, button(shown.length > 0 ? shown.join(" ") + mark : "Log in", () => this.logIn(),
-      { id: "login", title: this.gain?.text, class: this.gain?.confirmed === false && "warning" }),
-    this.user && button("Log out", () => this.logOut()));
+      { id: "login", title, class: this.gain?.confirmed === false && "warning" }),
+    this.login && button("Log out", () => this.logOut()));
   }
 
-  async logIn(why) {
-    const dialog = new Dialog("Log in", "Log in", [why && say("", why), field("User", "user", { autocomplete: "username", autofocus: true, required: true }),
-      field("Password", "password", { type: "password", autocomplete: "current-password" })], { protects: false });
+  /** Shows the dialog for a login, unless it is open. The promise says whether the user has logged in. */
+  logIn(why, user = "") {
+    return this.asking ??= this.ask(why, user).finally(() => { this.asking = null; });
+  }
+
+  async ask(why, lastUser) {
+    const providers = await offeredProviders();
+    const dialog = new Dialog("Log in", "Log in", [why && say("why", why),
+      providers.length > 0 && element("div", { class: "buttons" },
+        providers.map((one) => button(`Log in with ${one.name}`, () => dialog.attempt(() => beginLogin(one))))),
+      field("User", "user", { autocomplete: "username", autofocus: !lastUser, required: true, value: lastUser }),
+      field("Password", "password", { type: "password", autocomplete: "current-password", autofocus: lastUser !== "" }),
+      field("Or a token, of Grove or of an OpenID Connect provider", "token", { type: "password" })], { protects: false });
     let tried = null; // the last attempt, which the user can accept although it has gained nothing
-    dialog.form.addEventListener("input", () => dialog.show("Log in"));
-    const done = await dialog.run(async () => {
-      const user = dialog.field("user").value, password = dialog.field("password").value;
-      const repeated = tried?.user === user && tried.password === password && dialog.result.hasChildNodes();
-      if (!repeated) tried = { user, password, caller: await api.tryLogin(user, password, this.path()) };
-      if (tried.caller.wrong_password) throw new Error("The password is wrong."); // each further request would be a failed login
-      const gain = gainOf(tried.caller, user);
+    dialog.form.addEventListener("input", () => {
+      dialog.show("Log in");
+      dialog.field("user").required = dialog.field("token").value === "";
+    });
+    return dialog.run(async () => {
+      const [user, password, token] = ["user", "password", "token"].map((name) => dialog.field(name).value), login = api.basic(user, password);
+      if (token) return this.useToken(token.trim(), false, () => dialog.element.open);
+      const repeated = tried?.login === login && dialog.result.hasChildNodes();
+      if (!repeated) tried = { login, caller: await api.tryLogin(login, this.path()) };
+      const { caller } = tried, gain = gainOf(caller, user);
+      if (caller.wrong_password) throw new Error("The password is wrong."); // each further request would be a failed login
       if (!dialog.element.open) return false;
+      if (caller.account?.token) return this.become(login, caller); // the password is a token
+      if (caller.account?.accounts.includes(user)) return this.usePassword(user, password);
       if (!gain.confirmed && !repeated) {
         dialog.show("Continue anyway", element("p", { class: "warning" }, gain.text));
         return false;
       }
-      // Each request with a wrong password counts as a failed login, so the polls would lock the user out at this address.
-      api.setLogin(user, password, (error) => this.logOut(new Error(`You are logged out: ${error.message}`)));
-      Object.assign(this, { caller: tried.caller, user, gain });
+      this.become(login, caller, { user, gain });
+      inform(gain.confirmed ? gain.text : "");
     });
-    if (!done) return false;
-    this.draw();
-    inform(this.gain.confirmed ? this.gain.text : "");
-    this.changed();
-    return true;
   }
 
-  /** Forgets the login, and shows why if the user has not asked for it. */
-  async logOut(why = null) {
-    api.setLogin("", "");
-    Object.assign(this, { caller: { who: [], super: false }, user: "", gain: null });
+  /** Logs in to an account with a new token, which also ends with the password. */
+  async usePassword(user, password) {
+    const { token } = await api.post("tokens", { user, ttl: tokenLife, bound: true, comment: "console" }, api.basic(user, password));
+    await this.useToken(token, true);
+  }
+
+  /** Logs in with a token, if that is still wanted when the server has answered. A logout revokes one that is the page's own. */
+  async useToken(token, own, wanted = () => true) {
+    if (!/^[!-~]+$/.test(token)) throw new Error("A token has only letters, digits and punctuation.");
+    const login = api.bearer(token), caller = await api.tryLogin(login, "/");
+    if (wanted()) this.become(login, caller, { ownToken: own ? caller.account.token.id : "" });
+  }
+
+  /** Runs a change that may end the password behind the page's token, and then logs in with the new password. */
+  async replacingPassword(user, password, change) {
+    if (!this.caller.account?.token?.bound || !this.caller.account.accounts.includes(user)) return change();
+    const { login } = this;
+    api.setLogin(login, () => {});
+    try {
+      const changed = await change();
+      if (!changed.passwords.some((one) => one.expires)) this.ownToken = ""; // it has ended
+      await this.usePassword(user, password);
+      return changed;
+    } finally {
+      if (login === this.login) this.send(login);
+    }
+  }
+
+  /** Makes a login that of the page. */
+  become(login, caller, more = {}) {
+    this.dropToken().catch(() => {}); // otherwise it expires
+    Object.assign(this, { login, caller, user: "", gain: null, ownToken: "", grants: [], granted: [] }, more);
+    this.send(login);
+    this.standing.reset();
     this.draw();
-    fail(why);
     this.changed();
-    await this.identify();
+  }
+
+  /** Sends a login with every request until the server refuses it. Each refusal counts, so the polls would lock the user out. */
+  send(login) {
+    api.setLogin(login, (error) => {
+      const user = this.caller.account?.token?.bound ? this.caller.account.accounts[0] : this.user, why = `You are logged out: ${error.message}`;
+      this.ownToken = "";
+      this.become("", anonymous);
+      if (error.name === "AuthFailed") return this.logIn(why, user).then((done) => done || this.identify());
+      fail(new Error(why));
+      return this.identify();
+    });
+  }
+
+  /** Revokes the token that the page has got for itself. */
+  async dropToken() {
+    const { ownToken, login } = this;
+    this.ownToken = "";
+    if (ownToken) await api.revoke(ownToken, login);
+  }
+
+  async logOut() {
+    api.setLogin("");
+    fail(null);
+    const dropped = this.dropToken().catch((error) => error.status !== 401 &&
+      fail(new Error(`You are logged out, but the token of this page works until it expires: ${error.message}`)));
+    this.become("", anonymous);
+    await Promise.all([dropped, this.identify()]);
   }
 }

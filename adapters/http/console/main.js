@@ -1,26 +1,33 @@
 // The page: it shows the view that the address names, and keeps it up to date.
 
+import { accessViews } from "./access.js";
 import { Browser } from "./browser.js";
+import { Can } from "./can.js";
 import { element, fill, patch, say } from "./dom.js";
 import { locksView, sessionsView, watchesView } from "./lists.js";
 import { Account } from "./login.js";
 import { membersView } from "./members.js";
 import { fail } from "./notice.js";
 import { counters, overview } from "./overview.js";
+import { rolesView } from "./roles.js";
 import { Search } from "./search.js";
+import { spacesView } from "./spaces.js";
 import { status } from "./status.js";
+import { tokensView } from "./tokens.js";
+import { usersView } from "./users.js";
 import { validatorsView } from "./validators.js";
 
-// Each of these views has polls, and a function that draws their values for a caller.
+// Each of these views has polls, and a function that draws their values for a caller and its Account.
 const lists = new Map(Object.entries({
   overview, validators: validatorsView, locks: locksView, sessions: sessionsView, watches: watchesView, members: membersView,
+  users: usersView, roles: rolesView, tokens: tokensView, spaces: spacesView,
 }));
 const unknownView = { polls: [], draw: () => say("", "There is no such view.") };
 const aliases = new Map([["", "overview"], ["figures", "overview"], ["tree", "nodes"]]);
 
 const main = document.getElementById("main"), tabs = [...document.querySelectorAll("nav a")];
-const account = new Account(() => browser.node.path || "/", loginChanged);
-const browser = new Browser(account), search = new Search();
+const account = new Account(() => browser.node.path || "/", loginChanged, rightsChanged);
+const browser = new Browser(account), search = new Search(), can = new Can(account);
 
 let shownHash = null, list = null; // list is the view that is shown, if it is one with polls
 
@@ -41,9 +48,10 @@ function route() {
     return;
   }
   const name = place(), isPath = name.startsWith("/"), view = isPath ? "nodes" : aliases.get(name) ?? name;
-  const own = new Map([["nodes", browser.view], ["search", search.view]]).get(view);
+  const own = new Map([["nodes", browser.view], ["search", search.view], ["can", can.view]]).get(view);
   shownHash = location.hash;
-  for (const tab of tabs) tab.setAttribute("aria-current", tab.dataset.view === view ? "page" : "false");
+  const current = accessViews.has(view) ? "access" : view;
+  for (const tab of tabs) tab.setAttribute("aria-current", tab.dataset.view === current ? "page" : "false");
   document.title = isPath && name !== "/" ? `${name} – Grove` : "Grove";
   list = own ? null : lists.get(view) ?? unknownView;
   if (main.firstChild !== own) fill(main, own ?? element("div", { class: "list" }));
@@ -60,21 +68,29 @@ function draw() {
   const trouble = status.error?.message ?? (state && !state.serving ? state.why : state?.warnings.join("; "));
   line.className = trouble ? "error" : "good";
   if (state || trouble) line.textContent = line.title = [state && !status.error && `${state.node}, ${state.role}`, trouble].filter(Boolean).join(": ");
-  if (list) patch(main.firstChild, list.draw(account.caller));
+  if (list) patch(main.firstChild, list.draw(account.caller, account));
+  can.draw();
 }
 
 /** Reads the values that are due. A hidden page reads only those of the charts. */
 function tick() {
-  const polls = document.hidden ? [counters] : [status, counters, ...(list?.polls ?? [])];
+  const polls = document.hidden ? [counters] : [status, counters, account.standing, ...(list?.polls ?? [])];
   for (const poll of polls) poll.tick().then((news) => news && draw());
 }
 
 function loginChanged() {
   for (const poll of [status, counters]) poll.expire();
   search.reset();
+  can.reset();
   browser.follow();
   browser.reload();
   route();
+}
+
+function rightsChanged() {
+  for (const poll of list?.polls ?? []) poll.expire();
+  browser.reload().then(() => browser.tree.reveal(browser.tree.chosen)); // the way there may have opened
+  draw();
 }
 
 addEventListener("hashchange", route);
@@ -84,8 +100,8 @@ addEventListener("visibilitychange", () => {
   tick();
 });
 addEventListener("keydown", (event) => {
-  if (event.target.closest("input, textarea") || document.querySelector("dialog") || event.ctrlKey || event.altKey || event.metaKey) return;
-  if (/^[1-8]$/.test(event.key)) tabs[event.key - 1].click();
+  if (event.target.closest("input, textarea, select") || document.querySelector("dialog") || event.ctrlKey || event.altKey || event.metaKey) return;
+  if (/^[1-9]$/.test(event.key)) tabs[event.key - 1].click();
   else if (event.key === "/" && browser.view.isConnected) browser.goTo.select();
   else if (event.key === "/") location.hash = "#search";
   else if (event.key === "e") document.getElementById("edit")?.click();

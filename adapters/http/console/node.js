@@ -4,13 +4,13 @@ import { createChild, editPermissions } from "./acl.js";
 import * as api from "./api.js";
 import { bytesOf, show, textOf } from "./data.js";
 import { ask } from "./dialog.js";
-import { ago, button, bytes, count, element, fill, link, parentOf, say, table } from "./dom.js";
+import { ago, button, bytes, count, element, fill, join, link, nodeLink, parentOf, say, table } from "./dom.js";
 import { mayDrop } from "./drafts.js";
 import { Editor, mixesLineEnds } from "./editor.js";
 import { history } from "./history.js";
 import { isDocument, lines } from "./json.js";
 import { fail, inform } from "./notice.js";
-import { may } from "./permissions.js";
+import { askPermissions, may } from "./permissions.js";
 import { copyTree, deleteTree, exportTree } from "./subtree.js";
 
 export class NodeView {
@@ -38,11 +38,12 @@ export class NodeView {
     const mine = ++this.opened, latest = () => mine === this.opened && !this.editor, parent = parentOf(path);
     const acl = (of) => api.get("acl", { path: of }).then((answer) => answer.acl, () => null);
     try {
-      const [node, own, above] = await Promise.all([api.get("node", { path }), acl(path), parent ? acl(parent) : null]);
+      const [node, own, above, letters] = await Promise.all([
+        api.get("node", { path }), acl(path), parent ? acl(parent) : null, askPermissions(this.account.caller, path)]);
       if (!latest()) return;
-      Object.assign(this, { node, acl: own, above, data: bytesOf(node) });
+      Object.assign(this, { node, acl: own, above, letters, data: bytesOf(node) });
       this.account.learn(path, own);
-      const state = JSON.stringify([node.stat, own, above, this.account.caller]);
+      const state = JSON.stringify([node.stat, own, above, letters, this.account.caller]);
       if (state !== this.drawn) this.draw(); // otherwise a comparison and the selected text stay
       this.drawn = state;
     } catch (error) {
@@ -55,6 +56,11 @@ export class NodeView {
   }
 
   async missing(error) {
+    if (error.name === "NoAuth" && this.account.caller.account) {
+      const below = this.account.granted.filter((one) => one !== this.path && one.startsWith(join(this.path, ""))).slice(0, 50);
+      return [say("error", `You may not read this node. ${error.message}`),
+        below.length > 0 && [element("h2", {}, "Your roles name these nodes below it"), element("ul", {}, below.map((one) => element("li", {}, nodeLink(one))))]];
+    }
     if (error.name === "NoAuth") return say("error", "You may not read this node. Log in as a user whom its permissions name.");
     if (error.name !== "NoNode") return say("error", error.message);
     return element("div", {}, say("", "There is no such node."), element("h2", {}, "History"),
@@ -74,16 +80,17 @@ export class NodeView {
 
   draw() {
     const { stat, path } = this.node, caller = this.account.caller, text = this.data ? textOf(this.data) : "";
+    const has = (letter) => this.letters?.includes(letter) ?? may(caller, letter === "d" ? this.above : this.acl, letter);
     const goTo = (made) => { if (made) location.hash = link(made); };
     const action = (label, run, properties) => button(label, () => this.change(run), properties);
     this.content = element("div");
     this.past = element("div", {}, say("quiet", "…"));
     this.actions = element("div", { class: "buttons" },
-      may(caller, this.acl, "w") && button("Edit", () => this.edit(text), { disabled: text === null, title: text === null ? "The data is not text" : "e", id: "edit" }),
-      may(caller, this.acl, "c") && stat.ephemeralOwner === "0x0" && action("New child", () => createChild(path).then(goTo)),
-      may(caller, this.acl, "a") && action("Permissions", () => editPermissions(path, caller)),
+      has("w") && button("Edit", () => this.edit(text), { disabled: text === null, title: text === null ? "The data is not text" : "e", id: "edit" }),
+      has("c") && stat.ephemeralOwner === "0x0" && action("New child", () => createChild(path).then(goTo)),
+      has("a") && action("Permissions", () => editPermissions(path, caller)),
       path !== "/" && action("Copy", () => copyTree(path).then(goTo)), action("Export", () => exportTree(path)),
-      may(caller, this.above, "d") && path !== "/" && action("Delete", () => deleteTree(path), { class: "danger" }));
+      has("d") && path !== "/" && action("Delete", () => deleteTree(path), { class: "danger" }));
     fill(this.view, this.heading(),
       element("p", { class: "summary" }, `version ${stat.version}, ${bytes(stat.dataLength)}, changed `, ago(stat.mtime) || "never",
         stat.numChildren > 0 && `, ${count(stat.numChildren, "child node")}`,
@@ -91,7 +98,7 @@ export class NodeView {
       this.actions, this.content, element("h2", {}, "History"), this.past, element("h2", {}, "Permissions"), this.permissions(),
       element("h2", {}, "Stat"), this.stat());
     this.showData(this.form || (text === null ? "hex" : isDocument(text) ? "json" : "text"));
-    this.showHistory(may(caller, this.acl, "w"));
+    this.showHistory(has("w"));
   }
 
   showData(form, all = false) {

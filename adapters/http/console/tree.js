@@ -11,6 +11,7 @@ const recheck = 3000; // milliseconds between two looks at the private rows, for
 class Folder {
   constructor(path) {
     Object.assign(this, { path, names: [], stats: new Map(), folders: new Map(), open: false, loading: null, late: new Set() });
+    this.unlisted = false; // the user may not list the node, and the names are those on the way to the user's grants
   }
 
   /** Finds the place of a name. */
@@ -40,9 +41,9 @@ class Folder {
 }
 
 export class Tree {
-  /** select(path) is called when somebody chooses a node, fail(error) when children cannot be read. */
-  constructor(select, fail) {
-    Object.assign(this, { select, fail, rows: [], chosen: "/", root: new Folder(""), drawing: false });
+  /** select(path) is called when somebody chooses a node, fail(error) when children cannot be read. granted() returns the paths in the user's roles. */
+  constructor(select, fail, granted) {
+    Object.assign(this, { select, fail, granted, rows: [], chosen: "/", root: new Folder(""), drawing: false });
     this.root.open = true;
     this.root.names = ["/"];
     this.space = element("div", { class: "space", role: "presentation" });
@@ -60,6 +61,12 @@ export class Tree {
     let folder = this.root.folders.get("/");
     for (const name of path.split("/").filter(Boolean)) folder = folder?.folders.get(name);
     return folder;
+  }
+
+  /** Returns the names of the children of a node that lead to one of the user's grants. */
+  waysFrom(path) {
+    const start = join(path, "");
+    return [...new Set(this.granted().filter((one) => one !== path && one.startsWith(start)).map((one) => one.slice(start.length).split("/")[0]))].sort();
   }
 
   /** Opens a node: reads all its children, page by page, and shows each page at once. */
@@ -87,14 +94,15 @@ export class Tree {
           this.changed();
         }
         if (!page.next) {
-          folder.names = names;
+          Object.assign(folder, { names, unlisted: false });
           for (const [kind, name] of late) folder.update(kind, name);
           return;
         }
         after = page.next;
       }
     } catch (error) {
-      folder.open = false;
+      if (error.name === "NoAuth") Object.assign(folder, { names: this.waysFrom(folder.path), unlisted: true });
+      if (error.name !== "NoAuth" || folder.names.length === 0) folder.open = false;
       if (error.name !== "NoNode") this.fail(error);
     } finally {
       folder.late.delete(late);
@@ -206,7 +214,7 @@ export class Tree {
 
   draw() {
     const [from, to] = this.range();
-    patch(this.space, this.rows.slice(from, to).map((row, i) => row.element(from + i, this.chosen))); // a click needs its row to stay
+    patch(this.space, this.rows.slice(from, to).map((row, i) => row.element(from + i, this))); // a click needs its row to stay
     const chosen = this.space.querySelector("[aria-selected=true]");
     if (chosen) this.view.setAttribute("aria-activedescendant", chosen.id);
     clearTimeout(this.asking);
@@ -221,6 +229,13 @@ export class Tree {
     }
     let learned = false;
     for (const [folder, names] of missing) {
+      if (folder.unlisted) {
+        const statOf = (name) => api.get("acl", { path: join(folder.path, name) })
+          .then((answer) => answer.stat, (error) => (error.name === "NoAuth" ? { hidden: true } : { absent: error.name === "NoNode" }));
+        await Promise.all(names.map(async (name) => folder.stats.set(name, await statOf(name))));
+        learned = true;
+        continue;
+      }
       const first = folder.place(names[0]), last = folder.place(names.at(-1));
       const page = await api.get("children", { path: folder.path, limit: last - first + 1, after: folder.names[first - 1], stat: true }).catch(() => null);
       if (!page) continue;
@@ -281,16 +296,17 @@ class Row {
     return this.folder.folders.get(this.name)?.open ?? false;
   }
 
-  element(at, chosen) {
+  element(at, tree) {
     const stat = this.folder.stats.get(this.name), open = this.isOpen(), children = stat?.numChildren;
-    const toggle = this.name !== "/" && (children > 0 || open);
+    const toggle = this.name !== "/" && (children > 0 || open || stat?.hidden && tree.waysFrom(this.path()).length > 0);
     const made = element("div", {
-      class: "row", role: "treeitem", id: `row-${at}`, "data-row": at, "aria-level": this.depth + 1, "aria-selected": String(this.path() === chosen),
+      class: "row", role: "treeitem", id: `row-${at}`, "data-row": at, "aria-level": this.depth + 1, "aria-selected": String(this.path() === tree.chosen),
       "aria-expanded": toggle ? String(open) : undefined, title: this.path(),
     }, element("span", { class: toggle ? "toggle" : "leaf", "aria-hidden": "true" }, toggle ? (open ? "▾" : "▸") : ""),
     element("span", { class: "name" }, this.name),
     stat?.ephemeralOwner && stat.ephemeralOwner !== "0x0" ? element("span", { class: "tag", title: "ephemeral" }, "session") : null,
     stat?.hidden ? element("span", { class: "tag quiet", title: "You may not read this node" }, "private") : null,
+    stat?.absent ? element("span", { class: "tag quiet", title: "A role of yours names this node, but it does not exist" }, "missing") : null,
     children > 0 ? element("span", { class: "count", title: "children" }, children.toLocaleString("en")) : null);
     made.style.transform = `translateY(${at * height}px)`;
     made.style.paddingInlineStart = `${this.depth * 14 + 4}px`;

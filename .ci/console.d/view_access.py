@@ -1,0 +1,291 @@
+"""Checks the logins to accounts, and the views of users, roles, tokens and spaces. Each check builds on the one before."""
+
+from typing import Any
+
+from grove_api import Api, wait
+from page import Page
+
+MARKUP = "<img src=x onerror=alert(1)>"
+
+
+def row(name: str) -> str:
+    """Returns the selector of the row whose buttons act on an entry."""
+    return f"tr:has([data-of='{name}'])"
+
+
+def enter(page: Page, **values: str) -> None:
+    """Fills fields of the dialog."""
+    for name, value in values.items():
+        page.replace(f"dialog [name={name}]", value)
+
+
+def log_in(page: Page, user: str, password: str) -> None:
+    page.press("#login")
+    page.log_in(user, password)
+    page.lacks("dialog")
+    page.sees("#login", user)
+
+
+def paste(page: Page, token: str) -> None:
+    page.press("#login")
+    enter(page, token=token)
+    page.click("Log in", "dialog")
+
+
+def buttons(page: Page, inside: str = "main") -> list[str]:
+    script = "return [...document.querySelectorAll(arguments[0] + ' button')].map((one) => one.innerText)"
+    return list(page.run(script, inside))
+
+
+def tokens(api: Api, user: str) -> list[Any]:
+    return list(api.send("GET", f"tokens?user={user}")["tokens"])
+
+
+def works(api: Api, login: str) -> bool:
+    return api.status("GET", "whoami", login=login) == 200
+
+
+def adds_first_administrator(page: Page, api: Api) -> None:
+    """A superuser adds an account. The page exchanges its password for a token, and a logout or a reload revokes that."""
+    page.load(api.url)
+    page.click("Access", "nav")
+    page.sees("main section", "Log in to an account")
+    assert not buttons(page)
+    log_in(page, "super", "admin")
+    page.click("New user")
+    enter(page, name="root", password="first", roles="admin", identities="CN=root")
+    page.press("dialog [name=sasl]")
+    page.click("Add", "dialog")
+    page.sees("dialog .error", "is not x509:SUBJECT")
+    enter(page, identities="x509:CN=root,O=ours")
+    page.finish("Add")
+    page.sees(row("root"), "x509:CN=root,O=ours")
+    page.sees(row("root"), "SASL")
+
+    page.press("#login")
+    page.log_in("root", "wrong")
+    page.sees("dialog .error", "the password is wrong")
+    page.log_in("root", "first")
+    page.sees("#login", "root (superuser)")
+    page.run("""window.sent = new Set();
+        const real = fetch;
+        window.fetch = (address, options) =>
+            (sent.add(options.headers?.Authorization?.split(" ")[0]), real(address, options));""")
+    page.click("Tokens", ".pages")
+    page.sees("tbody", "this page")
+    assert page.run("return [...sent]") == ["Bearer"]
+    assert page.run("return localStorage.length + sessionStorage.length") == 0
+    [own] = tokens(api, "root")
+    assert own["bound"] and own["expires"] - own["created"] == 3600_000, own
+    page.click("Log out")
+    wait(lambda: not tokens(api, "root"), "the logout revokes the token")
+    log_in(page, "root", "first")
+    page.load(api.url, "spaces")
+    wait(lambda: not tokens(api, "root"), "closing the page revokes the token")
+    log_in(page, "root", "first")
+
+
+def manages_spaces(page: Page, api: Api) -> None:
+    """A space shows its use, and goes away with nodes only if that is confirmed."""
+    for name in ("shop", "old"):
+        page.click("New space")
+        enter(page, name=name, path=f"/{name}", nodes="10", bytes="1KiB", weight="2")
+        page.finish("Add")
+    for path in ("/old/a", "/shop/web", "/shop/web/config", "/shop/web/config/colour", "/shop/payroll"):
+        api.create(path, "blue")
+    page.click("Edit", row("shop"))
+    page.sees("dialog [name=bytes]", "1KiB")
+    enter(page, bytes="much")
+    page.click("Save", "dialog")
+    page.sees("dialog .error", "is not a size")
+    enter(page, bytes="2MiB", weight="3")
+    page.finish("Save")
+    page.sees(row("shop"), "of 2.0 MiB")
+    space = api.send("GET", "spaces?name=shop")
+    assert (space["max_nodes"], space["max_bytes"], space["weight"]) == (10, 2 << 20, 3), space
+    page.sees(row("shop"), f"{space['nodes']} of 10")
+    page.picture("spaces")
+    page.click("Remove", row("old"))
+    page.click("Remove", "dialog")
+    page.sees("dialog .error", "has nodes or data")
+    page.press("dialog [name=force]")
+    page.finish("Remove")
+    page.lacks(row("old"))
+
+
+def manages_users(page: Page, api: Api) -> None:
+    """An administrator edits users without undoing the changes of others, and their texts stay text."""
+    for name in ("ann", "bob", "gone"):
+        api.send("POST", "users", {"name": name, "password": f"{name}'s"})
+    page.click("Roles", ".pages")
+    page.click("New role")
+    enter(page, name="ops", grants="backup\nsessions")
+    page.finish("Add")
+    page.click("Edit", row("ops"))
+    enter(page, grants="sessions\nrules")
+    page.finish("Save")
+    assert api.send("GET", "roles?name=ops")["rights"] == ["rules", "sessions"]
+
+    page.click("Users", ".pages")
+    page.click("Edit", row("ann"))
+    enter(page, roles="shop.owner", identities=f"x509:CN={MARKUP}")
+    api.send("PATCH", "users?name=ann", {"roles": ["ops"]})
+    page.finish("Save")
+    page.sees(row("ann"), MARKUP)
+    assert api.send("GET", "users?name=ann")["roles"] == ["ops", "shop.owner"] and not page.count("main img")
+    page.click("Password", row("gone"))
+    enter(page, current="first", password="new", again="new", keep="1h")
+    page.finish("Change")
+    page.sees(row("gone"), "ends in")
+    assert works(api, "gone:gone's") and works(api, "gone:new")
+    page.picture("users")
+    page.click("End the old password")
+    enter(page, current="first")
+    page.finish("End it")
+    assert not works(api, "gone:gone's") and works(api, "gone:new")
+    page.type("[name=filter]", "gone")
+    page.lacks(row("root"))
+    page.click("Remove", row("gone"))
+    page.finish("Remove")
+    page.sees("main section", "There are none")
+    page.replace("[name=filter]")
+    page.sees("tbody", "root")
+
+
+def lets_owner_manage(page: Page, api: Api) -> None:
+    """An owner gets the buttons for the roles of its space, and no others. A refusal names what is missing."""
+    log_in(page, "ann", "ann's")
+    page.click("Spaces", ".pages")
+    page.sees("tbody", "/shop")
+    assert not buttons(page)
+    page.click("Roles", ".pages")
+    page.click("New role")
+    page.sees("dialog [name=name]", "shop.")
+    enter(page, name="web", grants="/shop/web/config:r\n/shop/payroll:r")
+    page.click("Add", "dialog")
+    page.sees("dialog .error", "needs the role admin")
+    enter(page, name="shop.web")
+    page.finish("Add")
+    page.click("Edit", row("shop.web"))
+    enter(page, grants="/shop/web/config:r\n/shop/web/config/colour:rw")
+    page.finish("Save")
+    page.sees(row("shop.web"), "/shop/web/config/colour rw")
+    assert "payroll" not in page.text("tbody") and "ops" in page.text("tbody")
+    assert buttons(page, "tbody") == ["Edit", "Remove"]
+    page.picture("roles")
+    page.click("Users", ".pages")
+    page.click("Give roles")
+    enter(page, name="bob", roles="shop.web")
+    page.finish("Give")
+    page.sees(row("bob"), "shop.web")
+    assert buttons(page, row("bob")) == ["Edit"] and "root" not in page.text("tbody")
+
+    page.click("Can", ".pages")
+    page.type("main [name=user]", "bob")
+    page.replace("main [name=path]", "/shop/web/config")
+    page.click("Ask")
+    page.sees(".answer", "yes")
+    page.sees(".answer", "shop.web")
+    page.type("main select", "write")
+    page.click("Ask")
+    page.sees(".answer .error", "no")
+    page.picture("can")
+
+
+def changes_own_secrets(page: Page, api: Api) -> None:
+    """A new token and a new password need the password again. The login goes on after the change."""
+    page.click("Users", ".pages")
+    page.click("Password", row("ann"))
+    enter(page, current="ann's", password="second", again="secnod")
+    page.click("Change", "dialog")
+    page.sees("dialog .error", "differ")
+    enter(page, again="second")
+    page.finish("Change")
+    assert works(api, "ann:second") and not works(api, "ann:ann's")
+
+    page.click("Tokens", ".pages")
+    page.click("New token")
+    enter(page, comment=MARKUP, ttl="2h", limit="/shop/web:r", current="ann's")
+    page.click("Create", "dialog")
+    page.sees("dialog .error", "the password is wrong")
+    enter(page, current="second")
+    page.click("Create", "dialog")
+    page.sees("dialog .secret", "grove_")
+    secret = page.text("dialog .secret")
+    page.click("Copy the token")
+    page.sees("dialog .result", "clipboard")
+    page.picture("token")
+    page.finish("Done")
+    page.sees("tbody", MARKUP)
+    assert secret not in page.browser.page_source and not page.count("main img")
+    page.picture("tokens")
+
+    paste(page, secret)
+    page.sees("#login", "ann (limited)")
+    wait(lambda: buttons(page) == ["Revoke"], "a limited token can only revoke itself")
+    page.click("Log out")
+    page.sees("#login", "Log in")
+    wait(lambda: len(tokens(api, "ann")) == 1, "only the page's own token is revoked")
+    [made] = tokens(api, "ann")
+    assert made["expires"] - made["created"] == 7200_000, made
+    paste(page, secret)
+    page.click("Revoke", "tbody")
+    page.click("Revoke", "dialog")
+    page.sees("dialog .why", "You are logged out")
+    page.finish("Cancel")
+    paste(page, secret)
+    page.sees("dialog .error", "was revoked")
+    page.finish("Cancel")
+
+
+def shows_part_of_space(page: Page, api: Api) -> None:
+    """The tree leads a user to its grants below nodes that it may not list, and follows a change of its roles."""
+    page.open("/shop/web")
+    log_in(page, "bob", "bob's")
+    page.sees(".row[title='/shop/web'] .tag", "private")
+    for path in ("/shop/web", "/shop/web/config"):
+        page.press(f".row[title='{path}'] .toggle")
+    page.press(".row[title='/shop/web/config/colour']")
+    page.sees(".heading", "colour")
+    wait(lambda: buttons(page, ".node > .buttons") == ["Edit", "Copy", "Export"], "only the role's actions are offered")
+    assert "payroll" not in page.text("#tree")
+    page.open("/shop")
+    page.sees(".node", "You may not read this node")
+    page.sees(".node", "no role of bob grants read on /shop")
+    page.sees(".node ul", "/shop/web/config")
+    page.picture("part-of-space")
+    page.open("/shop/web/config")
+    wait(lambda: buttons(page, ".node > .buttons") == ["Copy", "Export"], "a reader gets no Edit")
+
+    api.send("PATCH", "users?name=bob", {"roles": ["admin"]})
+    page.sees("#tree", "payroll")
+    api.send("PATCH", "users?name=bob", {"remove_roles": ["admin"]})
+    page.lacks(".row[title='/shop/payroll']")
+    assert page.text("#login") == "bob" and not page.count("dialog")
+
+
+def asks_again(page: Page, api: Api) -> None:
+    """When the login ends, the page asks for the password, and keeps what was typed."""
+    page.open("/shop/web/config/colour")
+    page.sees(".heading", "colour")
+    page.click("Edit")
+    page.replace(".editor textarea", "green")
+    api.send("PATCH", "users?name=bob", {"password": "replaced"})
+    page.sees("dialog .why", "You are logged out")
+    page.sees("dialog [name=user]", "bob")
+    page.picture("logged-out")
+    page.log_in("bob", "replaced")
+    page.lacks("dialog")
+    page.click("Save")
+    page.sees(".data", "green")
+
+    log_in(page, "ann", "second")
+    page.open("roles")
+    page.click("Remove", row("shop.web"))
+    page.finish("Remove")
+    page.lacks(row("shop.web"))
+    assert api.status("GET", "node?path=/shop/web/config", login="bob:replaced") == 403
+
+
+CHECKS = (adds_first_administrator, manages_spaces, manages_users, lets_owner_manage, changes_own_secrets,
+    shows_part_of_space, asks_again)  # fmt: skip

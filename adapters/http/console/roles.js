@@ -1,0 +1,48 @@
+// The view of the roles, and of what each grants.
+
+import { allowanceHelp, Listing, manages, parseAllowance, report, showAllowance, without } from "./access.js";
+import * as api from "./api.js";
+import { ask, Dialog } from "./dialog.js";
+import { badge, element, field, table } from "./dom.js";
+
+const roles = new Listing("roles");
+
+const isBuiltIn = (name) => name === "admin" || name.endsWith(".owner");
+const grantsField = (caller, value) => [field("Grants", "grants", { rows: 5, value }), allowanceHelp(caller.super)];
+
+function addRole(caller) {
+  const name = field("Name; SPACE.NAME for a role of a space", "name", { required: true, autofocus: true, value: caller.super ? "" : `${caller.account.owns[0]}.` });
+  return new Dialog("New role", "Add", [name, grantsField(caller, "")]).run(async (dialog) => {
+    const role = { name: dialog.field("name").value, ...parseAllowance(dialog.field("grants").value) };
+    report(`Added ${role.name}.`, await api.post("roles", role));
+  });
+}
+
+/** Sends only the differences, so that the changes of others stay. */
+async function editRole(name, caller) {
+  const { grants = [], rights = [] } = await api.get("roles", { name });
+  const text = [...grants.map(({ path, perms }) => `${path}:${perms}`), ...rights].join("\n");
+  return new Dialog(`Edit ${name}`, "Save", grantsField(caller, text)).run(async (dialog) => {
+    const next = parseAllowance(dialog.field("grants").value);
+    const changed = next.grants.filter((one) => !grants.some((old) => old.path === one.path && old.perms === one.perms));
+    const removed = grants.filter((old) => !next.grants.some((one) => one.path === old.path)).map(({ path }) => ({ path, perms: "" }));
+    const change = { grants: [...changed, ...removed], rights: without(next.rights, rights), remove_rights: without(rights, next.rights) };
+    if (Object.values(change).some((list) => list.length > 0)) report(`Changed ${name}.`, await api.change("roles", name, change));
+  });
+}
+
+const removeRole = (name) => ask(`Remove ${name}?`, "Remove", "Its users lose what it grants at once.",
+  async () => report(`Removed ${name}.`, await api.remove("roles", { name })));
+
+function actions(name, account) {
+  if (isBuiltIn(name)) return badge("quiet", "built in");
+  return manages(account.caller, name) && element("span", { class: "buttons" },
+    roles.action("Edit", name, () => editRole(name, account.caller)), roles.action("Remove", name, () => removeRole(name), "small danger"));
+}
+
+export const rolesView = {
+  polls: [roles.poll],
+  draw: (caller, account) => roles.show(caller, "Inside a space, a role and the node's ACL must both allow a request. Outside spaces, ACLs alone decide.",
+    manages(caller) && roles.action("New role", "", () => addRole(account.caller), "primary"),
+    (all) => table(["name", "grants", ""], all.map((role) => [role.name, showAllowance(role), actions(role.name, account)]))),
+};

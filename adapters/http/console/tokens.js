@@ -1,0 +1,49 @@
+// The view of the tokens. The page shows a new one once, and does not keep it.
+
+import { allowanceHelp, Listing, loginAgain, ownsSecrets, parseAllowance, parseDuration, passwordAgain, report, showAllowance } from "./access.js";
+import * as api from "./api.js";
+import { ask, Dialog } from "./dialog.js";
+import { ago, ahead, badge, button, element, field, say, table } from "./dom.js";
+
+const tokens = new Listing("tokens", true);
+
+async function addToken(caller) {
+  const own = caller.account?.token?.external ? "" : caller.account?.accounts[0] ?? "";
+  let made = null;
+  await new Dialog("New token", "Create", [caller.super && field("User", "user", { required: true, value: own }),
+    field("Comment", "comment", { autofocus: true }), field("Expires after", "ttl", { required: true, value: "30d" }),
+    field("Allows only; empty for all that the user may do", "limit", { rows: 3 }), allowanceHelp(true), passwordAgain(caller)]).run(async (dialog) => {
+    const [user = own, comment, ttl, limit] = ["user", "comment", "ttl", "limit"].map((key) => dialog.field(key)?.value);
+    made = await api.post("tokens", { user, comment, ttl: parseDuration(ttl), limit: limit.trim() ? parseAllowance(limit) : undefined }, loginAgain(dialog, caller));
+  });
+  if (made) await showOnce(made);
+}
+
+function showOnce({ token, account }) {
+  const copy = () => dialog.attempt(async () => {
+    await navigator.clipboard.writeText(token);
+    dialog.show("Done", say("good", "The token is in the clipboard."));
+  });
+  const dialog = new Dialog(`The new token of ${account}`, "Done", [say("", "Copy it now. The cluster keeps only its hash, and cannot show it again."),
+    element("pre", { class: "secret" }, token), navigator.clipboard && button("Copy the token", copy)], { wide: true });
+  dialog.primary.previousSibling.remove(); // there is nothing to cancel
+  return dialog.run();
+}
+
+const revokeToken = (id) => ask(`Revoke the token ${id}?`, "Revoke", "It ends at once, and with it the connections that have used it.",
+  async () => report(`Revoked the token ${id}.`, await api.remove("tokens", { id })));
+
+function row(token, caller) {
+  const marks = [token.id === caller.account?.token?.id && badge("good", "this page"), token.external && badge("quiet", "of a provider")];
+  const roles = token.external ? `the roles: ${token.roles?.join(", ") ?? "none"}` : "all that the user may do";
+  return [[element("code", {}, token.id), marks.map((mark) => mark && [" ", mark])], token.account, token.comment, token.limit ? showAllowance(token.limit) : roles,
+    ago(token.created), ahead(token.expires),
+    token.revoked ? badge("error", "revoked") : tokens.action("Revoke", token.id, () => revokeToken(token.id), "small danger")];
+}
+
+export const tokensView = {
+  polls: [tokens.poll],
+  draw: (caller, account) => tokens.show(caller, "A token logs in as its user until it expires or is revoked. The token of a provider is listed from its first use on.",
+    ownsSecrets(caller, caller.account?.accounts[0]) && tokens.action("New token", "", () => addToken(account.caller), "primary"),
+    (all) => table(["id", "user", "comment", "allows", "made", "expires", ""], all.toSorted((a, b) => b.created - a.created).map((token) => row(token, caller)))),
+};

@@ -1,0 +1,96 @@
+// The view of the accounts: their roles, linked identities and passwords.
+
+import { lines, Listing, loginAgain, manages, ownsSecrets, parseDuration, passwordAgain, report, without, words } from "./access.js";
+import * as api from "./api.js";
+import { ask, Dialog } from "./dialog.js";
+import { ago, ahead, badge, checkbox, element, field, say, table } from "./dom.js";
+
+const users = new Listing("users");
+
+const newPassword = (label, properties) => field(label, "password", { type: "password", autocomplete: "new-password", ...properties });
+const saslBox = (checked) => checkbox("It also works with SASL DIGEST-MD5, which needs a fast hash", "sasl", checked);
+const rolesField = (value) => field("Roles, between commas", "roles", { value });
+const identitiesField = (value) => field("Linked identities, one on each line: x509:SUBJECT or sasl:PRINCIPAL", "identities", { rows: 2, value });
+const identitiesOf = (user) => (user.identities ?? []).map(({ scheme, id }) => `${scheme}:${id}`);
+
+function parseIdentity(text) {
+  const [, scheme, id] = /^(x509|sasl):(.+)$/.exec(text) ?? [];
+  if (!id) throw new Error(`“${text}” is not x509:SUBJECT or sasl:PRINCIPAL.`);
+  return { scheme, id };
+}
+
+function addUser() {
+  return new Dialog("New user", "Add", [field("Name", "name", { required: true, autofocus: true }), newPassword("Password; empty for none"), saslBox(false),
+    rolesField(""), identitiesField("")]).run(async (dialog) => {
+    const [name, password, roles, identities] = ["name", "password", "roles", "identities"].map((key) => dialog.field(key).value);
+    report(`Added ${name}.`, await api.post("users",
+      { name, password: password || undefined, sasl: dialog.field("sasl").checked, roles: words(roles), identities: lines(identities).map(parseIdentity) }));
+  });
+}
+
+/** Sends only the differences, so that the changes of others stay. */
+async function editUser(name, caller) {
+  const user = await api.get("users", { name }), had = (user.roles ?? []).filter((role) => manages(caller, role)), linked = identitiesOf(user);
+  return new Dialog(`Edit ${name}`, "Save", [rolesField(had.join(", ")), caller.super && identitiesField(linked.join("\n"))]).run(async (dialog) => {
+    const roles = words(dialog.field("roles").value), links = caller.super ? lines(dialog.field("identities").value) : linked;
+    const change = {
+      roles: without(roles, had), remove_roles: without(had, roles),
+      identities: without(links, linked).map(parseIdentity), remove_identities: without(linked, links).map(parseIdentity),
+    };
+    if (Object.values(change).some((list) => list.length > 0)) report(`Changed ${name}.`, await api.change("users", name, change));
+  });
+}
+
+/** Lets an owner give roles to a user that its list lacks. */
+function giveRoles() {
+  return new Dialog("Give roles", "Give", [field("User", "name", { required: true, autofocus: true }),
+    field("Roles, between commas", "roles", { required: true })]).run(async (dialog) => {
+    const name = dialog.field("name").value;
+    report(`Changed ${name}.`, await api.change("users", name, { roles: words(dialog.field("roles").value) }));
+  });
+}
+
+async function changePassword(name, account) {
+  const { caller } = account, user = await api.get("users", { name });
+  return new Dialog(`Password of ${name}`, "Change", [passwordAgain(caller), newPassword("New password", { required: true }),
+    field("The new one again", "again", { type: "password", autocomplete: "new-password", required: true }), saslBox(user.passwords?.[0].sasl),
+    user.passwords && [field("Keep the old one for", "keep", { placeholder: "such as 1h" }),
+      say("quiet", "Without a time the old password ends now, and with it the connections that have used it.")]]).run(async (dialog) => {
+    const password = dialog.field("password").value, keep = dialog.field("keep")?.value;
+    if (password !== dialog.field("again").value) throw new Error("The two new passwords differ.");
+    const change = { password, sasl: dialog.field("sasl").checked, keep_old: keep ? parseDuration(keep) : undefined };
+    report(`Changed the password of ${name}.`,
+      await account.replacingPassword(name, password, () => api.change("users", name, change, loginAgain(dialog, caller))));
+  });
+}
+
+function endOldPassword(name, caller) {
+  return new Dialog(`End the old password of ${name}?`, "End it", [say("", "The connections that have used it end too."), passwordAgain(caller)], { danger: true })
+    .run(async (dialog) => report("Ended the old password.", await api.change("users", name, { drop_old: true }, loginAgain(dialog, caller))));
+}
+
+const removeUser = (name) => ask(`Remove ${name}?`, "Remove", "Its passwords, tokens and sessions end at once, and with them its locks.",
+  async () => report(`Removed ${name}.`, await api.remove("users", { name })));
+
+function passwords({ created, passwords: all }) {
+  if (!created) return "–"; // an owner does not see them
+  return !all ? "none" : element("ul", {}, all.map((one) => element("li", {},
+    one.expires ? [badge("warning", "old"), " ends ", ahead(one.expires)] : ["set ", ago(one.created)], one.sasl && [" ", badge("quiet", "SASL")])));
+}
+
+function actions({ name, passwords: all = [] }, account) {
+  const { caller } = account, secrets = ownsSecrets(caller, name);
+  return element("span", { class: "buttons" }, manages(caller) && users.action("Edit", name, () => editUser(name, account.caller)),
+    secrets && users.action("Password", name, () => changePassword(name, account)),
+    secrets && all.some((one) => one.expires) && users.action("End the old password", name, () => endOldPassword(name, account.caller)),
+    caller.super && users.action("Remove", name, () => removeUser(name), "small danger"));
+}
+
+export const usersView = {
+  polls: [users.poll],
+  draw: (caller, account) => users.show(caller, "An account logs in at every frontend, and is sasl:NAME in ACLs. The owner of a space sees who has its roles.",
+    caller.super ? users.action("New user", "", addUser, "primary") : manages(caller) && users.action("Give roles", "", giveRoles, "primary"),
+    (all) => table(["name", "roles", "linked identities", "password", ""], all.map((user) => [
+      user.name, (user.roles ?? []).map((role) => [badge(role === "admin" ? "warning" : "good", role), " "]),
+      element("ul", {}, identitiesOf(user).map((one) => element("li", {}, element("code", {}, one)))), passwords(user), actions(user, account)]))),
+};
