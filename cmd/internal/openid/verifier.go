@@ -29,6 +29,7 @@ type Set struct {
 	providers []*provider
 	verified  tokenCache
 	replaced  chan struct{} // is closed when another set is in force
+	next      *Set          // that set; read it only after replaced is closed
 }
 
 // Read reads and checks the files of the providers. It connects to none of them.
@@ -48,11 +49,13 @@ func Read(settings []config.Provider) (*Set, error) {
 type Verifier struct {
 	set atomic.Pointer[Set]
 	log *slog.Logger
+
+	followed *Set // Run goes through every set in turn, because a login may wait for its keyrings
 }
 
 // New returns a verifier. It has keys from the network only while Run runs.
 func New(first *Set, log *slog.Logger) *Verifier {
-	v := &Verifier{log: log}
+	v := &Verifier{log: log, followed: first}
 	v.set.Store(first)
 	return v
 }
@@ -60,7 +63,7 @@ func New(first *Set, log *slog.Logger) *Verifier {
 // Run keeps the keys of the providers up to date until ctx ends.
 func (v *Verifier) Run(ctx context.Context) {
 	for ctx.Err() == nil {
-		set := v.set.Load()
+		set := v.followed
 		inForce, stop := context.WithCancel(ctx)
 		var following sync.WaitGroup
 		for _, p := range set.providers {
@@ -68,6 +71,7 @@ func (v *Verifier) Run(ctx context.Context) {
 		}
 		select {
 		case <-set.replaced:
+			v.followed = set.next
 		case <-ctx.Done():
 		}
 		stop()
@@ -95,6 +99,7 @@ func (v *Verifier) Replace(next *Set) (outdated []sdk.Identity) {
 		}
 	}
 	v.set.Store(next)
+	old.next = next
 	close(old.replaced)
 	for _, p := range changed {
 		outdated = append(outdated, p.users.identities()...)

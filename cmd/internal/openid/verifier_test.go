@@ -192,6 +192,22 @@ func TestOutage(t *testing.T) {
 	})
 }
 
+// A login waits for the keys of a configuration that is replaced before its first fetch.
+func TestLoginBetweenTwoReloads(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		key := newKey("1")
+		i := startIssuer(t, key)
+		v := &verifier{t: t, Verifier: openid.New(read(t, i.settings()), slog.New(slog.DiscardHandler))}
+		var login, running sync.WaitGroup
+		login.Go(func() { v.accepts(i.token(key, nil), "corp:ann [admin]") })
+		synctest.Wait()
+		v.Replace(read(t, i.settings(gives("sub", "ann", "admin"))))
+		running.Go(func() { v.Run(onNetwork(t)) })
+		t.Cleanup(running.Wait)
+		login.Wait()
+	})
+}
+
 func TestBadAnswersOfAProvider(t *testing.T) {
 	document := func(issuer, keys string) http.HandlerFunc {
 		return func(w http.ResponseWriter, r *http.Request) {
@@ -221,7 +237,7 @@ func TestBadAnswersOfAProvider(t *testing.T) {
 	}
 }
 
-// Kubernetes has an authority of its own, and shows its keys only to a caller with a token.
+// Kubernetes signs its certificate with a private authority, and shows its keys only to a caller with a token.
 func TestAuthorityAndBearerToken(t *testing.T) {
 	key := newKey("1")
 	i := &issuer{t: t, keys: []jose.JSONWebKey{key}}
