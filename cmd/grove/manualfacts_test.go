@@ -80,6 +80,7 @@ func metricNames(t *testing.T) (names []string) {
 	all.ObserveIntegrity(nil)
 	all.ObserveLogins(nil, nil)
 	all.ObserveLogs(nil)
+	all.ObserveProviders(nil)
 	described := make(chan *prometheus.Desc, 1000)
 	all.Registry.Describe(described)
 	plugins.New(nil, nil).Describe(described)
