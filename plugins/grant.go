@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
 )
 
 // Grant is what a plugin may do. Anything not granted is refused.
@@ -16,6 +17,7 @@ type Grant struct {
 	as       []sdk.Identity // an empty ID stands for any
 	reconfig bool
 	leases   bool
+	tokens   bool
 }
 
 // ParseGrant reads the words of a configuration:
@@ -26,6 +28,7 @@ type Grant struct {
 //	as:scheme:id   say of a client that it is this; as:scheme alone is any of that scheme
 //	as:frontend:NAME  open sessions for its own nodes, below /grove/frontends/NAME
 //	leases         grant, renew, revoke and read leases, as far as its clients may; a lease may hold nodes at any path
+//	tokens         make a token for a client that has logged in, which ends with that client's password
 //	reconfig       ask for other members of the cluster, as far as its clients may
 //
 // Without as a plugin's clients are what everyone is, and what they prove with credentials.
@@ -56,10 +59,12 @@ func (g *Grant) add(word string) (err error) {
 		g.as = append(g.as, sdk.Identity{Scheme: scheme, ID: id})
 	case word == "reconfig":
 		g.reconfig = true
+	case word == "tokens":
+		g.tokens = true
 	case word == "leases":
 		g.leases = true
 	default:
-		err = fmt.Errorf("must be feed:/glob, read:/glob, write:/glob, as:scheme:id, leases or reconfig")
+		err = fmt.Errorf("must be feed:/glob, read:/glob, write:/glob, as:scheme:id, leases, tokens or reconfig")
 	}
 	return err
 }
@@ -121,13 +126,21 @@ func (g Grant) op(op *sdk.Op) sdk.Code {
 	case has.Ops:
 		return g.all(op.Ops)
 	case has.Members:
-		return granted(g.reconfig)
+		return granted(g.reconfig || g.tokens && makesBoundToken(op.Members))
 	case op.Kind == sdk.OpSASL:
 		return granted(len(g.as) > 0) // a dialogue is for those who may come to an identity by it
 	case op.Kind == sdk.OpPing, op.Kind == sdk.OpCloseSession, op.Kind == sdk.OpAuth, op.Kind == sdk.OpWhoAmI:
 		return sdk.OK // it concerns the client's own session, and a credential speaks for itself
 	}
 	return sdk.CodeUnimplemented
+}
+
+func makesBoundToken(change *sdk.Reshape) bool {
+	if change == nil || change.Joining != "" || change.Leaving != "" {
+		return false
+	}
+	request, ok, err := access.Parse(change)
+	return ok && err == nil && request.Do == access.AddToken && request.Bound
 }
 
 // mayLease reports whether the plugin may use leases. One that may write everywhere needs no grant for that.

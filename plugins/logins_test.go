@@ -155,6 +155,21 @@ func TestNoGrantReplacesALogin(t *testing.T) {
 	}
 }
 
+func TestGrantOfTokensAllowsNoOtherRequest(t *testing.T) {
+	for want, requests := range map[sdk.Code][]sdk.Reshape{
+		sdk.OK: {access.Request{Do: access.AddToken, Bound: true}.Reshape()},
+		sdk.CodeNoAuth: {
+			access.Request{Do: access.AddToken}.Reshape(), access.Request{Do: access.AddAccount, Bound: true}.Reshape(), {Leaving: "n1"},
+		},
+	} {
+		for _, request := range requests {
+			if got := grant(t, "tokens").op(&sdk.Op{Kind: sdk.OpReconfig, Members: &request}); got != want {
+				t.Errorf("%+v: %v, want %v", request, got, want)
+			}
+		}
+	}
+}
+
 func TestReplacedPasswordOfAFileUserDoesNotComeBack(t *testing.T) {
 	withTeam(t, func(t *testing.T, r *team) {
 		host := r.plugin("feed")

@@ -94,6 +94,7 @@ type Status struct {
 	Learners []string // ids of the members that follow this node, in order, while it leads
 
 	LoginRequired bool // clients without a login can read nothing from this server, whatever ACLs say
+	HasAccounts   bool // the cluster has or had accounts, roles or spaces
 
 	Nodes        int64
 	Ephemerals   int64

@@ -7,6 +7,7 @@
 //   - internal/keypath converts between keys and paths.
 //   - internal/mirror holds the keys and their history; internal/store fills it, and has the sessions.
 //   - internal/kv, internal/watch, internal/lease, internal/contest and internal/cluster are the services.
+//   - internal/auth checks each call against the accounts and spaces, and gives out tokens.
 //   - internal/gateway offers them as JSON, and internal/port serves both protocols at one address.
 //   - internal/client bounds the memory and the writes of each connection.
 //   - internal/copier is the client that copies another etcd.
@@ -16,6 +17,6 @@
 // # Goroutines
 //
 // Frontend.Serve starts one that follows the feed, one that polls the server's status, one that announces the member, and
-// those of the port. They end before it returns. If the mirror must be loaded again, Serve closes all connections and starts
-// over, and the clients resume their watches.
+// those of the port and the guard. They end before it returns. If the mirror must be loaded again, Serve closes all
+// connections and starts over, and the clients resume their watches.
 package etcd

@@ -30,7 +30,8 @@ var errNotLoaded = errors.New("the keys are not loaded yet")
 // Frontend serves etcd's clients.
 type Frontend struct {
 	settings Settings
-	guard    sdk.LoginGuard // may be nil
+	guard    sdk.LoginGuard                 // may be nil
+	subject  func(rawSubject []byte) string // may be nil
 	tls      atomic.Pointer[tls.Config]
 	requests requestCounts
 	clients  *client.Clients
@@ -57,6 +58,10 @@ func New(guard sdk.LoginGuard) *Frontend {
 		notReady: errNotLoaded,
 	}
 }
+
+// NameSubjects makes the certificate of a client count as a login, with the identity of the scheme x509 that name returns for
+// its subject. Call it before Serve.
+func (f *Frontend) NameSubjects(name func(rawSubject []byte) string) { f.subject = name }
 
 // Name implements sdk.Frontend.
 func (f *Frontend) Name() string { return "etcd" }

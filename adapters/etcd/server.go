@@ -23,6 +23,7 @@ import (
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/status"
 
+	"github.com/grove-coordination/grove/adapters/etcd/internal/auth"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/client"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/cluster"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/contest"
@@ -49,6 +50,7 @@ type server struct {
 	listener net.Listener
 	monitor  *cluster.Monitor
 	members  *cluster.Service
+	guard    *auth.Guard
 	warning  atomic.Pointer[string]
 }
 
@@ -58,6 +60,9 @@ func newServer(ctx context.Context, f *Frontend, host sdk.Host, keys *store.Stor
 		return nil, err
 	}
 	s := &server{frontend: f, keys: keys, listener: listener, monitor: monitor}
+	if s.guard, err = auth.NewGuard(ctx, host, keys, monitor); err != nil {
+		return nil, err
+	}
 	s.members = &cluster.Service{Monitor: monitor, Store: keys, URL: f.settings.Advertise}
 	if s.members.URL == "" {
 		s.members.URL = s.scheme() + monitor.Reachable(listener.Addr().String())
@@ -74,10 +79,15 @@ func (s *server) scheme() string {
 
 // run serves until ctx ends or the feed fails.
 func (s *server) run(ctx context.Context) error {
+	defer s.guard.Close()
 	var running sync.WaitGroup
 	defer running.Wait()
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
+	running.Go(func() {
+		s.guard.Run(ctx)
+		stop()
+	})
 	running.Go(func() { s.monitor.Run(ctx) })
 	running.Go(func() { s.lookAfterRoot(ctx) })
 	running.Go(func() { s.port().Serve(ctx, s.listener) })
@@ -86,10 +96,11 @@ func (s *server) run(ctx context.Context) error {
 
 func (s *server) port() port.Port {
 	calls := interceptor{monitor: s.monitor, counts: &s.frontend.requests}
+	unary, stream := chainUnary(calls.unary, s.guard.Unary), chainStream(calls.stream, s.guard.Stream)
 	clients, tooLarge := s.frontend.clients, func() { s.keys.RefuseLarge("") }
 	rpc := grpc.NewServer(append(clients.ServerOptions(), grpc.WaitForHandlers(true), grpc.MaxSendMsgSize(math.MaxInt32),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: minPingInterval, PermitWithoutStream: true}))...)
-	counted := client.Registrar{Server: rpc, Unary: calls.unary, Stream: calls.stream, TooLarge: tooLarge}
+	counted := client.Registrar{Server: rpc, Unary: unary, Stream: stream, TooLarge: tooLarge}
 	grpc_health_v1.RegisterHealthServer(counted, health.NewServer())
 	kv.RegisterReceiver(counted, s.keys)
 	mux := http.NewServeMux()
@@ -97,9 +108,10 @@ func (s *server) port() port.Port {
 	for _, path := range []string{"/health", "/readyz", "/livez"} {
 		mux.HandleFunc("GET "+path, s.serveHealth)
 	}
-	s.register(counted, &gateway.Gateway{Mux: mux, Unary: calls.unary, Stream: calls.stream, TooLarge: tooLarge})
+	s.register(counted, &gateway.Gateway{Mux: mux, Unary: unary, Stream: stream, TooLarge: tooLarge})
 	p := port.Port{GRPC: rpc, HTTP: http.NewCrossOriginProtection().Handler(mux), Bad: s.reportHandshake, Log: slog.Default(), Clients: clients}
 	if s.frontend.settings.TLSCert != "" {
+		p.Subject = s.frontend.subject
 		p.TLS = &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return s.frontend.tls.Load(), nil }}
 	}
 	return p
@@ -109,13 +121,14 @@ func (s *server) register(servers ...grpc.ServiceRegistrar) {
 	values, leases := kv.New(s.keys, s.monitor), &lease.Service{Store: s.keys, Cluster: s.monitor}
 	watches := &watch.Service{Mirror: s.keys.Mirror, Cluster: s.monitor, Progress: s.frontend.settings.progress}
 	queue := &contest.Queue{KV: values, Leases: leases, Store: s.keys, Cluster: s.monitor}
+	logins := auth.NewService(s.guard)
 	for _, to := range servers {
 		pb.RegisterKVServer(to, values)
 		pb.RegisterWatchServer(to, watches)
 		pb.RegisterLeaseServer(to, leases)
 		pb.RegisterClusterServer(to, s.members)
 		pb.RegisterMaintenanceServer(to, s.members)
-		pb.RegisterAuthServer(to, withoutUsers{})
+		pb.RegisterAuthServer(to, logins)
 		v3lockpb.RegisterLockServer(to, contest.Locks{Queue: queue})
 		v3electionpb.RegisterElectionServer(to, contest.Elections{Queue: queue})
 	}
@@ -168,7 +181,7 @@ func (s *server) warningOf(root store.Root, announcing error) string {
 	switch path := s.keys.Root; {
 	case announcing != nil:
 		return fmt.Sprintf("%s:%s cannot read and write %s: %s", Identity.Scheme, Identity.ID, path, status.Convert(announcing).Message())
-	case root.Public && s.frontend.settings.Private:
+	case root.Public && s.frontend.settings.Private && !s.guard.RootInSpace():
 		return fmt.Sprintf("everybody may read %s, although the keys shall be private: run 'grove setacl -R %[1]s %s:%s:cdrwa'",
 			path, Identity.Scheme, Identity.ID)
 	}

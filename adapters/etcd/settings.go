@@ -32,15 +32,16 @@ type Settings struct {
 	progress time.Duration
 }
 
-// Identity is the one as which the frontend writes for all its clients. ACLs, validators and the history see it.
+// Identity is the one that the frontend adds to those of each client. ACLs, validators and the history see it.
 var Identity = store.Identity
 
-// Grant returns what the plugin must be granted to serve the keys below a root. It is a superuser only to create the root.
+// Grant returns what the plugin must be granted to serve the keys below a root. It is a superuser only to look after the
+// root, and to create the parents of keys.
 func Grant(root string) []string {
 	below := root + "/**"
 	return []string{
 		"feed:" + below, "read:" + below, "write:" + below, "leases", "read:" + sdk.LeasesRoot,
-		"as:" + Identity.Scheme + ":" + Identity.ID, "as:" + sdk.SchemeSuper,
+		"as:" + Identity.Scheme + ":" + Identity.ID, "as:" + sdk.SchemeSuper, "as:x509", "tokens",
 	}
 }
 

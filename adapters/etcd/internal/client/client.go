@@ -66,6 +66,9 @@ type Client struct {
 	// NextExclusive is the time before which no write of the client may hold back others. Exclusive guards it.
 	NextExclusive time.Time
 
+	Address string // without the port
+	Subject string // of its verified certificate; "" for none
+
 	all               *Clients
 	account           *budget.Account
 	kept              tally // the connection, calls, watchers and small requests
@@ -75,7 +78,7 @@ type Client struct {
 }
 
 // Admit returns a connection that is a client until it is closed. Its remote address leads to the client; see [Begin].
-func (all *Clients) Admit(raw net.Conn) net.Conn {
+func (all *Clients) Admit(raw net.Conn, subject string) net.Conn {
 	remote := raw.RemoteAddr()
 	host, _, _ := net.SplitHostPort(remote.String())
 	account := all.budget.Open(host, func(why error) {
@@ -86,7 +89,7 @@ func (all *Clients) Admit(raw net.Conn) net.Conn {
 	share := all.budget.ClientLimit() / 4
 	c := &Client{
 		Writes: semaphore.NewWeighted(maxWrites), WriteBytes: semaphore.NewWeighted(MaxWriteBytes), Exclusive: semaphore.NewWeighted(1),
-		all: all, account: account, requests: newRoom(account, share), replies: newRoom(account, share),
+		Address: host, Subject: subject, all: all, account: account, requests: newRoom(account, share), replies: newRoom(account, share),
 		kept:    tally{use: sdk.ForState, hold: account.Hold()},
 		unread:  tally{use: sdk.ForReply, hold: account.Hold()},
 		blocked: tally{use: sdk.ForReply, hold: account.Hold()},

@@ -25,11 +25,11 @@ const (
 
 // Monitor follows the state of this member.
 type Monitor struct {
-	host                sdk.Host
-	clusterID, memberID uint64
-	peerHost            string // at which the other members reach this one
-	term                atomic.Uint64
-	serving             atomic.Bool
+	host                 sdk.Host
+	clusterID, memberID  uint64
+	peerHost             string // at which the other members reach this one
+	term                 atomic.Uint64
+	serving, hasAccounts atomic.Bool
 
 	mu   sync.Mutex         // guards the fields below
 	led  context.Context    // see Led
@@ -47,6 +47,7 @@ func NewMonitor(ctx context.Context, host sdk.Host, root sdk.Stat) (*Monitor, er
 	m.led, m.lose = context.WithCancel(context.Background())
 	m.term.Store(status.Term)
 	m.serving.Store(status.Serving)
+	m.hasAccounts.Store(status.HasAccounts)
 	for _, member := range status.Members {
 		if member.ID == status.NodeID {
 			m.peerHost, _, _ = net.SplitHostPort(member.Addr)
@@ -98,6 +99,7 @@ func (m *Monitor) poll(ctx context.Context) bool {
 	status, err := m.host.Status(ctx)
 	if err == nil {
 		m.term.Store(status.Term)
+		m.hasAccounts.Store(status.HasAccounts)
 	}
 	m.serving.Store(err == nil && status.Serving)
 	return m.serving.Load()
@@ -115,6 +117,9 @@ func (m *Monitor) setLed(led bool) {
 
 // HasLeader reports whether this member had a leader a moment ago.
 func (m *Monitor) HasLeader() bool { return m.serving.Load() }
+
+// HasAccounts reports whether the cluster had accounts a moment ago.
+func (m *Monitor) HasAccounts() bool { return m.hasAccounts.Load() }
 
 // Led returns a context that ends when this member has had no leader for some seconds.
 func (m *Monitor) Led() context.Context {

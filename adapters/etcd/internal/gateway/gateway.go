@@ -32,6 +32,13 @@ var (
 	decoding = protojson.UnmarshalOptions{DiscardUnknown: true}
 )
 
+// headers has the header of HTTP for each field of gRPC's metadata that the services read.
+var headers = map[string]string{
+	rpctypes.MetadataRequireLeaderKey: "Grpc-Metadata-" + rpctypes.MetadataRequireLeaderKey,
+	rpctypes.TokenFieldNameGRPC:       "Grpc-Metadata-" + rpctypes.TokenFieldNameGRPC,
+	rpctypes.TokenFieldNameSwagger:    "Authorization",
+}
+
 // Gateway adds routes to a ServeMux. It is a grpc.ServiceRegistrar.
 type Gateway struct {
 	Mux    *http.ServeMux
@@ -78,10 +85,13 @@ func (g *Gateway) handle(method string, handler http.HandlerFunc) {
 			return
 		}
 		defer call.End()
-		if value := r.Header.Get("Grpc-Metadata-" + rpctypes.MetadataRequireLeaderKey); value != "" {
-			ctx = metadata.NewIncomingContext(ctx, metadata.Pairs(rpctypes.MetadataRequireLeaderKey, value))
+		fields := metadata.MD{}
+		for field, header := range headers {
+			if value := r.Header.Get(header); value != "" {
+				fields.Set(field, value)
+			}
 		}
-		handler(w, r.WithContext(ctx))
+		handler(w, r.WithContext(metadata.NewIncomingContext(ctx, fields)))
 	}
 	main, _ := proto.GetExtension(descriptor.Options(), annotations.E_Http).(*annotations.HttpRule)
 	for _, rule := range append([]*annotations.HttpRule{main}, main.GetAdditionalBindings()...) {
@@ -128,6 +138,8 @@ func failureOf(err error) failure {
 		f.HTTPCode = http.StatusBadRequest
 	case codes.NotFound:
 		f.HTTPCode = http.StatusNotFound
+	case codes.Unauthenticated:
+		f.HTTPCode = http.StatusUnauthorized
 	case codes.PermissionDenied:
 		f.HTTPCode = http.StatusForbidden
 	case codes.Aborted:

@@ -3,6 +3,7 @@ package kv
 import (
 	"context"
 
+	"github.com/grove-coordination/grove/adapters/etcd/internal/auth"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -10,11 +11,13 @@ import (
 // planner turns the evaluations of one request into multis. The mirror has only keys, so the planner learns about the nodes
 // between them from the multis that fail.
 type planner struct {
-	store *store.Store
+	store  *store.Store
+	rights *auth.Rights // of the caller
 
 	missing map[string]bool // parents of ranges that do not exist
 	parents map[string]bool // nodes to delete that have children
 	whole   bool            // a range lies below more nodes than a check covers, so no key at all may change
+	created map[string]bool // parents that the caller may not create
 }
 
 // multi returns the checks and the writes of an evaluation, which has seen the mirror at a zxid.
@@ -37,7 +40,31 @@ func (p *planner) multi(e *evaluation, zxid int64) sdk.Op {
 			ops = append(ops, check)
 		}
 	}
+	if p.rights.At(string(root))&sdk.PermRead == 0 && !p.whole { // the caller may not make that check
+		ops = ops[1:]
+	}
 	return sdk.Op{Kind: sdk.OpMulti, Ops: p.appendWrites(ops, e)}
+}
+
+// createParents looks at the reply to a multi. If a put was refused, it creates the parents that lie above the rights of the
+// caller, and reports whether another attempt can succeed.
+func (p *planner) createParents(ctx context.Context, multi *sdk.Op, reply *sdk.Message) (bool, error) {
+	code, index := store.Outcome(reply)
+	if code != sdk.CodeNoAuth || index < 0 || multi.Ops[index].Kind != sdk.OpPut {
+		return false, nil
+	}
+	root, path := string(p.store.Root), multi.Ops[index].Path
+	for path != root && p.rights.At(path)&sdk.PermCreate != 0 {
+		path, _ = sdk.SplitPath(path)
+	}
+	if path == root || path == multi.Ops[index].Path || p.created[path] {
+		return false, nil
+	}
+	if p.created == nil {
+		p.created = map[string]bool{}
+	}
+	p.created[path] = true
+	return true, p.store.CreateParent(ctx, path)
 }
 
 func checkRevisionOp(path string, revision int64) sdk.Op {

@@ -28,12 +28,14 @@ const markerName = "%copy"
 
 // RegisterReceiver offers ReceiveMethod.
 func RegisterReceiver(server grpc.ServiceRegistrar, s *store.Store) {
-	handle := func(_ any, ctx context.Context, decode func(any) error, _ grpc.UnaryServerInterceptor) (any, error) {
+	handle := func(_ any, ctx context.Context, decode func(any) error, intercept grpc.UnaryServerInterceptor) (any, error) {
 		request := new(pb.WatchResponse)
 		if err := decode(request); err != nil {
 			return nil, err
 		}
-		return (&receiver{planner{store: s}}).receive(ctx, request.GetHeader().GetRevision(), request.GetEvents())
+		return intercept(ctx, request, &grpc.UnaryServerInfo{FullMethod: ReceiveMethod}, func(ctx context.Context, _ any) (any, error) {
+			return (&receiver{planner{store: s}}).receive(ctx, request.GetHeader().GetRevision(), request.GetEvents())
+		})
 	}
 	methods := []grpc.MethodDesc{{MethodName: "Receive", Handler: handle}}
 	server.RegisterService(&grpc.ServiceDesc{ServiceName: "grove.etcd.Copy", HandlerType: (*any)(nil), Methods: methods}, nil)

@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/grove-coordination/grove/adapters/etcd/internal/auth"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/client"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/cluster"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/mirror"
@@ -138,7 +139,8 @@ func (s *Service) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, e
 	}
 	ctx, cancel := context.WithTimeout(ctx, store.Timeout)
 	defer cancel()
-	t := transaction{request: r, call: client.CallOf(ctx), traffic: s.traffic, planner: planner{store: s.store}, current: isSerializable(r)}
+	t := transaction{request: r, call: client.CallOf(ctx), traffic: s.traffic, current: isSerializable(r)}
+	t.planner = planner{store: s.store, rights: auth.CallerOf(ctx).Rights()}
 	for attempt := range maxAttempts {
 		response, err := t.attempt(ctx, attempt > 0)
 		if err != nil {

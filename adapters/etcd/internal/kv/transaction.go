@@ -83,6 +83,9 @@ func (t *transaction) commit(ctx context.Context, multi sdk.Op, pin mirror.Pin) 
 		return nil, err
 	}
 	reply := &replies[0]
+	if again, err := t.createParents(ctx, &multi, reply); again {
+		return nil, err
+	}
 	if reply.Result.Refusal != nil && len(t.depends) > 0 {
 		t.refusal = store.Refusal(reply)
 		return nil, nil

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/grove-coordination/grove/adapters/etcd/internal/auth"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/client"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/cluster"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/mirror"
@@ -49,7 +50,7 @@ func (s *Service) LeaseGrant(ctx context.Context, r *pb.LeaseGrantRequest) (*pb.
 		return nil, status.Error(codes.InvalidArgument, "etcdserver: the ID of a lease must not be negative")
 	}
 	ttl := max(r.GetTTL(), MinTTL)
-	reply, header, err := s.write(ctx, sdk.Op{Kind: sdk.OpGrantLease, Lease: r.GetID(), TTL: ttl * second})
+	reply, header, err := s.write(ctx, sdk.Op{Kind: sdk.OpGrantLease, Lease: r.GetID(), TTL: ttl * second, ACL: auth.CallerOf(ctx).LeaseACL()})
 	switch {
 	case reply.Code == sdk.CodeNodeExists:
 		return nil, rpctypes.ErrGRPCLeaseExist
@@ -77,13 +78,19 @@ func (s *Service) write(ctx context.Context, op sdk.Op) (reply sdk.Message, head
 	var pin mirror.Pin
 	s.Store.Mirror.Read(func(view mirror.View) { pin = view.Pin(0) })
 	defer pin.Release()
-	replies, err := s.Store.Write(ctx, op, s.Store.GetRoot())
+	ops := []sdk.Op{op}
+	if !auth.CallerOf(ctx).Rights().Limited() { // otherwise the caller may be unable to read the root
+		ops = append(ops, s.Store.GetRoot())
+	}
+	replies, err := s.Store.Write(ctx, ops...)
 	if err != nil {
 		return reply, nil, err
 	}
 	reply = replies[0]
-	if err = store.Refusal(&reply); err == nil {
+	if err = store.Refusal(&reply); err == nil && len(replies) > 1 {
 		err = s.Store.Reach(ctx, &replies[1])
+	} else if err == nil {
+		_, err = s.Store.Sync(ctx)
 	}
 	s.Store.Mirror.Read(func(view mirror.View) { header = s.Cluster.Header(view.RevisionAt(reply.Zxid, pin)) })
 	return reply, header, err
@@ -199,8 +206,12 @@ func (s *Service) LeaseTimeToLive(ctx context.Context, r *pb.LeaseTimeToLiveRequ
 	}
 	ttl, age := reply.Result.Attributes.TTL, time.Since(time.UnixMilli(reply.Result.Stat.Mtime)).Milliseconds()
 	response.GrantedTTL, response.TTL = ttl/second, min(max(ttl-age, 0), ttl)/second
+	caller := auth.CallerOf(ctx)
 	for _, path := range reply.Result.Children {
 		if key, ok := s.Store.Root.Key(path); ok && r.GetKeys() {
+			if !caller.Rights().Allow(mirror.Span{Start: key}, sdk.PermRead) {
+				return nil, caller.Denial()
+			}
 			response.Keys = append(response.Keys, []byte(key))
 		}
 	}

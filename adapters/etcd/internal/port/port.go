@@ -38,6 +38,8 @@ type Port struct {
 	Bad  func(from net.Addr, _ error) // is told of each TLS handshake that fails
 	Log  *slog.Logger
 
+	Subject func(raw []byte) string // names the subject of a client's certificate; nil ignores it
+
 	Clients *client.Clients // admits each connection
 }
 
@@ -92,7 +94,7 @@ func (p Port) dispatch(ctx context.Context, raw net.Conn, forGRPC, forHTTP *queu
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
 	keep := context.AfterFunc(ctx, func() { _ = raw.Close() })
-	conn := raw
+	conn, subject := raw, ""
 	if p.TLS != nil {
 		secure := tls.Server(raw, p.TLS)
 		if err := secure.Handshake(); err != nil {
@@ -100,6 +102,9 @@ func (p Port) dispatch(ctx context.Context, raw net.Conn, forGRPC, forHTTP *queu
 			return
 		}
 		conn = secure
+		if chains := secure.ConnectionState().VerifiedChains; len(chains) > 0 && p.Subject != nil {
+			subject = p.Subject(chains[0][0].RawSubject)
+		}
 	}
 	in := bufio.NewReaderSize(conn, len(http2Preface))
 	first, err := in.Peek(len(http2Preface))
@@ -110,7 +115,7 @@ func (p Port) dispatch(ctx context.Context, raw net.Conn, forGRPC, forHTTP *queu
 	if string(first) == http2Preface {
 		to = forGRPC
 	}
-	conn = p.Clients.Admit(peeked{conn, in})
+	conn = p.Clients.Admit(peeked{conn, in}, subject)
 	select {
 	case to.conns <- conn:
 	case <-ctx.Done():

@@ -1,8 +1,10 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"sync"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/codes"
@@ -17,6 +19,39 @@ import (
 var ErrRootDeleted = status.Error(codes.Unavailable, "etcdserver: the root node of the keys was deleted")
 
 var errStopped = rpctypes.ErrGRPCStopped
+
+// Sessions are those of the clients with one login.
+type Sessions struct{ clients, renewals *sdk.CallerPool }
+
+func newSessions(host sdk.Host, who []sdk.Identity, clients, renewals int) *Sessions {
+	login := sdk.Login{Identities: who}
+	return &Sessions{sdk.NewCallerPool(host, login, clients), sdk.NewCallerPool(host, login, renewals)}
+}
+
+// NewSessions returns the sessions for a login, which open when they are needed. They must be closed.
+func (s *Store) NewSessions(who []sdk.Identity) *Sessions {
+	return newSessions(s.upkeep.host, who, clientSessions/loginShare, renewalSessions/loginShare)
+}
+
+// Close ends the sessions.
+func (s *Sessions) Close() {
+	var closing sync.WaitGroup // each may wait for a cluster that does not answer
+	closing.Go(s.clients.Close)
+	closing.Go(s.renewals.Close)
+	closing.Wait()
+}
+
+type sessionsKey struct{}
+
+// WithSessions returns a context in which a store uses these sessions. Nil stands for those of clients without a login.
+func WithSessions(ctx context.Context, s *Sessions) context.Context {
+	return context.WithValue(ctx, sessionsKey{}, s)
+}
+
+func (s *Store) sessionsOf(ctx context.Context) *Sessions {
+	own, _ := ctx.Value(sessionsKey{}).(*Sessions)
+	return cmp.Or(own, s.anonymous)
+}
 
 // sessionTries is the number of sessions on which call tries operations that it may repeat.
 const sessionTries = 3
@@ -59,6 +94,8 @@ func Failure(err error) error {
 		return rpctypes.ErrGRPCTimeout
 	case errors.Is(err, mirror.ErrFrozen):
 		return errStopped
+	case errors.Is(err, sdk.ErrRevoked) && (!errors.Is(err, sdk.ErrSessionClosed) || errors.Is(err, sdk.ErrNotSent)):
+		return rpctypes.ErrGRPCInvalidAuthToken // the client repeats the request, so it must have had no effect
 	case errors.Is(err, sdk.ErrNotServing):
 		return rpctypes.ErrGRPCNoLeader
 	case errors.Is(err, sdk.ErrSessionClosed):
@@ -70,7 +107,7 @@ func Failure(err error) error {
 // Refusal returns etcd's error for a reply, or nil if the operation has succeeded. The reason of a validator is its text.
 func Refusal(reply *sdk.Message) error {
 	code, _ := Outcome(reply)
-	if refusal := reply.Result.Refusal; refusal != nil {
+	if refusal := reply.Result.Refusal; refusal != nil && (refusal.Validator != "" || code != sdk.CodeNoAuth) {
 		return status.Error(codes.InvalidArgument, refusal.Error())
 	}
 	switch code {

@@ -13,7 +13,6 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 
-	"github.com/grove-coordination/grove/adapters/etcd/internal/client"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/cluster"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/mirror"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
@@ -37,7 +36,7 @@ func (s *Service) Watch(connection grpc.BidiStreamingServer[pb.WatchRequest, pb.
 			fail(err)
 		}
 	}()
-	w := newStream(s, client.CallOf(ctx), connection.Send)
+	w := newStream(ctx, s, connection.Send)
 	defer w.subscriber.Close()
 	tick := time.NewTicker(s.Progress)
 	defer tick.Stop()
@@ -45,9 +44,11 @@ func (s *Service) Watch(connection grpc.BidiStreamingServer[pb.WatchRequest, pb.
 		var err error
 		select {
 		case request := <-requests:
-			err = w.handle(request)
+			err = w.handle(ctx, request)
 		case <-w.subscriber.Wake():
 			err = w.deliver()
+		case <-w.rights.Replaced:
+			err = w.dropForbidden()
 		case <-tick.C:
 			err = w.notifyIdle()
 		case <-ctx.Done():

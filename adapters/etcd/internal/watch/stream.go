@@ -1,6 +1,7 @@
 package watch
 
 import (
+	"context"
 	"slices"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -9,9 +10,11 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/grove-coordination/grove/adapters/etcd/internal/auth"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/client"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/kv"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/mirror"
+	"github.com/grove-coordination/grove/sdk"
 )
 
 const (
@@ -25,6 +28,8 @@ const (
 type stream struct {
 	*Service
 	call       *client.Call
+	caller     *auth.Caller
+	rights     *auth.Rights // with which all watchers were checked last
 	send       func(*pb.WatchResponse) error
 	subscriber *mirror.Subscriber
 	byID       map[int64]*mirror.Watcher
@@ -36,20 +41,22 @@ type stream struct {
 type watcher struct {
 	id      int64
 	request *pb.WatchCreateRequest
+	span    mirror.Span
 	active  bool // it has got events since the last tick
 }
 
-func newStream(s *Service, call *client.Call, send func(*pb.WatchResponse) error) *stream {
+func newStream(ctx context.Context, s *Service, send func(*pb.WatchResponse) error) *stream {
+	caller := auth.CallerOf(ctx)
 	return &stream{
-		Service: s, call: call, send: send, subscriber: s.Mirror.Subscribe(),
+		Service: s, call: client.CallOf(ctx), caller: caller, rights: caller.Rights(), send: send, subscriber: s.Mirror.Subscribe(),
 		byID: map[int64]*mirror.Watcher{}, watchers: map[*mirror.Watcher]*watcher{},
 	}
 }
 
-func (s *stream) handle(request *pb.WatchRequest) error {
+func (s *stream) handle(ctx context.Context, request *pb.WatchRequest) error {
 	switch r := request.GetRequestUnion().(type) {
 	case *pb.WatchRequest_CreateRequest:
-		return s.create(r.CreateRequest)
+		return s.create(ctx, r.CreateRequest)
 	case *pb.WatchRequest_CancelRequest:
 		if id := r.CancelRequest.GetWatchId(); s.byID[id] != nil {
 			s.remove(id)
@@ -61,12 +68,12 @@ func (s *stream) handle(request *pb.WatchRequest) error {
 	return nil
 }
 
-func (s *stream) create(r *pb.WatchCreateRequest) error {
+func (s *stream) create(ctx context.Context, r *pb.WatchCreateRequest) error {
 	span := mirror.NewSpan(r.GetKey(), r.GetRangeEnd())
 	if span.Start == "" {
 		span.Start = "\x00"
 	}
-	if reason := s.objection(r, span); reason != "" {
+	if reason := s.objection(ctx, r, span); reason != "" {
 		header := s.Cluster.Header(s.Mirror.Revision())
 		return s.send(&pb.WatchResponse{Header: header, WatchId: noID, Created: true, Canceled: true, CancelReason: reason})
 	}
@@ -79,13 +86,13 @@ func (s *stream) create(r *pb.WatchCreateRequest) error {
 		s.nextID++
 	}
 	w, revision := s.subscriber.Watch(span, r.GetStartRevision())
-	s.byID[id], s.watchers[w] = w, &watcher{id: id, request: r}
+	s.byID[id], s.watchers[w] = w, &watcher{id: id, request: r, span: span}
 	return s.send(&pb.WatchResponse{Header: s.Cluster.Header(revision), WatchId: id, Created: true})
 }
 
 // objection returns the reason to refuse a watcher, in etcd's words if it has any. Otherwise it counts the watcher's memory,
 // and returns "".
-func (s *stream) objection(r *pb.WatchCreateRequest, span mirror.Span) string {
+func (s *stream) objection(ctx context.Context, r *pb.WatchCreateRequest, span mirror.Span) string {
 	switch {
 	case r.GetStartRevision() < 0:
 		return rpctypes.ErrCompacted.Error()
@@ -93,6 +100,9 @@ func (s *stream) objection(r *pb.WatchCreateRequest, span mirror.Span) string {
 		return "mvcc: watcher range is empty"
 	case r.GetWatchId() != 0 && s.byID[r.GetWatchId()] != nil:
 		return "mvcc: duplicate watch ID provided on the WatchStream"
+	}
+	if err := s.caller.Check(ctx, func(rights *auth.Rights) bool { return rights.Allow(span, sdk.PermRead) }); err != nil {
+		return err.Error()
 	}
 	if err := s.call.Keep(memoryOf(r)); err != nil {
 		return status.Convert(err).Message()
@@ -110,8 +120,30 @@ func (s *stream) remove(id int64) {
 	delete(s.byID, id)
 }
 
+// dropForbidden cancels the watchers whose keys the caller may no longer read.
+func (s *stream) dropForbidden() error {
+	if s.rights == s.caller.Rights() {
+		return nil
+	}
+	s.rights = s.caller.Rights()
+	for _, w := range s.watchers {
+		if s.rights.Allow(w.span, sdk.PermRead) {
+			continue
+		}
+		s.remove(w.id)
+		header, reason := s.Cluster.Header(s.Mirror.Revision()), s.caller.Denial().Error()
+		if err := s.send(&pb.WatchResponse{Header: header, WatchId: w.id, Canceled: true, CancelReason: reason}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // deliver sends the next batch of events.
 func (s *stream) deliver() error {
+	if err := s.dropForbidden(); err != nil {
+		return err
+	}
 	batch, ok := s.subscriber.Next()
 	if !ok {
 		return nil

@@ -9,6 +9,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/etcd"
 	"github.com/grove-coordination/grove/adapters/nats"
+	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/logins"
 	"github.com/grove-coordination/grove/cmd/internal/server/gcpacer"
@@ -80,6 +81,7 @@ func frontendEtcdCommand() *cobra.Command {
 			gcpacer.StartInFrontend(cmd.Context()) // runs until the process exits
 			guard := logins.New(slog.Default, nil)
 			frontend := etcd.New(guard)
+			frontend.NameSubjects(zookeeper.Subject)
 			guard.Expect(frontend.Name(), sdk.MechanismCertificate)
 			plugin.Serve(guardedEtcd{frontend, guard}) // does not return
 		},

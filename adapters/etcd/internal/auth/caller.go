@@ -1,0 +1,139 @@
+package auth
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// errEnded ends the streams of a login. Clients reconnect after Unavailable, and so outlast a token that has only expired.
+var errEnded = status.Error(codes.Unavailable, "etcdserver: the login has ended; authenticate again")
+
+// Caller is all clients with the same token or certificate, or those with neither.
+type Caller struct {
+	guard    *Guard
+	proved   []sdk.Identity  // by the token or the certificate
+	sessions *store.Sessions // nil without a login
+	life     context.Context // ends with the login
+	end      context.CancelFunc
+	rights   atomic.Pointer[Rights]
+
+	turn    sync.Mutex    // guards replace, and lets one refresh run at a time
+	replace chan struct{} // is Replaced of the rights
+
+	calls int       // in flight; Guard.mu guards this and used
+	used  time.Time // when the last one ended
+}
+
+type callerKey struct{}
+
+// CallerOf returns the caller of a call that has passed the guard.
+func CallerOf(ctx context.Context) *Caller { return ctx.Value(callerKey{}).(*Caller) }
+
+// Rights returns what the caller may do now.
+func (c *Caller) Rights() *Rights { return c.rights.Load() }
+
+// Check returns etcd's error unless the rights pass a test. Before it refuses, it looks for rights that another member has
+// just granted.
+func (c *Caller) Check(ctx context.Context, test func(*Rights) bool) error {
+	if test(c.Rights()) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, store.Timeout)
+	defer cancel()
+	_, err := c.guard.store.Sync(ctx)
+	if err == nil {
+		err = store.Failure(c.refresh(ctx))
+	}
+	if err != nil || test(c.Rights()) {
+		return err
+	}
+	return c.Denial()
+}
+
+// Denial returns etcd's error for a missing right. That for a client without a login makes it authenticate.
+func (c *Caller) Denial() error {
+	if c.proved == nil {
+		return rpctypes.ErrGRPCUserEmpty
+	}
+	return rpctypes.ErrGRPCPermissionDenied
+}
+
+// LeaseACL returns the ACL for a new lease, or nil for the default. Where teams share the keys, a lease belongs to its login.
+func (c *Caller) LeaseACL() []sdk.ACL {
+	if c.proved == nil || !c.guard.anonymous.Rights().Limited() {
+		return nil
+	}
+	return []sdk.ACL{{Perms: sdk.PermWrite, Identity: c.proved[0]}}
+}
+
+// identities has the frontend's own too, because the ACL of a private root names only that.
+func (c *Caller) identities() []sdk.Identity {
+	return append([]sdk.Identity{store.Identity}, c.proved...)
+}
+
+// refresh asks the server for the rights.
+func (c *Caller) refresh(ctx context.Context) error {
+	c.turn.Lock()
+	defer c.turn.Unlock()
+	now, err := c.guard.awaitRights(ctx, c.identities(), 0)
+	if old := c.Rights(); err != nil || old != nil && old.Version == now.Version {
+		return err
+	}
+	rights, replaced := newRights(c.guard.store.Root, now), c.replace
+	c.replace = make(chan struct{})
+	rights.Replaced = c.replace
+	if c.rights.Store(rights); replaced != nil {
+		close(replaced)
+	}
+	return nil
+}
+
+// follow keeps the rights up to date until the login ends.
+func (c *Caller) follow() {
+	defer c.end()
+	for c.life.Err() == nil {
+		known := c.Rights()
+		ctx, stop := context.WithCancel(c.life)
+		go func() { // ends with this round
+			select {
+			case <-known.Replaced:
+				stop()
+			case <-ctx.Done():
+			}
+		}()
+		_, err := c.guard.awaitRights(ctx, c.identities(), known.Version)
+		if err == nil || ctx.Err() != nil || errors.Is(err, sdk.ErrRevoked) { // a new account revokes its name once
+			err = c.refresh(c.life)
+		}
+		if stop(); err != nil {
+			return
+		}
+	}
+}
+
+// whileAllowed returns a context for a call that waits. It ends with the login, and when the request is no longer allowed.
+func (c *Caller) whileAllowed(ctx context.Context) (_ context.Context, follow func(request any), stop func()) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	release := context.AfterFunc(c.life, func() { cancel(errEnded) })
+	follow = func(request any) {
+		for rights := c.Rights(); rights.allowRequest(request); rights = c.Rights() {
+			select {
+			case <-rights.Replaced:
+			case <-ctx.Done():
+				return
+			}
+		}
+		cancel(c.Denial())
+	}
+	return ctx, follow, func() { release(); cancel(nil) }
+}

@@ -1,0 +1,131 @@
+package auth
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"strings"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+
+	"github.com/grove-coordination/grove/adapters/etcd/internal/client"
+	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
+)
+
+const (
+	// MaxCallers limits the tokens and certificates that have calls in flight at one member.
+	MaxCallers = 1500
+	// idleTime is how long a caller keeps its sessions without a call.
+	idleTime = time.Minute
+)
+
+var errManyCallers = status.Errorf(codes.ResourceExhausted, "etcdserver: too many requests: %d logins have calls in flight", MaxCallers)
+
+// login tells callers apart. It has no secret.
+type login struct {
+	token   [sha256.Size]byte
+	subject string
+}
+
+func tokenOf(ctx context.Context) string {
+	for _, field := range []string{rpctypes.TokenFieldNameGRPC, rpctypes.TokenFieldNameSwagger} {
+		if values := metadata.ValueFromIncomingContext(ctx, field); len(values) > 0 {
+			return strings.TrimPrefix(values[0], "Bearer ")
+		}
+	}
+	return ""
+}
+
+// enter finds the caller of a call, and counts the call until leave. As in etcd, a token comes before a certificate.
+func (g *Guard) enter(ctx context.Context) (*Caller, error) {
+	token, from := tokenOf(ctx), client.Of(ctx)
+	key := login{subject: from.Subject}
+	switch {
+	case token == "" && key.subject == "", !access.IsToken(token) && !g.monitor.HasAccounts() && !g.anonymous.Rights().Limited():
+		return g.anonymous, nil
+	case token != "":
+		key = login{token: sha256.Sum256([]byte(token))}
+	}
+	if c, _ := g.join(key, nil); c != nil {
+		return c, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, store.Timeout)
+	defer cancel()
+	proved := []sdk.Identity{{Scheme: "x509", ID: key.subject}}
+	if token != "" {
+		var err error
+		if proved, err = sdk.LogIn(ctx, g.host, sdk.Credentials{Secret: token, Frontend: frontendName, Address: from.Address}); err != nil {
+			return nil, loginFailure(err, rpctypes.ErrGRPCInvalidAuthToken)
+		}
+	}
+	fresh := &Caller{guard: g, proved: proved}
+	if err := fresh.refresh(ctx); err != nil {
+		return nil, store.Failure(err)
+	}
+	return g.join(key, fresh)
+}
+
+// loginFailure returns etcd's error for that of sdk.LogIn.
+func loginFailure(err, ifWrong error) error {
+	switch {
+	case errors.Is(err, sdk.ErrWrongLogin):
+		return ifWrong
+	case errors.Is(err, sdk.ErrTooManyLogins):
+		return status.Error(codes.ResourceExhausted, "etcdserver: "+err.Error())
+	}
+	return store.Failure(err)
+}
+
+// join adds a call to the caller of a login. If there is none, fresh becomes that caller, unless it is nil.
+func (g *Guard) join(key login, fresh *Caller) (*Caller, error) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if c := g.callers[key]; c != nil && c.life.Err() == nil {
+		c.calls++
+		return c, nil
+	}
+	if fresh == nil {
+		return nil, nil
+	}
+	if len(g.callers) >= MaxCallers {
+		if g.dropIdle(0); len(g.callers) >= MaxCallers {
+			return nil, errManyCallers
+		}
+	}
+	fresh.life, fresh.end = context.WithCancel(g.life)
+	fresh.calls, fresh.sessions, g.callers[key] = 1, g.store.NewSessions(fresh.identities()), fresh
+	g.running.Go(func() {
+		fresh.follow()
+		fresh.sessions.Close()
+	})
+	return fresh, nil
+}
+
+// leave ends a call with its error.
+func (g *Guard) leave(c *Caller, err error) {
+	if c == g.anonymous {
+		return
+	}
+	if errors.Is(err, rpctypes.ErrGRPCInvalidAuthToken) { // the server has revoked or forgotten the login
+		c.end()
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	c.calls, c.used = c.calls-1, time.Now()
+}
+
+// dropIdle ends the callers that have had no call for some time. The caller holds mu.
+func (g *Guard) dropIdle(limit time.Duration) {
+	for key, c := range g.callers {
+		if c.life.Err() != nil || c.calls == 0 && time.Since(c.used) >= limit {
+			c.end()
+			delete(g.callers, key)
+		}
+	}
+}

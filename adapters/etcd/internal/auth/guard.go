@@ -1,0 +1,181 @@
+package auth
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"sync"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
+	"google.golang.org/grpc"
+
+	"github.com/grove-coordination/grove/adapters/etcd/internal/cluster"
+	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+const frontendName = "etcd"
+
+// Guard lets a call pass if its caller has the rights.
+type Guard struct {
+	host      sdk.Host
+	store     *store.Store
+	monitor   *cluster.Monitor
+	anonymous *Caller
+	life      context.Context
+	running   sync.WaitGroup
+
+	mu      sync.Mutex // guards callers
+	callers map[login]*Caller
+}
+
+// NewGuard returns a guard, which must run, and be closed.
+func NewGuard(ctx context.Context, host sdk.Host, keys *store.Store, monitor *cluster.Monitor) (*Guard, error) {
+	g := &Guard{host: host, store: keys, monitor: monitor, callers: map[login]*Caller{}}
+	g.anonymous = &Caller{guard: g}
+	if err := g.anonymous.refresh(ctx); err != nil {
+		return nil, err
+	}
+	g.life, g.anonymous.end = context.WithCancel(context.WithoutCancel(ctx))
+	g.anonymous.life = g.life
+	return g, nil
+}
+
+// Run follows the spaces and ends idle callers. It returns when ctx ends or the server no longer answers; no call may be
+// served after that.
+func (g *Guard) Run(ctx context.Context) {
+	g.running.Go(g.anonymous.follow)
+	for {
+		select {
+		case <-time.After(idleTime):
+		case <-ctx.Done():
+			return
+		case <-g.life.Done():
+			return
+		}
+		g.mu.Lock()
+		g.dropIdle(idleTime)
+		g.mu.Unlock()
+	}
+}
+
+// Close ends all callers and their sessions. Run and all calls must have returned.
+func (g *Guard) Close() {
+	g.anonymous.end()
+	g.running.Wait()
+}
+
+// RootInSpace reports whether clients without a login have no right at the root.
+func (g *Guard) RootInSpace() bool { return g.anonymous.Rights().At(string(g.store.Root)) == 0 }
+
+// awaitRights calls sdk.Authenticator.AwaitRights. A host without accounts allows everything, for ever.
+func (g *Guard) awaitRights(ctx context.Context, who []sdk.Identity, known uint64) (sdk.Rights, error) {
+	if host, ok := g.host.(sdk.Authenticator); ok {
+		if rights, err := host.AwaitRights(ctx, who, known); !errors.Is(err, sdk.CodeUnimplemented) {
+			return rights, err
+		}
+	}
+	if known != 0 {
+		<-ctx.Done()
+	}
+	return sdk.Rights{Version: 1}, ctx.Err()
+}
+
+// isPublic reports whether a method shows no key. Clients and probes call these before they log in.
+func isPublic(method string) bool {
+	for _, service := range []string{"/etcdserverpb.Auth/", "/etcdserverpb.Cluster/", "/etcdserverpb.Maintenance/", "/grpc.health."} {
+		if strings.HasPrefix(method, service) {
+			return true
+		}
+	}
+	return false
+}
+
+// admit returns the caller of a call, and a context that has it and its sessions. The call must leave.
+func (g *Guard) admit(ctx context.Context) (context.Context, *Caller, error) {
+	c, err := g.enter(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	if g.anonymous.Rights().Limited() && g.monitor.Led().Err() != nil { // a member that is cut off hears of no revocation
+		g.leave(c, nil)
+		return nil, nil, rpctypes.ErrGRPCNoLeader
+	}
+	return store.WithSessions(context.WithValue(ctx, callerKey{}, c), c.sessions), c, nil
+}
+
+func (c *Caller) checkRequest(ctx context.Context, request any) error {
+	return c.Check(ctx, func(r *Rights) bool { return r.allowRequest(request) })
+}
+
+// Unary is a grpc.UnaryServerInterceptor.
+func (g *Guard) Unary(ctx context.Context, request any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (_ any, err error) {
+	if isPublic(info.FullMethod) {
+		return handle(ctx, request)
+	}
+	ctx, c, err := g.admit(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { g.leave(c, err) }()
+	if err := c.checkRequest(ctx, request); err != nil {
+		return nil, err
+	}
+	switch request.(type) {
+	case *v3lockpb.LockRequest, *v3electionpb.CampaignRequest:
+		waiting, follow, stop := c.whileAllowed(ctx)
+		defer stop()
+		go follow(request)
+		ctx = waiting
+	}
+	return handle(ctx, request)
+}
+
+// Stream is a grpc.StreamServerInterceptor.
+func (g *Guard) Stream(service any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handle grpc.StreamHandler) (err error) {
+	if isPublic(info.FullMethod) {
+		return handle(service, stream)
+	}
+	ctx, c, err := g.admit(stream.Context())
+	if err != nil {
+		return err
+	}
+	defer func() { g.leave(c, err) }()
+	ctx, follow, stop := c.whileAllowed(ctx)
+	defer stop()
+	if info.IsClientStream {
+		follow = nil
+	}
+	return handle(service, &guardedStream{stream, ctx, c, follow})
+}
+
+// guardedStream checks each request, and sends nothing after its context has ended.
+type guardedStream struct {
+	grpc.ServerStream
+	ctx    context.Context
+	caller *Caller
+	follow func(request any) // nil unless the stream answers a single request
+}
+
+func (s *guardedStream) Context() context.Context { return s.ctx }
+
+func (s *guardedStream) RecvMsg(request any) error {
+	err := s.ServerStream.RecvMsg(request)
+	if err == nil {
+		err = s.caller.checkRequest(s.ctx, request)
+	}
+	if err == nil && s.follow != nil {
+		go s.follow(request)
+	}
+	return err
+}
+
+func (s *guardedStream) SendMsg(response any) error {
+	if s.ctx.Err() != nil {
+		return store.Failure(context.Cause(s.ctx))
+	}
+	return s.ServerStream.SendMsg(response)
+}

@@ -1,0 +1,86 @@
+package auth
+
+import (
+	"slices"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
+
+	"github.com/grove-coordination/grove/adapters/etcd/internal/mirror"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// putPerms has those of which a put needs one. The cluster knows which.
+const putPerms = sdk.PermCreate | sdk.PermWrite
+
+// allowRequest reports whether the caller may make a request. As in etcd, both branches of a transaction count. A request
+// that is not listed here needs all rights.
+func (r *Rights) allowRequest(request any) bool {
+	if !r.Limited() {
+		return true
+	}
+	switch q := request.(type) {
+	case *pb.RangeRequest:
+		return r.allowReading(q)
+	case *pb.PutRequest:
+		key := mirror.NewSpan(q.GetKey(), nil)
+		return r.Allow(key, putPerms) && (r.Allow(key, sdk.PermRead) || !q.GetPrevKv() && !q.GetIgnoreValue() && !q.GetIgnoreLease())
+	case *pb.DeleteRangeRequest:
+		return r.allowChange(mirror.NewSpan(q.GetKey(), q.GetRangeEnd()), sdk.PermDelete)
+	case *pb.TxnRequest:
+		return r.somewhere != 0 && !slices.ContainsFunc(q.GetCompare(), func(c *pb.Compare) bool { return !r.allowReading(c) }) &&
+			!slices.ContainsFunc(q.GetSuccess(), r.refuseOp) && !slices.ContainsFunc(q.GetFailure(), r.refuseOp)
+	case *pb.CompactionRequest:
+		return r.everywhere&sdk.PermWrite != 0
+	case *pb.LeaseGrantRequest, *pb.LeaseRevokeRequest, *pb.LeaseKeepAliveRequest:
+		return r.somewhere&putPerms != 0 // the ACL of the lease decides the rest
+	case *pb.LeaseTimeToLiveRequest, *pb.LeaseLeasesRequest:
+		return r.somewhere != 0 // the service checks the keys of a lease
+	case *pb.WatchRequest:
+		return true // the service refuses each watcher alone
+	case *v3lockpb.LockRequest:
+		return r.allowChange(contenders(q.GetName()), sdk.PermCreate)
+	case *v3lockpb.UnlockRequest:
+		return r.allowChange(mirror.NewSpan(q.GetKey(), nil), sdk.PermDelete)
+	case *v3electionpb.CampaignRequest:
+		return r.allowChange(contenders(q.GetName()), sdk.PermCreate)
+	case *v3electionpb.ProclaimRequest:
+		return r.allowChange(mirror.NewSpan(q.GetLeader().GetKey(), nil), sdk.PermWrite)
+	case *v3electionpb.ResignRequest:
+		return r.allowChange(mirror.NewSpan(q.GetLeader().GetKey(), nil), sdk.PermDelete)
+	case *v3electionpb.LeaderRequest:
+		return r.Allow(contenders(q.GetName()), sdk.PermRead)
+	}
+	return false
+}
+
+func contenders(name []byte) mirror.Span { return mirror.WithPrefix(string(name) + "/") }
+
+type ranged interface {
+	GetKey() []byte
+	GetRangeEnd() []byte
+}
+
+func (r *Rights) allowReading(q ranged) bool {
+	return r.Allow(mirror.NewSpan(q.GetKey(), q.GetRangeEnd()), sdk.PermRead)
+}
+
+// allowChange is for a write that depends on the keys, and so also reads them.
+func (r *Rights) allowChange(span mirror.Span, perm sdk.Perm) bool {
+	return r.Allow(span, sdk.PermRead) && r.Allow(span, perm)
+}
+
+func (r *Rights) refuseOp(op *pb.RequestOp) bool {
+	switch op := op.GetRequest().(type) {
+	case *pb.RequestOp_RequestRange:
+		return !r.allowRequest(op.RequestRange)
+	case *pb.RequestOp_RequestPut:
+		return !r.allowRequest(op.RequestPut)
+	case *pb.RequestOp_RequestDeleteRange:
+		return !r.allowRequest(op.RequestDeleteRange)
+	case *pb.RequestOp_RequestTxn:
+		return !r.allowRequest(op.RequestTxn)
+	}
+	return true
+}

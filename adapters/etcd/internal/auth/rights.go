@@ -1,0 +1,66 @@
+package auth
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/grove-coordination/grove/adapters/etcd/internal/keypath"
+	"github.com/grove-coordination/grove/adapters/etcd/internal/mirror"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// Rights is what a caller may do to the keys at one moment. It never changes.
+type Rights struct {
+	sdk.Rights
+	Replaced <-chan struct{} // closed when the caller has newer rights
+
+	steps      []step   // in the order of their keys; the first has the lowest key
+	everywhere sdk.Perm // at the root and at all keys
+	somewhere  sdk.Perm
+}
+
+// step has the permissions from a key on, up to that of the next step.
+type step struct {
+	from  string
+	perms sdk.Perm
+}
+
+const lowestKey = "\x00"
+
+// newRights turns subtrees into ranges. The subtree of the key K has K, and the keys from K/ up to K0. Other keys, such as
+// K-1, lie between the two.
+func newRights(root keypath.Root, all sdk.Rights) *Rights {
+	borders := []string{lowestKey, "/", "0"} // the keys without a leading slash have a subtree of their own
+	for _, subtree := range all.Subtrees {
+		if key, ok := root.Key(subtree.Path); ok {
+			borders = append(borders, key, key+lowestKey, key+"/", key+"0")
+		}
+	}
+	slices.Sort(borders)
+	r := &Rights{Rights: all, everywhere: all.At(string(root))}
+	for _, key := range slices.Compact(borders) {
+		perms := all.At(root.Path(key))
+		r.steps, r.everywhere, r.somewhere = append(r.steps, step{key, perms}), r.everywhere&perms, r.somewhere|perms
+	}
+	return r
+}
+
+// Limited reports whether a space or the limit of a token withholds anything from the caller.
+func (r *Rights) Limited() bool { return r.everywhere != sdk.PermAll }
+
+// Allow reports whether the caller has one of the permissions at every key that a span can have.
+func (r *Rights) Allow(span mirror.Span, perms sdk.Perm) bool {
+	if r.everywhere&perms != 0 {
+		return true
+	}
+	i, found := slices.BinarySearchFunc(r.steps, max(span.Start, lowestKey), func(s step, key string) int { return strings.Compare(s.from, key) })
+	if !found {
+		i--
+	}
+	for ; r.steps[i].perms&perms != 0; i++ {
+		if i+1 == len(r.steps) || !span.Has(r.steps[i+1].from) {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,57 @@
+package store
+
+import (
+	"context"
+	"slices"
+	"sync/atomic"
+
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// upkeep has the sessions for the frontend's own work. It acts as Identity, which has no role in a space. There it acts as a
+// superuser, and the grant of the plugin confines that to the root.
+type upkeep struct {
+	host         sdk.Host
+	root         string
+	plain, super *sdk.ReopeningCaller
+	inSpace      atomic.Bool // a space has refused Identity
+}
+
+func newUpkeep(host sdk.Host, root string) *upkeep {
+	as := func(who ...sdk.Identity) *sdk.ReopeningCaller {
+		return sdk.NewReopeningCaller(host, sdk.Login{Identities: who})
+	}
+	return &upkeep{host: host, root: root, plain: as(Identity), super: as(Identity, sdk.Super)}
+}
+
+// call works like the function call, for operations on the root.
+func (u *upkeep) call(ctx context.Context, ops []sdk.Op, repeatable bool) ([]sdk.Message, error) {
+	if !u.inSpace.Load() {
+		replies, err := call(ctx, u.plain, ops, repeatable)
+		if err != nil || !slices.ContainsFunc(replies, func(m sdk.Message) bool { return m.Code == sdk.CodeNoAuth }) || !u.findSpace(ctx) {
+			return replies, err
+		}
+	}
+	return call(ctx, u.super, ops, repeatable)
+}
+
+// findSpace reports whether the root is in a space now.
+func (u *upkeep) findSpace(ctx context.Context) bool {
+	if host, ok := u.host.(sdk.Authenticator); ok {
+		if rights, err := host.AwaitRights(ctx, nil, 0); err == nil && rights.At(u.root) == 0 {
+			u.inSpace.Store(true)
+		}
+	}
+	return u.inSpace.Load()
+}
+
+// CreateParent creates a node without a key, and the missing ones above it, for a client whose rights begin below it. It
+// does nothing if the node exists.
+func (s *Store) CreateParent(ctx context.Context, path string) error {
+	_, err := call(ctx, s.upkeep.super, []sdk.Op{{Kind: sdk.OpMulti, Ops: []sdk.Op{
+		{Kind: sdk.OpCheckRevision, Path: string(s.Root), Revisions: sdk.Revisions{Modified: sdk.AnyRevision}},
+		{Kind: sdk.OpCheckAbsent, Path: path},
+		{Kind: sdk.OpPut, Path: path, Parents: sdk.ModeContainer},
+	}}}, true)
+	return err
+}
