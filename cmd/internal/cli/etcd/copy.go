@@ -37,7 +37,6 @@ func copyCommand(env *cli.Env) *cobra.Command {
 		},
 	}
 	from.addFlags(cmd.Flags(), "from", "etcd")
-	cmd.Flags().StringVar(&from.login, "from-login", "", "`USER:PASSWORD` for etcd, or @FILE with them")
 	to.addFlags(cmd.Flags(), "to", "Grove")
 	cmd.Flags().BoolVar(&once, "once", false, "end when the copy has caught up")
 	return cmd
