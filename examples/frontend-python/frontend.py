@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """A frontend of Grove in Python: the tree over HTTP, with long polls. README.md says how to run it."""
 
+import base64
 import http.server
 import json
 import os
@@ -88,7 +89,7 @@ class Web(grove.Frontend):
                 stop.wait(0.2)
 
     def tree(self):
-        """The one session of this frontend; another one when it has ended."""
+        """The one session for requests without a login; another one when it has ended."""
         with self.lock:
             if not self.session or self.session.over:
                 self.session = self.host.open()
@@ -119,6 +120,9 @@ class Request(http.server.BaseHTTPRequestHandler):
         self.send_response(code)
         for name, value in headers.items():
             self.send_header("Grove-" + name.capitalize(), str(value))
+        if code == 401:
+            self.send_header("WWW-Authenticate", 'Basic realm="Grove"')
+            self.send_header("Connection", "close")  # a body may be unread
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()
         if self.command != "HEAD":
@@ -128,15 +132,35 @@ class Request(http.server.BaseHTTPRequestHandler):
         """Does work with the path and the query; what goes wrong is a status and why."""
         url = urllib.parse.urlsplit(self.path)
         path = urllib.parse.unquote(url.path).rstrip("/") or "/"
-        codes = {grove.NO_NODE: 404, grove.NO_AUTH: 403, grove.BAD_VERSION: 412, grove.NODE_EXISTS: 409, grove.NOT_EMPTY: 409}
+        codes = {grove.AUTH_FAILED: 401, grove.NO_NODE: 404, grove.NO_AUTH: 403, grove.BAD_VERSION: 412,
+                 grove.NODE_EXISTS: 409, grove.NOT_EMPTY: 409}
+        self.own = None
         try:
+            self.log_in()
             work(path, dict(urllib.parse.parse_qsl(url.query, keep_blank_values=True)))
+        except grove.Revoked as e:
+            self.answer(401, str(e).encode())
         except ValueError as e:
             self.answer(400, str(e).encode())
         except grove.Closed as e:
             self.answer(503, str(e).encode())
         except grove.Failed as e:
             self.answer(codes.get(e.code, 500), str(e).encode())
+        finally:
+            if self.own:
+                self.own.end()
+
+    def log_in(self):
+        """Gives a request with a password (Basic) or a token (Bearer) a session of its own."""
+        kind, _, value = self.headers.get("Authorization", "").partition(" ")
+        if not kind:
+            return
+        user, _, secret = base64.b64decode(value).decode().partition(":") if kind.lower() == "basic" else ("", "", value)
+        self.own = self.server.frontend.host.open()
+        self.own.log_in(user, secret)
+
+    def tree(self):
+        return self.own or self.server.frontend.tree()
 
     def do_GET(self):
         self.do(self.get)
@@ -147,39 +171,39 @@ class Request(http.server.BaseHTTPRequestHandler):
         self.do(self.put)
 
     def do_DELETE(self):
-        self.do(lambda path, query: (self.server.frontend.tree().delete(path, int(query.get("version", -1))), self.answer(204)))
+        self.do(lambda path, query: (self.tree().delete(path, int(query.get("version", -1))), self.answer(204)))
 
     def get(self, path, query):
         if "children" in query:
-            names = self.server.frontend.tree().children(path)
+            names = self.tree().children(path)
             return self.answer(200, json.dumps(names).encode())
         if "after" in query:
             return self.poll(path, int(query["after"]), min(float(query.get("wait", 30)), LONGEST_WAIT))
-        self.tell(self.server.frontend.tree().get(path))
+        self.tell(self.tree().get(path))
 
     def tell(self, result):
         self.answer(200, result.data, version=result.stat.version, zxid=result.stat.mzxid)
 
     def poll(self, path, after, longest):
         """Answers when the node has been written after that zxid, or is gone; 304 when time is up."""
-        news, frontend = self.server.frontend.news, self.server.frontend
+        news = self.server.frontend.news
         deadline = time.monotonic() + longest
         while True:
             count = news.count  # before the look, so that what comes after it is waited for
-            result = frontend.tree().get(path)
+            result = self.tree().get(path)
             if result.stat.mzxid > after:
                 return self.tell(result)
             left = deadline - time.monotonic()
             if news.over or left <= 0:
                 return self.answer(304, zxid=result.stat.mzxid)
-            news.wait(count, left)
+            news.wait(count, min(left, 1) if self.own else left)  # the next look notices a revoked login
 
     def put(self, path, query):
         """Writes a node, and makes it when it is not there; with version only what is there in that version."""
         length = int(self.headers.get("Content-Length", 0))
         if not 0 <= length <= LARGEST_BODY:
             raise ValueError(f"a body has at most {LARGEST_BODY} bytes")
-        data, tree = self.rfile.read(length), self.server.frontend.tree()
+        data, tree = self.rfile.read(length), self.tree()
         try:
             stat = tree.set(path, data, int(query.get("version", -1)))
             self.answer(204, version=stat.version, zxid=stat.mzxid)

@@ -24,11 +24,13 @@ var errQuit = errors.New("client said goodbye")
 // client is one connection. Its own goroutine reads, works and answers. One more watches the session, and one follows the
 // feed once the client has subscribed. All of them end with serve.
 type client struct {
-	conn   net.Conn
-	host   sdk.Host
-	caller *sdk.Caller // makes the calls on the client's session, and keeps the session alive
-	keys   keys
-	hangUp context.CancelCauseFunc // ends run
+	conn    net.Conn
+	host    sdk.Host
+	caller  *sdk.Caller        // makes the calls on the client's session, and keeps the session alive
+	who     []sdk.Identity     // that AUTH has proved
+	replace context.CancelFunc // lets the connection outlive the session
+	keys    keys
+	hangUp  context.CancelCauseFunc // ends run
 
 	pipeline pipeline // the commands that are read and not done yet
 	batch    *batch   // between MULTI and EXEC, else nil
@@ -42,28 +44,47 @@ type client struct {
 // serve talks with one client until it hangs up, its session ends, or ctx does.
 func serve(ctx context.Context, conn net.Conn, host sdk.Host, k keys) {
 	defer conn.Close()
-	session, err := host.Open(ctx, sdk.Login{Timeout: sessionTimeout})
-	if err != nil {
+	talk, hangUp := context.WithCancelCause(ctx)
+	defer hangUp(nil)
+	c := &client{conn: conn, out: bufio.NewWriter(impatient{conn}), host: host, keys: k, hangUp: hangUp}
+	if err := c.open(talk, nil); err != nil {
 		_, _ = conn.Write(failure("ERR " + err.Error()))
 		return
 	}
-	talk, hangUp := context.WithCancelCause(ctx)
-	defer hangUp(nil)
-	c := &client{conn: conn, out: bufio.NewWriter(impatient{conn}), host: host, caller: sdk.NewCaller(session), keys: k, hangUp: hangUp}
-	go func() {
-		select {
-		case <-c.caller.Done():
-			hangUp(c.caller.Err())
-		case <-talk.Done():
-		}
-		_ = conn.SetReadDeadline(time.Now()) // ends a read that waits
-	}()
+	context.AfterFunc(talk, func() { _ = conn.SetReadDeadline(time.Now()) }) // ends a read that waits
 	if err := c.run(talk); expected(err) || ctx.Err() != nil {
 		slog.Debug("connection ended", "client", conn.RemoteAddr().String(), "error", err)
 	} else {
 		slog.Info("connection ended", "client", conn.RemoteAddr().String(), "error", err)
 	}
 	c.end(context.WithoutCancel(ctx))
+}
+
+// open gives the client a session with these identities, and ends the one that it had. The connection ends with the session,
+// as when the login is revoked.
+func (c *client) open(ctx context.Context, who []sdk.Identity) error {
+	session, err := c.host.Open(ctx, sdk.Login{Timeout: sessionTimeout, Identities: who})
+	if err != nil {
+		return err
+	}
+	if c.caller != nil {
+		c.mu.Unlock() // the follower of an earlier subscription may be waiting for it
+		c.end(ctx)
+		c.mu.Lock()
+	}
+	caller := sdk.NewCaller(session)
+	current, replace := context.WithCancel(ctx)
+	c.caller, c.who, c.replace, c.subs = caller, who, replace, subscriptions{}
+	go func() {
+		select {
+		case <-caller.Done():
+			if current.Err() == nil {
+				c.hangUp(caller.Err())
+			}
+		case <-current.Done():
+		}
+	}()
+	return nil
 }
 
 func expected(err error) bool {
@@ -75,6 +96,7 @@ func expected(err error) bool {
 func (c *client) end(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, goodbye)
 	defer cancel()
+	c.replace()
 	c.subs.close()
 	_ = c.caller.Close(ctx)
 }

@@ -48,6 +48,11 @@ func (c *client) do(ctx context.Context, name string, words []string) (reply, er
 			return nil, refusal("ERR WATCH inside MULTI is not allowed")
 		}
 		return c.watch(ctx, name, words[1:])
+	case "AUTH":
+		if c.batch != nil {
+			return nil, refusal("ERR AUTH inside MULTI is not allowed")
+		}
+		return c.auth(ctx, words[1:])
 	case "MULTI", "EXEC", "DISCARD":
 		return c.transaction(ctx, name, words)
 	}

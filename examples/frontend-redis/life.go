@@ -33,9 +33,10 @@ func endOf(lease int64) (time.Time, bool) {
 }
 
 // grant returns the operation that creates a lease of leaseFor. It fails with CodeNodeExists if another key has done that.
+// The ACL is open, because the keys of all users share the lease.
 func grant(lease int64) sdk.Op {
 	end, _ := endOf(lease)
-	return sdk.Op{Kind: sdk.OpGrantLease, Lease: lease, TTL: max(time.Until(end).Milliseconds()+1, sdk.MinLeaseTTL)}
+	return sdk.Op{Kind: sdk.OpGrantLease, Lease: lease, ACL: sdk.OpenACL(), TTL: max(time.Until(end).Milliseconds()+1, sdk.MinLeaseTTL)}
 }
 
 var errExpire = refusal("ERR invalid expire time")

@@ -81,13 +81,17 @@ func (c *client) admit(ctx context.Context, names []string) error {
 	return c.follow(ctx)
 }
 
-// follow begins the feed with what is committed from now on.
+// follow begins the feed with what is committed from now on, as far as the client may read it.
 func (c *client) follow(ctx context.Context) error {
 	status, err := c.host.Status(ctx)
 	if err != nil {
 		return refusal("ERR " + err.Error())
 	}
-	feed, err := c.host.Follow(ctx, sdk.Following{From: status.Zxid})
+	host, ok := c.host.(sdk.IdentityReader)
+	if !ok {
+		return refusal("ERR the server has no feed for a client")
+	}
+	feed, err := host.FollowAs(ctx, c.who, sdk.Following{From: status.Zxid})
 	if err != nil {
 		return refusal("ERR " + err.Error())
 	}
@@ -97,7 +101,9 @@ func (c *client) follow(ctx context.Context) error {
 	go func() { // ended by stop, or by the feed
 		defer close(ended)
 		defer feed.Close()
-		c.hangUp(c.pump(ctx, feed))
+		if err := c.pump(ctx, feed); ctx.Err() == nil {
+			c.hangUp(err)
+		}
 	}()
 	return nil
 }

@@ -32,8 +32,9 @@ type Counts struct {
 }
 
 var (
-	_ sdk.Host        = (*Faults)(nil)
-	_ sdk.Snapshotter = (*Faults)(nil)
+	_ sdk.Host          = (*Faults)(nil)
+	_ sdk.Snapshotter   = (*Faults)(nil)
+	_ sdk.Authenticator = (*Faults)(nil)
 )
 
 // NewFaults returns a host in which nothing goes wrong yet.
@@ -121,6 +122,22 @@ func (f *Faults) Open(ctx context.Context, login sdk.Login) (sdk.Session, error)
 	}
 	f.set(func() { f.counts.Opened++ })
 	return &faultySession{Session: session, cuttable: f.enter(true)}, nil
+}
+
+// LogIn implements sdk.Authenticator. A host without accounts knows no user.
+func (f *Faults) LogIn(ctx context.Context, c sdk.Credentials) ([]sdk.Identity, error) {
+	if err := f.refused(0); err != nil {
+		return nil, err
+	}
+	return sdk.LogIn(ctx, f.host, c)
+}
+
+// AwaitRights implements sdk.Authenticator, if the host does.
+func (f *Faults) AwaitRights(ctx context.Context, who []sdk.Identity, known uint64) (sdk.Rights, error) {
+	if host, ok := f.host.(sdk.Authenticator); ok {
+		return host.AwaitRights(ctx, who, known)
+	}
+	return sdk.Rights{}, fmt.Errorf("rights: %w", sdk.CodeUnimplemented)
 }
 
 // Follow implements sdk.Host.

@@ -60,6 +60,7 @@ pb = collections.namedtuple("Messages", (_messages := _load()))(**_messages)
 
 # Operations and modes have ZooKeeper's numbers.
 CREATE, DELETE, EXISTS, GET, SET, CHILDREN, SYNC, PING, MULTI, CLOSE = 1, 2, 3, 4, 5, 12, 9, 11, 14, -11
+AUTH, AUTH_FAILED = 100, -115  # the operation that logs in, and its code for a wrong password
 PUT, DELETE_TREE, LIST_CHILDREN = 1003, 1004, 1005  # only Grove has these; frontend.proto lists all numbers
 PERSISTENT, EPHEMERAL, SEQUENTIAL, EPHEMERAL_SEQUENTIAL = 0, 1, 2, 3
 OK, NO_NODE, NO_AUTH, BAD_VERSION, NODE_EXISTS, NOT_EMPTY, UNIMPLEMENTED = 0, -101, -102, -103, -110, -111, -6
@@ -78,6 +79,10 @@ class Closed(Failed):
     """The session, the feed or the core is gone: open another one, if this should go on."""
 
 
+class Revoked(Closed):
+    """The login has ended: the client must log in again."""
+
+
 class Compacted(Failed):
     """The changes after the place that was asked for are no longer kept; the feed begins after floor."""
 
@@ -89,9 +94,15 @@ class Compacted(Failed):
 def _fault(fault):
     if fault.HasField("compacted_floor"):
         return Compacted(fault.text, fault.compacted_floor)
+    if 9 in fault.kinds:  # REVOKED
+        return Revoked(fault.text, fault.code)
     if 3 in fault.kinds or 4 in fault.kinds:  # NOT_SERVING, SESSION_CLOSED
         return Closed(fault.text, fault.code)
     return Failed(fault.text, fault.code)
+
+
+def _identities(pairs):
+    return [pb.Identity(scheme=scheme.encode(), id=id.encode()) for scheme, id in pairs]
 
 
 class Frontend:
@@ -258,8 +269,18 @@ class Session(_Operations):
         except concurrent.futures.TimeoutError:
             raise Failed(f"the server does not answer within {timeout} s") from None
         if reply.code != OK:
-            raise Failed(f"{op.path.decode(errors='replace')}: code {reply.code}", reply.code)
+            reason = reply.result.refusal.reason.decode(errors="replace")
+            raise Failed(f"{op.path.decode(errors='replace')}: code {reply.code}" + (reason and f": {reason}"), reply.code)
         return reply.result
+
+    def log_in(self, user, secret):
+        """Logs the session in with a password, or with a token and the user "". It returns the identities, which Host takes
+        without a grant. A wrong secret raises Failed with AUTH_FAILED, as every secret does at a server up to 0.3.0."""
+        if ":" in user or not user and ":" in secret:
+            raise Failed("the name of a user has no colon, nor has a token", AUTH_FAILED)
+        data = f"{user}:{secret}" if user else secret
+        who = self.call(pb.Op(kind=AUTH, scheme=b"account", data=data.encode())).who
+        return [(identity.scheme.decode(), identity.id.decode()) for identity in who]
 
     def end(self):
         """Ends the session, with its ephemeral nodes."""
@@ -377,29 +398,42 @@ class Host:
 
     def open(self, timeout=10.0, identities=(), on_event=None, session_id=0, password=b"", last_zxid=0):
         """Makes a session, or takes one up again. on_event is called with each event of a watch, by one thread."""
-        who = [pb.Identity(scheme=scheme.encode(), id=id.encode()) for scheme, id in identities]
+        who = _identities(identities)
         call, frame = self._ask(open=pb.Open(
             timeout_nanos=int(timeout * 1e9), identities=who, session_id=session_id, password=password,
             last_zxid=last_zxid, window=WINDOW))
         return Session(self, call, frame.opened, on_event)
 
-    def follow(self, after=0, paths=(), kinds=(), details=False):
+    def follow(self, after=0, paths=(), kinds=(), details=False, reader=None):
         """Gives the committed transactions after a zxid, of those that change one of the paths (patterns) if there are
         any. One without changes is a progress mark. With details, and the key feed.details, a transaction has the field
-        writer and a change the field previous, unless they are unknown."""
-        call, _ = self._ask(follow=pb.Follow(
-            **{"from": after}, window=FEED_WINDOW, paths=[p.encode() for p in paths], kinds=kinds, details=details))
+        writer and a change the field previous, unless they are unknown. With a reader, which is a list of identities and
+        may be empty, it gives only what those may read. Otherwise it ignores ACLs and spaces."""
+        request = pb.Follow(**{"from": after}, window=FEED_WINDOW, paths=[p.encode() for p in paths], kinds=kinds, details=details)
+        call, _ = self._ask_for(reader, "followed", follow=request)
         return Stream(call, "transactions")
 
-    def snapshot(self, path):
-        """Gives the node at path and everything below it, as it was at the snapshot's zxid."""
-        call, frame = self._ask(snapshot=pb.Snapshot(path=path.encode(), window=FEED_WINDOW))
+    def snapshot(self, path, reader=None):
+        """Gives the node at path and everything below it, as it was at the snapshot's zxid. See follow for reader."""
+        call, frame = self._ask_for(reader, "snapshotted", snapshot=pb.Snapshot(path=path.encode(), window=FEED_WINDOW))
         return Stream(call, "changes", frame.snapshotted.zxid)
 
     def status(self):
         call, frame = self._ask(status_request=pb.StatusRequest())
         call.close()
         return frame.status
+
+    def _ask_for(self, reader, answer, **body):
+        if reader is None:
+            return self._ask(**body)
+        for request in body.values():
+            request.reader.SetInParent()
+            request.reader.identities.extend(_identities(reader))
+        call, frame = self._ask(**body)
+        if not getattr(frame, answer).for_reader:
+            call.close()
+            raise Failed("the server cannot limit a feed or a snapshot to a reader", UNIMPLEMENTED)
+        return call, frame
 
     def _ask(self, **body):
         with self._lock:

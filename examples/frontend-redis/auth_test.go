@@ -1,0 +1,49 @@
+package main_test
+
+import (
+	"io"
+	"testing"
+
+	"github.com/grove-coordination/grove/plugins"
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
+)
+
+func TestLoginOpensASpaceUntilItIsRevoked(t *testing.T) {
+	node := openCore(t)
+	await(t, func() bool { return node.FeatureLevels(t.Context()).Cluster >= 4 })
+	manage := func(request access.Request) {
+		if _, err := node.Access(t.Context(), sdk.Operator{Identities: []sdk.Identity{sdk.Super}}, request); err != nil {
+			t.Fatal(err)
+		}
+	}
+	password, _ := access.HashPassword("ann", "secret", false)
+	token, hash := access.NewToken()
+	manage(access.Request{Do: access.AddSpace, Name: "team", Path: "/team"})
+	manage(access.Request{Do: access.AddAccount, Name: "ann", Password: password, Roles: []string{"team.owner"}})
+	manage(access.Request{Do: access.AddToken, Name: "ann", TokenHash: hash})
+	grant, _ := plugins.ParseGrant([]string{"read", "write", "feed"})
+	address := start(t, plugins.Limit(node, grant))
+
+	ann, listener, stranger := dial(t, address), dial(t, address), dial(t, address)
+	subscribed := [2]string{"PSUBSCRIBE *", `["psubscribe" "*" 1]`}
+	stranger.conversation([][2]string{subscribed})
+	listener.conversation([][2]string{subscribed, {"PUNSUBSCRIBE", `["punsubscribe" "*" 0]`}, {"AUTH " + token, "OK"}, subscribed})
+	ann.conversation([][2]string{
+		{"AUTH ann guess", "-WRONGPASS invalid username-password pair or user is disabled."}, {"GET team/a", "-NOPERM team/a: not authorized"},
+		{"AUTH ann secret", "OK"}, {"SET team/a 1", "OK"}, {"SET open 1 EX 100000", "OK"},
+	})
+	for p, key := range map[*person]string{listener: "team/a", stranger: "open"} {
+		if got := p.hear(); got != `["pmessage" "*" "__keyspace@0__:`+key+`" "set"]` {
+			t.Errorf("the first message is %s, want one of %s", got, key)
+		}
+	}
+	dial(t, address).conversation([][2]string{{"SET other 1 EX 100000", "OK"}}) // most often in ann's lease
+
+	manage(access.Request{Do: access.RemoveAccount, Name: "ann"})
+	for _, p := range []*person{ann, listener} {
+		if _, err := io.ReadAll(p.in); err != nil { // returns when the frontend has closed the connection
+			t.Error(err)
+		}
+	}
+}
