@@ -59,8 +59,8 @@ func New(guard sdk.LoginGuard) *Frontend {
 	}
 }
 
-// NameSubjects makes the certificate of a client count as a login, with the identity of the scheme x509 that name returns for
-// its subject. Call it before Serve.
+// NameSubjects makes the certificate of a client count as a login, with the identity of the scheme x509 that name
+// returns for its subject. Call it before Serve.
 func (f *Frontend) NameSubjects(name func(rawSubject []byte) string) { f.subject = name }
 
 // Name implements sdk.Frontend.

@@ -8,7 +8,7 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// auth is AUTH USER PASSWORD, or AUTH TOKEN. The server logs, counts and delays a failure, which leaves the client as it was.
+// auth is AUTH USER PASSWORD, or AUTH TOKEN. The server logs, counts and delays a failure.
 func (c *client) auth(ctx context.Context, args []string) (reply, error) {
 	if len(args) != 1 && len(args) != 2 {
 		return nil, wrongNumber("AUTH")

@@ -68,7 +68,7 @@ func (c *Caller) Denial() error {
 	return rpctypes.ErrGRPCPermissionDenied
 }
 
-// LeaseACL returns the ACL for a new lease, or nil for the default. Where teams share the keys, a lease belongs to its login.
+// LeaseACL returns the ACL for a new lease, or nil for the default. With a space, a lease belongs to its login.
 func (c *Caller) LeaseACL() []sdk.ACL {
 	if c.proved == nil || !c.guard.anonymous.Rights().Limited() {
 		return nil

@@ -71,7 +71,7 @@ func (g *Guard) Close() {
 // RootInSpace reports whether clients without a login have no right at the root.
 func (g *Guard) RootInSpace() bool { return g.anonymous.Rights().At(string(g.store.Root)) == 0 }
 
-// awaitRights calls sdk.Authenticator.AwaitRights. A host without accounts allows everything, for ever.
+// awaitRights calls sdk.Authenticator.AwaitRights. A host without accounts always allows everything.
 func (g *Guard) awaitRights(ctx context.Context, who []sdk.Identity, known uint64) (sdk.Rights, error) {
 	if host, ok := g.host.(sdk.Authenticator); ok {
 		if rights, err := host.AwaitRights(ctx, who, known); !errors.Is(err, sdk.CodeUnimplemented) {
@@ -94,7 +94,7 @@ func isPublic(method string) bool {
 	return false
 }
 
-// admit returns the caller of a call, and a context that has it and its sessions. The call must leave.
+// admit returns the caller of a call, and a context that has it and its sessions. Call leave afterwards.
 func (g *Guard) admit(ctx context.Context) (context.Context, *Caller, error) {
 	c, err := g.enter(ctx)
 	if err != nil {

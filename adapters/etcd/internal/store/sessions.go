@@ -43,7 +43,7 @@ func (s *Sessions) Close() {
 
 type sessionsKey struct{}
 
-// WithSessions returns a context in which a store uses these sessions. Nil stands for those of clients without a login.
+// WithSessions returns a context in which a store uses these sessions. Nil means those of clients without a login.
 func WithSessions(ctx context.Context, s *Sessions) context.Context {
 	return context.WithValue(ctx, sessionsKey{}, s)
 }
