@@ -84,6 +84,7 @@ part_clients() {
   once .ci/with-server .ci/clients
   once .ci/with-server .ci/recipes
   once .ci/with-server .ci/scenarios
+  once .ci/spaces
 }
 
 part_arm64() {
