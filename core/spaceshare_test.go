@@ -293,6 +293,26 @@ func TestQuietSpaceBesideAFlood(t *testing.T) {
 	}
 }
 
+// The flood has filled the log before the quiet space writes, and the disk cannot reach the rate. The queue gets short all
+// the same.
+func TestQuietSpaceJoinsAFlood(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		c := openSharedCluster(t, 8000, "n1")
+		c.addSpace("quiet", 1)
+		c.addSpace("loud", 1)
+		c.start(writeLoad{"loud", nil, 20, 25, setSized("/loud", 200)})
+		letPass(300 * time.Millisecond)
+		quiet, write := c.login("quiet", 0, 0), set("/quiet", "x")
+		start := time.Now()
+		quiet.must(write)
+		first := time.Since(start)
+		letPass(2 * time.Second)
+		if later := quiet.meanWrite(write); later > first/3 {
+			t.Errorf("the first write has taken %v, and later ones take %v", first, later)
+		}
+	})
+}
+
 // A space that writes alone has no limit. It gets one when another space writes, and loses it again.
 func TestSpaceAloneRunsAtFullSpeed(t *testing.T) {
 	simulate(t, func(t *testing.T) {

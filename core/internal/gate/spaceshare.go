@@ -17,10 +17,6 @@ const (
 	competition  = 10 * time.Second       // for which a write makes its party a competitor of the others
 	demandPeriod = 100 * time.Millisecond // between two divisions of the rate
 	noticeLife   = 4 * demandPeriod       // for which the notice of another member counts
-	fastestLife  = 30 * time.Second       // for which the fastest write is remembered, at least
-
-	minWindow = 16 * smallWrite  // cost that all parties together may have in flight, however fast the log is
-	maxWindow = 512 * smallWrite // the same, however slow it is
 )
 
 // SpaceShare divides the write path between the spaces, by their weights. The writes outside them are one more party.
@@ -48,8 +44,7 @@ type SpaceShare struct {
 	lanes    map[string]*lane
 	notices  map[string]notice // by member
 	division division
-	fastest  [2]time.Duration // from the turn of a write to its outcome, in this span of fastestLife and in the last; 0: none
-	spanEnds time.Time
+	window   window
 }
 
 // NewSpaceShare returns a share for a rate of small writes a second. With 0 it never limits the sessions of this member.
@@ -89,8 +84,8 @@ func (t *Turn) End(applied bool) {
 	s, now := t.share, time.Now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if took := max(now.Sub(t.began), 1); applied && (s.fastest[0] == 0 || took < s.fastest[0]) {
-		s.fastest[0] = took
+	if applied {
+		s.window.written(now.Sub(t.began))
 	}
 	t.lane.inFlight -= t.cost
 	t.lane.admit(now)
@@ -151,14 +146,10 @@ func (s *SpaceShare) lane(party *access.Space, now time.Time) *lane {
 	return l
 }
 
-// size gives a lane its rate and its window. Under load a write waits for two entries. The caller holds mu.
+// size gives a lane its rate and its window. The caller holds mu.
 func (s *SpaceShare) size(party string, l *lane) {
-	fastest := s.fastest[0]
-	if last := s.fastest[1]; fastest == 0 || last != 0 && last < fastest {
-		fastest = last
-	}
 	l.rate = s.division.rateOf(party, l.weight, s.rate)
-	l.window = min(max(2*fastest.Seconds()*s.rate, minWindow), maxWindow) * l.rate / s.rate
+	l.window = s.window.size(s.rate) * l.rate / s.rate
 }
 
 // waiting returns how many sessions wait for a turn of a party.
@@ -214,9 +205,8 @@ func (s *SpaceShare) divide(period time.Duration) notice {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now, own := time.Now(), notice{Member: s.id, Demands: make(map[string]demand)}
-	if s.division = (division{}); now.After(s.spanEnds) {
-		s.fastest, s.spanEnds = [2]time.Duration{0, s.fastest[0]}, now.Add(fastestLife)
-	}
+	s.division = division{}
+	s.window.advance(now)
 	for party, l := range s.lanes {
 		if l.measure(now, period); l.isIdle() {
 			l.dissolve(now)
@@ -251,5 +241,5 @@ func (s *SpaceShare) dissolve() {
 		l.dissolve(time.Now())
 	}
 	clear(s.lanes)
-	s.division = division{}
+	s.division, s.window = division{}, window{}
 }
