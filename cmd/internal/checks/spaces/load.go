@@ -22,7 +22,12 @@ type load struct {
 	writes, overQuota atomic.Int64
 }
 
-func (l *load) String() string { return fmt.Sprintf("%d × %d of %d bytes", l.sessions, l.depth, l.size) }
+func (l *load) String() string {
+	if l.sessions == 0 {
+		return "nothing"
+	}
+	return fmt.Sprintf("%d × %d of %d bytes", l.sessions, l.depth, l.size)
+}
 
 // dial opens a session of the account of a space.
 func dial(ctx context.Context, server, space string) (*client.Client, error) {

@@ -2,30 +2,35 @@
 //
 //	spaces flood SERVERS     floods /flood until the input ends, and fails unless it has met the quota
 //	spaces measure SERVERS   prints how floods of /flood affect the writers of /orders
+//	spaces write SERVER      is that writer
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
+	"os/exec"
 	"slices"
 	"strings"
 	"time"
 )
 
 // span is the time of one measurement, and settle that of the load before it.
-const span, settle = 4 * time.Second, time.Second
+const span, settle = 3 * time.Second, 2 * time.Second
 
 func main() {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	defer cancel()
-	err := errors.New("usage: spaces flood|measure SERVERS")
+	err := errors.New("usage: spaces flood|measure|write SERVERS")
 	if len(os.Args) == 3 {
 		switch servers := strings.Split(os.Args[2], ","); os.Args[1] {
 		case "flood":
 			err = flood(ctx, servers)
+		case "write":
+			err = write(ctx, servers[0])
 		case "measure":
 			err = measure(ctx, servers)
 		}
@@ -61,78 +66,78 @@ func flood(ctx context.Context, servers []string) error {
 }
 
 func measure(ctx context.Context, servers []string) error {
-	floods := []*load{
-		nil,
+	fmt.Println("| one writer beside | median, ms | p99, ms | median, times that alone | writes of the flood per second |")
+	fmt.Println("|---|---|---|---|---|")
+	var alone float64
+	for _, l := range []*load{
+		{},
 		{space: "flood", sessions: 500, depth: 1, size: 100},
 		{space: "flood", sessions: 8, depth: 500, size: 100},
 		{space: "flood", sessions: 16, depth: 1, size: 512 << 10},
-	}
-	quiet, err := dial(ctx, servers[0], "orders")
-	if err != nil {
-		return err
-	}
-	defer quiet.Close()
-	fmt.Println("| one writer beside | median, ms | p99, ms | median, times that alone | writes of the flood per second |\n|---|---|---|---|---|")
-	var alone float64
-	for _, l := range floods {
-		name, loads := "nothing", []*load(nil)
-		if l != nil {
-			name, loads = l.String(), []*load{l}
-		}
-		err := during(ctx, servers, loads, func() error {
-			var times []float64
-			rates, err := ratesOf(loads, func(counts bool) error {
-				start := time.Now()
-				_, err := quiet.Set(ctx, "/orders", nil, -1)
-				if counts {
-					times = append(times, time.Since(start).Seconds()*1000)
-				}
-				return err
-			})
-			if err != nil {
-				return err
+	} {
+		err := during(ctx, servers, []*load{l}, func() error {
+			// In this process, the writer would wait for the goroutines of the flood.
+			writer := exec.CommandContext(ctx, os.Args[0], "write", servers[0])
+			writer.Stderr = os.Stderr
+			var printed []byte
+			var failure error
+			done := make(chan struct{})
+			go func() { printed, failure = writer.Output(); close(done) }()
+			rates := ratesOf(l)
+			if <-done; failure != nil {
+				return failure
 			}
-			slices.Sort(times)
-			if l == nil {
-				alone, rates = times[len(times)/2], []float64{0}
-			}
-			median := times[len(times)/2]
-			fmt.Printf("| %s | %.2f | %.1f | %.1f | %.0f |\n", name, median, times[len(times)*99/100], median/alone, rates[0])
-			return nil
+			var median, p99 float64
+			_, err := fmt.Sscan(string(printed), &median, &p99)
+			alone = cmp.Or(alone, median)
+			fmt.Printf("| %v | %.2f | %.1f | %.1f | %.0f |\n", l, median, p99, median/alone, rates[0])
+			return err
 		})
 		if err != nil {
 			return err
 		}
 	}
-	rivals := []*load{{space: "orders", sessions: 3, depth: 32, size: 100}, {space: "flood", sessions: 500, depth: 2, size: 100}}
-	return during(ctx, servers, rivals, func() error {
-		rates, err := ratesOf(rivals, func(bool) error { return nil })
-		if err == nil {
-			fmt.Printf("\nTwo spaces of one weight: %v makes %.0f writes per second, and %v makes %.0f; the ratio is %.2f.\n\n",
-				rivals[0], rates[0], rivals[1], rates[1], rates[0]/rates[1])
-		}
-		return err
+	few, many := &load{space: "orders", sessions: 3, depth: 32, size: 100}, &load{space: "flood", sessions: 500, depth: 2, size: 100}
+	return during(ctx, servers, []*load{few, many}, func() error {
+		rates := ratesOf(few, many)
+		fmt.Printf("\nTwo spaces of one weight: %v makes %.0f writes per second, and %v makes %.0f; the ratio is %.2f.\n\n",
+			few, rates[0], many, rates[1], rates[0]/rates[1])
+		return nil
 	})
 }
 
-// ratesOf returns the writes a second of running loads. It calls probe every 10 ms, and tells it whether they have settled.
-func ratesOf(loads []*load, probe func(counts bool) error) (rates []float64, err error) {
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
-	for _, length := range []time.Duration{settle, span} {
+// write writes every 10 ms, and prints the median and the p99 in milliseconds.
+func write(ctx context.Context, server string) error {
+	c, err := dial(ctx, server, "orders")
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	var times []float64
+	for begin := time.Now(); time.Since(begin) < settle+span || len(times) == 0; <-time.After(10 * time.Millisecond) {
 		start := time.Now()
-		for _, l := range loads {
-			l.writes.Store(0)
+		if _, err := c.Set(ctx, "/orders", nil, -1); err != nil {
+			return err
 		}
-		for ; time.Since(start) < length; <-tick.C {
-			if err := probe(length == span); err != nil {
-				return nil, err
-			}
-		}
-		rates = nil
-		for _, l := range loads {
-			rates = append(rates, float64(l.writes.Load())/time.Since(start).Seconds())
+		if start.Sub(begin) >= settle {
+			times = append(times, time.Since(start).Seconds()*1000)
 		}
 	}
-	return rates, nil
+	slices.Sort(times)
+	fmt.Println(times[len(times)/2], times[len(times)*99/100])
+	return nil
+}
+
+// ratesOf returns the writes a second of running loads, once they have settled.
+func ratesOf(loads ...*load) (rates []float64) {
+	<-time.After(settle)
+	start := time.Now()
+	for _, l := range loads {
+		l.writes.Store(0)
+	}
+	<-time.After(span)
+	for _, l := range loads {
+		rates = append(rates, float64(l.writes.Load())/time.Since(start).Seconds())
+	}
+	return rates
 }
