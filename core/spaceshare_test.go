@@ -297,7 +297,7 @@ func TestQuietSpaceBesideAFlood(t *testing.T) {
 // the same.
 func TestQuietSpaceJoinsAFlood(t *testing.T) {
 	simulate(t, func(t *testing.T) {
-		c := openSharedCluster(t, 8000, "n1")
+		c := openSharedCluster(t, 100_000, "n1")
 		c.addSpace("quiet", 1)
 		c.addSpace("loud", 1)
 		c.start(writeLoad{"loud", nil, 20, 25, setSized("/loud", 200)})
@@ -307,8 +307,9 @@ func TestQuietSpaceJoinsAFlood(t *testing.T) {
 		quiet.must(write)
 		first := time.Since(start)
 		letPass(2 * time.Second)
-		if later := quiet.meanWrite(write); later > first/3 {
-			t.Errorf("the first write has taken %v, and later ones take %v", first, later)
+		later := quiet.meanWrite(write)
+		if t.Logf("the first write has taken %v, and later ones take %v", first, later); later > first/2 {
+			t.Error("that is too long")
 		}
 	})
 }

@@ -32,9 +32,10 @@ type SpaceShare struct {
 	peers  question.Transport
 	others func() []string // returns the ids of the other members
 
-	active atomic.Bool   // parties compete
-	until  atomic.Int64  // by session.Elapsed, when they no longer do
-	wake   chan struct{} // of capacity one: run has work
+	active  atomic.Bool   // parties compete
+	until   atomic.Int64  // by session.Elapsed, when they no longer do
+	applied atomic.Int64  // cost of the writes that were applied in this period
+	wake    chan struct{} // of capacity one: run has work
 
 	// The lock of the state guards these two.
 	lastParty string
@@ -58,7 +59,10 @@ func NewSpaceShare(id string, rate int, peers question.Transport, others func() 
 }
 
 // written takes note that a write of a party was applied. The caller holds the state.
-func (s *SpaceShare) written(party string, now time.Duration) {
+func (s *SpaceShare) written(party string, cost int, now time.Duration) {
+	if s.active.Load() {
+		s.applied.Add(int64(cost))
+	}
 	if until := s.lastWrite + competition; party != s.lastParty && until > now && s.rate > 0 {
 		s.until.Store(int64(until))
 		s.active.Store(true)
@@ -206,7 +210,7 @@ func (s *SpaceShare) divide(period time.Duration) notice {
 	defer s.mu.Unlock()
 	now, own := time.Now(), notice{Member: s.id, Demands: make(map[string]demand)}
 	s.division = division{}
-	s.window.advance(now)
+	s.window.advance(now, float64(s.applied.Swap(0))/period.Seconds())
 	for party, l := range s.lanes {
 		if l.measure(now, period); l.isIdle() {
 			l.dissolve(now)

@@ -56,7 +56,7 @@ func (u *SpaceUse) Written(state *fsm.State, t *txn.Txn, reply *sdk.Message) {
 	defer u.mu.Unlock()
 	u.charges = appendCharges(u.charges[:0], state, t.Identities, &t.Op, code == sdk.OK)
 	for _, c := range u.charges {
-		u.share.written(c.party.Name, now)
+		u.share.written(c.party.Name, c.cost, now)
 		u.tally(c.party).add(int64(now/time.Second), int64(c.bytes))
 	}
 	if code == sdk.CodeQuotaExceeded {
