@@ -229,8 +229,6 @@ func TestSpacesWriteByWeight(t *testing.T) {
 	}
 }
 
-func multiOf(ops ...sdk.Op) sdk.Op { return sdk.Op{Kind: sdk.OpMulti, Ops: ops} }
-
 // A team cannot hide its flood in multis that also touch another of its spaces.
 func TestMultiPaysInEachSpace(t *testing.T) {
 	simulate(t, func(t *testing.T) {
