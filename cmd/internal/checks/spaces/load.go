@@ -1,3 +1,5 @@
+//go:build spaces
+
 package main
 
 import (

@@ -1,3 +1,5 @@
+//go:build spaces
+
 // Command spaces loads the spaces that .ci/spaces has made. Each has an account of its name, with the password in $PASSWORD.
 //
 //	spaces flood SERVERS     floods /flood until the input ends, and fails unless it has met the quota
