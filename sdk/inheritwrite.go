@@ -197,8 +197,8 @@ func (w *inheritingWrite) renumber(result *Result, parts []Op) {
 	result.Multi = results
 }
 
-// lacksRole reports whether the server may have refused an operation for lack of a role, which it does for missing nodes too.
-// It then gives a reason, and has hidden the parent as well.
+// lacksRole reports whether the server may have refused an operation for lack of a role, which it does for missing nodes
+// too. It then gives a reason, and has hidden the parent as well.
 func (w *inheritingWrite) lacksRole(result *Result, op int) bool {
 	return result.Refusal != nil && w.known[parentOfNew(w.ops[op].Path)].shown == nil
 }

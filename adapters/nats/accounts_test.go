@@ -114,7 +114,7 @@ func TestLoginsOfAccountsAndUsers(t *testing.T) {
 	}
 }
 
-// A connection loses a subtree with its role, and ends with its login. Those of other logins go on.
+// A connection loses a subtree with its role, and ends with its login. Those of other logins stay open.
 func TestRevocationReachesSubscribers(t *testing.T) {
 	parallel(t)
 	o := openTeams(t, nil)
@@ -150,7 +150,8 @@ func TestRevocationReachesSubscribers(t *testing.T) {
 	await(t, "the removed account's connection ends", ben.IsClosed)
 }
 
-// A client that asks again with the place in each reply gets every change once, also across connections and within a transaction.
+// A client that asks again with the place in each reply gets every change once, also across connections and within a
+// transaction.
 func TestFollowResumes(t *testing.T) {
 	parallel(t)
 	o := openTeams(t, nil)

@@ -77,7 +77,8 @@ func TestNothingSharedShowsASpace(t *testing.T) {
 	}
 }
 
-// The stream and the bucket lose what they have of a subtree that becomes a space, and the publisher goes on after a restart.
+// The stream and the bucket lose what they have of a subtree that becomes a space, and the publisher continues after a
+// restart.
 func TestNewSpaceLeavesTheStreamAndTheBucket(t *testing.T) {
 	parallel(t)
 	o, settings := openWithoutTeams(t, feed.Limits{}), map[string]any{"store_dir": t.TempDir(), "kv": "tree", "data": "all"}
@@ -104,7 +105,7 @@ func TestNewSpaceLeavesTheStreamAndTheBucket(t *testing.T) {
 	}
 }
 
-// On one's own NATS server, the snapshot after a gap has no space either.
+// On an external NATS server, the snapshot after a gap has no space either.
 func TestSnapshotAfterGapHasNoSpace(t *testing.T) {
 	parallel(t)
 	o, ns := openWithoutTeams(t, feed.Limits{Bytes: 1}), startServer(t, nil)
@@ -123,7 +124,7 @@ func TestSnapshotAfterGapHasNoSpace(t *testing.T) {
 	}
 }
 
-// The stream ends inside a transaction, of which a new space then takes a part. The publisher marks that and goes on.
+// The stream ends inside a transaction, of which a new space then takes a part. The publisher publishes a gap and continues.
 func TestNewSpaceCutsTheLastTransaction(t *testing.T) {
 	parallel(t)
 	for name, ops := range map[string][]sdk.Op{

@@ -14,7 +14,7 @@ import (
 // accountUser is the NATS user of every client with an account. JetStream's advisories show it to all clients.
 const accountUser = "grove-account"
 
-// Accounts lets in the clients that log in to an account of Grove. Many goroutines use it at once.
+// Accounts admits the clients that log in to an account of Grove. Many goroutines use it at once.
 type Accounts interface {
 	// Admit checks the credentials of a client, and calls enter with the client's room. The errors of sdk.LogIn keep their
 	// meaning. Accounts disconnects the client when its login ends.

@@ -4,8 +4,8 @@
 // streams on that server. [Disk] keeps the stream within the free disk space, and [StallDetector] tells when the server has
 // stopped storing messages and needs a restart. A goroutine of the server disconnects clients that leave too much unread.
 //
-// A client that is none of the configured users may log in through [Accounts]. It then gets a [Room], which is a NATS account
-// of its login.
+// A client that is none of the configured users may log in through [Accounts]. It then gets a [Room], which is a NATS
+// account of its login.
 //
 // The package publishes nothing and knows nothing of the tree or of other members. Package nats starts a standalone server
 // with it. Package cluster starts servers that belong to a NATS cluster.

@@ -102,8 +102,8 @@ func (f *follower) publishFeed(ctx context.Context, feed sdk.Feed) error {
 	}
 }
 
-// abandonTransaction publishes a gap for the transaction in which the stream ends. A new space has taken some of its changes,
-// so their indexes no longer say which ones the stream has.
+// abandonTransaction publishes a gap for the transaction in which the stream ends. A new space has taken some of its
+// changes, so their indexes no longer say which ones the stream has.
 func (f *follower) abandonTransaction(ctx context.Context) error {
 	zxid := f.position.Zxid
 	f.position = message.After(zxid - 1)

@@ -51,8 +51,8 @@ func (f *feed) Next(ctx context.Context, dst []sdk.Transaction) (kept int, err e
 	return kept, err
 }
 
-// Shortened reports whether a feed has left out changes of the transaction zxid, which must be the first one that it has read.
-// That transaction may have had more changes when it was read before its subtree became a space.
+// Shortened reports whether a feed has left out changes of the transaction zxid, which must be the first one that it has
+// read. That transaction may have had more changes when it was read before its subtree became a space.
 func Shortened(from sdk.Feed, zxid int64) bool {
 	f, hides := from.(*feed)
 	return hides && f.shortened == zxid

@@ -7,12 +7,13 @@
 //   - The request follow returns those changes from any place in the change log (follow.go).
 //   - Packages service and snapshot answer their requests with the login's identities (host.go).
 //
-// The Grove server decides what a login may read, at each read. A view stores nothing, so no copy outlives a right. It starts
-// with the login's first client, and ends with the last one or with the login. The package knows nothing of the stream.
+// The Grove server decides what a login may read, at each read. A view stores nothing, so no copy outlives a right. It
+// starts with the login's first client, and ends with the last one or with the login. The package knows nothing of the
+// stream.
 //
 // # Goroutines
 //
-// Each view has one for its relay, one that waits for the end of its login, one for each waiting request to follow, and those
-// of its two connections and of packages service and snapshot. One more looks for unused views while there are any.
+// Each view has one for its relay, one that waits for the end of its login, one for each waiting request to follow, and
+// those of its two connections and of packages service and snapshot. One more looks for unused views while there are any.
 // [Views.Close] ends them all.
 package views
