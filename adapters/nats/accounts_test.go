@@ -1,15 +1,18 @@
 package nats_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	client "github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
@@ -300,4 +303,46 @@ func TestLoginsOfOneAccountAreLimited(t *testing.T) {
 	o.connect("ben")
 	last.Close()
 	await(t, "ann has a place again", func() bool { return login() == nil })
+}
+
+// slowLogins is a server at which the login of ann takes longer than nats-server usually waits with its first ping.
+type slowLogins struct {
+	*core.Node
+	begun, others chan struct{} // are closed when her login has begun, and when another client has connected
+}
+
+func (s slowLogins) LogIn(ctx context.Context, c sdk.Credentials) ([]sdk.Identity, error) {
+	if c.User == "ann" {
+		close(s.begun)
+		<-time.After(3 * time.Second)
+		<-s.others
+	}
+	return s.Node.LogIn(ctx, c)
+}
+
+// A slow login succeeds, and holds up no other client.
+func TestSlowLogin(t *testing.T) {
+	parallel(t)
+	o := openWithoutTeams(t, feed.Limits{})
+	o.addTeam("ann", "red")
+	token, _ := o.addToken("ann", nil)
+	host := slowLogins{o.node, make(chan struct{}), make(chan struct{})}
+	_, o.url = embeddedAdapter(t, host, map[string]any{"jetstream": false})
+	if _, err := o.node.LogIn(t.Context(), sdk.Credentials{User: "ann", Secret: password}); err != nil { // the server remembers the hash
+		t.Fatal(err)
+	}
+	result := make(chan error, 1)
+	go func() {
+		conn, err := client.Connect(o.url, client.UserInfo("ann", password), client.Timeout(patience))
+		conn.Close()
+		result <- err
+	}()
+	<-host.begun
+	func() {
+		defer close(host.others)
+		o.connect(token)
+	}()
+	if err := <-result; err != nil {
+		t.Error(err)
+	}
 }

@@ -164,6 +164,7 @@ func (s *Server) applyAccess(c Config, o *server.Options) {
 			o.TLSConfig.ClientAuth = tls.RequireAndVerifyClientCert // nats-server announces what it finds here
 		}
 	}
+	o.DisableShortFirstPing = true // it would come during a login that waits for a slow hash, and nats.go would give up
 	if c.SystemAccount {
 		addSystemAccount(o)
 	}
