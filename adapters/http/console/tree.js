@@ -230,7 +230,7 @@ export class Tree {
     let learned = false;
     for (const [folder, names] of missing) {
       if (folder.unlisted) {
-        const statOf = (name) => api.get("acl", { path: join(folder.path, name) })
+        const statOf = (name) => api.get("children", { path: join(folder.path, name), limit: 1 })
           .then((answer) => answer.stat, (error) => (error.name === "NoAuth" ? { hidden: true } : { absent: error.name === "NoNode" }));
         await Promise.all(names.map(async (name) => folder.stats.set(name, await statOf(name))));
         learned = true;
