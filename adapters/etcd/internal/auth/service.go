@@ -20,8 +20,8 @@ import (
 )
 
 // TokenTTL is the life of a token from Authenticate, unless its password ends first. It is long because npm's etcd3 does not
-// log in again for a stream, and would lose its leases. A member gives the same token to all logins with one password for the
-// first half of it, because etcd's Go client logs in for each stream.
+// log in again for a stream, and would lose its leases. A member gives the same token to all logins with one password for
+// the first half of it, because etcd's Go client logs in for each stream.
 const TokenTTL = 365 * 24 * time.Hour
 
 // Service implements pb.AuthServer, without the requests that manage users and roles.
