@@ -37,7 +37,7 @@ func (h *sessions) newSeer(c *call) (*seer, error) {
 func (s *seer) isOperator() bool { return slices.Contains(s.me.Rights, access.RightSessions) }
 
 // hides reports whether a session may be that of another team: it has logged in to another account or has nodes, and the
-// caller's view has none of these nodes. A caller whose view has all spaces learns of every session, and so does an operator.
+// caller's view has none of these nodes. An operator learns of every session, and so does a caller that reads all spaces.
 func (s *seer) hides(state *sdk.SessionState) bool {
 	who := s.clients[state.ID].Who
 	switch {
