@@ -36,7 +36,8 @@
 // write that skipped its check because the tree would refuse it at the moment could be accepted by then. So a rule should
 // not refuse what the tree refuses: a validator that reads the old node accepts a set of a node that does not exist.
 //
-// Writes of rules are the exception: a client without permission to write the rule gets NoAuth before a module is compiled.
+// Writes of rules are an exception: a client without permission to write the rule gets NoAuth before a module is compiled.
+// The other is a write that roles forbid, which core/internal/gate refuses before it comes here.
 //
 // # Super
 //
@@ -71,7 +72,8 @@
 //
 // Judge runs on the goroutines of its callers. A rule whose module is not compiled on this node is compiled by another
 // goroutine, which Close waits for. Writes that match the rule wait up to a minute, or up to five seconds if on_error is
-// allow. At most two modules are compiled at a time: one for the rules in force, one for rules that are being checked.
+// allow. At most four modules are compiled at a time: one for the rules in force, one for rules that are being checked, and
+// the same for all spaces together.
 //
 // Door.mu guards the compiled validators, the denials, and every change of the rules; breaker.mu guards the failures of one
 // rule. No module runs while one of them is held.

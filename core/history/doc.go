@@ -42,6 +42,8 @@
 // /grove/history/of. Only super may change anything there: it may delete entries, for example one that contains a secret. A
 // node that another client creates there before the server does is deleted at the end of the client's transaction.
 //
+// The roles of spaces and the limits of tokens hold for an entry as for its node; see core/internal/accounts.
+//
 // # Determinism
 //
 // The package has no goroutine, clock, I/O, randomness or lock. A [Keeper] remembers only what it can compute from the tree

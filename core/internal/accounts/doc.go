@@ -12,6 +12,7 @@
 //
 // Outside spaces, ACLs alone decide. Inside one, a role must allow the request too. The limit of a token holds everywhere.
 // A few rights need no ACL: an owner resets the ACLs of its space, and some roles write Grove's own nodes (ownnodes.go).
+// Those that copy the data or the name of a node, such as its history, follow the rights on that node.
 //
 // # Entries
 //
