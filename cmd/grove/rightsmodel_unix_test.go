@@ -1,0 +1,294 @@
+//go:build unix
+
+package main
+
+import (
+	"cmp"
+	"flag"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
+	"github.com/grove-coordination/grove/sdk/client"
+)
+
+var (
+	rightsSeed  = flag.Uint64("rights.seed", 1, "of TestEveryFrontendDecidesLikeTheModel")
+	rightsSteps = flag.Int("rights.steps", 36, "changes of rights in that test")
+)
+
+// The model has the spaces /etcd/a and /etcd/b, which etcd's clients reach too. Only u0 is in the ACL of ownNode.
+var (
+	modelUsers      = []string{"u0", "u1", "u2"}
+	modelRoles      = []string{"r0", "r1", "a.r2"}
+	modelGrants     = []string{"/etcd/a", "/etcd/a/x", "/etcd/b", "/etcd"}
+	modelNodes      = []string{"/etcd/a/x/k", "/etcd/a/y/k", "/etcd/b/x/k", ownNode, outsideNode}
+	modelOperations = map[string]sdk.Perm{"read": sdk.PermRead, "write": sdk.PermWrite, "create": sdk.PermCreate, "delete": sdk.PermDelete}
+)
+
+const ownNode, outsideNode = "/etcd/a/x/own", "/etcd/outside/k"
+
+// modelLogin is a password or a token that a user has had. Without a user it is no login.
+type modelLogin struct {
+	user, secret string
+	limit        map[string]sdk.Perm // nil: none
+	ended        bool
+}
+
+func (l *modelLogin) isToken() bool { return access.IsToken(l.secret) }
+
+// rightsModel says what each login may do.
+type rightsModel struct {
+	grants map[string]map[string]sdk.Perm // by role and path
+	roles  map[string]map[string]bool     // by user; a removed user has no entry
+	logins []*modelLogin
+}
+
+func (m *rightsModel) allows(l *modelLogin, operation, path string) bool {
+	grant := func(grants map[string]sdk.Perm) bool {
+		for root, perms := range grants {
+			if strings.HasPrefix(path, root+"/") && perms&modelOperations[operation] != 0 {
+				return true
+			}
+		}
+		return false
+	}
+	switch {
+	case l.ended, l.limit != nil && !grant(l.limit):
+		return false
+	case m.roles[l.user][access.AdminRole], path == outsideNode:
+		return true
+	case path == ownNode && l.user != "u0" && (operation == "read" || operation == "write"):
+		return false
+	}
+	return slices.ContainsFunc(modelRoles, func(role string) bool { return m.roles[l.user][role] && grant(m.grants[role]) })
+}
+
+// loginsOf returns the logins of a user that have not ended and match, the oldest first.
+func (m *rightsModel) loginsOf(user string, match func(*modelLogin) bool) []*modelLogin {
+	return slices.DeleteFunc(slices.Clone(m.logins), func(l *modelLogin) bool { return l.user != user || l.ended || !match(l) })
+}
+
+func anyLogin(*modelLogin) bool        { return true }
+func passwordLogin(l *modelLogin) bool { return !l.isToken() }
+
+func oneOf[T any](random *rand.Rand, list []T) T { return list[random.IntN(len(list))] }
+
+// change makes a random change to the rights of a user in the model, and returns the request for it.
+func (m *rightsModel) change(random *rand.Rand, user string) access.Request {
+	end := func(logins []*modelLogin) {
+		for _, l := range logins {
+			l.ended = true
+		}
+	}
+	newPassword := func() *access.Password {
+		m.logins = append(m.logins, &modelLogin{user: user, secret: fmt.Sprint("password", len(m.logins))})
+		hash, _ := access.HashPassword(user, m.logins[len(m.logins)-1].secret, true)
+		return hash
+	}
+	perms := func() sdk.Perm { return sdk.Perm(1 + random.IntN(15)) }
+	passwords, tokens := m.loginsOf(user, passwordLogin), m.loginsOf(user, (*modelLogin).isToken)
+	r := access.Request{Do: access.ChangeAccount, Name: user}
+	switch choice := random.IntN(16); {
+	case m.roles[user] == nil:
+		role := oneOf(random, modelRoles)
+		m.roles[user] = map[string]bool{role: true}
+		r.Do, r.Password, r.Roles = access.AddAccount, newPassword(), []string{role}
+	case choice == 0:
+		delete(m.roles, user)
+		end(m.loginsOf(user, anyLogin))
+		r.Do = access.RemoveAccount
+	case choice <= 2 && len(passwords) == 1:
+		r.Password, r.KeepOld = newPassword(), 3_600_000
+	case choice <= 2:
+		end(passwords[:1])
+		r.DropOld = true
+	case choice == 3:
+		end(passwords)
+		r.Password = newPassword()
+	case choice <= 5 && len(tokens) > 0:
+		end(tokens[:1])
+		r.Do, r.Name = access.RevokeToken, access.TokenID(access.HashToken(tokens[0].secret))
+	case choice <= 7:
+		l := &modelLogin{user: user}
+		l.secret, r.TokenHash = access.NewToken()
+		if r.Do, m.logins = access.AddToken, append(m.logins, l); choice%2 == 0 {
+			path := oneOf(random, modelGrants)
+			l.limit = map[string]sdk.Perm{path: perms()}
+			r.Limit = &access.Limit{Grants: []access.Grant{{Path: path, Perms: access.Perms(l.limit[path])}}}
+		}
+	case choice <= 11:
+		role := oneOf(random, append(slices.Repeat(modelRoles, 2), access.AdminRole))
+		if m.roles[user][role] = !m.roles[user][role]; m.roles[user][role] {
+			r.Roles = []string{role}
+		} else {
+			r.RemoveRoles = []string{role}
+		}
+	default:
+		role, path := oneOf(random, modelRoles), oneOf(random, modelGrants)
+		if role == "a.r2" {
+			path = oneOf(random, modelGrants[:2])
+		}
+		if _, has := m.grants[role][path]; has && choice%2 == 0 {
+			delete(m.grants[role], path)
+		} else {
+			m.grants[role][path] = perms()
+		}
+		r = access.Request{Do: access.ChangeRole, Name: role, Grants: []access.Grant{{Path: path, Perms: access.Perms(m.grants[role][path])}}}
+	}
+	return r
+}
+
+// rightsCluster is three servers with all frontends.
+type rightsCluster struct {
+	*ensemble
+	ports map[string]map[string]string // by member and frontend
+}
+
+func newRightsCluster(t *testing.T) *rightsCluster {
+	config := filepath.Join(t.TempDir(), "koanf.yaml")
+	text := "sasl.users: ['super:secret']\nnats: {requests: true, writes: ['/etcd/**']}\n" +
+		"frontends: [{name: relaying, command: grove-relaying, grant: [read, write]}]\n"
+	if err := os.WriteFile(config, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	c := &rightsCluster{ensemble: &ensemble{t: t, steady: true}, ports: map[string]map[string]string{}}
+	c.open(func(id string) []string {
+		ports := map[string]string{"http": freeAddress(t), "etcd": freeAddress(t), "nats": freeAddress(t)}
+		c.ports[id] = ports
+		return []string{
+			"--config", config, "--data.min_free=80MiB", "--nats.enabled=true",
+			"--listen.http", ports["http"], "--etcd.listen", ports["etcd"], "--nats.listen", ports["nats"],
+		}
+	})
+	return c
+}
+
+// asSuper lets a superuser do something at a member, until that succeeds. The member has applied all earlier writes.
+func (c *rightsCluster) asSuper(s *serverProcess, do func(*client.Client) error) {
+	c.t.Helper()
+	var last string
+	defer func() {
+		if c.t.Failed() {
+			c.t.Log("the superuser's last error: ", last)
+		}
+	}()
+	eventually(c.t, "the superuser's request at "+s.id, func() bool {
+		super, err := dialWithLogin(c.t, s.zookeeper, "sasl", "super:secret")
+		if err == nil {
+			defer super.Close()
+			err = do(super)
+		}
+		last = fmt.Sprint(err)
+		return err == nil
+	})
+}
+
+// change makes a change at a member exactly once. An election may hide its outcome, which the next attempt then tells.
+func (c *rightsCluster) change(s *serverProcess, request access.Request) {
+	c.t.Helper()
+	unsure := false
+	c.asSuper(s, func(super *client.Client) error {
+		reply, err := access.Do(c.t.Context(), super, request)
+		if unsure && reply.Error != "" && reply.Code != sdk.CodeConnectionLoss { // the first attempt has made it
+			return nil
+		}
+		unsure = unsure || err != nil && (reply.Error == "" || reply.Code == sdk.CodeConnectionLoss)
+		return err
+	})
+}
+
+// While rights change and members are killed, every frontend allows exactly what a simple model does. Clients keep their
+// connections, so the test also meets the logins that were revoked after they were made.
+func TestEveryFrontendDecidesLikeTheModel(t *testing.T) {
+	t.Parallel()
+	c, random := newRightsCluster(t), rand.New(rand.NewPCG(*rightsSeed, 0))
+	m := &rightsModel{grants: map[string]map[string]sdk.Perm{}, roles: map[string]map[string]bool{}, logins: []*modelLogin{{}}}
+	first := c.leader()
+	c.asSuper(first, func(super *client.Client) error {
+		nodes := sdk.Op{Kind: sdk.OpMulti}
+		for _, path := range modelNodes {
+			put := sdk.Op{Kind: sdk.OpPut, Path: path, Data: []byte("value"), ACL: sdk.OpenACL()}
+			if path == ownNode {
+				put.ACL = []sdk.ACL{{Perms: sdk.PermAll, Identity: sdk.Identity{Scheme: "sasl", ID: "u0"}}}
+			}
+			nodes.Ops = append(nodes.Ops, put)
+		}
+		root, err := super.Do(t.Context(), sdk.Op{Kind: sdk.OpGetNode, Path: "/etcd"})
+		if err != nil || root.Attributes.Revision == 0 {
+			return cmp.Or(err, fmt.Errorf("the etcd frontend has not made its root"))
+		}
+		_, err = super.Do(t.Context(), nodes)
+		return err
+	})
+	for _, name := range []string{"a", "b"} {
+		c.change(first, access.Request{Do: access.AddSpace, Name: name, Path: "/etcd/" + name})
+	}
+	for i, role := range modelRoles {
+		path, perms := modelGrants[2-i], sdk.Perm(1+random.IntN(15))
+		m.grants[role] = map[string]sdk.Perm{path: perms}
+		c.change(first, access.Request{Do: access.AddRole, Name: role, Grants: []access.Grant{{Path: path, Perms: access.Perms(perms)}}})
+	}
+
+	probes := c.probes()
+	var counting sync.Mutex // guards decisions
+	decisions := map[string]int{}
+	for step := range *rightsSteps {
+		running := slices.DeleteFunc(slices.Clone(c.servers), func(s *serverProcess) bool { return s.kill == nil })
+		if victim := oneOf(random, running); step%12 == 4 {
+			c.kill(victim)
+			running = others(running, victim)
+		} else if step%12 == 9 {
+			c.start(c.servers[slices.IndexFunc(c.servers, func(s *serverProcess) bool { return s.kill == nil })])
+		}
+
+		// The same questions come before and after the change, which another member makes as a rule.
+		user, at := oneOf(random, modelUsers), oneOf(random, running)
+		logins := append(m.loginsOf(user, anyLogin), oneOf(random, m.logins))
+		var questions []rightsQuestion
+		for range 4 {
+			questions = append(questions, rightsQuestion{
+				member: at, login: oneOf(random, logins), operation: oneOf(random, slices.Sorted(maps.Keys(modelOperations))), path: oneOf(random, modelNodes),
+			})
+		}
+		compare := func(when string) {
+			c.asSuper(at, func(*client.Client) error { return nil }) // a new session proves that the member is up to date
+			var asking sync.WaitGroup
+			for _, p := range probes {
+				asking.Go(func() {
+					for _, q := range questions {
+						if q.login.ended && q.path == outsideNode || !p.takes(q) { // some protocols go on without a login
+							continue
+						}
+						want := m.allows(q.login, q.operation, q.path)
+						if got := p.decide(t, q, want); got != want {
+							t.Errorf("seed %d, step %d, %s: %s at %s allows %s of %s: %v, for %+v with the roles %v of %v",
+								*rightsSeed, step, when, p.name, at.id, q.operation, q.path, got, *q.login, m.roles[q.login.user], m.grants)
+						}
+						counting.Lock()
+						decisions[fmt.Sprint(p.name, " ", want)]++
+						counting.Unlock()
+					}
+				})
+			}
+			if asking.Wait(); t.Failed() {
+				t.FailNow()
+			}
+		}
+		compare("before the change")
+		request := m.change(random, user)
+		c.change(oneOf(random, running), request)
+		compare(fmt.Sprintf("after %s %s", request.Do, request.Name))
+	}
+	if t.Log(decisions); len(decisions) != 2*len(probes) {
+		t.Error("a frontend has not both allowed and refused")
+	}
+}
