@@ -45,6 +45,8 @@ type accountEditor struct {
 	leadership *leadership
 	catchUp    func(wait bool)
 	use        *gate.SpaceUse
+	shortage   func() string
+	pace       changePace
 
 	mu      sync.Mutex // guards the fields below; taken after the state
 	waiting map[uint64]changeWaiter
@@ -61,14 +63,19 @@ type changeWaiter struct {
 func (e *accountEditor) handle(ctx context.Context, by sdk.Operator, request *access.Request) (result control.AccessResult) {
 	e.catchUp(true)
 	var refusal *access.Error
+	var caller access.Caller
 	e.store.View(func(s *fsm.State) {
 		if request.Do.Reads() {
 			result.Reply = s.Accounts.Answer(s.Tree, by.Identities, request, e.cfg.isSuper)
 			e.use.AddRates(result.Reply.Spaces)
 		} else {
-			refusal = accounts.Authorize(new(s.Accounts.Caller(by.Identities)), request)
+			caller = s.Accounts.Caller(by.Identities)
+			refusal = accounts.Authorize(&caller, request)
 		}
 	})
+	if refusal == nil && !caller.Admin && len(caller.Accounts) > 0 { // a read leaves the caller empty
+		refusal = e.admit(ctx, caller.Accounts[0], request)
+	}
 	switch {
 	case refusal != nil:
 		result.Reply = accounts.Failure(refusal)
@@ -77,6 +84,17 @@ func (e *accountEditor) handle(ctx context.Context, by sdk.Operator, request *ac
 		e.warnOfFileUser(request, &result.Reply)
 	}
 	return result
+}
+
+// admit waits for the turn of a user who is no administrator, and refuses what would take memory that the cluster lacks.
+func (e *accountEditor) admit(ctx context.Context, account string, request *access.Request) *access.Error {
+	if reason := e.shortage(); reason != "" && !request.Bound && (request.Do == access.AddToken || request.Do == access.AddRole) {
+		return &access.Error{Code: sdk.CodeSystemError, Message: reason} // a bound token lets the user log in and delete
+	}
+	if err := e.pace.wait(ctx, account); err != nil {
+		return &access.Error{Code: sdk.CodeOperationTimeout, Message: "the user makes too many changes at once: " + err.Error()}
+	}
+	return nil
 }
 
 // warnOfFileUser warns when an account no longer hides a user of the configuration with the same name.

@@ -369,3 +369,21 @@ func TestProvidersTokenIsListedAndCanBeRevoked(t *testing.T) {
 		c.agree()
 	})
 }
+
+func TestOwnerThatChangesRolesInALoopIsSlowedDown(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		n := openNode(t, Config{ID: "n1"})
+		withTeam(t, n)
+		ann, start := loggedInWith(t, n, "ann:first"), time.Now()
+		for i := range changeBurst + 2*changeRate {
+			if reply := ann.manage(access.Request{Do: access.ChangeRole, Name: "team.reader"}); reply.Error != "" {
+				t.Fatal(reply.Error)
+			} else if took := time.Since(start); i == changeBurst-1 && took > time.Second {
+				t.Errorf("the first changes take %v", took)
+			}
+		}
+		if took := time.Since(start); took < 2*time.Second {
+			t.Errorf("all changes take %v", took)
+		}
+	})
+}

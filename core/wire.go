@@ -74,7 +74,7 @@ func (n *Node) wireAccounts(ctx context.Context) {
 	cfg := &n.cfg
 	n.accounts = &accountEditor{
 		cfg: cfg, store: n.store, proposer: n.proposer, leadership: n.leadership, catchUp: func(wait bool) { n.log.CatchUp(wait) },
-		use: n.spaceUse, waiting: make(map[uint64]changeWaiter), request: uint64(time.Now().UnixNano()),
+		use: n.spaceUse, shortage: n.shortage.reason, waiting: make(map[uint64]changeWaiter), request: uint64(time.Now().UnixNano()),
 	}
 	n.logins = &logins{
 		cfg: cfg, store: n.store, connections: n.connections, revokedAt: make(map[sdk.Identity]uint64),

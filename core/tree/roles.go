@@ -134,11 +134,11 @@ func (w *write) spaceMayCount(path string) bool {
 	return space == "" || sdk.IsSuper(w.who.Identities) || own < maxCountedInSpace && all < sdk.MaxCountedSubtrees/2
 }
 
-// mayEndLease reports whether the writer's roles and token let it change every node of a lease.
+// mayEndLease reports whether the writer's roles and token let it delete every node of a lease.
 func (w *write) mayEndLease(id int64) bool {
 	return !slices.ContainsFunc(w.tree.holders.attached(&w.tree.nodes, id), func(path string) bool {
 		most, _ := w.tree.roles.Rights(w.who.Identities, path)
-		return most&(sdk.PermCreate|sdk.PermDelete) == 0
+		return most&sdk.PermDelete == 0
 	})
 }
 

@@ -173,6 +173,7 @@ const (
 	MaxAccountLinks  = 64       // identities of one account
 	MaxAccountTokens = 1000     // of one account
 	MaxSpaceRoles    = 100      // that belong to one space
+	MaxSpaceGrants   = 1000     // of those roles together
 	MaxGrants        = 256      // of one role or token
 	MaxGrantBytes    = 16 << 10 // of the paths of one role or token
 	MaxSpacePath     = 1024     // bytes

@@ -141,6 +141,7 @@ func TestLastAdministratorStays(t *testing.T) {
 	s.must(root, access.Request{Do: access.AddAccount, Name: "mute", Roles: []string{"admin"}}) // who cannot log in
 	for _, r := range []access.Request{
 		{Do: access.RemoveAccount}, {Do: access.ChangeAccount, RemoveRoles: []string{"admin"}}, {Do: access.ChangeAccount, NoPassword: true},
+		{Do: access.ChangeAccount, NoPassword: true, Identities: []sdk.Identity{{Scheme: "x509", ID: "CN=rooot"}}},
 	} {
 		r.Name = "root"
 		s.fails(root, r, "the last administrator")
@@ -179,6 +180,29 @@ func TestTokenCannotOutlastItself(t *testing.T) {
 	if count := s.table.Counts().Tokens; count != access.MaxAccountTokens || s.table.Valid(first) {
 		t.Errorf("%d tokens, and the oldest holds: %v", count, s.table.Valid(first))
 	}
+}
+
+func TestGrantOnTheRootIsNoRightOfOperators(t *testing.T) {
+	s := newStory(t)
+	forData := s.token(s.as("root"), access.Request{Limit: &access.Limit{Grants: []access.Grant{{Path: "/", Perms: access.Perms(sdk.PermAll)}}}})
+	for _, path := range []string{membersPath, rulesRoot, rulesRoot + "/rule", modulesRoot + "/module"} {
+		if most, _ := s.table.Rights(forData, path); most != sdk.PermRead {
+			t.Errorf("%s: the token has %v", path, access.Perms(most))
+		}
+	}
+}
+
+func TestGrantsOfASpaceAreLimited(t *testing.T) {
+	s := newStory(t)
+	var grants []access.Grant
+	for i := range access.MaxSpaceGrants / 4 {
+		grants = append(grants, grant(fmt.Sprint("/a/", i))...)
+	}
+	for i := range 3 {
+		s.must(s.as("ann"), access.Request{Do: access.AddRole, Name: fmt.Sprint("a.r", i), Grants: grants})
+	}
+	s.fails(s.as("ann"), access.Request{Do: access.AddRole, Name: "a.last", Grants: grants}, "grants together") // the owner role has one
+	s.must(s.as("ann"), access.Request{Do: access.ChangeRole, Name: "a.r0", Grants: grants})
 }
 
 func TestBadRequestsNameTheirCause(t *testing.T) {

@@ -30,8 +30,8 @@ func (e *edit) putAccount(r *access.Request) (err *access.Error) {
 			err = step(&a, r)
 		}
 	}
-	if err == nil && !a.isLastingAdmin() {
-		err = e.keepAnAdmin(old)
+	if err == nil && old != nil && (!a.isLastingAdmin() || len(a.Passwords) == 0 && len(without(a.Links, old.Links)) == len(a.Links)) {
+		err = e.keepAnAdmin(old) // a new link alone is not enough, because it may be mistyped
 	}
 	if err != nil {
 		return err

@@ -25,6 +25,15 @@ func (e *edit) putRole(r *access.Request) *access.Error {
 	if err = cmp.Or(err, checkRights(r.Rights), checkRights(r.RemoveRights), e.checkReach(r)); err != nil {
 		return err
 	}
+	if space := spaceOfRole(r.Name); space != "" {
+		count := len(grants) - len(old.Grants)
+		for _, name := range e.rolesOfSpace(space) {
+			count += len(e.roles[name].Grants)
+		}
+		if count > access.MaxSpaceGrants {
+			return invalid("the roles of a space can have %d grants together", access.MaxSpaceGrants)
+		}
+	}
 	role := &access.Role{Name: r.Name, Grants: grants, Rights: merged(old.Rights, r.Rights, r.RemoveRights)}
 	e.roles[role.Name], e.Reply.Roles = role, []access.Role{*role}
 	return nil

@@ -29,12 +29,16 @@ func (t *Table) rightsOnOwnNode(who []sdk.Identity, path string) (most, least sd
 	case path == membersPath:
 		if most |= sdk.PermRead; t.HasRight(who, access.RightMembers) { // clients read it to find the servers
 			return most, least | sdk.PermRead
+		} else if t.standing(who).limited {
+			return sdk.PermRead, least & sdk.PermRead
 		}
 	case (sdk.Below(path, rulesRoot) || sdk.Below(path, modulesRoot)) && t.HasRight(who, access.RightRules):
 		return sdk.PermAll, sdk.PermAll
 	case IsFolder(path):
 		if t.inTeam(who) { // the list has only what the client may read
 			return sdk.PermRead, sdk.PermRead
+		} else if t.standing(who).limited {
+			return most & sdk.PermRead, least & sdk.PermRead
 		}
 	case sdk.Below(path, rulesRoot), sdk.Below(path, modulesRoot):
 		return t.rightsOnRule(who, path, most, least)
@@ -110,6 +114,8 @@ func (t *Table) rightsOnRule(who []sdk.Identity, path string, most, least sdk.Pe
 		return 0, 0
 	case len(t.spaces.byName) > 0 && sdk.Below(path, rulesRoot) && slices.Contains(t.reserved, childOf(rulesRoot, path)):
 		return 0, 0
+	case t.standing(who).limited: // a grant on / is no right of operators
+		return most & sdk.PermRead, least & sdk.PermRead
 	}
 	return most, least
 }

@@ -78,8 +78,11 @@ func (t *Table) Permits(acl []sdk.ACL, who []sdk.Identity, path string, perm sdk
 // LeadsTo implements tree.Roles.
 func (t *Table) LeadsTo(who []sdk.Identity, path string) bool {
 	return slices.ContainsFunc(t.grantedPaths(who), func(granted string) bool {
+		if !sdk.Below(granted, path) {
+			return false
+		}
 		most, _ := t.Rights(who, granted)
-		return most != 0 && sdk.Below(granted, path)
+		return most != 0
 	})
 }
 
@@ -122,8 +125,14 @@ func (t *Table) AllRights(who []sdk.Identity) sdk.Rights {
 	slices.Sort(paths)
 	var all sdk.Rights
 	sum := fnv.New64a()
+	listed := map[string]sdk.Perm{}
 	for _, path := range slices.Compact(paths) {
-		if most, _ := t.rightsOnData(who, path); path == "/" || most != all.At(path) {
+		above, found := sdk.Perm(0), false
+		for at := path; at != "" && !found; at, _ = sdk.SplitPath(at) {
+			above, found = listed[at]
+		}
+		if most, _ := t.rightsOnData(who, path); !found || most != above {
+			listed[path] = most
 			all.Subtrees = append(all.Subtrees, sdk.SubtreePerm{Path: path, Perms: most})
 			sum.Write(binary.BigEndian.AppendUint32([]byte(path), uint32(most)))
 		}

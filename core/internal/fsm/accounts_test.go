@@ -66,3 +66,22 @@ func TestAuthStandsForTheVerifiedName(t *testing.T) {
 		}
 	}
 }
+
+func TestLimitedTokenIsNoSuperuserAsTheAuthorOfARule(t *testing.T) {
+	m, hash, rules := New(feed.Default()), access.HashToken("token"), []access.Right{access.RightRules}
+	apply(t, m, 1000, open, txn.Txn{Kind: txn.Raise, Level: 4},
+		accessRecord(access.Request{Do: access.AddRole, Name: "rules", Rights: rules}),
+		accessRecord(access.Request{Do: access.AddAccount, Name: "ann", Roles: []string{"rules"}}),
+		accessRecord(access.Request{Do: access.AddToken, Name: "ann", TokenHash: hash, Limit: &access.Limit{Rights: rules}}))
+	_, credential := m.Accounts.FindToken(hash)
+	for seq, path := range []string{sdk.GroveRoot, RulesRoot, RulesRoot + "/rule"} {
+		write := create(uint64(seq), path)
+		if write.Op.Mode, write.Rules = sdk.ModePersistent, m.Rules; seq > 0 {
+			write.Identities = accounts.Proves(credential)
+		}
+		apply(t, m, 2000, write)
+	}
+	if author := m.Author("rule"); !author.Known || sdk.IsSuper(author.Who) {
+		t.Errorf("the author is %+v", author)
+	}
+}

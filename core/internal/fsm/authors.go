@@ -58,7 +58,8 @@ func (m *Machine) recordAuthors(who []sdk.Identity, effects []tree.Effect) []tre
 }
 
 func (m *Machine) recordAuthor(rule string, who []sdk.Identity, effects []tree.Effect) []tree.Effect {
-	actor := tree.Actor{Identities: append(slices.Clip(who), sdk.Super)}
+	logins := slices.DeleteFunc(slices.Clone(who), func(id sdk.Identity) bool { return id.Scheme == sdk.SchemeCredential })
+	actor := tree.Actor{Identities: append(logins, sdk.Super)} // the limit of a token would hold for it too
 	write := func(op sdk.Op) (code sdk.Code) {
 		op.Version = sdk.AnyVersion
 		_, code, effects = m.Tree.Write(m.stamp(), actor, &op, effects)
