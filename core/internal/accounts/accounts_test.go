@@ -210,7 +210,7 @@ func TestBadRequestsNameTheirCause(t *testing.T) {
 	s.must(super, access.Request{Do: access.ChangeAccount, Name: "ben", Identities: []sdk.Identity{{Scheme: "sasl", ID: "dora"}}})
 	for text, r := range map[string]access.Request{
 		"exists already":              {Do: access.AddAccount, Name: "ann"},
-		"one of : / ,":                {Do: access.AddAccount, Name: "a:b"},
+		"a colon":                     {Do: access.AddAccount, Name: "a:b"},
 		"logs in to the account ben":  {Do: access.AddAccount, Name: "dora"},
 		"identity of another account": {Do: access.ChangeAccount, Name: "ann", Identities: []sdk.Identity{{Scheme: "sasl", ID: "root"}}},
 		"only x509:SUBJECT":           {Do: access.ChangeAccount, Name: "ann", Identities: []sdk.Identity{{Scheme: "ip", ID: "::1"}}},

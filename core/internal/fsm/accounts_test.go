@@ -41,6 +41,7 @@ func TestWriteBehindARevocationFails(t *testing.T) {
 		before, after, stranger := create(0, "/teams/one/before"), create(1, "/teams/one/after"), create(2, "/teams/one/stranger")
 		before.Identities = m.Accounts.Complete(accounts.Proves(credential), func(sdk.Identity) bool { return false })
 		after.Identities = before.Identities
+		before.Rules, after.Rules, stranger.Rules = m.Rules, m.Rules, m.Rules
 		for _, member := range []*Machine{m, restarted} {
 			apply(t, member, 2000, before, accessRecord(revocation), after, stranger)
 			if got := member.Tree.Children("/teams/one"); !slices.Equal(got, []string{"before"}) {
