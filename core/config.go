@@ -85,6 +85,10 @@ type Config struct {
 	// Logins gets every login that the node checks itself. Nil: failures are neither logged nor slowed down.
 	Logins sdk.LoginGuard
 
+	// FirstAdmin gets an account with the role admin before this node opens a session, unless the cluster has ever had an
+	// account. Below feature level 4 the node waits. Nil: there is none.
+	FirstAdmin *FirstAdmin
+
 	// CloseRoot makes "/", /grove and /zookeeper read-only for all but superusers before this node opens a session, unless the
 	// ACL of "/" was ever set.
 	CloseRoot bool

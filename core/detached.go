@@ -106,3 +106,21 @@ func SkipHead(r io.Reader) (zxid int64, at time.Time, err error) {
 	}
 	return s.Zxid, time.UnixMilli(s.Time), nil
 }
+
+// SnapshotCounts says what a snapshot holds.
+type SnapshotCounts struct {
+	Zxid     int64
+	Time     time.Time
+	Nodes    int64
+	Sessions int
+	Accounts AccountCounts
+}
+
+// CountSnapshot reads a snapshot up to its change log, and counts what it has.
+func CountSnapshot(r io.Reader) (SnapshotCounts, error) {
+	s, err := fsm.ReadUpToFeed(r)
+	if err != nil {
+		return SnapshotCounts{}, err
+	}
+	return SnapshotCounts{s.Zxid, time.UnixMilli(s.Time), s.Tree.Len(), s.Sessions.Len(), s.Accounts.Counts()}, nil
+}

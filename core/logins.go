@@ -20,8 +20,14 @@ type ProviderUser = login.ProviderUser
 
 // LogIn implements sdk.Authenticator.
 func (n *Node) LogIn(ctx context.Context, c sdk.Credentials) ([]sdk.Identity, error) {
+	if err := n.opener.firstAdmin.ensureFor(ctx, c.User); err != nil {
+		return nil, err
+	}
 	return n.logins.checker.LogIn(ctx, c)
 }
+
+// Identities returns the identities of a client with all that follows from them now, such as that of a superuser.
+func (n *Node) Identities(who []sdk.Identity) []sdk.Identity { return n.logins.complete(who) }
 
 // AwaitRights implements sdk.Authenticator.
 func (n *Node) AwaitRights(ctx context.Context, who []sdk.Identity, known uint64) (rights sdk.Rights, err error) {

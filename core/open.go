@@ -32,7 +32,8 @@ type opener struct {
 	stopwatch   *session.Stopwatch // nil: requests are not timed. The state guards what it says of entries
 	stopped     <-chan struct{}    // closed when the server stops
 
-	root       *rootCloser // nil without Config.CloseRoot
+	firstAdmin *firstAdminAdder // nil without Config.FirstAdmin
+	root       *rootCloser      // nil without Config.CloseRoot
 	plugins    *frontends.Names
 	pending    *pendingOpens
 	turns      chan struct{} // has a token for each session that is being opened, see crowd.go
@@ -88,6 +89,9 @@ func (o *opener) tryOpen(ctx context.Context, login sdk.Login) (sdk.Session, err
 			o.noteAhead(&login)
 			return nil, sdk.ErrAhead
 		}
+	}
+	if err := o.firstAdmin.ensure(ctx); err != nil {
+		return nil, err
 	}
 	if err := o.root.ensureClosed(ctx); err != nil {
 		return nil, err

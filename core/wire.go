@@ -57,6 +57,11 @@ func wire(ctx context.Context, cfg Config) *Node {
 		stopwatch: newStopwatch(cfg.SlowWrite, n.log, n.leadership, n.logger), pending: newPendingOpens(), plugins: plugins,
 		gate: n.gate,
 	}
+	if cfg.FirstAdmin != nil {
+		n.opener.firstAdmin = &firstAdminAdder{
+			admin: cfg.FirstAdmin, store: n.store, log: n.log, control: n.control, logger: n.logger, turn: make(chan struct{}, 1),
+		}
+	}
 	if cfg.CloseRoot {
 		n.opener.root = &rootCloser{store: n.store, logger: n.logger, open: n.opener.openAsSuperuser, turn: make(chan struct{}, 1)}
 	}

@@ -53,6 +53,12 @@ type Config struct {
 	// too.
 	Top func(ctx context.Context, during time.Duration, paths bool) any
 
+	// Account logs in to an account, and returns all identities that follow; the errors are those of sdk.LogIn. Super and
+	// Logins get only the names without an account. Nil: there are no accounts.
+	Account func(ctx context.Context, c sdk.Credentials) ([]sdk.Identity, error)
+	// AccountDenials is ClusterDenials for the identities that Account has returned. Account needs it.
+	AccountDenials func(ctx context.Context, who []sdk.Identity) sdk.ClusterDenials
+
 	Super  func(user, password string) bool // the login may see /feed and the paths of /top; nil: no login may
 	Logins sdk.LoginGuard                   // logs, counts and slows down failed logins; nil: nothing does
 

@@ -17,9 +17,8 @@ const feedBatch = 64
 // node holds or held, whoever may read that, and so is for the super identity alone.
 func (s *Server) feed(host sdk.Host) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		if user, password, _ := r.BasicAuth(); !s.cfg.Super(user, password) {
-			w.Header().Set("WWW-Authenticate", `Basic realm="grove"`)
-			http.Error(w, "log in as a user of auth.super, with basic authentication", http.StatusUnauthorized)
+		if _, super := s.superuser(r); !super {
+			askForLogin(w, "log in as an administrator, or as a user of auth.super, with basic authentication")
 			return
 		}
 		from, err := strconv.ParseInt(r.URL.Query().Get("from"), 10, 64)

@@ -79,7 +79,7 @@ func TestFeed(t *testing.T) {
 			{"?from=7", "root", http.StatusOK, ""},
 			{"?from=1", "root", http.StatusGone, "changes are no longer kept: the feed begins after zxid 0x2"},
 			{"", "root", http.StatusBadRequest, "from: must be a zxid"},
-			{"?from=2", "joe", http.StatusUnauthorized, "log in as a user of auth.super, with basic authentication"},
+			{"?from=2", "joe", http.StatusUnauthorized, "log in as an administrator, or as a user of auth.super, with basic authentication"},
 		} {
 			if code, body := request(test.query, test.user); code != test.code || strings.TrimSpace(body) != test.body {
 				t.Errorf("%s as %s: %d %s\nwant %d %s", test.query, test.user, code, body, test.code, test.body)

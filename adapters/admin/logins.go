@@ -1,26 +1,95 @@
 package admin
 
 import (
+	"context"
 	"crypto/tls"
 	"errors"
 	"net"
 	"net/http"
+	"strings"
 
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
 )
 
 var errNotSuper = errors.New("the user is not in auth.super, or the password is wrong")
 
-// guardLogins passes the password of each request that has one through Config.Logins, before pages answers it.
+// guardLogins passes the login of each request that has one through Config.Account or Config.Logins,
+// before pages answers it.
 func (s *Server) guardLogins(pages http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if err := s.admit(r); err != nil {
+		login := s.logIn(r)
+		err := login.err
+		if errors.Is(err, sdk.ErrNoAccount) {
+			err = s.admit(r)
+		} else {
+			r = r.WithContext(context.WithValue(r.Context(), accountKey{}, login))
+		}
+		if errors.Is(err, sdk.ErrTooManyLogins) || err != nil && r.Context().Err() != nil {
 			w.Header().Set("Retry-After", "1")
 			http.Error(w, err.Error(), http.StatusTooManyRequests)
 			return
 		}
 		pages.ServeHTTP(w, r)
 	})
+}
+
+// accountLogin is the outcome of a login to an account. The context of its request has it under accountKey.
+type accountLogin struct {
+	who []sdk.Identity
+	err error
+}
+
+type accountKey struct{}
+
+// logIn checks the password or the token of a request. The error is sdk.ErrNoAccount if the request names no account.
+func (s *Server) logIn(r *http.Request) (login accountLogin) {
+	user, secret, _ := r.BasicAuth()
+	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
+	bearer := strings.EqualFold(scheme, "Bearer")
+	if bearer {
+		secret = strings.TrimSpace(token)
+	}
+	// Scrapers send a bearer token of their own to every target, which is no failed login.
+	if s.cfg.Account == nil || user == "" && !access.IsToken(secret) && !(bearer && usesLogin(r)) {
+		return accountLogin{err: sdk.ErrNoAccount}
+	}
+	address, _, _ := net.SplitHostPort(r.RemoteAddr) // "" if it is not known
+	login.who, login.err = s.cfg.Account(r.Context(), sdk.Credentials{
+		User: user, Secret: secret, Frontend: s.Name(), Address: address, AccountsOnly: true,
+	})
+	return login
+}
+
+func usesLogin(r *http.Request) bool {
+	return r.URL.Path == "/feed" || r.URL.Path == "/top" || r.URL.Path == "/validators/denials/cluster"
+}
+
+// superuser reports whether a request has a login, and whether that is one of a superuser.
+func (s *Server) superuser(r *http.Request) (given, super bool) {
+	if login, ok := r.Context().Value(accountKey{}).(accountLogin); ok {
+		return true, sdk.IsSuper(login.who)
+	}
+	user, password, given := r.BasicAuth()
+	return given, s.cfg.Super(user, password)
+}
+
+// clusterDenials shows the denials of all members, with the reasons that the login may see.
+func (s *Server) clusterDenials(w http.ResponseWriter, r *http.Request) {
+	switch login, ok := r.Context().Value(accountKey{}).(accountLogin); {
+	case !ok:
+		user, password, _ := r.BasicAuth()
+		s.show(w, s.cfg.ClusterDenials(r.Context(), user, password))
+	case login.err != nil:
+		askForLogin(w, login.err.Error())
+	default:
+		s.show(w, s.cfg.AccountDenials(r.Context(), login.who))
+	}
+}
+
+func askForLogin(w http.ResponseWriter, why string) {
+	w.Header().Set("WWW-Authenticate", `Basic realm="grove"`)
+	http.Error(w, why, http.StatusUnauthorized)
 }
 
 func (s *Server) admit(r *http.Request) error {

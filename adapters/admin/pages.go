@@ -31,10 +31,7 @@ func (s *Server) pages(host sdk.Host) http.Handler {
 		s.show(w, append([]sdk.Denial{}, s.cfg.Denials()...)) // none is [], not null
 	})
 	if s.cfg.ClusterDenials != nil {
-		mux.HandleFunc("GET /validators/denials/cluster", func(w http.ResponseWriter, r *http.Request) {
-			user, password, _ := r.BasicAuth()
-			s.show(w, s.cfg.ClusterDenials(r.Context(), user, password))
-		})
+		mux.HandleFunc("GET /validators/denials/cluster", s.clusterDenials)
 	}
 	mux.HandleFunc("GET /feed", s.feed(host))
 	mux.HandleFunc("GET /top", s.top)

@@ -19,16 +19,14 @@ func (s *Server) top(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	}
-	user, password, given := r.BasicAuth()
-	super := given && s.cfg.Super(user, password)
+	given, super := s.superuser(r)
 	if given && !super {
-		w.Header().Set("WWW-Authenticate", `Basic realm="grove"`)
-		http.Error(w, "only a user of auth.super can see the paths", http.StatusUnauthorized)
+		askForLogin(w, "only an administrator or a user of auth.super can see the paths")
 		return
 	}
 	if s.cfg.Top == nil {
 		http.NotFound(w, r)
 		return
 	}
-	s.show(w, s.cfg.Top(r.Context(), time.Duration(seconds*float64(time.Second)), super))
+	s.show(w, s.cfg.Top(r.Context(), time.Duration(seconds*float64(time.Second)), given))
 }

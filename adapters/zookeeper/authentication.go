@@ -30,6 +30,7 @@ type authentication struct {
 	lenient bool // a login by SASL that failed is as none
 	begin   func(token []byte) exchange
 	login   exchange // nil before the first token
+	user    string   // the last name of the scheme sasl that the client has proved, for the log
 }
 
 // exchange is a login by one mechanism of SASL. The user is "" until the client has proved who it is.
@@ -40,18 +41,18 @@ type exchange interface {
 func newAuthentication(cfg *Config, known *atomic.Pointer[accounts], address string) authentication {
 	return authentication{
 		require: cfg.Require, proved: len(cfg.Require) == 0, lenient: cfg.AllowFailedSASL && len(cfg.Require) == 0,
-		begin: func(token []byte) exchange { return mechanism(known.Load(), address, token) },
+		begin: func(token []byte) exchange { return mechanism(known.Load(), cfg.Accounts, address, token) },
 	}
 }
 
 var errNoKerberos = fmt.Errorf("%w: the client wants to log in by Kerberos, and this server has no keytab", sasl.ErrFailed)
 
 // mechanism is the one that the client has chosen: only with Kerberos it speaks first.
-func mechanism(known *accounts, address string, token []byte) exchange {
+func mechanism(known *accounts, ofCluster sasl.Accounts, address string, token []byte) exchange {
 	const ticket = 0x60 // how a token of GSSAPI begins
 	switch {
 	case len(token) == 0 || token[0] != ticket:
-		return known.users.Begin()
+		return known.users.BeginWith(ofCluster)
 	case known.keys == nil:
 		return refusal{errNoKerberos}
 	}
@@ -66,6 +67,16 @@ func (r refusal) Step([]byte) ([]byte, string, error) { return nil, "", r.why }
 // prove takes note that the connection has an identity of a scheme.
 func (a *authentication) prove(scheme string) {
 	a.proved = a.proved || slices.Contains(a.require, scheme)
+}
+
+// accept takes note of the identities that an OpAuth has proved.
+func (a *authentication) accept(who []sdk.Identity) {
+	for _, id := range who {
+		if id.Scheme == schemeSASL {
+			a.prove(schemeSASL)
+			a.user = id.ID
+		}
+	}
 }
 
 // lets reports whether a request of this kind is served now. Logging in always is.
@@ -85,7 +96,11 @@ func (a *authentication) step(op *sdk.Op) error {
 		*op = sdk.Op{Kind: sdk.OpSASL, Data: answer}
 	case err == nil:
 		*op = sdk.Op{Kind: sdk.OpSASL, Data: answer, Who: sdk.Identity{Scheme: schemeSASL, ID: user}}
+		if password, ok := a.login.(*sasl.Exchange); ok && password.Credential() != "" {
+			op.Who = sdk.Identity{Scheme: sdk.SchemeCredential, ID: password.Credential()} // the session adds the name
+		}
 		a.prove(schemeSASL)
+		a.user = user
 	case a.lenient:
 		*op = sdk.Op{Kind: sdk.OpSASL}
 	case slices.Contains(a.require, schemeSASL):

@@ -41,6 +41,7 @@ type Config struct {
 	MaxPerAddress    int           // from one address; 0 for no limit
 
 	Users           []sasl.User      // who may log in by SASL DIGEST-MD5
+	Accounts        sasl.Accounts    // those of the host, which may do so too; nil: none
 	Kerberos        *kerberos.Server // for clients that log in by SASL GSSAPI; nil refuses them
 	AllowFailedSASL bool             // a client whose login by SASL failed goes on without; not while Require asks for anything
 	Require         []string         // of Schemes, one of which a connection must prove before it asks for anything; none: nothing

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper/internal/stats"
+	"github.com/grove-coordination/grove/adapters/zookeeper/sasl"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/wire"
 )
@@ -37,6 +38,8 @@ type conn struct {
 	givenUp atomic.Pointer[error] // see giveUp
 	ended   atomic.Bool           // the reader has read the end of the connection
 
+	unconfirmed *sasl.Exchange // a login that is on its way to the session; see confirmSASL
+
 	confirmer sdk.Confirmer // the session, or nil
 	leave     func()        // the connection does not count any more; called once or more
 }
@@ -52,7 +55,7 @@ func newConn(s *Server, socket net.Conn) *conn {
 		auth:    newAuthentication(&s.cfg, &s.accounts, from),
 		out: outlet{
 			socket: socket, atOnce: withoutWaiting(socket), timeout: s.cfg.WriteTimeout, metrics: &s.cfg.Metrics, stats: counters,
-			logins: make(chan sdk.Code, 1), gone: make(chan struct{}),
+			logins: make(chan loginOutcome, 1), gone: make(chan struct{}),
 		},
 		stats: counters,
 	}

@@ -51,3 +51,19 @@ func (c *conn) admitSASL(ctx context.Context, failure error) bool {
 	}
 	return true
 }
+
+// loginOutcome is the session's answer to an OpAuth or an OpSASL.
+type loginOutcome struct {
+	code sdk.Code
+	who  []sdk.Identity // that an OpAuth has proved
+}
+
+// confirmSASL checks a password again when the session has its identity. A reload, or a new account with the user's name,
+// ends only the sessions that have the identity by then.
+func (c *conn) confirmSASL() error {
+	login := c.unconfirmed
+	if c.unconfirmed = nil; login != nil && !c.server.accounts.Load().users.Accepts(login) {
+		return sdk.ErrRevoked
+	}
+	return nil
+}

@@ -45,8 +45,8 @@ type outlet struct {
 	writer    func()      // the goroutine that startWriter starts
 	hasWriter atomic.Bool // it was started
 
-	logins chan sdk.Code // of capacity one: outcomes of logins, for the reader that waits for each
-	gone   chan struct{} // closed when the writer has ended
+	logins chan loginOutcome // of capacity one: outcomes of logins, for the reader that waits for each
+	gone   chan struct{}     // closed when the writer has ended
 
 	mu    sync.Mutex // makes polling and writing one step; guards what is below
 	ended error      // why nothing more is written
@@ -171,7 +171,7 @@ func (o *outlet) write(b *batch, n int, flush func(*batch) error) error {
 		case m.Kind == sdk.OpPing:
 			o.pinged.Store(m.Zxid)
 		case m.Kind == sdk.OpAuth, m.Kind == sdk.OpSASL:
-			o.reportLogin(m.Code)
+			o.reportLogin(loginOutcome{m.Code, m.Result.Who})
 		}
 		if !last && size <= fullBatch && len(b.out) < fullBatch {
 			continue
@@ -223,9 +223,9 @@ func encodedSize(messages []sdk.Message) (bytes int) {
 }
 
 // reportLogin tells the reader the outcome of a login. The reader waits for one login at a time.
-func (o *outlet) reportLogin(code sdk.Code) {
+func (o *outlet) reportLogin(outcome loginOutcome) {
 	select {
-	case o.logins <- code:
+	case o.logins <- outcome:
 	default:
 	}
 }

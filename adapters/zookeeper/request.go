@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/grove-coordination/grove/adapters/zookeeper/internal/cookie"
+	"github.com/grove-coordination/grove/adapters/zookeeper/sasl"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/wire"
 )
@@ -147,12 +148,15 @@ func (c *conn) logIn(ctx context.Context, op *sdk.Op) (next sequel, flags uint64
 	if op.Kind == sdk.OpError {
 		return hangUp, cookie.SASL
 	}
+	if op.Who != (sdk.Identity{}) {
+		c.unconfirmed, _ = c.auth.login.(*sasl.Exchange)
+	}
 	return awaitReply, 0
 }
 
-// knownScheme is a scheme that outlives the request, or "".
+// knownScheme returns the scheme that an accepted OpAuth proves at least, or "". Any password counts for digest.
 func knownScheme(scheme string) string {
-	if scheme == schemeDigest {
+	if scheme == schemeDigest || scheme == sdk.SchemeAccount {
 		return schemeDigest
 	}
 	return ""
@@ -162,12 +166,13 @@ func knownScheme(scheme string) string {
 // client.
 func (c *conn) awaitLogin(ctx context.Context) error {
 	select {
-	case code := <-c.out.logins:
-		if code != sdk.OK {
+	case outcome := <-c.out.logins:
+		if outcome.code != sdk.OK {
 			return c.ignore()
 		}
 		c.auth.prove(c.scheme)
-		return nil
+		c.auth.accept(outcome.who)
+		return c.confirmSASL()
 	case <-c.out.gone:
 		return sdk.ErrSessionClosed
 	case <-ctx.Done(): // the writer takes no more replies

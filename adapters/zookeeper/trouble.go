@@ -17,6 +17,9 @@ func (s *Server) tell(ctx context.Context, c *conn, what string, why error) {
 	switch {
 	case errors.Is(why, errTooMany):
 		count, blame = &s.stats.Refused, s.cfg.Metrics.Refused
+	case errors.Is(why, sdk.ErrRevoked):
+		s.log.InfoContext(ctx, "connection closed, because its login was revoked or has changed", "remote", c.socket.RemoteAddr(), "user", c.auth.user)
+		return
 	case errors.Is(why, errSlow), errors.Is(why, sdk.ErrOverwhelmed), errors.Is(why, errWatchesLate):
 		count, blame = &s.stats.Slow, s.cfg.Metrics.Slow
 	case isFrameError(why), errors.Is(why, wire.ErrMalformed), errors.Is(why, errClientTLS), errors.Is(why, errClientPlain):

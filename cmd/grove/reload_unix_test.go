@@ -116,8 +116,12 @@ func TestHangupReloadsPasswords(t *testing.T) {
 	s.expectPassword("first", false)
 	s.await(0, "level=DEBUG")
 
-	_, err = session.Create(s.ctx, "/bob", nil, sdk.ModePersistent, []sdk.ACL{{Perms: sdk.PermRead, Identity: sdk.Identity{Scheme: "auth"}}})
-	s.must(err) // a new connection could not have logged in
+	s.await(0, `its login was revoked.* user=bob`)
+	renewed, err := s.dial("sasl", "bob:second")
+	s.must(err)
+	defer renewed.Close()
+	_, err = renewed.Create(s.ctx, "/bob", nil, sdk.ModePersistent, []sdk.ACL{{Perms: sdk.PermRead, Identity: sdk.Identity{Scheme: "auth"}}})
+	s.must(err)
 	s.until("the audit log", func() bool {
 		text, _ := os.ReadFile(s.path("audit.log"))
 		return strings.Contains(string(text), "/bob")

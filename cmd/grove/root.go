@@ -39,7 +39,7 @@ func newRoot(env *cli.Env) *cobra.Command {
 	}
 	addGroup(root, "servers", "Servers and clusters:", append(cluster.Commands(env), serveCommand(env.Out), setup.Command(env.Out), keys.Command(env))...)
 	addGroup(root, "nodes", "Nodes and their history:", append(nodes.Commands(env), quota.Command(env))...)
-	addGroup(root, "accounts", "Accounts and spaces:", accounts.Commands(env)...)
+	addGroup(root, "accounts", "Accounts and spaces:", accounts.Commands(env, setup.RecoverCommand(env))...)
 	addGroup(root, "recipes", "Locks, elections and service discovery:", recipes.Commands(env)...)
 	addGroup(root, "extensions", "Validators and NATS:", append(validator.Commands(env), nats.Commands(env)...)...)
 	addGroup(root, "data", "Backups and migration:", append(data.Commands(env, version().Version), etcd.Commands(env)...)...)

@@ -100,3 +100,18 @@ func appendString(dst []byte, s string) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(s)))
 	return append(dst, s...)
 }
+
+// EachACLEntry visits the entries of the distinct ACLs in a tree, at most limit of them.
+func EachACLEntry(t *Tree, limit int, visit func(sdk.ACL)) {
+	for _, list := range t.nodes.acls.lists[:min(len(t.nodes.acls.lists), limit)] {
+		if list == nil {
+			continue
+		}
+		for _, entry := range list.entries {
+			if limit--; limit < 0 {
+				return
+			}
+			visit(entry)
+		}
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"crypto/subtle"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -33,13 +34,20 @@ func newServer(service, host string, users []User) *Server {
 }
 
 // Begin starts the exchange of one connection.
-func (s *Server) Begin() *Exchange { return &Exchange{server: s, step: (*Exchange).challenge} }
+func (s *Server) Begin() *Exchange { return s.BeginWith(nil) }
+
+// BeginWith starts an exchange that also knows accounts, which may be nil. An account hides a user with the same name.
+func (s *Server) BeginWith(accounts Accounts) *Exchange {
+	return &Exchange{server: s, lookUp: accounts, step: (*Exchange).challenge}
+}
 
 // Exchange is one login. It serves once, whatever comes of it.
 type Exchange struct {
 	server  *Server
 	nonce   string
 	claimed string
+	matched Secret // with which the client has logged in
+	lookUp  Accounts
 	step    func(*Exchange, []byte) ([]byte, string, error)
 }
 
@@ -81,18 +89,25 @@ func (e *Exchange) verify(token []byte) ([]byte, string, error) {
 		user = widen(user)
 	}
 	e.claimed = user
-	of, known := e.server.secrets[user]
-	if !known {
-		of = e.server.nobody
+	p := proof{nonce: e.nonce, cnonce: said["cnonce"], count: said["nc"], uri: said["digest-uri"], authzid: said["authzid"]}
+	fits := func(of secret) bool {
+		p.secret = of
+		return subtle.ConstantTimeCompare([]byte(p.of("AUTHENTICATE")), []byte(said["response"])) == 1
 	}
-	p := proof{secret: of, nonce: e.nonce, cnonce: said["cnonce"], count: said["nc"], uri: said["digest-uri"], authzid: said["authzid"]}
-	right := subtle.ConstantTimeCompare([]byte(p.of("AUTHENTICATE")), []byte(said["response"])) == 1
+	secrets, isAccount := e.server.secretsOf(user, e.lookUp)
+	if len(secrets) == 0 {
+		fits(e.server.nobody)
+	}
+	right := slices.IndexFunc(secrets, func(s Secret) bool { return fits(s.Hash) })
 	switch {
-	case !right || !known:
+	case isAccount && len(secrets) == 0:
+		return nil, "", fmt.Errorf("the account %q has no password for SASL: 'grove user password --with-sasl' sets one", user)
+	case right < 0:
 		return nil, "", fmt.Errorf("the user %q is unknown, or the password is wrong", user)
 	case p.authzid != "" && p.authzid != said["username"]:
 		return nil, "", fmt.Errorf("the user %q may not act as %q", user, p.authzid)
 	}
+	e.matched = secrets[right]
 	return []byte("rspauth=" + p.of("")), user, nil
 }
 

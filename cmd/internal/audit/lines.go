@@ -13,25 +13,26 @@ import (
 
 // line is one line of the log.
 type line struct {
-	Time      string `json:"time"`
-	Zxid      string `json:"zxid,omitempty"`
-	Session   string `json:"session"`
-	User      string `json:"user,omitempty"` // what the server has verified
-	IP        string `json:"ip,omitempty"`
-	Claimed   string `json:"claimed,omitempty"`  // what only the client or its plugin says
-	Frontend  string `json:"frontend,omitempty"` // the plugin through which the client came
-	Operation string `json:"operation"`
-	Request   string `json:"request,omitempty"` // what exactly an operator asked for
-	Path      string `json:"znode,omitempty"`
-	Type      string `json:"znode_type,omitempty"`
-	ACL       string `json:"acl,omitempty"`
-	Multi     bool   `json:"multi,omitempty"` // a part of a multi
-	Cause     string `json:"cause,omitempty"` // why the server itself has changed the node
-	Result    string `json:"result"`          // success or failure
-	Error     string `json:"error,omitempty"`
-	Lease     int64  `json:"lease,omitempty"`
-	Validator string `json:"validator,omitempty"` // the rule that refused the write
-	Reason    string `json:"reason,omitempty"`    // why this server refused the write
+	Time       string `json:"time"`
+	Zxid       string `json:"zxid,omitempty"`
+	Session    string `json:"session"`
+	User       string `json:"user,omitempty"`       // what the server has verified
+	Credential string `json:"credential,omitempty"` // with which the client has logged in to an account
+	IP         string `json:"ip,omitempty"`
+	Claimed    string `json:"claimed,omitempty"`  // what only the client or its plugin says
+	Frontend   string `json:"frontend,omitempty"` // the plugin through which the client came
+	Operation  string `json:"operation"`
+	Request    string `json:"request,omitempty"` // what exactly an operator asked for
+	Path       string `json:"znode,omitempty"`
+	Type       string `json:"znode_type,omitempty"`
+	ACL        string `json:"acl,omitempty"`
+	Multi      bool   `json:"multi,omitempty"` // a part of a multi
+	Cause      string `json:"cause,omitempty"` // why the server itself has changed the node
+	Result     string `json:"result"`          // success or failure
+	Error      string `json:"error,omitempty"`
+	Lease      int64  `json:"lease,omitempty"`
+	Validator  string `json:"validator,omitempty"` // the rule that refused the write
+	Reason     string `json:"reason,omitempty"`    // why this server refused the write
 }
 
 var types = map[sdk.CreateMode]string{
@@ -48,6 +49,7 @@ func writeLines(e entry, n namer, emit func(*line)) {
 		common.Zxid = fmt.Sprintf("%#x", uint64(e.Reply.Zxid))
 	}
 	common.User, common.IP, common.Claimed = n.client(e.Audited)
+	common.Credential = credentials(e.Who)
 	if e.Operation != "" {
 		emit(common.ofOperator(e.Audited))
 		return

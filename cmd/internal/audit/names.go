@@ -50,7 +50,7 @@ func (n namer) client(a *core.Audited) (users, address, claims string) {
 	var verified, claimed []string
 	for _, id := range a.Who {
 		switch {
-		case id == sdk.Anyone:
+		case id == sdk.Anyone, id.Scheme == sdk.SchemeCredential:
 		case slices.Contains(a.Claimed, id):
 			if len(claimed) < maxClaims {
 				claimed = append(claimed, n.claim(id))
@@ -64,6 +64,17 @@ func (n namer) client(a *core.Audited) (users, address, claims string) {
 		}
 	}
 	return strings.Join(verified, ","), address, strings.Join(claimed, ",")
+}
+
+// credentials returns the public names of the passwords, tokens and links with which a client has logged in to accounts.
+func credentials(who []sdk.Identity) string {
+	var names []string
+	for _, id := range who {
+		if id.Scheme == sdk.SchemeCredential {
+			names = append(names, escapeCommas(id.ID))
+		}
+	}
+	return strings.Join(names, ",")
 }
 
 // claim returns an unverified name. A digest login gets a tag, which is equal for equal passwords. The tag depends on

@@ -2,6 +2,7 @@ package config
 
 import (
 	"encoding/base64"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -9,8 +10,11 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/zookeeper/sasl"
 	"github.com/grove-coordination/grove/cmd/internal/config/parse"
+	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
 	"github.com/grove-coordination/grove/sdk/digest"
+	"github.com/grove-coordination/grove/sdk/textfile"
 )
 
 // Superusers returns the identities that may do everything: those of auth.super, and the SASL user "super" if it is among
@@ -81,4 +85,20 @@ func hasHash(id string, algorithm digest.Algorithm) bool {
 func (c *Config) LoginRequired() bool {
 	open := c.Listen.ZooKeeper != "" || c.Listen.ZooKeeperTLS != "" && c.TLS.ClientAuth != "need"
 	return len(c.ZooKeeper.Require) > 0 || !open
+}
+
+// ReadFirstAdmin reads the file of auth.first_admin. Without that key it returns nil.
+func (c *Config) ReadFirstAdmin() (*core.FirstAdmin, error) {
+	if c.FirstAdmin == "" {
+		return nil, nil
+	}
+	text, err := textfile.Read(c.FirstAdmin)
+	if err != nil {
+		return nil, fmt.Errorf("auth.first_admin: %w", err)
+	}
+	admin := new(core.FirstAdmin)
+	if json.Unmarshal([]byte(text), admin) != nil || !admin.Valid() || access.CheckName(admin.Name) != nil {
+		return nil, fmt.Errorf("auth.first_admin: %s does not have a name and a hash, as 'grove init' writes them", c.FirstAdmin)
+	}
+	return admin, nil
 }

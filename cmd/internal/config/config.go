@@ -35,7 +35,8 @@ type Config struct {
 
 	Providers []Provider // of OpenID Connect
 
-	CloseRoot bool // only superusers may change a root whose ACL was never set
+	FirstAdmin string // the file of auth.first_admin; see ReadFirstAdmin
+	CloseRoot  bool   // only superusers may change a root whose ACL was never set
 
 	Session  SessionLimits
 	Snapshot Snapshot

@@ -138,7 +138,7 @@ func TestEveryKindOfValue(t *testing.T) {
 		Sweep: 2 * time.Minute,
 		Log:   Log{Level: "debug", Format: "json", Audit: "audit.log", Slow: 2 * time.Second},
 	}
-	want.CloseRoot, want.TLS.Admin = true, "need"
+	want.CloseRoot, want.TLS.Admin, want.FirstAdmin = true, "need", "first.json"
 	frontend := "{name: lines, command: ./lines, args: [-v, 2], config: {listen: ':7000', deep: {n: 1}}, " +
 		"grant: [read, write], sha256: " + want.Frontends[0].SHA256 + "}"
 	values := map[string]string{
@@ -148,6 +148,7 @@ func TestEveryKindOfValue(t *testing.T) {
 		"auth.super":          "[digest:super:wtZw1Um4mq1rRKbXqxHs8ueodBP35/JhtBP/nwJ62WY=, 'x509:CN=root,O=ours']",
 		"auth.digest":         "sha-256",
 		"auth.close_root":     "true",
+		"auth.first_admin":    "first.json",
 		"tls.admin":           "need",
 		"zookeeper.max_frame": "4MiB", "zookeeper.cut_oversized": "true", "zookeeper.handshake_timeout": "1s",
 		"zookeeper.write_timeout": "2s", "zookeeper.require": "sasl, x509",

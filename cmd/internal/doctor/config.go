@@ -62,6 +62,9 @@ func checkIneffective(found *Findings, c *config.Config) {
 	if _, err := c.KerberosKeys(); err != nil {
 		found.fail("settings", "correct the key, or export the keytab again", "%w", err)
 	}
+	if _, err := c.ReadFirstAdmin(); err != nil {
+		found.fail("settings", "copy the file again", "%w", err)
+	}
 	users, err := c.SASL.AllUsers()
 	switch {
 	case err != nil:

@@ -60,6 +60,7 @@ func checkProbes(found *Findings, probes []Probe) {
 	checkBackup(found, probes)
 	checkEncryption(found, probes)
 	confirmAccess(found, probes)
+	checkAccounts(found, probes)
 }
 
 // checkShortages reports a lack of disk space or memory. It is a problem once the cluster refuses writes, or the member

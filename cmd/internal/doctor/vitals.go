@@ -23,6 +23,8 @@ type Vitals struct {
 	Integrity     *Integrity `json:"integrity,omitempty"`      // nil for release 0.3.0 and before
 	DamagedModule bool       `json:"damaged_module,omitempty"` // a compiled validator was damaged in the last hour
 
+	Accounts Accounts `json:"accounts,omitzero"`
+
 	Certificates []Certificate `json:"certificates,omitempty"`
 	Exposed      []string      `json:"exposed,omitempty"`      // the keys of the ports that accept strangers from other machines
 	EtcdExposed  bool          `json:"etcd_exposed,omitempty"` // etcd.listen does, which ACLs cannot make up for
@@ -79,8 +81,8 @@ func (p Probe) Starting() bool {
 // withheld replaces a text that Redacted removes.
 const withheld = "only a superuser sees the reason"
 
-// Redacted returns a copy for a caller that is no superuser. It lacks the names of validators and certificates, and the
-// texts of validators and frontends, which can quote paths, data and passwords.
+// Redacted returns a copy for a caller that is no superuser. It lacks the names of validators, users and certificates, and
+// the texts of validators and frontends, which can quote paths, data and passwords.
 func (p Probe) Redacted() Probe {
 	hide := func(text string) string {
 		if text == "" {
@@ -89,6 +91,7 @@ func (p Probe) Redacted() Probe {
 		return withheld
 	}
 	p.Rules, p.Frontends, p.Certificates = slices.Clone(p.Rules), slices.Clone(p.Frontends), slices.Clone(p.Certificates)
+	p.Accounts.Hidden.First, p.Accounts.Hashed.First = nil, nil
 	for i, r := range p.Rules {
 		p.Rules[i] = Rule{Error: hide(r.Error), Quarantined: r.Quarantined, LastFault: hide(r.LastFault)}
 	}

@@ -12,8 +12,6 @@ import (
 
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/replica/disk"
-	"github.com/grove-coordination/grove/core/session"
-	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/core/txn"
 )
 
@@ -36,6 +34,11 @@ type State struct {
 	Nodes    int64     `json:"nodes"`
 	Sessions int       `json:"sessions"`
 	Bytes    int64     `json:"bytes"` // before compression
+
+	Accounts int `json:"accounts,omitempty"`
+	Roles    int `json:"roles,omitempty"`
+	Tokens   int `json:"tokens,omitempty"`
+	Spaces   int `json:"spaces,omitempty"`
 }
 
 // Log is what a log, or the part of it behind the snapshot in a saved file, holds.
@@ -92,20 +95,14 @@ func inspectState(p point) (*State, error) {
 	defer content.Close()
 	counted := &counter{r: content}
 	r := bufio.NewReaderSize(counted, 64<<10)
-	zxid, at, err := core.SkipHead(r)
+	c, err := core.CountSnapshot(r)
 	if err != nil {
 		return nil, err
 	}
-	s := &State{Zxid: zxid, Time: at.UTC()}
-	nodes, err := tree.Load(r)
-	if err != nil {
-		return nil, err
+	s := &State{
+		Zxid: c.Zxid, Time: c.Time.UTC(), Nodes: c.Nodes, Sessions: c.Sessions,
+		Accounts: c.Accounts.Accounts, Roles: c.Accounts.Roles, Tokens: c.Accounts.Tokens, Spaces: c.Accounts.Spaces,
 	}
-	sessions, err := session.LoadTable(r)
-	if err != nil {
-		return nil, err
-	}
-	s.Nodes, s.Sessions = nodes.Len(), sessions.Len()
 	_, err = io.Copy(io.Discard, r)
 	s.Bytes = counted.n
 	return s, err
@@ -170,6 +167,9 @@ func (r Report) Print(w io.Writer) error {
 	if s := r.State; s != nil {
 		state = fmt.Sprintf("entry %d of term %d, zxid %#x, %s, %d nodes, %d sessions, %d bytes",
 			r.Index, r.Term, s.Zxid, s.Time.Format(time.RFC3339), s.Nodes, s.Sessions, s.Bytes)
+		if s.Accounts+s.Roles+s.Tokens+s.Spaces > 0 {
+			state += fmt.Sprintf(", %d accounts, %d roles, %d tokens, %d spaces", s.Accounts, s.Roles, s.Tokens, s.Spaces)
+		}
 	}
 	log := "none"
 	if l := r.Log; l.Entries > 0 {

@@ -30,6 +30,12 @@ func (f *frontends) addAdmin(opts frontendOptions) {
 		Top: func(ctx context.Context, during time.Duration, paths bool) any {
 			return f.commands.Top(ctx, during, paths)
 		},
+		Account: func(ctx context.Context, c sdk.Credentials) ([]sdk.Identity, error) {
+			who, err := opts.node.LogIn(ctx, c)
+			return opts.node.Identities(who), err
+		},
+		AccountDenials: opts.node.ClusterDenials,
+
 		Super:  opts.credentials.ProvesSuper,
 		Logins: opts.logins,
 	}))

@@ -65,6 +65,7 @@ type backendOptions struct {
 	damagedModules interface{ Add() }
 
 	credentials *credentials.Store
+	firstAdmin  *core.FirstAdmin // nil for none
 	logins      sdk.LoginGuard
 	providers   *openid.Verifier
 	keys        *datakey.Keyring // nil for none
@@ -84,6 +85,7 @@ func openBackend(ctx context.Context, cfg *config.Config, opts backendOptions) (
 	}
 
 	conf := coreConfig(cfg, opts.ports, b.log)
+	conf.FirstAdmin = opts.firstAdmin
 	conf.GiveUp = ctx.Done()
 	conf.Frontends = opts.plugins.handle
 	conf.Vitals = opts.vitals

@@ -1,10 +1,14 @@
 package server
 
 import (
+	"slices"
+
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/doctor"
+	"github.com/grove-coordination/grove/cmd/internal/server/credentials"
 	"github.com/grove-coordination/grove/cmd/internal/server/health"
 	"github.com/grove-coordination/grove/cmd/internal/server/metrics"
+	"github.com/grove-coordination/grove/core"
 )
 
 // checkup holds the parts that describe the server's health. The zero value is ready for the core, which needs it first.
@@ -26,6 +30,7 @@ func (c *checkup) start(cfg *config.Config, instance string, opts frontendOption
 		Certificates: &c.certificates, Plugins: opts.pluginStates, FileUsage: metrics.FileUsage,
 		EtcdExposed: cfg.Etcd.Exposed(), EtcdRoot: cfg.Etcd.ServedRoot(), Logs: opts.logs, Modules: &c.modules,
 		Providers:  opts.providers.States,
+		Accounts:   func() doctor.Accounts { return examineAccounts(opts.node, opts.credentials) },
 		Encryption: func() doctor.Encryption { return doctor.ExamineKeyFile(c.keyID, cfg.Keys.File, cfg.DataDir) },
 	})
 	opts.metrics.ObserveVitals(opts.node, opts.version, c.certificates.List)
@@ -34,4 +39,14 @@ func (c *checkup) start(cfg *config.Config, instance string, opts frontendOption
 	opts.metrics.ObserveProviders(opts.providers.States)
 	opts.metrics.ObserveDamagedModules(c.modules.Count)
 	return health.NewExaminer(opts.node, c.reporter.Vitals)
+}
+
+// examineAccounts compares the accounts of the cluster with the users of the configuration.
+func examineAccounts(node *core.Node, known *credentials.Store) doctor.Accounts {
+	counts := node.AccountCounts()
+	hidden := slices.DeleteFunc(known.Current().Names(), func(user string) bool { return !isAccount(node, user) })
+	return doctor.Accounts{
+		Count: counts.Accounts, Admins: counts.Admins, Super: known.HasSuper(),
+		Hidden: doctor.SomeUsers(hidden), Hashed: doctor.SomeUsers(node.HashedUsers()),
+	}
 }

@@ -30,12 +30,15 @@ type frontendGuard struct {
 
 // AdmitPassword implements sdk.LoginGuard. It leaves an OpAuth for an account to the core, so that it counts once.
 func (g frontendGuard) AdmitPassword(ctx context.Context, attempt sdk.LoginAttempt) error {
-	if attempt.Mechanism == sdk.MechanismDigest {
-		if _, isAccount := g.node.SASLSecrets(attempt.User); isAccount {
-			return nil
-		}
+	if attempt.Mechanism == sdk.MechanismDigest && isAccount(g.node, attempt.User) {
+		return nil
 	}
 	return g.LoginGuard.AdmitPassword(ctx, attempt)
+}
+
+func isAccount(node *core.Node, user string) bool {
+	_, exists := node.SASLSecrets(user)
+	return exists
 }
 
 // pluginHost is the core as the plugins get it: the passwords of their clients pass through the guard.

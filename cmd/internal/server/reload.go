@@ -20,8 +20,8 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/server/credentials"
 	"github.com/grove-coordination/grove/cmd/internal/server/metrics"
 	"github.com/grove-coordination/grove/cmd/internal/server/reloadsocket"
+	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/plugins"
-	"github.com/grove-coordination/grove/sdk"
 )
 
 // The outcomes of a reload that has not applied everything.
@@ -37,12 +37,12 @@ type reloader struct {
 	etcd    []byte        // those of the frontend for etcd's clients
 	load    func() (config.Config, error)
 
+	node        *core.Node
 	log         *slog.Logger
 	level       *slog.LevelVar
 	metrics     *metrics.Reloads
 	credentials *credentials.Store
 	providers   *openid.Verifier
-	revoke      func([]sdk.Identity) // see core.Node.Revoke
 	checkup     *checkup
 	frontends   *frontends
 	audit       *audit.Log // nil for none
@@ -172,15 +172,26 @@ func (r *reloader) apply(ctx context.Context, next *change) error {
 	if auditFile != nil {
 		r.audit.Switch(auditFile)
 	}
-	r.credentials.Replace(next.credentials)
 	if outdated := r.providers.Replace(next.providers); len(outdated) > 0 {
-		r.revoke(outdated)
+		r.node.Revoke(outdated)
 	}
+	r.replaceCredentials(next.credentials)
 	r.checkup.certificates.Load(&next.config)
-	r.frontends.setUsers(next.credentials)
 	r.level.Set(levelOf(next.config.Log))
 	r.running, r.etcd = next.config, next.etcd
 	return nil
+}
+
+// replaceCredentials puts new credentials in force, and then ends the connections that only the old ones allow. A login that
+// is under way is checked again when its session has the identity, so it meets one of the two steps.
+func (r *reloader) replaceCredentials(next *credentials.Set) {
+	old := r.credentials.Current()
+	r.credentials.Replace(next)
+	r.frontends.setUsers(next)
+	if lost := old.Lost(next, func(user string) bool { return isAccount(r.node, user) }); len(lost) > 0 {
+		r.node.Revoke(lost)
+		r.log.Info("the connections of removed or changed users and superusers were closed", "identities", len(lost))
+	}
 }
 
 // applyToPlugins reloads the frontends, and the credentials of the built-in ones. After an error the old ones are in force.

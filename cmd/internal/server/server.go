@@ -11,6 +11,7 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/openid"
+	"github.com/grove-coordination/grove/cmd/internal/recovery"
 	"github.com/grove-coordination/grove/cmd/internal/server/credentials"
 	"github.com/grove-coordination/grove/cmd/internal/server/gcpacer"
 	"github.com/grove-coordination/grove/cmd/internal/server/metrics"
@@ -69,6 +70,10 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 		return err
 	}
 	providers := openid.New(firstProviders, log)
+	firstAdmin, err := cfg.ReadFirstAdmin()
+	if err != nil {
+		return err
+	}
 	keys, err := loadKeys(ctx, &cfg)
 	if err != nil {
 		return err
@@ -98,6 +103,7 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 	backend, err := openBackend(ctx, &cfg, backendOptions{
 		ports: ports, memory: memory, pacer: pacer, metrics: meters, log: log, exit: stop, plugins: control, credentials: known,
 		vitals: checkup.reporter.Encode, keys: keys, damagedModules: &checkup.modules, logins: guard, providers: providers,
+		firstAdmin: firstAdmin,
 	})
 	if err != nil {
 		return err
@@ -126,10 +132,10 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 	meters.Observe(backend.node, memory.watcher, builtin.commands)
 	meters.ObserveLogins(guard, supervisor.Reported)
 	reloader := &reloader{
-		running: cfg, load: opts.Reload, log: log, level: level, metrics: meters.Reloads,
+		node: backend.node, running: cfg, load: opts.Reload, log: log, level: level, metrics: meters.Reloads,
 		credentials: known, frontends: builtin, audit: backend.audit, supervisor: supervisor, specsOf: specsOf, relay: backend.relay,
 		checkup: checkup, turn: &control.turn, memory: memory, etcd: settingsOf(specs, config.EtcdName), keys: keys,
-		providers: providers, revoke: backend.node.Revoke,
+		providers: providers,
 	}
 
 	banner := banner{out: out, ports: ports, host: backend.node, pluginStates: supervisor.Status, pluginCount: len(specs)}
@@ -139,6 +145,7 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 		},
 		func(ctx context.Context) error { return reloader.run(ctx, opts.Hangups, socket) },
 		func(ctx context.Context) error { providers.Run(ctx); return nil },
+		func(ctx context.Context) error { recovery.Serve(ctx, cfg.DataDir, backend.node, log); return nil },
 		func(ctx context.Context) error { banner.print(ctx, &cfg); return nil },
 	))
 }

@@ -2,8 +2,10 @@ package server
 
 import (
 	"github.com/grove-coordination/grove/adapters/zookeeper"
+	"github.com/grove-coordination/grove/adapters/zookeeper/sasl"
 	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/server/credentials"
+	"github.com/grove-coordination/grove/core"
 )
 
 // addZooKeeper adds a frontend for each open ZooKeeper port: the plain one and the one with TLS.
@@ -18,6 +20,7 @@ func (f *frontends) addZooKeeper(cfg *config.Config, opts frontendOptions) {
 		ReadOnly:         cfg.Cluster.ReadOnly,
 
 		Users:           opts.credentials.Current().Users,
+		Accounts:        saslAccounts(opts.node),
 		Kerberos:        opts.credentials.Current().Kerberos,
 		Logins:          opts.logins,
 		AllowFailedSASL: cfg.SASL.AllowFailed,
@@ -49,5 +52,18 @@ func (f *frontends) setUsers(next *credentials.Set) {
 		if port != nil {
 			port.SetUsers(next.Users, next.Kerberos)
 		}
+	}
+}
+
+// saslAccounts returns the accounts of a cluster as DIGEST-MD5 needs them.
+func saslAccounts(node *core.Node) sasl.Accounts {
+	return func(user string) (secrets []sasl.Secret, exists bool) {
+		found, exists := node.SASLSecrets(user)
+		for _, s := range found {
+			secret := sasl.Secret{Credential: s.Proves.ID}
+			copy(secret.Hash[:], s.Secret)
+			secrets = append(secrets, secret)
+		}
+		return secrets, exists
 	}
 }

@@ -30,6 +30,9 @@ func needsAdmin(c *access.Caller, what string) *access.Error {
 	if c.Token != nil && c.Token.Limit != nil {
 		return refused("%s needs the role admin, and a token without a limit", what)
 	}
+	if len(c.Accounts) == 0 {
+		return refused("%s needs the role admin, or a user of auth.super; 'grove user recover' makes an administrator", what)
+	}
 	return refused("%s needs the role admin, or a user of auth.super", what)
 }
 

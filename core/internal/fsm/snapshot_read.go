@@ -97,8 +97,17 @@ func (s *State) readLevelAndClocks(r io.Reader) error {
 	return nil
 }
 
-// readBody reads everything between the head and the checksum.
-func (s *State) readBody(r io.Reader, feedLimits feed.Limits, allocate func(int) []byte, limit TreeLimit) (err error) {
+// ReadUpToFeed reads a snapshot as far as its feed begins, and does not verify its checksum.
+func ReadUpToFeed(r io.Reader) (*State, error) {
+	s, err := ReadHead(r)
+	if err != nil {
+		return nil, err
+	}
+	return s, s.readTables(r, nil, TreeLimit{Bytes: math.MaxInt64})
+}
+
+// readTables reads everything between the head and the feed.
+func (s *State) readTables(r io.Reader, allocate func(int) []byte, limit TreeLimit) (err error) {
 	if s.Tree, err = limit.load(r, allocate); err != nil {
 		return err
 	}
@@ -117,9 +126,15 @@ func (s *State) readBody(r io.Reader, feedLimits feed.Limits, allocate func(int)
 		}
 	}
 	if s.Accounts == nil {
-		if s.Accounts, err = accounts.Load(r); err != nil {
-			return err
-		}
+		s.Accounts, err = accounts.Load(r)
+	}
+	return err
+}
+
+// readBody reads everything between the head and the checksum.
+func (s *State) readBody(r io.Reader, feedLimits feed.Limits, allocate func(int) []byte, limit TreeLimit) (err error) {
+	if err := s.readTables(r, allocate, limit); err != nil {
+		return err
 	}
 	loadFeed := feed.Load
 	if limit.Exceeded != nil {

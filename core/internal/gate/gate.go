@@ -48,6 +48,7 @@ type Config struct {
 	Use          *SpaceUse
 	Store        *store.Store
 	Logins       *login.Checker
+	FileUser     func(user, password string) []sdk.Identity // the one that Logins uses
 	Validators   *admit.Door
 	Operators    *control.Controller
 	Backpressure *backpressure.Service

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/grove-coordination/grove/core/internal/accounts"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
 )
@@ -27,6 +28,9 @@ func (s *Session) LogIn(ctx context.Context, op *sdk.Op) ([]sdk.Identity, error)
 		given.AccountsOnly = true
 	}
 	who, err := s.cfg.Logins.LogIn(ctx, given)
+	if s.fileLogin = nil; err == nil && !accounts.LoggedIn(who, given.User) && given.User != "" {
+		s.fileLogin = &fileLogin{given.User, given.Secret, who}
+	}
 	switch {
 	case errors.Is(err, sdk.ErrNoAccount), given.AccountsOnly && !access.IsToken(secret) && errors.Is(err, sdk.ErrWrongLogin):
 		return nil, nil
@@ -48,5 +52,17 @@ func (s *Session) noAccounts() bool {
 func (s *Session) Identify(who []sdk.Identity) ([]sdk.Identity, bool) {
 	state, _ := s.cfg.Store.Shared()
 	who = slices.Clip(state.Accounts.Complete(who, s.cfg.IsSuper))
+	if login := s.fileLogin; login != nil { // a reload or a new account may have come since LogIn, and has missed this session
+		s.fileLogin = nil
+		if _, hidden := state.Accounts.Passwords(login.user); hidden || !slices.Equal(s.cfg.FileUser(login.user, login.password), login.proved) {
+			return who, false
+		}
+	}
 	return who, fit(who) && state.Accounts.Valid(who)
+}
+
+// fileLogin is the login of a user of the configuration, between LogIn and Identify.
+type fileLogin struct {
+	user, password string
+	proved         []sdk.Identity
 }

@@ -36,6 +36,7 @@ type Session struct {
 	end      func(why error)
 
 	nextWrite time.Time    // by the rate limit; only the goroutine that submits uses it
+	fileLogin *fileLogin   // likewise; nil for none
 	throttled atomic.Bool  // its last write had to wait for a turn of its space
 	releases  atomic.Int32 // of locks, in flight without a turn
 	watches   *budget.Hold // the lock of the watch table guards it

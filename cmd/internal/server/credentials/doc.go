@@ -2,6 +2,6 @@
 // certificates and authorities.
 //
 // [Read] reads and checks all of it into a [Set], which does not change. A [Store] holds the set that is in force, and the
-// parts of the server ask it at each login and each handshake. So a reload replaces everything at once, or nothing, and does
-// not touch connections that are open.
+// parts of the server ask it at each login and each handshake. So a reload replaces everything at once, or nothing.
+// [Set.Lost] says which of the open connections must end then.
 package credentials

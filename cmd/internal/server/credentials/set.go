@@ -19,12 +19,13 @@ type Set struct {
 	Users    []sasl.User
 	Kerberos *kerberos.Server // nil without a keytab
 
-	super   []sdk.Identity
-	digest  digest.Algorithm
-	sasl    config.SASL
-	clients *tls.Config // nil if no port for clients has TLS
-	peers   *peerConfig // nil if the members use no TLS
-	edition uint64      // see Store.Edition
+	passwords map[string]string // of Users, by name
+	super     []sdk.Identity
+	digest    digest.Algorithm
+	sasl      config.SASL
+	clients   *tls.Config // nil if no port for clients has TLS
+	peers     *peerConfig // nil if the members use no TLS
+	edition   uint64      // see Store.Edition
 }
 
 // Read reads all files that cfg names for logins and TLS. Its error names the key at fault.
@@ -32,6 +33,10 @@ func Read(cfg *config.Config, log *slog.Logger) (_ *Set, err error) {
 	s := &Set{digest: cfg.Digest, sasl: cfg.SASL}
 	if s.Users, err = cfg.SASL.AllUsers(); err != nil {
 		return nil, err
+	}
+	s.passwords = make(map[string]string, len(s.Users))
+	for _, u := range s.Users {
+		s.passwords[u.Name] = u.Password
 	}
 	s.super = cfg.Superusers(s.Users)
 	if s.Kerberos, err = cfg.KerberosKeys(); err != nil {
@@ -52,10 +57,8 @@ func Read(cfg *config.Config, log *slog.Logger) (_ *Set, err error) {
 
 // saslIdentity returns the identity of a SASL user, or nil if the name or the password is wrong.
 func (s *Set) saslIdentity(user, password string) []sdk.Identity {
-	for _, u := range s.Users {
-		if u.Name == user && subtle.ConstantTimeCompare([]byte(u.Password), []byte(password)) == 1 {
-			return []sdk.Identity{{Scheme: "sasl", ID: user}}
-		}
+	if right, known := s.passwords[user]; known && subtle.ConstantTimeCompare([]byte(right), []byte(password)) == 1 {
+		return []sdk.Identity{{Scheme: sdk.SchemeSASL, ID: user}}
 	}
 	return nil
 }
@@ -76,7 +79,8 @@ func (s *Set) isSuperDigest(user, password string) bool {
 }
 
 func (s *Set) hasSASLUser(user string) bool {
-	return slices.ContainsFunc(s.Users, func(u sasl.User) bool { return u.Name == user })
+	_, known := s.passwords[user]
+	return known
 }
 
 func (s *Set) hasSuperDigest(user string) bool {
@@ -94,4 +98,34 @@ func (s *Set) wrongPassword(mechanism, user, password string) bool {
 		right = right || s.saslIdentity(user, password) != nil
 	}
 	return known && !right
+}
+
+// Lost returns the identities that a client may have got from this set, and must prove again to next: the users that are
+// gone or have another password, and the former superusers. It leaves out the password of a user whom an account hides.
+func (s *Set) Lost(next *Set, isAccount func(user string) bool) (lost []sdk.Identity) {
+	for _, u := range s.Users {
+		if next.saslIdentity(u.Name, u.Password) == nil && !isAccount(u.Name) {
+			lost = append(lost, sdk.Identity{Scheme: sdk.SchemeSASL, ID: u.Name})
+		}
+	}
+	for _, identity := range s.super {
+		if !slices.Contains(next.super, identity) {
+			lost = append(lost, identity)
+		}
+	}
+	return lost
+}
+
+// Names returns the sorted names of the users for which the set has a password.
+func (s *Set) Names() (names []string) {
+	for _, u := range s.Users {
+		names = append(names, u.Name)
+	}
+	for _, identity := range s.super {
+		if identity.Scheme == sdk.SchemeDigest {
+			names = append(names, identity.Shown().ID)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
 }

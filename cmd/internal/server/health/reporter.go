@@ -32,6 +32,7 @@ type Server struct {
 	Plugins      func() []plugins.State
 	FileUsage    func() float64           // returns the open files as a fraction of the limit
 	Logs         func() doctor.Logs       // nil: they have no problems
+	Accounts     func() doctor.Accounts   // nil: none
 	Encryption   func() doctor.Encryption // nil: none
 	Providers    func() []openid.State    // nil: none
 
@@ -78,6 +79,9 @@ func (r *Reporter) Vitals() doctor.Vitals {
 	}
 	if s.Providers != nil {
 		v.Providers = s.Providers()
+	}
+	if s.Accounts != nil {
+		v.Accounts = s.Accounts()
 	}
 	damage := s.Node.Integrity()
 	v.Integrity = &doctor.Integrity{Found: damage.Found, Last: damage.Last, Unrepaired: damage.Unrepaired}
