@@ -4,13 +4,14 @@
 //	  members.key       certificate and key of the authority for members
 //	  clients.key       the same for clients; it is another one, because each certificate of the first can act as a member
 //	  members.yaml      the members with their hosts and ports
+//	  first-admin.json  the hashes of the first password of the account admin
 //	  users             the passwords for ZooKeeper and HTTP; the operator may edit it
 //	  nats-users.conf   the users of NATS; the operator may edit it
 //	  etcd-clients      with --etcd: the certificates that may use etcd's keys; the operator may edit it
 //	members/ID/       goes to the member's machine
 //	  koanf.yaml        written once
 //	  member.pem        certificate and key, in one file so that one copy replaces both
-//	  ca.pem, clients-ca.pem, users, nats-users.conf, etcd-clients   derived from authority/
+//	  ca.pem, clients-ca.pem, first-admin.json, users, nats-users.conf, etcd-clients   derived from authority/
 //	users/NAME/       goes to the user
 //	  login, nats.login, client.pem   the credentials that the user has
 //	  ca.pem, profile.yaml            derived from authority/

@@ -19,7 +19,7 @@ import (
 
 // A new cluster has these users.
 const (
-	Superuser  = "admin"      // has both passwords, and a certificate for the admin port
+	Superuser  = "admin"      // has an account, and a certificate for the admin port
 	Subscriber = "subscriber" // has only a password for NATS
 )
 
@@ -34,16 +34,17 @@ const (
 	memberAuthorityFile = authorityDir + "/members.key"
 	clientAuthorityFile = authorityDir + "/clients.key"
 
-	saslUsersFile = "users"
-	natsUsersFile = "nats-users.conf"
-	etcdFile      = "etcd-clients"
-	authorityFile = "ca.pem"
-	configFile    = "koanf.yaml"
-	memberFile    = "member.pem"
-	clientFile    = "client.pem"
-	loginFile     = "login"
-	natsLoginFile = "nats.login"
-	profileFile   = "profile.yaml"
+	firstAdminFile = "first-admin.json"
+	saslUsersFile  = "users"
+	natsUsersFile  = "nats-users.conf"
+	etcdFile       = "etcd-clients"
+	authorityFile  = "ca.pem"
+	configFile     = "koanf.yaml"
+	memberFile     = "member.pem"
+	clientFile     = "client.pem"
+	loginFile      = "login"
+	natsLoginFile  = "nats.login"
+	profileFile    = "profile.yaml"
 )
 
 // Options says where the folder is, and when new certificates begin and end.
@@ -60,6 +61,7 @@ type Folder struct {
 
 	members                          roster
 	memberAuthority, clientAuthority *authority.Authority
+	firstAdmin                       []byte // the content of firstAdminFile; nil for none
 	sasl, nats                       passwordFile
 	etcd                             etcdClients // counts only if the members have that port
 }
@@ -94,14 +96,13 @@ func Create(opts Options, members []string) (_ []Member, err error) {
 
 // found fills an empty Folder with authorities, members and the first users.
 func (f *Folder) found(members []string) error {
-	if err := errors.Join(f.NewMemberAuthority(), f.NewClientAuthority()); err != nil {
+	if err := errors.Join(f.NewMemberAuthority(), f.NewClientAuthority(), f.addFirstAdmin()); err != nil {
 		return err
 	}
 	if err := f.addFounders(members); err != nil {
 		return err
 	}
-	return errors.Join(f.AddUser(Superuser, Login{}), f.AddUser(Superuser, Login{NATS: true}), f.AddClient(Superuser),
-		f.AddUser(Subscriber, Login{NATS: true}))
+	return errors.Join(f.AddClient(Superuser), f.AddUser(Subscriber, Login{NATS: true}))
 }
 
 // Change reads an existing folder, calls change, and writes the result if change succeeds. It returns the files for members
@@ -138,6 +139,9 @@ func (f *Folder) read() (err error) {
 		return err
 	}
 	if f.members, err = readRoster(f.files.path(rosterFile)); err != nil {
+		return err
+	}
+	if err := f.readFirstAdmin(); err != nil {
 		return err
 	}
 	saslText, err := textfile.Read(f.files.path(path.Join(authorityDir, saslUsersFile)))
@@ -216,6 +220,9 @@ func (f *Folder) putOriginals() error {
 	f.files.put(memberAuthorityFile, members, secretMode)
 	f.files.put(clientAuthorityFile, clients, secretMode)
 	f.files.put(rosterFile, list, publicMode)
+	if f.firstAdmin != nil {
+		f.files.put(path.Join(authorityDir, firstAdminFile), f.firstAdmin, secretMode)
+	}
 	f.files.put(path.Join(authorityDir, saslUsersFile), f.sasl.bytes(), secretMode)
 	f.files.put(path.Join(authorityDir, natsUsersFile), f.nats.bytes(), secretMode)
 	if f.members.hasEtcd() {
@@ -230,6 +237,9 @@ func (f *Folder) putDerived() error {
 		f.files.put(memberPath(m.ID, "clients-ca.pem"), f.clientAuthority.CertificatePEM(), publicMode)
 		f.files.put(memberPath(m.ID, saslUsersFile), f.sasl.bytes(), secretMode)
 		f.files.put(memberPath(m.ID, natsUsersFile), f.nats.bytes(), secretMode)
+		if f.firstAdmin != nil {
+			f.files.put(memberPath(m.ID, firstAdminFile), f.firstAdmin, secretMode)
+		}
 		if m.Ports.Etcd != 0 {
 			f.files.put(memberPath(m.ID, etcdFile), []byte(f.etcd), publicMode)
 		}
@@ -239,7 +249,7 @@ func (f *Folder) putDerived() error {
 		has := func(file string) bool { return f.files.exists(userPath(name, file)) }
 		if slices.ContainsFunc([]string{clientFile, loginFile, natsLoginFile}, has) {
 			f.files.put(userPath(name, authorityFile), f.memberAuthority.CertificatePEM(), publicMode)
-			f.files.put(userPath(name, profileFile), profileText(f.members, has), publicMode)
+			f.files.put(userPath(name, profileFile), profileText(f.members, f.isAccount(name), has), publicMode)
 		}
 	}
 	return err

@@ -139,7 +139,10 @@ func TestSecretsStayPrivate(t *testing.T) {
 				t.Errorf("%s and the key of %s", name, authority)
 			}
 		}
-		secret := strings.Contains(text, "PRIVATE KEY") || strings.Contains(text, password) || strings.Contains(text, "password:") ||
+		if strings.Contains(text, password) != (name == "users/admin/login") {
+			t.Errorf("%s and the password of admin", name)
+		}
+		secret := strings.Contains(text, "PRIVATE KEY") || strings.Contains(text, "argon2") || strings.Contains(text, "password:") ||
 			strings.HasSuffix(name, "login")
 		info, err := os.Stat(filepath.Join(opts.Dir, name))
 		if err != nil || secret && info.Mode() != 0o600 && runtime.GOOS != "windows" {
@@ -180,7 +183,7 @@ func TestRefusalsChangeNothing(t *testing.T) {
 
 // The operator's lines survive, also with a byte-order mark and Windows line ends.
 func TestEditedUsersSurvive(t *testing.T) {
-	opts := create(t, "a")
+	opts := createAsRelease3(t)
 	for name, edit := range map[string][2]string{
 		"authority/users":           {"admin:", "kafka:chosen\nadmin:"},
 		"authority/nats-users.conf": {`"}`, `", permissions: {subscribe: {allow: "grove.>"}}}`},
@@ -236,5 +239,34 @@ func TestRenewalNearTheEndOfTheAuthority(t *testing.T) {
 	})
 	if verifies(t, old+ca, opts.Dir+member, asClient(opts.Now)) || !verifies(t, opts.Dir+ca, opts.Dir+member, asClient(opts.Now)) {
 		t.Error("the new authority has not replaced the old one")
+	}
+}
+
+// createAsRelease3 returns a folder in which the superuser has the two passwords that 0.3.0 gave it, and no account.
+func createAsRelease3(t *testing.T) Options {
+	opts := create(t, "a")
+	if err := os.Remove(filepath.Join(opts.Dir, authorityDir, firstAdminFile)); err != nil {
+		t.Fatal(err)
+	}
+	change(t, opts, func(f *Folder) error { return f.AddUser("admin", Login{}) })
+	change(t, opts, func(f *Folder) error { return f.AddUser("admin", Login{NATS: true}) })
+	return opts
+}
+
+func TestNewMembersAndProfilesKeepTheKindOfSuperuser(t *testing.T) {
+	for _, test := range []struct {
+		opts            Options
+		config, profile string
+	}{
+		{create(t, "a"), "  first_admin: $CONFIG_DIR/first-admin.json\n  close_root", `user: "@login"`},
+		{createAsRelease3(t), `  super: ["sasl:admin"]`, `sasl: "@login"`},
+	} {
+		change(t, test.opts, func(f *Folder) error { _, err := f.AddMember("b"); return err })
+		all := contents(t, test.opts.Dir)
+		config, profile := all["members/n2/koanf.yaml"], all["users/admin/profile.yaml"]
+		if !strings.Contains(config, test.config) || !strings.Contains(profile, test.profile) ||
+			all["members/n2/"+firstAdminFile] != all["authority/"+firstAdminFile] {
+			t.Errorf("want %s and %s:\n%s\n%s", test.config, test.profile, config, profile)
+		}
 	}
 }

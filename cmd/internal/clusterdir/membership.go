@@ -30,7 +30,7 @@ func (f *Folder) addFounders(texts []string) error {
 		}
 	}
 	for _, m := range f.members {
-		f.files.put(ConfigPath(m.ID), configText(m, f.members, nil), publicMode)
+		f.files.put(ConfigPath(m.ID), f.configText(m, f.members, nil), publicMode)
 		if err := f.certifyMember(m); err != nil {
 			return err
 		}
@@ -53,7 +53,7 @@ func (f *Folder) AddMember(text string) (Member, error) {
 	if hasFolder(m.ID) {
 		return m, fmt.Errorf("%s exists, and stays as it is: move it away, or choose another ID", f.files.path(memberPath(m.ID, "")))
 	}
-	f.files.put(ConfigPath(m.ID), configText(m, roster{m}, others), publicMode)
+	f.files.put(ConfigPath(m.ID), f.configText(m, roster{m}, others), publicMode)
 	return m, f.certifyMember(m)
 }
 

@@ -7,7 +7,8 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/config"
 )
 
-// configTemplate has DIR/ in place of config.FolderPrefix. Names and hosts are checked, so %q quotes them as YAML does.
+// configTemplate has DIR/ in place of config.FolderPrefix, and ADMIN in place of the key for the superuser.
+// Names and hosts are checked, so %q quotes them as YAML does.
 const configTemplate = `# 'grove init' wrote this file, and never changes it. 'grove manual configuration' explains the keys.
 node:
   id: %q
@@ -25,7 +26,7 @@ cluster:
   join: %s
   clients: %q
 auth:
-  super: ["sasl:` + Superuser + `"]
+  ADMIN
   close_root: true
 zookeeper:
   require: [sasl, x509]
@@ -59,12 +60,17 @@ const etcdTemplate = `etcd:
 `
 
 // configText returns the configuration of a member that founds a cluster with others, or that joins those in join.
-func configText(m Member, founders, join roster) []byte {
+func (f *Folder) configText(m Member, founders, join roster) []byte {
+	admin := "first_admin: DIR/" + firstAdminFile
+	if f.firstAdmin == nil {
+		admin = `super: ["sasl:` + Superuser + `"]`
+	}
+	template := strings.Replace(configTemplate, "ADMIN", admin, 1)
 	list := func(r roster, text func(Member) string) string {
 		return "[" + strings.Join(r.each(func(m Member) string { return fmt.Sprintf("%q", text(m)) }), ", ") + "]"
 	}
 	peer := func(m Member) string { return m.Address(m.Ports.Peer) }
-	text := fmt.Appendf(nil, strings.ReplaceAll(configTemplate, "DIR/", config.FolderPrefix), m.ID,
+	text := fmt.Appendf(nil, strings.ReplaceAll(template, "DIR/", config.FolderPrefix), m.ID,
 		m.listenAddress(m.Ports.ZooKeeper), m.listenAddress(m.Ports.Peer), m.listenAddress(m.Ports.HTTP), m.listenAddress(m.Ports.Admin),
 		list(founders, func(m Member) string { return m.ID + "=" + peer(m) }), list(join, peer), m.Address(m.Ports.ZooKeeper),
 		m.listenAddress(m.Ports.NATS), m.Replicated)
@@ -76,13 +82,17 @@ func configText(m Member, founders, join roster) []byte {
 
 // profileText returns a profile for the command line, with those credentials for which has returns true. Its timeout
 // covers the first start, at which NATS may need ten seconds to create its stream.
-func profileText(members roster, has func(file string) bool) []byte {
+func profileText(members roster, account bool, has func(file string) bool) []byte {
+	loginKey := "sasl"
+	if account {
+		loginKey = "user"
+	}
 	servers := members.each(func(m Member) string { return m.Address(m.Ports.ZooKeeper) })
 	urls := members.each(func(m Member) string { return "tls://" + m.Address(m.Ports.NATS) })
 	text := fmt.Appendf(nil, "# For 'grove --profile FILE' or GROVE_PROFILE. The commands of 'grove init' rewrite this file.\n"+
 		"server: %q\nnats-url: %q\ntls-ca: %s\ntimeout: 30s\nretry: true\n", strings.Join(servers, ","), strings.Join(urls, ","), authorityFile)
 	for _, line := range []struct{ key, prefix, file string }{
-		{"tls-cert", "", clientFile}, {"sasl", "@", loginFile}, {"nats-login", "@", natsLoginFile},
+		{"tls-cert", "", clientFile}, {loginKey, "@", loginFile}, {"nats-login", "@", natsLoginFile},
 	} {
 		if has(line.file) {
 			text = fmt.Appendf(text, "%s: %q\n", line.key, line.prefix+line.file)

@@ -47,6 +47,8 @@ func (f *Folder) AddUser(name string, login Login) error {
 	switch exists := kind.has(name); {
 	case name == "super" && !login.NATS:
 		return errors.New("a user named super would be a superuser, as in ZooKeeper: choose another name")
+	case f.isAccount(name) && !login.NATS:
+		return fmt.Errorf("the cluster already has the user %s as an account: 'grove user password %[1]s' makes a new password", name)
 	case exists && !login.Replace:
 		return fmt.Errorf("%s already has the user %s: --replace makes a new password", kind.original, name)
 	case !exists && login.Replace:
@@ -66,7 +68,9 @@ func (f *Folder) RemoveUser(name string) (certified bool, err error) {
 	if err := f.checkUserName(name); err != nil {
 		return false, err
 	}
-	if name == Superuser {
+	if f.isAccount(name) {
+		return false, fmt.Errorf("%s is the superuser, and an account: 'grove user password' and 'grove user remove' change it", name)
+	} else if name == Superuser {
 		return false, fmt.Errorf("%s is the superuser: 'grove init add-user %[1]s --replace' makes a new password", name)
 	}
 	certified = f.files.exists(userPath(name, clientFile))

@@ -69,7 +69,7 @@ func checkIneffective(found *Findings, c *config.Config) {
 	switch {
 	case err != nil:
 		found.fail("settings", "correct the file", "%w", err)
-	case c.SASL.UsersFile != "" && len(users) == len(c.SASL.Users):
+	case c.SASL.UsersFile != "" && len(users) == len(c.SASL.Users) && c.FirstAdmin == "": // 'grove init' begins with none
 		found.warn("settings", "add lines NAME:PASSWORD", "sasl.users_file: %s has no users", c.SASL.UsersFile)
 	}
 }

@@ -79,7 +79,8 @@ func (in *initializer) addUserCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "add-user NAME", Short: "Give a user a random password for ZooKeeper's protocol and HTTP, or for NATS", Args: cli.RangeArgs(1, 1),
 		Long: "Give a user a random password, and write it with a profile to the folder users/NAME. ZooKeeper clients log in with it by\n" +
-			"SASL DIGEST-MD5, and HTTP clients by Basic authentication. ACLs name the user as sasl:NAME.",
+			"SASL DIGEST-MD5, and HTTP clients by Basic authentication. ACLs name the user as sasl:NAME.\n\n" +
+			"An account of 'grove user add' needs no files on the members.",
 		RunE: in.change(func(f *clusterdir.Folder, args []string) (string, error) {
 			return reloadAdvice, f.AddUser(args[0], login)
 		}),

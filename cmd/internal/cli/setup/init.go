@@ -38,7 +38,7 @@ func Command(out *cli.Output) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "init --members HOST,HOST,HOST",
 		Short: "Write the configuration, certificates and users of a secured cluster",
-		Long: "Write a folder with all files of a secured cluster. Every port has TLS, every client must log in, and only the superuser\n" +
+		Long: "Write a folder with all files of a secured cluster. Every port has TLS, every client must log in, and only the account\n" +
 			"admin can create nodes below the root.\n\n" +
 			"  members/ID   copy it to the member's machine, and run 'grove serve --config FOLDER/koanf.yaml'\n" +
 			"  users/NAME   a user's passwords, certificate, and profile for --profile\n" +
