@@ -59,6 +59,11 @@ type Config struct {
 	// AccountDenials is ClusterDenials for the identities that Account has returned. Account needs it.
 	AccountDenials func(ctx context.Context, who []sdk.Identity) sdk.ClusterDenials
 
+	// ValidatorsFor is Validators for the identities of a login; nil: the page is the same for all.
+	ValidatorsFor func(who []sdk.Identity) any
+	// Replays reports whether an account may see in /feed what it may read; nil: none may.
+	Replays func(ctx context.Context, who []sdk.Identity) bool
+
 	Super  func(user, password string) bool // the login may see /feed and the paths of /top; nil: no login may
 	Logins sdk.LoginGuard                   // logs, counts and slows down failed logins; nil: nothing does
 

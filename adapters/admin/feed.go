@@ -13,11 +13,12 @@ import (
 // feedBatch is how many transactions are taken from the core at a time.
 const feedBatch = 64
 
-// feed shows what the change log holds after ?from=ZXID, up to now: one transaction a line, as JSON. It shows what any
-// node holds or held, whoever may read that, and so is for the super identity alone.
+// feed shows what the change log holds after ?from=ZXID, up to now: one transaction a line, as JSON. A superuser gets all.
+// An account that manages rules gets what it may read.
 func (s *Server) feed(host sdk.Host) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		if _, super := s.superuser(r); !super {
+		follow := s.follower(r, host)
+		if follow == nil {
 			askForLogin(w, "log in as an administrator, or as a user of auth.super, with basic authentication")
 			return
 		}
@@ -26,17 +27,17 @@ func (s *Server) feed(host sdk.Host) http.HandlerFunc {
 			http.Error(w, "from: must be a zxid", http.StatusBadRequest)
 			return
 		}
-		s.tellFeed(w, r, host, from)
+		s.tellFeed(w, r, host, follow, from)
 	}
 }
 
-func (s *Server) tellFeed(w http.ResponseWriter, r *http.Request, host sdk.Host, from int64) {
+func (s *Server) tellFeed(w http.ResponseWriter, r *http.Request, host sdk.Host, follow func(sdk.Following) (sdk.Feed, error), from int64) {
 	status, err := host.Status(r.Context())
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		return
 	}
-	feed, err := host.Follow(r.Context(), sdk.Following{From: from, Paths: r.URL.Query()["path"]})
+	feed, err := follow(sdk.Following{From: from, Paths: r.URL.Query()["path"]})
 	if err != nil {
 		http.Error(w, err.Error(), feedStatus(err))
 		return

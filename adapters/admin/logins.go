@@ -62,7 +62,7 @@ func (s *Server) logIn(r *http.Request) (login accountLogin) {
 }
 
 func usesLogin(r *http.Request) bool {
-	return r.URL.Path == "/feed" || r.URL.Path == "/top" || r.URL.Path == "/validators/denials/cluster"
+	return r.URL.Path == "/feed" || r.URL.Path == "/top" || r.URL.Path == "/validators" || r.URL.Path == "/validators/denials/cluster"
 }
 
 // superuser reports whether a request has a login, and whether that is one of a superuser.

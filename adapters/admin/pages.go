@@ -24,9 +24,7 @@ func (s *Server) pages(host sdk.Host) http.Handler {
 	if s.cfg.Vitals != nil {
 		mux.HandleFunc("GET /vitals", func(w http.ResponseWriter, r *http.Request) { s.show(w, s.cfg.Vitals(r.Context())) })
 	}
-	mux.HandleFunc("GET /validators", func(w http.ResponseWriter, _ *http.Request) {
-		s.show(w, s.cfg.Validators())
-	})
+	mux.HandleFunc("GET /validators", s.validators)
 	mux.HandleFunc("GET /validators/denials", func(w http.ResponseWriter, _ *http.Request) {
 		s.show(w, append([]sdk.Denial{}, s.cfg.Denials()...)) // none is [], not null
 	})

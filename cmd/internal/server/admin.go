@@ -2,10 +2,12 @@ package server
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/admin"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
 )
 
 // addAdmin adds the frontend for health, metrics and status, if the admin port is open. It must run after addZooKeeper.
@@ -35,6 +37,11 @@ func (f *frontends) addAdmin(opts frontendOptions) {
 			return opts.node.Identities(who), err
 		},
 		AccountDenials: opts.node.ClusterDenials,
+		ValidatorsFor:  func(who []sdk.Identity) any { return opts.node.RulesFor(who) },
+		Replays: func(ctx context.Context, who []sdk.Identity) bool {
+			me, err := opts.node.Access(ctx, sdk.Operator{Identities: who}, access.Request{Do: access.Self})
+			return err == nil && (len(me.Caller.Owns) > 0 || slices.Contains(me.Caller.Rights, access.RightRules))
+		},
 
 		Super:  opts.credentials.ProvesSuper,
 		Logins: opts.logins,

@@ -151,7 +151,7 @@ func replayCommand(env *cli.Env) *cobra.Command {
 		Long: "Check the writes in the change log of the server at --admin, and print those that the validator would have refused.\n" +
 			"The validator is a module in a file, an installed rule, or one of --schema, --cel and --builtin.\n" +
 			"The command changes nothing. The exit status is 1 if a write would have been refused.\n" +
-			"Only a user of auth.super can read the change log: give it with --auth.\n\n" +
+			"It needs a superuser. The owner of a space, or a user with the right rules, replays the writes that it may read.\n\n" +
 			"The change log does not have the identity of the client, nor the data of a node before its first change in the log.\n" +
 			"If the module asks for such data, the write is counted as undecided.",
 		Args: tr.args(0),

@@ -1,0 +1,35 @@
+package admin
+
+import (
+	"net/http"
+
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// validators shows the rules that the login may see.
+func (s *Server) validators(w http.ResponseWriter, r *http.Request) {
+	login, _ := r.Context().Value(accountKey{}).(accountLogin)
+	switch _, super := s.superuser(r); {
+	case login.err != nil:
+		askForLogin(w, login.err.Error())
+	case s.cfg.ValidatorsFor == nil:
+		s.show(w, s.cfg.Validators())
+	case super:
+		s.show(w, s.cfg.ValidatorsFor([]sdk.Identity{sdk.Super}))
+	default:
+		s.show(w, s.cfg.ValidatorsFor(login.who))
+	}
+}
+
+// follower returns the function that opens the part of the change log that the login may see, or nil if it may see none.
+func (s *Server) follower(r *http.Request, host sdk.Host) func(sdk.Following) (sdk.Feed, error) {
+	if _, super := s.superuser(r); super {
+		return func(want sdk.Following) (sdk.Feed, error) { return host.Follow(r.Context(), want) }
+	}
+	login, given := r.Context().Value(accountKey{}).(accountLogin)
+	reader, filters := host.(sdk.IdentityReader)
+	if !given || login.err != nil || !filters || s.cfg.Replays == nil || !s.cfg.Replays(r.Context(), login.who) {
+		return nil
+	}
+	return func(want sdk.Following) (sdk.Feed, error) { return reader.FollowAs(r.Context(), login.who, want) }
+}
