@@ -16,7 +16,7 @@
 // A recipe without an ACL gives its nodes that of their parent. Missing parents get the ACL of the recipe, or else that of
 // the node above. In these, a client that may create and read may also write and delete. The server hides the entries of
 // digest users from a client without the admin permission. If a node then cannot get its parent's ACL, slog gets a warning;
-// "ACLs of new nodes" in 'grove manual security' has the cases.
+// "ACLs of new nodes" in 'grove manual commands' has the cases.
 //
 // The nodes have the names that Apache Curator and kazoo use, where these have the same recipe, so that programs in Go,
 // Java and Python coordinate with each other. [Layout] chooses between the two where they differ.
