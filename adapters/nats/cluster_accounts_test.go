@@ -29,6 +29,14 @@ func TestAccountsAtThreeMembers(t *testing.T) {
 	for i := range c.nodes {
 		serve(i)
 	}
+	defer func() {
+		for i, a := range c.adapters {
+			if t.Failed() && a != nil {
+				_, err := a.Ready()
+				t.Logf("adapter %d: %v", i, err)
+			}
+		}
+	}()
 	super := []sdk.Identity{sdk.Super}
 	do := func(request access.Request) {
 		until(t, string(request.Do), func() bool { // a busy machine can cost the node its leader
