@@ -38,16 +38,17 @@ type proof struct {
 	digest         bool // the next two are set. A login to an account has no digest, which would put a fast hash into the log
 	user, password string
 
-	holds func(context.Context) bool // checks the password of a user of the configuration again; nil for other logins
+	holds func(context.Context) error // repeats the login of a user of the configuration or of a provider; nil for others
 }
 
-// confirm returns errRevoked if a reload or a new account has ended the login of a user of the configuration. The host ends
-// only the sessions, feeds and snapshots that are open at that moment, so call confirm after opening one.
+// confirm returns errRevoked if a reload or a new account has ended the login of a user of the configuration or of a
+// provider. The host ends only the sessions, feeds and snapshots that are open at that moment, so call confirm after
+// opening one.
 func (p *proof) confirm(ctx context.Context) error {
-	if p.holds != nil && !p.holds(ctx) {
-		return errRevoked
+	if p.holds == nil {
+		return nil
 	}
-	return nil
+	return p.holds(ctx)
 }
 
 // logins finds out who has sent a request. Config describes the fields after salt.
@@ -122,7 +123,22 @@ func (g *logins) logInToAccount(c *call, user, secret string) error {
 		return err
 	}
 	c.proof.who, c.login.credential = append(c.proof.who, who...), credentialIn(who)
+	if address := c.login.address; user == "" && !access.IsToken(secret) { // a provider's credential outlasts the provider
+		c.proof.holds = func(ctx context.Context) error { return g.repeatToken(ctx, address, secret, who) }
+	}
 	return g.admit(c)
+}
+
+// repeatToken returns errRevoked if a token no longer proves the same identities.
+func (g *logins) repeatToken(ctx context.Context, address, token string, proved []sdk.Identity) error {
+	switch who, err := g.ask(ctx, address, "", token); {
+	case errors.Is(err, sdk.ErrTooManyLogins):
+		return errTooManyLogins
+	case errors.Is(err, sdk.ErrWrongLogin), err == nil && !slices.Equal(who, proved):
+		return errRevoked
+	default:
+		return err
+	}
 }
 
 func (g *logins) ask(ctx context.Context, address, user, secret string) ([]sdk.Identity, error) {
@@ -147,9 +163,11 @@ func (g *logins) acceptPassword(c *call, user, password string) {
 	if len(known) == 0 {
 		return
 	}
-	c.proof.holds = func(ctx context.Context) bool {
-		_, err := g.ask(ctx, address, user, password)
-		return errors.Is(err, sdk.ErrNoAccount) && slices.Equal(g.login(user, password), known)
+	c.proof.holds = func(ctx context.Context) error {
+		if _, err := g.ask(ctx, address, user, password); !errors.Is(err, sdk.ErrNoAccount) || !slices.Equal(g.login(user, password), known) {
+			return errRevoked
+		}
+		return nil
 	}
 }
 

@@ -1,8 +1,10 @@
 package http_test
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	nethttp "net/http"
 	"strings"
@@ -35,6 +37,25 @@ func (f *usersFile) removeBob(node *core.Node) {
 	node.Revoke(bobOfFile)
 }
 
+// provider takes every token for that of dex:bob, until a reload gives the user another name, or none.
+type provider struct {
+	expires time.Time
+	renamed atomic.Pointer[string]
+}
+
+func (p *provider) verify(context.Context, string) (core.ProviderUser, error) {
+	name := *cmp.Or(p.renamed.Load(), new("dex:bob"))
+	if name == "" {
+		return core.ProviderUser{}, errors.New("no provider has this issuer")
+	}
+	return core.ProviderUser{Name: name, Expires: p.expires}, nil
+}
+
+func (p *provider) reload(node *core.Node, name string) {
+	p.renamed.Store(&name)
+	node.Revoke([]sdk.Identity{{Scheme: "sasl", ID: "dex:bob"}})
+}
+
 func (a *api) newLease() string {
 	var granted struct{ Lease string }
 	a.ask("POST", "/v1/lease", `{"ttl":600000}`, &granted)
@@ -63,9 +84,10 @@ func (s *stream) wantRevoked() {
 // TestRevocation: however a login ends, its watch, its observer and its request for a lock end within a second.
 func TestRevocation(t *testing.T) {
 	type setting struct {
-		a    *api
-		node *core.Node
-		file *usersFile
+		a        *api
+		node     *core.Node
+		file     *usersFile
+		provider *provider
 	}
 	for name, logIn := range map[string]func(setting) (bob *api, end func()){
 		"replaced password": func(s setting) (*api, func()) {
@@ -84,16 +106,23 @@ func TestRevocation(t *testing.T) {
 			return s.a.bearing(token.Secret), func() { <-time.After(time.Until(time.UnixMilli(token.Expires))) }
 		},
 		"reload": func(s setting) (*api, func()) { return s.a.as("bob", "file"), func() { s.file.removeBob(s.node) } },
+		"removed provider": func(s setting) (*api, func()) {
+			return s.a.bearing("head.claims.signature"), func() { s.provider.reload(s.node, "") }
+		},
+		"changed provider": func(s setting) (*api, func()) {
+			return s.a.bearing("head.claims.signature"), func() { s.provider.reload(s.node, "dex:robert") }
+		},
 		"account hides the file": func(s setting) (*api, func()) {
 			return s.a.as("bob", "file"), func() { s.a.admin().addUser("bob") }
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			simtest.Run(t, func(t *testing.T) {
-				node, file := open(t, core.Config{HasFileUser: func(user string) bool { return user == "bob" }}), &usersFile{}
+				file, dex := &usersFile{}, &provider{expires: time.Now().Add(time.Hour)}
+				node := open(t, core.Config{HasFileUser: func(user string) bool { return user == "bob" }, VerifyToken: dex.verify})
 				a := serve(t, node, http.Config{Login: file.login, Require: []string{"digest"}})
 				a.client.Timeout = 30 * time.Second
-				bob, end := logIn(setting{a, node, file})
+				bob, end := logIn(setting{a, node, file, dex})
 				waiter, _ := bob.waitBehind(a.admin())
 				watch, observer := bob.watch("pattern=/secret", ""), bob.events("/v1/election/observe?path=/leader", "")
 				watch.want("ready", "")
