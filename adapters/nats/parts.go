@@ -160,7 +160,9 @@ func (f *Frontend) startEraser(ctx context.Context, host sdk.Host, b *broker) (s
 			return nil, err
 		}
 	}
-	stopSpaces := spaces.Whenever(ctx, f.whole, func(roots []string) func() { return eraser.StartSubtrees(ctx, c, roots) })
+	stopSpaces := spaces.Whenever(ctx, f.whole, func(roots []string) func() {
+		return eraser.StartSubtrees(ctx, c, roots, func(ctx context.Context) ([]string, error) { return spaces.Roots(ctx, f.whole) })
+	})
 	return func() { stopSpaces(); stopValues() }, nil
 }
 

@@ -1,15 +1,20 @@
 package nats_test
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	client "github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
@@ -103,6 +108,63 @@ func TestNewSpaceLeavesTheStreamAndTheBucket(t *testing.T) {
 	if got := storedSubjects(t, jetStream(t, o.connect(""))); !slices.Equal(got, []string{"grove.created.last", "grove.created.redder"}) {
 		t.Errorf("the stream has %q", got)
 	}
+}
+
+// catchingUp is a member that starts with old spaces, and does not serve until it has the present ones. It is slow to tell
+// those who wait for a change.
+type catchingUp struct {
+	*core.Node
+	old      sdk.Rights
+	begin    func() // is called at each question about the spaces
+	caughtUp *atomic.Bool
+}
+
+func (c catchingUp) Status(ctx context.Context) (sdk.Status, error) {
+	status, err := c.Node.Status(ctx)
+	status.Serving = status.Serving && c.caughtUp.Load()
+	return status, err
+}
+
+func (c catchingUp) AwaitRights(ctx context.Context, who []sdk.Identity, known uint64) (sdk.Rights, error) {
+	if known != 0 {
+		<-ctx.Done()
+		return sdk.Rights{}, ctx.Err()
+	}
+	if c.begin(); !c.caughtUp.Load() {
+		return c.old, nil
+	}
+	return c.Node.AwaitRights(ctx, who, known)
+}
+
+// A member that starts with a space which is already removed keeps the messages from after the removal.
+func TestRemovedSpaceIsNotPurgedAtAStart(t *testing.T) {
+	parallel(t)
+	o, settings := openWithoutTeams(t, feed.Limits{}), map[string]any{"store_dir": t.TempDir()}
+	o.serve(settings)
+	o.write("/red", "")
+	stream(t, o.url, 1)
+	o.write("/blue", "")
+	stream(t, o.url, 2)
+	o.adapter.stop()
+	o.do(access.Request{Do: access.AddSpace, Name: "blue", Path: "/blue"})
+	o.do(access.Request{Do: access.AddSpace, Name: "red", Path: "/red"})
+	old, err := o.node.AwaitRights(t.Context(), nil, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	o.do(access.Request{Do: access.RemoveSpace, Name: "blue", Force: true})
+	o.write("/blue/later", "valid")
+
+	caughtUp := new(atomic.Bool)
+	begin := sync.OnceFunc(func() { time.AfterFunc(2*time.Second, func() { caughtUp.Store(true) }) })
+	_, url := embeddedAdapter(t, catchingUp{o.node, old, begin, caughtUp}, settings)
+	js := jetStream(t, connect(t, url))
+	await(t, "the lasting space is purged", func() bool {
+		return caughtUp.Load() && !slices.Contains(storedSubjects(t, js), "grove.created.red")
+	})
+	await(t, "the stream has both nodes of the removed space", func() bool {
+		return slices.Equal(storedSubjects(t, js), []string{"grove.created.blue", "grove.created.blue.later"})
+	})
 }
 
 // On an external NATS server, the snapshot after a gap has no space either.

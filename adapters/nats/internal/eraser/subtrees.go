@@ -16,7 +16,9 @@ import (
 
 // StartSubtrees purges all messages about some subtrees, of which the publisher reads no more changes. It does so in a
 // goroutine, at once and then at intervals until the publisher has stored what it had read before. Stop waits for it.
-func StartSubtrees(ctx context.Context, c Config, roots []string) (stop func()) {
+//
+// Before each purge it calls current, and spares the subtrees that are no longer among the roots that it returns.
+func StartSubtrees(ctx context.Context, c Config, roots []string, current func(context.Context) ([]string, error)) (stop func()) {
 	if len(roots) == 0 {
 		return func() {}
 	}
@@ -24,7 +26,7 @@ func StartSubtrees(ctx context.Context, c Config, roots []string) (stop func()) 
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		(&subtrees{Config: c, roots: roots}).run(ctx)
+		(&subtrees{Config: c, roots: roots, current: current}).run(ctx)
 	}()
 	return func() { cancel(); <-done }
 }
@@ -32,8 +34,9 @@ func StartSubtrees(ctx context.Context, c Config, roots []string) (stop func()) 
 // subtrees erases whole subtrees from the stream.
 type subtrees struct {
 	Config
-	roots []string
-	until int64 // the publisher may have read their changes up to this zxid; 0 before the first step
+	roots   []string
+	current func(context.Context) ([]string, error)
+	until   int64 // the publisher may have read their changes up to this zxid; 0 before the first step
 }
 
 func (e *subtrees) run(ctx context.Context) {
@@ -60,11 +63,14 @@ func (e *subtrees) step(ctx context.Context) (finished bool, err error) {
 	if err != nil {
 		return false, err
 	}
+	status, err := e.Host.Status(ctx)
+	if err != nil {
+		return false, fmt.Errorf("status: %w", err)
+	}
+	if !status.Serving { // the member may have a space whose removal it has yet to apply
+		return false, nil
+	}
 	if e.until == 0 {
-		status, err := e.Host.Status(ctx)
-		if err != nil {
-			return false, fmt.Errorf("status: %w", err)
-		}
 		e.until = status.Zxid
 	} else if finished = e.Idle(); !finished {
 		published, err := s.lastZxid(ctx)
@@ -73,18 +79,28 @@ func (e *subtrees) step(ctx context.Context) (finished bool, err error) {
 		}
 		finished = published > e.until
 	}
-	for _, root := range e.roots {
+	// The roots are read after the end of the stream, so no message up to that end is from after the removal of a space.
+	end, err := s.last(ctx, s.prefix+".>")
+	if err != nil {
+		return false, err
+	}
+	roots, err := e.current(ctx)
+	if err != nil {
+		return false, fmt.Errorf("spaces: %w", err)
+	}
+	roots = slices.DeleteFunc(roots, func(root string) bool { return !slices.Contains(e.roots, root) })
+	for _, root := range roots {
 		if subject := message.Subject(s.prefix, "*", root); !message.IsLong(s.prefix, subject) {
-			if err := errors.Join(s.purge(ctx, subject), s.purge(ctx, subject+".>")); err != nil {
+			if err := errors.Join(s.purge(ctx, subject, end.sequence), s.purge(ctx, subject+".>", end.sequence)); err != nil {
 				return false, err
 			}
 		}
 	}
-	return finished, e.purgeLong(ctx, s)
+	return finished, s.purgeLong(ctx, roots, end.sequence)
 }
 
-// purgeLong purges the nodes of the subtrees whose subjects do not spell out the path.
-func (e *subtrees) purgeLong(ctx context.Context, s stream) error {
+// purgeLong purges the nodes of the subtrees whose subjects do not spell out the path, up to a sequence number.
+func (s stream) purgeLong(ctx context.Context, roots []string, end uint64) error {
 	for after := uint64(0); ; {
 		request, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
 		msg, err := s.GetMsg(request, after+1, jetstream.WithGetMsgSubject(message.LongFilter(s.prefix)))
@@ -94,21 +110,21 @@ func (e *subtrees) purgeLong(ctx context.Context, s stream) error {
 			return err
 		}
 		after = msg.Sequence
-		if path := message.PathStart(msg.Header); slices.ContainsFunc(e.roots, func(root string) bool { return sdk.Below(path, root) }) {
-			if err := s.purge(ctx, msg.Subject); err != nil {
+		if path := message.PathStart(msg.Header); slices.ContainsFunc(roots, func(root string) bool { return sdk.Below(path, root) }) {
+			if err := s.purge(ctx, msg.Subject, end); err != nil {
 				return err
 			}
 		}
 	}
 }
 
-// purge removes all messages that match a filter. It looks first, because a purge is a write at every member.
-func (s stream) purge(ctx context.Context, filter string) error {
+// purge removes the messages of a filter up to a sequence number. It looks first, because a purge is a write at every member.
+func (s stream) purge(ctx context.Context, filter string, end uint64) error {
 	last, err := s.last(ctx, filter)
-	if err != nil || last.sequence == 0 {
+	if err != nil || last.sequence == 0 || end == 0 {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
 	defer cancel()
-	return s.Purge(ctx, jetstream.WithPurgeSubject(filter))
+	return s.Purge(ctx, jetstream.WithPurgeSubject(filter), jetstream.WithPurgeSequence(end+1))
 }

@@ -42,6 +42,16 @@ func Whenever(ctx context.Context, host sdk.Host, start func(roots []string) (st
 	return func() { cancel(); <-done; stopPart() }
 }
 
+// Roots returns the roots of the spaces that the host has now.
+func Roots(ctx context.Context, host sdk.Host) ([]string, error) {
+	accounts, ok := host.(sdk.Authenticator)
+	if !ok {
+		return nil, nil
+	}
+	rights, err := accounts.AwaitRights(ctx, nil, 0)
+	return rootsIn(rights), err
+}
+
 // rootsIn returns the spaces, which are the subtrees where a client without a login has no right.
 func rootsIn(anonymous sdk.Rights) (roots []string) {
 	for _, subtree := range anonymous.Subtrees {
