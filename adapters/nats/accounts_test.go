@@ -35,7 +35,7 @@ func TestSubscribersGetWhatTheirAccountsMayRead(t *testing.T) {
 			hears(t, "ann", ann, "grove.created.red.plan=of ann", "grove.created.private=for ann", "grove.created.red.some=part", "grove.created.open=all")
 			hears(t, "her token", limited, "grove.created.red.some=part")
 			hears(t, "a guest", guest, "grove.created.private=", "grove.created.open=all")
-			var changes []string // ben also hears JetStream's events, and the inboxes of clients without an account
+			var changes []string // ben also hears JetStream's events
 			for !slices.Contains(changes, "grove.created.open") {
 				if msg := heard(t, ben); strings.HasPrefix(msg.Subject, "grove.") {
 					changes = append(changes, msg.Subject)
@@ -252,7 +252,7 @@ func TestAccountsReachWhatIsShared(t *testing.T) {
 	o := openTeams(t, map[string]any{"kv": "tree"})
 	o.write("/open", "shown")
 	showsNodes(t, o.url, map[string]string{"open": "shown"})
-	ann := o.connect("ann")
+	ann := o.connect("ann", client.CustomInboxPrefix("_GROVE_PUSH"))
 	js := jetStream(t, ann)
 	consumer, err := js.CreateConsumer(t.Context(), "GROVE", jetstream.ConsumerConfig{Durable: "worker"})
 	if err != nil {

@@ -70,12 +70,19 @@ func (a *Access) attach(s *Server, read *rules) {
 	}
 }
 
-// greeting holds what a server announces to its clients before they log in. Only a restart changes it.
-type greeting struct{ anonymous, tls, certificates bool }
+// greeting holds what a server announces to its clients before they log in, and what they may do without a login.
+// Only a restart changes it.
+type greeting struct{ anonymous, open, tls, certificates bool }
 
 func (r *rules) greeting() greeting {
-	return greeting{anonymous: r.anonymous != nil, tls: r.tls != nil, certificates: r.tls != nil && r.tls.ClientCAs != nil}
+	return greeting{
+		anonymous: r.anonymous != nil, open: r.anonymous != nil && r.anonymous.Permissions == nil,
+		tls: r.tls != nil, certificates: r.tls != nil && r.tls.ClientCAs != nil,
+	}
 }
+
+// IsOpen reports whether a client without a login may do all that a user can.
+func (s *Server) IsOpen() bool { return s.greeting.open }
 
 // Outdated returns a channel that is closed when the server must restart, because a reload has turned TLS, client
 // certificates or the need for a login on or off.

@@ -18,86 +18,100 @@ const RoomPrefix = "grove-login-"
 // have sent.
 const roomRest = 5 * time.Second
 
+// pushPrefix starts the subjects on which push consumers reach rooms. The usual inboxes cannot enter a room, because they also
+// carry the replies to the clients without an account.
+const pushPrefix = "_GROVE_PUSH"
+
 // Room is a NATS account that exists for one login on this server. It has its own subjects and inboxes, so nothing that is
-// published in it reaches another client. Its clients also reach JetStream and the status, which all clients share.
+// published in it reaches another client. Its clients also reach the status, and in some rooms JetStream, which all share.
 type Room struct {
-	server  *Server
-	account *server.Account
-	left    time.Time // when it was given back
+	server    *Server
+	account   *server.Account
+	jetStream bool      // its clients reach JetStream
+	left      time.Time // when it was given back
 }
 
 // rooms holds the rooms of a server. They are used again, because nats-server cannot remove an account.
 type rooms struct {
-	services []string // the subjects whose requests leave a room, and may get several replies
+	plain, withJetStream imports
 
 	mu    sync.Mutex // guards the fields below
 	count int
 	free  []*Room // the longest unused first
 }
 
-// sharedServices returns the value of rooms.services.
-func sharedServices(c Config) []string {
-	services := []string{"$SRV.>"}
-	if c.Service != "" {
-		services = append(services, c.Service+".status")
-	}
-	if c.JetStream {
-		services = append(services, server.JSApiPrefix+".>")
-	}
-	return services
+// imports lists the subjects that a room shares with the clients without an account.
+type imports struct {
+	services []string // their requests leave the room, and may get several replies
+	acks     []string // their messages leave it too
+	messages []string // their messages enter it
 }
 
-var (
-	// sharedAcks are the other subjects whose messages leave a room.
-	sharedAcks = []string{"$JS.ACK.>", "$JS.FC.>"}
-	// sharedMessages are the subjects whose messages enter a room. Push consumers deliver to inboxes.
-	sharedMessages = []string{nats.InboxPrefix + ">", "$KV.>", "$JS.EVENT.>"}
-)
+// sharedSubjects returns the imports of both kinds of rooms.
+func sharedSubjects(c Config) (plain, withJetStream imports) {
+	plain.services = []string{"$SRV.>"}
+	if c.Service != "" {
+		plain.services = append(plain.services, c.Service+".status")
+	}
+	if !c.JetStream {
+		return plain, plain
+	}
+	return plain, imports{
+		services: slices.Concat(plain.services, []string{server.JSApiPrefix + ".>"}),
+		acks:     []string{"$JS.ACK.>", "$JS.FC.>"},
+		messages: []string{pushPrefix + ".>", "$KV.>", "$JS.EVENT.>"},
+	}
+}
 
-// TakeRoom returns a room without clients. The caller must give it back.
-func (s *Server) TakeRoom() (*Room, error) {
+// TakeRoom returns a room without clients, with or without the way to JetStream. The caller must give it back.
+func (s *Server) TakeRoom(jetStream bool) (*Room, error) {
 	all := &s.rooms
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	if len(all.free) > 0 && time.Since(all.free[0].left) >= roomRest {
-		r := all.free[0]
-		all.free = all.free[1:]
+	i := slices.IndexFunc(all.free, func(r *Room) bool { return r.jetStream == jetStream })
+	if i >= 0 && time.Since(all.free[i].left) >= roomRest {
+		r := all.free[i]
+		all.free = slices.Delete(all.free, i, i+1)
 		return r, nil
 	}
 	if all.count == 0 {
-		if err := all.export(s.GlobalAccount()); err != nil {
-			return nil, fmt.Errorf("share JetStream with accounts: %w", err)
+		if err := all.withJetStream.export(s.GlobalAccount()); err != nil {
+			return nil, fmt.Errorf("share subjects with accounts: %w", err)
 		}
 	}
 	all.count++
 	// The name of the server keeps the rooms of the members apart. Another member may have announced the room since a restart.
 	account, _ := s.LookupOrRegisterAccount(fmt.Sprintf("%s%x-%d", RoomPrefix, s.Name(), all.count))
-	if err := all.share(s.GlobalAccount(), account); err != nil {
-		return nil, fmt.Errorf("share JetStream with an account: %w", err)
+	subjects := all.plain
+	if jetStream {
+		subjects = all.withJetStream
 	}
-	return &Room{server: s, account: account}, nil
+	if err := subjects.share(s.GlobalAccount(), account); err != nil {
+		return nil, fmt.Errorf("share subjects with an account: %w", err)
+	}
+	return &Room{server: s, account: account, jetStream: jetStream}, nil
 }
 
 // export lets rooms import from the account of the other clients.
-func (all *rooms) export(shared *server.Account) (err error) {
-	for _, subject := range all.services {
+func (im imports) export(shared *server.Account) (err error) {
+	for _, subject := range im.services {
 		err = errors.Join(err, shared.AddServiceExportWithResponse(subject, server.Streamed, nil))
 	}
-	for _, subject := range sharedAcks {
+	for _, subject := range im.acks {
 		err = errors.Join(err, shared.AddServiceExport(subject, nil))
 	}
-	for _, subject := range sharedMessages {
+	for _, subject := range im.messages {
 		err = errors.Join(err, shared.AddStreamExport(subject, nil))
 	}
 	return err
 }
 
 // share imports into a room what export has offered.
-func (all *rooms) share(shared, room *server.Account) (err error) {
-	for _, subject := range slices.Concat(all.services, sharedAcks) {
+func (im imports) share(shared, room *server.Account) (err error) {
+	for _, subject := range slices.Concat(im.services, im.acks) {
 		err = errors.Join(err, room.AddServiceImport(shared, subject, subject))
 	}
-	for _, subject := range sharedMessages {
+	for _, subject := range im.messages {
 		err = errors.Join(err, room.AddStreamImport(shared, subject, ""))
 	}
 	return err

@@ -112,7 +112,8 @@ func Start(c Config, log *slog.Logger, adjust func(*server.Options) error) (*Ser
 	var watching sync.WaitGroup
 	life, end := context.WithCancel(context.Background())
 	watching.Go(func() { s.limitUnread(life) })
-	if s.life, s.rooms.services = life, sharedServices(c); c.Accounts != nil {
+	s.rooms.plain, s.rooms.withJetStream = sharedSubjects(c)
+	if s.life = life; c.Accounts != nil {
 		s.accounts = c.Accounts(s)
 	}
 	s.stopWatching = func() { end(); watching.Wait() }

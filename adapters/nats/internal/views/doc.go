@@ -8,12 +8,12 @@
 //   - Packages service and snapshot answer their requests with the login's identities (host.go).
 //
 // The Grove server decides what a login may read, at each read. A view stores nothing, so no copy outlives a right. It
-// starts with the login's first client, and ends with the last one or with the login. The package knows nothing of the
-// stream.
+// starts with the login's first client, and ends with the last one or with the login. Of the shared stream and bucket,
+// the package only decides whether a login reaches them (view.go, admin.go).
 //
 // # Goroutines
 //
 // Each view has one for its relay, one that waits for the end of its login, one for each waiting request to follow, and
-// those of its two connections and of packages service and snapshot. One more looks for unused views while there are any.
-// [Views.Close] ends them all.
+// those of its two connections, of watchAdmin and of packages service and snapshot. One more looks for unused views while
+// there are any. [Views.Close] ends them all.
 package views

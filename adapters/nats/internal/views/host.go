@@ -22,20 +22,20 @@ type loginHost struct {
 }
 
 // awaitRights returns when the rights of the login differ from the known ones, and so at once at first.
-func (h *loginHost) awaitRights(ctx context.Context) error {
+func (h *loginHost) awaitRights(ctx context.Context) (sdk.Rights, error) {
 	accounts, ok := h.Host.(sdk.Authenticator)
 	if !ok {
-		return errNoAccounts
+		return sdk.Rights{}, errNoAccounts
 	}
 	rights, err := accounts.AwaitRights(ctx, h.who, h.rights.Load())
 	h.rights.Store(rights.Version)
-	return err
+	return rights, err
 }
 
 // followRights returns when the login or ctx ends.
 func (h *loginHost) followRights(ctx context.Context) (err error) {
 	for err == nil {
-		err = h.awaitRights(ctx)
+		_, err = h.awaitRights(ctx)
 	}
 	return err
 }

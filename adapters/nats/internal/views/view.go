@@ -63,10 +63,19 @@ func (w *view) start(server *embedded.Server) error {
 	if err != nil {
 		return err
 	}
-	if err := w.host.awaitRights(w.life); err != nil {
+	rights, err := w.host.awaitRights(w.life)
+	if err != nil {
 		return err
 	}
-	if w.room, err = server.TakeRoom(); err != nil {
+	jetStream := rights.At("/")&sdk.PermRead != 0 // only the limit of a token takes this away
+	if jetStream && w.SharesPrivate && !server.IsOpen() {
+		var stop func()
+		if jetStream, stop, err = watchAdmin(w.life, w.host, w.end); err != nil {
+			return err
+		}
+		w.stops = append(w.stops, stop)
+	}
+	if w.room, err = server.TakeRoom(jetStream); err != nil {
 		return err
 	}
 	w.stops = append(w.stops, w.room.GiveBack)

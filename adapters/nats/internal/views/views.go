@@ -36,6 +36,8 @@ type Config struct {
 	Following sdk.Following  // the published paths and kinds, and whether details are wanted
 	Format    message.Format // may show all data, because the host gives only what a login may read
 
+	SharesPrivate bool // the stream and the bucket have the data of private nodes
+
 	Service   string           // the prefix of the subjects of requests; "" for none
 	Requests  bool             // enables get, list, set, delete and multi
 	Snapshots *snapshot.Config // nil for none; a view sets Host
