@@ -18,12 +18,12 @@ const RoomPrefix = "grove-login-"
 // have sent.
 const roomRest = 5 * time.Second
 
-// pushPrefix starts the subjects on which push consumers reach rooms. The usual inboxes cannot enter a room, because they also
-// carry the replies to the clients without an account.
+// pushPrefix starts the subjects on which push consumers reach rooms. The usual inboxes cannot enter a room, because they
+// also carry the replies to the clients without an account.
 const pushPrefix = "_GROVE_PUSH"
 
 // Room is a NATS account that exists for one login on this server. It has its own subjects and inboxes, so nothing that is
-// published in it reaches another client. Its clients also reach the status, and in some rooms JetStream, which all share.
+// published in it reaches another client. Its clients also reach the shared status, and in some rooms JetStream.
 type Room struct {
 	server    *Server
 	account   *server.Account

@@ -118,7 +118,7 @@ func (s stream) purgeLong(ctx context.Context, roots []string, end uint64) error
 	}
 }
 
-// purge removes the messages of a filter up to a sequence number. It looks first, because a purge is a write at every member.
+// purge removes the messages of a filter up to a sequence number. It looks first, because every member writes a purge.
 func (s stream) purge(ctx context.Context, filter string, end uint64) error {
 	last, err := s.last(ctx, filter)
 	if err != nil || last.sequence == 0 || end == 0 {
