@@ -31,11 +31,12 @@ func (n *Node) Identities(who []sdk.Identity) []sdk.Identity { return n.logins.c
 
 // AwaitRights implements sdk.Authenticator.
 func (n *Node) AwaitRights(ctx context.Context, who []sdk.Identity, known uint64) (rights sdk.Rights, err error) {
+	var version uint64 // logins.rightsVersion when rights was computed
 	for reader := n.logins.newReader(who); ; {
 		changed := n.logins.changed.wait()
 		n.store.View(func(s *fsm.State) {
-			if err = reader.refresh(s); err == nil {
-				rights = s.Accounts.AllRights(reader.who)
+			if err = reader.refresh(s); err == nil && (rights.Version == 0 || version != n.logins.rightsVersion) {
+				rights, version = s.Accounts.AllRights(reader.who), n.logins.rightsVersion
 			}
 		})
 		if err != nil || rights.Version != known {
@@ -103,6 +104,8 @@ type logins struct {
 	endSessions func(ids []int64) // does not wait
 	changed     change            // the accounts have changed, or an identity was revoked
 
+	rightsVersion uint64 // grows when the rights of a client may have changed; the lock of the state guards it
+
 	// The lock of the state guards these. They are for the identities that no credential of an account backs.
 	revocations uint64
 	revokedAt   map[sdk.Identity]uint64 // the value of revocations after the last one of the identity
@@ -117,6 +120,7 @@ func (l *logins) complete(who []sdk.Identity) []sdk.Identity {
 func (l *logins) revoke(identities []sdk.Identity) {
 	l.revocations++
 	for _, id := range identities {
+		l.rightsVersion++ // the configuration may have other superusers
 		l.revokedAt[sdk.Identity{Scheme: id.Scheme, ID: strings.Clone(id.ID)}] = l.revocations
 	}
 	l.changed.signal()
@@ -132,6 +136,9 @@ func (l *logins) hiddenBy(outcome *accounts.Outcome) []sdk.Identity {
 
 // applied acts on a change of the accounts. It spares one session, which waits for its reply. The caller holds the state.
 func (l *logins) applied(state *fsm.State, outcome *accounts.Outcome, hidden []sdk.Identity, spared int64) {
+	if outcome.OtherRights {
+		l.rightsVersion++
+	}
 	if l.revoke(hidden); outcome.Logins || len(hidden) > 0 {
 		l.disconnect(state, spared, hidden)
 	}

@@ -105,6 +105,7 @@ func (n machine) stateReplaced(why error) {
 	n.connections.reset(why)
 	n.opener.pending.failAll(why)
 	n.accounts.failAll()
+	n.logins.rightsVersion++
 	n.logins.changed.signal()
 	n.spaceUse.Prune(state)
 	n.resume.Reset()

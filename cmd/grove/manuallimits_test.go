@@ -142,7 +142,7 @@ var fixedLimits = []struct{ text, number, file, source string }{
 	{"time of an export", "30 s", "adapters/http/config.go", "readingTaskTimeout = 30 * time.Second"},
 	{"old and new data that a dry run", "1 MiB", "cmd/internal/server/httptasks/steps.go", "maxCompared = 1 << 20"},
 	{"list of locks", "500 locks of 50", "adapters/http/locklist.go", "mostLocks = 500 mostContenders = 50 mostLeases = 5000"},
-	{"tokens or spaces in a page", "1,000", "adapters/http/sessions.go", "mostSessions = 1000"},
+	{"sessions, users, roles", "1,000", "adapters/http/sessions.go", "mostSessions = 1000"},
 	{"ephemeral nodes shown", "100", "adapters/http/sessions.go", "mostEphemerals = 100"},
 	{"requests at a time", "256", "adapters/http/config.go", "maxRequests = 256"},
 	{"requests for changes", "512", "adapters/http/config.go", "maxWatches = 512"},

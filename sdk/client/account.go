@@ -1,6 +1,7 @@
 package client
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -9,10 +10,15 @@ import (
 	"github.com/grove-coordination/grove/sdk/wire"
 )
 
+// isChecked reports whether the server refuses a wrong secret. It does so for a token also in the scheme digest.
+func (a Credential) isChecked() bool {
+	return a.Scheme == sdk.SchemeAccount || a.Scheme == sdk.SchemeDigest && bytes.Contains(a.Secret, []byte(":grove_"))
+}
+
 // logInAccount logs in to an account, on a connection that has its session and nothing else on its way. It waits for the
 // answer, so that no call is sent without the login.
-func logInAccount(line *patient, frames *wire.Reader, secret []byte) error {
-	request, err := wire.AppendRequest(nil, wire.XidAuth, &sdk.Op{Kind: sdk.OpAuth, Scheme: sdk.SchemeAccount, Data: secret})
+func logInAccount(line *patient, frames *wire.Reader, a Credential) error {
+	request, err := wire.AppendRequest(nil, wire.XidAuth, &sdk.Op{Kind: sdk.OpAuth, Scheme: a.Scheme, Data: a.Secret})
 	if err != nil {
 		return err
 	}

@@ -162,11 +162,11 @@ func (d *dialer) login(ctx context.Context, nc net.Conn) (*conn, error) {
 	timeout := d.agree(&answer)
 	line.limit = max(line.limit, timeout*2/3) // the server hashes a password, and delays a failure
 	for _, a := range d.config.Auth {
-		switch a.Scheme {
-		case schemeSASL:
+		switch {
+		case a.Scheme == schemeSASL:
 			err = logInSASL(line, frames, a.Secret)
-		case sdk.SchemeAccount:
-			err = logInAccount(line, frames, a.Secret)
+		case a.isChecked():
+			err = logInAccount(line, frames, a)
 		}
 		if d.loggedIn && errors.Is(err, sdk.CodeAuthFailed) {
 			return nil, fmt.Errorf("%w: %w", sdk.ErrRevoked, err)
@@ -209,7 +209,7 @@ func (d *dialer) agree(answer *wire.ConnectResponse) time.Duration {
 // prime puts in line what comes before any call: who we are, and what we watched on the connection before.
 func (d *dialer) prime(c *conn) *conn {
 	for _, a := range d.config.Auth {
-		if a.Scheme != schemeSASL && a.Scheme != sdk.SchemeAccount { // login has done that
+		if a.Scheme != schemeSASL && !a.isChecked() { // login has done that
 			c.prime(wire.XidAuth, &sdk.Op{Kind: sdk.OpAuth, Scheme: a.Scheme, Data: a.Secret})
 		}
 	}

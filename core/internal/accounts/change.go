@@ -43,6 +43,7 @@ type Outcome struct {
 	Reply access.Reply
 
 	Logins         bool   // the identities of open connections may be out of date
+	OtherRights    bool   // the roles of a client that stays logged in may allow something else
 	Added, Removed string // the name of an account
 	NewSpace       string // the path of a space, whose node the caller creates if it is missing
 
@@ -86,6 +87,8 @@ func (e *edit) request(r *access.Request) *access.Error {
 	if err := Authorize(&e.caller, r); err != nil {
 		return err
 	}
+	e.OtherRights = r.Do != access.AddToken && r.Do != access.RevokeToken && (r.Do != access.AddAccount || len(r.Identities) > 0) &&
+		(r.Do != access.ChangeAccount || len(r.Roles)+len(r.RemoveRoles)+len(r.Identities)+len(r.RemoveIdentities) > 0)
 	switch r.Do {
 	case access.AddAccount, access.ChangeAccount:
 		return e.putAccount(r)

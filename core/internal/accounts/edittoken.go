@@ -98,7 +98,7 @@ func (e *edit) addExternal(x *External) *access.Error {
 	}
 	e.dropToken(k.ID)
 	e.putToken(k)
-	e.Logins = true
+	e.Logins, e.OtherRights = true, true
 	return nil
 }
 
