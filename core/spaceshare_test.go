@@ -338,7 +338,7 @@ func TestSpaceAloneRunsAtFullSpeed(t *testing.T) {
 	})
 }
 
-// A large write uses up the share of a space for seconds. Its sessions keep their order and stay alive meanwhile, and what
+// Large writes use up the share of a space for seconds. Its sessions keep their order and stay alive meanwhile, and what
 // ends a lock passes at once.
 func TestWhatPassesWhileASpaceWaits(t *testing.T) {
 	simulate(t, func(t *testing.T) {
@@ -353,7 +353,12 @@ func TestWhatPassesWhileASpaceWaits(t *testing.T) {
 		lease := holder.must(sdk.Op{Kind: sdk.OpGrantLease, TTL: 60_000, ACL: sdk.OpenACL()}).Result.Attributes.Lease
 		c.login("b", 0, 0).must(set("/b", "x"))
 		holder.must(set("/a", "x"))
-		holder.must(setSized("/a", 40<<10)) // eight seconds of the rate
+		holder.must(setSized("/a", 40<<10))
+		const ahead = 7 // each closes the space for another second
+		for range ahead {
+			c.login("a", 0, 0).submitAll(setSized("/a", 40<<10))
+		}
+		letPass(time.Millisecond)
 
 		start := time.Now()
 		for i, op := range []sdk.Op{set("/a", "1"), get("/a"), set("/a", "2"), get("/a")} {
@@ -373,7 +378,7 @@ func TestWhatPassesWhileASpaceWaits(t *testing.T) {
 				t.Errorf("%v has waited", op.Kind)
 			}
 		}
-		if waiting := c.use("a").Waiting; waiting != 1 {
+		if waiting := c.use("a").Waiting; waiting != ahead+1 {
 			t.Errorf("%d sessions wait", waiting)
 		}
 		for time.Since(start) < timeout*3/2 {

@@ -106,6 +106,25 @@ func (t *Table) grantedPaths(who []sdk.Identity) (paths []string) {
 	return paths
 }
 
+// HomeOf returns the first space in which a client's roles let it change something, or nil. A token that only reads has none.
+func (t *Table) HomeOf(who []sdk.Identity) *access.Space {
+	writes := func(g access.Grant) bool { return sdk.Perm(g.Perms)&^sdk.PermRead != 0 }
+	for _, c := range t.credentialsOf(who) {
+		if l := c.limit(); l != nil && !slices.ContainsFunc(l.Grants, writes) {
+			return nil
+		}
+		for _, name := range t.rolesOf(c) {
+			role := t.roles[name]
+			for i := 0; role != nil && i < len(role.Grants); i++ {
+				if g := role.Grants[i]; writes(g) && t.SpaceOf(g.Path) != nil {
+					return t.SpaceOf(g.Path)
+				}
+			}
+		}
+	}
+	return nil
+}
+
 // credentialsOf returns the credentials of a client that still hold.
 func (t *Table) credentialsOf(who []sdk.Identity) (list []credential) {
 	for _, id := range who {

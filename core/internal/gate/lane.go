@@ -7,6 +7,7 @@ import (
 
 const (
 	laneBurst = 250 * time.Millisecond // whose writes a party may send at once after a pause
+	laneDebt  = time.Second            // the longest wait for credit; a session with a backlog cannot hear pings meanwhile
 	laneStep  = time.Millisecond       // the shortest wait for credit
 )
 
@@ -30,10 +31,11 @@ type lane struct {
 	demand demand // of the last period
 }
 
-// update adds the credit of the time that has passed.
+// update adds the credit of the time that has passed, and forgives the debt beyond laneDebt.
 func (l *lane) update(now time.Time) {
 	elapsed := now.Sub(l.updated)
-	l.credit, l.updated = min(l.credit+l.rate*elapsed.Seconds(), l.rate*laneBurst.Seconds()), now
+	owed := max(l.credit, -l.rate*laneDebt.Seconds())
+	l.credit, l.updated = min(owed+l.rate*elapsed.Seconds(), l.rate*laneBurst.Seconds()), now
 	if l.waiting.Len() > 0 {
 		l.blocked += elapsed
 	}
@@ -62,7 +64,7 @@ func (l *lane) admit(now time.Time) {
 		l.wakeFirst(now)
 	}
 	if l.waiting.Len() > 0 && l.credit < 0 {
-		l.timer.Reset(max(time.Duration(min(-l.credit/l.rate, 1)*float64(time.Second)), laneStep))
+		l.timer.Reset(max(time.Duration(min(-l.credit/l.rate, laneDebt.Seconds())*float64(time.Second)), laneStep))
 	}
 }
 

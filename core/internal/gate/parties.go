@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/grove-coordination/grove/core/internal/fsm"
@@ -11,6 +12,16 @@ import (
 
 // outside is the party of the writes that no space pays for.
 var outside = &access.Space{Weight: 1}
+
+// bystanders is the party for the syncs and lease grants of clients that write in no space. So these do not wait behind the
+// large or refused writes outside. No space can have its name.
+var bystanders = &access.Space{Name: "/", Weight: 1}
+
+// A multi counts as the release of locks only up to this size. It could repeat one delete.
+const (
+	maxReleaseOps   = 8
+	maxReleaseBytes = 4 << 10
+)
 
 // charge is what one party pays for a write.
 type charge struct {
@@ -27,23 +38,37 @@ func isFree(kind sdk.OpKind) bool {
 // appendCharges appends one charge for each party that pays for a write. If the write has succeeded, the rights for its
 // changes need no second look. The caller holds the state.
 func appendCharges(charges []charge, state *fsm.State, who []sdk.Identity, op *sdk.Op, succeeded bool) []charge {
-	if len(op.Ops) > 0 {
-		for i := range op.Ops {
-			charges = appendCharges(charges, state, who, &op.Ops[i], succeeded)
+	parts := op.Ops
+	if len(parts) == 0 {
+		parts = []sdk.Op{*op}
+	}
+	var home *access.Space // found when it is first needed
+	for i := range parts {
+		part := &parts[i]
+		party := state.Accounts.SpaceOf(part.Path)
+		switch info := part.Kind.Info(); {
+		case party != nil && (succeeded && info.Modifies || isInsider(state, who, part)):
+		case party == nil && info.Request.Path && part.Kind != sdk.OpSync:
+			party = outside
+		default: // it has no path of its own, or the client has no role there
+			if home == nil {
+				home = cmp.Or(state.Accounts.HomeOf(who), outside)
+			}
+			party = home
 		}
-		return charges
+		at := slices.IndexFunc(charges, func(c charge) bool { return c.party == party })
+		if at < 0 {
+			at, charges = len(charges), append(charges, charge{party: party})
+		}
+		charges[at].bytes += part.Size()
+		charges[at].cost += max(part.Size(), smallWrite)
 	}
-	party := state.Accounts.SpaceOf(op.Path)
-	if party == nil || !(succeeded && op.Kind.Info().Modifies) && !isInsider(state, who, op) {
-		party = outside
-	}
-	at := slices.IndexFunc(charges, func(c charge) bool { return c.party == party })
-	if at < 0 {
-		at, charges = len(charges), append(charges, charge{party: party})
-	}
-	charges[at].bytes += op.Size()
-	charges[at].cost += max(op.Size(), smallWrite)
 	return charges
+}
+
+// isBystander reports whether a write is a small sync or lease grant for which no space pays.
+func isBystander(op *sdk.Op, c charge) bool {
+	return (op.Kind == sdk.OpSync || op.Kind == sdk.OpGrantLease) && c.party == outside && c.cost <= smallWrite
 }
 
 // isInsider reports whether a client's roles let it change something at the path of an operation. Others must not be able
@@ -64,7 +89,8 @@ func releasesLock(state *fsm.State, session int64, who []sdk.Identity, op *sdk.O
 		stat, _ := state.Tree.Stat(op.Path)
 		return stat.EphemeralOwner == session
 	case sdk.OpMulti:
-		return len(op.Ops) > 0 && !slices.ContainsFunc(op.Ops, func(part sdk.Op) bool { return !releasesLock(state, session, who, &part) })
+		return len(op.Ops) > 0 && len(op.Ops) <= maxReleaseOps && op.Size() <= maxReleaseBytes &&
+			!slices.ContainsFunc(op.Ops, func(part sdk.Op) bool { return !releasesLock(state, session, who, &part) })
 	}
 	return false
 }

@@ -70,6 +70,9 @@ func (s *Session) charges(who []sdk.Identity, op *sdk.Op) (charges []charge, end
 		return nil, func(bool) { s.releases.Add(-1) }
 	}
 	charges = appendCharges(nil, state, who, op, false)
+	if isBystander(op, charges[0]) {
+		charges[0].party = bystanders
+	}
 	slices.SortFunc(charges, func(a, b charge) int { return a.cost - b.cost })
 	return charges, nil
 }
