@@ -12,6 +12,9 @@ type Refusal struct {
 	Op        int    `json:"op"`   // the index of the refused operation in a multi, from 0; otherwise 0
 	Path      string `json:"path"` // of that operation
 	Code      Code   `json:"code"` // CodeBadArguments, CodeNoAuth or CodeQuotaExceeded
+
+	// NoRole says that roles or the limit of a token have refused a read, whatever the ACL says.
+	NoRole bool `json:"noRole,omitempty"`
 }
 
 // Error returns the name of the rule and the reason.

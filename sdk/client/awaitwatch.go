@@ -12,9 +12,9 @@ import (
 // AwaitWatch waits until one of some watches has fired, and returns it. The error says that ctx or the session has ended, or
 // wraps an [sdk.Refusal].
 //
-// A server drops the events that a client may not read, so a client that loses a role would wait for ever. Therefore a
-// client with a login looks at the nodes three times in a session timeout. It fails if it may no longer read one, and
-// returns a watch that has missed its event.
+// A server drops the events that a client may not read, so a client that loses a role would wait for ever. So would a
+// client without a login when a space is added. Therefore AwaitWatch looks at the nodes three times in a session timeout. It
+// fails if roles hide one, and returns a watch that has missed its event. It keeps waiting while only an ACL hides a node.
 func (c *Client) AwaitWatch(ctx context.Context, watches ...*Watch) (*Watch, error) {
 	receive := func(channel any) reflect.SelectCase {
 		return reflect.SelectCase{Dir: reflect.SelectRecv, Chan: reflect.ValueOf(channel)}
@@ -23,12 +23,9 @@ func (c *Client) AwaitWatch(ctx context.Context, watches ...*Watch) (*Watch, err
 	for _, w := range watches {
 		cases = append(cases, receive(w.events))
 	}
-	cases = append(cases, receive(ctx.Done()), receive(c.done))
-	if config := &c.dialer.config; len(config.Auth) > 0 || config.TLS != nil {
-		look := time.NewTicker(max(c.SessionTimeout()/3, firstPause))
-		defer look.Stop()
-		cases = append(cases, receive(look.C))
-	}
+	look := time.NewTicker(max(c.SessionTimeout()/3, firstPause))
+	defer look.Stop()
+	cases = append(cases, receive(ctx.Done()), receive(c.done), receive(look.C))
 	for {
 		switch i, _, received := reflect.Select(cases); {
 		case received && i < len(watches):
@@ -42,7 +39,7 @@ func (c *Client) AwaitWatch(ctx context.Context, watches ...*Watch) (*Watch, err
 		}
 		for _, w := range watches {
 			now, _, err := c.Exists(ctx, w.path)
-			if _, refused := errors.AsType[*sdk.Refusal](err); refused {
+			if why, refused := errors.AsType[*sdk.Refusal](err); refused && why.NoRole {
 				return nil, err
 			} else if err == nil && w.missed(now) {
 				return w, nil

@@ -26,7 +26,7 @@ type conn struct {
 
 	restoring int // requests that set watches again and have no reply yet; for the goroutine that reads
 
-	firstRefusal  sync.Once   // of a read; finds out explainsReads
+	unexplained   atomic.Bool // the server has given no reason for a refused read
 	explainsReads atomic.Bool // the server says why it has refused a read
 
 	mu     sync.Mutex // guards what follows

@@ -16,17 +16,19 @@ func mayBeRefusal(m *sdk.Message) bool {
 }
 
 // refusalOfRead is refusalOf for a read. Only a cluster with accounts explains those, so a connection that has no sign of
-// one asks only once.
+// one asks only once. But the cluster may get accounts later, so it always asks for an exists, by which AwaitWatch and
+// the holds of locks learn that roles hide a node.
 func (c *conn) refusalOfRead(ctx context.Context, read *call) *sdk.Refusal {
-	c.firstRefusal.Do(func() {
-		if !c.explainsReads.Load() {
-			c.explainsReads.Store(c.refusalOf(ctx, read) != nil)
-		}
-	})
-	if !c.explainsReads.Load() {
+	if c.unexplained.Load() && !c.explainsReads.Load() && read.kind != sdk.OpExists {
 		return nil
 	}
-	return c.refusalOf(ctx, read)
+	refusal := c.refusalOf(ctx, read)
+	if refusal != nil {
+		c.explainsReads.Store(true)
+	} else {
+		c.unexplained.Store(true)
+	}
+	return refusal
 }
 
 // refusalOf asks the server why it has refused a request. It returns nil if the server has no reason besides the code.

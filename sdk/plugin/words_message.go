@@ -76,7 +76,10 @@ func refusal(r *sdk.Refusal) *pluginpb.Refusal {
 	if r == nil {
 		return nil
 	}
-	return &pluginpb.Refusal{Validator: []byte(r.Validator), Reason: []byte(r.Reason), Op: int32(r.Op), Path: []byte(r.Path), Code: int32(r.Code)}
+	return &pluginpb.Refusal{
+		Validator: []byte(r.Validator), Reason: []byte(r.Reason), Op: int32(r.Op), Path: []byte(r.Path), Code: int32(r.Code),
+		NoRole: r.NoRole,
+	}
 }
 
 func refusalOf(r *pluginpb.Refusal) *sdk.Refusal {
@@ -85,6 +88,7 @@ func refusalOf(r *pluginpb.Refusal) *sdk.Refusal {
 	}
 	return &sdk.Refusal{
 		Validator: string(r.GetValidator()), Reason: string(r.GetReason()), Op: int(r.GetOp()), Path: string(r.GetPath()), Code: sdk.Code(r.GetCode()),
+		NoRole: r.GetNoRole(),
 	}
 }
 

@@ -119,21 +119,36 @@ func (h *Hold) guardSession() {
 	}
 }
 
-// guardNode ends the hold when somebody has deleted one of its nodes, or has taken the role that reads it. It ends with the
+// guardNode ends the hold when somebody has deleted one of its nodes, or when roles hide it. It ends with the
 // hold, or with the session.
 func (h *Hold) guardNode(node string) {
 	_, _, w, err := h.client.GetW(h.ctx, node)
-	couldRead := err == nil // a program need not be able to read its own node
 	for err == nil {
 		if err = fired(h.ctx, h.client, w); err == nil {
 			_, _, w, err = h.client.GetW(h.ctx, node)
 		}
 	}
+	for errors.Is(err, sdk.CodeNoAuth) && !lacksRole(err) { // an ACL may hide a program's own node, and roles may follow
+		select {
+		case <-h.ctx.Done():
+			return
+		case <-time.After(h.client.SessionTimeout() / 3):
+		}
+		if _, _, failed := h.client.Exists(h.ctx, node); lacksRole(failed) {
+			err = failed
+		}
+	}
 	if errors.Is(err, sdk.CodeNoNode) {
 		h.end(fmt.Errorf("%w: somebody has deleted %s", ErrLost, node))
-	} else if _, refused := errors.AsType[*sdk.Refusal](err); refused && couldRead { // it would not hear of a delete
+	} else if lacksRole(err) { // it would not hear of a delete
 		h.end(fmt.Errorf("%w: %w", ErrLost, err))
 	}
+}
+
+// lacksRole reports whether roles have refused a read.
+func lacksRole(err error) bool {
+	why, refused := errors.AsType[*sdk.Refusal](err)
+	return refused && why.NoRole
 }
 
 // during calls work with a context that ends with ctx and with the hold, and releases the hold. The error is that of

@@ -107,6 +107,9 @@ func (r *Registry) Announce(ctx context.Context, instance Instance) error {
 		if ctx.Err() != nil || over(err) || r.Client.Err() != nil {
 			return ended(ctx, err)
 		}
+		if lost := hold.Check(); lacksRole(lost) { // the next hold would end at once
+			return lost
+		}
 	}
 }
 

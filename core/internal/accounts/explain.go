@@ -150,5 +150,8 @@ func (t *Table) Explain(nodes *tree.Tree, who []sdk.Identity, op *sdk.Op, reply 
 			return nil
 		}
 	}
+	if most, _ := t.Rights(who, path); op.Kind.Info().Reads {
+		refusal.NoRole = most&perm == 0
+	}
 	return refusal
 }

@@ -3623,6 +3623,7 @@ type Refusal struct {
 	Op            int32                  `protobuf:"zigzag32,3,opt,name=op,proto3" json:"op,omitempty"`  // the index of the refused operation in a multi, from 0
 	Path          []byte                 `protobuf:"bytes,4,opt,name=path,proto3" json:"path,omitempty"` // of that operation
 	Code          int32                  `protobuf:"zigzag32,5,opt,name=code,proto3" json:"code,omitempty"`
+	NoRole        bool                   `protobuf:"varint,6,opt,name=no_role,json=noRole,proto3" json:"no_role,omitempty"` // roles or the limit of a token have refused a read, whatever the ACL says
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3690,6 +3691,13 @@ func (x *Refusal) GetCode() int32 {
 		return x.Code
 	}
 	return 0
+}
+
+func (x *Refusal) GetNoRole() bool {
+	if x != nil {
+		return x.NoRole
+	}
+	return false
 }
 
 type OpResult struct {
@@ -4823,13 +4831,14 @@ const file_frontend_proto_rawDesc = "" +
 	"\x03ttl\x18\x02 \x01(\x03R\x03ttl\x12\x14\n" +
 	"\x05lease\x18\x03 \x01(\x03R\x05lease\x12\x1c\n" +
 	"\tcontainer\x18\x04 \x01(\bR\tcontainer\x12\x1a\n" +
-	"\brevision\x18\x05 \x01(\x03R\brevision\"w\n" +
+	"\brevision\x18\x05 \x01(\x03R\brevision\"\x90\x01\n" +
 	"\aRefusal\x12\x1c\n" +
 	"\tvalidator\x18\x01 \x01(\fR\tvalidator\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\fR\x06reason\x12\x0e\n" +
 	"\x02op\x18\x03 \x01(\x11R\x02op\x12\x12\n" +
 	"\x04path\x18\x04 \x01(\fR\x04path\x12\x12\n" +
-	"\x04code\x18\x05 \x01(\x11R\x04code\"\xb1\x01\n" +
+	"\x04code\x18\x05 \x01(\x11R\x04code\x12\x17\n" +
+	"\ano_role\x18\x06 \x01(\bR\x06noRole\"\xb1\x01\n" +
 	"\bOpResult\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\x11R\x04kind\x12\x12\n" +
 	"\x04code\x18\x02 \x01(\x11R\x04code\x12\x12\n" +
