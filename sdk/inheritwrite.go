@@ -61,10 +61,8 @@ func (w *inheritingWrite) do(ctx context.Context, op Op) (Result, error) {
 		return w.client.Do(ctx, w.ops[0])
 	}
 	result, err := w.client.Do(ctx, Op{Kind: OpMulti, Ops: w.ops})
-	cause := w.causeOfCheck(ctx, &result, parts)
-	if w.renumber(&result, parts); cause != nil {
-		result.Multi[cause.Op].Code = cause.Code
-	}
+	w.explainCheck(ctx, &result, parts)
+	w.renumber(&result, parts)
 	if op.Kind == OpMulti || err != nil {
 		return result, err
 	}
@@ -152,17 +150,17 @@ func (w *inheritingWrite) hasPut(ctx context.Context) bool {
 	return w.usesPut
 }
 
-// causeOfCheck replaces the refusal of a check that inherit has added. A cluster with accounts refuses that check if the
-// node exists, but also if the client has no role there. So causeOfCheck asks with a create, in a multi that always fails.
-// It returns the refusal of that create, or nil.
-func (w *inheritingWrite) causeOfCheck(ctx context.Context, result *Result, parts []Op) *Refusal {
+// explainCheck replaces the refusal of a check that inherit has added. A cluster with accounts refuses that check if the
+// node exists, but also if the client has no role there. So explainCheck asks with a create, in a multi that always fails.
+// It removes the refusal if the node exists.
+func (w *inheritingWrite) explainCheck(ctx context.Context, result *Result, parts []Op) {
 	r := result.Refusal
 	if r == nil || r.Code != CodeNoAuth || r.Validator != "" || r.Op < 0 || r.Op >= len(w.ops) || len(result.Multi) != len(w.ops) {
-		return nil
+		return
 	}
 	check, asked := w.ops[r.Op], parts[w.origins[r.Op]]
 	if check.Kind != OpCheckAbsent || asked.Kind == OpCheckAbsent {
-		return nil
+		return
 	}
 	asked.ACL = OpenACL()
 	tried, err := w.client.Do(ctx, Op{Kind: OpMulti, Ops: []Op{asked, check}})
@@ -172,7 +170,6 @@ func (w *inheritingWrite) causeOfCheck(ctx context.Context, result *Result, part
 	case tried.Refusal != nil && tried.Refusal.Op == 0 && tried.Refusal.Code == CodeNoAuth:
 		r.Validator, r.Reason = tried.Refusal.Validator, tried.Refusal.Reason
 	}
-	return result.Refusal
 }
 
 // renumber turns the result of the operations that were sent into that of the caller's.
@@ -189,16 +186,10 @@ func (w *inheritingWrite) renumber(result *Result, parts []Op) {
 			*own = r
 			if asked := parts[w.origins[i]].Kind; r.Kind == OpPut {
 				own.Kind = asked
-			} else if r.Code == CodeNoAuth && w.ops[i].Kind == OpCheckAbsent && asked != OpCheckAbsent && !w.lacksRole(result, i) {
+			} else if r.Code == CodeNoAuth && w.ops[i].Kind == OpCheckAbsent && asked != OpCheckAbsent && result.Refusal == nil {
 				own.Code = CodeNodeExists // and the client may not read it
 			}
 		}
 	}
 	result.Multi = results
-}
-
-// lacksRole reports whether the server may have refused an operation for lack of a role, which it does for missing nodes
-// too. It then gives a reason, and has hidden the parent as well.
-func (w *inheritingWrite) lacksRole(result *Result, op int) bool {
-	return result.Refusal != nil && w.known[parentOfNew(w.ops[op].Path)].shown == nil
 }

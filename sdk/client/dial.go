@@ -156,7 +156,9 @@ func (d *dialer) login(ctx context.Context, nc net.Conn) (*conn, error) {
 	if err := wire.DecodeConnectResponse(body, &answer); err != nil {
 		return nil, err
 	}
-	if answer.TimeoutMillis <= 0 {
+	if answer.TimeoutMillis <= 0 && d.hasAccount() {
+		return nil, fmt.Errorf("%w, or its account was removed", sdk.CodeSessionExpired)
+	} else if answer.TimeoutMillis <= 0 {
 		return nil, sdk.CodeSessionExpired
 	}
 	timeout := d.agree(&answer)
@@ -179,8 +181,12 @@ func (d *dialer) login(ctx context.Context, nc net.Conn) (*conn, error) {
 	line.limit = timeout * 2 / 3
 	c := newConn(line, frames, timeout)
 	c.limit = cmp.Or(max(d.config.RequestLimit, 0), c.limit)
-	c.explainsReads.Store(slices.ContainsFunc(d.config.Auth, func(a Credential) bool { return a.Scheme == sdk.SchemeAccount }))
+	c.explainsReads.Store(d.hasAccount())
 	return d.prime(c), nil
+}
+
+func (d *dialer) hasAccount() bool {
+	return slices.ContainsFunc(d.config.Auth, func(a Credential) bool { return a.Scheme == sdk.SchemeAccount })
 }
 
 func (d *dialer) request() *wire.ConnectRequest {

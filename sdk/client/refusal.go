@@ -9,9 +9,11 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// mayBeRefusal reports whether the reply to a write has a code that a validator can cause.
+// mayBeRefusal reports whether the reply to a write has a code that a validator, a role or a space can cause.
 func mayBeRefusal(m *sdk.Message) bool {
-	refusing := func(code sdk.Code) bool { return code == sdk.CodeBadArguments || code == sdk.CodeNoAuth }
+	refusing := func(code sdk.Code) bool {
+		return code == sdk.CodeBadArguments || code == sdk.CodeNoAuth || code == sdk.CodeQuotaExceeded
+	}
 	return refusing(m.Code) || slices.ContainsFunc(m.Result.Multi, func(r sdk.OpResult) bool { return refusing(r.Code) })
 }
 

@@ -10,7 +10,6 @@ import (
 
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/sdk"
-	"github.com/grove-coordination/grove/sdk/access"
 	"github.com/grove-coordination/grove/sdk/client"
 )
 
@@ -54,11 +53,7 @@ func (a *AdminClient) ExplainFailure(ctx context.Context, err error) error {
 
 // ExplainDenial adds the reason to the error of a write that a server of release 0.2.0 or before has refused. It looks for
 // the session of c in the server's list of denials. If it finds none, or if err has the reason, it returns err unchanged.
-// It also calls ExplainQuota.
 func (a *AdminClient) ExplainDenial(ctx context.Context, c *client.Client, err error) error {
-	if errors.Is(err, sdk.CodeQuotaExceeded) {
-		return ExplainQuota(ctx, c, err)
-	}
 	code, ok := errors.AsType[sdk.Code](err)
 	if _, explained := errors.AsType[*sdk.Refusal](err); explained || !ok || code != sdk.CodeBadArguments && code != sdk.CodeNoAuth {
 		return err
@@ -75,28 +70,6 @@ func (a *AdminClient) ExplainDenial(ctx context.Context, c *client.Client, err e
 			refusal.Validator = ""
 		}
 		return fmt.Errorf("%s%w", strings.TrimSuffix(err.Error(), code.Error()), refusal)
-	}
-	return err
-}
-
-// ExplainQuota adds the use and the quota of a space to the error of a write in it that a quota has refused.
-func ExplainQuota(ctx context.Context, c *client.Client, err error) error {
-	if !errors.Is(err, sdk.CodeQuotaExceeded) {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(ctx, explainTimeout)
-	defer cancel()
-	me, _ := c.Do(ctx, sdk.Op{Kind: sdk.OpWhoAmI})
-	if !slices.ContainsFunc(me.Who, func(id sdk.Identity) bool { return id.Scheme == sdk.SchemeCredential || id.Scheme == sdk.SchemeSuper }) {
-		return err // it can write in no space, and the server may be ZooKeeper
-	}
-	reply, _ := access.Do(ctx, c, access.Request{Do: access.ListSpaces})
-	for _, s := range reply.Spaces {
-		inside := strings.Contains(err.Error(), " "+s.Path+"/") || strings.Contains(err.Error(), " "+s.Path+":") // only the text has the path
-		if inside && s.MaxNodes+s.MaxBytes != 0 {
-			return fmt.Errorf("%w; the space %s has %s nodes and %s bytes: delete nodes, or ask an administrator for 'grove space set'",
-				err, s.Name, FormatUse(s.Nodes, s.MaxNodes), FormatUse(s.Bytes, s.MaxBytes))
-		}
 	}
 	return err
 }

@@ -69,7 +69,7 @@ func runWithLock(ctx context.Context, h *holder, path string, wait time.Duration
 		err = fmt.Errorf("lock %s: interrupted before the command started", path)
 	}
 	if err != nil {
-		return &cli.ExitError{Err: cli.ExplainQuota(ctx, c, err), Status: exitUnavailable}
+		return &cli.ExitError{Err: err, Status: exitUnavailable}
 	}
 	return h.runWhileHeld(ctx, c, hold, command)
 }
