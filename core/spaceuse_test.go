@@ -9,7 +9,7 @@ import (
 	"github.com/grove-coordination/grove/sdk/access"
 )
 
-// Every member counts the writes of a space. An outsider's do not count, and a removed space leaves no counts behind.
+// Every member counts the writes of a space. An outsider's count in its own, and a removed space leaves no counts behind.
 func TestUseOfSpacesIsCounted(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		c := openSharedCluster(t, testShareRate, "n1", "n2")
@@ -26,7 +26,7 @@ func TestUseOfSpacesIsCounted(t *testing.T) {
 			t.Errorf("%+v", use)
 		}
 		list := access.Request{Do: access.ListSpaces}
-		if spaces := c.manage(list).Spaces; spaces[0].WriteRate != 2 || spaces[0].ByteRate != 20 || spaces[1].WriteRate != 0 {
+		if spaces := c.manage(list).Spaces; spaces[0].WriteRate != 2 || spaces[0].ByteRate != 20 || spaces[1].WriteRate != 4 {
 			t.Errorf("%+v", spaces)
 		}
 		letPass(10 * time.Second)
