@@ -106,7 +106,7 @@ func (t *Table) grantedPaths(who []sdk.Identity) (paths []string) {
 	return paths
 }
 
-// HomeOf returns the first space in which a client's roles let it change something, or nil. A token that only reads has none.
+// HomeOf returns the first space in which roles let a client write, or nil. A token that only reads has none.
 func (t *Table) HomeOf(who []sdk.Identity) *access.Space {
 	writes := func(g access.Grant) bool { return sdk.Perm(g.Perms)&^sdk.PermRead != 0 }
 	for _, c := range t.credentialsOf(who) {
