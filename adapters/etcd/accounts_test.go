@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
+	"github.com/grove-coordination/grove/adapters/etcd/internal/auth"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/kv"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/sdk"
@@ -249,5 +250,103 @@ func TestLostRightEndsOnlyTheCallsThatNeedIt(t *testing.T) {
 		must(s.Put(bob, &pb.PutRequest{Key: []byte("/team/w/k")}))
 		s.put("/open/k", "", 0)
 		expect(t, "the next event", string(must(watch.Recv()).Events[0].Kv.Key), "/open/k")
+	})
+}
+
+// token makes a token of an account, and returns the context of its calls.
+func (s shared) token(name string, limit *access.Limit) context.Context {
+	token, hash := access.NewToken()
+	s.manage(access.Request{Do: access.AddToken, Name: name, TokenHash: hash, Limit: limit})
+	return s.with(token)
+}
+
+// lateNews is a server that never tells a waiting frontend of new rights.
+type lateNews struct{ *core.Node }
+
+func (h lateNews) AwaitRights(ctx context.Context, who []sdk.Identity, known uint64) (sdk.Rights, error) {
+	if known == 0 {
+		return h.Node.AwaitRights(ctx, who, 0)
+	}
+	<-ctx.Done()
+	return sdk.Rights{}, ctx.Err()
+}
+
+func TestNoCallShowsAChangeThatFollowsARevocation(t *testing.T) {
+	t.Parallel()
+	simtest.Run(t, func(t *testing.T) {
+		node := openNode(t)
+		s := shared{serve(t, lateNews{node}, nil), node}
+		s.manage(access.Request{Do: access.AddSpace, Name: "team", Path: "/etcd/team"})
+		writer, get := s.user("writer", "/etcd/team", sdk.PermAll), &pb.RangeRequest{Key: []byte("/team/k")}
+		txn := &pb.TxnRequest{Success: []*pb.RequestOp{{Request: &pb.RequestOp_RequestRange{RequestRange: get}}}}
+		for name, test := range map[string]struct {
+			call func(context.Context, watchStream) error
+			want codes.Code // after the loss of the role
+		}{
+			"range":  {func(ctx context.Context, _ watchStream) error { return errOf(s.Range(ctx, get)) }, codes.PermissionDenied},
+			"stream": {func(ctx context.Context, _ watchStream) error { return errOf(must(s.RangeStream(ctx, get)).Recv()) }, codes.PermissionDenied},
+			"txn":    {func(ctx context.Context, _ watchStream) error { return errOf(s.Txn(ctx, txn)) }, codes.Unavailable},
+			"watch": {func(_ context.Context, w watchStream) error {
+				response, err := w.Recv()
+				if response.GetCanceled() {
+					return rpctypes.ErrGRPCPermissionDenied
+				}
+				return err
+			}, codes.PermissionDenied},
+		} {
+			for _, end := range []access.Request{{Name: name, RemoveRoles: []string{name}}, {Name: name + "2", NoPassword: true}} {
+				ctx := s.user(end.Name, "/etcd/team", sdk.PermAll)
+				must(s.Range(ctx, get))
+				var watch watchStream
+				if name == "watch" {
+					watch = s.watchAs(ctx, "/team")
+				}
+				end.Do = access.ChangeAccount
+				s.manage(end)
+				must(s.Put(writer, &pb.PutRequest{Key: get.Key}))
+				if end.NoPassword {
+					test.want = codes.Unavailable
+				}
+				expect(t, end.Name, status.Code(test.call(ctx, watch)), test.want)
+			}
+		}
+	})
+}
+
+func TestParentsAboveTheRightsObeyTheACL(t *testing.T) {
+	withShared(t, func(t *testing.T, s shared) {
+		operator := openSession(t, s.node, sdk.Super)
+		s.manage(access.Request{Do: access.AddSpace, Name: "team", Path: "/etcd/team"})
+		s.user("ann", "/etcd/team", sdk.PermAll)
+		for _, base := range []string{"", "/team"} {
+			for folder, perms := range map[string]sdk.Perm{"/open": sdk.PermAll, "/closed": sdk.PermRead} {
+				key, path := base+folder+"/a/b/k", "/etcd"+base+folder
+				must(operator.Do(t.Context(), sdk.Op{Kind: sdk.OpPut, Path: path}))
+				must(operator.Do(t.Context(), sdk.Op{Kind: sdk.OpSetACL, Path: path, Version: -1, ACL: []sdk.ACL{{Perms: perms, Identity: sdk.Anyone}}}))
+				limited := s.token("ann", &access.Limit{Grants: grantsOn("/etcd"+key, sdk.PermCreate|sdk.PermWrite)})
+				put := errOf(s.Put(limited, &pb.PutRequest{Key: []byte(key)}))
+				parent := errOf(operator.Do(t.Context(), sdk.Op{Kind: sdk.OpGetACL, Path: path + "/a"}))
+				expect(t, "the put of "+key+" succeeds", put == nil, folder == "/open")
+				expect(t, "the parents of "+key+" exist", parent == nil, folder == "/open")
+			}
+		}
+	})
+}
+
+func TestOneAccountCannotTakeAllCallers(t *testing.T) {
+	withShared(t, func(t *testing.T, s shared) {
+		s.manage(access.Request{Do: access.AddSpace, Name: "etcd", Path: "/etcd"})
+		ann, bob, get := s.user("ann", "/etcd", sdk.PermAll), s.user("bob", "/etcd", sdk.PermAll), &pb.RangeRequest{Key: []byte("/k")}
+		ann, stop := context.WithCancel(ann)
+		s.watchAs(ann, "/a")
+		for range auth.MaxAccountCallers - 1 {
+			s.watchAs(s.token("ann", nil), "/a")
+		}
+		another := s.token("ann", nil)
+		expect(t, "one token more", status.Code(errOf(s.Range(another, get))), codes.ResourceExhausted)
+		expectError(t, "another account", errOf(s.Range(bob, get)), nil)
+		stop()
+		synctest.Wait()
+		expectError(t, "that token after a stream has ended", errOf(s.Range(another, get)), nil)
 	})
 }

@@ -26,6 +26,7 @@ type Caller struct {
 	life     context.Context // ends with the login
 	end      context.CancelFunc
 	rights   atomic.Pointer[Rights]
+	asOf     atomic.Int64 // the rights are at least as new as this revision
 
 	turn    sync.Mutex    // guards replace, and lets one refresh run at a time
 	replace chan struct{} // is Replaced of the rights
@@ -60,6 +61,25 @@ func (c *Caller) Check(ctx context.Context, test func(*Rights) bool) error {
 	return c.Denial()
 }
 
+// CatchUp makes the rights at least as new as the mirror, and fails if the login has ended. Call it between reading keys and
+// showing them: the feed can bring a change before follow hears of the revocation that precedes it.
+func (c *Caller) CatchUp(ctx context.Context) error {
+	if c.life.Err() != nil {
+		return errEnded
+	}
+	revision := c.guard.store.Mirror.Revision()
+	if c.asOf.Load() >= revision {
+		return nil
+	}
+	err := c.refresh(ctx) // the server has applied all that its feed has brought
+	if err == nil {
+		c.asOf.Store(revision)
+	} else if errors.Is(err, sdk.ErrRevoked) {
+		return errEnded
+	}
+	return store.Failure(err)
+}
+
 // Denial returns etcd's error for a missing right. That for a client without a login makes it authenticate.
 func (c *Caller) Denial() error {
 	if c.proved == nil {
@@ -76,8 +96,8 @@ func (c *Caller) LeaseACL() []sdk.ACL {
 	return []sdk.ACL{{Perms: sdk.PermWrite, Identity: c.proved[0]}}
 }
 
-// identities has the frontend's own too, because the ACL of a private root names only that.
-func (c *Caller) identities() []sdk.Identity {
+// Identities returns the caller's identities and the frontend's own, because the ACL of a private root names only that.
+func (c *Caller) Identities() []sdk.Identity {
 	return append([]sdk.Identity{store.Identity}, c.proved...)
 }
 
@@ -85,7 +105,7 @@ func (c *Caller) identities() []sdk.Identity {
 func (c *Caller) refresh(ctx context.Context) error {
 	c.turn.Lock()
 	defer c.turn.Unlock()
-	now, err := c.guard.awaitRights(ctx, c.identities(), 0)
+	now, err := c.guard.awaitRights(ctx, c.Identities(), 0)
 	if old := c.Rights(); err != nil || old != nil && old.Version == now.Version {
 		return err
 	}
@@ -111,7 +131,7 @@ func (c *Caller) follow() {
 			case <-ctx.Done():
 			}
 		}()
-		_, err := c.guard.awaitRights(ctx, c.identities(), known.Version)
+		_, err := c.guard.awaitRights(ctx, c.Identities(), known.Version)
 		if err == nil || ctx.Err() != nil || errors.Is(err, sdk.ErrRevoked) { // a new account revokes its name once
 			err = c.refresh(c.life)
 		}

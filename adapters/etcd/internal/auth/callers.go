@@ -21,11 +21,16 @@ import (
 const (
 	// MaxCallers limits the tokens and certificates that have calls in flight at one member.
 	MaxCallers = 1500
+	// MaxAccountCallers limits those of one account, so that it cannot lock the others out.
+	MaxAccountCallers = 150
 	// idleTime is how long a caller keeps its sessions without a call.
 	idleTime = time.Minute
 )
 
 var errManyCallers = status.Errorf(codes.ResourceExhausted, "etcdserver: too many requests: %d logins have calls in flight", MaxCallers)
+
+var errManyTokens = status.Errorf(codes.ResourceExhausted,
+	"etcdserver: too many requests: %d tokens of this account have calls in flight", MaxAccountCallers)
 
 // login tells callers apart. It has no secret.
 type login struct {
@@ -93,18 +98,41 @@ func (g *Guard) join(key login, fresh *Caller) (*Caller, error) {
 	if fresh == nil {
 		return nil, nil
 	}
+	if !g.makeRoomFor(fresh.proved[0]) {
+		return nil, errManyTokens
+	}
 	if len(g.callers) >= MaxCallers {
 		if g.dropIdle(0); len(g.callers) >= MaxCallers {
 			return nil, errManyCallers
 		}
 	}
 	fresh.life, fresh.end = context.WithCancel(g.life)
-	fresh.calls, fresh.sessions, g.callers[key] = 1, g.store.NewSessions(fresh.identities()), fresh
+	fresh.calls, fresh.sessions, g.callers[key] = 1, g.store.NewSessions(fresh.Identities()), fresh
 	g.running.Go(func() {
 		fresh.follow()
 		fresh.sessions.Close()
 	})
 	return fresh, nil
+}
+
+// makeRoomFor reports whether an account may have another caller. At the limit, it ends one that has no call. The caller
+// holds mu.
+func (g *Guard) makeRoomFor(account sdk.Identity) bool {
+	var count int
+	var idle *Caller
+	for _, c := range g.callers {
+		if c.proved[0] != account || c.life.Err() != nil {
+			continue
+		}
+		if count++; c.calls == 0 {
+			idle = c
+		}
+	}
+	if count >= MaxAccountCallers && idle != nil {
+		idle.end()
+		count--
+	}
+	return count < MaxAccountCallers
 }
 
 // leave ends a call with its error.

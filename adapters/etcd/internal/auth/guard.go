@@ -7,10 +7,13 @@ import (
 	"sync"
 	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/grove-coordination/grove/adapters/etcd/internal/cluster"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
@@ -18,6 +21,9 @@ import (
 )
 
 const frontendName = "etcd"
+
+// errLostRight replaces the reply to a write. PermissionDenied would tell the client that the write had no effect.
+var errLostRight = status.Error(codes.Unavailable, "etcdserver: a right was revoked during the request, which may have been applied")
 
 // Guard lets a call pass if its caller has the rights.
 type Guard struct {
@@ -131,7 +137,34 @@ func (g *Guard) Unary(ctx context.Context, request any, info *grpc.UnaryServerIn
 		go follow(request)
 		ctx = waiting
 	}
-	return handle(ctx, request)
+	response, err := handle(ctx, request)
+	if err == nil {
+		err = c.checkReply(ctx, request)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return response, nil
+}
+
+// checkReply checks a request again if its reply shows keys. The handler may have waited, and then read newer ones.
+func (c *Caller) checkReply(ctx context.Context, request any) error {
+	refusal := errLostRight
+	switch q := request.(type) {
+	case *pb.RangeRequest, *v3electionpb.LeaderRequest:
+		refusal = c.Denial()
+	case *pb.TxnRequest, *pb.DeleteRangeRequest:
+	case *pb.PutRequest:
+		if !q.GetPrevKv() {
+			return nil
+		}
+	default:
+		return nil
+	}
+	if err := c.CatchUp(ctx); err != nil || c.Rights().allowRequest(request) {
+		return err
+	}
+	return refusal
 }
 
 // Stream is a grpc.StreamServerInterceptor.
@@ -149,15 +182,16 @@ func (g *Guard) Stream(service any, stream grpc.ServerStream, info *grpc.StreamS
 	if info.IsClientStream {
 		follow = nil
 	}
-	return handle(service, &guardedStream{stream, ctx, c, follow})
+	return handle(service, &guardedStream{ServerStream: stream, ctx: ctx, caller: c, follow: follow})
 }
 
 // guardedStream checks each request, and sends nothing after its context has ended.
 type guardedStream struct {
 	grpc.ServerStream
-	ctx    context.Context
-	caller *Caller
-	follow func(request any) // nil unless the stream answers a single request
+	ctx     context.Context
+	caller  *Caller
+	follow  func(request any) // nil unless the stream answers a single request
+	request any               // that request
 }
 
 func (s *guardedStream) Context() context.Context { return s.ctx }
@@ -168,6 +202,7 @@ func (s *guardedStream) RecvMsg(request any) error {
 		err = s.caller.checkRequest(s.ctx, request)
 	}
 	if err == nil && s.follow != nil {
+		s.request = request
 		go s.follow(request)
 	}
 	return err
@@ -176,6 +211,9 @@ func (s *guardedStream) RecvMsg(request any) error {
 func (s *guardedStream) SendMsg(response any) error {
 	if s.ctx.Err() != nil {
 		return store.Failure(context.Cause(s.ctx))
+	}
+	if err := s.caller.checkReply(s.ctx, s.request); err != nil {
+		return err
 	}
 	return s.ServerStream.SendMsg(response)
 }

@@ -64,7 +64,7 @@ func (p *planner) createParents(ctx context.Context, multi *sdk.Op, reply *sdk.M
 		p.created = map[string]bool{}
 	}
 	p.created[path] = true
-	return true, p.store.CreateParent(ctx, path)
+	return true, p.store.CreateParent(ctx, path, auth.CallerOf(ctx).Identities())
 }
 
 func checkRevisionOp(path string, revision int64) sdk.Op {

@@ -46,7 +46,7 @@ func (s *Service) Watch(connection grpc.BidiStreamingServer[pb.WatchRequest, pb.
 		case request := <-requests:
 			err = w.handle(ctx, request)
 		case <-w.subscriber.Wake():
-			err = w.deliver()
+			err = w.deliver(ctx)
 		case <-w.rights.Replaced:
 			err = w.dropForbidden()
 		case <-tick.C:

@@ -140,15 +140,21 @@ func (s *stream) dropForbidden() error {
 }
 
 // deliver sends the next batch of events.
-func (s *stream) deliver() error {
-	if err := s.dropForbidden(); err != nil {
-		return err
-	}
+func (s *stream) deliver(ctx context.Context) error {
 	batch, ok := s.subscriber.Next()
 	if !ok {
 		return nil
 	}
+	if err := s.caller.CatchUp(ctx); err != nil {
+		return err
+	}
+	if err := s.dropForbidden(); err != nil {
+		return err
+	}
 	w := s.watchers[batch.Watcher]
+	if w == nil { // it has just lost its right
+		return nil
+	}
 	response := &pb.WatchResponse{Header: s.Cluster.Header(batch.Revision), WatchId: w.id}
 	if batch.Compacted != 0 {
 		s.remove(w.id)
