@@ -130,10 +130,14 @@ export class Account {
     });
   }
 
-  /** Logs in to an account with a new token, which also ends with the password. */
+  /** Logs in to an account with a new token, which also ends with the password. If the cluster makes none, the page keeps the password. */
   async usePassword(user, password) {
-    const { token } = await api.post("tokens", { user, ttl: tokenLife, bound: true, comment: "console" }, api.basic(user, password));
-    await this.useToken(token, true);
+    const login = api.basic(user, password);
+    const made = await api.post("tokens", { user, ttl: tokenLife, bound: true, comment: "console" }, login).catch((error) => {
+      if (error.status === 401 || error.status === 429) throw error;
+    });
+    if (made) await this.useToken(made.token, true);
+    else this.become(login, await api.tryLogin(login, "/"), { user });
   }
 
   /** Logs in with a token, if that is still wanted when the server has answered. A logout revokes one that is the page's own. */
