@@ -20,9 +20,10 @@ type Connection struct {
 	auth, sasl  string // each USER:PASSWORD or @FILE; "" means no login
 	user, token string // the login to an account; see AccountLogin
 	tls         tlsFlags
-	readOnly    bool  // the command accepts a server that only reads
-	retry       bool  // the command waits for servers that are starting
-	settingsErr error // why the environment or the profile cannot be used
+	readOnly    bool     // the command accepts a server that only reads
+	retry       bool     // the command waits for servers that are starting
+	settingsErr error    // why the environment or the profile cannot be used
+	inherited   []string // the flags that the environment or the profile has set
 }
 
 // ClientConfig returns the configuration of a client. It reads the files with certificates and passwords.

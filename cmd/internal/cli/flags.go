@@ -59,12 +59,22 @@ func (e *Env) AddFlags(flags *pflag.FlagSet) {
 // LoadSettings sets each shared flag that the user did not type from its environment variable, or else from the profile. It
 // keeps an error until a command connects, so a broken profile does not stop commands that need no server.
 func (e *Env) LoadSettings(flags *pflag.FlagSet) {
+	var untyped []string
+	flags.VisitAll(func(flag *pflag.Flag) {
+		if !flag.Changed {
+			untyped = append(untyped, flag.Name)
+		}
+	})
 	err := setFromEnvironment(flags)
 	if err == nil {
 		err = setFromProfile(flags, e.profile)
 	}
 	e.Conn.settingsErr, e.Admin.Explicit = err, flags.Changed("admin")
+	e.Conn.inherited = slices.DeleteFunc(untyped, func(name string) bool { return !flags.Changed(name) })
 }
+
+// Inherited reports whether a flag has its value from the environment or the profile.
+func (c *Connection) Inherited(flag string) bool { return slices.Contains(c.inherited, flag) }
 
 func setFromEnvironment(flags *pflag.FlagSet) error {
 	for _, name := range unsettled(flags, config.ClientFlags) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/url"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -16,12 +17,16 @@ import (
 )
 
 // target holds the URL of the NATS server, and the login for it.
-type target struct{ url, login string }
+type target struct {
+	url, login string
+	urlFlag    *pflag.Flag
+}
 
 func (s *target) addFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&s.url, "url", nats.DefaultURL, "`URL` of the NATS server, or of several, separated by commas; in a profile: nats-url")
 	flags.StringVar(&s.login, "login", "", "log in to the NATS server as `USER:PASSWORD`, in place of --user; @FILE reads both from a file; in a profile: nats-login")
-	flags.Lookup("url").Annotations = map[string][]string{cli.ProfileKey: {cli.NATSURLKey}}
+	s.urlFlag = flags.Lookup("url")
+	s.urlFlag.Annotations = map[string][]string{cli.ProfileKey: {cli.NATSURLKey}}
 	flags.Lookup("login").Annotations = map[string][]string{cli.ProfileKey: {cli.NATSLoginKey}}
 }
 
@@ -46,14 +51,26 @@ func connect(ctx context.Context, conn *cli.Connection, s target, options ...nat
 		nc, err = nats.Connect(s.url, options...)
 		return err
 	}); err != nil {
+		if errors.Is(err, nats.ErrAuthorization) && s.withholds(conn, "login", "user", "token") {
+			err = fmt.Errorf("%w; a login of the profile or the environment is not sent to --url: add --login, --user or --token", err)
+		}
 		return nil, fmt.Errorf("connect to %s: %w", redactURLs(s.url), err)
 	}
 	return nc, nil
 }
 
+// withholds reports whether one of these flags has a login that the user may not have meant for this server: the URL is on
+// the command line, and the login is not.
+func (s target) withholds(conn *cli.Connection, flags ...string) bool {
+	return slices.ContainsFunc(flags, conn.Inherited) && s.urlFlag.Changed && !conn.Inherited("url")
+}
+
 // loginOption returns the login of --login, or else that of --user or --token.
 func (s target) loginOption(conn *cli.Connection) (nats.Option, error) {
-	if s.login == "" {
+	if s.login == "" || s.withholds(conn, "login") {
+		if s.withholds(conn, "user", "token") {
+			return nats.Token(""), nil
+		}
 		user, secret, err := conn.AccountLogin()
 		if user == "" {
 			return nats.Token(secret), err
