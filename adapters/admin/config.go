@@ -56,6 +56,9 @@ type Config struct {
 	// Account logs in to an account, and returns all identities that follow; the errors are those of sdk.LogIn. Super and
 	// Logins get only the names without an account. Nil: there are no accounts.
 	Account func(ctx context.Context, c sdk.Credentials) ([]sdk.Identity, error)
+	// HasProviders reports whether Account knows an OpenID Connect provider now. If not, or if it is nil, the server ignores a
+	// bearer token that is not one of Grove.
+	HasProviders func() bool
 	// AccountDenials is ClusterDenials for the identities that Account has returned. Account needs it.
 	AccountDenials func(ctx context.Context, who []sdk.Identity) sdk.ClusterDenials
 

@@ -50,8 +50,9 @@ func (s *Server) logIn(r *http.Request) (login accountLogin) {
 	if bearer {
 		secret = strings.TrimSpace(token)
 	}
-	// Scrapers send a bearer token of their own to every target, which is no failed login.
-	if s.cfg.Account == nil || user == "" && !access.IsToken(secret) && !(bearer && usesLogin(r)) {
+	// Scrapers and proxies send a bearer token of their own to every target, which is no failed login.
+	ofProvider := bearer && usesLogin(r) && s.cfg.HasProviders != nil && s.cfg.HasProviders()
+	if s.cfg.Account == nil || user == "" && !access.IsToken(secret) && !ofProvider {
 		return accountLogin{err: sdk.ErrNoAccount}
 	}
 	address, _, _ := net.SplitHostPort(r.RemoteAddr) // "" if it is not known

@@ -50,3 +50,19 @@ func TestRulesAndChangesDependOnTheAccount(t *testing.T) {
 		}
 	})
 }
+
+func TestForeignBearerTokenCountsOnlyWithAProvider(t *testing.T) {
+	for _, provider := range []bool{false, true} {
+		simtest.Run(t, func(t *testing.T) {
+			url, _ := serve(t, admin.Config{
+				Account:       func(context.Context, sdk.Credentials) ([]sdk.Identity, error) { return nil, sdk.ErrWrongLogin },
+				HasProviders:  func() bool { return provider },
+				ValidatorsFor: func([]sdk.Identity) any { return "the rules" },
+			}, &record{})
+			_, body := ask(t, http.MethodGet, url+"/validators", http.Header{"Authorization": {"Bearer of.a.proxy"}})
+			if strings.Contains(body, "is wrong") != provider {
+				t.Errorf("with a provider: %v: %s", provider, body)
+			}
+		})
+	}
+}

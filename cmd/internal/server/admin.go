@@ -36,6 +36,7 @@ func (f *frontends) addAdmin(opts frontendOptions) {
 			who, err := opts.node.LogIn(ctx, c)
 			return opts.node.Identities(who), err
 		},
+		HasProviders:   func() bool { return len(opts.providers.States()) > 0 },
 		AccountDenials: opts.node.ClusterDenials,
 		ValidatorsFor:  func(who []sdk.Identity) any { return opts.node.RulesFor(who) },
 		Replays: func(ctx context.Context, who []sdk.Identity) bool {
