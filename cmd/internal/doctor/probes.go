@@ -102,6 +102,8 @@ func checkRules(found *Findings, p *Probe) {
 		name, help := "the validator "+rule.Name, "grove validator status "+rule.Name
 		if rule.Name == "" {
 			name, help = "a validator", "grove validator list"
+		} else if space, ok := strings.CutSuffix(rule.Name, ":"); ok {
+			name, help = "a validator of the space "+space, "grove validator list"
 		}
 		switch {
 		case rule.Quarantined != 0:

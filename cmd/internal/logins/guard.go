@@ -5,11 +5,13 @@ import (
 	"errors"
 	"hash/maphash"
 	"log/slog"
+	"regexp"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
 )
 
 // MetricName is the name under which a Guard reports its counts as an [sdk.Meter].
@@ -126,7 +128,7 @@ func (g *Guard) report(ctx context.Context, attempt sdk.LoginAttempt, failure er
 	level, omitted := g.count(source{attempt.Frontend, attempt.Mechanism})
 	args := []any{
 		"frontend", attempt.Frontend, "mechanism", attempt.Mechanism, "remote", attempt.Address,
-		"user", shorten(attempt.User, maxUserText), "why", shorten(failure.Error(), maxWhyText),
+		"user", shorten(hideTokens(attempt.User), maxUserText), "why", shorten(hideTokens(failure.Error()), maxWhyText),
 	}
 	if omitted > 0 {
 		args = append(args, "omitted", omitted)
@@ -167,6 +169,13 @@ func (g *Guard) Metrics() (metrics []sdk.Metric) {
 		metrics = append(metrics, sdk.Metric{Name: MetricName, Labels: labels, Value: float64(count)})
 	}
 	return metrics
+}
+
+var tokenPattern = regexp.MustCompile(`grove_[0-9a-f]{64}`)
+
+// hideTokens replaces each token of Grove with its ID. Some clients send a token as the name of the user.
+func hideTokens(text string) string {
+	return tokenPattern.ReplaceAllStringFunc(text, func(token string) string { return "token " + access.TokenID(access.HashToken(token)) })
 }
 
 func shorten(text string, limit int) string {

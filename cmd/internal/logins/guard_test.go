@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/access"
 )
 
 // newGuard returns a guard for which every user has the password "right", and its log.
@@ -224,6 +225,17 @@ func TestSessionOfAPlugin(t *testing.T) {
 			if err != nil || core.last.Kind != want {
 				t.Errorf("%s: %v, %v", address, core.last.Kind, err)
 			}
+		}
+	})
+}
+
+func TestLogHasOnlyTheIDOfAToken(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g, log := newGuard()
+		token, hash := access.NewToken()
+		_ = g.Admit(t.Context(), sdk.LoginAttempt{User: token}, fmt.Errorf("the user %q is unknown", token))
+		if strings.Contains(log.String(), token) || strings.Count(log.String(), access.TokenID(hash)) != 2 {
+			t.Error(log)
 		}
 	})
 }

@@ -100,14 +100,8 @@ func (r *Reporter) Vitals() doctor.Vitals {
 		}
 	}
 	for _, rule := range s.Node.Rules() {
-		if s.Node.AccountCounts().Spaces > 0 && rule.LastFault != "" {
-			rule.LastFault = "'grove validator status' shows it to those who may read the data"
-		}
-		if rule.Error != "" && strings.Contains(rule.Name, admit.SpaceMark) {
-			rule.Error = "'grove validator status' shows the cause to the team"
-		}
 		if rule.Error != "" || rule.Quarantined != 0 {
-			v.Rules = append(v.Rules, doctor.Rule{Name: rule.Name, Error: rule.Error, Quarantined: rule.Quarantined, LastFault: rule.LastFault})
+			v.Rules = append(v.Rules, publicRule(rule, s.Node.AccountCounts().Spaces > 0))
 		}
 	}
 	for _, p := range s.Plugins() {
@@ -117,6 +111,20 @@ func (r *Reporter) Vitals() doctor.Vitals {
 	}
 	v.Time = time.Now().UTC()
 	return v
+}
+
+// publicRule returns what a client without a login may learn of a rule that fails.
+func publicRule(rule admit.RuleStatus, hasSpaces bool) doctor.Rule {
+	if hasSpaces && rule.LastFault != "" {
+		rule.LastFault = "'grove validator status' shows it to those who may read the data"
+	}
+	if rule.Error != "" && strings.Contains(rule.Name, admit.SpaceMark) {
+		rule.Error = "'grove validator status' shows the cause to the team"
+	}
+	if space, _, marked := strings.Cut(rule.Name, admit.SpaceMark); marked && hasSpaces {
+		rule.Name = space + admit.SpaceMark // the rest is the team's own
+	}
+	return doctor.Rule{Name: rule.Name, Error: rule.Error, Quarantined: rule.Quarantined, LastFault: rule.LastFault}
 }
 
 // Ports holds the listeners for clients. A port that is switched off is nil.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core"
+	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/plugins"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/simtest"
@@ -57,4 +58,12 @@ func TestReporterNamesTheOpenNodes(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestReporterNamesOnlyTheSpaceOfATeamsRule(t *testing.T) {
+	for name, want := range map[string]string{"shop:merger": "shop:", "sizes": "sizes"} {
+		if got := publicRule(admit.RuleStatus{Name: name, Quarantined: 1}, true).Name; got != want {
+			t.Errorf("%s: %q, want %q", name, got, want)
+		}
+	}
 }
