@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -189,14 +190,40 @@ type limitedSession struct {
 	sdk.Session
 	check  func(*sdk.Op) sdk.Code // returns OK for an operation that is granted
 	logins *logins
+
+	mu      sync.Mutex // guards the fields below
+	waiting int        // OpAuths without a reply
+	before  uint64     // the number of all revocations when the first of them was submitted
+}
+
+// beginLogin counts an OpAuth before the server checks its password.
+func (s *limitedSession) beginLogin() {
+	_, now := s.logins.revocations(nil)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.waiting++; s.waiting == 1 {
+		s.before = now
+	}
+}
+
+// endLogin ends an OpAuth, and returns a number of revocations from before its check.
+func (s *limitedSession) endLogin() uint64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.waiting--
+	return s.before
 }
 
 // Next implements sdk.Session. The plugin may use the identities in the reply to an OpAuth like those of LogIn.
 func (s *limitedSession) Next(ctx context.Context, dst []sdk.Message) (int, error) {
 	n, err := s.Session.Next(ctx, dst)
 	for i := range dst[:n] {
-		if m := &dst[i]; m.Kind == sdk.OpAuth && slices.ContainsFunc(m.Result.Who, isVerified) {
-			m.Result.Who = s.logins.remember(m.Result.Who)
+		m := &dst[i]
+		if m.Kind != sdk.OpAuth {
+			continue
+		}
+		if before := s.endLogin(); slices.ContainsFunc(m.Result.Who, isVerified) {
+			m.Result.Who = s.logins.remember(before, m.Result.Who)
 		}
 	}
 	return n, err
@@ -214,5 +241,13 @@ func (s *limitedSession) Submit(ctx context.Context, cookie uint64, op *sdk.Op) 
 		}
 		op = &sdk.Op{Kind: sdk.OpError, Version: int32(code)}
 	}
-	return s.Session.Submit(ctx, cookie, op)
+	if op.Kind != sdk.OpAuth {
+		return s.Session.Submit(ctx, cookie, op)
+	}
+	s.beginLogin()
+	err := s.Session.Submit(ctx, cookie, op)
+	if err != nil {
+		s.endLogin()
+	}
+	return err
 }

@@ -106,10 +106,11 @@ func openAs[T io.Closer](l *logins, who []sdk.Identity, open func(claim) (T, err
 	return opened, err
 }
 
-// remember records a login that has just succeeded, and returns its identities for the plugin.
-func (l *logins) remember(who []sdk.Identity) []sdk.Identity {
+// remember records a login that has succeeded, and returns its identities for the plugin. It takes the number of all
+// revocations before the check began: a later one of the user ends the login.
+func (l *logins) remember(before uint64, who []sdk.Identity) []sdk.Identity {
 	last, _ := l.revocations(who)
-	return l.rememberAfter(last, who)
+	return l.rememberAfter(min(last, before), who)
 }
 
 func (l *logins) rememberAfter(revocation uint64, who []sdk.Identity) []sdk.Identity {

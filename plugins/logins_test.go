@@ -195,6 +195,42 @@ func TestReplyOfOpAuthCountsAsALogin(t *testing.T) {
 	})
 }
 
+// lateReply is a session whose server revokes fred just before the plugin gets a reply.
+type lateReply struct {
+	sdk.Session
+	node *core.Node
+}
+
+func (s lateReply) Next(ctx context.Context, dst []sdk.Message) (int, error) {
+	defer s.node.Revoke([]sdk.Identity{fileUser})
+	return s.Session.Next(ctx, dst)
+}
+
+func TestReloadBeforeTheReplyOfOpAuthEndsTheLogin(t *testing.T) {
+	withTeam(t, func(t *testing.T, r *team) {
+		host, auth := r.plugin("feed"), sdk.Op{Kind: sdk.OpAuth, Scheme: "account", Data: []byte("fred:old")}
+		inner, err := r.node.Open(t.Context(), sdk.Login{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer inner.Close()
+		session, replies := &limitedSession{Session: lateReply{inner, r.node}, check: host.grant.op, logins: host.logins}, make([]sdk.Message, 1)
+		if err := session.Submit(t.Context(), 1, &auth); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := session.Next(t.Context(), replies); err != nil {
+			t.Fatal(err)
+		}
+		r.expectEverywhere(host, replies[0].Result.Who, sdk.ErrRevoked)
+
+		fresh, err := r.do(host, nil, auth)
+		if err != nil {
+			t.Fatal(err)
+		}
+		r.expectEverywhere(host, fresh.Who, nil)
+	})
+}
+
 func TestFailedLoginCountsOnceUnderThePluginsName(t *testing.T) {
 	withTeam(t, func(t *testing.T, r *team) {
 		host := r.plugin("as:ip")
@@ -231,7 +267,7 @@ func TestServerForgetsTheLoginsThatWereUsedLeast(t *testing.T) {
 	l := &logins{}
 	login := func(i int) []sdk.Identity { return []sdk.Identity{{Scheme: sdk.SchemeCredential, ID: fmt.Sprint(i)}} }
 	for i := range 3 * maxLogins {
-		l.remember(login(i))
+		l.remember(0, login(i))
 		if _, err := l.resolve(login(0)); err != nil {
 			t.Fatalf("a login in use is gone after %d others: %v", i, err)
 		}
