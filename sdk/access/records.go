@@ -152,6 +152,8 @@ type Caller struct {
 	Owns     []string `json:"owns,omitempty"` // the spaces that it manages through their owner roles
 	Admin    bool     `json:"admin,omitempty"`
 	Token    *Token   `json:"token,omitempty"` // with which it has logged in
+
+	OldPassword bool `json:"old_password,omitempty"` // it has logged in with a password that was replaced
 }
 
 // Decision says whether a user may do something.

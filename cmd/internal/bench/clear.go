@@ -18,7 +18,7 @@ const tidying = time.Minute
 func (f *field) clear(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), tidying)
 	defer cancel()
-	c, err := network.DialSession(ctx, client.Config{Servers: f.config.Servers, TLS: f.config.TLS})
+	c, err := network.DialSession(ctx, client.Config{Servers: f.config.Servers, TLS: f.config.TLS, Auth: f.config.Logins})
 	if err != nil {
 		return f.remains(err)
 	}

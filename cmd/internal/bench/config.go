@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/grove-coordination/grove/sdk/client"
 )
 
 // Loads are what can be measured.
@@ -13,18 +15,20 @@ var Loads = []string{"get", "set", "create", "mixed", "watch", "connect", "elsew
 
 // Config says what to measure.
 type Config struct {
-	Servers  []string      // host:port; sessions are spread over them
-	TLS      *tls.Config   // for all connections; nil: plain
-	Load     string        // one of Loads
-	Sessions int           // connections at a time
-	Depth    int           // requests each keeps unanswered; watch, connect and elsewhere have one
-	Size     int           // bytes of a value
-	Data     string        // the value, instead of one of Size bytes
-	Keys     int           // nodes that get, set and mixed use
-	Writes   int           // of a hundred operations of mixed
-	Lockstep bool          // the watchers of watch set their watches again only when all have the event
-	Duration time.Duration // how long, unless Count comes first
-	Count    int64         // how many operations; 0 for no bound
+	Servers  []string            // host:port; sessions are spread over them
+	TLS      *tls.Config         // for all connections; nil: plain
+	Logins   []client.Credential // that each connection sends first
+	Parent   string              // the node below which the load works; "" for the root
+	Load     string              // one of Loads
+	Sessions int                 // connections at a time
+	Depth    int                 // requests each keeps unanswered; watch, connect and elsewhere have one
+	Size     int                 // bytes of a value
+	Data     string              // the value, instead of one of Size bytes
+	Keys     int                 // nodes that get, set and mixed use
+	Writes   int                 // of a hundred operations of mixed
+	Lockstep bool                // the watchers of watch set their watches again only when all have the event
+	Duration time.Duration       // how long, unless Count comes first
+	Count    int64               // how many operations; 0 for no bound
 }
 
 // maxSize leaves room in a frame for the rest of a request.

@@ -15,7 +15,7 @@ var errMissing = errors.New("the new node was missing at another server")
 // over. The time is that of the second request.
 func (w *worker) createElsewhere(ctx context.Context) error {
 	servers := w.run.config.Servers
-	reader, err := dial(ctx, servers[(w.number+1)%len(servers)], w.run.config.TLS)
+	reader, err := dial(ctx, servers[(w.number+1)%len(servers)], w.run.config)
 	if err != nil {
 		return err
 	}

@@ -26,7 +26,7 @@ type fanOut struct {
 func (r *run) fanOut(ctx context.Context) {
 	f := &fanOut{run: r, watched: r.field.key(0), start: time.Now(), armed: make(chan bool, 3*len(r.workers)),
 		again: make(chan struct{}, len(r.workers))}
-	writer, err := dial(ctx, r.workers[0].server, r.config.TLS)
+	writer, err := dial(ctx, r.workers[0].server, r.config)
 	if err != nil {
 		r.unwritten(err)
 		return

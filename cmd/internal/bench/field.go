@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -21,14 +22,14 @@ const batch = 64
 
 // lay makes the root and the keys.
 func lay(ctx context.Context, config *Config) (*field, error) {
-	f := &field{config: config, root: fmt.Sprintf("/grove-bench-%016x", rand.Uint64()), value: make([]byte, config.Size)}
+	f := &field{config: config, root: fmt.Sprintf("%s/grove-bench-%016x", strings.TrimSuffix(config.Parent, "/"), rand.Uint64()), value: make([]byte, config.Size)}
 	for i := range f.value {
 		f.value[i] = byte('a' + i%26)
 	}
 	if config.Data != "" {
 		f.value = []byte(config.Data)
 	}
-	l, err := dial(ctx, config.Servers[0], config.TLS)
+	l, err := dial(ctx, config.Servers[0], config)
 	if err != nil {
 		return nil, err
 	}

@@ -2,7 +2,7 @@ package bench
 
 import (
 	"context"
-	"crypto/tls"
+	"errors"
 	"fmt"
 	"net"
 	"time"
@@ -36,10 +36,10 @@ type line struct {
 }
 
 // dial opens a session.
-func dial(ctx context.Context, server string, secure *tls.Config) (*line, error) {
+func dial(ctx context.Context, server string, config *Config) (*line, error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	nc, err := network.Dial(ctx, server, secure)
+	nc, err := network.Dial(ctx, server, config.TLS)
 	if err != nil {
 		return nil, err
 	}
@@ -47,6 +47,13 @@ func dial(ctx context.Context, server string, secure *tls.Config) (*line, error)
 	if err := l.login(); err != nil {
 		nc.Close()
 		return nil, fmt.Errorf("%s: no session: %w", server, err)
+	}
+	for _, login := range config.Logins {
+		h, err := l.do(&sdk.Op{Kind: sdk.OpAuth, Scheme: login.Scheme, Data: login.Secret})
+		if err = errors.Join(err, h.code.Err()); err != nil {
+			nc.Close()
+			return nil, fmt.Errorf("%s: log in: %w", server, err)
+		}
 	}
 	return l, nil
 }
@@ -70,12 +77,16 @@ func (l *line) login() error {
 // ask puts a request in line. It is sent by flush.
 func (l *line) ask(op *sdk.Op) error {
 	l.xid++
-	out, err := wire.AppendRequest(l.out, l.xid, op)
+	xid := l.xid
+	if op.Kind == sdk.OpAuth {
+		xid = wire.XidAuth
+	}
+	out, err := wire.AppendRequest(l.out, xid, op)
 	if err != nil {
 		return err
 	}
 	l.out = out
-	l.open = append(l.open, asked{xid: l.xid, kind: op.Kind})
+	l.open = append(l.open, asked{xid: xid, kind: op.Kind})
 	l.waiting++
 	return nil
 }

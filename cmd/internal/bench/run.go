@@ -89,7 +89,7 @@ func (r *run) open(ctx context.Context) error {
 	}
 	for _, w := range r.workers {
 		var err error
-		if w.line, err = dial(ctx, w.server, r.config.TLS); err != nil {
+		if w.line, err = dial(ctx, w.server, r.config); err != nil {
 			return err
 		}
 	}

@@ -107,7 +107,7 @@ func (w *worker) set() *sdk.Op {
 func (w *worker) connects(ctx context.Context) error {
 	for w.run.more() {
 		start := time.Now()
-		l, err := dial(ctx, w.server, w.run.config.TLS)
+		l, err := dial(ctx, w.server, w.run.config)
 		if ctx.Err() != nil {
 			if err == nil {
 				l.close()

@@ -138,7 +138,7 @@ func TestOwnerManagesOnlyItsSpace(t *testing.T) {
 func TestLastAdministratorStays(t *testing.T) {
 	s := newStory(t)
 	root := s.as("root")
-	s.must(root, access.Request{Do: access.AddAccount, Name: "mute", Roles: []string{"admin"}}) // who cannot log in
+	s.must(root, access.Request{Do: access.AddAccount, Name: "mute", Roles: []string{"admin"}, Identities: []sdk.Identity{{Scheme: "x509", ID: "CN=typo"}}})
 	for _, r := range []access.Request{
 		{Do: access.RemoveAccount}, {Do: access.ChangeAccount, RemoveRoles: []string{"admin"}}, {Do: access.ChangeAccount, NoPassword: true},
 		{Do: access.ChangeAccount, NoPassword: true, Identities: []sdk.Identity{{Scheme: "x509", ID: "CN=rooot"}}},
@@ -179,6 +179,18 @@ func TestTokenCannotOutlastItself(t *testing.T) {
 	}
 	if count := s.table.Counts().Tokens; count != access.MaxAccountTokens || s.table.Valid(first) {
 		t.Errorf("%d tokens, and the oldest holds: %v", count, s.table.Valid(first))
+	}
+}
+
+func TestReplacedPasswordCannotKeepTheAccount(t *testing.T) {
+	s := newStory(t)
+	for _, name := range []string{"ann", "root"} {
+		old := s.as(name)
+		s.must(old, access.Request{Do: access.ChangeAccount, Password: hash, KeepOld: 60_000})
+		s.fails(old, access.Request{Do: access.ChangeAccount, Password: hash}, "log in with the new one")
+		s.fails(old, access.Request{Do: access.AddToken, TokenHash: access.HashToken(name)}, "log in with the new one")
+		s.token(old, access.Request{Bound: true}) // which ends with it
+		s.token(s.as(name), access.Request{})
 	}
 }
 

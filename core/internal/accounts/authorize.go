@@ -8,6 +8,9 @@ import (
 
 // Authorize returns an error unless a client may ask for a change. A server calls it to spare the log, and Apply again.
 func Authorize(c *access.Caller, r *access.Request) *access.Error {
+	if c.OldPassword && (r.Password != nil || r.NoPassword || r.Do == access.AddToken && !r.Bound) {
+		return refused("a password that was replaced cannot set passwords or make tokens: log in with the new one")
+	}
 	if c.Admin {
 		return nil
 	}
@@ -55,6 +58,8 @@ func authorizeRoles(c *access.Caller, roles ...string) *access.Error {
 	for _, role := range roles {
 		if space := spaceOfRole(role); space == "" {
 			return needsAdmin(c, "managing a role outside a space")
+		} else if c.Token != nil && c.Token.Limit != nil {
+			return refused("a token with a limit cannot manage roles")
 		} else if !slices.Contains(c.Owns, space) {
 			return refused("managing the role %.200q needs the role %.200s or admin", role, access.OwnerRole(space))
 		}

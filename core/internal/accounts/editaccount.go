@@ -145,13 +145,18 @@ func (e *edit) setLinks(a *account, r *access.Request) *access.Error {
 	return nil
 }
 
-// keepAnAdmin returns an error if an account is the last administrator. A user of auth.super can still get in, and may go
-// on.
+// keepAnAdmin returns an error if an account is the last administrator. Another one counts if it has a password or is the
+// caller, because a link that nobody has used may be mistyped. A user of auth.super can still get in, and may go on.
 func (e *edit) keepAnAdmin(a *account) *access.Error {
-	if !a.isLastingAdmin() || e.admins > 1 || slices.Contains(e.who, sdk.Super) && len(e.caller.Accounts) == 0 {
+	if !a.isLastingAdmin() || slices.Contains(e.who, sdk.Super) && len(e.caller.Accounts) == 0 {
 		return nil
 	}
-	return invalid("%s is the last administrator who can log in: give the role admin to another account first", a.Name)
+	for _, other := range e.accounts {
+		if other != a && other.isLastingAdmin() && (len(other.Passwords) > 0 || slices.Contains(e.caller.Accounts, other.Name)) {
+			return nil
+		}
+	}
+	return invalid("%s is the last administrator: give the role admin to an account with a password, or log in as another administrator", a.Name)
 }
 
 func (e *edit) removeAccount(name string) *access.Error {

@@ -88,7 +88,7 @@ func (t *Table) whyNoRole(who []sdk.Identity, perm sdk.Perm, path string) string
 	case t.whyNotOwnNode(who, path) != "":
 		return t.whyNotOwnNode(who, path)
 	case len(caller.Accounts) == 0:
-		return fmt.Sprintf("%s on %s needs a role, and the user has no account", name, path)
+		return fmt.Sprintf("%s on %s needs a role, and the user has not logged in to an account", name, path)
 	}
 	return fmt.Sprintf("no role of %s grants %s on %s", caller.Accounts[0], name, path)
 }

@@ -18,8 +18,8 @@ const (
 	membersPath = sdk.ZooKeeperRoot + "/config"
 )
 
-// rightsOnOwnNode is Rights for a path in /grove or /zookeeper. A node that has the data or the name of another node follows
-// the rights on that one.
+// rightsOnOwnNode is Rights for a path in /grove or /zookeeper. A node that has the data or the name of another node
+// follows the rights on that one.
 func (t *Table) rightsOnOwnNode(who []sdk.Identity, path string) (most, least sdk.Perm) {
 	most, least = t.rightsOnData(who, path)
 	switch {

@@ -188,7 +188,7 @@ func (t *Table) Caller(who []sdk.Identity) access.Caller {
 	}
 	for _, c := range t.credentialsOf(who) {
 		caller.Accounts, caller.Roles = merged(caller.Accounts, []string{c.account}, nil), merged(caller.Roles, t.rolesOf(c), nil)
-		if c.token != nil && (caller.Token == nil || c.token.Limit != nil) {
+		if caller.OldPassword = caller.OldPassword || c.old; c.token != nil && (caller.Token == nil || c.token.Limit != nil) {
 			caller.Token = &c.token.Token
 		}
 	}

@@ -68,6 +68,7 @@ type token struct {
 type credential struct {
 	account string
 	token   *token // nil for a password or a link
+	old     bool   // a password that was replaced, and is kept for a while
 }
 
 // New returns the table of a new cluster.
@@ -122,7 +123,7 @@ func (t *Table) putAccount(a *account) {
 		t.admins++
 	}
 	for _, p := range a.Passwords {
-		if t.credentials[p.Credential] = (credential{account: a.Name}); p.Expires != 0 {
+		if t.credentials[p.Credential] = (credential{account: a.Name, old: p.Expires != 0}); p.Expires != 0 {
 			t.nextExpiry = min(t.nextExpiry, p.Expires)
 		}
 	}

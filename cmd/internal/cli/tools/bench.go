@@ -9,6 +9,7 @@ import (
 
 	"github.com/grove-coordination/grove/cmd/internal/bench"
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/sdk"
 )
 
 func benchCommand(env *cli.Env) *cobra.Command {
@@ -24,7 +25,7 @@ func benchCommand(env *cli.Env) *cobra.Command {
 			"  connect            open sessions and close them\n" +
 			"  elsewhere          create a node at one server and look for it at the next; it counts the nodes that are missing\n\n" +
 			"The command creates its nodes below /grove-bench-ID, and deletes them at the end. If you interrupt it, it\n" +
-			"prints what it has measured until then.",
+			"prints what it has measured until then. It logs in with --user, --token and --auth, but not with --sasl.",
 		Example: "  grove bench mixed --sessions 32 --depth 16 --duration 30s\n  grove bench get --server zk1:2181,zk2:2181 --json",
 		Args:    cli.RangeArgs(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -33,6 +34,11 @@ func benchCommand(env *cli.Env) *cobra.Command {
 				return cli.Fail(err)
 			}
 			config.Load, config.Servers, config.TLS = args[0], connection.Servers, connection.TLS
+			for _, login := range connection.Auth {
+				if login.Scheme != sdk.SchemeSASL {
+					config.Logins = append(config.Logins, login)
+				}
+			}
 			if err := config.Check(); err != nil {
 				return err
 			}
@@ -51,6 +57,7 @@ func benchCommand(env *cli.Env) *cobra.Command {
 	flags.StringVar(&config.Data, "data", "", "write this `TEXT` instead of --size bytes, such as a document that a validator accepts")
 	flags.IntVar(&config.Keys, "keys", 1000, "nodes to read and write")
 	flags.IntVar(&config.Writes, "writes", 10, "percentage of writes in the load mixed")
+	flags.StringVar(&config.Parent, "below", "/", "create the nodes below this `PATH`, such as a space")
 	flags.BoolVar(&config.Lockstep, "lockstep", false, "in the load watch, set the watches again only when all sessions have the event")
 	flags.DurationVar(&config.Duration, "duration", 10*time.Second, "time to measure")
 	flags.Int64Var(&config.Count, "count", 0, "end after this number of operations; 0: when the time is over")
