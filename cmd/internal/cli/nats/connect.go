@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net/url"
-	"slices"
 	"strings"
 	"syscall"
 
@@ -51,31 +50,32 @@ func connect(ctx context.Context, conn *cli.Connection, s target, options ...nat
 		nc, err = nats.Connect(s.url, options...)
 		return err
 	}); err != nil {
-		if errors.Is(err, nats.ErrAuthorization) && s.withholds(conn, "login", "user", "token") {
-			err = fmt.Errorf("%w; a login of the profile or the environment is not sent to --url: add --login, --user or --token", err)
+		if errors.Is(err, nats.ErrAuthorization) && s.login == "" && s.withholds(conn) {
+			err = fmt.Errorf("%w; the account of the profile or the environment is not sent to --url: add --login, --user or --token", err)
 		}
 		return nil, fmt.Errorf("connect to %s: %w", redactURLs(s.url), err)
 	}
 	return nc, nil
 }
 
-// withholds reports whether one of these flags has a login that the user may not have meant for this server: the URL is on
-// the command line, and the login is not.
-func (s target) withholds(conn *cli.Connection, flags ...string) bool {
-	return slices.ContainsFunc(flags, conn.Inherited) && s.urlFlag.Changed && !conn.Inherited("url")
+// withholds reports whether the user may not have meant its account for this server: the URL is on the command line, and
+// the login is not.
+func (s target) withholds(conn *cli.Connection) bool {
+	return (conn.Inherited("user") || conn.Inherited("token")) && s.urlFlag.Changed && !conn.Inherited("url")
 }
 
-// loginOption returns the login of --login, or else that of --user or --token.
+// loginOption returns the login of --login, or else that of --user or --token. One on the command line comes first.
 func (s target) loginOption(conn *cli.Connection) (nats.Option, error) {
-	if s.login == "" || s.withholds(conn, "login") {
-		if s.withholds(conn, "user", "token") {
+	user, account, err := conn.AccountLogin()
+	typed := account != "" && !conn.Inherited("user") && !conn.Inherited("token")
+	if s.login == "" || typed && conn.Inherited("login") {
+		if s.withholds(conn) {
 			return nats.Token(""), nil
 		}
-		user, secret, err := conn.AccountLogin()
 		if user == "" {
-			return nats.Token(secret), err
+			return nats.Token(account), err
 		}
-		return nats.UserInfo(user, secret), err
+		return nats.UserInfo(user, account), err
 	}
 	secret, err := cli.ReadSecret("--login", s.login)
 	name, password, ok := strings.Cut(string(secret), ":")

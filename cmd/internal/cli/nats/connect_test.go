@@ -34,7 +34,7 @@ func TestTypedURLGetsOnlyATypedLogin(t *testing.T) {
 		{"nats-login: ann:secret", "", "", true},
 		{"", "ann:secret", "", true},
 		{"user: ann:secret", "", url, false},
-		{"nats-login: ann:secret", "", url, false},
+		{"nats-login: ann:secret", "", url, true},
 		{"", "ann:secret", url, false},
 		{"nats-login: ben:other", "", url + " --user ann:secret", true},
 		{"user: ben:other", "", url + " --login ann:secret", true},
