@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"fmt"
+	"maps"
 	"reflect"
 	"strings"
 	"testing"
@@ -277,7 +278,10 @@ func TestSavedTableIsStableAndLoads(t *testing.T) {
 	if err != nil || rest.Len() != 4 {
 		t.Fatalf("%v, with %d bytes left", err, rest.Len())
 	}
-	if !reflect.DeepEqual(loaded.credentials, s.table.credentials) || !reflect.DeepEqual(loaded.links, s.table.links) ||
+	sameLogin := func(a, b credential) bool {
+		return a.account == b.account && a.old == b.old && reflect.DeepEqual(a.token, b.token)
+	}
+	if !maps.EqualFunc(loaded.credentials, s.table.credentials, sameLogin) || !reflect.DeepEqual(loaded.links, s.table.links) ||
 		loaded.Counts() != s.table.Counts() || loaded.NextExpiry() != s.table.NextExpiry() {
 		t.Errorf("loaded %+v\nwant   %+v", loaded, s.table)
 	}

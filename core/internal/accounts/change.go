@@ -79,7 +79,9 @@ func (t *Table) Apply(at Place, who []sdk.Identity, encoded []byte) Outcome {
 	if err != nil {
 		return Outcome{Reply: Failure(err)}
 	}
-	t.Changes++
+	if t.Changes++; e.OtherRights {
+		t.rolesVersion++
+	}
 	return e.Outcome
 }
 

@@ -5,8 +5,7 @@
 //
 // A client that logs in to the account alice gets two identities: sasl:alice for ACLs, and one of sdk.SchemeCredential that
 // names the password, the token or the link that it has used. Every write carries both through the log. The table looks up
-// the roles behind a credential at each request, so a change holds from its place in the log on, and nothing has to be
-// cached.
+// the roles behind a credential at each request, so a change holds from its place in the log on.
 //
 // # Rights
 //

@@ -194,7 +194,7 @@ func (q *query) identitiesOf(name string) []sdk.Identity {
 // withCredential returns a view of the table in which an account has the only credential.
 func (t *Table) withCredential(a *account, id string) *Table {
 	view := *t
-	view.credentials = map[string]credential{id: {account: a.Name}}
+	view.credentials = map[string]credential{id: newLogin(a.Name, nil)}
 	return &view
 }
 

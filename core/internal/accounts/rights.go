@@ -12,7 +12,7 @@ import (
 
 var _ tree.Roles = (*Table)(nil)
 
-// Rights implements tree.Roles. It does not allocate, except for the nodes of the history and of quotas.
+// Rights implements tree.Roles. As a rule it does not allocate, except for the nodes of the history and of quotas.
 func (t *Table) Rights(who []sdk.Identity, path string) (most, least sdk.Perm) {
 	if t.Changes == 0 {
 		return sdk.PermAll, 0
@@ -25,7 +25,7 @@ func (t *Table) Rights(who []sdk.Identity, path string) (most, least sdk.Perm) {
 
 // rightsOnData is Rights without the rules for Grove's own nodes.
 func (t *Table) rightsOnData(who []sdk.Identity, path string) (most, least sdk.Perm) {
-	space, limit, granted := t.SpaceOf(path), sdk.PermAll, sdk.Perm(0)
+	limit, granted, inSpace, owner := sdk.PermAll, sdk.Perm(0), false, false
 	for i := range who {
 		if who[i].Scheme == sdk.SchemeSuper {
 			granted = sdk.PermAll
@@ -39,22 +39,22 @@ func (t *Table) rightsOnData(who []sdk.Identity, path string) (most, least sdk.P
 		}
 		if l := c.limit(); l != nil {
 			limit &= grantedBy(l.Grants, path)
-		} else if space == nil {
-			continue
 		}
-		for _, name := range t.rolesOf(c) {
-			if name == access.AdminRole {
-				granted, least = sdk.PermAll, sdk.PermAll
-			} else if role := t.roles[name]; role != nil && space != nil {
-				perms := grantedBy(role.Grants, path)
-				if granted |= perms; perms != 0 && isOwnerRole(name) {
-					least |= sdk.PermAdmin
-				}
+		r := t.reachOf(&c)
+		if r.admin {
+			granted, least = sdk.PermAll, sdk.PermAll
+		}
+		for j := range r.grants {
+			if g := &r.grants[j]; sdk.Below(path, g.path) {
+				granted, inSpace, owner = granted|g.perms, inSpace || g.inSpace, owner || g.owner
 			}
 		}
 	}
-	if space != nil {
+	if granted != sdk.PermAll && (inSpace || t.SpaceOf(path) != nil) {
 		limit &= granted
+	}
+	if owner {
+		least |= sdk.PermAdmin
 	}
 	return limit, least & limit
 }

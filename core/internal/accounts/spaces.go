@@ -14,7 +14,7 @@ type spaceTable struct {
 	byName  map[string]*access.Space
 	former  []formerSpace // the newest last
 	byPath  map[string]*access.Space
-	longest int // no path is longer
+	lengths []int // of those paths, and of earlier ones; sorted
 }
 
 // formerSpace is a space that was removed. The change log may still have its data.
@@ -28,7 +28,10 @@ func newSpaceTable() spaceTable {
 }
 
 func (t *spaceTable) put(s *access.Space) {
-	t.byName[s.Name], t.byPath[s.Path], t.longest = s, s, max(t.longest, len(s.Path))
+	t.byName[s.Name], t.byPath[s.Path] = s, s
+	if at, found := slices.BinarySearch(t.lengths, len(s.Path)); !found {
+		t.lengths = slices.Insert(t.lengths, at, len(s.Path))
+	}
 }
 
 func (t *spaceTable) drop(s *access.Space, zxid int64) {
@@ -40,7 +43,10 @@ func (t *spaceTable) drop(s *access.Space, zxid int64) {
 
 // SpaceOf returns the space that has the node at a path, or nil. The space must not be changed.
 func (t *Table) SpaceOf(path string) *access.Space {
-	for end := 2; end <= min(len(path), t.spaces.longest); end++ {
+	for _, end := range t.spaces.lengths {
+		if end > len(path) {
+			break
+		}
 		if end == len(path) || path[end] == '/' {
 			if s := t.spaces.byPath[path[:end]]; s != nil {
 				return s

@@ -19,11 +19,12 @@ type Table struct {
 	spaces   spaceTable
 
 	// The rest follows from the fields above.
-	credentials map[string]credential // by the ID of their identity
-	links       map[sdk.Identity]link
-	tokensOf    map[string]map[string]struct{} // the ids, by account
-	admins      int                            // accounts for which account.isLastingAdmin holds
-	nextExpiry  int64                          // no password or token expires before
+	credentials  map[string]credential // by the ID of their identity
+	links        map[sdk.Identity]link
+	tokensOf     map[string]map[string]struct{} // the ids, by account
+	admins       int                            // accounts for which account.isLastingAdmin holds
+	rolesVersion uint64                         // grows when roles, spaces or the roles of an account change
+	nextExpiry   int64                          // no password or token expires before
 
 	reserved []string // see Reserve
 }
@@ -69,6 +70,7 @@ type credential struct {
 	account string
 	token   *token // nil for a password or a link
 	old     bool   // a password that was replaced, and is kept for a while
+	reach   *lazyReach
 }
 
 // New returns the table of a new cluster.
@@ -123,12 +125,14 @@ func (t *Table) putAccount(a *account) {
 		t.admins++
 	}
 	for _, p := range a.Passwords {
-		if t.credentials[p.Credential] = (credential{account: a.Name, old: p.Expires != 0}); p.Expires != 0 {
+		c := newLogin(a.Name, nil)
+		c.old = p.Expires != 0
+		if t.credentials[p.Credential] = c; c.old {
 			t.nextExpiry = min(t.nextExpiry, p.Expires)
 		}
 	}
 	for _, l := range a.Links {
-		t.credentials[l.Credential], t.links[l.Identity] = credential{account: a.Name}, l
+		t.credentials[l.Credential], t.links[l.Identity] = newLogin(a.Name, nil), l
 	}
 	for id := range t.tokensOf[a.Name] {
 		if _, lasts := t.credentials[t.tokens[id].Parent]; t.tokens[id].Bound && !lasts {
@@ -170,7 +174,7 @@ func (t *Table) putToken(k *token) {
 		t.tokensOf[k.Account] = map[string]struct{}{}
 	}
 	t.tokensOf[k.Account][k.ID] = struct{}{}
-	if t.credentials[k.credential()] = (credential{account: k.Account, token: k}); k.Revoked {
+	if t.credentials[k.credential()] = newLogin(k.Account, k); k.Revoked {
 		delete(t.credentials, k.credential())
 	}
 }
