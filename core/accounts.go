@@ -74,7 +74,7 @@ func (e *accountEditor) handle(ctx context.Context, by sdk.Operator, request *ac
 		}
 	})
 	if refusal == nil && !caller.Admin && len(caller.Accounts) > 0 { // a read leaves the caller empty
-		refusal = e.admit(ctx, caller.Accounts[0], request)
+		refusal = e.admit(ctx, &caller, request)
 	}
 	switch {
 	case refusal != nil:
@@ -87,9 +87,13 @@ func (e *accountEditor) handle(ctx context.Context, by sdk.Operator, request *ac
 }
 
 // admit waits for the turn of a user who is no administrator, and refuses what would take memory that the cluster lacks.
-func (e *accountEditor) admit(ctx context.Context, account string, request *access.Request) *access.Error {
+func (e *accountEditor) admit(ctx context.Context, caller *access.Caller, request *access.Request) *access.Error {
 	if reason := e.shortage(); reason != "" && !request.Bound && (request.Do == access.AddToken || request.Do == access.AddRole) {
 		return &access.Error{Code: sdk.CodeSystemError, Message: reason} // a bound token lets the user log in and delete
+	}
+	account := caller.Accounts[0]
+	if caller.Token != nil { // the thief of a token must not keep its user from revoking it
+		account += "/tokens"
 	}
 	if err := e.pace.wait(ctx, account); err != nil {
 		return &access.Error{Code: sdk.CodeOperationTimeout, Message: "the user makes too many changes at once: " + err.Error()}

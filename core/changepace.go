@@ -2,6 +2,7 @@ package core
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"sync"
 	"time"
@@ -10,6 +11,8 @@ import (
 const (
 	changeRate  = 10  // changes of the accounts a second that one user may make at a member, unless it is an administrator
 	changeBurst = 100 // and at once after a pause
+
+	changeWait = 10 * time.Second // for its turn at most
 )
 
 // changePace slows down a user who changes roles or tokens in a loop. Each change makes every member look through its
@@ -19,7 +22,9 @@ type changePace struct {
 	next map[string]time.Time // by account: when its next change is due, if that is not long past
 }
 
-// wait returns when an account may make a change, or with the error of ctx.
+var errTooManyChanges = errors.New("try again later")
+
+// wait returns when an account may make a change. It fails at once if that is far away, or with the error of ctx.
 func (p *changePace) wait(ctx context.Context, account string) error {
 	const interval = time.Second / changeRate
 	now := time.Now()
@@ -29,6 +34,10 @@ func (p *changePace) wait(ctx context.Context, account string) error {
 	due, known := p.next[account]
 	if !known {
 		due = rested
+	}
+	if due.Sub(now) > changeWait {
+		p.mu.Unlock()
+		return errTooManyChanges
 	}
 	if p.next == nil {
 		p.next = make(map[string]time.Time)

@@ -147,6 +147,8 @@ func TestLastAdministratorStays(t *testing.T) {
 		r.Name = "root"
 		s.fails(root, r, "the last administrator")
 	}
+	s.must(root, access.Request{Do: access.ChangeAccount, Identities: []sdk.Identity{{Scheme: "x509", ID: "CN=unused"}}})
+	s.fails(root, access.Request{Do: access.ChangeAccount, NoPassword: true}, "the last administrator")
 	s.fails(root, access.Request{Do: access.RemoveRole, Name: "admin"}, "built in")
 
 	// Two administrators remove each other at the same time. The second request finds its login gone.
@@ -190,8 +192,19 @@ func TestReplacedPasswordCannotKeepTheAccount(t *testing.T) {
 		s.must(old, access.Request{Do: access.ChangeAccount, Password: hash, KeepOld: 60_000})
 		s.fails(old, access.Request{Do: access.ChangeAccount, Password: hash}, "log in with the new one")
 		s.fails(old, access.Request{Do: access.AddToken, TokenHash: access.HashToken(name)}, "log in with the new one")
-		s.token(old, access.Request{Bound: true}) // which ends with it
+		bound := s.token(old, access.Request{Bound: true}) // which ends with it
+		s.fails(bound, access.Request{Do: access.ChangeAccount, Password: hash}, "log in with the new one")
 		s.token(s.as(name), access.Request{})
+	}
+}
+
+func TestOwnerCannotMakeItsSpaceTheHomeOfAnother(t *testing.T) {
+	s := newStory(t)
+	ben := s.as("ben")
+	limited := s.token(ben, access.Request{Limit: &access.Limit{Grants: []access.Grant{{Path: "/b/x", Perms: access.Perms(sdk.PermWrite)}}}})
+	s.must(s.as("ann"), access.Request{Do: access.ChangeAccount, Name: "ben", Roles: []string{"a.owner"}})
+	if home, ofToken := s.table.HomeOf(ben), s.table.HomeOf(limited); home != nil || ofToken == nil || ofToken.Name != "b" {
+		t.Errorf("the home is %v, and that of the token %v", home, ofToken)
 	}
 }
 

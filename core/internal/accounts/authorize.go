@@ -8,8 +8,8 @@ import (
 
 // Authorize returns an error unless a client may ask for a change. A server calls it to spare the log, and Apply again.
 func Authorize(c *access.Caller, r *access.Request) *access.Error {
-	if c.OldPassword && (r.Password != nil || r.NoPassword || r.Do == access.AddToken && !r.Bound) {
-		return refused("a password that was replaced cannot set passwords or make tokens: log in with the new one")
+	if c.OldPassword && (r.Password != nil || r.NoPassword || len(r.Identities) > 0 || r.Do == access.AddToken && !r.Bound) {
+		return refused("a password that was replaced cannot add passwords, identities or tokens: log in with the new one")
 	}
 	if c.Admin {
 		return nil

@@ -30,8 +30,12 @@ func (e *edit) putAccount(r *access.Request) (err *access.Error) {
 			err = step(&a, r)
 		}
 	}
-	if err == nil && old != nil && (!a.isLastingAdmin() || len(a.Passwords) == 0 && len(without(a.Links, old.Links)) == len(a.Links)) {
-		err = e.keepAnAdmin(old) // a new link alone is not enough, because it may be mistyped
+	inUse := func(l link) bool {
+		return slices.Contains(e.who, sdk.Identity{Scheme: sdk.SchemeCredential, ID: l.Credential})
+	}
+	removes := r.NoPassword || len(r.RemoveIdentities) > 0
+	if err == nil && (!a.isLastingAdmin() || removes && len(a.Passwords) == 0 && !slices.ContainsFunc(a.Links, inUse)) {
+		err = e.keepAnAdmin(old) // a link that the caller does not use may be mistyped
 	}
 	if err != nil {
 		return err

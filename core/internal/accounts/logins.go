@@ -83,7 +83,7 @@ func (t *Table) standing(who []sdk.Identity) (s standing) {
 		}
 		c, ok := t.credentials[who[i].ID]
 		s.revoked, s.limited = s.revoked || !ok, s.limited || c.limit() != nil
-		s.admin = s.admin || ok && t.reachOf(&c).admin
+		s.admin = s.admin || ok && slices.Contains(t.rolesOf(c), access.AdminRole)
 	}
 	return s
 }

@@ -106,23 +106,30 @@ func (t *Table) grantedPaths(who []sdk.Identity) (paths []string) {
 	return paths
 }
 
-// HomeOf returns the first space in which roles let a client write, or nil. A token that only reads has none.
-func (t *Table) HomeOf(who []sdk.Identity) *access.Space {
-	writes := func(g access.Grant) bool { return sdk.Perm(g.Perms)&^sdk.PermRead != 0 }
+// HomeOf returns the only space in which a client may write, or nil. Any owner can give the client a role, so with several
+// spaces none is its own.
+func (t *Table) HomeOf(who []sdk.Identity) (home *access.Space) {
 	for _, c := range t.credentialsOf(who) {
-		if l := c.limit(); l != nil && !slices.ContainsFunc(l.Grants, writes) {
-			return nil
-		}
-		for _, name := range t.rolesOf(c) {
-			role := t.roles[name]
-			for i := 0; role != nil && i < len(role.Grants); i++ {
-				if g := role.Grants[i]; writes(g) && t.SpaceOf(g.Path) != nil {
-					return t.SpaceOf(g.Path)
-				}
+		for _, g := range t.reachOf(&c).grants {
+			writes := g.perms &^ sdk.PermRead
+			if l := c.limit(); !g.inSpace || writes == 0 || l != nil && !overlaps(l.Grants, g.path, writes) {
+				continue
+			}
+			if space := t.SpaceOf(g.path); home == nil {
+				home = space
+			} else if space != home {
+				return nil
 			}
 		}
 	}
-	return nil
+	return home
+}
+
+// overlaps reports whether some grants give one of the permissions at a path or below it.
+func overlaps(grants []access.Grant, path string, perms sdk.Perm) bool {
+	return slices.ContainsFunc(grants, func(g access.Grant) bool {
+		return sdk.Perm(g.Perms)&perms != 0 && (sdk.Below(g.Path, path) || sdk.Below(path, g.Path))
+	})
 }
 
 // credentialsOf returns the credentials of a client that still hold.
@@ -188,7 +195,8 @@ func (t *Table) Caller(who []sdk.Identity) access.Caller {
 	}
 	for _, c := range t.credentialsOf(who) {
 		caller.Accounts, caller.Roles = merged(caller.Accounts, []string{c.account}, nil), merged(caller.Roles, t.rolesOf(c), nil)
-		if caller.OldPassword = caller.OldPassword || c.old; c.token != nil && (caller.Token == nil || c.token.Limit != nil) {
+		caller.OldPassword = caller.OldPassword || c.old || c.token != nil && t.credentials[c.token.Parent].old
+		if c.token != nil && (caller.Token == nil || c.token.Limit != nil) {
 			caller.Token = &c.token.Token
 		}
 	}

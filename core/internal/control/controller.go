@@ -83,7 +83,7 @@ func (c *Controller) Access(ctx context.Context, by sdk.Operator, request Access
 		c.journal.record(Outcome{By: by, Code: reply.Code, Failure: reply.Error}, request)
 	default:
 		c.journal.record(Outcome{By: by, Zxid: c.store.Zxid()}, request)
-		if _, details := request.describe(); !request.Bound { // logins make those
+		if _, details := request.describe(); request.Do != access.AddToken || !request.Bound { // logins make those
 			c.logger.Info("accounts changed", "change", shorten(details))
 		}
 	}

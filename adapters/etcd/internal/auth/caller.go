@@ -27,6 +27,7 @@ type Caller struct {
 	end      context.CancelFunc
 	rights   atomic.Pointer[Rights]
 	asOf     atomic.Int64 // the rights are at least as new as this revision
+	catching sync.Mutex   // held while a call of CatchUp asks the server; taken before turn
 
 	turn    sync.Mutex    // guards replace, and lets one refresh run at a time
 	replace chan struct{} // is Replaced of the rights
@@ -71,6 +72,12 @@ func (c *Caller) CatchUp(ctx context.Context) error {
 	if c.asOf.Load() >= revision {
 		return nil
 	}
+	c.catching.Lock()
+	defer c.catching.Unlock()
+	if c.asOf.Load() >= revision { // another call has asked meanwhile
+		return nil
+	}
+	revision = c.guard.store.Mirror.Revision()
 	err := c.refresh(ctx) // the server has applied all that its feed has brought
 	if err == nil {
 		c.asOf.Store(revision)
