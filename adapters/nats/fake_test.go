@@ -10,7 +10,9 @@ import (
 	"net"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -193,18 +195,36 @@ func (s *testServer) start() {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	s.running, err = server.NewServer(&server.Options{
-		Host: "127.0.0.1", Port: address.Port, NoSigs: true, MaxPayload: testPayload,
-		JetStream: true, StoreDir: s.settings.StoreDir, JetStreamMaxStore: 1 << 60,
+	var last fatalLog
+	// A process that another test starts has a copy of the old listener until it has called exec.
+	until(s.t, "the port of the NATS server is free", func() bool {
+		s.stop()
+		s.running, err = server.NewServer(&server.Options{
+			Host: "127.0.0.1", Port: address.Port, NoSigs: true, MaxPayload: testPayload,
+			JetStream: true, StoreDir: s.settings.StoreDir, JetStreamMaxStore: 1 << 60,
+		})
+		if err != nil {
+			s.t.Fatal(err)
+		}
+		last = fatalLog{new(atomic.Value)}
+		s.running.SetLogger(last, false, false)
+		s.running.Start()
+		return !strings.Contains(fmt.Sprint(last.text.Load()), "address already in use")
 	})
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	s.running.Start()
 	if !s.running.ReadyForConnections(time.Minute) {
-		s.t.Fatal("the NATS server does not start")
+		s.t.Fatal("the NATS server does not start: ", last.text.Load())
 	}
 }
+
+// fatalLog keeps the last fatal error of a NATS server.
+type fatalLog struct{ text *atomic.Value }
+
+func (l fatalLog) Fatalf(format string, v ...any) { l.text.Store(fmt.Sprintf(format, v...)) }
+func (fatalLog) Noticef(string, ...any)           {}
+func (fatalLog) Warnf(string, ...any)             {}
+func (fatalLog) Errorf(string, ...any)            {}
+func (fatalLog) Debugf(string, ...any)            {}
+func (fatalLog) Tracef(string, ...any)            {}
 
 func (s *testServer) stop() {
 	if s.running != nil {
