@@ -10,8 +10,8 @@ import sys
 import time
 from collections.abc import Callable
 
-from kazoo.client import KazooClient
-from kazoo.exceptions import NoAuthError
+from kazoo.client import KazooClient  # type: ignore[import-not-found]
+from kazoo.exceptions import NoAuthError  # type: ignore[import-not-found]
 
 troubles: list[str] = []
 
