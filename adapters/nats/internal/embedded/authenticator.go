@@ -44,6 +44,15 @@ func (a authenticator) Check(c server.ClientAuthentication) bool {
 		c.RegisterUser(own)
 		return true
 	}
+	admitted := a.admitClient(c)
+	if admitted {
+		a.noteLogin(c)
+	}
+	return admitted
+}
+
+// admitClient checks the login of a client that is none of the adapter's own connections.
+func (a authenticator) admitClient(c server.ClientAuthentication) bool {
 	checked := a.access.current()
 	user, failure := checked.authenticate(c)
 	if errors.Is(failure, errWrongPassword) {

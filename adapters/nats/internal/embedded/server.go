@@ -33,6 +33,9 @@ type Config struct {
 	Subject   string // the prefix of the subjects to which only the adapter may publish
 	Service   string // the prefix of the subjects on which the adapter answers; "" for none
 
+	Rest     bool   // JetStream stays off, and touches no file, until [Server.Wake]
+	LoggedIn func() // is called for each client that has logged in, before the client learns of it; may be nil
+
 	Key       string            // encrypts the streams; "" for none. All files in StoreDir must have this key.
 	Shortened func(file string) // is called when the server cuts a block of messages at a damaged record; may be nil
 
@@ -62,6 +65,9 @@ type Server struct {
 	denied       forbidden
 	greeting     greeting
 	log          *serverLog
+	storeDir     string
+	loggedIn     func()        // may be nil
+	awake        chan struct{} // see Awake
 	outdated     chan struct{} // see Outdated
 	outdate      func()        // closes it
 	stopWatching func()        // ends the goroutine of limitUnread
@@ -84,6 +90,10 @@ func Start(c Config, log *slog.Logger, adjust func(*server.Options) error) (*Ser
 	rules := c.Access.current()
 	s := &Server{
 		keys: keys, access: c.Access, guard: c.Guard, denied: deniedToClients(c), greeting: rules.greeting(), outdated: make(chan struct{}),
+		loggedIn: c.LoggedIn, awake: make(chan struct{}),
+	}
+	if !c.Rest {
+		close(s.awake)
 	}
 	s.outdate = sync.OnceFunc(func() { close(s.outdated) })
 	s.applyAccess(c, options)
@@ -107,7 +117,7 @@ func Start(c Config, log *slog.Logger, adjust func(*server.Options) error) (*Ser
 	fatal := make(chan string, 1)
 	s.log = &serverLog{log: log.With("part", "server"), fatal: fatal, guard: c.Guard, shortened: c.Shortened}
 	ns.SetLoggerV2(s.log, false, false, false)
-	s.Server, s.lock = ns, lock
+	s.Server, s.lock, s.storeDir = ns, lock, options.StoreDir
 	c.Access.attach(s, rules)
 	var watching sync.WaitGroup
 	life, end := context.WithCancel(context.Background())
@@ -117,7 +127,9 @@ func Start(c Config, log *slog.Logger, adjust func(*server.Options) error) (*Ser
 		s.accounts = c.Accounts(s)
 	}
 	s.stopWatching = func() { end(); watching.Wait() }
-	if err := s.run(fatal); err != nil {
+	options.JetStream = c.JetStream && !c.Rest // NewServer has already noted it for clients and other servers
+	err = s.run(fatal)
+	if options.JetStream = c.JetStream; err != nil { // from now on only the health check reads it
 		s.Stop()
 		return nil, fmt.Errorf("embedded server: %w", err)
 	}

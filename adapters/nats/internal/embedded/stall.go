@@ -85,6 +85,9 @@ const writeError = "write error"
 // StoreError returns why this server cannot store messages, even if the other servers of its NATS cluster can. It returns
 // nil for a server that only waits for the others.
 func (s *Server) StoreError() error {
+	if s.IsResting() {
+		return nil
+	}
 	if !s.JetStreamEnabled() {
 		return errors.New("JetStream is turned off")
 	}

@@ -1,0 +1,48 @@
+package embedded
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/nats-io/nats-server/v2/server"
+)
+
+// ObserverName is the name of a connection that only looks at the adapter's status, and does not count as a client.
+const ObserverName = "grove status"
+
+// Awake returns a channel that is closed when the server no longer rests. See [Config.Rest].
+func (s *Server) Awake() <-chan struct{} { return s.awake }
+
+// IsResting reports whether JetStream waits for Wake.
+func (s *Server) IsResting() bool {
+	select {
+	case <-s.awake:
+		return false
+	default:
+		return true
+	}
+}
+
+// Wake turns JetStream on, and keeps the clients connected. It does nothing if the server does not rest. One goroutine at a
+// time may call it. After an error the server must be stopped.
+func (s *Server) Wake() error {
+	if !s.IsResting() {
+		return nil
+	}
+	// Nats-server gives JetStream to the global account by itself only if there is no other, and each room is one.
+	if err := s.GlobalAccount().EnableJetStream(nil, nil); !server.IsNatsErr(err, server.JSNotEnabledErr) {
+		return errors.Join(errors.New("embedded server: JetStream is on already"), err)
+	}
+	if err := s.EnableJetStream(&server.JetStreamConfig{StoreDir: s.storeDir, MaxStore: noStoreLimit}); err != nil {
+		return fmt.Errorf("embedded server: JetStream does not start: %w", err)
+	}
+	close(s.awake)
+	return nil
+}
+
+// noteLogin tells the adapter of a client that has logged in.
+func (s *Server) noteLogin(c server.ClientAuthentication) {
+	if s.loggedIn != nil && c.GetOpts().Name != ObserverName {
+		s.loggedIn()
+	}
+}
