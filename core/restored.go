@@ -11,13 +11,9 @@ import (
 	"github.com/grove-coordination/grove/core/txn"
 )
 
-// restoreTerms is the number of terms that a restored cluster skips. Patroni distrusts a server with a lower term than it
-// has seen.
-const restoreTerms = 1_000_000
-
 // MarkRestored returns a backup whose log ends with entries that make the new cluster skip revisions and terms, which
-// clients may know from the time after the backup. The entries depend only on the backup, so all members get the same. A
-// backup below feature level 3 gets none: it has no revisions, and earlier releases must be able to read its folder.
+// clients may know from the time after the backup. The entries depend only on the backup, so all members get the same. Earlier
+// releases must be able to read the folder, so a backup of feature level 2 skips only terms, and one of level 1 nothing.
 func MarkRestored(backup disk.Backup) (disk.Backup, error) {
 	level, marked := feature.Level(feature.First), backup
 	if backup.Snapshot != nil {
@@ -38,12 +34,15 @@ func MarkRestored(backup disk.Backup) (disk.Backup, error) {
 				level = max(level, raisedLevel(s))
 			}
 		}
-		if !level.Has(feature.Restores) {
-			return
+		if level.Has(feature.Restores) {
+			index++
+			data := batch.AppendRecord(batch.New(0, term), txn.Append(nil, &txn.Txn{Kind: txn.Restore}))
+			if !yield(disk.Stored{Index: index, Term: term, Kind: disk.KindRecords, Data: data}, nil) {
+				return
+			}
 		}
-		data := batch.AppendRecord(batch.New(0, term), txn.Append(nil, &txn.Txn{Kind: txn.Restore}))
-		if yield(disk.Stored{Index: index + 1, Term: term, Kind: disk.KindRecords, Data: data}, nil) {
-			yield(disk.Stored{Index: index + 2, Term: term + restoreTerms, Kind: disk.KindNoop}, nil)
+		if level.Has(feature.Epochs) {
+			yield(disk.Stored{Index: index + 1, Term: term + fsm.RestoreTerms, Kind: disk.KindNoop}, nil)
 		}
 	}
 	return marked, nil

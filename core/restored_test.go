@@ -10,7 +10,7 @@ import (
 	"github.com/grove-coordination/grove/core/txn"
 )
 
-func TestOnlyBackupsOfLevel3AreMarked(t *testing.T) {
+func TestBackupsGetTheEntriesThatTheirLevelKnows(t *testing.T) {
 	raise := func(index, packedIn, level uint64) disk.Stored {
 		record := txn.Append(nil, &txn.Txn{Kind: txn.Raise, Level: level})
 		return disk.Stored{Index: index, Term: 2, Data: batch.AppendRecord(batch.New(0, packedIn), record)}
@@ -30,15 +30,15 @@ func TestOnlyBackupsOfLevel3AreMarked(t *testing.T) {
 	for name, test := range map[string]struct {
 		snapshot []byte
 		log      []disk.Stored
-		marked   bool
+		added    int
 	}{
 		"level 1":               {snapshot: snapshotAt(1)},
-		"level 2":               {snapshot: snapshotAt(2)},
-		"level 3":               {snapshot: snapshotAt(3), marked: true},
-		"raised to 2":           {log: []disk.Stored{raise(1, 2, 2)}},
-		"raised to 3":           {log: []disk.Stored{raise(1, 2, 3), raise(2, 2, 2)}, marked: true},
-		"raised after snapshot": {snapshot: snapshotAt(2), log: []disk.Stored{raise(2, 2, 3)}, marked: true},
-		"raise without effect":  {snapshot: snapshotAt(2), log: []disk.Stored{raise(2, 1, 3)}},
+		"level 2":               {snapshot: snapshotAt(2), added: 1},
+		"level 3":               {snapshot: snapshotAt(3), added: 2},
+		"raised to 2":           {log: []disk.Stored{raise(1, 2, 2)}, added: 1},
+		"raised to 3":           {log: []disk.Stored{raise(1, 2, 3), raise(2, 2, 2)}, added: 2},
+		"raised after snapshot": {snapshot: snapshotAt(2), log: []disk.Stored{raise(2, 2, 3)}, added: 2},
+		"raise without effect":  {snapshot: snapshotAt(2), log: []disk.Stored{raise(2, 1, 3)}, added: 1},
 	} {
 		backup := disk.Backup{Entries: func(yield func(disk.Stored, error) bool) {
 			for i := 0; i < len(test.log) && yield(test.log[i], nil); i++ {
@@ -60,7 +60,7 @@ func TestOnlyBackupsOfLevel3AreMarked(t *testing.T) {
 		for range marked.Entries {
 			added++
 		}
-		if (added != 0) != test.marked {
+		if added != test.added {
 			t.Errorf("%s: %d entries were added", name, added)
 		}
 	}

@@ -30,6 +30,12 @@ func (w *Window) BeginEpoch(last, begin int64) {
 	w.floor = max(w.floor, forgotten)
 }
 
+// Forget drops all transactions, also those that Retain has kept. The window then begins after floor, which must not be
+// below Last. It still knows the epochs.
+func (w *Window) Forget(floor int64) {
+	w.kept, w.floor, w.bytes, w.overflow = ring{}, floor, 0, overflow{}
+}
+
 // Replaced reports whether a zxid belongs to a history that was replaced, and after which zxid the present one continues.
 func (w *Window) Replaced(zxid int64) (begin int64, replaced bool) {
 	next := sort.Search(len(w.epochs), func(i int) bool { return w.epochs[i].begin > zxid })

@@ -49,11 +49,20 @@ func (s *State) beginEpoch(seen int64) {
 	s.Zxid = begin
 }
 
-// enterTerm begins an epoch at the first record of a leader's term.
+// RestoreTerms is the number of terms that a restored cluster skips. Patroni distrusts a server with a lower term than it
+// has seen. The number is part of the log's format.
+const RestoreTerms = 1_000_000
+
+// enterTerm begins an epoch at the first record of a leader's term. After a restore the feed begins anew, so that every
+// reader gets a gap: it may have learned of changes that were undone. No digest covers the feed, so this needs no level.
 func (s *State) enterTerm(term uint64) {
-	if !s.InTerm(term) {
-		s.Term = term
-		s.beginEpoch(0)
+	if s.InTerm(term) {
+		return
+	}
+	restored := term >= s.Term+RestoreTerms
+	s.Term = term
+	if s.beginEpoch(0); restored {
+		s.Feed.Forget(s.Zxid)
 	}
 }
 
