@@ -10,7 +10,6 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/grove-coordination/grove/adapters/nats/internal/treeclient"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -124,29 +123,13 @@ func (e *Eraser) step(ctx context.Context, c Config, s stream) error {
 
 // readLog adds the new changes that have left a node private to e.pending.
 func (e *Eraser) readLog(ctx context.Context, host sdk.Host) error {
-	status, err := host.Status(ctx)
-	if err != nil {
-		return fmt.Errorf("status: %w", err)
-	}
 	for {
-		want := sdk.Following{From: e.read, Kinds: []sdk.ChangeKind{sdk.ACLChanged}}
-		err := treeclient.ReadLog(ctx, host, want, status.Last, func(txn *sdk.Transaction) bool {
-			for _, change := range txn.Changes {
-				if change.Private {
-					e.pending = append(e.pending, closing{change.Path, txn.Zxid})
-				}
-			}
-			e.read = txn.Zxid
-			return true
-		})
-		if compacted, ok := errors.AsType[*sdk.CompactedError](err); ok && compacted.Floor > e.read {
-			e.read, e.mustSweep = compacted.Floor, true
-			continue
+		err := readClosings(ctx, host, &e.read, func(found closing) { e.pending = append(e.pending, found) })
+		compacted, ok := errors.AsType[*sdk.CompactedError](err)
+		if !ok || compacted.Floor <= e.read {
+			return err
 		}
-		if err == nil {
-			e.read = max(e.read, status.Last)
-		}
-		return err
+		e.read, e.mustSweep = compacted.Floor, true
 	}
 }
 

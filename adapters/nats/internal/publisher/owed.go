@@ -27,6 +27,14 @@ func OweGap(ctx context.Context, js jetstream.JetStream, stream string) error {
 	return setOwed(ctx, js, stream, true)
 }
 
+// OweSnapshot returns the configuration for a stream that begins with a gap. Its publisher adds a gap and a snapshot.
+func OweSnapshot(config jetstream.StreamConfig) jetstream.StreamConfig {
+	metadata := map[string]string{metadataOwed: "owed"}
+	maps.Copy(metadata, config.Metadata)
+	config.Metadata = metadata
+	return config
+}
+
 func setOwed(ctx context.Context, js jetstream.JetStream, name string, owed bool) error {
 	ctx, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
 	defer cancel()
@@ -109,7 +117,7 @@ func (f *follower) repeatAll(ctx context.Context) error {
 	f.findAudience(ctx)
 	zxid := f.position.Zxid
 	f.counters.gaps.Add(1)
-	f.Log.Warn("subscribers may have missed a damaged message: the stream gets a gap", "to", zxid, "snapshot", f.Snapshots)
+	f.Log.Warn("the stream had a damaged message, or lacks the oldest changes: it gets a gap", "to", zxid, "snapshot", f.Snapshots)
 	f.position.Zxid = 0
 	return f.sendGap(ctx, zxid, f.Snapshots)
 }

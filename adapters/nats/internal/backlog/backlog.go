@@ -1,0 +1,188 @@
+package backlog
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/grove-coordination/grove/adapters/nats/internal/eraser"
+	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
+	"github.com/grove-coordination/grove/adapters/nats/internal/message"
+	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+const (
+	defaultMaxPayload = 8 << 20 // that of the embedded server
+	transactionBatch  = 256     // how many transactions are read at once
+)
+
+// Config says which messages the stream begins with.
+type Config struct {
+	Host   sdk.Host // hides the spaces
+	Filter publisher.Filter
+	Format message.Format // MaxPayload may be 0, for that of the embedded server
+	Signer message.Signer
+
+	Until  int64     // the zxid up to which the changes belong to the backlog
+	Before time.Time // later transactions that are older than this belong to it too
+
+	MaxBytes    int64 // the size limit of the stream; 0 for none
+	NoSnapshots bool  // the publisher adds no snapshot after a gap
+}
+
+// backlog turns a part of the change log into messages.
+type backlog struct {
+	Config
+	floor, end int64            // the change log had the transactions after floor up to end when it was opened
+	opened     time.Time        // no message is newer
+	closings   *eraser.Closings // read up to end or further
+}
+
+// place is a point between two transactions of the backlog.
+type place struct {
+	zxid     int64  // of the transaction before it
+	sequence uint64 // of the message before it; 0 at the start
+	time     int64  // of that message, in nanoseconds since 1970
+}
+
+// record is a message of the backlog. Its slices are valid until the next record is built.
+type record struct {
+	stored
+	place     // with the zxid, the sequence number and the time of this message
+	index int // of the change in its transaction; indexGap or indexProgress for a marker
+}
+
+const (
+	indexGap      = -1
+	indexProgress = -2
+)
+
+// open waits until the member has applied c.Until, and reads which nodes have become private.
+func open(ctx context.Context, c Config) (*backlog, error) {
+	status, err := c.Host.Status(ctx)
+	for err == nil && status.Zxid < c.Until {
+		select {
+		case <-time.After(jsapi.MinRetryDelay):
+			status, err = c.Host.Status(ctx)
+		case <-ctx.Done():
+			err = context.Cause(ctx)
+		}
+	}
+	if err != nil {
+		return nil, fmt.Errorf("wait for zxid %d: %w", c.Until, err)
+	}
+	c.Format.MaxPayload = cmp.Or(c.Format.MaxPayload, defaultMaxPayload)
+	b := &backlog{Config: c, floor: status.Floor, end: status.Last, opened: time.Now(), closings: eraser.NewClosings(status.Floor)}
+	_, err = b.readClosings(ctx)
+	return b, err
+}
+
+// readClosings reads the closings up to the present end of the change log, and returns the paths of the new ones.
+func (b *backlog) readClosings(ctx context.Context) ([]string, error) {
+	if b.Format.Visibility != message.ShowPublic { // the messages have all data, or none
+		return nil, nil
+	}
+	return b.closings.Read(ctx, b.Host)
+}
+
+// start returns the place before the first message.
+func (b *backlog) start() place { return place{zxid: b.floor} }
+
+// walk passes the messages after a place to visit, in order. Without sign they have their size, but no valid signature.
+func (b *backlog) walk(ctx context.Context, from place, sign bool, visit func(*record) error) error {
+	e := newEncoder(b.Format, b.Signer, sign)
+	r := record{place: from}
+	emit := func(zxid, millis int64, index int, msg stored) error {
+		r.stored, r.index, r.place = msg, index, place{zxid, r.sequence + 1, max(r.time, b.timeOf(millis))}
+		return visit(&r)
+	}
+	var first int64 // the time of the change log's first transaction
+	if from == b.start() && b.floor < b.end {
+		err := b.read(ctx, sdk.Following{From: b.floor}, 1, func(txn *sdk.Transaction) error { first = txn.Time; return errEnough })
+		if err != nil {
+			return err
+		}
+	}
+	first = cmp.Or(first, b.opened.UnixMilli())
+	if from == b.start() && b.floor > 0 {
+		if err := emit(b.floor, first, indexGap, e.gap(b.floor, 1)); err != nil {
+			return err
+		}
+	}
+	reached := from.zxid
+	err := b.read(ctx, b.following(from.zxid), transactionBatch, func(txn *sdk.Transaction) error {
+		if txn.Zxid > b.Until && (b.Before.IsZero() || txn.Time >= b.Before.UnixMilli()) {
+			return errEnough
+		}
+		reached = txn.Zxid
+		b.closings.Withhold(txn)
+		for i := range txn.Changes {
+			if err := emit(txn.Zxid, txn.Time, i, e.change(txn, i, r.sequence+1)); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	// After a long time in which nothing has passed the filter, the change log may soon lose the last message's change.
+	quietSince := time.Unix(0, cmp.Or(r.time, b.timeOf(first)))
+	if reached = max(reached, min(b.Until, b.end)); err == nil && reached > r.zxid && b.now().Sub(quietSince) >= publisher.ProgressInterval {
+		err = emit(reached, b.now().UnixMilli(), indexProgress, e.progress(reached, r.sequence+1))
+	}
+	return err
+}
+
+// now returns the time at which the backlog ends.
+func (b *backlog) now() time.Time {
+	if b.Before.IsZero() {
+		return b.opened
+	}
+	return b.Before
+}
+
+// timeOf returns the time of the message for a change. It is the end of the change's millisecond, so that a consumer that
+// starts at a time before the change gets it. It is never later than the messages that the publisher adds.
+func (b *backlog) timeOf(millis int64) int64 {
+	return min((millis+1)*int64(time.Millisecond)-1, b.opened.UnixNano())
+}
+
+// following returns the request for the changes after a zxid.
+func (b *backlog) following(from int64) sdk.Following {
+	want := b.Filter.Following(from)
+	want.Details = b.Format.Details
+	return want
+}
+
+// errEnough ends a read of the change log early, and without an error.
+var errEnough = errors.New("enough was read")
+
+// read passes the wanted transactions up to b.end to visit, which may change them but not their lists of changes.
+func (b *backlog) read(ctx context.Context, want sdk.Following, batch int, visit func(*sdk.Transaction) error) (err error) {
+	if want.From >= b.end {
+		return nil
+	}
+	feed, err := b.Host.Follow(ctx, want)
+	if err != nil {
+		return fmt.Errorf("change log: %w", err)
+	}
+	defer func() { err = errors.Join(err, feed.Close()) }()
+	for txns := make([]sdk.Transaction, batch); ctx.Err() == nil; {
+		n, err := feed.Next(ctx, txns)
+		for i := range n {
+			if txns[i].Zxid > b.end {
+				return nil
+			}
+			if err := visit(&txns[i]); err == errEnough || err == nil && txns[i].Zxid == b.end {
+				return nil
+			} else if err != nil {
+				return err
+			}
+		}
+		if err != nil {
+			return fmt.Errorf("change log: %w", err)
+		}
+	}
+	return context.Cause(ctx)
+}

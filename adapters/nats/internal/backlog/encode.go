@@ -1,0 +1,60 @@
+package backlog
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/grove-coordination/grove/adapters/nats/internal/message"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// stored is a message as the stream stores it.
+type stored struct{ subject, header, body []byte }
+
+// size returns how many bytes a message counts in a stream on disk.
+func (s stored) size() uint64 {
+	const overhead = 34 // four lengths, the sequence number, the time and a checksum
+	return uint64(overhead + len(s.subject) + len(s.header) + len(s.body))
+}
+
+// encoder builds messages. Each is valid until the next call.
+type encoder struct {
+	format message.Format
+	signer message.Signer
+	header []byte
+}
+
+func newEncoder(format message.Format, signer message.Signer, _ bool) *encoder {
+	return &encoder{format: format, signer: signer}
+}
+
+func (e *encoder) change(txn *sdk.Transaction, index int, sequence uint64) stored {
+	msg := e.format.Change(txn, index)
+	if size, fits := e.format.Fits(msg); !fits {
+		msg = e.format.SkippedChange(txn, index, size)
+	}
+	return e.stamp(msg, sequence)
+}
+
+func (e *encoder) gap(to int64, sequence uint64) stored {
+	return e.stamp(e.format.Gap(0, to, false), sequence)
+}
+
+func (e *encoder) progress(zxid int64, sequence uint64) stored {
+	return e.stamp(e.format.Progress(zxid), sequence)
+}
+
+func (e *encoder) stamp(msg *nats.Msg, sequence uint64) stored {
+	msg.Header.Set(jetstream.ExpectedLastSeqHeader, strconv.FormatUint(sequence-1, 10))
+	msg.Header.Set(message.HeaderSignature, e.signer.Sign(sequence, msg.Header))
+	e.header = append(e.header[:0], "NATS/1.0\r\n"...)
+	for _, name := range slices.Sorted(maps.Keys(msg.Header)) {
+		e.header = append(e.header, name+": "+msg.Header.Get(name)+"\r\n"...)
+	}
+	e.header = append(e.header, "\r\n"...)
+	return stored{[]byte(msg.Subject), e.header, msg.Data}
+}

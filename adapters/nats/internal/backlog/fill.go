@@ -1,0 +1,154 @@
+package backlog
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"sync"
+
+	"github.com/klauspost/compress/s2"
+	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats-server/v2/server/archive"
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
+	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
+	"github.com/grove-coordination/grove/adapters/nats/internal/restore"
+)
+
+const (
+	blockBytes = 256 << 10 // of the archive, before compression; the server stores one block while the next is built
+
+	usualMessageBytes = 512  // for a guess whether the backlog is larger than the stream
+	cutSteps          = 1024 // Fill stores at most about this fraction of the stream's limit in vain
+)
+
+// Fill creates the stream with the backlog. The smaller of c.MaxBytes and config.MaxBytes becomes its limit. An error of the
+// JetStream API is a [*jetstream.APIError]. After an error, a stream may remain that is not [restore.Complete].
+func Fill(ctx context.Context, conn *nats.Conn, config jetstream.StreamConfig, c Config) error {
+	if c.MaxBytes <= 0 || config.MaxBytes > 0 && config.MaxBytes < c.MaxBytes {
+		c.MaxBytes = config.MaxBytes
+	}
+	if config.MaxBytes = c.MaxBytes; c.Format.MaxPayload == 0 {
+		c.Format.MaxPayload = jsapi.MessageLimit(conn, config)
+	}
+	js, err := jetstream.New(conn)
+	if err != nil {
+		return err
+	}
+	b, err := open(ctx, c)
+	if err != nil {
+		return err
+	}
+	if err := b.walk(ctx, b.start(), false, func(*record) error { return errNotEmpty }); err == nil {
+		ctx, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
+		defer cancel()
+		_, err = js.CreateStream(ctx, config)
+		return err
+	} else if !errors.Is(err, errNotEmpty) {
+		return err
+	}
+	state, err := b.transfer(ctx, conn, config)
+	if err != nil {
+		return err
+	}
+	if err := b.eraseLate(ctx, js, config.Name); err != nil {
+		return err
+	}
+	if b.floor > 0 && state.FirstSeq == 1 && !c.NoSnapshots {
+		config = publisher.OweSnapshot(config)
+	}
+	return restore.Finish(ctx, conn, config)
+}
+
+var errNotEmpty = errors.New("the backlog has a message")
+
+// transfer restores the stream from an archive that a goroutine writes meanwhile.
+func (b *backlog) transfer(ctx context.Context, conn *nats.Conn, config jetstream.StreamConfig) (jetstream.StreamState, error) {
+	from, err := b.cut(ctx)
+	if err != nil {
+		return jetstream.StreamState{}, err
+	}
+	var writer sync.WaitGroup
+	defer writer.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	in, out := io.Pipe()
+	defer in.Close()
+	writer.Go(func() { out.CloseWithError(b.writeArchive(ctx, from, out)) })
+	return restore.Transfer(ctx, conn, config, in)
+}
+
+// cut returns a place before which the stream's limit would drop all messages. It reads the backlog once more, so it does
+// that only if there are many transactions.
+func (b *backlog) cut(ctx context.Context) (place, error) {
+	if b.MaxBytes <= 0 || b.end-b.floor < b.MaxBytes/usualMessageBytes {
+		return b.start(), nil
+	}
+	type candidate struct {
+		place
+		before uint64 // the bytes of the messages before it
+	}
+	candidates, last, total := []candidate{{place: b.start()}}, b.start(), uint64(0)
+	limit := uint64(b.MaxBytes)
+	err := b.walk(ctx, b.start(), false, func(r *record) error {
+		if r.index == 0 && total-candidates[len(candidates)-1].before > limit/cutSteps {
+			candidates = append(candidates, candidate{last, total})
+		}
+		last, total = r.place, total+r.size()
+		for len(candidates) > 1 && total-candidates[1].before > limit {
+			candidates = candidates[1:]
+		}
+		return nil
+	})
+	return candidates[0].place, err
+}
+
+// writeArchive writes the messages after a place in the format of a stream's snapshot.
+func (b *backlog) writeArchive(ctx context.Context, from place, out io.Writer) error {
+	compressed := s2.NewWriter(out, s2.WriterBlockSize(blockBytes), s2.WriterConcurrency(1))
+	w := archive.NewWriter(compressed)
+	write := func(entry archive.Header, header, body []byte) error {
+		entry.HeaderSize, entry.PayloadSize = int64(len(header)), int64(len(body))
+		if err := w.WriteHeader(&entry); err != nil {
+			return err
+		}
+		if _, err := w.Write(header); err != nil {
+			return err
+		}
+		_, err := w.Write(body)
+		return err
+	}
+	// The server takes the first sequence number from this state, and all else from the messages.
+	state, err := json.Marshal(server.StreamState{FirstSeq: from.sequence + 1, LastSeq: from.sequence})
+	if err == nil {
+		err = write(archive.Header{Name: "state.json"}, nil, state)
+	}
+	if err == nil {
+		err = b.walk(ctx, from, true, func(r *record) error {
+			return write(archive.Header{Name: string(r.subject), Timestamp: r.time, Sequence: r.sequence}, r.header, r.body)
+		})
+	}
+	if err == nil {
+		err = write(archive.Header{}, nil, nil) // without this end, the server takes the archive for truncated
+	}
+	if err == nil {
+		err = compressed.Close()
+	}
+	return err
+}
+
+// eraseLate purges the data of the nodes that have become private while the stream was filled.
+func (b *backlog) eraseLate(ctx context.Context, js jetstream.JetStream, stream string) error {
+	paths, err := b.readClosings(ctx)
+	if err == nil {
+		err = b.closings.Erase(ctx, js, stream, b.Format.Prefix, paths)
+	}
+	if err != nil {
+		return fmt.Errorf("remove the old values of private nodes: %w", err)
+	}
+	return nil
+}

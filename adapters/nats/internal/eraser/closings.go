@@ -1,0 +1,79 @@
+package eraser
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/grove-coordination/grove/adapters/nats/internal/treeclient"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// Closings knows which nodes have become private, and when. It serves a stream that is filled from the change log, which
+// itself hides the earlier data of a node only while the node exists and is private.
+type Closings struct {
+	read int64            // it has read the change log up to this zxid
+	last map[string]int64 // by path: the zxid of the last closing
+}
+
+// NewClosings returns the Closings for the changes after a zxid. It has read none yet.
+func NewClosings(after int64) *Closings { return &Closings{read: after, last: map[string]int64{}} }
+
+// Read reads the change log up to its present end, and returns the paths of the new closings.
+func (c *Closings) Read(ctx context.Context, host sdk.Host) (paths []string, err error) {
+	err = readClosings(ctx, host, &c.read, func(found closing) {
+		c.last[found.path], paths = found.zxid, append(paths, found.path)
+	})
+	slices.Sort(paths)
+	return slices.Compact(paths), err
+}
+
+// Withhold marks a transaction's changes as private if their node has become private in it or later. It marks a copy of the
+// list, because the host shares it.
+func (c *Closings) Withhold(txn *sdk.Transaction) {
+	for i, copied := 0, false; i < len(txn.Changes); i++ {
+		if change := &txn.Changes[i]; change.Private || c.last[change.Path] < txn.Zxid {
+			continue
+		}
+		if !copied {
+			txn.Changes, copied = slices.Clone(txn.Changes), true
+		}
+		txn.Changes[i].Private = true
+	}
+}
+
+// Erase purges from a stream the data that some nodes had before their last closing.
+func (c *Closings) Erase(ctx context.Context, js jetstream.JetStream, stream, prefix string, paths []string) error {
+	if len(paths) == 0 {
+		return nil
+	}
+	s, err := openStream(ctx, Config{JetStream: js, Stream: stream, Prefix: prefix})
+	for i := 0; err == nil && i < len(paths); i++ {
+		err = s.erase(ctx, closing{paths[i], c.last[paths[i]]})
+	}
+	return err
+}
+
+// readClosings passes the closings after the zxid *read to visit, up to the end of the change log, and advances *read.
+func readClosings(ctx context.Context, host sdk.Host, read *int64, visit func(closing)) error {
+	status, err := host.Status(ctx)
+	if err != nil {
+		return fmt.Errorf("status: %w", err)
+	}
+	want := sdk.Following{From: *read, Kinds: []sdk.ChangeKind{sdk.ACLChanged}}
+	err = treeclient.ReadLog(ctx, host, want, status.Last, func(txn *sdk.Transaction) bool {
+		for _, change := range txn.Changes {
+			if change.Private {
+				visit(closing{change.Path, txn.Zxid})
+			}
+		}
+		*read = txn.Zxid
+		return true
+	})
+	if err == nil {
+		*read = max(*read, status.Last)
+	}
+	return err
+}

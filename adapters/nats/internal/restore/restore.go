@@ -1,0 +1,135 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
+)
+
+// metadataUnfinished is the key in a stream's metadata that marks it until its restore has finished.
+const metadataUnfinished = "grove.restoring"
+
+const (
+	pollTimeout = time.Second // no server answers a request that was sent during an election
+
+	// settleTime is how long a replica must look current. A new one does so until it has asked for the messages.
+	settleTime = 250 * time.Millisecond
+)
+
+// Complete reports whether a stream has all its messages. That is false while its restore runs, and after it was interrupted.
+func Complete(info *jetstream.StreamInfo) bool { return info.Config.Metadata[metadataUnfinished] == "" }
+
+// Send creates a stream from an archive, which is s2 around nats-server's package archive. It returns when the stream is
+// [Complete]. An error of the JetStream API is a [*jetstream.APIError]. After an error, an incomplete stream may remain.
+func Send(ctx context.Context, conn *nats.Conn, config jetstream.StreamConfig, archive io.Reader) error {
+	if _, err := Transfer(ctx, conn, config, archive); err != nil {
+		return err
+	}
+	return Finish(ctx, conn, config)
+}
+
+// Transfer is the first half of [Send]. It returns the state of the stream when that has a leader, and a majority of its
+// replicas has the messages. After an error, one more Read of the archive may be under way.
+func Transfer(ctx context.Context, conn *nats.Conn, config jetstream.StreamConfig, archive io.Reader) (jetstream.StreamState, error) {
+	marked := map[string]string{}
+	maps.Copy(marked, config.Metadata)
+	marked[metadataUnfinished], config.Metadata = "true", marked
+	state, err := upload(ctx, conn, config, archive)
+	if err == nil {
+		err = awaitReplicas(ctx, conn, config.Name, state.LastSeq)
+	}
+	if err != nil {
+		return jetstream.StreamState{}, fmt.Errorf("restore stream %s: %w", config.Name, err)
+	}
+	return state, nil
+}
+
+// Finish is the second half of [Send]. It gives the stream its configuration, which makes it [Complete].
+func Finish(ctx context.Context, conn *nats.Conn, config jetstream.StreamConfig) error {
+	js, err := jetstream.New(conn)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	defer cancel()
+	config.Metadata = maps.Clone(config.Metadata)
+	delete(config.Metadata, metadataUnfinished)
+	if _, err := js.UpdateStream(ctx, config); err != nil {
+		return fmt.Errorf("finish the restore of stream %s: %w", config.Name, err)
+	}
+	return nil
+}
+
+// awaitReplicas waits until a majority of the replicas has the messages up to the sequence number last. It gives up when
+// they have come no closer for answerTimeout.
+func awaitReplicas(ctx context.Context, conn *nats.Conn, name string, last uint64) error {
+	js, err := jetstream.New(conn)
+	if err != nil {
+		return err
+	}
+	var lag uint64
+	for moved, behind := time.Now(), time.Now(); ; {
+		info, err := lookUp(ctx, js, name)
+		switch {
+		case errors.Is(err, jetstream.ErrStreamNotFound):
+			return err
+		case err != nil || info.State.LastSeq < last || !majorityIsCurrent(info):
+			behind = time.Now()
+		case info.Config.Replicas <= 1 || time.Since(behind) >= settleTime:
+			return nil
+		}
+		if err == nil && lagOf(info) != lag {
+			moved, lag = time.Now(), lagOf(info)
+		}
+		if time.Since(moved) > answerTimeout {
+			return errors.Join(errors.New("the other servers do not copy the messages"), err)
+		}
+		select {
+		case <-time.After(jsapi.MinRetryDelay):
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+}
+
+func lookUp(ctx context.Context, js jetstream.JetStream, name string) (*jetstream.StreamInfo, error) {
+	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
+	defer cancel()
+	stream, err := js.Stream(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	return stream.CachedInfo(), nil
+}
+
+// majorityIsCurrent reports whether a stream has a leader, and a majority of its replicas has all that the leader has.
+func majorityIsCurrent(info *jetstream.StreamInfo) bool {
+	if info.Cluster == nil {
+		return true
+	}
+	current := 1
+	for _, peer := range info.Cluster.Replicas {
+		if peer.Current {
+			current++
+		}
+	}
+	return info.Cluster.Leader != "" && current > info.Config.Replicas/2
+}
+
+// lagOf returns how many messages the replicas of a stream lack together.
+func lagOf(info *jetstream.StreamInfo) (lag uint64) {
+	if info.Cluster != nil {
+		for _, peer := range info.Cluster.Replicas {
+			lag += peer.Lag
+		}
+	}
+	return lag
+}
