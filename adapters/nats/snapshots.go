@@ -24,6 +24,9 @@ func (f *Frontend) startSnapshots(ctx context.Context, host sdk.Host, b *broker)
 			return nil, err
 		}
 		c.StreamEnd = func(ctx context.Context) (uint64, int64, error) {
+			if b.server != nil && b.server.Diversion().IsOn() { // every change will come after the stream's start
+				return 0, 0, nil
+			}
 			stream, err := js.Stream(ctx, s.Stream)
 			if err != nil {
 				return 0, 0, err

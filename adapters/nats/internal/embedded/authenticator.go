@@ -44,7 +44,7 @@ func (a authenticator) Check(c server.ClientAuthentication) bool {
 		c.RegisterUser(own)
 		return true
 	}
-	admitted := a.admitClient(c)
+	admitted := a.diversion.awaitStart() && a.admitClient(c)
 	if admitted {
 		a.noteLogin(c)
 	}

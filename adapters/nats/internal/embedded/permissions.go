@@ -27,6 +27,7 @@ func deniedToClients(c Config) forbidden {
 		f.publish = append(f.publish, server.JSApiPrefix+"."+request+".>")
 	}
 	f.subscribe = append(f.subscribe, server.JSApiPrefix+".>") // a member of JetStream's queue groups would take its requests
+	f.subscribe = append(f.subscribe, heldPrefix+">")
 	return f
 }
 
@@ -37,6 +38,7 @@ func deny(p *server.Permissions, f forbidden) *server.Permissions {
 		narrowed = *p
 	}
 	narrowed.Publish, narrowed.Subscribe = without(narrowed.Publish, f.publish), without(narrowed.Subscribe, f.subscribe)
+	narrowed.Publish.Allow, narrowed.Publish.Deny = withHeldTwins(narrowed.Publish.Allow), withHeldTwins(narrowed.Publish.Deny)
 	if r := narrowed.Response; r != nil { // as nats-server completes allow_responses for the users that it checks itself
 		narrowed.Response = &server.ResponsePermission{
 			MaxMsgs: cmp.Or(r.MaxMsgs, server.DEFAULT_ALLOW_RESPONSE_MAX_MSGS),

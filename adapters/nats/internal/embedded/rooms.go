@@ -43,12 +43,13 @@ type rooms struct {
 // imports lists the subjects that a room shares with the clients without an account.
 type imports struct {
 	services []string // their requests leave the room, and may get several replies
+	api      string   // replaces the prefix of the JetStream requests that leave it, so that no diversion takes them twice
 	acks     []string // their messages leave it too
 	messages []string // their messages enter it
 }
 
 // sharedSubjects returns the imports of both kinds of rooms.
-func sharedSubjects(c Config) (plain, withJetStream imports) {
+func sharedSubjects(c Config, api string) (plain, withJetStream imports) {
 	plain.services = []string{"$SRV.>"}
 	if c.Service != "" {
 		plain.services = append(plain.services, c.Service+".status")
@@ -57,7 +58,8 @@ func sharedSubjects(c Config) (plain, withJetStream imports) {
 		return plain, plain
 	}
 	return plain, imports{
-		services: slices.Concat(plain.services, []string{server.JSApiPrefix + ".>"}),
+		services: plain.services,
+		api:      api,
 		acks:     []string{"$JS.ACK.>", "$JS.FC.>"},
 		messages: []string{pushPrefix + ".>", "$KV.>", "$JS.EVENT.>"},
 	}
@@ -75,7 +77,7 @@ func (s *Server) TakeRoom(jetStream bool) (*Room, error) {
 		return r, nil
 	}
 	if all.count == 0 {
-		if err := all.withJetStream.export(s.GlobalAccount()); err != nil {
+		if err := errors.Join(all.withJetStream.export(s.GlobalAccount()), s.diversion.mapWayBack(s.GlobalAccount())); err != nil {
 			return nil, fmt.Errorf("share subjects with accounts: %w", err)
 		}
 	}
@@ -86,7 +88,11 @@ func (s *Server) TakeRoom(jetStream bool) (*Room, error) {
 	if jetStream {
 		subjects = all.withJetStream
 	}
-	if err := subjects.share(s.GlobalAccount(), account); err != nil {
+	err := subjects.share(s.GlobalAccount(), account)
+	if err == nil && subjects.api != "" {
+		err = s.diversion.add(account)
+	}
+	if err != nil {
 		return nil, fmt.Errorf("share subjects with an account: %w", err)
 	}
 	return &Room{server: s, account: account, jetStream: jetStream}, nil
@@ -96,6 +102,9 @@ func (s *Server) TakeRoom(jetStream bool) (*Room, error) {
 func (im imports) export(shared *server.Account) (err error) {
 	for _, subject := range im.services {
 		err = errors.Join(err, shared.AddServiceExportWithResponse(subject, server.Streamed, nil))
+	}
+	if im.api != "" {
+		err = errors.Join(err, shared.AddServiceExportWithResponse(im.api+">", server.Streamed, nil))
 	}
 	for _, subject := range im.acks {
 		err = errors.Join(err, shared.AddServiceExport(subject, nil))
@@ -110,6 +119,9 @@ func (im imports) export(shared *server.Account) (err error) {
 func (im imports) share(shared, room *server.Account) (err error) {
 	for _, subject := range slices.Concat(im.services, im.acks) {
 		err = errors.Join(err, room.AddServiceImport(shared, subject, subject))
+	}
+	if im.api != "" {
+		err = errors.Join(err, room.AddServiceImport(shared, apiPrefix+">", im.api+">"))
 	}
 	for _, subject := range im.messages {
 		err = errors.Join(err, room.AddStreamImport(shared, subject, ""))

@@ -34,6 +34,7 @@ type Config struct {
 	Service   string // the prefix of the subjects on which the adapter answers; "" for none
 
 	Rest     bool   // JetStream stays off, and touches no file, until [Server.Wake]
+	Hold     bool   // the server's [Diversion] is on from the start
 	LoggedIn func() // is called for each client that has logged in, before the client learns of it; may be nil
 
 	Key       string            // encrypts the streams; "" for none. All files in StoreDir must have this key.
@@ -61,6 +62,7 @@ type Server struct {
 	guard        sdk.LoginGuard // may be nil
 	accounts     Accounts       // may be nil
 	rooms        rooms
+	diversion    *Diversion
 	life         context.Context // ends with Stop
 	denied       forbidden
 	greeting     greeting
@@ -95,6 +97,7 @@ func Start(c Config, log *slog.Logger, adjust func(*server.Options) error) (*Ser
 	if !c.Rest {
 		close(s.awake)
 	}
+	s.diversion = newDiversion(s)
 	s.outdate = sync.OnceFunc(func() { close(s.outdated) })
 	s.applyAccess(c, options)
 	if adjust != nil {
@@ -122,13 +125,15 @@ func Start(c Config, log *slog.Logger, adjust func(*server.Options) error) (*Ser
 	var watching sync.WaitGroup
 	life, end := context.WithCancel(context.Background())
 	watching.Go(func() { s.limitUnread(life) })
-	s.rooms.plain, s.rooms.withJetStream = sharedSubjects(c)
+	s.rooms.plain, s.rooms.withJetStream = sharedSubjects(c, s.diversion.pass)
 	if s.life = life; c.Accounts != nil {
 		s.accounts = c.Accounts(s)
 	}
 	s.stopWatching = func() { end(); watching.Wait() }
 	options.JetStream = c.JetStream && !c.Rest // NewServer has already noted it for clients and other servers
-	err = s.run(fatal)
+	if err = s.run(fatal); err == nil {
+		err = s.diversion.start(c.Hold && c.JetStream)
+	}
 	if options.JetStream = c.JetStream; err != nil { // from now on only the health check reads it
 		s.Stop()
 		return nil, fmt.Errorf("embedded server: %w", err)
@@ -158,6 +163,7 @@ func (s *Server) Stop() {
 	}
 	s.Shutdown()
 	s.WaitForShutdown()
+	s.diversion.close()
 	_ = s.lock.Close()
 }
 
