@@ -1,6 +1,7 @@
 package nats
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,8 +24,8 @@ func tailCommand(env *cli.Env) *cobra.Command {
 			"SUBJECT selects the changes. The default 'grove.>' selects all, 'grove.*.app.>' those below /app, and\n" +
 			"'grove.deleted.>' all deletions.\n\n" +
 			"Without --from, the command prints only messages that arrive while it is connected. With --from, it reads the\n" +
-			"stream, which also has earlier messages, and misses none when the connection breaks. It then also says\n" +
-			"on standard error when changes are missing: at a gap, and if the stream has dropped the first ones.\n\n" +
+			"stream, which also has earlier messages, and misses none when the connection breaks. A line on standard error\n" +
+			"that starts with 'gap:' says when changes may be missing, for example after a restore.\n\n" +
 			"With --user or --token, the command prints what that account may read, with private nodes and its spaces.\n" +
 			"--from then reads the change log in place of the stream.",
 		Example: "  grove nats tail 'grove.*.app.>'\n  grove nats tail --from all -n 10",
@@ -76,8 +77,6 @@ type tail struct {
 	fromStream bool   // --from was given: read the stream, not only new messages
 	from       int64  // first zxid of the stream to print
 	service    string // prefix of the subjects of requests
-
-	gapSubject string // of the gaps, if the command reads them in addition to the selected messages
 }
 
 func (t *tail) run(ctx context.Context, subject string) error {
@@ -116,8 +115,20 @@ func (t *tail) reportDisconnect(err error) {
 	}
 }
 
+// endOf returns why a connection has ended.
+func endOf(conn *nats.Conn) error {
+	return fmt.Errorf("the connection has ended: %w", cmp.Or(conn.LastError(), nats.ErrConnectionClosed))
+}
+
 // printLive subscribes to the subject and prints messages as they arrive.
 func (t *tail) printLive(ctx context.Context, conn *nats.Conn, subject string) error {
+	conn.SetReconnectHandler(func(*nats.Conn) {
+		t.warnOfGap("changes that were published while the connection was lost are missing, which --from avoids")
+	})
+	err := t.listenForGaps(conn, subject) // first, so that a refusal of the other subscription is the last error
+	if err != nil {
+		return fmt.Errorf("subscribe to %s: %w", subject, err)
+	}
 	subscription, err := conn.SubscribeSync(subject)
 	if err != nil {
 		return fmt.Errorf("subscribe to %s: %w", subject, err)
@@ -131,7 +142,7 @@ func (t *tail) printLive(ctx context.Context, conn *nats.Conn, subject string) e
 			return fmt.Errorf("%s: messages were lost because they arrived faster than they were printed; with --from none are lost", subject)
 		}
 		if errors.Is(err, nats.ErrConnectionClosed) && conn.LastError() != nil { // as after a revocation
-			return fmt.Errorf("the connection has ended: %w", conn.LastError())
+			return endOf(conn)
 		}
 		if err != nil {
 			return fmt.Errorf("%s: %w", subject, err)
@@ -149,7 +160,9 @@ func (t *tail) confirmSubscription(ctx context.Context, conn *nats.Conn, subject
 	if err := conn.FlushWithContext(ctx); err != nil {
 		return fmt.Errorf("subscribe to %s: %w", subject, err)
 	}
-	if err := conn.LastError(); err != nil { // the server refused the subscription
+	if err := conn.LastError(); isRefusalOf(gapBeside(subject), err) {
+		_, _ = fmt.Fprintln(t.out.Stderr, "NATS refuses a subscription to", gapBeside(subject)+": gaps go unnoticed")
+	} else if err != nil { // the server refused the subscription
 		return fmt.Errorf("subscribe to %s: %w", subject, err)
 	}
 	_, err := fmt.Fprintln(t.out.Stderr, "listening to", subject, "at", conn.ConnectedUrlRedacted())

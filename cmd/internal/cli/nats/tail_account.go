@@ -1,7 +1,6 @@
 package nats
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -84,8 +83,8 @@ func (t *tail) follow(ctx context.Context, conn *nats.Conn, subject, after strin
 		reply, err := conn.RequestWithContext(attempt, t.service+".follow", body)
 		switch cancel(); {
 		case conn.IsClosed():
-			return page, fmt.Errorf("the connection has ended: %w", cmp.Or(conn.LastError(), nats.ErrConnectionClosed))
-		case errors.Is(err, nats.ErrNoResponders):
+			return page, endOf(conn)
+		case errors.Is(err, nats.ErrNoResponders) && conn.Stats().Reconnects == 0: // later, a server is starting
 			return page, fmt.Errorf("nothing answers on %s.follow: --service must have the server's value of nats.service", t.service)
 		case err != nil, reply.Header.Get(micro.ErrorCodeHeader) == strconv.Itoa(int(sdk.CodeConnectionLoss)):
 		case reply.Header.Get(micro.ErrorHeader) != "":

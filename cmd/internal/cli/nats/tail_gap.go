@@ -2,7 +2,9 @@ package nats
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -12,23 +14,6 @@ import (
 
 // snapshotHint tells the reader how to learn what the missing changes have done.
 const snapshotHint = "a snapshot has the current nodes: see 'grove manual nats'"
-
-// consumerWithGaps returns a consumer for the subject and the gaps, and reports the messages that the stream has dropped.
-// It uses at most half of the timeout, because NATS does not answer a request that the user may not send.
-func (t *tail) consumerWithGaps(ctx context.Context, js jetstream.JetStream, name, subject string) (jetstream.Consumer, error) {
-	ctx, cancel := context.WithTimeout(ctx, min(t.conn.Timeout/2, consumerTimeout))
-	defer cancel()
-	stream, err := js.Stream(ctx, name)
-	if err != nil {
-		return nil, err
-	}
-	t.reportDropped(ctx, stream)
-	filters := []string{subject}
-	if t.gapSubject = unmatchedGap(stream.CachedInfo().Config.Subjects, subject); t.gapSubject != "" {
-		filters = append(filters, t.gapSubject)
-	}
-	return js.OrderedConsumer(ctx, name, jetstream.OrderedConsumerConfig{FilterSubjects: filters})
-}
 
 // unmatchedGap returns the subject of the gaps in a stream with these subjects, or "" if the filter matches it.
 func unmatchedGap(streamSubjects []string, filter string) string {
@@ -43,19 +28,48 @@ func unmatchedGap(streamSubjects []string, filter string) string {
 	return ""
 }
 
-// reportGap prints a warning and returns true if a message is a gap that the user's filter does not select.
-func (t *tail) reportGap(subject string, header nats.Header) bool {
-	if subject != t.gapSubject {
-		return false
+// gapBeside returns the subject of the gaps that a filter does not match, or "". It takes the tokens before the first kind or
+// wildcard for the prefix.
+func gapBeside(filter string) string {
+	tokens := strings.Split(filter, ".")
+	kind := slices.IndexFunc(tokens, func(token string) bool {
+		return slices.Contains([]string{"*", "created", "changed", "deleted", "acl"}, token)
+	})
+	if kind < 1 {
+		return ""
 	}
-	t.printGap(header)
-	return true
+	return unmatchedGap([]string{strings.Join(tokens[:kind], ".") + ".>"}, filter)
+}
+
+// listenForGaps prints a warning for each gap that a plain subscription to the filter does not get.
+func (t *tail) listenForGaps(conn *nats.Conn, filter string) error {
+	subject := gapBeside(filter)
+	if subject == "" {
+		return nil
+	}
+	others := conn.ErrorHandler()
+	conn.SetErrorHandler(func(conn *nats.Conn, s *nats.Subscription, err error) {
+		if !isRefusalOf(subject, err) {
+			others(conn, s, err)
+		}
+	})
+	_, err := conn.Subscribe(subject, func(msg *nats.Msg) { t.printGap(msg.Header) })
+	return err
+}
+
+// isRefusalOf reports whether an error says that the user may not subscribe to the subject.
+func isRefusalOf(subject string, err error) bool {
+	return errors.Is(err, nats.ErrPermissionViolation) && strings.Contains(err.Error(), strconv.Quote(subject))
 }
 
 // printGap prints the warning for the message of a gap.
 func (t *tail) printGap(header nats.Header) {
-	_, _ = fmt.Fprintf(t.out.Stderr, "gap: the changes after zxid %s through %s are missing; %s\n",
-		header.Get("Grove-Gap-From"), header.Get("Grove-Gap-To"), snapshotHint)
+	t.warnOfGap(fmt.Sprintf("the changes after zxid %s through %s are missing", header.Get("Grove-Gap-From"), header.Get("Grove-Gap-To")))
+}
+
+// warnOfGap prints which changes are missing.
+func (t *tail) warnOfGap(what string) {
+	_, _ = fmt.Fprintf(t.out.Stderr, "gap: %s; %s\n", what, snapshotHint)
 }
 
 // reportDropped prints a warning if the stream may have dropped changes that --from asks for.
@@ -70,5 +84,5 @@ func (t *tail) reportDropped(ctx context.Context, stream jetstream.Stream) {
 			return
 		}
 	}
-	_, _ = fmt.Fprintf(t.out.Stderr, "gap: the stream has dropped its first %d messages; %s\n", first-1, snapshotHint)
+	t.warnOfGap(fmt.Sprintf("the stream has dropped its first %d messages", first-1))
 }

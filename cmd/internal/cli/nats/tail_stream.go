@@ -4,43 +4,55 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
 	"time"
-	"unicode/utf8"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// consumerTimeout limits one attempt to create a consumer. A NATS cluster that is forming drops requests.
-const consumerTimeout = 10 * time.Second
+const (
+	requestTimeout = 5 * time.Second // of one request about the stream; a NATS cluster that is forming drops requests
+	fetchBatch     = 500
+	fetchWait      = 2 * time.Second // a consumer that is silent for so long is replaced
+)
 
-// printStream prints the stream's messages with the subject, and then those that arrive later. The ordered consumer
-// resumes after a lost connection.
+var errNewConsumer = errors.New("the consumer must be replaced")
+
+// streamReader prints the messages of a stream for --from. It replaces its consumer itself, because an ordered consumer of
+// nats.go would go on at the same sequence number in another stream.
+type streamReader struct {
+	*tail
+	js      jetstream.JetStream
+	subject string
+	place   place
+	printed int
+
+	limited    bool             // the user's permissions, or a NATS server before 2.10, allow only a consumer with one filter
+	gapSubject string           // of the gaps, if the consumer has them in addition to the selected messages
+	stream     jetstream.Stream // nil if limited
+	consumer   jetstream.Consumer
+	received   uint64 // messages of this consumer
+	reconnects uint64 // of the connection, when the consumer was created
+}
+
+// printStream prints the stream's messages with the subject, and then those that arrive later.
 func (t *tail) printStream(ctx context.Context, conn *nats.Conn, subject string) error {
 	js, err := jetstream.New(conn)
 	if err != nil {
 		return err
 	}
-	var messages jetstream.MessagesContext
-	if err := t.conn.AwaitStart(ctx, isForming, func() (err error) {
-		messages, err = t.openConsumer(ctx, js, subject)
-		return err
-	}); err != nil {
+	r := &streamReader{tail: t, js: js, subject: subject, place: place{warn: t.warnOfGap}}
+	if err := t.conn.AwaitStart(ctx, isForming, func() error { return r.open(ctx) }); err != nil {
 		return err
 	}
-	defer messages.Stop()
-	defer context.AfterFunc(ctx, messages.Stop)()
-	for n := 0; ; {
-		msg, err := messages.Next()
-		if err != nil {
-			return fmt.Errorf("%s: %w", subject, err)
+	if _, err := fmt.Fprintln(t.out.Stderr, "reading", subject, "from stream", r.consumer.CachedInfo().Stream); err != nil {
+		return err
+	}
+	for {
+		if err := r.read(ctx); !errors.Is(err, errNewConsumer) {
+			return err
 		}
-		if t.isBeforeStart(msg.Headers()) || t.reportGap(msg.Subject(), msg.Headers()) {
-			continue
-		}
-		n++
-		if err := t.print(msg.Subject(), msg.Headers(), msg.Data()); err != nil || n == t.count {
+		if err := r.reopen(ctx); err != nil {
 			return err
 		}
 	}
@@ -60,75 +72,159 @@ func (e noStreamError) Error() string {
 
 func (noStreamError) Unwrap() error { return jetstream.ErrStreamNotFound }
 
-func (t *tail) openConsumer(ctx context.Context, js jetstream.JetStream, subject string) (jetstream.MessagesContext, error) {
-	ctx, cancel := context.WithTimeout(ctx, t.conn.Timeout)
-	defer cancel()
-	name, err := findStream(ctx, js, subject)
-	if errors.Is(err, jetstream.ErrStreamNotFound) {
-		return nil, noStreamError(subject)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("stream of %s: %w", subject, err)
-	}
-	consumer, err := t.consumerWithGaps(ctx, js, name, subject)
-	if err != nil { // the user's permissions, or a NATS server before 2.10, may allow only a single filter
-		t.gapSubject = ""
-		ctx, cancel := context.WithTimeout(ctx, consumerTimeout)
-		defer cancel()
-		consumer, err = js.OrderedConsumer(ctx, name, jetstream.OrderedConsumerConfig{FilterSubjects: []string{subject}})
-	}
-	if err != nil {
-		return nil, fmt.Errorf("stream %s: %w", name, err)
-	}
-	messages, err := consumer.Messages()
-	if err != nil {
-		return nil, fmt.Errorf("stream %s: %w", name, err)
-	}
-	_, err = fmt.Fprintln(t.out.Stderr, "reading", subject, "from stream", name)
-	return messages, err
-}
-
-// isBeforeStart reports whether a message belongs to a transaction before the zxid of --from.
-func (t *tail) isBeforeStart(header nats.Header) bool {
-	zxid, err := strconv.ParseInt(header.Get("Grove-Zxid"), 10, 64)
-	return err == nil && zxid < t.from
-}
-
-// print prints one message: the main headers and the body on one line, or all headers with --json.
-func (t *tail) print(subject string, header nats.Header, body []byte) error {
-	if t.out.JSON {
-		return t.out.PrintJSON(newMessageJSON(subject, header, body))
-	}
-	line := subject
-	for _, show := range []struct{ word, header string }{
-		{"zxid", "Grove-Zxid"}, {"path", "Grove-Path"}, {"withheld", "Grove-Withheld"}, {"snapshot", "Grove-Snapshot"}, {"from", "Grove-Gap-From"}, {"to", "Grove-Gap-To"},
-	} {
-		if value := header.Get(show.header); value != "" {
-			line += " " + show.word + "=" + value
+// reopen replaces the consumer. It tries until it succeeds or the connection ends, and prints the first failure.
+func (r *streamReader) reopen(ctx context.Context) error {
+	for first := true; ; first = false {
+		err := r.open(ctx)
+		switch conn := r.js.Conn(); {
+		case err == nil || ctx.Err() != nil:
+			return err
+		case conn.IsClosed():
+			return endOf(conn)
+		case first:
+			_, _ = fmt.Fprintln(r.out.Stderr, "cannot read the stream, trying again:", err)
+		}
+		select {
+		case <-time.After(retryPause):
+		case <-ctx.Done():
 		}
 	}
-	_, err := fmt.Fprintf(t.out.Stdout, "%s %q\n", line, body)
+}
+
+// open finds the stream and creates a consumer, within the command's timeout.
+func (r *streamReader) open(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, r.conn.Timeout)
+	defer cancel()
+	name, err := findStream(ctx, r.js, r.subject)
+	if errors.Is(err, jetstream.ErrStreamNotFound) {
+		return noStreamError(r.subject)
+	}
+	if err != nil {
+		return fmt.Errorf("stream of %s: %w", r.subject, err)
+	}
+	for err = r.create(ctx, name); err != nil && ctx.Err() == nil; err = r.create(ctx, name) {
+		refused := errors.Is(r.js.Conn().LastError(), nats.ErrPermissionViolation) ||
+			errors.Is(err, jetstream.ErrConsumerMultipleFilterSubjectsNotSupported)
+		if refused && !r.limited {
+			r.limited, r.stream, r.gapSubject = true, nil, ""
+			_, _ = fmt.Fprintln(r.out.Stderr, "NATS allows only a consumer for", r.subject+": dropped messages and some gaps go unnoticed")
+		} else if !errors.Is(err, context.DeadlineExceeded) {
+			break
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("stream %s: %w", name, err)
+	}
+	return nil
+}
+
+// create creates a consumer at the reader's place. It uses at most half of the timeout, because NATS does not answer a
+// request that the user may not send.
+func (r *streamReader) create(ctx context.Context, name string) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, min(r.conn.Timeout/2, requestTimeout))
+	defer cancel()
+	r.received, r.reconnects = 0, r.js.Conn().Stats().Reconnects
+	config := jetstream.ConsumerConfig{
+		FilterSubject: r.subject, DeliverPolicy: jetstream.DeliverByStartSequencePolicy,
+		AckPolicy: jetstream.AckNonePolicy, Replicas: 1, MemoryStorage: true, InactiveThreshold: time.Minute,
+	}
+	var info *jetstream.StreamInfo
+	if !r.limited {
+		if r.stream, err = r.js.Stream(ctx, name); err != nil {
+			return err
+		}
+		if info = r.stream.CachedInfo(); r.place.sequence == 0 && !info.Created.Equal(r.place.created) {
+			r.reportDropped(ctx, r.stream)
+		}
+		if r.gapSubject = unmatchedGap(info.Config.Subjects, r.subject); r.gapSubject != "" {
+			config.FilterSubject, config.FilterSubjects = "", []string{r.subject, r.gapSubject}
+		}
+	}
+	config.OptStartSeq = r.place.begin(info)
+	r.consumer, err = r.js.CreateConsumer(ctx, name, config)
 	return err
 }
 
-// messageJSON holds a message as --json prints it, with "body" for text and "body_base64" for other data.
-type messageJSON struct {
-	Subject string            `json:"subject"`
-	Headers map[string]string `json:"headers,omitempty"`
-	Body    *string           `json:"body,omitempty"`
-	Base64  []byte            `json:"body_base64,omitempty"`
+// read prints the consumer's messages. It returns nil after the last one of -n, and errNewConsumer if the consumer has failed.
+func (r *streamReader) read(ctx context.Context) error {
+	for r.count == 0 || r.printed < r.count {
+		if err := r.readBatch(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
-func newMessageJSON(subject string, header nats.Header, body []byte) messageJSON {
-	e := messageJSON{Subject: subject, Headers: make(map[string]string, len(header))}
-	for key := range header {
-		e.Headers[key] = header.Get(key)
+func (r *streamReader) readBatch(ctx context.Context) error {
+	batch, err := r.consumer.Fetch(fetchBatch, jetstream.FetchMaxWait(fetchWait), jetstream.FetchHeartbeat(fetchWait/2))
+	if err != nil {
+		return errNewConsumer
 	}
-	if !utf8.Valid(body) {
-		e.Base64 = body
-		return e
+	before := r.received
+	for r.count == 0 || r.printed < r.count {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case msg := <-batch.Messages():
+			if msg == nil {
+				return r.endBatch(ctx, batch.Error(), r.received-before < fetchBatch)
+			}
+			if err := r.handle(msg); err != nil {
+				return err
+			}
+		}
 	}
-	text := string(body)
-	e.Body = &text
-	return e
+	if r.place.leftOut != 0 {
+		_ = r.checkDropped(ctx) // all that was asked for is printed
+	}
+	return nil
+}
+
+// endBatch checks that the consumer has lost nothing. Drained says that it had fewer messages than the batch asked for.
+func (r *streamReader) endBatch(ctx context.Context, failure error, drained bool) error {
+	if failure != nil || r.js.Conn().Stats().Reconnects != r.reconnects {
+		return errNewConsumer
+	}
+	var end uint64 // of the stream, before the batch
+	if r.stream != nil {
+		end = r.stream.CachedInfo().State.LastSeq
+	}
+	if drained && r.place.reachEnd(end) || r.checkDropped(ctx) != nil {
+		return errNewConsumer
+	}
+	return nil
+}
+
+// checkDropped asks where the stream begins, and warns if it has dropped unread messages.
+func (r *streamReader) checkDropped(ctx context.Context) error {
+	if r.stream == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	info, err := r.stream.Info(ctx)
+	if err == nil {
+		r.place.checkDropped(info.State.FirstSeq)
+	}
+	return err
+}
+
+// handle prints a message if it is new, and not before the zxid of --from.
+func (r *streamReader) handle(msg jetstream.Msg) error {
+	about, err := msg.Metadata()
+	if r.received++; err != nil || about.Sequence.Consumer != r.received { // one was lost on the way
+		return errNewConsumer
+	}
+	isNew, restart := r.place.admit(about.Sequence.Stream, msg.Subject(), msg.Headers())
+	switch m, ours := markOf(msg.Subject(), msg.Headers()); {
+	case restart:
+		return errNewConsumer
+	case !isNew || ours && m.zxid < r.from:
+		return nil
+	case msg.Subject() == r.gapSubject:
+		r.printGap(msg.Headers())
+		return nil
+	}
+	r.printed++
+	return r.print(msg.Subject(), msg.Headers(), msg.Data())
 }

@@ -16,11 +16,13 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/cli/clitest"
 )
 
-// natsServer starts a NATS server whose stream has one message for each zxid from 1 to n.
-func natsServer(t *testing.T, n int) (url string, conn *nats.Conn) {
+// natsServer starts a NATS server whose stream has one message for each zxid from 1 to n. A client without a login
+// may do everything.
+func natsServer(t *testing.T, n int, users ...*natsserver.User) (url string, conn *nats.Conn) {
 	t.Helper()
 	ns, err := natsserver.NewServer(&natsserver.Options{
 		Host: "127.0.0.1", Port: natsserver.RANDOM_PORT, JetStream: true, StoreDir: t.TempDir(), NoSigs: true, NoLog: true,
+		Users: append(users, &natsserver.User{Username: "anyone"}), NoAuthUser: "anyone",
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -1,0 +1,47 @@
+package nats
+
+import (
+	"fmt"
+	"unicode/utf8"
+
+	"github.com/nats-io/nats.go"
+)
+
+// print prints one message: the main headers and the body on one line, or all headers with --json.
+func (t *tail) print(subject string, header nats.Header, body []byte) error {
+	if t.out.JSON {
+		return t.out.PrintJSON(newMessageJSON(subject, header, body))
+	}
+	line := subject
+	for _, show := range []struct{ word, header string }{
+		{"zxid", "Grove-Zxid"}, {"path", "Grove-Path"}, {"withheld", "Grove-Withheld"}, {"snapshot", "Grove-Snapshot"}, {"from", "Grove-Gap-From"}, {"to", "Grove-Gap-To"},
+	} {
+		if value := header.Get(show.header); value != "" {
+			line += " " + show.word + "=" + value
+		}
+	}
+	_, err := fmt.Fprintf(t.out.Stdout, "%s %q\n", line, body)
+	return err
+}
+
+// messageJSON holds a message as --json prints it, with "body" for text and "body_base64" for other data.
+type messageJSON struct {
+	Subject string            `json:"subject"`
+	Headers map[string]string `json:"headers,omitempty"`
+	Body    *string           `json:"body,omitempty"`
+	Base64  []byte            `json:"body_base64,omitempty"`
+}
+
+func newMessageJSON(subject string, header nats.Header, body []byte) messageJSON {
+	e := messageJSON{Subject: subject, Headers: make(map[string]string, len(header))}
+	for key := range header {
+		e.Headers[key] = header.Get(key)
+	}
+	if !utf8.Valid(body) {
+		e.Base64 = body
+		return e
+	}
+	text := string(body)
+	e.Body = &text
+	return e
+}
