@@ -9,10 +9,12 @@ package main
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
 	"os/signal"
+	"strings"
 	"syscall"
 
 	"github.com/nats-io/nats.go"
@@ -32,13 +34,23 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	err := run(ctx, *url, *stream, *count, jetstream.ConsumerConfig{
-		Durable: *name, FilterSubject: subject,
+		Durable: *name, FilterSubjects: withGaps(subject),
 		AckPolicy: jetstream.AckExplicitPolicy, MaxAckPending: 1, // one change at a time keeps them in order
 	})
 	if err != nil && ctx.Err() == nil {
 		fmt.Fprintln(os.Stderr, "nats-worker:", err)
 		os.Exit(1)
 	}
+}
+
+// withGaps returns the filters for a subject and for the gaps. Without the second, a consumer that is new after a restore
+// would not learn of the changes that it has missed.
+func withGaps(subject string) []string {
+	prefix, rest, _ := strings.Cut(subject, ".")
+	if rest == "" || rest == ">" || rest == "*" || rest == "gap" {
+		return []string{subject} // NATS refuses filters that overlap
+	}
+	return []string{subject, prefix + ".gap"}
 }
 
 // run handles changes until count are done or ctx ends. NATS delivers an unacknowledged change again, to this program or to
@@ -52,6 +64,13 @@ func run(ctx context.Context, url, stream string, count int, config jetstream.Co
 	js, err := jetstream.New(conn)
 	if err != nil {
 		return err
+	}
+	if existing, err := js.Consumer(ctx, stream, config.Durable); err == nil {
+		// NATS refuses another start than the stored one, which Grove 0.3.0 changed when it formed a cluster.
+		stored := existing.CachedInfo().Config
+		config.DeliverPolicy, config.OptStartSeq, config.OptStartTime = stored.DeliverPolicy, stored.OptStartSeq, stored.OptStartTime
+	} else if !errors.Is(err, jetstream.ErrConsumerNotFound) {
+		return fmt.Errorf("stream %s: %w", stream, err)
 	}
 	consumer, err := js.CreateOrUpdateConsumer(ctx, stream, config)
 	if err != nil {
@@ -83,8 +102,10 @@ func work(msg jetstream.Msg) bool {
 	case "created", "changed", "deleted", "acl":
 		fmt.Printf("%s %s zxid=%s %q\n", header.Get("Grove-Kind"), header.Get("Grove-Path"), header.Get("Grove-Zxid"), msg.Data())
 		return true
-	case "gap": // changes are missing, because the publisher was away for too long: a snapshot follows, which work ignores
-		fmt.Printf("missed zxids %s to %s\n", header.Get("Grove-Gap-From"), header.Get("Grove-Gap-To"))
+	case "gap": // changes are missing, as after a restore: a snapshot follows, which work ignores
+		if strings.HasSuffix(msg.Subject(), ".gap") { // the others are copies for filters
+			fmt.Printf("missed zxids %s to %s\n", header.Get("Grove-Gap-From"), header.Get("Grove-Gap-To"))
+		}
 	}
 	return false
 }

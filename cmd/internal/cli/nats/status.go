@@ -22,6 +22,9 @@ import (
 // statsSubject is where every publisher answers a request.
 const statsSubject = "$SRV.STATS.grove"
 
+// observerName is the name of a connection that does not wake a resting embedded server.
+const observerName = "grove status"
+
 // replyGap is the time without a reply after which the command stops collecting.
 const replyGap = 300 * time.Millisecond
 
@@ -43,7 +46,7 @@ func statusCommand(env *cli.Env) *cobra.Command {
 }
 
 func printStatus(ctx context.Context, env *cli.Env, server target) error {
-	conn, err := connect(ctx, env.Conn, server, nats.Name("grove nats status"))
+	conn, err := connect(ctx, env.Conn, server, nats.Name(observerName))
 	if err != nil {
 		return err
 	}
