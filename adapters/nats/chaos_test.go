@@ -1,14 +1,13 @@
 package nats
 
 import (
-	"maps"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
 
-	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
@@ -21,12 +20,13 @@ type stripping struct {
 	headers []string
 }
 
-func (s stripping) PublishMsg(msg *nats.Msg) error {
-	kept := maps.Clone(msg.Header)
-	for _, header := range s.headers {
-		delete(kept, header)
-	}
-	return s.Sender.PublishMsg(&nats.Msg{Subject: msg.Subject, Reply: msg.Reply, Header: kept, Data: msg.Data})
+func (s stripping) Send(w publisher.Wire) error {
+	lines := slices.DeleteFunc(strings.SplitAfter(string(w.Header), "\n"), func(line string) bool {
+		name, _, _ := strings.Cut(line, ":")
+		return slices.Contains(s.headers, name)
+	})
+	w.Header = []byte(strings.Join(lines, ""))
+	return s.Sender.Send(w)
 }
 
 // sleeping holds up the first message until it is woken.
@@ -36,9 +36,9 @@ type sleeping struct {
 	once         *sync.Once
 }
 
-func (s sleeping) PublishMsg(msg *nats.Msg) error {
+func (s sleeping) Send(w publisher.Wire) error {
 	s.once.Do(func() { close(s.asleep); <-s.wake })
-	return s.Sender.PublishMsg(msg)
+	return s.Sender.Send(w)
 }
 
 // sleeper runs an adapter that falls asleep with its first message in its hands, lets another publish everything,

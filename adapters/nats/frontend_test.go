@@ -99,12 +99,12 @@ type failing struct {
 	left int
 }
 
-func (f *failing) PublishMsg(msg *nats.Msg) error {
+func (f *failing) Send(w publisher.Wire) error {
 	if f.left == 0 {
 		return errPlanted
 	}
 	f.left--
-	return f.Sender.PublishMsg(msg)
+	return f.Sender.Send(w)
 }
 
 // A restart at every possible place, inside transactions too, repeats and skips nothing.

@@ -122,7 +122,7 @@ func (f *Frontend) openStream(ctx context.Context, b *broker) (publisher.Target,
 	if b.embedded {
 		stream = s.disk().FitStream(ctx, b.js, stream, f.log)
 	}
-	return publisher.Target{Conn: b.conn, Sender: b.conn, Stream: stream, Signer: b.signer, Shared: !b.embedded}, nil
+	return publisher.Target{Conn: b.conn, Sender: publisher.ConnSender{Conn: b.conn}, Stream: stream, Signer: b.signer, Shared: !b.embedded}, nil
 }
 
 // startMirror starts the mirror, if the settings name a bucket. The context that it returns ends when the embedded server

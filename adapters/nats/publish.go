@@ -90,6 +90,14 @@ func (f *Frontend) publish(ctx context.Context, host sdk.Host, member *cluster.M
 		return 0, err
 	}
 	defer stopEraser()
+	if b.embedded {
+		conn, pipe, err := b.server.ConnectPipe()
+		if err != nil {
+			return 0, fmt.Errorf("embedded server: %w", err)
+		}
+		defer conn.Close()
+		target.Sender = publisher.NewPipeSender(pipe)
+	}
 	if f.wrapSender != nil {
 		target.Sender = f.wrapSender(target.Sender)
 	}

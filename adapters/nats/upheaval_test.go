@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
@@ -55,9 +54,9 @@ type paused struct {
 	door *door
 }
 
-func (p paused) PublishMsg(msg *nats.Msg) error {
+func (p paused) Send(w publisher.Wire) error {
 	p.door.pass()
-	return p.Sender.PublishMsg(msg)
+	return p.Sender.Send(w)
 }
 
 // upheaval is a cluster that is written to, two adapters at two of its nodes that compete for one stream, and everything

@@ -1,14 +1,8 @@
 package backlog
 
 import (
-	"maps"
-	"slices"
-	"strconv"
-
-	"github.com/nats-io/nats.go"
-	"github.com/nats-io/nats.go/jetstream"
-
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
+	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -23,13 +17,13 @@ func (s stored) size() uint64 {
 
 // encoder builds messages. Each is valid until the next call.
 type encoder struct {
-	format message.Format
-	signer message.Signer
-	header []byte
+	format  message.Format
+	stamper publisher.Stamper
+	subject []byte
 }
 
 func newEncoder(format message.Format, signer message.Signer, _ bool) *encoder {
-	return &encoder{format: format, signer: signer}
+	return &encoder{format: format, stamper: publisher.Stamper{Signer: signer}}
 }
 
 func (e *encoder) change(txn *sdk.Transaction, index int, sequence uint64) stored {
@@ -48,13 +42,7 @@ func (e *encoder) progress(zxid int64, sequence uint64) stored {
 	return e.stamp(e.format.Progress(zxid), sequence)
 }
 
-func (e *encoder) stamp(msg *nats.Msg, sequence uint64) stored {
-	msg.Header.Set(jetstream.ExpectedLastSeqHeader, strconv.FormatUint(sequence-1, 10))
-	msg.Header.Set(message.HeaderSignature, e.signer.Sign(sequence, msg.Header))
-	e.header = append(e.header[:0], "NATS/1.0\r\n"...)
-	for _, name := range slices.Sorted(maps.Keys(msg.Header)) {
-		e.header = append(e.header, name+": "+msg.Header.Get(name)+"\r\n"...)
-	}
-	e.header = append(e.header, "\r\n"...)
-	return stored{[]byte(msg.Subject), e.header, msg.Data}
+func (e *encoder) stamp(msg *message.Message, sequence uint64) stored {
+	e.subject = append(e.subject[:0], msg.Subject...)
+	return stored{e.subject, e.stamper.Header(msg, sequence), msg.Data}
 }

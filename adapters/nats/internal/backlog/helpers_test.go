@@ -197,7 +197,7 @@ func (b *broker) publishUntil(c Config, subject string) {
 		defer close(done)
 		_, err := new(publisher.Publisher).RunStream(ctx, publisher.Config{
 			Host: c.Host, Filter: c.Filter, Format: c.Format, Snapshots: true, ProgressInterval: time.Hour, Ready: func() {}, Log: slog.New(slog.DiscardHandler),
-		}, publisher.Target{Conn: b.conn, Sender: b.conn, Stream: stream, Signer: c.Signer})
+		}, publisher.Target{Conn: b.conn, Sender: publisher.ConnSender{Conn: b.conn}, Stream: stream, Signer: c.Signer})
 		if ctx.Err() == nil {
 			b.t.Error("the publisher has ended: ", err)
 		}

@@ -3,9 +3,8 @@ package message
 import (
 	"encoding/json"
 	"fmt"
+	"strconv"
 	"unicode/utf8"
-
-	"github.com/nats-io/nats.go"
 
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -52,14 +51,14 @@ func SessionID(id int64) string {
 	if id == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%#x", uint64(id))
+	return string(strconv.AppendUint(append(make([]byte, 0, 18), "0x"...), uint64(id), 16))
 }
 
 // withhold removes the writer's session from the event, and marks the event and the message as withheld. It returns the data
 // to publish instead, which is none.
-func (e *event) withhold(msg *nats.Msg) (data []byte) {
+func (e *event) withhold(msg *Message) (data []byte) {
 	e.Session, e.Withheld = "", true
-	msg.Header.Set(headerWithheld, "true")
+	msg.set(headerWithheld, "true")
 	return nil
 }
 

@@ -6,8 +6,6 @@ import (
 	"strconv"
 	"time"
 	"unicode/utf8"
-
-	"github.com/nats-io/nats.go"
 )
 
 // The two modes of the NATS binding of CloudEvents 1.0. In the structured mode the body is the event as JSON. In the binary
@@ -52,9 +50,9 @@ type cloudEvent struct {
 
 // cloudEvent returns the attributes of the CloudEvent for a message. The event has the id of the message, if there is one.
 // Otherwise, as for a node of a snapshot, its id is made of zxid, kind and path.
-func (f Format) cloudEvent(msg *nats.Msg, e event) cloudEvent {
+func (f Format) cloudEvent(msg *Message, e event) cloudEvent {
 	c := cloudEvent{
-		SpecVersion: cloudVersion, ID: cmp.Or(msg.Header.Get(HeaderID), fmt.Sprintf("%x-%s-%s", e.Zxid, e.Kind, e.Path)),
+		SpecVersion: cloudVersion, ID: cmp.Or(string(msg.id), fmt.Sprintf("%x-%s-%s", e.Zxid, e.Kind, e.Path)),
 		Source: cloudSource + f.Cluster, Type: cloudType + e.Kind, Subject: e.Path,
 		Zxid: strconv.FormatInt(e.Zxid, 10), Version: e.Version, Withheld: e.Withheld, cloudDetails: e.extensions(),
 	}
@@ -80,7 +78,7 @@ func (e cloudEvent) marshal(text *string, data []byte, truncated bool) []byte {
 }
 
 // setHeaders sets the attributes as headers, for the binary mode.
-func (e cloudEvent) setHeaders(msg *nats.Msg, data []byte) {
+func (e cloudEvent) setHeaders(msg *Message, data []byte) {
 	for _, attribute := range []struct{ name, value string }{
 		{"specversion", e.SpecVersion}, {"id", e.ID}, {"source", e.Source}, {"type", e.Type}, {"subject", e.Subject},
 		{"time", e.Time}, {cloudZxid, e.Zxid}, {cloudNodeVersion, strconv.FormatInt(int64(e.Version), 10)},
@@ -88,18 +86,18 @@ func (e cloudEvent) setHeaders(msg *nats.Msg, data []byte) {
 		{"groveprevious", e.Previous}, {"grovepreviousdata", e.PreviousData},
 	} {
 		if attribute.value != "" {
-			msg.Header.Set(cloudHeader+attribute.name, string(appendEscaped(nil, attribute.value, plainInCloud)))
+			msg.set(cloudHeader+attribute.name, string(appendEscaped(nil, attribute.value, plainInCloud)))
 		}
 	}
 	if e.Withheld {
-		msg.Header.Set(cloudHeader+cloudWithheld, "true")
+		msg.set(cloudHeader+cloudWithheld, "true")
 	}
 	switch {
 	case data == nil:
 	case utf8.Valid(data):
-		msg.Header.Set(cloudHeader+"datacontenttype", string(appendEscaped(nil, contentText, plainInCloud)))
+		msg.set(cloudHeader+"datacontenttype", string(appendEscaped(nil, contentText, plainInCloud)))
 	default:
-		msg.Header.Set(cloudHeader+"datacontenttype", contentBytes)
+		msg.set(cloudHeader+"datacontenttype", contentBytes)
 	}
 }
 
@@ -107,7 +105,7 @@ func (e cloudEvent) setHeaders(msg *nats.Msg, data []byte) {
 func plainInCloud(c byte) bool { return plainInHeader(c) && c != '"' }
 
 // finishMarker turns a marker into a CloudEvent too, if the other messages are CloudEvents.
-func (f Format) finishMarker(msg *nats.Msg, zxid int64, kind string) *nats.Msg {
+func (f Format) finishMarker(msg *Message, zxid int64, kind string) *Message {
 	if f.Body == bodyCloud || f.Body == bodyCloudBinary {
 		f.cloudEvent(msg, event{Zxid: zxid, Kind: kind}).setHeaders(msg, nil)
 	}

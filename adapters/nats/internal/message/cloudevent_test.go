@@ -59,7 +59,7 @@ func TestCloudEvents(t *testing.T) {
 			{"id": "c1-4-1", "type": "grove.changed", "subject": "/b", "datacontenttype": "application/octet-stream"},
 			{"id": "c1-4-2", "type": "grove.deleted", "datacontenttype": ""},
 		} {
-			attributes, data := parseEvent(t, f.Change(cloudTxn, i))
+			attributes, data := parseEvent(t, f.Change(cloudTxn, i).NATS())
 			for name, value := range want {
 				if attributes[name] != value {
 					t.Errorf("%s %d: %s is %q, want %q", body, i, name, attributes[name], value)
@@ -70,11 +70,11 @@ func TestCloudEvents(t *testing.T) {
 			}
 		}
 		ids := map[string]bool{}
-		for _, msg := range []*nats.Msg{
+		for _, msg := range []*Message{
 			f.Gap(1, 2, true), f.SnapshotEnd(2, 0), f.Progress(2), f.SkippedChange(cloudTxn, 0, 9), f.SkippedNode(2, 9),
 			f.SnapshotNode(2, &cloudTxn.Changes[0]), f.SnapshotNode(2, &cloudTxn.Changes[1]), f.ReadNode(2, "/n", &sdk.Result{}),
 		} {
-			attributes, _ := parseEvent(t, msg)
+			attributes, _ := parseEvent(t, msg.NATS())
 			if id := attributes["id"]; ids[id] {
 				t.Errorf("%s: id %s again", msg.Subject, id)
 			} else {
@@ -90,8 +90,8 @@ func TestCloudEventsAreCut(t *testing.T) {
 	for _, body := range Bodies {
 		f := Format{Prefix: "grove", Body: body, MaxPayload: 3000}
 		msg := f.Change(large, 0)
-		if size, fits := f.Fits(msg); !fits || size < 2000 || msg.Header.Get(HeaderTruncated) != "true" {
-			t.Errorf("%s: %d bytes, %v", body, size, msg.Header)
+		if size, fits := f.Fits(msg); !fits || size < 2000 || msg.NATS().Header.Get(HeaderTruncated) != "true" {
+			t.Errorf("%s: %d bytes, %v", body, size, msg.NATS().Header)
 		}
 	}
 }
@@ -102,8 +102,8 @@ func TestHeadersBeyondTheLimitOfJetStreamDoNotFit(t *testing.T) {
 	for letters, want := range map[int]bool{4000: true, 9000: false} {
 		msg := format.Change(&sdk.Transaction{Zxid: 1, Changes: []sdk.Change{{Kind: sdk.Deleted, Path: "/" + strings.Repeat("ü", letters)}}}, 0)
 		size, fits := format.Fits(msg)
-		if fits != want || size != msg.Size()-len(msg.Subject)+format.reserved() {
-			t.Errorf("a path of %d letters: fits is %v with %d bytes, and the message has %d", letters, fits, size, msg.Size())
+		if fits != want || size != msg.NATS().Size()-len(msg.Subject)+format.reserved() {
+			t.Errorf("a path of %d letters: fits is %v with %d bytes, and the message has %d", letters, fits, size, msg.NATS().Size())
 		}
 	}
 }

@@ -4,8 +4,6 @@ import (
 	"encoding/base64"
 	"unicode/utf8"
 
-	"github.com/nats-io/nats.go"
-
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -56,11 +54,11 @@ type previous struct {
 
 // changeWithDetails returns the message for a change, with as many details as fit. It leaves out the previous data
 // first, and then the writer. A detail is whole or missing, never truncated.
-func (f Format) changeWithDetails(txn *sdk.Transaction, index int) *nats.Msg {
+func (f Format) changeWithDetails(txn *sdk.Transaction, index int) *Message {
 	c := &txn.Changes[index]
 	d := details{Writer: f.writerOf(txn, c), Previous: f.previousOf(c)}
 	if d.Previous != nil && len(d.Previous.data) > 0 {
-		if msg := f.change(txn, index, d); f.accepts(msg) && msg.Header.Get(HeaderTruncated) == "" {
+		if msg := f.change(txn, index, d); f.accepts(msg) && !msg.Truncated {
 			return msg
 		}
 		d.Previous = &previous{State: stateTooLarge}
@@ -73,7 +71,7 @@ func (f Format) changeWithDetails(txn *sdk.Transaction, index int) *nats.Msg {
 }
 
 // accepts reports whether a stream takes the message.
-func (f Format) accepts(msg *nats.Msg) bool {
+func (f Format) accepts(msg *Message) bool {
 	_, fits := f.Fits(msg)
 	return fits
 }
@@ -131,23 +129,23 @@ func (w *writer) userList() string {
 }
 
 // setHeaders sets the headers for the details. Formats other than raw have their own place for the previous data.
-func (d details) setHeaders(msg *nats.Msg, body string) {
+func (d details) setHeaders(msg *Message, body string) {
 	if d.Writer != nil {
-		msg.Header.Set(headerWriter, d.Writer.State)
+		msg.set(headerWriter, d.Writer.State)
 		setUnlessEmpty(msg, headerUsers, d.Writer.userList())
 		setUnlessEmpty(msg, headerAddress, string(appendEscaped(nil, d.Writer.Address, plainInHeader)))
 	}
 	if d.Previous != nil {
-		msg.Header.Set(headerPrevious, d.Previous.State)
+		msg.set(headerPrevious, d.Previous.State)
 		if body == BodyRaw {
 			setUnlessEmpty(msg, headerPreviousData, base64.StdEncoding.EncodeToString(d.Previous.data))
 		}
 	}
 }
 
-func setUnlessEmpty(msg *nats.Msg, name, value string) {
+func setUnlessEmpty(msg *Message, name, value string) {
 	if value != "" {
-		msg.Header.Set(name, value)
+		msg.set(name, value)
 	}
 }
 

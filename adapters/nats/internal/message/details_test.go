@@ -95,12 +95,12 @@ func TestDetailsInEveryBody(t *testing.T) {
 		txn := &sdk.Transaction{Zxid: 7, Session: 3, Writer: c.writer, Changes: []sdk.Change{c.change}}
 		for _, body := range Bodies {
 			f := Format{Prefix: "grove", Body: body, Visibility: c.visibility, MaxPayload: 1 << 20}
-			plain := f.Change(txn, 0)
+			plain := f.Change(txn, 0).NATS()
 			if got, _ := readDetails(t, body, plain); got != " [] ; " {
 				t.Errorf("%s, %s: without details: %s", name, body, got)
 			}
 			f.Details = true
-			msg := f.Change(txn, 0)
+			msg := f.Change(txn, 0).NATS()
 			if got, data := readDetails(t, body, msg); got != c.want || string(data) != c.data {
 				t.Errorf("%s, %s: got %s %q, want %s %q", name, body, got, data, c.want, c.data)
 			}
@@ -136,12 +136,12 @@ func TestDetailsKeepTheLimits(t *testing.T) {
 		}}}
 		for body, want := range map[string]string{BodyRaw: c.raw, bodyCloudBinary: c.raw, bodyJSON: c.json, bodyCloud: c.json} {
 			f := Format{Prefix: "grove", Body: body, Details: true, MaxPayload: c.limit}
-			msg := f.Change(txn, 0)
+			msg := f.Change(txn, 0).NATS()
 			got, data := readDetails(t, body, msg)
 			if want != "" && got != annKnown+"; "+want || bytes.Equal(data, old) != strings.HasSuffix(got, stateKnown) {
 				t.Errorf("%s, %+v: got %s with %d bytes", body, c, got, len(data))
 			}
-			size, fits := f.Fits(msg)
+			size, fits := f.Fits(f.Change(txn, 0))
 			if truncated := msg.Header.Get(HeaderTruncated) != ""; !fits || size-len(msg.Data) >= 64<<10 || truncated != (c.data > c.limit) {
 				t.Errorf("%s, %+v: %d bytes with a body of %d, truncated: %v", body, c, size, len(msg.Data), truncated)
 			}
@@ -156,8 +156,8 @@ func TestWriterYieldsToTheChange(t *testing.T) {
 	}
 	for _, body := range Bodies {
 		f := Format{Prefix: "grove", Body: body, Details: true, MaxPayload: 1500}
-		if msg := f.Change(txn, 0); !f.accepts(msg) || msg.Header.Get(headerWriter) != stateTooLarge {
-			t.Errorf("%s: %d bytes, and the writer is %s", body, msg.Size(), msg.Header.Get(headerWriter))
+		if msg := f.Change(txn, 0); !f.accepts(msg) || msg.NATS().Header.Get(headerWriter) != stateTooLarge {
+			t.Errorf("%s: %d bytes, and the writer is %s", body, msg.NATS().Size(), msg.NATS().Header.Get(headerWriter))
 		}
 	}
 }

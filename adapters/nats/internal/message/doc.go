@@ -1,6 +1,6 @@
 // Package message defines the NATS messages that Grove publishes: their subjects, headers and bodies.
 //
-// A [Format] turns a change, a node of a snapshot or a marker (gap, progress, skipped, end of a snapshot) into a message.
+// A [Format] turns a change, a node of a snapshot or a marker (gap, progress, skipped, end of a snapshot) into a [Message].
 // It leaves out data that subscribers may not read (see [Visibility]) and truncates data that NATS would reject. Each
 // message carries its [Position] in the change log, and a [Signer] signs that position with an HMAC.
 //

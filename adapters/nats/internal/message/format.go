@@ -2,9 +2,8 @@ package message
 
 import (
 	"math"
+	"slices"
 	"strconv"
-
-	"github.com/nats-io/nats.go"
 
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -13,7 +12,7 @@ const (
 	maxHeaders    = math.MaxUint16 // JetStream's limit for all headers together
 	maxPathHeader = 16 << 10
 
-	usualHeaders = 10 // of a published change
+	usualHeaderBytes = 128 // of a change, without the path and the name of the cluster
 
 	truncationReserve = 64  // bytes for the headers that are added after the body was truncated
 	publisherReserve  = 256 // bytes for the headers that the publisher adds, without the name of the cluster
@@ -30,7 +29,7 @@ type Format struct {
 }
 
 // Change returns the message for one change of a transaction.
-func (f Format) Change(txn *sdk.Transaction, index int) *nats.Msg {
+func (f Format) Change(txn *sdk.Transaction, index int) *Message {
 	if f.Details {
 		return f.changeWithDetails(txn, index)
 	}
@@ -38,11 +37,12 @@ func (f Format) Change(txn *sdk.Transaction, index int) *nats.Msg {
 }
 
 // change returns the message for a change with the given details.
-func (f Format) change(txn *sdk.Transaction, index int, d details) *nats.Msg {
+func (f Format) change(txn *sdk.Transaction, index int, d details) *Message {
 	c := &txn.Changes[index]
 	msg := f.newMessage(Subject(f.Prefix, c.Kind.String(), c.Path), positionIn(txn, index), c.Kind.String())
-	setPath(msg, c.Path)
-	msg.Header.Set(headerVersion, strconv.FormatInt(int64(c.Version), 10))
+	msg.change = true
+	msg.setPath(c.Path)
+	msg.setNumber(headerVersion, int64(c.Version))
 	event, data := eventOf(txn, index), c.Data
 	event.details = d
 	d.setHeaders(msg, f.Body)
@@ -54,7 +54,7 @@ func (f Format) change(txn *sdk.Transaction, index int, d details) *nats.Msg {
 }
 
 // SnapshotNode returns the message for a node of a consistent snapshot that the core took at zxid.
-func (f Format) SnapshotNode(zxid int64, c *sdk.Change) *nats.Msg {
+func (f Format) SnapshotNode(zxid int64, c *sdk.Change) *Message {
 	msg := f.newNodeMessage(zxid, c.Path, c.Version)
 	event, data := event{
 		Zxid: zxid, Size: 1, Kind: kindSnapshot, Path: c.Path, Version: c.Version, Owner: SessionID(c.Owner),
@@ -67,9 +67,9 @@ func (f Format) SnapshotNode(zxid int64, c *sdk.Change) *nats.Msg {
 }
 
 // ReadNode returns the message for a node that a session has read for the snapshot after the gap that ends at zxid.
-func (f Format) ReadNode(zxid int64, path string, r *sdk.Result) *nats.Msg {
+func (f Format) ReadNode(zxid int64, path string, r *sdk.Result) *Message {
 	msg := f.newNodeMessage(zxid, path, r.Stat.Version)
-	msg.Header.Set(headerMzxid, strconv.FormatInt(r.Stat.Mzxid, 10))
+	msg.setNumber(headerMzxid, r.Stat.Mzxid)
 	event, data := event{
 		Zxid: r.Stat.Mzxid, Size: 1, Time: r.Stat.Mtime, Kind: kindSnapshot, Path: path, Version: r.Stat.Version,
 		Owner: SessionID(r.Stat.EphemeralOwner),
@@ -82,66 +82,57 @@ func (f Format) ReadNode(zxid int64, path string, r *sdk.Result) *nats.Msg {
 }
 
 // SkippedNode returns the marker that replaces a node of a snapshot whose message, of the given size, is too large.
-func (f Format) SkippedNode(zxid int64, size int) *nats.Msg {
+func (f Format) SkippedNode(zxid int64, size int) *Message {
 	msg := f.newMessage(f.Prefix+"."+kindSkipped, After(zxid), kindSkipped)
-	msg.Header.Del(HeaderID)
-	msg.Header.Set(HeaderSnapshot, snapshotNode)
-	msg.Header.Set(headerBytes, strconv.Itoa(size))
+	msg.id = nil
+	msg.setSnapshot(snapshotNode)
+	msg.setNumber(headerBytes, int64(size))
 	return f.finishMarker(msg, zxid, kindSkipped)
 }
 
 // SnapshotEnd returns the marker that ends a snapshot. Skipped is the number of nodes that could not be read.
-func (f Format) SnapshotEnd(zxid int64, skipped int) *nats.Msg {
+func (f Format) SnapshotEnd(zxid int64, skipped int) *Message {
 	msg := f.newMessage(f.Prefix+"."+kindSnapshot, After(zxid), kindSnapshot)
-	msg.Header.Del(HeaderID)
-	msg.Header.Set(HeaderSnapshot, snapshotEnd)
-	msg.Header.Set(headerSkipped, strconv.Itoa(skipped))
+	msg.id = nil
+	msg.setSnapshot(snapshotEnd)
+	msg.setNumber(headerSkipped, int64(skipped))
 	return f.finishMarker(msg, zxid, kindSnapshot)
 }
 
 // SkippedChange returns the marker that replaces a change whose message, of the given size, is too large. The marker has no
 // path, because the path may be what is too long.
-func (f Format) SkippedChange(txn *sdk.Transaction, index, size int) *nats.Msg {
+func (f Format) SkippedChange(txn *sdk.Transaction, index, size int) *Message {
 	msg := f.newMessage(f.Prefix+"."+kindSkipped, positionIn(txn, index), kindSkipped)
-	msg.Header.Set(headerBytes, strconv.Itoa(size))
+	msg.change = true
+	msg.setNumber(headerBytes, int64(size))
 	return f.finishMarker(msg, txn.Zxid, kindSkipped)
 }
 
 // Progress returns the marker that says that no further change up to zxid has passed the filter.
-func (f Format) Progress(zxid int64) *nats.Msg {
+func (f Format) Progress(zxid int64) *Message {
 	msg := f.newMessage(f.Prefix+"."+kindProgress, After(zxid), kindProgress)
-	msg.Header.Set(HeaderID, msg.Header.Get(HeaderID)+"-"+kindProgress)
+	msg.id = append(msg.id, "-"+kindProgress...)
 	return f.finishMarker(msg, zxid, kindProgress)
 }
 
 // Gap returns the marker for the missing changes after the zxid from, up to and including the zxid to. Its position is the
 // end of the gap, so that the next publisher continues there. WithSnapshot announces that a snapshot comes next.
-func (f Format) Gap(from, to int64, withSnapshot bool) *nats.Msg {
+func (f Format) Gap(from, to int64, withSnapshot bool) *Message {
 	msg := f.newMessage(f.Prefix+"."+kindGap, After(to), kindGap)
 	if withSnapshot {
-		msg.Header.Set(HeaderSnapshot, snapshotFollows)
+		msg.setSnapshot(snapshotFollows)
 	}
-	msg.Header.Set(HeaderID, msg.Header.Get(HeaderID)+"-"+kindGap)
-	msg.Header.Set(headerGapFrom, strconv.FormatInt(from, 10))
-	msg.Header.Set(headerGapTo, strconv.FormatInt(to, 10))
+	msg.id = append(msg.id, "-"+kindGap...)
+	msg.setNumber(headerGapFrom, from)
+	msg.setNumber(headerGapTo, to)
 	return f.finishMarker(msg, to, kindGap)
 }
 
 // Fits returns the size that the message will have when it is published, and whether a stream takes it.
-func (f Format) Fits(msg *nats.Msg) (size int, fits bool) {
-	headers := headerBytesOf(msg) + len("NATS/1.0\r\n\r\n") + f.reserved()
+func (f Format) Fits(msg *Message) (size int, fits bool) {
+	headers := msg.headerBytes() + len(headerStart+lineEnd) + f.reserved()
 	size = headers + len(msg.Data)
 	return size, size <= f.MaxPayload && headers <= maxHeaders
-}
-
-// headerBytesOf returns the size of the lines of a message's headers.
-func headerBytesOf(msg *nats.Msg) (size int) {
-	for key, values := range msg.Header {
-		for _, value := range values {
-			size += len(key) + len(value) + len(": \r\n")
-		}
-	}
-	return size
 }
 
 // reserved returns how many bytes the publisher may add to a message.
@@ -152,60 +143,51 @@ func positionIn(txn *sdk.Transaction, index int) Position {
 }
 
 // newMessage returns a message with the headers that all messages have.
-func (f Format) newMessage(subject string, at Position, kind string) *nats.Msg {
-	msg := &nats.Msg{Subject: subject, Header: make(nats.Header, usualHeaders)}
-	id := strconv.FormatInt(at.Zxid, 16) + "-" + strconv.Itoa(at.Index)
+func (f Format) newMessage(subject string, at Position, kind string) *Message {
+	id := make([]byte, 0, len(f.Cluster)+len(subject)+usualHeaderBytes) // the lines take the rest
 	if f.Cluster != "" {
-		id = f.Cluster + "-" + id
+		id = append(append(id, f.Cluster...), '-')
 	}
-	msg.Header.Set(HeaderID, id)
-	msg.Header.Set(HeaderZxid, strconv.FormatInt(at.Zxid, 10))
-	msg.Header.Set(HeaderIndex, strconv.Itoa(at.Index))
-	msg.Header.Set(HeaderSize, strconv.Itoa(at.Size))
-	msg.Header.Set(HeaderKind, kind)
+	id = strconv.AppendInt(append(strconv.AppendInt(id, at.Zxid, 16), '-'), int64(at.Index), 10)
+	msg := &Message{Subject: subject, At: at, kind: kind, id: slices.Clip(id), lines: id[len(id):]}
+	msg.setNumber(HeaderZxid, at.Zxid)
+	msg.setNumber(HeaderIndex, int64(at.Index))
+	msg.setNumber(HeaderSize, int64(at.Size))
+	msg.set(HeaderKind, kind)
 	return msg
 }
 
 // newNodeMessage returns a message for a node of a snapshot, without a body. It has no id, because JetStream must not drop
 // it as a duplicate when the snapshot starts again.
-func (f Format) newNodeMessage(zxid int64, path string, version int32) *nats.Msg {
+func (f Format) newNodeMessage(zxid int64, path string, version int32) *Message {
 	msg := f.newMessage(Subject(f.Prefix, kindSnapshot, path), After(zxid), kindSnapshot)
-	msg.Header.Del(HeaderID)
-	msg.Header.Set(HeaderSnapshot, snapshotNode)
-	msg.Header.Set(headerVersion, strconv.FormatInt(int64(version), 10))
-	setPath(msg, path)
+	msg.id = nil
+	msg.setSnapshot(snapshotNode)
+	msg.setNumber(headerVersion, int64(version))
+	msg.setPath(path)
 	return msg
-}
-
-func setPath(msg *nats.Msg, path string) {
-	escaped := appendEscaped(nil, path, plainInHeader)
-	if len(escaped) > maxPathHeader {
-		escaped = escaped[:maxPathHeader]
-		msg.Header.Set(headerPathTruncated, "true")
-	}
-	msg.Header.Set(HeaderPath, string(escaped))
 }
 
 // setBody sets the body, and truncates data that NATS would reject: a message that can never be stored would block all
 // later ones.
-func (f Format) setBody(msg *nats.Msg, data []byte, e event) {
+func (f Format) setBody(msg *Message, data []byte, e event) {
 	switch f.Body {
 	case bodyCloud:
-		msg.Header.Set(headerContentType, contentCloud)
+		msg.set(headerContentType, contentCloud)
 	case bodyCloudBinary:
 		f.cloudEvent(msg, e).setHeaders(msg, data)
 	}
-	size := headerBytesOf(msg) + truncationReserve + f.reserved()
-	limit, truncated := max(f.MaxPayload-size, 0), false
+	size := msg.headerBytes() + truncationReserve + f.reserved()
+	limit := max(f.MaxPayload-size, 0)
 	switch f.Body {
 	case bodyJSON:
-		msg.Data, truncated = e.encode(data, limit)
+		msg.Data, msg.Truncated = e.encode(data, limit)
 	case bodyCloud:
-		msg.Data, truncated = encodeWithin(data, limit, f.cloudEvent(msg, e).marshal)
+		msg.Data, msg.Truncated = encodeWithin(data, limit, f.cloudEvent(msg, e).marshal)
 	default:
-		msg.Data, truncated = data[:min(len(data), limit)], len(data) > limit
+		msg.Data, msg.Truncated = data[:min(len(data), limit)], len(data) > limit
 	}
-	if truncated {
-		msg.Header.Set(HeaderTruncated, "true")
+	if msg.Truncated {
+		msg.set(HeaderTruncated, "true")
 	}
 }

@@ -3,8 +3,6 @@ package message
 import (
 	"strings"
 
-	"github.com/nats-io/nats.go"
-
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -36,21 +34,21 @@ func GapSubject(prefix, filter string) (subject string, ok bool) {
 
 // FilteredGap returns a copy of the gap marker with a subject from [GapSubject]. It has no id, because JetStream must not
 // drop it as a duplicate of the marker.
-func (f Format) FilteredGap(subject string, from, to int64, withSnapshot bool) *nats.Msg {
+func (f Format) FilteredGap(subject string, from, to int64, withSnapshot bool) *Message {
 	msg := f.Gap(from, to, withSnapshot)
 	msg.Subject = subject
-	msg.Header.Del(HeaderID)
+	msg.id = nil
 	return msg
 }
 
 // GoneNode returns the deletion of a node that existed before a gap, and that the snapshot at zxid does not name.
-func (f Format) GoneNode(zxid int64, path string) *nats.Msg {
+func (f Format) GoneNode(zxid int64, path string) *Message {
 	kind := sdk.Deleted.String()
 	msg := f.newMessage(Subject(f.Prefix, kind, path), After(zxid), kind)
-	msg.Header.Del(HeaderID)
-	msg.Header.Set(HeaderSnapshot, snapshotGone)
-	msg.Header.Set(headerVersion, "-1")
-	setPath(msg, path)
+	msg.id = nil
+	msg.setSnapshot(snapshotGone)
+	msg.set(headerVersion, "-1")
+	msg.setPath(path)
 	f.setBody(msg, nil, event{Zxid: zxid, Size: 1, Kind: kind, Path: path, Version: sdk.AnyVersion})
 	return msg
 }

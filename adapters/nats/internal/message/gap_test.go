@@ -20,7 +20,7 @@ func TestGapSubjectMatchesTheFilter(t *testing.T) {
 }
 
 func TestPublisherRepeatsASnapshotThatEndsInItsDeletions(t *testing.T) {
-	msg := Format{Prefix: "grove", MaxPayload: 1 << 20}.GoneNode(7, "/a b")
+	msg := Format{Prefix: "grove", MaxPayload: 1 << 20}.GoneNode(7, "/a b").NATS()
 	at, err := PositionOf(msg.Header)
 	if path, ok := PathOf(msg.Header); err != nil || !at.InSnapshot || at.Zxid != 7 || !ok || path != "/a b" {
 		t.Errorf("position %+v %v, path %q", at, err, path)

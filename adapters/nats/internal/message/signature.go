@@ -31,28 +31,57 @@ const (
 // one stream use the same key.
 type Signer struct {
 	key      []byte
-	macs     *sync.Pool // of hash.Hash with the key, because setting one up costs more than a signature
+	macs     *sync.Pool // of *mac with the key, because setting one up costs more than a signature
 	trustAll bool       // only Grove can publish to the stream, so Verify also accepts messages that were signed with another key
 }
 
-func newSigner(key []byte) Signer {
-	return Signer{key: key, macs: &sync.Pool{New: func() any { return hmac.New(sha256.New, key) }}}
+// mac is a keyed hash with room for its input and its result.
+type mac struct {
+	hash.Hash
+	text [2 * sha256.Size]byte
 }
 
-// Sign returns the signature of the message that has, or will get, the given sequence number.
+func newSigner(key []byte) Signer {
+	return Signer{key: key, macs: &sync.Pool{New: func() any { return &mac{Hash: hmac.New(sha256.New, key)} }}}
+}
+
+// Sign returns the signature of the message that has the given sequence number.
 func (s Signer) Sign(sequence uint64, header nats.Header) string {
-	if s.macs == nil { // the zero Signer has the empty key
-		s = newSigner(nil)
-	}
-	mac := s.macs.Get().(hash.Hash)
-	defer s.macs.Put(mac)
-	mac.Reset()
-	text := strconv.AppendUint(make([]byte, 0, 2*sha256.Size), sequence, 10)
+	m := s.mac()
+	text := strconv.AppendUint(m.text[:0], sequence, 10)
 	for _, name := range []string{HeaderZxid, HeaderIndex, HeaderSize, HeaderKind, HeaderSnapshot} {
 		text = append(append(text, 0), header.Get(name)...)
 	}
-	mac.Write(text)
-	return base64.RawURLEncoding.EncodeToString(mac.Sum(text[:0])[:signatureBytes])
+	return string(s.appendSum(nil, m, text))
+}
+
+// AppendSignature appends the line with the signature of a message that will get the given sequence number.
+func (s Signer) AppendSignature(out []byte, sequence uint64, msg *Message) []byte {
+	m := s.mac()
+	text := strconv.AppendUint(m.text[:0], sequence, 10)
+	for _, n := range [...]int64{msg.At.Zxid, int64(msg.At.Index), int64(msg.At.Size)} {
+		text = strconv.AppendInt(append(text, 0), n, 10)
+	}
+	text = append(append(append(append(text, 0), msg.kind...), 0), msg.snapshot...)
+	return append(s.appendSum(append(out, HeaderSignature+separator...), m, text), lineEnd...)
+}
+
+func (s Signer) mac() *mac {
+	if s.macs == nil { // the zero Signer has the empty key
+		return &mac{Hash: hmac.New(sha256.New, nil)}
+	}
+	return s.macs.Get().(*mac)
+}
+
+// appendSum appends the signature of a text, and gives m back to the pool.
+func (s Signer) appendSum(out []byte, m *mac, text []byte) []byte {
+	m.Reset()
+	m.Write(text)
+	out = base64.RawURLEncoding.AppendEncode(out, m.Sum(m.text[:0])[:signatureBytes])
+	if s.macs != nil {
+		s.macs.Put(m)
+	}
+	return out
 }
 
 // Verify returns the position of the message with the given sequence number. It returns false if another program has

@@ -19,7 +19,7 @@ const longToken = "%long"
 // Subject returns <prefix>.<kind>.<path>, with the path's components as escaped tokens. If that is longer than MaxSubject,
 // it returns <prefix>.<kind>.%long.<digest>. The function Subject of package nats documents the format for users.
 func Subject(prefix, kind, path string) string {
-	out := make([]byte, 0, len(prefix)+len(kind)+len(path)+8)
+	out := make([]byte, 0, 256) // on the stack
 	out = append(append(append(out, prefix...), '.'), kind...)
 	head := len(out)
 	for component := range strings.SplitSeq(strings.TrimPrefix(path, "/"), "/") {

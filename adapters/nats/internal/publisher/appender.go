@@ -20,11 +20,6 @@ const saltLength = 8
 // errDuplicateID means that the stream already has another message with this id, so the server has dropped the new one.
 var errDuplicateID = errors.New("another message has its id")
 
-// Sender is the part of a NATS connection that sends messages. Tests wrap it to lose or delay them.
-type Sender interface {
-	PublishMsg(msg *nats.Msg) error
-}
-
 // linkage says how the server learns to reject the rest of a batch after one of its messages was lost or rejected. The
 // expected sequence number is not enough: another program's message may take the lost one's number.
 type linkage int
@@ -57,9 +52,7 @@ type appender struct {
 	inbox   string
 	timeout time.Duration // for one answer
 	linkage linkage
-	signer  message.Signer
-	salt    string
-	salted  bool   // append the salt to each id, so that other programs cannot use an id first
+	stamper Stamper
 	last    uint64 // the sequence number of the stream's last message
 	started bool   // a message was stored
 
@@ -70,8 +63,9 @@ type appender struct {
 // newAppender returns an appender for a stream that ends with the sequence number last. The caller must close it.
 func newAppender(t Target, last uint64, skipForeign func(uint64) (uint64, error)) (*appender, error) {
 	a := &appender{
-		sender: t.Sender, inbox: t.Conn.NewInbox(), linkage: linkageOf(t.Stream.CachedInfo().Config), signer: t.Signer,
-		salt: rand.Text()[:saltLength] + serverMark(t), salted: t.Shared, last: last, skipForeign: skipForeign, timeout: jsapi.PublishTimeout,
+		sender: t.Sender, inbox: t.Conn.NewInbox(), linkage: linkageOf(t.Stream.CachedInfo().Config), timeout: jsapi.PublishTimeout,
+		stamper: Stamper{Signer: t.Signer, salt: rand.Text()[:saltLength] + serverMark(t), salted: t.Shared},
+		last:    last, skipForeign: skipForeign,
 	}
 	var err error
 	if a.answers, err = t.Conn.SubscribeSync(a.inbox + ".>"); err != nil {
@@ -84,7 +78,7 @@ func (a *appender) close() { _ = a.answers.Unsubscribe() } // fails only if the 
 
 // append stores the first messages of a list, at least one, and returns how many. It sends them together, and waits for one
 // answer. The very first message goes alone, because only its own answer tells why a message is rejected.
-func (a *appender) append(messages []*nats.Msg) (stored int, err error) {
+func (a *appender) append(messages []*message.Message) (stored int, err error) {
 	if !a.started { // foreign messages may have arrived during the wait for the first change
 		if a.last, err = a.skipForeign(a.last); err != nil {
 			return 0, err
@@ -93,13 +87,8 @@ func (a *appender) append(messages []*nats.Msg) (stored int, err error) {
 	if !a.started || a.linkage == unlinked {
 		messages = messages[:1]
 	}
-	replyPrefix := a.inbox + "." + a.salt + strconv.FormatUint(a.last, 10) // its last token is the id of a fast batch
-	for i, msg := range messages {
-		a.stamp(msg.Header, a.last+uint64(i))
-		a.link(messages, i, replyPrefix)
-		if err := a.sender.PublishMsg(msg); err != nil {
-			return 0, fmt.Errorf("publish: %w", err)
-		}
+	if err := a.send(messages); err != nil {
+		return 0, fmt.Errorf("publish: %w", err)
 	}
 	want := a.last + uint64(len(messages))
 	if err := a.await(want, len(messages)); err != nil {
@@ -107,18 +96,6 @@ func (a *appender) append(messages []*nats.Msg) (stored int, err error) {
 	}
 	a.last, a.started = want, true
 	return len(messages), nil
-}
-
-// stamp gives a message its id and signature, and makes it expect the sequence number of its predecessor.
-func (a *appender) stamp(header nats.Header, predecessor uint64) {
-	header.Set(jetstream.ExpectedLastSeqHeader, strconv.FormatUint(predecessor, 10))
-	switch id := header.Get(message.HeaderID); {
-	case id == "":
-		header.Set(message.HeaderID, strconv.FormatUint(predecessor+1, 10)+"-"+a.salt)
-	case a.salted:
-		header.Set(message.HeaderID, id+"-"+a.salt)
-	}
-	header.Set(message.HeaderSignature, a.signer.Sign(predecessor+1, header))
 }
 
 // The reply subject of a message in a fast batch is PREFIX.ID.FLOW.GAP.NUMBER.OPERATION.$FI.
@@ -129,25 +106,30 @@ const (
 	fastBatchCommit = ".2.$FI"
 )
 
-// link ties message i to the rest of its batch, and asks for an answer to the last message.
-func (a *appender) link(messages []*nats.Msg, i int, replyPrefix string) {
-	msg, last := messages[i], i == len(messages)-1
-	if a.linkage == byFastBatch && len(messages) > 1 {
-		operation := fastBatchAppend
-		if i == 0 {
-			operation = fastBatchStart
-		} else if last {
-			operation = fastBatchCommit
+// send sends a batch. It ties each message to the one before, and asks for an answer to the last.
+func (a *appender) send(messages []*message.Message) error {
+	reply := []byte(a.inbox + "." + a.stamper.salt + strconv.FormatUint(a.last, 10)) // its last token is the id of a fast batch
+	prefix, fast := len(reply), a.linkage == byFastBatch && len(messages) > 1
+	for i, msg := range messages {
+		last := i == len(messages)-1
+		w := Wire{Subject: msg.Subject, Header: a.stamper.header(msg, a.last+uint64(i)+1, i > 0 && !fast), Body: msg.Data}
+		if fast {
+			operation := fastBatchAppend
+			if i == 0 {
+				operation = fastBatchStart
+			} else if last {
+				operation = fastBatchCommit
+			}
+			reply = append(strconv.AppendInt(append(reply[:prefix], fastBatchMode...), int64(i+1), 10), operation...)
 		}
-		msg.Reply = replyPrefix + fastBatchMode + strconv.Itoa(i+1) + operation
-		return
+		if fast || last {
+			w.Reply = reply
+		}
+		if err := a.sender.Send(w); err != nil {
+			return err
+		}
 	}
-	if i > 0 {
-		msg.Header.Set(jetstream.ExpectedLastMsgIDHeader, messages[i-1].Header.Get(message.HeaderID))
-	}
-	if last {
-		msg.Reply = replyPrefix
-	}
+	return a.sender.Flush()
 }
 
 // answer is what the server says about a batch.

@@ -13,18 +13,19 @@ import (
 
 // replacing sends a foreign message in place of the one with a zxid, as if that was lost and another program was quick.
 type replacing struct {
-	conn *nats.Conn
+	ConnSender
 	zxid string
 	sent []*nats.Msg
 	lost func() // is called for that message
 }
 
-func (r *replacing) PublishMsg(msg *nats.Msg) error {
+func (r *replacing) Send(w Wire) error {
+	msg := &nats.Msg{Header: message.ParseHeader(w.Header)}
 	if r.sent = append(r.sent, msg); msg.Header.Get(message.HeaderZxid) == r.zxid {
 		r.lost()
-		return r.conn.PublishMsg(&nats.Msg{Subject: "grove.foreign", Reply: "nobody"})
+		return r.Conn.PublishMsg(&nats.Msg{Subject: "grove.foreign", Reply: "nobody"})
 	}
-	return r.conn.PublishMsg(msg)
+	return r.ConnSender.Send(w)
 }
 
 // A foreign message takes the sequence number of a lost one. The messages behind it then find the number that they expect,
@@ -45,7 +46,7 @@ func TestNothingIsStoredAfterALostMessage(t *testing.T) {
 			if _, err := js.UpdateStream(t.Context(), config); err != nil {
 				t.Fatal(err)
 			}
-			sender := &replacing{conn: js.Conn(), zxid: "4"}
+			sender := &replacing{ConnSender: ConnSender{js.Conn()}, zxid: "4"}
 			a, err := newAppender(Target{Conn: js.Conn(), Sender: sender, Stream: stream}, 0, func(uint64) (uint64, error) { return 0, nil })
 			if err != nil {
 				t.Fatal(err)
@@ -57,7 +58,7 @@ func TestNothingIsStoredAfterALostMessage(t *testing.T) {
 					a.timeout = 100 * time.Millisecond
 				}
 			}
-			var messages []*nats.Msg
+			var messages []*message.Message
 			for zxid := range int64(7) {
 				messages = append(messages, message.Format{Prefix: "grove"}.Progress(zxid+1))
 			}

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/nats-io/nats.go"
-
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/adapters/nats/internal/spaces"
@@ -20,7 +18,7 @@ const transactionBatch = 64
 // sink receives the follower's messages: a pipeline into a stream, or a plain NATS connection. One goroutine uses it.
 type sink interface {
 	// publish sends a message after all earlier ones.
-	publish(msg *nats.Msg, at commit) error
+	publish(msg *message.Message, at commit) error
 	// checkpoint is called after each batch, with the position that the messages so far have reached.
 	checkpoint(ctx context.Context, at message.Position) error
 }
@@ -145,7 +143,7 @@ func (f *follower) publishTransaction(ctx context.Context, txn *sdk.Transaction)
 // publishChange publishes one change. If no message can hold it, it publishes a marker instead, because a message that NATS
 // always rejects would block all later ones.
 func (f *follower) publishChange(ctx context.Context, txn *sdk.Transaction, index int) error {
-	msg := f.build(ctx, func(format message.Format) *nats.Msg { return format.Change(txn, index) })
+	msg := f.build(ctx, func(format message.Format) *message.Message { return format.Change(txn, index) })
 	if size, fits := f.Format.Fits(msg); !fits {
 		f.counters.skipped.Add(1)
 		f.Log.Warn("a change is larger than NATS accepts, and is not published: raise max_payload of the NATS server, or max_msg_size of the stream",
@@ -164,14 +162,10 @@ func (f *follower) publishProgress(txn *sdk.Transaction) error {
 }
 
 // send passes a message to the sink. Millis is the time of its transaction, or 0.
-func (f *follower) send(msg *nats.Msg, millis int64) error {
-	if isTruncated(msg) {
+func (f *follower) send(msg *message.Message, millis int64) error {
+	if msg.Truncated {
 		f.counters.truncated.Add(1)
 	}
-	at, err := message.PositionOf(msg.Header)
-	if err != nil {
-		panic(fmt.Sprintf("nats: a message has no position: %v", err))
-	}
 	f.lastSent = time.Now()
-	return f.sink.publish(msg, commit{at.Zxid, millis})
+	return f.sink.publish(msg, commit{msg.At.Zxid, millis})
 }

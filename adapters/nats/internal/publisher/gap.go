@@ -9,8 +9,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/nats-io/nats.go"
-
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/sdk"
@@ -169,7 +167,7 @@ func (f *follower) publishSnapshot(ctx context.Context, snapshot sdk.Snapshot) e
 		n, err := snapshot.Next(ctx, nodes)
 		for i := range n {
 			node := &nodes[i]
-			newMessage := func(format message.Format) *nats.Msg { return format.SnapshotNode(snapshot.Zxid(), node) }
+			newMessage := func(format message.Format) *message.Message { return format.SnapshotNode(snapshot.Zxid(), node) }
 			if err := f.publishNode(ctx, node.Path, newMessage); err != nil {
 				return err
 			}
@@ -186,7 +184,7 @@ func (f *follower) publishSnapshot(ctx context.Context, snapshot sdk.Snapshot) e
 
 // publishNode publishes a node of a snapshot if it passes the filter. If no message can hold it, it publishes a
 // marker instead.
-func (f *follower) publishNode(ctx context.Context, path string, newMessage func(message.Format) *nats.Msg) error {
+func (f *follower) publishNode(ctx context.Context, path string, newMessage func(message.Format) *message.Message) error {
 	delete(f.audience.nodes, path)
 	if !f.Filter.Includes(path) {
 		return nil

@@ -19,7 +19,7 @@ const foreignWarningInterval = time.Minute
 // Target is a JetStream stream to publish to.
 type Target struct {
 	Conn   *nats.Conn
-	Sender Sender // Conn, except in tests
+	Sender Sender // reaches the same server as Conn
 	Stream jetstream.Stream
 	Signer message.Signer
 	Shared bool // other programs may publish to the stream

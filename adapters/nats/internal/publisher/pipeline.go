@@ -4,8 +4,6 @@ import (
 	"context"
 	"sync"
 
-	"github.com/nats-io/nats.go"
-
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 )
 
@@ -36,7 +34,7 @@ var _ sink = (*pipeline)(nil)
 
 // batch is a list of messages in the order of the stream.
 type batch struct {
-	messages []*nats.Msg
+	messages []*message.Message
 	commits  []commit // of each message
 	bytes    int
 }
@@ -53,7 +51,7 @@ func newPipeline(a *appender, counters *counters, fail context.CancelCauseFunc) 
 
 // publish adds a message to the next batch. It waits while that is full. The wait ends, because the batch before is
 // answered or times out.
-func (p *pipeline) publish(msg *nats.Msg, at commit) error {
+func (p *pipeline) publish(msg *message.Message, at commit) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for p.next.full() && p.err == nil {

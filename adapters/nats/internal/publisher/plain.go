@@ -48,8 +48,8 @@ type plainSink struct {
 	last     commit // of the last message
 }
 
-func (s *plainSink) publish(msg *nats.Msg, at commit) error {
-	if err := s.conn.PublishMsg(msg); err != nil {
+func (s *plainSink) publish(msg *message.Message, at commit) error {
+	if err := s.conn.PublishMsg(msg.NATS()); err != nil {
 		return fmt.Errorf("publish: %w", err)
 	}
 	s.sent++

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/nats-io/nats.go"
-
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 )
@@ -26,9 +24,9 @@ func checkMessageLimit(format message.Format, stream string) error {
 
 // build calls newMessage with the follower's format. If the result is truncated or too large, and the limit was raised in
 // the meantime, it calls newMessage again with the new limit.
-func (f *follower) build(ctx context.Context, newMessage func(message.Format) *nats.Msg) *nats.Msg {
+func (f *follower) build(ctx context.Context, newMessage func(message.Format) *message.Message) *message.Message {
 	msg := newMessage(f.Format)
-	if _, fits := f.Format.Fits(msg); fits && !isTruncated(msg) || f.refreshLimit == nil {
+	if _, fits := f.Format.Fits(msg); fits && !msg.Truncated || f.refreshLimit == nil {
 		return msg
 	}
 	if limit := f.refreshLimit(ctx, f.Format.MaxPayload); limit > f.Format.MaxPayload {
@@ -37,5 +35,3 @@ func (f *follower) build(ctx context.Context, newMessage func(message.Format) *n
 	}
 	return msg
 }
-
-func isTruncated(msg *nats.Msg) bool { return msg.Header.Get(message.HeaderTruncated) != "" }

@@ -4,12 +4,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
+	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
 )
+
+// duplicateWindow is the shortest time for which nats-server can remember the ids of messages. The publisher does not need
+// that memory, because each message expects a sequence number.
+const duplicateWindow = 100 * time.Millisecond
 
 // StreamSpec describes the stream of changes.
 type StreamSpec struct {
@@ -42,11 +48,11 @@ func EnsureStream(ctx context.Context, js jetstream.JetStream, s StreamSpec) (je
 			err = create(s.Replicas)
 		}
 	}
-	if err == nil && s.Owned && !stream.CachedInfo().Config.AllowBatchPublish {
-		config := stream.CachedInfo().Config
-		config.AllowBatchPublish = true
-		if updated, err := js.UpdateStream(ctx, config); err == nil { // otherwise the stream works as before
-			stream = updated
+	if err == nil && s.Owned {
+		if config := s.tuned(stream.CachedInfo().Config); !reflect.DeepEqual(config, stream.CachedInfo().Config) {
+			if updated, err := js.UpdateStream(ctx, config); err == nil { // otherwise the stream works as before
+				stream = updated
+			}
 		}
 	}
 	if err != nil {
@@ -65,7 +71,7 @@ func hasFastBatches(version string) bool {
 // Config returns the configuration of a new stream. It limits the size and never the age, because the position would be lost
 // with the last message.
 func (s StreamSpec) Config(replicas int) jetstream.StreamConfig {
-	return jetstream.StreamConfig{
+	config := jetstream.StreamConfig{
 		Name:        s.Name,
 		Description: "every change of the Grove tree, in order",
 		Subjects:    []string{s.Prefix + ".>"},
@@ -76,6 +82,16 @@ func (s StreamSpec) Config(replicas int) jetstream.StreamConfig {
 		Replicas:    replicas,
 		DenyDelete:  true,
 	}
+	if s.Owned {
+		return s.tuned(config)
+	}
+	return config
+}
+
+// tuned returns the configuration with the settings that an embedded stream of an earlier release lacks.
+func (s StreamSpec) tuned(config jetstream.StreamConfig) jetstream.StreamConfig {
+	config.AllowBatchPublish, config.Duplicates = true, duplicateWindow
+	return config
 }
 
 // check returns an error if a stream with this configuration cannot keep the changes.

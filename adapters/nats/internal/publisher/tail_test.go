@@ -64,7 +64,7 @@ func TestTailReadsForeignMessagesOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	txn := &sdk.Transaction{Zxid: 5, Changes: []sdk.Change{{Kind: sdk.Created, Path: "/a"}}}
-	msg := message.Format{Prefix: "grove", MaxPayload: 1 << 20}.Change(txn, 0)
+	msg := message.Format{Prefix: "grove", MaxPayload: 1 << 20}.Change(txn, 0).NATS()
 	msg.Header.Set(message.HeaderSignature, signer.Sign(1, msg.Header))
 	if _, err := js.PublishMsg(t.Context(), msg); err != nil {
 		t.Fatal(err)

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/nats-io/nats.go"
-
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/adapters/nats/internal/treeclient"
 	"github.com/grove-coordination/grove/sdk"
@@ -37,7 +35,7 @@ func (f *follower) openReader(ctx context.Context) (*treeclient.Session, error) 
 // that applies the snapshot and then the changes after the gap arrives at the state of the tree.
 func (f *follower) publishWalk(ctx context.Context, session *treeclient.Session) error {
 	w := &walk{session: session, todo: []string{f.Filter.Root()}, visit: func(path string, node *sdk.Result) error {
-		return f.publishNode(ctx, path, func(format message.Format) *nats.Msg { return format.ReadNode(f.position.Zxid, path, node) })
+		return f.publishNode(ctx, path, func(format message.Format) *message.Message { return format.ReadNode(f.position.Zxid, path, node) })
 	}}
 	w.unreadable = map[string]bool{}
 	for len(w.todo) > 0 {

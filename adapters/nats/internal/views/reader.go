@@ -63,7 +63,7 @@ func (r *reader) next(ctx context.Context) (*nats.Msg, error) {
 	if size, fits := r.format.Fits(msg); !fits {
 		msg = r.format.SkippedChange(txn, index, size)
 	}
-	return msg, nil
+	return msg.NATS(), nil
 }
 
 // fill reads the next transactions. It returns an error of the feed after those that came with it.
@@ -87,7 +87,7 @@ func (r *reader) fill(ctx context.Context) (err error) {
 func (r *reader) gap(zxid int64) *nats.Msg {
 	msg := r.format.Gap(r.at.ResumeAfter(), zxid, false)
 	r.at = message.After(zxid)
-	return msg
+	return msg.NATS()
 }
 
 // close closes the feed. The reader opens a new one if it is used again.
