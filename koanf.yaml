@@ -185,10 +185,15 @@ snapshot:
   interval: 30s
 
 feed:
-  # How much the change log keeps, and for how long, for its readers (NATS, frontends). A reader that was away for longer
-  # gets an error that tells it what is missing. The same on every member. At most a sixteenth of the memory limit is used.
+  # How much the change log keeps in memory, and for how long, for its readers (NATS, frontends, HTTP watches).
+  # The same on every member. At most a sixteenth of the memory limit is used.
   max_bytes: 64MiB
   max_age: 1h
+  # How much it keeps on disk, or off. A reader that is further behind gets an error that tells it what is missing.
+  # Empty: the largest of 1GiB, nats.max_bytes and max_bytes; off if max_bytes or max_age is below its default.
+  disk_bytes: ""
+  # How long it keeps a change on disk. 0s: no limit.
+  disk_age: 0s
   # Also keep who wrote each change and the previous data, for frontends that ask for them. nats.details implies it.
   details: false
 

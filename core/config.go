@@ -140,6 +140,11 @@ type Config struct {
 
 	Ensemble Ensemble // connects with a ZooKeeper ensemble for a migration; nil: there can be none
 
+	// FeedDiskBytes is how far the change log reaches back in files of the data folder, behind the part in memory that Feed
+	// limits. A change counts as its path, its data and 128 bytes. 0: the node keeps no such files, and deletes those it has.
+	FeedDiskBytes int64
+	FeedDiskAge   time.Duration // after which those files drop a change; 0: no limit
+
 	Feed   feed.Limits
 	Engine sdk.Engine // runs validators; nil: none
 
@@ -184,6 +189,8 @@ func (c *Config) applyDefaultsAndValidate() error {
 		return fmt.Errorf("the limit of watches of a session is %d: it must be at least 1", c.MaxWatches)
 	case c.MaxWriteRate < 0 || c.ClientMemory < 0:
 		return errors.New("the rate of writes and the memory for clients must not be negative")
+	case c.FeedDiskBytes < 0 || c.FeedDiskAge < 0:
+		return errors.New("the limits of the change log on disk must not be negative")
 	case c.Dir == "":
 		return errors.New("the data folder is not set")
 	case c.MinTimeout > c.MaxTimeout:

@@ -7,6 +7,7 @@ import (
 
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/core/internal/backpressure"
+	"github.com/grove-coordination/grove/core/internal/changelog"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/gate"
 	"github.com/grove-coordination/grove/core/internal/store"
@@ -19,6 +20,7 @@ var _ sdk.Feed = (*feedReader)(nil)
 type feedReaders struct {
 	share *gate.Share
 	store *store.Store
+	files *changelog.Log
 	grown change // a reader begins to wait while it holds the state, so it misses no batch
 }
 
@@ -29,9 +31,10 @@ func (f *feedReaders) wake() { f.grown.signal() }
 type feedReader struct {
 	all    *feedReaders
 	filter feed.Filter
-	plain  bool         // the reader has not asked for details
-	last   int64        // zxid of the last transaction it has passed
-	login  *readerLogin // it shows only what this may read; nil: everything
+	kinds  []sdk.ChangeKind // of the filter
+	plain  bool             // the reader has not asked for details
+	last   int64            // zxid of the last transaction it has passed
+	login  *readerLogin     // it shows only what this may read; nil: everything
 
 	linger   linger
 	pressure *backpressure.Reader // nil without sdk.Following.Backpressure
@@ -52,11 +55,12 @@ func (n *Node) follow(login *readerLogin, want sdk.Following) (sdk.Feed, error) 
 	if err != nil {
 		return nil, fmt.Errorf("follow: %w", err)
 	}
-	r := &feedReader{all: n.feeds, login: login, filter: filter, last: want.From, linger: linger{base: want.Linger}, plain: !want.Details}
+	r := &feedReader{all: n.feeds, login: login, filter: filter, kinds: want.Kinds, last: want.From, plain: !want.Details}
+	r.linger.base = want.Linger
 	if want.Backpressure {
 		r.pressure = n.backpressure.Add(want)
 	}
-	n.store.View(func(s *fsm.State) { _, err = r.read(s, nil) })
+	n.store.View(func(s *fsm.State) { _, err = r.locate(s) })
 	if err != nil {
 		_ = r.Close() // never fails
 		return nil, err
@@ -74,13 +78,16 @@ func (r *feedReader) Next(ctx context.Context, dst []sdk.Transaction) (int, erro
 		}
 	}
 	for {
-		count, moved, err := r.take(dst)
+		count, moved, err := r.take(ctx, dst)
 		if count > 0 || err != nil {
 			now := time.Now()
 			if r.linger.record(now, count, count < len(dst)); r.all.share.Active() {
 				r.linger.shorten(now)
 			}
 			return r.pick(dst[:count]), err
+		}
+		if moved == nil && ctx.Err() == nil && len(dst) > 0 {
+			continue
 		}
 		select {
 		case <-moved:
@@ -90,22 +97,28 @@ func (r *feedReader) Next(ctx context.Context, dst []sdk.Transaction) (int, erro
 	}
 }
 
-// read copies the next transactions of the feed to dst. The caller holds the state.
-func (r *feedReader) read(s *fsm.State, dst []sdk.Transaction) (int, error) {
+// locate returns an error if the reader cannot go on, and its place in the files if it goes on there. The caller holds the
+// state.
+func (r *feedReader) locate(s *fsm.State) (place changelog.Place, err error) {
 	if r.login != nil {
 		if err := r.login.refresh(s); err != nil {
-			return 0, err
+			return place, err
 		}
 	}
-	log := s.Feed
-	if r.pressure == nil {
-		return log.After(r.last, dst)
+	begin, replaced := s.Feed.Replaced(r.last)
+	lacksFacts := (r.login != nil || !r.plain) && r.last < s.AppliedAfter() // a snapshot has no ACLs and no details
+	if !replaced && r.last >= s.Feed.Floor() && !lacksFacts {
+		return place, nil
 	}
-	count, err := log.AfterRetained(r.last, dst)
-	if count > 0 {
-		r.pressure.Advance(dst[count-1].Zxid)
+	if !replaced && (lacksFacts || r.last < s.Feed.RetainedFloor()) {
+		place = r.all.files.Find(s.Feed, r.last, r.kinds)
 	}
-	return count, err
+	floor := r.all.files.Floor(s)
+	retained := r.pressure != nil && !r.all.files.On() && r.last >= s.Feed.RetainedFloor()
+	if replaced || r.last < floor && !retained {
+		return place, &sdk.CompactedError{Floor: max(begin, floor)}
+	}
+	return place, nil
 }
 
 // pick keeps the transactions that pass the filter, and moves them to the front of got. It always keeps the last one: when
@@ -128,31 +141,59 @@ func (r *feedReader) pick(got []sdk.Transaction) int {
 }
 
 // take copies the next transactions of the feed to dst. When there are none, it returns a channel that is closed when the
-// feed has grown.
-func (r *feedReader) take(dst []sdk.Transaction) (count int, grown <-chan struct{}, err error) {
+// feed has grown, or nil if the caller should try again.
+func (r *feedReader) take(ctx context.Context, dst []sdk.Transaction) (count int, grown <-chan struct{}, err error) {
+	var place changelog.Place
 	r.all.store.View(func(s *fsm.State) {
-		if count, err = r.read(s, dst); err == nil && r.login != nil {
-			count, err = r.keepReadable(s, dst[:count])
+		if place, err = r.locate(s); err != nil || place.Found() {
+			return
 		}
-		switch {
-		case err != nil:
-			count = 0
-		case count > 0:
-			s.MarkPrivate(dst[:count])
-			r.last = dst[count-1].Zxid
-		default:
+		if count = s.Feed.Continue(r.last, dst); count > 0 {
+			count, err = r.pass(s, dst[:count], s.ACLOf)
+		} else if r.last >= s.Feed.RetainedFloor() { // otherwise the files have changed within locate
 			grown = r.all.grown.wait()
 		}
 	})
-	return count, grown, err
+	if err != nil || !place.Found() {
+		return count, grown, err
+	}
+	page, err := r.all.files.Read(ctx, place)
+	if page == nil {
+		return 0, nil, err
+	}
+	got := dst[:page.After(r.last, dst)]
+	r.all.store.View(func(s *fsm.State) {
+		if _, err = r.locate(s); err == nil && r.all.files.Current(place) {
+			count, err = r.pass(s, got, page.ACL)
+		}
+	})
+	return count, nil, err
+}
+
+// aclFinder returns who could read a private change, or nil if that is unknown.
+type aclFinder = func(zxid int64, index int) []sdk.ACL
+
+// pass applies the reader's rights and the marks of privacy to transactions, and moves the reader behind those that it may
+// have. It returns their number. The caller holds the state.
+func (r *feedReader) pass(s *fsm.State, got []sdk.Transaction, aclOf aclFinder) (count int, err error) {
+	if count = len(got); r.login != nil {
+		count, err = r.keepReadable(s, got, aclOf)
+	}
+	if count > 0 {
+		s.MarkPrivate(got[:count])
+		if r.last = got[count-1].Zxid; r.pressure != nil {
+			r.pressure.Advance(r.last)
+		}
+	}
+	return count, err
 }
 
 // keepReadable removes what the reader's identities may not read. It returns the number of transactions before the first
 // for which the server cannot tell, or an error if that is the first.
-func (r *feedReader) keepReadable(s *fsm.State, got []sdk.Transaction) (int, error) {
+func (r *feedReader) keepReadable(s *fsm.State, got []sdk.Transaction, aclOf aclFinder) (int, error) {
 	for i := range got {
 		switch {
-		case s.KeepReadable(&got[i], r.login.who):
+		case s.KeepReadable(&got[i], r.login.who, aclOf):
 		case len(r.filter.Pick(got[i]).Changes) == 0:
 			got[i] = sdk.Transaction{Zxid: got[i].Zxid}
 		case i == 0:

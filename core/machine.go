@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/changelog"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/lease"
 	"github.com/grove-coordination/grove/core/internal/prefault"
@@ -50,6 +51,7 @@ func (n machine) Apply(batch []replica.Entry) error {
 		}
 		n.memory.applied(batch, m.Tree)
 		n.chores.expirer.batchApplied()
+		n.changes.AfterBatch(m.Feed)
 		n.backpressure.AfterBatch(m.Feed)
 		n.feeds.wake()
 	})
@@ -80,7 +82,20 @@ func (n machine) Snapshot() (replica.Snapshot, error) {
 	if err != nil {
 		return nil, err
 	}
-	return snapshot, nil
+	n.store.View(func(s *fsm.State) { n.changes.Capture(s.Feed) })
+	return syncedSnapshot{snapshot, n.changes}, nil
+}
+
+// syncedSnapshot makes the change log on disk durable before raft deletes the entries that could rebuild it.
+type syncedSnapshot struct {
+	replica.Snapshot
+	changes *changelog.Log
+}
+
+// WriteTo implements replica.Snapshot.
+func (s syncedSnapshot) WriteTo(w io.Writer) (int64, error) {
+	defer s.changes.Sync()
+	return s.Snapshot.WriteTo(w)
 }
 
 var errRestored = fmt.Errorf("%w: %w: it has replaced its data with a snapshot of the leader", sdk.ErrSessionClosed, sdk.ErrNotServing)
@@ -114,6 +129,7 @@ func (n machine) stateReplaced(why error) {
 	n.door.UpdateFrom(state)
 	n.memory.applied(nil, state.Tree)
 	n.proposer.ForgetPending()
+	n.changes.Adopt(state.Feed)
 	n.feeds.wake()
 }
 

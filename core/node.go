@@ -13,6 +13,7 @@ import (
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/core/internal/backpressure"
 	"github.com/grove-coordination/grove/core/internal/backup"
+	"github.com/grove-coordination/grove/core/internal/changelog"
 	"github.com/grove-coordination/grove/core/internal/control"
 	"github.com/grove-coordination/grove/core/internal/frontends"
 	"github.com/grove-coordination/grove/core/internal/fsm"
@@ -90,6 +91,7 @@ type Node struct {
 	sessions     *sessionCore
 	resume       *resume.Service
 	feeds        *feedReaders
+	changes      *changelog.Log
 	backpressure *backpressure.Service
 	subtrees     *subtrees
 	natsNodes    *natsnodes.Service
@@ -133,10 +135,12 @@ func Open(cfg Config) (*Node, error) {
 		SegmentSize: cfg.SegmentSize, Disk: cfg.Disk, Now: cfg.Now, Stamp: n.store.ClockRecord, Answer: n.answer, Link: cfg.Link,
 		Clients: n.connections.tellClients, OnShortage: cfg.OnShortage, OnSync: cfg.Timings.Sync, OnSnapshot: cfg.Timings.Snapshot,
 		Denials: func() []byte { return encodeDenials(n.door) }, Frontends: n.frontends.Answer, Vitals: cfg.Vitals,
-		Cipher: cfg.Cipher, ScrubInterval: cfg.ScrubInterval, OnJoin: n.control.Joined, Logger: cfg.Logger.With("room", "replica"),
+		OpenOthers: func(accepts func(string) bool) error { return n.openChanges(ctx, accepts) },
+		Cipher:     cfg.Cipher, ScrubInterval: cfg.ScrubInterval, OnJoin: n.control.Joined, Logger: cfg.Logger.With("room", "replica"),
 	}, machine{n})
 	if err != nil {
 		stop()
+		n.background.Wait()
 		n.door.Close()
 		return nil, errors.Join(fmt.Errorf("open node %s: %w", cfg.ID, err), dir.close())
 	}
@@ -144,6 +148,15 @@ func Open(cfg Config) (*Node, error) {
 	n.room.look(ctx) // before the first write
 	n.start(ctx)
 	return n, nil
+}
+
+// openChanges opens the change log on disk. Its writer starts at once, because the log applies entries while it opens.
+func (n *Node) openChanges(ctx context.Context, accepts func(key string) bool) error {
+	err := n.changes.Load(accepts)
+	if err == nil {
+		n.background.Go(func() { n.changes.Run(ctx) })
+	}
+	return err
 }
 
 // start begins the goroutines of the parts, which run until ctx ends.

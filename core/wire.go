@@ -1,13 +1,16 @@
 package core
 
 import (
+	"cmp"
 	"context"
 	"time"
 
 	"github.com/grove-coordination/grove/core/admit"
+	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/core/internal/auditonce"
 	"github.com/grove-coordination/grove/core/internal/backpressure"
 	"github.com/grove-coordination/grove/core/internal/backup"
+	"github.com/grove-coordination/grove/core/internal/changelog"
 	"github.com/grove-coordination/grove/core/internal/contention"
 	"github.com/grove-coordination/grove/core/internal/control"
 	"github.com/grove-coordination/grove/core/internal/frontends"
@@ -38,9 +41,9 @@ func wire(ctx context.Context, cfg Config) *Node {
 	n.connections = newConnections(n.store, cfg.MaxWatches)
 	n.resume = resume.New(ctx, resume.Config{ID: cfg.ID, Peers: n.log, Store: n.store, WithConnection: n.connections.with})
 	n.connections.resume, n.connections.plugins = n.resume, plugins
-	n.backpressure = backpressure.New(backpressure.Config{ID: cfg.ID, Peers: n.log, Store: n.store, FeedBytes: cfg.Feed.Bytes})
+	n.wireChanges()
 	n.wireShares()
-	n.feeds, n.subtrees = &feedReaders{store: n.store, share: n.share}, newSubtrees(n.store)
+	n.feeds, n.subtrees = &feedReaders{store: n.store, files: n.changes, share: n.share}, newSubtrees(n.store)
 	n.shortage = shortage{log: n.log, memory: n.memory, minFree: cfg.MinFree}
 	n.wireAccounts(ctx)
 	n.wireOperators(ctx)
@@ -72,6 +75,19 @@ func wire(ctx context.Context, cfg Config) *Node {
 	n.wireEnds(state)
 	n.store.Update(func(m *fsm.Machine) { m.Observe(replies{n}, machine{n}) })
 	return n
+}
+
+// wireChanges makes the parts that keep changes for readers that are behind.
+func (n *Node) wireChanges() {
+	cfg := &n.cfg
+	n.changes = changelog.New(changelog.Config{
+		Dir: cfg.Dir, Bytes: cfg.FeedDiskBytes, Age: cfg.FeedDiskAge, MinFree: cfg.MinFree, Cipher: cfg.Cipher, Disk: cfg.Disk,
+		ScrubInterval: cmp.Or(cfg.ScrubInterval, time.Hour), Store: n.store, Now: cfg.now, Logger: n.logger,
+		Retain: func(w *feed.Window) { n.backpressure.BeforeBatch(w) },
+	})
+	n.backpressure = backpressure.New(backpressure.Config{
+		ID: cfg.ID, Peers: n.log, Store: n.store, Files: n.changes, FeedBytes: cfg.Feed.Bytes,
+	})
 }
 
 // wireAccounts makes the parts that check logins, end them, and change the accounts.

@@ -45,6 +45,14 @@ func (w *Window) Replaced(zxid int64) (begin int64, replaced bool) {
 	return w.epochs[next].begin, true
 }
 
+// EpochFloor returns the zxid from which on Replaced is sure to know all epochs.
+func (w *Window) EpochFloor() int64 {
+	if len(w.epochs) < maxEpochs {
+		return 0
+	}
+	return w.epochs[0].last
+}
+
 // check returns a *sdk.CompactedError when the window cannot be followed from a zxid.
 func (w *Window) check(zxid int64) error {
 	begin, replaced := w.Replaced(zxid)

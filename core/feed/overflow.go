@@ -9,6 +9,19 @@ import (
 type overflow struct {
 	window *Window // nil keeps nothing
 	after  int64   // the reader needs the transactions after this zxid
+	limit  int64
+	bytes  int64 // of the transactions in window, of which each counts at most maxRetainedCost
+}
+
+// maxRetainedCost keeps one huge transaction, such as the end of a session with a million nodes, from pushing out all others.
+const maxRetainedCost = 8 << 20
+
+// dropOldest drops a transaction that was kept.
+func (o *overflow) dropOldest() {
+	before := o.window.bytes
+	o.window.floor = o.window.kept.head(0).zxid
+	o.window.dropOldest()
+	o.bytes -= min(before-o.window.bytes, maxRetainedCost)
 }
 
 // add takes the transaction that the window drops.
@@ -16,7 +29,10 @@ func (o *overflow) add(t sdk.Transaction) {
 	switch {
 	case o.window == nil:
 	case t.Zxid > o.after:
-		o.window.Append(t)
+		o.window.push(t)
+		for o.bytes += min(cost(t), maxRetainedCost); o.bytes > o.limit && o.window.kept.count > 1; {
+			o.dropOldest()
+		}
 	default:
 		o.window.floor = t.Zxid
 	}
@@ -33,11 +49,29 @@ func (w *Window) Retain(after, bytes int64) {
 		w.overflow.window = &Window{floor: w.floor}
 	}
 	kept := w.overflow.window
-	w.overflow.after, kept.limits.Bytes = after, bytes
+	w.overflow.after, w.overflow.limit = after, bytes
 	for kept.kept.count > 0 && kept.kept.head(0).zxid <= after {
-		kept.floor = kept.kept.head(0).zxid
-		kept.dropOldest()
+		w.overflow.dropOldest()
 	}
+}
+
+// RetainedFloor returns the zxid after which AfterRetained has all transactions.
+func (w *Window) RetainedFloor() int64 {
+	if kept := w.overflow.window; kept != nil && kept.Last() == w.floor {
+		return kept.floor
+	}
+	return w.floor
+}
+
+// Continue works like AfterRetained for a zxid that is known to belong to this history. It returns 0 below RetainedFloor.
+func (w *Window) Continue(zxid int64, dst []sdk.Transaction) int {
+	if zxid < w.RetainedFloor() {
+		return 0
+	}
+	if zxid < w.floor {
+		w = w.overflow.window
+	}
+	return w.kept.copyTo(dst, w.indexAfter(zxid))
 }
 
 // AfterRetained works like After, and also returns the transactions that Retain has kept.

@@ -71,6 +71,14 @@ func (w *Window) After(zxid int64, dst []sdk.Transaction) (int, error) {
 	return w.kept.copyTo(dst, w.indexAfter(zxid)), nil
 }
 
+// At returns the transaction with a zxid, if the window has it.
+func (w *Window) At(zxid int64) (t sdk.Transaction, found bool) {
+	if i := w.indexAfter(zxid - 1); i < w.kept.count && w.kept.head(i).zxid == zxid {
+		return w.kept.at(i, make([]sdk.Change, 1)), true
+	}
+	return t, false
+}
+
 // indexAfter returns the number of kept transactions up to a zxid.
 func (w *Window) indexAfter(zxid int64) int {
 	return sort.Search(w.kept.count, func(i int) bool { return w.kept.head(i).zxid > zxid })

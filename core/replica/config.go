@@ -97,7 +97,9 @@ type Config struct {
 	TrailingLogs      uint64        // entries kept behind a snapshot for slow followers, of about SnapshotBytes at most; default 8192
 
 	ScrubInterval time.Duration // between two checks of all files; default 1h; negative: never
-	Cipher        disk.Cipher   // encrypts the log and the snapshots; nil: none
+
+	OpenOthers func(accepts func(key string) bool) error // see disk.Config
+	Cipher     disk.Cipher                               // encrypts the log and the snapshots; nil: none
 
 	SegmentSize int              // bytes of a log file, which is allocated whole; default 64 MiB
 	MaxEntry    int              // bytes of a raft entry; a larger record gets an entry alone; default 512 KiB

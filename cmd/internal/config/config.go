@@ -133,11 +133,14 @@ type Snapshot struct {
 	Interval time.Duration // time between two checks whether one is due
 }
 
-// FeedLimits bounds the change log. It drops its oldest changes when it exceeds either limit.
+// FeedLimits bounds the change log in memory and on disk. Each part drops its oldest changes when it exceeds a limit.
 type FeedLimits struct {
 	MaxBytes int64
 	MaxAge   time.Duration
 	Details  bool // the change log also keeps writers and previous data
+
+	DiskBytes int64         // a size, FeedDiskAuto or FeedDiskOff; see Config.FeedDiskBytes
+	DiskAge   time.Duration // 0: no limit
 }
 
 // Log says what the server logs, and how.

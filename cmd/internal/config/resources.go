@@ -67,3 +67,37 @@ func parseClientMemory(value any) (int64, error) {
 	}
 	return n, err
 }
+
+// These values of FeedLimits.DiskBytes are not sizes.
+const (
+	FeedDiskAuto = 0  // the size follows other keys
+	FeedDiskOff  = -1 // the change log has no files
+)
+
+// parseFeedDisk parses feed.disk_bytes: a size, nothing for FeedDiskAuto, or "off" for FeedDiskOff.
+func parseFeedDisk(value any) (int64, error) {
+	switch s, _ := parse.Text(value); { // parse.Size reports a value that is not a text
+	case value == nil || value == "":
+		return FeedDiskAuto, nil
+	case s == parse.Off || value == false:
+		return FeedDiskOff, nil
+	}
+	n, err := parse.Size(value)
+	if err == nil && n < 1<<20 {
+		err = errors.New("must be empty, off, or at least 1MiB")
+	}
+	return n, err
+}
+
+// FeedDiskBytes returns how far the change log reaches back on disk, or 0 if it has no files. By default that is as far as
+// the stream of NATS. Whoever has lowered a limit in memory wants a short change log, and gets no files by default.
+func (c *Config) FeedDiskBytes() int64 {
+	switch usual := Default(); {
+	case c.Feed.DiskBytes != FeedDiskAuto:
+		return max(c.Feed.DiskBytes, 0)
+	case c.Feed.MaxBytes < usual.Feed.MaxBytes || c.Feed.MaxAge < usual.Feed.MaxAge:
+		return 0
+	default:
+		return max(usual.NATS.MaxBytes, c.NATS.MaxBytes, c.Feed.MaxBytes)
+	}
+}

@@ -171,10 +171,14 @@ var settings = []setting{
 	{"snapshot.interval", "30s", "time between two counts of these entries",
 		into(func(c *Config) *time.Duration { return &c.Snapshot.Interval }, parse.AtLeast(time.Second, parse.Duration))},
 
-	{"feed.max_bytes", "64MiB", "size of the change log",
+	{"feed.max_bytes", "64MiB", "size of the change log in memory",
 		into(func(c *Config) *int64 { return &c.Feed.MaxBytes }, parse.Size)},
-	{"feed.max_age", "1h", "time that the change log keeps a change",
+	{"feed.max_age", "1h", "time that the change log keeps a change in memory",
 		into(func(c *Config) *time.Duration { return &c.Feed.MaxAge }, parse.Duration)},
+	{"feed.disk_bytes", "", "size of the change log on disk, or off; empty: 1GiB or nats.max_bytes, and off if a limit in memory is lowered",
+		into(func(c *Config) *int64 { return &c.Feed.DiskBytes }, parseFeedDisk)},
+	{"feed.disk_age", "0s", "time that the change log keeps a change on disk; 0s: no limit",
+		into(func(c *Config) *time.Duration { return &c.Feed.DiskAge }, parse.DurationOrZero)},
 	{"feed.details", "false", "keep the writer and the previous data in the change log, for frontends; nats.details implies it",
 		into(func(c *Config) *bool { return &c.Feed.Details }, parse.Bool)},
 

@@ -179,6 +179,8 @@ func coreConfig(cfg *config.Config, ports *listeners, log *slog.Logger) core.Con
 		SlowWrite:        cfg.Log.Slow,
 		SnapshotEntries:  cfg.Snapshot.Entries,
 		SnapshotInterval: cfg.Snapshot.Interval,
+		FeedDiskBytes:    cfg.FeedDiskBytes(),
+		FeedDiskAge:      cfg.Feed.DiskAge,
 		Feed:             feed.Limits{Bytes: cfg.Feed.MaxBytes, Age: cfg.Feed.MaxAge, Details: cfg.Feed.Details || cfg.NATS.Enabled && cfg.NATS.Details},
 	}
 }

@@ -77,6 +77,14 @@ func (t *Table) WasInSpace(path string, zxid int64) bool {
 	return false
 }
 
+// FormerFloor returns the zxid after which WasInSpace is sure to know all removed spaces.
+func (t *Table) FormerFloor() int64 {
+	if len(t.spaces.former) < access.MaxSpaces {
+		return 0
+	}
+	return t.spaces.former[0].Until
+}
+
 // Quota implements tree.Roles.
 func (t *Table) Quota(path string) (root string, nodes, bytes int64) {
 	if s := t.SpaceOf(path); s != nil {

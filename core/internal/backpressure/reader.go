@@ -5,7 +5,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -42,10 +41,10 @@ func (r *Reader) Close() {
 //
 // A reader that starts far behind, or returns from a stall, must not stop all writes until it has caught up. So its ceiling
 // begins where it is, and sinks to the threshold by half of what it reads. The writers get the other half.
-func (r *Reader) assess(log *feed.Window, threshold int64, now time.Time) (p *permit, behind bool) {
+func (r *Reader) assess(last int64, bytesAfter func(zxid int64) int64, threshold int64, now time.Time) (p *permit, behind bool) {
 	position := r.position.Load()
-	unread := log.BytesAfter(position)
-	read := log.BytesAfter(r.seen) - unread
+	unread := bytesAfter(position)
+	read := bytesAfter(r.seen) - unread
 	if position != r.seen || r.progress.IsZero() {
 		r.seen, r.progress = position, now
 	}
@@ -61,5 +60,5 @@ func (r *Reader) assess(log *feed.Window, threshold int64, now time.Time) (p *pe
 	default:
 		r.ceiling = max(threshold, r.ceiling-read/2)
 	}
-	return &permit{Reader: r.name, After: log.Last(), Bytes: r.ceiling - unread, Paths: r.paths, Kinds: r.kinds}, true
+	return &permit{Reader: r.name, After: last, Bytes: r.ceiling - unread, Paths: r.paths, Kinds: r.kinds}, true
 }

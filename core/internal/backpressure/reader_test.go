@@ -20,7 +20,7 @@ func TestWritersShareWhatAReturningReaderReads(t *testing.T) {
 	room := func(position int64, later time.Duration) any {
 		r.Advance(position)
 		now = now.Add(later)
-		if p, _ := r.assess(log, 200*size, now); p != nil {
+		if p, _ := r.assess(log.Last(), log.BytesAfter, 200*size, now); p != nil {
 			return p.Bytes / size
 		}
 		return "no permit"

@@ -6,8 +6,8 @@
 // the reader would receive, until the next permit. It never holds back reads, pings or other writes. Permits expire, and a
 // reader that has stalled gets none, so a failure never stops writes.
 //
-// Writes that are already admitted can still push unread changes out of the change log. So the reader's server also retains
-// those; see feed.Window.Retain. Nothing here is replicated.
+// Writes that are already admitted can still push unread changes out of the change log. The reader then finds them in the
+// files of package changelog. Without files, its server retains them; see feed.Window.Retain. Nothing here is replicated.
 package backpressure
 
 import (
@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core/feed"
+	"github.com/grove-coordination/grove/core/internal/changelog"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/question"
 	"github.com/grove-coordination/grove/core/internal/store"
@@ -38,6 +39,7 @@ type Config struct {
 	ID        string // of the server
 	Peers     question.Transport
 	Store     *store.Store
+	Files     *changelog.Log
 	FeedBytes int64 // the size limit of the change log; 0 turns the service off
 }
 
@@ -72,11 +74,11 @@ func (s *Service) Add(want sdk.Following) *Reader {
 // threshold is the number of unread bytes above which writes wait.
 func (s *Service) threshold() int64 { return s.cfg.FeedBytes / 2 }
 
-// BeforeBatch makes the change log retain what the slowest reader has not read. The caller holds the write lock of the
-// state.
+// BeforeBatch makes the change log retain what its files lack, or without files what the slowest reader has not read. The
+// caller holds the write lock of the state.
 func (s *Service) BeforeBatch(log *feed.Window) {
-	if position, ok := s.slowest(); ok {
-		log.Retain(position, s.cfg.FeedBytes+extraRetained)
+	if position, ok := s.slowest(); ok || s.cfg.Files.On() {
+		log.Retain(s.cfg.Files.Needs(log, position), s.cfg.FeedBytes+extraRetained)
 	} else {
 		log.Retain(0, 0)
 	}
@@ -163,8 +165,9 @@ func (s *Service) tick(now time.Time) (permits []permit, busy bool) {
 		s.BeforeBatch(m.Feed) // frees what has been read, even if no write follows
 		s.mu.Lock()
 		defer s.mu.Unlock()
+		bytesAfter := func(zxid int64) int64 { return s.cfg.Files.BytesBefore(m.Feed, zxid) + m.Feed.BytesAfter(zxid) }
 		for _, r := range s.readers {
-			p, behind := r.assess(m.Feed, s.threshold(), now)
+			p, behind := r.assess(m.Feed.Last(), bytesAfter, s.threshold(), now)
 			if busy = busy || behind; p != nil {
 				permits = append(permits, *p)
 				s.gate.grant(*p, m.Feed, now.Add(permitLifetime))

@@ -47,7 +47,7 @@ func (m *Machine) broadcast(time, session int64, known details, effects []tree.E
 		m.clients.Changed(e)
 		if !feed.Skip(e.Path) {
 			if e.Private {
-				m.acls.note(m.Zxid, len(changes), readersOf(e), m.Feed.Floor())
+				m.acls.note(m.Zxid, len(changes), readersOf(e), m.Feed.RetainedFloor())
 			}
 			changes = append(changes, e.Change)
 			if known.room > 0 || e.Counted != nil {

@@ -45,9 +45,21 @@ func (l *aclLog) find(zxid int64, index int) []sdk.ACL {
 	return l.entries[next-1].acl
 }
 
+// ACLOf returns who could read a private change of the feed, or nil if that is unknown.
+func (s *State) ACLOf(zxid int64, index int) []sdk.ACL { return s.acls.find(zxid, index) }
+
+// AppliedAfter returns the zxid after which this server has applied the transactions itself. The feed has no ACLs and no
+// details of earlier ones.
+func (s *State) AppliedAfter() int64 { return s.loaded }
+
+// Horizon returns the zxid before which the state knows too little about changes to give them to a reader: it has forgotten
+// an epoch or a space.
+func (s *State) Horizon() int64 { return max(s.Feed.EpochFloor(), s.Accounts.FormerFloor()) }
+
 // KeepReadable removes, from a transaction of the feed, the changes that some identities may not read. It changes a copy,
-// because the feed shares its changes with all readers. It reports false if it cannot tell for one of them.
-func (s *State) KeepReadable(t *sdk.Transaction, who []sdk.Identity) (known bool) {
+// because the feed shares its changes with all readers. It reports false if it cannot tell for one of them. aclOf
+// works like ACLOf.
+func (s *State) KeepReadable(t *sdk.Transaction, who []sdk.Identity, aclOf func(zxid int64, index int) []sdk.ACL) (known bool) {
 	if sdk.IsSuper(who) {
 		return true
 	}
@@ -64,7 +76,7 @@ func (s *State) KeepReadable(t *sdk.Transaction, who []sdk.Identity) (known bool
 		var then []sdk.ACL // nil for a public change, and permits all
 		if c.Private {
 			// A node that this transaction has replaced passes the test, but its private delete does not.
-			if then = s.acls.find(t.Zxid, i); then == nil && exists && stat.Aversion == 0 && stat.Czxid <= t.Zxid && c.Kind != sdk.Deleted {
+			if then = aclOf(t.Zxid, i); then == nil && exists && stat.Aversion == 0 && stat.Czxid <= t.Zxid && c.Kind != sdk.Deleted {
 				then = now
 			}
 			if then == nil {

@@ -32,6 +32,7 @@ type State struct {
 
 	lastPrivate int64 // no node has become private after this zxid; see private.go
 	acls        aclLog
+	loaded      int64 // the zxid at which the machine got this state
 }
 
 // The nodes below which the validators are stored.

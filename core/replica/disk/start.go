@@ -253,6 +253,11 @@ func (s *start) finish() error {
 	if s.rebuilt {
 		s.deletes.wait() // the old files have damage, or the earlier key
 	}
+	if s.cfg.OpenOthers != nil {
+		if err := s.cfg.OpenOthers(s.encryption.accepts); err != nil {
+			return err
+		}
+	}
 	if !s.encryption.isCurrent() {
 		if err := s.encryption.setKeys(s.meta, s.encryption.key()); err != nil {
 			return err

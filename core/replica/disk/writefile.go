@@ -35,3 +35,11 @@ func SyncDir(dir string) error {
 	}
 	return errors.Join(f.Sync(), f.Close())
 }
+
+// DropCached makes the next reads of a file come from the disk, where the kernel allows that.
+func DropCached(path string) {
+	if f, err := os.Open(path); err == nil {
+		dropCached(f)
+		_ = f.Close() // nothing was written
+	}
+}

@@ -1,0 +1,60 @@
+package changelog
+
+import (
+	"errors"
+	"fmt"
+	"os"
+
+	"github.com/grove-coordination/grove/core/replica/disk"
+)
+
+// Load reads the headers of all files, and rewrites the files that have another key than the present one. It drops those with
+// a key that the data folder does not accept. The caller calls it before Adopt and Run.
+//
+// Only a file that cannot be deleted is an error, because it might keep clear text or an old key.
+func (l *Log) Load(accepts func(key string) bool) error {
+	if l.cfg.Bytes == 0 {
+		return os.RemoveAll(l.dir)
+	}
+	var found []*block
+	paths, err := listFiles(l.dir)
+	for _, path := range paths {
+		blocks, scanErr := scanFile(path)
+		if errors.Is(scanErr, disk.ErrDamaged) {
+			l.torn = append(l.torn, tear{len(found) + len(blocks), scanErr})
+		} else if scanErr != nil {
+			l.cfg.Logger.Warn("a file of the change log cannot be read, and is dropped", "error", scanErr)
+		}
+		found = append(found, l.withPresentKey(blocks, accepts)...)
+	}
+	if err = errors.Join(err, removeOthers(l.dir, found)); err != nil {
+		return fmt.Errorf("change log: %w", err)
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.index.set(found)
+	return nil
+}
+
+// tear is a place where Load could not read on. After a crash that is usual at the end, so Adopt decides whether it is damage.
+type tear struct {
+	before int // the number of blocks before it
+	cause  error
+}
+
+// withPresentKey returns the blocks of a file, after it has rewritten the file if need be.
+func (l *Log) withPresentKey(blocks []*block, accepts func(key string) bool) []*block {
+	if len(blocks) == 0 || blocks[0].file.key == keyOf(l.cfg.Cipher) {
+		return blocks
+	}
+	old := blocks[0].file
+	if !accepts(old.key) {
+		l.cfg.Logger.Warn("a file of the change log is not encrypted like the data folder, and is dropped", "file", old.path)
+		return nil
+	}
+	copies, err := copyBlocks(blocks, l.cfg.Cipher, l.health.noteDamage)
+	if err != nil {
+		l.cfg.Logger.Warn("a file of the change log cannot be rewritten with the present key, and is dropped", "error", err)
+	}
+	return copies
+}

@@ -1,0 +1,230 @@
+package changelog
+
+import (
+	"log/slog"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/grove-coordination/grove/core/feed"
+	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/store"
+	"github.com/grove-coordination/grove/core/replica/disk"
+)
+
+const (
+	minBlock = 4 << 10   // the size at which a block is full, with a small Config.Bytes
+	maxBlock = 256 << 10 // and with a large one
+	// blocksAtOnce is the number of full blocks for which the writer wakes up.
+	blocksAtOnce = 4
+	// maxLoading is the number of blocks that readers load at the same time.
+	maxLoading = 4
+)
+
+// Config connects a Log to its server.
+type Config struct {
+	Dir string // the data folder
+
+	// Bytes is how far the files reach back. A change counts as its path, its data and 128 bytes. With 0 there are no files.
+	Bytes   int64
+	Age     time.Duration // after which changes are deleted; 0: never
+	MinFree uint64        // the files take at most half of the disk space above this
+
+	Cipher        disk.Cipher     // nil: clear text
+	ScrubInterval time.Duration   // between two checks of all files; 0 or less: none
+	Disk          disk.FileSystem // optional: a simulated disk that tells the free space
+
+	Store  *store.Store
+	Retain func(*feed.Window) // frees what the window has retained for the files; called with the state's write lock
+	Now    func() time.Time
+	Logger *slog.Logger
+}
+
+// Log is the change log on disk. Many goroutines may use it at once.
+type Log struct {
+	cfg       Config
+	dir       string
+	blockSize int64
+	health    health
+	wake      chan struct{} // of capacity one: the writer has work
+	stopped   chan struct{} // closed when the writer has ended
+	loading   chan struct{} // has a token for each block that a reader loads
+	beforeIO  func()        // for tests: the writer calls it before it writes a block
+
+	mu       sync.Mutex      // guards all below
+	index    index           // after the first Adopt, its blocks follow each other and end at written
+	torn     []tear          // from Load until the first Adopt
+	window   *feed.Window    // into which the blocks lead; nil before the first Adopt
+	written  position        // the writer goes on after it
+	era      int             // grows when written is set anew, which voids a block that is being written
+	untidy   bool            // the files have more than the index
+	boundary int64           // a block must end at this zxid
+	reached  chan struct{}   // closed when written has reached boundary; nil if it has
+	unsynced map[string]bool // the paths of the files that were written since the last Sync
+	hole     bool            // the window has dropped what the writer needs, and that was reported
+}
+
+// New returns a log without blocks. The caller calls Load, runs Run, and calls Adopt and AfterBatch.
+func New(cfg Config) *Log {
+	return &Log{
+		cfg: cfg, dir: filepath.Join(cfg.Dir, Folder), blockSize: min(max(cfg.Bytes/256, minBlock), maxBlock),
+		health: health{logger: cfg.Logger, scrubbed: time.Now()}, wake: make(chan struct{}, 1), loading: make(chan struct{}, maxLoading),
+		stopped: make(chan struct{}), unsynced: make(map[string]bool),
+	}
+}
+
+// On reports whether the log keeps files.
+func (l *Log) On() bool { return l.cfg.Bytes > 0 }
+
+// Adopt makes the files continue into a window, unless they do. It keeps the newest block whose last transaction the window
+// has too, and those that lead to it. Later blocks are dropped, because only raft's log can tell whether they belong to the
+// same history. Adopt does no I/O. The caller holds the write lock of the state.
+func (l *Log) Adopt(w *feed.Window) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.window == w || !l.On() {
+		return
+	}
+	blocks := l.index.blocks
+	end := len(blocks)
+	for end > 0 && blocks[end-1].last.zxid > w.Last() {
+		end--
+	}
+	first := end
+	if end > 0 && has(w, blocks[end-1].last) {
+		for first--; first > 0 && blocks[first-1].last == blocks[first].after; {
+			first--
+		}
+	}
+	l.reportDropped(first, end, w)
+	if l.window, l.torn = w, nil; first == end {
+		l.restart(w.Floor())
+	} else {
+		l.index.set(slices.Clone(blocks[first:end]))
+		l.moveTo(l.index.last().last)
+	}
+	l.endBlockAt(w.Last()) // the next start may load the same snapshot
+}
+
+// has reports whether a window has the transaction at a position.
+func has(w *feed.Window, at position) bool {
+	t, found := w.At(at.zxid)
+	return found && positionOf(&t) == at
+}
+
+// reportDropped tells why Adopt keeps only the blocks from first to end. The caller holds mu.
+func (l *Log) reportDropped(first, end int, w *feed.Window) {
+	blocks := l.index.blocks
+	for _, t := range l.torn {
+		if t.before <= first && (first < end || t.before > 0) {
+			l.health.noteDamage(t.cause)
+			return
+		}
+	}
+	switch {
+	case first == 0:
+	case first < end:
+		l.health.noteDamage(missing(l.dir, blocks[first-1], blocks[first]))
+	default:
+		l.cfg.Logger.Info("the change log on disk does not lead to the present state, and begins again",
+			"ended", blocks[end-1].last.zxid, "floor", w.Floor())
+	}
+}
+
+// restart drops all blocks, and lets the writer go on after a zxid. The caller holds mu.
+func (l *Log) restart(after int64) {
+	l.index.set(nil)
+	l.moveTo(position{zxid: after})
+}
+
+// moveTo lets the writer go on at another position. The caller holds mu.
+func (l *Log) moveTo(at position) {
+	l.era++
+	l.untidy, l.hole = true, false
+	l.advance(at)
+	l.signal()
+}
+
+// advance records how far the writer has come. The caller holds mu.
+func (l *Log) advance(to position) {
+	if l.written = to; l.reached != nil && to.zxid >= l.boundary {
+		close(l.reached)
+		l.reached = nil
+	}
+}
+
+// endBlockAt makes the writer end a block at a zxid, even if the block is not full. The caller holds mu.
+func (l *Log) endBlockAt(zxid int64) {
+	if l.boundary = zxid; l.reached == nil {
+		l.reached = make(chan struct{})
+	}
+	l.advance(l.written)
+	l.signal()
+}
+
+func (l *Log) signal() {
+	select {
+	case l.wake <- struct{}{}:
+	default:
+	}
+}
+
+// AfterBatch wakes the writer when it has enough to do. The caller holds the write lock of the state.
+func (l *Log) AfterBatch(w *feed.Window) {
+	if !l.On() {
+		return
+	}
+	l.Adopt(w)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.written.zxid < w.RetainedFloor() && !l.hole {
+		if l.hole = true; l.written.zxid >= w.EpochFloor() {
+			l.health.noteHole(l.written.zxid)
+		}
+	}
+	if l.hole || w.BytesAfter(l.written.zxid) >= blocksAtOnce*l.blockSize {
+		l.signal()
+	}
+}
+
+// Needs returns the zxid after which the window must retain its transactions, if a reader needs those after another. The
+// caller holds the write lock of the state.
+func (l *Log) Needs(w *feed.Window, reader int64) int64 {
+	if !l.On() {
+		return reader
+	}
+	l.Adopt(w)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.index.blocks) == 0 { // perhaps the disk has no room
+		return min(reader, l.written.zxid)
+	}
+	return l.written.zxid
+}
+
+// BytesBefore returns about how many bytes of the changes after a zxid only the files have. The caller holds the state.
+func (l *Log) BytesBefore(w *feed.Window, zxid int64) int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.index.sizeBetween(zxid, w.RetainedFloor())
+}
+
+// Floor returns the zxid after which the change log begins, in the files or in memory. The caller holds the state.
+func (l *Log) Floor(s *fsm.State) int64 {
+	if !l.On() {
+		return s.Feed.Floor()
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	floor := s.Feed.RetainedFloor()
+	if l.leadsInto(s.Feed) {
+		floor = min(floor, l.index.blocks[0].after.zxid)
+	}
+	return min(max(floor, s.Horizon()), s.Feed.Floor())
+}
+
+// leadsInto reports whether there are blocks, and no hole lies between them and a window. The caller holds mu.
+func (l *Log) leadsInto(w *feed.Window) bool {
+	return l.window == w && len(l.index.blocks) > 0 && l.written.zxid >= w.RetainedFloor()
+}

@@ -1,0 +1,101 @@
+package changelog
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"weak"
+
+	"github.com/grove-coordination/grove/core/feed"
+	"github.com/grove-coordination/grove/core/replica/disk"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// Place is where a reader goes on in the files. The zero value is nowhere.
+type Place struct {
+	block *block
+	skip  bool // the reader wants nothing up to the end of the block
+	era   int
+}
+
+// Found reports whether the files have the place.
+func (p Place) Found() bool { return p.block != nil }
+
+// Find returns the place of the transactions after a zxid, for a reader of some kinds of changes, or with none of all. The
+// caller holds the state.
+func (l *Log) Find(w *feed.Window, zxid int64, kinds []sdk.ChangeKind) Place {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	blocks := l.index.blocks[l.index.search(zxid):]
+	if !l.leadsInto(w) || len(blocks) == 0 || zxid < blocks[0].after.zxid {
+		return Place{}
+	}
+	var wanted uint8
+	for _, kind := range kinds {
+		wanted |= 1 << kind
+	}
+	skipped := 0
+	for len(kinds) > 0 && skipped < len(blocks) && blocks[skipped].kinds&wanted == 0 {
+		skipped++
+	}
+	return Place{block: blocks[max(skipped-1, 0)], skip: skipped > 0, era: l.era}
+}
+
+// Current reports whether a place still belongs to the history of the state. The caller holds the state.
+func (l *Log) Current(p Place) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return p.era == l.era
+}
+
+// Read returns the transactions at a place. For blocks that the reader can skip, that is one transaction without changes. It
+// returns nil if the place is gone or damaged: the caller then compares its zxid with Floor, and calls Find again. The caller
+// must not hold the state.
+func (l *Log) Read(ctx context.Context, p Place) (*Page, error) {
+	b := p.block
+	if p.skip {
+		return &Page{transactions: []sdk.Transaction{{Zxid: b.last.zxid, Time: b.time}}}, nil
+	}
+	if page := l.shared(b); page != nil {
+		return page, nil
+	}
+	select {
+	case l.loading <- struct{}{}:
+		defer func() { <-l.loading }()
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	if page := l.shared(b); page != nil {
+		return page, nil
+	}
+	page, err := b.read(l.cfg.Cipher)
+	if errors.Is(err, disk.ErrDamaged) {
+		l.dropDamaged(b, err)
+		return nil, nil
+	}
+	if err != nil {
+		return nil, fmt.Errorf("change log: %w", err)
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	b.page = weak.Make(page)
+	return page, nil
+}
+
+// shared returns the page of a block if it is still in memory.
+func (l *Log) shared(b *block) *Page {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return b.page.Value()
+}
+
+// dropDamaged makes the log begin after a block that cannot be read. That is no damage if the block was dropped before.
+func (l *Log) dropDamaged(b *block, cause error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.index.dropThrough(b) {
+		l.health.noteDamage(cause)
+		l.untidy = true
+		l.signal()
+	}
+}

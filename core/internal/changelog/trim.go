@@ -1,0 +1,91 @@
+package changelog
+
+import (
+	"errors"
+	"os"
+	"slices"
+)
+
+// trim drops the oldest files while the others reach far enough, while they are too old, or while the disk is short.
+func (w *writer) trim() {
+	blocks := w.blocks()
+	size, stored := weigh(blocks)
+	if w.space.Measure() == nil { // the replicated log reports a failure
+		w.room = (int64(w.space.Free()) + stored - int64(w.cfg.MinFree)) / 2
+	}
+	w.health.noteRoom(w.room > 0)
+	oldest := w.cfg.Now().Add(-w.cfg.Age).UnixMilli()
+	var through *block
+	for len(blocks) > 0 {
+		first := firstFile(blocks)
+		firstSize, firstStored := weigh(first)
+		last := first[len(first)-1]
+		if size-firstSize < w.cfg.Bytes && (w.cfg.Age == 0 || last.time >= oldest) {
+			if stored <= w.room {
+				break
+			}
+			w.health.noteShortened(w.room)
+		}
+		through, blocks, size, stored = last, blocks[len(first):], size-firstSize, stored-firstStored
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	switch {
+	case through == nil:
+	case w.window != nil:
+		w.untidy = w.index.dropThrough(through) || w.untidy
+	case w.room <= 0: // no state has been loaded yet, perhaps for lack of space
+		w.index.set(nil)
+		w.torn, w.untidy = nil, true
+	}
+}
+
+// tidy makes the files match the index: it deletes files, cuts the end of the last, and the start of the first.
+func (w *writer) tidy() error {
+	w.mu.Lock()
+	blocks, untidy := w.index.blocks, w.untidy
+	w.untidy = false
+	w.mu.Unlock()
+	if !untidy {
+		return nil
+	}
+	err := removeOthers(w.dir, blocks)
+	if err == nil && len(blocks) > 0 {
+		err = w.cutEnds(blocks)
+	}
+	if err != nil {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.untidy = true
+	}
+	return err
+}
+
+// cutEnds removes from the last file what follows the blocks, and from the first what precedes them.
+func (w *writer) cutEnds(blocks []*block) error {
+	last, first := blocks[len(blocks)-1], firstFile(blocks)
+	if err := os.Truncate(last.file.path, last.end()); err != nil {
+		w.dropIfMissing(err)
+		return err
+	}
+	if first[0].offset == int64(len(first[0].file.head())) {
+		return nil
+	}
+	copies, err := copyBlocks(first, w.cfg.Cipher, w.health.noteDamage)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if now := w.index.blocks; len(now) >= len(first) && now[0] == first[0] { // without a copy, the log begins after the file
+		w.index.set(slices.Concat(copies, now[len(first):]))
+	}
+	w.untidy = true
+	w.signal()
+	return err
+}
+
+// dropIfMissing drops all blocks if an error says that somebody has deleted the last file.
+func (w *writer) dropIfMissing(err error) {
+	if blocks := w.blocks(); errors.Is(err, os.ErrNotExist) && len(blocks) > 0 {
+		last := blocks[len(blocks)-1]
+		w.dropDamaged(last, damaged(last.file.path, 0, err))
+	}
+}
