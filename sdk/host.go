@@ -87,6 +87,7 @@ type Status struct {
 	Zxid     int64 // last applied
 	Floor    int64 // the feed begins after this zxid
 	Last     int64 // of the newest transaction in the feed, or the floor
+	InMemory int64 // the feed has the transactions after this zxid in memory, and earlier ones on disk; 0 from releases up to 0.3.0
 	Serving  bool
 	Why      string
 	Warnings []string // what somebody should see to though the node serves, such as little space on the disk

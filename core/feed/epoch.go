@@ -33,7 +33,7 @@ func (w *Window) BeginEpoch(last, begin int64) {
 // Forget drops all transactions, also those that Retain has kept. The window then begins after floor, which must not be
 // below Last. It still knows the epochs.
 func (w *Window) Forget(floor int64) {
-	w.kept, w.floor, w.bytes, w.overflow = ring{}, floor, 0, overflow{}
+	w.kept, w.floor, w.bytes, w.overflow, w.begun = ring{}, floor, 0, overflow{}, floor
 }
 
 // Replaced reports whether a zxid belongs to a history that was replaced, and after which zxid the present one continues.
@@ -45,12 +45,13 @@ func (w *Window) Replaced(zxid int64) (begin int64, replaced bool) {
 	return w.epochs[next].begin, true
 }
 
-// EpochFloor returns the zxid from which on Replaced is sure to know all epochs.
-func (w *Window) EpochFloor() int64 {
+// Horizon returns the zxid up to which no reader may get transactions from elsewhere: Forget has dropped them, or Replaced may
+// no longer know their epochs.
+func (w *Window) Horizon() int64 {
 	if len(w.epochs) < maxEpochs {
-		return 0
+		return w.begun
 	}
-	return w.epochs[0].last
+	return max(w.begun, w.epochs[0].last)
 }
 
 // check returns a *sdk.CompactedError when the window cannot be followed from a zxid.

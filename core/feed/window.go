@@ -13,6 +13,7 @@ type Window struct {
 	limits Limits
 	kept   ring
 	floor  int64
+	begun  int64   // the floor that Forget has set; it is not saved
 	epochs []epoch // the newest, oldest first
 	marked bool    // it belongs to feature level 2, and is saved with epochs and marks of private changes
 	times  *tree.Calendar

@@ -13,7 +13,7 @@ func status(s sdk.Status) *pluginpb.Status {
 		Serving: s.Serving, Why: clean(s.Why), Warnings: each(s.Warnings, clean), Members: each(s.Members, member),
 		Learners: each(s.Learners, clean), LoginRequired: s.LoginRequired, HasAccounts: s.HasAccounts,
 		Nodes: s.Nodes, Ephemerals: s.Ephemerals, DataSize: s.DataSize,
-		Sessions: s.Sessions, Watches: s.Watches, WatchedPaths: s.WatchedPaths,
+		Sessions: s.Sessions, Watches: s.Watches, WatchedPaths: s.WatchedPaths, InMemory: s.InMemory,
 	}
 }
 
@@ -23,7 +23,7 @@ func statusOf(s *pluginpb.Status) sdk.Status {
 		Floor: s.GetFloor(), Last: s.GetLast(), Serving: s.GetServing(), Why: s.GetWhy(), Warnings: s.GetWarnings(),
 		Members: each(s.GetMembers(), memberOf), Learners: s.GetLearners(), LoginRequired: s.GetLoginRequired(), HasAccounts: s.GetHasAccounts(),
 		Nodes: s.GetNodes(), Ephemerals: s.GetEphemerals(), DataSize: s.GetDataSize(),
-		Sessions: s.GetSessions(), Watches: s.GetWatches(), WatchedPaths: s.GetWatchedPaths(),
+		Sessions: s.GetSessions(), Watches: s.GetWatches(), WatchedPaths: s.GetWatchedPaths(), InMemory: s.GetInMemory(),
 	}
 }
 

@@ -179,7 +179,7 @@ func (l *Log) AfterBatch(w *feed.Window) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.written.zxid < w.RetainedFloor() && !l.hole {
-		if l.hole = true; l.written.zxid >= w.EpochFloor() {
+		if l.hole = true; l.written.zxid >= w.Horizon() {
 			l.health.noteHole(l.written.zxid)
 		}
 	}

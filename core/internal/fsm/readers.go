@@ -54,7 +54,7 @@ func (s *State) AppliedAfter() int64 { return s.loaded }
 
 // Horizon returns the zxid before which the state knows too little about changes to give them to a reader: it has forgotten
 // an epoch or a space.
-func (s *State) Horizon() int64 { return max(s.Feed.EpochFloor(), s.Accounts.FormerFloor()) }
+func (s *State) Horizon() int64 { return max(s.Feed.Horizon(), s.Accounts.FormerFloor()) }
 
 // KeepReadable removes, from a transaction of the feed, the changes that some identities may not read. It changes a copy,
 // because the feed shares its changes with all readers. It reports false if it cannot tell for one of them. aclOf

@@ -4348,6 +4348,7 @@ type Status struct {
 	LoginRequired bool                   `protobuf:"varint,19,opt,name=login_required,json=loginRequired,proto3" json:"login_required,omitempty"` // clients without a login can read nothing, whatever ACLs say
 	HasLogins     bool                   `protobuf:"varint,20,opt,name=has_logins,json=hasLogins,proto3" json:"has_logins,omitempty"`             // the server answers LogIn and AwaitRights; releases up to 0.3.0 ignore them
 	HasAccounts   bool                   `protobuf:"varint,21,opt,name=has_accounts,json=hasAccounts,proto3" json:"has_accounts,omitempty"`       // the cluster has or had accounts, roles or spaces
+	InMemory      int64                  `protobuf:"varint,22,opt,name=in_memory,json=inMemory,proto3" json:"in_memory,omitempty"`                // the feed has the transactions after this zxid in memory, and earlier ones on disk
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4527,6 +4528,13 @@ func (x *Status) GetHasAccounts() bool {
 		return x.HasAccounts
 	}
 	return false
+}
+
+func (x *Status) GetInMemory() int64 {
+	if x != nil {
+		return x.InMemory
+	}
+	return 0
 }
 
 type Member struct {
@@ -4894,7 +4902,7 @@ const file_frontend_proto_rawDesc = "" +
 	"leaseAfter\",\n" +
 	"\bPrevious\x12\x17\n" +
 	"\x04data\x18\x01 \x01(\fH\x00R\x04data\x88\x01\x01B\a\n" +
-	"\x05_data\"\xcf\x04\n" +
+	"\x05_data\"\xec\x04\n" +
 	"\x06Status\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x16\n" +
@@ -4920,7 +4928,8 @@ const file_frontend_proto_rawDesc = "" +
 	"\x0elogin_required\x18\x13 \x01(\bR\rloginRequired\x12\x1d\n" +
 	"\n" +
 	"has_logins\x18\x14 \x01(\bR\thasLogins\x12!\n" +
-	"\fhas_accounts\x18\x15 \x01(\bR\vhasAccounts\"b\n" +
+	"\fhas_accounts\x18\x15 \x01(\bR\vhasAccounts\x12\x1b\n" +
+	"\tin_memory\x18\x16 \x01(\x03R\binMemory\"b\n" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04addr\x18\x02 \x01(\tR\x04addr\x12\x18\n" +

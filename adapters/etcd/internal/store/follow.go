@@ -110,13 +110,13 @@ func newValue(key string, data []byte, value sdk.Value) *mirror.Value {
 	return &mirror.Value{Key: strings.Clone(key), Data: slices.Clone(data), Value: value}
 }
 
-// readHistory returns the transactions below the root that the feed has, up to a zxid.
+// readHistory returns the transactions below the root that the feed has in memory, up to a zxid.
 func readHistory(ctx context.Context, host sdk.Host, root keypath.Root, until int64) ([]sdk.Transaction, error) {
 	state, err := host.Status(ctx)
 	if err != nil {
 		return nil, err
 	}
-	for from := state.Floor; ; {
+	for from := max(state.Floor, state.InMemory); ; {
 		past, err := readFeed(ctx, host, sdk.Following{From: from, Paths: pattern(root), Details: true}, min(until, state.Last))
 		compacted, ok := errors.AsType[*sdk.CompactedError](err)
 		if !ok {
