@@ -119,10 +119,7 @@ func (x *Index) State() jetstream.StreamState { return x.state }
 
 // Pending returns how many messages a new consumer has yet to deliver.
 func (x *Index) Pending(c jetstream.ConsumerConfig) (pending uint64) {
-	filters, from := c.FilterSubjects, 0
-	if c.FilterSubject != "" {
-		filters = []string{c.FilterSubject}
-	}
+	filters, from := filtersOf(c), 0
 	switch c.DeliverPolicy {
 	case jetstream.DeliverNewPolicy:
 		return 0
@@ -146,6 +143,31 @@ func (x *Index) Pending(c jetstream.ConsumerConfig) (pending uint64) {
 		}
 	}
 	return pending
+}
+
+// Start returns the sequence number from which a new consumer reads. Its filters may skip the first messages there.
+func (x *Index) Start(c jetstream.ConsumerConfig) uint64 {
+	from := 0
+	switch c.DeliverPolicy {
+	case jetstream.DeliverNewPolicy:
+		return x.state.LastSeq + 1
+	case jetstream.DeliverByStartSequencePolicy:
+		return max(c.OptStartSeq, x.state.FirstSeq, 1)
+	case jetstream.DeliverLastPolicy:
+		from = max(x.last(filtersOf(c)), 0)
+	case jetstream.DeliverByStartTimePolicy:
+		if c.OptStartTime != nil {
+			from = x.atTime(*c.OptStartTime)
+		}
+	}
+	return max(x.state.FirstSeq, 1) + uint64(from)
+}
+
+func filtersOf(c jetstream.ConsumerConfig) []string {
+	if c.FilterSubject != "" {
+		return []string{c.FilterSubject}
+	}
+	return c.FilterSubjects
 }
 
 // last returns the last entry that matches the filters, or -1.

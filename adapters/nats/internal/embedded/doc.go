@@ -7,6 +7,8 @@
 // A client that is none of the configured users may log in through [Accounts]. It then gets a [Room], which is a NATS
 // account of its login.
 //
-// The package publishes nothing and knows nothing of the tree or of other members. Package nats starts a standalone server
+// A [Diversion] keeps the JetStream requests of clients from JetStream, so that package hold can let them wait.
+//
+// The package publishes no change and knows nothing of the tree or of other members. Package nats starts a standalone server
 // with it. Package cluster starts servers that belong to a NATS cluster.
 package embedded

@@ -192,8 +192,8 @@ func (d *Diversion) close() {
 	}
 }
 
-// withHeldTwins adds to a list of permissions a twin of each pattern that matches JetStream requests, because nats-server checks
-// a subject after its mapping. The twins cover the diversions of all members.
+// withHeldTwins adds to a list of permissions a twin of each pattern that matches JetStream requests, because nats-server
+// checks a subject after its mapping. The twins cover the diversions of all members.
 func withHeldTwins(patterns []string) []string {
 	all := slices.Clone(patterns) // nil stays nil, which allows everything
 	for _, pattern := range patterns {

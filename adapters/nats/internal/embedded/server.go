@@ -17,9 +17,11 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
+// MaxPayload is the size limit of a message. It is larger than any node that the tree accepts, so that no body is truncated.
+const MaxPayload = 8 << 20
+
 const (
-	maxPayload       = 8 << 20 // larger than any node that the tree accepts, so that no body is truncated
-	maxSubscriptions = 50_000  // of one connection
+	maxSubscriptions = 50_000 // of one connection
 	syncInterval     = 5 * time.Second
 	startTimeout     = 10 * time.Second
 	loginTimeout     = 10 * time.Second // for a client's TLS handshake, and then for its login; a busy machine can exceed the default of 2 s
@@ -156,6 +158,9 @@ func (s *Server) run(fatal <-chan string) error {
 	return nil
 }
 
+// Dir returns the folder of the server, also while it rests.
+func (s *Server) Dir() string { return s.storeDir }
+
 // Stop shuts the server down and unlocks its folder. When it returns, all stored messages are on disk.
 func (s *Server) Stop() {
 	if s.stopWatching(); s.accounts != nil {
@@ -203,7 +208,7 @@ func (c Config) options() (*server.Options, error) {
 		return nil, fmt.Errorf("listen: %q has no port number", c.Listen)
 	}
 	options := &server.Options{
-		ServerName: "grove", Host: host, Port: int(port), NoSigs: true, MaxSubs: maxSubscriptions, MaxPayload: maxPayload,
+		ServerName: "grove", Host: host, Port: int(port), NoSigs: true, MaxSubs: maxSubscriptions, MaxPayload: MaxPayload,
 		JetStream: c.JetStream, StoreDir: c.StoreDir, SyncInterval: syncInterval, DisableJetStreamBanner: true,
 		JetStreamMaxStore: noStoreLimit, JetStreamKey: c.Key, JetStreamCipher: server.ChaCha,
 	}

@@ -10,6 +10,9 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 )
 
+// noWaitExpiry ends a pull request that asks not to wait and names no expiry.
+const noWaitExpiry = 4 * time.Second
+
 // pullOf returns what a pull request asks for. It returns no expiry for another request, or if the body is a plain number or
 // malformed.
 func pullOf(r *embedded.Request) (pull server.JSApiConsumerGetNextRequest) {
@@ -19,10 +22,16 @@ func pullOf(r *embedded.Request) (pull server.JSApiConsumerGetNextRequest) {
 	return pull
 }
 
+// asksOnce reports whether an empty stream would answer a pull request with "no messages".
+func asksOnce(pull server.JSApiConsumerGetNextRequest) bool { return pull.NoWait && pull.Expires == 0 }
+
 // expire ends a pull request whose time is over, as JetStream does, and reports whether it did.
-func expire(r *embedded.Request, now time.Time) bool {
+func expire(r *embedded.Request) bool {
 	pull := pullOf(r)
-	if pull.Expires <= 0 || now.Sub(r.Arrived) < pull.Expires {
+	if asksOnce(pull) {
+		pull.Expires = noWaitExpiry
+	}
+	if pull.Expires <= 0 || time.Since(r.Arrived) < pull.Expires {
 		return false
 	}
 	const status = "NATS/1.0 408 Request Timeout\r\n%s: %d\r\n%s: %d\r\n\r\n"
@@ -32,24 +41,26 @@ func expire(r *embedded.Request, now time.Time) bool {
 }
 
 // remainder returns the body of a request. In a pull request it reduces the expiry by the time that has passed.
-func remainder(r *embedded.Request, now time.Time) []byte {
+func remainder(r *embedded.Request) []byte {
 	pull := pullOf(r)
 	if pull.Expires <= 0 || pull.Heartbeat*2 > pull.Expires { // JetStream refuses the latter
 		return r.Data
 	}
-	pull.Expires = max(pull.Expires-now.Sub(r.Arrived), time.Millisecond)
+	pull.Expires = max(pull.Expires-time.Since(r.Arrived), time.Millisecond)
 	pull.Heartbeat = min(pull.Heartbeat, pull.Expires/2)
 	data, _ := json.Marshal(pull)
 	return data
 }
 
 // pass hands a request to JetStream, unless it is a pull request that has expired or that its client has given up.
-func pass(r *embedded.Request, now time.Time) {
+func pass(r *embedded.Request) {
 	switch {
-	case r.IsPull() && !r.IsAwaited():
+	case !r.IsPull():
+		r.Pass()
+	case !r.IsAwaited():
 		r.Done()
-	case !expire(r, now):
-		r.Data = remainder(r, now)
+	case !expire(r):
+		r.Data = remainder(r)
 		r.Pass()
 	}
 }

@@ -52,8 +52,8 @@ type Conn struct {
 	pongs []chan struct{} // one for each PING that has no answer yet
 }
 
-// Dial connects to a server, and logs in with a name and a key, which may be nil. One goroutine calls handle for each message,
-// with the id of its subscription.
+// Dial connects to a server, and logs in with a name and a key, which may be nil. One goroutine calls handle for each
+// message, with the id of its subscription.
 func Dial(s *server.Server, name string, key nkeys.KeyPair, handle func(c *Conn, id string, m Msg)) (*Conn, error) {
 	pipe, err := s.InProcessConn()
 	if err != nil {
