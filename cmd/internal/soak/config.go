@@ -33,7 +33,7 @@ type Config struct {
 	// NATS has the nodes join their embedded NATS servers. A durable consumer must then see every change of one node.
 	NATS bool
 
-	// Load adds a full write load, of which durable consumers must receive every acknowledged write. It needs NATS.
+	// Load adds a full write load, of which durable and ordered consumers must receive every acknowledged write. It needs NATS.
 	Load bool
 
 	Nodes    int           // default 3

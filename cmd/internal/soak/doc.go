@@ -16,7 +16,8 @@
 //	restore    restores the cluster from a backup, and empties nodes
 //	fulldisk   fills the disks of the embedded NATS servers
 //	events     a client that changes one node, and a durable NATS consumer that must see every change of it
-//	load       a full write load, and durable NATS consumers; a ledger matches their messages with the acknowledged writes
+//	rising     checks that the zxids of a plain NATS subscriber, and of an ordered consumer, never go back
+//	load       a full write load, and NATS consumers that come late; a ledger matches their messages with the acknowledged writes
 //	upgrade    changes the nodes between two releases, and measures how long no write is acknowledged meanwhile
 //
 // One goroutine makes the faults, one at a time, and repairs each before the next. Every client has a goroutine, and another

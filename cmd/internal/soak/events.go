@@ -27,6 +27,7 @@ var eventsSubjects = []string{"grove.*.soak.events", "grove.gap"}
 type events struct {
 	servers string // URLs of the embedded NATS servers
 	loaded  bool   // a load runs beside it
+	plain   rising // what the plain subscriber has received
 
 	mu   sync.Mutex // guards what follows
 	seen ordered    // by the consumer
@@ -115,10 +116,15 @@ func (e *events) openDurable(ctx context.Context, config jetstream.ConsumerConfi
 	return conn, consumer, nil
 }
 
-// open connects to one of the servers.
-func (e *events) open(ctx context.Context, options ...nats.Option) (*nats.Conn, jetstream.Stream, error) {
+// connect connects to one of the servers.
+func (e *events) connect(options ...nats.Option) (*nats.Conn, error) {
 	defaults := []nats.Option{nats.Timeout(callTime), nats.MaxReconnects(-1), nats.ReconnectWait(100 * time.Millisecond)}
-	conn, err := nats.Connect(e.servers, append(defaults, options...)...)
+	return nats.Connect(e.servers, append(defaults, options...)...)
+}
+
+// open connects to one of the servers, and returns the stream.
+func (e *events) open(ctx context.Context, options ...nats.Option) (*nats.Conn, jetstream.Stream, error) {
+	conn, err := e.connect(options...)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -163,6 +169,9 @@ func (e *events) finish(ctx context.Context, servers []string, s *Summary) error
 		s.Missed += max(s.Events-e.seen.next, 1)
 	}
 	e.mu.Unlock()
+	if s.Plain = e.plain.summary(); s.Plain.Messages == 0 {
+		s.NotChecked = append(s.NotChecked, "the plain subscriber, because it has received nothing")
+	}
 	s.Stream, err = (&streamCheck{events: e, changes: s.Events}).run(ctx)
 	s.Unread = err != nil
 	return err

@@ -101,7 +101,9 @@ func (c *cluster) kinds() []fault {
 	if len(c.cfg.asked) > 0 {
 		kinds = c.cfg.asked
 	}
-	if c.cfg.NATS {
+	if c.cfg.NATS && c.cfg.Load && len(c.cfg.asked) > 0 { // without restores, no gap is excused
+		kinds = slices.Concat(kinds, natsFaults)
+	} else if c.cfg.NATS {
 		kinds = slices.Concat(kinds, natsFaults, restores)
 		if c.mounted != nil {
 			kinds = append(kinds, fullDisk)

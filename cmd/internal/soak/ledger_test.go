@@ -3,6 +3,7 @@ package soak
 import (
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -43,7 +44,7 @@ func TestLedger(t *testing.T) {
 	}
 }
 
-// A missed write fails a run. A gap fails it only if no fault explains it.
+// A missed write fails a run. So do gaps and repeats, unless a fault has taken data.
 func TestLoadIsJudged(t *testing.T) {
 	for _, test := range []struct {
 		summary Summary
@@ -52,10 +53,25 @@ func TestLoadIsJudged(t *testing.T) {
 		{Summary{Load: &LoadSummary{Writes: 9}}, nil},
 		{Summary{Load: &LoadSummary{Writes: 9, Missed: 1}}, ErrLost},
 		{Summary{Load: &LoadSummary{Writes: 9, Gaps: 1}}, ErrGap},
-		{Summary{Load: &LoadSummary{Writes: 9, Gaps: 1}, Faults: map[string]int{"pause": 1}}, nil},
+		{Summary{Load: &LoadSummary{Writes: 9, Gaps: 1}, Faults: map[string]int{"pause": 1, "kill -9": 1}}, ErrGap},
+		{Summary{Load: &LoadSummary{Writes: 9, Gaps: 1}, Faults: map[string]int{"restore of the cluster": 1}}, nil},
+		{Summary{Gaps: 1, Faults: map[string]int{"stop": 1}}, ErrGap},
+		{Summary{Plain: orderOf(1, 2, 5), Load: &LoadSummary{Ordered: orderOf(1, 2)}}, nil},
+		{Summary{Plain: orderOf(1, 3, 2), Faults: map[string]int{"kill -9": 1}}, ErrWentBack},
+		{Summary{Plain: orderOf(1, 3, 2), Faults: map[string]int{"loss of data": 1}}, nil},
+		{Summary{Load: &LoadSummary{Ordered: orderOf(1, 2, 2)}}, ErrWentBack},
 	} {
 		if err := test.summary.Err(); !errors.Is(err, test.want) {
 			t.Errorf("%v, want %v:\n%s", err, test.want, test.summary.String())
 		}
 	}
+}
+
+// orderOf returns the summary of a subscriber that has received changes with these zxids.
+func orderOf(zxids ...int) *OrderSummary {
+	var r rising
+	for _, zxid := range zxids {
+		r.see(nats.Header{"Grove-Kind": {"changed"}, "Grove-Zxid": {strconv.Itoa(zxid)}})
+	}
+	return r.summary()
 }

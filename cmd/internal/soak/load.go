@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -18,27 +19,37 @@ import (
 const (
 	loadSessions  = 48
 	loadDepth     = 16 // the writes that a session has in flight
-	loadConsumers = 2  // each gets the changes of its share of the sessions
+	loadConsumers = 3  // each gets the changes of its share of the sessions
 	loadRoot      = "/soak/load"
 
 	// maxBacklog is how many writes a consumer may be behind until its writers wait. Without this limit a long run would
 	// fill the stream, which then drops messages that no consumer has read.
-	maxBacklog = 250_000
+	maxBacklog = 200_000
+
+	maxLateness = 15 * time.Second // how long the load runs at most before the first NATS client
 )
 
-// LoadSummary says what the durable consumers have received of the full write load.
+// LoadSummary says what the consumers have received of the full write load.
 type LoadSummary struct {
 	Writes  int64  // acknowledged
 	Missed  int64  // of them without their message, and in no gap that the consumer was told of
 	InGaps  int64  // of them in such a gap
 	Gaps    int64  // that a consumer was told of
 	Example string // describes a missed write
+
+	Late    int64         // of the writes, those before the first NATS client
+	Ordered *OrderSummary `json:",omitempty"` // nil if all consumers were durable
 }
 
-// load writes as fast as the cluster allows, while durable NATS consumers must receive every acknowledged write.
+// load writes as fast as the cluster allows, while NATS consumers must receive every acknowledged write.
 type load struct {
 	events  *events // opens the stream
 	ledgers [loadConsumers]*ledger
+	late    atomic.Int64 // the writes before the first NATS client
+
+	// The last consumer is an ordered one, unless this is nil. That consumer relies on the sequence numbers, which only a
+	// cluster of three keeps when a node loses its data.
+	ordered *rising
 }
 
 // newLoad returns nil unless the configuration asks for a load.
@@ -47,6 +58,9 @@ func newLoad(cfg *Config, e *events) *load {
 		return nil
 	}
 	l := &load{events: e}
+	if cfg.Nodes >= 3 {
+		l.ordered = new(rising)
+	}
 	for i := range l.ledgers {
 		l.ledgers[i] = newLedger()
 	}
@@ -102,17 +116,67 @@ func writeNode(ctx context.Context, k *client.Client, path string, ledger *ledge
 	return nil
 }
 
+// awaitBacklog waits until the consumers have a backlog, so that the first NATS client comes late.
+func (l *load) awaitBacklog(ctx context.Context, duration time.Duration) {
+	eventually(patience, func() bool { return ctx.Err() != nil || l.ledgers[0].hasWrites() })
+	pause(ctx, min(duration/10, maxLateness))
+	for _, ledger := range l.ledgers {
+		l.late.Add(int64(ledger.backlog()))
+	}
+}
+
 // consume runs the consumer of a share until ctx ends. When its server fails, it continues at another one.
 func (l *load) consume(ctx context.Context, share int) {
-	for ctx.Err() == nil {
-		_ = l.consumeOnce(ctx, share) // the durable consumer keeps its place
-		pause(ctx, 100*time.Millisecond)
+	for next := uint64(1); ctx.Err() == nil; pause(ctx, 100*time.Millisecond) {
+		if l.ordered != nil && share == loadConsumers-1 {
+			next = l.consumeOrdered(ctx, share, next)
+		} else {
+			_ = l.consumeOnce(ctx, share) // the durable consumer keeps its place
+		}
+	}
+}
+
+func filtersOf(share int) []string {
+	return []string{fmt.Sprintf("grove.changed.soak.load.%d.*", share), "grove.gap"}
+}
+
+// consumeOrdered reads from a sequence number on until its client library gives up, and returns the number that comes next.
+func (l *load) consumeOrdered(ctx context.Context, share int, next uint64) uint64 {
+	conn, stream, err := l.events.open(ctx)
+	if err != nil {
+		return next
+	}
+	defer conn.Close()
+	request, done := context.WithTimeout(ctx, callTime)
+	defer done()
+	consumer, err := stream.OrderedConsumer(request, jetstream.OrderedConsumerConfig{
+		FilterSubjects: filtersOf(share), DeliverPolicy: jetstream.DeliverByStartSequencePolicy, OptStartSeq: next,
+	})
+	if err != nil {
+		return next
+	}
+	messages, err := consumer.Messages()
+	if err != nil {
+		return next
+	}
+	defer messages.Stop()
+	defer context.AfterFunc(ctx, messages.Stop)()
+	for {
+		msg, err := messages.Next()
+		if err != nil {
+			return next
+		}
+		if about, err := msg.Metadata(); err == nil {
+			next = about.Sequence.Stream + 1
+		}
+		l.ordered.see(msg.Headers())
+		l.ledgers[share].see(msg.Headers())
 	}
 }
 
 func (l *load) consumeOnce(ctx context.Context, share int) error {
 	conn, consumer, err := l.events.openDurable(ctx, jetstream.ConsumerConfig{
-		Durable: fmt.Sprint("soak-load-", share), FilterSubjects: []string{fmt.Sprintf("grove.changed.soak.load.%d.*", share), "grove.gap"},
+		Durable: fmt.Sprint("soak-load-", share), FilterSubjects: filtersOf(share),
 		AckPolicy: jetstream.AckExplicitPolicy, AckWait: 5 * time.Second, MaxAckPending: 10_000,
 	})
 	if err != nil {
@@ -149,6 +213,9 @@ func (l *load) finish() *LoadSummary {
 			Writes: sum.Writes + s.Writes, Missed: sum.Missed + s.Missed, InGaps: sum.InGaps + s.InGaps, Gaps: max(sum.Gaps, s.Gaps),
 			Example: cmp.Or(sum.Example, s.Example),
 		}
+	}
+	if sum.Late = l.late.Load(); l.ordered != nil {
+		sum.Ordered = l.ordered.summary()
 	}
 	return &sum
 }

@@ -127,12 +127,9 @@ func (t *trial) run(ctx context.Context) (Summary, error) {
 		var consumer sync.WaitGroup
 		defer consumer.Wait()
 		defer done()
-		consumer.Go(func() { t.events.consume(consuming) })
+		consumer.Go(func() { t.subscribe(consuming) })
 		clients.Go(func() { t.events.change(loaded, t.clients(0)) })
 		if t.load != nil {
-			for share := range loadConsumers {
-				consumer.Go(func() { t.load.consume(consuming, share) })
-			}
 			for session := range loadSessions {
 				clients.Go(func() { t.load.write(loaded, session, t.clients(session)) })
 			}
@@ -140,6 +137,9 @@ func (t *trial) run(ctx context.Context) (Summary, error) {
 	}
 	eventually(patience, func() bool { return ctx.Err() != nil || t.clientsWork() }) // the summary names what never worked
 	err := t.disturb(ctx, time.Now().Add(t.cfg.Duration))
+	if t.events != nil { // a short run may be over before NATS has started
+		eventually(patience, func() bool { return err != nil || ctx.Err() != nil || t.events.plain.summary().Messages > 0 })
+	}
 	stop()
 	clients.Wait()
 	t.registers.close()
@@ -158,11 +158,30 @@ func (t *trial) run(ctx context.Context) (Summary, error) {
 	return s, err
 }
 
+// subscribe runs all NATS clients until ctx ends. Under a load they come late, and otherwise with the cluster's start.
+func (t *trial) subscribe(ctx context.Context) {
+	var clients sync.WaitGroup
+	if t.load != nil {
+		t.load.awaitBacklog(ctx, t.cfg.Duration)
+		for share := range loadConsumers {
+			clients.Go(func() { t.load.consume(ctx, share) })
+		}
+	}
+	clients.Go(func() { t.events.subscribe(ctx) })
+	t.events.consume(ctx)
+	clients.Wait()
+}
+
 // clientsWork reports whether the clients have had a first write, lock and NATS message. The time of a run counts from then,
 // so that a short run has something to check on a slow machine too.
 func (t *trial) clientsWork() bool {
-	return t.counters[0].writes.Load() > 0 && t.locks.wereHeld() && (t.events == nil || t.events.reached() > 0) &&
-		(t.load == nil || t.load.ledgers[0].hasWrites())
+	if t.counters[0].writes.Load() == 0 || !t.locks.wereHeld() {
+		return false
+	}
+	if t.load != nil { // faults may begin before its first NATS client
+		return t.load.ledgers[0].hasWrites()
+	}
+	return t.events == nil || t.events.reached() > 0
 }
 
 // disturb does to the cluster what its clients must not notice, until the time is over.

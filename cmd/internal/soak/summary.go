@@ -34,6 +34,7 @@ type Summary struct {
 
 	Locks      LockSummary
 	Leases     *LeaseSummary            `json:",omitempty"` // nil with an earlier release, which has no leases
+	Plain      *OrderSummary            `json:",omitempty"` // of the plain NATS subscriber; nil without NATS
 	Load       *LoadSummary             `json:",omitempty"` // nil without Config.Load
 	Waits      map[string]time.Duration // longest time without an acknowledged write, by kind of fault; it is not judged
 	Previous   *PreviousSummary         // nil unless some nodes kept the earlier release
@@ -69,12 +70,33 @@ func (s *Summary) Err() error {
 		return ErrLockHeldTwice
 	case s.Leases != nil && len(s.Leases.Early)+len(s.Leases.Broken) > 0:
 		return ErrLease
-	case s.Load != nil && s.Load.Gaps > 0 && len(s.Faults) == 0:
+	case !s.lostData() && (s.Gaps > 0 || s.Load != nil && s.Load.Gaps > 0):
 		return ErrGap
+	case !s.lostData() && (s.Plain.wentBack() || s.Load != nil && s.Load.Ordered.wentBack()):
+		return ErrWentBack
 	case s.Undecided > 0 || len(s.NotChecked) > 0:
 		return ErrNotChecked
 	}
 	return nil
+}
+
+// lostData reports whether a fault has taken data from the cluster or from NATS. Only that excuses gaps and repeats.
+func (s *Summary) lostData() bool {
+	return slices.ContainsFunc(slices.Concat(restores, damageFaults, []fault{fullDisk}), func(f fault) bool { return s.Faults[f.label()] > 0 })
+}
+
+// wentBack reports whether a subscriber has seen zxids go back. O may be nil.
+func (o *OrderSummary) wentBack() bool { return o != nil && o.Back > 0 }
+
+// print writes a line of the summary, unless o is nil.
+func (o *OrderSummary) print(out *strings.Builder, name, who string) {
+	if o == nil {
+		return
+	}
+	fmt.Fprintf(out, "%-13s %d of %d changes reached %s again or out of order\n", name, o.Back, o.Messages, who)
+	if o.Example != "" {
+		printFindings(out, []string{o.Example})
+	}
 }
 
 // The errors of Summary.Err.
@@ -82,7 +104,8 @@ var (
 	ErrLost          = errors.New("writes were lost or reordered")
 	ErrLockHeldTwice = errors.New("two clients held a lock at once")
 	ErrLease         = errors.New("a lease ended before its time, or without its nodes")
-	ErrGap           = errors.New("the NATS stream has a gap although no fault was made")
+	ErrGap           = errors.New("the NATS stream has a gap although no data was lost")
+	ErrWentBack      = errors.New("a NATS subscriber has seen zxids go back")
 	ErrNotChecked    = errors.New("not everything was checked")
 )
 
@@ -133,7 +156,10 @@ func (s *Summary) String() string {
 		fmt.Fprintf(&out, "nats          %d of %d changes missed by a consumer, %d seen again, %d gaps told; %s\n",
 			s.Missed, s.Events, s.Repeats, s.Gaps, stream)
 	}
+	s.Plain.print(&out, "plain", "a plain subscriber")
 	if l := s.Load; l != nil {
+		l.Ordered.print(&out, "ordered", "an ordered consumer")
+		fmt.Fprintf(&out, "late          %d writes were acknowledged before the first NATS client\n", l.Late)
 		fmt.Fprintf(&out, "load          %d of %d acknowledged writes missed by the consumers, %d gaps told with %d writes in them\n",
 			l.Missed, l.Writes, l.Gaps, l.InGaps)
 		if l.Example != "" {

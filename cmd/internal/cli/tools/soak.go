@@ -74,7 +74,7 @@ func soakCommand(out *cli.Output) *cobra.Command {
 	flags.IntVar(&config.Writers, "writers", 4, "clients of each kind")
 	flags.Uint64Var(&config.Seed, "seed", 1, "`NUMBER` that selects the order of the faults")
 	flags.BoolVar(&config.NATS, "nats", false, "join the embedded NATS servers too, and check that a consumer misses no change")
-	flags.BoolVar(&config.Load, "load", false, "with --nats, write as fast as possible too, and check that durable consumers get every write")
+	flags.BoolVar(&config.Load, "load", false, "with --nats, write as fast as possible too, and check that consumers which come late get every write")
 	flags.BoolVar(&config.Part, "partitions", false, "also cut the network between servers; this needs root, and creates network namespaces")
 	flags.StringVar(&config.Previous, "previous", "", "`PROGRAM` of an earlier release, to test a rolling upgrade too")
 	flags.IntVar(&config.PreviousNodes, "previous-nodes", 0, "servers that run the program of --previous all the time, while the others run this one")
