@@ -23,6 +23,9 @@ type kind struct {
 	// prepare sets up a cluster that has started. It is nil if there is nothing to set up.
 	prepare func(ctx context.Context, s *server) error
 
+	// attach connects a client that stays until the cluster is closed. It is nil if there is none. Detach may come with an error.
+	attach func(ctx context.Context, c *cluster) (detach func(), err error)
+
 	// settle waits until the servers have finished the work that a load has left them. It is nil if loads leave none.
 	settle func(ctx context.Context, all []*server) error
 }
@@ -40,6 +43,7 @@ type server struct {
 type cluster struct {
 	kind
 	servers []*server
+	detach  func() // nil without kind.attach
 }
 
 // startCluster starts servers with nothing in them and waits until they serve.
@@ -65,6 +69,12 @@ func startCluster(ctx context.Context, k kind, dir string, size int) (*cluster, 
 	}
 	if c.prepare != nil {
 		if err := c.prepare(ctx, c.servers[0]); err != nil {
+			return c, err
+		}
+	}
+	if c.attach != nil {
+		var err error
+		if c.detach, err = c.attach(ctx, c); err != nil {
 			return c, err
 		}
 	}
@@ -124,6 +134,9 @@ func (s *server) kill() {
 
 // close kills all and forgets what they held.
 func (c *cluster) close() {
+	if c.detach != nil {
+		c.detach()
+	}
 	for _, s := range c.servers {
 		s.kill()
 		_ = os.RemoveAll(s.dir)

@@ -8,6 +8,7 @@
 //	table.go     turns the numbers of several rounds into tables
 //	fairness.go  measures how much a client that pipelines writes delays another
 //	publisher.go waits until Grove has published the changes of a load to NATS
+//	nats.go      compares Grove without NATS, without a NATS client and with a subscriber
 //	events.go, subscriber.go   measure what NATS subscribers get, and what that costs
 //	process.go   reads the memory and processor time of a server in /proc
 //	processor.go measures the processor time of servers under load

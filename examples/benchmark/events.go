@@ -29,7 +29,7 @@ func eventTasks(s sizes, size int) []task {
 		{table: eventCost, name: "processor time per change, µs, 1 × 1", measure: cost(s.load("set", 1, 1))},
 	}
 	for i := range tasks {
-		tasks[i].part, tasks[i].only, tasks[i].servers = "events", "grove", size
+		tasks[i].part, tasks[i].only, tasks[i].servers = "events", withSubscriber, size
 	}
 	return tasks
 }

@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -37,11 +38,11 @@ func main() {
 // rivalsCommand makes this program one of those that lock and lead, see rivals.go.
 const rivalsCommand = "rivals"
 
-// The names that --parts accepts. The parts "writes", "fairness", "events", "rules", "plugin" and "etcd" are rows of the
-// parts "one" and "three".
+// The names that --parts accepts. The parts "writes", "nats", "fairness", "events", "rules", "plugin" and "etcd" are rows of
+// the default parts.
 const (
 	defaultParts = "one,three,locks,full"
-	allParts     = defaultParts + ",writes,fairness,events,rules,plugin,etcd,keys"
+	allParts     = defaultParts + ",writes,nats,fairness,events,rules,plugin,etcd,keys"
 )
 
 // run does all there is to do, and prints what was measured even when not all could be.
@@ -50,7 +51,7 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	grove := flags.String("grove", "grove", "the program, as a server and as a load generator")
 	etcd := flags.String("etcd", "etcd", "the program")
 	zookeeper := flags.String("zookeeper", "/usr/share/java/zookeeper.jar:/usr/share/java/slf4j-simple.jar", "the class path of the server")
-	systems := flags.String("systems", "grove,"+withoutNATS+","+withValidator+","+withRedis+","+withEtcd+",zookeeper,etcd",
+	systems := flags.String("systems", "grove,"+withoutNATS+","+withSubscriber+","+withValidator+","+withRedis+","+withEtcd+",zookeeper,etcd",
 		"what to measure; floor is another one")
 	dir := flags.String("dir", "", "on the disk to be measured: the servers' data goes to a new folder there, removed at the end; default here")
 	short := flags.Bool("quick", false, "one short round of everything, with fewer nodes and sessions")
@@ -59,7 +60,7 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	nodes := flags.Int("nodes", 0, "that a server is filled with; default a million")
 	parts := flags.String("parts", defaultParts,
 		"what to do: one server, three, locks on three, and one that is full; or only the writes, fairness, events, rules, plugin or etcd "+
-			"of one and three; keys fills one server by etcd's client")
+			"of one and three; nats compares Grove without and with a subscriber; keys fills one server by etcd's client")
 	validator := flags.String("validator", "size.wasm", "the module built from examples/validators/size")
 	redis := flags.String("redis", "frontend-redis", "the program built from examples/frontend-redis")
 	curator := flags.String("curator", "", "the class path of Rivals.java, for locks with Curator")
@@ -80,11 +81,11 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 		all := map[string]kind{
 			"grove": groves(*grove), "zookeeper": zookeepers(*grove, *zookeeper, *curator), "etcd": etcds(*etcd),
 			withoutNATS: grovesWithoutNATS(*grove), withValidator: grovesWithValidator(*grove, *validator), floorName: floors(*grove),
-			withRedis: grovesWithRedis(*grove, *redis), withEtcd: grovesWithEtcd(*grove),
+			withRedis: grovesWithRedis(*grove, *redis), withEtcd: grovesWithEtcd(*grove), withSubscriber: grovesWithSubscriber(*grove),
 		}
 		k, ok := all[name]
 		if !ok {
-			return fmt.Errorf("%q is none of grove, %s, %s, %s, %s, zookeeper, floor, etcd", name, withoutNATS, withValidator, withRedis, withEtcd)
+			return fmt.Errorf("%q is none of %s", name, strings.Join(slices.Sorted(maps.Keys(all)), ", "))
 		}
 		b.kinds = append(b.kinds, k)
 	}

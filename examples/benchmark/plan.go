@@ -34,6 +34,7 @@ type task struct {
 	only    string   // the one kind on which the task runs besides these; "" for all that are not extra
 	part    string   // the part, such as "writes", that selects the task; see choose
 	servers int      // the size of the cluster, for the table of events
+	natsRow string   // the name of the task in the table "NATS"; "" if it is not there
 	measure measurement
 }
 
@@ -44,6 +45,9 @@ type measurement = func(ctx context.Context, c *cluster) (map[string]float64, er
 // locks. The warm-up, which no table shows, always stays.
 func choose(tasks []task, phase string, parts []string) []task {
 	return slices.DeleteFunc(tasks, func(t task) bool {
+		if t.natsRow != "" && slices.Contains(parts, "nats") {
+			return false
+		}
 		return t.table.main != "" && !slices.Contains(parts, t.part) && (t.part == "locks" || !slices.Contains(parts, phase))
 	})
 }
@@ -62,7 +66,7 @@ func (t task) also(extras ...string) task {
 
 // runsOn reports whether the task is measured on a kind of server.
 func (t task) runsOn(k kind) bool {
-	return slices.Contains(t.extras, k.name) || !k.extra && (t.only == "" || t.only == k.name)
+	return slices.Contains(t.extras, k.name) || t.only == k.name || !k.extra && t.only == ""
 }
 
 // title names a task outside of its table.
@@ -75,6 +79,7 @@ const (
 	p50          = "p50, ms"              // or the time of an event that happens once in a round
 	p99          = "p99, ms"
 	bytes        = "memory, MB"
+	diskBytes    = "disk, MB"
 	busy         = "% of one processor"
 	backlog      = "until NATS has all changes, ms"
 	gaps         = "gaps"
@@ -117,7 +122,7 @@ func steady(in table, name string, l load, where string) task {
 // warmUp returns a load that no table shows. ZooKeeper gets a longer one, or its first rounds would measure Java's compiler.
 func warmUp(s sizes) task {
 	t := task{table: table{heading: "Warm-up"}, name: "writes, 16 × 4", once: true}
-	t.extras = []string{withoutNATS, withValidator, withRedis, withEtcd}
+	t.extras = []string{withoutNATS, withSubscriber, withValidator, withRedis, withEtcd}
 	t.measure = func(ctx context.Context, c *cluster) (map[string]float64, error) {
 		l := load{what: "set", sessions: 16, depth: 4, duration: s.duration}
 		if c.name == "zookeeper" {
@@ -151,10 +156,10 @@ func ofOne(s sizes) []task {
 		warmUp(s),
 		steady(oneServer, "reads, 8 × 32", s.load("get", 8, 32), ""),
 		steady(oneServer, "reads, 64 × 1", s.load("get", 64, 1), "").also(floorName),
-		besideDisk(s.writes(oneServer, 1, 1, "")).also(floorName),
-		s.writes(oneServer, 8, 1, ""),
+		besideDisk(s.writes(oneServer, 1, 1, "")).also(floorName).inNATSTable("one server, 1 × 1"),
+		s.writes(oneServer, 8, 1, "").inNATSTable("one server, 8 × 1"),
 		s.writes(oneServer, 64, 1, "").also(withValidator),
-		s.writes(oneServer, 256, 1, ""),
+		s.writes(oneServer, 256, 1, "").inNATSTable("one server, 256 × 1"),
 		s.writes(oneServer, 1024, 1, ""),
 		s.writes(oneServer, 64, 16, ""),
 		fairness(s, "one server"),
@@ -169,12 +174,12 @@ func ofThree(s sizes) []task {
 	election.once = true // it takes a session timeout, and varies little
 	return slices.Concat([]task{
 		warmUp(s),
-		s.writes(threeServers, 1, 1, "leader").also(withoutNATS, floorName),
+		s.writes(threeServers, 1, 1, "leader").also(floorName).inNATSTable("three servers, 1 × 1"),
 		s.writes(threeServers, 1, 1, "follower"),
-		s.writes(threeServers, 8, 1, ""),
+		s.writes(threeServers, 8, 1, "").inNATSTable("three servers, 8 × 1"),
 		s.writes(threeServers, 64, 1, ""),
-		s.writes(threeServers, 256, 1, ""),
-		s.writes(threeServers, 48, 16, "").also(withoutNATS),
+		s.writes(threeServers, 256, 1, "").inNATSTable("three servers, 256 × 1"),
+		s.writes(threeServers, 48, 16, "").also(withoutNATS, withSubscriber),
 		steady(threeServers, "90% reads, 24 × 16", s.load("mixed", 24, 16), ""),
 		fairness(s, "three servers"),
 	}, eventTasks(s, 3), etcdTasks(s, "three servers"), []task{

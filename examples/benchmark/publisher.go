@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"os/exec"
+	"slices"
 )
 
 // Grove's NATS publisher follows the writes, and is still at work when a heavy load ends. The benchmark waits for it, so
@@ -12,6 +13,7 @@ import (
 // publisherStatus is what `grove nats status --json` prints for one server.
 type publisherStatus struct {
 	Publishes bool
+	Resting   bool   // it has never had a client
 	Why       string // nothing is published
 	Lag       int64  `json:"lag_zxid"`
 	Messages  int64
@@ -20,8 +22,11 @@ type publisherStatus struct {
 
 // caughtUp reports whether the embedded NATS servers of all members form one cluster, and its publisher has published every
 // change. The lag does not show a snapshot that follows a gap, so after a gap the number of messages must be the same as in
-// the earlier answer.
+// the earlier answer. Servers that rest have nothing to do.
 func caughtUp(now, earlier []publisherStatus, members int) bool {
+	if len(now) > 0 && !slices.ContainsFunc(now, func(s publisherStatus) bool { return !s.Resting }) {
+		return true
+	}
 	publishers := 0
 	for i, s := range now {
 		if s.Why != "" || s.Lag > 0 || s.Gaps > 0 && (len(earlier) != len(now) || earlier[i].Messages != s.Messages) {

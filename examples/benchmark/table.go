@@ -113,8 +113,10 @@ func (o *outcome) rows() string {
 		return fmt.Sprintf("%v | %v", o.ratios(kind, "zookeeper", o.task.table.main), o.ratios(kind, "etcd", o.task.table.main))
 	}
 	text := fmt.Sprintf("| %s | %s | %s | %s | %s |\n", o.task.name, o.cell("grove"), o.cell("zookeeper"), o.cell("etcd"), ratios("grove"))
-	for _, variant := range []struct{ kind, name string }{{withoutNATS, "NATS off"}, {withValidator, "with a validator"}} {
-		if len(o.numbers[variant.kind]) > 0 {
+	for _, variant := range []struct{ kind, name string }{
+		{withoutNATS, "NATS off"}, {withSubscriber, "with a subscriber"}, {withValidator, "with a validator"},
+	} {
+		if len(o.numbers[variant.kind]) > 0 && o.task.natsRow == "" {
 			text += fmt.Sprintf("| the same, %s | %s | | | %s |\n", variant.name, o.cell(variant.kind), ratios(variant.kind))
 		}
 	}
@@ -127,7 +129,7 @@ func eventsTable(outcomes []*outcome) string {
 	cells := map[int]map[string]string{1: {}, 3: {}} // by the number of servers and the name of the row
 	for _, o := range outcomes {
 		if o.task.table.heading == eventsHeading && len(o.numbers) > 0 {
-			cells[o.task.servers][o.task.name] = o.cell("grove")
+			cells[o.task.servers][o.task.name] = o.cell(withSubscriber)
 			if !slices.Contains(names, o.task.name) {
 				names = append(names, o.task.name)
 			}
@@ -146,6 +148,7 @@ func eventsTable(outcomes []*outcome) string {
 // printTables writes the tables of the page "benchmarks", and a line for each load in which a system failed.
 func printTables(w io.Writer, outcomes []*outcome) error {
 	var text strings.Builder
+	text.WriteString(natsTables(outcomes))
 	for _, t := range []table{oneServer, threeServers, waits, memory} {
 		var rows strings.Builder
 		for _, o := range outcomes {
@@ -177,7 +180,7 @@ func printDetails(w io.Writer, outcomes []*outcome) {
 		fmt.Fprintf(w, "\n%s\n", o.task.title())
 		for _, kind := range slices.Sorted(maps.Keys(o.numbers)) {
 			for _, metric := range slices.Sorted(maps.Keys(o.numbers[kind])) {
-				fmt.Fprintf(w, "  %-15s %-31s %v\n", kind, metric, spreadOf(o.numbers[kind][metric]))
+				fmt.Fprintf(w, "  %-16s %-31s %v\n", kind, metric, spreadOf(o.numbers[kind][metric]))
 			}
 		}
 		if main := o.task.table.main; len(o.numbers[floorName]) > 0 {

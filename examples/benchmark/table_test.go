@@ -83,6 +83,8 @@ func TestCaughtUp(t *testing.T) {
 		"the NATS cluster has not formed":      {all{idle}, nil, 3, false},
 		"a member still moves its stream":      {all{idle, standby, {Why: "the publisher is not running"}}, nil, 3, false},
 		"no publisher is elected":              {all{standby, standby, standby}, nil, 3, false},
+		"all rest":                             {all{{Resting: true}, {Resting: true}, {Resting: true}}, nil, 3, true},
+		"one still rests":                      {all{{Resting: true}, standby, standby}, nil, 3, false},
 		"changes wait":                         {all{{Publishes: true, Lag: 1}}, nil, 1, false},
 		"first answer after a gap":             {afterGap(5), nil, 1, false},
 		"a snapshot is being published":        {afterGap(9), afterGap(5), 1, false},
@@ -142,10 +144,10 @@ func TestBesideDisk(t *testing.T) {
 // The table of events has a column for each size of cluster, and counts gaps exactly.
 func TestEventsTable(t *testing.T) {
 	one, three := newOutcome(eventTasks(quick, 1)[0]), newOutcome(eventTasks(quick, 3)[0])
-	one.add("grove", map[string]float64{rate: 61_234, gaps: 0})
-	three.add("grove", map[string]float64{rate: 30_000, gaps: 2})
+	one.add(withSubscriber, map[string]float64{rate: 61_234, gaps: 0})
+	three.add(withSubscriber, map[string]float64{rate: 30_000, gaps: 2})
 	lone := newOutcome(eventTasks(quick, 1)[3])
-	lone.add("grove", map[string]float64{perChange: 48.2})
+	lone.add(withSubscriber, map[string]float64{perChange: 48.2})
 	const want = "| messages per second (gaps), 48 × 16 | 61,000 (0) | 30,000 (2) |\n| processor time per change, µs, 1 × 1 | 48 | – |\n"
 	if got := eventsTable([]*outcome{one, lone, three}); !strings.HasSuffix(got, "---|\n"+want) {
 		t.Errorf("printed %s\nwant %s", got, want)

@@ -45,17 +45,24 @@ func idling(ctx context.Context, s *server, open held, idle time.Duration, numbe
 	return numbers, err
 }
 
-// fill creates many nodes, and reads the server's memory.
+// fill creates many nodes, and reads what they have cost the server when it has finished its work.
 func fill(nodes int) task {
 	return task{table: memory, name: "create " + thousands(nodes) + " nodes", once: true,
 		measure: func(ctx context.Context, c *cluster) (map[string]float64, error) {
-			numbers, err := c.timed(nodes, func() error { return c.speaks.fill(ctx, c.servers[0].client, nodes) })
+			var numbers map[string]float64
+			u, err := c.usageDuring(func() (err error) {
+				if numbers, err = c.timed(nodes, func() error { return c.speaks.fill(ctx, c.servers[0].client, nodes) }); err == nil {
+					numbers[bytes], err = c.memoryAtRest(ctx)
+				}
+				return err
+			})
 			if err != nil {
 				return nil, err
 			}
-			numbers[bytes], err = c.memoryAtRest(ctx)
+			numbers[perChange] = float64((u[len(u)-1].spent - u[0].spent).Microseconds()) / float64(nodes)
+			numbers[diskBytes], err = c.servers[0].diskUse()
 			return numbers, err
-		}}
+		}}.inNATSTable(thousands(nodes) + " creates on one server")
 }
 
 // memoryAtRest returns the megabytes of the first server, when that has finished its work and rested for a moment.

@@ -118,7 +118,10 @@ func (e *events) openDurable(ctx context.Context, config jetstream.ConsumerConfi
 
 // connect connects to one of the servers.
 func (e *events) connect(options ...nats.Option) (*nats.Conn, error) {
-	defaults := []nats.Option{nats.Timeout(callTime), nats.MaxReconnects(-1), nats.ReconnectWait(100 * time.Millisecond)}
+	defaults := []nats.Option{
+		nats.Timeout(callTime), nats.MaxReconnects(-1), nats.ReconnectWait(100 * time.Millisecond),
+		nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}), // each kill breaks connections
+	}
 	return nats.Connect(e.servers, append(defaults, options...)...)
 }
 
