@@ -12,8 +12,9 @@ import (
 )
 
 // MarkRestored returns a backup whose log ends with entries that make the new cluster skip revisions and terms, which
-// clients may know from the time after the backup. The entries depend only on the backup, so all members get the same. Earlier
-// releases must be able to read the folder, so a backup of feature level 2 skips only terms, and one of level 1 nothing.
+// clients may know from the time after the backup. The entries depend only on the backup, so all members get the same.
+// Earlier releases must be able to read the folder, so a backup of feature level 2 skips only terms, and one of level 1
+// nothing.
 func MarkRestored(backup disk.Backup) (disk.Backup, error) {
 	level, marked := feature.Level(feature.First), backup
 	if backup.Snapshot != nil {

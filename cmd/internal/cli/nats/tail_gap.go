@@ -28,8 +28,8 @@ func unmatchedGap(streamSubjects []string, filter string) string {
 	return ""
 }
 
-// gapBeside returns the subject of the gaps that a filter does not match, or "". It takes the tokens before the first kind or
-// wildcard for the prefix.
+// gapBeside returns the subject of the gaps that a filter does not match, or "". It takes the tokens before the first
+// kind or wildcard for the prefix.
 func gapBeside(filter string) string {
 	tokens := strings.Split(filter, ".")
 	kind := slices.IndexFunc(tokens, func(token string) bool {

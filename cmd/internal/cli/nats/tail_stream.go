@@ -145,7 +145,8 @@ func (r *streamReader) create(ctx context.Context, name string) (err error) {
 	return err
 }
 
-// read prints the consumer's messages. It returns nil after the last one of -n, and errNewConsumer if the consumer has failed.
+// read prints the consumer's messages. It returns nil after the last one of -n, and errNewConsumer if the consumer has
+// failed.
 func (r *streamReader) read(ctx context.Context) error {
 	for r.count == 0 || r.printed < r.count {
 		if err := r.readBatch(ctx); err != nil {
