@@ -252,3 +252,43 @@ func filterOf(t *testing.T, paths, kinds []string) publisher.Filter {
 	check(t, err)
 	return filter
 }
+
+// editedHost is a host whose change log begins after floor. It calls edit for each transaction with changes that a feed
+// returns, except for the feeds of closings. An error of edit ends the feed.
+type editedHost struct {
+	sdk.Host
+	floor int64
+	edit  func(*sdk.Transaction) error
+}
+
+func (h *editedHost) Status(ctx context.Context) (sdk.Status, error) {
+	status, err := h.Host.Status(ctx)
+	status.Floor = h.floor
+	return status, err
+}
+
+func (h *editedHost) Follow(ctx context.Context, want sdk.Following) (sdk.Feed, error) {
+	feed, err := h.Host.Follow(ctx, want)
+	if err != nil || h.edit == nil || len(want.Kinds) > 0 {
+		return feed, err
+	}
+	return editedFeed{feed, h.edit}, nil
+}
+
+type editedFeed struct {
+	sdk.Feed
+	edit func(*sdk.Transaction) error
+}
+
+func (f editedFeed) Next(ctx context.Context, dst []sdk.Transaction) (int, error) {
+	n, err := f.Feed.Next(ctx, dst)
+	for i := range n {
+		if len(dst[i].Changes) == 0 {
+			continue
+		}
+		if err := f.edit(&dst[i]); err != nil {
+			return i, err
+		}
+	}
+	return n, err
+}

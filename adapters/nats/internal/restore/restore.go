@@ -42,9 +42,15 @@ func Transfer(ctx context.Context, conn *nats.Conn, config jetstream.StreamConfi
 	marked := map[string]string{}
 	maps.Copy(marked, config.Metadata)
 	marked[metadataUnfinished], config.Metadata = "true", marked
+	js, err := jetstream.New(conn)
+	if err != nil {
+		return jetstream.StreamState{}, err
+	}
 	state, err := upload(ctx, conn, config, archive)
-	if err == nil {
-		err = awaitReplicas(ctx, conn, config.Name, state.LastSeq)
+	if api, ok := errors.AsType[*jetstream.APIError](err); ok && api.ErrorCode == errCodeStreamExists {
+		freeName(ctx, js, config.Name)
+	} else if err == nil {
+		err = awaitReplicas(ctx, js, config.Name, state.LastSeq)
 	}
 	if err != nil {
 		return jetstream.StreamState{}, fmt.Errorf("restore stream %s: %w", config.Name, err)
@@ -68,13 +74,29 @@ func Finish(ctx context.Context, conn *nats.Conn, config jetstream.StreamConfig)
 	return nil
 }
 
+// freeName deletes a stream whose name is taken although the stream is not found, for longer than a running restore may
+// pause. A NATS cluster keeps such a name for good if the restore of a stream without replicas fails before its first message.
+func freeName(ctx context.Context, js jetstream.JetStream, name string) {
+	for since := time.Now(); ; {
+		if _, err := lookUp(ctx, js, name); !errors.Is(err, jetstream.ErrStreamNotFound) {
+			return
+		}
+		if time.Since(since) > serverPatience+idleInterval {
+			ctx, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
+			defer cancel()
+			_ = js.DeleteStream(ctx, name) // otherwise the next restore tries again
+			return
+		}
+		select {
+		case <-time.After(settleTime):
+		case <-ctx.Done():
+		}
+	}
+}
+
 // awaitReplicas waits until a majority of the replicas has the messages up to the sequence number last. It gives up when
 // they have come no closer for answerTimeout.
-func awaitReplicas(ctx context.Context, conn *nats.Conn, name string, last uint64) error {
-	js, err := jetstream.New(conn)
-	if err != nil {
-		return err
-	}
+func awaitReplicas(ctx context.Context, js jetstream.JetStream, name string, last uint64) error {
 	var lag uint64
 	for moved, behind := time.Now(), time.Now(); ; {
 		info, err := lookUp(ctx, js, name)

@@ -19,8 +19,8 @@ const (
 	answerTimeout = 10 * time.Second // for one request; a server that has stopped never answers
 	chunkBytes    = 256 << 10        // the most that one request carries
 
-	// idleInterval is the longest pause between two chunks. nats-server ends a restore after a pause of five seconds.
-	idleInterval = time.Second
+	serverPatience = 5 * time.Second // nats-server ends a restore after such a pause between two chunks
+	idleInterval   = time.Second     // the longest pause that upload makes
 
 	// errCodeStreamExists means that a restore has found the stream. While routes are opening, a server can receive a request
 	// twice, and then this error arrives before the reply to the first request, by at most secondReplyTimeout.
@@ -52,7 +52,7 @@ func upload(ctx context.Context, conn *nats.Conn, config jetstream.StreamConfig,
 		return jetstream.StreamState{}, err
 	}
 	if err := sendFrames(ctx, conn, subject, first, archive); err != nil {
-		_ = conn.PublishRequest(subject, conn.NewInbox(), nil) // otherwise the server waits five seconds for more
+		_ = conn.PublishRequest(subject, conn.NewInbox(), nil) // otherwise the server waits for more
 		return jetstream.StreamState{}, err
 	}
 	last, err := request(ctx, conn, subject, nil)
