@@ -37,6 +37,7 @@ type Config struct {
 type backlog struct {
 	Config
 	floor, end int64            // the change log had the transactions after floor up to end when it was opened
+	first      sdk.Transaction  // the zxid and the time of the first of them
 	opened     time.Time        // no message is newer
 	closings   *eraser.Closings // read up to end or further
 }
@@ -76,7 +77,14 @@ func open(ctx context.Context, c Config) (*backlog, error) {
 	}
 	c.Format.MaxPayload = cmp.Or(c.Format.MaxPayload, defaultMaxPayload)
 	b := &backlog{Config: c, floor: status.Floor, end: status.Last, opened: time.Now(), closings: eraser.NewClosings(status.Floor)}
-	_, err = b.readClosings(ctx)
+	b.first = sdk.Transaction{Zxid: b.end, Time: b.opened.UnixMilli()}
+	err = b.read(ctx, sdk.Following{From: b.floor}, 1, func(txn *sdk.Transaction) error {
+		b.first.Zxid, b.first.Time = txn.Zxid, cmp.Or(txn.Time, b.first.Time)
+		return errEnough
+	})
+	if err == nil {
+		_, err = b.readClosings(ctx)
+	}
 	return b, err
 }
 
@@ -99,16 +107,8 @@ func (b *backlog) walk(ctx context.Context, from place, sign bool, visit func(*r
 		r.stored, r.index, r.place = msg, index, place{zxid, r.sequence + 1, max(r.time, b.timeOf(millis))}
 		return visit(&r)
 	}
-	var first int64 // the time of the change log's first transaction
-	if from == b.start() && b.floor < b.end {
-		err := b.read(ctx, sdk.Following{From: b.floor}, 1, func(txn *sdk.Transaction) error { first = txn.Time; return errEnough })
-		if err != nil {
-			return err
-		}
-	}
-	first = cmp.Or(first, b.opened.UnixMilli())
 	if from == b.start() && b.floor > 0 {
-		if err := emit(b.floor, first, indexGap, e.gap(b.floor, 1)); err != nil {
+		if err := emit(b.floor, b.first.Time, indexGap, e.gap(b.floor, 1)); err != nil {
 			return err
 		}
 	}
@@ -127,7 +127,7 @@ func (b *backlog) walk(ctx context.Context, from place, sign bool, visit func(*r
 		return nil
 	})
 	// After a long time in which nothing has passed the filter, the change log may soon lose the last message's change.
-	quietSince := time.Unix(0, cmp.Or(r.time, b.timeOf(first)))
+	quietSince := time.Unix(0, cmp.Or(r.time, b.timeOf(b.first.Time)))
 	if reached = max(reached, min(b.Until, b.end)); err == nil && reached > r.zxid && b.now().Sub(quietSince) >= publisher.ProgressInterval {
 		err = emit(reached, b.now().UnixMilli(), indexProgress, e.progress(reached, r.sequence+1))
 	}

@@ -35,7 +35,7 @@ func Fill(ctx context.Context, conn *nats.Conn, config jetstream.StreamConfig, c
 	if config.MaxBytes = c.MaxBytes; c.Format.MaxPayload == 0 {
 		c.Format.MaxPayload = jsapi.MessageLimit(conn, config)
 	}
-	js, err := jetstream.New(conn)
+	js, err := jetstream.New(conn, jetstream.WithDefaultTimeout(jsapi.RequestTimeout))
 	if err != nil {
 		return err
 	}
@@ -44,8 +44,6 @@ func Fill(ctx context.Context, conn *nats.Conn, config jetstream.StreamConfig, c
 		return err
 	}
 	if err := b.walk(ctx, b.start(), false, func(*record) error { return errNotEmpty }); err == nil {
-		ctx, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
-		defer cancel()
 		_, err = js.CreateStream(ctx, config)
 		return err
 	} else if !errors.Is(err, errNotEmpty) {
@@ -55,8 +53,14 @@ func Fill(ctx context.Context, conn *nats.Conn, config jetstream.StreamConfig, c
 	if err != nil {
 		return err
 	}
-	if err := b.eraseLate(ctx, js, config.Name); err != nil {
-		return err
+	switch err := b.eraseLate(ctx, js, config.Name, state.LastSeq); {
+	case errors.Is(err, jetstream.ErrMsgNotFound): // the publisher would store the last change again, with its data
+		if err := js.DeleteStream(ctx, config.Name); err != nil {
+			return err
+		}
+		return Fill(ctx, conn, config, c)
+	case err != nil:
+		return fmt.Errorf("remove the old values of private nodes: %w", err)
 	}
 	if b.floor > 0 && state.FirstSeq == 1 && !c.NoSnapshots {
 		config = publisher.OweSnapshot(config)
@@ -85,7 +89,7 @@ func (b *backlog) transfer(ctx context.Context, conn *nats.Conn, config jetstrea
 // cut returns a place before which the stream's limit would drop all messages. It reads the backlog once more, so it does
 // that only if there are many transactions.
 func (b *backlog) cut(ctx context.Context) (place, error) {
-	if b.MaxBytes <= 0 || b.end-b.floor < b.MaxBytes/usualMessageBytes {
+	if b.MaxBytes <= 0 || b.end-b.first.Zxid < b.MaxBytes/usualMessageBytes {
 		return b.start(), nil
 	}
 	type candidate struct {
@@ -141,14 +145,19 @@ func (b *backlog) writeArchive(ctx context.Context, from place, out io.Writer) e
 	return err
 }
 
-// eraseLate purges the data of the nodes that have become private while the stream was filled.
-func (b *backlog) eraseLate(ctx context.Context, js jetstream.JetStream, stream string) error {
+// eraseLate purges the data of the nodes that have become private while the stream was filled. It returns
+// [jetstream.ErrMsgNotFound] if that has removed the last message.
+func (b *backlog) eraseLate(ctx context.Context, js jetstream.JetStream, name string, last uint64) error {
 	paths, err := b.readClosings(ctx)
+	if err != nil || len(paths) == 0 {
+		return err
+	}
+	stream, err := js.Stream(ctx, name)
 	if err == nil {
-		err = b.closings.Erase(ctx, js, stream, b.Format.Prefix, paths)
+		err = b.closings.Erase(ctx, stream, b.Format.Prefix, paths)
 	}
-	if err != nil {
-		return fmt.Errorf("remove the old values of private nodes: %w", err)
+	if err == nil {
+		_, err = stream.GetMsg(ctx, last)
 	}
-	return nil
+	return err
 }

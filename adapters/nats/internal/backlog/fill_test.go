@@ -120,25 +120,29 @@ func TestANodeThatWasClosedShowsNoEarlierData(t *testing.T) {
 }
 
 func TestANodeThatIsClosedDuringTheFillShowsNoEarlierData(t *testing.T) {
-	w := openTree(t)
-	w.do(create("/early", "secret"), create("/open", ""), create("/last", "secret"))
-	c, b := w.config(), startBroker(t, 0)
-	closeNodes := sync.OnceFunc(func() {
-		w.do(setACL("/early", closedACL), remove("/early"), setACL("/last", closedACL), remove("/last"), create("/after", ""))
-	})
-	c.Host = &editedHost{Host: c.Host, edit: func(txn *sdk.Transaction) error {
-		if txn.Zxid == c.Until {
-			closeNodes()
+	for path, want := range map[string]string{
+		"/early": "created.last acl.early deleted.early created.after",
+		"/last":  "created.early created.last acl.last deleted.last created.after", // the publisher needs the last message
+	} {
+		w := openTree(t)
+		w.do(create("/early", "value of /early"), create("/last", "value of /last"))
+		c, b := w.config(), startBroker(t, 0)
+		closeNode := sync.OnceFunc(func() { w.do(setACL(path, closedACL), remove(path), create("/after", "")) })
+		c.Host = &editedHost{Host: c.Host, edit: func(txn *sdk.Transaction) error {
+			if txn.Zxid == c.Until {
+				closeNode()
+			}
+			return nil
+		}}
+		b.fill(c)
+		if b.publishUntil(c, "grove.created.after"); b.subjects() != want {
+			t.Errorf("after the closing of %s the stream has %s", path, b.subjects())
 		}
-		return nil
-	}}
-	b.fill(c)
-	b.publishUntil(c, "grove.created.after")
-	for _, msg := range b.messages() {
-		wantNoSecret(t, msg.Subject, msg.Header, msg.Data)
-	}
-	if got := b.subjects(); strings.Contains(got, "gap") || !strings.HasSuffix(got, "acl.early deleted.early acl.last deleted.last created.after") {
-		t.Error("the stream has ", got)
+		for _, msg := range b.messages() {
+			if string(msg.Data) == "value of "+path {
+				t.Errorf("message %d shows the %s", msg.Sequence, msg.Data)
+			}
+		}
 	}
 }
 
@@ -169,6 +173,8 @@ func TestAChangeLogThatBeginsLaterMakesAGapAndOwesASnapshot(t *testing.T) {
 
 func TestAFullStreamHasTheNewestMessages(t *testing.T) {
 	w := openTree(t)
+	w.do(create("/old", ""))
+	floor := w.config().Until
 	w.writeHistory(2)
 	c := w.config()
 	for _, limit := range []int64{30_000, 200_000} { // Fill skips the start only with the first
@@ -184,7 +190,7 @@ func TestAFullStreamHasTheNewestMessages(t *testing.T) {
 		wantSame(t, filled.messages(), published.messages())
 	}
 
-	c.MaxBytes, c.Host = 30_000, &editedHost{Host: c.Host, floor: 1}
+	c.MaxBytes, c.Host = 30_000, &editedHost{Host: c.Host, floor: floor}
 	backlog, err := open(t.Context(), c)
 	check(t, err)
 	from, err := backlog.cut(t.Context())

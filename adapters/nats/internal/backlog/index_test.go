@@ -20,6 +20,8 @@ var filters = [][]string{
 
 func TestASurveyAnswersAsTheFilledStreamDoes(t *testing.T) {
 	w := openTree(t)
+	w.do(create("/old", ""))
+	floor := w.config().Until
 	w.writeHistory(4)
 	start := time.Now().Add(-time.Hour).UnixMilli()
 	for name, change := range map[string]func(*Config){
@@ -29,12 +31,12 @@ func TestASurveyAnswersAsTheFilledStreamDoes(t *testing.T) {
 		"filter": func(c *Config) {
 			c.Filter, c.Before = filterOf(t, []string{"/a/**"}, nil), time.UnixMilli(start).Add(time.Hour/2)
 		},
-		"gap":   func(c *Config) { c.Host.(*editedHost).floor = 3 },
+		"gap":   func(c *Config) { c.Host.(*editedHost).floor = floor },
 		"empty": func(c *Config) { c.Until = 0 },
 	} {
 		t.Run(name, func(t *testing.T) {
 			c, b := w.config(), startBroker(t, 0)
-			c.Host = &editedHost{Host: c.Host, edit: func(txn *sdk.Transaction) error { txn.Time = start + txn.Zxid%1000/2; return nil }}
+			c.Host = &editedHost{Host: c.Host, edit: func(txn *sdk.Transaction) error { txn.Time = start + (txn.Zxid-floor)/2; return nil }}
 			change(&c)
 			index, err := Survey(t.Context(), c)
 			check(t, err)

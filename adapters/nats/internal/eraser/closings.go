@@ -45,15 +45,13 @@ func (c *Closings) Withhold(txn *sdk.Transaction) {
 }
 
 // Erase purges from a stream the data that some nodes had before their last closing.
-func (c *Closings) Erase(ctx context.Context, js jetstream.JetStream, stream, prefix string, paths []string) error {
-	if len(paths) == 0 {
-		return nil
+func (c *Closings) Erase(ctx context.Context, from jetstream.Stream, prefix string, paths []string) error {
+	for _, path := range paths {
+		if err := (stream{from, prefix}).erase(ctx, closing{path, c.last[path]}); err != nil {
+			return err
+		}
 	}
-	s, err := openStream(ctx, Config{JetStream: js, Stream: stream, Prefix: prefix})
-	for i := 0; err == nil && i < len(paths); i++ {
-		err = s.erase(ctx, closing{paths[i], c.last[paths[i]]})
-	}
-	return err
+	return nil
 }
 
 // readClosings passes the closings after the zxid *read to visit, up to the end of the change log, and advances *read.
