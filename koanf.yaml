@@ -217,8 +217,10 @@ nats:
   # Folder of the embedded server. Empty: nats in data.dir.
   store_dir: ""
   # The embedded servers of all members form one NATS cluster with one stream, so that a durable consumer continues at another
-  # member when its server fails. auto: as soon as three members are ready. true: from the start, on every member. false: never.
+  # member when its server fails. auto: unless too few members have such a server. true: on every member, always. false: never.
   replicated: auto
+  # The embedded server stores nothing until its first client comes, and then fills the stream from the change log.
+  rest: true
   # First part of every subject: <subject>.<created|changed|deleted|acl>.<path, with dots for slashes>
   subject: grove
   # JetStream stream that keeps the messages. With jetstream: false only subscribers that are connected get them.

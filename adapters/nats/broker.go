@@ -59,7 +59,9 @@ func (f *Frontend) embed(ctx context.Context, member *cluster.Member) (_ *broker
 		return nil, err
 	}
 	b.server = server
+	detach := func() {}
 	b.close = func() {
+		detach()
 		b.serviceConn.Close() // Close accepts a nil connection
 		b.conn.Close()
 		server.Stop()
@@ -70,6 +72,12 @@ func (f *Frontend) embed(ctx context.Context, member *cluster.Member) (_ *broker
 	}
 	if b.conn, err = server.ConnectAsPublisher(f.options(slog.LevelWarn)...); err == nil {
 		b.serviceConn, err = server.ConnectAsService(f.options(slog.LevelDebug)...)
+	}
+	if err == nil && f.lobby != nil {
+		var attached func()
+		if attached, err = f.lobby.Attach(server); err == nil {
+			detach = attached
+		}
 	}
 	if err != nil {
 		b.close()

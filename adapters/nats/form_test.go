@@ -13,7 +13,7 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// form starts the adapter of a node, whose server is alone until the others are ready.
+// form starts the adapter of a node, whose server is alone if too few others can join it.
 func (c *cell) form(i int) {
 	c.runWith(i, map[string]any{"relay": c.relays[i].Setting(), "form": true})
 }
@@ -22,7 +22,8 @@ func (c *cell) form(i int) {
 func (c *cell) joined(i int) bool {
 	_, clustered := os.Stat(filepath.Join(c.stores[i], "cluster"))
 	_, standalone := os.Stat(filepath.Join(c.stores[i], "jetstream"))
-	return clustered == nil && errors.Is(standalone, os.ErrNotExist)
+	_, founding := os.Stat(filepath.Join(c.stores[i], "founding"))
+	return clustered == nil && errors.Is(standalone, os.ErrNotExist) && errors.Is(founding, os.ErrNotExist)
 }
 
 // askUntil repeats an operation with the adapter's identity until it has a result. A busy node may lose its leader.
@@ -42,12 +43,17 @@ func (c *cell) askUntil(op sdk.Op, want sdk.Code) {
 	})
 }
 
-// Servers publish alone until all members are there. Then they become one group, and their durable consumers continue.
+// Two servers with their own streams publish alone until the third comes. Then they become one group, and their durable
+// consumers continue.
 func TestServersFormAGroup(t *testing.T) {
 	t.Parallel()
 	c := openCell(t)
-	c.form(0)
-	c.form(1)
+	for i := range 2 {
+		c.run(i, false)
+		c.url(i)
+		c.stop(i)
+		c.form(i)
+	}
 	c.write("a", 20)
 	_, first := durable(t, c.url(0), "first")
 	same(t, "alone", take(t, first, 5), written("a", 0, 5))
@@ -68,7 +74,7 @@ func TestServersFormAGroup(t *testing.T) {
 }
 
 // A restore of an older backup takes the founders out of the tree, while two servers keep their folders. The third has none,
-// and could never find enough ready members to found a NATS cluster again.
+// and joins them.
 func TestServerJoinsAfterARestoreWithoutFounders(t *testing.T) {
 	t.Parallel()
 	c := openCell(t)
@@ -79,10 +85,10 @@ func TestServerJoinsAfterARestoreWithoutFounders(t *testing.T) {
 		until(t, fmt.Sprint("server ", i, " joined"), func() bool { return c.joined(i) })
 	}
 	founders := c.adapters[0].settings.treeDir() + "/founders"
+	c.askUntil(sdk.Op{Kind: sdk.OpGetData, Path: founders}, sdk.OK)
 	for i := range c.adapters {
 		c.stop(i)
 	}
-	c.askUntil(sdk.Op{Kind: sdk.OpGetData, Path: founders}, sdk.OK)
 	c.askUntil(sdk.Op{Kind: sdk.OpDelete, Path: founders, Version: sdk.AnyVersion}, sdk.CodeNoNode)
 	c.stores[2] = t.TempDir()
 	for i := range c.adapters {

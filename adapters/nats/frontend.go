@@ -41,6 +41,7 @@ type Frontend struct {
 	visibility message.Visibility  // set by Serve
 	log        *slog.Logger        // set by Serve
 	whole      sdk.Host            // has the spaces too, unlike the host that the parts get; set by Serve
+	lobby      *lobby              // nil unless an embedded server has JetStream; set by Serve
 	own        *treeclient.OwnHost // for the adapters' own nodes; set by Serve
 
 	// Only tests change these.
@@ -139,10 +140,12 @@ func (f *Frontend) Serve(ctx context.Context, host sdk.Host) error {
 	}
 	f.own = treeclient.NewOwnHost(ctx, host, f.log)
 	defer f.own.Close()
+	if f.lobby = f.openLobby(host); f.lobby != nil {
+		defer f.lobby.Close()
+	}
 	var member *cluster.Member // nil if the embedded server never joins others
 	if f.settings.Relay != "" {
 		member = cluster.NewMember(f.clusterConfig(f.own))
-		defer member.Close()
 	}
 	for {
 		err := f.unlessStuck(func() error { return f.serveUntilPause(ctx, host, member) })
@@ -160,7 +163,7 @@ func (f *Frontend) Serve(ctx context.Context, host sdk.Host) error {
 		case cluster.IsRepair(err):
 			f.log.Warn("the embedded NATS server is restarted, and fetches a broken copy from the other members", "reason", err)
 		case cluster.IsJoin(err):
-			f.log.Info("the embedded NATS server joins those of the other members", "reason", err)
+			f.log.Info("the embedded NATS server is restarted with other routes", "reason", err)
 		default:
 			return err
 		}
@@ -174,11 +177,7 @@ func (f *Frontend) serve(ctx context.Context, host sdk.Host, member *cluster.Mem
 		return err
 	}
 	defer b.close()
-	if member != nil {
-		var stopWatching func()
-		ctx, stopWatching = member.Watch(ctx, b.cluster, f.stallDetector())
-		defer stopWatching()
-	}
+	defer f.setReady("", errStopped)
 	ctx, stopWaiting := b.untilOutdated(ctx)
 	defer stopWaiting()
 	ctx, stopScrub := f.untilDamaged(ctx)
@@ -204,10 +203,16 @@ func (f *Frontend) serve(ctx context.Context, host sdk.Host, member *cluster.Mem
 		return err
 	}
 	defer stopSnapshots()
+	if err := f.wake(ctx, member, b); err != nil {
+		return err
+	}
+	if member != nil {
+		var stopWatching func()
+		ctx, stopWatching = member.Watch(ctx, b.cluster, f.stallDetector())
+		defer stopWatching()
+	}
+	_ = f.ensureStream(ctx, host, member, b) // before the monitor, since a fill takes long; the publisher repeats a failed one
 	if b.cluster != nil {
-		if err := member.MoveStreams(ctx, b.cluster, b.js); err != nil {
-			return err
-		}
 		defer b.cluster.MaintainReplicas(ctx, b.js)()
 	}
 	if f.settings.JetStream {

@@ -26,6 +26,8 @@ type Metrics struct {
 	Unnamed   int64  `json:"kv_unnamed"`       // nodes that no key of the bucket can name
 	KV        string `json:"kv_why,omitempty"` // the bucket is not up to date
 
+	Resting bool `json:"resting,omitempty"` // the embedded server has never had a client, and stores nothing
+
 	Copies string `json:"copies_why,omitempty"` // which copies of the stream are behind
 }
 
@@ -38,6 +40,9 @@ func (f *Frontend) metrics(ctx context.Context, host sdk.Host) Metrics {
 		Where: where, Publishes: why == nil && !f.standby.Load(), Zxid: stats.Zxid, Messages: stats.Messages,
 		Gaps: stats.Gaps, Snapshots: stats.Snapshots, Skipped: stats.Skipped + f.mirror.Skipped(), Truncated: stats.Truncated,
 		Strays: stats.Foreign, Copies: report.Copies, Unnamed: f.mirror.Unnamed(),
+	}
+	if m.Resting = f.lobby != nil && f.lobby.isResting(); m.Resting {
+		m.Publishes = false
 	}
 	if why != nil {
 		m.Why = why.Error()
@@ -59,7 +64,7 @@ func (f *Frontend) metrics(ctx context.Context, host sdk.Host) Metrics {
 		} else if f.settings.JetStream && report.Zxid != 0 {
 			return m
 		}
-	case stats.Idle || f.standby.Load():
+	case stats.Idle || f.standby.Load() || m.Resting:
 		return m
 	}
 	m.LagZxid = max(0, status.Last-published)

@@ -50,18 +50,18 @@ func (f *Frontend) publish(ctx context.Context, host sdk.Host, member *cluster.M
 		return 0, err
 	}
 	defer release()
+	if err := f.ensureStream(ctx, host, member, b); err != nil {
+		return 0, err
+	}
 	if err := f.noteOwedGap(ctx, b); err != nil {
 		return 0, err
 	}
 	var resign func()
-	if b.cluster != nil { // in a NATS cluster, only the elected server creates the stream
+	if b.cluster != nil {
 		if ctx, resign, err = f.elect(ctx, f.own, b); err != nil {
 			return 0, err
 		}
 		defer resign()
-		if err := member.MayCreateStream(ctx, b.js, f.settings.Stream); err != nil {
-			return 0, err
-		}
 		var stopWaiting func()
 		if ctx, stopWaiting, err = publisher.UntilOwed(ctx, b.js, f.settings.Stream); err != nil {
 			return 0, err

@@ -20,13 +20,16 @@ type Settings struct {
 	Listen   string `json:"listen"`    // embedded: host:port
 	StoreDir string `json:"store_dir"` // embedded: folder of its streams
 	Relay    string `json:"relay"`     // embedded: what Relay.Setting returns, to join the servers of all members; empty: it is alone
-	Form     bool   `json:"form"`      // with relay: the server is alone until those of the other members can join it
+	Form     bool   `json:"form"`      // with relay: the server is alone while too few of the other members can join it
+	Rest     bool   `json:"rest"`      // embedded, with jetstream and without kv: nothing is stored until the first client comes
 	Subject  string `json:"subject"`   // prefix of every subject
 	Stream   string `json:"stream"`    // name of the JetStream stream
 	Cluster  string `json:"cluster"`   // name of the tree's cluster, part of message ids; may be empty
 	MaxBytes int64  `json:"max_bytes"` // of a stream that is created: older messages go when it has more
 	MinFree  int64  `json:"min_free"`  // embedded: bytes of the disk that the stream leaves free
 	Replicas int    `json:"replicas"`  // of a stream that is created
+
+	Founders []string `json:"founders"` // with relay: the ids of a new cluster's members, so that clients can connect before it serves
 
 	StoreKey     string   `json:"store_key"`      // embedded: encrypts its streams; empty: they are in clear text
 	OldStoreKeys []string `json:"old_store_keys"` // embedded: with which its streams may still be encrypted

@@ -163,7 +163,7 @@ func TestEveryKindOfValue(t *testing.T) {
 		"frontends": "[" + frontend + "]", "nats.enabled": "false", "nats.url": "nats://a:4222,tls://u:p@b",
 		"nats.listen": ":1", "nats.subject": "a.b", "nats.stream": "S", "nats.jetstream": "false", "nats.body": "json",
 		"nats.paths": "/app/**,/b", "nats.kinds": "created", "nats.kv": "tree", "nats.kv_path": "/app", "nats.service": "asks",
-		"nats.requests": "true", "nats.writes": "/app/**", "nats.store_dir": "/n", "nats.replicated": "true", "nats.cluster": "paris", "nats.max_bytes": "2GiB", "nats.data": "all",
+		"nats.requests": "true", "nats.writes": "/app/**", "nats.store_dir": "/n", "nats.replicated": "true", "nats.rest": "false", "nats.cluster": "paris", "nats.max_bytes": "2GiB", "nats.data": "all",
 		"nats.replicas": "3", "nats.backpressure": "false", "nats.snapshot": "false", "nats.elect": "false", "nats.users": "ann:a:b,ben:c", "nats.users_file": "nats.users",
 		"nats.credentials": "a.creds", "nats.secret": "seal", "nats.tls_ca": "ca.pem", "nats.tls_cert": "c.pem", "nats.tls_key": "k.pem",
 		"etcd.listen": ":2379", "etcd.advertise": "https://h2:2379", "etcd.root": "/keys", "etcd.tls": "need", "etcd.clients": "patroni,kube",

@@ -101,11 +101,23 @@ func natsSpec(cfg *config.Config, relay *nats.Relay, keys *datakey.Keyring, memo
 	}
 	settings := natsSettings(&cfg.NATS, relay)
 	settings["store_dir"], settings["min_free"] = storeDir, cfg.MinFree
+	settings["rest"], settings["founders"] = cfg.NATS.Rest, founders(cfg)
 	settings["store_key"], settings["old_store_keys"] = keys.Secret(natsKeyPurpose), keys.OlderSecrets(natsKeyPurpose)
 	spec, err := pluginSpec(config.Frontend{Name: natsName, Command: self, Args: args, Grant: grant, Config: settings})
 	spec.Linger = natsLinger
 	spec.Backpressure = cfg.NATS.Backpressure == "true" || cfg.NATS.Backpressure == "auto" && cfg.NATS.URL == ""
 	return spec, err
+}
+
+// founders returns the ids of the members with which the configuration starts a new cluster, or nil if it joins one.
+func founders(cfg *config.Config) (ids []string) {
+	for _, member := range cfg.Members {
+		ids = append(ids, member.ID)
+	}
+	if len(ids) == 0 && len(cfg.Cluster.Join) == 0 {
+		return []string{cfg.NodeID}
+	}
+	return ids
 }
 
 // natsSettings translates the section nats into the JSON keys of [nats.Settings].

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/sdk"
@@ -17,6 +18,8 @@ type Cluster struct {
 	others    []string // the ids of the other members when the server started
 	server    *embedded.Server
 	routes    *routes
+	roll      *roll
+	provided  bool // Member.Provide has succeeded
 	companion companion
 	host      sdk.Host
 	log       *slog.Logger
@@ -26,15 +29,29 @@ func newCluster(c Config, self string, others []string) *Cluster {
 	return &Cluster{self: self, others: others, routes: newRoutes(self, c.Relay, c.Host, c.Log), host: c.Host, log: c.Log}
 }
 
-// start starts the server and its routes. Advertise says whether the other servers may tell their clients its address.
-func (c *Cluster) start(config embedded.Config, advertise bool) (err error) {
+// start starts the server and its routes, and answers roll calls.
+func (c *Cluster) start(config embedded.Config, member Config) (err error) {
+	d := dirs(config.StoreDir)
+	routed := c.others
+	if !config.Rest || len(routed) < 2 { // nats-server wants a route, and two for a new cluster; it gives up one to itself
+		routed = append([]string{c.self}, routed...)
+	}
 	c.server, err = embedded.Start(config, c.log, func(o *server.Options) error {
-		o.StoreDir = dirs(config.StoreDir).clustered()
-		err := c.routes.configure(o, c.others)
-		o.Cluster.NoAdvertise = !advertise
-		return err
+		o.StoreDir = d.clustered()
+		return c.routes.configure(o, routed)
 	})
 	if err != nil {
+		c.Close()
+		return err
+	}
+	conn, err := c.server.ConnectAsPublisher(nats.NoEcho(), nats.Timeout(formTimeout))
+	if err == nil {
+		self := presence{ID: c.self, Awake: !config.Rest, Ready: !config.Rest, Joined: !config.Rest, Own: d.hasStandaloneStreams()}
+		c.roll, err = newRoll(conn, member, self)
+	}
+	if err != nil {
+		conn.Close() // accepts nil
+		c.server.Stop()
 		c.Close()
 		return err
 	}
@@ -44,8 +61,26 @@ func (c *Cluster) start(config embedded.Config, advertise bool) (err error) {
 
 // Close ends the routes to the other servers.
 func (c *Cluster) Close() {
+	if c.roll != nil {
+		c.roll.conn.Close()
+	}
 	c.companion.stop()
 	c.routes.close()
+}
+
+// connected returns those of some members to whose servers this one has a route.
+func (c *Cluster) connected(members []string) []string {
+	routes, err := c.server.Routez(nil)
+	return slices.DeleteFunc(slices.Clone(members), func(id string) bool {
+		return err != nil || !slices.ContainsFunc(routes.Routes, func(route *server.RouteInfo) bool { return route.RemoteName == id })
+	})
+}
+
+// callRoll calls the roll of the connected members.
+func (c *Cluster) callRoll(ctx context.Context) attendance {
+	status, _ := c.host.Status(ctx) // without one, no other member is known
+	others, _ := otherMembers(status)
+	return c.roll.call(ctx, c.connected(others))
 }
 
 // followMembers adapts the NATS cluster to the members.

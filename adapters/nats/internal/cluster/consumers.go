@@ -5,87 +5,137 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"strings"
+	"log/slog"
 
+	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
+	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
 )
 
-// mergeConsumers adds the durable consumers of the source stream to the target in the NATS cluster. Each continues at the
-// first change that it has not acknowledged.
-func (m *streamMove) mergeConsumers(ctx context.Context, target jetstream.Stream) error {
-	source, err := m.from.Stream(ctx, m.name)
+// place describes a consumer in terms that hold in every stream of the same changes.
+type place struct {
+	Config   server.ConsumerConfig `json:"config"`
+	Position message.Position      `json:"position"`
+	Unread   bool                  `json:"unread"` // the consumer goes on at the position; otherwise after it
+}
+
+// readPlaces returns the consumers of a stream, except ordered ones, whose clients know their own place.
+func readPlaces(ctx context.Context, conn *nats.Conn, stream jetstream.Stream) (places []place, err error) {
+	s, err := openSnapshot(ctx, conn, stream.CachedInfo().Config.Name) // no other request shows which messages are pending
 	if err != nil {
-		return err
+		return nil, err
 	}
-	consumers := source.ListConsumers(ctx)
-	for info := range consumers.Info() {
-		if info.Config.Durable == "" {
+	s.close()
+	for _, c := range s.consumers {
+		if c.Durable == "" && c.AckPolicy == server.AckNone {
 			continue
 		}
-		if err := mergeConsumer(ctx, source, target, info); err != nil {
-			return fmt.Errorf("consumer %s: %w", info.Name, err)
+		p, err := placeAt(ctx, stream, firstUnacknowledged(c.ConsumerState))
+		if err != nil {
+			return nil, fmt.Errorf("consumer %s: %w", c.Name, err)
 		}
+		p.Config = *c.ConsumerConfig
+		places = append(places, p)
 	}
-	return consumers.Err()
+	return places, nil
 }
 
-// mergeConsumer creates a consumer on the target. If the target has one with the same name, the earlier of the two positions
-// wins, so a client may receive changes again but misses none.
-func mergeConsumer(ctx context.Context, source, target jetstream.Stream, info *jetstream.ConsumerInfo) error {
-	next, err := translateSequence(ctx, source, target, info.AckFloor.Stream+1)
-	if err != nil {
-		return err
+// placeAt returns the place of a consumer that goes on at a sequence number.
+func placeAt(ctx context.Context, stream jetstream.Stream, sequence uint64) (p place, err error) {
+	if p.Position, p.Unread, err = positionFrom(ctx, stream, sequence); err == nil && !p.Unread {
+		p.Position, err = lastPosition(ctx, stream)
 	}
-	existing, err := target.Consumer(ctx, info.Name)
+	return p, err
+}
+
+// firstUnacknowledged returns the sequence number from which a consumer must get the messages.
+func firstUnacknowledged(state *server.ConsumerState) uint64 {
+	first := state.Delivered.Stream + 1
+	for sequence := range state.Pending {
+		first = min(first, sequence)
+	}
+	return first
+}
+
+// locate returns consumers for an archive of a stream, each at its place.
+func locate(ctx context.Context, stream jetstream.Stream, places []place) (consumers []server.SnapshotConsumerState, err error) {
+	for _, p := range places {
+		next, err := p.sequenceIn(ctx, stream)
+		if err != nil {
+			return nil, fmt.Errorf("consumer %s: %w", p.Config.Name, err)
+		}
+		done := server.SequencePair{Consumer: next - 1, Stream: next - 1} // NATS takes a consumer without deliveries for a new one
+		consumers = append(consumers, server.SnapshotConsumerState{
+			ConsumerConfig: &p.Config, ConsumerState: &server.ConsumerState{Delivered: done, AckFloor: done},
+		})
+	}
+	return consumers, nil
+}
+
+// addConsumers adds consumers to a stream that is already in use. NATS moves a consumer only under some deliver policies. If
+// another one lacks changes, the log names it and the stream gets a gap.
+func addConsumers(ctx context.Context, js jetstream.JetStream, target jetstream.Stream, places []place, log *slog.Logger) error {
+	name, owed := target.CachedInfo().Config.Name, false
+	for _, p := range places {
+		lacks, err := addConsumer(ctx, js.Conn(), target, p)
+		if err != nil {
+			return fmt.Errorf("consumer %s: %w", p.Config.Name, err)
+		}
+		if owed = owed || lacks; lacks {
+			log.Warn("NATS cannot move a consumer with this deliver policy back to its place: it gets a gap, and 'grove nats tail --from ZXID' shows what it has missed",
+				"stream", name, "consumer", p.Config.Name, "policy", p.Config.DeliverPolicy, "zxid", p.Position.Zxid-1)
+		}
+	}
+	if owed {
+		return publisher.OweGap(ctx, js, name)
+	}
+	return nil
+}
+
+// addConsumer creates a consumer unless the stream has one with its name, and moves it to its place. One that the stream had
+// is only moved back. Lacks reports whether the consumer stays beyond the place.
+func addConsumer(ctx context.Context, conn *nats.Conn, target jetstream.Stream, p place) (lacks bool, err error) {
+	next, err := p.sequenceIn(ctx, target)
+	if err != nil {
+		return false, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*jsapi.RequestTimeout)
+	defer cancel()
+	stream, name := target.CachedInfo().Config.Name, p.Config.Name
+	var info server.JSApiConsumerInfoResponse
+	err = requestJSON(ctx, conn, fmt.Sprintf(server.JSApiConsumerInfoT, stream, name), nil, &info, &info.ApiResponse)
+	created := errors.Is(err, jetstream.ErrConsumerNotFound)
+	if created {
+		info = server.JSApiConsumerInfoResponse{}
+		request := server.CreateConsumerRequest{Stream: stream, Config: p.Config, Action: server.ActionCreate}
+		err = requestJSON(ctx, conn, fmt.Sprintf(server.JSApiConsumerCreateT, stream)+"."+name, request, &info, &info.ApiResponse)
+	}
 	switch {
-	case errors.Is(err, jetstream.ErrConsumerNotFound):
 	case err != nil:
-		return err
-	case leaderless(existing.CachedInfo()):
-		return errors.New("it has no leader yet, so nobody knows its place")
-	case acknowledged(existing.CachedInfo()) < next:
-		return nil
-	default:
-		if err := target.DeleteConsumer(ctx, info.Name); err != nil {
-			return err
-		}
+		return false, err
+	case info.Cluster != nil && info.Cluster.Leader == "": // the answer may claim that nothing has been acknowledged
+		return false, errors.New("it has no leader yet, so nobody knows its place")
 	}
-	config := info.Config
-	config.DeliverPolicy, config.OptStartSeq, config.OptStartTime = jetstream.DeliverByStartSequencePolicy, next, nil
-	config.Metadata = maps.Clone(config.Metadata)
-	maps.DeleteFunc(config.Metadata, func(key, _ string) bool { return strings.HasPrefix(key, "_nats.") })
-	_, err = target.CreateConsumer(ctx, config)
-	return err
+	at := info.Delivered.Stream + 1
+	if info.NumAckPending > 0 {
+		at = info.AckFloor.Stream + 1
+	}
+	if at == next || at < next && !created {
+		return false, nil
+	}
+	_, err = target.ResetConsumerToSequence(ctx, name, next)
+	if refusal, ok := errors.AsType[*jetstream.APIError](err); ok && refusal.ErrorCode == jetstream.ErrorCode(server.JSConsumerInvalidResetErr) {
+		return at > next, nil
+	}
+	return false, err
 }
 
-// acknowledged returns the sequence number up to which a consumer has acknowledged everything. The server may report 0 for
-// a consumer that was just created with a start sequence, so the messages before that start count as acknowledged.
-func acknowledged(info *jetstream.ConsumerInfo) uint64 {
-	if info.Config.DeliverPolicy != jetstream.DeliverByStartSequencePolicy {
-		return info.AckFloor.Stream
-	}
-	return max(info.AckFloor.Stream+1, info.Config.OptStartSeq) - 1
-}
-
-// leaderless reports whether the information comes from a server that does not lead the consumer's raft group. Such a server
-// may claim that nothing has been acknowledged.
-func leaderless(info *jetstream.ConsumerInfo) bool {
-	return info.Cluster != nil && info.Cluster.Leader == ""
-}
-
-// translateSequence takes the change at a sequence number of the source, and returns its sequence number in the target.
-// If the target does not have that change, it returns the number of the next one. Either stream may have holes.
-func translateSequence(ctx context.Context, source, target jetstream.Stream, sequence uint64) (uint64, error) {
-	want, unread, err := positionFrom(ctx, source, sequence)
-	if err == nil && !unread { // the consumer has read everything
-		want, err = lastPosition(ctx, source)
-	}
-	if err != nil {
-		return 0, err
-	}
+// sequenceIn returns the sequence number at which the consumer goes on in a stream, which may have holes.
+func (p place) sequenceIn(ctx context.Context, target jetstream.Stream) (uint64, error) {
 	info, err := target.Info(ctx)
 	if err != nil {
 		return 0, err
@@ -97,8 +147,8 @@ func translateSequence(ctx context.Context, source, target jetstream.Stream, seq
 		if err != nil {
 			return 0, err
 		}
-		order := cmp.Or(cmp.Compare(at.Zxid, want.Zxid), cmp.Compare(at.Index, want.Index))
-		if found && (order < 0 || order == 0 && !unread) {
+		order := cmp.Or(cmp.Compare(at.Zxid, p.Position.Zxid), cmp.Compare(at.Index, p.Position.Index))
+		if found && (order < 0 || order == 0 && !p.Unread) {
 			low = middle + 1
 		} else {
 			high = middle

@@ -52,7 +52,9 @@ func TestSequenceIsTranslatedAcrossHoles(t *testing.T) {
 	source := fill("source", 10, hole, 30, stray, 40, hole, stray)
 	target := fill("target", 5, 10, hole, stray, 30, 40, 50, hole)
 	for sequence, want := range map[uint64]uint64{1: 2, 2: 3, 3: 3, 4: 6, 5: 6, 6: 7, 8: 7} {
-		if got, err := translateSequence(t.Context(), source, target, sequence); got != want || err != nil {
+		p, err := placeAt(t.Context(), source, sequence)
+		check(err)
+		if got, err := p.sequenceIn(t.Context(), target); got != want || err != nil {
 			t.Errorf("message %d of the source: %d, %v; want %d", sequence, got, err, want)
 		}
 	}

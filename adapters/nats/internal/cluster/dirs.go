@@ -15,16 +15,11 @@ type dirs string
 // Roots returns the folders in which the servers of a member may keep streams and raft logs.
 func Roots(storeDir string) []string {
 	d := dirs(storeDir)
-	return []string{
-		d.standalone(), filepath.Join(d.clustered(), server.JetStreamStoreDir), filepath.Join(d.forming().clustered(), server.JetStreamStoreDir),
-	}
+	return []string{d.standalone(), filepath.Join(d.clustered(), server.JetStreamStoreDir)}
 }
 
 // standalone returns the folder of the streams that the server has as a standalone server.
 func (d dirs) standalone() string { return filepath.Join(string(d), server.JetStreamStoreDir) }
-
-// forming returns the folder of the candidate server. See form.go.
-func (d dirs) forming() dirs { return dirs(filepath.Join(string(d), "forming")) }
 
 // clustered returns the folder of the server's data in the NATS cluster.
 func (d dirs) clustered() string { return filepath.Join(string(d), "cluster") }
@@ -33,6 +28,38 @@ func (d dirs) clustered() string { return filepath.Join(string(d), "cluster") }
 func (d dirs) hasJoined() bool {
 	_, err := os.Stat(d.clustered())
 	return err == nil
+}
+
+// founding returns the file that exists from when the server turns JetStream on until it has known a leader.
+func (d dirs) founding() string { return filepath.Join(string(d), "founding") }
+
+// setFounding creates or removes that file, durably.
+func (d dirs) setFounding(on bool) (err error) {
+	if on {
+		err = os.WriteFile(d.founding(), nil, 0o600)
+	} else {
+		err = os.Remove(d.founding())
+	}
+	if err != nil {
+		return err
+	}
+	folder, err := os.Open(string(d))
+	if err != nil {
+		return err
+	}
+	return errors.Join(folder.Sync(), folder.Close())
+}
+
+// dropUnfounded removes what an attempt to found the NATS cluster has left, also one of releases up to 0.3.0. Such a server
+// would wait for the same votes for ever.
+func (d dirs) dropUnfounded() error {
+	if _, err := os.Stat(d.founding()); err == nil {
+		if err := os.RemoveAll(d.clustered()); err != nil {
+			return err
+		}
+		return d.setFounding(false)
+	}
+	return errors.Join(os.RemoveAll(filepath.Join(string(d), "forming")), os.RemoveAll(filepath.Join(string(d), "moved")))
 }
 
 // leaveIfEmpty makes a server standalone that has no data in the NATS cluster, as after a repair. The last server
@@ -44,10 +71,19 @@ func (d dirs) leaveIfEmpty() error {
 	return os.RemoveAll(d.clustered())
 }
 
+// HasStandaloneStreams reports whether the standalone server with this folder has ever had JetStream on.
+func HasStandaloneStreams(storeDir string) bool { return dirs(storeDir).hasStandaloneStreams() }
+
 // hasStandaloneStreams reports whether the server has streams that are not in the NATS cluster.
 func (d dirs) hasStandaloneStreams() bool {
 	_, err := os.Stat(d.standalone())
 	return !errors.Is(err, os.ErrNotExist)
+}
+
+// removeStandalone deletes the streams of the standalone server. A kill leaves all of them or none.
+func (d dirs) removeStandalone() error {
+	moved := filepath.Join(string(d), "moved")
+	return errors.Join(os.RemoveAll(moved), os.Rename(d.standalone(), moved), os.RemoveAll(moved))
 }
 
 // removeCopy deletes this server's copy of a consumer, of a stream's messages, or without a stream all its data in the NATS

@@ -6,12 +6,14 @@
 //
 // A server goes through these steps:
 //
-//   - It runs standalone until enough members are ready. They agree in the tree on the founders of the NATS cluster
-//     (form.go, registry.go). Without [Config.Form], it joins as soon as the Grove cluster has a second member.
-//   - It restarts as a server of the NATS cluster. Its routes to the other servers lead through package relay, and so
-//     through the ports between the members (routes.go).
-//   - It moves the streams and durable consumers that it had as a standalone server into the NATS cluster (move.go,
-//     restore.go, consumers.go).
+//   - In a Grove cluster it starts with routes to the other servers, and with JetStream off. The routes lead through package
+//     relay, and so through the ports between the members (routes.go). It rests until any member has a client (rest.go).
+//   - The members tell each other how far they are (rollcall.go), and turn JetStream on together (found.go). The tree
+//     stands in for those that have no routes (registry.go).
+//   - One member makes the stream (provide.go). So a new cluster never has a second one.
+//   - The server of a single member is standalone. When others come (form.go), it restarts with routes, and its member
+//     moves its streams and consumers into the NATS cluster (move.go, snapshot.go, consumers.go). With [Config.Form], a
+//     server also runs standalone if too few others can join it.
 //   - From then on the [Cluster] gives each stream a replica on every member (replicas.go), and removes the servers of
 //     former members (peers.go). The last server that is left needs a second one to run (companion.go).
 //   - It replaces its own copies if they are broken (repair.go), and lets clients replace the ordered consumers of a server
@@ -19,8 +21,9 @@
 //
 // # Goroutines
 //
-// [Member.Watch] runs one goroutine, which forms the NATS cluster or watches the members, and in the NATS cluster two more,
-// for the copies and the absent servers (upkeep.go). A fourth ends as soon as the tree names the founders.
+// [Member.Rest] runs one goroutine that watches the tree. [Member.Watch] runs one, which waits for other servers or watches
+// the members, and in the NATS cluster more for the copies and the absent servers (upkeep.go), and one that ends as soon as
+// the tree names the founders.
 // [Cluster.MaintainReplicas] runs one. The routes have one for each other member, one that accepts, and two for
 // each connection. [Cluster.Close] ends those.
 package cluster

@@ -3,15 +3,13 @@ package cluster
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net"
+	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/adapters/nats/internal/relay"
-	"github.com/grove-coordination/grove/adapters/nats/internal/treeclient"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -77,75 +75,41 @@ func newRelay(t *testing.T) *relay.Relay {
 	return r
 }
 
-func newTestFormation(t *testing.T, host sdk.Host, r *relay.Relay) *formation {
-	server := embedded.Config{Listen: "127.0.0.1:0", JetStream: true, StoreDir: t.TempDir(), Subject: "grove"}
-	f := NewMember(Config{Host: host, Server: server, Relay: r.Setting(), Form: true, TreeDir: testDir, Log: quiet}).newFormation()
-	t.Cleanup(func() { f.close(t.Context()) })
-	return f
-}
-
-// If the founders in the tree do not form a NATS cluster, as after a restore to other servers, the members that are ready
-// replace them.
-func TestFoundersAreReplaced(t *testing.T) {
-	tree, ids, path := openTree(t), []string{"n0", "n1", "n2"}, testDir+"/founders"
-	session, err := treeclient.Open(t.Context(), tree)
-	if err != nil {
-		t.Fatal(err)
+// A server with a stream stays alone until the others can join it, and tells them of its stream before that.
+func TestServerWithAStreamWaitsForOthers(t *testing.T) {
+	tree, ids, now := openTree(t), []string{"n1", "n2", "n3"}, time.Now()
+	var level atomic.Int32
+	newFormation := func(self string, ids ...string) *formation {
+		r := newRelay(t)
+		r.Start(func(context.Context, string) (net.Conn, error) { return nil, errors.New("it has no routes") }, func() error {
+			if level.Load() < 2 {
+				return errors.New("the cluster has feature level 1")
+			}
+			return nil
+		})
+		m := NewMember(Config{Host: asMember{tree, self, ids}, Relay: r.Setting(), Form: true, TreeDir: testDir, Log: quiet})
+		f := &formation{Member: m, ready: readiness{registry: m.registry}}
+		t.Cleanup(func() { f.ready.withdraw(t.Context()) })
+		return f
 	}
-	defer session.Close(t.Context())
-	if err := session.CreateParents(t.Context(), path); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := session.Do(t.Context(), sdk.Op{Kind: sdk.OpCreate, Path: path, Data: []byte("7 n0 n1 n8 n9"), ACL: sdk.OpenACL()}); err != nil {
-		t.Fatal(err)
-	}
-	relays := map[string]*relay.Relay{}
-	for _, id := range ids {
-		relays[id] = newRelay(t)
-	}
-	link := func(_ context.Context, member string) (net.Conn, error) {
-		if relays[member] == nil {
-			return nil, fmt.Errorf("%s is not a member", member)
-		}
-		near, far := net.Pipe()
-		go relays[member].Serve(far) // ends with the connection
-		return near, nil
-	}
-	now := time.Now()
-	var formations []*formation
-	for _, id := range ids {
-		relays[id].Start(link, func() error { return nil })
-		f := newTestFormation(t, asMember{tree, id, ids}, relays[id])
-		formations = append(formations, f)
-		until(t, "the candidate runs", func() bool {
-			canJoin, err := f.step(t.Context(), now)
-			return !canJoin && err == nil && f.candidate != nil
+	expect := func(what string, f *formation, after time.Duration, want bool) {
+		t.Helper()
+		until(t, what, func() bool {
+			join, err := f.step(t.Context(), now.Add(after))
+			if join && !want {
+				t.Fatalf("%s: it joins", what)
+			}
+			return join == want && (err == nil) == (level.Load() == 2 || len(f.config.Host.(asMember).ids) == 1)
 		})
 	}
-	for _, step := range []struct {
-		after time.Duration
-		want  string
-	}{{0, "7 n0 n1 n8 n9"}, {formTimeout - 1, "7 n0 n1 n8 n9"}, {formTimeout, "8 n0 n1 n2"}} {
-		if canJoin, err := formations[0].step(t.Context(), now.Add(step.after)); canJoin || err != nil {
-			t.Errorf("after %v: %v %v", step.after, canJoin, err)
-		}
-		if got, err := session.Do(t.Context(), sdk.Op{Kind: sdk.OpGetData, Path: path}); err != nil || string(got.Data) != step.want {
-			t.Errorf("after %v the founders are %q, %v, want %q", step.after, got.Data, err, step.want)
-		}
-	}
-}
-
-// A server does nothing for a NATS cluster that cannot exist: with a single member, or with one of an earlier release.
-func TestServerStaysAlone(t *testing.T) {
-	r := newRelay(t)
-	asked := make(chan bool, 10)
-	r.Start(nil, func() error { asked <- true; return errors.New("the cluster has feature level 1") })
-	f := newTestFormation(t, asMember{self: "n1", ids: []string{"n1"}}, r)
-	if canJoin, err := f.step(t.Context(), time.Now()); canJoin || err != nil || len(asked) > 0 {
-		t.Errorf("as the only member: %v %v, asked %d times", canJoin, err, len(asked))
-	}
-	f.config.Host = asMember{self: "n1", ids: []string{"n1", "n2", "n3"}} // which has no sessions
-	if canJoin, err := f.step(t.Context(), time.Now()); canJoin || err == nil || len(asked) != 1 || f.candidate != nil {
-		t.Errorf("with others: %v %v, asked %d times", canJoin, err, len(asked))
-	}
+	expect("as the only member", newFormation("n1", "n1"), 0, false)
+	n1, n2, n3 := newFormation("n1", ids...), newFormation("n2", ids...), newFormation("n3", ids...)
+	expect("with a member of release 0.1.0", n1, 0, false)
+	level.Store(2)
+	expect("before the others are ready", n1, 0, false)
+	expect("the second with a stream", n2, 0, false)
+	expect("two streams", n1, 0, false)
+	expect("two streams, much later", n1, time.Hour, false)
+	expect("the third", n3, 0, true)
+	expect("all three", n1, time.Hour, true)
 }

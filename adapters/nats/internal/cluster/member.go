@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"strings"
+	"slices"
 	"sync"
 	"time"
 
@@ -18,24 +18,35 @@ import (
 const (
 	checkInterval = time.Second // between checks of the members, the server's health and the replicas
 	retryDelay    = 250 * time.Millisecond
+	quietWait     = 10 * time.Second // how long a member waits for others before it reports that
 )
 
-// The reasons why a standalone server must restart as a server of the NATS cluster.
 var (
-	errNewMembers = errors.New("the cluster has more members")
-	errFormed     = errors.New("the embedded servers of the members have formed a NATS cluster")
+	errNewMembers = errors.New("the members have changed")
+	errNoMembers  = errors.New("the Grove server does not know its members yet")
 )
 
-// IsJoin reports whether [Member.Watch] has ended its context because the server must restart to join the NATS cluster.
-func IsJoin(err error) bool { return errors.Is(err, errNewMembers) || errors.Is(err, errFormed) }
+// restart wraps the reason why the server must restart with other routes, or without any.
+type restart struct{ error }
+
+// waiting wraps a failure that is part of every start, unless it lasts.
+type waiting struct{ error }
+
+// IsJoin reports whether an error of this package means that the server must restart with other routes.
+func IsJoin(err error) bool {
+	_, ok := errors.AsType[restart](err)
+	return ok
+}
 
 // Config describes a member.
 type Config struct {
-	Host    sdk.Host
-	Server  embedded.Config
-	Relay   string // the address and secret of the relay
-	Form    bool   // stay standalone until the servers of the other members can join
-	TreeDir string // the node below which the members coordinate
+	Host     sdk.Host
+	Server   embedded.Config
+	Relay    string   // the address and secret of the relay
+	Form     bool     // run standalone if too few other servers can join
+	Founders []string // the members of a new Grove cluster, which count until the Grove server knows better
+	TreeDir  string   // the node below which the members coordinate
+	Lobby    Lobby
 
 	Report func(error) // is told why the member cannot publish yet, each time a step has failed
 	Log    *slog.Logger
@@ -46,52 +57,61 @@ type Member struct {
 	config   Config
 	dirs     dirs
 	registry registry
-	moveLock *moveLock
 	repairs  repairs // belongs to a goroutine of Watch while that runs
+
+	started, next placement // of the running server, and of the next one; Watch may set next before it ends its context
+	since         time.Time // from when the member has waited for absent ones; zero while it does not
 }
 
-// NewMember returns a member. The caller must close it.
+// placement overrides how a server starts. With the zero value, the folder and the members decide.
+type placement struct {
+	alone bool     // standalone, although there are other members
+	join  bool     // with routes, although it has standalone streams
+	only  []string // with routes to these members only
+}
+
+// NewMember returns a member.
 func NewMember(c Config) *Member {
 	c.Server.SystemAccount = true
-	r := registry{host: c.Host, dir: c.TreeDir}
-	return &Member{config: c, dirs: dirs(c.Server.StoreDir), registry: r, moveLock: &moveLock{registry: r}}
+	return &Member{config: c, dirs: dirs(c.Server.StoreDir), registry: registry{host: c.Host, dir: c.TreeDir}}
 }
 
-// Close lets other members move their streams, if this one has not finished.
-func (m *Member) Close() { m.moveLock.release() }
-
-// Start starts the embedded server at the address listen. The Cluster is nil if the server is standalone. The caller must
-// first stop the server and then close the Cluster.
+// Start starts the embedded server at the address listen. The Cluster is nil if the server is standalone. A server without
+// data rests until [Member.Wake]. The caller must first stop the server and then close the Cluster.
 func (m *Member) Start(ctx context.Context, listen string) (*embedded.Server, *Cluster, error) {
+	if m.started, m.next = m.next, (placement{}); m.started.only == nil {
+		m.since = time.Time{}
+	}
+	if err := m.dirs.dropUnfounded(); err != nil {
+		return nil, nil, fmt.Errorf("store_dir: %w", err)
+	}
 	self, others, clustered, err := m.findPeers(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
-	if !clustered && !m.config.Form || clustered && m.dirs.hasStandaloneStreams() { // before others can create these streams
-		if err := m.retry(ctx, func() error { return m.registry.setClaim(ctx, true) }); err != nil {
-			return nil, nil, err
-		}
-	}
 	config := m.config.Server
 	config.Listen = listen
 	if !clustered {
+		config.Rest = !m.dirs.hasStandaloneStreams()
 		server, err := embedded.Start(config, m.config.Log, nil)
 		return server, nil, err
 	}
 	if err := m.repairs.run(m.dirs); err != nil {
 		return nil, nil, err
 	}
+	config.Rest = !m.dirs.hasJoined()
 	c := newCluster(m.config, self, others)
-	if err := c.start(config, true); err != nil {
+	if err := c.start(config, m.config); err != nil {
 		return nil, nil, err
 	}
 	return c.server, c, nil
 }
 
-// findPeers reports whether the server belongs to the NATS cluster, and returns the ids of this member and the others. A
-// server that has joined stays in the NATS cluster, even as the last one, unless it has lost its data.
+// findPeers reports whether the server gets routes, and returns the ids of this member and the others. A server that has
+// joined stays in the NATS cluster, even as the last one, unless it has lost its data.
 func (m *Member) findPeers(ctx context.Context) (self string, others []string, clustered bool, err error) {
-	if m.config.Form && !m.dirs.hasJoined() {
+	joined, p := m.dirs.hasJoined(), m.started
+	if !joined && m.config.Form && (p.alone || m.dirs.hasStandaloneStreams() && !p.join && p.only == nil) {
 		return "", nil, false, nil
 	}
 	for {
@@ -99,21 +119,28 @@ func (m *Member) findPeers(ctx context.Context) (self string, others []string, c
 		if err != nil {
 			return "", nil, false, err
 		}
-		if others, ok := otherMembers(status); ok {
-			if len(others) == 0 {
-				err = m.dirs.leaveIfEmpty()
-			}
-			return status.NodeID, others, len(others) > 0 || m.dirs.hasJoined(), err
+		others, ok := otherMembers(status)
+		switch {
+		case p.only != nil:
+			return status.NodeID, p.only, true, nil
+		case ok && len(others) == 0:
+			err = m.dirs.leaveIfEmpty()
+			return status.NodeID, nil, m.dirs.hasJoined(), err
+		case ok:
+			return status.NodeID, others, true, nil
+		case !joined && slices.Contains(m.config.Founders, status.NodeID): // clients can connect before the first election
+			others = slices.DeleteFunc(slices.Sorted(slices.Values(m.config.Founders)), func(id string) bool { return id == status.NodeID })
+			return status.NodeID, others, len(others) > 0, nil
 		}
-		select { // the Grove server does not know its members yet
-		case <-time.After(retryDelay):
+		select {
+		case <-time.After(jsapi.MinRetryDelay):
 		case <-ctx.Done():
 			return "", nil, false, context.Cause(ctx)
 		}
 	}
 }
 
-// otherMembers returns the ids of the other members. It returns false while the Grove server does not know its own cluster.
+// otherMembers returns the sorted ids of the other members. It returns false while the Grove server does not know its cluster.
 func otherMembers(status sdk.Status) (others []string, ok bool) {
 	for _, m := range status.Members {
 		if m.ID == status.NodeID {
@@ -122,33 +149,49 @@ func otherMembers(status sdk.Status) (others []string, ok bool) {
 			others = append(others, m.ID)
 		}
 	}
+	slices.Sort(others)
 	return others, ok
 }
 
+// members returns the status and the other members, or an error while they are unknown.
+func (m *Member) members(ctx context.Context) (status sdk.Status, others []string, err error) {
+	if status, err = m.config.Host.Status(ctx); err != nil {
+		return status, nil, err
+	}
+	others, ok := otherMembers(status)
+	if !ok {
+		return status, nil, waiting{errNoMembers}
+	}
+	return status, others, nil
+}
+
+// waited returns how long the member has waited for absent ones. Only the time in which its Grove server serves counts.
+func (m *Member) waited(status sdk.Status) time.Duration {
+	if !status.Serving || m.since.IsZero() {
+		m.since = time.Now()
+	}
+	return time.Since(m.since)
+}
+
 // Watch returns a context that ends when the embedded server must restart: to join the NATS cluster (see [IsJoin]), to
-// repair a copy (see [IsRepair]), or with [embedded.ErrStalled]. C is the result of Start. The context ctx must outlive the
-// server, because the member takes the lock for moving its streams before the restart.
+// repair a copy (see [IsRepair]), or with [embedded.ErrStalled]. C is the result of Start, and the server must not rest.
 func (m *Member) Watch(ctx context.Context, c *Cluster, stall embedded.StallDetector) (watched context.Context, stop func()) {
 	watched, cancel := context.WithCancelCause(ctx)
 	var running sync.WaitGroup // its goroutines end with watched
-	if c == nil && m.config.Form {
-		running.Go(func() { cancel(m.newFormation().run(watched, ctx)) })
+	if c == nil {
+		running.Go(func() { cancel((&formation{Member: m, ready: readiness{registry: m.registry}}).run(watched)) })
 	} else {
 		running.Go(func() {
 			cancel(everyCheck(watched, func(now time.Time) error { return m.check(watched, c, &stall, now) }))
 		})
-	}
-	if c != nil {
 		running.Go(func() { cancel(c.upkeep(watched, &m.repairs)) })
-	}
-	if c != nil && m.config.Form {
 		running.Go(func() { m.announceCluster(watched, c) })
 	}
 	return watched, func() { cancel(nil); running.Wait() }
 }
 
-// announceCluster makes sure that the tree says that a NATS cluster exists, which it may not after a restore. A member
-// that has not joined would otherwise wait for a majority of ready members, and those that have joined are never ready.
+// announceCluster makes sure that the tree says that a NATS cluster exists. That wakes the members that come later, and keeps
+// them from founding another one.
 func (m *Member) announceCluster(ctx context.Context, c *Cluster) {
 	for m.registry.ensureFounders(ctx, append([]string{c.self}, c.others...)) != nil {
 		select {
@@ -165,12 +208,6 @@ func (m *Member) check(ctx context.Context, c *Cluster, stall *embedded.StallDet
 	if err != nil {
 		return nil // the Grove server is stopping, and stops the adapter too
 	}
-	if c == nil {
-		if others, ok := otherMembers(status); ok && len(others) > 0 {
-			return fmt.Errorf("%w: %s", errNewMembers, strings.Join(others, ", "))
-		}
-		return nil
-	}
 	if err := c.followMembers(ctx, status); err != nil {
 		m.config.Log.Debug("the server of a removed member still counts in the NATS cluster", "error", err)
 	}
@@ -181,14 +218,24 @@ func (m *Member) check(ctx context.Context, c *Cluster, stall *embedded.StallDet
 	return nil
 }
 
-// retry calls do until it succeeds or ctx ends, and reports each failure.
+// retry calls do until it succeeds, asks for a restart, or ctx ends. It reports the failures, and repeats quickly at first
+// because clients may be waiting.
 func (m *Member) retry(ctx context.Context, do func() error) error {
-	for delay := retryDelay; ; delay = min(2*delay, jsapi.MaxRetryDelay) {
+	for began := time.Now(); ; {
 		err := do()
 		if err == nil || ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		m.config.Report(err)
+		if IsJoin(err) {
+			return err
+		}
+		delay := min(jsapi.MinRetryDelay+time.Since(began)/50, retryDelay)
+		if errors.Is(err, errBusy) {
+			began = time.Now()
+		} else if _, usual := errors.AsType[waiting](err); !usual || time.Since(began) >= quietWait {
+			m.config.Report(err)
+			delay = max(retryDelay, min(time.Since(began)/10, checkInterval))
+		}
 		select {
 		case <-time.After(delay):
 		case <-ctx.Done():
@@ -196,3 +243,9 @@ func (m *Member) retry(ctx context.Context, do func() error) error {
 		}
 	}
 }
+
+// Unwrap returns the reason.
+func (r restart) Unwrap() error { return r.error }
+
+// Unwrap returns the failure.
+func (w waiting) Unwrap() error { return w.error }

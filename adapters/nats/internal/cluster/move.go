@@ -2,188 +2,182 @@ package cluster
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
+	"io"
+	"maps"
 	"slices"
 	"strings"
-	"time"
 
+	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
+	"github.com/grove-coordination/grove/adapters/nats/internal/restore"
 )
 
-// A standalone server has its own streams, with durable consumers. When it joins the NATS cluster, its member moves them
-// there. The first member restores each whole stream from a snapshot. The others find the stream, and only add their
-// consumers, each at the change where it was.
+// When a standalone server joins the NATS cluster, its member restores each of its streams there, with the consumers as they
+// are. Only an upgrade or a change of the settings brings several members with the same stream together. Then one restores
+// its copy, and adds the consumers of the others to the archive: no request can give a consumer any place under any policy.
 
-// metadataOrigin is the key in a stream's metadata that names the member that has restored the stream.
-const metadataOrigin = "grove.from"
+// The keys in the metadata of a restored stream.
+const (
+	metadataOrigin = "grove.from"   // the member that has restored it; releases up to 0.3.0 wait for that one
+	metadataMerged = "grove.merged" // the standalone streams whose consumers it has
+)
 
-// copyTimeout is how long a move waits for the next chunk of a snapshot, and for the replicas to catch up.
-const copyTimeout = 10 * time.Second
+// placesSubject, followed by a member's id, is the subject on which that member tells the places of its consumers.
+const placesSubject = "_GROVE_INBOX.members.places."
 
-// errNotRestored means that another member has begun to restore a stream, and has been interrupted.
-var errNotRestored = errors.New("has not restored the stream yet")
-
-// MoveStreams moves the streams of the standalone server into the NATS cluster, and deletes them from its folder. It retries
-// until it succeeds or ctx ends. Js must be connected to the server of c as the publisher.
-func (m *Member) MoveStreams(ctx context.Context, c *Cluster, js jetstream.JetStream) error {
-	defer m.moveLock.release()
-	if !m.dirs.hasStandaloneStreams() {
-		return nil
-	}
-	return m.retry(ctx, func() error {
-		if err := m.moveLock.acquire(ctx); err != nil {
-			return err
-		}
-		locked, cancel := context.WithCancelCause(ctx)
-		defer cancel(nil)
-		held := m.moveLock.held
-		defer context.AfterFunc(held, func() { cancel(context.Cause(held)) })()
-		if err := m.moveAll(locked, c, js); err != nil {
-			if errors.Is(err, errNotRestored) { // the other member needs the lock to finish
-				m.moveLock.release()
-			}
-			return fmt.Errorf("the streams of the embedded server are not in the cluster yet: %w", err)
-		}
-		if err := os.RemoveAll(m.dirs.standalone()); err != nil {
-			return err
-		}
-		return m.registry.setClaim(ctx, false)
-	})
+// ownStreams gives access to the streams of this member's standalone server. One goroutine uses it.
+type ownStreams struct {
+	cluster *Cluster
+	streams []jetstream.Stream   // that of the changes comes last
+	places  map[string]placeList // by the name of the stream; it does not change
+	end     int64                // the zxid at which the stream of changes ends; -1 if there is none
+	conn    *nats.Conn
+	stop    func()
 }
 
-// MayCreateStream returns an error while a stream is missing in the NATS cluster and another member has yet to
-// move it there.
-func (m *Member) MayCreateStream(ctx context.Context, js jetstream.JetStream, name string) error {
-	if _, err := lookUp(ctx, js, name, true); !errors.Is(err, jetstream.ErrStreamNotFound) {
-		if err != nil {
-			err = fmt.Errorf("stream %s: %w", name, err)
-		}
+// placeList holds the consumers of one standalone stream.
+type placeList struct {
+	Mark   string  `json:"mark"` // identifies the stream in metadataMerged
+	Places []place `json:"places"`
+}
+
+// openOwnStreams opens the streams, and tells other members their consumers until close. Changes names the stream of changes.
+func openOwnStreams(ctx context.Context, config embedded.Config, c *Cluster, changes string) (*ownStreams, error) {
+	conn, stop, err := embedded.OpenStore(config)
+	if err != nil {
+		return nil, err
+	}
+	o := &ownStreams{cluster: c, places: map[string]placeList{}, end: -1, conn: conn, stop: stop}
+	var answers *nats.Subscription
+	if err = o.read(ctx, changes); err == nil {
+		answers, err = c.roll.conn.Subscribe(placesSubject+c.self, func(request *nats.Msg) {
+			text, _ := json.Marshal(o.places[string(request.Data)]) // cannot fail
+			_ = request.Respond(text)                               // otherwise this member adds its consumers later
+		})
+	}
+	if err != nil {
+		stop()
+		return nil, err
+	}
+	o.stop = func() { _ = answers.Unsubscribe(); stop() }
+	return o, nil
+}
+
+// read lists the complete streams, and the places of their consumers.
+func (o *ownStreams) read(ctx context.Context, changes string) error {
+	js, err := jetstream.New(o.conn)
+	if err != nil {
 		return err
 	}
-	claimants, err := m.registry.claimants(ctx)
-	if err == nil && len(claimants) > 0 {
-		err = fmt.Errorf("%s has the stream and has not moved it into the cluster yet", strings.Join(claimants, ", "))
+	streams, err := askStreams(ctx, js)
+	if err != nil {
+		return err
+	}
+	for _, stream := range streams {
+		info := stream.CachedInfo()
+		if !restore.Complete(info) {
+			continue
+		}
+		list := placeList{Mark: fmt.Sprintf("%s@%d", o.cluster.self, info.Created.UnixNano())}
+		if list.Places, err = readPlaces(ctx, o.conn, stream); err != nil {
+			return fmt.Errorf("stream %s: %w", info.Config.Name, err)
+		}
+		if o.places[info.Config.Name] = list; info.Config.Name != changes {
+			o.streams = slices.Insert(o.streams, 0, stream)
+			continue
+		}
+		last, err := lastPosition(ctx, stream)
+		if err != nil {
+			return fmt.Errorf("stream %s: %w", info.Config.Name, err)
+		}
+		o.streams, o.end = append(o.streams, stream), last.Zxid
+	}
+	return nil
+}
+
+func (o *ownStreams) has(stream string) bool { return o.places[stream].Mark != "" }
+
+// close stops the server of the streams. It accepts nil.
+func (o *ownStreams) close() {
+	if o != nil {
+		o.stop()
+	}
+}
+
+// moveTo restores the streams that the NATS cluster lacks, together with the consumers of the owners. To the other streams
+// it adds this member's consumers, unless they have them.
+func (o *ownStreams) moveTo(ctx context.Context, to jetstream.JetStream, owners attendance) error {
+	for _, source := range o.streams {
+		if err := o.move(ctx, source, to, owners); err != nil {
+			return fmt.Errorf("stream %s is not in the NATS cluster yet: %w", source.CachedInfo().Config.Name, err)
+		}
+	}
+	return nil
+}
+
+func (o *ownStreams) move(ctx context.Context, source jetstream.Stream, to jetstream.JetStream, owners attendance) error {
+	own := source.CachedInfo()
+	name := own.Config.Name
+	target, err := lookUp(ctx, to, name, true)
+	if errors.Is(err, jetstream.ErrStreamNotFound) {
+		return o.restore(ctx, source, to.Conn(), owners)
+	} else if err != nil {
+		return err
+	}
+	info := target.CachedInfo()
+	switch merged := strings.Fields(info.Config.Metadata[metadataMerged]); {
+	case !restore.Complete(info), len(merged) == 0 && info.Config.Metadata[metadataOrigin] == o.cluster.self && info.State.LastSeq < own.State.LastSeq:
+		return errors.Join(errors.New("its restore was interrupted, and begins again"), to.DeleteStream(ctx, name))
+	case slices.Contains(merged, o.places[name].Mark):
+		return nil
+	}
+	return addConsumers(ctx, to, target, o.places[name].Places, o.cluster.log)
+}
+
+// restore creates a stream in the NATS cluster from a snapshot of the source.
+func (o *ownStreams) restore(ctx context.Context, source jetstream.Stream, to *nats.Conn, owners attendance) error {
+	config := source.CachedInfo().Config
+	marks, places := []string{o.places[config.Name].Mark}, []place(nil)
+	for _, owner := range owners {
+		if owner.ID == o.cluster.self {
+			continue
+		}
+		if list, err := askPlaces(ctx, to, owner.ID, config.Name); err == nil && list.Mark != "" {
+			marks, places = append(marks, list.Mark), append(places, list.Places...)
+		}
+	}
+	added, err := locate(ctx, source, places)
+	if err != nil {
+		return err
+	}
+	config.Metadata = maps.Collect(maps.All(config.Metadata))
+	config.Metadata[metadataOrigin], config.Metadata[metadataMerged] = o.cluster.self, strings.Join(marks, " ")
+	err = o.cluster.ChooseReplicas(ctx, func(replicas int) error {
+		config.Replicas = replicas
+		return withSnapshot(ctx, o.conn, config.Name, added, func(archive io.Reader) error { return restore.Send(ctx, to, config, archive) })
+	})
+	if err == nil {
+		state := source.CachedInfo().State
+		o.cluster.log.Info("a stream of the embedded server was moved into the cluster", "stream", config.Name,
+			"messages", state.Msgs, "consumers", state.Consumers, "consumers_of_others", len(added))
 	}
 	return err
 }
 
-// lookUp returns a stream of the NATS cluster; with needsLeader it waits until the stream has a leader. No server answers a
-// request that was sent during an election, or before the routes were open, so the first attempts are short.
-func lookUp(ctx context.Context, js jetstream.JetStream, name string, needsLeader bool) (stream jetstream.Stream, err error) {
-	for _, timeout := range append(slices.Repeat([]time.Duration{2 * retryDelay}, 10), jsapi.RequestTimeout) {
-		attempt, cancel := context.WithTimeout(ctx, timeout)
-		if stream, err = js.Stream(attempt, name); err == nil && needsLeader {
-			if group := stream.CachedInfo().Cluster; group != nil && group.Leader == "" {
-				err = errors.New("it has no leader")
-				<-attempt.Done()
-			}
-		}
-		unanswered := attempt.Err() != nil
-		cancel()
-		if err == nil || !unanswered {
-			break
-		}
-	}
-	return stream, err
-}
-
-// moveAll opens the streams of the standalone server, and moves each of them.
-func (m *Member) moveAll(ctx context.Context, c *Cluster, to jetstream.JetStream) error {
-	conn, stop, err := embedded.OpenStore(m.config.Server)
-	if err != nil {
-		return err
-	}
-	defer stop()
-	from, err := jetstream.New(conn)
-	if err != nil {
-		return err
-	}
-	streams := from.ListStreams(ctx)
-	for info := range streams.Info() {
-		move := &streamMove{from: from, to: to, name: info.Config.Name, last: info.State.LastSeq, cluster: c, registry: m.registry}
-		how, err := move.run(ctx)
-		if err != nil {
-			return fmt.Errorf("stream %s: %w", info.Config.Name, err)
-		}
-		m.config.Log.Info("a stream of the embedded server was moved into the cluster", "stream", info.Config.Name,
-			"messages", info.State.Msgs, "consumers", info.State.Consumers, "how", how)
-	}
-	return streams.Err()
-}
-
-// streamMove moves one stream from the standalone server into the NATS cluster.
-type streamMove struct {
-	from, to jetstream.JetStream
-	name     string
-	last     uint64 // the sequence number of the source's last message
-	cluster  *Cluster
-	registry registry
-}
-
-// run restores the stream, or merges its consumers into the stream that the NATS cluster has. How says which, for the log.
-func (m *streamMove) run(ctx context.Context) (how string, err error) {
-	target, err := lookUp(ctx, m.to, m.name, false)
-	if errors.Is(err, jetstream.ErrStreamNotFound) {
-		if err = m.restore(ctx); err != nil {
-			return "", err
-		}
-		return "restored", m.awaitReplicas(ctx)
-	}
-	if err != nil {
-		return "", err
-	}
-	info := target.CachedInfo()
-	switch origin, empty := info.Config.Metadata[metadataOrigin], info.State.LastSeq == 0 && m.last > 0; {
-	case empty && origin == m.cluster.self: // the restore has failed
-		return "", errors.Join(errors.New("the restore begins again"), m.to.DeleteStream(ctx, m.name))
-	case empty && origin != "" && m.mayStillMove(ctx, origin):
-		return "", fmt.Errorf("%s %w", origin, errNotRestored)
-	case origin == m.cluster.self && info.State.LastSeq >= m.last: // the process ended before it deleted the source
-		return "restored before", m.awaitReplicas(ctx)
-	}
-	return "joined", m.mergeConsumers(ctx, target)
-}
-
-// mayStillMove reports whether another member still has streams to move. In doubt it returns true.
-func (m *streamMove) mayStillMove(ctx context.Context, member string) bool {
-	claimants, err := m.registry.claimants(ctx)
-	return err != nil || slices.Contains(claimants, member)
-}
-
-// awaitReplicas waits until a majority of the replicas has all messages. Until then the source must not be deleted.
-func (m *streamMove) awaitReplicas(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, copyTimeout)
+// askPlaces returns the consumers of another member's standalone stream.
+func askPlaces(ctx context.Context, conn *nats.Conn, member, stream string) (list placeList, err error) {
+	ctx, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
 	defer cancel()
-	for behind := time.Now(); ; {
-		target, err := lookUp(ctx, m.to, m.name, false)
-		if err != nil || target.CachedInfo().State.LastSeq < m.last || !majorityIsCurrent(target.CachedInfo()) {
-			behind = time.Now()
-		} else if time.Since(behind) >= checkInterval { // a new replica counts as current until it has asked for the messages
-			return nil
-		}
-		select {
-		case <-time.After(jsapi.MinRetryDelay):
-		case <-ctx.Done():
-			return errors.Join(errors.New("the servers have not copied the stream yet"), err)
-		}
+	answer, err := conn.RequestWithContext(ctx, placesSubject+member, []byte(stream))
+	if err != nil {
+		return list, err
 	}
-}
-
-// majorityIsCurrent reports whether a majority of a stream's replicas has all that its leader has.
-func majorityIsCurrent(info *jetstream.StreamInfo) bool {
-	if info.Cluster == nil || info.Cluster.Leader == "" {
-		return false
-	}
-	current := 1
-	for _, peer := range info.Cluster.Replicas {
-		if peer.Current {
-			current++
-		}
-	}
-	return current > info.Config.Replicas/2
+	err = json.Unmarshal(answer.Data, &list)
+	return list, err
 }

@@ -3,21 +3,21 @@ package cluster
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
-	"strconv"
 	"strings"
-	"time"
 
+	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
 	"github.com/grove-coordination/grove/adapters/nats/internal/treeclient"
 	"github.com/grove-coordination/grove/sdk"
 )
 
 // registry reads and writes the nodes through which the members coordinate:
 //
-//	DIR/ready/ID    ephemeral: the embedded server of this member can join
-//	DIR/founders    the number of the attempt, and the members that found the NATS cluster
+//	DIR             a member is or was awake
+//	DIR/ready/ID    ephemeral: the embedded server of this member can join; it has a stream unless the data says "empty"
+//	DIR/founders    a NATS cluster exists; releases up to 0.3.0 read the number of an attempt and the members from it
 //	DIR/streams/ID  a claim: this member has streams to move into the NATS cluster
-//	DIR/mover       ephemeral: the lock of the member that is moving its streams
 type registry struct {
 	host sdk.Host
 	dir  string
@@ -67,7 +67,7 @@ func (r registry) ensureFounders(ctx context.Context, members []string) error {
 	reply, err := session.Call(ctx, sdk.Op{Kind: sdk.OpGetData, Path: path})
 	if err == nil && reply.Code == sdk.CodeNoNode {
 		if err = session.CreateParents(ctx, path); err == nil {
-			reply, err = session.Call(ctx, sdk.Op{Kind: sdk.OpCreate, Path: path, Data: foundersData(1, members), ACL: sdk.OpenACL()})
+			reply, err = session.Call(ctx, sdk.Op{Kind: sdk.OpCreate, Path: path, Data: foundersData(members), ACL: sdk.OpenACL()})
 		}
 	}
 	if err == nil && reply.Code != sdk.CodeNodeExists {
@@ -77,8 +77,8 @@ func (r registry) ensureFounders(ctx context.Context, members []string) error {
 }
 
 // foundersData returns the data of the node founders.
-func foundersData(attempt int, members []string) []byte {
-	return []byte(strconv.Itoa(attempt) + " " + strings.Join(slices.Sorted(slices.Values(members)), " "))
+func foundersData(members []string) []byte {
+	return []byte("1 " + strings.Join(slices.Sorted(slices.Values(members)), " "))
 }
 
 func ignoreNoAuth(err error) error {
@@ -88,68 +88,110 @@ func ignoreNoAuth(err error) error {
 	return err
 }
 
-// claimants returns the other members that still have streams to move.
-func (r registry) claimants(ctx context.Context) ([]string, error) {
-	status, err := r.host.Status(ctx)
-	if err != nil {
-		return nil, err
-	}
-	session, err := treeclient.Open(ctx, r.host)
-	if err != nil {
-		return nil, err
-	}
-	defer session.Close(ctx)
-	reply, err := session.Call(ctx, sdk.Op{Kind: sdk.OpGetChildren, Path: r.claimsPath()})
-	if err != nil {
-		return nil, err
-	}
-	return slices.DeleteFunc(reply.Result.Children, func(id string) bool { return id == status.NodeID || !isMember(status, id) }), nil
-}
-
 func isMember(status sdk.Status, id string) bool {
 	return slices.ContainsFunc(status.Members, func(m sdk.Member) bool { return m.ID == id })
 }
 
-// lockMover waits for the lock of the member that moves its streams. See [treeclient.Lock].
-func (r registry) lockMover(ctx context.Context) (held context.Context, unlock func(), err error) {
-	return treeclient.Lock(ctx, r.host, r.dir+"/mover", nil)
-}
-
-// moveLock keeps the mover's lock across a restart of the embedded server. Only one member at a time may move its streams,
-// because mergeConsumer compares two positions before it replaces a consumer. One goroutine at a time uses a moveLock.
-type moveLock struct {
-	registry registry
-	held     context.Context // ends if another member could take the lock; nil if this member does not have it
-	unlock   func()
-	since    time.Time
-}
-
-// acquire waits until this member has the lock. A member that has failed to finish within formTimeout releases the lock and
-// waits again. If the adapter may not write the node, all members move their streams at once.
-func (l *moveLock) acquire(ctx context.Context) error {
-	if l.held != nil && l.held.Err() == nil && time.Since(l.since) < formTimeout {
-		return nil
+// awaitUse returns nil when the node DIR exists. It writes nothing.
+func (r registry) awaitUse(ctx context.Context) error {
+	session, err := treeclient.Open(ctx, treeclient.WithoutIdentity(r.host))
+	if err != nil {
+		return err
 	}
-	l.release()
-	held, unlock, err := l.registry.lockMover(ctx)
-	if errors.Is(err, sdk.CodeNoAuth) {
-		held, unlock, err = ctx, func() {}, nil
+	defer session.Close(ctx)
+	for {
+		reply, err := session.Call(ctx, sdk.Op{Kind: sdk.OpExists, Path: r.dir, Watch: true})
+		if err != nil || reply.Code != sdk.CodeNoNode {
+			return errors.Join(err, reply.Code.Err())
+		}
+		if err := session.AwaitEvent(ctx); err != nil {
+			return err
+		}
+	}
+}
+
+// record holds what the tree says of the other members.
+type record struct {
+	founded bool     // a NATS cluster exists, or did before a restore
+	ready   []string // their servers can join
+	owners  []string // they have streams that are not in the NATS cluster
+}
+
+// emptyData is the data of the node of a ready member without a stream.
+const emptyData = "empty"
+
+// read returns the record of the members other than this one.
+func (r registry) read(ctx context.Context, session *treeclient.Session, status sdk.Status) (rec record, err error) {
+	others, _ := otherMembers(status)
+	ops := []sdk.Op{{Kind: sdk.OpExists, Path: r.foundersPath()}}
+	for _, id := range others {
+		ops = append(ops, sdk.Op{Kind: sdk.OpGetData, Path: r.readyPath() + "/" + id}, sdk.Op{Kind: sdk.OpExists, Path: r.claimsPath() + "/" + id})
+	}
+	replies, err := session.CallAll(ctx, ops...)
+	if err != nil {
+		return rec, err
+	}
+	for i, reply := range replies {
+		if reply.Code != sdk.OK && reply.Code != sdk.CodeNoNode {
+			return rec, fmt.Errorf("%s: %w", ops[i].Path, reply.Code)
+		}
+	}
+	rec.founded = replies[0].Code == sdk.OK
+	for i, id := range others {
+		ready, claim := replies[1+2*i], replies[2+2*i]
+		if ready.Code == sdk.OK {
+			rec.ready = append(rec.ready, id)
+		}
+		if claim.Code == sdk.OK || ready.Code == sdk.OK && string(ready.Result.Data) != emptyData {
+			rec.owners = append(rec.owners, id)
+		}
+	}
+	return rec, nil
+}
+
+// readiness holds the node that says that this member's server can join. One goroutine uses it.
+type readiness struct {
+	registry registry
+	session  *treeclient.Session // owns the node; nil if there is none
+}
+
+// announce creates the node unless it has done so before, and returns the record. Own says whether the member has a stream.
+func (r *readiness) announce(ctx context.Context, status sdk.Status, own bool) (rec record, err error) {
+	ctx, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
+	defer cancel()
+	if r.session == nil {
+		err = r.create(ctx, status.NodeID, own)
 	}
 	if err == nil {
-		l.keep(held, unlock)
+		rec, err = r.registry.read(ctx, r.session, status)
 	}
-	return err
+	if err != nil {
+		r.withdraw(ctx)
+	}
+	return rec, err
 }
 
-// keep takes over the result of lockMover.
-func (l *moveLock) keep(held context.Context, unlock func()) {
-	l.held, l.unlock, l.since = held, unlock, time.Now()
+func (r *readiness) create(ctx context.Context, id string, own bool) (err error) {
+	if r.session, err = treeclient.Open(ctx, r.registry.host); err != nil {
+		return err
+	}
+	op := sdk.Op{Kind: sdk.OpCreate, Path: r.registry.readyPath() + "/" + id, Mode: sdk.ModeEphemeral, ACL: sdk.OpenACL()}
+	if !own {
+		op.Data = []byte(emptyData)
+	}
+	if err := r.session.CreateParents(ctx, op.Path); err != nil {
+		return err
+	}
+	if _, err := r.session.Do(ctx, op); err != nil { // an earlier session that has not expired yet may still own the node
+		return fmt.Errorf("%s: %w", op.Path, err)
+	}
+	return nil
 }
 
-// release lets the next member move its streams. It does nothing if this member does not have the lock.
-func (l *moveLock) release() {
-	if l.held != nil {
-		l.unlock()
-		l.held, l.unlock = nil, nil
+// withdraw ends the session, and so deletes the node.
+func (r *readiness) withdraw(ctx context.Context) {
+	if r.session != nil {
+		r.session.Close(ctx)
+		r.session = nil
 	}
 }

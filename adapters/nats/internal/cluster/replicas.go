@@ -9,6 +9,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
+	"github.com/grove-coordination/grove/adapters/nats/internal/restore"
 )
 
 const (
@@ -18,10 +19,15 @@ const (
 	errCodeNoPeers jetstream.ErrorCode = 10005 // the NATS cluster has fewer servers than the stream needs
 )
 
-// ChooseReplicas calls create to make a stream with a replica on every member. If servers are still missing after joinDelay,
-// it tries fewer replicas, down to a majority. [Cluster.MaintainReplicas] adds the others later.
+// ChooseReplicas calls create to make a stream with a replica on every connected member. If NATS still lacks servers after
+// joinDelay, it tries fewer replicas, down to a majority. [Cluster.MaintainReplicas] adds the others later.
 func (c *Cluster) ChooseReplicas(ctx context.Context, create func(replicas int) error) (err error) {
-	all := min(len(c.others)+1, maxReplicas)
+	status, err := c.host.Status(ctx)
+	if err != nil {
+		return err
+	}
+	others, _ := otherMembers(status)
+	all := min(len(c.connected(others))+1, maxReplicas)
 	deadline := time.Now().Add(joinDelay)
 	for replicas := all; replicas > all/2; {
 		if err = create(replicas); err == nil {
@@ -33,7 +39,7 @@ func (c *Cluster) ChooseReplicas(ctx context.Context, create func(replicas int) 
 		select {
 		case <-time.After(time.Until(deadline)):
 			replicas--
-		case <-time.After(retryDelay):
+		case <-time.After(jsapi.MinRetryDelay):
 		case <-ctx.Done():
 			return errors.Join(err, context.Cause(ctx))
 		}
@@ -76,7 +82,7 @@ func (c *Cluster) adjustReplicas(ctx context.Context, js jetstream.JetStream) er
 	want := min(len(r.members), maxReplicas) // some members may have no embedded server
 	streams, err := askStreams(ctx, js)
 	for _, stream := range streams {
-		if config := stream.CachedInfo().Config; config.Replicas != want {
+		if config := stream.CachedInfo().Config; config.Replicas != want && restore.Complete(stream.CachedInfo()) {
 			config.Replicas = want
 			if _, err := js.UpdateStream(ctx, config); err != nil {
 				return fmt.Errorf("stream %s: %d copies: %w", config.Name, want, err)

@@ -68,11 +68,10 @@ func clusterOptions() server.ClusterOpts {
 	}
 }
 
-// configure adds the NATS cluster and the routes to the options of a server.
-func (r *routes) configure(o *server.Options, others []string) error {
+// configure adds the NATS cluster and the routes to some members to the options of a server.
+func (r *routes) configure(o *server.Options, members []string) error {
 	o.ServerName, o.Cluster, o.CustomRouterAuthentication = r.self, clusterOptions(), r
-	// nats-server counts the routes to learn the size of a new cluster, and gives up the one that leads to itself.
-	for _, member := range append([]string{r.self}, others...) {
+	for _, member := range members {
 		listener, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {
 			return fmt.Errorf("route to %s: %w", member, err)

@@ -34,6 +34,15 @@ func (d Disk) streamLimit(free, used int64) int64 {
 	return min(d.MaxBytes, max(half, used, minStreamLimit))
 }
 
+// NewStreamLimit returns the size limit for an empty stream.
+func (d Disk) NewStreamLimit() int64 {
+	free, err := freeBytes(d.Dir)
+	if err != nil {
+		return d.MaxBytes // FitStream warns of it
+	}
+	return d.streamLimit(free, 0)
+}
+
 // hasSpace reports whether the disk has space for more messages.
 func (d Disk) hasSpace() bool {
 	free, err := freeBytes(d.Dir)

@@ -32,7 +32,7 @@ func Lock(ctx context.Context, host sdk.Host, path string, waiting func(owner st
 	done := make(chan struct{})
 	go func() { // ends with held, with the node, or with the session
 		defer close(done)
-		cancel(errors.Join(errLockLost, s.awaitEvent(held)))
+		cancel(errors.Join(errLockLost, s.AwaitEvent(held)))
 	}()
 	return held, func() { cancel(nil); <-done; s.Close(ctx) }, nil
 }
@@ -57,7 +57,7 @@ func (s *Session) acquire(ctx context.Context, path, id string, waiting func(own
 			if waiting != nil {
 				waiting(string(read.Result.Data))
 			}
-			err = s.awaitEvent(ctx)
+			err = s.AwaitEvent(ctx)
 		case created != sdk.OK && created != sdk.CodeNodeExists:
 			err = created
 		case read.Code != sdk.CodeNoNode: // NoNode means that the node was just deleted, so the loop tries again
@@ -69,8 +69,8 @@ func (s *Session) acquire(ctx context.Context, path, id string, waiting func(own
 	}
 }
 
-// awaitEvent waits for the next event of a watch. It returns an error if the session or ctx ends first.
-func (s *Session) awaitEvent(ctx context.Context) error {
+// AwaitEvent waits for the next event of a watch. It returns an error if the session or ctx ends first.
+func (s *Session) AwaitEvent(ctx context.Context) error {
 	select {
 	case <-s.Events():
 		return nil

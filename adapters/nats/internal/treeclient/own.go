@@ -46,6 +46,14 @@ func NewOwnHost(ctx context.Context, host sdk.Host, log *slog.Logger) *OwnHost {
 	return h
 }
 
+// WithoutIdentity returns the host behind an [OwnHost], whose sessions have no login and create no node by themselves.
+func WithoutIdentity(host sdk.Host) sdk.Host {
+	if own, ok := host.(*OwnHost); ok {
+		return own.Host
+	}
+	return host
+}
+
 // Close stops waiting for the identity. It leaves the sessions open.
 func (h *OwnHost) Close() {
 	h.end()

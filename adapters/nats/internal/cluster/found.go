@@ -1,0 +1,167 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/grove-coordination/grove/adapters/nats/internal/relay"
+)
+
+// A server without data of the NATS cluster starts with its routes, and with JetStream off. When it turns JetStream on,
+// nats-server takes the number of its routes or of the connected servers, whichever is larger, for the size of a new cluster,
+// and wants the votes of all. So the server waits until it knows that it will not found a rival of an existing cluster.
+
+const (
+	absentTimeout = 3 * time.Second  // how long a new cluster waits for a member whose server does not connect
+	aloneTimeout  = 10 * time.Second // the same, before a server that finds too few others runs standalone
+	formTimeout   = 30 * time.Second // the same, if an absent member may have data; also the wait for the first leader
+)
+
+// The reasons why a server that could not found or join the NATS cluster must restart.
+var (
+	errTooFew   = errors.New("too few members have an embedded server that can join")
+	errAbsent   = errors.New("some members are absent, and the others begin without them")
+	errNoLeader = errors.New("the embedded servers have elected no leader")
+)
+
+// outlook holds what a server knows when it decides whether to turn JetStream on.
+type outlook struct {
+	members, connected int  // both include this one
+	mayForm            bool // the feature level permits a NATS cluster
+	joined             bool // a connected server has data of the NATS cluster
+	silent             bool // a connected server does not answer, as those of earlier releases
+	tree               *record
+	needsOthers        bool          // the settings forbid a standalone server, or only other members have a stream
+	waited             time.Duration // while the Grove server has served
+}
+
+// verdict is what a server does next.
+type verdict int
+
+const (
+	wait verdict = iota
+	follow
+	found
+	stayAlone
+)
+
+func (o outlook) decide() verdict {
+	switch {
+	case !o.mayForm && o.waited >= aloneTimeout:
+		return stayAlone
+	case !o.mayForm:
+		return wait
+	case o.joined:
+		return follow
+	case o.connected == o.members:
+		return found
+	case o.waited < absentTimeout:
+		return wait
+	case o.silent:
+		return follow
+	case o.tree == nil:
+		return wait
+	case o.connected > o.members/2 && (!o.tree.founded || o.waited >= formTimeout && o.connected >= minMerge):
+		return found
+	case o.needsOthers:
+		return wait
+	case !o.tree.founded && o.waited >= aloneTimeout, o.connected == 1 && o.waited >= formTimeout:
+		return stayAlone
+	}
+	return wait
+}
+
+// founding takes a server that has routes and no data into the NATS cluster. One goroutine uses it.
+type founding struct {
+	*Member
+	cluster *Cluster
+	ready   readiness
+	mayForm bool
+	decided time.Time // when this server became ready to turn JetStream on
+}
+
+// run returns nil when the server follows a leader, and otherwise the reason for a restart.
+func (f *founding) run(ctx context.Context) error {
+	defer f.ready.withdraw(ctx)
+	if err := f.retry(ctx, func() error { return f.awaitTurn(ctx) }); err != nil {
+		return err
+	}
+	if err := errors.Join(f.dirs.setFounding(true), f.cluster.server.Wake()); err != nil {
+		return err
+	}
+	began := time.Now()
+	err := f.retry(ctx, func() error {
+		switch {
+		case f.cluster.hasLeader():
+			return nil
+		case time.Since(began) < formTimeout:
+		case !f.cluster.callRoll(ctx).any(func(p presence) bool { return p.Joined }):
+			return restart{errNoLeader}
+		}
+		return waiting{errNoLeader}
+	})
+	if err != nil {
+		return err
+	}
+	f.cluster.roll.update(func(p *presence) { p.Joined = true })
+	return f.dirs.setFounding(false)
+}
+
+// awaitTurn returns nil if the server may turn JetStream on now.
+func (f *founding) awaitTurn(ctx context.Context) error {
+	o, connected, all, err := f.look(ctx)
+	if err != nil {
+		return err
+	}
+	switch o.decide() {
+	case wait:
+		return waiting{fmt.Errorf("the embedded servers of only %d of %d members are connected", o.connected, o.members)}
+	case stayAlone:
+		f.next.alone = true
+		return restart{errTooFew}
+	case found:
+		if len(f.cluster.others) > o.connected {
+			f.next.only = connected
+			return restart{errAbsent}
+		}
+	}
+	// The first election must find all servers running, or the next one comes only after 4 to 9 seconds.
+	if f.decided.IsZero() {
+		f.decided = time.Now()
+		f.cluster.roll.update(func(p *presence) { p.Ready = true })
+	}
+	if slices.ContainsFunc(all[1:], func(p presence) bool { return !p.Ready }) && time.Since(f.decided) < rollTimeout {
+		return waiting{errors.New("the other members are not ready")}
+	}
+	return nil
+}
+
+// look gathers the outlook, and tells the lobby whether the stream may exist. It asks the tree only if members are missing.
+func (f *founding) look(ctx context.Context) (o outlook, connected []string, all attendance, err error) {
+	status, others, err := f.members(ctx)
+	switch {
+	case err != nil:
+		return o, nil, nil, err
+	case len(others) == 0:
+		return o, nil, nil, restart{errNewMembers}
+	}
+	f.mayForm = f.mayForm || !f.config.Form || relay.MayForm(ctx, f.config.Relay) == nil
+	connected = f.cluster.connected(others)
+	all = f.cluster.roll.call(ctx, connected)
+	o = outlook{
+		members: len(others) + 1, connected: len(connected) + 1, mayForm: f.mayForm, silent: len(all) <= len(connected),
+		joined: all.any(func(p presence) bool { return p.Joined }), waited: f.waited(status), needsOthers: !f.config.Form,
+	}
+	fresh := !o.joined && !o.silent && !all.any(func(p presence) bool { return p.Own })
+	if o.connected < o.members && !o.joined && status.Serving && o.waited >= checkInterval {
+		if tree, err := f.ready.announce(ctx, status, all[0].Own); err == nil {
+			o.tree, o.needsOthers = &tree, o.needsOthers || len(tree.owners) > 0 && !all[0].Own
+			fresh = fresh && !tree.founded && len(tree.owners) == 0
+		}
+	}
+	f.config.Lobby.StandIn(fresh)
+	return o, connected, all, nil
+}

@@ -1,0 +1,54 @@
+package cluster
+
+import (
+	"testing"
+	"time"
+)
+
+// A server founds a NATS cluster only if no absent member can have the data of another, and never waits in vain.
+func TestServerDecidesWhenToTurnJetStreamOn(t *testing.T) {
+	fresh, founded := &record{}, &record{founded: true}
+	for _, c := range []struct {
+		name string
+		is   outlook
+		want verdict
+	}{
+		{"all are there", outlook{members: 3, connected: 3}, found},
+		{"the third is a moment late", outlook{members: 3, connected: 2, tree: fresh, waited: absentTimeout - 1}, wait},
+		{"the third is down", outlook{members: 3, connected: 2, tree: fresh, waited: absentTimeout}, found},
+		{"the tree does not answer", outlook{members: 3, connected: 2, waited: time.Hour}, wait},
+		{"two new members, and the third has the data", outlook{members: 3, connected: 2, tree: founded, waited: time.Hour}, wait},
+		{"three new members of five", outlook{members: 5, connected: 3, tree: founded, waited: formTimeout - 1}, wait},
+		{"the same, and the others stay away", outlook{members: 5, connected: 3, tree: founded, waited: formTimeout}, found},
+		{"a server with data is there", outlook{members: 5, connected: 2, joined: true}, follow},
+		{"one of an earlier release is there", outlook{members: 5, connected: 2, silent: true, waited: absentTimeout}, follow},
+		{"half of the members", outlook{members: 4, connected: 2, tree: fresh, waited: absentTimeout}, wait},
+		{"no other has an embedded server", outlook{members: 3, connected: 1, tree: fresh, waited: aloneTimeout}, stayAlone},
+		{"the same after a restore", outlook{members: 3, connected: 1, tree: founded, waited: formTimeout}, stayAlone},
+		{"the first member has the stream", outlook{members: 2, connected: 1, tree: fresh, needsOthers: true, waited: time.Hour}, wait},
+	} {
+		c.is.mayForm = true
+		if got := c.is.decide(); got != c.want {
+			t.Errorf("%s: %v, want %v", c.name, got, c.want)
+		}
+	}
+	for waited, want := range map[time.Duration]verdict{0: wait, aloneTimeout: stayAlone} {
+		if got := (outlook{members: 3, connected: 3, waited: waited}).decide(); got != want {
+			t.Errorf("at feature level 1, after %v: %v, want %v", waited, got, want)
+		}
+	}
+}
+
+// The member with the latest stream restores it. Without any, the one whose change log reaches furthest fills a new one.
+func TestOneMemberIsChosen(t *testing.T) {
+	all := attendance{{ID: "n3", Floor: 0}, {ID: "n1", Floor: 50}, {ID: "n2", Floor: 0}}
+	for want, owners := range map[string]attendance{
+		"n2": nil,
+		"n3": {{ID: "n1", OwnEnd: new(int64(7))}, {ID: "n3", OwnEnd: new(int64(9))}},
+		"":   {{ID: "n1", OwnEnd: new(int64(7))}, {ID: "n3"}},
+	} {
+		if got := choose(all, owners); got != want {
+			t.Errorf("%q is chosen, want %q", got, want)
+		}
+	}
+}

@@ -1,0 +1,201 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
+	"github.com/grove-coordination/grove/adapters/nats/internal/restore"
+	"github.com/grove-coordination/grove/adapters/nats/internal/treeclient"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// The NATS cluster gets its stream from one member: from one that has a standalone stream, or else from the one whose change
+// log reaches furthest. All members choose by the same roll call. If two begin all the same, JetStream refuses the second.
+
+// errBusy means that another member is filling or moving the stream, which may take long.
+var errBusy = errors.New("another member fills the stream")
+
+// Provision describes the stream of changes.
+type Provision struct {
+	Stream    string
+	JetStream jetstream.JetStream // connected to the member's server as the publisher
+
+	// Create makes a new stream. First is the login of the first client that waits at any member, or nil.
+	Create func(ctx context.Context, replicas int, first *Login) error
+}
+
+// provider gives the NATS cluster its stream. One goroutine uses it.
+type provider struct {
+	*Member
+	Provision
+	cluster *Cluster
+	own     *ownStreams // nil unless this member has standalone streams, and has opened them
+}
+
+// Provide returns when the NATS cluster has the whole stream, with the consumers of this member's standalone streams and
+// those that the clients of all members have declared meanwhile. It releases the lobby. It retries until ctx ends. A
+// later call with the same server only looks at the stream, unless that is lost.
+func (m *Member) Provide(ctx context.Context, c *Cluster, want Provision) error {
+	if c.provided {
+		if stream, err := lookUp(ctx, want.JetStream, want.Stream, false); !errors.Is(err, jetstream.ErrStreamNotFound) &&
+			(err != nil || restore.Complete(stream.CachedInfo())) {
+			return err
+		}
+	}
+	p := &provider{Member: m, Provision: want, cluster: c}
+	defer func() { p.own.close() }()
+	for _, step := range []func(context.Context) error{p.openOwn, p.ensureStream, p.finishOwn, m.config.Lobby.Release} {
+		if err := m.retry(ctx, func() error { return step(ctx) }); err != nil {
+			return err
+		}
+	}
+	m.since, c.provided = time.Time{}, true
+	began := time.Now()
+	return m.retry(ctx, func() error { // a consumer that starts with the next message must exist before that is published
+		if time.Since(began) < jsapi.RequestTimeout && c.callRoll(ctx).firstLogin() != nil {
+			return waiting{errors.New("the clients of another member wait")}
+		}
+		return nil
+	})
+}
+
+func (p *provider) openOwn(ctx context.Context) (err error) {
+	if !p.dirs.hasStandaloneStreams() {
+		return nil
+	}
+	if p.own, err = openOwnStreams(ctx, p.config.Server, p.cluster, p.Stream); err != nil {
+		return fmt.Errorf("the streams of the standalone server: %w", err)
+	}
+	p.cluster.roll.update(func(self *presence) { self.OwnEnd = &p.own.end })
+	return nil
+}
+
+// finishOwn adds what the NATS cluster lacks of the standalone streams, and deletes them.
+func (p *provider) finishOwn(ctx context.Context) error {
+	if !p.dirs.hasStandaloneStreams() {
+		return nil
+	}
+	if p.own != nil {
+		if err := p.own.moveTo(ctx, p.JetStream, nil); err != nil {
+			return err
+		}
+		p.own.close()
+		p.own = nil
+	}
+	if err := p.dirs.removeStandalone(); err != nil {
+		return err
+	}
+	p.cluster.roll.update(func(self *presence) { self.Own, self.OwnEnd = false, nil })
+	ctx, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
+	defer cancel()
+	_ = p.registry.setClaim(ctx, false) // a claim counts only while its member does not answer
+	return nil
+}
+
+// ensureStream returns nil if the stream is complete. Otherwise it makes the stream, if that is this member's turn.
+func (p *provider) ensureStream(ctx context.Context) error {
+	status, others, err := p.members(ctx)
+	if err != nil {
+		return err
+	}
+	all := p.cluster.roll.call(ctx, p.cluster.connected(others))
+	if all.any(func(other presence) bool { return other.Busy }) {
+		p.config.Lobby.StandIn(!all.any(func(other presence) bool { return other.Own }))
+		return errBusy
+	}
+	stream, err := lookUp(ctx, p.JetStream, p.Stream, true) // after the roll call, so that a fill that has just ended shows
+	switch {
+	case err == nil && restore.Complete(stream.CachedInfo()):
+		p.config.Lobby.StandIn(false)
+		return nil
+	case err != nil && !errors.Is(err, jetstream.ErrStreamNotFound):
+		return waiting{fmt.Errorf("stream %s: %w", p.Stream, err)}
+	}
+	owners := slices.DeleteFunc(slices.Clone(all), func(other presence) bool { return !other.Own })
+	if len(all) <= len(others) {
+		if err := p.awaitAbsent(ctx, status, all, len(owners) > 0); err != nil {
+			p.config.Lobby.StandIn(false)
+			return err
+		}
+	}
+	p.config.Lobby.StandIn(len(owners) == 0)
+	if chosen := choose(all, owners); chosen != p.cluster.self {
+		return waiting{fmt.Errorf("%s has not made the stream yet", cmp.Or(chosen, "another member"))}
+	}
+	first := all.firstLogin()
+	if first != nil && status.Zxid < first.Zxid {
+		return waiting{errors.New("this member has not caught up yet")}
+	}
+	p.cluster.roll.update(func(self *presence) { self.Busy = true })
+	defer p.cluster.roll.update(func(self *presence) { self.Busy = false })
+	if stream != nil {
+		if err := p.JetStream.DeleteStream(ctx, p.Stream); err != nil {
+			return fmt.Errorf("delete the incomplete stream %s: %w", p.Stream, err)
+		}
+	}
+	if p.own != nil && p.own.has(p.Stream) {
+		return p.own.moveTo(ctx, p.JetStream, owners)
+	}
+	return p.cluster.ChooseReplicas(ctx, func(replicas int) error { return p.Create(ctx, replicas, first) })
+}
+
+// awaitAbsent returns an error while a member that does not answer may bring a stream. If one that answers has a stream too,
+// the wait is limited.
+func (p *provider) awaitAbsent(ctx context.Context, status sdk.Status, all attendance, hasOwner bool) error {
+	waited := p.waited(status)
+	if waited < absentTimeout {
+		return waiting{errors.New("some members do not answer")}
+	}
+	ctx, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
+	defer cancel()
+	session, err := treeclient.Open(ctx, p.config.Host)
+	if err != nil {
+		return waiting{err}
+	}
+	defer session.Close(ctx)
+	tree, err := p.registry.read(ctx, session, status)
+	if absent := slices.DeleteFunc(tree.owners, all.has); len(absent) > 0 && (!hasOwner || waited < quietWait) {
+		err = waiting{fmt.Errorf("%s has the stream and has not moved it into the cluster yet", strings.Join(absent, ", "))}
+	}
+	return err
+}
+
+// choose returns the member that makes the stream, or "" if an owner has yet to look at its own. Of several streams it takes
+// the one that ends last, so that the place of each consumer is in it.
+func choose(all, owners attendance) string {
+	switch {
+	case len(owners) == 0:
+		return slices.MinFunc(all, func(a, b presence) int { return cmp.Or(cmp.Compare(a.Floor, b.Floor), cmp.Compare(a.ID, b.ID)) }).ID
+	case owners.any(func(p presence) bool { return p.OwnEnd == nil }):
+		return ""
+	}
+	return slices.MinFunc(owners, func(a, b presence) int { return cmp.Or(cmp.Compare(*b.OwnEnd, *a.OwnEnd), cmp.Compare(a.ID, b.ID)) }).ID
+}
+
+// lookUp returns a stream of the NATS cluster; with needsLeader it waits until a complete stream has a leader. No server
+// answers a request that was sent during an election, or before the routes were open, so the first attempts are short.
+func lookUp(ctx context.Context, js jetstream.JetStream, name string, needsLeader bool) (stream jetstream.Stream, err error) {
+	for _, timeout := range append(slices.Repeat([]time.Duration{2 * retryDelay}, 10), jsapi.RequestTimeout) {
+		attempt, cancel := context.WithTimeout(ctx, timeout)
+		if stream, err = js.Stream(attempt, name); err == nil && needsLeader {
+			if info := stream.CachedInfo(); info.Cluster != nil && info.Cluster.Leader == "" && restore.Complete(info) {
+				err = errors.New("it has no leader")
+				<-attempt.Done()
+			}
+		}
+		unanswered := attempt.Err() != nil
+		cancel()
+		if err == nil || !unanswered {
+			break
+		}
+	}
+	return stream, err
+}

@@ -1,0 +1,139 @@
+package cluster
+
+import (
+	"context"
+	"encoding/json"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// rollSubject is the subject of the roll call. No client can use it.
+const rollSubject = "_GROVE_INBOX.members.roll"
+
+// rollTimeout is how long a roll call waits for a connected server. Those of earlier releases never answer.
+const rollTimeout = time.Second
+
+// Login says when the first client logged in at a member that had no stream yet.
+type Login struct {
+	Zxid int64     `json:"zxid"` // the member had applied the transactions up to this one
+	Time time.Time `json:"time"`
+
+	Behind bool `json:"behind"` // the member did not serve, so later transactions may be older than the login
+}
+
+// presence is what a member says of itself in a roll call.
+type presence struct {
+	ID     string `json:"id"`
+	Awake  bool   `json:"awake"`
+	Ready  bool   `json:"ready"`  // it is about to turn JetStream on, or has done so
+	Joined bool   `json:"joined"` // it has data of the NATS cluster
+	Own    bool   `json:"own"`    // it has standalone streams to move
+	OwnEnd *int64 `json:"end"`    // the zxid at which its own stream of changes ends; nil until it has looked
+	Busy   bool   `json:"busy"`   // it is filling or moving the stream
+	Floor  int64  `json:"floor"`  // of its change log; the largest number while it does not serve
+	Login  *Login `json:"login"`  // nil unless its clients wait for the stream
+}
+
+// roll lets the members tell each other how far they are. It uses the routes and not the tree, which gives no session during
+// a migration. Many goroutines may use it at once.
+type roll struct {
+	conn   *nats.Conn
+	host   sdk.Host
+	lobby  Lobby
+	called chan struct{} // closed when a member that is awake has called
+	wake   func()        // closes it
+
+	mu   sync.Mutex // guards self
+	self presence
+}
+
+// newRoll answers roll calls until the connection is closed.
+func newRoll(conn *nats.Conn, c Config, self presence) (*roll, error) {
+	r := &roll{conn: conn, host: c.Host, lobby: c.Lobby, self: self, called: make(chan struct{})}
+	r.wake = sync.OnceFunc(func() { close(r.called) })
+	_, err := conn.Subscribe(rollSubject, func(call *nats.Msg) {
+		ctx, cancel := context.WithTimeout(context.Background(), rollTimeout)
+		defer cancel()
+		if r.hear(call).ID != "" {
+			text, _ := json.Marshal(r.presence(ctx)) // cannot fail
+			_ = call.Respond(text)                   // the caller asks again
+		}
+	})
+	return r, err
+}
+
+// hear returns the presence in a message, or the zero value.
+func (r *roll) hear(msg *nats.Msg) (p presence) {
+	if json.Unmarshal(msg.Data, &p) != nil {
+		return presence{}
+	}
+	if p.Awake {
+		r.wake()
+	}
+	return p
+}
+
+// update changes what this member says of itself.
+func (r *roll) update(change func(*presence)) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	change(&r.self)
+}
+
+func (r *roll) presence(ctx context.Context) presence {
+	floor := int64(math.MaxInt64)
+	if status, err := r.host.Status(ctx); err == nil && status.Serving {
+		floor = status.Floor
+	}
+	r.mu.Lock()
+	p := r.self
+	r.mu.Unlock()
+	p.Floor, p.Login = floor, r.lobby.FirstLogin()
+	return p
+}
+
+// call returns the presence of this member, and of those of the given members that answer in time.
+func (r *roll) call(ctx context.Context, others []string) attendance {
+	ctx, cancel := context.WithTimeout(ctx, rollTimeout)
+	defer cancel()
+	all := attendance{r.presence(ctx)}
+	answers, err := r.conn.SubscribeSync(r.conn.NewInbox())
+	if err != nil {
+		return all
+	}
+	defer func() { _ = answers.Unsubscribe() }() // fails only if the connection is closed
+	text, _ := json.Marshal(all[0])              // cannot fail
+	for err = r.conn.PublishRequest(rollSubject, answers.Subject, text); err == nil && len(all) <= len(others); {
+		var answer *nats.Msg
+		if answer, err = answers.NextMsgWithContext(ctx); err != nil {
+			break
+		}
+		if p := r.hear(answer); slices.Contains(others, p.ID) && !all.has(p.ID) {
+			all = append(all, p)
+		}
+	}
+	return all
+}
+
+// attendance is the result of a roll call. The caller comes first.
+type attendance []presence
+
+func (a attendance) any(is func(presence) bool) bool { return slices.ContainsFunc(a, is) }
+
+func (a attendance) has(id string) bool { return a.any(func(p presence) bool { return p.ID == id }) }
+
+// firstLogin returns the earliest login of a client that waits, or nil.
+func (a attendance) firstLogin() (first *Login) {
+	for _, p := range a {
+		if p.Login != nil && (first == nil || p.Login.Zxid < first.Zxid) {
+			first = p.Login
+		}
+	}
+	return first
+}

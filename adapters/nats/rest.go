@@ -1,0 +1,134 @@
+package nats
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/grove-coordination/grove/adapters/nats/internal/backlog"
+	"github.com/grove-coordination/grove/adapters/nats/internal/cluster"
+	"github.com/grove-coordination/grove/adapters/nats/internal/hold"
+	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
+	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
+	"github.com/grove-coordination/grove/adapters/nats/internal/restore"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// With Settings.Rest, an embedded server that has never had a client only listens. The change log keeps the changes
+// meanwhile, and the stream is filled from it.
+
+// clockSkew is how far the leader's clock may be behind, so that a change after a login is not taken for an earlier one.
+const clockSkew = 5 * time.Second
+
+// openLobby returns the lobby of an embedded server with JetStream, or nil. The caller must close it.
+func (f *Frontend) openLobby(host sdk.Host) *lobby {
+	if f.settings.URL != "" || !f.settings.JetStream {
+		return nil
+	}
+	l := newLobby(host)
+	l.Holder = hold.New(hold.Config{
+		Stream: f.settings.streamSpec(true).Config(1), Requested: l.arrive, Log: f.log,
+		Survey: func(ctx context.Context) (*backlog.Index, error) {
+			c, err := f.backlogConfig(ctx, host, l.FirstLogin())
+			if err != nil {
+				return nil, err
+			}
+			return backlog.Survey(ctx, c)
+		},
+	})
+	if !f.settings.Rest || f.settings.KV != "" {
+		l.use()
+	}
+	return l
+}
+
+// wake waits until any member has a client, and then turns JetStream on. It may return the reason for a restart instead.
+func (f *Frontend) wake(ctx context.Context, member *cluster.Member, b *broker) error {
+	if f.lobby == nil {
+		return nil
+	}
+	if b.server.IsResting() && f.lobby.isResting() {
+		f.setReady(b.address()+" (rests until its first client)", nil)
+		if member == nil {
+			select {
+			case <-f.lobby.used:
+			case <-ctx.Done():
+				return context.Cause(ctx)
+			}
+		} else if err := member.Rest(ctx, b.cluster, f.lobby.used); err != nil {
+			return err
+		}
+		f.log.Info("NATS is in use: the stream is filled from the change log")
+		f.setReady(b.address()+" (fills its stream)", nil)
+	}
+	if f.lobby.use(); member != nil {
+		return member.Wake(ctx, b.server, b.cluster)
+	}
+	return b.server.Wake()
+}
+
+// ensureStream returns when the embedded server has the whole stream, and its clients reach it.
+func (f *Frontend) ensureStream(ctx context.Context, host sdk.Host, member *cluster.Member, b *broker) error {
+	if f.lobby == nil {
+		return nil
+	}
+	create := func(ctx context.Context, replicas int, first *cluster.Login) error {
+		return f.createStream(ctx, host, b, replicas, first)
+	}
+	if b.cluster != nil {
+		return member.Provide(ctx, b.cluster, cluster.Provision{Stream: f.settings.Stream, JetStream: b.js, Create: create})
+	}
+	asking, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
+	defer cancel()
+	stream, err := b.js.Stream(asking, f.settings.Stream)
+	missing := errors.Is(err, jetstream.ErrStreamNotFound)
+	if err == nil && !restore.Complete(stream.CachedInfo()) {
+		err = b.js.DeleteStream(asking, f.settings.Stream)
+		missing = err == nil
+	}
+	if f.lobby.StandIn(missing); missing {
+		err = create(ctx, 1, f.lobby.FirstLogin())
+	}
+	if err != nil {
+		return fmt.Errorf("stream %s: %w", f.settings.Stream, err)
+	}
+	return f.lobby.Release(ctx)
+}
+
+// createStream makes the stream of an embedded server. With Settings.Rest it fills the stream, and otherwise the publisher does.
+func (f *Frontend) createStream(ctx context.Context, host sdk.Host, b *broker, replicas int, first *cluster.Login) error {
+	spec := f.settings.streamSpec(true)
+	if spec.Replicas = replicas; !f.settings.Rest {
+		_, err := publisher.EnsureStream(ctx, b.js, spec)
+		return err
+	}
+	c, err := f.backlogConfig(ctx, host, first)
+	if err != nil {
+		return err
+	}
+	began, config := time.Now(), spec.Config(replicas)
+	c.Signer, config.AllowBatchPublish = b.signer, true
+	if err := backlog.Fill(ctx, b.conn, config, c); err != nil {
+		return err
+	}
+	f.log.Info("the NATS stream is filled", "zxid", c.Until, "took", time.Since(began).Round(time.Millisecond))
+	return nil
+}
+
+// backlogConfig describes the changes before a login, or with nil all that there are.
+func (f *Frontend) backlogConfig(ctx context.Context, host sdk.Host, first *cluster.Login) (backlog.Config, error) {
+	s := f.settings
+	c := backlog.Config{Host: host, Filter: f.filter, Format: s.format(f.visibility), MaxBytes: s.disk().NewStreamLimit(), NoSnapshots: !s.Snapshot}
+	if first == nil {
+		status, err := host.Status(ctx)
+		c.Until = status.Zxid
+		return c, err
+	}
+	if c.Until = first.Zxid; first.Behind {
+		c.Before = first.Time.Add(-clockSkew)
+	}
+	return c, nil
+}

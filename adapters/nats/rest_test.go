@@ -1,0 +1,248 @@
+package nats
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// rest starts the adapter of a node as "grove serve" does.
+func (c *cell) rest(i int) {
+	c.runWith(i, map[string]any{"relay": c.relays[i].Setting(), "form": true, "rest": true})
+}
+
+// isResting reports whether the adapter of a node says that it rests, and has stored nothing.
+func (c *cell) isResting(i int) bool {
+	c.t.Helper()
+	conn, err := nats.Connect(c.url(i), nats.Name(embedded.ObserverName), nats.Timeout(time.Minute))
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	defer conn.Close()
+	var status Metrics
+	until(c.t, "its own status", func() bool {
+		reply, err := conn.Request("grove-service.status", nil, 5*time.Second)
+		status = Metrics{}
+		return err == nil && json.Unmarshal(reply.Data, &status) == nil && status.Node == c.members[i].ID
+	})
+	return status.Resting && !slices.ContainsFunc([]string{"jetstream", "cluster"}, func(name string) bool {
+		_, err := os.Stat(filepath.Join(c.stores[i], name))
+		return err == nil
+	})
+}
+
+// listen connects a plain subscriber that never reconnects, and returns a function that gives its next n subjects.
+func listen(t *testing.T, url string) func(n int) []string {
+	t.Helper()
+	conn, err := nats.Connect(url, nats.NoReconnect(), nats.Timeout(time.Minute))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(conn.Close)
+	sub, err := conn.SubscribeSync("grove.>")
+	if err == nil {
+		err = conn.FlushTimeout(time.Minute)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return func(n int) (subjects []string) {
+		for range n {
+			msg, err := sub.NextMsg(2 * time.Minute)
+			if err != nil {
+				t.Fatalf("the plain subscriber, after %v: %v", subjects, err)
+			}
+			subjects = append(subjects, msg.Subject)
+		}
+		return subjects
+	}
+}
+
+// caughtUp waits until a node has applied all that cell.write has written.
+func (c *cell) caughtUp(i int) {
+	c.t.Helper()
+	var want sdk.Status
+	until(c.t, "the node has caught up", func() bool {
+		if !want.Serving {
+			want, _ = c.host(2).Status(c.t.Context())
+		}
+		got, err := c.host(i).Status(c.t.Context())
+		return err == nil && want.Serving && got.Serving && got.Zxid >= want.Zxid
+	})
+}
+
+// The servers store nothing until one has a client. That client hears only later changes and keeps its connection, a
+// consumer at another member finds all, and a restart does not bring the rest back.
+func TestServersRestUntilTheFirstClient(t *testing.T) {
+	t.Parallel()
+	for _, shape := range []struct{ members, running int }{{1, 1}, {2, 2}, {3, 3}, {3, 2}} {
+		t.Run(fmt.Sprint(shape.running, " of ", shape.members), func(t *testing.T) {
+			t.Parallel()
+			c := openCell(t)
+			c.size.Store(int32(shape.members))
+			for i := range shape.running {
+				c.rest(i)
+			}
+			c.write("a", 10)
+			for i := range shape.running {
+				if !c.isResting(i) {
+					t.Fatalf("server %d does not rest", i)
+				}
+			}
+			c.caughtUp(0)
+			heard := listen(t, c.url(0))
+			c.write("b", 5)
+			same(t, "the first client", heard(5), written("b", 0, 5))
+			_, consumer := durable(t, c.url(shape.running-1), "all")
+			same(t, "the second", take(t, consumer, 12), slices.Concat(written("a", 0, 10), written("b", 0, 2)))
+
+			for i := range shape.running {
+				c.stop(i)
+			}
+			for i := range shape.members {
+				c.rest(i)
+			}
+			for i := range shape.members {
+				until(t, fmt.Sprint("server ", i, " is awake"), func() bool {
+					where, err := c.adapters[i].Ready()
+					return err == nil && !strings.Contains(where, "stream") && !strings.Contains(where, "rests")
+				})
+			}
+			_, consumer = durable(t, c.url(shape.members-1), "all")
+			same(t, "after the restart", take(t, consumer, 3), written("b", 2, 5))
+		})
+	}
+}
+
+// In a cluster of three only one member has an embedded server, which serves its clients alone.
+func TestOnlyEmbeddedServerRunsStandalone(t *testing.T) {
+	t.Parallel()
+	c := openCell(t)
+	c.rest(0)
+	c.write("a", 3)
+	_, consumer := durable(t, c.url(0), "all")
+	same(t, "alone", take(t, consumer, 3), written("a", 0, 3))
+}
+
+// policies returns a consumer for each deliver policy.
+func policies(prefix string, start time.Time) (configs []jetstream.ConsumerConfig) {
+	for _, config := range []jetstream.ConsumerConfig{
+		{DeliverPolicy: jetstream.DeliverAllPolicy}, {DeliverPolicy: jetstream.DeliverNewPolicy}, {DeliverPolicy: jetstream.DeliverLastPolicy},
+		{DeliverPolicy: jetstream.DeliverByStartSequencePolicy, OptStartSeq: 1}, {DeliverPolicy: jetstream.DeliverByStartTimePolicy, OptStartTime: &start},
+		{DeliverPolicy: jetstream.DeliverLastPerSubjectPolicy},
+	} {
+		config.Durable, config.FilterSubject = fmt.Sprint(prefix, int(config.DeliverPolicy)), "grove.>"
+		config.MaxAckPending, config.AckWait = 1, 2*time.Second
+		configs = append(configs, config)
+	}
+	return configs
+}
+
+// declare creates a consumer as a program does at each start. NATS refuses that if the stored settings differ.
+func declare(t *testing.T, url string, config jetstream.ConsumerConfig) (consumer jetstream.Consumer) {
+	t.Helper()
+	conn, err := nats.Connect(url, nats.MaxReconnects(-1), nats.ReconnectWait(20*time.Millisecond), nats.Timeout(time.Minute))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(conn.Close)
+	js, err := jetstream.New(conn)
+	if err != nil {
+		t.Fatal(err)
+	}
+	began := time.Now()
+	until(t, "consumer "+config.Durable, func() bool {
+		ctx, cancel := context.WithTimeout(t.Context(), attemptTimeout(5*time.Second, began))
+		defer cancel()
+		if consumer, err = js.CreateConsumer(ctx, "GROVE", config); err != nil && strings.Contains(err.Error(), "already exists") {
+			t.Fatalf("consumer %s has other settings: %v", config.Durable, err)
+		}
+		return err == nil
+	})
+	return consumer
+}
+
+// Programs declare their consumers again after servers have joined, and go on at their places under every deliver policy.
+func TestConsumersKeepTheirSettingsAndPlaces(t *testing.T) {
+	t.Parallel()
+	for name, owners := range map[string]int{"one server grows to three": 1, "three streams of an earlier release merge": 3} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c, start := openCell(t), time.Now().Add(-time.Hour).UTC().Truncate(time.Second)
+			c.size.Store(int32(owners))
+			c.old.Store(true)
+			consumers := map[string]jetstream.Consumer{}
+			for i := range owners {
+				c.run(i, owners == 1)
+				for _, config := range policies(fmt.Sprint("at", i, "-"), start) {
+					consumers[config.Durable] = declare(t, c.url(i), config)
+				}
+			}
+			c.write("a", 6)
+			for name, consumer := range consumers {
+				if !strings.HasSuffix(name, fmt.Sprint(int(jetstream.DeliverNewPolicy))) { // that one has never had a message
+					same(t, name, take(t, consumer, 2), written("a", 0, 2))
+				}
+			}
+			for i := range owners {
+				c.stop(i)
+			}
+			c.size.Store(3)
+			for i := range c.adapters {
+				c.rest(i)
+			}
+			c.old.Store(false)
+			for i := range c.adapters {
+				until(t, fmt.Sprint("server ", i, " joined"), func() bool { return c.joined(i) })
+			}
+			c.write("b", 1)
+			for i := range owners {
+				for _, config := range policies(fmt.Sprint("at", i, "-"), start) {
+					want := slices.Concat(written("a", 2, 6), written("b", 0, 1))
+					if config.DeliverPolicy == jetstream.DeliverNewPolicy {
+						want = slices.Concat(written("a", 0, 2), want)
+					}
+					same(t, config.Durable, take(t, declare(t, c.url(2-i), config), len(want)), want)
+				}
+			}
+		})
+	}
+}
+
+// A server with its own stream joins a NATS cluster whose stream is in use. NATS lets Grove move only some consumers back to
+// their places. The others keep their settings too, and get a gap.
+func TestLateConsumersGoOnOrGetAGap(t *testing.T) {
+	t.Parallel()
+	c, start := openCell(t), time.Now().Add(-time.Hour).UTC().Truncate(time.Second)
+	c.run(2, false)
+	var consumers []jetstream.Consumer
+	configs := policies("late", start)[:2]
+	for _, config := range configs {
+		consumers = append(consumers, declare(t, c.url(2), config))
+	}
+	c.write("a", 4)
+	for _, consumer := range consumers {
+		same(t, "alone", take(t, consumer, 2), written("a", 0, 2))
+	}
+	c.stop(2)
+	c.rest(0)
+	c.rest(1)
+	_, early := durable(t, c.url(0), "early")
+	take(t, early, 4)
+	c.rest(2)
+	until(t, "the third server joined", func() bool { return c.joined(2) })
+	same(t, "all", take(t, declare(t, c.url(1), configs[0]), 2), written("a", 2, 4))
+	same(t, "new", take(t, declare(t, c.url(1), configs[1]), 1), []string{"grove.gap"})
+}
