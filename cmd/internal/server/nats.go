@@ -101,12 +101,17 @@ func natsSpec(cfg *config.Config, relay *nats.Relay, keys *datakey.Keyring, memo
 	}
 	settings := natsSettings(&cfg.NATS, relay)
 	settings["store_dir"], settings["min_free"] = storeDir, cfg.MinFree
-	settings["rest"], settings["founders"] = cfg.NATS.Rest, founders(cfg)
+	settings["rest"], settings["founders"] = mayRest(cfg), founders(cfg)
 	settings["store_key"], settings["old_store_keys"] = keys.Secret(natsKeyPurpose), keys.OlderSecrets(natsKeyPurpose)
 	spec, err := pluginSpec(config.Frontend{Name: natsName, Command: self, Args: args, Grant: grant, Config: settings})
 	spec.Linger = natsLinger
 	spec.Backpressure = cfg.NATS.Backpressure == "true" || cfg.NATS.Backpressure == "auto" && cfg.NATS.URL == ""
 	return spec, err
+}
+
+// mayRest reports whether the embedded server may wait for its first client. The change log must reach as far as its stream.
+func mayRest(cfg *config.Config) bool {
+	return cfg.NATS.Rest && cfg.FeedDiskBytes() >= cfg.NATS.MaxBytes && cfg.Feed.DiskAge == 0
 }
 
 // founders returns the ids of the members with which the configuration starts a new cluster, or nil if it joins one.
