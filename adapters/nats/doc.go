@@ -12,6 +12,8 @@
 //
 //  1. Package embedded runs the NATS server, unless the settings name an external one. In a Grove cluster, package cluster
 //     joins the members' embedded servers into one NATS cluster, and package relay carries their connections.
+//     With [Settings.Rest] it waits for a client. Package backlog then fills the stream through package restore, while
+//     package hold keeps the JetStream requests of the clients.
 //  2. If several Grove servers share a stream, this package elects one of them with a lock from package treeclient.
 //  3. On that server, package publisher reads the last message of the stream to learn where to continue, and follows the
 //     change log from there. When the core commits a write, the publisher receives its changes.
