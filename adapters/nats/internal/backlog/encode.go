@@ -7,7 +7,10 @@ import (
 )
 
 // stored is a message as the stream stores it.
-type stored struct{ subject, header, body []byte }
+type stored struct {
+	subject      string
+	header, body []byte
+}
 
 // size returns how many bytes a message counts in a stream on disk.
 func (s stored) size() uint64 {
@@ -19,11 +22,10 @@ func (s stored) size() uint64 {
 type encoder struct {
 	format  message.Format
 	stamper publisher.Stamper
-	subject []byte
 }
 
-func newEncoder(format message.Format, signer message.Signer, _ bool) *encoder {
-	return &encoder{format: format, stamper: publisher.Stamper{Signer: signer}}
+func newEncoder(format message.Format, signer message.Signer, sign bool) *encoder {
+	return &encoder{format: format, stamper: publisher.Stamper{Signer: signer, Draft: !sign}}
 }
 
 func (e *encoder) change(txn *sdk.Transaction, index int, sequence uint64) stored {
@@ -43,6 +45,5 @@ func (e *encoder) progress(zxid int64, sequence uint64) stored {
 }
 
 func (e *encoder) stamp(msg *message.Message, sequence uint64) stored {
-	e.subject = append(e.subject[:0], msg.Subject...)
-	return stored{e.subject, e.stamper.Header(msg, sequence), msg.Data}
+	return stored{msg.Subject, e.stamper.Header(msg, sequence), msg.Data}
 }

@@ -14,7 +14,9 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/grove-coordination/grove/adapters/nats/internal/eraser"
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
+	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
 	"github.com/grove-coordination/grove/adapters/nats/internal/restore"
 )
@@ -49,7 +51,7 @@ func Fill(ctx context.Context, conn *nats.Conn, config jetstream.StreamConfig, c
 	} else if !errors.Is(err, errNotEmpty) {
 		return err
 	}
-	state, err := b.transfer(ctx, conn, config)
+	state, last, err := b.transfer(ctx, conn, config)
 	if err != nil {
 		return err
 	}
@@ -65,25 +67,30 @@ func Fill(ctx context.Context, conn *nats.Conn, config jetstream.StreamConfig, c
 	if b.floor > 0 && state.FirstSeq == 1 && !c.NoSnapshots {
 		config = publisher.OweSnapshot(config)
 	}
+	if c.Format.Visibility != message.ShowAll {
+		config = eraser.Erased(config, last)
+	}
 	return restore.Finish(ctx, conn, config)
 }
 
 var errNotEmpty = errors.New("the backlog has a message")
 
-// transfer restores the stream from an archive that a goroutine writes meanwhile.
-func (b *backlog) transfer(ctx context.Context, conn *nats.Conn, config jetstream.StreamConfig) (jetstream.StreamState, error) {
-	from, err := b.cut(ctx)
+// transfer restores the stream from an archive that a goroutine writes meanwhile. It returns the state of the stream,
+// and the zxid of its last message.
+func (b *backlog) transfer(ctx context.Context, conn *nats.Conn, config jetstream.StreamConfig) (jetstream.StreamState, int64, error) {
+	at, err := b.cut(ctx)
 	if err != nil {
-		return jetstream.StreamState{}, err
+		return jetstream.StreamState{}, 0, err
 	}
 	var writer sync.WaitGroup
-	defer writer.Wait()
 	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
 	in, out := io.Pipe()
-	defer in.Close()
-	writer.Go(func() { out.CloseWithError(b.writeArchive(ctx, from, out)) })
-	return restore.Transfer(ctx, conn, config, in)
+	writer.Go(func() { out.CloseWithError(b.writeArchive(ctx, &at, out)) })
+	state, err := restore.Transfer(ctx, conn, config, in)
+	cancel()
+	in.CloseWithError(err)
+	writer.Wait()
+	return state, at.zxid, err
 }
 
 // cut returns a place before which the stream's limit would drop all messages. It reads the backlog once more, so it does
@@ -111,8 +118,8 @@ func (b *backlog) cut(ctx context.Context) (place, error) {
 	return candidates[0].place, err
 }
 
-// writeArchive writes the messages after a place in the format of a stream's snapshot.
-func (b *backlog) writeArchive(ctx context.Context, from place, out io.Writer) error {
+// writeArchive writes the messages after a place in the format of a stream's snapshot, and advances the place.
+func (b *backlog) writeArchive(ctx context.Context, at *place, out io.Writer) error {
 	compressed := s2.NewWriter(out, s2.WriterBlockSize(blockBytes), s2.WriterConcurrency(1))
 	w := archive.NewWriter(compressed)
 	write := func(entry archive.Header, header, body []byte) error {
@@ -127,13 +134,14 @@ func (b *backlog) writeArchive(ctx context.Context, from place, out io.Writer) e
 		return err
 	}
 	// The server takes the first sequence number from this state, and all else from the messages.
-	state, err := json.Marshal(server.StreamState{FirstSeq: from.sequence + 1, LastSeq: from.sequence})
+	state, err := json.Marshal(server.StreamState{FirstSeq: at.sequence + 1, LastSeq: at.sequence})
 	if err == nil {
 		err = write(archive.Header{Name: "state.json"}, nil, state)
 	}
 	if err == nil {
-		err = b.walk(ctx, from, true, func(r *record) error {
-			return write(archive.Header{Name: string(r.subject), Timestamp: r.time, Sequence: r.sequence}, r.header, r.body)
+		err = b.walk(ctx, *at, true, func(r *record) error {
+			*at = r.place
+			return write(archive.Header{Name: r.subject, Timestamp: r.time, Sequence: r.sequence}, r.header, r.body)
 		})
 	}
 	if err == nil {

@@ -241,6 +241,6 @@ func (x *Index) build(ctx context.Context, at entry, sequence uint64) (*server.S
 		}
 	}
 	return &server.StoredMsg{
-		Subject: string(msg.subject), Sequence: sequence, Header: msg.header, Data: msg.body, Time: time.Unix(0, at.time).UTC(),
+		Subject: msg.subject, Sequence: sequence, Header: msg.header, Data: msg.body, Time: time.Unix(0, at.time).UTC(),
 	}, nil
 }

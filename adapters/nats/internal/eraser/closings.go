@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/nats-io/nats.go/jetstream"
 
@@ -23,8 +24,9 @@ func NewClosings(after int64) *Closings { return &Closings{read: after, last: ma
 
 // Read reads the change log up to its present end, and returns the paths of the new closings.
 func (c *Closings) Read(ctx context.Context, host sdk.Host) (paths []string, err error) {
-	err = readClosings(ctx, host, &c.read, func(found closing) {
+	err = readClosings(ctx, host, &c.read, func(found closing) bool {
 		c.last[found.path], paths = found.zxid, append(paths, found.path)
+		return true
 	})
 	slices.Sort(paths)
 	return slices.Compact(paths), err
@@ -54,23 +56,25 @@ func (c *Closings) Erase(ctx context.Context, from jetstream.Stream, prefix stri
 	return nil
 }
 
-// readClosings passes the closings after the zxid *read to visit, up to the end of the change log, and advances *read.
-func readClosings(ctx context.Context, host sdk.Host, read *int64, visit func(closing)) error {
+// readClosings passes the closings after the zxid *read to visit, up to the end of the change log, and advances *read. If
+// visit returns false, it stops after that transaction.
+func readClosings(ctx context.Context, host sdk.Host, read *int64, visit func(closing) bool) error {
 	status, err := host.Status(ctx)
 	if err != nil {
 		return fmt.Errorf("status: %w", err)
 	}
 	want := sdk.Following{From: *read, Kinds: []sdk.ChangeKind{sdk.ACLChanged}}
+	more := true
 	err = treeclient.ReadLog(ctx, host, want, status.Last, func(txn *sdk.Transaction) bool {
 		for _, change := range txn.Changes {
 			if change.Private {
-				visit(closing{change.Path, txn.Zxid})
+				more = visit(closing{strings.Clone(change.Path), txn.Zxid}) // the path would keep a block of the log in memory
 			}
 		}
 		*read = txn.Zxid
-		return true
+		return more
 	})
-	if err == nil {
+	if err == nil && more {
 		*read = max(*read, status.Last)
 	}
 	return err

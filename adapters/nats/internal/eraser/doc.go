@@ -1,8 +1,9 @@
 // Package eraser removes the old values of a node from the embedded server's stream when the node becomes private.
 //
 // An [Eraser] reads the changes of ACLs from the change log once a second. When the publisher has passed such a change, the
-// eraser purges the node's earlier messages that have data. It stores nothing: after a start it reads the whole change log
-// again. If the stream is older than the change log, it also checks every private node of the tree.
+// eraser purges the node's earlier messages that have data. After a start it reads the change log again, from the
+// stream's first message or from a bookmark in the stream's metadata. If the change log no longer reaches back so far, it
+// also checks every private node of the tree. [Closings] hides the same data in a stream that is filled from the change log.
 //
 // [StartSubtrees] purges every message about a subtree that has become a space, because even its names are secret.
 //

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -16,6 +17,7 @@ import (
 const (
 	interval      = time.Second // between two reads of the change log
 	sweepInterval = time.Minute // the shortest time between two checks of the whole tree
+	maxPending    = 10_000      // the closings that are read ahead
 	nodeBatch     = 16          // the nodes of a snapshot that are read at once; each may have a megabyte
 )
 
@@ -36,6 +38,7 @@ type Eraser struct {
 	pending   []closing // in the order of the change log
 	mustSweep bool      // the change log has lost changes that the eraser has not read
 	lastSweep time.Time
+	bookmark  bookmark
 }
 
 // closing is a change that has left a node private.
@@ -55,6 +58,15 @@ func (e *Eraser) Start(ctx context.Context, c Config) (stop func(), err error) {
 	if err != nil {
 		return nil, err
 	}
+	erased, err := e.bookmark.open(ctx, c.JetStream, s, published)
+	if err != nil {
+		return nil, err
+	}
+	first, err := s.firstZxid(ctx)
+	if err != nil {
+		return nil, err
+	}
+	e.skip(max(erased, first-1))
 	e.rewind(published) // if NATS has lost messages, the publisher stores their data again
 	ctx, cancel := context.WithCancel(ctx)
 	done := make(chan struct{})
@@ -63,6 +75,12 @@ func (e *Eraser) Start(ctx context.Context, c Config) (stop func(), err error) {
 		e.run(ctx, c, s)
 	}()
 	return func() { cancel(); <-done }, nil
+}
+
+// skip makes the eraser leave out the changes up to zxid.
+func (e *Eraser) skip(zxid int64) {
+	e.read = max(e.read, zxid)
+	e.pending = slices.DeleteFunc(e.pending, func(c closing) bool { return c.zxid <= zxid })
 }
 
 // rewind makes the eraser read the changes after zxid again.
@@ -98,20 +116,13 @@ func (e *Eraser) step(ctx context.Context, c Config, s stream) error {
 	if err := e.readLog(ctx, c.Host); err != nil {
 		return err
 	}
-	if len(e.pending) > 0 {
-		last, err := s.lastZxid(ctx)
-		if err != nil {
-			return err
-		}
-		published = max(published, last)
+	if err := e.erasePending(ctx, s, published); err != nil {
+		return err
 	}
-	for len(e.pending) > 0 && e.pending[0].zxid <= published {
-		if err := s.erase(ctx, e.pending[0]); err != nil {
-			return err
-		}
-		e.pending = e.pending[1:]
+	if !e.mustSweep {
+		return e.bookmark.save(ctx, c.JetStream, c.Stream)
 	}
-	if !e.mustSweep || time.Since(e.lastSweep) < sweepInterval {
+	if time.Since(e.lastSweep) < sweepInterval {
 		return nil
 	}
 	if err := sweep(ctx, c.Host, s); err != nil {
@@ -121,16 +132,41 @@ func (e *Eraser) step(ctx context.Context, c Config, s stream) error {
 	return nil
 }
 
-// readLog adds the new changes that have left a node private to e.pending.
+// erasePending erases the closings that the publisher has passed. It has passed at least those up to the zxid published.
+func (e *Eraser) erasePending(ctx context.Context, s stream, published int64) error {
+	if len(e.pending) == 0 {
+		return nil
+	}
+	last, err := s.lastZxid(ctx)
+	if err != nil {
+		return err
+	}
+	for len(e.pending) > 0 && e.pending[0].zxid <= max(published, last) {
+		next := e.pending[0]
+		if err := s.erase(ctx, next); err != nil {
+			return err
+		}
+		if e.pending = e.pending[1:]; !e.mustSweep {
+			e.bookmark.advance(min(next.zxid-1, last)) // the transaction may have more closings
+		}
+	}
+	return nil
+}
+
+// readLog adds the new changes that have left a node private to e.pending, until that is full.
 func (e *Eraser) readLog(ctx context.Context, host sdk.Host) error {
-	for {
-		err := readClosings(ctx, host, &e.read, func(found closing) { e.pending = append(e.pending, found) })
+	for len(e.pending) < maxPending {
+		err := readClosings(ctx, host, &e.read, func(found closing) bool {
+			e.pending = append(e.pending, found)
+			return len(e.pending) < maxPending
+		})
 		compacted, ok := errors.AsType[*sdk.CompactedError](err)
 		if !ok || compacted.Floor <= e.read {
 			return err
 		}
 		e.read, e.mustSweep = compacted.Floor, true
 	}
+	return nil
 }
 
 // sweep erases the old values of all private nodes, if the stream has messages that are older than the change log.

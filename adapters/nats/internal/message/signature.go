@@ -26,6 +26,9 @@ const (
 	keyFile        = "seal" // in the folder of the embedded server
 )
 
+// BlankSignature has the length of a signature.
+const BlankSignature = "AAAAAAAAAAAAAAAA"
+
 // Signer signs messages and verifies their signatures. A signature is an HMAC of the message's position and of its sequence
 // number in the stream, so it is invalid on any other message, and on a copy at the end of the stream. All publishers of
 // one stream use the same key.

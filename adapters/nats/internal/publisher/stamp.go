@@ -11,6 +11,7 @@ import (
 // Stamper completes the headers of messages for their places in a stream. One goroutine uses it.
 type Stamper struct {
 	Signer message.Signer
+	Draft  bool // leave the signature blank, which is quicker if only the size matters
 	salt   string
 	salted bool // append the salt to each id, so that other programs cannot use an id first
 
@@ -30,7 +31,11 @@ func (s *Stamper) header(msg *message.Message, sequence uint64, linked bool) []b
 	if linked {
 		s.lines = message.AppendLine(s.lines, jetstream.ExpectedLastMsgIDHeader, s.id)
 	}
-	s.lines = s.Signer.AppendSignature(s.lines, sequence, msg)
+	if s.Draft {
+		s.lines = message.AppendLine(s.lines, message.HeaderSignature, message.BlankSignature)
+	} else {
+		s.lines = s.Signer.AppendSignature(s.lines, sequence, msg)
+	}
 	if s.id = append(s.id[:0], msg.ID()...); len(s.id) == 0 {
 		s.id = strconv.AppendUint(s.id, sequence, 10)
 	}
