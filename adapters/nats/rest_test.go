@@ -221,6 +221,35 @@ func TestConsumersKeepTheirSettingsAndPlaces(t *testing.T) {
 	}
 }
 
+// A cluster shrinks below the replicas that a consumer asks for. It keeps its place when its program no longer asks.
+func TestConsumerWithFixedReplicasOutlivesAMember(t *testing.T) {
+	t.Parallel()
+	c := openCell(t)
+	for i := range c.adapters {
+		c.rest(i)
+	}
+	config := jetstream.ConsumerConfig{Durable: "fixed", Replicas: 3, DeliverPolicy: jetstream.DeliverNewPolicy, MaxAckPending: 1, AckWait: 2 * time.Second}
+	consumer := declare(t, c.url(0), config)
+	c.write("a", 4)
+	same(t, "with three", take(t, consumer, 2), written("a", 0, 2))
+	c.size.Store(2)
+	until(t, "two replicas", func() bool {
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		defer cancel()
+		info, err := consumer.Info(ctx)
+		return err == nil && c.holds(2, info.Cluster)
+	})
+	c.stop(2)
+	conn, _ := durable(t, c.url(0), "fixed")
+	js, err := jetstream.New(conn)
+	config.Replicas = 0
+	until(t, "the new declaration", func() bool {
+		consumer, err = js.CreateOrUpdateConsumer(t.Context(), "GROVE", config)
+		return err == nil
+	})
+	same(t, "with two", take(t, consumer, 2), written("a", 2, 4))
+}
+
 // A server with its own stream joins a NATS cluster whose stream is in use. NATS lets Grove move only some consumers back to
 // their places. The others keep their settings too, and get a gap.
 func TestLateConsumersGoOnOrGetAGap(t *testing.T) {

@@ -83,6 +83,9 @@ func (c *Cluster) adjustReplicas(ctx context.Context, js jetstream.JetStream) er
 	streams, err := askStreams(ctx, js)
 	for _, stream := range streams {
 		if config := stream.CachedInfo().Config; config.Replicas != want && restore.Complete(stream.CachedInfo()) {
+			if want < config.Replicas {
+				c.warnOfFixedReplicas(ctx, stream, want)
+			}
 			config.Replicas = want
 			if _, err := js.UpdateStream(ctx, config); err != nil {
 				return fmt.Errorf("stream %s: %d copies: %w", config.Name, want, err)
@@ -91,6 +94,18 @@ func (c *Cluster) adjustReplicas(ctx context.Context, js jetstream.JetStream) er
 		}
 	}
 	return err
+}
+
+// warnOfFixedReplicas names the consumers that ask for more replicas than a stream is about to have.
+func (c *Cluster) warnOfFixedReplicas(ctx context.Context, stream jetstream.Stream, replicas int) {
+	ctx, cancel := context.WithTimeout(ctx, checkInterval)
+	defer cancel()
+	for consumer := range stream.ListConsumers(ctx).Info() {
+		if consumer.Config.Replicas > replicas {
+			c.log.Warn("a consumer asks for more replicas than there are members: it keeps its place, but its program must leave num_replicas out",
+				"stream", consumer.Stream, "consumer", consumer.Name, "replicas", consumer.Config.Replicas, "members", replicas)
+		}
+	}
 }
 
 // askStreams returns the streams whose leaders answer, and the errors of the others. It avoids the request that lists them
