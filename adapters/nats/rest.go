@@ -98,7 +98,8 @@ func (f *Frontend) ensureStream(ctx context.Context, host sdk.Host, member *clus
 	return f.lobby.Release(ctx)
 }
 
-// createStream makes the stream of an embedded server. With Settings.Rest it fills the stream, and otherwise the publisher does.
+// createStream makes the stream of an embedded server. With Settings.Rest it fills the stream, and otherwise the publisher
+// does.
 func (f *Frontend) createStream(ctx context.Context, host sdk.Host, b *broker, replicas int, first *cluster.Login) error {
 	spec := f.settings.streamSpec(true)
 	if spec.Replicas = replicas; !f.settings.Rest {

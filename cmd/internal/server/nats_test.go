@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/grove-coordination/grove/adapters/nats"
 	"github.com/grove-coordination/grove/cmd/internal/config"
@@ -25,7 +26,7 @@ func TestPublisherSettingsAreKeys(t *testing.T) {
 	if err := nats.New().Configure(spec.Settings); err != nil {
 		t.Errorf("the publisher refuses the defaults: %v", err)
 	}
-	elsewhere := []string{"min_free", "relay", "form", "store_key", "old_store_keys"} // from nats.replicated and data.*
+	elsewhere := []string{"min_free", "relay", "form", "founders", "store_key", "old_store_keys"} // from other keys
 	for field := range reflect.TypeFor[nats.Settings]().Fields() {
 		name := field.Tag.Get("json")
 		if _, ok := given[name]; !ok {
@@ -33,6 +34,25 @@ func TestPublisherSettingsAreKeys(t *testing.T) {
 		}
 		if !slices.Contains(elsewhere, name) && config.Flags().Lookup("nats."+name) == nil {
 			t.Errorf("there is no key nats.%s", name)
+		}
+	}
+}
+
+// NATS rests only if the change log keeps all that the stream would.
+func TestPublisherRestsOnlyWithALongChangeLog(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(*config.Config)
+		want   bool
+	}{
+		"the defaults":    {func(*config.Config) {}, true},
+		"a larger stream": {func(c *config.Config) { c.NATS.MaxBytes = 8 << 30 }, true},
+		"a short log":     {func(c *config.Config) { c.Feed.MaxBytes = 1 << 20 }, false},
+		"a young log":     {func(c *config.Config) { c.Feed.DiskAge = time.Hour }, false},
+		"turned off":      {func(c *config.Config) { c.NATS.Rest = false }, false},
+	} {
+		cfg := config.Default()
+		if c.change(&cfg); mayRest(&cfg) != c.want {
+			t.Errorf("%s: it rests: %v", name, !c.want)
 		}
 	}
 }

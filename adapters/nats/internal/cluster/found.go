@@ -11,8 +11,9 @@ import (
 )
 
 // A server without data of the NATS cluster starts with its routes, and with JetStream off. When it turns JetStream on,
-// nats-server takes the number of its routes or of the connected servers, whichever is larger, for the size of a new cluster,
-// and wants the votes of all. So the server waits until it knows that it will not found a rival of an existing cluster.
+// nats-server takes the number of its routes or of the connected servers, whichever is larger, for the size of a new
+// cluster, and wants the votes of all. So the server waits until it knows that it will not found a rival of an existing
+// cluster.
 
 const (
 	absentTimeout = 3 * time.Second  // how long a new cluster waits for a member whose server does not connect

@@ -140,7 +140,8 @@ func (m *Member) findPeers(ctx context.Context) (self string, others []string, c
 	}
 }
 
-// otherMembers returns the sorted ids of the other members. It returns false while the Grove server does not know its cluster.
+// otherMembers returns the sorted ids of the other members. It returns false while the Grove server does not know its
+// cluster.
 func otherMembers(status sdk.Status) (others []string, ok bool) {
 	for _, m := range status.Members {
 		if m.ID == status.NodeID {
@@ -190,8 +191,8 @@ func (m *Member) Watch(ctx context.Context, c *Cluster, stall embedded.StallDete
 	return watched, func() { cancel(nil); running.Wait() }
 }
 
-// announceCluster makes sure that the tree says that a NATS cluster exists. That wakes the members that come later, and keeps
-// them from founding another one.
+// announceCluster makes sure that the tree says that a NATS cluster exists. That wakes the members that come later, and
+// keeps them from founding another one.
 func (m *Member) announceCluster(ctx context.Context, c *Cluster) {
 	for m.registry.ensureFounders(ctx, append([]string{c.self}, c.others...)) != nil {
 		select {

@@ -18,9 +18,10 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/restore"
 )
 
-// When a standalone server joins the NATS cluster, its member restores each of its streams there, with the consumers as they
-// are. Only an upgrade or a change of the settings brings several members with the same stream together. Then one restores
-// its copy, and adds the consumers of the others to the archive: no request can give a consumer any place under any policy.
+// When a standalone server joins the NATS cluster, its member restores each of its streams there, with the consumers as
+// they are. Only an upgrade or a change of the settings brings several members with the same stream together. Then one
+// restores its copy, and adds the consumers of the others to the archive: no request can give a consumer any place under
+// any policy.
 
 // The keys in the metadata of a restored stream.
 const (
@@ -47,7 +48,8 @@ type placeList struct {
 	Places []place `json:"places"`
 }
 
-// openOwnStreams opens the streams, and tells other members their consumers until close. Changes names the stream of changes.
+// openOwnStreams opens the streams, and tells other members their consumers until close. Changes names the stream of
+// changes.
 func openOwnStreams(ctx context.Context, config embedded.Config, c *Cluster, changes string) (*ownStreams, error) {
 	conn, stop, err := embedded.OpenStore(config)
 	if err != nil {
