@@ -32,11 +32,33 @@ type Provision struct {
 	Create func(ctx context.Context, replicas int, first *Login) error
 }
 
+// silenceTimeout is how long a member that fills the stream may miss roll calls while its server is connected.
+const silenceTimeout = 10 * time.Second
+
+// busyMember remembers the member that fills or moves the stream. That work can make it miss a roll call.
+type busyMember struct {
+	id    string
+	heard time.Time
+}
+
+// holds reports whether a member is busy, by the answers of the connected members to a roll call.
+func (b *busyMember) holds(all attendance, connected []string, now time.Time) bool {
+	if i := slices.IndexFunc(all, func(p presence) bool { return p.Busy }); i >= 0 {
+		b.id, b.heard = all[i].ID, now
+		return true
+	}
+	if all.has(b.id) || !slices.Contains(connected, b.id) {
+		*b = busyMember{}
+	}
+	return now.Sub(b.heard) < silenceTimeout
+}
+
 // provider gives the NATS cluster its stream. One goroutine uses it.
 type provider struct {
 	*Member
 	Provision
 	cluster *Cluster
+	busy    busyMember
 	own     *ownStreams // nil unless this member has standalone streams, and has opened them
 }
 
@@ -106,8 +128,9 @@ func (p *provider) ensureStream(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	all := p.cluster.roll.call(ctx, p.cluster.connected(others))
-	if all.any(func(other presence) bool { return other.Busy }) {
+	connected := p.cluster.connected(others)
+	all := p.cluster.roll.call(ctx, connected)
+	if p.busy.holds(all, connected, time.Now()) {
 		p.config.Lobby.StandIn(!all.any(func(other presence) bool { return other.Own }))
 		return errBusy
 	}
