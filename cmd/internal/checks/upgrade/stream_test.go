@@ -24,6 +24,8 @@ type subscriber struct {
 	replicas int // of the stream
 	config   jetstream.ConsumerConfig
 	handled  []jetstream.Msg
+
+	renumbered bool // its stream was merged into another
 }
 
 // askNATS repeats a request to the embedded NATS server until it succeeds.
@@ -112,7 +114,9 @@ func (r *subscriber) read(s *server) {
 		}
 		return upToDate(info.Cluster, r.replicas)
 	})
-	r.checkStream(s)
+	if !r.renumbered {
+		r.checkStream(s)
+	}
 }
 
 // checkStream checks that the stream still has every handled message under its number, with the same time, id and data.
