@@ -41,11 +41,12 @@ var divertible = []string{
 // from secret subjects back to JetStream. The requests of ConnectAsPublisher take that way at once.
 type Diversion struct {
 	server     *Server
-	held, pass string        // the prefixes that replace apiPrefix
-	requests   chan *Request // has room for all that maxHeldBytes allows
-	bytes      atomic.Int64  // of the requests that are not done
-	on         atomic.Bool   // changes under mu
-	ready      chan struct{} // is closed when clients may log in
+	held, pass string         // the prefixes that replace apiPrefix
+	requests   chan *Request  // has room for all that maxHeldBytes allows
+	bytes      atomic.Int64   // of the requests that are not done
+	on         atomic.Bool    // changes under mu
+	ready      chan struct{}  // is closed when clients may log in
+	watching   sync.WaitGroup // one goroutine for each connection, which ends with it
 
 	mu       sync.Mutex // guards the fields below
 	accounts []*server.Account
@@ -106,7 +107,7 @@ func (d *Diversion) Set(on bool) (err error) {
 		if on {
 			err = errors.Join(err, d.divert(account))
 		} else if conn := d.conns[account]; conn != nil {
-			err = errors.Join(err, conn.Flush())
+			_ = conn.Flush() // a closed connection has nothing to send
 			for _, request := range divertible {
 				account.RemoveMapping(apiPrefix + request)
 			}
@@ -132,11 +133,25 @@ func (d *Diversion) divert(account *server.Account) (err error) {
 			return fmt.Errorf("divert JetStream requests: %w", err)
 		}
 		d.conns[account] = conn
+		d.watching.Go(func() { d.replace(account, conn) })
 	}
 	for _, request := range divertible {
 		err = errors.Join(err, account.AddMapping(apiPrefix+request, d.held+request))
 	}
 	return err
+}
+
+// replace waits until the server closes the connection of an account, as it may in a flood, and opens another.
+func (d *Diversion) replace(account *server.Account, conn *wire.Conn) {
+	conn.Wait()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if delete(d.conns, account); d.on.Load() && d.server.life.Err() == nil {
+		d.server.log.log.Warn("the JetStream requests that waited are lost, because NATS has closed their connection")
+		if d.divert(account) != nil {
+			d.server.outdate() // no request would reach JetStream until a restart
+		}
+	}
 }
 
 // mapWayBack leads the secret subjects of an account to JetStream. nats-server maps a subject only once in each account.
@@ -186,10 +201,11 @@ func (d *Diversion) Publish(m wire.Msg) {
 // close ends the goroutines of the connections.
 func (d *Diversion) close() {
 	d.mu.Lock()
-	defer d.mu.Unlock()
 	for _, conn := range d.conns {
 		conn.Close()
 	}
+	d.mu.Unlock()
+	d.watching.Wait()
 }
 
 // withHeldTwins adds to a list of permissions a twin of each pattern that matches JetStream requests, because nats-server

@@ -16,8 +16,10 @@ import (
 
 func expectAnswer(t *testing.T, answers *nats.Subscription, part string) {
 	t.Helper()
-	if m, err := answers.NextMsg(patience); err != nil || !strings.Contains(string(m.Data), part) {
-		t.Errorf("want an answer with %q, got %+v, %v", part, m, err)
+	if m, err := answers.NextMsg(patience); err != nil {
+		t.Errorf("want an answer with %q, got %v", part, err)
+	} else if !strings.Contains(string(m.Data), part) {
+		t.Errorf("want an answer with %q, got %v %s", part, m.Header, m.Data)
 	}
 }
 
@@ -85,6 +87,23 @@ func TestHoldAgainAndAgain(t *testing.T) {
 	}
 	close(done)
 	clients.Wait()
+}
+
+// The server may close the connection on which the diverted requests arrive. Another one takes its place.
+func TestHoldAfterLostConnection(t *testing.T) {
+	f := newFixture(t, withoutStandIn)
+	connections := must(f.server.Connz(nil)).Conns
+	if len(connections) != 1 {
+		t.Fatalf("the server has %d connections, want that of the diversion", len(connections))
+	}
+	check(t, f.server.DisconnectClientByID(connections[0].Cid))
+	await(t, "another connection subscribes", func() bool {
+		now := must(f.server.Connz(nil)).Conns
+		return len(now) == 1 && now[0].Cid != connections[0].Cid && now[0].NumSubs == connections[0].NumSubs
+	})
+	info := send(f.connect("all"), "STREAM.INFO.GROVE", "")
+	f.finish()
+	expectAnswer(t, info, `"name":"GROVE"`)
 }
 
 // No request waits for ever: JetStream gets it if the stream exists, and otherwise the client is told why not.

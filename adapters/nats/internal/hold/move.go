@@ -16,6 +16,9 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
 )
 
+// quiet keeps nats.go from printing to standard error. The requests return their errors.
+var quiet = nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})
+
 // moveConsumers creates the stand-in's consumers on the real server, all at once, and passes on their pull requests.
 // Meanwhile the stand-in must be offered only pull requests.
 func (s *standIn) moveConsumers(ctx context.Context, real *embedded.Server) error {
@@ -24,7 +27,7 @@ func (s *standIn) moveConsumers(ctx context.Context, real *embedded.Server) erro
 	if err := s.settle(ctx); err != nil {
 		return err
 	}
-	conn, err := real.ConnectAsPublisher(nats.Timeout(jsapi.RequestTimeout))
+	conn, err := real.ConnectAsPublisher(nats.Timeout(jsapi.RequestTimeout), nats.NoReconnect(), quiet)
 	if err != nil {
 		return err
 	}

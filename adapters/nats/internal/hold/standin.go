@@ -87,7 +87,7 @@ func (s *standIn) createStream() error {
 	if !s.server.JetStreamEnabled() {
 		return errors.New("JetStream does not start")
 	}
-	conn, err := nats.Connect("", nats.InProcessServer(s.server), nats.Timeout(jsapi.RequestTimeout))
+	conn, err := nats.Connect("", nats.InProcessServer(s.server), nats.Timeout(jsapi.RequestTimeout), quiet)
 	if err != nil {
 		return err
 	}

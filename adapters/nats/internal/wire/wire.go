@@ -21,8 +21,12 @@ import (
 	"github.com/nats-io/nkeys"
 )
 
-// ErrTooLarge reports a message for which the server would close the connection.
-var ErrTooLarge = errors.New("the message or its subject is too large")
+const maxUnsent = 64 << 20 // bytes of a connection that the server has not read yet
+
+var (
+	errTooLarge = errors.New("the message or its subject is too large") // the server would close the connection
+	errBehind   = errors.New("the NATS server does not keep up")
+)
 
 // Msg is a message.
 type Msg struct {
@@ -39,7 +43,7 @@ func (m Msg) Status() string {
 	return ""
 }
 
-// Conn is a connection that does not hear its own messages. Many goroutines may use it, and only Flush and Close wait.
+// Conn is a connection that does not hear its own messages. Many goroutines may use it, and sending never waits.
 type Conn struct {
 	pipe       net.Conn
 	maxPayload int
@@ -178,7 +182,7 @@ func fits(words ...string) bool {
 // Subscribe subscribes to a subject, in a queue group unless that is "". The caller chooses the id.
 func (c *Conn) Subscribe(id, subject, group string) error {
 	if !fits(id, subject, group) {
-		return ErrTooLarge
+		return errTooLarge
 	}
 	if strings.ContainsAny(subject+group, " \t\r\n") {
 		return server.ErrBadSubject
@@ -204,13 +208,17 @@ func (c *Conn) Forward(id string, m Msg) error {
 
 func (c *Conn) publish(before string, m Msg, after string) error {
 	size := len(m.Header) + len(m.Data)
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	switch {
+	case len(c.out) > maxUnsent:
+		return errBehind
 	case size > c.maxPayload || !fits(m.Subject, m.Reply):
-		return ErrTooLarge
+		return errTooLarge
 	case len(m.Header) == 0:
-		c.send("%sPUB %s %s %d\r\n%s\r\n%s", before, m.Subject, m.Reply, size, m.Data, after)
+		c.queue("%sPUB %s %s %d\r\n%s\r\n%s", before, m.Subject, m.Reply, size, m.Data, after)
 	default:
-		c.send("%sHPUB %s %s %d %d\r\n%s%s\r\n%s", before, m.Subject, m.Reply, len(m.Header), size, m.Header, m.Data, after)
+		c.queue("%sHPUB %s %s %d %d\r\n%s%s\r\n%s", before, m.Subject, m.Reply, len(m.Header), size, m.Header, m.Data, after)
 	}
 	return nil
 }
@@ -229,6 +237,9 @@ func (c *Conn) Flush() error {
 		return net.ErrClosed
 	}
 }
+
+// Wait waits until the connection is closed and its goroutines have ended.
+func (c *Conn) Wait() { c.running.Wait() }
 
 // Close closes the connection and waits for its goroutines.
 func (c *Conn) Close() {
