@@ -4,10 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"runtime"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/grove-coordination/grove/core/feed"
 	"github.com/grove-coordination/grove/core/replica"
@@ -141,4 +144,109 @@ func TestFilesGiveWhatMemoryGives(t *testing.T) {
 			t.Errorf("the floor is %#x", floor)
 		}
 	})
+}
+
+// A member is away and gets the leader's snapshot. Its files go on if the snapshot's window reaches back to them.
+func TestFilesAfterALeadersSnapshot(t *testing.T) {
+	for missed, kept := range map[int]bool{20: true, 200: false} {
+		simulate(t, func(t *testing.T) {
+			cfg := Config{Feed: feed.Limits{Bytes: 32 << 10}, FeedDiskBytes: 1 << 20, SnapshotTrailing: 1}
+			cfg.SegmentSize = 4 << 10 // the log gives out deleted entries of its last file
+			c := openClusterWith(t, cfg)
+			leader, followers := c.leader()
+			away := followers[0]
+			fill(t, c.nodes[leader], "/a", 150)
+			c.agree()
+			time.Sleep(time.Second) // raft catches up with what was applied early
+			saveSnapshot(t, c.nodes[away])
+			c.stop(away)
+			fill(t, c.nodes[leader], "/b", missed)
+			time.Sleep(time.Second)
+			saveSnapshot(t, c.nodes[leader])
+			cfg.ID, cfg.Dir, cfg.Members, cfg.PeerListener = c.list[away].ID, c.dirs[away], c.list, listenAt(t, c.list[away].Addr)
+			c.nodes[away] = openNode(t, cfg)
+			fill(t, c.nodes[away], "/c", 150)
+			if applied := c.nodes[away].Counts().Writes; applied >= int64(150+missed) {
+				t.Fatalf("the member has got no snapshot: it has applied %d writes", applied)
+			}
+			floor := floorOf(t, c.nodes[away])
+			if (floor == 0) != kept || c.nodes[away].Vitals().FeedHoles != 0 {
+				t.Fatalf("after %d missed changes the floor is %#x", missed, floor)
+			}
+			c.agree()
+			from := sdk.Following{From: floor}
+			if got := mustReadAll(t, c.nodes[away], from); len(got) < 150 || !reflect.DeepEqual(got, mustReadAll(t, c.nodes[leader], from)) {
+				t.Errorf("after %d missed changes the member has other changes than the leader", missed)
+			}
+		})
+	}
+}
+
+// A reader with backpressure begins far behind the window. The writers go on at half of its pace, so it catches up.
+func TestWritersShareWhatAReaderOfFilesReads(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		const behind = 200
+		n := openNode(t, Config{ID: "n1", Feed: feed.Limits{Bytes: 1 << 20}, FeedDiskBytes: 1 << 30})
+		from := openClient(t, n, sdk.Login{}).must(create("/a", "")).Zxid
+		flood(t, n, "/a", behind)
+		changes, err := n.Follow(t.Context(), sdk.Following{From: from, Backpressure: true})
+		must(t, err)
+		defer changes.Close()
+		var writer sync.WaitGroup
+		defer writer.Wait()
+		writer.Go(func() { flood(t, n, "/a", behind) })
+		c, got := openClient(t, n, sdk.Login{}), make([]sdk.Transaction, 1)
+		for version := int32(1); version <= 2*behind; version++ {
+			if _, err := changes.Next(within(t), got); err != nil || got[0].Changes[0].Version != version {
+				t.Fatalf("instead of version %d: %v", version, err)
+			}
+			time.Sleep(10 * time.Millisecond)
+			written := c.must(sdk.Op{Kind: sdk.OpExists, Path: "/a"}).Result.Stat.Version - behind
+			if version == behind*3/4 && (written < behind/4 || written > behind*3/4) {
+				t.Errorf("while the reader took %d changes, the writer made %d", version, written)
+			}
+		}
+	})
+}
+
+// BenchmarkFollowFiles measures a change that a reader gets from the files, after a restart.
+func BenchmarkFollowFiles(b *testing.B) {
+	const changes = 200_000
+	cfg := Config{ID: "n1", Dir: b.TempDir(), Feed: feed.Limits{Bytes: 1 << 20}, FeedDiskBytes: 1 << 30}
+	n, err := Open(cfg)
+	for err == nil && n.leadership.NotServing() != nil {
+		<-time.After(time.Millisecond)
+	}
+	s, _ := n.Open(b.Context(), sdk.Login{Timeout: time.Minute})
+	caller, ops := sdk.NewCaller(s), make([]sdk.Op, 1000)
+	for i := 0; i < changes && err == nil; i += len(ops) {
+		for j := range ops {
+			ops[j] = create(fmt.Sprint("/node-", i+j), strings.Repeat("x", 100))
+		}
+		_, err = caller.CallAll(b.Context(), ops...)
+	}
+	if err = errors.Join(err, n.log.log.(*replica.Log).Snapshot(), n.Close()); err == nil {
+		n, err = Open(cfg)
+	}
+	if err != nil {
+		b.Fatal(err)
+	}
+	defer n.Close()
+	status, _ := n.Status(b.Context())
+	for name, kinds := range map[string][]sdk.ChangeKind{"all": nil, "acl": {sdk.ACLChanged}} {
+		b.Run(name, func(b *testing.B) {
+			for got := make([]sdk.Transaction, 256); b.Loop(); {
+				b.StopTimer()
+				runtime.GC() // drops the pages of the last round
+				b.StartTimer()
+				reader, err := n.Follow(b.Context(), sdk.Following{Kinds: kinds})
+				for count := 0; count == 0 || got[count-1].Zxid < status.Last; {
+					if count, err = reader.Next(b.Context(), got); err != nil {
+						b.Fatal(err)
+					}
+				}
+			}
+			b.ReportMetric(float64(b.Elapsed())/float64(b.N)/changes, "ns/change")
+		})
+	}
 }

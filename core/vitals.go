@@ -1,10 +1,12 @@
 package core
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
 
+	"github.com/grove-coordination/grove/core/internal/changelog"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/core/replica/disk"
@@ -17,18 +19,31 @@ type Vitals struct {
 	DiskFree    uint64    // in bytes, measured some seconds ago
 	DiskMinFree uint64    // Config.MinFree
 	LastBackup  time.Time // when a client last stored a backup from any member; zero if none is known
+
+	FeedDiskBytes int64  // that the change log takes on disk
+	FeedFailure   string // why it is not written now; "" if it is
+	FeedHoles     uint64 // how often it had to begin again because it was not written in time
 }
 
 // Vitals returns the present values.
 func (n *Node) Vitals() Vitals {
-	log := n.log.Status()
+	log, changes := n.log.Status(), n.changes.Health()
 	return Vitals{
 		DiskKnown: log.FreeBytes > 0 || log.LowSpace, DiskFree: log.FreeBytes, DiskMinFree: n.cfg.MinFree, LastBackup: n.lastBackup.Time(),
+		FeedDiskBytes: changes.Bytes, FeedFailure: changes.Failure, FeedHoles: changes.Holes,
 	}
 }
 
-// Integrity says which damage this node has found in its log and its snapshots since it was opened.
-func (n *Node) Integrity() disk.Integrity { return n.log.Integrity() }
+// Integrity says which damage this node has found in its log, its snapshots and its change log since it was opened.
+func (n *Node) Integrity() disk.Integrity {
+	report, changes := n.log.Integrity(), n.changes.Health()
+	report.Found, report.Last = report.Found+changes.Damaged, cmp.Or(report.Last, changes.LastDamage)
+	return report
+}
+
+// VerifyChangeLog reads the change log in the data folder of a stopped node, and returns the first damage. The cipher may be
+// nil.
+func VerifyChangeLog(dir string, cipher disk.Cipher) error { return changelog.Verify(dir, cipher) }
 
 // VitalsOf returns the result of Config.Vitals on another member. A member of release 0.2.0 or before answers nothing.
 func (n *Node) VitalsOf(ctx context.Context, member string) ([]byte, error) {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net/http"
 	"strconv"
+	"time"
 
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -44,7 +45,7 @@ func (s *Server) tellFeed(w http.ResponseWriter, r *http.Request, host sdk.Host,
 	}
 	defer func() { _ = feed.Close() }() // it costs nothing to forget
 	w.Header().Set("Content-Type", "application/x-ndjson")
-	if err := writeFeed(r.Context(), json.NewEncoder(w), feed, from, status.Last); err != nil {
+	if err := writeFeed(r.Context(), w, feed, from, status.Last); err != nil {
 		s.log.Info("the answer to a request for the change log is not complete", "error", err)
 		panic(http.ErrAbortHandler) // the reader must not take it for the end
 	}
@@ -57,14 +58,17 @@ func feedStatus(err error) int {
 	return http.StatusBadRequest
 }
 
-// writeFeed writes the transactions up to the zxid to, which is that of one.
-func writeFeed(ctx context.Context, out *json.Encoder, feed sdk.Feed, from, to int64) error {
-	got := make([]sdk.Transaction, feedBatch)
+// writeFeed writes the transactions up to the zxid to, which is that of one. The time limit counts for each batch, because
+// the change log can have gigabytes.
+func writeFeed(ctx context.Context, w http.ResponseWriter, feed sdk.Feed, from, to int64) error {
+	out, got := json.NewEncoder(w), make([]sdk.Transaction, feedBatch)
+	connection := http.NewResponseController(w)
 	for seen := from; seen < to; {
 		n, err := feed.Next(ctx, got)
 		if err != nil {
 			return err
 		}
+		_ = connection.SetWriteDeadline(time.Now().Add(writeTimeout)) // without it the first deadline stays
 		for i := range got[:n] {
 			if seen = got[i].Zxid; seen <= to && len(got[i].Changes) > 0 {
 				if err := out.Encode(lineOf(&got[i])); err != nil {

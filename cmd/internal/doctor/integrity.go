@@ -28,3 +28,20 @@ func confirmIntegrity(found *Findings, probes []Probe) {
 		found.okIfNone("integrity", "no member has found damage in its log or its snapshots")
 	}
 }
+
+// ChangeLog says what has gone wrong with the change log on a server's disk since its start.
+type ChangeLog struct {
+	Failure string `json:"failure,omitempty"` // why it is not written now
+	Holes   uint64 `json:"holes,omitempty"`
+}
+
+// checkChangeLog reports a change log that is not written as a problem, and warns of an earlier hole.
+func checkChangeLog(found *Findings, p *Probe) {
+	const help = "check the disk of this member, see 'grove manual history'"
+	switch log := p.ChangeLog; {
+	case log.Failure != "":
+		found.fail("disk", help, "%s cannot write its change log: %s", p.ID, log.Failure)
+	case log.Holes > 0:
+		found.warn("disk", help, "%s has lost older changes, because it could not write its change log in time (%d since its start)", p.ID, log.Holes)
+	}
+}

@@ -31,6 +31,7 @@ func checkProbes(found *Findings, probes []Probe) {
 		}
 		checkShortages(found, p)
 		checkIntegrity(found, p)
+		checkChangeLog(found, p)
 		if p.FileUsage > maxFileUsage {
 			found.warn("files", "raise the limit of open files (ulimit -n, LimitNOFILE)", "%s has %.0f %% of its files open", p.ID, 100*p.FileUsage)
 		}

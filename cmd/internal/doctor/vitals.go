@@ -23,6 +23,8 @@ type Vitals struct {
 	Integrity     *Integrity `json:"integrity,omitempty"`      // nil for release 0.3.0 and before
 	DamagedModule bool       `json:"damaged_module,omitempty"` // a compiled validator was damaged in the last hour
 
+	ChangeLog ChangeLog `json:"change_log,omitzero"`
+
 	Accounts Accounts `json:"accounts,omitzero"`
 
 	Certificates []Certificate `json:"certificates,omitempty"`

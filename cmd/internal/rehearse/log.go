@@ -26,18 +26,30 @@ type Change struct {
 	Owner   int64  `json:"owner"`
 }
 
-// ReadLog reads transactions, one after the other, until the end. The error names the line that is none.
-func ReadLog(from io.Reader) (log []Transaction, err error) {
+// size returns about the bytes of memory that the transaction takes.
+func (t *Transaction) size() (bytes int64) {
+	for _, c := range t.Changes {
+		bytes += int64(128 + len(c.Path) + len(c.Data))
+	}
+	return bytes
+}
+
+// ReadLog reads transactions until the end, and returns the newest that fit into a number of bytes, and how many it has left
+// out. The error names the line that is no transaction.
+func ReadLog(from io.Reader, room int64) (log []Transaction, omitted int, err error) {
 	decoder := json.NewDecoder(from)
 	for {
 		var t Transaction
 		switch err := decoder.Decode(&t); {
 		case errors.Is(err, io.EOF):
-			return log, nil
+			return log, omitted, nil
 		case err != nil:
-			return nil, fmt.Errorf("line %d of the change log: %w", len(log)+1, err)
+			return nil, 0, fmt.Errorf("line %d of the change log: %w", omitted+len(log)+1, err)
 		}
-		log = append(log, t)
+		for log, room = append(log, t), room-t.size(); room < 0 && len(log) > 1; omitted++ {
+			room += log[0].size()
+			log[0], log = Transaction{}, log[1:]
+		}
 	}
 }
 

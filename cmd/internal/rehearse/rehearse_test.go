@@ -186,7 +186,7 @@ const log = `{"zxid":1,"session":7,"changes":[{"kind":"created","path":"/n/a","d
 
 func TestReplay(t *testing.T) {
 	r := open(t, "grows", admit.ReadsOld, "/n/*")
-	transactions, err := ReadLog(strings.NewReader(log))
+	transactions, _, err := ReadLog(strings.NewReader(log), 1<<20)
 	if err != nil || len(transactions) != 9 {
 		t.Fatalf("%d transactions, %v", len(transactions), err)
 	}
@@ -204,7 +204,7 @@ func TestReplay(t *testing.T) {
 
 // The past is what the log says of it, and else what is there now.
 func TestPast(t *testing.T) {
-	transactions, err := ReadLog(strings.NewReader(log))
+	transactions, _, err := ReadLog(strings.NewReader(log), 1<<20)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -226,7 +226,15 @@ func TestPast(t *testing.T) {
 }
 
 func TestTornLog(t *testing.T) {
-	if _, err := ReadLog(strings.NewReader("{}\n{")); err == nil || !strings.Contains(err.Error(), "line 2") {
+	if _, _, err := ReadLog(strings.NewReader("{}\n{"), 1<<20); err == nil || !strings.Contains(err.Error(), "line 2") {
 		t.Errorf("%v", err)
+	}
+}
+
+func TestLongLogKeepsItsEnd(t *testing.T) {
+	all, _, _ := ReadLog(strings.NewReader(log), 1<<20)
+	got, omitted, err := ReadLog(strings.NewReader(log), all[7].size()+all[8].size())
+	if err != nil || omitted != 7 || len(got) != 2 || got[0].Zxid != all[7].Zxid {
+		t.Errorf("%d are left out of %+v, %v", omitted, got, err)
 	}
 }

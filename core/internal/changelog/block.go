@@ -78,10 +78,9 @@ type block struct {
 	header
 	file   *file
 	offset int64
+	before amount // of the blocks before it, from an arbitrary start
 
-	// Log.mu guards these.
-	total int64              // the size of this block and those before it, from an arbitrary start
-	page  weak.Pointer[Page] // readers share a page until the next garbage collection that finds it unused
+	page weak.Pointer[Page] // readers share it until a garbage collection finds it unused; Log.mu guards it
 }
 
 // end returns the offset after the block.
@@ -89,6 +88,9 @@ func (b *block) end() int64 { return b.offset + headerSize + int64(b.length) }
 
 // damageError names a damaged file and the place in it.
 type damageError struct{ error }
+
+// Unwrap returns the cause.
+func (e damageError) Unwrap() error { return e.error }
 
 // Is reports whether the target is disk.ErrDamaged.
 func (damageError) Is(target error) bool { return target == disk.ErrDamaged }
@@ -101,14 +103,17 @@ var errChecksum = errors.New("a checksum is wrong")
 
 // readError returns damage if the error of a read means that data is gone. A lack of rights or descriptors does not.
 func readError(path string, offset int64, err error) error {
-	if errors.Is(err, os.ErrNotExist) || errors.Is(err, syscall.EIO) || errors.Is(err, io.EOF) {
+	if errors.Is(err, io.EOF) {
+		return damaged(path, offset, io.ErrUnexpectedEOF)
+	}
+	if errors.Is(err, os.ErrNotExist) || errors.Is(err, syscall.EIO) {
 		return damaged(path, offset, err)
 	}
 	return err
 }
 
-// readCompressed reads, checks and decrypts the content of the block.
-func (b *block) readCompressed(cipher disk.Cipher) ([]byte, error) {
+// readStored reads the header and the content of the block, and compares their checksums.
+func (b *block) readStored() ([]byte, error) {
 	f, err := os.Open(b.file.path)
 	if err != nil {
 		return nil, readError(b.file.path, b.offset, err)
@@ -118,10 +123,19 @@ func (b *block) readCompressed(cipher disk.Cipher) ([]byte, error) {
 	if _, err := f.ReadAt(stored, b.offset); err != nil {
 		return nil, readError(b.file.path, b.offset, err)
 	}
-	content := stored[headerSize:]
-	if h, ok := parseHeader(stored); !ok || h != b.header || crc32.Checksum(content, castagnoli) != h.checksum {
+	if h, ok := parseHeader(stored); !ok || h != b.header || crc32.Checksum(stored[headerSize:], castagnoli) != h.checksum {
 		return nil, damaged(b.file.path, b.offset, errChecksum)
 	}
+	return stored, nil
+}
+
+// readCompressed reads, checks and decrypts the content of the block.
+func (b *block) readCompressed(cipher disk.Cipher) ([]byte, error) {
+	stored, err := b.readStored()
+	if err != nil {
+		return nil, err
+	}
+	content := stored[headerSize:]
 	if b.file.key != "" {
 		if content, err = cipher.Decrypt(content, stored[:contextSize]); err != nil {
 			return nil, damaged(b.file.path, b.offset, err)

@@ -63,7 +63,7 @@ func scanFile(path string) (blocks []*block, err error) {
 		return nil, err
 	}
 	b := make([]byte, len(fileStart)+1+255+4)
-	if _, err := in.ReadAt(b, 0); err != nil && !errors.Is(err, io.EOF) {
+	if n, err := in.ReadAt(b, 0); err != nil && (n == 0 || !errors.Is(err, io.EOF)) {
 		return nil, readError(path, 0, err)
 	}
 	f := &file{path: path, key: string(b[len(fileStart)+1:][:b[len(fileStart)]])}
@@ -111,7 +111,7 @@ func copyBlocks(blocks []*block, cipher disk.Cipher, report func(damage error)) 
 			}
 			return copyBlocks(blocks[i+1:], cipher, report)
 		}
-		moved := &block{header: b.header, file: to, offset: offset}
+		moved := &block{header: b.header, file: to, offset: offset, before: b.before}
 		if err == nil {
 			stored, err = seal(stored, &moved.header, content, cipher)
 		}

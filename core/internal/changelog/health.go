@@ -12,12 +12,11 @@ const hangsAfter = 5 * time.Second
 
 // Health says how the files are, and what has happened to them since the start.
 type Health struct {
-	Bytes      int64     // on disk
-	Failure    string    // why nothing is written now; "" if all is well
-	Holes      uint64    // how often the files had to begin again, because they were not written in time
-	Damaged    uint64    // how often damage has made the log begin later
-	LastDamage string    // "" for none
-	Scrubbed   time.Time // when the last scrub ended; the start counts
+	Bytes      int64  // on disk
+	Failure    string // why nothing is written now; "" if all is well
+	Holes      uint64 // how often the files had to begin again, because they were not written in time
+	Damaged    uint64 // how often damage has made the log begin later
+	LastDamage string // "" for none
 }
 
 // health collects and logs the troubles of a Log.
@@ -27,27 +26,23 @@ type health struct {
 	mu             sync.Mutex // guards all below; no other lock is taken under it
 	busy           time.Time  // when the writer began its present step; zero while it rests
 	failure        error
-	full           bool // the disk has no room for the files
 	shortened      bool // it has been logged that the disk limits the files
 	holes, damaged uint64
 	lastDamage     string
-	scrubbed       time.Time
 }
 
 // Health returns how the files are.
 func (l *Log) Health() Health {
-	_, stored := weigh(l.blocks())
+	stored := measure(l.blocks()).stored
 	h := &l.health
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	report := Health{Bytes: stored, Holes: h.holes, Damaged: h.damaged, LastDamage: h.lastDamage, Scrubbed: h.scrubbed}
+	report := Health{Bytes: stored, Holes: h.holes, Damaged: h.damaged, LastDamage: h.lastDamage}
 	switch {
 	case !h.busy.IsZero() && time.Since(h.busy) >= hangsAfter:
 		report.Failure = fmt.Sprintf("the disk has not answered for %v", time.Since(h.busy).Round(time.Second))
 	case h.failure != nil:
 		report.Failure = h.failure.Error()
-	case h.full:
-		report.Failure = "the disk has less free space than data.min_free"
 	}
 	return report
 }
@@ -68,12 +63,6 @@ func (h *health) endWork(err error) {
 		h.logger.Info("the change log is written to disk again")
 	}
 	h.busy, h.failure = time.Time{}, err
-}
-
-func (h *health) noteRoom(room bool) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.full = !room
 }
 
 func (h *health) noteShortened(room int64) {
@@ -97,10 +86,4 @@ func (h *health) noteDamage(cause error) {
 	defer h.mu.Unlock()
 	h.damaged, h.lastDamage = h.damaged+1, cause.Error()
 	h.logger.Error("the change log on disk is damaged, and now begins after the damage: readers of older changes get an error", "error", cause)
-}
-
-func (h *health) noteScrub() {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.scrubbed = time.Now()
 }

@@ -8,17 +8,9 @@ import (
 // index lists blocks, oldest first. Its methods never change an element of the list, so a copy of the list stays valid.
 type index struct{ blocks []*block }
 
-// set replaces the blocks.
-func (x *index) set(blocks []*block) {
-	x.blocks = nil
-	for _, b := range blocks {
-		x.add(b)
-	}
-}
-
 func (x *index) add(b *block) {
-	if b.total = b.size; len(x.blocks) > 0 {
-		b.total += x.last().total
+	if len(x.blocks) > 0 {
+		b.before = x.last().through()
 	}
 	x.blocks = append(x.blocks, b)
 }
@@ -42,11 +34,8 @@ func (x *index) dropThrough(b *block) bool {
 
 // sizeBetween returns the size of the blocks that end after one zxid, and at another or before.
 func (x *index) sizeBetween(after, until int64) int64 {
-	first, end := x.search(after), x.search(until)
-	if first >= end {
-		return 0
-	}
-	return x.blocks[end-1].total - x.blocks[first].total + x.blocks[first].size
+	end := x.search(until)
+	return measure(x.blocks[min(x.search(after), end):end]).size
 }
 
 // firstFile returns the blocks that are in the same file as the first.
@@ -54,13 +43,24 @@ func firstFile(blocks []*block) []*block {
 	return blocks[:sort.Search(len(blocks), func(i int) bool { return blocks[i].file != blocks[0].file })]
 }
 
-// weigh returns the size of some blocks as Config.Bytes counts it, and their bytes on disk.
-func weigh(blocks []*block) (size, stored int64) {
-	for _, b := range blocks {
-		size, stored = size+b.weight(), stored+b.end()-b.offset
-	}
-	return size, stored
+// amount measures blocks.
+type amount struct {
+	size   int64 // of their changes, without details
+	weight int64 // toward Config.Bytes: details and ACLs are free until they double the size
+	stored int64 // the bytes on disk
 }
 
-// weight returns what the block counts toward Config.Bytes. Details and ACLs are free until they double the size.
-func (b *block) weight() int64 { return max(b.size, int64(b.length)/2) }
+// through returns the amount of the block and those before it.
+func (b *block) through() amount {
+	stored := b.end() - b.offset
+	return amount{b.before.size + b.size, b.before.weight + max(b.size, stored/2), b.before.stored + stored}
+}
+
+// measure returns the amount of blocks that follow each other in an index.
+func measure(blocks []*block) amount {
+	if len(blocks) == 0 {
+		return amount{}
+	}
+	start, end := blocks[0].before, blocks[len(blocks)-1].through()
+	return amount{end.size - start.size, end.weight - start.weight, end.stored - start.stored}
+}

@@ -17,22 +17,26 @@ func (l *Log) Load(accepts func(key string) bool) error {
 		return os.RemoveAll(l.dir)
 	}
 	var found []*block
+	var torn []tear
 	paths, err := listFiles(l.dir)
 	for _, path := range paths {
 		blocks, scanErr := scanFile(path)
+		found = append(found, l.withPresentKey(blocks, accepts)...)
 		if errors.Is(scanErr, disk.ErrDamaged) {
-			l.torn = append(l.torn, tear{len(found) + len(blocks), scanErr})
+			torn = append(torn, tear{len(found), scanErr})
 		} else if scanErr != nil {
 			l.cfg.Logger.Warn("a file of the change log cannot be read, and is dropped", "error", scanErr)
 		}
-		found = append(found, l.withPresentKey(blocks, accepts)...)
 	}
 	if err = errors.Join(err, removeOthers(l.dir, found)); err != nil {
 		return fmt.Errorf("change log: %w", err)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.index.set(found)
+	l.torn = torn
+	for _, b := range found {
+		l.index.add(b)
+	}
 	return nil
 }
 

@@ -69,7 +69,7 @@ type Log struct {
 func New(cfg Config) *Log {
 	return &Log{
 		cfg: cfg, dir: filepath.Join(cfg.Dir, Folder), blockSize: min(max(cfg.Bytes/256, minBlock), maxBlock),
-		health: health{logger: cfg.Logger, scrubbed: time.Now()}, wake: make(chan struct{}, 1), loading: make(chan struct{}, maxLoading),
+		health: health{logger: cfg.Logger}, wake: make(chan struct{}, 1), loading: make(chan struct{}, maxLoading),
 		stopped: make(chan struct{}), unsynced: make(map[string]bool),
 	}
 }
@@ -101,7 +101,7 @@ func (l *Log) Adopt(w *feed.Window) {
 	if l.window, l.torn = w, nil; first == end {
 		l.restart(w.Floor())
 	} else {
-		l.index.set(slices.Clone(blocks[first:end]))
+		l.index.blocks = slices.Clone(blocks[first:end])
 		l.moveTo(l.index.last().last)
 	}
 	l.endBlockAt(w.Last()) // the next start may load the same snapshot
@@ -117,7 +117,7 @@ func has(w *feed.Window, at position) bool {
 func (l *Log) reportDropped(first, end int, w *feed.Window) {
 	blocks := l.index.blocks
 	for _, t := range l.torn {
-		if t.before <= first && (first < end || t.before > 0) {
+		if t.before <= first && w.Last() > 0 {
 			l.health.noteDamage(t.cause)
 			return
 		}
@@ -134,7 +134,7 @@ func (l *Log) reportDropped(first, end int, w *feed.Window) {
 
 // restart drops all blocks, and lets the writer go on after a zxid. The caller holds mu.
 func (l *Log) restart(after int64) {
-	l.index.set(nil)
+	l.index.blocks = nil
 	l.moveTo(position{zxid: after})
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"weak"
 
 	"github.com/grove-coordination/grove/core/feed"
@@ -89,8 +90,20 @@ func (l *Log) shared(b *block) *Page {
 	return b.page.Value()
 }
 
-// dropDamaged makes the log begin after a block that cannot be read. That is no damage if the block was dropped before.
+// dropDamaged makes the log begin after a block that cannot be read, and after those that follow and cannot be read either.
+// So the next floor that a reader learns is one from which it can read. A block that was dropped before is no damage.
 func (l *Log) dropDamaged(b *block, cause error) {
+	blocks := l.blocks()
+	at := slices.Index(blocks, b)
+	if at < 0 {
+		return
+	}
+	for _, next := range blocks[at+1:] {
+		if _, err := next.readCompressed(l.cfg.Cipher); !errors.Is(err, disk.ErrDamaged) {
+			break
+		}
+		b = next
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.index.dropThrough(b) {

@@ -15,9 +15,7 @@ const scrubRate = 20 << 20
 // scrubAtIntervals checks all blocks from time to time, until ctx ends.
 func (l *Log) scrubAtIntervals(ctx context.Context) {
 	for l.cfg.ScrubInterval > 0 && sleep(ctx, l.cfg.ScrubInterval) {
-		if err := l.scrub(ctx); err == nil {
-			l.health.noteScrub()
-		} else if ctx.Err() == nil {
+		if err := l.scrub(ctx); err != nil && ctx.Err() == nil {
 			l.cfg.Logger.Warn("the scrub has not read the whole change log", "error", err)
 		}
 	}

@@ -9,24 +9,21 @@ import (
 // trim drops the oldest files while the others reach far enough, while they are too old, or while the disk is short.
 func (w *writer) trim() {
 	blocks := w.blocks()
-	size, stored := weigh(blocks)
 	if w.space.Measure() == nil { // the replicated log reports a failure
-		w.room = (int64(w.space.Free()) + stored - int64(w.cfg.MinFree)) / 2
+		w.room = (int64(w.space.Free()) + measure(blocks).stored - int64(w.cfg.MinFree)) / 2
 	}
-	w.health.noteRoom(w.room > 0)
 	oldest := w.cfg.Now().Add(-w.cfg.Age).UnixMilli()
 	var through *block
 	for len(blocks) > 0 {
 		first := firstFile(blocks)
-		firstSize, firstStored := weigh(first)
 		last := first[len(first)-1]
-		if size-firstSize < w.cfg.Bytes && (w.cfg.Age == 0 || last.time >= oldest) {
-			if stored <= w.room {
+		if measure(blocks[len(first):]).weight < w.cfg.Bytes && (w.cfg.Age == 0 || last.time >= oldest) {
+			if measure(blocks).stored <= w.room {
 				break
 			}
 			w.health.noteShortened(w.room)
 		}
-		through, blocks, size, stored = last, blocks[len(first):], size-firstSize, stored-firstStored
+		through, blocks = last, blocks[len(first):]
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -35,8 +32,7 @@ func (w *writer) trim() {
 	case w.window != nil:
 		w.untidy = w.index.dropThrough(through) || w.untidy
 	case w.room <= 0: // no state has been loaded yet, perhaps for lack of space
-		w.index.set(nil)
-		w.torn, w.untidy = nil, true
+		w.index.blocks, w.torn, w.untidy = nil, nil, true
 	}
 }
 
@@ -75,7 +71,7 @@ func (w *writer) cutEnds(blocks []*block) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if now := w.index.blocks; len(now) >= len(first) && now[0] == first[0] { // without a copy, the log begins after the file
-		w.index.set(slices.Concat(copies, now[len(first):]))
+		w.index.blocks = slices.Concat(copies, now[len(first):])
 	}
 	w.untidy = true
 	w.signal()

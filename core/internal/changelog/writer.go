@@ -115,27 +115,26 @@ func (w *writer) release() {
 	}
 }
 
-// collect encodes the next block, and reports whether it is full or has to end.
+// collect encodes the next block if one is due, and returns the era to which it belongs.
 func (w *writer) collect() (era int, due bool) {
 	defer clear(w.taken[:])
-	e := &w.encoder
-	for first := true; ; first = false {
+	w.cfg.Store.View(func(s *fsm.State) {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		due, era = w.begin(s), w.era
+	})
+	for e := &w.encoder; due; {
 		count, boundary := 0, int64(0)
 		w.cfg.Store.View(func(s *fsm.State) {
 			w.mu.Lock()
-			if first {
-				first = w.begin(s)
-				era = w.era
-			}
-			current := era == w.era && w.window == s.Feed && (first || e.head.transactions > 0)
-			boundary = w.boundary
+			due, boundary = era == w.era && w.window == s.Feed, w.boundary
 			w.mu.Unlock()
-			if current {
+			if due && (e.head.transactions == 0 || e.last.Zxid != boundary) {
 				count = w.take(s)
 			}
 		})
 		if count == 0 {
-			return era, false
+			return era, due && e.head.transactions > 0
 		}
 		for i, acls := 0, w.acls; i < count; i++ {
 			acls = e.add(&w.taken[i], acls)
@@ -145,9 +144,10 @@ func (w *writer) collect() (era int, due bool) {
 			}
 		}
 	}
+	return era, false
 }
 
-// begin prepares the next block, and reports whether it may be due. The caller holds the state and mu.
+// begin prepares the next block, and reports whether it is due. The caller holds the state and mu.
 func (w *writer) begin(s *fsm.State) bool {
 	if w.window != s.Feed {
 		return false
@@ -199,6 +199,7 @@ func (w *writer) write(era int) (err error) {
 		w.untidy = true
 		return err
 	case b.file == nil:
+		w.health.noteShortened(w.room)
 		w.restart(b.last.zxid)
 	default:
 		w.index.add(b)
@@ -245,8 +246,8 @@ func (w *writer) lastWithRoom(next *block) *block {
 	for first > 0 && blocks[first-1].file == blocks[first].file {
 		first--
 	}
-	size, stored := weigh(blocks[first:])
-	if size >= min(w.cfg.Bytes/parts, maxFile) || stored >= w.room/parts || w.spansLong(blocks[first].time, next.time) {
+	used := measure(blocks[first:])
+	if used.weight >= min(w.cfg.Bytes/parts, maxFile) || used.stored >= w.room/parts || w.spansLong(blocks[first].time, next.time) {
 		return nil
 	}
 	return blocks[len(blocks)-1]

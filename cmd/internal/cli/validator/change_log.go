@@ -3,18 +3,21 @@ package validator
 import (
 	"context"
 	"fmt"
-	"io"
 	"net/http"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/rehearse"
 )
 
-// maxChangeLog limits the bytes that the command reads of the change log.
-const maxChangeLog = 1 << 30
+// The bytes of the change log that the command keeps in memory: without --from, and with it.
+const (
+	recentChanges = 256 << 20
+	maxChangeLog  = 1 << 30
+)
 
-// fetchChangeLog reads the transactions after a zxid from the server's change log, or all of them if from is negative.
-func fetchChangeLog(ctx context.Context, admin *cli.AdminClient, from int64) ([]rehearse.Transaction, error) {
+// fetchChangeLog reads the transactions after a zxid from the server's change log, or the newest if from is negative.
+func fetchChangeLog(ctx context.Context, env *cli.Env, from int64) ([]rehearse.Transaction, error) {
+	admin, room := env.Admin, int64(maxChangeLog)
 	address, err := admin.Locate(ctx)
 	if err != nil {
 		return nil, err
@@ -24,7 +27,7 @@ func fetchChangeLog(ctx context.Context, admin *cli.AdminClient, from int64) ([]
 		if err := admin.GetJSON(ctx, address, "/status", &status); err != nil {
 			return nil, err
 		}
-		from = status.Floor
+		from, room = status.Floor, recentChanges
 	}
 	resp, err := admin.GetWithLogin(ctx, address, fmt.Sprintf("/feed?from=%d", from))
 	if err != nil {
@@ -33,7 +36,13 @@ func fetchChangeLog(ctx context.Context, admin *cli.AdminClient, from int64) ([]
 	defer resp.Body.Close()
 	switch resp.StatusCode {
 	case http.StatusOK:
-		return rehearse.ReadLog(io.LimitReader(resp.Body, maxChangeLog))
+		log, omitted, err := rehearse.ReadLog(resp.Body, room)
+		if omitted > 0 && room == maxChangeLog {
+			return nil, fmt.Errorf("the changes after this zxid take more than 1 GiB: use --from %d or later", log[0].Zxid)
+		} else if omitted > 0 {
+			fmt.Fprintf(env.Out.Stderr, "warning: %d older transactions are not checked: --from reaches further\n", omitted)
+		}
+		return log, err
 	case http.StatusUnauthorized:
 		return nil, fmt.Errorf("%s: only a user of auth.super can read the change log: add --auth USER:PASSWORD", resp.Request.URL)
 	case http.StatusGone:

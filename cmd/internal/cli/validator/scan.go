@@ -158,7 +158,7 @@ func replayCommand(env *cli.Env) *cobra.Command {
 		RunE: env.Action(func(ctx context.Context, c *client.Client, args []string) error {
 			name, _, _ := tr.split(args, 0) // Args has checked them
 			var count rehearse.Count
-			log, err := fetchChangeLog(ctx, env.Admin, from)
+			log, err := fetchChangeLog(ctx, env, from)
 			if err == nil {
 				err = tr.run(ctx, c, name, func(r *rehearse.Rehearsal) (err error) {
 					count, err = r.Replay(ctx, cli.NodeReader{Client: c, Timeout: env.Conn.Timeout}, log, findingPrinter(env.Out))
@@ -172,7 +172,7 @@ func replayCommand(env *cli.Env) *cobra.Command {
 		}),
 	}
 	tr.addFlags(cmd)
-	cmd.Flags().Int64Var(&from, "from", -1, "check the writes after this `ZXID`; -1: all in the change log")
+	cmd.Flags().Int64Var(&from, "from", -1, "check the writes after this `ZXID`; -1: the newest 256 MiB of the change log")
 	return cmd
 }
 

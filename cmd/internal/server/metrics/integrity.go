@@ -6,7 +6,7 @@ import (
 	"github.com/grove-coordination/grove/core"
 )
 
-// ObserveIntegrity registers the metrics of damage in the log and the snapshots. It must be called only once.
+// ObserveIntegrity registers the metrics of trouble with the files in the data folder. It must be called only once.
 func (m *Metrics) ObserveIntegrity(node *core.Node) {
 	m.Registry.MustRegister(
 		prometheus.NewCounterFunc(prometheus.CounterOpts{
@@ -18,5 +18,14 @@ func (m *Metrics) ObserveIntegrity(node *core.Node) {
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "grove_last_scrub_timestamp_seconds", Help: "Unix time at which this server last finished checking its log and its snapshots.",
 		}, func() float64 { return float64(node.Integrity().Scrubbed.Unix()) }),
+		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+			Name: "grove_feed_disk_bytes", Help: "Bytes that the change log takes on disk.",
+		}, func() float64 { return float64(node.Vitals().FeedDiskBytes) }),
+		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+			Name: "grove_feed_disk_failing", Help: "1 while the change log cannot be written to disk.",
+		}, func() float64 { return boolValue(node.Vitals().FeedFailure != "") }),
+		prometheus.NewCounterFunc(prometheus.CounterOpts{
+			Name: "grove_feed_holes_total", Help: "How often the change log on disk began again because it was not written in time.",
+		}, func() float64 { return float64(node.Vitals().FeedHoles) }),
 	)
 }
