@@ -165,6 +165,7 @@ func TestFilesAfterALeadersSnapshot(t *testing.T) {
 			saveSnapshot(t, c.nodes[leader])
 			cfg.ID, cfg.Dir, cfg.Members, cfg.PeerListener = c.list[away].ID, c.dirs[away], c.list, listenAt(t, c.list[away].Addr)
 			c.nodes[away] = openNode(t, cfg)
+			await(t, "the member has caught up", func() bool { return c.nodes[away].store.Zxid() == c.nodes[leader].store.Zxid() })
 			fill(t, c.nodes[away], "/c", 150)
 			if applied := c.nodes[away].Counts().Writes; applied >= int64(150+missed) {
 				t.Fatalf("the member has got no snapshot: it has applied %d writes", applied)

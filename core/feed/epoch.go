@@ -45,8 +45,8 @@ func (w *Window) Replaced(zxid int64) (begin int64, replaced bool) {
 	return w.epochs[next].begin, true
 }
 
-// Horizon returns the zxid up to which no reader may get transactions from elsewhere: Forget has dropped them, or Replaced may
-// no longer know their epochs.
+// Horizon returns the zxid up to which no reader may get transactions from elsewhere: Forget has dropped them, or Replaced
+// may no longer know their epochs.
 func (w *Window) Horizon() int64 {
 	if len(w.epochs) < maxEpochs {
 		return w.begun

@@ -13,7 +13,8 @@ type overflow struct {
 	bytes  int64 // of the transactions in window, of which each counts at most maxRetainedCost
 }
 
-// maxRetainedCost keeps one huge transaction, such as the end of a session with a million nodes, from pushing out all others.
+// maxRetainedCost keeps one huge transaction, such as the end of a session with a million nodes, from pushing out all
+// others.
 const maxRetainedCost = 8 << 20
 
 // dropOldest drops a transaction that was kept.

@@ -1,19 +1,20 @@
 // Package changelog keeps the change log on disk, behind the feed.Window in memory. The files belong to one member: they are
 // not replicated, decide no write, and are in no backup.
 //
-// One goroutine, [Log.Run], appends the window's transactions in blocks, and deletes the oldest files. Apply never waits for it:
-// the window retains what is not written yet. If the window cannot retain more, the files begin again after the hole.
+// One goroutine, [Log.Run], appends the window's transactions in blocks, and deletes the oldest files. Apply never waits
+// for it: the window retains what is not written yet. If the window cannot retain more, the files begin again after the
+// hole.
 //
-// The files are synced only for a snapshot, because raft's log rebuilds what follows. Whenever the state gets another window,
-// at a start too, [Log.Adopt] keeps the blocks that provably lead into that window, and drops the rest.
+// The files are synced only for a snapshot, because raft's log rebuilds what follows. Whenever the state gets another
+// window, at a start too, [Log.Adopt] keeps the blocks that provably lead into that window, and drops the rest.
 //
 // Readers call [Log.Read] without the lock of the state. The lock of the state is taken before Log.mu, and neither is held
 // during I/O.
 //
 // # Format
 //
-// The folder "changes" has the files, each named after the zxid after which it begins, as 16 hexadecimal digits. Fixed numbers
-// are big-endian.
+// The folder "changes" has the files, each named after the zxid after which it begins, as 16 hexadecimal digits. Fixed
+// numbers are big-endian.
 //
 //	file
 //	 0   4  magic "GCHG"

@@ -8,8 +8,8 @@ import (
 	"github.com/grove-coordination/grove/core/replica/disk"
 )
 
-// Load reads the headers of all files, and rewrites the files that have another key than the present one. It drops those with
-// a key that the data folder does not accept. The caller calls it before Adopt and Run.
+// Load reads the headers of all files, and rewrites the files that have another key than the present one. It drops those
+// with a key that the data folder does not accept. The caller calls it before Adopt and Run.
 //
 // Only a file that cannot be deleted is an error, because it might keep clear text or an old key.
 func (l *Log) Load(accepts func(key string) bool) error {
@@ -40,7 +40,8 @@ func (l *Log) Load(accepts func(key string) bool) error {
 	return nil
 }
 
-// tear is a place where Load could not read on. After a crash that is usual at the end, so Adopt decides whether it is damage.
+// tear is a place where Load could not read on. After a crash that is usual at the end, so Adopt decides whether it is
+// damage.
 type tear struct {
 	before int // the number of blocks before it
 	cause  error

@@ -50,8 +50,8 @@ func (l *Log) Current(p Place) bool {
 }
 
 // Read returns the transactions at a place. For blocks that the reader can skip, that is one transaction without changes. It
-// returns nil if the place is gone or damaged: the caller then compares its zxid with Floor, and calls Find again. The caller
-// must not hold the state.
+// returns nil if the place is gone or damaged: the caller then compares its zxid with Floor, and calls Find again. The
+// caller must not hold the state.
 func (l *Log) Read(ctx context.Context, p Place) (*Page, error) {
 	b := p.block
 	if p.skip {
