@@ -14,7 +14,8 @@
 //     joins the members' embedded servers into one NATS cluster, and package relay carries their connections.
 //     With [Settings.Rest] it waits for a client. Package backlog then fills the stream through package restore, while
 //     package hold keeps the JetStream requests of the clients.
-//  2. If several Grove servers share a stream, this package elects one of them with a lock from package treeclient.
+//  2. If several Grove servers share an embedded stream, package leader lets the one publish that leads it. For an external
+//     server, this package elects one with a lock from package treeclient.
 //  3. On that server, package publisher reads the last message of the stream to learn where to continue, and follows the
 //     change log from there. When the core commits a write, the publisher receives its changes.
 //  4. Package message turns each change into a subject, headers and a body, and signs it.

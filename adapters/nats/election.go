@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/grove-coordination/grove/adapters/nats/internal/leader"
 	"github.com/grove-coordination/grove/adapters/nats/internal/treeclient"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -22,13 +23,28 @@ func (s Settings) treeDir() string {
 	return sdk.FrontendsRoot + "/nats/" + hex.EncodeToString(sum[:8])
 }
 
-// elect waits until this adapter is the publisher. The context that it returns ends when the adapter loses that role, and
-// resign passes the role on.
+// lockPath returns the node that the publisher holds.
+func (s Settings) lockPath() string { return s.treeDir() + "/owner" }
+
+// joinLeaders returns this member's part in publishing to an embedded stream. The caller must close it.
+func (f *Frontend) joinLeaders(host sdk.Host, b *broker) (*leader.Member, error) {
+	c := leader.Config{
+		Conn: b.conn, JetStream: b.js, Stream: f.settings.Stream, Ledger: f.ledger, Host: host, LockHost: f.own, LockPath: f.settings.lockPath(),
+		StandBy: func(publisher string) { f.standBy(b.address(), publisher) }, Log: f.log,
+	}
+	if b.cluster != nil {
+		c.Self, c.Server = b.server.Name(), b.server
+	}
+	return leader.Join(c)
+}
+
+// elect waits until this adapter is the publisher for an external server. The context that it returns ends when the adapter
+// loses that role, and resign passes the role on.
 //
 // The election saves work, and on plain NATS it prevents duplicates. A stream has each change once and in order even without
 // it. So if the adapters may not write the lock's node, they all publish.
 func (f *Frontend) elect(ctx context.Context, host sdk.Host, b *broker) (elected context.Context, resign func(), err error) {
-	elected, resign, err = treeclient.Lock(ctx, host, f.settings.treeDir()+"/owner", func(owner string) { f.standBy(b.address(), owner) })
+	elected, resign, err = treeclient.Lock(ctx, host, f.settings.lockPath(), func(owner string) { f.standBy(b.address(), owner) })
 	if errors.Is(err, sdk.CodeNoAuth) {
 		f.warnNoElection.Do(func() {
 			f.log.Warn("every server publishes: permit the publishers to write below /grove/frontends, so that they elect one", "error", err)
@@ -40,8 +56,11 @@ func (f *Frontend) elect(ctx context.Context, host sdk.Host, b *broker) (elected
 
 // standBy records that another server publishes. This one is ready all the same.
 func (f *Frontend) standBy(address, owner string) {
-	f.log.Info("another server publishes the changes", "owner", owner)
+	where := fmt.Sprintf("%s (%s publishes)", address, owner)
+	if before, _ := f.state(); before != where {
+		f.log.Info("another server publishes the changes", "owner", owner)
+	}
 	f.publisher.StandBy()
 	f.standby.Store(true)
-	f.setReady(fmt.Sprintf("%s (%s publishes)", address, owner), nil)
+	f.setReady(where, nil)
 }

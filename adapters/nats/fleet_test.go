@@ -32,6 +32,8 @@ type fleet struct {
 	written  int // changes
 	taken    int // changes that the durable consumer has acknowledged
 
+	prepare func(id string, f *Frontend, host sdk.Host) sdk.Host // may change an adapter and its host; may be nil
+
 	mu      sync.Mutex // guards the fields below
 	members []string
 	relays  map[string]*Relay // of the servers that run
@@ -115,7 +117,11 @@ func (f *fleet) start(id string) {
 	f.relays[id] = relay
 	f.mu.Unlock()
 	settings := map[string]any{"relay": relay.Setting(), "form": f.form, "store_dir": filepath.Join(f.dir, id), "listen": ReserveAddress(f.t)}
-	f.adapters[id] = run(f.t, configured(f.t, settings), fleetHost{f.tree, f, id})
+	frontend, host := configured(f.t, settings), sdk.Host(fleetHost{f.tree, f, id})
+	if f.prepare != nil {
+		host = f.prepare(id, frontend, host)
+	}
+	f.adapters[id] = run(f.t, frontend, host)
 }
 
 // cut ends the connections of a server to the others.

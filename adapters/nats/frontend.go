@@ -15,6 +15,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/eraser"
 	"github.com/grove-coordination/grove/adapters/nats/internal/health"
 	"github.com/grove-coordination/grove/adapters/nats/internal/kv"
+	"github.com/grove-coordination/grove/adapters/nats/internal/leader"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
 	"github.com/grove-coordination/grove/adapters/nats/internal/spaces"
@@ -54,8 +55,9 @@ type Frontend struct {
 	mirror         kv.Mirror
 	monitor        health.Monitor
 	eraser         eraser.Eraser
-	standby        atomic.Bool // another server publishes
-	repairDue      chan error  // gets the damage for which the embedded server must stop
+	standby        atomic.Bool    // another server publishes
+	repairDue      chan error     // gets the damage for which the embedded server must stop
+	ledger         *leader.Ledger // what plain subscribers may have heard
 	warnNoElection sync.Once
 
 	mu       sync.Mutex // guards the results of Ready
@@ -73,7 +75,7 @@ var (
 func New() *Frontend {
 	return &Frontend{
 		settings: defaults(), notReady: errStopped, progressInterval: progressInterval, stallTimeout: embedded.StallTimeout,
-		healthTimeout: healthTimeout, repairDue: make(chan error, 1),
+		healthTimeout: healthTimeout, repairDue: make(chan error, 1), ledger: leader.NewLedger(),
 	}
 }
 

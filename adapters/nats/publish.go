@@ -1,6 +1,7 @@
 package nats
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,22 +10,37 @@ import (
 	"github.com/grove-coordination/grove/adapters/nats/internal/cluster"
 	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
+	"github.com/grove-coordination/grove/adapters/nats/internal/leader"
 	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
 	"github.com/grove-coordination/grove/sdk"
 )
+
+// changeDelay is the pause after the stream has got another leader. Its server takes messages a moment after it says so.
+const changeDelay = 2 * time.Millisecond
 
 // keepPublishing calls publish again after each failure that a retry can fix. While nothing gets stored it waits longer each
 // time, because the NATS server is away or another publisher is always faster.
 func (f *Frontend) keepPublishing(ctx context.Context, host sdk.Host, member *cluster.Member, b *broker) error {
 	defer f.setReady("", errStopped)
+	var leaders *leader.Member // nil unless the stream is embedded
+	if b.embedded && f.settings.JetStream {
+		var err error
+		if leaders, err = f.joinLeaders(host, b); err != nil {
+			return err
+		}
+		defer leaders.Close()
+	}
 	stall := f.stallDetector()
 	for delay := jsapi.MinRetryDelay; ; delay = min(2*delay, jsapi.MaxRetryDelay) {
-		stored, err := f.publish(ctx, host, member, b)
+		stored, err := f.publish(ctx, host, member, leaders, b)
 		switch {
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
 		case errors.Is(err, jsapi.ErrUnusable), errors.Is(err, embedded.ErrStalled):
 			return err
+		case errors.Is(err, leader.ErrChanged):
+			f.standby.Store(true)
+			delay = changeDelay
 		case stored > 0:
 			delay = jsapi.MinRetryDelay
 			stall.Reset()
@@ -32,7 +48,7 @@ func (f *Frontend) keepPublishing(ctx context.Context, host sdk.Host, member *cl
 		if standalone := b.embedded && b.cluster == nil; standalone && stall.Stalled(embedded.IsStoreFailure(err), time.Now()) {
 			return fmt.Errorf("%w: %w", embedded.ErrStalled, err)
 		}
-		if !publisher.IsOvertaken(err) {
+		if !publisher.IsOvertaken(err) && !errors.Is(err, leader.ErrChanged) {
 			f.report(err)
 		}
 		select {
@@ -42,9 +58,9 @@ func (f *Frontend) keepPublishing(ctx context.Context, host sdk.Host, member *cl
 	}
 }
 
-// publish waits until this server is elected, and runs the publisher and the mirror until something fails. It returns how
+// publish waits until it is this server's turn, and runs the publisher and the mirror until something fails. It returns how
 // many messages were stored.
-func (f *Frontend) publish(ctx context.Context, host sdk.Host, member *cluster.Member, b *broker) (stored int, err error) {
+func (f *Frontend) publish(ctx context.Context, host sdk.Host, member *cluster.Member, leaders *leader.Member, b *broker) (stored int, err error) {
 	ctx, release, err := b.connected(ctx)
 	if err != nil {
 		return 0, err
@@ -56,12 +72,14 @@ func (f *Frontend) publish(ctx context.Context, host sdk.Host, member *cluster.M
 	if err := f.noteOwedGap(ctx, b); err != nil {
 		return 0, err
 	}
-	var resign func()
-	if b.cluster != nil {
-		if ctx, resign, err = f.elect(ctx, f.own, b); err != nil {
+	var term *leader.Term
+	if leaders != nil {
+		if ctx, term, err = leaders.Lead(ctx); err != nil {
 			return 0, err
 		}
-		defer resign()
+		defer func() { err = cmp.Or(term.End(), err) }()
+	}
+	if b.cluster != nil {
 		var stopWaiting func()
 		if ctx, stopWaiting, err = publisher.UntilOwed(ctx, b.js, f.settings.Stream); err != nil {
 			return 0, err
@@ -75,6 +93,7 @@ func (f *Frontend) publish(ctx context.Context, host sdk.Host, member *cluster.M
 		}
 	}
 	if !b.embedded && f.settings.Elect {
+		var resign func()
 		if ctx, resign, err = f.elect(ctx, f.own, b); err != nil {
 			return 0, err
 		}
@@ -96,7 +115,7 @@ func (f *Frontend) publish(ctx context.Context, host sdk.Host, member *cluster.M
 			return 0, fmt.Errorf("embedded server: %w", err)
 		}
 		defer conn.Close()
-		target.Sender = publisher.NewPipeSender(pipe)
+		target.Sender, target.Term = publisher.NewPipeSender(pipe), term
 	}
 	if f.wrapSender != nil {
 		target.Sender = f.wrapSender(target.Sender)

@@ -20,7 +20,8 @@ type Message struct {
 	Subject   string
 	Data      []byte
 	At        Position
-	Truncated bool // Data is only the start of the node's data
+	Time      int64 // of the transaction, in Unix milliseconds; 0 unless the publisher knows and sets it
+	Truncated bool  // Data is only the start of the node's data
 
 	id       []byte // the value of HeaderID; empty if the message has none
 	lines    []byte // all other headers

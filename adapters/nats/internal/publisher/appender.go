@@ -1,11 +1,14 @@
 package publisher
 
 import (
+	"cmp"
+	"context"
 	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -50,9 +53,12 @@ type appender struct {
 	sender  Sender
 	answers *nats.Subscription // to everything below inbox
 	inbox   string
-	timeout time.Duration // for one answer
+	timeout time.Duration // for the answer to a batch
 	linkage linkage
 	stamper Stamper
+	term    Term   // may be nil
+	quiet   string // replaces the prefix of a subject that plain subscribers must not hear; "" if the stream has none
+	prefix  string
 	last    uint64 // the sequence number of the stream's last message
 	started bool   // a message was stored
 
@@ -67,6 +73,8 @@ func newAppender(t Target, last uint64, skipForeign func(uint64) (uint64, error)
 		stamper: Stamper{Signer: t.Signer, salt: rand.Text()[:saltLength] + serverMark(t), salted: t.Shared},
 		last:    last, skipForeign: skipForeign,
 	}
+	a.term = t.Term
+	a.quiet, a.prefix = quietPrefixOf(t.Stream.CachedInfo().Config)
 	var err error
 	if a.answers, err = t.Conn.SubscribeSync(a.inbox + ".>"); err != nil {
 		return nil, fmt.Errorf("subscribe to the answers of the stream: %w", err)
@@ -79,7 +87,9 @@ func (a *appender) close() { _ = a.answers.Unsubscribe() } // fails only if the 
 // append stores the first messages of a list, at least one, and returns how many. It sends them together, and waits for one
 // answer. The very first message goes alone, because only its own answer tells why a message is rejected.
 func (a *appender) append(messages []*message.Message) (stored int, err error) {
-	if !a.started { // foreign messages may have arrived during the wait for the first change
+	// Foreign messages may have arrived during the wait for the first change. Asking for them also makes sure that the server
+	// has the subscription to the answers, which the sender's connection could overtake.
+	if !a.started {
 		if a.last, err = a.skipForeign(a.last); err != nil {
 			return 0, err
 		}
@@ -87,7 +97,11 @@ func (a *appender) append(messages []*message.Message) (stored int, err error) {
 	if !a.started || a.linkage == unlinked {
 		messages = messages[:1]
 	}
-	if err := a.send(messages); err != nil {
+	heard, err := a.announce(messages)
+	if err != nil {
+		return 0, err
+	}
+	if err := a.send(messages, heard); err != nil {
 		return 0, fmt.Errorf("publish: %w", err)
 	}
 	want := a.last + uint64(len(messages))
@@ -106,13 +120,31 @@ const (
 	fastBatchCommit = ".2.$FI"
 )
 
-// send sends a batch. It ties each message to the one before, and asks for an answer to the last.
-func (a *appender) send(messages []*message.Message) error {
+// announce returns how many of the first messages plain subscribers may have heard, and announces the others.
+func (a *appender) announce(messages []*message.Message) (heard int, err error) {
+	if a.term == nil {
+		return 0, nil
+	}
+	for a.quiet != "" && heard < len(messages) && a.term.Heard(messages[heard]) {
+		heard++
+	}
+	if heard < len(messages) {
+		err = a.term.Announce(messages[len(messages)-1].At)
+	}
+	return heard, err
+}
+
+// send sends a batch, of which the first messages are quiet. It ties each message to the one before, and asks for an answer to
+// the last.
+func (a *appender) send(messages []*message.Message, quiet int) error {
 	reply := []byte(a.inbox + "." + a.stamper.salt + strconv.FormatUint(a.last, 10)) // its last token is the id of a fast batch
 	prefix, fast := len(reply), a.linkage == byFastBatch && len(messages) > 1
 	for i, msg := range messages {
 		last := i == len(messages)-1
 		w := Wire{Subject: msg.Subject, Header: a.stamper.header(msg, a.last+uint64(i)+1, i > 0 && !fast), Body: msg.Data}
+		if i < quiet {
+			w.Subject = a.quiet + strings.TrimPrefix(msg.Subject, a.prefix)
+		}
 		if fast {
 			operation := fastBatchAppend
 			if i == 0 {
@@ -143,10 +175,16 @@ type answer struct {
 
 // await waits for the answer to a batch of count messages, and returns nil if the last one has the sequence number want.
 func (a *appender) await(want uint64, count int) error {
+	life := context.Background()
+	if a.term != nil {
+		life = a.term.Life()
+	}
+	ctx, cancel := context.WithTimeoutCause(life, a.timeout, nats.ErrTimeout)
+	defer cancel()
 	for {
-		reply, err := a.answers.NextMsg(a.timeout)
+		reply, err := a.answers.NextMsgWithContext(ctx)
 		if err != nil {
-			return err
+			return cmp.Or(context.Cause(ctx), err)
 		}
 		var got answer
 		if err := json.Unmarshal(reply.Data, &got); err != nil {

@@ -27,6 +27,11 @@
 //
 // Gaps and snapshots are published under the same rule. After an error the next attempt reads the end of the stream again.
 //
+// # Plain subscribers
+//
+// A plain subscriber hears each attempt to store a message. So an embedded stream has a second subject, which only the stream
+// hears, for the messages that may have been sent before. A [Term] says which these are. Both subjects obey the rule above.
+//
 // # Removed messages
 //
 // An operator or package eraser may purge messages. If they were the last ones, the position goes with them, but the stream

@@ -18,7 +18,7 @@ const transactionBatch = 64
 // sink receives the follower's messages: a pipeline into a stream, or a plain NATS connection. One goroutine uses it.
 type sink interface {
 	// publish sends a message after all earlier ones.
-	publish(msg *message.Message, at commit) error
+	publish(msg *message.Message) error
 	// checkpoint is called after each batch, with the position that the messages so far have reached.
 	checkpoint(ctx context.Context, at message.Position) error
 }
@@ -32,6 +32,8 @@ type follower struct {
 	lastSent time.Time
 	doubt    doubt
 	owed     *Target // the stream, if its subscribers are owed a gap (owed.go)
+
+	term Term // nil unless the stream is embedded
 
 	// refreshLimit returns the current size limit of a message. It is nil if the limit cannot change.
 	refreshLimit func(ctx context.Context, previous int) int
@@ -166,6 +168,6 @@ func (f *follower) send(msg *message.Message, millis int64) error {
 	if msg.Truncated {
 		f.counters.truncated.Add(1)
 	}
-	f.lastSent = time.Now()
-	return f.sink.publish(msg, commit{msg.At.Zxid, millis})
+	f.lastSent, msg.Time = time.Now(), millis
+	return f.sink.publish(msg)
 }

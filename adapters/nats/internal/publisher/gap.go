@@ -1,6 +1,7 @@
 package publisher
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,6 +24,11 @@ const nodeBatch = 16
 func (f *follower) bridgeGap(ctx context.Context, floor int64) error {
 	if after := f.position.ResumeAfter(); floor <= after {
 		return fmt.Errorf("the change log begins after zxid %d, but does not continue after zxid %d", floor, after)
+	}
+	if f.term != nil {
+		if err := cmp.Or(f.awaitStored(ctx), f.term.AvoidGap(ctx, f.position.ResumeAfter(), floor)); err != nil {
+			return err
+		}
 	}
 	f.findAudience(ctx)
 	if done, err := f.tryCoreSnapshot(ctx); done || err != nil {

@@ -23,6 +23,19 @@ type Target struct {
 	Stream jetstream.Stream
 	Signer message.Signer
 	Shared bool // other programs may publish to the stream
+	Term   Term // nil unless the stream is embedded
+}
+
+// Term connects an attempt with the other members that could publish to an embedded stream.
+type Term interface {
+	// Life returns a context that ends when another member publishes. No answer to a batch is awaited then.
+	Life() context.Context
+	// Heard reports whether plain subscribers may have heard the message, or a later one.
+	Heard(msg *message.Message) bool
+	// Announce returns nil if plain subscribers may hear the messages up to a position.
+	Announce(at message.Position) error
+	// AvoidGap returns an error if another member is to publish the changes after one zxid and up to another.
+	AvoidGap(ctx context.Context, after, upTo int64) error
 }
 
 // IsOvertaken reports whether an attempt has ended because another message was stored first. That needs no attention: either
@@ -38,7 +51,7 @@ func (p *Publisher) RunStream(ctx context.Context, c Config, t Target) (stored i
 	original := t // the loop may set t.Shared
 	for err == nil {
 		f := p.newFollower(c, jsapi.MessageLimit(t.Conn, t.Stream.CachedInfo().Config))
-		f.position = end.position
+		f.position, f.term = end.position, t.Term
 		f.refreshLimit = func(ctx context.Context, previous int) int {
 			return jsapi.RefreshMessageLimit(ctx, t.Conn, t.Stream, previous)
 		}

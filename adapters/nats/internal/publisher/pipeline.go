@@ -35,7 +35,6 @@ var _ sink = (*pipeline)(nil)
 // batch is a list of messages in the order of the stream.
 type batch struct {
 	messages []*message.Message
-	commits  []commit // of each message
 	bytes    int
 }
 
@@ -51,7 +50,7 @@ func newPipeline(a *appender, counters *counters, fail context.CancelCauseFunc) 
 
 // publish adds a message to the next batch. It waits while that is full. The wait ends, because the batch before is
 // answered or times out.
-func (p *pipeline) publish(msg *message.Message, at commit) error {
+func (p *pipeline) publish(msg *message.Message) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for p.next.full() && p.err == nil {
@@ -62,7 +61,7 @@ func (p *pipeline) publish(msg *message.Message, at commit) error {
 	if p.err != nil {
 		return p.err
 	}
-	p.next.messages, p.next.commits = append(p.next.messages, msg), append(p.next.commits, at)
+	p.next.messages = append(p.next.messages, msg)
 	p.next.bytes += len(msg.Data)
 	p.counters.sent.Add(1)
 	return nil
@@ -96,8 +95,8 @@ func (p *pipeline) store() {
 				p.stop(err)
 				return
 			}
-			for _, at := range b.commits[from : from+n] {
-				p.counters.ack(at)
+			for _, msg := range b.messages[from : from+n] {
+				p.counters.ack(commit{msg.At.Zxid, msg.Time})
 			}
 			p.stored += n
 			from += n
@@ -114,7 +113,7 @@ func (p *pipeline) take(stored batch) batch {
 		p.changed.Wait()
 	}
 	taken := p.next
-	p.next, p.ready = batch{messages: stored.messages[:0], commits: stored.commits[:0]}, false
+	p.next, p.ready = batch{messages: stored.messages[:0]}, false
 	p.changed.Broadcast()
 	return taken
 }

@@ -48,12 +48,12 @@ type plainSink struct {
 	last     commit // of the last message
 }
 
-func (s *plainSink) publish(msg *message.Message, at commit) error {
+func (s *plainSink) publish(msg *message.Message) error {
 	if err := s.conn.PublishMsg(msg.NATS()); err != nil {
 		return fmt.Errorf("publish: %w", err)
 	}
 	s.sent++
-	s.last = at
+	s.last = commit{msg.At.Zxid, msg.Time}
 	s.counters.sent.Add(1)
 	return nil
 }

@@ -56,7 +56,7 @@ func TestEmbeddedStreamForgetsIDsSoon(t *testing.T) {
 // Messages that go through the pipe are stored as a Stamper says, with signatures that a reader of their headers accepts.
 func TestPipeStoresMessagesAsStamped(t *testing.T) {
 	target := embeddedTarget(t)
-	a, err := newAppender(target, 0, func(uint64) (uint64, error) { return 0, nil })
+	a, err := newAppender(target, 0, func(uint64) (uint64, error) { return 0, target.Conn.Flush() })
 	if err != nil {
 		t.Fatal(err)
 	}

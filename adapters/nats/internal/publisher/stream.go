@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -16,6 +17,10 @@ import (
 // duplicateWindow is the shortest time for which nats-server can remember the ids of messages. The publisher does not need
 // that memory, because each message expects a sequence number.
 const duplicateWindow = 100 * time.Millisecond
+
+// quietRoot starts the second subject of an embedded stream, which no client may use or hear. The stream stores its messages
+// under the usual subjects.
+const quietRoot = "_GROVE_INBOX.quiet."
 
 // StreamSpec describes the stream of changes.
 type StreamSpec struct {
@@ -91,7 +96,20 @@ func (s StreamSpec) Config(replicas int) jetstream.StreamConfig {
 // tuned returns the configuration with the settings that an embedded stream of an earlier release lacks.
 func (s StreamSpec) tuned(config jetstream.StreamConfig) jetstream.StreamConfig {
 	config.AllowBatchPublish, config.Duplicates = true, duplicateWindow
+	if subjects := s.Prefix + ".>"; slices.Contains(config.Subjects, subjects) { // otherwise check refuses the stream
+		quiet := quietRoot + s.Name + ".>"
+		config.Subjects = []string{subjects, quiet}
+		config.SubjectTransform = &jetstream.SubjectTransformConfig{Source: quiet, Destination: subjects}
+	}
 	return config
+}
+
+// quietPrefixOf returns the start of a stream's second subject, and what the stream puts in its place. Both are "" if it has none.
+func quietPrefixOf(config jetstream.StreamConfig) (quiet, prefix string) {
+	if t := config.SubjectTransform; t != nil && strings.HasPrefix(t.Source, quietRoot) {
+		return strings.TrimSuffix(t.Source, ">"), strings.TrimSuffix(t.Destination, ">")
+	}
+	return "", ""
 }
 
 // check returns an error if a stream with this configuration cannot keep the changes.
