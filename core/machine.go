@@ -6,7 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/grove-coordination/grove/core/internal/changelog"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/lease"
 	"github.com/grove-coordination/grove/core/internal/prefault"
@@ -83,19 +82,8 @@ func (n machine) Snapshot() (replica.Snapshot, error) {
 		return nil, err
 	}
 	n.store.View(func(s *fsm.State) { n.changes.Capture(s.Feed) })
-	return syncedSnapshot{snapshot, n.changes}, nil
-}
-
-// syncedSnapshot makes the change log on disk durable before raft deletes the entries that could rebuild it.
-type syncedSnapshot struct {
-	replica.Snapshot
-	changes *changelog.Log
-}
-
-// WriteTo implements replica.Snapshot.
-func (s syncedSnapshot) WriteTo(w io.Writer) (int64, error) {
-	defer s.changes.Sync()
-	return s.Snapshot.WriteTo(w)
+	snapshot.BeforeCompaction = n.changes.Sync
+	return snapshot, nil
 }
 
 var errRestored = fmt.Errorf("%w: %w: it has replaced its data with a snapshot of the leader", sdk.ErrSessionClosed, sdk.ErrNotServing)

@@ -52,17 +52,17 @@ type Log struct {
 	loading   chan struct{} // has a token for each block that a reader loads
 	beforeIO  func()        // for tests: the writer calls it before it writes a block
 
-	mu       sync.Mutex      // guards all below
-	index    index           // after the first Adopt, its blocks follow each other and end at written
-	torn     []tear          // from Load until the first Adopt
-	window   *feed.Window    // into which the blocks lead; nil before the first Adopt
-	written  position        // the writer goes on after it
-	era      int             // grows when written is set anew, which voids a block that is being written
-	untidy   bool            // the files have more than the index
-	boundary int64           // a block must end at this zxid
-	reached  chan struct{}   // closed when written has reached boundary; nil if it has
-	unsynced map[string]bool // the paths of the files that were written since the last Sync
-	hole     bool            // the window has dropped what the writer needs, and that was reported
+	mu         sync.Mutex      // guards all below
+	index      index           // after the first Adopt, its blocks follow each other and end at written
+	torn       []tear          // from Load until the first Adopt
+	window     *feed.Window    // into which the blocks lead; nil before the first Adopt
+	written    position        // the writer goes on after it
+	era        int             // grows when written is set anew, which voids a block that is being written
+	untidy     bool            // the files have more than the index
+	boundaries []int64         // the zxids after written at which a block must end, ascending
+	reached    chan struct{}   // closed when written has reached all boundaries; nil without any
+	unsynced   map[string]bool // the paths of the files that were written since the last Sync
+	hole       bool            // the window has dropped what the writer needs, and that was reported
 }
 
 // New returns a log without blocks. The caller calls Load, runs Run, and calls Adopt and AfterBatch.
@@ -98,7 +98,7 @@ func (l *Log) Adopt(w *feed.Window) {
 		}
 	}
 	l.reportDropped(first, end, w)
-	if l.window, l.torn = w, nil; first == end {
+	if l.window, l.torn, l.boundaries = w, nil, nil; first == end {
 		l.restart(w.Floor())
 	} else {
 		l.index.blocks = slices.Clone(blocks[first:end])
@@ -148,7 +148,9 @@ func (l *Log) moveTo(at position) {
 
 // advance records how far the writer has come. The caller holds mu.
 func (l *Log) advance(to position) {
-	if l.written = to; l.reached != nil && to.zxid >= l.boundary {
+	l.written = to
+	l.boundaries = slices.DeleteFunc(l.boundaries, func(zxid int64) bool { return zxid <= to.zxid })
+	if l.reached != nil && len(l.boundaries) == 0 {
 		close(l.reached)
 		l.reached = nil
 	}
@@ -156,7 +158,7 @@ func (l *Log) advance(to position) {
 
 // endBlockAt makes the writer end a block at a zxid, even if the block is not full. The caller holds mu.
 func (l *Log) endBlockAt(zxid int64) {
-	if l.boundary = zxid; l.reached == nil {
+	if l.boundaries = append(l.boundaries, zxid); l.reached == nil {
 		l.reached = make(chan struct{})
 	}
 	l.advance(l.written)

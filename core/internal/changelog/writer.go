@@ -127,7 +127,9 @@ func (w *writer) collect() (era int, due bool) {
 		count, boundary := 0, int64(0)
 		w.cfg.Store.View(func(s *fsm.State) {
 			w.mu.Lock()
-			due, boundary = era == w.era && w.window == s.Feed, w.boundary
+			if due = era == w.era && w.window == s.Feed; len(w.boundaries) > 0 {
+				boundary = w.boundaries[0]
+			}
 			w.mu.Unlock()
 			if due && (e.head.transactions == 0 || e.last.Zxid != boundary) {
 				count = w.take(s)

@@ -14,6 +14,9 @@ type Snapshot struct {
 	// and not for backups or digests.
 	Urgent bool
 
+	// BeforeCompaction is called at the end of an urgent snapshot, after which raft deletes old entries. Nil: not called.
+	BeforeCompaction func()
+
 	store *Store
 }
 
@@ -39,6 +42,9 @@ func (s *Store) CaptureForDigest() (*Snapshot, error) {
 
 // WriteTo writes the snapshot. It holds the read lock for one short part after the other.
 func (s *Snapshot) WriteTo(w io.Writer) (int64, error) {
+	if s.Urgent && s.BeforeCompaction != nil {
+		defer s.BeforeCompaction()
+	}
 	before := s.store.Writes()
 	p := &pacer{lock: s.store.mu.RLocker(), out: w, urgent: s.Urgent, behind: func() int64 { return s.store.Writes() - before }}
 	return s.Encode(p, p)
