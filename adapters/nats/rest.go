@@ -123,13 +123,14 @@ func (f *Frontend) createStream(ctx context.Context, host sdk.Host, b *broker, r
 func (f *Frontend) backlogConfig(ctx context.Context, host sdk.Host, first *cluster.Login) (backlog.Config, error) {
 	s := f.settings
 	c := backlog.Config{Host: host, Filter: f.filter, Format: s.format(f.visibility), MaxBytes: s.disk().NewStreamLimit(), NoSnapshots: !s.Snapshot}
+	status, err := host.Status(ctx)
 	if first == nil {
-		status, err := host.Status(ctx)
-		c.Until = status.Zxid
-		return c, err
+		first = &cluster.Login{Zxid: status.Zxid, Time: time.Now(), Behind: !status.Serving}
 	}
-	if c.Until = first.Zxid; first.Behind {
+	if c.Until = first.Zxid; first.Behind && len(status.Members) == 1 {
+		c.Before = first.Time
+	} else if first.Behind {
 		c.Before = first.Time.Add(-clockSkew)
 	}
-	return c, nil
+	return c, err
 }

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/eraser"
-	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/adapters/nats/internal/publisher"
 	"github.com/grove-coordination/grove/sdk"
@@ -61,17 +60,9 @@ const (
 	indexProgress = -2
 )
 
-// open waits until the member has applied c.Until, and reads which nodes have become private.
+// open waits until the member has the backlog, and reads which nodes have become private.
 func open(ctx context.Context, c Config) (*backlog, error) {
-	status, err := c.Host.Status(ctx)
-	for err == nil && status.Zxid < c.Until {
-		select {
-		case <-time.After(jsapi.MinRetryDelay):
-			status, err = c.Host.Status(ctx)
-		case <-ctx.Done():
-			err = context.Cause(ctx)
-		}
-	}
+	status, err := catchUp(ctx, c)
 	if err != nil {
 		return nil, fmt.Errorf("wait for zxid %d: %w", c.Until, err)
 	}

@@ -5,7 +5,8 @@
 // questions about the stream while Fill runs.
 //
 // The stream differs from one that was always written in these ways:
-//   - The earlier messages of a node that has become private are there, without data. Package eraser would have purged them.
+//   - The earlier messages of a node that has become private are there, without data. Package eraser would have purged
+//     them.
 //   - If the change log does not begin at zxid 0, the stream begins with a gap, and the snapshot follows the backlog.
 //   - It has at most one progress marker, at its end.
 package backlog

@@ -28,8 +28,8 @@ const (
 	cutSteps          = 1024 // Fill stores at most about this fraction of the stream's limit in vain
 )
 
-// Fill creates the stream with the backlog. The smaller of c.MaxBytes and config.MaxBytes becomes its limit. An error of the
-// JetStream API is a [*jetstream.APIError]. After an error, a stream may remain that is not [restore.Complete].
+// Fill creates the stream with the backlog. The smaller of c.MaxBytes and config.MaxBytes becomes its limit. An error of
+// the JetStream API is a [*jetstream.APIError]. After an error, a stream may remain that is not [restore.Complete].
 func Fill(ctx context.Context, conn *nats.Conn, config jetstream.StreamConfig, c Config) error {
 	if c.MaxBytes <= 0 || config.MaxBytes > 0 && config.MaxBytes < c.MaxBytes {
 		c.MaxBytes = config.MaxBytes

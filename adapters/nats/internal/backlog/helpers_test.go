@@ -104,8 +104,8 @@ func (w *tree) do(ops ...sdk.Op) {
 	}
 }
 
-// writeHistory writes changes of all kinds and sizes below /a and /b. It ends with a large transaction below /a, and a change
-// below /b.
+// writeHistory writes changes of all kinds and sizes below /a and /b. It ends with a large transaction below /a, and a
+// change below /b.
 func (w *tree) writeHistory(seed uint64) {
 	random := rand.New(rand.NewPCG(seed, 0))
 	data := func() string {

@@ -3,7 +3,8 @@
 // An [Eraser] reads the changes of ACLs from the change log once a second. When the publisher has passed such a change, the
 // eraser purges the node's earlier messages that have data. After a start it reads the change log again, from the
 // stream's first message or from a bookmark in the stream's metadata. If the change log no longer reaches back so far, it
-// also checks every private node of the tree. [Closings] hides the same data in a stream that is filled from the change log.
+// also checks every private node of the tree. [Closings] hides the same data in a stream that is filled from the change
+// log.
 //
 // [StartSubtrees] purges every message about a subtree that has become a space, because even its names are secret.
 //

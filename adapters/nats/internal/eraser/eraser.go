@@ -31,8 +31,8 @@ type Config struct {
 	Log       *slog.Logger
 }
 
-// Eraser remembers its progress between the publisher's attempts. The zero Eraser is ready for use. Only one Start at a time
-// may be running.
+// Eraser remembers its progress between the publisher's attempts. The zero Eraser is ready for use. Only one Start at a
+// time may be running.
 type Eraser struct {
 	read      int64     // it has read the change log up to this zxid
 	pending   []closing // in the order of the change log
@@ -47,8 +47,8 @@ type closing struct {
 	zxid int64
 }
 
-// Start erases in a goroutine until ctx ends or stop is called. Stop waits for the goroutine. The publisher must start after
-// it.
+// Start erases in a goroutine until ctx ends or stop is called. Stop waits for the goroutine. The publisher must start
+// after it.
 func (e *Eraser) Start(ctx context.Context, c Config) (stop func(), err error) {
 	s, err := openStream(ctx, c)
 	if err != nil {

@@ -24,7 +24,8 @@ const (
 	settleTime = 250 * time.Millisecond
 )
 
-// Complete reports whether a stream has all its messages. That is false while its restore runs, and after it was interrupted.
+// Complete reports whether a stream has all its messages. That is false while its restore runs, and after it was
+// interrupted.
 func Complete(info *jetstream.StreamInfo) bool { return info.Config.Metadata[metadataUnfinished] == "" }
 
 // Send creates a stream from an archive, which is s2 around nats-server's package archive. It returns when the stream is
@@ -75,7 +76,8 @@ func Finish(ctx context.Context, conn *nats.Conn, config jetstream.StreamConfig)
 }
 
 // freeName deletes a stream whose name is taken although the stream is not found, for longer than a running restore may
-// pause. A NATS cluster keeps such a name for good if the restore of a stream without replicas fails before its first message.
+// pause. A NATS cluster keeps such a name for good if the restore of a stream without replicas fails before its first
+// message.
 func freeName(ctx context.Context, js jetstream.JetStream, name string) {
 	for since := time.Now(); ; {
 		if _, err := lookUp(ctx, js, name); !errors.Is(err, jetstream.ErrStreamNotFound) {

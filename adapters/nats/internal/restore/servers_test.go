@@ -19,7 +19,8 @@ import (
 // patience ends a wait that hangs.
 const patience = 2 * time.Minute
 
-// serverVariable makes the test binary a NATS server. Its value has the name, the folder, the port of the routes and the routes.
+// serverVariable makes the test binary a NATS server. Its value has the name, the folder, the port of the routes and the
+// routes.
 const serverVariable = "GROVE_TEST_NATS_SERVER"
 
 func TestMain(m *testing.M) {
