@@ -25,3 +25,17 @@ func TestDamageIsAProblemUntilItIsRepaired(t *testing.T) {
 		}
 	}
 }
+
+func TestChangeLogThatIsNotWrittenIsReported(t *testing.T) {
+	for log, want := range map[ChangeLog]string{
+		{}:                           "[]",
+		{Holes: 1, Failure: "hangs"}: "n1 cannot write its change log: hangs",
+		{Holes: 2}:                   "could not write its change log in time (2 since its start)",
+	} {
+		var found Findings
+		checkChangeLog(&found, &Probe{ID: "n1", Vitals: Vitals{ChangeLog: log}})
+		if got := fmt.Sprint(found); !strings.Contains(got, want) {
+			t.Errorf("%+v: %s", log, got)
+		}
+	}
+}

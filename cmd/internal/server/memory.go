@@ -38,7 +38,7 @@ func (m memoryBudget) fitCore(conf *core.Config) {
 		if conf.Feed.Bytes != feed.Default().Bytes { // the user chose the size
 			report = m.log.Warn
 		}
-		report("the change log is shorter than feed.max_bytes, to fit into the memory limit", "bytes", fitted)
+		report("the change log in memory is shorter than feed.max_bytes, to fit into the memory limit", "bytes", fitted)
 		conf.Feed.Bytes = fitted
 	}
 }

@@ -251,6 +251,23 @@ func TestFilesEndWhereTheStateForgets(t *testing.T) {
 	}
 }
 
+// A zxid that a forgotten epoch has left out could be of a replaced history, so the log begins after it.
+func TestFloorPassesForgottenEpochs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := start(t, Config{Bytes: 1 << 20}, 1<<20, nil)
+		for range 300 {
+			m.batch(func(w *feed.Window) {
+				w.BeginEpoch(w.Last(), w.Last()+10)
+				w.Append(sdk.Transaction{Zxid: w.Last() + 11, Changes: []sdk.Change{{Kind: sdk.Created, Path: "/a"}}})
+			})
+			synctest.Wait()
+		}
+		if floor := store.Get(m.cfg.Store, m.Floor); floor != (300-256)*11 {
+			t.Errorf("the floor is %d", floor)
+		}
+	})
+}
+
 // varied has a transaction with every field.
 var varied = []sdk.Transaction{
 	{Zxid: 1 << 50, Time: 5, Session: math.MinInt64, Writer: &sdk.Writer{Users: []string{"digest:ann", "super"}, Address: "::1"}, Changes: []sdk.Change{
