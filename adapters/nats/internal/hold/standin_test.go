@@ -97,6 +97,7 @@ func TestStandInAnswersLikeTheFilledStream(t *testing.T) {
 		_, noMessage := stream.GetMsg(ctx, 7)
 		_, noStream := js.Stream(ctx, "OTHER")
 		listed := <-js.ListStreams(ctx).Info()
+		listed.Config.Metadata = nil // the adapter keeps its notes there
 		return append(answers, invalid.Error(), noMessage, noStream, listed.State, listed.Config, must(stream.Info(ctx)).State,
 			*must(stream.GetLastMsgForSubject(ctx, "grove.*.a")))
 	}
