@@ -50,6 +50,9 @@ func following(f *pluginpb.Follow) sdk.Following {
 }
 
 func encodeTransactions(id uint64, list []sdk.Transaction) ([]byte, error) {
+	if encoded := encodeFrequentTransactions(id, list); encoded != nil {
+		return limited(encoded)
+	}
 	transactions := make([]*pluginpb.Transaction, len(list))
 	for i := range list {
 		transactions[i] = transaction(&list[i])

@@ -9,13 +9,14 @@ import (
 	"github.com/grove-coordination/grove/sdk/plugin/pluginpb"
 )
 
-// delivery is a decoded frame, with what it cost its sender's window. It has an operation, frequent messages, or a frame.
+// delivery is a decoded frame, with what it cost its sender's window. It has something frequent, or a frame.
 type delivery struct {
-	id       uint64
-	cost     int
-	submit   *submission
-	messages []sdk.Message
-	frame    *pluginpb.Frame
+	id           uint64
+	cost         int
+	submit       *submission
+	messages     []sdk.Message
+	transactions []sdk.Transaction
+	frame        *pluginpb.Frame
 }
 
 // submission is an operation of a session.

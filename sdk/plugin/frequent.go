@@ -16,9 +16,10 @@ import (
 
 // The fields of a Frame.
 const (
-	fieldID       = 1
-	fieldSubmit   = 3
-	fieldMessages = 10
+	fieldID           = 1
+	fieldSubmit       = 3
+	fieldMessages     = 10
+	fieldTransactions = 12
 )
 
 // encodeFrequentSubmit returns the frame that submits an operation, or nil if that is not a frequent one.
@@ -118,6 +119,8 @@ func decodeFrequent(encoded []byte) (d delivery, ok bool) {
 	case r.field == fieldSubmit:
 		d.submit = new(submission)
 		r.nested(func() { r.submitField(d.submit) })
+	case r.field == fieldTransactions:
+		d.transactions = r.transactions()
 	case r.field == fieldMessages:
 		n := r.count()
 		if n == 0 || n > batch { // no host sends that, and a message takes far more memory than bytes

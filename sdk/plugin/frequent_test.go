@@ -80,10 +80,37 @@ func TestEachFieldOfAMessageCrossesAlone(t *testing.T) {
 	}
 }
 
+// A field that is added to sdk.Transaction or sdk.Change fails this test until it crosses.
+func TestEachFieldOfATransactionCrossesAlone(t *testing.T) {
+	txns := append(eachFieldAlone[sdk.Transaction](), sdk.Transaction{Changes: make([]sdk.Change, frequentChanges+1)})
+	for _, c := range append(eachFieldAlone[sdk.Change](), sdk.Change{Version: -1, Owner: -1}) {
+		txns = append(txns, sdk.Transaction{Changes: []sdk.Change{c, {}}})
+	}
+	for _, data := range someData {
+		txns = append(txns, sdk.Transaction{Changes: []sdk.Change{{Data: data}}})
+	}
+	for _, txn := range txns {
+		list := &pluginpb.Transactions{Transactions: []*pluginpb.Transaction{transaction(&txn), transaction(&txn)}}
+		got, _ := encodeTransactions(300, []sdk.Transaction{txn, txn})
+		d := sameAsGenerated(t, &pluginpb.Frame{Id: 300, Body: &pluginpb.Frame_Transactions{Transactions: list}}, got)
+		if !reflect.DeepEqual(transactionsOf(d), []sdk.Transaction{txn, txn}) {
+			t.Errorf("%+v arrives as %+v", txn, transactionsOf(d))
+		}
+	}
+}
+
+// frequentFrames returns a frame of each frequent kind.
+func frequentFrames(write sdk.Op, reply sdk.Message) [][]byte {
+	txn := sdk.Transaction{Zxid: 9, Time: 1, Session: -1, Changes: []sdk.Change{{Kind: sdk.Created, Path: write.Path, Data: write.Data}}}
+	return [][]byte{
+		encodeFrequentSubmit(1, 1, &write), encodeFrequentMessages(1, []sdk.Message{reply}), encodeFrequentTransactions(1, []sdk.Transaction{txn}),
+	}
+}
+
 func TestAWriteAndItsReplyAreFrequent(t *testing.T) {
 	write := sdk.Op{Kind: sdk.OpCreate2, Path: "/a", Data: []byte("x"), ACL: sdk.OpenACL(), Version: sdk.AnyVersion}
 	reply := sdk.Message{Cookie: 1, Kind: write.Kind, Zxid: 9, Result: sdk.Result{Path: "/a", Data: write.Data, Stat: full[sdk.Stat]()}}
-	for _, frame := range [][]byte{encodeFrequentSubmit(1, 1, &write), encodeFrequentMessages(1, []sdk.Message{reply})} {
+	for _, frame := range frequentFrames(write, reply) {
 		if _, ok := decodeFrequent(frame); !ok {
 			t.Errorf("%x is left to the generated code", frame)
 		}
@@ -94,7 +121,7 @@ func TestAWriteAndItsReplyAreFrequent(t *testing.T) {
 func FuzzFrequent(f *testing.F) {
 	write := sdk.Op{Kind: sdk.OpCreate, Path: "/a", Data: []byte{}, ACL: sdk.OpenACL(), Mode: -1, Version: -1, Watch: true}
 	reply := sdk.Message{Cookie: 1, Kind: -1, Code: -1, Zxid: -1, Result: sdk.Result{Path: "/a", Data: []byte{}, Stat: full[sdk.Stat]()}}
-	for _, frame := range [][]byte{encodeFrequentSubmit(1, 1, &write), encodeFrequentMessages(1, []sdk.Message{reply})} {
+	for _, frame := range frequentFrames(write, reply) {
 		f.Add(frame)
 		f.Add(frame[:len(frame)-1])
 		f.Add(append(bytes.Clone(frame), 6<<3|2, 0)) // a second body, Close, replaces the first
@@ -109,6 +136,9 @@ func FuzzFrequent(f *testing.F) {
 		want, err := decodeAny(frame)
 		if want.frame.GetMessages() != nil {
 			want.messages, want.frame = messagesOf(want), nil
+		}
+		if want.frame.GetTransactions() != nil {
+			want.transactions, want.frame = transactionsOf(want), nil
 		}
 		if err != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("%x is decoded as %+v, want %+v, %v", frame, got, want, err)

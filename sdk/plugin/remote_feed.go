@@ -36,6 +36,9 @@ func (f *feed) Close() error {
 var errFeedClosed = &crossed{text: "feed is closed"}
 
 func transactionsOf(d delivery) []sdk.Transaction {
+	if d.frame == nil {
+		return d.transactions
+	}
 	return each(d.frame.GetTransactions().GetTransactions(), transactionOf)
 }
 

@@ -211,6 +211,7 @@ func (c Config) options() (*server.Options, error) {
 		ServerName: "grove", Host: host, Port: int(port), NoSigs: true, MaxSubs: maxSubscriptions, MaxPayload: MaxPayload,
 		JetStream: c.JetStream, StoreDir: c.StoreDir, SyncInterval: syncInterval, DisableJetStreamBanner: true,
 		JetStreamMaxStore: noStoreLimit, JetStreamKey: c.Key, JetStreamCipher: server.ChaCha,
+		NoSublistCache: true, // most subjects are those of paths, and come once
 	}
 	if port == 0 {
 		options.Port = server.RANDOM_PORT

@@ -49,6 +49,7 @@ func frontendNATSCommand() *cobra.Command {
 			if memory > 0 {
 				debug.SetMemoryLimit(memory)
 			}
+			gcpacer.MakeRoom()
 			plugin.Serve(newGuardedNATS()) // does not return
 		},
 	}

@@ -6,6 +6,8 @@
 // The pacer therefore sets the GC percent from what a collection really costs. After a burst of work or a snapshot it also
 // returns the unused heap to the operating system. It does neither if GOGC is set in the environment.
 //
+// The NATS frontend has the opposite heap, small and with much garbage, and calls [MakeRoom].
+//
 // The package does not decide how much memory a server may use. Package memlimit does, and the pacer only calls it at
 // regular intervals. Near that limit Go collects earlier than the GC percent says.
 package gcpacer
