@@ -41,8 +41,8 @@ func (f *Frontend) joinLeaders(host sdk.Host, b *broker) (*leader.Member, error)
 // elect waits until this adapter is the publisher for an external server. The context that it returns ends when the adapter
 // loses that role, and resign passes the role on.
 //
-// The election saves work, and on plain NATS it prevents duplicates. A stream has each change once and in order even without
-// it. So if the adapters may not write the lock's node, they all publish.
+// The election saves work, and on plain NATS it prevents duplicates. A stream has each change once and in order even
+// without it. So if the adapters may not write the lock's node, they all publish.
 func (f *Frontend) elect(ctx context.Context, host sdk.Host, b *broker) (elected context.Context, resign func(), err error) {
 	elected, resign, err = treeclient.Lock(ctx, host, f.settings.lockPath(), func(owner string) { f.standBy(b.address(), owner) })
 	if errors.Is(err, sdk.CodeNoAuth) {

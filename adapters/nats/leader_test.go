@@ -246,8 +246,8 @@ func (f *trio) create() (subject string, zxid int64) {
 	return "grove.created." + name, result.Stat.Czxid
 }
 
-// The leader dies after subscribers have heard a change that the stream lacks. They hear it once, and also the next one, which
-// is made while the stream has no leader.
+// The leader dies after subscribers have heard a change that the stream lacks. They hear it once, and also the next one,
+// which is made while the stream has no leader.
 func TestPlainSubscribersGoOnAfterTheLeaderIsKilled(t *testing.T) {
 	t.Parallel()
 	f := openTrio(t)

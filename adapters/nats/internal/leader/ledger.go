@@ -62,8 +62,8 @@ func (l *Ledger) claim(term string) notes {
 	return l.notes
 }
 
-// note records that a term sends the messages up to a mark, in place of its earlier note. It returns false if another term has
-// claimed the stream.
+// note records that a term sends the messages up to a mark, in place of its earlier note. It returns false if another term
+// has claimed the stream.
 func (l *Ledger) note(term string, sent mark) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

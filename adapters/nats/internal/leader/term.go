@@ -21,7 +21,8 @@ const (
 	claimPatience = time.Second // for a member that has just started
 )
 
-// Term is one attempt to publish as the leader. It implements publisher.Term. One goroutine at a time calls Heard and Announce.
+// Term is one attempt to publish as the leader. It implements publisher.Term. One goroutine at a time calls Heard and
+// Announce.
 type Term struct {
 	member *Member
 	id     string
@@ -39,8 +40,8 @@ type Term struct {
 	noters   []string // the peers, with those first that have answered last
 }
 
-// Lead begins a term if this member leads the stream. The context that it returns ends with the term, and the caller must end
-// the term. Otherwise Lead stands by until something changes, and returns ErrChanged.
+// Lead begins a term if this member leads the stream. The context that it returns ends with the term, and the caller must
+// end the term. Otherwise Lead stands by until something changes, and returns ErrChanged.
 func (m *Member) Lead(ctx context.Context) (context.Context, *Term, error) {
 	if !m.leads() {
 		return nil, nil, m.standBy(ctx)
@@ -79,8 +80,8 @@ func (t *Term) begin(ctx context.Context) (err error) {
 	return nil
 }
 
-// claim collects the notes of a majority. It makes do with fewer if the others replicate the stream and still do not answer,
-// because they are of an earlier release.
+// claim collects the notes of a majority. It makes do with fewer if the others replicate the stream and still do not
+// answer, because they are of an earlier release.
 func (t *Term) claim(ctx context.Context) error {
 	for began := time.Now(); ; {
 		waited := time.Since(began)

@@ -98,7 +98,8 @@ func (s Signer) Verify(sequence uint64, header nats.Header) (at Position, ok boo
 }
 
 // SecretSigner returns the signer for a stream on an external server. It derives the key from the stream's name and the
-// secret in the file. If file is "", anyone can compute the key: it then protects against mistakes, but not against attacks.
+// secret in the file. If file is "", anyone can compute the key: it then protects against mistakes, but not against
+// attacks.
 func SecretSigner(stream, file string) (Signer, error) {
 	var secret []byte
 	if file != "" {

@@ -134,8 +134,8 @@ func (a *appender) announce(messages []*message.Message) (heard int, err error) 
 	return heard, err
 }
 
-// send sends a batch, of which the first messages are quiet. It ties each message to the one before, and asks for an answer to
-// the last.
+// send sends a batch, of which the first messages are quiet. It ties each message to the one before, and asks for an
+// answer to the last.
 func (a *appender) send(messages []*message.Message, quiet int) error {
 	reply := []byte(a.inbox + "." + a.stamper.salt + strconv.FormatUint(a.last, 10)) // its last token is the id of a fast batch
 	prefix, fast := len(reply), a.linkage == byFastBatch && len(messages) > 1

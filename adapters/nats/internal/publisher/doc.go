@@ -1,11 +1,11 @@
 // Package publisher reads the change log of a Grove server and publishes each change to NATS.
 //
-// A [Publisher] makes one attempt at a time: it finds where to continue, and publishes until something fails. In an attempt,
-// a follower reads the change log through a [Filter], has package message build each message, and passes it to a sink. The
-// sink is a pipeline into a JetStream stream, or a plain NATS connection. If the change log no longer has the next change,
-// the follower publishes a gap and then a snapshot of the tree. For subscribers with a filter, it repeats the gap on a
-// subject that each consumer's filter matches, and publishes a deletion for each node that the stream shows and the
-// snapshot lacks.
+// A [Publisher] makes one attempt at a time: it finds where to continue, and publishes until something fails. In an
+// attempt, a follower reads the change log through a [Filter], has package message build each message, and passes it to a
+// sink. The sink is a pipeline into a JetStream stream, or a plain NATS connection. If the change log no longer has the
+// next change, the follower publishes a gap and then a snapshot of the tree. For subscribers with a filter, it repeats the
+// gap on a subject that each consumer's filter matches, and publishes a deletion for each node that the stream shows and
+// the snapshot lacks.
 //
 // The package neither connects to NATS nor retries, and does not decide which server publishes. Package nats does that, and
 // is its only caller. The publisher stores nothing: the last message of the stream says where to continue.
@@ -29,8 +29,9 @@
 //
 // # Plain subscribers
 //
-// A plain subscriber hears each attempt to store a message. So an embedded stream has a second subject, which only the stream
-// hears, for the messages that may have been sent before. A [Term] says which these are. Both subjects obey the rule above.
+// A plain subscriber hears each attempt to store a message. So an embedded stream has a second subject, which only the
+// stream hears, for the messages that may have been sent before. A [Term] says which these are. Both subjects obey the
+// rule above.
 //
 // # Removed messages
 //
@@ -52,13 +53,13 @@
 // changes, or back, which would repeat them. Nor can it take the id that the next message expects: on a server where others
 // may publish, ids contain a random salt.
 //
-// Foreign messages cost time. The publisher reads each one that follows its own last message, and resends a message for each
-// one that arrives between two of its own. A program that publishes without ever pausing for a round trip can delay the
-// publisher for as long as it continues. The stored changes are still correct. In a stream with a size limit, foreign
+// Foreign messages cost time. The publisher reads each one that follows its own last message, and resends a message for
+// each one that arrives between two of its own. A program that publishes without ever pausing for a round trip can delay
+// the publisher for as long as it continues. The stored changes are still correct. In a stream with a size limit, foreign
 // messages displace old messages just as changes do.
 //
 // # Goroutines
 //
-// The caller's goroutine reads the change log and builds the next batch. A second one sends the batches, and ends before the
-// attempt returns.
+// The caller's goroutine reads the change log and builds the next batch. A second one sends the batches, and ends before
+// the attempt returns.
 package publisher

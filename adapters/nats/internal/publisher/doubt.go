@@ -13,7 +13,7 @@ import (
 // misses one, but only with data that the node still has. The zero value covers nothing.
 type doubt struct {
 	until   int64            // the zxid of the last covered change
-	written map[string]int64 // by path: the zxid of the present data of a node that exists
+	written map[string]int64 // by path: the zxid of the covered change that wrote a node's present data
 }
 
 // readDoubt returns the doubt for the changes after the zxid from, up to until. The change log ends with the zxid end.
@@ -21,11 +21,12 @@ func readDoubt(ctx context.Context, host sdk.Host, from, until, end int64) (doub
 	d := doubt{until: until, written: map[string]int64{}}
 	err := treeclient.ReadLog(ctx, host, sdk.Following{From: from}, end, func(txn *sdk.Transaction) bool {
 		for _, c := range txn.Changes {
-			switch c.Kind {
-			case sdk.Created, sdk.Changed:
-				d.written[c.Path] = txn.Zxid
-			case sdk.Deleted:
+			switch {
+			case c.Kind == sdk.ACLChanged:
+			case c.Kind == sdk.Deleted || txn.Zxid > until:
 				delete(d.written, c.Path)
+			default:
+				d.written[c.Path] = txn.Zxid
 			}
 		}
 		return true

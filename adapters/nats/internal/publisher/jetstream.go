@@ -38,8 +38,8 @@ type Term interface {
 	AvoidGap(ctx context.Context, after, upTo int64) error
 }
 
-// IsOvertaken reports whether an attempt has ended because another message was stored first. That needs no attention: either
-// another publisher has stored the same change, or the message is foreign and the next attempt skips it.
+// IsOvertaken reports whether an attempt has ended because another message was stored first. That needs no attention:
+// either another publisher has stored the same change, or the message is foreign and the next attempt skips it.
 func IsOvertaken(err error) bool { return errors.Is(err, errBehind) || jsapi.IsConflict(err) }
 
 // RunStream publishes to a stream until ctx ends or something fails, and returns how many messages were stored. When a

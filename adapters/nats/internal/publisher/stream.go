@@ -18,8 +18,8 @@ import (
 // that memory, because each message expects a sequence number.
 const duplicateWindow = 100 * time.Millisecond
 
-// quietRoot starts the second subject of an embedded stream, which no client may use or hear. The stream stores its messages
-// under the usual subjects.
+// quietRoot starts the second subject of an embedded stream, which no client may use or hear. The stream stores its
+// messages under the usual subjects.
 const quietRoot = "_GROVE_INBOX.quiet."
 
 // StreamSpec describes the stream of changes.
@@ -73,8 +73,8 @@ func hasFastBatches(version string) bool {
 	return err == nil && (major > 2 || major == 2 && minor >= 14)
 }
 
-// Config returns the configuration of a new stream. It limits the size and never the age, because the position would be lost
-// with the last message.
+// Config returns the configuration of a new stream. It limits the size and never the age, because the position would be
+// lost with the last message.
 func (s StreamSpec) Config(replicas int) jetstream.StreamConfig {
 	config := jetstream.StreamConfig{
 		Name:        s.Name,
@@ -104,7 +104,8 @@ func (s StreamSpec) tuned(config jetstream.StreamConfig) jetstream.StreamConfig 
 	return config
 }
 
-// quietPrefixOf returns the start of a stream's second subject, and what the stream puts in its place. Both are "" if it has none.
+// quietPrefixOf returns the start of a stream's second subject, and what the stream puts in its place. Both are "" if it
+// has none.
 func quietPrefixOf(config jetstream.StreamConfig) (quiet, prefix string) {
 	if t := config.SubjectTransform; t != nil && strings.HasPrefix(t.Source, quietRoot) {
 		return strings.TrimSuffix(t.Source, ">"), strings.TrimSuffix(t.Destination, ">")

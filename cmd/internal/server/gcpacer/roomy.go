@@ -12,8 +12,8 @@ const (
 	smallHeap  = 16 << 20  // a heap with fewer live bytes keeps the default, so that an unused process stays small
 )
 
-// MakeRoom lets a process that makes much garbage collect less often while its heap is small, until it exits. A memory limit
-// still holds. MakeRoom starts no goroutine and no timer: the end of each collection calls it again.
+// MakeRoom lets a process that makes much garbage collect less often while its heap is small, until it exits. A memory
+// limit still holds. MakeRoom starts no goroutine and no timer: the end of each collection calls it again.
 func MakeRoom() {
 	if os.Getenv("GOGC") != "" {
 		return
