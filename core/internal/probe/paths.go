@@ -12,6 +12,7 @@ const (
 	AppendStream
 	CommitNotice
 	DeferredNotice
+	IdleDelay
 	StoredNotice
 	StoredCommit
 	HeartbeatReply
@@ -32,6 +33,7 @@ var names = [Paths]string{
 	AppendStream:    "append stream",
 	CommitNotice:    "commit notice",
 	DeferredNotice:  "deferred notice",
+	IdleDelay:       "delay of a repeated message",
 	StoredNotice:    "stored notice",
 	StoredCommit:    "commit by a stored notice",
 	HeartbeatReply:  "reply to a heartbeat beside raft",

@@ -91,6 +91,7 @@ func endOf(entries []*raft.Log) position {
 // BeforeAppend sends entries that the log is about to write to the followers, if this node leads and made them. It does not
 // wait.
 func (t *Transport) BeforeAppend(entries []*raft.Log) {
+	t.logEnd.moveTo(endOf(entries).index)
 	e := t.appends.Load()
 	if e == nil || entries[0].Term != e.term {
 		return

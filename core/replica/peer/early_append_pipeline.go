@@ -72,6 +72,7 @@ type pipeline struct {
 	replies   chan raft.AppendFuture
 	closeOnce sync.Once
 	closed    chan struct{}
+	settled   uint64 // settledAt of the last message that was really sent; only AppendEntries uses it
 }
 
 func newPipeline(t *Transport, id raft.ServerID, inner raft.AppendPipeline) *pipeline {
@@ -83,6 +84,9 @@ func newPipeline(t *Transport, id raft.ServerID, inner raft.AppendPipeline) *pip
 // AppendEntries implements raft.AppendPipeline. After the pipeline has closed it is raft.ErrPipelineShutdown, and raft makes
 // a new pipeline.
 func (p *pipeline) AppendEntries(req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
+	if p.delayRepeat(req) {
+		return &earlyReply{req: req, resp: resp}, nil // raft reads replies only from Consumer, and gets none
+	}
 	select {
 	case <-p.closed:
 		return nil, raft.ErrPipelineShutdown
@@ -101,6 +105,7 @@ func (p *pipeline) AppendEntries(req *raft.AppendEntriesRequest, resp *raft.Appe
 	}
 	limitMessage(req)
 	limitCommit(req)
+	p.settled = settledAt(req)
 	return p.AppendPipeline.AppendEntries(req, resp)
 }
 
