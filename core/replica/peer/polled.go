@@ -13,6 +13,12 @@ import (
 // heartbeat would wait behind all of them, and the leader would step down. A goroutine that a timer wakes runs next.
 const pollEvery = 50 * time.Millisecond
 
+// nextLook returns the next multiple of pollEvery on the clock. All connections look at that moment, so that an idle
+// process wakes once for all of them.
+func nextLook(now time.Time) time.Time {
+	return now.Add(now.Truncate(pollEvery).Add(pollEvery).Sub(now)) // keeps the monotonic clock, which Truncate drops
+}
+
 // polledConn is a connection whose reads do not depend on the poller alone.
 type polledConn struct {
 	net.Conn
@@ -46,7 +52,7 @@ func (c *polledConn) renew() bool {
 
 // arm gives the socket the earlier of the two deadlines. The caller holds mu.
 func (c *polledConn) arm() error {
-	next := time.Now().Add(pollEvery)
+	next := nextLook(time.Now())
 	if !c.deadline.IsZero() && c.deadline.Before(next) {
 		next = c.deadline
 	}

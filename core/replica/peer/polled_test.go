@@ -43,3 +43,12 @@ func TestReadDoesNotWaitForThePoller(t *testing.T) {
 		}
 	})
 }
+
+func TestConnectionsLookAtTheSameMoments(t *testing.T) {
+	start := time.Unix(1e9, 0)
+	for after, want := range map[time.Duration]time.Duration{0: pollEvery, 1: pollEvery, pollEvery - 1: pollEvery, pollEvery: 2 * pollEvery} {
+		if got := nextLook(start.Add(after)).Sub(start); got != want {
+			t.Errorf("after %v the next look is at %v, want %v", after, got, want)
+		}
+	}
+}
