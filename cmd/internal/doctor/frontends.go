@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/grove-coordination/grove/plugins"
@@ -18,6 +19,9 @@ func JustStarted(probes []Probe) bool {
 
 // natsFrontend names the built-in publisher, which has a check of its own.
 const natsFrontend = "nats"
+
+// natsRests ends the address that the publisher reports while its server has never had a client.
+const natsRests = "(rests until its first client)"
 
 // checkFrontends reports the frontends of a member that do not serve, crash again and again, or warn of a fault.
 func checkFrontends(found *Findings, p *Probe, justStarted bool) {
@@ -47,9 +51,12 @@ func checkFrontends(found *Findings, p *Probe, justStarted bool) {
 func confirmFrontends(found *Findings, probes []Probe) {
 	for i := range probes {
 		for _, f := range probes[i].Frontends {
-			if f.Name == natsFrontend {
+			switch {
+			case f.Name == natsFrontend && strings.HasSuffix(f.Where, natsRests):
+				found.okIfNone("nats", "NATS rests until its first client")
+			case f.Name == natsFrontend:
 				found.okIfNone("nats", "changes are published")
-			} else {
+			default:
 				found.okIfNone("frontends", "all frontends run")
 			}
 		}

@@ -35,7 +35,8 @@ func statusCommand(env *cli.Env) *cobra.Command {
 		Short: "Print the state of Grove's publishers to NATS, and how far they are behind",
 		Long: "Print the state of each Grove server that publishes to this NATS server, or waits to do so. LAG is the distance\n" +
 			"in zxids from the last published change to the last change, and BEHIND the time since that change was made.\n" +
-			"NOTE says why nothing is published, and which copies of the stream are behind. 'grove manual nats' explains the other columns.",
+			"NOTE says why nothing is published, and which copies of the stream are behind. 'grove manual nats' explains the other columns.\n" +
+			"The command does not wake a server that rests.",
 		Args: cli.RangeArgs(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return cli.Fail(printStatus(cmd.Context(), env, server))
@@ -109,14 +110,17 @@ func printPublishers(out *cli.Output, publishers []adapter.Metrics) error {
 		fmt.Fprintf(w, "%s\t%t\t%#x\t%d\t%v\t%d\t%d\t%d\t%d\t%s\n", m.Node, m.Publishes, m.Zxid, m.LagZxid,
 			time.Duration(m.LagMillis)*time.Millisecond, m.Messages, m.Gaps, m.Skipped, m.Strays, note(&m))
 	}
-	if !slices.ContainsFunc(publishers, func(m adapter.Metrics) bool { return m.Publishes }) {
+	if !slices.ContainsFunc(publishers, func(m adapter.Metrics) bool { return m.Publishes || m.Resting }) {
 		fmt.Fprintln(w, "Nothing is published: none of the servers that have answered publishes.")
 	}
 	return w.Flush()
 }
 
-// note returns all faults that a server reports, on one line.
+// note returns all faults that a server reports, on one line, or that it rests.
 func note(m *adapter.Metrics) string {
 	faults := slices.DeleteFunc([]string{m.Why, m.Copies, m.KV}, func(text string) bool { return text == "" })
+	if len(faults) == 0 && m.Resting {
+		return "rests until the first client; the change log keeps the changes"
+	}
 	return cmp.Or(strings.ReplaceAll(strings.Join(faults, "; "), "\n", "; "), "-")
 }

@@ -92,3 +92,11 @@ func TestNatsStatusWithoutPublisher(t *testing.T) {
 		t.Errorf("%v\n%swant %q", err, &out, want)
 	}
 }
+
+func TestNatsStatusOfARestingServer(t *testing.T) {
+	var out bytes.Buffer
+	err := printPublishers(cli.NewEnv(nil, &out, &out).Out, []adapter.Metrics{{Node: "n1", Resting: true}})
+	if want := " rests until the first client; the change log keeps the changes\n"; err != nil || !strings.HasSuffix(out.String(), want) {
+		t.Errorf("%v\n%swant %q", err, &out, want)
+	}
+}

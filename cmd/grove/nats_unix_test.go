@@ -1,0 +1,60 @@
+//go:build unix
+
+package main
+
+import (
+	"strings"
+	"testing"
+)
+
+const withSuperuser = "auth.super: digest:super:lK75jTNcA+U9vtVEw5vB51mj/w4=\n"
+
+// nats runs a subcommand of 'grove nats' at the server's embedded NATS server, and returns all that it prints.
+func (s *reloadable) nats(args ...string) string {
+	s.t.Helper()
+	out, err := s.command(append([]string{"nats", "--retry", "--timeout", "1m"}, append(args, "--url", s.await(0, natsStarted))...)...).CombinedOutput()
+	if err != nil {
+		s.t.Fatalf("grove nats %s: %v: %s\n%s", args, err, out, s.logged())
+	}
+	return string(out)
+}
+
+// The commands that only look find a resting server healthy, and leave it at rest. A subscriber wakes it.
+func TestLookingDoesNotWakeNATS(t *testing.T) {
+	s := newReloadable(t)
+	s.write("koanf.yaml", "")
+	s.start()
+	s.grove("create", "/before")
+	s.metric(`grove_plugin_up\{plugin="nats"\} 1`)
+	for range 2 {
+		s.expect(s.nats("status"), "rests until the first client")
+		doctor, _ := s.command("doctor", "--server", s.address("ZooKeeper clients"), "--admin", s.address("admin")).Output() // the disk may be nearly full
+		s.expect(string(doctor), "ok +nats +NATS rests")
+	}
+	s.metric(`grove_plugin_warning\{plugin="nats"\} 0`)
+	s.metric(`grove_plugin_feed_lag_seconds\{plugin="nats"\} 0`)
+	if strings.Contains(s.logged(), "NATS is in use") {
+		t.Fatal("the server is awake:\n", s.logged())
+	}
+	s.expect(s.nats("tail", "--from", "all", "-n", "1"), "grove.created.before")
+	s.await(0, "NATS is in use")
+}
+
+// The first NATS client of a restored server comes after further changes. It finds a gap, these changes, and a snapshot.
+func TestStreamOfARestoredServerHasAGap(t *testing.T) {
+	s := newReloadable(t)
+	s.write("koanf.yaml", withSuperuser)
+	s.start()
+	s.grove("create", "/saved")
+	s.grove("backup", "save", "saved.grove", "--auth", "super:secret")
+
+	restored := s.another()
+	if out, err := s.command("backup", "restore", "saved.grove", "--data", restored.path("grove-data")).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	restored.write("koanf.yaml", withSuperuser)
+	restored.start()
+	restored.grove("create", "/later")
+	restored.expect(restored.nats("tail", "--from", "all", "-n", "2"), `\ngrove.gap .*\ngrove.created.later `)
+	restored.expect(restored.nats("tail", "--from", "all", "-n", "1", "grove.snapshot.saved"), `gap: the changes after zxid 0 (?s:.*)path=/saved`)
+}
