@@ -2,7 +2,6 @@ package doctor
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/grove-coordination/grove/plugins"
@@ -19,9 +18,6 @@ func JustStarted(probes []Probe) bool {
 
 // natsFrontend names the built-in publisher, which has a check of its own.
 const natsFrontend = "nats"
-
-// natsRests ends the address that the publisher reports while its server has never had a client.
-const natsRests = "(rests until its first client)"
 
 // checkFrontends reports the frontends of a member that do not serve, crash again and again, or warn of a fault.
 func checkFrontends(found *Findings, p *Probe, justStarted bool) {
@@ -52,7 +48,7 @@ func confirmFrontends(found *Findings, probes []Probe) {
 	for i := range probes {
 		for _, f := range probes[i].Frontends {
 			switch {
-			case f.Name == natsFrontend && strings.HasSuffix(f.Where, natsRests):
+			case f.Name == natsFrontend && f.Resting:
 				found.okIfNone("nats", "NATS rests until its first client")
 			case f.Name == natsFrontend:
 				found.okIfNone("nats", "changes are published")

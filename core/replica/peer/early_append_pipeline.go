@@ -72,7 +72,10 @@ type pipeline struct {
 	replies   chan raft.AppendFuture
 	closeOnce sync.Once
 	closed    chan struct{}
-	settled   uint64 // settledAt of the last message that was really sent; only AppendEntries uses it
+
+	// Of the last message that was really sent. Only AppendEntries uses them.
+	sent    time.Time
+	settled uint64 // see settledAt
 }
 
 func newPipeline(t *Transport, id raft.ServerID, inner raft.AppendPipeline) *pipeline {
@@ -105,7 +108,7 @@ func (p *pipeline) AppendEntries(req *raft.AppendEntriesRequest, resp *raft.Appe
 	}
 	limitMessage(req)
 	limitCommit(req)
-	p.settled = settledAt(req)
+	p.settled, p.sent = settledAt(req), time.Now()
 	return p.AppendPipeline.AppendEntries(req, resp)
 }
 

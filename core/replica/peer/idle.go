@@ -14,8 +14,8 @@ import (
 // follower that catches up. So the pipeline delays only a message that repeats the last one when all entries are committed.
 // To raft that is a slow network. Heartbeats take another way.
 
-// idleDelay is how long a repeated message waits. It is still sent, so that raft notices a broken connection.
-const idleDelay = 250 * time.Millisecond
+// idleDelay is the least time from a message to its repeat. That is still sent, so that raft notices a broken connection.
+const idleDelay = 200 * time.Millisecond
 
 // logEnd tells when the log of this node grows.
 type logEnd struct {
@@ -68,7 +68,7 @@ func (p *pipeline) delayRepeat(req *raft.AppendEntriesRequest) (outdated bool) {
 	select {
 	case <-grown:
 		return true
-	case <-time.After(idleDelay):
+	case <-time.After(idleDelay - time.Since(p.sent)):
 	case <-leading.stopped:
 	case <-p.closed:
 	}

@@ -108,6 +108,7 @@ func (r *Reporter) Vitals() doctor.Vitals {
 	for _, p := range s.Plugins() {
 		v.Frontends = append(v.Frontends, doctor.Frontend{
 			Name: p.Name, State: p.State, Warning: p.Warning, LastError: p.LastError, CrashLoop: p.CrashLoop,
+			Resting: strings.HasSuffix(p.Where, "(rests until its first client)"),
 		})
 	}
 	v.Time = time.Now().UTC()
