@@ -26,9 +26,10 @@ func TestLookingDoesNotWakeNATS(t *testing.T) {
 	s.start()
 	s.grove("create", "/before")
 	s.metric(`grove_plugin_up\{plugin="nats"\} 1`)
+	admin := strings.TrimPrefix(s.address("admin"), "http://")
 	for range 2 {
 		s.expect(s.nats("status"), "rests until the first client")
-		doctor, _ := s.command("doctor", "--server", s.address("ZooKeeper clients"), "--admin", s.address("admin")).Output() // the disk may be nearly full
+		doctor, _ := s.command("doctor", "--server", s.address("ZooKeeper clients"), "--admin", admin).Output() // other checks may warn
 		s.expect(string(doctor), "ok +nats +NATS rests")
 	}
 	s.metric(`grove_plugin_warning\{plugin="nats"\} 0`)
