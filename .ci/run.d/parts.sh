@@ -4,7 +4,7 @@
 # The longest parts come first, so that no row has to wait long for the other.
 short_tier=(race tests manual simulation last-release lint short-oracle builds)
 long_tier=(race tests etcd upgrade etcd-robust suites fuzz long-race long-tests measurements install oracle migration lint
-  console guests simulation manual nats-stories arm64 clients nats frontends soak model builds powercut)
+  console guests simulation manual nats-stories subscribers arm64 clients nats frontends soak model builds powercut)
 export short_tier long_tier
 
 # once COMMAND...: runs a command that gets no second attempt.
@@ -107,4 +107,5 @@ part_nats() { once .ci/nats; }
 part_powercut() { once .ci/powercut; }
 part_simulation() { once .ci/simulation; }
 part_soak() { once .ci/soak; }
+part_subscribers() { once .ci/subscribers; }
 part_upgrade() { once .ci/upgrade; }

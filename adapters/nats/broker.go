@@ -61,6 +61,9 @@ func (f *Frontend) embed(ctx context.Context, member *cluster.Member) (_ *broker
 	b.server = server
 	detach := func() {}
 	b.close = func() {
+		if b.cluster != nil {
+			b.cluster.HandOver()
+		}
 		detach()
 		b.serviceConn.Close() // Close accepts a nil connection
 		b.conn.Close()

@@ -164,6 +164,8 @@ func (f *Frontend) Serve(ctx context.Context, host sdk.Host) error {
 			f.log.Warn("the embedded NATS server is restarted to repair its files", "reason", err)
 		case cluster.IsRepair(err):
 			f.log.Warn("the embedded NATS server is restarted, and fetches a broken copy from the other members", "reason", err)
+		case errors.Is(err, cluster.ErrRemoved):
+			f.log.Info("the embedded NATS server is stopped", "reason", err)
 		case cluster.IsJoin(err):
 			f.log.Info("the embedded NATS server is restarted with other routes", "reason", err)
 		default:

@@ -1,7 +1,6 @@
 package nats
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -11,8 +10,6 @@ import (
 	"sync"
 	"testing"
 	"time"
-
-	"github.com/nats-io/nats.go/jetstream"
 )
 
 // story is what happens to a cluster. Each step is a verb and the digits of the servers that it concerns; see fleet.play.
@@ -136,62 +133,5 @@ func TestStreamSurvivesChangesOfMembers(t *testing.T) {
 	}
 }
 
-// noted has "consumer=NAME by=MEMBER" for each ordered consumer that an adapter has logged.
-var noted sync.Map
-
-// notingLog is the log of all adapters. It fills noted, and discards everything else.
-type notingLog struct{}
-
-func (notingLog) Write(line []byte) (int, error) {
-	if text := string(line); strings.Contains(text, "an ordered consumer is noted") {
-		noted.Store(strings.TrimSpace(text[strings.Index(text, "consumer="):]), true)
-	}
-	return len(line), nil
-}
-
-func init() {
-	slog.SetDefault(slog.New(slog.NewTextHandler(notingLog{}, &slog.HandlerOptions{Level: slog.LevelDebug})))
-}
-
-// When the server of an ordered consumer is killed, the client hears that the consumer is gone, and its new one works.
-func TestOrderedConsumerOfKilledServerIsDeleted(t *testing.T) {
-	t.Parallel()
-	f := openFleet(t, false)
-	f.play("add 123")
-	f.write()
-	create := func(ctx context.Context, js jetstream.JetStream) (jetstream.Consumer, error) {
-		return js.CreateConsumer(ctx, "GROVE", jetstream.ConsumerConfig{AckPolicy: jetstream.AckNonePolicy, Replicas: 1, InactiveThreshold: time.Hour})
-	}
-	var ordered *jetstream.ConsumerInfo
-	f.await(func(ctx context.Context, js jetstream.JetStream) error {
-		consumer, err := create(ctx, js)
-		if err == nil {
-			ordered = consumer.CachedInfo()
-		}
-		return err
-	})
-	f.verify()
-	for id := range f.adapters {
-		until(t, id+" has noted the consumer", func() bool {
-			_, ok := noted.Load("consumer=" + ordered.Name + " by=" + id)
-			return ok
-		})
-	}
-	f.kill(ordered.Cluster.Leader)
-	f.await(func(ctx context.Context, js jetstream.JetStream) error {
-		if _, err := js.Consumer(ctx, "GROVE", ordered.Name); !errors.Is(err, jetstream.ErrConsumerNotFound) {
-			return fmt.Errorf("the consumer of the killed server: %v", err)
-		}
-		return nil
-	})
-	f.verify()
-	f.await(func(_ context.Context, js jetstream.JetStream) error {
-		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-		defer cancel()
-		for range 15 { // nats-server picks a server at random, and one that is gone never answers
-			_, err := create(ctx, js)
-			f.must(err)
-		}
-		return nil
-	})
-}
+// The adapters log to the default logger.
+func init() { slog.SetDefault(quiet) }

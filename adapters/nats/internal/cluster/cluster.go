@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"slices"
+	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
@@ -14,15 +15,16 @@ import (
 
 // Cluster is the NATS cluster as one of its servers sees it. It lasts for one run of that server.
 type Cluster struct {
-	self      string   // the id of this member
-	others    []string // the ids of the other members when the server started
-	server    *embedded.Server
-	routes    *routes
-	roll      *roll
-	provided  bool // Member.Provide has succeeded
-	companion companion
-	host      sdk.Host
-	log       *slog.Logger
+	self       string   // the id of this member
+	others     []string // the ids of the other members when the server started
+	server     *embedded.Server
+	routes     *routes
+	roll       *roll
+	provided   bool // Member.Provide has succeeded
+	companion  companion
+	departures departures
+	host       sdk.Host
+	log        *slog.Logger
 }
 
 func newCluster(c Config, self string, others []string) *Cluster {
@@ -95,6 +97,9 @@ func (c *Cluster) followMembers(ctx context.Context, status sdk.Status) error {
 		c.companion.stop()
 	} else if err := c.companion.start(c.routes.url(c.routes.address)); err != nil {
 		return err
+	}
+	if c.departures.handsOver(c.server, r, time.Now()) {
+		return nil
 	}
 	return c.removeFormerMembers(ctx, r, len(status.Members))
 }

@@ -1,13 +1,15 @@
 // Package cluster joins the embedded NATS servers of a Grove cluster into one NATS cluster, so that all members share one
 // replicated stream.
 //
-// A [Member] starts this member's embedded server, standalone or in the NATS cluster, and tells package nats when to restart
-// it. Package nats is the only caller. Package embedded runs the server itself, and package publisher fills the stream.
+// A [Member] starts this member's embedded server, standalone or in the NATS cluster, and tells package nats when to
+// restart it. Package nats is the only caller. Package embedded runs the server itself, and package publisher fills the
+// stream.
 //
 // A server goes through these steps:
 //
-//   - In a Grove cluster it starts with routes to the other servers, and with JetStream off. The routes lead through package
-//     relay, and so through the ports between the members (routes.go). It rests until any member has a client (rest.go).
+//   - In a Grove cluster it starts with routes to the other servers, and with JetStream off. The routes lead through
+//     package relay, and so through the ports between the members (routes.go). It rests until any member has a client
+//     (rest.go).
 //   - The members tell each other how far they are (rollcall.go), and turn JetStream on together (found.go). The tree
 //     stands in for those that have no routes (registry.go).
 //   - One member makes the stream (provide.go). So a new cluster never has a second one.
@@ -16,13 +18,13 @@
 //     server also runs standalone if too few others can join it.
 //   - From then on the [Cluster] gives each stream a replica on every member (replicas.go), and removes the servers of
 //     former members (peers.go). The last server that is left needs a second one to run (companion.go).
-//   - It replaces its own copies if they are broken (repair.go), and lets clients replace the ordered consumers of a server
-//     that is gone (absent.go).
+//   - It replaces its own copies if they are broken (repair.go), and hands over before it stops or is removed (leave.go).
+//     Package failover gets the consumers going again.
 //
 // # Goroutines
 //
 // [Member.Rest] runs one goroutine that watches the tree. [Member.Watch] runs one, which waits for other servers or watches
-// the members, and in the NATS cluster more for the copies and the absent servers (upkeep.go), and one that ends as soon as
+// the members, and in the NATS cluster more for the copies and the consumers (upkeep.go), and one that ends as soon as
 // the tree names the founders.
 // [Cluster.MaintainReplicas] runs one. The routes have one for each other member, one that accepts, and two for
 // each connection. [Cluster.Close] ends those.

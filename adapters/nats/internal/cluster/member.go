@@ -132,8 +132,12 @@ func (m *Member) findPeers(ctx context.Context) (self string, others []string, c
 			others = slices.DeleteFunc(slices.Sorted(slices.Values(m.config.Founders)), func(id string) bool { return id == status.NodeID })
 			return status.NodeID, others, len(others) > 0, nil
 		}
+		delay := jsapi.MinRetryDelay
+		if joined && len(status.Members) > 0 { // it was removed, or is about to learn that it is a member
+			delay = retryDelay
+		}
 		select {
-		case <-time.After(jsapi.MinRetryDelay):
+		case <-time.After(delay):
 		case <-ctx.Done():
 			return "", nil, false, context.Cause(ctx)
 		}
@@ -175,7 +179,8 @@ func (m *Member) waited(status sdk.Status) time.Duration {
 }
 
 // Watch returns a context that ends when the embedded server must restart: to join the NATS cluster (see [IsJoin]), to
-// repair a copy (see [IsRepair]), or with [embedded.ErrStalled]. C is the result of Start, and the server must not rest.
+// repair a copy (see [IsRepair]), or with [embedded.ErrStalled] or [ErrRemoved].
+// C is the result of Start, and the server must not rest.
 func (m *Member) Watch(ctx context.Context, c *Cluster, stall embedded.StallDetector) (watched context.Context, stop func()) {
 	watched, cancel := context.WithCancelCause(ctx)
 	var running sync.WaitGroup // its goroutines end with watched
@@ -208,6 +213,9 @@ func (m *Member) check(ctx context.Context, c *Cluster, stall *embedded.StallDet
 	status, err := m.config.Host.Status(ctx)
 	if err != nil {
 		return nil // the Grove server is stopping, and stops the adapter too
+	}
+	if err := c.departures.checkSelf(status, c.self); err != nil {
+		return err
 	}
 	if err := c.followMembers(ctx, status); err != nil {
 		m.config.Log.Debug("the server of a removed member still counts in the NATS cluster", "error", err)

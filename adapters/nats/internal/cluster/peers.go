@@ -28,12 +28,12 @@ func peerID(member string) string {
 
 // roster compares the servers of the NATS cluster, as this server knows them, with the members.
 type roster struct {
-	leader  string   // the peer id of the NATS cluster's leader; "" if there is none
-	quorum  int      // the votes that a leader needs
-	members []string // the ids of the members whose servers count in the NATS cluster
-	absent  []string // those of them to which this server has no route
-	former  []string // the peer ids of the servers that still count although they belong to no member
-	allUp   bool     // this server has a route to every other member, also to those that do not count yet
+	leader    string   // the peer id of the NATS cluster's leader; "" if there is none
+	quorum    int      // the votes that a leader needs
+	members   []string // the ids of the members whose servers count in the NATS cluster
+	former    []string // the peer ids of the servers that still count although they belong to no member
+	unreached int      // how many of them, at the beginning, have no route
+	allUp     bool     // this server has a route to every other member, also to those that do not count yet
 }
 
 // roster returns false if this server is in no position to judge: JetStream is off, or its own member does not serve.
@@ -51,13 +51,11 @@ func (c *Cluster) roster(status sdk.Status) (r roster, ok bool) {
 		if _, counts := peers[peerID(m.ID)]; counts || m.ID == c.self {
 			delete(peers, peerID(m.ID))
 			r.members = append(r.members, m.ID)
-			if !up {
-				r.absent = append(r.absent, m.ID)
-			}
 		}
 	}
 	// Servers without a route come first, because the votes of the others may be needed to remove them.
 	for _, connected := range []bool{false, true} {
+		r.unreached = len(r.former)
 		for id := range peers {
 			if connected == slices.ContainsFunc(routes.Routes, func(route *server.RouteInfo) bool { return peerID(route.RemoteName) == id }) {
 				r.former = append(r.former, id)

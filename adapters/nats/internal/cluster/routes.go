@@ -38,6 +38,7 @@ type routes struct {
 
 	address string        // where this server accepts routes
 	started chan struct{} // closed when address is set
+	closed  chan struct{} // gets a value when a route has closed, unless one waits
 
 	ctx     context.Context // ends with close
 	cancel  context.CancelFunc
@@ -54,6 +55,7 @@ var _ server.Authentication = (*routes)(nil)
 func newRoutes(self, relaySetting string, host sdk.Host, log *slog.Logger) *routes {
 	r := &routes{self: self, relay: relaySetting, host: host, password: rand.Text(), log: log, expected: map[string]string{}}
 	r.started, r.open = make(chan struct{}), map[net.Conn]string{}
+	r.closed = make(chan struct{}, 1)
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	return r
 }
@@ -227,6 +229,10 @@ func (r *routes) splice(a, b net.Conn, member string) {
 	r.mu.Lock()
 	delete(r.open, a)
 	r.mu.Unlock()
+	select {
+	case r.closed <- struct{}{}:
+	default:
+	}
 }
 
 // drop closes the routes to the members for which gone returns true.

@@ -8,6 +8,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/grove-coordination/grove/adapters/nats/internal/failover"
 )
 
 // everyCheck calls check at each checkInterval, until it returns an error or ctx ends.
@@ -26,7 +28,7 @@ func everyCheck(ctx context.Context, check func(now time.Time) error) error {
 	}
 }
 
-// upkeep runs the failover and the inspector of a server, each in a goroutine because either may wait for an answer. It
+// upkeep runs the failover and the inspector of a server, each in a goroutine because the inspector waits for answers. It
 // returns when ctx ends, or with the broken copies that it has scheduled in r.
 func (c *Cluster) upkeep(ctx context.Context, r *repairs) error {
 	conn, err := c.server.ConnectAsPublisher(nats.RetryOnFailedConnect(true), nats.MaxReconnects(-1), nats.ReconnectWait(retryDelay))
@@ -38,15 +40,11 @@ func (c *Cluster) upkeep(ctx context.Context, r *repairs) error {
 	if err != nil {
 		return err
 	}
-	f, err := newFailover(c, js)
-	if err != nil {
-		return err
-	}
 	var running sync.WaitGroup
 	defer running.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	running.Go(func() { f.run(ctx) })
+	running.Go(func() { c.watchConsumers(ctx) })
 	in := &inspector{cluster: c, js: js}
 	return everyCheck(ctx, func(now time.Time) (reasons error) {
 		in.required = r.requiredChecks(now)
@@ -62,4 +60,13 @@ func (c *Cluster) upkeep(ctx context.Context, r *repairs) error {
 		}
 		return reasons
 	})
+}
+
+// watchConsumers runs [failover.Watch] until ctx ends.
+func (c *Cluster) watchConsumers(ctx context.Context) {
+	for ctx.Err() == nil {
+		if err := failover.Watch(ctx, c.server, c.routes.closed, c.log); err != nil {
+			c.routes.backOff(err)
+		}
+	}
 }

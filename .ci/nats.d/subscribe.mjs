@@ -1,0 +1,40 @@
+// A plain, an ordered and a durable subscriber of nats.js, for cmd/internal/checks/subscribers: subscribe.mjs SERVERS
+import { AckPolicy, jetstream, jetstreamManager } from "@nats-io/jetstream";
+import { connect } from "@nats-io/transport-node";
+
+const events = "grove.created.events.*";
+
+// run connects, lets begin return the messages of a subscriber, and prints them.
+async function run(name, begin) {
+  const connection = await connect({ servers: process.argv[2].split(",") });
+  (async () => {
+    for await (const status of connection.status()) {
+      if (status.type === "disconnect") console.log(name, "lost");
+    }
+  })();
+  const messages = await begin(connection);
+  console.log(name, "ready");
+  for await (const message of messages) {
+    console.log(name, message.subject.split(".").pop());
+    if (name === "durable") message.ack();
+  }
+  throw new Error(`${name} has ended`);
+}
+
+await Promise.all([
+  run("plain", async (connection) => {
+    const subscription = connection.subscribe(events);
+    await connection.flush();
+    return subscription;
+  }),
+  run("ordered", async (connection) => {
+    const consumer = await jetstream(connection).consumers.get("GROVE", { filter_subjects: events });
+    return consumer.consume();
+  }),
+  run("durable", async (connection) => {
+    const manager = await jetstreamManager(connection);
+    await manager.consumers.add("GROVE", { durable_name: "js-durable", ack_policy: AckPolicy.Explicit, filter_subject: events });
+    const consumer = await jetstream(connection).consumers.get("GROVE", "js-durable");
+    return consumer.consume();
+  }),
+]);

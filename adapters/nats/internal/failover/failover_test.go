@@ -1,0 +1,136 @@
+package failover
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+func orderedConfig(name string) jetstream.ConsumerConfig {
+	return jetstream.ConsumerConfig{Name: name, AckPolicy: jetstream.AckNonePolicy, Replicas: 1, MemoryStorage: true, InactiveThreshold: time.Hour}
+}
+
+// A client acknowledges one message while the leader is gone, never gets another, and has asked for more.
+func TestDurableConsumerGoesOnAfterAKill(t *testing.T) {
+	nodes := startServers(t)
+	leader, others := create(t, nodes, jetstream.ConsumerConfig{Name: "d", Durable: "d"})
+	awaitLook(others)
+	conn := others[0].jetStream(t).Conn()
+	inbox, refused := subscribe(t, conn, "inbox"), subscribe(t, conn, server.JSAdvisoryConsumerMsgNakPre+".>")
+	ask(t, conn, "d", inbox, 100)
+	first := expect(t, inbox, data("1"))
+	expect(t, inbox, data("3"))
+
+	leader.kill(t, others)
+	for _, n := range others {
+		until(t, func(context.Context) error {
+			if n.GlobalAccount().Interest(ackPrefix+"x") < len(others) {
+				return errors.New("the watchers keep no acknowledgements")
+			}
+			return nil
+		})
+	}
+	confirmed := subscribe(t, conn, "confirmed")
+	must(t, conn.PublishRequest(first.Reply, confirmed.Subject, server.AckAck))
+
+	expect(t, confirmed, anything)
+	expect(t, inbox, status("408", "100"))
+	expect(t, refused, func(msg *nats.Msg) bool { return bytes.Contains(msg.Data, []byte(`"stream_seq":3`)) })
+	ask(t, conn, "d", inbox, 100)
+	if again := expect(t, inbox, func(msg *nats.Msg) bool { return len(msg.Data) > 0 }); string(again.Data) != "2" {
+		t.Errorf("message %s comes again first, want 2", again.Data)
+	}
+}
+
+func TestOrderedConsumerOfAKilledServerIsCreatedAgain(t *testing.T) {
+	nodes := startServers(t)
+	conn := nodes[0].jetStream(t).Conn()
+	reports := subscribe(t, conn, orderedSubject+"*")
+	host, others := create(t, nodes, orderedConfig("o_1"))
+	expect(t, reports, func(msg *nats.Msg) bool { return bytes.Contains(msg.Data, []byte("o_1")) })
+	awaitLook(others)
+	js := others[0].jetStream(t)
+	inbox := subscribe(t, js.Conn(), "inbox")
+	ask(t, js.Conn(), "o_1", inbox, 100)
+	expect(t, inbox, data("3"))
+
+	host.kill(t, others)
+	expect(t, inbox, status("408", "100"))
+	ask(t, js.Conn(), "o_1", inbox, 100)
+	if about, err := expect(t, inbox, data("1")).Metadata(); err != nil || about.Sequence.Consumer != 1 {
+		t.Errorf("the first message has %+v, %v; its number must tell the client", about, err)
+	}
+	for i := range 15 { // nats-server picks a server at random, and one that is gone never answers
+		config := orderedConfig(fmt.Sprint("new", i))
+		config.MemoryStorage = false // so that no watcher repeats the request
+		create(t, others, config)
+	}
+}
+
+func TestRequestForAnOrderedConsumerOutlastsAnElection(t *testing.T) {
+	nodes := startServers(t)
+	awaitLook(nodes)
+	leader, others := split(t, nodes, func(n *node) bool { return n.JetStreamIsLeader() })
+	leader.kill(t, others)
+	js := others[0].jetStream(t)
+	answers := subscribe(t, js.Conn(), "answers")
+	request := `{"stream_name":"S","config":{"name":"o_2","ack_policy":"none","deliver_policy":"all","num_replicas":1,"mem_storage":true}}`
+	must(t, js.Conn().PublishRequest(createPrefix+"S.o_2", answers.Subject, []byte(request)))
+	expect(t, answers, func(msg *nats.Msg) bool { return bytes.Contains(msg.Data, []byte(`"name":"o_2"`)) })
+}
+
+// nats.js has replaced its consumer, and asks only for what it does not still expect from the old one.
+func TestCountOfNATSJSIsCorrected(t *testing.T) {
+	nodes := startServers(t)
+	awaitLook(nodes)
+	conn := nodes[0].jetStream(t).Conn()
+	create(t, nodes, orderedConfig("o_1"))
+	create(t, nodes, orderedConfig("o_2"))
+	ask(t, conn, "o_1", subscribe(t, conn, "inbox.1"), 400)
+	inbox := subscribe(t, conn, "inbox.2")
+	ask(t, conn, "o_2", inbox, 30)
+	expect(t, inbox, status("100", "370"))
+}
+
+// The watchers listen to all pull requests, so nats-server no longer says that nobody does.
+func TestPullFromAMissingConsumerHasNoResponders(t *testing.T) {
+	nodes := startServers(t)
+	awaitLook(nodes)
+	conn := nodes[0].jetStream(t).Conn()
+	if _, err := conn.Request(pullPrefix+"S.missing", nil, hangTimeout); !errors.Is(err, nats.ErrNoResponders) {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestHandOverMovesAConsumerWithItsPlace(t *testing.T) {
+	nodes := startServers(t)
+	host, others := create(t, nodes, jetstream.ConsumerConfig{Name: "d", Durable: "d", Replicas: 1})
+	js := others[0].jetStream(t)
+	inbox := subscribe(t, js.Conn(), "inbox")
+	ask(t, js.Conn(), "d", inbox, 1)
+	must(t, expect(t, inbox, data("1")).AckSync(nats.AckWait(hangTimeout)))
+
+	host.unwatch()
+	handOver(host.Server, quiet, hangTimeout, hangTimeout)
+	if host.JetStreamIsLeader() || host.JetStreamIsStreamLeader(server.DEFAULT_GLOBAL_ACCOUNT, "S") || !followsOthers(host.Server.Server) {
+		t.Error("the server still leads, or knows no successor")
+	}
+	host.kill(t, others)
+	split(t, others, func(n *node) bool { return leads(n.Server.Server, consumerName{"S", "d"}) })
+	inbox = subscribe(t, js.Conn(), "inbox2")
+	until(t, func(ctx context.Context) error {
+		ask(t, js.Conn(), "d", inbox, 1)
+		msg, err := inbox.NextMsgWithContext(ctx)
+		if err == nil && string(msg.Data) != "2" {
+			err = fmt.Errorf("got %q %v", msg.Data, msg.Header)
+		}
+		return err
+	})
+}

@@ -1,0 +1,159 @@
+package failover
+
+import (
+	"encoding/json"
+	"log/slog"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
+
+	"github.com/grove-coordination/grove/adapters/nats/internal/embedded"
+)
+
+// The steps of a handover end early when they are done. Together they must fit into the 10 seconds in which a plugin stops.
+const (
+	noticeTimeout    = time.Second
+	moveTimeout      = 3 * time.Second
+	successorTimeout = 2500 * time.Millisecond // nats-server tries another successor after 1 to 2 seconds
+	removalTimeout   = 5 * time.Second
+	pollInterval     = 10 * time.Millisecond
+)
+
+// HandOver passes all that a server leads to the other servers of its NATS cluster, and waits until they have taken it. The
+// server then accepts no clients, and the caller must stop it. Its clients find all leaders in place when they reconnect.
+func HandOver(s *embedded.Server, log *slog.Logger) { handOver(s, log, moveTimeout, successorTimeout) }
+
+func handOver(s *embedded.Server, log *slog.Logger, forMoves, forSuccessors time.Duration) {
+	if !hasSuccessors(s.Server) {
+		return
+	}
+	conn, err := s.ConnectAsPublisher(nats.NoReconnect())
+	if err != nil {
+		return // the server has stopped already
+	}
+	defer conn.Close()
+	began := time.Now()
+	for _, stream := range localStreams(s.Server) { // first, because nothing is published until it has its next leader
+		_ = s.JetStreamStepdownStream(server.DEFAULT_GLOBAL_ACCOUNT, stream) // the lame duck tries again
+	}
+	giveNotice(s.Server, conn)
+	moved := moveConsumers(s.Server, conn, forMoves)
+	// A lame duck gives up all its leads, takes no new ones, and gets no new consumers. It would close its clients much later.
+	go s.LameDuckShutdown() // ends when the server stops
+	followed := await(s.Server, forSuccessors, func() bool { return followsOthers(s.Server) })
+	log.Debug("the embedded NATS server has handed over", "consumers", moved, "leaders", followed, "took", time.Since(began))
+}
+
+// leftPrefix starts the subject of the system account to which a server subscribes when it may be removed.
+const leftPrefix = "grove.left."
+
+// HasLeft reports whether the server with a peer id has called [Leave].
+func HasLeft(s *embedded.Server, peer string) bool {
+	return s.SystemAccount().SubscriptionInterest(leftPrefix + peer)
+}
+
+// Leave sends the clients of a server that has handed over to the others, and waits until these have removed it. They may
+// need its votes for that.
+func Leave(s *embedded.Server, peer string) {
+	if system, err := s.ConnectAsSystem(); err == nil { // otherwise the others remove it a little later
+		defer system.Close()
+		_, _ = system.SubscribeSync(leftPrefix + peer)
+	}
+	if clients, err := s.Connz(&server.ConnzOptions{Limit: math.MaxInt32}); err == nil {
+		for _, c := range clients.Conns {
+			if c.IP != "" { // the adapter's own connections are in the process
+				_ = s.DisconnectClientByID(c.Cid) // it may have left
+			}
+		}
+	}
+	tick := time.NewTicker(alertInterval)
+	defer tick.Stop()
+	for end := time.Now().Add(removalTimeout); s.NumRemotes() > 0 && time.Now().Before(end); {
+		<-tick.C
+	}
+}
+
+// hasSuccessors reports whether enough other servers are connected to elect one of them.
+func hasSuccessors(s *server.Server) bool {
+	meta, ok := raftGroups(s, server.DEFAULT_SYSTEM_ACCOUNT)["_meta_"]
+	return ok && meta.Size > 1 && s.NumRemotes()+1 >= meta.QuorumNeeded
+}
+
+// raftGroups returns a server's state in the raft groups of an account, by their names.
+func raftGroups(s *server.Server, account string) map[string]server.RaftzGroup {
+	if all := s.Raftz(&server.RaftzOptions{AccountFilter: account}); all != nil {
+		return (*all)[account]
+	}
+	return nil
+}
+
+// localStreams returns the names of the streams of which a server has a copy.
+func localStreams(s *server.Server) (names []string) {
+	if all, err := s.Jsz(&server.JSzOptions{Account: server.DEFAULT_GLOBAL_ACCOUNT, Accounts: true, Streams: true}); err == nil {
+		for _, account := range all.AccountDetails {
+			for _, stream := range account.Streams {
+				names = append(names, stream.Name)
+			}
+		}
+	}
+	return names
+}
+
+// giveNotice waits until the other members keep the acknowledgements that the change of leaders would lose.
+func giveNotice(s *server.Server, conn *nats.Conn) {
+	answers, err := conn.SubscribeSync(conn.NewInbox())
+	if err == nil {
+		err = conn.PublishRequest(leavingSubject+s.ID(), answers.Subject, nil)
+	}
+	for left, end := s.NumRemotes(), time.Now().Add(noticeTimeout); left > 0 && err == nil; left-- {
+		_, err = answers.NextMsg(time.Until(end))
+	}
+	<-time.After(alertInterval) // the earlier ones reach the followers
+}
+
+// moveConsumers moves the consumers that only this server has to other servers, with their places. That takes a
+// second or two, so the ordered ones stay: it is quicker to create them again.
+func moveConsumers(s *server.Server, conn *nats.Conn, timeout time.Duration) (done bool) {
+	request, err := json.Marshal(server.JSApiConsumerEvacuatePeerRequest{Peer: s.Name()})
+	if err != nil {
+		return false
+	}
+	var moving []consumerName
+	for c, info := range localConsumers(s) {
+		if hasOnlyCopy(s, c, info) && !isOrdered(info.Config) &&
+			conn.PublishRequest(c.subject(server.JSApiConsumerEvacuatePeerT), conn.NewInbox(), request) == nil {
+			moving = append(moving, c)
+		}
+	}
+	return len(moving) == 0 || await(s, timeout, func() bool {
+		local := localConsumers(s)
+		return !slices.ContainsFunc(moving, func(c consumerName) bool { return local[c] != nil })
+	})
+}
+
+// followsOthers reports whether another server leads each group of a server.
+func followsOthers(s *server.Server) bool {
+	for _, account := range []string{server.DEFAULT_SYSTEM_ACCOUNT, server.DEFAULT_GLOBAL_ACCOUNT} {
+		for _, group := range raftGroups(s, account) {
+			if !group.Observer || group.Size > 1 && (group.Leader == "" || group.Leader == group.ID) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// await reports whether done has come true. It gives up after timeout, or when too many other servers have stopped.
+func await(s *server.Server, timeout time.Duration, done func() bool) bool {
+	tick := time.NewTicker(pollInterval)
+	defer tick.Stop()
+	for end := time.Now().Add(timeout); !done(); <-tick.C {
+		if time.Now().After(end) || !hasSuccessors(s) {
+			return false
+		}
+	}
+	return true
+}

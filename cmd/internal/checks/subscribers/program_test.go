@@ -1,0 +1,88 @@
+package subscribers
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/signal"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+const (
+	events     = "grove.created.events.*"
+	goArgument = "subscribe" // makes the test the program for nats.go
+)
+
+func TestMain(m *testing.M) {
+	if len(os.Args) == 3 && os.Args[1] == goArgument {
+		subscribe(os.Args[2])
+		return
+	}
+	os.Exit(m.Run())
+}
+
+// durables has a durable consumer for each deliver policy. The last one is that of examples/nats-worker.
+var durables = map[string]jetstream.ConsumerConfig{
+	"durable":             {},
+	"durable-last":        {DeliverPolicy: jetstream.DeliverLastPolicy},
+	"durable-new":         {DeliverPolicy: jetstream.DeliverNewPolicy},
+	"durable-by-sequence": {DeliverPolicy: jetstream.DeliverByStartSequencePolicy, OptStartSeq: 1},
+	"durable-by-time":     {DeliverPolicy: jetstream.DeliverByStartTimePolicy, OptStartTime: new(time.Unix(1e9, 0).UTC())},
+	"durable-per-subject": {DeliverPolicy: jetstream.DeliverLastPerSubjectPolicy},
+	"durable-one-by-one":  {MaxAckPending: 1},
+}
+
+// subscribe is the program for nats.go.
+func subscribe(servers string) {
+	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
+	defer stop()
+	start := func(name string, begin func(conn *nats.Conn, js jetstream.JetStream, got func(subject string)) error) {
+		conn, err := nats.Connect(servers, nats.DisconnectErrHandler(func(*nats.Conn, error) { fmt.Println(name, "lost") }))
+		var js jetstream.JetStream
+		if err == nil {
+			js, err = jetstream.New(conn)
+		}
+		if err == nil {
+			err = begin(conn, js, func(subject string) { fmt.Println(name, subject[strings.LastIndexByte(subject, '.')+1:]) })
+		}
+		if err != nil {
+			fmt.Fprintln(os.Stderr, name, err)
+			os.Exit(1)
+		}
+		fmt.Println(name, "ready")
+	}
+	go start("plain", func(conn *nats.Conn, _ jetstream.JetStream, got func(string)) error {
+		if _, err := conn.Subscribe(events, func(msg *nats.Msg) { got(msg.Subject) }); err != nil {
+			return err
+		}
+		return conn.Flush()
+	})
+	go start("ordered", func(_ *nats.Conn, js jetstream.JetStream, got func(string)) error {
+		consumer, err := js.OrderedConsumer(ctx, "GROVE", jetstream.OrderedConsumerConfig{FilterSubjects: []string{events}})
+		if err == nil {
+			_, err = consumer.Consume(func(msg jetstream.Msg) { got(msg.Subject()) })
+		}
+		return err
+	})
+	for name, config := range durables {
+		config.Durable, config.FilterSubject = "go-"+name, events
+		var options []jetstream.PullConsumeOpt
+		if config.MaxAckPending == 1 {
+			options = append(options, jetstream.PullMaxMessages(1))
+		}
+		go start(name, func(_ *nats.Conn, js jetstream.JetStream, got func(string)) error {
+			consumer, err := js.CreateOrUpdateConsumer(ctx, "GROVE", config)
+			if err == nil {
+				_, err = consumer.Consume(func(msg jetstream.Msg) { got(msg.Subject()); _ = msg.Ack() }, options...)
+			}
+			return err
+		})
+	}
+	<-ctx.Done()
+}

@@ -1,0 +1,91 @@
+package subscribers
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/client"
+)
+
+var rateFlag = flag.Int("rate", 10, "changes a second")
+
+// writer creates /events/0, /events/1 and so on.
+type writer struct {
+	cluster *cluster
+	written atomic.Int64 // the number of events that exist
+	pauses  pauseMeter
+	stop    func() // returns when no write is on its way
+}
+
+// start writes until stop is called.
+func (w *writer) start() {
+	ctx, cancel := context.WithCancel(w.cluster.t.Context())
+	var running sync.WaitGroup
+	w.stop = func() { cancel(); running.Wait() }
+	w.cluster.t.Cleanup(w.stop)
+	running.Go(func() {
+		tick := time.NewTicker(time.Second / time.Duration(*rateFlag))
+		defer tick.Stop()
+		var session *client.Client
+		for unsure := false; (ctx.Err() == nil || unsure) && w.cluster.t.Context().Err() == nil; <-tick.C {
+			attempt, cancel := context.WithTimeout(w.cluster.t.Context(), 2*time.Second)
+			var err error
+			if session == nil {
+				session, err = client.Dial(attempt, client.Config{Servers: w.cluster.addresses(clientsOf)})
+			}
+			if err == nil {
+				_, err = session.CreateParents(attempt, fmt.Sprint("/events/", w.written.Load()), nil, sdk.ModePersistent, sdk.OpenACL())
+			}
+			cancel()
+			if unsure = err != nil && !errors.Is(err, sdk.CodeNodeExists); !unsure {
+				w.written.Add(1)
+				w.pauses.progress()
+			} else if session != nil {
+				go session.Close() // ends when the session does
+				session = nil
+			}
+		}
+		if session != nil {
+			_ = session.Close()
+		}
+	})
+}
+
+// await waits until so many more events exist.
+func (w *writer) await(more int64) {
+	want := w.written.Load() + more
+	until(w.cluster.t, func() error {
+		if n := w.written.Load(); n < want {
+			return fmt.Errorf("%d of %d events are written", n, want)
+		}
+		return nil
+	})
+}
+
+// pauseMeter measures the longest time without progress.
+type pauseMeter struct {
+	mu      sync.Mutex
+	last    time.Time
+	longest time.Duration
+}
+
+func (p *pauseMeter) progress() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.longest, p.last = max(p.longest, time.Since(p.last)), time.Now()
+}
+
+// take returns the longest pause since its last call.
+func (p *pauseMeter) take() time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	longest := p.longest
+	p.longest, p.last = 0, time.Now()
+	return longest
+}
