@@ -104,7 +104,9 @@ func newCluster(t *testing.T, size int) *cluster {
 		founders = append(founders, m.id+"="+m.peer)
 	}
 	for _, m := range c.members {
-		m.joins = []string{"--cluster.members", strings.Join(founders, ",")}
+		if size > 1 {
+			m.joins = []string{"--cluster.members", strings.Join(founders, ",")}
+		}
 		c.start(m)
 	}
 	for _, m := range c.members {
