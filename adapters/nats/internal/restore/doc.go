@@ -2,6 +2,6 @@
 //
 // nats-server keeps the messages of an interrupted restore, and then shows them as an ordinary stream. So [Transfer]
 // creates the stream with a mark in its metadata, and [Finish] removes the mark when a majority of the replicas has all
-// messages. A stream with the mark is not [Complete]: nobody may publish to it or read it. Unless its restore still runs,
-// the caller deletes it and starts again.
+// messages. A stream with the mark is not [Complete]: the caller must not publish to it or let clients read it. Unless its
+// restore still runs, the caller deletes it and starts again.
 package restore

@@ -17,12 +17,7 @@ import (
 // metadataUnfinished is the key in a stream's metadata that marks it until its restore has finished.
 const metadataUnfinished = "grove.restoring"
 
-const (
-	pollTimeout = time.Second // no server answers a request that was sent during an election
-
-	// settleTime is how long a replica must look current. A new one does so until it has asked for the messages.
-	settleTime = 250 * time.Millisecond
-)
+const pollTimeout = time.Second // no server answers a request that was sent during an election
 
 // Complete reports whether a stream has all its messages. That is false while its restore runs, and after it was
 // interrupted.
@@ -90,36 +85,8 @@ func freeName(ctx context.Context, js jetstream.JetStream, name string) {
 			return
 		}
 		select {
-		case <-time.After(settleTime):
+		case <-time.After(idleInterval):
 		case <-ctx.Done():
-		}
-	}
-}
-
-// awaitReplicas waits until a majority of the replicas has the messages up to the sequence number last. It gives up when
-// they have come no closer for answerTimeout.
-func awaitReplicas(ctx context.Context, js jetstream.JetStream, name string, last uint64) error {
-	var lag uint64
-	for moved, behind := time.Now(), time.Now(); ; {
-		info, err := lookUp(ctx, js, name)
-		switch {
-		case errors.Is(err, jetstream.ErrStreamNotFound):
-			return err
-		case err != nil || info.State.LastSeq < last || !majorityIsCurrent(info):
-			behind = time.Now()
-		case info.Config.Replicas <= 1 || time.Since(behind) >= settleTime:
-			return nil
-		}
-		if err == nil && lagOf(info) != lag {
-			moved, lag = time.Now(), lagOf(info)
-		}
-		if time.Since(moved) > answerTimeout {
-			return errors.Join(errors.New("the other servers do not copy the messages"), err)
-		}
-		select {
-		case <-time.After(jsapi.MinRetryDelay):
-		case <-ctx.Done():
-			return context.Cause(ctx)
 		}
 	}
 }
@@ -132,28 +99,4 @@ func lookUp(ctx context.Context, js jetstream.JetStream, name string) (*jetstrea
 		return nil, err
 	}
 	return stream.CachedInfo(), nil
-}
-
-// majorityIsCurrent reports whether a stream has a leader, and a majority of its replicas has all that the leader has.
-func majorityIsCurrent(info *jetstream.StreamInfo) bool {
-	if info.Cluster == nil {
-		return true
-	}
-	current := 1
-	for _, peer := range info.Cluster.Replicas {
-		if peer.Current {
-			current++
-		}
-	}
-	return info.Cluster.Leader != "" && current > info.Config.Replicas/2
-}
-
-// lagOf returns how many messages the replicas of a stream lack together.
-func lagOf(info *jetstream.StreamInfo) (lag uint64) {
-	if info.Cluster != nil {
-		for _, peer := range info.Cluster.Replicas {
-			lag += peer.Lag
-		}
-	}
-	return lag
 }
