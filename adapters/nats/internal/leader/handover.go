@@ -14,14 +14,14 @@ import (
 )
 
 const (
-	lagLimit     = time.Second      // how much later than another member the leader may apply a transaction
-	holePatience = 10 * time.Second // how long the leader tries to hand over before it publishes a gap after all
+	lagLimit  = time.Second // how much later than another member the leader may apply a transaction
+	holeTries = 20          // how often the leader tries to hand over before it publishes a gap after all
 )
 
-// hole describes changes that this member's log lacks, and another member's has.
+// hole describes changes that this member's log lacks.
 type hole struct {
-	after int64     // they follow this zxid
-	since time.Time // when the member first tried to hand them over
+	after int64 // they follow this zxid
+	tries int   // to find another member for them
 }
 
 func byLast(a, b call) int { return cmp.Compare(a.Last, b.Last) }
@@ -62,17 +62,17 @@ func (t *Term) watchReach() {
 func (t *Term) AvoidGap(ctx context.Context, after, upTo int64) error {
 	m := t.member
 	answers := m.askAll(ctx, askReach, call{}, t.peers, noteTimeout)
+	informed := len(answers)+1 >= t.needed
 	answers = slices.DeleteFunc(answers, func(c call) bool { return c.Floor > after || c.Last < upTo })
-	if len(answers) == 0 {
+	if m.hole.after != after {
+		m.hole = hole{after: after}
+	}
+	if informed && len(answers) == 0 || m.hole.tries >= holeTries {
 		return context.Cause(ctx)
 	}
-	if m.hole.after != after || m.hole.since.IsZero() {
-		m.hole = hole{after, time.Now()}
+	if m.hole.tries++; len(answers) > 0 {
+		t.handOver(ctx, slices.MaxFunc(answers, byLast).From, "the change log of this member lacks changes")
 	}
-	if time.Since(m.hole.since) > holePatience {
-		return nil
-	}
-	t.handOver(ctx, slices.MaxFunc(answers, byLast).From, "the change log of this member lacks changes")
 	select { // the next attempt would find the same
 	case <-time.After(checkInterval):
 	case <-ctx.Done():

@@ -103,7 +103,7 @@ func (m *Member) leads() bool {
 
 // status asks the Grove server, which may hang.
 func (m *Member) status(ctx context.Context) (sdk.Status, error) {
-	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	ctx, cancel := context.WithTimeout(ctx, lagLimit)
 	defer cancel()
 	return m.Host.Status(ctx)
 }
