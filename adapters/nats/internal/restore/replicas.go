@@ -14,11 +14,14 @@ import (
 // The leader of a restored stream has all messages, and the other replicas then ask it for them. Until a replica has asked,
 // the stream's info calls it current. If the leader dies before they have the messages, the stream may get no new one.
 
-// stragglerTimeout is how long a majority waits for other replicas that come no closer.
-const stragglerTimeout = 3 * time.Second
+// How long awaitReplicas waits for replicas that come no closer.
+const (
+	stragglerTimeout = 3 * time.Second  // if a majority has the messages
+	copyTimeout      = 30 * time.Second // otherwise
+)
 
 // awaitReplicas waits until the replicas have the messages up to the sequence number last. A majority is enough if the
-// others are offline or stuck. It gives up when the replicas have come no closer for answerTimeout.
+// others are offline or stuck. It gives up when the replicas have come no closer for copyTimeout.
 func awaitReplicas(ctx context.Context, js jetstream.JetStream, name string, last uint64) error {
 	full, lag, moved := map[string]bool{}, uint64(0), time.Now() // full has the servers that are known to have all messages
 	for {
@@ -44,7 +47,7 @@ func awaitReplicas(ctx context.Context, js jetstream.JetStream, name string, las
 				lag, moved = behind, time.Now()
 			}
 		}
-		if time.Since(moved) > answerTimeout {
+		if time.Since(moved) > copyTimeout {
 			return errors.Join(errors.New("the other servers do not copy the messages"), err)
 		}
 		select {
