@@ -45,7 +45,7 @@ func rewrite(t *testing.T, path string, change func([]byte) []byte) {
 	must(t, err, os.WriteFile(path, change(data), 0o600))
 }
 
-// Whatever the damage and whoever finds it: the log begins after it, has all that follows, and the files are whole again.
+// After each kind of damage the log begins after it, has all that follows, and the files are whole again.
 func TestDamagedChangeLogBeginsLater(t *testing.T) {
 	damages := map[string]func(*testing.T, string){
 		"content": func(t *testing.T, path string) { rewrite(t, path, func(b []byte) []byte { return flip(b, 100) }) },
@@ -170,7 +170,7 @@ func TestFilesWithTheSameZxidsAreNotServed(t *testing.T) {
 	simulate(t, func(t *testing.T) { wantGap(t, openNode(t, folders[0]), 0) })
 }
 
-// A release that ignores the files runs in between. They go on if the window of its snapshot reaches back to them.
+// A release that ignores the files runs in between. They continue if the window of its snapshot reaches back to them.
 func TestFilesAfterAnEarlierRelease(t *testing.T) {
 	for writes, kept := range map[int]bool{3: true, 100: false} {
 		simulate(t, func(t *testing.T) {

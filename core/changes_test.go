@@ -146,7 +146,7 @@ func TestFilesGiveWhatMemoryGives(t *testing.T) {
 	})
 }
 
-// A member is away and gets the leader's snapshot. Its files go on if the snapshot's window reaches back to them.
+// A member is away and gets the leader's snapshot. Its files continue if the snapshot's window reaches back to them.
 func TestFilesAfterALeadersSnapshot(t *testing.T) {
 	for missed, kept := range map[int]bool{20: true, 200: false} {
 		simulate(t, func(t *testing.T) {
@@ -183,7 +183,7 @@ func TestFilesAfterALeadersSnapshot(t *testing.T) {
 	}
 }
 
-// A reader with backpressure begins far behind the window. The writers go on at half of its pace, so it catches up.
+// A reader with backpressure begins far behind the window. The writers continue at half of its pace, so it catches up.
 func TestWritersShareWhatAReaderOfFilesReads(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		const behind = 200

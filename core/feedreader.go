@@ -97,7 +97,7 @@ func (r *feedReader) Next(ctx context.Context, dst []sdk.Transaction) (int, erro
 	}
 }
 
-// locate returns an error if the reader cannot go on, and its place in the files if it goes on there. The caller holds the
+// locate returns an error if the reader cannot go on, and its place in the files if it continues there. The caller holds the
 // state.
 func (r *feedReader) locate(s *fsm.State) (place changelog.Place, err error) {
 	if r.login != nil {

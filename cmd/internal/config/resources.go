@@ -90,7 +90,7 @@ func parseFeedDisk(value any) (int64, error) {
 }
 
 // FeedDiskBytes returns how far the change log reaches back on disk, or 0 if it has no files. By default that is as far as
-// the stream of NATS. Whoever has lowered a limit in memory wants a short change log, and gets no files by default.
+// the stream of NATS. An operator who has lowered a limit in memory wants a short change log, and gets no files by default.
 func (c *Config) FeedDiskBytes() int64 {
 	switch usual := Default(); {
 	case c.Feed.DiskBytes != FeedDiskAuto:

@@ -9,7 +9,7 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// Page holds the transactions of one block. All readers share it, so nobody may change it.
+// Page holds the transactions of one block. All readers share it, and must not change it.
 type Page struct {
 	transactions []sdk.Transaction
 	acls         []aclChange

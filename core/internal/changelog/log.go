@@ -56,7 +56,7 @@ type Log struct {
 	index      index           // after the first Adopt, its blocks follow each other and end at written
 	torn       []tear          // from Load until the first Adopt
 	window     *feed.Window    // into which the blocks lead; nil before the first Adopt
-	written    position        // the writer goes on after it
+	written    position        // the writer continues after it
 	era        int             // grows when written is set anew, which voids a block that is being written
 	untidy     bool            // the files have more than the index
 	boundaries []int64         // the zxids after written at which a block must end, ascending
@@ -132,13 +132,13 @@ func (l *Log) reportDropped(first, end int, w *feed.Window) {
 	}
 }
 
-// restart drops all blocks, and lets the writer go on after a zxid. The caller holds mu.
+// restart drops all blocks, and lets the writer continue after a zxid. The caller holds mu.
 func (l *Log) restart(after int64) {
 	l.index.blocks = nil
 	l.moveTo(position{zxid: after})
 }
 
-// moveTo lets the writer go on at another position. The caller holds mu.
+// moveTo lets the writer continue at another position. The caller holds mu.
 func (l *Log) moveTo(at position) {
 	l.era++
 	l.untidy, l.hole = true, false

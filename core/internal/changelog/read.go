@@ -12,7 +12,7 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// Place is where a reader goes on in the files. The zero value is nowhere.
+// Place is where a reader continues in the files. The zero value is nowhere.
 type Place struct {
 	block *block
 	skip  bool // the reader wants nothing up to the end of the block

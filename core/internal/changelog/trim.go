@@ -78,7 +78,7 @@ func (w *writer) cutEnds(blocks []*block) error {
 	return err
 }
 
-// dropIfMissing drops all blocks if an error says that somebody has deleted the last file.
+// dropIfMissing drops all blocks if an error says that the last file was deleted.
 func (w *writer) dropIfMissing(err error) {
 	if blocks := w.blocks(); errors.Is(err, os.ErrNotExist) && len(blocks) > 0 {
 		last := blocks[len(blocks)-1]
