@@ -210,6 +210,9 @@ func (d *Diversion) close() {
 
 // withHeldTwins adds to a list of permissions a twin of each pattern that matches JetStream requests, because nats-server
 // checks a subject after its mapping. The twins cover the diversions of all members.
+//
+// A diverted subject has one more token. So a pattern that only counts tokens, such as $JS.*.*.*, also matches the diverted
+// requests that are one token shorter.
 func withHeldTwins(patterns []string) []string {
 	all := slices.Clone(patterns) // nil stays nil, which allows everything
 	for _, pattern := range patterns {
