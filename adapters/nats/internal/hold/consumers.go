@@ -17,8 +17,8 @@ import (
 type place int
 
 const (
-	unknown  place = iota // the stand-in does not have it
-	standing              // only the stand-in has it
+	unknown  place = iota // the stand-in has no such consumer
+	standing              // it exists only in the stand-in
 	moving                // the real server has been asked to create it
 	moved                 // the real server has created or refused it
 )

@@ -76,7 +76,7 @@ func TestConsumersStartBeforeTheStream(t *testing.T) {
 	}
 }
 
-// What the stand-in says of the stream, its messages and its consumers is what the real stream says later.
+// The stand-in describes the stream, its messages and its consumers as the real stream does later.
 func TestStandInAnswersLikeTheFilledStream(t *testing.T) {
 	f := newFixture(t, nil)
 	js, ctx, future := jetStream(f.connect("all")), t.Context(), time.Now().Add(never).UTC()
@@ -181,7 +181,7 @@ func TestStandInKeepsClientsAlive(t *testing.T) {
 	}
 }
 
-// While the survey is late, clients still get their consumers, and learn that messages wait. What needs the survey waits.
+// While the survey is late, clients still get their consumers, and learn that messages wait. Other requests wait.
 func TestLateSurvey(t *testing.T) {
 	f := newFixture(t, func(f *fixture) {
 		f.delays.guess = 0
