@@ -71,7 +71,7 @@ func (f *fakeTree) leap(n int, floor int64) {
 func (f *fakeTree) add(changes ...sdk.Change) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.txns = append(f.txns, sdk.Transaction{Zxid: f.last() + 1, Time: 1, Changes: changes})
+	f.txns = append(f.txns, sdk.Transaction{Zxid: f.last() + 1, Time: time.Now().UnixMilli(), Changes: changes})
 	close(f.more)
 	f.more = make(chan struct{})
 }
