@@ -46,7 +46,9 @@ func (d *departures) handsOver(s *embedded.Server, r roster, now time.Time) (bus
 
 // HandOver passes what this server leads to the others. The caller must then stop the server.
 func (c *Cluster) HandOver() {
-	if failover.HandOver(c.server, c.log); c.departures.removed {
-		failover.Leave(c.server, peerID(c.self))
+	if c.departures.removed {
+		failover.Leave(c.server, peerID(c.self), c.log)
+	} else {
+		failover.HandOver(c.server, c.log)
 	}
 }

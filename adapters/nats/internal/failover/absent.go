@@ -18,10 +18,10 @@ const (
 	absentTime      = 5 * time.Minute // after which nats-server has noticed by itself
 )
 
-// absence is a server to which this one has no route any more.
-type absence struct {
-	id    string
-	since time.Time
+// neighbour is another server, and since when this one has a route to it or has none.
+type neighbour struct {
+	id, name string
+	since    time.Time
 }
 
 // neighbours knows to which servers this one has a route, and has had one.
@@ -29,30 +29,30 @@ type neighbours struct {
 	server *server.Server
 	system *nats.Conn
 
-	present   map[string]string  // the names, by the id of the server's run
-	absent    map[string]absence // by name
+	present   map[string]neighbour // by the id of the server's run
+	absent    map[string]neighbour // by name
 	announced time.Time
 }
 
-// look returns the ids of the servers that have gone since the last look, and reports whether one has come.
-func (n *neighbours) look(now time.Time) (gone []string, come bool) {
+// look returns the servers that have gone since the last look, and reports whether one has come.
+func (n *neighbours) look(now time.Time) (gone []neighbour, come bool) {
 	routes, err := n.server.Routez(nil)
 	if err != nil {
 		return nil, false
 	}
 	before := n.present
-	n.present = map[string]string{}
+	n.present = map[string]neighbour{}
 	for _, route := range routes.Routes {
-		n.present[route.RemoteID] = route.RemoteName
-		come = come || before[route.RemoteID] == ""
+		_, known := before[route.RemoteID]
+		n.present[route.RemoteID], come = neighbour{route.RemoteID, route.RemoteName, route.Start}, come || !known
 	}
-	for id, name := range before {
-		if n.present[id] == "" {
-			gone, n.absent[name], n.announced = append(gone, id), absence{id, now}, time.Time{}
+	for id, other := range before {
+		if _, stays := n.present[id]; !stays {
+			gone, n.absent[other.name], n.announced = append(gone, other), neighbour{id, other.name, now}, time.Time{}
 		}
 	}
-	for _, name := range n.present {
-		delete(n.absent, name)
+	for _, other := range n.present {
+		delete(n.absent, other.name)
 	}
 	return gone, come
 }

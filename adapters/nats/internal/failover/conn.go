@@ -12,6 +12,7 @@ import (
 const (
 	leavingSubject = "_GROVE_INBOX.failover.leaving."
 	orderedSubject = "_GROVE_INBOX.failover.ordered."
+	pullsSubject   = "_GROVE_INBOX.failover.pulls."
 )
 
 // consumerName identifies a consumer.

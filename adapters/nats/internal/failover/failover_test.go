@@ -86,6 +86,23 @@ func TestRequestForAnOrderedConsumerOutlastsAnElection(t *testing.T) {
 	expect(t, answers, func(msg *nats.Msg) bool { return bytes.Contains(msg.Data, []byte(`"name":"o_2"`)) })
 }
 
+// In a rolling restart, a server comes to lead a consumer whose client has pulled before that server started.
+func TestSharedPullRequestsAreEnded(t *testing.T) {
+	var said bytes.Buffer
+	now, c := time.Now(), consumerName{"S", "d"}
+	old, fresh := pulls{}, pulls{answerer: answerer{&said}}
+	old.note(&nats.Msg{Subject: pullPrefix + "S.d", Reply: "idle", Data: []byte(`{"batch":100}`)}, now)
+	old.note(&nats.Msg{Subject: pullPrefix + "S.d", Reply: "busy", Data: []byte(`{"batch":100}`)}, now)
+	elected := now.Add(time.Second)
+	fresh.note(&nats.Msg{Subject: pullPrefix + "S.d", Reply: "busy", Data: []byte(`{"batch":25}`)}, elected.Add(time.Millisecond))
+	fresh.noteShared(old.share(elected), elected)
+	fresh.end(c, elected, false)
+	want := "HPUB idle 83 83\r\nNATS/1.0 408 Request Timeout\r\nNats-Pending-Messages: 100\r\nNats-Pending-Bytes: 0\r\n\r\n\r\n"
+	if said.String() != want {
+		t.Errorf("said %q, want %q", &said, want)
+	}
+}
+
 // nats.js has replaced its consumer, and asks only for what it does not still expect from the old one.
 func TestCountOfNATSJSIsCorrected(t *testing.T) {
 	nodes := startServers(t)

@@ -50,15 +50,16 @@ func handOver(s *embedded.Server, log *slog.Logger, forMoves, forSuccessors time
 // leftPrefix starts the subject of the system account to which a server subscribes when it may be removed.
 const leftPrefix = "grove.left."
 
-// HasLeft reports whether the server with a peer id has called [Leave].
+// HasLeft reports whether the server with a peer id has handed over in [Leave].
 func HasLeft(s *embedded.Server, peer string) bool {
 	return s.SystemAccount().SubscriptionInterest(leftPrefix + peer)
 }
 
-// Leave sends the clients of a server that has handed over to the others, and waits until these have removed it. They may
-// need its votes for that.
-func Leave(s *embedded.Server, peer string) {
-	if system, err := s.ConnectAsSystem(); err == nil { // otherwise the others remove it a little later
+// Leave hands over, sends the clients to the other servers, and waits until these have removed this one. They may need its
+// votes for that.
+func Leave(s *embedded.Server, peer string, log *slog.Logger) {
+	system, err := s.ConnectAsSystem() // not possible after the handover
+	if HandOver(s, log); err == nil {  // otherwise the others remove it a little later
 		defer system.Close()
 		_, _ = system.SubscribeSync(leftPrefix + peer)
 	}

@@ -18,9 +18,7 @@ import (
 const (
 	createPrefix = "$JS.API.CONSUMER.CREATE."
 
-	createTimeout = 10 * time.Second // the longest that a library waits for a new consumer
-	orphanTimeout = 5 * time.Minute  // for which a consumer waits until the NATS cluster has a leader
-	greetingTime  = 5 * time.Second  // in which a server that has come begins to listen
+	orphanTimeout = 5 * time.Minute // for which a consumer waits until the NATS cluster has a leader
 	createRetry   = time.Second
 	maxOrphans    = 4096
 	maxCreateSize = 8 << 10
@@ -40,10 +38,9 @@ type ordered struct {
 	pulls  *pulls
 	inbox  string // starts the subjects of the answers; the stream and the name follow
 
-	reported    []byte                                    // what this server has last told the others
-	hosted      map[string][]server.CreateConsumerRequest // by the other servers
-	repeatUntil time.Time                                 // until then it tells them again and again
-	orphans     map[consumerName]*orphan
+	reported []byte                                    // what this server has last told the others
+	hosted   map[string][]server.CreateConsumerRequest // by the other servers
+	orphans  map[consumerName]*orphan
 }
 
 // needsNoPlace reports whether a consumer is on one server and keeps nothing that its client does not know.
@@ -54,12 +51,9 @@ func needsNoPlace(c *server.ConsumerConfig) bool {
 // isOrdered reports whether a consumer has the settings that the libraries give an ordered one.
 func isOrdered(c *server.ConsumerConfig) bool { return needsNoPlace(c) && c.MemoryStorage }
 
-// report tells the others which consumers would go with this server, if that has changed or a server has just come.
-func (o *ordered) report(local map[consumerName]*server.ConsumerInfo, come bool, now time.Time) {
-	if come {
-		o.repeatUntil = now.Add(greetingTime)
-	}
-	if now.Before(o.repeatUntil) {
+// report tells the others which consumers would go with this server, if that has changed or must be said again.
+func (o *ordered) report(local map[consumerName]*server.ConsumerInfo, again bool) {
+	if again {
 		o.reported = nil
 	}
 	own := []server.CreateConsumerRequest{}
@@ -117,8 +111,8 @@ func (o *ordered) noteCreate(msg *nats.Msg, now time.Time) {
 	var request server.CreateConsumerRequest
 	c := nameAfter(createPrefix, msg.Subject)
 	if len(o.orphans) < maxOrphans && len(msg.Data) <= maxCreateSize && mayAnswer(msg.Reply) && json.Unmarshal(msg.Data, &request) == nil &&
-		isOrdered(&request.Config) && request.Config.Name == c.name && o.server.JetStreamIsStreamAssigned(server.DEFAULT_GLOBAL_ACCOUNT, c.stream) {
-		o.orphans[c] = &orphan{request: msg.Data, reply: msg.Reply, due: now.Add(patience), until: now.Add(createTimeout)}
+		isOrdered(&request.Config) && request.Config.Name == c.name {
+		o.orphans[c] = &orphan{request: msg.Data, reply: msg.Reply, due: now.Add(patience), until: now.Add(failoverTime)}
 	}
 }
 

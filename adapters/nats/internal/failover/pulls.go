@@ -1,8 +1,10 @@
 package failover
 
 import (
+	"cmp"
 	"encoding/json"
 	"maps"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -17,6 +19,7 @@ const (
 	// A pull request is remembered for one or two generations.
 	generationAge  = time.Minute
 	generationSize = 1 << 15
+	maxShared      = 1 << 12 // with a server that has come
 
 	jsDefaultBatch = 100 // the max_messages of nats.js
 )
@@ -52,22 +55,63 @@ type pulls struct {
 func (p *pulls) note(msg *nats.Msg, now time.Time) {
 	request := server.JSApiConsumerGetNextRequest{Batch: 1}
 	_ = json.Unmarshal(msg.Data, &request) // it may also be empty, or a number
+	c := nameAfter(pullPrefix, msg.Subject)
+	first := p.newer[c] == nil && p.older[c] == nil
+	p.keep(c, msg.Reply, pull{request.Batch, request.MaxBytes, now}, now)
+	if first && request.MaxBytes == 0 && request.Heartbeat > 0 && !request.NoWait {
+		p.correctCount(c, msg.Reply, request.Batch)
+	}
+}
+
+// keep adds a request to what is known of its reply subject.
+func (p *pulls) keep(c consumerName, reply string, request pull, now time.Time) {
 	if p.newer == nil || p.size >= generationSize || now.Sub(p.began) >= generationAge {
 		p.older, p.newer, p.size, p.began = p.newer, generation{}, 0, now
 	}
-	c := nameAfter(pullPrefix, msg.Subject)
-	first := p.newer[c] == nil && p.older[c] == nil
 	if p.newer[c] == nil {
 		p.newer[c] = map[string]pull{}
 	}
-	before, known := p.newer[c][msg.Reply]
+	before, known := p.newer[c][reply]
 	if !known {
-		before = p.older[c][msg.Reply]
+		before = p.older[c][reply]
 		p.size++
 	}
-	p.newer[c][msg.Reply] = pull{max(before.messages, request.Batch), max(before.bytes, request.MaxBytes), now}
-	if first && request.MaxBytes == 0 && request.Heartbeat > 0 && !request.NoWait {
-		p.correctCount(c, msg.Reply, request.Batch)
+	p.newer[c][reply] = pull{max(before.messages, request.messages), max(before.bytes, request.bytes), request.at}
+}
+
+// sharedPull is a pull request that one member tells another of.
+type sharedPull struct {
+	Stream, Consumer, Reply string
+	Messages, Bytes         int
+	Age                     time.Duration
+}
+
+// share returns the latest requests for a server that has just come. It may lead a consumer before the clients pull again.
+func (p *pulls) share(now time.Time) []byte {
+	var all []sharedPull
+	for _, g := range []generation{p.older, p.newer} {
+		for c, requests := range g {
+			for reply, r := range requests {
+				if age := now.Sub(r.at); age < generationAge {
+					all = append(all, sharedPull{c.stream, c.name, reply, r.messages, r.bytes, age})
+				}
+			}
+		}
+	}
+	slices.SortFunc(all, func(a, b sharedPull) int { return cmp.Compare(a.Age, b.Age) })
+	text, _ := json.Marshal(all[:min(len(all), maxShared)]) // it has only text and numbers
+	return text
+}
+
+// noteShared remembers the requests that another member has shared, unless this one has heard them too.
+func (p *pulls) noteShared(text []byte, now time.Time) {
+	var all []sharedPull
+	_ = json.Unmarshal(text, &all) // it stays empty
+	for _, r := range all {
+		c := consumerName{r.Stream, r.Consumer}
+		if p.newer[c][r.Reply].at.IsZero() && p.older[c][r.Reply].at.IsZero() {
+			p.keep(c, r.Reply, pull{r.Messages, r.Bytes, now.Add(-r.Age)}, now)
+		}
 	}
 }
 

@@ -18,6 +18,7 @@ const (
 	alertInterval = 50 * time.Millisecond  // the same, while something is to be done
 	patience      = 250 * time.Millisecond // in which clients and servers do by themselves what they can
 
+	greetingTime = 5 * time.Second  // in which a server that has come begins to listen
 	failoverTime = 20 * time.Second // after a server has gone; enough for two elections
 
 	// The messages that were delivered within this time before a server went may be lost.
@@ -50,6 +51,8 @@ type watcher struct {
 	doubtSince time.Time            // what was delivered since then may be lost
 	leaving    map[string]time.Time // when each server has last said that it stops, by its id
 	alertUntil time.Time
+
+	greeted, greetUntil time.Time // when it has last told the others all that it knows, and until when it repeats that
 }
 
 // Watch repairs what the consumers of a NATS cluster lose when a server goes, until ctx ends. The channel routeClosed makes
@@ -67,7 +70,7 @@ func Watch(ctx context.Context, s *embedded.Server, routeClosed <-chan struct{},
 		return err
 	}
 	w := &watcher{server: s.Server, conn: conn, log: log, acks: make(chan *nats.Msg, queueSize), leaving: map[string]time.Time{}}
-	w.neighbours = neighbours{server: s.Server, system: system, absent: map[string]absence{}}
+	w.neighbours = neighbours{server: s.Server, system: system, absent: map[string]neighbour{}}
 	w.pulls = pulls{server: s.Server, answerer: answerer{pipe}}
 	w.deliveries = deliveries{server: s.Server, conn: conn, pulls: &w.pulls, recoveries: map[consumerName]*recovery{}}
 	w.ordered = ordered{
@@ -78,7 +81,7 @@ func Watch(ctx context.Context, s *embedded.Server, routeClosed <-chan struct{},
 	heard := make(chan *nats.Msg, queueSize) // one channel keeps the order of requests and elections
 	for _, subject := range []string{
 		pullPrefix + "*.*", createPrefix + "*.>", createdPrefix + "*.*", deletedPrefix + "*.*", electedPrefix + "*.*",
-		leavingSubject + "*", orderedSubject + "*", w.ordered.inbox + ">", w.missing.inbox + ">",
+		leavingSubject + "*", orderedSubject + "*", pullsSubject + "*", w.ordered.inbox + ">", w.missing.inbox + ">",
 	} {
 		if _, err := conn.ChanSubscribe(subject, heard); err != nil {
 			return err
@@ -137,6 +140,8 @@ func (w *watcher) hear(msg *nats.Msg, now time.Time) {
 		w.noteElected(nameAfter(electedPrefix, msg.Subject), now)
 	case is(orderedSubject):
 		w.ordered.noteReport(strings.TrimPrefix(msg.Subject, orderedSubject), msg.Data)
+	case is(pullsSubject):
+		w.pulls.noteShared(msg.Data, now)
 	case is(leavingSubject):
 		w.leaving[strings.TrimPrefix(msg.Subject, leavingSubject)] = now
 		w.beginFailover(stopDoubt, now)
@@ -170,12 +175,15 @@ func (w *watcher) noteElected(c consumerName, now time.Time) {
 
 // beginFailover begins or prolongs the time in which acknowledgements are kept and lost requests are repeated.
 func (w *watcher) beginFailover(doubt time.Duration, now time.Time) {
+	electing := now.Before(w.until.Add(-failoverTime / 2)) // the recoveries of the last one may still begin
+	if since := now.Add(-doubt); !electing || since.Before(w.doubtSince) {
+		w.doubtSince = since
+	}
 	w.until = now.Add(failoverTime)
 	if w.hearsAcks == nil {
 		w.deliveries.forgetAcks()
 		w.hearsAcks, _ = w.conn.ChanSubscribe(ackPrefix+">", w.acks) // fails only when the server stops
 	}
-	w.doubtSince = now.Add(-doubt)
 }
 
 // look compares the routes and the consumers with what they were, and takes the steps that are due.
@@ -183,23 +191,8 @@ func (w *watcher) look(now time.Time) {
 	gone, come := w.neighbours.look(now)
 	justAnnounced := w.neighbours.announce(now)
 	local := localConsumers(w.server)
-	for _, id := range gone {
-		w.log.Debug("the route to a NATS server has closed", "server", id)
-		doubt := killDoubt
-		if since := now.Sub(w.leaving[id]); since < failoverTime {
-			doubt = since + stopDoubt
-		}
-		delete(w.leaving, id)
-		w.beginFailover(doubt, now)
-		for _, name := range w.ordered.lose(id, local, now) {
-			w.log.Warn("a NATS consumer with one replica waits for a member that is gone, and loses its place if you remove that: "+
-				"start the member, or create the consumer again at the last message that its program has handled", "consumer", name)
-		}
-		for c := range local {
-			if leads(w.server, c) { // its messages may have gone through that server
-				w.deliveries.begin(c, now)
-			}
-		}
+	for _, other := range gone {
+		w.lose(other, local, now)
 	}
 	if w.hearsAcks != nil && now.After(w.until) {
 		_ = w.hearsAcks.Unsubscribe() // fails only when the server stops
@@ -211,5 +204,33 @@ func (w *watcher) look(now time.Time) {
 	if !justAnnounced {
 		w.ordered.replace(local, w.hearsAcks != nil, now)
 	}
-	w.ordered.report(local, come, now)
+	if come {
+		w.greetUntil = now.Add(greetingTime)
+	}
+	greet := now.Before(w.greetUntil) && now.Sub(w.greeted) >= calmInterval/2
+	if w.ordered.report(local, greet); greet {
+		w.greeted = now
+		_ = w.conn.Publish(pullsSubject+w.server.ID(), w.pulls.share(now)) // fails only when the server stops
+	}
+}
+
+// lose begins the failover for a server that has gone.
+func (w *watcher) lose(other neighbour, local map[consumerName]*server.ConsumerInfo, now time.Time) {
+	w.log.Debug("the route to a NATS server has closed", "server", other.name)
+	doubt := min(killDoubt, now.Sub(other.since)) // the first route to a server often closes at once
+	if since := now.Sub(w.leaving[other.id]); since < failoverTime {
+		doubt = since + stopDoubt
+	}
+	delete(w.leaving, other.id)
+	w.beginFailover(doubt, now)
+	for _, name := range w.ordered.lose(other.id, local, now) {
+		w.log.Warn("a NATS consumer with one replica waits for a member that is gone, and loses its place if you remove that: "+
+			"start the member, or create the consumer again after the last message that its program has handled",
+			"consumer", name, "member", other.name)
+	}
+	for c := range local {
+		if leads(w.server, c) { // its messages may have gone through that server
+			w.deliveries.begin(c, now)
+		}
+	}
 }
