@@ -43,6 +43,16 @@ func (c *cell) isResting(i int) bool {
 	})
 }
 
+// knownServers returns how many servers that of a node tells its clients of.
+func (c *cell) knownServers(i int) int {
+	conn, err := nats.Connect(c.url(i), nats.Name(embedded.ObserverName), nats.Timeout(time.Minute))
+	if err != nil {
+		return 0
+	}
+	defer conn.Close()
+	return len(conn.Servers())
+}
+
 // listen connects a plain subscriber that never reconnects, and returns a function that gives its next n subjects.
 func listen(t *testing.T, url string) func(n int) []string {
 	t.Helper()
@@ -124,6 +134,23 @@ func TestServersRestUntilTheFirstClient(t *testing.T) {
 			same(t, "after the restart", take(t, consumer, 3), written("b", 2, 5))
 		})
 	}
+}
+
+// A member is killed while all rest. The others begin without it, and keep their first client connected.
+func TestServersWakeWithoutAKilledMember(t *testing.T) {
+	t.Parallel()
+	c := openCell(t)
+	for i := range c.adapters {
+		c.rest(i)
+	}
+	until(t, "the routes are open", func() bool { return c.knownServers(0) == 3 && c.knownServers(1) == 3 })
+	if err := c.relays[2].Close(); err != nil {
+		t.Fatal(err)
+	}
+	c.stop(2)
+	heard := listen(t, c.url(0))
+	c.write("a", 3)
+	same(t, "the first client", heard(3), written("a", 0, 3))
 }
 
 // In a cluster of three only one member has an embedded server, which serves its clients alone.

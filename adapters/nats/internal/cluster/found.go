@@ -2,10 +2,14 @@ package cluster
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/relay"
 )
@@ -129,6 +133,9 @@ func (f *founding) awaitTurn(ctx context.Context) error {
 			return restart{errAbsent}
 		}
 	}
+	if err := f.forgetAbsent(connected); err != nil {
+		return waiting{err}
+	}
 	// The first election must find all servers running, or the next one comes only after 4 to 9 seconds.
 	if f.decided.IsZero() {
 		f.decided = time.Now()
@@ -140,11 +147,33 @@ func (f *founding) awaitTurn(ctx context.Context) error {
 	return nil
 }
 
+// forgetAbsent makes nats-server stop counting the servers that were killed while it rested. It would want their votes.
+func (f *founding) forgetAbsent(connected []string) error {
+	counted := f.cluster.server.ActivePeers()
+	absent := slices.DeleteFunc(slices.Clone(f.cluster.others), func(id string) bool {
+		return slices.Contains(connected, id) || !slices.Contains(counted, peerID(id))
+	})
+	if len(absent) == 0 {
+		return nil
+	}
+	conn, err := f.cluster.server.ConnectAsSystem()
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	for _, id := range absent {
+		text, _ := json.Marshal(server.ServerInfo{Name: id}) // cannot fail
+		err = errors.Join(err, conn.Publish("$SYS.SERVER."+peerID(id)+".SHUTDOWN", text))
+	}
+	return errors.Join(fmt.Errorf("NATS still counts %s", strings.Join(absent, ", ")), err, conn.Flush())
+}
+
 // look gathers the outlook, and tells the lobby whether the stream may exist. It asks the tree only if members are missing.
 func (f *founding) look(ctx context.Context) (o outlook, connected []string, all attendance, err error) {
 	status, others, err := f.members(ctx)
 	switch {
 	case err != nil:
+		f.config.Lobby.StandIn(status.Zxid == 0 && len(f.config.Founders) > 0) // a new cluster before its first election
 		return o, nil, nil, err
 	case len(others) == 0:
 		return o, nil, nil, restart{errNewMembers}
