@@ -161,6 +161,33 @@ func TestOnlyEmbeddedServerRunsStandalone(t *testing.T) {
 	c.write("a", 3)
 	_, consumer := durable(t, c.url(0), "all")
 	same(t, "alone", take(t, consumer, 3), written("a", 0, 3))
+	if _, err := os.Stat(filepath.Join(c.stores[0], "cluster")); err == nil {
+		t.Error("its folder says that it is in a NATS cluster")
+	}
+}
+
+// migrating is the host of a cluster that follows a ZooKeeper ensemble: it has changes, and gives no session.
+type migrating struct{ sdk.Host }
+
+func (migrating) Open(context.Context, sdk.Login) (sdk.Session, error) { return nil, sdk.ErrNotServing }
+
+func (m migrating) Status(ctx context.Context) (sdk.Status, error) {
+	status, err := m.Host.Status(ctx)
+	status.Serving, status.Why = false, "this cluster follows a ZooKeeper ensemble"
+	return status, err
+}
+
+// During a migration two of three members make the stream without the tree.
+func TestServersWakeDuringAMigration(t *testing.T) {
+	t.Parallel()
+	c := openCell(t)
+	for i := range 2 {
+		settings := map[string]any{"relay": c.relays[i].Setting(), "form": true, "rest": true, "store_dir": c.stores[i], "listen": ReserveAddress(t)}
+		c.adapters[i] = run(t, configured(t, settings), migrating{c.host(i)})
+	}
+	c.write("a", 3)
+	_, consumer := durable(t, c.url(0), "all")
+	same(t, "the changes", take(t, consumer, 3), written("a", 0, 3))
 }
 
 // policies returns a consumer for each deliver policy.

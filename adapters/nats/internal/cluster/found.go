@@ -186,7 +186,9 @@ func (f *founding) look(ctx context.Context) (o outlook, connected []string, all
 		joined: all.any(func(p presence) bool { return p.Joined }), waited: f.waited(status), needsOthers: !f.config.Form,
 	}
 	fresh := !o.joined && !o.silent && !all.any(func(p presence) bool { return p.Own })
-	if o.connected < o.members && !o.joined && status.Serving && o.waited >= checkInterval {
+	if isMigrating(status) {
+		o.tree = &record{}
+	} else if o.connected < o.members && !o.joined && status.Serving && o.waited >= checkInterval {
 		if tree, err := f.ready.announce(ctx, status, all[0].Own); err == nil {
 			o.tree, o.needsOthers = &tree, o.needsOthers || len(tree.owners) > 0 && !all[0].Own
 			fresh = fresh && !tree.founded && len(tree.owners) == 0

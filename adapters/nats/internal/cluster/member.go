@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -170,12 +171,18 @@ func (m *Member) members(ctx context.Context) (status sdk.Status, others []strin
 	return status, others, nil
 }
 
-// waited returns how long the member has waited for absent ones. Only the time in which its Grove server serves counts.
+// waited returns how long the member has waited for absent ones. Only the time in which its Grove cluster works counts.
 func (m *Member) waited(status sdk.Status) time.Duration {
-	if !status.Serving || m.since.IsZero() {
+	if !status.Serving && !isMigrating(status) || m.since.IsZero() {
 		m.since = time.Now()
 	}
 	return time.Since(m.since)
+}
+
+// isMigrating reports whether the cluster works, but copies or follows a ZooKeeper ensemble. It then gives no session, so no
+// member has written anything to the tree.
+func isMigrating(status sdk.Status) bool {
+	return !status.Serving && strings.Contains(status.Why, "a ZooKeeper ensemble")
 }
 
 // Watch returns a context that ends when the embedded server must restart: to join the NATS cluster (see [IsJoin]), to

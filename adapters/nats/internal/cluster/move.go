@@ -59,6 +59,9 @@ func openOwnStreams(ctx context.Context, config embedded.Config, c *Cluster, cha
 	var answers *nats.Subscription
 	if err = o.read(ctx, changes); err == nil {
 		answers, err = c.roll.conn.Subscribe(placesSubject+c.self, func(request *nats.Msg) {
+			if request.Subject != request.Sub.Subject { // a client can have a stream's messages sent here
+				return
+			}
 			text, _ := json.Marshal(o.places[string(request.Data)]) // cannot fail
 			_ = request.Respond(text)                               // otherwise this member adds its consumers later
 		})
@@ -133,8 +136,9 @@ func (o *ownStreams) move(ctx context.Context, source jetstream.Stream, to jetst
 		return err
 	}
 	info := target.CachedInfo()
+	empty := info.State.LastSeq == 0 && own.State.LastSeq > 0 // as release 0.3.0 leaves an interrupted restore
 	switch merged := strings.Fields(info.Config.Metadata[metadataMerged]); {
-	case !restore.Complete(info), len(merged) == 0 && info.Config.Metadata[metadataOrigin] == o.cluster.self && info.State.LastSeq < own.State.LastSeq:
+	case !restore.Complete(info), len(merged) == 0 && info.Config.Metadata[metadataOrigin] == o.cluster.self && empty:
 		return errors.Join(errors.New("its restore was interrupted, and begins again"), to.DeleteStream(ctx, name))
 	case slices.Contains(merged, o.places[name].Mark):
 		return nil

@@ -160,8 +160,8 @@ func (p *provider) ensureStream(ctx context.Context) error {
 	p.cluster.roll.update(func(self *presence) { self.Busy = true })
 	defer p.cluster.roll.update(func(self *presence) { self.Busy = false })
 	if stream != nil {
-		if err := p.JetStream.DeleteStream(ctx, p.Stream); err != nil {
-			return fmt.Errorf("delete the incomplete stream %s: %w", p.Stream, err)
+		if err := p.deleteIncomplete(ctx); err != nil {
+			return err
 		}
 	}
 	if p.own != nil && p.own.has(p.Stream) {
@@ -170,12 +170,34 @@ func (p *provider) ensureStream(ctx context.Context) error {
 	return p.cluster.ChooseReplicas(ctx, func(replicas int) error { return p.Create(ctx, replicas, first) })
 }
 
+// deleteIncomplete deletes the stream unless it is complete after all. A server that has just started answers from its own
+// files, and the others may have replaced the stream since.
+func (p *provider) deleteIncomplete(ctx context.Context) error {
+	if !p.cluster.server.JetStreamIsCurrent() {
+		return waiting{errors.New("the embedded server has not caught up yet")}
+	}
+	stream, err := lookUp(ctx, p.JetStream, p.Stream, false)
+	if err == nil && restore.Complete(stream.CachedInfo()) {
+		return waiting{errors.New("another member has made the stream")}
+	}
+	if err == nil {
+		err = p.JetStream.DeleteStream(ctx, p.Stream)
+	}
+	if err != nil {
+		return fmt.Errorf("delete the incomplete stream %s: %w", p.Stream, err)
+	}
+	return nil
+}
+
 // awaitAbsent returns an error while a member that does not answer may bring a stream. If one that answers has a stream too,
 // the wait is limited.
 func (p *provider) awaitAbsent(ctx context.Context, status sdk.Status, all attendance, hasOwner bool) error {
 	waited := p.waited(status)
 	if waited < absentTimeout {
 		return waiting{errors.New("some members do not answer")}
+	}
+	if isMigrating(status) {
+		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
 	defer cancel()

@@ -60,7 +60,7 @@ func newRoll(conn *nats.Conn, c Config, self presence) (*roll, error) {
 	_, err := conn.Subscribe(rollSubject, func(call *nats.Msg) {
 		ctx, cancel := context.WithTimeout(context.Background(), rollTimeout)
 		defer cancel()
-		if r.hear(call).ID != "" {
+		if call.Subject == rollSubject && r.hear(call).ID != "" { // a client can have a stream's messages sent here
 			text, _ := json.Marshal(r.presence(ctx)) // cannot fail
 			_ = call.Respond(text)                   // the caller asks again
 		}

@@ -168,8 +168,8 @@ func (d *Diversion) take(account *server.Account, conn *wire.Conn, id string, m 
 		return
 	}
 	name, ok := strings.CutPrefix(m.Subject, d.held)
-	if !ok || m.Status() != "" || m.Reply != "" && !server.IsValidLiteralSubject(m.Reply) {
-		return // it is no request: a push consumer delivers here, or nobody can hear the answer
+	if !ok || m.Status() != "" || m.Reply != "" && !isClientSubject(m.Reply) {
+		return // it is no request: a push consumer delivers here, or no client can hear the answer
 	}
 	r := &Request{
 		Name: name, Reply: m.Reply, Header: m.Header, Data: m.Data, Arrived: time.Now(), diversion: d, account: account, conn: conn,
@@ -186,14 +186,20 @@ func (d *Diversion) take(account *server.Account, conn *wire.Conn, id string, m 
 	d.requests <- r
 }
 
+// isClientSubject reports whether a message with the publisher's rights may go to a subject that a client has chosen. On
+// one of the server's own, it would be a request.
+func isClientSubject(subject string) bool {
+	return server.IsValidLiteralSubject(subject) && subject[0] != '$'
+}
+
 // Requests returns the channel of the diverted requests, in the order of their arrival.
 func (d *Diversion) Requests() <-chan *Request { return d.requests }
 
-// Publish sends a message in the global account, if the diversion has ever been on.
+// Publish sends a message to a client of the global account, if the diversion has ever been on.
 func (d *Diversion) Publish(m wire.Msg) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if conn := d.conns[d.server.GlobalAccount()]; conn != nil {
+	if conn := d.conns[d.server.GlobalAccount()]; conn != nil && isClientSubject(m.Subject) {
 		_ = conn.Publish(m) // nobody can hear a subject that is too long
 	}
 }

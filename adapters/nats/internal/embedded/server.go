@@ -69,7 +69,8 @@ type Server struct {
 	denied       forbidden
 	greeting     greeting
 	log          *serverLog
-	storeDir     string
+	dir          string        // see Dir
+	storeDir     string        // of the streams
 	loggedIn     func()        // may be nil
 	awake        chan struct{} // see Awake
 	outdated     chan struct{} // see Outdated
@@ -122,7 +123,7 @@ func Start(c Config, log *slog.Logger, adjust func(*server.Options) error) (*Ser
 	fatal := make(chan string, 1)
 	s.log = &serverLog{log: log.With("part", "server"), fatal: fatal, guard: c.Guard, shortened: c.Shortened}
 	ns.SetLoggerV2(s.log, false, false, false)
-	s.Server, s.lock, s.storeDir = ns, lock, options.StoreDir
+	s.Server, s.lock, s.dir, s.storeDir = ns, lock, c.StoreDir, options.StoreDir
 	c.Access.attach(s, rules)
 	var watching sync.WaitGroup
 	life, end := context.WithCancel(context.Background())
@@ -158,8 +159,8 @@ func (s *Server) run(fatal <-chan string) error {
 	return nil
 }
 
-// Dir returns the folder of the server, also while it rests.
-func (s *Server) Dir() string { return s.storeDir }
+// Dir returns [Config.StoreDir]. The streams of a server with routes are in a folder below it.
+func (s *Server) Dir() string { return s.dir }
 
 // Stop shuts the server down and unlocks its folder. When it returns, all stored messages are on disk.
 func (s *Server) Stop() {

@@ -137,6 +137,21 @@ func TestHeldRequestsAreBounded(t *testing.T) {
 	}
 }
 
+// The holder answers with the publisher's rights, so a client cannot name a subject of the server for the answer.
+func TestAnswerIsNoRequest(t *testing.T) {
+	f := newFixture(t, withoutStandIn)
+	f.finish()
+	check(t, f.Hold())
+	conn := f.connect("all")
+	const pull, body = "$JS.API.CONSUMER.MSG.NEXT.GROVE.none", `{"batch":1,"expires":1000000}`
+	check(t, conn.PublishRequest(pull, "$JS.API.STREAM.DELETE.GROVE", []byte(body)))
+	must(conn.Request(pull, []byte(body), patience)) // it expires after the first
+	check(t, f.Release(t.Context()))
+	if reply := must(conn.Request("$JS.API.STREAM.INFO.GROVE", nil, patience)); strings.Contains(string(reply.Data), `"error"`) {
+		t.Errorf("the end of a pull request has deleted the stream: %s", reply.Data)
+	}
+}
+
 // A user may send the same requests whether they are diverted or not, and hears none of those of others.
 func TestDiversionChangesNoRight(t *testing.T) {
 	f := newFixture(t, withoutStandIn)

@@ -3,6 +3,7 @@ package publisher
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/message"
 	"github.com/grove-coordination/grove/adapters/nats/internal/treeclient"
@@ -26,7 +27,7 @@ func readDoubt(ctx context.Context, host sdk.Host, from, until, end int64) (doub
 			case c.Kind == sdk.Deleted || txn.Zxid > until:
 				delete(d.written, c.Path)
 			default:
-				d.written[c.Path] = txn.Zxid
+				d.written[strings.Clone(c.Path)] = txn.Zxid // the path may be part of a large block
 			}
 		}
 		return true

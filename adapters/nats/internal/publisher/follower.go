@@ -129,6 +129,8 @@ func (f *follower) publishTransaction(ctx context.Context, txn *sdk.Transaction)
 	if visibility := f.Format.Visibility; txn.Zxid <= f.doubt.until {
 		defer func() { f.Format.Visibility = visibility }()
 		txn, f.Format.Visibility = f.doubt.redact(*txn, visibility)
+	} else {
+		f.doubt = doubt{}
 	}
 	for index := first; index < len(txn.Changes); index++ {
 		if ctx.Err() != nil {

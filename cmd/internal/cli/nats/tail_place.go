@@ -59,7 +59,11 @@ func (p *place) begin(info *jetstream.StreamInfo) uint64 {
 	switch {
 	case p.sequence == 0:
 	case same && p.sequence < info.State.FirstSeq: // checkDropped knows whether unread messages were dropped too
-		p.search = skipping
+		if p.search == found || p.search == probing {
+			p.search = found // all that is left is newer, also the nodes of a snapshot that have the same zxid
+		} else {
+			p.search = skipping
+		}
 	case p.search == found || p.search == probing:
 		p.search = probing
 		return p.sequence
