@@ -115,7 +115,7 @@ func (f *Frontend) createStream(ctx context.Context, host sdk.Host, b *broker, r
 	if err := backlog.Fill(ctx, b.conn, config, c); err != nil {
 		return err
 	}
-	f.log.Info("the NATS stream is filled", "zxid", c.Until, "took", time.Since(began).Round(time.Millisecond))
+	f.log.Info("the NATS stream is filled", "zxid", c.Until, "took", time.Since(began).Round(time.Millisecond).String())
 	return nil
 }
 

@@ -97,12 +97,16 @@ func (f *founding) run(ctx context.Context) error {
 	if err := errors.Join(f.dirs.setFounding(true), f.cluster.server.Wake()); err != nil {
 		return err
 	}
-	began := time.Now()
+	began, voters := time.Now(), f.cluster.connected(f.cluster.others)
+	allThere := began
 	err := f.retry(ctx, func() error {
+		if len(f.cluster.connected(voters)) == len(voters) {
+			allThere = time.Now()
+		}
 		switch {
 		case f.cluster.hasLeader():
 			return nil
-		case time.Since(began) < formTimeout:
+		case time.Since(began) < formTimeout && time.Since(allThere) < absentTimeout:
 		case !f.cluster.callRoll(ctx).any(func(p presence) bool { return p.Joined }):
 			return restart{errNoLeader}
 		}
