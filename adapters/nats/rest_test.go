@@ -228,7 +228,8 @@ func declare(t *testing.T, url string, config jetstream.ConsumerConfig) (consume
 	return consumer
 }
 
-// Programs declare their consumers again after servers have joined, and go on at their places under every deliver policy.
+// Programs declare their consumers again after servers have joined, and continue at their places under every deliver
+// policy.
 func TestConsumersKeepTheirSettingsAndPlaces(t *testing.T) {
 	t.Parallel()
 	for name, owners := range map[string]int{"one server grows to three": 1, "three streams of an earlier release merge": 3} {
@@ -304,8 +305,8 @@ func TestConsumerWithFixedReplicasOutlivesAMember(t *testing.T) {
 	same(t, "with two", take(t, consumer, 2), written("a", 2, 4))
 }
 
-// A server with its own stream joins a NATS cluster whose stream is in use. NATS lets Grove move only some consumers back to
-// their places. The others keep their settings too, and get a gap.
+// A server with its own stream joins a NATS cluster whose stream is in use. NATS lets Grove move only some consumers back
+// to their places. The others keep their settings too, and get a gap.
 func TestLateConsumersGoOnOrGetAGap(t *testing.T) {
 	t.Parallel()
 	c, start := openCell(t), time.Now().Add(-time.Hour).UTC().Truncate(time.Second)

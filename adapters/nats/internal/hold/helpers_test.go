@@ -26,8 +26,8 @@ import (
 )
 
 const (
-	patience = time.Minute // ends a wait that hangs
-	never    = time.Hour
+	hangTimeout = time.Minute // ends a wait that hangs
+	never       = time.Hour
 )
 
 // users has the permissions that the tests try. Each password is "secret".
@@ -59,7 +59,7 @@ func await(t *testing.T, what string, done func() bool) {
 	t.Helper()
 	tick := time.NewTicker(2 * time.Millisecond)
 	defer tick.Stop()
-	for deadline := time.After(patience); !done(); {
+	for deadline := time.After(hangTimeout); !done(); {
 		select {
 		case <-tick.C:
 		case <-deadline:
@@ -149,7 +149,7 @@ func writeChanges(t *testing.T) backlog.Config {
 
 // connect returns a connection of a user, or with the name "room" one in the room of an account.
 func (f *fixture) connect(user string, options ...nats.Option) (conn *nats.Conn) {
-	options = append(options, nats.Timeout(patience), nats.NoReconnect(), nats.CustomInboxPrefix("_GROVE_PUSH"))
+	options = append(options, nats.Timeout(hangTimeout), nats.NoReconnect(), nats.CustomInboxPrefix("_GROVE_PUSH"))
 	if user == "room" {
 		conn = must(must(f.server.TakeRoom(true)).ConnectAsService(options...))
 	} else {
@@ -160,12 +160,12 @@ func (f *fixture) connect(user string, options ...nats.Option) (conn *nats.Conn)
 }
 
 func jetStream(conn *nats.Conn) jetstream.JetStream {
-	return must(jetstream.New(conn, jetstream.WithDefaultTimeout(patience)))
+	return must(jetstream.New(conn, jetstream.WithDefaultTimeout(hangTimeout)))
 }
 
 // own returns a connection of the adapter.
 func (f *fixture) own() jetstream.JetStream {
-	conn := must(f.server.ConnectAsPublisher(nats.Timeout(patience), nats.NoReconnect()))
+	conn := must(f.server.ConnectAsPublisher(nats.Timeout(hangTimeout), nats.NoReconnect()))
 	f.t.Cleanup(conn.Close)
 	return jetStream(conn)
 }

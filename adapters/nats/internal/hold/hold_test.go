@@ -16,7 +16,7 @@ import (
 
 func expectAnswer(t *testing.T, answers *nats.Subscription, part string) {
 	t.Helper()
-	if m, err := answers.NextMsg(patience); err != nil {
+	if m, err := answers.NextMsg(hangTimeout); err != nil {
 		t.Errorf("want an answer with %q, got %v", part, err)
 	} else if !strings.Contains(string(m.Data), part) {
 		t.Errorf("want an answer with %q, got %v %s", part, m.Header, m.Data)
@@ -36,7 +36,7 @@ func TestRequestsWaitForTheStream(t *testing.T) {
 	first, second := send(conn, "CONSUMER.MSG.NEXT.GROVE.c", ""), send(conn, "CONSUMER.MSG.NEXT.GROVE.c", "")
 	nobody, demanding := send(conn, "CONSUMER.MSG.NEXT.GROVE.other", ""), must(conn.SubscribeSync(conn.NewInbox()))
 	check(t, conn.PublishMsg(&nats.Msg{Subject: "$JS.API.INFO", Reply: demanding.Subject, Header: nats.Header{"Nats-Required-Api-Level": {"99"}}}))
-	check(t, conn.FlushTimeout(patience))
+	check(t, conn.FlushTimeout(hangTimeout))
 	detach := must(f.Attach(f.server))
 	defer detach()
 	await(t, "the requests are held", func() bool { return f.requested.Load() == 6 })
@@ -49,7 +49,7 @@ func TestRequestsWaitForTheStream(t *testing.T) {
 	expectAnswer(t, first, "1")
 	expectAnswer(t, second, "2")
 	expectAnswer(t, demanding, "minimum api level")
-	if _, err := nobody.NextMsg(patience); !errors.Is(err, nats.ErrNoResponders) {
+	if _, err := nobody.NextMsg(hangTimeout); !errors.Is(err, nats.ErrNoResponders) {
 		t.Errorf("a pull for a missing consumer got %v", err)
 	}
 	if n := f.requested.Load(); n != 6 {
@@ -72,7 +72,7 @@ func TestHoldAgainAndAgain(t *testing.T) {
 					return
 				default:
 				}
-				if m, err := conn.Request("$JS.API.STREAM.INFO.GROVE", nil, patience); err != nil || !strings.Contains(string(m.Data), `"messages":7`) {
+				if m, err := conn.Request("$JS.API.STREAM.INFO.GROVE", nil, hangTimeout); err != nil || !strings.Contains(string(m.Data), `"messages":7`) {
 					t.Errorf("%s got %+v, %v", user, m, err)
 				}
 			}
@@ -145,9 +145,9 @@ func TestAnswerIsNoRequest(t *testing.T) {
 	conn := f.connect("all")
 	const pull, body = "$JS.API.CONSUMER.MSG.NEXT.GROVE.none", `{"batch":1,"expires":1000000}`
 	check(t, conn.PublishRequest(pull, "$JS.API.STREAM.DELETE.GROVE", []byte(body)))
-	must(conn.Request(pull, []byte(body), patience)) // it expires after the first
+	must(conn.Request(pull, []byte(body), hangTimeout)) // it expires after the first
 	check(t, f.Release(t.Context()))
-	if reply := must(conn.Request("$JS.API.STREAM.INFO.GROVE", nil, patience)); strings.Contains(string(reply.Data), `"error"`) {
+	if reply := must(conn.Request("$JS.API.STREAM.INFO.GROVE", nil, hangTimeout)); strings.Contains(string(reply.Data), `"error"`) {
 		t.Errorf("the end of a pull request has deleted the stream: %s", reply.Data)
 	}
 }
@@ -159,12 +159,12 @@ func TestDiversionChangesNoRight(t *testing.T) {
 		conn := f.connect(user, nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}))
 		defer conn.Close()
 		check(t, conn.PublishRequest(subject, conn.NewInbox(), nil))
-		check(t, conn.FlushTimeout(patience))
+		check(t, conn.FlushTimeout(hangTimeout))
 		return conn.LastError() == nil
 	}
 	listener := f.connect("all")
 	heard := must(listener.SubscribeSync(">"))
-	check(t, listener.FlushTimeout(patience))
+	check(t, listener.FlushTimeout(hangTimeout))
 	for _, state := range []string{"diverted", "released"} {
 		for name, want := range map[string]string{
 			"STREAM.INFO.GROVE":            "[all listed room]",
@@ -193,7 +193,7 @@ func TestDiversionChangesNoRight(t *testing.T) {
 	}
 	check(t, listener.Publish("end", nil))
 	for subject := ""; subject != "end"; {
-		if subject = must(heard.NextMsg(patience)).Subject; strings.HasPrefix(subject, "$JS.") && !strings.HasPrefix(subject, "$JS.EVENT.") &&
+		if subject = must(heard.NextMsg(hangTimeout)).Subject; strings.HasPrefix(subject, "$JS.") && !strings.HasPrefix(subject, "$JS.EVENT.") &&
 			!strings.HasPrefix(subject, "$JS.SNAPSHOT.") {
 			t.Errorf("a client has heard %s", subject)
 		}

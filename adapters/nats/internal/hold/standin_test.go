@@ -20,7 +20,7 @@ func TestConsumersStartBeforeTheStream(t *testing.T) {
 		t.Run(user, func(t *testing.T) {
 			f := newFixture(t, nil)
 			conn, ctx := f.connect(user), t.Context()
-			js, legacy := jetStream(conn), must(conn.JetStream(nats.MaxWait(patience)))
+			js, legacy := jetStream(conn), must(conn.JetStream(nats.MaxWait(hangTimeout)))
 			got, want := map[string]*bodies{}, map[string]string{}
 			collect := func(who, changes string) func([]byte) {
 				got[who], want[who] = new(bodies), changes
@@ -127,7 +127,7 @@ func TestReleaseCreatesWhatClientsHaveLeft(t *testing.T) {
 	must(js.PauseConsumer(ctx, "GROVE", "paused", time.Now().Add(never)))
 	must(js.CreateConsumer(ctx, "GROVE", jetstream.ConsumerConfig{Durable: "expired", InactiveThreshold: time.Millisecond}))
 	must(send(conn, "CONSUMER.CREATE.GROVE", `{"stream_name":"GROVE","config":{"description":"nameless","inactive_threshold":3600000000000}}`).
-		NextMsg(patience))
+		NextMsg(hangTimeout))
 	describe := func(js jetstream.JetStream) map[string]any {
 		all := map[string]any{}
 		for info := range must(js.Stream(ctx, "GROVE")).ListConsumers(ctx).Info() {
@@ -159,7 +159,7 @@ func TestStandInKeepsClientsAlive(t *testing.T) {
 	must(jetStream(conn).CreateConsumer(t.Context(), "GROVE", jetstream.ConsumerConfig{Durable: "c"}))
 	once := send(conn, "CONSUMER.MSG.NEXT.GROVE.c", `{"batch":1,"no_wait":true}`)
 	pushed := must(conn.SubscribeSync(conn.NewInbox()))
-	must(must(conn.JetStream(nats.MaxWait(patience))).AddConsumer("GROVE",
+	must(must(conn.JetStream(nats.MaxWait(hangTimeout))).AddConsumer("GROVE",
 		&nats.ConsumerConfig{Durable: "push", DeliverSubject: pushed.Subject, Heartbeat: 100 * time.Millisecond}))
 	for what, test := range map[string]struct {
 		answers *nats.Subscription
@@ -171,12 +171,12 @@ func TestStandInKeepsClientsAlive(t *testing.T) {
 		"a bad pull":      {send(conn, "CONSUMER.MSG.NEXT.GROVE.c", `{"batch":`), "400"},
 		"a push consumer": {pushed, "100"},
 	} {
-		if got := must(test.answers.NextMsg(patience)).Header.Get("Status"); got != test.status {
+		if got := must(test.answers.NextMsg(hangTimeout)).Header.Get("Status"); got != test.status {
 			t.Errorf("%s got the status %q, want %s", what, got, test.status)
 		}
 	}
 	f.finish()
-	if m := must(once.NextMsg(patience)); m.Header.Get("Status") == "404" {
+	if m := must(once.NextMsg(hangTimeout)); m.Header.Get("Status") == "404" {
 		t.Error("a pull that does not wait was told that there are no messages")
 	}
 }

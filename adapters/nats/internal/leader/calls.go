@@ -52,7 +52,7 @@ func (m *Member) answer(question string, respond func(call) (_ call, ok bool)) e
 		}
 		if c, ok := respond(c); ok {
 			c.From = m.Self
-			_ = msg.Respond(c.encode()) // the leader goes on without it
+			_ = msg.Respond(c.encode()) // the leader continues without it
 		}
 	})
 	if err == nil {

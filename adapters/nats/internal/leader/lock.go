@@ -14,21 +14,21 @@ import (
 // lockSuffix follows the id of a leader in the node of the lock. Members of earlier releases write only their id.
 const lockSuffix = " (stream leader)"
 
-// lockPatience is how long a new leader waits to learn who has the lock.
-const lockPatience = 25 * time.Millisecond
+// lockTimeout is how long a new leader waits to learn who has the lock.
+const lockTimeout = 25 * time.Millisecond
 
 // keepLock competes for the lock until the term ends. It returns once no member of an earlier release is known to have the
 // lock, and ends the term if one gets it later.
 func (t *Term) keepLock(ctx context.Context) error {
 	rivals := make(chan string) // gets the id of such a member, or "" for none
 	t.running.Go(func() { t.compete(rivals) })
-	for patience, waiting := time.After(lockPatience), true; waiting; {
+	for timeout, waiting := time.After(lockTimeout), true; waiting; {
 		select {
 		case rival := <-rivals:
-			if patience, waiting = nil, rival != ""; waiting {
+			if timeout, waiting = nil, rival != ""; waiting {
 				t.member.StandBy(rival)
 			}
-		case <-patience:
+		case <-timeout:
 			waiting = false
 		case <-ctx.Done():
 			return context.Cause(ctx)

@@ -16,9 +16,9 @@ import (
 )
 
 const (
-	notePatience  = 20 * time.Millisecond // for the members that have answered before; then the leader asks the others too
-	noteTimeout   = 2 * time.Second
-	claimPatience = time.Second // for a member that has just started
+	noteDelay    = 20 * time.Millisecond // for the members that have answered before; then the leader asks the others too
+	noteTimeout  = 2 * time.Second
+	claimTimeout = time.Second // for a member that has just started
 )
 
 // Term is one attempt to publish as the leader. It implements publisher.Term. One goroutine at a time calls Heard and
@@ -90,7 +90,7 @@ func (t *Term) claim(ctx context.Context) error {
 			return err
 		}
 		answers := t.member.askAll(ctx, askLedger, call{Term: t.id, Claim: true}, t.peers, answerTimeout+waited/2)
-		if majority := t.majority(); len(answers)+1 >= majority || alive+1 >= majority && waited > claimPatience {
+		if majority := t.majority(); len(answers)+1 >= majority || alive+1 >= majority && waited > claimTimeout {
 			t.noters, t.needed = slices.Clone(t.peers), min(majority, len(answers)+1)
 			for _, answer := range slices.Backward(answers) {
 				t.known = append(t.known, answer.notes)
@@ -176,7 +176,7 @@ func (t *Term) Announce(at message.Position) error {
 	}
 	if missing := t.needed - 1; missing > 0 {
 		question, noted := call{Term: t.id, notes: notes{Sent: sent}}, map[string]bool{}
-		err := t.collect(question, t.noters[:missing], noted, notePatience)
+		err := t.collect(question, t.noters[:missing], noted, noteDelay)
 		if errors.Is(err, context.DeadlineExceeded) {
 			err = t.collect(question, t.noters, noted, noteTimeout)
 		}

@@ -231,7 +231,7 @@ func TestLeaderWithoutAQuorumBeginsNoTerm(t *testing.T) {
 	c := newCrew(t, "a")
 	c.silent.Store(true)
 	c.leaders["a"].Store(true)
-	ctx, cancel := context.WithTimeout(t.Context(), 2*claimPatience)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*claimTimeout)
 	defer cancel()
 	if _, _, err := c.members["a"].Lead(ctx); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("Lead returns %v", err)

@@ -42,7 +42,7 @@ func begin(t *testing.T, size int) *story {
 	return s
 }
 
-// step changes the cluster under the running programs. Then they start again, and must go on at their places.
+// step changes the cluster under the running programs. Then they start again, and must continue at their places.
 func (s *story) step(name string, change func()) {
 	s.t.Log(name)
 	change()
@@ -56,7 +56,7 @@ func (s *story) step(name string, change func()) {
 	s.audience.awaitEvents(true)
 }
 
-// restart ends a member with a signal, and starts it again when the subscribers have gone on without it.
+// restart ends a member with a signal, and starts it again when the subscribers have continued without it.
 func (s *story) restart(m *member, signal syscall.Signal) {
 	s.stop(m, signal)
 	s.writer.await(10)
@@ -71,7 +71,7 @@ func (s *story) restartAll() {
 	}
 }
 
-// removeFirst removes the oldest member, and stops it when the subscribers have gone on without it.
+// removeFirst removes the oldest member, and stops it when the subscribers have continued without it.
 func (s *story) removeFirst() {
 	m := s.members[0]
 	s.remove(m)

@@ -7,8 +7,9 @@ import (
 	"testing"
 )
 
-// A cluster of one or two, whose members have their own streams, gets members of this version until it has three. The program
-// of each durable consumer declares it again, and goes on at its place. A single server need not be upgraded first.
+// A cluster of one or two, whose members have their own streams, gets members of this version until it has three. The
+// program of each durable consumer declares it again, and continues at its place. A single server need not be upgraded
+// first.
 func TestLevel3ClusterGrowsUnderItsConsumers(t *testing.T) {
 	if *levelOfRelease < 2 {
 		return // that release has no NATS cluster
