@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -65,7 +66,7 @@ func TestDamagedChangeLogBeginsLater(t *testing.T) {
 					want := mustReadAll(t, n, sdk.Following{})
 					n = reopen(t, n, cfg) // no page is in memory
 					damage(t, changeFiles(t, cfg)[1])
-					if err := VerifyChangeLog(cfg.Dir, nil); !errors.Is(err, disk.ErrDamaged) {
+					if err := VerifyChangeLog(cfg.Dir, nil, math.MaxInt64); !errors.Is(err, disk.ErrDamaged) {
 						t.Errorf("the check of the folder gives %v", err)
 					}
 					switch finder {
@@ -82,8 +83,8 @@ func TestDamagedChangeLogBeginsLater(t *testing.T) {
 						t.Errorf("%d changes are left after the floor %#x", len(got), floorOf(t, n))
 					}
 					synctest.Wait()
-					if found := n.Integrity(); found.Found != 1 || found.Last == "" || VerifyChangeLog(cfg.Dir, nil) != nil {
-						t.Errorf("%+v, and the check of the folder gives %v", found, VerifyChangeLog(cfg.Dir, nil))
+					if found := n.Integrity(); found.Found != 1 || found.Last == "" || VerifyChangeLog(cfg.Dir, nil, math.MaxInt64) != nil {
+						t.Errorf("%+v, and the check of the folder gives %v", found, VerifyChangeLog(cfg.Dir, nil, math.MaxInt64))
 					}
 				})
 			})
@@ -100,14 +101,16 @@ func TestTornChangeLogIsRebuilt(t *testing.T) {
 		saveSnapshot(t, n)
 		first := changeFiles(t, cfg)[0]
 		synced, err := os.ReadFile(first)
+		snapshot := n.store.Zxid()
 		fill(t, n, "/b", 300)
 		want := mustReadAll(t, n, sdk.Following{Details: true})
 		must(t, err, n.Close(), os.Truncate(changeFiles(t, cfg)[1], 0))
 		rewrite(t, first, func(b []byte) []byte { clear(b[len(synced)+70:]); return b })
+		must(t, VerifyChangeLog(cfg.Dir, nil, snapshot))
 		n = openNode(t, cfg)
 		got := mustReadAll(t, n, sdk.Following{Details: true})
-		if synctest.Wait(); !reflect.DeepEqual(got, want) || n.Integrity().Found != 0 || VerifyChangeLog(cfg.Dir, nil) != nil {
-			t.Errorf("%d of %d changes, %+v, %v", len(got), len(want), n.Integrity(), VerifyChangeLog(cfg.Dir, nil))
+		if synctest.Wait(); !reflect.DeepEqual(got, want) || n.Integrity().Found != 0 || VerifyChangeLog(cfg.Dir, nil, math.MaxInt64) != nil {
+			t.Errorf("%d of %d changes, %+v, %v", len(got), len(want), n.Integrity(), VerifyChangeLog(cfg.Dir, nil, math.MaxInt64))
 		}
 	})
 }
@@ -248,7 +251,7 @@ func TestChangeLogFollowsTheKey(t *testing.T) {
 			}
 			fill(t, n, fmt.Sprint("/secret", i), 20)
 			saveSnapshot(t, n)
-			must(t, VerifyChangeLog(cfg.Dir, keys), VerifyChangeLog(cfg.Dir, nil))
+			must(t, VerifyChangeLog(cfg.Dir, keys, math.MaxInt64), VerifyChangeLog(cfg.Dir, nil, math.MaxInt64))
 			for _, path := range changeFiles(t, cfg) {
 				if data, _ := os.ReadFile(path); bytes.Contains(data, []byte("/secret")) != (keys[0] == "") {
 					t.Errorf("with the keys %q, %s is not as it should be", keys, path)

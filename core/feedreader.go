@@ -144,8 +144,10 @@ func (r *feedReader) pick(got []sdk.Transaction) int {
 // feed has grown, or nil if the caller should try again.
 func (r *feedReader) take(ctx context.Context, dst []sdk.Transaction) (count int, grown <-chan struct{}, err error) {
 	var place changelog.Place
+	lacksClosings := false
 	r.all.store.View(func(s *fsm.State) {
 		if place, err = r.locate(s); err != nil || place.Found() {
+			lacksClosings = s.LacksClosings(r.last)
 			return
 		}
 		if count = s.Feed.Continue(r.last, dst); count > 0 {
@@ -156,6 +158,9 @@ func (r *feedReader) take(ctx context.Context, dst []sdk.Transaction) (count int
 	})
 	if err != nil || !place.Found() {
 		return count, grown, err
+	}
+	if lacksClosings {
+		return 0, nil, r.all.files.LoadClosings(ctx)
 	}
 	page, err := r.all.files.Read(ctx, place)
 	if page == nil {

@@ -42,8 +42,10 @@ func (n *Node) Integrity() disk.Integrity {
 }
 
 // VerifyChangeLog reads the change log in the data folder of a stopped node, and returns the first damage. The cipher may be
-// nil.
-func VerifyChangeLog(dir string, cipher disk.Cipher) error { return changelog.Verify(dir, cipher) }
+// nil. It ignores the changes after snapshot, the zxid of the newest snapshot, because a start writes them again.
+func VerifyChangeLog(dir string, cipher disk.Cipher, snapshot int64) error {
+	return changelog.Verify(dir, cipher, snapshot)
+}
 
 // VitalsOf returns the result of Config.Vitals on another member. A member of release 0.2.0 or before answers nothing.
 func (n *Node) VitalsOf(ctx context.Context, member string) ([]byte, error) {

@@ -33,7 +33,7 @@ type Change struct {
 	Path    string
 	Data    []byte
 	Version int32
-	Private bool  // not everybody may read the data: the ACL gives no READ to world:anyone, or gave none when it changed
+	Private bool  // not everybody may read the data: the ACL gave no READ to world:anyone then, or after a later change
 	InSpace bool  // the node belongs to a space, or did at the change: only its team may see even the path; implies Private
 	Owner   int64 // the session of an ephemeral node, else 0
 

@@ -91,3 +91,13 @@ func TestFeed(t *testing.T) {
 		}
 	})
 }
+
+// `validator replay` of release 0.3.0 reads all that follows "floor", within one timeout.
+func TestFloorOfTheStatusIsInMemory(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		url, _ := serve(t, admin.Config{}, host{status: func() (sdk.Status, error) { return sdk.Status{Floor: 10, InMemory: 98}, nil }})
+		if _, body := get(t, url+"/status"); !strings.Contains(body, `"floor": 98`) || !strings.Contains(body, `"disk_floor": 10`) {
+			t.Errorf("/status:\n%s", body)
+		}
+	})
+}

@@ -97,7 +97,8 @@ type overview struct {
 	Leader    string   `json:"leader"` // "" for none known
 	Term      uint64   `json:"term"`
 	Zxid      int64    `json:"zxid"`
-	Floor     int64    `json:"floor"`
+	Floor     int64    `json:"floor"` // of the changes in memory: `validator replay` of every release starts there
+	DiskFloor int64    `json:"disk_floor"`
 	Last      int64    `json:"last"`
 	Nodes     int64    `json:"nodes"`
 	Sessions  int64    `json:"sessions"`
@@ -142,7 +143,7 @@ func (s *Server) status(host sdk.Host) http.HandlerFunc {
 		}
 		s.show(w, overview{
 			Node: status.NodeID, Instance: s.cfg.Instance, Role: status.Role, Leader: status.Leader, Term: status.Term,
-			Zxid: status.Zxid, Floor: status.Floor, Last: status.Last,
+			Zxid: status.Zxid, Floor: max(status.Floor, status.InMemory), DiskFloor: status.Floor, Last: status.Last,
 			Nodes: status.Nodes, Sessions: status.Sessions, Watches: status.Watches,
 			Serving: status.Serving, Why: status.Why, Warnings: status.Warnings,
 			Members: membersOf(r.Context(), host, &status), Frontends: s.cfg.Frontends(),

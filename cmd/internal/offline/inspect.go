@@ -80,8 +80,8 @@ func (s Source) Inspect() (report Report, err error) {
 	if isFolder && f.whole() != nil {
 		report.spare = fmt.Errorf("%s: %w", path, f.whole())
 	}
-	if isFolder && report.spare == nil {
-		if err := core.VerifyChangeLog(path, s.Keys.Ring.Cipher()); errors.Is(err, disk.ErrDamaged) {
+	if isFolder && report.spare == nil && report.State != nil {
+		if err := core.VerifyChangeLog(path, s.Keys.Ring.Cipher(), report.State.Zxid); errors.Is(err, disk.ErrDamaged) {
 			report.spare = fmt.Errorf("%s: %v: no node is lost, and a server begins its change log after the damage", path, err)
 		} else if err != nil {
 			return report, err

@@ -43,5 +43,5 @@
 //	             with a writer; the writer's address, number of users and users; the changes
 //	change       kind; flags; version; path; data; then what the flags announce: owner, previous data, nine revisions, ACL
 //	ACL          number of entries, 0 if unknown; of each the permissions, scheme and id. It holds for the private changes
-//	             from this one on.
+//	             from this one on. For the change of an ACL it has the new entries, an empty one, and the former.
 package changelog

@@ -69,7 +69,7 @@ func scanFile(path string) (blocks []*block, err error) {
 	f := &file{path: path, key: string(b[len(fileStart)+1:][:b[len(fileStart)]])}
 	head := f.head()
 	if string(head) != string(b[:len(head)]) {
-		return nil, damaged(path, 0, errChecksum)
+		return nil, damaged(path, 0, whyWrong(b[:len(head)], 0))
 	}
 	for offset := int64(len(head)); offset < info.Size(); offset = blocks[len(blocks)-1].end() {
 		if _, err := in.ReadAt(b[:headerSize], offset); err != nil {
@@ -78,7 +78,7 @@ func scanFile(path string) (blocks []*block, err error) {
 		h, ok := parseHeader(b)
 		next := &block{header: h, file: f, offset: offset}
 		if !ok {
-			return blocks, damaged(path, offset, errChecksum)
+			return blocks, damaged(path, offset, whyWrong(b[:headerSize], offset))
 		}
 		if next.end() > info.Size() {
 			return blocks, damaged(path, offset, io.ErrUnexpectedEOF)
@@ -126,7 +126,10 @@ func copyBlocks(blocks []*block, cipher disk.Cipher, report func(damage error)) 
 	if err := out.Sync(); err != nil {
 		return nil, err
 	}
-	return copies, disk.Rename(out.Name(), to.path)
+	if err := disk.Rename(out.Name(), to.path); err != nil {
+		return nil, err
+	}
+	return copies, nil
 }
 
 // removeOthers deletes all files of a folder that have none of the blocks, oldest first.

@@ -47,10 +47,11 @@ type Log struct {
 	dir       string
 	blockSize int64
 	health    health
-	wake      chan struct{} // of capacity one: the writer has work
-	stopped   chan struct{} // closed when the writer has ended
-	loading   chan struct{} // has a token for each block that a reader loads
-	beforeIO  func()        // for tests: the writer calls it before it writes a block
+	wake      chan struct{}    // of capacity one: the writer has work
+	stopped   chan struct{}    // closed when the writer has ended
+	loading   chan struct{}    // has a token for each block that a reader loads
+	scan      chan closingScan // of capacity one: a reader takes the scan out while it continues it
+	beforeIO  func()           // for tests: the writer calls it before it writes a block
 
 	mu         sync.Mutex      // guards all below
 	index      index           // after the first Adopt, its blocks follow each other and end at written
@@ -67,11 +68,13 @@ type Log struct {
 
 // New returns a log without blocks. The caller calls Load, runs Run, and calls Adopt and AfterBatch.
 func New(cfg Config) *Log {
-	return &Log{
+	l := &Log{
 		cfg: cfg, dir: filepath.Join(cfg.Dir, Folder), blockSize: min(max(cfg.Bytes/256, minBlock), maxBlock),
 		health: health{logger: cfg.Logger}, wake: make(chan struct{}, 1), loading: make(chan struct{}, maxLoading),
-		stopped: make(chan struct{}), unsynced: make(map[string]bool),
+		stopped: make(chan struct{}), unsynced: make(map[string]bool), scan: make(chan closingScan, 1),
 	}
+	l.scan <- closingScan{}
+	return l
 }
 
 // On reports whether the log keeps files.
@@ -199,7 +202,7 @@ func (l *Log) Needs(w *feed.Window, reader int64) int64 {
 	l.Adopt(w)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if len(l.index.blocks) == 0 { // perhaps the disk has no room
+	if blocks := l.index.blocks; len(blocks) == 0 || reader < blocks[0].after.zxid { // perhaps the disk had no room
 		return min(reader, l.written.zxid)
 	}
 	return l.written.zxid

@@ -191,8 +191,8 @@ func TestHangingDiskStopsNoWrite(t *testing.T) {
 
 		time.Sleep(time.Minute)
 		m.write(200)
-		if now, _ := m.reach(); now != floor || m.Health().Failure != "" || Verify(m.cfg.Dir, nil) != nil {
-			t.Errorf("after the hang the floor is %d and was %d: %+v, %v", now, floor, m.Health(), Verify(m.cfg.Dir, nil))
+		if now, _ := m.reach(); now != floor || m.Health().Failure != "" || Verify(m.cfg.Dir, nil, math.MaxInt64) != nil {
+			t.Errorf("after the hang the floor is %d and was %d: %+v, %v", now, floor, m.Health(), Verify(m.cfg.Dir, nil, math.MaxInt64))
 		}
 	})
 }
@@ -312,7 +312,9 @@ func TestEveryChangedByteIsFound(t *testing.T) {
 	stored, _ := seal(nil, &head, s2.Encode(nil, content), nil)
 	whole := append(f.head(), stored...)
 	_ = os.Mkdir(dir+"/"+Folder, 0o700)
-	verify := func(data []byte) error { return errors.Join(os.WriteFile(f.path, data, 0o600), Verify(dir, nil)) }
+	verify := func(data []byte) error {
+		return errors.Join(os.WriteFile(f.path, data, 0o600), Verify(dir, nil, math.MaxInt64))
+	}
 	for i := range whole {
 		changed := bytes.Clone(whole)
 		changed[i] ^= 4

@@ -69,7 +69,8 @@ func (m *Machine) applyStep(f *txn.Foreign) {
 		m.beginCopy(f.Zxid)
 	case txn.StepReady:
 		migration.Phase = max(migration.Phase, PhaseFollowing)
-		m.Feed, m.lastPrivate, m.acls = feed.NewAfter(m.feedLimits, m.Zxid), m.Zxid, aclLog{after: m.Zxid}
+		m.Feed, m.acls = feed.NewAfter(m.feedLimits, m.Zxid), aclLog{after: m.Zxid}
+		m.resetClosings()
 		m.Feed.SetCalendar(m.Calendar)
 	case txn.StepLeader:
 		migration.epoch = max(migration.epoch, f.Zxid>>32)

@@ -108,6 +108,7 @@ func (i *Importer) Finish() error {
 		m.Time = max(i.last.Time, 1) // at 0 the clock would not run
 		m.Steady = m.Time
 		m.Feed, m.acls = feed.NewAfter(m.feedLimits, m.Zxid), aclLog{after: m.Zxid}
+		m.resetClosings()
 		m.skipEnsembleEpochs()
 	}
 	return nil

@@ -41,7 +41,8 @@ func (m *Machine) Observe(clients Clients, server Server) { m.clients, m.server 
 // Replace makes s the state of the machine, and notifies nobody. The caller must not use s afterwards.
 func (m *Machine) Replace(s *State) {
 	m.State = *s
-	m.lastPrivate, m.acls, m.loaded = m.Zxid, aclLog{after: m.Zxid}, m.Zxid
+	m.acls, m.loaded = aclLog{after: m.Zxid}, m.Zxid
+	m.resetClosings()
 	m.Tree.SetCalendar(m.Calendar)
 	tree.SetRoles(m.Tree, m.Accounts)
 	m.Feed.SetCalendar(m.Calendar)

@@ -8,33 +8,26 @@ import (
 )
 
 // The feed has every change. A frontend that passes changes on must not show more than its clients could read in the tree.
-// So a change is marked as private unless everybody could read the node at that time and still can: the owner may have
-// changed the ACL because of the node's earlier data.
+// So a change is marked as private unless everybody could read the node at that time, and no closing has followed: the owner
+// may have changed the ACL because of the node's earlier data.
 
 // IsPrivate reports whether an ACL keeps anybody from reading.
 func IsPrivate(acl []sdk.ACL) bool { return !tree.Permits(acl, nil, sdk.PermRead) }
 
-// notePrivate marks the change of a private node, and records when a node became private.
-func (s *State) notePrivate(e *tree.Effect) {
-	e.Private = IsPrivate(e.ACL)
-	if e.Kind == sdk.ACLChanged && e.Private {
-		s.lastPrivate = s.Zxid
-	}
-}
-
-// MarkPrivate marks, in transactions from the feed, the changes of nodes that have become private since, and all
+// MarkPrivate marks, in transactions from the feed, the changes of nodes that were closed since, and all
 // changes in spaces. It marks copies, because the feed shares its changes with all readers.
 func (s *State) MarkPrivate(transactions []sdk.Transaction) {
 	for i := range transactions {
 		t := &transactions[i]
-		if t.Zxid >= s.lastPrivate && !s.Accounts.HasSpaces() {
+		open := t.Zxid > s.closings.last() || t.Zxid == s.Feed.Last()
+		if open && !s.Accounts.HasSpaces() {
 			return
 		}
 		copied := false
 		for j := range t.Changes {
 			c := &t.Changes[j]
 			inSpace := s.InSpace(c.Path, t.Zxid)
-			if !inSpace && (c.Private || t.Zxid >= s.lastPrivate || !s.isPrivateNow(c.Path)) {
+			if !inSpace && (c.Private || open || !s.closings.has(c.Path, t.Zxid)) {
 				continue
 			}
 			if !copied {
@@ -43,11 +36,6 @@ func (s *State) MarkPrivate(transactions []sdk.Transaction) {
 			t.Changes[j].Private, t.Changes[j].InSpace = true, inSpace
 		}
 	}
-}
-
-func (s *State) isPrivateNow(path string) bool {
-	_, acl, _, ok := s.Tree.Get(path)
-	return ok && IsPrivate(acl)
 }
 
 // InSpace reports whether a change with a zxid belongs to a space, also to one that was removed since.

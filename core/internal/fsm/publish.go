@@ -43,11 +43,14 @@ func (m *Machine) broadcast(time, session int64, known details, effects []tree.E
 	rulesChanged, modulesChanged := false, false
 	for i := range effects {
 		e := &effects[i]
-		m.notePrivate(e)
+		e.Private = IsPrivate(e.ACL)
 		m.clients.Changed(e)
 		if !feed.Skip(e.Path) {
 			if e.Private {
 				m.acls.note(m.Zxid, len(changes), readersOf(e), m.Feed.RetainedFloor())
+				if e.Kind == sdk.ACLChanged {
+					m.closings.applied.add(e.Path, m.Zxid, e.ACL, m.Feed.RetainedFloor())
+				}
 			}
 			changes = append(changes, e.Change)
 			if known.room > 0 || e.Counted != nil {

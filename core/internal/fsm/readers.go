@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"sort"
+	"strings"
 
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
@@ -53,8 +54,10 @@ func (s *State) ACLOf(zxid int64, index int) []sdk.ACL { return s.acls.find(zxid
 func (s *State) AppliedAfter() int64 { return s.loaded }
 
 // Horizon returns the zxid before which the state knows too little about changes to give them to a reader: it has forgotten
-// an epoch or a space.
-func (s *State) Horizon() int64 { return max(s.Feed.Horizon(), s.Accounts.FormerFloor()) }
+// an epoch, a space or a closing.
+func (s *State) Horizon() int64 {
+	return max(s.Feed.Horizon(), s.Accounts.FormerFloor(), s.closings.forgotten())
+}
 
 // KeepReadable removes, from a transaction of the feed, the changes that some identities may not read. It changes a copy,
 // because the feed shares its changes with all readers. It reports false if it cannot tell for one of them. aclOf
@@ -84,10 +87,16 @@ func (s *State) KeepReadable(t *sdk.Transaction, who []sdk.Identity, aclOf func(
 			}
 		}
 		could, can := tree.Permits(then, who, sdk.PermRead), tree.Permits(now, who, sdk.PermRead)
+		always := c.Kind == sdk.Deleted || c.Kind == sdk.ACLChanged
+		if could && can {
+			if can, known = s.closings.permit(who, c.Path, t.Zxid); !known && !always {
+				return false
+			}
+		}
 		if !can {
 			c.Previous = nil
 		}
-		if could && (can || c.Kind == sdk.Deleted || c.Kind == sdk.ACLChanged) {
+		if could && (can || always) {
 			kept = append(kept, c)
 		}
 	}
@@ -98,10 +107,19 @@ func (s *State) KeepReadable(t *sdk.Transaction, who []sdk.Identity, aclOf func(
 }
 
 // readersOf returns the ACL that says who may see a change. A client that loses a node by a change of its ACL must learn
-// that.
+// that. An empty entry, which permits nothing, divides the new ACL from the former.
 func readersOf(e *tree.Effect) []sdk.ACL {
-	if e.FormerACL == nil {
+	if e.Kind != sdk.ACLChanged {
 		return e.ACL
 	}
-	return slices.Concat(e.ACL, e.FormerACL)
+	return slices.Concat(e.ACL, []sdk.ACL{{}}, e.FormerACL)
+}
+
+// newACLOf returns a copy of the new ACL in a result of readersOf, or nil if it is unknown.
+func newACLOf(readers []sdk.ACL) (acl []sdk.ACL) {
+	for _, entry := range readers[:max(slices.Index(readers, sdk.ACL{}), 0)] {
+		entry.Scheme, entry.ID = strings.Clone(entry.Scheme), strings.Clone(entry.ID) // they would keep a whole block in memory
+		acl = append(acl, entry)
+	}
+	return acl
 }

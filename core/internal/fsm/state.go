@@ -30,9 +30,9 @@ type State struct {
 	HeldUntil int64  // the steady time until which a reconfiguration holds back the member list, or 0; see members.go
 	Migration Migration
 
-	lastPrivate int64 // no node has become private after this zxid; see private.go
-	acls        aclLog
-	loaded      int64 // the zxid at which the machine got this state
+	closings closingLog
+	acls     aclLog
+	loaded   int64 // the zxid at which the machine got this state
 }
 
 // The nodes below which the validators are stored.

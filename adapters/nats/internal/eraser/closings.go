@@ -13,7 +13,7 @@ import (
 )
 
 // Closings knows which nodes have become private, and when. It serves a stream that is filled from the change log, which
-// itself hides the earlier data of a node only while the node exists and is private.
+// itself hides the earlier data of a node only from those who read it after the closing.
 type Closings struct {
 	read int64            // it has read the change log up to this zxid
 	last map[string]int64 // by path: the zxid of the last closing

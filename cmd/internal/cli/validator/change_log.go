@@ -3,31 +3,51 @@ package validator
 import (
 	"context"
 	"fmt"
+	"io"
+	"math"
 	"net/http"
 
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/rehearse"
 )
 
-// The bytes of the change log that the command keeps in memory: without --from, and with it.
-const (
-	recentChanges = 256 << 20
-	maxChangeLog  = 1 << 30
-)
+// recentChanges is the number of bytes of the change log that the command keeps without --from.
+const recentChanges = 256 << 20
 
-// fetchChangeLog reads the transactions after a zxid from the server's change log, or the newest if from is negative.
+// floors says after which zxids a server has its changes: in memory, and at all. Releases up to 0.3.0 tell only the first.
+type floors struct {
+	Memory int64  `json:"floor"`
+	Disk   *int64 `json:"disk_floor"`
+}
+
+// liveReader restarts the command's timeout whenever data arrives, so that only silence counts.
+type liveReader struct {
+	io.Reader
+	ctx context.Context
+}
+
+// Read implements io.Reader.
+func (r liveReader) Read(p []byte) (int, error) {
+	n, err := r.Reader.Read(p)
+	if n > 0 {
+		cli.PauseTimeout(r.ctx)()
+	}
+	return n, err
+}
+
+// fetchChangeLog reads the transactions after a zxid from the server's change log, or those in memory if from is negative.
 func fetchChangeLog(ctx context.Context, env *cli.Env, from int64) ([]rehearse.Transaction, error) {
-	admin, room := env.Admin, int64(maxChangeLog)
+	admin, room := env.Admin, int64(math.MaxInt64)
 	address, err := admin.Locate(ctx)
 	if err != nil {
 		return nil, err
 	}
+	var begins floors
 	if from < 0 {
-		var status struct{ Floor int64 }
-		if err := admin.GetJSON(ctx, address, "/status", &status); err != nil {
+		if err := admin.GetJSON(ctx, address, "/status", &begins); err != nil {
 			return nil, err
 		}
-		from, room = status.Floor, recentChanges
+		from, room = begins.Memory, recentChanges
 	}
 	resp, err := admin.GetWithLogin(ctx, address, fmt.Sprintf("/feed?from=%d", from))
 	if err != nil {
@@ -36,17 +56,19 @@ func fetchChangeLog(ctx context.Context, env *cli.Env, from int64) ([]rehearse.T
 	defer resp.Body.Close()
 	switch resp.StatusCode {
 	case http.StatusOK:
-		log, omitted, err := rehearse.ReadLog(resp.Body, room)
-		if omitted > 0 && room == maxChangeLog {
-			return nil, fmt.Errorf("the changes after this zxid take more than 1 GiB: use --from %d or later", log[0].Zxid)
-		} else if omitted > 0 {
+		log, omitted, err := rehearse.ReadLog(liveReader{resp.Body, ctx}, room)
+		if omitted > 0 {
 			fmt.Fprintf(env.Out.Stderr, "warning: %d older transactions are not checked: --from reaches further\n", omitted)
 		}
 		return log, err
 	case http.StatusUnauthorized:
 		return nil, fmt.Errorf("%s: only a user of auth.super can read the change log: add --auth USER:PASSWORD", resp.Request.URL)
 	case http.StatusGone:
-		return nil, fmt.Errorf("%s: the change log no longer has all changes after this zxid", resp.Request.URL)
+		advice := ""
+		if admin.GetJSON(ctx, address, "/status", &begins) == nil && begins.Disk != nil && *begins.Disk > from {
+			advice = fmt.Sprintf(": use --from %d or later", *begins.Disk)
+		}
+		return nil, fmt.Errorf("%s: the change log no longer has all changes after this zxid%s", resp.Request.URL, advice)
 	}
 	return nil, fmt.Errorf("%s: %s", resp.Request.URL, resp.Status)
 }

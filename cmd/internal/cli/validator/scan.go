@@ -172,7 +172,7 @@ func replayCommand(env *cli.Env) *cobra.Command {
 		}),
 	}
 	tr.addFlags(cmd)
-	cmd.Flags().Int64Var(&from, "from", -1, "check the writes after this `ZXID`; -1: the newest 256 MiB of the change log")
+	cmd.Flags().Int64Var(&from, "from", -1, "check the writes after this `ZXID`; -1: those that the server has in memory")
 	return cmd
 }
 
