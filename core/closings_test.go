@@ -7,8 +7,8 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// An owner takes readers off the ACL of a node, and then deletes it, opens it or creates it again. They never get its earlier
-// data: not from memory, not from the files, and not after a restart.
+// An owner takes readers off the ACL of a node, and then deletes it, opens it or creates it again. They never get its
+// earlier data: not from memory, not from the files, and not after a restart.
 func TestClosingHidesEarlierDataForGood(t *testing.T) {
 	ben := sdk.Identity{Scheme: "digest", ID: "ben:x"}
 	for name, windowBytes := range map[string]int64{"memory": 1 << 20, "files": 4 << 10} {

@@ -61,7 +61,7 @@ func (x *Closings) forgetOldest() {
 	oldest := x.queue[0]
 	x.queue[0], x.queue, x.bytes = queuedClosing{}, x.queue[1:], x.bytes-oldest.cost
 	list := x.byPath[oldest.path]
-	if len(list) == 0 || list[0].zxid > oldest.zxid { // a later closing stands for it
+	if len(list) == 0 || list[0].zxid > oldest.zxid { // a later closing has replaced it
 		return
 	}
 	if x.forgotten = oldest.zxid; len(list) == 1 {

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -127,10 +126,13 @@ func TestANodeThatIsClosedDuringTheFillShowsNoEarlierData(t *testing.T) {
 		w := openTree(t)
 		w.do(create("/early", "value of /early"), create("/last", "value of /last"))
 		c, b := w.config(), startBroker(t, 0)
-		closeNode := sync.OnceFunc(func() { w.do(setACL(path, closedACL), remove(path), create("/after", "")) })
+		reads := 0 // the first looks whether the backlog is empty, and the second writes the archive
 		c.Host = &editedHost{Host: c.Host, edit: func(txn *sdk.Transaction) error {
-			if txn.Zxid == c.Until {
-				closeNode()
+			if txn.Zxid != c.Until {
+				return nil
+			}
+			if reads++; reads == 2 {
+				w.do(setACL(path, closedACL), remove(path), create("/after", ""))
 			}
 			return nil
 		}}

@@ -15,7 +15,7 @@ import (
 	"github.com/grove-coordination/grove/sdk/simtest"
 )
 
-// A server has the zxids after 10 on disk, and those after 98 in memory. It pauses after each, and the timeout is 10 seconds.
+// A server has the zxids after 10 on disk, and those after 98 in memory. It pauses after each. The timeout is 10 s.
 func TestReplayReadsMemoryUnlessToldAndWaitsWhileDataArrives(t *testing.T) {
 	for _, c := range []struct {
 		from  int64
