@@ -20,6 +20,7 @@ type lobby struct {
 	host sdk.Host
 	used chan struct{} // closed when the server must no longer rest
 	use  func()        // closes it
+	turn sync.RWMutex  // see backlog.Config.Turn
 
 	mu       sync.Mutex     // guards the fields below
 	first    *cluster.Login // nil before the first client, and after Release

@@ -123,6 +123,7 @@ func (f *Frontend) createStream(ctx context.Context, host sdk.Host, b *broker, r
 func (f *Frontend) backlogConfig(ctx context.Context, host sdk.Host, first *cluster.Login) (backlog.Config, error) {
 	s := f.settings
 	c := backlog.Config{Host: host, Filter: f.filter, Format: s.format(f.visibility), MaxBytes: s.disk().NewStreamLimit(), NoSnapshots: !s.Snapshot}
+	c.Turn = &f.lobby.turn
 	status, err := host.Status(ctx)
 	if first == nil {
 		first = &cluster.Login{Zxid: status.Zxid, Time: time.Now(), Behind: !status.Serving}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/eraser"
@@ -30,6 +31,9 @@ type Config struct {
 
 	MaxBytes    int64 // the size limit of the stream; 0 for none
 	NoSnapshots bool  // the publisher adds no snapshot after a gap
+
+	// Turn lets a fill pause while a survey runs, because clients wait for that with a timeout. It may be nil.
+	Turn *sync.RWMutex
 }
 
 // backlog turns a part of the change log into messages.

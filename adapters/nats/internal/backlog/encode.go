@@ -25,6 +25,7 @@ type encoder struct {
 }
 
 func newEncoder(format message.Format, signer message.Signer, sign bool) *encoder {
+	format.Reuse = new(message.Message)
 	return &encoder{format: format, stamper: publisher.Stamper{Signer: signer, Draft: !sign}}
 }
 

@@ -106,7 +106,7 @@ func (b *backlog) cut(ctx context.Context) (place, error) {
 	candidates, last, total := []candidate{{place: b.start()}}, b.start(), uint64(0)
 	limit := uint64(b.MaxBytes)
 	err := b.walk(ctx, b.start(), false, func(r *record) error {
-		if r.index == 0 && total-candidates[len(candidates)-1].before > limit/cutSteps {
+		if b.yield(); r.index == 0 && total-candidates[len(candidates)-1].before > limit/cutSteps {
 			candidates = append(candidates, candidate{last, total})
 		}
 		last, total = r.place, total+r.size()
@@ -140,6 +140,7 @@ func (b *backlog) writeArchive(ctx context.Context, at *place, out io.Writer) er
 	}
 	if err == nil {
 		err = b.walk(ctx, *at, true, func(r *record) error {
+			b.yield()
 			*at = r.place
 			return write(archive.Header{Name: r.subject, Timestamp: r.time, Sequence: r.sequence}, r.header, r.body)
 		})
@@ -151,6 +152,14 @@ func (b *backlog) writeArchive(ctx context.Context, at *place, out io.Writer) er
 		err = compressed.Close()
 	}
 	return err
+}
+
+// yield waits while a survey runs.
+func (b *backlog) yield() {
+	if b.Turn != nil {
+		b.Turn.RLock()
+		defer b.Turn.RUnlock()
+	}
 }
 
 // eraseLate purges the data of the nodes that have become private while the stream was filled. It returns

@@ -39,8 +39,13 @@ func Survey(ctx context.Context, c Config) (*Index, error) {
 	if err != nil {
 		return nil, err
 	}
+	if c.Turn != nil {
+		c.Turn.Lock()
+		defer c.Turn.Unlock()
+	}
 	x, dropped := &Index{backlog: b}, 0
 	err = b.walk(ctx, b.start(), false, func(r *record) error {
+		x.entries, x.subjects = withRoom(x.entries, 1), withRoom(x.subjects, len(r.subject))
 		x.entries = append(x.entries, entry{r.zxid, r.time, len(x.subjects), uint32(r.size()), int32(r.index)})
 		x.subjects = append(x.subjects, r.subject...)
 		x.state.LastSeq, x.state.Bytes = r.sequence, x.state.Bytes+r.size()
@@ -62,6 +67,14 @@ func Survey(ctx context.Context, c Config) (*Index, error) {
 		x.state.FirstTime, x.state.LastTime = time.Unix(0, x.entries[0].time).UTC(), time.Unix(0, x.entries[n-1].time).UTC()
 	}
 	return x, nil
+}
+
+// withRoom returns a list with room for n more. It doubles a full one, because append would copy it four times as often.
+func withRoom[T any](list []T, n int) []T {
+	if cap(list)-len(list) >= n {
+		return list
+	}
+	return slices.Grow(list, len(list)+n)
 }
 
 // drop removes the first n entries.

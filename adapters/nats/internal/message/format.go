@@ -26,6 +26,8 @@ type Format struct {
 	Visibility Visibility
 	Details    bool // the message of a change also has the writer and the previous data
 	MaxPayload int  // the largest size of headers and body together
+
+	Reuse *Message // if it is not nil, each message is built in it, and is valid only until the next one
 }
 
 // Change returns the message for one change of a transaction.
@@ -43,7 +45,10 @@ func (f Format) change(txn *sdk.Transaction, index int, d details) *Message {
 	msg.change = true
 	msg.setPath(c.Path)
 	msg.setNumber(headerVersion, int64(c.Version))
-	event, data := eventOf(txn, index), c.Data
+	event, data := event{}, c.Data
+	if f.Body != BodyRaw {
+		event = eventOf(txn, index)
+	}
 	event.details = d
 	d.setHeaders(msg, f.Body)
 	if hasData := c.Kind == sdk.Created || c.Kind == sdk.Changed; hasData && !f.Visibility.Shows(!c.Private) {
@@ -144,12 +149,17 @@ func positionIn(txn *sdk.Transaction, index int) Position {
 
 // newMessage returns a message with the headers that all messages have.
 func (f Format) newMessage(subject string, at Position, kind string) *Message {
-	id := make([]byte, 0, len(f.Cluster)+len(subject)+usualHeaderBytes) // the lines take the rest
+	msg := f.Reuse
+	if msg == nil {
+		msg = new(Message)
+	}
+	buffer := slices.Grow(msg.buffer, len(f.Cluster)+len(subject)+usualHeaderBytes) // for the id, and then the lines
+	id := buffer
 	if f.Cluster != "" {
 		id = append(append(id, f.Cluster...), '-')
 	}
 	id = strconv.AppendInt(append(strconv.AppendInt(id, at.Zxid, 16), '-'), int64(at.Index), 10)
-	msg := &Message{Subject: subject, At: at, kind: kind, id: slices.Clip(id), lines: id[len(id):]}
+	*msg = Message{Subject: subject, At: at, kind: kind, id: slices.Clip(id), lines: id[len(id):], buffer: buffer}
 	msg.setNumber(HeaderZxid, at.Zxid)
 	msg.setNumber(HeaderIndex, int64(at.Index))
 	msg.setNumber(HeaderSize, int64(at.Size))

@@ -25,6 +25,7 @@ type Message struct {
 
 	id       []byte // the value of HeaderID; empty if the message has none
 	lines    []byte // all other headers
+	buffer   []byte // empty; id and lines begin in its capacity
 	kind     string // the value of HeaderKind
 	snapshot string // the value of HeaderSnapshot
 	change   bool
