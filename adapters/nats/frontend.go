@@ -56,6 +56,7 @@ type Frontend struct {
 	monitor        health.Monitor
 	eraser         eraser.Eraser
 	standby        atomic.Bool    // another server publishes
+	resting        atomic.Bool    // the embedded server waits for its first client
 	repairDue      chan error     // gets the damage for which the embedded server must stop
 	ledger         *leader.Ledger // what plain subscribers may have heard
 	warnNoElection sync.Once

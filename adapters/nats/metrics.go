@@ -41,7 +41,7 @@ func (f *Frontend) metrics(ctx context.Context, host sdk.Host) Metrics {
 		Gaps: stats.Gaps, Snapshots: stats.Snapshots, Skipped: stats.Skipped + f.mirror.Skipped(), Truncated: stats.Truncated,
 		Strays: stats.Foreign, Copies: report.Copies, Unnamed: f.mirror.Unnamed(),
 	}
-	if m.Resting = f.lobby != nil && f.lobby.isResting(); m.Resting {
+	if m.Resting = f.resting.Load(); m.Resting {
 		m.Publishes = false
 	}
 	if why != nil {

@@ -51,7 +51,8 @@ func (f *Frontend) wake(ctx context.Context, member *cluster.Member, b *broker) 
 		return nil
 	}
 	if b.server.IsResting() && f.lobby.isResting() {
-		f.setReady(b.address()+" (rests until its first client)", nil)
+		f.resting.Store(true)
+		f.setReady(b.address(), nil) // also while the stream is filled
 		if member == nil {
 			select {
 			case <-f.lobby.used:
@@ -62,8 +63,8 @@ func (f *Frontend) wake(ctx context.Context, member *cluster.Member, b *broker) 
 			return err
 		}
 		f.log.Info("NATS is in use: the stream is filled from the change log")
-		f.setReady(b.address()+" (fills its stream)", nil)
 	}
+	f.resting.Store(false)
 	if f.lobby.use(); member != nil {
 		return member.Wake(ctx, b.server, b.cluster)
 	}

@@ -126,8 +126,7 @@ func TestServersRestUntilTheFirstClient(t *testing.T) {
 			}
 			for i := range shape.members {
 				until(t, fmt.Sprint("server ", i, " is awake"), func() bool {
-					where, err := c.adapters[i].Ready()
-					return err == nil && !strings.Contains(where, "stream") && !strings.Contains(where, "rests")
+					return c.joined(i) || shape.members == 1 && c.url(i) != "" && !c.adapters[i].resting.Load()
 				})
 			}
 			_, consumer = durable(t, c.url(shape.members-1), "all")

@@ -127,5 +127,9 @@ func (f *Frontend) Metrics() []sdk.Metric {
 	if f.store == nil {
 		return nil
 	}
-	return []sdk.Metric{{Name: "nats_damaged_files_total", Value: float64(f.store.Damaged())}}
+	resting := sdk.Metric{Name: "nats_resting"}
+	if f.resting.Load() {
+		resting.Value = 1
+	}
+	return []sdk.Metric{{Name: "nats_damaged_files_total", Value: float64(f.store.Damaged())}, resting}
 }

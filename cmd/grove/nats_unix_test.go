@@ -26,6 +26,7 @@ func TestLookingDoesNotWakeNATS(t *testing.T) {
 	s.start()
 	s.grove("create", "/before")
 	s.metric(`grove_plugin_up\{plugin="nats"\} 1`)
+	s.metric(`grove_frontend_nats_resting\{plugin="nats"\} 1`)
 	admin := strings.TrimPrefix(s.address("admin"), "http://")
 	for range 2 {
 		s.expect(s.nats("status"), "rests until the first client")

@@ -27,7 +27,7 @@ func (c *checkup) start(cfg *config.Config, instance string, opts frontendOption
 	}
 	c.reporter.Start(health.Server{
 		Node: opts.node, Version: opts.version, Instance: instance, Exposed: health.Exposed(cfg, ports),
-		Certificates: &c.certificates, Plugins: opts.pluginStates, FileUsage: metrics.FileUsage,
+		Certificates: &c.certificates, Plugins: opts.pluginStates, Reported: opts.pluginMetrics, FileUsage: metrics.FileUsage,
 		EtcdExposed: cfg.Etcd.Exposed(), EtcdRoot: cfg.Etcd.ServedRoot(), Logs: opts.logs, Modules: &c.modules,
 		Providers:  opts.providers.States,
 		Accounts:   func() doctor.Accounts { return examineAccounts(opts.node, opts.credentials) },

@@ -29,18 +29,19 @@ type frontends struct {
 
 // frontendOptions has the parts of a server that the built-in frontends use.
 type frontendOptions struct {
-	node         *core.Node
-	ports        *listeners
-	credentials  *credentials.Store
-	logins       sdk.LoginGuard
-	metrics      *metrics.Metrics
-	log          *slog.Logger
-	pluginStates func() []plugins.State
-	version      string
-	built        time.Time
-	checkup      *checkup
-	logs         func() doctor.Logs
-	providers    *openid.Verifier
+	node          *core.Node
+	ports         *listeners
+	credentials   *credentials.Store
+	logins        sdk.LoginGuard
+	metrics       *metrics.Metrics
+	log           *slog.Logger
+	pluginStates  func() []plugins.State
+	pluginMetrics func() map[string][]sdk.Metric
+	version       string
+	built         time.Time
+	checkup       *checkup
+	logs          func() doctor.Logs
+	providers     *openid.Verifier
 }
 
 // newFrontends creates the built-in frontends. They accept no connections until their tasks run.

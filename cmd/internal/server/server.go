@@ -126,7 +126,7 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 	frontGuard := frontendGuard{guard, backend.node}
 	builtin := newFrontends(&cfg, frontendOptions{
 		node: backend.node, ports: ports, metrics: meters, log: log, credentials: known, logins: frontGuard,
-		pluginStates: supervisor.Status, version: opts.Version, built: opts.Built,
+		pluginStates: supervisor.Status, pluginMetrics: supervisor.Reported, version: opts.Version, built: opts.Built,
 		checkup: checkup, logs: logStates(logOut, backend.audit), providers: providers,
 	})
 	meters.Observe(backend.node, memory.watcher, builtin.commands)

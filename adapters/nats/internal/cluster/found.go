@@ -103,11 +103,11 @@ func (f *founding) run(ctx context.Context) error {
 		if len(f.cluster.connected(voters)) == len(voters) {
 			allThere = time.Now()
 		}
-		switch {
-		case f.cluster.hasLeader():
+		if f.cluster.hasLeader() {
 			return nil
-		case time.Since(began) < formTimeout && time.Since(allThere) < absentTimeout:
-		case !f.cluster.callRoll(ctx).any(func(p presence) bool { return p.Joined }):
+		}
+		all := f.cluster.callRoll(ctx) // which also wakes a member that has missed the earlier calls
+		if !all.any(func(p presence) bool { return p.Joined }) && (time.Since(began) >= formTimeout || time.Since(allThere) >= absentTimeout) {
 			return restart{errNoLeader}
 		}
 		return waiting{errNoLeader}
@@ -127,6 +127,7 @@ func (f *founding) awaitTurn(ctx context.Context) error {
 	}
 	switch o.decide() {
 	case wait:
+		f.decided = time.Time{}
 		return waiting{fmt.Errorf("the embedded servers of only %d of %d members are connected", o.connected, o.members)}
 	case stayAlone:
 		f.next.alone = true
@@ -145,7 +146,8 @@ func (f *founding) awaitTurn(ctx context.Context) error {
 		f.decided = time.Now()
 		f.cluster.roll.update(func(p *presence) { p.Ready = true })
 	}
-	if slices.ContainsFunc(all[1:], func(p presence) bool { return !p.Ready }) && time.Since(f.decided) < rollTimeout {
+	late := !o.joined && (o.silent || slices.ContainsFunc(all[1:], func(p presence) bool { return !p.Ready }))
+	if late && time.Since(f.decided) < absentTimeout {
 		return waiting{errors.New("the other members are not ready")}
 	}
 	return nil

@@ -30,11 +30,12 @@ type Server struct {
 	Certificates *Certificates
 	Modules      *DamagedModules
 	Plugins      func() []plugins.State
-	FileUsage    func() float64           // returns the open files as a fraction of the limit
-	Logs         func() doctor.Logs       // nil: they have no problems
-	Accounts     func() doctor.Accounts   // nil: none
-	Encryption   func() doctor.Encryption // nil: none
-	Providers    func() []openid.State    // nil: none
+	Reported     func() map[string][]sdk.Metric // the plugins' own metrics; nil: none
+	FileUsage    func() float64                 // returns the open files as a fraction of the limit
+	Logs         func() doctor.Logs             // nil: they have no problems
+	Accounts     func() doctor.Accounts         // nil: none
+	Encryption   func() doctor.Encryption       // nil: none
+	Providers    func() []openid.State          // nil: none
 
 	started time.Time // set by Reporter.Start
 }
@@ -108,12 +109,14 @@ func (r *Reporter) Vitals() doctor.Vitals {
 	for _, p := range s.Plugins() {
 		v.Frontends = append(v.Frontends, doctor.Frontend{
 			Name: p.Name, State: p.State, Warning: p.Warning, LastError: p.LastError, CrashLoop: p.CrashLoop,
-			Resting: strings.HasSuffix(p.Where, "(rests until its first client)"),
+			Resting: s.Reported != nil && slices.ContainsFunc(s.Reported()[p.Name], isResting),
 		})
 	}
 	v.Time = time.Now().UTC()
 	return v
 }
+
+func isResting(m sdk.Metric) bool { return m.Name == "nats_resting" && m.Value == 1 }
 
 // publicRule returns what a client without a login may learn of a rule that fails.
 func publicRule(rule admit.RuleStatus, hasSpaces bool) doctor.Rule {
