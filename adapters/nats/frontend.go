@@ -57,6 +57,7 @@ type Frontend struct {
 	eraser         eraser.Eraser
 	standby        atomic.Bool    // another server publishes
 	resting        atomic.Bool    // the embedded server waits for its first client
+	filling        atomic.Bool    // it has had that client, and waits for the stream
 	repairDue      chan error     // gets the damage for which the embedded server must stop
 	ledger         *leader.Ledger // what plain subscribers may have heard
 	warnNoElection sync.Once

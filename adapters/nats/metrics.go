@@ -27,6 +27,7 @@ type Metrics struct {
 	KV        string `json:"kv_why,omitempty"` // the bucket is not up to date
 
 	Resting bool `json:"resting,omitempty"` // the embedded server has never had a client, and stores nothing
+	Filling bool `json:"filling,omitempty"` // it has had its first one, and the stream is not full yet
 
 	Copies string `json:"copies_why,omitempty"` // which copies of the stream are behind
 }
@@ -41,7 +42,7 @@ func (f *Frontend) metrics(ctx context.Context, host sdk.Host) Metrics {
 		Gaps: stats.Gaps, Snapshots: stats.Snapshots, Skipped: stats.Skipped + f.mirror.Skipped(), Truncated: stats.Truncated,
 		Strays: stats.Foreign, Copies: report.Copies, Unnamed: f.mirror.Unnamed(),
 	}
-	if m.Resting = f.resting.Load(); m.Resting {
+	if m.Resting, m.Filling = f.resting.Load(), f.filling.Load(); m.Resting || m.Filling {
 		m.Publishes = false
 	}
 	if why != nil {
@@ -64,7 +65,7 @@ func (f *Frontend) metrics(ctx context.Context, host sdk.Host) Metrics {
 		} else if f.settings.JetStream && report.Zxid != 0 {
 			return m
 		}
-	case stats.Idle || f.standby.Load() || m.Resting:
+	case stats.Idle || f.standby.Load() || m.Resting || m.Filling:
 		return m
 	}
 	m.LagZxid = max(0, status.Last-published)

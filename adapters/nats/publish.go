@@ -69,6 +69,7 @@ func (f *Frontend) publish(ctx context.Context, host sdk.Host, member *cluster.M
 	if err := f.ensureStream(ctx, host, member, b); err != nil {
 		return 0, err
 	}
+	f.filling.Store(false)
 	if err := f.noteOwedGap(ctx, b); err != nil {
 		return 0, err
 	}

@@ -51,7 +51,9 @@ func (f *Frontend) wake(ctx context.Context, member *cluster.Member, b *broker) 
 		return nil
 	}
 	if b.server.IsResting() && f.lobby.isResting() {
-		f.resting.Store(true)
+		if !f.resting.Swap(true) {
+			f.log.Info("NATS rests until its first client")
+		}
 		f.setReady(b.address(), nil) // also while the stream is filled
 		if member == nil {
 			select {
@@ -62,6 +64,7 @@ func (f *Frontend) wake(ctx context.Context, member *cluster.Member, b *broker) 
 		} else if err := member.Rest(ctx, b.cluster, f.lobby.used); err != nil {
 			return err
 		}
+		f.filling.Store(true)
 		f.log.Info("NATS is in use: the stream is filled from the change log")
 	}
 	f.resting.Store(false)

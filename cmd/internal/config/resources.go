@@ -83,8 +83,8 @@ func parseFeedDisk(value any) (int64, error) {
 		return FeedDiskOff, nil
 	}
 	n, err := parse.Size(value)
-	if err == nil && n < 1<<20 {
-		err = errors.New("must be empty, off, or at least 1MiB")
+	if err != nil || n < 1<<20 {
+		err = errors.New("must be empty, off, or a size of at least 1MiB")
 	}
 	return n, err
 }

@@ -7,8 +7,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
+	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/grove-coordination/grove/adapters/nats/internal/jsapi"
@@ -58,6 +60,7 @@ type provider struct {
 	*Member
 	Provision
 	cluster *Cluster
+	began   time.Time
 	busy    busyMember
 	own     *ownStreams // nil unless this member has standalone streams, and has opened them
 }
@@ -72,9 +75,9 @@ func (m *Member) Provide(ctx context.Context, c *Cluster, want Provision) error 
 			return err
 		}
 	}
-	p := &provider{Member: m, Provision: want, cluster: c}
+	p := &provider{Member: m, Provision: want, cluster: c, began: time.Now()}
 	defer func() { p.own.close() }()
-	for _, step := range []func(context.Context) error{p.openOwn, p.ensureStream, p.finishOwn, m.config.Lobby.Release} {
+	for _, step := range []func(context.Context) error{p.openOwn, p.ensureStream, p.finishOwn, p.awaitConsumers, m.config.Lobby.Release} {
 		if err := m.retry(ctx, func() error { return step(ctx) }); err != nil {
 			return err
 		}
@@ -97,6 +100,17 @@ func (p *provider) openOwn(ctx context.Context) (err error) {
 		return fmt.Errorf("the streams of the standalone server: %w", err)
 	}
 	p.cluster.roll.update(func(self *presence) { self.OwnEnd = &p.own.end })
+	return nil
+}
+
+// awaitConsumers returns an error while a consumer elects its leader, as after a restart of all members. NATS would drop the
+// requests for it. A consumer that takes longer than an election no longer holds up the others.
+func (p *provider) awaitConsumers(context.Context) error {
+	for name, group := range p.cluster.raftGroups(server.DEFAULT_GLOBAL_ACCOUNT) {
+		if group.Leader == "" && time.Since(p.began) < quietWait {
+			return waiting{fmt.Errorf("%s has no leader", name)}
+		}
+	}
 	return nil
 }
 
@@ -226,21 +240,37 @@ func choose(all, owners attendance) string {
 }
 
 // lookUp returns a stream of the NATS cluster; with needsLeader it waits until a complete stream has a leader. No server
-// answers a request that was sent during an election, or before the routes were open, so the first attempts are short.
-func lookUp(ctx context.Context, js jetstream.JetStream, name string, needsLeader bool) (stream jetstream.Stream, err error) {
-	for _, timeout := range append(slices.Repeat([]time.Duration{2 * retryDelay}, 10), jsapi.RequestTimeout) {
-		attempt, cancel := context.WithTimeout(ctx, timeout)
-		if stream, err = js.Stream(attempt, name); err == nil && needsLeader {
+// answers a request that was sent during an election, or before the routes were open, so it keeps asking while it waits.
+func lookUp(ctx context.Context, js jetstream.JetStream, name string, needsLeader bool) (jetstream.Stream, error) {
+	type result struct {
+		stream jetstream.Stream
+		err    error
+	}
+	var asking sync.WaitGroup
+	defer asking.Wait()
+	ctx, cancel := context.WithTimeout(ctx, jsapi.RequestTimeout)
+	defer cancel()
+	results := make(chan result, 1)
+	ask := func() {
+		stream, err := js.Stream(ctx, name)
+		if err == nil && needsLeader {
 			if info := stream.CachedInfo(); info.Cluster != nil && info.Cluster.Leader == "" && restore.Complete(info) {
-				err = errors.New("it has no leader")
-				<-attempt.Done()
+				return
 			}
 		}
-		unanswered := attempt.Err() != nil
-		cancel()
-		if err == nil || !unanswered {
-			break
+		select {
+		case results <- result{stream, err}:
+		default: // another answer has come first
 		}
 	}
-	return stream, err
+	for {
+		asking.Go(ask)
+		select {
+		case r := <-results:
+			return r.stream, r.err
+		case <-time.After(retryDelay):
+		case <-ctx.Done():
+			return nil, fmt.Errorf("it has no leader: %w", context.Cause(ctx))
+		}
+	}
 }

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -12,11 +13,11 @@ import (
 // lossy is a NATS cluster that has a restored stream, and never answers every second request for it.
 type lossy struct {
 	jetstream.JetStream
-	requests int
+	requests atomic.Int32
 }
 
 func (l *lossy) Stream(ctx context.Context, _ string) (jetstream.Stream, error) {
-	if l.requests++; l.requests%2 == 1 {
+	if l.requests.Add(1)%2 == 1 {
 		<-ctx.Done()
 		return nil, ctx.Err()
 	}

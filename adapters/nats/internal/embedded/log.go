@@ -72,6 +72,7 @@ func (l *serverLog) leaveToGuard(text string) bool {
 func harmless(text string) bool {
 	for _, part := range []string{
 		UnreachableAddress, "Waiting for routing to be established", "Metalayer blocking snapshot", "Health check OK",
+		"has not established contact with a meta leader", "store is closed", // at each start and stop; the adapter reports what lasts
 		"resetting first sequence", `Unknown account "` + RoomPrefix, // only one member has the NATS account of a login
 	} {
 		if strings.Contains(text, part) {

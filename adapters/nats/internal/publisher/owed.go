@@ -117,7 +117,7 @@ func (f *follower) repeatAll(ctx context.Context) error {
 	f.findAudience(ctx)
 	zxid := f.position.Zxid
 	f.counters.gaps.Add(1)
-	f.Log.Warn("the stream had a damaged message, or lacks the oldest changes: it gets a gap", "to", zxid, "snapshot", f.Snapshots)
+	f.Log.Warn("subscribers may lack changes that the stream does not have: it gets a gap", "to", zxid, "snapshot", f.Snapshots)
 	f.position.Zxid = 0
 	return f.sendGap(ctx, zxid, f.Snapshots)
 }

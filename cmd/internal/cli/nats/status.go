@@ -110,7 +110,7 @@ func printPublishers(out *cli.Output, publishers []adapter.Metrics) error {
 		fmt.Fprintf(w, "%s\t%t\t%#x\t%d\t%v\t%d\t%d\t%d\t%d\t%s\n", m.Node, m.Publishes, m.Zxid, m.LagZxid,
 			time.Duration(m.LagMillis)*time.Millisecond, m.Messages, m.Gaps, m.Skipped, m.Strays, note(&m))
 	}
-	if !slices.ContainsFunc(publishers, func(m adapter.Metrics) bool { return m.Publishes || m.Resting }) {
+	if !slices.ContainsFunc(publishers, func(m adapter.Metrics) bool { return m.Publishes || m.Resting || m.Filling }) {
 		fmt.Fprintln(w, "Nothing is published: none of the servers that have answered publishes.")
 	}
 	return w.Flush()
@@ -121,6 +121,9 @@ func note(m *adapter.Metrics) string {
 	faults := slices.DeleteFunc([]string{m.Why, m.Copies, m.KV}, func(text string) bool { return text == "" })
 	if len(faults) == 0 && m.Resting {
 		return "rests until the first client; the change log keeps the changes"
+	}
+	if len(faults) == 0 && m.Filling {
+		return "the stream is being filled from the change log"
 	}
 	return cmp.Or(strings.ReplaceAll(strings.Join(faults, "; "), "\n", "; "), "-")
 }

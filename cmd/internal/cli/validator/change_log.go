@@ -18,6 +18,7 @@ const recentChanges = 256 << 20
 type floors struct {
 	Memory int64  `json:"floor"`
 	Disk   *int64 `json:"disk_floor"`
+	Zxid   *int64 `json:"zxid"`
 }
 
 // liveReader restarts the command's timeout whenever data arrives, so that only silence counts.
@@ -47,7 +48,11 @@ func fetchChangeLog(ctx context.Context, env *cli.Env, from int64) ([]rehearse.T
 		if err := admin.GetJSON(ctx, address, "/status", &begins); err != nil {
 			return nil, err
 		}
-		from, room = begins.Memory, recentChanges
+		if from, room = begins.Memory, recentChanges; begins.Disk != nil && *begins.Disk < from {
+			fmt.Fprintf(env.Out.Stderr, "note: only the changes in memory are checked: --from %d checks those on disk too\n", *begins.Disk)
+		}
+	} else if admin.GetJSON(ctx, address, "/status", &begins) == nil && begins.Zxid != nil && from > *begins.Zxid {
+		return nil, fmt.Errorf("--from: the server's last zxid is %d, so there is nothing to check", *begins.Zxid)
 	}
 	resp, err := admin.GetWithLogin(ctx, address, fmt.Sprintf("/feed?from=%d", from))
 	if err != nil {

@@ -148,7 +148,7 @@ func replayCommand(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "replay [MODULE|RULE]",
 		Short: "Print the recent writes that a validator would have refused",
-		Long: "Check the writes in the change log of the server at --admin, and print those that the validator would have refused.\n" +
+		Long: "Check the recent writes in the change log of the server at --admin, and print those that the validator would have refused.\n" +
 			"The validator is a module in a file, an installed rule, or one of --schema, --cel and --builtin.\n" +
 			"The command changes nothing. The exit status is 1 if a write would have been refused.\n" +
 			"It needs a superuser. The owner of a space, or a user with the right rules, replays the writes that it may read.\n\n" +
