@@ -59,10 +59,11 @@ func (b *busyMember) holds(all attendance, connected []string, now time.Time) bo
 type provider struct {
 	*Member
 	Provision
-	cluster *Cluster
-	began   time.Time
-	busy    busyMember
-	own     *ownStreams // nil unless this member has standalone streams, and has opened them
+	cluster    *Cluster
+	began      time.Time
+	leaderless time.Time // when awaitLeaders last saw an election
+	busy       busyMember
+	own        *ownStreams // nil unless this member has standalone streams, and has opened them
 }
 
 // Provide returns when the NATS cluster has the whole stream, with the consumers of this member's standalone streams and
@@ -77,7 +78,7 @@ func (m *Member) Provide(ctx context.Context, c *Cluster, want Provision) error 
 	}
 	p := &provider{Member: m, Provision: want, cluster: c, began: time.Now()}
 	defer func() { p.own.close() }()
-	for _, step := range []func(context.Context) error{p.openOwn, p.ensureStream, p.finishOwn, p.awaitConsumers, m.config.Lobby.Release} {
+	for _, step := range []func(context.Context) error{p.openOwn, p.ensureStream, p.finishOwn, p.awaitLeaders, m.config.Lobby.Release} {
 		if err := m.retry(ctx, func() error { return step(ctx) }); err != nil {
 			return err
 		}
@@ -103,13 +104,18 @@ func (p *provider) openOwn(ctx context.Context) (err error) {
 	return nil
 }
 
-// awaitConsumers returns an error while a consumer elects its leader, as after a restart of all members. NATS would drop the
-// requests for it. A consumer that takes longer than an election no longer holds up the others.
-func (p *provider) awaitConsumers(context.Context) error {
-	for name, group := range p.cluster.raftGroups(server.DEFAULT_GLOBAL_ACCOUNT) {
-		if group.Leader == "" && time.Since(p.began) < quietWait {
-			return waiting{fmt.Errorf("%s has no leader", name)}
+// awaitLeaders returns an error while a consumer or the NATS cluster elects its leader, as after a restart of all members.
+// NATS would drop the clients' requests. A group that takes longer than an election no longer holds up the others.
+func (p *provider) awaitLeaders(context.Context) error {
+	for _, account := range []string{server.DEFAULT_SYSTEM_ACCOUNT, server.DEFAULT_GLOBAL_ACCOUNT} {
+		for _, group := range p.cluster.raftGroups(account) {
+			if group.Leader == "" {
+				p.leaderless = time.Now()
+			}
 		}
+	}
+	if time.Since(p.leaderless) < retryDelay && time.Since(p.began) < quietWait { // a new leader needs a moment to listen
+		return waiting{errors.New("JetStream elects its leaders")}
 	}
 	return nil
 }
