@@ -97,6 +97,17 @@ func wantGap(t *testing.T, n *Node, from int64) {
 	}
 }
 
+// A reader lingers when it has all changes, and not at the end of each block in the files.
+func TestReaderOfTheFilesDoesNotLinger(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := openNode(t, withFiles(t))
+		from, began := fill(t, n, "/a", 200), time.Now()
+		if all := mustReadAll(t, n, sdk.Following{From: from, Linger: time.Second}); len(all) != 200 || time.Since(began) >= time.Second {
+			t.Errorf("%d changes take %v", len(all), time.Since(began))
+		}
+	})
+}
+
 // Readers get the same from the files as from memory: with filters, details and logins, and after restarts with and
 // without a snapshot.
 func TestFilesGiveWhatMemoryGives(t *testing.T) {
@@ -241,6 +252,9 @@ func BenchmarkFollowFiles(b *testing.B) {
 				runtime.GC() // drops the pages of the last round
 				b.StartTimer()
 				reader, err := n.Follow(b.Context(), sdk.Following{Kinds: kinds})
+				if err != nil {
+					b.Fatal(err)
+				}
 				for count := 0; count == 0 || got[count-1].Zxid < status.Last; {
 					if count, err = reader.Next(b.Context(), got); err != nil {
 						b.Fatal(err)

@@ -34,6 +34,7 @@ type feedReader struct {
 	kinds  []sdk.ChangeKind // of the filter
 	plain  bool             // the reader has not asked for details
 	last   int64            // zxid of the last transaction it has passed
+	atEnd  bool             // that was the newest one; a block of the files can end earlier
 	login  *readerLogin     // it shows only what this may read; nil: everything
 
 	linger   linger
@@ -81,7 +82,7 @@ func (r *feedReader) Next(ctx context.Context, dst []sdk.Transaction) (int, erro
 		count, moved, err := r.take(ctx, dst)
 		if count > 0 || err != nil {
 			now := time.Now()
-			if r.linger.record(now, count, count < len(dst)); r.all.share.Active() {
+			if r.linger.record(now, count, r.atEnd && count < len(dst)); r.all.share.Active() {
 				r.linger.shorten(now)
 			}
 			return r.pick(dst[:count]), err
@@ -186,6 +187,7 @@ func (r *feedReader) pass(s *fsm.State, got []sdk.Transaction, aclOf aclFinder) 
 	}
 	if count > 0 {
 		s.MarkPrivate(got[:count])
+		r.atEnd = got[count-1].Zxid >= s.Feed.Last()
 		if r.last = got[count-1].Zxid; r.pressure != nil {
 			r.pressure.Advance(r.last)
 		}

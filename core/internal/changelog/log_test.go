@@ -309,6 +309,7 @@ func TestEveryChangedByteIsFound(t *testing.T) {
 	dir := t.TempDir()
 	head, content := encodeVaried()
 	f := newFile(dir+"/"+Folder, 0, "")
+	//lint:ignore SA1019 the files have this format
 	stored, _ := seal(nil, &head, s2.Encode(nil, content), nil)
 	whole := append(f.head(), stored...)
 	_ = os.Mkdir(dir+"/"+Folder, 0o700)

@@ -186,6 +186,7 @@ func (w *writer) spansLong(first, last int64) bool {
 func (w *writer) write(era int) (err error) {
 	b := &block{header: w.encoder.finish()}
 	if w.room > 0 {
+		//lint:ignore SA1019 the files have this format, and nats-server needs the package anyway
 		w.compressed = s2.Encode(w.compressed[:cap(w.compressed)], w.encoder.content)
 		if w.stored, err = seal(w.stored, &b.header, w.compressed, w.cfg.Cipher); err == nil {
 			err = w.appendToFile(b)
