@@ -99,7 +99,7 @@ func wantGap(t *testing.T, n *Node, from int64) {
 
 // A reader lingers when it has all changes, and not at the end of each block in the files.
 func TestReaderOfTheFilesDoesNotLinger(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	simulate(t, func(t *testing.T) {
 		n := openNode(t, withFiles(t))
 		from, began := fill(t, n, "/a", 200), time.Now()
 		if all := mustReadAll(t, n, sdk.Following{From: from, Linger: time.Second}); len(all) != 200 || time.Since(began) >= time.Second {
