@@ -54,8 +54,8 @@ func writesNATSNodes(grant string) bool {
 }
 
 // natsLinger is how long changes collect for the publisher while writes follow each other. Each handover wakes several
-// threads in two processes, which costs ten times as much as a message.
-const natsLinger = 4 * time.Millisecond
+// threads in two processes, which costs ten times as much as a message, and in a cluster a round of replication.
+const natsLinger = 8 * time.Millisecond
 
 // newRelay returns the relay that connects this member's embedded NATS server to those of the other members. It returns
 // nil if the settings rule out such a NATS cluster.
@@ -109,7 +109,8 @@ func natsSpec(cfg *config.Config, relay *nats.Relay, keys *datakey.Keyring, memo
 	return spec, err
 }
 
-// mayRest reports whether the embedded server may wait for its first client. The change log must reach as far as its stream.
+// mayRest reports whether the embedded server may wait for its first client. The change log must reach as far as its
+// stream.
 func mayRest(cfg *config.Config) bool {
 	return cfg.NATS.Rest && cfg.FeedDiskBytes() >= cfg.NATS.MaxBytes && cfg.Feed.DiskAge == 0
 }
