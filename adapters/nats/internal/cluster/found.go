@@ -94,7 +94,11 @@ func (f *founding) run(ctx context.Context) error {
 	if err := f.retry(ctx, func() error { return f.awaitTurn(ctx) }); err != nil {
 		return err
 	}
-	if err := errors.Join(f.dirs.setFounding(true), f.cluster.server.Wake()); err != nil {
+	if err := f.dirs.setFounding(true); err != nil {
+		return err
+	}
+	// JetStream subscribes to the requests of all servers before it is clustered, and would answer them as a standalone one.
+	if err := f.cluster.routes.whilePaused(f.cluster.server.Wake); err != nil {
 		return err
 	}
 	began, voters := time.Now(), f.cluster.connected(f.cluster.others)

@@ -84,9 +84,10 @@ func (m *Member) Provide(ctx context.Context, c *Cluster, want Provision) error 
 		}
 	}
 	m.since, c.provided = time.Time{}, true
+	defer c.roll.forgetLogins()
 	began := time.Now()
 	return m.retry(ctx, func() error { // a consumer that starts with the next message must exist before that is published
-		if time.Since(began) < jsapi.RequestTimeout && c.callRoll(ctx).firstLogin() != nil {
+		if time.Since(began) < jsapi.RequestTimeout && c.callRoll(ctx).any(func(p presence) bool { return p.Login != nil }) {
 			return waiting{errors.New("the clients of another member wait")}
 		}
 		return nil
@@ -173,7 +174,7 @@ func (p *provider) ensureStream(ctx context.Context) error {
 	if chosen := choose(all, owners); chosen != p.cluster.self {
 		return waiting{fmt.Errorf("%s has not made the stream yet", cmp.Or(chosen, "another member"))}
 	}
-	first := all.firstLogin()
+	first := p.cluster.roll.firstLogin()
 	if first != nil && status.Zxid < first.Zxid {
 		return waiting{errors.New("this member has not caught up yet")}
 	}

@@ -49,13 +49,14 @@ type roll struct {
 	called chan struct{} // closed when a member that is awake has called
 	wake   func()        // closes it
 
-	mu   sync.Mutex // guards self
-	self presence
+	mu     sync.Mutex // guards the fields below
+	self   presence
+	logins map[string]*Login // what each other member has said last, since it may miss a call when it is busy
 }
 
 // newRoll answers roll calls until the connection is closed.
 func newRoll(conn *nats.Conn, c Config, self presence) (*roll, error) {
-	r := &roll{conn: conn, host: c.Host, lobby: c.Lobby, self: self, called: make(chan struct{})}
+	r := &roll{conn: conn, host: c.Host, lobby: c.Lobby, self: self, logins: map[string]*Login{}, called: make(chan struct{})}
 	r.wake = sync.OnceFunc(func() { close(r.called) })
 	_, err := conn.Subscribe(rollSubject, func(call *nats.Msg) {
 		ctx, cancel := context.WithTimeout(context.Background(), rollTimeout)
@@ -73,10 +74,32 @@ func (r *roll) hear(msg *nats.Msg) (p presence) {
 	if json.Unmarshal(msg.Data, &p) != nil {
 		return presence{}
 	}
-	if p.Awake {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.logins[p.ID] = p.Login; p.Awake {
 		r.wake()
 	}
 	return p
+}
+
+// firstLogin returns the earliest login of a client that has waited at any member when that was last heard, or nil.
+func (r *roll) firstLogin() *Login {
+	first := r.lobby.FirstLogin()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, login := range r.logins {
+		if login != nil && (first == nil || login.Zxid < first.Zxid) {
+			first = login
+		}
+	}
+	return first
+}
+
+// forgetLogins forgets the logins of the other members, because their clients have the stream.
+func (r *roll) forgetLogins() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	clear(r.logins)
 }
 
 // update changes what this member says of itself.
@@ -127,13 +150,3 @@ type attendance []presence
 func (a attendance) any(is func(presence) bool) bool { return slices.ContainsFunc(a, is) }
 
 func (a attendance) has(id string) bool { return a.any(func(p presence) bool { return p.ID == id }) }
-
-// firstLogin returns the earliest login of a client that waits, or nil.
-func (a attendance) firstLogin() (first *Login) {
-	for _, p := range a {
-		if p.Login != nil && (first == nil || p.Login.Zxid < first.Zxid) {
-			first = p.Login
-		}
-	}
-	return first
-}

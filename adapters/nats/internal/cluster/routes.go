@@ -43,6 +43,7 @@ type routes struct {
 	ctx     context.Context // ends with close
 	cancel  context.CancelFunc
 	running sync.WaitGroup
+	paused  sync.RWMutex // whilePaused holds it, and what the server sends waits for it
 
 	mu        sync.Mutex        // guards the fields below
 	expected  map[string]string // the password of each incoming route, by the address that the server sees
@@ -225,7 +226,7 @@ func (r *routes) splice(a, b net.Conn, member string) {
 	r.mu.Lock()
 	r.open[a] = member
 	r.mu.Unlock()
-	relay.Splice(a, b)
+	relay.Splice(pausable{a, &r.paused}, b)
 	r.mu.Lock()
 	delete(r.open, a)
 	r.mu.Unlock()
@@ -233,6 +234,27 @@ func (r *routes) splice(a, b net.Conn, member string) {
 	case r.closed <- struct{}{}:
 	default:
 	}
+}
+
+// pausable is the server's end of a route. What the server has sent waits while the lock is held.
+type pausable struct {
+	net.Conn
+	paused *sync.RWMutex
+}
+
+// Read implements net.Conn.
+func (m pausable) Read(p []byte) (int, error) {
+	n, err := m.Conn.Read(p)
+	m.paused.RLock()
+	defer m.paused.RUnlock()
+	return n, err
+}
+
+// whilePaused calls do while the other servers hear nothing from this one.
+func (r *routes) whilePaused(do func() error) error {
+	r.paused.Lock()
+	defer r.paused.Unlock()
+	return do()
 }
 
 // drop closes the routes to the members for which gone returns true.
