@@ -3,6 +3,8 @@ package cluster
 import (
 	"testing"
 	"time"
+
+	"github.com/nats-io/nats.go"
 )
 
 // A server founds a NATS cluster only if no absent member can have the data of another, and never waits in vain.
@@ -49,6 +51,29 @@ func TestOneMemberIsChosen(t *testing.T) {
 	} {
 		if got := choose(all, owners); got != want {
 			t.Errorf("%q is chosen, want %q", got, want)
+		}
+	}
+}
+
+type emptyLobby struct{ Lobby }
+
+func (emptyLobby) FirstLogin() *Login { return nil }
+
+// The fill ends at the first login, also if that client's member misses the roll call before it.
+func TestRollRemembersTheFirstLogin(t *testing.T) {
+	r := &roll{lobby: emptyLobby{}, logins: map[string]*Login{}, wake: func() {}}
+	for _, step := range []struct {
+		heard string
+		want  int64
+	}{
+		{`{"id":"n1","awake":true,"login":{"zxid":9}}`, 9},
+		{`{"id":"n2","awake":true,"login":{"zxid":7}}`, 7},
+		{`{"id":"n3","awake":true}`, 7},
+		{`{"id":"n2","awake":true}`, 9},
+	} {
+		r.hear(&nats.Msg{Data: []byte(step.heard)})
+		if got := r.firstLogin(); got == nil || got.Zxid != step.want {
+			t.Errorf("after %s the first login is %+v, want zxid %d", step.heard, got, step.want)
 		}
 	}
 }
