@@ -37,6 +37,8 @@ const (
 	// Only Grove's own operations give these.
 	CodeNoLease  Code = -1001
 	CodeTooLarge Code = -1002
+	CodeNoKey    Code = -1003
+	CodeFuture   Code = -1004
 )
 
 var codeNames = map[Code]string{
@@ -66,6 +68,8 @@ var codeNames = map[Code]string{
 	CodeQuotaExceeded:           "quota exceeded",
 	CodeNoLease:                 "lease does not exist",
 	CodeTooLarge:                "too many nodes or leases",
+	CodeNoKey:                   "key does not exist",
+	CodeFuture:                  "revision is in the future",
 }
 
 // Error says the code in words a user can read.

@@ -25,6 +25,7 @@ type Result struct {
 	Multi    []OpResult // multi, multiRead: one for each operation
 
 	Attributes *Attributes // getNode, and the operations on leases but revokeLease
+	Keys       *KeyResult  // keys
 
 	Refusal *Refusal // a write that a validator refused, also a multi: why. It is set although the code is not OK
 }

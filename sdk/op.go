@@ -131,6 +131,7 @@ type Op struct {
 	Parents  CreateMode // put
 
 	Revisions Revisions // checkRevision, setRevision
+	Keys      *KeyTxn   // keys
 }
 
 // Reshape is a change of the cluster's members, in the words of ZooKeeper's reconfig: "server.ID=..." lines of those

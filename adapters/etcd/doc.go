@@ -4,7 +4,6 @@
 // Each member's frontend has a copy of the keys, the mirror, which only the feed changes. The revisions and the leases are
 // part of the replicated state, so they are the same on every member and after every restart.
 //
-//   - internal/keypath converts between keys and paths.
 //   - internal/mirror holds the keys and their history; internal/store fills it, and has the sessions.
 //   - internal/kv, internal/watch, internal/lease, internal/contest and internal/cluster are the services.
 //   - internal/auth checks each call against the accounts and spaces, and gives out tokens.

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/etcd/internal/client"
-	"github.com/grove-coordination/grove/adapters/etcd/internal/keypath"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -93,7 +92,7 @@ func (f *Frontend) Reconfigure(text []byte) error {
 
 // Serve implements sdk.Frontend. It listens only while it has the keys, so that clients go to another member meanwhile.
 func (f *Frontend) Serve(ctx context.Context, host sdk.Host) error {
-	config := store.Config{Root: keypath.Root(f.settings.Root), Private: f.settings.Private, MaxHistory: f.settings.MaxHistory}
+	config := store.Config{Root: sdk.KeyRoot(f.settings.Root), Private: f.settings.Private, MaxHistory: f.settings.MaxHistory}
 	for address := f.settings.Listen; ctx.Err() == nil; {
 		keys := f.open(ctx, host, config)
 		if keys == nil {

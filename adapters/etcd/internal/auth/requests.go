@@ -7,7 +7,6 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
 
-	"github.com/grove-coordination/grove/adapters/etcd/internal/mirror"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -24,10 +23,10 @@ func (r *Rights) allowRequest(request any) bool {
 	case *pb.RangeRequest:
 		return r.allowReading(q)
 	case *pb.PutRequest:
-		key := mirror.NewSpan(q.GetKey(), nil)
+		key := sdk.KeySpan{Start: string(q.GetKey())}
 		return r.Allow(key, putPerms) && (r.Allow(key, sdk.PermRead) || !q.GetPrevKv() && !q.GetIgnoreValue() && !q.GetIgnoreLease())
 	case *pb.DeleteRangeRequest:
-		return r.allowChange(mirror.NewSpan(q.GetKey(), q.GetRangeEnd()), sdk.PermDelete)
+		return r.allowChange(sdk.KeySpan{Start: string(q.GetKey()), End: string(q.GetRangeEnd())}, sdk.PermDelete)
 	case *pb.TxnRequest:
 		return r.somewhere != 0 && !slices.ContainsFunc(q.GetCompare(), func(c *pb.Compare) bool { return !r.allowReading(c) }) &&
 			!slices.ContainsFunc(q.GetSuccess(), r.refuseOp) && !slices.ContainsFunc(q.GetFailure(), r.refuseOp)
@@ -42,20 +41,20 @@ func (r *Rights) allowRequest(request any) bool {
 	case *v3lockpb.LockRequest:
 		return r.allowChange(contenders(q.GetName()), sdk.PermCreate)
 	case *v3lockpb.UnlockRequest:
-		return r.allowChange(mirror.NewSpan(q.GetKey(), nil), sdk.PermDelete)
+		return r.allowChange(sdk.KeySpan{Start: string(q.GetKey())}, sdk.PermDelete)
 	case *v3electionpb.CampaignRequest:
 		return r.allowChange(contenders(q.GetName()), sdk.PermCreate)
 	case *v3electionpb.ProclaimRequest:
-		return r.allowChange(mirror.NewSpan(q.GetLeader().GetKey(), nil), sdk.PermWrite)
+		return r.allowChange(sdk.KeySpan{Start: string(q.GetLeader().GetKey())}, sdk.PermWrite)
 	case *v3electionpb.ResignRequest:
-		return r.allowChange(mirror.NewSpan(q.GetLeader().GetKey(), nil), sdk.PermDelete)
+		return r.allowChange(sdk.KeySpan{Start: string(q.GetLeader().GetKey())}, sdk.PermDelete)
 	case *v3electionpb.LeaderRequest:
 		return r.Allow(contenders(q.GetName()), sdk.PermRead)
 	}
 	return false
 }
 
-func contenders(name []byte) mirror.Span { return mirror.WithPrefix(string(name) + "/") }
+func contenders(name []byte) sdk.KeySpan { return sdk.KeyPrefix(string(name) + "/") }
 
 type ranged interface {
 	GetKey() []byte
@@ -63,11 +62,11 @@ type ranged interface {
 }
 
 func (r *Rights) allowReading(q ranged) bool {
-	return r.Allow(mirror.NewSpan(q.GetKey(), q.GetRangeEnd()), sdk.PermRead)
+	return r.Allow(sdk.KeySpan{Start: string(q.GetKey()), End: string(q.GetRangeEnd())}, sdk.PermRead)
 }
 
 // allowChange is for a write that depends on the keys, and so also reads them.
-func (r *Rights) allowChange(span mirror.Span, perm sdk.Perm) bool {
+func (r *Rights) allowChange(span sdk.KeySpan, perm sdk.Perm) bool {
 	return r.Allow(span, sdk.PermRead) && r.Allow(span, perm)
 }
 

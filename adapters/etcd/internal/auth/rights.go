@@ -4,8 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/grove-coordination/grove/adapters/etcd/internal/keypath"
-	"github.com/grove-coordination/grove/adapters/etcd/internal/mirror"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -29,7 +27,7 @@ const lowestKey = "\x00"
 
 // newRights turns subtrees into ranges. The subtree of the key K has K, and the keys from K/ up to K0. Other keys, such as
 // K-1, lie between the two.
-func newRights(root keypath.Root, all sdk.Rights) *Rights {
+func newRights(root sdk.KeyRoot, all sdk.Rights) *Rights {
 	borders := []string{lowestKey, "/", "0"} // the keys without a leading slash have a subtree of their own
 	for _, subtree := range all.Subtrees {
 		if key, ok := root.Key(subtree.Path); ok {
@@ -49,7 +47,7 @@ func newRights(root keypath.Root, all sdk.Rights) *Rights {
 func (r *Rights) Limited() bool { return r.everywhere != sdk.PermAll }
 
 // Allow reports whether the caller has one of the permissions at every key that a span can have.
-func (r *Rights) Allow(span mirror.Span, perms sdk.Perm) bool {
+func (r *Rights) Allow(span sdk.KeySpan, perms sdk.Perm) bool {
 	if r.everywhere&perms != 0 {
 		return true
 	}

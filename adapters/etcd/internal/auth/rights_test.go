@@ -6,8 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/grove-coordination/grove/adapters/etcd/internal/keypath"
-	"github.com/grove-coordination/grove/adapters/etcd/internal/mirror"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -27,7 +25,7 @@ func keysUpTo(length int) (keys []string) {
 
 // A span is allowed exactly if the node of each key in it is.
 func TestRangesAgreeWithTheSubtrees(t *testing.T) {
-	const root = keypath.Root("/etcd")
+	const root = sdk.KeyRoot("/etcd")
 	short, all := keysUpTo(3), keysUpTo(4)
 	paths := []string{"/etcd", "/etcd/%-", "/etcd/50%", "/other"}
 	for _, key := range short {
@@ -44,7 +42,7 @@ func TestRangesAgreeWithTheSubtrees(t *testing.T) {
 		closed := slices.DeleteFunc(slices.Clone(all), func(key string) bool { return subtrees.At(root.Path(key)) != 0 })
 		for range 300 {
 			start := short[r.IntN(len(short))]
-			for _, span := range []mirror.Span{{Start: start}, mirror.WithPrefix(start), {Start: start, End: short[r.IntN(len(short))]}} {
+			for _, span := range []sdk.KeySpan{{Start: start}, sdk.KeyPrefix(start), {Start: start, End: short[r.IntN(len(short))]}} {
 				if want := !slices.ContainsFunc(closed, span.Has); !span.Empty() && rights.Allow(span, sdk.PermRead) != want {
 					t.Fatalf("seed %d: %q is allowed: want %v, with %v", seed, span, want, subtrees)
 				}

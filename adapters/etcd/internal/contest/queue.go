@@ -14,6 +14,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/etcd/internal/cluster"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/mirror"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
+	"github.com/grove-coordination/grove/sdk"
 )
 
 // defaultTTL is the time in seconds for which a contender without a lease keeps its key.
@@ -58,7 +59,7 @@ func (q *Queue) win(ctx context.Context, name []byte, lease int64, value []byte)
 	if p.created = put.GetHeader().GetRevision(); put.GetPrevKv() != nil {
 		p.created = put.GetPrevKv().GetCreateRevision()
 	}
-	revision, err := q.await(ctx, mirror.WithPrefix(prefixOf(name)), p)
+	revision, err := q.await(ctx, sdk.KeyPrefix(prefixOf(name)), p)
 	if err != nil && put.GetPrevKv() == nil { // an older key belongs to another request, which may have won
 		_, _ = q.leave(context.WithoutCancel(ctx), p) // otherwise the key goes with its lease
 	}
@@ -66,7 +67,7 @@ func (q *Queue) win(ctx context.Context, name []byte, lease int64, value []byte)
 }
 
 // await waits until a key is the oldest of a span, and returns a revision at which it was.
-func (q *Queue) await(ctx context.Context, span mirror.Span, p place) (revision int64, err error) {
+func (q *Queue) await(ctx context.Context, span sdk.KeySpan, p place) (revision int64, err error) {
 	for current := false; ; {
 		var own, ahead *mirror.Value
 		q.Store.Mirror.Read(func(view mirror.View) {
@@ -106,7 +107,7 @@ func (q *Queue) awaitChange(ctx context.Context, after int64, keys ...string) er
 	subscriber := q.Store.Mirror.Subscribe()
 	defer subscriber.Close()
 	for _, key := range keys {
-		subscriber.Watch(mirror.Span{Start: key}, after+1)
+		subscriber.Watch(sdk.KeySpan{Start: key}, after+1)
 	}
 	select {
 	case <-subscriber.Wake():

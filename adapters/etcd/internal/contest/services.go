@@ -13,6 +13,7 @@ import (
 
 	"github.com/grove-coordination/grove/adapters/etcd/internal/mirror"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
+	"github.com/grove-coordination/grove/sdk"
 )
 
 // Clients know these errors by their texts.
@@ -118,7 +119,7 @@ func (e Elections) leaderAt(r *v3electionpb.LeaderRequest, revision int64) *v3el
 			revision = view.Revision()
 		}
 		revision = max(revision, view.Floor())
-		for v := range view.Values(mirror.WithPrefix(prefixOf(r.GetName())), revision) {
+		for v := range view.Values(sdk.KeyPrefix(prefixOf(r.GetName())), revision) {
 			if leader == nil || v.Created < leader.Created {
 				leader = v
 			}
@@ -135,7 +136,7 @@ func (e Elections) Observe(r *v3electionpb.LeaderRequest, stream grpc.ServerStre
 	}
 	subscriber := e.Store.Mirror.Subscribe()
 	defer subscriber.Close()
-	_, start := subscriber.Watch(mirror.WithPrefix(prefixOf(r.GetName())), 0)
+	_, start := subscriber.Watch(sdk.KeyPrefix(prefixOf(r.GetName())), 0)
 	var last *v3electionpb.LeaderResponse
 	for revisions := []int64{start}; ; {
 		for _, revision := range revisions {

@@ -6,7 +6,6 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
-	"github.com/grove-coordination/grove/adapters/etcd/internal/mirror"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -94,7 +93,7 @@ func checkPut(r *pb.PutRequest) error {
 // writes lists what operations may put and delete.
 type writes struct {
 	puts    map[string]bool
-	deletes []mirror.Span
+	deletes []sdk.KeySpan
 }
 
 // writesOf returns what either branch of a transaction may write. It is an error if one branch can put a key and also put or
@@ -108,7 +107,7 @@ func writesOf(r *pb.TxnRequest) (all writes, err error) {
 			case *pb.RequestOp_RequestPut:
 				next.puts = map[string]bool{string(op.RequestPut.GetKey()): true}
 			case *pb.RequestOp_RequestDeleteRange:
-				next.deletes = []mirror.Span{mirror.NewSpan(op.RequestDeleteRange.GetKey(), op.RequestDeleteRange.GetRangeEnd())}
+				next.deletes = []sdk.KeySpan{sdk.KeySpan{Start: string(op.RequestDeleteRange.GetKey()), End: string(op.RequestDeleteRange.GetRangeEnd())}}
 			case *pb.RequestOp_RequestTxn:
 				next, err = writesOf(op.RequestTxn)
 			}
@@ -134,7 +133,7 @@ func (w *writes) add(other writes) {
 
 func (w *writes) overlaps(other writes) bool {
 	for key := range other.puts {
-		if w.puts[key] || slices.ContainsFunc(w.deletes, func(s mirror.Span) bool { return s.Has(key) }) {
+		if w.puts[key] || slices.ContainsFunc(w.deletes, func(s sdk.KeySpan) bool { return s.Has(key) }) {
 			return true
 		}
 	}

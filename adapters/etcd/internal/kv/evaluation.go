@@ -41,7 +41,7 @@ const (
 
 // dependency is a part of the keys that must be unchanged when the writes are applied.
 type dependency struct {
-	span  mirror.Span
+	span  sdk.KeySpan
 	wants sdk.Revisions // of a single key, as for sdk.OpCheckRevision; of a range, not zero if it has a key
 }
 
@@ -82,7 +82,7 @@ func (e *evaluation) txn(r *pb.TxnRequest) *pb.TxnResponse {
 
 // holds evaluates a compare. As in etcd, it sees no write of its transaction, also in a nested one.
 func (e *evaluation) holds(c *pb.Compare) bool {
-	depends, found, holds := dependency{span: mirror.NewSpan(c.GetKey(), c.GetRangeEnd())}, false, true
+	depends, found, holds := dependency{span: sdk.KeySpan{Start: string(c.GetKey()), End: string(c.GetRangeEnd())}}, false, true
 	for v := range e.view.Values(depends.span, e.base) {
 		if depends.wants = (sdk.Revisions{Modified: v.Modified}); c.GetTarget() == pb.Compare_CREATE {
 			depends.wants = sdk.Revisions{Created: v.Created} // other writes to the key do not matter
@@ -135,7 +135,7 @@ func (e *evaluation) read(r *pb.RangeRequest) *pb.RangeResponse {
 	if e.err != nil {
 		return nil
 	}
-	span := mirror.NewSpan(r.GetKey(), r.GetRangeEnd())
+	span := sdk.KeySpan{Start: string(r.GetKey()), End: string(r.GetRangeEnd())}
 	if e.mode == planning {
 		e.memory += selectValues(r, e.view.Values(span, cmp.Or(max(r.GetRevision(), 0), e.base))).size(r)
 		return nil
@@ -150,7 +150,7 @@ func (e *evaluation) read(r *pb.RangeRequest) *pb.RangeResponse {
 }
 
 // current returns the values of a span after the writes so far.
-func (e *evaluation) current(span mirror.Span) iter.Seq[*mirror.Value] {
+func (e *evaluation) current(span sdk.KeySpan) iter.Seq[*mirror.Value] {
 	if !e.writes() {
 		return e.view.Values(span, e.base)
 	}
@@ -190,7 +190,7 @@ func (e *evaluation) put(r *pb.PutRequest) *pb.PutResponse {
 	case keeps && old == nil:
 		e.err = cmp.Or(e.err, rpctypes.ErrGRPCKeyNotFound)
 	case keeps:
-		e.depends = append(e.depends, dependency{mirror.Span{Start: key}, sdk.Revisions{Modified: old.Modified}})
+		e.depends = append(e.depends, dependency{sdk.KeySpan{Start: key}, sdk.Revisions{Modified: old.Modified}})
 		if r.GetIgnoreValue() {
 			v.Data = old.Data
 		}
@@ -208,7 +208,7 @@ func (e *evaluation) put(r *pb.PutRequest) *pb.PutResponse {
 }
 
 func (e *evaluation) delete(r *pb.DeleteRangeRequest) *pb.DeleteRangeResponse {
-	depends, response := dependency{span: mirror.NewSpan(r.GetKey(), r.GetRangeEnd())}, new(pb.DeleteRangeResponse)
+	depends, response := dependency{span: sdk.KeySpan{Start: string(r.GetKey()), End: string(r.GetRangeEnd())}}, new(pb.DeleteRangeResponse)
 	for v := range e.view.Values(depends.span, e.base) {
 		depends.wants.Modified = sdk.AnyRevision
 		if _, gone := e.written[v.Key]; gone {

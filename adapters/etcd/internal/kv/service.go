@@ -20,6 +20,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/etcd/internal/cluster"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/mirror"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
+	"github.com/grove-coordination/grove/sdk"
 )
 
 const (
@@ -60,7 +61,7 @@ func (s *Service) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeRespo
 				at = newest
 			}
 			if err = checkRevision(view, at); err == nil {
-				selected = selectValues(r, view.Values(mirror.NewSpan(r.GetKey(), r.GetRangeEnd()), at))
+				selected = selectValues(r, view.Values(sdk.KeySpan{Start: string(r.GetKey()), End: string(r.GetRangeEnd())}, at))
 			}
 		})
 		if err != nil {

@@ -209,7 +209,7 @@ func (s *Service) LeaseTimeToLive(ctx context.Context, r *pb.LeaseTimeToLiveRequ
 	caller := auth.CallerOf(ctx)
 	for _, path := range reply.Result.Children {
 		if key, ok := s.Store.Root.Key(path); ok && r.GetKeys() {
-			if !caller.Rights().Allow(mirror.Span{Start: key}, sdk.PermRead) {
+			if !caller.Rights().Allow(sdk.KeySpan{Start: key}, sdk.PermRead) {
 				return nil, caller.Denial()
 			}
 			response.Keys = append(response.Keys, []byte(key))

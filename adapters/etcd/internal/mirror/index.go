@@ -1,11 +1,13 @@
 package mirror
 
+import "github.com/grove-coordination/grove/sdk"
+
 // index finds the watchers of a key. Its cost grows with the number of different ranges only if they are not prefixes.
 type index struct {
 	single   map[string]watcherSet // by key
 	prefixes map[string]watcherSet
 	lengths  map[int]int // how many of the prefixes have each length
-	ranges   map[Span]watcherSet
+	ranges   map[sdk.KeySpan]watcherSet
 	count    int64
 }
 
@@ -13,12 +15,12 @@ type watcherSet map[*Watcher]struct{}
 
 func (x *index) add(w *Watcher) {
 	if x.single == nil {
-		x.single, x.prefixes, x.lengths, x.ranges = map[string]watcherSet{}, map[string]watcherSet{}, map[int]int{}, map[Span]watcherSet{}
+		x.single, x.prefixes, x.lengths, x.ranges = map[string]watcherSet{}, map[string]watcherSet{}, map[int]int{}, map[sdk.KeySpan]watcherSet{}
 	}
 	switch x.count++; {
 	case w.span.Single():
 		join(x.single, w.span.Start, w)
-	case w.span == WithPrefix(w.span.Start):
+	case w.span == sdk.KeyPrefix(w.span.Start):
 		join(x.prefixes, w.span.Start, w)
 		x.lengths[len(w.span.Start)]++
 	default:
@@ -30,7 +32,7 @@ func (x *index) remove(w *Watcher) {
 	switch x.count--; {
 	case w.span.Single():
 		leave(x.single, w.span.Start, w)
-	case w.span == WithPrefix(w.span.Start):
+	case w.span == sdk.KeyPrefix(w.span.Start):
 		leave(x.prefixes, w.span.Start, w)
 		if x.lengths[len(w.span.Start)]--; x.lengths[len(w.span.Start)] == 0 {
 			delete(x.lengths, len(w.span.Start))

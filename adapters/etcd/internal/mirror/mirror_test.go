@@ -24,21 +24,10 @@ func (m *Mirror) write(number int64, keys ...string) {
 	m.Apply([]Revision{r}, number)
 }
 
-func TestPrefixOfASpan(t *testing.T) {
-	for span, want := range map[Span]string{
-		WithPrefix("/a/"): "/a/", WithPrefix("/a\xff"): "/a", {"/a/x", "/a0"}: "/a/", {"/a/x", "/a/z"}: "/a/", {"/a", "/a/x"}: "/a",
-		{"/a/x", "/a0x"}: "/a", {"/a/x", "/a1"}: "/a", {"/a/x", noEnd}: "", {"/a/x", ""}: "/a/x",
-	} {
-		if got := span.Prefix(); got != want {
-			t.Errorf("%q has the prefix %q, want %q", span, got, want)
-		}
-	}
-}
-
 func TestHistoryIsBoundedAndItsEndIsACompaction(t *testing.T) {
 	m := newMirror(10_000)
 	slow := m.Subscribe()
-	slow.Watch(WithPrefix("k"), 0)
+	slow.Watch(sdk.KeyPrefix("k"), 0)
 	for number := int64(2); number < 1000; number += 2 {
 		m.write(number, fmt.Sprint("k", number))
 		m.write(number+1, fmt.Sprint("-k", number))
@@ -77,7 +66,7 @@ func TestSkippedRevisionsEndEarlierWatchers(t *testing.T) {
 	m.write(2, "a")
 	m.write(1000, "a")
 	s := m.Subscribe()
-	s.Watch(Span{Start: "a"}, 7) // a revision of the history that was replaced
+	s.Watch(sdk.KeySpan{Start: "a"}, 7) // a revision of the history that was replaced
 	if batch, _ := s.Next(); batch.Compacted != 1000 {
 		t.Errorf("the watcher gets %+v", batch)
 	}
@@ -86,7 +75,7 @@ func TestSkippedRevisionsEndEarlierWatchers(t *testing.T) {
 func TestProgressFollowsTheEventsOfWholeRevisions(t *testing.T) {
 	m := newMirror(1 << 30)
 	s := m.Subscribe()
-	s.Watch(Span{"a", "c"}, 0)
+	s.Watch(sdk.KeySpan{Start: "a", End: "c"}, 0)
 	const last = 2 * batchEvents
 	for number := int64(2); number <= last; number++ {
 		m.write(number, "a", "b", "b2", "c")

@@ -1,5 +1,7 @@
 package mirror
 
+import "github.com/grove-coordination/grove/sdk"
+
 // A batch ends with the revision that passes one of these limits.
 const (
 	batchBytes   = 1 << 20 // of its keys and values
@@ -21,7 +23,7 @@ type Subscriber struct {
 // Watcher follows the keys of a span.
 type Watcher struct {
 	owner *Subscriber
-	span  Span
+	span  sdk.KeySpan
 	start int64 // the first revision that it wants
 	next  int64 // the first revision that it has not got; 0 while it lacks nothing
 }
@@ -47,7 +49,7 @@ func (m *Mirror) Subscribe() *Subscriber {
 func (s *Subscriber) Wake() <-chan struct{} { return s.wake }
 
 // Watch adds a watcher that begins at a revision, or with 0 after the newest one. It also returns the newest revision.
-func (s *Subscriber) Watch(span Span, start int64) (_ *Watcher, revision int64) {
+func (s *Subscriber) Watch(span sdk.KeySpan, start int64) (_ *Watcher, revision int64) {
 	s.m.mu.Lock()
 	defer s.m.mu.Unlock()
 	w := &Watcher{owner: s, span: span, start: start}
@@ -115,7 +117,7 @@ func (s *Subscriber) Next() (batch Batch, ok bool) {
 }
 
 // events returns the events of a span from a revision on, and the last revision that it has looked at.
-func (m *Mirror) events(span Span, from int64) (events []Event, last int64) {
+func (m *Mirror) events(span sdk.KeySpan, from int64) (events []Event, last int64) {
 	bytes, scanned := 0, 0
 	for _, r := range m.log[m.find(from):] {
 		for _, v := range r.Values {

@@ -5,6 +5,8 @@ import (
 	"sort"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
+
+	"github.com/grove-coordination/grove/sdk"
 )
 
 // View reads a mirror; see Mirror.Read.
@@ -38,7 +40,7 @@ func (v View) Get(key string, revision int64) *Value {
 }
 
 // Values works like Get for all keys of a span, in ascending order.
-func (v View) Values(span Span, revision int64) iter.Seq[*Value] {
+func (v View) Values(span sdk.KeySpan, revision int64) iter.Seq[*Value] {
 	return func(yield func(*Value) bool) {
 		v.m.keys.Ascend(&Value{Key: span.Start}, func(newest *Value) bool {
 			if !span.Has(newest.Key) {

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/grove-coordination/grove/adapters/etcd/internal/keypath"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/mirror"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -38,11 +37,11 @@ func load(ctx context.Context, host sdk.Host, config Config) (*mirror.Mirror, sd
 	return m, feed, nil
 }
 
-func pattern(root keypath.Root) []string { return []string{string(root) + "/**"} }
+func pattern(root sdk.KeyRoot) []string { return []string{string(root) + "/**"} }
 
 // snapshot holds the keys at one revision.
 type snapshot struct {
-	root           keypath.Root
+	root           sdk.KeyRoot
 	read           []*mirror.Value          // in the server's order, which fills the mirror faster than that of a map
 	rewound        map[string]*mirror.Value // replaces what was read; nil for a key that did not exist
 	revision, zxid int64
@@ -62,7 +61,7 @@ func (s *snapshot) values(yield func(*mirror.Value) bool) {
 	}
 }
 
-func readSnapshot(ctx context.Context, host sdk.Host, root keypath.Root) (*snapshot, error) {
+func readSnapshot(ctx context.Context, host sdk.Host, root sdk.KeyRoot) (*snapshot, error) {
 	source, ok := host.(sdk.Snapshotter)
 	if !ok {
 		return nil, errors.New("the server offers no snapshots")
@@ -111,7 +110,7 @@ func newValue(key string, data []byte, value sdk.Value) *mirror.Value {
 }
 
 // readHistory returns the transactions below the root that the feed has in memory, up to a zxid.
-func readHistory(ctx context.Context, host sdk.Host, root keypath.Root, until int64) ([]sdk.Transaction, error) {
+func readHistory(ctx context.Context, host sdk.Host, root sdk.KeyRoot, until int64) ([]sdk.Transaction, error) {
 	state, err := host.Status(ctx)
 	if err != nil {
 		return nil, err
@@ -174,7 +173,7 @@ func (s *snapshot) rewind(past []sdk.Transaction) (revisions []mirror.Revision) 
 	return revisions
 }
 
-func createsOrDeletes(t *sdk.Transaction, root keypath.Root) bool {
+func createsOrDeletes(t *sdk.Transaction, root sdk.KeyRoot) bool {
 	return slices.ContainsFunc(t.Changes, func(c sdk.Change) bool {
 		return c.Path == string(root) && (c.Kind == sdk.Created || c.Kind == sdk.Deleted)
 	})
@@ -182,7 +181,7 @@ func createsOrDeletes(t *sdk.Transaction, root keypath.Root) bool {
 
 // revisionOf returns what a transaction has done to the keys. The number is 0 if it has changed no value. A ZooKeeper client
 // can write a node several times in one transaction; then the last write counts.
-func revisionOf(root keypath.Root, t *sdk.Transaction) mirror.Revision {
+func revisionOf(root sdk.KeyRoot, t *sdk.Transaction) mirror.Revision {
 	r := mirror.Revision{Zxid: t.Zxid}
 	var first map[string]int // the index of each key in r.Values
 	var existed []bool

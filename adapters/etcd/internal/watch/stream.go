@@ -41,7 +41,7 @@ type stream struct {
 type watcher struct {
 	id      int64
 	request *pb.WatchCreateRequest
-	span    mirror.Span
+	span    sdk.KeySpan
 	active  bool // it has got events since the last tick
 }
 
@@ -69,7 +69,7 @@ func (s *stream) handle(ctx context.Context, request *pb.WatchRequest) error {
 }
 
 func (s *stream) create(ctx context.Context, r *pb.WatchCreateRequest) error {
-	span := mirror.NewSpan(r.GetKey(), r.GetRangeEnd())
+	span := sdk.KeySpan{Start: string(r.GetKey()), End: string(r.GetRangeEnd())}
 	if span.Start == "" {
 		span.Start = "\x00"
 	}
@@ -92,7 +92,7 @@ func (s *stream) create(ctx context.Context, r *pb.WatchCreateRequest) error {
 
 // objection returns the reason to refuse a watcher, in etcd's words if it has any. Otherwise it counts the watcher's memory,
 // and returns "".
-func (s *stream) objection(ctx context.Context, r *pb.WatchCreateRequest, span mirror.Span) string {
+func (s *stream) objection(ctx context.Context, r *pb.WatchCreateRequest, span sdk.KeySpan) string {
 	switch {
 	case r.GetStartRevision() < 0:
 		return rpctypes.ErrCompacted.Error()

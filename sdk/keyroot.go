@@ -1,4 +1,15 @@
-// Package keypath converts between etcd's keys and the paths of nodes.
+package sdk
+
+import (
+	"net/url"
+	"strings"
+	"unicode/utf8"
+)
+
+// relativeKeys is the name of the parent of the keys that do not begin with a slash.
+const relativeKeys = "%-"
+
+// KeyRoot is the path of a counted subtree whose values are keys. It converts between keys and paths.
 //
 // The key /app/db is the node ROOT/app/db. A key is split at its slashes, and each part is escaped:
 //
@@ -7,39 +18,25 @@
 //	. and ..                                   %2E and %2E%2E
 //
 // A key without a leading slash lies below ROOT/%-. A node whose path is not the exact escaping of a key has no key.
-package keypath
-
-import (
-	"net/url"
-	"strings"
-	"unicode/utf8"
-
-	"github.com/grove-coordination/grove/sdk"
-)
-
-// relative is the name of the parent of the keys that do not begin with a slash.
-const relative = "%-"
-
-// Root is the path of the node below which the keys lie.
-type Root string
+type KeyRoot string
 
 // Path returns the path of a key, which must not be empty.
-func (r Root) Path(key string) string {
+func (r KeyRoot) Path(key string) string {
 	var path strings.Builder
-	path.Grow(len(r) + len(key) + 1 + len(relative))
+	path.Grow(len(r) + len(key) + 1 + len(relativeKeys))
 	path.WriteString(string(r))
 	rest, absolute := strings.CutPrefix(key, "/")
 	if !absolute {
-		path.WriteString("/" + relative)
+		path.WriteString("/" + relativeKeys)
 	}
 	for part := range strings.SplitSeq(rest, "/") {
 		path.WriteByte('/')
-		escape(&path, part)
+		escapeKey(&path, part)
 	}
 	return path.String()
 }
 
-func escape(path *strings.Builder, part string) {
+func escapeKey(path *strings.Builder, part string) {
 	const digits = "0123456789ABCDEF"
 	if part == "" {
 		path.WriteByte('%')
@@ -48,7 +45,7 @@ func escape(path *strings.Builder, part string) {
 	dots := part == "." || part == ".."
 	for part != "" {
 		r, size := utf8.DecodeRuneInString(part)
-		if plain := r >= ' ' && r <= '~'; !dots && r != '%' && (plain || sdk.ValidatePath("/"+part[:size]) == nil) {
+		if plain := r >= ' ' && r <= '~'; !dots && r != '%' && (plain || ValidatePath("/"+part[:size]) == nil) {
 			path.WriteString(part[:size])
 		} else {
 			for _, b := range []byte(part[:size]) {
@@ -60,7 +57,7 @@ func escape(path *strings.Builder, part string) {
 }
 
 // Key returns the key of the node at a path, if it has one. The key may share memory with the path.
-func (r Root) Key(path string) (key string, ok bool) {
+func (r KeyRoot) Key(path string) (key string, ok bool) {
 	rest, ok := strings.CutPrefix(path, string(r))
 	if !ok || !strings.HasPrefix(rest, "/") {
 		return "", false
@@ -68,7 +65,7 @@ func (r Root) Key(path string) (key string, ok bool) {
 	if !strings.Contains(rest, "%") {
 		return rest, true
 	}
-	parts := strings.Split(strings.TrimPrefix(rest, "/"+relative+"/"), "/")
+	parts := strings.Split(strings.TrimPrefix(rest, "/"+relativeKeys+"/"), "/")
 	for i, part := range parts {
 		parts[i], _ = url.PathUnescape(part) // "" for a lone %, and for a mistake, which the comparison below finds
 	}
@@ -77,12 +74,12 @@ func (r Root) Key(path string) (key string, ok bool) {
 }
 
 // Parent returns the path of the deepest node that is above all keys with a prefix.
-func (r Root) Parent(prefix string) string {
+func (r KeyRoot) Parent(prefix string) string {
 	switch slash := strings.LastIndexByte(prefix, '/'); {
 	case slash > 0:
 		return r.Path(prefix[:slash])
 	case slash < 0 && prefix != "":
-		return string(r) + "/" + relative
+		return string(r) + "/" + relativeKeys
 	}
 	return string(r)
 }

@@ -1,32 +1,29 @@
-package mirror
+package sdk
 
-// Span is a range of keys in the terms of etcd's requests. With an empty End it is the one key Start. With the End "\x00"
+// KeySpan is a range of keys. With an empty End it is the one key Start. With the End "\x00"
 // it has all keys from Start on. Otherwise it has those from Start up to End, without End.
-type Span struct{ Start, End string }
+type KeySpan struct{ Start, End string }
 
 const noEnd = "\x00"
 
-// NewSpan returns the span of a request's key and range_end.
-func NewSpan(key, end []byte) Span { return Span{string(key), string(end)} }
-
-// WithPrefix returns the span of the keys that begin with a prefix.
-func WithPrefix(prefix string) Span {
+// KeyPrefix returns the span of the keys that begin with a prefix.
+func KeyPrefix(prefix string) KeySpan {
 	for i := len(prefix) - 1; i >= 0; i-- {
 		if prefix[i] < 0xff {
-			return Span{prefix, prefix[:i] + string([]byte{prefix[i] + 1})}
+			return KeySpan{prefix, prefix[:i] + string([]byte{prefix[i] + 1})}
 		}
 	}
-	return Span{prefix, noEnd}
+	return KeySpan{prefix, noEnd}
 }
 
 // Single reports whether the span names one key.
-func (s Span) Single() bool { return s.End == "" }
+func (s KeySpan) Single() bool { return s.End == "" }
 
 // Empty reports whether no key can lie in the span.
-func (s Span) Empty() bool { return !s.Has(s.Start) }
+func (s KeySpan) Empty() bool { return !s.Has(s.Start) }
 
 // Has reports whether a key lies in the span.
-func (s Span) Has(key string) bool {
+func (s KeySpan) Has(key string) bool {
 	if s.Single() {
 		return key == s.Start
 	}
@@ -34,7 +31,7 @@ func (s Span) Has(key string) bool {
 }
 
 // Prefix returns the longest text with which all keys of the span begin.
-func (s Span) Prefix() string {
+func (s KeySpan) Prefix() string {
 	if s.Single() {
 		return s.Start
 	}

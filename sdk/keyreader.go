@@ -1,0 +1,80 @@
+package sdk
+
+import (
+	"context"
+	"encoding/json"
+	"strconv"
+)
+
+// KeyReader is a Host that reads the keys of counted subtrees at this member, at any feature level and also without a leader.
+// Like a feed, it ignores ACLs. After [Syncer.Sync] its answers are linearizable.
+//
+// Its errors are CodeNoNode if root is not the root of a counted subtree, CodeFuture, and a *KeysCompactedError.
+type KeyReader interface {
+	// ReadKeys evaluates a transaction at a revision, or with 0 at the newest. It changes nothing: the result of a transaction
+	// with writes is the one that [OpKeys] would give, if its leases exist and nothing refuses it.
+	ReadKeys(ctx context.Context, root KeyRoot, revision int64, txn *KeyTxn) (*KeyResult, error)
+
+	// KeyEvents returns the next events of a span, from a revision on. It does not wait for new revisions.
+	KeyEvents(ctx context.Context, root KeyRoot, span KeySpan, from int64) (KeyEvents, error)
+
+	// KeyStatus returns what the member has of a subtree.
+	KeyStatus(ctx context.Context, root KeyRoot) (KeyStatus, error)
+}
+
+// Syncer is a Host that can bring its member up to date without a write to the log.
+type Syncer interface {
+	// Sync returns when this member has applied every write that any member had acknowledged before the call. It rests on no
+	// clock. Calls at the same time share their work. The error is ErrNotServing, or that of ctx.
+	Sync(ctx context.Context) error
+}
+
+// KeyEvent is one change of a key.
+type KeyEvent struct {
+	Key      Key
+	Previous *Key // nil if the key did not exist, or if that revision was compacted
+}
+
+// KeyEvents is a batch of events in the order of their revisions. It never splits a revision, and may be empty.
+type KeyEvents struct {
+	Events   []KeyEvent
+	Revision int64 // the batch has all events up to this one
+	Zxid     int64 // the last that the member had applied
+}
+
+// KeyStatus is what a member has of a counted subtree.
+type KeyStatus struct {
+	Revision int64 // the newest
+	Floor    int64 // the oldest revision that can be read
+	Zxid     int64 // the last that the member has applied
+	Stat     Stat  // of the root
+	Data     []byte
+	ACL      []ACL
+
+	Keys, Bytes  int64 // at the newest revision; the bytes are those of the keys and their data
+	HistoryBytes int64 // of the earlier revisions
+}
+
+// KeysCompactedError says that a revision can no longer be read. Floor is the oldest one with which the same call works.
+type KeysCompactedError struct{ Floor int64 }
+
+// Error names the floor.
+func (e *KeysCompactedError) Error() string {
+	return "the revisions before " + strconv.FormatInt(e.Floor, 10) + " are compacted"
+}
+
+// KeyRetention is the part of a root's data that makes the members keep the earlier revisions of its keys. The data is a JSON
+// object, and may have other members. A client compacts the keys by writing a higher Compacted.
+type KeyRetention struct {
+	Czxid     int64 `json:"czxid"`               // of the root, so that data which an import brings from another root does not count
+	Compacted int64 `json:"compacted,omitempty"` // the oldest revision to keep
+}
+
+// ParseKeyRetention returns the retention in the data of a root. It reports false if the data has none for that root.
+func ParseKeyRetention(data []byte, root *Stat) (KeyRetention, bool) {
+	var r KeyRetention
+	if json.Unmarshal(data, &r) != nil || r.Czxid != root.Czxid {
+		return KeyRetention{}, false
+	}
+	return r, true
+}
