@@ -19,6 +19,9 @@ func (n *Node) Admit(frontend, address string, disconnect func(why error)) sdk.C
 	return n.gate.Admit(frontend, address, disconnect)
 }
 
+// ClientBudget returns the memory for the clients of all frontends in this process. The node runs it.
+func (n *Node) ClientBudget() *budget.Budget { return n.gate.Budget() }
+
 // GateStats has the latencies of each frontend, the limits that its clients have met, and the memory that clients hold.
 type GateStats = gate.Stats
 

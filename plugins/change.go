@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -96,7 +95,7 @@ func (s *Supervisor) reload(next []*supervised) (Changes, error) {
 	defer s.changing.Unlock()
 	old := s.plugins
 	for i, p := range next {
-		if same := find(old, p.spec.Name); same != nil && reflect.DeepEqual(same.spec, p.spec) {
+		if same := find(old, p.spec.Name); same != nil && same.spec.same(p.spec) {
 			next[i] = same
 		}
 	}

@@ -1,6 +1,6 @@
 // Package plugins runs the plugin processes of a server. It starts them, restarts them with increasing pauses when they end,
 // reports their state, and stops them. It allows each plugin only the operations that its section of the configuration
-// grants.
+// grants. A built-in frontend gets the same treatment in the server's process; see Spec.Builtin.
 //
 // Restart and Reload change the running plugins for an operator.
 //

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -17,7 +18,7 @@ import (
 func Limit(host sdk.Host, grant Grant) sdk.Host { return newLimited(host, "", grant, feedPace{}) }
 
 func newLimited(host sdk.Host, name string, grant Grant, pace feedPace) *limited {
-	return &limited{Host: host, logins: &logins{host: host, plugin: name}, name: name, grant: grant, pace: pace}
+	return &limited{Host: host, logins: &logins{host: host, plugin: name}, name: name, grant: grant, pace: pace, traffic: new(traffic)}
 }
 
 // limited is a host that does only what is granted.
@@ -27,6 +28,8 @@ type limited struct {
 	name  string // of the plugin
 	grant Grant
 	pace  feedPace
+
+	traffic *traffic
 }
 
 // feedPace holds the fields of sdk.Following that the operator decides on.
@@ -60,7 +63,11 @@ func (l *limited) open(ctx context.Context, login sdk.Login) (sdk.Session, error
 	if err != nil {
 		return nil, err
 	}
-	return &limitedSession{Session: session, check: l.grant.op, logins: l.logins}, nil
+	return l.limit(session, l.grant.op), nil
+}
+
+func (l *limited) limit(session sdk.Session, check func(*sdk.Op) sdk.Code) sdk.Session {
+	return &limitedSession{Session: session, check: check, logins: l.logins, traffic: l.traffic, closed: count(&l.traffic.sessions)}
 }
 
 // Admit implements sdk.Gate. A plugin's clients appear under its name.
@@ -114,7 +121,9 @@ func (l *limited) follow(want sdk.Following, open func(sdk.Following) (sdk.Feed,
 	if err != nil {
 		return nil, err
 	}
-	return &limitedFeed{Feed: feed, grant: l.grant}, nil
+	granted := &limitedFeed{Feed: feed, grant: l.grant, traffic: l.traffic}
+	l.traffic.feeds.Store(granted, nil)
+	return granted, nil
 }
 
 // Snapshot implements sdk.Snapshotter: of what may be followed, all of it.
@@ -123,7 +132,7 @@ func (l *limited) Snapshot(ctx context.Context, path string) (sdk.Snapshot, erro
 	if err := l.checkSnapshot(ok, path); err != nil {
 		return nil, err
 	}
-	return host.Snapshot(ctx, path)
+	return l.traffic.countSnapshot(host.Snapshot(ctx, path))
 }
 
 // SnapshotAs implements sdk.IdentityReader.
@@ -132,7 +141,9 @@ func (l *limited) SnapshotAs(ctx context.Context, who []sdk.Identity, path strin
 	if err := l.checkSnapshot(ok, path); err != nil {
 		return nil, err
 	}
-	return openAs(l.logins, who, func(c claim) (sdk.Snapshot, error) { return host.SnapshotAs(ctx, c.who, path) })
+	return openAs(l.logins, who, func(c claim) (sdk.Snapshot, error) {
+		return l.traffic.countSnapshot(host.SnapshotAs(ctx, c.who, path))
+	})
 }
 
 func (l *limited) checkSnapshot(hostCan bool, path string) error {
@@ -149,13 +160,26 @@ func (l *limited) checkSnapshot(hostCan bool, path string) error {
 // progress mark, which says nothing of who wrote and when.
 type limitedFeed struct {
 	sdk.Feed
-	grant Grant
+	grant   Grant
+	traffic *traffic
+	inUse   atomic.Int64 // the Time of the first transaction that Next has returned, until its next call; otherwise 0
 }
 
 // Next implements sdk.Feed.
 func (f *limitedFeed) Next(ctx context.Context, dst []sdk.Transaction) (int, error) {
+	f.inUse.Store(0)
 	n, err := f.Feed.Next(ctx, dst)
-	return f.grant.pick(dst[:n]), err
+	if n = f.grant.pick(dst[:n]); n > 0 {
+		f.inUse.Store(dst[0].Time)
+		f.traffic.transactions.Add(int64(n))
+	}
+	return n, err
+}
+
+// Close implements sdk.Feed.
+func (f *limitedFeed) Close() error {
+	f.traffic.feeds.Delete(f)
+	return f.Feed.Close()
 }
 
 // pick leaves what is granted, and returns how many transactions that is. Of progress marks that follow one another
@@ -191,9 +215,18 @@ type limitedSession struct {
 	check  func(*sdk.Op) sdk.Code // returns OK for an operation that is granted
 	logins *logins
 
+	traffic *traffic
+	closed  func() // takes the session off the count
+
 	mu      sync.Mutex // guards the fields below
 	waiting int        // OpAuths without a reply
 	before  uint64     // the number of all revocations when the first of them was submitted
+}
+
+// Close implements sdk.Session.
+func (s *limitedSession) Close() error {
+	s.closed()
+	return s.Session.Close()
 }
 
 // beginLogin counts an OpAuth before the server checks its password.
@@ -217,6 +250,7 @@ func (s *limitedSession) endLogin() uint64 {
 // Next implements sdk.Session. The plugin may use the identities in the reply to an OpAuth like those of LogIn.
 func (s *limitedSession) Next(ctx context.Context, dst []sdk.Message) (int, error) {
 	n, err := s.Session.Next(ctx, dst)
+	s.traffic.messages.Add(int64(n))
 	for i := range dst[:n] {
 		m := &dst[i]
 		if m.Kind != sdk.OpAuth {
@@ -235,6 +269,7 @@ func isVerified(id sdk.Identity) bool { return id.Scheme != sdk.SchemeDigest }
 // Submit implements sdk.Session. In the place of an operation that is not granted goes one that makes the core give
 // the answer: so it comes in its turn, after the answers to what was submitted before.
 func (s *limitedSession) Submit(ctx context.Context, cookie uint64, op *sdk.Op) error {
+	s.traffic.operations.Add(1)
 	if code := s.check(op); code != sdk.OK {
 		if auditor, ok := s.Session.(sdk.Auditor); ok {
 			auditor.AuditRefusal(op, sdk.Rejection{Op: -1, Code: code, Reason: "this is not granted to the plugin"})

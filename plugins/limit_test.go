@@ -111,7 +111,7 @@ func (s *auditedSession) AuditRefusal(op *sdk.Op, _ sdk.Rejection) {
 // The core never sees an operation that the grant refuses, so the plugin's host reports it to the audit log.
 func TestRefusalsOfTheGrantAreAudited(t *testing.T) {
 	audited := new(auditedSession)
-	s := &limitedSession{Session: audited, check: Grant{}.op}
+	s := &limitedSession{Session: audited, check: Grant{}.op, traffic: new(traffic)}
 	for _, kind := range []sdk.OpKind{sdk.OpReconfig, sdk.OpPing, sdk.OpSetData} {
 		if err := s.Submit(t.Context(), 1, &sdk.Op{Kind: kind, Path: "/a"}); err != nil {
 			t.Fatal(err)

@@ -214,7 +214,7 @@ func TestReloadBeforeTheReplyOfOpAuthEndsTheLogin(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer inner.Close()
-		session, replies := &limitedSession{Session: lateReply{inner, r.node}, check: host.grant.op, logins: host.logins}, make([]sdk.Message, 1)
+		session, replies := host.limit(lateReply{inner, r.node}, host.grant.op), make([]sdk.Message, 1)
 		if err := session.Submit(t.Context(), 1, &auth); err != nil {
 			t.Fatal(err)
 		}

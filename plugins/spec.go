@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"reflect"
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -26,6 +27,16 @@ type Spec struct {
 	// Linger applies to all feeds of the plugin, and Backpressure to those that ask for it; see [sdk.Following].
 	Linger       time.Duration
 	Backpressure bool
+
+	// Builtin replaces Command for a frontend that runs in this process. The supervisor calls it at each start. The grant
+	// holds, but nothing ends a frontend that hangs, and a panic outside its Serve ends the process.
+	Builtin func(*slog.Logger) sdk.Frontend
+}
+
+// same reports whether two specs describe the same plugin. It cannot tell two functions apart.
+func (s Spec) same(other Spec) bool {
+	s.Builtin, other.Builtin = nil, nil
+	return reflect.DeepEqual(s, other)
 }
 
 // pin is the digest in bytes, nil for none.
@@ -40,8 +51,11 @@ func (s Spec) pin() ([]byte, error) {
 	return sum, nil
 }
 
-// frontend is the process as a frontend.
+// frontend returns a frontend that starts the plugin each time it is served.
 func (s Spec) frontend(log *slog.Logger) (sdk.Frontend, error) {
+	if s.Builtin != nil {
+		return &builtin{name: s.Name, log: log.With("plugin", s.Name), create: s.Builtin, settings: s.Settings}, nil
+	}
 	if s.Command == "" {
 		return nil, errors.New("command: must be set")
 	}

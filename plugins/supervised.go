@@ -37,8 +37,11 @@ func (p *supervised) start(ctx context.Context, host sdk.Host) {
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	p.halt = func() { cancel(); running.Wait() }
-	host = newLimited(host, p.spec.Name, p.spec.Grant, feedPace{p.spec.Linger, p.spec.Backpressure})
-	running.Go(func() { p.keep(ctx, host) })
+	limited := newLimited(host, p.spec.Name, p.spec.Grant, feedPace{p.spec.Linger, p.spec.Backpressure})
+	if b, ok := p.frontend.(*builtin); ok {
+		limited.traffic = &b.traffic
+	}
+	running.Go(func() { p.keep(ctx, limited) })
 }
 
 // keep serves the plugin again and again until ctx ends.

@@ -1,5 +1,6 @@
 // Package etcd is the frontend for etcd's clients. It serves etcd's v3 API by gRPC and as JSON, and keeps the keys as
-// ordinary nodes of a counted subtree. The server runs it as a plugin; cmd/grove/manual/etcd.md describes it for users.
+// ordinary nodes of a counted subtree. The server runs it in its own process, with the rights of [Grant].
+// cmd/grove/manual/etcd.md describes it for users.
 //
 // Each member's frontend has a copy of the keys, the mirror, which only the feed changes. The revisions and the leases are
 // part of the replicated state, so they are the same on every member and after every restart.

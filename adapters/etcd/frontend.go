@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -13,6 +14,7 @@ import (
 	"github.com/grove-coordination/grove/adapters/etcd/internal/client"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
 	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/budget"
 )
 
 const (
@@ -33,6 +35,8 @@ type Frontend struct {
 	subject  func(rawSubject []byte) string // may be nil
 	tls      atomic.Pointer[tls.Config]
 	requests requestCounts
+	log      *slog.Logger   // nil for the default
+	budget   *budget.Budget // the server's; nil if Serve makes one
 	clients  *client.Clients
 	listen   func(ctx context.Context, network, address string) (net.Listener, error)
 
@@ -52,11 +56,15 @@ var (
 // New returns a frontend with the default settings. It tells the guard, which may be nil, of certificates that it refuses.
 func New(guard sdk.LoginGuard) *Frontend {
 	settings, _ := parseSettings(nil) // the defaults are valid
-	return &Frontend{
-		settings: settings, guard: guard, clients: client.New(settings.MaxClientMemory), listen: new(net.ListenConfig).Listen,
-		notReady: errNotLoaded,
-	}
+	return &Frontend{settings: settings, guard: guard, listen: new(net.ListenConfig).Listen, notReady: errNotLoaded}
 }
+
+// Embed gives the frontend the log of the server in whose process it runs, and the budget for the clients of that server,
+// which replaces Settings.MaxClientMemory. Call it before Configure.
+func (f *Frontend) Embed(log *slog.Logger, clients *budget.Budget) { f.log, f.budget = log, clients }
+
+// logger returns the log. A plugin gets its default logger after New.
+func (f *Frontend) logger() *slog.Logger { return cmp.Or(f.log, slog.Default()) }
 
 // NameSubjects makes the certificate of a client count as a login, with the identity of the scheme x509 that name
 // returns for its subject. Call it before Serve.
@@ -70,7 +78,6 @@ func (f *Frontend) Configure(text []byte) (err error) {
 	if f.settings, err = parseSettings(text); err != nil {
 		return err
 	}
-	f.clients = client.New(f.settings.MaxClientMemory)
 	return f.Reconfigure(text)
 }
 
@@ -83,7 +90,7 @@ func (f *Frontend) Reconfigure(text []byte) error {
 	if (settings.TLSCert == "") != (f.settings.TLSCert == "") {
 		return errors.New("tls_cert: switching TLS on or off needs a restart")
 	}
-	config, err := readTLS(&settings, slog.Default())
+	config, err := readTLS(&settings, f.logger())
 	if err == nil {
 		f.tls.Store(config)
 	}
@@ -92,6 +99,16 @@ func (f *Frontend) Reconfigure(text []byte) error {
 
 // Serve implements sdk.Frontend. It listens only while it has the keys, so that clients go to another member meanwhile.
 func (f *Frontend) Serve(ctx context.Context, host sdk.Host) error {
+	ctx, stop := context.WithCancel(ctx)
+	var running sync.WaitGroup
+	defer running.Wait()
+	defer stop()
+	memory := f.budget
+	if memory == nil {
+		memory = budget.New(f.settings.MaxClientMemory)
+		running.Go(func() { memory.Run(ctx) })
+	}
+	f.clients = client.New(memory, f.logger())
 	config := store.Config{Root: sdk.KeyRoot(f.settings.Root), Private: f.settings.Private, MaxHistory: f.settings.MaxHistory}
 	for address := f.settings.Listen; ctx.Err() == nil; {
 		keys := f.open(ctx, host, config)
@@ -103,7 +120,7 @@ func (f *Frontend) Serve(ctx context.Context, host sdk.Host) error {
 			return err
 		}
 		if ctx.Err() == nil {
-			slog.Warn("etcd's clients are disconnected for a moment", "reason", err)
+			f.logger().Warn("etcd's clients are disconnected for a moment", "reason", err)
 		}
 	}
 	return nil
@@ -123,7 +140,7 @@ func (f *Frontend) open(ctx context.Context, host sdk.Host, config store.Config)
 		}
 		if err.Error() != logged {
 			logged = err.Error()
-			slog.Warn("etcd's clients are not served", "error", err)
+			f.logger().Warn("etcd's clients are not served", "error", err)
 		}
 		pause(ctx, slowInterval)
 	}

@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"encoding/json"
 	"fmt"
-	"log/slog"
 	"math"
 	"net"
 	"net/http"
@@ -96,7 +95,8 @@ func (s *server) run(ctx context.Context) error {
 
 func (s *server) port() port.Port {
 	calls := interceptor{monitor: s.monitor, counts: &s.frontend.requests}
-	unary, stream := chainUnary(calls.unary, s.guard.Unary), chainStream(calls.stream, s.guard.Stream)
+	log := s.frontend.logger()
+	unary, stream := chainUnary(calls.unary, catcher{log}.unary(s.guard.Unary)), chainStream(calls.stream, catcher{log}.stream(s.guard.Stream))
 	clients, tooLarge := s.frontend.clients, func() { s.keys.RefuseLarge("") }
 	rpc := grpc.NewServer(append(clients.ServerOptions(), grpc.WaitForHandlers(true), grpc.MaxSendMsgSize(math.MaxInt32),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: minPingInterval, PermitWithoutStream: true}))...)
@@ -109,7 +109,7 @@ func (s *server) port() port.Port {
 		mux.HandleFunc("GET "+path, s.serveHealth)
 	}
 	s.register(counted, &gateway.Gateway{Mux: mux, Unary: unary, Stream: stream, TooLarge: tooLarge})
-	p := port.Port{GRPC: rpc, HTTP: http.NewCrossOriginProtection().Handler(mux), Bad: s.reportHandshake, Log: slog.Default(), Clients: clients}
+	p := port.Port{GRPC: rpc, HTTP: http.NewCrossOriginProtection().Handler(mux), Bad: s.reportHandshake, Log: log, Clients: clients}
 	if s.frontend.settings.TLSCert != "" {
 		p.Subject = s.frontend.subject
 		p.TLS = &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return s.frontend.tls.Load(), nil }}
@@ -137,7 +137,7 @@ func (s *server) register(servers ...grpc.ServiceRegistrar) {
 func (s *server) reportHandshake(from net.Addr, err error) {
 	host, _, _ := net.SplitHostPort(from.String())
 	if !sdk.ReportCertificate(s.frontend.guard, s.frontend.Name(), host, err) {
-		slog.Debug("a TLS handshake has failed", "remote", from, "error", err)
+		s.frontend.logger().Debug("a TLS handshake has failed", "remote", from, "error", err)
 	}
 }
 

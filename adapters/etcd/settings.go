@@ -22,7 +22,7 @@ type Settings struct {
 	MaxHistory int64  `json:"max_history"` // bytes of earlier values in memory
 	Progress   string `json:"progress"`    // the time between two progress messages, such as "5s"
 
-	MaxClientMemory int64 `json:"max_client_memory"` // bytes for the requests, replies and watchers of all clients
+	MaxClientMemory int64 `json:"max_client_memory"` // bytes for the requests, replies and watchers of all clients; see Embed
 
 	TLSCert string   `json:"tls_cert"` // "" for no TLS
 	TLSKey  string   `json:"tls_key"`

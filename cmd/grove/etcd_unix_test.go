@@ -5,6 +5,7 @@ package main
 import (
 	"crypto/tls"
 	"encoding/json"
+	"io"
 	"net"
 	"regexp"
 	"slices"
@@ -19,6 +20,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
 
+	"github.com/grove-coordination/grove/adapters/etcd"
 	"github.com/grove-coordination/grove/plugins"
 	"github.com/grove-coordination/grove/sdk/digest"
 )
@@ -49,7 +51,7 @@ func (s *reloadable) expect(got, pattern string) {
 
 func (s *reloadable) etcdURL() string { return s.frontendURL("etcd") }
 
-// frontendURL waits until a frontend in a process of its own serves, and returns its URL.
+// frontendURL waits until a supervised frontend serves, and returns its URL.
 func (s *reloadable) frontendURL(name string) (url string) {
 	s.t.Helper()
 	s.until("the port of "+name, func() bool {
@@ -261,4 +263,51 @@ func TestAnEtcdPortInUseIsReported(t *testing.T) {
 	s.start()
 	problem := regexp.MustCompile(`(?i)problem .*the frontend etcd .*address already in use`)
 	s.until("the doctor's finding", func() bool { return problem.MatchString(s.grove("doctor")) })
+}
+
+func TestTheEtcdFrontendRunsInTheServer(t *testing.T) {
+	s := newReloadable(t)
+	s.write("koanf.yaml", withEtcd+"nats.enabled: false")
+	s.start()
+	s.mustPutKey(s.etcdClient(nil), "/color", "red")
+	s.expect(s.grove("frontend", "list", "--auth", "admin:secret"), `etcd +running +0 +- +http://127`)
+	for _, name := range []string{"up", "sessions", "feeds", "operations_total", "messages_total"} {
+		s.metric("grove_plugin_" + name + `{plugin="etcd"} [1-9]`)
+	}
+	s.metric(`grove_frontend_etcd_requests_total{code="OK",method="Put",plugin="etcd"} 1`)
+
+	open, err := net.Dial("tcp", strings.TrimPrefix(s.etcdURL(), "http://"))
+	s.must(err)
+	defer open.Close()
+	_, err = io.WriteString(open, "GET /version HTTP/1.1\r\nHost: etcd\r\n\r\n")
+	s.must(err)
+	_, err = open.Read(make([]byte, 1))
+	s.must(err)
+	s.expect(s.grove("frontend", "restart", "etcd", "--auth", "admin:secret"), `restarted`)
+	_, _ = io.Copy(io.Discard, open) // ends with the connection
+	s.expectKey(s.etcdClient(nil), "/color", "red")
+	s.metric(`grove_plugin_restarts_total{plugin="etcd"} 1`)
+}
+
+func TestTheEtcdFrontendAlsoRunsAsAPlugin(t *testing.T) {
+	s := newReloadable(t)
+	grant, err := json.Marshal(etcd.Grant("/etcd"))
+	s.must(err)
+	s.write("koanf.yaml", `nats.enabled: false
+frontends: [{name: etcd, command: grove, args: [frontend, etcd], config: {listen: "127.0.0.1:0"}, grant: `+string(grant)+`}]`)
+	s.start()
+	kv := s.etcdClient(nil)
+	first := s.mustPutKey(kv, "/color", "red")
+	s.mustPutKey(kv, "/color", "green")
+	s.expectKey(kv, "/color", "green")
+	earlier, err := s.getKey(kv, "/color", first)
+	s.must(err)
+	s.expect(string(earlier.Kvs[0].Value), "^red$")
+	_, err = s.getKey(kv, "/color", first+100)
+	s.expect(status.Convert(err).Message(), "future revision")
+	_, err = kv.Compact(s.ctx, &pb.CompactionRequest{Revision: first + 1})
+	s.must(err)
+	_, err = s.getKey(kv, "/color", first)
+	s.expect(status.Convert(err).Message(), "has been compacted")
+	s.metric(`grove_plugin_received_bytes_total{plugin="etcd"} [1-9]`)
 }

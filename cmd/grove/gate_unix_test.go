@@ -61,7 +61,7 @@ func (s *reloadable) gateFrontends() []gateFrontend {
 			name: "etcd", set: s.setByEtcd(), deafen: s.deafenEtcd,
 			// etcd's clients recognize an error by its exact text.
 			replies: map[string]string{"too_large": `^InvalidArgument etcdserver: request is too large$`, "forbidden": `^PermissionDenied `},
-			// The replies wait in the frontend's process, which has its own budget.
+			// The frontend uses the gate's budget, and counts for itself.
 			unread: `grove_frontend_etcd_limited_total{.*result="disconnected"} [1-9]`,
 		},
 		{

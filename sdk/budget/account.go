@@ -61,6 +61,13 @@ func (b *Budget) Open(address string, disconnect func(why error)) *Account {
 // memory is free only after its last byte. The call is cheap.
 func (a *Account) Sent(bytes int) { a.sent.Add(int64(bytes)) }
 
+// Held returns the bytes that the account holds for one use.
+func (a *Account) Held(use sdk.MemoryUse) int64 {
+	a.budget.mu.Lock()
+	defer a.budget.mu.Unlock()
+	return a.held[use]
+}
+
 // Close frees all holds of the account. They count nothing afterwards.
 func (a *Account) Close() {
 	a.budget.mu.Lock()

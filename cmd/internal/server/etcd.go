@@ -1,13 +1,14 @@
 package server
 
 import (
-	"cmp"
 	"fmt"
-	"os"
+	"log/slog"
 
 	"github.com/grove-coordination/grove/adapters/etcd"
 	"github.com/grove-coordination/grove/cmd/internal/config"
+	"github.com/grove-coordination/grove/cmd/internal/etcdport"
 	"github.com/grove-coordination/grove/plugins"
+	"github.com/grove-coordination/grove/sdk"
 )
 
 // maxDataOf lifts the gate's limit of size for the built-in frontend for etcd's clients. That frontend checks etcd's limit
@@ -19,21 +20,13 @@ func maxDataOf(cfg *config.Config) map[string]int {
 	return map[string]int{config.EtcdName: 0}
 }
 
-// etcdSpec describes the process of the frontend for etcd's clients, which is this executable again. It reads and checks
-// the files that the settings name.
-func etcdSpec(cfg *config.Config, memory memoryBudget) (plugins.Spec, error) {
-	self, err := os.Executable()
-	if err != nil {
-		return plugins.Spec{}, fmt.Errorf("etcd: %w", err)
-	}
+// etcdSpec describes the frontend for etcd's clients, which runs in this process and shares the budget for clients.
+// It reads and checks the files that the settings name.
+func etcdSpec(cfg *config.Config, memory memoryBudget) (spec plugins.Spec, err error) {
 	c := &cfg.Etcd
 	settings := map[string]any{
 		"listen": c.Listen, "advertise": c.Advertise, "root": c.Root, "progress": c.Progress.String(),
 		"max_history": memory.watcher.FitHistory(c.MaxHistory), "private": c.Private == "true" || c.Private == "auto" && c.TLS == "need",
-	}
-	// The process has a budget of its own, as large as the server's.
-	if limit, _ := memory.watcher.Limit(); limit > 0 || cfg.ClientMemory > 0 {
-		settings["max_client_memory"] = cmp.Or(cfg.ClientMemory, limit/4)
 	}
 	if c.TLS != "off" {
 		settings["tls_cert"], settings["tls_key"] = cfg.TLS.Certificate, cfg.TLS.Key
@@ -44,15 +37,18 @@ func etcdSpec(cfg *config.Config, memory memoryBudget) (plugins.Spec, error) {
 			return plugins.Spec{}, err
 		}
 	}
-	spec, err := pluginSpec(config.Frontend{
-		Name: config.EtcdName, Command: self, Args: []string{"frontend", "etcd"}, Grant: etcd.Grant(c.Root), Config: settings,
-	})
+	spec, err = pluginSpec(config.Frontend{Name: config.EtcdName, Grant: etcd.Grant(c.Root), Config: settings})
 	if err == nil {
 		err = etcd.New(nil).Configure(spec.Settings)
 	}
 	if err != nil {
 		return plugins.Spec{}, fmt.Errorf("etcd: %w", err)
 	}
-	spec.Folder, spec.Backpressure = cfg.DataDir, true
+	spec.Backpressure = true
+	spec.Builtin = func(log *slog.Logger) sdk.Frontend {
+		frontend := etcdport.New(func() *slog.Logger { return log })
+		frontend.Embed(log, memory.clients)
+		return frontend
+	}
 	return spec, nil
 }

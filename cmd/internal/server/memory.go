@@ -8,11 +8,13 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/memlimit"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/feed"
+	"github.com/grove-coordination/grove/sdk/budget"
 )
 
 // memoryBudget fits the parts of a server into its memory limit.
 type memoryBudget struct {
 	watcher *memlimit.Watcher // nil if there is no limit; its methods accept that
+	clients *budget.Budget    // the core's; nil until that is open
 	log     *slog.Logger
 }
 

@@ -56,7 +56,7 @@ func (c *pluginControl) list() (list []core.FrontendState) {
 			Name: s.Name, State: s.State, CrashLoop: s.CrashLoop, Restarts: s.Restarts,
 			Where: shortLine(s.Where), Warning: shortLine(s.Warning), LastError: shortLine(s.LastError),
 		}
-		if s.Usage != nil && s.Usage.PID != 0 {
+		if s.Usage != nil {
 			state.PID, state.Since = s.Usage.PID, s.Usage.Since
 		}
 		list = append(list, state)

@@ -11,7 +11,7 @@ import (
 	"github.com/grove-coordination/grove/plugins"
 )
 
-// pluginSpecs describes the plugin processes of a server: the built-in frontends, then those of the configuration.
+// pluginSpecs describes the supervised frontends of a server: the built-in frontends, then those of the configuration.
 // relay, keys and natsMemory are passed on to natsSpec, and memory to etcdSpec.
 func pluginSpecs(cfg *config.Config, relay *nats.Relay, keys *datakey.Keyring, natsMemory int64, memory memoryBudget) ([]plugins.Spec, error) {
 	var specs []plugins.Spec

@@ -109,6 +109,7 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 		return err
 	}
 	defer backend.close()
+	memory.clients = backend.node.ClientBudget()
 
 	specs, err := pluginSpecs(&cfg, backend.relay, keys, memory.watcher.NATSLimit(), memory)
 	if err != nil {

@@ -75,6 +75,9 @@ type Gate struct {
 // New returns a gate.
 func New(cfg Config) *Gate { return &Gate{cfg: cfg} }
 
+// Budget returns the memory for all clients.
+func (g *Gate) Budget() *budget.Budget { return g.cfg.Budget }
+
 // Run runs the budget and the shares until ctx ends.
 func (g *Gate) Run(ctx context.Context) {
 	var share sync.WaitGroup

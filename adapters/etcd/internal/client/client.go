@@ -1,7 +1,6 @@
 package client
 
 import (
-	"context"
 	"log/slog"
 	"net"
 	"slices"
@@ -34,17 +33,16 @@ const (
 	MaxWriteBytes = 4 << 20
 )
 
-// Clients has the budget of all clients of a frontend.
+// Clients has all clients of a frontend.
 type Clients struct {
 	budget                *budget.Budget
+	log                   *slog.Logger
+	accounts              sync.Map // has the *budget.Account of each connection as a key
 	refused, disconnected atomic.Int64
 }
 
-// New returns a budget of so many bytes.
-func New(bytes int64) *Clients { return &Clients{budget: budget.New(bytes)} }
-
-// Run disconnects clients when that is necessary, until ctx ends.
-func (all *Clients) Run(ctx context.Context) { all.budget.Run(ctx) }
+// New returns the clients for a budget, which the caller runs.
+func New(memory *budget.Budget, log *slog.Logger) *Clients { return &Clients{budget: memory, log: log} }
 
 // Metrics returns the memory in use, and how often clients have met a limit.
 func (all *Clients) Metrics() []sdk.Metric {
@@ -53,8 +51,11 @@ func (all *Clients) Metrics() []sdk.Metric {
 	}
 	metrics := []sdk.Metric{limited("refused", &all.refused), limited("disconnected", &all.disconnected)}
 	for use := range sdk.ForState + 1 {
-		labels := map[string]string{"use": use.String()}
-		metrics = append(metrics, sdk.Metric{Name: "etcd_client_bytes", Labels: labels, Value: float64(all.budget.Used(use))})
+		labels, held := map[string]string{"use": use.String()}, int64(0)
+		for account := range all.accounts.Range {
+			held += account.(*budget.Account).Held(use)
+		}
+		metrics = append(metrics, sdk.Metric{Name: "etcd_client_bytes", Labels: labels, Value: float64(held)})
 	}
 	return metrics
 }
@@ -83,9 +84,10 @@ func (all *Clients) Admit(raw net.Conn, subject string) net.Conn {
 	host, _, _ := net.SplitHostPort(remote.String())
 	account := all.budget.Open(host, func(why error) {
 		all.disconnected.Add(1)
-		slog.Warn("one of etcd's clients is disconnected", "remote", remote.String(), "reason", why)
+		all.log.Warn("one of etcd's clients is disconnected", "remote", remote.String(), "reason", why)
 		go raw.Close() // TLS may wait to say goodbye
 	})
+	all.accounts.Store(account, nil)
 	share := all.budget.ClientLimit() / 4
 	c := &Client{
 		Writes: semaphore.NewWeighted(maxWrites), WriteBytes: semaphore.NewWeighted(MaxWriteBytes), Exclusive: semaphore.NewWeighted(1),
@@ -126,6 +128,7 @@ func (c conn) Write(p []byte) (written int, err error) {
 
 func (c conn) Close() error {
 	c.remote.client.account.Close()
+	c.remote.client.all.accounts.Delete(c.remote.client.account)
 	return c.Conn.Close()
 }
 

@@ -7,5 +7,5 @@
 // When the whole budget is used up, large requests and replies wait, and clients that have stalled are disconnected.
 //
 // [Registrar] counts the messages of gRPC, and package gateway those in JSON. The services find the [Call] in their context.
-// The package has no goroutine: its user runs [Clients.Run].
+// The package has no goroutine.
 package client

@@ -1,6 +1,6 @@
 // Package port serves gRPC and HTTP/1 at one address, with or without TLS, as etcd does.
 //
-// Serve has a goroutine for each server, one for the budget, one that accepts, and one for each connection until its
+// Serve has a goroutine for each server, one that accepts, and one for each connection until its
 // protocol is known. They all end before it returns.
 package port
 
@@ -66,7 +66,6 @@ func (p Port) Serve(ctx context.Context, listener net.Listener) {
 	}
 	running.Go(func() { _ = p.GRPC.Serve(forGRPC) }) // ends with Stop
 	running.Go(func() { _ = web.Serve(forHTTP) })    // ends with Close
-	running.Go(func() { p.Clients.Run(ctx) })
 	running.Go(func() {
 		for {
 			conn, err := listener.Accept()

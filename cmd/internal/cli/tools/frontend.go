@@ -7,10 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/grove-coordination/grove/adapters/etcd"
 	"github.com/grove-coordination/grove/adapters/nats"
-	"github.com/grove-coordination/grove/adapters/zookeeper"
 	"github.com/grove-coordination/grove/cmd/internal/cli"
+	"github.com/grove-coordination/grove/cmd/internal/etcdport"
 	"github.com/grove-coordination/grove/cmd/internal/logins"
 	"github.com/grove-coordination/grove/cmd/internal/server/gcpacer"
 	"github.com/grove-coordination/grove/sdk"
@@ -77,25 +76,7 @@ func newGuardedNATS() guardedNATS {
 
 func frontendEtcdCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "etcd", Short: "Serve etcd's clients; a server starts this command itself", Args: cli.RangeArgs(0, 0), Hidden: true,
-		Run: func(cmd *cobra.Command, _ []string) {
-			gcpacer.StartInFrontend(cmd.Context()) // runs until the process exits
-			guard := logins.New(slog.Default, nil)
-			frontend := etcd.New(guard)
-			frontend.NameSubjects(zookeeper.Subject)
-			guard.Expect(frontend.Name(), sdk.MechanismCertificate)
-			plugin.Serve(guardedEtcd{frontend, guard}) // does not return
-		},
+		Use: "etcd", Short: "Serve etcd's clients as a plugin; etcd.listen does so in the server", Args: cli.RangeArgs(0, 0), Hidden: true,
+		Run: func(*cobra.Command, []string) { plugin.Serve(etcdport.New(slog.Default)) }, // does not return
 	}
-}
-
-// guardedEtcd is the frontend for etcd's clients, and reports the counts of its guard with its own metrics.
-type guardedEtcd struct {
-	*etcd.Frontend
-	guard sdk.Meter
-}
-
-// Metrics implements sdk.Meter.
-func (g guardedEtcd) Metrics() []sdk.Metric {
-	return append(g.Frontend.Metrics(), g.guard.Metrics()...)
 }

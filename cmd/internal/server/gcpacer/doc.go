@@ -1,5 +1,5 @@
 // Package gcpacer tunes Go's garbage collector for a server whose heap is mostly the tree. Package server starts one
-// [Pacer] for the process. The frontend for etcd's clients, whose heap is mostly its copy of the keys, starts one too.
+// [Pacer] for the process.
 //
 // By default Go lets the heap double between two collections, because a collection usually costs as much as the heap is
 // large. The tree has almost no pointers to scan, so doubling would save little time and cost as much memory as the data.

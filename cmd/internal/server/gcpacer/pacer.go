@@ -45,18 +45,6 @@ func Start(ctx context.Context, limiter Limiter) *Pacer {
 	return p
 }
 
-// StartInFrontend starts a pacer for a process that has no memory limit and writes no snapshots.
-func StartInFrontend(ctx context.Context) *Pacer {
-	p := Start(ctx, noLimit{})
-	p.Loaded(func() bool { return false })
-	return p
-}
-
-type noLimit struct{}
-
-func (noLimit) Measure()   {}
-func (noLimit) CheckHeap() {}
-
 // Stop ends the pacer's goroutine and waits for it. The last GC percent stays in force.
 func (p *Pacer) Stop() {
 	p.cancel()

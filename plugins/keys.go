@@ -1,0 +1,60 @@
+package plugins
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/grove-coordination/grove/sdk"
+)
+
+var (
+	_ sdk.KeyReader = (*limited)(nil)
+	_ sdk.Syncer    = (*limited)(nil)
+)
+
+// keysOf returns the host's reader of keys, if the plugin may follow the whole subtree.
+func (l *limited) keysOf(root sdk.KeyRoot) (sdk.KeyReader, error) {
+	host, ok := l.Host.(sdk.KeyReader)
+	switch {
+	case !ok:
+		return nil, fmt.Errorf("keys: %w", sdk.CodeUnimplemented)
+	case allowBelow(l.grant.feed, string(root)) != sdk.OK:
+		return nil, fmt.Errorf("the keys of %s are not granted to this plugin: %w", root, sdk.CodeNoAuth)
+	}
+	return host, nil
+}
+
+// ReadKeys implements sdk.KeyReader.
+func (l *limited) ReadKeys(ctx context.Context, root sdk.KeyRoot, revision int64, txn *sdk.KeyTxn) (*sdk.KeyResult, error) {
+	host, err := l.keysOf(root)
+	if err != nil {
+		return nil, err
+	}
+	return host.ReadKeys(ctx, root, revision, txn)
+}
+
+// KeyEvents implements sdk.KeyReader.
+func (l *limited) KeyEvents(ctx context.Context, root sdk.KeyRoot, span sdk.KeySpan, from int64) (sdk.KeyEvents, error) {
+	host, err := l.keysOf(root)
+	if err != nil {
+		return sdk.KeyEvents{}, err
+	}
+	return host.KeyEvents(ctx, root, span, from)
+}
+
+// KeyStatus implements sdk.KeyReader.
+func (l *limited) KeyStatus(ctx context.Context, root sdk.KeyRoot) (sdk.KeyStatus, error) {
+	host, err := l.keysOf(root)
+	if err != nil {
+		return sdk.KeyStatus{}, err
+	}
+	return host.KeyStatus(ctx, root)
+}
+
+// Sync implements sdk.Syncer. It shows nothing, so it needs no grant.
+func (l *limited) Sync(ctx context.Context) error {
+	if host, ok := l.Host.(sdk.Syncer); ok {
+		return host.Sync(ctx)
+	}
+	return fmt.Errorf("sync: %w", sdk.CodeUnimplemented)
+}
