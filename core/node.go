@@ -40,6 +40,8 @@ type log interface {
 
 	// CatchUp applies what this node knows to be committed.
 	CatchUp(wait bool)
+	Sync(ctx context.Context) error
+	AskLeader(ctx context.Context, question []byte) ([]byte, error)
 	Propose(record []byte) error
 	Room() <-chan struct{}
 	ProposeIn(term uint64, record []byte) error
@@ -133,6 +135,7 @@ func Open(cfg Config) (*Node, error) {
 		LowSpace: cfg.MinFree, OtherShortage: n.room.stopsOlder, Pause: n.room.pause, SnapshotBytes: cfg.SnapshotBytes, LeaveTime: cfg.LeaveTime,
 		SnapshotThreshold: cfg.SnapshotEntries, SnapshotInterval: cfg.SnapshotInterval, TrailingLogs: cfg.SnapshotTrailing,
 		SegmentSize: cfg.SegmentSize, Disk: cfg.Disk, Now: cfg.Now, Stamp: n.store.ClockRecord, Answer: n.answer, Link: cfg.Link,
+		Mark:    newMark,
 		Clients: n.connections.tellClients, OnShortage: cfg.OnShortage, OnSync: cfg.Timings.Sync, OnSnapshot: cfg.Timings.Snapshot,
 		Denials: func() []byte { return encodeDenials(n.door) }, Frontends: n.frontends.Answer, Vitals: cfg.Vitals,
 		OpenOthers: func(accepts func(string) bool) error { return n.openChanges(ctx, accepts) },

@@ -110,12 +110,18 @@ type Config struct {
 	// record: nothing is added.
 	Stamp func() []byte
 
+	// Mark makes a record that changes nothing and differs from all others. Log.Sync proposes it to a leader of an earlier release.
+	Mark func() []byte
+	// Decide answers Log.AskLeader on the leader of a term. It may not keep the question.
+	Decide func(ctx context.Context, term uint64, question []byte) ([]byte, error)
+
 	// Disk replaces the file system for the files of the log, for tests; nil: the operating system's. The term, the vote
 	// and the snapshots are written by the libraries and do not use it.
 	Disk disk.FileSystem
 
-	metaStore  types.MetaStore                                      // for tests: replaces the file with the term and the vote
-	wrapAppend func(to raft.ServerID, send peer.Append) peer.Append // for tests, see peer.Transport
+	metaStore    types.MetaStore                                      // for tests: replaces the file with the term and the vote
+	wrapAppend   func(to raft.ServerID, send peer.Append) peer.Append // for tests, see peer.Transport
+	tuneHandlers func(*peer.Handlers)                                 // for tests
 }
 
 func (c *Config) applyDefaultsAndValidate() error {

@@ -27,6 +27,8 @@
 //	raftNode    raftnode.go    start, tune and end hashicorp/raft
 //	fsm         fsm.go         apply committed entries to the machine
 //	reporter    reporter.go    have the leader confirm reports
+//	reads       readindex.go   bring this node up to date without a write
+//	quorum      quorum.go      on the leader: prove that it still leads
 //	watchdog    watchdog.go    find troubles
 //	copier      repair.go      copy the state of the leader
 //	pauser      pause.go       halt and resume a node without room

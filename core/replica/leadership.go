@@ -20,6 +20,7 @@ type leadership struct {
 	fsm       *fsm
 
 	proposer atomic.Pointer[proposer] // nil, except between Machine.Lead and Follow. Only the router sets it
+	noticed  atomic.Uint64            // index of the last entry for which this leader has sent a stored notice
 }
 
 // leads reports whether this node leads, and has applied everything committed before its term.

@@ -42,6 +42,7 @@ type router struct {
 	watchdog   *watchdog
 	reporter   *reporter
 	notices    *notices
+	reads      *reads
 
 	// The goroutine of run owns all below.
 	helpers    sync.WaitGroup // the goroutines of electSooner and hasLeader
@@ -189,12 +190,14 @@ func (r *router) startLeading(now leaderInfo) {
 	p := newProposer(now.term, r.cfg.MaxEntry, r.cfg.Now, submit, r.changed.send, r.raft.ends)
 	r.info, r.route, r.announced = now, p, true
 	r.fsm.proposer.Store(p)
+	r.leadership.noticed.Store(0)
 	r.publish()
 	r.startTransport(now.term)
 	r.hasLeader()
 	r.cfg.Logger.Debug("this node leads", "term", now.term) // the machine logs the change for the operator
 	r.fsm.machine.Lead(now.term)
 	r.leadership.proposer.Store(p)
+	r.reads.follow(now)
 	r.reporter.wanted.send()
 }
 
@@ -214,6 +217,7 @@ func (r *router) startTransport(term uint64) {
 func (r *router) startFollowing() {
 	r.announced, r.connected = true, time.Now()
 	r.publish()
+	r.reads.follow(r.info)
 	r.hasLeader()
 	r.cfg.Logger.Debug("this node follows", "leader", r.info.id, "term", r.info.term) // as in startLeading
 	r.fsm.machine.Follow(r.info.id, r.info.term)
@@ -225,6 +229,7 @@ func (r *router) dropRoute(cause error) {
 	if r.route == nil {
 		return
 	}
+	r.reads.follow(leaderInfo{})
 	r.proposals.route.Store(nil)
 	r.leadership.proposer.Store(nil)
 	r.fsm.proposer.Store(nil)

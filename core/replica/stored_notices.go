@@ -22,6 +22,7 @@ func (l *leadership) afterAppend(entries []*raft.Log) {
 		return
 	}
 	if origin := p.lastFollower(); origin != "" && (areMajority(l.raft.servers(), l.cfg.ID, origin) || planted.Is("notice-to-anyone")) {
+		l.noticed.Store(entry.Index)
 		l.transport.AnnounceStored(entry, origin)
 	}
 }

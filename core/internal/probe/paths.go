@@ -17,6 +17,7 @@ const (
 	StoredCommit
 	HeartbeatReply
 	ConfirmedReport
+	ReadIndex
 	EarlyApply
 	CatchUp
 	SnapshotInstall
@@ -38,6 +39,7 @@ var names = [Paths]string{
 	StoredCommit:    "commit by a stored notice",
 	HeartbeatReply:  "reply to a heartbeat beside raft",
 	ConfirmedReport: "confirmed report of sessions",
+	ReadIndex:       "read index",
 	EarlyApply:      "early apply at a follower",
 	CatchUp:         "raft's own catch-up",
 	SnapshotInstall: "snapshot install",

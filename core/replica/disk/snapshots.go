@@ -164,6 +164,14 @@ func MembersIndex(snapshot io.ReadCloser) uint64 {
 	return 0
 }
 
+// LastIndex works like MembersIndex, for the last entry that the snapshot covers.
+func LastIndex(snapshot io.ReadCloser) uint64 {
+	if s := openedFile(snapshot); s != nil {
+		return s.last.index
+	}
+	return 0
+}
+
 // openedFile is the snapshot that [Store.Snapshots] opened; nil for any other reader.
 func openedFile(snapshot io.Reader) *snapshotReader {
 	if w, ok := snapshot.(raft.ReadCloserWrapper); ok { // raft counts what is read

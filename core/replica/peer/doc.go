@@ -6,6 +6,7 @@
 //   - forwarding streams: a follower sends the records that its clients propose to the leader ([Forwarder],
 //     [FollowerStream]);
 //   - report streams: the leader confirms what a follower reports about its clients ([ReportStream]);
+//   - question streams: a member asks for the term of another, or for the leader's read index ([Questions]);
 //   - requests, one question and one answer each: join, change the members, report progress ([Port.AskMember]);
 //   - snapshots of the leader for a node whose state is wrong ([Port.SnapshotOf]);
 //   - entries for a node whose log is damaged ([Port.EntriesAt]);

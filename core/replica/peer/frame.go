@@ -39,18 +39,26 @@ func appendHello(dst []byte, from string, term uint64) []byte {
 }
 
 func readHello(conn net.Conn) (*FollowerStream, error) {
+	s, version, err := readAnyHello(conn)
+	if err == nil && version != helloVersion {
+		return nil, fmt.Errorf("forwarding stream has version %d, which this release does not know", version)
+	}
+	return s, err
+}
+
+func readAnyHello(conn net.Conn) (s *FollowerStream, version byte, err error) {
 	var head [9]byte
 	if _, err := io.ReadFull(conn, head[:]); err != nil {
-		return nil, fmt.Errorf("hello of a stream: %w", err)
+		return nil, 0, fmt.Errorf("hello of a stream: %w", err)
 	}
-	if head[0] != helloVersion {
-		return nil, fmt.Errorf("forwarding stream has version %d, which this release does not know", head[0])
+	if head[0] != helloVersion && head[0] != questionsVersion {
+		return nil, head[0], nil
 	}
 	from, err := readText(conn)
 	if err != nil {
-		return nil, fmt.Errorf("hello of a stream: %w", err)
+		return nil, 0, fmt.Errorf("hello of a stream: %w", err)
 	}
-	return &FollowerStream{From: from, Term: binary.BigEndian.Uint64(head[1:]), conn: conn}, nil
+	return &FollowerStream{From: from, Term: binary.BigEndian.Uint64(head[1:]), conn: conn}, head[0], nil
 }
 
 func appendFrame(dst []byte, kind FrameKind, payload []byte) []byte {

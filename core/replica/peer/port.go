@@ -40,6 +40,9 @@ type Handlers struct {
 
 	// Confirm confirms the report of a follower, which it may not keep. An error, or nil, closes the report stream.
 	Confirm func(ctx context.Context, from string, term uint64, report []byte) (Confirmation, error)
+
+	// Question answers Questions.Ask, and may not keep the question. An error closes the stream. Nil refuses all such streams.
+	Question func(ctx context.Context, from string, term uint64, question []byte) ([]byte, error)
 }
 
 // Port is a node's connection to the other nodes: a listener, and outgoing connections of the same kinds.

@@ -76,8 +76,11 @@ const reportIdleTimeout = time.Minute
 // serveReports is the leader's end of a report stream.
 func (p *Port) serveReports(conn net.Conn) {
 	defer abort(conn)
-	hello, err := readHello(conn)
-	if err != nil || p.handlers.Confirm == nil {
+	hello, version, err := readAnyHello(conn)
+	if version == questionsVersion && p.handlers.Question != nil {
+		p.serveQuestions(conn, hello)
+	}
+	if err != nil || version != helloVersion || p.handlers.Confirm == nil {
 		return
 	}
 	frames := frameReader{r: bufio.NewReader(conn)}

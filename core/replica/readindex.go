@@ -1,0 +1,288 @@
+package replica
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"errors"
+	"sync"
+	"sync/atomic"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/grove-coordination/grove/core/internal/planted"
+	"github.com/grove-coordination/grove/core/internal/probe"
+	"github.com/grove-coordination/grove/core/replica/cluster"
+	"github.com/grove-coordination/grove/core/replica/disk"
+	"github.com/grove-coordination/grove/core/replica/peer"
+)
+
+// The first byte of a question to the leader. The follower was in the leader's term after its callers began to wait.
+const (
+	askIndex    = 1 // the answer is the read index, 8 bytes, big endian
+	askDecision = 2 // the rest and the answer are those of Config.Decide
+)
+
+var errBadAnswer = errors.New("the leader's answer cannot be read")
+
+// reads brings this node up to date by raft's read index (the thesis, section 6.4). One goroutine makes one round after the
+// other. A call waits for the next round that begins.
+type reads struct {
+	ctx        context.Context // ends when the log is closed
+	cfg        *Config
+	raft       *raftNode
+	port       *peer.Port
+	store      *disk.Store
+	fsm        *fsm
+	proposals  *proposals
+	leadership *leadership
+
+	route      atomic.Pointer[readRoute] // nil: no leader. Only the router sets it
+	memberList atomic.Uint64             // index of the newest member list that this node has begun to write
+	wanted     signal                    // next is set
+	helpers    sync.WaitGroup            // the goroutines of the quorums, which end with their route and the port
+
+	mu   sync.Mutex // guards next
+	next *round     // nil while no call waits for another round
+}
+
+// readRoute is the way of the reads to the leader of one term.
+type readRoute struct {
+	ctx    context.Context // ends with the route
+	cancel context.CancelFunc
+	leader leaderInfo
+	alone  atomic.Uint64 // 1 + reads.memberList when this node was found to be the only voter; 0: it was not
+
+	quorum    *quorum         // on the leader; for the rounds
+	indexes   *peer.Questions // on a follower; for the rounds
+	decisions *peer.Questions // on a follower; for AskLeader
+}
+
+// round is one search for the read index.
+type round struct {
+	done chan struct{} // closed when the state has reached the index, or err is set
+	err  error
+}
+
+// Sync returns when this node has applied every entry that any node had applied before the call. It waits through elections
+// until ctx ends. Its other errors say that the node has halted or is closed.
+func (l *Log) Sync(ctx context.Context) error { return l.reads.sync(ctx) }
+
+// AskLeader returns what Config.Decide of the leader answers. The leader has led after the call began, and has applied all
+// that any node had applied before. It may get the question twice. One goroutine at a time may call AskLeader, and the answer
+// is valid until the next call.
+func (l *Log) AskLeader(ctx context.Context, question []byte) ([]byte, error) {
+	r := &l.reads
+	route := r.route.Load()
+	switch {
+	case route == nil || r.raft.CurrentTerm() != route.leader.term:
+		return nil, ErrNoLeader
+	case route.leader.isSelf:
+		return r.decide(ctx, route, r.cfg.ID, question)
+	}
+	return route.decisions.Ask(append([]byte{askDecision}, question...))
+}
+
+func (r *reads) sync(ctx context.Context) error {
+	if route := r.route.Load(); route != nil && route.leader.isSelf && r.isAlone(route) {
+		index := r.index()
+		if r.fsm.progress.reached.Load() >= index && r.raft.CurrentTerm() == route.leader.term {
+			return nil
+		}
+	}
+	next := r.join()
+	select {
+	case <-next.done:
+		return next.err
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-r.ctx.Done():
+		return errClosed
+	}
+}
+
+// isAlone reports whether this leader is the only voter. Raft's list is costly to get, and lacks one that is being written.
+func (r *reads) isAlone(route *readRoute) bool { return route.alone.Load() == 1+r.memberList.Load() }
+
+// noteAppend is called before the node appends entries.
+func (r *reads) noteAppend(entries []*raft.Log) {
+	for _, entry := range entries {
+		if entry.Type == raft.LogConfiguration {
+			r.memberList.Store(entry.Index)
+		}
+	}
+}
+
+// index returns the leader's read index. After a stored notice a follower can apply an entry before the leader commits it.
+func (r *reads) index() uint64 {
+	if planted.Is("read-without-stored-notice") {
+		return r.raft.CommitIndex()
+	}
+	return max(r.raft.CommitIndex(), r.leadership.noticed.Load())
+}
+
+func (r *reads) join() *round {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.next == nil {
+		r.next = &round{done: make(chan struct{})}
+		r.wanted.send()
+	}
+	return r.next
+}
+
+// take returns the round that begins now, or nil.
+func (r *reads) take() (next *round) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	next, r.next = r.next, nil
+	return next
+}
+
+// run makes rounds until ctx ends.
+func (r *reads) run(ctx context.Context) {
+	for {
+		select {
+		case <-r.wanted:
+		case <-ctx.Done():
+			return
+		}
+		for next := r.take(); next != nil; next = r.take() {
+			next.err = r.catchUp(ctx)
+			close(next.done)
+		}
+	}
+}
+
+// catchUp makes one round, with as many leaders as that takes.
+func (r *reads) catchUp(ctx context.Context) error {
+	for pause := firstPause; ; pause = min(2*pause, longestPause) {
+		if route := r.route.Load(); route != nil && r.catchUpWith(route) == nil {
+			return nil
+		}
+		if err := r.fsm.halt.err(); err != nil {
+			return err
+		}
+		if !peer.Sleep(ctx, pause) {
+			return errClosed
+		}
+	}
+}
+
+func (r *reads) catchUpWith(route *readRoute) (err error) {
+	var index uint64
+	if route.leader.isSelf {
+		index, err = r.confirmIndex(route)
+	} else {
+		index, err = r.askForIndex(route)
+	}
+	if errors.Is(err, peer.ErrNoQuestions) && r.cfg.Mark != nil {
+		return r.passMark(route)
+	}
+	if err != nil {
+		return err
+	}
+	probe.Count(probe.ReadIndex)
+	return r.awaitIndex(route.ctx, index)
+}
+
+func (r *reads) awaitIndex(ctx context.Context, index uint64) error {
+	return r.fsm.progress.await(ctx, func() bool { return r.hasReached(index) })
+}
+
+// confirmIndex returns the read index on the leader.
+func (r *reads) confirmIndex(route *readRoute) (uint64, error) {
+	index, list := r.index(), r.memberList.Load()
+	if r.raft.CommitIndex() >= list && areMajority(r.raft.servers(), r.cfg.ID) {
+		route.alone.Store(1 + list)
+	}
+	if planted.Is("read-without-confirmation") {
+		return index, nil
+	}
+	return index, route.quorum.confirm()
+}
+
+// askForIndex returns the read index on a follower.
+func (r *reads) askForIndex(route *readRoute) (uint64, error) {
+	if r.raft.CurrentTerm() != route.leader.term {
+		return 0, ErrNoLeader
+	}
+	r.leadership.transport.NoteClient()
+	answer, err := route.indexes.Ask([]byte{askIndex})
+	if err != nil || len(answer) != 8 {
+		return 0, cmp.Or(err, errBadAnswer)
+	}
+	return binary.BigEndian.Uint64(answer), nil
+}
+
+// passMark puts a record into the log and waits until this node has applied it. A leader of an earlier release needs that.
+func (r *reads) passMark(route *readRoute) error {
+	p, mark := &r.fsm.progress, r.cfg.Mark()
+	p.mark.Store(&mark)
+	defer p.mark.Store(nil)
+	if err := r.proposals.propose(mark); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(route.ctx, staleTimeout) // a snapshot may have replaced the entry
+	defer cancel()
+	return p.await(ctx, func() bool { return p.mark.Load() == nil })
+}
+
+// answer answers the question of a follower on the leader.
+func (r *reads) answer(ctx context.Context, from string, term uint64, question []byte) ([]byte, error) {
+	route := r.route.Load()
+	if route == nil || !route.leader.isSelf || route.leader.term != term || !r.leadership.mayForward(from) {
+		return nil, ErrNoLeader
+	}
+	if question[0] == askDecision {
+		return r.decide(ctx, route, from, question[1:])
+	}
+	index := r.index()
+	return binary.BigEndian.AppendUint64(nil, index), r.confirmFor(route, from)
+}
+
+// confirmFor returns nil if this node has led after a member's callers began to wait. If the two are a majority, that takes
+// no message.
+func (r *reads) confirmFor(route *readRoute, member string) error {
+	var err error
+	if !areMajority(r.raft.servers(), r.cfg.ID, member) {
+		err = r.sync(route.ctx)
+	}
+	if err == nil && r.raft.CurrentTerm() != route.leader.term {
+		err = ErrNoLeader
+	}
+	return err
+}
+
+// decide passes a question to Config.Decide on the leader.
+func (r *reads) decide(ctx context.Context, route *readRoute, from string, question []byte) ([]byte, error) {
+	if !planted.Is("decision-without-confirmation") {
+		index := r.index()
+		if err := r.confirmFor(route, from); err != nil {
+			return nil, err
+		}
+		if err := r.awaitIndex(route.ctx, index); err != nil {
+			return nil, err
+		}
+	}
+	if r.cfg.Decide == nil {
+		return nil, ErrNoLeader
+	}
+	return r.cfg.Decide(ctx, route.leader.term, question)
+}
+
+// follow makes the reads use a new leader, or none.
+func (r *reads) follow(leader leaderInfo) {
+	var route *readRoute
+	if leader != (leaderInfo{}) {
+		route = &readRoute{leader: leader}
+		route.ctx, route.cancel = context.WithCancel(r.ctx)
+		to := cluster.Member{ID: leader.id, Addr: leader.addr}
+		route.indexes, route.decisions = r.port.Questions(route.ctx, to, leader.term), r.port.Questions(route.ctx, to, leader.term)
+		route.quorum = &quorum{ctx: route.ctx, running: &r.helpers, raft: r.raft, port: r.port, term: leader.term,
+			asking: make(map[raft.Server]chan uint64), answers: make(chan confirmation, 8)}
+	}
+	if old := r.route.Swap(route); old != nil {
+		old.cancel()
+	}
+}
