@@ -31,7 +31,8 @@ start_member() {
   [ -z "$GROVE" ] || scheme=''
   for i in "${members[@]}"; do peers+=("n$i=${scheme}127.0.0.1:${ports[3 + i]}"); done
   if [ -n "$GROVE" ]; then
-    TMPDIR=$work "$GROVE" serve --node.id "n$1" --data.dir "$work/n$1" --cluster.members "$(joined '' "${peers[@]}")" \
+    # The last release does not know all keys of the koanf.yaml in the top folder.
+    TMPDIR=$work env -C "$work" "$GROVE" serve --node.id "n$1" --data.dir "$work/n$1" --cluster.members "$(joined '' "${peers[@]}")" \
       --listen.peer "$peer" --listen.zookeeper "127.0.0.1:${ports[6 + $1]}" --listen.admin 127.0.0.1:0 --listen.http off \
       --nats.enabled=false --etcd.listen "${endpoints[$1]}" --etcd.progress "$progress" &
   else

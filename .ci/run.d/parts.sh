@@ -2,7 +2,7 @@
 # The parts of .ci/run. Each is a function, and installs what it needs.
 
 # The longest parts come first, so that no row has to wait long for the other.
-short_tier=(race tests manual simulation last-release lint short-oracle builds)
+short_tier=(race tests manual simulation last-release lint short-oracle etcd-oracle builds)
 long_tier=(race tests etcd upgrade etcd-robust suites fuzz long-race long-tests measurements install oracle migration lint
   console guests simulation manual nats-stories subscribers arm64 clients nats frontends soak model builds powercut)
 export short_tier long_tier
@@ -57,6 +57,12 @@ part_builds() {
 part_short-oracle() {
   need_java
   once .ci/gotest -tags oracle -count=1 -timeout 20m -parallel 4 ./adapters/zookeeper/oracle -seeds 4
+}
+
+part_etcd-oracle() {
+  once go -C .ci/etcd.d/robust build -ldflags -s -o "$CI_BIN/etcd" go.etcd.io/etcd/server/v3
+  once go -C .ci/etcd.d/robust build -ldflags -s -o "$CI_BIN/oracle" ./oracle
+  once env PATH="$CI_BIN:$PATH" GROVE="$CI_BIN/grove" MEMBERS=1 SEEDS=2 .ci/etcd.d/oracle
 }
 
 part_oracle() {
