@@ -83,12 +83,31 @@ func ask(ctx context.Context, c *clientv3.Client, what string) (err error) {
 	switch {
 	case what == "set" || what == "mixed" && rand.IntN(100) < 10:
 		_, err = c.Put(ctx, key(rand.IntN(keys)), string(value))
+	case what == "guarded":
+		err = putGuarded(ctx, c)
 	case what == "linearizable":
 		_, err = c.Get(ctx, key(rand.IntN(keys)))
 	default:
 		_, err = c.Get(ctx, key(rand.IntN(keys)), clientv3.WithSerializable())
 	}
 	return err
+}
+
+// putGuarded changes the first key if nobody else has since it was read. Like Kubernetes, it reads the key again in the
+// transaction that fails, and tries until it succeeds.
+func putGuarded(ctx context.Context, c *clientv3.Client) error {
+	got, err := c.Get(ctx, key(0))
+	if err != nil {
+		return err
+	}
+	for {
+		unchanged := clientv3.Compare(clientv3.ModRevision(key(0)), "=", got.Kvs[0].ModRevision)
+		txn, err := c.Txn(ctx).If(unchanged).Then(clientv3.OpPut(key(0), string(value))).Else(clientv3.OpGet(key(0))).Commit()
+		if err != nil || txn.Succeeded {
+			return err
+		}
+		got = (*clientv3.GetResponse)(txn.Responses[0].GetResponseRange())
+	}
 }
 
 func summary(times []time.Duration, start time.Time) measured {

@@ -1,8 +1,11 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"os/exec"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
 // withEtcd is the extra kind that serves etcd's clients.
@@ -31,19 +34,21 @@ func (t task) forEtcdClients(part string) task {
 	return t.in(part).also(withEtcd)
 }
 
-// etcdTasks returns the loads of etcd's client. Size names the cluster in the table.
+// etcdTasks returns the loads of etcd's client, and the memory after them. Size names the cluster in the table.
 func etcdTasks(s sizes, size string) (tasks []task) {
 	for _, row := range []struct {
 		name string
 		load
 	}{
 		{"serializable reads", s.load("get", 64, 1)}, {"linearizable reads", s.load("linearizable", 64, 1)},
-		{"puts", s.load("set", 1, 1)}, {"puts", s.load("set", 64, 1)},
+		{"puts", s.load("set", 1, 1)}, {"puts", s.load("set", 64, 1)}, {"guarded puts on one key", s.load("guarded", 16, 1)},
 	} {
 		name := fmt.Sprintf("%s, %s, %d × %d", size, row.name, row.sessions, row.depth)
 		tasks = append(tasks, steady(etcdRates, name, row.load, "").forEtcdClients("etcd"))
 	}
-	return tasks
+	after := memoryAfter(size+", memory of one afterwards, MB", func(context.Context, *clientv3.Client) error { return nil })
+	after.table.heading = etcdRates.heading
+	return append(tasks, after.in("etcd"))
 }
 
 // etcdTable returns a table of Grove's frontend beside etcd, or "" if it was not measured. A table of rates also has the

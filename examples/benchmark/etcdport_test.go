@@ -13,8 +13,12 @@ func TestEtcdTables(t *testing.T) {
 	filled.add(withEtcd, map[string]float64{bytes: 300})
 	filled.add("etcd", map[string]float64{bytes: 100})
 	restarted.add(withEtcd, map[string]float64{p50: 2000})
+	tasks := etcdTasks(quick, "one server")
+	after := newOutcome(tasks[len(tasks)-1])
+	after.add(withEtcd, map[string]float64{bytes: 60})
+	after.add("etcd", map[string]float64{bytes: 50})
 	var got strings.Builder
-	if err := printTables(&got, []*outcome{filled, reads, restarted}); err != nil {
+	if err := printTables(&got, []*outcome{filled, reads, after, restarted}); err != nil {
 		t.Fatal(err)
 	}
 	const want = `
@@ -23,6 +27,7 @@ func TestEtcdTables(t *testing.T) {
 | per second (p99, ms) | Grove | etcd | Grove/etcd | processor, µs: Grove | etcd |
 |---|---|---|---|---|---|
 | one server, serializable reads, 64 × 1 | 30,000 (5.0) | 20,000 (8.0) | 1.5 | 25 | 50 |
+| one server, memory of one afterwards, MB | 60 | 50 | 1.2 | – | – |
 
 ### Keys of etcd's clients
 

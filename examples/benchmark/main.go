@@ -61,6 +61,7 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	parts := flags.String("parts", defaultParts,
 		"what to do: one server, three, locks on three, and one that is full; or only the writes, fairness, events, rules, plugin or etcd "+
 			"of one and three; nats compares Grove without and with a subscriber; keys fills one server by etcd's client")
+	rows := flags.String("rows", "", "only the rows whose names contain this text")
 	validator := flags.String("validator", "size.wasm", "the module built from examples/validators/size")
 	redis := flags.String("redis", "frontend-redis", "the program built from examples/frontend-redis")
 	curator := flags.String("curator", "", "the class path of Rivals.java, for locks with Curator")
@@ -72,7 +73,7 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 			return fmt.Errorf("--parts: %q is none of %s", part, allParts)
 		}
 	}
-	b := &bench{dir: *dir, sizes: whole, start: time.Now()}
+	b := &bench{dir: *dir, sizes: whole, rows: *rows, start: time.Now()}
 	if *short {
 		b.sizes = quick
 	}

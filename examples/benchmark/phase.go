@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -35,6 +36,7 @@ type bench struct {
 	dir   string
 	kinds []kind
 	sizes sizes
+	rows  string // that the name of each task must contain
 	start time.Time
 }
 
@@ -47,6 +49,7 @@ func (b *bench) phase(ctx context.Context, size int, tasks []task) (outcomes []*
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
+	tasks = slices.DeleteFunc(slices.Clone(tasks), func(t task) bool { return t.table.main != "" && !strings.Contains(t.name, b.rows) })
 	var clusters []*cluster
 	for _, k := range b.kinds {
 		if !needed(k, tasks) {
@@ -113,7 +116,7 @@ func (b *bench) do(ctx context.Context, t task, clusters []*cluster) (*outcome, 
 // filled does the tasks of full servers one kind after the other, for all of them together would want much memory.
 func (b *bench) filled(ctx context.Context, tasks []task) (outcomes []*outcome, err error) {
 	for _, k := range b.kinds {
-		one := &bench{dir: b.dir, kinds: []kind{k}, sizes: b.sizes, start: b.start}
+		one := &bench{dir: b.dir, kinds: []kind{k}, sizes: b.sizes, rows: b.rows, start: b.start}
 		of, err := one.phase(ctx, 1, tasks)
 		if err != nil {
 			return outcomes, err
