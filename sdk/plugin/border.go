@@ -95,6 +95,14 @@ func (b *border) handle(ctx context.Context, d delivery) error {
 		return b.answer(ctx, d, func(ctx context.Context) (*pluginpb.Frame, error) { return answerLogIn(ctx, b.host, body.LogIn) })
 	case *pluginpb.Frame_AwaitRights:
 		return b.answer(ctx, d, func(ctx context.Context) (*pluginpb.Frame, error) { return answerRights(ctx, b.host, body.AwaitRights) })
+	case *pluginpb.Frame_ReadKeys:
+		return b.readKeys(ctx, id, body.ReadKeys)
+	case *pluginpb.Frame_ReadKeyEvents:
+		return b.readKeyEvents(ctx, id, body.ReadKeyEvents)
+	case *pluginpb.Frame_KeyStatusRequest:
+		return b.keyStatus(ctx, id, body.KeyStatusRequest)
+	case *pluginpb.Frame_Sync:
+		return b.begin(ctx, id, 1, b.sync)
 	case *pluginpb.Frame_Credit:
 		if s := b.find(id); s != nil {
 			bytes := int(min(body.Credit.GetBytes(), maxFrame))
@@ -211,6 +219,6 @@ func (b *border) status(ctx context.Context, s *served) error {
 		return err
 	}
 	answer := status(now)
-	answer.HasLogins = true
+	answer.HasLogins, answer.HasKeys = true, true
 	return b.tell(ctx, s, &pluginpb.Frame{Body: &pluginpb.Frame_Status{Status: answer}})
 }

@@ -12,8 +12,8 @@
 //
 // The plugin is a gRPC server that hashicorp/go-plugin starts: with a handshake on standard output, a Unix socket, and
 // mutual TLS with certificates for this one run. The host opens one Attach stream on that connection. The plugin sends its
-// requests on the stream: open a session, submit, follow, take a snapshot, status. Package pluginpb has the format. A packet
-// holds all frames that were queued while the previous packet was sent.
+// requests on the stream: open a session, submit, follow, take a snapshot, read keys, sync, status. Package pluginpb has
+// the format. A packet holds all frames that were queued while the previous packet was sent.
 //
 // # The socket
 //
@@ -26,7 +26,7 @@
 //
 // # Back-pressure
 //
-// Each session has one window for operations and one for replies and events. Each feed and each snapshot has one window. A
+// Each session has one window for operations and one for replies and events. Each feed, snapshot and read of keys has one. A
 // sender sends only while the window has room, so no end buffers more than a window and one frame for a peer that does not
 // read. Everything else stays in the core's outbox and feed, which have their own bounds. A session gives back
 // its windows a quarter at a time, so a sender must keep sending while its window has any room.

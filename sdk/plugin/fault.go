@@ -45,6 +45,9 @@ func faultOf(err error) *pluginpb.Fault {
 	if compacted, ok := errors.AsType[*sdk.CompactedError](err); ok {
 		fault.CompactedFloor = &compacted.Floor
 	}
+	if compacted, ok := errors.AsType[*sdk.KeysCompactedError](err); ok {
+		fault.KeysFloor = &compacted.Floor
+	}
 	if code, ok := errors.AsType[sdk.Code](err); ok {
 		fault.Code = int32(code)
 	}
@@ -60,6 +63,9 @@ func errorOf(fault *pluginpb.Fault) error {
 	}
 	if fault != nil && fault.CompactedFloor != nil {
 		err.is = append(err.is, &sdk.CompactedError{Floor: fault.GetCompactedFloor()})
+	}
+	if fault != nil && fault.KeysFloor != nil {
+		err.is = append(err.is, &sdk.KeysCompactedError{Floor: fault.GetKeysFloor()})
 	}
 	if code := sdk.Code(fault.GetCode()); code != sdk.OK {
 		err.is = append(err.is, code)

@@ -25,6 +25,12 @@ const (
 	maxLoginCost  = 64 << 20
 )
 
+// Beyond these numbers of open calls of sdk.KeyReader, and of sdk.Syncer, the next one waits in the plugin.
+const (
+	maxKeyReads = 256
+	maxSyncs    = 1024
+)
+
 // A session gives back its windows in portions of these sizes, so that an operation and its reply need no frames of credit.
 // The rest of a window is never held back, so a sender cannot deadlock. A feed gives back each frame: see Usage.Lag.
 const (

@@ -13,6 +13,7 @@ import (
 // remote is the plugin's end of an Attach stream: the core, as the frontend sees it.
 type remote struct {
 	*remoteLogins
+	*remoteKeys
 	link *link
 	life context.Context // of the stream
 
@@ -28,6 +29,8 @@ var (
 	_ sdk.Snapshotter    = (*remote)(nil)
 	_ sdk.IdentityReader = (*remote)(nil)
 	_ sdk.Authenticator  = (*remote)(nil)
+	_ sdk.KeyReader      = (*remote)(nil)
+	_ sdk.Syncer         = (*remote)(nil)
 )
 
 // call is one session, feed or request of this plugin.
@@ -40,6 +43,7 @@ type call struct {
 func newRemote(life context.Context, l *link) *remote {
 	r := &remote{link: l, life: life, calls: make(map[uint64]*call)}
 	r.remoteLogins = &remoteLogins{remote: r, asking: make(chan struct{}, 1), waits: make(map[string]*rightsWait)}
+	r.remoteKeys = newRemoteKeys(r)
 	return r
 }
 

@@ -39,6 +39,7 @@ func result(r *sdk.Result) *pluginpb.Result {
 		Refusal:  refusal(r.Refusal),
 
 		Attributes: attributes(r.Attributes),
+		Keys:       keyResult(r.Keys, nil),
 	}
 }
 
@@ -62,6 +63,7 @@ func resultOf(r *pluginpb.Result) sdk.Result {
 		Refusal:  refusalOf(r.GetRefusal()),
 
 		Attributes: attributesOf(r.GetAttributes()),
+		Keys:       keyResultOf(r.GetKeys(), new([]sdk.Key)),
 	}
 }
 
@@ -128,7 +130,7 @@ func statOf(s *pluginpb.Stat) sdk.Stat {
 
 // messageSize is about what a message takes in a frame.
 func messageSize(m *sdk.Message) int {
-	size := 64 + len(m.Result.Path) + len(m.Result.Data) + namesSize(m.Result.Children)
+	size := 64 + len(m.Result.Path) + len(m.Result.Data) + namesSize(m.Result.Children) + keyResultSize(m.Result.Keys)
 	if m.Event != nil {
 		size += len(m.Event.Path)
 	}

@@ -89,7 +89,7 @@ func op(o *sdk.Op) *pluginpb.Op {
 		Ops:     each(o.Ops, func(sub sdk.Op) *pluginpb.Op { return op(&sub) }),
 
 		Sequence: o.Sequence, Zxid: o.Zxid, Lease: o.Lease, After: []byte(o.After), Limit: o.Limit, Parents: int32(o.Parents),
-		Revisions: revisions(o.Revisions),
+		Revisions: revisions(o.Revisions), Keys: keyTxn(o.Keys),
 	}
 }
 
@@ -118,7 +118,7 @@ func soleOp(o *pluginpb.Op) sdk.Op {
 		Type:    sdk.WatchType(o.GetType()),
 
 		Sequence: o.GetSequence(), Zxid: o.GetZxid(), Lease: o.GetLease(), After: string(o.GetAfter()), Limit: o.GetLimit(),
-		Parents: sdk.CreateMode(o.GetParents()), Revisions: revisionsOf(o.GetRevisions()),
+		Parents: sdk.CreateMode(o.GetParents()), Revisions: revisionsOf(o.GetRevisions()), Keys: keyTxnOf(o.GetKeys()),
 	}
 }
 

@@ -22,6 +22,9 @@ func fill(v reflect.Value, depth int) {
 			fill(v.Field(i), depth)
 		}
 	case reflect.Pointer:
+		if nested := v.Type() == reflect.TypeFor[*sdk.KeyTxn]() || v.Type() == reflect.TypeFor[*sdk.KeyResult](); nested && depth > 1 {
+			return
+		}
 		v.Set(reflect.New(v.Type().Elem()))
 		fill(v.Elem(), depth)
 	case reflect.Slice:

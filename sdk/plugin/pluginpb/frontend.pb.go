@@ -320,6 +320,8 @@ const (
 	Code_CODE_QUOTA_EXCEEDED             Code = -125
 	Code_CODE_NO_LEASE                   Code = -1001
 	Code_CODE_TOO_LARGE                  Code = -1002
+	Code_CODE_NO_KEY                     Code = -1003
+	Code_CODE_FUTURE                     Code = -1004
 )
 
 // Enum value maps for Code.
@@ -351,6 +353,8 @@ var (
 		-125:  "CODE_QUOTA_EXCEEDED",
 		-1001: "CODE_NO_LEASE",
 		-1002: "CODE_TOO_LARGE",
+		-1003: "CODE_NO_KEY",
+		-1004: "CODE_FUTURE",
 	}
 	Code_value = map[string]int32{
 		"CODE_OK":                         0,
@@ -379,6 +383,8 @@ var (
 		"CODE_QUOTA_EXCEEDED":             -125,
 		"CODE_NO_LEASE":                   -1001,
 		"CODE_TOO_LARGE":                  -1002,
+		"CODE_NO_KEY":                     -1003,
+		"CODE_FUTURE":                     -1004,
 	}
 )
 
@@ -642,6 +648,168 @@ func (Perm) EnumDescriptor() ([]byte, []int) {
 	return file_frontend_proto_rawDescGZIP(), []int{6}
 }
 
+type KeyField int32
+
+const (
+	KeyField_KEY_NAME     KeyField = 0 // only for sorting
+	KeyField_KEY_WRITES   KeyField = 1
+	KeyField_KEY_CREATED  KeyField = 2
+	KeyField_KEY_MODIFIED KeyField = 3
+	KeyField_KEY_DATA     KeyField = 4
+	KeyField_KEY_LEASE    KeyField = 5 // only for comparisons
+)
+
+// Enum value maps for KeyField.
+var (
+	KeyField_name = map[int32]string{
+		0: "KEY_NAME",
+		1: "KEY_WRITES",
+		2: "KEY_CREATED",
+		3: "KEY_MODIFIED",
+		4: "KEY_DATA",
+		5: "KEY_LEASE",
+	}
+	KeyField_value = map[string]int32{
+		"KEY_NAME":     0,
+		"KEY_WRITES":   1,
+		"KEY_CREATED":  2,
+		"KEY_MODIFIED": 3,
+		"KEY_DATA":     4,
+		"KEY_LEASE":    5,
+	}
+)
+
+func (x KeyField) Enum() *KeyField {
+	p := new(KeyField)
+	*p = x
+	return p
+}
+
+func (x KeyField) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (KeyField) Descriptor() protoreflect.EnumDescriptor {
+	return file_frontend_proto_enumTypes[7].Descriptor()
+}
+
+func (KeyField) Type() protoreflect.EnumType {
+	return &file_frontend_proto_enumTypes[7]
+}
+
+func (x KeyField) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use KeyField.Descriptor instead.
+func (KeyField) EnumDescriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{7}
+}
+
+type KeyComparison_Relation int32
+
+const (
+	KeyComparison_EQUAL     KeyComparison_Relation = 0
+	KeyComparison_GREATER   KeyComparison_Relation = 1
+	KeyComparison_LESS      KeyComparison_Relation = 2
+	KeyComparison_NOT_EQUAL KeyComparison_Relation = 3
+)
+
+// Enum value maps for KeyComparison_Relation.
+var (
+	KeyComparison_Relation_name = map[int32]string{
+		0: "EQUAL",
+		1: "GREATER",
+		2: "LESS",
+		3: "NOT_EQUAL",
+	}
+	KeyComparison_Relation_value = map[string]int32{
+		"EQUAL":     0,
+		"GREATER":   1,
+		"LESS":      2,
+		"NOT_EQUAL": 3,
+	}
+)
+
+func (x KeyComparison_Relation) Enum() *KeyComparison_Relation {
+	p := new(KeyComparison_Relation)
+	*p = x
+	return p
+}
+
+func (x KeyComparison_Relation) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (KeyComparison_Relation) Descriptor() protoreflect.EnumDescriptor {
+	return file_frontend_proto_enumTypes[8].Descriptor()
+}
+
+func (KeyComparison_Relation) Type() protoreflect.EnumType {
+	return &file_frontend_proto_enumTypes[8]
+}
+
+func (x KeyComparison_Relation) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use KeyComparison_Relation.Descriptor instead.
+func (KeyComparison_Relation) EnumDescriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{37, 0}
+}
+
+type KeyStep_Kind int32
+
+const (
+	KeyStep_GET    KeyStep_Kind = 0
+	KeyStep_PUT    KeyStep_Kind = 1
+	KeyStep_DELETE KeyStep_Kind = 2
+	KeyStep_NESTED KeyStep_Kind = 3
+)
+
+// Enum value maps for KeyStep_Kind.
+var (
+	KeyStep_Kind_name = map[int32]string{
+		0: "GET",
+		1: "PUT",
+		2: "DELETE",
+		3: "NESTED",
+	}
+	KeyStep_Kind_value = map[string]int32{
+		"GET":    0,
+		"PUT":    1,
+		"DELETE": 2,
+		"NESTED": 3,
+	}
+)
+
+func (x KeyStep_Kind) Enum() *KeyStep_Kind {
+	p := new(KeyStep_Kind)
+	*p = x
+	return p
+}
+
+func (x KeyStep_Kind) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (KeyStep_Kind) Descriptor() protoreflect.EnumDescriptor {
+	return file_frontend_proto_enumTypes[9].Descriptor()
+}
+
+func (KeyStep_Kind) Type() protoreflect.EnumType {
+	return &file_frontend_proto_enumTypes[9]
+}
+
+func (x KeyStep_Kind) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use KeyStep_Kind.Descriptor instead.
+func (KeyStep_Kind) EnumDescriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{38, 0}
+}
+
 type Fault_Kind int32
 
 const (
@@ -696,11 +864,11 @@ func (x Fault_Kind) String() string {
 }
 
 func (Fault_Kind) Descriptor() protoreflect.EnumDescriptor {
-	return file_frontend_proto_enumTypes[7].Descriptor()
+	return file_frontend_proto_enumTypes[10].Descriptor()
 }
 
 func (Fault_Kind) Type() protoreflect.EnumType {
-	return &file_frontend_proto_enumTypes[7]
+	return &file_frontend_proto_enumTypes[10]
 }
 
 func (x Fault_Kind) Number() protoreflect.EnumNumber {
@@ -709,7 +877,7 @@ func (x Fault_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Fault_Kind.Descriptor instead.
 func (Fault_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{33, 0}
+	return file_frontend_proto_rawDescGZIP(), []int{46, 0}
 }
 
 type DescribeRequest struct {
@@ -1150,8 +1318,8 @@ func (x *Packet) GetMore() bool {
 // Frame belongs to the request, session or feed that the plugin began under this id. The plugin counts ids up from 1 and
 // never uses one twice; 0 belongs to the stream itself. Frames for an id that has ended are ignored.
 //
-// Flow control: messages, transactions, changes and submit frames cost their encoded size as a Frame. A sender may go on while its
-// window is not used up, so it exceeds it by one frame at most; the receiver gives back with Credit what it has used.
+// Flow control: messages, transactions, changes, keys and submit frames cost their encoded size as a Frame. A sender may go on
+// while its window is not used up, so it exceeds it by one frame at most; the receiver gives back with Credit what it has used.
 type Frame struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -1178,6 +1346,13 @@ type Frame struct {
 	//	*Frame_LoggedIn
 	//	*Frame_AwaitRights
 	//	*Frame_Rights
+	//	*Frame_ReadKeys
+	//	*Frame_ReadKeyEvents
+	//	*Frame_KeyStatusRequest
+	//	*Frame_Sync
+	//	*Frame_Keys
+	//	*Frame_KeyResult
+	//	*Frame_KeyStatus
 	Body          isFrame_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1416,6 +1591,69 @@ func (x *Frame) GetRights() *Rights {
 	return nil
 }
 
+func (x *Frame) GetReadKeys() *ReadKeys {
+	if x != nil {
+		if x, ok := x.Body.(*Frame_ReadKeys); ok {
+			return x.ReadKeys
+		}
+	}
+	return nil
+}
+
+func (x *Frame) GetReadKeyEvents() *ReadKeyEvents {
+	if x != nil {
+		if x, ok := x.Body.(*Frame_ReadKeyEvents); ok {
+			return x.ReadKeyEvents
+		}
+	}
+	return nil
+}
+
+func (x *Frame) GetKeyStatusRequest() *KeyStatusRequest {
+	if x != nil {
+		if x, ok := x.Body.(*Frame_KeyStatusRequest); ok {
+			return x.KeyStatusRequest
+		}
+	}
+	return nil
+}
+
+func (x *Frame) GetSync() *Sync {
+	if x != nil {
+		if x, ok := x.Body.(*Frame_Sync); ok {
+			return x.Sync
+		}
+	}
+	return nil
+}
+
+func (x *Frame) GetKeys() *Keys {
+	if x != nil {
+		if x, ok := x.Body.(*Frame_Keys); ok {
+			return x.Keys
+		}
+	}
+	return nil
+}
+
+func (x *Frame) GetKeyResult() *KeyResult {
+	if x != nil {
+		if x, ok := x.Body.(*Frame_KeyResult); ok {
+			return x.KeyResult
+		}
+	}
+	return nil
+}
+
+func (x *Frame) GetKeyStatus() *KeyStatus {
+	if x != nil {
+		if x, ok := x.Body.(*Frame_KeyStatus); ok {
+			return x.KeyStatus
+		}
+	}
+	return nil
+}
+
 type isFrame_Body interface {
 	isFrame_Body()
 }
@@ -1510,6 +1748,36 @@ type Frame_Rights struct {
 	Rights *Rights `protobuf:"bytes,22,opt,name=rights,proto3,oneof"`
 }
 
+type Frame_ReadKeys struct {
+	// From the plugin: each begins an id, which the core ends with KeyResult, KeyStatus or Sync. Keys come ahead of a
+	// KeyResult. Send them only if Status.has_keys is set. All but Sync need the grant feed for the whole subtree.
+	ReadKeys *ReadKeys `protobuf:"bytes,23,opt,name=read_keys,json=readKeys,proto3,oneof"`
+}
+
+type Frame_ReadKeyEvents struct {
+	ReadKeyEvents *ReadKeyEvents `protobuf:"bytes,24,opt,name=read_key_events,json=readKeyEvents,proto3,oneof"`
+}
+
+type Frame_KeyStatusRequest struct {
+	KeyStatusRequest *KeyStatusRequest `protobuf:"bytes,25,opt,name=key_status_request,json=keyStatusRequest,proto3,oneof"`
+}
+
+type Frame_Sync struct {
+	Sync *Sync `protobuf:"bytes,26,opt,name=sync,proto3,oneof"`
+}
+
+type Frame_Keys struct {
+	Keys *Keys `protobuf:"bytes,27,opt,name=keys,proto3,oneof"`
+}
+
+type Frame_KeyResult struct {
+	KeyResult *KeyResult `protobuf:"bytes,28,opt,name=key_result,json=keyResult,proto3,oneof"`
+}
+
+type Frame_KeyStatus struct {
+	KeyStatus *KeyStatus `protobuf:"bytes,29,opt,name=key_status,json=keyStatus,proto3,oneof"`
+}
+
 func (*Frame_Open) isFrame_Body() {}
 
 func (*Frame_Submit) isFrame_Body() {}
@@ -1551,6 +1819,20 @@ func (*Frame_LoggedIn) isFrame_Body() {}
 func (*Frame_AwaitRights) isFrame_Body() {}
 
 func (*Frame_Rights) isFrame_Body() {}
+
+func (*Frame_ReadKeys) isFrame_Body() {}
+
+func (*Frame_ReadKeyEvents) isFrame_Body() {}
+
+func (*Frame_KeyStatusRequest) isFrame_Body() {}
+
+func (*Frame_Sync) isFrame_Body() {}
+
+func (*Frame_Keys) isFrame_Body() {}
+
+func (*Frame_KeyResult) isFrame_Body() {}
+
+func (*Frame_KeyStatus) isFrame_Body() {}
 
 type Open struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2706,6 +2988,984 @@ func (x *SubtreePerm) GetPerms() int32 {
 	return 0
 }
 
+// Sync is answered when the member has applied every write that any member had acknowledged before. It writes nothing.
+type Sync struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Sync) Reset() {
+	*x = Sync{}
+	mi := &file_frontend_proto_msgTypes[32]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Sync) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Sync) ProtoMessage() {}
+
+func (x *Sync) ProtoReflect() protoreflect.Message {
+	mi := &file_frontend_proto_msgTypes[32]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Sync.ProtoReflect.Descriptor instead.
+func (*Sync) Descriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{32}
+}
+
+// ReadKeys evaluates a transaction on the keys of a counted subtree at this member. It ignores ACLs and changes nothing.
+type ReadKeys struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Root          []byte                 `protobuf:"bytes,1,opt,name=root,proto3" json:"root,omitempty"`
+	Revision      int64                  `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"` // 0 for the newest
+	Txn           *KeyTxn                `protobuf:"bytes,3,opt,name=txn,proto3" json:"txn,omitempty"`
+	Window        uint32                 `protobuf:"varint,4,opt,name=window,proto3" json:"window,omitempty"` // bytes
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReadKeys) Reset() {
+	*x = ReadKeys{}
+	mi := &file_frontend_proto_msgTypes[33]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReadKeys) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReadKeys) ProtoMessage() {}
+
+func (x *ReadKeys) ProtoReflect() protoreflect.Message {
+	mi := &file_frontend_proto_msgTypes[33]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReadKeys.ProtoReflect.Descriptor instead.
+func (*ReadKeys) Descriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{33}
+}
+
+func (x *ReadKeys) GetRoot() []byte {
+	if x != nil {
+		return x.Root
+	}
+	return nil
+}
+
+func (x *ReadKeys) GetRevision() int64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *ReadKeys) GetTxn() *KeyTxn {
+	if x != nil {
+		return x.Txn
+	}
+	return nil
+}
+
+func (x *ReadKeys) GetWindow() uint32 {
+	if x != nil {
+		return x.Window
+	}
+	return 0
+}
+
+// ReadKeyEvents asks for the next changes of keys, from a revision on. Its KeyResult has the revision up to which they reach.
+type ReadKeyEvents struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Root          []byte                 `protobuf:"bytes,1,opt,name=root,proto3" json:"root,omitempty"`
+	Span          *KeySpan               `protobuf:"bytes,2,opt,name=span,proto3" json:"span,omitempty"`
+	From          int64                  `protobuf:"varint,3,opt,name=from,proto3" json:"from,omitempty"`
+	Window        uint32                 `protobuf:"varint,4,opt,name=window,proto3" json:"window,omitempty"` // bytes
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReadKeyEvents) Reset() {
+	*x = ReadKeyEvents{}
+	mi := &file_frontend_proto_msgTypes[34]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReadKeyEvents) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReadKeyEvents) ProtoMessage() {}
+
+func (x *ReadKeyEvents) ProtoReflect() protoreflect.Message {
+	mi := &file_frontend_proto_msgTypes[34]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReadKeyEvents.ProtoReflect.Descriptor instead.
+func (*ReadKeyEvents) Descriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{34}
+}
+
+func (x *ReadKeyEvents) GetRoot() []byte {
+	if x != nil {
+		return x.Root
+	}
+	return nil
+}
+
+func (x *ReadKeyEvents) GetSpan() *KeySpan {
+	if x != nil {
+		return x.Span
+	}
+	return nil
+}
+
+func (x *ReadKeyEvents) GetFrom() int64 {
+	if x != nil {
+		return x.From
+	}
+	return 0
+}
+
+func (x *ReadKeyEvents) GetWindow() uint32 {
+	if x != nil {
+		return x.Window
+	}
+	return 0
+}
+
+type KeySpan struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Start         []byte                 `protobuf:"bytes,1,opt,name=start,proto3" json:"start,omitempty"`
+	End           []byte                 `protobuf:"bytes,2,opt,name=end,proto3" json:"end,omitempty"` // not included; empty: only the key start; one zero byte: no end
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeySpan) Reset() {
+	*x = KeySpan{}
+	mi := &file_frontend_proto_msgTypes[35]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeySpan) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeySpan) ProtoMessage() {}
+
+func (x *KeySpan) ProtoReflect() protoreflect.Message {
+	mi := &file_frontend_proto_msgTypes[35]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeySpan.ProtoReflect.Descriptor instead.
+func (*KeySpan) Descriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{35}
+}
+
+func (x *KeySpan) GetStart() []byte {
+	if x != nil {
+		return x.Start
+	}
+	return nil
+}
+
+func (x *KeySpan) GetEnd() []byte {
+	if x != nil {
+		return x.End
+	}
+	return nil
+}
+
+// KeyTxn runs the steps then if all comparisons hold. No branch may put a key twice, or put and delete it.
+type KeyTxn struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Comparisons   []*KeyComparison       `protobuf:"bytes,1,rep,name=comparisons,proto3" json:"comparisons,omitempty"`
+	Then          []*KeyStep             `protobuf:"bytes,2,rep,name=then,proto3" json:"then,omitempty"`
+	Otherwise     []*KeyStep             `protobuf:"bytes,3,rep,name=otherwise,proto3" json:"otherwise,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeyTxn) Reset() {
+	*x = KeyTxn{}
+	mi := &file_frontend_proto_msgTypes[36]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeyTxn) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeyTxn) ProtoMessage() {}
+
+func (x *KeyTxn) ProtoReflect() protoreflect.Message {
+	mi := &file_frontend_proto_msgTypes[36]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeyTxn.ProtoReflect.Descriptor instead.
+func (*KeyTxn) Descriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{36}
+}
+
+func (x *KeyTxn) GetComparisons() []*KeyComparison {
+	if x != nil {
+		return x.Comparisons
+	}
+	return nil
+}
+
+func (x *KeyTxn) GetThen() []*KeyStep {
+	if x != nil {
+		return x.Then
+	}
+	return nil
+}
+
+func (x *KeyTxn) GetOtherwise() []*KeyStep {
+	if x != nil {
+		return x.Otherwise
+	}
+	return nil
+}
+
+// KeyComparison must hold for every key of the span. Without a key, one of the data fails, and the other fields count as 0.
+type KeyComparison struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Span          *KeySpan               `protobuf:"bytes,1,opt,name=span,proto3" json:"span,omitempty"`
+	Field         KeyField               `protobuf:"varint,2,opt,name=field,proto3,enum=grove.frontend.v1.KeyField" json:"field,omitempty"`
+	Relation      KeyComparison_Relation `protobuf:"varint,3,opt,name=relation,proto3,enum=grove.frontend.v1.KeyComparison_Relation" json:"relation,omitempty"`
+	Number        int64                  `protobuf:"varint,4,opt,name=number,proto3" json:"number,omitempty"`
+	Data          []byte                 `protobuf:"bytes,5,opt,name=data,proto3,oneof" json:"data,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeyComparison) Reset() {
+	*x = KeyComparison{}
+	mi := &file_frontend_proto_msgTypes[37]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeyComparison) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeyComparison) ProtoMessage() {}
+
+func (x *KeyComparison) ProtoReflect() protoreflect.Message {
+	mi := &file_frontend_proto_msgTypes[37]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeyComparison.ProtoReflect.Descriptor instead.
+func (*KeyComparison) Descriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{37}
+}
+
+func (x *KeyComparison) GetSpan() *KeySpan {
+	if x != nil {
+		return x.Span
+	}
+	return nil
+}
+
+func (x *KeyComparison) GetField() KeyField {
+	if x != nil {
+		return x.Field
+	}
+	return KeyField_KEY_NAME
+}
+
+func (x *KeyComparison) GetRelation() KeyComparison_Relation {
+	if x != nil {
+		return x.Relation
+	}
+	return KeyComparison_EQUAL
+}
+
+func (x *KeyComparison) GetNumber() int64 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *KeyComparison) GetData() []byte {
+	if x != nil {
+		return x.Data
+	}
+	return nil
+}
+
+type KeyStep struct {
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Kind      KeyStep_Kind           `protobuf:"varint,1,opt,name=kind,proto3,enum=grove.frontend.v1.KeyStep_Kind" json:"kind,omitempty"`
+	Span      *KeySpan               `protobuf:"bytes,2,opt,name=span,proto3" json:"span,omitempty"`
+	Data      []byte                 `protobuf:"bytes,3,opt,name=data,proto3,oneof" json:"data,omitempty"` // put, as are the next three
+	Lease     int64                  `protobuf:"varint,4,opt,name=lease,proto3" json:"lease,omitempty"`
+	KeepData  bool                   `protobuf:"varint,5,opt,name=keep_data,json=keepData,proto3" json:"keep_data,omitempty"`
+	KeepLease bool                   `protobuf:"varint,6,opt,name=keep_lease,json=keepLease,proto3" json:"keep_lease,omitempty"`
+	Previous  bool                   `protobuf:"varint,7,opt,name=previous,proto3" json:"previous,omitempty"` // put, delete: the result has the keys as they were
+	Txn       *KeyTxn                `protobuf:"bytes,8,opt,name=txn,proto3" json:"txn,omitempty"`            // nested
+	// For a get. 0 stands for the revision of the transaction, for no limit, and for no bound.
+	Revision      int64    `protobuf:"varint,9,opt,name=revision,proto3" json:"revision,omitempty"`
+	Limit         int64    `protobuf:"varint,10,opt,name=limit,proto3" json:"limit,omitempty"`
+	SortBy        KeyField `protobuf:"varint,11,opt,name=sort_by,json=sortBy,proto3,enum=grove.frontend.v1.KeyField" json:"sort_by,omitempty"`
+	Descending    bool     `protobuf:"varint,12,opt,name=descending,proto3" json:"descending,omitempty"`
+	NoData        bool     `protobuf:"varint,13,opt,name=no_data,json=noData,proto3" json:"no_data,omitempty"`
+	CountOnly     bool     `protobuf:"varint,14,opt,name=count_only,json=countOnly,proto3" json:"count_only,omitempty"`
+	MinCreated    int64    `protobuf:"varint,15,opt,name=min_created,json=minCreated,proto3" json:"min_created,omitempty"`
+	MaxCreated    int64    `protobuf:"varint,16,opt,name=max_created,json=maxCreated,proto3" json:"max_created,omitempty"`
+	MinModified   int64    `protobuf:"varint,17,opt,name=min_modified,json=minModified,proto3" json:"min_modified,omitempty"`
+	MaxModified   int64    `protobuf:"varint,18,opt,name=max_modified,json=maxModified,proto3" json:"max_modified,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeyStep) Reset() {
+	*x = KeyStep{}
+	mi := &file_frontend_proto_msgTypes[38]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeyStep) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeyStep) ProtoMessage() {}
+
+func (x *KeyStep) ProtoReflect() protoreflect.Message {
+	mi := &file_frontend_proto_msgTypes[38]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeyStep.ProtoReflect.Descriptor instead.
+func (*KeyStep) Descriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{38}
+}
+
+func (x *KeyStep) GetKind() KeyStep_Kind {
+	if x != nil {
+		return x.Kind
+	}
+	return KeyStep_GET
+}
+
+func (x *KeyStep) GetSpan() *KeySpan {
+	if x != nil {
+		return x.Span
+	}
+	return nil
+}
+
+func (x *KeyStep) GetData() []byte {
+	if x != nil {
+		return x.Data
+	}
+	return nil
+}
+
+func (x *KeyStep) GetLease() int64 {
+	if x != nil {
+		return x.Lease
+	}
+	return 0
+}
+
+func (x *KeyStep) GetKeepData() bool {
+	if x != nil {
+		return x.KeepData
+	}
+	return false
+}
+
+func (x *KeyStep) GetKeepLease() bool {
+	if x != nil {
+		return x.KeepLease
+	}
+	return false
+}
+
+func (x *KeyStep) GetPrevious() bool {
+	if x != nil {
+		return x.Previous
+	}
+	return false
+}
+
+func (x *KeyStep) GetTxn() *KeyTxn {
+	if x != nil {
+		return x.Txn
+	}
+	return nil
+}
+
+func (x *KeyStep) GetRevision() int64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *KeyStep) GetLimit() int64 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+func (x *KeyStep) GetSortBy() KeyField {
+	if x != nil {
+		return x.SortBy
+	}
+	return KeyField_KEY_NAME
+}
+
+func (x *KeyStep) GetDescending() bool {
+	if x != nil {
+		return x.Descending
+	}
+	return false
+}
+
+func (x *KeyStep) GetNoData() bool {
+	if x != nil {
+		return x.NoData
+	}
+	return false
+}
+
+func (x *KeyStep) GetCountOnly() bool {
+	if x != nil {
+		return x.CountOnly
+	}
+	return false
+}
+
+func (x *KeyStep) GetMinCreated() int64 {
+	if x != nil {
+		return x.MinCreated
+	}
+	return 0
+}
+
+func (x *KeyStep) GetMaxCreated() int64 {
+	if x != nil {
+		return x.MaxCreated
+	}
+	return 0
+}
+
+func (x *KeyStep) GetMinModified() int64 {
+	if x != nil {
+		return x.MinModified
+	}
+	return 0
+}
+
+func (x *KeyStep) GetMaxModified() int64 {
+	if x != nil {
+		return x.MaxModified
+	}
+	return 0
+}
+
+type Key struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Key           []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Data          []byte                 `protobuf:"bytes,2,opt,name=data,proto3,oneof" json:"data,omitempty"`
+	Revisions     *Revisions             `protobuf:"bytes,3,opt,name=revisions,proto3" json:"revisions,omitempty"` // without writes, the revision modified has deleted the key
+	Lease         int64                  `protobuf:"varint,4,opt,name=lease,proto3" json:"lease,omitempty"`
+	Previous      *Key                   `protobuf:"bytes,5,opt,name=previous,proto3" json:"previous,omitempty"` // only of an event; absent if the key did not exist, or that revision is compacted
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Key) Reset() {
+	*x = Key{}
+	mi := &file_frontend_proto_msgTypes[39]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Key) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Key) ProtoMessage() {}
+
+func (x *Key) ProtoReflect() protoreflect.Message {
+	mi := &file_frontend_proto_msgTypes[39]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Key.ProtoReflect.Descriptor instead.
+func (*Key) Descriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{39}
+}
+
+func (x *Key) GetKey() []byte {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *Key) GetData() []byte {
+	if x != nil {
+		return x.Data
+	}
+	return nil
+}
+
+func (x *Key) GetRevisions() *Revisions {
+	if x != nil {
+		return x.Revisions
+	}
+	return nil
+}
+
+func (x *Key) GetLease() int64 {
+	if x != nil {
+		return x.Lease
+	}
+	return 0
+}
+
+func (x *Key) GetPrevious() *Key {
+	if x != nil {
+		return x.Previous
+	}
+	return nil
+}
+
+type Keys struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Keys          []*Key                 `protobuf:"bytes,1,rep,name=keys,proto3" json:"keys,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Keys) Reset() {
+	*x = Keys{}
+	mi := &file_frontend_proto_msgTypes[40]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Keys) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Keys) ProtoMessage() {}
+
+func (x *Keys) ProtoReflect() protoreflect.Message {
+	mi := &file_frontend_proto_msgTypes[40]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Keys.ProtoReflect.Descriptor instead.
+func (*Keys) Descriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{40}
+}
+
+func (x *Keys) GetKeys() []*Key {
+	if x != nil {
+		return x.Keys
+	}
+	return nil
+}
+
+type KeyResult struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Revision      int64                  `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"` // of the subtree afterwards
+	Zxid          int64                  `protobuf:"varint,2,opt,name=zxid,proto3" json:"zxid,omitempty"`         // the last that the member had applied
+	Held          bool                   `protobuf:"varint,3,opt,name=held,proto3" json:"held,omitempty"`         // all comparisons held
+	Steps         []*KeyStepResult       `protobuf:"bytes,4,rep,name=steps,proto3" json:"steps,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeyResult) Reset() {
+	*x = KeyResult{}
+	mi := &file_frontend_proto_msgTypes[41]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeyResult) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeyResult) ProtoMessage() {}
+
+func (x *KeyResult) ProtoReflect() protoreflect.Message {
+	mi := &file_frontend_proto_msgTypes[41]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeyResult.ProtoReflect.Descriptor instead.
+func (*KeyResult) Descriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{41}
+}
+
+func (x *KeyResult) GetRevision() int64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *KeyResult) GetZxid() int64 {
+	if x != nil {
+		return x.Zxid
+	}
+	return 0
+}
+
+func (x *KeyResult) GetHeld() bool {
+	if x != nil {
+		return x.Held
+	}
+	return false
+}
+
+func (x *KeyResult) GetSteps() []*KeyStepResult {
+	if x != nil {
+		return x.Steps
+	}
+	return nil
+}
+
+type KeyStepResult struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Revision      int64                  `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
+	Keys          []*Key                 `protobuf:"bytes,2,rep,name=keys,proto3" json:"keys,omitempty"`                             // in a Result
+	KeysAhead     uint64                 `protobuf:"varint,3,opt,name=keys_ahead,json=keysAhead,proto3" json:"keys_ahead,omitempty"` // for ReadKeys: how many of those in the frames Keys are this step's; steps take them depth first
+	Count         int64                  `protobuf:"varint,4,opt,name=count,proto3" json:"count,omitempty"`                          // get: all keys of the span; delete: the deleted keys
+	More          bool                   `protobuf:"varint,5,opt,name=more,proto3" json:"more,omitempty"`                            // the limit has left out keys
+	Txn           *KeyResult             `protobuf:"bytes,6,opt,name=txn,proto3" json:"txn,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeyStepResult) Reset() {
+	*x = KeyStepResult{}
+	mi := &file_frontend_proto_msgTypes[42]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeyStepResult) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeyStepResult) ProtoMessage() {}
+
+func (x *KeyStepResult) ProtoReflect() protoreflect.Message {
+	mi := &file_frontend_proto_msgTypes[42]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeyStepResult.ProtoReflect.Descriptor instead.
+func (*KeyStepResult) Descriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{42}
+}
+
+func (x *KeyStepResult) GetRevision() int64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *KeyStepResult) GetKeys() []*Key {
+	if x != nil {
+		return x.Keys
+	}
+	return nil
+}
+
+func (x *KeyStepResult) GetKeysAhead() uint64 {
+	if x != nil {
+		return x.KeysAhead
+	}
+	return 0
+}
+
+func (x *KeyStepResult) GetCount() int64 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *KeyStepResult) GetMore() bool {
+	if x != nil {
+		return x.More
+	}
+	return false
+}
+
+func (x *KeyStepResult) GetTxn() *KeyResult {
+	if x != nil {
+		return x.Txn
+	}
+	return nil
+}
+
+type KeyStatusRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Root          []byte                 `protobuf:"bytes,1,opt,name=root,proto3" json:"root,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeyStatusRequest) Reset() {
+	*x = KeyStatusRequest{}
+	mi := &file_frontend_proto_msgTypes[43]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeyStatusRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeyStatusRequest) ProtoMessage() {}
+
+func (x *KeyStatusRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_frontend_proto_msgTypes[43]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeyStatusRequest.ProtoReflect.Descriptor instead.
+func (*KeyStatusRequest) Descriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{43}
+}
+
+func (x *KeyStatusRequest) GetRoot() []byte {
+	if x != nil {
+		return x.Root
+	}
+	return nil
+}
+
+type KeyStatus struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Revision      int64                  `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
+	Floor         int64                  `protobuf:"varint,2,opt,name=floor,proto3" json:"floor,omitempty"` // the oldest revision that can be read
+	Zxid          int64                  `protobuf:"varint,3,opt,name=zxid,proto3" json:"zxid,omitempty"`
+	Stat          *Stat                  `protobuf:"bytes,4,opt,name=stat,proto3" json:"stat,omitempty"` // of the root, as are data and acl
+	Data          []byte                 `protobuf:"bytes,5,opt,name=data,proto3,oneof" json:"data,omitempty"`
+	Acl           []*ACL                 `protobuf:"bytes,6,rep,name=acl,proto3" json:"acl,omitempty"`
+	Keys          int64                  `protobuf:"varint,7,opt,name=keys,proto3" json:"keys,omitempty"`
+	Bytes         int64                  `protobuf:"varint,8,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	HistoryBytes  int64                  `protobuf:"varint,9,opt,name=history_bytes,json=historyBytes,proto3" json:"history_bytes,omitempty"`
+	Evaluates     bool                   `protobuf:"varint,10,opt,name=evaluates,proto3" json:"evaluates,omitempty"` // the cluster has the feature level for OP_KEYS
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeyStatus) Reset() {
+	*x = KeyStatus{}
+	mi := &file_frontend_proto_msgTypes[44]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeyStatus) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeyStatus) ProtoMessage() {}
+
+func (x *KeyStatus) ProtoReflect() protoreflect.Message {
+	mi := &file_frontend_proto_msgTypes[44]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeyStatus.ProtoReflect.Descriptor instead.
+func (*KeyStatus) Descriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{44}
+}
+
+func (x *KeyStatus) GetRevision() int64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *KeyStatus) GetFloor() int64 {
+	if x != nil {
+		return x.Floor
+	}
+	return 0
+}
+
+func (x *KeyStatus) GetZxid() int64 {
+	if x != nil {
+		return x.Zxid
+	}
+	return 0
+}
+
+func (x *KeyStatus) GetStat() *Stat {
+	if x != nil {
+		return x.Stat
+	}
+	return nil
+}
+
+func (x *KeyStatus) GetData() []byte {
+	if x != nil {
+		return x.Data
+	}
+	return nil
+}
+
+func (x *KeyStatus) GetAcl() []*ACL {
+	if x != nil {
+		return x.Acl
+	}
+	return nil
+}
+
+func (x *KeyStatus) GetKeys() int64 {
+	if x != nil {
+		return x.Keys
+	}
+	return 0
+}
+
+func (x *KeyStatus) GetBytes() int64 {
+	if x != nil {
+		return x.Bytes
+	}
+	return 0
+}
+
+func (x *KeyStatus) GetHistoryBytes() int64 {
+	if x != nil {
+		return x.HistoryBytes
+	}
+	return 0
+}
+
+func (x *KeyStatus) GetEvaluates() bool {
+	if x != nil {
+		return x.Evaluates
+	}
+	return false
+}
+
 type Ended struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Fault         *Fault                 `protobuf:"bytes,1,opt,name=fault,proto3" json:"fault,omitempty"`
@@ -2715,7 +3975,7 @@ type Ended struct {
 
 func (x *Ended) Reset() {
 	*x = Ended{}
-	mi := &file_frontend_proto_msgTypes[32]
+	mi := &file_frontend_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2727,7 +3987,7 @@ func (x *Ended) String() string {
 func (*Ended) ProtoMessage() {}
 
 func (x *Ended) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[32]
+	mi := &file_frontend_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2740,7 +4000,7 @@ func (x *Ended) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ended.ProtoReflect.Descriptor instead.
 func (*Ended) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{32}
+	return file_frontend_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Ended) GetFault() *Fault {
@@ -2757,13 +4017,14 @@ type Fault struct {
 	Kinds          []Fault_Kind           `protobuf:"varint,2,rep,packed,name=kinds,proto3,enum=grove.frontend.v1.Fault_Kind" json:"kinds,omitempty"`
 	CompactedFloor *int64                 `protobuf:"varint,3,opt,name=compacted_floor,json=compactedFloor,proto3,oneof" json:"compacted_floor,omitempty"` // the changes are no longer kept: the feed begins after this zxid
 	Code           int32                  `protobuf:"zigzag32,4,opt,name=code,proto3" json:"code,omitempty"`                                               // of a ZooKeeper code, 0 for none
+	KeysFloor      *int64                 `protobuf:"varint,5,opt,name=keys_floor,json=keysFloor,proto3,oneof" json:"keys_floor,omitempty"`                // the revision is compacted: this is the oldest that can be read
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Fault) Reset() {
 	*x = Fault{}
-	mi := &file_frontend_proto_msgTypes[33]
+	mi := &file_frontend_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2775,7 +4036,7 @@ func (x *Fault) String() string {
 func (*Fault) ProtoMessage() {}
 
 func (x *Fault) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[33]
+	mi := &file_frontend_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2788,7 +4049,7 @@ func (x *Fault) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fault.ProtoReflect.Descriptor instead.
 func (*Fault) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{33}
+	return file_frontend_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Fault) GetText() string {
@@ -2819,6 +4080,13 @@ func (x *Fault) GetCode() int32 {
 	return 0
 }
 
+func (x *Fault) GetKeysFloor() int64 {
+	if x != nil && x.KeysFloor != nil {
+		return *x.KeysFloor
+	}
+	return 0
+}
+
 type Identity struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Scheme        []byte                 `protobuf:"bytes,1,opt,name=scheme,proto3" json:"scheme,omitempty"`
@@ -2829,7 +4097,7 @@ type Identity struct {
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_frontend_proto_msgTypes[34]
+	mi := &file_frontend_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2841,7 +4109,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[34]
+	mi := &file_frontend_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2854,7 +4122,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{34}
+	return file_frontend_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Identity) GetScheme() []byte {
@@ -2881,7 +4149,7 @@ type ACL struct {
 
 func (x *ACL) Reset() {
 	*x = ACL{}
-	mi := &file_frontend_proto_msgTypes[35]
+	mi := &file_frontend_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2893,7 +4161,7 @@ func (x *ACL) String() string {
 func (*ACL) ProtoMessage() {}
 
 func (x *ACL) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[35]
+	mi := &file_frontend_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2906,7 +4174,7 @@ func (x *ACL) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ACL.ProtoReflect.Descriptor instead.
 func (*ACL) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{35}
+	return file_frontend_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *ACL) GetPerms() int32 {
@@ -2937,7 +4205,7 @@ type Watches struct {
 
 func (x *Watches) Reset() {
 	*x = Watches{}
-	mi := &file_frontend_proto_msgTypes[36]
+	mi := &file_frontend_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2949,7 +4217,7 @@ func (x *Watches) String() string {
 func (*Watches) ProtoMessage() {}
 
 func (x *Watches) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[36]
+	mi := &file_frontend_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2962,7 +4230,7 @@ func (x *Watches) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watches.ProtoReflect.Descriptor instead.
 func (*Watches) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{36}
+	return file_frontend_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Watches) GetRelativeZxid() int64 {
@@ -3030,13 +4298,14 @@ type Op struct {
 	Limit         int32                  `protobuf:"varint,19,opt,name=limit,proto3" json:"limit,omitempty"`        // listChildren: 0 for the most
 	Parents       int32                  `protobuf:"varint,20,opt,name=parents,proto3" json:"parents,omitempty"`    // put: the mode of new parents
 	Revisions     *Revisions             `protobuf:"bytes,21,opt,name=revisions,proto3" json:"revisions,omitempty"` // checkRevision, setRevision
+	Keys          *KeyTxn                `protobuf:"bytes,22,opt,name=keys,proto3" json:"keys,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Op) Reset() {
 	*x = Op{}
-	mi := &file_frontend_proto_msgTypes[37]
+	mi := &file_frontend_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3048,7 +4317,7 @@ func (x *Op) String() string {
 func (*Op) ProtoMessage() {}
 
 func (x *Op) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[37]
+	mi := &file_frontend_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3061,7 +4330,7 @@ func (x *Op) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Op.ProtoReflect.Descriptor instead.
 func (*Op) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{37}
+	return file_frontend_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Op) GetKind() int32 {
@@ -3211,6 +4480,13 @@ func (x *Op) GetRevisions() *Revisions {
 	return nil
 }
 
+func (x *Op) GetKeys() *KeyTxn {
+	if x != nil {
+		return x.Keys
+	}
+	return nil
+}
+
 // When a value of a counted subtree was written. All zero: there is no value.
 type Revisions struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3223,7 +4499,7 @@ type Revisions struct {
 
 func (x *Revisions) Reset() {
 	*x = Revisions{}
-	mi := &file_frontend_proto_msgTypes[38]
+	mi := &file_frontend_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3235,7 +4511,7 @@ func (x *Revisions) String() string {
 func (*Revisions) ProtoMessage() {}
 
 func (x *Revisions) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[38]
+	mi := &file_frontend_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3248,7 +4524,7 @@ func (x *Revisions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Revisions.ProtoReflect.Descriptor instead.
 func (*Revisions) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{38}
+	return file_frontend_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Revisions) GetCreated() int64 {
@@ -3284,7 +4560,7 @@ type Reshape struct {
 
 func (x *Reshape) Reset() {
 	*x = Reshape{}
-	mi := &file_frontend_proto_msgTypes[39]
+	mi := &file_frontend_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3296,7 +4572,7 @@ func (x *Reshape) String() string {
 func (*Reshape) ProtoMessage() {}
 
 func (x *Reshape) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[39]
+	mi := &file_frontend_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3309,7 +4585,7 @@ func (x *Reshape) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reshape.ProtoReflect.Descriptor instead.
 func (*Reshape) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{39}
+	return file_frontend_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Reshape) GetJoining() []byte {
@@ -3354,7 +4630,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_frontend_proto_msgTypes[40]
+	mi := &file_frontend_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3366,7 +4642,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[40]
+	mi := &file_frontend_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3379,7 +4655,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{40}
+	return file_frontend_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Message) GetCookie() uint64 {
@@ -3436,13 +4712,14 @@ type Result struct {
 	Who           []*Identity            `protobuf:"bytes,8,rep,name=who,proto3" json:"who,omitempty"`
 	Refusal       *Refusal               `protobuf:"bytes,9,opt,name=refusal,proto3" json:"refusal,omitempty"`        // why a rule or a missing right has refused the operation, also a multi
 	Attributes    *Attributes            `protobuf:"bytes,10,opt,name=attributes,proto3" json:"attributes,omitempty"` // getNode, grantLease, renewLease, getLease
+	Keys          *KeyResult             `protobuf:"bytes,11,opt,name=keys,proto3" json:"keys,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_frontend_proto_msgTypes[41]
+	mi := &file_frontend_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3454,7 +4731,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[41]
+	mi := &file_frontend_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3467,7 +4744,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{41}
+	return file_frontend_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Result) GetPath() []byte {
@@ -3540,6 +4817,13 @@ func (x *Result) GetAttributes() *Attributes {
 	return nil
 }
 
+func (x *Result) GetKeys() *KeyResult {
+	if x != nil {
+		return x.Keys
+	}
+	return nil
+}
+
 type Attributes struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Sequence      int64                  `protobuf:"varint,1,opt,name=sequence,proto3" json:"sequence,omitempty"` // the number of the next sequential child
@@ -3553,7 +4837,7 @@ type Attributes struct {
 
 func (x *Attributes) Reset() {
 	*x = Attributes{}
-	mi := &file_frontend_proto_msgTypes[42]
+	mi := &file_frontend_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3565,7 +4849,7 @@ func (x *Attributes) String() string {
 func (*Attributes) ProtoMessage() {}
 
 func (x *Attributes) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[42]
+	mi := &file_frontend_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3578,7 +4862,7 @@ func (x *Attributes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attributes.ProtoReflect.Descriptor instead.
 func (*Attributes) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{42}
+	return file_frontend_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Attributes) GetSequence() int64 {
@@ -3630,7 +4914,7 @@ type Refusal struct {
 
 func (x *Refusal) Reset() {
 	*x = Refusal{}
-	mi := &file_frontend_proto_msgTypes[43]
+	mi := &file_frontend_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3642,7 +4926,7 @@ func (x *Refusal) String() string {
 func (*Refusal) ProtoMessage() {}
 
 func (x *Refusal) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[43]
+	mi := &file_frontend_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3655,7 +4939,7 @@ func (x *Refusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusal.ProtoReflect.Descriptor instead.
 func (*Refusal) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{43}
+	return file_frontend_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Refusal) GetValidator() []byte {
@@ -3714,7 +4998,7 @@ type OpResult struct {
 
 func (x *OpResult) Reset() {
 	*x = OpResult{}
-	mi := &file_frontend_proto_msgTypes[44]
+	mi := &file_frontend_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3726,7 +5010,7 @@ func (x *OpResult) String() string {
 func (*OpResult) ProtoMessage() {}
 
 func (x *OpResult) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[44]
+	mi := &file_frontend_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3739,7 +5023,7 @@ func (x *OpResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpResult.ProtoReflect.Descriptor instead.
 func (*OpResult) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{44}
+	return file_frontend_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *OpResult) GetKind() int32 {
@@ -3795,7 +5079,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_frontend_proto_msgTypes[45]
+	mi := &file_frontend_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3807,7 +5091,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[45]
+	mi := &file_frontend_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3820,7 +5104,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{45}
+	return file_frontend_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Event) GetKind() int32 {
@@ -3863,7 +5147,7 @@ type Stat struct {
 
 func (x *Stat) Reset() {
 	*x = Stat{}
-	mi := &file_frontend_proto_msgTypes[46]
+	mi := &file_frontend_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3875,7 +5159,7 @@ func (x *Stat) String() string {
 func (*Stat) ProtoMessage() {}
 
 func (x *Stat) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[46]
+	mi := &file_frontend_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3888,7 +5172,7 @@ func (x *Stat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stat.ProtoReflect.Descriptor instead.
 func (*Stat) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{46}
+	return file_frontend_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Stat) GetCzxid() int64 {
@@ -3981,7 +5265,7 @@ type Transaction struct {
 
 func (x *Transaction) Reset() {
 	*x = Transaction{}
-	mi := &file_frontend_proto_msgTypes[47]
+	mi := &file_frontend_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3993,7 +5277,7 @@ func (x *Transaction) String() string {
 func (*Transaction) ProtoMessage() {}
 
 func (x *Transaction) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[47]
+	mi := &file_frontend_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4006,7 +5290,7 @@ func (x *Transaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Transaction.ProtoReflect.Descriptor instead.
 func (*Transaction) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{47}
+	return file_frontend_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Transaction) GetZxid() int64 {
@@ -4055,7 +5339,7 @@ type Writer struct {
 
 func (x *Writer) Reset() {
 	*x = Writer{}
-	mi := &file_frontend_proto_msgTypes[48]
+	mi := &file_frontend_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4067,7 +5351,7 @@ func (x *Writer) String() string {
 func (*Writer) ProtoMessage() {}
 
 func (x *Writer) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[48]
+	mi := &file_frontend_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4080,7 +5364,7 @@ func (x *Writer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Writer.ProtoReflect.Descriptor instead.
 func (*Writer) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{48}
+	return file_frontend_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Writer) GetUsers() [][]byte {
@@ -4114,7 +5398,7 @@ type Change struct {
 
 func (x *Change) Reset() {
 	*x = Change{}
-	mi := &file_frontend_proto_msgTypes[49]
+	mi := &file_frontend_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4126,7 +5410,7 @@ func (x *Change) String() string {
 func (*Change) ProtoMessage() {}
 
 func (x *Change) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[49]
+	mi := &file_frontend_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4139,7 +5423,7 @@ func (x *Change) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Change.ProtoReflect.Descriptor instead.
 func (*Change) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{49}
+	return file_frontend_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Change) GetKind() int32 {
@@ -4218,7 +5502,7 @@ type Counted struct {
 
 func (x *Counted) Reset() {
 	*x = Counted{}
-	mi := &file_frontend_proto_msgTypes[50]
+	mi := &file_frontend_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4230,7 +5514,7 @@ func (x *Counted) String() string {
 func (*Counted) ProtoMessage() {}
 
 func (x *Counted) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[50]
+	mi := &file_frontend_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4243,7 +5527,7 @@ func (x *Counted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Counted.ProtoReflect.Descriptor instead.
 func (*Counted) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{50}
+	return file_frontend_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Counted) GetRevision() int64 {
@@ -4290,7 +5574,7 @@ type Previous struct {
 
 func (x *Previous) Reset() {
 	*x = Previous{}
-	mi := &file_frontend_proto_msgTypes[51]
+	mi := &file_frontend_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4302,7 +5586,7 @@ func (x *Previous) String() string {
 func (*Previous) ProtoMessage() {}
 
 func (x *Previous) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[51]
+	mi := &file_frontend_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4315,7 +5599,7 @@ func (x *Previous) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Previous.ProtoReflect.Descriptor instead.
 func (*Previous) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{51}
+	return file_frontend_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Previous) GetData() []byte {
@@ -4349,13 +5633,14 @@ type Status struct {
 	HasLogins     bool                   `protobuf:"varint,20,opt,name=has_logins,json=hasLogins,proto3" json:"has_logins,omitempty"`             // the server answers LogIn and AwaitRights; releases up to 0.3.0 ignore them
 	HasAccounts   bool                   `protobuf:"varint,21,opt,name=has_accounts,json=hasAccounts,proto3" json:"has_accounts,omitempty"`       // the cluster has or had accounts, roles or spaces
 	InMemory      int64                  `protobuf:"varint,22,opt,name=in_memory,json=inMemory,proto3" json:"in_memory,omitempty"`                // the feed has the transactions after this zxid in memory, and earlier ones on disk
+	HasKeys       bool                   `protobuf:"varint,23,opt,name=has_keys,json=hasKeys,proto3" json:"has_keys,omitempty"`                   // the server answers ReadKeys, ReadKeyEvents, KeyStatusRequest and Sync; releases up to 0.3.0 ignore them
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Status) Reset() {
 	*x = Status{}
-	mi := &file_frontend_proto_msgTypes[52]
+	mi := &file_frontend_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4367,7 +5652,7 @@ func (x *Status) String() string {
 func (*Status) ProtoMessage() {}
 
 func (x *Status) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[52]
+	mi := &file_frontend_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4380,7 +5665,7 @@ func (x *Status) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Status.ProtoReflect.Descriptor instead.
 func (*Status) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{52}
+	return file_frontend_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Status) GetNodeId() string {
@@ -4537,6 +5822,13 @@ func (x *Status) GetInMemory() int64 {
 	return 0
 }
 
+func (x *Status) GetHasKeys() bool {
+	if x != nil {
+		return x.HasKeys
+	}
+	return false
+}
+
 type Member struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -4549,7 +5841,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_frontend_proto_msgTypes[53]
+	mi := &file_frontend_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4561,7 +5853,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[53]
+	mi := &file_frontend_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4574,7 +5866,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{53}
+	return file_frontend_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Member) GetId() string {
@@ -4632,7 +5924,7 @@ const file_frontend_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"4\n" +
 	"\x06Packet\x12\x16\n" +
 	"\x06frames\x18\x01 \x03(\fR\x06frames\x12\x12\n" +
-	"\x04more\x18\x02 \x01(\bR\x04more\"\xd1\t\n" +
+	"\x04more\x18\x02 \x01(\bR\x04more\"\x8a\r\n" +
 	"\x05Frame\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12-\n" +
 	"\x04open\x18\x02 \x01(\v2\x17.grove.frontend.v1.OpenH\x00R\x04open\x123\n" +
@@ -4656,7 +5948,16 @@ const file_frontend_proto_rawDesc = "" +
 	"\x06log_in\x18\x13 \x01(\v2\x18.grove.frontend.v1.LogInH\x00R\x05logIn\x12:\n" +
 	"\tlogged_in\x18\x14 \x01(\v2\x1b.grove.frontend.v1.LoggedInH\x00R\bloggedIn\x12C\n" +
 	"\fawait_rights\x18\x15 \x01(\v2\x1e.grove.frontend.v1.AwaitRightsH\x00R\vawaitRights\x123\n" +
-	"\x06rights\x18\x16 \x01(\v2\x19.grove.frontend.v1.RightsH\x00R\x06rightsB\x06\n" +
+	"\x06rights\x18\x16 \x01(\v2\x19.grove.frontend.v1.RightsH\x00R\x06rights\x12:\n" +
+	"\tread_keys\x18\x17 \x01(\v2\x1b.grove.frontend.v1.ReadKeysH\x00R\breadKeys\x12J\n" +
+	"\x0fread_key_events\x18\x18 \x01(\v2 .grove.frontend.v1.ReadKeyEventsH\x00R\rreadKeyEvents\x12S\n" +
+	"\x12key_status_request\x18\x19 \x01(\v2#.grove.frontend.v1.KeyStatusRequestH\x00R\x10keyStatusRequest\x12-\n" +
+	"\x04sync\x18\x1a \x01(\v2\x17.grove.frontend.v1.SyncH\x00R\x04sync\x12-\n" +
+	"\x04keys\x18\x1b \x01(\v2\x17.grove.frontend.v1.KeysH\x00R\x04keys\x12=\n" +
+	"\n" +
+	"key_result\x18\x1c \x01(\v2\x1c.grove.frontend.v1.KeyResultH\x00R\tkeyResult\x12=\n" +
+	"\n" +
+	"key_status\x18\x1d \x01(\v2\x1c.grove.frontend.v1.KeyStatusH\x00R\tkeyStatusB\x06\n" +
 	"\x04body\"\xf5\x01\n" +
 	"\x04Open\x12\x1d\n" +
 	"\n" +
@@ -4741,14 +6042,117 @@ const file_frontend_proto_rawDesc = "" +
 	"\bsubtrees\x18\x02 \x03(\v2\x1e.grove.frontend.v1.SubtreePermR\bsubtrees\"7\n" +
 	"\vSubtreePerm\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\fR\x04path\x12\x14\n" +
-	"\x05perms\x18\x02 \x01(\x05R\x05perms\"7\n" +
+	"\x05perms\x18\x02 \x01(\x05R\x05perms\"\x06\n" +
+	"\x04Sync\"\x7f\n" +
+	"\bReadKeys\x12\x12\n" +
+	"\x04root\x18\x01 \x01(\fR\x04root\x12\x1a\n" +
+	"\brevision\x18\x02 \x01(\x03R\brevision\x12+\n" +
+	"\x03txn\x18\x03 \x01(\v2\x19.grove.frontend.v1.KeyTxnR\x03txn\x12\x16\n" +
+	"\x06window\x18\x04 \x01(\rR\x06window\"\x7f\n" +
+	"\rReadKeyEvents\x12\x12\n" +
+	"\x04root\x18\x01 \x01(\fR\x04root\x12.\n" +
+	"\x04span\x18\x02 \x01(\v2\x1a.grove.frontend.v1.KeySpanR\x04span\x12\x12\n" +
+	"\x04from\x18\x03 \x01(\x03R\x04from\x12\x16\n" +
+	"\x06window\x18\x04 \x01(\rR\x06window\"1\n" +
+	"\aKeySpan\x12\x14\n" +
+	"\x05start\x18\x01 \x01(\fR\x05start\x12\x10\n" +
+	"\x03end\x18\x02 \x01(\fR\x03end\"\xb6\x01\n" +
+	"\x06KeyTxn\x12B\n" +
+	"\vcomparisons\x18\x01 \x03(\v2 .grove.frontend.v1.KeyComparisonR\vcomparisons\x12.\n" +
+	"\x04then\x18\x02 \x03(\v2\x1a.grove.frontend.v1.KeyStepR\x04then\x128\n" +
+	"\totherwise\x18\x03 \x03(\v2\x1a.grove.frontend.v1.KeyStepR\totherwise\"\xb0\x02\n" +
+	"\rKeyComparison\x12.\n" +
+	"\x04span\x18\x01 \x01(\v2\x1a.grove.frontend.v1.KeySpanR\x04span\x121\n" +
+	"\x05field\x18\x02 \x01(\x0e2\x1b.grove.frontend.v1.KeyFieldR\x05field\x12E\n" +
+	"\brelation\x18\x03 \x01(\x0e2).grove.frontend.v1.KeyComparison.RelationR\brelation\x12\x16\n" +
+	"\x06number\x18\x04 \x01(\x03R\x06number\x12\x17\n" +
+	"\x04data\x18\x05 \x01(\fH\x00R\x04data\x88\x01\x01\";\n" +
+	"\bRelation\x12\t\n" +
+	"\x05EQUAL\x10\x00\x12\v\n" +
+	"\aGREATER\x10\x01\x12\b\n" +
+	"\x04LESS\x10\x02\x12\r\n" +
+	"\tNOT_EQUAL\x10\x03B\a\n" +
+	"\x05_data\"\xa5\x05\n" +
+	"\aKeyStep\x123\n" +
+	"\x04kind\x18\x01 \x01(\x0e2\x1f.grove.frontend.v1.KeyStep.KindR\x04kind\x12.\n" +
+	"\x04span\x18\x02 \x01(\v2\x1a.grove.frontend.v1.KeySpanR\x04span\x12\x17\n" +
+	"\x04data\x18\x03 \x01(\fH\x00R\x04data\x88\x01\x01\x12\x14\n" +
+	"\x05lease\x18\x04 \x01(\x03R\x05lease\x12\x1b\n" +
+	"\tkeep_data\x18\x05 \x01(\bR\bkeepData\x12\x1d\n" +
+	"\n" +
+	"keep_lease\x18\x06 \x01(\bR\tkeepLease\x12\x1a\n" +
+	"\bprevious\x18\a \x01(\bR\bprevious\x12+\n" +
+	"\x03txn\x18\b \x01(\v2\x19.grove.frontend.v1.KeyTxnR\x03txn\x12\x1a\n" +
+	"\brevision\x18\t \x01(\x03R\brevision\x12\x14\n" +
+	"\x05limit\x18\n" +
+	" \x01(\x03R\x05limit\x124\n" +
+	"\asort_by\x18\v \x01(\x0e2\x1b.grove.frontend.v1.KeyFieldR\x06sortBy\x12\x1e\n" +
+	"\n" +
+	"descending\x18\f \x01(\bR\n" +
+	"descending\x12\x17\n" +
+	"\ano_data\x18\r \x01(\bR\x06noData\x12\x1d\n" +
+	"\n" +
+	"count_only\x18\x0e \x01(\bR\tcountOnly\x12\x1f\n" +
+	"\vmin_created\x18\x0f \x01(\x03R\n" +
+	"minCreated\x12\x1f\n" +
+	"\vmax_created\x18\x10 \x01(\x03R\n" +
+	"maxCreated\x12!\n" +
+	"\fmin_modified\x18\x11 \x01(\x03R\vminModified\x12!\n" +
+	"\fmax_modified\x18\x12 \x01(\x03R\vmaxModified\"0\n" +
+	"\x04Kind\x12\a\n" +
+	"\x03GET\x10\x00\x12\a\n" +
+	"\x03PUT\x10\x01\x12\n" +
+	"\n" +
+	"\x06DELETE\x10\x02\x12\n" +
+	"\n" +
+	"\x06NESTED\x10\x03B\a\n" +
+	"\x05_data\"\xbf\x01\n" +
+	"\x03Key\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\fR\x03key\x12\x17\n" +
+	"\x04data\x18\x02 \x01(\fH\x00R\x04data\x88\x01\x01\x12:\n" +
+	"\trevisions\x18\x03 \x01(\v2\x1c.grove.frontend.v1.RevisionsR\trevisions\x12\x14\n" +
+	"\x05lease\x18\x04 \x01(\x03R\x05lease\x122\n" +
+	"\bprevious\x18\x05 \x01(\v2\x16.grove.frontend.v1.KeyR\bpreviousB\a\n" +
+	"\x05_data\"2\n" +
+	"\x04Keys\x12*\n" +
+	"\x04keys\x18\x01 \x03(\v2\x16.grove.frontend.v1.KeyR\x04keys\"\x87\x01\n" +
+	"\tKeyResult\x12\x1a\n" +
+	"\brevision\x18\x01 \x01(\x03R\brevision\x12\x12\n" +
+	"\x04zxid\x18\x02 \x01(\x03R\x04zxid\x12\x12\n" +
+	"\x04held\x18\x03 \x01(\bR\x04held\x126\n" +
+	"\x05steps\x18\x04 \x03(\v2 .grove.frontend.v1.KeyStepResultR\x05steps\"\xd0\x01\n" +
+	"\rKeyStepResult\x12\x1a\n" +
+	"\brevision\x18\x01 \x01(\x03R\brevision\x12*\n" +
+	"\x04keys\x18\x02 \x03(\v2\x16.grove.frontend.v1.KeyR\x04keys\x12\x1d\n" +
+	"\n" +
+	"keys_ahead\x18\x03 \x01(\x04R\tkeysAhead\x12\x14\n" +
+	"\x05count\x18\x04 \x01(\x03R\x05count\x12\x12\n" +
+	"\x04more\x18\x05 \x01(\bR\x04more\x12.\n" +
+	"\x03txn\x18\x06 \x01(\v2\x1c.grove.frontend.v1.KeyResultR\x03txn\"&\n" +
+	"\x10KeyStatusRequest\x12\x12\n" +
+	"\x04root\x18\x01 \x01(\fR\x04root\"\xb7\x02\n" +
+	"\tKeyStatus\x12\x1a\n" +
+	"\brevision\x18\x01 \x01(\x03R\brevision\x12\x14\n" +
+	"\x05floor\x18\x02 \x01(\x03R\x05floor\x12\x12\n" +
+	"\x04zxid\x18\x03 \x01(\x03R\x04zxid\x12+\n" +
+	"\x04stat\x18\x04 \x01(\v2\x17.grove.frontend.v1.StatR\x04stat\x12\x17\n" +
+	"\x04data\x18\x05 \x01(\fH\x00R\x04data\x88\x01\x01\x12(\n" +
+	"\x03acl\x18\x06 \x03(\v2\x16.grove.frontend.v1.ACLR\x03acl\x12\x12\n" +
+	"\x04keys\x18\a \x01(\x03R\x04keys\x12\x14\n" +
+	"\x05bytes\x18\b \x01(\x03R\x05bytes\x12#\n" +
+	"\rhistory_bytes\x18\t \x01(\x03R\fhistoryBytes\x12\x1c\n" +
+	"\tevaluates\x18\n" +
+	" \x01(\bR\tevaluatesB\a\n" +
+	"\x05_data\"7\n" +
 	"\x05Ended\x12.\n" +
-	"\x05fault\x18\x01 \x01(\v2\x18.grove.frontend.v1.FaultR\x05fault\"\xc7\x02\n" +
+	"\x05fault\x18\x01 \x01(\v2\x18.grove.frontend.v1.FaultR\x05fault\"\xfa\x02\n" +
 	"\x05Fault\x12\x12\n" +
 	"\x04text\x18\x01 \x01(\tR\x04text\x123\n" +
 	"\x05kinds\x18\x02 \x03(\x0e2\x1d.grove.frontend.v1.Fault.KindR\x05kinds\x12,\n" +
 	"\x0fcompacted_floor\x18\x03 \x01(\x03H\x00R\x0ecompactedFloor\x88\x01\x01\x12\x12\n" +
-	"\x04code\x18\x04 \x01(\x11R\x04code\"\x9e\x01\n" +
+	"\x04code\x18\x04 \x01(\x11R\x04code\x12\"\n" +
+	"\n" +
+	"keys_floor\x18\x05 \x01(\x03H\x01R\tkeysFloor\x88\x01\x01\"\x9e\x01\n" +
 	"\x04Kind\x12\t\n" +
 	"\x05OTHER\x10\x00\x12\x0e\n" +
 	"\n" +
@@ -4762,7 +6166,8 @@ const file_frontend_proto_rawDesc = "" +
 	"\n" +
 	"NO_ACCOUNT\x10\b\x12\v\n" +
 	"\aREVOKED\x10\tB\x12\n" +
-	"\x10_compacted_floor\"2\n" +
+	"\x10_compacted_floorB\r\n" +
+	"\v_keys_floor\"2\n" +
 	"\bIdentity\x12\x16\n" +
 	"\x06scheme\x18\x01 \x01(\fR\x06scheme\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\fR\x02id\"T\n" +
@@ -4777,7 +6182,7 @@ const file_frontend_proto_rawDesc = "" +
 	"\n" +
 	"persistent\x18\x05 \x03(\fR\n" +
 	"persistent\x12\x1c\n" +
-	"\trecursive\x18\x06 \x03(\fR\trecursive\"\x86\x05\n" +
+	"\trecursive\x18\x06 \x03(\fR\trecursive\"\xb5\x05\n" +
 	"\x02Op\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\x11R\x04kind\x12\x12\n" +
 	"\x04path\x18\x02 \x01(\fR\x04path\x12\x17\n" +
@@ -4800,7 +6205,8 @@ const file_frontend_proto_rawDesc = "" +
 	"\x05after\x18\x12 \x01(\fR\x05after\x12\x14\n" +
 	"\x05limit\x18\x13 \x01(\x05R\x05limit\x12\x18\n" +
 	"\aparents\x18\x14 \x01(\x05R\aparents\x12:\n" +
-	"\trevisions\x18\x15 \x01(\v2\x1c.grove.frontend.v1.RevisionsR\trevisionsB\a\n" +
+	"\trevisions\x18\x15 \x01(\v2\x1c.grove.frontend.v1.RevisionsR\trevisions\x12-\n" +
+	"\x04keys\x18\x16 \x01(\v2\x19.grove.frontend.v1.KeyTxnR\x04keysB\a\n" +
 	"\x05_data\"Y\n" +
 	"\tRevisions\x12\x18\n" +
 	"\acreated\x18\x01 \x01(\x03R\acreated\x12\x1a\n" +
@@ -4817,7 +6223,7 @@ const file_frontend_proto_rawDesc = "" +
 	"\x04code\x18\x03 \x01(\x11R\x04code\x12\x12\n" +
 	"\x04zxid\x18\x04 \x01(\x12R\x04zxid\x121\n" +
 	"\x06result\x18\x05 \x01(\v2\x19.grove.frontend.v1.ResultR\x06result\x12.\n" +
-	"\x05event\x18\x06 \x01(\v2\x18.grove.frontend.v1.EventR\x05event\"\x9e\x03\n" +
+	"\x05event\x18\x06 \x01(\v2\x18.grove.frontend.v1.EventR\x05event\"\xd0\x03\n" +
 	"\x06Result\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\fR\x04path\x12\x17\n" +
 	"\x04data\x18\x02 \x01(\fH\x00R\x04data\x88\x01\x01\x12+\n" +
@@ -4831,7 +6237,8 @@ const file_frontend_proto_rawDesc = "" +
 	"\n" +
 	"attributes\x18\n" +
 	" \x01(\v2\x1d.grove.frontend.v1.AttributesR\n" +
-	"attributesB\a\n" +
+	"attributes\x120\n" +
+	"\x04keys\x18\v \x01(\v2\x1c.grove.frontend.v1.KeyResultR\x04keysB\a\n" +
 	"\x05_data\"\x8a\x01\n" +
 	"\n" +
 	"Attributes\x12\x1a\n" +
@@ -4902,7 +6309,7 @@ const file_frontend_proto_rawDesc = "" +
 	"leaseAfter\",\n" +
 	"\bPrevious\x12\x17\n" +
 	"\x04data\x18\x01 \x01(\fH\x00R\x04data\x88\x01\x01B\a\n" +
-	"\x05_data\"\xec\x04\n" +
+	"\x05_data\"\x87\x05\n" +
 	"\x06Status\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x16\n" +
@@ -4929,7 +6336,8 @@ const file_frontend_proto_rawDesc = "" +
 	"\n" +
 	"has_logins\x18\x14 \x01(\bR\thasLogins\x12!\n" +
 	"\fhas_accounts\x18\x15 \x01(\bR\vhasAccounts\x12\x1b\n" +
-	"\tin_memory\x18\x16 \x01(\x03R\binMemory\"b\n" +
+	"\tin_memory\x18\x16 \x01(\x03R\binMemory\x12\x19\n" +
+	"\bhas_keys\x18\x17 \x01(\bR\ahasKeys\"b\n" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04addr\x18\x02 \x01(\tR\x04addr\x12\x18\n" +
@@ -4995,7 +6403,7 @@ const file_frontend_proto_rawDesc = "" +
 	"\bMODE_TTL\x10\x05\x12\x17\n" +
 	"\x13MODE_TTL_SEQUENTIAL\x10\x06\x12\x17\n" +
 	"\x12MODE_EPHEMERAL_TTL\x10\x81\x02\x12\"\n" +
-	"\x1dMODE_EPHEMERAL_TTL_SEQUENTIAL\x10\x83\x02*\xdb\x06\n" +
+	"\x1dMODE_EPHEMERAL_TTL_SEQUENTIAL\x10\x83\x02*\x8f\a\n" +
 	"\x04Code\x12\v\n" +
 	"\aCODE_OK\x10\x00\x12\x1e\n" +
 	"\x11CODE_SYSTEM_ERROR\x10\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01\x12'\n" +
@@ -5022,7 +6430,9 @@ const file_frontend_proto_rawDesc = "" +
 	"\x12CODE_AUTH_REQUIRED\x10\x84\xff\xff\xff\xff\xff\xff\xff\xff\x01\x12 \n" +
 	"\x13CODE_QUOTA_EXCEEDED\x10\x83\xff\xff\xff\xff\xff\xff\xff\xff\x01\x12\x1a\n" +
 	"\rCODE_NO_LEASE\x10\x97\xf8\xff\xff\xff\xff\xff\xff\xff\x01\x12\x1b\n" +
-	"\x0eCODE_TOO_LARGE\x10\x96\xf8\xff\xff\xff\xff\xff\xff\xff\x01*y\n" +
+	"\x0eCODE_TOO_LARGE\x10\x96\xf8\xff\xff\xff\xff\xff\xff\xff\x01\x12\x18\n" +
+	"\vCODE_NO_KEY\x10\x95\xf8\xff\xff\xff\xff\xff\xff\xff\x01\x12\x18\n" +
+	"\vCODE_FUTURE\x10\x94\xf8\xff\xff\xff\xff\xff\xff\xff\x01*y\n" +
 	"\tWatchType\x12\x0e\n" +
 	"\n" +
 	"WATCH_NONE\x10\x00\x12\x12\n" +
@@ -5055,7 +6465,15 @@ const file_frontend_proto_rawDesc = "" +
 	"\vPERM_DELETE\x10\b\x12\x0e\n" +
 	"\n" +
 	"PERM_ADMIN\x10\x10\x12\f\n" +
-	"\bPERM_ALL\x10\x1f2\xbe\x02\n" +
+	"\bPERM_ALL\x10\x1f*h\n" +
+	"\bKeyField\x12\f\n" +
+	"\bKEY_NAME\x10\x00\x12\x0e\n" +
+	"\n" +
+	"KEY_WRITES\x10\x01\x12\x0f\n" +
+	"\vKEY_CREATED\x10\x02\x12\x10\n" +
+	"\fKEY_MODIFIED\x10\x03\x12\f\n" +
+	"\bKEY_DATA\x10\x04\x12\r\n" +
+	"\tKEY_LEASE\x10\x052\xbe\x02\n" +
 	"\bFrontend\x12P\n" +
 	"\bDescribe\x12\".grove.frontend.v1.DescribeRequest\x1a .grove.frontend.v1.DescribeReply\x12S\n" +
 	"\tConfigure\x12#.grove.frontend.v1.ConfigureRequest\x1a!.grove.frontend.v1.ConfigureReply\x12B\n" +
@@ -5076,149 +6494,194 @@ func file_frontend_proto_rawDescGZIP() []byte {
 	return file_frontend_proto_rawDescData
 }
 
-var file_frontend_proto_enumTypes = make([]protoimpl.EnumInfo, 8)
-var file_frontend_proto_msgTypes = make([]protoimpl.MessageInfo, 55)
+var file_frontend_proto_enumTypes = make([]protoimpl.EnumInfo, 11)
+var file_frontend_proto_msgTypes = make([]protoimpl.MessageInfo, 68)
 var file_frontend_proto_goTypes = []any{
-	(OpKind)(0),              // 0: grove.frontend.v1.OpKind
-	(CreateMode)(0),          // 1: grove.frontend.v1.CreateMode
-	(Code)(0),                // 2: grove.frontend.v1.Code
-	(WatchType)(0),           // 3: grove.frontend.v1.WatchType
-	(EventKind)(0),           // 4: grove.frontend.v1.EventKind
-	(ChangeKind)(0),          // 5: grove.frontend.v1.ChangeKind
-	(Perm)(0),                // 6: grove.frontend.v1.Perm
-	(Fault_Kind)(0),          // 7: grove.frontend.v1.Fault.Kind
-	(*DescribeRequest)(nil),  // 8: grove.frontend.v1.DescribeRequest
-	(*DescribeReply)(nil),    // 9: grove.frontend.v1.DescribeReply
-	(*ConfigureRequest)(nil), // 10: grove.frontend.v1.ConfigureRequest
-	(*ConfigureReply)(nil),   // 11: grove.frontend.v1.ConfigureReply
-	(*DrainRequest)(nil),     // 12: grove.frontend.v1.DrainRequest
-	(*DrainReply)(nil),       // 13: grove.frontend.v1.DrainReply
-	(*ReportRequest)(nil),    // 14: grove.frontend.v1.ReportRequest
-	(*ReportReply)(nil),      // 15: grove.frontend.v1.ReportReply
-	(*Metric)(nil),           // 16: grove.frontend.v1.Metric
-	(*Packet)(nil),           // 17: grove.frontend.v1.Packet
-	(*Frame)(nil),            // 18: grove.frontend.v1.Frame
-	(*Open)(nil),             // 19: grove.frontend.v1.Open
-	(*Opened)(nil),           // 20: grove.frontend.v1.Opened
-	(*Submit)(nil),           // 21: grove.frontend.v1.Submit
-	(*Messages)(nil),         // 22: grove.frontend.v1.Messages
-	(*Follow)(nil),           // 23: grove.frontend.v1.Follow
-	(*Reader)(nil),           // 24: grove.frontend.v1.Reader
-	(*Followed)(nil),         // 25: grove.frontend.v1.Followed
-	(*Transactions)(nil),     // 26: grove.frontend.v1.Transactions
-	(*Snapshot)(nil),         // 27: grove.frontend.v1.Snapshot
-	(*Snapshotted)(nil),      // 28: grove.frontend.v1.Snapshotted
-	(*Changes)(nil),          // 29: grove.frontend.v1.Changes
-	(*StatusRequest)(nil),    // 30: grove.frontend.v1.StatusRequest
-	(*Close)(nil),            // 31: grove.frontend.v1.Close
-	(*Credit)(nil),           // 32: grove.frontend.v1.Credit
-	(*Ready)(nil),            // 33: grove.frontend.v1.Ready
-	(*TooLarge)(nil),         // 34: grove.frontend.v1.TooLarge
-	(*LogIn)(nil),            // 35: grove.frontend.v1.LogIn
-	(*LoggedIn)(nil),         // 36: grove.frontend.v1.LoggedIn
-	(*AwaitRights)(nil),      // 37: grove.frontend.v1.AwaitRights
-	(*Rights)(nil),           // 38: grove.frontend.v1.Rights
-	(*SubtreePerm)(nil),      // 39: grove.frontend.v1.SubtreePerm
-	(*Ended)(nil),            // 40: grove.frontend.v1.Ended
-	(*Fault)(nil),            // 41: grove.frontend.v1.Fault
-	(*Identity)(nil),         // 42: grove.frontend.v1.Identity
-	(*ACL)(nil),              // 43: grove.frontend.v1.ACL
-	(*Watches)(nil),          // 44: grove.frontend.v1.Watches
-	(*Op)(nil),               // 45: grove.frontend.v1.Op
-	(*Revisions)(nil),        // 46: grove.frontend.v1.Revisions
-	(*Reshape)(nil),          // 47: grove.frontend.v1.Reshape
-	(*Message)(nil),          // 48: grove.frontend.v1.Message
-	(*Result)(nil),           // 49: grove.frontend.v1.Result
-	(*Attributes)(nil),       // 50: grove.frontend.v1.Attributes
-	(*Refusal)(nil),          // 51: grove.frontend.v1.Refusal
-	(*OpResult)(nil),         // 52: grove.frontend.v1.OpResult
-	(*Event)(nil),            // 53: grove.frontend.v1.Event
-	(*Stat)(nil),             // 54: grove.frontend.v1.Stat
-	(*Transaction)(nil),      // 55: grove.frontend.v1.Transaction
-	(*Writer)(nil),           // 56: grove.frontend.v1.Writer
-	(*Change)(nil),           // 57: grove.frontend.v1.Change
-	(*Counted)(nil),          // 58: grove.frontend.v1.Counted
-	(*Previous)(nil),         // 59: grove.frontend.v1.Previous
-	(*Status)(nil),           // 60: grove.frontend.v1.Status
-	(*Member)(nil),           // 61: grove.frontend.v1.Member
-	nil,                      // 62: grove.frontend.v1.Metric.LabelsEntry
+	(OpKind)(0),                 // 0: grove.frontend.v1.OpKind
+	(CreateMode)(0),             // 1: grove.frontend.v1.CreateMode
+	(Code)(0),                   // 2: grove.frontend.v1.Code
+	(WatchType)(0),              // 3: grove.frontend.v1.WatchType
+	(EventKind)(0),              // 4: grove.frontend.v1.EventKind
+	(ChangeKind)(0),             // 5: grove.frontend.v1.ChangeKind
+	(Perm)(0),                   // 6: grove.frontend.v1.Perm
+	(KeyField)(0),               // 7: grove.frontend.v1.KeyField
+	(KeyComparison_Relation)(0), // 8: grove.frontend.v1.KeyComparison.Relation
+	(KeyStep_Kind)(0),           // 9: grove.frontend.v1.KeyStep.Kind
+	(Fault_Kind)(0),             // 10: grove.frontend.v1.Fault.Kind
+	(*DescribeRequest)(nil),     // 11: grove.frontend.v1.DescribeRequest
+	(*DescribeReply)(nil),       // 12: grove.frontend.v1.DescribeReply
+	(*ConfigureRequest)(nil),    // 13: grove.frontend.v1.ConfigureRequest
+	(*ConfigureReply)(nil),      // 14: grove.frontend.v1.ConfigureReply
+	(*DrainRequest)(nil),        // 15: grove.frontend.v1.DrainRequest
+	(*DrainReply)(nil),          // 16: grove.frontend.v1.DrainReply
+	(*ReportRequest)(nil),       // 17: grove.frontend.v1.ReportRequest
+	(*ReportReply)(nil),         // 18: grove.frontend.v1.ReportReply
+	(*Metric)(nil),              // 19: grove.frontend.v1.Metric
+	(*Packet)(nil),              // 20: grove.frontend.v1.Packet
+	(*Frame)(nil),               // 21: grove.frontend.v1.Frame
+	(*Open)(nil),                // 22: grove.frontend.v1.Open
+	(*Opened)(nil),              // 23: grove.frontend.v1.Opened
+	(*Submit)(nil),              // 24: grove.frontend.v1.Submit
+	(*Messages)(nil),            // 25: grove.frontend.v1.Messages
+	(*Follow)(nil),              // 26: grove.frontend.v1.Follow
+	(*Reader)(nil),              // 27: grove.frontend.v1.Reader
+	(*Followed)(nil),            // 28: grove.frontend.v1.Followed
+	(*Transactions)(nil),        // 29: grove.frontend.v1.Transactions
+	(*Snapshot)(nil),            // 30: grove.frontend.v1.Snapshot
+	(*Snapshotted)(nil),         // 31: grove.frontend.v1.Snapshotted
+	(*Changes)(nil),             // 32: grove.frontend.v1.Changes
+	(*StatusRequest)(nil),       // 33: grove.frontend.v1.StatusRequest
+	(*Close)(nil),               // 34: grove.frontend.v1.Close
+	(*Credit)(nil),              // 35: grove.frontend.v1.Credit
+	(*Ready)(nil),               // 36: grove.frontend.v1.Ready
+	(*TooLarge)(nil),            // 37: grove.frontend.v1.TooLarge
+	(*LogIn)(nil),               // 38: grove.frontend.v1.LogIn
+	(*LoggedIn)(nil),            // 39: grove.frontend.v1.LoggedIn
+	(*AwaitRights)(nil),         // 40: grove.frontend.v1.AwaitRights
+	(*Rights)(nil),              // 41: grove.frontend.v1.Rights
+	(*SubtreePerm)(nil),         // 42: grove.frontend.v1.SubtreePerm
+	(*Sync)(nil),                // 43: grove.frontend.v1.Sync
+	(*ReadKeys)(nil),            // 44: grove.frontend.v1.ReadKeys
+	(*ReadKeyEvents)(nil),       // 45: grove.frontend.v1.ReadKeyEvents
+	(*KeySpan)(nil),             // 46: grove.frontend.v1.KeySpan
+	(*KeyTxn)(nil),              // 47: grove.frontend.v1.KeyTxn
+	(*KeyComparison)(nil),       // 48: grove.frontend.v1.KeyComparison
+	(*KeyStep)(nil),             // 49: grove.frontend.v1.KeyStep
+	(*Key)(nil),                 // 50: grove.frontend.v1.Key
+	(*Keys)(nil),                // 51: grove.frontend.v1.Keys
+	(*KeyResult)(nil),           // 52: grove.frontend.v1.KeyResult
+	(*KeyStepResult)(nil),       // 53: grove.frontend.v1.KeyStepResult
+	(*KeyStatusRequest)(nil),    // 54: grove.frontend.v1.KeyStatusRequest
+	(*KeyStatus)(nil),           // 55: grove.frontend.v1.KeyStatus
+	(*Ended)(nil),               // 56: grove.frontend.v1.Ended
+	(*Fault)(nil),               // 57: grove.frontend.v1.Fault
+	(*Identity)(nil),            // 58: grove.frontend.v1.Identity
+	(*ACL)(nil),                 // 59: grove.frontend.v1.ACL
+	(*Watches)(nil),             // 60: grove.frontend.v1.Watches
+	(*Op)(nil),                  // 61: grove.frontend.v1.Op
+	(*Revisions)(nil),           // 62: grove.frontend.v1.Revisions
+	(*Reshape)(nil),             // 63: grove.frontend.v1.Reshape
+	(*Message)(nil),             // 64: grove.frontend.v1.Message
+	(*Result)(nil),              // 65: grove.frontend.v1.Result
+	(*Attributes)(nil),          // 66: grove.frontend.v1.Attributes
+	(*Refusal)(nil),             // 67: grove.frontend.v1.Refusal
+	(*OpResult)(nil),            // 68: grove.frontend.v1.OpResult
+	(*Event)(nil),               // 69: grove.frontend.v1.Event
+	(*Stat)(nil),                // 70: grove.frontend.v1.Stat
+	(*Transaction)(nil),         // 71: grove.frontend.v1.Transaction
+	(*Writer)(nil),              // 72: grove.frontend.v1.Writer
+	(*Change)(nil),              // 73: grove.frontend.v1.Change
+	(*Counted)(nil),             // 74: grove.frontend.v1.Counted
+	(*Previous)(nil),            // 75: grove.frontend.v1.Previous
+	(*Status)(nil),              // 76: grove.frontend.v1.Status
+	(*Member)(nil),              // 77: grove.frontend.v1.Member
+	nil,                         // 78: grove.frontend.v1.Metric.LabelsEntry
 }
 var file_frontend_proto_depIdxs = []int32{
-	16, // 0: grove.frontend.v1.ReportReply.metrics:type_name -> grove.frontend.v1.Metric
-	62, // 1: grove.frontend.v1.Metric.labels:type_name -> grove.frontend.v1.Metric.LabelsEntry
-	19, // 2: grove.frontend.v1.Frame.open:type_name -> grove.frontend.v1.Open
-	21, // 3: grove.frontend.v1.Frame.submit:type_name -> grove.frontend.v1.Submit
-	23, // 4: grove.frontend.v1.Frame.follow:type_name -> grove.frontend.v1.Follow
-	30, // 5: grove.frontend.v1.Frame.status_request:type_name -> grove.frontend.v1.StatusRequest
-	31, // 6: grove.frontend.v1.Frame.close:type_name -> grove.frontend.v1.Close
-	33, // 7: grove.frontend.v1.Frame.ready:type_name -> grove.frontend.v1.Ready
-	32, // 8: grove.frontend.v1.Frame.credit:type_name -> grove.frontend.v1.Credit
-	20, // 9: grove.frontend.v1.Frame.opened:type_name -> grove.frontend.v1.Opened
-	22, // 10: grove.frontend.v1.Frame.messages:type_name -> grove.frontend.v1.Messages
-	25, // 11: grove.frontend.v1.Frame.followed:type_name -> grove.frontend.v1.Followed
-	26, // 12: grove.frontend.v1.Frame.transactions:type_name -> grove.frontend.v1.Transactions
-	60, // 13: grove.frontend.v1.Frame.status:type_name -> grove.frontend.v1.Status
-	40, // 14: grove.frontend.v1.Frame.ended:type_name -> grove.frontend.v1.Ended
-	27, // 15: grove.frontend.v1.Frame.snapshot:type_name -> grove.frontend.v1.Snapshot
-	28, // 16: grove.frontend.v1.Frame.snapshotted:type_name -> grove.frontend.v1.Snapshotted
-	29, // 17: grove.frontend.v1.Frame.changes:type_name -> grove.frontend.v1.Changes
-	34, // 18: grove.frontend.v1.Frame.too_large:type_name -> grove.frontend.v1.TooLarge
-	35, // 19: grove.frontend.v1.Frame.log_in:type_name -> grove.frontend.v1.LogIn
-	36, // 20: grove.frontend.v1.Frame.logged_in:type_name -> grove.frontend.v1.LoggedIn
-	37, // 21: grove.frontend.v1.Frame.await_rights:type_name -> grove.frontend.v1.AwaitRights
-	38, // 22: grove.frontend.v1.Frame.rights:type_name -> grove.frontend.v1.Rights
-	42, // 23: grove.frontend.v1.Open.identities:type_name -> grove.frontend.v1.Identity
-	45, // 24: grove.frontend.v1.Submit.op:type_name -> grove.frontend.v1.Op
-	48, // 25: grove.frontend.v1.Messages.messages:type_name -> grove.frontend.v1.Message
-	24, // 26: grove.frontend.v1.Follow.reader:type_name -> grove.frontend.v1.Reader
-	42, // 27: grove.frontend.v1.Reader.identities:type_name -> grove.frontend.v1.Identity
-	55, // 28: grove.frontend.v1.Transactions.transactions:type_name -> grove.frontend.v1.Transaction
-	24, // 29: grove.frontend.v1.Snapshot.reader:type_name -> grove.frontend.v1.Reader
-	57, // 30: grove.frontend.v1.Changes.changes:type_name -> grove.frontend.v1.Change
-	42, // 31: grove.frontend.v1.TooLarge.identities:type_name -> grove.frontend.v1.Identity
-	42, // 32: grove.frontend.v1.LoggedIn.identities:type_name -> grove.frontend.v1.Identity
-	42, // 33: grove.frontend.v1.AwaitRights.identities:type_name -> grove.frontend.v1.Identity
-	39, // 34: grove.frontend.v1.Rights.subtrees:type_name -> grove.frontend.v1.SubtreePerm
-	41, // 35: grove.frontend.v1.Ended.fault:type_name -> grove.frontend.v1.Fault
-	7,  // 36: grove.frontend.v1.Fault.kinds:type_name -> grove.frontend.v1.Fault.Kind
-	42, // 37: grove.frontend.v1.ACL.identity:type_name -> grove.frontend.v1.Identity
-	43, // 38: grove.frontend.v1.Op.acl:type_name -> grove.frontend.v1.ACL
-	44, // 39: grove.frontend.v1.Op.watches:type_name -> grove.frontend.v1.Watches
-	45, // 40: grove.frontend.v1.Op.ops:type_name -> grove.frontend.v1.Op
-	42, // 41: grove.frontend.v1.Op.who:type_name -> grove.frontend.v1.Identity
-	47, // 42: grove.frontend.v1.Op.members:type_name -> grove.frontend.v1.Reshape
-	46, // 43: grove.frontend.v1.Op.revisions:type_name -> grove.frontend.v1.Revisions
-	49, // 44: grove.frontend.v1.Message.result:type_name -> grove.frontend.v1.Result
-	53, // 45: grove.frontend.v1.Message.event:type_name -> grove.frontend.v1.Event
-	54, // 46: grove.frontend.v1.Result.stat:type_name -> grove.frontend.v1.Stat
-	43, // 47: grove.frontend.v1.Result.acl:type_name -> grove.frontend.v1.ACL
-	52, // 48: grove.frontend.v1.Result.multi:type_name -> grove.frontend.v1.OpResult
-	42, // 49: grove.frontend.v1.Result.who:type_name -> grove.frontend.v1.Identity
-	51, // 50: grove.frontend.v1.Result.refusal:type_name -> grove.frontend.v1.Refusal
-	50, // 51: grove.frontend.v1.Result.attributes:type_name -> grove.frontend.v1.Attributes
-	54, // 52: grove.frontend.v1.OpResult.stat:type_name -> grove.frontend.v1.Stat
-	57, // 53: grove.frontend.v1.Transaction.changes:type_name -> grove.frontend.v1.Change
-	56, // 54: grove.frontend.v1.Transaction.writer:type_name -> grove.frontend.v1.Writer
-	59, // 55: grove.frontend.v1.Change.previous:type_name -> grove.frontend.v1.Previous
-	58, // 56: grove.frontend.v1.Change.counted:type_name -> grove.frontend.v1.Counted
-	46, // 57: grove.frontend.v1.Counted.before:type_name -> grove.frontend.v1.Revisions
-	46, // 58: grove.frontend.v1.Counted.after:type_name -> grove.frontend.v1.Revisions
-	61, // 59: grove.frontend.v1.Status.members:type_name -> grove.frontend.v1.Member
-	8,  // 60: grove.frontend.v1.Frontend.Describe:input_type -> grove.frontend.v1.DescribeRequest
-	10, // 61: grove.frontend.v1.Frontend.Configure:input_type -> grove.frontend.v1.ConfigureRequest
-	17, // 62: grove.frontend.v1.Frontend.Attach:input_type -> grove.frontend.v1.Packet
-	12, // 63: grove.frontend.v1.Frontend.Drain:input_type -> grove.frontend.v1.DrainRequest
-	14, // 64: grove.frontend.v1.Monitor.Report:input_type -> grove.frontend.v1.ReportRequest
-	9,  // 65: grove.frontend.v1.Frontend.Describe:output_type -> grove.frontend.v1.DescribeReply
-	11, // 66: grove.frontend.v1.Frontend.Configure:output_type -> grove.frontend.v1.ConfigureReply
-	17, // 67: grove.frontend.v1.Frontend.Attach:output_type -> grove.frontend.v1.Packet
-	13, // 68: grove.frontend.v1.Frontend.Drain:output_type -> grove.frontend.v1.DrainReply
-	15, // 69: grove.frontend.v1.Monitor.Report:output_type -> grove.frontend.v1.ReportReply
-	65, // [65:70] is the sub-list for method output_type
-	60, // [60:65] is the sub-list for method input_type
-	60, // [60:60] is the sub-list for extension type_name
-	60, // [60:60] is the sub-list for extension extendee
-	0,  // [0:60] is the sub-list for field type_name
+	19, // 0: grove.frontend.v1.ReportReply.metrics:type_name -> grove.frontend.v1.Metric
+	78, // 1: grove.frontend.v1.Metric.labels:type_name -> grove.frontend.v1.Metric.LabelsEntry
+	22, // 2: grove.frontend.v1.Frame.open:type_name -> grove.frontend.v1.Open
+	24, // 3: grove.frontend.v1.Frame.submit:type_name -> grove.frontend.v1.Submit
+	26, // 4: grove.frontend.v1.Frame.follow:type_name -> grove.frontend.v1.Follow
+	33, // 5: grove.frontend.v1.Frame.status_request:type_name -> grove.frontend.v1.StatusRequest
+	34, // 6: grove.frontend.v1.Frame.close:type_name -> grove.frontend.v1.Close
+	36, // 7: grove.frontend.v1.Frame.ready:type_name -> grove.frontend.v1.Ready
+	35, // 8: grove.frontend.v1.Frame.credit:type_name -> grove.frontend.v1.Credit
+	23, // 9: grove.frontend.v1.Frame.opened:type_name -> grove.frontend.v1.Opened
+	25, // 10: grove.frontend.v1.Frame.messages:type_name -> grove.frontend.v1.Messages
+	28, // 11: grove.frontend.v1.Frame.followed:type_name -> grove.frontend.v1.Followed
+	29, // 12: grove.frontend.v1.Frame.transactions:type_name -> grove.frontend.v1.Transactions
+	76, // 13: grove.frontend.v1.Frame.status:type_name -> grove.frontend.v1.Status
+	56, // 14: grove.frontend.v1.Frame.ended:type_name -> grove.frontend.v1.Ended
+	30, // 15: grove.frontend.v1.Frame.snapshot:type_name -> grove.frontend.v1.Snapshot
+	31, // 16: grove.frontend.v1.Frame.snapshotted:type_name -> grove.frontend.v1.Snapshotted
+	32, // 17: grove.frontend.v1.Frame.changes:type_name -> grove.frontend.v1.Changes
+	37, // 18: grove.frontend.v1.Frame.too_large:type_name -> grove.frontend.v1.TooLarge
+	38, // 19: grove.frontend.v1.Frame.log_in:type_name -> grove.frontend.v1.LogIn
+	39, // 20: grove.frontend.v1.Frame.logged_in:type_name -> grove.frontend.v1.LoggedIn
+	40, // 21: grove.frontend.v1.Frame.await_rights:type_name -> grove.frontend.v1.AwaitRights
+	41, // 22: grove.frontend.v1.Frame.rights:type_name -> grove.frontend.v1.Rights
+	44, // 23: grove.frontend.v1.Frame.read_keys:type_name -> grove.frontend.v1.ReadKeys
+	45, // 24: grove.frontend.v1.Frame.read_key_events:type_name -> grove.frontend.v1.ReadKeyEvents
+	54, // 25: grove.frontend.v1.Frame.key_status_request:type_name -> grove.frontend.v1.KeyStatusRequest
+	43, // 26: grove.frontend.v1.Frame.sync:type_name -> grove.frontend.v1.Sync
+	51, // 27: grove.frontend.v1.Frame.keys:type_name -> grove.frontend.v1.Keys
+	52, // 28: grove.frontend.v1.Frame.key_result:type_name -> grove.frontend.v1.KeyResult
+	55, // 29: grove.frontend.v1.Frame.key_status:type_name -> grove.frontend.v1.KeyStatus
+	58, // 30: grove.frontend.v1.Open.identities:type_name -> grove.frontend.v1.Identity
+	61, // 31: grove.frontend.v1.Submit.op:type_name -> grove.frontend.v1.Op
+	64, // 32: grove.frontend.v1.Messages.messages:type_name -> grove.frontend.v1.Message
+	27, // 33: grove.frontend.v1.Follow.reader:type_name -> grove.frontend.v1.Reader
+	58, // 34: grove.frontend.v1.Reader.identities:type_name -> grove.frontend.v1.Identity
+	71, // 35: grove.frontend.v1.Transactions.transactions:type_name -> grove.frontend.v1.Transaction
+	27, // 36: grove.frontend.v1.Snapshot.reader:type_name -> grove.frontend.v1.Reader
+	73, // 37: grove.frontend.v1.Changes.changes:type_name -> grove.frontend.v1.Change
+	58, // 38: grove.frontend.v1.TooLarge.identities:type_name -> grove.frontend.v1.Identity
+	58, // 39: grove.frontend.v1.LoggedIn.identities:type_name -> grove.frontend.v1.Identity
+	58, // 40: grove.frontend.v1.AwaitRights.identities:type_name -> grove.frontend.v1.Identity
+	42, // 41: grove.frontend.v1.Rights.subtrees:type_name -> grove.frontend.v1.SubtreePerm
+	47, // 42: grove.frontend.v1.ReadKeys.txn:type_name -> grove.frontend.v1.KeyTxn
+	46, // 43: grove.frontend.v1.ReadKeyEvents.span:type_name -> grove.frontend.v1.KeySpan
+	48, // 44: grove.frontend.v1.KeyTxn.comparisons:type_name -> grove.frontend.v1.KeyComparison
+	49, // 45: grove.frontend.v1.KeyTxn.then:type_name -> grove.frontend.v1.KeyStep
+	49, // 46: grove.frontend.v1.KeyTxn.otherwise:type_name -> grove.frontend.v1.KeyStep
+	46, // 47: grove.frontend.v1.KeyComparison.span:type_name -> grove.frontend.v1.KeySpan
+	7,  // 48: grove.frontend.v1.KeyComparison.field:type_name -> grove.frontend.v1.KeyField
+	8,  // 49: grove.frontend.v1.KeyComparison.relation:type_name -> grove.frontend.v1.KeyComparison.Relation
+	9,  // 50: grove.frontend.v1.KeyStep.kind:type_name -> grove.frontend.v1.KeyStep.Kind
+	46, // 51: grove.frontend.v1.KeyStep.span:type_name -> grove.frontend.v1.KeySpan
+	47, // 52: grove.frontend.v1.KeyStep.txn:type_name -> grove.frontend.v1.KeyTxn
+	7,  // 53: grove.frontend.v1.KeyStep.sort_by:type_name -> grove.frontend.v1.KeyField
+	62, // 54: grove.frontend.v1.Key.revisions:type_name -> grove.frontend.v1.Revisions
+	50, // 55: grove.frontend.v1.Key.previous:type_name -> grove.frontend.v1.Key
+	50, // 56: grove.frontend.v1.Keys.keys:type_name -> grove.frontend.v1.Key
+	53, // 57: grove.frontend.v1.KeyResult.steps:type_name -> grove.frontend.v1.KeyStepResult
+	50, // 58: grove.frontend.v1.KeyStepResult.keys:type_name -> grove.frontend.v1.Key
+	52, // 59: grove.frontend.v1.KeyStepResult.txn:type_name -> grove.frontend.v1.KeyResult
+	70, // 60: grove.frontend.v1.KeyStatus.stat:type_name -> grove.frontend.v1.Stat
+	59, // 61: grove.frontend.v1.KeyStatus.acl:type_name -> grove.frontend.v1.ACL
+	57, // 62: grove.frontend.v1.Ended.fault:type_name -> grove.frontend.v1.Fault
+	10, // 63: grove.frontend.v1.Fault.kinds:type_name -> grove.frontend.v1.Fault.Kind
+	58, // 64: grove.frontend.v1.ACL.identity:type_name -> grove.frontend.v1.Identity
+	59, // 65: grove.frontend.v1.Op.acl:type_name -> grove.frontend.v1.ACL
+	60, // 66: grove.frontend.v1.Op.watches:type_name -> grove.frontend.v1.Watches
+	61, // 67: grove.frontend.v1.Op.ops:type_name -> grove.frontend.v1.Op
+	58, // 68: grove.frontend.v1.Op.who:type_name -> grove.frontend.v1.Identity
+	63, // 69: grove.frontend.v1.Op.members:type_name -> grove.frontend.v1.Reshape
+	62, // 70: grove.frontend.v1.Op.revisions:type_name -> grove.frontend.v1.Revisions
+	47, // 71: grove.frontend.v1.Op.keys:type_name -> grove.frontend.v1.KeyTxn
+	65, // 72: grove.frontend.v1.Message.result:type_name -> grove.frontend.v1.Result
+	69, // 73: grove.frontend.v1.Message.event:type_name -> grove.frontend.v1.Event
+	70, // 74: grove.frontend.v1.Result.stat:type_name -> grove.frontend.v1.Stat
+	59, // 75: grove.frontend.v1.Result.acl:type_name -> grove.frontend.v1.ACL
+	68, // 76: grove.frontend.v1.Result.multi:type_name -> grove.frontend.v1.OpResult
+	58, // 77: grove.frontend.v1.Result.who:type_name -> grove.frontend.v1.Identity
+	67, // 78: grove.frontend.v1.Result.refusal:type_name -> grove.frontend.v1.Refusal
+	66, // 79: grove.frontend.v1.Result.attributes:type_name -> grove.frontend.v1.Attributes
+	52, // 80: grove.frontend.v1.Result.keys:type_name -> grove.frontend.v1.KeyResult
+	70, // 81: grove.frontend.v1.OpResult.stat:type_name -> grove.frontend.v1.Stat
+	73, // 82: grove.frontend.v1.Transaction.changes:type_name -> grove.frontend.v1.Change
+	72, // 83: grove.frontend.v1.Transaction.writer:type_name -> grove.frontend.v1.Writer
+	75, // 84: grove.frontend.v1.Change.previous:type_name -> grove.frontend.v1.Previous
+	74, // 85: grove.frontend.v1.Change.counted:type_name -> grove.frontend.v1.Counted
+	62, // 86: grove.frontend.v1.Counted.before:type_name -> grove.frontend.v1.Revisions
+	62, // 87: grove.frontend.v1.Counted.after:type_name -> grove.frontend.v1.Revisions
+	77, // 88: grove.frontend.v1.Status.members:type_name -> grove.frontend.v1.Member
+	11, // 89: grove.frontend.v1.Frontend.Describe:input_type -> grove.frontend.v1.DescribeRequest
+	13, // 90: grove.frontend.v1.Frontend.Configure:input_type -> grove.frontend.v1.ConfigureRequest
+	20, // 91: grove.frontend.v1.Frontend.Attach:input_type -> grove.frontend.v1.Packet
+	15, // 92: grove.frontend.v1.Frontend.Drain:input_type -> grove.frontend.v1.DrainRequest
+	17, // 93: grove.frontend.v1.Monitor.Report:input_type -> grove.frontend.v1.ReportRequest
+	12, // 94: grove.frontend.v1.Frontend.Describe:output_type -> grove.frontend.v1.DescribeReply
+	14, // 95: grove.frontend.v1.Frontend.Configure:output_type -> grove.frontend.v1.ConfigureReply
+	20, // 96: grove.frontend.v1.Frontend.Attach:output_type -> grove.frontend.v1.Packet
+	16, // 97: grove.frontend.v1.Frontend.Drain:output_type -> grove.frontend.v1.DrainReply
+	18, // 98: grove.frontend.v1.Monitor.Report:output_type -> grove.frontend.v1.ReportReply
+	94, // [94:99] is the sub-list for method output_type
+	89, // [89:94] is the sub-list for method input_type
+	89, // [89:89] is the sub-list for extension type_name
+	89, // [89:89] is the sub-list for extension extendee
+	0,  // [0:89] is the sub-list for field type_name
 }
 
 func init() { file_frontend_proto_init() }
@@ -5248,20 +6711,31 @@ func file_frontend_proto_init() {
 		(*Frame_LoggedIn)(nil),
 		(*Frame_AwaitRights)(nil),
 		(*Frame_Rights)(nil),
+		(*Frame_ReadKeys)(nil),
+		(*Frame_ReadKeyEvents)(nil),
+		(*Frame_KeyStatusRequest)(nil),
+		(*Frame_Sync)(nil),
+		(*Frame_Keys)(nil),
+		(*Frame_KeyResult)(nil),
+		(*Frame_KeyStatus)(nil),
 	}
-	file_frontend_proto_msgTypes[33].OneofWrappers = []any{}
 	file_frontend_proto_msgTypes[37].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[41].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[38].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[39].OneofWrappers = []any{}
 	file_frontend_proto_msgTypes[44].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[49].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[51].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[46].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[50].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[54].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[57].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[62].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[64].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_frontend_proto_rawDesc), len(file_frontend_proto_rawDesc)),
-			NumEnums:      8,
-			NumMessages:   55,
+			NumEnums:      11,
+			NumMessages:   68,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

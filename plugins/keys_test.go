@@ -1,0 +1,45 @@
+package plugins
+
+import (
+	"context"
+	"errors"
+	"testing"
+
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// noKeys is a host that has no counted subtree.
+type noKeys struct{ sdk.Host }
+
+func (noKeys) ReadKeys(context.Context, sdk.KeyRoot, int64, *sdk.KeyTxn) (*sdk.KeyResult, error) {
+	return nil, sdk.CodeNoNode
+}
+
+func (noKeys) KeyEvents(context.Context, sdk.KeyRoot, sdk.KeySpan, int64) (sdk.KeyEvents, error) {
+	return sdk.KeyEvents{}, sdk.CodeNoNode
+}
+
+func (noKeys) KeyStatus(context.Context, sdk.KeyRoot) (sdk.KeyStatus, error) {
+	return sdk.KeyStatus{}, sdk.CodeNoNode
+}
+
+func TestReadingKeysNeedsTheFeedOfTheWholeSubtree(t *testing.T) {
+	for word, want := range map[string]error{
+		"feed": sdk.CodeNoNode, "feed:/etcd/**": sdk.CodeNoNode,
+		"read": sdk.CodeNoAuth, "feed:/etcd": sdk.CodeNoAuth, "feed:/etcd/app/**": sdk.CodeNoAuth, "feed:/other/**": sdk.CodeNoAuth,
+	} {
+		grant, err := ParseGrant([]string{word})
+		if err != nil {
+			t.Fatal(err)
+		}
+		host := Limit(noKeys{}, grant).(sdk.KeyReader)
+		_, read := host.ReadKeys(t.Context(), "/etcd", 0, new(sdk.KeyTxn))
+		_, events := host.KeyEvents(t.Context(), "/etcd", sdk.KeySpan{}, 1)
+		_, status := host.KeyStatus(t.Context(), "/etcd")
+		for _, err := range []error{read, events, status} {
+			if !errors.Is(err, want) {
+				t.Errorf("%s: got %v, want %v", word, err, want)
+			}
+		}
+	}
+}

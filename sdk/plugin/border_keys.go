@@ -1,0 +1,87 @@
+package plugin
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/plugin/pluginpb"
+)
+
+// answerKeys begins a call of sdk.KeyReader. Its last frame is the one that ask returns.
+func (b *border) answerKeys(ctx context.Context, id uint64, window uint32,
+	ask func(context.Context, *served, sdk.KeyReader) (*pluginpb.Frame, error)) error {
+	return b.begin(ctx, id, window, func(ctx context.Context, s *served) error {
+		host, ok := b.host.(sdk.KeyReader)
+		if !ok {
+			return fmt.Errorf("keys: %w", sdk.CodeUnimplemented)
+		}
+		frame, err := ask(ctx, s, host)
+		if err != nil {
+			return err
+		}
+		return b.tell(ctx, s, frame)
+	})
+}
+
+func (b *border) readKeys(ctx context.Context, id uint64, request *pluginpb.ReadKeys) error {
+	return b.answerKeys(ctx, id, request.GetWindow(), func(ctx context.Context, s *served, host sdk.KeyReader) (*pluginpb.Frame, error) {
+		txn := keyTxnOf(request.GetTxn())
+		if txn == nil {
+			txn = new(sdk.KeyTxn)
+		}
+		result, err := host.ReadKeys(ctx, sdk.KeyRoot(request.GetRoot()), request.GetRevision(), txn)
+		if err != nil {
+			return nil, err
+		}
+		last := keyResult(result, func(keys []sdk.Key) {
+			if err == nil {
+				err = sendKeys(ctx, b, s, keys, keySize, key)
+			}
+		})
+		return &pluginpb.Frame{Body: &pluginpb.Frame_KeyResult{KeyResult: last}}, err
+	})
+}
+
+func (b *border) readKeyEvents(ctx context.Context, id uint64, request *pluginpb.ReadKeyEvents) error {
+	return b.answerKeys(ctx, id, request.GetWindow(), func(ctx context.Context, s *served, host sdk.KeyReader) (*pluginpb.Frame, error) {
+		got, err := host.KeyEvents(ctx, sdk.KeyRoot(request.GetRoot()), keySpanOf(request.GetSpan()), request.GetFrom())
+		if err == nil {
+			err = sendKeys(ctx, b, s, got.Events, keyEventSize, keyEvent)
+		}
+		return &pluginpb.Frame{Body: &pluginpb.Frame_KeyResult{KeyResult: &pluginpb.KeyResult{Revision: got.Revision, Zxid: got.Zxid}}}, err
+	})
+}
+
+// sendKeys sends keys or events in frames that wait for the plugin's window. It leaves the list as it is.
+func sendKeys[T any](ctx context.Context, b *border, s *served, list []T, size func(*T) int, convert func(T) *pluginpb.Key) error {
+	const atOnce = 4096 // sendAll clears its list, so it gets a copy
+	frames := cargo[T]{size, func(id uint64, list []T) ([]byte, error) {
+		return encode(&pluginpb.Frame{Id: id, Body: &pluginpb.Frame_Keys{Keys: &pluginpb.Keys{Keys: each(list, convert)}}})
+	}, func(int, []T) {}}
+	for part := range slices.Chunk(list, atOnce) {
+		if err := sendAll(ctx, b, s, slices.Clone(part), frames); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (b *border) keyStatus(ctx context.Context, id uint64, request *pluginpb.KeyStatusRequest) error {
+	return b.answerKeys(ctx, id, 1, func(ctx context.Context, _ *served, host sdk.KeyReader) (*pluginpb.Frame, error) {
+		now, err := host.KeyStatus(ctx, sdk.KeyRoot(request.GetRoot()))
+		return &pluginpb.Frame{Body: &pluginpb.Frame_KeyStatus{KeyStatus: keyStatus(now)}}, err
+	})
+}
+
+func (b *border) sync(ctx context.Context, s *served) error {
+	host, ok := b.host.(sdk.Syncer)
+	if !ok {
+		return fmt.Errorf("sync: %w", sdk.CodeUnimplemented)
+	}
+	if err := host.Sync(ctx); err != nil {
+		return err
+	}
+	return b.tell(ctx, s, &pluginpb.Frame{Body: &pluginpb.Frame_Sync{Sync: new(pluginpb.Sync)}})
+}

@@ -1,0 +1,130 @@
+package plugin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/plugin/pluginpb"
+)
+
+// keysCore gives fixed answers, and notes the last question.
+type keysCore struct {
+	fakeCore
+	result  *sdk.KeyResult
+	events  sdk.KeyEvents
+	refusal error
+	asked   []any
+
+	leader  chan struct{} // Sync waits until it is closed
+	syncing atomic.Int64
+}
+
+func (c *keysCore) ReadKeys(_ context.Context, root sdk.KeyRoot, revision int64, txn *sdk.KeyTxn) (*sdk.KeyResult, error) {
+	c.asked = []any{root, revision, txn}
+	return c.result, c.refusal
+}
+
+func (c *keysCore) KeyEvents(_ context.Context, root sdk.KeyRoot, span sdk.KeySpan, from int64) (sdk.KeyEvents, error) {
+	c.asked = []any{root, span, from}
+	return c.events, c.refusal
+}
+
+func (c *keysCore) KeyStatus(context.Context, sdk.KeyRoot) (sdk.KeyStatus, error) {
+	return full[sdk.KeyStatus](), c.refusal
+}
+
+func (c *keysCore) Sync(context.Context) error {
+	if c.syncing.Add(1); c.leader != nil {
+		<-c.leader
+	}
+	return c.refusal
+}
+
+func expectCrossed(t *testing.T, got any, err error, want any) {
+	t.Helper()
+	if err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("%T has changed on the way: %v", want, err)
+	}
+}
+
+func TestEveryFieldOfKeysCrosses(t *testing.T) {
+	core := &keysCore{result: full[*sdk.KeyResult](), events: full[sdk.KeyEvents]()}
+	host, _ := connect(t, core)
+	root, txn, span := sdk.KeyRoot("/r\xff"), full[*sdk.KeyTxn](), full[sdk.KeySpan]()
+	result, err := host.ReadKeys(t.Context(), root, 7, txn)
+	expectCrossed(t, result, err, full[*sdk.KeyResult]())
+	expectCrossed(t, core.result, nil, full[*sdk.KeyResult]())
+	expectCrossed(t, core.asked, nil, []any{root, int64(7), txn})
+	events, err := host.KeyEvents(t.Context(), root, span, 8)
+	expectCrossed(t, events, err, full[sdk.KeyEvents]())
+	expectCrossed(t, core.asked, nil, []any{root, span, int64(8)})
+	now, err := host.KeyStatus(t.Context(), root)
+	expectCrossed(t, now, err, full[sdk.KeyStatus]())
+}
+
+func TestKeysBeyondAFrameComeInPieces(t *testing.T) {
+	data := make([]byte, 1<<20)
+	large := make([]sdk.Key, maxFrame/len(data)+1)
+	for i := range large {
+		large[i] = sdk.Key{Key: fmt.Sprint(i), Data: data}
+	}
+	many := slices.Repeat([]sdk.Key{{Key: "a", Data: []byte{}}, {Key: "b"}}, 5000)
+	core := &keysCore{result: &sdk.KeyResult{Steps: []sdk.KeyStepResult{{Keys: many}, {}, {Keys: large}}}}
+	host, _ := connect(t, core)
+	result, err := host.ReadKeys(t.Context(), "/r", 0, new(sdk.KeyTxn))
+	expectCrossed(t, result, err, core.result)
+}
+
+func TestErrorsOfKeysCross(t *testing.T) {
+	for _, refusal := range []error{sdk.CodeNoNode, sdk.CodeFuture, sdk.CodeNoAuth, sdk.ErrNotServing, &sdk.KeysCompactedError{Floor: 9}} {
+		host, _ := connect(t, &keysCore{refusal: refusal})
+		_, read := host.ReadKeys(t.Context(), "/r", 1, nil)
+		_, events := host.KeyEvents(t.Context(), "/r", sdk.KeySpan{}, 1)
+		_, status := host.KeyStatus(t.Context(), "/r")
+		for _, err := range []error{read, events, status, host.Sync(t.Context())} {
+			compacted, _ := errors.AsType[*sdk.KeysCompactedError](err)
+			if !errors.Is(err, refusal) && !reflect.DeepEqual(error(compacted), refusal) {
+				t.Errorf("%v came as %v", refusal, err)
+			}
+		}
+	}
+}
+
+// More calls than the server lets a plugin open wait in the plugin, and reads pass them.
+func TestManySyncsWaitForALeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		core := &keysCore{leader: make(chan struct{})}
+		host, cut := connect(t, core)
+		defer cut()
+		var clients sync.WaitGroup
+		for range maxOpen + 1 {
+			clients.Go(func() { expectCrossed(t, nil, host.Sync(t.Context()), nil) })
+		}
+		synctest.Wait()
+		_, err := host.KeyStatus(t.Context(), "/r")
+		expectCrossed(t, core.syncing.Load(), err, int64(maxSyncs))
+		close(core.leader)
+		clients.Wait()
+	})
+}
+
+func TestOlderServerCannotReadKeys(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		host := newRemote(t.Context(), newLink(nil))
+		var err error
+		go func() { _, err = host.KeyStatus(t.Context(), "/r") }()
+		synctest.Wait()
+		_ = host.handle(delivery{id: 1, frame: &pluginpb.Frame{Body: &pluginpb.Frame_Status{Status: &pluginpb.Status{Serving: true}}}})
+		if synctest.Wait(); !errors.Is(err, errNoKeys) || !errors.Is(err, sdk.CodeUnimplemented) {
+			t.Error(err)
+		}
+	})
+}
