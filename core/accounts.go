@@ -70,10 +70,10 @@ func (e *accountEditor) handle(ctx context.Context, by sdk.Operator, request *ac
 			e.use.AddRates(result.Reply.Spaces)
 		} else {
 			caller = s.Accounts.Caller(by.Identities)
-			refusal = accounts.Authorize(&caller, request)
+			refusal = s.Accounts.Authorize(by.Identities, &caller, request)
 		}
 	})
-	if refusal == nil && !caller.Admin && len(caller.Accounts) > 0 { // a read leaves the caller empty
+	if refusal == nil && !caller.Admin && !request.Do.Reads() && (len(caller.Accounts) > 0 || request.Keys != "") {
 		refusal = e.admit(ctx, &caller, request)
 	}
 	switch {
@@ -88,10 +88,14 @@ func (e *accountEditor) handle(ctx context.Context, by sdk.Operator, request *ac
 
 // admit waits for the turn of a user who is no administrator, and refuses what would take memory that the cluster lacks.
 func (e *accountEditor) admit(ctx context.Context, caller *access.Caller, request *access.Request) *access.Error {
-	if reason := e.shortage(); reason != "" && !request.Bound && (request.Do == access.AddToken || request.Do == access.AddRole) {
+	grows := request.Do == access.AddToken || request.Do == access.AddRole || request.Do == access.AddAccount
+	if reason := e.shortage(); reason != "" && !request.Bound && grows {
 		return &access.Error{Code: sdk.CodeSystemError, Message: reason} // a bound token lets the user log in and delete
 	}
-	account := caller.Accounts[0]
+	account := string(request.Keys) // for its clients without a login
+	if len(caller.Accounts) > 0 {
+		account = caller.Accounts[0]
+	}
 	if caller.Token != nil { // the thief of a token must not keep its user from revoking it
 		account += "/tokens"
 	}

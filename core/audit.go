@@ -66,7 +66,7 @@ func claimed(who []sdk.Identity, plugin string, isSuper func(sdk.Identity) bool)
 			return isSuper(id)
 		case id.Scheme == sdk.SchemeCredential:
 			return true
-		case id.Scheme == sdk.SchemeSASL && accounts.LoggedIn(who, id.ID):
+		case (id.Scheme == sdk.SchemeSASL || id.Scheme == sdk.SchemeKeys) && accounts.LoggedIn(who, id.ID):
 			return true
 		}
 		return plugin == "" || id == sdk.Identity{Scheme: sdk.SchemeFrontend, ID: plugin}

@@ -102,7 +102,7 @@ func (n *Node) wireAccounts(ctx context.Context) {
 		endSessions: func(ids []int64) { n.sessions.Go(func() { n.opener.endSessions(ctx, ids) }) },
 		checker: login.New(login.Config{
 			Store: n.store, Now: cfg.now, CatchUp: func() { n.log.CatchUp(true) }, Record: n.accounts.record,
-			Guard: cfg.Logins, FileUser: cfg.FileUser, VerifyToken: cfg.VerifyToken,
+			Guard: cfg.Logins, FileUser: cfg.FileUser, VerifyToken: cfg.VerifyToken, LoginRequired: cfg.LoginRequired,
 		}),
 	}
 }

@@ -27,6 +27,7 @@ type Grant struct {
 //	write:/glob    create, change and delete them; write alone is write:/**
 //	as:scheme:id   say of a client that it is this; as:scheme alone is any of that scheme
 //	as:frontend:NAME  open sessions for its own nodes, below /grove/frontends/NAME
+//	as:keys        let the clients of a root that it may write manage users and roles of their own, as etcd's do
 //	leases         grant, renew, revoke and read leases, as far as its clients may; a lease may hold nodes at any path
 //	tokens         make a token for a client that has logged in, which ends with that client's password
 //	reconfig       ask for other members of the cluster, as far as its clients may
@@ -126,7 +127,7 @@ func (g Grant) op(op *sdk.Op) sdk.Code {
 	case has.Ops:
 		return g.all(op.Ops)
 	case has.Members:
-		return granted(g.reconfig || g.tokens && makesBoundToken(op.Members))
+		return granted(g.reconfig || g.allowsAccess(op.Members))
 	case op.Kind == sdk.OpSASL:
 		return granted(len(g.as) > 0) // a dialogue is for those who may come to an identity by it
 	case op.Kind == sdk.OpPing, op.Kind == sdk.OpCloseSession, op.Kind == sdk.OpAuth, op.Kind == sdk.OpWhoAmI:
@@ -135,12 +136,18 @@ func (g Grant) op(op *sdk.Op) sdk.Code {
 	return sdk.CodeUnimplemented
 }
 
-func makesBoundToken(change *sdk.Reshape) bool {
+// allowsAccess reports whether a reconfig makes a bound token, or is about the users of keys that the plugin serves.
+func (g Grant) allowsAccess(change *sdk.Reshape) bool {
 	if change == nil || change.Joining != "" || change.Leaving != "" {
 		return false
 	}
 	request, ok, err := access.Parse(change)
-	return ok && err == nil && request.Do == access.AddToken && request.Bound
+	return ok && err == nil && (g.tokens && request.Do == access.AddToken && request.Bound || g.servesKeys(request.Keys))
+}
+
+// servesKeys reports whether the plugin may log in and manage the users of a root.
+func (g Grant) servesKeys(root sdk.KeyRoot) bool {
+	return root != "" && g.mayBe(access.KeysFrontend(root)) && allowBelow(g.write, string(root)) == sdk.OK
 }
 
 // mayLease reports whether the plugin may use leases. One that may write everywhere needs no grant for that.

@@ -286,3 +286,11 @@ func (s *limitedSession) Submit(ctx context.Context, cookie uint64, op *sdk.Op) 
 	}
 	return err
 }
+
+// LogIn implements sdk.Authenticator.
+func (l *limited) LogIn(ctx context.Context, c sdk.Credentials) ([]sdk.Identity, error) {
+	if !l.grant.servesKeys(c.Keys) {
+		c.Keys = ""
+	}
+	return l.logins.LogIn(ctx, c)
+}

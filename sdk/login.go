@@ -12,6 +12,9 @@ const (
 	// SchemeCredential is the scheme of the identity that says with which password, token or certificate a client has logged
 	// in to an account. It carries the account's roles, and ends with that credential. No ACL can name it.
 	SchemeCredential = "grove-credential"
+	// SchemeKeys is the scheme of the users that the clients of a frontend for keys manage themselves; see access.KeyUser.
+	// No ACL can name it.
+	SchemeKeys = "keys"
 	// SchemeAccount is a scheme of OpAuth. Its data is USER:SECRET, or a token alone. Unlike digest, it fails with
 	// CodeAuthFailed unless the secret is right.
 	SchemeAccount = "account"
@@ -39,6 +42,9 @@ type Credentials struct {
 	// AccountsOnly is for a frontend that has users of its own. The server then ignores the users of its configuration, and
 	// answers ErrNoAccount for a password of an unknown name, without counting a failure.
 	AccountsOnly bool
+
+	// Keys is the root of a frontend for keys. User is then a user of that root, or else any other account.
+	Keys KeyRoot
 }
 
 // Authenticator is a Host that has accounts.
@@ -67,8 +73,32 @@ func LogIn(ctx context.Context, host Host, c Credentials) ([]Identity, error) {
 
 // Rights are the most that roles and the limit of a token allow a client. ACLs may allow less.
 type Rights struct {
-	Version  uint64        // is never 0, and changes with the subtrees
+	Version  uint64        // is never 0, and changes with the other fields
 	Subtrees []SubtreePerm // in the order of their paths; the first is "/"
+	Keys     []KeyPerm     // what the client may do besides
+}
+
+// KeyPerm is what a client may do to the nodes of some keys.
+type KeyPerm struct {
+	Root  KeyRoot
+	Span  KeySpan
+	Perms Perm
+}
+
+// KeyPermsAt returns the permissions that a list gives at the node with a path.
+func KeyPermsAt(list []KeyPerm, path string) (perms Perm) {
+	var root KeyRoot
+	key, isKey := "", false
+	for i := range list {
+		if list[i].Root != root {
+			root = list[i].Root
+			key, isKey = root.Key(path)
+		}
+		if isKey && list[i].Span.Has(key) {
+			perms |= list[i].Perms
+		}
+	}
+	return perms
 }
 
 // SubtreePerm is the most that a client may do at a path, and below it down to the next entry.
@@ -82,7 +112,7 @@ type SubtreePerm struct {
 func (r Rights) At(path string) Perm {
 	for i := len(r.Subtrees) - 1; i >= 0; i-- {
 		if Below(path, r.Subtrees[i].Path) {
-			return r.Subtrees[i].Perms
+			return r.Subtrees[i].Perms | KeyPermsAt(r.Keys, path)
 		}
 	}
 	return PermAll

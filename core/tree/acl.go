@@ -128,10 +128,10 @@ func expand(perms sdk.Perm, who []sdk.Identity, add func(sdk.ACL)) {
 func proved(who []sdk.Identity) bool { return slices.ContainsFunc(who, isProof) }
 
 // isProof reports whether the identity was proved by authentication, and so is one that auth stands for. An address is
-// not, and super and a credential are no schemes that a list may have.
+// not, and super, keys and a credential are no schemes that a list may have.
 func isProof(id sdk.Identity) bool {
 	switch id.Scheme {
-	case schemeWorld, schemeIP, sdk.SchemeSuper, sdk.SchemeCredential:
+	case schemeWorld, schemeIP, sdk.SchemeSuper, sdk.SchemeCredential, sdk.SchemeKeys:
 		return false
 	}
 	return true

@@ -103,7 +103,7 @@ func (r reader) visible(at number, path string) []string {
 	}
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
 		most, _ := r.tree.roles.Rights(r.who, sdk.JoinPath(path, name))
-		return most == 0
+		return most == 0 && !r.tree.roles.LeadsTo(r.who, sdk.JoinPath(path, name))
 	})
 }
 

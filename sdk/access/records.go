@@ -9,7 +9,7 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// Account is a user. It proves the identity sasl:NAME in ACLs.
+// Account is a user. It proves the identity sasl:NAME in ACLs, unless it has a [KeyName].
 type Account struct {
 	Name       string         `json:"name"`
 	Roles      []string       `json:"roles,omitempty"`
@@ -50,6 +50,7 @@ type Role struct {
 	Name   string  `json:"name"`
 	Grants []Grant `json:"grants,omitempty"` // in the order of their paths
 	Rights []Right `json:"rights,omitempty"`
+	Ranges []Range `json:"ranges,omitempty"` // only of a role with a [KeyName]; in the order of their starts
 }
 
 // Grant allows operations on the node at a path and on all below it. Create and delete count for the node that is created
@@ -135,6 +136,7 @@ type Space struct {
 	Weight   int64  `json:"weight"`              // its share of the writes, relative to other spaces
 	MaxNodes int64  `json:"max_nodes,omitempty"` // 0: no limit
 	MaxBytes int64  `json:"max_bytes,omitempty"` // of data, names and ACLs; 0: no limit
+	ForKeys  bool   `json:"for_keys,omitempty"`  // EnableKeys has made it
 
 	Nodes int64 `json:"nodes,omitempty"` // in use
 	Bytes int64 `json:"bytes,omitempty"`

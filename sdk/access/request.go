@@ -30,6 +30,10 @@ const (
 	ChangeSpace Action = "change-space" // Weight, MaxNodes, MaxBytes
 	RemoveSpace Action = "remove-space" // Force
 
+	EnableKeys  Action = "enable-keys"  // Keys; makes the root a space, in which its accounts and roles count
+	DisableKeys Action = "disable-keys" // Keys
+	KeysState   Action = "keys-state"   // Keys
+
 	// A list has what the caller may see. With a Name it has only that entry, or the tokens of that account.
 	ListAccounts Action = "list-accounts" // After
 	ListRoles    Action = "list-roles"    // After
@@ -41,12 +45,18 @@ const (
 )
 
 // Reads reports whether an action changes nothing.
-func (a Action) Reads() bool { return a == Can || a == Self || strings.HasPrefix(string(a), "list-") }
+func (a Action) Reads() bool {
+	return a == Can || a == Self || a == KeysState || strings.HasPrefix(string(a), "list-")
+}
 
 // Request asks for one change, which is made completely or not at all, or for information.
 type Request struct {
 	Do   Action `json:"do"`
 	Name string `json:"name,omitempty"` // for ChangeAccount, AddToken and Can, "" is the caller
+
+	// Keys confines the request to the accounts and roles of a root, which have a [KeyName], and applies etcd's rules for
+	// them. The session needs the identity that KeysFrontend returns.
+	Keys sdk.KeyRoot `json:"keys,omitempty"`
 
 	Password         *Password      `json:"password,omitempty"`
 	KeepOld          int64          `json:"keep_old,omitempty"`    // how long the replaced password goes on working
@@ -61,6 +71,8 @@ type Request struct {
 	Grants       []Grant `json:"grants,omitempty"` // each replaces the role's grant on its path; one without permissions removes it
 	Rights       []Right `json:"rights,omitempty"` // to add
 	RemoveRights []Right `json:"remove_rights,omitempty"`
+
+	Range *Range `json:"range,omitempty"` // with Keys: replaces the role's range with that span, or without permissions removes it
 
 	TokenHash []byte `json:"token_hash,omitempty"`
 	TTL       int64  `json:"ttl,omitempty"` // 0: DefaultTTL
@@ -80,8 +92,9 @@ type Request struct {
 
 // Reply answers a request. After a change it has the entry as it is now.
 type Reply struct {
-	Error   string   `json:"error,omitempty"` // why the request failed
-	Code    sdk.Code `json:"code,omitempty"`  // CodeNoAuth, CodeNoNode, CodeNodeExists, CodeNotEmpty, CodeBadArguments or another
+	Error   string   `json:"error,omitempty"`   // why the request failed
+	Code    sdk.Code `json:"code,omitempty"`    // CodeNoAuth, CodeNoNode, CodeNodeExists, CodeNotEmpty, CodeBadArguments or another
+	Missing string   `json:"missing,omitempty"` // see Error
 	Warning string   `json:"warning,omitempty"`
 
 	Accounts []Account `json:"accounts,omitempty"`
@@ -90,14 +103,16 @@ type Reply struct {
 	Spaces   []Space   `json:"spaces,omitempty"`
 	Next     string    `json:"next,omitempty"` // the list goes on after this
 
-	Caller   *Caller   `json:"caller,omitempty"`
-	Decision *Decision `json:"decision,omitempty"`
+	Caller   *Caller    `json:"caller,omitempty"`
+	Decision *Decision  `json:"decision,omitempty"`
+	Keys     *KeyAccess `json:"keys,omitempty"`
 }
 
 // Error is the failure of a request. It wraps its code.
 type Error struct {
 	Code    sdk.Code
 	Message string
+	Missing string // with CodeNoNode, what does not exist, such as account, role or grant
 }
 
 // Error returns the message.
@@ -111,7 +126,7 @@ func (r *Reply) Err() error {
 	if r.Error == "" {
 		return nil
 	}
-	return &Error{Code: r.Code, Message: r.Error}
+	return &Error{Code: r.Code, Message: r.Error, Missing: r.Missing}
 }
 
 // prefix marks a request in the text of a reconfig.

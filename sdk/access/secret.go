@@ -12,11 +12,12 @@ import (
 	"strings"
 
 	"golang.org/x/crypto/argon2"
+	"golang.org/x/crypto/bcrypt"
 )
 
 // Password is what a cluster stores of a password.
 type Password struct {
-	Hash string `json:"hash"`           // Argon2id, in the PHC string format
+	Hash string `json:"hash"`           // Argon2id, in the PHC string format; for an account with a KeyName also bcrypt
 	SASL []byte `json:"sasl,omitempty"` // the secret of DIGEST-MD5, which is enough to log in with that mechanism
 }
 
@@ -87,8 +88,20 @@ func (p *Password) Valid() bool {
 	return ok && (len(p.SASL) == 0 || len(p.SASL) == md5.Size)
 }
 
-// Matches reports whether the hash is that of a password. It takes as long as HashPassword.
+// MaxBcryptCost limits the cost of a bcrypt hash, and so the time of a login to about a second.
+const MaxBcryptCost = 14
+
+// IsBcrypt reports whether the password is a bcrypt hash of at most MaxBcryptCost, as etcd stores it.
+func (p *Password) IsBcrypt() bool {
+	cost, err := bcrypt.Cost([]byte(p.Hash))
+	return err == nil && cost <= MaxBcryptCost && len(p.Hash) == 60 && escape(p.Hash, "") == p.Hash && p.SASL == nil
+}
+
+// Matches reports whether the hash is that of a password. It takes as long as making the hash.
 func (p *Password) Matches(password string) bool {
+	if p.IsBcrypt() {
+		return bcrypt.CompareHashAndPassword([]byte(p.Hash), []byte(password)) == nil
+	}
 	salt, key, ok := p.split()
 	return ok && subtle.ConstantTimeCompare(derive(password, salt), key) == 1
 }

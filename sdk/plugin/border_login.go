@@ -11,7 +11,7 @@ import (
 func answerLogIn(ctx context.Context, host sdk.Host, request *pluginpb.LogIn) (*pluginpb.Frame, error) {
 	who, err := sdk.LogIn(ctx, host, sdk.Credentials{
 		User: string(request.GetUser()), Secret: string(request.GetSecret()), Frontend: gateName,
-		Address: string(request.GetAddress()), AccountsOnly: request.GetAccountsOnly(),
+		Address: string(request.GetAddress()), AccountsOnly: request.GetAccountsOnly(), Keys: sdk.KeyRoot(request.GetKeys()),
 	})
 	return &pluginpb.Frame{Body: &pluginpb.Frame_LoggedIn{LoggedIn: &pluginpb.LoggedIn{Identities: each(who, identity)}}}, err
 }
@@ -25,5 +25,8 @@ func answerRights(ctx context.Context, host sdk.Host, request *pluginpb.AwaitRig
 	subtrees := each(rights.Subtrees, func(s sdk.SubtreePerm) *pluginpb.SubtreePerm {
 		return &pluginpb.SubtreePerm{Path: []byte(s.Path), Perms: int32(s.Perms)}
 	})
-	return &pluginpb.Frame{Body: &pluginpb.Frame_Rights{Rights: &pluginpb.Rights{Version: rights.Version, Subtrees: subtrees}}}, err
+	keys := each(rights.Keys, func(k sdk.KeyPerm) *pluginpb.KeyPerm {
+		return &pluginpb.KeyPerm{Root: []byte(k.Root), Start: []byte(k.Span.Start), End: []byte(k.Span.End), Perms: int32(k.Perms)}
+	})
+	return &pluginpb.Frame{Body: &pluginpb.Frame_Rights{Rights: &pluginpb.Rights{Version: rights.Version, Subtrees: subtrees, Keys: keys}}}, err
 }

@@ -42,7 +42,9 @@ type rightsWait struct {
 
 // LogIn implements sdk.Authenticator.
 func (l *remoteLogins) LogIn(ctx context.Context, c sdk.Credentials) ([]sdk.Identity, error) {
-	request := &pluginpb.LogIn{User: []byte(c.User), Secret: []byte(c.Secret), Address: []byte(c.Address), AccountsOnly: c.AccountsOnly}
+	request := &pluginpb.LogIn{
+		User: []byte(c.User), Secret: []byte(c.Secret), Address: []byte(c.Address), AccountsOnly: c.AccountsOnly, Keys: []byte(c.Keys),
+	}
 	answer, err := askLogins(ctx, l, &pluginpb.Frame{Body: &pluginpb.Frame_LogIn{LogIn: request}}, (*pluginpb.Frame).GetLoggedIn)
 	if errors.Is(err, errOldServer) && c.AccountsOnly && c.User != "" { // so the frontend's own users still get in
 		err = fmt.Errorf("%w: %w", sdk.ErrNoAccount, err)
@@ -69,7 +71,11 @@ func (l *remoteLogins) AwaitRights(ctx context.Context, who []sdk.Identity, know
 	subtrees := each(w.rights.GetSubtrees(), func(s *pluginpb.SubtreePerm) sdk.SubtreePerm {
 		return sdk.SubtreePerm{Path: string(s.GetPath()), Perms: sdk.Perm(s.GetPerms())}
 	})
-	return sdk.Rights{Version: w.rights.GetVersion(), Subtrees: subtrees}, w.err
+	keys := each(w.rights.GetKeys(), func(k *pluginpb.KeyPerm) sdk.KeyPerm {
+		span := sdk.KeySpan{Start: string(k.GetStart()), End: string(k.GetEnd())}
+		return sdk.KeyPerm{Root: sdk.KeyRoot(k.GetRoot()), Span: span, Perms: sdk.Perm(k.GetPerms())}
+	})
+	return sdk.Rights{Version: w.rights.GetVersion(), Subtrees: subtrees, Keys: keys}, w.err
 }
 
 func (l *remoteLogins) askRights(ctx context.Context, request *pluginpb.AwaitRights) (*pluginpb.Rights, error) {

@@ -3,16 +3,22 @@ package accounts
 import (
 	"slices"
 
+	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
 )
 
 // Authorize returns an error unless a client may ask for a change. A server calls it to spare the log, and Apply again.
-func Authorize(c *access.Caller, r *access.Request) *access.Error {
+func (t *Table) Authorize(who []sdk.Identity, c *access.Caller, r *access.Request) *access.Error {
 	if c.OldPassword && (r.Password != nil || r.NoPassword || len(r.Identities) > 0 || r.Do == access.AddToken && !r.Bound) {
 		return refused("a password that was replaced cannot add passwords, identities or tokens: log in with the new one")
 	}
-	if c.Admin {
+	switch {
+	case r.Keys != "":
+		return t.authorizeKeys(who, c, r)
+	case c.Admin:
 		return nil
+	case slices.ContainsFunc(c.Accounts, IsOfKeys) && r.Do != access.RevokeToken && (r.Do != access.AddToken || !r.Bound):
+		return refused("a user of etcd's keys is managed with etcd's clients, or by the role admin")
 	}
 	switch r.Do {
 	case access.ChangeAccount:

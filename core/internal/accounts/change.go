@@ -36,6 +36,9 @@ func (c *Change) Encode() []byte {
 type Place struct {
 	tree.Stamp
 	Nodes *tree.Tree // the change only reads it
+
+	// RulesEndedBy returns the rules that would no longer judge the writes below a path if it became a space. It may be nil.
+	RulesEndedBy func(path string) []string
 }
 
 // Outcome is the result of a change.
@@ -86,9 +89,20 @@ func (t *Table) Apply(at Place, who []sdk.Identity, encoded []byte) Outcome {
 }
 
 func (e *edit) request(r *access.Request) *access.Error {
-	if err := Authorize(&e.caller, r); err != nil {
+	if err := e.Authorize(e.who, &e.caller, r); err != nil {
 		return err
 	}
+	if r.Keys != "" {
+		return e.requestOfKeys(r)
+	}
+	err := e.carryOut(r)
+	if root, _, ofKeys := access.SplitKeyName(r.Name); ofKeys && err == nil && r.Do != access.AddToken {
+		e.countChange(root)
+	}
+	return err
+}
+
+func (e *edit) carryOut(r *access.Request) *access.Error {
 	e.OtherRights = r.Do != access.AddToken && r.Do != access.RevokeToken && (r.Do != access.AddAccount || len(r.Identities) > 0) &&
 		(r.Do != access.ChangeAccount || len(r.Roles)+len(r.RemoveRoles)+len(r.Identities)+len(r.RemoveIdentities) > 0)
 	switch r.Do {
@@ -139,7 +153,9 @@ func (e *edit) expire() bool {
 }
 
 // Failure returns the reply for an error.
-func Failure(err *access.Error) access.Reply { return access.Reply{Error: err.Message, Code: err.Code} }
+func Failure(err *access.Error) access.Reply {
+	return access.Reply{Error: err.Message, Code: err.Code, Missing: err.Missing}
+}
 
 func failed(code sdk.Code, format string, args ...any) *access.Error {
 	return &access.Error{Code: code, Message: fmt.Sprintf(format, args...)}
@@ -154,7 +170,7 @@ func refused(format string, args ...any) *access.Error {
 }
 
 func missing(kind, name string) *access.Error {
-	return failed(sdk.CodeNoNode, "there is no %s %.300q", kind, name)
+	return &access.Error{Code: sdk.CodeNoNode, Message: fmt.Sprintf("there is no %s %.300q", kind, name), Missing: kind}
 }
 
 // checkPresence refuses to add an entry that exists, and to change one that does not.

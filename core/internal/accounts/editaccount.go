@@ -13,7 +13,9 @@ import (
 // putAccount adds or changes an account.
 func (e *edit) putAccount(r *access.Request) (err *access.Error) {
 	adds, a := r.Do == access.AddAccount, account{Name: r.Name, Created: e.at.Time}
-	if adds {
+	if adds && r.Keys != "" {
+		a.Links = []link{{identityOf(a.Name), e.newCredential(a.Name, "identity", 0)}} // for a certificate with that name
+	} else if adds {
 		err = e.checkNewAccount(r)
 	} else {
 		a.Name, err = ownName(&e.caller, r.Name)
@@ -25,7 +27,7 @@ func (e *edit) putAccount(r *access.Request) (err *access.Error) {
 	if old != nil {
 		a = *old
 	}
-	for _, step := range []func(*account, *access.Request) *access.Error{e.setPasswords, e.setRoles, e.setLinks} {
+	for _, step := range []func(*account, *access.Request) *access.Error{checkConfined, e.setPasswords, e.setRoles, e.setLinks} {
 		if err == nil {
 			err = step(&a, r)
 		}
@@ -41,11 +43,11 @@ func (e *edit) putAccount(r *access.Request) (err *access.Error) {
 		return err
 	}
 	e.Table.putAccount(&a)
-	if e.HadAccounts = true; adds {
+	if e.HadAccounts = e.HadAccounts || !IsOfKeys(a.Name); adds {
 		e.Added = a.Name
 	}
-	e.Logins = len(r.Identities)+len(r.RemoveIdentities) > 0 || !adds && (r.Password != nil || r.DropOld || r.NoPassword ||
-		slices.Contains(old.Roles, access.AdminRole) != slices.Contains(a.Roles, access.AdminRole))
+	e.Logins = adds && len(a.Links) > 0 || len(r.Identities)+len(r.RemoveIdentities) > 0 || !adds && (r.Password != nil ||
+		r.DropOld || r.NoPassword || slices.Contains(old.Roles, access.AdminRole) != slices.Contains(a.Roles, access.AdminRole))
 	e.Reply.Accounts = []access.Account{a.shownTo(&e.caller)}
 	return nil
 }
@@ -72,7 +74,7 @@ func isPlain(text string) bool {
 
 func (e *edit) setPasswords(a *account, r *access.Request) *access.Error {
 	switch {
-	case r.Password != nil && (r.NoPassword || !r.Password.Valid()):
+	case r.Password != nil && (r.NoPassword || !r.Password.Valid() && !(IsOfKeys(a.Name) && r.Password.IsBcrypt())):
 		return invalid("the password is no hash of access.HashPassword, or the request also removes it")
 	case r.KeepOld < 0 || r.KeepOld > access.MaxTTL:
 		return invalid("an old password can be kept for 10 years at most")
@@ -103,7 +105,7 @@ func (e *edit) setRoles(a *account, r *access.Request) *access.Error {
 		return invalid("an account can have %d roles", access.MaxAccountRoles)
 	}
 	for _, role := range slices.Concat(r.Roles, r.RemoveRoles) {
-		if e.roles[role] == nil && role != access.AdminRole {
+		if e.roles[role] == nil && role != access.AdminRole && !isRootRole(role) {
 			return missing("role", role)
 		}
 	}

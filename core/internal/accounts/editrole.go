@@ -11,6 +11,9 @@ import (
 
 // putRole adds or changes a role.
 func (e *edit) putRole(r *access.Request) *access.Error {
+	if IsOfKeys(r.Name) {
+		return invalid("a role with a slash in its name grants keys, and etcd's clients add and change it: see 'etcdctl role'")
+	}
 	adds, old := r.Do == access.AddRole, e.roles[r.Name]
 	if err := cmp.Or(checkEditable(r.Name), checkPresence(adds, old != nil, "role", r.Name)); err != nil {
 		return err

@@ -100,6 +100,7 @@ func (e *edit) removeSpace(r *access.Request) *access.Error {
 			e.roles[name] = &access.Role{Name: name, Grants: slices.DeleteFunc(slices.Clone(role.Grants), inside), Rights: role.Rights}
 		}
 	}
+	e.disableKeysIn(s.Path)
 	e.spaces.drop(s, e.at.Zxid)
 	e.RemovedSpace = s
 	return nil

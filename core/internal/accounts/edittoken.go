@@ -75,6 +75,8 @@ func (e *edit) store(k *token) *access.Error {
 		}
 		e.dropToken(oldest.ID)
 		e.Logins = true
+	case len(e.tokens) >= access.MaxTokens/2 && IsOfKeys(k.Account):
+		return invalid("the cluster has %d tokens, which is the limit for the users of keys", access.MaxTokens/2)
 	case len(e.tokens) >= access.MaxTokens:
 		return invalid("the cluster has %d tokens, which is the limit", access.MaxTokens)
 	}

@@ -73,6 +73,9 @@ func (t *Table) decidingRole(who []sdk.Identity, perm sdk.Perm, path string) (fo
 				found = fmt.Sprintf("the role %s grants %v on %s", name, role.Grants[i].Perms, role.Grants[i].Path)
 			}
 		}
+		if IsOfKeys(name) && found == "" {
+			found = t.decidingRange(name, perm, path)
+		}
 	}
 	return found
 }

@@ -13,7 +13,15 @@ var superByRole = sdk.Identity{Scheme: sdk.SchemeSuper, ID: "role"}
 
 // Proves returns the identities of a client that has shown a credential.
 func Proves(credential string) []sdk.Identity {
-	return []sdk.Identity{{Scheme: sdk.SchemeSASL, ID: AccountOf(credential)}, {Scheme: sdk.SchemeCredential, ID: credential}}
+	return []sdk.Identity{identityOf(AccountOf(credential)), {Scheme: sdk.SchemeCredential, ID: credential}}
+}
+
+// identityOf returns the identity that a login to an account proves.
+func identityOf(account string) sdk.Identity {
+	if IsOfKeys(account) {
+		return sdk.Identity{Scheme: sdk.SchemeKeys, ID: account}
+	}
+	return sdk.Identity{Scheme: sdk.SchemeSASL, ID: account}
 }
 
 // Passwords returns the passwords of an account, and whether it exists. The list must not be changed.
@@ -61,7 +69,7 @@ func (t *Table) withAccounts(who []sdk.Identity) []sdk.Identity {
 		if who[i].Scheme != sdk.SchemeCredential {
 			continue
 		}
-		if name := (sdk.Identity{Scheme: sdk.SchemeSASL, ID: AccountOf(who[i].ID)}); !slices.Contains(who, name) {
+		if name := identityOf(AccountOf(who[i].ID)); !slices.Contains(who, name) {
 			who = append(who, name)
 		}
 	}

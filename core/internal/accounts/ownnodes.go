@@ -69,7 +69,7 @@ func IsFolder(path string) bool {
 
 // Filters implements tree.Roles.
 func (t *Table) Filters(path string) bool {
-	return t.Changes > 0 && (IsFolder(path) || path == authorsRoot || sdk.Below(path, quotasRoot))
+	return t.Changes > 0 && (IsFolder(path) || path == authorsRoot || sdk.Below(path, quotasRoot) || t.hasRanges(path))
 }
 
 // childOf returns the name of the child of root that is on the way to a path below root, or "" for root itself.
@@ -156,7 +156,13 @@ func (t *Table) rightsOnQuota(who []sdk.Identity, rest string, most sdk.Perm) sd
 
 // Closed implements tree.Roles.
 func (t *Table) Closed(who []sdk.Identity, path string, perm sdk.Perm) (roots []string) {
-	if len(t.spaces.byName) == 0 || t.SpaceOf(path) != nil || sdk.IsSuper(who) {
+	if len(t.spaces.byName) == 0 || sdk.IsSuper(who) {
+		return nil
+	}
+	if t.SpaceOf(path) != nil {
+		if t.hasRanges(path) && !t.holdsBelow(who, path, perm) {
+			return []string{path}
+		}
 		return nil
 	}
 	for root := range t.spaces.byPath {

@@ -29,6 +29,8 @@ func (t *Table) Answer(nodes *tree.Tree, who []sdk.Identity, r *access.Request, 
 	q := &query{Table: t, Request: r, nodes: nodes, who: who, caller: t.Caller(who)}
 	var err *access.Error
 	switch {
+	case r.Keys != "":
+		err = q.answerOfKeys()
 	case r.Do == access.Self:
 		q.reply.Caller = &q.caller
 	case r.Do == access.Can:

@@ -12,6 +12,7 @@ type reach struct {
 	version uint64 // Table.rolesVersion when the list was made
 	admin   bool
 	grants  []reachedGrant
+	keys    []sdk.KeyPerm
 }
 
 type reachedGrant struct {
@@ -37,6 +38,9 @@ func (t *Table) reachOf(c *credential) *reach {
 	}
 	r := &reach{version: t.rolesVersion}
 	for _, name := range t.rolesOf(*c) {
+		if IsOfKeys(name) {
+			t.addKeysOf(name, r)
+		}
 		if r.admin = r.admin || name == access.AdminRole; t.roles[name] == nil {
 			continue
 		}

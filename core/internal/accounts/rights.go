@@ -2,6 +2,7 @@ package accounts
 
 import (
 	"encoding/binary"
+	"fmt"
 	"hash/fnv"
 	"slices"
 
@@ -25,6 +26,11 @@ func (t *Table) Rights(who []sdk.Identity, path string) (most, least sdk.Perm) {
 
 // rightsOnData is Rights without the rules for Grove's own nodes.
 func (t *Table) rightsOnData(who []sdk.Identity, path string) (most, least sdk.Perm) {
+	return t.rightsBy(who, path, true)
+}
+
+// rightsBy is rightsOnData. Without the ranges of keys, the rights also hold below the path, except in spaces there.
+func (t *Table) rightsBy(who []sdk.Identity, path string, ranges bool) (most, least sdk.Perm) {
 	limit, granted, inSpace, owner := sdk.PermAll, sdk.Perm(0), false, false
 	for i := range who {
 		if who[i].Scheme == sdk.SchemeSuper {
@@ -43,6 +49,9 @@ func (t *Table) rightsOnData(who []sdk.Identity, path string) (most, least sdk.P
 		r := t.reachOf(&c)
 		if r.admin {
 			granted, least = sdk.PermAll, sdk.PermAll
+		}
+		if ranges && len(r.keys) > 0 {
+			granted |= sdk.KeyPermsAt(r.keys, path)
 		}
 		for j := range r.grants {
 			if g := &r.grants[j]; sdk.Below(path, g.path) {
@@ -83,7 +92,7 @@ func (t *Table) LeadsTo(who []sdk.Identity, path string) bool {
 		}
 		most, _ := t.Rights(who, granted)
 		return most != 0
-	})
+	}) || slices.ContainsFunc(t.keysOf(who), func(k sdk.KeyPerm) bool { return reachesBelow(k, path) })
 }
 
 // grantedPaths returns the paths in the roles and the limits of a client.
@@ -97,10 +106,8 @@ func (t *Table) grantedPaths(who []sdk.Identity) (paths []string) {
 		if l := c.limit(); l != nil {
 			add(l.Grants)
 		}
-		for _, name := range t.rolesOf(c) {
-			if role := t.roles[name]; role != nil {
-				add(role.Grants)
-			}
+		for _, g := range t.reachOf(&c).grants {
+			paths = append(paths, g.path)
 		}
 	}
 	return paths
@@ -157,11 +164,15 @@ func (t *Table) AllRights(who []sdk.Identity) sdk.Rights {
 		for at := path; at != "" && !found; at, _ = sdk.SplitPath(at) {
 			above, found = listed[at]
 		}
-		if most, _ := t.rightsOnData(who, path); !found || most != above {
+		if most, _ := t.rightsBy(who, path, false); !found || most != above {
 			listed[path] = most
 			all.Subtrees = append(all.Subtrees, sdk.SubtreePerm{Path: path, Perms: most})
 			sum.Write(binary.BigEndian.AppendUint32([]byte(path), uint32(most)))
 		}
+	}
+	all.Keys = t.keysOf(who)
+	for _, k := range all.Keys {
+		fmt.Fprintf(sum, "%q%q%d", k.Root, k.Span, k.Perms)
 	}
 	all.Version = sum.Sum64() | 1
 	return all

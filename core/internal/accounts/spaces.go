@@ -95,10 +95,12 @@ func (t *Table) Quota(path string) (root string, nodes, bytes int64) {
 
 // spaceOfRole returns the name of the space to which a role belongs, or "".
 func spaceOfRole(role string) string {
-	if space, _, ok := strings.Cut(role, "."); ok {
+	if space, _, ok := strings.Cut(role, "."); ok && !IsOfKeys(role) {
 		return space
 	}
 	return ""
 }
 
-func isOwnerRole(role string) bool { return strings.HasSuffix(role, access.OwnerRole("")) }
+func isOwnerRole(role string) bool {
+	return strings.HasSuffix(role, access.OwnerRole("")) && !IsOfKeys(role)
+}

@@ -22,6 +22,7 @@ type Table struct {
 	credentials  map[string]credential // by the ID of their identity
 	links        map[sdk.Identity]link
 	tokensOf     map[string]map[string]struct{} // the ids, by account
+	keyAccounts  int                            // those with an access.KeyName
 	admins       int                            // accounts for which account.isLastingAdmin holds
 	rolesVersion uint64                         // grows when roles, spaces or the roles of an account change
 	nextExpiry   int64                          // no password or token expires before
@@ -35,6 +36,8 @@ type head struct {
 	HadAccounts bool   `json:"had_accounts"`
 
 	RuleVersions *ruleVersions `json:"rule_versions,omitempty"`
+
+	Keys map[sdk.KeyRoot]access.KeyAccess `json:"keys,omitempty"` // a change replaces the map
 }
 
 type account struct {
@@ -89,9 +92,9 @@ func (t *Table) Version() uint64 { return t.Changes }
 type Counts struct{ Accounts, Admins, Roles, Tokens, Spaces int }
 
 // Counts returns the number of entries. It counts only the administrators who have a password or a link that does not
-// expire.
+// expire, and no accounts of keys, which need no administrator.
 func (t *Table) Counts() Counts {
-	return Counts{len(t.accounts), t.admins, len(t.roles), len(t.tokens), len(t.spaces.byName)}
+	return Counts{len(t.accounts) - t.keyAccounts, t.admins, len(t.roles), len(t.tokens), len(t.spaces.byName)}
 }
 
 // NextExpiry returns a time before which no password or token expires.
@@ -123,6 +126,9 @@ func (t *Table) putAccount(a *account) {
 	t.accounts[a.Name] = a
 	if a.isLastingAdmin() {
 		t.admins++
+	}
+	if IsOfKeys(a.Name) {
+		t.keyAccounts++
 	}
 	for _, p := range a.Passwords {
 		c := newLogin(a.Name, nil)
@@ -157,6 +163,9 @@ func (t *Table) unindex(name string) {
 	}
 	if a.isLastingAdmin() {
 		t.admins--
+	}
+	if IsOfKeys(name) {
+		t.keyAccounts--
 	}
 	for _, p := range a.Passwords {
 		delete(t.credentials, p.Credential)

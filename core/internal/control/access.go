@@ -15,7 +15,7 @@ type AccessRequest struct {
 
 // describe leaves out the hashes.
 func (r AccessRequest) describe() (operation, details string) {
-	parts := []string{string(r.Do), r.Name, r.Path}
+	parts := []string{string(r.Do), r.Name, r.Path, string(r.Keys)}
 	add := func(present bool, format string, args ...any) {
 		if present {
 			parts = append(parts, fmt.Sprintf(format, args...))
@@ -30,6 +30,7 @@ func (r AccessRequest) describe() (operation, details string) {
 	add(len(r.Identities) > 0, "identities=%v", r.Identities)
 	add(len(r.RemoveIdentities) > 0, "remove-identities=%v", r.RemoveIdentities)
 	add(len(r.Grants) > 0, "grants=%v", r.Grants)
+	add(r.Range != nil, "%v", r.Range)
 	add(len(r.Rights) > 0, "rights=%v", r.Rights)
 	add(len(r.RemoveRights) > 0, "remove-rights=%v", r.RemoveRights)
 	add(r.TokenHash != nil, "id=%s", access.TokenID(r.TokenHash))

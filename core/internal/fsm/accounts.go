@@ -17,7 +17,8 @@ func (m *Machine) applyAccess(t *txn.Txn) {
 	if why := m.Migration.Refusal(); why != nil { // the ensemble gives out the zxids
 		outcome.Reply = access.Reply{Code: sdk.CodeNotReadOnly, Error: why.Error()}
 	} else {
-		outcome = m.Accounts.Apply(accounts.Place{Stamp: tree.Stamp{Zxid: m.Zxid + 1, Time: m.Time}, Nodes: m.Tree}, t.Identities, t.Access)
+		at := accounts.Place{Stamp: tree.Stamp{Zxid: m.Zxid + 1, Time: m.Time}, Nodes: m.Tree, RulesEndedBy: m.rulesEndedBy}
+		outcome = m.Accounts.Apply(at, t.Identities, t.Access)
 	}
 	if m.Accounts.Version() != before {
 		m.Zxid++

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"encoding/json"
 	"slices"
 	"strings"
 
@@ -99,4 +100,17 @@ func (s *State) warnOfRules(reply *access.Reply) {
 		warning := "these rules judge no write in a space, because their authors lack the right rules: " + strings.Join(names, ", ")
 		reply.Warning = strings.TrimPrefix(reply.Warning+"; "+warning, "; ")
 	}
+}
+
+// rulesEndedBy returns the rules that may judge writes below a path, and would not if it were a space.
+func (s *State) rulesEndedBy(path string) []string {
+	return slices.DeleteFunc(s.sharedRules(func(a *Author) bool { return !a.Operator }), func(name string) bool {
+		var rule struct{ Paths []string }
+		data, _, _, _ := s.Tree.Get(sdk.JoinPath(RulesRoot, name))
+		_ = json.Unmarshal(data, &rule) // a node that is no rule judges nothing
+		return !slices.ContainsFunc(rule.Paths, func(pattern string) bool {
+			fixed, _, _ := strings.Cut(pattern, "*")
+			return strings.HasPrefix(path+"/", fixed) || sdk.Below(fixed, path)
+		})
+	})
 }

@@ -34,6 +34,9 @@ type Config struct {
 	// Record puts the token of a provider into the log, and waits until it is applied.
 	Record func(ctx context.Context, token *accounts.External) error
 
+	// LoginRequired says that ZooKeeper's and HTTP's clients must log in.
+	LoginRequired bool
+
 	// core.Config describes these three. Each may be nil.
 	Guard       sdk.LoginGuard
 	FileUser    func(user, password string) []sdk.Identity
@@ -85,6 +88,25 @@ func (c *Checker) version() uint64 {
 func isToken(given *sdk.Credentials) bool { return given.User == "" || access.IsToken(given.Secret) }
 
 func (c *Checker) check(ctx context.Context, given *sdk.Credentials) ([]sdk.Identity, error) {
+	named := *given
+	if given.Keys != "" && given.User != "" {
+		c.cfg.Store.View(func(s *fsm.State) { named.User = s.Accounts.UserOfKeys(given.Keys, given.User) })
+	}
+	who, err := c.checkSecret(ctx, &named)
+	if err == nil && who[0].Scheme == sdk.SchemeKeys && !c.admitsKeyUser(who[0].ID, given) {
+		return nil, wrong{errors.New("a user of etcd's keys cannot log in here")}
+	}
+	return who, err
+}
+
+// admitsKeyUser reports whether a user of keys may log in at a frontend. Anybody may have added that user, so besides the
+// frontend of its keys only those take it that also serve clients without a login.
+func (c *Checker) admitsKeyUser(account string, given *sdk.Credentials) bool {
+	root, _, _ := access.SplitKeyName(account)
+	return given.Keys == root || !c.cfg.LoginRequired && (given.Frontend == "zookeeper" || given.Frontend == "http")
+}
+
+func (c *Checker) checkSecret(ctx context.Context, given *sdk.Credentials) ([]sdk.Identity, error) {
 	switch {
 	case access.IsToken(given.Secret):
 		return c.checkToken(given)

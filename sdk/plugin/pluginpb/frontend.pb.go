@@ -755,7 +755,7 @@ func (x KeyComparison_Relation) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use KeyComparison_Relation.Descriptor instead.
 func (KeyComparison_Relation) EnumDescriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{37, 0}
+	return file_frontend_proto_rawDescGZIP(), []int{38, 0}
 }
 
 type KeyStep_Kind int32
@@ -807,7 +807,7 @@ func (x KeyStep_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use KeyStep_Kind.Descriptor instead.
 func (KeyStep_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{38, 0}
+	return file_frontend_proto_rawDescGZIP(), []int{39, 0}
 }
 
 type Fault_Kind int32
@@ -877,7 +877,7 @@ func (x Fault_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Fault_Kind.Descriptor instead.
 func (Fault_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{46, 0}
+	return file_frontend_proto_rawDescGZIP(), []int{47, 0}
 }
 
 type DescribeRequest struct {
@@ -2724,6 +2724,7 @@ type LogIn struct {
 	Secret        []byte                 `protobuf:"bytes,2,opt,name=secret,proto3" json:"secret,omitempty"`
 	Address       []byte                 `protobuf:"bytes,3,opt,name=address,proto3" json:"address,omitempty"`                                // of the client, without a port
 	AccountsOnly  bool                   `protobuf:"varint,4,opt,name=accounts_only,json=accountsOnly,proto3" json:"accounts_only,omitempty"` // ignores the users of the server's configuration; an unknown name gives NO_ACCOUNT
+	Keys          []byte                 `protobuf:"bytes,5,opt,name=keys,proto3" json:"keys,omitempty"`                                      // the root of a frontend for keys, whose own users come first; it needs the grant as:keys
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2784,6 +2785,13 @@ func (x *LogIn) GetAccountsOnly() bool {
 		return x.AccountsOnly
 	}
 	return false
+}
+
+func (x *LogIn) GetKeys() []byte {
+	if x != nil {
+		return x.Keys
+	}
+	return nil
 }
 
 // LoggedIn has the identities of the client. Together they need no grant in Open and Reader.
@@ -2888,6 +2896,7 @@ type Rights struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Version       uint64                 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"`
 	Subtrees      []*SubtreePerm         `protobuf:"bytes,2,rep,name=subtrees,proto3" json:"subtrees,omitempty"` // in the order of their paths; the last one that contains a node decides
+	Keys          []*KeyPerm             `protobuf:"bytes,3,rep,name=keys,proto3" json:"keys,omitempty"`         // what the client may do besides
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2936,6 +2945,82 @@ func (x *Rights) GetSubtrees() []*SubtreePerm {
 	return nil
 }
 
+func (x *Rights) GetKeys() []*KeyPerm {
+	if x != nil {
+		return x.Keys
+	}
+	return nil
+}
+
+// KeyPerm is what a client may do to the nodes of the keys from start up to end.
+type KeyPerm struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Root          []byte                 `protobuf:"bytes,1,opt,name=root,proto3" json:"root,omitempty"`
+	Start         []byte                 `protobuf:"bytes,2,opt,name=start,proto3" json:"start,omitempty"`
+	End           []byte                 `protobuf:"bytes,3,opt,name=end,proto3" json:"end,omitempty"` // empty for one key, and a zero byte for no end
+	Perms         int32                  `protobuf:"varint,4,opt,name=perms,proto3" json:"perms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeyPerm) Reset() {
+	*x = KeyPerm{}
+	mi := &file_frontend_proto_msgTypes[31]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeyPerm) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeyPerm) ProtoMessage() {}
+
+func (x *KeyPerm) ProtoReflect() protoreflect.Message {
+	mi := &file_frontend_proto_msgTypes[31]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeyPerm.ProtoReflect.Descriptor instead.
+func (*KeyPerm) Descriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{31}
+}
+
+func (x *KeyPerm) GetRoot() []byte {
+	if x != nil {
+		return x.Root
+	}
+	return nil
+}
+
+func (x *KeyPerm) GetStart() []byte {
+	if x != nil {
+		return x.Start
+	}
+	return nil
+}
+
+func (x *KeyPerm) GetEnd() []byte {
+	if x != nil {
+		return x.End
+	}
+	return nil
+}
+
+func (x *KeyPerm) GetPerms() int32 {
+	if x != nil {
+		return x.Perms
+	}
+	return 0
+}
+
 type SubtreePerm struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Path          []byte                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
@@ -2946,7 +3031,7 @@ type SubtreePerm struct {
 
 func (x *SubtreePerm) Reset() {
 	*x = SubtreePerm{}
-	mi := &file_frontend_proto_msgTypes[31]
+	mi := &file_frontend_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2958,7 +3043,7 @@ func (x *SubtreePerm) String() string {
 func (*SubtreePerm) ProtoMessage() {}
 
 func (x *SubtreePerm) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[31]
+	mi := &file_frontend_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2971,7 +3056,7 @@ func (x *SubtreePerm) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtreePerm.ProtoReflect.Descriptor instead.
 func (*SubtreePerm) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{31}
+	return file_frontend_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *SubtreePerm) GetPath() []byte {
@@ -2997,7 +3082,7 @@ type Sync struct {
 
 func (x *Sync) Reset() {
 	*x = Sync{}
-	mi := &file_frontend_proto_msgTypes[32]
+	mi := &file_frontend_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3009,7 +3094,7 @@ func (x *Sync) String() string {
 func (*Sync) ProtoMessage() {}
 
 func (x *Sync) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[32]
+	mi := &file_frontend_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3022,7 +3107,7 @@ func (x *Sync) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sync.ProtoReflect.Descriptor instead.
 func (*Sync) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{32}
+	return file_frontend_proto_rawDescGZIP(), []int{33}
 }
 
 // ReadKeys evaluates a transaction on the keys of a counted subtree at this member. It ignores ACLs and changes nothing.
@@ -3038,7 +3123,7 @@ type ReadKeys struct {
 
 func (x *ReadKeys) Reset() {
 	*x = ReadKeys{}
-	mi := &file_frontend_proto_msgTypes[33]
+	mi := &file_frontend_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3050,7 +3135,7 @@ func (x *ReadKeys) String() string {
 func (*ReadKeys) ProtoMessage() {}
 
 func (x *ReadKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[33]
+	mi := &file_frontend_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3063,7 +3148,7 @@ func (x *ReadKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadKeys.ProtoReflect.Descriptor instead.
 func (*ReadKeys) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{33}
+	return file_frontend_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ReadKeys) GetRoot() []byte {
@@ -3107,7 +3192,7 @@ type ReadKeyEvents struct {
 
 func (x *ReadKeyEvents) Reset() {
 	*x = ReadKeyEvents{}
-	mi := &file_frontend_proto_msgTypes[34]
+	mi := &file_frontend_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3119,7 +3204,7 @@ func (x *ReadKeyEvents) String() string {
 func (*ReadKeyEvents) ProtoMessage() {}
 
 func (x *ReadKeyEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[34]
+	mi := &file_frontend_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3132,7 +3217,7 @@ func (x *ReadKeyEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadKeyEvents.ProtoReflect.Descriptor instead.
 func (*ReadKeyEvents) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{34}
+	return file_frontend_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ReadKeyEvents) GetRoot() []byte {
@@ -3173,7 +3258,7 @@ type KeySpan struct {
 
 func (x *KeySpan) Reset() {
 	*x = KeySpan{}
-	mi := &file_frontend_proto_msgTypes[35]
+	mi := &file_frontend_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3185,7 +3270,7 @@ func (x *KeySpan) String() string {
 func (*KeySpan) ProtoMessage() {}
 
 func (x *KeySpan) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[35]
+	mi := &file_frontend_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3198,7 +3283,7 @@ func (x *KeySpan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeySpan.ProtoReflect.Descriptor instead.
 func (*KeySpan) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{35}
+	return file_frontend_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *KeySpan) GetStart() []byte {
@@ -3227,7 +3312,7 @@ type KeyTxn struct {
 
 func (x *KeyTxn) Reset() {
 	*x = KeyTxn{}
-	mi := &file_frontend_proto_msgTypes[36]
+	mi := &file_frontend_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3239,7 +3324,7 @@ func (x *KeyTxn) String() string {
 func (*KeyTxn) ProtoMessage() {}
 
 func (x *KeyTxn) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[36]
+	mi := &file_frontend_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3252,7 +3337,7 @@ func (x *KeyTxn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyTxn.ProtoReflect.Descriptor instead.
 func (*KeyTxn) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{36}
+	return file_frontend_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *KeyTxn) GetComparisons() []*KeyComparison {
@@ -3290,7 +3375,7 @@ type KeyComparison struct {
 
 func (x *KeyComparison) Reset() {
 	*x = KeyComparison{}
-	mi := &file_frontend_proto_msgTypes[37]
+	mi := &file_frontend_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3302,7 +3387,7 @@ func (x *KeyComparison) String() string {
 func (*KeyComparison) ProtoMessage() {}
 
 func (x *KeyComparison) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[37]
+	mi := &file_frontend_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3315,7 +3400,7 @@ func (x *KeyComparison) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyComparison.ProtoReflect.Descriptor instead.
 func (*KeyComparison) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{37}
+	return file_frontend_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *KeyComparison) GetSpan() *KeySpan {
@@ -3380,7 +3465,7 @@ type KeyStep struct {
 
 func (x *KeyStep) Reset() {
 	*x = KeyStep{}
-	mi := &file_frontend_proto_msgTypes[38]
+	mi := &file_frontend_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3392,7 +3477,7 @@ func (x *KeyStep) String() string {
 func (*KeyStep) ProtoMessage() {}
 
 func (x *KeyStep) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[38]
+	mi := &file_frontend_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3405,7 +3490,7 @@ func (x *KeyStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyStep.ProtoReflect.Descriptor instead.
 func (*KeyStep) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{38}
+	return file_frontend_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *KeyStep) GetKind() KeyStep_Kind {
@@ -3547,7 +3632,7 @@ type Key struct {
 
 func (x *Key) Reset() {
 	*x = Key{}
-	mi := &file_frontend_proto_msgTypes[39]
+	mi := &file_frontend_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3559,7 +3644,7 @@ func (x *Key) String() string {
 func (*Key) ProtoMessage() {}
 
 func (x *Key) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[39]
+	mi := &file_frontend_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3572,7 +3657,7 @@ func (x *Key) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Key.ProtoReflect.Descriptor instead.
 func (*Key) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{39}
+	return file_frontend_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Key) GetKey() []byte {
@@ -3619,7 +3704,7 @@ type Keys struct {
 
 func (x *Keys) Reset() {
 	*x = Keys{}
-	mi := &file_frontend_proto_msgTypes[40]
+	mi := &file_frontend_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3631,7 +3716,7 @@ func (x *Keys) String() string {
 func (*Keys) ProtoMessage() {}
 
 func (x *Keys) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[40]
+	mi := &file_frontend_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3644,7 +3729,7 @@ func (x *Keys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Keys.ProtoReflect.Descriptor instead.
 func (*Keys) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{40}
+	return file_frontend_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Keys) GetKeys() []*Key {
@@ -3666,7 +3751,7 @@ type KeyResult struct {
 
 func (x *KeyResult) Reset() {
 	*x = KeyResult{}
-	mi := &file_frontend_proto_msgTypes[41]
+	mi := &file_frontend_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3678,7 +3763,7 @@ func (x *KeyResult) String() string {
 func (*KeyResult) ProtoMessage() {}
 
 func (x *KeyResult) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[41]
+	mi := &file_frontend_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3691,7 +3776,7 @@ func (x *KeyResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyResult.ProtoReflect.Descriptor instead.
 func (*KeyResult) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{41}
+	return file_frontend_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *KeyResult) GetRevision() int64 {
@@ -3736,7 +3821,7 @@ type KeyStepResult struct {
 
 func (x *KeyStepResult) Reset() {
 	*x = KeyStepResult{}
-	mi := &file_frontend_proto_msgTypes[42]
+	mi := &file_frontend_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3748,7 +3833,7 @@ func (x *KeyStepResult) String() string {
 func (*KeyStepResult) ProtoMessage() {}
 
 func (x *KeyStepResult) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[42]
+	mi := &file_frontend_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3761,7 +3846,7 @@ func (x *KeyStepResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyStepResult.ProtoReflect.Descriptor instead.
 func (*KeyStepResult) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{42}
+	return file_frontend_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *KeyStepResult) GetRevision() int64 {
@@ -3815,7 +3900,7 @@ type KeyStatusRequest struct {
 
 func (x *KeyStatusRequest) Reset() {
 	*x = KeyStatusRequest{}
-	mi := &file_frontend_proto_msgTypes[43]
+	mi := &file_frontend_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3827,7 +3912,7 @@ func (x *KeyStatusRequest) String() string {
 func (*KeyStatusRequest) ProtoMessage() {}
 
 func (x *KeyStatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[43]
+	mi := &file_frontend_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3840,7 +3925,7 @@ func (x *KeyStatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyStatusRequest.ProtoReflect.Descriptor instead.
 func (*KeyStatusRequest) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{43}
+	return file_frontend_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *KeyStatusRequest) GetRoot() []byte {
@@ -3868,7 +3953,7 @@ type KeyStatus struct {
 
 func (x *KeyStatus) Reset() {
 	*x = KeyStatus{}
-	mi := &file_frontend_proto_msgTypes[44]
+	mi := &file_frontend_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3880,7 +3965,7 @@ func (x *KeyStatus) String() string {
 func (*KeyStatus) ProtoMessage() {}
 
 func (x *KeyStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[44]
+	mi := &file_frontend_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3893,7 +3978,7 @@ func (x *KeyStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyStatus.ProtoReflect.Descriptor instead.
 func (*KeyStatus) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{44}
+	return file_frontend_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *KeyStatus) GetRevision() int64 {
@@ -3975,7 +4060,7 @@ type Ended struct {
 
 func (x *Ended) Reset() {
 	*x = Ended{}
-	mi := &file_frontend_proto_msgTypes[45]
+	mi := &file_frontend_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3987,7 +4072,7 @@ func (x *Ended) String() string {
 func (*Ended) ProtoMessage() {}
 
 func (x *Ended) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[45]
+	mi := &file_frontend_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4000,7 +4085,7 @@ func (x *Ended) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ended.ProtoReflect.Descriptor instead.
 func (*Ended) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{45}
+	return file_frontend_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Ended) GetFault() *Fault {
@@ -4024,7 +4109,7 @@ type Fault struct {
 
 func (x *Fault) Reset() {
 	*x = Fault{}
-	mi := &file_frontend_proto_msgTypes[46]
+	mi := &file_frontend_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4036,7 +4121,7 @@ func (x *Fault) String() string {
 func (*Fault) ProtoMessage() {}
 
 func (x *Fault) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[46]
+	mi := &file_frontend_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4049,7 +4134,7 @@ func (x *Fault) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fault.ProtoReflect.Descriptor instead.
 func (*Fault) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{46}
+	return file_frontend_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Fault) GetText() string {
@@ -4097,7 +4182,7 @@ type Identity struct {
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_frontend_proto_msgTypes[47]
+	mi := &file_frontend_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4109,7 +4194,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[47]
+	mi := &file_frontend_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4122,7 +4207,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{47}
+	return file_frontend_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Identity) GetScheme() []byte {
@@ -4149,7 +4234,7 @@ type ACL struct {
 
 func (x *ACL) Reset() {
 	*x = ACL{}
-	mi := &file_frontend_proto_msgTypes[48]
+	mi := &file_frontend_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4161,7 +4246,7 @@ func (x *ACL) String() string {
 func (*ACL) ProtoMessage() {}
 
 func (x *ACL) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[48]
+	mi := &file_frontend_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4174,7 +4259,7 @@ func (x *ACL) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ACL.ProtoReflect.Descriptor instead.
 func (*ACL) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{48}
+	return file_frontend_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *ACL) GetPerms() int32 {
@@ -4205,7 +4290,7 @@ type Watches struct {
 
 func (x *Watches) Reset() {
 	*x = Watches{}
-	mi := &file_frontend_proto_msgTypes[49]
+	mi := &file_frontend_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4217,7 +4302,7 @@ func (x *Watches) String() string {
 func (*Watches) ProtoMessage() {}
 
 func (x *Watches) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[49]
+	mi := &file_frontend_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4230,7 +4315,7 @@ func (x *Watches) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watches.ProtoReflect.Descriptor instead.
 func (*Watches) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{49}
+	return file_frontend_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Watches) GetRelativeZxid() int64 {
@@ -4305,7 +4390,7 @@ type Op struct {
 
 func (x *Op) Reset() {
 	*x = Op{}
-	mi := &file_frontend_proto_msgTypes[50]
+	mi := &file_frontend_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4317,7 +4402,7 @@ func (x *Op) String() string {
 func (*Op) ProtoMessage() {}
 
 func (x *Op) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[50]
+	mi := &file_frontend_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4330,7 +4415,7 @@ func (x *Op) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Op.ProtoReflect.Descriptor instead.
 func (*Op) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{50}
+	return file_frontend_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Op) GetKind() int32 {
@@ -4499,7 +4584,7 @@ type Revisions struct {
 
 func (x *Revisions) Reset() {
 	*x = Revisions{}
-	mi := &file_frontend_proto_msgTypes[51]
+	mi := &file_frontend_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4511,7 +4596,7 @@ func (x *Revisions) String() string {
 func (*Revisions) ProtoMessage() {}
 
 func (x *Revisions) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[51]
+	mi := &file_frontend_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4524,7 +4609,7 @@ func (x *Revisions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Revisions.ProtoReflect.Descriptor instead.
 func (*Revisions) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{51}
+	return file_frontend_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Revisions) GetCreated() int64 {
@@ -4560,7 +4645,7 @@ type Reshape struct {
 
 func (x *Reshape) Reset() {
 	*x = Reshape{}
-	mi := &file_frontend_proto_msgTypes[52]
+	mi := &file_frontend_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4572,7 +4657,7 @@ func (x *Reshape) String() string {
 func (*Reshape) ProtoMessage() {}
 
 func (x *Reshape) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[52]
+	mi := &file_frontend_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4585,7 +4670,7 @@ func (x *Reshape) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reshape.ProtoReflect.Descriptor instead.
 func (*Reshape) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{52}
+	return file_frontend_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Reshape) GetJoining() []byte {
@@ -4630,7 +4715,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_frontend_proto_msgTypes[53]
+	mi := &file_frontend_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4642,7 +4727,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[53]
+	mi := &file_frontend_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4655,7 +4740,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{53}
+	return file_frontend_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Message) GetCookie() uint64 {
@@ -4719,7 +4804,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_frontend_proto_msgTypes[54]
+	mi := &file_frontend_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4731,7 +4816,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[54]
+	mi := &file_frontend_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4744,7 +4829,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{54}
+	return file_frontend_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Result) GetPath() []byte {
@@ -4837,7 +4922,7 @@ type Attributes struct {
 
 func (x *Attributes) Reset() {
 	*x = Attributes{}
-	mi := &file_frontend_proto_msgTypes[55]
+	mi := &file_frontend_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4849,7 +4934,7 @@ func (x *Attributes) String() string {
 func (*Attributes) ProtoMessage() {}
 
 func (x *Attributes) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[55]
+	mi := &file_frontend_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4862,7 +4947,7 @@ func (x *Attributes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attributes.ProtoReflect.Descriptor instead.
 func (*Attributes) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{55}
+	return file_frontend_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Attributes) GetSequence() int64 {
@@ -4914,7 +4999,7 @@ type Refusal struct {
 
 func (x *Refusal) Reset() {
 	*x = Refusal{}
-	mi := &file_frontend_proto_msgTypes[56]
+	mi := &file_frontend_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4926,7 +5011,7 @@ func (x *Refusal) String() string {
 func (*Refusal) ProtoMessage() {}
 
 func (x *Refusal) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[56]
+	mi := &file_frontend_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4939,7 +5024,7 @@ func (x *Refusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusal.ProtoReflect.Descriptor instead.
 func (*Refusal) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{56}
+	return file_frontend_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Refusal) GetValidator() []byte {
@@ -4998,7 +5083,7 @@ type OpResult struct {
 
 func (x *OpResult) Reset() {
 	*x = OpResult{}
-	mi := &file_frontend_proto_msgTypes[57]
+	mi := &file_frontend_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5010,7 +5095,7 @@ func (x *OpResult) String() string {
 func (*OpResult) ProtoMessage() {}
 
 func (x *OpResult) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[57]
+	mi := &file_frontend_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5023,7 +5108,7 @@ func (x *OpResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpResult.ProtoReflect.Descriptor instead.
 func (*OpResult) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{57}
+	return file_frontend_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *OpResult) GetKind() int32 {
@@ -5079,7 +5164,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_frontend_proto_msgTypes[58]
+	mi := &file_frontend_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5091,7 +5176,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[58]
+	mi := &file_frontend_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5104,7 +5189,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{58}
+	return file_frontend_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Event) GetKind() int32 {
@@ -5147,7 +5232,7 @@ type Stat struct {
 
 func (x *Stat) Reset() {
 	*x = Stat{}
-	mi := &file_frontend_proto_msgTypes[59]
+	mi := &file_frontend_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5159,7 +5244,7 @@ func (x *Stat) String() string {
 func (*Stat) ProtoMessage() {}
 
 func (x *Stat) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[59]
+	mi := &file_frontend_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5172,7 +5257,7 @@ func (x *Stat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stat.ProtoReflect.Descriptor instead.
 func (*Stat) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{59}
+	return file_frontend_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Stat) GetCzxid() int64 {
@@ -5265,7 +5350,7 @@ type Transaction struct {
 
 func (x *Transaction) Reset() {
 	*x = Transaction{}
-	mi := &file_frontend_proto_msgTypes[60]
+	mi := &file_frontend_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5277,7 +5362,7 @@ func (x *Transaction) String() string {
 func (*Transaction) ProtoMessage() {}
 
 func (x *Transaction) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[60]
+	mi := &file_frontend_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5290,7 +5375,7 @@ func (x *Transaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Transaction.ProtoReflect.Descriptor instead.
 func (*Transaction) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{60}
+	return file_frontend_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Transaction) GetZxid() int64 {
@@ -5339,7 +5424,7 @@ type Writer struct {
 
 func (x *Writer) Reset() {
 	*x = Writer{}
-	mi := &file_frontend_proto_msgTypes[61]
+	mi := &file_frontend_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5351,7 +5436,7 @@ func (x *Writer) String() string {
 func (*Writer) ProtoMessage() {}
 
 func (x *Writer) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[61]
+	mi := &file_frontend_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5364,7 +5449,7 @@ func (x *Writer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Writer.ProtoReflect.Descriptor instead.
 func (*Writer) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{61}
+	return file_frontend_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Writer) GetUsers() [][]byte {
@@ -5398,7 +5483,7 @@ type Change struct {
 
 func (x *Change) Reset() {
 	*x = Change{}
-	mi := &file_frontend_proto_msgTypes[62]
+	mi := &file_frontend_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5410,7 +5495,7 @@ func (x *Change) String() string {
 func (*Change) ProtoMessage() {}
 
 func (x *Change) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[62]
+	mi := &file_frontend_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5423,7 +5508,7 @@ func (x *Change) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Change.ProtoReflect.Descriptor instead.
 func (*Change) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{62}
+	return file_frontend_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Change) GetKind() int32 {
@@ -5502,7 +5587,7 @@ type Counted struct {
 
 func (x *Counted) Reset() {
 	*x = Counted{}
-	mi := &file_frontend_proto_msgTypes[63]
+	mi := &file_frontend_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5514,7 +5599,7 @@ func (x *Counted) String() string {
 func (*Counted) ProtoMessage() {}
 
 func (x *Counted) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[63]
+	mi := &file_frontend_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5527,7 +5612,7 @@ func (x *Counted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Counted.ProtoReflect.Descriptor instead.
 func (*Counted) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{63}
+	return file_frontend_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Counted) GetRevision() int64 {
@@ -5574,7 +5659,7 @@ type Previous struct {
 
 func (x *Previous) Reset() {
 	*x = Previous{}
-	mi := &file_frontend_proto_msgTypes[64]
+	mi := &file_frontend_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5586,7 +5671,7 @@ func (x *Previous) String() string {
 func (*Previous) ProtoMessage() {}
 
 func (x *Previous) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[64]
+	mi := &file_frontend_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5599,7 +5684,7 @@ func (x *Previous) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Previous.ProtoReflect.Descriptor instead.
 func (*Previous) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{64}
+	return file_frontend_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Previous) GetData() []byte {
@@ -5640,7 +5725,7 @@ type Status struct {
 
 func (x *Status) Reset() {
 	*x = Status{}
-	mi := &file_frontend_proto_msgTypes[65]
+	mi := &file_frontend_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5652,7 +5737,7 @@ func (x *Status) String() string {
 func (*Status) ProtoMessage() {}
 
 func (x *Status) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[65]
+	mi := &file_frontend_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5665,7 +5750,7 @@ func (x *Status) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Status.ProtoReflect.Descriptor instead.
 func (*Status) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{65}
+	return file_frontend_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Status) GetNodeId() string {
@@ -5841,7 +5926,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_frontend_proto_msgTypes[66]
+	mi := &file_frontend_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5853,7 +5938,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[66]
+	mi := &file_frontend_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5866,7 +5951,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{66}
+	return file_frontend_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Member) GetId() string {
@@ -6022,12 +6107,13 @@ const file_frontend_proto_rawDesc = "" +
 	"identities\x18\x01 \x03(\v2\x1b.grove.frontend.v1.IdentityR\n" +
 	"identities\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\x05R\x04kind\x12\x12\n" +
-	"\x04path\x18\x03 \x01(\fR\x04path\"r\n" +
+	"\x04path\x18\x03 \x01(\fR\x04path\"\x86\x01\n" +
 	"\x05LogIn\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\fR\x04user\x12\x16\n" +
 	"\x06secret\x18\x02 \x01(\fR\x06secret\x12\x18\n" +
 	"\aaddress\x18\x03 \x01(\fR\aaddress\x12#\n" +
-	"\raccounts_only\x18\x04 \x01(\bR\faccountsOnly\"G\n" +
+	"\raccounts_only\x18\x04 \x01(\bR\faccountsOnly\x12\x12\n" +
+	"\x04keys\x18\x05 \x01(\fR\x04keys\"G\n" +
 	"\bLoggedIn\x12;\n" +
 	"\n" +
 	"identities\x18\x01 \x03(\v2\x1b.grove.frontend.v1.IdentityR\n" +
@@ -6036,10 +6122,16 @@ const file_frontend_proto_rawDesc = "" +
 	"\n" +
 	"identities\x18\x01 \x03(\v2\x1b.grove.frontend.v1.IdentityR\n" +
 	"identities\x12\x14\n" +
-	"\x05known\x18\x02 \x01(\x04R\x05known\"^\n" +
+	"\x05known\x18\x02 \x01(\x04R\x05known\"\x8e\x01\n" +
 	"\x06Rights\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\x04R\aversion\x12:\n" +
-	"\bsubtrees\x18\x02 \x03(\v2\x1e.grove.frontend.v1.SubtreePermR\bsubtrees\"7\n" +
+	"\bsubtrees\x18\x02 \x03(\v2\x1e.grove.frontend.v1.SubtreePermR\bsubtrees\x12.\n" +
+	"\x04keys\x18\x03 \x03(\v2\x1a.grove.frontend.v1.KeyPermR\x04keys\"[\n" +
+	"\aKeyPerm\x12\x12\n" +
+	"\x04root\x18\x01 \x01(\fR\x04root\x12\x14\n" +
+	"\x05start\x18\x02 \x01(\fR\x05start\x12\x10\n" +
+	"\x03end\x18\x03 \x01(\fR\x03end\x12\x14\n" +
+	"\x05perms\x18\x04 \x01(\x05R\x05perms\"7\n" +
 	"\vSubtreePerm\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\fR\x04path\x12\x14\n" +
 	"\x05perms\x18\x02 \x01(\x05R\x05perms\"\x06\n" +
@@ -6495,7 +6587,7 @@ func file_frontend_proto_rawDescGZIP() []byte {
 }
 
 var file_frontend_proto_enumTypes = make([]protoimpl.EnumInfo, 11)
-var file_frontend_proto_msgTypes = make([]protoimpl.MessageInfo, 68)
+var file_frontend_proto_msgTypes = make([]protoimpl.MessageInfo, 69)
 var file_frontend_proto_goTypes = []any{
 	(OpKind)(0),                 // 0: grove.frontend.v1.OpKind
 	(CreateMode)(0),             // 1: grove.frontend.v1.CreateMode
@@ -6539,47 +6631,48 @@ var file_frontend_proto_goTypes = []any{
 	(*LoggedIn)(nil),            // 39: grove.frontend.v1.LoggedIn
 	(*AwaitRights)(nil),         // 40: grove.frontend.v1.AwaitRights
 	(*Rights)(nil),              // 41: grove.frontend.v1.Rights
-	(*SubtreePerm)(nil),         // 42: grove.frontend.v1.SubtreePerm
-	(*Sync)(nil),                // 43: grove.frontend.v1.Sync
-	(*ReadKeys)(nil),            // 44: grove.frontend.v1.ReadKeys
-	(*ReadKeyEvents)(nil),       // 45: grove.frontend.v1.ReadKeyEvents
-	(*KeySpan)(nil),             // 46: grove.frontend.v1.KeySpan
-	(*KeyTxn)(nil),              // 47: grove.frontend.v1.KeyTxn
-	(*KeyComparison)(nil),       // 48: grove.frontend.v1.KeyComparison
-	(*KeyStep)(nil),             // 49: grove.frontend.v1.KeyStep
-	(*Key)(nil),                 // 50: grove.frontend.v1.Key
-	(*Keys)(nil),                // 51: grove.frontend.v1.Keys
-	(*KeyResult)(nil),           // 52: grove.frontend.v1.KeyResult
-	(*KeyStepResult)(nil),       // 53: grove.frontend.v1.KeyStepResult
-	(*KeyStatusRequest)(nil),    // 54: grove.frontend.v1.KeyStatusRequest
-	(*KeyStatus)(nil),           // 55: grove.frontend.v1.KeyStatus
-	(*Ended)(nil),               // 56: grove.frontend.v1.Ended
-	(*Fault)(nil),               // 57: grove.frontend.v1.Fault
-	(*Identity)(nil),            // 58: grove.frontend.v1.Identity
-	(*ACL)(nil),                 // 59: grove.frontend.v1.ACL
-	(*Watches)(nil),             // 60: grove.frontend.v1.Watches
-	(*Op)(nil),                  // 61: grove.frontend.v1.Op
-	(*Revisions)(nil),           // 62: grove.frontend.v1.Revisions
-	(*Reshape)(nil),             // 63: grove.frontend.v1.Reshape
-	(*Message)(nil),             // 64: grove.frontend.v1.Message
-	(*Result)(nil),              // 65: grove.frontend.v1.Result
-	(*Attributes)(nil),          // 66: grove.frontend.v1.Attributes
-	(*Refusal)(nil),             // 67: grove.frontend.v1.Refusal
-	(*OpResult)(nil),            // 68: grove.frontend.v1.OpResult
-	(*Event)(nil),               // 69: grove.frontend.v1.Event
-	(*Stat)(nil),                // 70: grove.frontend.v1.Stat
-	(*Transaction)(nil),         // 71: grove.frontend.v1.Transaction
-	(*Writer)(nil),              // 72: grove.frontend.v1.Writer
-	(*Change)(nil),              // 73: grove.frontend.v1.Change
-	(*Counted)(nil),             // 74: grove.frontend.v1.Counted
-	(*Previous)(nil),            // 75: grove.frontend.v1.Previous
-	(*Status)(nil),              // 76: grove.frontend.v1.Status
-	(*Member)(nil),              // 77: grove.frontend.v1.Member
-	nil,                         // 78: grove.frontend.v1.Metric.LabelsEntry
+	(*KeyPerm)(nil),             // 42: grove.frontend.v1.KeyPerm
+	(*SubtreePerm)(nil),         // 43: grove.frontend.v1.SubtreePerm
+	(*Sync)(nil),                // 44: grove.frontend.v1.Sync
+	(*ReadKeys)(nil),            // 45: grove.frontend.v1.ReadKeys
+	(*ReadKeyEvents)(nil),       // 46: grove.frontend.v1.ReadKeyEvents
+	(*KeySpan)(nil),             // 47: grove.frontend.v1.KeySpan
+	(*KeyTxn)(nil),              // 48: grove.frontend.v1.KeyTxn
+	(*KeyComparison)(nil),       // 49: grove.frontend.v1.KeyComparison
+	(*KeyStep)(nil),             // 50: grove.frontend.v1.KeyStep
+	(*Key)(nil),                 // 51: grove.frontend.v1.Key
+	(*Keys)(nil),                // 52: grove.frontend.v1.Keys
+	(*KeyResult)(nil),           // 53: grove.frontend.v1.KeyResult
+	(*KeyStepResult)(nil),       // 54: grove.frontend.v1.KeyStepResult
+	(*KeyStatusRequest)(nil),    // 55: grove.frontend.v1.KeyStatusRequest
+	(*KeyStatus)(nil),           // 56: grove.frontend.v1.KeyStatus
+	(*Ended)(nil),               // 57: grove.frontend.v1.Ended
+	(*Fault)(nil),               // 58: grove.frontend.v1.Fault
+	(*Identity)(nil),            // 59: grove.frontend.v1.Identity
+	(*ACL)(nil),                 // 60: grove.frontend.v1.ACL
+	(*Watches)(nil),             // 61: grove.frontend.v1.Watches
+	(*Op)(nil),                  // 62: grove.frontend.v1.Op
+	(*Revisions)(nil),           // 63: grove.frontend.v1.Revisions
+	(*Reshape)(nil),             // 64: grove.frontend.v1.Reshape
+	(*Message)(nil),             // 65: grove.frontend.v1.Message
+	(*Result)(nil),              // 66: grove.frontend.v1.Result
+	(*Attributes)(nil),          // 67: grove.frontend.v1.Attributes
+	(*Refusal)(nil),             // 68: grove.frontend.v1.Refusal
+	(*OpResult)(nil),            // 69: grove.frontend.v1.OpResult
+	(*Event)(nil),               // 70: grove.frontend.v1.Event
+	(*Stat)(nil),                // 71: grove.frontend.v1.Stat
+	(*Transaction)(nil),         // 72: grove.frontend.v1.Transaction
+	(*Writer)(nil),              // 73: grove.frontend.v1.Writer
+	(*Change)(nil),              // 74: grove.frontend.v1.Change
+	(*Counted)(nil),             // 75: grove.frontend.v1.Counted
+	(*Previous)(nil),            // 76: grove.frontend.v1.Previous
+	(*Status)(nil),              // 77: grove.frontend.v1.Status
+	(*Member)(nil),              // 78: grove.frontend.v1.Member
+	nil,                         // 79: grove.frontend.v1.Metric.LabelsEntry
 }
 var file_frontend_proto_depIdxs = []int32{
 	19, // 0: grove.frontend.v1.ReportReply.metrics:type_name -> grove.frontend.v1.Metric
-	78, // 1: grove.frontend.v1.Metric.labels:type_name -> grove.frontend.v1.Metric.LabelsEntry
+	79, // 1: grove.frontend.v1.Metric.labels:type_name -> grove.frontend.v1.Metric.LabelsEntry
 	22, // 2: grove.frontend.v1.Frame.open:type_name -> grove.frontend.v1.Open
 	24, // 3: grove.frontend.v1.Frame.submit:type_name -> grove.frontend.v1.Submit
 	26, // 4: grove.frontend.v1.Frame.follow:type_name -> grove.frontend.v1.Follow
@@ -6591,8 +6684,8 @@ var file_frontend_proto_depIdxs = []int32{
 	25, // 10: grove.frontend.v1.Frame.messages:type_name -> grove.frontend.v1.Messages
 	28, // 11: grove.frontend.v1.Frame.followed:type_name -> grove.frontend.v1.Followed
 	29, // 12: grove.frontend.v1.Frame.transactions:type_name -> grove.frontend.v1.Transactions
-	76, // 13: grove.frontend.v1.Frame.status:type_name -> grove.frontend.v1.Status
-	56, // 14: grove.frontend.v1.Frame.ended:type_name -> grove.frontend.v1.Ended
+	77, // 13: grove.frontend.v1.Frame.status:type_name -> grove.frontend.v1.Status
+	57, // 14: grove.frontend.v1.Frame.ended:type_name -> grove.frontend.v1.Ended
 	30, // 15: grove.frontend.v1.Frame.snapshot:type_name -> grove.frontend.v1.Snapshot
 	31, // 16: grove.frontend.v1.Frame.snapshotted:type_name -> grove.frontend.v1.Snapshotted
 	32, // 17: grove.frontend.v1.Frame.changes:type_name -> grove.frontend.v1.Changes
@@ -6601,87 +6694,88 @@ var file_frontend_proto_depIdxs = []int32{
 	39, // 20: grove.frontend.v1.Frame.logged_in:type_name -> grove.frontend.v1.LoggedIn
 	40, // 21: grove.frontend.v1.Frame.await_rights:type_name -> grove.frontend.v1.AwaitRights
 	41, // 22: grove.frontend.v1.Frame.rights:type_name -> grove.frontend.v1.Rights
-	44, // 23: grove.frontend.v1.Frame.read_keys:type_name -> grove.frontend.v1.ReadKeys
-	45, // 24: grove.frontend.v1.Frame.read_key_events:type_name -> grove.frontend.v1.ReadKeyEvents
-	54, // 25: grove.frontend.v1.Frame.key_status_request:type_name -> grove.frontend.v1.KeyStatusRequest
-	43, // 26: grove.frontend.v1.Frame.sync:type_name -> grove.frontend.v1.Sync
-	51, // 27: grove.frontend.v1.Frame.keys:type_name -> grove.frontend.v1.Keys
-	52, // 28: grove.frontend.v1.Frame.key_result:type_name -> grove.frontend.v1.KeyResult
-	55, // 29: grove.frontend.v1.Frame.key_status:type_name -> grove.frontend.v1.KeyStatus
-	58, // 30: grove.frontend.v1.Open.identities:type_name -> grove.frontend.v1.Identity
-	61, // 31: grove.frontend.v1.Submit.op:type_name -> grove.frontend.v1.Op
-	64, // 32: grove.frontend.v1.Messages.messages:type_name -> grove.frontend.v1.Message
+	45, // 23: grove.frontend.v1.Frame.read_keys:type_name -> grove.frontend.v1.ReadKeys
+	46, // 24: grove.frontend.v1.Frame.read_key_events:type_name -> grove.frontend.v1.ReadKeyEvents
+	55, // 25: grove.frontend.v1.Frame.key_status_request:type_name -> grove.frontend.v1.KeyStatusRequest
+	44, // 26: grove.frontend.v1.Frame.sync:type_name -> grove.frontend.v1.Sync
+	52, // 27: grove.frontend.v1.Frame.keys:type_name -> grove.frontend.v1.Keys
+	53, // 28: grove.frontend.v1.Frame.key_result:type_name -> grove.frontend.v1.KeyResult
+	56, // 29: grove.frontend.v1.Frame.key_status:type_name -> grove.frontend.v1.KeyStatus
+	59, // 30: grove.frontend.v1.Open.identities:type_name -> grove.frontend.v1.Identity
+	62, // 31: grove.frontend.v1.Submit.op:type_name -> grove.frontend.v1.Op
+	65, // 32: grove.frontend.v1.Messages.messages:type_name -> grove.frontend.v1.Message
 	27, // 33: grove.frontend.v1.Follow.reader:type_name -> grove.frontend.v1.Reader
-	58, // 34: grove.frontend.v1.Reader.identities:type_name -> grove.frontend.v1.Identity
-	71, // 35: grove.frontend.v1.Transactions.transactions:type_name -> grove.frontend.v1.Transaction
+	59, // 34: grove.frontend.v1.Reader.identities:type_name -> grove.frontend.v1.Identity
+	72, // 35: grove.frontend.v1.Transactions.transactions:type_name -> grove.frontend.v1.Transaction
 	27, // 36: grove.frontend.v1.Snapshot.reader:type_name -> grove.frontend.v1.Reader
-	73, // 37: grove.frontend.v1.Changes.changes:type_name -> grove.frontend.v1.Change
-	58, // 38: grove.frontend.v1.TooLarge.identities:type_name -> grove.frontend.v1.Identity
-	58, // 39: grove.frontend.v1.LoggedIn.identities:type_name -> grove.frontend.v1.Identity
-	58, // 40: grove.frontend.v1.AwaitRights.identities:type_name -> grove.frontend.v1.Identity
-	42, // 41: grove.frontend.v1.Rights.subtrees:type_name -> grove.frontend.v1.SubtreePerm
-	47, // 42: grove.frontend.v1.ReadKeys.txn:type_name -> grove.frontend.v1.KeyTxn
-	46, // 43: grove.frontend.v1.ReadKeyEvents.span:type_name -> grove.frontend.v1.KeySpan
-	48, // 44: grove.frontend.v1.KeyTxn.comparisons:type_name -> grove.frontend.v1.KeyComparison
-	49, // 45: grove.frontend.v1.KeyTxn.then:type_name -> grove.frontend.v1.KeyStep
-	49, // 46: grove.frontend.v1.KeyTxn.otherwise:type_name -> grove.frontend.v1.KeyStep
-	46, // 47: grove.frontend.v1.KeyComparison.span:type_name -> grove.frontend.v1.KeySpan
-	7,  // 48: grove.frontend.v1.KeyComparison.field:type_name -> grove.frontend.v1.KeyField
-	8,  // 49: grove.frontend.v1.KeyComparison.relation:type_name -> grove.frontend.v1.KeyComparison.Relation
-	9,  // 50: grove.frontend.v1.KeyStep.kind:type_name -> grove.frontend.v1.KeyStep.Kind
-	46, // 51: grove.frontend.v1.KeyStep.span:type_name -> grove.frontend.v1.KeySpan
-	47, // 52: grove.frontend.v1.KeyStep.txn:type_name -> grove.frontend.v1.KeyTxn
-	7,  // 53: grove.frontend.v1.KeyStep.sort_by:type_name -> grove.frontend.v1.KeyField
-	62, // 54: grove.frontend.v1.Key.revisions:type_name -> grove.frontend.v1.Revisions
-	50, // 55: grove.frontend.v1.Key.previous:type_name -> grove.frontend.v1.Key
-	50, // 56: grove.frontend.v1.Keys.keys:type_name -> grove.frontend.v1.Key
-	53, // 57: grove.frontend.v1.KeyResult.steps:type_name -> grove.frontend.v1.KeyStepResult
-	50, // 58: grove.frontend.v1.KeyStepResult.keys:type_name -> grove.frontend.v1.Key
-	52, // 59: grove.frontend.v1.KeyStepResult.txn:type_name -> grove.frontend.v1.KeyResult
-	70, // 60: grove.frontend.v1.KeyStatus.stat:type_name -> grove.frontend.v1.Stat
-	59, // 61: grove.frontend.v1.KeyStatus.acl:type_name -> grove.frontend.v1.ACL
-	57, // 62: grove.frontend.v1.Ended.fault:type_name -> grove.frontend.v1.Fault
-	10, // 63: grove.frontend.v1.Fault.kinds:type_name -> grove.frontend.v1.Fault.Kind
-	58, // 64: grove.frontend.v1.ACL.identity:type_name -> grove.frontend.v1.Identity
-	59, // 65: grove.frontend.v1.Op.acl:type_name -> grove.frontend.v1.ACL
-	60, // 66: grove.frontend.v1.Op.watches:type_name -> grove.frontend.v1.Watches
-	61, // 67: grove.frontend.v1.Op.ops:type_name -> grove.frontend.v1.Op
-	58, // 68: grove.frontend.v1.Op.who:type_name -> grove.frontend.v1.Identity
-	63, // 69: grove.frontend.v1.Op.members:type_name -> grove.frontend.v1.Reshape
-	62, // 70: grove.frontend.v1.Op.revisions:type_name -> grove.frontend.v1.Revisions
-	47, // 71: grove.frontend.v1.Op.keys:type_name -> grove.frontend.v1.KeyTxn
-	65, // 72: grove.frontend.v1.Message.result:type_name -> grove.frontend.v1.Result
-	69, // 73: grove.frontend.v1.Message.event:type_name -> grove.frontend.v1.Event
-	70, // 74: grove.frontend.v1.Result.stat:type_name -> grove.frontend.v1.Stat
-	59, // 75: grove.frontend.v1.Result.acl:type_name -> grove.frontend.v1.ACL
-	68, // 76: grove.frontend.v1.Result.multi:type_name -> grove.frontend.v1.OpResult
-	58, // 77: grove.frontend.v1.Result.who:type_name -> grove.frontend.v1.Identity
-	67, // 78: grove.frontend.v1.Result.refusal:type_name -> grove.frontend.v1.Refusal
-	66, // 79: grove.frontend.v1.Result.attributes:type_name -> grove.frontend.v1.Attributes
-	52, // 80: grove.frontend.v1.Result.keys:type_name -> grove.frontend.v1.KeyResult
-	70, // 81: grove.frontend.v1.OpResult.stat:type_name -> grove.frontend.v1.Stat
-	73, // 82: grove.frontend.v1.Transaction.changes:type_name -> grove.frontend.v1.Change
-	72, // 83: grove.frontend.v1.Transaction.writer:type_name -> grove.frontend.v1.Writer
-	75, // 84: grove.frontend.v1.Change.previous:type_name -> grove.frontend.v1.Previous
-	74, // 85: grove.frontend.v1.Change.counted:type_name -> grove.frontend.v1.Counted
-	62, // 86: grove.frontend.v1.Counted.before:type_name -> grove.frontend.v1.Revisions
-	62, // 87: grove.frontend.v1.Counted.after:type_name -> grove.frontend.v1.Revisions
-	77, // 88: grove.frontend.v1.Status.members:type_name -> grove.frontend.v1.Member
-	11, // 89: grove.frontend.v1.Frontend.Describe:input_type -> grove.frontend.v1.DescribeRequest
-	13, // 90: grove.frontend.v1.Frontend.Configure:input_type -> grove.frontend.v1.ConfigureRequest
-	20, // 91: grove.frontend.v1.Frontend.Attach:input_type -> grove.frontend.v1.Packet
-	15, // 92: grove.frontend.v1.Frontend.Drain:input_type -> grove.frontend.v1.DrainRequest
-	17, // 93: grove.frontend.v1.Monitor.Report:input_type -> grove.frontend.v1.ReportRequest
-	12, // 94: grove.frontend.v1.Frontend.Describe:output_type -> grove.frontend.v1.DescribeReply
-	14, // 95: grove.frontend.v1.Frontend.Configure:output_type -> grove.frontend.v1.ConfigureReply
-	20, // 96: grove.frontend.v1.Frontend.Attach:output_type -> grove.frontend.v1.Packet
-	16, // 97: grove.frontend.v1.Frontend.Drain:output_type -> grove.frontend.v1.DrainReply
-	18, // 98: grove.frontend.v1.Monitor.Report:output_type -> grove.frontend.v1.ReportReply
-	94, // [94:99] is the sub-list for method output_type
-	89, // [89:94] is the sub-list for method input_type
-	89, // [89:89] is the sub-list for extension type_name
-	89, // [89:89] is the sub-list for extension extendee
-	0,  // [0:89] is the sub-list for field type_name
+	74, // 37: grove.frontend.v1.Changes.changes:type_name -> grove.frontend.v1.Change
+	59, // 38: grove.frontend.v1.TooLarge.identities:type_name -> grove.frontend.v1.Identity
+	59, // 39: grove.frontend.v1.LoggedIn.identities:type_name -> grove.frontend.v1.Identity
+	59, // 40: grove.frontend.v1.AwaitRights.identities:type_name -> grove.frontend.v1.Identity
+	43, // 41: grove.frontend.v1.Rights.subtrees:type_name -> grove.frontend.v1.SubtreePerm
+	42, // 42: grove.frontend.v1.Rights.keys:type_name -> grove.frontend.v1.KeyPerm
+	48, // 43: grove.frontend.v1.ReadKeys.txn:type_name -> grove.frontend.v1.KeyTxn
+	47, // 44: grove.frontend.v1.ReadKeyEvents.span:type_name -> grove.frontend.v1.KeySpan
+	49, // 45: grove.frontend.v1.KeyTxn.comparisons:type_name -> grove.frontend.v1.KeyComparison
+	50, // 46: grove.frontend.v1.KeyTxn.then:type_name -> grove.frontend.v1.KeyStep
+	50, // 47: grove.frontend.v1.KeyTxn.otherwise:type_name -> grove.frontend.v1.KeyStep
+	47, // 48: grove.frontend.v1.KeyComparison.span:type_name -> grove.frontend.v1.KeySpan
+	7,  // 49: grove.frontend.v1.KeyComparison.field:type_name -> grove.frontend.v1.KeyField
+	8,  // 50: grove.frontend.v1.KeyComparison.relation:type_name -> grove.frontend.v1.KeyComparison.Relation
+	9,  // 51: grove.frontend.v1.KeyStep.kind:type_name -> grove.frontend.v1.KeyStep.Kind
+	47, // 52: grove.frontend.v1.KeyStep.span:type_name -> grove.frontend.v1.KeySpan
+	48, // 53: grove.frontend.v1.KeyStep.txn:type_name -> grove.frontend.v1.KeyTxn
+	7,  // 54: grove.frontend.v1.KeyStep.sort_by:type_name -> grove.frontend.v1.KeyField
+	63, // 55: grove.frontend.v1.Key.revisions:type_name -> grove.frontend.v1.Revisions
+	51, // 56: grove.frontend.v1.Key.previous:type_name -> grove.frontend.v1.Key
+	51, // 57: grove.frontend.v1.Keys.keys:type_name -> grove.frontend.v1.Key
+	54, // 58: grove.frontend.v1.KeyResult.steps:type_name -> grove.frontend.v1.KeyStepResult
+	51, // 59: grove.frontend.v1.KeyStepResult.keys:type_name -> grove.frontend.v1.Key
+	53, // 60: grove.frontend.v1.KeyStepResult.txn:type_name -> grove.frontend.v1.KeyResult
+	71, // 61: grove.frontend.v1.KeyStatus.stat:type_name -> grove.frontend.v1.Stat
+	60, // 62: grove.frontend.v1.KeyStatus.acl:type_name -> grove.frontend.v1.ACL
+	58, // 63: grove.frontend.v1.Ended.fault:type_name -> grove.frontend.v1.Fault
+	10, // 64: grove.frontend.v1.Fault.kinds:type_name -> grove.frontend.v1.Fault.Kind
+	59, // 65: grove.frontend.v1.ACL.identity:type_name -> grove.frontend.v1.Identity
+	60, // 66: grove.frontend.v1.Op.acl:type_name -> grove.frontend.v1.ACL
+	61, // 67: grove.frontend.v1.Op.watches:type_name -> grove.frontend.v1.Watches
+	62, // 68: grove.frontend.v1.Op.ops:type_name -> grove.frontend.v1.Op
+	59, // 69: grove.frontend.v1.Op.who:type_name -> grove.frontend.v1.Identity
+	64, // 70: grove.frontend.v1.Op.members:type_name -> grove.frontend.v1.Reshape
+	63, // 71: grove.frontend.v1.Op.revisions:type_name -> grove.frontend.v1.Revisions
+	48, // 72: grove.frontend.v1.Op.keys:type_name -> grove.frontend.v1.KeyTxn
+	66, // 73: grove.frontend.v1.Message.result:type_name -> grove.frontend.v1.Result
+	70, // 74: grove.frontend.v1.Message.event:type_name -> grove.frontend.v1.Event
+	71, // 75: grove.frontend.v1.Result.stat:type_name -> grove.frontend.v1.Stat
+	60, // 76: grove.frontend.v1.Result.acl:type_name -> grove.frontend.v1.ACL
+	69, // 77: grove.frontend.v1.Result.multi:type_name -> grove.frontend.v1.OpResult
+	59, // 78: grove.frontend.v1.Result.who:type_name -> grove.frontend.v1.Identity
+	68, // 79: grove.frontend.v1.Result.refusal:type_name -> grove.frontend.v1.Refusal
+	67, // 80: grove.frontend.v1.Result.attributes:type_name -> grove.frontend.v1.Attributes
+	53, // 81: grove.frontend.v1.Result.keys:type_name -> grove.frontend.v1.KeyResult
+	71, // 82: grove.frontend.v1.OpResult.stat:type_name -> grove.frontend.v1.Stat
+	74, // 83: grove.frontend.v1.Transaction.changes:type_name -> grove.frontend.v1.Change
+	73, // 84: grove.frontend.v1.Transaction.writer:type_name -> grove.frontend.v1.Writer
+	76, // 85: grove.frontend.v1.Change.previous:type_name -> grove.frontend.v1.Previous
+	75, // 86: grove.frontend.v1.Change.counted:type_name -> grove.frontend.v1.Counted
+	63, // 87: grove.frontend.v1.Counted.before:type_name -> grove.frontend.v1.Revisions
+	63, // 88: grove.frontend.v1.Counted.after:type_name -> grove.frontend.v1.Revisions
+	78, // 89: grove.frontend.v1.Status.members:type_name -> grove.frontend.v1.Member
+	11, // 90: grove.frontend.v1.Frontend.Describe:input_type -> grove.frontend.v1.DescribeRequest
+	13, // 91: grove.frontend.v1.Frontend.Configure:input_type -> grove.frontend.v1.ConfigureRequest
+	20, // 92: grove.frontend.v1.Frontend.Attach:input_type -> grove.frontend.v1.Packet
+	15, // 93: grove.frontend.v1.Frontend.Drain:input_type -> grove.frontend.v1.DrainRequest
+	17, // 94: grove.frontend.v1.Monitor.Report:input_type -> grove.frontend.v1.ReportRequest
+	12, // 95: grove.frontend.v1.Frontend.Describe:output_type -> grove.frontend.v1.DescribeReply
+	14, // 96: grove.frontend.v1.Frontend.Configure:output_type -> grove.frontend.v1.ConfigureReply
+	20, // 97: grove.frontend.v1.Frontend.Attach:output_type -> grove.frontend.v1.Packet
+	16, // 98: grove.frontend.v1.Frontend.Drain:output_type -> grove.frontend.v1.DrainReply
+	18, // 99: grove.frontend.v1.Monitor.Report:output_type -> grove.frontend.v1.ReportReply
+	95, // [95:100] is the sub-list for method output_type
+	90, // [90:95] is the sub-list for method input_type
+	90, // [90:90] is the sub-list for extension type_name
+	90, // [90:90] is the sub-list for extension extendee
+	0,  // [0:90] is the sub-list for field type_name
 }
 
 func init() { file_frontend_proto_init() }
@@ -6719,23 +6813,23 @@ func file_frontend_proto_init() {
 		(*Frame_KeyResult)(nil),
 		(*Frame_KeyStatus)(nil),
 	}
-	file_frontend_proto_msgTypes[37].OneofWrappers = []any{}
 	file_frontend_proto_msgTypes[38].OneofWrappers = []any{}
 	file_frontend_proto_msgTypes[39].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[44].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[46].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[50].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[54].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[57].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[62].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[64].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[40].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[45].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[47].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[51].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[55].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[58].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[63].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[65].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_frontend_proto_rawDesc), len(file_frontend_proto_rawDesc)),
 			NumEnums:      11,
-			NumMessages:   68,
+			NumMessages:   69,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

@@ -95,9 +95,10 @@ func (c *Caller) Denial() error {
 	return rpctypes.ErrGRPCPermissionDenied
 }
 
-// LeaseACL returns the ACL for a new lease, or nil for the default. With a space, a lease belongs to its login.
+// LeaseACL returns the ACL for a new lease, or nil for one that all of etcd's clients may use. With a space, the lease of
+// one of Grove's own accounts belongs to it.
 func (c *Caller) LeaseACL() []sdk.ACL {
-	if c.proved == nil || !c.guard.anonymous.Rights().Limited() {
+	if c.proved == nil || !c.guard.anonymous.Rights().Limited() || c.proved[0].Scheme == sdk.SchemeKeys || c.Rights().ofKeys {
 		return nil
 	}
 	return []sdk.ACL{{Perms: sdk.PermWrite, Identity: c.proved[0]}}
@@ -118,7 +119,7 @@ func (c *Caller) refresh(ctx context.Context) error {
 	}
 	rights, replaced := newRights(c.guard.store.Root, now), c.replace
 	c.replace = make(chan struct{})
-	rights.Replaced = c.replace
+	rights.Replaced, rights.admitted = c.replace, rights.admitted || c.proved != nil
 	if c.rights.Store(rights); replaced != nil {
 		close(replaced)
 	}

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"strings"
+	"sync"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -34,8 +35,8 @@ var errManyTokens = status.Errorf(codes.ResourceExhausted,
 
 // login tells callers apart. It has no secret.
 type login struct {
-	token   [sha256.Size]byte
-	subject string
+	token       [sha256.Size]byte
+	certificate client.Certificate
 }
 
 func tokenOf(ctx context.Context) string {
@@ -47,33 +48,88 @@ func tokenOf(ctx context.Context) string {
 	return ""
 }
 
-// enter finds the caller of a call, and counts the call until leave. As in etcd, a token comes before a certificate.
+// enter finds the caller of a call, and counts the call until leave. As in etcd, a token comes before a certificate, and
+// a wrong one is ignored while the keys need no login.
 func (g *Guard) enter(ctx context.Context) (*Caller, error) {
-	token, from := tokenOf(ctx), client.Of(ctx)
-	key := login{subject: from.Subject}
-	switch {
-	case token == "" && key.subject == "", !access.IsToken(token) && !g.monitor.HasAccounts() && !g.anonymous.Rights().Limited():
+	token, from, open := tokenOf(ctx), client.Of(ctx), !g.anonymous.Rights().Limited()
+	if token != "" && (!open || access.IsToken(token) || strings.Count(token, ".") == 2 && g.monitor.HasAccounts()) {
+		key := login{token: sha256.Sum256([]byte(token))}
+		c, err := g.enterByToken(ctx, key, token, open)
+		if !open || !errors.Is(err, rpctypes.ErrGRPCInvalidAuthToken) {
+			return c, err
+		}
+	}
+	key := login{certificate: from.Certificate}
+	if key == (login{}) || open && !g.monitor.HasAccounts() {
 		return g.anonymous, nil
-	case token != "":
-		key = login{token: sha256.Sum256([]byte(token))}
 	}
 	if c, _ := g.join(key, nil); c != nil {
 		return c, nil
 	}
+	var proved []sdk.Identity
+	if subject := key.certificate.Subject; subject != "" {
+		proved = append(proved, sdk.Identity{Scheme: "x509", ID: subject})
+	}
+	if name := key.certificate.CommonName; name != "" {
+		proved = append(proved, access.KeyUser(g.store.Root, name))
+	}
+	return g.add(ctx, key, proved)
+}
+
+// enterByToken is enter for a token. While the keys are open it remembers a wrong one, which clients go on sending.
+func (g *Guard) enterByToken(ctx context.Context, key login, token string, open bool) (*Caller, error) {
+	if c, _ := g.join(key, nil); c != nil {
+		return c, nil
+	}
+	if open && g.wrong.has(key) {
+		return nil, rpctypes.ErrGRPCInvalidAuthToken
+	}
 	ctx, cancel := context.WithTimeout(ctx, store.Timeout)
 	defer cancel()
-	proved := []sdk.Identity{{Scheme: "x509", ID: key.subject}}
-	if token != "" {
-		var err error
-		if proved, err = sdk.LogIn(ctx, g.host, sdk.Credentials{Secret: token, Frontend: frontendName, Address: from.Address}); err != nil {
-			return nil, loginFailure(err, rpctypes.ErrGRPCInvalidAuthToken)
-		}
+	proved, err := sdk.LogIn(ctx, g.host, g.credentials(ctx, "", token))
+	if open && errors.Is(err, sdk.ErrWrongLogin) {
+		g.wrong.add(key)
 	}
+	if err != nil {
+		return nil, loginFailure(err, rpctypes.ErrGRPCInvalidAuthToken)
+	}
+	return g.add(ctx, key, proved)
+}
+
+func (g *Guard) credentials(ctx context.Context, user, secret string) sdk.Credentials {
+	return sdk.Credentials{User: user, Secret: secret, Frontend: frontendName, Address: client.Of(ctx).Address, Keys: g.store.Root}
+}
+
+// add makes the caller of a new login, and adds a call to it.
+func (g *Guard) add(ctx context.Context, key login, proved []sdk.Identity) (*Caller, error) {
+	ctx, cancel := context.WithTimeout(ctx, store.Timeout)
+	defer cancel()
 	fresh := &Caller{guard: g, proved: proved}
 	if err := fresh.refresh(ctx); err != nil {
 		return nil, store.Failure(err)
 	}
 	return g.join(key, fresh)
+}
+
+// loginSet has up to MaxCallers logins. When it is full, it starts again.
+type loginSet struct {
+	mu  sync.RWMutex // guards all
+	all map[login]bool
+}
+
+func (s *loginSet) has(key login) bool {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.all[key]
+}
+
+func (s *loginSet) add(key login) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.all == nil || len(s.all) >= MaxCallers {
+		s.all = map[login]bool{}
+	}
+	s.all[key] = true
 }
 
 // loginFailure returns etcd's error for that of sdk.LogIn.

@@ -31,6 +31,8 @@ type Guard struct {
 	store     *store.Store
 	monitor   *cluster.Monitor
 	anonymous *Caller
+	leases    leaseReader
+	wrong     loginSet // tokens
 	life      context.Context
 	running   sync.WaitGroup
 
@@ -47,6 +49,7 @@ func NewGuard(ctx context.Context, host sdk.Host, keys *store.Store, monitor *cl
 	}
 	g.life, g.anonymous.end = context.WithCancel(context.WithoutCancel(ctx))
 	g.anonymous.life = g.life
+	g.leases = leaseReader{keys.Root, sdk.NewReopeningCaller(host, sdk.Login{Identities: []sdk.Identity{store.Identity, sdk.Super}})}
 	return g, nil
 }
 
@@ -71,6 +74,7 @@ func (g *Guard) Run(ctx context.Context) {
 // Close ends all callers and their sessions. Run and all calls must have returned.
 func (g *Guard) Close() {
 	g.anonymous.end()
+	g.running.Go(g.leases.session.Close)
 	g.running.Wait()
 }
 
@@ -90,31 +94,43 @@ func (g *Guard) awaitRights(ctx context.Context, who []sdk.Identity, known uint6
 	return sdk.Rights{Version: 1}, ctx.Err()
 }
 
-// isPublic reports whether a method shows no key. Clients and probes call these before they log in.
+// isPublic reports whether the guard leaves a method alone. Service decides about its own.
 func isPublic(method string) bool {
-	for _, service := range []string{"/etcdserverpb.Auth/", "/etcdserverpb.Cluster/", "/etcdserverpb.Maintenance/", "/grpc.health."} {
-		if strings.HasPrefix(method, service) {
-			return true
-		}
-	}
-	return false
+	return strings.HasPrefix(method, "/etcdserverpb.Auth/") || strings.HasPrefix(method, "/grpc.health.")
+}
+
+// isAboutCluster reports whether a method is one of an operator.
+func isAboutCluster(method string) bool {
+	return strings.HasPrefix(method, "/etcdserverpb.Cluster/") || strings.HasPrefix(method, "/etcdserverpb.Maintenance/")
 }
 
 // admit returns the caller of a call, and a context that has it and its sessions. Call leave afterwards.
-func (g *Guard) admit(ctx context.Context) (context.Context, *Caller, error) {
+func (g *Guard) admit(ctx context.Context, method string) (context.Context, *Caller, error) {
 	c, err := g.enter(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
-	if g.anonymous.Rights().Limited() && g.monitor.Led().Err() != nil { // a member that is cut off hears of no revocation
+	switch {
+	case isAboutCluster(method): // it shows no key, so no later check follows
+		err = c.CatchUp(ctx)
+	case g.anonymous.Rights().Limited() && g.monitor.Led().Err() != nil: // a member that is cut off hears of no revocation
+		err = rpctypes.ErrGRPCNoLeader
+	}
+	if err != nil {
 		g.leave(c, nil)
-		return nil, nil, rpctypes.ErrGRPCNoLeader
+		return nil, nil, err
 	}
 	return store.WithSessions(context.WithValue(ctx, callerKey{}, c), c.sessions), c, nil
 }
 
 func (c *Caller) checkRequest(ctx context.Context, request any) error {
-	return c.Check(ctx, func(r *Rights) bool { return r.allowRequest(request) })
+	if !c.Rights().Limited() {
+		return nil
+	}
+	if err := c.Check(ctx, func(r *Rights) bool { return r.allowRequest(request) }); err != nil {
+		return err
+	}
+	return c.guard.leases.check(ctx, c, request)
 }
 
 // Unary is a grpc.UnaryServerInterceptor.
@@ -122,7 +138,7 @@ func (g *Guard) Unary(ctx context.Context, request any, info *grpc.UnaryServerIn
 	if isPublic(info.FullMethod) {
 		return handle(ctx, request)
 	}
-	ctx, c, err := g.admit(ctx)
+	ctx, c, err := g.admit(ctx, info.FullMethod)
 	if err != nil {
 		return nil, err
 	}
@@ -141,7 +157,9 @@ func (g *Guard) Unary(ctx context.Context, request any, info *grpc.UnaryServerIn
 	if err == nil {
 		err = c.checkReply(ctx, request)
 	}
-	if err != nil {
+	if errors.Is(err, rpctypes.ErrGRPCPermissionDenied) && c.CatchUp(ctx) == nil && !c.Rights().allowRequest(request) {
+		return nil, c.Denial() // the cluster knew first
+	} else if err != nil {
 		return nil, err
 	}
 	return response, nil
@@ -172,7 +190,7 @@ func (g *Guard) Stream(service any, stream grpc.ServerStream, info *grpc.StreamS
 	if isPublic(info.FullMethod) {
 		return handle(service, stream)
 	}
-	ctx, c, err := g.admit(stream.Context())
+	ctx, c, err := g.admit(stream.Context(), info.FullMethod)
 	if err != nil {
 		return err
 	}

@@ -24,24 +24,26 @@ func (r *Rights) allowRequest(request any) bool {
 		return r.allowReading(q)
 	case *pb.PutRequest:
 		key := sdk.KeySpan{Start: string(q.GetKey())}
-		return r.Allow(key, putPerms) && (r.Allow(key, sdk.PermRead) || !q.GetPrevKv() && !q.GetIgnoreValue() && !q.GetIgnoreLease())
+		return r.Allow(key, putPerms) && (r.Allow(key, sdk.PermRead) || !q.GetPrevKv())
 	case *pb.DeleteRangeRequest:
-		return r.allowChange(sdk.KeySpan{Start: string(q.GetKey()), End: string(q.GetRangeEnd())}, sdk.PermDelete)
+		return r.Allow(spanOf(q), sdk.PermDelete) && (!q.GetPrevKv() || r.allowReading(q))
 	case *pb.TxnRequest:
-		return r.somewhere != 0 && !slices.ContainsFunc(q.GetCompare(), func(c *pb.Compare) bool { return !r.allowReading(c) }) &&
+		return !slices.ContainsFunc(q.GetCompare(), func(c *pb.Compare) bool { return !r.allowReading(c) }) &&
 			!slices.ContainsFunc(q.GetSuccess(), r.refuseOp) && !slices.ContainsFunc(q.GetFailure(), r.refuseOp)
-	case *pb.CompactionRequest:
-		return r.everywhere&sdk.PermWrite != 0
-	case *pb.LeaseGrantRequest, *pb.LeaseRevokeRequest, *pb.LeaseKeepAliveRequest:
-		return r.somewhere&putPerms != 0 // the ACL of the lease decides the rest
-	case *pb.LeaseTimeToLiveRequest, *pb.LeaseLeasesRequest:
-		return r.somewhere != 0 // the service checks the keys of a lease
+	case *pb.LeaseGrantRequest, *pb.LeaseRevokeRequest, *pb.LeaseKeepAliveRequest, *pb.LeaseTimeToLiveRequest, *pb.LeaseLeasesRequest:
+		return r.admitted // see leaseReader
+	case *pb.StatusRequest, *pb.MemberListRequest:
+		return r.admitted
+	case *pb.AlarmRequest:
+		return r.Root() || r.admitted && q.GetAction() == pb.AlarmRequest_GET
+	case *pb.CompactionRequest, *pb.DefragmentRequest, *pb.SnapshotRequest, *pb.HashRequest, *pb.HashKVRequest, *pb.MoveLeaderRequest:
+		return r.Root()
 	case *pb.WatchRequest:
 		return true // the service refuses each watcher alone
 	case *v3lockpb.LockRequest:
 		return r.allowChange(contenders(q.GetName()), sdk.PermCreate)
 	case *v3lockpb.UnlockRequest:
-		return r.allowChange(sdk.KeySpan{Start: string(q.GetKey())}, sdk.PermDelete)
+		return r.Allow(sdk.KeySpan{Start: string(q.GetKey())}, sdk.PermDelete)
 	case *v3electionpb.CampaignRequest:
 		return r.allowChange(contenders(q.GetName()), sdk.PermCreate)
 	case *v3electionpb.ProclaimRequest:
@@ -61,8 +63,10 @@ type ranged interface {
 	GetRangeEnd() []byte
 }
 
-func (r *Rights) allowReading(q ranged) bool {
-	return r.Allow(sdk.KeySpan{Start: string(q.GetKey()), End: string(q.GetRangeEnd())}, sdk.PermRead)
+func (r *Rights) allowReading(q ranged) bool { return r.Allow(spanOf(q), sdk.PermRead) }
+
+func spanOf(q ranged) sdk.KeySpan {
+	return sdk.KeySpan{Start: string(q.GetKey()), End: string(q.GetRangeEnd())}
 }
 
 // allowChange is for a write that depends on the keys, and so also reads them.

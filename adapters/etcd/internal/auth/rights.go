@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -14,7 +15,8 @@ type Rights struct {
 
 	steps      []step   // in the order of their keys; the first has the lowest key
 	everywhere sdk.Perm // at the root and at all keys
-	somewhere  sdk.Perm
+	ofKeys     bool     // the caller has one of etcd's roles
+	admitted   bool     // the caller has logged in, or may use a key without that
 }
 
 // step has the permissions from a key on, up to that of the next step.
@@ -34,17 +36,27 @@ func newRights(root sdk.KeyRoot, all sdk.Rights) *Rights {
 			borders = append(borders, key, key+lowestKey, key+"/", key+"0")
 		}
 	}
+	for _, k := range all.Keys {
+		if k.Root == root {
+			borders = append(borders, k.Span.Start, cmp.Or(k.Span.End, k.Span.Start+lowestKey))
+		}
+	}
 	slices.Sort(borders)
 	r := &Rights{Rights: all, everywhere: all.At(string(root))}
+	r.ofKeys = len(all.Keys) > 0
 	for _, key := range slices.Compact(borders) {
 		perms := all.At(root.Path(key))
-		r.steps, r.everywhere, r.somewhere = append(r.steps, step{key, perms}), r.everywhere&perms, r.somewhere|perms
+		r.steps, r.everywhere, r.admitted = append(r.steps, step{key, perms}), r.everywhere&perms, r.admitted || perms != 0
 	}
 	return r
 }
 
 // Limited reports whether a space or the limit of a token withholds anything from the caller.
-func (r *Rights) Limited() bool { return r.everywhere != sdk.PermAll }
+func (r *Rights) Limited() bool { return r.everywhere|sdk.PermAdmin != sdk.PermAll }
+
+// Root reports whether the caller counts as etcd's root: it may write all keys and their root, as everybody may without a
+// space. That makes it no administrator of Grove.
+func (r *Rights) Root() bool { return r.everywhere&sdk.PermWrite != 0 }
 
 // Allow reports whether the caller has one of the permissions at every key that a span can have.
 func (r *Rights) Allow(span sdk.KeySpan, perms sdk.Perm) bool {

@@ -13,7 +13,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/grove-coordination/grove/adapters/etcd/internal/client"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
@@ -24,10 +23,11 @@ import (
 // the first half of it, because etcd's Go client logs in for each stream.
 const TokenTTL = 365 * 24 * time.Hour
 
-// Service implements pb.AuthServer, without the requests that manage users and roles.
+// Service implements pb.AuthServer.
 type Service struct {
 	pb.UnimplementedAuthServer
-	guard *Guard
+	guard   *Guard
+	hashing chan struct{} // has a token while a new password is hashed
 
 	mu     sync.Mutex         // guards tokens
 	tokens map[string]*issued // by the identities that a password proves
@@ -42,20 +42,25 @@ type issued struct {
 }
 
 // NewService returns the service whose tokens a guard accepts.
-func NewService(guard *Guard) *Service { return &Service{guard: guard, tokens: map[string]*issued{}} }
+func NewService(guard *Guard) *Service {
+	return &Service{guard: guard, hashing: make(chan struct{}, 1), tokens: map[string]*issued{}}
+}
 
-// Authenticate implements pb.AuthServer. It returns a token of Grove that ends with the password. A cluster without accounts
-// answers as an etcd without logins, so that a client with a password still connects.
+// Authenticate implements pb.AuthServer. It returns a token of Grove that ends with the password. While the keys need no
+// login, it answers as an etcd without logins, except to an account of Grove with the right password, which ACLs may name.
 func (s *Service) Authenticate(ctx context.Context, r *pb.AuthenticateRequest) (*pb.AuthenticateResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, store.Timeout)
 	defer cancel()
 	g, token := s.guard, r.GetPassword()
-	given := sdk.Credentials{User: r.GetName(), Secret: token, Frontend: frontendName, Address: client.Of(ctx).Address, AccountsOnly: true}
-	who, err := sdk.LogIn(ctx, g.host, given)
+	enabled, err := s.enabled(ctx)
 	if err != nil {
-		if state, failed := g.host.Status(ctx); failed == nil && !state.HasAccounts {
-			return nil, rpctypes.ErrGRPCAuthNotEnabled
-		}
+		return nil, err
+	}
+	given := g.credentials(ctx, r.GetName(), token)
+	given.AccountsOnly = true
+	who, err := sdk.LogIn(ctx, g.host, given)
+	if !enabled && (err != nil || who[0].Scheme == sdk.SchemeKeys) {
+		return nil, rpctypes.ErrGRPCAuthNotEnabled
 	}
 	if errors.Is(err, sdk.ErrNoAccount) { // the server must count and delay it like a wrong password
 		given.AccountsOnly = false
@@ -71,13 +76,20 @@ func (s *Service) Authenticate(ctx context.Context, r *pb.AuthenticateRequest) (
 			return nil, store.Failure(err)
 		}
 	}
-	return &pb.AuthenticateResponse{Header: g.monitor.Header(g.store.Mirror.Revision()), Token: token}, nil
+	return &pb.AuthenticateResponse{Header: s.header(), Token: token}, nil
 }
 
-// AuthStatus implements pb.AuthServer.
-func (s *Service) AuthStatus(context.Context, *pb.AuthStatusRequest) (*pb.AuthStatusResponse, error) {
-	g := s.guard
-	return &pb.AuthStatusResponse{Header: g.monitor.Header(g.store.Mirror.Revision()), Enabled: g.anonymous.Rights().Limited()}, nil
+// enabled reports whether a key needs a login, after all changes that any member has acknowledged.
+func (s *Service) enabled(ctx context.Context) (bool, error) {
+	_, err := s.guard.store.Sync(ctx)
+	if err == nil {
+		err = s.guard.anonymous.refresh(ctx)
+	}
+	return s.guard.anonymous.Rights().Limited(), store.Failure(err)
+}
+
+func (s *Service) header() *pb.ResponseHeader {
+	return s.guard.monitor.Header(s.guard.store.Mirror.Revision())
 }
 
 // tokenFor returns the token of a password, and makes one if there is none that is young and valid.
@@ -101,7 +113,7 @@ func (s *Service) tokenFor(ctx context.Context, who []sdk.Identity) (string, err
 	if _, err := access.Do(ctx, reconfigs{session}, request); err != nil {
 		return "", err
 	}
-	proved, err := sdk.LogIn(ctx, s.guard.host, sdk.Credentials{Secret: token, Frontend: frontendName})
+	proved, err := sdk.LogIn(ctx, s.guard.host, s.guard.credentials(ctx, "", token))
 	if err != nil {
 		return "", err
 	}

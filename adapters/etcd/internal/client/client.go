@@ -67,8 +67,8 @@ type Client struct {
 	// NextExclusive is the time before which no write of the client may hold back others. Exclusive guards it.
 	NextExclusive time.Time
 
-	Address string // without the port
-	Subject string // of its verified certificate; "" for none
+	Address     string // without the port
+	Certificate Certificate
 
 	all               *Clients
 	account           *budget.Account
@@ -78,8 +78,11 @@ type Client struct {
 	requests, replies room
 }
 
+// Certificate has the names in the verified certificate of a client. They are "" without one.
+type Certificate struct{ Subject, CommonName string }
+
 // Admit returns a connection that is a client until it is closed. Its remote address leads to the client; see [Begin].
-func (all *Clients) Admit(raw net.Conn, subject string) net.Conn {
+func (all *Clients) Admit(raw net.Conn, certificate Certificate) net.Conn {
 	remote := raw.RemoteAddr()
 	host, _, _ := net.SplitHostPort(remote.String())
 	account := all.budget.Open(host, func(why error) {
@@ -91,7 +94,8 @@ func (all *Clients) Admit(raw net.Conn, subject string) net.Conn {
 	share := all.budget.ClientLimit() / 4
 	c := &Client{
 		Writes: semaphore.NewWeighted(maxWrites), WriteBytes: semaphore.NewWeighted(MaxWriteBytes), Exclusive: semaphore.NewWeighted(1),
-		Address: host, Subject: subject, all: all, account: account, requests: newRoom(account, share), replies: newRoom(account, share),
+		Address: host, Certificate: certificate, all: all, account: account,
+		requests: newRoom(account, share), replies: newRoom(account, share),
 		kept:    tally{use: sdk.ForState, hold: account.Hold()},
 		unread:  tally{use: sdk.ForReply, hold: account.Hold()},
 		blocked: tally{use: sdk.ForReply, hold: account.Hold()},

@@ -93,7 +93,7 @@ func (p Port) dispatch(ctx context.Context, raw net.Conn, forGRPC, forHTTP *queu
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
 	keep := context.AfterFunc(ctx, func() { _ = raw.Close() })
-	conn, subject := raw, ""
+	conn, certificate := raw, client.Certificate{}
 	if p.TLS != nil {
 		secure := tls.Server(raw, p.TLS)
 		if err := secure.Handshake(); err != nil {
@@ -101,8 +101,10 @@ func (p Port) dispatch(ctx context.Context, raw net.Conn, forGRPC, forHTTP *queu
 			return
 		}
 		conn = secure
-		if chains := secure.ConnectionState().VerifiedChains; len(chains) > 0 && p.Subject != nil {
-			subject = p.Subject(chains[0][0].RawSubject)
+		if chains := secure.ConnectionState().VerifiedChains; len(chains) > 0 {
+			if certificate.CommonName = chains[0][0].Subject.CommonName; p.Subject != nil {
+				certificate.Subject = p.Subject(chains[0][0].RawSubject)
+			}
 		}
 	}
 	in := bufio.NewReaderSize(conn, len(http2Preface))
@@ -114,7 +116,7 @@ func (p Port) dispatch(ctx context.Context, raw net.Conn, forGRPC, forHTTP *queu
 	if string(first) == http2Preface {
 		to = forGRPC
 	}
-	conn = p.Clients.Admit(peeked{conn, in}, subject)
+	conn = p.Clients.Admit(peeked{conn, in}, certificate)
 	select {
 	case to.conns <- conn:
 	case <-ctx.Done():

@@ -1,0 +1,108 @@
+package auth
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strconv"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
+
+	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// leaseReader applies etcd's rule for leases, which have no owner: a caller may renew a lease, or attach a key to it, if it
+// may write all keys of the lease. Listing them needs read. The cluster itself checks a revocation.
+type leaseReader struct {
+	root    sdk.KeyRoot
+	session *sdk.ReopeningCaller // of a superuser, which sees all keys; it never waits behind a write
+}
+
+// check returns etcd's error if a request uses a lease that has a key without the right.
+func (l leaseReader) check(ctx context.Context, c *Caller, request any) error {
+	ids, perms := leasesOf(request, nil), putPerms
+	_, all := request.(*pb.LeaseLeasesRequest)
+	if _, shows := request.(*pb.LeaseTimeToLiveRequest); shows || all {
+		perms = sdk.PermRead
+	}
+	if len(ids) == 0 && !all || c.Rights().everywhere&perms != 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, store.Timeout)
+	defer cancel()
+	if all || perms == sdk.PermRead { // the service reads linearizably
+		if _, err := c.guard.store.Sync(ctx); err != nil {
+			return err
+		}
+	}
+	if all {
+		names, err := l.children(ctx, sdk.Op{Kind: sdk.OpGetChildren, Path: sdk.LeasesRoot})
+		if err != nil {
+			return err
+		}
+		for _, name := range names {
+			id, _ := strconv.ParseInt(name, 10, 64) // 0 is no lease
+			ids = append(ids, id)
+		}
+	}
+	for _, id := range ids {
+		paths, err := l.children(ctx, sdk.Op{Kind: sdk.OpGetLease, Lease: id})
+		if err == nil {
+			err = c.Check(ctx, func(r *Rights) bool { return l.allow(r, paths, perms) })
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (l leaseReader) allow(r *Rights, paths []string, perms sdk.Perm) bool {
+	return !slices.ContainsFunc(paths, func(path string) bool {
+		key, ok := l.root.Key(path)
+		return ok && !r.Allow(sdk.KeySpan{Start: key}, perms)
+	})
+}
+
+// children returns the nodes of a lease, or the children of a node. What does not exist has none.
+func (l leaseReader) children(ctx context.Context, op sdk.Op) ([]string, error) {
+	result, err := l.session.Do(ctx, op)
+	if errors.Is(err, sdk.CodeNoLease) || errors.Is(err, sdk.CodeNoNode) {
+		return nil, nil
+	}
+	return result.Children, store.Failure(err)
+}
+
+// leasesOf appends the leases that a request renews, attaches keys to, or shows the keys of.
+func leasesOf(request any, ids []int64) []int64 {
+	var id int64
+	switch q := request.(type) {
+	case *pb.PutRequest:
+		id = q.GetLease()
+	case *pb.LeaseKeepAliveRequest:
+		id = q.GetID()
+	case *v3lockpb.LockRequest:
+		id = q.GetLease()
+	case *v3electionpb.CampaignRequest:
+		id = q.GetLease()
+	case *pb.LeaseTimeToLiveRequest:
+		if q.GetKeys() {
+			id = q.GetID()
+		}
+	case *pb.TxnRequest:
+		for _, ops := range [...][]*pb.RequestOp{q.GetSuccess(), q.GetFailure()} {
+			for _, op := range ops {
+				if ids = leasesOf(op.GetRequestPut(), ids); op.GetRequestTxn() != nil {
+					ids = leasesOf(op.GetRequestTxn(), ids)
+				}
+			}
+		}
+	}
+	if id <= 0 || slices.Contains(ids, id) {
+		return ids
+	}
+	return append(ids, id)
+}
