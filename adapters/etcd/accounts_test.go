@@ -203,7 +203,8 @@ func TestClusterDecidesAboutWrites(t *testing.T) {
 
 func TestLoginsShareATokenThatEndsWithThePassword(t *testing.T) {
 	withShared(t, func(t *testing.T, s shared) {
-		s.manage(access.Request{Do: access.AddAccount, Name: "ann", Password: secret})
+		s.manage(access.Request{Do: access.AddSpace, Name: "etcd", Path: "/etcd"})
+		s.manage(access.Request{Do: access.AddAccount, Name: "ann", Password: secret, Roles: []string{"etcd.owner"}})
 		expectError(t, "a wrong password", errOf(s.authenticate("ann", "guess")), rpctypes.ErrGRPCAuthFailed)
 		expectError(t, "an unknown user", errOf(s.authenticate("eve", "secret")), rpctypes.ErrGRPCAuthFailed)
 		first := must(s.authenticate("ann", "secret"))
