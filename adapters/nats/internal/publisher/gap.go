@@ -142,20 +142,9 @@ func (f *follower) finishSnapshot(ctx context.Context) error {
 // tryCoreSnapshot asks the core for a consistent snapshot, and publishes a gap up to its zxid and then its nodes. The
 // changes that follow neither repeat nor miss anything. Done is false if the core provides no snapshot.
 func (f *follower) tryCoreSnapshot(ctx context.Context) (done bool, err error) {
-	host, ok := f.Host.(sdk.Snapshotter)
-	if !ok || !f.Snapshots {
-		return false, nil
-	}
-	snapshot, err := host.Snapshot(ctx, f.Filter.Root())
-	if errors.Is(err, sdk.CodeUnimplemented) || errors.Is(err, sdk.CodeNoAuth) || errors.Is(err, sdk.CodeNoNode) {
-		return false, nil
-	}
-	if err != nil {
-		return false, fmt.Errorf("snapshot: %w", err)
-	}
-	if snapshot.Zxid() < f.position.Zxid {
-		return false, errors.Join(fmt.Errorf("the snapshot ends with zxid %d, and the stream with %d: this server has not caught up yet",
-			snapshot.Zxid(), f.position.Zxid), snapshot.Close())
+	snapshot, err := f.openSnapshot(ctx)
+	if snapshot == nil {
+		return false, err
 	}
 	if !f.position.InSnapshot || snapshot.Zxid() > f.position.Zxid { // otherwise the stream already has this gap
 		err = f.publishGap(ctx, snapshot.Zxid(), true)
@@ -164,6 +153,26 @@ func (f *follower) tryCoreSnapshot(ctx context.Context) (done bool, err error) {
 		err = f.publishSnapshot(ctx, snapshot)
 	}
 	return true, errors.Join(err, snapshot.Close())
+}
+
+// openSnapshot returns a consistent snapshot that is not older than the stream, or nil if the core provides none.
+func (f *follower) openSnapshot(ctx context.Context) (sdk.Snapshot, error) {
+	host, ok := f.Host.(sdk.Snapshotter)
+	if !ok || !f.Snapshots {
+		return nil, nil
+	}
+	snapshot, err := host.Snapshot(ctx, f.Filter.Root())
+	if errors.Is(err, sdk.CodeUnimplemented) || errors.Is(err, sdk.CodeNoAuth) || errors.Is(err, sdk.CodeNoNode) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, fmt.Errorf("snapshot: %w", err)
+	}
+	if snapshot.Zxid() < f.position.Zxid {
+		return nil, errors.Join(fmt.Errorf("the snapshot ends with zxid %d, and the stream with %d: this server has not caught up yet",
+			snapshot.Zxid(), f.position.Zxid), snapshot.Close())
+	}
+	return snapshot, nil
 }
 
 // publishSnapshot publishes the nodes of a snapshot from the core, and the end marker.

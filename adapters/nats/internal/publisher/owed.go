@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
@@ -77,27 +78,16 @@ func UntilOwed(ctx context.Context, js jetstream.JetStream, name string) (_ cont
 // publishOwedGap catches up with the change log, and publishes a gap and a snapshot. Catching up comes first, so that the
 // gap follows the last message that a subscriber can have seen before the repair.
 func (f *follower) publishOwedGap(ctx context.Context, t Target) error {
-	status, err := f.Host.Status(ctx)
-	if err == nil {
-		err = f.finishSnapshot(ctx)
-	}
+	err := f.finishSnapshot(ctx)
 	if err != nil {
 		return err
 	}
-	want := f.Filter.Following(f.position.ResumeAfter())
-	want.Details = f.Format.Details
-	var failure error
-	err = treeclient.ReadLog(ctx, f.Host, want, status.Last, func(txn *sdk.Transaction) bool {
-		if failure = f.publishTransaction(ctx, txn); failure == nil {
-			failure = f.sink.checkpoint(ctx, f.position)
-		}
-		return failure == nil
-	})
 	f.audience = nil
+	if err = f.catchUp(ctx, math.MaxInt64); err == nil {
+		err = f.repeatAll(ctx)
+	}
 	if compacted, ok := errors.AsType[*sdk.CompactedError](err); ok {
 		err = f.bridgeGap(ctx, compacted.Floor)
-	} else if err = errors.Join(err, failure); err == nil {
-		err = f.repeatAll(ctx)
 	}
 	if err == nil {
 		err = f.awaitStored(ctx)
@@ -112,10 +102,45 @@ func (f *follower) publishOwedGap(ctx context.Context, t Target) error {
 	return setOwed(ctx, js, t.Stream.CachedInfo().Config.Name, false)
 }
 
-// repeatAll publishes a gap from 0 to the follower's position, and announces a snapshot.
-func (f *follower) repeatAll(ctx context.Context) error {
+// catchUp publishes the transactions that the change log has now, up to a zxid.
+func (f *follower) catchUp(ctx context.Context, until int64) error {
+	status, err := f.Host.Status(ctx)
+	if err != nil {
+		return err
+	}
+	want := f.Filter.Following(f.position.ResumeAfter())
+	want.Details = f.Format.Details
+	var failure error
+	err = treeclient.ReadLog(ctx, f.Host, want, min(status.Last, until), func(txn *sdk.Transaction) bool {
+		if failure = f.publishTransaction(ctx, txn); failure == nil {
+			failure = f.sink.checkpoint(ctx, f.position)
+		}
+		return failure == nil
+	})
+	return errors.Join(err, failure)
+}
+
+// repeatAll publishes a gap from 0, and a snapshot. It first publishes the changes up to the snapshot, or the gap would hide them.
+func (f *follower) repeatAll(ctx context.Context) (err error) {
+	snapshot, err := f.openSnapshot(ctx)
+	if snapshot == nil {
+		if err != nil {
+			return err
+		}
+		return f.gapFromStart(ctx, f.position.Zxid) // finishSnapshot walks the tree
+	}
+	defer func() { err = errors.Join(err, snapshot.Close()) }()
+	if err := f.catchUp(ctx, snapshot.Zxid()); err != nil {
+		return err
+	}
+	if err := f.gapFromStart(ctx, snapshot.Zxid()); err != nil {
+		return err
+	}
+	return f.publishSnapshot(ctx, snapshot)
+}
+
+func (f *follower) gapFromStart(ctx context.Context, zxid int64) error {
 	f.findAudience(ctx)
-	zxid := f.position.Zxid
 	f.counters.gaps.Add(1)
 	f.Log.Warn("subscribers may lack changes that the stream does not have: it gets a gap", "to", zxid, "snapshot", f.Snapshots)
 	f.position.Zxid = 0
