@@ -176,6 +176,9 @@ func (d *level3) restore(s *server, v *version) {
 	restored.start(v)
 	copied := &level3{t: d.t, keys: d.keys.afterRestore(restored), rounds: d.rounds}
 	copied.goOn(restored)
+	if _, today := programs(d.t); v == today {
+		restored.awaitSnapshotMessage() // or the consumer may get a copy of the gap before it
+	}
 	subscribe(restored, 1) // a backup has no messages and no consumers
 	copied.revoke(restored)
 	restored.stop()

@@ -55,6 +55,15 @@ func (s *server) awaitStream(replicas int) {
 	})
 }
 
+// awaitSnapshotMessage waits until the stream has the end of a snapshot.
+func (s *server) awaitSnapshotMessage() {
+	s.t.Helper()
+	s.askNATS("has published a snapshot", func(ctx context.Context, _ *nats.Conn, stream jetstream.Stream) error {
+		_, err := stream.GetLastMsgForSubject(ctx, "grove.snapshot")
+		return err
+	})
+}
+
 // upToDate fails unless a stream or a consumer has a leader, and all other replicas follow it.
 func upToDate(group *jetstream.ClusterInfo, replicas int) error {
 	behind := func(p *jetstream.PeerInfo) bool { return !p.Current || p.Offline }
