@@ -2,7 +2,6 @@ package etcd
 
 import (
 	"context"
-	"crypto/tls"
 	"encoding/json"
 	"fmt"
 	"math"
@@ -112,7 +111,7 @@ func (s *server) port() port.Port {
 	p := port.Port{GRPC: rpc, HTTP: http.NewCrossOriginProtection().Handler(mux), Bad: s.reportHandshake, Log: log, Clients: clients}
 	if s.frontend.settings.TLSCert != "" {
 		p.Subject = s.frontend.subject
-		p.TLS = &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return s.frontend.tls.Load(), nil }}
+		p.TLS = s.frontend.tls.Load
 	}
 	return p
 }

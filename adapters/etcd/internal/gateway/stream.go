@@ -26,7 +26,7 @@ type stream struct {
 
 func newStream(w http.ResponseWriter, r *http.Request, requests *decoder, many bool) *stream {
 	s := &stream{ctx: r.Context(), w: w, control: http.NewResponseController(w), many: many, decoder: requests}
-	_ = s.control.EnableFullDuplex() // the server of HTTP/1 supports this
+	_ = s.control.EnableFullDuplex() // never fails for the servers of net/http
 	return s
 }
 
@@ -68,7 +68,7 @@ func (s *stream) finish(err error) {
 		_ = json.NewEncoder(s.w).Encode(map[string]failure{"error": f}) // fails only if the client is gone
 	}
 	if !s.mu.TryLock() {
-		_ = s.control.SetReadDeadline(time.Now()) // ends the read, and the connection
+		_ = s.control.SetReadDeadline(time.Now()) // ends the read, and with HTTP/1 the connection
 		s.mu.Lock()
 	}
 	defer s.mu.Unlock()

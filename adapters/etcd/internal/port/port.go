@@ -1,22 +1,27 @@
-// Package port serves gRPC and HTTP/1 at one address, with or without TLS, as etcd does.
+// Package port serves gRPC and HTTP at one address, with or without TLS, as etcd does.
 //
-// Serve has a goroutine for each server, one that accepts, and one for each connection until its
-// protocol is known. They all end before it returns.
+// gRPC has a server of its own, which is faster than that of net/http, so the port chooses a server for each connection:
+//
+//   - HTTP/1 goes to the HTTP server, and HTTP/2 without TLS to gRPC's.
+//   - HTTP/2 with TLS goes to gRPC's server if the client has not offered HTTP/1.1 too, and begins with a request of gRPC.
+//   - Other clients, such as proxies, may mix both. They go to the HTTP server, which relays their requests of gRPC.
+//
+// Serve has a goroutine for each server, one that accepts, and one for each connection until its protocol is known. They all
+// end before it returns.
 package port
 
 import (
-	"bufio"
 	"context"
 	"crypto/tls"
 	"errors"
 	"log/slog"
 	"net"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/peer"
 
 	"github.com/grove-coordination/grove/adapters/etcd/internal/client"
 )
@@ -24,17 +29,16 @@ import (
 const (
 	handshakeTimeout = 10 * time.Second
 	acceptPause      = 50 * time.Millisecond // after a failed accept, as when the process has no file descriptor left
-	http2Preface     = "PRI"                 // no method of HTTP/1 begins so
 )
 
-// Protocols lists what a TLS configuration must offer. Clients of the gateway that could use HTTP/2 get HTTP/1.1.
-var Protocols = []string{"http/1.1", "h2"}
+// Protocols lists what a TLS configuration must offer, in the order of preference.
+var Protocols = []string{"h2", "http/1.1"}
 
 // Port has the servers of one address.
 type Port struct {
 	GRPC *grpc.Server
 	HTTP http.Handler
-	TLS  *tls.Config                  // nil for none
+	TLS  func() *tls.Config           // returns the configuration for the next handshake; nil for no TLS
 	Bad  func(from net.Addr, _ error) // is told of each TLS handshake that fails
 	Log  *slog.Logger
 
@@ -45,25 +49,9 @@ type Port struct {
 
 // Serve accepts connections until ctx ends. It then closes the listener and all connections.
 func (p Port) Serve(ctx context.Context, listener net.Listener) {
-	var running, handlers sync.WaitGroup
+	var running sync.WaitGroup
 	forGRPC, forHTTP := newQueue(listener.Addr()), newQueue(listener.Addr())
-	requests, cancelRequests := context.WithCancel(context.WithoutCancel(ctx))
-	web := &http.Server{
-		Handler: p.HTTP, ReadHeaderTimeout: handshakeTimeout, BaseContext: func(net.Listener) context.Context { return requests },
-		MaxHeaderBytes: client.MaxHeaders,
-		ConnContext: func(ctx context.Context, conn net.Conn) context.Context {
-			return peer.NewContext(ctx, &peer.Peer{Addr: conn.RemoteAddr()})
-		},
-		ErrorLog: slog.NewLogLogger(p.Log.Handler(), slog.LevelDebug),
-		ConnState: func(_ net.Conn, state http.ConnState) {
-			switch state {
-			case http.StateNew:
-				handlers.Add(1)
-			case http.StateClosed, http.StateHijacked:
-				handlers.Done()
-			}
-		},
-	}
+	web := newWeb(p.HTTP, p.Log)
 	running.Go(func() { _ = p.GRPC.Serve(forGRPC) }) // ends with Stop
 	running.Go(func() { _ = web.Serve(forHTTP) })    // ends with Close
 	running.Go(func() {
@@ -82,10 +70,10 @@ func (p Port) Serve(ctx context.Context, listener net.Listener) {
 	})
 	<-ctx.Done()
 	_ = errors.Join(listener.Close(), web.Close()) // nothing is lost
-	cancelRequests()                               // not earlier: a client that is told "canceled" does not try another member
+	web.cancel()                                   // not earlier: a client that is told "canceled" does not try another member
 	p.GRPC.Stop()
 	running.Wait()
-	handlers.Wait()
+	web.wait()
 }
 
 // dispatch hands a connection to the server of its protocol.
@@ -94,8 +82,12 @@ func (p Port) dispatch(ctx context.Context, raw net.Conn, forGRPC, forHTTP *queu
 	defer cancel()
 	keep := context.AfterFunc(ctx, func() { _ = raw.Close() })
 	conn, certificate := raw, client.Certificate{}
+	mayMix := false
 	if p.TLS != nil {
-		secure := tls.Server(raw, p.TLS)
+		secure := tls.Server(raw, &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+			mayMix = slices.Contains(hello.SupportedProtos, "http/1.1")
+			return p.TLS(), nil
+		}})
 		if err := secure.Handshake(); err != nil {
 			p.Bad(raw.RemoteAddr(), err)
 			return
@@ -107,30 +99,22 @@ func (p Port) dispatch(ctx context.Context, raw net.Conn, forGRPC, forHTTP *queu
 			}
 		}
 	}
-	in := bufio.NewReaderSize(conn, len(http2Preface))
-	first, err := in.Peek(len(http2Preface))
+	in := &opened{Conn: conn}
+	onlyGRPC, err := in.isHTTP2()
+	if onlyGRPC && p.TLS != nil {
+		if onlyGRPC = false; !mayMix {
+			onlyGRPC, err = in.beginsWithGRPC()
+		}
+	}
 	if err != nil || !keep() {
 		return
 	}
-	to := forHTTP
-	if string(first) == http2Preface {
-		to = forGRPC
-	}
-	conn = p.Clients.Admit(peeked{conn, in}, certificate)
-	select {
-	case to.conns <- conn:
-	case <-ctx.Done():
-		_, _ = raw.Close(), conn.Close()
+	if conn = p.Clients.Admit(in, certificate); onlyGRPC {
+		forGRPC.put(ctx, conn)
+	} else {
+		forHTTP.put(ctx, newRelay(conn, forGRPC))
 	}
 }
-
-// peeked is a connection whose first bytes are in a buffer. Longer reads pass the buffer by.
-type peeked struct {
-	net.Conn
-	in *bufio.Reader
-}
-
-func (c peeked) Read(p []byte) (int, error) { return c.in.Read(p) }
 
 // queue is a net.Listener for connections that are accepted already.
 type queue struct {
@@ -144,6 +128,15 @@ func newQueue(addr net.Addr) *queue {
 	q := &queue{addr: addr, conns: make(chan net.Conn), closed: make(chan struct{})}
 	q.close = sync.OnceFunc(func() { close(q.closed) })
 	return q
+}
+
+// put hands a connection to the server, or closes it if ctx ends first.
+func (q *queue) put(ctx context.Context, conn net.Conn) {
+	select {
+	case q.conns <- conn:
+	case <-ctx.Done():
+		_ = conn.Close()
+	}
 }
 
 func (q *queue) Addr() net.Addr { return q.addr }
