@@ -9,6 +9,8 @@ import (
 	"github.com/grove-coordination/grove/core/internal/control"
 	"github.com/grove-coordination/grove/core/internal/frontends"
 	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/keys"
+	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/core/txn"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -79,11 +81,35 @@ func claimed(who []sdk.Identity, plugin string, isSuper func(sdk.Identity) bool)
 	return list
 }
 
-// write reports a write that was applied. The controller has already reported a reconfig.
+// write reports a write that was applied. The controller has already reported a reconfig, and keys a transaction on keys
+// that has succeeded.
 func (audit auditor) write(t *txn.Txn, reply *sdk.Message) {
-	if audit != nil && isAudited(t.Op.Kind) {
-		audit(&Audited{Session: t.Session, Who: t.Identities, Op: withoutData(&t.Op), Reply: *reply})
+	if audit != nil && isAudited(t.Op.Kind) && (t.Op.Kind != sdk.OpKeys || reply.Code != sdk.OK) {
+		audit(&Audited{Session: t.Session, Who: t.Identities, Op: withoutData(keys.Blamed(&t.Op, reply.Result.Path)), Reply: *reply})
 	}
+}
+
+// keys reports the puts and deletes that have taken effect in a transaction on keys, and several of them as a multi.
+func (audit auditor) keys(t *txn.Txn, zxid int64, effects []tree.Effect) {
+	a := &Audited{Session: t.Session, Who: t.Identities, Op: sdk.Op{Kind: sdk.OpMulti}, Reply: sdk.Message{Zxid: zxid}}
+	for i := range effects {
+		switch e := &effects[i]; {
+		case e.Counted == nil: // a parent
+		case e.Data == nil:
+			a.Op.Ops = append(a.Op.Ops, sdk.Op{Kind: sdk.OpDelete, Path: e.Path})
+		default:
+			a.Op.Ops = append(a.Op.Ops, sdk.Op{Kind: sdk.OpPut, Path: e.Path, Lease: e.Counted.After.Lease})
+		}
+	}
+	switch len(a.Op.Ops) {
+	case 0:
+		return
+	case 1:
+		a.Op = a.Op.Ops[0]
+	default:
+		a.Reply.Result.Multi = make([]sdk.OpResult, len(a.Op.Ops))
+	}
+	audit(a)
 }
 
 func isAudited(kind sdk.OpKind) bool { return kind.Writes() && kind.Info().Audit != "" }
@@ -96,7 +122,7 @@ func (audit auditor) refusal(session int64, plugin string, who []sdk.Identity, o
 	if audit == nil || refusal == nil || !isAudited(op.Kind) {
 		return
 	}
-	copied := withoutData(op)
+	copied := withoutData(keys.Blamed(op, refusal.Path))
 	fsm.ClonePaths(&copied) // op is lent
 	ownACL(&copied)
 	a := &Audited{Session: session, Frontend: plugin, Who: who, Op: copied, Reply: sdk.Message{Code: refusal.Code}, Reason: refusal.Reason}
@@ -127,10 +153,10 @@ func ownACL(op *sdk.Op) {
 	}
 }
 
-// withoutData copies an operation, and leaves out data and members, which may be large.
+// withoutData copies an operation, and leaves out data, members and keys, which may be large.
 func withoutData(op *sdk.Op) sdk.Op {
 	copied := *op
-	copied.Data, copied.Members = nil, nil
+	copied.Data, copied.Members, copied.Keys = nil, nil, nil
 	copied.Ops = make([]sdk.Op, len(op.Ops))
 	for i := range op.Ops {
 		copied.Ops[i] = withoutData(&op.Ops[i])

@@ -141,6 +141,10 @@ func (n machine) Notify(notice fsm.Notice) error {
 		n.ends.nodes(notice)
 	case fsm.LeaseRevoked:
 		n.ends.nodes(notice)
+	case fsm.KeysWritten:
+		if _, left := n.connections.owners[notice.Record.Session]; n.sessions.audit != nil && (left || n.connections.writer(notice.Record) != nil) {
+			n.sessions.audit.keys(notice.Record, state.Zxid, notice.Effects)
+		}
 	case fsm.AccessApplied:
 		hidden := n.logins.hiddenBy(notice.Access)
 		if spared := n.accounts.applied(state, notice.Record, notice.Access, hidden); notice.Access.Reply.Error == "" {

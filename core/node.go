@@ -96,6 +96,7 @@ type Node struct {
 	changes      *changelog.Log
 	backpressure *backpressure.Service
 	subtrees     *subtrees
+	keys         *keyReader
 	natsNodes    *natsnodes.Service
 
 	// for operators

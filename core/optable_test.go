@@ -1,6 +1,7 @@
 package core
 
 import (
+	"errors"
 	"reflect"
 	"testing"
 
@@ -48,6 +49,7 @@ func sampleRequest(t *testing.T, kind sdk.OpKind) sdk.Op {
 		Type: sdk.WatchRecursive, Scheme: "digest", Watches: &sdk.Watches{RelativeZxid: 5, Data: []string{"/w"}}, Ops: []sdk.Op{part},
 		Members: &sdk.Reshape{Leaving: "n9", Version: 6}, Sequence: 7, Zxid: 8, Lease: 9, Parents: sdk.ModeContainer,
 		Revisions: sdk.Revisions{Created: 10, Modified: 11, Writes: 12}, After: "b", Limit: 13,
+		Keys: &sdk.KeyTxn{Else: []sdk.KeyStep{{Kind: sdk.KeyPut, Span: sdk.KeySpan{Start: "k"}, Data: []byte("v")}}},
 	}, kind.Info().Request, "After", "Limit")
 	if op.Kind = kind; kind.InMulti() && !kind.Writes() {
 		return sdk.Op{Kind: sdk.OpMulti, Ops: []sdk.Op{op}}
@@ -59,6 +61,12 @@ func TestTheWireCarriesTheFieldsOfEachRow(t *testing.T) {
 	for _, kind := range requestKinds() {
 		sent, got := sampleRequest(t, kind), sdk.Op{}
 		frame, err := jute.AppendRequest(nil, 1, &sent)
+		if kind == sdk.OpKeys { // it would let a client read whatever the ACLs say
+			if read := jute.DecodeRequest(kind, nil, &got); err == nil || !errors.Is(read, sdk.CodeUnimplemented) {
+				t.Errorf("the wire carries a transaction on keys: %v, %v", err, read)
+			}
+			continue
+		}
 		if err == nil {
 			err = jute.DecodeRequest(sent.Kind, frame[12:], &got) // after the length, the xid and the kind
 		}

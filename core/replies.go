@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/keys"
 	"github.com/grove-coordination/grove/core/session"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/core/txn"
@@ -25,6 +26,9 @@ func (n replies) Opened(t *txn.Txn, id int64, registration *session.Registration
 		n.opener.complete(t.Request, id, registration)
 	}
 }
+
+// Awaits implements fsm.Clients.
+func (n replies) Awaits(t *txn.Txn) bool { return n.connections.writer(t) != nil }
 
 // Changed implements fsm.Clients.
 func (n replies) Changed(effect *tree.Effect) {
@@ -48,7 +52,7 @@ func (n replies) Written(t *txn.Txn, reply sdk.Message) {
 	}
 	n.memory.beforeReply(n.sessions.state.Tree)
 	state := n.sessions.state
-	reply.Result.Refusal = state.Accounts.Explain(state.Tree, t.Identities, &t.Op, &reply.Result, reply.Code)
+	reply.Result.Refusal = state.Accounts.Explain(state.Tree, t.Identities, keys.Blamed(&t.Op, reply.Result.Path), &reply.Result, reply.Code)
 	n.sessions.audit.write(t, &reply)
 	served.Applied(t.Seq, reply)
 	if t.Op.Kind == sdk.OpCloseSession {

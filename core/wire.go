@@ -43,6 +43,7 @@ func wire(ctx context.Context, cfg Config) *Node {
 	n.connections.resume, n.connections.plugins = n.resume, plugins
 	n.wireChanges()
 	n.wireShares()
+	n.keys = newKeyReader(n.store)
 	n.feeds, n.subtrees = &feedReaders{store: n.store, files: n.changes, share: n.share}, newSubtrees(n.store)
 	n.shortage = shortage{log: n.log, memory: n.memory, minFree: cfg.MinFree}
 	n.wireAccounts(ctx)

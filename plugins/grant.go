@@ -1,6 +1,7 @@
 package plugins
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -116,6 +117,8 @@ func (g Grant) op(op *sdk.Op) sdk.Code {
 		globs = g.write
 	}
 	switch has := &info.Request; {
+	case has.Keys:
+		return g.keys(op)
 	case info.Subtree, op.Kind == sdk.OpAddWatch && op.Type == sdk.WatchRecursive:
 		return allowBelow(globs, op.Path)
 	case has.Path:
@@ -136,8 +139,22 @@ func (g Grant) op(op *sdk.Op) sdk.Code {
 	return sdk.CodeUnimplemented
 }
 
+<<<<<<< HEAD
 // allowsAccess reports whether a reconfig makes a bound token, or is about the users of keys that the plugin serves.
 func (g Grant) allowsAccess(change *sdk.Reshape) bool {
+=======
+// keys judges a transaction on keys. Its comparisons and gets ignore ACLs, as the feed does.
+func (g Grant) keys(op *sdk.Op) sdk.Code {
+	for step := range op.Keys.Steps {
+		if step.Lease > 0 && !g.mayLease() {
+			return sdk.CodeNoAuth
+		}
+	}
+	return cmp.Or(allowBelow(g.feed, op.Path), allowBelow(g.read, op.Path), allowBelow(g.write, op.Path))
+}
+
+func makesBoundToken(change *sdk.Reshape) bool {
+>>>>>>> 46366352 (Decide transactions on keys in Apply, read keys from an ordered index, and let a full store make room)
 	if change == nil || change.Joining != "" || change.Leaving != "" {
 		return false
 	}

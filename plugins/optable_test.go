@@ -7,7 +7,7 @@ import (
 )
 
 func TestGrantsJudgeEachRowOfTheTableOfOperations(t *testing.T) {
-	all, err := ParseGrant([]string{"read", "write", "as:sasl", "leases", "reconfig"})
+	all, err := ParseGrant([]string{"feed", "read", "write", "as:sasl", "leases", "reconfig"})
 	if err != nil {
 		t.Fatal(err)
 	}

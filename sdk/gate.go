@@ -55,9 +55,12 @@ const ReasonTooLarge = "the request is too large"
 // MaxIdentity is the length of the longest identity that a client can have, in bytes.
 const MaxIdentity = 4 << 10
 
-// Size returns the bytes of the paths, data and ACL names of an operation and its parts.
+// Size returns the bytes of the paths, keys, data and ACL names of an operation and its parts.
 func (op *Op) Size() int {
 	size := len(op.Path) + len(op.Data)
+	if op.Keys != nil {
+		size += op.Keys.size()
+	}
 	for i := range op.ACL {
 		size += len(op.ACL[i].Identity.Scheme) + len(op.ACL[i].Identity.ID)
 	}

@@ -51,6 +51,8 @@ type KeyStatus struct {
 	Data     []byte
 	ACL      []ACL
 
+	Evaluates bool // the cluster has the feature level for OpKeys
+
 	Keys, Bytes  int64 // at the newest revision; the bytes are those of the keys and their data
 	HistoryBytes int64 // of the earlier revisions
 }

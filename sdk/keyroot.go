@@ -65,6 +65,9 @@ func (r KeyRoot) Key(path string) (key string, ok bool) {
 	if !strings.Contains(rest, "%") {
 		return rest, true
 	}
+	if key, ok = strings.CutPrefix(rest, "/"+relativeKeys+"/"); ok && key != "" && !strings.Contains(key, "%") {
+		return key, true
+	}
 	parts := strings.Split(strings.TrimPrefix(rest, "/"+relativeKeys+"/"), "/")
 	for i, part := range parts {
 		parts[i], _ = url.PathUnescape(part) // "" for a lone %, and for a mistake, which the comparison below finds

@@ -1,5 +1,30 @@
 package sdk
 
+// OpKeys applies the transaction Keys to the keys of the counted subtree at Path; see [KeyRoot]. It needs feature level 4, and
+// gets CodeUnimplemented below it. Result.Keys has the outcome.
+//
+// The cluster evaluates the comparisons when it applies the transaction, so no other write can make it fail. Validators and
+// ACLs see the creates, sets and deletes of the steps that take effect. New parents are containers. It fails as a whole with
+//
+//   - CodeNoNode if Path is not the root of a counted subtree,
+//   - CodeNoKey if a put keeps the data or the lease of a key that does not exist,
+//   - CodeNoLease if a put names a lease that does not exist,
+//   - CodeFuture if a get names a revision that the subtree has not reached,
+//   - CodeTooLarge if the gets would return MaxKeyRepeats keys more than the subtree has,
+//   - CodeBadArguments if the steps that run write a key twice.
+//
+// Comparisons and gets ignore ACLs and roles, as a [KeyReader] does. So a plugin needs the grants to follow, read and write the
+// whole subtree, and ZooKeeper's protocol does not carry the operation. A missing parent needs only the permission of its ACL.
+//
+// It leaves the result of a get with a Query.Revision empty. [KeyReader.ReadKeys] answers that.
+const OpKeys OpKind = 1016
+
+// The limits of a transaction on keys.
+const (
+	MaxKeyDepth   = 1024    // of nested transactions, with the outermost
+	MaxKeyRepeats = 1 << 20 // see OpKeys
+)
+
 // Key is a value of a counted subtree with its key. Without Writes, the revision Modified has deleted it.
 type Key struct {
 	Key  string
@@ -13,6 +38,55 @@ type Key struct {
 type KeyTxn struct {
 	If         []KeyComparison
 	Then, Else []KeyStep
+}
+
+// Valid reports whether a transaction is not nil, has only known kinds of steps, and is not deeper than MaxKeyDepth.
+func (t *KeyTxn) Valid() bool { return t.valid(MaxKeyDepth) }
+
+func (t *KeyTxn) valid(depth int) bool {
+	if t == nil || depth == 0 {
+		return false
+	}
+	for _, branch := range [...][]KeyStep{t.Then, t.Else} {
+		for i := range branch {
+			if step := &branch[i]; step.Kind > KeyNested || step.Kind == KeyNested && !step.Txn.valid(depth-1) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// Steps yields the steps of both branches, each nested step before its own. A nil transaction has none.
+func (t *KeyTxn) Steps(yield func(*KeyStep) bool) { t.walk(yield, MaxKeyDepth) }
+
+func (t *KeyTxn) walk(yield func(*KeyStep) bool, depth int) bool {
+	if t == nil || depth == 0 {
+		return true
+	}
+	for _, branch := range [...][]KeyStep{t.Then, t.Else} {
+		for i := range branch {
+			if step := &branch[i]; !yield(step) || step.Kind == KeyNested && !step.Txn.walk(yield, depth-1) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// size returns the bytes of the keys and the data, and one for each comparison and step.
+func (t *KeyTxn) size() (size int) {
+	conditions := func(t *KeyTxn) {
+		for i := 0; t != nil && i < len(t.If); i++ {
+			size += 1 + len(t.If[i].Span.Start) + len(t.If[i].Span.End) + len(t.If[i].Data)
+		}
+	}
+	conditions(t)
+	for step := range t.Steps {
+		size += 1 + len(step.Span.Start) + len(step.Span.End) + len(step.Data)
+		conditions(step.Txn)
+	}
+	return size
 }
 
 // KeyField names a property of a key.
@@ -94,6 +168,18 @@ type KeyResult struct {
 	Zxid     int64 // the last that the member had applied; 0 in a nested one
 	Held     bool  // all comparisons held
 	Steps    []KeyStepResult
+}
+
+// Size returns about how much memory a result keeps alive, in bytes. That is 0 for nil.
+func (r *KeyResult) Size() (size int) {
+	const stepBytes, keyBytes = 64, 72
+	for i := 0; r != nil && i < len(r.Steps); i++ {
+		size += stepBytes + r.Steps[i].Txn.Size()
+		for j := range r.Steps[i].Keys {
+			size += keyBytes + len(r.Steps[i].Keys[j].Key) + len(r.Steps[i].Keys[j].Data)
+		}
+	}
+	return size
 }
 
 // KeyStepResult is the outcome of a step of the branch that has run.

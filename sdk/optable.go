@@ -42,7 +42,7 @@ type OpInfo struct {
 // requestFields is a set of the fields of Op. Each codec has its own order for them.
 type requestFields struct {
 	Path, Data, ACL, Mode, TTL, Version, Watch, Type, Scheme, Watches, Ops, Members bool
-	Sequence, Zxid, Lease, Parents, Revisions                                       bool
+	Sequence, Zxid, Lease, Parents, Revisions, Keys                                 bool
 	Page                                                                            bool // After and Limit
 }
 
@@ -115,6 +115,8 @@ var operations = [...]OpInfo{
 		Request: requestFields{Path: true, Data: true, ACL: true, Mode: true, Lease: true, Parents: true}, Reply: pathStat},
 	{kind: OpDeleteTree, Name: "deleteTree", Writes: true, InMulti: true, Level: 3, Modifies: true, Compound: true, Subtree: true,
 		Releases: true, Audit: "deleteTree", Perm: PermDelete, OnParent: true, Request: onlyPath},
+	{kind: OpKeys, Name: "keys", Writes: true, Level: 4, Modifies: true, Compound: true, Subtree: true, // its steps say whether it grows
+		Audit: "keys", Request: requestFields{Path: true, Keys: true}},
 
 	// The writes of counters. setRevision needs its permission on the root of the counted subtree.
 	{kind: OpRaiseSequence, Name: "raiseSequence", InMulti: true, Level: 3, Modifies: true, Subtree: true, Grows: true,

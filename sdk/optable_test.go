@@ -71,7 +71,7 @@ func TestNoRowContradictsItself(t *testing.T) {
 			"only the log changes the state":                  (row.Modifies || row.Grows) && !logged,
 			"what validators judge modifies a node at Path":   (row.Change != 0 || row.Compound) && !(row.Modifies && has.Path),
 			"what modifies nodes has a line in the audit log": row.Modifies && row.Audit == "",
-			"what modifies a node needs a permission":         row.Modifies && !has.Ops && row.Perm == 0,
+			"what modifies a node needs a permission":         row.Modifies && !has.Ops && !has.Keys && row.Perm == 0,
 			"a permission is one on a node or a lease":        row.Perm != 0 && !has.Path && !has.Lease,
 			"a write that stores data or an ACL grows":        logged && (has.Data || has.ACL) && !row.Grows,
 			"renewals and releases need no room":              (row.KeepsAlive || row.Releases) && row.Grows,

@@ -61,6 +61,7 @@ type Rejection struct {
 
 	Validator string // the name of the rule; the server sets it
 	Private   bool   // the reason may quote data, although no rule gave it, so no log gets it; the server sets it
+	Path      string // of an OpKeys: the path of the refused key; the server sets it
 }
 
 // Error is the reason.

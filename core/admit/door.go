@@ -110,10 +110,20 @@ func (d *Door) Judges(op *sdk.Op) bool {
 // JudgesDeletesBelow reports whether a rule in force may judge the delete of a node at or below a path.
 func (d *Door) JudgesDeletesBelow(path string) bool {
 	return slices.ContainsFunc(d.rules.Load().rules, func(r *active) bool {
-		return r.Mode != Off && (len(r.Kinds) == 0 || slices.Contains(r.Kinds, "delete")) && slices.ContainsFunc(r.Paths, func(pattern string) bool {
-			fixed, _, _ := strings.Cut(pattern, "*")
-			return strings.HasPrefix(fixed, path) || strings.HasPrefix(path, fixed)
-		})
+		return (len(r.Kinds) == 0 || slices.Contains(r.Kinds, "delete")) && r.reaches(path)
+	})
+}
+
+// JudgesBelow is JudgesDeletesBelow for writes of all kinds.
+func (d *Door) JudgesBelow(path string) bool {
+	return slices.ContainsFunc(d.rules.Load().rules, func(r *active) bool { return r.reaches(path) })
+}
+
+// reaches reports whether the rule may match a node at or below a path.
+func (r *active) reaches(path string) bool {
+	return r.Mode != Off && slices.ContainsFunc(r.Paths, func(pattern string) bool {
+		fixed, _, _ := strings.Cut(pattern, "*")
+		return strings.HasPrefix(fixed, path) || strings.HasPrefix(path, fixed)
 	})
 }
 

@@ -36,6 +36,18 @@ func (d *Door) Judge(ctx context.Context, session int64, who []sdk.Identity, op 
 // JudgeEagerly is Judge for a write whose session has earlier writes that are not applied yet. If a rule needs what one of
 // them changes, the verdict is Early, and nothing is counted or listed.
 func (d *Door) JudgeEagerly(ctx context.Context, session int64, who []sdk.Identity, op *sdk.Op, pending footprint.Pending) Verdict {
+	verdict, j := d.judge(ctx, session, who, op, pending)
+	j.commit()
+	return verdict
+}
+
+// Try is JudgeEagerly for a write that may not happen. The rules count and list it only when the caller calls count.
+func (d *Door) Try(ctx context.Context, session int64, who []sdk.Identity, op *sdk.Op, pending footprint.Pending) (_ Verdict, count func()) {
+	verdict, j := d.judge(ctx, session, who, op, pending)
+	return verdict, j.commit
+}
+
+func (d *Door) judge(ctx context.Context, session int64, who []sdk.Identity, op *sdk.Op, pending footprint.Pending) (Verdict, *judgement) {
 	for looks := 0; ; looks++ {
 		set := d.rules.Load()
 		guards, refusal := d.checkRules(ctx, set, session, who, op)
@@ -44,13 +56,12 @@ func (d *Door) JudgeEagerly(ctx context.Context, session int64, who []sdk.Identi
 		if rules := set.concerning(op); refusal == nil && slices.ContainsFunc(rules, func(r *active) bool { return r.touches(op) }) {
 			j = &judgement{door: d, set: set, session: session, who: who, op: op, pending: pending}
 			if j.askAll(ctx, rules, &verdict); verdict.Early {
-				return Verdict{Early: true}
+				return Verdict{Early: true}, nil
 			}
 		}
 		// If the rules changed meanwhile, the validator may have been closed: the new ones decide.
 		if set.sameFor(op, d.rules.Load()) && (verdict.Refusal == nil || looks >= maxSecondLooks || holds(d.nodes, verdict.Guards)) {
-			j.commit()
-			return verdict
+			return verdict, j
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"encoding/json"
 	"slices"
 	"strconv"
@@ -74,7 +75,7 @@ func explanation(op *sdk.Op, r *sdk.Rejection) *sdk.Refusal {
 	if r.Reason == "" || r.Validator == "" && r.Code != sdk.CodeBadArguments && !byRoles {
 		return nil
 	}
-	refusal := &sdk.Refusal{Validator: r.Validator, Reason: r.Reason, Path: op.Path, Code: r.Code}
+	refusal := &sdk.Refusal{Validator: r.Validator, Reason: r.Reason, Path: cmp.Or(r.Path, op.Path), Code: r.Code}
 	if op.Kind == sdk.OpMulti && r.Op >= 0 && r.Op < len(op.Ops) {
 		refusal.Op, refusal.Path = r.Op, op.Ops[r.Op].Path
 	}

@@ -14,7 +14,7 @@ const (
 // size returns about how much memory a message keeps alive: data and paths as they are, the rest by its number.
 func size(m *sdk.Message) int {
 	r := &m.Result
-	n := len(r.Data) + nameBytes*len(r.Children) + entryBytes*(len(r.ACL)+len(r.Who)) + resultBytes*len(r.Multi)
+	n := len(r.Data) + nameBytes*len(r.Children) + entryBytes*(len(r.ACL)+len(r.Who)) + resultBytes*len(r.Multi) + r.Keys.Size()
 	if n += len(r.Path); m.Event != nil {
 		n += len(m.Event.Path)
 	}

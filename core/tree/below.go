@@ -7,7 +7,10 @@ import (
 )
 
 // Budget counts the nodes that the operations of one transaction reach without naming them. Its zero value is unused.
-type Budget struct{ nodes, text int64 }
+type Budget struct {
+	ForKeys     bool // the transaction is one on keys, so sdk.MaxPutParents and the limits of leased nodes do not apply
+	nodes, text int64
+}
 
 // Spend counts nodes and the bytes of their paths, and reports whether the transaction is still within its limits.
 func (b *Budget) Spend(nodes, text int64) bool {

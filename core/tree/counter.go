@@ -1,6 +1,7 @@
 package tree
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -16,6 +17,7 @@ type counterTable struct {
 type countedRoot struct {
 	path string
 	node number
+	keys *KeyView
 }
 
 // of returns the entry of a node, or the zero value.
@@ -48,9 +50,15 @@ func (c *counterTable) rootOf(path string) number {
 	return 0
 }
 
-// add makes a node the root of a counted subtree.
-func (c *counterTable) add(path string, at number, counter int64) {
-	c.roots = append(c.roots, countedRoot{strings.Clone(path), at})
+// index returns the index of the keys below a root.
+func (c *counterTable) index(root number) *keyIndex {
+	return c.roots[slices.IndexFunc(c.roots, func(counted countedRoot) bool { return counted.node == root })].keys.index
+}
+
+// add makes a node of a tree the root of a counted subtree.
+func (c *counterTable) add(t *Tree, path string, at number, counter int64) {
+	path = strings.Clone(path)
+	c.roots = append(c.roots, countedRoot{path, at, &KeyView{t, &keyIndex{nodes: &t.nodes, root: at, path: sdk.KeyRoot(path)}}})
 	c.set(at, sdk.Revisions{Modified: counter})
 }
 
@@ -104,13 +112,16 @@ func (w *write) countRevisions(op *sdk.Op) sdk.Code {
 	case len(c.roots) >= sdk.MaxCountedSubtrees, !w.spaceMayCount(op.Path):
 		return sdk.CodeTooLarge
 	}
+	t.layers.touch(t, at)
+	c.add(t, op.Path, at, 1)
 	t.nodes.eachBelow(at, func(node number) bool {
-		if t.layers.touch(t, node); t.nodes.data(t.nodes.at(node)) != nil {
+		if data := t.nodes.data(t.nodes.at(node)); data != nil && node != at {
+			t.layers.touch(t, node)
 			c.set(node, sdk.Revisions{Created: 1, Modified: 1, Writes: 1})
+			c.index(at).change(node, t.nodes.path(node), false, true, len(data))
 		}
 		return true
 	})
-	c.add(op.Path, at, 1)
 	return sdk.OK
 }
 

@@ -66,7 +66,7 @@ func (w *write) place(at number, op *sdk.Op, acl []sdk.ACL) (path string, code s
 	if op.Mode.Sequential() {
 		path = fmt.Sprintf("%s%010d", path, w.tree.nodes.creations(parent))
 	}
-	if !w.may(parent, path, sdk.PermCreate) {
+	if !w.may(parent, path, sdk.PermCreate) && !(w.parental && Permits(w.tree.nodes.entries(parent), w.who.Identities, sdk.PermCreate)) {
 		return "", sdk.CodeNoAuth
 	}
 	if sdk.ValidatePath(path) != nil {

@@ -158,11 +158,12 @@ func (d *decoder) child() {
 // count stores the revisions of the node at hand, which is a value of a counted subtree or its root.
 func (d *decoder) count(at number, entry sdk.Revisions) {
 	c := &d.tree.counters
-	switch inside := c.rootOf(lent(d.path)) != 0; {
-	case inside && entry.Writes > 0:
+	switch root := c.rootOf(lent(d.path)); {
+	case root != 0 && entry.Writes > 0:
 		c.set(at, entry)
-	case !inside && entry == sdk.Revisions{Modified: entry.Modified} && len(c.roots) < sdk.MaxCountedSubtrees:
-		c.add(lent(d.path), at, entry.Modified)
+		c.index(root).change(at, lent(d.path), false, true, len(d.tree.nodes.data(d.tree.nodes.at(at))))
+	case root == 0 && entry == sdk.Revisions{Modified: entry.Modified} && len(c.roots) < sdk.MaxCountedSubtrees:
+		c.add(d.tree, lent(d.path), at, entry.Modified)
 	default:
 		d.fail("the node %q cannot have the revisions %v", d.path, entry)
 	}

@@ -22,7 +22,7 @@ func (w *write) put(op *sdk.Op) (result sdk.Result, code sdk.Code) {
 		at = t.nodes.find(op.Path)
 	}
 	changes := op.Lease != sdk.KeepLease && op.Lease != t.holders.of(at)
-	if changes && op.Lease > 0 && (len(t.holders.byLease[op.Lease]) >= sdk.MaxLeaseNodes || len(op.Path) > sdk.MaxLeasedPath) {
+	if changes && op.Lease > 0 && !w.budget.ForKeys && (len(t.holders.byLease[op.Lease]) >= sdk.MaxLeaseNodes || len(op.Path) > sdk.MaxLeasedPath) {
 		return result, sdk.CodeTooLarge
 	}
 	switch {
@@ -76,9 +76,10 @@ func (w *write) createWithParents(op *sdk.Op) (result sdk.Result, code sdk.Code)
 	}
 	w.inherits = len(op.ACL) == 0
 	for i := 0; i < len(creates) && code == sdk.OK; i++ {
+		w.parental = w.budget.ForKeys && i < len(creates)-1
 		result, code = w.create(&creates[i])
 	}
-	w.inherits = false
+	w.inherits, w.parental = false, false
 	return result, code
 }
 
@@ -93,7 +94,7 @@ func PutCreates(op *sdk.Op, end int, inherited []sdk.ACL, budget *Budget) (creat
 		if op.Path[i] != '/' {
 			continue
 		}
-		if len(creates) == sdk.MaxPutParents || !budget.Spend(1, int64(i)) {
+		if len(creates) == sdk.MaxPutParents && !budget.ForKeys || !budget.Spend(1, int64(i)) {
 			return nil, false
 		}
 		parent := sdk.Op{Kind: sdk.OpCreate, Path: op.Path[:i], ACL: acl, Mode: op.Parents}

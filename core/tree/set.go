@@ -12,7 +12,8 @@ func (w *write) setData(op *sdk.Op) (sdk.Result, sdk.Code) {
 	_, encoded, data := t.nodes.records.at(n.record)
 	rev := parseRevision(encoded)
 	old := Version{Stamp: rev.stamp(n), Number: rev.version, Data: data}
-	if !w.affords(op.Path, growth{amount: amount{bytes: int64(len(op.Data) - len(old.Data))}}) {
+	free := t.quotas.complete && isCompaction(t, op.Path, op.Data)
+	if !free && !w.affords(op.Path, growth{amount: amount{bytes: int64(len(op.Data) - len(old.Data))}}) {
 		return sdk.Result{}, sdk.CodeQuotaExceeded
 	}
 	if !matches(op.Version, rev.version) {

@@ -121,6 +121,7 @@ func (y *tally) count(t *Tree, change tallied, e *Effect) *sdk.Counted {
 	}
 	t.layers.touch(t, change.node)
 	t.counters.set(change.node, counted.After.Revisions)
+	t.counters.index(change.root).change(change.node, e.Path, before.Writes > 0, e.Data != nil, len(e.Data)-len(e.Before.Data))
 	return counted
 }
 

@@ -9,6 +9,7 @@ type Stamp struct{ Zxid, Time int64 }
 type Actor struct {
 	Session    int64
 	Identities []sdk.Identity
+	Absent     bool // another server replies to the session, so a transaction on keys needs no result
 }
 
 // Effect is what a transaction did to one node, with the ACL of that node (its last one when it was deleted) and of its

@@ -42,6 +42,7 @@ type write struct {
 	passed   int64 // limits that it may go beyond, and does
 	budget   Budget
 	inherits bool // the create at hand has the ACL of its parent, which needs no check
+	parental bool // the create at hand makes the parent of a key, which needs no role
 	keep     bool // the journal is kept: this is a multi
 	journal  []undo
 	tally    tally
@@ -68,6 +69,9 @@ func (w *write) settle() []Effect {
 
 // apply does one op that is not a multi.
 func (w *write) apply(op *sdk.Op) (sdk.Result, sdk.Code) {
+	if op.Kind == sdk.OpKeys { // the roles decide about each key, and not about the root
+		return w.keys(op)
+	}
 	if w.hidden(op) {
 		return sdk.Result{}, sdk.CodeNoAuth
 	}

@@ -102,7 +102,7 @@ func appendGuard(dst []byte, g *Guard) []byte {
 	switch g.Kind {
 	case GuardNode, GuardChildren, GuardBelow:
 		return binary.AppendVarint(dst, g.Zxid)
-	case GuardAbsent, GuardPresent:
+	case GuardAbsent, GuardPresent, GuardWrites, GuardKeys:
 		return dst
 	}
 	panic(fmt.Sprintf("txn: append: unknown kind of guard %d", g.Kind))
@@ -150,6 +150,9 @@ func appendOp(dst []byte, op *sdk.Op) []byte {
 	if has.Revisions {
 		r := op.Revisions
 		dst = binary.AppendVarint(binary.AppendVarint(binary.AppendVarint(dst, r.Created), r.Modified), r.Writes)
+	}
+	if has.Keys {
+		dst = appendKeys(dst, op.Keys)
 	}
 	return dst
 }

@@ -169,7 +169,7 @@ func readGuard(r *reader) Guard {
 	switch g.Kind {
 	case GuardNode, GuardChildren, GuardBelow:
 		g.Zxid = r.varint()
-	case GuardAbsent, GuardPresent:
+	case GuardAbsent, GuardPresent, GuardWrites, GuardKeys:
 	default:
 		r.fail("a guard has the unknown kind %d", g.Kind)
 	}
@@ -221,6 +221,9 @@ func readOp(r *reader) sdk.Op {
 	}
 	if has.Revisions {
 		op.Revisions = sdk.Revisions{Created: r.varint(), Modified: r.varint(), Writes: r.varint()}
+	}
+	if has.Keys {
+		op.Keys = readKeys(r)
 	}
 	return op
 }

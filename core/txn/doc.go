@@ -44,7 +44,7 @@
 //	timeout, rules, above  varint (zigzag)
 //	session             8 bytes, big-endian, because its top byte is seldom zero
 //	identities          count, then scheme and id of each as strings
-//	guards              count, then of each: kind (1 byte), path, and zxid as varint, without zxid for absent and present
+//	guards              count, then of each: kind (1 byte), path, and for node, children and below a zxid as varint
 //	op                  kind as varint, then the fields that this kind uses:
 //	  create, create2     path, data, acl, mode; createContainer too
 //	  createTTL           path, data, acl, mode, ttl
@@ -62,6 +62,10 @@
 //	  grantLease          acl, ttl, lease
 //	  renewLease          lease; revokeLease too
 //	  checkRevision       path, revisions; setRevision too
+//	  keys                path, transaction; of feature level 4
+//	transaction         three counted lists: the comparisons, and the steps of each branch
+//	comparison          start, end, field and relation (1 byte each), number as varint, bytes
+//	step                kind (1 byte), then a transaction, or 1 byte of flags and the fields of the kind; see keys.go
 //	sequence, zxid, lease  varint of 64 bits
 //	revisions           created, modified and writes, as varints of 64 bits
 //	acl                 count, then of each: perms as varint, scheme and id as strings

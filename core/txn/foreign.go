@@ -179,7 +179,7 @@ func readFollowed(r *reader) Followed {
 	t := Followed{Zxid: r.varint(), Time: r.varint(), Session: int64(r.uint64()), Timeout: r.varint()}
 	t.Ops = readList(r, minFollowedOp, func(r *reader) sdk.Op {
 		ahead := *r
-		if kind := sdk.OpKind(ahead.int32()); kind.Info().Request.Ops || kind.Info().Request.Members {
+		if kind := sdk.OpKind(ahead.int32()); kind.Info().Request.Ops || kind.Info().Request.Members || kind == sdk.OpKeys {
 			r.fail("an operation of kind %d cannot be followed", kind)
 			return sdk.Op{}
 		}

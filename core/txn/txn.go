@@ -112,6 +112,11 @@ const (
 	GuardChildren                      // the node is there and its pzxid is Zxid
 	GuardPresent                       // from feature level 3 on: the node is there
 	GuardBelow                         // from feature level 3 on: the node is there, and nothing below it has changed after Zxid
+
+	// From feature level 4 on, one of these is the first guard of an sdk.OpKeys. If the transaction writes nothing, no guard
+	// counts. Path is a digest; see keys.Digest.
+	GuardWrites // the transaction has the same writes
+	GuardKeys   // it has the same writes, and their keys have not changed
 )
 
 // Guard is one thing that a verdict on a write rests on. It is compared when the write is applied: when it no longer
@@ -119,7 +124,7 @@ const (
 type Guard struct {
 	Kind GuardKind
 	Path string
-	Zxid int64 // not of GuardAbsent and GuardPresent
+	Zxid int64 // only of GuardNode, GuardChildren and GuardBelow
 }
 
 // Holds compares the guard with its node as it is now; stat counts only when the node exists. Of a GuardBelow, the caller
@@ -143,7 +148,7 @@ func (g *Guard) Holds(stat *sdk.Stat, exists bool) bool {
 // Carries reports whether a Write can hold op: a kind that goes through the log and, in a multi, only kinds a multi may
 // have. Ask it before Append of any op that comes from a stranger.
 func Carries(op *sdk.Op) bool {
-	if op.Kind == sdk.OpReconfig && op.Members == nil {
+	if op.Kind == sdk.OpReconfig && op.Members == nil || op.Kind == sdk.OpKeys && !op.Keys.Valid() {
 		return false
 	}
 	if op.Kind != sdk.OpMulti {

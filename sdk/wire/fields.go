@@ -5,7 +5,10 @@ import (
 )
 
 // isRequest reports whether a client can send the kind, alone or in a multi.
-func isRequest(kind sdk.OpKind) bool { return kind.Info().Name != "" && kind != sdk.OpError }
+// A transaction on keys is only for frontends, because it reads whatever the ACLs say.
+func isRequest(kind sdk.OpKind) bool {
+	return kind.Info().Name != "" && kind != sdk.OpError && kind != sdk.OpKeys
+}
 
 // appendFields appends the record of a request that is no multi: the fields that the table of operations gives its kind.
 func appendFields(dst []byte, op *sdk.Op) []byte {

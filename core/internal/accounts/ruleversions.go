@@ -48,7 +48,7 @@ func (t *Table) SameRules(version int64, op *sdk.Op) bool {
 		s = t.SpaceOfSetting(path)
 	}
 	if s == nil {
-		return op.Kind != sdk.OpDeleteTree || t.spaceBelow(path) == nil
+		return op.Kind != sdk.OpDeleteTree && op.Kind != sdk.OpKeys || t.spaceBelow(path) == nil
 	}
 	return v.Spaces[s.Name] <= version
 }

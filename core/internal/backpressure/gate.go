@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core/feed"
+	"github.com/grove-coordination/grove/core/internal/keys"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -128,6 +129,8 @@ func reaches(op *sdk.Op, filter *feed.Filter) bool {
 			}
 		}
 		return false
+	case info.Request.Keys:
+		return reaches(&sdk.Op{Kind: sdk.OpMulti, Ops: keys.Possible(op)}, filter)
 	case info.Compound && info.Subtree:
 		return true // the nodes below it are not known here
 	case info.Compound:

@@ -7,6 +7,7 @@ import (
 	"github.com/grove-coordination/grove/core/admit"
 	"github.com/grove-coordination/grove/core/internal/footprint"
 	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/keys"
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/core/txn"
@@ -17,9 +18,11 @@ import (
 type Admission struct {
 	Door  *admit.Door
 	Store *store.Store
+	Sync  func(context.Context) error // brings the store up to date; see sdk.Syncer
+	Full  bool                        // the server lacks room, so Apply must not choose a put that the server has not seen
 }
 
-// Judged reports whether a write has a put or a deleteTree that a rule may judge. Such a write must be judged after the
+// Judged reports whether a write has a compound operation that a rule may judge. Such a write must be judged after the
 // earlier writes of its session are applied.
 func (a Admission) Judged(op *sdk.Op) bool {
 	if _, some := a.Door.Version(); !some {
@@ -34,6 +37,9 @@ func (a Admission) mayJudge(op *sdk.Op) bool {
 		// A rule that reads must see what a put or a deleteTree before its operation does.
 		return slices.ContainsFunc(op.Ops, func(part sdk.Op) bool { return a.mayJudge(&part) }) ||
 			isCompound(op) && a.Door.Judges(op)
+	case sdk.OpKeys:
+		return a.Door.JudgesBelow(op.Path) &&
+			slices.ContainsFunc(keys.Possible(op), func(part sdk.Op) bool { return a.mayJudge(&part) || a.Door.Judges(&part) })
 	case sdk.OpDeleteTree:
 		return a.Door.JudgesDeletesBelow(op.Path)
 	case sdk.OpPut:
@@ -54,7 +60,9 @@ const maxSecondLooks = 3
 func (a Admission) Judge(ctx context.Context, session int64, who []sdk.Identity, op *sdk.Op, pending footprint.Pending) admit.Verdict {
 	for looks := 0; ; {
 		version, some := a.Door.Version()
-		if some && a.mayJudge(op) {
+		if judged := some && a.mayJudge(op); op.Kind == sdk.OpKeys && (judged || a.Full) {
+			return a.judgeKeys(ctx, session, who, op, pending)
+		} else if judged {
 			verdict, current := a.judgeExpanded(ctx, session, who, op, pending)
 			if looks++; current || looks > maxSecondLooks {
 				return verdict

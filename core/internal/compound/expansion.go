@@ -13,6 +13,9 @@ import (
 // maxCompared limits how often the paths that a write creates are compared with those of its later operations.
 const maxCompared = 1 << 22
 
+// maxKeyParents is more than the missing parents of a key whose paths fit into sdk.MaxTransactionPaths.
+const maxKeyParents = 4096
+
 // expansion holds the plain operations that result from a write in one state.
 type expansion struct {
 	ops     []sdk.Op
@@ -60,14 +63,18 @@ func expand(state *fsm.State, write *sdk.Op) *expansion {
 			e.add(parts[i])
 		}
 	}
-	// The end of a lease asks no validator. So the validators judge now whether the node may be deleted.
+	e.finish()
+	return e
+}
+
+// finish adds the deletes that may come later. The end of a lease asks no validator, so they judge those now.
+func (e *expansion) finish() {
 	for _, a := range e.expires {
 		if e.origin = a.origin; e.known[a.path].exists {
 			e.add(sdk.Op{Kind: sdk.OpDelete, Path: a.path, Version: sdk.AnyVersion})
 		}
 	}
 	e.state, e.known = nil, nil
-	return e
 }
 
 // add appends a plain operation, and notes what it creates or deletes.
@@ -120,7 +127,7 @@ func (e *expansion) put(op *sdk.Op) {
 		return
 	}
 	end, parent := strings.LastIndexByte(op.Path, '/'), node{}
-	for missing := 0; missing <= sdk.MaxPutParents; missing++ {
+	for missing := 0; missing <= sdk.MaxPutParents || e.budget.ForKeys && missing <= maxKeyParents; missing++ {
 		if parent = e.look(op.Path[:max(end, 1)]); parent.exists || end == 0 {
 			break
 		}

@@ -110,8 +110,8 @@ func (q *Queue) Wait(ctx context.Context, session int64, op *sdk.Op) {
 		return
 	}
 	t := q.ticket(session)
-	if t.place == nil {
-		q.enqueue(t, nil, keys)
+	if t.place == nil { // the writers below a node wait for a skipped write there, and not for each other
+		q.enqueue(t, nil, slices.DeleteFunc(slices.Clone(keys), func(key footprint.Key) bool { return key.Aspect == footprint.Below }))
 	}
 	t.stopExpiry()
 	for ahead := t.ahead(keys); ahead != nil && ctx.Err() == nil; ahead = t.ahead(keys) {

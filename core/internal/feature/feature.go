@@ -48,6 +48,7 @@ const (
 const (
 	StoredBytes Feature = 4 // quotas, the history and leases limit names and ACLs, and a superuser's quota is read-only
 	Accounts    Feature = 4 // accounts, roles, tokens and spaces
+	Keys        Feature = 4 // transactions on keys, and a compaction needs no room in a quota
 )
 
 // Has reports whether a cluster at this level uses a feature.

@@ -18,6 +18,7 @@ const (
 	Children               // the names of its children
 	ACL                    // its ACL, which also changes when it is created or deleted
 	Numbered               // its sequential children, whose names are not known before they are created
+	Below                  // the keys below it, of which many writers change different ones
 	Anything               // with the path "": the write may change nodes that it does not name
 )
 
@@ -40,6 +41,8 @@ func Append(keys []Key, op *sdk.Op) []Key {
 		for i := range op.Ops {
 			keys = Append(keys, &op.Ops[i])
 		}
+	case info.Request.Keys:
+		keys = appendWritten(append(keys, Key{Aspect: Anything}), op)
 	case info.Compound, info.Modifies && !info.Request.Path:
 		keys = append(keys, Key{Aspect: Anything})
 	case info.Change == sdk.Changed:
@@ -54,6 +57,45 @@ func Append(keys []Key, op *sdk.Op) []Key {
 		keys = append(keys, Key{op.Path, Data}, Key{op.Path, ACL})
 	}
 	return keys
+}
+
+// appendWritten appends the keys that a transaction on keys names in its writes, and the nodes above them.
+func appendWritten(keys []Key, op *sdk.Op) []Key {
+	for step := range op.Keys.Steps {
+		if step.Kind == sdk.KeyPut || step.Kind == sdk.KeyDelete {
+			keys = append(keys, ofSpan(op, step.Span))
+			for path := keys[len(keys)-1].Path; len(path) > len(op.Path); {
+				path = Parent(path)
+				keys = append(keys, Key{path, Below})
+			}
+		}
+	}
+	return keys
+}
+
+// Deciding returns the keys on which the writes of a transaction on keys depend.
+func Deciding(op *sdk.Op) (keys []Key) {
+	compared := func(t *sdk.KeyTxn) {
+		for i := range t.If {
+			keys = append(keys, ofSpan(op, t.If[i].Span))
+		}
+	}
+	compared(op.Keys)
+	for step := range op.Keys.Steps {
+		if step.Kind == sdk.KeyNested {
+			compared(step.Txn)
+		} else if step.Kind == sdk.KeyDelete || step.KeepData || step.KeepLease {
+			keys = append(keys, ofSpan(op, step.Span))
+		}
+	}
+	return keys
+}
+
+func ofSpan(op *sdk.Op, span sdk.KeySpan) Key {
+	if span.Single() {
+		return Key{sdk.KeyRoot(op.Path).Path(span.Start), Data}
+	}
+	return Key{sdk.KeyRoot(op.Path).Parent(span.Prefix()), Below}
 }
 
 // OfGuard returns the key whose change breaks a guard. It shares memory with the guard.

@@ -29,6 +29,7 @@ func (r *recorder) Changed(e *tree.Effect) { r.add("changed %s", e.Path) }
 func (r *recorder) Written(t *txn.Txn, reply sdk.Message) {
 	r.add("written %d, code %d", t.Seq, reply.Code)
 }
+func (r *recorder) Awaits(*txn.Txn) bool          { return true }
 func (r *recorder) Skipped(t *txn.Txn)            { r.add("skipped %d", t.Seq) }
 func (r *recorder) Ending(id int64, expired bool) { r.add("ending %d %v", id, expired) }
 

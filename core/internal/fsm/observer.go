@@ -13,6 +13,8 @@ import (
 type Clients interface {
 	// Opened reports the outcome of an Open or Resume record. The registration is nil if the record was refused.
 	Opened(record *txn.Txn, id int64, registration *sessiontable.Registration)
+	// Awaits reports whether this server will reply to a write.
+	Awaits(record *txn.Txn) bool
 	// Changed reports one change of the tree.
 	Changed(effect *tree.Effect)
 	// Written reports the reply to a write, after all its changes.
@@ -36,7 +38,7 @@ type Notice struct {
 	Record *txn.Txn // for the kinds that name it
 	Index  uint64   // for CompareRequested: of the log entry
 
-	Effects []tree.Effect // for NodeSwept and LeaseRevoked: of the transaction
+	Effects []tree.Effect // for NodeSwept, LeaseRevoked and KeysWritten: of the transaction
 
 	Access *accounts.Outcome // for AccessApplied
 }
@@ -58,6 +60,7 @@ const (
 	MigrationFinished                       // the cluster no longer follows the ensemble, and serves clients
 	LeaseRevoked                            // the write in Record has ended a lease
 	AccessApplied                           // Record has changed the accounts, or was refused
+	KeysWritten                             // the transaction on keys in Record has succeeded
 )
 
 // unobserved implements Clients and Server for a Machine without a server.
@@ -65,6 +68,9 @@ type unobserved struct{}
 
 // Opened implements Clients.
 func (unobserved) Opened(*txn.Txn, int64, *sessiontable.Registration) {}
+
+// Awaits implements Clients.
+func (unobserved) Awaits(*txn.Txn) bool { return false }
 
 // Changed implements Clients.
 func (unobserved) Changed(*tree.Effect) {}

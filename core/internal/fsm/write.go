@@ -31,12 +31,13 @@ func (s *State) stale(t *txn.Txn) bool {
 	if t.Rules > s.Rules || t.Rules < s.Rules && !s.Accounts.SameRules(t.Rules, &t.Op) {
 		return true
 	}
-	for i := range t.Guards {
-		if !s.Holds(&t.Guards[i]) {
+	guards, other := s.Unjudged(&t.Op, t.Guards)
+	for i := range guards {
+		if !s.Holds(&guards[i]) {
 			return true
 		}
 	}
-	return false
+	return other
 }
 
 // Holds reports whether a guard holds in this state.
@@ -51,9 +52,13 @@ func (s *State) BrokenGuards(t *txn.Txn) (changed []footprint.Key) {
 	if registration := s.Sessions.Get(t.Session); registration == nil || registration.NextSeq != t.Seq {
 		return nil
 	}
-	for i := range t.Guards {
-		if !s.Holds(&t.Guards[i]) {
-			changed = append(changed, footprint.OfGuard(&t.Guards[i]))
+	guards, other := s.Unjudged(&t.Op, t.Guards)
+	if other {
+		changed = footprint.Deciding(&t.Op)
+	}
+	for i := range guards {
+		if !s.Holds(&guards[i]) {
+			changed = append(changed, footprint.OfGuard(&guards[i]))
 		}
 	}
 	return changed
@@ -79,7 +84,7 @@ func (m *Machine) perform(t *txn.Txn) sdk.Message {
 	if m.Accounts.Version() > 0 && !m.Accounts.Valid(t.Identities) { // revoked after the write was proposed
 		return sdk.Message{Zxid: m.Zxid, Code: sdk.CodeNoAuth}
 	}
-	by := tree.Actor{Session: t.Session, Identities: t.Identities}
+	by := tree.Actor{Session: t.Session, Identities: t.Identities, Absent: t.Op.Kind == sdk.OpKeys && !m.clients.Awaits(t)}
 	effects := m.effects[:0]
 	if m.Accounts.Version() > 0 {
 		effects = m.createFolders(t.Identities, &t.Op, effects)
@@ -87,6 +92,9 @@ func (m *Machine) perform(t *txn.Txn) sdk.Message {
 	result, code, effects := m.Tree.Write(m.stamp(), by, &t.Op, effects)
 	if t.Op.Kind == sdk.OpRevokeLease && code == sdk.OK {
 		_ = m.server.Notify(Notice{Kind: LeaseRevoked, Record: t, Effects: effects})
+	}
+	if t.Op.Kind == sdk.OpKeys && code == sdk.OK {
+		_ = m.server.Notify(Notice{Kind: KeysWritten, Record: t, Effects: effects})
 	}
 	m.publish(by, m.recordAuthors(t.Identities, effects))
 	return sdk.Message{Zxid: m.Zxid, Code: code, Result: result}

@@ -60,6 +60,8 @@ type Config struct {
 	HasSuper func() bool
 	// Shortage returns why the cluster has no room for more data, or "".
 	Shortage func() string
+	// Sync brings the store up to date; see sdk.Syncer.
+	Sync func(context.Context) error
 	// Audit reports a refused write.
 	Audit  func(session int64, plugin string, who []sdk.Identity, op *sdk.Op, refusal *sdk.Rejection)
 	Logger *slog.Logger

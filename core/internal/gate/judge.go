@@ -9,7 +9,11 @@ import (
 	"github.com/grove-coordination/grove/core/internal/compound"
 	"github.com/grove-coordination/grove/core/internal/control"
 	"github.com/grove-coordination/grove/core/internal/footprint"
+	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/keys"
+	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/core/session"
+	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -38,7 +42,9 @@ func (s *Session) JudgeEagerly(ctx context.Context, who []sdk.Identity, op *sdk.
 		verdict, _ := s.cfg.Operators.Handle(ctx, sdk.Operator{Session: s.id, Identities: who}, control.Decode(op.Members))
 		return verdict // it has the error
 	}
-	v := s.validators().Judge(ctx, s.id, who, op, pending)
+	admission := s.validators()
+	admission.Full = op.Kind == sdk.OpKeys && s.cfg.Shortage() != "" && mayGrow(op)
+	v := admission.Judge(ctx, s.id, who, op, pending)
 	if v.Refusal != nil {
 		s.AuditRefusal(who, op, v.Refusal)
 	}
@@ -69,7 +75,7 @@ func (s *Session) Pace(ctx context.Context, op *sdk.Op) {
 }
 
 func (s *Session) validators() compound.Admission {
-	return compound.Admission{Door: s.cfg.Validators, Store: s.cfg.Store}
+	return compound.Admission{Door: s.cfg.Validators, Store: s.cfg.Store, Sync: s.cfg.Sync}
 }
 
 // checkReadOnly refuses the writes of a session that can only read. It lets the operators' requests pass that need no
@@ -102,21 +108,31 @@ func (s *Session) checkSize(who []sdk.Identity, op *sdk.Op) *sdk.Rejection {
 	return s.client.frontend.refuseLarge()
 }
 
-// checkRoom refuses a write that adds data while disk space or memory is short. Deletes pass, because they end a shortage.
+// checkRoom refuses a write that adds data while disk space or memory is short. Deletes and compactions end a shortage.
 func (s *Session) checkRoom(_ []sdk.Identity, op *sdk.Op) *sdk.Rejection {
-	if !grows(op) || op.Kind == sdk.OpReconfig { // the controller decides about an operator's request
+	if !mayGrow(op) || op.Kind == sdk.OpReconfig { // the controller decides about an operator's request
 		return nil
 	}
-	if reason := s.cfg.Shortage(); reason != "" {
+	if reason := s.cfg.Shortage(); reason != "" && store.Get(s.cfg.Store, func(state *fsm.State) bool { return grows(state, op) }) {
 		s.client.frontend.limited[noRoom].Add(1)
 		return &sdk.Rejection{Op: -1, Code: sdk.CodeSystemError, Reason: reason}
 	}
 	return nil
 }
 
-// grows reports whether a write may add data.
-func grows(op *sdk.Op) bool {
-	return op.Kind.Info().Grows || slices.ContainsFunc(op.Ops, func(part sdk.Op) bool { return part.Kind.Info().Grows })
+// mayGrow reports whether a write may add data in some state.
+func mayGrow(op *sdk.Op) bool {
+	return op.Kind.Info().Grows || op.Kind == sdk.OpKeys && keys.MayPut(op.Keys) ||
+		slices.ContainsFunc(op.Ops, func(part sdk.Op) bool { return part.Kind.Info().Grows })
+}
+
+// grows reports whether a write may add data now. The caller holds the state.
+func grows(state *fsm.State, op *sdk.Op) bool {
+	if op.Kind == sdk.OpKeys {
+		return slices.ContainsFunc(state.KeyWrites(op), func(w keys.Write) bool { return w.Data != nil })
+	}
+	return op.Kind.Info().Grows && !tree.MakesRoom(state.Tree, op) ||
+		slices.ContainsFunc(op.Ops, func(part sdk.Op) bool { return grows(state, &part) })
 }
 
 // Shortage checks the room again, for an admitted write that has waited for the log.

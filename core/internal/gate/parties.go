@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/keys"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/access"
@@ -39,6 +40,9 @@ func isFree(kind sdk.OpKind) bool {
 // changes need no second look. The caller holds the state.
 func appendCharges(charges []charge, state *fsm.State, who []sdk.Identity, op *sdk.Op, succeeded bool) []charge {
 	parts := op.Ops
+	if op.Kind == sdk.OpKeys {
+		parts = keys.Possible(op)
+	}
 	if len(parts) == 0 {
 		parts = []sdk.Op{*op}
 	}

@@ -166,7 +166,7 @@ func (s *Session) Delay(op *sdk.Op) time.Duration {
 	if s.cfg.MaxWriteRate == 0 {
 		return 0
 	}
-	if !grows(op) {
+	if !mayGrow(op) {
 		return 0
 	}
 	now := time.Now()

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/keys"
 	"github.com/grove-coordination/grove/core/session"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/core/txn"
@@ -47,7 +48,7 @@ func (u *SpaceUse) Written(state *fsm.State, t *txn.Txn, reply *sdk.Message) {
 	if state.Accounts.Counts().Spaces == 0 || isFree(t.Op.Kind) {
 		return
 	}
-	failed, code := &t.Op, reply.Code
+	failed, code := keys.Blamed(&t.Op, reply.Result.Path), reply.Code
 	if i := slices.IndexFunc(reply.Result.Multi, func(r sdk.OpResult) bool { return r.Code != sdk.OK }); i >= 0 && i < len(t.Op.Ops) {
 		failed, code = &t.Op.Ops[i], reply.Result.Multi[i].Code
 	}

@@ -49,7 +49,8 @@ var rules = []rule{
 	{rooms: []string{"sdk/plugin/..."}, ours: []string{"sdk", "sdk/plugin/..."}, others: everything},
 	{rooms: []string{"sdk/sdktest"}, ours: []string{"sdk"}, others: everything},
 
-	{rooms: []string{"core/tree", "core/txn", "core/watch"}, ours: []string{"sdk"}, never: impure},
+	{rooms: []string{"core/tree"}, ours: []string{"sdk", "core/internal/keys"}, never: impure},
+	{rooms: []string{"core/internal/keys", "core/txn", "core/watch"}, ours: []string{"sdk"}, never: impure},
 	{rooms: []string{"core/history"}, ours: []string{"sdk", "sdk/history", "core/..."}},
 	{rooms: []string{"core/internal/fsm"}, ours: append([]string{"sdk/access"}, replicated...), never: impure},
 	{rooms: []string{"core/internal/accounts"}, ours: []string{"sdk", "sdk/access", "core/history", "core/tree"}, never: impure},

@@ -1,0 +1,136 @@
+package keys
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// source is the part of a View that a query reads.
+type source interface {
+	Get(key string) (sdk.Key, bool)
+	Ascend(span sdk.KeySpan, yield func(sdk.Key) bool)
+}
+
+// list has exactly the keys of the span that a query asks for, in ascending order.
+type list []sdk.Key
+
+// Get implements source.
+func (l list) Get(string) (sdk.Key, bool) {
+	if len(l) == 0 {
+		return sdk.Key{}, false
+	}
+	return l[0], true
+}
+
+// Ascend implements source.
+func (l list) Ascend(_ sdk.KeySpan, yield func(sdk.Key) bool) { slices.Values(l)(yield) }
+
+// selectKeys answers a query. Unless the span is single, count is the number of its keys.
+func selectKeys(from source, span sdk.KeySpan, q *sdk.KeyQuery, count int64) (done sdk.KeyStepResult) {
+	if span.Single() {
+		key, found := from.Get(span.Start)
+		if !found {
+			return done
+		}
+		if done.Count = 1; !q.CountOnly && selects(q, &key) {
+			done.Keys = []sdk.Key{key}
+		}
+	} else if done.Count = count; !q.CountOnly && count > 0 {
+		done.Keys = gather(from, span, q, count)
+	}
+	if done.More = q.Limit > 0 && int64(len(done.Keys)) > q.Limit; done.More {
+		done.Keys = done.Keys[:q.Limit]
+	}
+	for i := 0; q.NoData && i < len(done.Keys); i++ {
+		done.Keys[i].Data = nil
+	}
+	return done
+}
+
+// gather returns the keys that a query selects, in its order. With a limit it may stop at the first key beyond that.
+func gather(from source, span sdk.KeySpan, q *sdk.KeyQuery, count int64) (keys []sdk.Key) {
+	if inOrder(q) && q.Limit > 0 && q.Limit < count {
+		count = q.Limit + 1
+	}
+	if !filters(q) {
+		keys = make([]sdk.Key, 0, count)
+	}
+	from.Ascend(span, func(key sdk.Key) bool {
+		if selects(q, &key) {
+			keys = append(keys, key)
+		}
+		return int64(len(keys)) < count
+	})
+	switch order := orderOf(q.SortBy); {
+	case inOrder(q):
+		return keys
+	case q.SortBy == sdk.KeyName:
+		slices.Reverse(keys)
+	case q.Descending:
+		slices.SortFunc(keys, func(a, b sdk.Key) int { return cmp.Or(order(b, a), cmp.Compare(a.Key, b.Key)) })
+	default:
+		slices.SortFunc(keys, func(a, b sdk.Key) int { return cmp.Or(order(a, b), cmp.Compare(a.Key, b.Key)) })
+	}
+	if q.Limit > 0 && q.Limit < int64(len(keys)) {
+		return slices.Clone(keys[:q.Limit+1]) // the result must not keep the others alive
+	}
+	return keys
+}
+
+func selects(q *sdk.KeyQuery, key *sdk.Key) bool {
+	return within(key.Modified, q.MinModified, q.MaxModified) && within(key.Created, q.MinCreated, q.MaxCreated)
+}
+
+func within(revision, least, most int64) bool {
+	return revision >= least && (most == 0 || revision <= most)
+}
+
+func orderOf(field sdk.KeyField) func(a, b sdk.Key) int {
+	switch field {
+	case sdk.KeyWrites:
+		return func(a, b sdk.Key) int { return cmp.Compare(a.Writes, b.Writes) }
+	case sdk.KeyCreated:
+		return func(a, b sdk.Key) int { return cmp.Compare(a.Created, b.Created) }
+	case sdk.KeyModified:
+		return func(a, b sdk.Key) int { return cmp.Compare(a.Modified, b.Modified) }
+	case sdk.KeyData:
+		return func(a, b sdk.Key) int { return bytes.Compare(a.Data, b.Data) }
+	}
+	return func(a, b sdk.Key) int { return cmp.Compare(a.Key, b.Key) }
+}
+
+// Visits returns about how many keys a transaction visits at most.
+func Visits(view View, txn *sdk.KeyTxn) (visits int64) {
+	count := func(span sdk.KeySpan) int64 {
+		if span.Single() || span.Empty() {
+			return 1
+		}
+		return 1 + view.Count(span)
+	}
+	for i := range txn.If {
+		visits += count(txn.If[i].Span)
+	}
+	for _, branch := range [...][]sdk.KeyStep{txn.Then, txn.Else} {
+		for i := range branch {
+			step, q := &branch[i], &branch[i].Query
+			switch {
+			case step.Kind == sdk.KeyNested:
+				visits += Visits(view, step.Txn)
+			case step.Kind == sdk.KeyPut, step.Kind == sdk.KeyGet && q.CountOnly:
+				visits++
+			case step.Kind == sdk.KeyGet && q.Limit > 0 && inOrder(q) && !filters(q):
+				visits += min(q.Limit, count(step.Span))
+			default:
+				visits += count(step.Span)
+			}
+		}
+	}
+	return visits
+}
+
+func inOrder(q *sdk.KeyQuery) bool { return q.SortBy == sdk.KeyName && !q.Descending }
+
+func filters(q *sdk.KeyQuery) bool { return q.MinCreated|q.MaxCreated|q.MinModified|q.MaxModified != 0 }

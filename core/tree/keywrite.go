@@ -1,0 +1,110 @@
+package tree
+
+import (
+	"slices"
+
+	"github.com/grove-coordination/grove/core/internal/keys"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// keys applies a transaction on keys. It needs the journal. If a write fails, the result has the path of its key.
+func (w *write) keys(op *sdk.Op) (sdk.Result, sdk.Code) {
+	root := sdk.KeyRoot(op.Path)
+	view := Keys(w.tree, root)
+	if view == nil {
+		return sdk.Result{}, sdk.CodeNoNode
+	}
+	options := keys.Options{NoResult: w.who.Absent}
+	if slices.ContainsFunc(op.Keys.Then, mayLease) || slices.ContainsFunc(op.Keys.Else, mayLease) {
+		options.Leases = leaseUser{&w.tree.leases, w.who.Identities}
+	}
+	result, writes, err := keys.Evaluate(view, op.Keys, options)
+	if err != nil {
+		return sdk.Result{}, err.(sdk.Code)
+	}
+	paths := make([]string, 0, 1)
+	for i := range writes {
+		paths = append(paths, root.Path(writes[i].Key))
+	}
+	var above map[string]bool
+	if len(writes) > 1 && slices.ContainsFunc(writes, func(each keys.Write) bool { return each.Data == nil }) {
+		above = ancestors(paths)
+	}
+	w.budget.ForKeys, w.journal, w.effects = true, make([]undo, 0, len(writes)), slices.Grow(w.effects, len(writes))
+	for i, path := range paths {
+		var code sdk.Code
+		if each := (sdk.Op{Kind: sdk.OpPut, Path: path, Data: writes[i].Data, Lease: writes[i].Lease, Parents: sdk.ModeContainer}); w.hidden(&each) {
+			code = sdk.CodeNoAuth
+		} else if each.Data == nil {
+			code = w.deleteKey(path, above[path])
+		} else {
+			_, code = w.put(&each)
+		}
+		if code != sdk.OK {
+			return sdk.Result{Path: path}, code
+		}
+	}
+	if result != nil {
+		result.Zxid = w.at.Zxid
+	}
+	return sdk.Result{Keys: result}, sdk.OK
+}
+
+func mayLease(step sdk.KeyStep) bool { return step.Lease > 0 || step.Kind == sdk.KeyNested }
+
+// leaseUser checks the leases of one client's puts.
+type leaseUser struct {
+	leases *leaseTable
+	who    []sdk.Identity
+}
+
+// CheckLease reports whether the lease exists and the client may use it.
+func (u leaseUser) CheckLease(id int64) sdk.Code {
+	_, code := u.leases.ofClient(u.who, id)
+	return code
+}
+
+// ancestors returns the nodes above some paths.
+func ancestors(paths []string) map[string]bool {
+	above := map[string]bool{}
+	for _, path := range paths {
+		for path, _ = sdk.SplitPath(path); path != "" && !above[path]; path, _ = sdk.SplitPath(path) {
+			above[path] = true
+		}
+	}
+	return above
+}
+
+// deleteKey deletes the value of a node. A node that has children, or is above another write of the transaction, only loses
+// its data, and goes with its last child.
+func (w *write) deleteKey(path string, above bool) sdk.Code {
+	t := w.tree
+	at := t.nodes.find(path)
+	switch n := t.nodes.at(at); {
+	case !w.may(t.nodes.at(n.parent), path, sdk.PermDelete):
+		return sdk.CodeNoAuth
+	case above || t.nodes.children(n) > 0:
+		w.rewrite(at, path, nil, t.nodes.revision(n), t.nodes.held(n))
+		t.hold(at, 0)
+	default:
+		w.remove(path, at)
+	}
+	return sdk.OK
+}
+
+// maxRetentionData is the size up to which the data of a counted subtree's root needs no room.
+const maxRetentionData = 4 << 10
+
+// isCompaction reports whether data at a path may be an sdk.KeyRetention, with which a client makes room.
+func isCompaction(t *Tree, path string, data []byte) bool {
+	return len(data) <= maxRetentionData && Keys(t, sdk.KeyRoot(path)) != nil
+}
+
+// MakesRoom reports whether a put or a setData only deletes a value of a counted subtree, or may compact the subtree. A full
+// server accepts such a write.
+func MakesRoom(t *Tree, op *sdk.Op) bool {
+	if op.Kind != sdk.OpSetData && (op.Kind != sdk.OpPut || op.Mode.Sequential() || op.Lease > 0) {
+		return false
+	}
+	return isCompaction(t, op.Path, op.Data) || op.Data == nil && IsCounted(t, op.Path) && t.nodes.find(op.Path) != 0
+}
