@@ -139,10 +139,6 @@ func (g Grant) op(op *sdk.Op) sdk.Code {
 	return sdk.CodeUnimplemented
 }
 
-<<<<<<< HEAD
-// allowsAccess reports whether a reconfig makes a bound token, or is about the users of keys that the plugin serves.
-func (g Grant) allowsAccess(change *sdk.Reshape) bool {
-=======
 // keys judges a transaction on keys. Its comparisons and gets ignore ACLs, as the feed does.
 func (g Grant) keys(op *sdk.Op) sdk.Code {
 	for step := range op.Keys.Steps {
@@ -153,8 +149,8 @@ func (g Grant) keys(op *sdk.Op) sdk.Code {
 	return cmp.Or(allowBelow(g.feed, op.Path), allowBelow(g.read, op.Path), allowBelow(g.write, op.Path))
 }
 
-func makesBoundToken(change *sdk.Reshape) bool {
->>>>>>> 46366352 (Decide transactions on keys in Apply, read keys from an ordered index, and let a full store make room)
+// allowsAccess reports whether a reconfig makes a bound token, or is about the users of keys that the plugin serves.
+func (g Grant) allowsAccess(change *sdk.Reshape) bool {
 	if change == nil || change.Joining != "" || change.Leaving != "" {
 		return false
 	}
