@@ -17,6 +17,9 @@ type leadership struct {
 	leaderlessSince atomic.Pointer[time.Time] // when this node lost its leader, or was opened
 	serving         atomic.Pointer[error]     // nil while serving, else why not
 	servingChanged  change                    // the node has begun or ceased to serve
+	leaderChanged   change                    // leaderTerm has got a leader
+	lastTerm        atomic.Uint64             // of the last leader that this node had
+	changes         atomic.Uint64             // of lastTerm
 
 	onElection func(time.Duration) // Timings.Election
 }
@@ -64,7 +67,11 @@ func (l *leadership) become(why *error) {
 
 // noteLeader notes that this node has a leader in a term.
 func (l *leadership) noteLeader(term uint64) {
+	defer l.leaderChanged.signal()
 	l.hadLeader.Store(true)
+	if l.lastTerm.Swap(term) != term {
+		l.changes.Add(1)
+	}
 	if l.leaderTerm.Swap(term) == 0 && l.onElection != nil {
 		l.onElection(l.leaderless())
 	}

@@ -232,6 +232,7 @@ func (n machine) leaderElected(term uint64) {
 func (n machine) Lost(err error) {
 	err = fmt.Errorf("%w: %w", sdk.ErrSessionClosed, err)
 	n.proposer.ForgetPending()
+	n.proposer.lost.Add(n.proposedWrites())
 	n.opener.pending.failAll(fmt.Errorf("%w: %w: %w", sdk.ErrNotServing, errNoLeader, err))
 	n.connections.endEach(func(s *session.Served) { s.EndWaiting(err) })
 }

@@ -28,6 +28,7 @@ import (
 	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/core/replica/disk"
 	"github.com/grove-coordination/grove/core/replica/membership"
+	"github.com/grove-coordination/grove/core/replica/peer"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -46,6 +47,9 @@ type log interface {
 	Room() <-chan struct{}
 	ProposeIn(term uint64, record []byte) error
 	Trouble() replica.Trouble
+	HandOverTo(ctx context.Context, id string) error
+	Durations() (syncs, snapshots replica.Histogram)
+	Traffic(id string) *peer.Traffic
 	Levels(ctx context.Context) map[string]uint64
 	FoundingLevel() uint64
 	Survey(ctx context.Context, within time.Duration) []membership.State

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 
 	"github.com/grove-coordination/grove/core/internal/capacity"
 	"github.com/grove-coordination/grove/core/replica"
@@ -16,6 +17,7 @@ type proposer struct {
 	id     string // the origin of the records
 	log    log
 	window *capacity.Window // limits the memory of records that are proposed and not applied yet
+	lost   atomic.Uint64    // see sdk.Measures
 }
 
 func (p *proposer) encode(record *txn.Txn) []byte {
@@ -37,6 +39,9 @@ func (p *proposer) Propose(ctx context.Context, record txn.Txn) error {
 func (p *proposer) ProposeInTerm(ctx context.Context, term uint64, record []byte) error {
 	for {
 		room, err := p.offer(term, record)
+		if errors.Is(err, replica.ErrNoLeader) {
+			p.lost.Add(1)
+		}
 		if room == nil {
 			return err
 		}

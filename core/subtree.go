@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/grove-coordination/grove/core/feed"
@@ -24,11 +25,11 @@ var (
 const (
 	maxSnapshots   = 8               // at a time
 	maxSnapshotsAs = 4               // for identities, besides those: clients ask for them, and must not take the places of NATS
-	snapshotTime   = 2 * time.Minute // after which the server closes one that is still open
+	snapshotTime   = 2 * time.Minute // after which the server closes one for identities, or another that nobody reads
 )
 
 // Snapshot implements sdk.Snapshotter. As long as it is open the tree keeps aside what is written and what is deleted, so
-// there are few at a time, and none for long.
+// there are few at a time, and none without a reader.
 func (n *Node) Snapshot(_ context.Context, path string) (sdk.Snapshot, error) {
 	return n.subtrees.show(n.logins.newReader([]sdk.Identity{sdk.Super}), path, &n.subtrees.whole)
 }
@@ -79,7 +80,8 @@ func (all *subtrees) capture(path string, from *snapshotPool) (s *subtree, err e
 		case from.used >= from.limit:
 			err = fmt.Errorf("%d other snapshots are open, which is the limit: try again later", from.limit)
 		default:
-			s = &subtree{all: all, pool: from, image: m.Tree.Capture(), zxid: m.Zxid, until: time.Now().Add(snapshotTime)}
+			s = &subtree{all: all, pool: from, image: m.Tree.Capture(), zxid: m.Zxid}
+			s.until.Store(new(time.Now().Add(snapshotTime)))
 			all.open[s] = struct{}{}
 			from.used++
 		}
@@ -94,7 +96,7 @@ func (all *subtrees) capture(path string, from *snapshotPool) (s *subtree, err e
 // takeBack ends the snapshots whose time is over.
 func (all *subtrees) takeBack(now time.Time) {
 	for _, s := range store.Get(all.store, func(*fsm.State) []*subtree { return slices.Collect(maps.Keys(all.open)) }) {
-		if now.After(s.until) {
+		if now.After(*s.until.Load()) {
 			_ = s.Close() // never fails
 		}
 	}
@@ -105,7 +107,7 @@ type subtree struct {
 	all   *subtrees
 	pool  *snapshotPool
 	zxid  int64
-	until time.Time
+	until atomic.Pointer[time.Time]
 
 	mu    sync.Mutex   // guards all below; taken before the state
 	login *readerLogin // it shows only what this may read
@@ -124,6 +126,9 @@ var errSnapshotOver = fmt.Errorf("the snapshot is closed: its reader closed it, 
 func (s *subtree) Next(ctx context.Context, dst []sdk.Change) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.pool == &s.all.whole {
+		s.until.Store(new(time.Now().Add(snapshotTime)))
+	}
 	if cap(s.batch) < len(dst) {
 		s.batch = make([]tree.Node, len(dst))
 	}

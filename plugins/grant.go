@@ -19,6 +19,8 @@ type Grant struct {
 	reconfig bool
 	leases   bool
 	tokens   bool
+	leader   bool
+	backup   bool
 }
 
 // ParseGrant reads the words of a configuration:
@@ -31,6 +33,8 @@ type Grant struct {
 //	as:keys        let the clients of a root that it may write manage users and roles of their own, as etcd's do
 //	leases         grant, renew, revoke and read leases, as far as its clients may; a lease may hold nodes at any path
 //	tokens         make a token for a client that has logged in, which ends with that client's password
+//	backup         read a backup, as far as its clients may
+//	leader         move the leadership to another member
 //	reconfig       ask for other members of the cluster, as far as its clients may
 //
 // Without as a plugin's clients are what everyone is, and what they prove with credentials.
@@ -61,12 +65,16 @@ func (g *Grant) add(word string) (err error) {
 		g.as = append(g.as, sdk.Identity{Scheme: scheme, ID: id})
 	case word == "reconfig":
 		g.reconfig = true
+	case word == "leader":
+		g.leader = true
+	case word == "backup":
+		g.backup = true
 	case word == "tokens":
 		g.tokens = true
 	case word == "leases":
 		g.leases = true
 	default:
-		err = fmt.Errorf("must be feed:/glob, read:/glob, write:/glob, as:scheme:id, leases, tokens or reconfig")
+		err = fmt.Errorf("must be feed:/glob, read:/glob, write:/glob, as:scheme:id, leases, tokens, backup, leader or reconfig")
 	}
 	return err
 }
@@ -130,7 +138,7 @@ func (g Grant) op(op *sdk.Op) sdk.Code {
 	case has.Ops:
 		return g.all(op.Ops)
 	case has.Members:
-		return granted(g.reconfig || g.allowsAccess(op.Members))
+		return granted(g.reconfig || g.allowsAccess(op.Members) || g.backup && readsBackup(op.Members))
 	case op.Kind == sdk.OpSASL:
 		return granted(len(g.as) > 0) // a dialogue is for those who may come to an identity by it
 	case op.Kind == sdk.OpPing, op.Kind == sdk.OpCloseSession, op.Kind == sdk.OpAuth, op.Kind == sdk.OpWhoAmI:
@@ -161,6 +169,13 @@ func (g Grant) allowsAccess(change *sdk.Reshape) bool {
 // servesKeys reports whether the plugin may log in and manage the users of a root.
 func (g Grant) servesKeys(root sdk.KeyRoot) bool {
 	return root != "" && g.mayBe(access.KeysFrontend(root)) && allowBelow(g.write, string(root)) == sdk.OK
+}
+
+func readsBackup(change *sdk.Reshape) bool {
+	if change == nil || change.Joining != "" || change.Leaving != "" {
+		return false
+	}
+	return strings.HasPrefix(change.Members, "backup={")
 }
 
 // mayLease reports whether the plugin may use leases. One that may write everywhere needs no grant for that.

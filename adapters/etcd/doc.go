@@ -6,7 +6,8 @@
 // part of the replicated state, so they are the same on every member and after every restart.
 //
 //   - internal/mirror holds the keys and their history; internal/store fills it, and has the sessions.
-//   - internal/kv, internal/watch, internal/lease, internal/contest and internal/cluster are the services.
+//   - internal/kv, internal/watch, internal/lease, internal/contest, internal/cluster and internal/maintenance
+//     are the services. Package snapshot is the format of the last one's files, and internal/metrics has etcd's series.
 //   - internal/auth checks each call against the accounts and spaces, and gives out tokens.
 //   - internal/gateway offers them as JSON, and internal/port serves both protocols at one address.
 //   - internal/client bounds the memory and the writes of each connection.

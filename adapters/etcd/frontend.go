@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/grove-coordination/grove/adapters/etcd/internal/client"
+	"github.com/grove-coordination/grove/adapters/etcd/internal/metrics"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
 	"github.com/grove-coordination/grove/sdk"
 	"github.com/grove-coordination/grove/sdk/budget"
@@ -34,7 +35,7 @@ type Frontend struct {
 	guard    sdk.LoginGuard                 // may be nil
 	subject  func(rawSubject []byte) string // may be nil
 	tls      atomic.Pointer[tls.Config]
-	requests requestCounts
+	requests metrics.Calls
 	log      *slog.Logger   // nil for the default
 	budget   *budget.Budget // the server's; nil if Serve makes one
 	clients  *client.Clients

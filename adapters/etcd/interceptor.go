@@ -3,18 +3,29 @@ package etcd
 import (
 	"context"
 	"slices"
+	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
 	"github.com/grove-coordination/grove/adapters/etcd/internal/cluster"
+	"github.com/grove-coordination/grove/adapters/etcd/internal/metrics"
 )
 
 // interceptor counts the requests, and ends those that require a leader while this member has none.
 type interceptor struct {
 	monitor *cluster.Monitor
-	counts  *requestCounts
+	counts  *metrics.Calls
+}
+
+// announce gives each method of a server its series before the first call.
+func (i interceptor) announce(server *grpc.Server) {
+	for service, info := range server.GetServiceInfo() {
+		for _, m := range info.Methods {
+			i.counts.Of("/"+service+"/"+m.Name, m.IsClientStream, m.IsServerStream)
+		}
+	}
 }
 
 func requiresLeader(ctx context.Context) bool {
@@ -22,7 +33,8 @@ func requiresLeader(ctx context.Context) bool {
 }
 
 func (i interceptor) unary(ctx context.Context, request any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (response any, err error) {
-	defer func() { i.counts.add(info.FullMethod, err) }()
+	method := i.counts.Of(info.FullMethod, false, false)
+	defer func(began time.Duration) { method.End(began, err) }(method.Begin())
 	if !i.monitor.HasLeader() && requiresLeader(ctx) {
 		return nil, rpctypes.ErrGRPCNoLeader
 	}
@@ -30,7 +42,8 @@ func (i interceptor) unary(ctx context.Context, request any, info *grpc.UnarySer
 }
 
 func (i interceptor) stream(service any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handle grpc.StreamHandler) (err error) {
-	defer func() { i.counts.add(info.FullMethod, err) }()
+	method := i.counts.Of(info.FullMethod, info.IsClientStream, true)
+	defer func(began time.Duration) { method.End(began, err) }(method.Begin())
 	if !requiresLeader(stream.Context()) {
 		return handle(service, stream)
 	}

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"github.com/grove-coordination/grove/adapters/etcd/internal/cluster"
+	"github.com/grove-coordination/grove/adapters/etcd/internal/metrics"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -34,7 +35,7 @@ func TestStreamsThatRequireALeaderOutlastAnElection(t *testing.T) {
 			t.Fatal(err)
 		}
 		go monitor.Run(t.Context())
-		calls := interceptor{monitor: monitor, counts: new(requestCounts)}
+		calls := interceptor{monitor: monitor, counts: new(metrics.Calls)}
 		ctx := metadata.NewIncomingContext(t.Context(), metadata.Pairs(rpctypes.MetadataRequireLeaderKey, rpctypes.MetadataHasLeader))
 		begin := func() <-chan error {
 			ended := make(chan error, 1)

@@ -2,11 +2,11 @@ package etcd
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"math"
 	"net"
 	"net/http"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -28,6 +28,8 @@ import (
 	"github.com/grove-coordination/grove/adapters/etcd/internal/gateway"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/kv"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/lease"
+	"github.com/grove-coordination/grove/adapters/etcd/internal/maintenance"
+	"github.com/grove-coordination/grove/adapters/etcd/internal/metrics"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/port"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/store"
 	"github.com/grove-coordination/grove/adapters/etcd/internal/watch"
@@ -43,13 +45,15 @@ const (
 
 // server wires the services of one store to a port.
 type server struct {
-	frontend *Frontend
-	keys     *store.Store
-	listener net.Listener
-	monitor  *cluster.Monitor
-	members  *cluster.Service
-	guard    *auth.Guard
-	warning  atomic.Pointer[string]
+	frontend  *Frontend
+	keys      *store.Store
+	listener  net.Listener
+	monitor   *cluster.Monitor
+	members   *cluster.Members
+	operators *maintenance.Service
+	metrics   *metrics.Collector
+	guard     *auth.Guard
+	warning   atomic.Pointer[string]
 }
 
 func newServer(ctx context.Context, f *Frontend, host sdk.Host, keys *store.Store, listener net.Listener) (*server, error) {
@@ -61,10 +65,12 @@ func newServer(ctx context.Context, f *Frontend, host sdk.Host, keys *store.Stor
 	if s.guard, err = auth.NewGuard(ctx, host, keys, monitor); err != nil {
 		return nil, err
 	}
-	s.members = &cluster.Service{Monitor: monitor, Store: keys, URL: f.settings.Advertise}
+	s.members = &cluster.Members{Monitor: monitor, Store: keys, URL: f.settings.Advertise}
 	if s.members.URL == "" {
-		s.members.URL = s.scheme() + monitor.Reachable(listener.Addr().String())
+		s.members.URL = cluster.ListenURL(strings.TrimSuffix(s.scheme(), "://"), f.settings.Listen, listener.Addr())
 	}
+	s.operators = &maintenance.Service{Host: host, Monitor: monitor, Store: keys, Log: f.logger()}
+	s.metrics = &metrics.Collector{Calls: &f.requests, Clients: f.clients, Member: s.operators, Watchers: s.watchers}
 	return s, nil
 }
 
@@ -105,9 +111,11 @@ func (s *server) port() port.Port {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /version", serveVersion)
 	for _, path := range []string{"/health", "/readyz", "/livez"} {
-		mux.HandleFunc("GET "+path, s.serveHealth)
+		mux.HandleFunc("GET "+path, s.operators.ServeHealth)
 	}
+	mux.Handle("GET /metrics", s.metrics.Handler())
 	s.register(counted, &gateway.Gateway{Mux: mux, Unary: unary, Stream: stream, TooLarge: tooLarge})
+	calls.announce(rpc)
 	p := port.Port{GRPC: rpc, HTTP: http.NewCrossOriginProtection().Handler(mux), Bad: s.reportHandshake, Log: log, Clients: clients}
 	if s.frontend.settings.TLSCert != "" {
 		p.Subject = s.frontend.subject
@@ -126,7 +134,7 @@ func (s *server) register(servers ...grpc.ServiceRegistrar) {
 		pb.RegisterWatchServer(to, watches)
 		pb.RegisterLeaseServer(to, leases)
 		pb.RegisterClusterServer(to, s.members)
-		pb.RegisterMaintenanceServer(to, s.members)
+		pb.RegisterMaintenanceServer(to, s.operators)
 		pb.RegisterAuthServer(to, logins)
 		v3lockpb.RegisterLockServer(to, contest.Locks{Queue: queue})
 		v3electionpb.RegisterElectionServer(to, contest.Elections{Queue: queue})
@@ -143,21 +151,6 @@ func (s *server) reportHandshake(from net.Addr, err error) {
 func serveVersion(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Content-Type", "application/json")
 	fmt.Fprintf(w, `{"etcdserver":%[1]q,"etcdcluster":%[1]q,"storage":%[1]q}`, cluster.Version)
-}
-
-// serveHealth answers with 200 if a linearizable read succeeds. /livez, and /health?serializable=true, need no quorum.
-func (s *server) serveHealth(w http.ResponseWriter, r *http.Request) {
-	ctx, cancel := context.WithTimeout(r.Context(), store.Timeout)
-	defer cancel()
-	w.Header().Set("Content-Type", "application/json")
-	answer := map[string]string{"health": "true", "reason": ""}
-	if r.URL.Path != "/livez" && r.URL.Query().Get("serializable") != "true" {
-		if _, err := s.keys.Sync(ctx); err != nil {
-			answer["health"], answer["reason"] = "false", status.Convert(err).Message()
-			w.WriteHeader(http.StatusServiceUnavailable)
-		}
-	}
-	_ = json.NewEncoder(w).Encode(answer) // fails only if the client is gone
 }
 
 // lookAfterRoot announces this member, and keeps the warning up to date, until ctx ends.

@@ -41,7 +41,7 @@ func Grant(root string) []string {
 	below := root + "/**"
 	return []string{
 		"feed:" + below, "read:" + below, "write:" + below, "leases", "read:" + sdk.LeasesRoot,
-		"as:" + Identity.Scheme + ":" + Identity.ID, "as:" + sdk.SchemeSuper, "as:x509", "as:" + sdk.SchemeKeys, "tokens",
+		"as:" + Identity.Scheme + ":" + Identity.ID, "as:" + sdk.SchemeSuper, "as:x509", "as:" + sdk.SchemeKeys, "tokens", "backup", "leader",
 	}
 }
 

@@ -64,6 +64,13 @@ func (s *Served) EndWaiting(why error) {
 	}
 }
 
+// Proposed returns the number of writes that wait for the log.
+func (s *Served) Proposed() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.waiting.count(proposed)
+}
+
 // Close implements sdk.Session.
 func (s *Served) Close() error {
 	s.core.RLock()

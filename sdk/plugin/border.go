@@ -95,6 +95,8 @@ func (b *border) handle(ctx context.Context, d delivery) error {
 		return b.answer(ctx, d, func(ctx context.Context) (*pluginpb.Frame, error) { return answerLogIn(ctx, b.host, body.LogIn) })
 	case *pluginpb.Frame_AwaitRights:
 		return b.answer(ctx, d, func(ctx context.Context) (*pluginpb.Frame, error) { return answerRights(ctx, b.host, body.AwaitRights) })
+	case *pluginpb.Frame_Maintain:
+		return b.answer(ctx, d, func(ctx context.Context) (*pluginpb.Frame, error) { return answerMaintain(ctx, b.host, body.Maintain) })
 	case *pluginpb.Frame_ReadKeys:
 		return b.readKeys(ctx, id, body.ReadKeys)
 	case *pluginpb.Frame_ReadKeyEvents:
@@ -143,7 +145,7 @@ func (b *border) begin(ctx context.Context, id uint64, size uint32, serve func(c
 	return b.start(ctx, &served{id: id, down: newWindow(int(min(max(size, 1), maxWindow))), up: newInbox()}, serve)
 }
 
-// answer begins a call of sdk.Authenticator, which has one frame as its answer.
+// answer begins a call of sdk.Authenticator or sdk.Maintainer, which has one frame as its answer.
 func (b *border) answer(ctx context.Context, d delivery, ask func(context.Context) (*pluginpb.Frame, error)) error {
 	s := &served{id: d.id, down: newWindow(1), up: newInbox(), loginCost: loginOverhead + d.cost}
 	return b.start(ctx, s, func(ctx context.Context, s *served) error {

@@ -301,7 +301,7 @@ func TestErrorsNameKeyAndSource(t *testing.T) {
 		{parsed(t, "--frontends=[{name: a, command: x}, {name: a, command: x}]"), `frontends (flag --frontends): entry 2: name: two frontends are called "a"`},
 		{parsed(t, "--frontends=[{name: a, comand: x}]"), "frontends (flag --frontends): entry 1: unknown key comand"},
 		{parsed(t, "--frontends=[{name: a, command: x, grant: [everything]}]"), "frontends (flag --frontends): entry 1: grant: " +
-			`grant "everything": must be feed:/glob, read:/glob, write:/glob, as:scheme:id, leases, tokens or reconfig`},
+			`grant "everything": must be feed:/glob, read:/glob, write:/glob, as:scheme:id, leases, tokens, backup, leader or reconfig`},
 		{parsed(t, "--frontends=[{name: a, command: x, sha256: 1}]"),
 			`frontends (flag --frontends): entry 1: sha256: "1" is not a checksum of 64 lower-case hexadecimal digits`},
 	}

@@ -33,6 +33,8 @@ func (s Source) Diagnose() string {
 	switch length, err := io.ReadFull(f, begin); {
 	case f.Size() == 0:
 		return "the file is empty"
+	case isFromEtcdctl(begin):
+		return ""
 	case !strings.HasPrefix(fileMagic, string(begin[:min(length, len(fileMagic))])):
 		return fmt.Sprintf("it is another kind of file: it begins with %.8q", begin[:length])
 	case err != nil:

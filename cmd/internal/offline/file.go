@@ -55,6 +55,7 @@ type Head struct {
 	Release string    `json:"release,omitempty"` // of the program that saved it
 
 	Encrypted string `json:"encrypted,omitempty"` // for which key, as backupkey.Keys.Name says; "" for clear text
+	OnlyKeys  string `json:"only_keys,omitempty"` // the root of etcd's keys, if the file has nothing else; see etcd.go
 
 	// Of the last transaction in the state. Only backups of a running server have them here.
 	Zxid int64     `json:"zxid,omitempty"`
@@ -171,9 +172,18 @@ func checkSum(f io.ReaderAt, size int64) (string, io.Reader, error) {
 
 // readFile compares the checksum of a saved file and reads its head.
 func readFile(f io.ReaderAt, size int64, keys backupkey.Keys) (*file, error) {
+	begin := beginOf(f)
+	if isBolt(begin) {
+		return nil, errBolt
+	}
 	sum, r, err := checkSum(f, size)
 	if err != nil {
 		return nil, err
+	}
+	if isFromEtcdctl(begin) {
+		if r, err = convert(f, size); err != nil {
+			return nil, fmt.Errorf("%w: %w", errFile, err)
+		}
 	}
 	r, encrypted, err := openFrames(r, keys)
 	if IsKeyError(err) {

@@ -184,6 +184,9 @@ func (r Report) Print(w io.Writer) error {
 			l.First, l.Last, l.LastTerm, l.LastTime.Format(time.RFC3339), l.Records, l.Bytes)
 	}
 	_, err := fmt.Fprintf(w, "cluster   %s\nnode      %s\nsnapshot  %s\nlog       %s\n", r.Cluster, r.Node, state, log)
+	if r.OnlyKeys != "" && err == nil {
+		_, err = fmt.Fprintf(w, "content   %s\n", DescribeKeys(r.OnlyKeys))
+	}
 	if r.Encrypted != "" && err == nil {
 		_, err = fmt.Fprintf(w, "encrypted for %s\n", r.Encrypted)
 	}

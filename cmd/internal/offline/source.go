@@ -49,8 +49,8 @@ func readPipe(name string, pipe io.Reader) (Source, error) {
 		return Source{Name: name}, fmt.Errorf("%s is a terminal: name a file, or pipe the backup in", name)
 	}
 	content := bytes.NewBuffer([]byte{})
-	_, err := io.CopyN(content, pipe, int64(len(fileMagic)))
-	if content.String() == fileMagic {
+	_, err := io.CopyN(content, pipe, boltBegin)
+	if bytes.HasPrefix(content.Bytes(), []byte(fileMagic)) || isFromEtcdctl(content.Bytes()) {
 		_, err = content.ReadFrom(pipe)
 	}
 	if err != nil && !errors.Is(err, io.EOF) {

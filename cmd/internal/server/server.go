@@ -115,6 +115,7 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 	if err != nil {
 		return err
 	}
+	meters.Registry.MustRegister(followEtcd(specs))
 	specsOf := func(now *config.Config) ([]plugins.Spec, error) { return reloadSpecs(&cfg, specs, now) }
 	control.readSpecs.Store(new(func() ([]plugins.Spec, error) {
 		now, err := opts.Reload()

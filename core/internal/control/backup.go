@@ -31,6 +31,10 @@ type BackupRequest struct {
 	// Decided says, for begin and changes, that the caller encrypts the data, or that the operator has asked for clear text.
 	// A server that encrypts its data folder refuses other callers.
 	Decided bool `json:"decided,omitempty"`
+
+	// IfAllowed says that the caller has another way. If it may not read a backup, or would need a key, the reply has an error,
+	// and the audit log no line.
+	IfAllowed bool `json:"if_allowed,omitempty"`
 }
 
 // Reshape returns the request in its wire form.
@@ -45,7 +49,8 @@ type BackupReply struct {
 	Error string `json:"error,omitempty"` // why the request failed
 	Gap   bool   `json:"gap,omitempty"`   // for changes: the log no longer has them, so only a new backup helps
 
-	NeedsKey bool `json:"needs_key,omitempty"` // the request failed because it was not Decided
+	NeedsKey   bool `json:"needs_key,omitempty"`   // the request failed because it was not Decided
+	NotAllowed bool `json:"not_allowed,omitempty"` // the answer to IfAllowed
 
 	ID       uint64 `json:"id,omitempty"` // for begin: identifies the backup in read and end
 	Cluster  string `json:"cluster,omitempty"`

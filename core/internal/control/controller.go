@@ -31,6 +31,7 @@ type Services struct {
 	Backup     func(ctx context.Context, session int64, request BackupRequest) BackupReply
 	Frontends  func(ctx context.Context, request FrontendRequest) FrontendReply
 	EndSession func(ctx context.Context, id int64) error
+	MoveLeader func(ctx context.Context, to string) error
 	Access     func(ctx context.Context, by sdk.Operator, request *access.Request) AccessResult
 }
 
@@ -62,6 +63,9 @@ func (c *Controller) Handle(ctx context.Context, by sdk.Operator, request Reques
 	err := c.authorize(by, request)
 	if err == nil {
 		result, err = c.dispatch(ctx, by, request)
+	}
+	if backup, ok := request.(BackupRequest); ok && backup.IfAllowed && (err != nil || result.needsKey) {
+		return session.Verdict{Answer: c.message((&BackupReply{Error: "not allowed", NotAllowed: true}).encode())}, nil
 	}
 	if err != nil {
 		return c.Refuse(by, request, err), err
@@ -129,6 +133,8 @@ func (c *Controller) authorize(by sdk.Operator, request Request) error {
 		}
 	case BackupRequest:
 		return c.needRight(by, access.RightBackup, "read a backup")
+	case MoveLeader:
+		return nil
 	case EndSession:
 		return c.needRight(by, access.RightSessions, "end the sessions of others")
 	}
@@ -168,8 +174,9 @@ func (c *Controller) orRole(right access.Right) string {
 
 // result is what a service made of a request that it did not refuse.
 type result struct {
-	verdict session.Verdict
-	failure string // the error that the reply reports
+	verdict  session.Verdict
+	failure  string // the error that the reply reports
+	needsKey bool   // of a backup
 }
 
 // dispatch passes a request to its service.
@@ -179,6 +186,8 @@ func (c *Controller) dispatch(ctx context.Context, by sdk.Operator, request Requ
 		r.verdict, err = c.services.Members.Change(ctx, by.Session, request.Change)
 	case RaiseLevel:
 		err = c.services.RaiseLevel(ctx, request.Level)
+	case MoveLeader:
+		err = c.services.MoveLeader(ctx, request.To)
 	case EndSession:
 		err = c.services.EndSession(ctx, request.ID)
 	case MigrationRequest:
@@ -186,7 +195,7 @@ func (c *Controller) dispatch(ctx context.Context, by sdk.Operator, request Requ
 		r.verdict.Last, r.failure = c.message(encodeJSON(reply)), reply.Error // a step may replace the data, and the session with it
 	case BackupRequest:
 		reply := c.services.Backup(ctx, by.Session, request)
-		r.verdict.Answer, r.failure = c.message(reply.encode()), reply.Error
+		r.verdict.Answer, r.failure, r.needsKey = c.message(reply.encode()), reply.Error, reply.NeedsKey
 	case FrontendRequest:
 		if err := request.Validate(); err != nil {
 			return r, err

@@ -12,7 +12,7 @@ import (
 type Outcome struct {
 	By        sdk.Operator
 	Carrier   sdk.OpKind // the operation of the client protocol that the request corresponds to
-	Operation string     // reconfig, raiseLevel, migrate, backup, endSession, join, frontend or access
+	Operation string     // reconfig, raiseLevel, migrate, backup, endSession, join, frontend, access or moveLeader
 	Details   string     // what exactly the operator asked for
 	Zxid      int64      // the server's last transaction afterwards; 0 if the request was refused
 	Code      sdk.Code   // that the client got
@@ -25,7 +25,7 @@ type Count struct {
 	Succeeded, Failed int64
 }
 
-var operations = [...]string{opReconfig, opRaiseLevel, opMigrate, opBackup, opEndSession, opJoin, opFrontend, opAccess}
+var operations = [...]string{opReconfig, opRaiseLevel, opMigrate, opBackup, opEndSession, opJoin, opFrontend, opAccess, opMoveLeader}
 
 const (
 	// maxText limits the details and the failure of an Outcome, in bytes. Anybody can send a request of a megabyte.

@@ -12,8 +12,8 @@ import (
 	"github.com/grove-coordination/grove/sdk/access"
 )
 
-// Request is one of ChangeMembers, RaiseLevel, MigrationRequest, BackupRequest, FrontendRequest, AccessRequest and
-// EndSession.
+// Request is one of ChangeMembers, RaiseLevel, MigrationRequest, BackupRequest, FrontendRequest, AccessRequest, MoveLeader
+// and EndSession.
 type Request interface {
 	// describe returns the operation and the details under which the audit log lists the request.
 	describe() (operation, details string)
@@ -39,7 +39,8 @@ func Decode(change *sdk.Reshape) Request {
 	if request, ok := decodeJSON[MigrationRequest](change.Members, migrationPrefix); ok {
 		return request
 	}
-	if request, ok := decodeJSON[BackupRequest](change.Members, backupPrefix); ok {
+	// A plugin that may read backups must not change the members with a request that cannot be read.
+	if request, ok := decodeJSON[BackupRequest](change.Members, backupPrefix); ok || strings.HasPrefix(change.Members, backupPrefix+"{") {
 		return request
 	}
 	if request, ok := decodeJSON[FrontendRequest](change.Members, frontendPrefix); ok {
@@ -76,6 +77,7 @@ const (
 	opJoin       = "join"
 	opFrontend   = "frontend"
 	opAccess     = "access"
+	opMoveLeader = "moveLeader"
 )
 
 // ChangeMembers asks to add, change or remove members.
@@ -102,6 +104,12 @@ type EndSession struct{ ID int64 }
 func (r EndSession) describe() (operation, details string) {
 	return opEndSession, fmt.Sprintf("%#x", uint64(r.ID))
 }
+
+// MoveLeader asks the leader to hand over to a member. It has no wire form: only a frontend with the grant can ask, and that
+// decides on the permission.
+type MoveLeader struct{ To string }
+
+func (r MoveLeader) describe() (operation, details string) { return opMoveLeader, r.To }
 
 // join stands in the audit log for a server that has asked the leader to add it.
 type join cluster.Member

@@ -34,9 +34,15 @@ func (p *Port) dial(ctx context.Context, kind byte, to cluster.Member, timeout t
 	if d := p.directory.Load(); d != nil && to.ID != "" {
 		addrs = (*d).Addresses(to)
 	}
-	return dialFirst(ctx, addrs, func(ctx context.Context, addr string) (net.Conn, error) {
+	conn, err := dialFirst(ctx, addrs, func(ctx context.Context, addr string) (net.Conn, error) {
 		return p.dialAt(ctx, kind, cluster.Member{ID: to.ID, Addr: addr}, timeout)
 	})
+	if err == nil {
+		p.countFor(to.ID, conn)
+	} else if !errors.Is(ctx.Err(), context.Canceled) {
+		p.Traffic(to.ID).Failures.Add(1)
+	}
+	return conn, err
 }
 
 // dialFirst dials the first address, and the others when that fails or is slow. It returns the connection that is ready

@@ -34,6 +34,7 @@ func (t *Transport) AppendEntries(
 	switch {
 	case isHeartbeat(req):
 		if t.noteHeartbeat(req.Term, id, err); err == nil {
+			t.port.Traffic(string(id)).RoundTrips.Observe(time.Since(sent))
 			t.Contacts.note(id, sent, req, resp)
 		}
 	case err != nil:

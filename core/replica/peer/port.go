@@ -60,6 +60,7 @@ type Port struct {
 	raftAllowed chan struct{}             // closed by AllowRaft
 	accepting   sync.Once                 // starts accept
 	onlyEntries atomic.Bool               // see ServeOnlyEntries
+	traffic     sync.Map                  // from the id of a member to *Traffic
 
 	ctx    context.Context // ends with Close
 	cancel context.CancelFunc
@@ -136,14 +137,15 @@ func (p *Port) accept() {
 // portConn is a connection that the port closes when it is closed.
 type portConn struct {
 	net.Conn
-	port *Port
+	port    *Port
+	traffic atomic.Pointer[Traffic] // nil until the other end is known
 }
 
 func (p *Port) track(conn net.Conn) *portConn {
 	if _, isSocket := conn.(*net.TCPConn); isSocket {
 		conn = newPolledConn(conn)
 	}
-	c := &portConn{conn, p}
+	c := &portConn{Conn: conn, port: p}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.ctx.Err() != nil {

@@ -39,6 +39,7 @@ func (p *Port) serveRequestOrNames(conn net.Conn) {
 		p.answer(conn, r)
 	default:
 		if kind, ok := p.acceptNames(conn, r); ok {
+			p.countFor(r.Member.Addr, conn)
 			p.handOver(conn, kind)
 			return
 		}

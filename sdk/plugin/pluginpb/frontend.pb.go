@@ -706,6 +706,55 @@ func (KeyField) EnumDescriptor() ([]byte, []int) {
 	return file_frontend_proto_rawDescGZIP(), []int{7}
 }
 
+type Maintain_Do int32
+
+const (
+	Maintain_MEASURE     Maintain_Do = 0
+	Maintain_LEASE_TTLS  Maintain_Do = 1 // needs the grant leases
+	Maintain_MOVE_LEADER Maintain_Do = 2 // needs the grant leader
+)
+
+// Enum value maps for Maintain_Do.
+var (
+	Maintain_Do_name = map[int32]string{
+		0: "MEASURE",
+		1: "LEASE_TTLS",
+		2: "MOVE_LEADER",
+	}
+	Maintain_Do_value = map[string]int32{
+		"MEASURE":     0,
+		"LEASE_TTLS":  1,
+		"MOVE_LEADER": 2,
+	}
+)
+
+func (x Maintain_Do) Enum() *Maintain_Do {
+	p := new(Maintain_Do)
+	*p = x
+	return p
+}
+
+func (x Maintain_Do) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (Maintain_Do) Descriptor() protoreflect.EnumDescriptor {
+	return file_frontend_proto_enumTypes[8].Descriptor()
+}
+
+func (Maintain_Do) Type() protoreflect.EnumType {
+	return &file_frontend_proto_enumTypes[8]
+}
+
+func (x Maintain_Do) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use Maintain_Do.Descriptor instead.
+func (Maintain_Do) EnumDescriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{11, 0}
+}
+
 type KeyComparison_Relation int32
 
 const (
@@ -742,11 +791,11 @@ func (x KeyComparison_Relation) String() string {
 }
 
 func (KeyComparison_Relation) Descriptor() protoreflect.EnumDescriptor {
-	return file_frontend_proto_enumTypes[8].Descriptor()
+	return file_frontend_proto_enumTypes[9].Descriptor()
 }
 
 func (KeyComparison_Relation) Type() protoreflect.EnumType {
-	return &file_frontend_proto_enumTypes[8]
+	return &file_frontend_proto_enumTypes[9]
 }
 
 func (x KeyComparison_Relation) Number() protoreflect.EnumNumber {
@@ -755,7 +804,7 @@ func (x KeyComparison_Relation) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use KeyComparison_Relation.Descriptor instead.
 func (KeyComparison_Relation) EnumDescriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{38, 0}
+	return file_frontend_proto_rawDescGZIP(), []int{43, 0}
 }
 
 type KeyStep_Kind int32
@@ -794,11 +843,11 @@ func (x KeyStep_Kind) String() string {
 }
 
 func (KeyStep_Kind) Descriptor() protoreflect.EnumDescriptor {
-	return file_frontend_proto_enumTypes[9].Descriptor()
+	return file_frontend_proto_enumTypes[10].Descriptor()
 }
 
 func (KeyStep_Kind) Type() protoreflect.EnumType {
-	return &file_frontend_proto_enumTypes[9]
+	return &file_frontend_proto_enumTypes[10]
 }
 
 func (x KeyStep_Kind) Number() protoreflect.EnumNumber {
@@ -807,7 +856,7 @@ func (x KeyStep_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use KeyStep_Kind.Descriptor instead.
 func (KeyStep_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{39, 0}
+	return file_frontend_proto_rawDescGZIP(), []int{44, 0}
 }
 
 type Fault_Kind int32
@@ -864,11 +913,11 @@ func (x Fault_Kind) String() string {
 }
 
 func (Fault_Kind) Descriptor() protoreflect.EnumDescriptor {
-	return file_frontend_proto_enumTypes[10].Descriptor()
+	return file_frontend_proto_enumTypes[11].Descriptor()
 }
 
 func (Fault_Kind) Type() protoreflect.EnumType {
-	return &file_frontend_proto_enumTypes[10]
+	return &file_frontend_proto_enumTypes[11]
 }
 
 func (x Fault_Kind) Number() protoreflect.EnumNumber {
@@ -877,7 +926,7 @@ func (x Fault_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Fault_Kind.Descriptor instead.
 func (Fault_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{47, 0}
+	return file_frontend_proto_rawDescGZIP(), []int{52, 0}
 }
 
 type DescribeRequest struct {
@@ -1353,6 +1402,8 @@ type Frame struct {
 	//	*Frame_Keys
 	//	*Frame_KeyResult
 	//	*Frame_KeyStatus
+	//	*Frame_Maintain
+	//	*Frame_Maintained
 	Body          isFrame_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1654,6 +1705,24 @@ func (x *Frame) GetKeyStatus() *KeyStatus {
 	return nil
 }
 
+func (x *Frame) GetMaintain() *Maintain {
+	if x != nil {
+		if x, ok := x.Body.(*Frame_Maintain); ok {
+			return x.Maintain
+		}
+	}
+	return nil
+}
+
+func (x *Frame) GetMaintained() *Maintained {
+	if x != nil {
+		if x, ok := x.Body.(*Frame_Maintained); ok {
+			return x.Maintained
+		}
+	}
+	return nil
+}
+
 type isFrame_Body interface {
 	isFrame_Body()
 }
@@ -1778,6 +1847,15 @@ type Frame_KeyStatus struct {
 	KeyStatus *KeyStatus `protobuf:"bytes,29,opt,name=key_status,json=keyStatus,proto3,oneof"`
 }
 
+type Frame_Maintain struct {
+	// From the plugin: begins an id, which its one answer ends. Send it only if Status.has_keys is set.
+	Maintain *Maintain `protobuf:"bytes,40,opt,name=maintain,proto3,oneof"`
+}
+
+type Frame_Maintained struct {
+	Maintained *Maintained `protobuf:"bytes,41,opt,name=maintained,proto3,oneof"`
+}
+
 func (*Frame_Open) isFrame_Body() {}
 
 func (*Frame_Submit) isFrame_Body() {}
@@ -1834,6 +1912,384 @@ func (*Frame_KeyResult) isFrame_Body() {}
 
 func (*Frame_KeyStatus) isFrame_Body() {}
 
+func (*Frame_Maintain) isFrame_Body() {}
+
+func (*Frame_Maintained) isFrame_Body() {}
+
+// Maintain is a call of sdk.Maintainer.
+type Maintain struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Do            Maintain_Do            `protobuf:"varint,1,opt,name=do,proto3,enum=grove.frontend.v1.Maintain_Do" json:"do,omitempty"`
+	Member        []byte                 `protobuf:"bytes,2,opt,name=member,proto3" json:"member,omitempty"`     // that shall lead
+	Operator      []*Identity            `protobuf:"bytes,3,rep,name=operator,proto3" json:"operator,omitempty"` // who has asked for that
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Maintain) Reset() {
+	*x = Maintain{}
+	mi := &file_frontend_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Maintain) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Maintain) ProtoMessage() {}
+
+func (x *Maintain) ProtoReflect() protoreflect.Message {
+	mi := &file_frontend_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Maintain.ProtoReflect.Descriptor instead.
+func (*Maintain) Descriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *Maintain) GetDo() Maintain_Do {
+	if x != nil {
+		return x.Do
+	}
+	return Maintain_MEASURE
+}
+
+func (x *Maintain) GetMember() []byte {
+	if x != nil {
+		return x.Member
+	}
+	return nil
+}
+
+func (x *Maintain) GetOperator() []*Identity {
+	if x != nil {
+		return x.Operator
+	}
+	return nil
+}
+
+type Maintained struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Measures      *Measures              `protobuf:"bytes,1,opt,name=measures,proto3" json:"measures,omitempty"`
+	LeaseTtls     map[int64]int64        `protobuf:"bytes,2,rep,name=lease_ttls,json=leaseTtls,proto3" json:"lease_ttls,omitempty" protobuf_key:"varint,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"` // milliseconds, by id
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Maintained) Reset() {
+	*x = Maintained{}
+	mi := &file_frontend_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Maintained) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Maintained) ProtoMessage() {}
+
+func (x *Maintained) ProtoReflect() protoreflect.Message {
+	mi := &file_frontend_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Maintained.ProtoReflect.Descriptor instead.
+func (*Maintained) Descriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *Maintained) GetMeasures() *Measures {
+	if x != nil {
+		return x.Measures
+	}
+	return nil
+}
+
+func (x *Maintained) GetLeaseTtls() map[int64]int64 {
+	if x != nil {
+		return x.LeaseTtls
+	}
+	return nil
+}
+
+// Measures has the fields of sdk.Measures.
+type Measures struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Committed     uint64                 `protobuf:"varint,1,opt,name=committed,proto3" json:"committed,omitempty"`
+	Applied       uint64                 `protobuf:"varint,2,opt,name=applied,proto3" json:"applied,omitempty"`
+	LeaderChanges uint64                 `protobuf:"varint,3,opt,name=leader_changes,json=leaderChanges,proto3" json:"leader_changes,omitempty"`
+	Pending       uint64                 `protobuf:"varint,4,opt,name=pending,proto3" json:"pending,omitempty"`
+	Lost          uint64                 `protobuf:"varint,5,opt,name=lost,proto3" json:"lost,omitempty"`
+	Room          int64                  `protobuf:"varint,6,opt,name=room,proto3" json:"room,omitempty"`
+	Differs       bool                   `protobuf:"varint,7,opt,name=differs,proto3" json:"differs,omitempty"`
+	PeerTls       bool                   `protobuf:"varint,8,opt,name=peer_tls,json=peerTls,proto3" json:"peer_tls,omitempty"`
+	Syncs         *Histogram             `protobuf:"bytes,9,opt,name=syncs,proto3" json:"syncs,omitempty"`
+	Snapshots     *Histogram             `protobuf:"bytes,10,opt,name=snapshots,proto3" json:"snapshots,omitempty"`
+	Peers         []*PeerMeasures        `protobuf:"bytes,11,rep,name=peers,proto3" json:"peers,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Measures) Reset() {
+	*x = Measures{}
+	mi := &file_frontend_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Measures) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Measures) ProtoMessage() {}
+
+func (x *Measures) ProtoReflect() protoreflect.Message {
+	mi := &file_frontend_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Measures.ProtoReflect.Descriptor instead.
+func (*Measures) Descriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *Measures) GetCommitted() uint64 {
+	if x != nil {
+		return x.Committed
+	}
+	return 0
+}
+
+func (x *Measures) GetApplied() uint64 {
+	if x != nil {
+		return x.Applied
+	}
+	return 0
+}
+
+func (x *Measures) GetLeaderChanges() uint64 {
+	if x != nil {
+		return x.LeaderChanges
+	}
+	return 0
+}
+
+func (x *Measures) GetPending() uint64 {
+	if x != nil {
+		return x.Pending
+	}
+	return 0
+}
+
+func (x *Measures) GetLost() uint64 {
+	if x != nil {
+		return x.Lost
+	}
+	return 0
+}
+
+func (x *Measures) GetRoom() int64 {
+	if x != nil {
+		return x.Room
+	}
+	return 0
+}
+
+func (x *Measures) GetDiffers() bool {
+	if x != nil {
+		return x.Differs
+	}
+	return false
+}
+
+func (x *Measures) GetPeerTls() bool {
+	if x != nil {
+		return x.PeerTls
+	}
+	return false
+}
+
+func (x *Measures) GetSyncs() *Histogram {
+	if x != nil {
+		return x.Syncs
+	}
+	return nil
+}
+
+func (x *Measures) GetSnapshots() *Histogram {
+	if x != nil {
+		return x.Snapshots
+	}
+	return nil
+}
+
+func (x *Measures) GetPeers() []*PeerMeasures {
+	if x != nil {
+		return x.Peers
+	}
+	return nil
+}
+
+type PeerMeasures struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	Sent          uint64                 `protobuf:"varint,2,opt,name=sent,proto3" json:"sent,omitempty"`
+	Received      uint64                 `protobuf:"varint,3,opt,name=received,proto3" json:"received,omitempty"`
+	Failures      uint64                 `protobuf:"varint,4,opt,name=failures,proto3" json:"failures,omitempty"`
+	RoundTrips    *Histogram             `protobuf:"bytes,5,opt,name=round_trips,json=roundTrips,proto3" json:"round_trips,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PeerMeasures) Reset() {
+	*x = PeerMeasures{}
+	mi := &file_frontend_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PeerMeasures) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PeerMeasures) ProtoMessage() {}
+
+func (x *PeerMeasures) ProtoReflect() protoreflect.Message {
+	mi := &file_frontend_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PeerMeasures.ProtoReflect.Descriptor instead.
+func (*PeerMeasures) Descriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *PeerMeasures) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *PeerMeasures) GetSent() uint64 {
+	if x != nil {
+		return x.Sent
+	}
+	return 0
+}
+
+func (x *PeerMeasures) GetReceived() uint64 {
+	if x != nil {
+		return x.Received
+	}
+	return 0
+}
+
+func (x *PeerMeasures) GetFailures() uint64 {
+	if x != nil {
+		return x.Failures
+	}
+	return 0
+}
+
+func (x *PeerMeasures) GetRoundTrips() *Histogram {
+	if x != nil {
+		return x.RoundTrips
+	}
+	return nil
+}
+
+type Histogram struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	BoundsNanos   []int64                `protobuf:"varint,1,rep,packed,name=bounds_nanos,json=boundsNanos,proto3" json:"bounds_nanos,omitempty"`
+	Counts        []uint64               `protobuf:"varint,2,rep,packed,name=counts,proto3" json:"counts,omitempty"` // up to each bound; then all
+	SumNanos      int64                  `protobuf:"varint,3,opt,name=sum_nanos,json=sumNanos,proto3" json:"sum_nanos,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Histogram) Reset() {
+	*x = Histogram{}
+	mi := &file_frontend_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Histogram) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Histogram) ProtoMessage() {}
+
+func (x *Histogram) ProtoReflect() protoreflect.Message {
+	mi := &file_frontend_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Histogram.ProtoReflect.Descriptor instead.
+func (*Histogram) Descriptor() ([]byte, []int) {
+	return file_frontend_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *Histogram) GetBoundsNanos() []int64 {
+	if x != nil {
+		return x.BoundsNanos
+	}
+	return nil
+}
+
+func (x *Histogram) GetCounts() []uint64 {
+	if x != nil {
+		return x.Counts
+	}
+	return nil
+}
+
+func (x *Histogram) GetSumNanos() int64 {
+	if x != nil {
+		return x.SumNanos
+	}
+	return 0
+}
+
 type Open struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	SessionId     int64                  `protobuf:"varint,1,opt,name=session_id,json=sessionId,proto3" json:"session_id,omitempty"`
@@ -1849,7 +2305,7 @@ type Open struct {
 
 func (x *Open) Reset() {
 	*x = Open{}
-	mi := &file_frontend_proto_msgTypes[11]
+	mi := &file_frontend_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1861,7 +2317,7 @@ func (x *Open) String() string {
 func (*Open) ProtoMessage() {}
 
 func (x *Open) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[11]
+	mi := &file_frontend_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1874,7 +2330,7 @@ func (x *Open) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Open.ProtoReflect.Descriptor instead.
 func (*Open) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{11}
+	return file_frontend_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Open) GetSessionId() int64 {
@@ -1939,7 +2395,7 @@ type Opened struct {
 
 func (x *Opened) Reset() {
 	*x = Opened{}
-	mi := &file_frontend_proto_msgTypes[12]
+	mi := &file_frontend_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1951,7 +2407,7 @@ func (x *Opened) String() string {
 func (*Opened) ProtoMessage() {}
 
 func (x *Opened) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[12]
+	mi := &file_frontend_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1964,7 +2420,7 @@ func (x *Opened) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Opened.ProtoReflect.Descriptor instead.
 func (*Opened) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{12}
+	return file_frontend_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Opened) GetSessionId() int64 {
@@ -2012,7 +2468,7 @@ type Submit struct {
 
 func (x *Submit) Reset() {
 	*x = Submit{}
-	mi := &file_frontend_proto_msgTypes[13]
+	mi := &file_frontend_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2024,7 +2480,7 @@ func (x *Submit) String() string {
 func (*Submit) ProtoMessage() {}
 
 func (x *Submit) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[13]
+	mi := &file_frontend_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2037,7 +2493,7 @@ func (x *Submit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Submit.ProtoReflect.Descriptor instead.
 func (*Submit) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{13}
+	return file_frontend_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Submit) GetCookie() uint64 {
@@ -2063,7 +2519,7 @@ type Messages struct {
 
 func (x *Messages) Reset() {
 	*x = Messages{}
-	mi := &file_frontend_proto_msgTypes[14]
+	mi := &file_frontend_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2075,7 +2531,7 @@ func (x *Messages) String() string {
 func (*Messages) ProtoMessage() {}
 
 func (x *Messages) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[14]
+	mi := &file_frontend_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2088,7 +2544,7 @@ func (x *Messages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Messages.ProtoReflect.Descriptor instead.
 func (*Messages) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{14}
+	return file_frontend_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Messages) GetMessages() []*Message {
@@ -2113,7 +2569,7 @@ type Follow struct {
 
 func (x *Follow) Reset() {
 	*x = Follow{}
-	mi := &file_frontend_proto_msgTypes[15]
+	mi := &file_frontend_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2125,7 +2581,7 @@ func (x *Follow) String() string {
 func (*Follow) ProtoMessage() {}
 
 func (x *Follow) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[15]
+	mi := &file_frontend_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2138,7 +2594,7 @@ func (x *Follow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Follow.ProtoReflect.Descriptor instead.
 func (*Follow) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{15}
+	return file_frontend_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Follow) GetFrom() int64 {
@@ -2200,7 +2656,7 @@ type Reader struct {
 
 func (x *Reader) Reset() {
 	*x = Reader{}
-	mi := &file_frontend_proto_msgTypes[16]
+	mi := &file_frontend_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2212,7 +2668,7 @@ func (x *Reader) String() string {
 func (*Reader) ProtoMessage() {}
 
 func (x *Reader) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[16]
+	mi := &file_frontend_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2225,7 +2681,7 @@ func (x *Reader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reader.ProtoReflect.Descriptor instead.
 func (*Reader) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{16}
+	return file_frontend_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Reader) GetIdentities() []*Identity {
@@ -2244,7 +2700,7 @@ type Followed struct {
 
 func (x *Followed) Reset() {
 	*x = Followed{}
-	mi := &file_frontend_proto_msgTypes[17]
+	mi := &file_frontend_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2256,7 +2712,7 @@ func (x *Followed) String() string {
 func (*Followed) ProtoMessage() {}
 
 func (x *Followed) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[17]
+	mi := &file_frontend_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2269,7 +2725,7 @@ func (x *Followed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Followed.ProtoReflect.Descriptor instead.
 func (*Followed) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{17}
+	return file_frontend_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Followed) GetForReader() bool {
@@ -2288,7 +2744,7 @@ type Transactions struct {
 
 func (x *Transactions) Reset() {
 	*x = Transactions{}
-	mi := &file_frontend_proto_msgTypes[18]
+	mi := &file_frontend_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2300,7 +2756,7 @@ func (x *Transactions) String() string {
 func (*Transactions) ProtoMessage() {}
 
 func (x *Transactions) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[18]
+	mi := &file_frontend_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2313,7 +2769,7 @@ func (x *Transactions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Transactions.ProtoReflect.Descriptor instead.
 func (*Transactions) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{18}
+	return file_frontend_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Transactions) GetTransactions() []*Transaction {
@@ -2335,7 +2791,7 @@ type Snapshot struct {
 
 func (x *Snapshot) Reset() {
 	*x = Snapshot{}
-	mi := &file_frontend_proto_msgTypes[19]
+	mi := &file_frontend_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2347,7 +2803,7 @@ func (x *Snapshot) String() string {
 func (*Snapshot) ProtoMessage() {}
 
 func (x *Snapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[19]
+	mi := &file_frontend_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2360,7 +2816,7 @@ func (x *Snapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshot.ProtoReflect.Descriptor instead.
 func (*Snapshot) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{19}
+	return file_frontend_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Snapshot) GetPath() []byte {
@@ -2394,7 +2850,7 @@ type Snapshotted struct {
 
 func (x *Snapshotted) Reset() {
 	*x = Snapshotted{}
-	mi := &file_frontend_proto_msgTypes[20]
+	mi := &file_frontend_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2406,7 +2862,7 @@ func (x *Snapshotted) String() string {
 func (*Snapshotted) ProtoMessage() {}
 
 func (x *Snapshotted) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[20]
+	mi := &file_frontend_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2419,7 +2875,7 @@ func (x *Snapshotted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshotted.ProtoReflect.Descriptor instead.
 func (*Snapshotted) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{20}
+	return file_frontend_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Snapshotted) GetZxid() int64 {
@@ -2445,7 +2901,7 @@ type Changes struct {
 
 func (x *Changes) Reset() {
 	*x = Changes{}
-	mi := &file_frontend_proto_msgTypes[21]
+	mi := &file_frontend_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2457,7 +2913,7 @@ func (x *Changes) String() string {
 func (*Changes) ProtoMessage() {}
 
 func (x *Changes) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[21]
+	mi := &file_frontend_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2470,7 +2926,7 @@ func (x *Changes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Changes.ProtoReflect.Descriptor instead.
 func (*Changes) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{21}
+	return file_frontend_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Changes) GetChanges() []*Change {
@@ -2488,7 +2944,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_frontend_proto_msgTypes[22]
+	mi := &file_frontend_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2500,7 +2956,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[22]
+	mi := &file_frontend_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2513,7 +2969,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{22}
+	return file_frontend_proto_rawDescGZIP(), []int{27}
 }
 
 type Close struct {
@@ -2524,7 +2980,7 @@ type Close struct {
 
 func (x *Close) Reset() {
 	*x = Close{}
-	mi := &file_frontend_proto_msgTypes[23]
+	mi := &file_frontend_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2536,7 +2992,7 @@ func (x *Close) String() string {
 func (*Close) ProtoMessage() {}
 
 func (x *Close) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[23]
+	mi := &file_frontend_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2549,7 +3005,7 @@ func (x *Close) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Close.ProtoReflect.Descriptor instead.
 func (*Close) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{23}
+	return file_frontend_proto_rawDescGZIP(), []int{28}
 }
 
 type Credit struct {
@@ -2561,7 +3017,7 @@ type Credit struct {
 
 func (x *Credit) Reset() {
 	*x = Credit{}
-	mi := &file_frontend_proto_msgTypes[24]
+	mi := &file_frontend_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2573,7 +3029,7 @@ func (x *Credit) String() string {
 func (*Credit) ProtoMessage() {}
 
 func (x *Credit) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[24]
+	mi := &file_frontend_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2586,7 +3042,7 @@ func (x *Credit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Credit.ProtoReflect.Descriptor instead.
 func (*Credit) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{24}
+	return file_frontend_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Credit) GetBytes() uint32 {
@@ -2607,7 +3063,7 @@ type Ready struct {
 
 func (x *Ready) Reset() {
 	*x = Ready{}
-	mi := &file_frontend_proto_msgTypes[25]
+	mi := &file_frontend_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2619,7 +3075,7 @@ func (x *Ready) String() string {
 func (*Ready) ProtoMessage() {}
 
 func (x *Ready) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[25]
+	mi := &file_frontend_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2632,7 +3088,7 @@ func (x *Ready) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ready.ProtoReflect.Descriptor instead.
 func (*Ready) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{25}
+	return file_frontend_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Ready) GetWhere() string {
@@ -2668,7 +3124,7 @@ type TooLarge struct {
 
 func (x *TooLarge) Reset() {
 	*x = TooLarge{}
-	mi := &file_frontend_proto_msgTypes[26]
+	mi := &file_frontend_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2680,7 +3136,7 @@ func (x *TooLarge) String() string {
 func (*TooLarge) ProtoMessage() {}
 
 func (x *TooLarge) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[26]
+	mi := &file_frontend_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2693,7 +3149,7 @@ func (x *TooLarge) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TooLarge.ProtoReflect.Descriptor instead.
 func (*TooLarge) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{26}
+	return file_frontend_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *TooLarge) GetIdentities() []*Identity {
@@ -2731,7 +3187,7 @@ type LogIn struct {
 
 func (x *LogIn) Reset() {
 	*x = LogIn{}
-	mi := &file_frontend_proto_msgTypes[27]
+	mi := &file_frontend_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2743,7 +3199,7 @@ func (x *LogIn) String() string {
 func (*LogIn) ProtoMessage() {}
 
 func (x *LogIn) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[27]
+	mi := &file_frontend_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2756,7 +3212,7 @@ func (x *LogIn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogIn.ProtoReflect.Descriptor instead.
 func (*LogIn) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{27}
+	return file_frontend_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *LogIn) GetUser() []byte {
@@ -2804,7 +3260,7 @@ type LoggedIn struct {
 
 func (x *LoggedIn) Reset() {
 	*x = LoggedIn{}
-	mi := &file_frontend_proto_msgTypes[28]
+	mi := &file_frontend_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2816,7 +3272,7 @@ func (x *LoggedIn) String() string {
 func (*LoggedIn) ProtoMessage() {}
 
 func (x *LoggedIn) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[28]
+	mi := &file_frontend_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2829,7 +3285,7 @@ func (x *LoggedIn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoggedIn.ProtoReflect.Descriptor instead.
 func (*LoggedIn) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{28}
+	return file_frontend_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *LoggedIn) GetIdentities() []*Identity {
@@ -2850,7 +3306,7 @@ type AwaitRights struct {
 
 func (x *AwaitRights) Reset() {
 	*x = AwaitRights{}
-	mi := &file_frontend_proto_msgTypes[29]
+	mi := &file_frontend_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2862,7 +3318,7 @@ func (x *AwaitRights) String() string {
 func (*AwaitRights) ProtoMessage() {}
 
 func (x *AwaitRights) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[29]
+	mi := &file_frontend_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2875,7 +3331,7 @@ func (x *AwaitRights) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRights.ProtoReflect.Descriptor instead.
 func (*AwaitRights) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{29}
+	return file_frontend_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *AwaitRights) GetIdentities() []*Identity {
@@ -2903,7 +3359,7 @@ type Rights struct {
 
 func (x *Rights) Reset() {
 	*x = Rights{}
-	mi := &file_frontend_proto_msgTypes[30]
+	mi := &file_frontend_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2915,7 +3371,7 @@ func (x *Rights) String() string {
 func (*Rights) ProtoMessage() {}
 
 func (x *Rights) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[30]
+	mi := &file_frontend_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2928,7 +3384,7 @@ func (x *Rights) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rights.ProtoReflect.Descriptor instead.
 func (*Rights) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{30}
+	return file_frontend_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Rights) GetVersion() uint64 {
@@ -2965,7 +3421,7 @@ type KeyPerm struct {
 
 func (x *KeyPerm) Reset() {
 	*x = KeyPerm{}
-	mi := &file_frontend_proto_msgTypes[31]
+	mi := &file_frontend_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2977,7 +3433,7 @@ func (x *KeyPerm) String() string {
 func (*KeyPerm) ProtoMessage() {}
 
 func (x *KeyPerm) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[31]
+	mi := &file_frontend_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2990,7 +3446,7 @@ func (x *KeyPerm) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyPerm.ProtoReflect.Descriptor instead.
 func (*KeyPerm) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{31}
+	return file_frontend_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *KeyPerm) GetRoot() []byte {
@@ -3031,7 +3487,7 @@ type SubtreePerm struct {
 
 func (x *SubtreePerm) Reset() {
 	*x = SubtreePerm{}
-	mi := &file_frontend_proto_msgTypes[32]
+	mi := &file_frontend_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3043,7 +3499,7 @@ func (x *SubtreePerm) String() string {
 func (*SubtreePerm) ProtoMessage() {}
 
 func (x *SubtreePerm) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[32]
+	mi := &file_frontend_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3056,7 +3512,7 @@ func (x *SubtreePerm) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtreePerm.ProtoReflect.Descriptor instead.
 func (*SubtreePerm) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{32}
+	return file_frontend_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *SubtreePerm) GetPath() []byte {
@@ -3082,7 +3538,7 @@ type Sync struct {
 
 func (x *Sync) Reset() {
 	*x = Sync{}
-	mi := &file_frontend_proto_msgTypes[33]
+	mi := &file_frontend_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3094,7 +3550,7 @@ func (x *Sync) String() string {
 func (*Sync) ProtoMessage() {}
 
 func (x *Sync) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[33]
+	mi := &file_frontend_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3107,7 +3563,7 @@ func (x *Sync) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sync.ProtoReflect.Descriptor instead.
 func (*Sync) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{33}
+	return file_frontend_proto_rawDescGZIP(), []int{38}
 }
 
 // ReadKeys evaluates a transaction on the keys of a counted subtree at this member. It ignores ACLs and changes nothing.
@@ -3123,7 +3579,7 @@ type ReadKeys struct {
 
 func (x *ReadKeys) Reset() {
 	*x = ReadKeys{}
-	mi := &file_frontend_proto_msgTypes[34]
+	mi := &file_frontend_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3135,7 +3591,7 @@ func (x *ReadKeys) String() string {
 func (*ReadKeys) ProtoMessage() {}
 
 func (x *ReadKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[34]
+	mi := &file_frontend_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3148,7 +3604,7 @@ func (x *ReadKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadKeys.ProtoReflect.Descriptor instead.
 func (*ReadKeys) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{34}
+	return file_frontend_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ReadKeys) GetRoot() []byte {
@@ -3192,7 +3648,7 @@ type ReadKeyEvents struct {
 
 func (x *ReadKeyEvents) Reset() {
 	*x = ReadKeyEvents{}
-	mi := &file_frontend_proto_msgTypes[35]
+	mi := &file_frontend_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3204,7 +3660,7 @@ func (x *ReadKeyEvents) String() string {
 func (*ReadKeyEvents) ProtoMessage() {}
 
 func (x *ReadKeyEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[35]
+	mi := &file_frontend_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3217,7 +3673,7 @@ func (x *ReadKeyEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadKeyEvents.ProtoReflect.Descriptor instead.
 func (*ReadKeyEvents) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{35}
+	return file_frontend_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *ReadKeyEvents) GetRoot() []byte {
@@ -3258,7 +3714,7 @@ type KeySpan struct {
 
 func (x *KeySpan) Reset() {
 	*x = KeySpan{}
-	mi := &file_frontend_proto_msgTypes[36]
+	mi := &file_frontend_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3270,7 +3726,7 @@ func (x *KeySpan) String() string {
 func (*KeySpan) ProtoMessage() {}
 
 func (x *KeySpan) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[36]
+	mi := &file_frontend_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3283,7 +3739,7 @@ func (x *KeySpan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeySpan.ProtoReflect.Descriptor instead.
 func (*KeySpan) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{36}
+	return file_frontend_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *KeySpan) GetStart() []byte {
@@ -3312,7 +3768,7 @@ type KeyTxn struct {
 
 func (x *KeyTxn) Reset() {
 	*x = KeyTxn{}
-	mi := &file_frontend_proto_msgTypes[37]
+	mi := &file_frontend_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3324,7 +3780,7 @@ func (x *KeyTxn) String() string {
 func (*KeyTxn) ProtoMessage() {}
 
 func (x *KeyTxn) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[37]
+	mi := &file_frontend_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3337,7 +3793,7 @@ func (x *KeyTxn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyTxn.ProtoReflect.Descriptor instead.
 func (*KeyTxn) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{37}
+	return file_frontend_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *KeyTxn) GetComparisons() []*KeyComparison {
@@ -3375,7 +3831,7 @@ type KeyComparison struct {
 
 func (x *KeyComparison) Reset() {
 	*x = KeyComparison{}
-	mi := &file_frontend_proto_msgTypes[38]
+	mi := &file_frontend_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3387,7 +3843,7 @@ func (x *KeyComparison) String() string {
 func (*KeyComparison) ProtoMessage() {}
 
 func (x *KeyComparison) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[38]
+	mi := &file_frontend_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3400,7 +3856,7 @@ func (x *KeyComparison) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyComparison.ProtoReflect.Descriptor instead.
 func (*KeyComparison) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{38}
+	return file_frontend_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *KeyComparison) GetSpan() *KeySpan {
@@ -3465,7 +3921,7 @@ type KeyStep struct {
 
 func (x *KeyStep) Reset() {
 	*x = KeyStep{}
-	mi := &file_frontend_proto_msgTypes[39]
+	mi := &file_frontend_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3477,7 +3933,7 @@ func (x *KeyStep) String() string {
 func (*KeyStep) ProtoMessage() {}
 
 func (x *KeyStep) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[39]
+	mi := &file_frontend_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3490,7 +3946,7 @@ func (x *KeyStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyStep.ProtoReflect.Descriptor instead.
 func (*KeyStep) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{39}
+	return file_frontend_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *KeyStep) GetKind() KeyStep_Kind {
@@ -3632,7 +4088,7 @@ type Key struct {
 
 func (x *Key) Reset() {
 	*x = Key{}
-	mi := &file_frontend_proto_msgTypes[40]
+	mi := &file_frontend_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3644,7 +4100,7 @@ func (x *Key) String() string {
 func (*Key) ProtoMessage() {}
 
 func (x *Key) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[40]
+	mi := &file_frontend_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3657,7 +4113,7 @@ func (x *Key) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Key.ProtoReflect.Descriptor instead.
 func (*Key) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{40}
+	return file_frontend_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Key) GetKey() []byte {
@@ -3704,7 +4160,7 @@ type Keys struct {
 
 func (x *Keys) Reset() {
 	*x = Keys{}
-	mi := &file_frontend_proto_msgTypes[41]
+	mi := &file_frontend_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3716,7 +4172,7 @@ func (x *Keys) String() string {
 func (*Keys) ProtoMessage() {}
 
 func (x *Keys) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[41]
+	mi := &file_frontend_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3729,7 +4185,7 @@ func (x *Keys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Keys.ProtoReflect.Descriptor instead.
 func (*Keys) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{41}
+	return file_frontend_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Keys) GetKeys() []*Key {
@@ -3751,7 +4207,7 @@ type KeyResult struct {
 
 func (x *KeyResult) Reset() {
 	*x = KeyResult{}
-	mi := &file_frontend_proto_msgTypes[42]
+	mi := &file_frontend_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3763,7 +4219,7 @@ func (x *KeyResult) String() string {
 func (*KeyResult) ProtoMessage() {}
 
 func (x *KeyResult) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[42]
+	mi := &file_frontend_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3776,7 +4232,7 @@ func (x *KeyResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyResult.ProtoReflect.Descriptor instead.
 func (*KeyResult) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{42}
+	return file_frontend_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *KeyResult) GetRevision() int64 {
@@ -3821,7 +4277,7 @@ type KeyStepResult struct {
 
 func (x *KeyStepResult) Reset() {
 	*x = KeyStepResult{}
-	mi := &file_frontend_proto_msgTypes[43]
+	mi := &file_frontend_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3833,7 +4289,7 @@ func (x *KeyStepResult) String() string {
 func (*KeyStepResult) ProtoMessage() {}
 
 func (x *KeyStepResult) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[43]
+	mi := &file_frontend_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3846,7 +4302,7 @@ func (x *KeyStepResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyStepResult.ProtoReflect.Descriptor instead.
 func (*KeyStepResult) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{43}
+	return file_frontend_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *KeyStepResult) GetRevision() int64 {
@@ -3900,7 +4356,7 @@ type KeyStatusRequest struct {
 
 func (x *KeyStatusRequest) Reset() {
 	*x = KeyStatusRequest{}
-	mi := &file_frontend_proto_msgTypes[44]
+	mi := &file_frontend_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3912,7 +4368,7 @@ func (x *KeyStatusRequest) String() string {
 func (*KeyStatusRequest) ProtoMessage() {}
 
 func (x *KeyStatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[44]
+	mi := &file_frontend_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3925,7 +4381,7 @@ func (x *KeyStatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyStatusRequest.ProtoReflect.Descriptor instead.
 func (*KeyStatusRequest) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{44}
+	return file_frontend_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *KeyStatusRequest) GetRoot() []byte {
@@ -3953,7 +4409,7 @@ type KeyStatus struct {
 
 func (x *KeyStatus) Reset() {
 	*x = KeyStatus{}
-	mi := &file_frontend_proto_msgTypes[45]
+	mi := &file_frontend_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3965,7 +4421,7 @@ func (x *KeyStatus) String() string {
 func (*KeyStatus) ProtoMessage() {}
 
 func (x *KeyStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[45]
+	mi := &file_frontend_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3978,7 +4434,7 @@ func (x *KeyStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyStatus.ProtoReflect.Descriptor instead.
 func (*KeyStatus) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{45}
+	return file_frontend_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *KeyStatus) GetRevision() int64 {
@@ -4060,7 +4516,7 @@ type Ended struct {
 
 func (x *Ended) Reset() {
 	*x = Ended{}
-	mi := &file_frontend_proto_msgTypes[46]
+	mi := &file_frontend_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4072,7 +4528,7 @@ func (x *Ended) String() string {
 func (*Ended) ProtoMessage() {}
 
 func (x *Ended) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[46]
+	mi := &file_frontend_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4085,7 +4541,7 @@ func (x *Ended) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ended.ProtoReflect.Descriptor instead.
 func (*Ended) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{46}
+	return file_frontend_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Ended) GetFault() *Fault {
@@ -4109,7 +4565,7 @@ type Fault struct {
 
 func (x *Fault) Reset() {
 	*x = Fault{}
-	mi := &file_frontend_proto_msgTypes[47]
+	mi := &file_frontend_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4121,7 +4577,7 @@ func (x *Fault) String() string {
 func (*Fault) ProtoMessage() {}
 
 func (x *Fault) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[47]
+	mi := &file_frontend_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4134,7 +4590,7 @@ func (x *Fault) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fault.ProtoReflect.Descriptor instead.
 func (*Fault) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{47}
+	return file_frontend_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Fault) GetText() string {
@@ -4182,7 +4638,7 @@ type Identity struct {
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_frontend_proto_msgTypes[48]
+	mi := &file_frontend_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4194,7 +4650,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[48]
+	mi := &file_frontend_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4207,7 +4663,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{48}
+	return file_frontend_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Identity) GetScheme() []byte {
@@ -4234,7 +4690,7 @@ type ACL struct {
 
 func (x *ACL) Reset() {
 	*x = ACL{}
-	mi := &file_frontend_proto_msgTypes[49]
+	mi := &file_frontend_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4246,7 +4702,7 @@ func (x *ACL) String() string {
 func (*ACL) ProtoMessage() {}
 
 func (x *ACL) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[49]
+	mi := &file_frontend_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4259,7 +4715,7 @@ func (x *ACL) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ACL.ProtoReflect.Descriptor instead.
 func (*ACL) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{49}
+	return file_frontend_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *ACL) GetPerms() int32 {
@@ -4290,7 +4746,7 @@ type Watches struct {
 
 func (x *Watches) Reset() {
 	*x = Watches{}
-	mi := &file_frontend_proto_msgTypes[50]
+	mi := &file_frontend_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4302,7 +4758,7 @@ func (x *Watches) String() string {
 func (*Watches) ProtoMessage() {}
 
 func (x *Watches) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[50]
+	mi := &file_frontend_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4315,7 +4771,7 @@ func (x *Watches) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watches.ProtoReflect.Descriptor instead.
 func (*Watches) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{50}
+	return file_frontend_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Watches) GetRelativeZxid() int64 {
@@ -4390,7 +4846,7 @@ type Op struct {
 
 func (x *Op) Reset() {
 	*x = Op{}
-	mi := &file_frontend_proto_msgTypes[51]
+	mi := &file_frontend_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4402,7 +4858,7 @@ func (x *Op) String() string {
 func (*Op) ProtoMessage() {}
 
 func (x *Op) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[51]
+	mi := &file_frontend_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4415,7 +4871,7 @@ func (x *Op) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Op.ProtoReflect.Descriptor instead.
 func (*Op) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{51}
+	return file_frontend_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Op) GetKind() int32 {
@@ -4584,7 +5040,7 @@ type Revisions struct {
 
 func (x *Revisions) Reset() {
 	*x = Revisions{}
-	mi := &file_frontend_proto_msgTypes[52]
+	mi := &file_frontend_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4596,7 +5052,7 @@ func (x *Revisions) String() string {
 func (*Revisions) ProtoMessage() {}
 
 func (x *Revisions) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[52]
+	mi := &file_frontend_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4609,7 +5065,7 @@ func (x *Revisions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Revisions.ProtoReflect.Descriptor instead.
 func (*Revisions) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{52}
+	return file_frontend_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Revisions) GetCreated() int64 {
@@ -4645,7 +5101,7 @@ type Reshape struct {
 
 func (x *Reshape) Reset() {
 	*x = Reshape{}
-	mi := &file_frontend_proto_msgTypes[53]
+	mi := &file_frontend_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4657,7 +5113,7 @@ func (x *Reshape) String() string {
 func (*Reshape) ProtoMessage() {}
 
 func (x *Reshape) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[53]
+	mi := &file_frontend_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4670,7 +5126,7 @@ func (x *Reshape) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reshape.ProtoReflect.Descriptor instead.
 func (*Reshape) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{53}
+	return file_frontend_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Reshape) GetJoining() []byte {
@@ -4715,7 +5171,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_frontend_proto_msgTypes[54]
+	mi := &file_frontend_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4727,7 +5183,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[54]
+	mi := &file_frontend_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4740,7 +5196,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{54}
+	return file_frontend_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Message) GetCookie() uint64 {
@@ -4804,7 +5260,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_frontend_proto_msgTypes[55]
+	mi := &file_frontend_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4816,7 +5272,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[55]
+	mi := &file_frontend_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4829,7 +5285,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{55}
+	return file_frontend_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Result) GetPath() []byte {
@@ -4922,7 +5378,7 @@ type Attributes struct {
 
 func (x *Attributes) Reset() {
 	*x = Attributes{}
-	mi := &file_frontend_proto_msgTypes[56]
+	mi := &file_frontend_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4934,7 +5390,7 @@ func (x *Attributes) String() string {
 func (*Attributes) ProtoMessage() {}
 
 func (x *Attributes) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[56]
+	mi := &file_frontend_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4947,7 +5403,7 @@ func (x *Attributes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attributes.ProtoReflect.Descriptor instead.
 func (*Attributes) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{56}
+	return file_frontend_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Attributes) GetSequence() int64 {
@@ -4999,7 +5455,7 @@ type Refusal struct {
 
 func (x *Refusal) Reset() {
 	*x = Refusal{}
-	mi := &file_frontend_proto_msgTypes[57]
+	mi := &file_frontend_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5011,7 +5467,7 @@ func (x *Refusal) String() string {
 func (*Refusal) ProtoMessage() {}
 
 func (x *Refusal) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[57]
+	mi := &file_frontend_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5024,7 +5480,7 @@ func (x *Refusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusal.ProtoReflect.Descriptor instead.
 func (*Refusal) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{57}
+	return file_frontend_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Refusal) GetValidator() []byte {
@@ -5083,7 +5539,7 @@ type OpResult struct {
 
 func (x *OpResult) Reset() {
 	*x = OpResult{}
-	mi := &file_frontend_proto_msgTypes[58]
+	mi := &file_frontend_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5095,7 +5551,7 @@ func (x *OpResult) String() string {
 func (*OpResult) ProtoMessage() {}
 
 func (x *OpResult) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[58]
+	mi := &file_frontend_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5108,7 +5564,7 @@ func (x *OpResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpResult.ProtoReflect.Descriptor instead.
 func (*OpResult) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{58}
+	return file_frontend_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *OpResult) GetKind() int32 {
@@ -5164,7 +5620,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_frontend_proto_msgTypes[59]
+	mi := &file_frontend_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5176,7 +5632,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[59]
+	mi := &file_frontend_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5189,7 +5645,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{59}
+	return file_frontend_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Event) GetKind() int32 {
@@ -5232,7 +5688,7 @@ type Stat struct {
 
 func (x *Stat) Reset() {
 	*x = Stat{}
-	mi := &file_frontend_proto_msgTypes[60]
+	mi := &file_frontend_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5244,7 +5700,7 @@ func (x *Stat) String() string {
 func (*Stat) ProtoMessage() {}
 
 func (x *Stat) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[60]
+	mi := &file_frontend_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5257,7 +5713,7 @@ func (x *Stat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stat.ProtoReflect.Descriptor instead.
 func (*Stat) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{60}
+	return file_frontend_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Stat) GetCzxid() int64 {
@@ -5350,7 +5806,7 @@ type Transaction struct {
 
 func (x *Transaction) Reset() {
 	*x = Transaction{}
-	mi := &file_frontend_proto_msgTypes[61]
+	mi := &file_frontend_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5362,7 +5818,7 @@ func (x *Transaction) String() string {
 func (*Transaction) ProtoMessage() {}
 
 func (x *Transaction) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[61]
+	mi := &file_frontend_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5375,7 +5831,7 @@ func (x *Transaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Transaction.ProtoReflect.Descriptor instead.
 func (*Transaction) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{61}
+	return file_frontend_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Transaction) GetZxid() int64 {
@@ -5424,7 +5880,7 @@ type Writer struct {
 
 func (x *Writer) Reset() {
 	*x = Writer{}
-	mi := &file_frontend_proto_msgTypes[62]
+	mi := &file_frontend_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5436,7 +5892,7 @@ func (x *Writer) String() string {
 func (*Writer) ProtoMessage() {}
 
 func (x *Writer) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[62]
+	mi := &file_frontend_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5449,7 +5905,7 @@ func (x *Writer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Writer.ProtoReflect.Descriptor instead.
 func (*Writer) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{62}
+	return file_frontend_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Writer) GetUsers() [][]byte {
@@ -5483,7 +5939,7 @@ type Change struct {
 
 func (x *Change) Reset() {
 	*x = Change{}
-	mi := &file_frontend_proto_msgTypes[63]
+	mi := &file_frontend_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5495,7 +5951,7 @@ func (x *Change) String() string {
 func (*Change) ProtoMessage() {}
 
 func (x *Change) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[63]
+	mi := &file_frontend_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5508,7 +5964,7 @@ func (x *Change) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Change.ProtoReflect.Descriptor instead.
 func (*Change) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{63}
+	return file_frontend_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Change) GetKind() int32 {
@@ -5587,7 +6043,7 @@ type Counted struct {
 
 func (x *Counted) Reset() {
 	*x = Counted{}
-	mi := &file_frontend_proto_msgTypes[64]
+	mi := &file_frontend_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5599,7 +6055,7 @@ func (x *Counted) String() string {
 func (*Counted) ProtoMessage() {}
 
 func (x *Counted) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[64]
+	mi := &file_frontend_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5612,7 +6068,7 @@ func (x *Counted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Counted.ProtoReflect.Descriptor instead.
 func (*Counted) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{64}
+	return file_frontend_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *Counted) GetRevision() int64 {
@@ -5659,7 +6115,7 @@ type Previous struct {
 
 func (x *Previous) Reset() {
 	*x = Previous{}
-	mi := &file_frontend_proto_msgTypes[65]
+	mi := &file_frontend_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5671,7 +6127,7 @@ func (x *Previous) String() string {
 func (*Previous) ProtoMessage() {}
 
 func (x *Previous) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[65]
+	mi := &file_frontend_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5684,7 +6140,7 @@ func (x *Previous) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Previous.ProtoReflect.Descriptor instead.
 func (*Previous) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{65}
+	return file_frontend_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Previous) GetData() []byte {
@@ -5725,7 +6181,7 @@ type Status struct {
 
 func (x *Status) Reset() {
 	*x = Status{}
-	mi := &file_frontend_proto_msgTypes[66]
+	mi := &file_frontend_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5737,7 +6193,7 @@ func (x *Status) String() string {
 func (*Status) ProtoMessage() {}
 
 func (x *Status) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[66]
+	mi := &file_frontend_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5750,7 +6206,7 @@ func (x *Status) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Status.ProtoReflect.Descriptor instead.
 func (*Status) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{66}
+	return file_frontend_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *Status) GetNodeId() string {
@@ -5926,7 +6382,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_frontend_proto_msgTypes[67]
+	mi := &file_frontend_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5938,7 +6394,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_frontend_proto_msgTypes[67]
+	mi := &file_frontend_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5951,7 +6407,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_frontend_proto_rawDescGZIP(), []int{67}
+	return file_frontend_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *Member) GetId() string {
@@ -6009,7 +6465,7 @@ const file_frontend_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"4\n" +
 	"\x06Packet\x12\x16\n" +
 	"\x06frames\x18\x01 \x03(\fR\x06frames\x12\x12\n" +
-	"\x04more\x18\x02 \x01(\bR\x04more\"\x8a\r\n" +
+	"\x04more\x18\x02 \x01(\bR\x04more\"\x86\x0e\n" +
 	"\x05Frame\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12-\n" +
 	"\x04open\x18\x02 \x01(\v2\x17.grove.frontend.v1.OpenH\x00R\x04open\x123\n" +
@@ -6042,8 +6498,53 @@ const file_frontend_proto_rawDesc = "" +
 	"\n" +
 	"key_result\x18\x1c \x01(\v2\x1c.grove.frontend.v1.KeyResultH\x00R\tkeyResult\x12=\n" +
 	"\n" +
-	"key_status\x18\x1d \x01(\v2\x1c.grove.frontend.v1.KeyStatusH\x00R\tkeyStatusB\x06\n" +
-	"\x04body\"\xf5\x01\n" +
+	"key_status\x18\x1d \x01(\v2\x1c.grove.frontend.v1.KeyStatusH\x00R\tkeyStatus\x129\n" +
+	"\bmaintain\x18( \x01(\v2\x1b.grove.frontend.v1.MaintainH\x00R\bmaintain\x12?\n" +
+	"\n" +
+	"maintained\x18) \x01(\v2\x1d.grove.frontend.v1.MaintainedH\x00R\n" +
+	"maintainedB\x06\n" +
+	"\x04body\"\xbf\x01\n" +
+	"\bMaintain\x12.\n" +
+	"\x02do\x18\x01 \x01(\x0e2\x1e.grove.frontend.v1.Maintain.DoR\x02do\x12\x16\n" +
+	"\x06member\x18\x02 \x01(\fR\x06member\x127\n" +
+	"\boperator\x18\x03 \x03(\v2\x1b.grove.frontend.v1.IdentityR\boperator\"2\n" +
+	"\x02Do\x12\v\n" +
+	"\aMEASURE\x10\x00\x12\x0e\n" +
+	"\n" +
+	"LEASE_TTLS\x10\x01\x12\x0f\n" +
+	"\vMOVE_LEADER\x10\x02\"\xd0\x01\n" +
+	"\n" +
+	"Maintained\x127\n" +
+	"\bmeasures\x18\x01 \x01(\v2\x1b.grove.frontend.v1.MeasuresR\bmeasures\x12K\n" +
+	"\n" +
+	"lease_ttls\x18\x02 \x03(\v2,.grove.frontend.v1.Maintained.LeaseTtlsEntryR\tleaseTtls\x1a<\n" +
+	"\x0eLeaseTtlsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\x03R\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\x87\x03\n" +
+	"\bMeasures\x12\x1c\n" +
+	"\tcommitted\x18\x01 \x01(\x04R\tcommitted\x12\x18\n" +
+	"\aapplied\x18\x02 \x01(\x04R\aapplied\x12%\n" +
+	"\x0eleader_changes\x18\x03 \x01(\x04R\rleaderChanges\x12\x18\n" +
+	"\apending\x18\x04 \x01(\x04R\apending\x12\x12\n" +
+	"\x04lost\x18\x05 \x01(\x04R\x04lost\x12\x12\n" +
+	"\x04room\x18\x06 \x01(\x03R\x04room\x12\x18\n" +
+	"\adiffers\x18\a \x01(\bR\adiffers\x12\x19\n" +
+	"\bpeer_tls\x18\b \x01(\bR\apeerTls\x122\n" +
+	"\x05syncs\x18\t \x01(\v2\x1c.grove.frontend.v1.HistogramR\x05syncs\x12:\n" +
+	"\tsnapshots\x18\n" +
+	" \x01(\v2\x1c.grove.frontend.v1.HistogramR\tsnapshots\x125\n" +
+	"\x05peers\x18\v \x03(\v2\x1f.grove.frontend.v1.PeerMeasuresR\x05peers\"\xa9\x01\n" +
+	"\fPeerMeasures\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
+	"\x04sent\x18\x02 \x01(\x04R\x04sent\x12\x1a\n" +
+	"\breceived\x18\x03 \x01(\x04R\breceived\x12\x1a\n" +
+	"\bfailures\x18\x04 \x01(\x04R\bfailures\x12=\n" +
+	"\vround_trips\x18\x05 \x01(\v2\x1c.grove.frontend.v1.HistogramR\n" +
+	"roundTrips\"c\n" +
+	"\tHistogram\x12!\n" +
+	"\fbounds_nanos\x18\x01 \x03(\x03R\vboundsNanos\x12\x16\n" +
+	"\x06counts\x18\x02 \x03(\x04R\x06counts\x12\x1b\n" +
+	"\tsum_nanos\x18\x03 \x01(\x03R\bsumNanos\"\xf5\x01\n" +
 	"\x04Open\x12\x1d\n" +
 	"\n" +
 	"session_id\x18\x01 \x01(\x03R\tsessionId\x12\x1a\n" +
@@ -6586,8 +7087,8 @@ func file_frontend_proto_rawDescGZIP() []byte {
 	return file_frontend_proto_rawDescData
 }
 
-var file_frontend_proto_enumTypes = make([]protoimpl.EnumInfo, 11)
-var file_frontend_proto_msgTypes = make([]protoimpl.MessageInfo, 69)
+var file_frontend_proto_enumTypes = make([]protoimpl.EnumInfo, 12)
+var file_frontend_proto_msgTypes = make([]protoimpl.MessageInfo, 75)
 var file_frontend_proto_goTypes = []any{
 	(OpKind)(0),                 // 0: grove.frontend.v1.OpKind
 	(CreateMode)(0),             // 1: grove.frontend.v1.CreateMode
@@ -6597,185 +7098,202 @@ var file_frontend_proto_goTypes = []any{
 	(ChangeKind)(0),             // 5: grove.frontend.v1.ChangeKind
 	(Perm)(0),                   // 6: grove.frontend.v1.Perm
 	(KeyField)(0),               // 7: grove.frontend.v1.KeyField
-	(KeyComparison_Relation)(0), // 8: grove.frontend.v1.KeyComparison.Relation
-	(KeyStep_Kind)(0),           // 9: grove.frontend.v1.KeyStep.Kind
-	(Fault_Kind)(0),             // 10: grove.frontend.v1.Fault.Kind
-	(*DescribeRequest)(nil),     // 11: grove.frontend.v1.DescribeRequest
-	(*DescribeReply)(nil),       // 12: grove.frontend.v1.DescribeReply
-	(*ConfigureRequest)(nil),    // 13: grove.frontend.v1.ConfigureRequest
-	(*ConfigureReply)(nil),      // 14: grove.frontend.v1.ConfigureReply
-	(*DrainRequest)(nil),        // 15: grove.frontend.v1.DrainRequest
-	(*DrainReply)(nil),          // 16: grove.frontend.v1.DrainReply
-	(*ReportRequest)(nil),       // 17: grove.frontend.v1.ReportRequest
-	(*ReportReply)(nil),         // 18: grove.frontend.v1.ReportReply
-	(*Metric)(nil),              // 19: grove.frontend.v1.Metric
-	(*Packet)(nil),              // 20: grove.frontend.v1.Packet
-	(*Frame)(nil),               // 21: grove.frontend.v1.Frame
-	(*Open)(nil),                // 22: grove.frontend.v1.Open
-	(*Opened)(nil),              // 23: grove.frontend.v1.Opened
-	(*Submit)(nil),              // 24: grove.frontend.v1.Submit
-	(*Messages)(nil),            // 25: grove.frontend.v1.Messages
-	(*Follow)(nil),              // 26: grove.frontend.v1.Follow
-	(*Reader)(nil),              // 27: grove.frontend.v1.Reader
-	(*Followed)(nil),            // 28: grove.frontend.v1.Followed
-	(*Transactions)(nil),        // 29: grove.frontend.v1.Transactions
-	(*Snapshot)(nil),            // 30: grove.frontend.v1.Snapshot
-	(*Snapshotted)(nil),         // 31: grove.frontend.v1.Snapshotted
-	(*Changes)(nil),             // 32: grove.frontend.v1.Changes
-	(*StatusRequest)(nil),       // 33: grove.frontend.v1.StatusRequest
-	(*Close)(nil),               // 34: grove.frontend.v1.Close
-	(*Credit)(nil),              // 35: grove.frontend.v1.Credit
-	(*Ready)(nil),               // 36: grove.frontend.v1.Ready
-	(*TooLarge)(nil),            // 37: grove.frontend.v1.TooLarge
-	(*LogIn)(nil),               // 38: grove.frontend.v1.LogIn
-	(*LoggedIn)(nil),            // 39: grove.frontend.v1.LoggedIn
-	(*AwaitRights)(nil),         // 40: grove.frontend.v1.AwaitRights
-	(*Rights)(nil),              // 41: grove.frontend.v1.Rights
-	(*KeyPerm)(nil),             // 42: grove.frontend.v1.KeyPerm
-	(*SubtreePerm)(nil),         // 43: grove.frontend.v1.SubtreePerm
-	(*Sync)(nil),                // 44: grove.frontend.v1.Sync
-	(*ReadKeys)(nil),            // 45: grove.frontend.v1.ReadKeys
-	(*ReadKeyEvents)(nil),       // 46: grove.frontend.v1.ReadKeyEvents
-	(*KeySpan)(nil),             // 47: grove.frontend.v1.KeySpan
-	(*KeyTxn)(nil),              // 48: grove.frontend.v1.KeyTxn
-	(*KeyComparison)(nil),       // 49: grove.frontend.v1.KeyComparison
-	(*KeyStep)(nil),             // 50: grove.frontend.v1.KeyStep
-	(*Key)(nil),                 // 51: grove.frontend.v1.Key
-	(*Keys)(nil),                // 52: grove.frontend.v1.Keys
-	(*KeyResult)(nil),           // 53: grove.frontend.v1.KeyResult
-	(*KeyStepResult)(nil),       // 54: grove.frontend.v1.KeyStepResult
-	(*KeyStatusRequest)(nil),    // 55: grove.frontend.v1.KeyStatusRequest
-	(*KeyStatus)(nil),           // 56: grove.frontend.v1.KeyStatus
-	(*Ended)(nil),               // 57: grove.frontend.v1.Ended
-	(*Fault)(nil),               // 58: grove.frontend.v1.Fault
-	(*Identity)(nil),            // 59: grove.frontend.v1.Identity
-	(*ACL)(nil),                 // 60: grove.frontend.v1.ACL
-	(*Watches)(nil),             // 61: grove.frontend.v1.Watches
-	(*Op)(nil),                  // 62: grove.frontend.v1.Op
-	(*Revisions)(nil),           // 63: grove.frontend.v1.Revisions
-	(*Reshape)(nil),             // 64: grove.frontend.v1.Reshape
-	(*Message)(nil),             // 65: grove.frontend.v1.Message
-	(*Result)(nil),              // 66: grove.frontend.v1.Result
-	(*Attributes)(nil),          // 67: grove.frontend.v1.Attributes
-	(*Refusal)(nil),             // 68: grove.frontend.v1.Refusal
-	(*OpResult)(nil),            // 69: grove.frontend.v1.OpResult
-	(*Event)(nil),               // 70: grove.frontend.v1.Event
-	(*Stat)(nil),                // 71: grove.frontend.v1.Stat
-	(*Transaction)(nil),         // 72: grove.frontend.v1.Transaction
-	(*Writer)(nil),              // 73: grove.frontend.v1.Writer
-	(*Change)(nil),              // 74: grove.frontend.v1.Change
-	(*Counted)(nil),             // 75: grove.frontend.v1.Counted
-	(*Previous)(nil),            // 76: grove.frontend.v1.Previous
-	(*Status)(nil),              // 77: grove.frontend.v1.Status
-	(*Member)(nil),              // 78: grove.frontend.v1.Member
-	nil,                         // 79: grove.frontend.v1.Metric.LabelsEntry
+	(Maintain_Do)(0),            // 8: grove.frontend.v1.Maintain.Do
+	(KeyComparison_Relation)(0), // 9: grove.frontend.v1.KeyComparison.Relation
+	(KeyStep_Kind)(0),           // 10: grove.frontend.v1.KeyStep.Kind
+	(Fault_Kind)(0),             // 11: grove.frontend.v1.Fault.Kind
+	(*DescribeRequest)(nil),     // 12: grove.frontend.v1.DescribeRequest
+	(*DescribeReply)(nil),       // 13: grove.frontend.v1.DescribeReply
+	(*ConfigureRequest)(nil),    // 14: grove.frontend.v1.ConfigureRequest
+	(*ConfigureReply)(nil),      // 15: grove.frontend.v1.ConfigureReply
+	(*DrainRequest)(nil),        // 16: grove.frontend.v1.DrainRequest
+	(*DrainReply)(nil),          // 17: grove.frontend.v1.DrainReply
+	(*ReportRequest)(nil),       // 18: grove.frontend.v1.ReportRequest
+	(*ReportReply)(nil),         // 19: grove.frontend.v1.ReportReply
+	(*Metric)(nil),              // 20: grove.frontend.v1.Metric
+	(*Packet)(nil),              // 21: grove.frontend.v1.Packet
+	(*Frame)(nil),               // 22: grove.frontend.v1.Frame
+	(*Maintain)(nil),            // 23: grove.frontend.v1.Maintain
+	(*Maintained)(nil),          // 24: grove.frontend.v1.Maintained
+	(*Measures)(nil),            // 25: grove.frontend.v1.Measures
+	(*PeerMeasures)(nil),        // 26: grove.frontend.v1.PeerMeasures
+	(*Histogram)(nil),           // 27: grove.frontend.v1.Histogram
+	(*Open)(nil),                // 28: grove.frontend.v1.Open
+	(*Opened)(nil),              // 29: grove.frontend.v1.Opened
+	(*Submit)(nil),              // 30: grove.frontend.v1.Submit
+	(*Messages)(nil),            // 31: grove.frontend.v1.Messages
+	(*Follow)(nil),              // 32: grove.frontend.v1.Follow
+	(*Reader)(nil),              // 33: grove.frontend.v1.Reader
+	(*Followed)(nil),            // 34: grove.frontend.v1.Followed
+	(*Transactions)(nil),        // 35: grove.frontend.v1.Transactions
+	(*Snapshot)(nil),            // 36: grove.frontend.v1.Snapshot
+	(*Snapshotted)(nil),         // 37: grove.frontend.v1.Snapshotted
+	(*Changes)(nil),             // 38: grove.frontend.v1.Changes
+	(*StatusRequest)(nil),       // 39: grove.frontend.v1.StatusRequest
+	(*Close)(nil),               // 40: grove.frontend.v1.Close
+	(*Credit)(nil),              // 41: grove.frontend.v1.Credit
+	(*Ready)(nil),               // 42: grove.frontend.v1.Ready
+	(*TooLarge)(nil),            // 43: grove.frontend.v1.TooLarge
+	(*LogIn)(nil),               // 44: grove.frontend.v1.LogIn
+	(*LoggedIn)(nil),            // 45: grove.frontend.v1.LoggedIn
+	(*AwaitRights)(nil),         // 46: grove.frontend.v1.AwaitRights
+	(*Rights)(nil),              // 47: grove.frontend.v1.Rights
+	(*KeyPerm)(nil),             // 48: grove.frontend.v1.KeyPerm
+	(*SubtreePerm)(nil),         // 49: grove.frontend.v1.SubtreePerm
+	(*Sync)(nil),                // 50: grove.frontend.v1.Sync
+	(*ReadKeys)(nil),            // 51: grove.frontend.v1.ReadKeys
+	(*ReadKeyEvents)(nil),       // 52: grove.frontend.v1.ReadKeyEvents
+	(*KeySpan)(nil),             // 53: grove.frontend.v1.KeySpan
+	(*KeyTxn)(nil),              // 54: grove.frontend.v1.KeyTxn
+	(*KeyComparison)(nil),       // 55: grove.frontend.v1.KeyComparison
+	(*KeyStep)(nil),             // 56: grove.frontend.v1.KeyStep
+	(*Key)(nil),                 // 57: grove.frontend.v1.Key
+	(*Keys)(nil),                // 58: grove.frontend.v1.Keys
+	(*KeyResult)(nil),           // 59: grove.frontend.v1.KeyResult
+	(*KeyStepResult)(nil),       // 60: grove.frontend.v1.KeyStepResult
+	(*KeyStatusRequest)(nil),    // 61: grove.frontend.v1.KeyStatusRequest
+	(*KeyStatus)(nil),           // 62: grove.frontend.v1.KeyStatus
+	(*Ended)(nil),               // 63: grove.frontend.v1.Ended
+	(*Fault)(nil),               // 64: grove.frontend.v1.Fault
+	(*Identity)(nil),            // 65: grove.frontend.v1.Identity
+	(*ACL)(nil),                 // 66: grove.frontend.v1.ACL
+	(*Watches)(nil),             // 67: grove.frontend.v1.Watches
+	(*Op)(nil),                  // 68: grove.frontend.v1.Op
+	(*Revisions)(nil),           // 69: grove.frontend.v1.Revisions
+	(*Reshape)(nil),             // 70: grove.frontend.v1.Reshape
+	(*Message)(nil),             // 71: grove.frontend.v1.Message
+	(*Result)(nil),              // 72: grove.frontend.v1.Result
+	(*Attributes)(nil),          // 73: grove.frontend.v1.Attributes
+	(*Refusal)(nil),             // 74: grove.frontend.v1.Refusal
+	(*OpResult)(nil),            // 75: grove.frontend.v1.OpResult
+	(*Event)(nil),               // 76: grove.frontend.v1.Event
+	(*Stat)(nil),                // 77: grove.frontend.v1.Stat
+	(*Transaction)(nil),         // 78: grove.frontend.v1.Transaction
+	(*Writer)(nil),              // 79: grove.frontend.v1.Writer
+	(*Change)(nil),              // 80: grove.frontend.v1.Change
+	(*Counted)(nil),             // 81: grove.frontend.v1.Counted
+	(*Previous)(nil),            // 82: grove.frontend.v1.Previous
+	(*Status)(nil),              // 83: grove.frontend.v1.Status
+	(*Member)(nil),              // 84: grove.frontend.v1.Member
+	nil,                         // 85: grove.frontend.v1.Metric.LabelsEntry
+	nil,                         // 86: grove.frontend.v1.Maintained.LeaseTtlsEntry
 }
 var file_frontend_proto_depIdxs = []int32{
-	19, // 0: grove.frontend.v1.ReportReply.metrics:type_name -> grove.frontend.v1.Metric
-	79, // 1: grove.frontend.v1.Metric.labels:type_name -> grove.frontend.v1.Metric.LabelsEntry
-	22, // 2: grove.frontend.v1.Frame.open:type_name -> grove.frontend.v1.Open
-	24, // 3: grove.frontend.v1.Frame.submit:type_name -> grove.frontend.v1.Submit
-	26, // 4: grove.frontend.v1.Frame.follow:type_name -> grove.frontend.v1.Follow
-	33, // 5: grove.frontend.v1.Frame.status_request:type_name -> grove.frontend.v1.StatusRequest
-	34, // 6: grove.frontend.v1.Frame.close:type_name -> grove.frontend.v1.Close
-	36, // 7: grove.frontend.v1.Frame.ready:type_name -> grove.frontend.v1.Ready
-	35, // 8: grove.frontend.v1.Frame.credit:type_name -> grove.frontend.v1.Credit
-	23, // 9: grove.frontend.v1.Frame.opened:type_name -> grove.frontend.v1.Opened
-	25, // 10: grove.frontend.v1.Frame.messages:type_name -> grove.frontend.v1.Messages
-	28, // 11: grove.frontend.v1.Frame.followed:type_name -> grove.frontend.v1.Followed
-	29, // 12: grove.frontend.v1.Frame.transactions:type_name -> grove.frontend.v1.Transactions
-	77, // 13: grove.frontend.v1.Frame.status:type_name -> grove.frontend.v1.Status
-	57, // 14: grove.frontend.v1.Frame.ended:type_name -> grove.frontend.v1.Ended
-	30, // 15: grove.frontend.v1.Frame.snapshot:type_name -> grove.frontend.v1.Snapshot
-	31, // 16: grove.frontend.v1.Frame.snapshotted:type_name -> grove.frontend.v1.Snapshotted
-	32, // 17: grove.frontend.v1.Frame.changes:type_name -> grove.frontend.v1.Changes
-	37, // 18: grove.frontend.v1.Frame.too_large:type_name -> grove.frontend.v1.TooLarge
-	38, // 19: grove.frontend.v1.Frame.log_in:type_name -> grove.frontend.v1.LogIn
-	39, // 20: grove.frontend.v1.Frame.logged_in:type_name -> grove.frontend.v1.LoggedIn
-	40, // 21: grove.frontend.v1.Frame.await_rights:type_name -> grove.frontend.v1.AwaitRights
-	41, // 22: grove.frontend.v1.Frame.rights:type_name -> grove.frontend.v1.Rights
-	45, // 23: grove.frontend.v1.Frame.read_keys:type_name -> grove.frontend.v1.ReadKeys
-	46, // 24: grove.frontend.v1.Frame.read_key_events:type_name -> grove.frontend.v1.ReadKeyEvents
-	55, // 25: grove.frontend.v1.Frame.key_status_request:type_name -> grove.frontend.v1.KeyStatusRequest
-	44, // 26: grove.frontend.v1.Frame.sync:type_name -> grove.frontend.v1.Sync
-	52, // 27: grove.frontend.v1.Frame.keys:type_name -> grove.frontend.v1.Keys
-	53, // 28: grove.frontend.v1.Frame.key_result:type_name -> grove.frontend.v1.KeyResult
-	56, // 29: grove.frontend.v1.Frame.key_status:type_name -> grove.frontend.v1.KeyStatus
-	59, // 30: grove.frontend.v1.Open.identities:type_name -> grove.frontend.v1.Identity
-	62, // 31: grove.frontend.v1.Submit.op:type_name -> grove.frontend.v1.Op
-	65, // 32: grove.frontend.v1.Messages.messages:type_name -> grove.frontend.v1.Message
-	27, // 33: grove.frontend.v1.Follow.reader:type_name -> grove.frontend.v1.Reader
-	59, // 34: grove.frontend.v1.Reader.identities:type_name -> grove.frontend.v1.Identity
-	72, // 35: grove.frontend.v1.Transactions.transactions:type_name -> grove.frontend.v1.Transaction
-	27, // 36: grove.frontend.v1.Snapshot.reader:type_name -> grove.frontend.v1.Reader
-	74, // 37: grove.frontend.v1.Changes.changes:type_name -> grove.frontend.v1.Change
-	59, // 38: grove.frontend.v1.TooLarge.identities:type_name -> grove.frontend.v1.Identity
-	59, // 39: grove.frontend.v1.LoggedIn.identities:type_name -> grove.frontend.v1.Identity
-	59, // 40: grove.frontend.v1.AwaitRights.identities:type_name -> grove.frontend.v1.Identity
-	43, // 41: grove.frontend.v1.Rights.subtrees:type_name -> grove.frontend.v1.SubtreePerm
-	42, // 42: grove.frontend.v1.Rights.keys:type_name -> grove.frontend.v1.KeyPerm
-	48, // 43: grove.frontend.v1.ReadKeys.txn:type_name -> grove.frontend.v1.KeyTxn
-	47, // 44: grove.frontend.v1.ReadKeyEvents.span:type_name -> grove.frontend.v1.KeySpan
-	49, // 45: grove.frontend.v1.KeyTxn.comparisons:type_name -> grove.frontend.v1.KeyComparison
-	50, // 46: grove.frontend.v1.KeyTxn.then:type_name -> grove.frontend.v1.KeyStep
-	50, // 47: grove.frontend.v1.KeyTxn.otherwise:type_name -> grove.frontend.v1.KeyStep
-	47, // 48: grove.frontend.v1.KeyComparison.span:type_name -> grove.frontend.v1.KeySpan
-	7,  // 49: grove.frontend.v1.KeyComparison.field:type_name -> grove.frontend.v1.KeyField
-	8,  // 50: grove.frontend.v1.KeyComparison.relation:type_name -> grove.frontend.v1.KeyComparison.Relation
-	9,  // 51: grove.frontend.v1.KeyStep.kind:type_name -> grove.frontend.v1.KeyStep.Kind
-	47, // 52: grove.frontend.v1.KeyStep.span:type_name -> grove.frontend.v1.KeySpan
-	48, // 53: grove.frontend.v1.KeyStep.txn:type_name -> grove.frontend.v1.KeyTxn
-	7,  // 54: grove.frontend.v1.KeyStep.sort_by:type_name -> grove.frontend.v1.KeyField
-	63, // 55: grove.frontend.v1.Key.revisions:type_name -> grove.frontend.v1.Revisions
-	51, // 56: grove.frontend.v1.Key.previous:type_name -> grove.frontend.v1.Key
-	51, // 57: grove.frontend.v1.Keys.keys:type_name -> grove.frontend.v1.Key
-	54, // 58: grove.frontend.v1.KeyResult.steps:type_name -> grove.frontend.v1.KeyStepResult
-	51, // 59: grove.frontend.v1.KeyStepResult.keys:type_name -> grove.frontend.v1.Key
-	53, // 60: grove.frontend.v1.KeyStepResult.txn:type_name -> grove.frontend.v1.KeyResult
-	71, // 61: grove.frontend.v1.KeyStatus.stat:type_name -> grove.frontend.v1.Stat
-	60, // 62: grove.frontend.v1.KeyStatus.acl:type_name -> grove.frontend.v1.ACL
-	58, // 63: grove.frontend.v1.Ended.fault:type_name -> grove.frontend.v1.Fault
-	10, // 64: grove.frontend.v1.Fault.kinds:type_name -> grove.frontend.v1.Fault.Kind
-	59, // 65: grove.frontend.v1.ACL.identity:type_name -> grove.frontend.v1.Identity
-	60, // 66: grove.frontend.v1.Op.acl:type_name -> grove.frontend.v1.ACL
-	61, // 67: grove.frontend.v1.Op.watches:type_name -> grove.frontend.v1.Watches
-	62, // 68: grove.frontend.v1.Op.ops:type_name -> grove.frontend.v1.Op
-	59, // 69: grove.frontend.v1.Op.who:type_name -> grove.frontend.v1.Identity
-	64, // 70: grove.frontend.v1.Op.members:type_name -> grove.frontend.v1.Reshape
-	63, // 71: grove.frontend.v1.Op.revisions:type_name -> grove.frontend.v1.Revisions
-	48, // 72: grove.frontend.v1.Op.keys:type_name -> grove.frontend.v1.KeyTxn
-	66, // 73: grove.frontend.v1.Message.result:type_name -> grove.frontend.v1.Result
-	70, // 74: grove.frontend.v1.Message.event:type_name -> grove.frontend.v1.Event
-	71, // 75: grove.frontend.v1.Result.stat:type_name -> grove.frontend.v1.Stat
-	60, // 76: grove.frontend.v1.Result.acl:type_name -> grove.frontend.v1.ACL
-	69, // 77: grove.frontend.v1.Result.multi:type_name -> grove.frontend.v1.OpResult
-	59, // 78: grove.frontend.v1.Result.who:type_name -> grove.frontend.v1.Identity
-	68, // 79: grove.frontend.v1.Result.refusal:type_name -> grove.frontend.v1.Refusal
-	67, // 80: grove.frontend.v1.Result.attributes:type_name -> grove.frontend.v1.Attributes
-	53, // 81: grove.frontend.v1.Result.keys:type_name -> grove.frontend.v1.KeyResult
-	71, // 82: grove.frontend.v1.OpResult.stat:type_name -> grove.frontend.v1.Stat
-	74, // 83: grove.frontend.v1.Transaction.changes:type_name -> grove.frontend.v1.Change
-	73, // 84: grove.frontend.v1.Transaction.writer:type_name -> grove.frontend.v1.Writer
-	76, // 85: grove.frontend.v1.Change.previous:type_name -> grove.frontend.v1.Previous
-	75, // 86: grove.frontend.v1.Change.counted:type_name -> grove.frontend.v1.Counted
-	63, // 87: grove.frontend.v1.Counted.before:type_name -> grove.frontend.v1.Revisions
-	63, // 88: grove.frontend.v1.Counted.after:type_name -> grove.frontend.v1.Revisions
-	78, // 89: grove.frontend.v1.Status.members:type_name -> grove.frontend.v1.Member
-	11, // 90: grove.frontend.v1.Frontend.Describe:input_type -> grove.frontend.v1.DescribeRequest
-	13, // 91: grove.frontend.v1.Frontend.Configure:input_type -> grove.frontend.v1.ConfigureRequest
-	20, // 92: grove.frontend.v1.Frontend.Attach:input_type -> grove.frontend.v1.Packet
-	15, // 93: grove.frontend.v1.Frontend.Drain:input_type -> grove.frontend.v1.DrainRequest
-	17, // 94: grove.frontend.v1.Monitor.Report:input_type -> grove.frontend.v1.ReportRequest
-	12, // 95: grove.frontend.v1.Frontend.Describe:output_type -> grove.frontend.v1.DescribeReply
-	14, // 96: grove.frontend.v1.Frontend.Configure:output_type -> grove.frontend.v1.ConfigureReply
-	20, // 97: grove.frontend.v1.Frontend.Attach:output_type -> grove.frontend.v1.Packet
-	16, // 98: grove.frontend.v1.Frontend.Drain:output_type -> grove.frontend.v1.DrainReply
-	18, // 99: grove.frontend.v1.Monitor.Report:output_type -> grove.frontend.v1.ReportReply
-	95, // [95:100] is the sub-list for method output_type
-	90, // [90:95] is the sub-list for method input_type
-	90, // [90:90] is the sub-list for extension type_name
-	90, // [90:90] is the sub-list for extension extendee
-	0,  // [0:90] is the sub-list for field type_name
+	20,  // 0: grove.frontend.v1.ReportReply.metrics:type_name -> grove.frontend.v1.Metric
+	85,  // 1: grove.frontend.v1.Metric.labels:type_name -> grove.frontend.v1.Metric.LabelsEntry
+	28,  // 2: grove.frontend.v1.Frame.open:type_name -> grove.frontend.v1.Open
+	30,  // 3: grove.frontend.v1.Frame.submit:type_name -> grove.frontend.v1.Submit
+	32,  // 4: grove.frontend.v1.Frame.follow:type_name -> grove.frontend.v1.Follow
+	39,  // 5: grove.frontend.v1.Frame.status_request:type_name -> grove.frontend.v1.StatusRequest
+	40,  // 6: grove.frontend.v1.Frame.close:type_name -> grove.frontend.v1.Close
+	42,  // 7: grove.frontend.v1.Frame.ready:type_name -> grove.frontend.v1.Ready
+	41,  // 8: grove.frontend.v1.Frame.credit:type_name -> grove.frontend.v1.Credit
+	29,  // 9: grove.frontend.v1.Frame.opened:type_name -> grove.frontend.v1.Opened
+	31,  // 10: grove.frontend.v1.Frame.messages:type_name -> grove.frontend.v1.Messages
+	34,  // 11: grove.frontend.v1.Frame.followed:type_name -> grove.frontend.v1.Followed
+	35,  // 12: grove.frontend.v1.Frame.transactions:type_name -> grove.frontend.v1.Transactions
+	83,  // 13: grove.frontend.v1.Frame.status:type_name -> grove.frontend.v1.Status
+	63,  // 14: grove.frontend.v1.Frame.ended:type_name -> grove.frontend.v1.Ended
+	36,  // 15: grove.frontend.v1.Frame.snapshot:type_name -> grove.frontend.v1.Snapshot
+	37,  // 16: grove.frontend.v1.Frame.snapshotted:type_name -> grove.frontend.v1.Snapshotted
+	38,  // 17: grove.frontend.v1.Frame.changes:type_name -> grove.frontend.v1.Changes
+	43,  // 18: grove.frontend.v1.Frame.too_large:type_name -> grove.frontend.v1.TooLarge
+	44,  // 19: grove.frontend.v1.Frame.log_in:type_name -> grove.frontend.v1.LogIn
+	45,  // 20: grove.frontend.v1.Frame.logged_in:type_name -> grove.frontend.v1.LoggedIn
+	46,  // 21: grove.frontend.v1.Frame.await_rights:type_name -> grove.frontend.v1.AwaitRights
+	47,  // 22: grove.frontend.v1.Frame.rights:type_name -> grove.frontend.v1.Rights
+	51,  // 23: grove.frontend.v1.Frame.read_keys:type_name -> grove.frontend.v1.ReadKeys
+	52,  // 24: grove.frontend.v1.Frame.read_key_events:type_name -> grove.frontend.v1.ReadKeyEvents
+	61,  // 25: grove.frontend.v1.Frame.key_status_request:type_name -> grove.frontend.v1.KeyStatusRequest
+	50,  // 26: grove.frontend.v1.Frame.sync:type_name -> grove.frontend.v1.Sync
+	58,  // 27: grove.frontend.v1.Frame.keys:type_name -> grove.frontend.v1.Keys
+	59,  // 28: grove.frontend.v1.Frame.key_result:type_name -> grove.frontend.v1.KeyResult
+	62,  // 29: grove.frontend.v1.Frame.key_status:type_name -> grove.frontend.v1.KeyStatus
+	23,  // 30: grove.frontend.v1.Frame.maintain:type_name -> grove.frontend.v1.Maintain
+	24,  // 31: grove.frontend.v1.Frame.maintained:type_name -> grove.frontend.v1.Maintained
+	8,   // 32: grove.frontend.v1.Maintain.do:type_name -> grove.frontend.v1.Maintain.Do
+	65,  // 33: grove.frontend.v1.Maintain.operator:type_name -> grove.frontend.v1.Identity
+	25,  // 34: grove.frontend.v1.Maintained.measures:type_name -> grove.frontend.v1.Measures
+	86,  // 35: grove.frontend.v1.Maintained.lease_ttls:type_name -> grove.frontend.v1.Maintained.LeaseTtlsEntry
+	27,  // 36: grove.frontend.v1.Measures.syncs:type_name -> grove.frontend.v1.Histogram
+	27,  // 37: grove.frontend.v1.Measures.snapshots:type_name -> grove.frontend.v1.Histogram
+	26,  // 38: grove.frontend.v1.Measures.peers:type_name -> grove.frontend.v1.PeerMeasures
+	27,  // 39: grove.frontend.v1.PeerMeasures.round_trips:type_name -> grove.frontend.v1.Histogram
+	65,  // 40: grove.frontend.v1.Open.identities:type_name -> grove.frontend.v1.Identity
+	68,  // 41: grove.frontend.v1.Submit.op:type_name -> grove.frontend.v1.Op
+	71,  // 42: grove.frontend.v1.Messages.messages:type_name -> grove.frontend.v1.Message
+	33,  // 43: grove.frontend.v1.Follow.reader:type_name -> grove.frontend.v1.Reader
+	65,  // 44: grove.frontend.v1.Reader.identities:type_name -> grove.frontend.v1.Identity
+	78,  // 45: grove.frontend.v1.Transactions.transactions:type_name -> grove.frontend.v1.Transaction
+	33,  // 46: grove.frontend.v1.Snapshot.reader:type_name -> grove.frontend.v1.Reader
+	80,  // 47: grove.frontend.v1.Changes.changes:type_name -> grove.frontend.v1.Change
+	65,  // 48: grove.frontend.v1.TooLarge.identities:type_name -> grove.frontend.v1.Identity
+	65,  // 49: grove.frontend.v1.LoggedIn.identities:type_name -> grove.frontend.v1.Identity
+	65,  // 50: grove.frontend.v1.AwaitRights.identities:type_name -> grove.frontend.v1.Identity
+	49,  // 51: grove.frontend.v1.Rights.subtrees:type_name -> grove.frontend.v1.SubtreePerm
+	48,  // 52: grove.frontend.v1.Rights.keys:type_name -> grove.frontend.v1.KeyPerm
+	54,  // 53: grove.frontend.v1.ReadKeys.txn:type_name -> grove.frontend.v1.KeyTxn
+	53,  // 54: grove.frontend.v1.ReadKeyEvents.span:type_name -> grove.frontend.v1.KeySpan
+	55,  // 55: grove.frontend.v1.KeyTxn.comparisons:type_name -> grove.frontend.v1.KeyComparison
+	56,  // 56: grove.frontend.v1.KeyTxn.then:type_name -> grove.frontend.v1.KeyStep
+	56,  // 57: grove.frontend.v1.KeyTxn.otherwise:type_name -> grove.frontend.v1.KeyStep
+	53,  // 58: grove.frontend.v1.KeyComparison.span:type_name -> grove.frontend.v1.KeySpan
+	7,   // 59: grove.frontend.v1.KeyComparison.field:type_name -> grove.frontend.v1.KeyField
+	9,   // 60: grove.frontend.v1.KeyComparison.relation:type_name -> grove.frontend.v1.KeyComparison.Relation
+	10,  // 61: grove.frontend.v1.KeyStep.kind:type_name -> grove.frontend.v1.KeyStep.Kind
+	53,  // 62: grove.frontend.v1.KeyStep.span:type_name -> grove.frontend.v1.KeySpan
+	54,  // 63: grove.frontend.v1.KeyStep.txn:type_name -> grove.frontend.v1.KeyTxn
+	7,   // 64: grove.frontend.v1.KeyStep.sort_by:type_name -> grove.frontend.v1.KeyField
+	69,  // 65: grove.frontend.v1.Key.revisions:type_name -> grove.frontend.v1.Revisions
+	57,  // 66: grove.frontend.v1.Key.previous:type_name -> grove.frontend.v1.Key
+	57,  // 67: grove.frontend.v1.Keys.keys:type_name -> grove.frontend.v1.Key
+	60,  // 68: grove.frontend.v1.KeyResult.steps:type_name -> grove.frontend.v1.KeyStepResult
+	57,  // 69: grove.frontend.v1.KeyStepResult.keys:type_name -> grove.frontend.v1.Key
+	59,  // 70: grove.frontend.v1.KeyStepResult.txn:type_name -> grove.frontend.v1.KeyResult
+	77,  // 71: grove.frontend.v1.KeyStatus.stat:type_name -> grove.frontend.v1.Stat
+	66,  // 72: grove.frontend.v1.KeyStatus.acl:type_name -> grove.frontend.v1.ACL
+	64,  // 73: grove.frontend.v1.Ended.fault:type_name -> grove.frontend.v1.Fault
+	11,  // 74: grove.frontend.v1.Fault.kinds:type_name -> grove.frontend.v1.Fault.Kind
+	65,  // 75: grove.frontend.v1.ACL.identity:type_name -> grove.frontend.v1.Identity
+	66,  // 76: grove.frontend.v1.Op.acl:type_name -> grove.frontend.v1.ACL
+	67,  // 77: grove.frontend.v1.Op.watches:type_name -> grove.frontend.v1.Watches
+	68,  // 78: grove.frontend.v1.Op.ops:type_name -> grove.frontend.v1.Op
+	65,  // 79: grove.frontend.v1.Op.who:type_name -> grove.frontend.v1.Identity
+	70,  // 80: grove.frontend.v1.Op.members:type_name -> grove.frontend.v1.Reshape
+	69,  // 81: grove.frontend.v1.Op.revisions:type_name -> grove.frontend.v1.Revisions
+	54,  // 82: grove.frontend.v1.Op.keys:type_name -> grove.frontend.v1.KeyTxn
+	72,  // 83: grove.frontend.v1.Message.result:type_name -> grove.frontend.v1.Result
+	76,  // 84: grove.frontend.v1.Message.event:type_name -> grove.frontend.v1.Event
+	77,  // 85: grove.frontend.v1.Result.stat:type_name -> grove.frontend.v1.Stat
+	66,  // 86: grove.frontend.v1.Result.acl:type_name -> grove.frontend.v1.ACL
+	75,  // 87: grove.frontend.v1.Result.multi:type_name -> grove.frontend.v1.OpResult
+	65,  // 88: grove.frontend.v1.Result.who:type_name -> grove.frontend.v1.Identity
+	74,  // 89: grove.frontend.v1.Result.refusal:type_name -> grove.frontend.v1.Refusal
+	73,  // 90: grove.frontend.v1.Result.attributes:type_name -> grove.frontend.v1.Attributes
+	59,  // 91: grove.frontend.v1.Result.keys:type_name -> grove.frontend.v1.KeyResult
+	77,  // 92: grove.frontend.v1.OpResult.stat:type_name -> grove.frontend.v1.Stat
+	80,  // 93: grove.frontend.v1.Transaction.changes:type_name -> grove.frontend.v1.Change
+	79,  // 94: grove.frontend.v1.Transaction.writer:type_name -> grove.frontend.v1.Writer
+	82,  // 95: grove.frontend.v1.Change.previous:type_name -> grove.frontend.v1.Previous
+	81,  // 96: grove.frontend.v1.Change.counted:type_name -> grove.frontend.v1.Counted
+	69,  // 97: grove.frontend.v1.Counted.before:type_name -> grove.frontend.v1.Revisions
+	69,  // 98: grove.frontend.v1.Counted.after:type_name -> grove.frontend.v1.Revisions
+	84,  // 99: grove.frontend.v1.Status.members:type_name -> grove.frontend.v1.Member
+	12,  // 100: grove.frontend.v1.Frontend.Describe:input_type -> grove.frontend.v1.DescribeRequest
+	14,  // 101: grove.frontend.v1.Frontend.Configure:input_type -> grove.frontend.v1.ConfigureRequest
+	21,  // 102: grove.frontend.v1.Frontend.Attach:input_type -> grove.frontend.v1.Packet
+	16,  // 103: grove.frontend.v1.Frontend.Drain:input_type -> grove.frontend.v1.DrainRequest
+	18,  // 104: grove.frontend.v1.Monitor.Report:input_type -> grove.frontend.v1.ReportRequest
+	13,  // 105: grove.frontend.v1.Frontend.Describe:output_type -> grove.frontend.v1.DescribeReply
+	15,  // 106: grove.frontend.v1.Frontend.Configure:output_type -> grove.frontend.v1.ConfigureReply
+	21,  // 107: grove.frontend.v1.Frontend.Attach:output_type -> grove.frontend.v1.Packet
+	17,  // 108: grove.frontend.v1.Frontend.Drain:output_type -> grove.frontend.v1.DrainReply
+	19,  // 109: grove.frontend.v1.Monitor.Report:output_type -> grove.frontend.v1.ReportReply
+	105, // [105:110] is the sub-list for method output_type
+	100, // [100:105] is the sub-list for method input_type
+	100, // [100:100] is the sub-list for extension type_name
+	100, // [100:100] is the sub-list for extension extendee
+	0,   // [0:100] is the sub-list for field type_name
 }
 
 func init() { file_frontend_proto_init() }
@@ -6812,24 +7330,26 @@ func file_frontend_proto_init() {
 		(*Frame_Keys)(nil),
 		(*Frame_KeyResult)(nil),
 		(*Frame_KeyStatus)(nil),
+		(*Frame_Maintain)(nil),
+		(*Frame_Maintained)(nil),
 	}
-	file_frontend_proto_msgTypes[38].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[39].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[40].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[43].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[44].OneofWrappers = []any{}
 	file_frontend_proto_msgTypes[45].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[47].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[51].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[55].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[58].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[50].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[52].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[56].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[60].OneofWrappers = []any{}
 	file_frontend_proto_msgTypes[63].OneofWrappers = []any{}
-	file_frontend_proto_msgTypes[65].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[68].OneofWrappers = []any{}
+	file_frontend_proto_msgTypes[70].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_frontend_proto_rawDesc), len(file_frontend_proto_rawDesc)),
-			NumEnums:      11,
-			NumMessages:   69,
+			NumEnums:      12,
+			NumMessages:   75,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

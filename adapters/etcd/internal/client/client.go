@@ -39,6 +39,8 @@ type Clients struct {
 	log                   *slog.Logger
 	accounts              sync.Map // has the *budget.Account of each connection as a key
 	refused, disconnected atomic.Int64
+
+	Received, Sent atomic.Uint64 // bytes of all connections
 }
 
 // New returns the clients for a budget, which the caller runs.
@@ -118,11 +120,18 @@ type address struct {
 
 func (c conn) RemoteAddr() net.Addr { return c.remote }
 
+func (c conn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	c.remote.client.all.Received.Add(uint64(n))
+	return n, err
+}
+
 // Write writes in steps, so that the budget sees a client read a large reply.
 func (c conn) Write(p []byte) (written int, err error) {
 	for step := range slices.Chunk(p, writeStep) {
 		n, err := c.Conn.Write(step)
 		c.remote.client.account.Sent(n)
+		c.remote.client.all.Sent.Add(uint64(n))
 		if written += n; err != nil {
 			return written, err
 		}

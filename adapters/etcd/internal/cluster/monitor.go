@@ -1,12 +1,12 @@
-// Package cluster tells etcd's clients about the cluster: in the header of each response, and as the services Cluster and
-// Maintenance. The caller runs Monitor.Run, which is the only goroutine.
+// Package cluster tells etcd's clients about the cluster: in the header of each response, and as the service Cluster.
+// The caller runs Monitor.Run, which is the only goroutine.
 package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"hash/fnv"
-	"net"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -27,7 +27,6 @@ const (
 type Monitor struct {
 	host                 sdk.Host
 	clusterID, memberID  uint64
-	peerHost             string // at which the other members reach this one
 	term                 atomic.Uint64
 	serving, hasAccounts atomic.Bool
 
@@ -43,30 +42,26 @@ func NewMonitor(ctx context.Context, host sdk.Host, root sdk.Stat) (*Monitor, er
 	if err != nil {
 		return nil, err
 	}
-	m := &Monitor{host: host, clusterID: idOf(fmt.Sprint(root.Czxid, root.Ctime)), memberID: idOf(status.NodeID)}
+	m := &Monitor{host: host, clusterID: ID(fmt.Sprint(root.Czxid, root.Ctime)), memberID: ID(status.NodeID)}
 	m.led, m.lose = context.WithCancel(context.Background())
 	m.term.Store(status.Term)
 	m.serving.Store(status.Serving)
 	m.hasAccounts.Store(status.HasAccounts)
-	for _, member := range status.Members {
-		if member.ID == status.NodeID {
-			m.peerHost, _, _ = net.SplitHostPort(member.Addr)
-		}
-	}
 	return m, nil
 }
 
-// Reachable returns the address of a listener for others. If it listens on all interfaces, that has the host of this member.
-func (m *Monitor) Reachable(address string) string {
-	host, port, _ := net.SplitHostPort(address)
-	if net.ParseIP(host).IsUnspecified() && m.peerHost != "" {
-		return net.JoinHostPort(m.peerHost, port)
+// Measure returns the measurements of the server. One of an earlier release has none.
+func (m *Monitor) Measure(ctx context.Context) (sdk.Measures, error) {
+	if host, ok := m.host.(sdk.Maintainer); ok {
+		if measures, err := host.Measure(ctx); !errors.Is(err, sdk.CodeUnimplemented) {
+			return measures, err
+		}
 	}
-	return address
+	return sdk.Measures{Room: -1}, nil
 }
 
-// idOf returns a hash of a name, or 0 for "".
-func idOf(name string) uint64 {
+// ID returns etcd's ID of a member: a hash of its name, or 0 for "".
+func ID(name string) uint64 {
 	if name == "" {
 		return 0
 	}

@@ -85,7 +85,7 @@ func (g *Gateway) handle(method string, handler http.HandlerFunc) {
 			return
 		}
 		defer call.End()
-		fields := metadata.MD{}
+		fields := metadata.MD{":authority": {r.Host}}
 		for field, header := range headers {
 			if value := r.Header.Get(header); value != "" {
 				fields.Set(field, value)

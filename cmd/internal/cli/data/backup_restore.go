@@ -14,7 +14,6 @@ import (
 	"github.com/grove-coordination/grove/cmd/internal/backupkey"
 	"github.com/grove-coordination/grove/cmd/internal/cli"
 	"github.com/grove-coordination/grove/cmd/internal/offline"
-	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/replica/cluster"
 )
 
@@ -54,6 +53,9 @@ func backupRestoreCommand(env *cli.Env) *cobra.Command {
 			if err != nil {
 				return explainDamage(from, err)
 			}
+			if root := from.OnlyKeys(); root != "" {
+				printWarnings(env.Out, []string{"the file has " + offline.DescribeKeys(root) + "; whoever may connect to etcd's port can read and write them"})
+			}
 			if reached == nil {
 				fmt.Fprintf(env.Out.Stderr, "%s is the data folder of node %s of a new cluster; no running server was changed\n", dir, node)
 				return nil
@@ -88,20 +90,6 @@ func restoreFolder(ctx context.Context, env *cli.Env, name string, until offline
 		printWarnings(env.Out, reached.Warnings)
 	}
 	return from, &reached, err
-}
-
-// readState returns the state at a moment of the backup that an argument names. Its error has an exit status.
-func readState(ctx context.Context, env *cli.Env, name string, until offline.Moment, keys *keyFlags) (*core.Detached, error) {
-	from, err := openSource(ctx, env, name, keys)
-	if err != nil {
-		return nil, backupError(err, exitFile)
-	}
-	state, reached, err := from.StateAt(until)
-	if err != nil {
-		return nil, explainDamage(from, err)
-	}
-	printWarnings(env.Out, reached.Warnings)
-	return state, nil
 }
 
 // parseMoment parses the value of --until: a zxid or a time.
@@ -141,11 +129,19 @@ func (s *subtreeFlags) check(flags *pflag.FlagSet) error {
 
 // restoreSubtree writes a subtree of a backup into a running cluster.
 func restoreSubtree(ctx context.Context, env *cli.Env, name string, until offline.Moment, flags *subtreeFlags, keys *keyFlags) error {
-	state, err := readState(ctx, env, name, until, keys)
+	from, err := openSource(ctx, env, name, keys)
 	if err != nil {
-		return err
+		return backupError(err, exitFile)
 	}
+	state, reached, err := from.StateAt(until)
+	if err != nil {
+		return explainDamage(from, err)
+	}
+	printWarnings(env.Out, reached.Warnings)
 	write, err := backup.Subtree(state, flags.path)
+	if root := from.OnlyKeys(); err == nil && root != "" {
+		err = backup.KeepAllButKeys(write, root)
+	}
 	if err != nil {
 		return cli.Fail(err)
 	}

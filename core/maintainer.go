@@ -1,0 +1,119 @@
+package core
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/grove-coordination/grove/core/internal/control"
+	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/replica"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+var _ sdk.Maintainer = (*Node)(nil)
+
+// Measure implements sdk.Maintainer.
+func (n *Node) Measure(context.Context) (sdk.Measures, error) {
+	log := n.log.Status()
+	syncs, snapshots := n.log.Durations()
+	m := sdk.Measures{
+		Committed: log.CommitIndex, Applied: log.AppliedIndex, LeaderChanges: n.leadership.changes.Load(),
+		Pending: n.proposedWrites(), Lost: n.proposer.lost.Load(), Room: n.roomLeft(&log),
+		Differs: errors.Is(log.Halted, replica.ErrStateDiffers), PeerTLS: n.cfg.PeerTLS != nil,
+		Syncs: sdk.Histogram(syncs), Snapshots: sdk.Histogram(snapshots),
+	}
+	for _, member := range log.Members {
+		if member.ID == n.cfg.ID {
+			continue
+		}
+		t := n.log.Traffic(member.ID)
+		m.Peers = append(m.Peers, sdk.PeerMeasures{
+			ID: member.ID, Sent: t.Sent.Load(), Received: t.Received.Load(), Failures: t.Failures.Load(),
+			RoundTrips: sdk.Histogram(t.RoundTrips.Values()),
+		})
+	}
+	return m, nil
+}
+
+// proposedWrites counts the writes of this server's sessions that wait for the log.
+func (n *Node) proposedWrites() (count uint64) {
+	for _, served := range n.connections.list() {
+		count += uint64(served.Proposed())
+	}
+	return count
+}
+
+// roomLeft returns sdk.Measures.Room.
+func (n *Node) roomLeft(log *replica.Status) int64 {
+	room := int64(-1)
+	if log.FreeBytes > 0 {
+		room = max(int64(log.FreeBytes)-int64(n.cfg.MinFree), 0)
+	}
+	if use := n.MemoryUse(); use.Capacity > 0 && (room < 0 || use.Capacity-use.Data < room) {
+		room = max(use.Capacity-use.Data, 0)
+	}
+	if n.shortage.reason() != "" {
+		return 0
+	}
+	return room
+}
+
+// LeaseTTLs implements sdk.Maintainer.
+func (n *Node) LeaseTTLs(context.Context) (map[int64]int64, error) {
+	read := func(kind sdk.OpKind, path string) (result sdk.Result) { // holds the state for one node at a time
+		n.store.View(func(s *fsm.State) {
+			result, _ = s.Tree.Read([]sdk.Identity{sdk.Super}, &sdk.Op{Kind: kind, Path: path})
+		})
+		return result
+	}
+	ttls := make(map[int64]int64)
+	for _, name := range read(sdk.OpGetChildren, sdk.LeasesRoot).Children {
+		id, _ := strconv.ParseInt(name, 10, 64)
+		if lease := read(sdk.OpGetNode, sdk.LeasesRoot+"/"+name).Attributes; id > 0 && lease != nil && lease.TTL > 0 {
+			ttls[id] = lease.TTL
+		}
+	}
+	return ttls, nil
+}
+
+// MoveLeader implements sdk.Maintainer.
+func (n *Node) MoveLeader(ctx context.Context, by sdk.Operator, member string) error {
+	by.Identities = n.logins.complete(by.Identities)
+	_, err := n.control.Handle(ctx, by, control.MoveLeader{To: member})
+	return err
+}
+
+// moveTime limits how long moveLeader waits for the next leader.
+const moveTime = 10 * time.Second
+
+// moveLeader hands the leadership to a member, and waits until this server serves under it.
+func (n *Node) moveLeader(ctx context.Context, to string) error {
+	ctx, cancel := context.WithTimeout(ctx, moveTime)
+	defer cancel()
+	term := n.leadership.OwnTerm()
+	if term == 0 {
+		return fmt.Errorf("%w: this member does not lead", sdk.ErrNotServing)
+	}
+	if to == n.cfg.ID {
+		return nil
+	}
+	if err := n.log.HandOverTo(ctx, to); errors.Is(err, replica.ErrNoVoter) {
+		return fmt.Errorf("%w: %w", sdk.CodeBadArguments, err)
+	} else if err != nil {
+		return err
+	}
+	for changed := n.leadership.leaderChanged.wait(); n.leadership.LeaderTerm() <= term; changed = n.leadership.leaderChanged.wait() {
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return fmt.Errorf("%s has not taken the leadership: %w", to, ctx.Err())
+		}
+	}
+	if leader := n.log.Status().Leader; leader != to {
+		return fmt.Errorf("%s has lost the election to %q", to, leader)
+	}
+	return nil
+}

@@ -1,0 +1,86 @@
+package plugin
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/grove-coordination/grove/sdk"
+	"github.com/grove-coordination/grove/sdk/plugin/pluginpb"
+)
+
+// This file has both ends of sdk.Maintainer.
+
+var _ sdk.Maintainer = (*remote)(nil)
+
+// Measure implements sdk.Maintainer.
+func (r *remote) Measure(ctx context.Context) (sdk.Measures, error) {
+	answer, err := r.maintain(ctx, &pluginpb.Maintain{Do: pluginpb.Maintain_MEASURE})
+	m := answer.GetMeasures()
+	peers := each(m.GetPeers(), func(p *pluginpb.PeerMeasures) sdk.PeerMeasures {
+		return sdk.PeerMeasures{ID: p.Id, Sent: p.Sent, Received: p.Received, Failures: p.Failures, RoundTrips: histogramOf(p.RoundTrips)}
+	})
+	return sdk.Measures{
+		Committed: m.GetCommitted(), Applied: m.GetApplied(), LeaderChanges: m.GetLeaderChanges(), Pending: m.GetPending(), Lost: m.GetLost(),
+		Room: m.GetRoom(), Differs: m.GetDiffers(), PeerTLS: m.GetPeerTls(),
+		Syncs: histogramOf(m.GetSyncs()), Snapshots: histogramOf(m.GetSnapshots()), Peers: peers,
+	}, err
+}
+
+// LeaseTTLs implements sdk.Maintainer.
+func (r *remote) LeaseTTLs(ctx context.Context) (map[int64]int64, error) {
+	answer, err := r.maintain(ctx, &pluginpb.Maintain{Do: pluginpb.Maintain_LEASE_TTLS})
+	if err == nil && answer.LeaseTtls == nil {
+		return map[int64]int64{}, nil
+	}
+	return answer.GetLeaseTtls(), err
+}
+
+// MoveLeader implements sdk.Maintainer.
+func (r *remote) MoveLeader(ctx context.Context, by sdk.Operator, member string) error {
+	_, err := r.maintain(ctx, &pluginpb.Maintain{Do: pluginpb.Maintain_MOVE_LEADER, Operator: each(by.Identities, identity), Member: []byte(member)})
+	return err
+}
+
+func (r *remote) maintain(ctx context.Context, request *pluginpb.Maintain) (*pluginpb.Maintained, error) {
+	if err := r.remoteKeys.checkServer(ctx); err != nil { // the same release has brought both
+		return nil, err
+	}
+	return askOnce(ctx, r, &pluginpb.Frame{Body: &pluginpb.Frame_Maintain{Maintain: request}}, (*pluginpb.Frame).GetMaintained)
+}
+
+func answerMaintain(ctx context.Context, host sdk.Host, request *pluginpb.Maintain) (_ *pluginpb.Frame, err error) {
+	answer := new(pluginpb.Maintained)
+	switch maintainer, ok := host.(sdk.Maintainer); {
+	case ok && request.GetDo() == pluginpb.Maintain_MEASURE:
+		var m sdk.Measures
+		m, err = maintainer.Measure(ctx)
+		answer.Measures = measures(&m)
+	case ok && request.GetDo() == pluginpb.Maintain_LEASE_TTLS:
+		answer.LeaseTtls, err = maintainer.LeaseTTLs(ctx)
+	case ok && request.GetDo() == pluginpb.Maintain_MOVE_LEADER:
+		err = maintainer.MoveLeader(ctx, sdk.Operator{Identities: each(request.GetOperator(), identityOf)}, string(request.GetMember()))
+	default:
+		err = fmt.Errorf("maintenance: %w", sdk.CodeUnimplemented)
+	}
+	return &pluginpb.Frame{Body: &pluginpb.Frame_Maintained{Maintained: answer}}, err
+}
+
+func measures(m *sdk.Measures) *pluginpb.Measures {
+	peers := each(m.Peers, func(p sdk.PeerMeasures) *pluginpb.PeerMeasures {
+		return &pluginpb.PeerMeasures{Id: p.ID, Sent: p.Sent, Received: p.Received, Failures: p.Failures, RoundTrips: histogram(p.RoundTrips)}
+	})
+	return &pluginpb.Measures{
+		Committed: m.Committed, Applied: m.Applied, LeaderChanges: m.LeaderChanges, Pending: m.Pending, Lost: m.Lost,
+		Room: m.Room, Differs: m.Differs, PeerTls: m.PeerTLS, Syncs: histogram(m.Syncs), Snapshots: histogram(m.Snapshots), Peers: peers,
+	}
+}
+
+func histogram(h sdk.Histogram) *pluginpb.Histogram {
+	return &pluginpb.Histogram{BoundsNanos: each(h.Bounds, time.Duration.Nanoseconds), Counts: h.Counts, SumNanos: h.Sum.Nanoseconds()}
+}
+
+func histogramOf(h *pluginpb.Histogram) sdk.Histogram {
+	bounds := each(h.GetBoundsNanos(), func(nanos int64) time.Duration { return time.Duration(nanos) })
+	return sdk.Histogram{Bounds: bounds, Counts: h.GetCounts(), Sum: time.Duration(h.GetSumNanos())}
+}
