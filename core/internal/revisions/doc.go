@@ -1,0 +1,39 @@
+// Package revisions keeps the earlier revisions of the keys in counted subtrees, until a client compacts them. It stores the
+// events of each revision with the values that they have replaced. The keys at a revision are the tree with all later events
+// undone, so the package holds no key in memory.
+//
+// Apply appends the events to a block in memory, and never waits for the disk. Each full block becomes a file. The files are
+// synced only for a snapshot, because raft's log rebuilds what follows. They belong to one member, decide no write, and are
+// in no backup.
+//
+// Whenever the state is replaced, at a start too, the keeper keeps the blocks whose zxids belong to that state. It fills a
+// gap from the change log in memory, or else from another member. All members have the same events in the same order, but
+// end their blocks at different places, so blocks may overlap.
+//
+// # Goroutines and locks
+//
+// [Keeper.Run] writes, deletes and checks the files, and [Keeper.Fetch] asks the other members. The lock of the state is
+// taken before Keeper.mu, and neither is held during I/O.
+//
+// # Format
+//
+// The folder "revisions" has a file for each block, named after its root and its first position. A position is a revision
+// and a number of events of the next one. Fixed numbers are big-endian.
+//
+//	 0   4  magic "GREV"
+//	 4   1  version, 1
+//	 5   8  the root: a hash of its path and its czxid
+//	13  16  the position at which the block begins
+//	29  16  the position at which it ends
+//	45  16  the zxids of its first and its last transaction
+//	61   4  CRC-32C of the content
+//	65   1  length of the key's id, k; 0 for clear text
+//	66   k  the key's id
+//	66+k 4  CRC-32C of the bytes before
+//	70+k    content: the events, compressed with S2, then encrypted with the first 61 bytes as the context
+//
+// In the content, numbers are unsigned varints, and a text is its length and its bytes.
+//
+//	event  revision; key; the value after it; the value before it
+//	value  writes; unless that is 0: created, modified, lease and data
+package revisions

@@ -1,0 +1,116 @@
+package revisions
+
+import (
+	"context"
+	"errors"
+
+	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// A batch of events ends with the revision that passes one of these limits.
+const (
+	batchBytes   = 1 << 20 // of its keys and data
+	batchEvents  = 1000
+	batchScanned = 1 << 14 // events that were looked at
+)
+
+// extent says which revisions of a root a member has at one moment.
+type extent struct {
+	history      *history // nil if the root has none
+	revision     int64
+	floor, first int64           // see history.floors
+	begin        position        // the events before it are being fetched
+	fetched      <-chan struct{} // closed when that may have changed
+}
+
+// extent returns sdk.CodeNoNode if the root is none. The caller holds the state.
+func (k *Keeper) extent(s *fsm.State, root sdk.KeyRoot) (extent, error) {
+	revision, counted := revisionOf(s, root)
+	if !counted {
+		return extent{}, sdk.CodeNoNode
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	x := extent{history: k.roots[root], revision: revision, fetched: k.changed}
+	h := x.history
+	if h == nil {
+		h = &history{base: revision}
+	}
+	x.floor, x.first = h.floors()
+	x.begin = h.begin
+	return x, nil
+}
+
+// await waits until the fetcher has news.
+func (x *extent) await(ctx context.Context) error {
+	select {
+	case <-x.fetched:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// Status returns the oldest revision of a root that can be read, and the bytes of the earlier revisions. The caller holds the
+// state.
+func (k *Keeper) Status(s *fsm.State, root sdk.KeyRoot) (floor, bytes int64) {
+	x, _ := k.extent(s, root)
+	if x.history != nil {
+		k.mu.Lock()
+		defer k.mu.Unlock()
+		bytes = x.history.bytes()
+	}
+	return x.floor, bytes
+}
+
+// Events implements the method KeyEvents of sdk.KeyReader. The caller must not hold the state.
+func (k *Keeper) Events(ctx context.Context, root sdk.KeyRoot, span sdk.KeySpan, from int64) (batch sdk.KeyEvents, err error) {
+	from = max(from, 1)
+	for start := (position{max(from-1, 1), 0}); err == nil; {
+		var x extent
+		k.cfg.Store.View(func(s *fsm.State) {
+			x, err = k.extent(s, root)
+			batch = sdk.KeyEvents{Revision: x.revision, Zxid: s.Zxid}
+		})
+		switch {
+		case err != nil:
+		case from < x.first:
+			err = &sdk.KeysCompactedError{Floor: x.first}
+		case start.revision >= x.revision:
+			return batch, nil
+		case start.before(x.begin):
+			err = x.await(ctx)
+		default:
+			s := scan{keeper: k, history: x.history, at: start, probe: probeOf(span)}
+			if batch.Events, err = s.collect(ctx, span, &x); err == nil {
+				batch.Revision = s.at.revision
+				return batch, nil
+			} else if errors.Is(err, errGap) {
+				err = nil
+			}
+		}
+	}
+	return sdk.KeyEvents{}, err
+}
+
+// collect returns the next batch of the events in a span.
+func (s *scan) collect(ctx context.Context, span sdk.KeySpan, x *extent) (events []sdk.KeyEvent, err error) {
+	bytes, scanned := 0, 0
+	err = s.run(ctx, x.revision, func(e *event) bool {
+		if e.at.part == 0 && (bytes >= batchBytes || len(events) >= batchEvents || scanned >= batchScanned) {
+			return false
+		}
+		if scanned += 1 + len(e.after.Data)>>10; !span.Has(e.after.Key) {
+			return true
+		}
+		found := sdk.KeyEvent{Key: e.after}
+		if bytes += len(e.after.Key) + len(e.after.Data); e.before.Writes > 0 && e.revision() > x.floor {
+			found.Previous = new(e.before)
+			bytes += len(e.before.Data)
+		}
+		events = append(events, found)
+		return true
+	})
+	return events, err
+}

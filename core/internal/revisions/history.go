@@ -1,0 +1,162 @@
+package revisions
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"slices"
+	"sort"
+	"weak"
+
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// block is a run of events. Keeper.mu guards it.
+type block struct {
+	header
+	page   *page              // until the block is full and written
+	shared weak.Pointer[page] // afterwards, until a garbage collection finds it unused
+	filter filter
+
+	open   bool  // Apply appends to it
+	dirty  bool  // its file lacks events
+	excess bool  // it continues a huge transaction, and does not count toward maxBacklog
+	gone   bool  // no history has it
+	size   int64 // of its file; 0 without one
+}
+
+// history holds the earlier revisions of one root. Keeper.mu guards it.
+type history struct {
+	id, czxid int64
+	mzxid     int64 // of the root's data, from which retained was read
+	retained  int64 // the Compacted of that data; it counts when the root has reached it
+
+	blocks    []*block // both their starts and their ends ascend
+	revision  int64    // the newest
+	begin     position // the blocks have no gap from here on
+	compacted int64    // the oldest revision that clients want
+	base      int64    // the events up to this revision are lost or were dropped, and nobody looks for them
+	failures  int      // the rounds in a row in which no member has sent what is missing
+	gone      bool     // the keeper has replaced or dropped it
+}
+
+// idOf returns what names a root in the files. One transaction can create several roots.
+func idOf(path string, czxid int64) int64 {
+	sum := sha256.Sum256(binary.BigEndian.AppendUint64([]byte(path), uint64(czxid)))
+	return int64(binary.BigEndian.Uint64(sum[:]))
+}
+
+// wanted returns the position from which the history should have all events. A watcher can start at the compacted revision.
+func (h *history) wanted() position { return position{max(h.compacted-1, h.base), 0} }
+
+// incomplete reports whether events are missing that another member may have.
+func (h *history) incomplete() bool { return h.wanted().before(h.begin) }
+
+// floors returns the oldest revision that can be read, and the oldest whose events can. While the keeper fetches missing
+// events they count as present, and their readers wait.
+func (h *history) floors() (floor, first int64) {
+	start := h.base
+	if h.failures >= patience && h.incomplete() {
+		start = h.begin.roundUp()
+	}
+	if start == 1 { // revision 1 has no events
+		return max(h.compacted, 1), max(h.compacted, 1)
+	}
+	return max(h.compacted, start), max(h.compacted, start+1)
+}
+
+// search returns the index of the first block that ends after a position.
+func (h *history) search(at position) int {
+	return sort.Search(len(h.blocks), func(i int) bool { return at.before(h.blocks[i].last) })
+}
+
+// arrange sorts the blocks and finds where they begin. It removes and returns those that nobody needs.
+func (h *history) arrange() (useless []*block) {
+	slices.SortStableFunc(h.blocks, func(a, b *block) int {
+		if a.after == b.after {
+			return b.last.compare(a.last)
+		}
+		return a.after.compare(b.after)
+	})
+	reached := h.wanted()
+	h.blocks = slices.DeleteFunc(h.blocks, func(b *block) bool {
+		if b.gone || !reached.before(b.last) {
+			useless = append(useless, b)
+			return true
+		}
+		reached = b.last
+		return false
+	})
+	h.begin = position{h.revision, 0}
+	for _, b := range slices.Backward(h.blocks) {
+		if b.last.before(h.begin) {
+			break
+		}
+		h.begin = b.after
+	}
+	return useless
+}
+
+// hugeTransaction is the size beyond which the rest of a transaction does not count toward maxBacklog. So the delete of a
+// large prefix does not push itself out.
+const hugeTransaction = 8 << 20
+
+// add appends the events of a revision, and reports whether it has filled a block.
+func (h *history) add(revision, zxid int64, events []sdk.KeyEvent, blockSize int) (filled bool) {
+	at, size := position{revision - 1, 0}, 0
+	for done := false; !done; {
+		b := h.openBlock(at, zxid, blockSize)
+		b.excess = size > hugeTransaction
+		size -= len(b.page.content)
+		for ; int(at.part) < len(events) && len(b.page.content) < blockSize; at.part++ {
+			b.page.add(at, &events[at.part])
+		}
+		if done = int(at.part) == len(events); done {
+			at = position{revision, 0}
+		}
+		size += len(b.page.content)
+		b.last, b.lastZxid, b.dirty, b.open = at, zxid, true, len(b.page.content) < blockSize
+		filled = filled || !b.open
+	}
+	h.revision = revision
+	return filled
+}
+
+// openBlock returns the block for the event at a position.
+func (h *history) openBlock(at position, zxid int64, blockSize int) *block {
+	room := 0
+	if len(h.blocks) > 0 {
+		last := h.blocks[len(h.blocks)-1]
+		if last.open && last.last == at {
+			return last
+		}
+		if last.open = false; last.page != nil { // a busy root will fill the next block too
+			room = min(len(last.page.content), blockSize) * 17 / 16
+		}
+	}
+	b := &block{header: header{root: h.id, after: at, firstZxid: zxid}, page: &page{content: make([]byte, 0, room)}}
+	h.blocks = append(h.blocks, b)
+	return b
+}
+
+// backlog returns the newest blocks that wait for the writer, and their size.
+func (h *history) backlog() (blocks []*block, size int) {
+	first := len(h.blocks)
+	for ; first > 0 && h.blocks[first-1].dirty; first-- {
+		if b := h.blocks[first-1]; !b.excess {
+			size += len(b.page.content)
+		}
+	}
+	return h.blocks[first:], size
+}
+
+// bytes returns the size of the files, and of the events that are only in memory.
+func (h *history) bytes() (n int64) {
+	for _, b := range h.blocks {
+		if b.dirty {
+			n += int64(len(b.page.content))
+		} else {
+			n += b.size
+		}
+	}
+	return n
+}

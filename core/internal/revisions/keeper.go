@@ -1,0 +1,267 @@
+package revisions
+
+import (
+	"context"
+	"log/slog"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/grove-coordination/grove/core/feed"
+	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/store"
+	"github.com/grove-coordination/grove/core/replica/disk"
+	"github.com/grove-coordination/grove/core/tree"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+const (
+	minBlock = 4 << 10   // the size at which a block is full, with a small Config.Bytes
+	maxBlock = 512 << 10 // and with a large one
+	// maxBacklog limits the events of a root that wait for the disk.
+	maxBacklog = 64 << 20
+	// maxLoading is the number of files that readers load at the same time.
+	maxLoading = 4
+)
+
+// Config connects a Keeper to its server.
+type Config struct {
+	Dir     string // the data folder
+	Bytes   int64  // that the files may take
+	MinFree uint64 // the files take at most half of the disk space above this
+
+	Cipher        disk.Cipher     // nil: clear text
+	ScrubInterval time.Duration   // between two checks of all files; 0 or less: none
+	Disk          disk.FileSystem // optional: a simulated disk that tells the free space
+
+	Store  *store.Store
+	Others func() []string                                                          // returns the ids of the other members
+	Ask    func(ctx context.Context, member string, request []byte) ([]byte, error) // calls Answer of a member
+	Logger *slog.Logger
+}
+
+// Keeper holds the earlier revisions of all roots. Many goroutines may use it at once.
+type Keeper struct {
+	cfg       Config
+	dir       string
+	blockSize int
+	wake      chan struct{} // of capacity one: the writer has work
+	lacking   chan struct{} // of capacity one: the fetcher has work
+	writer    chan *writer  // of capacity one: who changes the files takes the writer out
+	loading   chan struct{} // has a token for each file that a reader loads
+
+	mu       sync.Mutex // guards all below
+	window   *feed.Window // of the state
+	zxid int64 // of the state
+	roots    map[sdk.KeyRoot]*history // those that have or had a retention in the state with that window
+	ignored  map[sdk.KeyRoot]int64    // the other roots, with the mzxid of their data
+	found    []*block                 // from Load until the first state
+	torn     []tornFile               // likewise
+	trash    []string                 // the names of the files to delete
+	changed  chan struct{}            // closed when the fetcher has news for the readers that wait
+	recent   [maxLoading]*page        // keeps the last used pages from the garbage collector for a moment
+	pasts    []*past                  // that no reader uses now, the last used at the end
+	health   Health
+	crowded  bool // half of maxBacklog is reached
+	changes  []sdk.Change
+	previous []sdk.Previous // buffers of Record
+}
+
+// Health says how the files are, and what has happened to them since the start.
+type Health struct {
+	Bytes      int64  // on disk
+	Failure    string // why nothing is written now; "" if all is well
+	Dropped    uint64 // the revisions that no client had compacted, and that were dropped for lack of room
+	Damaged    uint64 // the files that could not be read
+	LastDamage string // "" for none
+}
+
+// New returns a keeper without revisions. The caller calls Load, runs Run and Fetch, and calls Record and AfterBatch.
+func New(cfg Config) *Keeper {
+	k := &Keeper{
+		cfg: cfg, dir: filepath.Join(cfg.Dir, folder), blockSize: int(min(max(cfg.Bytes/64, minBlock), maxBlock)),
+		wake: make(chan struct{}, 1), lacking: make(chan struct{}, 1), writer: make(chan *writer, 1),
+		loading: make(chan struct{}, maxLoading), changed: make(chan struct{}),
+		roots: make(map[sdk.KeyRoot]*history), ignored: make(map[sdk.KeyRoot]int64),
+	}
+	k.writer <- newWriter(k)
+	return k
+}
+
+func signal(c chan struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+// Health returns how the files are.
+func (k *Keeper) Health() Health {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	report := k.health
+	for _, h := range k.roots {
+		for _, b := range h.blocks {
+			report.Bytes += b.size
+		}
+	}
+	return report
+}
+
+// maxReused limits the changes for which Record keeps its buffers.
+const maxReused = 1024
+
+// Record adds the events of a transaction. The caller holds the write lock of the state.
+func (k *Keeper) Record(zxid int64, effects []tree.Effect) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if len(k.roots) == 0 {
+		return
+	}
+	changes, previous := k.changes, slices.Grow(k.previous, len(effects))[:len(effects)]
+	for i := range effects {
+		if e := &effects[i]; e.Counted != nil {
+			changes, previous[i].Data = append(changes, e.Change), e.Before.Data
+			changes[len(changes)-1].Previous = &previous[i]
+		}
+	}
+	for root, h := range k.roots {
+		if revision, events := root.Events(&sdk.Transaction{Changes: changes}); revision > h.revision {
+			k.skipTo(h, revision-1)
+			if h.add(revision, zxid, events, k.blockSize) {
+				k.limitBacklog(h)
+			}
+		}
+	}
+	if len(effects) <= maxReused {
+		clear(changes)
+		clear(previous)
+		k.changes, k.previous = changes[:0], previous[:0]
+	}
+}
+
+// skipTo notes that a restore or a copy has raised the counter of a root. Clients may know the skipped revisions from a
+// history that this one has replaced, so all earlier ones count as compacted. The caller holds mu.
+func (k *Keeper) skipTo(h *history, revision int64) {
+	if revision > h.revision {
+		h.revision, h.base = revision, revision
+		k.arrange(h)
+	}
+}
+
+// limitBacklog wakes the writer, and drops the blocks that wait for it if they are too many. The caller holds mu.
+func (k *Keeper) limitBacklog(h *history) {
+	signal(k.wake)
+	blocks, size := h.backlog()
+	if k.crowded = size > maxBacklog/2; size <= maxBacklog {
+		return
+	}
+	k.cfg.Logger.Error("earlier revisions of keys were not written to disk in time: only another member can have them", "until", h.revision)
+	k.health.Dropped += uint64(h.revision - blocks[0].after.revision)
+	for _, b := range blocks {
+		b.gone = true
+	}
+	k.arrange(h)
+}
+
+// arrange brings the blocks of a history in order after a change, and wakes all whom that concerns. The caller holds mu.
+func (k *Keeper) arrange(h *history) {
+	k.discard(h.arrange())
+	if h.incomplete() {
+		signal(k.lacking)
+	} else {
+		h.failures = 0
+	}
+	close(k.changed)
+	k.changed = make(chan struct{})
+}
+
+// discard has the writer delete the files of blocks that no history has. The caller holds mu.
+func (k *Keeper) discard(blocks []*block) {
+	for _, b := range blocks {
+		if b.gone, b.page = true, nil; b.size > 0 {
+			k.trash = append(k.trash, b.name())
+			signal(k.wake)
+		}
+	}
+}
+
+// AfterBatch follows the roots and their compactions, and notices a new state. It does no I/O. The caller holds the write lock
+// of the state.
+func (k *Keeper) AfterBatch(s *fsm.State) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.zxid = s.Zxid; k.window != s.Feed {
+		k.adopt(s)
+	}
+	known := len(k.roots) + len(k.ignored)
+	for path, revision := range tree.CountedRoots(s.Tree) {
+		root := sdk.KeyRoot(path)
+		if _, ignored := k.ignored[root]; ignored || k.roots[root] != nil {
+			known--
+		}
+		k.follow(s, root, revision)
+	}
+	if known > 0 {
+		k.dropDeleted(s)
+	}
+}
+
+// follow brings the history of a root up to date, or begins one. The caller holds the state and mu.
+func (k *Keeper) follow(s *fsm.State, root sdk.KeyRoot, revision int64) {
+	data, _, stat, _ := s.Tree.Get(string(root))
+	h := k.roots[root]
+	if h != nil && h.czxid != stat.Czxid {
+		k.drop(root)
+		h = nil
+	}
+	if h == nil && k.ignored[root] == stat.Mzxid {
+		return
+	}
+	if h == nil || h.mzxid != stat.Mzxid {
+		retention, ok := sdk.ParseKeyRetention(data, &stat) // data that a client has spoiled compacts nothing
+		if h == nil && !ok {
+			k.ignored[root] = stat.Mzxid
+			return
+		}
+		if h == nil {
+			h = k.begin(s, root, stat.Czxid, revision, nil)
+		}
+		h.mzxid, h.retained = stat.Mzxid, retention.Compacted
+	}
+	k.skipTo(h, revision)
+	if h.retained > h.compacted && h.retained <= revision {
+		h.compacted = h.retained
+		k.arrange(h)
+	}
+}
+
+// dropDeleted forgets the roots that the tree no longer has. The caller holds the state and mu.
+func (k *Keeper) dropDeleted(s *fsm.State) {
+	clear(k.ignored)
+	for root := range k.roots {
+		if _, counted := revisionOf(s, root); !counted {
+			k.drop(root)
+		}
+	}
+}
+
+// drop forgets a history, and deletes its files. The caller holds mu.
+func (k *Keeper) drop(root sdk.KeyRoot) {
+	h := k.roots[root]
+	delete(k.roots, root)
+	k.discard(h.blocks)
+	h.blocks, h.base, h.gone = nil, h.revision, true
+	k.arrange(h)
+}
+
+// revisionOf returns the newest revision of a root.
+func revisionOf(s *fsm.State, root sdk.KeyRoot) (revision int64, counted bool) {
+	for path, revision := range tree.CountedRoots(s.Tree) {
+		if path == string(root) {
+			return revision, true
+		}
+	}
+	return 0, false
+}

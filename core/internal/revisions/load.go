@@ -1,0 +1,98 @@
+package revisions
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/replica/disk"
+	"github.com/grove-coordination/grove/core/tree"
+)
+
+// tornFile is a file that Load could not read. After a power cut that is usual for the newest ones, so the first state decides
+// whether it is damage.
+type tornFile struct {
+	header
+	cause error
+}
+
+// Load reads the headers of all files, and rewrites the files that have another key than the present one. It deletes those
+// that are damaged, or have a key that the data folder does not accept. The caller calls it before all other methods.
+func (k *Keeper) Load(accepts func(key string) bool) error {
+	w := <-k.writer
+	defer func() { k.writer <- w }()
+	entries, err := os.ReadDir(k.dir)
+	if errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	var found []*block
+	var torn []tornFile
+	for _, e := range entries {
+		if err != nil || e.IsDir() {
+			continue
+		}
+		named, ours := parseName(e.Name())
+		if ours {
+			var b *block
+			if b, err = w.load(e.Name(), accepts); err == nil {
+				found = append(found, b)
+				continue
+			} else if !errors.Is(err, disk.ErrDamaged) {
+				continue
+			}
+			torn = append(torn, tornFile{named, err})
+		}
+		err = os.Remove(filepath.Join(k.dir, e.Name()))
+	}
+	if err != nil {
+		return fmt.Errorf("earlier revisions: %w", err)
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.found, k.torn = found, torn
+	return nil
+}
+
+// load returns the block of a file, after it has rewritten the file if need be.
+func (w *writer) load(name string, accepts func(key string) bool) (*block, error) {
+	path := filepath.Join(w.dir, name)
+	h, key, size, err := readHeader(path)
+	w.unsynced[name] = true // the process that has written it may have been killed
+	if err != nil || key == keyOf(w.cfg.Cipher) {
+		return &block{header: h, size: size}, err
+	}
+	if !accepts(key) {
+		return nil, damaged(path, errors.New("it is not encrypted like the data folder"))
+	}
+	_, p, err := readFile(w.dir, h, w.cfg.Cipher)
+	if err == nil {
+		size, err = w.store(h, p.content)
+	}
+	return &block{header: h, size: size}, err
+}
+
+// Verify reads the files in the data folder of a stopped server, and returns the first damage or error. It reads only those
+// that lead to the newest snapshot: a power cut may destroy later ones, and a start writes them again. Of a file whose key
+// the cipher lacks, it compares only the checksums.
+func Verify(dataDir string, cipher disk.Cipher, snapshot *fsm.State) error {
+	revisions := make(map[int64]int64)
+	for path, revision := range tree.CountedRoots(snapshot.Tree) {
+		stat, _ := snapshot.Tree.Stat(path)
+		revisions[idOf(path, stat.Czxid)] = revision
+	}
+	dir := filepath.Join(dataDir, folder)
+	entries, err := os.ReadDir(dir)
+	if errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	for _, e := range entries {
+		if h, ours := parseName(e.Name()); ours && h.after.revision < revisions[h.root] {
+			if _, _, err := readFile(dir, h, cipher); err != nil && !errors.Is(err, errNoKey) {
+				return err
+			}
+		}
+	}
+	return err
+}

@@ -1,0 +1,160 @@
+package revisions
+
+import (
+	"bytes"
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tidwall/btree"
+
+	"github.com/grove-coordination/grove/core/internal/keys"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+const (
+	maxPastData  = 2 << 20 // the data that a past keeps; it finds the rest in the blocks again
+	undoOverhead = 160     // about the bytes of an undo beside its key and data
+
+	// The limits of the pasts that wait for the next page of a list. The newest is kept whatever its size.
+	maxPasts     = 32
+	maxPastBytes = 16 << 20
+	maxPastAge   = 10 * time.Second
+)
+
+// undo is what a key was before its first event after a revision. Without Writes it did not exist.
+type undo struct {
+	sdk.Key
+	at     position // of that event
+	exists bool     // where the scan is
+}
+
+// unloaded stands for data that a past has not kept.
+var unloaded = make([]byte, 0, 1)
+
+func isUnloaded(data []byte) bool { return cap(data) == 1 && &data[:1][0] == &unloaded[:1][0] }
+
+// past has the keys of a span that have changed since a revision, as they were then. One reader uses it at a time.
+type past struct {
+	scan
+	revision int64
+	span     sdk.KeySpan
+	allData  bool // it ignores maxPastData
+	undos    btree.Map[string, *undo]
+
+	data, bytes int // that the undos keep, and take in all
+	used        time.Time
+}
+
+// covers reports whether the past has all changed keys of a span.
+func (p *past) covers(span sdk.KeySpan) bool {
+	if p.span.Single() || span.Single() {
+		return p.span == span
+	}
+	return p.span.Start <= span.Start && (p.span.End == noEnd || span.End != noEnd && span.End <= p.span.End)
+}
+
+var noEnd = sdk.KeyPrefix("").End
+
+// advance reads the events up to a revision; see scan.run. For a single key, only the first one counts.
+func (p *past) advance(ctx context.Context, until int64) error {
+	if p.settled() {
+		return nil
+	}
+	return p.run(ctx, until, func(e *event) bool {
+		if !p.span.Has(e.after.Key) {
+			return true
+		}
+		u, known := p.undos.Get(e.after.Key)
+		if !known {
+			u = p.add(e)
+		}
+		u.exists = e.after.Writes > 0
+		return !p.settled()
+	})
+}
+
+func (p *past) settled() bool { return p.span.Single() && p.undos.Len() > 0 }
+
+func (p *past) add(e *event) *undo {
+	u := &undo{Key: e.before, at: e.at}
+	if u.Key.Key = strings.Clone(u.Key.Key); p.allData || p.span.Single() || p.data+len(u.Data) <= maxPastData {
+		u.Data = bytes.Clone(u.Data) // the original would keep its page alive
+	} else {
+		u.Data = unloaded
+	}
+	p.data, p.bytes = p.data+len(u.Data), p.bytes+undoOverhead+len(u.Key.Key)+len(u.Data)
+	p.undos.Set(u.Key.Key, u)
+	return u
+}
+
+// count returns the number of keys that a span had. The past has been advanced to exactly the revision of newest.
+func (p *past) count(newest keys.View, span sdk.KeySpan) int64 {
+	n := newest.Count(span)
+	p.undos.Ascend(span.Start, func(key string, u *undo) bool {
+		if !span.Has(key) {
+			return false
+		}
+		if n += min(u.Writes, 1); u.exists {
+			n--
+		}
+		return true
+	})
+	return n
+}
+
+// ascend yields the keys that a span had.
+func (p *past) ascend(newest keys.View, span sdk.KeySpan, yield func(sdk.Key) bool) {
+	undos, wanted := p.undos.Iter(), true
+	more := undos.Seek(span.Start)
+	// yieldUpTo yields the undos up to a key, or with "" the rest. It reports whether that key has one.
+	yieldUpTo := func(key string) (changed bool) {
+		for ; wanted && more && span.Has(undos.Key()) && (key == "" || undos.Key() <= key); more = undos.Next() {
+			u := undos.Value()
+			changed, wanted = u.Key.Key == key, u.Writes == 0 || yield(u.Key)
+		}
+		return changed
+	}
+	newest.Ascend(span, func(key sdk.Key) bool {
+		if !yieldUpTo(key.Key) && wanted {
+			wanted = yield(key)
+		}
+		return wanted
+	})
+	yieldUpTo("")
+}
+
+// takePast removes a past from those that wait, and returns it. It returns nil if none fits.
+func (k *Keeper) takePast(fits func(*past) bool) *past {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	i := slices.IndexFunc(k.pasts, fits)
+	if i < 0 {
+		return nil
+	}
+	p := k.pasts[i]
+	k.pasts = slices.Delete(k.pasts, i, i+1)
+	return p
+}
+
+// keepPast lets a past wait for the next page of a list.
+func (k *Keeper) keepPast(p *past) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	p.used = time.Now()
+	first, size := len(k.pasts), p.bytes
+	for first > 0 && len(k.pasts)-first+1 < maxPasts && size+k.pasts[first-1].bytes <= maxPastBytes {
+		first--
+		size += k.pasts[first].bytes
+	}
+	k.pasts = append(slices.Delete(k.pasts, 0, first), p)
+}
+
+// expireCaches frees the pages and the pasts that no reader has used lately.
+func (k *Keeper) expireCaches(now time.Time) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	clear(k.recent[:])
+	k.pasts = slices.DeleteFunc(k.pasts, func(p *past) bool { return now.Sub(p.used) > maxPastAge })
+}

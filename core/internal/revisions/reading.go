@@ -1,0 +1,206 @@
+package revisions
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/keys"
+	"github.com/grove-coordination/grove/sdk"
+)
+
+// maxLocked is the number of revisions, and of changed keys, that a view may look at while its reader holds the state.
+const maxLocked = 2048
+
+// Reading serves one transaction that reads earlier revisions. Only its evaluation shows which keys it needs, and that may
+// hold the state. So a view notes what is not in memory and gives a wrong answer, and Finish loads that and asks for another
+// attempt. An attempt calls Begin, evaluates with the views of At, and calls Finish. One goroutine uses a Reading.
+type Reading struct {
+	keeper  *Keeper
+	root    sdk.KeyRoot
+	allData bool // the evaluation looks at data
+	pasts   []*past
+
+	// of the present attempt
+	extent
+	ctx    context.Context // nil while the reader holds the state
+	missed bool
+}
+
+// Read begins a reading, which must be closed.
+func (k *Keeper) Read(root sdk.KeyRoot, txn *sdk.KeyTxn) *Reading {
+	return &Reading{keeper: k, root: root, allData: looksAtData(txn)}
+}
+
+func looksAtData(txn *sdk.KeyTxn) bool {
+	looks := func(step sdk.KeyStep) bool {
+		return step.KeepData || step.Query.SortBy == sdk.KeyData || step.Kind == sdk.KeyNested && looksAtData(step.Txn)
+	}
+	return slices.ContainsFunc(txn.If, func(c sdk.KeyComparison) bool { return c.Field == sdk.KeyData }) ||
+		slices.ContainsFunc(txn.Then, looks) || slices.ContainsFunc(txn.Else, looks)
+}
+
+// Close keeps what the next page of a list can use.
+func (r *Reading) Close() {
+	for _, p := range r.pasts {
+		if !p.span.Single() && !p.allData {
+			r.keeper.keepPast(p)
+		}
+	}
+}
+
+// Begin begins an attempt at a state, which the caller holds. The ctx is nil if the caller holds it during the evaluation too.
+func (r *Reading) Begin(ctx context.Context, s *fsm.State) {
+	r.extent, _ = r.keeper.extent(s, r.root) // the caller has found the root
+	r.ctx, r.missed = ctx, false
+	r.pasts = slices.DeleteFunc(r.pasts, func(p *past) bool { return p.history != r.history })
+}
+
+// At returns the view of an earlier revision. Newest is the view of the state that Begin has got.
+func (r *Reading) At(newest keys.View, revision int64) (keys.View, error) {
+	if revision < r.floor {
+		return nil, &sdk.KeysCompactedError{Floor: r.floor}
+	}
+	return &view{r, newest, revision}, nil
+}
+
+// past returns a past that has reached the newest revision, or nil if the attempt has failed.
+func (r *Reading) past(revision int64, span sdk.KeySpan) *past {
+	fits := func(p *past) bool {
+		return p.history == r.history && p.revision == revision && p.allData == r.allData && p.covers(span) &&
+			!(position{r.revision, 0}).before(p.at)
+	}
+	var p *past
+	ctx := r.ctx
+	if i := slices.IndexFunc(r.pasts, fits); i >= 0 {
+		p = r.pasts[i]
+	} else {
+		if p, ctx = r.keeper.takePast(fits), nil; p == nil { // a long scan belongs into Finish, where it holds up no other reader
+			span = sdk.KeySpan{Start: strings.Clone(span.Start), End: strings.Clone(span.End)}
+			p = &past{scan: scan{r.keeper, r.history, position{revision, 0}, probeOf(span)}, revision: revision, span: span, allData: r.allData}
+		}
+		r.pasts = append(r.pasts, p)
+	}
+	near := r.ctx != nil || p.settled() || r.revision-p.at.revision <= maxLocked
+	if !near || p.advance(ctx, r.revision) != nil || r.ctx == nil && p.undos.Len() > maxLocked {
+		r.missed = true
+		return nil
+	}
+	return p
+}
+
+// ErrAgain says that an attempt has failed, and that the next one has what it lacked.
+var ErrAgain = errors.New("the reading needs another attempt")
+
+// Finish ends an attempt with the outcome of its evaluation, and completes the result. The caller must not hold the state.
+func (r *Reading) Finish(ctx context.Context, result *sdk.KeyResult, err error) error {
+	switch {
+	case r.missed:
+		if err = r.load(ctx); err == nil {
+			return ErrAgain
+		}
+	case err == nil:
+		err = r.fill(ctx, result)
+	}
+	if errors.Is(err, errGap) {
+		return ErrAgain
+	}
+	return err
+}
+
+// load brings all pasts to the revision of the attempt.
+func (r *Reading) load(ctx context.Context) error {
+	for _, p := range r.pasts {
+		if p.revision < r.floor { // the next attempt says so
+			continue
+		}
+		if !p.settled() && p.at.before(r.begin) {
+			return r.await(ctx)
+		}
+		if err := p.advance(ctx, r.revision); err != nil {
+			return err
+		}
+	}
+	return ctx.Err()
+}
+
+// fill gives the keys of a result the data that the pasts have not kept.
+func (r *Reading) fill(ctx context.Context, result *sdk.KeyResult) error {
+	type hole struct {
+		key *sdk.Key
+		at  position
+	}
+	var holes []hole
+	eachKey(result, func(key *sdk.Key) {
+		for i := 0; isUnloaded(key.Data) && i < len(r.pasts); i++ {
+			if u, _ := r.pasts[i].undos.Get(key.Key); u != nil && u.Modified == key.Modified {
+				holes = append(holes, hole{key, u.at})
+				return
+			}
+		}
+	})
+	slices.SortFunc(holes, func(a, b hole) int { return a.at.compare(b.at) })
+	for _, h := range holes {
+		s := scan{keeper: r.keeper, history: r.history, at: h.at}
+		err := s.run(ctx, h.at.revision+1, func(e *event) bool {
+			h.key.Data = bytes.Clone(e.before.Data)
+			return false
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func eachKey(result *sdk.KeyResult, visit func(*sdk.Key)) {
+	for _, step := range result.Steps {
+		for i := range step.Keys {
+			visit(&step.Keys[i])
+		}
+		if step.Txn != nil {
+			eachKey(step.Txn, visit)
+		}
+	}
+}
+
+// view has the keys at an earlier revision: those of the newest, with the later events undone.
+type view struct {
+	reading  *Reading
+	newest   keys.View
+	revision int64
+}
+
+// Revision implements keys.View.
+func (v *view) Revision() int64 { return v.revision }
+
+// Get implements keys.View.
+func (v *view) Get(name string) (sdk.Key, bool) {
+	if key, found := v.newest.Get(name); found && key.Modified <= v.revision {
+		return key, true
+	}
+	if p := v.reading.past(v.revision, sdk.KeySpan{Start: name}); p != nil {
+		if u, _ := p.undos.Get(name); u != nil && u.Writes > 0 {
+			return u.Key, true
+		}
+	}
+	return sdk.Key{}, false
+}
+
+// Count implements keys.View.
+func (v *view) Count(span sdk.KeySpan) int64 {
+	if p := v.reading.past(v.revision, span); p != nil {
+		return p.count(v.newest, span)
+	}
+	return 0
+}
+
+// Ascend implements keys.View.
+func (v *view) Ascend(span sdk.KeySpan, yield func(sdk.Key) bool) {
+	if p := v.reading.past(v.revision, span); p != nil {
+		p.ascend(v.newest, span, yield)
+	}
+}

@@ -1,0 +1,144 @@
+package revisions
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/grove-coordination/grove/core/replica/disk"
+)
+
+var (
+	errGap    = errors.New("the history lacks the events") // the caller asks for the floor again
+	errOnDisk = errors.New("the events are only on disk")
+)
+
+// scan reads the events of a history in their order.
+type scan struct {
+	keeper  *Keeper
+	history *history
+	at      position // it has passed the events before
+	probe   uint64   // it may skip the blocks that exclude this
+}
+
+// run visits the events up to a revision. If visit returns false, the scan stops before that event. With a nil ctx it does no
+// I/O, and the caller may hold the state.
+func (s *scan) run(ctx context.Context, until int64, visit func(*event) bool) error {
+	for s.at.revision < until {
+		b, p, end, err := s.next(position{until, 0})
+		if b != nil && ctx == nil {
+			err = errOnDisk
+		} else if b != nil {
+			p, err = s.keeper.loadBlock(ctx, b)
+		}
+		if err != nil {
+			return err
+		}
+		for e := range p.events(s.at) {
+			if !e.at.before(end) {
+				break
+			}
+			if !visit(e) {
+				s.at = e.at
+				return nil
+			}
+		}
+		s.at = end
+	}
+	return nil
+}
+
+// next returns the page with the next events or else their block, and the position up to which to read it.
+func (s *scan) next(until position) (onDisk *block, p page, end position, err error) {
+	s.keeper.mu.Lock()
+	defer s.keeper.mu.Unlock()
+	h := s.history
+	if h.gone || s.at.before(h.begin) {
+		return nil, p, end, errGap
+	}
+	for _, b := range h.blocks[h.search(s.at):] {
+		if end = b.last; until.before(end) {
+			end = until
+		}
+		if !b.filter.excludes(s.probe) {
+			if held := b.inMemory(); held != nil {
+				return nil, *held, end, nil
+			}
+			return b, p, end, nil
+		}
+		if s.at = end; end == until {
+			return nil, p, end, nil
+		}
+	}
+	return nil, p, end, errGap
+}
+
+// inMemory returns the page of a block, or nil. The caller holds mu.
+func (b *block) inMemory() *page {
+	if b.page != nil {
+		return b.page
+	}
+	return b.shared.Value()
+}
+
+// loadBlock returns the page of a block, or errGap if the block is gone or damaged.
+func (k *Keeper) loadBlock(ctx context.Context, b *block) (page, error) {
+	select {
+	case k.loading <- struct{}{}:
+		defer func() { <-k.loading }()
+	case <-ctx.Done():
+	}
+	if err := ctx.Err(); err != nil {
+		return page{}, err
+	}
+	k.mu.Lock()
+	if p := b.inMemory(); p != nil {
+		defer k.mu.Unlock()
+		return *p, nil
+	}
+	k.mu.Unlock()
+	p, err := k.readBlock(b)
+	if err != nil {
+		return page{}, fmt.Errorf("earlier revisions: %w", err)
+	}
+	if p == nil {
+		return page{}, errGap
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.share(b, p)
+	return *p, nil
+}
+
+// readBlock reads the file of a block, and gives the block its filter. It drops a damaged block, and returns nil for it.
+func (k *Keeper) readBlock(b *block) (*page, error) {
+	k.mu.Lock()
+	want, known := b.header, b.filter
+	k.mu.Unlock()
+	_, p, err := readFile(k.dir, want, k.cfg.Cipher)
+	if err == nil && known == nil {
+		known = newFilter(p)
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	switch {
+	case b.gone: // another block may have its name now
+		return nil, nil
+	case errors.Is(err, disk.ErrDamaged):
+		k.noteDamage(err)
+		b.gone = true
+		for _, h := range k.roots {
+			k.arrange(h)
+		}
+		return nil, nil
+	}
+	b.filter = known
+	return p, err
+}
+
+// noteDamage counts and logs a damaged file. The caller holds mu.
+func (k *Keeper) noteDamage(cause error) {
+	k.health.Damaged, k.health.LastDamage = k.health.Damaged+1, cause.Error()
+	k.cfg.Logger.Error("a file with earlier revisions of keys is damaged: they count as compacted unless another member has them",
+		"error", cause)
+}

@@ -1,0 +1,317 @@
+package revisions
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"math"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+	"weak"
+
+	"github.com/grove-coordination/grove/core/replica/disk"
+)
+
+const (
+	// interval is the time between two looks at the free space, and between two attempts after a failure.
+	interval = time.Second
+	// hangsAfter is how long a snapshot waits for a writer that does not finish a file.
+	hangsAfter = 5 * time.Second
+	// scrubRate is the number of bytes that a scrub reads in a second at most.
+	scrubRate = 20 << 20
+	// warnEvery is the time between two lines of the log about dropped revisions.
+	warnEvery = time.Hour
+)
+
+// writer writes and deletes the files. It belongs to the goroutine that has taken it from Keeper.writer.
+type writer struct {
+	*Keeper
+	space      *disk.Space
+	unsynced   map[string]bool // the names of the files that were written since the last Sync
+	compressed []byte          // a buffer
+	room       int64           // the bytes that the disk has for the files
+	warned     time.Time
+}
+
+func newWriter(k *Keeper) *writer {
+	w := &writer{Keeper: k, space: disk.NewSpace(k.cfg.Dir, 0, k.cfg.Logger), unsynced: make(map[string]bool), room: math.MaxInt64}
+	w.space.Use(k.cfg.Disk)
+	return w
+}
+
+// Run writes and checks the files until ctx ends.
+func (k *Keeper) Run(ctx context.Context) {
+	var scrubbing sync.WaitGroup
+	defer scrubbing.Wait()
+	scrubbing.Go(func() {
+		for k.cfg.ScrubInterval > 0 && sleep(ctx, k.cfg.ScrubInterval) {
+			k.scrub(ctx)
+		}
+	})
+	ticker := time.NewTicker(interval)
+	defer ticker.Stop()
+	for wake := k.wake; ; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-wake:
+		case now := <-ticker.C:
+			k.expireCaches(now)
+		}
+		if wake = k.wake; !k.flush(ctx, false) {
+			wake = nil
+		}
+	}
+}
+
+// sleep waits, and reports whether ctx is still alive.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(d):
+		return true
+	}
+}
+
+// Relieve writes the full blocks if many wait. A server calls it while it applies its log again after a start, which can be
+// faster than the disk. The caller must not hold the state.
+func (k *Keeper) Relieve() {
+	k.mu.Lock()
+	crowded := k.crowded
+	k.crowded = false
+	k.mu.Unlock()
+	if crowded {
+		k.flush(context.Background(), false)
+	}
+}
+
+// Sync makes all revisions durable, for a snapshot. It waits only briefly for a writer that hangs, and reports a failure
+// itself: a snapshot matters more than the files.
+func (k *Keeper) Sync() {
+	if !k.flush(context.Background(), true) {
+		return
+	}
+	var names map[string]bool
+	k.withWriter(func(w *writer) error {
+		names, w.unsynced = w.unsynced, make(map[string]bool)
+		return nil
+	})
+	if len(names) == 0 {
+		return
+	}
+	names["."], names[".."] = true, true
+	for name := range names {
+		if err := disk.SyncDir(filepath.Join(k.dir, name)); err != nil && !errors.Is(err, os.ErrNotExist) {
+			k.cfg.Logger.Warn("earlier revisions of keys cannot be synced: a power cut may destroy them", "error", err)
+		}
+	}
+}
+
+var errHangs = errors.New("the disk does not answer")
+
+// withWriter runs one step with the writer. It notes a failure, and reports whether there was none.
+func (k *Keeper) withWriter(step func(*writer) error) bool {
+	err := errHangs
+	select {
+	case w := <-k.writer:
+		err = step(w)
+		k.writer <- w
+	case <-time.After(hangsAfter):
+	}
+	if err != nil {
+		k.mu.Lock()
+		defer k.mu.Unlock()
+		if k.health.Failure == "" {
+			k.cfg.Logger.Error("earlier revisions of keys cannot be written to disk: the server keeps trying", "error", err)
+		}
+		k.health.Failure = err.Error()
+	}
+	return err == nil
+}
+
+// flush writes the full blocks, and with all the open ones too. It keeps the files within their limits, and reports whether
+// it has succeeded.
+func (k *Keeper) flush(ctx context.Context, all bool) bool {
+	if !k.withWriter((*writer).trim) {
+		return false
+	}
+	due := k.blocks(func(b *block) bool { return b.page != nil && (!b.open || all && b.dirty) })
+	for _, b := range due {
+		if ctx.Err() != nil || !k.withWriter(func(w *writer) error { return w.write(b) }) {
+			return false
+		}
+	}
+	if len(due) == 0 {
+		return true
+	}
+	k.mu.Lock()
+	if k.health.Failure != "" {
+		k.health.Failure = ""
+		k.cfg.Logger.Info("earlier revisions of keys are written to disk again")
+	}
+	k.mu.Unlock()
+	return k.withWriter((*writer).trim)
+}
+
+// blocks returns the blocks that pass a test, which runs under mu.
+func (k *Keeper) blocks(test func(*block) bool) (found []*block) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for _, h := range k.roots {
+		for _, b := range h.blocks {
+			if test(b) {
+				found = append(found, b)
+			}
+		}
+	}
+	return found
+}
+
+// write stores a block as it is now, and frees the memory of a full one.
+func (w *writer) write(b *block) (err error) {
+	w.mu.Lock()
+	was, p := *b, page{}
+	if b.page != nil {
+		p = *b.page
+	}
+	w.mu.Unlock()
+	if was.page == nil || w.room <= 0 {
+		return nil
+	}
+	if err := w.emptyTrash(); err != nil { // it may have the name of the block
+		return err
+	}
+	if was.dirty {
+		if was.size, err = w.store(was.header, p.content); err != nil {
+			return err
+		}
+	}
+	if !was.open {
+		was.filter = newFilter(&p)
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	switch b.size, b.dirty = was.size, b.last != was.last; {
+	case b.gone:
+		w.discard([]*block{b})
+	case !was.open && !b.dirty:
+		w.share(b, b.page)
+		b.page, b.filter = nil, was.filter
+	}
+	return nil
+}
+
+// share lets the readers of a block use its page while that is in memory. The caller holds mu.
+func (k *Keeper) share(b *block, p *page) {
+	b.shared = weak.Make(p)
+	copy(k.recent[1:], k.recent[:])
+	k.recent[0] = p
+}
+
+// store writes the file of a block, and returns its size.
+func (w *writer) store(h header, content []byte) (int64, error) {
+	stored, err := seal(h, content, w.cfg.Cipher, &w.compressed)
+	if cap(w.compressed) > 2*maxBlock {
+		w.compressed = nil
+	}
+	if err == nil {
+		err = writeFile(filepath.Join(w.dir, h.name()), stored)
+		w.unsynced[h.name()] = true
+	}
+	return int64(len(stored)), err
+}
+
+func (w *writer) emptyTrash() error {
+	w.mu.Lock()
+	names := w.trash
+	w.trash = nil
+	w.mu.Unlock()
+	for i, name := range names {
+		if err := os.Remove(filepath.Join(w.dir, name)); err != nil && !errors.Is(err, os.ErrNotExist) {
+			w.mu.Lock()
+			defer w.mu.Unlock()
+			w.trash = append(w.trash, names[i:]...)
+			return err
+		}
+		delete(w.unsynced, name)
+	}
+	return nil
+}
+
+// weight returns what a block counts toward the limits. Its least value bounds the number of files.
+func (w *writer) weight(b *block) int64 {
+	if b.size == 0 {
+		return 0
+	}
+	return max(b.size, int64(w.blockSize/16))
+}
+
+// trim drops the oldest full blocks while the files exceed the quota or their share of the disk. Without any room, it also
+// drops those that wait for the disk.
+func (w *writer) trim() error {
+	if err := w.emptyTrash(); err != nil {
+		return err
+	}
+	full := w.blocks(func(b *block) bool { return !b.open })
+	measured := w.space.Measure() == nil // the replicated log reports a failure
+	w.mu.Lock()
+	var weight, stored int64
+	for _, b := range full {
+		weight, stored = weight+w.weight(b), stored+b.size
+	}
+	if measured {
+		w.room = (int64(w.space.Free()) + stored - int64(w.cfg.MinFree)) / 2
+	}
+	if limit := min(w.cfg.Bytes, w.room); weight > limit || limit <= 0 {
+		w.dropOldest(full, weight-limit)
+	}
+	w.mu.Unlock()
+	return w.emptyTrash()
+}
+
+// dropOldest makes the oldest of some blocks count as compacted, until they have freed some bytes. The caller holds mu.
+func (w *writer) dropOldest(blocks []*block, bytes int64) {
+	slices.SortStableFunc(blocks, func(a, b *block) int { return cmp.Compare(a.lastZxid, b.lastZxid) })
+	bases := make(map[int64]int64)
+	for _, b := range blocks {
+		if bytes <= 0 && w.room > 0 {
+			break
+		}
+		if bytes -= w.weight(b); !b.gone {
+			bases[b.root] = max(bases[b.root], b.last.roundUp())
+		}
+	}
+	for root, h := range w.roots {
+		if bases[h.id] <= h.wanted().revision {
+			continue
+		}
+		w.health.Dropped += uint64(bases[h.id] - h.wanted().revision)
+		h.base = bases[h.id]
+		if w.arrange(h); time.Since(w.warned) < warnEvery {
+			continue
+		}
+		why := "earlier revisions of keys exceed etcd.max_history: the oldest count as compacted"
+		if w.warned = time.Now(); w.room < w.cfg.Bytes {
+			why = "earlier revisions of keys must leave room on the disk: the oldest count as compacted"
+		}
+		w.cfg.Logger.Warn(why, "root", string(root), "floor", h.base, "bytes", max(min(w.cfg.Bytes, w.room), 0))
+	}
+}
+
+// scrub reads all files from the disk, and drops the damaged ones.
+func (k *Keeper) scrub(ctx context.Context) {
+	for _, b := range k.blocks(func(b *block) bool { return b.page == nil }) {
+		disk.DropCached(filepath.Join(k.dir, b.name()))
+		p, err := k.readBlock(b)
+		if err != nil {
+			k.cfg.Logger.Warn("the scrub has not read all earlier revisions of keys", "error", err)
+		}
+		if err != nil || p != nil && !sleep(ctx, time.Duration(len(p.content))*time.Second/scrubRate) {
+			return
+		}
+	}
+}
