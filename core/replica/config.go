@@ -79,6 +79,8 @@ type Config struct {
 	Vitals func() []byte
 	// Frontends answers Log.AskFrontends of another member; nil: the answer is empty.
 	Frontends func(request []byte) []byte
+	// Revisions answers Log.AskRevisions of another member; nil: the answer is empty.
+	Revisions func(request []byte) []byte
 
 	TLS      *tls.Config  // for incoming and outgoing connections; nil: plain
 	Logger   *slog.Logger // default slog.Default

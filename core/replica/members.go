@@ -77,3 +77,8 @@ func (l *Log) Vitals(ctx context.Context, id string) ([]byte, error) {
 func (l *Log) AskFrontends(ctx context.Context, id string, request []byte) ([]byte, error) {
 	return l.members.AskFrontends(ctx, id, request)
 }
+
+// AskRevisions passes a request to Config.Revisions of another member; see peer.Port.AskRevisions.
+func (l *Log) AskRevisions(ctx context.Context, id string, request []byte) ([]byte, error) {
+	return l.members.AskRevisions(ctx, id, request)
+}

@@ -11,7 +11,7 @@ import (
 )
 
 // A request has a root and a position, as three numbers of 8 bytes. The answer is the file of the block with the events just
-// before that position, in clear text, or one of these. A member of release 0.3.0 closes the connection.
+// before that position, in clear text, or one of these.
 const (
 	answerNone  = "none"
 	answerLater = "later" // the member has not come so far, or cannot read the file now
@@ -147,7 +147,10 @@ func (k *Keeper) ask(ctx context.Context, member string, id int64, at position) 
 	defer cancel()
 	request, _ := binary.Append(nil, binary.BigEndian, [...]int64{id, at.revision, at.part}) // the type has a fixed size
 	answer, err := k.cfg.Ask(ctx, member, request)
-	if err != nil || string(answer) == answerNone {
+	if errors.Is(err, errors.ErrUnsupported) || string(answer) == answerNone {
+		return nil, nil
+	}
+	if err != nil {
 		return nil, err
 	}
 	head, p, err := unseal(answer, nil)

@@ -49,6 +49,13 @@ func (n *Node) AskFrontends(ctx context.Context, id string, request []byte) ([]b
 	})
 }
 
+// AskRevisions asks another member for earlier revisions of keys; see peer.Port.AskRevisions.
+func (n *Node) AskRevisions(ctx context.Context, id string, request []byte) ([]byte, error) {
+	return callMember(ctx, n, id, func(ctx context.Context, m cluster.Member) ([]byte, error) {
+		return n.Port.AskRevisions(ctx, m, request)
+	})
+}
+
 // callMember calls the member that has an id, or returns an error if there is none.
 func callMember[T any](ctx context.Context, n *Node, id string, call func(context.Context, cluster.Member) (T, error)) (none T, err error) {
 	m, isMember := n.local.find(id)

@@ -10,6 +10,7 @@
 //   - requests, one question and one answer each: join, change the members, report progress ([Port.AskMember]);
 //   - snapshots of the leader for a node whose state is wrong ([Port.SnapshotOf]);
 //   - entries for a node whose log is damaged ([Port.EntriesAt]);
+//   - earlier revisions of keys for a node that lacks them ([Port.AskRevisions]);
 //   - links, which the frontends of two nodes use as they like ([Port.LinkTo]);
 //   - lists of a node's clients, for people ([Port.ClientsOf]).
 //

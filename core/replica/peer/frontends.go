@@ -17,7 +17,12 @@ const maxFrontendsAnswer = 512 << 10
 // in the words of the state machine, and the request is shorter than 64 KiB. A member of release 0.2.0 or before closes the
 // connection without an answer.
 func (p *Port) AskFrontends(ctx context.Context, m cluster.Member, request []byte) ([]byte, error) {
-	conn, err := p.dial(ctx, kindFrontends, m, greetTimeout)
+	return p.exchange(ctx, kindFrontends, m, request, maxFrontendsAnswer)
+}
+
+// exchange sends one request on a connection of a kind, and reads the answer up to a limit.
+func (p *Port) exchange(ctx context.Context, kind byte, m cluster.Member, request []byte, limit int64) ([]byte, error) {
+	conn, err := p.dial(ctx, kind, m, greetTimeout)
 	if err != nil {
 		return nil, err
 	}
@@ -26,11 +31,11 @@ func (p *Port) AskFrontends(ctx context.Context, m cluster.Member, request []byt
 	if _, err := conn.Write(append(binary.BigEndian.AppendUint16(nil, uint16(len(request))), request...)); err != nil {
 		return nil, err
 	}
-	return io.ReadAll(io.LimitReader(conn, maxFrontendsAnswer))
+	return io.ReadAll(io.LimitReader(conn, limit))
 }
 
-// serveFrontends reads one request, and sends what answer returns, unless answer is nil.
-func serveFrontends(conn net.Conn, answer func(request []byte) []byte) {
+// serveExchange reads one request, and sends what answer returns, unless answer is nil.
+func serveExchange(conn net.Conn, answer func(request []byte) []byte) {
 	defer conn.Close()
 	var length uint16
 	if answer == nil || conn.SetDeadline(time.Now().Add(greetTimeout)) != nil || binary.Read(conn, binary.BigEndian, &length) != nil {

@@ -27,6 +27,7 @@ const (
 	kindFrontends = 0xAA // likewise
 	kindVitals    = 0xAB // likewise
 	kindEntries   = 0xAC // releases up to 0.3.0 refuse it
+	kindRevisions = 0xAD // likewise
 
 	firstByteOfTLS = 0x16 // RFC 8446, 5.1
 )
@@ -41,7 +42,7 @@ var (
 )
 
 // isKind reports whether this release knows a kind of connection.
-func isKind(kind byte) bool { return kind >= kindRaft && kind <= kindEntries }
+func isKind(kind byte) bool { return kind >= kindRaft && kind <= kindRevisions }
 
 // greeting is the beginning of a connection without names.
 func greeting(kind byte, id cluster.ID) []byte {

@@ -49,6 +49,9 @@ var wrongMemberText = regexp.MustCompile(`^this (?:node )?is (.*?), and not `)
 // otherClusterText begins the refusal of a node of another cluster in every release.
 const otherClusterText = "this is cluster "
 
+// unknownKindText is the refusal of a kind of connection that a later release has added.
+const unknownKindText = "this release does not know the kind of connection"
+
 // errUnnamed means that the right member has answered, and that its release has no named connections.
 var errUnnamed = errors.New("the member has an earlier release")
 
@@ -115,7 +118,7 @@ func (p *Port) checkNames(conn net.Conn, kind byte, names Request) (refusal stri
 		return "this node has no data, and does not belong to the cluster yet"
 	case !isKind(kind):
 		p.warnUnknown(conn, errNotGrove)
-		return "this release does not know the kind of connection"
+		return unknownKindText
 	}
 	return ""
 }

@@ -34,6 +34,7 @@ type Handlers struct {
 	Vitals   func() []byte                              // describes the health of this node; nil: the answer is empty
 
 	Frontends func(request []byte) []byte // answers Port.AskFrontends; nil: the connection is closed
+	Revisions func(request []byte) []byte // answers Port.AskRevisions, likewise
 
 	// Entries returns the intact entries of this node from an index on, for Port.EntriesAt; nil: it has none.
 	Entries func(from uint64) iter.Seq[*raft.Log]

@@ -71,7 +71,9 @@ func (p *Port) handOver(conn net.Conn, kind byte) {
 	case kindEntries:
 		serveEntries(conn, p.handlers.Entries)
 	case kindFrontends:
-		serveFrontends(conn, p.handlers.Frontends)
+		serveExchange(conn, p.handlers.Frontends)
+	case kindRevisions:
+		serveExchange(conn, p.handlers.Revisions)
 	default:
 		p.giveToRaft(conn)
 	}
