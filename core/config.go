@@ -145,6 +145,10 @@ type Config struct {
 	FeedDiskBytes int64
 	FeedDiskAge   time.Duration // after which those files drop a change; 0: no limit
 
+	// KeyHistoryBytes limits the files with the earlier revisions of keys; see sdk.KeyRetention. Beyond it, the oldest count as
+	// compacted. The default is 2 GiB.
+	KeyHistoryBytes int64
+
 	Feed   feed.Limits
 	Engine sdk.Engine // runs validators; nil: none
 
@@ -173,6 +177,7 @@ func (c *Config) applyDefaultsAndValidate() error {
 	setDefault(&c.Compare, 10*time.Minute)
 	setDefault(&c.JoinTime, 30*time.Second)
 	setDefault(&c.MinFree, 512<<20)
+	setDefault(&c.KeyHistoryBytes, 2<<30)
 	setDefault(&c.Feed, feed.Default())
 	c.Clients = everywhere(c.Clients)
 	if c.Logger == nil {
@@ -191,6 +196,8 @@ func (c *Config) applyDefaultsAndValidate() error {
 		return errors.New("the rate of writes and the memory for clients must not be negative")
 	case c.FeedDiskBytes < 0 || c.FeedDiskAge < 0:
 		return errors.New("the limits of the change log on disk must not be negative")
+	case c.KeyHistoryBytes < 0:
+		return errors.New("the limit of the earlier revisions of keys must not be negative")
 	case c.Dir == "":
 		return errors.New("the data folder is not set")
 	case c.MinTimeout > c.MaxTimeout:

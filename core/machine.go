@@ -35,6 +35,9 @@ func (n machine) Apply(batch []replica.Entry) error {
 	if err != nil {
 		return err
 	}
+	if len(batch) > 0 {
+		n.revisions.Relieve(batch[0].Time)
+	}
 	arrived := session.Elapsed()
 	n.store.Update(func(m *fsm.Machine) {
 		n.backpressure.BeforeBatch(m.Feed)
@@ -50,6 +53,7 @@ func (n machine) Apply(batch []replica.Entry) error {
 		}
 		n.memory.applied(batch, m.Tree)
 		n.chores.expirer.batchApplied()
+		n.revisions.AfterBatch(&m.State)
 		n.changes.AfterBatch(m.Feed)
 		n.backpressure.AfterBatch(m.Feed)
 		n.feeds.wake()
@@ -82,7 +86,10 @@ func (n machine) Snapshot() (replica.Snapshot, error) {
 		return nil, err
 	}
 	n.store.View(func(s *fsm.State) { n.changes.Capture(s.Feed) })
-	snapshot.BeforeCompaction = n.changes.Sync
+	snapshot.BeforeCompaction = func() {
+		n.changes.Sync()
+		n.revisions.Sync()
+	}
 	return snapshot, nil
 }
 
@@ -117,6 +124,7 @@ func (n machine) stateReplaced(why error) {
 	n.door.UpdateFrom(state)
 	n.memory.applied(nil, state.Tree)
 	n.proposer.ForgetPending()
+	n.revisions.AfterBatch(state)
 	n.changes.Adopt(state.Feed)
 	n.feeds.wake()
 }
@@ -132,6 +140,8 @@ func (n machine) Notify(notice fsm.Notice) error {
 		if n.door.Failing() { // a module that was missing may be there now
 			n.door.UpdateFrom(state)
 		}
+	case fsm.ValuesChanged:
+		n.revisions.Record(state.Zxid, notice.Effects)
 	case fsm.SessionExpired:
 		if served := n.connections.served[notice.Record.Session]; served != nil {
 			served.End(fmt.Errorf("%w: it expired, because its client was silent for the time-out", sdk.ErrSessionClosed))
@@ -156,7 +166,11 @@ func (n machine) Notify(notice fsm.Notice) error {
 	case fsm.CompareRequested:
 		n.chores.comparer.begin(notice.Index)
 	case fsm.DigestReceived:
-		return n.chores.comparer.receive(state, notice.Record)
+		err := n.chores.comparer.receive(state, notice.Record)
+		if err != nil {
+			n.revisions.Distrust()
+		}
+		return err
 	case fsm.MigrationAdvanced:
 		n.migration.Wake()
 	case fsm.MigrationCopies:

@@ -24,6 +24,7 @@ import (
 	"github.com/grove-coordination/grove/core/internal/question"
 	"github.com/grove-coordination/grove/core/internal/reconfig"
 	"github.com/grove-coordination/grove/core/internal/resume"
+	"github.com/grove-coordination/grove/core/internal/revisions"
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/core/replica"
 	"github.com/grove-coordination/grove/core/replica/disk"
@@ -58,6 +59,7 @@ type log interface {
 	Denials(ctx context.Context, id string) ([]byte, error)
 	Vitals(ctx context.Context, id string) ([]byte, error)
 	AskFrontends(ctx context.Context, id string, request []byte) ([]byte, error)
+	AskRevisions(ctx context.Context, id string, request []byte) ([]byte, error)
 	Integrity() disk.Integrity
 	LowSpace() bool
 	Written(index uint64) time.Duration
@@ -98,6 +100,7 @@ type Node struct {
 	resume       *resume.Service
 	feeds        *feedReaders
 	changes      *changelog.Log
+	revisions    *revisions.Keeper
 	backpressure *backpressure.Service
 	subtrees     *subtrees
 	keys         *keyReader
@@ -142,7 +145,7 @@ func Open(cfg Config) (*Node, error) {
 		SegmentSize: cfg.SegmentSize, Disk: cfg.Disk, Now: cfg.Now, Stamp: n.store.ClockRecord, Answer: n.answer, Link: cfg.Link,
 		Mark:    newMark,
 		Clients: n.connections.tellClients, OnShortage: cfg.OnShortage, OnSync: cfg.Timings.Sync, OnSnapshot: cfg.Timings.Snapshot,
-		Denials: func() []byte { return encodeDenials(n.door) }, Frontends: n.frontends.Answer, Vitals: cfg.Vitals,
+		Denials: func() []byte { return encodeDenials(n.door) }, Frontends: n.frontends.Answer, Vitals: cfg.Vitals, Revisions: n.revisions.Answer,
 		OpenOthers: func(accepts func(string) bool) error { return n.openChanges(ctx, accepts) },
 		Cipher:     cfg.Cipher, ScrubInterval: cfg.ScrubInterval, OnJoin: n.control.Joined, Logger: cfg.Logger.With("room", "replica"),
 	}, machine{n})
@@ -158,11 +161,13 @@ func Open(cfg Config) (*Node, error) {
 	return n, nil
 }
 
-// openChanges opens the change log on disk. Its writer starts at once, because the log applies entries while it opens.
+// openChanges opens the change log on disk and the earlier revisions. Their writers start at once, because the log applies
+// entries while it opens.
 func (n *Node) openChanges(ctx context.Context, accepts func(key string) bool) error {
-	err := n.changes.Load(accepts)
+	err := errors.Join(n.changes.Load(accepts), n.revisions.Load(accepts))
 	if err == nil {
 		n.background.Go(func() { n.changes.Run(ctx) })
+		n.background.Go(func() { n.revisions.Run(ctx) })
 	}
 	return err
 }
@@ -171,7 +176,7 @@ func (n *Node) openChanges(ctx context.Context, accepts func(key string) bool) e
 func (n *Node) start(ctx context.Context) {
 	for _, run := range []func(context.Context){
 		n.opener.leases.Run, n.chores.run, n.levels.raiseNewCluster, n.migration.Run, n.reconfig.GiveVotes, n.room.run,
-		n.gate.Run, n.backpressure.Run, n.natsNodes.Run, n.lastBackup.Run, n.ends.chooser.Run,
+		n.gate.Run, n.backpressure.Run, n.natsNodes.Run, n.lastBackup.Run, n.ends.chooser.Run, n.revisions.Fetch,
 	} {
 		n.background.Go(func() { run(ctx) })
 	}

@@ -23,21 +23,27 @@ type Vitals struct {
 	FeedDiskBytes int64  // that the change log takes on disk
 	FeedFailure   string // why it is not written now; "" if it is
 	FeedHoles     uint64 // how often it had to begin again because it was not written in time
+
+	KeyHistoryBytes   int64  // that the earlier revisions of keys take on disk
+	KeyHistoryFailure string // why they are not written now; "" if they are
+	KeyHistoryDropped uint64 // the revisions that count as compacted for lack of room
 }
 
 // Vitals returns the present values.
 func (n *Node) Vitals() Vitals {
-	log, changes := n.log.Status(), n.changes.Health()
+	log, changes, history := n.log.Status(), n.changes.Health(), n.revisions.Health()
 	return Vitals{
 		DiskKnown: log.FreeBytes > 0 || log.LowSpace, DiskFree: log.FreeBytes, DiskMinFree: n.cfg.MinFree, LastBackup: n.lastBackup.Time(),
 		FeedDiskBytes: changes.Bytes, FeedFailure: changes.Failure, FeedHoles: changes.Holes,
+		KeyHistoryBytes: history.Bytes, KeyHistoryFailure: history.Failure, KeyHistoryDropped: history.Dropped,
 	}
 }
 
-// Integrity says which damage this node has found in its log, its snapshots and its change log since it was opened.
+// Integrity says which damage this node has found in its log, its snapshots, its change log and the earlier revisions
+// of keys since it was opened.
 func (n *Node) Integrity() disk.Integrity {
-	report, changes := n.log.Integrity(), n.changes.Health()
-	report.Found, report.Last = report.Found+changes.Damaged, cmp.Or(report.Last, changes.LastDamage)
+	report, changes, history := n.log.Integrity(), n.changes.Health(), n.revisions.Health()
+	report.Found, report.Last = report.Found+changes.Damaged+history.Damaged, cmp.Or(report.Last, changes.LastDamage, history.LastDamage)
 	return report
 }
 

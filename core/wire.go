@@ -21,6 +21,7 @@ import (
 	"github.com/grove-coordination/grove/core/internal/natsnodes"
 	"github.com/grove-coordination/grove/core/internal/reconfig"
 	"github.com/grove-coordination/grove/core/internal/resume"
+	"github.com/grove-coordination/grove/core/internal/revisions"
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/core/session"
 	"github.com/grove-coordination/grove/sdk"
@@ -85,6 +86,10 @@ func (n *Node) wireChanges() {
 		Dir: cfg.Dir, Bytes: cfg.FeedDiskBytes, Age: cfg.FeedDiskAge, MinFree: cfg.MinFree, Cipher: cfg.Cipher, Disk: cfg.Disk,
 		ScrubInterval: cmp.Or(cfg.ScrubInterval, time.Hour), Store: n.store, Now: cfg.now, Logger: n.logger,
 		Retain: func(w *feed.Window) { n.backpressure.BeforeBatch(w) },
+	})
+	n.revisions = revisions.New(revisions.Config{
+		Dir: cfg.Dir, Bytes: cfg.KeyHistoryBytes, MinFree: cfg.MinFree, Cipher: cfg.Cipher, Disk: cfg.Disk, Started: cfg.now(),
+		ScrubInterval: cmp.Or(cfg.ScrubInterval, time.Hour), Store: n.store, Peers: n.log, ID: cfg.ID, Logger: n.logger,
 	})
 	n.backpressure = backpressure.New(backpressure.Config{
 		ID: cfg.ID, Peers: n.log, Store: n.store, Files: n.changes, FeedBytes: cfg.Feed.Bytes,

@@ -50,6 +50,7 @@ type NoticeKind uint8
 const (
 	RulesChanged      NoticeKind = iota + 1 // State.Rules has changed
 	ModulesChanged                          // a node below ModuleRoot has changed, and the rules have not
+	ValuesChanged                           // some of Effects are in a counted subtree
 	SessionExpired                          // the session of Record has expired, and its ephemeral nodes are deleted
 	NodeSwept                               // Record has deleted a container, a node with a time to live, a lease or an unused module
 	SweepApplied                            // the Sweep in Record was applied, whether it deleted its node or not

@@ -40,7 +40,7 @@ func (m *Machine) recordHistory(by tree.Actor, effects []tree.Effect) []tree.Eff
 // broadcast reports the effects of a transaction to the clients, appends them to the feed, and clears them.
 func (m *Machine) broadcast(time, session int64, known details, effects []tree.Effect) {
 	changes := slices.Grow(make([]sdk.Change, 0, 1), len(effects)) // a single change stays on the stack
-	rulesChanged, modulesChanged := false, false
+	rulesChanged, modulesChanged, counted := false, false, false
 	for i := range effects {
 		e := &effects[i]
 		e.Private = IsPrivate(e.ACL)
@@ -59,6 +59,10 @@ func (m *Machine) broadcast(time, session int64, known details, effects []tree.E
 		}
 		rulesChanged = rulesChanged || sdk.Below(e.Path, RulesRoot)
 		modulesChanged = modulesChanged || sdk.Below(e.Path, ModuleRoot)
+		counted = counted || e.Counted != nil
+	}
+	if counted {
+		_ = m.server.Notify(Notice{Kind: ValuesChanged, Effects: effects}) // it cannot fail
 	}
 	if len(changes) > 0 {
 		m.Feed.Append(sdk.Transaction{Zxid: m.Zxid, Time: time, Session: session, Changes: changes, Writer: known.writer})

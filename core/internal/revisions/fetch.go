@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/grove-coordination/grove/sdk"
@@ -111,8 +112,8 @@ func (k *Keeper) lacks(tried map[sdk.KeyRoot]*history, pause *time.Duration) (la
 
 // complete fetches what a history lacks until no member sends more. It returns the time after which to try again.
 func (k *Keeper) complete(ctx context.Context, root sdk.KeyRoot, h *history) time.Duration {
-	members, fetched := k.cfg.Others(), 0
-	for certain := true; ctx.Err() == nil; {
+	others, fetched := k.cfg.Store.OtherMembers(k.cfg.ID), 0
+	for members, certain := others, true; ctx.Err() == nil; {
 		k.mu.Lock()
 		at, incomplete := h.begin, h.incomplete()
 		k.mu.Unlock()
@@ -132,9 +133,9 @@ func (k *Keeper) complete(ctx context.Context, root sdk.KeyRoot, h *history) tim
 		}
 		k.insert(h, b)
 		k.flush(ctx, false) // the quota may end the fetch
-		if fetched++; len(members) < len(k.cfg.Others()) {
-			members, certain = append(members[:1:1], k.cfg.Others()...), true // the others may have what this one lacks
-		}
+		i := slices.Index(others, members[0])
+		members, certain = slices.Concat(others[i:], others[:i]), true // the others may have what this one lacks
+		fetched++
 	}
 	return maxPause
 }
@@ -146,7 +147,7 @@ func (k *Keeper) ask(ctx context.Context, member string, id int64, at position) 
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	request, _ := binary.Append(nil, binary.BigEndian, [...]int64{id, at.revision, at.part}) // the type has a fixed size
-	answer, err := k.cfg.Ask(ctx, member, request)
+	answer, err := k.cfg.Peers.AskRevisions(ctx, member, request)
 	if errors.Is(err, errors.ErrUnsupported) || string(answer) == answerNone {
 		return nil, nil
 	}

@@ -27,6 +27,7 @@ const (
 
 // Config connects a Keeper to its server.
 type Config struct {
+	ID      string // of this member
 	Dir     string // the data folder
 	Bytes   int64  // that the files may take
 	MinFree uint64 // the files take at most half of the disk space above this
@@ -35,10 +36,15 @@ type Config struct {
 	ScrubInterval time.Duration   // between two checks of all files; 0 or less: none
 	Disk          disk.FileSystem // optional: a simulated disk that tells the free space
 
-	Store  *store.Store
-	Others func() []string                                                          // returns the ids of the other members
-	Ask    func(ctx context.Context, member string, request []byte) ([]byte, error) // calls Answer of a member
-	Logger *slog.Logger
+	Started time.Time // by the clock that stamps the log entries
+	Store   *store.Store
+	Peers   Peers
+	Logger  *slog.Logger
+}
+
+// Peers calls Keeper.Answer of another member. replica.Log implements it.
+type Peers interface {
+	AskRevisions(ctx context.Context, member string, request []byte) ([]byte, error)
 }
 
 // Keeper holds the earlier revisions of all roots. Many goroutines may use it at once.
@@ -51,9 +57,9 @@ type Keeper struct {
 	writer    chan *writer  // of capacity one: who changes the files takes the writer out
 	loading   chan struct{} // has a token for each file that a reader loads
 
-	mu       sync.Mutex // guards all below
-	window   *feed.Window // of the state
-	zxid int64 // of the state
+	mu       sync.Mutex               // guards all below
+	window   *feed.Window             // of the state
+	zxid     int64                    // of the state
 	roots    map[sdk.KeyRoot]*history // those that have or had a retention in the state with that window
 	ignored  map[sdk.KeyRoot]int64    // the other roots, with the mzxid of their data
 	found    []*block                 // from Load until the first state

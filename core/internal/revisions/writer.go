@@ -77,9 +77,12 @@ func sleep(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// Relieve writes the full blocks if many wait. A server calls it while it applies its log again after a start, which can be
-// faster than the disk. The caller must not hold the state.
-func (k *Keeper) Relieve() {
+// Relieve writes the full blocks if many wait and the next log entry is older than the start. No client waits for such an
+// entry, and applying the log again can be faster than the disk. The caller must not hold the state.
+func (k *Keeper) Relieve(entryTime int64) {
+	if entryTime >= k.cfg.Started.UnixMilli() {
+		return
+	}
 	k.mu.Lock()
 	crowded := k.crowded
 	k.crowded = false
