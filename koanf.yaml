@@ -291,8 +291,8 @@ etcd:
   clients_file: ""
   # Only superusers and etcd's clients may read a root that the frontend creates: true, false, or auto: if tls is need.
   private: auto
-  # Memory for earlier revisions of the keys. Beyond it, the oldest count as compacted.
-  max_history: 256MiB
+  # Disk space for earlier revisions of the keys. Beyond it, the oldest count as compacted.
+  max_history: 2GiB
   # Time between two progress messages for an idle watcher that asks for them.
   progress: 5s
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/grove-coordination/grove/core/internal/changelog"
 	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/internal/revisions"
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/core/replica/disk"
 	"github.com/grove-coordination/grove/sdk"
@@ -47,10 +48,11 @@ func (n *Node) Integrity() disk.Integrity {
 	return report
 }
 
-// VerifyChangeLog reads the change log in the data folder of a stopped node, and returns the first damage. The cipher may be
-// nil. It ignores the changes after snapshot, the zxid of the newest snapshot, because a start writes them again.
+// VerifyChangeLog reads the change log and the earlier revisions of keys in the data folder of a stopped node, and returns
+// the first damage. The cipher may be nil. It ignores the changes after snapshot, the zxid of the newest snapshot, because a
+// start writes them again.
 func VerifyChangeLog(dir string, cipher disk.Cipher, snapshot int64) error {
-	return changelog.Verify(dir, cipher, snapshot)
+	return cmp.Or(changelog.Verify(dir, cipher, snapshot), revisions.Verify(dir, cipher, snapshot))
 }
 
 // VitalsOf returns the result of Config.Vitals on another member. A member of release 0.2.0 or before answers nothing.

@@ -6,6 +6,16 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
+// isCounted reports whether a transaction has a change in a counted subtree.
+func isCounted(t *sdk.Transaction) bool {
+	for i := range t.Changes {
+		if t.Changes[i].Counted != nil {
+			return true
+		}
+	}
+	return false
+}
+
 // numbersOf lists the numbers of a change in a counted subtree, in the order of the format.
 func numbersOf(c *sdk.Counted) [9]*int64 {
 	b, a := &c.Before, &c.After

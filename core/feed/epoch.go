@@ -33,7 +33,7 @@ func (w *Window) BeginEpoch(last, begin int64) {
 // Forget drops all transactions, also those that Retain has kept. The window then begins after floor, which must not be
 // below Last. It still knows the epochs.
 func (w *Window) Forget(floor int64) {
-	w.kept, w.floor, w.bytes, w.overflow, w.begun = ring{}, floor, 0, overflow{}, floor
+	w.kept, w.floor, w.bytes, w.counted, w.overflow, w.begun = ring{}, floor, 0, 0, overflow{}, floor
 }
 
 // Replaced reports whether a zxid belongs to a history that was replaced, and after which zxid the present one continues.

@@ -20,6 +20,8 @@ type Window struct {
 	bytes  int64 // that the transactions take, as Limits.Bytes measures it
 	total  int64 // the same, of all transactions that were ever appended
 
+	counted, maxCounted int64 // the bytes of the transactions in counted subtrees, and their limit or 0
+
 	overflow overflow
 }
 
@@ -38,17 +40,28 @@ func (w *Window) Append(t sdk.Transaction) {
 		panic(fmt.Sprintf("feed: transaction %#x appended after %#x", t.Zxid, w.Last()))
 	}
 	w.push(t)
-	for w.kept.count > 1 && w.limits.exceeded(w.bytes, w.times, w.kept.head(0), w.kept.head(w.kept.count-1)) {
+	for w.kept.count > 1 && w.exceeded() {
 		w.floor = w.kept.head(0).zxid
 		w.dropOldest()
 	}
 }
+
+func (w *Window) exceeded() bool {
+	return w.maxCounted > 0 && w.counted > w.maxCounted || w.limits.exceeded(w.bytes, w.times, w.kept.head(0), w.kept.head(w.kept.count-1))
+}
+
+// LimitCounted makes Append also drop the oldest transactions while those in counted subtrees have more than some bytes. They
+// hold each value twice, so a server whose readers can continue on disk keeps few of them.
+func LimitCounted(w *Window, bytes int64) { w.maxCounted = bytes }
 
 // push adds a transaction, and drops none.
 func (w *Window) push(t sdk.Transaction) {
 	size := cost(t)
 	w.bytes += size
 	w.total += size
+	if isCounted(&t) {
+		w.counted += size
+	}
 	w.kept.push(t)
 	w.kept.head(w.kept.count - 1).total = w.total
 }
@@ -56,7 +69,10 @@ func (w *Window) push(t sdk.Transaction) {
 func (w *Window) dropOldest() {
 	var room [1]sdk.Change
 	oldest := w.kept.at(0, room[:])
-	w.bytes -= cost(oldest)
+	size := cost(oldest)
+	if w.bytes -= size; isCounted(&oldest) {
+		w.counted -= size
+	}
 	w.overflow.add(oldest)
 	w.kept.pop()
 }

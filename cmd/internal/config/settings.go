@@ -265,7 +265,7 @@ var settings = []setting{
 		into(func(c *Config) *string { return &c.Etcd.ClientsFile }, parse.Text)},
 	{"etcd.private", "auto", "only superusers and etcd's clients may read a new etcd.root: true, false, or auto: if they need a certificate",
 		into(func(c *Config) *string { return &c.Etcd.Private }, parse.OneOf("auto", "true", "false"))},
-	{"etcd.max_history", "256MiB", "memory for earlier revisions of the keys, after which the oldest count as compacted",
+	{"etcd.max_history", "2GiB", "disk space for earlier revisions of the keys, after which the oldest count as compacted",
 		into(func(c *Config) *int64 { return &c.Etcd.MaxHistory }, parse.Size)},
 	{"etcd.progress", "5s", "time between two progress messages for an idle watcher that asks for them",
 		into(func(c *Config) *time.Duration { return &c.Etcd.Progress }, parse.Duration)},

@@ -33,6 +33,8 @@ func confirmIntegrity(found *Findings, probes []Probe) {
 type ChangeLog struct {
 	Failure string `json:"failure,omitempty"` // why it is not written now
 	Holes   uint64 `json:"holes,omitempty"`
+
+	Revisions string `json:"revisions,omitempty"` // why the earlier revisions of etcd's keys are not written now
 }
 
 // checkChangeLog reports a change log that is not written as a problem, and warns of an earlier hole.
@@ -41,6 +43,8 @@ func checkChangeLog(found *Findings, p *Probe) {
 	switch log := p.ChangeLog; {
 	case log.Failure != "":
 		found.fail("disk", help, "%s cannot write its change log: %s", p.ID, log.Failure)
+	case log.Revisions != "":
+		found.fail("disk", "check the disk of this member", "%s cannot write the earlier revisions of etcd's keys: %s", p.ID, log.Revisions)
 	case log.Holes > 0:
 		found.warn("disk", help, "%s has lost older changes, because it could not write its change log in time (%d since its start)", p.ID, log.Holes)
 	}

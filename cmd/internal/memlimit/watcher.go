@@ -183,9 +183,6 @@ func (w *Watcher) NATSLimit() int64 {
 // was overwritten or deleted, and a snapshot keeps an older change log.
 func (w *Watcher) FitFeed(configured int64) int64 { return smallest(configured, w.last().least/16) }
 
-// FitHistory returns the size of the history of etcd's keys: the configured one, or less in a small server.
-func (w *Watcher) FitHistory(configured int64) int64 { return smallest(configured, w.last().least/16) }
-
 // SnapshotBytes returns the bytes of log after which a small server writes a snapshot, because a restart reads that log into
 // memory. It returns 0 if the default of 64 MiB fits.
 func (w *Watcher) SnapshotBytes() int {

@@ -26,7 +26,7 @@ func etcdSpec(cfg *config.Config, memory memoryBudget) (spec plugins.Spec, err e
 	c := &cfg.Etcd
 	settings := map[string]any{
 		"listen": c.Listen, "advertise": c.Advertise, "root": c.Root, "progress": c.Progress.String(),
-		"max_history": memory.watcher.FitHistory(c.MaxHistory), "private": c.Private == "true" || c.Private == "auto" && c.TLS == "need",
+		"private": c.Private == "true" || c.Private == "auto" && c.TLS == "need",
 	}
 	if c.TLS != "off" {
 		settings["tls_cert"], settings["tls_key"] = cfg.TLS.Certificate, cfg.TLS.Key

@@ -4,7 +4,6 @@ import (
 	"log/slog"
 	"os"
 
-	"github.com/grove-coordination/grove/cmd/internal/config"
 	"github.com/grove-coordination/grove/cmd/internal/memlimit"
 	"github.com/grove-coordination/grove/core"
 	"github.com/grove-coordination/grove/core/feed"
@@ -43,17 +42,4 @@ func (m memoryBudget) fitCore(conf *core.Config) {
 		report("the change log in memory is shorter than feed.max_bytes, to fit into the memory limit", "bytes", fitted)
 		conf.Feed.Bytes = fitted
 	}
-}
-
-// reportHistory logs it if the frontend for etcd's clients gets less memory for its history than the configuration says.
-func (m memoryBudget) reportHistory(c *config.Etcd) {
-	fitted := m.watcher.FitHistory(c.MaxHistory)
-	if c.Listen == "" || fitted == c.MaxHistory {
-		return
-	}
-	report := m.log.Info
-	if c.MaxHistory != config.Default().Etcd.MaxHistory { // the user chose the size
-		report = m.log.Warn
-	}
-	report("the history of etcd's keys is shorter than etcd.max_history, to fit into the memory limit", "bytes", fitted)
 }

@@ -90,7 +90,6 @@ func Run(ctx context.Context, cfg config.Config, opts Options) error {
 	ports.secureAdmin(cfg.TLS, known)
 
 	memory := newMemoryBudget(cfg.MemoryLimit, cfg.NATS.Enabled, log)
-	memory.reportHistory(&cfg.Etcd)
 	pacer := gcpacer.Start(ctx, memory.watcher)
 	defer pacer.Stop()
 

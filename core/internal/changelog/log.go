@@ -20,6 +20,8 @@ const (
 	blocksAtOnce = 4
 	// maxLoading is the number of blocks that readers load at the same time.
 	maxLoading = 4
+	// maxCounted limits the changes of counted subtrees in a window that has files behind it.
+	maxCounted = 4 << 20
 )
 
 // Config connects a Log to its server.
@@ -101,6 +103,7 @@ func (l *Log) Adopt(w *feed.Window) {
 		}
 	}
 	l.reportDropped(first, end, w)
+	feed.LimitCounted(w, maxCounted)
 	if l.window, l.torn, l.boundaries = w, nil, nil; first == end {
 		l.restart(w.Floor())
 	} else {

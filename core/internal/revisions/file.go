@@ -77,11 +77,17 @@ func seal(h header, content []byte, cipher disk.Cipher, room *[]byte) (_ []byte,
 	return append(binary.BigEndian.AppendUint32(b, crc32.Checksum(b, castagnoli)), content...), nil
 }
 
-var errChecksum = errors.New("a checksum is wrong")
+var (
+	errChecksum = errors.New("a checksum is wrong")
+	errBlank    = errors.New("it is empty, or begins with zeros")
+)
 
 // parseHeader reads the start of a file. It returns the id of its key, and what follows the header.
 func parseHeader(b []byte) (h header, key string, content []byte, err error) {
 	const keyAt = contextSize + 5
+	if len(bytes.Trim(b[:min(len(b), keyAt)], "\x00")) == 0 {
+		return h, "", nil, errBlank
+	}
 	if len(b) < keyAt || len(b) < keyAt+int(b[keyAt-1])+4 {
 		return h, "", nil, io.ErrUnexpectedEOF
 	}

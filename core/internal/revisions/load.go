@@ -6,9 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/replica/disk"
-	"github.com/grove-coordination/grove/core/tree"
 )
 
 // tornFile is a file that Load could not read. After a power cut that is usual for the newest ones, so the first state decides
@@ -73,25 +71,25 @@ func (w *writer) load(name string, accepts func(key string) bool) (*block, error
 	return &block{header: h, size: size}, err
 }
 
-// Verify reads the files in the data folder of a stopped server, and returns the first damage or error. It reads only those
-// that lead to the newest snapshot: a power cut may destroy later ones, and a start writes them again. Of a file whose key
-// the cipher lacks, it compares only the checksums.
-func Verify(dataDir string, cipher disk.Cipher, snapshot *fsm.State) error {
-	revisions := make(map[int64]int64)
-	for path, revision := range tree.CountedRoots(snapshot.Tree) {
-		stat, _ := snapshot.Tree.Stat(path)
-		revisions[idOf(path, stat.Czxid)] = revision
-	}
+// Verify reads the files in the data folder of a stopped server, and returns the first damage or error. It skips the files
+// after synced, the zxid of the newest snapshot, and those that begin with zeros: a power cut may destroy these, and a start
+// writes them again. Of a file whose key the cipher lacks, it compares only the checksums.
+func Verify(dataDir string, cipher disk.Cipher, synced int64) error {
 	dir := filepath.Join(dataDir, folder)
 	entries, err := os.ReadDir(dir)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
 	for _, e := range entries {
-		if h, ours := parseName(e.Name()); ours && h.after.revision < revisions[h.root] {
-			if _, _, err := readFile(dir, h, cipher); err != nil && !errors.Is(err, errNoKey) {
-				return err
-			}
+		if _, ours := parseName(e.Name()); !ours {
+			continue
+		}
+		h, _, _, err := readHeader(filepath.Join(dir, e.Name()))
+		if err == nil && h.firstZxid <= synced {
+			_, _, err = readFile(dir, h, cipher)
+		}
+		if err != nil && !errors.Is(err, errNoKey) && !errors.Is(err, errBlank) {
+			return err
 		}
 	}
 	return err

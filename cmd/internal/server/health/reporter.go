@@ -84,7 +84,7 @@ func (r *Reporter) Vitals() doctor.Vitals {
 	if s.Accounts != nil {
 		v.Accounts = s.Accounts()
 	}
-	v.ChangeLog = doctor.ChangeLog{Failure: measured.FeedFailure, Holes: measured.FeedHoles}
+	v.ChangeLog = doctor.ChangeLog{Failure: measured.FeedFailure, Holes: measured.FeedHoles, Revisions: measured.KeyHistoryFailure}
 	damage := s.Node.Integrity()
 	v.Integrity = &doctor.Integrity{Found: damage.Found, Last: damage.Last, Unrepaired: damage.Unrepaired}
 	if last := r.reload.Load(); last != nil {

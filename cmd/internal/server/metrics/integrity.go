@@ -27,5 +27,14 @@ func (m *Metrics) ObserveIntegrity(node *core.Node) {
 		prometheus.NewCounterFunc(prometheus.CounterOpts{
 			Name: "grove_feed_holes_total", Help: "How often the change log on disk began again because it was not written in time.",
 		}, func() float64 { return float64(node.Vitals().FeedHoles) }),
+		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+			Name: "grove_revisions_disk_bytes", Help: "Bytes that the earlier revisions of etcd's keys take on disk.",
+		}, func() float64 { return float64(node.Vitals().KeyHistoryBytes) }),
+		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+			Name: "grove_revisions_disk_failing", Help: "1 while the earlier revisions of etcd's keys cannot be written to disk.",
+		}, func() float64 { return boolValue(node.Vitals().KeyHistoryFailure != "") }),
+		prometheus.NewCounterFunc(prometheus.CounterOpts{
+			Name: "grove_revisions_dropped_total", Help: "Revisions of etcd's keys that count as compacted for lack of room.",
+		}, func() float64 { return float64(node.Vitals().KeyHistoryDropped) }),
 	)
 }
