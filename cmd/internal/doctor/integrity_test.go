@@ -30,6 +30,7 @@ func TestChangeLogThatIsNotWrittenIsReported(t *testing.T) {
 	for log, want := range map[ChangeLog]string{
 		{}:                           "[]",
 		{Holes: 1, Failure: "hangs"}: "n1 cannot write its change log: hangs",
+		{Revisions: "full"}:          "n1 cannot write the earlier revisions of etcd's keys: full",
 		{Holes: 2}:                   "could not write its change log in time (2 since its start)",
 	} {
 		var found Findings
