@@ -2,10 +2,12 @@ package core
 
 import (
 	"context"
+	"errors"
 
 	"github.com/grove-coordination/grove/core/internal/feature"
 	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/keys"
+	"github.com/grove-coordination/grove/core/internal/revisions"
 	"github.com/grove-coordination/grove/core/internal/store"
 	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
@@ -19,12 +21,8 @@ func (n *Node) ReadKeys(ctx context.Context, root sdk.KeyRoot, revision int64, t
 }
 
 // KeyEvents implements sdk.KeyReader.
-func (n *Node) KeyEvents(_ context.Context, root sdk.KeyRoot, _ sdk.KeySpan, from int64) (sdk.KeyEvents, error) {
-	status, err := n.keys.status(root)
-	if err == nil && from <= status.Revision {
-		return sdk.KeyEvents{}, &sdk.KeysCompactedError{Floor: status.Revision + 1}
-	}
-	return sdk.KeyEvents{Revision: status.Revision, Zxid: status.Zxid}, err
+func (n *Node) KeyEvents(ctx context.Context, root sdk.KeyRoot, span sdk.KeySpan, from int64) (sdk.KeyEvents, error) {
+	return n.revisions.Events(ctx, root, span, from)
 }
 
 // KeyStatus implements sdk.KeyReader.
@@ -34,12 +32,13 @@ func (n *Node) KeyStatus(_ context.Context, root sdk.KeyRoot) (sdk.KeyStatus, er
 
 // keyReader reads the keys of counted subtrees.
 type keyReader struct {
-	store *store.Store
-	turn  chan struct{} // held by the one large read that has an image: the tree frees no deleted node while images overlap
+	store     *store.Store
+	revisions *revisions.Keeper
+	turn      chan struct{} // held by the one large read that has an image: the tree frees no deleted node while images overlap
 }
 
-func newKeyReader(s *store.Store) *keyReader {
-	return &keyReader{store: s, turn: make(chan struct{}, 1)}
+func newKeyReader(s *store.Store, earlier *revisions.Keeper) *keyReader {
+	return &keyReader{store: s, revisions: earlier, turn: make(chan struct{}, 1)}
 }
 
 // smallRead is the number of keys that a read may visit while it holds the state.
@@ -54,17 +53,75 @@ func (r *keyReader) status(root sdk.KeyRoot) (sdk.KeyStatus, error) {
 		return sdk.KeyStatus{}, sdk.CodeNoNode
 	}
 	status := view.Status()
-	status.Floor, status.Zxid, status.Evaluates = status.Revision, state.Zxid, state.Level.Has(feature.Keys)
+	status.Floor, status.HistoryBytes = r.revisions.Status(root, status.Revision)
+	status.Zxid, status.Evaluates = state.Zxid, state.Level.Has(feature.Keys)
 	return status, nil
 }
 
-func (r *keyReader) read(ctx context.Context, root sdk.KeyRoot, revision int64, txn *sdk.KeyTxn) (*sdk.KeyResult, error) {
+// keyRead is one call of ReadKeys.
+type keyRead struct {
+	root     sdk.KeyRoot
+	revision int64
+	txn      *sdk.KeyTxn
+	earlier  *revisions.Reading // nil if the call names no revision
+}
+
+func (r *keyReader) read(ctx context.Context, root sdk.KeyRoot, revision int64, txn *sdk.KeyTxn) (result *sdk.KeyResult, err error) {
 	if !txn.Valid() {
 		return nil, sdk.CodeBadArguments
 	}
-	if result, err := r.readSmall(root, revision, txn); result != nil || err != nil {
-		return result, err
+	call := keyRead{root: root, revision: revision, txn: txn}
+	if revision > 0 || namesRevision(txn) {
+		call.earlier = r.revisions.Read(root, txn)
+		defer call.earlier.Close()
 	}
+	for attempt := 0; ; attempt++ {
+		if result, err = nil, nil; attempt < 2 { // the first may have to load events; after that, there are too many
+			result, err = r.readSmall(&call)
+		}
+		if result == nil && err == nil {
+			result, err = r.readLarge(ctx, &call)
+		}
+		if call.earlier != nil {
+			err = call.earlier.Finish(ctx, result, err)
+		}
+		if err == nil {
+			return result, nil
+		} else if !errors.Is(err, revisions.ErrAgain) {
+			return nil, err
+		}
+	}
+}
+
+func namesRevision(txn *sdk.KeyTxn) bool {
+	for step := range txn.Steps {
+		if step.Query.Revision > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// readSmall evaluates a transaction while it holds the state. It returns nothing if that would hold up the writes.
+func (r *keyReader) readSmall(call *keyRead) (*sdk.KeyResult, error) {
+	state, lock := r.store.Shared()
+	lock.RLock()
+	defer lock.RUnlock()
+	view := tree.Keys(state.Tree, call.root)
+	if view == nil {
+		return nil, sdk.CodeNoNode
+	}
+	if keys.Visits(view, call.txn) > smallRead {
+		return nil, nil
+	}
+	if call.earlier != nil {
+		call.earlier.BeginLocked(view.Revision())
+	}
+	return call.evaluate(view, state.Zxid)
+}
+
+// readLarge evaluates a transaction in an image, while the writes continue.
+func (r *keyReader) readLarge(ctx context.Context, call *keyRead) (*sdk.KeyResult, error) {
 	select {
 	case r.turn <- struct{}{}:
 		defer func() { <-r.turn }()
@@ -75,43 +132,32 @@ func (r *keyReader) read(ctx context.Context, root sdk.KeyRoot, revision int64, 
 	var zxid int64
 	_, lock := r.store.Shared()
 	r.store.Update(func(m *fsm.Machine) {
-		if view := tree.Keys(m.Tree, root); view != nil {
-			image, zxid = view.Capture(lock.RLocker()), m.Zxid
+		if view := tree.Keys(m.Tree, call.root); view != nil {
+			if image, zxid = view.Capture(lock.RLocker()), m.Zxid; call.earlier != nil {
+				call.earlier.Begin(ctx, view.Revision())
+			}
 		}
 	})
 	if image == nil {
 		return nil, sdk.CodeNoNode
 	}
 	defer r.store.Update(func(*fsm.Machine) { image.Release() })
-	return evaluateAt(image, zxid, revision, txn)
+	return call.evaluate(image, zxid)
 }
 
-// readSmall evaluates a transaction while it holds the state. It returns nothing if that would hold up the writes.
-func (r *keyReader) readSmall(root sdk.KeyRoot, revision int64, txn *sdk.KeyTxn) (*sdk.KeyResult, error) {
-	state, lock := r.store.Shared()
-	lock.RLock()
-	defer lock.RUnlock()
-	view := tree.Keys(state.Tree, root)
-	if view == nil {
-		return nil, sdk.CodeNoNode
+// evaluate evaluates the transaction at its revision, or with 0 at that of the newest view.
+func (c *keyRead) evaluate(newest keys.View, zxid int64) (result *sdk.KeyResult, err error) {
+	view, options := newest, keys.Options{}
+	if earlier := c.earlier; earlier != nil {
+		options.Older = func(revision int64) (keys.View, error) { return earlier.At(newest, revision) }
 	}
-	if keys.Visits(view, txn) > smallRead {
-		return nil, nil
-	}
-	return evaluateAt(view, state.Zxid, revision, txn)
-}
-
-// evaluateAt evaluates a transaction at a revision, or with 0 at that of the newest view.
-func evaluateAt(newest keys.View, zxid, revision int64, txn *sdk.KeyTxn) (result *sdk.KeyResult, err error) {
-	older := func(int64) (keys.View, error) { return nil, &sdk.KeysCompactedError{Floor: newest.Revision()} }
-	view := newest
-	if revision > newest.Revision() {
+	if c.revision > newest.Revision() {
 		err = sdk.CodeFuture
-	} else if revision > 0 && revision < newest.Revision() {
-		view, err = older(revision)
+	} else if c.revision > 0 && c.revision < newest.Revision() {
+		view, err = options.Older(c.revision)
 	}
 	if err == nil {
-		result, _, err = keys.Evaluate(view, txn, keys.Options{Older: older})
+		result, _, err = keys.Evaluate(view, c.txn, options)
 	}
 	if err == nil {
 		result.Zxid = zxid

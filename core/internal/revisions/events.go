@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/grove-coordination/grove/core/internal/fsm"
+	"github.com/grove-coordination/grove/core/tree"
 	"github.com/grove-coordination/grove/sdk"
 )
 
@@ -19,17 +20,14 @@ const (
 type extent struct {
 	history      *history // nil if the root has none
 	revision     int64
-	floor, first int64           // see history.floors
-	begin        position        // the events before it are being fetched
+	floor, first int64    // see history.floors
+	begin        position // the events before it are being fetched
+	bytes        int64
 	fetched      <-chan struct{} // closed when that may have changed
 }
 
-// extent returns sdk.CodeNoNode if the root is none. The caller holds the state.
-func (k *Keeper) extent(s *fsm.State, root sdk.KeyRoot) (extent, error) {
-	revision, counted := revisionOf(s, root)
-	if !counted {
-		return extent{}, sdk.CodeNoNode
-	}
+// extent returns that of a root with a newest revision. The caller holds the state.
+func (k *Keeper) extent(root sdk.KeyRoot, revision int64) extent {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	x := extent{history: k.roots[root], revision: revision, fetched: k.changed}
@@ -38,8 +36,8 @@ func (k *Keeper) extent(s *fsm.State, root sdk.KeyRoot) (extent, error) {
 		h = &history{base: revision}
 	}
 	x.floor, x.first = h.floors()
-	x.begin = h.begin
-	return x, nil
+	x.begin, x.bytes = h.begin, h.bytes
+	return x
 }
 
 // await waits until the fetcher has news.
@@ -52,16 +50,11 @@ func (x *extent) await(ctx context.Context) error {
 	}
 }
 
-// Status returns the oldest revision of a root that can be read, and the bytes of the earlier revisions. The caller holds the
-// state.
-func (k *Keeper) Status(s *fsm.State, root sdk.KeyRoot) (floor, bytes int64) {
-	x, _ := k.extent(s, root)
-	if x.history != nil {
-		k.mu.Lock()
-		defer k.mu.Unlock()
-		bytes = x.history.bytes()
-	}
-	return x.floor, bytes
+// Status returns the oldest revision of a root that can be read, and about the bytes of the earlier revisions. The caller
+// holds the state, and passes its revision.
+func (k *Keeper) Status(root sdk.KeyRoot, revision int64) (floor, bytes int64) {
+	x := k.extent(root, revision)
+	return x.floor, x.bytes
 }
 
 // Events implements the method KeyEvents of sdk.KeyReader. The caller must not hold the state.
@@ -70,7 +63,11 @@ func (k *Keeper) Events(ctx context.Context, root sdk.KeyRoot, span sdk.KeySpan,
 	for start := (position{max(from-1, 1), 0}); err == nil; {
 		var x extent
 		k.cfg.Store.View(func(s *fsm.State) {
-			x, err = k.extent(s, root)
+			if view := tree.Keys(s.Tree, root); view != nil {
+				x = k.extent(root, view.Revision())
+			} else {
+				err = sdk.CodeNoNode
+			}
 			batch = sdk.KeyEvents{Revision: x.revision, Zxid: s.Zxid}
 		})
 		switch {

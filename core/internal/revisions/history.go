@@ -35,6 +35,7 @@ type history struct {
 	begin     position // the blocks have no gap from here on
 	compacted int64    // the oldest revision that clients want
 	base      int64    // the events up to this revision are lost or were dropped, and nobody looks for them
+	bytes     int64    // of the files, and of the events that were in memory when it was last measured
 	failures  int      // the rounds in a row in which no member has sent what is missing
 	gone      bool     // the keeper has replaced or dropped it
 }
@@ -93,6 +94,7 @@ func (h *history) arrange() (useless []*block) {
 		}
 		h.begin = b.after
 	}
+	h.measure()
 	return useless
 }
 
@@ -117,7 +119,7 @@ func (h *history) add(revision, zxid int64, events []sdk.KeyEvent, blockSize int
 		b.last, b.lastZxid, b.dirty, b.open = at, zxid, true, len(b.page.content) < blockSize
 		filled = filled || !b.open
 	}
-	h.revision = revision
+	h.revision, h.bytes = revision, h.bytes+int64(size)
 	return filled
 }
 
@@ -149,14 +151,14 @@ func (h *history) backlog() (blocks []*block, size int) {
 	return h.blocks[first:], size
 }
 
-// bytes returns the size of the files, and of the events that are only in memory.
-func (h *history) bytes() (n int64) {
+// measure updates the bytes.
+func (h *history) measure() {
+	h.bytes = 0
 	for _, b := range h.blocks {
 		if b.dirty {
-			n += int64(len(b.page.content))
+			h.bytes += int64(len(b.page.content))
 		} else {
-			n += b.size
+			h.bytes += b.size
 		}
 	}
-	return n
 }

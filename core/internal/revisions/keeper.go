@@ -247,7 +247,7 @@ func (k *Keeper) follow(s *fsm.State, root sdk.KeyRoot, revision int64) {
 func (k *Keeper) dropDeleted(s *fsm.State) {
 	clear(k.ignored)
 	for root := range k.roots {
-		if _, counted := revisionOf(s, root); !counted {
+		if tree.Keys(s.Tree, root) == nil {
 			k.drop(root)
 		}
 	}
@@ -260,14 +260,4 @@ func (k *Keeper) drop(root sdk.KeyRoot) {
 	k.discard(h.blocks)
 	h.blocks, h.base, h.gone = nil, h.revision, true
 	k.arrange(h)
-}
-
-// revisionOf returns the newest revision of a root.
-func revisionOf(s *fsm.State, root sdk.KeyRoot) (revision int64, counted bool) {
-	for path, revision := range tree.CountedRoots(s.Tree) {
-		if path == string(root) {
-			return revision, true
-		}
-	}
-	return 0, false
 }

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/grove-coordination/grove/core/internal/fsm"
 	"github.com/grove-coordination/grove/core/internal/keys"
 	"github.com/grove-coordination/grove/sdk"
 )
@@ -52,14 +51,19 @@ func (r *Reading) Close() {
 	}
 }
 
-// Begin begins an attempt at a state, which the caller holds. The ctx is nil if the caller holds it during the evaluation too.
-func (r *Reading) Begin(ctx context.Context, s *fsm.State) {
-	r.extent, _ = r.keeper.extent(s, r.root) // the caller has found the root
-	r.ctx, r.missed = ctx, false
+// BeginLocked begins an attempt at the newest revision. The caller holds the state until the evaluation ends.
+func (r *Reading) BeginLocked(newest int64) {
+	r.extent, r.ctx = r.keeper.extent(r.root, newest), nil
 	r.pasts = slices.DeleteFunc(r.pasts, func(p *past) bool { return p.history != r.history })
 }
 
-// At returns the view of an earlier revision. Newest is the view of the state that Begin has got.
+// Begin works like BeginLocked for a caller that releases the state before the evaluation.
+func (r *Reading) Begin(ctx context.Context, newest int64) {
+	r.BeginLocked(newest)
+	r.ctx = ctx
+}
+
+// At returns the view of an earlier revision. Newest is the view of the revision at which the attempt began.
 func (r *Reading) At(newest keys.View, revision int64) (keys.View, error) {
 	if revision < r.floor {
 		return nil, &sdk.KeysCompactedError{Floor: r.floor}
@@ -99,6 +103,7 @@ var ErrAgain = errors.New("the reading needs another attempt")
 func (r *Reading) Finish(ctx context.Context, result *sdk.KeyResult, err error) error {
 	switch {
 	case r.missed:
+		r.missed = false
 		if err = r.load(ctx); err == nil {
 			return ErrAgain
 		}

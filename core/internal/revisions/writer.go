@@ -272,6 +272,9 @@ func (w *writer) trim() error {
 	if limit := min(w.cfg.Bytes, w.room); weight > limit || limit <= 0 {
 		w.dropOldest(full, weight-limit)
 	}
+	for _, h := range w.roots {
+		h.measure()
+	}
 	w.mu.Unlock()
 	return w.emptyTrash()
 }
