@@ -43,6 +43,7 @@ func wire(ctx context.Context, cfg Config) *Node {
 	n.resume = resume.New(ctx, resume.Config{ID: cfg.ID, Peers: n.log, Store: n.store, WithConnection: n.connections.with})
 	n.connections.resume, n.connections.plugins = n.resume, plugins
 	n.wireChanges()
+	n.keys = newKeyReader(n.store, n.revisions)
 	n.wireShares()
 	n.keys = newKeyReader(n.store)
 	n.feeds, n.subtrees = &feedReaders{store: n.store, files: n.changes, share: n.share}, newSubtrees(n.store)
