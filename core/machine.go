@@ -141,7 +141,7 @@ func (n machine) Notify(notice fsm.Notice) error {
 			n.door.UpdateFrom(state)
 		}
 	case fsm.ValuesChanged:
-		n.revisions.Record(state.Zxid, notice.Effects)
+		n.revisions.Record(state, notice.Effects)
 	case fsm.SessionExpired:
 		if served := n.connections.served[notice.Record.Session]; served != nil {
 			served.End(fmt.Errorf("%w: it expired, because its client was silent for the time-out", sdk.ErrSessionClosed))

@@ -9,8 +9,11 @@ import (
 	"github.com/grove-coordination/grove/sdk"
 )
 
-// adopt keeps the blocks that lead to a new state. The caller holds the state and mu.
+// adopt keeps the blocks that lead to a state, if that is new. The caller holds the state and mu.
 func (k *Keeper) adopt(s *fsm.State) {
+	if k.zxid = s.Zxid; k.window == s.Feed {
+		return
+	}
 	byRoot := make(map[int64][]*block)
 	for _, b := range k.found {
 		byRoot[b.root] = append(byRoot[b.root], b)
@@ -80,7 +83,7 @@ func (k *Keeper) copyChangeLog(h *history, root sdk.KeyRoot, w *feed.Window, aft
 		}
 		for i := range batch[:count] {
 			revision, events := root.Events(&batch[i])
-			if zxid = batch[i].Zxid; revision > after && !slices.ContainsFunc(events, lacksPrevious) {
+			if zxid = batch[i].Zxid; revision > after && revision <= newest && !slices.ContainsFunc(events, lacksPrevious) {
 				h.add(revision, zxid, events, k.blockSize)
 			}
 		}

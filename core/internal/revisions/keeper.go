@@ -119,12 +119,10 @@ func (k *Keeper) Health() Health {
 const maxReused = 1024
 
 // Record adds the events of a transaction. The caller holds the write lock of the state.
-func (k *Keeper) Record(zxid int64, effects []tree.Effect) {
+func (k *Keeper) Record(s *fsm.State, effects []tree.Effect) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if len(k.roots) == 0 {
-		return
-	}
+	k.adopt(s)
 	changes, previous := k.changes, slices.Grow(k.previous, len(effects))[:len(effects)]
 	for i := range effects {
 		if e := &effects[i]; e.Counted != nil {
@@ -132,10 +130,11 @@ func (k *Keeper) Record(zxid int64, effects []tree.Effect) {
 			changes[len(changes)-1].Previous = &previous[i]
 		}
 	}
-	for root, h := range k.roots {
-		if revision, events := root.Events(&sdk.Transaction{Changes: changes}); revision > h.revision {
-			k.skipTo(h, revision-1)
-			if h.add(revision, zxid, events, k.blockSize) {
+	for path := range tree.CountedRoots(s.Tree) {
+		root := sdk.KeyRoot(path)
+		if revision, events := root.Events(&sdk.Transaction{Changes: changes}); revision > 0 {
+			k.follow(s, root, revision-1) // the root may be new in this batch
+			if h := k.roots[root]; h != nil && h.revision < revision && h.add(revision, s.Zxid, events, k.blockSize) {
 				k.limitBacklog(h)
 			}
 		}
@@ -198,9 +197,7 @@ func (k *Keeper) discard(blocks []*block) {
 func (k *Keeper) AfterBatch(s *fsm.State) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.zxid = s.Zxid; k.window != s.Feed {
-		k.adopt(s)
-	}
+	k.adopt(s)
 	known := len(k.roots) + len(k.ignored)
 	for path, revision := range tree.CountedRoots(s.Tree) {
 		root := sdk.KeyRoot(path)
